@@ -164,7 +164,7 @@ func TestDemoOnKeptData(t *testing.T) {
 			if n := strings.Count(objects.out, "SymmetricKey"); n != 3 {
 				t.Errorf("got %d sample KMIP objects, want 3: %s", n, objects.err)
 			}
-			shown := m.run("key", "show", "prod/pay/orders", "--endpoint", d.endpoint)
+			shown := m.run("key", "show", "prod/pay/orders", "--region", testRegion, "--endpoint", d.endpoint)
 			if !strings.Contains(shown.out, "team pay") || !strings.Contains(shown.out, "app storefront (only encrypt)") {
 				t.Errorf("got %+v, want an owner and a share", shown)
 			}

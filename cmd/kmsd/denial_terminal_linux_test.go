@@ -1,24 +1,17 @@
 package main
 
 import (
-	"os"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 // onTerminal runs a command with both of its outputs on a terminal, and checks all that it prints.
 func (s *appSite) onTerminal(line, pattern string) string {
 	s.t.Helper()
 	time.Sleep(time.Second) // the request quotas
-	terminal, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
-	mustWork(s.t, err)
-	defer terminal.Close()
-	mustWork(s.t, unix.IoctlSetWinsize(int(terminal.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Col: screenWidth}))
-	out := &screen{terminal: terminal}
+	out := newScreen(s.t)
 	run(s.t.Context(), strings.Fields(line), s.process(out, out))
 	text := string(out.Bytes())
 	if !regexp.MustCompile(pattern).MatchString(text) {

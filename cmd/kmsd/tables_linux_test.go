@@ -25,14 +25,19 @@ type screen struct {
 
 func (s *screen) Fd() uintptr { return s.terminal.Fd() }
 
+// newScreen returns a terminal of screenWidth columns.
+func newScreen(t *testing.T) *screen {
+	terminal, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
+	mustWork(t, err)
+	t.Cleanup(func() { terminal.Close() })
+	mustWork(t, unix.IoctlSetWinsize(int(terminal.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Col: screenWidth}))
+	return &screen{terminal: terminal}
+}
+
 // onScreen runs a command whose standard output is a terminal, which must match a pattern and fit.
 func (m *machine) onScreen(line, pattern string) {
 	m.t.Helper()
-	terminal, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
-	mustWork(m.t, err)
-	defer terminal.Close()
-	mustWork(m.t, unix.IoctlSetWinsize(int(terminal.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Col: screenWidth}))
-	out := &screen{terminal: terminal}
+	out := newScreen(m.t)
 	var errs testtext.Buffer
 	p := m.process(out, &errs)
 	if strings.HasSuffix(line, "--yes") { // a confirmation's table goes to standard error

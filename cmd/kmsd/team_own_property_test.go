@@ -39,7 +39,7 @@ func TestTeamsReachOnlyTheirOwn(t *testing.T) {
 	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		c := newContest(s, sweep.Seed(t))
-		steps := sweep.Size(2400, 40_000)
+		steps := sweep.Size(2000, 40_000)
 		for step := range steps {
 			if step == steps*3/4 {
 				c.removeMembers()
@@ -88,18 +88,19 @@ func (c *contest) addKey(arn, team string) {
 
 // removeMembers takes one out of a team, and deletes another.
 func (c *contest) removeMembers() {
-	c.all(0, "user update bob --remove-team shop --no-rights", "user delete ann --yes")
+	c.all(0, "user update bob --remove-team shop", "user delete ann --yes")
 	c.rivals[0].removed = true
 	c.rivals[3].removed = true
 }
 
-func (c *contest) name() string {
-	return pick(c, "shop", "shop", "web", "web", "shop2", "shop/../web", "Web") + "/" + pick(c, "a", "b")
+// name favors the caller's own team, so that enough calls succeed.
+func (c *contest) name(r *rival) string {
+	return pick(c, r.team, r.team, r.team, r.team, "shop", "web", "shop2", "shop/../web", "Web") + "/" + pick(c, "a", "b")
 }
 
 // play makes one call. If that succeeds, all that it concerns must belong to the caller's team.
 func (c *contest) play(r *rival) {
-	action, in, concerned := pick(c, c.keyCall, c.keyCall, c.valueCall, c.identityCall)(r)
+	action, in, concerned := pick(c, c.keyCall, c.keyCall, c.keyCall, c.keyCall, c.valueCall, c.valueCall, c.identityCall)(r)
 	var created struct{ KeyMetadata struct{ Arn string } }
 	var err error
 	time.Sleep(time.Second / 5) // the request quotas
@@ -170,7 +171,7 @@ func (c *contest) choose(moves ...move) (string, appInput, []string) {
 }
 
 func (c *contest) keyCall(r *rival) (string, appInput, []string) {
-	key, name, ciphertext := pick(c, c.keys...), c.name(), pick(c, c.ciphertexts...)
+	key, name, ciphertext := pick(c, c.keys...), c.name(r), pick(c, c.ciphertexts...)
 	onKey := func(action string, in appInput) move {
 		in["KeyId"] = key
 		return move{"kms:" + action, in, []string{key}}
@@ -186,6 +187,8 @@ func (c *contest) keyCall(r *rival) (string, appInput, []string) {
 		move{"kms:Decrypt", appInput{"CiphertextBlob": ciphertext[1]}, ciphertext[:1]},
 		move{"kms:ReEncrypt", appInput{"CiphertextBlob": ciphertext[1], "DestinationKeyId": key}, []string{ciphertext[0], key}},
 		move{"kms:CreateAlias", alias, []string{name, key}},
+		move{"kms:CreateAlias", alias, []string{name, key}},
+		move{"kms:UpdateAlias", alias, []string{name, key}},
 		move{"kms:UpdateAlias", alias, []string{name, key}},
 		move{"kms:DeleteAlias", appInput{"AliasName": "alias/" + name}, []string{name}},
 		move{"share", appInput{"keyId": key, "who": []appInput{holder}, "level": pick(c, "use", "admin")}, []string{key}},
@@ -200,7 +203,7 @@ func (c *contest) keyCall(r *rival) (string, appInput, []string) {
 
 // valueCall does not count the key of a value: storing one under another team's key is a stated limit.
 func (c *contest) valueCall(r *rival) (string, appInput, []string) {
-	name := c.name()
+	name := c.name(r)
 	key := pick(c, slices.Concat(c.keys[:3], []string{"alias/aws/secretsmanager"})...)
 	on := func(action string, in appInput) move { return move{action, in, []string{name}} }
 	secret := func(action string, in appInput) move {

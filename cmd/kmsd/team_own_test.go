@@ -189,7 +189,7 @@ func TestCommandsNameTheOwner(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.all(0, "team create pay --own pay/", "team create web --own web/")
 		s.line(0, "", "key create pay/orders", "Owner: team pay")
-		s.line(0, strings.Repeat("k", 32), "key import pay/imported -", "Owner: team pay")
+		s.line(0, strings.Repeat("ab", 32), "key import pay/imported -", "Owner: team pay")
 		s.wantAbsent(s.line(0, "", "key create other/orders"), "wner", "team")
 		s.wantAbsent(s.line(0, "", "key show pay/orders", "Owner +team pay\n"), "hand")
 		s.line(0, "", "key alias pay/orders web/orders", "prefix of team web, which does not own.* --tag kmsd:prefix=web/")

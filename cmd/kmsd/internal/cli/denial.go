@@ -67,7 +67,7 @@ func describeDenial(d *kmsclient.Denial) string {
 	name := d.Resource
 	service, _, _ := strings.Cut(d.Action, ":")
 	if service == "kms" || (isARN && nouns[service] != "") {
-		name = names.name(d.Resource)
+		name = names.name(cmp.Or(d.Alias, d.Resource))
 	}
 	sentence := names.name(d.Principal) + " may not " + refusedCall(d, service, name)
 	switch {
@@ -91,7 +91,7 @@ func refusedCall(d *kmsclient.Denial, service, name string) string {
 		return "use the key of " + object
 	case verb != "":
 		return strings.Replace(verb, "%s", strings.TrimSpace(object), 1)
-	case name == "" || service == "kmsd":
+	case name == "" || service == "kmsd" || strings.HasSuffix(name, "/"): // IAM's lists are on a path
 		return "call " + d.Action
 	}
 	return "call " + d.Action + " on " + object

@@ -45,17 +45,18 @@ func (k *key) details(ctx context.Context, timeout time.Duration) *details {
 	for _, find := range []func(context.Context){d.findReplicas, d.findRotations, d.findLastUse, d.countGrants} {
 		lookups.Go(func() { find(ctx) })
 	}
-	findAliases := sync.OnceFunc(func() { d.findAliases(ctx) })
+	hasAliases := make(chan struct{})
 	lookups.Go(func() {
 		d.findTags(ctx)
-		findAliases()
+		<-hasAliases
 		if d.Tags.failure == "" {
 			d.Owner = k.findOwner(ctx, d.Tags.Items, d.Aliases.Items)
 		}
 	})
 	var values sync.WaitGroup
 	values.Go(func() {
-		findAliases()
+		d.findAliases(ctx)
+		close(hasAliases)
 		d.findValues(ctx)
 	})
 	d.generalUses = d.findGeneralUses(ctx)
