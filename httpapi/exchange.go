@@ -10,6 +10,7 @@ import (
 
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/wire"
 )
 
 // exchange is one request and its response. One goroutine owns it.
@@ -175,10 +176,19 @@ func (x *exchange) fail(e *kms.Error) {
 	case protocolQuery:
 		x.writeQuery(status, queryFailure(api, x.id, e))
 	case protocolNone:
-		x.write(http.StatusNotFound, typeXML, []byte("<UnknownOperationException/>"))
+		x.write(http.StatusNotFound, typeXML, notAnOperation(e))
 	default:
 		x.write(status, typeJSON, jsonFailure(api, e))
 	}
+}
+
+// notAnOperation returns the body for a request outside all protocols.
+func notAnOperation(e *kms.Error) []byte {
+	if e.Message == "" {
+		return []byte("<UnknownOperationException/>")
+	}
+	body := wire.AppendElement([]byte("<UnknownOperationException>"), "Message", &e.Message)
+	return append(body, "</UnknownOperationException>"...)
 }
 
 // write sends the whole response. Write errors are ignored, since they mean that the client has

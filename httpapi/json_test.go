@@ -124,19 +124,14 @@ func TestUnknownOperation(t *testing.T) {
 	f := newFakeService(t)
 	addr := start(t, f)
 	for name, target := range map[string]string{
-		"no target":           "",
-		"unknown name":        "X-Amz-Target: TrentService.Nothing\r\n",
-		"not served yet":      "X-Amz-Target: TrentService.CreateCustomKeyStore\r\n",
-		"other prefix":        "X-Amz-Target: DynamoDB_20120810.Encrypt\r\n",
-		"prefix in lower":     "X-Amz-Target: trentservice.Encrypt\r\n",
-		"name in lower":       "X-Amz-Target: TrentService.encrypt\r\n",
-		"no dot":              "X-Amz-Target: TrentServiceEncrypt\r\n",
-		"bare name":           "X-Amz-Target: Encrypt\r\n",
-		"empty":               "X-Amz-Target: \r\n",
-		"two dots":            "X-Amz-Target: TrentService.Encrypt.\r\n",
-		"of another service":  "X-Amz-Target: TrentService.GetCallerIdentity\r\n",
-		"twice":               "X-Amz-Target: TrentService.Encrypt\r\nX-Amz-Target: TrentService.Encrypt\r\n",
-		"form without Action": "Content-Type: application/x-www-form-urlencoded\r\n",
+		"unknown name":       "X-Amz-Target: TrentService.Nothing\r\n",
+		"not served yet":     "X-Amz-Target: TrentService.CreateCustomKeyStore\r\n",
+		"other prefix":       "X-Amz-Target: DynamoDB_20120810.Encrypt\r\n",
+		"prefix in lower":    "X-Amz-Target: trentservice.Encrypt\r\n",
+		"name in lower":      "X-Amz-Target: TrentService.encrypt\r\n",
+		"two dots":           "X-Amz-Target: TrentService.Encrypt.\r\n",
+		"of another service": "X-Amz-Target: TrentService.GetCallerIdentity\r\n",
+		"twice":              "X-Amz-Target: TrentService.Encrypt\r\nX-Amz-Target: TrentService.Encrypt\r\n",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -150,6 +145,29 @@ func TestUnknownOperation(t *testing.T) {
 		})
 	}
 	t.Cleanup(func() { checkUntouched(t, f) })
+}
+
+func TestHandwrittenRequestsGetAdvice(t *testing.T) {
+	t.Parallel()
+	f := newFakeService(t)
+	addr := start(t, f)
+	const form = "Content-Type: application/x-www-form-urlencoded\r\n"
+	for _, c := range []struct{ line, headers, status, advice string }{
+		{"GET /", "", "404 Not Found", "Send a signed POST"},
+		{"GET /?x=y", "X-Amz-Target: TrentService.Encrypt\r\n", "404 Not Found", "Send a signed POST"},
+		{"POST /", "", "400 Bad Request", "X-Amz-Target"},
+		{"POST /", form, "400 Bad Request", "X-Amz-Target"},
+		{"POST /", form + "X-Amz-Target: TrentService.Encrypt\r\n", "400 Bad Request", "use --json"},
+		{"POST /", "X-Amz-Target: Encrypt\r\n", "400 Bad Request", "name the service"},
+		{"POST /", "X-Amz-Target: \r\n", "400 Bad Request", "name the service"},
+	} {
+		got := send(t, addr, c.line+" HTTP/1.1\r\nHost: kms\r\n"+c.headers+"Content-Length: 2\r\n\r\n{}")
+		if got.status != "HTTP/1.1 "+c.status || !strings.Contains(got.body, "UnknownOperationException") || !strings.Contains(got.body, c.advice) {
+			t.Errorf("%v: got %s %s", c, got.status, got.body)
+		}
+		checkHeader(t, got, map[string]string{"x-amzn-ErrorType": "UnknownOperationException"})
+	}
+	checkUntouched(t, f)
 }
 
 // checkUntouched fails when a request that cannot be authenticated opened a
@@ -167,8 +185,6 @@ func TestMethodsAndPaths(t *testing.T) {
 	addr := start(t, f)
 	const xml = "<UnknownOperationException/>"
 	for _, c := range []struct{ line, status, body, contentType string }{
-		{"GET /", "404 Not Found", xml, "text/xml"},
-		{"GET /?x=y", "404 Not Found", xml, "text/xml"},
 		{"GET /favicon.ico", "404 Not Found", xml, "text/xml"},
 		{"GET /v1/status", "404 Not Found", xml, "text/xml"},
 		{"GET //", "404 Not Found", xml, "text/xml"},

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"mime"
 	"net/http"
+	"strings"
 
 	"github.com/kmsd/kmsd/internal/apis"
 	"github.com/kmsd/kmsd/kms"
@@ -31,6 +32,18 @@ type route struct {
 
 var errUnknownOperation = &kms.Error{Code: kms.CodeUnknownOperation}
 
+// These add a message for the requests that people get wrong by hand. No SDK sends them.
+var (
+	errNoCall = &kms.Error{Code: kms.CodeUnknownOperation, Message: "This is the API of kmsd. Send a signed POST with a header such as " +
+		"X-Amz-Target: TrentService.GenerateRandom, or run kmsd api. The web console is at /console/, and the health check at /readyz."}
+	errContentType = &kms.Error{
+		Code: kms.CodeUnknownOperation, Message: "The Content-Type must be application/x-amz-json-1.1 or application/json. With curl, use --json instead of -d.",
+	}
+	errNoService = &kms.Error{
+		Code: kms.CodeUnknownOperation, Message: "X-Amz-Target must name the service too, as in TrentService.GenerateRandom.",
+	}
+)
+
 // api returns the description of the request's service. It is empty until the service is known, and
 // for the XKS proxy API.
 func (x *exchange) api() *apis.Service { return x.server.apis.Describe(x.route.service) }
@@ -56,7 +69,7 @@ func (x *exchange) resolve() error {
 		if x.r.Method == http.MethodGet {
 			x.route.protocol = protocolNone
 		}
-		return errUnknownOperation
+		return errNoCall
 	}
 	x.route.protocol = protocolQuery
 	x.route.service = asked.service.Name
@@ -72,8 +85,13 @@ func (x *exchange) resolve() error {
 // resolveTarget finds the operation in the value of X-Amz-Target. A repeated header is an unknown
 // operation.
 func (x *exchange) resolveTarget(target []string) error {
-	if len(target) != 1 || !jsonType(x.r.Header["Content-Type"]) {
+	switch {
+	case len(target) != 1:
 		return errUnknownOperation
+	case !jsonType(x.r.Header["Content-Type"]):
+		return errContentType
+	case !strings.Contains(target[0], "."):
+		return errNoService
 	}
 	service, operation := x.server.apis.SplitTarget(target[0])
 	if service == nil || !x.server.cfg.Backend.Knows(service.Name, operation) {
