@@ -1,11 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/kmsd/kmsd/internal/test/sweep"
@@ -40,7 +42,7 @@ func TestAppEnvFile(t *testing.T) {
 			}
 			return saved
 		}
-		s.saveEnvFile(path, s.app(0, "create shop --key shop").out)
+		mustWork(t, os.WriteFile(path, []byte(strings.NewReplacer("export ", "", "'", "").Replace(s.app(0, "create shop --key shop").out)), 0o600))
 		rotated := write("rotate shop --json")
 		s.app(1, "rotate shop --env-file "+path, "already has two")
 		s.app(2, "rotate shop --cancel --yes --env-file "+path, "leave out --env-file")
@@ -57,6 +59,8 @@ func TestAppEnvFile(t *testing.T) {
 		if write(role).out != strings.ReplaceAll(s.app(0, role).out, "export ", "") {
 			t.Error("the file has other variables than are printed")
 		}
+		s.app(2, "create shop --key shop --env-file "+path, "the credential of a role")
+		mustWork(t, os.Remove(path))
 		if !s.works(write("create shop --key shop")) {
 			t.Error("the first access key does not work")
 		}
@@ -75,7 +79,7 @@ func TestAppEnvFileIsCheckedFirst(t *testing.T) {
 		}
 		for _, text := range []string{
 			"AWS_ACCESS_KEY_ID=AKIAOFANOTHERCLUSTER", "AWS_ACCESS_KEY_ID=hunter2", "AWS_ACCESS_KEY_ID=hunter2\nAWS_ACCESS_KEY_ID=",
-			"AWS_REGION=a\nPASSWORD=hunter2", "export AWS_REGION=a B=hunter2", "hunter2", "AWS_ACCESS_KEY_ID=" + s.env["AWS_ACCESS_KEY_ID"],
+			"AWS_SECRET_ACCESS_KEY=hunter2", "export A=b AWS_SECRET_ACCESS_KEY=hunter2", "AWS_SESSION_TOKEN=a B=hunter2", "AWS_ACCESS_KEY_ID=" + s.env["AWS_ACCESS_KEY_ID"],
 		} {
 			s.saveEnvFile(path, text)
 			refused(path, "would be lost")
@@ -90,6 +94,10 @@ func TestAppEnvFileIsCheckedFirst(t *testing.T) {
 		refused("-", "needs a file name")
 		refused(dir, "a directory")
 		refused(dir+"/link", "a link")
+		s.saveEnvFile(dir+"/wide", "\xff\xfeA\x00=\x00")
+		refused(dir+"/wide", "UTF-16")
+		mustWork(t, os.Link(path, dir+"/second"))
+		refused(dir+"/second", "a link")
 		refused(dir+"/absent/new", "no such file")
 		refused(dir+"/new --ca-bundle "+dir+`/c\a`, "cannot hold AWS_CA_BUNDLE")
 		s.wantNoIdentities()
@@ -114,12 +122,58 @@ func TestAppEnvFileSurvivesInterruptions(t *testing.T) {
 	})
 }
 
-func TestAppEnvFileNamesReplacedSettings(t *testing.T) {
+func TestAppEnvFileKeepsOtherLines(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		path := filepath.Join(t.TempDir(), "shop.env")
-		s.wantAbsent(s.app(0, "create shop --key shop --env-file "+path), "no longer")
-		s.saveEnvFile(path, strings.ReplaceAll(savedIn(path).out, s.env["AWS_ENDPOINT_URL"], "https://a:hunter2@lb.invalid"))
-		got := s.app(0, "rotate shop --env-file "+path, "no longer has AWS_ENDPOINT_URL=https://xxxxx@lb.invalid")
-		s.wantAbsent(got, "hunter2", "AWS_REGION", "AWS_SECRET")
+		first := s.exportsOf(s.app(0, "create shop --key shop"))
+		if first["NODE_EXTRA_CA_CERTS"] == "" || first["NODE_EXTRA_CA_CERTS"] != first["AWS_CA_BUNDLE"] {
+			t.Error("Node.js would not trust the CA")
+		}
+		id := first["AWS_ACCESS_KEY_ID"]
+		// In each pair of texts, ID and SECRET stand for the old and the new access key.
+		for _, c := range [][2]string{
+			{"# mine\nAWS_ENDPOINT_URL=https://lb\nAWS_CA_BUNDLE=/etc/ca\nAWS_ACCESS_KEY_ID=ID\nAWS_SECRET_ACCESS_KEY=SECRET\nAWS_SESSION_TOKEN=old\nA='b c'"},
+			{"\ufeffAWS_ACCESS_KEY_ID = ID\r\n\r\nAWS_ENDPOINT_URL_KMS=https://lb\r\n  export AWS_SECRET_ACCESS_KEY=SECRET\r\n"},
+			{"AWS_ENDPOINT_URL=https://lb\r\nA=b", "AWS_ENDPOINT_URL=https://lb\r\nA=b\r\nAWS_ACCESS_KEY_ID=ID\r\nAWS_SECRET_ACCESS_KEY=SECRET\r\n"},
+		} {
+			s.saveEnvFile(path, strings.NewReplacer("=ID", "="+id, "= ID", "= "+id).Replace(c[0]))
+			mustWork(t, os.Chmod(path, 0o664))
+			s.app(0, "rotate shop --env-file "+path, "Removed the access that all other users had")
+			s.app(0, "rotate shop --finish --yes")
+			got := savedIn(path).out
+			newID := regexp.MustCompile(`AKIA\w{16}`).FindString(got)
+			got = regexp.MustCompile(`(SECRET_ACCESS_KEY=)\S{40}`).ReplaceAllString(strings.Replace(got, newID, "ID", 1), "${1}SECRET")
+			want := strings.Replace(cmp.Or(c[1], c[0]), "TOKEN=old", "TOKEN=", 1)
+			if info, err := os.Stat(path); err != nil || info.Mode() != 0o660 || got != want || newID == id {
+				t.Errorf("got %q, %v; want %q with the mode 0660 and a new key", got, err, want)
+			}
+			id = newID
+		}
+		s.saveEnvFile(path, "AWS_REGION="+testRegion+"\nAWS_ENDPOINT_URL=\nPASSWORD=hunter2\n")
+		s.app(0, "rotate shop --env-file "+path)
+		if saved := savedIn(path); !s.works(saved) || !strings.Contains(saved.out, "\nPASSWORD=hunter2\n") {
+			t.Errorf("a file without an endpoint became %q", saved.out)
+		}
+	})
+}
+
+func TestAppEnvFileKeepsItsOwner(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root can give a file away")
+	}
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		dir := t.TempDir()
+		path := filepath.Join(dir, "shop.env")
+		s.saveEnvFile(path, "")
+		mustWork(t, errors.Join(os.Chown(path, 1234, 5678), os.Chmod(dir, 0o777)))
+		s.app(2, "create shop --key shop --env-file "+path, "anyone could have put it")
+		s.wantNoIdentities()
+		mustWork(t, os.Chmod(dir, 0o755))
+		s.app(0, "create shop --key shop --env-file "+path)
+		info, err := os.Stat(path)
+		mustWork(t, err)
+		if owner := info.Sys().(*syscall.Stat_t); owner.Uid != 1234 || owner.Gid != 5678 || info.Mode() != 0o640 {
+			t.Errorf("got %d:%d with the mode %v", owner.Uid, owner.Gid, info.Mode())
+		}
 	})
 }

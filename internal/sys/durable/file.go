@@ -57,6 +57,14 @@ func Reserve(path string) (string, error) {
 // Name returns the temporary name under which what was written can be read.
 func (f *File) Name() string { return f.tmp.Name() }
 
+// SetAccess replaces the default, which gives only this user access.
+func (f *File) SetAccess(uid, gid int, mode fs.FileMode) error {
+	if err := f.tmp.Chown(uid, gid); err != nil {
+		return err
+	}
+	return f.tmp.Chmod(mode)
+}
+
 // Write appends p.
 func (f *File) Write(p []byte) (int, error) { return f.tmp.Write(p) }
 

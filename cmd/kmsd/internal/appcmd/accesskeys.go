@@ -169,7 +169,7 @@ func (a *identity) createAndDeliverKey(ctx context.Context, old string, o output
 	if err := a.call(ctx, "iam:CreateAccessKey", input{}, &key); err != nil {
 		return "", err
 	}
-	credential := map[string]string{"AWS_ACCESS_KEY_ID": key.ID, "AWS_SECRET_ACCESS_KEY": key.Secret}
+	credential := map[string]string{accessKeyID: key.ID, secretAccessKey: key.Secret}
 	if o.file == nil {
 		return key.ID, a.printKey(ctx, key.ID, old, func() error { return o.deliver(a, credential) })
 	}

@@ -45,7 +45,11 @@ func (c *createCmd) Run(ctx context.Context, std *cli.Streams) error {
 
 // create makes whatever is missing of the provider, the principal, its policy and its access key.
 func (c *createCmd) create(ctx context.Context, s *session, r rights, t *trust) error {
-	file, err := s.openEnvFile(ctx, c.EnvFile, c.Name)
+	kind := user
+	if t != nil {
+		kind = role
+	}
+	file, err := s.openEnvFile(ctx, c.EnvFile, c.Name, kind)
 	if err != nil {
 		return err
 	}

@@ -48,7 +48,7 @@ func (c *RotationFlags) rotate(ctx context.Context, std *cli.Streams, f *family,
 }
 
 func (c *RotationFlags) begin(ctx context.Context, a *identity) error {
-	file, err := a.openEnvFile(ctx, c.envFile, a.name())
+	file, err := a.openEnvFile(ctx, c.envFile, a.name(), user)
 	if err != nil {
 		return err
 	}

@@ -27,26 +27,23 @@ func (o output) deliver(a *identity, credential map[string]string) error {
 	if o.invitation != nil {
 		return o.printInvitation(a, credential)
 	}
-	variables, err := a.connectionVariables()
+	connection, err := a.connectionVariables()
 	if err != nil {
 		return err
 	}
-	maps.Copy(variables, credential)
 	if a.kind == role {
-		// The AWS SDK for Go ignores AWS_ENDPOINT_URL when it exchanges a token, and would send the token to AWS.
-		variables["AWS_ENDPOINT_URL_STS"] = variables["AWS_ENDPOINT_URL"]
+		connection[stsEndpoint] = connection[endpointURL]
 	}
-	if a.kind == user && a.std.Getenv("AWS_SESSION_TOKEN") != "" {
-		variables["AWS_SESSION_TOKEN"] = "" // in the caller's shell, its token would be sent with the new key
+	if a.kind == user && a.std.Getenv(sessionToken) != "" {
+		credential[sessionToken] = "" // in the caller's shell, its token would be sent with the new key
 	}
 	if o.file == nil {
-		return o.print(a, variables)
+		maps.Copy(connection, credential)
+		return o.print(a, connection)
 	}
-	if err := o.file.write(variables); err != nil {
+	if err := o.file.write(a.session, credential, connection); err != nil {
 		return err
 	}
-	a.note("Wrote the variables to %s.", o.file.path)
-	o.file.warnOfChanges(a.session, variables)
 	return o.print(a, nil)
 }
 
@@ -64,8 +61,8 @@ func (o output) print(a *identity, variables map[string]string) error {
 
 func (o output) printInvitation(a *identity, credential map[string]string) error {
 	i := *o.invitation
-	i.AccessKeyID = credential["AWS_ACCESS_KEY_ID"]
-	i.SecretAccessKey = credential["AWS_SECRET_ACCESS_KEY"]
+	i.AccessKeyID = credential[accessKeyID]
+	i.SecretAccessKey = credential[secretAccessKey]
 	if o.json {
 		return a.std.JSON(struct {
 			summary
@@ -80,12 +77,13 @@ func (o output) printInvitation(a *identity, credential map[string]string) error
 // connectionVariables name the endpoints, Region and CA that this command uses.
 func (s *session) connectionVariables() (variables map[string]string, err error) {
 	target := s.Target()
-	variables = map[string]string{"AWS_ENDPOINT_URL": target.Endpoints[0], "AWS_REGION": s.Region(), "AWS_DEFAULT_REGION": s.Region()}
+	variables = map[string]string{endpointURL: target.Endpoints[0], "AWS_REGION": s.Region(), "AWS_DEFAULT_REGION": s.Region()}
 	if len(target.Endpoints) > 1 {
 		variables["KMSD_ENDPOINT"] = strings.Join(target.Endpoints, ",")
 	}
 	if target.CABundle != "" {
 		variables["AWS_CA_BUNDLE"], err = filepath.Abs(target.CABundle)
+		variables["NODE_EXTRA_CA_CERTS"] = variables["AWS_CA_BUNDLE"] // the SDK for JavaScript ignores the other
 	}
 	return variables, err
 }
