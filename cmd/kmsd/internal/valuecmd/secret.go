@@ -85,7 +85,7 @@ func (c *secretGet) Run(ctx context.Context, std *cli.Streams) error {
 	if c.Env {
 		v.data, err = v.asEnvFile()
 		if err != nil {
-			return fmt.Errorf("%w\nTo print the secret as it is stored, leave out --env", err)
+			return fmt.Errorf("%w\nTo print the secret as it is stored, leave out --env, or use --json", err)
 		}
 	}
 	return c.printValue(std, v)

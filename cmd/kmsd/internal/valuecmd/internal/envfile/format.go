@@ -29,7 +29,11 @@ func Format(values map[string]string) ([]byte, error) {
 		if strings.ContainsAny(values[name], "\x00\ufffd") {
 			return nil, fmt.Errorf("a .env file cannot hold the value of %.64s, which is binary or damaged text", name)
 		}
-		text = fmt.Appendf(text, "%s=%s\n", name, quoteValue(values[name]))
+		quoted := quoteValue(values[name])
+		if strings.HasPrefix(quoted, `"`) && strings.Contains(quoted, "`") { // readers disagree about its escape
+			return nil, fmt.Errorf("the value of %.64s needs double quotes and has a backtick, which a shell would run", name)
+		}
+		text = fmt.Appendf(text, "%s=%s\n", name, quoted)
 	}
 	return text, nil
 }

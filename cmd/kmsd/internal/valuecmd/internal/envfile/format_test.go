@@ -6,6 +6,15 @@ import (
 	"testing"
 )
 
+func TestFormatLeavesNoActiveBacktick(t *testing.T) {
+	t.Parallel()
+	for value, want := range map[string]string{"`a`": "A='`a`'\n", "it's `a`": "", "\r`a`": ""} {
+		if text, err := Format(map[string]string{"A": value}); string(text) != want || (err == nil) == (want == "") {
+			t.Errorf("%q: got %q, %v", value, text, err)
+		}
+	}
+}
+
 func FuzzFormat(f *testing.F) {
 	for _, c := range sharedCases(f) {
 		f.Add("A", c.text())
@@ -18,7 +27,8 @@ func FuzzFormat(f *testing.F) {
 		want := map[string]string{name: value, "other": "'"}
 		text, err := Format(want)
 		if err != nil {
-			if validName.MatchString(name) && !strings.ContainsAny(value, "\x00\ufffd") {
+			wouldRun := strings.Contains(value, "`") && strings.ContainsAny(value, "'\r")
+			if validName.MatchString(name) && !strings.ContainsAny(value, "\x00\ufffd") && !wouldRun {
 				t.Errorf("%q was refused: %v", want, err)
 			}
 			return
