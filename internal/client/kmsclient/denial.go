@@ -28,6 +28,8 @@ type Denial struct {
 	Principal, Action string
 	// Resource is as kmsd explain takes it, or "". Region qualifies one that is no ARN.
 	Resource, Region string
+	// Alias is the name by which the call has named a key, or "".
+	Alias string
 	// Context is the call's encryption context.
 	Context map[string]string
 	// Explicit is set for a Deny, and MayNotExist if the node does not say whether the resource exists.
@@ -49,6 +51,9 @@ func (r request) parseDenial(message string) *Denial {
 		d.Principal, d.Action, d.Resource = match[1], match[2], deniedResource(match[3])
 	}
 	d.ByKey = match == nil
+	if strings.HasPrefix(r.key, kms.AliasPrefix) && d.Action == "kms:"+r.action && keyARN.MatchString(d.Resource) {
+		d.Alias = r.key
+	}
 	switch {
 	case d.Principal == "":
 		return nil
@@ -104,6 +109,8 @@ func (d *Denial) ExplainCommand() string {
 	words := []string{d.Principal, d.Action}
 	if d.Resource != "" {
 		words = append(words, d.Resource)
+	} else if d.Action == "kms:Decrypt" || d.Action == "kms:ReEncryptFrom" { // only the ciphertext names the key
+		words = append(words, "KEY")
 	}
 	if d.Resource != "" && d.Region != "" && !strings.HasPrefix(d.Action, "iam:") && !strings.HasPrefix(d.Resource, "arn:") {
 		words = append(words, "--region", d.Region)

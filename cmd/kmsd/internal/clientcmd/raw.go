@@ -7,13 +7,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/keyfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/envelope"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/textfile"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -138,6 +141,9 @@ func (c *Decrypt) decryptRaw(ctx context.Context, client *kmsclient.Client, data
 		return nil, cli.Usagef("it is a file in the AWS Encryption SDK's format: leave out --raw")
 	}
 	ciphertext := decodeCiphertext(data)
+	if err := whyNoCiphertext(ciphertext); err != nil {
+		return nil, err
+	}
 	if len(data) > maxRawInput || len(ciphertext) > maxRawCiphertext {
 		return nil, cli.Usagef("it is too long for a ciphertext of the KMS API")
 	}
@@ -161,6 +167,20 @@ func decodeCiphertext(data []byte) []byte {
 	return data
 }
 
+var printable = regexp.MustCompile(`^[[:print:]\s]+$`)
+
+// whyNoCiphertext refuses text that was not decoded, because every ciphertext is binary.
+func whyNoCiphertext(data []byte) error {
+	switch text := textfile.Decode(data); {
+	case strings.HasPrefix(text, "vault:v"):
+		return cli.Usagef("it is a ciphertext of Vault's transit engine, which only Vault can decrypt")
+	case printable.MatchString(text):
+		return cli.Usagef("it is text, but not one whole ciphertext in base64, in hex or in the AWS CLI's output\n" +
+			"Pass only the ciphertext, or decode it first")
+	}
+	return nil
+}
+
 // explainRaw adds the likely causes to a refusal, since KMS does not say why a decryption has failed.
 func explainRaw(err error, request kmsclient.Input, keys []string) error {
 	algorithm := request["EncryptionAlgorithm"]
@@ -175,7 +195,8 @@ func explainRaw(err error, request kmsclient.Input, keys []string) error {
 		case symmetricAlgorithm:
 			advice = "Pass the whole encryption context with --context, and check the Region. For RSA, pass --key and --algorithm"
 		case defaultRSAAlgorithm:
-			advice = "OpenSSL's OAEP padding defaults to SHA-1: try --algorithm RSAES_OAEP_SHA_1. PKCS #1 v1.5 padding is not supported"
+			advice = "OpenSSL's OAEP padding defaults to SHA-1: try --algorithm RSAES_OAEP_SHA_1. PKCS #1 v1.5 padding is not supported\n" +
+				"Neither is Java's default for OAEP with SHA-256, whose MGF1 uses SHA-1: the sender must set both in an OAEPParameterSpec"
 		}
 		return SuggestMovedAlias(fmt.Errorf("it cannot be decrypted: %w\n%s", err, advice), keys...)
 	}

@@ -47,7 +47,7 @@ func aesKey(data []byte) ([]byte, error) {
 		return nil, errors.New("these 32 bytes are text: an AES-256 key has 64 hexadecimal digits, or 44 characters in base64")
 	}
 	err := fmt.Errorf("its %d bytes are neither an AES-256 key nor a private key: see kmsd key import --help", len(data))
-	for _, key := range keyfile.Decodings(data, "Plaintext|key") {
+	for _, key := range keyfile.Decodings(data, "Plaintext|key|k") {
 		switch len(key) {
 		case kmscrypto.MaterialSize:
 			return key, nil

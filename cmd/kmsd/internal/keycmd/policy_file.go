@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/keyfile"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -38,6 +39,9 @@ func readPolicyFile(ctx context.Context, std *cli.Streams, path string) (*policy
 	f := &policyFile{name: path, text: textfile.Decode(data)}
 	if !utf8.ValidString(f.text) {
 		return nil, cli.Usagef("%s is neither UTF-8 nor UTF-16: save it as UTF-8", path)
+	}
+	if inner := keyfile.Policy(f.text); inner != f.text {
+		f = &policyFile{name: path, text: inner, rewritten: true}
 	}
 	if len(f.text) <= maxFormattedPolicy {
 		return f, nil

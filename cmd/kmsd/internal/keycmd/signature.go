@@ -43,7 +43,7 @@ type Verify struct {
 	File      string `arg:"" optional:"" default:"-" help:"The signed file. Default: standard input."`
 	Key       string `xor:"key" required:"" placeholder:"KEY" help:"The signing key's name, alias, ID or ARN."`
 	PublicKey string `xor:"key" required:"" placeholder:"FILE" help:"Instead of --key, verify offline with this public key or certificate. The certificate itself is not checked."`
-	Signature string `required:"" placeholder:"FILE" help:"The signature from kmsd sign, OpenSSL or the AWS CLI: binary, hex or base64."`
+	Signature string `required:"" placeholder:"FILE" help:"The signature from kmsd sign, OpenSSL, WebCrypto or the AWS CLI: binary, hex or base64."`
 	cli.Format
 	target.Remote
 }

@@ -16,15 +16,15 @@ import (
 	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
-// Decodings returns all that a file may stand for: its bytes, its text as hex or base64, and a value in
+// Decodings returns all that a file may stand for: its bytes, its text as hex or any base64, and a value in
 // the output of the AWS CLI or OpenSSL. label is a pattern for that value's name.
 func Decodings(data []byte, label string) [][]byte {
 	text := strings.TrimSpace(textfile.Decode(data))
 	values := []string{strings.Trim(strings.Join(strings.Fields(text), ""), `".`)} // --query prints a JSON string, or YAML that ends in dots
 	for _, pattern := range []string{
-		`\b(?:` + label + `)"?\s*[:|=]\s*["']?([\w+/=]+)`, // JSON, YAML or a table
-		`^\S+\(.*\)= ([[:xdigit:]:]+)$`,                   // openssl dgst -hex
-		`^([[:xdigit:]]+) \*.*$`,                          // openssl dgst -hex -r
+		`\b(?:` + label + `)"?\s*[:|=]\s*["']?([\w+/=-]+)`, // JSON, YAML or a table
+		`^\S+\(.*\)= ([[:xdigit:]:]+)$`,                    // openssl dgst -hex
+		`^([[:xdigit:]]+) \*.*$`,                           // openssl dgst -hex -r
 	} {
 		if matches := regexp.MustCompile(pattern).FindAllStringSubmatch(text, 2); len(matches) == 1 {
 			values = append(values, matches[0][1])
@@ -44,6 +44,22 @@ func Decodings(data []byte, label string) [][]byte {
 		}
 		if decoded, err := base64.StdEncoding.DecodeString(value); err == nil {
 			found = append(found, decoded)
+		}
+	}
+	return append(found, looseBase64(values)...)
+}
+
+// looseBase64 decodes the values that are URL-safe or lack their padding, as in JWTs and JWKs.
+func looseBase64(values []string) (found [][]byte) {
+	for _, value := range values {
+		_, notStandard := base64.StdEncoding.DecodeString(value)
+		_, notHex := hex.DecodeString(value)
+		for _, encoding := range []*base64.Encoding{base64.RawStdEncoding, base64.RawURLEncoding} {
+			decoded, err := encoding.Strict().DecodeString(strings.TrimRight(value, "="))
+			if err == nil && notStandard != nil && notHex != nil {
+				found = append(found, decoded)
+				break
+			}
 		}
 	}
 	return found

@@ -5,6 +5,7 @@ import (
 	"encoding/asn1"
 	"fmt"
 	"math/big"
+	"slices"
 
 	"github.com/kmsd/kmsd/internal/text/textfile"
 	"github.com/kmsd/kmsd/kms"
@@ -16,7 +17,10 @@ var signatureSizes = map[kms.KeySpec]int{
 	kms.MLDSA44: 2420, kms.MLDSA65: 3309, kms.MLDSA87: 4627,
 }
 
-// Signature returns the signature in a file, if it has the form that keys of the spec produce.
+// scalarSizes are those of the two numbers of an ECDSA signature, which WebCrypto and JWS concatenate.
+var scalarSizes = map[kms.KeySpec]int{kms.ECCNistP256: 32, kms.ECCSecgP256K1: 32, kms.ECCNistP384: 48, kms.ECCNistP521: 66}
+
+// Signature returns the signature in a file, in the form that keys of the spec produce.
 func Signature(data []byte, spec kms.KeySpec) ([]byte, error) {
 	text := textfile.PEM(data)
 	switch {
@@ -32,6 +36,12 @@ func Signature(data []byte, spec kms.KeySpec) ([]byte, error) {
 		}
 		if isSignature(block.Bytes, spec) {
 			return block.Bytes, nil
+		}
+	}
+	decodings := Decodings(data, "Signature")
+	for _, decoded := range slices.Concat(decodings[1:], decodings[:1]) { // the file's own bytes come last, because they may be text
+		if half := scalarSizes[spec]; half > 0 && len(decoded) == 2*half {
+			return asn1.Marshal(struct{ R, S *big.Int }{new(big.Int).SetBytes(decoded[:half]), new(big.Int).SetBytes(decoded[half:])})
 		}
 	}
 	return nil, fmt.Errorf("its %d bytes are not valid as a signature of a key of type %s, in binary, hex, base64 or the AWS CLI's output", len(data), spec)

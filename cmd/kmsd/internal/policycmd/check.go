@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/keyfile"
 	"github.com/kmsd/kmsd/iam"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/internal/text/textfile"
@@ -50,7 +51,10 @@ func (c *policyCheckCmd) Run(std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	text := textfile.Decode(data)
+	text := keyfile.Policy(textfile.Decode(data))
+	if text != textfile.Decode(data) {
+		c.File = "the policy within " + c.File // lines are counted from its start
+	}
 	kind := c.Kind
 	if kind == "auto" {
 		kind = policyKindOf(text)
