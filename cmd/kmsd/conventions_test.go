@@ -25,7 +25,7 @@ func hasFlag(command *kong.Node, name string) bool {
 // withoutJSON lists the commands that need no --json, by the reason.
 var withoutJSON = map[string][]string{
 	"serves requests, and only logs":               {"server", "kubernetes run", "k8s-plugin", "disk serve", "ssh-agent"},
-	"writes the format that another program reads": {"encrypt", "decrypt", "sign", "csr", "disk key", "credentials", "completion", "man"},
+	"writes the format that another program reads": {"encrypt", "decrypt", "sign", "csr", "disk key", "credentials", "api", "completion", "man"},
 	"leaves the output to the program":             {"run"},
 	"only confirms what it did":                    {"logout", "app delete", "team delete", "disk remove", "kubernetes recover", "kubernetes restore"},
 	"guides a person through init and join":        {"setup"},

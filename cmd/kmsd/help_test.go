@@ -17,8 +17,8 @@ func TestOverview(t *testing.T) {
 			t.Errorf("%q: got %+v", line, got)
 		}
 	}
-	if strings.Count(overview, "\n") > 50 || regexp.MustCompile(`.{81}`).MatchString(overview) {
-		t.Error("help.txt exceeds 50 lines of 80 columns")
+	if strings.Count(overview, "\n") > 36 || regexp.MustCompile(`.{81}`).MatchString(overview) {
+		t.Error("help.txt exceeds 36 lines of 80 columns")
 	}
 	var named []string
 	for _, list := range regexp.MustCompile(`(?m)^  (\S+, )*\S+`).FindAllString(overview, -1) {

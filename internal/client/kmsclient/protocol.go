@@ -106,6 +106,9 @@ func flatten(form url.Values, name string, v reflect.Value) {
 
 // decode reads a successful response.
 func (s service) decode(body []byte, out any) error {
+	if _, isRaw := out.(*json.RawMessage); isRaw && len(body) == 0 { // KMS sends no body if an operation has no output
+		body = []byte("{}")
+	}
 	if s.version == "" {
 		return json.Unmarshal(body, out)
 	}
