@@ -68,13 +68,23 @@ func listDependents(_ context.Context, r *service.Request, in *admin.ListKeyDepe
 }
 
 // MayHaveDependents reports false only if the caller could see, on the first pages of ListKeyDependents, that
-// nothing is stored under a key.
+// nothing is stored under a key. It also discloses whether the account has any KMIP object.
 func MayHaveDependents(ctx context.Context, r *service.Request, keyARN string) bool {
 	for kind := range dependentKinds {
+		if kind == "kmipObjects" && !hasKMIPObjects(r) { // few callers may list them, and few accounts have any
+			continue
+		}
 		page, err := listDependents(ctx, r, &admin.ListKeyDependentsRequest{KeyID: keyARN, Kind: kind})
 		if err != nil || len(page.Dependents) > 0 || page.NextMarker != "" {
 			return true
 		}
+	}
+	return false
+}
+
+func hasKMIPObjects(r *service.Request) bool {
+	for range r.View.KMIPObjects(r.Principal.Account, fsm.KMIPSelection{}, "") {
+		return true
 	}
 	return false
 }

@@ -55,6 +55,9 @@ func (c *Members) Run(ctx context.Context, std *cli.Streams) error {
 		}
 	}
 	std.SortByName(rows, 1)
+	if std.OnTerminal() {
+		rows = fewerColumns(rows)
+	}
 	if err := std.Table(rows...); err != nil {
 		return err
 	}
@@ -67,6 +70,29 @@ func (c *Members) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	_, err = fmt.Fprintf(std.Out, "%s%v.\n", text, out.Quorum)
 	return err
+}
+
+// fewerColumns makes the table fit a terminal. Commands take a member's name, so it keeps the IDs only if
+// the names do not tell the members apart.
+func fewerColumns(rows [][]string) (narrow [][]string) {
+	hidden := []string{"LAG", "LEASE", "VERSION"}
+	names := map[string]bool{"-": true}
+	for _, row := range rows[1:] {
+		names[row[1]] = true
+	}
+	if len(names) == len(rows) {
+		hidden = append(hidden, "ID")
+	}
+	for _, row := range rows {
+		var cells []string
+		for column, cell := range row {
+			if !slices.Contains(hidden, rows[0][column]) {
+				cells = append(cells, cell)
+			}
+		}
+		narrow = append(narrow, cells)
+	}
+	return narrow
 }
 
 // memberLabel returns the name and address by which messages refer to a member.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"regexp"
 	"strings"
 	"time"
 
@@ -23,6 +24,12 @@ type RecordPrinter struct {
 	// warn, if set, sees each record first.
 	warn          func(*trail.Event)
 	headerPrinted bool
+	// account is that of the first row. Rows name theirs only once namesAccounts says that there are several.
+	account       string
+	namesAccounts bool
+	// hidesLookups leaves lookups out of the table, and hidden counts them.
+	hidesLookups bool
+	hidden       int
 }
 
 // newRecordPrinter returns a printer that gives pipes and files the exact bytes of the records.
@@ -36,6 +43,13 @@ func newRecordPrinter(std *cli.Streams, asJSON bool) *RecordPrinter {
 // Page prints one page of records.
 func (p *RecordPrinter) Page(records []string) error {
 	var e trail.Event
+	accounts := map[string]bool{}
+	for _, record := range records {
+		if p.Table && e.Parse([]byte(record)) == nil {
+			accounts[string(e.Account)] = true
+		}
+	}
+	p.namesAccounts = p.namesAccounts || len(accounts) > 1
 	for _, record := range records {
 		if e.Parse([]byte(record)) != nil {
 			continue
@@ -55,9 +69,14 @@ func (p *RecordPrinter) event(e *trail.Event) error {
 		_, err := fmt.Fprintf(p.Out, "%s\n", e.Line)
 		return err
 	}
+	if p.hidesLookups && isLookup(e) {
+		p.hidden++
+		return nil
+	}
 	if !p.headerPrinted {
 		p.headerPrinted = true
-		if err := p.row("TIME", "ACCOUNT", "WHO", "OPERATION", "ANSWER", "ON"); err != nil {
+		p.account = string(e.Account)
+		if err := p.row("TIME", "WHO", "OPERATION", "ANSWER", "ON"); err != nil {
 			return err
 		}
 	}
@@ -70,7 +89,19 @@ func (p *RecordPrinter) event(e *trail.Event) error {
 		name := string(resources[0].Name)
 		on = cmp.Or(p.Aliases[name], string(resources[0].ValueName()), name[strings.LastIndexByte(name, ':')+1:])
 	}
-	return p.row(time.Unix(e.Time, 0).Format(time.DateTime), string(e.Account), callerName(&e.Caller), string(e.Name), answer, on)
+	p.namesAccounts = p.namesAccounts || string(e.Account) != p.account
+	if p.namesAccounts {
+		on = strings.TrimSpace(on + " in " + string(e.Account))
+	}
+	return p.row(time.Unix(e.Time, 0).Format(time.DateTime), callerName(&e.Caller), string(e.Name), answer, on)
+}
+
+// lookups matches the operations that read only settings, as commands such as kmsd key show do by the dozen.
+var lookups = regexp.MustCompile(`^(List|Describe|Check|Explain|Who|Search|Lookup)|` +
+	`^Get(CallerIdentity|Key(Policy|LastUsage|RotationStatus|Activity)|Status|User|Role|Group|Policy|PolicyVersion|AccessKeyLastUsed)$`)
+
+func isLookup(e *trail.Event) bool {
+	return e.ReadOnly && e.Outcome() == trail.OutcomeSucceeded && lookups.Match(e.Name)
 }
 
 // row prints a line of the table. The columns have fixed widths, because later rows are not known
@@ -78,9 +109,9 @@ func (p *RecordPrinter) event(e *trail.Event) error {
 func (p *RecordPrinter) row(cells ...string) error {
 	const wide = 140
 	limit := cmp.Or(p.width, math.MaxInt)
-	widths := []int{19, 12, 28, 20, 14, 0}
+	widths := []int{19, 28, 24, 14, 0}
 	if limit < wide {
-		widths = []int{19, 12, 14, 19, 6, 0}
+		widths = []int{19, 16, 20, 12, 0}
 	}
 	_, err := io.WriteString(p.Out, cli.FormatRow(cells, widths, limit))
 	return err
@@ -93,6 +124,9 @@ func callerName(c *trail.Caller) string {
 		name = string(c.Account)
 	}
 	service := string(c.InvokedBy)
+	if service == "AWS Internal" { // as CloudTrail names the service's own work, such as rotations
+		service = "kmsd"
+	}
 	if name != "" && service != "" {
 		return name + " via " + cmp.Or(serviceTitles[service], service)
 	}

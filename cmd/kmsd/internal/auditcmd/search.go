@@ -21,6 +21,7 @@ import (
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/internal/text/plural"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -286,6 +287,9 @@ func (c *auditSearchCmd) pagesOfNode(ctx context.Context, std *cli.Streams, in *
 	}, err
 }
 
+// maxHidden is after how many hidden lookups a search with a limit ends.
+const maxHidden = 1000
+
 // print prints records up to the limit, and then lists the records that the node could not search.
 func (c *auditSearchCmd) print(std *cli.Streams, next pager) (printed int, err error) {
 	limit := c.Limit
@@ -294,10 +298,11 @@ func (c *auditSearchCmd) print(std *cli.Streams, next pager) (printed int, err e
 	}
 	out := newRecordPrinter(std, c.JSON)
 	out.warn = c.sessionNameWarning(std.Err)
+	out.hidesLookups = c.Operation == ""
 	var missing []admin.MissingRecords
 	more := true
-	for more && printed < limit {
-		page, err := next(min(limit-printed, admin.MaxSearchAuditLimit))
+	for more && printed-out.hidden < limit && (c.Limit <= 0 || out.hidden < maxHidden) {
+		page, err := next(min(limit-printed+out.hidden, admin.MaxSearchAuditLimit))
 		if err != nil {
 			return printed, err
 		}
@@ -312,8 +317,11 @@ func (c *auditSearchCmd) print(std *cli.Streams, next pager) (printed int, err e
 			c.lacksRecords = true
 		}
 	}
+	if out.hidden > 0 {
+		fmt.Fprintf(std.Err, "Not shown: %s of settings, which --json and --operation include.\n", plural.Counted(out.hidden, "successful lookup"))
+	}
 	if more {
-		if _, err := fmt.Fprintf(std.Err, "These are the newest %d records. There may be more: --limit=0 shows all.\n", c.Limit); err != nil {
+		if _, err := fmt.Fprintf(std.Err, "These are the newest %d records. There may be more: --limit=0 shows all.\n", printed-out.hidden); err != nil {
 			return printed, err
 		}
 	}

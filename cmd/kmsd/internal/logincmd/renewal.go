@@ -14,6 +14,9 @@ func (s *signIn) revokeReplaced(ctx context.Context, std *cli.Streams, cache cac
 	if previous == nil || previous.RefreshToken == "" || previous.RefreshToken == s.RefreshToken {
 		return
 	}
+	if previous.Provider.Discovery.Revocation == "" { // a warning at each login would leave nothing to do
+		return
+	}
 	if err := previous.Provider.revoke(ctx, std, previous.RefreshToken); err != nil {
 		warnNotRevoked(std, "the previous login's refresh token", err)
 		return

@@ -31,21 +31,36 @@ func (c *Login) report(ctx context.Context, std *cli.Streams, principal string) 
 		return nil
 	}
 	fmt.Fprintf(std.Err, "Saved the profile %s for %s.\n", c.Profile, safetext.Line(principal))
-	fmt.Fprintln(std.Err, c.whoUsesProfile(ctx, std))
-	fmt.Fprintln(std.Err, "To select it for all commands, and to keep AWS's tools and SDKs from calling Amazon, run:")
 	set := slices.DeleteFunc(slices.Clone(overriding), func(name string) bool { return std.Getenv(name) == "" })
+	users := c.whoUsesProfile(ctx, std)
+	if std.OnTerminal() && users == dailyCommands && len(set) == 0 {
+		fmt.Fprintln(std.Err, "kmsd is ready to use. AWS's own tools call Amazon unless you also run:")
+		return std.Printf("export AWS_PROFILE=%s %s\n", c.Profile, c.sdkVariables(std))
+	}
+	fmt.Fprintln(std.Err, users)
+	fmt.Fprintln(std.Err, "To select it for all commands, and to keep AWS's tools and SDKs from calling Amazon, run:")
 	if len(set) > 0 {
 		fmt.Fprintln(std.Out, "unset", strings.Join(set, " "))
 	}
-	// Some SDKs take a profile's credential, but not its endpoint or its CA.
-	variables := "AWS_SDK_LOAD_CONFIG=1 AWS_ENDPOINT_URL=" + safetext.ShellWord(c.urls[0])
-	if c.caFile != "" {
-		variables += " AWS_CA_BUNDLE=" + safetext.ShellWord(c.caFile)
-	}
-	err := std.Printf("export AWS_PROFILE=%s\nexport %s\n", c.Profile, variables)
+	err := std.Printf("export AWS_PROFILE=%s\nexport %s\n", c.Profile, c.sdkVariables(std))
 	fmt.Fprintln(std.Err, oldClientsNotice)
 	return err
 }
+
+// sdkVariables are for the SDKs that take a profile's credential, but not its endpoint or its CA.
+func (c *Login) sdkVariables(std *cli.Streams) string {
+	variables := "AWS_SDK_LOAD_CONFIG=1 AWS_ENDPOINT_URL=" + safetext.ShellWord(c.urls[0])
+	if c.caFile == "" {
+		return variables
+	}
+	variables += " AWS_CA_BUNDLE=" + safetext.ShellWord(c.caFile)
+	if std.Getenv("NODE_EXTRA_CA_CERTS") == "" { // it takes one file, which may have a company's CA
+		variables += " NODE_EXTRA_CA_CERTS=" + safetext.ShellWord(c.caFile)
+	}
+	return variables
+}
+
+const dailyCommands = "kmsd's daily commands use it in every shell whose variables name no other profile, endpoint or credential."
 
 func (c *Login) whoUsesProfile(ctx context.Context, std *cli.Streams) string {
 	switch {
@@ -55,5 +70,5 @@ func (c *Login) whoUsesProfile(ctx context.Context, std *cli.Streams) string {
 	case kmsclient.FindProfileFiles(std.Getenv).DefaultSelectsTarget(ctx):
 		return "Commands use it only with --profile " + c.Profile + ", because your default profile names an endpoint or a credential."
 	}
-	return "kmsd's daily commands use it in every shell whose variables name no other profile, endpoint or credential."
+	return dailyCommands
 }
