@@ -255,6 +255,11 @@ func (n adminNode) membersFromLeader(ctx context.Context) (*admin.ListMembersRes
 	if err != nil {
 		return nil, err
 	}
+	for i := range list {
+		if list[i].Name == "" && n.cfg.NameOf != nil {
+			list[i].Name = n.cfg.NameOf(list[i].ID)
+		}
+	}
 	return listMembers(list, n.cluster.Reports(ctx)), nil
 }
 

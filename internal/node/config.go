@@ -37,6 +37,8 @@ type Config struct {
 	ReserveDisk bool
 	// InProcess is set if the whole cluster runs in this process. No node may leave it then.
 	InProcess bool
+	// NameOf, if set, names the members that have no name in the state, because they advertise no address.
+	NameOf func(nodeID string) string
 	// Starting, if set, keeps the node from reporting that it is ready while it returns an error. Calls
 	// are served meanwhile.
 	Starting func() error

@@ -70,6 +70,7 @@ type DevCluster struct {
 
 	mu    sync.Mutex
 	addrs map[string]string // guarded by mu: node id → cluster address
+	names map[string]string // guarded by mu: node id → name
 }
 
 // devFile is <data>/dev.json, which describes the cluster for a restart. It contains no secrets.
@@ -81,7 +82,7 @@ type devFile struct {
 
 // NewDevCluster returns a cluster without nodes, for starting existing data directories with StartNode.
 func NewDevCluster(log *slog.Logger) *DevCluster {
-	return &DevCluster{log: log, remove: func() error { return nil }, addrs: map[string]string{}}
+	return &DevCluster{log: log, remove: func() error { return nil }, addrs: map[string]string{}, names: map[string]string{}}
 }
 
 // StartDev creates the cluster, or opens it if it exists, and returns when all nodes are ready.
@@ -219,6 +220,7 @@ func (c *DevCluster) StartNode(ctx context.Context, d *DevConfig, i int, id, dir
 		MetricsListener: metrics,
 		ClusterAddr:     "127.0.0.1:0",
 		Resolve:         c.resolve,
+		NameOf:          c.nameOf,
 		OIDC:            config.OIDCOptions{Networks: loopback, AllowHTTP: true},
 		AuditDir:        filepath.Join(dir, "audit"),
 		Prices:          config.AWSPrices,
@@ -240,11 +242,18 @@ func (c *DevCluster) StartNode(ctx context.Context, d *DevConfig, i int, id, dir
 	}
 	c.mu.Lock()
 	c.addrs[id] = n.cluster.Addr().String()
+	c.names[id] = cfg.Name
 	c.mu.Unlock()
 	n.Serve(ctx)
 	c.Nodes = append(c.Nodes, n)
 	c.log.Info("node started", "index", i, "endpoint", c.Endpoint(i), "metrics", "http://"+metrics.Addr().String()+"/metrics", "node", id)
 	return nil
+}
+
+func (c *DevCluster) nameOf(id string) string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.names[id]
 }
 
 func (d *DevConfig) listen(addr string) (net.Listener, error) {

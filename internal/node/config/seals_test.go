@@ -29,8 +29,8 @@ func TestSealFollowsLinks(t *testing.T) {
 	if same, err := c.SealOnDataDisk(); err != nil || !same {
 		t.Errorf("one temporary directory: on the same disk %t, %v", same, err)
 	}
-	c.Data = "/proc/nonexistent"
+	c.Data = "/dev/nonexistent" // its own file system, also on macOS
 	if same, err := c.SealOnDataDisk(); err != nil || same {
-		t.Errorf("/proc: on the same disk %t, %v", same, err)
+		t.Errorf("/dev: on the same disk %t, %v", same, err)
 	}
 }

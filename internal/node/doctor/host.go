@@ -51,7 +51,7 @@ func (h Host) Fit(fix string) string {
 	case h.Runs == InPod:
 		return h.fitPod(fix)
 	case h.Runs == InDev && needsService.MatchString(fix):
-		return "kmsd dev --log-level info # stop it first, and repeat its other flags"
+		return "# none for kmsd dev, which loses its keys in a restart unless it has --data"
 	}
 	return strings.NewReplacer(
 		" "+DefaultConfig, " "+safetext.ShellWord(cmp.Or(h.Config, DefaultConfig)),

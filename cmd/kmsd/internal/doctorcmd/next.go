@@ -25,6 +25,17 @@ type Step struct {
 	explains func(doctor.Result) bool
 }
 
+// fitDev drops the repairs that would stop a node. All nodes of kmsd dev are in one process, which may hold the only copy of the keys.
+func (s *Step) fitDev() {
+	if s.ID == "resume" {
+		return
+	}
+	s.Notes = []string{"This cluster is kmsd dev, which cannot restart or repair single nodes. Restarting it starts them all, " +
+		"but deletes the keys unless it runs with --data."}
+	s.Actions = []doctor.Action{}
+	s.Then = ""
+}
+
 const runAgain = "Then run kmsd doctor again."
 
 // rules are in the order of urgency. Each returns nil if it does not apply.

@@ -65,6 +65,9 @@ func (r *Report) finish() {
 // conclude chooses the next step, and adapts this command's own fixes to the installation.
 func (r *Report) conclude(s *situation) {
 	r.Next = nextStep(s)
+	if r.Next != nil && s.self.host.Runs == doctor.InDev {
+		r.Next.fitDev()
+	}
 	for i := range r.Findings {
 		f := &r.Findings[i]
 		f.Symptom = r.Next != nil && f.Level != doctor.OK && r.Next.explains(f.Result)

@@ -32,7 +32,7 @@ type Dev struct {
 	Seed     string `placeholder:"FILE" help:"Create the users, roles, keys, aliases, secrets and parameters of this YAML file, with the same IDs and key material in every run. Those that exist are left unchanged."`
 	EnvFile  string `placeholder:"FILE" help:"Write the printed environment variables to this file when the cluster is ready."`
 	JSON     bool   `help:"Print the environment variables as a JSON object."`
-	LogLevel string `default:"error" enum:"debug,info,warn,error" help:"Minimum log level: debug, info, warn or error. info also shows the nodes' metrics addresses."`
+	LogLevel string `default:"error" enum:"debug,info,warn,error" help:"Minimum log level: debug, info, warn or error. warn also shows Raft's records, and info the nodes' metrics addresses."`
 
 	Expose          bool   `help:"Allow --listen and --kmip-listen to name an address other than loopback, as is needed in a container. The API is plain HTTP."`
 	TestCredentials bool   `help:"Use the public root credential kmsdtestaccesskey with the secret kmsdtestsecretkey, instead of a random one."`
@@ -133,7 +133,6 @@ func (d *Dev) Run(ctx context.Context, std *cli.Streams) error {
 
 // withCluster starts and fills the cluster, calls use unless ctx is canceled by then, and stops the cluster.
 func (d *Dev) withCluster(ctx context.Context, std *cli.Streams, use func(*node.DevCluster) error) error {
-	log := config.Log{Level: d.LogLevel}
 	cfg := &node.DevConfig{
 		Nodes: d.Nodes, Listen: d.Listen, Data: d.Data, Account: d.Account, KMIPListen: d.KMIPListen, KMIPNames: d.KMIPName,
 		AccessKeyID: d.AccessKeyID, SecretAccessKey: d.SecretAccessKey, DroppedLogLines: std.Queue.Dropped,
@@ -147,7 +146,7 @@ func (d *Dev) withCluster(ctx context.Context, std *cli.Streams, use func(*node.
 		return err
 	}
 	d.warnIfExposed(std)
-	c, err := node.StartDev(ctx, cfg, log.Logger(std.Err))
+	c, err := node.StartDev(ctx, cfg, d.logger(std))
 	if err != nil && ctx.Err() != nil {
 		return nil // interrupted before it was ready; StartDev has stopped the nodes
 	}
@@ -214,6 +213,9 @@ func (d *Dev) Announce(ctx context.Context, c *node.DevCluster, std *cli.Streams
 			values[name] = value
 		}
 		return std.JSON(values)
+	}
+	if std.OnTerminal() {
+		return d.greet(std, env)
 	}
 	_, err := fmt.Fprint(std.Out, env)
 	return err

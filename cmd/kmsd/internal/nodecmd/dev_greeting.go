@@ -1,0 +1,35 @@
+package nodecmd
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/text/safetext"
+)
+
+// greet prints the variables for a person, with what to do next.
+func (d *Dev) greet(std *cli.Streams, exports string) error {
+	ready := map[int]string{1: "One node is", 3: "Three nodes are", 5: "Five nodes are"}[d.Nodes] + " ready."
+	keys := "Ctrl-C stops the cluster and deletes its keys. To keep them, use --data DIR."
+	if d.Data != "" {
+		keys = "Ctrl-C stops the cluster. Its keys are kept in " + safetext.Line(d.Data) + "."
+	}
+	program, _ := os.Executable() // after an error, the line is left out
+	_, err := fmt.Fprintf(std.Out, "%s %s\n\nPaste this into a second terminal:\n\n%s%s\nThen create a key there: kmsd key create shop\n\n",
+		ready, keys, exports, pathLine(program))
+	return err
+}
+
+// builtByGoRun matches where the go command keeps a program: in its temporary directory, or in its cache.
+var builtByGoRun = regexp.MustCompile(`/(go-build\d+/b\d+/exe|[0-9a-f]{64}-d)/kmsd$`)
+
+// pathLine returns the line that puts a program of go run on the PATH, or "" for another.
+func pathLine(program string) string {
+	if !builtByGoRun.MatchString(program) {
+		return ""
+	}
+	return "export PATH=" + safetext.ShellWord(filepath.Dir(program)) + `:"$PATH"` + "\n"
+}
