@@ -73,7 +73,8 @@ func TestAppJobOutlastsItsTokenAndSession(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		made := s.app(0, "create ci --key shop --github o/r --branch main")
 		s.asJob(made, gitHubIssuer, "repo:o/r:ref:refs/heads/main", "", func() {
-			s.kmsd(0, "whoami", "assumed-role/ci/", "KMSD_GITHUB_AUDIENCE")
+			s.env["GITHUB_RUN_ID"] = "4711"
+			s.kmsd(0, "whoami", "assumed-role/ci/4711", "KMSD_GITHUB_AUDIENCE")
 			client := s.api()
 			mustWork(t, client.Call(t.Context(), "kms:DescribeKey", appInput{"KeyId": s.key}, nil))
 			time.Sleep(61 * time.Minute)

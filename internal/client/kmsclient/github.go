@@ -1,6 +1,7 @@
 package kmsclient
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -44,7 +45,7 @@ func (c *Client) gitHubCredentials() aws.CredentialsProvider {
 	unsigned := sts.New(sts.Options{Region: c.Region(), AppID: s.cfg.AppID})
 	client := assumeRoleWithWebIdentity{&roleSessions{endpoints: endpoints, client: c.api.Options().HTTPClient}, unsigned}
 	provider := stscreds.NewWebIdentityRoleProvider(client, role, gitHubJob{s.Options}, func(o *stscreds.WebIdentityRoleOptions) {
-		o.RoleSessionName = s.Getenv("AWS_ROLE_SESSION_NAME")
+		o.RoleSessionName = cmp.Or(s.Getenv("AWS_ROLE_SESSION_NAME"), s.Getenv("GITHUB_RUN_ID"))
 	})
 	return aws.NewCredentialsCache(provider, renewLate)
 }
