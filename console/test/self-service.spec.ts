@@ -1,11 +1,11 @@
 import type { Page } from '@playwright/test';
 import { expect, review, signIn, test, visit, type Account } from './harness';
 import type { Cluster } from './harness/cluster';
-import { button, createKey, openAction, rows, submit } from './keys';
+import { button, createKey, rows, submit } from './keys';
 
 async function member(cluster: Cluster, { admin }: Account, name: string, team: string) {
   const printed = await cluster.kmsd(admin, 'user', 'create', name, '--team', team, '--json');
-  const variables = JSON.parse(printed) as Record<string, string>;
+  const { variables } = JSON.parse(printed) as { variables: Record<string, string> };
   const keys = {
     accessKeyId: variables.AWS_ACCESS_KEY_ID ?? '',
     secretAccessKey: variables.AWS_SECRET_ACCESS_KEY ?? '',
@@ -62,9 +62,9 @@ test("a member creates, shares and deletes a key of their team's prefix", async 
   await expect(rows(page, 'Statements')).toHaveCount(2);
   await expect(page.getByRole('link', { name: 'Edit policy' })).toHaveCount(0);
 
-  await openAction(page, 'Disable');
+  await button(page, 'Disable').click();
   await review(page, 'member-key-disable');
-  await submit(page, 'Disable');
+  await submit(page, 'Disable key');
   await visit(page, '/keys');
   await expect(rows(page, 'Keys')).toHaveText([/pay\/orders.*Disabled/]);
   await expect(page.getByText('Not shown: 1 key that you may not see.')).toBeVisible();
