@@ -13,27 +13,28 @@ import (
 
 func TestAuditorCanRunTheManualsCommands(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
-		s.newSecret("staging/db", s.key)
-		s.all(0, "team create shop --key shop --read-secrets staging/", "app create billing --key shop", "key create idle")
-		s.as(s.kmsd(0, "user create bob --team shop"), func() {
+		s.newSecret("prod/pay/checkout/db", s.key)
+		s.all(0, "team create pay --key shop --read-secrets prod/pay/", "app create billing --key shop", "key create idle",
+			"key alias shop prod/pay/orders")
+		s.as(s.kmsd(0, "user create bob --team pay"), func() {
 			s.line(0, "x", "encrypt --key shop")
 			s.kmsd(3, "key disable shop --yes")
 		})
 		answers := map[string]string{
-			"kmsd key list":                                "alias/shop",
-			"kmsd key list --unused-since 90d":             "alias/idle",
-			"kmsd key list --rotation=false":               "alias/shop",
-			"kmsd key show shop":                           "bob",
-			"kmsd explain --who PutKeyPolicy shop":         ":root",
-			"kmsd secret list":                             "staging/db",
-			"kmsd explain --who GetSecretValue staging/db": "user/kmsd-user/bob",
-			"kmsd user list":                               `"lastUsed"`,
-			"kmsd app list":                                `"credentials"`,
-			"kmsd team list":                               "bob",
-			"kmsd team show shop":                          "secret:staging/",
-			"kmsd audit search --user bob":                 "GenerateDataKey",
-			"kmsd audit search --key shop --since -30d":    "CreateAlias",
-			"kmsd audit search --denied":                   "user/kmsd-user/bob",
+			"kmsd key list":                                          "alias/shop",
+			"kmsd key list --unused-since 90d":                       "alias/idle",
+			"kmsd key list --rotation=false":                         "alias/shop",
+			"kmsd key show prod/pay/orders":                          "bob",
+			"kmsd explain --who PutKeyPolicy prod/pay/orders":        ":root",
+			"kmsd secret list":                                       "prod/pay/checkout/db",
+			"kmsd explain --who GetSecretValue prod/pay/checkout/db": "user/kmsd-user/bob",
+			"kmsd user list":                                         `"lastUsed"`,
+			"kmsd app list":                                          `"credentials"`,
+			"kmsd team list":                                         "bob",
+			"kmsd team show pay":                                     "secret:prod/pay/",
+			"kmsd audit search --user bob":                           "GenerateDataKey",
+			"kmsd audit search --key prod/pay/orders --since -30d":   "CreateAlias",
+			"kmsd audit search --denied":                             "user/kmsd-user/bob",
 		}
 		table := manual.Section(t, manual.Team, "An auditor's questions")
 		s.as(s.kmsd(0, "user create eve --auditor"), func() {

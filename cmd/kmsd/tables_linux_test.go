@@ -75,7 +75,7 @@ func TestTerminalsGetNamesAndPipesGetARNs(t *testing.T) {
 		s.kmsd(0, "key disable e --yes", "SIGN_VERIFY")
 		s.kmsd(0, "key list", "KEY ID", "alias/shop", "SYMMETRIC_DEFAULT")
 		s.kmsd(0, "app show shop", s.key)
-		s.asUserDenied(`["kms:DescribeKey","kms:GetKeyLastUsage","kms:ListKeyRotations"]`, func() { s.onScreen("key list", `\nshop +\(denied\)\n`) })
+		s.asUserDenied(`["kms:DescribeKey","kms:GetKeyLastUsage","kms:ListKeyRotations"]`, func() { s.onScreen("key list", `^NAME .*\n$`) })
 		s.asUserDenied(`["kms:ListAliases"]`, func() { s.onScreen("app show shop", `Key +`+path.Base(s.key)) })
 	})
 }

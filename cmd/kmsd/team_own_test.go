@@ -167,6 +167,15 @@ func TestOwnRefusesAndReports(t *testing.T) {
 		s.do("iam:CreatePolicy", planted, nil)
 		s.kmsd(1, "team update pay --own planted/", "by other means")
 		s.wantAbsent(s.kmsd(0, "team show pay"), "planted")
+
+		s.kmsd(2, "team update pay --own prod/pay/ --remove-own prod/pay/", "the same prefix")
+		s.kmsd(0, "key alias shop test/shop")
+		s.kmsd(0, "key update shop --tag kmsd:prefix=prod/pay2/")
+		s.kmsd(0, "team update pay --own test/ --dry-run", "# may belong to another team: kmsd key update alias/test/shop")
+		edited := "arn:aws:iam::" + s.account + ":policy/kmsd-own/kmsd-own-" + testRegion + "-prod.pay"
+		s.do("iam:CreatePolicyVersion", appInput{"PolicyArn": edited, "PolicyDocument": s.allowing("*"), "SetAsDefault": true}, nil)
+		s.kmsd(0, "team show pay", "was edited by other means")
+		s.kmsd(0, "user create bob --team pay", "every right")
 	})
 }
 
@@ -196,6 +205,10 @@ func TestCommandsNameTheOwner(t *testing.T) {
 		s.line(0, "", "key update web/orders --remove-alias pay/orders", "prefix of team web")
 		s.line(0, "", "key show web/orders", "Owner +team pay\n.*prefix of team web")
 		s.line(0, "", "key update shop --tag kmsd:prefix=web/", "Owner: team web", "No name of the key shows")
+		s.all(0, "app create job --no-rights", "key share pay/imported --app job", "secret put db --key pay/imported"+s.valueFlag("v"))
+		s.line(0, "", "key update pay/imported --remove-tag kmsd:prefix", "Shares that stay +app job", "kmsd key unshare")
+		s.line(0, "", "key update pay/imported --tag kmsd:prefix=pya/", "no team, until one owns pya/")
+		s.line(0, "", "key update pay/imported --tag kmsd:prefix=pay/", "Owner: team pay", "Protects secrets +db")
 		s.line(0, "", "key alias pay/imported pay/old")
 		s.line(0, "", "key alias shop pay/imported --move --yes", "prefix of team pay, which does not own")
 	})

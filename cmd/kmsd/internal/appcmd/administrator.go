@@ -2,6 +2,7 @@ package appcmd
 
 import (
 	"context"
+	"errors"
 	"path"
 	"slices"
 	"strings"
@@ -60,8 +61,11 @@ func (s *session) routeToEveryRight(ctx context.Context, holder, arn string) (ro
 		return path.Base(adminPolicy)
 	}
 	for _, policy := range policies {
-		_, isPrefix := ownership.OfPolicy(policy)
-		isHarmless := isPrefix || policy == auditorPolicy || strings.Contains(policy, ":policy"+teams.path)
+		isHarmless := policy == auditorPolicy || strings.Contains(policy, ":policy"+teams.path)
+		if p, isPrefix := ownership.OfPolicy(policy); isPrefix {
+			_, err := s.findOwnPolicy(ctx, p)
+			isHarmless = !errors.Is(err, errEditedPrefix)
+		}
 		if !isHarmless && route == "" && err == nil {
 			route, err = s.allowedEscalation(ctx, holder, policy)
 		}

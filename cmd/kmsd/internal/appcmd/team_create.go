@@ -40,7 +40,7 @@ func (c *teamCreate) Run(ctx context.Context, std *cli.Streams) error {
 	if plan.signOn.admitsByEmail() {
 		s.note("Warning: %s", teamclaims.VerificationWarning)
 	}
-	c.reportGains(ctx, s)
+	c.reportGains(ctx, s, c.DryRun)
 	if c.DryRun {
 		return s.printPlan(plan)
 	}

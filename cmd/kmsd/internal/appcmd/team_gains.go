@@ -3,6 +3,7 @@ package appcmd
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"strings"
 
@@ -13,20 +14,24 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// maxListedKeys limits each list of keys that --own prints.
+// maxListedKeys limits each list of keys that --own prints, except in a dry run.
 const maxListedKeys = 20
 
 // reportGains says what already exists under the prefixes of --own.
-func (f *OwnFlag) reportGains(ctx context.Context, s *session) {
+func (f *OwnFlag) reportGains(ctx context.Context, s *session, dryRun bool) {
+	limit := maxListedKeys
+	if dryRun {
+		limit = math.MaxInt
+	}
 	for _, name := range sortedSet(f.Own) {
 		p := ownership.Prefix{Name: name, Region: s.Region()}
-		if err := cmp.Or(s.reportKeys(ctx, p), s.reportValues(ctx, p)); err != nil {
+		if err := cmp.Or(s.reportKeys(ctx, p, limit), s.reportValues(ctx, p)); err != nil {
 			s.note("Warning: could not list all that the team gets with %s: %s", name, firstLine(err))
 		}
 	}
 }
 
-func (s *session) reportKeys(ctx context.Context, p ownership.Prefix) error {
+func (s *session) reportKeys(ctx context.Context, p ownership.Prefix, limit int) error {
 	isOwned := func(k admin.InventoryKey) bool {
 		return slices.ContainsFunc(k.Tags, func(t admin.InventoryTag) bool { return ownership.IsTag(t.Key) && p.Covers(p.Region, t.Value) })
 	}
@@ -39,17 +44,22 @@ func (s *session) reportKeys(ctx context.Context, p ownership.Prefix) error {
 	if err != nil {
 		return err
 	}
-	s.noteList("With "+p.Name+", the team gets these keys:", gained)
+	s.noteList("With "+p.Name+", the team gets these keys:", gained, limit)
 	if unreadable {
 		s.note("It may get more, because you may not read the tags of every key.")
 	}
 	_, err = s.eachKey(ctx, admin.ListKeyInventoryRequest{Search: new("alias/" + p.Name)}, func(k admin.InventoryKey) {
 		i := slices.IndexFunc(k.Aliases, func(alias string) bool { return strings.HasPrefix(alias, "alias/"+p.Name) })
-		if i >= 0 && !isOwned(k) {
-			left = append(left, cli.HandOverCommand(k.Aliases[i], k.Aliases[i])+s.target)
+		if i < 0 || isOwned(k) {
+			return
 		}
+		line := cli.HandOverCommand(k.Aliases[i], k.Aliases[i]) + s.target
+		if slices.ContainsFunc(k.Tags, func(t admin.InventoryTag) bool { return ownership.IsTag(t.Key) }) {
+			line = "# may belong to another team: " + line
+		}
+		left = append(left, line)
 	})
-	s.noteList("These keys have a name under "+p.Name+", but the team does not get them. To hand one over, run:", left)
+	s.noteList("These keys have a name under "+p.Name+", but the team does not get them. To hand one over, run:", left, limit)
 	return err
 }
 
@@ -70,16 +80,17 @@ func (s *session) eachKey(ctx context.Context, in admin.ListKeyInventoryRequest,
 	return unreadable, nil
 }
 
-func (s *session) noteList(title string, lines []string) {
+func (s *session) noteList(title string, lines []string, limit int) {
 	if len(lines) == 0 {
 		return
 	}
 	s.note("%s", title)
-	for _, line := range sortedSet(lines)[:min(len(sortedSet(lines)), maxListedKeys)] {
+	lines = sortedSet(lines)
+	for _, line := range lines[:min(len(lines), limit)] {
 		s.note("  %s", line)
 	}
-	if len(lines) > maxListedKeys {
-		s.note("  and %d more", len(lines)-maxListedKeys)
+	if len(lines) > limit {
+		s.note("  and %d more, which --dry-run lists", len(lines)-limit)
 	}
 }
 

@@ -80,6 +80,8 @@ func (s *session) checkUnowned(ctx context.Context, team string, p ownership.Pre
 	return nil
 }
 
+var errEditedPrefix = errors.New("was made or edited by other means")
+
 // findOwnPolicy reports whether a prefix's policy exists. It refuses another text, which could give any right.
 func (s *session) findOwnPolicy(ctx context.Context, p ownership.Prefix) (exists bool, err error) {
 	arn := p.PolicyARN(s.account)
@@ -88,7 +90,7 @@ func (s *session) findOwnPolicy(ctx context.Context, p ownership.Prefix) (exists
 	case missing(err):
 		return false, nil
 	case err == nil && !ownPolicy(s.account, p).equals(text):
-		err = fmt.Errorf("--own %s: the policy %s was made or edited by other means: delete it first", p.Name, arn)
+		err = fmt.Errorf("--own %s: the policy %s %w: delete it first", p.Name, arn, errEditedPrefix)
 	}
 	return err == nil, err
 }

@@ -2,6 +2,7 @@ package appcmd
 
 import (
 	"context"
+	"errors"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
@@ -88,6 +89,11 @@ func (a *identity) showTeam(ctx context.Context, asJSON bool) error {
 	r := c.storedRights(ctx, p)
 	c.keyRemovals(ctx, r)
 	c.groups(ctx)
+	for _, owned := range prefixes(p.others()) {
+		if _, err := a.findOwnPolicy(ctx, owned); errors.Is(err, errEditedPrefix) {
+			c.warn("the policy %s was edited by other means, so the team may have other rights than owning %s gives", owned.PolicyName(), owned.Name)
+		}
+	}
 	if asJSON {
 		return a.std.JSON(teamDetails{s, r, prefixes(p.others()), withoutPrefixes(p.others()), additions, c.warnings})
 	}

@@ -35,6 +35,9 @@ func (c *teamUpdate) Run(ctx context.Context, std *cli.Streams) error {
 	if c.keepsRightsAndGroups() && !c.RequireVerifiedEmail {
 		return cli.Usagef("name a change, such as --group NAME or --remove-secret PREFIX/")
 	}
+	if len(without(c.Own, c.RemoveOwn)) < len(c.Own) {
+		return cli.Usagef("--own and --remove-own name the same prefix")
+	}
 	a, err := teams.open(ctx, std, &c.Remote, c.Name)
 	if err != nil {
 		return err
@@ -43,7 +46,7 @@ func (c *teamUpdate) Run(ctx context.Context, std *cli.Streams) error {
 		return c.update(ctx, a)
 	}
 	show := func() error {
-		c.reportGains(ctx, a.session) // it could outlast the lock
+		c.reportGains(ctx, a.session, false) // it could outlast the lock
 		return a.showTeam(ctx, c.JSON)
 	}
 	return a.updateAndShow(ctx, func(ctx context.Context) error { return c.update(ctx, a) }, show)
@@ -80,7 +83,7 @@ func (c *teamUpdate) update(ctx context.Context, a *identity) error {
 	}
 	a.warnOfOwned(prefixes(plan.managed), &c.RemovalFlags)
 	if c.DryRun {
-		c.reportGains(ctx, a.session)
+		c.reportGains(ctx, a.session, true)
 		return a.printPlan(plan)
 	}
 	detached := withoutPrefixes(without(p.others(), plan.managed))

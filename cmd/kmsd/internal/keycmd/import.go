@@ -7,6 +7,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -36,6 +37,9 @@ func (c *importCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return cli.Usagef("%s: %w", c.File, err)
 	}
 	defer clear(material)
+	if err := c.confirmOwner(ctx, std, client); err != nil {
+		return err
+	}
 	k, isNew, err := c.ensure(ctx, client, "EXTERNAL")
 	if err != nil {
 		return err
@@ -64,6 +68,15 @@ func (c *importCmd) Run(ctx context.Context, std *cli.Streams) error {
 	return c.report(ctx, std, k, "Imported %s: %s")
 }
 
+// confirmOwner asks on a terminal before a team gets the material, which usually protects existing data.
+func (c *importCmd) confirmOwner(ctx context.Context, std *cli.Streams, client *kmsclient.Client) error {
+	o := (&key{client: client}).findOwner(ctx, c.tags(), nil)
+	if o == nil || len(o.Owners) == 0 || !std.Attended() {
+		return nil
+	}
+	return c.Ask(std, safetext.Line("The members of "+o.String()+" can use your material under this name."))
+}
+
 // reportState reads an existing key again, because one that was rotated works only when it has all its materials.
 func (c *importCmd) reportState(ctx context.Context, std *cli.Streams, k *key) error {
 	k, err := describe(ctx, k.client, k.ARN)
@@ -71,6 +84,7 @@ func (c *importCmd) reportState(ctx context.Context, std *cli.Streams, k *key) e
 		return partlyDone("imported the material", err)
 	}
 	if k.State == "PendingImport" {
+		defer c.announceOwner(ctx, std, k)
 		return c.Report(std, k.metadata, "Imported %s: %s\nIts state is still PendingImport. To use it, import its other materials too.", c.alias(), k.ARN)
 	}
 	return c.report(ctx, std, k, "Imported %s: %s")

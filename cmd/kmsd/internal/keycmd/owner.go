@@ -121,6 +121,28 @@ func (o *owner) announce(std *cli.Streams) {
 	o.warn(std)
 }
 
+// reportNewOwner follows a change of the tag. It also names what came with the key.
+func (k *key) reportNewOwner(ctx context.Context, std *cli.Streams) {
+	o := k.readOwner(ctx)
+	o.announce(std)
+	t := k.newTable(std.ErrOnTerminal())
+	if o.String() != "" {
+		d := &details{key: k}
+		d.findAliases(ctx)
+		d.findValues(ctx)
+		t.addIfAny("Protects secrets", d.Secrets.partialList)
+		t.addIfAny("Protects parameters", d.Parameters.partialList)
+		t.addIfAny("Protects KMIP objects", d.Objects.partialList)
+	} else if o != nil && o.Tag != "" {
+		t.add("Owner", "no team, until one owns "+o.Tag)
+	}
+	if shares := k.shares(ctx); shares.mayHaveItems() {
+		t.addLines("Shares that stay", texts(shares.Items), len(shares.Items), shares.gap)
+		t.add("", "to end one, run kmsd key unshare")
+	}
+	_ = std.ErrTable(t.finish()...) // the change is made
+}
+
 // warn says where the key's names and its tag disagree. o may be nil.
 func (o *owner) warn(std *cli.Streams) {
 	if o == nil {

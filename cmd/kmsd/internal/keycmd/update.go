@@ -58,8 +58,8 @@ func (c *updateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if c.Description != nil {
 		k.Description = *c.Description
 	}
-	if c.handsOver() {
-		k.readOwner(ctx).announce(std)
+	if c.handsOver() || slices.ContainsFunc(c.RemoveTag, ownership.IsTag) {
+		k.reportNewOwner(ctx, std)
 	} else if len(removals) > 0 {
 		k.readOwner(ctx).warn(std)
 	}
