@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -96,6 +97,12 @@ func TestAppEnvFileIsCheckedFirst(t *testing.T) {
 		refused(dir+"/link", "a link")
 		s.saveEnvFile(dir+"/wide", "\xff\xfeA\x00=\x00")
 		refused(dir+"/wide", "UTF-16")
+		for text, cause := range map[string]string{
+			"-----BEGIN CERTIFICATE-----\nabc=\n": "NAME=value", "# c\n{\"a\": 1}": "NAME=value", "a: b\n": "NAME=value", "A=b\\\n": "backslash",
+		} {
+			s.saveEnvFile(dir+"/other", text)
+			refused(dir+"/other", cause)
+		}
 		mustWork(t, os.Link(path, dir+"/second"))
 		refused(dir+"/second", "a link")
 		refused(dir+"/absent/new", "no such file")
@@ -153,6 +160,25 @@ func TestAppEnvFileKeepsOtherLines(t *testing.T) {
 		s.app(0, "rotate shop --env-file "+path)
 		if saved := savedIn(path); !s.works(saved) || !strings.Contains(saved.out, "\nPASSWORD=hunter2\n") {
 			t.Errorf("a file without an endpoint became %q", saved.out)
+		}
+	})
+}
+
+func TestAppEnvFileWarnsOfKeptLines(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		path := filepath.Join(t.TempDir(), "shop.env")
+		for i, c := range []struct{ old, warning, line string }{
+			{"export DB=1\n", "", "\nexport AWS_ACCESS_KEY_ID=AKIA"},
+			{"AWS_ENDPOINT_URL= # fill in\n", "", "\nAWS_CA_BUNDLE=/"},
+			{"AWS_ENDPOINT_URL=https://objects\n", "keeps its AWS_ENDPOINT_URL,", "=https://objects\n"},
+			{"AWS_ENDPOINT_URL_SSM=https://lb\n", "nor AWS_ENDPOINT_URL_KMS, so those calls go to AWS", "=https://lb\n"},
+			{"AWS_REGION=ap-south-1\n", "keeps its AWS_REGION", "\nAWS_DEFAULT_REGION=ap-south-1\n"},
+		} {
+			s.saveEnvFile(path, c.old)
+			got := s.app(0, fmt.Sprintf("create app%d --no-rights --env-file %s", i, path), c.warning)
+			if saved := savedIn(path).out; !strings.Contains(saved, c.line) || strings.Contains(got.err, "Warning") != (c.warning != "") {
+				t.Errorf("%q became %q, with %q", c.old, saved, got.err)
+			}
 		}
 	})
 }

@@ -44,7 +44,7 @@ export function Variables({ plan, output }: { plan: Plan; output: Xml }) {
 
 export function Created({ plan, output }: { plan: Plan; output: Xml }) {
   const advice =
-    'Set these variables for the application. If the cluster uses its own CA, also set AWS_CA_BUNDLE to a file with the output of kmsd ca.';
+    'Set these variables for the application. If the cluster uses its own CA, also set AWS_CA_BUNDLE (for Node.js, NODE_EXTRA_CA_CERTS) to a file with the output of kmsd ca.';
   return (
     <Container header={<Header description={advice}>{plan.name} is created</Header>}>
       <SpaceBetween size="m">

@@ -158,6 +158,9 @@ func (f *envFile) write(s *session, credential, connection map[string]string) er
 		return err
 	}
 	s.note("Wrote the variables to %s.", f.path)
+	for _, warning := range f.warnings(connection) {
+		s.note("Warning: %s.", warning)
+	}
 	if f.wasPublic {
 		s.note("Removed the access that all other users had to it. If the application is one of them, give it the file's owner or group.")
 	}

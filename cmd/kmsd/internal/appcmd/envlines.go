@@ -25,6 +25,11 @@ const (
 // tokenSources say where a role's token comes from.
 var tokenSources = []string{"AWS_WEB_IDENTITY_TOKEN_FILE", kmsclient.GitHubAudienceVariable}
 
+var (
+	serviceEndpoints = []string{endpointURL + "_KMS", endpointURL + "_SECRETS_MANAGER", endpointURL + "_SSM"}
+	regionVariables  = []string{"AWS_REGION", "AWS_DEFAULT_REGION"}
+)
+
 var credentialVariables = append([]string{accessKeyID, secretAccessKey, sessionToken, "AWS_ROLE_ARN"}, tokenSources...)
 
 var (
@@ -33,6 +38,8 @@ var (
 	// laterCredential matches a credential after the start of a line, as in "export A=1 AWS_ACCESS_KEY_ID=…".
 	laterCredential = regexp.MustCompile(`[\s;](` + strings.Join(credentialVariables, "|") + `)=`)
 	oneWord         = regexp.MustCompile(`^("[^"]*"|'[^']*'|[^\s;'"]*)$`)
+	// otherFormat matches the start of PEM, JSON, a profile, XML or YAML, after any comments.
+	otherFormat = regexp.MustCompile(`^\x{feff}?(\s*#.*\n)*\s*(---|[{\[<]|[\w.-]+:)`)
 	// needsQuotes matches a value that systemd or Compose would change. Quotes are no remedy, because kubectl keeps them.
 	needsQuotes = regexp.MustCompile(`[\\$\pC\x{fffd}]|^['"\pZ]|\pZ$| #`)
 )
@@ -44,6 +51,12 @@ type envLines []string
 func parseEnvLines(text string) (envLines, error) {
 	if strings.Contains(text, "\x00") {
 		return nil, errors.New("it is binary or UTF-16, and an env file must be UTF-8")
+	}
+	if otherFormat.MatchString(text) {
+		return nil, errors.New("it is not a file of NAME=value lines")
+	}
+	if strings.HasSuffix(strings.TrimRight(text, "\r\n"), `\`) {
+		return nil, errors.New("its last line ends in a backslash, which would join it to a new one")
 	}
 	lines := slices.Collect(strings.Lines(text))
 	seen := map[string]bool{}
@@ -78,7 +91,7 @@ func (l envLines) find(name string) (int, []string) {
 }
 
 func (l envLines) value(name string) string {
-	if _, parts := l.find(name); parts != nil {
+	if _, parts := l.find(name); parts != nil && !strings.HasPrefix(parts[4], "#") {
 		return strings.Trim(parts[4], `'"`)
 	}
 	return ""
@@ -94,9 +107,28 @@ func (l envLines) checkNoRole() error {
 	return nil
 }
 
+func (l envLines) has(name string) bool { return l.value(name) != "" }
+
 func (l envLines) hasEndpoint() bool {
-	names := []string{endpointURL, endpointURL + "_KMS", endpointURL + "_SECRETS_MANAGER", endpointURL + "_SSM"}
-	return slices.ContainsFunc(names, func(name string) bool { return l.value(name) != "" })
+	return l.has(endpointURL) || slices.ContainsFunc(serviceEndpoints, l.has)
+}
+
+// warnings name the kept lines that may lead an application elsewhere. A file that already has a credential was
+// checked when it got that one.
+func (l envLines) warnings(connection map[string]string) (list []string) {
+	if slices.ContainsFunc(credentialVariables, l.has) {
+		return nil
+	}
+	for _, name := range slices.Concat([]string{endpointURL}, serviceEndpoints, regionVariables) {
+		own := cmp.Or(connection[name], connection[endpointURL])
+		switch {
+		case l.has(name) && l.value(name) != own:
+			list = append(list, fmt.Sprintf("the file keeps its %s, which is not %s", name, own))
+		case !l.has(name) && slices.Contains(serviceEndpoints, name) && l.hasEndpoint() && !l.has(endpointURL):
+			list = append(list, fmt.Sprintf("the file has neither %s nor %s, so those calls go to AWS", endpointURL, name))
+		}
+	}
+	return list
 }
 
 // with returns the text with a new credential. A file without an endpoint also gets what it lacks of the
@@ -112,6 +144,11 @@ func (l envLines) with(credential, connection map[string]string) (string, error)
 	for name, value := range connection {
 		if l.value(name) == "" && !hasEndpoint {
 			changes[name] = value
+		}
+	}
+	for i, name := range regionVariables {
+		if changes[name] != "" { // SDKs differ in which one they read
+			changes[name] = cmp.Or(l.value(regionVariables[1-i]), changes[name])
 		}
 	}
 	if connection[stsEndpoint] != "" && l.value(stsEndpoint) == "" {
@@ -138,7 +175,11 @@ func (l envLines) set(name, value string) envLines {
 	if len(l) > 0 && strings.HasSuffix(l[0], "\r\n") {
 		end = "\r\n"
 	}
-	if _, parts := l.find(accessKeyID); parts != nil && strings.Contains(parts[1], "export") {
+	isExported := func(line string) bool {
+		parts := assignment.FindStringSubmatch(line)
+		return parts != nil && strings.Contains(parts[1], "export")
+	}
+	if slices.ContainsFunc(l, isExported) {
 		start = "export "
 	}
 	if last := len(l) - 1; last >= 0 && !strings.HasSuffix(l[last], "\n") {
