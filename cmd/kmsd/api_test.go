@@ -31,6 +31,8 @@ func TestAPISendsOneCall(t *testing.T) {
 		for _, request := range []string{`{SecretString:hunter2}`, `"hunter2"`, `{"a":"hunter2"} {}`, "null", "{\"a\":\"hunter2\xff\"}"} {
 			s.wantAbsent(s.line(2, request, "api CreateSecret", "the request"), "hunter2")
 		}
+		s.wantAbsent(s.line(2, "", `api {"SecretString":"hunter2"}`, "is no operation"), "hunter2")
+		s.wantAbsent(s.line(2, "", `api CreateSecret {"Name":"a", "SecretString":"hunter2"}`, "single quotes"), "hunter2")
 		s.as(s.app(0, "create job --no-rights"), func() { s.line(3, "", "api ListKeys", "no permission") })
 		delete(s.env, "AWS_ENDPOINT_URL")
 		s.line(2, "", "api ListKeys", "endpoint")

@@ -61,7 +61,7 @@ type commandTree struct {
 	Verify           keycmd.Verify              `cmd:"" help:"Verify a file's signature, also offline. The exit code is 0 only if it is valid." example:"kmsd verify --key release --signature app.sig app.tar"`
 	SSHAgent         keycmd.SSHAgent            `cmd:"" name:"ssh-agent" help:"Serve signing keys to OpenSSH and git, for logins, signed commits and an SSH CA. The private keys stay in the cluster." example:"kmsd ssh-agent --key ssh --socket ~/.ssh/kmsd.sock"`
 	CSR              keycmd.CSR                 `cmd:"" name:"csr" help:"Print an X.509 certificate signing request for a signing key." example:"kmsd csr --key release --subject /O=Example/CN=Releases >release.csr"`
-	API              clientcmd.API              `cmd:"" name:"api" help:"Send one signed call to KMS, Secrets Manager or Parameter Store, and print the response as JSON. It never calls AWS." example:"kmsd api GenerateRandom '{\"NumberOfBytes\":16}'"`
+	API              clientcmd.API              `cmd:"" name:"api" help:"Send one signed call to KMS, Secrets Manager or Parameter Store, and print the response as JSON. It never falls back to AWS." example:"kmsd api GenerateRandom '{\"NumberOfBytes\":16}'"`
 	Migrate          migratecmd.Migrate         `cmd:"" help:"Copy secrets and parameters from AWS or Vault."`
 	App              appcmd.App                 `cmd:"" help:"Give applications access to keys, secrets and parameters."`
 	SSO              admincmd.SSO               `cmd:"" name:"sso" help:"Set up, show and remove single sign-on."`

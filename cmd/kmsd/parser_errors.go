@@ -41,6 +41,8 @@ func describeParseError(err error) error {
 			problem = flag + " missing or invalid value"
 		}
 		return fmt.Errorf("%s\nThe value to store comes from standard input, a file or a prompt, never from an argument. See %s", problem, help)
+	case node.Path() == "api" && strings.HasPrefix(text, "unexpected argument"):
+		return errors.New("unexpected argument: pass the request as one argument in single quotes, or on standard input")
 	case len(node.Children) == 0:
 		return describeInvalidValue(node, err)
 	}

@@ -199,7 +199,7 @@ func (t Target) Check() error {
 	}
 	if len(t.Endpoints) == 0 {
 		return errors.New("no endpoint is set\nRun kmsd login URL, pass --endpoint, or set AWS_ENDPOINT_URL.\n" +
-			"To try kmsd, paste the export line from: kmsd dev")
+			"To try kmsd, paste the lines that this prints: kmsd dev")
 	}
 	for _, e := range append([]ServiceEndpoint{{URL: t.Endpoints[0], From: t.EndpointsFrom}}, t.Services...) {
 		if err := CheckEndpoint(e.URL); err != nil {

@@ -298,7 +298,7 @@ func (c *auditSearchCmd) print(std *cli.Streams, next pager) (printed int, err e
 	}
 	out := newRecordPrinter(std, c.JSON)
 	out.warn = c.sessionNameWarning(std.Err)
-	out.hidesLookups = c.Operation == ""
+	out.hidesLookups = cmp.Or(c.Operation, c.Principal, c.User, c.Subject, c.Email) == ""
 	var missing []admin.MissingRecords
 	more := true
 	for more && printed-out.hidden < limit && (c.Limit <= 0 || out.hidden < maxHidden) {

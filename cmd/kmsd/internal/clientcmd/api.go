@@ -24,7 +24,7 @@ const maxAPIRequest = 1 << 20
 // API is "kmsd api".
 type API struct {
 	Operation string  `arg:"" help:"An operation of KMS, Secrets Manager or Parameter Store, such as GenerateRandom. A name that several have needs its service, as in kms:TagResource."`
-	Request   *string `arg:"" optional:"" name:"json" help:"The request, with binary members in base64. Default: standard input, unless that is a terminal. Use it for secrets, because other users can see arguments."`
+	Request   *string `arg:"" optional:"" name:"json" help:"The request, with binary members in base64. Default: standard input, unless that is a terminal; '{}' is an empty request. Use standard input for secrets, because other users can see arguments."`
 	target.Remote
 }
 
@@ -57,7 +57,8 @@ func (c *API) Run(ctx context.Context, std *cli.Streams) error {
 	return std.JSON(out)
 }
 
-// findAction also accepts the AWS CLI's spelling, such as generate-random.
+// findAction also accepts the AWS CLI's spelling, such as generate-random. Its errors do not quote the text,
+// which is the request if the operation was left out.
 func findAction(text string) (string, error) {
 	wanted := strings.ReplaceAll(text, "-", "")
 	var found []string
@@ -74,7 +75,7 @@ func findAction(text string) (string, error) {
 	slices.Sort(found)
 	switch len(found) {
 	case 0:
-		return "", cli.Usagef("%.64q is no operation of KMS, Secrets Manager or Parameter Store: write it as AWS's API reference does, such as GenerateRandom", text)
+		return "", cli.Usagef("the first argument is no operation of KMS, Secrets Manager or Parameter Store: write it as AWS's API reference does, such as GenerateRandom")
 	case 1:
 		return found[0], nil
 	}

@@ -18,6 +18,8 @@ var (
 	asciiText  = regexp.MustCompile(`^[[:print:]\s]*$`)
 	utf8Text   = regexp.MustCompile(`^[^\x00-\x08\x0e-\x1f\x{fffd}]*$`)
 	finalSpace = regexp.MustCompile(`[\s\v\pZ\p{Cf}]$`)
+	hmacJWK    = regexp.MustCompile(`"alg"\s*:\s*"HS\d+"`)
+	anyJWK     = regexp.MustCompile(`"kty"\s*:`)
 )
 
 // material returns the file's key as KMS takes it, and sets the type.
@@ -45,6 +47,9 @@ func (c *importCmd) material(std *cli.Streams, data []byte) ([]byte, error) {
 func aesKey(data []byte) ([]byte, error) {
 	if len(data) == kmscrypto.MaterialSize && asciiText.Match(data) {
 		return nil, errors.New("these 32 bytes are text: an AES-256 key has 64 hexadecimal digits, or 44 characters in base64")
+	}
+	if hmacJWK.MatchString(textfile.Decode(data)) {
+		return nil, errors.New("it is a JWK of an HMAC key: decode its member k from base64url, and import those bytes with --type hmac")
 	}
 	err := fmt.Errorf("its %d bytes are neither an AES-256 key nor a private key: see kmsd key import --help", len(data))
 	for _, key := range keyfile.Decodings(data, "Plaintext|key|k") {
@@ -74,6 +79,9 @@ func (c *importCmd) hmacKey(std *cli.Streams, data []byte) ([]byte, error) {
 		return nil, errors.New("it is too long with its final newline or byte-order mark: pass --trim-newline")
 	case !isMaterial(c.spec(), data):
 		return nil, fmt.Errorf("its %d bytes are no key of type %s, which has at least as many bytes as its hash and at most 128", len(data), c.spec())
+	case isText && anyJWK.MatchString(text):
+		fmt.Fprintln(std.Err, "kmsd: warning: the file looks like a JWK, but its whole text becomes the HMAC key. "+
+			"To use the key in it, decode its member k from base64url, and import those bytes under a new name.")
 	case isText && finalSpace.MatchString(text):
 		fmt.Fprintln(std.Err, "kmsd: warning: the file is text, and its final white space becomes part of the HMAC key. "+
 			"If your application uses only the visible text, remove the white space, and import it under a new name with --trim-newline.")

@@ -35,7 +35,9 @@ func (c *Login) report(ctx context.Context, std *cli.Streams, principal string) 
 	users := c.whoUsesProfile(ctx, std)
 	if std.OnTerminal() && users == dailyCommands && len(set) == 0 {
 		fmt.Fprintln(std.Err, "kmsd is ready to use. AWS's own tools call Amazon unless you also run:")
-		return std.Printf("export AWS_PROFILE=%s %s\n", c.Profile, c.sdkVariables(std))
+		err := std.Printf("export AWS_PROFILE=%s %s\n", c.Profile, c.sdkVariables(std))
+		fmt.Fprintln(std.Err, oldClientsNotice)
+		return err
 	}
 	fmt.Fprintln(std.Err, users)
 	fmt.Fprintln(std.Err, "To select it for all commands, and to keep AWS's tools and SDKs from calling Amazon, run:")
