@@ -18,7 +18,7 @@ export function prefixTagOf(tags: Tag[] = []): string {
 
 function withoutTeams(tag: string, names: string[]): Ownership {
   if (!tag) return {};
-  const owner = `The team that owns ${tag}, if any`;
+  const owner = `The team that owns ${tag}`;
   const other = names.find((name) => !directoryOf(name).startsWith(tag) && !tag.startsWith(directoryOf(name)));
   if (!other) return { owner };
   const text = `The name ${other} is not under ${tag}, which decides the owner.`;

@@ -76,7 +76,7 @@ export function TypeStep({ plan, change }: StepProps) {
   );
 }
 
-const memberAdvice = 'Begin with a prefix that your team owns, as in pay/orders.';
+const memberAdvice = 'Begin with a prefix that your team owns in this Region.';
 
 export function NameStep({ plan, change, aliasError }: StepProps & { aliasError?: string }) {
   const may = useMayOnNew(['kms:CreateAlias', 'kms:TagResource']);

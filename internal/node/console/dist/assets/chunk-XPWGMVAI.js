@@ -1,1 +1,0 @@
-var n=t=>`/kmsd-${t}/`;function o(t,e){return{Path:n(t),Tags:[{Key:`kmsd:${t}`,Value:e}]}}function s(t,e,a){let r=`kmsd-${t}-${e.toLowerCase()}`;return{PolicyName:r,PolicyArn:`arn:aws:iam::${a}:policy${n(t)}${r}`}}var i=t=>`team-${t}`,m=t=>t.replace(/^team-/,"");export{n as a,o as b,s as c,i as d,m as e};
