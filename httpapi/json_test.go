@@ -165,7 +165,9 @@ func TestHandwrittenRequestsGetAdvice(t *testing.T) {
 		if got.status != "HTTP/1.1 "+c.status || !strings.Contains(got.body, "UnknownOperationException") || !strings.Contains(got.body, c.advice) {
 			t.Errorf("%v: got %s %s", c, got.status, got.body)
 		}
-		checkHeader(t, got, map[string]string{"x-amzn-ErrorType": "UnknownOperationException"})
+		if code := got.header["x-amzn-ErrorType"]; code != "UnknownOperationException" {
+			t.Errorf("%v: got the error code %q", c, code)
+		}
 	}
 	checkUntouched(t, f)
 }
@@ -258,7 +260,7 @@ func TestContentTypes(t *testing.T) {
 			if got.status != want || got.header["Content-Type"] != "application/x-amz-json-1.1" {
 				t.Errorf("got %s, Content-Type %q; want %s and awsJson 1.1", got.status, got.header["Content-Type"], want)
 			}
-			if !ok && got.body != unknownOperation {
+			if !ok && !strings.HasPrefix(got.body, `{"__type":"UnknownOperationException","message":"The Content-Type must be`) {
 				t.Errorf("got %s", got.body)
 			}
 		})

@@ -20,7 +20,7 @@ func TestEachBatchOfKeysCountsOnce(t *testing.T) {
 		})
 	}
 	var notes strings.Builder
-	if err := printKeyNotes(&notes, all); err != nil || all.Total != 4 || all.Examined != 30 ||
+	if err := printKeyNotes(&notes, all, false); err != nil || all.Total != 4 || all.Examined != 30 ||
 		!strings.HasPrefix(notes.String(), "kms:DescribeKey is denied on 6 keys") || !strings.Contains(notes.String(), "batches") {
 		t.Errorf("got %+v with the notes %q, %v", all, notes.String(), err)
 	}
