@@ -91,12 +91,17 @@ func (d *Denial) Remedy() string {
 	switch {
 	case d.isOfExplain():
 		return "Ask an administrator of your account to run this command."
-	case !isPerson || d.Explicit:
+	case !isPerson || d.Explicit || d.ByKey:
 	case d.Action == "kms:ListKeys":
 		return "An administrator can allow that with: kmsd team update TEAM --list-keys"
 	case d.Action == "kms:CreateKey":
-		return "Members can create, but not import, keys under their team's prefix, such as pay/orders. " +
+		return "Members can create, but not import, keys whose names begin with a prefix that their team owns in this Region. " +
 			"An administrator gives a team one with: kmsd team update TEAM --own PREFIX/"
+	case d.Action == "kms:PutKeyPolicy":
+		return "Members can share their team's keys with applications. For anything else, ask an administrator."
+	case slices.Contains([]string{"secretsmanager:CreateSecret", "secretsmanager:PutSecretValue", "ssm:PutParameter"}, d.Action):
+		return "Members can store values whose names begin with one of their team's prefixes. " +
+			"An administrator sees those with: kmsd team show TEAM"
 	}
 	return ""
 }

@@ -87,7 +87,7 @@ func (o *owner) String() string {
 	case o == nil || o.Tag == "":
 		return ""
 	case o.failure != "":
-		return "the team that owns " + o.Tag + ", if any"
+		return "the team that owns " + o.Tag
 	}
 	return strings.Join(o.Owners, ", ")
 }

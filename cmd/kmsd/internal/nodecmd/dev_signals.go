@@ -85,7 +85,7 @@ func stopNodesOnSignal(ctx context.Context, c *node.DevCluster, std *cli.Streams
 		if err := c.StopFirst(ctx); err != nil {
 			return err
 		}
-		fmt.Fprintf(std.Err, "Stopped the node at %s.\n", endpoint)
+		fmt.Fprintf(std.Err, "Stopped the node at %s. To use another one, run:\n  export AWS_ENDPOINT_URL=%s\n", endpoint, c.Endpoint(0))
 	}
 	return c.Wait(ctx)
 }
