@@ -27,6 +27,7 @@ func (s *appSite) saveEnvFile(path, text string) {
 }
 
 func TestAppEnvFile(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		dir := t.TempDir()
 		path := filepath.Join(dir, "shop.env")
@@ -184,21 +185,22 @@ func TestAppEnvFileWarnsOfKeptLines(t *testing.T) {
 }
 
 func TestAppEnvFileKeepsItsOwner(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("only root can give a file away")
-	}
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		dir := t.TempDir()
 		path := filepath.Join(dir, "shop.env")
 		s.saveEnvFile(path, "")
-		mustWork(t, errors.Join(os.Chown(path, 1234, 5678), os.Chmod(dir, 0o777)))
-		s.app(2, "create shop --key shop --env-file "+path, "anyone could have put it")
-		s.wantNoIdentities()
+		uid, gid := os.Geteuid(), os.Getegid()
+		if uid == 0 { // only root can give a file away
+			uid, gid = 1234, 5678
+			mustWork(t, errors.Join(os.Chown(path, uid, gid), os.Chmod(dir, 0o777)))
+			s.app(2, "create shop --key shop --env-file "+path, "anyone could have put it")
+			s.wantNoIdentities()
+		}
 		mustWork(t, os.Chmod(dir, 0o755))
 		s.app(0, "create shop --key shop --env-file "+path)
 		info, err := os.Stat(path)
 		mustWork(t, err)
-		if owner := info.Sys().(*syscall.Stat_t); owner.Uid != 1234 || owner.Gid != 5678 || info.Mode() != 0o640 {
+		if owner := info.Sys().(*syscall.Stat_t); int(owner.Uid) != uid || int(owner.Gid) != gid || info.Mode() != 0o640 {
 			t.Errorf("got %d:%d with the mode %v", owner.Uid, owner.Gid, info.Mode())
 		}
 	})
