@@ -15,6 +15,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/internal/test/memnet"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // TestDestroyedKeyIsGoneFromEveryDisk covers a deleted key and a replaced root credential.
@@ -240,6 +241,7 @@ func slowPurges(acked, overlapped *atomic.Int64) func(int, *cluster.Config) {
 
 // TestWritesContinueDuringPurges writes while all nodes purge continuously.
 func TestWritesContinueDuringPurges(t *testing.T) {
+	sweep.Long(t)
 	simulate(t, func(t *testing.T) {
 		var acked, overlapped atomic.Int64
 		c := newCluster(t, 3, all(purgeImmediately, slowPurges(&acked, &overlapped)))

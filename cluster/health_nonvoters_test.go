@@ -5,9 +5,11 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 func TestNonVotersClocksDoNotOutvoteTheVoters(t *testing.T) {
+	sweep.Long(t)
 	simulate(t, func(t *testing.T) {
 		wrong := false
 		b := newBubble(t, 5, 1, allowSplit, func(_ int, cfg *cluster.Config) {

@@ -15,6 +15,7 @@ import (
 	"github.com/kmsd/kmsd/cluster/lease"
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -406,6 +407,7 @@ func TestRunningNodeIsRemoved(t *testing.T) {
 
 // The leader dies during a rotation that a member has stalled. The next leader resumes it.
 func TestRotationSurvivesTheLeader(t *testing.T) {
+	sweep.Long(t)
 	simulate(t, func(t *testing.T) {
 		c := newCluster(t, 5, shortIntervals)
 		c.ready()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cluster/trust"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // renew has nodes replace their keys twice, without waiting for members that are cut off.
@@ -76,6 +77,7 @@ func TestMissedRenewalsAndASecondFailure(t *testing.T) {
 
 // A node misses that a member was replaced, and needs the new one for a majority.
 func TestMissedJoinAndASecondFailure(t *testing.T) {
+	sweep.Long(t)
 	simulate(t, func(t *testing.T) {
 		b := newBubble(t, 5, 1)
 		b.changing.Store(true)
@@ -227,6 +229,7 @@ func TestRemovedMemberWithTheCAKeyIsRefused(t *testing.T) {
 // A member that has missed a removal still lists the removed node. That list is not trusted, even
 // by a node whose state is too old to contain the removal.
 func TestStaleListReadmitsNobody(t *testing.T) {
+	sweep.Long(t)
 	simulate(t, func(t *testing.T) {
 		b := newBubble(t, 5, 1)
 		b.changing.Store(true)

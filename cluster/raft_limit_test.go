@@ -12,6 +12,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cluster/snapstore"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 const (
@@ -100,6 +101,7 @@ func (c *testCluster) logFileSize(i int) int64 {
 }
 
 func TestLogIsLimitedInBytes(t *testing.T) {
+	sweep.Long(t)
 	simulate(t, func(t *testing.T) {
 		var snapshots atomic.Int64
 		c := newCluster(t, 3, all(smallLogLimit, countSnapshots(&snapshots)))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/internal/test/memnet"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 const exitNotMember = 78
@@ -171,6 +172,7 @@ func TestNodeThatMovesWhileCutOffIsNoClone(t *testing.T) {
 }
 
 func TestFastRestartsAndMovesAreNoClones(t *testing.T) {
+	sweep.Long(t)
 	simulate(t, func(t *testing.T) {
 		c := newCluster(t, 3, fixedAddresses)
 		c.ready()

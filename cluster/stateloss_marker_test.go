@@ -16,6 +16,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cluster/peernet"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // An unsyncedStore reports an fsync failure but keeps serving the written data, as the page cache
@@ -115,6 +116,7 @@ func (c *testCluster) addTwoVoters() {
 
 // The founder resyncs, and loses the others when its log has only the time in which it was the sole voter.
 func TestResyncingFounderElectsNobody(t *testing.T) {
+	sweep.Long(t)
 	simulate(t, func(t *testing.T) {
 		var net inmemNetwork
 		var limit atomic.Uint64
@@ -330,6 +332,7 @@ func TestTooFewNodesHaveState(t *testing.T) {
 // state, until none can lead. The procedure in docs/operate/bad-day.md recovers the
 // cluster.
 func TestMajorityLostState(t *testing.T) {
+	sweep.Long(t)
 	simulate(t, func(t *testing.T) {
 		fails := make([]atomic.Bool, 3)
 		c := newCluster(t, 3, all(shortIntervals, unsynced(fails), fixedAddresses))

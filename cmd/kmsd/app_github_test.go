@@ -43,6 +43,7 @@ func (s *appSite) asJob(printed result, issuer, subject, ref string, f func()) {
 }
 
 func TestAppEnvironmentAdmitsOnlyItsBranch(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.newSecret("db", s.key)
 		reads := func() { s.kmsd(0, "secret get db") }
@@ -84,6 +85,7 @@ func TestAppJobOutlastsItsTokenAndSession(t *testing.T) {
 }
 
 func TestAppUpdateKeepsTheBranch(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		const create = "create ci --key shop" + inProduction
 		const whole = " --audience a --issuer " + gitHubIssuer
@@ -117,6 +119,7 @@ func TestAppUpdateKeepsTheBranch(t *testing.T) {
 }
 
 func TestAppUpdateNamesADroppedEnvironment(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		const warning = "drops the environment production with its protection rules"
 		made := s.app(0, "create ci --key shop --branch main"+inProduction)

@@ -6,9 +6,11 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 func TestAppHasExactlyItsRights(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		values, later := s.newKey("values", appInput{}), s.newKey("later", appInput{})
 		signing := s.newKey("sign", appInput{"KeySpec": "ECC_NIST_P256", "KeyUsage": "SIGN_VERIFY"})
@@ -111,6 +113,7 @@ func TestAppWarnsOfKeyPolicies(t *testing.T) {
 }
 
 func TestAppNeedsOnlyIAM(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		var out struct {
 			AccessKey struct{ AccessKeyId, SecretAccessKey string }
@@ -234,6 +237,7 @@ func TestAppReadsItsSecretInEveryWay(t *testing.T) {
 }
 
 func TestAppRemovalThatMayHaveMissedFails(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.newSecret("db", s.key)
 		made := s.app(0, "create shop --key shop --secret db --parameter-path /a/b --parameter-path /stays")

@@ -12,6 +12,7 @@ import (
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // overwriteMiddle damages the first file that matches a pattern.
@@ -68,6 +69,7 @@ func TestNodeStartsWithDamagedAuditLog(t *testing.T) {
 }
 
 func TestDoctorFindsDamagedCopy(t *testing.T) {
+	sweep.Long(t)
 	runExamined(t, func(t *testing.T, e *examinedCluster) {
 		e.on(0, "--endpoint", e.Endpoint(0)).want("ok audit kms1")
 		time.Sleep(time.Second)

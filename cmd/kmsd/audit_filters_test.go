@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/auditcmd"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 var eventName = regexp.MustCompile(`"eventName":"(\w+)"`)
@@ -66,6 +67,7 @@ func (s *appSite) behindOlderRelease(route string) {
 }
 
 func TestSearchByValueFindsMoves(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.newSecret("db", s.key)
 		s.putParameter("db", s.key)
@@ -121,6 +123,7 @@ func TestSearchByOutcome(t *testing.T) {
 }
 
 func TestAuditorsSearchRunsOnTheNode(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		for range 510 {
 			s.do("kms:Encrypt", appInput{"KeyId": s.key, "Plaintext": []byte("x")}, nil)

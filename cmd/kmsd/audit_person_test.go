@@ -9,11 +9,13 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/auditcmd"
 	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
 func TestSearchByPersonAndRegion(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.newSecret("db", s.key)
 		s.newSecret("scheduled", s.key)

@@ -13,12 +13,14 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testaudit"
 )
 
 // A search for an unknown name says so, because empty output would suggest that no such call was
 // made.
 func TestAuditSearchReportsUnknownNames(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	data := t.TempDir()
 	dir, config := filepath.Join(data, "audit"), filepath.Join(data, "kmsd.yaml")
@@ -58,6 +60,7 @@ func TestAuditSearchReportsUnknownNames(t *testing.T) {
 
 // One node answers for all nodes, and each command reports the node that is down.
 func TestAuditCommandsCoverAllNodes(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := startCluster(t)

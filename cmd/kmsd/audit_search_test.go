@@ -7,10 +7,12 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testaudit"
 )
 
 func TestAuditSearch(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	dir := testaudit.WriteSearchableLogs(t)
 	for flags, want := range map[string]string{

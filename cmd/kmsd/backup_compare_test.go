@@ -262,6 +262,7 @@ func TestReplicaOfADestroyedKeyIsUndecided(t *testing.T) {
 
 // The records of tags and of a parameter that has lost its first version do not show their age.
 func TestCompareListsDeletionsOfUndatedRecords(t *testing.T) {
+	sweep.Long(t)
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		const tag = `{"KeyId":%q,"Tags":[{"TagKey":%q,"TagValue":"yes"}]}`
 		const put = `{"Name":"p","Type":"String","Value":"value","Overwrite":true}`
@@ -286,6 +287,7 @@ func TestCompareListsDeletionsOfUndatedRecords(t *testing.T) {
 }
 
 func TestCompareFindsAuditRecordsAnywhere(t *testing.T) {
+	sweep.Long(t)
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		revert := n.image()
 		n.call("kms CreateKey", `{"Description":"the last write"}`)
@@ -352,6 +354,7 @@ func TestCompareRefusesADamagedSnapshot(t *testing.T) {
 }
 
 func TestCompareListsRemovedMembersAndTokens(t *testing.T) {
+	sweep.Long(t)
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		member := n.neighbor()
 		if got := member.join(strings.TrimSpace(n.succeed("token", "create")), n.clusterAddr); got.code != cli.ExitOK {

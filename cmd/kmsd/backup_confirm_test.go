@@ -20,6 +20,7 @@ import (
 	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 func (n *testNode) addUnbackedKey() {
@@ -125,6 +126,7 @@ func (n *testNode) wantReceiptRefused(receipt, reason string) {
 }
 
 func TestBackupReceipts(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newSimulatedNode(t)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
@@ -29,6 +30,7 @@ func TestCommandsThatAskOnlyOnATerminal(t *testing.T) {
 }
 
 func TestAppUpdateAsksBeforeItDropsAnEnvironment(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.app(0, "create ci --key shop --branch main"+inProduction)
 		for _, c := range []struct {

@@ -20,6 +20,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/test/memnet"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -102,6 +103,7 @@ func useLink(t *testing.T, browser *http.Client, text string, endpoints ...strin
 }
 
 func TestConsoleLinkWorksOnceInTheCluster(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m := newSimulatedMachine(t)
@@ -146,6 +148,7 @@ func TestConsoleTurnedOff(t *testing.T) {
 
 // The second run adds nothing, and keeps what the user has changed.
 func TestDemoOnKeptData(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m, data := newSimulatedMachine(t), filepath.Join(memnet.TempDir(t), "data")

@@ -18,6 +18,7 @@ import (
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/test/memnet"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -54,6 +55,7 @@ func (bubbleClock) Wall() time.Time     { return time.Now() }
 func (bubbleClock) Boot() time.Duration { return time.Duration(time.Now().UnixNano()) }
 
 func TestRecoverStopsBeforeAnEntry(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newSimulatedNode(t)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/test/canary"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 func TestIntendedDeletionPassesDoctor(t *testing.T) {
@@ -33,6 +34,7 @@ func TestIntendedDeletionPassesDoctor(t *testing.T) {
 }
 
 func TestPrintedFixesCancelDeletions(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newSimulatedNode(t)

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // onTerminal runs a command with both of its outputs on a terminal, and checks all that it prints.
@@ -21,6 +23,7 @@ func (s *appSite) onTerminal(line, pattern string) string {
 }
 
 func TestTerminalsGetADenialInOneSentence(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.newSecret("web/db", s.key)
 		s.putParameter("/web/host", s.key)

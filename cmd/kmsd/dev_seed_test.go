@@ -16,6 +16,7 @@ import (
 	"github.com/kmsd/kmsd/internal/test/kept"
 	"github.com/kmsd/kmsd/internal/test/manual"
 	"github.com/kmsd/kmsd/internal/test/memnet"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // seedFixtures are for the seed file of the manual. Like users' fixtures, they must never change.
@@ -64,6 +65,7 @@ func (m *machine) runSeeded(text string, args ...string) (*devProcess, func(serv
 }
 
 func TestSeededFixturesStayValid(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	page := pageSeed(t)
 	others, parameters, _ := strings.Cut(page, "parameters:\n")

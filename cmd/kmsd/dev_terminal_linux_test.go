@@ -10,9 +10,11 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 func TestDevOnATerminal(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m, out := newSimulatedMachine(t), newScreen(t)

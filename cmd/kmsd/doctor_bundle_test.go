@@ -11,6 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/test/canary"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // misplaced is a secret that an operator has put where it does not belong. It is no valid name or address.
@@ -61,6 +62,7 @@ func TestBundleOfRunningNodeHasNoSecrets(t *testing.T) {
 
 // TestBundleHasNoTextOfSettings puts a secret into each setting that takes any text, one at a time.
 func TestBundleHasNoTextOfSettings(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newSimulatedMachine(t).newNode("")

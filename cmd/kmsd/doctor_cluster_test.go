@@ -64,6 +64,7 @@ func (e *examinedCluster) peer(i int) string {
 }
 
 func TestDoctorFindsBlockedPair(t *testing.T) {
+	sweep.Long(t)
 	runExamined(t, func(t *testing.T, e *examinedCluster) {
 		e.on(0, "--endpoint", e.Endpoint(0)).wantCode(cli.ExitOK).want("ok cluster : 3 of 3 voters",
 			"ok node kms0", "ok node kms1", "ok node kms2", "ok clock kms2", "skipped ports kms1: TCP to .* works, but UDP was not tested")

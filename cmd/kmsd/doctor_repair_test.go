@@ -83,6 +83,7 @@ func TestDoctorRecognizesAnEmptiedMachine(t *testing.T) {
 }
 
 func TestDoctorNamesACopiedAddress(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newSimulatedNode(t)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/internal/test/memnet"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
@@ -21,6 +22,7 @@ var largeKey = testkit.JSON{"Description": strings.Repeat("x", 8000)}
 
 // The followers cannot connect to each other, so the leader stays.
 func TestDoctorFailsWhileNoWriteCommits(t *testing.T) {
+	sweep.Long(t)
 	runExamined(t, func(t *testing.T, e *examinedCluster) {
 		leader := e.Leader()
 		a, b := (leader+1)%3, (leader+2)%3
@@ -47,6 +49,7 @@ func TestDoctorFailsWhileNoWriteCommits(t *testing.T) {
 }
 
 func TestDoctorFindsMemberThatReceivesNothing(t *testing.T) {
+	sweep.Long(t)
 	runExamined(t, func(t *testing.T, e *examinedCluster) {
 		leader := e.Leader()
 		member := (leader + 1) % 3
@@ -93,6 +96,7 @@ func (l slowLog) StoreLogs(logs []*raft.Log) error {
 }
 
 func TestSlowDiskIsReportedUntilItIsReplaced(t *testing.T) {
+	sweep.Long(t)
 	runExamined(t, func(t *testing.T, e *examinedCluster) {
 		leader := e.Leader()
 		member := (leader + 1) % 3
@@ -119,6 +123,7 @@ func TestSlowDiskIsReportedUntilItIsReplaced(t *testing.T) {
 }
 
 func TestHungWritesAreReportedUntilARestart(t *testing.T) {
+	sweep.Long(t)
 	runExamined(t, func(t *testing.T, e *examinedCluster) {
 		old := e.Leader()
 		other := (old + 1) % 3

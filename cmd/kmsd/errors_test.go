@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 func TestInvalidValuesNameTheFlagAndItsRange(t *testing.T) {
@@ -34,6 +36,7 @@ func TestInvalidValuesNameTheFlagAndItsRange(t *testing.T) {
 }
 
 func TestDenialsPrintAWorkingExplainCommand(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.newSecret("db", s.key)
 		s.putParameter("/a", s.key)

@@ -53,6 +53,7 @@ func wantExamplesParse(t *testing.T, command, text string) {
 // TestManual checks that the man page lists all commands and flags, and that no line of a help text
 // is interpreted as a roff request.
 func TestManual(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	got := runCLI(t, "man")
 	if got.code != cli.ExitOK || !strings.HasPrefix(got.out, ".TH KMSD 1 ") {

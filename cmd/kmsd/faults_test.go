@@ -193,6 +193,7 @@ func (s *faultSite) testFault(row commandRow, f fault, at int) {
 }
 
 func TestKMIPCreationResumesOnlyTheSameClient(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newFaultSite(newSimulatedMachine(t))

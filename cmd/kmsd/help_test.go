@@ -8,9 +8,11 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 func TestOverview(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	for _, line := range []string{"", "help", "--help", "-h", "help help", "help --help"} {
 		if got := runCLI(t, strings.Fields(line)...); got != (result{out: overview}) {
@@ -32,6 +34,7 @@ func TestOverview(t *testing.T) {
 }
 
 func TestGroupHelp(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	for _, command := range commandModel().Leaves(true) {
 		if group := command.Parent.Path(); group != "" {
@@ -43,6 +46,7 @@ func TestGroupHelp(t *testing.T) {
 }
 
 func TestHelpCommand(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	for line, command := range map[string]string{
 		"help key": "key", "key help": "key", "key help list": "key list", "help kmip client create": "kmip client create",
@@ -58,6 +62,7 @@ func TestHelpCommand(t *testing.T) {
 }
 
 func TestTyposGetASuggestion(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	for line, want := range map[string]string{
 		"stauts": `"status"`, "help stauts": `"status"`, "key lsit": `"list"`, "status --endpont x": `"--endpoint"`,

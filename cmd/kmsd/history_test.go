@@ -12,6 +12,7 @@ import (
 
 // The restored side outgrows the lost one, so its backup has the higher log index.
 func TestInitRefusesBackupsOfForkedHistories(t *testing.T) {
+	sweep.Long(t)
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		n.backup("common")
 		revert := n.image()

@@ -7,10 +7,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
 func TestKeyShowDoesNotCountLookups(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.line(0, "", "key show shop", `Callers, 35 days +none`)
 		s.line(0, "x", "encrypt --key shop")
@@ -31,6 +33,7 @@ func TestKeyDeleteNamesEveryUserAndItsPeriod(t *testing.T) {
 }
 
 func TestKeyDisableDoesNotWaitForCallers(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		hanging := s.proxyThrough(func(_ string, node http.Handler, w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path != "/v1/key-activity" {
@@ -47,6 +50,7 @@ func TestKeyDisableDoesNotWaitForCallers(t *testing.T) {
 }
 
 func TestKeyPolicyShowsTheReplay(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		set := s.setPolicyLine(s.line(0, "", "key policy shop").out)
 		app := s.app(0, "create nightly --no-rights")
@@ -73,6 +77,7 @@ func TestKeyPolicyShowsTheReplay(t *testing.T) {
 }
 
 func TestKeyShowSaysWhyCallersMayBeMissing(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		for _, c := range []struct {
 			out  admin.GetKeyActivityResponse

@@ -79,6 +79,7 @@ func TestKeyChangesNameWhoeverNewlyFails(t *testing.T) {
 }
 
 func TestRepairOfValuesThatStoreARemovedAlias(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.newSecret("db", strings.Split(s.key, "key/")[0]+"alias/shop")
 		s.putParameter("/token", "alias/shop")
@@ -111,6 +112,7 @@ func TestRemovingAnAliasNamesThoseWhoMustCallByIt(t *testing.T) {
 }
 
 func TestRepairKeepsASecretsTypeAndVersions(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.newSecret("pem", "alias/shop")
 		s.do("secretsmanager:PutSecretValue", appInput{"SecretId": "pem", "SecretBinary": []byte("text"), "ClientRequestToken": strings.Repeat("b", 32)}, nil)
@@ -133,6 +135,7 @@ func TestRepairKeepsASecretsTypeAndVersions(t *testing.T) {
 }
 
 func TestMoveValuesChecksTwentyValues(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		for i := range 23 {
 			s.newSecret(fmt.Sprintf("s%02d", i), s.key)

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"testing"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -24,6 +25,7 @@ func (s *appSite) asUserWith(name string, actions []string, f func()) {
 }
 
 func TestKeyDependentsAfterItsAliasHasMoved(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		for name, key := range map[string]string{"aliased": "alias/shop", "direct": s.key} {
 			s.newSecret(name, key)

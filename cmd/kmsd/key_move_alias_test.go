@@ -3,10 +3,12 @@ package main
 import (
 	"testing"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 func TestMovedAliasEncryptsWithTheNewKey(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		next := s.newKey("next", appInput{})
 		app := s.app(0, "create billing --key shop")
@@ -37,6 +39,7 @@ func TestMovedAliasEncryptsWithTheNewKey(t *testing.T) {
 }
 
 func TestMovedAliasExplainsOldSignatures(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.line(0, "", "key create release --type signing")
 		s.line(0, "", "key create next --type ECC_NIST_P384")

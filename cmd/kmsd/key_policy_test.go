@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 	"github.com/kmsd/kmsd/kms"
 )
@@ -37,6 +38,7 @@ func (s *appSite) setPolicyLine(policy string) string {
 }
 
 func TestKeyPolicyShowsAndSavesAChange(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		private := s.line(0, "", "key policy shop").out
 		app := s.app(0, "create nightly --no-rights")
@@ -62,6 +64,7 @@ func TestKeyPolicyShowsAndSavesAChange(t *testing.T) {
 }
 
 func TestKeyPolicyAcceptsItsOwnOutputNearTheLimit(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		const format = `{"Statement":[{"Sid":"Old","Effect":"Allow","Principal":{"AWS":%q},"Action":[%s"kms:*"],"Resource":"*"}]}`
 		policy := fmt.Sprintf(format, kms.RootARN(s.account), strings.Repeat(`"kms:Decrypt",`, 2330))

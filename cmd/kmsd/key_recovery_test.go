@@ -7,10 +7,12 @@ import (
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // Values can move to a locked key only after its policy is reset, and the client's role may use it.
 func TestKeyResetAndMove(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	const anything = `(?s).*`
 	synctest.Test(t, func(t *testing.T) {

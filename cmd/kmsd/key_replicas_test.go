@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // replicate returns the ARN of a new replica.
@@ -13,6 +15,7 @@ func (s *appSite) replicate(key string) string {
 }
 
 func TestStoppingAKeyNamesWorkingReplicas(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		primary := s.newKey("ledger", appInput{"MultiRegion": true})
 		replica := s.replicate(primary)

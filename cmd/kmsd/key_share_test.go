@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
@@ -23,6 +24,7 @@ func (s *appSite) denyDecrypt(principal string) {
 }
 
 func TestShareWithAnApplication(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		file := testtext.WriteFile(t, "ledger")
 		job := s.app(0, "create job --no-rights")
@@ -50,6 +52,7 @@ func TestShareWithAnApplication(t *testing.T) {
 }
 
 func TestRemediesOfUnshareEndTheAccess(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.all(0, "team create pay --no-rights", "team create ops --key shop", "app create job --key shop")
 		bob := s.kmsd(0, "user create bob --no-rights")
@@ -78,6 +81,7 @@ func TestRemediesOfUnshareEndTheAccess(t *testing.T) {
 }
 
 func TestUnshareStandsIfItsCheckFails(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		job := s.app(0, "create job --no-rights")
 		s.kmsd(0, "key share shop --app job")
@@ -92,6 +96,7 @@ func TestUnshareStandsIfItsCheckFails(t *testing.T) {
 }
 
 func TestTeamShowCoversLocalMembers(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.newSecret("db", s.key)
 		s.all(0, "team create pay --key shop --secret db", "user create bob --team pay", "user create ann --team pay")

@@ -5,9 +5,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 func TestKeyShowHasUseAndRotation(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.wantAbsent(s.line(0, "", "key show shop", "Last rotated +never", "Last used +never", `Can use +\S+:root\nGrants +none`), "Not ")
 		s.line(0, "x", "encrypt --key shop")
@@ -38,6 +41,7 @@ func TestKeyShowHasUseAndRotation(t *testing.T) {
 }
 
 func TestKeyShowHasOneLineForWhatIsDenied(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		member := s.kmsd(0, "user create bob --no-rights")
 		s.kmsd(0, "key share shop --user bob")
@@ -55,6 +59,7 @@ func TestKeyShowHasOneLineForWhatIsDenied(t *testing.T) {
 }
 
 func TestKeyShowHasValuesThatFollowAMovedAlias(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.newSecret("db", "alias/shop")
 		s.putParameter("/token", "alias/shop")
@@ -65,6 +70,7 @@ func TestKeyShowHasValuesThatFollowAMovedAlias(t *testing.T) {
 }
 
 func TestKeyDisableDoesNotWaitForAnyLookup(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		hanging := s.proxyThrough(func(action string, node http.Handler, w http.ResponseWriter, r *http.Request) {
 			if action == "DescribeKey" || action == "DisableKey" {
@@ -84,6 +90,7 @@ func TestKeyDisableDoesNotWaitForAnyLookup(t *testing.T) {
 }
 
 func TestKeyShowStopsCountingGrants(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		page := `{"Truncated":true,"NextMarker":"more","Grants":[{}` + strings.Repeat(",{}", 99) + `]}`
 		endless := s.proxyThrough(func(action string, node http.Handler, w http.ResponseWriter, r *http.Request) {

@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 func TestRenamingAndMovingValuesAskOnATerminal(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.newSecret("db", "alias/shop")
 		s.all(0, "key alias shop old", "key create next")
@@ -35,6 +37,7 @@ func TestRenamingAndMovingValuesAskOnATerminal(t *testing.T) {
 }
 
 func TestAScriptThatCapturesStandardErrorGetsNoQuestion(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.newSecret("db", "alias/shop")
 		var out testtext.Buffer
@@ -48,6 +51,7 @@ func TestAScriptThatCapturesStandardErrorGetsNoQuestion(t *testing.T) {
 }
 
 func TestDescriptionOfABusyKeyFitsOneScreen(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.onScreen("key show shop", `\nStored values +none\n`)
 		for i := range 8 {

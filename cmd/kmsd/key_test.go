@@ -73,6 +73,7 @@ func TestKeyLifecycle(t *testing.T) {
 }
 
 func TestKeyAliasNeverMovesAName(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.line(0, "", "key alias "+s.key+" second", "^alias/second names the key "+s.key)
 		s.line(0, "", "key alias shop alias/second", s.key)
@@ -112,6 +113,7 @@ func TestInterruptedKeyCommandsLeaveOneKey(t *testing.T) {
 }
 
 func TestPlantedKeysAreNotAdopted(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		const public = `{"Statement":{"Effect":"Allow","Principal":"*","Action":"kms:*","Resource":"*"}}`
 		var planted []string

@@ -2,9 +2,12 @@ package main
 
 import (
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 func TestKeyUpdate(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.newKey("other", appInput{})
 		s.line(0, "", "key alias shop second")

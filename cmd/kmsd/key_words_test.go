@@ -7,9 +7,11 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 func TestKeyCommandsTakeCommonWords(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.kmsd(0, "key create a --json --type rsa-2048 --usage encrypt", "RSA_2048", "ENCRYPT_DECRYPT")
 		s.kmsd(0, "key create b --json --type ed25519", "ECC_NIST_EDWARDS25519", "SIGN_VERIFY")

@@ -16,6 +16,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/peernet"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -98,6 +99,7 @@ func (c *namedCluster) wantMembers(want ...string) {
 }
 
 func TestLeaveErasesOnlyTheNodeThatWasMeant(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newNamedCluster(t, 4)
@@ -131,6 +133,7 @@ func TestLeaveErasesOnlyTheNodeThatWasMeant(t *testing.T) {
 }
 
 func TestDataAndEndpointMustAgree(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newNamedCluster(t, 2)

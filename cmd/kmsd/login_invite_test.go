@@ -17,6 +17,7 @@ import (
 )
 
 func TestInvitationWorksOnce(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		bob := s.invite("bob")
 		s.kmsd(0, "user show bob", "invited")
@@ -35,6 +36,7 @@ func TestInvitationWorksOnce(t *testing.T) {
 }
 
 func TestInvitationVouchesOnlyForItsCAAndUser(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		bob := s.invite("bob")
 		for want, change := range map[string]func(*invitation.Invitation){
@@ -59,6 +61,7 @@ func TestInvitationVouchesOnlyForItsCAAndUser(t *testing.T) {
 }
 
 func TestInvitationExpires(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		bob, eve := s.invite("bob"), s.invite("eve")
 		eve.mustAccept()
@@ -90,6 +93,7 @@ func TestInvitationExpires(t *testing.T) {
 }
 
 func TestLoginRotate(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		bob := s.invite("bob")
 		bob.wantPrinted(bob.run("login", "--rotate"), cli.ExitUsage, "has no access key")
@@ -172,6 +176,7 @@ func TestOnlyOneOfTwoAcceptancesSucceeds(t *testing.T) {
 }
 
 func TestAPersonManagesOnlyTheirOwnKeysAndOnlyWithAKey(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		bob := s.invite("bob")
 		s.invite("eve")

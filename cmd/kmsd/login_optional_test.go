@@ -144,6 +144,7 @@ func TestSSOLoginAsksForConsentAfterSaving(t *testing.T) {
 }
 
 func TestSSOLoginRevokesOnlyWhatItReplaces(t *testing.T) {
+	sweep.Long(t)
 	withLoginSite(t, func(t *testing.T, s *loginSite) {
 		s.login(cli.ExitOK, "Saved", "")
 		s.login(cli.ExitUsage, "not among your teams", "--team bank")
@@ -175,6 +176,7 @@ func TestSSOLoginRevokesOnlyWhatItReplaces(t *testing.T) {
 }
 
 func TestSSOLoginIgnoresOptionalEndpointsWithoutHTTPS(t *testing.T) {
+	sweep.Long(t)
 	withLoginSite(t, func(t *testing.T, s *loginSite) {
 		plain := strings.Replace(s.provider.url, "https", "http", 1)
 		s.provider.behave(providerQuirks{discovery: map[string]any{"revocation_endpoint": plain, "device_authorization_endpoint": plain}})
@@ -184,6 +186,7 @@ func TestSSOLoginIgnoresOptionalEndpointsWithoutHTTPS(t *testing.T) {
 }
 
 func TestSSOLoginReportsTheBrowsersFailure(t *testing.T) {
+	sweep.Long(t)
 	withLoginSite(t, func(t *testing.T, s *loginSite) {
 		script := filepath.Join(t.TempDir(), "browser")
 		mustWork(t, os.WriteFile(script, []byte("exit $#"), 0o600))

@@ -5,9 +5,11 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 func TestSSORefusalNamesItsCause(t *testing.T) {
+	sweep.Long(t)
 	withLoginSite(t, func(t *testing.T, s *loginSite) {
 		type members = map[string]any
 		for _, c := range []struct {

@@ -75,6 +75,7 @@ func TestSSOLoginSavesNothingAfterAFailure(t *testing.T) {
 }
 
 func TestSSOLoginPinsTheProviderAndKeepsTheTeam(t *testing.T) {
+	sweep.Long(t)
 	withLoginSite(t, func(t *testing.T, s *loginSite) {
 		again := "login " + s.url + " --sso"
 		s.provider.behave(providerQuirks{claims: map[string]any{"groups": []string{"shop", "bank"}}})
@@ -102,6 +103,7 @@ func TestSSOLoginPinsTheProviderAndKeepsTheTeam(t *testing.T) {
 }
 
 func TestSSOCredentialsAreRenewed(t *testing.T) {
+	sweep.Long(t)
 	withLoginSite(t, func(t *testing.T, s *loginSite) {
 		s.url = "https://" + s.freeAddr() + "," + s.url
 		s.login(cli.ExitOK, "Saved", "")
@@ -150,6 +152,7 @@ func TestSSOCredentialsAreRenewed(t *testing.T) {
 }
 
 func TestSSOSessionGoesOnlyToItsCluster(t *testing.T) {
+	sweep.Long(t)
 	withLoginSite(t, func(t *testing.T, s *loginSite) {
 		savedProcess := func() []string {
 			text, err := os.ReadFile(s.env["AWS_CONFIG_FILE"])
@@ -169,6 +172,7 @@ func TestSSOSessionGoesOnlyToItsCluster(t *testing.T) {
 }
 
 func TestSSOSignInEnds(t *testing.T) {
+	sweep.Long(t)
 	withLoginSite(t, func(t *testing.T, s *loginSite) {
 		wantEnded := func() {
 			t.Helper()
@@ -206,6 +210,7 @@ func TestSSOSignInEnds(t *testing.T) {
 }
 
 func TestSSOFilesAndLogout(t *testing.T) {
+	sweep.Long(t)
 	withLoginSite(t, func(t *testing.T, s *loginSite) {
 		root := s.server.created
 		loginWithKey := func() {
@@ -243,6 +248,7 @@ func TestSSOFilesAndLogout(t *testing.T) {
 }
 
 func TestSSOLoginToAnEarlierRelease(t *testing.T) {
+	sweep.Long(t)
 	withLoginSite(t, func(t *testing.T, s *loginSite) {
 		transport := s.transport()
 		transport.TLSClientConfig = &tls.Config{InsecureSkipVerify: true}

@@ -4,10 +4,12 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 func TestSSOLoginAsksOnATerminal(t *testing.T) {
+	sweep.Long(t)
 	withLoginSite(t, func(t *testing.T, s *loginSite) {
 		h := newMachine(t).newSetupHost()
 		login := func(typed string) result {
@@ -24,6 +26,7 @@ func TestSSOLoginAsksOnATerminal(t *testing.T) {
 }
 
 func TestWhoamiNamesAnInvitedPersonsTeams(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		bob := s.invite("bob")
 		bob.mustAccept()

@@ -11,9 +11,11 @@ import (
 	"testing/synctest"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 func TestLogin(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n, dir := newServedNode(t), t.TempDir()

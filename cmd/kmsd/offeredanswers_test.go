@@ -26,6 +26,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
 	"github.com/kmsd/kmsd/internal/handlers/inventory"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/version"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -341,6 +342,7 @@ func addSettings(f facts, path string) {
 // TestPrinters compares printers with the command tree, and with what the commands print when run
 // against a node.
 func TestPrinters(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newSimulatedNode(t)

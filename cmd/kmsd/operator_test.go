@@ -15,6 +15,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/sys/ownersocket"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -232,6 +233,7 @@ func TestOperatorUsage(t *testing.T) {
 
 // TestOperatorLearnsThatTheOutcomeIsUnknown drops the response to a write and to a read.
 func TestOperatorLearnsThatTheOutcomeIsUnknown(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	lossy := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
 	defer lossy.Close()

@@ -12,12 +12,14 @@ import (
 	"encoding/json"
 	"testing"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
 var allBase64 = []*base64.Encoding{base64.StdEncoding, base64.RawStdEncoding, base64.URLEncoding, base64.RawURLEncoding}
 
 func TestCiphertextsAndKeysInEveryBase64(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		ciphertext := []byte(s.line(0, "hello", "encrypt --raw --key shop").out)
 		material := bytes.Repeat([]byte{0xfb}, 32)

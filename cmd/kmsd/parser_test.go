@@ -10,6 +10,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
@@ -20,6 +21,7 @@ func parse(t *testing.T, args ...string) (*kong.Context, error) {
 
 // Each command gets a parser of its own, and other first words get the parser of all commands.
 func TestParserFor(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	all := commandModel().Children
 	for _, command := range all {

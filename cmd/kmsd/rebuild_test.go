@@ -17,6 +17,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/test/bucket"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // dirWith returns a new directory with these files.
@@ -53,6 +54,7 @@ func (n *testNode) backupWithNewKey() []byte {
 }
 
 func TestRebuildKeepsAPICA(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newSimulatedNode(t)
@@ -125,6 +127,7 @@ func sampleBackups(t *testing.T) (all map[string][]byte, identity string) {
 }
 
 func TestInitChoosesBackup(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	all, identity := sampleBackups(t)
 	store := bucket.Serve(t)

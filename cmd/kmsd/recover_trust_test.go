@@ -27,6 +27,7 @@ func (n *testNode) joined() *testNode {
 }
 
 func TestRecoverTrustDisk(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newSimulatedNode(t)
@@ -56,6 +57,7 @@ func TestRecoverTrustDisk(t *testing.T) {
 }
 
 func TestWipedNodeIsToldToRemoveItsPredecessor(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newSimulatedNode(t)

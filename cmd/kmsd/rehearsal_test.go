@@ -71,6 +71,7 @@ func (n *forkNode) recoverInPlace() {
 }
 
 func TestRotationNeedsNoResumeAfterRollbackOrRecovery(t *testing.T) {
+	sweep.Long(t)
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		endpoint, calls := n.countConnections()
 		file := n.stopDuringRotation(endpoint)
@@ -89,6 +90,7 @@ func TestRotationNeedsNoResumeAfterRollbackOrRecovery(t *testing.T) {
 }
 
 func TestRestoredClusterCallsNoEndpointBeforeResume(t *testing.T) {
+	sweep.Long(t)
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		endpoint, calls := n.countConnections()
 		file := n.stopDuringRotation(endpoint)
@@ -192,6 +194,7 @@ func TestRehearsalRequiresBackup(t *testing.T) {
 }
 
 func TestSetupOfRehearsal(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m := newSimulatedMachine(t)

@@ -56,6 +56,7 @@ func TestPrintedCommandsRepeatLostChanges(t *testing.T) {
 }
 
 func TestLostDeletionsOfIdentitiesNeedNoAWSCLI(t *testing.T) {
+	sweep.Long(t)
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		n.runLines("key create k", "app create shop --key k", "team create dev --key k", "user create bob --team dev")
 		n.iam("CreateUser", "UserName", "ana")
@@ -78,6 +79,7 @@ func TestLostDeletionsOfIdentitiesNeedNoAWSCLI(t *testing.T) {
 }
 
 func TestLostRotationsOfAccessKeysNeedNoAWSCLI(t *testing.T) {
+	sweep.Long(t)
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		n.runLines("key create k", "app create shop --key k", "team create dev --key k", "user create bob --team dev")
 		revert := n.image()
@@ -100,6 +102,7 @@ func TestLostRotationsOfAccessKeysNeedNoAWSCLI(t *testing.T) {
 }
 
 func TestLostEndOfARotationDeletesTheSameAccessKey(t *testing.T) {
+	sweep.Long(t)
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		n.runLines("key create k", "app create a --key k", "app create b --key k", "app rotate a", "app rotate b")
 		revert := n.image()
@@ -138,6 +141,7 @@ func TestRestoreAdviceForOwnPoliciesAndChangedParameters(t *testing.T) {
 }
 
 func TestARepeatedPolicyMayDifferInWhiteSpace(t *testing.T) {
+	sweep.Long(t)
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		const policy = `{"Statement": [{"Effect": "Allow", "Principal": "*", "Action": "kms:*", "Resource": "*"}]}`
 		key := n.newKey()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // loseWrites makes a key and a revocation that only the returned directory has.
@@ -21,6 +22,7 @@ func (n *forkNode) loseWrites() (dir, ciphertext, revoked string) {
 }
 
 func TestRollbackToANodesDirectory(t *testing.T) {
+	sweep.Long(t)
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		dir, ciphertext, revoked := n.loseWrites()
 		before := n.digest(dir)
@@ -45,6 +47,7 @@ func TestRollbackToANodesDirectory(t *testing.T) {
 
 // After a rollback, a comparison could no longer list the revocations of the newer backup.
 func TestNoRollbackIsAdvisedWhileABackupIsNewerThanTheSource(t *testing.T) {
+	sweep.Long(t)
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		backups := t.TempDir()
 		makeBackups := func() {

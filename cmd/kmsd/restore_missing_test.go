@@ -148,6 +148,7 @@ func TestRestoreMissingNeedsConsent(t *testing.T) {
 }
 
 func TestCompareKeptCopies(t *testing.T) {
+	sweep.Long(t)
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		revert := n.image()
 		key := n.newKey()
@@ -191,6 +192,7 @@ func TestCompareDirectoryThatTheClusterContains(t *testing.T) {
 }
 
 func TestRestoreSingleResourcesAfterAFork(t *testing.T) {
+	sweep.Long(t)
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		key := n.newKey()
 		revert := n.image()
@@ -264,6 +266,7 @@ func TestRestoredValuesKeepTheirDenials(t *testing.T) {
 }
 
 func TestAdviceForItemsDestroyedAfterTheirRestore(t *testing.T) {
+	sweep.Long(t)
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		n.putSecret("CreateSecret", "common", "one")
 		revert := n.image()

@@ -57,6 +57,7 @@ func (n *testNode) rotateRootKey() {
 }
 
 func TestSealInMemory(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	ram := memnet.TempDir(t)
 	if !doctor.InMemory(ram) || doctor.InMemory(t.TempDir()) {
@@ -168,6 +169,7 @@ func TestJoinWarnsOfSealUnderOwnKey(t *testing.T) {
 }
 
 func TestDisabledSealKeyIsReportedWithinAMinute(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		other := newSimulatedNode(t)
@@ -280,6 +282,7 @@ func (c hangingClient) Do(r *http.Request) (*http.Response, error) {
 }
 
 func TestHangingSealIsReported(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		other := newSimulatedNode(t)
@@ -302,6 +305,7 @@ func TestHangingSealIsReported(t *testing.T) {
 }
 
 func TestAutomaticBackupFollowsRootKeyRotation(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		backups := t.TempDir()
@@ -319,6 +323,7 @@ func TestAutomaticBackupFollowsRootKeyRotation(t *testing.T) {
 }
 
 func TestDeadSpareIsReportedUntilItIsReplaced(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const says = "a spare seal that is not in this node's settings can no longer unseal it"

@@ -3,9 +3,12 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 func TestSecretGetEnv(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		const value = `{"A":"plain","B":"$2b$$ #x","C":"it's \"${A}\"\r\n\\\u001b","D":""}`
 		s.line(0, value, "secret put db")

@@ -67,6 +67,7 @@ func (s *appSite) replacingResponses(path string, body any) string {
 }
 
 func TestSecretPutField(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		const kept = "\ufeff{\r\n" + ` "big": 12345678901234567890.10, "z":null, "o":{"a": [true]}, "e":"\u00e9<"`
 		s.line(0, kept+`,"port":1,"pin":"1","a,b":0}`, "secret put db")

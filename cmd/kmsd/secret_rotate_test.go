@@ -38,6 +38,7 @@ func TestSecretRotateBuiltIn(t *testing.T) {
 }
 
 func TestSecretRotateRefusesWhatCannotWork(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		for _, c := range []struct{ value, flags, says string }{
 			{`{"DB_PASSWORD":"x"}`, "", `no field "password".*"DB_PASSWORD"`},

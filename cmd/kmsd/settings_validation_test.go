@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
@@ -134,6 +135,7 @@ var validationCases = []struct{ args, want string }{
 
 // TestValidate checks every rule between settings, and that each message names its flag.
 func TestValidate(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	file := testtext.WriteFile(t, base)
 	for _, tt := range validationCases {

@@ -20,6 +20,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
@@ -158,6 +159,7 @@ var targetCases = []struct{ situation, lines, call string }{
 }
 
 func TestCommandsChooseTheirTarget(t *testing.T) {
+	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for _, c := range targetCases {

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 const (
@@ -32,6 +34,7 @@ func (s *appSite) storeUnverifiedTrust(team, issuer, audiences string) {
 }
 
 func TestTeamAdmitsOnlyVerifiedAddresses(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.useIssuer(firstIssuer)
 		s.kmsd(0, "team create shop --key shop")
@@ -68,6 +71,7 @@ func TestTeamAdmitsOnlyVerifiedAddresses(t *testing.T) {
 }
 
 func TestTeamWithUnverifiedAddressesIsRecognized(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		const create = "team create shop --key shop --group o'neil@example.com --group " + bossAddress
 		stranger := map[string]any{"email": bossAddress}
@@ -93,6 +97,7 @@ func TestTeamWithUnverifiedAddressesIsRecognized(t *testing.T) {
 
 // The teams are in another account than single sign-on, and have another issuer and two clients.
 func TestPrintedCommandRepairsUnverifiedAddresses(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.useIssuer(firstIssuer)
 		operator := result{}

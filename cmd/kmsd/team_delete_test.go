@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster/lease"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // keyOnlyOf returns a new key whose policy has nothing but shares for some administrators.
@@ -29,6 +30,7 @@ func (s *appSite) administers(key string, credentials ...result) (ok bool) {
 }
 
 func TestDeletionNamesTheKeysThatItLeavesWithoutAnAdministrator(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.all(0, "team create pay --no-rights", "team create web --no-rights")
 		everyone := []result{
@@ -68,6 +70,7 @@ func TestDeletionNamesTheKeysThatItLeavesWithoutAnAdministrator(t *testing.T) {
 }
 
 func TestTeamDeleteNamesTheRotationsThatFailAfterIt(t *testing.T) {
+	sweep.Long(t)
 	withPeople(t, func(t *testing.T, s *appSite) {
 		schedulers := map[string]result{
 			"session": s.signInAs("u1", "carol@example.com", true),

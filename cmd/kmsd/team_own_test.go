@@ -109,6 +109,7 @@ func TestMembersCannotWidenTheirRights(t *testing.T) {
 }
 
 func TestOwnershipEnds(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		key := s.createdKey("pay/orders")
 		s.all(0, "team create pay --own pay/ --write-secrets pay/", "team create idle --no-rights")
@@ -141,6 +142,7 @@ func TestOwnershipEnds(t *testing.T) {
 }
 
 func TestOwnRefusesAndReports(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.createdKey("prod/pay/tagged")
 		s.newKey("prod/pay/untagged", appInput{})
@@ -195,6 +197,7 @@ func TestConcurrentClaimsLeaveOneOwnerAtMost(t *testing.T) {
 }
 
 func TestCommandsNameTheOwner(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.all(0, "team create pay --own pay/", "team create web --own web/")
 		s.line(0, "", "key create pay/orders", "Owner: team pay")
@@ -236,6 +239,7 @@ func TestKeyCreateResumesOnlyWithItsOwnTag(t *testing.T) {
 }
 
 func TestOnlyNewTeamsListKeys(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.kmsd(0, "team create pay --no-rights")
 		bob := s.kmsd(0, "user create bob --team pay")
@@ -252,6 +256,7 @@ func TestOnlyNewTeamsListKeys(t *testing.T) {
 }
 
 func TestAppShareIsAParameter(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.all(0, "team create pay --own pay/", "app create job --key shop")
 		key := s.createdKey("pay/orders")

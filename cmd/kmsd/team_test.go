@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 func TestSecretPrefixesAndWriteRights(t *testing.T) {
@@ -68,6 +70,7 @@ func TestParameterPrefixesAndWriteRights(t *testing.T) {
 }
 
 func TestTeamUpdateRemovesWhatItNames(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.newSecret("a/b", s.key)
 		s.putParameter("/a/b", s.key)
@@ -138,6 +141,7 @@ func TestTeamGroupsOnAnEarlierRelease(t *testing.T) {
 }
 
 func TestTeamGroupsBelongToOneIssuer(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		member := func(issuer string, groups ...string) result {
 			return s.signIn("ann", map[string]any{"iss": issuer, "groups": groups})
@@ -170,6 +174,7 @@ func TestTeamGroupsBelongToOneIssuer(t *testing.T) {
 }
 
 func TestTeamAndUserChangeOnlyWhatTheyMade(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		for _, flags := range []string{
 			"", "--read-secrets a/*", "--write-secrets ${aws:username}/", "--write-secrets=", "--read-parameters /", "--write-parameters /a*/",

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/internal/test/fakeissuer"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -44,6 +45,7 @@ func (s *appSite) follow(r result, words, flags string, texts ...string) int {
 }
 
 func TestBlockOfAnAddressCoversItsVerifiedSubjects(t *testing.T) {
+	sweep.Long(t)
 	withPeople(t, func(t *testing.T, s *appSite) {
 		const address = "carol@example.com"
 		web := s.signInAs("web", address, true)
@@ -128,6 +130,7 @@ func TestBlockSaysThatItCoversOneAccount(t *testing.T) {
 }
 
 func TestReportNamesPendingDeletions(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		kept := s.newKey("kept", appInput{})
 		s.newSecret("doomed", "")

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 func TestUserListNamesOtherIAMUsers(t *testing.T) {
@@ -41,6 +43,7 @@ func (s *appSite) listedCredentials(command string) map[string][]listedCredentia
 }
 
 func TestListsHaveEachCredential(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		now := func() time.Time {
 			time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(5 * time.Second)))

@@ -8,10 +8,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
 func TestUserRights(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		const reach = "is the operator account, an administrator can reach every key of the cluster"
 		s.newSecret("a", s.key)
@@ -58,6 +60,7 @@ func (s *appSite) chainedSession() result {
 }
 
 func TestUserDeleteEndsAccessAndListsWhatRemains(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		for _, name := range []string{"db/known", "db/replaced", "db/unread"} {
 			s.newSecret(name, s.key)
@@ -133,6 +136,7 @@ func TestUserDeleteDoesNotDependOnItsReport(t *testing.T) {
 }
 
 func TestUserBlockEndsAccessUntilItIsLifted(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		signIn := func(subject string, verified bool) result {
 			return s.signIn(subject, map[string]any{"groups": "a", "email": "carol@example.com", "email_verified": verified})

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 func TestParameterPutWarnsOfAChangedTypeOrKey(t *testing.T) {
@@ -68,6 +70,7 @@ func TestSecretRollbackRefusesAnUnreadableVersion(t *testing.T) {
 }
 
 func TestSecretCommandsReportAFailedReplica(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		const there = " --region ap-south-1"
 		replicate := appInput{"SecretId": "db", "AddReplicaRegions": []appInput{{"Region": "ap-south-1", "KmsKeyId": "alias/far"}}}

@@ -4,9 +4,12 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 func TestSecretCommands(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		for _, value := range []string{" a\r\n", "\ufeff\x00\x1b[2J\u009b\u202e<", "\xff\xfe", strings.Repeat("é", 32768)} {
 			s.line(0, value, "secret put bytes")

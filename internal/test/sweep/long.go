@@ -6,8 +6,7 @@ import (
 	"testing"
 )
 
-// Long skips a test in a plain "go test". Call it first in a test that needs over two seconds of CPU
-// time, or that runs its own cluster in real time.
+// Long skips a test in a plain "go test". CONTRIBUTING.md says which tests call it.
 func Long(t testing.TB) {
 	t.Helper()
 	if !RunsLong() {
