@@ -66,3 +66,9 @@ func TestUserListShowsOpenInvitations(t *testing.T) {
 		s.kmsd(0, "user list", "inline policy kmsd-person")
 	})
 }
+
+func TestWhoamiNamesTheTeamOfASession(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.as(s.ownersOf("pay/")[1], func() { s.onTerminal("whoami", `\nTeams +shop `) })
+	})
+}

@@ -77,8 +77,12 @@ func (c *Whoami) Run(ctx context.Context, std *cli.Streams) error {
 	return errors.Join(err, std.Table(rows...))
 }
 
-// teamsOf returns the teams of a local user who may read them.
+// teamsOf returns the team of a session, or those of a local user who may read them.
 func teamsOf(ctx context.Context, client *kmsclient.Client, principal string) (teams []string) {
+	if _, session, isTeam := strings.Cut(principal, ":assumed-role/"+kms.TeamPrefix); isTeam {
+		team, _, _ := strings.Cut(session, "/")
+		return []string{team}
+	}
 	_, name, isPerson := strings.Cut(principal, ":user"+kms.PeoplePath)
 	if !isPerson {
 		return nil
