@@ -228,7 +228,7 @@ test("a team's removal names the key and the rotation that need the team", async
 
   await signIn(page, await account.createUser('manager', ['iam:*']), '/teams');
   await button(page, 'Remove pay').click();
-  await expect(dialog).toContainText(/Not checked: keys that only the team administers.*\(no permission\)/);
+  await expect(dialog).toContainText(/Not checked: keys that the team owns or alone administers.*\(no permission\)/);
   await submit(page, 'Remove team');
   await expect(rows(page, 'teams')).toHaveText([/^idle/]);
 });
