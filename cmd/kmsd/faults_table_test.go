@@ -63,7 +63,7 @@ var serverCommands = map[string][]commandRow{
 		{line: "key alias signer $N", result: shows(askKey, `"SIGN_VERIFY"`)},
 		{line: "key show shop"},
 		{line: "key list"},
-		{line: `api CreateAlias {"AliasName":"alias/$N","TargetKeyId":"$KEY"}`, result: shows(askKey, "Enabled")},
+		{line: `api CreateAlias {"AliasName":"alias/$N","TargetKeyId":"$KEY"}`, before: steps("key create $N-first"), result: shows(askKey, "Enabled")},
 		{line: "key share $N --app $N", before: steps(stepApp, stepKey), result: shows(askKeyPolicy, "KmsdShareUse"), partial: "but not checked"},
 		{line: "key unshare $N --app $N", before: steps(stepApp, stepKey, "key share $N --app $N"), result: lacks(askKeyPolicy, "KmsdShareUse"), partial: "but not checked"},
 		{line: "key public signer"},

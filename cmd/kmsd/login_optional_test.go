@@ -64,8 +64,8 @@ func TestSSOLoginAtEachProvider(t *testing.T) {
 				replaced := s.refreshToken()
 				got := s.login(cli.ExitOK, "Saved", flags)
 				survives := row.Revocation == "none"
-				if s.provider.accepts(replaced) != survives || strings.Contains(got.err, "not revoked") != survives {
-					t.Errorf("want a valid previous token and a warning: %v; got %+v", survives, got)
+				if s.provider.accepts(replaced) != survives || strings.Contains(got.err, "not revoked") {
+					t.Errorf("want no warning, and a valid previous token: %v; got %+v", survives, got)
 				}
 				s.wantRenewal(true)
 			}

@@ -40,7 +40,7 @@ func TestApplications(t *testing.T) {
 	a.profile += a.run(t, a.home, a.get(t, manual.SDKs, "AWS CLI", "sh")+"declare -f aws\ndeclare -p KEY\n")
 	a.follow(t, a.home, manual.SecretsTools, "")
 	for name, test := range map[string]func(*testing.T, string){
-		"login": a.login, "Go": a.goSDK, "kmsdtest": a.goTest, "Python": a.python, "JavaScript": a.javaScript,
+		"login": a.login, "no SDK": a.withoutSDK, "Go": a.goSDK, "kmsdtest": a.goTest, "Python": a.python, "JavaScript": a.javaScript,
 		"SOPS": a.sops, "OpenTofu": a.openTofu, "Vault": a.vault, "cosign": a.cosign,
 		"test suite": a.testSuite, "migration": a.migration, "helmfile": a.helmfile, "Ansible": a.ansible,
 	} {
@@ -64,6 +64,12 @@ func (a application) login(t *testing.T, dir string) {
 	w := *a.workstation
 	w.profile += "export AWS_CONFIG_FILE=$PWD/config AWS_SHARED_CREDENTIALS_FILE=$PWD/credentials\n"
 	application{&w, a.snippets}.follow(t, dir, manual.SDKs, "On a workstation")
+}
+
+func (a application) withoutSDK(t *testing.T, dir string) {
+	const heading = "Without an SDK"
+	a.follow(t, dir, manual.SDKs, heading)
+	wantShown(t, a.run(t, dir, a.get(t, manual.SDKs, heading, "sh")), `"Plaintext":"\S{22}=="`)
 }
 
 // findTool returns the path of a program from conda-forge.
