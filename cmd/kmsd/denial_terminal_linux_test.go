@@ -32,12 +32,13 @@ func TestTerminalsGetADenialInOneSentence(t *testing.T) {
 		file := s.valueFlag(s.line(0, "hello", "encrypt --key shop").out)[len(" --file "):]
 		bob := s.kmsd(0, "user create bob --team pay")
 		for line, sentence := range map[string]string{
-			"key show shop":           "see the key shop",
-			"decrypt " + file:         "decrypt with this key",
-			"secret get web/db":       "read the secret web/db",
-			"parameter get /web/host": "read the parameter /web/host",
-			"user list":               "call iam:ListUsers",
-			"members":                 "call kmsd:ListMembers",
+			"key show shop":                   "see the key shop",
+			"decrypt " + file:                 "decrypt with this key",
+			"key update pay/orders --tag a=b": "tag the key pay/orders",
+			"secret get web/db":               "read the secret web/db",
+			"parameter get /web/host":         "read the parameter /web/host",
+			"user list":                       "call iam:ListUsers",
+			"members":                         "call kmsd:ListMembers",
 		} {
 			var text string
 			s.as(bob, func() {
@@ -48,7 +49,7 @@ func TestTerminalsGetADenialInOneSentence(t *testing.T) {
 		}
 		s.as(bob, func() {
 			s.onTerminal("key create orders", `^kmsd: user bob may not create this key\.\n.*--own PREFIX/\n$`)
-			s.onTerminal("key share pay/orders --user bob", `^kmsd: user bob may not make this change .*\n  Members can share .* with applications`)
+			s.onTerminal("key share pay/orders --user bob", `^kmsd: user bob may not make this change .* of the key pay/orders\.\n  Members can share .* with applications`)
 			s.onTerminal("secret put db"+s.valueFlag("v"), `^kmsd: user bob may not .* the secret db\.\n.*their team's prefixes`)
 			s.onTerminal("key list", `^NAME .*\npay/orders +AES-256 .*\nNot shown: 1 key that you may not see\.[^\n]*\n$`)
 			if shown := s.onTerminal("key show pay/orders", `Owner +the team that owns pay/`); strings.Contains(shown, "not authorized") {

@@ -48,26 +48,30 @@ var verbs = map[string]string{
 var nouns = map[string]string{"kms": "the key ", "secretsmanager": "the secret ", "ssm": "the parameter "}
 
 // shortenDenial returns an error's text with a denial as one sentence and the next step. It reports false for other errors.
-func shortenDenial(err error) (text string, isDenial bool) {
+func (s *Streams) shortenDenial(err error) (text string, isDenial bool) {
 	if e, ok := errors.AsType[*kmsclient.Error](err); ok && e.Denial != nil {
-		return strings.Replace(err.Error(), e.Error(), describeDenial(e.Denial), 1), true
+		return strings.Replace(err.Error(), e.Error(), s.describeDenial(e.Denial), 1), true
 	}
 	if e, ok := errors.AsType[*adminclient.Error](err); ok {
 		if d := kmsclient.ParseDenial(e.Message); d != nil {
-			return strings.Replace(err.Error(), e.Error(), describeDenial(d), 1), true
+			return strings.Replace(err.Error(), e.Error(), s.describeDenial(d), 1), true
 		}
 	}
 	return "", false
 }
 
-func describeDenial(d *kmsclient.Denial) string {
+func (s *Streams) describeDenial(d *kmsclient.Denial) string {
 	caller, _ := kms.ParseARN(d.Principal)
 	resource, isARN := kms.ParseARN(d.Resource)
 	names := Names{Account: caller.Account, Region: cmp.Or(resource.Region, d.Region)}
 	name := d.Resource
 	service, _, _ := strings.Cut(d.Action, ":")
+	alias := d.Alias
+	if d.Resource == s.NamedKey.ARN {
+		alias = cmp.Or(alias, s.NamedKey.Alias)
+	}
 	if service == "kms" || (isARN && nouns[service] != "") {
-		name = names.name(cmp.Or(d.Alias, d.Resource))
+		name = names.name(cmp.Or(alias, d.Resource))
 	}
 	sentence := names.name(d.Principal) + " may not " + refusedCall(d, service, name)
 	switch {

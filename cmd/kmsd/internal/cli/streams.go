@@ -33,6 +33,8 @@ type Streams struct {
 	RawErr io.Writer
 	// Target is the result of the command's Server.Flags.
 	Target string
+	// NamedKey is the key that the user has named by an alias. Calls use its ARN, but a denial shows the name.
+	NamedKey struct{ ARN, Alias string }
 	// Interrupt ends the wait for a confirmation, unless it is nil.
 	Interrupt context.Context
 	// Run runs another of the program's commands.
@@ -130,7 +132,7 @@ func (s *Streams) PrintError(err error) {
 	}
 	text := err.Error()
 	answer, isAnswer := errors.AsType[*adminclient.Error](err)
-	if short, isDenial := shortenDenial(err); isDenial && s.ErrOnTerminal() {
+	if short, isDenial := s.shortenDenial(err); isDenial && s.ErrOnTerminal() {
 		text = short
 	} else if isAnswer {
 		text = strings.Replace(text, answer.Error(), safetext.Line(answer.Error()), 1)

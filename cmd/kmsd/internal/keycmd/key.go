@@ -116,5 +116,10 @@ func (c *oneKey) open(ctx context.Context, std *cli.Streams) (*key, error) {
 	if err != nil {
 		return nil, err
 	}
-	return describe(ctx, client, c.Key)
+	k, err := describe(ctx, client, c.Key)
+	if alias := kmsclient.KeyID(c.Key); err == nil && validAlias(alias) {
+		std.NamedKey.ARN = k.ARN
+		std.NamedKey.Alias = alias
+	}
+	return k, err
 }
