@@ -86,12 +86,18 @@ func TestRevocationsReachABackup(t *testing.T) {
 // The node restarts from a snapshot, which has no trace of the deletion.
 func TestDeletionReachesABackupAfterRestart(t *testing.T) {
 	runBackedUp(t, func(t *testing.T, n *backedUpNode) {
-		n.Must(0, "CreateAlias", obj{"AliasName": "alias/app", "TargetKeyId": n.NewKey(0)})
-		before := n.awaitBackup()
-		n.Must(0, "DeleteAlias", obj{"AliasName": "alias/app"})
-		check(t, n.Nodes[0].Snapshot(t.Context()))
-		if n.View(0).Meta().BackupFiles().Counted.Name != before {
-			t.Fatal("the backup preceded the restart")
+		deleteUnnoticed := func() bool {
+			time.Sleep(3 * time.Second) // each attempt is at another point between two checks for a due backup
+			n.Must(0, "CreateAlias", obj{"AliasName": "alias/app", "TargetKeyId": n.NewKey(0)})
+			before := n.awaitBackup()
+			n.Must(0, "DeleteAlias", obj{"AliasName": "alias/app"})
+			check(t, n.Nodes[0].Snapshot(t.Context()))
+			return n.View(0).Meta().BackupFiles().Counted.Name == before
+		}
+		for attempt := 1; !deleteUnnoticed(); attempt++ {
+			if attempt == 3 {
+				t.Fatal("the backup preceded the restart")
+			}
 		}
 		n.Stop(0)
 		n.Start(0)
