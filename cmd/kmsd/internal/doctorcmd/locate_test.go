@@ -29,14 +29,16 @@ func TestOnlyASelectedProfileReplacesTheMachine(t *testing.T) {
 	t.Setenv("AWS_CONFIG_FILE", file)
 	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", os.DevNull)
 	for _, c := range []struct {
-		profile, flag, data, note string
-		follows                   bool
+		profile, variable, flag, data, note string
+		follows                             bool
 	}{
-		{"kmsd", "json", "absent", "kmsd doctor --endpoint=", true},
-		{"", "json", "absent", "kmsd doctor --profile kmsd", false},
-		{"kmsd", "endpoint", "absent", "", false},
-		{"kmsd", "json", ".", "", false},
+		{"kmsd", "", "json", "absent", "kmsd doctor --endpoint=", true},
+		{"", "", "json", "absent", "kmsd doctor --profile kmsd", false},
+		{"", "https://dev.invalid", "json", "absent", `kmsd doctor --endpoint "$AWS_ENDPOINT_URL"`, false},
+		{"kmsd", "", "endpoint", "absent", "", false},
+		{"kmsd", "", "json", ".", "", false},
 	} {
+		t.Setenv("AWS_ENDPOINT_URL", c.variable)
 		t.Setenv("AWS_PROFILE", c.profile)
 		var printed strings.Builder
 		p := cli.CurrentProcess()

@@ -37,6 +37,8 @@ func (s *Server) FollowProfile(ctx context.Context, std *cli.Streams) error {
 		return safetext.Fprintf(std.Err, "kmsd: checking the cluster of profile %s; for this machine, run: kmsd doctor --endpoint=\n", configured.Profile)
 	case configured.Login == kmsclient.LoginUnused:
 		return safetext.Fprintf(std.Err, "kmsd: checking this machine; for the cluster that you logged in to, run: kmsd doctor --profile %s\n", kmsclient.LoginProfile)
+	case std.Getenv("AWS_ENDPOINT_URL") != "":
+		return safetext.Fprintf(std.Err, "kmsd: checking this machine; for the cluster of your variables, run: kmsd doctor --endpoint \"$AWS_ENDPOINT_URL\"\n")
 	}
 	return nil
 }
