@@ -118,6 +118,7 @@ func (a application) goSDK(t *testing.T, dir string) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	wantShown(t, a.run(t, dir, "./example >blob\naws kms decrypt --ciphertext-blob fileb://blob --query Plaintext --output text | base64 -d\n"), printsHello)
+	a.runAsApplication(t, dir, "go", "./example >blob && kmsd decrypt --raw blob")
 	shell := manual.Shell{Dir: manual.Path(t, "examples"), Env: cmd.Env, Replace: []string{"kmsd dev", binaryPath + " dev"}}
 	shell.Run(t, manual.Steps(manual.Section(t, manual.Examples, "Go")))
 }
@@ -125,6 +126,7 @@ func (a application) goSDK(t *testing.T, dir string) {
 func (a application) python(t *testing.T, dir string) {
 	a.write(t, dir, "example.py", a.get(t, manual.SDKs, "Python", "python"))
 	wantShown(t, a.run(t, dir, "python3 example.py\n"), printsHello)
+	a.runAsApplication(t, dir, "python", "python3 example.py")
 	a.example(t, dir, "Python", "")
 }
 
@@ -138,7 +140,21 @@ func (a application) javaScript(t *testing.T, dir string) {
 	}
 	a.write(t, dir, "example.mjs", a.get(t, manual.SDKs, "JavaScript", "js"))
 	wantShown(t, a.run(t, dir, a.get(t, manual.SDKs, "JavaScript", "sh")+"node example.mjs\n"), printsHello)
+	a.runAsApplication(t, dir, "javascript", "node example.mjs")
 	a.example(t, dir, "JavaScript", "")
+}
+
+// runAsApplication runs a command that must print "hello". Its only settings for AWS and for the CA are
+// those of a new application's env file, before and after a rotation.
+func (a application) runAsApplication(t *testing.T, dir, name, command string) {
+	t.Helper()
+	const environment = `env -i PATH="$PATH" HOME="$PWD" HTTPS_PROXY="$HTTPS_PROXY" NO_PROXY="$NO_PROXY" AWS_EC2_METADATA_DISABLED=true`
+	// Without an endpoint, the SDK for JavaScript would call Amazon despite the proxy.
+	const load = `set -a; . ./app.env; : "${AWS_ENDPOINT_URL:?}"; `
+	for _, job := range []string{"create " + name + " --key orders", "rotate " + name} {
+		a.run(t, dir, "kmsd app "+job+" --env-file app.env\n")
+		wantShown(t, a.run(t, dir, environment+" bash -ec '"+load+command+"'\n"), printsHello)
+	}
 }
 
 // example runs a section of the examples' README on a copy of their folder.
