@@ -2,7 +2,6 @@ package appcmd
 
 import (
 	"context"
-	"errors"
 	"path"
 	"slices"
 	"strings"
@@ -64,7 +63,7 @@ func (s *session) routeToEveryRight(ctx context.Context, holder, arn string) (ro
 		isHarmless := policy == auditorPolicy || strings.Contains(policy, ":policy"+teams.path)
 		if p, isPrefix := ownership.OfPolicy(policy); isPrefix {
 			_, err := s.findOwnPolicy(ctx, p)
-			isHarmless = !errors.Is(err, errEditedPrefix)
+			isHarmless = err == nil
 		}
 		if !isHarmless && route == "" && err == nil {
 			route, err = s.allowedEscalation(ctx, holder, policy)
