@@ -170,13 +170,21 @@ func TestAppEnvFileWarnsOfKeptLines(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "shop.env")
 		for i, c := range []struct{ old, warning, line string }{
 			{"export DB=1\n", "", "\nexport AWS_ACCESS_KEY_ID=AKIA"},
-			{"AWS_ENDPOINT_URL= # fill in\n", "", "\nAWS_CA_BUNDLE=/"},
+			{"A=1\nexport DB=1\n", "", "\nAWS_SECRET_ACCESS_KEY="},
+			{"A=1\nexport AWS_ACCESS_KEY_ID=\n", "", "\nexport AWS_SECRET_ACCESS_KEY="},
+			{"AWS_ENDPOINT_URL= # fill in\n", "", "AWS_ENDPOINT_URL=https://"},
+			{"AWS_ENDPOINT_URL=\"\" # fill in\n", "", "AWS_ENDPOINT_URL=https://"},
+			{"AWS_ACCESS_KEY_ID= \n", "", "AWS_ACCESS_KEY_ID=AKIA"},
 			{"AWS_ENDPOINT_URL=https://objects\n", "keeps its AWS_ENDPOINT_URL,", "=https://objects\n"},
-			{"AWS_ENDPOINT_URL_SSM=https://lb\n", "nor AWS_ENDPOINT_URL_KMS, so those calls go to AWS", "=https://lb\n"},
-			{"AWS_REGION=ap-south-1\n", "keeps its AWS_REGION", "\nAWS_DEFAULT_REGION=ap-south-1\n"},
+			{"AWS_ENDPOINT_URL_SSM=https://lb\nAWS_SESSION_TOKEN=old\n", "nor AWS_ENDPOINT_URL_KMS, so those calls go to AWS", "=https://lb\n"},
+			{"AWS_REGION=ap-south-1 # Mumbai\n", "keeps its AWS_REGION", "\nAWS_DEFAULT_REGION=ap-south-1\n"},
+			{"AWS_REGION=${REGION}\n", "keeps its AWS_REGION", "\nAWS_DEFAULT_REGION=" + testRegion + "\n"},
 		} {
 			s.saveEnvFile(path, c.old)
-			got := s.app(0, fmt.Sprintf("create app%d --no-rights --env-file %s", i, path), c.warning)
+			got := s.app(0, fmt.Sprintf("create app%d --no-rights --json --env-file %s", i, path), c.warning)
+			if !strings.Contains(got.out, c.warning) {
+				t.Errorf("%q: the JSON lacks the warning: %s", c.old, got.out)
+			}
 			if saved := savedIn(path).out; !strings.Contains(saved, c.line) || strings.Contains(got.err, "Warning") != (c.warning != "") {
 				t.Errorf("%q became %q, with %q", c.old, saved, got.err)
 			}

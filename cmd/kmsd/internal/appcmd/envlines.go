@@ -38,6 +38,8 @@ var (
 	// laterCredential matches a credential after the start of a line, as in "export A=1 AWS_ACCESS_KEY_ID=…".
 	laterCredential = regexp.MustCompile(`[\s;](` + strings.Join(credentialVariables, "|") + `)=`)
 	oneWord         = regexp.MustCompile(`^("[^"]*"|'[^']*'|[^\s;'"]*)$`)
+	// comment matches one after a value.
+	comment = regexp.MustCompile(`(^|\s+)#.*`)
 	// otherFormat matches the start of PEM, JSON, a profile, XML or YAML, after any comments.
 	otherFormat = regexp.MustCompile(`^\x{feff}?(\s*#.*\n)*\s*(---|[{\[<]|[\w.-]+:)`)
 	// needsQuotes matches a value that systemd or Compose would change. Quotes are no remedy, because kubectl keeps them.
@@ -91,8 +93,8 @@ func (l envLines) find(name string) (int, []string) {
 }
 
 func (l envLines) value(name string) string {
-	if _, parts := l.find(name); parts != nil && !strings.HasPrefix(parts[4], "#") {
-		return strings.Trim(parts[4], `'"`)
+	if _, parts := l.find(name); parts != nil {
+		return strings.Trim(comment.ReplaceAllString(parts[4], ""), `'"`)
 	}
 	return ""
 }
@@ -113,10 +115,10 @@ func (l envLines) hasEndpoint() bool {
 	return l.has(endpointURL) || slices.ContainsFunc(serviceEndpoints, l.has)
 }
 
-// warnings name the kept lines that may lead an application elsewhere. A file that already has a credential was
-// checked when it got that one.
+// warnings name the kept lines that may lead an application elsewhere. A file that already has a credential is in
+// use, so its lines were chosen for the application.
 func (l envLines) warnings(connection map[string]string) (list []string) {
-	if slices.ContainsFunc(credentialVariables, l.has) {
+	if l.has(accessKeyID) || l.has("AWS_ROLE_ARN") {
 		return nil
 	}
 	for _, name := range slices.Concat([]string{endpointURL}, serviceEndpoints, regionVariables) {
@@ -147,8 +149,9 @@ func (l envLines) with(credential, connection map[string]string) (string, error)
 		}
 	}
 	for i, name := range regionVariables {
-		if changes[name] != "" { // SDKs differ in which one they read
-			changes[name] = cmp.Or(l.value(regionVariables[1-i]), changes[name])
+		other := l.value(regionVariables[1-i]) // SDKs differ in which one they read
+		if changes[name] != "" && other != "" && !needsQuotes.MatchString(other) {
+			changes[name] = other
 		}
 	}
 	if connection[stsEndpoint] != "" && l.value(stsEndpoint) == "" {
@@ -168,22 +171,42 @@ func (l envLines) with(credential, connection map[string]string) (string, error)
 // set writes a value without quotes, the only form that systemd, Docker and kubectl read alike.
 func (l envLines) set(name, value string) envLines {
 	if i, parts := l.find(name); i >= 0 {
-		l[i] = parts[1] + name + parts[3] + value + parts[5]
+		equals := parts[3]
+		if strings.HasPrefix(equals, "=") {
+			equals = "=" // a shell would run what follows a blank as a command
+		}
+		l[i] = parts[1] + name + equals + value + parts[5]
 		return l
 	}
 	start, end := "", "\n"
 	if len(l) > 0 && strings.HasSuffix(l[0], "\r\n") {
 		end = "\r\n"
 	}
-	isExported := func(line string) bool {
-		parts := assignment.FindStringSubmatch(line)
-		return parts != nil && strings.Contains(parts[1], "export")
-	}
-	if slices.ContainsFunc(l, isExported) {
+	if l.usesExport() {
 		start = "export "
 	}
 	if last := len(l) - 1; last >= 0 && !strings.HasSuffix(l[last], "\n") {
 		l[last] += end
 	}
 	return append(l, start+name+"="+value+end)
+}
+
+// usesExport reports whether the access key's line, or else every assignment, begins with "export". One such line
+// is not enough: systemd ignores those lines, and logs them with their values.
+func (l envLines) usesExport() bool {
+	if _, parts := l.find(accessKeyID); parts != nil {
+		return strings.Contains(parts[1], "export")
+	}
+	found := false
+	for _, line := range l {
+		parts := assignment.FindStringSubmatch(line)
+		if parts == nil {
+			continue
+		}
+		if !strings.Contains(parts[1], "export") {
+			return false
+		}
+		found = true
+	}
+	return found
 }

@@ -44,6 +44,7 @@ func (o output) deliver(a *identity, credential map[string]string) error {
 	if err := o.file.write(a.session, credential, connection); err != nil {
 		return err
 	}
+	o.warnings = slices.Concat(o.warnings, o.file.warnings(connection))
 	return o.print(a, nil)
 }
 
