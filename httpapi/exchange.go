@@ -178,7 +178,7 @@ func (x *exchange) fail(e *kms.Error) {
 	case protocolNone:
 		x.write(http.StatusNotFound, typeXML, notAnOperation(e))
 	default:
-		x.write(status, typeJSON, jsonFailure(api, e))
+		x.write(status, typeJSON, jsonFailure(api, x.withCurlAdvice(e)))
 	}
 }
 

@@ -172,6 +172,28 @@ func TestHandwrittenRequestsGetAdvice(t *testing.T) {
 	checkUntouched(t, f)
 }
 
+func TestOnlyCurlGetsMoreThanAWSSays(t *testing.T) {
+	t.Parallel()
+	n := newNode(t, nil)
+	signed := raw(t, signedRequest(t, "kms", http.MethodPost, "http://"+n.addr+"/", kmsHeader("DescribeKey"), "{KeyId:a}", n.Now()))
+	unsigned := func(path, target string) string {
+		return "POST " + path + " HTTP/1.1\r\nHost: kms\r\nX-Amz-Target: " + target + "\r\nContent-Length: 2\r\n\r\n{}"
+	}
+	for _, c := range []struct{ request, code, advice string }{
+		{unsigned("/", "TrentService.ListKeys"), "MissingAuthenticationTokenException", "Missing Authentication Token. Sign the request"},
+		{unsigned("/", "kms.ListKeys"), "UnknownOperationException", "TrentService for KMS"},
+		{unsigned("/ListKeys", "TrentService.ListKeys"), "UnknownOperationException", "to the path /"},
+		{signed, "SerializationException", "In a shell"},
+	} {
+		for agent, isAdvised := range map[string]bool{"curl/8.5.0": true, "Boto3/1.26": false} {
+			got := send(t, n.addr, strings.Replace(c.request, "\r\n", "\r\nUser-Agent: "+agent+"\r\n", 1))
+			if got.status != "HTTP/1.1 400 Bad Request" || got.header["x-amzn-ErrorType"] != c.code || strings.Contains(got.body, c.advice) != isAdvised {
+				t.Errorf("%s, %s: got %s %s", agent, c.advice, got.status, got.body)
+			}
+		}
+	}
+}
+
 // checkUntouched fails when a request that cannot be authenticated opened a
 // session or reached the service.
 func checkUntouched(t *testing.T, f *fakeService) {

@@ -32,18 +32,6 @@ type route struct {
 
 var errUnknownOperation = &kms.Error{Code: kms.CodeUnknownOperation}
 
-// These add a message for the requests that people get wrong by hand. No SDK sends them.
-var (
-	errNoCall = &kms.Error{Code: kms.CodeUnknownOperation, Message: "This is the API of kmsd. Send a signed POST with a header such as " +
-		"X-Amz-Target: TrentService.GenerateRandom, or run kmsd api. The web console is at /console/, and the health check at /readyz."}
-	errContentType = &kms.Error{
-		Code: kms.CodeUnknownOperation, Message: "The Content-Type must be application/x-amz-json-1.1 or application/json. With curl, use --json instead of -d.",
-	}
-	errNoService = &kms.Error{
-		Code: kms.CodeUnknownOperation, Message: "X-Amz-Target must name the service too, as in TrentService.GenerateRandom.",
-	}
-)
-
 // api returns the description of the request's service. It is empty until the service is known, and
 // for the XKS proxy API.
 func (x *exchange) api() *apis.Service { return x.server.apis.Describe(x.route.service) }
