@@ -32,7 +32,7 @@ func Open(src io.Reader) (*Message, error) {
 	m := &Message{src: bufio.NewReaderSize(src, readBufferSize)}
 	magic, err := m.src.Peek(magicSize)
 	if m.Base64 = slices.Contains(base64Magic, string(magic)); m.Base64 {
-		m.src = bufio.NewReaderSize(base64.NewDecoder(base64.StdEncoding, m.src), readBufferSize)
+		m.src = bufio.NewReaderSize(base64.NewDecoder(base64.StdEncoding, &standardBase64{src: m.src}), readBufferSize)
 		magic, err = m.src.Peek(magicSize)
 	}
 	if err != nil && err != io.EOF {

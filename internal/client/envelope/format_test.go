@@ -179,6 +179,24 @@ func TestOtherInputIsNamed(t *testing.T) {
 	}
 }
 
+func TestEveryBase64IsRead(t *testing.T) {
+	t.Parallel()
+	for size := 1000; size < 1003; size++ { // each length of padding
+		message := encrypt(t, encrypterFor(t, testHeader(32)), size)
+		want, err := decrypt(message)
+		must(t, err)
+		for _, encoding := range []*base64.Encoding{base64.StdEncoding, base64.RawStdEncoding, base64.URLEncoding, base64.RawURLEncoding} {
+			text := encoding.EncodeToString(message)
+			if got, err := decrypt([]byte(text[:77] + "\r\n" + text[77:] + "\n")); err != nil || !bytes.Equal(got, want) {
+				t.Errorf("%d bytes: got %d and %v", size, len(got), err)
+			}
+			if _, err := decrypt([]byte(text[:len(text)-3])); err == nil {
+				t.Errorf("%d bytes: a truncated text was read", size)
+			}
+		}
+	}
+}
+
 // TestStrippedSignatureIsRefused forges an unsigned message with a signed one's data key.
 func TestStrippedSignatureIsRefused(t *testing.T) {
 	t.Parallel()
