@@ -27,7 +27,8 @@ func TestAPISendsOneCall(t *testing.T) {
 
 		s.line(2, "", "api TagResource", "kms:TagResource or secretsmanager:TagResource")
 		s.line(2, "", "api iam:ListUsers", "is no operation")
-		s.line(3, "", `api DescribeKey {"KeyId":"alias/none"}`, "does not exist")
+		s.wantAbsent(s.line(3, "", `api DescribeKey {"KeyId":"alias/none"}`, "does not exist"), "alias/NAME")
+		s.line(3, "", `api DescribeKey {"KeyId":"shop"}`, "as alias/NAME")
 		for _, request := range []string{`{SecretString:hunter2}`, `"hunter2"`, `{"a":"hunter2"} {}`, "null", "{\"a\":\"hunter2\xff\"}"} {
 			s.wantAbsent(s.line(2, request, "api CreateSecret", "the request"), "hunter2")
 		}

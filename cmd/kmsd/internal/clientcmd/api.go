@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -50,7 +51,12 @@ func (c *API) Run(ctx context.Context, std *cli.Streams) error {
 		in["ClientRequestToken"] = kmsclient.NewToken()
 	}
 	var out json.RawMessage
-	if err := client.Call(ctx, action, in, &out); err != nil {
+	err = client.Call(ctx, action, in, &out)
+	key, _ := in["KeyId"].(string)
+	if kmsclient.CauseOf(err) == kmsclient.KeyNotFound && kmsclient.KeyID(key) != key {
+		return fmt.Errorf("%w\nIn a request, write a key's name as alias/NAME", err)
+	}
+	if err != nil {
 		return err
 	}
 	defer clear(out)
