@@ -175,6 +175,7 @@ func TestAppEnvFileWarnsOfKeptLines(t *testing.T) {
 			{"AWS_ENDPOINT_URL= # fill in\n", "", "AWS_ENDPOINT_URL=https://"},
 			{"AWS_ENDPOINT_URL=\"\" # fill in\n", "", "AWS_ENDPOINT_URL=https://"},
 			{"AWS_ACCESS_KEY_ID= \n", "", "AWS_ACCESS_KEY_ID=AKIA"},
+			{"AWS_ENDPOINT_URL=" + s.env["AWS_ENDPOINT_URL"] + "\n", "", "\nAWS_CA_BUNDLE=/"},
 			{"AWS_ENDPOINT_URL=https://objects\n", "keeps its AWS_ENDPOINT_URL,", "=https://objects\n"},
 			{"AWS_ENDPOINT_URL_SSM=https://lb\nAWS_SESSION_TOKEN=old\n", "nor AWS_ENDPOINT_URL_KMS, so those calls go to AWS", "=https://lb\n"},
 			{"AWS_REGION=ap-south-1 # Mumbai\n", "keeps its AWS_REGION", "\nAWS_DEFAULT_REGION=ap-south-1\n"},
@@ -205,7 +206,10 @@ func TestAppEnvFileKeepsItsOwner(t *testing.T) {
 			s.wantNoIdentities()
 		}
 		mustWork(t, os.Chmod(dir, 0o755))
-		s.app(0, "create shop --key shop --env-file "+path)
+		got := s.app(0, "create shop --key shop --env-file "+path)
+		if strings.Contains(got.err, "If the file's owner cannot read that") != (uid != os.Geteuid()) {
+			t.Errorf("the note about the CA is wrong for the owner %d: %s", uid, got.err)
+		}
 		info, err := os.Stat(path)
 		mustWork(t, err)
 		if owner := info.Sys().(*syscall.Stat_t); int(owner.Uid) != uid || int(owner.Gid) != gid || info.Mode() != 0o640 {

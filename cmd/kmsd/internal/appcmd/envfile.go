@@ -32,6 +32,8 @@ type envFile struct {
 	next *durable.File
 	// wasPublic is set if other users had access to the file.
 	wasPublic bool
+	// isForeign is set if another user owns the file.
+	isForeign bool
 }
 
 // openEnvFile runs before the command changes anything, so that a bad path leaves no credential behind.
@@ -116,7 +118,8 @@ func (f *envFile) inherit(old fs.FileInfo) error {
 	if err != nil {
 		return err
 	}
-	if int(owner.Uid) != os.Geteuid() && dir.Mode()&0o002 != 0 {
+	f.isForeign = int(owner.Uid) != os.Geteuid()
+	if f.isForeign && dir.Mode()&0o002 != 0 {
 		return errors.New("it belongs to another user, and anyone could have put it into that directory")
 	}
 	f.wasPublic = old.Mode()&0o007 != 0
@@ -160,6 +163,9 @@ func (f *envFile) write(s *session, credential, connection map[string]string) er
 	s.note("Wrote the variables to %s.", f.path)
 	for _, warning := range f.warnings(connection) {
 		s.note("Warning: %s.", warning)
+	}
+	if ca := connection[caBundle]; f.isForeign && ca != "" && !f.has(caBundle) && f.needsConnection(connection) {
+		s.note("It names %s as the CA certificate. If the file's owner cannot read that, copy it and edit the lines that name it.", ca)
 	}
 	if f.wasPublic {
 		s.note("Removed the access that all other users had to it. If the application is one of them, give it the file's owner or group.")

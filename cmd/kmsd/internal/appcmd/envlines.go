@@ -18,6 +18,7 @@ const (
 	secretAccessKey = "AWS_SECRET_ACCESS_KEY"
 	sessionToken    = "AWS_SESSION_TOKEN"
 	endpointURL     = "AWS_ENDPOINT_URL"
+	caBundle        = "AWS_CA_BUNDLE"
 	// stsEndpoint is for the AWS SDK for Go, which ignores endpointURL when it exchanges a token.
 	stsEndpoint = "AWS_ENDPOINT_URL_STS"
 )
@@ -115,10 +116,17 @@ func (l envLines) hasEndpoint() bool {
 	return l.has(endpointURL) || slices.ContainsFunc(serviceEndpoints, l.has)
 }
 
-// warnings name the kept lines that may lead an application elsewhere. A file that already has a credential is in
-// use, so its lines were chosen for the application.
+// isInUse reports whether the file has a credential. Its other lines were then chosen for the application.
+func (l envLines) isInUse() bool { return l.has(accessKeyID) || l.has("AWS_ROLE_ARN") }
+
+// needsConnection reports whether the file has no endpoint, or is new and has the connection's own.
+func (l envLines) needsConnection(connection map[string]string) bool {
+	return !l.hasEndpoint() || !l.isInUse() && l.value(endpointURL) == connection[endpointURL]
+}
+
+// warnings name the kept lines that may lead an application elsewhere.
 func (l envLines) warnings(connection map[string]string) (list []string) {
-	if l.has(accessKeyID) || l.has("AWS_ROLE_ARN") {
+	if l.isInUse() {
 		return nil
 	}
 	for _, name := range slices.Concat([]string{endpointURL}, serviceEndpoints, regionVariables) {
@@ -133,8 +141,8 @@ func (l envLines) warnings(connection map[string]string) (list []string) {
 	return list
 }
 
-// with returns the text with a new credential. A file without an endpoint also gets what it lacks of the
-// connection's variables, so that no call goes to AWS. With an endpoint, they were chosen for the application.
+// with returns the text with a new credential. If it needs the connection's variables, it also gets
+// those that it lacks, so that no call goes to AWS.
 func (l envLines) with(credential, connection map[string]string) (string, error) {
 	changes := map[string]string{}
 	for _, name := range append([]string{sessionToken}, tokenSources...) {
@@ -142,9 +150,9 @@ func (l envLines) with(credential, connection map[string]string) (string, error)
 			changes[name] = ""
 		}
 	}
-	hasEndpoint := l.hasEndpoint()
+	needsConnection := l.needsConnection(connection)
 	for name, value := range connection {
-		if l.value(name) == "" && !hasEndpoint {
+		if needsConnection && !l.has(name) {
 			changes[name] = value
 		}
 	}

@@ -83,8 +83,8 @@ func (s *session) connectionVariables() (variables map[string]string, err error)
 		variables["KMSD_ENDPOINT"] = strings.Join(target.Endpoints, ",")
 	}
 	if target.CABundle != "" {
-		variables["AWS_CA_BUNDLE"], err = filepath.Abs(target.CABundle)
-		variables["NODE_EXTRA_CA_CERTS"] = variables["AWS_CA_BUNDLE"] // the SDK for JavaScript ignores the other
+		variables[caBundle], err = filepath.Abs(target.CABundle)
+		variables["NODE_EXTRA_CA_CERTS"] = variables[caBundle] // the SDK for JavaScript ignores the other
 	}
 	return variables, err
 }
