@@ -18,11 +18,43 @@ func (c *clusterState) reviewLinks() {
 		probe := &c.probes[i]
 		probe.Results = slices.DeleteFunc(probe.Results, c.isAboutRemoved)
 		for j, r := range probe.Results {
-			if r.Kind == doctor.KindUnreachable && running[r.Subject] {
+			if r.Kind != doctor.KindUnreachable {
+				continue
+			}
+			if running[r.Subject] {
 				probe.Results[j] = doctor.Blocked(r)
+			} else if replaced, ok := c.resultOfSuccessor(r.Subject); ok {
+				probe.Results[j] = replaced
 			}
 		}
 	}
+}
+
+// resultOfSuccessor returns what the node that now has a member's address says about that member. For some seconds
+// after that node's start, the others reuse their result that nothing listens there.
+func (c *clusterState) resultOfSuccessor(id string) (doctor.Result, bool) {
+	address := c.addressOf(id)
+	for _, probe := range c.probes {
+		i := slices.IndexFunc(probe.Results, func(r doctor.Result) bool { return r.Kind == doctor.KindReplaced && r.Subject == id })
+		if i >= 0 && address != "" && c.addressOf(probe.MemberID) == address {
+			return probe.Results[i], true
+		}
+	}
+	return doctor.Result{}, false
+}
+
+// addressOf returns a member's cluster address, or "" if no member knows it.
+func (c *clusterState) addressOf(id string) string {
+	for _, probe := range c.probes {
+		var facts doctor.Facts
+		_ = json.Unmarshal(probe.Facts, &facts) // without them, it lists no member
+		for _, p := range facts.Members {
+			if p.ID == id && p.Address != "" {
+				return p.Address
+			}
+		}
+	}
+	return ""
 }
 
 // isAboutRemoved matches the link to a node that the leader no longer lists. Members reuse their results

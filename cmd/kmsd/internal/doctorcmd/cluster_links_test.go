@@ -50,3 +50,21 @@ func TestOnlyStoppedMembersAreToldToStart(t *testing.T) {
 		}
 	}
 }
+
+// n1 still has its result from before the start of the node "new", which finds another node at the address of n2.
+func TestOnlyTheNodeAtAnAddressOverrulesAnOldResult(t *testing.T) {
+	t.Parallel()
+	replaced := doctor.Labeled(doctor.Ports.Fail("another node has replaced n2", nil, ""), doctor.KindReplaced, "n2")
+	for address, want := range map[string]string{"b:9500": doctor.KindReplaced, "c:9500": doctor.KindUnreachable} {
+		facts := []byte(`{"members":[{"id":"n2","address":"b:9500"},{"id":"new","address":"` + address + `"}]}`)
+		state := clusterState{probes: []admin.NodeProbe{
+			{MemberID: "n1", Facts: facts, Results: []doctor.Result{unreachable("n2")}},
+			{MemberID: "n2", Problem: "silent"},
+			{MemberID: "new", Facts: facts, Results: []doctor.Result{replaced}},
+		}}
+		state.reviewLinks()
+		if got := state.probes[0].Results[0]; got.Kind != want {
+			t.Errorf("with the new node at %s: got %+v, want the kind %q", address, got, want)
+		}
+	}
+}
