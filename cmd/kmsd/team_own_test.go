@@ -178,6 +178,7 @@ func TestOwnRefusesAndReports(t *testing.T) {
 		s.do("iam:CreatePolicyVersion", appInput{"PolicyArn": edited, "PolicyDocument": s.allowing("*"), "SetAsDefault": true}, nil)
 		s.kmsd(0, "team show pay", "was edited by other means")
 		s.kmsd(0, "user create bob --team pay", "every right")
+		s.asUserDenied(`["iam:GetPolicyVersion"]`, func() { s.kmsd(0, "user create carol --team pay", "could not check whether team-pay leads") })
 	})
 }
 
