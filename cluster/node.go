@@ -33,8 +33,9 @@ const (
 	drainTimeout = 2 * time.Second
 	// forwardConns limits the concurrent calls that one node forwards to another.
 	forwardConns = 128
-	// recordConns limits the concurrent requests for audit records from one node to another.
-	recordConns = 4
+	// recordConns limits the concurrent requests for audit records from one node to another. While each of
+	// its readers waits for a paused disk, one connection must remain for asking about that disk.
+	recordConns = 8
 )
 
 // Handlers are the callbacks through which the cluster calls the service layer.

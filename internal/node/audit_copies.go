@@ -23,8 +23,9 @@ func (n *Node) openCopies(registry prometheus.Registerer) (err error) {
 		Ask:    n.fetchRecords,
 		Blocks: n.copiesUseBlocks,
 		Topics: map[string]func(context.Context, []byte) ([]byte, error){
-			indexTopic: n.answerIndex,
-			usageTopic: n.answerUsage,
+			indexTopic:     n.answerIndex,
+			usageTopic:     n.answerUsage,
+			auditDiskTopic: n.answerAuditDisk,
 		},
 		Keep:          n.cfg.AuditRetention,
 		RetentionTime: n.retentionTime,

@@ -51,6 +51,7 @@ type Node struct {
 
 	// The audit log and its readers.
 	auditLog  *audit.Log
+	auditDisk *auditDiskWatch
 	logCopies *nodelogs.Logs // copies of the other members' audit logs
 	copyGaps  copyGaps
 	senders   []*delivery.Sender // send audit records to the audit targets
@@ -122,6 +123,7 @@ func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
 	if err = n.openCopies(registry); err != nil {
 		return nil, err
 	}
+	n.auditDisk = n.newAuditDiskWatch()
 	if err = n.startAuditSenders(ctx, registry); err != nil {
 		return nil, err
 	}

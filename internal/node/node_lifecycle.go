@@ -39,6 +39,7 @@ func (n *Node) startBackgroundTasks(ctx context.Context) {
 		n.background.Go(func() { n.recordSealChanges(ctx) })
 	}
 	n.background.Go(func() { n.logCopies.Run(ctx) })
+	n.background.Go(func() { n.auditDisk.run(ctx) })
 	n.background.Go(func() { n.service.GatherUsage(ctx) })
 	n.background.Go(func() { n.cluster.WhileFenced(ctx, false, n.runBackupSchedule) })
 	n.background.Go(func() { n.cluster.WhileFenced(ctx, true, n.recordFence) })

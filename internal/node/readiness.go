@@ -85,7 +85,7 @@ func (n *Node) watchReady(ctx context.Context) {
 
 // ready returns nil if the node can serve requests and has an API certificate.
 func (n *Node) ready(ctx context.Context) error {
-	if err := cmp.Or(n.service.Ready(ctx), n.checkAuditDisk()); err != nil {
+	if err := cmp.Or(n.service.Ready(ctx), n.auditDisk.check()); err != nil {
 		if n.servesStale() {
 			return fmt.Errorf("serving only stale reads: %w", err)
 		}

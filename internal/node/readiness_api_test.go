@@ -29,9 +29,9 @@ type illCluster struct {
 	network *memnet.Network
 	ill     int
 
-	auditFails   atomic.Bool  // on all nodes
-	auditBlocked atomic.Int64 // likewise
-	logStalls    [3]atomic.Bool
+	auditFails atomic.Bool // on all nodes
+	disks      [3]pausingDisk
+	logStalls  [3]atomic.Bool
 }
 
 type stallingLog struct {
@@ -64,7 +64,7 @@ func startIllCluster(t *testing.T, size int, staleReads time.Duration, adjust ..
 	c.Cluster = testcluster.Start(t, testcluster.Options{
 		Size: size, Network: c.network,
 		AdjustNode: func(cfg *node.Config) {
-			cfg.SetAuditBlocked(func() time.Duration { return time.Duration(c.auditBlocked.Load()) })
+			cfg.SetAuditBlocked(c.disks[started].blocked)
 			stalls := &c.logStalls[started]
 			started++
 			cfg.Host.WrapLogStore = func(s raft.LogStore) raft.LogStore { return stallingLog{s, stalls} }
@@ -72,7 +72,9 @@ func startIllCluster(t *testing.T, size int, staleReads time.Duration, adjust ..
 				f(cfg)
 			}
 		},
-		AdjustPipeline: func(cfg *service.Config) { cfg.Trail = failingTrail{cfg.Trail, &c.auditFails} },
+		AdjustPipeline: func(cfg *service.Config) {
+			cfg.Trail = failingTrail{pausingTrail{cfg.Trail, &c.disks[started-1]}, &c.auditFails}
+		},
 	})
 	c.Apply(fsm.SetConfig{StaleReads: new(staleReads.Milliseconds())})
 	time.Sleep(2 * time.Second)
@@ -101,7 +103,12 @@ func (c *illCluster) send(r *http.Request) (status int, closed bool) {
 
 func (c *illCluster) call(operation string) (status int, closed bool) {
 	c.t.Helper()
-	r, _ := http.NewRequest(http.MethodPost, c.Endpoint(c.ill), strings.NewReader("{}")) // the URL is valid
+	return c.callNode(c.ill, operation)
+}
+
+func (c *illCluster) callNode(i int, operation string) (status int, closed bool) {
+	c.t.Helper()
+	r, _ := http.NewRequest(http.MethodPost, c.Endpoint(i), strings.NewReader("{}")) // the URL is valid
 	r.Header.Set("Content-Type", "application/x-amz-json-1.1")
 	r.Header.Set("X-Amz-Target", "TrentService."+operation)
 	root := aws.Credentials{AccessKeyID: testkit.AccessKey, SecretAccessKey: testkit.RootSecret}
@@ -197,22 +204,4 @@ func TestStuckFollowerWithStaleReadsSendsItsClientsAway(t *testing.T) {
 			t.Errorf("got %d, closed %v", status, closed)
 		}
 	})
-}
-
-func TestBlockedAuditDiskEndsReadiness(t *testing.T) {
-	t.Parallel()
-	for _, tt := range []struct {
-		sync          bool
-		slow, stalled time.Duration
-	}{{false, 500 * time.Millisecond, time.Second}, {true, 1500 * time.Millisecond, 2 * time.Second}} {
-		synctest.Test(t, func(t *testing.T) {
-			c := startIllCluster(t, 1, 0, func(cfg *node.Config) { cfg.AuditSync = tt.sync })
-			for blocked, want := range map[time.Duration]bool{tt.slow: true, tt.stalled: false} {
-				c.auditBlocked.Store(int64(blocked))
-				if c.isReady() != want || c.Nodes[0].Server.CannotServe() == want {
-					t.Errorf("sync %v, blocked for %v: want ready to be %v", tt.sync, blocked, want)
-				}
-			}
-		})
-	}
 }
