@@ -30,6 +30,7 @@ var predecessors = []predecessor{
 	{"75afe21", 12, "internal/version/VERSION"},
 	{"26ab42d", 13, "internal/version/VERSION"},
 	{"1352f74a", 13, "internal/version/VERSION"},
+	{"7f51292a", 13, "internal/version/VERSION"},
 }
 
 func (p predecessor) rotatesRoot() bool  { return p.version >= 4 }
