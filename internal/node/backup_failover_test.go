@@ -18,9 +18,8 @@ import (
 // Each node has its own backup.dir.
 func TestBackupsAreCheckedAfterFailoverAndRestart(t *testing.T) {
 	sweep.Long(t)
-	root := t.TempDir()
 	adjust := func(cfg *node.Config) {
-		cfg.Backups = config.Backup{Dir: filepath.Join(root, cfg.Name), Every: 24 * time.Hour, Keep: 720 * time.Hour, Within: time.Minute}
+		cfg.Backups = config.Backup{Dir: cfg.DataDir + "-backups", Every: 24 * time.Hour, Keep: 720 * time.Hour, Within: time.Minute}
 		if err := os.MkdirAll(cfg.Backups.Dir, 0o700); err != nil {
 			t.Error(err)
 		}
