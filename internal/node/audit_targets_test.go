@@ -40,16 +40,21 @@ func serveStore(t *testing.T, settings *config.Config) *store.Store {
 	}
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(ca)
-	client := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}
-	t.Cleanup(client.CloseIdleConnections)
+	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}
+	t.Cleanup(transport.CloseIdleConnections)
+	UseStore(settings, served.URL, transport)
+	return served
+}
+
+// UseStore makes the settings' buckets reach a fake store through a transport.
+func UseStore(settings *config.Config, url string, transport http.RoundTripper) {
 	load := func(context.Context, ...func(*awsconfig.LoadOptions) error) (aws.Config, error) {
 		return aws.Config{
-			Region: "us-east-1", BaseEndpoint: &served.URL, HTTPClient: client, RetryMaxAttempts: 1,
+			Region: "us-east-1", BaseEndpoint: &url, HTTPClient: &http.Client{Transport: transport}, RetryMaxAttempts: 1,
 			Credentials: credentials.NewStaticCredentialsProvider(store.AccessKeyID, testkit.RootSecret, ""),
 		}, nil
 	}
 	settings.SetEnvironment(&config.Environment{Getenv: func(string) string { return "" }, LoadAWSConfig: load})
-	return served
 }
 
 // startSingleNode starts a cluster of one node on real sockets, and returns it with a client.

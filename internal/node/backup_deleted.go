@@ -7,7 +7,7 @@ import (
 )
 
 // An extra backup is retained if it is the only one with a value that has since been deleted. Once
-// retainedBurst of them are less than retainedWindow old, further ones must be retainedSpacing apart, so
+// retainedBurst of them are less than retainedWindow old, the last must be retainedSpacing old, so
 // that clients which create and delete values all day cannot fill the store with full backups.
 const (
 	retainedBurst   = 8
@@ -20,7 +20,7 @@ const (
 func planRetention(state *fsm.Snapshot, isRegular bool, made *fsm.RecordCoverage) {
 	meta := state.View().Meta()
 	files := meta.BackupFiles()
-	made.RetainPrevious = hasDeletedValues(files.Counted, state) && mayRetain(files)
+	made.RetainPrevious = hasDeletedValues(files.Counted, state) && mayRetain(files, made.Backup)
 	switch {
 	case isRegular:
 		made.File.Base = state.Index()
@@ -53,13 +53,15 @@ func writtenAfter(state *fsm.Snapshot, index uint64) int {
 	return materials + counter.CountValues(state, mark)
 }
 
-func mayRetain(files fsm.BackupFiles) bool {
+// mayRetain reports whether the limits allow retaining the predecessor of a new backup. They are measured up to
+// the new one, because a value may have existed for a long time after the predecessor was made.
+func mayRetain(files fsm.BackupFiles, made fsm.BackupMark) bool {
 	count := len(files.Retained)
 	if count < retainedBurst {
 		return true
 	}
 	since := func(i int) time.Duration {
-		return time.Duration(files.Counted.Backup.Made-files.Retained[i].Made) * time.Millisecond
+		return time.Duration(made.Made-files.Retained[i].Made) * time.Millisecond
 	}
 	return since(count-retainedBurst) >= retainedWindow || since(count-1) >= retainedSpacing
 }

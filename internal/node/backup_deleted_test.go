@@ -54,6 +54,24 @@ func TestRetainedBackupsAreLimited(t *testing.T) {
 		for i := range retainedBurst + 30 {
 			n.propose(n.backUpParameter(fmt.Sprint("job", i)))
 		}
-		n.wantFiles("90 minutes after the burst", 1, retainedBurst+2)
+		n.wantFiles("90 minutes after the burst", 1, retainedBurst+3) // another retained one, an hourly one and the newest
+	})
+}
+
+func TestOldValueIsRetainedAfterABurst(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := startDailyBackups(t)
+		for i := range retainedBurst {
+			n.propose(n.backUpParameter(fmt.Sprint("job", i)))
+		}
+		deletion := n.backUpParameter("precious")
+		only := n.countedBackup()
+		n.pass(time.Hour)
+		n.propose(deletion)
+		n.pass(3 * time.Minute)
+		if !n.cluster.State().View().Meta().BackupFiles().Retains(only.Backup.Index) {
+			t.Errorf("%s is not retained, although it alone has the value", only.Name)
+		}
 	})
 }

@@ -37,6 +37,11 @@ type steppedClock struct {
 func (c *steppedClock) Boot() time.Duration { return time.Hour + time.Since(c.began) }
 func (c *steppedClock) Wall() time.Time     { return c.began.Add(time.Duration(c.ahead.Load())) }
 
+// skipToFullHour keeps the hourly backups of a test in real time from depending on when it runs.
+func (c *steppedClock) skipToFullHour() {
+	c.ahead.Store(int64(c.began.Truncate(time.Hour).Add(time.Hour).Sub(c.began)))
+}
+
 // A backupNode is a cluster of one node whose schedule of backups the test runs.
 type backupNode struct {
 	adminNode
@@ -128,6 +133,11 @@ func initFromBackup(t *testing.T, c *config.Config, file *backup.File, recovery 
 // openBackupNode opens an initialized node.
 func openBackupNode(t *testing.T, c *config.Config) *backupNode {
 	t.Helper()
+	return openBackupNodeOn(t, c, memnet.EmptyDisk)
+}
+
+func openBackupNodeOn(t *testing.T, c *config.Config, diskSpace func() (free, total uint64)) *backupNode {
+	t.Helper()
 	cfg, err := NewConfig(t.Context(), c, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
@@ -136,7 +146,7 @@ func openBackupNode(t *testing.T, c *config.Config) *backupNode {
 	clock := &steppedClock{began: time.Now()}
 	cfg.Clock, cfg.AdminSocket, cfg.ReserveDisk = clock, "", false
 	cfg.Host.Network = memnet.New(1).Machine(0)
-	cfg.Host.DiskSpace = memnet.EmptyDisk
+	cfg.Host.DiskSpace = diskSpace
 	n, err := Open(t.Context(), cfg)
 	if err != nil {
 		t.Fatal(err)

@@ -20,21 +20,26 @@ func (r *backupRound) removeExpired(ctx context.Context) (time.Duration, error) 
 	old, wait := r.expired(r.state.View().Meta().KeptBackup)
 	old = r.withoutLastGood(old)
 	old, err := r.withoutNewest(ctx, r.withoutLastBeforeJump(old))
-	for _, b := range old {
-		err = errors.Join(err, r.store.Remove(ctx, r.names.name(b)))
+	remaining, failed := r.remove(ctx, old)
+	if remaining == 0 {
+		*r.checks = backupChecks{} // only a repeated attempt may rely on an earlier check
+	} else if failed == nil {
+		wait = 0 // the round ran out of time
 	}
-	return wait, err
+	return wait, errors.Join(err, failed)
 }
 
 // withoutLastGood removes the counted backup from a list of expired ones, because its successors may not restore.
-// If none counts and new ones are under the cluster's own key, any regular backup or the oldest extra one may be
-// the last that restores.
+// If none counts and new ones are under the cluster's own key, the last that restores may be any regular backup,
+// or one of the oldest extra ones: only its hourly predecessors are older.
 func (r *backupRound) withoutLastGood(old []backupEntry) []backupEntry {
 	if r.files.Counted.Name != "" || r.files.OwnKey == "" {
 		return slices.DeleteFunc(old, func(b backupEntry) bool { return r.names.name(b) == r.files.Counted.Name })
 	}
-	replaced := slices.DeleteFunc(old, func(b backupEntry) bool { return !r.inHistory(b) || r.files.Retains(b.extra) })
-	return replaced[:max(0, len(replaced)-1)]
+	extras := slices.Concat(r.olderExtras())
+	slices.SortFunc(extras, newestFirst)
+	deletable := extras[:max(0, len(extras)-maxHourlyBackups-1)]
+	return slices.DeleteFunc(old, func(b backupEntry) bool { return !slices.Contains(deletable, b) })
 }
 
 // expired returns the backups to remove, and the time until the next one expires. It selects the
@@ -42,16 +47,14 @@ func (r *backupRound) withoutLastGood(old []backupEntry) []backupEntry {
 // newest backup is retained unless the cluster has a newer one elsewhere, described by newest,
 // which may be nil.
 func (r *backupRound) expired(newest *fsm.KeptBackup) (old []backupEntry, wait time.Duration) {
-	var lastExtra uint64
-	for _, b := range r.own {
-		if r.inHistory(b) {
-			lastExtra = max(lastExtra, b.extra)
-		}
+	_, old = r.olderExtras()
+	isReplaced := make(map[backupEntry]bool, len(old))
+	for _, b := range old {
+		isReplaced[b] = true
 	}
 	wait, first := backupListInterval, true
 	for _, b := range r.own {
-		if r.inHistory(b) && b.extra < lastExtra && !r.files.Retains(b.extra) {
-			old = append(old, b)
+		if isReplaced[b] {
 			continue
 		}
 		replaced := newest != nil && newest.Made/1000 > b.at.Unix() && r.now.UnixMilli()-newest.Made < r.cfg.Keep.Milliseconds()
@@ -139,7 +142,7 @@ func (r *backupRound) withoutNewest(ctx context.Context, old []backupEntry) ([]b
 			break
 		}
 		if b := regular[next]; !slices.Contains(elsewhere, b) {
-			switch failed := verifyBackup(ctx, r.store, r.names.name(b)); {
+			switch failed := r.checks.verify(ctx, r.store, r.names.name(b), r.now); {
 			case errors.Is(failed, backup.ErrDamaged):
 				r.damaged = append(r.damaged, r.names.name(b))
 				continue

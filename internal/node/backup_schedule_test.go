@@ -62,6 +62,7 @@ func TestBackupsOffNodes(t *testing.T) {
 	store := serveStore(t, settings)
 	initCluster(t, settings)
 	n := openBackupNode(t, settings)
+	n.clock.skipToFullHour()
 	for range 21 {
 		n.createKey()
 		n.pass(20 * time.Second)
@@ -201,7 +202,8 @@ func TestClustersShareBackupDir(t *testing.T) {
 // behind.
 func TestExtraBackupOfSlowClock(t *testing.T) {
 	t.Parallel()
-	now, s := time.Now(), testkit.Start(t)
+	now := time.Date(2026, 1, 1, 12, 30, 0, 0, time.UTC)
+	s := testkit.Start(t)
 	s.Machine.Skip(11)
 	stale := backupEntry{at: now, extra: 10}
 	r := backupRound{cfg: &config.Backup{Keep: time.Hour}, state: s.Machine.Snapshot(), now: now, own: []backupEntry{stale, {at: now.Add(-time.Minute), extra: 11}}}

@@ -186,6 +186,7 @@ func startBucketBackups(t *testing.T) (*backupNode, *teststore.Store, *fsm.Key) 
 	store := serveStore(t, settings)
 	initCluster(t, settings)
 	n := openBackupNode(t, settings)
+	n.clock.skipToFullHour()
 	n.pass(backupCheckInterval)
 	n.createKey()
 	n.pass(3 * time.Minute)
@@ -266,20 +267,26 @@ func TestOwnKey(t *testing.T) {
 	}
 }
 
+// The last good backup is not the oldest that has expired, because an hourly one precedes it.
 func TestLastGoodBackupSurvivesOutageUnderOwnKey(t *testing.T) {
 	t.Parallel()
 	n, store, key := startBucketBackups(t)
+	n.cfg.Backups.Every, n.cfg.Backups.Keep = 2*time.Hour, 2*time.Hour
+	n.pass(time.Hour)
+	n.createKey()
+	n.pass(3 * time.Minute)
+	n.wantFiles("before the outage", 1, 2)
 	good := "kmsd/" + n.countedBackup().Name
 	store.Encrypt(key.ARN(), false)
 	store.Break("ListObjectsV2", teststore.Busy)
 	n.pass(7 * time.Minute)
 	store.Break("ListObjectsV2", teststore.None)
-	n.pass(40 * time.Minute)
+	n.pass(90 * time.Minute)
 	if store.Object(good) == nil {
 		t.Fatal("the last backup that restores was deleted")
 	}
-	if extras := strings.Count(fmt.Sprint(store.Keys()), "-extra-"); extras != 2 {
-		t.Errorf("%d extra backups, want the good one and the newest", extras)
+	if extras := strings.Count(fmt.Sprint(store.Keys()), "-extra-"); extras != 27 {
+		t.Errorf("%d extra backups, want the 26 that may be good, and the newest", extras)
 	}
 	store.Encrypt("", false)
 	n.pass(3 * time.Minute)

@@ -122,7 +122,7 @@ type Backup struct {
 	Dir    string        `env:"DIR" placeholder:"DIR|s3://BUCKET/PREFIX" help:"Where this node writes automatic backups while it is the leader. Use an existing directory, preferably on a network file system that all nodes mount, or s3://BUCKET/PREFIX for S3 or an S3-compatible store; ?profile=NAME selects an AWS profile. Without it, automatic backups are disabled."`
 	Every  time.Duration `env:"EVERY" default:"24h" help:"Interval between regular automatic backups, measured from the newest one in backup.dir. At least 1m."`
 	Keep   time.Duration `env:"KEEP" default:"720h" help:"Retention period of automatic backups. The cluster's three newest good regular backups are always kept."`
-	Within time.Duration `env:"WITHIN" default:"5m" help:"Maximum time until a change by a client, such as a new key or a revocation, is in an automatic backup. The leader makes an extra backup for it, which replaces the previous extra one. kmsd status warns if that fails, or is late for a new key or value. At least 1m."`
+	Within time.Duration `env:"WITHIN" default:"5m" help:"Maximum time until a change by a client, such as a new key or a revocation, is in an automatic backup. The leader makes an extra backup for it, and the last extra backup of each hour stays for a day. kmsd status warns if that fails, or is late for a new key or value. At least 1m."`
 
 	env *Environment // see Config.SetEnvironment
 }

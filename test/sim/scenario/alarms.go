@@ -78,14 +78,15 @@ func (m *machine) checkLeft() {
 
 var extraBackup = regexp.MustCompile(`-(\d{8}T\d{6}Z)(?:-or-\w+)?-extra-`)
 
-// checkSuperseded returns an error if the leader's directory has more than one extra backup from the cluster's present
+// checkSuperseded returns an error if the leader's directory has more than one extra backup per hour from the cluster's present
 // series since the last rollback, apart from those that a wrong clock has dated in the future and the last one before a jump.
 func (w *world) checkSuperseded() error {
 	if w.leader.node() == nil {
 		return fmt.Errorf("%v is not running", w.leader)
 	}
 	var extras []string
-	allowed := 1
+	hours := map[time.Time]bool{}
+	beforeJump := 0
 	live := w.leader.node().Cluster().State().View().Meta()
 	for _, path := range matching(w.leader.backupDir(), extraBackup) {
 		date := must(time.Parse("20060102T150405Z", extraBackup.FindStringSubmatch(path)[1]))
@@ -95,12 +96,13 @@ func (w *world) checkSuperseded() error {
 		}
 		if state != nil && *state.View().Meta().BackupSeries == *live.BackupSeries && state.Index() >= live.Restored && time.Until(date) < time.Minute {
 			extras = append(extras, path)
+			hours[date.Truncate(time.Hour)] = true
 			if date.UnixMilli() <= live.ResumedFrom {
-				allowed = 2
+				beforeJump = 1
 			}
 		}
 	}
-	if len(extras) > allowed {
+	if len(extras) > len(hours)+beforeJump {
 		return fmt.Errorf("there are %v", extras)
 	}
 	return nil

@@ -1,0 +1,119 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"slices"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/volume"
+)
+
+// A fullStore fails all writes while it has a number of files.
+type fullStore struct {
+	config.BackupStore
+	capacity int
+	errno    syscall.Errno
+}
+
+func (s fullStore) Create(ctx context.Context, name string) (config.BackupFile, error) {
+	files, listing := s.List(ctx, "")
+	f, err := s.BackupStore.Create(ctx, name)
+	if len(files) >= s.capacity {
+		f = failingFile{f, s.errno}
+	}
+	return f, errors.Join(listing, err)
+}
+
+type failingFile struct {
+	config.BackupFile
+	errno syscall.Errno
+}
+
+func (f failingFile) Write([]byte) (int, error) { return 0, &fs.PathError{Op: "write", Err: f.errno} }
+
+// makeHourlyBackups returns five extra backups: the newest, three hourly ones, and one with a deleted value.
+func (n *backupNode) makeHourlyBackups() []string {
+	n.propose(n.backUpParameter("deleted"))
+	for range 3 {
+		n.pass(time.Hour)
+		n.createKey()
+	}
+	n.pass(3 * time.Minute)
+	_, extra := n.wantFiles("after three hours", 1, 5)
+	return extra
+}
+
+func TestHourlyBackupsMakeWay(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		store      fullStore
+		hourlyLeft int
+		isWritten  bool
+	}{
+		"enough room":     {fullStore{capacity: 7, errno: syscall.ENOSPC}, 3, true},
+		"a full volume":   {fullStore{capacity: 6, errno: syscall.ENOSPC}, 2, true},
+		"a lowered quota": {fullStore{capacity: 5, errno: syscall.EDQUOT}, 1, true},
+		"too little room": {fullStore{capacity: 3, errno: syscall.ENOSPC}, 0, false},
+		"another error":   {fullStore{capacity: 6, errno: syscall.EIO}, 3, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			n, _ := startDailyBackups(t)
+			want := slices.Delete(n.makeHourlyBackups(), 1+test.hourlyLeft, 4)
+			r, err := n.beginRound(t.Context())
+			noError(t, err)
+			test.store.BackupStore = r.store
+			r.store = test.store
+			made := backupEntry{series: r.names.series.ID, at: r.now, extra: r.state.Index()}
+			if err := n.writeMakingRoom(t.Context(), r, made, false); (err == nil) != test.isWritten {
+				t.Errorf("%s: the write returned %v", name, err)
+			}
+			if test.isWritten {
+				want = slices.Insert(want, 0, r.names.name(made))
+			}
+			if _, got := n.wantFiles(name, 1, len(want)); !slices.Equal(got, want) {
+				t.Errorf("%s: there are %q, want %q", name, got, want)
+			}
+		})
+	}
+}
+
+// The default backup.dir is usually on the volume of the data directory.
+func TestHourlyBackupsLeaveRoomForTheNode(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const volumeSize = 100 << 30
+		var free atomic.Uint64
+		free.Store(volumeSize)
+		c := backupSettings(t, "")
+		c.Backup.Dir = c.Data + "-backups"
+		c.Backup.Every, c.Backup.Keep = 24*time.Hour, 30*24*time.Hour
+		noError(t, os.Mkdir(c.Backup.Dir, 0o700))
+		initCluster(t, c)
+		n := openBackupNodeOn(t, c, func() (uint64, uint64) { return free.Load(), volumeSize })
+		n.pass(3 * time.Minute)
+		before := n.makeHourlyBackups()
+		backUpWith := func(space uint64) {
+			free.Store(space)
+			n.createKey()
+			n.pass(3 * time.Minute)
+		}
+
+		backUpWith(volume.Low.MaxBytes + uint64(n.countedBackup().Size))
+		n.wantFiles("with room for one more", 1, 5)
+		backUpWith(volume.Low.MaxBytes / 2)
+		n.wantFiles("when something else has filled the volume", 1, 5)
+		backUpWith(volume.Low.MaxBytes + 1)
+		if _, after := n.wantFiles("without room for one more", 1, 4); slices.Contains(after, before[3]) {
+			t.Errorf("the oldest hourly backup is among %q", after)
+		}
+		n.want("without room for one more", 0, onOwnDisks)
+	})
+}
