@@ -41,7 +41,11 @@ type auditDiskWatch struct {
 	others  func() []string
 	call    func(ctx context.Context, member, topic string, body []byte) ([]byte, error)
 
-	sharedAt atomic.Pointer[time.Time] // when another member last reported a blocked disk
+	// confirmed is set once another member has passed the limit too, until this node's disk resumes. The last
+	// node to resume must keep its calls: so many have gathered that they can exhaust an SDK's retry quota.
+	confirmed atomic.Bool
+	// suspectedAt is when another member was last on its way to the limit.
+	suspectedAt atomic.Pointer[time.Time]
 }
 
 func (n *Node) newAuditDiskWatch() *auditDiskWatch {
@@ -69,11 +73,10 @@ func (w *auditDiskWatch) check() error {
 	return errAuditBlocked
 }
 
-// isShared reports whether another member's disk is blocked too. A report counts for the length of the
-// limit, because the disks do not resume at the same instant.
+// isShared reports whether another member's disk has paused too. A suspicion lasts long enough to be confirmed.
 func (w *auditDiskWatch) isShared() bool {
-	at := w.sharedAt.Load()
-	return at != nil && time.Since(*at) < w.limit
+	at := w.suspectedAt.Load()
+	return w.confirmed.Load() || (at != nil && time.Since(*at) < w.limit)
 }
 
 // askAfter is how long records wait before the members are asked. It lets their answers arrive within the limit.
@@ -95,6 +98,7 @@ func (w *auditDiskWatch) run(ctx context.Context) {
 
 // pollOthers polls each member separately, so that a silent one delays no report, until none is needed.
 func (w *auditDiskWatch) pollOthers(ctx context.Context) {
+	defer w.confirmed.Store(false)
 	var polls sync.WaitGroup
 	defer polls.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -108,13 +112,13 @@ func (w *auditDiskWatch) pollOthers(ctx context.Context) {
 }
 
 func (w *auditDiskWatch) poll(ctx context.Context, member string) {
-	for ctx.Err() == nil {
+	for ctx.Err() == nil && !w.confirmed.Load() {
 		theirs, err := w.ask(ctx, member)
 		if errors.Is(err, kms.ErrUnavailable) { // earlier releases refuse the topic, and log each request
 			return
 		}
-		if err == nil && w.isSamePause(theirs) {
-			w.sharedAt.Store(new(time.Now()))
+		if err == nil {
+			w.noteReport(theirs)
 		}
 		sleep.For(ctx, auditDiskPoll)
 	}
@@ -131,9 +135,14 @@ func (w *auditDiskWatch) ask(ctx context.Context, member string) (blocked time.D
 	return blocked, err
 }
 
-// isSamePause reports whether a member's wait is neither an ordinary write nor a failed disk. Its first record
-// may have come later than this node's, so a third of this node's wait suffices.
-func (w *auditDiskWatch) isSamePause(theirs time.Duration) bool {
-	least := max(w.blocked(), w.limit) / 3
-	return theirs >= min(least, w.limit) && theirs < auditPauseLimit
+// noteReport judges for how long a member's records have waited. Its first record may have come later than
+// this node's, so a third of this node's wait is already suspicious.
+func (w *auditDiskWatch) noteReport(theirs time.Duration) {
+	switch {
+	case theirs >= auditPauseLimit: // that disk has failed
+	case theirs >= w.limit:
+		w.confirmed.Store(true)
+	case theirs >= max(w.blocked(), w.limit)/3:
+		w.suspectedAt.Store(new(time.Now()))
+	}
 }

@@ -174,9 +174,20 @@ func TestBlockedAuditDiskEndsReadiness(t *testing.T) {
 		{name: "another is blocked too", nodes: 3, ready: 9900 * ms, notReady: 10_000 * ms, other: func(c *illCluster, i int) {
 			c.disks[i].noteWaiting(0)
 		}},
-		{name: "another recovers", nodes: 3, ready: 3500 * ms, notReady: 3800 * ms, other: func(c *illCluster, i int) {
+		{name: "another recovers first", nodes: 3, ready: 9900 * ms, notReady: 10_000 * ms, other: func(c *illCluster, i int) {
 			c.disks[i].noteWaiting(0)
 			c.disks[i].pause(3 * time.Second)
+		}},
+		{name: "another has one slow write", nodes: 3, ready: 700 * ms, notReady: 1300 * ms, other: func(c *illCluster, i int) {
+			c.disks[i].noteWaiting(0)
+			c.disks[i].pause(500 * ms)
+		}},
+		{name: "a pause is over", nodes: 3, ready: 700 * ms, notReady: 750 * ms, other: func(c *illCluster, _ int) {
+			for i := range c.Nodes {
+				c.disks[i].noteWaiting(0)
+				c.disks[i].pause(2 * time.Second)
+			}
+			time.Sleep(2100 * ms)
 		}},
 		{name: "another has failed", nodes: 3, ready: 700 * ms, notReady: 750 * ms, other: func(c *illCluster, i int) {
 			c.disks[i].noteWaiting(10 * time.Second)
