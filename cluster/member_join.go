@@ -19,6 +19,7 @@ import (
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
+	"github.com/kmsd/kmsd/internal/sys/writeguard"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -409,7 +410,7 @@ func dialJoin(ctx context.Context, over peernet.Network, addr string, cfg *tls.C
 	if err != nil {
 		return nil, err
 	}
-	c := tls.Client(raw, cfg)
+	c := tls.Client(writeguard.Wrap(raw), cfg)
 	if err := c.HandshakeContext(ctx); err != nil {
 		_ = raw.Close()
 		return nil, explainWrongPort(err)

@@ -18,6 +18,7 @@ import (
 	"github.com/kmsd/kmsd/cluster/peernet"
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
+	"github.com/kmsd/kmsd/internal/sys/writeguard"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -234,7 +235,7 @@ func (c *cloneCheck) challenge(ctx context.Context, member string, process uint6
 	}
 	defer raw.Close()
 	defer context.AfterFunc(ctx, func() { _ = raw.Close() })()
-	conn := tls.Client(raw, n.certs.current().Client(trust.ProtocolRPC, member, n.peers.accept, n.clock.Wall))
+	conn := tls.Client(writeguard.Wrap(raw), n.certs.current().Client(trust.ProtocolRPC, member, n.peers.accept, n.clock.Wall))
 	if peernet.WriteRequest(conn, kindChallenge, challengeTimeout, appendWords(nil, process)) != nil {
 		return v
 	}

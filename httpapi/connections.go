@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/internal/sys/directtcp"
+	"github.com/kmsd/kmsd/internal/sys/writeguard"
 )
 
 // connections tracks the open connections of one or more listeners, up to limit. When all slots are
@@ -128,6 +129,7 @@ func (a *connections) count() int {
 type listener struct {
 	net.Listener
 	all    *connections
+	secure bool // its connections carry TLS
 	closed chan struct{}
 	once   sync.Once
 }
@@ -145,6 +147,9 @@ func (l *listener) Accept() (net.Conn, error) {
 	}
 	if l.all.rawCalls {
 		accepted = directtcp.Wrap(accepted)
+	}
+	if l.secure {
+		accepted = writeguard.Wrap(accepted)
 	}
 	c := &connection{Conn: accepted, all: l.all}
 	c.lastActive.Store(time.Now().UnixNano())

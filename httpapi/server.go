@@ -292,7 +292,9 @@ func (s *Server) ServeStores(l net.Listener) error {
 func (s *Server) serve(h *http.Server, secure bool, l net.Listener) error {
 	// A connection gets its slot before its first byte is read, and its client address before TLS
 	// begins.
-	l = batchListener{s.connections.listen(l)}
+	counted := s.connections.listen(l)
+	counted.secure = secure
+	l = batchListener{counted}
 	if len(s.cfg.ProxyCIDRs) > 0 {
 		l = &proxyListener{Listener: l, trusted: s.cfg.ProxyCIDRs, headers: s.metrics.proxied, log: s.mismatches}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/internal/sys/directtcp"
+	"github.com/kmsd/kmsd/internal/sys/writeguard"
 )
 
 const (
@@ -107,6 +108,9 @@ func (c *conn) Close() error {
 	return c.Conn.Close()
 }
 
+// belowTLS prepares a socket for a TLS connection.
+func belowTLS(raw net.Conn) net.Conn { return writeguard.Wrap(directtcp.Wrap(raw)) }
+
 var errClosed = errors.New("the node is shutting down")
 
 // Listen opens the port. Nothing is accepted before Start.
@@ -162,7 +166,7 @@ func (p *Port) handleConn(raw net.Conn) {
 	ctx, cancel := context.WithTimeout(p.ctx, HandshakeTimeout)
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
-	tc := tls.Server(directtcp.Wrap(raw), p.cfg.Credentials().Listen(p.cfg.Accept, p.cfg.Wall, p.protocols...))
+	tc := tls.Server(belowTLS(raw), p.cfg.Credentials().Listen(p.cfg.Accept, p.cfg.Wall, p.protocols...))
 	err := tc.HandshakeContext(ctx)
 	<-p.handshakes
 	stopped := stop()
@@ -324,7 +328,7 @@ func (p *Port) dialAt(ctx context.Context, addr, nodeID, protocol string, share 
 	if err != nil {
 		return nil, fmt.Errorf("dialing %s: %w", nodeID, err)
 	}
-	tc := tls.Client(directtcp.Wrap(raw), p.cfg.Credentials().Client(protocol, nodeID, p.cfg.Accept, p.cfg.Wall))
+	tc := tls.Client(belowTLS(raw), p.cfg.Credentials().Client(protocol, nodeID, p.cfg.Accept, p.cfg.Wall))
 	if err := tc.HandshakeContext(ctx); err != nil {
 		_ = raw.Close()
 		return nil, fmt.Errorf("%w with %s: %w", ErrHandshake, nodeID, err)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/internal/apitls"
+	"github.com/kmsd/kmsd/internal/sys/writeguard"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -39,7 +40,7 @@ func (c *conn) handshake(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	var a attempt
-	c.tls = tls.Server(c.raw, c.tlsConfig(ctx, &a))
+	c.tls = tls.Server(writeguard.Wrap(c.raw), c.tlsConfig(ctx, &a))
 	_ = c.raw.SetDeadline(time.Now().Add(handshakeTimeout)) // it fails only if the handshake does
 	if err := c.tls.Handshake(); err != nil {
 		c.refused(err, &a)

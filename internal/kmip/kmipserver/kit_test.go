@@ -14,6 +14,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -33,6 +34,7 @@ type rig struct {
 	addr     string
 	registry *prometheus.Registry
 	release  chan struct{}
+	late     atomic.Bool // see lateListener
 
 	mu      sync.Mutex
 	clients map[[32]byte][2]string // guarded by mu
@@ -55,7 +57,7 @@ func simulate(t *testing.T, connections int, test func(*testing.T, *rig)) {
 		r.addr, r.Server = l.Addr().String(), kmipserver.New(kmipserver.Config{
 			Backend: r, MaxConnections: connections, Logger: slog.New(slog.NewTextHandler(r, nil)), Registerer: r.registry,
 			Certificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &own, nil },
-		}, l)
+		}, lateListener{l, &r.late})
 		go r.Serve(t.Context())
 		test(t, r)
 		if err := r.Shutdown(t.Context()); err != nil {
