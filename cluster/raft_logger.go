@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -37,6 +38,8 @@ func (s *raftSink) Accept(_ string, level hclog.Level, msg string, args ...any) 
 	case s.notStarted(unreachablePeer(msg, args)):
 		s.log.Info("waiting for a newly joined node to start", "peer", unreachablePeer(msg, args), "err", args[len(args)-1])
 		return
+	case isRoutine(msg, args):
+		l = slog.LevelDebug
 	case level >= hclog.Error:
 		l = slog.LevelError
 	case level == hclog.Warn:
@@ -54,6 +57,15 @@ func (s *raftSink) Accept(_ string, level hclog.Level, msg string, args ...any) 
 		}
 	}
 	s.log.Log(context.Background(), l, "raft: "+msg, args...)
+}
+
+// isRoutine reports whether a warning or an error of Raft describes normal operation.
+func isRoutine(msg string, args []any) bool {
+	if msg == "failed to get log" && len(args) > 0 {
+		err, _ := args[len(args)-1].(error)
+		return errors.Is(err, raft.ErrLogNotFound) // the member that needs the entry gets a snapshot
+	}
+	return msg == "found temporary snapshot" // snapshots are listed while one is written
 }
 
 // unreachablePeer returns the member that a Raft log message reports as unreachable, or "" for any
