@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/netip"
 	"sync"
@@ -24,6 +25,12 @@ const (
 
 // errProxyAddress is the reason for refusing a well-formed header.
 var errProxyAddress = errors.New("the PROXY header names no client address")
+
+// errProxySilent marks a connection that has failed before its first byte, as a TCP health check may.
+var errProxySilent = errors.New("nothing was received")
+
+// nginx can mix address families in a version 1 header. The library has only a global setting for that.
+func init() { proxyproto.V1AcceptIPv4InTCP6 = true }
 
 // proxyListener reads PROXY headers of both versions ("The PROXY protocol", HAProxy, sections 2.1
 // and 2.2) on the connections that come from trusted addresses. Other connections pass
@@ -87,7 +94,7 @@ func (c *proxiedConn) prepare() error {
 		if counted := connectionOf(c); counted != nil && c.header == nil {
 			counted.headerless.Store(true)
 		}
-		if errors.Is(c.err, errProxyAddress) {
+		if result == labelRefused && !errors.Is(c.err, errProxySilent) {
 			c.log.warn(mismatchHeader, c.Conn.RemoteAddr(), "err", c.err)
 		}
 	})
@@ -96,8 +103,12 @@ func (c *proxiedConn) prepare() error {
 
 // readHeader reads the header and also returns the metric label for the outcome.
 func (c *proxiedConn) readHeader() (*proxyproto.Header, string, error) {
-	if err := c.Conn.SetReadDeadline(time.Now().Add(proxyTimeout)); err != nil {
-		return nil, labelRefused, err
+	err := c.Conn.SetReadDeadline(time.Now().Add(proxyTimeout))
+	if err == nil {
+		_, err = c.reader.Peek(1)
+	}
+	if err != nil && !errors.Is(err, io.EOF) {
+		return nil, labelRefused, fmt.Errorf("reading a PROXY header: %w: %w", errProxySilent, err)
 	}
 	h, err := proxyproto.Read(c.reader)
 	if errors.Is(err, proxyproto.ErrNoProxyProtocol) {

@@ -77,9 +77,14 @@ func referenceParseText(b string) (verdict, client, rest string) {
 	if fields == nil {
 		return broken, "", ""
 	}
-	format := map[string]string{"4": "%s:%s", "6": "[%s]:%s"}[fields[1]]
-	source, sourceErr := netip.ParseAddrPort(fmt.Sprintf(format, fields[2], fields[4]))
-	_, destinationErr := netip.ParseAddrPort(fmt.Sprintf(format, fields[3], fields[5]))
+	parse := func(host, port string) (netip.AddrPort, error) {
+		if fields[1] == "6" && strings.Contains(host, ":") { // TCP6 may also have IPv4 addresses
+			host = fmt.Sprintf("[%s]", host)
+		}
+		return netip.ParseAddrPort(host + ":" + port)
+	}
+	source, sourceErr := parse(fields[2], fields[4])
+	_, destinationErr := parse(fields[3], fields[5])
 	ip := source.Addr().Unmap()
 	if sourceErr != nil || destinationErr != nil || ip.IsUnspecified() || ip.IsMulticast() {
 		return broken, "", ""
