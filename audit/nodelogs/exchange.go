@@ -128,7 +128,9 @@ func (l *Logs) fetchAll(ctx context.Context, member, name string) error {
 		if err != nil || r.empty() {
 			return err
 		}
-		if err := l.appendFetched(ctx, name, r, r.lines); err != nil {
+		err = l.appendFetched(ctx, name, r, r.lines)
+		overtaken := errors.Is(err, audit.ErrOtherLog) && l.head(name).Seq > at.Seq // by the copy's follower
+		if err != nil && !overtaken {
 			return err
 		}
 	}

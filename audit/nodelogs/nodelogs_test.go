@@ -2,6 +2,7 @@ package nodelogs_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,6 +41,7 @@ type cluster struct {
 	alone     atomic.Bool // every node has removed the others
 	// intercept, if set, sees every response and may replace it.
 	intercept func(question, answer []byte) []byte
+	logger    *slog.Logger // of the copies; may be nil
 }
 
 type node struct {
@@ -106,7 +108,7 @@ func (c *cluster) start(name, dir string, members ...string) *node {
 	room := func(string) volume.Room { return volume.Room{Free: (100 - c.used.Load()) << 30, Size: 4 << 40} }
 	n.copies, err = nodelogs.Open(nodelogs.Config{
 		Own: n.log, Dir: dir, Self: n.id, Others: current, Ask: c.ask, OwnEvent: event, Keep: c.keep,
-		Now: c.now, Logger: slog.New(slog.DiscardHandler), Room: room, Blocks: func() bool { return !c.version8.Load() },
+		Now: c.now, Logger: cmp.Or(c.logger, slog.New(slog.DiscardHandler)), Room: room, Blocks: func() bool { return !c.version8.Load() },
 		Topics: map[string]func(context.Context, []byte) ([]byte, error){"echo": echo},
 	})
 	if err != nil {
