@@ -12,6 +12,7 @@ import (
 	"slices"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 )
@@ -27,21 +28,32 @@ type illCluster struct {
 }
 
 type illFault struct {
-	name  string
-	begin func(*illCluster, *member)
-	hangs bool // the node answers nothing
+	name       string
+	begin      func(*illCluster, *member)
+	hangs      bool // the node answers nothing
+	everywhere bool // it affects all nodes, and ends by itself
 }
 
 var illFaults = []illFault{
 	{name: "cut off", begin: (*illCluster).cutOff},
 	{name: "with a full audit log", begin: (*illCluster).fillAuditVolume},
 	{name: "with a stalled data disk", begin: func(c *illCluster, m *member) { c.stall(m.data) }},
+	{name: "with a stalled audit disk", begin: func(c *illCluster, m *member) { c.stall(auditVolume(m)) }},
 	{name: "with both disks stalled", begin: func(c *illCluster, m *member) {
 		c.stall(m.data)
 		c.stall(auditVolume(m))
 	}},
 	{name: "frozen", hangs: true, begin: func(c *illCluster, m *member) { m.freeze() }},
 }
+
+// auditPause is how long the disks stall in sharedPause.
+const auditPause = 8 * time.Second
+
+var sharedPause = illFault{name: "all audit disks paused", everywhere: true, begin: func(c *illCluster, _ *member) {
+	for _, m := range c.members {
+		time.AfterFunc(auditPause, c.stall(auditVolume(m)))
+	}
+}}
 
 func auditVolume(m *member) string { return filepath.Join(m.dir, "volume") }
 
@@ -125,13 +137,18 @@ func (c *illCluster) fillAuditVolume(m *member) {
 }
 
 // stall blocks all writes to a volume. The shell thaws it when its input ends, even if the test is killed.
-func (c *illCluster) stall(volume string) {
+func (c *illCluster) stall(volume string) (thaw func()) {
 	cmd := exec.Command("sh", "-c", `fsfreeze --freeze "$0" && echo && read -r _; fsfreeze --unfreeze "$0"`, volume)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	input, inErr := cmd.StdinPipe()
 	output, outErr := cmd.StdoutPipe()
 	must(c.t, "starting fsfreeze", 0, errors.Join(inErr, outErr, cmd.Start()))
-	c.t.Cleanup(func() { must(c.t, "thawing a volume", 0, errors.Join(input.Close(), cmd.Wait())) })
+	thaw = func() { _ = input.Close() } // it may be closed already
+	c.t.Cleanup(func() {
+		thaw()
+		must(c.t, "thawing a volume", 0, cmd.Wait())
+	})
 	_, err := output.Read(make([]byte, 1))
 	must(c.t, "freezing a volume", 0, err)
+	return thaw
 }

@@ -18,8 +18,10 @@ type illGoal struct {
 	failsUntil time.Duration // calls that begin earlier in the fault may fail
 }
 
-func goalOf(route, client string) illGoal {
+func goalOf(fault illFault, route, client string) illGoal {
 	switch {
+	case fault.everywhere:
+		return illGoal{pause: auditPause + 3*time.Second}
 	case client == ownClient:
 		return illGoal{}
 	case route == steering:
@@ -33,18 +35,20 @@ var (
 	illClients = []string{goSDK, boto3, ownClient}
 )
 
-// TestIllNode makes one of three nodes ill while clients with default retries call through load
-// balancers. It prints each route's failed calls and longest pause of reads as a Markdown table.
+// TestIllNode makes one of three nodes ill, or pauses all audit disks, while clients with default retries call
+// through load balancers. It prints each route's failed calls and longest pause of reads as a Markdown table.
 func TestIllNode(t *testing.T) {
 	table := fmt.Sprintf("| %s | %s |\n|---|---|---|---|\n", strings.Join(illClients, " / "), strings.Join(illRoutes, " | "))
-	for _, fault := range illFaults {
-		for _, role := range []string{"follower", "leader"} {
-			name := role + " " + fault.name
-			t.Run(name, func(t *testing.T) {
-				table += fmt.Sprintf("| %s | %s |\n", name, strings.Join(measureIllNode(t, fault, role == "leader"), " | "))
-			})
-		}
+	measure := func(name string, fault illFault, leads bool) {
+		t.Run(name, func(t *testing.T) {
+			table += fmt.Sprintf("| %s | %s |\n", name, strings.Join(measureIllNode(t, fault, leads), " | "))
+		})
 	}
+	for _, fault := range illFaults {
+		measure("follower "+fault.name, fault, false)
+		measure("leader "+fault.name, fault, true)
+	}
+	measure(sharedPause.name, sharedPause, false)
 	fmt.Printf("\n%s\n", table)
 }
 
@@ -56,6 +60,9 @@ func measureIllNode(t *testing.T, fault illFault, leads bool) (cells []string) {
 	clients := illClients
 	if fault.hangs { // no server can move an SDK off a node that does not answer
 		clients = []string{ownClient}
+	}
+	if fault.everywhere { // the pause outlasts pluginTimeout
+		clients = []string{goSDK, boto3}
 	}
 	logs := map[[2]string]*callLog{}
 	for i, route := range illRoutes {
@@ -75,7 +82,7 @@ func measureIllNode(t *testing.T, fault illFault, leads bool) (cells []string) {
 		var failures, pauses []string
 		for _, client := range clients {
 			seen := logs[[2]string{route, client}].since(began)
-			seen.check(t, route+", "+client, goalOf(route, client))
+			seen.check(t, route+", "+client, goalOf(fault, route, client))
 			failures = append(failures, fmt.Sprint(len(seen.failed)))
 			pauses = append(pauses, fmt.Sprintf("%.1f", seen.pause.Seconds()))
 		}
