@@ -41,7 +41,7 @@ func TestApplications(t *testing.T) {
 	a.follow(t, a.home, manual.SecretsTools, "")
 	for name, test := range map[string]func(*testing.T, string){
 		"login": a.login, "no SDK": a.withoutSDK, "Go": a.goSDK, "kmsdtest": a.goTest, "Python": a.python, "JavaScript": a.javaScript,
-		"SOPS": a.sops, "OpenTofu": a.openTofu, "Vault": a.vault, "cosign": a.cosign,
+		"SOPS": a.sops, "OpenTofu": a.openTofu, "Vault": a.vault, "cosign": a.cosign, "Go timeout": a.goTimeout,
 		"test suite": a.testSuite, "migration": a.migration, "helmfile": a.helmfile, "Ansible": a.ansible,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -110,16 +110,24 @@ func run(ctx context.Context) error {
 }
 `
 
-func (a application) goSDK(t *testing.T, dir string) {
-	source := a.write(t, dir, "main.go", fmt.Sprintf(goProgram, a.get(t, manual.SDKs, "Go", "go")))
-	cmd := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-w", "-o", filepath.Join(dir, "example"), source)
-	cmd.Env = append(slices.Clone(goEnvironment), "CGO_ENABLED=0")
+// buildGo builds a program as dir/example, and returns that path.
+func (a application) buildGo(t *testing.T, dir, source string) string {
+	path := filepath.Join(dir, "example")
+	cmd := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-w", "-o", path, a.write(t, dir, "main.go", source))
+	cmd.Env = withoutCgo()
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
+	return path
+}
+
+func withoutCgo() []string { return append(slices.Clone(goEnvironment), "CGO_ENABLED=0") }
+
+func (a application) goSDK(t *testing.T, dir string) {
+	a.buildGo(t, dir, fmt.Sprintf(goProgram, a.get(t, manual.SDKs, "Go", "go")))
 	wantShown(t, a.run(t, dir, "./example >blob\naws kms decrypt --ciphertext-blob fileb://blob --query Plaintext --output text | base64 -d\n"), printsHello)
 	a.runAsApplication(t, dir, "go", "./example >blob && kmsd decrypt --raw blob")
-	shell := manual.Shell{Dir: manual.Path(t, "examples"), Env: cmd.Env, Replace: []string{"kmsd dev", binaryPath + " dev"}}
+	shell := manual.Shell{Dir: manual.Path(t, "examples"), Env: withoutCgo(), Replace: []string{"kmsd dev", binaryPath + " dev"}}
 	shell.Run(t, manual.Steps(manual.Section(t, manual.Examples, "Go")))
 }
 
