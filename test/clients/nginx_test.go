@@ -3,6 +3,7 @@ package clients_test
 import (
 	"context"
 	"errors"
+	"io"
 	"net"
 	"net/http"
 	"os"
@@ -10,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
@@ -28,7 +30,7 @@ const nginxSource, insider, outsider = "127.0.0.2", "127.0.0.3", "127.0.0.4"
 func TestNginx(t *testing.T) {
 	t.Parallel()
 	c := realcluster.StartWith(t, 3, realcluster.Options{Binary: binaryPath, Settings: []string{"KMSD_API_PROXY_PROTOCOL=" + nginxSource + "/32"}})
-	address := startNginx(t, c)
+	address := startNginx(t, c.Endpoints())
 	key, err := c.KMS().CreateKey(t.Context(), &kms.CreateKeyInput{Policy: new(`{"Version": "2012-10-17", "Statement": [
 		{"Effect": "Allow", "Principal": {"AWS": "` + realcluster.Account + `"}, "Action": "kms:*", "Resource": "*"},
 		{"Effect": "Deny", "Principal": "*", "Action": "kms:Encrypt", "Resource": "*", "Condition": {"NotIpAddress": {"aws:SourceIp": "` + insider + `/32"}}}]}`)})
@@ -56,6 +58,32 @@ func TestNginx(t *testing.T) {
 	callEachNode("with a dead node")
 }
 
+// By default, nginx avoids a server for ten seconds after it has refused a connection, even if no other is left.
+func TestNginxReturnsToRestartedNodes(t *testing.T) {
+	t.Parallel()
+	nodes := []string{testport.Addr(t), testport.Addr(t), testport.Addr(t)}
+	address := startNginx(t, nodes)
+	reachesNode := func() bool {
+		conn, err := net.Dial("tcp", address)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		_, err = conn.Read(make([]byte, 1))
+		return err == nil
+	}
+	if reachesNode() {
+		t.Fatal("a node answered before it started")
+	}
+	for _, node := range nodes {
+		serveTCP(t, node, func(c net.Conn) { _, _ = io.Copy(c, c) }) // echoes the PROXY header
+	}
+	<-time.After(3 * time.Second) // nginx counts whole seconds
+	if !reachesNode() {
+		t.Error("nginx still avoids the nodes")
+	}
+}
+
 // clientFrom returns a client without retries that connects from a source address.
 func clientFrom(c *realcluster.Cluster, source, address string) *kms.Client {
 	config := c.AWSConfig(c.Nodes[0])
@@ -68,11 +96,11 @@ func clientFrom(c *realcluster.Cluster, source, address string) *kms.Client {
 }
 
 // startNginx runs the shipped configuration on loopback, and returns its address.
-func startNginx(t *testing.T, c *realcluster.Cluster) string {
+func startNginx(t *testing.T, nodes []string) string {
 	address, dir := testport.Addr(t), t.TempDir()
 	local := []string{"listen 443;", "listen " + address + "; proxy_bind " + nginxSource + ";"}
 	for i, host := range []string{"kms1", "kms2", "kms3"} {
-		local = append(local, host+".example.com:9400", strings.TrimPrefix(c.Nodes[i].Endpoint, "https://"))
+		local = append(local, host+".example.com:9400", strings.TrimPrefix(nodes[i], "https://"))
 	}
 	config := "load_module " + streamModule(t) + "; daemon off; master_process off; pid nginx.pid; error_log stderr; events {}\n" +
 		strings.NewReplacer(local...).Replace(manual.Read(t, "deploy/nginx/kmsd.conf"))
