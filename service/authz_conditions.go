@@ -78,7 +78,7 @@ func (c *conditions) values(name string) []string {
 	case groupIDsKey:
 		return c.r.groupIDs()
 	case accessKeyFlag:
-		return c.r.signedByAccessKey()
+		return c.r.signedByAccessKey(c.ARN)
 	case appShareFlag:
 		if c.key != nil { // elsewhere, the claims of a token are parameters too
 			return c.fromParams(name)

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
@@ -59,14 +60,26 @@ func policyHolder(p *kms.Principal) string {
 // accessKeyFlag lets a policy withhold a right from all sessions, including those of the console.
 const accessKeyFlag = "kmsd:signedbyaccesskey"
 
-// signedByAccessKey has no value for a session, or for a call that a service makes on a user's behalf.
-func (r *Request) signedByAccessKey() []string {
+// signedByAccessKey returns the value of accessKeyFlag for an action on a resource. There is none for a session,
+// or for a call that a service makes on a user's behalf.
+func (r *Request) signedByAccessKey(resource string) []string {
 	p := &r.Principal
 	hasAccessKeys := p.Type == kms.PrincipalUser || p.Type == kms.PrincipalRoot
 	if !hasAccessKeys || p.Session != nil || p.AccessKeyID == "" || r.parent != nil {
 		return nil
 	}
+	// An invited user's policy names the user by an ARN, which can pass to someone else after a rename.
+	if isPersonARN(resource) && resource != p.ARN {
+		return nil
+	}
 	return []string{"true"}
+}
+
+// isPersonARN reports whether a resource is a user below kms.PeoplePath.
+func isPersonARN(resource string) bool {
+	arn, _ := kms.ParseARN(resource)
+	name, isBelow := strings.CutPrefix(arn.Resource, "user"+kms.PeoplePath)
+	return arn.Service == iamService && isBelow && name != ""
 }
 
 // groupIDsKey lets a key policy name the local members of a team.

@@ -54,6 +54,12 @@ func (f *family) notOurs(arn string) error {
 	return fmt.Errorf("%s was not made by %[2]s create, so %[2]s leaves it alone: use another name", arn, f.command)
 }
 
+// renamedUser returns the error for a person whose tag has another name, as after IAM's UpdateUser.
+func renamedUser(e entity) error {
+	return fmt.Errorf("%s was created as %q, so kmsd user leaves it alone. To manage it under its new name, run: "+
+		"aws iam tag-user --user-name %[3]s --tags Key=%[4]s,Value=%[3]s", e.Arn, e.tag(people.tagKey), e.UserName, people.tagKey)
+}
+
 func (f *family) edited(what string) error {
 	return fmt.Errorf("%s was edited by other means, and an update would undo that: edit it there, or use %[2]s delete and %[2]s create", what, f.command)
 }

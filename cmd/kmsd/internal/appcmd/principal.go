@@ -123,6 +123,8 @@ func (s *session) find(ctx context.Context, name string) (*identity, error) {
 			return nil, err
 		case s.owns(a.entity, name):
 			return a, nil
+		case s.family == people && a.Path == people.path && a.tag(people.tagKey) != "":
+			taken = renamedUser(a.entity)
 		default:
 			taken = a.notOurs(a.Arn)
 		}
