@@ -1,7 +1,7 @@
 // Command wiregen generates the request and response types of the AWS services below wire
 // from their descriptions, wire/NAME/api.txt. It is run by go generate, and its output is committed
 // and never edited. With -models, it first refreshes the description from AWS's API model.
-// wire/README.md explains both.
+// wire/README.md explains both. With -response-members, it generates a table for "kmsd api" instead.
 //
 // If an API uses an unsupported feature, wiregen fails: it never drops a constraint silently.
 //
@@ -27,19 +27,27 @@ func run(args []string) error {
 	flags := flag.NewFlagSet("wiregen", flag.ContinueOnError)
 	service := flags.String("service", "", "service: the package wire/<service>")
 	models := flags.String("models", "", "refresh the description from <service>-service-2.json in this folder")
+	members := flags.Bool("response-members", false, "generate the table of response members in "+clientPackage)
 	check := flags.Bool("check", false, "write nothing; fail when the output differs from what is there")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
-	if *service == "" || flags.NArg() > 0 || *check && *models != "" {
-		return fmt.Errorf("usage: wiregen -service NAME [-check | -models FOLDER]")
+	hasOneJob := (*service != "") != *members
+	if !hasOneJob || flags.NArg() > 0 || (*models != "" && (*check || *members)) {
+		return fmt.Errorf("usage: wiregen -service NAME [-check | -models FOLDER], or wiregen -response-members [-check]")
 	}
 	root, err := repository()
 	if err != nil {
 		return err
 	}
 	dir := filepath.Join(root, "wire", *service)
-	files, err := build(dir, *models, os.Stderr)
+	var files map[string][]byte
+	if *members {
+		dir = filepath.Join(root, clientPackage)
+		files, err = buildResponseMembers(root)
+	} else {
+		files, err = build(dir, *models, os.Stderr)
+	}
 	if err != nil {
 		return err
 	}
@@ -51,15 +59,20 @@ func run(args []string) error {
 
 const descriptionFile = "api.txt"
 
-// build returns the generated files of the package in dir. Given a folder of models, it also returns
-// the refreshed description.
-func build(dir, models string, report io.Writer) (map[string][]byte, error) {
-	path, service := filepath.Join(dir, descriptionFile), filepath.Base(dir)
+func readDescription(dir string) (*description, error) {
+	path := filepath.Join(dir, descriptionFile)
 	data, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
-	d, err := parse(path, data)
+	return parse(path, data)
+}
+
+// build returns the generated files of the package in dir. Given a folder of models, it also returns
+// the refreshed description.
+func build(dir, models string, report io.Writer) (map[string][]byte, error) {
+	service := filepath.Base(dir)
+	d, err := readDescription(dir)
 	if err != nil {
 		return nil, err
 	}

@@ -25,7 +25,7 @@ const maxAPIRequest = 1 << 20
 // API is "kmsd api".
 type API struct {
 	Operation string  `arg:"" help:"An operation of KMS, Secrets Manager or Parameter Store, such as GenerateRandom. A name that several have needs its service, as in kms:TagResource."`
-	Request   *string `arg:"" optional:"" name:"json" help:"The request, with binary members in base64. Default: standard input, unless that is a terminal; '{}' is an empty request. Use standard input for secrets, because other users can see arguments."`
+	Request   *string `arg:"" optional:"" name:"json" help:"The request, with binary members in base64. An unknown member is refused, with a list of the valid ones. Default: standard input, unless that is a terminal; '{}' is an empty request. Use standard input for secrets, because other users can see arguments."`
 	target.Remote
 }
 
@@ -35,7 +35,7 @@ var needsToken = strings.Fields(`secretsmanager:CreateSecret secretsmanager:PutS
 
 // Run sends one call, and prints its response.
 func (c *API) Run(ctx context.Context, std *cli.Streams) error {
-	action, err := findAction(c.Operation)
+	op, err := findOperation(c.Operation)
 	if err != nil {
 		return err
 	}
@@ -43,68 +43,96 @@ func (c *API) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	in, err := c.readRequest(ctx, std)
+	text, err := c.readRequest(ctx, std)
 	if err != nil {
 		return err
 	}
-	if slices.Contains(needsToken, action) && in["ClientRequestToken"] == nil {
+	in, err := op.parseRequest(text, std)
+	if err != nil {
+		return err
+	}
+	if slices.Contains(needsToken, op.action()) && in["ClientRequestToken"] == nil {
 		in["ClientRequestToken"] = kmsclient.NewToken()
 	}
 	var out json.RawMessage
-	err = client.Call(ctx, action, in, &out)
-	key, _ := in["KeyId"].(string)
-	if kmsclient.CauseOf(err) == kmsclient.KeyNotFound && kmsclient.KeyID(key) != key {
-		return fmt.Errorf("%w\nIn a request, write a key's name as alias/NAME", err)
-	}
-	if err != nil {
-		return err
+	if err := client.Call(ctx, op.action(), in, &out); err != nil {
+		return adviseKeyARN(err, in)
 	}
 	defer clear(out)
 	return std.JSON(out)
 }
 
-// findAction also accepts the AWS CLI's spelling, such as generate-random. Its errors do not quote the text,
+// adviseKeyARN adds the next step if a key was not found by its bare name. Not every operation takes an alias.
+func adviseKeyARN(err error, in kmsclient.Input) error {
+	if kmsclient.CauseOf(err) != kmsclient.KeyNotFound {
+		return err
+	}
+	for _, member := range []string{"KeyId", "TargetKeyId", "SourceKeyId", "DestinationKeyId"} {
+		if key, _ := in[member].(string); kmsclient.KeyID(key) != key {
+			return fmt.Errorf("%w\nIn a request, name a key by its ARN, which kmsd key show prints", err)
+		}
+	}
+	return err
+}
+
+// An apiOperation is an operation with the name of its service.
+type apiOperation struct {
+	wire.Operation
+	service string
+}
+
+func (op apiOperation) action() string { return op.service + ":" + op.Name }
+
+// OperationName returns the operation as AWS's API reference spells it, or "" if Run would refuse it.
+func (c *API) OperationName() string {
+	op, _ := findOperation(c.Operation)
+	return op.Name
+}
+
+// findOperation also accepts the AWS CLI's spelling, such as generate-random. Its errors do not quote the text,
 // which is the request if the operation was left out.
-func findAction(text string) (string, error) {
+func findOperation(text string) (apiOperation, error) {
 	wanted := strings.ReplaceAll(text, "-", "")
+	var match apiOperation
 	var found []string
 	for service, operations := range map[string][]wire.Operation{
 		"kms": kms.Operations(), "secretsmanager": secretsmanager.Operations(), "ssm": ssm.Operations(),
 	} {
 		for _, op := range operations {
-			action := service + ":" + op.Name
-			if strings.EqualFold(wanted, op.Name) || strings.EqualFold(wanted, action) {
-				found = append(found, action)
+			candidate := apiOperation{op, service}
+			if strings.EqualFold(wanted, op.Name) || strings.EqualFold(wanted, candidate.action()) {
+				match = candidate
+				found = append(found, candidate.action())
 			}
 		}
 	}
 	slices.Sort(found)
 	switch len(found) {
 	case 0:
-		return "", cli.Usagef("the first argument is no operation of KMS, Secrets Manager or Parameter Store: write it as AWS's API reference does, such as GenerateRandom")
+		return apiOperation{}, cli.Usagef("the first argument is no operation of KMS, Secrets Manager or Parameter Store: write it as AWS's API reference does, such as GenerateRandom")
 	case 1:
-		return found[0], nil
+		return match, nil
 	}
-	return "", cli.Usagef("several services have that operation: write %s", strings.Join(found, " or "))
+	return apiOperation{}, cli.Usagef("several services have that operation: write %s", strings.Join(found, " or "))
 }
 
-func (c *API) readRequest(ctx context.Context, std *cli.Streams) (kmsclient.Input, error) {
+func (c *API) readRequest(ctx context.Context, std *cli.Streams) (string, error) {
 	switch {
 	case c.Request != nil && *c.Request != "-":
-		return parseRequest(*c.Request)
+		return *c.Request, nil
 	case c.Request == nil && std.Interactive():
-		return kmsclient.Input{}, nil
+		return "", nil
 	}
 	data, err := std.ReadFile(ctx, "-", maxAPIRequest)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
 	defer clear(data)
-	return parseRequest(textfile.Decode(data))
+	return textfile.Decode(data), nil
 }
 
-// parseRequest quotes nothing of the text, which may hold a secret.
-func parseRequest(text string) (kmsclient.Input, error) {
+// parseRequest decodes and checks a request. Its messages quote no value, which may be a secret.
+func (op apiOperation) parseRequest(text string, std *cli.Streams) (kmsclient.Input, error) {
 	if !utf8.ValidString(text) {
 		return nil, cli.Usagef("the request is neither UTF-8 nor UTF-16: write binary members in base64")
 	}
@@ -120,6 +148,13 @@ func parseRequest(text string) (kmsclient.Input, error) {
 	decoder.UseNumber()
 	if decoder.Decode(&in) != nil || in == nil {
 		return nil, cli.Usagef(`the request must be a JSON object, such as {"NumberOfBytes":16}`)
+	}
+	ignored, err := op.checkMembers(text)
+	if err != nil {
+		return nil, err
+	}
+	if len(ignored) > 0 {
+		fmt.Fprintf(std.Err, "kmsd: warning: %s ignores %s\n", op.Name, strings.Join(ignored, ", "))
 	}
 	return in, nil
 }
