@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
@@ -50,8 +51,8 @@ func (c *cluster) ready(envFile string) error {
 		return err
 	}
 	line := c.process.Stdout.String()
-	if file, err := os.ReadFile(envFile); err != nil || string(file) != line {
-		return fmt.Errorf("kmsd dev printed %q and wrote %q (%v), want the same", line, file, err)
+	if file, err := os.ReadFile(envFile); err != nil || strings.ReplaceAll(string(file), "\nexport ", " ") != line {
+		return fmt.Errorf("kmsd dev printed %q and wrote %q (%v), want the same variables", line, file, err)
 	}
 	reported, err := c.process.ReadDev(line)
 	c.accessKeyID, c.secret = reported.AccessKeyID, reported.SecretAccessKey

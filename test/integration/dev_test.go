@@ -66,7 +66,7 @@ func TestEnvFile(t *testing.T) {
 	if err := p.Stop(); err != nil {
 		t.Fatal(err)
 	}
-	if out := p.Stdout.String(); out != string(text) {
+	if out := p.Stdout.String(); out != strings.ReplaceAll(string(text), "\nexport ", " ") {
 		t.Errorf("standard output is %q, the file %q", out, text)
 	}
 	if strings.Contains(p.Stderr.String(), c.secretKey) {

@@ -14,7 +14,6 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
-	"github.com/kmsd/kmsd/internal/sys/durable"
 	"github.com/kmsd/kmsd/internal/sys/harden"
 	"github.com/kmsd/kmsd/kms"
 )
@@ -30,7 +29,7 @@ type Dev struct {
 	Region   string `default:"us-east-1" help:"The Region in the printed environment variables. All Regions are served."`
 	Demo     bool   `help:"Add sample teams, people, applications, keys and calls, so that the console has something to show. Samples that exist are left unchanged."`
 	Seed     string `placeholder:"FILE" help:"Create the users, roles, keys, aliases, secrets and parameters of this YAML file, with the same IDs and key material in every run. Those that exist are left unchanged."`
-	EnvFile  string `placeholder:"FILE" help:"Write the printed environment variables to this file when the cluster is ready."`
+	EnvFile  string `placeholder:"FILE" help:"Write the printed environment variables to this file when the cluster is ready, one export per line. A file with other content is refused."`
 	JSON     bool   `help:"Print the environment variables as a JSON object."`
 	LogLevel string `default:"error" enum:"debug,info,warn,error" help:"Minimum log level: debug, info, warn or error. warn also shows Raft's records, and info the nodes' metrics addresses."`
 
@@ -121,6 +120,9 @@ func (d *Dev) warnIfExposed(std *cli.Streams) {
 
 // Run runs the cluster until ctx is canceled, or until the command exits if there is one.
 func (d *Dev) Run(ctx context.Context, std *cli.Streams) error {
+	if err := d.checkEnvFile(); err != nil {
+		return err
+	}
 	log := config.Log{Level: d.LogLevel}
 	std.QueueLog(log.Handler)
 	harden.AbortOnPanic()
@@ -189,8 +191,8 @@ func (d *Dev) serve(ctx context.Context, c *node.DevCluster, std *cli.Streams) e
 }
 
 // Announce waits until every node is ready and prints how to reach the cluster. The
-// environment file is renamed into place: once it exists, it is complete and the cluster is
-// ready.
+// environment file is renamed into place: once the new one exists, it is complete and the
+// cluster is ready.
 func (d *Dev) Announce(ctx context.Context, c *node.DevCluster, std *cli.Streams) error {
 	starting, cancel := context.WithTimeout(ctx, node.DevStartTimeout)
 	defer cancel()
@@ -202,7 +204,7 @@ func (d *Dev) Announce(ctx context.Context, c *node.DevCluster, std *cli.Streams
 	}
 	env := "export " + strings.Join(d.variables(c), " ") + "\n"
 	if d.EnvFile != "" {
-		if err := writeEnvFile(d.EnvFile, env); err != nil {
+		if err := d.writeEnvFile(d.variables(c)); err != nil {
 			return fmt.Errorf("writing the environment file: %w", err)
 		}
 	}
@@ -219,12 +221,4 @@ func (d *Dev) Announce(ctx context.Context, c *node.DevCluster, std *cli.Streams
 	}
 	_, err := fmt.Fprint(std.Out, env)
 	return err
-}
-
-func writeEnvFile(path, env string) error {
-	path, err := filepath.Abs(path)
-	if err != nil {
-		return err
-	}
-	return durable.WriteFile(path, []byte(env))
 }

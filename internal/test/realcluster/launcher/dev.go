@@ -49,15 +49,18 @@ func (p *Process) ReadDev(env string) (Dev, error) {
 	return d, nil
 }
 
-// parseEnv reads the one line "export NAME=value …".
+// parseEnv reads lines of the form "export NAME=value …".
 func parseEnv(text string) (map[string]string, error) {
-	line, rest, whole := strings.Cut(text, "\n")
-	words, export := strings.CutPrefix(line, "export ")
-	if !whole || rest != "" || !export {
-		return nil, fmt.Errorf("the environment is not one line of export: %q", text)
+	var words []string
+	for line := range strings.Lines(text) {
+		assignments, isExport := strings.CutPrefix(line, "export ")
+		if !isExport || !strings.HasSuffix(line, "\n") {
+			return nil, fmt.Errorf("the environment is not whole lines of export: %q", text)
+		}
+		words = append(words, strings.Fields(assignments)...)
 	}
 	vars := map[string]string{}
-	for word := range strings.FieldsSeq(words) {
+	for _, word := range words {
 		name, value, ok := strings.Cut(word, "=")
 		if !ok || value == "" || strings.ContainsAny(value, `'"\$;&|<>()*?[]#~ `) {
 			return nil, fmt.Errorf("a shell would not take %q", word)
