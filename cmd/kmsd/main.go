@@ -135,6 +135,7 @@ func run(ctx context.Context, args []string, p cli.Process) (code int) {
 		std.PrintError(err)
 		return cli.ExitUsage
 	}
+	warnOfEmptyTargets(command, std)
 	command.BindTo(ctx, (*context.Context)(nil))
 	letServerParseAgain(command, args, p)
 	defer std.Flush()

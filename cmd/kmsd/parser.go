@@ -58,7 +58,7 @@ func parseArguments(parser *kong.Kong, args []string) (*kong.Context, error) {
 	if err != nil {
 		return parsed, describeParseError(err)
 	}
-	return parsed, refuseEmptyFlags(parsed)
+	return parsed, refuseEmptyValues(parsed)
 }
 
 // letServerParseAgain lets kmsd server find out which settings its next start would get.
