@@ -194,8 +194,9 @@ func (c recordedChange) isAlias() bool { return strings.HasPrefix(c.name, "alias
 
 // pass lets time pass, and checks the files until the nodes have made and deleted those that are due.
 func (u *undoTrial) pass(d time.Duration) {
-	for ; d > 0; d -= time.Hour {
-		u.skip(min(d, time.Hour))
+	const step = 55 * time.Minute // a node trusts its clock up to an hour past the cluster's time
+	for ; d > 0; d -= step {
+		u.skip(min(d, step))
 	}
 	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(2 * time.Second) {
 		files := u.files()
@@ -222,7 +223,14 @@ func (u *undoTrial) skip(d time.Duration) {
 		n.Clock.AddUptime(d)
 	}
 	time.Sleep(time.Second)
-	u.Apply(fsm.PruneAudit{})
+	u.Until("the cluster's time follows the clocks", func() bool {
+		leader := u.Nodes[u.Leader()]
+		now := u.now()
+		cmd, err := fsm.NewCommand(fsm.ReqKey{}, fsm.Meta{Time: now.UnixMilli()}, fsm.PruneAudit{})
+		check(u.t, err)
+		_, _, err = leader.Propose(u.t.Context(), cmd)
+		return err == nil && now.Sub(leader.Clocks().State) < time.Second
+	})
 }
 
 func (u *undoTrial) files() (files []openedBackup) {
