@@ -74,10 +74,8 @@ func (d *departure) prefixesOf(role *fsm.Identity) (owned []ownership.Prefix) {
 
 // ownsKey reports whether the report is on a team that owns a key.
 func (d *departure) ownsKey(key *fsm.Key) bool {
-	covers := func(tag fsm.Tag) bool {
-		return ownership.IsTag(tag.Key) && slices.ContainsFunc(d.identity.owns, func(p ownership.Prefix) bool { return p.Covers(key.Region, tag.Value) })
-	}
-	return slices.ContainsFunc(d.r.View.Tags(key.Region, key.ID), covers)
+	values := ownership.Values(d.r.View.Tags(key.Region, key.ID), func(t fsm.Tag) (string, string) { return t.Key, t.Value })
+	return slices.ContainsFunc(d.identity.owns, func(p ownership.Prefix) bool { return p.Owns(key.Region, values) })
 }
 
 // isMember reports whether the report is on a team, and a unique ID is that of a local member.

@@ -8,6 +8,7 @@ package ownership
 import (
 	"errors"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -70,6 +71,12 @@ func (p Prefix) Covers(region, name string) bool {
 	return p.Region == region && strings.HasPrefix(name, p.Name)
 }
 
+// Owns reports whether the prefix's policy applies to a key with the result of Values. It must cover all of them.
+func (p Prefix) Owns(region string, values []string) bool {
+	isOutside := func(value string) bool { return !p.Covers(region, value) }
+	return len(values) > 0 && !slices.ContainsFunc(values, isOutside)
+}
+
 // Overlaps reports whether one of two prefixes covers the other.
 func (p Prefix) Overlaps(other Prefix) bool {
 	return p.Covers(other.Region, other.Name) || other.Covers(p.Region, p.Name)
@@ -83,3 +90,14 @@ func Directory(alias string) string {
 
 // IsTag reports whether policies take a tag's key for Tag. They ignore case.
 func IsTag(key string) bool { return strings.EqualFold(key, Tag) }
+
+// Values returns the distinct values of Tag among a key's tags. Each spelling of Tag can have its own.
+func Values[T any](tags []T, pair func(T) (key, value string)) (values []string) {
+	for _, tag := range tags {
+		key, value := pair(tag)
+		if IsTag(key) && !slices.Contains(values, value) {
+			values = append(values, value)
+		}
+	}
+	return values
+}

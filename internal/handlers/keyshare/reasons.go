@@ -49,6 +49,8 @@ func (c *checker) whyDenied(d iam.Decision) reason {
 		return reason{source: "a Deny in an IAM policy", remedy: askAuditor}
 	case d.Ground == iam.ByBoundary:
 		return reason{source: "its permissions boundary", remedy: "Allow these actions in that policy."}
+	case d.Ground == iam.ByKeyPolicy:
+		return reason{source: "the key policy, which admits neither it nor its IAM policies", remedy: c.setPolicyCommand()}
 	}
 	return reason{source: "the key policy, which lacks the share", remedy: "kmsd key show " + c.key.ARN()}
 }
@@ -58,8 +60,10 @@ func (c *checker) byStatement(d iam.Decision) reason {
 	if d.Sid != "" {
 		name += fmt.Sprintf(" (%.128s)", d.Sid)
 	}
-	return reason{kind: "statement", source: name + " of the key policy", remedy: "kmsd key policy " + c.key.ARN() + " --set FILE"}
+	return reason{kind: "statement", source: name + " of the key policy", remedy: c.setPolicyCommand()}
 }
+
+func (c *checker) setPolicyCommand() string { return "kmsd key policy " + c.key.ARN() + " --set FILE" }
 
 func (c *checker) byShare(who caller, s statement) reason {
 	owner := who.holder
@@ -99,6 +103,8 @@ func (c *checker) byIAMPolicy(who caller, a *service.Allowed) reason {
 	switch {
 	case isTeam && who.holder.Kind == admin.HolderUser:
 		why.remedy = leaveTeam(who.holder, owner)
+	case isOwned && isTeam && who.member != nil && owner != who.holder: // the key should stay with the member's other team
+		why.remedy = leaveTeam(c.describe(who.member), owner)
 	case isOwned:
 		why.remedy = "kmsd key update " + c.key.ARN() + " --remove-tag " + ownership.Tag
 	case isGenerated:

@@ -23,17 +23,26 @@ type owner struct {
 	// Notes say where the key's names suggest another owner.
 	Notes []string `json:"notes,omitempty"`
 	gap
+
+	// values has Tag, and what other spellings of the tag say.
+	values []string
+}
+
+func ownerValues(tags []tag) []string {
+	return ownership.Values(tags, func(t tag) (string, string) { return t.Key, t.Value })
 }
 
 // findOwner returns nil if neither the tag nor a name could give the key an owner.
 func (k *key) findOwner(ctx context.Context, tags []tag, aliases []string) *owner {
-	o := &owner{Owners: []string{}}
-	if i := slices.IndexFunc(tags, func(t tag) bool { return ownership.IsTag(t.Key) }); i >= 0 {
-		o.Tag = tags[i].Value
-	}
+	values := ownerValues(tags)
+	o := &owner{Tag: cmp.Or(values...), Owners: []string{}, values: values}
 	names := slices.DeleteFunc(slices.Clone(aliases), func(alias string) bool { return ownership.Directory(alias) == "" })
 	if k.managedByAWS || (o.Tag == "" && len(names) == 0) {
 		return nil
+	}
+	if len(values) > 1 {
+		o.Notes = []string{fmt.Sprintf("The tag has several spellings, and an owner needs all of %q. To keep one: kmsd key update %s --tag %s=PREFIX/",
+			values, k.ARN, ownership.Tag)}
 	}
 	region := k.client.Region()
 	hasName := func(p ownership.Prefix) func(alias string) bool {
@@ -43,12 +52,12 @@ func (k *key) findOwner(ctx context.Context, tags []tag, aliases []string) *owne
 		return p.Covers(region, o.Tag) || slices.ContainsFunc(names, hasName(p))
 	})
 	if o.failed(err) {
-		o.Notes = k.compareWithTag(o.Tag, names)
+		o.Notes = append(o.Notes, k.compareWithTag(o.Tag, names)...)
 		return o
 	}
 	isNamedForOwner := false
 	for _, r := range related {
-		if r.Prefix.Covers(region, o.Tag) && !slices.Contains(o.Owners, r.Name) {
+		if r.Prefix.Owns(region, values) && !slices.Contains(o.Owners, r.Name) {
 			o.Owners = append(o.Owners, r.Name)
 		}
 	}
@@ -87,7 +96,7 @@ func (o *owner) String() string {
 	case o == nil || o.Tag == "":
 		return ""
 	case o.failure != "":
-		return "the team that owns " + o.Tag
+		return "the team that owns " + strings.Join(o.values, " and ")
 	}
 	return strings.Join(o.Owners, ", ")
 }
@@ -111,36 +120,6 @@ func (k *key) readOwner(ctx context.Context) *owner {
 	}
 	d.findAliases(ctx)
 	return k.findOwner(ctx, d.Tags.Items, d.Aliases.Items)
-}
-
-// announce tells whoever has just given a key to a team. o may be nil.
-func (o *owner) announce(std *cli.Streams) {
-	if o.String() != "" {
-		_ = safetext.Fprintf(std.Err, "Owner: %s. Its members can use, share and delete the key.\n", o.String()) // the change is made
-	}
-	o.warn(std)
-}
-
-// reportNewOwner follows a change of the tag. It also names what came with the key.
-func (k *key) reportNewOwner(ctx context.Context, std *cli.Streams) {
-	o := k.readOwner(ctx)
-	o.announce(std)
-	t := k.newTable(std.ErrOnTerminal())
-	if o.String() != "" {
-		d := &details{key: k}
-		d.findAliases(ctx)
-		d.findValues(ctx)
-		t.addIfAny("Protects secrets", d.Secrets.partialList)
-		t.addIfAny("Protects parameters", d.Parameters.partialList)
-		t.addIfAny("Protects KMIP objects", d.Objects.partialList)
-	} else if o != nil && o.Tag != "" {
-		t.add("Owner", "no team, until one owns "+o.Tag)
-	}
-	if shares := k.shares(ctx); shares.mayHaveItems() {
-		t.addLines("Shares that stay", texts(shares.Items), len(shares.Items), shares.gap)
-		t.add("", "to end one, run kmsd key unshare")
-	}
-	_ = std.ErrTable(t.finish()...) // the change is made
 }
 
 // warn says where the key's names and its tag disagree. o may be nil.

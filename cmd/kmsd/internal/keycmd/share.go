@@ -120,7 +120,7 @@ func (c *oneKey) changeShares(ctx context.Context, std *cli.Streams, in *admin.C
 	if c.JSON {
 		return cmp.Or(std.JSON(shareResult{k.ARN, failure == nil, append([]admin.ShareFinding{}, findings...)}), failure)
 	}
-	printFindings(std, findings)
+	printFindings(std, findings, maxShown)
 	return failure
 }
 
@@ -137,8 +137,9 @@ func (k *key) replacedShares(ctx context.Context, in *admin.ChangeKeySharesReque
 	return notes
 }
 
+func isProblem(f admin.ShareFinding) bool { return !f.Note }
+
 func (t shareTexts) verdict(findings []admin.ShareFinding, err error) error {
-	isProblem := func(f admin.ShareFinding) bool { return !f.Note }
 	isCertain := func(f admin.ShareFinding) bool { return !f.Note && f.Kind != "unchecked" }
 	switch {
 	case err != nil: // its own exit code would say that nothing was changed
@@ -151,8 +152,8 @@ func (t shareTexts) verdict(findings []admin.ShareFinding, err error) error {
 	return nil
 }
 
-// printFindings prints all notes and the first problems on standard error.
-func printFindings(std *cli.Streams, findings []admin.ShareFinding) {
+// printFindings prints all notes and up to limit problems on standard error.
+func printFindings(std *cli.Streams, findings []admin.ShareFinding, limit int) {
 	problems := 0
 	for _, f := range findings {
 		if f.Note {
@@ -160,7 +161,7 @@ func printFindings(std *cli.Streams, findings []admin.ShareFinding) {
 		} else {
 			problems++
 		}
-		if !f.Note && problems > maxShown {
+		if !f.Note && problems > limit {
 			continue
 		}
 		_ = safetext.Fprintf(std.Err, "%s\n", f.Text)                    // the exit code has the verdict
@@ -171,8 +172,8 @@ func printFindings(std *cli.Streams, findings []admin.ShareFinding) {
 			_ = safetext.Fprintf(std.Err, "  %s\n", f.Remedy)
 		}
 	}
-	if problems > maxShown {
-		_ = safetext.Fprintf(std.Err, "There are %d more findings, which --json lists.\n", problems-maxShown)
+	if problems > limit {
+		_ = safetext.Fprintf(std.Err, "There are %d more findings, which --json lists.\n", problems-limit)
 	}
 }
 

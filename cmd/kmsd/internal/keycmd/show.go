@@ -41,6 +41,9 @@ func (d *details) rows(terminal bool) [][]string {
 	d.addTags(t)
 	t.addList("Shares", texts(d.Shares.Items), d.Shares.gap)
 	d.addUse(t)
+	if len(d.Replicas.Items) > 0 {
+		t.unlisted = append(t.unlisted, "who can use the same key in other Regions")
+	}
 	return t.finish()
 }
 

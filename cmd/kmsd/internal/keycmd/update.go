@@ -3,7 +3,6 @@ package keycmd
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"strings"
 
@@ -22,7 +21,7 @@ type updateCmd struct {
 	cli.Confirmation
 }
 
-// An updateStep is one call of kmsd key update.
+// An updateStep is one call of kmsd key update. done is empty if it is not expected to change anything.
 type updateStep struct {
 	done, action string
 	in           input
@@ -41,38 +40,52 @@ func (c *updateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	var done []string
-	for _, step := range append(c.keySteps(k), removals...) {
-		err := k.client.Call(ctx, step.action, step.in, nil)
-		if c.handsOver() && step.action == "kms:TagResource" {
-			err = handOverAdvice(err)
-		}
-		if err != nil && len(done) > 0 {
-			return partlyDone(strings.Join(done, ", "), err)
-		}
-		if err != nil {
-			return err
-		}
-		done = append(done, step.done)
+	before := &details{key: k}
+	if c.handsOver() || len(c.RemoveTag) > 0 {
+		before.findTags(ctx)
+	}
+	done, err := c.apply(ctx, k, slices.Concat(c.untagSteps(std, k, before.Tags), c.tagSteps(k, before.Tags), c.descriptionSteps(k), removals))
+	if err != nil && len(done) == 0 {
+		return err
+	}
+	// This also follows a failure, because the repeated command would not know the former owner.
+	if c.handsOver() || slices.ContainsFunc(c.RemoveTag, ownership.IsTag) {
+		k.reportOwnerChange(ctx, std, before.Tags)
+	} else if err == nil && len(removals) > 0 {
+		k.readOwner(ctx).warn(std)
+	}
+	if err != nil {
+		return partlyDone(strings.Join(done, ", "), err)
 	}
 	if c.Description != nil {
 		k.Description = *c.Description
 	}
-	if c.handsOver() || slices.ContainsFunc(c.RemoveTag, ownership.IsTag) {
-		k.reportNewOwner(ctx, std)
-	} else if len(removals) > 0 {
-		k.readOwner(ctx).warn(std)
-	}
 	return c.Report(std, k.metadata, "Key %s: %s.", k.ARN, cmp.Or(strings.Join(done, ", "), "nothing to change"))
 }
 
-func (c *updateCmd) handsOver() bool {
-	return slices.ContainsFunc(slices.Collect(maps.Keys(c.Tag)), ownership.IsTag)
+// apply makes the calls until one fails, and returns what they have changed.
+func (c *updateCmd) apply(ctx context.Context, k *key, steps []updateStep) (done []string, err error) {
+	for _, step := range steps {
+		err := k.client.Call(ctx, step.action, step.in, nil)
+		if c.handsOver() && step.action == "kms:TagResource" {
+			err = handOverAdvice(err)
+		}
+		if err != nil {
+			return done, err
+		}
+		if step.done != "" {
+			done = append(done, step.done)
+		}
+	}
+	return done, nil
 }
 
 func (c *updateCmd) checkFlags() error {
 	if c.Description == nil && len(c.Tag)+len(c.RemoveTag)+len(c.RemoveAlias) == 0 {
 		return cli.Usagef("name a change with --description, --tag, --remove-tag or --remove-alias")
+	}
+	if len(c.newOwnerValues()) > 1 {
+		return cli.Usagef("--tag gives %s two values, and a key has one owner", ownership.Tag)
 	}
 	for _, name := range c.RemoveTag {
 		if _, set := c.Tag[name]; set {
@@ -87,19 +100,9 @@ func (c *updateCmd) checkFlags() error {
 	return nil
 }
 
-func (c *updateCmd) keySteps(k *key) (steps []updateStep) {
-	if len(c.RemoveTag) > 0 {
-		steps = append(steps, updateStep{"removed tags", "kms:UntagResource", input{"KeyId": k.ARN, "TagKeys": c.RemoveTag}})
+func (c *updateCmd) descriptionSteps(k *key) []updateStep {
+	if c.Description == nil {
+		return nil
 	}
-	var tags []input
-	for _, name := range slices.Sorted(maps.Keys(c.Tag)) {
-		tags = append(tags, input{"TagKey": name, "TagValue": c.Tag[name]})
-	}
-	if len(tags) > 0 {
-		steps = append(steps, updateStep{"set tags", "kms:TagResource", input{"KeyId": k.ARN, "Tags": tags}})
-	}
-	if c.Description != nil {
-		steps = append(steps, updateStep{"set the description", "kms:UpdateKeyDescription", input{"KeyId": k.ARN, "Description": *c.Description}})
-	}
-	return steps
+	return []updateStep{{"set the description", "kms:UpdateKeyDescription", input{"KeyId": k.ARN, "Description": *c.Description}}}
 }

@@ -31,6 +31,7 @@ func (c *Explain) listAllowed(ctx context.Context, std *cli.Streams, in *admin.E
 	if c.JSON {
 		return c.Answer(std, out)
 	}
+	defer pointToReplicas(std, out)
 	defer pointToValues(std, out)
 	if len(out.Allowed) == 0 {
 		return std.Printf("No principal is allowed %s on %s\n", out.Action, out.Resource)
@@ -57,6 +58,15 @@ func pointToValues(std *cli.Streams, out *admin.ExplainAllowedResponse) {
 	if slices.Contains([]string{"kms:Decrypt", "kms:Encrypt", "kms:GenerateDataKey"}, out.Action) {
 		_ = safetext.Fprintf(std.Err, "\nNot listed: those who use the key only through secrets or parameters.\n"+
 			"  To list these values: kmsd key show %s%s\n  To list a secret's readers: kmsd explain --who GetSecretValue SECRET%[2]s\n", out.Resource, std.Target)
+	}
+}
+
+// pointToReplicas notes that the list for a multi-Region key covers only one Region.
+func pointToReplicas(std *cli.Streams, out *admin.ExplainAllowedResponse) {
+	arn, _ := kms.ParseARN(out.Resource)
+	if arn.Service == "kms" && strings.HasPrefix(arn.Resource, "key/mrk-") {
+		_ = safetext.Fprintf(std.Err, "\nNot listed: those who have access to the same key in other Regions, if it has replicas.\n"+
+			"  To list the replicas: kmsd key show %s%s\n", out.Resource, std.Target)
 	}
 }
 
