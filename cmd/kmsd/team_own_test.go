@@ -276,3 +276,32 @@ func TestAppShareIsAParameter(t *testing.T) {
 		s.line(0, "", "user delete bob --dry-run", "Their shares of these keys stay")
 	})
 }
+
+func TestTeamDropsANestedPrefix(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		pay, _ := s.twoOwners()
+		outer, inner := s.createdKey("pay/orders"), s.createdKey("pay/eu/orders")
+		s.newSecret("pay/db", s.key)
+		s.newSecret("pay/eu/db", s.key)
+		s.putParameter("/pay/host", s.key)
+		s.kmsd(0, "team update pay --own pay/eu/")
+		s.wantAbsent(s.kmsd(0, "team update pay --remove-own pay/eu/", "still owns pay/,"), "no longer owns", "loses")
+		s.wantUse(true, pay, inner)
+
+		losses := []string{"loses these keys:\n  pay/orders\n", "loses 1 secret and 1 parameter"}
+		s.kmsd(0, "team update pay --remove-own pay/ --own pay/eu/ --dry-run", losses...)
+		s.wantUse(true, pay, outer)
+		s.kmsd(0, "team update pay --remove-own pay/ --own pay/eu/", losses...)
+		s.wantUse(false, pay, outer)
+		s.kmsd(0, "team update pay --remove-own pay/ --own pay/eu/")
+		s.kmsd(2, "team update pay --remove-own pay/", "would still own pay/eu/")
+
+		s.wantAbsent(s.kmsd(0, "team update pay --own pay/ --remove-own pay/eu/", "still owns pay/,"), "no longer owns", "loses")
+		s.kmsd(0, "team update pay --own pay/ --remove-own pay/eu/", "still owns pay/,")
+		s.kmsd(0, "team update pay --own pay/eu/")
+		s.kmsd(0, "team update pay --remove-own pay/", append(losses, "still owns pay/eu/,")...)
+		s.wantUse(false, pay, outer)
+		s.wantUse(true, pay, inner)
+	})
+}

@@ -108,7 +108,7 @@ func (s *session) printPlan(plan teamPlan) error {
 
 // putRights detaches managed policies first, so that a later failure does not prevent that.
 func (a *identity) putRights(ctx context.Context, p *storedPolicy, plan teamPlan) error {
-	if err := a.detachManaged(ctx, p, without(p.others(), plan.managed)); err != nil {
+	if err := a.detachManaged(ctx, p, plan.managed); err != nil {
 		return err
 	}
 	if err := a.putPolicy(ctx, p, plan.rights.policy()); err != nil {

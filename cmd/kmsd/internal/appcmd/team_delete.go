@@ -61,7 +61,7 @@ func (a *identity) deleteTeam(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := a.detachManaged(ctx, p, p.others()); err != nil {
+	if err := a.detachManaged(ctx, p, nil); err != nil {
 		return err
 	}
 	if err := a.deletePolicy(ctx, p); err != nil {

@@ -30,6 +30,10 @@ func prefixes(policies []string) (owned []ownership.Prefix) {
 	return owned
 }
 
+func anyCovers(owned []ownership.Prefix, region, name string) bool {
+	return slices.ContainsFunc(owned, func(p ownership.Prefix) bool { return p.Covers(region, name) })
+}
+
 // withoutPrefixes returns the managed policies that stand for no prefix.
 func withoutPrefixes(policies []string) []string {
 	return slices.DeleteFunc(slices.Clone(policies), func(arn string) bool {
@@ -127,21 +131,25 @@ func (a *identity) claim(ctx context.Context, stored *storedPolicy, p ownership.
 	return err
 }
 
-// detachManaged detaches managed policies, and deletes those of prefixes.
-func (a *identity) detachManaged(ctx context.Context, stored *storedPolicy, policies []string) error {
+// detachManaged detaches all managed policies but the kept ones, and deletes those of prefixes.
+func (a *identity) detachManaged(ctx context.Context, stored *storedPolicy, kept []string) error {
+	policies := without(stored.others(), kept)
 	if err := a.detach(ctx, stored, policies...); err != nil {
 		return err
 	}
 	for _, p := range prefixes(policies) {
 		// A policy that stays gives nobody a right, and the next --own reuses it.
 		_ = a.Call(ctx, "iam:DeletePolicy", input{"PolicyArn": p.PolicyARN(a.account)}, nil)
-		a.note("The team no longer owns %s. Its keys and values stay, and so do the shares that members made.", a.prefixName(p))
+		if !anyCovers(prefixes(kept), p.Region, p.Name) {
+			a.note("The team no longer owns %s. Its keys and values stay, and so do the shares that members made.", a.prefixName(p))
+		}
 	}
 	return nil
 }
 
-// removePrefixes returns the managed policies that stay after --remove-own.
-func (s *session) removePrefixes(held, names []string) (kept []string, err error) {
+// removePrefixes returns the managed policies that stay after --remove-own. It refuses a name that the team
+// does not have if another of its prefixes was probably meant, unless the command also adds that one.
+func (s *session) removePrefixes(held, added, names []string) (kept []string, err error) {
 	kept = held
 	for _, name := range names {
 		kept = without(kept, []string{ownership.Prefix{Name: name, Region: s.Region()}.PolicyARN(s.account)})
@@ -151,16 +159,16 @@ func (s *session) removePrefixes(held, names []string) (kept []string, err error
 			return nil, cli.Usagef("--remove-own %q: %w", name, err)
 		}
 		removed := ownership.Prefix{Name: name, Region: s.Region()}
-		wasHeld := slices.Contains(prefixes(held), removed)
-		for _, p := range prefixes(kept) {
-			isElsewhere := p.Name == name && !wasHeld
+		if slices.Contains(prefixes(held), removed) {
+			continue
+		}
+		for _, p := range prefixes(without(kept, added)) {
+			isElsewhere := p.Name == name
 			if p.Overlaps(removed) || isElsewhere {
 				return nil, cli.Usagef("--remove-own %s: the team would still own %s, so nothing was changed", name, s.prefixName(p))
 			}
 		}
-		if !wasHeld {
-			s.nothingToRemove(name)
-		}
+		s.nothingToRemove(name)
 	}
 	return kept, nil
 }

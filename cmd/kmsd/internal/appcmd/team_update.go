@@ -42,14 +42,16 @@ func (c *teamUpdate) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
+	var owned prefixChange
 	if c.DryRun {
-		return c.update(ctx, a)
+		return c.update(ctx, a, &owned)
 	}
 	show := func() error {
-		c.reportGains(ctx, a.session, false) // it could outlast the lock
+		c.reportGains(ctx, a.session, false) // the reports could outlast the lock
+		c.reportLosses(ctx, a.session, owned)
 		return a.showTeam(ctx, c.JSON)
 	}
-	return a.updateAndShow(ctx, func(ctx context.Context) error { return c.update(ctx, a) }, show)
+	return a.updateAndShow(ctx, func(ctx context.Context) error { return c.update(ctx, a, &owned) }, show)
 }
 
 func (c *teamUpdate) keepsRightsAndGroups() bool {
@@ -69,7 +71,8 @@ func (c *teamUpdate) repair(ctx context.Context, a *identity) error {
 	return c.putSignOn(ctx, a, *next)
 }
 
-func (c *teamUpdate) update(ctx context.Context, a *identity) error {
+// update changes the team, and records its prefixes in owned.
+func (c *teamUpdate) update(ctx context.Context, a *identity, owned *prefixChange) error {
 	if c.keepsRightsAndGroups() {
 		return c.repair(ctx, a)
 	}
@@ -81,9 +84,11 @@ func (c *teamUpdate) update(ctx context.Context, a *identity) error {
 	if err != nil {
 		return err
 	}
-	a.warnOfOwned(prefixes(plan.managed), &c.RemovalFlags)
+	*owned = prefixChange{before: prefixes(p.others()), after: prefixes(plan.managed)}
+	a.warnOfOwned(owned.after, &c.RemovalFlags)
 	if c.DryRun {
 		c.reportGains(ctx, a.session, true)
+		c.reportLosses(ctx, a.session, *owned)
 		return a.printPlan(plan)
 	}
 	detached := withoutPrefixes(without(p.others(), plan.managed))
@@ -137,7 +142,7 @@ func (c *teamUpdate) plan(ctx context.Context, a *identity, p *storedPolicy) (pl
 		return plan, err
 	}
 	added = append(added, owned...)
-	kept, err := a.removePrefixes(p.others(), c.RemoveOwn)
+	kept, err := a.removePrefixes(p.others(), added, c.RemoveOwn)
 	if err != nil {
 		return plan, err
 	}
