@@ -47,8 +47,12 @@ func (c *Restore) restoreKey(ctx context.Context, std *cli.Streams, o *opener) e
 	case kept.Service != "":
 		return c.Done(std, out, out.KeyARN+" was restored. It is an AWS managed key, so it is enabled.")
 	}
-	return c.Done(std, out, out.KeyARN+" was restored and is disabled. An administrator of its account can enable it and set its key policy. "+
+	err = c.Done(std, out, out.KeyARN+" was restored and is disabled. An administrator of its account can enable it and set its key policy. "+
 		"It has no alias: kmsd key alias gives it one.")
+	for _, command := range handOverCommands(t.source.Machine.View(), key) {
+		_ = safetext.Fprintf(std.Err, "%s\n  %s%s\n", handOverAdvice, command, std.Target) // the key is restored
+	}
+	return err
 }
 
 // openKey opens the source, and finds the key in it.

@@ -34,6 +34,8 @@ type RestoreMissingResult struct {
 
 	// toEnable has the commands for each restored key that is enabled in the source.
 	toEnable [][]string
+	// toHandOver has the commands that give the restored keys back to their teams.
+	toHandOver []string
 }
 
 // A RefusedResource was not restored, or only in part.
@@ -65,6 +67,7 @@ func (c *Restore) restoreMissing(ctx context.Context, std *cli.Streams, o *opene
 			r.Resources = append(r.Resources, arn)
 			if key, ok := parts[0].Record.(*fsm.Key); ok {
 				r.noteRestoredKey(s.Machine.Snapshot(), key)
+				r.toHandOver = append(r.toHandOver, handOverCommands(s.Machine.View(), key)...)
 			}
 			continue
 		}
@@ -75,7 +78,9 @@ func (c *Restore) restoreMissing(ctx context.Context, std *cli.Streams, o *opene
 		}
 	}
 	if c.JSON {
-		err = std.JSON(r)
+		w := a.listWriter(std.Err)
+		w.handOvers(r.toHandOver)
+		err = cmp.Or(std.JSON(r), w.Flush())
 	} else {
 		err = r.print(std.Out, a)
 	}
@@ -259,6 +264,7 @@ func (r *RestoreMissingResult) print(to io.Writer, a *adviser) error {
 	}
 	w.groups(r.Items, changeItems, undecidedChanges, revocationItems)
 	r.printKeysToEnable(w)
+	w.handOvers(r.toHandOver)
 	if len(r.Skipped) > 0 {
 		w.printf(undecidedAdvice)
 	}

@@ -80,6 +80,7 @@ func (t *transfer) sendKey(ctx context.Context, kept *fsm.KeptKey) (*admin.Resto
 			return nil, fmt.Errorf("the material %s: %w", kept.Materials[i].ID, err)
 		}
 	}
+	kept.Tags = withoutOwnerTag(kept.Tags)
 	request, err := adminapi.SealKey(t.target().Keyring, kept)
 	if err != nil {
 		return nil, fmt.Errorf("sealing the key: %w", err)
