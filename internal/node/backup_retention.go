@@ -30,8 +30,8 @@ func (r *backupRound) removeExpired(ctx context.Context) (time.Duration, error) 
 }
 
 // withoutLastGood removes the counted backup from a list of expired ones, because its successors may not restore.
-// If none counts and new ones are under the cluster's own key, the last that restores may be any regular backup,
-// or one of the oldest extra ones: only its hourly predecessors are older.
+// If none counts and new ones are under the cluster's own key, nobody knows which is the last that restores.
+// All regular backups then stay, and enough of the oldest extra ones for that backup and the hourly ones before it.
 func (r *backupRound) withoutLastGood(old []backupEntry) []backupEntry {
 	if r.files.Counted.Name != "" || r.files.OwnKey == "" {
 		return slices.DeleteFunc(old, func(b backupEntry) bool { return r.names.name(b) == r.files.Counted.Name })

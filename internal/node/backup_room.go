@@ -16,7 +16,7 @@ const freeSpaceDelay = time.Second
 
 // writeMakingRoom writes a backup. While the directory lacks room for it, it deletes the oldest hourly backup.
 func (n adminNode) writeMakingRoom(ctx context.Context, r *backupRound, b backupEntry, offNodes bool) error {
-	for range n.excessBackups(r.files.Counted.Size) {
+	for range n.excessBackups(uint64(r.files.Counted.Size)) {
 		if !n.removeOldestHourly(ctx, r) {
 			break
 		}
@@ -34,22 +34,31 @@ func (n adminNode) writeMakingRoom(ctx context.Context, r *backupRound, b backup
 	}
 }
 
-// excessBackups returns how many backups of a size must go before another is written to a volume that also
-// has the node's data or audit log. The node would stop serving before a write to that volume fails.
-func (n adminNode) excessBackups(size int64) uint64 {
+// excessBackups returns how many backups of a size must go before another is written to a volume that also has the
+// node's data or audit log. Long before a write to it fails, the node would delete audit copies and stop serving.
+func (n adminNode) excessBackups(size uint64) uint64 {
 	dir := n.cfg.Backups.Dir
-	isShared := volume.Same(dir, n.cfg.DataDir) || volume.Same(dir, n.cfg.AuditDir)
-	if !isShared || size == 0 {
+	hasAuditLog := volume.Same(dir, n.cfg.AuditDir)
+	if !hasAuditLog && !volume.Same(dir, n.cfg.DataDir) {
 		return 0
 	}
 	room := n.cfg.diskSpace(dir)
-	needed := room.Needs(volume.Low) + uint64(size)
-	if room.Size == 0 || room.Free >= needed {
+	count := backupsBeyond(volume.Low, room, size)
+	if hasAuditLog {
+		count = max(count, backupsBeyond(volume.StopCopies, room, size))
+	}
+	return count
+}
+
+// backupsBeyond returns how many backups of a size must go, so that a volume keeps a limit with another one.
+func backupsBeyond(limit volume.Limit, room volume.Room, size uint64) uint64 {
+	needed := room.Needs(limit) + size
+	if size == 0 || room.Size == 0 || room.Free >= needed {
 		return 0
 	}
-	count := (needed - room.Free + uint64(size) - 1) / uint64(size)
+	count := (needed - room.Free + size - 1) / size
 	if count > maxHourlyBackups {
-		return 0 // something else has filled the volume, and deleting all of them would not help
+		return 0 // something else has filled the volume, and a whole day's backups make no difference
 	}
 	return count
 }
@@ -59,6 +68,10 @@ func (n adminNode) excessBackups(size int64) uint64 {
 func (n adminNode) removeOldestHourly(ctx context.Context, r *backupRound) bool {
 	hourly, replaced := r.olderExtras()
 	candidates := r.withoutLastGood(slices.Concat(hourly, replaced))
+	if r.files.Counted.Name == "" && len(candidates) > 0 { // the newest backup may be damaged, so its predecessor stays
+		lastGood := slices.MinFunc(candidates, newestFirst)
+		candidates = slices.DeleteFunc(candidates, func(b backupEntry) bool { return b == lastGood })
+	}
 	candidates = r.withoutLastBeforeJump(candidates)
 	for _, b := range slices.Backward(candidates) {
 		name := r.names.name(b)

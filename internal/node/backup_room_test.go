@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/volume"
 )
@@ -54,23 +55,28 @@ func (n *backupNode) makeHourlyBackups() []string {
 func TestHourlyBackupsMakeWay(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		store      fullStore
+		capacity   int
+		errno      syscall.Errno
+		isDamaged  bool
 		hourlyLeft int
 		isWritten  bool
 	}{
-		"enough room":     {fullStore{capacity: 7, errno: syscall.ENOSPC}, 3, true},
-		"a full volume":   {fullStore{capacity: 6, errno: syscall.ENOSPC}, 2, true},
-		"a lowered quota": {fullStore{capacity: 5, errno: syscall.EDQUOT}, 1, true},
-		"too little room": {fullStore{capacity: 3, errno: syscall.ENOSPC}, 0, false},
-		"another error":   {fullStore{capacity: 6, errno: syscall.EIO}, 3, false},
+		"enough room":           {capacity: 7, errno: syscall.ENOSPC, hourlyLeft: 3, isWritten: true},
+		"a full volume":         {capacity: 6, errno: syscall.ENOSPC, hourlyLeft: 2, isWritten: true},
+		"a lowered quota":       {capacity: 5, errno: syscall.EDQUOT, hourlyLeft: 1, isWritten: true},
+		"too little room":       {capacity: 3, errno: syscall.ENOSPC, hourlyLeft: 0},
+		"the newest is damaged": {capacity: 3, errno: syscall.ENOSPC, isDamaged: true, hourlyLeft: 1},
+		"another error":         {capacity: 6, errno: syscall.EIO, hourlyLeft: 3},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			n, _ := startDailyBackups(t)
 			want := slices.Delete(n.makeHourlyBackups(), 1+test.hourlyLeft, 4)
+			if test.isDamaged {
+				n.propose(fsm.DiscountBackup{Name: want[0]})
+			}
 			r, err := n.beginRound(t.Context())
 			noError(t, err)
-			test.store.BackupStore = r.store
-			r.store = test.store
+			r.store = fullStore{r.store, test.capacity, test.errno}
 			made := backupEntry{series: r.names.series.ID, at: r.now, extra: r.state.Index()}
 			if err := n.writeMakingRoom(t.Context(), r, made, false); (err == nil) != test.isWritten {
 				t.Errorf("%s: the write returned %v", name, err)
@@ -114,6 +120,8 @@ func TestHourlyBackupsLeaveRoomForTheNode(t *testing.T) {
 		if _, after := n.wantFiles("without room for one more", 1, 4); slices.Contains(after, before[3]) {
 			t.Errorf("the oldest hourly backup is among %q", after)
 		}
-		n.want("without room for one more", 0, onOwnDisks)
+		backUpWith(volume.StopCopies.MaxBytes + 1)
+		n.wantFiles("when audit copies would make way instead", 1, 3)
+		n.want("in the end", 0, onOwnDisks)
 	})
 }
