@@ -51,7 +51,8 @@ var commandEffects = map[effect][]string{
 	},
 }
 
-// flagEffects has the flags with which any command does more, by their first word, as in --remove-alias.
+// flagEffects has the flags that raise a command's effect, by their first word, as in --remove-alias.
+// An entry that begins with a command applies only to that one.
 var flagEffects = map[string]effect{
 	"set":     changing,
 	"cancel":  destroying,
@@ -62,6 +63,8 @@ var flagEffects = map[string]effect{
 	"remove":  destroying,
 	"reset":   destroying,
 	"rotate":  destroying,
+
+	"user rotate --invite": destroying,
 }
 
 // operationEffects has the beginnings of the names of kmsd api's operations. The others change something.
@@ -75,16 +78,17 @@ func effectOf(parsed *kong.Context) effect {
 	if api, ok := parsed.Selected().Target.Addr().Interface().(*clientcmd.API); ok {
 		return effectOfOperation(api.OperationName())
 	}
+	command := parsed.Selected().Path()
 	result := reading
 	for listed, commands := range commandEffects {
-		if slices.Contains(commands, parsed.Selected().Path()) {
+		if slices.Contains(commands, command) {
 			result = listed
 		}
 	}
 	for _, flag := range parsed.Flags() {
 		if !flag.Target.IsZero() {
 			word, _, _ := strings.Cut(flag.Name, "-")
-			result = max(result, flagEffects[word])
+			result = max(result, flagEffects[word], flagEffects[command+" --"+word])
 		}
 	}
 	return result

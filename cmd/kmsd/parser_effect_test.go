@@ -96,9 +96,9 @@ func TestEffectDependsOnFlagsAndOperation(t *testing.T) {
 	t.Parallel()
 	for want, lines := range map[effect][]string{
 		reading:  {"key policy", "api Decrypt", "api ssm:get-parameter"},
-		changing: {"key policy --set f", "app rotate", "app rotate --finish=false", "api CreateKey", "api CancelKeyDeletion"},
+		changing: {"key policy --set f", "app rotate", "app rotate --finish=false", "user create --invite", "api CreateKey", "api CancelKeyDeletion"},
 		destroying: {
-			"app rotate --finish", "user rotate --cancel", "secret rotate --discard", "key rotate --off",
+			"app rotate --finish", "user rotate --cancel", "user rotate --invite", "secret rotate --discard", "key rotate --off",
 			"key update --remove-alias a", "secret put --remove-field a", "rewrap --drop-foreign-keys",
 			"api DeleteSecret", "api kms:schedule-key-deletion", "api disablekey", "api RevokeGrant",
 		},
