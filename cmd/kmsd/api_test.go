@@ -101,3 +101,21 @@ func TestAPITakesAResponseAsItsRequest(t *testing.T) {
 		s.line(0, string(list.Keys[0]), "api DescribeKey", s.key, "warning: DescribeKey ignores KeyArn")
 	})
 }
+
+func TestAPIDeletesNoValueForOneOfItsVersions(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.line(0, `{"Name":"/p","Type":"String","Value":"v"}`, "api PutParameter")
+		s.line(2, `{"Name":"/p","Version":1}`, "api DeleteParameter", `no member "Version"`)
+		s.line(0, `{"Name":"db","SecretString":"kept"}`, "api CreateSecret")
+		s.line(2, `{"SecretId":"db","Region":"eu-west-1"}`, "api DeleteSecret", `no member "Region"`)
+		s.line(0, `{"SecretId":"db"}`, "api GetSecretValue", "kept")
+
+		var list struct{ Parameters []json.RawMessage }
+		mustWork(t, json.Unmarshal([]byte(s.line(0, `{"Names":["/p"]}`, "api GetParameters").out), &list))
+		if len(list.Parameters) != 1 {
+			t.Fatal("the parameter was deleted")
+		}
+		s.line(0, string(list.Parameters[0]), "api DeleteParameter", "warning: DeleteParameter ignores .*Version")
+		s.line(0, `{"Names":["/p"]}`, "api GetParameters", `"InvalidParameters": \[\s*"/p"`)
+	})
+}

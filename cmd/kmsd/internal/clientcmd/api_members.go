@@ -30,7 +30,20 @@ func (op apiOperation) checkMembers(text string) (ignored []string, err error) {
 			used = append(used, member)
 		}
 	}
+	if strings.HasPrefix(op.Name, "Delete") && selectsAPart(ignored) {
+		return nil, unknownMember(op.Name, ignored[0], shape)
+	}
 	return ignored, checkObject(op.Name, used, shape)
+}
+
+// partMembers name a version or a replica of a value.
+var partMembers = []string{"Labels", "ParameterVersion", "Region", "Selector", "Version", "VersionId", "VersionStages"}
+
+// selectsAPart reports whether ignored members were typed to limit a deletion, which would remove the whole value.
+// A piped response has other members too.
+func selectsAPart(ignored []string) bool {
+	isOther := func(name string) bool { return !slices.Contains(partMembers, name) }
+	return len(ignored) > 0 && !slices.ContainsFunc(ignored, isOther)
 }
 
 // checkObject checks the members of a structure or a map. path names it in errors.
