@@ -59,7 +59,9 @@ func TestHandOverRemedyForAMemberOfBothTeams(t *testing.T) {
 		_, web := s.twoOwners()
 		key := s.createdKey("pay/orders")
 		both := s.kmsd(0, "user create ada --team pay --team web")
-		s.followRemedy(s.line(0, "", "key update pay/orders --tag kmsd:prefix=web/", "member ada of team pay still has access"))
+		const remedy = "user update ada --remove-team web"
+		s.line(0, "", "key update pay/orders --tag kmsd:prefix=web/", "member ada of team pay still has access", "Nothing to do if .*"+remedy)
+		s.kmsd(0, remedy)
 		s.wantUse(false, both, key)
 		s.wantUse(true, web, key)
 	})
@@ -157,7 +159,8 @@ func TestOwnerTagHasOneSpelling(t *testing.T) {
 		s.do("kms:TagResource", otherSpelling, nil)
 		s.wantUse(true, pay, key)
 		s.line(0, "", "key show pay/orders", "Owner +team pay\n")
-		s.line(0, "", "key update pay/orders --remove-tag kmsd:prefix")
+		s.line(0, "", "key update pay/orders --remove-tag kmsd:prefix", "Owner +no team")
 		s.wantUse(false, pay, key)
+		s.line(0, "", "key update shop --tag kmsd:prefix=", "Owner +no team")
 	})
 }

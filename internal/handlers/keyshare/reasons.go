@@ -104,7 +104,7 @@ func (c *checker) byIAMPolicy(who caller, a *service.Allowed) reason {
 	case isTeam && who.holder.Kind == admin.HolderUser:
 		why.remedy = leaveTeam(who.holder, owner)
 	case isOwned && isTeam && who.member != nil && owner != who.holder: // the key should stay with the member's other team
-		why.remedy = leaveTeam(c.describe(who.member), owner)
+		why.remedy = "Nothing to do if they belong in both teams. Otherwise run: " + leaveTeam(c.describe(who.member), owner)
 	case isOwned:
 		why.remedy = "kmsd key update " + c.key.ARN() + " --remove-tag " + ownership.Tag
 	case isGenerated:

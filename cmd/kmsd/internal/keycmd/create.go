@@ -118,7 +118,7 @@ func (c *newKey) announceOwner(ctx context.Context, std *cli.Streams, k *key) {
 	if c.untagged || o.Tag == "" {
 		fmt.Fprintf(std.Err, "No team owns the key, because it lacks the tag %s.\n", ownership.Tag)
 	}
-	k.announce(ctx, std, o) // members may not check their own team, so a gap is no news
+	k.announce(ctx, std, o) // members may not run this check, so its failure is not reported
 }
 
 // createKey tries again without the tags if they are denied.

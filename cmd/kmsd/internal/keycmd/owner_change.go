@@ -38,6 +38,8 @@ func (k *key) reportOwnerChange(ctx context.Context, std *cli.Streams, before pa
 		t.addIfAny("Protects KMIP objects", d.Objects.partialList)
 	} else if o != nil && o.Tag != "" {
 		t.add("Owner", "no team, until one owns "+strings.Join(o.values, " and "))
+	} else if d.Tags.failure == "" {
+		t.add("Owner", "no team")
 	}
 	if shares := k.shares(ctx); shares.mayHaveItems() {
 		t.addLines("Shares that stay", texts(shares.Items), len(shares.Items), shares.gap)
