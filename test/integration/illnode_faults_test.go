@@ -38,13 +38,15 @@ var illFaults = []illFault{
 	{name: "cut off", begin: (*illCluster).cutOff},
 	{name: "with a full audit log", begin: (*illCluster).fillAuditVolume},
 	{name: "with a stalled data disk", begin: func(c *illCluster, m *member) { c.stall(m.data) }},
-	{name: "with a stalled audit disk", begin: func(c *illCluster, m *member) { c.stall(auditVolume(m)) }},
 	{name: "with both disks stalled", begin: func(c *illCluster, m *member) {
 		c.stall(m.data)
 		c.stall(auditVolume(m))
 	}},
 	{name: "frozen", hangs: true, begin: func(c *illCluster, m *member) { m.freeze() }},
 }
+
+// auditStall is measured on a follower only. A leader hands over after ten seconds, so a write can exceed sdkTimeout.
+var auditStall = illFault{name: "with a stalled audit disk", begin: func(c *illCluster, m *member) { c.stall(auditVolume(m)) }}
 
 // auditPause is how long the disks stall in sharedPause.
 const auditPause = 8 * time.Second

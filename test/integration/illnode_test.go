@@ -48,6 +48,7 @@ func TestIllNode(t *testing.T) {
 		measure("follower "+fault.name, fault, false)
 		measure("leader "+fault.name, fault, true)
 	}
+	measure("follower "+auditStall.name, auditStall, false)
 	measure(sharedPause.name, sharedPause, false)
 	fmt.Printf("\n%s\n", table)
 }
