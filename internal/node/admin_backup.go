@@ -108,6 +108,7 @@ func (n adminNode) addBackupStatus(out *admin.GetStatusResponse) {
 	}
 	warn(out, n.strayBackupWarnings()...)
 	warn(out, ownKeyWarnings(meta)...)
+	warn(out, n.backupRoomWarnings()...)
 	if loss := n.coverage.repeatedLoss.Load(); loss != nil {
 		warn(out, *loss)
 	}

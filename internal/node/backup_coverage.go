@@ -27,6 +27,8 @@ type backupCoverage struct {
 	hasForeign atomic.Bool
 	// repeatedLoss is set while the replacements of a lost backup are lost too.
 	repeatedLoss atomic.Pointer[warning]
+	// madeRoom is when this node last deleted an hourly backup for lack of room, or nil.
+	madeRoom atomic.Pointer[time.Time]
 
 	mu                 sync.Mutex
 	anywhere, offNodes unbackedTracker // guarded by mu

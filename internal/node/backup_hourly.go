@@ -22,7 +22,7 @@ const (
 // bucket may be write-only.
 func (r *backupRound) olderExtras() (hourly, replaced []backupEntry) {
 	extras := slices.DeleteFunc(slices.Clone(r.own), func(b backupEntry) bool { return !r.inHistory(b) })
-	slices.SortStableFunc(extras, func(a, b backupEntry) int { return cmp.Compare(b.extra, a.extra) })
+	slices.SortStableFunc(extras, highestIndexFirst)
 	var next backupEntry
 	for _, b := range extras {
 		isNewest := b.extra == extras[0].extra
@@ -46,3 +46,20 @@ func (r *backupRound) replaces(next, b backupEntry) bool {
 	}
 	return !r.paused && r.age(next) >= undoWindow
 }
+
+// hourlyBeforeRollback returns the hourly backups from the day before the latest rollback, the newest first. It omits
+// the last backup before that rollback, which has what the rollback removed. Those of earlier rollbacks are retained,
+// unless an earlier release made them, so these files are deleted only for lack of room.
+func (r *backupRound) hourlyBeforeRollback() []backupEntry {
+	restored := r.state.View().Meta().Restored
+	extras := slices.DeleteFunc(slices.Clone(r.own), func(b backupEntry) bool { return b.isRegular() || b.extra >= restored })
+	if len(extras) == 0 {
+		return nil
+	}
+	last := slices.MinFunc(extras, highestIndexFirst)
+	return slices.DeleteFunc(extras, func(b backupEntry) bool {
+		return b == last || r.files.Retains(b.extra) || last.at.Sub(b.at) > undoWindow
+	})
+}
+
+func highestIndexFirst(a, b backupEntry) int { return cmp.Compare(b.extra, a.extra) }

@@ -52,6 +52,38 @@ func (n *backupNode) makeHourlyBackups() []string {
 	return extra
 }
 
+func (n *backupNode) backUpIntoFullStore(capacity int, errno syscall.Errno) (name string, err error) {
+	r, err := n.beginRound(n.t.Context())
+	noError(n.t, err)
+	r.store = fullStore{r.store, capacity, errno}
+	made := backupEntry{series: r.names.series.ID, at: r.now, extra: r.state.Index()}
+	return r.names.name(made), n.writeMakingRoom(n.t.Context(), r, made, false)
+}
+
+func TestLastBackupBeforeEachRollbackStays(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := startDailyBackups(t)
+		before := n.makeHourlyBackups()
+		want := []string{before[0], before[4]}
+		for id := range byte(2) {
+			restore := fsm.RestoreState{Restore: [16]byte{1, id}}
+			for records := range n.cluster.State().Parts() {
+				n.propose(fsm.StageState{Restore: restore.Restore, Part: restore.Parts, Records: records})
+				restore.Parts++
+			}
+			n.propose(restore)
+			n.pass(3 * time.Minute)
+			want = slices.Insert(want, 0, n.countedBackup().Name)
+		}
+		n.wantFiles("after two rollbacks", 1, 7)
+		_, err := n.backUpIntoFullStore(0, syscall.EDQUOT)
+		if _, got := n.files(); err == nil || !slices.Equal(got, want) {
+			t.Errorf("there are %q, want %q: %v", got, want, err)
+		}
+	})
+}
+
 func TestHourlyBackupsMakeWay(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -74,15 +106,12 @@ func TestHourlyBackupsMakeWay(t *testing.T) {
 			if test.isDamaged {
 				n.propose(fsm.DiscountBackup{Name: want[0]})
 			}
-			r, err := n.beginRound(t.Context())
-			noError(t, err)
-			r.store = fullStore{r.store, test.capacity, test.errno}
-			made := backupEntry{series: r.names.series.ID, at: r.now, extra: r.state.Index()}
-			if err := n.writeMakingRoom(t.Context(), r, made, false); (err == nil) != test.isWritten {
+			made, err := n.backUpIntoFullStore(test.capacity, test.errno)
+			if (err == nil) != test.isWritten {
 				t.Errorf("%s: the write returned %v", name, err)
 			}
 			if test.isWritten {
-				want = slices.Insert(want, 0, r.names.name(made))
+				want = slices.Insert(want, 0, made)
 			}
 			if _, got := n.wantFiles(name, 1, len(want)); !slices.Equal(got, want) {
 				t.Errorf("%s: there are %q, want %q", name, got, want)
@@ -122,6 +151,20 @@ func TestHourlyBackupsLeaveRoomForTheNode(t *testing.T) {
 		}
 		backUpWith(volume.StopCopies.MaxBytes + 1)
 		n.wantFiles("when audit copies would make way instead", 1, 3)
-		n.want("in the end", 0, onOwnDisks)
+		n.want("after making room", 0, "deleted early", onOwnDisks)
+
+		for range 20 {
+			n.createKey()
+		}
+		free.Store(0)
+		if _, err := n.backUpIntoFullStore(0, syscall.ENOSPC); !errors.Is(err, syscall.ENOSPC) {
+			t.Errorf("the write returned %v", err)
+		}
+		n.wantFiles("when the backup would not fit even without the hourly one", 1, 3)
+		free.Store(volumeSize)
+		n.clock.ahead.Add(int64(undoWindow))
+		if got := n.backupRoomWarnings(); len(got) > 0 {
+			t.Errorf("a day later, the warnings are %v", got)
+		}
 	})
 }
