@@ -123,6 +123,7 @@ type Log struct {
 	queue      chan *entry
 	reopening  chan chan error
 	checking   chan struct{}  // see requestFileCheck
+	probing    chan struct{}  // see Probe
 	closing    chan struct{}  // closed by Close
 	stopped    chan struct{}  // closed by the writer when it is done
 	background sync.WaitGroup // syncEvery, saveEnds and maintainFiles
@@ -186,6 +187,7 @@ func Open(cfg Config) (*Log, error) {
 		cfg:        cfg.withDefaults(),
 		reopening:  make(chan chan error),
 		checking:   make(chan struct{}, 1),
+		probing:    make(chan struct{}, 1),
 		syncedEnds: make(chan logEnd, 1),
 		closing:    make(chan struct{}),
 		stopped:    make(chan struct{}),
@@ -389,7 +391,7 @@ func (l *Log) Healthy() error {
 	}
 }
 
-// Blocked returns how long the disk has kept the current records waiting, or 0 if none are being written.
+// Blocked returns how long the disk has kept the current records or a Probe waiting, or 0 if nothing waits.
 // It costs no I/O.
 func (l *Log) Blocked() time.Duration { return max(l.batch.duration(l), l.write.duration(l)) }
 

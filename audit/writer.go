@@ -47,6 +47,8 @@ func (l *Log) run() {
 			done <- l.reopen()
 		case <-l.checking:
 			l.checkFile()
+		case <-l.probing:
+			l.probeDisk()
 		case <-l.closing:
 			for e := l.next(); e != nil; e = l.next() {
 				l.commit(e)
@@ -261,7 +263,7 @@ func (l *Log) resume() error {
 	return nil
 }
 
-// probeFile is written and removed to check for disk space.
+// probeFile is written and removed to check for disk space, or for a stall.
 const probeFile = "room"
 
 func (l *Log) probeSpace() error {

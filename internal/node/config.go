@@ -46,8 +46,9 @@ type Config struct {
 	DrainTime time.Duration
 	// warnings are shown by kmsd status for as long as the node runs.
 	warnings []warning
-	// auditBlocked replaces audit.Log.Blocked in tests.
+	// auditBlocked and auditProbe replace audit.Log's Blocked and Probe in tests.
 	auditBlocked func() time.Duration
+	auditProbe   func()
 
 	// Seal decrypts the root key.
 	Seal seal.Sealer

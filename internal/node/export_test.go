@@ -17,4 +17,7 @@ func (n *Node) AdminBackend() adminapi.Node         { return n.adminBackend() }
 func (n *Node) MayDeleteAuditFiles() bool           { return n.auditEvent() != nil }
 func (n *Node) CannotServe() bool                   { return n.cannotServe() }
 
-func (c *Config) SetAuditBlocked(f func() time.Duration) { c.auditBlocked = f }
+func (c *Config) SetAuditDisk(blocked func() time.Duration, probe func()) {
+	c.auditBlocked = blocked
+	c.auditProbe = probe
+}

@@ -194,6 +194,7 @@ func (n *Node) openAuditLog(registry Registry) (err error) {
 	}
 	if cfg.auditBlocked == nil {
 		cfg.auditBlocked = n.auditLog.Blocked
+		cfg.auditProbe = n.auditLog.Probe
 	}
 	return nil
 }

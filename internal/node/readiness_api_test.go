@@ -64,7 +64,7 @@ func startIllCluster(t *testing.T, size int, staleReads time.Duration, adjust ..
 	c.Cluster = testcluster.Start(t, testcluster.Options{
 		Size: size, Network: c.network,
 		AdjustNode: func(cfg *node.Config) {
-			cfg.SetAuditBlocked(c.disks[started].blocked)
+			cfg.SetAuditDisk(c.disks[started].blocked, c.disks[started].touch)
 			stalls := &c.logStalls[started]
 			started++
 			cfg.Host.WrapLogStore = func(s raft.LogStore) raft.LogStore { return stallingLog{s, stalls} }

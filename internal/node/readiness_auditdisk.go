@@ -33,8 +33,7 @@ var errAuditBlocked = errors.New("the audit log's disk does not respond")
 // An auditDiskWatch tells a stalled audit disk, which clients should avoid, from a pause of storage that
 // the nodes share, which they can only wait out.
 //
-// One other blocked member suffices for a pause, because an idle member does not know that its disk has paused.
-// If all had to be blocked, a client would spend an attempt on each.
+// One other blocked member suffices for a pause, because the rest may be silent or of an earlier release.
 type auditDiskWatch struct {
 	limit   time.Duration
 	blocked func() time.Duration // for how long this node's records have waited
@@ -56,8 +55,9 @@ func (n *Node) newAuditDiskWatch() *auditDiskWatch {
 	return w
 }
 
-// answerAuditDisk handles auditDiskTopic.
+// answerAuditDisk handles auditDiskTopic. An idle node would not notice a pause, so it probes its disk for the next answer.
 func (n *Node) answerAuditDisk(context.Context, []byte) ([]byte, error) {
+	n.cfg.auditProbe()
 	return json.Marshal(n.cfg.auditBlocked())
 }
 

@@ -16,7 +16,7 @@ import (
 	"github.com/kmsd/kmsd/service"
 )
 
-// A pausingDisk holds a node's audit records back. Like the real log, it counts as blocked only once a record waits.
+// A pausingDisk holds a node's audit records back. Like the real log, it counts as blocked only once something waits.
 type pausingDisk struct {
 	paused       atomic.Bool
 	waitingSince atomic.Pointer[time.Time]
@@ -30,6 +30,12 @@ func (d *pausingDisk) pause(length time.Duration) {
 func (d *pausingDisk) resume() {
 	d.paused.Store(false)
 	d.waitingSince.Store(nil)
+}
+
+func (d *pausingDisk) touch() {
+	if d.paused.Load() {
+		d.noteWaiting(0)
+	}
 }
 
 // noteWaiting pretends that a record has waited for the given time.
@@ -50,9 +56,7 @@ type pausingTrail struct {
 }
 
 func (p pausingTrail) Append(ctx context.Context, r *audit.Record) error {
-	if p.disk.paused.Load() {
-		p.disk.noteWaiting(0)
-	}
+	p.disk.touch()
 	for p.disk.paused.Load() {
 		select {
 		case <-ctx.Done():
@@ -121,18 +125,15 @@ func TestPauseOfAllAuditDisksOnlyDelaysCalls(t *testing.T) {
 	}
 }
 
-// An idle node does not know that its disk has paused, until the client's retry arrives.
-func TestPauseCostsTheOnlyClientOneRetry(t *testing.T) {
+// A client with one node's address cannot retry on another.
+func TestPauseOnlyDelaysCallsBesideIdleNodes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := startIllCluster(t, 3, 0)
 		for i := range c.Nodes {
 			c.disks[i].pause(9 * time.Second)
 		}
-		if status, closed := c.callNode(0, "ListKeys"); status < 500 || !closed {
-			t.Errorf("the first attempt: got %d, closed %v", status, closed)
-		}
-		c.expectServed(1, "ListKeys")
+		c.expectServed(0, "ListKeys")
 	})
 }
 

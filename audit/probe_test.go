@@ -1,0 +1,41 @@
+package audit_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kmsd/kmsd/audit"
+)
+
+func TestProbeShowsTheStallOfAnIdleLog(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		disk := newDisk()
+		cfg := audit.Config{Dir: dir}
+		cfg.SetOpen(disk.open)
+		l := open(t, cfg)
+		release := disk.hold()
+		for range 3 {
+			l.Probe()
+			time.Sleep(time.Second)
+		}
+		if got := l.Blocked(); got.Round(time.Millisecond) != 3*time.Second {
+			t.Errorf("blocked for %v, want 3s", got)
+		}
+		close(release)
+		synctest.Wait()
+		if got := l.Blocked(); got != 0 {
+			t.Errorf("blocked for %v after the stall", got)
+		}
+		appendRecords(t, l, 0, 2)
+		closeLog(t, l)
+	})
+	verify(t, dir, 2)
+	if _, err := os.Stat(filepath.Join(dir, "room")); !os.IsNotExist(err) {
+		t.Errorf("the probe has left its file: %v", err)
+	}
+}
