@@ -161,6 +161,7 @@ func TestOwnerTagHasOneSpelling(t *testing.T) {
 		s.line(0, "", "key show pay/orders", "Owner +team pay\n")
 		s.line(0, "", "key update pay/orders --remove-tag kmsd:prefix", "Owner +no team")
 		s.wantUse(false, pay, key)
+		s.line(0, "", "key update shop --tag kmsd:prefix=web", "Owner +no team", "as in web/")
 		s.line(0, "", "key update shop --tag kmsd:prefix=", "Owner +no team")
 	})
 }

@@ -67,12 +67,12 @@ func (k *key) findOwner(ctx context.Context, tags []tag, aliases []string) *owne
 		case slices.Contains(o.Owners, r.Name):
 			isNamedForOwner = true
 		default:
-			o.Notes = append(o.Notes, fmt.Sprintf("The name %s is under the prefix of %s, which does not own the key. To hand it over: %s",
+			o.Notes = append(o.Notes, fmt.Sprintf("The name %s is under the prefix of %s, which does not own the key. If it should: %s",
 				cli.KeyName(names[i]), r.Name, cli.HandOverCommand(k.ARN, names[i])))
 		}
 	}
 	if len(o.Owners) > 0 && !isNamedForOwner && len(o.Notes) == 0 {
-		o.Notes = []string{fmt.Sprintf("No name of the key shows that %s owns it. To take it back: kmsd key update %s --remove-tag %s",
+		o.Notes = []string{fmt.Sprintf("No name of the key shows that %s owns it. To leave it without an owner: kmsd key update %s --remove-tag %s",
 			o.Owners[0], k.ARN, ownership.Tag)}
 	}
 	return o

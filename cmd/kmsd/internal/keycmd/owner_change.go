@@ -38,12 +38,17 @@ func (k *key) reportOwnerChange(ctx context.Context, std *cli.Streams, before pa
 		t.addIfAny("Protects KMIP objects", d.Objects.partialList)
 	} else if o != nil && o.Tag != "" {
 		t.add("Owner", "no team, until one owns "+strings.Join(o.values, " and "))
+		if !strings.HasSuffix(o.Tag, "/") {
+			t.add("", "a prefix ends with a slash, as in "+o.Tag+"/")
+		}
 	} else if d.Tags.failure == "" {
 		t.add("Owner", "no team")
 	}
 	if shares := k.shares(ctx); shares.mayHaveItems() {
 		t.addLines("Shares that stay", texts(shares.Items), len(shares.Items), shares.gap)
-		t.add("", "to end one, run kmsd key unshare")
+		if len(shares.Items) > 0 {
+			t.add("", "to end one, run kmsd key unshare")
+		}
 	}
 	_ = std.ErrTable(t.finish()...) // the change is made
 }
