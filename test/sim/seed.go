@@ -116,6 +116,8 @@ func (s *simulator) command(ctx context.Context, j job, dir string) *exec.Cmd {
 	// ML-KEM, which is slow and no concern of the checks.
 	cmd.Dir = dir
 	cmd.Env = []string{"GOMAXPROCS=1", "GOGC=off", "GODEBUG=tlsmlkem=0", "TZ=UTC", "TMPDIR=.", bugVariable + "=" + j.bug}
+	// Nodes send each other absolute paths, which must not have the directory's random name.
+	cmd.Env = append(cmd.Env, "PWD=/proc/self/cwd")
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGQUIT) } // prints the goroutines
 	return cmd
 }
