@@ -155,7 +155,7 @@ var accidentBugs = []bug{
 	{"time-not-repaired",
 		edit{"service/adminapi/time.go", "return fsm.RepairTime{", "if BUG { return fsm.AcceptTime{}, out, err }; return fsm.RepairTime{"}},
 	{"backups-expire-by-wall-clock",
-		edit{"internal/node/backup_schedule.go", "clocks := n.cluster.Clocks()", "clocks := n.cluster.Clocks(); if BUG { clocks.Trusted = clocks.Wall }"}},
+		edit{"internal/node/backup_round.go", "clocks := n.cluster.Clocks()", "clocks := n.cluster.Clocks(); if BUG { clocks.Trusted = clocks.Wall }"}},
 	{"audit-files-expire-by-wall-clock",
 		skip("internal/node/clocks.go", "func (n *Node) retentionTime() time.Time", "time.Now()")},
 	{"backup-named-by-wrong-clock",
