@@ -31,7 +31,7 @@ type illFault struct {
 	name       string
 	begin      func(*illCluster, *member)
 	hangs      bool // the node answers nothing
-	everywhere bool // it affects all nodes, and ends by itself
+	everywhere bool // the fault affects all nodes, and ends after auditPause
 }
 
 var illFaults = []illFault{
