@@ -11,8 +11,8 @@ import (
 	"slices"
 	"syscall"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/accesscmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/appcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/auditcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
@@ -63,10 +63,10 @@ type commandTree struct {
 	CSR              keycmd.CSR                 `cmd:"" name:"csr" help:"Print an X.509 certificate signing request for a signing key." example:"kmsd csr --key release --subject /O=Example/CN=Releases >release.csr"`
 	API              clientcmd.API              `cmd:"" name:"api" help:"Send one signed call to KMS, Secrets Manager or Parameter Store, and print the response as JSON. It never falls back to AWS." example:"kmsd api GenerateRandom '{\"NumberOfBytes\":16}'"`
 	Migrate          migratecmd.Migrate         `cmd:"" help:"Copy secrets and parameters from AWS or Vault."`
-	App              appcmd.App                 `cmd:"" help:"Give applications access to keys, secrets and parameters."`
+	App              accesscmd.App              `cmd:"" help:"Give applications access to keys, secrets and parameters."`
 	SSO              admincmd.SSO               `cmd:"" name:"sso" help:"Set up, show and remove single sign-on."`
-	User             appcmd.User                `cmd:"" help:"Give people access, and end it when they leave."`
-	Team             appcmd.Team                `cmd:"" help:"Give teams of people access to keys, secrets and parameters."`
+	User             accesscmd.User             `cmd:"" help:"Give people access, and end it when they leave."`
+	Team             accesscmd.Team             `cmd:"" help:"Give teams of people access to keys, secrets and parameters."`
 	XKS              admincmd.XKS               `cmd:"" name:"xks" help:"Manage the external key stores (XKS) through which AWS KMS uses keys of this cluster."`
 	KMIP             kmipcmd.KMIP               `cmd:"" name:"kmip" help:"Manage the clients and objects of the KMIP listener, from which databases, storage systems and hypervisors get their keys."`
 	Usage            admincmd.Usage             `cmd:"" help:"Show each account's usage and cost for a month, in key-months and requests as on the AWS KMS price list." example:"kmsd usage --month 2026-12"`

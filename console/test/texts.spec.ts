@@ -21,7 +21,7 @@ import { formatFields, parseFields } from '../src/values/objectFields';
 
 test('the policies are those of kmsd app create', () => {
   type Golden = { account: string; rights: Rights; trust: Trust; policy: object; trustPolicy: object };
-  const golden = JSON.parse(readFileSync('../cmd/kmsd/internal/appcmd/testdata/policies.json', 'utf8')) as Golden;
+  const golden = JSON.parse(readFileSync('../cmd/kmsd/internal/accesscmd/testdata/policies.json', 'utf8')) as Golden;
   expect(JSON.parse(appPolicy(golden.rights))).toEqual(golden.policy);
   expect(JSON.parse(trustPolicy(golden.trust, golden.account))).toEqual(golden.trustPolicy);
 });
@@ -53,7 +53,7 @@ test('a team that admits unverified addresses is recognized', () => {
 test('the policies are those of kmsd team create', () => {
   type Golden = { account: string; rights: Rights; signOn: SignOn };
   const { account, rights, signOn, ...policies } = JSON.parse(
-    readFileSync('../cmd/kmsd/internal/appcmd/testdata/teams.json', 'utf8'),
+    readFileSync('../cmd/kmsd/internal/accesscmd/testdata/teams.json', 'utf8'),
   ) as Golden;
   expect(rightsOf(teamPolicy(rights))?.keys).toEqual(rights.keys);
   expect(rightsOf(teamPolicy({ ...rights, listsKeys: true }))?.listsKeys).toBe(true);

@@ -2,7 +2,7 @@ import type { Client } from '../api/client';
 import { ApiError, isUnavailable } from '../api/errors';
 import { currentTags, type Entity } from './api';
 
-// This is the lock of cmd/kmsd/internal/appcmd/lock.go: whoever adds a lock tag and then reads no other holds it.
+// This is the lock of cmd/kmsd/internal/accesscmd/lock.go: whoever adds a lock tag and then reads no other holds it.
 
 const tagPrefix = 'kmsd:app-lock-';
 const timeoutMs = 30_000;

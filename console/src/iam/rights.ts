@@ -1,4 +1,4 @@
-// These are the policies of kmsd app and kmsd team. Both sides are tested against cmd/kmsd/internal/appcmd/testdata.
+// These are the policies of kmsd app and kmsd team. Both sides are tested against cmd/kmsd/internal/accesscmd/testdata.
 
 export interface Rights {
   /** The entry of keyActions, by key ARN. */

@@ -1,0 +1,128 @@
+package accesscmd
+
+import (
+	"context"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/internal/apis/ownership"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+var (
+	// escalations are the actions with which a caller can give itself more rights, or act as someone who has them.
+	escalations = strings.Fields(`iam:AttachUserPolicy iam:AttachGroupPolicy iam:AttachRolePolicy
+		iam:PutUserPolicy iam:PutGroupPolicy iam:PutRolePolicy iam:CreatePolicyVersion
+		iam:AddUserToGroup iam:CreateAccessKey iam:UpdateAssumeRolePolicy`)
+	// operatorEscalations are those that work only in the operator account.
+	operatorEscalations = strings.Fields(`kmsd:ResetRootCredential kmsd:CreateJoinToken kmsd:SetBackupRecipients kmsd:SetRecoveryRecipient`)
+)
+
+// warnOfAdministrator says how far the managed policies and groups that a user or team gets can reach, if one of
+// them leads to every right.
+func (s *session) warnOfAdministrator(ctx context.Context, holder string, additions []string) {
+	isAdministrator := slices.Contains(additions, adminPolicy)
+	for _, arn := range without(additions, []string{adminPolicy}) {
+		if route := s.routeToEveryRight(ctx, holder, arn); route != "" {
+			s.note("Warning: whoever gets %s is in effect an administrator, because %s leads to every right.", path.Base(arn), route)
+			isAdministrator = true
+		}
+	}
+	if !isAdministrator {
+		return
+	}
+	const reach = "the operator account, an administrator can reach every key of the cluster, in all accounts."
+	if isOperator, err := s.isOperatorAccount(ctx); err != nil {
+		s.note("If %s is %s", s.account, reach)
+	} else if isOperator {
+		s.note("Because %s is %s", s.account, reach)
+	}
+}
+
+func (s *session) isOperatorAccount(ctx context.Context) (bool, error) {
+	var e admin.ExplainResponse
+	question := &admin.ExplainRequest{Principal: "arn:aws:iam::" + s.account + ":root", Action: "kmsd:GetBackup", Resource: "*"}
+	err := s.Query(ctx, "/v1/access/explain", question, &e)
+	return e.Allowed, err
+}
+
+// routeToEveryRight returns the action or policy through which a managed policy or a group leads to every right,
+// or "". It warns if it cannot tell.
+func (s *session) routeToEveryRight(ctx context.Context, holder, arn string) (route string) {
+	policies := []string{arn}
+	var err error
+	if isGroup(arn) {
+		policies, err = s.groupPolicies(ctx, arn)
+	}
+	if slices.Contains(policies, adminPolicy) {
+		return path.Base(adminPolicy)
+	}
+	for _, policy := range policies {
+		isHarmless := policy == auditorPolicy || strings.Contains(policy, ":policy"+teams.path)
+		if p, isPrefix := ownership.OfPolicy(policy); isPrefix {
+			_, err := s.findOwnPolicy(ctx, p)
+			isHarmless = err == nil
+		}
+		if !isHarmless && route == "" && err == nil {
+			route, err = s.allowedEscalation(ctx, holder, policy)
+		}
+	}
+	if err != nil {
+		s.note("Warning: could not check whether %s leads to every right: %s", path.Base(arn), firstLine(err))
+	}
+	return route
+}
+
+// allowedEscalation returns an escalation that a managed policy allows, or "". The simulation knows no caller,
+// so it misses one that depends on a condition, or is limited to identities of another name or path.
+func (s *session) allowedEscalation(ctx context.Context, holder, policy string) (string, error) {
+	text, err := s.policyText(ctx, policy)
+	if err != nil {
+		return "", err
+	}
+	type results struct {
+		Actions []struct {
+			EvalActionName string
+			Decisions      []string `xml:"ResourceSpecificResults>member>EvalResourceDecision"`
+		} `xml:"EvaluationResults>member"`
+	}
+	in := input{
+		"PolicyInputList": []string{text}, "ActionNames": slices.Concat(escalations, operatorEscalations), "ResourceArns": s.sampleIdentities(holder),
+		"ContextEntries": []input{{"ContextKeyName": "aws:SecureTransport", "ContextKeyType": "boolean", "ContextKeyValues": []string{"true"}}},
+	}
+	for page, err := range kmsclient.Pages[results](ctx, s.Client, "iam:SimulateCustomPolicy", in) {
+		if err != nil {
+			return "", err
+		}
+		for _, result := range page.Actions {
+			if slices.Contains(result.Decisions, "allowed") {
+				return s.ifEffective(ctx, result.EvalActionName)
+			}
+		}
+	}
+	return "", nil
+}
+
+// ifEffective returns an action, or "" if it has no effect in the caller's account.
+func (s *session) ifEffective(ctx context.Context, action string) (string, error) {
+	if !slices.Contains(operatorEscalations, action) {
+		return action, nil
+	}
+	if isOperator, err := s.isOperatorAccount(ctx); !isOperator {
+		return "", err
+	}
+	return action, nil
+}
+
+// sampleIdentities returns the ARNs that a user, an application and a team of one name would have.
+func (s *session) sampleIdentities(name string) (arns []string) {
+	for _, resource := range []string{
+		"user" + people.path + name, "user" + apps.path + name, "role" + apps.path + name, "policy" + apps.path + apps.policyName(name),
+		"role" + teams.path + teams.prefix + name, "group" + teams.path + teams.prefix + name, "policy" + teams.path + teams.policyName(name),
+	} {
+		arns = append(arns, "arn:aws:iam::"+s.account+":"+resource)
+	}
+	return arns
+}

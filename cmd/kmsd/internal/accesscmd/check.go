@@ -1,0 +1,319 @@
+package accesscmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// A checker asks the server whether other policies refuse what an application's or team's own policy allows.
+type checker struct {
+	*identity
+	warnings []string
+	// parameterKeys has the keys under which a parameter was checked for local members.
+	parameterKeys []string
+
+	// These are for concurrent checks: see each.
+	limit        int
+	versionsTurn chan struct{}
+	isPart       bool
+	notes        []string
+}
+
+var errOtherAccount = errors.New("it or its key belongs to another account, whose policy must allow this access too")
+
+// check prints and returns a warning for each resource that is refused or cannot be checked.
+func (a *identity) check(ctx context.Context, r rights) []string {
+	c := checker{identity: a, limit: maxChecks, versionsTurn: make(chan struct{}, 1)}
+	c.each(slices.Sorted(maps.Keys(r.Keys)), func(c *checker, key string) error {
+		return c.ifOwn(key, func(kms.ARN) error { return c.key(ctx, key, keyActions[r.Keys[key]]) })
+	})
+	c.each(sortedSet(r.allSecrets()), func(c *checker, entry string) error {
+		return c.ifOwn(entry, func(arn kms.ARN) error { return c.secrets(ctx, entry, arn, slices.Contains(r.WriteSecrets, entry)) })
+	})
+	for _, entry := range sortedSet(slices.Concat(r.Paths, r.ReadParameters, r.WriteParameters)) { // they share parameterKeys
+		c.unchecked(entry, c.ifOwn(entry, func(arn kms.ARN) error { return c.parameters(ctx, entry, arn, r) }))
+	}
+	return c.warnings
+}
+
+// ifOwn runs a check if the resource is in the caller's account.
+func (c *checker) ifOwn(resource string, check func(kms.ARN) error) error {
+	arn, _ := kms.ParseARN(resource)
+	if arn.Account != c.account {
+		return errOtherAccount
+	}
+	return check(arn)
+}
+
+func (c *checker) warn(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	c.warnings = append(c.warnings, text)
+	c.note("Warning: %s", text)
+}
+
+func (c *checker) unchecked(resource string, err error) {
+	if err != nil {
+		c.warn("could not check whether a key policy refuses the %s for %s: %v", c.noun, resource, err)
+	}
+}
+
+// refused warns of a decision on a resource.
+func (c *checker) refused(e *admin.ExplainResponse, what string) {
+	by := cmp.Or(e.Ground, "policy")
+	if by == "resource-based policy" && strings.HasPrefix(e.Action, "kms:") {
+		by = "key policy"
+	}
+	c.roleWarning("on %s, the %s still refuses %s. See: kmsd explain %s %s %s", e.Resource, by, what, c.Arn, e.Action, e.Resource)
+}
+
+func (c *checker) explain(ctx context.Context, action, resource string, with map[string][]string) (*admin.ExplainResponse, error) {
+	out := new(admin.ExplainResponse)
+	return out, c.Query(ctx, "/v1/access/explain", &admin.ExplainRequest{Principal: c.Arn, Action: action, Resource: resource, Context: with}, out)
+}
+
+func (c *checker) key(ctx context.Context, key string, actions []string) error {
+	decisions, err := kmsclient.ReadEach(kmsclient.MaxReads, actions, func(action string) (*admin.ExplainResponse, error) {
+		return c.explain(ctx, action, key, nil)
+	})
+	if err != nil {
+		return err
+	}
+	var first *admin.ExplainResponse
+	var refused []string
+	for i, e := range decisions {
+		if !e.Allowed {
+			first = cmp.Or(first, e)
+			refused = append(refused, actions[i])
+		}
+	}
+	if len(refused) == len(actions) {
+		c.refused(first, "every use")
+	} else if first != nil {
+		c.refused(first, strings.Join(refused, ", "))
+	}
+	return c.localMembers(ctx, key, actions, refused)
+}
+
+// value checks the current version of a secret or parameter. It returns the key that it examined, if any.
+func (c *checker) value(ctx context.Context, action, arn string) (key string, err error) {
+	e, err := c.explain(ctx, action, arn, nil)
+	if err != nil {
+		return "", err
+	}
+	return c.valueDecision(ctx, e, action, arn)
+}
+
+// valueDecision is value for a decision that has been read.
+func (c *checker) valueDecision(ctx context.Context, e *admin.ExplainResponse, action, arn string) (key string, err error) {
+	switch {
+	case e.Key != nil && !e.Key.Allowed:
+		use := "decrypt"
+		if action == putSecret {
+			use = "encrypt"
+		}
+		c.roleWarning("the key policy of %s, or a Deny, still refuses to %s %s. See: kmsd explain %s %s %[3]s", e.Key.Resource, use, arn, c.Arn, action)
+	case !e.Allowed:
+		c.refused(e, action)
+	}
+	if e.Key != nil {
+		key = e.Key.Resource
+	}
+	if action == getParameter { // there can be thousands, and each list of who may read one covers the account
+		if slices.Contains(c.parameterKeys, key) {
+			return key, nil
+		}
+		c.parameterKeys = append(c.parameterKeys, key)
+	}
+	return key, c.localMembers(ctx, arn, []string{action}, nil)
+}
+
+const (
+	putSecret    = "secretsmanager:PutSecretValue"
+	getParameter = "ssm:GetParameter"
+)
+
+// secrets checks an entry of the rights. Below a prefix, it checks one secret for each key, and for a writer
+// each replicated one.
+func (c *checker) secrets(ctx context.Context, entry string, arn kms.ARN, writable bool) error {
+	if !strings.HasSuffix(entry, anyBelow) {
+		return c.secret(ctx, entry, arn, writable)
+	}
+	type list struct {
+		SecretList []struct{ ARN, KmsKeyId, PrimaryRegion string }
+	}
+	prefix := strings.TrimSuffix(strings.TrimPrefix(arn.Resource, "secret:"), "*")
+	in := input{"MaxResults": 100}
+	if !strings.HasPrefix(prefix, "!") { // that would negate the filter
+		in["Filters"] = []input{{"Key": "name", "Values": []string{prefix}}}
+	}
+	checked := map[string]bool{}
+	for page, err := range kmsclient.Pages[list](ctx, c.InRegion(arn.Region), "secretsmanager:ListSecrets", in) {
+		if err != nil {
+			return err
+		}
+		var chosen []string
+		for _, s := range page.SecretList {
+			writesReplicas := writable && s.PrimaryRegion == arn.Region
+			if covers(entry, s.ARN) && (writesReplicas || !checked[s.KmsKeyId]) {
+				checked[s.KmsKeyId] = true
+				chosen = append(chosen, s.ARN)
+			}
+		}
+		c.each(chosen, func(c *checker, secret string) error { return c.secret(ctx, secret, arn, writable) })
+	}
+	if len(checked) == 0 && !writable {
+		c.note("No secret matches %s yet.", entry)
+	}
+	return nil
+}
+
+// secret checks a secret and the keys of its labeled versions.
+func (c *checker) secret(ctx context.Context, id string, arn kms.ARN, writable bool) error {
+	if name, ok := strings.CutSuffix(arn.Resource, anySuffix); ok {
+		id = strings.TrimPrefix(name, "secret:")
+	}
+	var out struct {
+		ARN      string
+		Versions []struct {
+			VersionId string
+			KmsKeyIds []string
+		}
+	}
+	err := c.listVersions(ctx, arn.Region, id, &out)
+	if writable && secretMissing(err) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	current, err := c.value(ctx, "secretsmanager:GetSecretValue", out.ARN)
+	if err == nil && writable {
+		_, err = c.value(ctx, putSecret, out.ARN)
+		c.unchecked("the replicas of "+out.ARN, c.replicas(ctx, out.ARN, arn.Region))
+	}
+	for _, v := range out.Versions {
+		if err == nil && !slices.Contains(v.KmsKeyIds, current) && !slices.Contains(v.KmsKeyIds, "DefaultEncryptionKey") {
+			err = c.version(ctx, out.ARN, v.VersionId, v.KmsKeyIds)
+		}
+	}
+	return err
+}
+
+// replicas warns if a writer may not use a replica's key. Its writes would succeed, and not reach that replica.
+func (c *checker) replicas(ctx context.Context, secret, region string) error {
+	var out struct {
+		Name              string
+		ReplicationStatus []struct{ Region string }
+	}
+	if err := c.InRegion(region).Call(ctx, "secretsmanager:DescribeSecret", input{"SecretId": secret}, &out); err != nil {
+		return err
+	}
+	for _, replica := range out.ReplicationStatus {
+		e, err := c.explain(ctx, putSecret, strings.Replace(secret, ":"+region+":", ":"+replica.Region+":", 1), nil)
+		if err != nil {
+			return err
+		}
+		if e.Key != nil && !e.Key.Allowed {
+			c.roleWarning("after a write to %[1]s, its replica in %[2]s would keep the old value. The policy of its key must allow the write, "+
+				"and the right must cover that Region. Run: %[3]s update %[4]s --write-secrets %[1]s --region %[2]s",
+				out.Name, replica.Region, c.command, c.name())
+		}
+	}
+	return nil
+}
+
+// version checks a version of a secret, which any one of its keys can decrypt.
+func (c *checker) version(ctx context.Context, secret, id string, keys []string) error {
+	arn, _ := kms.ParseARN(secret)
+	values := kmsclient.Via(arn.Service, arn.Region)
+	values["kms:EncryptionContext:SecretARN"] = []string{secret}
+	values["kms:EncryptionContext:SecretVersionId"] = []string{id}
+	for i, key := range keys {
+		e, err := c.explain(ctx, "kms:Decrypt", key, values)
+		if err != nil || e.Allowed {
+			return err
+		}
+		if i == len(keys)-1 {
+			c.refused(e, "to decrypt version "+id+" of "+secret)
+		}
+	}
+	return nil
+}
+
+// parameters checks the SecureStrings of an entry of the rights.
+func (c *checker) parameters(ctx context.Context, entry string, arn kms.ARN, r rights) error {
+	path, isPrefix := strings.CutSuffix(strings.TrimPrefix(arn.Resource, "parameter"), anyBelow)
+	isPath := slices.Contains(r.Paths, entry)
+	var filters []input
+	if !isPrefix {
+		filters = append(filters, input{"Key": "Name", "Option": "Equals", "Values": []string{path}})
+	}
+	if isPrefix || isPath {
+		filters = append(filters, input{"Key": "Path", "Option": "Recursive", "Values": []string{path}})
+	}
+	switch found, err := c.secureStrings(ctx, arn.Region, filters); {
+	case err != nil || found || isWithin(path, referencePath):
+		return err
+	case isPath:
+		c.warn("there is no parameter at or below %s yet", path)
+	case !isPrefix:
+		c.note("There is no parameter %[1]s yet. The right covers only that name: for a prefix, write %[1]s/.", path)
+	case !slices.Contains(r.WriteParameters, entry):
+		c.note("No parameter matches %s yet.", entry)
+	}
+	return nil
+}
+
+// secureStrings checks those that match any of the filters. It reports whether any parameter matches.
+func (c *checker) secureStrings(ctx context.Context, region string, filters []input) (found bool, err error) {
+	type parameters struct {
+		Parameters []struct{ ARN, Type string }
+	}
+	var secure []string
+	for _, filter := range filters {
+		in := input{"ParameterFilters": []input{filter}, "MaxResults": 50}
+		for page, err := range kmsclient.Pages[parameters](ctx, c.InRegion(region), "ssm:DescribeParameters", in) {
+			if err != nil {
+				return false, err
+			}
+			for _, p := range page.Parameters {
+				found = true
+				if p.Type == "SecureString" {
+					secure = append(secure, p.ARN)
+				}
+			}
+		}
+	}
+	return found, c.parameterValues(ctx, secure)
+}
+
+// parameterValues checks the current versions of SecureStrings.
+func (c *checker) parameterValues(ctx context.Context, arns []string) error {
+	for batch := range slices.Chunk(arns, kmsclient.MaxReads) { // so that a failure keeps the earlier findings
+		decisions, err := kmsclient.ReadEach(kmsclient.MaxReads, batch, func(arn string) (*admin.ExplainResponse, error) {
+			return c.explain(ctx, getParameter, arn, nil)
+		})
+		if err != nil {
+			return err
+		}
+		for i, arn := range batch {
+			key, err := c.valueDecision(ctx, decisions[i], getParameter, arn)
+			if err != nil {
+				return err
+			}
+			if key == "" {
+				c.unchecked(arn, errOtherAccount)
+			}
+		}
+	}
+	return nil
+}

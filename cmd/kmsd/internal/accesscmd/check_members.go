@@ -1,0 +1,98 @@
+package accesscmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// roleWarning warns of a decision for the user or role. A team's role stands only for those who use single sign-on.
+func (c *checker) roleWarning(format string, args ...any) {
+	if c.family == teams {
+		format = "for single sign-on members, " + format
+	}
+	c.warn(format, args...)
+}
+
+// localMembers warns of a team's local members who are refused an action. If the role is refused some actions, it
+// also names those who are not.
+func (c *checker) localMembers(ctx context.Context, resource string, actions, refusedToRole []string) error {
+	if len(c.members) == 0 {
+		return nil
+	}
+	refused := map[string][]string{} // actions by the list of the members who lack them
+	var lists, exempt []string
+	for _, action := range actions {
+		never, always, err := c.splitMembers(ctx, action, resource)
+		if err != nil {
+			return err
+		}
+		if len(never) > 0 {
+			list := someNames(never)
+			lists = append(lists, list)
+			refused[list] = append(refused[list], action)
+		}
+		if slices.Contains(refusedToRole, action) {
+			exempt = append(exempt, always...)
+		}
+	}
+	for _, list := range sortedSet(lists) {
+		c.warn("on %[1]s, a policy still refuses %[2]s to the local members %[3]s. See: kmsd explain USER %[4]s %[1]s",
+			resource, strings.Join(refused[list], ", "), list, refused[list][0])
+	}
+	if len(exempt) > 0 {
+		c.warn("on %s, that refusal does not apply to the local members %s", resource, someNames(sortedSet(exempt)))
+	}
+	return nil
+}
+
+// splitMembers returns the local members who are never allowed an action, and those who always are.
+func (c *checker) splitMembers(ctx context.Context, action, resource string) (never, always []string, err error) {
+	allowed, err := c.allowedMembers(ctx, action, resource)
+	conditions := map[string][]string{}
+	for _, a := range allowed {
+		conditions[a.Principal.ARN] = a.If
+	}
+	for _, member := range c.members {
+		if keys, ok := conditions[member.Arn]; !ok {
+			never = append(never, member.UserName)
+		} else if len(keys) == 0 {
+			always = append(always, member.UserName)
+		}
+	}
+	return never, always, err
+}
+
+// allowedMembers returns a list with at least the allowed members. Listing a whole account pays only for a large team.
+func (c *checker) allowedMembers(ctx context.Context, action, resource string) (allowed []admin.AllowedPrincipal, err error) {
+	const smallTeam = 10
+	if len(c.members) > smallTeam {
+		return c.Allowed(ctx, action, resource)
+	}
+	decisions, err := kmsclient.ReadEach(smallTeam, c.members, func(member entity) (*admin.ExplainResponse, error) {
+		e := new(admin.ExplainResponse)
+		return e, c.Query(ctx, "/v1/access/explain", &admin.ExplainRequest{Principal: member.Arn, Action: action, Resource: resource}, e)
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range decisions {
+		if !e.Allowed || (e.Key != nil && !e.Key.Allowed) { // some calls may still be allowed
+			return c.Allowed(ctx, action, resource)
+		}
+		allowed = append(allowed, admin.AllowedPrincipal{Principal: e.Principal})
+	}
+	return allowed, nil
+}
+
+func someNames(names []string) string {
+	const limit = 10
+	if len(names) <= limit {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:limit], ", "), len(names)-limit)
+}

@@ -1,0 +1,39 @@
+package accesscmd
+
+import (
+	"context"
+	"strings"
+
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// sharesNotListed is a row of show. Listing shares would mean reading every key's policy.
+var sharesNotListed = []string{"Not listed", "shares of keys, which kmsd key show lists"}
+
+// holderKind is the family's flag of kmsd key share.
+func (f *family) holderKind() string { return strings.TrimPrefix(f.command, "kmsd ") }
+
+// keyRemovals warns of the access that remains after --remove-key.
+func (c *checker) keyRemovals(ctx context.Context, kept rights) {
+	const maxWarnings = 20
+	who := admin.ShareHolder{Kind: c.holderKind(), Name: c.name()}
+	for _, key := range sortedSet(c.removedKeys) {
+		if kept.Keys[key] != "" { // --key has added it again
+			continue
+		}
+		arn, _ := kms.ParseARN(key)
+		in := &admin.ChangeKeySharesRequest{KeyID: key, Who: []admin.ShareHolder{who}, Remove: new(true)}
+		findings, err := c.InRegion(arn.Region).CheckShares(ctx, in)
+		unshare := "kmsd key unshare " + key + " --" + who.Kind + " " + who.Name
+		for _, f := range findings[:min(len(findings), maxWarnings)] {
+			if !f.Note {
+				c.warn("%s See: %s", f.Text, unshare)
+			}
+		}
+		if err != nil && kmsclient.Code(err) != kms.CodeNotFound { // a deleted key gives no access
+			c.warn("could not check whether access to %s remains (%s). Its administrator can, with kmsd key unshare", key, firstLine(err))
+		}
+	}
+}

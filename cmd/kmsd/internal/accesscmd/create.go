@@ -1,0 +1,157 @@
+package accesscmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+)
+
+type createCmd struct {
+	Name string `arg:"" help:"The name of the application, and of its IAM user or role."`
+	RightsFlags
+	NoRightsFlag
+	TrustFlags
+	EnvFileFlag
+	DryRun bool `help:"Print the policy, and change nothing."`
+	cli.Format
+	target.Remote
+}
+
+func (c *createCmd) Run(ctx context.Context, std *cli.Streams) error {
+	if c.empty() && !c.NoRights {
+		return cli.Usagef("name what the application may use, for example with --key, --secret or --parameter-path, or pass --no-rights")
+	}
+	s, err := apps.connect(ctx, std, &c.Remote)
+	if err != nil {
+		return err
+	}
+	t, err := c.trust(trust{Audience: s.defaultAudience()})
+	if err != nil {
+		return err
+	}
+	r := noRights()
+	if err := c.addTo(ctx, s, &r); err != nil {
+		return err
+	}
+	if c.DryRun {
+		return s.printPolicies(r, t, c.JSON)
+	}
+	return s.withProgress(c.create(ctx, s, r, t))
+}
+
+// create makes whatever is missing of the provider, the principal, its policy and its access key.
+func (c *createCmd) create(ctx context.Context, s *session, r rights, t *trust) error {
+	kind := user
+	if t != nil {
+		kind = role
+	}
+	file, err := s.openEnvFile(ctx, c.EnvFile, c.Name, kind)
+	if err != nil {
+		return err
+	}
+	defer file.close()
+	a, err := s.find(ctx, c.Name)
+	if err != nil {
+		return err
+	}
+	if _, err := c.compare(ctx, s, a, r, t); err != nil {
+		return err
+	}
+	issuerWarnings, err := c.probeAndPrepareProvider(ctx, s, t)
+	if err != nil {
+		return err
+	}
+	if a == nil {
+		a, err = c.createPrincipal(ctx, s, t)
+		if err != nil {
+			return err
+		}
+	}
+	err = a.withLock(ctx, func(ctx context.Context) error {
+		p, err := c.compare(ctx, s, a, r, t)
+		if err != nil {
+			return err
+		}
+		return a.putPolicy(ctx, p, r.policy())
+	})
+	if err != nil {
+		return s.incomplete(c.Name, err)
+	}
+	o := output{json: c.JSON, file: file, warnings: a.check(ctx, r)} // this can take longer than a lock lasts
+	if t != nil {
+		c.describe(s, t)
+		o.warnings = slices.Concat(issuerWarnings, o.warnings, s.checkBranch(t))
+		return o.deliver(a, roleVariables(a.Arn, t))
+	}
+	return a.withLock(ctx, func(ctx context.Context) error { return a.firstKey(ctx, o) })
+}
+
+func (c *createCmd) createPrincipal(ctx context.Context, s *session, t *trust) (*identity, error) {
+	kind, otherKind := user, role
+	in := s.marks(c.Name)
+	if t != nil {
+		kind, otherKind = role, user
+		in["AssumeRolePolicyDocument"] = t.policy(s.account).String()
+	}
+	a, err := s.principal(ctx, "Create", kind, c.Name, in)
+	if err != nil {
+		return nil, err
+	}
+	// A user and a role of one name would share a policy, but not a lock.
+	switch _, err := s.principal(ctx, "Get", otherKind, c.Name, input{}); {
+	case missing(err):
+		return a, nil
+	case err != nil:
+		return nil, s.incomplete(c.Name, err)
+	}
+	return nil, errors.Join(fmt.Errorf("another command has just taken the name %s", c.Name), a.deletePrincipal(ctx))
+}
+
+// compare returns the stored policy, and fails if the application exists with other settings. a may be nil.
+func (c *createCmd) compare(ctx context.Context, s *session, a *identity, r rights, t *trust) (*storedPolicy, error) {
+	p, err := s.loadOwnPolicy(ctx, c.Name, a)
+	if err != nil || a == nil {
+		return p, err
+	}
+	sameTrust := a.kind == user
+	if t != nil {
+		sameTrust = t.policy(s.account).equals(unescape(a.AssumeRolePolicyDocument))
+	}
+	if !sameTrust || (p.attached && !r.generates(p.text)) {
+		return nil, s.otherSettings(c.Name)
+	}
+	return p, nil
+}
+
+// firstKey fails if there is no key to print, so that no script continues with its own credentials instead.
+func (a *identity) firstKey(ctx context.Context, o output) error {
+	if err := a.requireNoKey(ctx); err != nil {
+		return err
+	}
+	return a.issueFirstKey(ctx, o)
+}
+
+func (a *identity) requireNoKey(ctx context.Context) error {
+	keys, err := a.deleteAbandonedKeys(ctx)
+	if len(keys) > 0 {
+		return fmt.Errorf("the %[1]s %[2]s is complete, and its access key cannot be shown again: %[3]s rotate %[2]s prints a new one, "+
+			"and %[3]s update changes its rights", a.noun, a.name(), a.command)
+	}
+	return err
+}
+
+func (a *identity) issueFirstKey(ctx context.Context, o output) error {
+	if err := a.issue(ctx, "", o); err != nil {
+		return a.incomplete(a.name(), err)
+	}
+	if o.file != nil {
+		a.note("Created %s. The file has the only copy of its secret access key.", a.Arn)
+		return nil
+	}
+	a.note("Created %s. Its secret access key is shown only this once.", a.Arn)
+	return nil
+}

@@ -1,0 +1,134 @@
+package accesscmd
+
+import (
+	"bytes"
+	"context"
+	"encoding/base64"
+	"encoding/csv"
+	"slices"
+	"time"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/text/plural"
+)
+
+// A credential is an access key, or the sessions of a role.
+type credential struct {
+	Type     string    `json:"type"`
+	Status   string    `json:"status,omitempty"`
+	Created  time.Time `json:"created,omitzero"`
+	LastUsed time.Time `json:"lastUsed,omitzero"`
+}
+
+const (
+	typeAccessKey = "accessKey"
+	typeSessions  = "sessions"
+)
+
+// A credentialList has the credentials of users and roles by ARN. An entry is nil if they are unknown.
+type credentialList map[string][]credential
+
+// listCredentials only warns if it fails, because the rest of a list needs other permissions. It reads
+// nothing for a table that goes to a pipe, which has no columns for credentials.
+func (s *session) listCredentials(ctx context.Context, all []*identity, format cli.Format) credentialList {
+	list := credentialList{}
+	if !format.JSON && !s.std.OnTerminal() {
+		return list
+	}
+	for _, a := range all {
+		if a.kind == role {
+			list[a.Arn] = []credential{{Type: typeSessions, LastUsed: a.RoleLastUsed}}
+		}
+	}
+	if slices.ContainsFunc(all, func(a *identity) bool { return a.kind == user }) {
+		if err := s.addAccessKeys(ctx, list); err != nil {
+			s.note("Warning: could not list the access keys: %s", firstLine(err))
+		}
+	}
+	return list
+}
+
+// addAccessKeys reads the credential report, which saves two or three calls for each user. kmsd needs no
+// GenerateCredentialReport before it.
+func (s *session) addAccessKeys(ctx context.Context, list credentialList) error {
+	var report struct{ Content string }
+	if err := s.Call(ctx, "iam:GetCredentialReport", input{}, &report); err != nil {
+		return err
+	}
+	text, err := base64.StdEncoding.DecodeString(report.Content)
+	if err != nil {
+		return err
+	}
+	rows, err := csv.NewReader(bytes.NewReader(text)).ReadAll()
+	for i := 1; i < len(rows); i++ {
+		fields := map[string]string{}
+		for column, name := range rows[0] {
+			fields[name] = rows[i][column]
+		}
+		list[fields["arn"]] = reportedKeys(fields)
+	}
+	return err
+}
+
+// reportedKeys returns the access keys in a row of the credential report, where an absent time is N/A.
+func reportedKeys(fields map[string]string) []credential {
+	keys := []credential{}
+	for _, prefix := range []string{"access_key_1_", "access_key_2_"} {
+		created, err := time.Parse(time.RFC3339, fields[prefix+"last_rotated"])
+		if err != nil {
+			continue
+		}
+		key := credential{Type: typeAccessKey, Status: "Inactive", Created: created}
+		if fields[prefix+"active"] == "true" {
+			key.Status = "Active"
+		}
+		key.LastUsed, _ = time.Parse(time.RFC3339, fields[prefix+"last_used_date"])
+		keys = append(keys, key)
+	}
+	slices.SortStableFunc(keys, func(a, b credential) int { return a.Created.Compare(b.Created) })
+	return keys
+}
+
+// addColumns widens a table on a terminal, and adds a row for each second access key. arn identifies the
+// rows below the header.
+func (list credentialList) addColumns(std *cli.Streams, rows [][]string, arn func(int) string) [][]string {
+	if !std.OnTerminal() {
+		return rows
+	}
+	wider := [][]string{append(rows[0], "ACCESS KEY", "LAST USED")}
+	for i, row := range rows[1:] {
+		for _, cells := range credentialCells(list[arn(i)]) {
+			wider = append(wider, slices.Concat(row, cells))
+			row = make([]string, len(row))
+		}
+	}
+	return wider
+}
+
+func credentialCells(credentials []credential) (rows [][]string) {
+	switch {
+	case credentials == nil:
+		return [][]string{{"unknown", "unknown"}}
+	case len(credentials) == 0:
+		return [][]string{{"none", "-"}}
+	}
+	for _, c := range credentials {
+		lastUse := "never"
+		if !c.LastUsed.IsZero() {
+			lastUse = c.LastUsed.Format(time.DateOnly)
+		}
+		rows = append(rows, []string{c.age(), lastUse})
+	}
+	return rows
+}
+
+func (c credential) age() string {
+	if c.Type != typeAccessKey {
+		return "-"
+	}
+	age := plural.Counted(int(time.Since(c.Created)/(24*time.Hour)), "day") + " old"
+	if c.Status != "Active" {
+		age += ", inactive"
+	}
+	return age
+}

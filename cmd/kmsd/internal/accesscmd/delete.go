@@ -1,0 +1,76 @@
+package accesscmd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+)
+
+type deleteCmd struct {
+	Name string `arg:"" help:"The application."`
+	cli.Confirmation
+	target.Remote
+}
+
+func (c *deleteCmd) Run(ctx context.Context, std *cli.Streams) error {
+	a, err := apps.open(ctx, std, &c.Remote, c.Name)
+	if err != nil {
+		return err
+	}
+	additions, err := a.additions(ctx)
+	if err != nil {
+		return err
+	}
+	if len(additions) > 0 {
+		return a.hasAdditions(additions)
+	}
+	if _, err := a.loadOwnPolicy(ctx, a.name(), a); err != nil {
+		return err
+	}
+	keys, err := a.accessKeys(ctx)
+	if err != nil {
+		return err
+	}
+	a.warnOfDependents(ctx)
+	question := "This deletes " + a.Arn + ". The application loses its access at once."
+	for _, k := range keys {
+		question += "\nAccess key " + k.String()
+	}
+	if err := c.Ask(std, question); err != nil {
+		return err
+	}
+	if err := a.withLock(ctx, a.delete); err != nil {
+		return a.partlyDeleted(err)
+	}
+	a.note("Deleted %s.", a.Arn)
+	if t := a.trust(); t != nil {
+		a.note("The OIDC provider %s stays registered, because other roles may use it.", t.Issuer)
+	}
+	return nil
+}
+
+// delete removes the principal last, so that a repeated command finds what is left.
+func (a *identity) delete(ctx context.Context) error {
+	p, err := a.loadOwnPolicy(ctx, a.name(), a)
+	if err != nil {
+		return err
+	}
+	if err := a.deleteAllKeys(ctx); err != nil {
+		return err
+	}
+	if err := a.deletePolicy(ctx, p); err != nil {
+		return err
+	}
+	return a.deletePrincipal(ctx)
+}
+
+func (a *identity) hasAdditions(additions []string) error {
+	return fmt.Errorf("nothing was deleted: first remove from %s what %s did not add: %s", a.Arn, a.command, strings.Join(additions, ", "))
+}
+
+func (a *identity) partlyDeleted(err error) error {
+	return a.withProgress(fmt.Errorf("%w\nRepeat the command to finish deleting %s", err, a.name()))
+}

@@ -1,0 +1,180 @@
+package accesscmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
+	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// A departure says what remains to be done when a person leaves. It merges the pages of the cluster's report.
+type departure struct {
+	admin.PersonFilter
+	// Subjects are all that the report covers. Subject is the first.
+	Subjects   []string                `json:"subjects,omitempty"`
+	Read       *cli.ValuesRead         `json:"read"`
+	Keys       []admin.KeyUsed         `json:"keys"`
+	NotEnded   []admin.Leftover        `json:"notEnded"`
+	Dependents []admin.PersonDependent `json:"dependents"`
+	// NotChecked has a sentence for each kind of access that may remain and is not listed.
+	NotChecked []string `json:"notChecked"`
+	// Others may be the same person, and keep their access.
+	Others   []match  `json:"others,omitempty"`
+	Warnings []string `json:"warnings,omitempty"`
+
+	s   *session
+	who []match // a user, or subjects of one issuer
+	// unseen is set if the subject has never signed in.
+	unseen bool
+}
+
+// newDeparture first waits until the node has the other nodes' latest records.
+func (s *session) newDeparture(ctx context.Context, who ...match) *departure {
+	sleep.For(ctx, cli.CopyDelay)
+	d := &departure{s: s, who: who, Read: &cli.ValuesRead{WithStored: true}, NotChecked: []string{}}
+	if who[0].User != "" {
+		d.User = &who[0].User
+		return d
+	}
+	d.Issuer = &who[0].Issuer
+	d.Subject = &who[0].Subject
+	for _, m := range who {
+		d.Subjects = append(d.Subjects, m.Subject)
+	}
+	return d
+}
+
+func (d *departure) warn(warning string) {
+	d.Warnings = append(d.Warnings, warning)
+	d.s.note("Warning: %s", warning)
+}
+
+// findOthers lists whoever else the name can mean. It runs before the report, which can be slow.
+func (d *departure) findOthers(ctx context.Context, in admin.FindPersonRequest) {
+	found, err := d.s.findPerson(ctx, in)
+	d.Others = filter(found.Matches, func(m match) bool { return !m.Blocked && !includes(d.who, m) })
+	if err != nil {
+		d.warn(fmt.Sprintf("the name may also mean a local user or other subjects, which keep their access. Check with kmsd user report %s%s, "+
+			"because this lookup failed: %v", safetext.ShellWord(in.Name), d.s.target, err))
+	}
+	for _, what := range found.NotSearched {
+		d.warn("the person may have subjects that keep their access. Not searched: " + what)
+	}
+	if d.User == nil {
+		d.unseen = err == nil && !includes(found.Matches, d.who[0])
+		if d.unseen {
+			d.warn("the audit log has no call by this subject. If the person has signed in, check the spelling and --issuer.")
+		}
+		for _, warning := range found.Warnings {
+			d.warn(warning)
+		}
+	}
+	cli.ListMatches(d.s.std, "Warning: these keep their access. Run the command for each that is the same person:", d.Others, d.s.endCommand)
+}
+
+// finish prints the report after the access has ended. A failed search is part of the report, and no error.
+func (d *departure) finish(ctx context.Context, asJSON bool) error {
+	_ = d.search(ctx)
+	d.addStaleMembers(ctx)
+	return d.print(asJSON)
+}
+
+// preview prints the report for a command that has changed nothing, and so fails if the search does.
+func (d *departure) preview(ctx context.Context, asJSON bool) error {
+	err := d.search(ctx)
+	return cmp.Or(d.print(asJSON), err)
+}
+
+var errOlderReport = &cli.ExitError{Code: cli.ExitRefused, Err: errors.New("the node's release has no such report. " +
+	"Until it is upgraded, kmsd audit search --values-read lists what they read")}
+
+const searchFailed = "Credentials and grants that they created are not ended, and could not be listed in full. " +
+	"Nor could role sessions from before cluster version 13, which kmsd account revoke-sessions ends."
+
+// search fills in the report, as far as it gets.
+func (d *departure) search(ctx context.Context) (err error) {
+	var pages []admin.GetDepartureReportResponse
+	for _, m := range d.who {
+		more, failed := d.s.reportPages(ctx, reportOn(m))
+		pages = append(pages, more...)
+		err = cmp.Or(err, failed)
+	}
+	if lacksRoute(err) {
+		err = errOlderReport
+	}
+	d.merge(pages)
+	d.Read.Finish(err)
+	if err != nil {
+		d.NotChecked = append(d.NotChecked, searchFailed)
+	}
+	return err
+}
+
+func reportOn(m match) admin.GetDepartureReportRequest {
+	in := admin.GetDepartureReportRequest{Issuer: &m.Issuer, Subject: &m.Subject}
+	if m.User != "" {
+		in = admin.GetDepartureReportRequest{User: &m.User}
+	}
+	if m.ARN != "" {
+		in.UserARN = &m.ARN
+	}
+	return in
+}
+
+func (s *session) reportPages(ctx context.Context, in admin.GetDepartureReportRequest) (pages []admin.GetDepartureReportResponse, err error) {
+	for in.Marker == nil || *in.Marker != "" {
+		var page admin.GetDepartureReportResponse
+		sleep.For(ctx, time.Until(s.nextReport))
+		s.nextReport = time.Now().Add(cli.SearchInterval)
+		if err := s.Query(ctx, "/v1/people/report", &in, &page); err != nil {
+			return pages, err
+		}
+		pages = append(pages, page)
+		in.Marker = &page.NextMarker
+	}
+	return pages, nil
+}
+
+func (d *departure) merge(pages []admin.GetDepartureReportResponse) {
+	keys := map[string]admin.KeyUsed{}
+	for _, page := range pages {
+		d.Read.Add(&admin.ValuesRead{Values: page.Values, NotSearched: page.NotSearched})
+		d.Read.Since = cmp.Or(page.Since, d.Read.Since)
+		d.NotEnded = append(d.NotEnded, page.NotEnded...)
+		d.Dependents = append(d.Dependents, page.Dependents...)
+		d.NotChecked = append(d.NotChecked, page.NotChecked...)
+		for _, key := range page.Keys {
+			merged := keys[key.ARN]
+			merged.Merge(&key)
+			keys[key.ARN] = merged
+		}
+	}
+	d.NotEnded = distinct(d.NotEnded, func(l admin.Leftover) string { return l.Region + " " + l.Operation + " " + l.What })
+	d.Dependents = distinct(d.Dependents, func(p admin.PersonDependent) string { return p.ARN + " " + p.Effect })
+	d.NotChecked = distinct(d.NotChecked, func(sentence string) string { return sentence })
+	d.Keys = []admin.KeyUsed{}
+	for _, arn := range slices.Sorted(maps.Keys(keys)) {
+		d.Keys = append(d.Keys, keys[arn])
+	}
+}
+
+// distinct returns the first item with each ID. The result is not nil.
+func distinct[T any](items []T, id func(T) string) []T {
+	kept := []T{}
+	seen := map[string]bool{}
+	for _, item := range items {
+		if !seen[id(item)] {
+			seen[id(item)] = true
+			kept = append(kept, item)
+		}
+	}
+	return kept
+}

@@ -1,0 +1,66 @@
+package accesscmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/kmsd/kmsd/internal/sys/sleep"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// silenceNoticed exceeds a lease. The leader reports a member as cut off only after that much silence,
+// and a new leader counts from the start of its term.
+const silenceNoticed = 3 * time.Second
+
+// addStaleMembers warns of cut-off members that may serve stale reads, and so still accept the person.
+func (d *departure) addStaleMembers(ctx context.Context) {
+	members, err := d.s.visibleMembers(ctx)
+	if err != nil && !lacksRoute(err) && !denied(err) {
+		d.NotChecked = append(d.NotChecked, fmt.Sprintf("If stale reads are on, a member that is cut off still accepts them. "+
+			"That could not be checked: an operator runs kmsd members. (%v)", err))
+	}
+	for _, m := range members {
+		if m.StaleUntil.IsZero() {
+			continue
+		}
+		warning := fmt.Sprintf("the member %s (%s) is unreachable. If it is running, it may serve stale reads to this person until %s. "+
+			"Reconnect it, or run kmsd stale-reads stop on its host, before you rotate what they could read.",
+			cmp.Or(m.Name, m.MemberID), m.Address, m.StaleUntil.Format(time.RFC3339))
+		d.warn(warning)
+	}
+}
+
+// visibleMembers returns no members if the caller may not list them. It asks first, so that it leaves no
+// denial in the audit log.
+func (s *session) visibleMembers(ctx context.Context) ([]admin.Member, error) {
+	var access admin.CheckAccessResponse
+	err := s.Query(ctx, "/v1/access/check", &admin.CheckAccessRequest{Checks: []admin.AccessCheck{{Action: "kmsd:ListMembers"}}}, &access)
+	if err != nil || len(access.Results) == 0 || access.Results[0].Decision != admin.DecisionAllowed {
+		return nil, err
+	}
+	members, err := s.members(ctx)
+	if err != nil || !slices.ContainsFunc(members, justFellSilent) {
+		return members, err
+	}
+	sleep.For(ctx, silenceNoticed)
+	return s.members(ctx)
+}
+
+func justFellSilent(m admin.Member) bool {
+	responds := m.Healthy && m.Release != ""
+	return !responds && m.LastContact != nil && *m.LastContact < silenceNoticed.Milliseconds()
+}
+
+func (s *session) members(ctx context.Context) ([]admin.Member, error) {
+	var list admin.ListMembersResponse
+	err := s.Query(ctx, "/v1/members", nil, &list)
+	fromLeader := slices.ContainsFunc(list.Members, func(m admin.Member) bool { return m.LastContact != nil })
+	if err == nil && !fromLeader {
+		err = errors.New("the leader did not respond")
+	}
+	return list.Members, err
+}

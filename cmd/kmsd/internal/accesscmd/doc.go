@@ -1,0 +1,18 @@
+// Package accesscmd implements kmsd app, kmsd user and kmsd team, which give access to keys, secrets and parameters.
+//
+// An application is an IAM user or role with one managed policy. A team is a role for single sign-on and a
+// group for local users, which share such a policy. A person is a user. Each family has its own path and
+// tag, and IAM holds all their state. The commands act with the caller's own permissions. Whoever
+// controls their arguments chooses the resources and prefixes, but cannot put any other wildcard or a
+// variable into a policy.
+package accesscmd
+
+// App is the group of commands.
+type App struct {
+	Create createCmd `cmd:"" help:"Give an application access to keys, secrets and parameters. It prints the application's variables, with a new access key. A pod or CI job gets a role instead." example:"kmsd app create shop --key shop --secret shop/env"`
+	List   listCmd   `cmd:"" help:"List the applications. A terminal and --json also get the age and last use of their credentials." example:"kmsd app list"`
+	Show   showCmd   `cmd:"" help:"Show an application's rights and credentials. It also checks whether another policy refuses the application." example:"kmsd app show shop"`
+	Update updateCmd `cmd:"" help:"Add or remove rights of an application. It can also change which pod or CI job may assume its role." example:"kmsd app update shop --parameter-path /shop --remove-secret shop/env"`
+	Rotate rotateCmd `cmd:"" help:"Print a new access key for an application. The old one works until you run this again with --finish." example:"kmsd app rotate shop"`
+	Delete deleteCmd `cmd:"" help:"Delete an application and its credentials. Its keys, secrets and parameters stay." example:"kmsd app delete shop"`
+}

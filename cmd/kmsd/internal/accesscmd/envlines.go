@@ -1,0 +1,220 @@
+package accesscmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+)
+
+const (
+	accessKeyID     = "AWS_ACCESS_KEY_ID"
+	secretAccessKey = "AWS_SECRET_ACCESS_KEY"
+	sessionToken    = "AWS_SESSION_TOKEN"
+	endpointURL     = "AWS_ENDPOINT_URL"
+	caBundle        = "AWS_CA_BUNDLE"
+	// stsEndpoint is for the AWS SDK for Go, which ignores endpointURL when it exchanges a token.
+	stsEndpoint = "AWS_ENDPOINT_URL_STS"
+)
+
+// tokenSources say where a role's token comes from.
+var tokenSources = []string{"AWS_WEB_IDENTITY_TOKEN_FILE", kmsclient.GitHubAudienceVariable}
+
+var (
+	serviceEndpoints = []string{endpointURL + "_KMS", endpointURL + "_SECRETS_MANAGER", endpointURL + "_SSM"}
+	regionVariables  = []string{"AWS_REGION", "AWS_DEFAULT_REGION"}
+)
+
+var credentialVariables = append([]string{accessKeyID, secretAccessKey, sessionToken, "AWS_ROLE_ARN"}, tokenSources...)
+
+var (
+	// assignment splits a line into what precedes its name, the name, the equals sign, the value and the line's end.
+	assignment = regexp.MustCompile(`^(\x{feff}?[ \t]*(?:export[ \t]+)?)(\w+)([ \t]*=[ \t]*)(.*?)([ \t]*\r?\n?)$`)
+	// laterCredential matches a credential after the start of a line, as in "export A=1 AWS_ACCESS_KEY_ID=…".
+	laterCredential = regexp.MustCompile(`[\s;](` + strings.Join(credentialVariables, "|") + `)=`)
+	oneWord         = regexp.MustCompile(`^("[^"]*"|'[^']*'|[^\s;'"]*)$`)
+	// comment matches one after a value.
+	comment = regexp.MustCompile(`(^|\s+)#.*`)
+	// otherFormat matches the start of PEM, JSON, a profile, XML or YAML, after any comments.
+	otherFormat = regexp.MustCompile(`^\x{feff}?(\s*#.*\n)*\s*(---|[{\[<]|[\w.-]+:)`)
+	// needsQuotes matches a value that systemd or Compose would change. Quotes are no remedy, because kubectl keeps them.
+	needsQuotes = regexp.MustCompile(`[\\$\pC\x{fffd}]|^['"\pZ]|\pZ$| #`)
+)
+
+// envLines are the lines of an application's env file, with their ends.
+type envLines []string
+
+// parseEnvLines refuses a file in which it cannot replace the credential and nothing else. Errors quote no value.
+func parseEnvLines(text string) (envLines, error) {
+	if strings.Contains(text, "\x00") {
+		return nil, errors.New("it is binary or UTF-16, and an env file must be UTF-8")
+	}
+	if otherFormat.MatchString(text) {
+		return nil, errors.New("it is not a file of NAME=value lines")
+	}
+	if strings.HasSuffix(strings.TrimRight(text, "\r\n"), `\`) {
+		return nil, errors.New("its last line ends in a backslash, which would join it to a new one")
+	}
+	lines := slices.Collect(strings.Lines(text))
+	seen := map[string]bool{}
+	for i, line := range lines {
+		parts := assignment.FindStringSubmatch(line)
+		if parts == nil {
+			continue
+		}
+		name, value := parts[2], parts[4]
+		isCredential := slices.Contains(credentialVariables, name)
+		switch {
+		case name == "AWS_ACCESS_KEY" || name == "AWS_SECRET_KEY":
+			return nil, fmt.Errorf("line %d has %s, which is a second credential", i+1, name)
+		case isCredential && seen[name]:
+			return nil, fmt.Errorf("line %d repeats %s, whose value would be lost", i+1, name)
+		case laterCredential.MatchString(value), isCredential && !oneWord.MatchString(value):
+			return nil, fmt.Errorf("line %d has a credential beside other text, which would be lost", i+1)
+		}
+		seen[name] = true
+	}
+	return lines, nil
+}
+
+// find returns the index and the parts of a variable's last assignment, or -1.
+func (l envLines) find(name string) (int, []string) {
+	for i, line := range slices.Backward(l) {
+		if parts := assignment.FindStringSubmatch(line); parts != nil && parts[2] == name {
+			return i, parts
+		}
+	}
+	return -1, nil
+}
+
+func (l envLines) value(name string) string {
+	if _, parts := l.find(name); parts != nil {
+		return strings.Trim(comment.ReplaceAllString(parts[4], ""), `'"`)
+	}
+	return ""
+}
+
+// checkNoRole refuses a file in which a role would compete with an access key.
+func (l envLines) checkNoRole() error {
+	for _, name := range tokenSources {
+		if l.value(name) != "" {
+			return fmt.Errorf("it has %s, which is the credential of a role", name)
+		}
+	}
+	return nil
+}
+
+func (l envLines) has(name string) bool { return l.value(name) != "" }
+
+func (l envLines) hasEndpoint() bool {
+	return l.has(endpointURL) || slices.ContainsFunc(serviceEndpoints, l.has)
+}
+
+// isInUse reports whether the file has a credential. Its other lines were then chosen for the application.
+func (l envLines) isInUse() bool { return l.has(accessKeyID) || l.has("AWS_ROLE_ARN") }
+
+// needsConnection reports whether the file has no endpoint, or is new and has the connection's own.
+func (l envLines) needsConnection(connection map[string]string) bool {
+	return !l.hasEndpoint() || !l.isInUse() && l.value(endpointURL) == connection[endpointURL]
+}
+
+// warnings name the kept lines that may lead an application elsewhere.
+func (l envLines) warnings(connection map[string]string) (list []string) {
+	if l.isInUse() {
+		return nil
+	}
+	for _, name := range slices.Concat([]string{endpointURL}, serviceEndpoints, regionVariables) {
+		own := cmp.Or(connection[name], connection[endpointURL])
+		switch {
+		case l.has(name) && l.value(name) != own:
+			list = append(list, fmt.Sprintf("the file keeps its %s, which is not %s", name, own))
+		case !l.has(name) && slices.Contains(serviceEndpoints, name) && l.hasEndpoint() && !l.has(endpointURL):
+			list = append(list, fmt.Sprintf("the file has neither %s nor %s, so those calls go to AWS", endpointURL, name))
+		}
+	}
+	return list
+}
+
+// with returns the text with a new credential. If it needs the connection's variables, it also gets
+// those that it lacks, so that no call goes to AWS.
+func (l envLines) with(credential, connection map[string]string) (string, error) {
+	changes := map[string]string{}
+	for _, name := range append([]string{sessionToken}, tokenSources...) {
+		if l.value(name) != "" {
+			changes[name] = ""
+		}
+	}
+	needsConnection := l.needsConnection(connection)
+	for name, value := range connection {
+		if needsConnection && !l.has(name) {
+			changes[name] = value
+		}
+	}
+	for i, name := range regionVariables {
+		other := l.value(regionVariables[1-i]) // SDKs differ in which one they read
+		if changes[name] != "" && other != "" && !needsQuotes.MatchString(other) {
+			changes[name] = other
+		}
+	}
+	if connection[stsEndpoint] != "" && l.value(stsEndpoint) == "" {
+		changes[stsEndpoint] = cmp.Or(l.value(endpointURL), connection[stsEndpoint])
+	}
+	maps.Copy(changes, credential)
+	l = slices.Clone(l)
+	for _, name := range slices.Sorted(maps.Keys(changes)) {
+		if needsQuotes.MatchString(changes[name]) {
+			return "", cli.Usagef("--env-file cannot hold %s, whose value would need quotes: choose one without special characters, such as \\ and $", name)
+		}
+		l = l.set(name, changes[name])
+	}
+	return strings.Join(l, ""), nil
+}
+
+// set writes a value without quotes, the only form that systemd, Docker and kubectl read alike.
+func (l envLines) set(name, value string) envLines {
+	if i, parts := l.find(name); i >= 0 {
+		equals := parts[3]
+		if strings.HasPrefix(equals, "=") {
+			equals = "=" // a shell would run what follows a blank as a command
+		}
+		l[i] = parts[1] + name + equals + value + parts[5]
+		return l
+	}
+	start, end := "", "\n"
+	if len(l) > 0 && strings.HasSuffix(l[0], "\r\n") {
+		end = "\r\n"
+	}
+	if l.usesExport() {
+		start = "export "
+	}
+	if last := len(l) - 1; last >= 0 && !strings.HasSuffix(l[last], "\n") {
+		l[last] += end
+	}
+	return append(l, start+name+"="+value+end)
+}
+
+// usesExport reports whether the access key's line, or else every assignment, begins with "export". One such line
+// is not enough: systemd ignores those lines, and logs them with their values.
+func (l envLines) usesExport() bool {
+	if _, parts := l.find(accessKeyID); parts != nil {
+		return strings.Contains(parts[1], "export")
+	}
+	found := false
+	for _, line := range l {
+		parts := assignment.FindStringSubmatch(line)
+		if parts == nil {
+			continue
+		}
+		if !strings.Contains(parts[1], "export") {
+			return false
+		}
+		found = true
+	}
+	return found
+}

@@ -1,0 +1,73 @@
+package accesscmd
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/kms"
+)
+
+// A family is what one group of commands manages: applications, people or teams.
+type family struct {
+	command, noun string
+	// The call that creates a user, role or policy sets the path and the tag, whose value is the name.
+	path, tagKey string
+	// prefix precedes the name in IAM, so that a team and an application can have the same name.
+	prefix string
+	kinds  []string
+}
+
+var (
+	apps   = &family{command: "kmsd app", noun: "application", path: kms.AppPath, tagKey: "kmsd:app", kinds: []string{user, role}}
+	people = &family{command: "kmsd user", noun: "user", path: kms.PeoplePath, tagKey: "kmsd:user", kinds: []string{user}}
+	teams  = &family{command: "kmsd team", noun: "team", path: kms.TeamPath, tagKey: "kmsd:team", kinds: []string{role}, prefix: kms.TeamPrefix}
+)
+
+var iamName = regexp.MustCompile(`^[\w+=,.@-]+$`)
+
+const maxIAMName = 64
+
+func (f *family) checkName(name string) error {
+	limit := maxIAMName - len(f.prefix)
+	if !iamName.MatchString(name) || len(name) > limit {
+		return cli.Usagef("the %s's name has up to %d letters, digits and characters of _+=,.@-", f.noun, limit)
+	}
+	return nil
+}
+
+// marks returns the input that makes a new user, role or policy one of the family.
+func (f *family) marks(name string) input {
+	return input{"Path": f.path, "Tags": []input{tag(f.tagKey, name)}}
+}
+
+func (f *family) owns(e entity, name string) bool {
+	return e.Path == f.path && strings.EqualFold(e.tag(f.tagKey), name)
+}
+
+func (f *family) policyName(name string) string {
+	return strings.Trim(f.path, "/") + "-" + strings.ToLower(name)
+}
+
+func (f *family) notOurs(arn string) error {
+	return fmt.Errorf("%s was not made by %[2]s create, so %[2]s leaves it alone: use another name", arn, f.command)
+}
+
+// renamedUser returns the error for a person whose tag has another name, as after IAM's UpdateUser.
+func renamedUser(e entity) error {
+	return fmt.Errorf("%s was created as %q, so kmsd user leaves it alone. To manage it under its new name, run: "+
+		"aws iam tag-user --user-name %[3]s --tags Key=%[4]s,Value=%[3]s", e.Arn, e.tag(people.tagKey), e.UserName, people.tagKey)
+}
+
+func (f *family) edited(what string) error {
+	return fmt.Errorf("%s was edited by other means, and an update would undo that: edit it there, or use %[2]s delete and %[2]s create", what, f.command)
+}
+
+func (f *family) otherSettings(name string) error {
+	return fmt.Errorf("the %[1]s %[2]s exists with other settings: see %[3]s show %[2]s, and use %[3]s update", f.noun, name, f.command)
+}
+
+func (f *family) incomplete(name string, err error) error {
+	return fmt.Errorf("%w\nRepeat the command to complete the %s, or run %s delete %s", err, f.noun, f.command, name)
+}

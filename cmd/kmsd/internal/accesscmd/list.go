@@ -1,0 +1,126 @@
+package accesscmd
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+)
+
+// maxIAMPage is the largest page of IAM's lists.
+const maxIAMPage = 1000
+
+type listCmd struct {
+	cli.Format
+	target.Remote
+}
+
+type summary struct {
+	Name    string    `json:"name"`
+	Type    string    `json:"type"`
+	ARN     string    `json:"arn"`
+	Created time.Time `json:"created"`
+	Trust   *trust    `json:"trust,omitempty"`
+}
+
+func (a *identity) summary() summary {
+	return summary{Name: a.name(), Type: strings.ToLower(a.kind), ARN: a.Arn, Created: a.CreateDate, Trust: a.trust()}
+}
+
+type listedApp struct {
+	summary
+	Credentials []credential `json:"credentials,omitzero"`
+}
+
+func (c *listCmd) Run(ctx context.Context, std *cli.Streams) error {
+	s, all, err := apps.list(ctx, std, &c.Remote)
+	if err != nil {
+		return err
+	}
+	credentials := s.listCredentials(ctx, all, c.Format)
+	listed := []listedApp{}
+	rows := [][]string{{"NAME", "TYPE", "CREATED", "SUBJECT"}}
+	for _, a := range all {
+		app := listedApp{a.summary(), credentials[a.Arn]}
+		subject := "-"
+		if app.Trust != nil {
+			subject = app.Trust.Subject
+		}
+		listed = append(listed, app)
+		rows = append(rows, []string{app.Name, app.Type, s.listedTime(app.Created), subject})
+	}
+	return c.List(std, listed, credentials.addColumns(std, rows, func(i int) string { return listed[i].ARN }))
+}
+
+// listedTime is only a date on a terminal, which needs the room for credentials.
+func (s *session) listedTime(t time.Time) string {
+	if s.std.OnTerminal() {
+		return t.Format(time.DateOnly)
+	}
+	return t.Format(time.RFC3339)
+}
+
+// cell returns a list as one cell of a table.
+func cell(list []string) string { return cmp.Or(strings.Join(list, ", "), "-") }
+
+// list connects, and returns the whole family in the order of its names.
+func (f *family) list(ctx context.Context, std *cli.Streams, remote *target.Remote) (*session, []*identity, error) {
+	s, err := f.connect(ctx, std, remote)
+	if err != nil {
+		return nil, nil, err
+	}
+	all, err := s.identities(ctx)
+	return s, all, err
+}
+
+func (s *session) identities(ctx context.Context) (all []*identity, err error) {
+	for _, kind := range s.kinds {
+		all, err = s.appendKind(ctx, all, kind)
+		if err != nil {
+			return nil, err
+		}
+	}
+	slices.SortFunc(all, func(a, b *identity) int { return strings.Compare(a.name(), b.name()) })
+	return all, nil
+}
+
+func (s *session) appendKind(ctx context.Context, all []*identity, kind string) ([]*identity, error) {
+	type names struct {
+		Users []string `xml:"Users>member>UserName"`
+		Roles []string `xml:"Roles>member>RoleName"`
+	}
+	for page, err := range kmsclient.Pages[names](ctx, s.Client, "iam:List"+kind+"s", input{"PathPrefix": s.path, "MaxItems": maxIAMPage}) {
+		if err != nil {
+			return nil, err
+		}
+		found, err := kmsclient.ReadEach(kmsclient.MaxReads, slices.Concat(page.Users, page.Roles), func(name string) (*identity, error) {
+			return s.ownIdentity(ctx, kind, strings.TrimPrefix(name, s.prefix))
+		})
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, withoutNil(found)...)
+	}
+	return all, nil
+}
+
+// ownIdentity reads a listed user or role, because lists have no tags. It returns nil unless that is in the family.
+func (s *session) ownIdentity(ctx context.Context, kind, name string) (*identity, error) {
+	a, err := s.principal(ctx, "Get", kind, name, input{})
+	if missing(err) {
+		return nil, nil
+	}
+	if err != nil || !s.owns(a.entity, name) {
+		return nil, err
+	}
+	return a, nil
+}
+
+func withoutNil[T any](items []*T) []*T {
+	return slices.DeleteFunc(items, func(item *T) bool { return item == nil })
+}

@@ -1,0 +1,143 @@
+package accesscmd
+
+import (
+	"context"
+	"encoding/json"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
+	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// A match is a user or a subject that a name can mean.
+type match = admin.PersonMatch
+
+// SubjectFlags name a person at an identity provider.
+type SubjectFlags struct {
+	Person string `arg:"" help:"The person's email address, or the subject in the provider's tokens."`
+	IssuerFlags
+}
+
+// IssuerFlags say how to read the name of a person.
+type IssuerFlags struct {
+	Issuer string `placeholder:"URL" help:"The provider's URL, or a SAML provider's ARN. Default: that of single sign-on, or the account's only one."`
+	Exact  bool   `help:"Take the argument as the subject, even if it contains an @."`
+}
+
+const nameTheSubject = "name the subject, with --exact if it contains an @"
+
+func (f *SubjectFlags) isAddress() bool { return !f.Exact && strings.Contains(f.Person, "@") }
+
+func (f *SubjectFlags) lookup() admin.FindPersonRequest {
+	return admin.FindPersonRequest{Name: f.Person, Issuer: f.Issuer, Exact: f.Exact}
+}
+
+// findPerson is like cli.FindPerson. If the node refuses or lacks that search, it still finds a local user.
+func (s *session) findPerson(ctx context.Context, in admin.FindPersonRequest) (admin.FindPersonResponse, error) {
+	found, err := cli.FindPerson(ctx, s.Client, in)
+	if err == nil || len(found.Matches) > 0 {
+		return found, err
+	}
+	if lacksRoute(err) {
+		found.Matches, err = s.subjectsOnOlderNode(ctx, in)
+		found.NotSearched = []string{"Unverified addresses and second clients, because the node runs an earlier release. " +
+			"kmsd audit search --principal ADDRESS shows the subjects in brackets, if you spell the address as the provider does."}
+	}
+	if people.checkName(in.Name) == nil {
+		if a, failed := s.principal(ctx, "Get", user, in.Name, input{}); failed == nil {
+			found.Matches = append(found.Matches, match{Match: admin.MatchUser, User: a.UserId, ARN: a.Arn})
+		}
+	}
+	return found, err
+}
+
+// subjectsOnOlderNode finds the subjects and verified addresses with a name. It chooses them if they have one issuer.
+func (s *session) subjectsOnOlderNode(ctx context.Context, in admin.FindPersonRequest) (found []match, err error) {
+	for _, who := range []admin.PersonFilter{{Subject: &in.Name}, {Email: &in.Name}} {
+		search := admin.SearchEventsRequest{PersonFilter: who, Operation: new("AssumeRoleWithWebIdentity"), WholeLog: new(true), Limit: new(500)}
+		for search.Marker == nil || *search.Marker != "" {
+			var page admin.SearchEventsResponse
+			sleep.For(ctx, cli.SearchInterval)
+			if err := s.Query(ctx, "/v1/events/search", &search, &page); err != nil {
+				return nil, err
+			}
+			for _, event := range page.Events {
+				var record struct{ UserIdentity struct{ KmsdPerson match } }
+				_ = json.Unmarshal([]byte(event.Record), &record) // it then has no subject
+				m := record.UserIdentity.KmsdPerson
+				m.Match = admin.MatchVerified
+				if m.Subject != "" && !includes(found, m) {
+					found = append(found, m)
+				}
+			}
+			search.Marker = &page.NextMarker
+		}
+	}
+	for i, m := range found {
+		isOnlyIssuer := !slices.ContainsFunc(found, func(other match) bool { return !sameIssuer(other.Issuer, m.Issuer) })
+		hasIssuer := sameIssuer(in.Issuer, m.Issuer) || (in.Issuer == "" && isOnlyIssuer)
+		found[i].Chosen = hasIssuer && (!in.Exact || m.Subject == in.Name)
+	}
+	return found, nil
+}
+
+func sameIssuer(a, b string) bool { return kms.IssuerKey(a) == kms.IssuerKey(b) }
+
+func includes(matches []match, m match) bool {
+	return slices.ContainsFunc(matches, func(other match) bool {
+		return other.User == m.User && other.Subject == m.Subject && sameIssuer(other.Issuer, m.Issuer)
+	})
+}
+
+func filter(matches []match, keep func(match) bool) []match {
+	return slices.DeleteFunc(slices.Clone(matches), func(m match) bool { return !keep(m) })
+}
+
+func isChosen(m match) bool { return m.Chosen }
+
+// listCandidates prints the result of a lookup that has chosen nobody.
+func (s *session) listCandidates(name string, found admin.FindPersonResponse, command func(match) string) {
+	cli.ListMatches(s.std, name+" may mean one of these. Anyone can claim an unverified name, so check each:", found.Matches, command)
+	for _, what := range found.NotSearched {
+		s.note("Not searched: %s", what)
+	}
+}
+
+// subjectCommand returns the command of kmsd user with a verb, for exactly one subject.
+func (s *session) subjectCommand(verb string, m match) string {
+	subject := safetext.ShellWord(m.Subject)
+	flags := "--exact --issuer " + safetext.ShellWord(m.Issuer) + s.target
+	if strings.HasPrefix(m.Subject, "-") {
+		return "kmsd user " + verb + " " + flags + " -- " + subject
+	}
+	return "kmsd user " + verb + " " + subject + " " + flags
+}
+
+// endCommand returns what ends the access of a match, or "" if it has none.
+func (s *session) endCommand(m match) string {
+	switch {
+	case m.Blocked:
+		return ""
+	case m.User == "":
+		return s.subjectCommand("block", m)
+	}
+	name := path.Base(m.ARN)
+	for _, f := range []*family{people, apps} {
+		if strings.HasSuffix(m.ARN, ":user"+f.path+name) {
+			return f.command + " delete " + name + s.target
+		}
+	}
+	return "Delete it in the console or with IAM's calls, because kmsd user did not make it."
+}
+
+func (s *session) reportCommand(m match) string {
+	if m.User != "" {
+		return "kmsd user report " + m.User + s.target
+	}
+	return s.subjectCommand("report", m)
+}

@@ -1,0 +1,65 @@
+package accesscmd
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/internal/apis/ownership"
+)
+
+// ownerKeyActions manage and use a key. They lack every action that could give its use to someone else, or
+// take it from the administrators: tags, grants, the policy, import and replicas.
+var ownerKeyActions = strings.Fields(`kms:CreateAlias kms:DeleteAlias kms:UpdateAlias kms:UpdateKeyDescription kms:EnableKey kms:DisableKey
+	kms:ScheduleKeyDeletion kms:CancelKeyDeletion kms:EnableKeyRotation kms:DisableKeyRotation kms:RotateKeyOnDemand
+	kms:DescribeKey kms:GetPublicKey kms:GetKeyPolicy kms:ListKeyPolicies kms:GetKeyLastUsage kms:ListResourceTags
+	kms:GetKeyRotationStatus kms:ListKeyRotations kms:ListGrants kmsd:ExplainAccess
+	kms:Encrypt kms:Decrypt kms:ReEncryptFrom kms:ReEncryptTo kms:GenerateDataKey kms:GenerateDataKeyWithoutPlaintext
+	kms:GenerateDataKeyPair kms:GenerateDataKeyPairWithoutPlaintext kms:Sign kms:Verify kms:GenerateMac kms:VerifyMac
+	kms:DeriveSharedSecret kms:Encapsulate kms:Decapsulate`)
+
+// ownPolicy returns the rights of a prefix's owner.
+func ownPolicy(account string, p ownership.Prefix) document {
+	arns := func(service, resource string) []string {
+		return []string{"arn:aws:" + service + ":" + p.Region + ":" + account + ":" + resource}
+	}
+	below := p.Name + "*"
+	values := rights{
+		WriteSecrets: arns("secretsmanager", "secret:"+below), WriteParameters: arns("ssm", "parameter/"+below),
+		forPeople: true, ListsKeys: true,
+	}
+	hasTag := map[string][]string{"aws:ResourceTag/" + ownership.Tag: {below}}
+	keys := allow("Keys", arns("kms", "key/*"), ownerKeyActions...)
+	keys.Condition = conditions{"StringLike": hasTag}
+	shares := allow("AppShares", keys.Resource, "kms:PutKeyPolicy")
+	shares.Condition = conditions{"StringLike": hasTag, "Bool": {ownership.AppShare: {"true"}}}
+	deleteSecrets := allow("DeleteSecrets", values.WriteSecrets, "secretsmanager:DeleteSecret", "secretsmanager:RestoreSecret")
+	deleteSecrets.Condition = conditions{"BoolIfExists": {"secretsmanager:ForceDeleteWithoutRecovery": {"false"}}}
+
+	d := values.policy()
+	d.Statement = slices.Concat(newKeyStatements(p), []statement{
+		allow("Names", arns("kms", "alias/"+below), "kms:CreateAlias", "kms:DeleteAlias", "kms:UpdateAlias"),
+		keys, shares, deleteSecrets,
+		allow("DeleteParameters", values.WriteParameters, "ssm:DeleteParameter"),
+	}, d.Statement)
+	return d
+}
+
+// newKeyStatements allow creating a key with the owner's tag and the default policy.
+func newKeyStatements(p ownership.Prefix) []statement {
+	setsTag := map[string][]string{"aws:RequestTag/" + ownership.Tag: {p.Name + "*"}}
+	create := allow("NewKeys", []string{"*"}, "kms:CreateKey", "kms:TagResource")
+	create.Condition = conditions{
+		"StringLike":                setsTag,
+		"ForAllValues:StringEquals": {"aws:TagKeys": {ownership.Tag}},
+		"StringEquals":              {"aws:RequestedRegion": {p.Region}, "kms:KeyOrigin": {"AWS_KMS"}},
+		"Bool":                      {"kms:MultiRegion": {"false"}},
+		"BoolIfExists":              {"kms:BypassPolicyLockoutSafetyCheck": {"false"}},
+		"Null":                      {"aws:ResourceAccount": {"true"}}, // only a new key has no account, so no existing one can be tagged
+	}
+	// A new key's policy must let its creator change it. With this Deny, none passes that check.
+	noCapture := statement{
+		Sid: "NoCapture", Effect: "Deny", Action: []string{"kms:PutKeyPolicy", "kms:TagResource"},
+		Resource: []string{"arn:aws:kms:*:*:key/*"}, Condition: conditions{"StringLike": setsTag},
+	}
+	return []statement{create, noCapture}
+}

@@ -1,0 +1,182 @@
+package accesscmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+)
+
+// The kinds of identity, as IAM's actions spell them.
+const (
+	user  = "User"
+	role  = "Role"
+	group = "Group"
+)
+
+// An entity is a user, role, group or managed policy, as IAM returns it.
+type entity struct {
+	UserName, RoleName, GroupName string
+	UserId, RoleId, Path, Arn     string
+	CreateDate                    time.Time
+	RoleLastUsed                  time.Time   `xml:"RoleLastUsed>LastUsedDate"`
+	Tags                          []storedTag `xml:"Tags>member"`
+	AssumeRolePolicyDocument      string
+}
+
+type storedTag struct{ Key, Value string }
+
+func (e *entity) tag(key string) string {
+	for _, t := range e.Tags {
+		if t.Key == key {
+			return t.Value
+		}
+	}
+	return ""
+}
+
+func tag(key, value string) input { return input{"Key": key, "Value": value} }
+
+// An identity is the user or role of an application, person or team, or a team's group.
+type identity struct {
+	*session
+	entity
+	kind    string
+	deleted bool
+	// unlocked is set if the lock was refused, so that other commands may be changing the identity.
+	unlocked bool
+	// group holds a team's local members. loadGroup sets both.
+	group   *identity
+	members []entity
+}
+
+func (a *identity) iamName() string { return cmp.Or(a.UserName, a.RoleName, a.GroupName) }
+
+// name returns the name that the commands take.
+func (a *identity) name() string { return strings.TrimPrefix(a.iamName(), a.prefix) }
+
+// holders returns the identities that get the policies. a may be nil.
+func (a *identity) holders() []*identity {
+	switch {
+	case a == nil:
+		return nil
+	case a.group == nil:
+		return []*identity{a}
+	}
+	return []*identity{a, a.group}
+}
+
+// refresh reads the principal again.
+func (a *identity) refresh(ctx context.Context) error {
+	now, err := a.principal(ctx, "Get", a.kind, a.name(), input{})
+	if err != nil {
+		return err
+	}
+	if !a.owns(now.entity, a.name()) {
+		return a.notOurs(now.Arn)
+	}
+	a.entity = now.entity
+	return nil
+}
+
+func (a *identity) deletePrincipal(ctx context.Context) error {
+	err := a.call(ctx, "iam:Delete%s", input{}, nil)
+	a.deleted = err == nil
+	return err
+}
+
+// call makes an IAM call about the principal. A %s in the action stands for its kind.
+func (a *identity) call(ctx context.Context, action string, in input, out any) error {
+	in[a.kind+"Name"] = a.iamName()
+	return a.Call(ctx, strings.Replace(action, "%s", a.kind, 1), in, out)
+}
+
+// principal makes a call that returns a user or role, such as GetUser.
+func (s *session) principal(ctx context.Context, verb, kind, name string, in input) (*identity, error) {
+	var out struct {
+		Entity entity `xml:",any"`
+	}
+	in[kind+"Name"] = s.prefix + name
+	if err := s.Call(ctx, "iam:"+verb+kind, in, &out); err != nil {
+		return nil, err
+	}
+	return &identity{session: s, entity: out.Entity, kind: kind}, nil
+}
+
+// find returns nil if the name is free, and an error if only a principal outside the family has it.
+func (s *session) find(ctx context.Context, name string) (*identity, error) {
+	if err := s.checkName(name); err != nil {
+		return nil, err
+	}
+	var taken error
+	for _, kind := range s.kinds {
+		switch a, err := s.principal(ctx, "Get", kind, name, input{}); {
+		case missing(err):
+		case err != nil:
+			return nil, err
+		case s.owns(a.entity, name):
+			return a, nil
+		case s.family == people && a.Path == people.path && a.tag(people.tagKey) != "":
+			taken = renamedUser(a.entity)
+		default:
+			taken = a.notOurs(a.Arn)
+		}
+	}
+	return nil, taken
+}
+
+// open connects, and returns an existing application, person or team.
+func (f *family) open(ctx context.Context, std *cli.Streams, remote *target.Remote, name string) (*identity, error) {
+	s, err := f.connect(ctx, std, remote)
+	if err != nil {
+		return nil, err
+	}
+	a, err := s.find(ctx, name)
+	if a == nil && err == nil {
+		err = fmt.Errorf("there is no %s %s: see %s list", s.noun, name, s.command)
+	}
+	return a, err
+}
+
+// trust returns nil for a user, and for a trust policy that was edited by other means.
+func (a *identity) trust() *trust { return trustOf(unescape(a.AssumeRolePolicyDocument), a.account) }
+
+// unescape decodes a policy in a response of IAM. A malformed one becomes empty, which equals no policy.
+func unescape(policy string) string {
+	text, _ := url.PathUnescape(policy)
+	return text
+}
+
+// inlinePolicy precedes the name of an inline policy among the additions, which are otherwise ARNs.
+const inlinePolicy = "inline policy "
+
+// additions lists the policies, groups and instance profiles of the identity, except for its own policy.
+func (a *identity) additions(ctx context.Context) ([]string, error) {
+	type lists struct {
+		Inline   []string `xml:"PolicyNames>member"`
+		Managed  []string `xml:"AttachedPolicies>member>PolicyArn"`
+		Groups   []string `xml:"Groups>member>Arn"`
+		Profiles []string `xml:"InstanceProfiles>member>Arn"`
+	}
+	found := []string{}
+	memberships := map[string][]string{user: {"iam:ListGroupsForUser"}, role: {"iam:ListInstanceProfilesForRole"}}[a.kind]
+	for _, action := range append([]string{"iam:List" + a.kind + "Policies", "iam:ListAttached" + a.kind + "Policies"}, memberships...) {
+		for page, err := range kmsclient.Pages[lists](ctx, a.Client, action, input{a.kind + "Name": a.iamName()}) {
+			if err != nil {
+				return nil, err
+			}
+			for _, name := range page.Inline {
+				found = append(found, inlinePolicy+name)
+			}
+			found = slices.Concat(found, page.Managed, page.Groups, page.Profiles)
+		}
+	}
+	return slices.DeleteFunc(found, func(arn string) bool { return arn == a.policyARN(a.name()) }), nil
+}

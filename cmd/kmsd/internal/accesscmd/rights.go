@@ -1,0 +1,209 @@
+package accesscmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+)
+
+// RightsFlags name the resources that an application or team gets.
+type RightsFlags struct {
+	Key             []string `sep:"none" placeholder:"KEY" help:"A key that it may use, but not manage. Repeat this flag and the following ones for several."`
+	Secret          []string `sep:"none" placeholder:"NAME" help:"A secret that it may read."`
+	ReadSecrets     []string `sep:"none" placeholder:"PREFIX/" help:"A prefix whose secrets it may read. Without the final slash, one secret."`
+	WriteSecrets    []string `sep:"none" placeholder:"PREFIX/" help:"A prefix whose secrets it may read, create and change. Without the final slash, one secret."`
+	ParameterPath   []string `sep:"none" placeholder:"PATH" help:"A parameter that it may read, with all parameters below that path."`
+	ReadParameters  []string `sep:"none" placeholder:"/PREFIX/" help:"A prefix whose parameters it may read. Without the final slash, one parameter."`
+	WriteParameters []string `sep:"none" placeholder:"/PREFIX/" help:"A prefix whose parameters it may read, create and change. Without the final slash, one parameter."`
+}
+
+// NoRightsFlag is for an application, user or team that has only shares.
+type NoRightsFlag struct {
+	NoRights bool `help:"Accept an empty set of rights, for use with kmsd key share. This flag removes none."`
+}
+
+// Everything in a policy matches one of these, none of which admits a wildcard or a policy variable.
+var (
+	keyARN    = regexp.MustCompile(`^arn:aws:kms:[a-z0-9-]+:\d{12}:key/[\w-]+$`)
+	secretARN = regexp.MustCompile(`^arn:aws:secretsmanager:[a-z0-9-]+:\d{12}:secret:[\w/+=.@!-]+$`)
+	pathARN   = regexp.MustCompile(`^arn:aws:ssm:[a-z0-9-]+:\d{12}:parameter(/[\w.-]+)+$`)
+)
+
+// maxPolicy is IAM's limit on the characters of a managed policy.
+const maxPolicy = 6144
+
+func (f *RightsFlags) empty() bool {
+	return len(slices.Concat(f.Key, f.Secret, f.ReadSecrets, f.WriteSecrets, f.ParameterPath, f.ReadParameters, f.WriteParameters)) == 0
+}
+
+// addTo looks the resources up and adds them to r.
+func (f *RightsFlags) addTo(ctx context.Context, s *session, r *rights) error {
+	for _, name := range f.Key {
+		arn, kind, err := s.findKey(ctx, name)
+		if err != nil {
+			return fmt.Errorf("--key %s: %w", name, err)
+		}
+		r.Keys[arn] = cmp.Or(kind, r.Keys[arn], unknownKeys)
+	}
+	for _, flag := range []struct {
+		name    string
+		values  []string
+		entries *[]string
+		find    func(context.Context, string) (string, error)
+		atOnce  int
+	}{
+		{"--secret", f.Secret, &r.Secrets, s.findSecret, kmsclient.MaxReads},
+		{"--read-secrets", f.ReadSecrets, &r.Secrets, s.secretsToRead, kmsclient.MaxReads},
+		{"--write-secrets", f.WriteSecrets, &r.WriteSecrets, s.secretsToWrite, 1}, // it prints notes
+		{"--read-parameters", f.ReadParameters, &r.ReadParameters, s.parameterEntry, 1},
+		{"--write-parameters", f.WriteParameters, &r.WriteParameters, s.parameterEntry, 1},
+	} {
+		entries, err := kmsclient.ReadEach(flag.atOnce, flag.values, func(name string) (string, error) {
+			entry, err := flag.find(ctx, name)
+			if err != nil {
+				return "", fmt.Errorf("%s %s: %w", flag.name, name, err)
+			}
+			return entry, nil
+		})
+		if err != nil {
+			return err
+		}
+		*flag.entries = append(*flag.entries, entries...)
+	}
+	for _, path := range f.ParameterPath {
+		arn := s.pathARN(path)
+		if !pathARN.MatchString(arn) {
+			return cli.Usagef("--parameter-path %q: write a path such as /shop, without wildcards; it includes everything below it", path)
+		}
+		r.Paths = append(r.Paths, arn)
+	}
+	if size := len(r.policy().String()); size > maxPolicy {
+		return cli.Usagef("the policy would have %d characters, and IAM allows %d: keep several values in one secret, "+
+			"or under one prefix", size, maxPolicy)
+	}
+	if len(r.allSecrets()) > 0 && r.policy().equals(r.basicPolicy().String()) {
+		s.note("Warning: the policy has no room for BatchGetSecretValue and %s. If the %s needs them, give it fewer secrets.", referencePath, s.noun)
+	}
+	return nil
+}
+
+// arn qualifies a name with the caller's account and Region, unless it is an ARN already.
+func (s *session) arn(service, prefix, name string) string {
+	if strings.HasPrefix(name, "arn:") {
+		return name
+	}
+	return "arn:aws:" + service + ":" + s.Region() + ":" + s.account + ":" + prefix + name
+}
+
+func (s *session) pathARN(path string) string {
+	return s.arn("ssm", "parameter/", strings.TrimSuffix(strings.TrimPrefix(path, "/"), "/"))
+}
+
+// findKey returns a key's ARN and its entry in keyActions, which is empty if the caller may not describe the key.
+func (s *session) findKey(ctx context.Context, name string) (arn, kind string, err error) {
+	var out struct {
+		KeyMetadata struct{ Arn, KeySpec, KeyUsage string }
+	}
+	id := kmsclient.KeyID(name)
+	err = s.Call(ctx, "kms:DescribeKey", input{"KeyId": id}, &out)
+	switch key := out.KeyMetadata; {
+	case denied(err):
+		if arn = s.arn("kms", "key/", s.aliasTarget(ctx, id)); keyARN.MatchString(arn) {
+			return arn, "", nil
+		}
+		return "", "", fmt.Errorf("%w\nName the key by its ID or key ARN, which needs no permission", err)
+	case kmsclient.Code(err) == "NotFoundException":
+		return "", "", fmt.Errorf("%w\nCreate it with kmsd key create", err)
+	case err != nil:
+		return "", "", err
+	case key.KeySpec == "SYMMETRIC_DEFAULT":
+		return key.Arn, symmetricKeys, nil
+	default:
+		return key.Arn, map[string]string{
+			"ENCRYPT_DECRYPT": asymmetricKeys, "SIGN_VERIFY": signingKeys, "GENERATE_VERIFY_MAC": hmacKeys,
+			"KEY_AGREEMENT": agreementKeys, "ENCAPSULATE_DECAPSULATE": kemKeys,
+		}[key.KeyUsage], nil
+	}
+}
+
+// aliasTarget resolves an alias without the key policy's consent. It returns id if it cannot.
+func (s *session) aliasTarget(ctx context.Context, id string) string {
+	if !strings.Contains(id, "alias/") {
+		return id
+	}
+	type aliases struct {
+		Aliases []struct{ AliasName, AliasArn, TargetKeyId string }
+	}
+	for page, err := range kmsclient.Pages[aliases](ctx, s.Client, "kms:ListAliases", input{}) {
+		if err != nil {
+			break
+		}
+		for _, alias := range page.Aliases {
+			if alias.TargetKeyId != "" && (alias.AliasName == id || alias.AliasArn == id) {
+				return alias.TargetKeyId
+			}
+		}
+	}
+	return id
+}
+
+// findSecret returns a secret's entry in rights. It refuses a secret that the caller can see to be missing.
+func (s *session) findSecret(ctx context.Context, name string) (string, error) {
+	arn := s.arn("secretsmanager", "secret:", name)
+	if !secretARN.MatchString(arn) {
+		return "", cli.Usagef("write the name or ARN of one secret, without wildcards; --read-secrets and --write-secrets also take a prefix such as staging/")
+	}
+	var out struct{ ARN string }
+	switch err := s.Call(ctx, "secretsmanager:DescribeSecret", input{"SecretId": name}, &out); {
+	case secretMissing(err):
+		return "", fmt.Errorf("%w\nCreate it with kmsd secret put", err)
+	case err != nil && !denied(err):
+		return "", err
+	case arn == name:
+		return cmp.Or(out.ARN, arn), nil
+	}
+	return arn + anySuffix, nil
+}
+
+func secretMissing(err error) bool { return kmsclient.Code(err) == "ResourceNotFoundException" }
+
+// secretsToRead is findSecret for a name or a prefix.
+func (s *session) secretsToRead(ctx context.Context, name string) (string, error) {
+	arn := s.arn("secretsmanager", "secret:", name)
+	if prefix, ok := strings.CutSuffix(arn, "/"); ok && secretARN.MatchString(arn) {
+		return prefix + anyBelow, nil
+	}
+	entry, err := s.findSecret(ctx, name)
+	if secretMissing(err) {
+		err = fmt.Errorf("%w, or write %s/ for a prefix", err, name)
+	}
+	return entry, err
+}
+
+// secretsToWrite also accepts the name of a missing secret, which a writer can create.
+func (s *session) secretsToWrite(ctx context.Context, name string) (string, error) {
+	entry, err := s.secretsToRead(ctx, name)
+	if secretMissing(err) && !strings.HasPrefix(name, "arn:") {
+		s.note("There is no secret %[1]s yet. The right covers only that name: for a prefix, write %[1]s/.", name)
+		return s.arn("secretsmanager", "secret:", name) + anySuffix, nil
+	}
+	return entry, err
+}
+
+// parameterEntry returns the entry in rights for a name or a prefix.
+func (s *session) parameterEntry(_ context.Context, name string) (string, error) {
+	arn := s.pathARN(name)
+	if !pathARN.MatchString(arn) {
+		return "", cli.Usagef("write a name such as /shop/host or a prefix such as /shop/, without wildcards")
+	}
+	if strings.HasSuffix(name, "/") {
+		return arn + anyBelow, nil
+	}
+	return arn, nil
+}

@@ -1,0 +1,126 @@
+package accesscmd
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+const (
+	testKeys       = "arn:aws:kms:eu-west-1:111122223333:key/"
+	testSecrets    = "arn:aws:secretsmanager:eu-west-1:111122223333:secret:"
+	testParameters = "arn:aws:ssm:eu-west-1:111122223333:parameter"
+)
+
+func TestKeyFlag(t *testing.T) {
+	t.Parallel()
+	const (
+		arn      = testKeys + "1234abcd-12ab-34cd-56ef-1234567890ab"
+		aliasARN = "arn:aws:kms:eu-west-1:111122223333:alias/shop"
+		refused  = "AccessDeniedException"
+		aliases  = `{"Aliases": [{"AliasName": "alias/other", "TargetKeyId": "other"}, {"AliasName": "alias/unused"},
+			{"AliasName": "alias/shop", "AliasArn": "` + aliasARN + `", "TargetKeyId": "1234abcd-12ab-34cd-56ef-1234567890ab"}]}`
+	)
+	key := func(spec, usage string) string {
+		return `{"KeyMetadata": {"Arn": "` + arn + `", "KeySpec": "` + spec + `", "KeyUsage": "` + usage + `"}}`
+	}
+	for _, tt := range []struct{ name, described, listed, kind, refusal string }{
+		{name: "alias/shop", described: key("SYMMETRIC_DEFAULT", "ENCRYPT_DECRYPT"), kind: symmetricKeys},
+		{name: "alias/shop", described: key("RSA_2048", "ENCRYPT_DECRYPT"), kind: asymmetricKeys},
+		{name: "alias/shop", described: key("RSA_2048", "SIGN_VERIFY"), kind: signingKeys},
+		{name: "alias/shop", described: "NotFoundException", refusal: "kmsd key create"},
+		{name: "alias/shop", described: "ValidationException", refusal: "ValidationException"},
+		{name: arn, described: refused, kind: unknownKeys},
+		{name: testKeys + "*", described: refused, refusal: "by its ID"},
+		{name: "alias/shop", described: refused, listed: aliases, kind: unknownKeys},
+		{name: aliasARN, described: refused, listed: aliases, kind: unknownKeys},
+		{name: "alias/unused", described: refused, listed: aliases, refusal: "by its ID"},
+		{name: "alias/shop", described: refused, listed: refused, refusal: "by its ID"},
+	} {
+		s := newScriptedSession(t, replies{"DescribeKey": tt.described, "ListAliases": tt.listed})
+		flags := RightsFlags{Key: []string{tt.name}}
+		r := noRights()
+		wantRefusal(t, tt, flags.addTo(t.Context(), s.session, &r), tt.refusal)
+		if r.Keys[arn] != tt.kind || s.notes.Len() > 0 {
+			t.Errorf("%+v: got %v and the notes %q", tt, r.Keys, &s.notes)
+		}
+	}
+}
+
+func TestSecretFlags(t *testing.T) {
+	t.Parallel()
+	const (
+		found  = `{"ARN": "` + testSecrets + `db-AbCdEf"}`
+		absent = "ResourceNotFoundException"
+	)
+	read := func(names ...string) RightsFlags { return RightsFlags{ReadSecrets: names} }
+	write := func(names ...string) RightsFlags { return RightsFlags{WriteSecrets: names} }
+	for _, tt := range []struct {
+		flags                     RightsFlags
+		described, entry, refusal string
+	}{
+		{flags: read("db"), described: found, entry: "db-??????"},
+		{flags: read(testSecrets + "db"), described: found, entry: "db-AbCdEf"},
+		{flags: read("db"), described: "AccessDeniedException", entry: "db-??????"},
+		{flags: read("db"), described: "ValidationException", refusal: "ValidationException"},
+		{flags: read("db"), described: absent, refusal: "write db/ for a prefix"},
+		{flags: read("staging/"), entry: "staging/*"},
+		{flags: read("*/"), refusal: "without wildcards"},
+		{flags: write("db"), described: absent, entry: "db-??????"},
+		{flags: write(testSecrets + "db"), described: absent, refusal: "kmsd secret put"},
+		{flags: write("staging/"), entry: "staging/*"},
+		{flags: write("*"), refusal: "without wildcards"},
+	} {
+		s := newScriptedSession(t, replies{"DescribeSecret": tt.described})
+		r := noRights()
+		wantRefusal(t, tt, tt.flags.addTo(t.Context(), s.session, &r), tt.refusal)
+		if tt.refusal == "" && !slices.Equal(r.allSecrets(), []string{testSecrets + tt.entry}) {
+			t.Errorf("%+v: got %q", tt, r.allSecrets())
+		}
+	}
+}
+
+func TestPolicyAtTheSizeLimit(t *testing.T) {
+	t.Parallel()
+	// A key's ARN occurs once in the policy, so it can pad that to any size.
+	padded := func(n int) rights {
+		return rights{Keys: map[string]string{testKeys + strings.Repeat("k", n): hmacKeys}, Secrets: []string{testSecrets + "a/*"}}
+	}
+	room := 6144 - len(padded(0).policy().String())
+	roomWithoutBatches := 6144 - len(padded(0).basicPolicy().String())
+	for _, tt := range []struct {
+		padding          int
+		batches, warning bool
+		refusal          string
+	}{
+		{padding: room, batches: true},
+		{padding: room + 1, warning: true},
+		{padding: roomWithoutBatches, warning: true},
+		{padding: roomWithoutBatches + 1, refusal: "6145 characters"},
+	} {
+		s := newScriptedSession(t, nil)
+		r := padded(tt.padding)
+		wantRefusal(t, tt, new(RightsFlags).addTo(t.Context(), s.session, &r), tt.refusal)
+		batches := strings.Contains(r.policy().String(), "BatchGetSecretValue")
+		if batches != tt.batches || strings.Contains(s.notes.String(), "no room") != tt.warning {
+			t.Errorf("%+v: got batches %t and the notes %q", tt, batches, &s.notes)
+		}
+	}
+}
+
+func TestEmptyRights(t *testing.T) {
+	t.Parallel()
+	if !noRights().empty() || !new(RightsFlags).empty() {
+		t.Error("no rights count as some")
+	}
+	key := map[string]string{testKeys + "k": hmacKeys}
+	for _, r := range []rights{
+		{Keys: key},
+		{Keys: key, Secrets: []string{testSecrets + "a/*"}},
+		{Keys: key, ReadParameters: []string{testParameters + "/a"}},
+	} {
+		if r.empty() {
+			t.Errorf("%+v counts as empty", r)
+		}
+	}
+}

@@ -1,0 +1,62 @@
+package accesscmd
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/client/transport"
+	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/kms"
+)
+
+type input = kmsclient.Input
+
+// A session is one command's connection to the caller's account.
+type session struct {
+	*kmsclient.Client
+	*family
+	std     *cli.Streams
+	account string
+	caller  string   // an ARN
+	target  string   // the flags with which a printed command reaches the same cluster
+	done    []string // the changes that the command has made
+	// removedKeys has the ARNs that --remove-key has named.
+	removedKeys []string
+	// nextReport is when the quota allows the next page of a report.
+	nextReport time.Time
+}
+
+func (f *family) connect(ctx context.Context, std *cli.Streams, remote *target.Remote) (*session, error) {
+	client, err := remote.Connect(ctx, std)
+	if err != nil {
+		return nil, err
+	}
+	caller, err := client.Caller(ctx)
+	return &session{Client: client, family: f, std: std, account: caller.Account, caller: caller.Arn, target: remote.Flags(std)}, err
+}
+
+// note prints a line on standard error.
+func (s *session) note(format string, args ...any) {
+	_ = safetext.Fprintf(s.std.Err, "%s\n", s.std.WithTarget(fmt.Sprintf(format, args...))) // a lost note must not interrupt a change
+}
+
+func denied(err error) bool  { return strings.HasPrefix(kmsclient.Code(err), "AccessDenied") }
+func missing(err error) bool { return kmsclient.Code(err) == "NoSuchEntity" }
+
+// firstLine leaves out the advice that follows an error.
+func firstLine(err error) string {
+	line, _, _ := strings.Cut(err.Error(), "\n")
+	return line
+}
+
+// lacksRoute reports whether the node is of an earlier release. Its answer to an unknown GET has no error code.
+func lacksRoute(err error) bool {
+	code := kmsclient.Code(err)
+	return code == kms.CodeUnknownOperation || (code == "UnknownError" && transport.Status(err) == http.StatusNotFound)
+}

@@ -1,0 +1,136 @@
+package accesscmd
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+)
+
+type showCmd struct {
+	Name string `arg:"" help:"The application."`
+	cli.Format
+	target.Remote
+}
+
+func (c *showCmd) Run(ctx context.Context, std *cli.Streams) error {
+	a, err := apps.open(ctx, std, &c.Remote, c.Name)
+	if err != nil {
+		return err
+	}
+	return a.show(ctx, c.JSON)
+}
+
+type details struct {
+	summary
+	rights
+	AccessKeys []accessKey `json:"accessKeys,omitempty"`
+	Additions  []string    `json:"additions"`
+	Warnings   []string    `json:"warnings,omitempty"`
+}
+
+func (a *identity) show(ctx context.Context, asJSON bool) error {
+	d := details{summary: a.summary()}
+	p, err := a.loadPolicy(ctx, a.name(), a)
+	if err != nil {
+		return err
+	}
+	if d.AccessKeys, err = a.accessKeys(ctx); err != nil {
+		return err
+	}
+	if d.Additions, err = a.additions(ctx); err != nil {
+		return err
+	}
+	c := checker{identity: a}
+	d.rights = c.storedRights(ctx, p)
+	c.keyRemovals(ctx, d.rights)
+	if a.kind == role && d.Trust == nil {
+		c.warn("the trust policy is not shown, because it was edited by other means")
+	}
+	d.Warnings = slices.Concat(c.warnings, a.checkBranch(d.Trust))
+	if asJSON {
+		return a.std.JSON(d)
+	}
+	return a.printDetails(ctx, d.rows())
+}
+
+// storedRights returns and checks the rights of a policy.
+func (c *checker) storedRights(ctx context.Context, p *storedPolicy) rights {
+	switch r, generated := rightsOf(p.text); {
+	case !p.attached:
+		c.warn("the %s lacks its policy: repeat %s create", c.noun, c.command)
+	case !generated:
+		c.warn("the rights are not shown, because %s was edited by other means", p.arn)
+	default:
+		c.warnings = append(c.warnings, c.check(ctx, r)...)
+		return r
+	}
+	return noRights()
+}
+
+func (d *details) rows() table {
+	t := d.summary.table()
+	t.addRights(d.rights)
+	t.add("Also has", d.Additions...)
+	t.addKeys(d.AccessKeys)
+	return append(t, sharesNotListed)
+}
+
+// A table has rows of a label and a value.
+type table [][]string
+
+func (t *table) add(label string, values ...string) {
+	for _, value := range values {
+		*t = append(*t, []string{label, value})
+	}
+}
+
+// resourceLabels are those of the rows that hold a resource's ARN.
+var resourceLabels = []string{"Key", "Secret", "Writable secret", "Parameter path", "Parameter", "Writable parameter", "Policy", "Also has"}
+
+// printDetails shows the resources by name on a terminal.
+func (s *session) printDetails(ctx context.Context, t table) error {
+	resources := slices.DeleteFunc(slices.Clone(t), func(row []string) bool { return !slices.Contains(resourceLabels, row[0]) })
+	s.std.ShowNames(ctx, s.Client, resources, 1) // they share their cells with t
+	return s.std.Table(t...)
+}
+
+func (s summary) table() (t table) {
+	t.add("Name", s.Name)
+	t.add("Principal", s.ARN)
+	t.add("Created", s.Created.Format(time.RFC3339))
+	if s.Trust != nil {
+		t.add("Issuer", s.Trust.Issuer)
+		t.add("Audience", s.Trust.Audience)
+		t.add("Subject", s.Trust.Subject)
+		if s.Trust.branch() != "" {
+			t.add("Branch", s.Trust.branch())
+		}
+	}
+	return t
+}
+
+func (t *table) addRights(r rights) {
+	t.add("Key", slices.Sorted(maps.Keys(r.Keys))...)
+	t.add("Secret", r.Secrets...)
+	t.add("Writable secret", r.WriteSecrets...)
+	t.add("Parameter path", r.Paths...)
+	t.add("Parameter", r.ReadParameters...)
+	t.add("Writable parameter", r.WriteParameters...)
+}
+
+func (t *table) addKeys(keys []accessKey) {
+	for _, k := range keys {
+		switch {
+		case k.Abandoned:
+			t.add("Unusable access key", k.String())
+		case k.Old:
+			t.add("Old access key", k.String())
+		default:
+			t.add("Access key", k.String())
+		}
+	}
+}

@@ -1,0 +1,207 @@
+package accesscmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// A storedPolicy is an application's or team's managed policy, which can be three times as large as a user's inline policies.
+type storedPolicy struct {
+	arn      string
+	exists   bool
+	text     string
+	version  string
+	attached bool // to all its holders
+	shared   bool // with any other principal
+	// attachments has the ARNs of all managed policies of each holder, by its kind.
+	attachments map[string][]string
+}
+
+func (s *session) policyARN(name string) string {
+	return "arn:aws:iam::" + s.account + ":policy" + s.path + s.policyName(name)
+}
+
+// loadPolicy reads the policy of an application or team. a is nil if the principal does not exist yet.
+func (s *session) loadPolicy(ctx context.Context, name string, a *identity) (*storedPolicy, error) {
+	var out struct {
+		Policy struct {
+			entity
+			DefaultVersionId                               string
+			AttachmentCount, PermissionsBoundaryUsageCount int
+		}
+		Document string `xml:"PolicyVersion>Document"`
+	}
+	p := &storedPolicy{arn: s.policyARN(name), attachments: map[string][]string{}}
+	ownUses := 0
+	for _, holder := range a.holders() {
+		var list struct {
+			ARNs []string `xml:"AttachedPolicies>member>PolicyArn"`
+		}
+		if err := holder.call(ctx, "iam:ListAttached%sPolicies", input{}, &list); err != nil {
+			return nil, err
+		}
+		p.attachments[holder.kind] = list.ARNs
+		if slices.Contains(list.ARNs, p.arn) {
+			ownUses++
+		}
+	}
+	switch err := s.Call(ctx, "iam:GetPolicy", input{"PolicyArn": p.arn}, &out); {
+	case missing(err):
+		return p, nil
+	case err != nil:
+		return nil, err
+	case !s.owns(out.Policy.entity, name):
+		return nil, s.notOurs(p.arn)
+	}
+	p.version = out.Policy.DefaultVersionId
+	uses := out.Policy.AttachmentCount + out.Policy.PermissionsBoundaryUsageCount
+	err := s.Call(ctx, "iam:GetPolicyVersion", input{"PolicyArn": p.arn, "VersionId": out.Policy.DefaultVersionId}, &out)
+	p.exists = true
+	p.text = unescape(out.Document)
+	p.attached = a != nil && ownUses == len(a.holders())
+	p.shared = uses > ownUses
+	return p, err
+}
+
+// loadOwnPolicy is loadPolicy before a change, which must not affect other principals.
+func (s *session) loadOwnPolicy(ctx context.Context, name string, a *identity) (*storedPolicy, error) {
+	p, err := s.loadPolicy(ctx, name, a)
+	if err == nil && p.shared {
+		err = fmt.Errorf("another user, group or role uses the policy %s: detach it there first", p.arn)
+	}
+	return p, err
+}
+
+// putPolicy gives the identity all the rights of a document in one step.
+func (a *identity) putPolicy(ctx context.Context, p *storedPolicy, d document) (err error) {
+	switch {
+	case !p.exists:
+		in := a.marks(a.name())
+		in["PolicyName"] = a.policyName(a.name())
+		in["PolicyDocument"] = d.String()
+		err = a.Call(ctx, "iam:CreatePolicy", in, nil)
+	case !d.equals(p.text):
+		err = a.addVersion(ctx, p, d)
+	}
+	if err != nil {
+		return err
+	}
+	if err := a.attach(ctx, p, p.arn); err != nil {
+		return err
+	}
+	return a.verify(ctx, "the rights", func() (bool, error) {
+		now, err := a.loadPolicy(ctx, a.name(), a)
+		return err == nil && d.equals(now.text), err
+	})
+}
+
+func (a *identity) attach(ctx context.Context, p *storedPolicy, policies ...string) error {
+	return a.setAttached(ctx, p, policies, true)
+}
+
+func (a *identity) detach(ctx context.Context, p *storedPolicy, policies ...string) error {
+	return a.setAttached(ctx, p, policies, false)
+}
+
+// setAttached attaches managed policies to the holders of p, or detaches them, where that is a change.
+func (a *identity) setAttached(ctx context.Context, p *storedPolicy, policies []string, attached bool) error {
+	action := "iam:Detach%sPolicy"
+	if attached {
+		action = "iam:Attach%sPolicy"
+	}
+	for _, holder := range a.holders() {
+		for _, arn := range policies {
+			if slices.Contains(p.attachments[holder.kind], arn) == attached {
+				continue
+			}
+			if err := holder.call(ctx, action, input{"PolicyArn": arn}, nil); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// addVersion replaces the document that p was read with. The version numbers show whether another
+// writer has come between, which one without the lock can.
+func (a *identity) addVersion(ctx context.Context, p *storedPolicy, d document) error {
+	current, highest, err := a.deleteOldVersions(ctx, p)
+	if err != nil {
+		return err
+	}
+	if current != p.version {
+		return fmt.Errorf("another command has changed the rights of %s meanwhile", a.name())
+	}
+	created, err := a.createVersion(ctx, p, d.String())
+	if err != nil || created == highest+1 {
+		return err
+	}
+	// The other command may have reported its success already, so its change must be the one that stays.
+	restored, err := a.restoreVersion(ctx, p, created-1)
+	if err == nil && restored == highest+3 { // the other's, this command's and the copy: no third writer
+		return fmt.Errorf("another command has changed the rights of %s meanwhile, so this one took its change back", a.name())
+	}
+	return errors.Join(fmt.Errorf("this command may have undone another's change, such as a revocation: check %s show %s", a.command, a.name()), err)
+}
+
+// createVersion returns the number of the new default version.
+func (a *identity) createVersion(ctx context.Context, p *storedPolicy, text string) (int, error) {
+	var out struct {
+		Version string `xml:"PolicyVersion>VersionId"`
+	}
+	err := a.Call(ctx, "iam:CreatePolicyVersion", input{"PolicyArn": p.arn, "PolicyDocument": text, "SetAsDefault": true}, &out)
+	return versionNumber(out.Version), err
+}
+
+// restoreVersion copies an earlier version, which needs no further permission.
+func (a *identity) restoreVersion(ctx context.Context, p *storedPolicy, number int) (int, error) {
+	var out struct {
+		Document string `xml:"PolicyVersion>Document"`
+	}
+	if err := a.Call(ctx, "iam:GetPolicyVersion", input{"PolicyArn": p.arn, "VersionId": "v" + strconv.Itoa(number)}, &out); err != nil {
+		return 0, err
+	}
+	return a.createVersion(ctx, p, unescape(out.Document))
+}
+
+func versionNumber(id string) int {
+	number, _ := strconv.Atoi(strings.TrimPrefix(id, "v")) // IAM's IDs are v1, v2 and so on
+	return number
+}
+
+// deleteOldVersions returns the ID of the default version, and the highest number that a version had.
+func (a *identity) deleteOldVersions(ctx context.Context, p *storedPolicy) (current string, highest int, err error) {
+	var out struct {
+		Versions []struct {
+			VersionId        string
+			IsDefaultVersion bool
+		} `xml:"Versions>member"`
+	}
+	err = a.Call(ctx, "iam:ListPolicyVersions", input{"PolicyArn": p.arn}, &out)
+	for _, v := range out.Versions {
+		highest = max(highest, versionNumber(v.VersionId))
+		if v.IsDefaultVersion {
+			current = v.VersionId
+		} else if err == nil {
+			err = a.Call(ctx, "iam:DeletePolicyVersion", input{"PolicyArn": p.arn, "VersionId": v.VersionId}, nil)
+		}
+	}
+	return current, highest, err
+}
+
+func (a *identity) deletePolicy(ctx context.Context, p *storedPolicy) error {
+	if !p.exists {
+		return nil
+	}
+	if err := a.detach(ctx, p, p.arn); err != nil {
+		return err
+	}
+	if _, _, err := a.deleteOldVersions(ctx, p); err != nil {
+		return err
+	}
+	return a.Call(ctx, "iam:DeletePolicy", input{"PolicyArn": p.arn}, nil)
+}

@@ -1,0 +1,135 @@
+package accesscmd
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/internal/apis/teamclaims"
+)
+
+type teamCreate struct {
+	Name string `arg:"" help:"The name of the team. Its IAM role and group are named team-NAME."`
+	OwnFlag
+	RightsFlags
+	NoRightsFlag
+	PolicyFlag
+	GroupFlags
+	DryRun bool `help:"Print the policies, and change nothing."`
+	cli.Format
+	target.Remote
+}
+
+func (c *teamCreate) Run(ctx context.Context, std *cli.Streams) error {
+	if c.empty() && len(c.Policy)+len(c.Own) == 0 && !c.NoRights {
+		return cli.Usagef("name what the team may use, for example with --own, --key, --read-secrets, --write-secrets or --policy, or pass --no-rights")
+	}
+	if err := cmp.Or(teams.checkName(c.Name), c.checkGroups()); err != nil {
+		return err
+	}
+	s, err := teams.connect(ctx, std, &c.Remote)
+	if err != nil {
+		return err
+	}
+	plan, err := c.plan(ctx, s)
+	if err != nil {
+		return err
+	}
+	if plan.signOn.admitsByEmail() {
+		s.note("Warning: %s", teamclaims.VerificationWarning)
+	}
+	c.reportGains(ctx, s, c.DryRun)
+	if c.DryRun {
+		return s.printPlan(plan)
+	}
+	a, err := c.ensureRole(ctx, s, plan)
+	if err != nil {
+		return s.withProgress(err)
+	}
+	if err := a.withLock(ctx, func(ctx context.Context) error { return a.completeTeam(ctx, plan) }); err != nil {
+		return s.withProgress(err)
+	}
+	s.note("Created the team %[1]s. Add members with kmsd user create NAME --team %[1]s --invite, or kmsd team update %[1]s --group GROUP.", c.Name)
+	s.note("Members can also list the names of what they cannot use.")
+	return s.withProgress(a.showTeam(ctx, c.JSON))
+}
+
+func (c *teamCreate) plan(ctx context.Context, s *session) (plan teamPlan, err error) {
+	plan.rights = noRights()
+	plan.rights.forPeople = true
+	if err := c.addTo(ctx, s, &plan.rights); err != nil {
+		return plan, err
+	}
+	plan.rights.ListsKeys = plan.rights.hasRoomToListKeys()
+	managed, err := c.findPolicies(ctx, s, c.Name)
+	if err != nil {
+		return plan, err
+	}
+	owned, err := c.findPrefixes(ctx, s, c.Name)
+	if err != nil {
+		return plan, err
+	}
+	plan.managed = sortedSet(append(managed, owned...))
+	if err := c.checkRoom(plan.managed); err != nil {
+		return plan, err
+	}
+	plan.signOn, err = c.addGroups(ctx, s, signOn{})
+	return plan, err
+}
+
+// ensureRole creates a team's first part. The role is also deleted last, so a group without it is someone else's.
+func (c *teamCreate) ensureRole(ctx context.Context, s *session, plan teamPlan) (*identity, error) {
+	a, err := s.find(ctx, c.Name)
+	if a != nil || err != nil {
+		return a, err
+	}
+	taken, _, err := s.findGroup(ctx, c.Name)
+	if err != nil {
+		return nil, err
+	}
+	if taken != nil {
+		return nil, s.notOurs(taken.Arn)
+	}
+	if _, err := s.loadOwnPolicy(ctx, c.Name, nil); err != nil {
+		return nil, err
+	}
+	if err := c.prepareIssuer(ctx, s); err != nil {
+		return nil, err
+	}
+	in := s.marks(c.Name)
+	in["AssumeRolePolicyDocument"] = plan.signOn.policy(s.account).String()
+	return s.principal(ctx, "Create", role, c.Name, in)
+}
+
+// completeTeam makes whatever is missing of the group and the policies. It attaches the team's own policy
+// last, so a team that has it is complete.
+func (a *identity) completeTeam(ctx context.Context, plan teamPlan) error {
+	p, _, err := a.loadTeam(ctx)
+	if err != nil {
+		return a.incomplete(a.name(), err)
+	}
+	if stored, generated := rightsOf(p.text); generated { // a stored team gains no right
+		plan.rights.ListsKeys = stored.ListsKeys
+	}
+	sameTrust := plan.signOn.generates(unescape(a.AssumeRolePolicyDocument), a.account)
+	sameRights := plan.rights.generates(p.text) && slices.Equal(p.others(), plan.managed)
+	hasMore := len(without(p.others(), plan.managed)) > 0
+	if !sameTrust || hasMore || (p.attached && !sameRights) {
+		return a.otherSettings(a.name())
+	}
+	if a.group == nil {
+		a.group, err = a.principal(ctx, "Create", group, a.name(), input{"Path": a.path})
+	}
+	if err == nil {
+		err = a.attachManaged(ctx, p, plan.managed)
+	}
+	if err == nil {
+		err = a.putPolicy(ctx, p, plan.rights.policy())
+	}
+	if err != nil {
+		return a.incomplete(a.name(), err)
+	}
+	return nil
+}

@@ -1,0 +1,81 @@
+package accesscmd
+
+import (
+	"context"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/internal/text/safetext"
+)
+
+type teamDelete struct {
+	Name string `arg:"" help:"The team."`
+	cli.Confirmation
+	target.Remote
+}
+
+func (c *teamDelete) Run(ctx context.Context, std *cli.Streams) error {
+	a, err := teams.open(ctx, std, &c.Remote, c.Name)
+	if err != nil {
+		return err
+	}
+	p, members, err := a.loadTeam(ctx)
+	if err != nil {
+		return err
+	}
+	additions, err := a.teamAdditions(ctx, p)
+	if err != nil {
+		return err
+	}
+	for _, m := range members {
+		if m.Path != people.path {
+			additions = append(additions, "the member "+m.Arn)
+		}
+	}
+	if len(additions) > 0 {
+		return a.hasAdditions(additions)
+	}
+	hasPolicies := len(withoutPrefixes(p.others())) > 0
+	if a.includesCaller(members) && hasPolicies {
+		return errOwnTeam(c.Name)
+	}
+	a.warnOfDependents(ctx)
+	own, _ := a.signOn()
+	question := "This deletes the team " + a.name() + ". Its members lose its rights at once."
+	if err := c.Ask(std, question+"\nUsers: "+cell(userNames(members))+"\nGroups: "+safetext.Line(cell(own.Groups))); err != nil {
+		return err
+	}
+	if err := a.withLock(ctx, a.deleteTeam); err != nil {
+		return a.partlyDeleted(err)
+	}
+	a.note("Deleted the team %s.", a.name())
+	if hasPolicies {
+		a.note(assumedRolesRemain)
+	}
+	return nil
+}
+
+// deleteTeam removes the rights first and the role last, so that a repeated command finds what is left.
+func (a *identity) deleteTeam(ctx context.Context) error {
+	p, members, err := a.loadTeam(ctx)
+	if err != nil {
+		return err
+	}
+	if err := a.detachManaged(ctx, p, nil); err != nil {
+		return err
+	}
+	if err := a.deletePolicy(ctx, p); err != nil {
+		return err
+	}
+	for _, m := range members {
+		if err := a.group.call(ctx, "iam:RemoveUserFromGroup", input{"UserName": m.UserName}, nil); err != nil {
+			return err
+		}
+	}
+	if a.group != nil {
+		if err := a.group.deletePrincipal(ctx); err != nil {
+			return err
+		}
+	}
+	return a.deletePrincipal(ctx)
+}

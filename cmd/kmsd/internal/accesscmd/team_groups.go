@@ -1,0 +1,161 @@
+package accesscmd
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/apis/teamclaims"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// GroupFlags name a team's members at the identity provider.
+type GroupFlags struct {
+	Group       []string `sep:"none" placeholder:"NAME" help:"A group at the identity provider whose members belong to the team, as its tokens spell it."`
+	Issuer      string   `placeholder:"URL" help:"The groups' provider, if it is not that of kmsd sso setup. It needs --audience, and is registered if necessary."`
+	Audience    string   `placeholder:"CLIENT" help:"The client ID at --issuer."`
+	AddAudience bool     `help:"Add the audience to a registered provider that lacks it. This affects the provider's other roles, unless they check the audience."`
+	GroupsClaim string   `placeholder:"CLAIM" help:"The claim in which --issuer lists the groups. Default: groups."`
+}
+
+// signOn identifies the tokens that may assume a team's role. Without groups, there are none.
+type signOn struct {
+	Issuer    string   `json:"issuer,omitempty"`
+	Audiences []string `json:"audiences,omitempty"`
+	Claim     string   `json:"claim,omitempty"`
+	Groups    []string `json:"groups,omitempty"`
+}
+
+// anyGroup must not be ForAllValues, which admits people without any group.
+const anyGroup = "ForAnyValue:StringEquals"
+
+func (o signOn) provider() string { return trust{Issuer: o.Issuer}.provider() }
+
+// sharesGroupsWith reports whether a group's name means the same people in both.
+func (o signOn) sharesGroupsWith(other signOn) bool {
+	return o.provider() == other.provider() && o.Claim == other.Claim
+}
+
+// admitsByEmail reports whether the groups are email addresses.
+func (o signOn) admitsByEmail() bool { return len(o.Groups) > 0 && teamclaims.IsEmail(o.Claim) }
+
+// policy returns the trust policy. An email address counts only if the provider has verified it.
+func (o signOn) policy(account string) document {
+	d := o.basicPolicy(account)
+	if o.admitsByEmail() {
+		d.Statement[0].Condition["StringEquals"][o.provider()+":email_verified"] = []string{"true"}
+	}
+	return d
+}
+
+// generates reports whether a text is this trust policy, from this release or an earlier one.
+func (o signOn) generates(text, account string) bool {
+	return o.policy(account).equals(text) || o.basicPolicy(account).equals(text)
+}
+
+// basicPolicy tests only the audience and the groups.
+func (o signOn) basicPolicy(account string) document {
+	if len(o.Groups) == 0 {
+		nobody := statement{Effect: "Deny", Principal: map[string]string{"AWS": "*"}, Action: []string{"sts:AssumeRole"}}
+		return document{Version: policyVersion, Statement: []statement{nobody}}
+	}
+	d := trust{Issuer: o.Issuer}.policy(account)
+	d.Statement[0].Condition = conditions{
+		"StringEquals": {o.provider() + ":aud": sortedSet(o.Audiences)},
+		anyGroup:       {o.provider() + ":" + o.Claim: sortedSet(o.Groups)},
+	}
+	return d
+}
+
+// signOnOf is the inverse of policy. It returns false for a text that no release produces.
+func signOnOf(text, account string) (o signOn, generated bool) {
+	var d document
+	if json.Unmarshal([]byte(text), &d) != nil || len(d.Statement) == 0 {
+		return o, false
+	}
+	s := d.Statement[0]
+	_, provider, _ := strings.Cut(s.Principal["Federated"], "/")
+	for key, groups := range s.Condition[anyGroup] {
+		o = signOn{"https://" + provider, s.Condition["StringEquals"][provider+":aud"], strings.TrimPrefix(key, provider+":"), groups}
+	}
+	if !o.generates(text, account) {
+		return signOn{}, false
+	}
+	return o, true
+}
+
+func (a *identity) signOn() (signOn, bool) {
+	return signOnOf(unescape(a.AssumeRolePolicyDocument), a.account)
+}
+
+// admitsUnverified reports whether an earlier release stored the team's addresses without email_verified.
+func (a *identity) admitsUnverified() bool {
+	own, _ := a.signOn()
+	return own.admitsByEmail() && !own.policy(a.account).equals(unescape(a.AssumeRolePolicyDocument))
+}
+
+// claimWarning returns "" unless people may be able to put themselves into the groups.
+func (o signOn) claimWarning() string {
+	if len(o.Groups) == 0 {
+		return ""
+	}
+	return teamclaims.Warning(o.Claim)
+}
+
+func (f *GroupFlags) checkGroups() error {
+	namesProvider := cmp.Or(f.Issuer, f.Audience, f.GroupsClaim) != "" || f.AddAudience
+	isComplete := issuerURL.MatchString(f.Issuer) && f.Audience != "" && len(f.Group) > 0
+	if namesProvider && !isComplete {
+		return cli.Usagef("another provider needs --issuer with its https:// URL, --audience and --group")
+	}
+	return checkLiteral(append([]string{f.Issuer, f.Audience, f.GroupsClaim}, f.Group...)...)
+}
+
+// addGroups adds the flags' groups to a team's. Those of another issuer or claim are dropped.
+func (f *GroupFlags) addGroups(ctx context.Context, s *session, old signOn) (*signOn, error) {
+	if len(f.Group) == 0 {
+		return &old, nil
+	}
+	next := &signOn{Issuer: f.Issuer, Audiences: []string{f.Audience}, Claim: cmp.Or(f.GroupsClaim, "groups")}
+	if f.Issuer == "" {
+		active, err := s.activeSignOn(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if active == nil {
+			return nil, cli.Usagef("the node publishes no single sign-on for this account: run kmsd sso setup, or name a provider with --issuer and --audience")
+		}
+		next = active
+	}
+	if next.sharesGroupsWith(old) {
+		next.Groups = old.Groups
+	} else if len(old.Groups) > 0 {
+		s.note("The issuer or its claim has changed, so the team does not keep its groups at %s: %s.", old.Issuer, cell(old.Groups))
+	}
+	next.Groups = sortedSet(slices.Concat(next.Groups, f.Group))
+	return next, nil
+}
+
+// activeSignOn returns nil if the caller's account has no single sign-on.
+func (s *session) activeSignOn(ctx context.Context) (*signOn, error) {
+	var out admin.GetSignOnResponse
+	if err := s.Query(ctx, "/v1/sso", nil, &out); err != nil && !lacksRoute(err) {
+		return nil, err
+	}
+	if out.Active == nil || out.Active.AccountID != s.account {
+		return nil, nil
+	}
+	return &signOn{Issuer: "https://" + out.Active.ProviderName(), Audiences: out.Active.Audiences(), Claim: out.Active.GroupsClaim}, nil
+}
+
+// prepareIssuer registers the provider of --issuer, if there is one.
+func (f *GroupFlags) prepareIssuer(ctx context.Context, s *session) error {
+	if f.Issuer == "" {
+		return nil
+	}
+	flags := TrustFlags{AddAudience: f.AddAudience}
+	return flags.prepareProvider(ctx, s, &trust{Issuer: f.Issuer, Audience: f.Audience})
+}

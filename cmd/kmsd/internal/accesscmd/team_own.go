@@ -1,0 +1,204 @@
+package accesscmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/apis/ownership"
+	"github.com/kmsd/kmsd/kms"
+)
+
+// OwnFlag names the prefixes that a team owns.
+type OwnFlag struct {
+	Own []string `sep:"none" placeholder:"PREFIX/" help:"A prefix under which its members create and delete keys, secrets and parameters in this Region, and share those keys with applications."`
+}
+
+// maxOtherPolicies is IAM's limit on the managed policies of a role or a group, without the team's own.
+const maxOtherPolicies = 9
+
+// prefixes returns the prefixes among some managed policies.
+func prefixes(policies []string) (owned []ownership.Prefix) {
+	for _, arn := range policies {
+		if p, ok := ownership.OfPolicy(arn); ok {
+			owned = append(owned, p)
+		}
+	}
+	return owned
+}
+
+func anyCovers(owned []ownership.Prefix, region, name string) bool {
+	return slices.ContainsFunc(owned, func(p ownership.Prefix) bool { return p.Covers(region, name) })
+}
+
+// withoutPrefixes returns the managed policies that stand for no prefix.
+func withoutPrefixes(policies []string) []string {
+	return slices.DeleteFunc(slices.Clone(policies), func(arn string) bool {
+		_, isPrefix := ownership.OfPolicy(arn)
+		return isPrefix
+	})
+}
+
+// findPrefixes returns the ARNs of the policies of --own, which may not exist yet.
+func (f *OwnFlag) findPrefixes(ctx context.Context, s *session, team string) (arns []string, err error) {
+	for _, name := range f.Own {
+		p := ownership.Prefix{Name: name, Region: s.Region()}
+		if err := ownership.Check(name); err != nil {
+			return nil, cli.Usagef("--own %q: %w", name, err)
+		}
+		if len(ownPolicy(s.account, p).String()) > maxPolicy {
+			return nil, cli.Usagef("--own %s: the policy would be too large for IAM: choose a shorter prefix", name)
+		}
+		if err := s.checkUnowned(ctx, team, p); err != nil {
+			return nil, err
+		}
+		if _, err := s.findOwnPolicy(ctx, p); err != nil {
+			return nil, err
+		}
+		arns = append(arns, p.PolicyARN(s.account))
+	}
+	return arns, nil
+}
+
+func (f *OwnFlag) checkRoom(managed []string) error {
+	if len(f.Own) > 0 && len(managed) > maxOtherPolicies {
+		return cli.Usagef("a team has room for %d prefixes and managed policies together: choose a prefix that covers several", maxOtherPolicies)
+	}
+	return nil
+}
+
+// checkUnowned refuses a prefix that overlaps one of someone else.
+func (s *session) checkUnowned(ctx context.Context, team string, p ownership.Prefix) error {
+	owners, err := cli.FindOwners(ctx, s.Client, p.Overlaps)
+	if err != nil {
+		return fmt.Errorf("--own %s: looking for other owners: %w", p.Name, err)
+	}
+	for _, other := range owners {
+		if !strings.EqualFold(other.Name, "team "+team) {
+			return cli.Usagef("--own %s: %s owns %s, and a name can have only one owner", p.Name, other.Name, other.Prefix.Name)
+		}
+	}
+	return nil
+}
+
+var errEditedPrefix = errors.New("was made or edited by other means")
+
+// findOwnPolicy reports whether a prefix's policy exists. It refuses another text, which could give any right.
+func (s *session) findOwnPolicy(ctx context.Context, p ownership.Prefix) (exists bool, err error) {
+	arn := p.PolicyARN(s.account)
+	text, err := s.policyText(ctx, arn)
+	switch {
+	case missing(err):
+		return false, nil
+	case err == nil && !ownPolicy(s.account, p).equals(text):
+		err = fmt.Errorf("--own %s: the policy %s %w: delete it first", p.Name, arn, errEditedPrefix)
+	}
+	return err == nil, err
+}
+
+// attachManaged attaches managed policies, and creates those of prefixes.
+func (a *identity) attachManaged(ctx context.Context, stored *storedPolicy, policies []string) error {
+	for _, p := range prefixes(policies) {
+		if err := a.claim(ctx, stored, p); err != nil {
+			return err
+		}
+	}
+	return a.attach(ctx, stored, withoutPrefixes(policies)...)
+}
+
+// claim looks for other owners again afterward, because each team has its own lock.
+func (a *identity) claim(ctx context.Context, stored *storedPolicy, p ownership.Prefix) error {
+	arn := p.PolicyARN(a.account)
+	exists, err := a.findOwnPolicy(ctx, p)
+	if err == nil && !exists {
+		in := input{"Path": ownership.PolicyPath, "PolicyName": p.PolicyName(), "PolicyDocument": ownPolicy(a.account, p).String()}
+		err = a.Call(ctx, "iam:CreatePolicy", in, nil)
+	}
+	if err == nil {
+		err = a.attach(ctx, stored, arn)
+	}
+	if err != nil || slices.Contains(stored.others(), arn) {
+		return err
+	}
+	if err = a.checkUnowned(ctx, a.name(), p); err != nil {
+		for _, holder := range a.holders() {
+			err = errors.Join(err, holder.call(ctx, "iam:Detach%sPolicy", input{"PolicyArn": arn}, nil))
+		}
+	}
+	return err
+}
+
+// detachManaged detaches all managed policies but the kept ones, and deletes those of prefixes.
+func (a *identity) detachManaged(ctx context.Context, stored *storedPolicy, kept []string) error {
+	policies := without(stored.others(), kept)
+	if err := a.detach(ctx, stored, policies...); err != nil {
+		return err
+	}
+	for _, p := range prefixes(policies) {
+		// A policy that stays gives nobody a right, and the next --own reuses it.
+		_ = a.Call(ctx, "iam:DeletePolicy", input{"PolicyArn": p.PolicyARN(a.account)}, nil)
+		if !anyCovers(prefixes(kept), p.Region, p.Name) {
+			a.note("The team no longer owns %s. Its keys and values stay, and so do the shares that members made.", a.prefixName(p))
+		}
+	}
+	return nil
+}
+
+// removePrefixes returns the managed policies that stay after --remove-own. It refuses a name that the team
+// does not have if another of its prefixes was probably meant, unless the command also adds that one.
+func (s *session) removePrefixes(held, added, names []string) (kept []string, err error) {
+	kept = held
+	for _, name := range names {
+		kept = without(kept, []string{ownership.Prefix{Name: name, Region: s.Region()}.PolicyARN(s.account)})
+	}
+	for _, name := range names {
+		if err := ownership.Check(name); err != nil {
+			return nil, cli.Usagef("--remove-own %q: %w", name, err)
+		}
+		removed := ownership.Prefix{Name: name, Region: s.Region()}
+		if slices.Contains(prefixes(held), removed) {
+			continue
+		}
+		for _, p := range prefixes(without(kept, added)) {
+			isElsewhere := p.Name == name
+			if p.Overlaps(removed) || isElsewhere {
+				return nil, cli.Usagef("--remove-own %s: the team would still own %s, so nothing was changed", name, s.prefixName(p))
+			}
+		}
+		s.nothingToRemove(name)
+	}
+	return kept, nil
+}
+
+// warnOfOwned says where a removal of secrets or parameters ends no access.
+func (s *session) warnOfOwned(owned []ownership.Prefix, f *RemovalFlags) {
+	var removed []string
+	for _, name := range f.RemoveSecret {
+		removed = append(removed, s.arn("secretsmanager", "secret:", name))
+	}
+	for _, path := range f.RemoveParameterPath {
+		removed = append(removed, s.pathARN(path)+"/")
+	}
+	for _, p := range owned {
+		overlaps := func(arn string) bool {
+			parsed, _ := kms.ParseARN(arn)
+			name := strings.TrimPrefix(strings.TrimPrefix(parsed.Resource, "secret:"), "parameter/")
+			isPrefix := strings.HasSuffix(name, "/")
+			return p.Covers(parsed.Region, name) || (isPrefix && p.Overlaps(ownership.Prefix{Name: name, Region: parsed.Region}))
+		}
+		if slices.ContainsFunc(removed, overlaps) {
+			s.note("Warning: the team still owns %s, and keeps every right there. To end that, use --remove-own.", s.prefixName(p))
+		}
+	}
+}
+
+// prefixName adds the Region, unless it is the command's.
+func (s *session) prefixName(p ownership.Prefix) string {
+	if p.Region == s.Region() {
+		return p.Name
+	}
+	return p.Name + " in " + p.Region
+}

@@ -1,0 +1,149 @@
+package accesscmd
+
+import (
+	"context"
+	"errors"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/internal/apis/ownership"
+	"github.com/kmsd/kmsd/internal/apis/teamclaims"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+)
+
+type teamList struct {
+	cli.Format
+	target.Remote
+}
+
+type teamSummary struct {
+	summary
+	signOn
+	Users []string `json:"users"`
+}
+
+func (a *identity) teamSummary(ctx context.Context) (teamSummary, error) {
+	members, err := a.loadGroup(ctx)
+	groups, _ := a.signOn()
+	return teamSummary{a.summary(), groups, userNames(members)}, err
+}
+
+func (c *teamList) Run(ctx context.Context, std *cli.Streams) error {
+	_, all, err := teams.list(ctx, std, &c.Remote)
+	if err != nil {
+		return err
+	}
+	summaries, err := kmsclient.ReadEach(kmsclient.MaxReads, all, func(a *identity) (teamSummary, error) { return a.teamSummary(ctx) })
+	if err != nil {
+		return err
+	}
+	rows := [][]string{{"NAME", "USERS", "GROUPS"}}
+	for i, a := range all {
+		s := summaries[i]
+		groups := cell(s.Groups)
+		if _, generated := a.signOn(); !generated {
+			groups = "(edited trust policy)"
+		}
+		rows = append(rows, []string{s.Name, cell(s.Users), groups})
+	}
+	return c.List(std, summaries, rows)
+}
+
+type teamShow struct {
+	Name string `arg:"" help:"The team."`
+	cli.Format
+	target.Remote
+}
+
+func (c *teamShow) Run(ctx context.Context, std *cli.Streams) error {
+	a, err := teams.open(ctx, std, &c.Remote, c.Name)
+	if err != nil {
+		return err
+	}
+	return a.showTeam(ctx, c.JSON)
+}
+
+type teamDetails struct {
+	teamSummary
+	rights
+	Owns      []ownership.Prefix `json:"owns,omitempty"`
+	Policies  []string           `json:"managedPolicies,omitempty"`
+	Additions []string           `json:"additions,omitempty"`
+	Warnings  []string           `json:"warnings,omitempty"`
+}
+
+func (a *identity) showTeam(ctx context.Context, asJSON bool) error {
+	s, err := a.teamSummary(ctx)
+	if err != nil {
+		return err
+	}
+	p, err := a.loadPolicy(ctx, a.name(), a)
+	if err != nil {
+		return err
+	}
+	additions, err := a.teamAdditions(ctx, p)
+	if err != nil {
+		return err
+	}
+	c := checker{identity: a}
+	r := c.storedRights(ctx, p)
+	c.keyRemovals(ctx, r)
+	c.groups(ctx)
+	for _, owned := range prefixes(p.others()) {
+		if _, err := a.findOwnPolicy(ctx, owned); errors.Is(err, errEditedPrefix) {
+			c.warn("the policy %s was edited by other means, so the team may have other rights than owning %s gives", owned.PolicyName(), owned.Name)
+		}
+	}
+	if asJSON {
+		return a.std.JSON(teamDetails{s, r, prefixes(p.others()), withoutPrefixes(p.others()), additions, c.warnings})
+	}
+	t := s.table()
+	for _, owned := range prefixes(p.others()) {
+		t.add("Owns", a.prefixName(owned))
+	}
+	t.addRights(r)
+	t.add("Policy", withoutPrefixes(p.others())...)
+	t.add("Also has", additions...)
+	t.add("User", s.Users...)
+	for _, name := range s.Groups {
+		t.add("Group", name+" at "+s.Issuer)
+	}
+	return a.printDetails(ctx, append(t, sharesNotListed))
+}
+
+// teamAdditions lists what a team's role and group have that kmsd team does not manage.
+func (a *identity) teamAdditions(ctx context.Context, p *storedPolicy) (all []string, err error) {
+	for _, holder := range a.holders() {
+		found, err := holder.additions(ctx)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, without(found, p.others())...)
+	}
+	return all, nil
+}
+
+// groups warns if strangers may get into a team's groups, or if single sign-on does not lead to them.
+func (c *checker) groups(ctx context.Context) {
+	own, generated := c.signOn()
+	if !generated {
+		c.warn("the groups are not shown, because the trust policy was edited by other means")
+	}
+	if len(own.Groups) == 0 {
+		return
+	}
+	if c.admitsUnverified() {
+		c.warn("the team admits unverified email addresses. %s", teamclaims.Repair(c.account, c.name()))
+	}
+	if warning := own.claimWarning(); warning != "" {
+		c.warn("%s", warning)
+	}
+	switch active, err := c.activeSignOn(ctx); {
+	case err != nil:
+		c.warn("could not compare the groups with the single sign-on settings: %v", err)
+	case active == nil:
+	case !active.sharesGroupsWith(own) || len(without(active.Audiences, own.Audiences)) > 0:
+		c.warn("the groups are for another issuer, client or claim than single sign-on uses. To admit a group of %s, run: kmsd team update %s --group GROUP",
+			active.Issuer, c.name())
+	}
+}

@@ -1,0 +1,199 @@
+package accesscmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/internal/apis/teamclaims"
+)
+
+type teamUpdate struct {
+	Name string `arg:"" help:"The team."`
+	OwnFlag
+	RightsFlags
+	ListKeys bool `help:"Let its members list the names of all keys, so that they find those that are shared with them. New teams can."`
+	PolicyFlag
+	GroupFlags
+	RemovalFlags
+	RemoveOwn            []string `sep:"none" placeholder:"PREFIX/" help:"A prefix that it no longer owns in this Region. Its keys and values stay."`
+	RemovePolicy         []string `sep:"none" placeholder:"NAME" help:"A managed policy that it loses."`
+	RemoveGroup          []string `sep:"none" placeholder:"NAME" help:"A group whose members may no longer sign in to the team."`
+	RequireVerifiedEmail bool     `help:"Repair a team that admits unverified email addresses. Its provider, clients and addresses stay."`
+	DryRun               bool     `help:"Print the new policies, and change nothing."`
+	cli.Format
+	target.Remote
+}
+
+func (c *teamUpdate) Run(ctx context.Context, std *cli.Streams) error {
+	if err := c.checkGroups(); err != nil {
+		return err
+	}
+	if c.keepsRightsAndGroups() && !c.RequireVerifiedEmail {
+		return cli.Usagef("name a change, such as --group NAME or --remove-secret PREFIX/")
+	}
+	if len(without(c.Own, c.RemoveOwn)) < len(c.Own) {
+		return cli.Usagef("--own and --remove-own name the same prefix")
+	}
+	a, err := teams.open(ctx, std, &c.Remote, c.Name)
+	if err != nil {
+		return err
+	}
+	var owned prefixChange
+	if c.DryRun {
+		return c.update(ctx, a, &owned)
+	}
+	show := func() error {
+		c.reportGains(ctx, a.session, false) // the reports could outlast the lock
+		c.reportLosses(ctx, a.session, owned)
+		return a.showTeam(ctx, c.JSON)
+	}
+	return a.updateAndShow(ctx, func(ctx context.Context) error { return c.update(ctx, a, &owned) }, show)
+}
+
+func (c *teamUpdate) keepsRightsAndGroups() bool {
+	return c.empty() && c.removesNothing() && !c.ListKeys &&
+		len(slices.Concat(c.Own, c.Policy, c.Group, c.RemoveOwn, c.RemovePolicy, c.RemoveGroup)) == 0
+}
+
+// repair changes only the trust policy, so it also works if the team's rights were edited by other means.
+func (c *teamUpdate) repair(ctx context.Context, a *identity) error {
+	next, err := c.newSignOn(ctx, a)
+	if err != nil {
+		return err
+	}
+	if c.DryRun {
+		return a.std.JSON(map[string]any{"trustPolicy": next.policy(a.account)})
+	}
+	return c.putSignOn(ctx, a, *next)
+}
+
+// update changes the team, and records its prefixes in owned.
+func (c *teamUpdate) update(ctx context.Context, a *identity, owned *prefixChange) error {
+	if c.keepsRightsAndGroups() {
+		return c.repair(ctx, a)
+	}
+	p, members, err := a.loadTeam(ctx)
+	if err != nil {
+		return err
+	}
+	plan, err := c.plan(ctx, a, p)
+	if err != nil {
+		return err
+	}
+	*owned = prefixChange{before: prefixes(p.others()), after: prefixes(plan.managed)}
+	a.warnOfOwned(owned.after, &c.RemovalFlags)
+	if c.DryRun {
+		c.reportGains(ctx, a.session, true)
+		c.reportLosses(ctx, a.session, *owned)
+		return a.printPlan(plan)
+	}
+	detached := withoutPrefixes(without(p.others(), plan.managed))
+	if slices.Contains(detached, adminPolicy) && a.includesCaller(members) {
+		return errOwnTeam(c.Name)
+	}
+	// The rights come first, so that a new group never has those that this command removes.
+	if err := a.putRights(ctx, p, plan); err != nil {
+		return fmt.Errorf("%w\nRepeat the command to finish the update", err)
+	}
+	if len(detached) > 0 {
+		a.note(assumedRolesRemain)
+	}
+	if plan.signOn == nil {
+		return nil
+	}
+	return c.putSignOn(ctx, a, *plan.signOn)
+}
+
+func (c *teamUpdate) putSignOn(ctx context.Context, a *identity, next signOn) error {
+	if err := c.prepareIssuer(ctx, a.session); err != nil {
+		return err
+	}
+	old, _ := a.signOn()
+	admittedUnverified := a.admitsUnverified()
+	if err := a.putTrustPolicy(ctx, next.policy(a.account)); err != nil {
+		return err
+	}
+	dropsGroups := len(old.Groups) > 0 && !old.sharesGroupsWith(next)
+	if dropsGroups || admittedUnverified || len(c.RemoveGroup) > 0 {
+		a.note("Existing sessions have the team's rights, also new ones, until they expire. To end a person's now, run kmsd user block.")
+	}
+	return nil
+}
+
+func (c *teamUpdate) plan(ctx context.Context, a *identity, p *storedPolicy) (plan teamPlan, err error) {
+	plan.rights, err = a.newRights(ctx, p, &c.RightsFlags, &c.RemovalFlags)
+	if err != nil {
+		return plan, err
+	}
+	if c.ListKeys && !plan.rights.ListsKeys && !plan.rights.hasRoomToListKeys() {
+		return plan, cli.Usagef("the team's policy has no room for --list-keys: keep several values in one secret, or under one prefix")
+	}
+	plan.rights.ListsKeys = plan.rights.ListsKeys || c.ListKeys
+	added, err := c.findPolicies(ctx, a.session, a.name())
+	if err != nil {
+		return plan, err
+	}
+	owned, err := c.findPrefixes(ctx, a.session, a.name())
+	if err != nil {
+		return plan, err
+	}
+	added = append(added, owned...)
+	kept, err := a.removePrefixes(p.others(), added, c.RemoveOwn)
+	if err != nil {
+		return plan, err
+	}
+	for _, name := range c.RemovePolicy {
+		removed := named(p.others(), name)
+		if len(removed) == 0 {
+			a.nothingToRemove(name)
+		}
+		kept = without(kept, removed)
+	}
+	plan.added = added
+	plan.managed = sortedSet(append(kept, added...))
+	if err := c.checkRoom(plan.managed); err != nil {
+		return plan, err
+	}
+	plan.signOn, err = c.newSignOn(ctx, a)
+	return plan, err
+}
+
+// newSignOn returns nil if the trust policy stays.
+func (c *teamUpdate) newSignOn(ctx context.Context, a *identity) (*signOn, error) {
+	if len(c.Group)+len(c.RemoveGroup) == 0 && !c.RequireVerifiedEmail {
+		return nil, nil
+	}
+	old, generated := a.signOn()
+	if !generated {
+		return nil, a.edited("the trust policy of " + a.Arn)
+	}
+	for _, name := range without(c.RemoveGroup, old.Groups) {
+		for _, held := range without(old.Groups, slices.Concat(c.Group, c.RemoveGroup)) {
+			if strings.EqualFold(held, name) {
+				return nil, cli.Usagef("--remove-group %s matches nothing, because case matters: the team has %s", name, held)
+			}
+		}
+		a.nothingToRemove(name)
+	}
+	old.Groups = without(old.Groups, c.RemoveGroup)
+	next, err := c.addGroups(ctx, a.session, old)
+	if err != nil {
+		return nil, err
+	}
+	if c.RequireVerifiedEmail && !next.admitsByEmail() {
+		return nil, cli.Usagef("--require-verified-email is only for a team whose groups are addresses in the claim email")
+	}
+	if unnamed := without(next.Groups, c.Group); a.unlocked && len(unnamed) > 0 {
+		return nil, fmt.Errorf("without the lock, keeping a group could undo another command's revocation. "+
+			"Nothing was changed. Also name these with --group or --remove-group: %s", cell(unnamed))
+	}
+	alreadyRequired := old.sharesGroupsWith(*next) && !a.admitsUnverified()
+	if next.admitsByEmail() && !alreadyRequired {
+		a.note("Warning: %s", teamclaims.VerificationWarning)
+	}
+	return next, nil
+}

@@ -1,0 +1,105 @@
+package accesscmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// probeTimeout exceeds the leader's five seconds for an issuer, and leaves most of a lock's time for the change.
+const probeTimeout = 8 * time.Second
+
+// probeAndPrepareProvider is prepareProvider with --issuer-ca. It prints and returns the warnings about the issuer.
+func (f *TrustFlags) probeAndPrepareProvider(ctx context.Context, s *session, t *trust) (warnings []string, err error) {
+	if t == nil {
+		return nil, nil
+	}
+	ca, err := cli.ReadIssuerCA(f.IssuerCA)
+	if err != nil {
+		return nil, err
+	}
+	thumbprints, warning := s.probeIssuer(ctx, t.Issuer, ca)
+	if warning != "" {
+		s.note("Warning: %s", warning)
+		warnings = []string{warning}
+	}
+	return warnings, f.prepareProvider(ctx, s, t, thumbprints...)
+}
+
+// probeIssuer makes the cluster fetch an issuer's keys, and returns the thumbprints that stand for the CA.
+// It never fails, because only operators may ask, and the issuer may become reachable later.
+func (s *session) probeIssuer(ctx context.Context, issuer, ca string) (thumbprints []string, warning string) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	var found admin.CheckSignOnResponse
+	err := s.Query(ctx, "/v1/sso/check", &admin.CheckSignOnRequest{Issuer: issuer, CA: ca}, &found)
+	switch {
+	case err != nil && ca != "":
+		return nil, "--issuer-ca was not applied, because the issuer was not checked: " + whyNotProbed(err) +
+			". Set the provider's thumbprint with aws iam update-open-id-connect-provider-thumbprint"
+	case err != nil:
+		s.note("Whether the cluster can reach %s was not checked: %s.", issuer, whyNotProbed(err))
+	case found.Problem != "" && ca != "":
+		return nil, fmt.Sprintf("--issuer-ca was not applied, because the cluster cannot get the keys of %s: %s", issuer, found.Problem)
+	case found.Problem != "":
+		return nil, fmt.Sprintf("the role cannot be assumed until the cluster gets the keys of %s: %s", issuer, found.Problem)
+	case !found.PinnedUntil.IsZero():
+		s.note("%s", cli.PinnedIssuerNotice(found.PinnedUntil))
+	}
+	return found.Thumbprints, ""
+}
+
+func whyNotProbed(err error) string {
+	switch {
+	case denied(err):
+		return "that needs kmsd:CheckSignOn in the operator account"
+	case lacksRoute(err):
+		return "the cluster runs an earlier release"
+	}
+	return err.Error()
+}
+
+// prepareProvider makes the account accept the tokens of t. If a registered provider lacks one of the
+// thumbprints, they replace its own.
+func (f *TrustFlags) prepareProvider(ctx context.Context, s *session, t *trust, thumbprints ...string) error {
+	var provider struct {
+		Audiences   []string `xml:"ClientIDList>member"`
+		Thumbprints []string `xml:"ThumbprintList>member"`
+	}
+	arn := t.providerARN(s.account)
+	err := s.Call(ctx, "iam:GetOpenIDConnectProvider", input{"OpenIDConnectProviderArn": arn}, &provider)
+	if missing(err) {
+		s.note("Registering the OIDC provider %s.", t.Issuer)
+		in := input{"Url": t.Issuer, "ClientIDList": []string{t.Audience}, "ThumbprintList": thumbprints}
+		return s.Call(ctx, "iam:CreateOpenIDConnectProvider", in, nil)
+	}
+	if err != nil {
+		return err
+	}
+	if err := f.ensureAudience(ctx, s, t, provider.Audiences); err != nil {
+		return err
+	}
+	isNew := func(thumbprint string) bool { return !slices.Contains(provider.Thumbprints, thumbprint) }
+	if !slices.ContainsFunc(thumbprints, isNew) {
+		return nil
+	}
+	s.note("Replacing the thumbprints of the OIDC provider %s, for all its roles.", t.Issuer)
+	return s.Call(ctx, "iam:UpdateOpenIDConnectProviderThumbprint", input{"OpenIDConnectProviderArn": arn, "ThumbprintList": thumbprints}, nil)
+}
+
+func (f *TrustFlags) ensureAudience(ctx context.Context, s *session, t *trust, registered []string) error {
+	if slices.Contains(registered, t.Audience) {
+		return nil
+	}
+	if !f.AddAudience {
+		return fmt.Errorf("the OIDC provider %s accepts the audiences %q, but not %q: choose one with --audience, or pass --add-audience",
+			t.Issuer, registered, t.Audience)
+	}
+	s.note("Adding the audience %s to the OIDC provider %s.", t.Audience, t.Issuer)
+	in := input{"OpenIDConnectProviderArn": t.providerARN(s.account), "ClientID": t.Audience}
+	return s.Call(ctx, "iam:AddClientIDToOpenIDConnectProvider", in, nil)
+}

@@ -1,0 +1,197 @@
+package accesscmd
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+)
+
+type updateCmd struct {
+	Name string `arg:"" help:"The application."`
+	RightsFlags
+	NoRightsFlag
+	RemovalFlags
+	TrustFlags
+	RemoveBranch bool `help:"Stop requiring the branch that was given with --environment."`
+	DryRun       bool `help:"Print the new policy, and change nothing."`
+	cli.Confirmation
+	cli.Format
+	target.Remote
+}
+
+func (c *updateCmd) Run(ctx context.Context, std *cli.Streams) error {
+	if c.empty() && c.removesNothing() && c.keepsTrust() {
+		return cli.Usagef("name a change, such as --secret NAME or --remove-key KEY")
+	}
+	a, err := apps.open(ctx, std, &c.Remote, c.Name)
+	if err != nil {
+		return err
+	}
+	if c.DryRun {
+		return c.update(ctx, a)
+	}
+	if err := c.confirmTrust(a); err != nil {
+		return err
+	}
+	return a.updateAndShow(ctx, func(ctx context.Context) error { return c.update(ctx, a) }, func() error { return a.show(ctx, c.JSON) })
+}
+
+// confirmTrust asks on a terminal before the role stops requiring an environment or a branch. It runs before
+// the lock, which would expire while it waits.
+func (c *updateCmd) confirmTrust(a *identity) error {
+	t, _ := c.newTrust(a) // update reports the error
+	if dropped := c.dropped(a, t); dropped != "" && a.std.Attended() {
+		return c.Ask(a.std, "This drops "+dropped+". To keep it, pass "+allGitHubFlags+".")
+	}
+	return nil
+}
+
+const allGitHubFlags = "--github, --environment and --branch"
+
+// dropped returns what a change of the trust policy drops without a flag that says so.
+func (c *updateCmd) dropped(a *identity, t *trust) string {
+	old := a.trust()
+	if old != nil && c.RemoveBranch {
+		old.Ref = ""
+	}
+	return old.drops(t)
+}
+
+func (a *identity) updateAndShow(ctx context.Context, update change, show func() error) error {
+	if err := a.withLock(ctx, update); err != nil {
+		return a.withProgress(err)
+	}
+	err := a.refresh(ctx)
+	if err == nil {
+		err = show()
+	}
+	if err != nil {
+		return a.withProgress(fmt.Errorf("the %s was updated, but cannot be shown: %w", a.noun, err))
+	}
+	return nil
+}
+
+func (c *updateCmd) update(ctx context.Context, a *identity) error {
+	t, err := c.newTrust(a)
+	if err != nil {
+		return err
+	}
+	p, err := a.loadOwnPolicy(ctx, a.name(), a)
+	if err != nil {
+		return err
+	}
+	r, err := a.newRights(ctx, p, &c.RightsFlags, &c.RemovalFlags)
+	if err != nil {
+		return err
+	}
+	if r.empty() && !r.generates(p.text) && !c.NoRights {
+		return cli.Usagef("no rights would remain: pass --no-rights, or use kmsd app delete %s", c.Name)
+	}
+	if dropped := c.dropped(a, t); dropped != "" { // earlier releases accept this change, so scripts may rely on it
+		a.note("Warning: this drops %s. To keep it, repeat the command with %s.", dropped, allGitHubFlags)
+	}
+	if c.DryRun {
+		return a.printPolicies(r, t, c.JSON)
+	}
+	if t != nil {
+		if err := c.putTrust(ctx, a, t); err != nil {
+			return err
+		}
+	}
+	if err := a.putPolicy(ctx, p, r.policy()); err != nil {
+		return fmt.Errorf("%w\nRepeat the command to change the rights", err)
+	}
+	return nil
+}
+
+func (c *updateCmd) keepsTrust() bool { return c.TrustFlags == (TrustFlags{}) && !c.RemoveBranch }
+
+// newTrust returns nil if the trust policy stays.
+func (c *updateCmd) newTrust(a *identity) (*trust, error) {
+	switch old := a.trust(); {
+	case c.keepsTrust():
+		return nil, nil
+	case a.kind == user:
+		return nil, cli.Usagef("%s has an access key and cannot become a role: make another application with kmsd app create", c.Name)
+	case old == nil:
+		return nil, a.edited("the trust policy of " + a.Arn)
+	case a.unlocked && !c.namesWholeTrust():
+		return nil, fmt.Errorf("without the lock, keeping a part of the trust policy could undo another command's revocation. "+
+			"Nothing was changed. Name the subject, the issuer and the audience, which are now %q, %q and %q", old.Subject, old.Issuer, old.Audience)
+	default:
+		return c.changeTrust(*old)
+	}
+}
+
+// changeTrust applies the flags. A new subject does not inherit the ref, which may be stale without the lock.
+func (c *updateCmd) changeTrust(old trust) (*trust, error) {
+	if c.RemoveBranch {
+		old.Ref = ""
+	}
+	t, err := c.trust(old)
+	if err != nil {
+		return nil, err
+	}
+	if t == nil {
+		t = &old
+	}
+	switch {
+	case c.RemoveBranch && t.branch() != "":
+		return nil, cli.Usagef("the role would still require %s: --remove-branch needs an environment, and no --branch", t.branch())
+	case old.Ref != "" && t.branch() == "":
+		return nil, cli.Usagef("the role would no longer require the branch %s: keep it with %s, or pass --remove-branch", old.Ref, allGitHubFlags)
+	}
+	return t, nil
+}
+
+func (c *updateCmd) putTrust(ctx context.Context, a *identity, t *trust) error {
+	var err error
+	if t.provider() == a.trust().provider() && c.IssuerCA == "" {
+		err = c.prepareProvider(ctx, a.session, t) // a slow issuer must not delay a revocation
+	} else {
+		_, err = c.probeAndPrepareProvider(ctx, a.session, t)
+	}
+	if err != nil {
+		return err
+	}
+	if err := a.putTrustPolicy(ctx, t.policy(a.account)); err != nil {
+		return err
+	}
+	c.describe(a.session, t)
+	a.note("Existing sessions of the role last until they expire.")
+	return nil
+}
+
+func (a *identity) putTrustPolicy(ctx context.Context, d document) error {
+	if err := a.call(ctx, "iam:UpdateAssumeRolePolicy", input{"PolicyDocument": d.String()}, nil); err != nil {
+		return err
+	}
+	return a.verify(ctx, "the trust policy", func() (bool, error) { return d.equals(unescape(a.AssumeRolePolicyDocument)), nil })
+}
+
+// newRights applies the flags to the rights of a stored policy.
+func (a *identity) newRights(ctx context.Context, p *storedPolicy, add *RightsFlags, remove *RemovalFlags) (rights, error) {
+	r, generated := rightsOf(p.text)
+	switch {
+	case !p.attached:
+		return r, fmt.Errorf("the %s %s lacks its policy: repeat %s create", a.noun, a.name(), a.command)
+	case !generated:
+		return r, a.edited(p.arn)
+	}
+	if err := remove.removeFrom(ctx, a.session, &r); err != nil {
+		return r, err
+	}
+	if err := add.addTo(ctx, a.session, &r); err != nil {
+		return r, err
+	}
+	for _, removed := range remove.RemoveParameterPath {
+		for _, path := range r.Paths {
+			if isWithin(a.pathARN(removed), path) {
+				return r, cli.Usagef("%s would stay readable through %s: remove that path, and add the narrower ones", removed, path)
+			}
+		}
+	}
+	return r, nil
+}

@@ -1,0 +1,153 @@
+package accesscmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+const blocksRoute = "/v1/blocked-subjects"
+
+type userBlock struct {
+	SubjectFlags
+	Force  bool `help:"Accept an --issuer that is no longer a provider of the account."`
+	DryRun bool `help:"Print who would be blocked and the report on them, and change nothing."`
+	cli.Confirmation
+	cli.Format
+	target.Remote
+}
+
+// Run stores the blocks before any search that it does not need for them.
+func (c *userBlock) Run(ctx context.Context, std *cli.Streams) error {
+	s, err := people.connect(ctx, std, &c.Remote)
+	if err != nil {
+		return err
+	}
+	who, err := c.subjects(ctx, s)
+	if err != nil {
+		return err
+	}
+	if c.DryRun {
+		cli.ListMatches(std, "This would block, in the account "+s.account+" only:", who, func(match) string { return "" })
+		return c.departure(ctx, s, who).preview(ctx, c.JSON)
+	}
+	if err := c.Ask(std, c.question(who)); err != nil {
+		return err
+	}
+	if err := c.block(ctx, s, who); err != nil {
+		return err
+	}
+	d := c.departure(ctx, s, who)
+	if err := d.finish(ctx, c.JSON); err != nil {
+		return err
+	}
+	isMeant := func(m match) bool { return m.Match != admin.MatchSimilar || d.unseen } // an unseen subject is probably a slip
+	if slices.ContainsFunc(d.Others, isMeant) {
+		return fmt.Errorf("the block is stored, but %s also means a user or subject that still has access", c.Person)
+	}
+	return nil
+}
+
+// subjects returns those that the argument means. Blocking a subject needs no audit log.
+func (c *userBlock) subjects(ctx context.Context, s *session) ([]match, error) {
+	if !c.isAddress() && !c.DryRun {
+		return []match{{Issuer: c.Issuer, Subject: c.Person}}, nil
+	}
+	in := c.lookup()
+	in.VerifiedOnly = true
+	found, err := s.findPerson(ctx, in)
+	if err == nil && c.isAddress() && !slices.ContainsFunc(found.Matches, isChosen) {
+		sleep.For(ctx, cli.CopyDelay)
+		found, err = s.findPerson(ctx, c.lookup())
+	}
+	who := filter(found.Matches, isChosen)
+	switch {
+	case err != nil && c.isAddress():
+		return nil, fmt.Errorf("%w\nThe address cannot be looked up: %s", err, nameTheSubject)
+	case err != nil, len(who) > 0:
+		return who, err
+	case c.isAddress():
+		s.listCandidates(c.Person, found, s.endCommand)
+		return nil, c.nobodyChosen(found.Matches)
+	case found.Issuer == "":
+		return nil, fmt.Errorf("the audit log has no sign-in by the subject %s: check the spelling and --issuer", c.Person)
+	}
+	return []match{{Issuer: found.Issuer, Subject: c.Person}}, nil
+}
+
+// nobodyChosen is the error for an address that means no subject for certain.
+func (c *userBlock) nobodyChosen(candidates []match) error {
+	reason := "nobody has signed in with the verified address " + c.Person
+	if slices.ContainsFunc(candidates, func(m match) bool { return m.Match == admin.MatchVerified || m.Match == admin.MatchSubject }) {
+		reason = "the address belongs to several issuers, or to another one"
+	}
+	advice := "Check the spelling, or look up their other addresses and their user name with kmsd user report. " +
+		"To block someone who has never signed in, " + nameTheSubject
+	if slices.ContainsFunc(candidates, func(m match) bool { return !m.Blocked }) {
+		advice = "Run the command above for each match that is this person"
+	} else if len(candidates) > 0 {
+		advice = "The matches above are already blocked"
+	}
+	return fmt.Errorf("nothing was changed, because %s. %s", reason, advice)
+}
+
+func (c *userBlock) question(who []match) string {
+	if !c.isAddress() {
+		return fmt.Sprintf("This ends the sessions of the subject %q, and refuses new sign-ins.", c.Person)
+	}
+	lines := []string{"This ends the sessions of the following, and refuses new sign-ins."}
+	for _, m := range who {
+		lines = append(lines, "- "+cli.DescribeMatch(m))
+	}
+	return strings.Join(lines, "\n")
+}
+
+// block tries every subject, even if one fails. It fills in a default issuer.
+func (c *userBlock) block(ctx context.Context, s *session, who []match) (failed error) {
+	blocked := 0
+	for i, m := range who {
+		var stored admin.BlockedSubject
+		in := &admin.BlockSubjectRequest{Issuer: m.Issuer, Subject: m.Subject, Email: m.Email, Force: c.Force}
+		if err := s.Post(ctx, blocksRoute, in, &stored); err != nil {
+			failed = explainOlderServer(err)
+			continue
+		}
+		blocked++
+		who[i].Issuer = stored.Issuer
+		s.note("Blocked the subject %s of %s. Its sign-ins and sessions are refused, except any named below.", m.Subject, stored.Issuer)
+	}
+	if blocked > 0 {
+		s.note("A block covers only the account %s. Repeat it in any other account that trusts the provider.", s.account)
+	}
+	switch {
+	case failed != nil && blocked > 0:
+		return &cli.ExitError{Code: cli.ExitFailed, Err: fmt.Errorf("%w\nOnly %d of %d subjects are blocked: repeat the command", failed, blocked, len(who))}
+	case kmsclient.Code(failed) == kms.CodeValidation: // the account may have no provider
+		found, _ := s.findPerson(ctx, c.lookup()) // it is only a hint
+		s.listCandidates(c.Person, found, s.endCommand)
+	}
+	return failed
+}
+
+func (c *userBlock) departure(ctx context.Context, s *session, who []match) *departure {
+	d := s.newDeparture(ctx, who...)
+	in := c.lookup()
+	in.Issuer = who[0].Issuer
+	d.findOthers(ctx, in)
+	return d
+}
+
+func explainOlderServer(err error) error {
+	if lacksRoute(err) {
+		return fmt.Errorf("%w\nBlocks need cluster version 13. Until then, disable the person at the provider, and run kmsd account revoke-sessions", err)
+	}
+	return err
+}

@@ -1,0 +1,77 @@
+package accesscmd
+
+import (
+	"context"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+)
+
+type userCreate struct {
+	Name string `arg:"" help:"The name of the person's IAM user."`
+	MemberFlags
+	NoRightsFlag
+	Invite bool `help:"Print an invitation instead of a permanent access key. It works once, within seven days, and the person can then replace their own key."`
+	DryRun bool `help:"Print the policies that the user would have, and change nothing."`
+	cli.Format
+	target.Remote
+}
+
+func (c *userCreate) Run(ctx context.Context, std *cli.Streams) error {
+	if c.empty() && !c.NoRights {
+		return cli.Usagef("name the user's rights, with --team, --admin or --auditor, or pass --no-rights")
+	}
+	s, err := people.connect(ctx, std, &c.Remote)
+	if err != nil {
+		return err
+	}
+	a, err := s.find(ctx, c.Name)
+	if err != nil {
+		return err
+	}
+	wanted, err := c.resolve(ctx, s)
+	if err != nil {
+		return err
+	}
+	s.warnOfAdministrator(ctx, c.Name, wanted)
+	if c.Invite && c.Admin {
+		s.note("Warning: whoever intercepts the invitation is an administrator, and accepting it ends nothing that they have created.")
+	}
+	if c.DryRun {
+		return s.printUserPolicies(ctx, wanted)
+	}
+	if a == nil {
+		a, err = s.principal(ctx, "Create", user, c.Name, s.marks(c.Name))
+	}
+	if err == nil {
+		err = a.withLock(ctx, func(ctx context.Context) error { return c.complete(ctx, a, wanted) })
+	}
+	return s.withProgress(err)
+}
+
+// complete gives no rights to a user who has an access key, because that may be another person of the same name.
+func (c *userCreate) complete(ctx context.Context, a *identity, wanted []string) error {
+	held, err := a.additions(ctx)
+	if err != nil {
+		return a.incomplete(c.Name, err)
+	}
+	if c.Invite {
+		held = without(held, []string{inlinePolicy + personPolicyName})
+	}
+	if len(without(held, wanted)) > 0 || (!c.Invite && a.invitationState() != "") {
+		return a.otherSettings(c.Name)
+	}
+	if err := a.requireNoKey(ctx); err != nil {
+		return err
+	}
+	if err := a.give(ctx, without(wanted, held)); err != nil {
+		return a.incomplete(c.Name, err)
+	}
+	if !c.Invite {
+		return a.issueFirstKey(ctx, output{json: c.JSON})
+	}
+	if err := a.invite(ctx, c.JSON); err != nil {
+		return a.incomplete(c.Name, err)
+	}
+	return nil
+}

@@ -1,0 +1,84 @@
+package accesscmd
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+type userDelete struct {
+	Name   string `arg:"" help:"The user. For a person who uses single sign-on, see kmsd user block."`
+	DryRun bool   `help:"Print the report on the user, and change nothing."`
+	cli.Confirmation
+	cli.Format
+	target.Remote
+}
+
+// deleteAttempts limits how often a deletion starts again because the user has just got a key or a right.
+const deleteAttempts = 3
+
+// Run takes no lock, because the person who leaves could hold it.
+func (c *userDelete) Run(ctx context.Context, std *cli.Streams) error {
+	s, err := people.connect(ctx, std, &c.Remote)
+	if err != nil {
+		return err
+	}
+	a, err := s.find(ctx, c.Name)
+	switch {
+	case err != nil:
+		return err
+	case a == nil:
+		found, _ := s.findPerson(ctx, admin.FindPersonRequest{Name: c.Name}) // it is only a hint
+		s.listCandidates(c.Name, found, s.endCommand)
+		return fmt.Errorf("there is no user %s: see kmsd user list, or for single sign-on, kmsd user block", c.Name)
+	case c.DryRun:
+		s.note("This would delete %s.", a.Arn)
+		return a.departure(ctx).preview(ctx, c.JSON)
+	case a.Arn == s.caller:
+		return cli.Usagef("you cannot delete your own user: ask another administrator")
+	}
+	question := "This deletes " + a.Arn + " with its access keys, memberships and inline policies, and ends its sessions.\n" +
+		"To see first what would stop working, use --dry-run."
+	if err := c.Ask(std, question); err != nil {
+		return err
+	}
+	for range deleteAttempts {
+		err = a.deleteUser(ctx)
+		if kmsclient.Code(err) != "DeleteConflict" {
+			break
+		}
+	}
+	if err != nil {
+		return a.partlyDeleted(fmt.Errorf("%w\nThe user's role sessions work until the user is deleted", err))
+	}
+	s.note("Deleted %s (%s). Its access keys and sessions are refused, except any named below.", a.Arn, a.UserId)
+	return a.departure(ctx).finish(ctx, c.JSON)
+}
+
+func (a *identity) departure(ctx context.Context) *departure {
+	d := a.newDeparture(ctx, match{User: a.UserId, ARN: a.Arn})
+	d.findOthers(ctx, admin.FindPersonRequest{Name: a.UserName})
+	return d
+}
+
+// deleteUser also takes away the rights that were given by other means, because IAM deletes no user that has any.
+func (a *identity) deleteUser(ctx context.Context) error {
+	if err := a.deleteAllKeys(ctx); err != nil {
+		return err
+	}
+	held, err := a.additions(ctx)
+	if err != nil {
+		return err
+	}
+	if others := without(a.userDetails(held).Additions, []string{inlinePolicy + personPolicyName}); len(others) > 0 {
+		a.note("The user also loses: %s.", cell(others))
+	}
+	if err := a.takeAway(ctx, held); err != nil {
+		return err
+	}
+	return a.deletePrincipal(ctx)
+}

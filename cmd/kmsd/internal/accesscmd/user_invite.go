@@ -1,0 +1,176 @@
+package accesscmd
+
+import (
+	"context"
+	"encoding/pem"
+	"fmt"
+	"regexp"
+	"time"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/invitation"
+	"github.com/kmsd/kmsd/internal/client/adminclient"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// personPolicyName is the inline policy of a user who has been invited.
+const personPolicyName = "kmsd-person"
+
+// personPolicy lets a person replace their access key, and ends an invitation that is not accepted in time.
+// A session gets no access keys, because those would outlast it.
+func personPolicy(userARN string, expires time.Time) document {
+	self := []string{userARN}
+	ownKeys := allow("OwnAccessKeys", self, "iam:CreateAccessKey", "iam:DeleteAccessKey", "iam:GetAccessKeyLastUsed", "iam:ListAccessKeys")
+	ownKeys.Condition = conditions{"Bool": {"kmsd:SignedByAccessKey": {"true"}}}
+	accept := allow("Accept", self, "iam:UntagUser")
+	accept.Condition = conditions{"ForAllValues:StringEquals": {"aws:TagKeys": {invitation.Tag}}}
+	expiry := denyAll("Expiry")
+	expiry.Condition = conditions{
+		"Null":            {"aws:PrincipalTag/" + invitation.Tag: {"false"}},
+		"DateGreaterThan": {"aws:CurrentTime": {expires.Format(time.RFC3339)}},
+	}
+	return document{Version: policyVersion, Statement: []statement{
+		ownKeys, accept, expiry, allow("OwnTeams", self, "iam:ListGroupsForUser"), allow(findKeys, []string{"*"}, "kms:ListAliases", "kms:ListKeys"),
+	}}
+}
+
+func denyAll(sid string) statement {
+	return statement{Sid: sid, Effect: "Deny", Action: []string{"*"}, Resource: []string{"*"}}
+}
+
+func (a *identity) putPersonPolicy(ctx context.Context, d document) error {
+	return a.call(ctx, "iam:PutUserPolicy", input{"PolicyName": personPolicyName, "PolicyDocument": d.String()}, nil)
+}
+
+// hasPersonPolicy reports whether the inline policy is known to be personPolicy, with any expiry.
+func (a *identity) hasPersonPolicy(ctx context.Context) bool {
+	var out struct{ PolicyDocument string }
+	if a.call(ctx, "iam:GetUserPolicy", input{"PolicyName": personPolicyName}, &out) != nil {
+		return false
+	}
+	text := unescape(out.PolicyDocument)
+	expires, _ := time.Parse(time.RFC3339, policyTime.FindString(text))
+	return personPolicy(a.Arn, expires).equals(text)
+}
+
+var policyTime = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:]+Z`)
+
+func (a *identity) tagAsInvited(ctx context.Context, expires time.Time) error {
+	return a.call(ctx, "iam:TagUser", input{"Tags": []input{tag(invitation.Tag, expires.Format(time.RFC3339))}}, nil)
+}
+
+// invite prints an invitation for a user who has no access key.
+func (a *identity) invite(ctx context.Context, asJSON bool) error {
+	expires := time.Now().Add(invitation.Lifetime).UTC().Truncate(time.Second)
+	fingerprints, err := a.caFingerprints(ctx)
+	if err != nil {
+		return err
+	}
+	if err := a.tagAsInvited(ctx, expires); err != nil {
+		return err
+	}
+	if err := a.putPersonPolicy(ctx, personPolicy(a.Arn, expires)); err != nil {
+		return err
+	}
+	i := &invitation.Invitation{User: a.Arn, Expires: expires, Region: a.Region(), Fingerprints: fingerprints}
+	if err := a.issue(ctx, "", output{json: asJSON, invitation: i}); err != nil {
+		return err
+	}
+	a.note("Invited %s. Send the invitation over a private channel: until it is accepted, it is a full credential.", a.Arn)
+	a.note("It works once, until %s, with: kmsd login %s < FILE", expires.Format(time.RFC3339), a.Target().Endpoints[0])
+	return nil
+}
+
+// caFingerprints returns none if this command reaches the cluster without a CA bundle.
+func (s *session) caFingerprints(ctx context.Context) (fingerprints []string, err error) {
+	if s.Target().CABundle == "" {
+		return nil, nil
+	}
+	var out admin.GetAuthorityResponse
+	if err := s.Query(ctx, "/v1/ca", nil, &out); err != nil {
+		s.note("Warning: the invitation lacks the CA's fingerprint, so send the CA certificate too: %s", firstLine(err))
+		return nil, ctx.Err()
+	}
+	for block, rest := pem.Decode([]byte(out.Certificate)); block != nil; block, rest = pem.Decode(rest) {
+		fingerprints = append(fingerprints, adminclient.Fingerprint(block.Bytes))
+	}
+	return fingerprints, nil
+}
+
+// reinvite takes no lock before it revokes, because a thief could hold it.
+func (c *userRotate) reinvite(ctx context.Context, a *identity) error {
+	if a.Arn == a.caller {
+		return cli.Usagef("this would end your own access: run kmsd login --rotate, or ask another administrator")
+	}
+	question := "This ends all access keys and console sessions of " + a.name() + " now, and prints an invitation.\n" +
+		"It ends neither role sessions nor what they have created. For those, use kmsd user delete."
+	if err := c.Ask(a.std, question); err != nil {
+		return err
+	}
+	if err := a.revokeKeys(ctx); err != nil {
+		return fmt.Errorf("%w\nAn access key may still work. Repeat the command", err)
+	}
+	err := a.withLock(ctx, func(ctx context.Context) error {
+		if err := a.requireNoKey(ctx); err != nil {
+			return err
+		}
+		return a.invite(ctx, c.JSON)
+	})
+	if err != nil {
+		return fmt.Errorf("%w\nThe old access keys are deleted. Repeat the command", err)
+	}
+	return nil
+}
+
+// revokeKeys first denies everything, because a holder who keeps replacing the key would survive its deletion.
+func (a *identity) revokeKeys(ctx context.Context) error {
+	if err := a.putPersonPolicy(ctx, document{Version: policyVersion, Statement: []statement{denyAll("Revoking")}}); err != nil {
+		return err
+	}
+	// After an interruption, the tag makes kmsd user rotate repair the policy. A failure must not delay the deletion.
+	_ = a.tagAsInvited(ctx, time.Now().UTC())
+	for range deleteAttempts {
+		if err := a.deleteAllKeys(ctx); err != nil {
+			return err
+		}
+		if keys, err := a.listKeys(ctx); err != nil || len(keys) == 0 {
+			return err
+		}
+	}
+	return fmt.Errorf("another command keeps creating access keys for %s", a.name())
+}
+
+// cancelInvitation makes an ordinary access key possible, which would otherwise expire with the invitation.
+func (a *identity) cancelInvitation(ctx context.Context) error {
+	if a.tag(invitation.Tag) == "" {
+		return nil
+	}
+	if err := a.revokeKeys(ctx); err != nil {
+		return err
+	}
+	a.note("Ended the invitation of %s, which was not accepted.", a.name())
+	if err := a.putPersonPolicy(ctx, personPolicy(a.Arn, time.Now().UTC())); err != nil {
+		return err
+	}
+	return a.call(ctx, "iam:UntagUser", input{"TagKeys": []string{invitation.Tag}}, nil)
+}
+
+// invitationState returns "" for a user without an open invitation.
+func (a *identity) invitationState() string {
+	expires, err := time.Parse(time.RFC3339, a.tag(invitation.Tag))
+	switch {
+	case err != nil:
+		return ""
+	case time.Now().After(expires):
+		return "expired"
+	}
+	return "invited"
+}
+
+// theftAdvice completes an error that a thief who replaces the new access key can cause.
+func (a *identity) theftAdvice() string {
+	if a.family != people {
+		return ""
+	}
+	return "\nIf somebody else may have replaced a key, end all of them: kmsd user rotate " + a.name() + " --invite"
+}

@@ -1,0 +1,60 @@
+package accesscmd
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+type userReport struct {
+	Person string `arg:"" help:"A user's name or unique ID, an email address, or a subject. A deleted user has only its unique ID."`
+	IssuerFlags
+	cli.Format
+	target.Remote
+}
+
+func (c *userReport) Run(ctx context.Context, std *cli.Streams) error {
+	s, err := people.connect(ctx, std, &c.Remote)
+	if err != nil {
+		return err
+	}
+	who, err := c.find(ctx, s)
+	if err != nil {
+		return err
+	}
+	return s.newDeparture(ctx, who...).preview(ctx, c.JSON)
+}
+
+// find returns a user, or subjects of one issuer. It names the other matches.
+func (c *userReport) find(ctx context.Context, s *session) ([]match, error) {
+	namesSubject := c.IssuerFlags != IssuerFlags{}
+	switch {
+	case c.Exact && c.Issuer != "":
+		return []match{{Issuer: c.Issuer, Subject: c.Person}}, nil
+	case !namesSubject && kms.IsUserID(c.Person):
+		return []match{{User: c.Person}}, nil
+	}
+	found, err := s.findPerson(ctx, admin.FindPersonRequest{Name: c.Person, Issuer: c.Issuer, Exact: c.Exact})
+	if err != nil {
+		return nil, err
+	}
+	who := filter(found.Matches, func(m match) bool { return m.Match == admin.MatchUser })
+	if namesSubject || len(who) == 0 {
+		who = filter(found.Matches, isChosen)
+	}
+	if len(who) == 0 {
+		s.listCandidates(c.Person, found, s.reportCommand)
+		return nil, fmt.Errorf("%s is no subject, no verified address, and no user that you may read. For a deleted user, pass the unique ID, "+
+			"which is the principalId in kmsd audit search --user NAME --json", c.Person)
+	}
+	others := filter(found.Matches, func(m match) bool { return !includes(who, m) })
+	cli.ListMatches(s.std, "The report leaves out these, which may be the same person:", others, s.reportCommand)
+	for _, what := range found.NotSearched {
+		s.note("Not searched: %s", what)
+	}
+	return who, nil
+}
