@@ -64,7 +64,7 @@ type largeAccount struct {
 // newLargeAccount fills the account of a machine's credentials. It gets as many applications as users, each with
 // an access key, a team for every ten users, and a prefix for every 100 secrets.
 func newLargeAccount(tb testing.TB, m *machine, keys, secrets, users int) *largeAccount {
-	var remote target.Remote
+	var remote target.KmsdOnly
 	remote.CABundle = m.env["AWS_CA_BUNDLE"]
 	client, err := remote.Connect(tb.Context(), cli.NewStreams(m.process(io.Discard, io.Discard)))
 	if err != nil {

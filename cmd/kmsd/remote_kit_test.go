@@ -27,7 +27,7 @@ func newServedNode(t *testing.T, flags ...string) *servedNode {
 // api returns a client with the current variables.
 func (n *servedNode) api() *kmsclient.Client {
 	n.t.Helper()
-	var remote target.Remote
+	var remote target.KmsdOnly
 	remote.CABundle = n.env["AWS_CA_BUNDLE"]
 	client, err := remote.Connect(n.t.Context(), cli.NewStreams(n.process(io.Discard, io.Discard)))
 	if err != nil {

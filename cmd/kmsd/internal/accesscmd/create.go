@@ -18,14 +18,14 @@ type createCmd struct {
 	EnvFileFlag
 	DryRun bool `help:"Print the policy, and change nothing."`
 	cli.Format
-	target.Remote
+	target.KmsdOnly
 }
 
 func (c *createCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if c.empty() && !c.NoRights {
 		return cli.Usagef("name what the application may use, for example with --key, --secret or --parameter-path, or pass --no-rights")
 	}
-	s, err := apps.connect(ctx, std, &c.Remote)
+	s, err := apps.connect(ctx, std, &c.KmsdOnly)
 	if err != nil {
 		return err
 	}

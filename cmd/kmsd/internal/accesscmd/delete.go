@@ -12,11 +12,11 @@ import (
 type deleteCmd struct {
 	Name string `arg:"" help:"The application."`
 	cli.Confirmation
-	target.Remote
+	target.KmsdOnly
 }
 
 func (c *deleteCmd) Run(ctx context.Context, std *cli.Streams) error {
-	a, err := apps.open(ctx, std, &c.Remote, c.Name)
+	a, err := apps.open(ctx, std, &c.KmsdOnly, c.Name)
 	if err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ const maxIAMPage = 1000
 
 type listCmd struct {
 	cli.Format
-	target.Remote
+	target.KmsdOnly
 }
 
 type summary struct {
@@ -38,7 +38,7 @@ type listedApp struct {
 }
 
 func (c *listCmd) Run(ctx context.Context, std *cli.Streams) error {
-	s, all, err := apps.list(ctx, std, &c.Remote)
+	s, all, err := apps.list(ctx, std, &c.KmsdOnly)
 	if err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func (s *session) listedTime(t time.Time) string {
 func cell(list []string) string { return cmp.Or(strings.Join(list, ", "), "-") }
 
 // list connects, and returns the whole family in the order of its names.
-func (f *family) list(ctx context.Context, std *cli.Streams, remote *target.Remote) (*session, []*identity, error) {
+func (f *family) list(ctx context.Context, std *cli.Streams, remote *target.KmsdOnly) (*session, []*identity, error) {
 	s, err := f.connect(ctx, std, remote)
 	if err != nil {
 		return nil, nil, err

@@ -133,7 +133,7 @@ func (s *session) find(ctx context.Context, name string) (*identity, error) {
 }
 
 // open connects, and returns an existing application, person or team.
-func (f *family) open(ctx context.Context, std *cli.Streams, remote *target.Remote, name string) (*identity, error) {
+func (f *family) open(ctx context.Context, std *cli.Streams, remote *target.KmsdOnly, name string) (*identity, error) {
 	s, err := f.connect(ctx, std, remote)
 	if err != nil {
 		return nil, err

@@ -21,7 +21,7 @@ type RotationFlags struct {
 	Cancel bool `xor:"step" help:"Delete the new access key and keep the old one, for example if you lost the new one."`
 	cli.Confirmation
 	cli.Format
-	target.Remote
+	target.KmsdOnly
 
 	envFile *string // only applications have the flag
 }
@@ -35,7 +35,7 @@ func (c *rotateCmd) Run(ctx context.Context, std *cli.Streams) error {
 }
 
 func (c *RotationFlags) rotate(ctx context.Context, std *cli.Streams, f *family, name string) error {
-	a, err := f.open(ctx, std, &c.Remote, name)
+	a, err := f.open(ctx, std, &c.KmsdOnly, name)
 	switch {
 	case err != nil:
 		return err

@@ -32,7 +32,7 @@ type session struct {
 	nextReport time.Time
 }
 
-func (f *family) connect(ctx context.Context, std *cli.Streams, remote *target.Remote) (*session, error) {
+func (f *family) connect(ctx context.Context, std *cli.Streams, remote *target.KmsdOnly) (*session, error) {
 	client, err := remote.Connect(ctx, std)
 	if err != nil {
 		return nil, err

@@ -13,11 +13,11 @@ import (
 type showCmd struct {
 	Name string `arg:"" help:"The application."`
 	cli.Format
-	target.Remote
+	target.KmsdOnly
 }
 
 func (c *showCmd) Run(ctx context.Context, std *cli.Streams) error {
-	a, err := apps.open(ctx, std, &c.Remote, c.Name)
+	a, err := apps.open(ctx, std, &c.KmsdOnly, c.Name)
 	if err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ type teamCreate struct {
 	GroupFlags
 	DryRun bool `help:"Print the policies, and change nothing."`
 	cli.Format
-	target.Remote
+	target.KmsdOnly
 }
 
 func (c *teamCreate) Run(ctx context.Context, std *cli.Streams) error {
@@ -29,7 +29,7 @@ func (c *teamCreate) Run(ctx context.Context, std *cli.Streams) error {
 	if err := cmp.Or(teams.checkName(c.Name), c.checkGroups()); err != nil {
 		return err
 	}
-	s, err := teams.connect(ctx, std, &c.Remote)
+	s, err := teams.connect(ctx, std, &c.KmsdOnly)
 	if err != nil {
 		return err
 	}

@@ -11,11 +11,11 @@ import (
 type teamDelete struct {
 	Name string `arg:"" help:"The team."`
 	cli.Confirmation
-	target.Remote
+	target.KmsdOnly
 }
 
 func (c *teamDelete) Run(ctx context.Context, std *cli.Streams) error {
-	a, err := teams.open(ctx, std, &c.Remote, c.Name)
+	a, err := teams.open(ctx, std, &c.KmsdOnly, c.Name)
 	if err != nil {
 		return err
 	}

@@ -13,7 +13,7 @@ import (
 
 type teamList struct {
 	cli.Format
-	target.Remote
+	target.KmsdOnly
 }
 
 type teamSummary struct {
@@ -29,7 +29,7 @@ func (a *identity) teamSummary(ctx context.Context) (teamSummary, error) {
 }
 
 func (c *teamList) Run(ctx context.Context, std *cli.Streams) error {
-	_, all, err := teams.list(ctx, std, &c.Remote)
+	_, all, err := teams.list(ctx, std, &c.KmsdOnly)
 	if err != nil {
 		return err
 	}
@@ -52,11 +52,11 @@ func (c *teamList) Run(ctx context.Context, std *cli.Streams) error {
 type teamShow struct {
 	Name string `arg:"" help:"The team."`
 	cli.Format
-	target.Remote
+	target.KmsdOnly
 }
 
 func (c *teamShow) Run(ctx context.Context, std *cli.Streams) error {
-	a, err := teams.open(ctx, std, &c.Remote, c.Name)
+	a, err := teams.open(ctx, std, &c.KmsdOnly, c.Name)
 	if err != nil {
 		return err
 	}

@@ -25,7 +25,7 @@ type teamUpdate struct {
 	RequireVerifiedEmail bool     `help:"Repair a team that admits unverified email addresses. Its provider, clients and addresses stay."`
 	DryRun               bool     `help:"Print the new policies, and change nothing."`
 	cli.Format
-	target.Remote
+	target.KmsdOnly
 }
 
 func (c *teamUpdate) Run(ctx context.Context, std *cli.Streams) error {
@@ -38,7 +38,7 @@ func (c *teamUpdate) Run(ctx context.Context, std *cli.Streams) error {
 	if len(without(c.Own, c.RemoveOwn)) < len(c.Own) {
 		return cli.Usagef("--own and --remove-own name the same prefix")
 	}
-	a, err := teams.open(ctx, std, &c.Remote, c.Name)
+	a, err := teams.open(ctx, std, &c.KmsdOnly, c.Name)
 	if err != nil {
 		return err
 	}

@@ -18,14 +18,14 @@ type updateCmd struct {
 	DryRun       bool `help:"Print the new policy, and change nothing."`
 	cli.Confirmation
 	cli.Format
-	target.Remote
+	target.KmsdOnly
 }
 
 func (c *updateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if c.empty() && c.removesNothing() && c.keepsTrust() {
 		return cli.Usagef("name a change, such as --secret NAME or --remove-key KEY")
 	}
-	a, err := apps.open(ctx, std, &c.Remote, c.Name)
+	a, err := apps.open(ctx, std, &c.KmsdOnly, c.Name)
 	if err != nil {
 		return err
 	}

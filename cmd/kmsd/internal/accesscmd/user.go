@@ -35,7 +35,7 @@ func (c *userRotate) Run(ctx context.Context, std *cli.Streams) error {
 	if !c.Invite {
 		return c.rotate(ctx, std, people, c.Name)
 	}
-	a, err := people.open(ctx, std, &c.Remote, c.Name)
+	a, err := people.open(ctx, std, &c.KmsdOnly, c.Name)
 	if err != nil {
 		return err
 	}

@@ -22,12 +22,12 @@ type userBlock struct {
 	DryRun bool `help:"Print who would be blocked and the report on them, and change nothing."`
 	cli.Confirmation
 	cli.Format
-	target.Remote
+	target.KmsdOnly
 }
 
 // Run stores the blocks before any search that it does not need for them.
 func (c *userBlock) Run(ctx context.Context, std *cli.Streams) error {
-	s, err := people.connect(ctx, std, &c.Remote)
+	s, err := people.connect(ctx, std, &c.KmsdOnly)
 	if err != nil {
 		return err
 	}

@@ -14,14 +14,14 @@ type userCreate struct {
 	Invite bool `help:"Print an invitation instead of a permanent access key. It works once, within seven days, and the person can then replace their own key."`
 	DryRun bool `help:"Print the policies that the user would have, and change nothing."`
 	cli.Format
-	target.Remote
+	target.KmsdOnly
 }
 
 func (c *userCreate) Run(ctx context.Context, std *cli.Streams) error {
 	if c.empty() && !c.NoRights {
 		return cli.Usagef("name the user's rights, with --team, --admin or --auditor, or pass --no-rights")
 	}
-	s, err := people.connect(ctx, std, &c.Remote)
+	s, err := people.connect(ctx, std, &c.KmsdOnly)
 	if err != nil {
 		return err
 	}

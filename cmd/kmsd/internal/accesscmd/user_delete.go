@@ -15,7 +15,7 @@ type userDelete struct {
 	DryRun bool   `help:"Print the report on the user, and change nothing."`
 	cli.Confirmation
 	cli.Format
-	target.Remote
+	target.KmsdOnly
 }
 
 // deleteAttempts limits how often a deletion starts again because the user has just got a key or a right.
@@ -23,7 +23,7 @@ const deleteAttempts = 3
 
 // Run takes no lock, because the person who leaves could hold it.
 func (c *userDelete) Run(ctx context.Context, std *cli.Streams) error {
-	s, err := people.connect(ctx, std, &c.Remote)
+	s, err := people.connect(ctx, std, &c.KmsdOnly)
 	if err != nil {
 		return err
 	}

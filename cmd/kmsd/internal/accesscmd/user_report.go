@@ -14,11 +14,11 @@ type userReport struct {
 	Person string `arg:"" help:"A user's name or unique ID, an email address, or a subject. A deleted user has only its unique ID."`
 	IssuerFlags
 	cli.Format
-	target.Remote
+	target.KmsdOnly
 }
 
 func (c *userReport) Run(ctx context.Context, std *cli.Streams) error {
-	s, err := people.connect(ctx, std, &c.Remote)
+	s, err := people.connect(ctx, std, &c.KmsdOnly)
 	if err != nil {
 		return err
 	}

@@ -63,7 +63,7 @@ func (d *userDetails) levels() (names []string) {
 
 type userList struct {
 	cli.Format
-	target.Remote
+	target.KmsdOnly
 }
 
 type listedUser struct {
@@ -72,7 +72,7 @@ type listedUser struct {
 }
 
 func (c *userList) Run(ctx context.Context, std *cli.Streams) error {
-	s, all, err := people.list(ctx, std, &c.Remote)
+	s, all, err := people.list(ctx, std, &c.KmsdOnly)
 	if err != nil {
 		return err
 	}
@@ -151,11 +151,11 @@ func (s *session) isApplication(ctx context.Context, u entity) bool {
 type userShow struct {
 	Name string `arg:"" help:"The user."`
 	cli.Format
-	target.Remote
+	target.KmsdOnly
 }
 
 func (c *userShow) Run(ctx context.Context, std *cli.Streams) error {
-	a, err := people.open(ctx, std, &c.Remote, c.Name)
+	a, err := people.open(ctx, std, &c.KmsdOnly, c.Name)
 	if err != nil {
 		return err
 	}

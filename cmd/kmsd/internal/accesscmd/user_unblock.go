@@ -17,11 +17,11 @@ import (
 type userUnblock struct {
 	SubjectFlags
 	cli.Format
-	target.Remote
+	target.KmsdOnly
 }
 
 func (c *userUnblock) Run(ctx context.Context, std *cli.Streams) error {
-	s, err := people.connect(ctx, std, &c.Remote)
+	s, err := people.connect(ctx, std, &c.KmsdOnly)
 	if err != nil {
 		return err
 	}
@@ -68,11 +68,11 @@ func (c *userUnblock) choose(ctx context.Context, s *session) (match, error) {
 
 type userBlocked struct {
 	cli.Format
-	target.Remote
+	target.KmsdOnly
 }
 
 func (c *userBlocked) Run(ctx context.Context, std *cli.Streams) error {
-	s, err := people.connect(ctx, std, &c.Remote)
+	s, err := people.connect(ctx, std, &c.KmsdOnly)
 	if err != nil {
 		return err
 	}

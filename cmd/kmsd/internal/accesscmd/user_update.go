@@ -17,7 +17,7 @@ type userUpdate struct {
 	RemoveAuditor bool     `xor:"auditor" help:"Undo --auditor."`
 	DryRun        bool     `help:"Print the policies that the user would have, and change nothing."`
 	cli.Format
-	target.Remote
+	target.KmsdOnly
 }
 
 // Run needs no lock, because each right is added or removed by a call of its own.
@@ -26,7 +26,7 @@ func (c *userUpdate) Run(ctx context.Context, std *cli.Streams) error {
 	if c.empty() && removal.empty() {
 		return cli.Usagef("name a change, such as --team NAME or --remove-admin")
 	}
-	a, err := people.open(ctx, std, &c.Remote, c.Name)
+	a, err := people.open(ctx, std, &c.KmsdOnly, c.Name)
 	if err != nil {
 		return err
 	}

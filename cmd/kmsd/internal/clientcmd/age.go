@@ -75,7 +75,7 @@ func (c *AgeIdentity) Run(std *cli.Streams) error {
 // AgePlugin is "kmsd age plugin".
 type AgePlugin struct {
 	Phase string `arg:"" enum:"recipient-v1,identity-v1" help:"The protocol's state machine."`
-	target.Connection
+	target.KmsdOrAWS
 }
 
 // Run answers age on standard input and output.

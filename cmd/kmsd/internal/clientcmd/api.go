@@ -26,7 +26,7 @@ const maxAPIRequest = 1 << 20
 type API struct {
 	Operation string  `arg:"" help:"An operation of KMS, Secrets Manager or Parameter Store, such as GenerateRandom. A name that several have needs its service, as in kms:TagResource."`
 	Request   *string `arg:"" optional:"" name:"json" help:"The request, with binary members in base64. An unknown member is refused, with a list of the valid ones. Default: standard input, unless that is a terminal; '{}' is an empty request. Use standard input for secrets, because other users can see arguments."`
-	target.Remote
+	target.KmsdOnly
 }
 
 // needsToken lists the operations whose ClientRequestToken AWS's tools fill in.

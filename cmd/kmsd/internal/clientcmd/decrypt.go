@@ -18,7 +18,7 @@ type Decrypt struct {
 	Format1
 	RawFormat
 	FileStreams
-	target.Connection
+	target.KmsdOrAWS
 }
 
 // Validate checks the command line.
@@ -44,7 +44,7 @@ func (c *Decrypt) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	defer out.close()
 	if c.Raw {
-		return convertRaw(ctx, std, &c.Connection, in, out, c.decryptRaw)
+		return convertRaw(ctx, std, &c.KmsdOrAWS, in, out, c.decryptRaw)
 	}
 	message, err := in.openMessage(ctx)
 	if err != nil {

@@ -37,7 +37,7 @@ type DiskChange struct {
 	DiskDevice
 	DiskPassphrase
 	DiskCrypttab
-	target.Connection
+	target.KmsdOrAWS
 	cli.Format
 }
 

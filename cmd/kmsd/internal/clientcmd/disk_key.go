@@ -19,7 +19,7 @@ type DiskKey struct {
 	DiskDevice
 	Name string        `help:"DEVICE is a key file that kmsd disk enroll created with this name."`
 	Wait time.Duration `default:"0s" help:"Keep retrying for this long while KMS is unreachable."`
-	target.Connection
+	target.KmsdOrAWS
 }
 
 // Run writes the key to standard output.
@@ -57,7 +57,7 @@ func reportWaiting(std *cli.Streams, volume string, wait time.Duration) func(err
 type DiskServe struct {
 	Wait time.Duration `env:"KMSD_DISK_WAIT" default:"2m" help:"Keep retrying for this long while KMS is unreachable."`
 	DiskCrypttab
-	target.Connection
+	target.KmsdOrAWS
 }
 
 // Run answers the connection on standard input.

@@ -18,7 +18,7 @@ type Encrypt struct {
 	Context ContextEntries `placeholder:"KEY=VALUE" help:"Add an entry to the encryption context, which is authenticated but not secret. Repeatable."`
 	RawFormat
 	FileStreams
-	target.Connection
+	target.KmsdOrAWS
 }
 
 // Validate checks the command line.
@@ -47,7 +47,7 @@ func (c *Encrypt) Run(ctx context.Context, std *cli.Streams) error {
 		return &cli.ExitError{Code: cli.ExitUsage, Err: errors.New("encrypted output is binary, so it is not written to a terminal: use -o FILE, or redirect it")}
 	}
 	if c.Raw {
-		return convertRaw(ctx, std, &c.Connection, in, out, c.encryptRaw)
+		return convertRaw(ctx, std, &c.KmsdOrAWS, in, out, c.encryptRaw)
 	}
 	client, err := c.ConnectAsUser(ctx, std)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 
 // K8sPlugin is "kmsd k8s-plugin".
 type K8sPlugin struct {
-	target.Connection
+	target.KmsdOrAWS
 	Key    string `required:"" env:"KMSD_KEY" placeholder:"KEY" help:"The KMS key that protects new secrets: its name, alias, ID or ARN."`
 	Socket string `default:"/run/kmsd-k8s/kms.sock" help:"The Unix socket to listen on. Only this user and root can open it."`
 }

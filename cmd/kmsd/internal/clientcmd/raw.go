@@ -53,8 +53,8 @@ func (f *RawFormat) check(keys []string) error {
 type rawConversion func(context.Context, *kmsclient.Client, []byte) ([]byte, error)
 
 // convertRaw runs a command with --raw. The server sees the plaintext, so the endpoint never defaults to AWS.
-func convertRaw(ctx context.Context, std *cli.Streams, c *target.Connection, in *fileInput, out fileOutput, convert rawConversion) error {
-	remote := target.Remote{ClientServer: c.ClientServer, Region: c.Region}
+func convertRaw(ctx context.Context, std *cli.Streams, c *target.KmsdOrAWS, in *fileInput, out fileOutput, convert rawConversion) error {
+	remote := target.KmsdOnly{ClientServer: c.ClientServer, Region: c.Region}
 	client, err := remote.Connect(ctx, std)
 	if err != nil {
 		return err

@@ -41,7 +41,7 @@ type Rewrap struct {
 	JSON            bool           `help:"Print a JSON object for each file."`
 	Format1
 	Progress
-	target.Connection
+	target.KmsdOrAWS
 }
 
 // rewrapResult is what --json prints for a file.

@@ -25,7 +25,7 @@ type newKey struct {
 	Usage       string `placeholder:"USAGE" help:"For an RSA key, sign or encrypt. For an ECC key, sign or agreement. Default: sign. Other types have only one use."`
 	Description string `placeholder:"TEXT" help:"What the key is for."`
 	cli.Format
-	target.Remote
+	target.KmsdOnly
 
 	// untagged is set if the key was created without the tag of its directory, because that was denied.
 	untagged bool

@@ -20,7 +20,7 @@ type CSR struct {
 	Key     string   `required:"" placeholder:"KEY" help:"The signing key's name, alias, ID or ARN."`
 	Subject string   `required:"" placeholder:"NAME" help:"The subject, as for OpenSSL: /O=Example/CN=shop. Attributes have OpenSSL's usual names, or OIDs."`
 	SAN     []string `name:"san" sep:"none" placeholder:"NAME" help:"A subject alternative name: a host name, IP address, email address or URI. Repeatable."`
-	target.Remote
+	target.KmsdOnly
 }
 
 // Run prints the request as PEM.

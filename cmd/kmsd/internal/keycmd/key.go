@@ -108,7 +108,7 @@ func partlyDone(done string, err error) error {
 type oneKey struct {
 	Key string `arg:"" help:"The key's name, alias, ID or ARN."`
 	cli.Format
-	target.Remote
+	target.KmsdOnly
 }
 
 func (c *oneKey) open(ctx context.Context, std *cli.Streams) (*key, error) {

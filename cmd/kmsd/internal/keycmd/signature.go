@@ -16,7 +16,7 @@ import (
 type Sign struct {
 	Key string `required:"" placeholder:"KEY" help:"The signing key's name, alias, ID or ARN."`
 	clientcmd.FileStreams
-	target.Remote
+	target.KmsdOnly
 }
 
 // Run writes the signature.
@@ -45,7 +45,7 @@ type Verify struct {
 	PublicKey string `xor:"key" required:"" placeholder:"FILE" help:"Instead of --key, verify offline with this public key or certificate. The certificate itself is not checked."`
 	Signature string `required:"" placeholder:"FILE" help:"The signature from kmsd sign, OpenSSL, WebCrypto or the AWS CLI: binary, hex or base64."`
 	cli.Format
-	target.Remote
+	target.KmsdOnly
 }
 
 // Run fails unless the signature is valid.

@@ -24,7 +24,7 @@ import (
 type SSHAgent struct {
 	Key    []string `required:"" sep:"none" placeholder:"KEY" help:"A signing key's name, alias, ID or ARN. Repeatable."`
 	Socket string   `required:"" placeholder:"PATH" help:"The Unix socket to listen on, for SSH_AUTH_SOCK. Only this user and root can open it."`
-	target.Remote
+	target.KmsdOnly
 }
 
 // Run serves until ctx is canceled.

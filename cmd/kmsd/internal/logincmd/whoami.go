@@ -15,7 +15,7 @@ import (
 // Whoami is "kmsd whoami".
 type Whoami struct {
 	cli.Format
-	target.Remote
+	target.KmsdOnly
 }
 
 // A setting is a value and its source.

@@ -36,7 +36,7 @@ type options struct {
 	Wait         time.Duration `default:"2m" help:"How long to retry a call that is throttled or gets no answer."`
 	cli.Confirmation
 	cli.Format
-	target.Remote
+	target.KmsdOnly
 }
 
 // open connects to the target, and checks the key.

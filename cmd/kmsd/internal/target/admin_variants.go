@@ -12,7 +12,7 @@ import (
 )
 
 // AdminRemote is embedded by the commands that call the admin API as any account's principal. They find the
-// cluster as Remote does, and never use the admin socket. The embedding field sets endpointHelp.
+// cluster as KmsdOnly does, and never use the admin socket. The embedding field sets endpointHelp.
 type AdminRemote struct {
 	Server
 

@@ -31,7 +31,7 @@ type Run struct {
 	Wait            time.Duration `default:"30s" help:"How long to keep trying while the cluster is unavailable."`
 	environmentFlags
 	supervisorFlags
-	target.Remote
+	target.KmsdOnly
 }
 
 // binding matches VAR=REF.

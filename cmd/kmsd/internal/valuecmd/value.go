@@ -27,7 +27,7 @@ type input = kmsclient.Input
 // common is embedded by the commands of the groups secret and parameter.
 type common struct {
 	cli.Format
-	target.Remote
+	target.KmsdOnly
 }
 
 // valueSource is embedded by the commands that store a value.

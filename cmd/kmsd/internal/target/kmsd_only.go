@@ -9,19 +9,19 @@ import (
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
-// Remote is embedded by the commands that call kmsd over the network as any account's principal. They
+// KmsdOnly is embedded by the commands that call kmsd over the network as any account's principal. They
 // use neither the admin socket nor AWS's endpoints.
-type Remote struct {
+type KmsdOnly struct {
 	ClientServer `set:"endpointHelp=URL of a node. Default: AWS_ENDPOINT_URL or the profile's endpoint_url."`
 	Region       string `help:"The Region of what is not named by ARN. Default: AWS_REGION, the profile's region, or us-east-1."`
 }
 
 // Reach implements Command.
-func (*Remote) Reach() Reach { return Account }
+func (*KmsdOnly) Reach() Reach { return Account }
 
 // Connect returns the client. It sends no request.
-func (r *Remote) Connect(ctx context.Context, std *cli.Streams) (*kmsclient.Client, error) {
-	options := r.Options(r.Region)
+func (k *KmsdOnly) Connect(ctx context.Context, std *cli.Streams) (*kmsclient.Client, error) {
+	options := k.Options(k.Region)
 	options.UseLogin = true
 	client, err := Resolve(ctx, std, options)
 	if err != nil {

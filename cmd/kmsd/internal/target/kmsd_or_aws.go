@@ -8,28 +8,28 @@ import (
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
-// Connection is embedded by the commands that call KMS.
-type Connection struct {
+// KmsdOrAWS is embedded by the commands that call KMS.
+type KmsdOrAWS struct {
 	ClientServer `set:"endpointHelp=URL of a KMS node. Default: AWS_ENDPOINT_URL_KMS, AWS_ENDPOINT_URL or the profile's endpoint_url, otherwise AWS KMS."`
 	Region       string `help:"The Region of keys that are not named by ARN. Default: AWS_REGION or the profile's region, otherwise us-east-1 except on AWS."`
 }
 
 // Reach implements Command.
-func (*Connection) Reach() Reach { return Account }
+func (*KmsdOrAWS) Reach() Reach { return Account }
 
 // ConnectAsMachine returns the KMS client of a command that serves the machine, and must not depend on a person's
 // login. It sends no request.
-func (c *Connection) ConnectAsMachine(ctx context.Context, std *cli.Streams) (*kmsclient.Client, error) {
-	return c.resolve(ctx, std, false)
+func (k *KmsdOrAWS) ConnectAsMachine(ctx context.Context, std *cli.Streams) (*kmsclient.Client, error) {
+	return k.resolve(ctx, std, false)
 }
 
 // ConnectAsUser is ConnectAsMachine for daily commands, which fall back to the login.
-func (c *Connection) ConnectAsUser(ctx context.Context, std *cli.Streams) (*kmsclient.Client, error) {
-	return c.resolve(ctx, std, true)
+func (k *KmsdOrAWS) ConnectAsUser(ctx context.Context, std *cli.Streams) (*kmsclient.Client, error) {
+	return k.resolve(ctx, std, true)
 }
 
-func (c *Connection) resolve(ctx context.Context, std *cli.Streams, useLogin bool) (*kmsclient.Client, error) {
-	options := c.Options(c.Region)
+func (k *KmsdOrAWS) resolve(ctx context.Context, std *cli.Streams, useLogin bool) (*kmsclient.Client, error) {
+	options := k.Options(k.Region)
 	options.NoAWS = false
 	options.UseLogin = useLogin
 	client, err := Resolve(ctx, std, options)
