@@ -62,7 +62,7 @@ type SearchAuditResponse struct {
 var (
 	ruleSearchText   = wire.TextRule{Min: 1, Max: 2048}
 	ruleSearchLimit  = wire.IntRule{Min: 1, Max: MaxSearchAuditLimit}
-	ruleSearchMarker = wire.TextRule{Min: 1, Max: 256, Pattern: wire.MustPattern("[a-zA-Z0-9_-]+", "[a-zA-Z0-9_-]+")}
+	ruleSearchMarker = wire.TextRule{Min: 1, Max: 256, Pattern: matching("[a-zA-Z0-9_-]+")}
 )
 
 // Decode implements wire.Request.

@@ -126,7 +126,7 @@ var (
 	ruleAliasesPerKey = wire.IntRule{Min: 1, Max: MaxAliasesPerKey}
 	ruleStoredBytes   = wire.IntRule{Min: 1, Max: MaxStoredBytes}
 	ruleLeaseMode     = wire.TextRule{Values: []string{LeasesOn, LeasesOff}}
-	ruleRegion        = wire.TextRule{Min: 1, Max: 32, Pattern: wire.MustPattern(regionPattern, regionPattern)}
+	ruleRegion        = wire.TextRule{Min: 1, Max: 32, Pattern: matching(regionPattern)}
 	ruleRegions       = wire.ListRule{Max: MaxRegions, Element: &ruleRegion}
 	ruleThrottle      = wire.TextRule{Values: []string{ThrottleOff, ThrottleAWS, ThrottleCustom}}
 )

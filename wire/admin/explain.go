@@ -147,15 +147,15 @@ type PolicyResult struct {
 }
 
 var (
-	rulePrincipal     = wire.TextRule{Min: 1, Max: 2048, Pattern: wire.MustPattern("[!-~]+", "[!-~]+")}
-	ruleAction        = wire.TextRule{Min: 3, Max: 128, Pattern: wire.MustPattern("[a-zA-Z0-9-]+:[a-zA-Z0-9]+", "[a-zA-Z0-9-]+:[a-zA-Z0-9]+")}
+	rulePrincipal     = wire.TextRule{Min: 1, Max: 2048, Pattern: matching("[!-~]+")}
+	ruleAction        = wire.TextRule{Min: 3, Max: 128, Pattern: matching("[a-zA-Z0-9-]+:[a-zA-Z0-9]+")}
 	ruleResource      = wire.TextRule{Min: 1, Max: 2048}
 	ruleSessionPolicy = wire.TextRule{Min: 1, Max: maxSessionPolicy, Hidden: true}
-	ruleGrantID       = wire.TextRule{Min: 64, Max: 64, Pattern: wire.MustPattern("[0-9a-f]+", "[0-9a-f]+")}
+	ruleGrantID       = wire.TextRule{Min: 64, Max: 64, Pattern: matching("[0-9a-f]+")}
 	// Values can be confidential: no message repeats them.
 	ruleContextValue  = wire.TextRule{Max: maxContextValue, Hidden: true}
 	ruleContextValues = wire.ListRule{Max: MaxContextValues, Element: &ruleContextValue}
-	ruleContextKey    = wire.TextRule{Min: 3, Max: maxContextKey, Pattern: wire.MustPattern("[a-zA-Z0-9._~/%-]+:.+", "(?s)[a-zA-Z0-9._~/%-]+:.+"), Hidden: true}
+	ruleContextKey    = wire.TextRule{Min: 3, Max: maxContextKey, Pattern: matchingAs("[a-zA-Z0-9._~/%-]+:.+", "(?s)[a-zA-Z0-9._~/%-]+:.+"), Hidden: true}
 )
 
 // Decode implements wire.Request.

@@ -101,7 +101,7 @@ const (
 )
 
 var (
-	ruleStoreName = wire.TextRule{Min: 1, Max: 64, Pattern: wire.MustPattern("[a-zA-Z0-9_-]+", "[a-zA-Z0-9_-]+")}
+	ruleStoreName = wire.TextRule{Min: 1, Max: 64, Pattern: matching("[a-zA-Z0-9_-]+")}
 	ruleStoreKeys = wire.ListRule{Min: 1, Max: MaxStoreKeys, Element: &ruleKeyARN}
 	ruleStoreList = wire.ListRule{Max: MaxStoreRules, Element: &wire.TextRule{Min: 1, Max: 256}}
 	ruleStoreRate = wire.IntRule{Max: MaxStoreRate}

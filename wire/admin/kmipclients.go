@@ -118,10 +118,10 @@ type KMIPListener struct {
 }
 
 var (
-	ruleKMIPClient      = wire.TextRule{Min: 1, Max: 64, Pattern: wire.MustPattern("[a-zA-Z0-9][a-zA-Z0-9_.-]*", "[a-zA-Z0-9][a-zA-Z0-9_.-]*")}
+	ruleKMIPClient      = wire.TextRule{Min: 1, Max: 64, Pattern: matching("[a-zA-Z0-9][a-zA-Z0-9_.-]*")}
 	ruleKMIPRole        = wire.TextRule{Min: 1, Max: 2048}
 	ruleKMIPRequest     = wire.TextRule{Min: 1, Max: 8 << 10, Hidden: true} // it could be a private key by mistake
-	ruleKMIPFingerprint = wire.TextRule{Min: 64, Max: 64, Pattern: wire.MustPattern("[0-9a-f]+", "[0-9a-f]+")}
+	ruleKMIPFingerprint = wire.TextRule{Min: 64, Max: 64, Pattern: matching("[0-9a-f]+")}
 	ruleKMIPDays        = wire.IntRule{Min: 1, Max: 3650}
 )
 

@@ -61,7 +61,7 @@ type KMIPObject struct {
 }
 
 var (
-	ruleKMIPObjectOwner  = wire.TextRule{Min: 1, Max: 64, Pattern: wire.MustPattern("[a-zA-Z0-9][a-zA-Z0-9_.-]*", "[a-zA-Z0-9][a-zA-Z0-9_.-]*")}
+	ruleKMIPObjectOwner  = wire.TextRule{Min: 1, Max: 64, Pattern: matching("[a-zA-Z0-9][a-zA-Z0-9_.-]*")}
 	ruleKMIPObjectName   = wire.TextRule{Min: 1, Max: 1024}
 	ruleKMIPObjectMarker = wire.TextRule{Min: 1, Max: 512}
 	ruleKMIPObjectBits   = wire.IntRule{Min: 128, Max: 256}

@@ -154,14 +154,12 @@ type ResetRootCredentialRequest struct {
 }
 
 var (
-	ruleTTL   = wire.IntRule{Min: 1, Max: MaxTokenTTL}
-	ruleUses  = wire.IntRule{Min: 1, Max: MaxTokenUses}
-	ruleCIDR  = wire.TextRule{Min: 1, Max: 64}
-	ruleCIDRs = wire.ListRule{Max: MaxTokenCIDRs, Element: &ruleCIDR}
-	ruleUUID  = wire.TextRule{Min: 36, Max: 36, Pattern: wire.MustPattern(
-		"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", "[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")}
-	ruleKeyARN = wire.TextRule{Min: 20, Max: 2048, Pattern: wire.MustPattern(
-		"arn:aws:kms:[a-z0-9-]+:[0-9]{12}:key/[a-z0-9-]+", "arn:aws:kms:[a-z0-9-]+:[0-9]{12}:key/[a-z0-9-]+")}
+	ruleTTL        = wire.IntRule{Min: 1, Max: MaxTokenTTL}
+	ruleUses       = wire.IntRule{Min: 1, Max: MaxTokenUses}
+	ruleCIDR       = wire.TextRule{Min: 1, Max: 64}
+	ruleCIDRs      = wire.ListRule{Max: MaxTokenCIDRs, Element: &ruleCIDR}
+	ruleUUID       = wire.TextRule{Min: 36, Max: 36, Pattern: matching("[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")}
+	ruleKeyARN     = wire.TextRule{Min: 20, Max: 2048, Pattern: matching("arn:aws:kms:[a-z0-9-]+:[0-9]{12}:key/[a-z0-9-]+")}
 	ruleRecipient  = wire.TextRule{Min: 1, Max: 4096}
 	ruleRecipients = wire.ListRule{Min: 1, Max: 16, Element: &ruleRecipient}
 	ruleSeal       = wire.TextRule{Min: 1, Max: 4096, Hidden: true}
@@ -171,8 +169,8 @@ var (
 	ruleParts      = wire.IntRule{Min: 1, Max: math.MaxInt32}
 	ruleSeen       = wire.IntRule{Min: 0, Max: math.MaxInt64}
 	ruleTime       = wire.IntRule{Min: 1, Max: 253_402_300_799_999} // the end of the year 9999
-	ruleDigest     = wire.TextRule{Min: 64, Max: 64, Pattern: wire.MustPattern("[0-9a-f]{64}", "[0-9a-f]{64}")}
-	ruleAccountID  = wire.TextRule{Min: 12, Max: 12, Pattern: wire.MustPattern("[0-9]{12}", "[0-9]{12}")}
+	ruleDigest     = wire.TextRule{Min: 64, Max: 64, Pattern: matching("[0-9a-f]{64}")}
+	ruleAccountID  = wire.TextRule{Min: 12, Max: 12, Pattern: matching("[0-9]{12}")}
 )
 
 // Decode implements wire.Request.

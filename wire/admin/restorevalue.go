@@ -24,7 +24,7 @@ type RestoreValueResponse struct {
 
 const restorableARN = "arn:aws:(kms|secretsmanager|ssm|kmip):[a-z0-9-]+:[0-9]{12}:[!-~]+"
 
-var ruleRestorableARN = wire.TextRule{Min: 20, Max: 2048, Pattern: wire.MustPattern(restorableARN, restorableARN)}
+var ruleRestorableARN = wire.TextRule{Min: 20, Max: 2048, Pattern: matching(restorableARN)}
 
 // Decode implements wire.Request.
 func (v *RestoreValueRequest) Decode(body []byte) error {

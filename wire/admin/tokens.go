@@ -39,7 +39,7 @@ type ListJoinTokensResponse struct {
 // RevokeJoinTokenResponse means that the token is gone.
 type RevokeJoinTokenResponse struct{}
 
-var ruleTokenID = wire.TextRule{Min: 1, Max: 64, Pattern: wire.MustPattern("[a-z0-9-]+", "[a-z0-9-]+")}
+var ruleTokenID = wire.TextRule{Min: 1, Max: 64, Pattern: matching("[a-z0-9-]+")}
 
 // Decode implements wire.Request.
 func (v *ListJoinTokensRequest) Decode(body []byte) error {

@@ -103,8 +103,8 @@ const (
 )
 
 var (
-	ruleMonth       = wire.TextRule{Min: 7, Max: 7, Pattern: wire.MustPattern("[0-9]{4}-[0-9]{2}", "[0-9]{4}-[0-9]{2}")}
-	ruleUsageMarker = wire.TextRule{Min: 1, Max: 256, Pattern: wire.MustPattern("[a-z0-9/-]+", "[a-z0-9/-]+")}
+	ruleMonth       = wire.TextRule{Min: 7, Max: 7, Pattern: matching("[0-9]{4}-[0-9]{2}")}
+	ruleUsageMarker = wire.TextRule{Min: 1, Max: 256, Pattern: matching("[a-z0-9/-]+")}
 )
 
 // Decode implements wire.Request.

@@ -4,13 +4,14 @@ package iam
 
 import (
 	"github.com/kmsd/kmsd/wire"
+	"github.com/kmsd/kmsd/wire/internal/pattern"
 )
 
 var ruleAccessAdvisorUsageGranularityType = wire.TextRule{Values: []string{"SERVICE_LEVEL", "ACTION_LEVEL"}}
 
-var ruleAccessKeyIdType = wire.TextRule{Min: 16, Max: 128, Pattern: wire.MustPattern(`[\w]+`, `[\w]+`)}
+var ruleAccessKeyIdType = wire.TextRule{Min: 16, Max: 128, Pattern: (*wire.Pattern)(pattern.Declare(`[\w]+`, `[\w]+`))}
 
-var ruleAccountAliasType = wire.TextRule{Min: 3, Max: 63, Pattern: wire.MustPattern("^[a-z0-9]([a-z0-9]|-(?!-)){1,61}[a-z0-9]$", "^[a-z0-9](-?[a-z0-9])+$")}
+var ruleAccountAliasType = wire.TextRule{Min: 3, Max: 63, Pattern: (*wire.Pattern)(pattern.Declare("^[a-z0-9]([a-z0-9]|-(?!-)){1,61}[a-z0-9]$", "^[a-z0-9](-?[a-z0-9])+$"))}
 
 var ruleActionNameListType = wire.ListRule{Element: &ruleActionNameType}
 
@@ -36,15 +37,15 @@ var ruleEntityListType = wire.ListRule{Element: &ruleEntityType}
 
 var ruleEntityType = wire.TextRule{Values: []string{"User", "Role", "Group", "LocalManagedPolicy", "AWSManagedPolicy"}}
 
-var ruleExistingUserNameType = wire.TextRule{Min: 1, Max: 128, Pattern: wire.MustPattern(`[\w+=,.@-]+`, `[\w+=,.@-]+`)}
+var ruleExistingUserNameType = wire.TextRule{Min: 1, Max: 128, Pattern: (*wire.Pattern)(pattern.Declare(`[\w+=,.@-]+`, `[\w+=,.@-]+`))}
 
-var ruleGroupNameType = wire.TextRule{Min: 1, Max: 128, Pattern: wire.MustPattern(`[\w+=,.@-]+`, `[\w+=,.@-]+`)}
+var ruleGroupNameType = wire.TextRule{Min: 1, Max: 128, Pattern: (*wire.Pattern)(pattern.Declare(`[\w+=,.@-]+`, `[\w+=,.@-]+`))}
 
-var ruleInstanceProfileNameType = wire.TextRule{Min: 1, Max: 128, Pattern: wire.MustPattern(`[\w+=,.@-]+`, `[\w+=,.@-]+`)}
+var ruleInstanceProfileNameType = wire.TextRule{Min: 1, Max: 128, Pattern: (*wire.Pattern)(pattern.Declare(`[\w+=,.@-]+`, `[\w+=,.@-]+`))}
 
 var ruleJobIDType = wire.TextRule{Min: 36, Max: 36}
 
-var ruleMarkerType = wire.TextRule{Min: 1, Max: 320, Pattern: wire.MustPattern(`[\u0020-\u00FF]+`, `[\x{0020}-\x{00FF}]+`)}
+var ruleMarkerType = wire.TextRule{Min: 1, Max: 320, Pattern: (*wire.Pattern)(pattern.Declare(`[\u0020-\u00FF]+`, `[\x{0020}-\x{00FF}]+`))}
 
 var ruleMaxItemsType = wire.IntRule{Min: 1, Max: 1000}
 
@@ -60,31 +61,31 @@ var ruleOrganizationPolicyListType = wire.ListRule{Max: 7}
 
 var rulePasswordReusePreventionType = wire.IntRule{Min: 1, Max: 24}
 
-var rulePathPrefixType = wire.TextRule{Min: 1, Max: 512, Pattern: wire.MustPattern(`\u002F[\u0021-\u007F]*`, `\x{002F}[\x{0021}-\x{007F}]*`)}
+var rulePathPrefixType = wire.TextRule{Min: 1, Max: 512, Pattern: (*wire.Pattern)(pattern.Declare(`\u002F[\u0021-\u007F]*`, `\x{002F}[\x{0021}-\x{007F}]*`))}
 
-var rulePathType = wire.TextRule{Min: 1, Max: 512, Pattern: wire.MustPattern(`(\u002F)|(\u002F[\u0021-\u007E]+\u002F)`, `(\x{002F})|(\x{002F}[\x{0021}-\x{007E}]+\x{002F})`)}
+var rulePathType = wire.TextRule{Min: 1, Max: 512, Pattern: (*wire.Pattern)(pattern.Declare(`(\u002F)|(\u002F[\u0021-\u007E]+\u002F)`, `(\x{002F})|(\x{002F}[\x{0021}-\x{007E}]+\x{002F})`))}
 
 var rulePolicyDescriptionType = wire.TextRule{Max: 1000}
 
-var rulePolicyDocumentType = wire.TextRule{Min: 1, Max: 131072, Pattern: wire.MustPattern(`[\u0009\u000A\u000D\u0020-\u00FF]+`, `[\x{0009}\x{000A}\x{000D}\x{0020}-\x{00FF}]+`)}
+var rulePolicyDocumentType = wire.TextRule{Min: 1, Max: 131072, Pattern: (*wire.Pattern)(pattern.Declare(`[\u0009\u000A\u000D\u0020-\u00FF]+`, `[\x{0009}\x{000A}\x{000D}\x{0020}-\x{00FF}]+`))}
 
 var rulePolicyExclusionsListType = wire.ListRule{Max: 256}
 
 var rulePolicyIdentifierPolicyType = wire.TextRule{Values: []string{"inline", "aws-managed", "user-managed", "permission-boundary", "scp", "rcp"}}
 
-var rulePolicyNameType = wire.TextRule{Min: 1, Max: 128, Pattern: wire.MustPattern(`[\w+=,.@-]+`, `[\w+=,.@-]+`)}
+var rulePolicyNameType = wire.TextRule{Min: 1, Max: 128, Pattern: (*wire.Pattern)(pattern.Declare(`[\w+=,.@-]+`, `[\w+=,.@-]+`))}
 
-var rulePolicyPathType = wire.TextRule{Min: 1, Max: 512, Pattern: wire.MustPattern(`((/[A-Za-z0-9\.,\+@=_-]+)*)/`, `((/[A-Za-z0-9\.,\+@=_-]+)*)/`)}
+var rulePolicyPathType = wire.TextRule{Min: 1, Max: 512, Pattern: (*wire.Pattern)(pattern.Declare(`((/[A-Za-z0-9\.,\+@=_-]+)*)/`, `((/[A-Za-z0-9\.,\+@=_-]+)*)/`))}
 
 var rulePolicyScopeType = wire.TextRule{Values: []string{"All", "AWS", "Local"}}
 
 var rulePolicyUsageType = wire.TextRule{Values: []string{"PermissionsPolicy", "PermissionsBoundary"}}
 
-var rulePolicyVersionIdType = wire.TextRule{Pattern: wire.MustPattern(`v[1-9][0-9]*(\.[A-Za-z0-9-]*)?`, `v[1-9][0-9]*(\.[A-Za-z0-9-]*)?`)}
+var rulePolicyVersionIdType = wire.TextRule{Pattern: (*wire.Pattern)(pattern.Declare(`v[1-9][0-9]*(\.[A-Za-z0-9-]*)?`, `v[1-9][0-9]*(\.[A-Za-z0-9-]*)?`))}
 
-var rulePrivateKeyIdType = wire.TextRule{Min: 22, Max: 64, Pattern: wire.MustPattern("[A-Z0-9]+", "[A-Z0-9]+")}
+var rulePrivateKeyIdType = wire.TextRule{Min: 22, Max: 64, Pattern: (*wire.Pattern)(pattern.Declare("[A-Z0-9]+", "[A-Z0-9]+"))}
 
-var rulePrivateKeyType = wire.TextRule{Min: 1, Max: 16384, Pattern: wire.MustPattern(`[\u0009\u000A\u000D\u0020-\u00FF]+`, `[\x{0009}\x{000A}\x{000D}\x{0020}-\x{00FF}]+`), Hidden: true}
+var rulePrivateKeyType = wire.TextRule{Min: 1, Max: 16384, Pattern: (*wire.Pattern)(pattern.Declare(`[\u0009\u000A\u000D\u0020-\u00FF]+`, `[\x{0009}\x{000A}\x{000D}\x{0020}-\x{00FF}]+`)), Hidden: true}
 
 var ruleResourceHandlingOptionType = wire.TextRule{Min: 1, Max: 64}
 
@@ -92,25 +93,25 @@ var ruleResourceNameListType = wire.ListRule{Element: &ruleResourceNameType}
 
 var ruleResourceNameType = wire.TextRule{Min: 1, Max: 2048}
 
-var ruleRoleDescriptionType = wire.TextRule{Max: 1000, Pattern: wire.MustPattern(`[\u0009\u000A\u000D\u0020-\u007E\u00A1-\u00FF]*`, `[\x{0009}\x{000A}\x{000D}\x{0020}-\x{007E}\x{00A1}-\x{00FF}]*`)}
+var ruleRoleDescriptionType = wire.TextRule{Max: 1000, Pattern: (*wire.Pattern)(pattern.Declare(`[\u0009\u000A\u000D\u0020-\u007E\u00A1-\u00FF]*`, `[\x{0009}\x{000A}\x{000D}\x{0020}-\x{007E}\x{00A1}-\x{00FF}]*`))}
 
 var ruleRoleMaxSessionDurationType = wire.IntRule{Min: 3600, Max: 43200}
 
-var ruleRoleNameType = wire.TextRule{Min: 1, Max: 64, Pattern: wire.MustPattern(`[\w+=,.@-]+`, `[\w+=,.@-]+`)}
+var ruleRoleNameType = wire.TextRule{Min: 1, Max: 64, Pattern: (*wire.Pattern)(pattern.Declare(`[\w+=,.@-]+`, `[\w+=,.@-]+`))}
 
 var ruleSAMLMetadataDocumentType = wire.TextRule{Min: 1000, Max: 10000000}
 
-var ruleSAMLProviderNameType = wire.TextRule{Min: 1, Max: 128, Pattern: wire.MustPattern(`[\w._-]+`, `[\w._-]+`)}
+var ruleSAMLProviderNameType = wire.TextRule{Min: 1, Max: 128, Pattern: (*wire.Pattern)(pattern.Declare(`[\w._-]+`, `[\w._-]+`))}
 
-var ruleSerialNumberType = wire.TextRule{Min: 9, Max: 256, Pattern: wire.MustPattern(`[\w+=/:,.@-]+`, `[\w+=/:,.@-]+`)}
+var ruleSerialNumberType = wire.TextRule{Min: 9, Max: 256, Pattern: (*wire.Pattern)(pattern.Declare(`[\w+=/:,.@-]+`, `[\w+=/:,.@-]+`))}
 
-var ruleServerCertificateNameType = wire.TextRule{Min: 1, Max: 128, Pattern: wire.MustPattern(`[\w+=,.@-]+`, `[\w+=,.@-]+`)}
+var ruleServerCertificateNameType = wire.TextRule{Min: 1, Max: 128, Pattern: (*wire.Pattern)(pattern.Declare(`[\w+=,.@-]+`, `[\w+=,.@-]+`))}
 
 var ruleServiceName = wire.TextRule{}
 
 var ruleServiceNamespaceListType = wire.ListRule{Min: 1, Max: 200, Element: &ruleServiceNamespaceType}
 
-var ruleServiceNamespaceType = wire.TextRule{Min: 1, Max: 64, Pattern: wire.MustPattern(`[\w-]*`, `[\w-]*`)}
+var ruleServiceNamespaceType = wire.TextRule{Min: 1, Max: 64, Pattern: (*wire.Pattern)(pattern.Declare(`[\w-]*`, `[\w-]*`))}
 
 var ruleSimulationPolicyListType = wire.ListRule{Element: &rulePolicyDocumentType}
 
@@ -122,14 +123,14 @@ var ruleStringType = wire.TextRule{}
 
 var ruleTagKeyListType = wire.ListRule{Max: 50, Element: &ruleTagKeyType}
 
-var ruleTagKeyType = wire.TextRule{Min: 1, Max: 128, Pattern: wire.MustPattern(`[\p{L}\p{Z}\p{N}_.:/=+\-@]+`, `[\p{L}\p{Z}\p{N}_.:/=+\-@]+`)}
+var ruleTagKeyType = wire.TextRule{Min: 1, Max: 128, Pattern: (*wire.Pattern)(pattern.Declare(`[\p{L}\p{Z}\p{N}_.:/=+\-@]+`, `[\p{L}\p{Z}\p{N}_.:/=+\-@]+`))}
 
 var ruleTagListType = wire.ListRule{Max: 50}
 
-var ruleTagValueType = wire.TextRule{Max: 256, Pattern: wire.MustPattern(`[\p{L}\p{Z}\p{N}_.:/=+\-@]*`, `[\p{L}\p{Z}\p{N}_.:/=+\-@]*`)}
+var ruleTagValueType = wire.TextRule{Max: 256, Pattern: (*wire.Pattern)(pattern.Declare(`[\p{L}\p{Z}\p{N}_.:/=+\-@]*`, `[\p{L}\p{Z}\p{N}_.:/=+\-@]*`))}
 
 var ruleThumbprintListType = wire.ListRule{Element: &ruleThumbprintType}
 
 var ruleThumbprintType = wire.TextRule{Min: 40, Max: 40}
 
-var ruleUserNameType = wire.TextRule{Min: 1, Max: 64, Pattern: wire.MustPattern(`[\w+=,.@-]+`, `[\w+=,.@-]+`)}
+var ruleUserNameType = wire.TextRule{Min: 1, Max: 64, Pattern: (*wire.Pattern)(pattern.Declare(`[\w+=,.@-]+`, `[\w+=,.@-]+`))}

@@ -4,21 +4,22 @@ package kms
 
 import (
 	"github.com/kmsd/kmsd/wire"
+	"github.com/kmsd/kmsd/wire/internal/pattern"
 )
 
-var ruleAccountIdType = wire.TextRule{Min: 12, Max: 12, Pattern: wire.MustPattern("[0-9]{12}", "[0-9]{12}")}
+var ruleAccountIdType = wire.TextRule{Min: 12, Max: 12, Pattern: (*wire.Pattern)(pattern.Declare("[0-9]{12}", "[0-9]{12}"))}
 
 var ruleAlgorithmSpec = wire.TextRule{Values: []string{"RSAES_PKCS1_V1_5", "RSAES_OAEP_SHA_1", "RSAES_OAEP_SHA_256", "RSA_AES_KEY_WRAP_SHA_1", "RSA_AES_KEY_WRAP_SHA_256", "SM2PKE"}}
 
-var ruleAliasNameType = wire.TextRule{Min: 1, Max: 256, Pattern: wire.MustPattern("^[a-zA-Z0-9:/_-]+$", "^[a-zA-Z0-9:/_-]+$")}
+var ruleAliasNameType = wire.TextRule{Min: 1, Max: 256, Pattern: (*wire.Pattern)(pattern.Declare("^[a-zA-Z0-9:/_-]+$", "^[a-zA-Z0-9:/_-]+$"))}
 
 var ruleAttestationDocumentType = wire.BlobRule{Min: 1, Max: 262144}
 
-var ruleBackingKeyIdType = wire.TextRule{Min: 64, Max: 64, Pattern: wire.MustPattern("^[a-f0-9]+$", "^[a-f0-9]+$")}
+var ruleBackingKeyIdType = wire.TextRule{Min: 64, Max: 64, Pattern: (*wire.Pattern)(pattern.Declare("^[a-f0-9]+$", "^[a-f0-9]+$"))}
 
 var ruleCiphertextType = wire.BlobRule{Min: 1, Max: 6144}
 
-var ruleCloudHsmClusterIdType = wire.TextRule{Min: 19, Max: 24, Pattern: wire.MustPattern("cluster-[2-7a-zA-Z]{11,16}", "cluster-[2-7a-zA-Z]{11,16}")}
+var ruleCloudHsmClusterIdType = wire.TextRule{Min: 19, Max: 24, Pattern: (*wire.Pattern)(pattern.Declare("cluster-[2-7a-zA-Z]{11,16}", "cluster-[2-7a-zA-Z]{11,16}"))}
 
 var ruleCustomKeyStoreIdType = wire.TextRule{Min: 1, Max: 64}
 
@@ -46,11 +47,11 @@ var ruleExpirationModelType = wire.TextRule{Values: []string{"KEY_MATERIAL_EXPIR
 
 var ruleGenerateDataKeyRequestKeySpec = wire.TextRule{Values: []string{"AES_256", "AES_128"}, Listed: []string{"RSA_2048", "ECC_NIST_P384", "ECC_NIST_P256", "ECC_NIST_P521", "HMAC_384", "RSA_3072", "ECC_SECG_P256K1", "RSA_4096", "SYMMETRIC_DEFAULT", "HMAC_256", "HMAC_224", "HMAC_512", "SM2", "ML_DSA_44", "ML_DSA_65", "ML_DSA_87", "ECC_NIST_EDWARDS25519", "ML_KEM_512", "ML_KEM_768", "ML_KEM_1024"}}
 
-var ruleGrantConstraintSourceArnType = wire.TextRule{Min: 20, Max: 512, Pattern: wire.MustPattern("^arn:aws[a-z0-9-]*:[a-z0-9-]+:[a-z0-9-]*:[0-9]{12}:.+$", `^arn:aws[a-z0-9-]*:[a-z0-9-]+:[a-z0-9-]*:[0-9]{12}:[^\n\r\x{85}\x{2028}\x{2029}]+$`)}
+var ruleGrantConstraintSourceArnType = wire.TextRule{Min: 20, Max: 512, Pattern: (*wire.Pattern)(pattern.Declare("^arn:aws[a-z0-9-]*:[a-z0-9-]+:[a-z0-9-]*:[0-9]{12}:.+$", `^arn:aws[a-z0-9-]*:[a-z0-9-]+:[a-z0-9-]*:[0-9]{12}:[^\n\r\x{85}\x{2028}\x{2029}]+$`))}
 
 var ruleGrantIdType = wire.TextRule{Min: 1, Max: 128}
 
-var ruleGrantNameType = wire.TextRule{Min: 1, Max: 256, Pattern: wire.MustPattern("^[a-zA-Z0-9:/_-]+$", "^[a-zA-Z0-9:/_-]+$")}
+var ruleGrantNameType = wire.TextRule{Min: 1, Max: 256, Pattern: (*wire.Pattern)(pattern.Declare("^[a-zA-Z0-9:/_-]+$", "^[a-zA-Z0-9:/_-]+$"))}
 
 var ruleGrantOperation = wire.TextRule{Values: []string{"Decrypt", "Encrypt", "GenerateDataKey", "GenerateDataKeyWithoutPlaintext", "ReEncryptFrom", "ReEncryptTo", "Sign", "Verify", "GetPublicKey", "CreateGrant", "RetireGrant", "DescribeKey", "GenerateDataKeyPair", "GenerateDataKeyPairWithoutPlaintext", "GenerateMac", "VerifyMac", "DeriveSharedSecret", "Encapsulate", "Decapsulate"}}
 
@@ -68,9 +69,9 @@ var ruleKeyAgreementAlgorithmSpec = wire.TextRule{Values: []string{"ECDH"}}
 
 var ruleKeyEncryptionMechanism = wire.TextRule{Values: []string{"RSAES_OAEP_SHA_256"}}
 
-var ruleKeyIdType = wire.TextRule{Min: 1, Max: 2048, Pattern: wire.MustPattern(`^\p{ASCII}+$`, `^[\x{0000}-\x{007F}]*$`)}
+var ruleKeyIdType = wire.TextRule{Min: 1, Max: 2048, Pattern: (*wire.Pattern)(pattern.Declare(`^\p{ASCII}+$`, `^[\x{0000}-\x{007F}]*$`))}
 
-var ruleKeyMaterialDescriptionType = wire.TextRule{Max: 256, Pattern: wire.MustPattern(`^[a-zA-Z0-9:/_\s.-]+$`, `^[a-zA-Z0-9:/_ \t\n\x0B\f\r.-]+$`)}
+var ruleKeyMaterialDescriptionType = wire.TextRule{Max: 256, Pattern: (*wire.Pattern)(pattern.Declare(`^[a-zA-Z0-9:/_\s.-]+$`, `^[a-zA-Z0-9:/_ \t\n\x0B\f\r.-]+$`))}
 
 var ruleKeySpec = wire.TextRule{Values: []string{"RSA_2048", "ECC_NIST_P384", "ECC_NIST_P256", "ECC_NIST_P521", "HMAC_384", "RSA_3072", "ECC_SECG_P256K1", "RSA_4096", "SYMMETRIC_DEFAULT", "HMAC_256", "HMAC_224", "HMAC_512", "SM2", "ML_DSA_44", "ML_DSA_65", "ML_DSA_87", "ECC_NIST_EDWARDS25519", "ML_KEM_512", "ML_KEM_768", "ML_KEM_1024"}}
 
@@ -82,7 +83,7 @@ var ruleLimitType = wire.IntRule{Min: 1, Max: 1000}
 
 var ruleMacAlgorithmSpec = wire.TextRule{Values: []string{"HMAC_SHA_384", "HMAC_SHA_256", "HMAC_SHA_224", "HMAC_SHA_512"}}
 
-var ruleMarkerType = wire.TextRule{Min: 1, Max: 1024, Pattern: wire.MustPattern(`[\u0020-\u00FF]*`, `[\x{0020}-\x{00FF}]*`)}
+var ruleMarkerType = wire.TextRule{Min: 1, Max: 1024, Pattern: (*wire.Pattern)(pattern.Declare(`[\u0020-\u00FF]*`, `[\x{0020}-\x{00FF}]*`))}
 
 var ruleMessageType = wire.TextRule{Values: []string{"RAW", "DIGEST", "EXTERNAL_MU"}}
 
@@ -94,15 +95,15 @@ var rulePendingWindowInDaysType = wire.IntRule{Min: 1, Max: 365}
 
 var rulePlaintextType = wire.BlobRule{Min: 1, Max: 4096, Hidden: true}
 
-var rulePolicyNameType = wire.TextRule{Min: 1, Max: 128, Pattern: wire.MustPattern(`[\w]+`, `[\w]+`)}
+var rulePolicyNameType = wire.TextRule{Min: 1, Max: 128, Pattern: (*wire.Pattern)(pattern.Declare(`[\w]+`, `[\w]+`))}
 
-var rulePolicyType = wire.TextRule{Min: 1, Max: 131072, Pattern: wire.MustPattern(`[\u0009\u000A\u000D\u0020-\u00FF]+`, `[\x{0009}\x{000A}\x{000D}\x{0020}-\x{00FF}]+`)}
+var rulePolicyType = wire.TextRule{Min: 1, Max: 131072, Pattern: (*wire.Pattern)(pattern.Declare(`[\u0009\u000A\u000D\u0020-\u00FF]+`, `[\x{0009}\x{000A}\x{000D}\x{0020}-\x{00FF}]+`))}
 
-var rulePrincipalIdType = wire.TextRule{Min: 1, Max: 256, Pattern: wire.MustPattern(`^[\w+=,.@:/-]+$`, `^[\w+=,.@:/-]+$`)}
+var rulePrincipalIdType = wire.TextRule{Min: 1, Max: 256, Pattern: (*wire.Pattern)(pattern.Declare(`^[\w+=,.@:/-]+$`, `^[\w+=,.@:/-]+$`))}
 
 var rulePublicKeyType = wire.BlobRule{Min: 1, Max: 8192}
 
-var ruleRegionType = wire.TextRule{Min: 1, Max: 32, Pattern: wire.MustPattern(`^([a-z]+-){2,3}\d+$`, `^([a-z]+-){2,3}\d+$`)}
+var ruleRegionType = wire.TextRule{Min: 1, Max: 32, Pattern: (*wire.Pattern)(pattern.Declare(`^([a-z]+-){2,3}\d+$`, `^([a-z]+-){2,3}\d+$`))}
 
 var ruleResourceOwnerType = wire.TextRule{Values: []string{"SELF", "OTHER_ACCOUNTS_VIA_RAM"}}
 
@@ -110,7 +111,7 @@ var ruleResourceOwnersList = wire.ListRule{Min: 1, Max: 2, Element: &ruleResourc
 
 var ruleRotationPeriodInDaysType = wire.IntRule{Min: 90, Max: 2560}
 
-var ruleServicePrincipalType = wire.TextRule{Min: 1, Max: 128, Pattern: wire.MustPattern(`^([A-Za-z0-9\-]+)\.([A-Za-z0-9\-]+)(\.[A-Za-z0-9\-]+)+$`, `^([A-Za-z0-9\-]+)\.([A-Za-z0-9\-]+)(\.[A-Za-z0-9\-]+)+$`)}
+var ruleServicePrincipalType = wire.TextRule{Min: 1, Max: 128, Pattern: (*wire.Pattern)(pattern.Declare(`^([A-Za-z0-9\-]+)\.([A-Za-z0-9\-]+)(\.[A-Za-z0-9\-]+)+$`, `^([A-Za-z0-9\-]+)\.([A-Za-z0-9\-]+)(\.[A-Za-z0-9\-]+)+$`))}
 
 var ruleSigningAlgorithmSpec = wire.TextRule{Values: []string{"RSASSA_PSS_SHA_256", "RSASSA_PSS_SHA_384", "RSASSA_PSS_SHA_512", "RSASSA_PKCS1_V1_5_SHA_256", "RSASSA_PKCS1_V1_5_SHA_384", "RSASSA_PKCS1_V1_5_SHA_512", "ECDSA_SHA_256", "ECDSA_SHA_384", "ECDSA_SHA_512", "SM2DSA", "ML_DSA_SHAKE_256", "ED25519_SHA_512", "ED25519_PH_SHA_512"}}
 
@@ -124,16 +125,16 @@ var ruleTrustAnchorCertificateType = wire.TextRule{Min: 1, Max: 5000}
 
 var ruleWrappingKeySpec = wire.TextRule{Values: []string{"RSA_2048", "RSA_3072", "RSA_4096", "SM2"}}
 
-var ruleXksKeyIdType = wire.TextRule{Min: 1, Max: 128, Pattern: wire.MustPattern("^[a-zA-Z0-9-_.]+$", "^[a-zA-Z0-9-_.]+$")}
+var ruleXksKeyIdType = wire.TextRule{Min: 1, Max: 128, Pattern: (*wire.Pattern)(pattern.Declare("^[a-zA-Z0-9-_.]+$", "^[a-zA-Z0-9-_.]+$"))}
 
-var ruleXksProxyAuthenticationAccessKeyIdType = wire.TextRule{Min: 20, Max: 30, Pattern: wire.MustPattern("^[A-Z2-7]+$", "^[A-Z2-7]+$"), Hidden: true}
+var ruleXksProxyAuthenticationAccessKeyIdType = wire.TextRule{Min: 20, Max: 30, Pattern: (*wire.Pattern)(pattern.Declare("^[A-Z2-7]+$", "^[A-Z2-7]+$")), Hidden: true}
 
-var ruleXksProxyAuthenticationRawSecretAccessKeyType = wire.TextRule{Min: 43, Max: 64, Pattern: wire.MustPattern(`^[a-zA-Z0-9\/+=]+$`, `^[a-zA-Z0-9\/+=]+$`), Hidden: true}
+var ruleXksProxyAuthenticationRawSecretAccessKeyType = wire.TextRule{Min: 43, Max: 64, Pattern: (*wire.Pattern)(pattern.Declare(`^[a-zA-Z0-9\/+=]+$`, `^[a-zA-Z0-9\/+=]+$`)), Hidden: true}
 
 var ruleXksProxyConnectivityType = wire.TextRule{Values: []string{"PUBLIC_ENDPOINT", "VPC_ENDPOINT_SERVICE"}}
 
-var ruleXksProxyUriEndpointType = wire.TextRule{Min: 10, Max: 128, Pattern: wire.MustPattern("^https://[a-zA-Z0-9.-]+$", "^https://[a-zA-Z0-9.-]+$")}
+var ruleXksProxyUriEndpointType = wire.TextRule{Min: 10, Max: 128, Pattern: (*wire.Pattern)(pattern.Declare("^https://[a-zA-Z0-9.-]+$", "^https://[a-zA-Z0-9.-]+$"))}
 
-var ruleXksProxyUriPathType = wire.TextRule{Min: 10, Max: 128, Pattern: wire.MustPattern(`^(/[a-zA-Z0-9\/_-]+/kms/xks/v\d{1,2})$|^(/kms/xks/v\d{1,2})$`, `^(/[a-zA-Z0-9\/_-]+/kms/xks/v\d{1,2})$|^(/kms/xks/v\d{1,2})$`)}
+var ruleXksProxyUriPathType = wire.TextRule{Min: 10, Max: 128, Pattern: (*wire.Pattern)(pattern.Declare(`^(/[a-zA-Z0-9\/_-]+/kms/xks/v\d{1,2})$|^(/kms/xks/v\d{1,2})$`, `^(/[a-zA-Z0-9\/_-]+/kms/xks/v\d{1,2})$|^(/kms/xks/v\d{1,2})$`))}
 
-var ruleXksProxyVpcEndpointServiceNameType = wire.TextRule{Min: 20, Max: 64, Pattern: wire.MustPattern(`^(com|eu)\.amazonaws\.vpce\.([a-z]+-){2,3}\d+\.vpce-svc-[0-9a-z]+$`, `^(com|eu)\.amazonaws\.vpce\.([a-z]+-){2,3}\d+\.vpce-svc-[0-9a-z]+$`)}
+var ruleXksProxyVpcEndpointServiceNameType = wire.TextRule{Min: 20, Max: 64, Pattern: (*wire.Pattern)(pattern.Declare(`^(com|eu)\.amazonaws\.vpce\.([a-z]+-){2,3}\d+\.vpce-svc-[0-9a-z]+$`, `^(com|eu)\.amazonaws\.vpce\.([a-z]+-){2,3}\d+\.vpce-svc-[0-9a-z]+$`))}

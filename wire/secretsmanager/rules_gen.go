@@ -4,6 +4,7 @@ package secretsmanager
 
 import (
 	"github.com/kmsd/kmsd/wire"
+	"github.com/kmsd/kmsd/wire/internal/pattern"
 )
 
 var ruleAddReplicaRegionListType = wire.ListRule{Min: 1}
@@ -14,7 +15,7 @@ var ruleClientRequestTokenType = wire.TextRule{Min: 32, Max: 64}
 
 var ruleDescriptionType = wire.TextRule{Max: 2048}
 
-var ruleDurationType = wire.TextRule{Min: 2, Max: 3, Pattern: wire.MustPattern("[0-9]+h", "[0-9]+h")}
+var ruleDurationType = wire.TextRule{Min: 2, Max: 3, Pattern: (*wire.Pattern)(pattern.Declare("[0-9]+h", "[0-9]+h"))}
 
 var ruleExcludeCharactersType = wire.TextRule{Max: 4096}
 
@@ -24,7 +25,7 @@ var ruleExternalSecretRotationMetadataItemValueType = wire.TextRule{Min: 1, Max:
 
 var ruleFilterNameStringType = wire.TextRule{Values: []string{"description", "name", "tag-key", "tag-value", "primary-region", "owning-service", "all"}}
 
-var ruleFilterValueStringType = wire.TextRule{Max: 512, Pattern: wire.MustPattern(`^\!?[a-zA-Z0-9 :_@\/\+\=\.\-\!]*$`, `^\!?[a-zA-Z0-9 :_@\/\+\=\.\-\!]*$`)}
+var ruleFilterValueStringType = wire.TextRule{Max: 512, Pattern: (*wire.Pattern)(pattern.Declare(`^\!?[a-zA-Z0-9 :_@\/\+\=\.\-\!]*$`, `^\!?[a-zA-Z0-9 :_@\/\+\=\.\-\!]*$`))}
 
 var ruleFilterValuesStringList = wire.ListRule{Min: 1, Max: 10, Element: &ruleFilterValueStringType}
 
@@ -46,7 +47,7 @@ var ruleNonEmptyResourcePolicyType = wire.TextRule{Min: 1, Max: 20480}
 
 var rulePasswordLengthType = wire.IntRule{Min: 1, Max: 4096}
 
-var ruleRegionType = wire.TextRule{Min: 1, Max: 128, Pattern: wire.MustPattern(`^([a-z]+-)+\d+$`, `^([a-z]+-)+\d+$`)}
+var ruleRegionType = wire.TextRule{Min: 1, Max: 128, Pattern: (*wire.Pattern)(pattern.Declare(`^([a-z]+-)+\d+$`, `^([a-z]+-)+\d+$`))}
 
 var ruleRemoveReplicaRegionListType = wire.ListRule{Min: 1, Element: &ruleRegionType}
 
@@ -54,9 +55,9 @@ var ruleRoleARNType = wire.TextRule{Min: 20, Max: 2048}
 
 var ruleRotationLambdaARNType = wire.TextRule{Max: 2048}
 
-var ruleRotationTokenType = wire.TextRule{Min: 36, Max: 256, Pattern: wire.MustPattern(`^[a-zA-Z0-9\-]+$`, `^[a-zA-Z0-9\-]+$`), Hidden: true}
+var ruleRotationTokenType = wire.TextRule{Min: 36, Max: 256, Pattern: (*wire.Pattern)(pattern.Declare(`^[a-zA-Z0-9\-]+$`, `^[a-zA-Z0-9\-]+$`)), Hidden: true}
 
-var ruleScheduleExpressionType = wire.TextRule{Min: 1, Max: 256, Pattern: wire.MustPattern(`[0-9A-Za-z\(\)#\?\*\-\/, ]+`, `[0-9A-Za-z\(\)#\?\*\-\/, ]+`)}
+var ruleScheduleExpressionType = wire.TextRule{Min: 1, Max: 256, Pattern: (*wire.Pattern)(pattern.Declare(`[0-9A-Za-z\(\)#\?\*\-\/, ]+`, `[0-9A-Za-z\(\)#\?\*\-\/, ]+`))}
 
 var ruleSecretARNType = wire.TextRule{Min: 20, Max: 2048}
 

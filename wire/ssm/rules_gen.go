@@ -4,6 +4,7 @@ package ssm
 
 import (
 	"github.com/kmsd/kmsd/wire"
+	"github.com/kmsd/kmsd/wire/internal/pattern"
 )
 
 var ruleAllowedPattern = wire.TextRule{Max: 1024}
@@ -24,7 +25,7 @@ var ruleParameterDataType = wire.TextRule{Max: 128}
 
 var ruleParameterDescription = wire.TextRule{Max: 1024}
 
-var ruleParameterKeyId = wire.TextRule{Min: 1, Max: 256, Pattern: wire.MustPattern("^([a-zA-Z0-9:/_-]+)$", "^([a-zA-Z0-9:/_-]+)$")}
+var ruleParameterKeyId = wire.TextRule{Min: 1, Max: 256, Pattern: (*wire.Pattern)(pattern.Declare("^([a-zA-Z0-9:/_-]+)$", "^([a-zA-Z0-9:/_-]+)$"))}
 
 var ruleParameterLabel = wire.TextRule{Min: 1, Max: 100}
 
@@ -34,7 +35,7 @@ var ruleParameterNameList = wire.ListRule{Min: 1, Max: 10, Element: &rulePSParam
 
 var ruleParameterPolicies = wire.TextRule{Min: 1, Max: 4096}
 
-var ruleParameterStringFilterKey = wire.TextRule{Min: 1, Max: 132, Pattern: wire.MustPattern("tag:.+|Name|Type|KeyId|Path|Label|Tier|DataType", `tag:[^\n\r\x{85}\x{2028}\x{2029}]+|Name|Type|KeyId|Path|Label|Tier|DataType`)}
+var ruleParameterStringFilterKey = wire.TextRule{Min: 1, Max: 132, Pattern: (*wire.Pattern)(pattern.Declare("tag:.+|Name|Type|KeyId|Path|Label|Tier|DataType", `tag:[^\n\r\x{85}\x{2028}\x{2029}]+|Name|Type|KeyId|Path|Label|Tier|DataType`))}
 
 var ruleParameterStringFilterValue = wire.TextRule{Min: 1, Max: 1024}
 
@@ -52,7 +53,7 @@ var ruleParametersFilterValue = wire.TextRule{Min: 1, Max: 1024}
 
 var ruleParametersFilterValueList = wire.ListRule{Min: 1, Max: 50, Element: &ruleParametersFilterValue}
 
-var rulePolicy = wire.TextRule{Pattern: wire.MustPattern(`^(?!\s*$).+`, `^[ \t\n\x0B\f\r]*[^ \t\n\x0B\f\r][\x{0000}-\x{10FFFF}]*$`)}
+var rulePolicy = wire.TextRule{Pattern: (*wire.Pattern)(pattern.Declare(`^(?!\s*$).+`, `^[ \t\n\x0B\f\r]*[^ \t\n\x0B\f\r][\x{0000}-\x{10FFFF}]*$`))}
 
 var rulePolicyHash = wire.TextRule{}
 
@@ -72,8 +73,8 @@ var ruleServiceSettingValue = wire.TextRule{Min: 1, Max: 4096}
 
 var ruleString = wire.TextRule{}
 
-var ruleTagKey = wire.TextRule{Min: 1, Max: 128, Pattern: wire.MustPattern(`^([\p{L}\p{Z}\p{N}_.:/=+\-@]*)$`, `^([\p{L}\p{Z}\p{N}_.:/=+\-@]*)$`)}
+var ruleTagKey = wire.TextRule{Min: 1, Max: 128, Pattern: (*wire.Pattern)(pattern.Declare(`^([\p{L}\p{Z}\p{N}_.:/=+\-@]*)$`, `^([\p{L}\p{Z}\p{N}_.:/=+\-@]*)$`))}
 
 var ruleTagList = wire.ListRule{Max: 1000}
 
-var ruleTagValue = wire.TextRule{Max: 256, Pattern: wire.MustPattern(`^([\p{L}\p{Z}\p{N}_.:/=+\-@]*)$`, `^([\p{L}\p{Z}\p{N}_.:/=+\-@]*)$`)}
+var ruleTagValue = wire.TextRule{Max: 256, Pattern: (*wire.Pattern)(pattern.Declare(`^([\p{L}\p{Z}\p{N}_.:/=+\-@]*)$`, `^([\p{L}\p{Z}\p{N}_.:/=+\-@]*)$`))}

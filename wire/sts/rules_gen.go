@@ -4,11 +4,12 @@ package sts
 
 import (
 	"github.com/kmsd/kmsd/wire"
+	"github.com/kmsd/kmsd/wire/internal/pattern"
 )
 
-var ruleAccessKeyIdType = wire.TextRule{Min: 16, Max: 128, Pattern: wire.MustPattern(`[\w]*`, `[\w]*`)}
+var ruleAccessKeyIdType = wire.TextRule{Min: 16, Max: 128, Pattern: (*wire.Pattern)(pattern.Declare(`[\w]*`, `[\w]*`))}
 
-var ruleArnType = wire.TextRule{Min: 20, Max: 2048, Pattern: wire.MustPattern(`[\u0009\u000A\u000D\u0020-\u007E\u0085\u00A0-\uD7FF\uE000-\uFFFD\u10000-\u10FFFF]+`, `[\x{0009}\x{000A}\x{000D}\x{0020}-\x{007E}\x{0085}\x{00A0}-\x{D7FF}\x{E000}-\x{FFFD}\x{1000}0-\x{10FF}FF]+`)}
+var ruleArnType = wire.TextRule{Min: 20, Max: 2048, Pattern: (*wire.Pattern)(pattern.Declare(`[\u0009\u000A\u000D\u0020-\u007E\u0085\u00A0-\uD7FF\uE000-\uFFFD\u10000-\u10FFFF]+`, `[\x{0009}\x{000A}\x{000D}\x{0020}-\x{007E}\x{0085}\x{00A0}-\x{D7FF}\x{E000}-\x{FFFD}\x{1000}0-\x{10FF}FF]+`))}
 
 var ruleClientTokenType = wire.TextRule{Min: 4, Max: 20000, Hidden: true}
 
@@ -18,7 +19,7 @@ var ruleDurationSecondsType = wire.IntRule{Min: 900, Max: 129600}
 
 var ruleEncodedMessageType = wire.TextRule{Min: 1, Max: 10240}
 
-var ruleExternalIdType = wire.TextRule{Min: 2, Max: 1224, Pattern: wire.MustPattern(`[\w+=,.@:\/-]*`, `[\w+=,.@:\/-]*`)}
+var ruleExternalIdType = wire.TextRule{Min: 2, Max: 1224, Pattern: (*wire.Pattern)(pattern.Declare(`[\w+=,.@:\/-]*`, `[\w+=,.@:\/-]*`))}
 
 var ruleJwtAlgorithmType = wire.TextRule{Min: 5, Max: 5}
 
@@ -30,7 +31,7 @@ var ruleProvidedContextsListType = wire.ListRule{Min: 1, Max: 5}
 
 var ruleRoleDurationSecondsType = wire.IntRule{Min: 900, Max: 43200}
 
-var ruleRoleSessionNameType = wire.TextRule{Min: 2, Max: 64, Pattern: wire.MustPattern(`[\w+=,.@-]*`, `[\w+=,.@-]*`)}
+var ruleRoleSessionNameType = wire.TextRule{Min: 2, Max: 64, Pattern: (*wire.Pattern)(pattern.Declare(`[\w+=,.@-]*`, `[\w+=,.@-]*`))}
 
 var ruleSAMLAssertionType = wire.TextRule{Min: 4, Max: 100000, Hidden: true}
 
@@ -38,27 +39,27 @@ var ruleScopedDurationSecondsType = wire.IntRule{Min: 1, Max: 129600}
 
 var ruleScopedSessionDescriptionType = wire.TextRule{Min: 1, Max: 256}
 
-var ruleSerialNumberType = wire.TextRule{Min: 9, Max: 256, Pattern: wire.MustPattern(`[\w+=/:,.@-]*`, `[\w+=/:,.@-]*`)}
+var ruleSerialNumberType = wire.TextRule{Min: 9, Max: 256, Pattern: (*wire.Pattern)(pattern.Declare(`[\w+=/:,.@-]*`, `[\w+=/:,.@-]*`))}
 
-var ruleSessionPolicyDocumentType = wire.TextRule{Min: 1, Max: 2048, Pattern: wire.MustPattern(`[\u0009\u000A\u000D\u0020-\u00FF]+`, `[\x{0009}\x{000A}\x{000D}\x{0020}-\x{00FF}]+`)}
+var ruleSessionPolicyDocumentType = wire.TextRule{Min: 1, Max: 2048, Pattern: (*wire.Pattern)(pattern.Declare(`[\u0009\u000A\u000D\u0020-\u00FF]+`, `[\x{0009}\x{000A}\x{000D}\x{0020}-\x{00FF}]+`))}
 
-var ruleSourceIdentityType = wire.TextRule{Min: 2, Max: 64, Pattern: wire.MustPattern(`[\w+=,.@-]*`, `[\w+=,.@-]*`)}
+var ruleSourceIdentityType = wire.TextRule{Min: 2, Max: 64, Pattern: (*wire.Pattern)(pattern.Declare(`[\w+=,.@-]*`, `[\w+=,.@-]*`))}
 
 var ruleTagKeyListType = wire.ListRule{Max: 50, Element: &ruleTagKeyType}
 
-var ruleTagKeyType = wire.TextRule{Min: 1, Max: 128, Pattern: wire.MustPattern(`[\p{L}\p{Z}\p{N}_.:/=+\-@]+`, `[\p{L}\p{Z}\p{N}_.:/=+\-@]+`)}
+var ruleTagKeyType = wire.TextRule{Min: 1, Max: 128, Pattern: (*wire.Pattern)(pattern.Declare(`[\p{L}\p{Z}\p{N}_.:/=+\-@]+`, `[\p{L}\p{Z}\p{N}_.:/=+\-@]+`))}
 
 var ruleTagListType = wire.ListRule{Max: 50}
 
-var ruleTagValueType = wire.TextRule{Max: 256, Pattern: wire.MustPattern(`[\p{L}\p{Z}\p{N}_.:/=+\-@]*`, `[\p{L}\p{Z}\p{N}_.:/=+\-@]*`)}
+var ruleTagValueType = wire.TextRule{Max: 256, Pattern: (*wire.Pattern)(pattern.Declare(`[\p{L}\p{Z}\p{N}_.:/=+\-@]*`, `[\p{L}\p{Z}\p{N}_.:/=+\-@]*`))}
 
-var ruleTokenCodeType = wire.TextRule{Min: 6, Max: 6, Pattern: wire.MustPattern(`[\d]*`, `[\d]*`), Hidden: true}
+var ruleTokenCodeType = wire.TextRule{Min: 6, Max: 6, Pattern: (*wire.Pattern)(pattern.Declare(`[\d]*`, `[\d]*`)), Hidden: true}
 
-var ruleUnrestrictedSessionPolicyDocumentType = wire.TextRule{Min: 1, Pattern: wire.MustPattern(`[\u0009\u000A\u000D\u0020-\u00FF]+`, `[\x{0009}\x{000A}\x{000D}\x{0020}-\x{00FF}]+`)}
+var ruleUnrestrictedSessionPolicyDocumentType = wire.TextRule{Min: 1, Pattern: (*wire.Pattern)(pattern.Declare(`[\u0009\u000A\u000D\u0020-\u00FF]+`, `[\x{0009}\x{000A}\x{000D}\x{0020}-\x{00FF}]+`))}
 
 var ruleUrlType = wire.TextRule{Min: 4, Max: 2048}
 
-var ruleUserNameType = wire.TextRule{Min: 2, Max: 32, Pattern: wire.MustPattern(`[\w+=,.@-]*`, `[\w+=,.@-]*`)}
+var ruleUserNameType = wire.TextRule{Min: 2, Max: 32, Pattern: (*wire.Pattern)(pattern.Declare(`[\w+=,.@-]*`, `[\w+=,.@-]*`))}
 
 var ruleWebIdentityTokenAudienceListType = wire.ListRule{Min: 1, Max: 10, Element: &ruleWebIdentityTokenAudienceStringType}
 

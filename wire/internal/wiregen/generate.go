@@ -3,6 +3,7 @@ package main
 import (
 	"maps"
 	"slices"
+	"strings"
 )
 
 const runtime = "github.com/kmsd/kmsd/wire"
@@ -128,6 +129,9 @@ func (g *generator) emitRules() {
 	f := g.file("rules")
 	for _, name := range slices.Sorted(maps.Keys(g.rules)) {
 		f.use(runtime)
+		if strings.Contains(g.rules[name], "pattern.Declare(") {
+			f.use(runtime + "/internal/pattern")
+		}
 		f.line("\nvar %s = %s", name, g.rules[name])
 	}
 }

@@ -90,7 +90,7 @@ func textRule(s, listed *shape) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		parts = append(parts, fmt.Sprintf("Pattern: wire.MustPattern(%s, %s)", quote(pattern), quote(re2)))
+		parts = append(parts, fmt.Sprintf("Pattern: (*wire.Pattern)(pattern.Declare(%s, %s))", quote(pattern), quote(re2)))
 	}
 	if s.Sensitive || hidden[s.qualified()] {
 		parts = append(parts, "Hidden: true")
