@@ -19,7 +19,7 @@ const (
 var (
 	errIssuer = invalid("The issuer must be a URL such as https://login.example.com.")
 	// literal matches printable ASCII without spaces, quotes, backslashes, wildcards and policy variables.
-	literal = regexp.MustCompile(`^[^\x00-\x20\x7f-\x{10ffff}"\\*?$]{1,255}$`)
+	literal = regexp.MustCompile(`^[^\x00-\x20\x7f-\x{10ffff}"\\*?$]+$`)
 )
 
 // Check validates new settings, without looking at the state.
@@ -31,7 +31,7 @@ func Check(in *admin.SetSignOnRequest) error {
 	switch {
 	case len(in.Scopes) > maxItems || len(in.Origins) > maxItems:
 		return invalid("There can be at most 16 scopes and 16 origins.")
-	case slices.ContainsFunc(words, func(s string) bool { return !literal.MatchString(s) }):
+	case slices.ContainsFunc(words, func(s string) bool { return len(s) > maxItemBytes || !literal.MatchString(s) }):
 		return invalid(`Client IDs, scopes and the claim must have 1 to 255 ASCII characters, without spaces and " \ * ? $.`)
 	case !slices.Contains(in.Scopes, "openid"):
 		return invalid("The scopes must include openid.")
