@@ -47,7 +47,7 @@ lint: # formatting, vet, staticcheck, apidiff, go.mod, generated code
 
 generate: # wire types from wire/*/api.txt, and the generated parts of the manual
 	$(TESTENV) $(GO) generate ./...
-	$(TESTENV) $(GO) test ./cmd/kmsd ./internal/test/deptest -run '^Test(CompatibilityTable|.*Document)$$' -update
+	$(TESTENV) $(GO) test ./cmd/kmsd/internal/commandtest ./internal/test/deptest -run '^Test(CompatibilityTable|.*Document)$$' -update
 
 clients: # real clients, and the commands in the manual: needs root and micromamba to install them
 	bash .ci/run clients

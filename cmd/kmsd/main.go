@@ -1,105 +1,22 @@
 // Command kmsd is a key management service with the API of AWS KMS.
 //
-// This package parses the command line, runs the command and exits. No other package exits the
-// process, except that "kmsd run" ends as its program does. The commands are in the packages below this directory.
+// This package sets up the process, runs a command of package commands and exits. No other package exits the
+// process, except that "kmsd run" ends as its program does.
 package main
 
 import (
 	"context"
 	"os"
 	"os/signal"
-	"slices"
 	"syscall"
 
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/accesscmd"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/auditcmd"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/doctorcmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/commands"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/earlygc"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/keycmd"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/kmipcmd"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/logincmd"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/migratecmd"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/policycmd"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/valuecmd"
 	"github.com/kmsd/kmsd/internal/sys/failpoint"
 	"github.com/kmsd/kmsd/internal/sys/harden"
 )
-
-// commandTree is the whole command line.
-type commandTree struct {
-	Dev              nodecmd.Dev                `cmd:"" help:"Run a development cluster in one process, on the loopback interface. Without a command, each SIGUSR1 stops one node, so that you can try a failover." example:"kmsd dev --data ./dev-cluster"`
-	Setup            nodecmd.Setup              `cmd:"" help:"Set up this machine as a node: write the configuration, create the seal, create or join a cluster, and start the service. Run it as root. It asks for what it cannot determine, and is safe to run again." example:"kmsd setup --init --api-name kms.example.com"`
-	Init             nodecmd.Init               `cmd:"" help:"Create a cluster and its first node. Run it once; it prints the root credential and the recovery identity." example:"kmsd init --config /etc/kmsd/kmsd.yaml --account 123456789012"`
-	Join             nodecmd.Join               `cmd:"" help:"Add this node to an existing cluster. Run it once, before kmsd server." example:"kmsd join --config /etc/kmsd/kmsd.yaml --token kmsd1.EXAMPLE kms1.example.com:9500"`
-	Server           nodecmd.Server             `cmd:"" help:"Run a node that was set up with kmsd init or kmsd join." example:"kmsd server --config /etc/kmsd/kmsd.yaml"`
-	Kubernetes       nodecmd.Kubernetes         `cmd:"" help:"Install and run a cluster with the Helm chart."`
-	Login            logincmd.Login             `cmd:"" help:"Save a cluster's URL, its CA and your credential as an AWS profile. With --sso, you sign in at the identity provider. Otherwise an invitation or an access key comes from the terminal, standard input or the environment." example:"kmsd login https://kms.example.com"`
-	Logout           logincmd.Logout            `cmd:"" help:"Delete the sign-in or the access key that kmsd login has saved. The profile keeps its URL and CA." example:"kmsd logout"`
-	Credentials      logincmd.Credentials       `cmd:"" help:"Print the session of kmsd login --sso as JSON, and renew it when needed. AWS's tools run this as the profile's credential_process." example:"kmsd credentials --profile kmsd"`
-	Whoami           logincmd.Whoami            `cmd:"" help:"Show the endpoint, principal and Region in use, what admin commands would call, and where each came from." example:"kmsd whoami"`
-	Console          admincmd.Console           `cmd:"" help:"Print a link that signs you in to the web console with your own rights. It works once, for five minutes." example:"kmsd console --endpoint https://kms.example.com"`
-	Status           admincmd.Status            `cmd:"" help:"Show the status of a node. The exit code is 0 only if the node is ready to serve requests." example:"kmsd status --endpoint https://kms1.example.com:9400"`
-	Doctor           doctorcmd.Doctor           `cmd:"" help:"Check this machine or a cluster, and show the fix for each finding. With the recovery identity, also prove that a backup restores. The exit code is 1 if a check fails." example:"kmsd doctor --endpoint https://kms.example.com"`
-	Members          admincmd.Members           `cmd:"" help:"List the members of the cluster." example:"kmsd members --endpoint https://kms.example.com"`
-	Token            admincmd.Token             `cmd:"" help:"Create, list and revoke join tokens."`
-	Leave            admincmd.Leave             `cmd:"" help:"Permanently remove a running node from the cluster and erase its keys. A node that is only stopped remains a member." example:"kmsd leave kms3 --endpoint https://kms3.example.com:9400"`
-	RemovePeer       admincmd.RemovePeer        `cmd:"" help:"Permanently remove a dead member from the cluster." example:"kmsd remove-peer MEMBER-ID --endpoint https://kms.example.com"`
-	RootCredential   admincmd.RootCredential    `cmd:"" help:"Replace the operator account's root credential."`
-	Account          admincmd.Account           `cmd:"" help:"Create, list and close accounts, and replace their root credentials."`
-	Key              keycmd.Commands            `cmd:"" help:"Create, list, rotate, disable and delete keys."`
-	Secret           valuecmd.Secret            `cmd:"" help:"Store, read and roll back secrets."`
-	Parameter        valuecmd.Parameter         `cmd:"" help:"Store and read parameters."`
-	Run              valuecmd.Run               `cmd:"" help:"Start a program with secrets as variables or as files in memory. Nothing starts if a value is missing or empty." example:"kmsd run --secret shop/env -- ./server"`
-	RunChild         valuecmd.RunChild          `cmd:"" hidden:"" help:"Create a program's files in memory, and start it. kmsd run --watch calls this."`
-	Sign             keycmd.Sign                `cmd:"" help:"Sign a file of any size, in a form that OpenSSL verifies." example:"kmsd sign --key release -o app.sig app.tar"`
-	Verify           keycmd.Verify              `cmd:"" help:"Verify a file's signature, also offline. The exit code is 0 only if it is valid." example:"kmsd verify --key release --signature app.sig app.tar"`
-	SSHAgent         keycmd.SSHAgent            `cmd:"" name:"ssh-agent" help:"Serve signing keys to OpenSSH and git, for logins, signed commits and an SSH CA. The private keys stay in the cluster." example:"kmsd ssh-agent --key ssh --socket ~/.ssh/kmsd.sock"`
-	CSR              keycmd.CSR                 `cmd:"" name:"csr" help:"Print an X.509 certificate signing request for a signing key." example:"kmsd csr --key release --subject /O=Example/CN=Releases >release.csr"`
-	API              clientcmd.API              `cmd:"" name:"api" help:"Send one signed call to KMS, Secrets Manager or Parameter Store, and print the response as JSON. It never falls back to AWS." example:"kmsd api GenerateRandom '{\"NumberOfBytes\":16}'"`
-	Migrate          migratecmd.Migrate         `cmd:"" help:"Copy secrets and parameters from AWS or Vault."`
-	App              accesscmd.App              `cmd:"" help:"Give applications access to keys, secrets and parameters."`
-	SSO              admincmd.SSO               `cmd:"" name:"sso" help:"Set up, show and remove single sign-on."`
-	User             accesscmd.User             `cmd:"" help:"Give people access, and end it when they leave."`
-	Team             accesscmd.Team             `cmd:"" help:"Give teams of people access to keys, secrets and parameters."`
-	XKS              admincmd.XKS               `cmd:"" name:"xks" help:"Manage the external key stores (XKS) through which AWS KMS uses keys of this cluster."`
-	KMIP             kmipcmd.KMIP               `cmd:"" name:"kmip" help:"Manage the clients and objects of the KMIP listener, from which databases, storage systems and hypervisors get their keys."`
-	Usage            admincmd.Usage             `cmd:"" help:"Show each account's usage and cost for a month, in key-months and requests as on the AWS KMS price list." example:"kmsd usage --month 2026-12"`
-	Backup           backupcmd.Backup           `cmd:"" help:"Create, verify and compare backups of the whole cluster."`
-	Restore          backupcmd.Restore          `cmd:"" help:"Roll the running cluster back to a backup, after listing the changes and saving an undo file. With --key, restore only a key's lost material or one deleted key, which comes back disabled, with a key policy that names only its account. With --resource, restore only one secret, parameter or KMIP object. With --missing, add all keys and values that the cluster lacks, and remove nothing." example:"kmsd restore kmsd.backup --key arn:aws:kms:us-east-1:123456789012:key/1234abcd-12ab-34cd-56ef-1234567890ab --recovery-identity recovery.txt"`
-	RestoreAgreement backupcmd.RestoreAgreement `cmd:"" help:"Allow the operators to restore one key, secret, parameter or KMIP object from a backup. Run it as an administrator of the resource's account; the agreement expires after three days." example:"kmsd restore-agreement arn:aws:kms:us-east-1:222233334444:key/1234abcd-12ab-34cd-56ef-1234567890ab --endpoint https://kms.example.com"`
-	StaleReads       admincmd.StaleReads        `cmd:"" help:"Start or stop reads without a quorum on one node."`
-	Recover          nodecmd.Recover            `cmd:"" help:"Rebuild the cluster from this node after quorum is permanently lost. The node must be stopped." example:"kmsd recover --take-over --config /etc/kmsd/kmsd.yaml"`
-	Unfence          admincmd.Unfence           `cmd:"" help:"Let this node serve again after a mistaken take-over has fenced it. Run it on each node of the old cluster." example:"kmsd unfence"`
-	Resume           admincmd.Resume            `cmd:"" help:"Resume the deletion, expiry and rotation of keys after a restore, a recovery or a jump of the clocks." example:"kmsd resume"`
-	RepairTime       admincmd.RepairTime        `cmd:"" help:"Set the cluster's time back after the clocks were ahead." example:"kmsd repair-time"`
-	Seal             nodecmd.Seal               `cmd:"" help:"Change the seal that protects a node's root key."`
-	RotateCA         admincmd.RotateCA          `cmd:"" name:"rotate-ca" help:"Rotate the API CA in two steps. Run it once to create the next CA, and again with --finish when clients trust both the old and the new CA." example:"kmsd rotate-ca"`
-	RotateRoot       admincmd.RotateRoot        `cmd:"" help:"Rotate the cluster's root key, which encrypts everything on the nodes' disks. The rotation runs in the background while the cluster keeps serving requests." example:"kmsd rotate-root"`
-	RotateRecovery   admincmd.RotateRecovery    `cmd:"" help:"Create a new recovery identity and encrypt future backups to it. The identity is printed only once." example:"kmsd rotate-recovery --endpoint https://kms.example.com"`
-	Unseal           admincmd.Unseal            `cmd:"" help:"Submit one share to a node that is waiting to be unsealed (seal shamir:…). The share is read from the terminal or from standard input." example:"kmsd unseal"`
-	CA               admincmd.CA                `cmd:"" name:"ca" help:"Print the API CA certificate, for use as AWS_CA_BUNDLE." example:"kmsd ca >kmsd-ca.pem"`
-	Config           configCmd                  `cmd:"" help:"Check a node's configuration, or read and change the cluster settings."`
-	Audit            auditcmd.Audit             `cmd:"" help:"Search and verify the audit log."`
-	Explain          policycmd.Explain          `cmd:"" help:"Explain why a request is allowed or denied, and show the deciding or the nearest statement. The exit code is 0 in both cases." example:"kmsd explain ann Decrypt orders"`
-	Policy           policycmd.Policy           `cmd:"" help:"Check policies."`
-	Encrypt          clientcmd.Encrypt          `cmd:"" help:"Encrypt a file of any size under a KMS key, in the AWS Encryption SDK's format." example:"kmsd encrypt --key alias/app --context app=billing -o report.enc report.pdf"`
-	Decrypt          clientcmd.Decrypt          `cmd:"" help:"Decrypt a file from kmsd encrypt or an AWS Encryption SDK. Standard output is unverified until the exit code is 0." example:"kmsd decrypt --context app=billing -o report.pdf report.enc"`
-	Inspect          clientcmd.Inspect          `cmd:"" help:"Show the keys and the encryption context of encrypted files. It makes no KMS call, so what it shows is not authenticated." example:"kmsd inspect report.enc"`
-	Rewrap           clientcmd.Rewrap           `cmd:"" help:"Move encrypted files to another KMS key, in place. Each is encrypted again with a new data key." example:"kmsd rewrap --key alias/new report.enc"`
-	Age              clientcmd.Age              `cmd:"" help:"Create recipients and identities for the age plugin, age-plugin-kmsd."`
-	Disk             clientcmd.Disk             `cmd:"" help:"Unlock LUKS2 volumes and ZFS datasets with a KMS key."`
-	K8sPlugin        clientcmd.K8sPlugin        `cmd:"" name:"k8s-plugin" help:"Serve the Kubernetes API server as its KMS v2 plugin, which encrypts secrets in etcd." example:"kmsd k8s-plugin --key alias/kubernetes"`
-	Version          versionCmd                 `cmd:"" help:"Print the version." example:"kmsd version --json"`
-	Completion       completionCmd              `cmd:"" help:"Print a shell completion script." example:"source <(kmsd completion bash)"`
-	Complete         completeCmd                `cmd:"" hidden:"" help:"Print the completions for the last word of a command line. The completion scripts call this."`
-	Man              manCmd                     `cmd:"" help:"Print the man page." example:"kmsd man | man -l -"`
-}
 
 func main() {
 	harden.Memory()
@@ -108,40 +25,7 @@ func main() {
 		earlygc.Restore()
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	code := run(ctx, clientcmd.Arguments(os.Args), cli.CurrentProcess())
+	code := commands.Run(ctx, clientcmd.Arguments(os.Args), cli.CurrentProcess())
 	stop()
 	os.Exit(code)
-}
-
-// run parses the arguments, runs the command until it finishes or ctx is canceled, and returns the
-// exit code.
-func run(ctx context.Context, args []string, p cli.Process) (code int) {
-	if slices.Equal(args, []string{"--version"}) { // the conventional spelling
-		args = []string{"version"}
-	}
-	std := cli.NewStreams(p)
-	std.Interrupt = ctx
-	std.Run = run
-	defer func() {
-		if r := recover(); r != nil {
-			if r != errHelp {
-				panic(r)
-			}
-			code = cli.ExitOK
-		}
-	}()
-	command, err := parseArguments(parserFor(args, p), args)
-	if err != nil {
-		std.PrintError(err)
-		return cli.ExitUsage
-	}
-	warnOfEmptyTargets(command, std)
-	command.BindTo(ctx, (*context.Context)(nil))
-	letServerParseAgain(command, args, p)
-	defer std.Flush()
-	if err := target.Run(ctx, std, command); err != nil {
-		std.PrintError(adviseList(command, nameRefusedFlag(command, err)))
-		return cli.ExitCode(err)
-	}
-	return cli.ExitOK
 }

@@ -20,10 +20,10 @@ contents:
   - { src: bin/package/kmsd-k8s-plugin.service, dst: /usr/lib/systemd/system/kmsd-k8s-plugin.service, file_info: { mode: 0644 } }
   - { dst: /etc/kmsd, type: dir }
   - { src: bin/package/kmsd.1.gz, dst: /usr/share/man/man1/kmsd.1.gz }
-  - { src: cmd/kmsd/completion/kmsd.bash, dst: /usr/share/bash-completion/completions/kmsd }
-  - { src: cmd/kmsd/completion/kmsd.fish, dst: /usr/share/fish/vendor_completions.d/kmsd.fish }
-  - { src: cmd/kmsd/completion/kmsd.zsh, dst: /usr/share/zsh/vendor-completions/_kmsd, packager: deb }
-  - { src: cmd/kmsd/completion/kmsd.zsh, dst: /usr/share/zsh/site-functions/_kmsd, packager: rpm }
+  - { src: cmd/kmsd/internal/commands/completion/kmsd.bash, dst: /usr/share/bash-completion/completions/kmsd }
+  - { src: cmd/kmsd/internal/commands/completion/kmsd.fish, dst: /usr/share/fish/vendor_completions.d/kmsd.fish }
+  - { src: cmd/kmsd/internal/commands/completion/kmsd.zsh, dst: /usr/share/zsh/vendor-completions/_kmsd, packager: deb }
+  - { src: cmd/kmsd/internal/commands/completion/kmsd.zsh, dst: /usr/share/zsh/site-functions/_kmsd, packager: rpm }
   - { dst: /usr/share/doc/kmsd, type: dir } # RPM removes only directories that are listed
   - { dst: /usr/share/doc/kmsd/examples, type: dir }
   - { src: bin/package/copyright, dst: /usr/share/doc/kmsd/copyright } # minimal systems omit the other files here

@@ -15,7 +15,7 @@ var (
 	// binary is the program under test. It has the race detector if the tests have it.
 	binary string
 	// fastBinary is the same program without the race detector, which makes each start ten times as
-	// expensive. It runs short commands, which the tests of cmd/kmsd check for races, and nodes that
+	// expensive. It runs short commands, which the tests of package commandtest check for races, and nodes that
 	// mostly do cryptography. With KMSD_TEST_FULL=1 it is the same as binary.
 	fastBinary string
 )

@@ -12,7 +12,7 @@ import (
 )
 
 // unlisted has the fields whose difference alone is not listed, or that need particular values, which the
-// tests of cmd/kmsd use. A difference that gets no item makes a source discardable.
+// tests of package commandtest use. A difference that gets no item makes a source discardable.
 var unlisted = map[reflect.Type]string{
 	// Materials are compared themselves, and the dates follow from other settings.
 	reflect.TypeFor[fsm.Key](): "Account Region ID Created Spec Usage Origin Manager MultiRegion External State PolicyHash " +

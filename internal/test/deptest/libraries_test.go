@@ -12,7 +12,7 @@ var libraries = map[string][]string{
 	"filippo.io/age": {"backup", "cmd/kmsd/internal/backupfile", "internal/client/ageplugin", "cmd/kmsd/internal/pod"},
 	// ML-DSA, until Go 1.27 has it.
 	"filippo.io/mldsa":           {"crypto"},
-	"github.com/alecthomas/kong": {"cmd/kmsd/internal/doctorcmd", "cmd/kmsd/internal/keycmd", "cmd/kmsd", "cmd/kmsd/internal/nodecmd", "cmd/kmsd/internal/auditcmd", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/settings", "cmd/kmsd/internal/target"},
+	"github.com/alecthomas/kong": {"cmd/kmsd/internal/doctorcmd", "cmd/kmsd/internal/keycmd", "cmd/kmsd/internal/commands", "cmd/kmsd/internal/commandtest", "cmd/kmsd/internal/nodecmd", "cmd/kmsd/internal/auditcmd", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/settings", "cmd/kmsd/internal/target"},
 	// ML-KEM-512, which crypto/mlkem lacks, and secret sharing.
 	"github.com/cloudflare/circl": {"crypto", "crypto/seal/shamir"},
 	// ECDSA on a curve that crypto/ecdsa lacks.

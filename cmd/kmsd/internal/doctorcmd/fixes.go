@@ -2,7 +2,7 @@ package doctorcmd
 
 import "github.com/kmsd/kmsd/internal/node/doctor"
 
-// A test in cmd/kmsd parses the fixes that run kmsd.
+// A test in package commandtest parses the fixes that run kmsd.
 const (
 	fixSetUp         = "sudo kmsd setup"
 	fixQuorum        = "ssh NODE " + doctor.FixStart

@@ -1,0 +1,49 @@
+package commands
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
+)
+
+// TestComplete completes command lines whose last word is unfinished.
+func TestComplete(t *testing.T) {
+	sweep.Long(t)
+	t.Parallel()
+	for line, want := range map[string]string{
+		"tok":                               "token",
+		"c":                                 "credentials console csr ca config completion", // not "complete", which is for shells
+		"config ":                           "get set check",
+		"config check --log-l":              "--log-level",
+		"server --log-level ":               "debug info warn error",
+		"server --log-level=":               "--log-level=debug --log-level=info --log-level=warn --log-level=error",
+		"server --log-level=w":              "--log-level=warn",
+		"server --log-level = w":            "warn", // bash
+		"server --log-level =":              "debug info warn error",
+		"server --log-level warn --log-f":   "--log-format",
+		"status --json --endp":              "--endpoint", // no value after --json
+		"--nonsense tok":                    "token",
+		"completion ":                       "bash zsh fish",
+		"completion fish ":                  "",
+		"status --endpoint ":                "", // any text
+		"account close ":                    "",
+		"nonsense --nonsense=":              "",
+		"token create --ttl 1h --uses 2 --": "--help --config --data --endpoint --profile --ca-bundle --json --ttl --uses --cidr",
+	} {
+		got := runCLI(t, append([]string{"complete", "--"}, strings.Split(line, " ")...)...)
+		var words []string
+		for answer := range strings.Lines(got.out) {
+			word, _, _ := strings.Cut(answer, "\t")
+			words = append(words, word)
+		}
+		if got.code != cli.ExitOK || !slices.Equal(words, strings.Fields(want)) {
+			t.Errorf("%q: got %q, want %q", line, words, want)
+		}
+	}
+	if got := runCLI(t, "complete"); got != (result{}) {
+		t.Errorf("no words: got %+v", got)
+	}
+}

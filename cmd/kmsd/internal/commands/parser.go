@@ -1,0 +1,96 @@
+package commands
+
+import (
+	"errors"
+	"reflect"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
+)
+
+// errHelp unwinds the parser when it has printed the help.
+var errHelp = errors.New("help was printed")
+
+// newParser returns a parser for the commands in tree, which points to a struct like commandTree.
+func newParser(tree any, p cli.Process) *kong.Kong {
+	options := []kong.Option{
+		kong.Name("kmsd"),
+		kong.Description("A key management service with the API of AWS KMS."),
+		kong.Writers(p.Stdout, p.Stderr),
+		kong.Vars{"settingsHelp": admincmd.SettingsHelp()},
+		kong.Exit(func(int) { panic(errHelp) }),
+		kong.Help(printHelp),
+		kong.PostBuild(showExamples),
+		kong.PostBuild(addSpellings),
+		kong.KindMapper(reflect.String, kong.MapperFunc(decodeString)),
+		kong.TypeMapper(reflect.TypeFor[[]string](), stringsMapper()),
+	}
+	parser, err := kong.New(tree, append(options, settings.FlagSources(p.LookupEnv)...)...)
+	if err != nil {
+		panic("kmsd: command line: " + err.Error())
+	}
+	return parser
+}
+
+// ParserFor returns a parser for args. If they start with a command, the parser knows only that
+// one, because building the whole tree takes longer than running most commands.
+func ParserFor(args []string, p cli.Process) *kong.Kong {
+	for field := range reflect.TypeFor[commandTree]().Fields() {
+		if len(args) == 0 || !strings.EqualFold(field.Name, strings.ReplaceAll(args[0], "-", "")) {
+			continue
+		}
+		tree := reflect.New(reflect.StructOf([]reflect.StructField{field}))
+		if parser := newParser(tree.Interface(), p); childOf(parser.Model.Node, args[0]) != nil {
+			return parser
+		}
+	}
+	return newParser(new(commandTree), p)
+}
+
+// parseArguments parses a command line, or prints the help that it asks for.
+func parseArguments(parser *kong.Kong, args []string) (*kong.Context, error) {
+	parsed, err := parser.Parse(expandHelp(parser.Model.Node, args))
+	if err != nil {
+		return parsed, describeParseError(err)
+	}
+	return parsed, refuseEmptyValues(parsed)
+}
+
+// letServerParseAgain lets kmsd server find out which settings its next start would get.
+func letServerParseAgain(command *kong.Context, args []string, p cli.Process) {
+	serverOf := func(parsed *kong.Context) *nodecmd.Server {
+		server, _ := parsed.Selected().Target.Addr().Interface().(*nodecmd.Server)
+		return server
+	}
+	server := serverOf(command)
+	if server == nil {
+		return
+	}
+	server.SetParser(func() (*nodecmd.Server, error) {
+		again, err := parseArguments(ParserFor(args, p), args)
+		if err != nil {
+			return nil, err
+		}
+		return serverOf(again), nil
+	})
+}
+
+// otherSpelling has the flags that every command accepts under two names.
+var otherSpelling = map[string]string{"out": "output", "output": "out", "account": "account-id", "account-id": "account"}
+
+func addSpellings(k *kong.Kong) error {
+	return kong.Visit(k.Model, func(v kong.Visitable, next kong.Next) error {
+		if flag, ok := v.(*kong.Flag); ok && otherSpelling[flag.Name] != "" {
+			flag.Aliases = append(flag.Aliases, otherSpelling[flag.Name])
+		}
+		return next(nil)
+	})
+}
+
+// Model describes all commands.
+func Model() *kong.Application { return newParser(new(commandTree), cli.Process{}).Model }

@@ -1,0 +1,113 @@
+package commands
+
+import (
+	"io"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/commandtest"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/internal/test/sweep"
+)
+
+// treatedAs returns the effect that matches how a line's empty flag is treated. It neither validates nor runs
+// the command, so required arguments can be left out.
+func treatedAs(t *testing.T, line string) effect {
+	t.Helper()
+	var warnings strings.Builder
+	p := process(nil, io.Discard, &warnings)
+	args := strings.Fields(line)
+	parsed, err := kong.Trace(ParserFor(args, p), args)
+	mustWork(t, err)
+	mustWork(t, parsed.Error)
+	_, err = parsed.Apply()
+	mustWork(t, err)
+	if refuseEmptyValues(parsed) != nil {
+		return destroying
+	}
+	warnOfEmptyTargets(parsed, cli.NewStreams(p))
+	if warnings.Len() > 0 {
+		return changing
+	}
+	return reading
+}
+
+func targetFlagsOf(command *kong.Node) []string {
+	names := []string{"endpoint", "profile", "data", "config", "region"}
+	return slices.DeleteFunc(names, func(name string) bool { return !commandtest.HasFlag(command, name) })
+}
+
+func TestEveryCommandWithATargetHasAnEffect(t *testing.T) {
+	t.Parallel()
+	listed := map[string][]effect{"api": {changing}}
+	for e, commands := range commandEffects {
+		for _, command := range commands {
+			listed[command] = append(listed[command], e)
+		}
+	}
+	for _, command := range Model().Leaves(false) {
+		if len(targetFlagsOf(command)) == 0 {
+			continue
+		}
+		name := command.Path()
+		declared, hasReach := command.Target.Addr().Interface().(target.Command)
+		switch effects := listed[name]; {
+		case len(effects) != 1:
+			t.Errorf("kmsd %s must be in commandEffects once", name)
+		case commandtest.Destructive.MatchString(name) && effects[0] != destroying:
+			t.Errorf("kmsd %s destroys something, by its name", name)
+		case hasReach && declared.Reach().Has(target.Changes) && effects[0] == reading:
+			t.Errorf("kmsd %s changes something, by its reach", name)
+		}
+		delete(listed, name)
+	}
+	if len(listed) > 0 {
+		t.Errorf("these are no commands with a target: %v", listed)
+	}
+}
+
+func TestEmptyTargetsOfEveryCommand(t *testing.T) {
+	sweep.Long(t)
+	t.Parallel()
+	commands := Model().Leaves(false)
+	for want, names := range commandEffects {
+		for _, command := range commands {
+			if !slices.Contains(names, command.Path()) {
+				continue
+			}
+			for _, flag := range targetFlagsOf(command) {
+				line := command.Path() + " --" + flag + "="
+				isAlwaysRefused := slices.Contains(strings.Fields(needsValue[command.Path()]), flag)
+				if got := treatedAs(t, line); got != want && !isAlwaysRefused {
+					t.Errorf("%s: got effect %d, want %d", line, got, want)
+				}
+				if treatedAs(t, line+"a") != reading {
+					t.Errorf("%sa counts as empty", line)
+				}
+			}
+		}
+	}
+}
+
+func TestEffectDependsOnFlagsAndOperation(t *testing.T) {
+	t.Parallel()
+	for want, lines := range map[effect][]string{
+		reading:  {"key policy", "api Decrypt", "api ssm:get-parameter"},
+		changing: {"key policy --set f", "app rotate", "app rotate --finish=false", "user create --invite", "api CreateKey", "api CancelKeyDeletion"},
+		destroying: {
+			"app rotate --finish", "user rotate --cancel", "user rotate --invite", "secret rotate --discard", "key rotate --off",
+			"key update --remove-alias a", "secret put --remove-field a", "rewrap --drop-foreign-keys",
+			"api DeleteSecret", "api kms:schedule-key-deletion", "api disablekey", "api RevokeGrant",
+		},
+	} {
+		for _, line := range lines {
+			if got := treatedAs(t, line+" --region="); got != want {
+				t.Errorf("%s: got effect %d, want %d", line, got, want)
+			}
+		}
+	}
+}

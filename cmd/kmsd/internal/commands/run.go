@@ -1,0 +1,42 @@
+package commands
+
+import (
+	"context"
+	"slices"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+)
+
+// Run parses the arguments, runs the command until it finishes or ctx is canceled, and returns the
+// exit code.
+func Run(ctx context.Context, args []string, p cli.Process) (code int) {
+	if slices.Equal(args, []string{"--version"}) { // the conventional spelling
+		args = []string{"version"}
+	}
+	std := cli.NewStreams(p)
+	std.Interrupt = ctx
+	std.Run = Run
+	defer func() {
+		if r := recover(); r != nil {
+			if r != errHelp {
+				panic(r)
+			}
+			code = cli.ExitOK
+		}
+	}()
+	command, err := parseArguments(ParserFor(args, p), args)
+	if err != nil {
+		std.PrintError(err)
+		return cli.ExitUsage
+	}
+	warnOfEmptyTargets(command, std)
+	command.BindTo(ctx, (*context.Context)(nil))
+	letServerParseAgain(command, args, p)
+	defer std.Flush()
+	if err := target.Run(ctx, std, command); err != nil {
+		std.PrintError(adviseList(command, nameRefusedFlag(command, err)))
+		return cli.ExitCode(err)
+	}
+	return cli.ExitOK
+}

@@ -1,0 +1,104 @@
+package commandtest
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kmsd/kmsd/internal/apis"
+	"github.com/kmsd/kmsd/internal/node/operations"
+	"github.com/kmsd/kmsd/service"
+)
+
+// servedOperations returns the descriptors of all operations but those of the XKS proxy API, which
+// is not a service that policies name.
+func servedOperations() []*service.Row {
+	rows := operations.Config(operations.Backends{}).Rows
+	return slices.DeleteFunc(rows, func(row *service.Row) bool { return row.Store })
+}
+
+// borrowedActions lists the operations that require another operation's action, because they show
+// the same facts. kmsd explain decides such an action as the other operation does.
+var borrowedActions = map[string][]string{
+	"kmsd CheckKeyShares":        {"kms:PutKeyPolicy"},
+	"kmsd ListKeyShares":         {"kms:GetKeyPolicy"},
+	"kmsd CheckKeyPolicy":        {"kms:PutKeyPolicy"},
+	"kmsd ExplainAccessAllowed":  {"kmsd:ExplainAccess"},
+	"kmsd ExplainDenial":         {"cloudtrail:LookupEvents"},
+	"kmsd GetKeyActivity":        {"cloudtrail:LookupEvents"},
+	"kmsd GetKeyDeadlines":       {"kms:ListKeys"},
+	"kmsd GetSecretDeadlines":    {"secretsmanager:ListSecrets"},
+	"kmsd GetParameterDeadlines": {"ssm:DescribeParameters"},
+	"kmsd SearchEvents":          {"cloudtrail:LookupEvents"},
+	"kmsd FindPerson":            {"cloudtrail:LookupEvents"},
+	"kmsd GetDepartureReport":    {"cloudtrail:LookupEvents"},
+	"kmsd ListKeyDependents":     {"kms:ListKeys"},
+	"kmsd ListKeyInventory":      {"kms:ListKeys"},
+	"kmsd ReplayKeyPolicy":       {"cloudtrail:LookupEvents", "kms:GetKeyPolicy"},
+}
+
+// borrowingWrites are the writes that are part of another operation, or another way to call it.
+var borrowingWrites = map[string][]string{
+	"kmip ClearFresh":        {"kmip:Get"},
+	"kmip ConsumeUsageLimit": {"kmip:Encrypt"},
+	"kmsd ChangeKeyShares":   {"kms:PutKeyPolicy"},
+	"kmsd ConfirmBackup":     {"kmsd:GetBackup"},
+	"kmsd CreateKMIPObject":  {"kmip:Create"},
+}
+
+// Each action belongs to one operation, so that its name determines how it is authorized.
+func TestActionsBelongToOneOperation(t *testing.T) {
+	t.Parallel()
+	owner := map[string]string{}
+	for _, row := range servedOperations() {
+		name, required := row.Service+" "+row.Name, row.Actions()
+		if borrowed, ok := borrowedActions[name]; ok {
+			if !slices.Equal(required, borrowed) || row.Write {
+				t.Errorf("%s requires %v, want a read that requires %v", name, required, borrowed)
+			}
+			required = nil
+		}
+		if slices.Equal(required, borrowingWrites[name]) {
+			required = nil
+		}
+		for _, action := range append(required, row.Service+":"+row.Name) {
+			action := strings.ToLower(action)
+			if owner[action] != "" && owner[action] != name {
+				t.Errorf("%s is of %s and of %s", action, owner[action], name)
+			}
+			owner[action] = name
+		}
+	}
+}
+
+// The last use of a credential is looked up per namespace, so the list of namespaces must be
+// complete.
+func TestNamespaces(t *testing.T) {
+	t.Parallel()
+	for _, row := range servedOperations() {
+		if !slices.ContainsFunc(service.Namespaces, func(n service.Namespace) bool { return n.Name == row.Service }) {
+			t.Errorf("%s of %s is of no namespace", row.Name, row.Service)
+		}
+	}
+}
+
+// Policy validation takes an operation's name as an action, unless the description says otherwise.
+func TestDescriptionsAgreeWithOperations(t *testing.T) {
+	t.Parallel()
+	known := apis.Served.Actions()
+	for _, row := range servedOperations() {
+		if apis.Served.Describe(row.Service).Protocol == apis.Admin {
+			continue
+		}
+		own, required := row.Service+":"+row.Name, row.Actions()
+		isAction := len(required) == 0 || slices.Contains(required, own)
+		if slices.Contains(known, own) != isAction {
+			t.Errorf("%s requires %v, which does not agree with the description's Operations and NotActions", own, required)
+		}
+		for _, action := range required {
+			if !slices.Contains(known, action) {
+				t.Errorf("%s requires %s, which no description has", own, action)
+			}
+		}
+	}
+}

@@ -1,0 +1,57 @@
+package commandtest
+
+import (
+	"strings"
+	"testing"
+
+	kmscrypto "github.com/kmsd/kmsd/crypto"
+	"github.com/kmsd/kmsd/internal/test/sweep"
+)
+
+func numberedMaterial(n int) string { return strings.Repeat(string([]byte{byte(0x80 + n)}), 32) }
+
+const rotateLegacy = "key rotate legacy --material -"
+
+func TestImportedKeyRotates(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		key := s.newKey("legacy", appInput{"Origin": "EXTERNAL"})
+		_, keyID, _ := strings.Cut(key, "/")
+		first := numberedMaterial(1)
+		second := numberedMaterial(2)
+		s.line(3, first, "key rotate shop --material -", "not an imported key")
+		s.line(3, first, rotateLegacy, "PendingImport")
+		s.line(0, first, "key import legacy -")
+		old := s.line(0, "hello", "encrypt --key legacy").out
+		s.line(3, "", "key rotate legacy", "--material FILE")
+		s.line(3, second, "key import legacy -", "--material FILE")
+		s.line(2, second, rotateLegacy+" --every 90d")
+		s.line(2, "short", rotateLegacy)
+		s.line(0, "", "key disable legacy --yes")
+		s.line(3, second, rotateLegacy, "Disabled")
+		s.line(1, old, "decrypt", "is disabled")
+		s.line(0, "", "key enable legacy")
+
+		s.asUserDenied(`["kms:RotateKeyOnDemand"]`, func() { s.line(1, second, rotateLegacy, "Done so far: imported") })
+		s.line(3, numberedMaterial(3), rotateLegacy, "waiting for a rotation")
+		s.line(0, second, rotateLegacy, "has new key material")
+		dataKey, err := s.root.GenerateDataKey(t.Context(), key, 32, nil)
+		if err != nil || dataKey.MaterialID != kmscrypto.MaterialID(keyID, []byte(second)) {
+			t.Errorf("the key encrypts with the material %q, %v", dataKey.MaterialID, err)
+		}
+		s.line(0, second, rotateLegacy, "already uses")
+		s.line(3, first, rotateLegacy, "used this material before")
+
+		for _, material := range []string{first, second} {
+			s.do("kms:DeleteImportedKeyMaterial", appInput{"KeyId": key, "KeyMaterialId": kmscrypto.MaterialID(keyID, []byte(material))}, nil)
+		}
+		s.line(0, second, "key import legacy - --json", `"keyState": "PendingImport"`)
+		s.line(0, first, "key import legacy - --json", `"keyState": "Enabled"`)
+		s.line(0, old, "decrypt --key legacy", "^hello$")
+
+		global := s.newKey("global", appInput{"Origin": "EXTERNAL", "MultiRegion": true})
+		s.line(0, first, "key import global -")
+		s.replicate(global)
+		s.line(3, second, "key rotate global --material -", "has replicas")
+	})
+}

@@ -1,0 +1,403 @@
+package commandtest
+
+import (
+	"encoding/json"
+	"go/ast"
+	"go/types"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/kmsd/kmsd/backup"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/auditcmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupcmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/doctorcmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/migratecmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
+	"github.com/kmsd/kmsd/internal/handlers/inventory"
+	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/internal/version"
+	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// adminCalls are the request and response types of the admin API.
+var adminCalls = map[string][2]any{
+	"AgreeToRestoreKey":     {admin.AgreeToRestoreKeyRequest{}, admin.AgreeToRestoreKeyResponse{}},
+	"CloseAccount":          {admin.CloseAccountRequest{}, admin.CloseAccountResponse{}},
+	"PreviewAccountPurge":   {admin.PurgeAccountRequest{}, admin.PreviewAccountPurgeResponse{}},
+	"PurgeAccount":          {admin.PurgeAccountRequest{}, admin.PurgeAccountResponse{}},
+	"GetSignOn":             {admin.GetSignOnRequest{}, admin.GetSignOnResponse{}},
+	"SetSignOn":             {admin.SetSignOnRequest{}, admin.ChangeSignOnResponse{}},
+	"DeleteSignOn":          {admin.DeleteSignOnRequest{}, admin.ChangeSignOnResponse{}},
+	"CheckSignOn":           {admin.CheckSignOnRequest{}, admin.CheckSignOnResponse{}},
+	"ListOwnTeams":          {admin.ListOwnTeamsRequest{}, admin.ListOwnTeamsResponse{}},
+	"BlockSubject":          {admin.BlockSubjectRequest{}, admin.BlockedSubject{}},
+	"UnblockSubject":        {admin.UnblockSubjectRequest{}, admin.UnblockSubjectResponse{}},
+	"ListBlockedSubjects":   {admin.ListBlockedSubjectsRequest{}, admin.ListBlockedSubjectsResponse{}},
+	"ConsoleLogin":          {admin.ConsoleLoginRequest{}, admin.ConsoleLoginResponse{}},
+	"CreateConsoleLink":     {admin.CreateConsoleLinkRequest{}, admin.CreateConsoleLinkResponse{}},
+	"CreateAccount":         {admin.CreateAccountRequest{}, admin.RootCredential{}},
+	"CreateJoinToken":       {admin.CreateJoinTokenRequest{}, admin.CreateJoinTokenResponse{}},
+	"Explain":               {admin.ExplainRequest{}, admin.ExplainResponse{}},
+	"ExplainAllowed":        {admin.ExplainAllowedRequest{}, admin.ExplainAllowedResponse{}},
+	"CheckAccess":           {admin.CheckAccessRequest{}, admin.CheckAccessResponse{}},
+	"ExplainAccess":         {admin.ExplainRequest{}, admin.ExplainResponse{}},
+	"ExplainAccessAllowed":  {admin.ExplainAllowedRequest{}, admin.ExplainAllowedResponse{}},
+	"ExplainDenial":         {admin.ExplainDenialRequest{}, admin.ExplainDenialResponse{}},
+	"CheckKeyPolicy":        {admin.CheckKeyPolicyRequest{}, admin.CheckKeyPolicyResponse{}},
+	"ChangeKeyShares":       {admin.ChangeKeySharesRequest{}, admin.ChangeKeySharesResponse{}},
+	"CheckKeyShares":        {admin.CheckKeySharesRequest{}, admin.CheckKeySharesResponse{}},
+	"ListKeyShares":         {admin.ListKeySharesRequest{}, admin.ListKeySharesResponse{}},
+	"ReplayKeyPolicy":       {admin.ReplayKeyPolicyRequest{}, admin.ReplayKeyPolicyResponse{}},
+	"GetAuthority":          {admin.GetAuthorityRequest{}, admin.GetAuthorityResponse{}},
+	"ConfirmBackup":         {admin.ConfirmBackupRequest{}, admin.ConfirmBackupResponse{}},
+	"GetBackup":             {admin.GetBackupRequest{}, admin.GetBackupResponse{}},
+	"GetConfig":             {admin.GetConfigRequest{}, admin.Settings{}},
+	"GetUsage":              {admin.GetUsageRequest{}, admin.GetUsageResponse{}},
+	"GetAccountUsage":       {admin.GetUsageRequest{}, admin.GetUsageResponse{}},
+	"GetTraffic":            {admin.GetTrafficRequest{}, admin.GetTrafficResponse{}},
+	"SearchEvents":          {admin.SearchEventsRequest{}, admin.SearchEventsResponse{}},
+	"FindPerson":            {admin.FindPersonRequest{}, admin.FindPersonResponse{}},
+	"GetDepartureReport":    {admin.GetDepartureReportRequest{}, admin.GetDepartureReportResponse{}},
+	"ListKeyDependents":     {admin.ListKeyDependentsRequest{}, admin.ListKeyDependentsResponse{}},
+	"GetKeyDeadlines":       {admin.GetDeadlinesRequest{}, admin.GetDeadlinesResponse{}},
+	"GetSecretDeadlines":    {admin.GetDeadlinesRequest{}, admin.GetDeadlinesResponse{}},
+	"GetParameterDeadlines": {admin.GetDeadlinesRequest{}, admin.GetDeadlinesResponse{}},
+	"GetKeyActivity":        {admin.GetKeyActivityRequest{}, admin.GetKeyActivityResponse{}},
+	"ListKeyInventory":      {admin.ListKeyInventoryRequest{}, admin.ListKeyInventoryResponse{}},
+	"SearchAudit":           {admin.SearchAuditRequest{}, admin.SearchAuditResponse{}},
+	"GetStatus":             {admin.GetStatusRequest{}, admin.GetStatusResponse{}},
+	"LeaveCluster":          {admin.LeaveClusterRequest{}, admin.LeaveClusterResponse{}},
+	"ListAccessFindings":    {admin.ListAccessFindingsRequest{}, admin.ListAccessFindingsResponse{}},
+	"ListAccounts":          {admin.ListAccountsRequest{}, admin.ListAccountsResponse{}},
+	"ListJoinTokens":        {admin.ListJoinTokensRequest{}, admin.ListJoinTokensResponse{}},
+	"RevokeJoinToken":       {admin.RevokeJoinTokenRequest{}, admin.RevokeJoinTokenResponse{}},
+	"ListMembers":           {admin.ListMembersRequest{}, admin.ListMembersResponse{}},
+	"ProbeCluster":          {admin.ProbeClusterRequest{}, admin.ProbeClusterResponse{}},
+	"RemoveMember":          {admin.RemoveMemberRequest{}, admin.RemoveMemberResponse{}},
+	"ResetRootCredential":   {admin.ResetRootCredentialRequest{}, admin.RootCredential{}},
+	"RestoreBackup":         {admin.RestoreBackupRequest{}, admin.RestoreBackupResponse{}},
+	"StageBackup":           {admin.StageBackupRequest{}, admin.StageBackupResponse{}},
+	"RestoreValue":          {admin.RestoreValueRequest{}, admin.RestoreValueResponse{}},
+	"RestoreKey":            {admin.RestoreKeyRequest{}, admin.RestoreKeyResponse{}},
+	"SetBackupRecipients":   {admin.SetBackupRecipientsRequest{}, admin.SetBackupRecipientsResponse{}},
+	"PreviewTimeRepair":     {admin.PreviewTimeRepairRequest{}, admin.TimeRepair{}},
+	"RepairTime":            {admin.RepairTimeRequest{}, admin.TimeRepair{}},
+	"ResumeDue":             {admin.ResumeDueRequest{}, admin.ResumeDueResponse{}},
+	"SetConfig":             {admin.SetConfigRequest{}, admin.Settings{}},
+	"SetRecoveryRecipient":  {admin.SetRecoveryRecipientRequest{}, admin.SetRecoveryRecipientResponse{}},
+	"CreateKMIPClient":      {admin.CreateKMIPClientRequest{}, admin.KMIPCredential{}},
+	"ListKMIPClients":       {admin.ListKMIPClientsRequest{}, admin.ListKMIPClientsResponse{}},
+	"RenewKMIPClient":       {admin.RenewKMIPClientRequest{}, admin.KMIPCredential{}},
+	"RevokeKMIPClient":      {admin.RevokeKMIPClientRequest{}, admin.RevokeKMIPClientResponse{}},
+	"CreateKMIPObject":      {admin.CreateKMIPObjectRequest{}, admin.CreateKMIPObjectResponse{}},
+	"ListKMIPObjects":       {admin.ListKMIPObjectsRequest{}, admin.ListKMIPObjectsResponse{}},
+	"GetKMIPAuthority":      {admin.GetKMIPAuthorityRequest{}, admin.GetKMIPAuthorityResponse{}},
+	"RotateKMIPAuthority":   {admin.RotateKMIPAuthorityRequest{}, admin.RotateAuthorityResponse{}},
+	"CreateKeyStore":        {admin.CreateKeyStoreRequest{}, admin.KeyStoreCredential{}},
+	"ListKeyStores":         {admin.ListKeyStoresRequest{}, admin.ListKeyStoresResponse{}},
+	"SetKeyStore":           {admin.SetKeyStoreRequest{}, admin.SetKeyStoreResponse{}},
+	"RotateKeyStore":        {admin.RotateKeyStoreRequest{}, admin.KeyStoreCredential{}},
+	"DeleteKeyStore":        {admin.DeleteKeyStoreRequest{}, admin.DeleteKeyStoreResponse{}},
+	"RotateAuthority":       {admin.RotateAuthorityRequest{}, admin.RotateAuthorityResponse{}},
+	"RotateRootKey":         {admin.RotateRootKeyRequest{}, admin.RotateRootKeyResponse{}},
+	"ChangeSeal":            {admin.ChangeSealRequest{}, admin.ChangeSealResponse{}},
+	"StartStaleReads":       {admin.StartStaleReadsRequest{}, admin.StaleReads{}},
+	"StopStaleReads":        {admin.StopStaleReadsRequest{}, admin.StaleReads{}},
+	"Unfence":               {admin.UnfenceRequest{}, admin.UnfenceResponse{}},
+
+	"AgreeToResetKeyPolicy": {admin.ResetKeyPolicyRequest{}, admin.AgreeToResetKeyPolicyResponse{}},
+	"ResetKeyPolicy":        {admin.ResetKeyPolicyRequest{}, admin.ResetKeyPolicyResponse{}},
+	"RotateManagedKeys":     {admin.RotateManagedKeysRequest{}, admin.RotateManagedKeysResponse{}},
+	"MoveSecrets":           {admin.MoveValuesRequest{}, admin.MoveValuesResponse{}},
+	"MoveParameters":        {admin.MoveValuesRequest{}, admin.MoveValuesResponse{}},
+	"MoveKMIPObjects":       {admin.MoveValuesRequest{}, admin.MoveValuesResponse{}},
+	"RevokeSessions":        {admin.RevokeSessionsRequest{}, admin.RevokeSessionsResponse{}},
+}
+
+// TestAdminCalls compares adminCalls with the operation descriptors and their types in the source.
+func TestAdminCalls(t *testing.T) {
+	t.Parallel()
+	got, want := map[string][2]string{}, map[string][2]string{}
+	for name, types := range adminCalls {
+		got[name] = [2]string{reflect.TypeOf(types[0]).Name(), reflect.TypeOf(types[1]).Name()}
+	}
+	inspect(t, func(dir string, n ast.Node) {
+		row, ok := n.(*ast.CompositeLit)
+		mixed := slices.Contains([]string{"internal/handlers/kmipapi", "internal/handlers/valuerestore", "internal/handlers/signon",
+			"internal/handlers/keyshare", "service/iamapi", "service/secretsapi", "service/ssmapi", "service/trailapi"}, dir)
+		if !ok || dir != "service/adminapi" && dir != "internal/handlers/inventory" && !mixed {
+			return
+		}
+		op, ok := row.Type.(*ast.IndexListExpr)
+		if !ok || mixed && !strings.HasPrefix(types.ExprString(op.Indices[0]), "admin.") {
+			return
+		}
+		for _, field := range traitsOf(row) {
+			if pair := field.(*ast.KeyValueExpr); pair.Key.(*ast.Ident).Name == "Name" {
+				name, _ := literal(pair.Value)
+				want[name] = [2]string{op.Indices[0].(*ast.SelectorExpr).Sel.Name, op.Indices[1].(*ast.SelectorExpr).Sel.Name}
+			}
+		}
+	})
+	for _, row := range inventory.DeadlineRows(nil) { // they share the one descriptor whose name is no literal
+		want[row.Name] = want[""]
+	}
+	delete(want, "")
+	maps.DeleteFunc(want, func(name string, _ [2]string) bool { return strings.HasPrefix(name, "GetIssuer") })
+	served := slices.DeleteFunc(servedOperations(), func(r *service.Row) bool {
+		return r.Service != admin.ServiceName || strings.HasPrefix(r.Name, "GetIssuer") // OIDC defines those
+	})
+	if !maps.Equal(got, want) || len(want) != len(served) {
+		t.Errorf("got %v\nwant %v", got, want)
+	}
+}
+
+// traitsOf returns the fields of a row's Traits.
+func traitsOf(row *ast.CompositeLit) []ast.Expr {
+	for _, field := range row.Elts {
+		if pair := field.(*ast.KeyValueExpr); pair.Key.(*ast.Ident).Name == "Traits" {
+			return pair.Value.(*ast.CompositeLit).Elts
+		}
+	}
+	return nil
+}
+
+// printers are the commands that print JSON, either a value or the response of an operation. Those
+// with arguments can be run against a node, in this order.
+var printers = []struct {
+	command string
+	what    any
+	args    []string
+}{
+	{"kmsd account create", "CreateAccount", []string{"--account-id=444455556666"}},
+	{"kmsd account list", "ListAccounts", []string{}},
+	{"kmsd account revoke-sessions", "RevokeSessions", []string{"--yes"}},
+	{"kmsd account reset-root", "ResetRootCredential", []string{"444455556666", "--yes"}},
+	{"kmsd account close", "CloseAccount", []string{"444455556666", "--yes"}},
+	{"kmsd account purge", "PreviewAccountPurge", []string{"444455556666", "--yes"}},
+	{"kmsd repair-time", "RepairTime", []string{"--yes"}},
+	{"kmsd resume", "ResumeDue", []string{"--yes"}},
+	{"kmsd backup recipients", "SetBackupRecipients", []string{"--yes", "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p"}},
+	{"kmsd rotate-ca", "RotateAuthority", []string{}},
+	{"kmsd rotate-root", "RotateRootKey", []string{}},
+	{"kmsd rotate-recovery", admincmd.RotateRecoveryResult{}, nil},
+	{"kmsd ca", "GetAuthority", []string{}},
+	{"kmsd restore-agreement", "AgreeToRestoreKey", []string{"arn:aws:kms:us-east-1:999988887777:key/1234abcd-12ab-34cd-56ef-1234567890ab"}},
+	{"kmsd config get", "GetConfig", []string{}},
+	{"kmsd config set", "SetConfig", []string{"throttle=off"}},
+	{"kmsd explain", "Explain", []string{"999988887777", "kms:ListKeys"}},
+	{"kmsd doctor", doctorcmd.Report{}, nil},
+	{"kmsd members", "ListMembers", []string{}},
+	{"kmsd key list", "ListKeyInventory", []string{}},
+	{"kmsd key move-values", "MoveSecrets", nil},
+	{"kmsd key rotate-managed", "RotateManagedKeys", []string{}},
+	{"kmsd key reset-agreement", "AgreeToResetKeyPolicy", nil},
+	{"kmsd key reset-policy", "ResetKeyPolicy", nil},
+	{"kmsd policy review", "ListAccessFindings", []string{}},
+	{"kmsd usage", "GetUsage", []string{}},
+	{"kmsd kmip client create", "CreateKMIPClient", nil},
+	{"kmsd kmip client list", "ListKMIPClients", nil},
+	{"kmsd kmip client renew", "RenewKMIPClient", nil},
+	{"kmsd kmip client revoke", "RevokeKMIPClient", nil},
+	{"kmsd kmip object create", "CreateKMIPObject", nil},
+	{"kmsd kmip object list", "ListKMIPObjects", nil},
+	{"kmsd kmip ca", "GetKMIPAuthority", nil},
+	{"kmsd kmip rotate-ca", "RotateKMIPAuthority", nil},
+	{"kmsd sso setup", "GetSignOn", nil},
+	{"kmsd sso show", "GetSignOn", []string{}},
+	{"kmsd sso remove", "GetSignOn", nil},
+	{"kmsd xks create", "CreateKeyStore", nil},
+	{"kmsd xks list", "ListKeyStores", []string{}},
+	{"kmsd xks set", "SetKeyStore", nil},
+	{"kmsd xks rotate", "RotateKeyStore", nil},
+	{"kmsd xks delete", "DeleteKeyStore", nil},
+	{"kmsd status", "GetStatus", []string{}},
+	{"kmsd token create", "CreateJoinToken", []string{}},
+	{"kmsd token list", "ListJoinTokens", []string{}},
+	{"kmsd token revoke", "RevokeJoinToken", nil},
+	{"kmsd root-credential reset", "ResetRootCredential", []string{"--yes"}},
+	{"kmsd stale-reads start", "StartStaleReads", nil},
+	{"kmsd stale-reads stop", "StopStaleReads", []string{}},
+	{"kmsd unfence", "Unfence", nil},
+	{"kmsd leave", "LeaveCluster", nil},
+	{"kmsd remove-peer", "RemoveMember", nil},
+	{"kmsd init", nodecmd.InitResult{}, nil},
+	{"kmsd join", nodecmd.JoinResult{}, nil},
+	{"kmsd backup create", backup.Header{}, nil},
+	{"kmsd backup compare", backupcmd.CompareResult{}, nil},
+	{"kmsd backup verify", backupfile.Contents{}, nil},
+	{"kmsd recover", nodecmd.RecoverResult{}, nil},
+	{"kmsd restore", backupcmd.RestoreResourceResult{}, nil},
+	{"kmsd restore", "RestoreKey", nil},
+	{"kmsd restore", backupcmd.RestoreMissingResult{}, nil},
+	{"kmsd restore", backupcmd.RestoreResult{}, nil}, // without --key
+	{"kmsd seal change", nodecmd.SealChangeResult{}, nil},
+	{"kmsd unseal", admin.UnsealResponse{}, nil},
+	{"kmsd inspect", clientcmd.InspectResult{}, nil},
+	{"kmsd dev", map[string]string{}, nil},
+	{"kmsd disk enroll", clientcmd.DiskResult{}, nil},
+	{"kmsd disk rekey", clientcmd.DiskResult{}, nil},
+	{"kmsd kubernetes credential", nodecmd.CredentialResult{}, nil},
+	{"kmsd migrate aws", migratecmd.Output{}, nil},
+	{"kmsd migrate vault", migratecmd.Output{}, nil},
+	{"kmsd version", version.Info{}, nil},
+	{"kmsd config check", config.Config{}, nil},
+	{"kmsd audit search", json.RawMessage{}, nil}, // records, as the log has them
+	{"kmsd audit tail", json.RawMessage{}, nil},
+	{"kmsd audit verify", auditcmd.AuditVerifyResult{}, nil},
+}
+
+// detailAlways marks JSON fields that are present whenever their parent is.
+const detailAlways = "always"
+
+// TestOfferedAnswers pins the fields of all JSON that the admin API accepts and returns, and that
+// commands print.
+func TestOfferedAnswers(t *testing.T) {
+	t.Parallel()
+	today := facts{}
+	for name, types := range adminCalls {
+		addValue(today, name+" request", reflect.TypeOf(types[0]), detailRequired)
+		addValue(today, name+" answer", reflect.TypeOf(types[1]), detailAlways)
+	}
+	for _, p := range printers {
+		switch what := p.what.(type) {
+		case string:
+			today.add(p.command, "prints the answer of "+what)
+		case config.Config:
+			addSettings(today, p.command)
+		default:
+			addValue(today, p.command, reflect.TypeOf(what), detailAlways)
+		}
+	}
+	wantOffered(t, "answers", today)
+}
+
+// addValue adds the JSON type of a value and of the fields inside it, under paths such as
+// members[].memberId. Fields that cannot be omitted get the detail given in whole.
+func addValue(f facts, path string, t reflect.Type, whole string) {
+	switch kind := t.Kind(); {
+	case t == reflect.TypeFor[json.RawMessage]():
+		f.add(path, "any")
+	case t.Implements(reflect.TypeFor[json.Marshaler]()):
+		text, _ := json.Marshal(reflect.Zero(t).Interface())
+		f.add(path, map[bool]string{true: "string", false: "number"}[text[0] == '"'])
+	case kind == reflect.Pointer:
+		addValue(f, path, t.Elem(), whole)
+	case kind == reflect.Slice:
+		f.add(path, "list")
+		addValue(f, path+"[]", t.Elem(), whole)
+	case kind == reflect.Map:
+		f.add(path, "object")
+		addValue(f, path+".*", t.Elem(), whole)
+	case kind == reflect.Struct:
+		f.add(path, "object")
+		for field := range t.Fields() {
+			name, options, _ := strings.Cut(field.Tag.Get("json"), ",")
+			if name == "-" || (!field.IsExported() && !field.Anonymous) {
+				continue
+			}
+			if field.Type == reflect.PointerTo(t) {
+				f.add(path+"."+name, "object") // with the same fields
+				continue
+			}
+			addValue(f, path+"."+name, field.Type, whole)
+			isEmbeddedInRequest := field.Anonymous && whole == "required" // only its fields can be required
+			if options == "" && !isEmbeddedInRequest {
+				f.add(path+"."+name, whole)
+			}
+		}
+	case kind == reflect.String:
+		f.add(path, "string")
+	case kind == reflect.Bool:
+		f.add(path, "boolean")
+	default:
+		f.add(path, "number")
+	}
+}
+
+// addSettings adds the settings of a node as they are printed.
+func addSettings(f facts, path string) {
+	for _, s := range config.Settings() {
+		if s.Type == reflect.TypeFor[time.Duration]() {
+			s.Type = reflect.TypeFor[string]()
+		}
+		addValue(f, path+"."+s.Key, s.Type, detailAlways)
+		f.add(path+"."+s.Key, detailAlways)
+	}
+}
+
+// TestPrinters compares printers with the command tree, and with what the commands print when run
+// against a node.
+func TestPrinters(t *testing.T) {
+	sweep.Long(t)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		n.init("--account=999988887777")
+		n.serve()
+		n.asRoot()
+		unknown := map[string]bool{}
+		findJSONCommands(unknown, commandModel().Node)
+		printing := maps.Clone(unknown) // a command may print several things
+		for _, p := range printers {
+			if !printing[p.command] {
+				t.Errorf("%s has no --json", p.command)
+			}
+			delete(unknown, p.command)
+			if p.args != nil {
+				n.wantAnswer(p.command, p.what.(string), p.args)
+			}
+		}
+		for _, sample := range samples {
+			delete(unknown, "kmsd "+sample[0])
+		}
+		if len(unknown) > 0 {
+			t.Errorf("printers lacks %v", slices.Sorted(maps.Keys(unknown)))
+		}
+	})
+}
+
+// findJSONCommands notes the commands that have the flag --json.
+func findJSONCommands(found map[string]bool, n *kong.Node) {
+	for _, flag := range n.Flags {
+		if flag.Name == "json" {
+			found[n.FullPath()] = true
+		}
+	}
+	for _, below := range n.Children {
+		findJSONCommands(found, below)
+	}
+}
+
+// wantAnswer runs a command and checks that it prints the response of an operation.
+func (n *testNode) wantAnswer(command, operation string, args []string) {
+	n.t.Helper()
+	got := n.ask(append(append(strings.Fields(command)[1:], args...), "--json")...)
+	var members map[string]any
+	if err := json.Unmarshal([]byte(got.out), &members); err != nil || got.code != cli.ExitOK {
+		n.t.Errorf("%s: %+v, %v", command, got, err)
+	}
+	for field := range reflect.TypeOf(adminCalls[operation][1]).Fields() {
+		name, options, _ := strings.Cut(field.Tag.Get("json"), ",")
+		if _, ok := members[name]; !ok && options == "" {
+			n.t.Errorf("%s does not print %s, which the response of %s has", command, name, operation)
+		}
+		delete(members, name)
+	}
+	if len(members) > 0 {
+		n.t.Errorf("%s prints fields that the response of %s lacks: %v", command, operation, slices.Sorted(maps.Keys(members)))
+	}
+}

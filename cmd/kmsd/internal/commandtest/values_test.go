@@ -1,0 +1,85 @@
+package commandtest
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
+)
+
+func TestSecretCommands(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		for _, value := range []string{" a\r\n", "\ufeff\x00\x1b[2J\u009b\u202e<", "\xff\xfe", strings.Repeat("é", 32768)} {
+			s.line(0, value, "secret put bytes")
+			var decoded struct {
+				Value       string
+				ValueBase64 []byte
+			}
+			err := json.Unmarshal([]byte(s.line(0, "", "secret get bytes --json").out), &decoded)
+			if got := s.line(0, "", "secret get bytes").out; got != value || decoded.Value+string(decoded.ValueBase64) != value {
+				t.Errorf("%.50q came back as %.50q and %.50q, %v", value, got, decoded, err)
+			}
+		}
+		s.line(0, "LD_PRELOAD=x", "secret put loader --env-file -", "warning: LD_PRELOAD")
+		s.line(2, "\n", "secret put a", "empty")
+		s.line(2, strings.Repeat("x", 65537), "secret put a", "limit")
+		s.line(2, "x", "secret put a --key=", "empty")
+		for _, line := range []string{"secret put a hunter2", "secret put a --value=hunter2", "parameter put a hunter2", "run --env A=hunter2 -- true"} {
+			if got := s.line(2, "x", line); strings.Contains(got.err, "hunter2") {
+				t.Errorf("%s shows the value: %s", line, got.err)
+			}
+		}
+		s.line(0, "A=1\nB=", "secret put shop/env --env-file -")
+		s.line(0, "A=1\nB=", "secret put shop/env --env-file - --key shop", "Stored")
+		s.line(0, "A=2", "secret put shop/env --env-file -", "Stored")
+		s.line(0, "A=2", "secret put shop/env --env-file - --key shop", "already")
+		s.line(0, "", "secret list shop/", `^NAME.*\nshop/env +alias/shop .*-\n$`)
+		s.line(0, "", "secret history shop/env", `^VERSION.*\n.*AWSCURRENT\n.*AWSPREVIOUS\n.*-\n$`)
+		s.line(1, "", "secret get shop/env --field B", "no field")
+		for _, code := range []int{0, 1} { // the second changes nothing
+			s.line(code, "", "secret rollback shop/env")
+			s.line(0, "", "secret get shop/env --field A", "^1$")
+		}
+		s.line(0, "", "secret rollback shop/env --to AWSPREVIOUS")
+		s.line(2, "", "secret delete shop/env")
+		s.line(0, "yes", "secret delete shop/env", "destroyed at 2000-01-31")
+		s.line(0, "", "secret delete shop/env --yes", "already deleted")
+		s.line(3, "", "secret get shop/env", "undelete")
+		s.line(3, "x", "secret put shop/env")
+		s.line(0, "", "secret undelete shop/env")
+		s.line(0, "", "secret get shop/env --field A", "^2$")
+	})
+}
+
+func TestPutWarnsOfFinalWhiteSpace(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		for _, line := range []string{"secret put a", "secret put b --field A", "parameter put c"} {
+			for _, end := range []string{" ", "\t\n", "\u00a0", "\u200b"} {
+				s.line(0, "rye"+end, line, "warning: the value ends with white space")
+			}
+			s.line(0, "rye\n\n", line, "final newline")
+			s.line(0, "two\nlines\n", line, storedSilently)
+		}
+	})
+}
+
+func TestParameterCommands(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.line(0, "1", "parameter put /shop/a --key shop")
+		s.line(0, "1", "parameter put /top --type String")
+		for _, value := range []string{strings.Repeat("x", 5000), " é\r\n"} {
+			for _, name := range []string{"/shop/a", "top"} {
+				s.line(0, value, "parameter put "+name)
+				s.line(0, "", "parameter get "+name, "^"+value+"$")
+			}
+		}
+		s.line(0, "", "parameter list", `/shop/a +SecureString +alias/shop +3`, `top +String +- +3`)
+		s.line(0, "", "parameter get /shop/a:1", "^1$")
+		s.line(2, "\xff", "parameter put /b", "UTF-8")
+		s.line(2, "", "parameter delete /shop/a")
+		s.line(0, "", "parameter delete /shop/a --yes")
+		s.line(0, "", "parameter list /shop --json", `"parameters": \[\]`)
+	})
+}
