@@ -16,7 +16,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/kmsd/kmsd/internal/test/fakeproxy"
-	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/xksclient"
 )
 
@@ -24,7 +23,7 @@ type rig struct {
 	*xksclient.Client
 	server   *fakeproxy.Proxy
 	proxy    xksclient.Proxy
-	limits   testkit.Limits
+	limits   limits
 	log      bytes.Buffer
 	registry *prometheus.Registry
 }
@@ -33,7 +32,7 @@ func newRig(t *testing.T) *rig {
 	t.Parallel()
 	r := &rig{server: fakeproxy.Start(t), registry: prometheus.NewRegistry()}
 	route := r.server.Route()
-	r.proxy = xksclient.Proxy{Store: "cks-1", Account: testkit.Account, Region: testkit.Region, Host: route.Name, Path: "/kms/xks/v1",
+	r.proxy = xksclient.Proxy{Store: "cks-1", Account: "111122223333", Region: "us-east-1", Host: route.Name, Path: "/kms/xks/v1",
 		Addresses: route.Addresses, Roots: route.Roots, AccessKeyID: fakeproxy.KeyID, Secret: fakeproxy.Secret}
 	r.Client = xksclient.New(xksclient.Config{Timeout: r.limits.Timeout, Now: time.Now, Logger: slog.New(slog.NewTextHandler(&r.log, nil)), Registerer: r.registry})
 	return r

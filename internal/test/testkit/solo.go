@@ -162,7 +162,7 @@ func (s *Solo) NewServiceWith(change func(*service.Config)) *service.Service {
 	if logger == nil {
 		logger = slog.New(slog.DiscardHandler)
 	}
-	kmsConfig.Proxies = xksclient.New(xksclient.Config{Timeout: new(Limits).Timeout, Now: s.Now, Logger: logger})
+	kmsConfig.Proxies = xksclient.New(xksclient.Config{Timeout: proxyTimeout, Now: s.Now, Logger: logger})
 	source := fakeissuer.NewKeySource(logger, s.Now)
 	tokens := webidentity.NewVerifier(webidentity.Config{
 		Ask: func(ctx context.Context, question []byte) ([]byte, error) { return s.Service.AskLeader(ctx, question) }, Logger: logger, Now: s.Now,
@@ -185,6 +185,11 @@ func (s *Solo) NewServiceWith(change func(*service.Config)) *service.Service {
 	cfg.RefusesExpired = cluster.RefusesExpired
 	change(&cfg)
 	return service.New(cfg)
+}
+
+// proxyTimeout replaces the timeout of calls to XKS proxies, which a busy machine could exceed.
+func proxyTimeout(ctx context.Context, _ time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, Timeout)
 }
 
 // search finds events in the audit log, like a node that has indexed all of it.

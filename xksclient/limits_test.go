@@ -1,4 +1,4 @@
-package testkit
+package xksclient_test
 
 import (
 	"context"
@@ -8,14 +8,14 @@ import (
 	"time"
 )
 
-// Limits controls the timeouts of calls to proxies. They expire only when the test calls Pass.
-type Limits struct {
+// limits controls the timeouts of calls to proxies. They expire only when the test calls Pass.
+type limits struct {
 	running sync.Map // time.Duration by *context.CancelFunc
 }
 
 // Timeout is for xksclient.Config.
-func (l *Limits) Timeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithTimeout(ctx, Timeout)
+func (l *limits) Timeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute) // ends a test that hangs
 	l.running.Store(&cancel, d)
 	return ctx, func() {
 		l.running.Delete(&cancel)
@@ -24,7 +24,7 @@ func (l *Limits) Timeout(ctx context.Context, d time.Duration) (context.Context,
 }
 
 // Pass expires the running timeouts of at most d.
-func (l *Limits) Pass(d time.Duration) {
+func (l *limits) Pass(d time.Duration) {
 	for cancel, length := range l.running.Range {
 		if length.(time.Duration) <= d {
 			(*cancel.(*context.CancelFunc))()
@@ -33,7 +33,7 @@ func (l *Limits) Pass(d time.Duration) {
 }
 
 // Hang is a handler that never responds, and expires the 250 ms timeout of AWS's specification.
-func (l *Limits) Hang(_ http.ResponseWriter, r *http.Request) {
+func (l *limits) Hang(_ http.ResponseWriter, r *http.Request) {
 	_, _ = io.Copy(io.Discard, r.Body) // or the server would not see the client leave
 	l.Pass(250 * time.Millisecond)
 	<-r.Context().Done()
