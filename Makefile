@@ -71,7 +71,7 @@ console/node_modules: console/package-lock.json
 	touch $@
 
 bench: # every benchmark, side by side: two-level state against a flat one, and so on
-	$(GO) test -run '^$$' -bench '$(BENCH)' -benchtime $(BENCHTIME) -benchmem ./... | awk -f bench/table.awk
+	$(GO) test -tags bench -run '^$$' -bench '$(BENCH)' -benchtime $(BENCHTIME) -benchmem ./... | awk -f bench/table.awk
 
 bench-server: # what a call costs beside a bare HTTP server; BENCHFLAGS=-help tells more
 	$(GO) run ./bench/server $(BENCHFLAGS)
