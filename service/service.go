@@ -58,8 +58,8 @@ type Trail interface {
 	Healthy() error
 }
 
-// Config configures a Service. All fields are required but the durations, Roots and
-// Registerer.
+// Config configures a Service. Cluster, Keys, Trail, Logger and Now are required, and so is Managed
+// if one of Rows uses AWS managed keys. The other fields are optional.
 type Config struct {
 	Cluster Cluster
 	Keys    Keys

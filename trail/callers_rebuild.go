@@ -38,8 +38,8 @@ func (l *logIndex) forgetTable(number uint64) {
 	}
 }
 
-// dropOutdated discards what was indexed without some lines that the log has again. Index.Gaps no
-// longer reports them, so the tables would pass for complete.
+// dropOutdated discards the tables of callers that were built while the log had a gap, once lines of
+// that gap have arrived. Index.Gaps no longer reports those lines, so the tables would seem complete.
 func (l *logIndex) dropOutdated(firstLine uint64) {
 	l.mu.Lock()
 	finished := l.finished
