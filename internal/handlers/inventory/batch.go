@@ -12,7 +12,7 @@ import (
 // A batch is the range of keys that one call examines. Each of its pages examines all of them
 // again, so nothing is kept between calls, and any node can serve the next page.
 type batch struct {
-	cursor
+	Cursor
 	keys    *reader
 	filters []filter
 	column  column
@@ -22,9 +22,9 @@ type batch struct {
 	unreadable        [sourceCount]int
 }
 
-func newBatch(r *service.Request, in *admin.ListKeyInventoryRequest, at cursor) *batch {
+func newBatch(r *service.Request, in *admin.ListKeyInventoryRequest, at Cursor) *batch {
 	return &batch{
-		cursor: at, keys: newReader(r), filters: filtersOf(in), column: columns[valueOr(in.Sort, "keyId")],
+		Cursor: at, keys: newReader(r), filters: filtersOf(in), column: columns[valueOr(in.Sort, "keyId")],
 		ranking: ranking{size: valueOr(in.Limit, defaultLimit) + 1, descending: valueOr(in.Descending, false)},
 	}
 }

@@ -33,7 +33,7 @@ func filtersOf(in *admin.ListKeyInventoryRequest) (filters []filter) {
 
 // containing searches for lowercase text.
 func containing(text string) filter {
-	contains := newFinder(text).in
+	contains := NewFinder(text).In
 	if strings.HasPrefix(text, aliasPrefix) {
 		return withAlias(contains)
 	}

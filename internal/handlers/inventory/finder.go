@@ -6,20 +6,23 @@ import (
 	"unicode/utf8"
 )
 
-// A finder looks for a lowercase text, ignoring case. It reuses one buffer, because
+// A Finder looks for a lowercase text, ignoring case. It reuses one buffer, because
 // strings.ToLower would allocate a copy of almost every description.
-type finder struct {
+type Finder struct {
 	text, lowered []byte
 }
 
-func newFinder(text string) *finder { return &finder{text: []byte(text)} }
+// NewFinder returns a Finder for a text, which must be lowercase.
+func NewFinder(text string) *Finder { return &Finder{text: []byte(text)} }
 
-func (f *finder) in(s string) bool {
-	f.lowered = appendLower(f.lowered[:0], s)
+// In reports whether s contains the text.
+func (f *Finder) In(s string) bool {
+	f.lowered = AppendLower(f.lowered[:0], s)
 	return bytes.Contains(f.lowered, f.text)
 }
 
-func appendLower(b []byte, s string) []byte {
+// AppendLower appends strings.ToLower(s) to b.
+func AppendLower(b []byte, s string) []byte {
 	for _, r := range s {
 		switch {
 		case r >= utf8.RuneSelf:

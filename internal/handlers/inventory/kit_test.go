@@ -1,3 +1,6 @@
+// All tests here are external. One test file in package inventory would make Go recompile every
+// package between it and testkit.
+
 package inventory_test
 
 import (

@@ -18,7 +18,7 @@ func listKeys(ctx context.Context, r *service.Request, in *admin.ListKeyInventor
 		return nil, err
 	}
 	binding := bindingOf(r, *in)
-	at, err := parseMarker(in.Marker, binding)
+	at, err := ParseMarker(in.Marker, binding)
 	if err != nil {
 		return nil, err
 	}
@@ -30,7 +30,7 @@ func listKeys(ctx context.Context, r *service.Request, in *admin.ListKeyInventor
 	}
 	out := b.summary()
 	if next := b.fill(out); next != nil {
-		out.NextMarker = next.marker(binding)
+		out.NextMarker = next.Marker(binding)
 	}
 	return out, b.keys.err
 }
@@ -65,7 +65,7 @@ func (b *batch) summary() *admin.ListKeyInventoryResponse {
 }
 
 // fill adds the page's keys. It returns where the next page begins, or nil after the last one.
-func (b *batch) fill(out *admin.ListKeyInventoryResponse) *cursor {
+func (b *batch) fill(out *admin.ListKeyInventoryResponse) *Cursor {
 	var size service.Budget
 	b.keys.work = 0
 	positions := b.first()
@@ -75,11 +75,11 @@ func (b *batch) fill(out *admin.ListKeyInventoryResponse) *cursor {
 	}
 	for i := range b.keys.visit(ids) {
 		if i == b.size-1 || b.keys.work > pageWork || !addRow(out, &size, b.keys.row()) {
-			return &cursor{from: b.from, to: b.to, last: positions[i-1]}
+			return &Cursor{from: b.from, to: b.to, last: positions[i-1]}
 		}
 	}
 	if b.to != "" {
-		return &cursor{from: b.to}
+		return &Cursor{from: b.to}
 	}
 	return nil
 }

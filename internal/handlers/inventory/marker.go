@@ -12,8 +12,8 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// A cursor says where a page begins. The zero value is the first page.
-type cursor struct {
+// A Cursor says where a page begins. The zero value is the first page.
+type Cursor struct {
 	// The batch has the keys whose IDs follow from, up to and including to. An empty to means that
 	// the batch has no end, or that the first page has yet to find it.
 	from, to string
@@ -21,7 +21,7 @@ type cursor struct {
 	last position
 }
 
-func (c *cursor) beginsBatch() bool { return c.last.id == "" }
+func (c *Cursor) beginsBatch() bool { return c.last.id == "" }
 
 // bindingOf returns a hash of the list that a request asks for. It is part of each marker, so that
 // a marker of another list is rejected.
@@ -31,7 +31,8 @@ func bindingOf(r *service.Request, in admin.ListKeyInventoryRequest) string {
 	return fmt.Sprintf("%x", pagetoken.Bind(fmt.Sprintf("%s/%s/%s", r.Principal.Account, r.Region, query)))
 }
 
-func (c *cursor) marker(binding string) string {
+// Marker encodes the cursor for the list with that binding.
+func (c *Cursor) Marker(binding string) string {
 	fields := []string{binding, c.from, c.to, c.last.id, strconv.FormatInt(c.last.time, 10), c.last.text}
 	return pagetoken.Encode(strings.Join(fields, "/"))
 }
@@ -40,18 +41,19 @@ var errMarker = &kms.Error{
 	Code: kms.CodeInvalidMarker, Message: "The marker is invalid. Use the nextMarker of a request with the same filters and order.",
 }
 
-func parseMarker(marker *string, binding string) (cursor, error) {
+// ParseMarker reverses Marker. A nil marker is the first page.
+func ParseMarker(marker *string, binding string) (Cursor, error) {
 	if marker == nil {
-		return cursor{}, nil
+		return Cursor{}, nil
 	}
 	text, ok := pagetoken.Decode(*marker)
 	fields := strings.SplitN(text, "/", 6)
 	if !ok || len(fields) != 6 || fields[0] != binding {
-		return cursor{}, errMarker
+		return Cursor{}, errMarker
 	}
 	time, err := strconv.ParseInt(fields[4], 10, 64)
 	if err != nil {
-		return cursor{}, errMarker
+		return Cursor{}, errMarker
 	}
-	return cursor{from: fields[1], to: fields[2], last: position{value{fields[5], time}, fields[3]}}, nil
+	return Cursor{from: fields[1], to: fields[2], last: position{value{fields[5], time}, fields[3]}}, nil
 }

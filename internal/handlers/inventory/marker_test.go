@@ -1,18 +1,27 @@
-package inventory
+package inventory_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/kmsd/kmsd/internal/handlers/inventory"
+	"github.com/kmsd/kmsd/internal/handlers/pagetoken"
+)
 
 // A marker is either rejected, or describes a cursor that survives another round trip.
 func FuzzMarker(f *testing.F) {
 	const binding = "0011223344556677"
-	f.Add((&cursor{from: "a", to: "b", last: position{value{"x/y", 7}, "c"}}).marker(binding))
+	valid := pagetoken.Encode(binding + "/a/b/c/7/x/y")
+	if _, err := inventory.ParseMarker(&valid, binding); err != nil {
+		f.Fatal(err)
+	}
+	f.Add(valid)
 	f.Add("x")
 	f.Fuzz(func(t *testing.T, marker string) {
-		first, err := parseMarker(&marker, binding)
+		first, err := inventory.ParseMarker(&marker, binding)
 		if err != nil {
 			return
 		}
-		if again, err := parseMarker(new(first.marker(binding)), binding); err != nil || again != first {
+		if again, err := inventory.ParseMarker(new(first.Marker(binding)), binding); err != nil || again != first {
 			t.Errorf("%+v became %+v, %v", first, again, err)
 		}
 	})
