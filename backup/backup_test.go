@@ -72,7 +72,8 @@ func TestRoundTrip(t *testing.T) {
 	file := m.write(t, m.identity, second)
 	state := m.Machine.Snapshot()
 	want := backup.Header{
-		ClusterID: testkit.ClusterID, Index: state.Index(), Created: time.Unix(1766361600, 0).UTC(), Release: "1.2.3",
+		HistoryStart: 1,
+		ClusterID:    testkit.ClusterID, Index: state.Index(), Created: time.Unix(1766361600, 0).UTC(), Release: "1.2.3",
 		ClusterVersion: state.View().ClusterVersion(), RootID: m.Keyring.RootID(), Accounts: 2, Keys: 1,
 		Recipients: []string{m.identity.Recipient().String(), second.Recipient().String()},
 	}

@@ -32,6 +32,8 @@ type Header struct {
 	ClusterID string `json:"clusterId"`
 	// Index is the last Raft log index that the state includes.
 	Index uint64 `json:"index"`
+	// HistoryStart is the index of the last rollback, or 1 if there was none. Older releases omit it.
+	HistoryStart uint64 `json:"historyStart,omitempty"`
 	// Created is when the backup was made, by the clock of the node that made it.
 	Created time.Time `json:"created"`
 	// Release is the node's release, and ClusterVersion is the cluster's version. Only a release
@@ -69,6 +71,7 @@ func Write(w io.Writer, state *fsm.Snapshot, keyring *crypto.Keyring, h Header) 
 	h.ClusterID, h.RootID, h.ClusterVersion = keyring.ClusterID(), keyring.RootID(), meta.ClusterVersion
 	h.Index, h.Accounts, h.Keys = state.Index(), state.Accounts(), state.Keys()
 	h.Secrets, h.Parameters, h.KMIPObjects = state.Secrets(), state.Parameters(), state.KMIPObjects()
+	h.HistoryStart = max(meta.Restored, 1)
 	head, err := h.encode(keyring.Root())
 	if err != nil {
 		return err

@@ -20,8 +20,7 @@ const (
 func planRetention(state *fsm.Snapshot, isRegular bool, made *fsm.RecordCoverage) {
 	meta := state.View().Meta()
 	files := meta.BackupFiles()
-	followsRollback := files.Counted.Name != "" && files.Counted.Backup.Index < meta.Restored
-	made.RetainPrevious = followsRollback || (hasDeletedValues(files.Counted, state) && mayRetain(files, made.Backup))
+	made.RetainPrevious = hasDeletedValues(files.Counted, state) && mayRetain(files, made.Backup)
 	switch {
 	case isRegular:
 		made.File.Base = state.Index()

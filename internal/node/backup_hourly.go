@@ -2,8 +2,11 @@ package node
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"time"
+
+	"github.com/kmsd/kmsd/backup"
 )
 
 const (
@@ -47,19 +50,30 @@ func (r *backupRound) replaces(next, b backupEntry) bool {
 	return !r.paused && r.age(next) >= undoWindow
 }
 
-// hourlyBeforeRollback returns the hourly backups from the day before the latest rollback, the newest first. It omits
-// the last backup before that rollback, which has what the rollback removed. Those of earlier rollbacks are retained,
-// unless an earlier release made them, so these files are deleted only for lack of room.
-func (r *backupRound) hourlyBeforeRollback() []backupEntry {
+// hourlyBeforeRollback returns the hourly backups from before the latest rollback, the newest first. It omits the
+// last backup before each rollback, which has what that rollback removed. Names do not show which those are, so
+// these files are deleted only when a directory lacks room.
+func (r *backupRound) hourlyBeforeRollback(ctx context.Context) (hourly []backupEntry) {
 	restored := r.state.View().Meta().Restored
 	extras := slices.DeleteFunc(slices.Clone(r.own), func(b backupEntry) bool { return b.isRegular() || b.extra >= restored })
-	if len(extras) == 0 {
-		return nil
+	slices.SortStableFunc(extras, highestIndexFirst)
+	for i, b := range extras {
+		if i > 0 && !r.files.Retains(b.extra) && r.continues(ctx, extras[i-1], b) {
+			hourly = append(hourly, b)
+		}
 	}
-	last := slices.MinFunc(extras, highestIndexFirst)
-	return slices.DeleteFunc(extras, func(b backupEntry) bool {
-		return b == last || r.files.Retains(b.extra) || last.at.Sub(b.at) > undoWindow
-	})
+	return hourly
+}
+
+// continues reports whether the header of a later backup shows that there was no rollback between b and it.
+func (r *backupRound) continues(ctx context.Context, later, b backupEntry) bool {
+	f, err := r.store.Open(ctx, r.names.name(later))
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	header, err := backup.PeekHeader(f)
+	return err == nil && header.HistoryStart != 0 && header.HistoryStart <= b.extra
 }
 
 func highestIndexFirst(a, b backupEntry) int { return cmp.Compare(b.extra, a.extra) }

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"io"
 	"slices"
 	"syscall"
 	"time"
@@ -17,19 +18,15 @@ const freeSpaceDelay = time.Second
 
 // writeMakingRoom writes a backup. While the directory lacks room for it, it deletes the oldest hourly backup.
 func (n adminNode) writeMakingRoom(ctx context.Context, r *backupRound, b backupEntry, offNodes bool) error {
-	for range n.excessBackups(uint64(r.files.Counted.Size)) {
-		if !n.removeOldestHourly(ctx, r) {
-			break
-		}
-	}
+	n.leaveRoomForNode(ctx, r)
 	for {
-		err := n.writeBackup(ctx, r, b, offNodes)
+		written, err := n.writeBackup(ctx, r, b, offNodes)
 		isFull := errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 		if !isFull || ctx.Err() != nil {
 			return err
 		}
 		sleep.For(ctx, freeSpaceDelay)
-		if !n.canMakeRoom(ctx, r) {
+		if !n.canMakeRoom(ctx, r, written) {
 			return err
 		}
 		if !n.removeOldestHourly(ctx, r) {
@@ -41,53 +38,70 @@ func (n adminNode) writeMakingRoom(ctx context.Context, r *backupRound, b backup
 
 // canMakeRoom reports whether the new backup may fit once all expendable ones are gone. If a mistake has made
 // the state too large for that, they are needed to undo it.
-func (n adminNode) canMakeRoom(ctx context.Context, r *backupRound) bool {
-	room := n.cfg.diskSpace(r.cfg.Dir)
-	for _, b := range r.expendable() {
-		size, _, _ := r.store.Stat(ctx, r.names.name(b)) // a missing file frees nothing
-		room.Free += uint64(size)
+//
+// The bytes that the failed attempt has written reveal a quota. The volume's free space limits the room too, because
+// some file systems accept all writes and fail only the sync.
+func (n adminNode) canMakeRoom(ctx context.Context, r *backupRound, written uint64) bool {
+	free := written
+	if room := n.cfg.diskSpace(r.cfg.Dir); room.Size != 0 {
+		free = min(free, room.Free)
 	}
-	var needed byteCounter
+	for _, b := range r.expendable(ctx) {
+		free += r.sizeOf(ctx, b)
+	}
+	needed := byteCounter{w: io.Discard}
 	if err := n.encodeBackup(&needed, r.state); err != nil {
 		return false
 	}
-	return room.Size == 0 || room.Free >= uint64(needed)
+	return free >= needed.size
 }
 
-// excessBackups returns how many backups of a size must go before another is written to a volume that also has the
-// node's data or audit log. Long before a write to it fails, the node would delete audit copies and stop serving.
-func (n adminNode) excessBackups(size uint64) uint64 {
-	dir := n.cfg.Backups.Dir
-	hasAuditLog := volume.Same(dir, n.cfg.AuditDir)
-	if !hasAuditLog && !volume.Same(dir, n.cfg.DataDir) {
-		return 0
+// leaveRoomForNode deletes hourly backups before another is written to a volume that also has the node's data or
+// audit log. Long before a write to it fails, the node would delete audit copies and stop serving.
+func (n adminNode) leaveRoomForNode(ctx context.Context, r *backupRound) {
+	hasAuditLog := volume.Same(r.cfg.Dir, n.cfg.AuditDir)
+	if !hasAuditLog && !volume.Same(r.cfg.Dir, n.cfg.DataDir) {
+		return
 	}
-	room := n.cfg.diskSpace(dir)
-	count := backupsBeyond(volume.Low, room, size)
+	room := n.cfg.diskSpace(r.cfg.Dir)
 	if hasAuditLog {
-		count = max(count, backupsBeyond(volume.StopCopies, room, size))
+		room = n.keepLimit(ctx, r, room, volume.StopCopies)
 	}
-	return count
+	n.keepLimit(ctx, r, room, volume.Low)
 }
 
-// backupsBeyond returns how many backups of a size must go, so that a volume keeps a limit with another one.
-func backupsBeyond(limit volume.Limit, room volume.Room, size uint64) uint64 {
-	needed := room.Needs(limit) + size
-	if size == 0 || room.Size == 0 || room.Free >= needed {
-		return 0
+// keepLimit deletes hourly backups until the volume keeps a limit with one more backup, and returns its new room.
+func (n adminNode) keepLimit(ctx context.Context, r *backupRound, room volume.Room, limit volume.Limit) volume.Room {
+	needed := room.Needs(limit) + uint64(r.files.Counted.Size)
+	if room.Size == 0 || room.Free >= needed {
+		return room
 	}
-	count := (needed - room.Free + size - 1) / size
-	if count > maxHourlyBackups {
-		return 0 // something else has filled the volume, and a whole day's backups make no difference
+	for _, b := range r.expendable(ctx) {
+		size := r.sizeOf(ctx, b)
+		if room.Free+maxHourlyBackups*size < needed {
+			continue // a whole day of such files makes no difference: something else has filled the volume
+		}
+		if n.removeEarly(ctx, r, b) {
+			room.Free += size
+		}
+		if room.Free >= needed {
+			break
+		}
 	}
-	return count
+	return room
+}
+
+// sizeOf returns the space that deleting a backup frees.
+func (r *backupRound) sizeOf(ctx context.Context, b backupEntry) uint64 {
+	size, _, _ := r.store.Stat(ctx, r.names.name(b)) // a missing file frees nothing
+	return uint64(size)
 }
 
 // expendable returns the backups that make way for a new one, in the order in which they do. A replaced backup
 // that is still there goes before the hourly ones.
-func (r *backupRound) expendable() []backupEntry {
+func (r *backupRound) expendable(ctx context.Context) []backupEntry {
 	hourly, replaced := r.olderExtras()
-	list := r.withoutLastGood(slices.Concat(hourly, r.hourlyBeforeRollback(), replaced))
+	list := r.withoutLastGood(slices.Concat(hourly, r.hourlyBeforeRollback(ctx), replaced))
 	if r.files.Counted.Name == "" && len(list) > 0 { // the newest backup may be damaged, so its predecessor stays
 		lastGood := slices.MinFunc(list, newestFirst)
 		list = slices.DeleteFunc(list, func(b backupEntry) bool { return b == lastGood })
@@ -98,17 +112,24 @@ func (r *backupRound) expendable() []backupEntry {
 
 // removeOldestHourly deletes one expendable backup, and reports whether it could.
 func (n adminNode) removeOldestHourly(ctx context.Context, r *backupRound) bool {
-	for _, b := range r.expendable() {
-		name := r.names.name(b)
-		if err := r.store.Remove(ctx, name); err != nil {
-			continue // removeExpired reports the file once it has expired
+	for _, b := range r.expendable(ctx) {
+		if n.removeEarly(ctx, r, b) {
+			return true
 		}
-		n.cfg.Log.Warn("backup.dir lacks room, so an hourly backup was deleted early", "file", name)
-		n.coverage.madeRoom.Store(new(n.cfg.now()))
-		r.own = slices.DeleteFunc(r.own, func(other backupEntry) bool { return other == b })
-		return true
 	}
 	return false
+}
+
+// removeEarly deletes a backup for lack of room, and reports whether it could.
+func (n adminNode) removeEarly(ctx context.Context, r *backupRound, b backupEntry) bool {
+	name := r.names.name(b)
+	if err := r.store.Remove(ctx, name); err != nil {
+		return false // removeExpired reports the file once it has expired
+	}
+	n.cfg.Log.Warn("backup.dir lacks room, so an hourly backup was deleted early", "file", name)
+	n.coverage.madeRoom.Store(new(n.cfg.now()))
+	r.own = slices.DeleteFunc(r.own, func(other backupEntry) bool { return other == b })
+	return true
 }
 
 // backupRoomWarnings warns for as long as a backup that was deleted early could be missed.

@@ -1,10 +1,12 @@
 package node
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync/atomic"
 	"syscall"
@@ -17,18 +19,19 @@ import (
 	"github.com/kmsd/kmsd/internal/volume"
 )
 
-// A fullStore fails all writes while it has a number of files.
+// A fullStore has room for only a part of a new file while it has a number of files.
 type fullStore struct {
 	config.BackupStore
 	capacity int
 	errno    syscall.Errno
+	free     int
 }
 
 func (s fullStore) Create(ctx context.Context, name string) (config.BackupFile, error) {
 	files, listing := s.List(ctx, "")
 	f, err := s.BackupStore.Create(ctx, name)
 	if len(files) >= s.capacity {
-		f = failingFile{f, s.errno}
+		f = &failingFile{f, s.errno, s.free}
 	}
 	return f, errors.Join(listing, err)
 }
@@ -36,9 +39,16 @@ func (s fullStore) Create(ctx context.Context, name string) (config.BackupFile, 
 type failingFile struct {
 	config.BackupFile
 	errno syscall.Errno
+	free  int
 }
 
-func (f failingFile) Write([]byte) (int, error) { return 0, &fs.PathError{Op: "write", Err: f.errno} }
+func (f *failingFile) Write(p []byte) (int, error) {
+	if len(p) > f.free {
+		return f.free, &fs.PathError{Op: "write", Err: f.errno}
+	}
+	f.free -= len(p)
+	return len(p), nil
+}
 
 // makeHourlyBackups returns five extra backups: the newest, three hourly ones, and one with a deleted value.
 func (n *backupNode) makeHourlyBackups() []string {
@@ -55,33 +65,51 @@ func (n *backupNode) makeHourlyBackups() []string {
 func (n *backupNode) backUpIntoFullStore(capacity int, errno syscall.Errno) (name string, err error) {
 	r, err := n.beginRound(n.t.Context())
 	noError(n.t, err)
-	r.store = fullStore{r.store, capacity, errno}
+	regular := r.own[slices.IndexFunc(r.own, backupEntry.isRegular)]
+	r.store = fullStore{r.store, capacity, errno, int(r.sizeOf(n.t.Context(), regular))}
 	made := backupEntry{series: r.names.series.ID, at: r.now, extra: r.state.Index()}
 	return r.names.name(made), n.writeMakingRoom(n.t.Context(), r, made, false)
 }
 
+// rollBack replaces the state with a copy of itself, and returns the backup that follows.
+func (n *backupNode) rollBack(id byte) string {
+	restore := fsm.RestoreState{Restore: [16]byte{1, id}}
+	for records := range n.cluster.State().Parts() {
+		n.propose(fsm.StageState{Restore: restore.Restore, Part: restore.Parts, Records: records})
+		restore.Parts++
+	}
+	n.propose(restore)
+	n.pass(3 * time.Minute)
+	return n.countedBackup().Name
+}
+
+// hideHistoryStart gives a backup the header of an older release.
+func (n *backupNode) hideHistoryStart(name string) {
+	path := filepath.Join(n.cfg.Backups.Dir, name)
+	content, err := os.ReadFile(path)
+	noError(n.t, err)
+	content = bytes.Replace(content, []byte("historyStart"), []byte("unknownField"), 1)
+	noError(n.t, os.WriteFile(path, content, 0o600))
+}
+
 func TestLastBackupBeforeEachRollbackStays(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		n, _ := startDailyBackups(t)
-		before := n.makeHourlyBackups()
-		want := []string{before[0], before[4]}
-		for id := range byte(2) {
-			restore := fsm.RestoreState{Restore: [16]byte{1, id}}
-			for records := range n.cluster.State().Parts() {
-				n.propose(fsm.StageState{Restore: restore.Restore, Part: restore.Parts, Records: records})
-				restore.Parts++
+	for _, byOlderRelease := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			n, _ := startDailyBackups(t)
+			before := n.makeHourlyBackups()
+			between := n.rollBack(1)
+			want := []string{n.rollBack(2), between, before[0], before[4]}
+			n.wantFiles("after two rollbacks", 1, 7)
+			if byOlderRelease {
+				n.hideHistoryStart(between)
 			}
-			n.propose(restore)
-			n.pass(3 * time.Minute)
-			want = slices.Insert(want, 0, n.countedBackup().Name)
-		}
-		n.wantFiles("after two rollbacks", 1, 7)
-		_, err := n.backUpIntoFullStore(0, syscall.EDQUOT)
-		if _, got := n.files(); err == nil || !slices.Equal(got, want) {
-			t.Errorf("there are %q, want %q: %v", got, want, err)
-		}
-	})
+			_, err := n.backUpIntoFullStore(0, syscall.EDQUOT)
+			if _, got := n.files(); err == nil || !slices.Equal(got, want) {
+				t.Errorf("there are %q, want %q: %v", got, want, err)
+			}
+		})
+	}
 }
 
 func TestHourlyBackupsMakeWay(t *testing.T) {
@@ -145,22 +173,28 @@ func TestHourlyBackupsLeaveRoomForTheNode(t *testing.T) {
 		n.wantFiles("with room for one more", 1, 5)
 		backUpWith(volume.Low.MaxBytes / 2)
 		n.wantFiles("when something else has filled the volume", 1, 5)
-		backUpWith(volume.Low.MaxBytes + 1)
+		backUpWith(volume.Low.MaxBytes + uint64(n.countedBackup().Size) - 1)
 		if _, after := n.wantFiles("without room for one more", 1, 4); slices.Contains(after, before[3]) {
 			t.Errorf("the oldest hourly backup is among %q", after)
 		}
-		backUpWith(volume.StopCopies.MaxBytes + 1)
+		backUpWith(volume.StopCopies.MaxBytes + uint64(n.countedBackup().Size) - 1)
 		n.wantFiles("when audit copies would make way instead", 1, 3)
 		n.want("after making room", 0, "deleted early", onOwnDisks)
 
-		for range 20 {
+		for range 40 {
 			n.createKey()
 		}
-		free.Store(0)
-		if _, err := n.backUpIntoFullStore(0, syscall.ENOSPC); !errors.Is(err, syscall.ENOSPC) {
-			t.Errorf("the write returned %v", err)
+		for errno, space := range map[syscall.Errno]uint64{syscall.ENOSPC: 0, syscall.EDQUOT: volumeSize} {
+			free.Store(space)
+			if _, err := n.backUpIntoFullStore(0, errno); !errors.Is(err, errno) {
+				t.Errorf("the write returned %v", err)
+			}
+			n.wantFiles("when the backup would not fit even without the hourly one", 1, 3)
 		}
-		n.wantFiles("when the backup would not fit even without the hourly one", 1, 3)
+		free.Store(volumeSize)
+		n.pass(3 * time.Minute)
+		backUpWith(volume.Low.MaxBytes - 20*uint64(n.countedBackup().Size))
+		n.wantFiles("when the hourly one is too small to matter", 1, 3)
 		free.Store(volumeSize)
 		n.clock.ahead.Add(int64(undoWindow))
 		if got := n.backupRoomWarnings(); len(got) > 0 {

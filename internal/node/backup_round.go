@@ -125,21 +125,21 @@ func (r *backupRound) removePartial(ctx context.Context) error {
 }
 
 // writeBackup writes the round's state to the store. It reports the backup to the cluster only
-// after the file is committed.
-func (n adminNode) writeBackup(ctx context.Context, r *backupRound, b backupEntry, offNodes bool) error {
+// after the file is committed. It also returns how many bytes the store took before an error.
+func (n adminNode) writeBackup(ctx context.Context, r *backupRound, b backupEntry, offNodes bool) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, backupWriteTimeout)
 	defer cancel()
 	f, err := r.store.Create(ctx, r.names.name(b))
 	if err != nil {
-		return err
+		return 0, err
 	}
 	defer f.Abort()
-	var size byteCounter
-	if err := n.encodeBackup(io.MultiWriter(f, &size), r.state); err != nil {
-		return err
+	written := byteCounter{w: f}
+	if err := n.encodeBackup(&written, r.state); err != nil {
+		return written.size, err
 	}
 	if err := f.Commit(); err != nil {
-		return err
+		return written.size, err
 	}
 	mark := fsm.BackupMark{Made: r.now.UnixMilli(), Index: r.state.Index()}
 	made := fsm.RecordCoverage{Backup: mark, Keep: r.cfg.Keep.Milliseconds(), OffNodes: offNodes}
@@ -147,7 +147,7 @@ func (n adminNode) writeBackup(ctx context.Context, r *backupRound, b backupEntr
 		made.RegularBy = r.node
 	}
 	if r.state.View().ClusterVersion() >= fsm.CheckedBackups {
-		made.File = fsm.BackupFile{Node: r.node, Name: r.names.name(b), Size: int64(size)}
+		made.File = fsm.BackupFile{Node: r.node, Name: r.names.name(b), Size: int64(written.size)}
 		keyID := f.KeyID()
 		if keyID == "" { // a store may name a bucket's default key only to readers
 			keyID, _ = r.store.KeyID(ctx, made.File.Name) // backupWatch asks again
@@ -156,14 +156,18 @@ func (n adminNode) writeBackup(ctx context.Context, r *backupRound, b backupEntr
 		planRetention(r.state, b.isRegular(), &made)
 	}
 	n.reportBackup(made)
-	return nil
+	return written.size, nil
 }
 
-// A byteCounter counts the bytes that are written to it.
-type byteCounter int64
+// A byteCounter counts the bytes that a writer accepts.
+type byteCounter struct {
+	w    io.Writer
+	size uint64
+}
 
 // Write implements io.Writer.
 func (c *byteCounter) Write(p []byte) (int, error) {
-	*c += byteCounter(len(p))
-	return len(p), nil
+	n, err := c.w.Write(p)
+	c.size += uint64(n)
+	return n, err
 }
