@@ -14,9 +14,6 @@ FIRST ?= 1
 # Which steps of .ci/run "make slow" and "make release-check" run. Default: all.
 CHECKS ?=
 
-# Tests have CI's build flags, so that both use the same compiled packages.
-TESTENV = . ./.ci/env &&
-
 .PHONY: build build-fips man release test check lint generate clients console console-test console-screenshots bench bench-server bench-report bench-scale bench-aged bench-failover bench-sites drill docker-test kubelet-test scale simulate fuzz mutation vulncheck ci slow release-check
 
 build: # a static binary, bin/kmsd, and bin/kmsd-pkcs11 for HSMs
@@ -36,18 +33,18 @@ release: # programs, packages, SBOMs and checksums of this commit: bin/release
 
 check: # formatting, vet and the quick tests
 	@! gofmt -l . | grep .
-	$(TESTENV) $(GO) vet ./...
-	$(TESTENV) $(GO) test -vet=off ./...
+	$(GO) vet ./...
+	$(GO) test -vet=off ./...
 
 test: # the quick and the long tests
-	$(TESTENV) KMSD_TEST_ALL=1 $(GO) test -vet=off -timeout 30m ./...
+	KMSD_TEST_ALL=1 $(GO) test -vet=off -timeout 30m ./...
 
 lint: # formatting, vet, staticcheck, apidiff, go.mod, generated code
 	bash .ci/lint
 
 generate: # wire types from wire/*/api.txt, and the generated parts of the manual
-	$(TESTENV) $(GO) generate ./...
-	$(TESTENV) $(GO) test ./cmd/kmsd/internal/commandtest ./internal/test/deptest -run '^Test(CompatibilityTable|.*Document)$$' -update
+	$(GO) generate ./...
+	$(GO) test ./cmd/kmsd/internal/commandtest ./internal/test/deptest -run '^Test(CompatibilityTable|.*Document)$$' -update
 
 clients: # real clients, and the commands in the manual: needs root and micromamba to install them
 	bash .ci/run clients
@@ -58,10 +55,10 @@ console: console/node_modules # the web console's bundle, internal/node/console/
 console-test: console # the console's types, ESLint and browser tests: needs the packages chromium-headless-shell and awscli
 	npm --prefix console run types
 	npm --prefix console run lint
-	$(TESTENV) npm --prefix console test
+	npm --prefix console test
 
 console-screenshots: console # the README's pictures, from the browser tests
-	$(TESTENV) KMSD_CONSOLE_SCREENSHOTS=1 npm --prefix console test -- keys-list.spec policy.spec
+	KMSD_CONSOLE_SCREENSHOTS=1 npm --prefix console test -- keys-list.spec policy.spec
 	mkdir -p docs/images
 	cp console/screenshots/key-list.png docs/images/console-keys.png
 	cp console/screenshots/policy-replay.png docs/images/console-replay.png
@@ -105,7 +102,7 @@ scale: # every operator command against 100,000 keys, or KMSD_TEST_KEYS
 	cd test/integration && $(GO) test -count=1 -timeout 0 -tags scale -v -run '^TestScale$$/^($(STEPS))$$'
 
 simulate: # whole nodes under faults, in virtual time; SIMFLAGS=-help tells more
-	$(TESTENV) $(GO) run ./test/sim -time $(TIME) -first $(FIRST) $(SIMFLAGS)
+	$(GO) run ./test/sim -time $(TIME) -first $(FIRST) $(SIMFLAGS)
 
 fuzz: # every fuzz target, for half a minute; takes FUZZ, FUZZTIME and WORKERS
 	bash .ci/fuzz
