@@ -15,8 +15,8 @@ import (
 	"github.com/kmsd/kmsd/internal/version"
 )
 
-// Admin is embedded by the commands that call the admin API, on the local node's socket or at an endpoint.
-// They must implement Command.
+// Admin connects a command to the admin API, on the local node's socket or at an endpoint. The command that
+// embeds it must implement Command.
 type Admin struct {
 	cli.ConfigFile
 	Data   string `env:"KMSD_DATA" default:"/var/lib/kmsd" help:"Data directory of the local node. The command connects to the admin socket in it."`
@@ -27,10 +27,10 @@ type Admin struct {
 	flags flagSet
 	// socketOnly is set if the command has no --endpoint.
 	socketOnly bool
-	// useLogin is as in kmsclient.Options.
+	// useLogin lets the command fall back to the profile that kmsd login has saved.
 	useLogin bool
 	resolved *kmsclient.Client
-	// dataNode is the result of DataNode.
+	// dataNode is the ID of the node that --data names, if the command calls an endpoint.
 	dataNode string
 	// ignored names the source of an AWS endpoint that the command does not use.
 	ignored string
@@ -59,7 +59,7 @@ func (a *Admin) ClientWithTimeout(std *cli.Streams, timeout time.Duration) (*adm
 	return a.connect(std, adminclient.Config{Timeout: timeout})
 }
 
-// connect adds the target to cfg. It sends no request.
+// connect returns a client with the settings of cfg for the command's socket or endpoints. It sends no request.
 func (a *Admin) connect(std *cli.Streams, cfg adminclient.Config) (*adminclient.Client, error) {
 	cfg.UserAgent = "kmsd/" + version.Current().Version
 	cfg.Dial = std.Dial

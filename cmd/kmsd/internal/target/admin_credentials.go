@@ -38,7 +38,7 @@ func (a *Admin) credentials(ctx context.Context, std *cli.Streams) (*adminclient
 	return &adminclient.Credentials{AccessKeyID: found.AccessKeyID, SecretAccessKey: found.SecretAccessKey, SessionToken: found.SessionToken}, nil
 }
 
-// tlsConfig returns nil for the system's CAs.
+// tlsConfig returns the TLS settings with the CAs that the command trusts, or nil for the system's CAs.
 func (a *Admin) tlsConfig(std *cli.Streams) (*tls.Config, error) {
 	usesTLS := slices.ContainsFunc(a.Endpoint, func(url string) bool { return !strings.HasPrefix(url, "http://") })
 	if a.CABundle == "" && !usesTLS {

@@ -11,8 +11,8 @@ import (
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
-// AdminRemote is embedded by the commands that call the admin API as any account's principal. They find the
-// cluster as KmsdOnly does, and never use the admin socket. The embedding field sets endpointHelp.
+// AdminRemote connects a command to the admin API as any account's principal. It finds the
+// cluster as KmsdOnly does, and never uses the admin socket. The embedding field sets endpointHelp.
 type AdminRemote struct {
 	Server
 
@@ -52,7 +52,7 @@ func (r *AdminRemote) ClientIn(std *cli.Streams, region string) (*adminclient.Cl
 	return r.admin.ClientIn(std, cmp.Or(region, r.Resolved().Region()))
 }
 
-// Local is embedded by the commands that work only through the admin socket.
+// Local connects a command to the local node's admin socket, and never to an endpoint.
 type Local struct {
 	cli.ConfigFile
 	Data string `env:"KMSD_DATA" default:"/var/lib/kmsd" help:"Data directory of the local node. The command connects to the admin socket in it."`

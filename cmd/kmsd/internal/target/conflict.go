@@ -25,8 +25,8 @@ func (a *Admin) refuseUnusedEndpoint() error {
 	return nil
 }
 
-// refuseUnusedProfile refuses a typed --profile whose endpoint and credentials would both be ignored, before
-// the command uses the local node in place of that cluster.
+// refuseUnusedProfile keeps a command from using the local node when the user meant another cluster. It refuses
+// a typed --profile whose endpoint and credentials would both be ignored.
 func (a *Admin) refuseUnusedProfile(ctx context.Context, std *cli.Streams) error {
 	typed := a.flags.typed
 	ignoresProfile := a.reach.Has(Unsigned) && (!a.reach.Has(Offline) || a.reach.Has(StaysLocal))
@@ -153,7 +153,7 @@ func describeOther(local identity, remote *admin.GetStatusResponse) string {
 	return safetext.Line(strings.TrimSpace("another node, "+remote.Name) + " (" + remote.NodeID + ")")
 }
 
-// An identity is the part of nodeFile that says which node a directory belongs to, even if it is stopped.
+// An identity says which node a data directory belongs to, even if that node is stopped. It is a part of nodeFile.
 type identity struct {
 	ClusterID string `json:"clusterId"`
 	NodeID    string `json:"nodeId"`

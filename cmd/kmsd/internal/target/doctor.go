@@ -10,8 +10,8 @@ import (
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
-// SettleData is for kmsd doctor, whose --data is one of a node's settings. It treats that flag and the
-// endpoint as an admin command that only reads does.
+// SettleData decides between --data and the endpoint of kmsd doctor, by the rules of an admin command that only
+// reads. The doctor cannot embed Admin, because its --data is one of a node's settings.
 func (s *Server) SettleData(ctx context.Context, std *cli.Streams, parsed *kong.Context, dataDir string) error {
 	a := Admin{Data: dataDir, Server: *s, reach: Cluster, flags: flagsOf(parsed)}
 	note, err := a.settleData(ctx, std)

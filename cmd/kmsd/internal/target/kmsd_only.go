@@ -9,8 +9,8 @@ import (
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
-// KmsdOnly is embedded by the commands that call kmsd over the network as any account's principal. They
-// use neither the admin socket nor AWS's endpoints.
+// KmsdOnly connects a command to kmsd over the network, as any account's principal. It
+// uses neither the admin socket nor AWS's endpoints.
 type KmsdOnly struct {
 	ClientServer `set:"endpointHelp=URL of a node. Default: AWS_ENDPOINT_URL or the profile's endpoint_url."`
 	Region       string `help:"The Region of what is not named by ARN. Default: AWS_REGION, the profile's region, or us-east-1."`
@@ -44,14 +44,14 @@ func Resolve(ctx context.Context, std *cli.Streams, o kmsclient.Options) (*kmscl
 	return client, nil
 }
 
-// targetVariables configure the service that a command writes to.
+// targetVariables lists the variables that ResolveSource hides from the source, because they are meant for the target.
 var targetVariables = strings.Fields(`AWS_ENDPOINT_URL AWS_ENDPOINT_URL_KMS AWS_ENDPOINT_URL_SECRETS_MANAGER AWS_ENDPOINT_URL_SSM
 AWS_ENDPOINT_URL_STS AWS_ENDPOINT_URL_IAM AWS_ENDPOINT_URL_CLOUDTRAIL AWS_IGNORE_CONFIGURED_ENDPOINT_URLS AWS_CA_BUNDLE AWS_REGION
 AWS_DEFAULT_REGION AWS_PROFILE AWS_DEFAULT_PROFILE AWS_ACCESS_KEY_ID AWS_ACCESS_KEY AWS_SECRET_ACCESS_KEY AWS_SECRET_KEY
 AWS_SESSION_TOKEN AWS_ROLE_ARN AWS_WEB_IDENTITY_TOKEN_FILE`)
 
-// ResolveSource returns the client of a second service, which only a profile configures. It removes the
-// first service's variables from the process, where the SDK and a credential_process would prefer them.
+// ResolveSource returns the client of the service that a command copies from, which only a profile configures. It
+// removes the target's variables from the process, where the SDK and a credential_process would prefer them.
 // The target must have an endpoint, or a migration from AWS could end at AWS.
 func ResolveSource(ctx context.Context, std *cli.Streams, target *kmsclient.Client, profile, region string) (*kmsclient.Client, error) {
 	if profile == "" {

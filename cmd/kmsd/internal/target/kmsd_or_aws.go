@@ -8,7 +8,7 @@ import (
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
-// KmsdOrAWS is embedded by the commands that call KMS.
+// KmsdOrAWS connects a command to the KMS API of kmsd or, if no endpoint is configured, of AWS.
 type KmsdOrAWS struct {
 	ClientServer `set:"endpointHelp=URL of a KMS node. Default: AWS_ENDPOINT_URL_KMS, AWS_ENDPOINT_URL or the profile's endpoint_url, otherwise AWS KMS."`
 	Region       string `help:"The Region of keys that are not named by ARN. Default: AWS_REGION or the profile's region, otherwise us-east-1 except on AWS."`
@@ -23,7 +23,8 @@ func (k *KmsdOrAWS) ConnectAsMachine(ctx context.Context, std *cli.Streams) (*km
 	return k.resolve(ctx, std, false)
 }
 
-// ConnectAsUser is ConnectAsMachine for daily commands, which fall back to the login.
+// ConnectAsUser returns the KMS client of a command that a person runs, and falls back to their login. It sends
+// no request.
 func (k *KmsdOrAWS) ConnectAsUser(ctx context.Context, std *cli.Streams) (*kmsclient.Client, error) {
 	return k.resolve(ctx, std, true)
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
-// A flagSet has the names of a command's flags and arguments that have a value of their own.
+// A flagSet records which of a command's flags and arguments the user has set.
 type flagSet struct {
 	typed map[string]bool // on the command line
 	given map[string]bool // there, or in the configuration file
@@ -81,6 +81,8 @@ func (a *Admin) locate(std *cli.Streams) (note string, err error) {
 	a.loginUnused = mayFollow && configured.Login != kmsclient.LoginIrrelevant
 	switch {
 	case a.HasEndpoint() || len(configured.Endpoints) == 0 || a.flags.given["dir"] || a.reach.Has(NeedsURL):
+		// There is no choice to make or report: the command has its endpoint, AWS's configuration has none,
+		// --dir names files, or the command will ask for --endpoint itself.
 	case mayFollow && a.reach.Has(Node):
 		a.Endpoint = configured.Endpoints[:1]
 	case mayFollow:

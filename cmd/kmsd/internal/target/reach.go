@@ -33,7 +33,7 @@ func (r Reach) Has(other Reach) bool { return r&other == other }
 // changesOthers reports whether the command changes more than the caller's own account.
 func (r Reach) changesOthers() bool { return r.Has(Changes) && !r.Has(Account) }
 
-// A Command can call a server. KmsdOnly, KmsdOrAWS, AdminRemote and Local declare the reach of the commands
+// A Command declares what it acts on. KmsdOnly, KmsdOrAWS, AdminRemote and Local declare the reach of the commands
 // that embed them. A command that embeds Admin declares its own.
 type Command interface {
 	Reach() Reach

@@ -15,7 +15,7 @@ import (
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
-// An adminCommand embeds Admin, AdminRemote or Local.
+// An adminCommand finds its target before it runs. Commands get that from Admin, AdminRemote or Local.
 type adminCommand interface {
 	// prepare finds the target, and returns the Admin that calls it, also after an error.
 	prepare(context.Context, *cli.Streams, *kong.Context) (*Admin, error)

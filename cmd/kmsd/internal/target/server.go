@@ -16,7 +16,7 @@ type Server struct {
 	CABundle string   `name:"ca-bundle" env:"AWS_CA_BUNDLE" placeholder:"FILE" help:"PEM file with the CA certificates to trust. Default: the profile's ca_bundle, otherwise the system's CAs."`
 }
 
-// ClientServer is Server for the commands in which a repeated --endpoint adds to the list. In the others
+// ClientServer has the flags of Server, and lets a repeated --endpoint add to the list. With Server alone,
 // it replaces the list, so that an operator who overrides a script's endpoint never changes that cluster.
 type ClientServer struct {
 	Server `set:"endpointAdds=true"`
