@@ -7,7 +7,6 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/credentials"
-	"github.com/aws/aws-sdk-go-v2/service/iam"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 	"github.com/aws/smithy-go"
@@ -21,11 +20,10 @@ type change struct {
 	by     int // the node
 	region string
 	kms    *kms.Client
-	iam    *iam.Client
 	key    string // ARN
 	name   string // of the user; roles and groups have it, too
 	user   string // ARN
-	keyID  *string
+	keyID  string
 	login  aws.CredentialsProvider // with the access key keyID
 	after  string                  // the last acknowledged change
 }
@@ -34,22 +32,27 @@ func newChange(t *testing.T, c *cluster, by int) *change {
 	t.Helper()
 	d := &change{t: t, c: c, by: by, region: newRegion()}
 	d.kms = c.kms(by, d.region)
-	d.iam = iam.New(iam.Options{BaseEndpoint: &c.nodes[by].endpoint, Region: "us-east-1", Credentials: c.credentials(), Retryer: newRetryer()})
 	_, d.key = create(t, d.kms)
 	d.name = "Of." + d.region
 	d.createUser()
 	return d
 }
 
+// iam calls the node that makes the changes.
+func (d *change) iam(action string, in iamInput) (iamResponse, error) {
+	d.t.Helper()
+	return d.c.callIAM(d.t, d.by, action, in)
+}
+
 func (d *change) createUser() {
 	d.t.Helper()
-	made, err := d.iam.CreateUser(d.t.Context(), &iam.CreateUserInput{UserName: &d.name})
+	made, err := d.iam("CreateUser", iamInput{"UserName": d.name})
 	must(d.t, "CreateUser", made, err)
-	d.user = *made.User.Arn
-	key, err := d.iam.CreateAccessKey(d.t.Context(), &iam.CreateAccessKeyInput{UserName: &d.name})
+	d.user = made.UserARN
+	key, err := d.iam("CreateAccessKey", iamInput{"UserName": d.name})
 	must(d.t, "CreateAccessKey", key, err)
-	d.keyID = key.AccessKey.AccessKeyId
-	d.login = credentials.NewStaticCredentialsProvider(*d.keyID, *key.AccessKey.SecretAccessKey, "")
+	d.keyID = key.AccessKeyID
+	d.login = credentials.NewStaticCredentialsProvider(d.keyID, key.Secret, "")
 	d.after = "CreateAccessKey"
 }
 
@@ -133,11 +136,11 @@ func (d *change) refused(principal, reason string) string {
 }
 
 // statement is an identity policy about encryption.
-func statement(effect string) *string {
-	return aws.String(`{"Version":"2012-10-17","Statement":[{"Effect":"` + effect + `","Action":"kms:Encrypt","Resource":"*"}]}`)
+func statement(effect string) string {
+	return `{"Version":"2012-10-17","Statement":[{"Effect":"` + effect + `","Action":"kms:Encrypt","Resource":"*"}]}`
 }
 
 // trusting is a trust policy.
-func trusting(principal string) *string {
-	return aws.String(`{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"AWS":"` + principal + `"},"Action":"sts:AssumeRole"}]}`)
+func trusting(principal string) string {
+	return `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"AWS":"` + principal + `"},"Action":"sts:AssumeRole"}]}`
 }

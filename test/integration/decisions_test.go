@@ -5,8 +5,6 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/credentials"
-	"github.com/aws/aws-sdk-go-v2/service/iam"
-	"github.com/aws/aws-sdk-go-v2/service/iam/types"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 	ststypes "github.com/aws/aws-sdk-go-v2/service/sts/types"
@@ -69,13 +67,13 @@ func changeKeyPolicy(d *change) {
 // putInline gives the user an inline policy, in place of the one that it has.
 func (d *change) putInline(effect string) {
 	d.t.Helper()
-	_, err := d.iam.PutUserPolicy(d.t.Context(), &iam.PutUserPolicyInput{UserName: &d.name, PolicyName: &d.name, PolicyDocument: statement(effect)})
+	_, err := d.iam("PutUserPolicy", iamInput{"UserName": d.name, "PolicyName": d.name, "PolicyDocument": statement(effect)})
 	d.done("PutUserPolicy of "+effect, err)
 }
 
 func (d *change) deleteInline() {
 	d.t.Helper()
-	_, err := d.iam.DeleteUserPolicy(d.t.Context(), &iam.DeleteUserPolicyInput{UserName: &d.name, PolicyName: &d.name})
+	_, err := d.iam("DeleteUserPolicy", iamInput{"UserName": d.name, "PolicyName": d.name})
 	d.done("DeleteUserPolicy", err)
 }
 
@@ -92,38 +90,38 @@ func changeInlinePolicy(d *change) {
 }
 
 func changeAttachedPolicy(d *change) {
-	encrypt, arn := d.encrypt(d.login), aws.String(administrator)
-	_, err := d.iam.AttachUserPolicy(d.t.Context(), &iam.AttachUserPolicyInput{UserName: &d.name, PolicyArn: arn})
+	encrypt := d.encrypt(d.login)
+	_, err := d.iam("AttachUserPolicy", iamInput{"UserName": d.name, "PolicyArn": administrator})
 	d.done("AttachUserPolicy", err)
 	d.everywhere("", encrypt)
-	_, err = d.iam.DetachUserPolicy(d.t.Context(), &iam.DetachUserPolicyInput{UserName: &d.name, PolicyArn: arn})
+	_, err = d.iam("DetachUserPolicy", iamInput{"UserName": d.name, "PolicyArn": administrator})
 	d.done("DetachUserPolicy", err)
 	d.everywhere(d.refused(d.user, noIdentityPolicy), encrypt)
 }
 
 // changeGroup changes who is in a group, and what a group may do that the user is in.
 func changeGroup(d *change) {
-	ctx, encrypt := d.t.Context(), d.encrypt(d.login)
-	put := &iam.PutGroupPolicyInput{GroupName: &d.name, PolicyName: &d.name, PolicyDocument: statement("Allow")}
-	add := &iam.AddUserToGroupInput{GroupName: &d.name, UserName: &d.name}
-	_, err := d.iam.CreateGroup(ctx, &iam.CreateGroupInput{GroupName: &d.name})
+	encrypt := d.encrypt(d.login)
+	put := iamInput{"GroupName": d.name, "PolicyName": d.name, "PolicyDocument": statement("Allow")}
+	add := iamInput{"GroupName": d.name, "UserName": d.name}
+	_, err := d.iam("CreateGroup", iamInput{"GroupName": d.name})
 	d.done("CreateGroup", err)
-	_, err = d.iam.PutGroupPolicy(ctx, put)
+	_, err = d.iam("PutGroupPolicy", put)
 	d.done("PutGroupPolicy on another's group", err)
 	d.everywhere(d.refused(d.user, noIdentityPolicy), encrypt)
-	_, err = d.iam.AddUserToGroup(ctx, add)
+	_, err = d.iam("AddUserToGroup", add)
 	d.done("AddUserToGroup", err)
 	d.everywhere("", encrypt)
-	_, err = d.iam.RemoveUserFromGroup(ctx, &iam.RemoveUserFromGroupInput{GroupName: &d.name, UserName: &d.name})
+	_, err = d.iam("RemoveUserFromGroup", iamInput{"GroupName": d.name, "UserName": d.name})
 	d.done("RemoveUserFromGroup", err)
 	d.everywhere(d.refused(d.user, noIdentityPolicy), encrypt)
-	_, err = d.iam.AddUserToGroup(ctx, add)
+	_, err = d.iam("AddUserToGroup", add)
 	d.done("AddUserToGroup again", err)
 	d.everywhere("", encrypt)
-	_, err = d.iam.DeleteGroupPolicy(ctx, &iam.DeleteGroupPolicyInput{GroupName: &d.name, PolicyName: &d.name})
+	_, err = d.iam("DeleteGroupPolicy", iamInput{"GroupName": d.name, "PolicyName": d.name})
 	d.done("DeleteGroupPolicy", err)
 	d.everywhere(d.refused(d.user, noIdentityPolicy), encrypt)
-	_, err = d.iam.PutGroupPolicy(ctx, put)
+	_, err = d.iam("PutGroupPolicy", put)
 	d.done("PutGroupPolicy", err)
 	d.everywhere("", encrypt)
 }
@@ -132,32 +130,32 @@ func changeBoundary(d *change) {
 	encrypt := d.encrypt(d.login)
 	d.putInline("Allow")
 	for range 2 {
-		_, err := d.iam.PutUserPermissionsBoundary(d.t.Context(), &iam.PutUserPermissionsBoundaryInput{UserName: &d.name, PermissionsBoundary: aws.String(onlyIAM)})
+		_, err := d.iam("PutUserPermissionsBoundary", iamInput{"UserName": d.name, "PermissionsBoundary": onlyIAM})
 		d.done("PutUserPermissionsBoundary", err)
 		d.everywhere(d.refused(d.user, noBoundary), encrypt)
-		_, err = d.iam.DeleteUserPermissionsBoundary(d.t.Context(), &iam.DeleteUserPermissionsBoundaryInput{UserName: &d.name})
+		_, err = d.iam("DeleteUserPermissionsBoundary", iamInput{"UserName": d.name})
 		d.done("DeleteUserPermissionsBoundary", err)
 		d.everywhere("", encrypt)
 	}
 }
 
 // setAccessKey switches the user's access key.
-func (d *change) setAccessKey(to types.StatusType) {
+func (d *change) setAccessKey(to string) {
 	d.t.Helper()
-	_, err := d.iam.UpdateAccessKey(d.t.Context(), &iam.UpdateAccessKeyInput{UserName: &d.name, AccessKeyId: d.keyID, Status: to})
-	d.done("UpdateAccessKey to "+string(to), err)
+	_, err := d.iam("UpdateAccessKey", iamInput{"UserName": d.name, "AccessKeyId": d.keyID, "Status": to})
+	d.done("UpdateAccessKey to "+to, err)
 }
 
 func (d *change) deleteAccessKey() {
 	d.t.Helper()
-	_, err := d.iam.DeleteAccessKey(d.t.Context(), &iam.DeleteAccessKeyInput{UserName: &d.name, AccessKeyId: d.keyID})
+	_, err := d.iam("DeleteAccessKey", iamInput{"UserName": d.name, "AccessKeyId": d.keyID})
 	d.done("DeleteAccessKey", err)
 }
 
 // deleteUser deletes the user, which must have nothing attached.
 func (d *change) deleteUser() {
 	d.t.Helper()
-	_, err := d.iam.DeleteUser(d.t.Context(), &iam.DeleteUserInput{UserName: &d.name})
+	_, err := d.iam("DeleteUser", iamInput{"UserName": d.name})
 	d.done("DeleteUser", err)
 }
 
@@ -178,9 +176,9 @@ func changeAccessKey(d *change) {
 	d.everywhere("", d.identify(d.login))
 	d.putInline("Allow")
 	d.valid(d.login)
-	d.setAccessKey(types.StatusTypeInactive)
+	d.setAccessKey("Inactive")
 	d.gone(d.login)
-	d.setAccessKey(types.StatusTypeActive)
+	d.setAccessKey("Active")
 	d.valid(d.login)
 	d.deleteAccessKey()
 	d.gone(d.login)
@@ -190,10 +188,7 @@ func changeAccessKey(d *change) {
 // permissions.
 func changeUser(d *change) {
 	first, exists := d.login, func(node int) error {
-		client := iam.New(iam.Options{
-			BaseEndpoint: &d.c.nodes[node].endpoint, Region: "us-east-1", Credentials: d.c.credentials(), Retryer: aws.NopRetryer{},
-		})
-		_, err := client.GetUser(d.t.Context(), &iam.GetUserInput{UserName: &d.name})
+		_, err := d.c.attemptIAM(d.t, node, "GetUser", iamInput{"UserName": d.name}, "")
 		return err
 	}
 	d.setKeyPolicy("that allows", "Allow")
@@ -226,9 +221,9 @@ func changeUserSession(d *change) {
 	d.everywhere(d.refused(d.user, noIdentityPolicy), d.encrypt(login))
 	d.putInline("Allow")
 	d.valid(login)
-	d.setAccessKey(types.StatusTypeInactive)
+	d.setAccessKey("Inactive")
 	d.gone(login)
-	d.setAccessKey(types.StatusTypeActive)
+	d.setAccessKey("Active")
 	d.valid(login)
 	d.deleteInline()
 	d.deleteAccessKey()
@@ -242,21 +237,21 @@ func changeUserSession(d *change) {
 // createRole creates a role that trusts the user, and may encrypt.
 func (d *change) createRole() (arn *string) {
 	d.t.Helper()
-	made, err := d.iam.CreateRole(d.t.Context(), &iam.CreateRoleInput{RoleName: &d.name, AssumeRolePolicyDocument: trusting(d.user)})
+	made, err := d.iam("CreateRole", iamInput{"RoleName": d.name, "AssumeRolePolicyDocument": trusting(d.user)})
 	d.done("CreateRole", err)
 	d.putRolePolicy()
-	return made.Role.Arn
+	return &made.RoleARN
 }
 
 func (d *change) putRolePolicy() {
 	d.t.Helper()
-	_, err := d.iam.PutRolePolicy(d.t.Context(), &iam.PutRolePolicyInput{RoleName: &d.name, PolicyName: &d.name, PolicyDocument: statement("Allow")})
+	_, err := d.iam("PutRolePolicy", iamInput{"RoleName": d.name, "PolicyName": d.name, "PolicyDocument": statement("Allow")})
 	d.done("PutRolePolicy", err)
 }
 
 func (d *change) deleteRolePolicy() {
 	d.t.Helper()
-	_, err := d.iam.DeleteRolePolicy(d.t.Context(), &iam.DeleteRolePolicyInput{RoleName: &d.name, PolicyName: &d.name})
+	_, err := d.iam("DeleteRolePolicy", iamInput{"RoleName": d.name, "PolicyName": d.name})
 	d.done("DeleteRolePolicy", err)
 }
 
@@ -270,10 +265,10 @@ func changeTrust(d *change) {
 	}
 	d.everywhere("", assume)
 	for range 2 {
-		_, err := d.iam.UpdateAssumeRolePolicy(d.t.Context(), &iam.UpdateAssumeRolePolicyInput{RoleName: &d.name, PolicyDocument: trusting(account)})
+		_, err := d.iam("UpdateAssumeRolePolicy", iamInput{"RoleName": d.name, "PolicyDocument": trusting(account)})
 		d.done("UpdateAssumeRolePolicy without the user", err)
 		d.everywhere("AccessDenied: User: "+d.user+" is not authorized to perform: sts:AssumeRole on resource: "+*role, assume)
-		_, err = d.iam.UpdateAssumeRolePolicy(d.t.Context(), &iam.UpdateAssumeRolePolicyInput{RoleName: &d.name, PolicyDocument: trusting(d.user)})
+		_, err = d.iam("UpdateAssumeRolePolicy", iamInput{"RoleName": d.name, "PolicyDocument": trusting(d.user)})
 		d.done("UpdateAssumeRolePolicy with the user", err)
 		d.everywhere("", assume)
 	}
@@ -292,7 +287,7 @@ func changeRole(d *change) {
 	d.putRolePolicy()
 	d.valid(login)
 	d.deleteRolePolicy()
-	_, err = d.iam.DeleteRole(d.t.Context(), &iam.DeleteRoleInput{RoleName: &d.name})
+	_, err = d.iam("DeleteRole", iamInput{"RoleName": d.name})
 	d.done("DeleteRole", err)
 	d.gone(login)
 	d.createRole()

@@ -87,7 +87,7 @@ func (a *application) createIdentities(m *member) {
 	a.accessKey = credentials.NewStaticCredentialsProvider(user.AccessKeyID, user.SecretAccessKey, "")
 	account := "arn:aws:iam::" + m.f.root.AccountID
 	a.role = account + ":role/" + applicationName
-	m.iam(root, "CreateRole", "RoleName", applicationName, "AssumeRolePolicyDocument", *trusting(account + ":user/" + applicationName))
+	m.iam(root, "CreateRole", "RoleName", applicationName, "AssumeRolePolicyDocument", trusting(account+":user/"+applicationName))
 	m.iam(root, "PutRolePolicy", "RoleName", applicationName, "PolicyName", "uses", "PolicyDocument", policy)
 }
 
