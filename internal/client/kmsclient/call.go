@@ -109,7 +109,7 @@ func (c *Client) exchange(ctx context.Context, r request, m message, outs ...any
 	if err != nil {
 		r.endpoint = targets.Current()
 		r.signIn = c.sources.signInCommand()
-		if r.key != "" && isKeyDenial(err) {
+		if r.key != "" && keyDenied.caused(err) {
 			caller, _ := c.Caller(ctx) // it only improves the advice
 			r.caller = caller.Arn
 		}

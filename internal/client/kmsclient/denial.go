@@ -1,13 +1,10 @@
 package kmsclient
 
 import (
-	"errors"
 	"maps"
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/aws/smithy-go"
 
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
@@ -16,12 +13,6 @@ import (
 // denial finds the principal, the action and the resource in the text of a denial. IAM writes some resources
 // as "user NAME".
 var denial = regexp.MustCompile(`User: (\S+) is not authorized to perform: (\S+)(?: on resource: (.+?)(?: because | with an explicit |$))?`)
-
-// isKeyDenial reports whether Secrets Manager may not use a secret's key for the caller.
-func isKeyDenial(err error) bool {
-	api, ok := errors.AsType[smithy.APIError](err)
-	return ok && api.ErrorMessage() == "Access to KMS is not allowed"
-}
 
 // A Denial is a call that a policy of a kmsd cluster has refused. Its fields are untrusted text.
 type Denial struct {

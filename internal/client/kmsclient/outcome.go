@@ -72,11 +72,12 @@ func (r request) explainCall(code, message string) (Cause, string) {
 			return r.explainRefusal(code, message)
 		}
 	}
-	if strings.Contains(message, "marked for deletion") {
+	switch {
+	case secretDeleted.matches(code, message):
 		message += "\nkmsd secret undelete brings it back."
-	} else if strings.Contains(message, "fully qualified name") {
+	case unqualifiedName.matches(code, message):
 		message += "\nA name with a / must also begin with one."
-	} else if strings.Contains(message, "maximum number of versions of a secret") {
+	case tooManyVersions.matches(code, message):
 		message += "\nVersions beyond the newest 100 are deleted once they are a day old: kmsd secret history shows their dates. " +
 			"Until then, store the value under another name, or return to an earlier one with kmsd secret rollback."
 	}

@@ -203,3 +203,12 @@ func TestSecretWritersCanChangeFieldsButNotRotate(t *testing.T) {
 		})
 	})
 }
+
+func TestSecretRotateTellsADenialFromAnUnknownFunction(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.line(0, "text", "secret put rotation.functions") // the server's message for an unknown function names this setting
+		s.asUserDenied(`["secretsmanager:RotateSecret"]`, func() {
+			s.line(3, "", "secret rotate rotation.functions", "kmsd explain .*secretsmanager:RotateSecret")
+		})
+	})
+}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -39,7 +38,7 @@ func (r *rotation) start(ctx context.Context, every *string) error {
 	}
 	err := r.client.Call(ctx, "secretsmanager:RotateSecret", in, nil)
 	_, field := splitFunction(r.function)
-	unknownFunction := err != nil && strings.Contains(err.Error(), "rotation.functions") // it has the code of any denial
+	unknownFunction := kmsclient.IsUnknownFunction(err)
 	if field != "" && unknownFunction {
 		return fmt.Errorf("%w\nIf an upgrade is in progress, finish it first: earlier releases rotate only the field password", err)
 	}

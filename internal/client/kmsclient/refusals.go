@@ -1,0 +1,37 @@
+package kmsclient
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/aws/smithy-go"
+
+	"github.com/kmsd/kmsd/kms"
+)
+
+// A refusal identifies an error that shares its code with others, so that the protocol tells them
+// apart only by their messages. It has the start of the message, because the rest may quote a name
+// from the request.
+type refusal struct{ code, start string }
+
+// These must also match the responses of earlier releases.
+var (
+	keyDenied       = refusal{kms.CodeAccessDenied, "Access to KMS is not allowed"}
+	unknownFunction = refusal{kms.CodeAccessDenied, "Secrets Manager cannot invoke the specified Lambda function"}
+	secretDeleted   = refusal{"InvalidRequestException", "You can't perform this operation on the secret because it was marked for deletion"}
+	tooManyVersions = refusal{kms.CodeLimitExceeded, "You exceeded the maximum number of versions of a secret"}
+	unqualifiedName = refusal{kms.CodeValidation, "Parameter name must be a fully qualified name"}
+)
+
+func (r refusal) matches(code, message string) bool {
+	return code == r.code && strings.HasPrefix(message, r.start)
+}
+
+func (r refusal) caused(err error) bool {
+	api, ok := errors.AsType[smithy.APIError](err)
+	return ok && r.matches(api.ErrorCode(), api.ErrorMessage())
+}
+
+// IsUnknownFunction reports whether RotateSecret has failed because the rotation function is not
+// registered for the caller's account.
+func IsUnknownFunction(err error) bool { return unknownFunction.caused(err) }
