@@ -18,8 +18,8 @@ func (l *Log) probeDisk() {
 	if seg == nil || l.failure.Load() != nil {
 		return
 	}
-	began := l.batch.begin(l)
-	defer l.batch.end(l, began)
+	began := l.write.begin(l)
+	defer l.write.end(l, began)
 	_, _ = seg.file.Write(nil)
 	path := filepath.Join(l.cfg.Dir, probeFile)
 	f, err := l.cfg.open(path, true)

@@ -1,6 +1,7 @@
 package audit_test
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -25,6 +26,10 @@ func TestProbeShowsTheStallOfAnIdleLog(t *testing.T) {
 		}
 		if got := l.Blocked(); got.Round(time.Millisecond) != 3*time.Second {
 			t.Errorf("blocked for %v, want 3s", got)
+		}
+		time.Sleep(8 * time.Second)
+		if err := l.Healthy(); !errors.Is(err, audit.ErrUnhealthy) {
+			t.Errorf("after eleven seconds, Healthy returns %v", err)
 		}
 		close(release)
 		synctest.Wait()
