@@ -37,7 +37,9 @@ func (op apiOperation) checkMembers(text string) (ignored []string, err error) {
 }
 
 // partMembers name a version or a replica of a value.
-var partMembers = []string{"Labels", "ParameterVersion", "Region", "Selector", "Version", "VersionId", "VersionStages"}
+var partMembers = []string{
+	"Labels", "ParameterVersion", "Region", "Selector", "Version", "VersionId", "VersionIdsToStages", "Versions", "VersionStages",
+}
 
 // selectsAPart reports whether ignored members were typed to limit a deletion, which would remove the whole value.
 // A piped response has other members too.

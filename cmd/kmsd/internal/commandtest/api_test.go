@@ -106,6 +106,7 @@ func TestAPIDeletesNoValueForOneOfItsVersions(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.line(0, `{"Name":"/p","Type":"String","Value":"v"}`, "api PutParameter")
 		s.line(2, `{"Name":"/p","Version":1}`, "api DeleteParameter", `no member "Version"`)
+		s.line(2, `{"SecretId":"db","Versions":["1"]}`, "api DeleteSecret", `no member "Versions"`)
 		s.line(0, `{"Name":"db","SecretString":"kept"}`, "api CreateSecret")
 		s.line(2, `{"SecretId":"db","Region":"eu-west-1"}`, "api DeleteSecret", `no member "Region"`)
 		s.line(0, `{"SecretId":"db"}`, "api GetSecretValue", "kept")
