@@ -63,11 +63,14 @@ func (n adminNode) leaveRoomForNode(ctx context.Context, r *backupRound) {
 	if !hasAuditLog && !volume.Same(r.cfg.Dir, n.cfg.DataDir) {
 		return
 	}
-	room := n.cfg.diskSpace(r.cfg.Dir)
+	limits := []volume.Limit{volume.Critical, volume.Low}
 	if hasAuditLog {
-		room = n.keepLimit(ctx, r, room, volume.StopCopies)
+		limits = append(limits, volume.DropCopies, volume.DropUnsent, volume.StopCopies)
 	}
-	n.keepLimit(ctx, r, room, volume.Low)
+	room := n.cfg.diskSpace(r.cfg.Dir)
+	for _, limit := range limits {
+		room = n.keepLimit(ctx, r, room, limit)
+	}
 }
 
 // keepLimit deletes hourly backups until the volume keeps a limit with one more backup, and returns its new room.

@@ -195,6 +195,8 @@ func TestHourlyBackupsLeaveRoomForTheNode(t *testing.T) {
 		n.pass(3 * time.Minute)
 		backUpWith(volume.Low.MaxBytes - 20*uint64(n.countedBackup().Size))
 		n.wantFiles("when the hourly one is too small to matter", 1, 3)
+		backUpWith(volume.Critical.MaxBytes + uint64(n.countedBackup().Size) - 1)
+		n.wantFiles("when the node would refuse writes", 1, 2)
 		free.Store(volumeSize)
 		n.clock.ahead.Add(int64(undoWindow))
 		if got := n.backupRoomWarnings(); len(got) > 0 {
