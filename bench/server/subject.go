@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/kmsd/kmsd/bench/internal/node"
 	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
 )
 
@@ -69,7 +70,7 @@ func (s *subject) restart(ctx context.Context, env ...string) error {
 func (s *subject) run(ctx context.Context, env []string, name string, args ...string) error {
 	c := exec.CommandContext(ctx, name, args...)
 	c.Cancel = func() error { return c.Process.Signal(syscall.SIGTERM) }
-	c.Env = append(os.Environ(), env...)
+	c.Env = node.Environment(env...)
 	p := launcher.New(c)
 	if os.Getenv("KMSD_BENCH_VERBOSE") != "" {
 		c.Stderr = io.MultiWriter(p.Stderr, os.Stderr) // the servers log elections and the like
@@ -84,7 +85,7 @@ func (s *subject) run(ctx context.Context, env []string, name string, args ...st
 // output runs a command to completion and returns its output.
 func output(ctx context.Context, env []string, name string, args ...string) ([]byte, error) {
 	c := exec.CommandContext(ctx, name, args...)
-	c.Env = append(os.Environ(), env...)
+	c.Env = node.Environment(env...)
 	var said bytes.Buffer
 	c.Stderr = &said
 	out, err := c.Output()

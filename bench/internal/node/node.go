@@ -69,15 +69,21 @@ func (n *Node) Run(ctx context.Context, args ...string) ([]byte, error) {
 	return out, nil
 }
 
-// environment returns an environment without the settings of other clusters.
+// environment returns the environment of the node's server and commands.
 func (n *Node) environment() []string {
-	env := []string{"KMSD_CONFIG=" + n.config(), "AWS_ACCESS_KEY_ID=" + rootAccessKeyID, "AWS_SECRET_ACCESS_KEY=" + rootSecretAccessKey, "AWS_EC2_METADATA_DISABLED=true"}
+	env := Environment("KMSD_CONFIG="+n.config(), "AWS_ACCESS_KEY_ID="+rootAccessKeyID, "AWS_SECRET_ACCESS_KEY="+rootSecretAccessKey)
+	return append(env, n.Settings...)
+}
+
+// Environment returns this process's environment without the settings of other clusters, followed by more.
+func Environment(more ...string) []string {
+	env := []string{"AWS_EC2_METADATA_DISABLED=true"}
 	for _, v := range os.Environ() {
 		if !strings.HasPrefix(v, "KMSD_") && !strings.HasPrefix(v, "AWS_") {
 			env = append(env, v)
 		}
 	}
-	return append(env, n.Settings...)
+	return append(env, more...)
 }
 
 // Start starts the process, and returns the time until its first response.
