@@ -63,6 +63,17 @@ func TestRefusalsChangeNothing(t *testing.T) {
 	}
 }
 
+func TestScopesHave1To255Characters(t *testing.T) {
+	t.Parallel()
+	s := withProviders(t)
+	for length, want := range map[int]bool{0: false, 1: true, 255: true, 256: false} {
+		body := strings.Replace(settings, `"openid"`, `"openid","`+strings.Repeat("a", length)+`"`, 1)
+		if a := s.Admin(t, testkit.Root, "SetSignOn", body); (a.Refusal == nil) != want {
+			t.Errorf("%d characters: got %v, want accepted %t", length, a.Refusal, want)
+		}
+	}
+}
+
 func TestBlocksDefaultToTheSignOnIssuer(t *testing.T) {
 	t.Parallel()
 	s := withProviders(t)
