@@ -21,9 +21,7 @@ import (
 func main() {
 	harden.Memory()
 	failpoint.Start()
-	if len(os.Args) < 2 || os.Args[1] != "secret" && os.Args[1] != "parameter" { // these end before they need a collection
-		earlygc.Restore()
-	}
+	earlygc.RestoreSoon()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	code := commands.Run(ctx, clientcmd.Arguments(os.Args), cli.CurrentProcess())
 	stop()

@@ -28,6 +28,7 @@ func TestFiles(t *testing.T) {
 		"dead endpoint":    c.deadEndpoint,
 		"multi-Region key": c.multiRegionKey,
 		"memory":           c.memory,
+		"collections":      c.collections,
 		"signals":          c.signals,
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/earlygc"
 	"github.com/kmsd/kmsd/internal/node"
 )
 
@@ -19,6 +20,7 @@ const maxGarbage = 256 << 20
 // A memory limit makes the collector run more often as the process approaches its available memory.
 // The limit is soft, so a state that needs more slows the node down instead of terminating it.
 func tuneGC(getenv func(string) string) {
+	earlygc.Restore()
 	memory := node.AvailableMemory()
 	if getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(memory / 4 * 3)
