@@ -3,6 +3,7 @@ package commands
 import (
 	"embed"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -39,12 +40,28 @@ type completeCmd struct {
 
 // Run prints a line for each candidate: the word, a tab and its help.
 func (c *completeCmd) Run(std *cli.Streams) error {
-	for _, w := range complete(Model().Node, c.Words) {
+	for _, w := range complete(treeToComplete(c.Words), c.Words) {
 		if _, err := fmt.Fprintf(std.Out, "%s\t%s\n", w.text, w.help); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// treeToComplete builds the part of the command tree that completing the last word needs: the command
+// that an earlier word names, or else all top-level commands without their flags and subcommands.
+func treeToComplete(words []string) *kong.Node {
+	commands := slices.Collect(reflect.TypeFor[commandTree]().Fields())
+	for i := range len(words) - 1 {
+		if slices.ContainsFunc(commands, func(c reflect.StructField) bool { return mayName(words[i], c) }) {
+			return ParserFor(words[i:], cli.Process{}).Model.Node
+		}
+	}
+	for i := range commands {
+		commands[i].Type = reflect.TypeFor[struct{}]()
+	}
+	outline := reflect.New(reflect.StructOf(commands))
+	return newParser(outline.Interface(), cli.Process{}).Model.Node
 }
 
 // A word is a candidate for the next word on the command line.

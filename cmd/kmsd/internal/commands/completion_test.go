@@ -47,3 +47,37 @@ func TestComplete(t *testing.T) {
 		t.Errorf("no words: got %+v", got)
 	}
 }
+
+func TestPartialTreeCompletesLikeWholeTree(t *testing.T) {
+	sweep.Long(t)
+	t.Parallel()
+	whole := Model().Node
+	lines := []string{"", "help", "help key", "--help key", "nonsense", "nonsense key", "KEY", "KEY app", "--key app", "sshagent", "= key"}
+	for _, command := range whole.Children {
+		lines = append(lines, command.Name)
+		for _, child := range command.Children {
+			lines = append(lines, command.Name+" "+child.Name)
+		}
+	}
+	for _, line := range lines {
+		for _, last := range []string{"", "-", "restore"} {
+			words := append(strings.Fields(line), last)
+			got := complete(treeToComplete(words), words)
+			if want := complete(whole, words); !slices.Equal(got, want) {
+				t.Errorf("%q: got %q, want %q", words, got, want)
+			}
+		}
+	}
+}
+
+// It is not parallel, because it counts the allocations of the process.
+func TestCompletionBuildsLittleOfTheTree(t *testing.T) {
+	sweep.Long(t)
+	whole := testing.AllocsPerRun(1, func() { Model() })
+	for _, line := range []string{"k", "key list --", "help key l"} {
+		args := strings.Fields("complete -- " + line)
+		if got := testing.AllocsPerRun(1, func() { runCLI(t, args...) }); got > whole/4 {
+			t.Errorf("%q takes %.0f allocations, and the whole tree %.0f", line, got, whole)
+		}
+	}
+}

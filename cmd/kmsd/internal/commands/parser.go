@@ -41,7 +41,7 @@ func newParser(tree any, p cli.Process) *kong.Kong {
 // one, because building the whole tree takes longer than running most commands.
 func ParserFor(args []string, p cli.Process) *kong.Kong {
 	for field := range reflect.TypeFor[commandTree]().Fields() {
-		if len(args) == 0 || !strings.EqualFold(field.Name, strings.ReplaceAll(args[0], "-", "")) {
+		if len(args) == 0 || !mayName(args[0], field) {
 			continue
 		}
 		tree := reflect.New(reflect.StructOf([]reflect.StructField{field}))
@@ -50,6 +50,11 @@ func ParserFor(args []string, p cli.Process) *kong.Kong {
 		}
 	}
 	return newParser(new(commandTree), p)
+}
+
+// mayName reports whether a word is the name of a command in commandTree, apart from case and hyphens.
+func mayName(word string, command reflect.StructField) bool {
+	return strings.EqualFold(command.Name, strings.ReplaceAll(word, "-", ""))
 }
 
 // parseArguments parses a command line, or prints the help that it asks for.
