@@ -10,7 +10,7 @@ import (
 	"github.com/kmsd/kmsd/kms"
 )
 
-// An Owner has the policy of a prefix.
+// An Owner is a team or IAM identity that owns the names under a prefix.
 type Owner struct {
 	Prefix ownership.Prefix
 	// Name is "team pay", or names another user, group or role to which the policy was attached.

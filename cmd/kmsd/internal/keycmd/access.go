@@ -19,7 +19,7 @@ type question struct {
 
 func (q question) id() string { return fmt.Sprintf("%q %q %q", q.action, q.resource, q.values) }
 
-// access asks each question only once. It is not safe for concurrent use.
+// access finds out who is allowed what, and caches the answers. It is not safe for concurrent use.
 type access struct {
 	client  *kmsclient.Client
 	answers map[string][]admin.AllowedPrincipal

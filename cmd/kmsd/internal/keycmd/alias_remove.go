@@ -11,7 +11,7 @@ import (
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
-// aliasSteps returns the confirmed removals of aliases.
+// aliasSteps asks for confirmation, and returns the calls for --remove-alias.
 func (c *updateCmd) aliasSteps(ctx context.Context, std *cli.Streams, k *key) (steps []updateStep, err error) {
 	aliases, err := k.ownAliases(ctx, std, c.RemoveAlias)
 	if err != nil || len(aliases) == 0 {

@@ -56,7 +56,8 @@ func (k *key) findCallers(ctx context.Context, timeout time.Duration) callerList
 	return list
 }
 
-// split omits the callers that only made lookups.
+// split separates the callers with a successful use from those with only failures. It omits those that only made
+// lookups.
 func (l *callerList) split() (successful, failed []caller) {
 	for _, c := range l.Items {
 		if calls, succeeded := c.uses(); succeeded {
@@ -71,7 +72,7 @@ func (l *callerList) split() (successful, failed []caller) {
 // maxCallersOnScreen limits the callers on a terminal, where each takes a line.
 const maxCallersOnScreen = 3
 
-// addTo never omits the rarest successful caller, which is the one that people forget.
+// addTo adds the callers to a table. A shortened list starts with the rarest ones, which people tend to forget.
 func (l *callerList) addTo(t *table) {
 	successful, failed := l.split()
 	limit := max(len(successful), maxShown)

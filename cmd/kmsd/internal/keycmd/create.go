@@ -68,7 +68,7 @@ func (c *newKey) usage() kms.KeyUsage {
 
 type createCmd struct{ newKey }
 
-// Run succeeds if such a key already exists.
+// Run creates the key and its alias. It also succeeds if such a key already exists.
 func (c *createCmd) Run(ctx context.Context, std *cli.Streams) error {
 	client, err := c.Connect(ctx, std)
 	if err != nil {
@@ -84,7 +84,7 @@ func (c *createCmd) Run(ctx context.Context, std *cli.Streams) error {
 	return c.report(ctx, std, k, "Created %s: %s")
 }
 
-// report prints a format with the alias and the ARN. A terminal also gets the kind of key.
+// report prints the result, by a format that takes the alias and the ARN. A terminal also gets the kind of key.
 func (c *newKey) report(ctx context.Context, std *cli.Streams, k *key, format string) error {
 	defer c.announceOwner(ctx, std, k)
 	err := c.Report(std, k.metadata, format, c.alias(), k.ARN)
@@ -98,7 +98,7 @@ func (c *newKey) report(ctx context.Context, std *cli.Streams, k *key, format st
 	return std.Printf("Type: %s.%s\n", cli.KeyType(k.Spec, k.Usage), advice)
 }
 
-// tags returns those of a new key. They give it to the team that owns its directory.
+// tags returns the tags of a new key. They give it to the team that owns its directory.
 func (c *newKey) tags() []tag {
 	if directory := ownership.Directory(c.alias()); directory != "" {
 		return []tag{{ownership.Tag, directory}}
@@ -121,7 +121,7 @@ func (c *newKey) announceOwner(ctx context.Context, std *cli.Streams, k *key) {
 	k.announce(ctx, std, o) // members may not run this check, so its failure is not reported
 }
 
-// createKey tries again without the tags if they are denied.
+// createKey creates a key that has no alias yet. If its tags are denied, it tries again without them.
 func (c *newKey) createKey(ctx context.Context, client *kmsclient.Client, origin string) (*key, error) {
 	in := input{"KeySpec": c.spec(), "KeyUsage": c.usage(), "Origin": origin, "Description": c.marker()}
 	if tags := c.tags(); tags != nil {

@@ -30,11 +30,11 @@ type details struct {
 
 	rotationGap gap
 	access      access
-	// generalUses do not consider the stored values yet.
+	// generalUses says who may use the key, before the stored values are considered.
 	generalUses useList
 }
 
-// details makes its lookups at once, and gives up on those that take longer than timeout.
+// details looks up all facts about the key concurrently, and gives up on those that take longer than timeout.
 func (k *key) details(ctx context.Context, timeout time.Duration) *details {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

@@ -21,7 +21,7 @@ type importCmd struct {
 	cli.Confirmation
 }
 
-// Run imports into an existing key only if that has had no other material, which the cluster checks.
+// Run imports the file as a key. An existing key must have had no other material, which the cluster checks.
 func (c *importCmd) Run(ctx context.Context, std *cli.Streams) error {
 	client, err := c.Connect(ctx, std)
 	if err != nil {
@@ -77,7 +77,8 @@ func (c *importCmd) confirmOwner(ctx context.Context, std *cli.Streams, client *
 	return c.Ask(std, safetext.Line("The members of "+o.String()+" can use your material under this name."))
 }
 
-// reportState reads an existing key again, because one that was rotated works only when it has all its materials.
+// reportState prints the result of an import into an existing key. It reads the state again, because a rotated key works
+// only when it has all its materials.
 func (c *importCmd) reportState(ctx context.Context, std *cli.Streams, k *key) error {
 	k, err := describe(ctx, k.client, k.ARN)
 	if err != nil {

@@ -55,7 +55,7 @@ type metadata struct {
 	ValidTo     kmsclient.Time `json:"validTo,omitzero"`
 }
 
-// A key has a client in its Region.
+// A key is a KMS key's metadata, with a client for its Region.
 type key struct {
 	metadata
 	client       *kmsclient.Client
@@ -83,7 +83,7 @@ func describe(ctx context.Context, client *kmsclient.Client, name string) (*key,
 	return fetchKey(ctx, client, "DescribeKey", input{"KeyId": kmsclient.KeyID(name)})
 }
 
-// call names the key by its ARN, because an alias may have moved.
+// call runs an operation on the key. It names the key by its ARN, because an alias may have moved.
 func (k *key) call(ctx context.Context, operation string, in input, out any) error {
 	members := input{"KeyId": k.ARN}
 	maps.Copy(members, in)

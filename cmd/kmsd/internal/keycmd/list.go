@@ -36,7 +36,7 @@ type keyListCmd struct {
 
 func (*keyListCmd) Reach() target.Reach { return target.Account }
 
-// Validate checks the flags that the node does not get as they are.
+// Validate checks the flags that the command interprets itself. The node checks the others.
 func (c *keyListCmd) Validate() error {
 	if c.Limit < 0 {
 		return errors.New("--limit must not be negative")

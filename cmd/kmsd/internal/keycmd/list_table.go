@@ -15,7 +15,7 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// pipedRows keeps the columns that scripts know, unless --sort asks for the last rotation.
+// pipedRows returns the list for scripts. Its columns are fixed, unless --sort asks for the last rotation.
 func (c *keyListCmd) pipedRows(keys []admin.InventoryKey) [][]string {
 	rows := [][]string{{"KEY ID", "ALIASES", "STATE", "SPEC", "USAGE", "LAST USED", "LAST ROTATED", "NEXT ROTATION", "DELETION", "TAGS", "DESCRIPTION"}}
 	for i := range keys {
@@ -77,7 +77,7 @@ func (c *keyListCmd) terminalColumns(k *admin.InventoryKey) []keyColumn {
 	}, func(column keyColumn) bool { return !column.shown })
 }
 
-// terminalRows says "(denied)" once for adjacent cells.
+// terminalRows returns the list for a terminal. It says "(denied)" only once for adjacent cells.
 func (c *keyListCmd) terminalRows(keys []admin.InventoryKey) [][]string {
 	rows := make([][]string, 1+len(keys))
 	for _, column := range c.terminalColumns(new(admin.InventoryKey)) {

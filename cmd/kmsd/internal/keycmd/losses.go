@@ -14,13 +14,13 @@ import (
 // losses are the rights that a change ends.
 type losses struct {
 	Certain partialList[right] `json:"losesAccess"`
-	// Possible depends on another account's policies, on conditions, or on values that were not checked.
+	// Possible has the losses that depend on another account's policies, on conditions, or on unchecked values.
 	Possible []right `json:"mayLoseAccess"`
 }
 
 func (l *losses) any() bool { return l.Certain.mayHaveItems() || len(l.Possible) > 0 }
 
-// lossesWithout finds those whose rights to the key test aliases that it is about to lose.
+// lossesWithout finds who loses access to the key if some of its aliases are removed.
 func (d *details) lossesWithout(ctx context.Context, aliases ...string) losses {
 	if d.Aliases.failure != "" {
 		return losses{Certain: partialList[right]{Items: []right{}, gap: d.Aliases.gap}, Possible: []right{}}
@@ -29,7 +29,7 @@ func (d *details) lossesWithout(ctx context.Context, aliases ...string) losses {
 	return d.compare(ctx, d.narrowUses(ctx, false), d.ARN, remaining)
 }
 
-// compare asks for each use whether a key would allow it too. Unless aliases is nil, it replaces that key's aliases.
+// compare finds the uses that the key keyARN would not allow. Unless aliases is nil, it asks as if that key had those.
 func (d *details) compare(ctx context.Context, uses useList, keyARN string, aliases []string) losses {
 	before := slices.DeleteFunc(slices.Clone(uses.all), func(u use) bool { return len(u.allowed) == 0 })
 	var questions []question

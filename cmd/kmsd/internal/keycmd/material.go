@@ -63,7 +63,8 @@ func aesKey(data []byte) ([]byte, error) {
 	return nil, err
 }
 
-// hmacKey never decodes hex or base64, because applications often use such text itself as their key.
+// hmacKey returns the HMAC key in a file. It never decodes hex or base64, because applications often use such text
+// itself as their key.
 func (c *importCmd) hmacKey(std *cli.Streams, data []byte) ([]byte, error) {
 	text := strings.TrimRight(textfile.Decode(data), "\r\n")
 	isText := utf8Text.Match(data) || asciiText.MatchString(text) // random bytes can be valid UTF-16

@@ -26,7 +26,7 @@ var digests = map[kms.SigningAlgorithm]crypto.Hash{
 	kms.RSASSAPKCS1SHA256: crypto.SHA256, kms.ECDSASHA256: crypto.SHA256, kms.ECDSASHA384: crypto.SHA384, kms.ECDSASHA512: crypto.SHA512,
 }
 
-// algorithm returns the one that kmsd sign uses.
+// algorithm returns the signing algorithm that kmsd sign uses with the key.
 func (k publicKey) algorithm() kms.SigningAlgorithm { return cmp.Or(k.KeySpec.SigningAlgorithms()...) }
 
 func (k publicKey) checkUsage() error {

@@ -11,7 +11,7 @@ import (
 	"github.com/kmsd/kmsd/kms"
 )
 
-// confirm names those who read or write the values, and may not use the new key. No failed lookup prevents the move.
+// confirm shows who would lose access to the values, and asks on a terminal. A failed lookup does not prevent the move.
 func (c *keyMoveValuesCmd) confirm(ctx context.Context, std *cli.Streams, region string) error {
 	effect := "Whoever reads or writes the values under " + c.Key + " needs " + *c.To + " from now on."
 	from, to, err := c.describeKeys(ctx, std, region)

@@ -18,13 +18,13 @@ import (
 type owner struct {
 	// Tag is the value of ownership.Tag, or "".
 	Tag string `json:"prefix"`
-	// Owners is empty if there are none, or if the lookup has failed.
+	// Owners names the teams and IAM identities that own the key. It is empty if the lookup has failed.
 	Owners []string `json:"owners"`
 	// Notes say where the key's names suggest another owner.
 	Notes []string `json:"notes,omitempty"`
 	gap
 
-	// values has Tag, and what other spellings of the tag say.
+	// values has the distinct values of the tag in all its spellings.
 	values []string
 }
 
@@ -32,7 +32,7 @@ func ownerValues(tags []tag) []string {
 	return ownership.Values(tags, func(t tag) (string, string) { return t.Key, t.Value })
 }
 
-// findOwner returns nil if neither the tag nor a name could give the key an owner.
+// findOwner looks up who owns a key with these tags and aliases. It returns nil if neither suggests an owner.
 func (k *key) findOwner(ctx context.Context, tags []tag, aliases []string) *owner {
 	values := ownerValues(tags)
 	o := &owner{Tag: cmp.Or(values...), Owners: []string{}, values: values}
@@ -78,7 +78,7 @@ func (k *key) findOwner(ctx context.Context, tags []tag, aliases []string) *owne
 	return o
 }
 
-// compareWithTag returns the notes for a caller who may not read the teams.
+// compareWithTag returns a note for each alias that does not fit the tag, for a caller who may not read the teams.
 func (k *key) compareWithTag(tag string, aliases []string) (notes []string) {
 	for _, alias := range aliases {
 		directory := ownership.Directory(alias)
@@ -90,7 +90,7 @@ func (k *key) compareWithTag(tag string, aliases []string) (notes []string) {
 	return notes
 }
 
-// String returns "" if no team owns the key.
+// String names the owners. It returns "" if there are none.
 func (o *owner) String() string {
 	switch {
 	case o == nil || o.Tag == "":
@@ -111,7 +111,7 @@ func (o *owner) addTo(t *table) {
 	}
 }
 
-// readOwner looks up the tags and the aliases too. It returns nil if it cannot read the tags.
+// readOwner reads the key's tags and aliases, and finds its owner. It returns nil if it cannot read the tags.
 func (k *key) readOwner(ctx context.Context) *owner {
 	d := &details{key: k}
 	d.findTags(ctx)
@@ -132,7 +132,7 @@ func (o *owner) warn(std *cli.Streams) {
 	}
 }
 
-// handOverAdvice completes the refusal of a hand-over, which a team's own policy denies to its members.
+// handOverAdvice adds advice to the error of a denied hand-over. A team's own policy denies that to its members.
 func handOverAdvice(err error) error {
 	if e, ok := errors.AsType[*kmsclient.Error](err); ok && e.Denial != nil && e.Denial.Explicit {
 		return fmt.Errorf("%w\nNo member of a team can hand it a key. Ask an administrator outside the team, or leave it briefly if you are one", err)

@@ -53,7 +53,7 @@ func (k *key) reportOwnerChange(ctx context.Context, std *cli.Streams, before pa
 	_ = std.ErrTable(t.finish()...) // the change is made
 }
 
-// warnOfFormerOwners runs the check of kmsd key unshare for those who have lost the key. It returns why that is incomplete.
+// warnOfFormerOwners warns if a former owner still has access to the key. It returns why that check is incomplete.
 func (k *key) warnOfFormerOwners(ctx context.Context, std *cli.Streams, before, after partialList[tag]) (g gap) {
 	switch {
 	case before.failure != "":

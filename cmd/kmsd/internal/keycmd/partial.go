@@ -12,11 +12,11 @@ import (
 // A gap says why a fact may be incomplete.
 type gap struct {
 	Incomplete string `json:"incomplete,omitempty"`
-	// failure is set if a lookup failed. It is the same for all lookups that failed for one reason.
+	// failure is the short reason why a lookup failed, by which a table groups failed lookups.
 	failure string
 }
 
-// failed records the first line of the first error.
+// failed reports whether there is an error, and records the first line of the first one.
 func (g *gap) failed(err error) bool {
 	if err == nil || g.failure != "" {
 		return err != nil
@@ -33,7 +33,7 @@ func (g *gap) failed(err error) bool {
 	return true
 }
 
-// A partialList says why it may be incomplete.
+// A partialList is a list, with the reason why it may be incomplete.
 type partialList[T any] struct {
 	Items []T `json:"items"`
 	gap
@@ -41,7 +41,7 @@ type partialList[T any] struct {
 
 func emptyList[T any]() partialList[T] { return partialList[T]{Items: []T{}} }
 
-// mayHaveItems reports false only if the list is known to be empty.
+// mayHaveItems reports whether the list has items or is incomplete.
 func (l *partialList[T]) mayHaveItems() bool { return len(l.Items) > 0 || l.Incomplete != "" }
 
 func texts[T fmt.Stringer](items []T) (list []string) {

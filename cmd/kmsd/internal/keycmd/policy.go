@@ -144,7 +144,7 @@ func accessRows(label string, changes []admin.AccessChange) (rows [][]string) {
 	return rows
 }
 
-// indentJSON returns invalid JSON as it is.
+// indentJSON formats JSON for reading. It returns invalid JSON as it is.
 func indentJSON(text string) string {
 	var indented bytes.Buffer
 	if json.Indent(&indented, []byte(strings.TrimSpace(text)), "", "  ") != nil {

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// maxPolicyFile leaves room for the largest policy with indentation, in UTF-16.
+	// maxPolicyFile limits a policy's file. It leaves room for the largest policy with indentation, in UTF-16.
 	maxPolicyFile = 1 << 20
 	// maxFormattedPolicy is the size above which a policy is saved without white space. That counts toward the
 	// limit of 32 KiB, and would leave no room for shares.

@@ -9,11 +9,11 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// A right has some actions of one principal on a key.
+// A right lists actions that one principal may perform on a key.
 type right struct {
 	Principal string   `json:"principal"`
 	Actions   []string `json:"actions"`
-	// Through has the kinds of values for which it has an action that it does not have directly.
+	// Through names the kinds of values, such as secrets, for which it has an action only through their service.
 	Through []string `json:"through,omitempty"`
 
 	direct, conditions []string
@@ -27,14 +27,14 @@ func (r right) String() string {
 	return r.Principal + " (" + text + ")"
 }
 
-// covers reports whether a service's call would show no new way to the key.
+// covers reports whether the right already includes a service's call, directly or through that service.
 func (r right) covers(u use) bool {
 	return slices.Contains(r.direct, u.action) || slices.Contains(r.Through, u.route.kind)
 }
 
 type rightsByPrincipal map[string]right
 
-// add must get the direct uses first.
+// add records that a principal is allowed a use. The direct uses must be added first.
 func (m rightsByPrincipal) add(who admin.AllowedPrincipal, u use) {
 	r := m[who.Principal.ARN]
 	r.Principal = who.Principal.ARN

@@ -65,8 +65,8 @@ func (c *rotateCmd) checkTakesMaterial(k *key) error {
 	return nil
 }
 
-// rotateTo compares the material with the key's own first, because a repeated import fails, and a rotation
-// activates whatever is pending. It returns the result as words that follow the key's name.
+// rotateTo imports the material and rotates to it, and returns the result as words that follow the key's name. It checks
+// the existing materials first, because a repeated import fails, and a rotation activates whatever is pending.
 func (k *key) rotateTo(ctx context.Context, material []byte, existing []keyMaterial) (string, error) {
 	id := kmscrypto.MaterialID(k.ID, material)
 	var same, pending keyMaterial

@@ -124,7 +124,8 @@ func (c *oneKey) changeShares(ctx context.Context, std *cli.Streams, in *admin.C
 	return failure
 }
 
-// replacedShares returns a note for each use that a share for only one use will end, as far as the caller may see.
+// replacedShares returns a note for each use that a holder loses when a share with --only replaces its current one. It
+// covers only the shares that the caller may see.
 func (k *key) replacedShares(ctx context.Context, in *admin.ChangeKeySharesRequest) (notes []admin.ShareFinding) {
 	if in.Level == nil || *in.Level == admin.LevelUse || *in.Level == admin.LevelAdmin {
 		return nil

@@ -14,7 +14,7 @@ import (
 
 type showCmd struct{ oneKey }
 
-// Run prints what the caller may see.
+// Run describes the key, as far as the caller's permissions allow.
 func (c *showCmd) Run(ctx context.Context, std *cli.Streams) error {
 	k, err := c.open(ctx, std)
 	if err != nil {
@@ -63,7 +63,7 @@ func (d *details) addMetadata(t *table) {
 	}
 }
 
-// addTags leaves out on a terminal what the owner's row says.
+// addTags adds the key's tags. On a terminal, it leaves out what the owner's row already says.
 func (d *details) addTags(t *table) {
 	tags := d.Tags
 	if t.terminal && d.Owner.String() != "" {
@@ -89,7 +89,8 @@ func (d *details) addUse(t *table) {
 	}
 }
 
-// addValues saves lines on a terminal, so that the description and a question fit one screen.
+// addValues adds the values under the key. It uses fewer lines on a terminal, so that the description and a question fit
+// one screen.
 func (d *details) addValues(t *table) {
 	add := t.addIfAny
 	switch {

@@ -48,7 +48,7 @@ type Verify struct {
 	target.KmsdOnly
 }
 
-// Run fails unless the signature is valid.
+// Run verifies the signature, and fails if it is invalid.
 func (c *Verify) Run(ctx context.Context, std *cli.Streams) error {
 	if c.File == "-" && (c.Signature == "-" || c.PublicKey == "-" || std.Interactive()) {
 		return cli.Usagef("name the signed file")

@@ -16,7 +16,8 @@ type stopCmd struct {
 	oneKey
 }
 
-// stop shows what depends on the key: before asking, or with --yes after the change, so as not to delay it.
+// stop makes a change that stops the key, and shows what depends on the key. It shows that before it asks. With --yes,
+// it makes the change first, so as not to delay it.
 func (c *stopCmd) stop(ctx context.Context, std *cli.Streams, k *key, effect string, change func() error) (*details, error) {
 	timeout := callers.Timeout
 	if c.Yes {
@@ -70,7 +71,7 @@ type deleteCmd struct {
 
 func (k *key) isDeleted() bool { return strings.HasSuffix(k.State, "Deletion") }
 
-// Run keeps the date of a deletion that is already scheduled.
+// Run schedules the key's deletion. A deletion that is already scheduled keeps its date.
 func (c *deleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	k, err := c.open(ctx, std)
 	if err != nil {
@@ -120,7 +121,7 @@ func (c *enableCmd) Run(ctx context.Context, std *cli.Streams) error {
 
 type undeleteCmd struct{ oneKey }
 
-// Run does not enable the key, which may have been disabled for a reason.
+// Run cancels the key's deletion. It does not enable the key, which may have been disabled for a reason.
 func (c *undeleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	k, err := c.open(ctx, std)
 	if err != nil {

@@ -84,7 +84,7 @@ func parseSubject(text string) (subject pkix.RDNSequence, skipped []string, err 
 	return subject, skipped, nil
 }
 
-// unescape also reads \xC3, as which OpenSSL prints a byte outside ASCII.
+// unescape resolves backslash escapes. They include \xC3, which is how OpenSSL prints a byte outside ASCII.
 func unescape(value string) string {
 	return regexp.MustCompile(`\\(x[89A-F][0-9A-F]|.)`).ReplaceAllStringFunc(value, func(escape string) string {
 		if b, _ := hex.DecodeString(escape[2:]); len(b) == 1 {
@@ -94,7 +94,8 @@ func unescape(value string) string {
 	})
 }
 
-// stringTag must not change: some verifiers compare names byte by byte, so a renewed CA needs the same encoding.
+// stringTag chooses the ASN.1 string type of a value. The choice must not change: some verifiers compare names byte by
+// byte, so a renewed CA needs the same encoding.
 func stringTag(value string) int {
 	if regexp.MustCompile(`^[A-Za-z0-9 '()+,./:=?-]*$`).MatchString(value) {
 		return asn1.TagPrintableString

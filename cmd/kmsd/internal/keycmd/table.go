@@ -22,8 +22,9 @@ type table struct {
 	terminal bool
 	names    cli.Names
 	rows     [][]string
-	// unchecked has the subjects of the failed lookups for each of reasons.
-	reasons   []string
+	// reasons has the keys of unchecked, in the order of their first use.
+	reasons []string
+	// unchecked maps each reason for a failure to the facts that could not be looked up.
 	unchecked map[string][]string
 	unlisted  []string
 }
@@ -51,14 +52,14 @@ func (t *table) addList(label string, items []string, g gap) {
 	t.addLines(label, items, maxShown, g)
 }
 
-// addIfAny omits a list that is known to be empty.
+// addIfAny adds a list, unless it is known to be empty.
 func (t *table) addIfAny(label string, list partialList[string]) {
 	if list.mayHaveItems() {
 		t.addList(label, list.Items, list.gap)
 	}
 }
 
-// addLines says "none" only for a list that is known to be empty.
+// addLines adds up to limit items, one on each line. It says "none" only for a list that is known to be empty.
 func (t *table) addLines(label string, items []string, limit int, g gap) {
 	lines := slices.Clone(items[:min(len(items), limit)])
 	if len(items) > limit {
@@ -102,7 +103,7 @@ func (t *table) named(items []string) []string {
 	return items
 }
 
-// subjects has the labels that a sentence must word differently.
+// subjects maps a label to its wording in the row "Not checked", if that is not the label in lower case.
 var subjects = map[string]string{
 	"Can use": "who can use it", "Last used": "last use", "Last rotated": "last rotation", "KMIP objects": "KMIP objects",
 	"Loses access": "who loses access", "Loses the old key": "who loses access", "Store the name": "the values that store the name",

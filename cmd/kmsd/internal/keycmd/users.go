@@ -68,7 +68,7 @@ func (d *details) findUsers(ctx context.Context) {
 	}
 }
 
-// addUsers ignores lookups, which are no use.
+// addUsers records the principals of the confirmed uses. A lookup does not count as a use.
 func (m rightsByPrincipal) addUsers(uses []use) {
 	for _, u := range uses {
 		if u.unconfirmed || isLookup(u.action) {
@@ -80,7 +80,7 @@ func (m rightsByPrincipal) addUsers(uses []use) {
 	}
 }
 
-// lacks reports whether a service's call could show a new way to the key for one of its principals.
+// lacks reports whether a service's call has a principal whose recorded right does not cover it yet.
 func (m rightsByPrincipal) lacks(u use) bool {
 	for _, who := range u.allowed {
 		if !m[who.Principal.ARN].covers(u) {

@@ -14,8 +14,8 @@ import (
 // A route is a call that a service makes to a key, with the permissions of its own caller.
 type route struct {
 	kind, service, keyAction string
-	// contextKey has a value's ARN in the encryption context, and causes are the actions on a value that make the call.
-	// KMIP has neither here, because a client's role names its key, and the server checks it before a move.
+	// contextKey is the key of the encryption context that holds a value's ARN. causes are the actions on a value that make
+	// the call. KMIP has neither, because a client's role names its key, and the server checks it before a move.
 	contextKey string
 	causes     []string
 }
@@ -41,7 +41,7 @@ type use struct {
 	question
 	route   *route // nil for a direct call
 	allowed []admin.AllowedPrincipal
-	// unconfirmed is set if it depends on values that were not checked whether they really use the key.
+	// unconfirmed is set if the use applies only to some values, and not all values under the key were checked.
 	unconfirmed bool
 }
 

@@ -19,8 +19,8 @@ type valueUse struct {
 	value string // an ARN
 }
 
-// narrowUses decides for the stored values what the general uses leave open. An application with the right to one
-// secret may use any key through Secrets Manager, but depends only on that secret's key.
+// narrowUses returns the key's uses, limited to the values that are stored under it. An application with the right to
+// one secret may use any key through Secrets Manager, but depends only on that secret's key.
 //
 // With onlyHolders, a principal counts only if it may also read or write the value itself.
 func (d *details) narrowUses(ctx context.Context, onlyHolders bool) useList {

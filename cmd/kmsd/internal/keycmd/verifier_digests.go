@@ -26,7 +26,8 @@ var (
 
 const signAgain = "\nSign it again: kmsd sign --key KEY -o NEWFILE FILE"
 
-// errUnhashed is a refusal, because anyone can make up a digest with a matching ECDSA signature.
+// errUnhashed refuses a signature that treats the file as a digest. Anyone can make up a digest with a matching ECDSA
+// signature.
 var errUnhashed = errors.New("the signature treats the file as a digest: if it is one, name the file that was hashed" + signAgain)
 
 // verifyDigests checks RSA and ECDSA. It computes the less common digests only if it must, and if it can

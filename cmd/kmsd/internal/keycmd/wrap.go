@@ -15,7 +15,7 @@ func wrapWithRSA(publicKey, material []byte) ([]byte, error) {
 	return key.Encrypt("RSAES_OAEP_SHA_256", material)
 }
 
-// wrapWithAES is RSA_AES_KEY_WRAP_SHA_256.
+// wrapWithAES encrypts key material for an import with RSA_AES_KEY_WRAP_SHA_256.
 func wrapWithAES(publicKey, material []byte) ([]byte, error) {
 	key := kmscrypto.NewMaterial()
 	defer clear(key)
