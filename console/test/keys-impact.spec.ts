@@ -29,6 +29,8 @@ const byAlias = {
   Condition: { 'ForAnyValue:StringEquals': { 'kms:ResourceAliases': 'alias/shop' } },
 };
 
+const byRequest = { ...byAlias, Condition: { StringEquals: { 'kms:RequestAlias': 'alias/shop' } } };
+
 const reads = ['secretsmanager:GetSecretValue'];
 const listed = (scope: Locator, name: string) => scope.getByRole('group', { name, exact: true }).getByRole('listitem');
 
@@ -62,6 +64,7 @@ test('moving an alias names everyone whose calls then fail', async ({ page, acco
   const cleo = await createUser('cleo', ['ssm:PutParameter'], through('ssm', 'kms:Encrypt', old.Arn));
   const dora = await createUser('dora', reads, through('secretsmanager', 'kms:Decrypt', '*', 'db'));
   const emil = await createUser('emil', byAlias);
+  await createUser('gus', byRequest);
   const finn = await createUser('finn');
   await createUser('unrelated', reads, through('secretsmanager', 'kms:Decrypt', old.Arn, 'elsewhere'));
   const grant = { KeyId: old.KeyId, GranteePrincipal: finn.arn, Operations: ['GenerateDataKeyWithoutPlaintext'] };
@@ -91,6 +94,7 @@ test('moving an alias names everyone whose calls then fail', async ({ page, acco
   ]);
   await expect(listed(dialog, 'May lose access')).toContainText([partner.id]);
   await expect(listed(dialog, 'Loses the old key')).toHaveText(['emil User (encrypt)']);
+  await expect(listed(dialog, 'May lose the old key')).toHaveText(['gus User (encrypt; under conditions)']);
   await expect(rows(dialog, 'Values').getByRole('rowheader')).toHaveText(['db', '/token']);
   await expect(dialog).toContainText("Other accounts' values that store the alias are not listed");
   await expect(dialog).not.toContainText(/Not checked|Everyone/);
@@ -141,6 +145,7 @@ test('deleting an alias names the values that store it, and their repair works',
   await createSecret(admin, 'other-name', 'alias/store');
   await putParameter(admin, '/token', 'alias/shop');
   const emil = await account.createUser('emil', byAlias);
+  await account.createUser('gus', byRequest);
   const calls = {
     'by-arn': () => putSecret(admin, 'by-arn'),
     'by-name': () => putSecret(admin, 'by-name'),
@@ -154,6 +159,7 @@ test('deleting an alias names the values that store it, and their repair works',
   const dialog = page.getByRole('dialog');
   await expect(rows(dialog, 'Values').getByRole('rowheader')).toHaveText(['by-arn', 'by-name', '/token']);
   await expect(listed(dialog, 'Loses access')).toHaveText(['emil User (encrypt)']);
+  await expect(listed(dialog, 'May lose access')).toHaveText(['gus User (encrypt; under conditions)']);
   const repairs = await dialog.getByRole('group', { name: 'Commands that repair' }).locator('pre').innerText();
   await review(page, 'key-alias-delete-values');
   await submit(page, 'Delete alias');

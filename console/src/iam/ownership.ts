@@ -1,10 +1,20 @@
 // These are the names of internal/apis/ownership, by which a team owns a prefix.
 import type { Client } from '../api/client';
+import { allPages } from '../api/pages';
 import { permitted } from '../session/permitted';
 import { listAll } from './api';
 import { teamName } from './layout';
 
 export const prefixTag = 'kmsd:prefix';
+
+/**
+ * Returns the distinct values of prefixTag among a key's tags. Each of its spellings can have its own. A spelling
+ * with letters outside ASCII matches no owner's policy, so its value counts as empty.
+ */
+export function prefixesOf(tags: { TagKey: string; TagValue: string }[]): string[] {
+  const spellings = tags.filter(({ TagKey }) => /^kmsd:pref[iİ]x$/iu.test(TagKey));
+  return [...new Set(spellings.map(({ TagKey, TagValue }) => (/\P{ASCII}/u.test(TagKey) ? '' : TagValue)))];
+}
 
 export interface Prefix {
   name: string;
@@ -29,11 +39,22 @@ export function directoryOf(alias: string): string {
   return name.slice(0, name.lastIndexOf('/') + 1);
 }
 
+function ownerName(kind: string, name: string): string {
+  const isTeam = kind !== 'User' && teamName(name) !== name;
+  return isTeam ? `team ${teamName(name)}` : `${kind.toLowerCase()} ${name}`;
+}
+
+/** Names those to whom a policy is attached. A team appears once for its role and its group. */
 async function holdersOf(client: Client, PolicyArn: string, signal: AbortSignal): Promise<string[]> {
-  const input = { PolicyArn, EntityFilter: 'Role', PolicyUsageFilter: 'PermissionsPolicy' };
-  const roles = await listAll(client, 'ListEntitiesForPolicy', 'PolicyRoles', input, signal);
-  const names = roles.map((role) => role.text('RoleName'));
-  return names.map((name) => (teamName(name) === name ? `role ${name}` : `team ${teamName(name)}`));
+  const names = await allPages(async (Marker) => {
+    const input = { PolicyArn, PolicyUsageFilter: 'PermissionsPolicy', Marker };
+    const page = await client.query('iam', 'ListEntitiesForPolicy', input, { signal });
+    const items = ['User', 'Group', 'Role'].flatMap((kind) =>
+      page.list(`Policy${kind}s`).map((entity) => ownerName(kind, entity.text(`${kind}Name`))),
+    );
+    return { items, next: page.text('Marker') };
+  });
+  return [...new Set(names)].sort();
 }
 
 /** Returns the owners of some directories, or undefined if the user may not read that. */

@@ -48,8 +48,11 @@ export function DeleteAliasDialog({ subject, alias, onClose }: DialogProps & { a
         <Code text={repairs(named?.items ?? [], otherName, region)} label="Commands that repair a value" />
       </AliasValues>
       {!losses && <Loading what="what depends on the alias" />}
-      <Losers header="Loses access" rights={losses?.byAlias ?? []} metadata={metadata}>
+      <Losers header="Loses access" rights={losses?.oldKey.certain ?? []} metadata={metadata}>
         Their rights test the alias.
+      </Losers>
+      <Losers header="May lose access" rights={losses?.oldKey.possible ?? []} metadata={metadata}>
+        Their rights test an alias. Check whether they need this one.
       </Losers>
       <NotChecked unchecked={[...(named?.unchecked ?? []), ...(losses?.unchecked ?? [])]} />
       <AboutKey impact={impact} />

@@ -2,39 +2,8 @@ import { Lines } from '../policy/Lines';
 import { PrincipalName } from '../policy/PrincipalName';
 import { formatCount } from '../ui/format';
 import type { KeyMetadata } from './api';
-import { directActions, type Right } from './rights';
-
-/** What one principal is allowed. */
-export interface Holder {
-  arn: string;
-  /** Replaces the kind that the ARN implies. */
-  kind?: string;
-  operations: string[];
-  /** The services without which it lacks some of those. */
-  through: string[];
-  conditional: boolean;
-}
-
-const distinct = (texts: string[]) => [...new Set(texts)];
-
-function holderOf(arn: string, rights: Right[]): Holder {
-  const direct = new Set(rights.filter(({ use }) => !use.through).map(({ use }) => use.action));
-  const counting = rights.filter(({ use }) => !use.through || !direct.has(use.action));
-  const isRoot = rights.some(({ principal, external }) => principal.type === 'Root' && !external);
-  return {
-    arn,
-    kind: isRoot ? 'Root user' : undefined,
-    operations: distinct(counting.map(({ use }) => use.action.replace('kms:', ''))),
-    through: distinct(counting.flatMap(({ use }) => use.through ?? [])),
-    conditional: counting.some((right) => right.if?.length),
-  };
-}
-
-export function holdersOf(rights: Right[]): Holder[] {
-  const byArn = new Map<string, Right[]>(rights.map(({ principal }) => [principal.arn, []]));
-  for (const right of rights) byArn.get(right.principal.arn)?.push(right);
-  return Array.from(byArn, ([arn, own]) => holderOf(arn, own)).sort((a, b) => a.arn.localeCompare(b.arn));
-}
+import { distinct, type Holder } from './holder';
+import { directActions, isLookup } from './rights';
 
 const words: Record<string, string | undefined> = {
   ReEncryptFrom: 'decrypt',
@@ -42,7 +11,6 @@ const words: Record<string, string | undefined> = {
   GenerateMac: 'sign',
   VerifyMac: 'verify',
   DeriveSharedSecret: 'agree on keys',
-  GetPublicKey: 'look up',
 };
 
 /** Returns the kind of an operation, in the words of kmsd key show. */
@@ -52,10 +20,12 @@ function wordOf(operation: string): string {
 
 /** Returns a text such as "decrypt; through secrets", or an empty one for unlimited use. */
 function limitsOf({ operations, through, conditional }: Holder, key: KeyMetadata): string {
-  const needed = directActions(key).filter((action) => action !== 'kms:GetPublicKey');
+  const needed = directActions(key).filter((action) => !isLookup(action));
   const hasAll = needed.every((action) => operations.includes(action.replace('kms:', '')));
+  const uses = operations.filter((operation) => !isLookup(`kms:${operation}`));
+  const kinds = uses.length > 0 ? distinct(uses.map(wordOf)) : [...operations];
   const limits = [
-    !hasAll && distinct(operations.map(wordOf)).sort().join(', '),
+    !hasAll && kinds.sort().join(', '),
     through.length > 0 && `through ${through.join(' and ')}`,
     conditional && 'under conditions',
   ];

@@ -6,7 +6,8 @@ import { formatCount } from '../ui/format';
 import { Loading } from '../ui/Loaded';
 import { useLoad } from '../ui/useLoad';
 import { DependentTable, NotListed, uncheckedDependents } from './DependentTable';
-import { Holders, holdersOf } from './Holders';
+import { usersOf } from './holder';
+import { Holders } from './Holders';
 import { lastRotated, lastUsed } from './KeySummary';
 import { rotates } from './kinds';
 import { NotChecked } from './NotChecked';
@@ -32,7 +33,7 @@ async function countGrants(client: Client, KeyId: string, signal: AbortSignal): 
 
 function CanUse({ impact: { subject, rights } }: { impact: Impact }) {
   if (!rights) return <Loading what="who can use the key" />;
-  const holders = holdersOf(rights.items.filter(({ use }) => use.action !== 'kms:GetPublicKey'));
+  const holders = usersOf(rights.items);
   if (holders.length === 0 && rights.unchecked.length > 0) return null;
   const value =
     holders.length > 0 ? <Holders holders={holders} metadata={subject.metadata} max={maxUsers} /> : 'Nobody';

@@ -100,8 +100,8 @@ export function KeySummary({ subject }: { subject: Key }) {
   const { metadata } = subject;
   const { region } = useSession();
   const { owner, mismatch } = useOwnership(
-    subject.prefix ?? '',
-    subject.prefix === undefined ? [] : (subject.aliases ?? []),
+    subject.prefixes ?? [],
+    subject.prefixes === undefined ? [] : (subject.aliases ?? []),
   );
   const manager = metadata.KeyManager === 'AWS' ? 'A service (AWS managed)' : 'This account';
   const copy = (

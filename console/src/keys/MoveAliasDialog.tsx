@@ -29,19 +29,22 @@ async function loadTarget(client: Client, from: KeyMetadata, name: string, signa
   return key;
 }
 
-function LostAccess({ losses: { lost, doubtful, byAlias, unchecked }, from }: { losses: Losses; from: KeyMetadata }) {
-  const harmless = lost.length + doubtful.length + unchecked.length === 0;
+function LostAccess({ losses: { newKey, oldKey, unchecked }, from }: { losses: Losses; from: KeyMetadata }) {
+  const harmless = newKey.certain.length + newKey.possible.length + unchecked.length === 0;
   return (
     <SpaceBetween size="s">
       {harmless && <Alert>Everyone who can use this key can also use the new one.</Alert>}
-      <Losers header="Loses access" rights={lost} metadata={from}>
+      <Losers header="Loses access" rights={newKey.certain} metadata={from}>
         No rights are copied. Give them the use of the new key first.
       </Losers>
-      <Losers header="May lose access" rights={doubtful} metadata={from}>
-        Their use of the new key depends on their own account&apos;s policies, or on other conditions.
+      <Losers header="May lose access" rights={newKey.possible} metadata={from}>
+        Their use of the new key depends on their own account&apos;s policies, or on conditions.
       </Losers>
-      <Losers header="Loses the old key" rights={byAlias} metadata={from}>
+      <Losers header="Loses the old key" rights={oldKey.certain} metadata={from}>
         Their rights test the alias, and move with it. Share this key with them if they need old data.
+      </Losers>
+      <Losers header="May lose the old key" rights={oldKey.possible} metadata={from}>
+        Their rights test an alias. Check whether they need this one for old data.
       </Losers>
     </SpaceBetween>
   );

@@ -1,66 +1,83 @@
+// These are the rules of cmd/kmsd/internal/keycmd. Both sides are tested against its testdata/rules.json.
 import type { Client } from '../api/client';
 import { permitted } from '../session/permitted';
 import { listAliases, type KeyMetadata } from './api';
-import { isOtherAccount, rightsTo, usesOf, type Right } from './rights';
-import { failed, forbidden, type PartialList, type Unchecked } from './unchecked';
+import { isOtherAccount, rightsTo, usesOf, type Right, type RightList } from './rights';
+import { failed, forbidden, type Unchecked } from './unchecked';
 import type { Key } from './useKey';
+
+/** The rights that a change ends on one key. */
+export interface Ended {
+  certain: Right[];
+  /** These depend on another account's policies, on conditions, or on values that were not checked. */
+  possible: Right[];
+}
 
 /** The rights that the move or removal of an alias ends. */
 export interface Losses {
   /** They do not apply to the new key. */
-  lost: Right[];
-  /** Whether they apply to the new key depends on another account's policies, or on other conditions. */
-  doubtful: Right[];
+  newKey: Ended;
   /** They test the alias, so they end for the key that has it now. */
-  byAlias: Right[];
+  oldKey: Ended;
   unchecked: Unchecked[];
 }
 
 const what = 'who loses access';
-const nobody = { lost: [], doubtful: [], byAlias: [] };
+const none: Ended = { certain: [], possible: [] };
+const unknown = (reason: Unchecked): Losses => ({ newKey: none, oldKey: none, unchecked: [reason] });
 
-/** Asks the questions behind `rights` again. The result returns a right's counterpart, unless that has more conditions. */
-async function askAgain(client: Client, rights: Right[], arn: string, aliases: string[], signal: AbortSignal) {
+const isConditional = (right: Right) => Boolean(right.if?.length);
+const ruleOf = (right: Right) => JSON.stringify([right.statement, right.grantId, right.if]);
+
+/**
+ * Reports whether a principal that is still listed after a change may be allowed fewer calls. The node names the
+ * condition keys, but not the values for which they are tested.
+ */
+function mayLose(before: Right, after: Right, sameKey: boolean): boolean {
+  if (!sameKey && isOtherAccount(before)) return true;
+  if (!isConditional(after)) return false;
+  if (ruleOf(before) !== ruleOf(after)) return true;
+  if (sameKey) return after.if?.includes('kms:requestalias') ?? false;
+  // Another key can have another Deny. For an unconfirmed right, the dialog already says what was not checked.
+  return !before.unconfirmed;
+}
+
+/** Finds the rights that a key with some aliases would not give. */
+async function compare(
+  client: Client,
+  { items, unconfirmed = [] }: RightList,
+  { arn, aliases, sameKey }: { arn: string; aliases: string[]; sameKey: boolean },
+  signal: AbortSignal,
+): Promise<Ended> {
+  const rights = [...items, ...unconfirmed];
   const answers = new Map(usesOf(rights).map((use) => [use, new Map<string, Right>()]));
   for (const right of await rightsTo(client, arn, [...answers.keys()], signal, aliases))
     answers.get(right.use)?.set(right.principal.arn, right);
-  return (before: Right): Right | undefined => {
+
+  const certain: Right[] = [];
+  const possible: Right[] = [];
+  for (const before of rights) {
     const after = answers.get(before.use)?.get(before.principal.arn);
-    const hasNewCondition = after?.if?.some((name) => !before.if?.includes(name));
-    return hasNewCondition ? undefined : after;
-  };
-}
-
-/** The same condition keys can be tested for other values, unless the statement is the same. */
-function isDoubtful(before: Right, after?: Right): boolean {
-  if (!after) return false;
-  const source = ({ statement, grantId }: Right) => JSON.stringify([statement, grantId]);
-  return isOtherAccount(before) || (Boolean(after.if?.length) && source(before) !== source(after));
-}
-
-async function endedByAlias(
-  client: Client,
-  { metadata, aliases = [] }: Key,
-  alias: string,
-  rights: Right[],
-  signal: AbortSignal,
-) {
-  const others = aliases.filter((name) => name !== alias);
-  const kept = await askAgain(client, rights, metadata.Arn, others, signal);
-  return rights.filter((right) => !kept(right));
+    const lost = !after || (isConditional(after) && !isConditional(before));
+    if (lost && !before.unconfirmed) certain.push(before);
+    else if (lost || mayLose(before, after, sameKey)) possible.push(before);
+  }
+  const named = new Set(certain.map(({ principal }) => principal.arn));
+  return { certain, possible: possible.filter(({ principal }) => !named.has(principal.arn)) };
 }
 
 export async function lossesOfRemoval(
   client: Client,
-  subject: Key,
+  { metadata, aliases = [] }: Key,
   alias: string,
-  { items, unchecked }: PartialList<Right>,
+  rights: RightList,
   signal: AbortSignal,
 ): Promise<Losses> {
+  const after = { arn: metadata.Arn, aliases: aliases.filter((name) => name !== alias), sameKey: true };
   try {
-    return { ...nobody, byAlias: await endedByAlias(client, subject, alias, items, signal), unchecked };
+    return { newKey: none, oldKey: await compare(client, rights, after, signal), unchecked: rights.unchecked };
   } catch (error) {
-    return { ...nobody, unchecked: [failed(what, error)] };
+    return unknown(failed(what, error));
   }
 }
 
@@ -69,10 +86,9 @@ export async function lossesOfMove(
   subject: Key,
   alias: string,
   to: KeyMetadata,
-  rights: PartialList<Right>,
+  rights: RightList,
   signal: AbortSignal,
 ): Promise<Losses> {
-  const { items } = rights;
   try {
     const keys = [subject.metadata.Arn, to.Arn];
     const explainable = await permitted(
@@ -81,15 +97,11 @@ export async function lossesOfMove(
       (resource) => ({ action: 'kmsd:ExplainAccess', resource }),
       signal,
     );
-    if (explainable.length < keys.length) return { ...nobody, unchecked: [forbidden(what)] };
+    if (explainable.length < keys.length) return unknown(forbidden(what));
     const aliases = [alias, ...(await listAliases(client, to.Arn, signal))];
-    const kept = await askAgain(client, items, to.Arn, aliases, signal);
-    return {
-      ...(await lossesOfRemoval(client, subject, alias, rights, signal)),
-      lost: items.filter((right) => !kept(right)),
-      doubtful: items.filter((right) => isDoubtful(right, kept(right))),
-    };
+    const newKey = await compare(client, rights, { arn: to.Arn, aliases, sameKey: false }, signal);
+    return { ...(await lossesOfRemoval(client, subject, alias, rights, signal)), newKey };
   } catch (error) {
-    return { ...nobody, unchecked: [failed(what, error)] };
+    return unknown(failed(what, error));
   }
 }

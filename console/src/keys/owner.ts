@@ -1,32 +1,29 @@
+import type { Client } from '../api/client';
 import { directoryOf, findOwners, prefixTag, type Owner } from '../iam/ownership';
 import { useSession } from '../session/context';
 import { useLoad } from '../ui/useLoad';
-import type { Tag } from './api';
 import { aliasName } from './links';
 
 export interface Ownership {
   /** Is absent if no team owns the key. */
   owner?: string;
-  /** Says why the key's names suggest another owner. Changing the tag to handOver, or removing it, would end that. */
+  /** Says why the key's names or tags suggest another owner. Changing the tag to handOver, or removing it, would end that. */
   mismatch?: { text: string; handOver?: string };
 }
 
-/** Policies ignore the case of a tag's name. */
-export function prefixTagOf(tags: Tag[] = []): string {
-  return tags.find(({ TagKey }) => TagKey.toLowerCase() === prefixTag)?.TagValue ?? '';
-}
-
-function withoutTeams(tag: string, names: string[]): Ownership {
+function withoutTeams(values: string[], names: string[]): Ownership {
+  const tag = values.find(Boolean);
   if (!tag) return {};
-  const owner = `The team that owns ${tag}`;
+  const owner = `The team that owns ${values.join(' and ')}`;
   const other = names.find((name) => !directoryOf(name).startsWith(tag) && !tag.startsWith(directoryOf(name)));
   if (!other) return { owner };
   const text = `The name ${other} is not under ${tag}, which decides the owner.`;
   return { owner, mismatch: { text, handOver: directoryOf(other) } };
 }
 
-function withTeams(tag: string, names: string[], related: Owner[]): Ownership {
-  const owners = [...new Set(related.filter(({ prefix }) => tag.startsWith(prefix)).map(({ name }) => name))];
+function withTeams(values: string[], names: string[], related: Owner[]): Ownership {
+  const owns = ({ prefix }: Owner) => values.length > 0 && values.every((value) => value.startsWith(prefix));
+  const owners = [...new Set(related.filter(owns).map(({ name }) => name))];
   const owner = owners.join(', ') || undefined;
   const named = names.flatMap((name) =>
     related.filter(({ prefix }) => name.startsWith(prefix)).map((team) => ({ name, team: team.name })),
@@ -40,18 +37,28 @@ function withTeams(tag: string, names: string[], related: Owner[]): Ownership {
   return { owner, mismatch: isHidden ? { text: `No name of the key shows that ${owner} owns it.` } : undefined };
 }
 
-/** Finds the owner of a key with a value of the prefix tag, which may be empty, and with some aliases. */
-export function useOwnership(tag: string, aliases: string[]): Ownership {
-  const { client, region } = useSession();
-  const joined = aliases.map(aliasName).filter(directoryOf).join(' ');
+/** Finds the owner of a key from the result of prefixesOf and its aliases. */
+export async function findOwnership(
+  client: Client,
+  values: string[],
+  aliases: string[],
+  signal: AbortSignal,
+): Promise<Ownership> {
+  const names = aliases.map(aliasName).filter(directoryOf);
+  if (!values.some(Boolean) && names.length === 0) return {};
+  const related = await findOwners(client, client.region, [...values, ...names], signal).catch(() => undefined);
+  const found = related ? withTeams(values, names, related) : withoutTeams(values, names);
+  if (values.length < 2) return found;
+  const text = `The tag ${prefixTag} has several spellings, and an owner needs all of “${values.join('”, “')}”.`;
+  return { owner: found.owner, mismatch: { text, handOver: 'PREFIX/' } };
+}
+
+export function useOwnership(values: string[], aliases: string[]): Ownership {
+  const { client } = useSession();
+  const lists = JSON.stringify([values, aliases]); // Each rendering makes new arrays.
   const { data } = useLoad(
-    async (signal) => {
-      const names = joined ? joined.split(' ') : [];
-      if (!tag && names.length === 0) return {};
-      const related = await findOwners(client, region, [tag, ...names], signal).catch(() => undefined);
-      return related ? withTeams(tag, names, related) : withoutTeams(tag, names);
-    },
-    [client, region, tag, joined],
+    (signal) => findOwnership(client, ...(JSON.parse(lists) as [string[], string[]]), signal),
+    [client, lists],
   );
   return data ?? {};
 }

@@ -6,18 +6,27 @@ import type { KeyMetadata } from './api';
 import type { Dependent } from './dependents';
 import { failed, forbidden, type PartialList, type Unchecked } from './unchecked';
 import type { Key } from './useKey';
+import { whoCauses } from './valueAccess';
 
 /** One way to use a key. */
 export interface Use {
   action: string;
   /** What a service makes the call for, such as "secrets". It is absent for a direct call. */
   through?: string;
+  /** The ARN of the secret or parameter, if the use is for only one. */
+  value?: string;
   context?: Record<string, string[]>;
 }
 
 /** A principal that is allowed a use. */
 export interface Right extends Allowed {
   use: Use;
+  /** Is set if the right applies only to some values, and not all values under the key were checked. */
+  unconfirmed?: boolean;
+}
+
+export interface RightList extends PartialList<Right> {
+  unconfirmed?: Right[];
 }
 
 const services = [
@@ -34,9 +43,9 @@ const services = [
 const maxValues = 20;
 const callsAtOnce = 4;
 
-export function directActions(key: KeyMetadata): string[] {
-  return keyActions(keyKind(key)).filter((action) => action !== 'kms:DescribeKey');
-}
+export const directActions = (key: KeyMetadata) => keyActions(keyKind(key));
+
+export const isLookup = (action: string) => action === 'kms:DescribeKey' || action === 'kms:GetPublicKey';
 
 function serviceUses({ KeySpec }: KeyMetadata, region: string): Use[] {
   if (KeySpec !== 'SYMMETRIC_DEFAULT') return [];
@@ -46,34 +55,49 @@ function serviceUses({ KeySpec }: KeyMetadata, region: string): Use[] {
   });
 }
 
-/** Asks who is allowed each use. With `aliases`, it asks as if the key had those. */
-export async function rightsTo(client: Client, arn: string, uses: Use[], signal: AbortSignal, aliases?: string[]) {
-  const ask = async (use: Use): Promise<Right[]> => {
-    const context = { ...use.context, 'kms:ResourceAliases': aliases };
-    return (await whoMay(client, use.action, arn, signal, context)).map((allowed) => ({ ...allowed, use }));
-  };
+async function askEach(uses: Use[], ask: (use: Use) => Promise<Right[]>): Promise<Right[]> {
   const rights: Right[][] = [];
   for (let start = 0; start < uses.length; start += callsAtOnce)
     rights.push(...(await Promise.all(uses.slice(start, start + callsAtOnce).map(ask))));
   return rights.flat();
 }
 
+/** Asks who is allowed each use. With `aliases`, it asks as if the key had those. */
+export function rightsTo(client: Client, arn: string, uses: Use[], signal: AbortSignal, aliases?: string[]) {
+  return askEach(uses, async (use) => {
+    const context = { ...use.context, 'kms:ResourceAliases': aliases };
+    return (await whoMay(client, use.action, arn, signal, context)).map((allowed) => ({ ...allowed, use }));
+  });
+}
+
 export const usesOf = (rights: Right[]) => [...new Set(rights.map(({ use }) => use))];
 
 const serviceOf = (use: Use) => services.find(({ through }) => through === use.through);
 
-/** Such a right, like an application's to its secrets, applies only if one of those values is under the key. */
-function dependsOnValue(right: Right): boolean {
+/**
+ * Reports whether a right applies only if certain values are under the key, like an application's to its secrets.
+ * An AWS managed key allows the whole account, so there the access to the values decides.
+ */
+function dependsOnValue(right: Right, managed: boolean): boolean {
+  if (serviceOf(right.use)?.valueKey === undefined) return false;
   const testsContext = right.if?.some((name) => name.startsWith('kms:encryptioncontext')) ?? false;
   // Another account's values are not known.
-  return testsContext && !right.external && serviceOf(right.use)?.valueKey !== undefined;
+  return managed || (testsContext && !right.external);
+}
+
+/** Keeps the rights of those who may also read or write the value itself. */
+function withAccessToValue(client: Client, rights: Right[], signal: AbortSignal): Promise<Right[]> {
+  return askEach(usesOf(rights), async (use) => {
+    const principals = await whoCauses(client, use.action, use.value ?? '', signal);
+    return rights.filter((right) => right.use === use && principals.has(right.principal.arn));
+  });
 }
 
 /** Narrows a use to one value. It returns nothing if the value belongs to another service. */
 function forValue(use: Use, arn: string): Use[] {
   const { name, valueKey } = serviceOf(use) ?? {};
   if (!valueKey || arn.split(':')[2] !== name) return [];
-  return [{ ...use, context: { ...use.context, [`kms:EncryptionContext:${valueKey}`]: [arn] } }];
+  return [{ ...use, value: arn, context: { ...use.context, [`kms:EncryptionContext:${valueKey}`]: [arn] } }];
 }
 
 async function readRights(
@@ -81,15 +105,19 @@ async function readRights(
   key: KeyMetadata,
   values: PartialList<Dependent>,
   signal: AbortSignal,
-): Promise<PartialList<Right>> {
+): Promise<RightList> {
   const uses = [...directActions(key).map((action) => ({ action })), ...serviceUses(key, client.region)];
   const general = await rightsTo(client, key.Arn, uses, signal);
-  const open = usesOf(general.filter(dependsOnValue));
+  const managed = key.KeyManager === 'AWS';
+  const settled = general.filter((right) => !dependsOnValue(right, managed));
+  const candidates = general.filter((right) => dependsOnValue(right, managed));
+  const open = usesOf(candidates);
   const arns = new Set(values.items.map(({ arn = '' }) => arn));
   const usesByValue = Array.from(arns, (arn) => open.flatMap((use) => forValue(use, arn))).filter(
     (each) => each.length > 0,
   );
   const specific = await rightsTo(client, key.Arn, usesByValue.slice(0, maxValues).flat(), signal);
+  const confirmed = managed ? await withAccessToValue(client, specific, signal) : specific;
 
   const unchecked: Unchecked[] = values.unchecked
     .filter(({ what }) => open.some(({ through }) => through === what))
@@ -98,7 +126,15 @@ async function readRights(
     const rest = counted(usesByValue.length - maxValues, 'more value');
     unchecked.push({ what: `the readers of ${rest}`, why: `the limit is ${maxValues}` });
   }
-  return { items: [...general.filter((right) => !dependsOnValue(right)), ...specific], unchecked };
+  const skipped = usesByValue.slice(maxValues).flat();
+  const uncheckedKinds = new Set([
+    ...values.unchecked.map(({ what }) => what),
+    ...skipped.map(({ through }) => through),
+  ]);
+  const unconfirmed = candidates
+    .filter(({ use }) => uncheckedKinds.has(use.through))
+    .map((right) => ({ ...right, unconfirmed: true }));
+  return { items: [...settled, ...confirmed], unconfirmed, unchecked };
 }
 
 export const whoCanUse = 'who can use it';
@@ -109,7 +145,7 @@ export async function findRights(
   { metadata, offers }: Key,
   values: PartialList<Dependent>,
   signal: AbortSignal,
-): Promise<PartialList<Right>> {
+): Promise<RightList> {
   if (!offers('kmsd:ExplainAccess')) return { items: [], unchecked: [forbidden(whoCanUse)] };
   try {
     return await readRights(client, metadata, values, signal);

@@ -1,13 +1,13 @@
 import { useEffect } from 'react';
 import type { Client } from '../api/client';
 import { isDenied } from '../api/errors';
+import { prefixesOf } from '../iam/ownership';
 import { useSession } from '../session/context';
 import { useLoad, type Load } from '../ui/useLoad';
 import { allowedActions, describeKey, listAliases, listAll } from './api';
 import type { KeyMetadata, LastUsage, Rotation, RotationStatus, Tag } from './api';
 import { rotates } from './kinds';
 import { aliasName } from './links';
-import { prefixTagOf } from './owner';
 
 export const pendingDeletion = (state: string) => state === 'PendingDeletion' || state === 'PendingReplicaDeletion';
 const always = () => true;
@@ -60,8 +60,8 @@ export interface Key {
   /** The oldest first. */
   rotations?: Rotation[];
   usage?: LastUsage;
-  /** The tag that decides which team owns the key. It is empty if there is none. */
-  prefix?: string;
+  /** The values of the tag that decides which team owns the key. */
+  prefixes?: string[];
   /** Is set for a member of that team, who can share the key with applications but not edit its policy. */
   sharesOnlyWithApps: boolean;
   /** Reports whether the user is allowed an action, and the key's kind and state permit it. */
@@ -86,7 +86,7 @@ function absentIfDenied(error: unknown): undefined {
   return undefined;
 }
 
-async function loadKey(client: Client, keyId: string, signal: AbortSignal): Promise<Key> {
+export async function loadKey(client: Client, keyId: string, signal: AbortSignal): Promise<Key> {
   const metadata = await describeKey(client, keyId, { signal });
   // Asking first keeps AccessDenied events, which nobody meant to cause, out of the audit log.
   const offered = await offeredActions(client, metadata, signal);
@@ -104,11 +104,11 @@ async function loadKey(client: Client, keyId: string, signal: AbortSignal): Prom
     listAll<Rotation>(client, { operation: 'ListKeyRotations', input }, 'Rotations', signal),
   );
   const name = aliases?.[0] ? aliasName(aliases[0]) : metadata.KeyId;
-  const prefix = tags && prefixTagOf(tags);
+  const prefixes = tags && prefixesOf(tags);
   const sharesOnlyWithApps =
-    Boolean(prefix) && offered.get('kms:PutKeyPolicy') === false && !offered.has('kms:UntagResource');
+    Boolean(prefixes?.some(Boolean)) && offered.get('kms:PutKeyPolicy') === false && !offered.has('kms:UntagResource');
   const offers = (action: KeyAction) => offered.has(action);
-  return { metadata, name, aliases, rotation, rotations, usage, prefix, sharesOnlyWithApps, offers };
+  return { metadata, name, aliases, rotation, rotations, usage, prefixes, sharesOnlyWithApps, offers };
 }
 
 const pollMs = 1000;

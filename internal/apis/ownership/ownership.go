@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 const (
@@ -88,13 +89,17 @@ func Directory(alias string) string {
 	return name[:strings.LastIndexByte(name, '/')+1]
 }
 
-// IsTag reports whether policies take a tag's key for Tag. They ignore case.
-func IsTag(key string) bool { return strings.EqualFold(key, Tag) }
+// IsTag reports whether policies take a tag's key for Tag. They ignore case, and take İ for a capital i.
+func IsTag(key string) bool { return strings.EqualFold(strings.ToLower(key), Tag) }
 
-// Values returns the distinct values of Tag among a key's tags. Each spelling of Tag can have its own.
+// Values returns the distinct values of Tag among a key's tags. Each spelling of Tag can have its own. A spelling
+// with letters outside ASCII matches no owner's policy, so its value counts as empty.
 func Values[T any](tags []T, pair func(T) (key, value string)) (values []string) {
 	for _, tag := range tags {
 		key, value := pair(tag)
+		if utf8.RuneCountInString(key) != len(key) {
+			value = ""
+		}
 		if IsTag(key) && !slices.Contains(values, value) {
 			values = append(values, value)
 		}

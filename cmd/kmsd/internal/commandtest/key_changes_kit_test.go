@@ -64,6 +64,11 @@ func (k *busyKey) addApp(name, rights string) {
 	k.as(k.line(0, "", "app create "+name+" "+rights), func() { k.holders[name] = k.api() })
 }
 
+func (k *busyKey) addTenant() {
+	tenant := k.ask("account", "create", "--account="+tenantAccount, "--json").out
+	k.holders["tenant"] = k.clientWith(firstValue(tenant, "accessKeyId"), firstValue(tenant, "secretAccessKey"))
+}
+
 func newBusyKey(s *appSite) *busyKey {
 	k := &busyKey{appSite: s, holders: map[string]*kmsclient.Client{}, alias: s.key[:strings.Index(s.key, "key/")] + "alias/shop"}
 	s.newSecret("db", "alias/shop")
@@ -91,8 +96,7 @@ func newBusyKey(s *appSite) *busyKey {
 		"KeyId": s.key, "GranteePrincipal": "arn:aws:iam::" + s.account + ":user/grantee", "Operations": []string{"Encrypt", "Decrypt"},
 	}, nil)
 
-	tenant := s.ask("account", "create", "--account="+tenantAccount, "--json").out
-	k.holders["tenant"] = s.clientWith(firstValue(tenant, "accessKeyId"), firstValue(tenant, "secretAccessKey"))
+	k.addTenant()
 	s.line(0, "", "key share shop --app shared --account "+tenantAccount)
 	own := appInput{"Name": "db", "SecretString": "v", "KmsKeyId": k.alias, "ClientRequestToken": kmsclient.NewToken()}
 	mustWork(s.t, k.holders["tenant"].Call(s.t.Context(), "secretsmanager:CreateSecret", own, nil))

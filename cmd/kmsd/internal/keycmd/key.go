@@ -1,5 +1,7 @@
 // Package keycmd has the commands with which an account manages its keys, signs and verifies.
 //
+// The console follows the same rules for rights, losses and owners. Both are tested against testdata/rules.json.
+//
 // Trust: other principals of the account can create keys and aliases. An interrupted creation therefore
 // continues only with a key that gives nobody more than a new one would.
 package keycmd

@@ -50,15 +50,11 @@ func (d *details) compare(ctx context.Context, uses useList, keyARN string, alia
 		after := byPrincipal(d.access.answer(questions[i]))
 		for _, who := range u.allowed {
 			then, listed := after[who.Principal]
-			lost := !listed || (len(then.If) > 0 && !slices.Equal(then.If, who.If))
-			doubtful := mayDiffer(who, then)
-			if keyARN == d.ARN {
-				doubtful = slices.Contains(who.If, "kms:requestalias")
-			}
+			lost := !listed || (len(then.If) > 0 && len(who.If) == 0)
 			switch {
 			case lost && !u.unconfirmed:
 				certain.add(who, u)
-			case lost || doubtful:
+			case lost || u.mayLose(who, then, keyARN == d.ARN):
 				possible.add(who, u)
 			}
 			dependsOnValue := keyARN != d.ARN && len(then.If) > 0
@@ -69,10 +65,22 @@ func (d *details) compare(ctx context.Context, uses useList, keyARN string, alia
 	return losses{partialList[right]{certain.sorted(), uses.gapIf(valuesMatter)}, possible.sorted()}
 }
 
-// mayDiffer reports whether a principal that two keys list can still be allowed a call on only one of them.
-func mayDiffer(before, after admin.AllowedPrincipal) bool {
-	sameRule := before.GrantID == after.GrantID && reflect.DeepEqual(before.Statement, after.Statement)
-	return isOtherAccount(before) || (len(after.If) > 0 && !sameRule)
+// mayLose reports whether a principal that is still listed after a change may be allowed fewer calls. The node names
+// the condition keys, but not the values for which they are tested.
+func (u use) mayLose(before, after admin.AllowedPrincipal, sameKey bool) bool {
+	sameSource := before.GrantID == after.GrantID && reflect.DeepEqual(before.Statement, after.Statement)
+	switch {
+	case !sameKey && isOtherAccount(before):
+		return true
+	case len(after.If) == 0:
+		return false
+	case !sameSource || !slices.Equal(before.If, after.If):
+		return true
+	case sameKey:
+		return slices.Contains(after.If, "kms:requestalias")
+	}
+	// Another key can have another Deny. For an unconfirmed use, the list already says that it is incomplete.
+	return !u.unconfirmed
 }
 
 // addTo adds who loses something, and how to prevent that. A pipe gets every name.

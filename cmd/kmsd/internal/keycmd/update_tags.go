@@ -12,8 +12,14 @@ import (
 
 func (c *updateCmd) handsOver() bool { return len(c.newOwnerValues()) > 0 }
 
-func (c *updateCmd) newOwnerValues() []string {
-	return ownership.Values(slices.Collect(maps.Keys(c.Tag)), func(name string) (string, string) { return name, c.Tag[name] })
+// newOwnerValues returns the distinct values that --tag gives the owner's tag, in any spelling.
+func (c *updateCmd) newOwnerValues() (values []string) {
+	for name, value := range c.Tag {
+		if ownership.IsTag(name) {
+			values = addSorted(values, value)
+		}
+	}
+	return values
 }
 
 // untagSteps returns the call for --remove-tag, and warns of the names that match nothing. The call has those

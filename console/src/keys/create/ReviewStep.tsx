@@ -4,7 +4,7 @@ import Container from '@cloudscape-design/components/container';
 import Header from '@cloudscape-design/components/header';
 import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import { directoryOf, prefixTag } from '../../iam/ownership';
+import { directoryOf, prefixesOf, prefixTag } from '../../iam/ownership';
 import { KeyPolicyEditor } from '../../policy/KeyPolicyEditor';
 import { Lines } from '../../policy/Lines';
 import { describePrincipal } from '../../policy/PrincipalName';
@@ -14,7 +14,7 @@ import { awsCli, kmsdCli } from '../../ui/cli';
 import { CliCommand } from '../../ui/CliCommand';
 import { filledTags, fullAlias } from '../fields';
 import { specName } from '../kinds';
-import { prefixTagOf, useOwnership } from '../owner';
+import { useOwnership } from '../owner';
 import { shareCommand } from '../shares/api';
 import {
   createCall,
@@ -81,7 +81,7 @@ export function ReviewStep({ plan, change }: StepProps) {
   const { identity, region } = useSession();
   const own = kmsdScript(plan, identity.account, region);
   const names = (arns: string[]) => <Lines items={arns.map((arn) => describePrincipal(arn, identity.account).name)} />;
-  const { owner } = useOwnership(prefixTagOf([...filledTags(plan.tags), ...ownerTags(plan)]), []);
+  const { owner } = useOwnership(prefixesOf([...filledTags(plan.tags), ...ownerTags(plan)]), []);
   const access = [
     {
       label: 'Tags',

@@ -1,10 +1,9 @@
-import { directoryOf, prefixTag } from '../../iam/ownership';
+import { directoryOf, prefixesOf, prefixTag } from '../../iam/ownership';
 import { withinSizeLimit } from '../../policy/document';
 import { defaultKeyPolicy, type KeyKind } from '../../policy/templates';
 import type { Call, Tag } from '../api';
 import { filledTags, fullAlias } from '../fields';
 import { symmetric, type KeyType } from '../kinds';
-import { prefixTagOf } from '../owner';
 import { defaultRotationDays, enableRotation } from '../rotationDialogs';
 import { holderOf, type ShareChange } from '../shares/api';
 
@@ -62,7 +61,7 @@ export function willRotate({ type, rotate }: Plan): boolean {
 /** Returns the tag that the key's name gives it. A team could not use a key whose policy ignores IAM's policies. */
 export function ownerTags({ alias, tags, editedPolicy }: Plan): Tag[] {
   const TagValue = directoryOf(fullAlias(alias));
-  const applies = TagValue !== '' && editedPolicy === undefined && !prefixTagOf(filledTags(tags));
+  const applies = TagValue !== '' && editedPolicy === undefined && prefixesOf(filledTags(tags)).length === 0;
   return applies ? [{ TagKey: prefixTag, TagValue }] : [];
 }
 

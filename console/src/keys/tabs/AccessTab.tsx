@@ -11,7 +11,7 @@ import { Loading } from '../../ui/Loaded';
 import { useLoad } from '../../ui/useLoad';
 import { useLongList } from '../../ui/useLongList';
 import { getPolicy } from '../api';
-import { holdersOf, type Holder } from '../Holders';
+import { usersOf, type Holder } from '../holder';
 import { managementActions, typeOf } from '../kinds';
 import { keyHref } from '../links';
 import { NotChecked } from '../NotChecked';
@@ -64,7 +64,7 @@ const columns: TableProps.ColumnDefinition<Holder>[] = [
 
 function ThroughServices({ subject }: { subject: Key }) {
   const { rights } = useReach(subject);
-  const holders = holdersOf(rights?.items ?? []).filter(({ through }) => through.length > 0);
+  const holders = usersOf(rights?.items ?? []).filter(({ through }) => through.length > 0);
   const list = useLongList(holders, { noun: 'readers', pageSize: 10, textOf: ({ arn }) => arn });
   if (!rights) return <Loading what="who can use the key through a service" />;
   const header = (
