@@ -63,8 +63,8 @@ async function createKeysAndUsers(cluster: Cluster, account: Account, given: Acc
   return { users, next: await createKey(account.admin, 'next', { Policy: policyOf('new') }) };
 }
 
-async function storeValues({ admin: { client } }: Account, { managed, secrets = 0 }: AccessCase) {
-  const KeyId = managed ? undefined : 'alias/shop';
+async function storeValues({ admin: { client } }: Account, { secrets = 0 }: AccessCase) {
+  const KeyId = 'alias/shop';
   await client.json('ssm', 'PutParameter', { Name: '/shop/token', KeyId, Value: 'v', Type: 'SecureString' });
   for (let index = 0; index < secrets; index++) {
     const Name = `s${String(index).padStart(2, '0')}`;
@@ -86,18 +86,18 @@ function expectLoss(change: string, { certain, possible }: Ended, arn: string, o
   expect.soft({ certain: lists(certain), possible: lists(possible) }, `${arn}, ${change}`).toEqual(want);
 }
 
-for (const given of rules.access) {
+// The console does not list the users of an AWS managed key.
+for (const given of rules.access.filter(({ managed }) => !managed)) {
   test(`rights and losses: ${given.name}`, async ({ cluster, account }) => {
     const { client } = account.admin;
     const { users, next } = await createKeysAndUsers(cluster, account, given);
     await storeValues(account, given);
 
-    const key = await loadKey(client, given.managed ?? 'alias/shop', signal);
+    const key = await loadKey(client, 'alias/shop', signal);
     const rights = await findRights(client, key, await storedUnder(client, key.metadata, signal), signal);
     expect(rights.unchecked).toHaveLength(users.some(({ unchecked }) => unchecked) ? 1 : 0);
     for (const { arn, can, unchecked } of users)
       expect.soft(shownRight(rights.items, arn), arn).toBe(unchecked ? undefined : can);
-    if (given.managed) return;
 
     const removal = await lossesOfRemoval(client, key, 'alias/shop', rights, signal);
     const move = await lossesOfMove(client, key, 'alias/shop', next, rights, signal);

@@ -59,7 +59,6 @@ export function mayProtectData({ subject: { metadata, usage }, activity, stored 
 /** Reports whether values of other accounts can be under the key. It waits for the rights. */
 export function mayServeOtherAccounts({ subject, rights }: Impact): boolean {
   if (!rights || subject.metadata.KeySpec !== 'SYMMETRIC_DEFAULT') return false;
-  if (subject.metadata.KeyManager === 'AWS') return false;
   const reachesOthers = rights.items.some((right) => right.use.through && isOtherAccount(right));
   return reachesOthers || rights.unchecked.some(({ what }) => what === whoCanUse);
 }

@@ -6,15 +6,12 @@ import type { KeyMetadata } from './api';
 import type { Dependent } from './dependents';
 import { failed, forbidden, type PartialList, type Unchecked } from './unchecked';
 import type { Key } from './useKey';
-import { whoCauses } from './valueAccess';
 
 /** One way to use a key. */
 export interface Use {
   action: string;
   /** What a service makes the call for, such as "secrets". It is absent for a direct call. */
   through?: string;
-  /** The ARN of the secret or parameter, if the use is for only one. */
-  value?: string;
   context?: Record<string, string[]>;
 }
 
@@ -55,49 +52,35 @@ function serviceUses({ KeySpec }: KeyMetadata, region: string): Use[] {
   });
 }
 
-async function askEach(uses: Use[], ask: (use: Use) => Promise<Right[]>): Promise<Right[]> {
+/** Asks who is allowed each use. With `aliases`, it asks as if the key had those. */
+export async function rightsTo(client: Client, arn: string, uses: Use[], signal: AbortSignal, aliases?: string[]) {
+  const ask = async (use: Use): Promise<Right[]> => {
+    const context = { ...use.context, 'kms:ResourceAliases': aliases };
+    return (await whoMay(client, use.action, arn, signal, context)).map((allowed) => ({ ...allowed, use }));
+  };
   const rights: Right[][] = [];
   for (let start = 0; start < uses.length; start += callsAtOnce)
     rights.push(...(await Promise.all(uses.slice(start, start + callsAtOnce).map(ask))));
   return rights.flat();
 }
 
-/** Asks who is allowed each use. With `aliases`, it asks as if the key had those. */
-export function rightsTo(client: Client, arn: string, uses: Use[], signal: AbortSignal, aliases?: string[]) {
-  return askEach(uses, async (use) => {
-    const context = { ...use.context, 'kms:ResourceAliases': aliases };
-    return (await whoMay(client, use.action, arn, signal, context)).map((allowed) => ({ ...allowed, use }));
-  });
-}
-
 export const usesOf = (rights: Right[]) => [...new Set(rights.map(({ use }) => use))];
 
 const serviceOf = (use: Use) => services.find(({ through }) => through === use.through);
 
-/**
- * Reports whether a right applies only if certain values are under the key, like an application's to its secrets.
- * An AWS managed key allows the whole account, so there the access to the values decides.
- */
-function dependsOnValue(right: Right, managed: boolean): boolean {
+/** Reports whether a right applies only if certain values are under the key, like an application's to its secrets. */
+function dependsOnValue(right: Right): boolean {
   if (serviceOf(right.use)?.valueKey === undefined) return false;
   const testsContext = right.if?.some((name) => name.startsWith('kms:encryptioncontext')) ?? false;
   // Another account's values are not known.
-  return managed || (testsContext && !right.external);
-}
-
-/** Keeps the rights of those who may also read or write the value itself. */
-function withAccessToValue(client: Client, rights: Right[], signal: AbortSignal): Promise<Right[]> {
-  return askEach(usesOf(rights), async (use) => {
-    const principals = await whoCauses(client, use.action, use.value ?? '', signal);
-    return rights.filter((right) => right.use === use && principals.has(right.principal.arn));
-  });
+  return testsContext && !right.external;
 }
 
 /** Narrows a use to one value. It returns nothing if the value belongs to another service. */
 function forValue(use: Use, arn: string): Use[] {
   const { name, valueKey } = serviceOf(use) ?? {};
   if (!valueKey || arn.split(':')[2] !== name) return [];
-  return [{ ...use, value: arn, context: { ...use.context, [`kms:EncryptionContext:${valueKey}`]: [arn] } }];
+  return [{ ...use, context: { ...use.context, [`kms:EncryptionContext:${valueKey}`]: [arn] } }];
 }
 
 async function readRights(
@@ -108,16 +91,14 @@ async function readRights(
 ): Promise<RightList> {
   const uses = [...directActions(key).map((action) => ({ action })), ...serviceUses(key, client.region)];
   const general = await rightsTo(client, key.Arn, uses, signal);
-  const managed = key.KeyManager === 'AWS';
-  const settled = general.filter((right) => !dependsOnValue(right, managed));
-  const candidates = general.filter((right) => dependsOnValue(right, managed));
+  const settled = general.filter((right) => !dependsOnValue(right));
+  const candidates = general.filter(dependsOnValue);
   const open = usesOf(candidates);
   const arns = new Set(values.items.map(({ arn = '' }) => arn));
   const usesByValue = Array.from(arns, (arn) => open.flatMap((use) => forValue(use, arn))).filter(
     (each) => each.length > 0,
   );
   const specific = await rightsTo(client, key.Arn, usesByValue.slice(0, maxValues).flat(), signal);
-  const confirmed = managed ? await withAccessToValue(client, specific, signal) : specific;
 
   const unchecked: Unchecked[] = values.unchecked
     .filter(({ what }) => open.some(({ through }) => through === what))
@@ -134,7 +115,7 @@ async function readRights(
   const unconfirmed = candidates
     .filter(({ use }) => uncheckedKinds.has(use.through))
     .map((right) => ({ ...right, unconfirmed: true }));
-  return { items: [...settled, ...confirmed], unconfirmed, unchecked };
+  return { items: [...settled, ...specific], unconfirmed, unchecked };
 }
 
 export const whoCanUse = 'who can use it';
@@ -146,6 +127,8 @@ export async function findRights(
   values: PartialList<Dependent>,
   signal: AbortSignal,
 ): Promise<RightList> {
+  // Access to the values decides for an AWS managed key, so its page links to their readers instead.
+  if (metadata.KeyManager === 'AWS') return { items: [], unchecked: [] };
   if (!offers('kmsd:ExplainAccess')) return { items: [], unchecked: [forbidden(whoCanUse)] };
   try {
     return await readRights(client, metadata, values, signal);
