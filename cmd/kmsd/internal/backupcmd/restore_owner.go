@@ -22,6 +22,9 @@ func withoutOwnerTag(tags []fsm.Tag) []fsm.Tag {
 func handOverCommands(source *fsm.View, key *fsm.Key) (commands []string) {
 	values := ownership.Values(source.Tags(key.Region, key.ID), func(t fsm.Tag) (string, string) { return t.Key, t.Value })
 	for _, value := range values {
+		if value == "" {
+			continue // it names no owner
+		}
 		commands = append(commands, "kmsd key update "+safetext.ShellWord(key.ARN())+" --tag "+safetext.ShellWord(ownership.Tag+"="+value))
 	}
 	return commands

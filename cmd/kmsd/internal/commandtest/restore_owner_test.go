@@ -25,7 +25,7 @@ func TestRestoredKeyHasNoOwner(t *testing.T) {
 				client("team create pay --own pay/")
 				revert := n.image()
 				key := n.newKey()
-				for _, name := range []string{"kmsd:prefix", "KMSD:Prefix", "cost"} {
+				for _, name := range []string{"kmsd:prefix", "KMSD:Prefix", "kmsd:prefİx", "cost"} {
 					n.call("kms TagResource", `{"KeyId":%q,"Tags":[{"TagKey":%q,"TagValue":"pay/"}]}`, key, name)
 				}
 				file := n.backup("newer")
@@ -37,6 +37,9 @@ func TestRestoredKeyHasNoOwner(t *testing.T) {
 				handOver := "key update " + key + " --tag kmsd:prefix=pay/"
 				restore := append(n.withKeys("restore", file), strings.Fields(strings.Replace(flags, "ARN", key, 1))...)
 				out := n.expect(cli.ExitOK, restore, "kmsd "+handOver)
+				if strings.Count(out, "--tag ") > 1 {
+					t.Errorf("more than one command hands the key over: %s", out)
+				}
 				if strings.HasSuffix(flags, "--json") && !json.Valid([]byte(out)) {
 					t.Errorf("the output is not JSON: %s", out)
 				}
