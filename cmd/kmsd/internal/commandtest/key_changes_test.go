@@ -107,7 +107,7 @@ func TestRemovingAnAliasNamesThoseWhoMustCallByIt(t *testing.T) {
 		s.do("iam:CreateUser", appInput{"UserName": "ana"}, nil)
 		policy := policyOf(allowStatement("kms:Encrypt", "*", "StringEquals", "kms:RequestAlias", "alias/shop"))
 		s.do("iam:PutUserPolicy", appInput{"UserName": "ana", "PolicyName": "p", "PolicyDocument": policy}, nil)
-		s.line(0, "", "key update shop --remove-alias shop", `May lose access +\S+/ana `)
+		s.line(0, "", "key update shop --remove-alias shop", `May lose access +\S+/ana `, `Check first +their conditions`)
 	})
 }
 

@@ -98,6 +98,9 @@ func (l *losses) addTo(t *table, what, repair string) {
 	if len(l.Possible) > 0 {
 		add("May lose "+what, l.Possible, gap{})
 	}
+	if slices.ContainsFunc(l.Possible, func(r right) bool { return len(r.conditions) > 0 }) {
+		t.add("Check first", "their conditions may still allow the same calls, and a share would not have those conditions")
+	}
 	if len(l.Certain.Items)+len(l.Possible) > 0 {
 		t.add("To keep it", repair)
 	}
