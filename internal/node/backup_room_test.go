@@ -192,6 +192,7 @@ func TestHourlyBackupsLeaveRoomForTheNode(t *testing.T) {
 			n.wantFiles("when the backup would not fit even without the hourly one", 1, 3)
 		}
 		free.Store(volumeSize)
+		time.Sleep(20 * time.Second) // until the member has measured its disk again, and accepts writes
 		n.pass(3 * time.Minute)
 		backUpWith(volume.Low.MaxBytes - 20*uint64(n.countedBackup().Size))
 		n.wantFiles("when the hourly one is too small to matter", 1, 3)
