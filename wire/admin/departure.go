@@ -37,7 +37,35 @@ type GetDepartureReportResponse struct {
 	Keys       []KeyUsed         `json:"keys,omitempty"`
 	// NotChecked has a sentence for each reason why those three may be incomplete.
 	NotChecked []string `json:"notChecked,omitempty"`
-	NextMarker string   `json:"nextMarker,omitempty"`
+
+	// Addresses are those of the calls that this page has searched. In a report on a person, the list is nil
+	// only if the node is of an earlier release.
+	Addresses []AddressUsed `json:"addresses,omitzero"`
+	// MoreAddresses is set if there were more than MaxAddresses.
+	MoreAddresses bool `json:"moreAddresses,omitempty"`
+
+	NextMarker string `json:"nextMarker,omitempty"`
+}
+
+// MaxAddresses bounds the addresses of a report.
+const MaxAddresses = 100
+
+// An AddressUsed is an IP address from which a person has read or stored a value, used a key, or set something up.
+type AddressUsed struct {
+	Address  string    `json:"address"`
+	FirstUse time.Time `json:"firstUse"`
+	LastUse  time.Time `json:"lastUse"`
+}
+
+// Merge adds other uses of the same address. a may be the zero value.
+func (a *AddressUsed) Merge(other *AddressUsed) {
+	a.Address = other.Address
+	if a.FirstUse.IsZero() || other.FirstUse.Before(a.FirstUse) {
+		a.FirstUse = other.FirstUse
+	}
+	if other.LastUse.After(a.LastUse) {
+		a.LastUse = other.LastUse
+	}
 }
 
 // A Leftover is a call whose effect can outlast its caller's access. Region, Operation and What identify it.

@@ -50,6 +50,8 @@ type KeyShare struct {
 	Level string `json:"level"`
 	// GroupID is the value of kmsd:PrincipalGroupIds for a team's local members.
 	GroupID string `json:"groupId,omitempty"`
+	// RunBy is the team that runs an application. Its members can use the share too.
+	RunBy string `json:"runBy,omitempty"`
 }
 
 // ChangeKeySharesRequest is POST /v1/key-shares/change.
@@ -83,7 +85,7 @@ type CheckKeySharesResponse struct {
 // A ShareFinding is a reason why a change lacks its effect, or a note.
 type ShareFinding struct {
 	// Kind is share, iam-policy, statement, grant, administration, replica, denied or unchecked. That of a
-	// note is conditional, other-grants, values, account, team, administration or handwritten.
+	// note is conditional, other-grants, values, account, team, run-by, administration or handwritten.
 	Kind string `json:"kind"`
 	Note bool   `json:"note,omitempty"`
 	Text string `json:"text"`

@@ -1,5 +1,5 @@
 // Package ownership has the names by which a team owns a prefix: the tag of its keys, and the managed policy that
-// gives it their rights.
+// gives it their rights. It also has those by which a team runs an application.
 //
 // Trust: only IAM enforces ownership. Whoever may create policies or tag keys can choose these names, so they
 // serve to describe access, never to decide it.

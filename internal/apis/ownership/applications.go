@@ -1,0 +1,30 @@
+package ownership
+
+import "strings"
+
+const (
+	// RunByTag hands an application to a team. It is on the application's user and on its policy.
+	RunByTag = "kmsd:run-by"
+	// RunPolicyPath is the IAM path of the policies with which teams run their applications.
+	RunPolicyPath = "/kmsd-run/"
+)
+
+// A Runner is the team that runs an application. The unique ID of its role keeps a later team of the same name
+// from inheriting the application.
+type Runner struct{ Team, RoleID string }
+
+// TagValue returns the value of RunByTag.
+func (r Runner) TagValue() string { return r.Team + "/" + r.RoleID }
+
+// RunnerOf returns the team that an application's tags name, or the zero value. That team may have been deleted.
+// Like a policy, it ignores the case of the tag's key.
+func RunnerOf[T any](tags []T, pair func(T) (key, value string)) Runner {
+	for _, tag := range tags {
+		key, value := pair(tag)
+		team, roleID, ok := strings.Cut(value, "/")
+		if ok && strings.EqualFold(key, RunByTag) {
+			return Runner{Team: team, RoleID: roleID}
+		}
+	}
+	return Runner{}
+}
