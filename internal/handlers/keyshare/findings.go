@@ -91,6 +91,7 @@ func (c *checker) addNotes(ctx context.Context, r *service.Request, callers []ca
 	if c.remove {
 		c.noteOtherGrants(callers, grants)
 	}
+	c.noteTeamsApplications()
 	if c.related {
 		return
 	}
@@ -123,6 +124,7 @@ func (c *checker) noteOtherGrants(callers []caller, grants []*fsm.Grant) {
 }
 
 func (c *checker) noteNextSteps() {
+	c.noteRunners()
 	for _, team := range c.impliedTeams {
 		c.note("team", "", "That ARN belongs to %s, so the share covers its local and its single sign-on members.", team)
 	}

@@ -16,6 +16,8 @@ type holder struct {
 	admin.ShareHolder
 	// principal is a unique ID or an account's ARN. A team has its role here, and its local members in group.
 	principal, group string
+	// runBy is the team that runs an application.
+	runBy string
 }
 
 func (h holder) String() string {
@@ -110,7 +112,7 @@ func (d directory) describe(i *fsm.Identity) holder {
 	if team, ok := d.teamOf(i); ok {
 		return team
 	}
-	h := holder{ShareHolder: admin.ShareHolder{Kind: admin.HolderApp, Name: i.ARN()}, principal: i.ID}
+	h := holder{ShareHolder: admin.ShareHolder{Kind: admin.HolderApp, Name: i.ARN()}, principal: i.ID, runBy: d.runnerOf(i)}
 	switch {
 	case i.Kind == fsm.KindGroup:
 		return holder{ShareHolder: admin.ShareHolder{Kind: admin.HolderTeam, Name: i.ARN()}, group: i.ID}

@@ -120,7 +120,7 @@ func listShares(_ context.Context, r *service.Request, _ *admin.ListKeySharesReq
 		}
 		for _, id := range s.holders {
 			if h, ok := p.holderOf(id); ok {
-				out.Shares = append(out.Shares, admin.KeyShare{ShareHolder: h.ShareHolder, Level: s.level, GroupID: h.group})
+				out.Shares = append(out.Shares, admin.KeyShare{ShareHolder: h.ShareHolder, Level: s.level, GroupID: h.group, RunBy: h.runBy})
 			}
 		}
 	}

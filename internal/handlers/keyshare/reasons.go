@@ -78,11 +78,15 @@ func (c *checker) byShare(who caller, s statement) reason {
 	if owner != who.holder && !c.access.Explains { // it would show who is a member
 		return reason{kind: "share", source: "another share", remedy: "kmsd key show " + c.key.ARN()}
 	}
-	remedy := "kmsd key unshare " + c.key.ARN() + " " + owner.flag()
-	if s.level == admin.LevelAdmin {
-		remedy += " --admin"
+	return reason{kind: "share", source: "the share of " + owner.String(), remedy: c.unshareCommand(owner, s.level), owner: owner}
+}
+
+func (c *checker) unshareCommand(h holder, level string) string {
+	command := "kmsd key unshare " + c.key.ARN() + " " + h.flag()
+	if level == admin.LevelAdmin {
+		command += " --admin"
 	}
-	return reason{kind: "share", source: "the share of " + owner.String(), remedy: remedy, owner: owner}
+	return command
 }
 
 func (c *checker) byIAMPolicy(who caller, a *service.Allowed) reason {
