@@ -62,7 +62,7 @@ func (s *session) routeToEveryRight(ctx context.Context, holder, arn string) (ro
 	for _, policy := range policies {
 		isHarmless := policy == auditorPolicy || strings.Contains(policy, ":policy"+teams.path)
 		if p, isPrefix := ownership.OfPolicy(policy); isPrefix {
-			_, err := s.findOwnPolicy(ctx, p)
+			_, _, err := s.findOwnPolicy(ctx, p)
 			isHarmless = err == nil
 		}
 		if !isHarmless && route == "" && err == nil {

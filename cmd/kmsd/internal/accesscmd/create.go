@@ -76,7 +76,7 @@ func (c *createCmd) create(ctx context.Context, s *session, r rights, t *trust) 
 		if err != nil {
 			return err
 		}
-		return a.putPolicy(ctx, p, r.policy())
+		return a.putPolicy(ctx, p, r.policyKeeping(p.text))
 	})
 	if err != nil {
 		return s.incomplete(c.Name, err)

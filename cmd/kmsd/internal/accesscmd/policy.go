@@ -27,12 +27,13 @@ type rights struct {
 	ListsKeys bool `json:"listsKeys,omitempty"`
 
 	forPeople bool
+	edition   edition
 }
 
 func (r rights) empty() bool { return len(r.Keys)+len(r.allSecrets())+len(r.allParameters()) == 0 }
 
 func noRights() rights {
-	return rights{Keys: map[string]string{}, Secrets: []string{}, Paths: []string{}}
+	return rights{Keys: map[string]string{}, Secrets: []string{}, Paths: []string{}, edition: newestEdition}
 }
 
 // anySuffix matches the random end of a secret's ARN. Its length is fixed, so it matches no other name.
@@ -101,13 +102,14 @@ func (d document) String() string {
 // policy returns the identity policy. It does not depend on the order of the rights.
 //
 // Batches and references call GetSecretValue as the application, so their wildcards give it no other
-// secret. A policy without room for them leaves them out.
+// secret. The second edition leaves them out if it has no room for them.
 func (r rights) policy() document {
 	d := r.basicPolicy()
 	d.Statement = append(d.Statement,
 		allow("SecretBatches", []string{"*"}, "secretsmanager:BatchGetSecretValue"),
 		allow("SecretReferences", []string{"arn:aws:ssm:*:*:parameter" + referencePath + "/*"}, "ssm:GetParameter", "ssm:GetParameters"))
-	if len(r.allSecrets()) == 0 || len(d.String()) > maxPolicy {
+	hasBatches := r.edition > secondEdition || (r.edition == secondEdition && d.fits())
+	if len(r.allSecrets()) == 0 || !hasBatches {
 		return r.basicPolicy()
 	}
 	return d
@@ -125,7 +127,24 @@ const referencePath = "/aws/reference/secretsmanager"
 
 // generates reports whether a text is the policy of these rights, from this release or an earlier one.
 func (r rights) generates(text string) bool {
-	return r.policy().equals(text) || r.basicPolicy().equals(text)
+	_, generated := r.editions().editionOf(text)
+	return generated
+}
+
+func (r rights) editions() generator {
+	return func(e edition) document {
+		other := r
+		other.edition = e
+		return other.policy()
+	}
+}
+
+// policyKeeping is policy for a repeated create. If a stored text has these rights, its edition stays.
+func (r rights) policyKeeping(text string) document {
+	if stored, generated := r.editions().editionOf(text); generated {
+		r.edition = stored
+	}
+	return r.policy()
 }
 
 // basicPolicy allows a secret to be read only with GetSecretValue.
@@ -143,6 +162,10 @@ func (r rights) basicPolicy() document {
 		d.Statement = append(d.Statement, r.browsingStatements()...)
 	} else if len(r.WriteParameters) > 0 { // kmsd parameter put looks up the key and type that it must keep
 		d.Statement = append(d.Statement, allow("ParameterSettings", []string{"*"}, "ssm:DescribeParameters"))
+	}
+	if r.edition >= thirdEdition && !r.forPeople { // people have these among the details
+		d.addAction("secretsmanager:GetResourcePolicy", readSecrets, writeSecrets)
+		d.addAction("ssm:ListTagsForResource", readPaths, readParameters, writeParameters)
 	}
 	d.Statement = slices.DeleteFunc(d.Statement, func(s statement) bool { return len(s.Resource) == 0 })
 	if len(d.Statement) == 0 { // IAM requires one
@@ -187,9 +210,11 @@ func rightsOf(text string) (rights, bool) {
 			}
 		}
 	}
-	if err != nil || !r.generates(text) {
+	stored, generated := r.editions().editionOf(text)
+	if err != nil || !generated {
 		return noRights(), false
 	}
+	r.edition = stored
 	return r, true
 }
 

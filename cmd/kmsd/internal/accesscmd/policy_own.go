@@ -18,14 +18,35 @@ var ownerKeyActions = strings.Fields(`kms:CreateAlias kms:DeleteAlias kms:Update
 	kms:DeriveSharedSecret kms:Encapsulate kms:Decapsulate`)
 
 // ownPolicy returns the rights of a prefix's owner.
-func ownPolicy(account string, p ownership.Prefix) document {
+func ownPolicy(account string, p ownership.Prefix) generator {
+	return func(e edition) document {
+		d := basicOwnPolicy(account, p)
+		if e < thirdEdition {
+			return d
+		}
+		d.addAction("ssm:DeleteParameters", "DeleteParameters")
+		d.addAction("kmsd:ExplainAccess", "SecretDetails", "ParameterDetails")
+		d.Statement = append(d.Statement,
+			allow("Prefixes", []string{"arn:aws:iam::" + account + ":role" + teams.path + "*"}, "iam:ListAttachedRolePolicies"),
+			allow("OwnTeams", []string{callingPerson(account)}, "iam:ListGroupsForUser"))
+		return d
+	}
+}
+
+// callingPerson is the resource that matches only the caller's own user, under any name.
+func callingPerson(account string) string {
+	return "arn:aws:iam::" + account + ":user" + people.path + "${aws:username}"
+}
+
+// basicOwnPolicy has what all editions allow.
+func basicOwnPolicy(account string, p ownership.Prefix) document {
 	arns := func(service, resource string) []string {
 		return []string{"arn:aws:" + service + ":" + p.Region + ":" + account + ":" + resource}
 	}
 	below := p.Name + "*"
 	values := rights{
 		WriteSecrets: arns("secretsmanager", "secret:"+below), WriteParameters: arns("ssm", "parameter/"+below),
-		forPeople: true, ListsKeys: true,
+		forPeople: true, ListsKeys: true, edition: secondEdition,
 	}
 	hasTag := map[string][]string{"aws:ResourceTag/" + ownership.Tag: {below}}
 	keys := allow("Keys", arns("kms", "key/*"), ownerKeyActions...)

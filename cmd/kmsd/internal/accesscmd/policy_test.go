@@ -26,6 +26,7 @@ func TestGoldenPolicies(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := golden.Rights
+	r.edition = secondEdition
 	slices.Reverse(r.Secrets)
 	r.Paths = append(r.Paths, r.Paths...)
 	if !r.policy().equals(string(golden.Policy)) || !golden.Trust.policy(golden.Account).equals(string(golden.TrustPolicy)) {
@@ -40,8 +41,8 @@ func TestGoldenPolicies(t *testing.T) {
 		t.Fatal(err)
 	}
 	earlier.Statement = earlier.Statement[:len(earlier.Statement)-2]
-	if found, _ := rightsOf(earlier.String()); !found.policy().equals(string(golden.Policy)) {
-		t.Error("a policy without batches and references is not recognized")
+	if found, _ := rightsOf(earlier.String()); !found.policy().equals(earlier.String()) {
+		t.Error("a policy without batches and references does not keep its text")
 	}
 	const edit = `"Id": "edited", "Version"`
 	if _, ok := rightsOf(strings.Replace(string(golden.Policy), `"Version"`, edit, 1)); ok {
@@ -71,6 +72,7 @@ func TestGoldenTeamPolicies(t *testing.T) {
 		string(golden.AppPolicy): golden.Rights, string(golden.TeamPolicy): team, string(golden.EmptyTeamPolicy): {forPeople: true},
 		string(golden.NewTeamPolicy): {Keys: team.Keys, ListsKeys: true, forPeople: true},
 	} {
+		r.edition = secondEdition
 		if _, recognized := rightsOf(want); !recognized || !r.policy().equals(want) {
 			t.Errorf("got %s, and recognized is %t", r.policy(), recognized)
 		}

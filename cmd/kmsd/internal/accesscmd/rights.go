@@ -83,11 +83,21 @@ func (f *RightsFlags) addTo(ctx context.Context, s *session, r *rights) error {
 		}
 		r.Paths = append(r.Paths, arn)
 	}
+	return s.fitPolicy(r)
+}
+
+// fitPolicy lowers the edition of rights that are too large for theirs, and warns of what they lose.
+func (s *session) fitPolicy(r *rights) error {
+	wanted := r.edition
+	r.edition = min(wanted, r.editions().newestThatFits())
 	if size := len(r.policy().String()); size > maxPolicy {
 		return cli.Usagef("the policy would have %d characters, and IAM allows %d: keep several values in one secret, "+
 			"or under one prefix", size, maxPolicy)
 	}
-	if len(r.allSecrets()) > 0 && r.policy().equals(r.basicPolicy().String()) {
+	if r.edition < wanted && !r.forPeople {
+		s.note("Warning: the policy is too large for GetResourcePolicy and ListTagsForResource, which Terraform needs. Use a prefix for several values.")
+	}
+	if r.edition == secondEdition && len(r.allSecrets()) > 0 && r.policy().equals(r.basicPolicy().String()) {
 		s.note("Warning: the policy has no room for BatchGetSecretValue and %s. If the %s needs them, give it fewer secrets.", referencePath, s.noun)
 	}
 	return nil

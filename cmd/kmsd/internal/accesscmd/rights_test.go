@@ -84,7 +84,7 @@ func TestPolicyAtTheSizeLimit(t *testing.T) {
 	t.Parallel()
 	// A key's ARN occurs once in the policy, so it can pad that to any size.
 	padded := func(n int) rights {
-		return rights{Keys: map[string]string{testKeys + strings.Repeat("k", n): hmacKeys}, Secrets: []string{testSecrets + "a/*"}}
+		return rights{Keys: map[string]string{testKeys + strings.Repeat("k", n): hmacKeys}, Secrets: []string{testSecrets + "a/*"}, edition: secondEdition}
 	}
 	room := 6144 - len(padded(0).policy().String())
 	roomWithoutBatches := 6144 - len(padded(0).basicPolicy().String())

@@ -41,6 +41,11 @@ func (f *family) connect(ctx context.Context, std *cli.Streams, remote *target.K
 	return &session{Client: client, family: f, std: std, account: caller.Account, caller: caller.Arn, target: remote.Flags(std)}, err
 }
 
+// about returns a session for another family. It records its own changes.
+func (s *session) about(f *family) *session {
+	return &session{Client: s.Client, family: f, std: s.std, account: s.account, caller: s.caller, target: s.target}
+}
+
 // note prints a line on standard error.
 func (s *session) note(format string, args ...any) {
 	_ = safetext.Fprintf(s.std.Err, "%s\n", s.std.WithTarget(fmt.Sprintf(format, args...))) // a lost note must not interrupt a change

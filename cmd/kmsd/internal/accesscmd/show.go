@@ -65,6 +65,7 @@ func (c *checker) storedRights(ctx context.Context, p *storedPolicy) rights {
 	case !generated:
 		c.warn("the rights are not shown, because %s was edited by other means", p.arn)
 	default:
+		c.noteOutdated(p, r.editions())
 		c.warnings = append(c.warnings, c.check(ctx, r)...)
 		return r
 	}

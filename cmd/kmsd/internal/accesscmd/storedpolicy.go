@@ -13,6 +13,7 @@ import (
 type storedPolicy struct {
 	arn      string
 	exists   bool
+	entity   entity
 	text     string
 	version  string
 	attached bool // to all its holders
@@ -27,6 +28,25 @@ func (s *session) policyARN(name string) string {
 
 // loadPolicy reads the policy of an application or team. a is nil if the principal does not exist yet.
 func (s *session) loadPolicy(ctx context.Context, name string, a *identity) (*storedPolicy, error) {
+	attachments := map[string][]string{}
+	for _, holder := range a.holders() {
+		var list struct {
+			ARNs []string `xml:"AttachedPolicies>member>PolicyArn"`
+		}
+		if err := holder.call(ctx, "iam:ListAttached%sPolicies", input{}, &list); err != nil {
+			return nil, err
+		}
+		attachments[holder.kind] = list.ARNs
+	}
+	p, err := s.readPolicy(ctx, s.policyARN(name), attachments)
+	if err == nil && p.exists && !s.owns(p.entity, name) {
+		return nil, s.notOurs(p.arn)
+	}
+	return p, err
+}
+
+// readPolicy reads any managed policy. attachments are those of the identities that should hold it.
+func (s *session) readPolicy(ctx context.Context, arn string, attachments map[string][]string) (*storedPolicy, error) {
 	var out struct {
 		Policy struct {
 			entity
@@ -35,36 +55,31 @@ func (s *session) loadPolicy(ctx context.Context, name string, a *identity) (*st
 		}
 		Document string `xml:"PolicyVersion>Document"`
 	}
-	p := &storedPolicy{arn: s.policyARN(name), attachments: map[string][]string{}}
-	ownUses := 0
-	for _, holder := range a.holders() {
-		var list struct {
-			ARNs []string `xml:"AttachedPolicies>member>PolicyArn"`
-		}
-		if err := holder.call(ctx, "iam:ListAttached%sPolicies", input{}, &list); err != nil {
-			return nil, err
-		}
-		p.attachments[holder.kind] = list.ARNs
-		if slices.Contains(list.ARNs, p.arn) {
-			ownUses++
-		}
-	}
-	switch err := s.Call(ctx, "iam:GetPolicy", input{"PolicyArn": p.arn}, &out); {
+	p := &storedPolicy{arn: arn, attachments: attachments}
+	switch err := s.Call(ctx, "iam:GetPolicy", input{"PolicyArn": arn}, &out); {
 	case missing(err):
 		return p, nil
 	case err != nil:
 		return nil, err
-	case !s.owns(out.Policy.entity, name):
-		return nil, s.notOurs(p.arn)
 	}
-	p.version = out.Policy.DefaultVersionId
-	uses := out.Policy.AttachmentCount + out.Policy.PermissionsBoundaryUsageCount
-	err := s.Call(ctx, "iam:GetPolicyVersion", input{"PolicyArn": p.arn, "VersionId": out.Policy.DefaultVersionId}, &out)
 	p.exists = true
+	p.entity = out.Policy.entity
+	p.version = out.Policy.DefaultVersionId
+	p.attached = len(attachments) > 0 && p.holdersOf(arn) == len(attachments)
+	p.shared = out.Policy.AttachmentCount+out.Policy.PermissionsBoundaryUsageCount > p.holdersOf(arn)
+	err := s.Call(ctx, "iam:GetPolicyVersion", input{"PolicyArn": arn, "VersionId": p.version}, &out)
 	p.text = unescape(out.Document)
-	p.attached = a != nil && ownUses == len(a.holders())
-	p.shared = uses > ownUses
 	return p, err
+}
+
+// holdersOf counts those of p's holders that have a managed policy.
+func (p *storedPolicy) holdersOf(arn string) (count int) {
+	for _, attached := range p.attachments {
+		if slices.Contains(attached, arn) {
+			count++
+		}
+	}
+	return count
 }
 
 // loadOwnPolicy is loadPolicy before a change, which must not affect other principals.
@@ -204,4 +219,11 @@ func (a *identity) deletePolicy(ctx context.Context, p *storedPolicy) error {
 		return err
 	}
 	return a.Call(ctx, "iam:DeletePolicy", input{"PolicyArn": p.arn}, nil)
+}
+
+// deleteIfUnused deletes a managed policy that nobody has. It ignores a failure, because such a policy gives no right.
+func (a *identity) deleteIfUnused(ctx context.Context, arn string) {
+	if p, err := a.readPolicy(ctx, arn, nil); err == nil && !p.shared {
+		_ = a.deletePolicy(ctx, p)
+	}
 }

@@ -88,12 +88,12 @@ type teamPlan struct {
 }
 
 // printPlan is the output of --dry-run.
-func (s *session) printPlan(plan teamPlan) error {
+func (s *session) printPlan(ctx context.Context, plan teamPlan) error {
 	out := map[string]any{"policy": plan.rights.policy(), "managedPolicies": append([]string{}, plan.managed...)}
 	if owned := prefixes(plan.managed); len(owned) > 0 {
 		documents := map[string]document{}
 		for _, p := range owned {
-			documents[p.PolicyARN(s.account)] = ownPolicy(s.account, p)
+			documents[p.PolicyARN(s.account)], _, _ = s.findOwnPolicy(ctx, p) // the plan has checked the prefixes that it adds
 		}
 		out["prefixPolicies"] = documents
 	}

@@ -42,7 +42,7 @@ func (c *teamCreate) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	c.reportGains(ctx, s, c.DryRun)
 	if c.DryRun {
-		return s.printPlan(plan)
+		return s.printPlan(ctx, plan)
 	}
 	a, err := c.ensureRole(ctx, s, plan)
 	if err != nil {
@@ -126,7 +126,7 @@ func (a *identity) completeTeam(ctx context.Context, plan teamPlan) error {
 		err = a.attachManaged(ctx, p, plan.managed)
 	}
 	if err == nil {
-		err = a.putPolicy(ctx, p, plan.rights.policy())
+		err = a.putPolicy(ctx, p, plan.rights.policyKeeping(p.text))
 	}
 	if err != nil {
 		return a.incomplete(a.name(), err)

@@ -49,13 +49,13 @@ func (f *OwnFlag) findPrefixes(ctx context.Context, s *session, team string) (ar
 		if err := ownership.Check(name); err != nil {
 			return nil, cli.Usagef("--own %q: %w", name, err)
 		}
-		if len(ownPolicy(s.account, p).String()) > maxPolicy {
+		if !basicOwnPolicy(s.account, p).fits() {
 			return nil, cli.Usagef("--own %s: the policy would be too large for IAM: choose a shorter prefix", name)
 		}
 		if err := s.checkUnowned(ctx, team, p); err != nil {
 			return nil, err
 		}
-		if _, err := s.findOwnPolicy(ctx, p); err != nil {
+		if _, _, err := s.findOwnPolicy(ctx, p); err != nil {
 			return nil, err
 		}
 		arns = append(arns, p.PolicyARN(s.account))
@@ -84,19 +84,20 @@ func (s *session) checkUnowned(ctx context.Context, team string, p ownership.Pre
 	return nil
 }
 
-var errEditedPrefix = errors.New("was made or edited by other means")
-
-// findOwnPolicy reports whether a prefix's policy exists. It refuses another text, which could give any right.
-func (s *session) findOwnPolicy(ctx context.Context, p ownership.Prefix) (exists bool, err error) {
-	arn := p.PolicyARN(s.account)
-	text, err := s.policyText(ctx, arn)
-	switch {
-	case missing(err):
-		return false, nil
-	case err == nil && !ownPolicy(s.account, p).equals(text):
-		err = fmt.Errorf("--own %s: the policy %s %w: delete it first", p.Name, arn, errEditedPrefix)
+// findOwnPolicy returns a prefix's policy in its stored edition, or else as a new one. It refuses another text,
+// which could give any right.
+func (s *session) findOwnPolicy(ctx context.Context, p ownership.Prefix) (d document, exists bool, err error) {
+	editions := ownPolicy(s.account, p)
+	d = editions(editions.newestThatFits())
+	found, err := s.readPolicy(ctx, p.PolicyARN(s.account), nil)
+	if err != nil || !found.exists {
+		return d, false, err
 	}
-	return err == nil, err
+	stored, generated := editions.editionOf(found.text)
+	if !generated {
+		return d, true, fmt.Errorf("--own %s: the policy %s was made or edited by other means: delete it first", p.Name, found.arn)
+	}
+	return editions(stored), true, nil
 }
 
 // attachManaged attaches managed policies, and creates those of prefixes.
@@ -112,9 +113,9 @@ func (a *identity) attachManaged(ctx context.Context, stored *storedPolicy, poli
 // claim looks for other owners again afterward, because each team has its own lock.
 func (a *identity) claim(ctx context.Context, stored *storedPolicy, p ownership.Prefix) error {
 	arn := p.PolicyARN(a.account)
-	exists, err := a.findOwnPolicy(ctx, p)
+	d, exists, err := a.findOwnPolicy(ctx, p)
 	if err == nil && !exists {
-		in := input{"Path": ownership.PolicyPath, "PolicyName": p.PolicyName(), "PolicyDocument": ownPolicy(a.account, p).String()}
+		in := input{"Path": ownership.PolicyPath, "PolicyName": p.PolicyName(), "PolicyDocument": d.String()}
 		err = a.Call(ctx, "iam:CreatePolicy", in, nil)
 	}
 	if err == nil {
@@ -138,8 +139,7 @@ func (a *identity) detachManaged(ctx context.Context, stored *storedPolicy, kept
 		return err
 	}
 	for _, p := range prefixes(policies) {
-		// A policy that stays gives nobody a right, and the next --own reuses it.
-		_ = a.Call(ctx, "iam:DeletePolicy", input{"PolicyArn": p.PolicyARN(a.account)}, nil)
+		a.deleteIfUnused(ctx, p.PolicyARN(a.account)) // if it stays, the next --own reuses it
 		if !anyCovers(prefixes(kept), p.Region, p.Name) {
 			a.note("The team no longer owns %s. Its keys and values stay, and so do the shares that members made.", a.prefixName(p))
 		}

@@ -2,7 +2,6 @@ package accesscmd
 
 import (
 	"context"
-	"errors"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
@@ -90,9 +89,7 @@ func (a *identity) showTeam(ctx context.Context, asJSON bool) error {
 	c.keyRemovals(ctx, r)
 	c.groups(ctx)
 	for _, owned := range prefixes(p.others()) {
-		if _, err := a.findOwnPolicy(ctx, owned); errors.Is(err, errEditedPrefix) {
-			c.warn("the policy %s was edited by other means, so the team may have other rights than owning %s gives", owned.PolicyName(), owned.Name)
-		}
+		c.prefixPolicy(ctx, owned)
 	}
 	if asJSON {
 		return a.std.JSON(teamDetails{s, r, prefixes(p.others()), withoutPrefixes(p.others()), additions, c.warnings})
@@ -109,6 +106,19 @@ func (a *identity) showTeam(ctx context.Context, asJSON bool) error {
 		t.add("Group", name+" at "+s.Issuer)
 	}
 	return a.printDetails(ctx, append(t, sharesNotListed))
+}
+
+// prefixPolicy says if a prefix's policy was edited, or is outdated.
+func (c *checker) prefixPolicy(ctx context.Context, owned ownership.Prefix) {
+	p, err := c.readPolicy(ctx, owned.PolicyARN(c.account), nil)
+	if err != nil || !p.exists {
+		return
+	}
+	editions := ownPolicy(c.account, owned)
+	if _, generated := editions.editionOf(p.text); !generated {
+		c.warn("the policy %s was edited by other means, so the team may have other rights than owning %s gives", owned.PolicyName(), owned.Name)
+	}
+	c.noteOutdated(p, editions)
 }
 
 // teamAdditions lists what a team's role and group have that kmsd team does not manage.

@@ -89,7 +89,7 @@ func (c *teamUpdate) update(ctx context.Context, a *identity, owned *prefixChang
 	if c.DryRun {
 		c.reportGains(ctx, a.session, true)
 		c.reportLosses(ctx, a.session, *owned)
-		return a.printPlan(plan)
+		return a.printPlan(ctx, plan)
 	}
 	detached := withoutPrefixes(without(p.others(), plan.managed))
 	if slices.Contains(detached, adminPolicy) && a.includesCaller(members) {

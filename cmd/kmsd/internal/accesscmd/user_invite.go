@@ -18,8 +18,11 @@ const personPolicyName = "kmsd-person"
 
 // personPolicy lets a person replace their access key, and ends an invitation that is not accepted in time.
 // A session gets no access keys, because those would outlast it.
-func personPolicy(userARN string, expires time.Time) document {
-	self := []string{userARN}
+func (a *identity) personPolicy(e edition, expires time.Time) document {
+	self := []string{a.Arn}
+	if e >= thirdEdition {
+		self = []string{callingPerson(a.account)}
+	}
 	ownKeys := allow("OwnAccessKeys", self, "iam:CreateAccessKey", "iam:DeleteAccessKey", "iam:GetAccessKeyLastUsed", "iam:ListAccessKeys")
 	ownKeys.Condition = conditions{"Bool": {"kmsd:SignedByAccessKey": {"true"}}}
 	accept := allow("Accept", self, "iam:UntagUser")
@@ -42,7 +45,7 @@ func (a *identity) putPersonPolicy(ctx context.Context, d document) error {
 	return a.call(ctx, "iam:PutUserPolicy", input{"PolicyName": personPolicyName, "PolicyDocument": d.String()}, nil)
 }
 
-// hasPersonPolicy reports whether the inline policy is known to be personPolicy, with any expiry.
+// hasPersonPolicy reports whether the inline policy is known to be personPolicy, in any edition and with any expiry.
 func (a *identity) hasPersonPolicy(ctx context.Context) bool {
 	var out struct{ PolicyDocument string }
 	if a.call(ctx, "iam:GetUserPolicy", input{"PolicyName": personPolicyName}, &out) != nil {
@@ -50,7 +53,9 @@ func (a *identity) hasPersonPolicy(ctx context.Context) bool {
 	}
 	text := unescape(out.PolicyDocument)
 	expires, _ := time.Parse(time.RFC3339, policyTime.FindString(text))
-	return personPolicy(a.Arn, expires).equals(text)
+	editions := generator(func(e edition) document { return a.personPolicy(e, expires) })
+	_, generated := editions.editionOf(text)
+	return generated
 }
 
 var policyTime = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:]+Z`)
@@ -69,7 +74,7 @@ func (a *identity) invite(ctx context.Context, asJSON bool) error {
 	if err := a.tagAsInvited(ctx, expires); err != nil {
 		return err
 	}
-	if err := a.putPersonPolicy(ctx, personPolicy(a.Arn, expires)); err != nil {
+	if err := a.putPersonPolicy(ctx, a.personPolicy(newestEdition, expires)); err != nil {
 		return err
 	}
 	i := &invitation.Invitation{User: a.Arn, Expires: expires, Region: a.Region(), Fingerprints: fingerprints}
@@ -149,7 +154,7 @@ func (a *identity) cancelInvitation(ctx context.Context) error {
 		return err
 	}
 	a.note("Ended the invitation of %s, which was not accepted.", a.name())
-	if err := a.putPersonPolicy(ctx, personPolicy(a.Arn, time.Now().UTC())); err != nil {
+	if err := a.putPersonPolicy(ctx, a.personPolicy(newestEdition, time.Now().UTC())); err != nil {
 		return err
 	}
 	return a.call(ctx, "iam:UntagUser", input{"TagKeys": []string{invitation.Tag}}, nil)

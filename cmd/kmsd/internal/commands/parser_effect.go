@@ -36,7 +36,7 @@ var commandEffects = map[effect][]string{
 		"key alias", "key create", "key enable", "key import", "key move-values", "key reset-agreement",
 		"key rotate", "key rotate-managed", "key share", "key undelete", "key update",
 		"kmip client create", "kmip client renew", "kmip object create", "kmip rotate-ca", "kubernetes run",
-		"login", "migrate aws", "migrate vault", "parameter put", "restore-agreement", "rewrap", "rotate-ca", "rotate-root",
+		"login", "migrate aws", "migrate vault", "parameter put", "policy refresh", "restore-agreement", "rewrap", "rotate-ca", "rotate-root",
 		"seal change", "secret put", "secret rotate", "secret undelete", "server", "setup", "sso setup", "stale-reads start",
 		"team create", "team update", "token create", "unfence", "unseal",
 		"user create", "user rotate", "user unblock", "user update", "xks create", "xks rotate", "xks set",

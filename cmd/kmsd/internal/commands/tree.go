@@ -72,7 +72,7 @@ type commandTree struct {
 	Config           configCmd                  `cmd:"" help:"Check a node's configuration, or read and change the cluster settings."`
 	Audit            auditcmd.Audit             `cmd:"" help:"Search and verify the audit log."`
 	Explain          policycmd.Explain          `cmd:"" help:"Explain why a request is allowed or denied, and show the deciding or the nearest statement. The exit code is 0 in both cases." example:"kmsd explain ann Decrypt orders"`
-	Policy           policycmd.Policy           `cmd:"" help:"Check policies."`
+	Policy           policycmd.Policy           `cmd:"" help:"Check policies, and refresh those that kmsd has generated."`
 	Encrypt          clientcmd.Encrypt          `cmd:"" help:"Encrypt a file of any size under a KMS key, in the AWS Encryption SDK's format." example:"kmsd encrypt --key alias/app --context app=billing -o report.enc report.pdf"`
 	Decrypt          clientcmd.Decrypt          `cmd:"" help:"Decrypt a file from kmsd encrypt or an AWS Encryption SDK. Standard output is unverified until the exit code is 0." example:"kmsd decrypt --context app=billing -o report.pdf report.enc"`
 	Inspect          clientcmd.Inspect          `cmd:"" help:"Show the keys and the encryption context of encrypted files. It makes no KMS call, so what it shows is not authenticated." example:"kmsd inspect report.enc"`

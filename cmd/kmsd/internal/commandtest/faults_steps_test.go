@@ -105,6 +105,15 @@ func beginAppRotation(s *faultSite) {
 	s.do("app rotate $N")
 }
 
+// storeEarlierApp creates an application whose policy is outdated.
+func storeEarlierApp(s *faultSite) {
+	text, err := os.ReadFile("../accesscmd/testdata/editions/writer-2.json")
+	s.check(err)
+	s.do(stepApp)
+	s.do("iam:CreatePolicyVersion PolicyArn=arn:aws:iam::$OWNER:policy/kmsd-app/kmsd-app-$N SetAsDefault=true PolicyDocument=" +
+		strings.ReplaceAll(string(text), "\n", ""))
+}
+
 func onlyOldKeyRemains(s *faultSite) bool {
 	return strings.Count(s.do("iam:ListAccessKeys UserName=$N"), "<AccessKeyId>") == 1 && !keyIsRevoked(s)
 }

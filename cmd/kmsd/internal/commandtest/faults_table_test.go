@@ -162,6 +162,9 @@ var serverCommands = map[string][]commandRow{
 			result: allOf(keyIsRevoked, shows("iam:GetUser UserName=$N", "NoSuchEntity"), lacks("iam:ListPolicies Scope=Local MaxItems=1000", "$N")),
 		},
 	},
+	"refresh": {
+		{line: "policy refresh --yes", before: storeEarlierApp, result: shows(askAppPolicy, "<DefaultVersionId>v3"), partial: saysRepeat},
+	},
 	"people": {
 		{line: "team show $N", before: steps(stepTeam)},
 		{line: "team list"},

@@ -21,6 +21,7 @@ var samples = [][2]string{
 	{"key show", "a"}, {"key disable", "a --yes"}, {"key delete", "a --yes"}, {"key undelete", "a"}, {"key enable", "a"},
 	{"parameter delete", "/p --yes"}, {"verify", "--key signer --signature @/signature @/material"}, {"rewrap", "--key a @/encrypted"},
 	{"app create", "a --key a"}, {"app update", "a --secret s"}, {"app rotate", "a"}, {"app show", "a"}, {"app list"},
+	{"policy refresh", "--yes"},
 	{"team create", "t --key a"}, {"team update", "t --read-secrets s"}, {"user create", "u --team t"}, {"team show", "t"}, {"team list"},
 	{"key share", "shop --user u --admin"}, {"key show", "shop"}, {"key unshare", "shop --user u"},
 	{"user update", "u --auditor"}, {"user rotate", "u"}, {"user show", "u"}, {"user list"},
@@ -42,6 +43,10 @@ func TestOfferedSamples(t *testing.T) {
 		s.env["AWS_CONFIG_FILE"], s.env["AWS_SHARED_CREDENTIALS_FILE"] = fill("@/config"), fill("@/credentials")
 		for _, line := range []string{"key create signer --type signing", "sign --key signer -o @/signature @/material", "encrypt --key shop -o @/encrypted"} {
 			s.line(0, "x", fill(line))
+		}
+		for name, text := range map[string]string{"outdated": s.editionText("writer-2"), "edited": s.allowing("kms:Decrypt")} {
+			s.app(0, "create "+name+" --no-rights")
+			s.storePolicy(s.appPolicy(name), text)
 		}
 		for _, sample := range samples {
 			got := s.line(0, s.created.AccessKeyID+" "+s.created.SecretAccessKey, sample[0]+" --json "+fill(sample[1]))

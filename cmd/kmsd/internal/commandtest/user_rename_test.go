@@ -1,6 +1,7 @@
 package commandtest
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -9,10 +10,43 @@ import (
 	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
+// storeEarlierPersonPolicy gives an invited user the policy that names them by ARN.
+func (s *appSite) storeEarlierPersonPolicy(name string) {
+	text := strings.ReplaceAll(s.editionText("person-2"), "/bob", "/"+name)
+	s.do("iam:PutUserPolicy", appInput{"UserName": name, "PolicyName": "kmsd-person", "PolicyDocument": text}, nil)
+}
+
+func TestSwappedUsersManageOnlyTheirOwnKeys(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		earlier, newer := s.invite("bob"), s.invite("ann")
+		s.storeEarlierPersonPolicy("bob")
+		for _, person := range []*invitee{earlier, newer} {
+			person.mustAccept()
+			person.wantPrinted(person.run("login", "--rotate"), 0, "")
+			person.wantOnlySavedKey()
+		}
+		for _, names := range [][2]string{{"bob", "other"}, {"ann", "bob"}, {"other", "ann"}} {
+			s.do("iam:UpdateUser", appInput{"UserName": names[0], "NewUserName": names[1]}, nil)
+		}
+		s.as(earlier.savedKey(), func() { s.wantDenied("iam:CreateAccessKey", appInput{"UserName": "bob"}) })
+		old := newer.savedKey()
+		s.as(old, func() {
+			s.wantDenied("iam:CreateAccessKey", appInput{"UserName": "ann"})
+			s.wantDenied("iam:ListGroupsForUser", appInput{"UserName": "ann"})
+			s.wantDenied("iam:UntagUser", appInput{"UserName": "ann", "TagKeys": []string{invitation.Tag}})
+		})
+		newer.wantPrinted(newer.run("login", "--rotate"), 0, "")
+		s.wantWorking(true, newer.savedKey(), earlier.savedKey())
+		s.wantWorking(false, old)
+	})
+}
+
 func TestRenamedUserCannotManageTheSuccessorsKeys(t *testing.T) {
 	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		bob := s.invite("bob")
+		s.storeEarlierPersonPolicy("bob")
 		leader := bob.url
 		follower := "https://" + s.joined().api
 		time.Sleep(time.Minute)
@@ -59,6 +93,7 @@ func TestRenamedUserCanBeInvitedAgain(t *testing.T) {
 	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.invite("bob").mustAccept()
+		s.storeEarlierPersonPolicy("bob")
 		s.do("iam:UpdateUser", appInput{"UserName": "bob", "NewUserName": "robert"}, nil)
 		s.invite("bob")
 		s.kmsd(cli.ExitFailed, "user rotate robert --invite --yes", "aws iam tag-user --user-name robert --tags Key=kmsd:user,Value=robert")
