@@ -200,6 +200,7 @@ func levelText(level string) string {
 type share struct {
 	admin.ShareHolder
 	Level string `json:"level"`
+	RunBy string `json:"runBy,omitempty"`
 }
 
 func (s share) String() string { return fmt.Sprintf("%s %s (%s)", s.Kind, s.Name, levelText(s.Level)) }
@@ -211,7 +212,7 @@ func (k *key) shares(ctx context.Context) partialList[share] {
 		list.Incomplete = "these statements were edited by other means: " + strings.Join(out.Edited, ", ")
 	}
 	for _, s := range out.Shares {
-		list.Items = append(list.Items, share{s.ShareHolder, s.Level})
+		list.Items = append(list.Items, share{s.ShareHolder, s.Level, s.RunBy})
 	}
 	return list
 }

@@ -39,7 +39,7 @@ func (d *details) rows(terminal bool) [][]string {
 		t.addList("Replicas", texts(d.Replicas.Items), d.Replicas.gap)
 	}
 	d.addTags(t)
-	t.addList("Shares", texts(d.Shares.Items), d.Shares.gap)
+	d.addShares(t)
 	d.addUse(t)
 	if len(d.Replicas.Items) > 0 {
 		t.unlisted = append(t.unlisted, "who can use the same key in other Regions")
@@ -72,6 +72,18 @@ func (d *details) addTags(t *table) {
 	if tags.mayHaveItems() || !t.terminal {
 		t.addList("Tags", texts(tags.Items), tags.gap)
 	}
+}
+
+// addShares adds the shares, and the teams that they reach through applications.
+func (d *details) addShares(t *table) {
+	t.addList("Shares", texts(d.Shares.Items), d.Shares.gap)
+	var runners []string
+	for _, s := range d.Shares.Items {
+		if s.RunBy != "" {
+			runners = append(runners, s.Kind+" "+s.Name+" is run by team "+s.RunBy)
+		}
+	}
+	t.addIfAny("Reaches teams", partialList[string]{Items: slices.Compact(runners)})
 }
 
 // addUse adds who and what depends on the key.
