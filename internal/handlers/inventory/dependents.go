@@ -67,19 +67,24 @@ func listDependents(_ context.Context, r *service.Request, in *admin.ListKeyDepe
 	return out, nil
 }
 
-// MayHaveDependents reports false only if the caller could see, on the first pages of ListKeyDependents, that
-// nothing is stored under a key. It also discloses whether the account has any KMIP object.
-func MayHaveDependents(ctx context.Context, r *service.Request, keyARN string) bool {
+// VisibleDependents returns by kind what the caller could see on the first pages of ListKeyDependents, and whether
+// that is everything under the key. It also discloses whether the account has any KMIP object.
+func VisibleDependents(ctx context.Context, r *service.Request, keyARN string) (found map[string][]admin.KeyDependent, complete bool) {
+	found = map[string][]admin.KeyDependent{}
+	complete = true
 	for kind := range dependentKinds {
 		if kind == "kmipObjects" && !hasKMIPObjects(r) { // few callers may list them, and few accounts have any
 			continue
 		}
 		page, err := listDependents(ctx, r, &admin.ListKeyDependentsRequest{KeyID: keyARN, Kind: kind})
-		if err != nil || len(page.Dependents) > 0 || page.NextMarker != "" {
-			return true
+		if err != nil {
+			complete = false
+			continue
 		}
+		found[kind] = page.Dependents
+		complete = complete && page.NextMarker == ""
 	}
-	return false
+	return found, complete
 }
 
 func hasKMIPObjects(r *service.Request) bool {

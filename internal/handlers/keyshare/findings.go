@@ -8,7 +8,6 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
-	"github.com/kmsd/kmsd/internal/handlers/inventory"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -96,9 +95,8 @@ func (c *checker) addNotes(ctx context.Context, r *service.Request, callers []ca
 		return
 	}
 	endsDecryption := c.key.Spec == kms.SymmetricDefault && slices.Contains(c.ended(c.key), "kms:Decrypt")
-	if endsDecryption && inventory.MayHaveDependents(ctx, r, c.key.ARN()) {
-		c.note("values", "kmsd explain --who GetSecretValue SECRET",
-			"Secrets, parameters and KMIP objects under this key were not checked. The rights to them decide who reads them.")
+	if endsDecryption {
+		c.noteValues(ctx, r, callers)
 	}
 	if !c.remove {
 		c.noteNextSteps()

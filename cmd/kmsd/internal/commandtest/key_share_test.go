@@ -74,7 +74,7 @@ func TestRemediesOfUnshareEndTheAccess(t *testing.T) {
 		s.followRemedy(s.kmsd(1, "key unshare shop --app job"))
 		s.newSecret("db", s.key)
 		s.app(0, "update job --secret db")
-		s.kmsd(0, "key unshare shop --app job", "explain --who GetSecretValue")
+		s.kmsd(0, "key unshare shop --app job", "still allowed to read these secrets under the key: db.")
 		s.kmsd(0, "explain --who Decrypt shop", "only through secrets")
 		s.kmsd(0, "explain --who PutKeyPolicy shop", ":root")
 	})
