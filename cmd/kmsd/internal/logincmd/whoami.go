@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/internal/apis/ownership"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/kms"
 )
@@ -54,8 +56,12 @@ func (c *Whoami) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	add("Principal", "principal", caller.Arn, "unknown", t.CredentialsFrom)
 	if !c.JSON && std.OnTerminal() { // a refused lookup is recorded, which a script would repeat
-		if teams := teamsOf(ctx, client, caller.Arn); len(teams) > 0 {
+		teams := teamsOf(ctx, client, caller.Arn)
+		if len(teams) > 0 {
 			add("Teams", "teams", strings.Join(teams, ", "), "", "the cluster")
+		}
+		if prefixes := prefixesOf(ctx, client, teams); len(prefixes) > 0 {
+			add("Prefixes", "prefixes", strings.Join(prefixes, ", "), "", "the cluster")
 		}
 	}
 	add("Region", "region", t.Region, "", t.RegionFrom)
@@ -90,11 +96,39 @@ func teamsOf(ctx context.Context, client *kmsclient.Client, principal string) (t
 	var out struct {
 		ARNs []string `xml:"Groups>member>Arn"`
 	}
-	_ = client.Call(ctx, "iam:ListGroupsForUser", kmsclient.Input{"UserName": name}, &out) // only invited users and administrators may
+	_ = client.Call(ctx, "iam:ListGroupsForUser", kmsclient.Input{"UserName": name}, &out) // only invited users, owners and administrators may
 	for _, arn := range out.ARNs {
 		if _, team, isTeam := strings.Cut(arn, ":group"+kms.TeamPath+kms.TeamPrefix); isTeam {
 			teams = append(teams, team)
 		}
 	}
 	return teams
+}
+
+// prefixesOf returns the prefixes that some teams own, or none unless the caller may look up all of them.
+func prefixesOf(ctx context.Context, client *kmsclient.Client, teams []string) (names []string) {
+	type policies struct {
+		ARNs []string `xml:"AttachedPolicies>member>PolicyArn"`
+	}
+	var attached []string
+	for _, team := range teams {
+		in := kmsclient.Input{"RoleName": kms.TeamPrefix + team}
+		for page, err := range kmsclient.Pages[policies](ctx, client, "iam:ListAttachedRolePolicies", in) {
+			if err != nil {
+				return nil
+			}
+			attached = append(attached, page.ARNs...)
+		}
+	}
+	for _, arn := range attached {
+		prefix, ok := ownership.OfPolicy(arn)
+		switch {
+		case ok && prefix.Region == client.Region():
+			names = append(names, prefix.Name)
+		case ok:
+			names = append(names, prefix.Name+" in "+prefix.Region)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
