@@ -32,7 +32,7 @@ func (r *Request) NewKeyPolicy(key *Key, text string, bypass bool) (string, erro
 	}
 	locks, err := r.Locks(key, policy)
 	if err == nil && locks {
-		err = errLockedOut
+		err = withLimit(errLockedOut, r.lockoutLimit())
 	}
 	return stored, err
 }

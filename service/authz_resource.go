@@ -57,7 +57,7 @@ func (s *Service) authorizeOn(r *Request, action string, res Resource, fromParam
 	if err != nil || decision.Allowed {
 		return err
 	}
-	return r.denial(decision, action, &res)
+	return withLimit(r.denial(decision, action, &res), r.ownerLimit(decision, action, &res, fromParams))
 }
 
 func (s *Service) decideOn(r *Request, action string, res *Resource, fromParams func(string) []string) (iam.Decision, error) {

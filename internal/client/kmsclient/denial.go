@@ -1,11 +1,13 @@
 package kmsclient
 
 import (
+	"errors"
 	"maps"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/kmsd/kmsd/internal/apis/ownership"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 )
@@ -27,6 +29,8 @@ type Denial struct {
 	Explicit, MayNotExist bool
 	// ByKey is set if the key of a secret or a parameter has refused the call. Action and Resource are the value's.
 	ByKey bool
+	// limit is the node's reason for refusing a call under a prefix that the caller owns, or "".
+	limit string
 }
 
 // ParseDenial returns nil unless a message is a denial by a policy.
@@ -42,6 +46,7 @@ func (r request) parseDenial(message string) *Denial {
 		d.Principal, d.Action, d.Resource = match[1], match[2], deniedResource(match[3])
 	}
 	d.ByKey = match == nil
+	d.limit = ownership.LimitIn(message)
 	if strings.HasPrefix(r.key, kms.AliasPrefix) && d.Action == "kms:"+r.action && keyARN.MatchString(d.Resource) {
 		d.Alias = r.key
 	}
@@ -70,6 +75,8 @@ func (d *Denial) advice() string {
 		return ""
 	case d.isOfExplain():
 		return d.Remedy()
+	case d.limit != "": // the message has the remedy
+		return "To see why: " + d.ExplainCommand()
 	}
 	return strings.TrimSpace(d.Remedy() + "\nTo see why: " + d.ExplainCommand())
 }
@@ -82,6 +89,8 @@ func (d *Denial) Remedy() string {
 	switch {
 	case d.isOfExplain():
 		return "Ask an administrator of your account to run this command."
+	case d.limit != "":
+		return d.limit
 	case !isPerson || d.Explicit || d.ByKey:
 	case d.Action == "kms:ListKeys":
 		return "An administrator can allow that with: kmsd team update TEAM --list-keys"
@@ -92,9 +101,22 @@ func (d *Denial) Remedy() string {
 		return "Members can share their team's keys with applications. For anything else, ask an administrator."
 	case slices.Contains([]string{"secretsmanager:CreateSecret", "secretsmanager:PutSecretValue", "ssm:PutParameter"}, d.Action):
 		return "Members can store values whose names begin with one of their team's prefixes. " +
-			"An administrator sees those with: kmsd team show TEAM"
+			"Look those up with kmsd whoami on a terminal, or ask an administrator to run: kmsd team show TEAM"
 	}
 	return ""
+}
+
+// WithoutOwnerLimit replaces the node's reason in the denial of a Call by the general advice. It is for a command
+// that chooses the call's tags itself.
+func WithoutOwnerLimit(err error) error {
+	e, ok := errors.AsType[*Error](err)
+	if !ok || e.Denial == nil || e.Denial.limit == "" {
+		return err
+	}
+	general := *e.Denial
+	general.limit = ""
+	message, _, _ := strings.Cut(e.message, ". "+e.Denial.limit)
+	return &Error{Cause: e.Cause, Denial: &general, message: message + "\n" + general.advice(), err: e.err}
 }
 
 // maxExplainedPairs limits the encryption context in a printed command.

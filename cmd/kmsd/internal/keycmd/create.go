@@ -132,7 +132,8 @@ func (c *newKey) createKey(ctx context.Context, client *kmsclient.Client, origin
 		delete(in, "Tags")
 		c.untagged = true
 	}
-	return fetchKey(ctx, client, "CreateKey", in)
+	k, err := fetchKey(ctx, client, "CreateKey", in)
+	return k, kmsclient.WithoutOwnerLimit(err) // the tag is missing only because of the name
 }
 
 // ensure returns the key with the alias, after creating whatever is missing.
