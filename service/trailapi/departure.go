@@ -82,6 +82,7 @@ func (a api) departureReport(ctx context.Context, r *service.Request, in *admin.
 	if !markers.Unmarshal(in.Marker, &d.at) || d.at.Part < 0 || d.at.Part >= len(reportParts) || d.at.Names.count() > maxNames {
 		return nil, errMarker
 	}
+	d.out.Addresses = []admin.AddressUsed{}
 	done, err := reportParts[d.at.Part](d, ctx)
 	if err != nil {
 		return nil, fmt.Errorf("%w: searching for events: %w", kms.ErrUnavailable, err)
@@ -96,7 +97,9 @@ func (a api) departureReport(ctx context.Context, r *service.Request, in *admin.
 }
 
 func (d *departure) values(ctx context.Context) (done bool, err error) {
-	page, err := d.knownValues(ctx, d.r, d.who, slices.Concat(readOperations, storeOperations), d.at.To)
+	found := newReads(d.r)
+	found.observe = d.noteAddress
+	page, err := d.knownValues(ctx, found, d.who, slices.Concat(readOperations, storeOperations), d.at.To)
 	d.out.Values = page.Values
 	d.out.NotSearched = page.NotSearched
 	d.out.Since = page.beginning
@@ -114,6 +117,7 @@ func (d *departure) scan(ctx context.Context, operations []string, visit func(*t
 	auditquery.Narrow(q, &admin.SearchEventsRequest{PersonFilter: d.who}, nil)
 	since, err := d.Scan(ctx, q, func(e *trail.Event) {
 		if d.maySearch(string(e.Region)) {
+			d.noteAddress(e)
 			visit(e)
 		} else {
 			d.notChecked(missedRecords)

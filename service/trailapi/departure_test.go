@@ -46,6 +46,8 @@ func (s *readSite) reportOn(who testkit.Caller, in admin.GetDepartureReportReque
 		all.NotEnded = append(all.NotEnded, page.NotEnded...)
 		all.Dependents = append(all.Dependents, page.Dependents...)
 		all.NotChecked = append(all.NotChecked, page.NotChecked...)
+		all.Addresses = append(all.Addresses, page.Addresses...)
+		all.MoreAddresses = all.MoreAddresses || page.MoreAddresses
 		in.Marker = &page.NextMarker
 	}
 	return all

@@ -31,7 +31,7 @@ func (a api) valuesRead(ctx context.Context, r *service.Request, in *admin.Searc
 			return nil, errMarker
 		}
 	}
-	page, err := a.knownValues(ctx, r, in.PersonFilter, readOperations, top)
+	page, err := a.knownValues(ctx, newReads(r), in.PersonFilter, readOperations, top)
 	if err != nil {
 		return nil, fmt.Errorf("%w: searching for events: %w", kms.ErrUnavailable, err)
 	}
@@ -54,12 +54,11 @@ type valuesPage struct {
 }
 
 // knownValues searches a person's calls of the operations, from the second top backward. A top of 0 means now.
-func (a api) knownValues(ctx context.Context, r *service.Request, who admin.PersonFilter, operations []string, top int64) (valuesPage, error) {
+func (a api) knownValues(ctx context.Context, found *reads, who admin.PersonFilter, operations []string, top int64) (valuesPage, error) {
 	operations = slices.Concat(operations, sessionOperations)
-	q := successfulCalls(r, operations)
+	q := successfulCalls(found.r, operations)
 	q.To = top
 	auditquery.Narrow(q, &admin.SearchEventsRequest{PersonFilter: who}, nil)
-	found := newReads(r)
 	since, err := a.Scan(ctx, q, found.add)
 	if err == nil {
 		err = a.addOlderSessions(ctx, found, operations)

@@ -26,6 +26,8 @@ type reads struct {
 	sessions    map[string]bool // the access keys of the person's role sessions
 	maySearch   func(region string) bool
 	notSearched map[string]bool
+	// observe, if not nil, also gets each record that the caller may see.
+	observe func(*trail.Event)
 }
 
 // valueReads are the reads of one secret or parameter. Times are in Unix seconds.
@@ -49,9 +51,14 @@ func newReads(r *service.Request) *reads {
 func (f *reads) skip(what string) { f.notSearched[what] = true }
 
 func (f *reads) add(e *trail.Event) {
-	switch {
-	case !f.maySearch(string(e.Region)):
+	if !f.maySearch(string(e.Region)) {
 		f.skip("Regions in which you lack cloudtrail:LookupEvents. Search again with that permission.")
+		return
+	}
+	if f.observe != nil {
+		f.observe(e)
+	}
+	switch {
 	case slices.Contains(storeOperations, string(e.Name)):
 		f.addStored(e)
 	case string(e.Source) == trail.SourceSecrets:

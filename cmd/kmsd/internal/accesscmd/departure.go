@@ -22,6 +22,7 @@ type departure struct {
 	Subjects   []string                `json:"subjects,omitempty"`
 	Read       *cli.ValuesRead         `json:"read"`
 	Keys       []admin.KeyUsed         `json:"keys"`
+	Addresses  []admin.AddressUsed     `json:"addresses"`
 	NotEnded   []admin.Leftover        `json:"notEnded"`
 	Dependents []admin.PersonDependent `json:"dependents"`
 	// NotChecked has a sentence for each kind of access that may remain and is not listed.
@@ -111,6 +112,7 @@ func (d *departure) search(ctx context.Context) (err error) {
 		err = errOlderReport
 	}
 	d.merge(pages)
+	d.mergeAddresses(pages)
 	d.Read.Finish(err)
 	if err != nil {
 		d.NotChecked = append(d.NotChecked, searchFailed)

@@ -38,6 +38,7 @@ func (d *departure) printText(std *cli.Streams) error {
 	err := errors.Join(
 		d.Read.Print(std),
 		d.printKeys(std),
+		d.printAddresses(std),
 		printGroups(std, "They set up the following, which does not end with them. Some of it may have been undone since.", byRemedy),
 		printGroups(std, "The following stops working or stops applying without them.", byEffect),
 	)
