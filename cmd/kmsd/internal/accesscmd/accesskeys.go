@@ -3,6 +3,7 @@ package accesscmd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -125,17 +126,35 @@ func (a *identity) deleteKey(ctx context.Context, id string) error {
 	return a.call(ctx, "iam:DeleteAccessKey", input{"AccessKeyId": id}, nil)
 }
 
-func (a *identity) deleteAllKeys(ctx context.Context) error {
+var errKeysReturn = errors.New("another command keeps creating access keys")
+
+// endAllKeys deletes access keys until none is listed. It deletes a leaked one last, so that its ID
+// still leads to the user after an interruption.
+func (a *identity) endAllKeys(ctx context.Context, leaked string) error {
 	if a.kind != user {
 		return nil
 	}
-	keys, err := a.listKeys(ctx)
-	for _, k := range keys {
-		if err := a.deleteKey(ctx, k.ID); err != nil && !missing(err) {
+	for range deleteAttempts + 1 {
+		keys, err := a.listKeys(ctx)
+		if err != nil || len(keys) == 0 {
 			return err
 		}
+		if keys[0].ID == leaked {
+			slices.Reverse(keys)
+		}
+		for _, k := range keys {
+			if err := a.deleteKey(ctx, k.ID); err != nil && !missing(err) {
+				return err
+			}
+			a.deletedKeys = append(a.deletedKeys, k.ID)
+		}
 	}
-	return err
+	return fmt.Errorf("%w for %s", errKeysReturn, a.name())
+}
+
+// formerKeys returns the IDs that are known to be the user's even after their deletion.
+func (a *identity) formerKeys() []string {
+	return append([]string{a.tag(newKeyTag), a.tag(oldKeyTag)}, a.deletedKeys...)
 }
 
 func (a *identity) setKeyStatus(ctx context.Context, id, status string) error {

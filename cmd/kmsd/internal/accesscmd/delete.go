@@ -58,7 +58,7 @@ func (a *identity) delete(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := a.deleteAllKeys(ctx); err != nil {
+	if err := a.endAllKeys(ctx, ""); err != nil {
 		return err
 	}
 	if err := a.deletePolicy(ctx, p); err != nil {

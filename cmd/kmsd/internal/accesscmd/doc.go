@@ -1,4 +1,5 @@
-// Package accesscmd implements kmsd app, kmsd user and kmsd team, which give access to keys, secrets and parameters.
+// Package accesscmd implements kmsd app, kmsd user, kmsd team and kmsd policy refresh, which give access to keys,
+// secrets and parameters.
 //
 // An application is an IAM user or role with one managed policy. A team is a role for single sign-on and a
 // group for local users, which share such a policy. A person is a user. Each family has its own path and
@@ -14,5 +15,6 @@ type App struct {
 	Show   showCmd   `cmd:"" help:"Show an application's rights and credentials. It also checks whether another policy refuses the application." example:"kmsd app show shop"`
 	Update updateCmd `cmd:"" help:"Add or remove rights of an application. It can also change which pod or CI job may assume its role." example:"kmsd app update shop --parameter-path /shop --remove-secret shop/env"`
 	Rotate rotateCmd `cmd:"" help:"Print a new access key for an application. The old one works until you run this again with --finish." example:"kmsd app rotate shop"`
+	Revoke revokeCmd `cmd:"" help:"End a leak. It deletes all of an application's access keys, or blocks a role's subject, and lists what to replace. The exit code is 1 if role sessions survive." example:"kmsd app revoke shop --env-file shop.env"`
 	Delete deleteCmd `cmd:"" help:"Delete an application and its credentials. Its keys, secrets and parameters stay." example:"kmsd app delete shop"`
 }

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -37,8 +38,8 @@ type envFile struct {
 }
 
 // openEnvFile runs before the command changes anything, so that a bad path leaves no credential behind.
-// It returns nil if path is nil. kind is that of the application.
-func (s *session) openEnvFile(ctx context.Context, path *string, app, kind string) (*envFile, error) {
+// It returns nil if path is nil. kind is that of the application, and formerKeys are deleted ones that it has had.
+func (s *session) openEnvFile(ctx context.Context, path *string, app, kind string, formerKeys ...string) (*envFile, error) {
 	if path == nil {
 		return nil, nil
 	}
@@ -60,7 +61,7 @@ func (s *session) openEnvFile(ctx context.Context, path *string, app, kind strin
 	if _, err := f.with(nil, connection); err != nil {
 		return nil, err
 	}
-	if err := f.checkKeyOwner(ctx, s, app); err != nil {
+	if err := f.checkKeyOwner(ctx, s, app, formerKeys); err != nil {
 		return nil, err
 	}
 	f.next, err = durable.Create(*path)
@@ -130,8 +131,8 @@ func (f *envFile) inherit(old fs.FileInfo) error {
 }
 
 // checkKeyOwner fails if the file has an access key that IAM does not know as the application's. A deleted key
-// cannot be told from one that works in another account, in another cluster or at AWS.
-func (f *envFile) checkKeyOwner(ctx context.Context, s *session, app string) error {
+// cannot be told from one that works in another account, in another cluster or at AWS, unless it is among formerKeys.
+func (f *envFile) checkKeyOwner(ctx context.Context, s *session, app string, formerKeys []string) error {
 	id := f.value(accessKeyID)
 	if id == "" && f.value(secretAccessKey) == "" {
 		return nil
@@ -141,7 +142,8 @@ func (f *envFile) checkKeyOwner(ctx context.Context, s *session, app string) err
 	if err != nil && kmsclient.OutcomeOf(err) != kmsclient.Refused {
 		return err
 	}
-	if !strings.EqualFold(owner.UserName, app) {
+	isFormer := err != nil && id != "" && slices.Contains(formerKeys, id)
+	if !isFormer && !strings.EqualFold(owner.UserName, app) {
 		return cli.Usagef("--env-file %s: it may have someone else's access key, which would be lost\n"+
 			"Nothing was changed. Name another file, or remove that key from this one if it is no longer needed", f.path)
 	}

@@ -23,6 +23,8 @@ const (
 	// lockExpiry is how long a command watches another's tag before it removes it. The margin over
 	// lockTimeout is for a write that was still on its way.
 	lockExpiry = time.Minute
+	// maxLockWait outlasts a killed command's lock. It is for commands that have other work too.
+	maxLockWait = 2 * lockExpiry
 
 	firstLockPoll = 200 * time.Millisecond
 	maxLockPoll   = 10 * time.Second

@@ -52,6 +52,8 @@ type identity struct {
 	deleted bool
 	// unlocked is set if the lock was refused, so that other commands may be changing the identity.
 	unlocked bool
+	// deletedKeys has the access keys that endAllKeys has deleted.
+	deletedKeys []string
 	// group holds a team's local members. loadGroup sets both.
 	group   *identity
 	members []entity
@@ -138,6 +140,11 @@ func (f *family) open(ctx context.Context, std *cli.Streams, remote *target.Kmsd
 	if err != nil {
 		return nil, err
 	}
+	return s.existing(ctx, name)
+}
+
+// existing is find for a name that must be taken.
+func (s *session) existing(ctx context.Context, name string) (*identity, error) {
 	a, err := s.find(ctx, name)
 	if a == nil && err == nil {
 		err = fmt.Errorf("there is no %s %s: see %s list", s.noun, name, s.command)

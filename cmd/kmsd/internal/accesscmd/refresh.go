@@ -162,7 +162,7 @@ var errChangedMeanwhile = errors.New("it has changed since it was listed")
 
 // refresh gives up on a lock that stays, because a team can keep that of its application.
 func (o *outdatedPolicy) refresh(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*lockExpiry)
+	ctx, cancel := context.WithTimeout(ctx, maxLockWait)
 	defer cancel()
 	a := o.holder
 	return a.withLock(ctx, func(ctx context.Context) error {

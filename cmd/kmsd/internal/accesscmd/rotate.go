@@ -40,7 +40,7 @@ func (c *RotationFlags) rotate(ctx context.Context, std *cli.Streams, f *family,
 	case err != nil:
 		return err
 	case a.kind == role:
-		return fmt.Errorf("%s is a role, which has no access key to rotate", a.name())
+		return fmt.Errorf("%s is a role, which has no access key to rotate\nIf a token or a session has leaked: kmsd app revoke %[1]s", a.name())
 	case c.Finish || c.Cancel:
 		return a.withProgress(c.end(ctx, a))
 	}
@@ -48,7 +48,7 @@ func (c *RotationFlags) rotate(ctx context.Context, std *cli.Streams, f *family,
 }
 
 func (c *RotationFlags) begin(ctx context.Context, a *identity) error {
-	file, err := a.openEnvFile(ctx, c.envFile, a.name(), user)
+	file, err := a.openEnvFile(ctx, c.envFile, a.name(), user, a.formerKeys()...)
 	if err != nil {
 		return err
 	}
@@ -61,7 +61,8 @@ func (c *RotationFlags) begin(ctx context.Context, a *identity) error {
 		return err
 	}
 	if len(keys) > 1 {
-		return fmt.Errorf("%[1]s already has two access keys: %[2]s rotate %[1]s --finish deletes the old one, and --cancel the new one", a.name(), a.command)
+		return fmt.Errorf("%[1]s already has two access keys: %[2]s rotate %[1]s --finish deletes the old one, and --cancel the new one%[3]s",
+			a.name(), a.command, a.theftAdvice())
 	}
 	var old string
 	if len(keys) == 1 {

@@ -2,6 +2,7 @@ package accesscmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
@@ -67,7 +68,7 @@ func (a *identity) departure(ctx context.Context) *departure {
 
 // deleteUser also takes away the rights that were given by other means, because IAM deletes no user that has any.
 func (a *identity) deleteUser(ctx context.Context) error {
-	if err := a.deleteAllKeys(ctx); err != nil {
+	if err := a.endAllKeys(ctx, ""); err != nil && !errors.Is(err, errKeysReturn) { // without rights, the user creates no more
 		return err
 	}
 	held, err := a.additions(ctx)

@@ -134,15 +134,7 @@ func (a *identity) revokeKeys(ctx context.Context) error {
 	}
 	// After an interruption, the tag makes kmsd user rotate repair the policy. A failure must not delay the deletion.
 	_ = a.tagAsInvited(ctx, time.Now().UTC())
-	for range deleteAttempts {
-		if err := a.deleteAllKeys(ctx); err != nil {
-			return err
-		}
-		if keys, err := a.listKeys(ctx); err != nil || len(keys) == 0 {
-			return err
-		}
-	}
-	return fmt.Errorf("another command keeps creating access keys for %s", a.name())
+	return a.endAllKeys(ctx, "")
 }
 
 // cancelInvitation makes an ordinary access key possible, which would otherwise expire with the invitation.
@@ -175,7 +167,7 @@ func (a *identity) invitationState() string {
 // theftAdvice completes an error that a thief who replaces the new access key can cause.
 func (a *identity) theftAdvice() string {
 	if a.family != people {
-		return ""
+		return "\nIf a key has leaked, end all of them: kmsd app revoke " + a.name()
 	}
 	return "\nIf somebody else may have replaced a key, end all of them: kmsd user rotate " + a.name() + " --invite"
 }

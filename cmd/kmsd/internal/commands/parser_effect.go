@@ -42,8 +42,8 @@ var commandEffects = map[effect][]string{
 		"user create", "user rotate", "user unblock", "user update", "xks create", "xks rotate", "xks set",
 	},
 	destroying: {
-		"account close", "account purge", "account reset-root", "account revoke-sessions", "app delete", "backup recipients",
-		"key delete", "key disable", "key reset-policy", "key unshare", "kmip client revoke",
+		"account close", "account purge", "account reset-root", "account revoke-sessions", "app delete", "app revoke",
+		"backup recipients", "key delete", "key disable", "key reset-policy", "key unshare", "kmip client revoke",
 		"kubernetes recover", "kubernetes restore", "leave", "logout", "parameter delete",
 		"recover", "remove-peer", "repair-time", "restore", "resume", "root-credential reset", "rotate-recovery",
 		"secret delete", "secret rollback", "sso remove", "stale-reads stop", "team delete", "token revoke",

@@ -162,7 +162,12 @@ var serverCommands = map[string][]commandRow{
 			result: allOf(keyIsRevoked, shows("iam:GetUser UserName=$N", "NoSuchEntity"), lacks("iam:ListPolicies Scope=Local MaxItems=1000", "$N")),
 		},
 	},
-	"refresh": {
+	"leaks and policies": {
+		{line: "app revoke $N --yes", before: beginAppRotation, result: lacks("iam:ListAccessKeys UserName=$N", "AKIA"), partial: saysProgress},
+		{
+			line: "app revoke $N --yes", before: steps(stepApp + " --issuer https://shared.invalid --subject $N"),
+			result: shows("GET /v1/blocked-subjects", "$N"), partial: "Blocked the subject",
+		},
 		{line: "policy refresh --yes", before: storeEarlierApp, result: shows(askAppPolicy, "<DefaultVersionId>v3"), partial: saysRepeat},
 	},
 	"people": {

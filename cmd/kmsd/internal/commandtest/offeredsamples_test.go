@@ -21,7 +21,7 @@ var samples = [][2]string{
 	{"key show", "a"}, {"key disable", "a --yes"}, {"key delete", "a --yes"}, {"key undelete", "a"}, {"key enable", "a"},
 	{"parameter delete", "/p --yes"}, {"verify", "--key signer --signature @/signature @/material"}, {"rewrap", "--key a @/encrypted"},
 	{"app create", "a --key a"}, {"app update", "a --secret s"}, {"app rotate", "a"}, {"app show", "a"}, {"app list"},
-	{"policy refresh", "--yes"},
+	{"app revoke", "a --yes"}, {"policy refresh", "--yes"},
 	{"team create", "t --key a"}, {"team update", "t --read-secrets s"}, {"user create", "u --team t"}, {"team show", "t"}, {"team list"},
 	{"key share", "shop --user u --admin"}, {"key show", "shop"}, {"key unshare", "shop --user u"},
 	{"user update", "u --auditor"}, {"user rotate", "u"}, {"user show", "u"}, {"user list"},

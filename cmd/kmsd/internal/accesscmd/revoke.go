@@ -1,0 +1,150 @@
+package accesscmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+)
+
+type revokeCmd struct {
+	Name string `arg:"" help:"The leaked access key's ID, or the application's name."`
+	// EnvFile differs from EnvFileFlag, because nothing is issued without it.
+	EnvFile *string `placeholder:"FILE" help:"Then write a new access key to this file, as kmsd app rotate does. Without it, the application stays stopped."`
+	DryRun  bool    `help:"Print what would end and the report, and change nothing."`
+	cli.Confirmation
+	cli.Format
+	target.KmsdOnly
+}
+
+// keyIDPattern matches the ID of an access key or of a session.
+var keyIDPattern = regexp.MustCompile(`^A[KS]IA[A-Z0-9]{16}$`)
+
+func (c *revokeCmd) Run(ctx context.Context, std *cli.Streams) error {
+	c.Name = strings.TrimSpace(c.Name) // it may be cut from a file with CRLF
+	s, err := apps.connect(ctx, std, &c.KmsdOnly)
+	if err != nil {
+		return err
+	}
+	find := s.existing
+	if keyIDPattern.MatchString(c.Name) {
+		find = s.applicationWithKey
+	}
+	a, err := find(ctx, c.Name)
+	if err != nil {
+		return err
+	}
+	if a.kind == role {
+		return c.revokeRole(ctx, a)
+	}
+	return c.revokeUser(ctx, a)
+}
+
+// applicationWithKey finds the owner of an access key. For anyone but an application, it names the right command.
+func (s *session) applicationWithKey(ctx context.Context, id string) (*identity, error) {
+	const byName = "If you know the application, run: kmsd app revoke NAME\n" +
+		"To see who has used it, an administrator can run: kmsd audit search --principal "
+	if strings.HasPrefix(id, "ASIA") {
+		return nil, fmt.Errorf("nothing was changed, because %s is the ID of a session, and not of an application's access key\n%s", id, byName+id)
+	}
+	var owner struct{ UserName string }
+	switch err := s.Call(ctx, "iam:GetAccessKeyLastUsed", input{"AccessKeyId": id}, &owner); {
+	case missing(err):
+		return nil, fmt.Errorf("nothing was changed, because the account %s has no access key %s. "+
+			"It is deleted already, mistyped, or belongs to another account or to AWS\n%s", s.account, id, byName+id)
+	case denied(err):
+		return nil, fmt.Errorf("nothing was changed, because %s is no access key that %s may manage. "+
+			"Unless it is deleted already, it may still work: ask an administrator now\n%s", id, s.caller, byName+id)
+	case err != nil:
+		return nil, err
+	case owner.UserName == "":
+		return nil, fmt.Errorf("nothing was changed, because %s belongs to the root user\nAn operator replaces it with: kmsd account reset-root %s%s",
+			id, s.account, s.target)
+	}
+	if strings.HasSuffix(s.caller, ":user"+people.path+owner.UserName) {
+		return nil, fmt.Errorf("nothing was changed, because %s is your own access key. Replace it now with kmsd login --rotate\n"+
+			"To end what a thief has done with it, an administrator can run: kmsd user delete %s", id, owner.UserName)
+	}
+	a, err := s.principal(ctx, "Get", user, owner.UserName, input{})
+	switch {
+	case err != nil, s.owns(a.entity, owner.UserName):
+		return a, err
+	case a.Path == people.path:
+		return nil, fmt.Errorf("nothing was changed, because %s belongs to the person %s\nTo end their access: kmsd user delete %[2]s", id, a.UserName)
+	}
+	return nil, fmt.Errorf("nothing was changed, because %s belongs to %s, which kmsd app did not make\nTo delete it: %s\nThen run: kmsd user report %s",
+		id, a.Arn, s.iamCommand("delete-access-key", "--user-name", a.UserName, "--access-key-id", id), a.UserId)
+}
+
+// confirm asks a question, or only prints it in a dry run.
+func (c *revokeCmd) confirm(a *identity, lines ...string) error {
+	if !c.DryRun {
+		return c.Ask(a.std, strings.Join(lines, "\n"))
+	}
+	for _, line := range append(lines, "This is a dry run, so nothing is changed.") {
+		a.note("%s", line)
+	}
+	return nil
+}
+
+// revokeUser deletes the keys before it takes the lock or reads the file, so that neither can delay that.
+// It does not just deactivate them, because activating one again would revive its sessions.
+func (c *revokeCmd) revokeUser(ctx context.Context, a *identity) error {
+	question := "This deletes all access keys of the application " + a.name() + ". It is refused until you restart it with a new one."
+	if err := c.confirm(a, question); err != nil {
+		return err
+	}
+	r := &revocation{summary: a.summary(), app: a}
+	who := match{User: a.UserId, ARN: a.Arn}
+	if c.DryRun {
+		return r.report(ctx, who, c.JSON)
+	}
+	if err := a.endAllKeys(ctx, c.Name); err != nil {
+		return a.withProgress(fmt.Errorf("%w\nAn access key may still work. Run: kmsd app revoke %s", err, a.name()))
+	}
+	r.DeletedKeys = a.deletedKeys
+	if len(r.DeletedKeys) == 0 {
+		a.note("The application %s has no access key.", a.name())
+	}
+	for _, id := range r.DeletedKeys {
+		a.note("Deleted the access key %s of %s.", id, a.name())
+	}
+	notReplaced := c.replaceKey(ctx, a)
+	return a.withProgress(errors.Join(r.report(ctx, who, c.JSON), notReplaced))
+}
+
+// replaceKey issues the new access key, or says how to. It gives up on a lock that stays, because the report is urgent too.
+func (c *revokeCmd) replaceKey(ctx context.Context, a *identity) error {
+	rotate := "To start the application again: kmsd app rotate " + a.name() + " --env-file FILE"
+	if c.EnvFile == nil {
+		a.note("%s", rotate)
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, maxLockWait)
+	defer cancel()
+	if err := a.withLock(ctx, func(ctx context.Context) error { return a.issueOnlyKey(ctx, c.EnvFile) }); err != nil {
+		return fmt.Errorf("the old access keys are deleted, but the file may lack a new one: %s\n%s", firstLine(err), rotate)
+	}
+	a.note("Restart the application with that file. Do not commit it: if git tracks it, remove it with git rm --cached, and ignore it.")
+	return nil
+}
+
+func (a *identity) issueOnlyKey(ctx context.Context, path *string) error {
+	file, err := a.openEnvFile(ctx, path, a.name(), user, a.formerKeys()...)
+	if err != nil {
+		return err
+	}
+	defer file.close()
+	keys, err := a.deleteAbandonedKeys(ctx)
+	if err != nil {
+		return err
+	}
+	if len(keys) > 0 {
+		return fmt.Errorf("somebody else has created the access key %s meanwhile", keys[0].ID)
+	}
+	return a.issue(ctx, "", output{file: file})
+}
