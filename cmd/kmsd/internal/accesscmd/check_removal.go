@@ -9,8 +9,10 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// sharesNotListed is a row of show. Listing shares would mean reading every key's policy.
-var sharesNotListed = []string{"Not listed", "shares of keys, which kmsd key show lists"}
+// unlistedShares is what show leaves out. Listing shares would mean reading every key's policy.
+const unlistedShares = "shares of keys, which kmsd key show lists"
+
+var sharesNotListed = []string{"Not listed", unlistedShares}
 
 // holderKind is the family's flag of kmsd key share.
 func (f *family) holderKind() string { return strings.TrimPrefix(f.command, "kmsd ") }

@@ -16,9 +16,12 @@ type createCmd struct {
 	NoRightsFlag
 	TrustFlags
 	EnvFileFlag
-	DryRun bool `help:"Print the policy, and change nothing."`
+	Team   string `placeholder:"NAME" help:"Hand the application to a team, and create no access key. The members get one with kmsd app rotate, and so gain its rights."`
+	DryRun bool   `help:"Print the policy, and change nothing."`
 	cli.Format
 	target.KmsdOnly
+
+	team *identity // nil without --team
 }
 
 func (c *createCmd) Run(ctx context.Context, std *cli.Streams) error {
@@ -33,6 +36,9 @@ func (c *createCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
+	if err := c.findTeam(ctx, s, t); err != nil {
+		return err
+	}
 	r := noRights()
 	if err := c.addTo(ctx, s, &r); err != nil {
 		return err
@@ -41,6 +47,19 @@ func (c *createCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return s.printPolicies(r, t, c.JSON)
 	}
 	return s.withProgress(c.create(ctx, s, r, t))
+}
+
+func (c *createCmd) findTeam(ctx context.Context, s *session, t *trust) (err error) {
+	switch {
+	case c.Team == "":
+		return nil
+	case t != nil:
+		return errRoleForTeam
+	case c.EnvFile != nil:
+		return cli.Usagef("--team creates no access key: leave out --env-file, and let a member pass it to kmsd app rotate")
+	}
+	c.team, err = s.openRunner(ctx, c.Team)
+	return err
 }
 
 // create makes whatever is missing of the provider, the principal, its policy and its access key.
@@ -76,8 +95,11 @@ func (c *createCmd) create(ctx context.Context, s *session, r rights, t *trust) 
 		if err != nil {
 			return err
 		}
-		return a.putPolicy(ctx, p, r.policyKeeping(p.text))
+		return c.complete(ctx, a, p, r)
 	})
+	if err == nil && c.team != nil {
+		err = s.letRun(ctx, c.team)
+	}
 	if err != nil {
 		return s.incomplete(c.Name, err)
 	}
@@ -87,7 +109,25 @@ func (c *createCmd) create(ctx context.Context, s *session, r rights, t *trust) 
 		o.warnings = slices.Concat(issuerWarnings, o.warnings, s.checkBranch(t))
 		return o.deliver(a, roleVariables(a.Arn, t))
 	}
+	if c.team != nil {
+		s.note("Created %s. It is run by team %s, whose members can use all its rights.", a.Arn, c.team.name())
+		s.note("A member gets an access key with: kmsd app rotate %s --env-file %[1]s.env", a.name())
+		return o.print(a, nil)
+	}
 	return a.withLock(ctx, func(ctx context.Context) error { return a.firstKey(ctx, o) })
+}
+
+// complete stores the policy. One that a deleted application has left must not keep the tag of its team.
+func (c *createCmd) complete(ctx context.Context, a *identity, p *storedPolicy, r rights) error {
+	if p.entity.runner().Team != "" && c.team == nil {
+		if err := a.untagPolicy(ctx); err != nil {
+			return err
+		}
+	}
+	if err := a.putPolicy(ctx, p, r.policyKeeping(p.text)); err != nil || c.team == nil {
+		return err
+	}
+	return a.tagPolicy(ctx, c.team)
 }
 
 func (c *createCmd) createPrincipal(ctx context.Context, s *session, t *trust) (*identity, error) {
@@ -96,6 +136,9 @@ func (c *createCmd) createPrincipal(ctx context.Context, s *session, t *trust) (
 	if t != nil {
 		kind, otherKind = role, user
 		in["AssumeRolePolicyDocument"] = t.policy(s.account).String()
+	}
+	if c.team != nil { // with its tag from the start, an interrupted command can be repeated
+		in["Tags"] = []input{tag(s.tagKey, c.Name), runByTag(c.team)}
 	}
 	a, err := s.principal(ctx, "Create", kind, c.Name, in)
 	if err != nil {
@@ -121,7 +164,11 @@ func (c *createCmd) compare(ctx context.Context, s *session, a *identity, r righ
 	if t != nil {
 		sameTrust = t.policy(s.account).equals(unescape(a.AssumeRolePolicyDocument))
 	}
-	if !sameTrust || (p.attached && !r.generates(p.text)) {
+	sameTeam := a.team(ctx) == ""
+	if c.team != nil {
+		sameTeam = c.team.isRunner(a.runner())
+	}
+	if !sameTrust || !sameTeam || (p.attached && !r.generates(p.text)) {
 		return nil, s.otherSettings(c.Name)
 	}
 	return p, nil

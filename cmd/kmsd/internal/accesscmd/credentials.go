@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/text/plural"
 )
 
@@ -40,12 +41,33 @@ func (s *session) listCredentials(ctx context.Context, all []*identity, format c
 			list[a.Arn] = []credential{{Type: typeSessions, LastUsed: a.RoleLastUsed}}
 		}
 	}
-	if slices.ContainsFunc(all, func(a *identity) bool { return a.kind == user }) {
-		if err := s.addAccessKeys(ctx, list); err != nil {
-			s.note("Warning: could not list the access keys: %s", firstLine(err))
-		}
+	users := slices.DeleteFunc(slices.Clone(all), func(a *identity) bool { return a.kind != user })
+	if len(users) == 0 {
+		return list
+	}
+	err := s.addAccessKeys(ctx, list)
+	if denied(err) && s.family == apps { // a team may read only those of its own applications
+		err = list.addEach(ctx, users)
+	}
+	if err != nil {
+		s.note("Warning: could not list the access keys: %s", firstLine(err))
 	}
 	return list
+}
+
+// addEach reads the access keys user by user.
+func (list credentialList) addEach(ctx context.Context, users []*identity) error {
+	found, err := kmsclient.ReadEach(kmsclient.MaxReads, users, func(a *identity) ([]accessKey, error) { return a.accessKeys(ctx) })
+	if err != nil {
+		return err
+	}
+	for i, a := range users {
+		list[a.Arn] = []credential{}
+		for _, k := range found[i] {
+			list[a.Arn] = append(list[a.Arn], credential{Type: typeAccessKey, Status: k.Status, Created: k.Created, LastUsed: k.LastUsed})
+		}
+	}
+	return nil
 }
 
 // addAccessKeys reads the credential report, which saves two or three calls for each user. kmsd needs no

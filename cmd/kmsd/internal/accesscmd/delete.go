@@ -20,6 +20,10 @@ func (c *deleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
+	if action := "iam:Delete" + a.kind; a.isDenied(ctx, action, a.Arn) {
+		return &cli.ExitError{Code: cli.ExitRefused, Err: fmt.Errorf("nothing was deleted, because you may not call %s on %s: ask an administrator\n"+
+			"To end only its credentials: kmsd app revoke %[2]s", action, a.name())}
+	}
 	additions, err := a.additions(ctx)
 	if err != nil {
 		return err
@@ -41,6 +45,9 @@ func (c *deleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	if err := c.Ask(std, question); err != nil {
 		return err
+	}
+	if a.runner().Team != "" {
+		_ = a.untagUser(ctx) // the team could hold the lock, but a denied tag must not prevent the deletion
 	}
 	if err := a.withLock(ctx, a.delete); err != nil {
 		return a.partlyDeleted(err)

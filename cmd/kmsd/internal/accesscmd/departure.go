@@ -25,14 +25,17 @@ type departure struct {
 	Addresses  []admin.AddressUsed     `json:"addresses"`
 	NotEnded   []admin.Leftover        `json:"notEnded"`
 	Dependents []admin.PersonDependent `json:"dependents"`
+	// Applications are run by teams to which the person may have belonged.
+	Applications []teamApp `json:"applications,omitempty"`
 	// NotChecked has a sentence for each kind of access that may remain and is not listed.
 	NotChecked []string `json:"notChecked"`
 	// Others may be the same person, and keep their access.
 	Others   []match  `json:"others,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`
 
-	s   *session
-	who []match // a user, or subjects of one issuer
+	s     *session
+	who   []match // a user, or subjects of one issuer
+	teams teamFilter
 	// unseen is set if the subject has never signed in.
 	unseen bool
 }
@@ -40,7 +43,7 @@ type departure struct {
 // newDeparture first waits until the node has the other nodes' latest records.
 func (s *session) newDeparture(ctx context.Context, who ...match) *departure {
 	sleep.For(ctx, cli.CopyDelay)
-	d := &departure{s: s, who: who, Read: &cli.ValuesRead{WithStored: true}, NotChecked: []string{}}
+	d := &departure{s: s, who: who, teams: anyTeam, Read: &cli.ValuesRead{WithStored: true}, NotChecked: []string{}}
 	if who[0].User != "" {
 		d.User = &who[0].User
 		return d
@@ -84,6 +87,7 @@ func (d *departure) findOthers(ctx context.Context, in admin.FindPersonRequest) 
 // finish prints the report after the access has ended. A failed search is part of the report, and no error.
 func (d *departure) finish(ctx context.Context, asJSON bool) error {
 	_ = d.search(ctx)
+	d.addApplications(ctx)
 	d.addStaleMembers(ctx)
 	return d.print(asJSON)
 }
@@ -91,6 +95,8 @@ func (d *departure) finish(ctx context.Context, asJSON bool) error {
 // preview prints the report for a command that has changed nothing, and so fails if the search does.
 func (d *departure) preview(ctx context.Context, asJSON bool) error {
 	err := d.search(ctx)
+	d.teams = d.s.teamsOf(ctx, d.who[0])
+	d.addApplications(ctx)
 	return cmp.Or(d.print(asJSON), err)
 }
 

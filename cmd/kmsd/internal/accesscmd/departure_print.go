@@ -40,6 +40,7 @@ func (d *departure) printText(std *cli.Streams) error {
 		d.printKeys(std),
 		d.printAddresses(std),
 		printGroups(std, "They set up the following, which does not end with them. Some of it may have been undone since.", byRemedy),
+		d.printApplications(std),
 		printGroups(std, "The following stops working or stops applying without them.", byEffect),
 	)
 	for _, sentence := range d.NotChecked {

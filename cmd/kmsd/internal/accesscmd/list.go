@@ -5,11 +5,13 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/plural"
 )
 
 // maxIAMPage is the largest page of IAM's lists.
@@ -38,9 +40,17 @@ type listedApp struct {
 }
 
 func (c *listCmd) Run(ctx context.Context, std *cli.Streams) error {
-	s, all, err := apps.list(ctx, std, &c.KmsdOnly)
+	s, err := apps.connect(ctx, std, &c.KmsdOnly)
 	if err != nil {
 		return err
+	}
+	s.hidden = new(atomic.Int64)
+	all, err := s.identities(ctx)
+	if err != nil {
+		return err
+	}
+	if hidden := int(s.hidden.Load()); hidden > 0 {
+		defer s.note("Not listed: %s that you may not read.", plural.Counted(hidden, "application"))
 	}
 	credentials := s.listCredentials(ctx, all, c.Format)
 	listed := []listedApp{}
@@ -112,6 +122,10 @@ func (s *session) appendKind(ctx context.Context, all []*identity, kind string) 
 // ownIdentity reads a listed user or role, because lists have no tags. It returns nil unless that is in the family.
 func (s *session) ownIdentity(ctx context.Context, kind, name string) (*identity, error) {
 	a, err := s.principal(ctx, "Get", kind, name, input{})
+	if denied(err) && s.hidden != nil {
+		s.hidden.Add(1)
+		return nil, nil
+	}
 	if missing(err) {
 		return nil, nil
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // IAM has no conditional writes, so commands take turns. A command adds a lock tag with a random name to
@@ -107,7 +108,7 @@ func (a *identity) awaitUnlocked(ctx context.Context) error {
 	firstSeen := map[string]time.Time{}
 	for pause := firstLockPoll; len(a.locks()) > 0; pause = min(2*pause, maxLockPoll) {
 		if pause == firstLockPoll {
-			a.note("Waiting for another command that changes %s. If that was killed, this takes a minute.", a.name())
+			a.noteWaiting()
 		}
 		if !sleep.For(ctx, pause/2+mathrand.N(pause/2)) { // random, so that two commands do not collide again
 			return ctx.Err()
@@ -128,6 +129,13 @@ func (a *identity) awaitUnlocked(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+func (a *identity) noteWaiting() {
+	a.note("Waiting for another command that changes %s. If that was killed, this takes a minute.", a.name())
+	if team := a.runner().Team; team != "" {
+		a.note("If its team keeps it locked, an administrator can run: kmsd app update %s --remove-team %s", a.name(), safetext.ShellWord(team))
+	}
 }
 
 // verify checks that a change without the lock has lasted. A command that holds the lock may have read the

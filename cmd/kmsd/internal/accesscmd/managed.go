@@ -32,6 +32,9 @@ func (f *PolicyFlag) findPolicies(ctx context.Context, s *session, team string) 
 		if strings.Contains(arn, ":policy"+apps.path) || strings.Contains(arn, ":policy"+teams.path) {
 			return nil, cli.Usagef("--policy %s belongs to an application or team: name its rights instead", name)
 		}
+		if strings.Contains(arn, ":policy"+ownership.RunPolicyPath) {
+			return nil, cli.Usagef("--policy %s stands for one team's applications: use kmsd app update with --team", name)
+		}
 		if prefix, isOwn := ownership.OfPolicy(arn); isOwn {
 			return nil, cli.Usagef("--policy %s stands for a prefix: use --own %s", name, prefix.Name)
 		}
@@ -76,9 +79,9 @@ func named(arns []string, name string) (found []string) {
 	return found
 }
 
-// others returns the managed policies that any holder has besides p.
+// others returns the managed policies that any holder has besides p and its runPolicy.
 func (p *storedPolicy) others() []string {
-	return without(sortedSet(slices.Concat(p.attachments[role], p.attachments[group])), []string{p.arn})
+	return without(sortedSet(slices.Concat(p.attachments[role], p.attachments[group])), []string{p.arn, p.runPolicy})
 }
 
 // policyText returns the default version of a managed policy.

@@ -15,7 +15,9 @@ func TestEveryEditionIsRecognized(t *testing.T) {
 	t.Parallel()
 	const account = "123456789012"
 	bob := &identity{session: &session{account: account}, entity: entity{Arn: "arn:aws:iam::" + account + ":user/kmsd-user/bob"}}
-	for kind, oldest := range map[string]edition{"reader": firstEdition, "writer": secondEdition, "owner": secondEdition, "person": secondEdition} {
+	for kind, oldest := range map[string]edition{
+		"reader": firstEdition, "writer": secondEdition, "owner": secondEdition, "person": secondEdition, "runner": thirdEdition,
+	} {
 		for want := oldest; want <= newestEdition; want++ {
 			data, err := os.ReadFile(fmt.Sprintf("testdata/editions/%s-%d.json", kind, want))
 			if err != nil {
@@ -27,6 +29,10 @@ func TestEveryEditionIsRecognized(t *testing.T) {
 			switch kind {
 			case "owner":
 				editions = ownPolicy(account, ownership.Prefix{Name: "pay/", Region: "us-east-1"})
+			case "runner":
+				editions = func(edition) document {
+					return runPolicy(account, ownership.Runner{Team: "pay", RoleID: "TEAM-ROLE-ID"})
+				}
 			case "person":
 				expires, _ := time.Parse(time.RFC3339, policyTime.FindString(text))
 				editions = func(e edition) document { return bob.personPolicy(e, expires) }

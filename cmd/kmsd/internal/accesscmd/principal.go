@@ -149,6 +149,9 @@ func (s *session) existing(ctx context.Context, name string) (*identity, error) 
 	if a == nil && err == nil {
 		err = fmt.Errorf("there is no %s %s: see %s list", s.noun, name, s.command)
 	}
+	if denied(err) && s.family == apps {
+		err = fmt.Errorf("%w\nCheck the name. To let your team run it, an administrator can run: kmsd app update %s --team TEAM", err, name)
+	}
 	return a, err
 }
 

@@ -20,6 +20,7 @@ var effects = map[string]string{
 	"iam:CreateAccessKey":                    "created an access key",
 	"iam:CreatePolicyVersion":                "changed the rights",
 	"iam:UpdateAssumeRolePolicy":             "changed the trust policy",
+	"iam:TagPolicy":                          "let the team read the policy",
 	"iam:DeleteAccessKey":                    "deleted the access key",
 	"iam:DetachUserPolicy":                   "detached the policy",
 	"iam:DetachRolePolicy":                   "detached the policy",

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
@@ -13,6 +14,7 @@ import (
 	"github.com/kmsd/kmsd/internal/client/transport"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 type input = kmsclient.Input
@@ -28,6 +30,8 @@ type session struct {
 	done    []string // the changes that the command has made
 	// removedKeys has the ARNs that --remove-key has named.
 	removedKeys []string
+	// hidden, if not nil, counts the identities that a list skips because the caller may not read them.
+	hidden *atomic.Int64
 	// nextReport is when the quota allows the next page of a report.
 	nextReport time.Time
 }
@@ -49,6 +53,22 @@ func (s *session) about(f *family) *session {
 // note prints a line on standard error.
 func (s *session) note(format string, args ...any) {
 	_ = safetext.Fprintf(s.std.Err, "%s\n", s.std.WithTarget(fmt.Sprintf(format, args...))) // a lost note must not interrupt a change
+}
+
+// decide asks whether the caller may make a call, which leaves no denial in the audit log.
+func (s *session) decide(ctx context.Context, check admin.AccessCheck) (decision string, err error) {
+	var out admin.CheckAccessResponse
+	err = s.Query(ctx, "/v1/access/check", &admin.CheckAccessRequest{Checks: []admin.AccessCheck{check}}, &out)
+	if err != nil || len(out.Results) == 0 {
+		return admin.DecisionMaybe, err
+	}
+	return out.Results[0].Decision, nil
+}
+
+// isDenied reports whether a call is certain to be refused.
+func (s *session) isDenied(ctx context.Context, action, resource string) bool {
+	decision, _ := s.decide(ctx, admin.AccessCheck{Action: action, Resource: &resource}) // if it fails, the call itself decides
+	return decision == admin.DecisionDenied
 }
 
 func denied(err error) bool  { return strings.HasPrefix(kmsclient.Code(err), "AccessDenied") }

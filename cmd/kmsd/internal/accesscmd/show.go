@@ -27,13 +27,15 @@ func (c *showCmd) Run(ctx context.Context, std *cli.Streams) error {
 type details struct {
 	summary
 	rights
+	Team       string      `json:"team,omitempty"`
 	AccessKeys []accessKey `json:"accessKeys,omitempty"`
 	Additions  []string    `json:"additions"`
 	Warnings   []string    `json:"warnings,omitempty"`
+	NotListed  string      `json:"notListed"`
 }
 
 func (a *identity) show(ctx context.Context, asJSON bool) error {
-	d := details{summary: a.summary()}
+	d := details{summary: a.summary(), Team: a.team(ctx), NotListed: unlistedShares}
 	p, err := a.loadPolicy(ctx, a.name(), a)
 	if err != nil {
 		return err
@@ -74,6 +76,9 @@ func (c *checker) storedRights(ctx context.Context, p *storedPolicy) rights {
 
 func (d *details) rows() table {
 	t := d.summary.table()
+	if d.Team != "" {
+		t.add("Run by", "team "+d.Team+", whose members can use all its rights")
+	}
 	t.addRights(d.rights)
 	t.add("Also has", d.Additions...)
 	t.addKeys(d.AccessKeys)

@@ -20,6 +20,8 @@ type storedPolicy struct {
 	shared   bool // with any other principal
 	// attachments has the ARNs of all managed policies of each holder, by its kind.
 	attachments map[string][]string
+	// runPolicy is set for a team. It is the ARN of the policy with which that would run applications.
+	runPolicy string
 }
 
 func (s *session) policyARN(name string) string {
@@ -39,10 +41,16 @@ func (s *session) loadPolicy(ctx context.Context, name string, a *identity) (*st
 		attachments[holder.kind] = list.ARNs
 	}
 	p, err := s.readPolicy(ctx, s.policyARN(name), attachments)
-	if err == nil && p.exists && !s.owns(p.entity, name) {
+	if err != nil {
+		return nil, err
+	}
+	if p.exists && !s.owns(p.entity, name) {
 		return nil, s.notOurs(p.arn)
 	}
-	return p, err
+	if s.family == teams {
+		p.runPolicy = runPolicyARN(s.account, name)
+	}
+	return p, nil
 }
 
 // readPolicy reads any managed policy. attachments are those of the identities that should hold it.
@@ -86,9 +94,17 @@ func (p *storedPolicy) holdersOf(arn string) (count int) {
 func (s *session) loadOwnPolicy(ctx context.Context, name string, a *identity) (*storedPolicy, error) {
 	p, err := s.loadPolicy(ctx, name, a)
 	if err == nil && p.shared {
-		err = fmt.Errorf("another user, group or role uses the policy %s: detach it there first", p.arn)
+		err = errShared(p)
 	}
 	return p, err
+}
+
+func errShared(p *storedPolicy) error {
+	return fmt.Errorf("another user, group or role uses the policy %s: detach it there first", p.arn)
+}
+
+func (a *identity) lacksPolicy() error {
+	return fmt.Errorf("the %s %s lacks its policy: repeat %s create", a.noun, a.name(), a.command)
 }
 
 // putPolicy gives the identity all the rights of a document in one step.

@@ -72,7 +72,7 @@ func (c *teamCreate) plan(ctx context.Context, s *session) (plan teamPlan, err e
 		return plan, err
 	}
 	plan.managed = sortedSet(append(managed, owned...))
-	if err := c.checkRoom(plan.managed); err != nil {
+	if err := c.checkRoom(plan.managed, maxOtherPolicies); err != nil {
 		return plan, err
 	}
 	plan.signOn, err = c.addGroups(ctx, s, signOn{})

@@ -49,6 +49,7 @@ func (c *teamDelete) Run(ctx context.Context, std *cli.Streams) error {
 		return a.partlyDeleted(err)
 	}
 	a.note("Deleted the team %s.", a.name())
+	a.warnOfKnownKeys(ctx, a.isRunner)
 	if hasPolicies {
 		a.note(assumedRolesRemain)
 	}
@@ -64,6 +65,10 @@ func (a *identity) deleteTeam(ctx context.Context) error {
 	if err := a.detachManaged(ctx, p, nil); err != nil {
 		return err
 	}
+	if err := a.detach(ctx, p, p.runPolicy); err != nil {
+		return err
+	}
+	a.deleteIfUnused(ctx, p.runPolicy)
 	if err := a.deletePolicy(ctx, p); err != nil {
 		return err
 	}

@@ -63,9 +63,9 @@ func (f *OwnFlag) findPrefixes(ctx context.Context, s *session, team string) (ar
 	return arns, nil
 }
 
-func (f *OwnFlag) checkRoom(managed []string) error {
-	if len(f.Own) > 0 && len(managed) > maxOtherPolicies {
-		return cli.Usagef("a team has room for %d prefixes and managed policies together: choose a prefix that covers several", maxOtherPolicies)
+func (f *OwnFlag) checkRoom(managed []string, room int) error {
+	if len(f.Own) > 0 && len(managed) > room {
+		return cli.Usagef("the team has room for %d prefixes and managed policies together: choose a prefix that covers several", room)
 	}
 	return nil
 }

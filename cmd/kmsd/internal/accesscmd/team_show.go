@@ -66,9 +66,11 @@ type teamDetails struct {
 	teamSummary
 	rights
 	Owns      []ownership.Prefix `json:"owns,omitempty"`
+	Runs      []string           `json:"applications,omitempty"`
 	Policies  []string           `json:"managedPolicies,omitempty"`
 	Additions []string           `json:"additions,omitempty"`
 	Warnings  []string           `json:"warnings,omitempty"`
+	NotListed string             `json:"notListed"`
 }
 
 func (a *identity) showTeam(ctx context.Context, asJSON bool) error {
@@ -91,14 +93,16 @@ func (a *identity) showTeam(ctx context.Context, asJSON bool) error {
 	for _, owned := range prefixes(p.others()) {
 		c.prefixPolicy(ctx, owned)
 	}
+	runs := c.applications(ctx, p)
 	if asJSON {
-		return a.std.JSON(teamDetails{s, r, prefixes(p.others()), withoutPrefixes(p.others()), additions, c.warnings})
+		return a.std.JSON(teamDetails{s, r, prefixes(p.others()), runs, withoutPrefixes(p.others()), additions, c.warnings, unlistedShares})
 	}
 	t := s.table()
 	for _, owned := range prefixes(p.others()) {
 		t.add("Owns", a.prefixName(owned))
 	}
 	t.addRights(r)
+	t.add("Runs application", runs...)
 	t.add("Policy", withoutPrefixes(p.others())...)
 	t.add("Also has", additions...)
 	t.add("User", s.Users...)
@@ -128,7 +132,7 @@ func (a *identity) teamAdditions(ctx context.Context, p *storedPolicy) (all []st
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, without(found, p.others())...)
+		all = append(all, without(found, append(p.others(), p.runPolicy))...)
 	}
 	return all, nil
 }

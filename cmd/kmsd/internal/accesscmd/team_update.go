@@ -26,6 +26,8 @@ type teamUpdate struct {
 	DryRun               bool     `help:"Print the new policies, and change nothing."`
 	cli.Format
 	target.KmsdOnly
+
+	losesMembers bool // set once the trust policy admits fewer people
 }
 
 func (c *teamUpdate) Run(ctx context.Context, std *cli.Streams) error {
@@ -49,6 +51,9 @@ func (c *teamUpdate) Run(ctx context.Context, std *cli.Streams) error {
 	show := func() error {
 		c.reportGains(ctx, a.session, false) // the reports could outlast the lock
 		c.reportLosses(ctx, a.session, owned)
+		if c.losesMembers {
+			a.warnOfKnownKeys(ctx, a.isRunner)
+		}
 		return a.showTeam(ctx, c.JSON)
 	}
 	return a.updateAndShow(ctx, func(ctx context.Context) error { return c.update(ctx, a, &owned) }, show)
@@ -118,7 +123,8 @@ func (c *teamUpdate) putSignOn(ctx context.Context, a *identity, next signOn) er
 		return err
 	}
 	dropsGroups := len(old.Groups) > 0 && !old.sharesGroupsWith(next)
-	if dropsGroups || admittedUnverified || len(c.RemoveGroup) > 0 {
+	c.losesMembers = dropsGroups || admittedUnverified || len(c.RemoveGroup) > 0
+	if c.losesMembers {
 		a.note("Existing sessions have the team's rights, also new ones, until they expire. To end a person's now, run kmsd user block.")
 	}
 	return nil
@@ -147,6 +153,9 @@ func (c *teamUpdate) plan(ctx context.Context, a *identity, p *storedPolicy) (pl
 		return plan, err
 	}
 	for _, name := range c.RemovePolicy {
+		if p.runsApplications() && len(named([]string{p.runPolicy}, name)) > 0 {
+			return plan, cli.Usagef("--remove-policy %s stands for the team's applications: use kmsd app update with --remove-team", name)
+		}
 		removed := named(p.others(), name)
 		if len(removed) == 0 {
 			a.nothingToRemove(name)
@@ -155,7 +164,11 @@ func (c *teamUpdate) plan(ctx context.Context, a *identity, p *storedPolicy) (pl
 	}
 	plan.added = added
 	plan.managed = sortedSet(append(kept, added...))
-	if err := c.checkRoom(plan.managed); err != nil {
+	room := maxOtherPolicies
+	if p.runsApplications() {
+		room--
+	}
+	if err := c.checkRoom(plan.managed, room); err != nil {
 		return plan, err
 	}
 	plan.signOn, err = c.newSignOn(ctx, a)

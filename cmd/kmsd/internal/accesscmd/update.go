@@ -14,20 +14,35 @@ type updateCmd struct {
 	NoRightsFlag
 	RemovalFlags
 	TrustFlags
-	RemoveBranch bool `help:"Stop requiring the branch that was given with --environment."`
-	DryRun       bool `help:"Print the new policy, and change nothing."`
+	RemoveBranch bool   `help:"Stop requiring the branch that was given with --environment."`
+	Team         string `xor:"team" placeholder:"NAME" help:"Hand the application to a team, or move it to another. The members can then rotate and revoke its access keys, and so gain its rights."`
+	RemoveTeam   string `xor:"team" placeholder:"NAME" help:"Take the application back from its team. Its access keys keep working."`
+	DryRun       bool   `help:"Print the new policy, and change nothing."`
 	cli.Confirmation
 	cli.Format
 	target.KmsdOnly
 }
 
 func (c *updateCmd) Run(ctx context.Context, std *cli.Streams) error {
-	if c.empty() && c.removesNothing() && c.keepsTrust() {
+	keepsRights := c.empty() && c.removesNothing() && c.keepsTrust()
+	keepsTeam := c.Team == "" && c.RemoveTeam == ""
+	if keepsRights && keepsTeam {
 		return cli.Usagef("name a change, such as --secret NAME or --remove-key KEY")
 	}
+	if !keepsRights && !keepsTeam {
+		return cli.Usagef("--team and --remove-team take no other change: use two commands")
+	}
 	a, err := apps.open(ctx, std, &c.KmsdOnly, c.Name)
-	if err != nil {
+	switch {
+	case err != nil:
 		return err
+	case c.Team != "":
+		return c.handOver(ctx, a)
+	case c.RemoveTeam != "":
+		return c.takeBack(ctx, a)
+	}
+	if team := a.team(ctx); team != "" && !c.empty() {
+		a.note("%s is run by team %s, whose members can use every right that it gets.", a.name(), team)
 	}
 	if c.DryRun {
 		return c.update(ctx, a)
@@ -63,6 +78,10 @@ func (a *identity) updateAndShow(ctx context.Context, update change, show func()
 	if err := a.withLock(ctx, update); err != nil {
 		return a.withProgress(err)
 	}
+	return a.showUpdated(ctx, show)
+}
+
+func (a *identity) showUpdated(ctx context.Context, show func() error) error {
 	err := a.refresh(ctx)
 	if err == nil {
 		err = show()
@@ -176,7 +195,7 @@ func (a *identity) newRights(ctx context.Context, p *storedPolicy, add *RightsFl
 	r, generated := rightsOf(p.text)
 	switch {
 	case !p.attached:
-		return r, fmt.Errorf("the %s %s lacks its policy: repeat %s create", a.noun, a.name(), a.command)
+		return r, a.lacksPolicy()
 	case !generated:
 		return r, a.edited(p.arn)
 	}

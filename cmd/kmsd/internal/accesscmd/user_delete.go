@@ -47,6 +47,7 @@ func (c *userDelete) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.Ask(std, question); err != nil {
 		return err
 	}
+	left := s.teamsOf(ctx, match{ARN: a.Arn})
 	for range deleteAttempts {
 		err = a.deleteUser(ctx)
 		if kmsclient.Code(err) != "DeleteConflict" {
@@ -54,10 +55,13 @@ func (c *userDelete) Run(ctx context.Context, std *cli.Streams) error {
 		}
 	}
 	if err != nil {
+		s.warnOfKnownKeys(ctx, left) // a repeated command may no longer see the teams
 		return a.partlyDeleted(fmt.Errorf("%w\nThe user's role sessions work until the user is deleted", err))
 	}
 	s.note("Deleted %s (%s). Its access keys and sessions are refused, except any named below.", a.Arn, a.UserId)
-	return a.departure(ctx).finish(ctx, c.JSON)
+	d := a.departure(ctx)
+	d.teams = left
+	return d.finish(ctx, c.JSON)
 }
 
 func (a *identity) departure(ctx context.Context) *departure {

@@ -3,7 +3,6 @@ package accesscmd
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
@@ -19,13 +18,14 @@ type userDetails struct {
 	Additions  []string    `json:"additions"`
 	AccessKeys []accessKey `json:"accessKeys,omitempty"`
 	// Status is "invited" or "expired" until the user has accepted an invitation.
-	Status string `json:"status,omitempty"`
+	Status    string `json:"status,omitempty"`
+	NotListed string `json:"notListed,omitempty"`
 }
 
 func (a *identity) userDetails(held []string) userDetails {
 	d := userDetails{summary: a.summary(), Teams: []string{}, Additions: []string{}}
 	for _, addition := range held {
-		switch team, isTeam := strings.CutPrefix(addition, "arn:aws:iam::"+a.account+":group"+teams.path+teams.prefix); {
+		switch team, isTeam := a.teamOfGroup(addition); {
 		case isTeam:
 			d.Teams = append(d.Teams, team)
 		case addition == adminPolicy:
@@ -172,6 +172,7 @@ func (a *identity) showUser(ctx context.Context, asJSON bool) error {
 		return err
 	}
 	if asJSON {
+		d.NotListed = unlistedShares
 		return a.std.JSON(d)
 	}
 	t := d.table()
@@ -182,5 +183,5 @@ func (a *identity) showUser(ctx context.Context, asJSON bool) error {
 	t.add("Team", d.Teams...)
 	t.add("Also has", d.Additions...)
 	t.addKeys(d.AccessKeys)
-	return a.printDetails(ctx, t)
+	return a.printDetails(ctx, append(t, sharesNotListed))
 }

@@ -24,8 +24,8 @@ const (
 // a node. An empty value usually comes from a shell variable that is not set, and must not count as absent.
 // Scripts may leave other flags empty, except targetFlags.
 var needsValue = map[string]string{
-	"app create":         trustFlags,
-	"app update":         trustFlags,
+	"app create":         trustFlags + " team",
+	"app update":         trustFlags + " remove-team team",
 	"kmip client revoke": "fingerprint",
 	"leave":              "node",
 	"migrate aws":        "key",

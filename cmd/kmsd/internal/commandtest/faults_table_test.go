@@ -23,6 +23,7 @@ const (
 	stepApp       = "app create $N --key shop"
 	stepRole      = stepApp + " --issuer https://shared.invalid --subject a"
 	stepTeam      = "team create $N --policy AdministratorAccess"
+	stepEmptyTeam = "team create $N --no-rights"
 	stepUser      = "user create $N --admin"
 	stepBlock     = "user block $N --issuer https://gone.invalid --force --yes"
 	stepAccount   = "account create --account-id $ACCOUNT --json"
@@ -53,6 +54,8 @@ var (
 	parameterIsStored = shows(askParameter, `"Value":"$N"`)
 	memberIsGone      = lacks("GET /v1/members", `"memberId":"$MEMBER","name"`)
 	recipientsChange  = changes("GET /v1/status", `age1\w+`)
+	teamRunsApp       = allOf(shows("iam:GetUser UserName=$N", "run-by"), shows(askAppPolicy, "run-by"),
+		shows("iam:ListAttachedRolePolicies RoleName=team-$N", "kmsd-run-"), shows("iam:ListAttachedGroupPolicies GroupName=team-$N", "kmsd-run-"))
 )
 
 // serverCommands has a row for every command that calls a server. The rows of a group share a node.
@@ -169,6 +172,14 @@ var serverCommands = map[string][]commandRow{
 			result: shows("GET /v1/blocked-subjects", "$N"), partial: "Blocked the subject",
 		},
 		{line: "policy refresh --yes", before: storeEarlierApp, result: shows(askAppPolicy, "<DefaultVersionId>v3"), partial: saysRepeat},
+	},
+	"hand-overs": {
+		{line: "app create $N --no-rights --team $N", before: steps(stepEmptyTeam), result: teamRunsApp, partial: saysProgress},
+		{line: "app update $N --team $N --yes", before: steps(stepEmptyTeam, "app create $N --no-rights"), result: teamRunsApp, partial: saysProgress},
+		{
+			line: "app update $N --remove-team $N", before: steps(stepEmptyTeam, "app create $N --no-rights --team $N"), partial: saysProgress,
+			result: allOf(lacks("iam:GetUser UserName=$N", "run-by"), lacks(askAppPolicy, "run-by")),
+		},
 	},
 	"people": {
 		{line: "team show $N", before: steps(stepTeam)},

@@ -1,0 +1,33 @@
+package accesscmd
+
+import (
+	"strings"
+
+	"github.com/kmsd/kmsd/internal/apis/ownership"
+)
+
+// runPolicy lets a team list the applications' names, and see and replace the access keys of those that have its tag.
+// It allows no change of their rights, and no tag but those of a rotation.
+func runPolicy(account string, team ownership.Runner) document {
+	arn := func(kind string) string { return "arn:aws:iam::" + account + ":" + kind + apps.path }
+	users := []string{arn("user") + "*"}
+	hasTag := map[string][]string{"aws:ResourceTag/" + ownership.RunByTag: {team.TagValue()}}
+
+	find := allow("Find", []string{arn("user"), arn("role")}, "iam:ListUsers", "iam:ListRoles")
+	show := allow("Show", []string{arn("user") + "*", arn("policy") + "*"},
+		"iam:GetUser", "iam:ListAttachedUserPolicies", "iam:ListUserPolicies", "iam:ListGroupsForUser", "iam:GetPolicy", "iam:GetPolicyVersion")
+	show.Condition = conditions{"StringEquals": hasTag}
+	keys := allow("AccessKeys", users,
+		"iam:ListAccessKeys", "iam:GetAccessKeyLastUsed", "iam:CreateAccessKey", "iam:UpdateAccessKey", "iam:DeleteAccessKey")
+	keys.Condition = conditions{"StringEquals": hasTag}
+	tags := allow("RotationTags", users, "iam:TagUser", "iam:UntagUser")
+	tags.Condition = conditions{
+		"StringEquals":            hasTag,
+		"ForAllValues:StringLike": {"aws:TagKeys": {issuingTag, newKeyTag, oldKeyTag, lockTagPrefix + "*"}},
+	}
+	return document{Version: policyVersion, Statement: []statement{find, show, keys, tags}}
+}
+
+func runPolicyARN(account, team string) string {
+	return "arn:aws:iam::" + account + ":policy" + ownership.RunPolicyPath + "kmsd-run-" + strings.ToLower(team)
+}
