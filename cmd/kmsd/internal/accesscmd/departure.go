@@ -86,17 +86,15 @@ func (d *departure) findOthers(ctx context.Context, in admin.FindPersonRequest) 
 
 // finish prints the report after the access has ended. A failed search is part of the report, and no error.
 func (d *departure) finish(ctx context.Context, asJSON bool) error {
-	_ = d.search(ctx)
-	d.addApplications(ctx)
+	_ = d.searchWithApplications(ctx)
 	d.addStaleMembers(ctx)
 	return d.print(asJSON)
 }
 
 // preview prints the report for a command that has changed nothing, and so fails if the search does.
 func (d *departure) preview(ctx context.Context, asJSON bool) error {
-	err := d.search(ctx)
 	d.teams = d.s.teamsOf(ctx, d.who[0])
-	d.addApplications(ctx)
+	err := d.searchWithApplications(ctx)
 	return cmp.Or(d.print(asJSON), err)
 }
 

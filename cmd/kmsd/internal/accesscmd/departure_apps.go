@@ -5,6 +5,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/apis/ownership"
@@ -65,13 +66,17 @@ func (s *session) warnOfKnownKeys(ctx context.Context, left teamFilter) {
 	}
 }
 
-// addApplications lists those whose access keys the person may have seen.
-func (d *departure) addApplications(ctx context.Context) {
-	var err error
-	d.Applications, err = d.s.handedOver(ctx, d.teams)
-	if err != nil {
-		d.NotChecked = append(d.NotChecked, unlistedApplications(err))
+// searchWithApplications is search for a person. Meanwhile, it lists the applications whose access keys they may have seen.
+func (d *departure) searchWithApplications(ctx context.Context) error {
+	var listing sync.WaitGroup
+	var unlisted error
+	listing.Go(func() { d.Applications, unlisted = d.s.handedOver(ctx, d.teams) })
+	err := d.search(ctx)
+	listing.Wait()
+	if unlisted != nil {
+		d.NotChecked = append(d.NotChecked, unlistedApplications(unlisted))
 	}
+	return err
 }
 
 // teamsOf selects the teams of a user, or all if it cannot read them.

@@ -17,6 +17,7 @@ func (d *departure) print(asJSON bool) error {
 	} else {
 		err = d.printText(d.s.std)
 	}
+	d.s.noteSurvivingSessions(d.NotEnded)
 	for _, m := range d.who {
 		d.s.note("To repeat the report: %s", d.s.reportCommand(m))
 	}

@@ -1,16 +1,10 @@
 package accesscmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
-	"slices"
-	"strings"
-	"time"
 
-	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -46,11 +40,14 @@ func (r *revocation) report(ctx context.Context, who match, asJSON bool) error {
 	} else {
 		err = d.printText(a.std)
 	}
+	if a.noteSurvivingSessions(d.NotEnded) {
+		err = errors.Join(err, errors.New("role sessions of the application do not end with its credential: run the commands above"))
+	}
 	a.note("To repeat the report: %s", a.reportCommand(who))
 	if failed != nil {
 		failed = fmt.Errorf("the report is incomplete, and may lack role sessions that still work: %s", firstLine(failed))
 	}
-	return errors.Join(err, failed, a.survivingSessions(d.NotEnded))
+	return errors.Join(err, failed)
 }
 
 // reportRights lists what the application's policy allows, for a caller who cannot learn what was used.
@@ -82,53 +79,4 @@ func (r *revocation) reportRights(ctx context.Context, who match, asJSON bool) e
 		t.add("Rights", "none of its own")
 	}
 	return a.printDetails(ctx, t)
-}
-
-// assumedRole finds the account and the role in a report's description of a session.
-var assumedRole = regexp.MustCompile(`^arn:aws:sts::(\d+):assumed-role/([^/]+)/`)
-
-// survivingSessions prints the command that ends the sessions of each role that was assumed, and fails if there is one.
-func (s *session) survivingSessions(leftovers []admin.Leftover) error {
-	latest := time.Now()
-	var roles []string
-	for _, l := range leftovers {
-		if l.Operation != "AssumeRole" {
-			continue
-		}
-		roles = append(roles, assumedRole.FindString(l.What))
-		if l.Time.After(latest) { // this machine's clock is behind
-			latest = l.Time
-		}
-	}
-	if len(roles) == 0 {
-		return nil
-	}
-	deny := denyAll("OlderSessions")
-	cutoff := latest.Add(time.Second).UTC().Format(time.RFC3339) // a session of the same second would survive
-	deny.Condition = conditions{"DateLessThan": {"aws:TokenIssueTime": {cutoff}}}
-	policy := document{Version: policyVersion, Statement: []statement{deny}}
-	for _, arn := range sortedSet(roles) {
-		if parts := assumedRole.FindStringSubmatch(arn); parts != nil {
-			s.note("To end everyone's current sessions of the role %s, an administrator of the account %s runs:", parts[2], parts[1])
-			s.note("  %s", s.iamCommand("put-role-policy", "--role-name", parts[2], "--policy-name", "kmsd-revoke", "--policy-document", policy.String()))
-		}
-	}
-	return errors.New("role sessions of the application do not end with its credential: run the commands above. " +
-		"Then repeat the report. If it has a further session, run the command for that role with the current time")
-}
-
-// iamCommand returns a command of the AWS CLI. It names the endpoint, because older versions would call Amazon.
-func (s *session) iamCommand(args ...string) string {
-	t := s.Target()
-	words := slices.Concat([]string{"aws", "iam"}, args, []string{"--endpoint-url", t.Endpoints[0]})
-	if t.CABundle != "" {
-		words = append(words, "--ca-bundle", t.CABundle)
-	}
-	if t.Profile != cmp.Or(s.std.Getenv("AWS_PROFILE"), "default") {
-		words = append(words, "--profile", t.Profile)
-	}
-	for i, word := range words {
-		words[i] = safetext.ShellWord(word)
-	}
-	return strings.Join(words, " ")
 }

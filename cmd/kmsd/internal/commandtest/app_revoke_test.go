@@ -167,6 +167,7 @@ func TestRevokePrintsTheDenyForSurvivingSessions(t *testing.T) {
 		got := s.app(cli.ExitFailed, "revoke shop --yes")
 		s.wantWorking(false, leaked)
 		s.wantWorking(true, first, chained)
+		s.kmsd(0, "user report shop", "put-role-policy --role-name next")
 		printed := regexp.MustCompile(`put-role-policy --role-name (\S+) --policy-name (\S+) --policy-document '(.*)' --endpoint-url https`)
 		for _, words := range printed.FindAllStringSubmatch(got.err, -1) {
 			s.do("iam:PutRolePolicy", appInput{"RoleName": words[1], "PolicyName": words[2], "PolicyDocument": words[3]}, nil)
