@@ -9,6 +9,11 @@ const (
 	RunPolicyPath = "/kmsd-run/"
 )
 
+// RunPolicyARN returns the ARN of the policy with which a team runs its applications.
+func RunPolicyARN(account, team string) string {
+	return "arn:aws:iam::" + account + ":policy" + RunPolicyPath + "kmsd-run-" + strings.ToLower(team)
+}
+
 // A Runner is the team that runs an application. The unique ID of its role keeps a later team of the same name
 // from inheriting the application.
 type Runner struct{ Team, RoleID string }

@@ -40,6 +40,12 @@ func (c *checker) noteRunners() {
 // noteTeamsApplications names the applications through whose shares the holders keep a right that should end.
 func (c *checker) noteTeamsApplications() {
 	teams := c.teamsOfHolders()
+	for _, team := range teams {
+		if len(c.ended(c.key)) > 0 && c.runsApplications(team) {
+			c.note("run-by", "kmsd key show "+c.key.ARN(),
+				"Members of team %s can also act as the applications that it runs. Their access was checked only for shares.", team)
+		}
+	}
 	for _, s := range c.statements {
 		if !s.isShare() || len(common(ownActions(c.key, s.level), c.ended(c.key))) == 0 {
 			continue
@@ -53,6 +59,11 @@ func (c *checker) noteTeamsApplications() {
 			c.view.ForgetReads()
 		}
 	}
+}
+
+func (d directory) runsApplications(team string) bool {
+	role := d.named(kms.TeamPath, kms.TeamPrefix+team, fsm.KindRole)
+	return role != nil && slices.Contains(role.Attached, ownership.RunPolicyARN(d.account, team))
 }
 
 // teamsOfHolders returns the teams among the holders, and those of the users if the caller may learn them.

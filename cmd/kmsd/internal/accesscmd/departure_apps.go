@@ -17,7 +17,8 @@ type teamApp struct {
 	Team string `json:"team"`
 }
 
-const replaceKnownKeys = "Replace them with kmsd app rotate and then --finish, or end them at once with kmsd app revoke"
+const replaceKnownKeys = "Replace them with kmsd app rotate and then --finish, or at once with kmsd app revoke. " +
+	"kmsd user report APPLICATION lists what they were used for"
 
 // A teamFilter selects the teams whose applications are listed.
 type teamFilter func(ownership.Runner) bool
@@ -53,7 +54,7 @@ func unlistedApplications(err error) string {
 }
 
 // warnOfKnownKeys names the applications of teams that have lost members. It revokes nothing, because that would stop them.
-func (s *session) warnOfKnownKeys(ctx context.Context, left teamFilter) {
+func (s *session) warnOfKnownKeys(ctx context.Context, left teamFilter) (hasAny bool) {
 	found, err := s.handedOver(ctx, left)
 	if err != nil {
 		s.note("Warning: %s", unlistedApplications(err))
@@ -64,6 +65,7 @@ func (s *session) warnOfKnownKeys(ctx context.Context, left teamFilter) {
 	for _, app := range found {
 		s.note("  %s", app.Name)
 	}
+	return len(found) > 0
 }
 
 // searchWithApplications is search for a person. Meanwhile, it lists the applications whose access keys they may have seen.

@@ -1,8 +1,6 @@
 package accesscmd
 
 import (
-	"strings"
-
 	"github.com/kmsd/kmsd/internal/apis/ownership"
 )
 
@@ -26,8 +24,4 @@ func runPolicy(account string, team ownership.Runner) document {
 		"ForAllValues:StringLike": {"aws:TagKeys": {issuingTag, newKeyTag, oldKeyTag, lockTagPrefix + "*"}},
 	}
 	return document{Version: policyVersion, Statement: []statement{find, show, keys, tags}}
-}
-
-func runPolicyARN(account, team string) string {
-	return "arn:aws:iam::" + account + ":policy" + ownership.RunPolicyPath + "kmsd-run-" + strings.ToLower(team)
 }

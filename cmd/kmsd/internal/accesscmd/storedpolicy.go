@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/kmsd/kmsd/internal/apis/ownership"
 )
 
 // A storedPolicy is an application's or team's managed policy, which can be three times as large as a user's inline policies.
@@ -48,7 +50,7 @@ func (s *session) loadPolicy(ctx context.Context, name string, a *identity) (*st
 		return nil, s.notOurs(p.arn)
 	}
 	if s.family == teams {
-		p.runPolicy = runPolicyARN(s.account, name)
+		p.runPolicy = ownership.RunPolicyARN(s.account, name)
 	}
 	return p, nil
 }

@@ -51,8 +51,8 @@ func (c *teamUpdate) Run(ctx context.Context, std *cli.Streams) error {
 	show := func() error {
 		c.reportGains(ctx, a.session, false) // the reports could outlast the lock
 		c.reportLosses(ctx, a.session, owned)
-		if c.losesMembers {
-			a.warnOfKnownKeys(ctx, a.isRunner)
+		if c.losesMembers && a.warnOfKnownKeys(ctx, a.isRunner) {
+			a.note("First block those people, or wait until their sessions have expired. Until then, they can create new access keys.")
 		}
 		return a.showTeam(ctx, c.JSON)
 	}
@@ -91,6 +91,10 @@ func (c *teamUpdate) update(ctx context.Context, a *identity, owned *prefixChang
 	}
 	*owned = prefixChange{before: prefixes(p.others()), after: prefixes(plan.managed)}
 	a.warnOfOwned(owned.after, &c.RemovalFlags)
+	removesRights := !c.removesNothing() || len(c.RemoveOwn)+len(c.RemovePolicy) > 0
+	if removesRights && p.runsApplications() {
+		a.note("Warning: members can still use all rights of the applications that the team runs. Check each with kmsd app show.")
+	}
 	if c.DryRun {
 		c.reportGains(ctx, a.session, true)
 		c.reportLosses(ctx, a.session, *owned)

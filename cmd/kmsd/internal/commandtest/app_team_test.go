@@ -143,6 +143,9 @@ func TestHandOverListsWhatTheTeamGains(t *testing.T) {
 		s.app(0, "update checkout --read-secrets more/ --dry-run", "run by team shop")
 		s.wantAbsent(s.line(0, "", "team show shop", `Runs application +checkout`), "kmsd-run")
 		s.wantAbsent(s.kmsd(0, "user create eve --team shop"), "administrator")
+		for _, line := range []string{"team update shop --remove-own pay/", "key unshare shop --team shop", "explain --who Decrypt shop"} {
+			s.line(0, "", line, "applications that (it|the team) runs|team that runs one of these")
+		}
 		for _, line := range []string{"app show checkout", "team show shop", "user show bob"} {
 			s.kmsd(0, line, "shares of keys")
 			s.kmsd(0, line+" --json", "shares of keys")
@@ -223,6 +226,12 @@ func TestRecreatedTeamsAndApplicationsInheritNothing(t *testing.T) {
 		s.wantRunning(false, "c", members...)
 		s.wantAbsent(s.app(0, "show c"), "Run by")
 		s.wantAbsent(s.kmsd(0, "team show shop --json", `"d"`), `"c"`)
+
+		recreate := func() {
+			s.all(0, "team delete shop --yes", "team create shop --no-rights", "user update bob --team shop")
+		}
+		s.wantPrinted(s.answerAfter("app update c --team shop", recreate), cli.ExitFailed, "replaced the team")
+		s.wantRunning(false, "c", members[0])
 	})
 }
 

@@ -31,6 +31,7 @@ func (c *Explain) listAllowed(ctx context.Context, std *cli.Streams, in *admin.E
 	if c.JSON {
 		return c.Answer(std, out)
 	}
+	defer pointToTeams(std, out)
 	defer pointToReplicas(std, out)
 	defer pointToValues(std, out)
 	if len(out.Allowed) == 0 {
@@ -58,6 +59,14 @@ func pointToValues(std *cli.Streams, out *admin.ExplainAllowedResponse) {
 	if slices.Contains([]string{"kms:Decrypt", "kms:Encrypt", "kms:GenerateDataKey"}, out.Action) {
 		_ = safetext.Fprintf(std.Err, "\nNot listed: those who use the key only through secrets or parameters.\n"+
 			"  To list these values: kmsd key show %s%s\n  To list a secret's readers: kmsd explain --who GetSecretValue SECRET%[2]s\n", out.Resource, std.Target)
+	}
+}
+
+// pointToTeams notes that the list omits those who can act as one of its applications.
+func pointToTeams(std *cli.Streams, out *admin.ExplainAllowedResponse) {
+	isApplication := func(a admin.AllowedPrincipal) bool { return strings.Contains(a.Principal.ARN, ":user"+kms.AppPath) }
+	if slices.ContainsFunc(out.Allowed, isApplication) {
+		_ = safetext.Fprintf(std.Err, "\nNot listed: the members of a team that runs one of these applications. kmsd app show names the team.\n")
 	}
 }
 
