@@ -47,7 +47,8 @@ secretId resourceArn tokenId webIdentityTokenId url issuer subject openIDConnect
 // These remedies depend on more than the operation.
 const (
 	remedyOlderSession = "An operator runs kmsd account revoke-sessions"
-	remedyOtherPath    = "These sessions outlive the user, who was not under the path " + kms.PeoplePath + " when they began. " + remedyOlderSession
-	remedyShare        = "Their shares of these keys stay. Check each with kmsd key show, and end one with kmsd key unshare"
-	remedyOwnRotation  = "Check the rotation. If it uses the built-in function, it fails without them"
+	remedyOtherPath    = "These sessions outlive the user, who was not under the path " + kms.PeoplePath + " when they began. " +
+		"Give each role the Deny that kmsd user report prints. An operator's kmsd account revoke-sessions would end those of all accounts"
+	remedyShare       = "Their shares of these keys stay. Check each with kmsd key show, and end one with kmsd key unshare"
+	remedyOwnRotation = "Check the rotation. If it uses the built-in function, it fails without them"
 )

@@ -27,7 +27,7 @@ func (d *departure) addStaleMembers(ctx context.Context) {
 		if m.StaleUntil.IsZero() {
 			continue
 		}
-		warning := fmt.Sprintf("the member %s (%s) is unreachable. If it is running, it may serve stale reads to this person until %s. "+
+		warning := fmt.Sprintf("the member %s (%s) is unreachable. If it is running, it may serve stale reads to them until %s. "+
 			"Reconnect it, or run kmsd stale-reads stop on its host, before you rotate what they could read.",
 			cmp.Or(m.Name, m.MemberID), m.Address, m.StaleUntil.Format(time.RFC3339))
 		d.warn(warning)

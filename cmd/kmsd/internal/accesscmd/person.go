@@ -59,29 +59,39 @@ func (s *session) findPerson(ctx context.Context, in admin.FindPersonRequest) (a
 // subjectsOnOlderNode finds the subjects and verified addresses with a name. It chooses them if they have one issuer.
 func (s *session) subjectsOnOlderNode(ctx context.Context, in admin.FindPersonRequest) (found []match, err error) {
 	for _, who := range []admin.PersonFilter{{Subject: &in.Name}, {Email: &in.Name}} {
-		search := admin.SearchEventsRequest{PersonFilter: who, Operation: new("AssumeRoleWithWebIdentity"), WholeLog: new(true), Limit: new(500)}
-		for search.Marker == nil || *search.Marker != "" {
-			var page admin.SearchEventsResponse
-			sleep.For(ctx, cli.SearchInterval)
-			if err := s.Query(ctx, "/v1/events/search", &search, &page); err != nil {
-				return nil, err
-			}
-			for _, event := range page.Events {
-				var record struct{ UserIdentity struct{ KmsdPerson match } }
-				_ = json.Unmarshal([]byte(event.Record), &record) // it then has no subject
-				m := record.UserIdentity.KmsdPerson
-				m.Match = admin.MatchVerified
-				if m.Subject != "" && !includes(found, m) {
-					found = append(found, m)
-				}
-			}
-			search.Marker = &page.NextMarker
+		found, err = s.appendSignIns(ctx, found, admin.SearchEventsRequest{PersonFilter: who, WholeLog: new(true)})
+		if err != nil {
+			return nil, err
 		}
 	}
 	for i, m := range found {
 		isOnlyIssuer := !slices.ContainsFunc(found, func(other match) bool { return !sameIssuer(other.Issuer, m.Issuer) })
 		hasIssuer := sameIssuer(in.Issuer, m.Issuer) || (in.Issuer == "" && isOnlyIssuer)
 		found[i].Chosen = hasIssuer && (!in.Exact || m.Subject == in.Name)
+	}
+	return found, nil
+}
+
+// appendSignIns adds the subjects whose sign-ins with a token match a search.
+func (s *session) appendSignIns(ctx context.Context, found []match, search admin.SearchEventsRequest) ([]match, error) {
+	search.Operation = new("AssumeRoleWithWebIdentity")
+	search.Limit = new(500)
+	for search.Marker == nil || *search.Marker != "" {
+		var page admin.SearchEventsResponse
+		sleep.For(ctx, cli.SearchInterval)
+		if err := s.Query(ctx, "/v1/events/search", &search, &page); err != nil {
+			return nil, err
+		}
+		for _, event := range page.Events {
+			var record struct{ UserIdentity struct{ KmsdPerson match } }
+			_ = json.Unmarshal([]byte(event.Record), &record) // it then has no subject
+			m := record.UserIdentity.KmsdPerson
+			m.Match = admin.MatchVerified
+			if m.Subject != "" && !includes(found, m) {
+				found = append(found, m)
+			}
+		}
+		search.Marker = &page.NextMarker
 	}
 	return found, nil
 }

@@ -94,8 +94,14 @@ func (c *revokeCmd) confirm(a *identity, lines ...string) error {
 // revokeUser deletes the keys before it takes the lock or reads the file, so that neither can delay that.
 // It does not just deactivate them, because activating one again would revive its sessions.
 func (c *revokeCmd) revokeUser(ctx context.Context, a *identity) error {
-	question := "This deletes all access keys of the application " + a.name() + ". It is refused until you restart it with a new one."
-	if err := c.confirm(a, question); err != nil {
+	question := []string{"This deletes all access keys of the application " + a.name() + ". It is refused until you restart it with a new one."}
+	if c.DryRun || !c.Yes {
+		keys, _ := a.accessKeys(ctx) // a failure must not prevent the deletion
+		for _, k := range keys {
+			question = append(question, "Access key "+k.String())
+		}
+	}
+	if err := c.confirm(a, question...); err != nil {
 		return err
 	}
 	r := &revocation{summary: a.summary(), app: a}

@@ -1,9 +1,11 @@
 package accesscmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -22,7 +24,7 @@ type revocation struct {
 	app *identity
 }
 
-// report prints what to replace. It fails if role sessions survive, or if the search for them has failed.
+// report prints what to replace. It fails if it finds access that remains, or if the search has failed.
 func (r *revocation) report(ctx context.Context, who match, asJSON bool) error {
 	a := r.app
 	d := a.newDeparture(ctx, who)
@@ -33,21 +35,33 @@ func (r *revocation) report(ctx context.Context, who match, asJSON bool) error {
 	}
 	d.Dependents = []admin.PersonDependent{} // the application stays
 	r.Report = d
-	a.note("The report covers all calls as %s, by the application and by anyone else who had its credential.", a.name())
+	a.note("The report covers the calls of %s, both the application's own and those of anyone else who had its credential.", cmp.Or(who.Subject, a.name()))
 	var err error
 	if asJSON {
 		err = a.std.JSON(r)
 	} else {
 		err = d.printText(a.std)
 	}
-	if a.noteSurvivingSessions(d.NotEnded) {
-		err = errors.Join(err, errors.New("role sessions of the application do not end with its credential: run the commands above"))
-	}
-	a.note("To repeat the report: %s", a.reportCommand(who))
+	defer a.note("To repeat the report: %s", a.reportCommand(who))
 	if failed != nil {
 		failed = fmt.Errorf("the report is incomplete, and may lack role sessions that still work: %s", firstLine(failed))
 	}
-	return errors.Join(err, failed)
+	return errors.Join(err, failed, d.remainingAccess(), a.checkFormerSubjects(ctx, who))
+}
+
+// remainingAccess fails if the report on an application has a credential or a grant that still works.
+func (d *departure) remainingAccess() (err error) {
+	if d.s.noteSurvivingSessions(d.NotEnded) {
+		err = errors.New("role sessions of the application do not end with its credential: run each aws iam put-role-policy above")
+	}
+	stillWorks := func(l admin.Leftover) bool { return l.Operation == "CreateAccessKey" || l.Operation == "CreateGrant" }
+	if slices.ContainsFunc(d.NotEnded, stillWorks) {
+		err = errors.Join(err, errors.New("access keys or grants that were created as the application still work: check each in the report"))
+	}
+	for _, staleMember := range d.Warnings {
+		err = errors.Join(err, errors.New(staleMember))
+	}
+	return err
 }
 
 // reportRights lists what the application's policy allows, for a caller who cannot learn what was used.

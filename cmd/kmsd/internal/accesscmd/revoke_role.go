@@ -2,7 +2,12 @@ package accesscmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"time"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // revokeRole blocks the subject of a pod or CI job. That ends its sessions in all roles, and refuses its tokens.
@@ -35,6 +40,38 @@ func (c *revokeCmd) revokeRole(ctx context.Context, a *identity) error {
 	err := r.report(ctx, who[0], c.JSON)
 	a.note("Unblocking revives no session, but accepts the leaked token again. Once that has expired, run: %s", a.subjectCommand("unblock", who[0]))
 	return err
+}
+
+const (
+	// maxSession is how long a role session can last.
+	maxSession = 12 * time.Hour
+	// signInRegion is where the audit log has sign-ins, which belong to no Region.
+	signInRegion = "us-east-1"
+)
+
+// checkFormerSubjects fails if a subject that a role has admitted before may still have a session.
+func (a *identity) checkFormerSubjects(ctx context.Context, current match) error {
+	if a.kind != role {
+		return nil
+	}
+	search := admin.SearchEventsRequest{Resources: []string{a.Arn}, Refused: new(false), Since: new(time.Now().Add(-maxSession).Unix())}
+	global := a.about(apps)
+	global.Client = a.InRegion(signInRegion)
+	found, err := global.appendSignIns(ctx, nil, search)
+	if err != nil {
+		return fmt.Errorf("could not check for sessions of the role's former subjects: %s", firstLine(err))
+	}
+	ended := []match{current}
+	blocks, _ := a.blocks(ctx) // without them, all other subjects are listed
+	for _, b := range blocks {
+		ended = append(ended, match{Issuer: b.Issuer, Subject: b.Subject})
+	}
+	former := filter(found, func(m match) bool { return !includes(ended, m) })
+	if len(former) == 0 {
+		return nil
+	}
+	cli.ListMatches(a.std, "These have assumed the role before its subject changed, and are not in the report:", former, a.endCommand)
+	return errors.New("sessions of the role's former subjects may still work: run each kmsd user block above")
 }
 
 // rolesWithSubject names the other applications that admit the same subject. It only warns if it cannot tell.

@@ -167,7 +167,8 @@ func (c *updateCmd) changeTrust(old trust) (*trust, error) {
 
 func (c *updateCmd) putTrust(ctx context.Context, a *identity, t *trust) error {
 	var err error
-	if t.provider() == a.trust().provider() && c.IssuerCA == "" {
+	old := a.trust()
+	if t.provider() == old.provider() && c.IssuerCA == "" {
 		err = c.prepareProvider(ctx, a.session, t) // a slow issuer must not delay a revocation
 	} else {
 		_, err = c.probeAndPrepareProvider(ctx, a.session, t)
@@ -180,6 +181,9 @@ func (c *updateCmd) putTrust(ctx context.Context, a *identity, t *trust) error {
 	}
 	c.describe(a.session, t)
 	a.note("Existing sessions of the role last until they expire.")
+	if old.Subject != t.Subject || old.provider() != t.provider() {
+		a.note("To end those of the former subject now: %s", a.subjectCommand("block", match{Issuer: old.Issuer, Subject: old.Subject}))
+	}
 	return nil
 }
 

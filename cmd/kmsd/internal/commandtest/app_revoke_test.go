@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -55,7 +56,7 @@ func TestRevokeEndsALeakOnAFollower(t *testing.T) {
 		s.as(session, func() { s.all(0, "secret get shop/db", "parameter put /shop/planted"+s.valueFlag("x")) })
 
 		revoke := "revoke " + s.keyID(leaked) + " --env-file " + path + follower
-		s.app(0, revoke+" --dry-run", "shop/db")
+		s.app(0, revoke+" --dry-run", "shop/db", s.keyID(second))
 		s.line(cli.ExitUsage, "no\n", "app "+revoke)
 		s.wantWorking(true, leaked, second, session)
 
@@ -157,6 +158,34 @@ func TestRevokeDeletesAKeyThatAppearsMeanwhile(t *testing.T) {
 	})
 }
 
+func TestRevokeFailsIfAccessMayRemain(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		leaked := s.app(0, "create shop --key shop")
+		s.do("iam:PutUserPolicy", appInput{"UserName": "shop", "PolicyName": "all", "PolicyDocument": s.allowing("*")}, nil)
+		var planted result
+		s.as(leaked, func() { planted = s.kmsd(0, "user create thief --admin") })
+		s.app(cli.ExitFailed, "revoke shop --yes", s.keyID(planted), "still work")
+		s.all(0, "user delete thief --yes", "app revoke shop --yes")
+
+		createKey := sync.OnceFunc(func() { s.app(0, "rotate shop") })
+		endpoint := s.proxyThrough(func(action string, node http.Handler, w http.ResponseWriter, r *http.Request) {
+			if action == "UntagUser" { // the first call for the lock
+				createKey()
+			}
+			if r.URL.Path == "/v1/people/report" {
+				w.WriteHeader(http.StatusServiceUnavailable)
+				return
+			}
+			node.ServeHTTP(w, r)
+		})
+		s.app(cli.ExitFailed, "revoke shop --yes --endpoint "+endpoint, "the report is incomplete")
+		path := filepath.Join(t.TempDir(), "env")
+		s.app(cli.ExitFailed, "revoke shop --yes --env-file "+path+" --endpoint "+endpoint, "somebody else has created")
+		s.wantWorking(false, leaked, savedIn(path))
+	})
+}
+
 func TestRevokePrintsTheDenyForSurvivingSessions(t *testing.T) {
 	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
@@ -206,7 +235,14 @@ func TestRevokeBlocksTheSubjectOfARole(t *testing.T) {
 		s.kmsd(0, unblock)
 		time.Sleep(time.Second)
 		s.wantWorking(false, leaked, chained)
-		s.wantWorking(true, job("ci"))
+		before := job("ci")
+		s.wantWorking(true, before)
+
+		const blockFormer = "user block repo:o/r:ref:refs/heads/main --exact --issuer " + gitHubIssuer
+		s.app(0, "update ci --github o/r --branch narrower", blockFormer)
+		s.app(cli.ExitFailed, "revoke ci --yes", blockFormer)
+		s.all(0, blockFormer+" --yes", "app revoke ci --yes")
+		s.wantWorking(false, before)
 		s.app(0, "delete ci --yes")
 
 		trust := policyOf(appInput{"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": appInput{"AWS": s.account}})
