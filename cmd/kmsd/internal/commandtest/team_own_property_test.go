@@ -1,6 +1,7 @@
 package commandtest
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -15,8 +16,17 @@ import (
 // A rival is a member who makes random calls. It remembers every credential that it has obtained.
 type rival struct {
 	team, arn   string
-	credentials []result
+	own, ofApps []*heldCredential
 	removed     bool
+}
+
+// A heldCredential is an access key or a session that a rival has.
+type heldCredential struct {
+	holder  *rival
+	client  *kmsclient.Client
+	exports string
+	app     string // empty for the member's own
+	revoked bool
 }
 
 // A contest has two teams, and knows which of them owns each key, value and ciphertext.
@@ -28,54 +38,76 @@ type contest struct {
 	owners      map[string]string
 	keys        []string
 	ciphertexts [][2]string // a key, and what it has encrypted
-	successes   map[string]int
+	// runners has the team of each application that a team runs.
+	runners map[string]string
+	appKeys []appAccessKey
+	shared  map[[2]string]bool // a key, and an application
+	// unseen has the outcomes that must still occur for the test to show anything about them.
+	unseen []string
 }
 
 var contestTeams = []string{"shop", "web"}
 
+// accountIAM is what a call concerns if it must always be refused.
+var accountIAM = []string{"the account's IAM"}
+
 func pick[T any](c *contest, choices ...T) T { return choices[c.random.IntN(len(choices))] }
 
+// TestTeamsReachOnlyTheirOwn checks that a member never obtains more than their team and its applications have.
 func TestTeamsReachOnlyTheirOwn(t *testing.T) {
 	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		c := newContest(s, sweep.Seed(t))
-		steps := sweep.Size(2000, 40_000)
-		for step := range steps {
-			if step == steps*3/4 {
-				c.removeMembers()
-			}
-			c.play(pick(c, c.rivals...))
-		}
+		steps := sweep.Size(4000, 40_000)
+		c.play(steps * 3 / 4)
+		c.playUntilAllSeen()
+		c.removeMembers()
+		c.play(steps / 4)
 		for _, key := range c.keys {
 			s.line(0, "", "key policy "+key, "Enable IAM User Permissions")
 			s.do("kms:PutKeyPolicy", appInput{"KeyId": key, "Policy": keyPolicyFor(s.account)}, nil)
-		}
-		for _, action := range strings.Fields(`kms:CreateKey kms:Decrypt kms:ReEncrypt kms:UpdateAlias kms:DisableKey share
-			secretsmanager:GetSecretValue secretsmanager:DeleteSecret ssm:GetParameter ssm:DeleteParameter`) {
-			if c.successes[action] == 0 {
-				t.Errorf("%s never succeeded, so the test shows nothing about it", action)
-			}
 		}
 	})
 }
 
 func newContest(s *appSite, seed uint64) *contest {
-	c := &contest{appSite: s, random: rand.New(rand.NewPCG(seed, 0)), owners: map[string]string{}, successes: map[string]int{}}
+	c := &contest{appSite: s, random: rand.New(rand.NewPCG(seed, 0)), owners: map[string]string{}, shared: map[[2]string]bool{}}
+	c.unseen = strings.Fields(`kms:CreateKey kms:Decrypt kms:ReEncrypt kms:UpdateAlias kms:DisableKey share
+		secretsmanager:GetSecretValue secretsmanager:DeleteSecret ssm:GetParameter ssm:DeleteParameter ssm:DeleteParameters
+		iam:UpdateAccessKey iam:DeleteAccessKey iam:TagUser iam:UntagUser iam:GetPolicy
+		app/secretsmanager:GetSecretValue app/sts:GetSessionToken app/other-teams-key`)
 	members := s.ownersOf("shop/")
-	s.all(0, "team create web --own web/", "app create job --no-rights")
+	s.kmsd(0, "team create web --own web/")
+	c.createApplications()
 	user := "arn:aws:iam::" + s.account + ":user/kmsd-user/"
-	c.rivals = []*rival{
-		{team: "shop", arn: user + "bob", credentials: members[:1]}, {team: "shop", arn: s.teamRole("shop"), credentials: members[1:]},
-		{team: "web", arn: user + "dan", credentials: []result{s.kmsd(0, "user create dan --team web")}},
-	}
+	c.addRival("shop", user+"bob", members[0])
+	c.addRival("shop", s.teamRole("shop"), members[1])
+	c.addRival("web", user+"dan", s.kmsd(0, "user create dan --team web"))
 	ann := s.kmsd(0, "user create ann --team web --invite")
 	invited := (&invitee{servedNode: s.servedNode, site: s, url: s.env["AWS_ENDPOINT_URL"], word: ann.out}).invitedKey()
-	c.rivals = append(c.rivals, &rival{team: "web", arn: user + "ann", credentials: []result{invited}})
+	c.addRival("web", user+"ann", invited)
 	c.addKey(s.key, "")
 	for _, team := range contestTeams {
 		c.addKey(s.createdKey(team+"/a"), team)
 	}
 	return c
+}
+
+func (c *contest) addRival(team, arn string, credential result) {
+	r := &rival{team: team, arn: arn}
+	c.rivals = append(c.rivals, r)
+	c.keep(r, "", credential.out)
+}
+
+// keep gives a rival a credential, so that later calls try it too.
+func (c *contest) keep(r *rival, app, exports string) {
+	held := &heldCredential{holder: r, exports: exports, app: app}
+	c.as(result{out: exports}, func() { held.client = c.api() })
+	if app == "" {
+		r.own = append(r.own, held)
+	} else {
+		r.ofApps = append(r.ofApps, held)
+	}
 }
 
 func (c *contest) addKey(arn, team string) {
@@ -86,51 +118,95 @@ func (c *contest) addKey(arn, team string) {
 	c.ciphertexts = append(c.ciphertexts, [2]string{arn, out.CiphertextBlob})
 }
 
-// removeMembers takes one out of a team, and deletes another.
+// removeMembers takes one out of a team, deletes another, and takes the application of a third back.
 func (c *contest) removeMembers() {
-	c.all(0, "user update bob --remove-team shop", "user delete ann --yes")
-	c.rivals[0].removed = true
-	c.rivals[3].removed = true
+	bob, dan, ann := c.rivals[0], c.rivals[2], c.rivals[3]
+	c.revokeApplications() // which makes room for new access keys
+	for _, r := range []*rival{bob, dan, ann} {
+		c.obtainApplication(r)
+	}
+	c.all(0, "user update bob --remove-team shop", "user delete ann --yes", "app update web-app --remove-team web")
+	bob.removed = true
+	ann.removed = true
+	delete(c.runners, "web-app")
+	c.revokeApplications()
 }
 
-// name favors the caller's own team, so that enough calls succeed.
-func (c *contest) name(r *rival) string {
-	return pick(c, r.team, r.team, r.team, r.team, "shop", "web", "shop2", "shop/../web", "Web") + "/" + pick(c, "a", "b")
+// name favors the caller's own values, so that enough calls succeed.
+func (c *contest) name(by *heldCredential) string {
+	own := cmp.Or(by.app, by.holder.team)
+	other := pick(c, "shop", "web", "shop2", "shop/../web", "Web", pick(c, contestApps...))
+	return pick(c, own, other) + "/" + pick(c, "a", "b")
 }
 
-// play makes one call. If that succeeds, all that it concerns must belong to the caller's team.
-func (c *contest) play(r *rival) {
-	action, in, concerned := pick(c, c.keyCall, c.keyCall, c.keyCall, c.keyCall, c.valueCall, c.valueCall, c.identityCall)(r)
-	var created struct{ KeyMetadata struct{ Arn string } }
-	var err error
-	time.Sleep(time.Second / 5) // the request quotas
-	c.as(pick(c, r.credentials...), func() {
-		switch client := c.api(); {
-		case action == "share":
-			err = client.Post(c.t.Context(), "/v1/key-shares/change", in, nil)
-		case strings.HasPrefix(action, "iam:"), strings.HasPrefix(action, "sts:"):
-			err = c.obtainCredential(r, action, in)
-		case action == "kms:CreateKey":
-			err = client.Call(c.t.Context(), action, in, &created)
-		default:
-			err = client.Call(c.t.Context(), action, in, nil)
+func (c *contest) play(steps int) {
+	for range steps {
+		r := pick(c, c.rivals...)
+		by := pick(c, r.own...)
+		if len(r.ofApps) > 0 && c.random.IntN(4) == 0 {
+			by = pick(c, r.ofApps[len(r.ofApps)-1], pick(c, r.ofApps...)) // the newest is the likeliest to work
 		}
-	})
+		next := pick(c, c.keyCall, c.keyCall, c.keyCall, c.keyCall, c.valueCall, c.valueCall, c.identityCall, c.applicationCall, c.applicationCall)
+		_ = c.try(by, next(by))
+	}
+}
+
+// playUntilAllSeen gives an unlucky seed more calls.
+func (c *contest) playUntilAllSeen() {
+	for round := 0; len(c.unseen) > 0; round++ {
+		if round == 1000 {
+			c.t.Fatalf("%v never succeeded, so the test shows nothing about them", c.unseen)
+		}
+		c.play(100)
+	}
+}
+
+func (c *contest) see(outcome string) {
+	c.unseen = slices.DeleteFunc(c.unseen, func(other string) bool { return other == outcome })
+}
+
+// try makes one call. If that succeeds, the credential must be entitled to all that the call concerns.
+func (c *contest) try(by *heldCredential, m move) (err error) {
+	var out moveResult
+	time.Sleep(time.Second / 5) // the request quotas
+	switch m.action {
+	case "share":
+		err = by.client.Post(c.t.Context(), "/v1/key-shares/change", m.in, nil)
+	case "kms:CreateKey", "iam:CreateAccessKey", "sts:GetSessionToken", "sts:GetFederationToken":
+		err = by.client.Call(c.t.Context(), m.action, m.in, &out)
+	default:
+		err = by.client.Call(c.t.Context(), m.action, m.in, nil)
+	}
 	if err != nil {
 		if kmsclient.Code(err) == "" {
-			c.t.Fatalf("%s %v: %v", action, in, err)
+			c.t.Fatalf("%s %v: %v", m.action, m.in, err)
 		}
-		return
+		return err
 	}
-	c.successes[action]++
-	for _, resource := range concerned {
-		if r.removed || c.ownerOf(resource) != r.team {
-			c.t.Fatalf("%s (removed: %t) reached %s with %s %v", r.arn, r.removed, resource, action, in)
+	if by.revoked {
+		c.t.Fatalf("%s called %s with a revoked credential of %s", by.holder.arn, m.action, by.app)
+	}
+	for _, resource := range m.concerned {
+		if !c.mayReach(by, m.action, resource) {
+			c.t.Fatalf("%s (removed: %t, application: %q) reached %s with %s %v", by.holder.arn, by.holder.removed, by.app, resource, m.action, m.in)
 		}
 	}
-	if action == "kms:CreateKey" {
-		c.addKey(created.KeyMetadata.Arn, r.team)
+	c.recordOutcome(by, m)
+	c.recordChange(by, m, out)
+	return nil
+}
+
+// mayReach takes a key's ARN, or the name of an alias, a value or an application.
+func (c *contest) mayReach(by *heldCredential, action, resource string) bool {
+	switch {
+	case by.app != "":
+		return c.applicationMayReach(by.app, action, resource)
+	case by.holder.removed:
+		return false
+	case strings.HasPrefix(action, "iam:"):
+		return c.runners[resource] == by.holder.team
 	}
+	return c.ownerOf(resource) == by.holder.team
 }
 
 // ownerOf takes a key's ARN, or a name.
@@ -142,20 +218,48 @@ func (c *contest) ownerOf(resource string) string {
 	return directory
 }
 
-// obtainCredential keeps an access key or a session, so that later calls try it too.
-func (c *contest) obtainCredential(r *rival, action string, in appInput) error {
-	type issued struct{ AccessKeyId, SecretAccessKey, SessionToken string }
-	var out struct{ AccessKey, Credentials issued }
-	if err := c.api().Call(c.t.Context(), action, in, &out); err != nil {
-		return err
+func (c *contest) recordOutcome(by *heldCredential, m move) {
+	if by.app == "" {
+		c.see(m.action)
+		return
 	}
-	for _, got := range []issued{out.AccessKey, out.Credentials} {
-		if got.AccessKeyId != "" {
-			r.credentials = append(r.credentials, result{out: fmt.Sprintf("%sAWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\nAWS_SESSION_TOKEN=%s\n",
-				r.credentials[0].out, got.AccessKeyId, got.SecretAccessKey, got.SessionToken)})
+	c.see("app/" + m.action)
+	if strings.HasPrefix(m.action, "kms:") && c.ownerOf(m.concerned[0]) != by.holder.team {
+		c.see("app/other-teams-key")
+	}
+}
+
+// recordChange notes the keys, shares and credentials that a call has created or deleted.
+func (c *contest) recordChange(by *heldCredential, m move, out moveResult) {
+	switch m.action {
+	case "kms:CreateKey":
+		c.addKey(out.KeyMetadata.Arn, by.holder.team)
+	case "share":
+		app := m.in["who"].([]appInput)[0]["name"].(string)
+		c.shared[[2]string{m.concerned[0], app}] = true
+	case "sts:GetSessionToken", "sts:GetFederationToken":
+		c.keep(by.holder, by.app, by.exports+out.Credentials.exports())
+	case "iam:CreateAccessKey":
+		app := ""
+		if slices.Contains(contestApps, out.AccessKey.UserName) {
+			app = out.AccessKey.UserName
+			c.appKeys = append(c.appKeys, appAccessKey{app, out.AccessKey.AccessKeyId})
 		}
+		c.keep(by.holder, app, by.exports+out.AccessKey.exports())
+	case "iam:DeleteAccessKey":
+		c.appKeys = slices.DeleteFunc(c.appKeys, func(key appAccessKey) bool { return key.id == m.in["AccessKeyId"] })
 	}
-	return nil
+}
+
+type moveResult struct {
+	KeyMetadata            struct{ Arn string }
+	AccessKey, Credentials issuedCredential
+}
+
+type issuedCredential struct{ UserName, AccessKeyId, SecretAccessKey, SessionToken string }
+
+func (i issuedCredential) exports() string {
+	return fmt.Sprintf("AWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\nAWS_SESSION_TOKEN=%s\n", i.AccessKeyId, i.SecretAccessKey, i.SessionToken)
 }
 
 // A move is a call, with the keys and names that it reads or changes.
@@ -165,23 +269,19 @@ type move struct {
 	concerned []string
 }
 
-func (c *contest) choose(moves ...move) (string, appInput, []string) {
-	m := pick(c, moves...)
-	return m.action, m.in, m.concerned
-}
-
-func (c *contest) keyCall(r *rival) (string, appInput, []string) {
-	key, name, ciphertext := pick(c, c.keys...), c.name(r), pick(c, c.ciphertexts...)
+func (c *contest) keyCall(by *heldCredential) move {
+	r := by.holder
+	key, name, ciphertext := pick(c, c.keys...), c.name(by), pick(c, c.ciphertexts...)
 	onKey := func(action string, in appInput) move {
 		in["KeyId"] = key
 		return move{"kms:" + action, in, []string{key}}
 	}
 	policy := keyPolicyFor(pick(c, []string{r.arn}, []string{c.account, r.arn}, []string{"*"})...)
 	prefix := pick(c, contestTeams...) + "/"
-	holder := pick(c, appInput{"kind": "app", "name": "job"}, appInput{"kind": "app", "name": r.arn}, appInput{"kind": "app", "name": "bob"},
+	holder := pick(c, appInput{"kind": "app", "name": pick(c, contestApps...)}, appInput{"kind": "app", "name": r.arn}, appInput{"kind": "app", "name": "bob"},
 		appInput{"kind": "user", "name": r.arn}, appInput{"kind": "team", "name": pick(c, contestTeams...)})
 	alias := appInput{"AliasName": "alias/" + name, "TargetKeyId": key}
-	return c.choose(
+	return pick(c,
 		move{"kms:CreateKey", appInput{"Tags": ownerTag(prefix)}, []string{prefix}},
 		move{"kms:CreateKey", appInput{"Tags": ownerTag(prefix), "Policy": policy, "BypassPolicyLockoutSafetyCheck": pick(c, true, false)}, []string{prefix}},
 		move{"kms:Decrypt", appInput{"CiphertextBlob": ciphertext[1]}, ciphertext[:1]},
@@ -202,8 +302,8 @@ func (c *contest) keyCall(r *rival) (string, appInput, []string) {
 }
 
 // valueCall does not count the key of a value: storing one under another team's key is a stated limit.
-func (c *contest) valueCall(r *rival) (string, appInput, []string) {
-	name := c.name(r)
+func (c *contest) valueCall(by *heldCredential) move {
+	name, second := c.name(by), c.name(by)
 	key := pick(c, slices.Concat(c.keys[:3], []string{"alias/aws/secretsmanager"})...)
 	on := func(action string, in appInput) move { return move{action, in, []string{name}} }
 	secret := func(action string, in appInput) move {
@@ -211,8 +311,8 @@ func (c *contest) valueCall(r *rival) (string, appInput, []string) {
 		return on("secretsmanager:"+action, in)
 	}
 	token := kmsclient.NewToken()
-	policy := strings.Replace(keyPolicyFor(r.arn), "kms:*", "secretsmanager:*", 1)
-	return c.choose(
+	policy := strings.Replace(keyPolicyFor(by.holder.arn), "kms:*", "secretsmanager:*", 1)
+	return pick(c,
 		on("secretsmanager:CreateSecret", appInput{"Name": name, "SecretString": "v", "KmsKeyId": key, "ClientRequestToken": token}),
 		secret("GetSecretValue", appInput{}), secret("PutSecretValue", appInput{"SecretString": "w", "ClientRequestToken": token}),
 		secret("UpdateSecret", appInput{"KmsKeyId": key}), secret("RestoreSecret", appInput{}),
@@ -223,19 +323,24 @@ func (c *contest) valueCall(r *rival) (string, appInput, []string) {
 		on("ssm:GetParameter", appInput{"Name": "/aws/reference/secretsmanager/" + name, "WithDecryption": true}),
 		on("ssm:GetParametersByPath", appInput{"Path": "/" + strings.TrimSuffix(name, "/a"), "Recursive": true, "WithDecryption": true}),
 		on("ssm:DeleteParameter", appInput{"Name": "/" + name}),
+		move{"ssm:DeleteParameters", appInput{"Names": []string{"/" + name, "/" + second}}, []string{name, second}},
 	)
 }
 
 // identityCall tries for further credentials and rights. Later calls show whether they reach more.
-func (c *contest) identityCall(r *rival) (string, appInput, []string) {
-	user, team := pick(c, "bob", "dan", "ann", "job"), pick(c, contestTeams...)
-	forbidden := []string{"the account's IAM"}
-	return c.choose(
-		move{"iam:CreateAccessKey", appInput{"UserName": user}, nil},
+func (c *contest) identityCall(*heldCredential) move {
+	person, team := pick(c, "bob", "dan", "ann"), pick(c, contestTeams...)
+	user := pick(c, person, pick(c, contestApps...))
+	policy := pick(c, c.appPolicy(pick(c, contestApps...)), c.runPolicy(team))
+	return pick(c,
+		move{"iam:CreateAccessKey", appInput{"UserName": person}, nil},
 		move{"sts:GetSessionToken", appInput{}, nil},
 		move{"sts:GetFederationToken", appInput{"Name": "guest", "Policy": c.allowing("*")}, nil},
-		move{"sts:AssumeRole", appInput{"RoleArn": c.teamRole(team), "RoleSessionName": "any"}, forbidden},
-		move{"iam:AddUserToGroup", appInput{"UserName": user, "GroupName": "team-" + team}, forbidden},
-		move{"iam:PutUserPolicy", appInput{"UserName": user, "PolicyName": "kmsd-person", "PolicyDocument": c.allowing("*")}, forbidden},
+		move{"sts:AssumeRole", appInput{"RoleArn": c.teamRole(team), "RoleSessionName": "any"}, accountIAM},
+		move{"iam:AddUserToGroup", appInput{"UserName": user, "GroupName": "team-" + team}, accountIAM},
+		move{"iam:PutUserPolicy", appInput{"UserName": user, "PolicyName": "kmsd-person", "PolicyDocument": c.allowing("*")}, accountIAM},
+		move{"iam:AttachUserPolicy", appInput{"UserName": user, "PolicyArn": policy}, accountIAM},
+		move{"iam:CreatePolicyVersion", appInput{"PolicyArn": policy, "PolicyDocument": c.allowing("*"), "SetAsDefault": true}, accountIAM},
+		move{"iam:UpdateUser", appInput{"UserName": user, "NewUserName": "renamed"}, accountIAM},
 	)
 }
