@@ -42,7 +42,7 @@ func TestApplications(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, string){
 		"login": a.login, "no SDK": a.withoutSDK, "Go": a.goSDK, "kmsdtest": a.goTest, "Python": a.python, "JavaScript": a.javaScript,
 		"SOPS": a.sops, "OpenTofu": a.openTofu, "Vault": a.vault, "cosign": a.cosign, "Go timeout": a.goTimeout,
-		"test suite": a.testSuite, "helmfile": a.helmfile, "Ansible": a.ansible,
+		"test suite": a.testSuite, "helmfile": a.helmfile, "Ansible": a.ansible, "pipeline": a.tofuPipeline,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -178,7 +178,8 @@ func (a application) sops(t *testing.T, dir string) {
 	wantShown(t, a.run(t, dir, "cat secrets.yaml\n"), `(?m)^password: ENC\[`)
 }
 
-func (a application) openTofu(t *testing.T, dir string) {
+// tofuSettings returns shell code with which OpenTofu finds the AWS provider and asks no questions.
+func (a application) tofuSettings(t *testing.T) string {
 	// conda-forge installs the provider under the name of Terraform's registry. OpenTofu gets it
 	// from a local mirror, and has no other way to install providers.
 	platform := runtime.GOOS + "_" + runtime.GOARCH
@@ -195,8 +196,11 @@ func (a application) openTofu(t *testing.T, dir string) {
 		t.Fatal(err)
 	}
 	config := a.write(t, mirror, "tofurc", fmt.Sprintf("provider_installation {\n  filesystem_mirror {\n    path = %q\n  }\n}\n", mirror))
-	settings := "export TF_CLI_CONFIG_FILE=" + config + " TF_CLI_ARGS=-no-color TF_CLI_ARGS_apply=-auto-approve\n"
+	return "export TF_CLI_CONFIG_FILE=" + config + " TF_CLI_ARGS=-no-color TF_CLI_ARGS_apply=-auto-approve\n"
+}
 
+func (a application) openTofu(t *testing.T, dir string) {
+	settings := a.tofuSettings(t)
 	const resources = "Terraform and OpenTofu resources"
 	a.example(t, t.TempDir(), "Terraform", settings)
 	a.write(t, dir, "main.tf", manual.Read(t, "examples/terraform/main.tf"))

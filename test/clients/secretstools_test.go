@@ -43,6 +43,35 @@ aws ssm describe-parameters --parameter-filters Key=Name,Option=Contains,Values=
 	same(t, "what is left after the destroy", "0\n0\n0\n0\n", a.run(t, dir, list))
 }
 
+// allowMoreToPipeline adds the actions for which the manual asks for a policy of one's own.
+const allowMoreToPipeline = `aws iam put-user-policy --user-name ci --policy-name more --policy-document '{
+  "Version": "2012-10-17",
+  "Statement": {"Effect": "Allow", "Resource": "*", "Action": ["secretsmanager:GetRandomPassword", "secretsmanager:DeleteSecret", "ssm:DeleteParameter"]}
+}'
+`
+
+// tofuPipeline runs OpenTofu with the credentials of kmsd app.
+func (a application) tofuPipeline(t *testing.T, dir string) {
+	settings := a.tofuSettings(t)
+	as := func(app, script string) string {
+		return a.run(t, filepath.Join(dir, app), settings+"unset AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY\nset -a\n. ./app.env\n"+script)
+	}
+	if err := os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "pipeline"))); err != nil {
+		t.Fatal(err)
+	}
+	a.run(t, dir, "kmsd app create ci --key orders --write-secrets ci/ --write-parameters /ci/ --env-file ci/app.env\n"+
+		"kmsd app create reader --read-secrets ci/ --read-parameters /ci/ --env-file reader/app.env\n")
+	// The plan would replace a tainted resource, and so exit with 2.
+	wantShown(t, as("ci", "tofu init\ntofu apply\ntofu plan -detailed-exitcode\n"), `3 added`)
+	wantShown(t, as("reader", "tofu init\ntofu apply\n"), `read = "first first"`)
+	wantShown(t, as("ci", "cp ../reader/lookups.tf .\ntofu apply -var word=second\n"), `2 changed`)
+
+	a.run(t, dir, allowMoreToPipeline)
+	example := a.get(t, manual.SecretsTools, "Terraform and OpenTofu", "hcl")
+	a.write(t, dir, "ci/secrets.tf", strings.ReplaceAll(example, "billing/", "ci/"))
+	wantShown(t, as("ci", "tofu apply -var word=second\ntofu apply -destroy\n"), `(?s)3 added.*read = "second second".*6 destroyed`)
+}
+
 // helmfile renders a chart that prints its values.
 func (a application) helmfile(t *testing.T, dir string) {
 	findTool(t, "helmfile")
