@@ -67,6 +67,9 @@ func TestUpgrade(t *testing.T) {
 			if p.commit == "1352f74a" {
 				t.Run("self-service", func(t *testing.T) { selfServiceAmong(t, program) })
 			}
+			if p.commit == "7f51292a" {
+				t.Run("applications", func(t *testing.T) { applicationsAmong(t, program) })
+			}
 			if p.version >= 5 {
 				t.Run("held", func(t *testing.T) { heldUpgradeFrom(t, p, program) })
 			}
