@@ -40,3 +40,19 @@ func testAppRoles(t *testing.T, p *provider) {
 		sdkError[smithy.APIError](t, err, "AccessDenied", "Not authorized to perform sts:AssumeRoleWithWebIdentity")
 	}
 }
+
+// TestLeakedCredential runs the command with which the page on compromises opens.
+func TestLeakedCredential(t *testing.T) {
+	t.Parallel()
+	opening, _, _ := strings.Cut(manual.Read(t, manual.WrongHands), "\n## ")
+	opening = strings.ReplaceAll(opening, "billing", "leaked") // TestTour has an application with the page's name
+	const call = "aws sts get-caller-identity"
+	dev.tourShell(t, identityRegion).Run(t, slices.Concat(
+		[]manual.Step{{Command: "kmsd app create leaked --no-rights --env-file leaked.env && cp leaked.env old.env\n"}},
+		manual.Steps(opening),
+		[]manual.Step{
+			{Command: "(set -a; . ./leaked.env; " + call + ")\n"},
+			{Command: "(set -a; . ./old.env; " + call + " 2>&1 || true) | grep InvalidClientTokenId\n"},
+		},
+	))
+}
