@@ -37,7 +37,9 @@ func (d *departure) addStaleMembers(ctx context.Context) {
 // visibleMembers returns no members if the caller may not list them. It asks first, so that it leaves no
 // denial in the audit log.
 func (s *session) visibleMembers(ctx context.Context) ([]admin.Member, error) {
-	if decision, err := s.decide(ctx, admin.AccessCheck{Action: "kmsd:ListMembers"}); decision != admin.DecisionAllowed {
+	var access admin.CheckAccessResponse
+	err := s.Query(ctx, "/v1/access/check", &admin.CheckAccessRequest{Checks: []admin.AccessCheck{{Action: "kmsd:ListMembers"}}}, &access)
+	if err != nil || len(access.Results) == 0 || access.Results[0].Decision != admin.DecisionAllowed {
 		return nil, err
 	}
 	members, err := s.members(ctx)

@@ -3,6 +3,7 @@ package accesscmd
 import (
 	"cmp"
 	"context"
+	"path"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -100,16 +101,17 @@ func (s *session) identities(ctx context.Context) (all []*identity, err error) {
 }
 
 func (s *session) appendKind(ctx context.Context, all []*identity, kind string) ([]*identity, error) {
-	type names struct {
-		Users []string `xml:"Users>member>UserName"`
-		Roles []string `xml:"Roles>member>RoleName"`
+	type arns struct {
+		Users []string `xml:"Users>member>Arn"`
+		Roles []string `xml:"Roles>member>Arn"`
 	}
-	for page, err := range kmsclient.Pages[names](ctx, s.Client, "iam:List"+kind+"s", input{"PathPrefix": s.path, "MaxItems": maxIAMPage}) {
+	for page, err := range kmsclient.Pages[arns](ctx, s.Client, "iam:List"+kind+"s", input{"PathPrefix": s.path, "MaxItems": maxIAMPage}) {
 		if err != nil {
 			return nil, err
 		}
-		found, err := kmsclient.ReadEach(kmsclient.MaxReads, slices.Concat(page.Users, page.Roles), func(name string) (*identity, error) {
-			return s.ownIdentity(ctx, kind, strings.TrimPrefix(name, s.prefix))
+		listed := s.withoutHidden(ctx, kind, slices.Concat(page.Users, page.Roles))
+		found, err := kmsclient.ReadEach(kmsclient.MaxReads, listed, func(arn string) (*identity, error) {
+			return s.ownIdentity(ctx, kind, strings.TrimPrefix(path.Base(arn), s.prefix))
 		})
 		if err != nil {
 			return nil, err
@@ -117,6 +119,21 @@ func (s *session) appendKind(ctx context.Context, all []*identity, kind string) 
 		all = append(all, withoutNil(found)...)
 	}
 	return all, nil
+}
+
+// withoutHidden drops the identities that the caller may certainly not read, if the list may skip those. Trying
+// each would fill the audit log with denials.
+func (s *session) withoutHidden(ctx context.Context, kind string, arns []string) []string {
+	if s.hidden == nil {
+		return arns
+	}
+	batches := slices.Collect(slices.Chunk(arns, maxAccessChecks))
+	kept, _ := kmsclient.ReadEach(kmsclient.MaxReads, batches, func(batch []string) ([]string, error) {
+		refused := s.deniedAmong(ctx, "iam:Get"+kind, batch)
+		s.hidden.Add(int64(len(refused)))
+		return without(batch, refused), nil
+	})
+	return slices.Concat(kept...)
 }
 
 // ownIdentity reads a listed user or role, because lists have no tags. It returns nil unless that is in the family.

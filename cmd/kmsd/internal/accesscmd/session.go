@@ -55,21 +55,33 @@ func (s *session) note(format string, args ...any) {
 	_ = safetext.Fprintf(s.std.Err, "%s\n", s.std.WithTarget(fmt.Sprintf(format, args...))) // a lost note must not interrupt a change
 }
 
-// decide asks whether the caller may make a call, which leaves no denial in the audit log.
-func (s *session) decide(ctx context.Context, check admin.AccessCheck) (decision string, err error) {
-	var out admin.CheckAccessResponse
-	err = s.Query(ctx, "/v1/access/check", &admin.CheckAccessRequest{Checks: []admin.AccessCheck{check}}, &out)
-	if err != nil || len(out.Results) == 0 {
-		return admin.DecisionMaybe, err
+// maxAccessChecks is the limit on the resources of deniedAmong.
+const maxAccessChecks = 100
+
+// deniedAmong returns the resources on which the caller is certain to be refused an action. Asking leaves no
+// denial in the audit log.
+func (s *session) deniedAmong(ctx context.Context, action string, resources []string) (refused []string) {
+	var in admin.CheckAccessRequest
+	for _, resource := range resources {
+		in.Checks = append(in.Checks, admin.AccessCheck{Action: action, Resource: &resource})
 	}
-	return out.Results[0].Decision, nil
+	var out admin.CheckAccessResponse
+	if s.Query(ctx, "/v1/access/check", &in, &out) != nil {
+		return nil // the calls themselves decide
+	}
+	for _, result := range out.Results {
+		if result.Decision == admin.DecisionDenied && result.Resource != nil {
+			refused = append(refused, *result.Resource)
+		}
+	}
+	return refused
 }
 
-// isDenied reports whether a call is certain to be refused.
 func (s *session) isDenied(ctx context.Context, action, resource string) bool {
-	decision, _ := s.decide(ctx, admin.AccessCheck{Action: action, Resource: &resource}) // if it fails, the call itself decides
-	return decision == admin.DecisionDenied
+	return len(s.deniedAmong(ctx, action, []string{resource})) > 0
 }
+
+func (s *session) callerIsApplication() bool { return strings.Contains(s.caller, ":user"+apps.path) }
 
 func denied(err error) bool  { return strings.HasPrefix(kmsclient.Code(err), "AccessDenied") }
 func missing(err error) bool { return kmsclient.Code(err) == "NoSuchEntity" }

@@ -75,6 +75,8 @@ func TestMembersShipAServiceAndEndItsLeak(t *testing.T) {
 				s.wantWorking(false, savedIn(path))
 			})
 		}
+		refusals := s.kmsd(0, "audit search --denied --limit 0 --region us-east-1 --endpoint "+s.env["AWS_ENDPOINT_URL"], "GetCredentialReport")
+		s.wantAbsent(refusals, "GetUser", "GetRole")
 	})
 }
 
@@ -305,18 +307,22 @@ func (s *appSite) keepLocked(member result, app string) <-chan struct{} {
 	return stopped
 }
 
-func TestAppDeleteAcceptsAPermissionThatDependsOnATag(t *testing.T) {
+func TestAppCommandsAcceptConditionalPermissions(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
-		mine, other := s.app(0, "create mine --key shop"), s.app(0, "create other --key shop")
 		ada := s.kmsd(0, "user create ada --no-rights")
-		policy := policyOf(appInput{"Effect": "Allow", "NotAction": "iam:DeleteUser", "Resource": "*"},
-			allowStatement("iam:DeleteUser", "*", "StringEquals", "iam:ResourceTag/kmsd:app", "mine"))
-		s.do("iam:PutUserPolicy", appInput{"UserName": "ada", "PolicyName": "tagged", "PolicyDocument": policy}, nil)
-		s.as(ada, func() {
-			s.app(0, "delete mine --yes")
-			s.app(cli.ExitRefused, "delete other --yes", "kmsd app revoke other")
-		})
-		s.wantWorking(false, mine)
-		s.wantWorking(true, other)
+		for key, value := range map[string]string{"iam:ResourceTag/kmsd:app": "mine", "aws:RequestedRegion": "us-east-1", "aws:username": "ada"} {
+			mine := s.app(0, "create mine --key shop")
+			policy := policyOf(appInput{"Effect": "Allow", "NotAction": []string{"iam:GetUser", "iam:DeleteUser"}, "Resource": "*"},
+				allowStatement("iam:*", "*", "StringEquals", key, value))
+			s.do("iam:PutUserPolicy", appInput{"UserName": "ada", "PolicyName": "conditional", "PolicyDocument": policy}, nil)
+			s.asUserDenied(`["iam:DeleteUser"]`, func() { s.app(cli.ExitRefused, "delete mine --yes", "kmsd app revoke mine") })
+			s.wantWorking(true, mine)
+			s.as(ada, func() {
+				s.app(0, "list", "mine")
+				s.app(0, "delete mine --yes")
+			})
+			s.wantWorking(false, mine)
+		}
 	})
 }
