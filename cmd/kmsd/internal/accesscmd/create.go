@@ -59,6 +59,14 @@ func (c *createCmd) findTeam(ctx context.Context, s *session, t *trust) (err err
 		return cli.Usagef("--team creates no access key: leave out --env-file, and let a member pass it to kmsd app rotate")
 	}
 	c.team, err = s.openRunner(ctx, c.Team)
+	return referToAdministrator(err)
+}
+
+// referToAdministrator adds advice to the denials that a team's member gets first.
+func referToAdministrator(err error) error {
+	if denied(err) {
+		return fmt.Errorf("%w\nAn administrator creates applications, and can hand them to your team with --team", err)
+	}
 	return err
 }
 
@@ -75,7 +83,7 @@ func (c *createCmd) create(ctx context.Context, s *session, r rights, t *trust) 
 	defer file.close()
 	a, err := s.find(ctx, c.Name)
 	if err != nil {
-		return err
+		return referToAdministrator(err)
 	}
 	if _, err := c.compare(ctx, s, a, r, t); err != nil {
 		return err

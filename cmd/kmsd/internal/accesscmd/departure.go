@@ -88,14 +88,14 @@ func (d *departure) findOthers(ctx context.Context, in admin.FindPersonRequest) 
 func (d *departure) finish(ctx context.Context, asJSON bool) error {
 	_ = d.searchWithApplications(ctx)
 	d.addStaleMembers(ctx)
-	return d.print(asJSON)
+	return d.print(ctx, asJSON)
 }
 
 // preview prints the report for a command that has changed nothing, and so fails if the search does.
 func (d *departure) preview(ctx context.Context, asJSON bool) error {
 	d.teams = d.s.teamsOf(ctx, d.who[0])
 	err := d.searchWithApplications(ctx)
-	return cmp.Or(d.print(asJSON), err)
+	return cmp.Or(d.print(ctx, asJSON), err)
 }
 
 var errOlderReport = &cli.ExitError{Code: cli.ExitRefused, Err: errors.New("the node's release has no such report. " +

@@ -17,8 +17,8 @@ type teamApp struct {
 	Team string `json:"team"`
 }
 
-const replaceKnownKeys = "Replace them with kmsd app rotate and then --finish, or at once with kmsd app revoke. " +
-	"kmsd user report APPLICATION lists what they were used for"
+const replaceKnownKeys = "End them with kmsd app revoke. To avoid an outage, finish any open rotation instead, " +
+	"and then run kmsd app rotate, --finish and kmsd user report for the application"
 
 // A teamFilter selects the teams whose applications are listed.
 type teamFilter func(ownership.Runner) bool

@@ -2,6 +2,7 @@ package accesscmd
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"maps"
 	"slices"
@@ -10,14 +11,14 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 )
 
-func (d *departure) print(asJSON bool) error {
+func (d *departure) print(ctx context.Context, asJSON bool) error {
 	var err error
 	if asJSON {
 		err = d.s.std.JSON(d)
 	} else {
 		err = d.printText(d.s.std)
 	}
-	d.s.noteSurvivingSessions(d.NotEnded)
+	d.s.noteSurvivingSessions(ctx, d.NotEnded)
 	for _, m := range d.who {
 		d.s.note("To repeat the report: %s", d.s.reportCommand(m))
 	}

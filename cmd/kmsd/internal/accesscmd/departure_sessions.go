@@ -2,6 +2,8 @@ package accesscmd
 
 import (
 	"cmp"
+	"context"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,34 +16,56 @@ import (
 // assumedRole finds the account and the role in a report's description of a session.
 var assumedRole = regexp.MustCompile(`^arn:aws:sts::(\d+):assumed-role/([^/]+)/`)
 
-// noteSurvivingSessions prints the command that ends the sessions of each role among a report's leftovers.
-func (s *session) noteSurvivingSessions(leftovers []admin.Leftover) (found bool) {
-	latest := time.Now()
-	var roles []string
+// revokePolicyName is the inline policy that ends a role's earlier sessions.
+const revokePolicyName = "kmsd-revoke"
+
+func revokePolicy(before time.Time) document {
+	deny := denyAll("OlderSessions")
+	deny.Condition = conditions{"DateLessThan": {"aws:TokenIssueTime": {before.UTC().Format(time.RFC3339)}}}
+	return document{Version: policyVersion, Statement: []statement{deny}}
+}
+
+// noteSurvivingSessions prints the command that ends the sessions of each role among a report's leftovers,
+// unless that has been done.
+func (s *session) noteSurvivingSessions(ctx context.Context, leftovers []admin.Leftover) (found bool) {
+	lastAssumed := map[string]time.Time{} // by ACCOUNT/ROLE
 	for _, l := range leftovers {
-		if l.Operation != "AssumeRole" {
+		parts := assumedRole.FindStringSubmatch(l.What)
+		if l.Operation != "AssumeRole" || parts == nil {
 			continue
 		}
-		roles = append(roles, assumedRole.FindString(l.What))
-		if l.Time.After(latest) { // this machine's clock is behind
-			latest = l.Time
+		if id := parts[1] + "/" + parts[2]; l.Time.After(lastAssumed[id]) {
+			lastAssumed[id] = l.Time
 		}
 	}
-	if len(roles) == 0 {
-		return false
-	}
-	deny := denyAll("OlderSessions")
-	cutoff := latest.Add(time.Second).UTC().Format(time.RFC3339) // a session of the same second would survive
-	deny.Condition = conditions{"DateLessThan": {"aws:TokenIssueTime": {cutoff}}}
-	policy := document{Version: policyVersion, Statement: []statement{deny}}
-	for _, arn := range sortedSet(roles) {
-		if parts := assumedRole.FindStringSubmatch(arn); parts != nil {
-			s.note("To end everyone's current sessions of the role %s, an administrator of the account %s runs:", parts[2], parts[1])
-			s.note("  %s", s.iamCommand("put-role-policy", "--role-name", parts[2], "--policy-name", "kmsd-revoke", "--policy-document", policy.String()))
+	for _, id := range slices.Sorted(maps.Keys(lastAssumed)) {
+		account, name, _ := strings.Cut(id, "/")
+		if account == s.account && s.revokedBefore(ctx, name).After(lastAssumed[id]) {
+			s.note("The role %s already denies the listed sessions.", name)
+			continue
 		}
+		found = true
+		now := slices.MaxFunc([]time.Time{time.Now(), lastAssumed[id]}, time.Time.Compare) // this machine's clock may be behind
+		policy := revokePolicy(now.Add(time.Second))                                       // a session of the same second would survive
+		s.note("To end everyone's current sessions of the role %s, an administrator of the account %s runs:", name, account)
+		s.note("  %s", s.iamCommand("put-role-policy", "--role-name", name, "--policy-name", revokePolicyName, "--policy-document", policy.String()))
 	}
-	s.note("Then repeat the report, which lists these sessions until they expire. If it has a new one, run the commands that it prints.")
-	return true
+	if found {
+		s.note("Then repeat the report, because those sessions may have started others meanwhile.")
+	}
+	return found
+}
+
+// revokedBefore returns the time in a role's revokePolicy, or zero if it is not known to have one.
+func (s *session) revokedBefore(ctx context.Context, roleName string) time.Time {
+	var out struct{ PolicyDocument string }
+	err := s.Call(ctx, "iam:GetRolePolicy", input{"RoleName": roleName, "PolicyName": revokePolicyName}, &out)
+	text := unescape(out.PolicyDocument)
+	before, _ := time.Parse(time.RFC3339, policyTime.FindString(text))
+	if err != nil || !revokePolicy(before).equals(text) {
+		return time.Time{}
+	}
+	return before
 }
 
 // iamCommand returns a command of the AWS CLI. It names the endpoint, because older versions would call Amazon.

@@ -144,7 +144,7 @@ func (f *envFile) checkKeyOwner(ctx context.Context, s *session, app string, for
 	}
 	isFormer := err != nil && id != "" && slices.Contains(formerKeys, id)
 	if !isFormer && !strings.EqualFold(owner.UserName, app) {
-		return cli.Usagef("--env-file %s: it may have someone else's access key, which would be lost\n"+
+		return cli.Usagef("--env-file %s: it has an outdated access key, or someone else's access key, which would be lost\n"+
 			"Nothing was changed. Name another file, or remove that key from this one if it is no longer needed", f.path)
 	}
 	return nil

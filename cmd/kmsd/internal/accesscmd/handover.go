@@ -108,6 +108,7 @@ func (a *identity) policyToHandOver(ctx context.Context) (*storedPolicy, error) 
 
 // describeHandOver lists what a team gains with an application.
 func (a *identity) describeHandOver(ctx context.Context, p *storedPolicy, team *identity) error {
+	a.note("Looking for the shares and roles of %s. That takes a while if it has made many calls.", a.name())
 	pages, err := a.reportPages(ctx, reportOn(match{User: a.UserId, ARN: a.Arn}))
 	d := departure{Read: &cli.ValuesRead{}}
 	d.merge(pages)

@@ -127,6 +127,8 @@ func (s *session) find(ctx context.Context, name string) (*identity, error) {
 			return a, nil
 		case s.family == people && a.Path == people.path && a.tag(people.tagKey) != "":
 			taken = renamedUser(a.entity)
+		case s.family == apps && people.owns(a.entity, name):
+			taken = fmt.Errorf("%w\nThat is a person, whom kmsd user manages", a.notOurs(a.Arn))
 		default:
 			taken = a.notOurs(a.Arn)
 		}
@@ -149,7 +151,7 @@ func (s *session) existing(ctx context.Context, name string) (*identity, error) 
 	if a == nil && err == nil {
 		err = fmt.Errorf("there is no %s %s: see %s list", s.noun, name, s.command)
 	}
-	if denied(err) && s.family == apps {
+	if denied(err) && s.family == apps && !s.callerIsApplication() {
 		err = fmt.Errorf("%w\nCheck the name. To let your team run it, an administrator can run: kmsd app update %s --team TEAM", err, name)
 	}
 	return a, err

@@ -35,6 +35,9 @@ func (c *revokeCmd) Run(ctx context.Context, std *cli.Streams) error {
 		find = s.applicationWithKey
 	}
 	a, err := find(ctx, c.Name)
+	if err != nil && s.callerIsApplication() {
+		return fmt.Errorf("%w\nThis shell has an application's credential. Use one with your own", err)
+	}
 	if err != nil {
 		return err
 	}
@@ -91,17 +94,28 @@ func (c *revokeCmd) confirm(a *identity, lines ...string) error {
 	return nil
 }
 
+// confirmDeletion lists the access keys, and warns of an unusable file. Neither can make it fail.
+func (c *revokeCmd) confirmDeletion(ctx context.Context, a *identity) error {
+	if c.Yes && !c.DryRun {
+		return nil
+	}
+	question := []string{"This deletes all access keys of the application " + a.name() + ". It is refused until you restart it with a new one."}
+	keys, _ := a.accessKeys(ctx)
+	for _, k := range keys {
+		question = append(question, "Access key "+k.String())
+	}
+	file, err := a.openEnvFile(ctx, c.EnvFile, a.name(), user, a.formerKeys()...)
+	file.close()
+	if err != nil {
+		a.note("Warning: the application will get no new access key, unless you name another file: %s", firstLine(err))
+	}
+	return c.confirm(a, question...)
+}
+
 // revokeUser deletes the keys before it takes the lock or reads the file, so that neither can delay that.
 // It does not just deactivate them, because activating one again would revive its sessions.
 func (c *revokeCmd) revokeUser(ctx context.Context, a *identity) error {
-	question := []string{"This deletes all access keys of the application " + a.name() + ". It is refused until you restart it with a new one."}
-	if c.DryRun || !c.Yes {
-		keys, _ := a.accessKeys(ctx) // a failure must not prevent the deletion
-		for _, k := range keys {
-			question = append(question, "Access key "+k.String())
-		}
-	}
-	if err := c.confirm(a, question...); err != nil {
+	if err := c.confirmDeletion(ctx, a); err != nil {
 		return err
 	}
 	r := &revocation{summary: a.summary(), app: a}
@@ -133,7 +147,8 @@ func (c *revokeCmd) replaceKey(ctx context.Context, a *identity) error {
 	ctx, cancel := context.WithTimeout(ctx, maxLockWait)
 	defer cancel()
 	if err := a.withLock(ctx, func(ctx context.Context) error { return a.issueOnlyKey(ctx, c.EnvFile) }); err != nil {
-		return fmt.Errorf("the old access keys are deleted, but the file may lack a new one: %s\n%s", firstLine(err), rotate)
+		return fmt.Errorf("the old access keys are deleted, but the file may lack a new one: %s\n"+
+			"If the file is the cause, correct it or name a new one.\n%s", firstLine(err), rotate)
 	}
 	a.note("Restart the application with that file. Do not commit it: if git tracks it, remove it with git rm --cached, and ignore it.")
 	return nil

@@ -46,12 +46,12 @@ func (r *revocation) report(ctx context.Context, who match, asJSON bool) error {
 	if failed != nil {
 		failed = fmt.Errorf("the report is incomplete, and may lack role sessions that still work: %s", firstLine(failed))
 	}
-	return errors.Join(err, failed, d.remainingAccess(), a.checkFormerSubjects(ctx, who))
+	return errors.Join(err, failed, d.remainingAccess(ctx), a.checkFormerSubjects(ctx, who))
 }
 
 // remainingAccess fails if the report on an application has a credential or a grant that still works.
-func (d *departure) remainingAccess() (err error) {
-	if d.s.noteSurvivingSessions(d.NotEnded) {
+func (d *departure) remainingAccess(ctx context.Context) (err error) {
+	if d.s.noteSurvivingSessions(ctx, d.NotEnded) {
 		err = errors.New("role sessions of the application do not end with its credential: run each aws iam put-role-policy above")
 	}
 	stillWorks := func(l admin.Leftover) bool { return l.Operation == "CreateAccessKey" || l.Operation == "CreateGrant" }
@@ -82,7 +82,8 @@ func (r *revocation) reportRights(ctx context.Context, who match, asJSON bool) e
 		r.Additions = append(r.Additions, p.arn)
 	}
 	a.note("You may not search the audit log, so assume that all rights of %s were used. "+
-		"Replace each of these secrets and parameters, also in the systems that accept them.", a.name())
+		"Replace each of these secrets and parameters, also in the systems that accept them. "+
+		"kmsd secret list and kmsd parameter list show what is under a prefix.", a.name())
 	if asJSON {
 		return a.std.JSON(r)
 	}

@@ -45,7 +45,7 @@ func (c *revokeCmd) revokeRole(ctx context.Context, a *identity) error {
 const (
 	// maxSession is how long a role session can last.
 	maxSession = 12 * time.Hour
-	// signInRegion is where the audit log has sign-ins, which belong to no Region.
+	// signInRegion is where the audit log has sign-ins, unless the endpoint's name has a Region.
 	signInRegion = "us-east-1"
 )
 
@@ -55,23 +55,42 @@ func (a *identity) checkFormerSubjects(ctx context.Context, current match) error
 		return nil
 	}
 	search := admin.SearchEventsRequest{Resources: []string{a.Arn}, Refused: new(false), Since: new(time.Now().Add(-maxSession).Unix())}
-	global := a.about(apps)
-	global.Client = a.InRegion(signInRegion)
-	found, err := global.appendSignIns(ctx, nil, search)
-	if err != nil {
-		return fmt.Errorf("could not check for sessions of the role's former subjects: %s", firstLine(err))
+	var found []match
+	for _, region := range sortedSet([]string{signInRegion, a.Region()}) {
+		regional := a.about(apps)
+		regional.Client = a.InRegion(region)
+		var err error
+		found, err = regional.appendSignIns(ctx, found, search)
+		if err != nil {
+			return fmt.Errorf("could not check for sessions of the role's former subjects: %s", firstLine(err))
+		}
 	}
-	ended := []match{current}
-	blocks, _ := a.blocks(ctx) // without them, all other subjects are listed
-	for _, b := range blocks {
-		ended = append(ended, match{Issuer: b.Issuer, Subject: b.Subject})
-	}
+	ended := append(a.knownBlocks(ctx), current)
 	former := filter(found, func(m match) bool { return !includes(ended, m) })
 	if len(former) == 0 {
 		return nil
 	}
 	cli.ListMatches(a.std, "These have assumed the role before its subject changed, and are not in the report:", former, a.endCommand)
 	return errors.New("sessions of the role's former subjects may still work: run each kmsd user block above")
+}
+
+// knownBlocks returns the blocked subjects, or none if it cannot list them.
+func (s *session) knownBlocks(ctx context.Context) (blocked []match) {
+	blocks, _ := s.blocks(ctx)
+	for _, b := range blocks {
+		blocked = append(blocked, match{Issuer: b.Issuer, Subject: b.Subject})
+	}
+	return blocked
+}
+
+// blockedSubject warns of a role that is revoked. t may be nil.
+func (c *checker) blockedSubject(ctx context.Context, t *trust) {
+	if t == nil {
+		return
+	}
+	if who := (match{Issuer: t.Issuer, Subject: t.Subject}); includes(c.knownBlocks(ctx), who) {
+		c.warn("the role's subject is blocked. To lift that once any leaked token has expired: %s", c.subjectCommand("unblock", who))
+	}
 }
 
 // rolesWithSubject names the other applications that admit the same subject. It only warns if it cannot tell.

@@ -49,6 +49,7 @@ func (a *identity) show(ctx context.Context, asJSON bool) error {
 	c := checker{identity: a}
 	d.rights = c.storedRights(ctx, p)
 	c.keyRemovals(ctx, d.rights)
+	c.blockedSubject(ctx, d.Trust)
 	if a.kind == role && d.Trust == nil {
 		c.warn("the trust policy is not shown, because it was edited by other means")
 	}

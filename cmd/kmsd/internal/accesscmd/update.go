@@ -119,10 +119,11 @@ func (c *updateCmd) update(ctx context.Context, a *identity) error {
 			return err
 		}
 	}
-	if err := a.putPolicy(ctx, p, r.policy()); err != nil {
+	err = a.putPolicy(ctx, p, r.policy())
+	if err != nil && !denied(err) {
 		return fmt.Errorf("%w\nRepeat the command to change the rights", err)
 	}
-	return nil
+	return err
 }
 
 func (c *updateCmd) keepsTrust() bool { return c.TrustFlags == (TrustFlags{}) && !c.RemoveBranch }

@@ -82,11 +82,12 @@ func TestRevokeLeavesOtherCredentialsAlone(t *testing.T) {
 		for id, next := range map[string]string{
 			s.keyID(person): "kmsd user delete bob", s.keyID(session): "kmsd app revoke NAME", s.created.AccessKeyID: "reset-root",
 			s.keyID(renamed): "aws iam delete-access-key --user-name old", "AKIA" + strings.Repeat("A", 16): "another account", "shpo": "kmsd app list",
+			"bob": "kmsd user",
 		} {
 			s.app(cli.ExitFailed, "revoke --yes "+id, next)
 		}
 		s.as(person, func() { s.app(cli.ExitFailed, "revoke --yes "+s.keyID(person), "login --rotate") })
-		s.as(app, func() { s.app(cli.ExitFailed, "revoke --yes "+s.keyID(app), "may still work") })
+		s.as(app, func() { s.app(cli.ExitFailed, "revoke --yes "+s.keyID(app), "may still work", "This shell has") })
 		s.wantWorking(true, app, person, session, renamed)
 	})
 }
@@ -100,7 +101,8 @@ func TestNeitherAFileNorALockDelaysARevocation(t *testing.T) {
 		s.app(0, "create other --key shop --env-file "+foreign)
 		for _, bad := range []string{"", dir, dir + "/no/env", foreign, testtext.WriteFile(t, "A\x00=\x001\x00")} {
 			leaked := savedIn(path)
-			s.wantAbsent(s.app(cli.ExitFailed, "revoke shop --yes --env-file="+bad, "kmsd app rotate shop", "To repeat the report"), "Nothing was changed")
+			revoke := "app revoke shop --env-file=" + bad
+			s.wantAbsent(s.line(cli.ExitFailed, "yes\n", revoke, "(?s)no new access key.*Continue.*To repeat the report.*kmsd app rotate shop"), "Nothing was changed")
 			s.wantWorking(false, leaked)
 			s.wantAbsent(s.app(0, "show shop"), "AKIA")
 			s.app(0, "rotate shop --env-file "+path)
@@ -202,8 +204,9 @@ func TestRevokePrintsTheDenyForSurvivingSessions(t *testing.T) {
 			s.do("iam:PutRolePolicy", appInput{"RoleName": words[1], "PolicyName": words[2], "PolicyDocument": words[3]}, nil)
 		}
 		s.wantWorking(false, first, chained)
-		time.Sleep(time.Second)
+		s.app(0, "revoke shop --yes", "already denies")
 		s.wantWorking(true, s.sessionOf(s.app(0, "rotate shop"), "sts:AssumeRole", deploy))
+		s.wantAbsent(s.app(cli.ExitFailed, "revoke shop --yes", "--role-name deploy"), "--role-name next")
 	})
 }
 
@@ -232,7 +235,9 @@ func TestRevokeBlocksTheSubjectOfARole(t *testing.T) {
 		got := s.line(0, "yes\n", "app revoke ci --env-file /no/such/file", `secret +db `, "FIRST USE")
 		s.wantWorking(false, leaked, twin, chained, job("ci"))
 		_, unblock, _ := strings.Cut(got.err, "has expired, run: kmsd ")
+		s.app(0, "show ci", "subject is blocked")
 		s.kmsd(0, unblock)
+		s.wantAbsent(s.app(0, "show ci"), "blocked")
 		time.Sleep(time.Second)
 		s.wantWorking(false, leaked, chained)
 		before := job("ci")
