@@ -52,11 +52,11 @@ export const routes: Route[] = [
     nav: { section: 'KMIP', text: 'Objects', needs: ['kmsd:ListKMIPObjects'] },
   },
 
-  // Access
+  // Access. The lists are checked by path, because a team that runs applications may list only those.
   {
     path: '/users',
     page: () => import('./people/PeoplePage'),
-    nav: { section: 'Access', text: 'People', needs: ['iam:ListUsers'] },
+    nav: { section: 'Access', text: 'People', needs: ['iam:ListUsers@user/'] },
   },
   { path: '/users/-/create', page: () => import('./people/CreatePersonPage') },
   { path: '/users/-/departure', page: () => import('./people/DeparturePage') },
@@ -64,7 +64,7 @@ export const routes: Route[] = [
   {
     path: '/teams',
     page: () => import('./people/TeamsPage'),
-    nav: { section: 'Access', text: 'Teams', needs: ['iam:ListRoles'] },
+    nav: { section: 'Access', text: 'Teams', needs: ['iam:ListRoles@role/kmsd-team/'] },
   },
   { path: '/teams/-/create', page: () => import('./people/CreateTeamPage') },
   { path: '/teams/:name', page: () => import('./iam/RolePage') },
@@ -79,7 +79,7 @@ export const routes: Route[] = [
   {
     path: '/roles',
     page: () => import('./iam/RolesPage'),
-    nav: { section: 'Access', text: 'Roles', needs: ['iam:ListRoles'] },
+    nav: { section: 'Access', text: 'Roles', needs: ['iam:ListRoles@role/'] },
   },
   { path: '/roles/:name', page: () => import('./iam/RolePage') },
 

@@ -1,4 +1,4 @@
-import type { Page, Route } from '@playwright/test';
+import type { Route } from '@playwright/test';
 import { expect, markup, review, signIn, skipTime, test, visit, type User } from './harness';
 import {
   button,
@@ -6,17 +6,13 @@ import {
   createRole,
   describeKey,
   enterPolicy,
+  next,
   pickPrincipal,
   rows,
   runInShell,
   shownCommand,
   storedPolicy,
 } from './keys';
-
-async function next(page: Page, title: string): Promise<void> {
-  await button(page, 'Next').click();
-  await expect(page.getByRole('heading', { level: 1, name: title })).toBeVisible();
-}
 
 async function countKeys({ client }: User): Promise<number> {
   return (await client.kms<{ Keys: unknown[] }>('ListKeys', {})).Keys.length;

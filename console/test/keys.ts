@@ -107,3 +107,18 @@ export async function enterPolicy(page: Page, text: string): Promise<void> {
   await page.getByRole('textbox', { name: 'Key policy' }).press('ControlOrMeta+a');
   await page.keyboard.insertText(text);
 }
+
+export async function member(cluster: Cluster, { admin }: Account, name: string, team: string) {
+  const printed = await cluster.kmsd(admin, 'user', 'create', name, '--team', team, '--json');
+  const { variables } = JSON.parse(printed) as { variables: Record<string, string> };
+  const keys = {
+    accessKeyId: variables.AWS_ACCESS_KEY_ID ?? '',
+    secretAccessKey: variables.AWS_SECRET_ACCESS_KEY ?? '',
+  };
+  return { ...keys, client: await cluster.client(keys) };
+}
+
+export async function next(page: Page, title: string): Promise<void> {
+  await button(page, 'Next').click();
+  await expect(page.getByRole('heading', { level: 1, name: title })).toBeVisible();
+}

@@ -34,6 +34,10 @@ test('not even a plain value is fetched before a click', async ({ page, account,
 
   await openTab(page, 'Who can read it');
   await expect(rows(page, 'Who can use this parameter')).toHaveCount(2);
+  for (const path of [/path \/$/, /path \/shop\/$/]) {
+    await choose(page, /^How it is read/, path);
+    await expect(page.getByRole('table', { name: 'Who can use this path' })).toContainText('administrator');
+  }
   await choose(page, /^How it is read/, /path \/shop$/);
   await expect(rows(page, 'Who can use this path').filter({ hasText: 'shop-app' })).toHaveCount(1);
   await review(page, 'parameter-access');

@@ -1,22 +1,5 @@
-import type { Page } from '@playwright/test';
-import { expect, review, signIn, test, visit, type Account } from './harness';
-import type { Cluster } from './harness/cluster';
-import { button, createKey, rows, submit } from './keys';
-
-async function member(cluster: Cluster, { admin }: Account, name: string, team: string) {
-  const printed = await cluster.kmsd(admin, 'user', 'create', name, '--team', team, '--json');
-  const { variables } = JSON.parse(printed) as { variables: Record<string, string> };
-  const keys = {
-    accessKeyId: variables.AWS_ACCESS_KEY_ID ?? '',
-    secretAccessKey: variables.AWS_SECRET_ACCESS_KEY ?? '',
-  };
-  return { ...keys, client: await cluster.client(keys) };
-}
-
-async function next(page: Page, title: string): Promise<void> {
-  await button(page, 'Next').click();
-  await expect(page.getByRole('heading', { level: 1, name: title })).toBeVisible();
-}
+import { expect, review, signIn, test, visit } from './harness';
+import { button, createKey, member, next, rows, submit } from './keys';
 
 test("a member creates, shares and deletes a key of their team's prefix", async ({ page, account, cluster }) => {
   const { admin } = account;

@@ -115,11 +115,13 @@ test("a member who uses single sign-on makes their team's key in a shell, and sh
   page,
 }) => {
   await administer('kmsd team update shop --own shop/');
-  await administer('kmsd app create checkout --no-rights');
+  await administer('kmsd app create checkout --no-rights --team shop');
   await laptop('gus').shell('kmsd key create shop/orders');
   await expect(laptop('gus').shell('kmsd key create orders')).rejects.toThrow('no permission');
   await openConsole(page, 'gus');
+  await expect(page.getByRole('link', { name: 'staging/mail' })).toBeVisible();
   await page.getByRole('link', { name: 'Keys', exact: true }).click();
+  await expect(page.getByRole('link', { name: /^(People|Teams|Roles)$/ })).toHaveCount(0);
   await page.getByRole('link', { name: 'shop/orders' }).click();
   await page.getByRole('tab', { name: 'Who can use it' }).click();
   await button(page, 'Share').click();
@@ -127,6 +129,9 @@ test("a member who uses single sign-on makes their team's key in a shell, and sh
   await submit(page, 'Share');
   await expect(page.getByText('The share of checkout is saved, and in effect')).toBeVisible();
   expect(await laptop('bob').shell('kmsd key show shop/orders')).toContain('app checkout');
+  await page.getByRole('link', { name: 'Applications' }).click();
+  await page.getByRole('link', { name: 'checkout' }).click();
+  await expect(page.getByRole('main')).toContainText(/Run byteam shop.*kmsd app rotate checkout/s);
 });
 
 test('the console lets someone in two teams choose', async ({ page }) => {

@@ -1,7 +1,9 @@
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from '@playwright/test';
 import {
   appPolicy,
+  maxPolicyLength,
+  newAppPolicy,
   rightsOf,
   newTeamPolicy,
   teamPolicy,
@@ -15,6 +17,7 @@ import { admitsUnverified } from '../src/iam/trust';
 import { describeTrust, trustOf } from '../src/apps/workloads';
 import { toCsv } from '../src/audit/files';
 import { parseEvent } from '../src/audit/record';
+import { mergeAddresses } from '../src/people/report';
 import { parseEnvFile } from '../src/values/envFile';
 import { groupByFolder } from '../src/values/folders';
 import { formatFields, parseFields } from '../src/values/objectFields';
@@ -22,8 +25,54 @@ import { formatFields, parseFields } from '../src/values/objectFields';
 test('the policies are those of kmsd app create', () => {
   type Golden = { account: string; rights: Rights; trust: Trust; policy: object; trustPolicy: object };
   const golden = JSON.parse(readFileSync('../cmd/kmsd/internal/accesscmd/testdata/policies.json', 'utf8')) as Golden;
-  expect(JSON.parse(appPolicy(golden.rights))).toEqual(golden.policy);
+  expect(JSON.parse(appPolicy(golden.rights, 2))).toEqual(golden.policy);
   expect(JSON.parse(trustPolicy(golden.trust, golden.account))).toEqual(golden.trustPolicy);
+});
+
+test('every edition is recognized, and a new application gets the newest', () => {
+  const directory = '../cmd/kmsd/internal/accesscmd/testdata/editions';
+  for (const kind of ['reader', 'writer']) {
+    const files = readdirSync(directory).filter((file) => file.startsWith(kind));
+    const texts = files.sort().map((file) => JSON.stringify(JSON.parse(readFileSync(`${directory}/${file}`, 'utf8'))));
+    expect(texts.length).toBeGreaterThan(1);
+    for (const text of texts) {
+      const rights = rightsOf(text);
+      expect(rights && newAppPolicy(rights)).toEqual({ policy: texts.at(-1) });
+      expect(rightsOf(text.replace('Allow', 'Deny'))).toBeUndefined();
+    }
+  }
+});
+
+test('the newest edition is used only if it fits whole', () => {
+  const padded = (length: number) => ({
+    keys: { ['k'.repeat(length)]: 'HMACKeys' },
+    secrets: ['a/*'],
+    parameterPaths: [],
+  });
+  const room = maxPolicyLength - appPolicy(padded(0), 3).length;
+  expect(newAppPolicy(padded(room))).toEqual({ policy: appPolicy(padded(room), 3) });
+  const { policy, warning } = newAppPolicy(padded(room + 1));
+  expect(policy).toContain('BatchGetSecretValue');
+  expect(policy).not.toContain('GetResourcePolicy');
+  expect(warning).toContain('Terraform');
+  expect(newAppPolicy(padded(room + 100)).policy).toBe(appPolicy(padded(room + 100), 1));
+});
+
+test("a report's addresses are merged, and it says which are missing", () => {
+  const time = (second: number) => new Date(second * 1000).toISOString();
+  const use = (address: string, first: number, last = first) => ({
+    address,
+    firstUse: time(first),
+    lastUse: time(last),
+  });
+  const pages = [2, 1, 4, 3].map((second) => ({ addresses: [use('::1', second)] }));
+  expect(mergeAddresses([...pages, { addresses: [] }])).toEqual({ items: [use('::1', 1, 4)], notChecked: [] });
+  expect(mergeAddresses([...pages, {}]).notChecked.join()).toContain('earlier release');
+  expect(mergeAddresses([{ addresses: [], moreAddresses: true }]).notChecked.join()).toContain('Only 100');
+  const addresses = Array.from({ length: 101 }, (_, index) => use(`10.0.0.${index}`, index));
+  const cut = mergeAddresses([{ addresses }]);
+  expect(cut.items).toEqual(addresses.slice(1).reverse());
+  expect(cut.notChecked.join()).toContain('Only 100');
 });
 
 test('a GitHub role tests the ref only if its subject names an environment', () => {
@@ -59,7 +108,7 @@ test('the policies are those of kmsd team create', () => {
   expect(rightsOf(teamPolicy({ ...rights, listsKeys: true }))?.listsKeys).toBe(true);
   expect(rightsOf(teamPolicy(rights).replace('kms:ListKeys', 'kms:*'))).toBeUndefined();
   const generated = {
-    appPolicy: appPolicy(rights),
+    appPolicy: appPolicy(rights, 2),
     teamPolicy: teamPolicy(rights),
     emptyTeamPolicy: teamPolicy({ keys: {}, secrets: [], parameterPaths: [] }),
     newTeamPolicy: newTeamPolicy({ keys: rights.keys, secrets: [], parameterPaths: [] }),

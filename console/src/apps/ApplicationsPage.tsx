@@ -4,6 +4,7 @@ import { EntityList } from '../iam/EntityList';
 import { pathOf } from '../iam/layout';
 import { trustedClaims } from '../iam/trust';
 import { useSession } from '../session/context';
+import { permitted } from '../session/permitted';
 import { useMay, type May } from '../session/useMay';
 import { kmsdCli } from '../ui/cli';
 import { Loading } from '../ui/Loaded';
@@ -27,6 +28,13 @@ function Applications({ may }: { may: May }) {
     },
     [client, may],
   );
+  // A member may open only those that their team runs.
+  const readable = useLoad(
+    (signal) =>
+      permitted(client, apps.data ?? [], ({ kind, arn }) => ({ action: `iam:Get${kind}`, resource: arn }), signal),
+    [client, apps.data],
+  );
+  const linked = readable.error ? apps.data : readable.data;
   const lacking = kinds.find((kind) => !may(`iam:List${kind}s`));
   return (
     <EntityList
@@ -34,7 +42,7 @@ function Applications({ may }: { may: May }) {
       description={`Programs that have their own credential and rights.${lacking ? ` To see all, ask for iam:List${lacking}s.` : ''}`}
       entities={apps}
       columns={[
-        nameColumn(kinds.some((kind) => may(`iam:Get${kind}`))),
+        nameColumn((arn) => linked?.some((app) => app.arn === arn) ?? false),
         textColumn('Signs in with', credential),
         stateColumn,
         lastUseColumn,
@@ -48,6 +56,6 @@ function Applications({ may }: { may: May }) {
 }
 
 export default function ApplicationsPage() {
-  const may = useMay(['iam:ListUsers', 'iam:ListRoles', 'iam:GetUser', 'iam:GetRole', 'iam:CreatePolicy']);
+  const may = useMay(['iam:ListUsers', 'iam:ListRoles', 'iam:CreatePolicy']);
   return may.loading ? <Loading what="your permissions" /> : <Applications may={may} />;
 }

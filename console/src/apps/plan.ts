@@ -1,7 +1,7 @@
 import type { Client } from '../api/client';
 import { iamCall, unlessMissing } from '../iam/api';
 import { marks, ownPolicy, pathOf, type Owner } from '../iam/layout';
-import { appPolicy, describeRights, providerArn, trustPolicy, type Rights, type Trust } from '../iam/rights';
+import { describeRights, newAppPolicy, providerArn, trustPolicy, type Rights, type Trust } from '../iam/rights';
 import type { Call } from '../keys/api';
 import type { Session } from '../session/context';
 import type { FormTexts } from './fields';
@@ -48,7 +48,8 @@ export async function planApp(session: Session, form: FormTexts): Promise<Plan> 
   const name = form.name?.trim() ?? '';
   const trust = trustOf(form);
   const rights = await findRights(session, form);
-  const PolicyDocument = checkSize(appPolicy(rights));
+  const { policy, warning } = newAppPolicy(rights);
+  const PolicyDocument = checkSize(policy);
   const { PolicyName, PolicyArn } = ownPolicy('app', name, account);
   await requireFree(session.client, 'app', name, {
     GetUser: { UserName: name },
@@ -76,6 +77,7 @@ export async function planApp(session: Session, form: FormTexts): Promise<Plan> 
       'Signs in with': [trust ? describeTrust(trust) : 'A new access key'],
     },
     documents: { Policy: PolicyDocument, 'Trust policy': AssumeRolePolicyDocument },
+    warning,
     calls,
   };
 }

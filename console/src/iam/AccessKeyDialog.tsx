@@ -1,5 +1,7 @@
 import { ActionDialog } from '../keys/ActionDialog';
 import { Time } from '../ui/Time';
+import type { Entity } from './api';
+import { CredentialCommands } from './CredentialCommands';
 
 const changes = {
   Activate: { Status: 'Active', effect: 'Whoever has the key can use it again.' },
@@ -22,7 +24,7 @@ export function LastUse({ time }: { time?: string }) {
 }
 
 interface Props {
-  user: string;
+  user: Entity;
   id: string;
   lastUsed?: string;
   change: KeyChange;
@@ -31,7 +33,7 @@ interface Props {
 
 export function AccessKeyDialog({ user, id, lastUsed, change, onClose }: Props) {
   const { Status, effect } = changes[change];
-  const input = { UserName: user, AccessKeyId: id, Status };
+  const input = { UserName: user.name, AccessKeyId: id, Status };
   return (
     <ActionDialog
       title={`${change} ${id}?`}
@@ -46,6 +48,7 @@ export function AccessKeyDialog({ user, id, lastUsed, change, onClose }: Props) 
       <div>
         Last use: <LastUse time={lastUsed} />
       </div>
+      {change !== 'Activate' && <CredentialCommands entity={user} />}
     </ActionDialog>
   );
 }

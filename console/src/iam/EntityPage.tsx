@@ -27,7 +27,7 @@ interface Props {
 }
 
 function commonFacts(entity: Xml) {
-  const isBookkeeping = (tag: Xml) => /^kmsd:(app|user|team)\b/.test(tag.text('Key'));
+  const isBookkeeping = (tag: Xml) => /^kmsd:(app|user|team|run-by)\b/.test(tag.text('Key'));
   const tags = entity
     .list('Tags')
     .filter((tag) => !isBookkeeping(tag))

@@ -15,6 +15,9 @@ import { LabeledLists } from './LabeledLists';
 import { listPolicies, managed, type PolicyEntry } from './policies';
 import { describeRights, rightsOf } from './rights';
 
+/** Listing them would mean reading every key's policy. */
+const sharesNotListed = "Not listed: shares of keys, which each key's page lists.";
+
 /** Shows the generated policy of a team or application as its rights, and any other as JSON. */
 function Content({ name, document }: { name: string; document: string }) {
   const rights = rightsOf(document);
@@ -26,7 +29,7 @@ function Content({ name, document }: { name: string; document: string }) {
       {Object.values(lists).flat().length > 0 ? (
         <LabeledLists lists={lists} />
       ) : (
-        <div>This policy gives no rights. Shares are listed with each key.</div>
+        <div>This policy gives no rights.</div>
       )}
       <ExpandableSection headerText="As JSON">{json}</ExpandableSection>
     </SpaceBetween>
@@ -83,7 +86,13 @@ export function PolicyList({ kind, name, boundary }: Props) {
   );
   const counter = policies.data && `(${policies.data.entries.length})`;
   return (
-    <Container header={<Header counter={counter}>Policies</Header>}>
+    <Container
+      header={
+        <Header counter={counter} description={sharesNotListed}>
+          Policies
+        </Header>
+      }
+    >
       <Loaded state={policies} what="the policies">
         {({ entries, denied }) => (
           <SpaceBetween size="s">

@@ -6,17 +6,24 @@ import type { PageProps } from '../shell/router';
 import { Code } from '../ui/Code';
 import { Time } from '../ui/Time';
 import { entityOf, type Entity } from './api';
+import { CredentialCommands } from './CredentialCommands';
 import { EntityPage } from './EntityPage';
 import { pathOf } from './layout';
 import { memberFacts } from './members';
 import { teamTrustPolicy } from './rights';
+import { Runs } from './runByFacts';
 
 function facts(role: Xml) {
   const lastUsed = role.child('RoleLastUsed').text('LastUsedDate');
   const entity = entityOf('Role', role);
   const isTeam = entity.path === pathOf('team');
   return [
-    ...(isTeam ? memberFacts(entity) : []),
+    ...(isTeam
+      ? [
+          ...memberFacts(entity),
+          { label: 'Runs these applications, and has their rights', value: <Runs role={entity} /> },
+        ]
+      : []),
     {
       label: isTeam ? 'Last use with single sign-on' : 'Last used',
       value: lastUsed ? <Time value={lastUsed} relative /> : 'No use recorded',
@@ -35,7 +42,10 @@ export default function RolePage({ params: { name = '' } }: PageProps) {
     <EntityPage kind="Role" name={name} facts={facts}>
       {(role) =>
         !isLocalTeam(entityOf('Role', role)) && (
-          <Container header={<Header description="Who can assume this role.">Trust policy</Header>}>
+          <Container
+            header={<Header description="Who can assume this role.">Trust policy</Header>}
+            footer={role.text('Path') === pathOf('app') && <CredentialCommands entity={entityOf('Role', role)} />}
+          >
             <Code text={formatPolicy(decodeURIComponent(role.text('AssumeRolePolicyDocument')))} label="Trust policy" />
           </Container>
         )

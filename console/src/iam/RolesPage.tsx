@@ -18,7 +18,11 @@ export default function RolesPage() {
       title="Roles"
       description="Sets of permissions that are assumed for a limited time. Those of teams and applications are on their own pages."
       entities={roles}
-      columns={[nameColumn(may('iam:GetRole')), textColumn('Description', (role) => role.description), createdColumn]}
+      columns={[
+        nameColumn(() => may('iam:GetRole')),
+        textColumn('Description', (role) => role.description),
+        createdColumn,
+      ]}
       advice="Teams and applications are not counted. Create another role with aws iam create-role."
       command={awsCli('iam', 'ListRoles', {})}
     />

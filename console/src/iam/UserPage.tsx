@@ -14,8 +14,11 @@ import { Time } from '../ui/Time';
 import { useLoad } from '../ui/useLoad';
 import { useModal } from '../ui/useModal';
 import { AccessKeyDialog, LastUse, type KeyChange } from './AccessKeyDialog';
-import { listAll } from './api';
+import { entityOf, listAll, type Entity } from './api';
+import { CredentialCommands } from './CredentialCommands';
 import { EntityPage } from './EntityPage';
+import { runnerOf } from './runBy';
+import { RunBy } from './runByFacts';
 
 interface AccessKey {
   id: string;
@@ -51,21 +54,21 @@ const columns: TableProps.ColumnDefinition<AccessKey>[] = [
   },
 ];
 
-function KeyTable({ name, may }: { name: string; may: May }) {
+function KeyTable({ user, may }: { user: Entity; may: May }) {
   const { client } = useSession();
   const keys = useLoad(
     async (signal) => {
-      const listed = await listAll(client, 'ListAccessKeys', 'AccessKeyMetadata', { UserName: name }, signal);
+      const listed = await listAll(client, 'ListAccessKeys', 'AccessKeyMetadata', { UserName: user.name }, signal);
       return Promise.all(listed.map((key) => describe(client, key, signal)));
     },
-    [client, name],
+    [client, user.name],
   );
   const [dialog, open] = useModal(keys.reload);
   const action = (key: AccessKey, change: KeyChange) => (
     <Button
       variant="inline-link"
       ariaLabel={`${change} ${key.id}`}
-      onClick={() => open((onClose) => <AccessKeyDialog user={name} {...key} change={change} onClose={onClose} />)}
+      onClick={() => open((onClose) => <AccessKeyDialog user={user} {...key} change={change} onClose={onClose} />)}
     >
       {change}
     </Button>
@@ -86,7 +89,8 @@ function KeyTable({ name, may }: { name: string; may: May }) {
             ariaLabels={{ tableLabel: 'Access keys' }}
             columnDefinitions={changes ? [...columns, { header: 'Actions', cell }] : columns}
             items={items}
-            empty={<Empty title="No access keys">Create one with aws iam create-access-key.</Empty>}
+            empty={<Empty title="No access keys" />}
+            footer={<CredentialCommands entity={user} />}
           />
         )}
       </Loaded>
@@ -97,14 +101,19 @@ function KeyTable({ name, may }: { name: string; may: May }) {
 
 function AccessKeys({ user }: { user: Xml }) {
   const may = useMay(['iam:ListAccessKeys', 'iam:UpdateAccessKey', 'iam:DeleteAccessKey'], user.text('Arn'));
-  return may('iam:ListAccessKeys') && <KeyTable name={user.text('UserName')} may={may} />;
+  return may('iam:ListAccessKeys') && <KeyTable user={entityOf('User', user)} may={may} />;
+}
+
+function facts(user: Xml) {
+  const runner = runnerOf(user);
+  return runner ? [{ label: 'Run by', value: <RunBy {...runner} /> }] : [];
 }
 
 export default function UserPage({ params: { name = '' } }: PageProps) {
   const may = useMay(['cloudtrail:LookupEvents']);
   const calls = may('cloudtrail:LookupEvents') && <Button href={href('/audit', { userId: name })}>View calls</Button>;
   return (
-    <EntityPage kind="User" name={name} actions={calls}>
+    <EntityPage kind="User" name={name} actions={calls} facts={facts}>
       {(user) => <AccessKeys user={user} />}
     </EntityPage>
   );

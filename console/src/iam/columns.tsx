@@ -12,14 +12,14 @@ import { detailsOf, type Details } from './details';
 
 export type Column = TableProps.ColumnDefinition<Entity>;
 
-export function nameColumn(linked: boolean, shown = (name: string) => name): Column {
+export function nameColumn(isLinked: (arn: string) => boolean, shown = (name: string) => name): Column {
   return {
     header: 'Name',
     sortingField: 'name',
     isRowHeader: true,
     minWidth: 160,
     cell: ({ arn, name }) =>
-      linked ? <ResourceLink arn={arn} text={shown(name)} /> : <span className="wrap">{shown(name)}</span>,
+      isLinked(arn) ? <ResourceLink arn={arn} text={shown(name)} /> : <span className="wrap">{shown(name)}</span>,
   };
 }
 

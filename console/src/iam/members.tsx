@@ -1,5 +1,5 @@
 import { useSession } from '../session/context';
-import { permitted } from '../session/permitted';
+import { isPermitted } from '../session/permitted';
 import { useLoad } from '../ui/useLoad';
 import { listAll, type Entity } from './api';
 import { LoadedCell } from './columns';
@@ -19,9 +19,9 @@ export function Members({ role }: { role: Entity }) {
   const { client } = useSession();
   const members = useLoad(
     async (signal) => {
-      const check = () => ({ action: 'iam:GetGroup', resource: role.arn.replace(':role/', ':group/') });
-      const allowed = await permitted(client, [role], check, signal);
-      return allowed.length > 0 ? listAll(client, 'GetGroup', 'Users', { GroupName: role.name }, signal) : undefined;
+      const check = { action: 'iam:GetGroup', resource: role.arn.replace(':role/', ':group/') };
+      const allowed = await isPermitted(client, check, signal);
+      return allowed ? listAll(client, 'GetGroup', 'Users', { GroupName: role.name }, signal) : undefined;
     },
     [client, role],
   );
@@ -33,8 +33,8 @@ export function Prefixes({ role }: { role: Entity }) {
   const { client, region } = useSession();
   const policies = useLoad(
     async (signal) => {
-      const check = () => ({ action: 'iam:ListAttachedRolePolicies', resource: role.arn });
-      if ((await permitted(client, [role.arn], check, signal)).length === 0) return undefined;
+      const check = { action: 'iam:ListAttachedRolePolicies', resource: role.arn };
+      if (!(await isPermitted(client, check, signal))) return undefined;
       return listAll(client, 'ListAttachedRolePolicies', 'AttachedPolicies', { RoleName: role.name }, signal);
     },
     [client, role.arn, role.name],

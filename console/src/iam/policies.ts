@@ -30,6 +30,12 @@ function inline(client: Client, kind: Kind, holder: string, name: string, origin
   return { name, origin, read };
 }
 
+function purposeOf(arn: string): string {
+  const prefix = prefixOf(arn);
+  if (prefix) return `: owns ${prefix.name} in ${prefix.region}`;
+  return arn.includes(':policy/kmsd-run/') ? ": runs the team's applications, and so has their rights" : '';
+}
+
 export function managed(client: Client, arn: string, origin: string): PolicyEntry {
   const read: PolicyEntry['read'] = async (signal) => {
     const policy = (await client.query('iam', 'GetPolicy', { PolicyArn: arn }, { signal })).child('Policy');
@@ -40,9 +46,7 @@ export function managed(client: Client, arn: string, origin: string): PolicyEntr
       command: awsCli('iam', 'GetPolicyVersion', input),
     };
   };
-  const prefix = prefixOf(arn);
-  const purpose = prefix ? `: owns ${prefix.name} in ${prefix.region}` : '';
-  return { name: arn.split('/').pop() ?? arn, origin: origin + purpose, read };
+  return { name: arn.split('/').pop() ?? arn, origin: origin + purposeOf(arn), read };
 }
 
 /** Lists the policies of a user, a role or a group. A user's include those of its groups. */

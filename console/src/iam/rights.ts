@@ -32,6 +32,15 @@ export interface Trust {
 const Version = '2012-10-17';
 export const maxPolicyLength = 6144;
 
+/**
+ * The texts that releases have stored, as in policy_editions.go. The second adds otherSecretReads, and the third what
+ * Terraform asks for. The console only creates policies, so it never changes a stored edition.
+ */
+const editions = [1, 2, 3] as const;
+type Edition = (typeof editions)[number];
+
+const fits = (policy: string) => policy.length <= maxPolicyLength;
+
 const operations: Record<string, string> = {
   SymmetricKeys:
     'Decrypt Encrypt GenerateDataKey GenerateDataKeyPair GenerateDataKeyPairWithoutPlaintext GenerateDataKeyWithoutPlaintext ReEncryptFrom ReEncryptTo',
@@ -134,35 +143,59 @@ export function allParameters({ parameterPaths, readParameters = [], writeParame
   return [...trees(parameterPaths), ...readParameters, ...writeParameters];
 }
 
-function policyOf(rights: Rights, further: ReturnType<typeof allow>[]): string {
+type Statement = ReturnType<typeof allow>;
+
+/** Adds what Terraform asks for to a statement on values. Teams have these actions among the details. */
+function withLookups(statement: Statement): Statement {
+  const adding = (action: string) => ({ ...statement, Action: sortedSet([...statement.Action, action]) });
+  if (['Secrets', 'WriteSecrets'].includes(statement.Sid)) return adding('secretsmanager:GetResourcePolicy');
+  if (['Parameters', 'ReadParameters', 'WriteParameters'].includes(statement.Sid))
+    return adding('ssm:ListTagsForResource');
+  return statement;
+}
+
+function policyOf(rights: Rights, edition: Edition, further: Statement[]): string {
   const { keys } = rights;
   const ofKind = (kind: string) => Object.keys(keys).filter((arn) => keys[arn] === kind);
   const statements = [
     ...sortedSet(Object.values(keys)).map((kind) => allow(kind, ofKind(kind), keyActions(kind))),
-    ...valueStatements(rights),
     ...further,
   ].filter(({ Resource }) => Resource.length > 0);
   // IAM requires a statement.
   if (statements.length === 0) statements.push(allow('NoRights', ['*'], ['sts:GetCallerIdentity']));
   const complete = JSON.stringify({ Version, Statement: [...statements, ...otherSecretReads] });
-  if (allSecrets(rights).length > 0 && complete.length <= maxPolicyLength) return complete;
+  const hasBatches = edition > 2 || (edition === 2 && fits(complete));
+  if (allSecrets(rights).length > 0 && hasBatches) return complete;
   return JSON.stringify({ Version, Statement: statements });
 }
 
-export function appPolicy(rights: Rights): string {
+export function appPolicy(rights: Rights, edition: Edition): string {
+  const values = edition >= 3 ? valueStatements(rights).map(withLookups) : valueStatements(rights);
   const settings = allow('ParameterSettings', ['*'], ['ssm:DescribeParameters']);
-  return policyOf(rights, rights.writeParameters?.length ? [settings] : []);
+  return policyOf(rights, edition, rights.writeParameters?.length ? [...values, settings] : values);
 }
 
-/** Adds the lists and details that people need. */
-export function teamPolicy(rights: Rights): string {
+/** Returns the newest edition, or the second if the newest does not fit whole. */
+export function newAppPolicy(rights: Rights): { policy: string; warning?: string } {
+  const newest = appPolicy(rights, 3);
+  if (fits(newest)) return { policy: newest };
+  return {
+    policy: appPolicy(rights, 2),
+    warning:
+      'The policy is too large for GetResourcePolicy and ListTagsForResource, which Terraform needs. Use a folder for several values.',
+  };
+}
+
+/** Adds the lists and details that people need. Where the third edition fits, it equals the second. */
+export function teamPolicy(rights: Rights, edition: Edition = 2): string {
   const keyLists = ['kms:ListAliases', 'kms:ListKeys'];
   const lists = [
     ...(Object.keys(rights.keys).length > 0 && !rights.listsKeys ? keyLists : []),
     ...(allSecrets(rights).length > 0 ? ['secretsmanager:ListSecrets'] : []),
     ...(allParameters(rights).length > 0 ? ['ssm:DescribeParameters'] : []),
   ];
-  return policyOf(rights, [
+  return policyOf(rights, edition, [
+    ...valueStatements(rights),
     allow('SecretDetails', allSecrets(rights), onSecrets('GetResourcePolicy ListSecretVersionIds')),
     allow(
       'ParameterDetails',
@@ -225,8 +258,8 @@ function admit(trust: Trust | SignOn, account: string, Condition: object): strin
 
 /** Returns the rights from which a policy was generated, or undefined for any other policy. */
 export function rightsOf(text: string): Rights | undefined {
-  type Statement = { Sid?: string; Resource?: string | string[] };
-  const document = JSON.parse(text) as { Statement: Statement | Statement[] };
+  type Stored = { Sid?: string; Resource?: string | string[] };
+  const document = JSON.parse(text) as { Statement: Stored | Stored[] };
   const resources = (id: string) =>
     [document.Statement].flat().flatMap(({ Sid, Resource = [] }) => (Sid === id ? Resource : []));
   const kinds = [...Object.keys(operations), 'KeysOfUnknownType'];
@@ -239,7 +272,8 @@ export function rightsOf(text: string): Rights | undefined {
     writeParameters: resources('WriteParameters'),
     listsKeys: resources('FindKeys').length > 0,
   };
-  return [appPolicy(rights), teamPolicy(rights)].includes(JSON.stringify(document)) ? rights : undefined;
+  const texts = editions.flatMap((edition) => [appPolicy(rights, edition), teamPolicy(rights, edition)]);
+  return texts.includes(JSON.stringify(document)) ? rights : undefined;
 }
 
 export function describeRights(rights: Rights): Record<string, string[]> {

@@ -4,8 +4,9 @@ import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useCallback, useState } from 'react';
 import { WhoCanUse, type ActionOption } from '../policy/WhoCanUse';
 import { useSession } from '../session/context';
+import { useMay } from '../session/useMay';
 import { Choice } from '../ui/Choice';
-import { Loaded } from '../ui/Loaded';
+import { Loaded, Loading } from '../ui/Loaded';
 import { useLoad } from '../ui/useLoad';
 import { send, type Tag } from '../values/api';
 import { TagTable } from '../values/details';
@@ -103,6 +104,14 @@ const byName: [ActionOption, ...ActionOption[]] = [
 
 const byPath: [ActionOption] = [{ value: 'ssm:GetParametersByPath', label: 'Read all below the path' }];
 
+/** The owners of a prefix may not ask about the paths above it. */
+function PathReaders({ arn }: { arn: string }) {
+  const may = useMay(['kmsd:ExplainAccess'], arn);
+  if (may.loading) return <Loading what="your permissions" />;
+  if (!may('kmsd:ExplainAccess')) return <Alert>To learn who can read through this path, ask an administrator.</Alert>;
+  return <WhoCanUse resource={arn} noun="path" actions={byPath} />;
+}
+
 /** GetParametersByPath is authorized on the path alone, so each path above the parameter has its own readers. */
 export function AccessTab({ parameter }: Props) {
   const [path, setPath] = useState('');
@@ -128,7 +137,7 @@ export function AccessTab({ parameter }: Props) {
         </Alert>
       )}
       {path ? (
-        <WhoCanUse key={path} resource={pathArn} noun="path" actions={byPath} />
+        <PathReaders key={path} arn={pathArn} />
       ) : (
         <WhoCanUse key="name" resource={parameter.arn} noun="parameter" actions={byName} policy={policy} />
       )}

@@ -4,11 +4,17 @@ import { CliCommand } from '../ui/CliCommand';
 import { visible } from '../ui/format';
 import { Page } from '../ui/Page';
 import { RefreshButton } from '../ui/RefreshButton';
-import { parseDeparture } from './departure';
+import { parseDeparture, type Departure } from './departure';
 import { DepartureReport } from './DepartureReport';
+import { KnownKeysOfTeams, useTeams } from './KnownKeys';
 import { userCommand } from './lookup';
 import { RemainingAccess } from './RemainingAccess';
 import { StaleMembers } from './StaleMembers';
+
+function Applications({ departure: { who, formerTeams } }: { departure: Departure }) {
+  const teams = useTeams(who.length === 1 ? who[0] : undefined);
+  return !teams.loading && <KnownKeysOfTeams teams={teams.data ?? formerTeams} />;
+}
 
 /** Shows what remains to be done when a person leaves, before or after their access has ended. */
 export default function DeparturePage() {
@@ -27,6 +33,7 @@ export default function DeparturePage() {
     >
       {name && <RemainingAccess key={`access ${key}`} departure={departure} reload={reload} />}
       <StaleMembers />
+      <Applications key={`applications ${key}`} departure={departure} />
       <DepartureReport key={`report ${key}`} who={who} />
       {who.length > 0 && <CliCommand command={who.map((each) => userCommand('report', each)).join('\n')} expanded />}
     </Page>

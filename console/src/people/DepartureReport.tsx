@@ -18,8 +18,8 @@ import { Time } from '../ui/Time';
 import { useLoad } from '../ui/useLoad';
 import type { Who } from './lookup';
 import { Caveats } from './matches';
-import { mergePages, readReport } from './report';
-import type { Dependent, KeyUsed, Leftover, ReportPage, Value } from './report';
+import { mergeAddresses, mergePages, readReport } from './report';
+import type { AddressUsed, Dependent, KeyUsed, Leftover, ReportPage, Value } from './report';
 
 interface Part<Item> {
   title: string;
@@ -108,6 +108,21 @@ const keys: Part<KeyUsed> = {
   ],
 };
 
+const addresses: Part<AddressUsed> = {
+  title: 'Addresses',
+  description: 'They used values, keys or roles, or set something up, from these addresses.',
+  noun: 'addresses',
+  none: 'The searched records show no address',
+  searched: ['address'],
+  sortedBy: 'firstUse',
+  descending: true,
+  columns: [
+    { header: 'Address', isRowHeader: true, cell: ({ address }) => visible(address) },
+    { header: 'First use', cell: ({ firstUse }) => <Time value={firstUse} /> },
+    { header: 'Last use', cell: ({ lastUse }) => <Time value={lastUse} /> },
+  ],
+};
+
 function PartTable<Item>({ part, items, complete }: { part: Part<Item>; items: Item[]; complete: boolean }) {
   const { title, description, none, ...table } = part;
   if (items.length === 0 && !complete) return null;
@@ -128,6 +143,7 @@ export function DepartureReport({ who }: { who: Who[] }) {
     [client, who],
   );
   const report = mergePages(pages);
+  const used = mergeAddresses(pages);
   const complete = !loading && !error;
   const changed = report.values.filter(({ state }) => state === 'changed');
   return (
@@ -149,10 +165,11 @@ export function DepartureReport({ who }: { who: Who[] }) {
           <Lines items={changed.map(({ type, name, region }) => `${name} (${type}, ${region})`)} />
         </Alert>
       )}
-      <Caveats header="Not checked" items={report.notChecked} />
+      <Caveats header="Not checked" items={[...report.notChecked, ...used.notChecked]} />
       <PartTable part={notEnded} items={report.notEnded} complete={complete} />
       <PartTable part={dependents} items={report.dependents} complete={complete} />
       <PartTable part={keys} items={report.keys} complete={complete} />
+      <PartTable part={addresses} items={used.items} complete={complete && used.notChecked.length === 0} />
       {loading && <Loading what="the report" />}
       {complete && report.since && <Box>The audit log reaches back to {formatTime(report.since)}.</Box>}
     </SpaceBetween>

@@ -35,7 +35,7 @@ export default function PeoplePage() {
   const people = users.data?.filter(({ path }) => path === pathOf('user'));
   const others = users.data?.filter(({ path }) => path !== pathOf('user') && path !== pathOf('app')) ?? [];
   const columns = [
-    nameColumn(may('iam:GetUser')),
+    nameColumn(() => may('iam:GetUser')),
     detailColumn('Teams', memberships),
     detailColumn('Managed policies', ({ policies }) => policies?.join(', ')),
     stateColumn,

@@ -4,6 +4,7 @@ import { kmsdCli } from '../ui/cli';
 import { useNotify } from '../ui/notifications';
 import { ChangeDialog } from './ChangeDialog';
 import { departureHref, type Departure } from './departure';
+import { KnownKeysOfTeams, useTeams } from './KnownKeys';
 import { removePerson, type Person } from './removal';
 
 interface Props {
@@ -16,11 +17,13 @@ interface Props {
 export function RemovePersonDialog({ person, departure = { name: person.name, who: [] }, onClose }: Props) {
   const session = useSession();
   const notify = useNotify();
-  const report = departureHref(departure, [{ user: person.id, arn: person.arn }]);
+  const who = { user: person.id, arn: person.arn };
+  const teams = useTeams(who);
+  const report = departureHref(departure, [who]);
   const change = async () => {
     await removePerson(session, person);
     notify('info', `The local user ${person.name} is removed. Check below for access that remains.`);
-    navigate(report);
+    navigate(departureHref({ ...departure, formerTeams: teams.data }, [who]));
     onClose();
   };
   return (
@@ -36,6 +39,7 @@ export function RemovePersonDialog({ person, departure = { name: person.name, wh
         This deletes their user with its access keys, memberships and inline policies, and ends their sessions. It
         cannot be undone.
       </div>
+      {!teams.loading && <KnownKeysOfTeams teams={teams.data} />}
     </ChangeDialog>
   );
 }

@@ -17,6 +17,7 @@ import { useNotify } from '../ui/notifications';
 import { ResourceLink } from '../ui/ResourceLink';
 import { useLoad } from '../ui/useLoad';
 import { ChangeDialog } from './ChangeDialog';
+import { KnownKeys } from './KnownKeys';
 import { Caveats } from './matches';
 import { removeTeam } from './removal';
 import { readDependents } from './report';
@@ -75,6 +76,7 @@ export function RemoveTeamDialog({ role, onClose }: { role: Entity; onClose: () 
         that they created, and their sessions of other roles.
       </div>
       <KeyValuePairs columns={2} items={memberFacts(role)} />
+      <KnownKeys wanted={({ roleId }) => roleId === role.id} />
       <Dependents role={role} />
       {status && <Alert>{status}</Alert>}
     </ChangeDialog>

@@ -16,7 +16,7 @@ export default function TeamsPage() {
   const may = useMay(['iam:GetRole', 'iam:CreateRole', 'iam:DeleteRole']);
   const [dialog, open] = useModal(teams.reload);
   const columns: Column[] = [
-    nameColumn(may('iam:GetRole'), teamName),
+    nameColumn(() => may('iam:GetRole'), teamName),
     { header: 'People', minWidth: 200, cell: (role) => <Members role={role} /> },
     textColumn('Groups at the identity provider', providerGroups),
     createdColumn,

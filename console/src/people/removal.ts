@@ -1,9 +1,11 @@
 import type { Client } from '../api/client';
 import { hasCode } from '../api/errors';
+import type { Xml } from '../api/xml';
 import { currentTags, entityOf, iamCall, listAll, tagsOf, unlessMissing, type Entity, type Kind } from '../iam/api';
 import { ownPolicy, pathOf, teamName, type Owner } from '../iam/layout';
 import { Lock } from '../iam/lock';
 import { prefixOf } from '../iam/ownership';
+import { runPolicyArn } from '../iam/runBy';
 import type { Call } from '../keys/api';
 import type { Session } from '../session/context';
 
@@ -79,12 +81,25 @@ async function membersOf(client: Client, GroupName: string, signal: AbortSignal)
   return (await listAll(client, 'GetGroup', 'Users', { GroupName }, signal)).map((user) => entityOf('User', user));
 }
 
-async function policyDeletion(client: Client, team: string, PolicyArn: string, ownUses: number, signal: AbortSignal) {
+const usesOf = (policy: Xml) =>
+  Number(policy.text('AttachmentCount')) + Number(policy.text('PermissionsBoundaryUsageCount'));
+
+async function ownPolicyDeletion(
+  client: Client,
+  team: string,
+  PolicyArn: string,
+  ownUses: number,
+  signal: AbortSignal,
+) {
   const policy = (await unlessMissing(client.query('iam', 'GetPolicy', { PolicyArn }, { signal })))?.child('Policy');
   if (!policy) return [];
   requireOwned('team', team, PolicyArn, tagsOf(policy));
-  const uses = Number(policy.text('AttachmentCount')) + Number(policy.text('PermissionsBoundaryUsageCount'));
-  if (uses > ownUses) throw new Error(`Another user, group or role uses ${PolicyArn}. Detach it there first.`);
+  if (usesOf(policy) > ownUses)
+    throw new Error(`Another user, group or role uses ${PolicyArn}. Detach it there first.`);
+  return policyDeletion(client, PolicyArn, signal);
+}
+
+async function policyDeletion(client: Client, PolicyArn: string, signal: AbortSignal): Promise<Call[]> {
   const versions = await listAll(client, 'ListPolicyVersions', 'Versions', { PolicyArn }, signal);
   const old = versions.filter((version) => version.text('IsDefaultVersion') !== 'true');
   return [
@@ -93,8 +108,17 @@ async function policyDeletion(client: Client, team: string, PolicyArn: string, o
   ];
 }
 
-/** Returns the calls that delete a team, or fails if they would affect anything else. */
-async function teamDeletion({ client, identity }: Session, { name }: Entity, signal: AbortSignal): Promise<Call[]> {
+async function deleteIfUnused(client: Client, PolicyArn: string, signal: AbortSignal): Promise<void> {
+  try {
+    const policy = (await client.query('iam', 'GetPolicy', { PolicyArn }, { signal })).child('Policy');
+    if (usesOf(policy) === 0) await deleteAll(client, await policyDeletion(client, PolicyArn, signal), signal);
+  } catch {
+    // A policy that nobody has gives no right, so it may stay.
+  }
+}
+
+/** Deletes a team. It fails before any change if that would affect anything else. */
+async function deleteTeam({ client, identity }: Session, { name }: Entity, signal: AbortSignal): Promise<void> {
   const group = await membersOf(client, name, signal);
   const members = group ?? [];
   const holders: Kind[] = group ? ['Role', 'Group'] : ['Role'];
@@ -110,22 +134,24 @@ async function teamDeletion({ client, identity }: Session, { name }: Entity, sig
   const { PolicyArn } = ownPolicy('team', teamName(name), identity.account);
   const attached = policies.flatMap(({ managed }) => managed);
   const ownUses = attached.filter((arn) => arn === PolicyArn).length;
+  const generated = new Set([...attached.filter(prefixOf), runPolicyArn(teamName(name), identity.account)]);
   const isMember = identity.arn.includes(`:assumed-role/${name}/`) || members.some(({ arn }) => arn === identity.arn);
-  if (isMember && attached.filter((arn) => !prefixOf(arn)).length > ownUses)
+  if (isMember && attached.filter((arn) => !generated.has(arn)).length > ownUses)
     throw new Error('You belong to this team, and could lose your rights halfway. Ask another administrator.');
-  return [
-    ...policies.flatMap(({ detach }) => detach),
-    ...(await policyDeletion(client, teamName(name), PolicyArn, ownUses, signal)),
+  const detachments = policies.flatMap(({ detach }) => detach);
+  const deletions = [
+    ...(await ownPolicyDeletion(client, teamName(name), PolicyArn, ownUses, signal)),
     ...members.map((member) => iamCall('RemoveUserFromGroup', { GroupName: name, UserName: member.name })),
     ...(group ? [iamCall('DeleteGroup', { GroupName: name })] : []),
     iamCall('DeleteRole', { RoleName: name }),
   ];
+  await deleteAll(client, detachments, signal);
+  for (const arn of generated) await deleteIfUnused(client, arn, signal);
+  await deleteAll(client, deletions, signal);
 }
 
 export async function removeTeam(session: Session, role: Entity, report: (status: string) => void): Promise<void> {
   const { client } = session;
   requireOwned('team', teamName(role.name), role.arn, await currentTags(client, role));
-  await new Lock(client, role, report).hold(async (signal) =>
-    deleteAll(client, await teamDeletion(session, role, signal), signal),
-  );
+  await new Lock(client, role, report).hold((signal) => deleteTeam(session, role, signal));
 }

@@ -8,6 +8,7 @@ import { awaitCopies, type Who } from './lookup';
 export type Value = Record<'type' | 'name' | 'region' | 'arn' | 'lastRead' | 'state', string> & { stored?: boolean };
 export type Leftover = Record<'time' | 'region' | 'operation' | 'what' | 'remedy' | 'eventId', string>;
 export type Dependent = Record<'arn' | 'effect', string>;
+export type AddressUsed = Record<'address' | 'firstUse' | 'lastUse', string>;
 
 export interface KeyUsed {
   arn: string;
@@ -24,6 +25,8 @@ export interface ReportPage {
   dependents?: Dependent[];
   keys?: KeyUsed[];
   notChecked?: string[];
+  addresses?: AddressUsed[];
+  moreAddresses?: boolean;
   nextMarker?: string;
 }
 
@@ -58,6 +61,7 @@ export async function readDependents(client: Client, identity: string, signal: A
 /** Among the states of several reads, the first in this list applies. */
 const states = ['unchanged', 'unknown', 'changed'];
 
+const earlier = (a: string, b: string) => (Date.parse(b) < Date.parse(a) ? b : a);
 const later = (a: string, b: string) => (Date.parse(b) > Date.parse(a) ? b : a);
 
 function mergeValue(a: Value, b: Value): Value {
@@ -75,6 +79,26 @@ function distinct<Item>(items: Item[], id: (item: Item) => string, merge: (a: It
   const byId = new Map<string, Item>();
   for (const item of items) byId.set(id(item), merge(byId.get(id(item)) ?? item, item));
   return [...byId.values()];
+}
+
+const maxAddresses = 100;
+
+function mergeAddress(a: AddressUsed, b: AddressUsed): AddressUsed {
+  return { ...a, firstUse: earlier(a.firstUse, b.firstUse), lastUse: later(a.lastUse, b.lastUse) };
+}
+
+/** Keeps the addresses that appeared last, because a thief's is usually among them. */
+export function mergeAddresses(pages: ReportPage[]) {
+  const uses = pages.flatMap((page) => page.addresses ?? []);
+  const all = distinct(uses, ({ address }) => address, mergeAddress);
+  all.sort((a, b) => Date.parse(b.firstUse) - Date.parse(a.firstUse));
+  const remedy = 'The audit events have the address of every call.';
+  const notChecked: string[] = [];
+  if (all.length > maxAddresses || pages.some((page) => page.moreAddresses))
+    notChecked.push(`Only ${maxAddresses} of their addresses are listed. ${remedy}`);
+  if (pages.some((page) => !page.addresses))
+    notChecked.push(`Addresses are missing, because a node of an earlier release has answered. ${remedy}`);
+  return { items: all.slice(0, maxAddresses), notChecked };
 }
 
 export function mergePages(pages: ReportPage[]) {

@@ -13,9 +13,9 @@ export interface PrincipalOption {
 /** Lists the account's roles and users, as far as the caller may. */
 export function usePrincipals() {
   const { client } = useSession();
-  const may = useMay(['iam:ListRoles', 'iam:ListUsers']);
-  const mayListRoles = may('iam:ListRoles');
-  const mayListUsers = may('iam:ListUsers');
+  const may = useMay(['iam:ListRoles@role/', 'iam:ListUsers@user/']);
+  const mayListRoles = may('iam:ListRoles@role/');
+  const mayListUsers = may('iam:ListUsers@user/');
   const { data, error, loading } = useLoad(
     async (signal): Promise<PrincipalOption[]> => {
       const [roles, users] = await Promise.all([

@@ -28,3 +28,7 @@ export async function permitted<Item>(
   }
   return kept;
 }
+
+export async function isPermitted(client: Client, check: AccessCheck, signal?: AbortSignal): Promise<boolean> {
+  return (await permitted(client, [check], () => check, signal)).length > 0;
+}

@@ -10,12 +10,14 @@ export interface May {
 }
 
 interface Answer {
-  results: { action: string; decision: 'allowed' | 'denied' | 'maybe' }[];
+  results: { decision: 'allowed' | 'denied' | 'maybe' }[];
 }
 
 /**
  * Asks which of up to 100 actions the user may perform. This only decides what is offered: the
  * cluster authorizes every call. So everything is offered if the question fails.
+ *
+ * An action of IAM can name its own resource in the account, as in iam:ListUsers@user/.
  */
 export function useMay(actions: readonly string[], resource?: string): May {
   return useChecks(actions, resource, undefined);
@@ -27,16 +29,20 @@ export function useMayOnNew(actions: readonly string[]): May {
 }
 
 function useChecks(actions: readonly string[], resource: string | undefined, isNew: true | undefined): May {
-  const { client } = useSession();
+  const { client, identity } = useSession();
   const asked = actions.join(' ');
   const { data, error, reload } = useLoad(
     async (signal) => {
       if (!asked) return new Set<string>();
-      const checks = asked.split(' ').map((action) => ({ action, resource, new: isNew }));
+      const questions = asked.split(' ');
+      const checks = questions.map((question) => {
+        const [action, own] = question.split('@');
+        return { action, resource: own ? `arn:aws:iam::${identity.account}:${own}` : resource, new: isNew };
+      });
       const { results } = await client.admin<Answer>('POST', '/v1/access/check', { checks }, { signal });
-      return new Set(results.filter(({ decision }) => decision !== 'denied').map(({ action }) => action));
+      return new Set(questions.filter((_, index) => results[index]?.decision !== 'denied'));
     },
-    [client, asked, resource, isNew],
+    [client, identity.account, asked, resource, isNew],
   );
   return useMemo(() => {
     const may = (action: string) => data?.has(action) ?? error !== undefined;

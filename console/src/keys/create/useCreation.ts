@@ -59,6 +59,8 @@ export function useCreation() {
   async function share(change: ShareChange): Promise<void> {
     await changeShares(client, change, invocationId);
     const verdict = await checkShares(client, change).catch(() => undefined);
+    const runners = verdict?.findings.filter(({ kind }) => kind === 'run-by').map(({ text }) => text);
+    if (runners?.length) notify('info', runners.join(' '));
     if (verdict?.confirmed) return;
     const reasons = verdict?.findings.filter(({ note }) => !note).map(({ text }) => text);
     notify('warning', reasons?.join(' ') ?? 'The key is shared, but the shares are not checked.');

@@ -18,13 +18,15 @@ import { Verdict } from './Verdict';
 interface Row {
   holder: Holder;
   levels: Level[];
+  /** The team that runs an application. */
+  runBy?: string;
 }
 
 function byHolder(shares: ShareList['shares'] = []): Row[] {
   const rows = new Map<string, Row>();
-  for (const { kind, name, level } of shares) {
+  for (const { kind, name, level, runBy } of shares) {
     const id = `${kind} ${name}`;
-    rows.set(id, { holder: { kind, name }, levels: [level, ...(rows.get(id)?.levels ?? [])] });
+    rows.set(id, { holder: { kind, name }, runBy, levels: [level, ...(rows.get(id)?.levels ?? [])] });
   }
   return [...rows.values()];
 }
@@ -36,7 +38,11 @@ const columns: TableProps.ColumnDefinition<Row>[] = [
     minWidth: 160,
     cell: ({ holder }) => <span className="wrap">{holder.name}</span>,
   },
-  { header: 'Kind', cell: ({ holder }) => holderKinds[holder.kind] },
+  {
+    header: 'Kind',
+    cell: ({ holder, runBy }) =>
+      runBy ? <span className="wrap">Application, run by team {runBy}</span> : holderKinds[holder.kind],
+  },
   { header: 'May', cell: ({ levels }) => levels.map((level) => levelNames[level]).join(', ') },
 ];
 

@@ -24,7 +24,7 @@ export interface Holder {
 }
 
 export interface ShareList {
-  shares: (Holder & { level: Level; groupId?: string })[];
+  shares: (Holder & { level: Level; groupId?: string; runBy?: string })[];
   /** The levels at which the key can be shared. */
   levels: Level[];
   /** The Sids of the shares that were edited by other means, and are therefore not listed. */

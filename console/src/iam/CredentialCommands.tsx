@@ -1,0 +1,38 @@
+import SpaceBetween from '@cloudscape-design/components/space-between';
+import { awsCli, kmsdCli } from '../ui/cli';
+import { Code } from '../ui/Code';
+import type { Entity } from './api';
+import { pathOf } from './layout';
+
+/** Returns the commands by their purpose. */
+function commandsOf({ kind, name, path }: Entity): Record<string, string> {
+  if (kind === 'Role')
+    return { 'After a leak, end its sessions and list what to replace': kmsdCli(['app', 'revoke', name]) };
+  if (path === pathOf('app'))
+    return {
+      'Issue a new access key': kmsdCli(['app', 'rotate', name]),
+      'After a leak, end all its access keys and list what to replace': kmsdCli(['app', 'revoke', name]),
+    };
+  if (path === pathOf('user'))
+    return {
+      'Issue a new access key': kmsdCli(['user', 'rotate', name]),
+      'After a leak, end all their access keys and invite them again': kmsdCli(['user', 'rotate', name], {
+        invite: true,
+      }),
+    };
+  return { 'Issue a new access key': awsCli('iam', 'CreateAccessKey', { UserName: name }) };
+}
+
+/** Shows the commands that replace or end the credentials of a user, or of an application's role. */
+export function CredentialCommands({ entity }: { entity: Entity }) {
+  return (
+    <SpaceBetween size="s">
+      {Object.entries(commandsOf(entity)).map(([purpose, command]) => (
+        <div key={purpose}>
+          {purpose}:
+          <Code text={command} label={purpose} />
+        </div>
+      ))}
+    </SpaceBetween>
+  );
+}
