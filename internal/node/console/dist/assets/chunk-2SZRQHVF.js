@@ -1,1 +1,0 @@
-async function m(r,t,n,i){let c=[];for(let e=0;e<t.length;e+=100){let s=t.slice(e,e+100),{results:l}=await r.admin("POST","/v1/access/check",{checks:s.map(n)},{signal:i});c.push(...s.filter((a,o)=>l[o]?.decision!=="denied"))}return c}export{m as a};
