@@ -10,24 +10,24 @@ import (
 var remedies = func() map[string]string {
 	byOperation := map[string]string{}
 	for remedy, operations := range map[string]string{
-		"Replace these with kmsd app rotate or kmsd user rotate, then --finish. For other users, use aws iam delete-access-key": "CreateAccessKey",
-		"These keys are pending deletion. To keep one, run kmsd key undelete":                                                   "ScheduleKeyDeletion",
-		"These secrets are pending deletion. To keep one, run kmsd secret undelete":                                             "DeleteSecret",
-		"Run kmsd account reset-root":                   "CreateAccount ResetRootCredential",
-		"Run kmsd token revoke, and check kmsd members": "CreateJoinToken",
-		"Run kmsd kmip client revoke":                   "CreateKMIPClient RenewKMIPClient",
-		"Run kmsd xks rotate":                           "CreateKeyStore RotateKeyStore",
-		"Replace the key store's credential":            "CreateCustomKeyStore UpdateCustomKeyStore",
+		remedyAccessKey: "CreateAccessKey",
+		"These keys are pending deletion. To keep one, run kmsd key undelete":                                           "ScheduleKeyDeletion",
+		"These secrets are pending deletion. To keep one, run kmsd secret undelete":                                     "DeleteSecret",
+		"Run kmsd account reset-root":                                                                                   "CreateAccount ResetRootCredential",
+		"Run kmsd token revoke, and check kmsd members":                                                                 "CreateJoinToken",
+		"Run kmsd kmip client revoke":                                                                                   "CreateKMIPClient RenewKMIPClient",
+		"Run kmsd xks rotate":                                                                                           "CreateKeyStore RotateKeyStore",
+		"Replace the key store's credential":                                                                            "CreateCustomKeyStore UpdateCustomKeyStore",
 		"Revoke these grants (key, grant, grantee) with aws kms revoke-grant --key-id KEY --grant-id GRANT":             "CreateGrant",
 		"These tokens expire within an hour. If one was exchanged for a role session, run kmsd account revoke-sessions": "GetWebIdentityToken",
 		"Make sure that they have no recovery identity":                                                                 "GetBackup",
-		"Run kmsd rotate-recovery":                                             "SetRecoveryRecipient",
-		"Check the recipients in kmsd status":                                  "SetBackupRecipients",
-		"Check kmsd config get":                                                "SetConfig",
-		"Check the rotation, which continues":                                  "RotateSecret",
-		"They may have a copy of this key material. Rotate or replace the key": "ImportKeyMaterial",
-		"Check the copy":                                                       "ReplicateKey ReplicateSecretToRegions StopReplicationToReplica",
-		"Check who can assume the role":                                        "CreateRole UpdateAssumeRolePolicy",
+		"Run kmsd rotate-recovery":                                                                                      "SetRecoveryRecipient",
+		"Check the recipients in kmsd status":                                                                           "SetBackupRecipients",
+		"Check kmsd config get":                                                                                         "SetConfig",
+		"Check the rotation, which continues":                                                                           "RotateSecret",
+		"They may have a copy of this key material. Rotate or replace the key":                                          "ImportKeyMaterial",
+		"Check the copy":                "ReplicateKey ReplicateSecretToRegions StopReplicationToReplica",
+		"Check who can assume the role": "CreateRole UpdateAssumeRolePolicy",
 		"Check the identity provider": "SetSignOn UnblockSubject CreateOpenIDConnectProvider AddClientIDToOpenIDConnectProvider " +
 			"UpdateOpenIDConnectProviderThumbprint CreateSAMLProvider UpdateSAMLProvider",
 		"Check who got the rights": "CreateKey PutKeyPolicy TagResource PutResourcePolicy AddUserToGroup CreatePolicyVersion SetDefaultPolicyVersion " +
@@ -39,6 +39,9 @@ var remedies = func() map[string]string {
 	}
 	return byOperation
 }()
+
+const remedyAccessKey = "Replace these with kmsd app rotate or kmsd user rotate, then --finish, until none is listed. " +
+	"For other users, use aws iam delete-access-key"
 
 // identifiers are the members of records that say what a call concerned.
 var identifiers = strings.Fields(`userName groupName roleName roleArn accountId name accessKeyId policyName policyArn keyId grantId granteePrincipal

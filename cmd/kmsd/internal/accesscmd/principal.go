@@ -142,7 +142,11 @@ func (f *family) open(ctx context.Context, std *cli.Streams, remote *target.Kmsd
 	if err != nil {
 		return nil, err
 	}
-	return s.existing(ctx, name)
+	a, err := s.existing(ctx, name)
+	if denied(err) && s.family == apps && !s.callerIsApplication() {
+		err = fmt.Errorf("%w\nCheck the name. To let your team run it, an administrator can run: kmsd app update %s --team TEAM", err, name)
+	}
+	return a, err
 }
 
 // existing is find for a name that must be taken.
@@ -150,9 +154,6 @@ func (s *session) existing(ctx context.Context, name string) (*identity, error) 
 	a, err := s.find(ctx, name)
 	if a == nil && err == nil {
 		err = fmt.Errorf("there is no %s %s: see %s list", s.noun, name, s.command)
-	}
-	if denied(err) && s.family == apps && !s.callerIsApplication() {
-		err = fmt.Errorf("%w\nCheck the name. To let your team run it, an administrator can run: kmsd app update %s --team TEAM", err, name)
 	}
 	return a, err
 }

@@ -38,6 +38,9 @@ func (c *revokeCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil && s.callerIsApplication() {
 		return fmt.Errorf("%w\nThis shell has an application's credential. Use one with your own", err)
 	}
+	if denied(err) {
+		return fmt.Errorf("%w\nCheck the name. If it is right, ask an administrator now to run: kmsd app revoke %s", err, c.Name)
+	}
 	if err != nil {
 		return err
 	}

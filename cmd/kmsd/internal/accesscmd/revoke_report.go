@@ -45,6 +45,8 @@ func (r *revocation) report(ctx context.Context, who match, asJSON bool) error {
 	defer a.note("To repeat the report: %s", a.reportCommand(who))
 	if failed != nil {
 		failed = fmt.Errorf("the report is incomplete, and may lack role sessions that still work: %s", firstLine(failed))
+	} else if len(d.Read.NotSearched) > 0 {
+		a.note("Warning: some records were not searched, as the report says. It may lack role sessions that still work.")
 	}
 	return errors.Join(err, failed, d.remainingAccess(ctx), a.checkFormerSubjects(ctx, who))
 }

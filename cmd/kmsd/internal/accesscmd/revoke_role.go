@@ -71,11 +71,14 @@ func (a *identity) checkFormerSubjects(ctx context.Context, current match) error
 		return nil
 	}
 	cli.ListMatches(a.std, "These have assumed the role before its subject changed, and are not in the report:", former, a.endCommand)
-	return errors.New("sessions of the role's former subjects may still work: run each kmsd user block above")
+	return errors.New("sessions of the role's former subjects may still work: run each kmsd user block above, unless you already have")
 }
 
 // knownBlocks returns the blocked subjects, or none if it cannot list them.
 func (s *session) knownBlocks(ctx context.Context) (blocked []match) {
+	if s.isDenied(ctx, "kmsd:ListBlockedSubjects", "*") {
+		return nil
+	}
 	blocks, _ := s.blocks(ctx)
 	for _, b := range blocks {
 		blocked = append(blocked, match{Issuer: b.Issuer, Subject: b.Subject})

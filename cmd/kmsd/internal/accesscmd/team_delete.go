@@ -45,11 +45,13 @@ func (c *teamDelete) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.Ask(std, question+"\nUsers: "+cell(userNames(members))+"\nGroups: "+safetext.Line(cell(own.Groups))); err != nil {
 		return err
 	}
+	if p.runsApplications() {
+		defer a.warnOfKnownKeys(ctx, a.isRunner) // also after a failure, because a repeated command may not find that policy
+	}
 	if err := a.withLock(ctx, a.deleteTeam); err != nil {
 		return a.partlyDeleted(err)
 	}
 	a.note("Deleted the team %s.", a.name())
-	a.warnOfKnownKeys(ctx, a.isRunner)
 	if hasPolicies {
 		a.note(assumedRolesRemain)
 	}

@@ -169,6 +169,13 @@ func TestRevokeFailsIfAccessMayRemain(t *testing.T) {
 		s.as(leaked, func() { planted = s.kmsd(0, "user create thief --admin") })
 		s.app(cli.ExitFailed, "revoke shop --yes", s.keyID(planted), "still work")
 		s.all(0, "user delete thief --yes", "app revoke shop --yes")
+		var grant struct{ GrantId string }
+		s.as(s.app(0, "rotate shop"), func() {
+			in := appInput{"KeyId": s.key, "GranteePrincipal": "arn:aws:iam::" + s.account + ":root", "Operations": []string{"Decrypt"}}
+			mustWork(t, s.api().Call(t.Context(), "kms:CreateGrant", in, &grant))
+		})
+		s.app(cli.ExitFailed, "revoke shop --yes", grant.GrantId)
+		s.do("kms:RevokeGrant", appInput{"KeyId": s.key, "GrantId": grant.GrantId}, nil)
 
 		createKey := sync.OnceFunc(func() { s.app(0, "rotate shop") })
 		endpoint := s.proxyThrough(func(action string, node http.Handler, w http.ResponseWriter, r *http.Request) {
@@ -198,6 +205,10 @@ func TestRevokePrintsTheDenyForSurvivingSessions(t *testing.T) {
 		got := s.app(cli.ExitFailed, "revoke shop --yes")
 		s.wantWorking(false, leaked)
 		s.wantWorking(true, first, chained)
+		ada := s.kmsd(0, "user create ada --no-rights")
+		oneRegion := policyOf(allowStatement("*", "*", "StringEquals", "aws:RequestedRegion", "us-east-1"))
+		s.do("iam:PutUserPolicy", appInput{"UserName": "ada", "PolicyName": "east", "PolicyDocument": oneRegion}, nil)
+		s.as(ada, func() { s.app(0, "revoke shop --yes --region us-east-1", "may lack role sessions") })
 		s.kmsd(0, "user report shop", "put-role-policy --role-name next")
 		printed := regexp.MustCompile(`put-role-policy --role-name (\S+) --policy-name (\S+) --policy-document '(.*)' --endpoint-url https`)
 		for _, words := range printed.FindAllStringSubmatch(got.err, -1) {

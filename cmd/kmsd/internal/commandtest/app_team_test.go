@@ -77,6 +77,9 @@ func TestMembersShipAServiceAndEndItsLeak(t *testing.T) {
 		}
 		refusals := s.kmsd(0, "audit search --denied --limit 0 --region us-east-1 --endpoint "+s.env["AWS_ENDPOINT_URL"], "GetCredentialReport")
 		s.wantAbsent(refusals, "GetUser", "GetRole")
+		search := "audit search --json --region us-east-1 --endpoint " + s.env["AWS_ENDPOINT_URL"]
+		s.kmsd(0, search+" --operation CreateUser", ownership.RunByTag)
+		s.kmsd(0, search+" --operation DeleteAccessKey", "kmsd-user/bob", "carol")
 	})
 }
 
