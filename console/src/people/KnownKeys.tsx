@@ -32,8 +32,8 @@ export function KnownKeys({ wanted }: { wanted: (runner: Runner) => boolean }) {
   return (
     <Alert type="warning" header="They may have seen the access keys of these applications">
       <Lines items={lines} />
-      The keys keep working. Replace them with kmsd app rotate and then --finish, or end them at once with kmsd app
-      revoke.
+      The keys keep working. End them with kmsd app revoke. To avoid an outage, finish any open rotation instead, and
+      then run kmsd app rotate, --finish and kmsd user report for the application.
     </Alert>
   );
 }
