@@ -192,6 +192,8 @@ func TestLeavingNamesMembersThatServeStaleReads(t *testing.T) {
 		s.kmsd(0, "user create bob --admin")
 		s.wantAbsent(s.kmsd(0, "user delete bob --yes"+cutOff, "member kms2", "2000-01-02", "kmsd stale-reads stop"), "kms1")
 		s.line(0, "", block+" --json"+cutOff, `"the member kms2`)
+		s.app(0, "create shop --no-rights")
+		s.app(1, "revoke shop --yes"+cutOff, "kmsd stale-reads stop")
 
 		noLeader := s.replacingResponses("/v1/members", admin.ListMembersResponse{Members: []admin.Member{{Name: "kms1"}}})
 		s.kmsd(0, block+noLeader, "could not be checked")
