@@ -22,7 +22,7 @@ import (
 type adminStep int
 
 const (
-	never adminStep = iota
+	neverAllowed adminStep = iota
 	afterSetup
 	afterHandOver
 	afterRefresh
@@ -45,17 +45,17 @@ var accessProbes = []struct {
 	{afterRefresh, "ci", "secretsmanager:GetResourcePolicy", `{"SecretId": "ci/db"}`},
 	{afterRefresh, "ci", "ssm:ListTagsForResource", `{"ResourceType": "Parameter", "ResourceId": "/ci/host"}`},
 	{afterInvitation, "ann", "iam:CreateAccessKey", `{"UserName": "ann"}`},
-	{never, "ann", "iam:CreateAccessKey", `{"UserName": "bob"}`},
-	{never, "ann", "iam:CreateAccessKey", `{"UserName": "ci"}`},
-	{never, "bob", "iam:CreateAccessKey", `{"UserName": "job"}`},
-	{never, "bob", "iam:ListAccessKeys", `{"UserName": "job"}`},
-	{never, "bob", "iam:UntagUser", `{"UserName": "ci", "TagKeys": ["kmsd:app-issuing", "KMSD:RUN-BY"]}`},
-	{never, "bob", "iam:AddUserToGroup", `{"UserName": "ci", "GroupName": "team-pay"}`},
-	{never, "bob", "iam:ListGroupsForUser", `{"UserName": "ann"}`},
-	{never, "bob", "ssm:DeleteParameters", `{"Names": ["/pay/host", "/ci/host"]}`},
-	{never, "bob", "secretsmanager:GetSecretValue", `{"SecretId": "ci/db"}`},
-	{never, "ci", "iam:CreateAccessKey", `{"UserName": "ci"}`},
-	{never, "ci", "secretsmanager:GetResourcePolicy", `{"SecretId": "web/db"}`},
+	{neverAllowed, "ann", "iam:CreateAccessKey", `{"UserName": "bob"}`},
+	{neverAllowed, "ann", "iam:CreateAccessKey", `{"UserName": "ci"}`},
+	{neverAllowed, "bob", "iam:CreateAccessKey", `{"UserName": "job"}`},
+	{neverAllowed, "bob", "iam:ListAccessKeys", `{"UserName": "job"}`},
+	{neverAllowed, "bob", "iam:UntagUser", `{"UserName": "ci", "TagKeys": ["kmsd:app-issuing", "KMSD:RUN-BY"]}`},
+	{neverAllowed, "bob", "iam:AddUserToGroup", `{"UserName": "ci", "GroupName": "team-pay"}`},
+	{neverAllowed, "bob", "iam:ListGroupsForUser", `{"UserName": "ann"}`},
+	{neverAllowed, "bob", "ssm:DeleteParameters", `{"Names": ["/pay/host", "/ci/host"]}`},
+	{neverAllowed, "bob", "secretsmanager:GetSecretValue", `{"SecretId": "ci/db"}`},
+	{neverAllowed, "ci", "iam:CreateAccessKey", `{"UserName": "ci"}`},
+	{neverAllowed, "ci", "secretsmanager:GetResourcePolicy", `{"SecretId": "web/db"}`},
 }
 
 // A mixedCluster has nodes and commands of both releases.
