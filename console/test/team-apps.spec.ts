@@ -128,10 +128,10 @@ test("a person's report names their addresses and their teams' applications", as
   await expect(page.getByRole('main')).toContainText(/Not checked: applications whose.*\(no permission\)/);
 });
 
-test('a removed team leaves no policy, and its namesake runs nothing', async ({ page, account, cluster }) => {
+test('a removed team loses its run policy, and its namesake runs nothing', async ({ page, account, cluster }) => {
   const { client } = account.admin;
   const kmsd = await handOver(cluster, account.admin);
-  // A refreshed policy has two versions.
+  // The policy of a prefix stays, because it may have been edited.
   await client.query('iam', 'CreatePolicyVersion', {
     PolicyArn: `arn:aws:iam::${account.id}:policy/kmsd-own/kmsd-own-${client.region}-pay`,
     PolicyDocument: edition('owner-2'),
@@ -145,7 +145,8 @@ test('a removed team leaves no policy, and its namesake runs nothing', async ({ 
   await submit(page, 'Remove team');
   const policies = (await client.query('iam', 'ListPolicies', { Scope: 'Local' })).list('Policies');
   const names = policies.map((policy) => policy.text('PolicyName')).sort();
-  expect(names).toEqual(['kmsd-app-checkout', 'kmsd-app-storefront', 'kmsd-run-web', 'kmsd-team-web']);
+  const prefixPolicy = `kmsd-own-${client.region}-pay`;
+  expect(names).toEqual(['kmsd-app-checkout', 'kmsd-app-storefront', prefixPolicy, 'kmsd-run-web', 'kmsd-team-web']);
 
   const main = page.getByRole('main');
   await visit(page, '/applications/users/checkout');

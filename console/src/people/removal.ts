@@ -134,9 +134,9 @@ async function deleteTeam({ client, identity }: Session, { name }: Entity, signa
   const { PolicyArn } = ownPolicy('team', teamName(name), identity.account);
   const attached = policies.flatMap(({ managed }) => managed);
   const ownUses = attached.filter((arn) => arn === PolicyArn).length;
-  const generated = new Set([...attached.filter(prefixOf), runPolicyArn(teamName(name), identity.account)]);
+  const runPolicy = runPolicyArn(teamName(name), identity.account);
   const isMember = identity.arn.includes(`:assumed-role/${name}/`) || members.some(({ arn }) => arn === identity.arn);
-  if (isMember && attached.filter((arn) => !generated.has(arn)).length > ownUses)
+  if (isMember && attached.filter((arn) => !prefixOf(arn) && arn !== runPolicy).length > ownUses)
     throw new Error('You belong to this team, and could lose your rights halfway. Ask another administrator.');
   const detachments = policies.flatMap(({ detach }) => detach);
   const deletions = [
@@ -146,7 +146,8 @@ async function deleteTeam({ client, identity }: Session, { name }: Entity, signa
     iamCall('DeleteRole', { RoleName: name }),
   ];
   await deleteAll(client, detachments, signal);
-  for (const arn of generated) await deleteIfUnused(client, arn, signal);
+  // The policies of prefixes stay, because the console cannot tell whether they were edited.
+  await deleteIfUnused(client, runPolicy, signal);
   await deleteAll(client, deletions, signal);
 }
 

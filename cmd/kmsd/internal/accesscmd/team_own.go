@@ -132,14 +132,16 @@ func (a *identity) claim(ctx context.Context, stored *storedPolicy, p ownership.
 	return err
 }
 
-// detachManaged detaches all managed policies but the kept ones, and deletes those of prefixes.
+// detachManaged detaches all managed policies but the kept ones, and deletes the unedited ones of prefixes.
 func (a *identity) detachManaged(ctx context.Context, stored *storedPolicy, kept []string) error {
 	policies := without(stored.others(), kept)
 	if err := a.detach(ctx, stored, policies...); err != nil {
 		return err
 	}
 	for _, p := range prefixes(policies) {
-		a.deleteIfUnused(ctx, p.PolicyARN(a.account)) // if it stays, the next --own reuses it
+		if _, _, err := a.findOwnPolicy(ctx, p); err == nil { // an edited text could not be generated again
+			a.deleteIfUnused(ctx, p.PolicyARN(a.account))
+		}
 		if !anyCovers(prefixes(kept), p.Region, p.Name) {
 			a.note("The team no longer owns %s. Its keys and values stay, and so do the shares that members made.", a.prefixName(p))
 		}

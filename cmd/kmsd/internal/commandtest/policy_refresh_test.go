@@ -178,3 +178,17 @@ func TestOwnersNewRightsEndAtTheirPrefix(t *testing.T) {
 		}
 	})
 }
+
+func TestAnEditedPrefixPolicyOutlivesItsTeam(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.kmsd(0, "team create pay --own pay/")
+		bob := s.kmsd(0, "user create bob --team pay")
+		edited := s.allowing("kms:DescribeKey")
+		s.storePolicy(s.payPolicy(), edited)
+		s.wantWorking(true, bob)
+		s.kmsd(0, "team update pay --remove-own pay/")
+		s.wantWorking(false, bob)
+		s.kmsd(0, "team delete pay --yes")
+		s.wantPolicy(s.payPolicy(), edited)
+	})
+}
