@@ -175,6 +175,9 @@ func (x *exchange) serveAdmin(a adminRoute) {
 	if !x.readBody() {
 		return
 	}
+	if isHealthCheck := a.operation == "GetStatus"; !isHealthCheck && !x.awaitRelease() {
+		return
+	}
 	_ = http.NewResponseController(x.w).SetWriteDeadline(time.Now().Add(adminTimeout + x.server.cfg.Drain)) // not supported by some test ResponseWriters
 	ctx, cancel := context.WithTimeout(x.r.Context(), x.server.cfg.Timeout)
 	defer cancel()

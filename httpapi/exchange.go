@@ -91,7 +91,7 @@ func (x *exchange) serveCall() {
 	defer x.server.metrics.inFlight.Dec()
 	x.server.calls.Add(1)
 	defer x.server.calls.Add(-1)
-	if !x.readBody() {
+	if !x.readBody() || !x.awaitRelease() {
 		return
 	}
 	x.isAWSCall = true
@@ -195,7 +195,7 @@ func notAnOperation(e *kms.Error) []byte {
 // disconnected.
 func (x *exchange) write(status int, contentType []string, body []byte) {
 	x.reserveResponse(len(body))
-	if status >= http.StatusInternalServerError && x.r.URL.Path != readyPath {
+	if status >= http.StatusInternalServerError && x.r.URL.Path != readyPath && x.r.URL.Path != emulatorHealthPath {
 		x.shed()
 	}
 	h := x.w.Header()

@@ -18,7 +18,9 @@ func (x *exchange) serveLive() { x.write(http.StatusOK, typeText, []byte("ok")) 
 
 // serveReady returns 200 if this node can serve requests, and otherwise 503 with the reason.
 // With the parameter "stale", stale reads suffice.
-func (x *exchange) serveReady() {
+func (x *exchange) serveReady() { x.writeIfReady(typeText, "ok") }
+
+func (x *exchange) writeIfReady(contentType []string, body string) {
 	if x.server.draining.Load() { // the files in deploy/haproxy look for this text
 		x.write(http.StatusServiceUnavailable, typeText, []byte("shutting down"))
 		return
@@ -34,5 +36,5 @@ func (x *exchange) serveReady() {
 		x.write(http.StatusServiceUnavailable, typeText, []byte(err.Error()))
 		return
 	}
-	x.write(http.StatusOK, typeText, []byte("ok"))
+	x.write(http.StatusOK, contentType, []byte(body))
 }

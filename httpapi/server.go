@@ -116,6 +116,11 @@ type Config struct {
 	// carries only frequent KMS calls switches to a parser that uses less CPU. The responses are
 	// the same.
 	DisableFastPath bool
+	// EmulatorHealth also serves the readiness check at /_localstack/health. It is for development clusters.
+	EmulatorHealth bool
+	// Hold, if set, delays a call for up to Timeout while it returns true. It is for development clusters.
+	// Health checks and the admin API's status are never delayed. It must not block.
+	Hold func(userAgent string) bool
 }
 
 func (c *Config) validate() error {
@@ -272,6 +277,9 @@ func (s *Server) offerFastPath(w http.ResponseWriter, r *http.Request) {
 func (s *Server) handleRest(r *mux.Router) {
 	r.Handle("/livez", s.exchange((*exchange).serveLive)).Methods(http.MethodGet, http.MethodHead)
 	r.Handle(readyPath, s.exchange((*exchange).serveReady)).Methods(http.MethodGet, http.MethodHead)
+	if s.cfg.EmulatorHealth {
+		r.Handle(emulatorHealthPath, s.exchange((*exchange).serveEmulatorHealth)).Methods(http.MethodGet, http.MethodHead)
+	}
 	r.NotFoundHandler = s.exchange((*exchange).serveUnknown)
 	r.MethodNotAllowedHandler = r.NotFoundHandler
 }

@@ -42,6 +42,8 @@ type Config struct {
 	// Starting, if set, keeps the node from reporting that it is ready while it returns an error. Calls
 	// are served meanwhile.
 	Starting func() error
+	// Hold is httpapi.Config.Hold.
+	Hold func(userAgent string) bool
 	// DrainTime is how long /readyz returns 503 before the node stops or leaves its cluster.
 	DrainTime time.Duration
 	// warnings are shown by kmsd status for as long as the node runs.

@@ -103,6 +103,8 @@ func (n *Node) openServers(registry Registry) (err error) {
 		MaxMemory:       int64(limits.Memory) << 20,
 		MaxShare:        limits.Share,
 		DisableFastPath: cfg.DisableFastPath,
+		EmulatorHealth:  cfg.InProcess,
+		Hold:            cfg.Hold,
 		Now:             cfg.now,
 		Logger:          cfg.Log,
 		Registerer:      n.traffic.observe(registry),
