@@ -59,6 +59,7 @@ type DevConfig struct {
 	Host            cluster.Host // its Network also carries the API and metrics listeners
 	DroppedLogLines func() uint64
 	Starting        func() error
+	Hold            func(userAgent string) bool
 }
 
 // DevCluster is a whole cluster in this process. It serves plain HTTP.
@@ -108,8 +109,10 @@ func StartDev(ctx context.Context, d *DevConfig, log *slog.Logger) (_ *DevCluste
 	if err != nil {
 		return nil, err
 	}
-	if err := d.markPublic(dir, file); err != nil {
-		return nil, err
+	if d.Preset != nil || file.AccessKeyID == TestAccessKeyID {
+		if err := d.markPublic(dir); err != nil {
+			return nil, err
+		}
 	}
 	for i, id := range file.NodeIDs {
 		if err := c.StartNode(ctx, d, i, id, DevNodeDir(dir, i), sealer); err != nil {
@@ -119,12 +122,9 @@ func StartDev(ctx context.Context, d *DevConfig, log *slog.Logger) (_ *DevCluste
 	return c, c.readRoot(ctx, d, file)
 }
 
-// markPublic marks the nodes' directories if the cluster has public credentials or will get public keys.
-func (d *DevConfig) markPublic(dir string, file devFile) error {
-	if d.Preset == nil && file.AccessKeyID != TestAccessKeyID {
-		return nil
-	}
-	for i := range file.NodeIDs {
+// markPublic marks the nodes' directories, for a cluster that has public credentials or will get public keys.
+func (d *DevConfig) markPublic(dir string) error {
+	for i := range d.Nodes {
 		if err := markTestOnly(DevNodeDir(dir, i)); err != nil {
 			return err
 		}
@@ -193,6 +193,11 @@ func (d *DevConfig) initialize(ctx context.Context, dir string, sealer seal.Seal
 	if err != nil {
 		return devFile{}, fmt.Errorf("creating the cluster: %w", err)
 	}
+	if root.IsDummy() { // only here: later starts may get a credential that is not the cluster's
+		if err := d.markPublic(dir); err != nil {
+			return devFile{}, err
+		}
+	}
 	file := devFile{Account: d.Account, AccessKeyID: root.ID, NodeIDs: founded.NodeIDs}
 	text, err := json.Marshal(file)
 	if err != nil {
@@ -231,6 +236,7 @@ func (c *DevCluster) StartNode(ctx context.Context, d *DevConfig, i int, id, dir
 		Log:             c.log,
 		DroppedLogLines: d.DroppedLogLines,
 		Starting:        d.Starting,
+		Hold:            d.Hold,
 		AdjustPipeline:  func(pipeline *service.Config) { pipeline.Preset = d.Preset },
 	}
 	if i == 0 {

@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/node/doctor"
@@ -19,12 +20,23 @@ const (
 	TestSecretAccessKey = "kmsdtestsecretkey"
 )
 
+const alphanumeric = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
+
+// IsDummy reports whether anyone could know or guess the credential: it lacks the form of a real one, or it
+// is from kmsd's or AWS's documentation.
+func (c Credential) IsDummy() bool {
+	const minLength = 16
+	wellFormed := len(c.ID) >= minLength && len(c.Secret) >= minLength && strings.Trim(c.ID, alphanumeric) == ""
+	published := c.ID == TestAccessKeyID || strings.HasSuffix(c.Secret, "EXAMPLEKEY")
+	return published || !wellFormed
+}
+
 // testOnlyFile marks the data directory of a node whose credential or key material is public. Nothing
 // of such a cluster may reach a real one: no server opens the directory, no node joins, and there are
 // no backups.
 const testOnlyFile = "TEST-ONLY"
 
-const testOnlyReason = "its cluster has run with kmsd dev --seed or --test-credentials, so its keys or credentials are public"
+const testOnlyReason = "its cluster has run with kmsd dev --seed, --test-credentials or a dummy credential, so its keys or credentials are public"
 
 func isTestOnly(dataDir string) bool {
 	_, err := os.Lstat(filepath.Join(dataDir, testOnlyFile))

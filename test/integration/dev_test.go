@@ -18,6 +18,7 @@ import (
 
 	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testport"
+	"github.com/kmsd/kmsd/kms"
 )
 
 // setenv gives a process environment variables.
@@ -248,8 +249,7 @@ func TestUsage(t *testing.T) {
 		{args: []string{"dev", "--account", "1234"}, want: "--account must be 12 digits"},
 		{args: []string{"dev", "--region", "Europe"}, want: "--region"},
 		{args: []string{"dev"}, env: []string{"KMSD_ROOT_ACCESS_KEY_ID=AKIAABCDEFGHIJKLMNOP"}, want: "must be set together"},
-		{args: []string{"dev"}, env: []string{"KMSD_ROOT_ACCESS_KEY_ID=AKIA;", "KMSD_ROOT_SECRET_ACCESS_KEY=a-secret-of-the-users"}, want: "16 to 128 letters and digits"},
-		{args: []string{"dev"}, env: []string{"KMSD_ROOT_ACCESS_KEY_ID=AKIAABCDEFGHIJKLMNOP", "KMSD_ROOT_SECRET_ACCESS_KEY=short"}, want: "at least 16 characters"},
+		{args: []string{"dev"}, env: []string{"KMSD_ROOT_ACCESS_KEY_ID=AKIA;", "KMSD_ROOT_SECRET_ACCESS_KEY=a-secret-of-the-users"}, want: "up to 128 letters, digits"},
 	} {
 		p := command(tc.args...)
 		p.Cmd.Path = fastBinary

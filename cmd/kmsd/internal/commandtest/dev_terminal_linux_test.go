@@ -32,7 +32,7 @@ func TestDevOnATerminal(t *testing.T) {
 		time.Sleep(time.Minute)
 
 		greeting := regexp.MustCompile(`^Three nodes are ready\. .*deletes its keys.*\n\n.*second terminal:\n\n` +
-			`export \S+ AWS_ACCESS_KEY_ID=(\S+) AWS_SECRET_ACCESS_KEY=(\S+) .*\n\n.*kmsd key create`).FindStringSubmatch(string(out.Bytes()))
+			`unset AWS_PROFILE AWS_SESSION_TOKEN\nexport \S+ AWS_ACCESS_KEY_ID=(\S+) AWS_SECRET_ACCESS_KEY=(\S+) .*\n\n.*kmsd key create`).FindStringSubmatch(string(out.Bytes()))
 		if greeting == nil {
 			t.Fatalf("got:\n%s", out.Bytes())
 		}

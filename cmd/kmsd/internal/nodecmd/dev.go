@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/seed"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/sys/harden"
@@ -34,7 +35,7 @@ type Dev struct {
 	LogLevel string `default:"error" enum:"debug,info,warn,error" help:"Minimum log level: debug, info, warn or error. warn also shows Raft's records, and info the nodes' metrics addresses."`
 
 	Expose          bool   `help:"Allow --listen and --kmip-listen to name an address other than loopback, as is needed in a container. The API is plain HTTP."`
-	TestCredentials bool   `help:"Use the public root credential kmsdtestaccesskey with the secret kmsdtestsecretkey, instead of a random one."`
+	TestCredentials bool   `help:"Use the public root credential kmsdtestaccesskey with the secret kmsdtestsecretkey, instead of a random one. For another pair, set KMSD_ROOT_ACCESS_KEY_ID and KMSD_ROOT_SECRET_ACCESS_KEY."`
 	Socket          string `env:"KMSD_DEV_SOCKET" placeholder:"PATH" help:"Create the first node's admin socket at this path. The container image sets it, so that kmsd status works there."`
 
 	// Console has its own variables, because those of a server on this host must not affect dev.
@@ -68,10 +69,8 @@ func (d *Dev) Validate() error {
 		return errors.New("--region is not a valid Region name")
 	case (d.AccessKeyID == "") != (d.SecretAccessKey == ""):
 		return errors.New("KMSD_ROOT_ACCESS_KEY_ID and KMSD_ROOT_SECRET_ACCESS_KEY must be set together")
-	case d.AccessKeyID != "" && !validAccessKeyID(d.AccessKeyID):
-		return errors.New("KMSD_ROOT_ACCESS_KEY_ID must be 16 to 128 letters and digits")
-	case d.SecretAccessKey != "" && len(d.SecretAccessKey) < minSecret:
-		return fmt.Errorf("KMSD_ROOT_SECRET_ACCESS_KEY must have at least %d characters", minSecret)
+	case d.AccessKeyID != "" && !seed.ValidAccessKeyID(d.AccessKeyID):
+		return errors.New("KMSD_ROOT_ACCESS_KEY_ID " + seed.AccessKeyIDRule)
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || int(n)+d.Nodes > 65536 {
 		return errors.New("--listen: the port must be a number, and the last node's port must not exceed 65535")
@@ -104,7 +103,7 @@ func isNodeDir(dir string) bool {
 }
 
 // warnIfExposed prints a warning if other machines may reach a listener.
-func (d *Dev) warnIfExposed(std *cli.Streams) {
+func (d *Dev) warnIfExposed(std *cli.Streams, root node.Credential) {
 	if host, _, err := net.SplitHostPort(d.KMIPListen); err == nil && !isLoopback(host) {
 		fmt.Fprintf(std.Err, "WARNING: kmsd dev serves KMIP on %s. Never use it for real keys or secrets.\n", d.KMIPListen)
 	}
@@ -112,7 +111,7 @@ func (d *Dev) warnIfExposed(std *cli.Streams) {
 		return
 	}
 	risk := "Anyone on the network path can read the traffic"
-	if d.TestCredentials {
+	if root.IsDummy() {
 		risk = "Anyone who can connect has full access with the public test credentials"
 	}
 	fmt.Fprintf(std.Err, "WARNING: kmsd dev listens on %s over plain HTTP. %s. Never use it for real keys or secrets.\n", d.Listen, risk)
@@ -147,7 +146,6 @@ func (d *Dev) withCluster(ctx context.Context, std *cli.Streams, use func(*node.
 	if err != nil {
 		return err
 	}
-	d.warnIfExposed(std)
 	c, err := node.StartDev(ctx, cfg, d.logger(std))
 	if err != nil && ctx.Err() != nil {
 		return nil // interrupted before it was ready; StartDev has stopped the nodes
@@ -155,6 +153,7 @@ func (d *Dev) withCluster(ctx context.Context, std *cli.Streams, use func(*node.
 	if err != nil {
 		return withExitCode(err)
 	}
+	d.warnIfExposed(std, c.Root)
 	err = d.prepare(ctx, c, seeding, std)
 	if err == nil && ctx.Err() == nil {
 		err = use(c)
@@ -202,9 +201,9 @@ func (d *Dev) Announce(ctx context.Context, c *node.DevCluster, std *cli.Streams
 		}
 		return err
 	}
-	env := "export " + strings.Join(d.variables(c), " ") + "\n"
+	env := "export " + strings.Join(d.quotedVariables(c), " ") + "\n"
 	if d.EnvFile != "" {
-		if err := d.writeEnvFile(d.variables(c)); err != nil {
+		if err := d.writeEnvFile(d.quotedVariables(c)); err != nil {
 			return fmt.Errorf("writing the environment file: %w", err)
 		}
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/sys/durable"
-	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
@@ -27,8 +26,7 @@ func (d *Dev) writeEnvFile(variables []string) error {
 	}
 	var text strings.Builder
 	for _, variable := range variables {
-		name, value, _ := strings.Cut(variable, "=")
-		text.WriteString("export " + name + "=" + safetext.ShellWord(value) + "\n")
+		text.WriteString("export " + variable + "\n")
 	}
 	path, err := filepath.Abs(d.EnvFile)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // variables returns what a client of the cluster needs, as NAME=VALUE.
@@ -16,6 +17,15 @@ func (d *Dev) variables(c *node.DevCluster) []string {
 		"AWS_ENDPOINT_URL=" + c.Endpoint(0), "AWS_ACCESS_KEY_ID=" + c.Root.ID, "AWS_SECRET_ACCESS_KEY=" + c.Root.Secret,
 		"AWS_REGION=" + d.Region, "AWS_DEFAULT_REGION=" + d.Region,
 	}
+}
+
+// quotedVariables returns the variables for a shell.
+func (d *Dev) quotedVariables(c *node.DevCluster) (quoted []string) {
+	for _, variable := range d.variables(c) {
+		name, value, _ := strings.Cut(variable, "=")
+		quoted = append(quoted, name+"="+safetext.ShellWord(value))
+	}
+	return quoted
 }
 
 // commandEnvironment returns an environment that leads only to the cluster. The empty directory takes

@@ -10,6 +10,10 @@ import (
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
+// unsetLine removes what a shell may have for AWS, and what some clients would prefer to the cluster's variables
+// or send with them.
+const unsetLine = "unset AWS_PROFILE AWS_SESSION_TOKEN\n"
+
 // greet prints the variables for a person, with what to do next.
 func (d *Dev) greet(std *cli.Streams, exports string) error {
 	ready := map[int]string{1: "One node is", 3: "Three nodes are", 5: "Five nodes are"}[d.Nodes] + " ready."
@@ -19,7 +23,7 @@ func (d *Dev) greet(std *cli.Streams, exports string) error {
 	}
 	program, _ := os.Executable() // after an error, the line is left out
 	_, err := fmt.Fprintf(std.Out, "%s %s\n\nPaste this into a second terminal:\n\n%s%s\nThen create a key there: kmsd key create shop\n\n",
-		ready, keys, exports, pathLine(program))
+		ready, keys, unsetLine+exports, pathLine(program))
 	return err
 }
 

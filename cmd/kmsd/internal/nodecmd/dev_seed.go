@@ -14,7 +14,8 @@ import (
 type seeding struct {
 	file    *seed.File // nil without --seed
 	presets seed.Presets
-	done    atomic.Bool
+	applied atomic.Bool // the seed file
+	done    atomic.Bool // the sample data too
 }
 
 var errSeeding = errors.New("the development cluster is being filled")
@@ -32,7 +33,14 @@ func (d *Dev) readSeed(cfg *node.DevConfig) (s *seeding, err error) {
 		return nil, &cli.ExitError{Code: cli.ExitUsage, Err: err}
 	}
 	cfg.Preset = s.presets.Find
+	cfg.Hold = s.holds
 	return s, nil
+}
+
+// holds reports whether a call must wait for the seed file. Clients do not retry a call whose resource or
+// access key is still missing.
+func (s *seeding) holds(userAgent string) bool {
+	return !s.applied.Load() && !s.presets.Knows(userAgent)
 }
 
 func (s *seeding) pending() error {
@@ -46,8 +54,10 @@ func (s *seeding) apply(ctx context.Context, c *node.DevCluster, std *cli.Stream
 	if s.file == nil {
 		return nil
 	}
-	return s.file.Apply(ctx, seed.Config{
+	err := s.file.Apply(ctx, seed.Config{
 		Endpoint: c.Endpoint(0), AccessKeyID: c.Root.ID, SecretAccessKey: c.Root.Secret,
 		Dial: std.Dial, Presets: &s.presets, State: c.Nodes[0].Cluster().State,
 	})
+	s.applied.Store(err == nil)
+	return err
 }

@@ -115,13 +115,13 @@ var badFiles = map[string]string{
 	"parameters:\n- {name: a, value: x}\n- {name: /a, value: y}":         "line 3: this parameter is already defined in line 2",
 	"keys:\n" + strings.Repeat("[", 1000):                                "line 2: this is nested too deeply",
 
-	"users:\n- name: a\n- name: A":                                                     "line 3: this user is already defined in line 2",
-	"roles:\n- name: a\n  policy: {Statement: [{Action: [kms:Sign]}]}":                 "line 3: this list must contain text",
-	"roles:\n- name: a b":                                                              "line 2: CreateRole: ",
-	"roles:\n- name: a\n  managed-policies: b":                                         "line 3: managed-policies must be a list",
-	"users:\n- {name: a, secret-access-key: hunter2}":                                  "line 2: access-key-id is required",
-	"users:\n- {name: a, access-key-id: hunter2, secret-access-key: x}":                "line 2: access-key-id must be 16",
-	"users:\n- {name: a, access-key-id: abcdefghijklmnop, secret-access-key: hunter2}": "line 2: secret-access-key must have",
+	"users:\n- name: a\n- name: A":                                       "line 3: this user is already defined in line 2",
+	"roles:\n- name: a\n  policy: {Statement: [{Action: [kms:Sign]}]}":   "line 3: this list must contain text",
+	"roles:\n- name: a b":                                                "line 2: CreateRole: ",
+	"roles:\n- name: a\n  managed-policies: b":                           "line 3: managed-policies must be a list",
+	"users:\n- {name: a, secret-access-key: hunter2}":                    "line 2: access-key-id is required",
+	"users:\n- {name: a, access-key-id: hunter2/, secret-access-key: x}": "line 2: access-key-id must be up to 128",
+	"users:\n- {name: a, access-key-id: hunter2, secret-access-key: ''}": "line 2: secret-access-key is required",
 }
 
 func TestBadFiles(t *testing.T) {

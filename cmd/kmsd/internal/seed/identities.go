@@ -19,11 +19,15 @@ const (
 	inlinePolicyName = "seed"
 	// accountTrust is the default trust policy, with a verb for the account.
 	accountTrust = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"AWS":"arn:aws:iam::%s:root"},"Action":"sts:AssumeRole"}]}`
-	// minSecret is the minimum length of a secret access key.
-	minSecret = 16
+	// AccessKeyIDRule describes ValidAccessKeyID in an error.
+	AccessKeyIDRule = "must be up to 128 letters, digits, hyphens, underscores and periods"
 )
 
-var accessKeyID = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[A-Za-z0-9]{16,128}$`) })
+var accessKeyID = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[A-Za-z0-9_.-]{1,128}$`) })
+
+// ValidAccessKeyID reports whether a development cluster accepts an access key ID. The rule is wider than
+// AWS's, because test suites use dummies such as "test".
+func ValidAccessKeyID(id string) bool { return accessKeyID().MatchString(id) }
 
 // An identity is the entry of a user or role.
 type identity struct {
@@ -77,11 +81,8 @@ func (i *identity) hasPolicy(view *fsm.View) bool {
 
 func (r *reader) addAccessKey(user *identity) {
 	id, secret := user.required("access-key-id"), user.required("secret-access-key")
-	if !accessKeyID().MatchString(id) {
-		user.failAt("access-key-id", "access-key-id must be 16 to 128 letters and digits")
-	}
-	if len(secret) < minSecret {
-		user.failAt("secret-access-key", "secret-access-key must have at least %d characters", minSecret)
+	if !ValidAccessKeyID(id) {
+		user.failAt("access-key-id", "access-key-id %s", AccessKeyIDRule)
 	}
 	r.define(user.fields, name{"access key", "", id})
 	c := r.addIAM(user, valueStage, "CreateAccessKey", object{})

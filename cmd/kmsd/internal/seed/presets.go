@@ -19,6 +19,12 @@ func (p *Presets) Find(c *service.Call) *service.Preset {
 	return preset
 }
 
+// Knows reports whether a user agent belongs to a running call of Apply.
+func (p *Presets) Knows(userAgent string) bool {
+	_, ok := p.byAgent.Load(userAgent)
+	return ok
+}
+
 // offer returns the user agent for a call with the preset.
 func (p *Presets) offer(preset *service.Preset) (agent string, withdraw func()) {
 	agent = "kmsd-seed/" + rand.Text()
