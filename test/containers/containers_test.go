@@ -18,6 +18,7 @@ func TestContainers(t *testing.T) {
 	kmsd := b.build("")
 	licensetest.Check(t, filepath.Join(kmsd.root, "usr/share/doc/kmsd/copyright"), filepath.Join(kmsd.root, "kmsd"))
 	t.Run("dev", func(t *testing.T) { testDev(t, kmsd) })
+	t.Run("awslocal", func(t *testing.T) { testAWSLocal(t, b) })
 	t.Run("compose", func(t *testing.T) { testCompose(t, b, kmsd) })
 }
 

@@ -85,10 +85,18 @@ func (b builder) build(target string) *image {
 	b.buildah("build", "--runtime", "runc", "--network", "none", "--pull-never", "--format", "docker", "--target", target, "--tag", name,
 		"--volume", "/usr:/usr:ro", "--volume", goEnv[0]+":/go/root:ro", "--volume", goEnv[1]+":/go/modules:ro",
 		"--volume", goEnv[2]+":/go/cache", b.source)
+	built := b.open(name)
+	built.hostUsr = target != ""
+	return built
+}
+
+// open unpacks an image that has been built.
+func (b builder) open(name string) *image {
+	b.t.Helper()
 	var inspected struct{ Docker struct{ Config imageConfig } }
 	check(b.t, json.Unmarshal([]byte(b.buildah("inspect", "--type", "image", name)), &inspected))
 	root := b.buildah("mount", b.buildah("from", "--pull-never", name))
-	return &image{root: root, config: inspected.Docker.Config, hostUsr: target != ""}
+	return &image{root: root, config: inspected.Docker.Config}
 }
 
 // haproxyImage stands in for HAProxy's image, with this machine's program.
