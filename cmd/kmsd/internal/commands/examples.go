@@ -1,9 +1,14 @@
 package commands
 
 import (
+	"errors"
+	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 )
 
 // appExamples are shown in the man page.
@@ -24,4 +29,36 @@ func showExamples(k *kong.Kong) error {
 		}
 		return next(nil)
 	})
+}
+
+// commandIn returns the command or group that the first arguments name.
+func commandIn(node *kong.Node, args []string) *kong.Node {
+	for _, word := range args {
+		child := childOf(node, word)
+		if child == nil {
+			break
+		}
+		node = child
+	}
+	return node
+}
+
+// withExample adds a command's example and its help to a usage error.
+func withExample(command *kong.Node, err error) error {
+	if len(command.Children) > 0 || !command.Tag.Has("example") {
+		return err
+	}
+	return fmt.Errorf("%w\nExample: %s\nHelp: kmsd help %s", err, command.Tag.Get("example"), command.Path())
+}
+
+// notAboutArguments matches the errors with the usage exit code that a correct command line can get.
+var notAboutArguments = regexp.MustCompile(`not confirmed|needs (your )?credentials`)
+
+// needsExample reports whether a running command has refused its arguments, without a next step on a further line.
+func needsExample(err error) bool {
+	exit, ok := errors.AsType[*cli.ExitError](err)
+	if !ok || exit.Code != cli.ExitUsage {
+		return false
+	}
+	return !strings.Contains(err.Error(), "\n") && !notAboutArguments.MatchString(err.Error())
 }

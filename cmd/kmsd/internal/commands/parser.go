@@ -59,9 +59,10 @@ func mayName(word string, command reflect.StructField) bool {
 
 // parseArguments parses a command line, or prints the help that it asks for.
 func parseArguments(parser *kong.Kong, args []string) (*kong.Context, error) {
-	parsed, err := parser.Parse(expandHelp(parser.Model.Node, args))
+	args = expandHelp(parser.Model.Node, args)
+	parsed, err := parser.Parse(args)
 	if err != nil {
-		return parsed, describeParseError(err)
+		return parsed, describeParseError(err, args)
 	}
 	return parsed, refuseEmptyValues(parsed)
 }

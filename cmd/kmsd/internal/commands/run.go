@@ -25,9 +25,10 @@ func Run(ctx context.Context, args []string, p cli.Process) (code int) {
 			code = cli.ExitOK
 		}
 	}()
-	command, err := parseArguments(ParserFor(args, p), args)
+	parser := ParserFor(args, p)
+	command, err := parseArguments(parser, args)
 	if err != nil {
-		std.PrintError(err)
+		std.PrintError(withExample(commandIn(parser.Model.Node, args), err))
 		return cli.ExitUsage
 	}
 	warnOfEmptyTargets(command, std)
@@ -35,7 +36,11 @@ func Run(ctx context.Context, args []string, p cli.Process) (code int) {
 	letServerParseAgain(command, args, p)
 	defer std.Flush()
 	if err := target.Run(ctx, std, command); err != nil {
-		std.PrintError(adviseList(command, nameRefusedFlag(command, err)))
+		advised := adviseList(command, nameRefusedFlag(command, err))
+		if needsExample(advised) {
+			advised = withExample(command.Selected(), advised)
+		}
+		std.PrintError(advised)
 		return cli.ExitCode(err)
 	}
 	return cli.ExitOK

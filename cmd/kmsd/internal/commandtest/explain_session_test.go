@@ -40,8 +40,8 @@ func TestExplainSessionsGrantsAndStores(t *testing.T) {
 		}
 		n.want(cli.ExitOK, `(?s)Decision +allowed, by a grant\n.*`, "", "explain", role, "kms:Decrypt", key)
 		n.want(cli.ExitOK, `(?s)Decision +denied, .*no session policy allows.*Left out +session tags.*`, "", "explain", role, "kms:Decrypt", key, "--session-policy", file)
-		n.want(cli.ExitUsage, "", "kmsd: --session-policy is for one principal, .*\n", "explain", "--who", "kms:Decrypt", key, "--session-policy", file)
-		n.want(cli.ExitUsage, "", "kmsd: --session-policy: .*\n", "explain", role, "kms:Decrypt", key, "--session-policy", file+".missing")
+		n.want(cli.ExitUsage, "", "kmsd: --session-policy is for one principal, .*\n"+exampleLines, "explain", "--who", "kms:Decrypt", key, "--session-policy", file)
+		n.want(cli.ExitUsage, "", "kmsd: --session-policy: .*\n"+exampleLines, "explain", role, "kms:Decrypt", key, "--session-policy", file+".missing")
 		n.want(cli.ExitOK, `(?s)Decision +allowed, by a grant\n.*`, "", "explain", role, "kms:RetireGrant", key, "--grant", *grant.GrantId)
 		n.want(cli.ExitOK, `(?s).*assumed-role/app/\* +always +grant `+*grant.GrantId+"\n", "", "explain", "--who", "kms:RetireGrant", key, "--grant", *grant.GrantId)
 

@@ -47,6 +47,9 @@ func (n *testNode) want(code int, out, err string, args ...string) result {
 	return got
 }
 
+// exampleLines matches the end of a usage error.
+const exampleLines = `  Example: .*\n  Help: kmsd help .*\n`
+
 const uuid = `[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12}`
 
 // wantStatus is what status prints for a single-node cluster.
@@ -216,17 +219,17 @@ func TestOperatorUsage(t *testing.T) {
 	n.want(cli.ExitFailed, "", none, "status")
 	n.want(cli.ExitFailed, "", none, "members")
 	n.want(cli.ExitFailed, "", none, "leave", "--yes")
-	n.want(cli.ExitUsage, "", "kmsd: token create: --ttl must be whole seconds between 1s and 24h\n", "token", "create", "--ttl=25h")
-	n.want(cli.ExitUsage, "", "kmsd: token create: --ttl must be whole seconds between 1s and 24h\n", "token", "create", "--ttl=1500ms")
-	n.want(cli.ExitUsage, "", "kmsd: token create: --uses must be between 1 and 100\n", "token", "create", "--uses=101")
-	n.want(cli.ExitUsage, "", "kmsd: account create: --account-id must be 12 digits\n", "account", "create", "--account-id=1")
+	n.want(cli.ExitUsage, "", "kmsd: token create: --ttl must be whole seconds between 1s and 24h\n"+exampleLines, "token", "create", "--ttl=25h")
+	n.want(cli.ExitUsage, "", "kmsd: token create: --ttl must be whole seconds between 1s and 24h\n"+exampleLines, "token", "create", "--ttl=1500ms")
+	n.want(cli.ExitUsage, "", "kmsd: token create: --uses must be between 1 and 100\n"+exampleLines, "token", "create", "--uses=101")
+	n.want(cli.ExitUsage, "", "kmsd: account create: --account-id must be 12 digits\n"+exampleLines, "account", "create", "--account-id=1")
 	for _, op := range []string{"close", "reset-root"} {
 		for _, id := range []string{"", "1", "11112222333x"} {
-			n.want(cli.ExitUsage, "", "kmsd: account "+op+".*: the account ID must be 12 digits\n", "account", op, id)
+			n.want(cli.ExitUsage, "", "kmsd: account "+op+".*: the account ID must be 12 digits\n"+exampleLines, "account", op, id)
 		}
 	}
 	n.want(cli.ExitFailed, "", none, "root-credential", "reset")
-	n.want(cli.ExitUsage, "", `kmsd: expected "<id>"\n`, "remove-peer")
+	n.want(cli.ExitUsage, "", `kmsd: expected "<id>"\n`+exampleLines, "remove-peer")
 	n.want(cli.ExitFailed, "", "kmsd: this command concerns one node, so it cannot fail over: .*\n", "leave", "--yes", "--endpoint", "https://localhost:1,https://localhost:2")
 	n.want(cli.ExitFailed, "", "kmsd: the endpoint must look like .*\n", "members", "--endpoint", "kms.example.com")
 }
@@ -290,7 +293,7 @@ func TestJoinAndLeave(t *testing.T) {
 		if got := n.ask("token", "list"); got.code != cli.ExitOK || !strings.Contains(got.out, lost[2]) || !strings.Contains(got.out, "127.0.0.0/8") || strings.Contains(got.out, lost[3]) {
 			t.Errorf("token list: %+v", got)
 		}
-		n.want(cli.ExitUsage, "", "kmsd: .*not the token itself\n", "token", "revoke", strings.Join(lost, "."))
+		n.want(cli.ExitUsage, "", "kmsd: .*not the token itself\n"+exampleLines, "token", "revoke", strings.Join(lost, "."))
 		if got := n.ask("token", "revoke", lost[2]); got.code != cli.ExitOK {
 			t.Errorf("token revoke: %+v", got)
 		}
