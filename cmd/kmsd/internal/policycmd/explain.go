@@ -12,6 +12,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/iam"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -82,7 +83,10 @@ func (c *Explain) Run(ctx context.Context, std *cli.Streams) error {
 	if c.JSON {
 		return c.Answer(std, out)
 	}
-	return c.printExplanation(std, out)
+	if err := c.printExplanation(std, out); err != nil {
+		return err
+	}
+	return c.printRepair(std, out)
 }
 
 // assignArguments assigns the positional arguments to their fields. With --who there is no principal, so they
@@ -159,7 +163,7 @@ func (c *Explain) printDecision(std *cli.Streams, e *admin.ExplainResponse) erro
 	rows := [][]string{{}, {"POLICIES", "NAME", "ATTACHED TO", "SAYS"}}
 	for i := range e.Policies {
 		p := &e.Policies[i]
-		rows = append(rows, []string{p.Kind, p.Policy, p.Holder, verdict(p)})
+		rows = append(rows, []string{p.Kind, p.Policy, p.Holder, verdict(e, p)})
 	}
 	c.showNames(std, e.Resource, rows[1:], 1, 2)
 	return std.Table(rows...)
@@ -249,10 +253,18 @@ func withArticle(noun string) string {
 	return "a " + noun
 }
 
-func verdict(p *admin.PolicyResult) string {
+// verdict says what one policy contributes to a decision. The node reports an Allow for the principal's account like one
+// for the principal, although it only lets the account's IAM policies decide. A denial for lack of those tells the two apart.
+func verdict(e *admin.ExplainResponse, p *admin.PolicyResult) string {
+	namesPrincipals := p.Kind == admin.PolicyKey || p.Kind == admin.PolicyTrust || p.Kind == admin.PolicyResource
+	mayDefer := namesPrincipals && p.Allows && !e.Allowed
 	switch {
 	case p.Allows && p.Denies:
 		return "allow, deny"
+	case mayDefer && !e.Explicit && e.Ground == iam.ByIdentity.String():
+		return "defers to IAM"
+	case mayDefer:
+		return "allows or defers to IAM"
 	case p.Allows:
 		return "allow"
 	case p.Denies:

@@ -1,0 +1,70 @@
+package commandtest
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
+)
+
+// followRepair runs the commands that kmsd explain offers, and checks that it then allows the call.
+func (s *appSite) followRepair(question string, texts ...string) {
+	s.t.Helper()
+	for _, line := range strings.Split(s.kmsd(0, "explain "+question, texts...).out, "\n  kmsd ")[1:] {
+		s.kmsd(0, line)
+	}
+	s.wantAbsent(s.kmsd(0, "explain "+question), "denied", "To allow it")
+}
+
+func TestExplainOffersTheRepair(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.newSecret("web/db", s.key)
+		s.putParameter("/web/host", s.key)
+		s.all(0, "team create pay --own pay/", "team create ops --no-rights")
+		job := s.app(0, "create job --no-rights")
+		bob := s.kmsd(0, "user create bob --team pay")
+		file := strings.TrimPrefix(s.valueFlag(s.line(0, "hello", "encrypt --key shop").out), " --file ")
+		for name, credential := range map[string]result{"job": job, "bob": bob} {
+			for _, c := range []struct{ question, call, want string }{
+				{"GetSecretValue web/db", "secret get web/db", "--secret web/db"},
+				{"PutSecretValue web/db", "secret put web/db" + s.valueFlag(name), "--write-secrets web/db"},
+				{"GetParameter /web/host", "parameter get /web/host", "--read-parameters /web/host"},
+				{"PutParameter /web/host", "parameter put /web/host" + s.valueFlag(name), "--write-parameters /web/host"},
+				{"GetParametersByPath /web", `api GetParametersByPath {"Path":"/web"}`, "--parameter-path /web"},
+				{"Decrypt shop", "decrypt " + file, "  defers to IAM\n"},
+			} {
+				s.followRepair(name+" "+c.question, c.want)
+				s.as(credential, func() { s.kmsd(0, c.call) })
+			}
+		}
+		// This name ends like the suffix of a secret's ARN.
+		_, repair, _ := strings.Cut(s.kmsd(0, "explain job CreateSecret job-backup").out, "\n  kmsd ")
+		s.kmsd(0, repair)
+		s.as(job, func() { s.kmsd(0, "secret put job-backup"+s.valueFlag("v")) })
+
+		s.followRepair(s.teamRole("ops")+" Encrypt "+s.key, "--team ops")
+
+		s.newKey("closed", appInput{"Policy": s.policyOnlyForRoot()})
+		s.wantAbsent(s.kmsd(0, "explain job Decrypt closed"), "defers to IAM")
+		var secret struct{ ARN string }
+		s.do("secretsmanager:DescribeSecret", appInput{"SecretId": "web/db"}, &secret)
+		s.followRepair(s.teamRole("ops")+" PutSecretValue "+secret.ARN, "team update ops")
+	})
+}
+
+func TestExplainOffersNoRepairThatWouldFail(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.newSecret("web/db", s.key)
+		s.all(0, "app create job --no-rights", "app create bounded --no-rights", "secret put plain"+s.valueFlag("v"))
+		s.do("iam:PutUserPermissionsBoundary", appInput{"UserName": "bounded", "PermissionsBoundary": "arn:aws:iam::aws:policy/KmsdKeyAdministrator"}, nil)
+		s.denyDecrypt("*")
+		for _, question := range []string{
+			"job Decrypt shop", "job GetSecretValue web/db", "job CreateGrant shop", "job Encrypt alias/aws/secretsmanager",
+			"job ListKeys", "bounded Encrypt shop", "bounded GetSecretValue plain",
+		} {
+			s.wantAbsent(s.kmsd(0, "explain "+question, "denied"), "To allow it")
+		}
+	})
+}
