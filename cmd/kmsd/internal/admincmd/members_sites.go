@@ -1,6 +1,7 @@
 package admincmd
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -52,8 +53,24 @@ func removalWarnings(members []admin.Member, id string) (text string) {
 			text += "Warning: if this member is still running, it may serve stale reads until " + m.StaleUntil.Format(time.RFC3339) + ".\n"
 		}
 	}
+	removed := memberList{all: members}.withID(id)
+	if removed != nil && removed.Role != admin.RoleNonvoter {
+		text += toleranceWarning(rest)
+	}
 	if critical := cluster.CriticalSites(rest); len(critical) > 0 && len(Sites(members)) > 1 {
 		text += "Warning: without this member, " + describeCritical(critical) + ".\n"
 	}
 	return text
+}
+
+// toleranceWarning returns a line if the remaining voters are only just a quorum. The cluster itself refuses fewer.
+func toleranceWarning(rest []cluster.MemberStatus) string {
+	quorum := cluster.QuorumOf(rest)
+	switch {
+	case quorum.Voters == 0 || quorum.Healthy != quorum.Needed:
+		return ""
+	case quorum.Voters == 1:
+		return "Warning: the remaining voter tolerates no failure: if it stops, the cluster stops.\n"
+	}
+	return fmt.Sprintf("Warning: the remaining %d voters tolerate no failure: if one more stops, the cluster loses its quorum.\n", quorum.Voters)
 }

@@ -24,3 +24,25 @@ func TestDestroyedSecretsInStatus(t *testing.T) {
 		t.Error("the status shows it where it should not, or not where it should")
 	}
 }
+
+func TestRemovalWarnsOfNoFailureTolerance(t *testing.T) {
+	t.Parallel()
+	// The first member is removed. v is a healthy voter, d a dead one, and n a non-voter.
+	for states, want := range map[string]string{
+		"vvv": "remaining 2 voters tolerate no failure", "dvv": "remaining 2 voters", "vvvn": "remaining 2 voters",
+		"vvvd": "remaining 3 voters", "vv": "remaining voter", "vvvv": "", "nvv": "", "v": "", "vvd": "",
+	} {
+		var members []admin.Member
+		for _, state := range states {
+			m := admin.Member{Role: admin.RoleVoter, Healthy: state != 'd'}
+			if state == 'n' {
+				m.Role = admin.RoleNonvoter
+			}
+			members = append(members, m)
+		}
+		members[0].MemberID = "removed"
+		if got := removalWarnings(members, "removed"); !strings.Contains(got, want) || (got == "") != (want == "") {
+			t.Errorf("%s: got %q, want %q", states, got, want)
+		}
+	}
+}
