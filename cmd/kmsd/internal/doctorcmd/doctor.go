@@ -109,6 +109,8 @@ type examination struct {
 	// environmentErr is set if the service's environment file exists but could not be loaded.
 	environmentErr error
 	cluster        clusterState
+	// stray has the files in a data directory without a node.
+	stray []string
 
 	// These describe a machine whose node does not serve. contact is the cluster address of a member that
 	// accepts connections, and backupDir is backup.dir if it has automatic backups.

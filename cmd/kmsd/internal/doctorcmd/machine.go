@@ -117,7 +117,11 @@ func (e *examination) readStored() *cluster.Stored {
 		e.add(dataDirFailure("the data directory's volume is not mounted", nil, "sudo mount "+safetext.ShellQuote(missing)+" && "+doctor.FixStart))
 		return nil
 	}
-	if isUnused(e.Config.Data) {
+	e.stray = strayFiles(e.Config.Data)
+	if len(e.stray) > 0 {
+		e.add(doctor.Node.Warn("the data directory has other files, but a new node needs an empty one", nil, "sudo ls -lA "+safetext.ShellWord(e.Config.Data)))
+	}
+	if len(e.stray) > 0 || isUnused(e.Config.Data) {
 		e.checkEmptyMachine()
 		return nil
 	}
@@ -145,7 +149,7 @@ func isUnused(dir string) bool {
 func (e *examination) checkEmptyMachine() {
 	if config := e.host().Config; config != "" && machine.Exists(machine.ClusterIDFile(config)) {
 		e.state = stateEmptied
-		e.add(doctor.Node.Fail("this machine has had a node, but its data directory is empty", nil, fixSetUp))
+		e.add(doctor.Node.Fail("this machine has had a node, but its data directory has none", nil, fixSetUp))
 		return
 	}
 	e.state = stateEmpty

@@ -79,7 +79,7 @@ func noNode(s *situation) *Step {
 	case s.state != stateEmptied && (s.state != stateEmpty || !hadCluster):
 		return nil
 	case s.allGone && s.contact.Address == "":
-		return restoreCluster(s)
+		return moveStrayFirst(s, restoreCluster(s))
 	}
 	m := s.self
 	step := &Step{
@@ -96,7 +96,7 @@ func noNode(s *situation) *Step {
 	} else if s.contact.Address == "" {
 		step.Notes = append(step.Notes, "URL and MEMBER:9500 stand for that node's API and cluster address, which kmsd members lists there.")
 	}
-	return step
+	return moveStrayFirst(s, step)
 }
 
 func restoreCluster(s *situation) *Step {

@@ -43,6 +43,8 @@ type situation struct {
 
 	// backupDir is this machine's backup.dir, if that has automatic backups.
 	backupDir string
+	// stray has the files in a data directory without a node.
+	stray []string
 	// contact is another member, as far as a machine without a running node knows one.
 	contact doctor.Peer
 }
@@ -142,7 +144,7 @@ func (e *examination) host() doctor.Host {
 func (e *examination) situation() *situation {
 	s := &situation{
 		nodesGone: slices.Contains(e.Gone, "nodes"), allGone: slices.Contains(e.Gone, "all"), sealGone: slices.Contains(e.Gone, "seal"),
-		state: e.state, findings: e.report.Findings, backupDir: e.backupDir,
+		state: e.state, findings: e.report.Findings, backupDir: e.backupDir, stray: e.stray,
 		self: &member{Peer: doctor.Peer{Name: doctor.Here}, host: e.host()},
 	}
 	if e.cluster.status != nil {
