@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"net/http"
 	"strings"
 	"time"
 
@@ -11,7 +12,7 @@ import (
 const emulatorHealthPath = "/_localstack/health"
 
 // holdPoll is how often a call that Config.Hold delays asks again.
-const holdPoll = 20 * time.Millisecond
+const holdPoll = 50 * time.Millisecond
 
 // serveEmulatorHealth is serveReady with a list of the AWS services. Scripts search its text, so the
 // space after each colon matters.
@@ -26,7 +27,7 @@ func (x *exchange) serveEmulatorHealth() {
 	x.writeIfReady(typePlainJSON, body)
 }
 
-// awaitRelease waits while Config.Hold delays the call. If the wait times out or the server stops, it
+// awaitRelease waits while Config.Hold delays the call. If the server stops first, it
 // responds with an error that clients retry, and reports false.
 func (x *exchange) awaitRelease() bool {
 	hold := x.server.cfg.Hold
@@ -34,8 +35,9 @@ func (x *exchange) awaitRelease() bool {
 		return true
 	}
 	for hold(x.r.UserAgent()) {
-		timedOut := time.Since(x.start) >= x.server.cfg.Timeout
-		if timedOut || x.server.draining.Load() || !sleep.For(x.r.Context(), holdPoll) {
+		deadline := time.Now().Add(x.server.http.WriteTimeout)         // the wait does not count
+		_ = http.NewResponseController(x.w).SetWriteDeadline(deadline) // not supported by some test ResponseWriters
+		if x.server.draining.Load() || !sleep.For(x.r.Context(), holdPoll) {
 			x.refuse()
 			return false
 		}

@@ -118,7 +118,7 @@ type Config struct {
 	DisableFastPath bool
 	// EmulatorHealth also serves the readiness check at /_localstack/health. It is for development clusters.
 	EmulatorHealth bool
-	// Hold, if set, delays a call for up to Timeout while it returns true. It is for development clusters.
+	// Hold, if set, delays a call while it returns true. It is for development clusters.
 	// Health checks and the admin API's status are never delayed. It must not block.
 	Hold func(userAgent string) bool
 }

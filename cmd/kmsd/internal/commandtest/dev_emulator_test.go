@@ -129,7 +129,6 @@ secrets: [{name: db, value: seeded}]
 	}{
 		{"applied", "", 10 * time.Second, true},
 		{"failed", "keys: [{alias: b, policy: '{'}]", 10 * time.Second, false},
-		{"too slow", "", 45 * time.Second, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			m := newSimulatedMachine(t)
