@@ -34,7 +34,7 @@ func testAWSLocal(t *testing.T, b builder) {
 key=$(awslocal kms create-key --query KeyMetadata.KeyId --output text)
 aws --endpoint-url=http://127.0.0.1:4566 kms create-alias --alias-name alias/app --target-key-id "$key"
 `)
-	check(t, os.Chmod(filepath.Join(scripts, "keys.sh"), 0o755))
+	write(t, filepath.Join(scripts, "region.sh"), "AWS_DEFAULT_REGION=eu-west-1 awslocal kms create-key | grep -q :eu-west-1:\n")
 	write(t, filepath.Join(scripts, "a directory/secrets.sh"), "awslocal secretsmanager create-secret --name db --kms-key-id alias/app --secret-binary hello\n")
 	const encodedValue = `"aGVsbG8="`
 
@@ -73,12 +73,14 @@ aws --endpoint-url http://127.0.0.1:4566 secretsmanager list-secrets --query 'le
 		}
 		wantText(t, p.printed(), want)
 	}
-	write(t, filepath.Join(scripts, "2.sh"), "exit 7\n")
+	write(t, filepath.Join(scripts, "2.sh"), "#!/bin/sh -e\n(exit 7)\ntrue\n")
 	refused("2.sh failed with exit code 7")
 	write(t, filepath.Join(scripts, "1.py"), "raise SystemExit(8)\n")
 	refused("1.py failed with exit code 8")
 	write(t, filepath.Join(scripts, "0.sh"), "echo hello\r\n")
 	refused("CRLF")
+	write(t, filepath.Join(scripts, "0.sh"), "\ufeffecho hello\ntrue\n")
+	refused("BOM")
 	s.mounts = nil
 	refused("has no *.sh or *.py scripts")
 }

@@ -86,7 +86,7 @@ func (i *image) newVolume(t *testing.T, path string) string {
 
 // command prepares a process. Its mounts are private, and end with it.
 func (s *service) command(t *testing.T, args ...string) *exec.Cmd {
-	mounts := []mount{{"/proc", "/proc"}, {"/dev/null", "/dev/null"}}
+	mounts := []mount{{"/proc", "/proc"}, {"/dev/null", "/dev/null"}, {"/dev/urandom", "/dev/urandom"}}
 	if s.hostUsr {
 		mounts = append(mounts, mount{"/usr/bin", "/usr/bin"}, mount{"/usr/sbin", "/usr/sbin"},
 			mount{"/usr/lib", "/usr/lib"}, mount{"/usr/lib64", "/usr/lib64"})
