@@ -13,6 +13,9 @@ var (
 	ErrKeyNotAllowed = errors.New("not encrypted under an allowed key")
 )
 
+// A RegionError means that a message's key is not in the configured Region.
+type RegionError struct{ error }
+
 // maxListed is the number of keys that an error describes.
 const maxListed = 3
 

@@ -133,9 +133,9 @@ func (p Policy) throughAliases(key arn.ARN, ciphertext []byte, region string) (a
 
 func wrongRegion(key arn.ARN, configured string) error {
 	if configured == "" {
-		return fmt.Errorf("no Region is set: for the key %s, pass --region %s or set AWS_REGION", key, key.Region)
+		return RegionError{fmt.Errorf("no Region is set: for the key %s, pass --region %s or set AWS_REGION", key, key.Region)}
 	}
-	return fmt.Errorf("the key %s is outside the configured Region: set the Region to %s, or name the key by its ARN", key, key.Region)
+	return RegionError{fmt.Errorf("the key %s is outside the configured Region: set the Region to %s, or name the key by its ARN", key, key.Region)}
 }
 
 // Excluded returns the ARNs of the KMS keys that the policy does not allow. It must have no aliases.

@@ -12,10 +12,16 @@ import (
 // LoginProfile is the profile that kmsd login writes by default.
 const LoginProfile = "kmsd"
 
-// selectingVariables name a profile, a credential, or the endpoint of all services.
-var selectingVariables = strings.Fields(`AWS_PROFILE AWS_DEFAULT_PROFILE AWS_ENDPOINT_URL AWS_IGNORE_CONFIGURED_ENDPOINT_URLS
+// SelectingVariables returns the variables that name a profile, a credential or an endpoint.
+func SelectingVariables() []string {
+	names := strings.Fields(`AWS_PROFILE AWS_DEFAULT_PROFILE AWS_ENDPOINT_URL AWS_IGNORE_CONFIGURED_ENDPOINT_URLS
 AWS_ACCESS_KEY_ID AWS_ACCESS_KEY AWS_SECRET_ACCESS_KEY AWS_SECRET_KEY AWS_SESSION_TOKEN AWS_ROLE_ARN AWS_WEB_IDENTITY_TOKEN_FILE
 AWS_CONTAINER_CREDENTIALS_FULL_URI AWS_CONTAINER_CREDENTIALS_RELATIVE_URI ` + GitHubAudienceVariable)
+	for _, s := range services {
+		names = append(names, "AWS_ENDPOINT_URL_"+s.id)
+	}
+	return names
+}
 
 // LoginState says what a client does with LoginProfile when no flag or variable has selected anything.
 type LoginState int
@@ -48,8 +54,7 @@ func findLogin(ctx context.Context, o Options) LoginState {
 // selectsTarget reports whether a flag or a variable names a profile, an endpoint or a credential.
 func (o Options) selectsTarget() bool {
 	isSet := func(name string) bool { return o.Getenv(name) != "" }
-	hasEndpoint := func(s service) bool { return isSet("AWS_ENDPOINT_URL_" + s.id) }
-	return len(o.Endpoints) > 0 || o.Profile != "" || slices.ContainsFunc(selectingVariables, isSet) || slices.ContainsFunc(services, hasEndpoint)
+	return len(o.Endpoints) > 0 || o.Profile != "" || slices.ContainsFunc(SelectingVariables(), isSet)
 }
 
 // hasProfileFiles reports whether the environment says where the files are. A process with an empty

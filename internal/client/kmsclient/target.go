@@ -195,6 +195,10 @@ func (t Target) IsAWS() bool {
 	return len(t.Endpoints) == 0 || slices.ContainsFunc(t.Endpoints, belongsToAWS)
 }
 
+// ErrNoEndpoint means that nothing names a cluster.
+var ErrNoEndpoint = errors.New("no endpoint is set\nRun kmsd login URL, pass --endpoint, or set AWS_ENDPOINT_URL.\n" +
+	"To try kmsd, paste the lines that this prints: kmsd dev")
+
 // Check reports whether the target has endpoints, and whether they are well formed.
 func (t Target) Check() error {
 	if len(t.Endpoints) == 0 && t.withheld {
@@ -204,8 +208,7 @@ func (t Target) Check() error {
 		return errors.New("no endpoint is set in your default AWS profile\nTo use your login instead, pass --profile kmsd or set AWS_PROFILE=kmsd")
 	}
 	if len(t.Endpoints) == 0 {
-		return errors.New("no endpoint is set\nRun kmsd login URL, pass --endpoint, or set AWS_ENDPOINT_URL.\n" +
-			"To try kmsd, paste the lines that this prints: kmsd dev")
+		return ErrNoEndpoint
 	}
 	for _, e := range append([]ServiceEndpoint{{URL: t.Endpoints[0], From: t.EndpointsFrom}}, t.Services...) {
 		if err := CheckEndpoint(e.URL); err != nil {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
@@ -24,6 +25,7 @@ const oldClientsNotice = "The AWS CLI before 2.13 and boto3 before 1.28 call Ama
 // report says what uses the profile, and prints the shell commands that make everything else use it.
 func (c *Login) report(ctx context.Context, std *cli.Streams, principal string) error {
 	if c.JSON {
+		c.warnIfHidden(ctx, std)
 		return std.JSON(map[string]string{"profile": c.Profile, "endpoint": c.urls[0], "region": c.Region, "principal": principal})
 	}
 	if c.Rotate {
@@ -31,9 +33,10 @@ func (c *Login) report(ctx context.Context, std *cli.Streams, principal string) 
 		return nil
 	}
 	fmt.Fprintf(std.Err, "Saved the profile %s for %s.\n", c.Profile, safetext.Line(principal))
+	isHidden := c.warnIfHidden(ctx, std)
 	set := slices.DeleteFunc(slices.Clone(overriding), func(name string) bool { return std.Getenv(name) == "" })
 	users := c.whoUsesProfile(ctx, std)
-	if std.OnTerminal() && users == dailyCommands && len(set) == 0 {
+	if std.OnTerminal() && users == dailyCommands && len(set) == 0 && !isHidden {
 		fmt.Fprintln(std.Err, "kmsd is ready to use. AWS's own tools call Amazon unless you also run:")
 		err := std.Printf("export AWS_PROFILE=%s %s\n", c.Profile, c.sdkVariables(std))
 		fmt.Fprintln(std.Err, oldClientsNotice)
@@ -47,6 +50,16 @@ func (c *Login) report(ctx context.Context, std *cli.Streams, principal string) 
 	err := std.Printf("export AWS_PROFILE=%s\nexport %s\n", c.Profile, c.sdkVariables(std))
 	fmt.Fprintln(std.Err, oldClientsNotice)
 	return err
+}
+
+// warnIfHidden reports whether this shell's variables keep kmsd from using the new login, and names them.
+func (c *Login) warnIfHidden(ctx context.Context, std *cli.Streams) bool {
+	advice := target.HiddenLogin(ctx, std)
+	if advice == "" || c.Profile != kmsclient.LoginProfile {
+		return false
+	}
+	std.PrintError(fmt.Errorf("warning: commands in this shell will not use the profile yet\n%s", advice))
+	return true
 }
 
 // sdkVariables are for the SDKs that take a profile's credential, but not its endpoint or its CA.

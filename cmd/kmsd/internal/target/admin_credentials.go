@@ -24,7 +24,7 @@ func (a *Admin) credentials(ctx context.Context, std *cli.Streams) (*adminclient
 	}
 	client, err := a.Resolve(std)
 	if err != nil {
-		return nil, fmt.Errorf("looking for credentials: %v", err)
+		return nil, configError{fmt.Errorf("looking for credentials: %v", err)}
 	}
 	found, err := client.Credentials(ctx)
 	if errors.Is(err, kmsclient.ErrNoCredentials) && client.Target().Login == kmsclient.LoginUnused {
@@ -33,7 +33,7 @@ func (a *Admin) credentials(ctx context.Context, std *cli.Streams) (*adminclient
 	if errors.Is(err, kmsclient.ErrNoCredentials) {
 		return nil, fmt.Errorf("%w; %w", adminclient.ErrNoCredentials, err)
 	} else if err != nil {
-		return nil, fmt.Errorf("looking for credentials: %w", err)
+		return nil, configError{fmt.Errorf("looking for credentials: %w", err)}
 	}
 	return &adminclient.Credentials{AccessKeyID: found.AccessKeyID, SecretAccessKey: found.SecretAccessKey, SessionToken: found.SessionToken}, nil
 }
@@ -72,11 +72,26 @@ func (a *Admin) SuggestEndpoint(ctx context.Context, std *cli.Streams) string {
 	options.UseLogin = true
 	client, err := Resolve(ctx, std, options)
 	if err != nil || len(client.Target().Endpoints) == 0 {
-		return "Run kmsd login URL, and add: --endpoint URL --profile " + kmsclient.LoginProfile
+		return suggestLogin(ctx, std)
+	}
+	if l := findLogin(ctx, std, a.Profile); l != nil && len(l.hiddenBy) > 0 && client.UsesProfileEndpoint() && l.selected {
+		return l.hiddenAdviceWithEndpoint() // the login's endpoint would get another credential
 	}
 	flags := "--endpoint " + safetext.ShellWord(client.Target().Endpoints[0])
 	if client.Target().Login == kmsclient.LoginUsed {
 		flags += " --profile " + kmsclient.LoginProfile
 	}
 	return "For the cluster that your other commands use, add: " + flags
+}
+
+// suggestLogin is SuggestEndpoint for a user whose other commands have no cluster either.
+func suggestLogin(ctx context.Context, std *cli.Streams) string {
+	l := findLogin(ctx, std, "")
+	if l == nil {
+		return "Run kmsd login URL, and add: --endpoint URL --profile " + kmsclient.LoginProfile
+	}
+	if len(l.hiddenBy) > 0 {
+		return l.hiddenAdviceWithEndpoint()
+	}
+	return "For the cluster that you logged in to, add: --endpoint " + safetext.ShellWord(l.urls[0]) + " --profile " + kmsclient.LoginProfile
 }

@@ -36,7 +36,7 @@ func (r *AdminRemote) prepare(_ context.Context, std *cli.Streams, _ *kong.Conte
 	case configured.Login != kmsclient.LoginIrrelevant:
 		return &r.admin, cli.Usagef("name the cluster's URL with --endpoint, or your login with --profile %s", kmsclient.LoginProfile)
 	}
-	return &r.admin, cli.Usagef("name the cluster's URL with --endpoint or AWS_ENDPOINT_URL")
+	return &r.admin, configError{cli.Usagef("name the cluster's URL with --endpoint or AWS_ENDPOINT_URL")}
 }
 
 // Resolved returns the client of AWS's APIs at the same endpoint.

@@ -2,6 +2,7 @@ package target
 
 import (
 	"context"
+	"errors"
 
 	"github.com/alecthomas/kong"
 
@@ -39,6 +40,10 @@ func (s *Server) FollowProfile(ctx context.Context, std *cli.Streams) error {
 		return safetext.Fprintf(std.Err, "kmsd: checking this machine; for the cluster that you logged in to, run: kmsd doctor --profile %s\n", kmsclient.LoginProfile)
 	case std.Getenv("AWS_ENDPOINT_URL") != "":
 		return safetext.Fprintf(std.Err, "kmsd: checking this machine; for the cluster of your variables, run: kmsd doctor --endpoint \"$AWS_ENDPOINT_URL\"\n")
+	}
+	if l := findLogin(ctx, std, s.Profile); l != nil && len(l.hiddenBy) > 0 {
+		l.needsSelection = true
+		std.PrintError(errors.New("checking this machine\n" + l.hiddenAdvice()))
 	}
 	return nil
 }

@@ -39,7 +39,7 @@ func Resolve(ctx context.Context, std *cli.Streams, o kmsclient.Options) (*kmscl
 	o.LoadConfig, o.Getenv, o.Dial = std.LoadAWSConfig, std.Getenv, std.Dial
 	client, err := kmsclient.New(ctx, o)
 	if err != nil {
-		return nil, &cli.ExitError{Code: cli.ExitUsage, Err: err}
+		return nil, &cli.ExitError{Code: cli.ExitUsage, Err: configError{err}}
 	}
 	return client, nil
 }

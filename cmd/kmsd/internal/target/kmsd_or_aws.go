@@ -20,6 +20,7 @@ func (*KmsdOrAWS) Reach() Reach { return Account }
 // ConnectAsMachine returns the KMS client of a command that serves the machine, and must not depend on a person's
 // login. It sends no request.
 func (k *KmsdOrAWS) ConnectAsMachine(ctx context.Context, std *cli.Streams) (*kmsclient.Client, error) {
+	k.servesMachine = true
 	return k.resolve(ctx, std, false)
 }
 

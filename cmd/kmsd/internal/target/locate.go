@@ -109,7 +109,7 @@ func (a *Admin) namesNode(std *cli.Streams) bool {
 func (a *Admin) fallbacks(std *cli.Streams) (endpoint, login bool) {
 	hasNode := HasNode(std, a.Data)
 	switch {
-	case a.reach.changesOthers() || a.reach.Has(StaysLocal):
+	case a.ignoresLogin():
 		return false, false // a leftover variable must never decide which cluster an operator changes
 	case !a.reach.Has(Unsigned):
 		return !hasNode, true // the login applies only if there are no other credentials

@@ -24,18 +24,28 @@ type adminCommand interface {
 // Run runs the selected command. For a command that uses the admin API, it first finds the target, and
 // afterward gives the error of a call its exit code.
 func Run(ctx context.Context, std *cli.Streams, parsed *kong.Context) error {
-	if server, ok := selected(parsed).(interface{ Flags(*cli.Streams) string }); ok {
-		std.Target = server.Flags(std)
+	command, ok := selected(parsed).(interface{ serverFlags() *Server })
+	if !ok {
+		_, err := run(ctx, std, parsed)
+		return err
 	}
+	server := command.serverFlags()
+	std.Target = server.Flags(std)
+	admin, err := run(ctx, std, parsed)
+	return server.explainVariables(ctx, std, parsed, admin, err)
+}
+
+// run runs the command, and returns its Admin if it has one.
+func run(ctx context.Context, std *cli.Streams, parsed *kong.Context) (*Admin, error) {
 	command, ok := selected(parsed).(adminCommand)
 	if !ok {
-		return parsed.Run(std)
+		return nil, parsed.Run(std)
 	}
 	admin, err := command.prepare(ctx, std, parsed)
 	if err == nil {
 		err = parsed.Run(std)
 	}
-	return admin.explain(err)
+	return admin, admin.explain(err)
 }
 
 func selected(parsed *kong.Context) any { return parsed.Selected().Target.Addr().Interface() }
@@ -49,7 +59,8 @@ func (a *Admin) explain(err error) error {
 		return err
 	case errors.Is(err, adminclient.ErrNoCredentials) && a.reach.Has(Account):
 		const own = "this command needs your credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE"
-		return cli.Usagef("%s", strings.Replace(err.Error(), adminclient.ErrNoCredentials.Error(), own, 1)) // not the operator's
+		text := strings.Replace(err.Error(), adminclient.ErrNoCredentials.Error(), own, 1) // not the operator's
+		return configError{cli.Usagef("%s", text)}
 	case errors.Is(err, adminclient.ErrNoCredentials):
 		return &cli.ExitError{Code: cli.ExitUsage, Err: err}
 	case !called:

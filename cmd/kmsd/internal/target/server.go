@@ -14,7 +14,12 @@ type Server struct {
 	Endpoint []string `env:"KMSD_ENDPOINT" placeholder:"URL" help:"${endpointHelp} Separate URLs with commas to fail over."`
 	Profile  string   `placeholder:"NAME" help:"Profile in the shared AWS configuration. Default: AWS_PROFILE."`
 	CABundle string   `name:"ca-bundle" env:"AWS_CA_BUNDLE" placeholder:"FILE" help:"PEM file with the CA certificates to trust. Default: the profile's ca_bundle, otherwise the system's CAs."`
+
+	// servesMachine is set if the command never falls back to a person's login.
+	servesMachine bool
 }
+
+func (s *Server) serverFlags() *Server { return s }
 
 // ClientServer has the flags of Server, and lets a repeated --endpoint add to the list. With Server alone,
 // it replaces the list, so that an operator who overrides a script's endpoint never changes that cluster.

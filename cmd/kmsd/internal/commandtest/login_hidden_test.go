@@ -1,0 +1,135 @@
+package commandtest
+
+import (
+	"maps"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
+)
+
+// loggedInLaptop returns a laptop with the root's login, and with the profile "work" for AWS.
+func (s *appSite) loggedInLaptop() *servedNode {
+	laptop := s.newLaptop()
+	key := s.created.AccessKeyID + " " + s.created.SecretAccessKey
+	laptop.env["AWS_PROFILE"] = "work"
+	got := laptop.runWithInput(key, "login", s.env["AWS_ENDPOINT_URL"], "--region", testRegion, "--ca-bundle", s.created.CAFile)
+	s.wantPrinted(got, cli.ExitOK, "hidden by AWS_PROFILE.*run: unset AWS_PROFILE\n")
+	delete(laptop.env, "AWS_PROFILE")
+	laptop.addAWSProfile("work")
+	return laptop
+}
+
+func (m *machine) addAWSProfile(name string) {
+	path := m.env["AWS_SHARED_CREDENTIALS_FILE"]
+	text := savedIn(path).out + "\n[" + name + "]\naws_access_key_id = AKIAIOSFODNN7EXAMPLE\naws_secret_access_key = other\n"
+	mustWork(m.t, os.WriteFile(path, []byte(text), 0o600))
+}
+
+// runWithVariables runs a command with more variables, which are given as NAME=value.
+func (m *machine) runWithVariables(assignments, input, line string) result {
+	before := maps.Clone(m.env)
+	defer func() { m.env = before }()
+	for assignment := range strings.FieldsSeq(assignments) {
+		name, value, _ := strings.Cut(assignment, "=")
+		m.env[name] = value
+		if value == "" {
+			delete(m.env, name)
+		}
+	}
+	return m.runWithInput(input, strings.Fields(line)...)
+}
+
+var unsetRemedy = regexp.MustCompile(`run: unset ([\w ]+)(?:; export (\S+))?\n(?:.*also needs:(.*))?`)
+
+// wantWorkingRemedies checks that a command fails, names the first variable, and works with each remedy.
+func (m *machine) wantWorkingRemedies(assignments, input, line string) {
+	m.t.Helper()
+	name, _, _ := strings.Cut(assignments, "=")
+	failure := m.runWithVariables(assignments, input, line).err
+	remedy := unsetRemedy.FindStringSubmatch(failure)
+	if remedy == nil || !strings.Contains(remedy[1], name) || strings.Contains(failure, "kmsd login URL") {
+		m.t.Errorf("%s kmsd %s: got %q", assignments, line, failure)
+		return
+	}
+	line += remedy[3]
+	corrected := assignments + " " + remedy[1] + " " + remedy[2]
+	attempts := map[string]string{corrected: line}
+	if strings.Contains(failure, "pass --profile kmsd") {
+		attempts[assignments] = line + " --profile kmsd"
+	}
+	for assignments, line := range attempts {
+		// Without the variables for the files, the tests' AWS configuration would be empty.
+		files := " AWS_CONFIG_FILE=" + m.env["AWS_CONFIG_FILE"] + " AWS_SHARED_CREDENTIALS_FILE=" + m.env["AWS_SHARED_CREDENTIALS_FILE"]
+		if got := m.runWithVariables(assignments+files, input, line); got.code != cli.ExitOK {
+			m.t.Errorf("%s kmsd %s: got %q after %q", assignments, line, got.err, failure)
+		}
+	}
+}
+
+func TestErrorsNameTheVariableThatHidesALogin(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		laptop := s.loggedInLaptop()
+		endpoint := " --endpoint " + s.env["AWS_ENDPOINT_URL"]
+		sealed := laptop.runWithInput("text", "encrypt", "--key", "shop").out
+		const keys = "AWS_ACCESS_KEY_ID=AKIAIOSFODNN7EXAMPLE AWS_SECRET_ACCESS_KEY=other"
+		for _, assignments := range []string{
+			"AWS_PROFILE=work", "AWS_PROFILE=absent", "AWS_PROFILE=work AWS_REGION=ap-south-1", keys, keys + " AWS_PROFILE=kmsd",
+		} {
+			for _, line := range []string{
+				"whoami", "key list", "members", "console", "token create", "sso remove", "whoami" + endpoint, "key list" + endpoint, "encrypt --key shop", "decrypt",
+			} {
+				laptop.wantWorkingRemedies(assignments, sealed, line)
+			}
+		}
+		for _, assignments := range []string{
+			"AWS_DEFAULT_PROFILE=work", "AWS_WEB_IDENTITY_TOKEN_FILE=/absent AWS_ROLE_ARN=a", "AWS_SESSION_TOKEN=a", "AWS_CONFIG_FILE=/absent",
+			"AWS_SHARED_CREDENTIALS_FILE=/absent", "AWS_ENDPOINT_URL=https://" + s.freeAddr(), "AWS_CA_BUNDLE=" + s.newLoginProvider().caFile,
+		} {
+			laptop.wantWorkingRemedies(assignments, "", "whoami")
+			laptop.wantWorkingRemedies(assignments, "", "key list")
+		}
+		laptop.addAWSProfile("default")
+		laptop.wantWorkingRemedies("AWS_PROFILE=work", "", "whoami")
+	})
+}
+
+func TestErrorsNameTheVariableThatChangesTheRegion(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(_ *testing.T, s *appSite) {
+		const elsewhere = "AWS_REGION=ap-south-1"
+		laptop := s.loggedInLaptop()
+		s.newSecret("db", s.key)
+		s.putParameter("/a", s.key)
+		for _, line := range []string{"secret get db", "secret get db --profile kmsd", "parameter get /a", "key show shop", "app create a --key shop"} {
+			laptop.wantWorkingRemedies(elsewhere, "", line)
+		}
+		laptop.wantWorkingRemedies(elsewhere, laptop.runWithInput("text", "encrypt", "--key", "shop").out, "decrypt")
+		bob := s.invite("bob")
+		bob.mustAccept()
+		bob.wantWorkingRemedies(elsewhere, "text", "encrypt --key shop")
+	})
+}
+
+func TestErrorsDoNotBlameHarmlessVariables(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		laptop := s.loggedInLaptop()
+		for _, c := range [][2]string{
+			{"AWS_PROFILE=kmsd AWS_CA_BUNDLE=" + s.created.CAFile + " AWS_ENDPOINT_URL=" + s.env["AWS_ENDPOINT_URL"], "secret get absent"},
+			{"AWS_REGION=" + testRegion + " AWS_DEFAULT_REGION=ap-south-1", "secret get absent"},
+			{"AWS_REGION=ap-south-1", "secret get absent --region eu-north-1"},
+			{"AWS_PROFILE=work", "secret get absent --profile kmsd"},
+			{"AWS_PROFILE=work", "whoami --profile work"},
+			{"AWS_PROFILE=work", "members --data /absent"},
+			{"AWS_CONFIG_FILE=" + os.DevNull, "whoami"},
+		} {
+			if got := laptop.runWithVariables(c[0], "", c[1]); got.code == cli.ExitOK || strings.Contains(got.err, "unset") {
+				t.Errorf("%q: got %+v", c, got)
+			}
+		}
+	})
+}

@@ -1,0 +1,106 @@
+package target
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/adminclient"
+	"github.com/kmsd/kmsd/internal/client/envelope"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
+)
+
+// regionalCodes are the errors that a call in the wrong Region gets.
+var regionalCodes = []string{"AccessDeniedException", "NotFoundException", "ResourceNotFoundException", "ParameterNotFound"}
+
+// credentialCodes are the other errors that a call with the wrong credential gets.
+var credentialCodes = []string{"AccessDenied", "UnrecognizedClientException", "InvalidClientTokenId", "InvalidSignatureException", "ExpiredTokenException"}
+
+// A configError means that the AWS configuration cannot be loaded, or names no cluster.
+type configError struct{ error }
+
+func (e configError) Unwrap() error { return e.error }
+
+// explainVariables adds to a command's error which variables have overridden the user's login, if that may be
+// the cause. admin is nil unless the command uses the admin API.
+func (s *Server) explainVariables(ctx context.Context, std *cli.Streams, parsed *kong.Context, admin *Admin, err error) error {
+	if !dependsOnTarget(err) || (admin != nil && admin.meansLocalNode(std)) {
+		return err
+	}
+	l := findLogin(ctx, std, s.Profile)
+	if l == nil {
+		return err
+	}
+	given := flagsOf(parsed).given
+	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	if given["endpoint"] && !untrusted && !slices.ContainsFunc(s.Endpoint, l.hasURL) {
+		return err // the user has named another cluster
+	}
+	needsEndpoint := admin != nil && admin.ignoresLogin() && !given["endpoint"]
+	l.needsSelection = l.needsSelection || given["endpoint"] || s.servesMachine
+	namesRegion := given["region"] || slices.ContainsFunc(parsed.Args, func(arg string) bool { return strings.HasPrefix(arg, "arn:") })
+	isRegional := dependsOnRegion(err) && (admin == nil || admin.reach.Has(Account))
+	switch {
+	case len(l.hiddenBy) > 0 && errors.Is(err, kmsclient.ErrNoEndpoint):
+		return cli.Usagef("no endpoint is set\n%s", l.hiddenAdvice()) // without the advice to log in
+	case len(l.hiddenBy) > 0 && needsEndpoint:
+		return fmt.Errorf("%w\n%s", err, l.hiddenAdviceWithEndpoint())
+	case len(l.hiddenBy) > 0:
+		return fmt.Errorf("%w\n%s", err, l.hiddenAdvice())
+	case l.needsSelection && !l.selected:
+		return err // the command would not use the login without the variables either
+	case len(l.otherCA) > 0 && untrusted && !given["ca-bundle"]:
+		return fmt.Errorf("%w\nAWS_CA_BUNDLE replaces your login's CA.\nTo use the login's, run: unset AWS_CA_BUNDLE", err)
+	case len(l.otherRegion) > 0 && isRegional && !namesRegion:
+		return fmt.Errorf("%w\nThe Region %s comes from %s, but your login's is %s.\nTo use the login's, run: unset %s",
+			err, safetext.Line(std.Getenv(l.otherRegion[0])), l.otherRegion[0], l.region, strings.Join(l.otherRegion, " "))
+	}
+	return err
+}
+
+// dependsOnTarget reports whether another endpoint, credential or Region could have prevented an error.
+func dependsOnTarget(err error) bool {
+	if err == nil || cli.ExitCode(err) == cli.ExitUnknown || errors.Is(err, context.Canceled) {
+		return false
+	}
+	if dependsOnRegion(err) {
+		return true
+	}
+	if code := codeOf(err); code != "" {
+		return slices.Contains(credentialCodes, code)
+	}
+	_, called := errors.AsType[*kmsclient.Error](err)
+	_, calledAdmin := errors.AsType[*adminclient.Error](err)
+	_, misconfigured := errors.AsType[configError](err)
+	return called || calledAdmin || misconfigured || errors.Is(err, kmsclient.ErrNoEndpoint) || errors.Is(err, adminclient.ErrNoCredentials)
+}
+
+func dependsOnRegion(err error) bool {
+	_, elsewhere := errors.AsType[envelope.RegionError](err)
+	return elsewhere || slices.Contains(regionalCodes, codeOf(err))
+}
+
+func codeOf(err error) string {
+	if failure, ok := errors.AsType[*adminclient.Error](err); ok {
+		return failure.Code
+	}
+	return kmsclient.Code(err)
+}
+
+// meansLocalNode reports whether the command is directed at this machine, whatever AWS's variables say.
+func (a *Admin) meansLocalNode(std *cli.Streams) bool {
+	if a.HasEndpoint() || a.useLogin {
+		return false
+	}
+	return a.namesNode(std) || HasNode(std, a.Data) || !a.ignoresLogin() || a.reach.Has(Offline)
+}
+
+// ignoresLogin reports whether the command reaches the login's cluster only with --endpoint.
+func (a *Admin) ignoresLogin() bool { return a.reach.changesOthers() || a.reach.Has(StaysLocal) }
