@@ -35,6 +35,8 @@ type envFile struct {
 	wasPublic bool
 	// isForeign is set if another user owns the file.
 	isForeign bool
+	// caWarnings are the result of checkKeptCAs.
+	caWarnings []string
 }
 
 // openEnvFile runs before the command changes anything, so that a bad path leaves no credential behind.
@@ -64,6 +66,7 @@ func (s *session) openEnvFile(ctx context.Context, path *string, app, kind strin
 	if err := f.checkKeyOwner(ctx, s, app, formerKeys); err != nil {
 		return nil, err
 	}
+	f.caWarnings = f.checkKeptCAs(ctx, s, connection)
 	f.next, err = durable.Create(*path)
 	if err != nil {
 		return nil, cli.Usagef("--env-file %s: %w\nNothing was changed. Name a file in a directory that you can write to", *path, err)
@@ -163,7 +166,7 @@ func (f *envFile) write(s *session, credential, connection map[string]string) er
 		return err
 	}
 	s.note("Wrote the variables to %s.", f.path)
-	for _, warning := range f.warnings(connection) {
+	for _, warning := range f.warnings(credential, connection) {
 		s.note("Warning: %s.", warning)
 	}
 	if ca := connection[caBundle]; f.isForeign && ca != "" && !f.has(caBundle) && f.needsConnection(connection) {

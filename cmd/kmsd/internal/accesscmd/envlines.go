@@ -19,6 +19,7 @@ const (
 	sessionToken    = "AWS_SESSION_TOKEN"
 	endpointURL     = "AWS_ENDPOINT_URL"
 	caBundle        = "AWS_CA_BUNDLE"
+	nodeCAs         = "NODE_EXTRA_CA_CERTS"
 	// stsEndpoint is for the AWS SDK for Go, which ignores endpointURL when it exchanges a token.
 	stsEndpoint = "AWS_ENDPOINT_URL_STS"
 )
@@ -121,24 +122,7 @@ func (l envLines) isInUse() bool { return l.has(accessKeyID) || l.has("AWS_ROLE_
 
 // needsConnection reports whether the file has no endpoint, or is new and has the connection's own.
 func (l envLines) needsConnection(connection map[string]string) bool {
-	return !l.hasEndpoint() || !l.isInUse() && l.value(endpointURL) == connection[endpointURL]
-}
-
-// warnings name the kept lines that may lead an application elsewhere.
-func (l envLines) warnings(connection map[string]string) (list []string) {
-	if l.isInUse() {
-		return nil
-	}
-	for _, name := range slices.Concat([]string{endpointURL}, serviceEndpoints, regionVariables) {
-		own := cmp.Or(connection[name], connection[endpointURL])
-		switch {
-		case l.has(name) && l.value(name) != own:
-			list = append(list, fmt.Sprintf("the file keeps its %s, which is not %s", name, own))
-		case !l.has(name) && slices.Contains(serviceEndpoints, name) && l.hasEndpoint() && !l.has(endpointURL):
-			list = append(list, fmt.Sprintf("the file has neither %s nor %s, so those calls go to AWS", endpointURL, name))
-		}
-	}
-	return list
+	return !l.hasEndpoint() || (!l.isInUse() && sameURL(l.value(endpointURL), connection[endpointURL]))
 }
 
 // with returns the text with a new credential. If it needs the connection's variables, it also gets

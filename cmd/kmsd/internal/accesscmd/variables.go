@@ -44,7 +44,7 @@ func (o output) deliver(a *identity, credential map[string]string) error {
 	if err := o.file.write(a.session, credential, connection); err != nil {
 		return err
 	}
-	o.warnings = slices.Concat(o.warnings, o.file.warnings(connection))
+	o.warnings = slices.Concat(o.warnings, o.file.warnings(credential, connection))
 	return o.print(a, nil)
 }
 
@@ -84,7 +84,7 @@ func (s *session) connectionVariables() (variables map[string]string, err error)
 	}
 	if target.CABundle != "" {
 		variables[caBundle], err = filepath.Abs(target.CABundle)
-		variables["NODE_EXTRA_CA_CERTS"] = variables[caBundle] // the SDK for JavaScript ignores the other
+		variables[nodeCAs] = variables[caBundle] // the SDK for JavaScript ignores the other
 	}
 	return variables, err
 }

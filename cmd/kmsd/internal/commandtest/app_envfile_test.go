@@ -168,7 +168,20 @@ func TestAppEnvFileKeepsOtherLines(t *testing.T) {
 func TestAppEnvFileWarnsOfKeptLines(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		path := filepath.Join(t.TempDir(), "shop.env")
+		otherCA := s.newLoginProvider().caFile
+		bothCAs := filepath.Join(t.TempDir(), "both.pem")
+		s.saveEnvFile(bothCAs, savedIn(otherCA).out+savedIn(s.created.CAFile).out)
 		for i, c := range []struct{ old, warning, line string }{
+			{"AWS_CA_BUNDLE=" + otherCA, "AWS_CA_BUNDLE, which lacks the cluster's CA", otherCA},
+			{"NODE_EXTRA_CA_CERTS=" + otherCA, "NODE_EXTRA_CA_CERTS, which lacks the cluster's CA", otherCA},
+			{"AWS_CA_BUNDLE=/absent", "names no file", "=/absent\n"},
+			{"AWS_CA_BUNDLE=" + bothCAs + "\nNODE_EXTRA_CA_CERTS=" + bothCAs, "", bothCAs},
+			{"AWS_PROFILE=dev", "keeps its AWS_PROFILE", "=dev\n"},
+			{"AWS_IGNORE_CONFIGURED_ENDPOINT_URLS=True", "may call AWS", "=True\n"},
+			{"AWS_USE_FIPS_ENDPOINT=false\nAWS_PROFILE=\nAWS_ENDPOINT_URL_S3=https://objects", "", "=false\n"},
+			{"KMSD_ENDPOINT=https://other", "keeps its KMSD_ENDPOINT", "=https://other\n"},
+			{"AWS_ROLE_ARN=other\nAWS_ENDPOINT_URL=https://other", "did not get AWS_CA_BUNDLE", "=https://other\n"},
+			{"AWS_ENDPOINT_URL=" + s.env["AWS_ENDPOINT_URL"] + "/", "", "\nAWS_CA_BUNDLE=/"},
 			{"export DB=1\n", "", "\nexport AWS_ACCESS_KEY_ID=AKIA"},
 			{"A=1\nexport DB=1\n", "", "\nAWS_SECRET_ACCESS_KEY="},
 			{"A=1\nexport AWS_ACCESS_KEY_ID=\n", "", "\nexport AWS_SECRET_ACCESS_KEY="},
