@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -56,7 +57,20 @@ func (c *Run) separateAWS(std *cli.Streams, s awsSettings) error {
 	case c.KeepCredentials && !s.hasEndpoint():
 		std.PrintError(fmt.Errorf("warning: the program does not get kmsd's endpoint from %s, so it may call AWS: set AWS_ENDPOINT_URL", s.kmsd.EndpointsFrom))
 	}
+	if c.KeepCredentials {
+		return s.addNodeCA()
+	}
 	return nil
+}
+
+// addNodeCA makes Node.js trust kmsd's CA, because its SDK reads neither AWS_CA_BUNDLE nor a profile's ca_bundle.
+// The variable takes one file, so an inherited one stays: it may have a company's CA.
+func (s awsSettings) addNodeCA() (err error) {
+	const name = "NODE_EXTRA_CA_CERTS"
+	if s.values[name] == "" && s.kmsd.CABundle != "" {
+		s.values[name], err = filepath.Abs(s.kmsd.CABundle)
+	}
+	return err
 }
 
 // hideGitHubTokens keeps the program from getting a token for kmsd's role. If the job does not use GitHub's
