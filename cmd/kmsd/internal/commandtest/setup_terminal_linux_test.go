@@ -12,18 +12,24 @@ import (
 	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
+// openTerminal returns both sides of a pseudo-terminal.
+func openTerminal(t *testing.T) (typing, terminal *os.File) {
+	typing, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
+	mustWork(t, err)
+	t.Cleanup(func() { typing.Close() })
+	mustWork(t, unix.IoctlSetPointerInt(int(typing.Fd()), unix.TIOCSPTLCK, 0))
+	number, err := unix.IoctlGetInt(int(typing.Fd()), unix.TIOCGPTN)
+	mustWork(t, err)
+	terminal, err = os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|unix.O_NOCTTY, 0)
+	mustWork(t, err)
+	t.Cleanup(func() { terminal.Close() })
+	return typing, terminal
+}
+
 // terminalWith returns a terminal at which text has been typed.
 func (h *setupHost) terminalWith(text string) *os.File {
-	typing, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
-	h.must(err)
-	h.t.Cleanup(func() { typing.Close() })
-	h.must(unix.IoctlSetPointerInt(int(typing.Fd()), unix.TIOCSPTLCK, 0))
-	number, err := unix.IoctlGetInt(int(typing.Fd()), unix.TIOCGPTN)
-	h.must(err)
-	terminal, err := os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|unix.O_NOCTTY, 0)
-	h.must(err)
-	h.t.Cleanup(func() { terminal.Close() })
-	_, err = typing.WriteString(text)
+	typing, terminal := openTerminal(h.t)
+	_, err := typing.WriteString(text)
 	h.must(err)
 	return terminal
 }

@@ -5,9 +5,11 @@
 package invitation
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"regexp"
 	"strings"
 	"time"
 )
@@ -41,20 +43,49 @@ func (i Invitation) Word() string {
 	return Prefix + base64.RawURLEncoding.EncodeToString(text)
 }
 
-var errDamaged = errors.New("the invitation is incomplete or damaged: copy all of it, and nothing else")
+var errDamaged = errors.New("the invitation is incomplete or damaged: copy all of it")
 
-// Parse reads an invitation, which a mail program may have wrapped. It returns nil for a text without one.
+// ErrSeveral means that a text has different invitations.
+var ErrSeveral = errors.New("the text has several invitations: copy only your latest one")
+
+var (
+	// wrapping matches what mail and chat programs insert into a long word: spaces, line breaks, the marks of
+	// a quoted reply or a continued line, soft hyphens and zero-width characters.
+	wrapping = regexp.MustCompile(`[\s\pZ>|=\\\x{ad}\x{200b}-\x{200f}\x{2060}\x{feff}]`)
+	// encodedObject matches a JSON object in base64, with any letters that follow it.
+	encodedObject = regexp.MustCompile(`^eyJ[\w-]*`)
+)
+
+// Parse finds the invitation in a message, which may have wrapped or quoted it. It returns nil for a text without one.
 func Parse(text string) (*Invitation, error) {
-	_, encoded, found := strings.Cut(strings.Join(strings.Fields(text), ""), Prefix)
-	if !found {
-		return nil, nil
+	candidates := strings.Split(wrapping.ReplaceAllString(text, ""), Prefix)[1:]
+	var found *Invitation
+	for _, candidate := range candidates {
+		encoded := encodedObject.FindString(candidate)
+		if encoded == "" {
+			continue // the message only mentions the prefix
+		}
+		i, err := decode(encoded)
+		if err != nil {
+			return nil, err
+		}
+		if found != nil && found.Word() != i.Word() {
+			return nil, ErrSeveral
+		}
+		found = i
 	}
-	if end := strings.IndexAny(encoded, "`\"'"); end >= 0 {
-		encoded = encoded[:end]
+	if found == nil && len(candidates) > 0 {
+		return nil, errDamaged
 	}
-	decoded, err := base64.RawURLEncoding.DecodeString(encoded)
+	return found, nil
+}
+
+// decode reads the first JSON value, and ignores the message's words after it.
+func decode(encoded string) (*Invitation, error) {
+	decoded, _ := base64.RawURLEncoding.DecodeString(encoded) // it returns what precedes a surplus last letter
 	i := new(Invitation)
-	if err != nil || json.Unmarshal(decoded, i) != nil || i.User == "" || i.AccessKeyID == "" || i.SecretAccessKey == "" {
+	err := json.NewDecoder(bytes.NewReader(decoded)).Decode(i)
+	if err != nil || i.User == "" || i.AccessKeyID == "" || i.SecretAccessKey == "" {
 		return nil, errDamaged
 	}
 	return i, nil

@@ -2,6 +2,7 @@ package logincmd
 
 import (
 	"context"
+	"errors"
 	"io"
 	"os"
 	"regexp"
@@ -22,6 +23,7 @@ var (
 	assignment = regexp.MustCompile(`(?i)(access[_ ]?key[_ ]?id|secret[_ ]?access[_ ]?key|session[_ ]?token)["'=: \t]+([^\s"',;]+)`)
 	// columns match an access key in the AWS CLI's text output and in the AWS console's CSV file.
 	columns = regexp.MustCompile(`(?m)^ACCESSKEY\t(\S+)\t\S+\t(\S+)|^CREDENTIALS\t(\S+)\t\S+\t(\S+)\t(\S+)|\AAccess key ID,Secret access key\s+(\w+),(\S+)\s*\z`)
+	keyID   = regexp.MustCompile(`^\w+$`)
 	keyText = regexp.MustCompile(`^[\w+/=.-]+$`)
 )
 
@@ -56,7 +58,7 @@ func accessKeyOf(std *cli.Streams, text string) (aws.Credentials, error) {
 	}
 	if !key.HasKeys() || !keyText.MatchString(key.AccessKeyID+key.SecretAccessKey+key.SessionToken) {
 		return key, cli.Usagef("this command needs one access key: its ID and secret on two lines of standard input, or as export lines, " +
-			"or in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY with </dev/null")
+			"or in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY with </dev/null\nIt also takes an invitation, which must be copied whole.")
 	}
 	return key, nil
 }
@@ -72,16 +74,36 @@ func readText(ctx context.Context, std *cli.Streams, hasDefault bool) (string, e
 		text, err := std.ReadFile(ctx, "-", maxInput)
 		return textfile.Decode(text), err
 	}
-	question := "Access key ID: "
+	question := "Invitation or access key ID (hidden): "
 	if hasDefault {
-		question = "Access key ID (empty for AWS_ACCESS_KEY_ID): "
+		question = "Invitation or access key ID (hidden; empty for AWS_ACCESS_KEY_ID): "
 	}
-	id, err := std.Prompt(ctx, question)
-	if err != nil || id == "" || strings.Contains(id, invitation.Prefix) {
-		return id, err
+	var text string
+	err := std.PromptPasted(ctx, question, func(entry string) string {
+		text += entry
+		if strings.TrimSpace(entry) == "" {
+			return ""
+		}
+		return nextQuestion(text)
+	})
+	return text, err
+}
+
+// nextQuestion asks for what the entries still lack, or returns "". It keeps asking while the text is no
+// credential, so that the rest of a slow paste does not go to the shell.
+func nextQuestion(text string) string {
+	invited, err := invitation.Parse(text)
+	key := parseAccessKey(text)
+	hasKey := err == nil && keyID.MatchString(key.AccessKeyID) && keyText.MatchString(key.SecretAccessKey)
+	switch {
+	case invited != nil, errors.Is(err, invitation.ErrSeveral), hasKey && strings.HasSuffix(text, "\n"):
+		return ""
+	case hasKey:
+		return "Press Enter after the secret access key: "
+	case keyID.MatchString(strings.TrimSpace(text)):
+		return "Secret access key: "
 	}
-	secret, err := std.PromptHidden(ctx, "Secret access key: ")
-	return id + "\n" + string(secret), err
+	return "Paste the rest, or press Enter if that was all: "
 }
 
 // parseAccessKey returns no key unless the text has exactly one.

@@ -40,11 +40,10 @@ type Login struct {
 	cli.Confirmation
 	cli.Format
 
-	urls   []string
-	caFile string // the saved copy of the CA, if the profile needs one
-	// input is standard input, which is read first unless it is a terminal: an invitation vouches for the CA.
-	input      string
-	hasInput   bool
+	urls       []string
+	caFile     string // the saved copy of the CA, if the profile needs one
+	isPiped    bool   // standard input has the credential, so it cannot answer questions
+	input      string // what was piped, typed or pasted
 	invitation *invitation.Invitation
 	saved      aws.Credentials // what --rotate replaces
 }
@@ -127,15 +126,15 @@ func (c *Login) Run(ctx context.Context, std *cli.Streams) error {
 	return c.report(ctx, std, principal)
 }
 
-// readCredential reads what needs no question.
+// readCredential runs before the question about the CA, which an invitation answers.
 func (c *Login) readCredential(ctx context.Context, std *cli.Streams, current config.SharedConfig) error {
 	switch {
 	case c.Rotate:
 		return c.useProfile(std, current)
-	case c.SSO || std.Interactive():
+	case c.SSO:
 		return nil
 	}
-	c.hasInput = true
+	c.isPiped = !std.Interactive()
 	return c.readInput(ctx, std)
 }
 
@@ -164,11 +163,6 @@ func (c *Login) invitedRegion() string {
 
 // withAccessKey saves a profile with an access key, and returns the ARN of its owner.
 func (c *Login) withAccessKey(ctx context.Context, std *cli.Streams, ca []byte) (principal string, err error) {
-	if !c.hasInput {
-		if err := c.readInput(ctx, std); err != nil {
-			return "", err
-		}
-	}
 	if c.invitation != nil {
 		return c.withInvitation(ctx, std, ca)
 	}

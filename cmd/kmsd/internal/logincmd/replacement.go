@@ -44,7 +44,7 @@ func (c *Login) ask(std *cli.Streams, question string) error {
 // terminal returns the streams for a question. If standard input has brought the credential, they read
 // from the controlling terminal.
 func (c *Login) terminal(std *cli.Streams) (_ *cli.Streams, release func()) {
-	if !c.hasInput || !std.ErrOnTerminal() {
+	if !c.isPiped || !std.ErrOnTerminal() {
 		return std, func() {}
 	}
 	keyboard, err := os.Open("/dev/tty")

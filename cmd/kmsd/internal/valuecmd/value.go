@@ -13,7 +13,6 @@ import (
 	"os"
 	"unicode/utf8"
 
-	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
@@ -69,7 +68,7 @@ const maxTyped = 1000
 
 // promptTwice catches typing errors, and a pasted value of several lines.
 func promptTwice(ctx context.Context, std *cli.Streams) ([]byte, error) {
-	defer discardPasted(int(std.In.(*os.File).Fd()))
+	defer std.DiscardPasted()
 	value, err := std.PromptHidden(ctx, "Value (one line): ")
 	if err != nil {
 		return nil, err
@@ -82,26 +81,6 @@ func promptTwice(ctx context.Context, std *cli.Streams) ([]byte, error) {
 		err = cli.Usagef("the two entries differ, so nothing was stored: for several lines, pass --file")
 	}
 	return value, err
-}
-
-// discardPasted reads the rest of a paste, which the shell would otherwise run and keep in its history.
-func discardPasted(terminal int) {
-	state, err := term.MakeRaw(terminal)
-	if err != nil {
-		return
-	}
-	defer term.Restore(terminal, state)
-	for rest := make([]byte, 4096); ; {
-		var ready unix.FdSet
-		ready.Set(terminal)
-		n, err := unix.Select(terminal+1, &ready, nil, nil, &unix.Timeval{Usec: 200_000})
-		if n > 0 {
-			n, err = unix.Read(terminal, rest)
-		}
-		if n <= 0 && err != unix.EINTR {
-			return
-		}
-	}
 }
 
 // A stored value is one version of a secret or a parameter.
