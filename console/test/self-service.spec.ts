@@ -56,6 +56,41 @@ test("a member creates, shares and deletes a key of their team's prefix", async 
   expect(denied).not.toContain('AccessDenied');
 });
 
+test("a member's secret or parameter outside the prefix gets a hint at its name", async ({
+  page,
+  account,
+  cluster,
+}) => {
+  await cluster.kmsd(
+    account.admin,
+    'team',
+    'create',
+    'pay',
+    '--own',
+    'pay/',
+    '--write-secrets',
+    'single',
+    '--write-parameters',
+    '/single',
+  );
+  await signIn(page, await member(cluster, account, 'bob', 'pay'));
+  const name = page.getByLabel('Name', { exact: true });
+  for (const noun of ['secret', 'parameter']) {
+    for (const allowed of ['pay/db', 'single']) {
+      await visit(page, `/${noun}s/-/create`);
+      await name.fill('web/db');
+      await page.getByRole('textbox', { name: 'Value', exact: true }).fill('x');
+      await button(page, `Create ${noun}`).click();
+      await expect(name).toHaveAccessibleDescription(/This name is not under a prefix that your team owns/);
+      await expect(name).toBeFocused();
+      await expect(page.getByText('is not authorized')).toHaveCount(0);
+      await name.fill(allowed);
+      await button(page, `Create ${noun}`).click();
+      await expect(page.getByRole('heading', { level: 1, name: allowed })).toBeVisible();
+    }
+  }
+});
+
 test('an administrator sees who owns a key', async ({ page, account, cluster }) => {
   const { admin } = account;
   await cluster.kmsd(admin, 'team', 'create', 'pay', '--own', 'pay/');

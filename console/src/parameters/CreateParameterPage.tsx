@@ -7,6 +7,7 @@ import { useMayOnNew } from '../session/useMay';
 import { CreatePage } from '../values/CreatePage';
 import { descriptionError, DescriptionField, NameField, tagsInput, valueError } from '../values/fields';
 import { keyError, KeyField } from '../values/KeyField';
+import { useNameCheck } from '../values/useNameCheck';
 import { ValueField } from '../values/ValueField';
 import {
   defaultKey,
@@ -54,6 +55,7 @@ export default function CreateParameterPage() {
     Tier: tier,
     Tags: tagsInput(tags),
   });
+  const nameCheck = useNameCheck('ssm:PutParameter', fullName(name));
   const errors = [
     nameError(name),
     valueError(value, maxValueBytes(tier)),
@@ -67,11 +69,13 @@ export default function CreateParameterPage() {
       list={parametersCrumb}
       call={{ ...call, confidential: 'Value' }}
       created={parameterHref(name)}
+      checkName={nameCheck.passes}
       blocked={errors.find(Boolean)}
     >
       <NameField
         rule="Letters, digits and _ . -, with slashes between levels, such as /shop/db/password."
-        error={nameError(name)}
+        error={nameError(name) ?? nameCheck.hint}
+        inputRef={nameCheck.inputRef}
         value={name}
         onChange={setName}
       />

@@ -5,6 +5,7 @@ import { useMayOnNew } from '../session/useMay';
 import { CreatePage } from '../values/CreatePage';
 import { descriptionError, DescriptionField, NameField, tagsInput, valueError } from '../values/fields';
 import { keyError, KeyField } from '../values/KeyField';
+import { useNameCheck } from '../values/useNameCheck';
 import { ValueField } from '../values/ValueField';
 import { defaultKey, maxDescriptionLength, maxValueBytes, secretCall, secretHref, secretsCrumb } from './api';
 import { useRequestToken } from './useRequestToken';
@@ -30,6 +31,7 @@ export default function CreateSecretPage() {
     KmsKeyId: key?.trim(),
     Tags: tagsInput(tags),
   });
+  const nameCheck = useNameCheck('secretsmanager:CreateSecret', name);
   const errors = [
     nameError(name),
     valueError(value, maxValueBytes),
@@ -43,11 +45,13 @@ export default function CreateSecretPage() {
       list={secretsCrumb}
       call={{ ...call, confidential: 'SecretString' }}
       created={secretHref(name)}
+      checkName={nameCheck.passes}
       blocked={errors.find(Boolean)}
     >
       <NameField
         rule="Letters, digits and / _ + = . @ -, such as shop/database."
-        error={nameError(name)}
+        error={nameError(name) ?? nameCheck.hint}
+        inputRef={nameCheck.inputRef}
         value={name}
         onChange={setName}
       />

@@ -4,7 +4,7 @@ import Container from '@cloudscape-design/components/container';
 import Form from '@cloudscape-design/components/form';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import type { ReactNode } from 'react';
-import { hasCode } from '../api/errors';
+import { hasCode, isDenied } from '../api/errors';
 import type { Call } from '../keys/api';
 import { Commands } from '../keys/Commands';
 import { useSession } from '../session/context';
@@ -26,6 +26,8 @@ interface Props {
   created: string;
   /** Says why the form cannot be submitted yet. */
   blocked?: string;
+  /** Reports whether the user may use the name. If not, the field of the name says why. */
+  checkName: () => Promise<boolean>;
   children: ReactNode;
 }
 
@@ -43,11 +45,16 @@ function Failure({ noun, error, existing }: { noun: string; error: Error; existi
   );
 }
 
-function CreateForm({ noun, list, call, created, blocked, children }: Props) {
+function CreateForm({ noun, list, call, created, blocked, checkName, children }: Props) {
   const { client } = useSession();
   const notify = useNotify();
   const action = useAction(async () => {
-    await send(client, call);
+    try {
+      await send(client, call);
+    } catch (error) {
+      if (isDenied(error) && !(await checkName())) return;
+      throw error;
+    }
     notify('success', `The ${noun} is created.`);
     navigate(created, { replace: true });
   });

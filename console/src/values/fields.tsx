@@ -1,6 +1,7 @@
 import FormField from '@cloudscape-design/components/form-field';
-import Input from '@cloudscape-design/components/input';
+import Input, { type InputProps } from '@cloudscape-design/components/input';
 import Textarea from '@cloudscape-design/components/textarea';
+import type { Ref } from 'react';
 import type { Tag as KeyTag } from '../keys/api';
 import { filledTags } from '../keys/fields';
 import { formatCount } from '../ui/format';
@@ -23,10 +24,22 @@ export function valueError(text: string, maxBytes: number): string | undefined {
 /** Keeps the browser from storing a text, and from sending it to a spelling service. */
 export const confidentialInput = { autoComplete: false, spellcheck: false, disableBrowserAutocorrect: true };
 
-export function NameField({ rule, error, value, onChange }: Props & { rule: string; error?: string }) {
+interface NameProps extends Props {
+  rule: string;
+  error?: string;
+  inputRef: Ref<InputProps.Ref>;
+}
+
+export function NameField({ rule, error, inputRef, value, onChange }: NameProps) {
   return (
     <FormField label="Name" constraintText={rule} errorText={value && error}>
-      <Input value={value} autoComplete={false} spellcheck={false} onChange={({ detail }) => onChange(detail.value)} />
+      <Input
+        ref={inputRef}
+        value={value}
+        autoComplete={false}
+        spellcheck={false}
+        onChange={({ detail }) => onChange(detail.value)}
+      />
     </FormField>
   );
 }

@@ -1,7 +1,8 @@
 import Alert from '@cloudscape-design/components/alert';
 import Button from '@cloudscape-design/components/button';
 import { useState } from 'react';
-import { useMay, useMayOnNew } from '../../session/useMay';
+import { useMay } from '../../session/useMay';
+import { useOwnsPrefix } from '../../session/useOwnsPrefix';
 import { ErrorAlert } from '../../ui/ErrorAlert';
 import { Loading } from '../../ui/Loaded';
 import { Page } from '../../ui/Page';
@@ -13,10 +14,8 @@ import { useCreation } from './useCreation';
 
 export default function CreateKeyPage() {
   const may = useMay(['kms:CreateKey']);
-  const onNew = useMayOnNew(['kmsd:ExplainAccess', 'kms:UntagResource', 'kms:CreateGrant']);
+  const asMember = useOwnsPrefix();
   const [chosen, setPlan] = useState(defaultPlan);
-  // Among those who create keys, only the owners of a prefix have this set of rights.
-  const asMember = onNew('kmsd:ExplainAccess') && !onNew('kms:UntagResource') && !onNew('kms:CreateGrant');
   const plan = { ...chosen, asMember };
   const { run, running, error, unfinished, unanswered } = useCreation();
   const change = (changes: Partial<Plan>) => setPlan((previous) => ({ ...previous, ...changes }));
@@ -24,7 +23,7 @@ export default function CreateKeyPage() {
   const submit = () => run(plan);
 
   function instead() {
-    if (may.loading || onNew.loading) return <Loading what="your permissions" />;
+    if (may.loading || asMember === undefined) return <Loading what="your permissions" />;
     if (unfinished) return <FinishSetup {...props} unfinished={unfinished} onRetry={submit} />;
     if (unanswered) {
       return (

@@ -2,6 +2,7 @@ import SpaceBetween from '@cloudscape-design/components/space-between';
 import Wizard, { type WizardProps } from '@cloudscape-design/components/wizard';
 import { useState, type ReactNode } from 'react';
 import { useSession, type Session } from '../../session/context';
+import { outsidePrefix } from '../../session/useOwnsPrefix';
 import { navigate } from '../../shell/router';
 import { useAction } from '../../ui/useAction';
 import { allowedActions } from '../api';
@@ -31,9 +32,7 @@ async function aliasObstacle(
   const resource = `arn:aws:kms:${region}:${identity.account}:${alias}`;
   const allowed = await allowedActions(client, [{ action: 'kms:CreateAlias', resource }, { action: 'kms:ListKeys' }]);
   if (!allowed.has('kms:CreateAlias'))
-    return asMember
-      ? 'This name is not under a prefix that your team owns.'
-      : 'You lack kms:CreateAlias for this alias. Choose another, or leave it empty.';
+    return asMember ? outsidePrefix : 'You lack kms:CreateAlias for this alias. Choose another, or leave it empty.';
   const found = allowed.has('kms:ListKeys') ? await listKeys(client, { search: alias, sort: 'alias' }) : undefined;
   return found?.keys.some(({ aliases }) => aliases?.includes(alias))
     ? 'Another key in this Region has this alias.'

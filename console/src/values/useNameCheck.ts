@@ -1,0 +1,23 @@
+import type { InputProps } from '@cloudscape-design/components/input';
+import { useRef, useState } from 'react';
+import { useSession } from '../session/context';
+import { isPermitted } from '../session/permitted';
+import { outsidePrefix, useOwnsPrefix } from '../session/useOwnsPrefix';
+
+/** Checks that the user may create a secret or parameter with a name, and holds the hint for the name's field. */
+export function useNameCheck(action: string, name: string) {
+  const { client } = useSession();
+  const ownsPrefix = useOwnsPrefix();
+  const inputRef = useRef<InputProps.Ref>(null);
+  const [refused, setRefused] = useState<string>();
+
+  /** If the question fails, the name passes, so that the form shows the original error. */
+  async function passes(): Promise<boolean> {
+    const permitted = await isPermitted(client, { action, resource: name }).catch(() => true);
+    setRefused(permitted ? undefined : name);
+    if (!permitted) inputRef.current?.focus();
+    return permitted;
+  }
+  const hint = ownsPrefix ? outsidePrefix : `You lack ${action} for this name.`;
+  return { passes, inputRef, hint: refused === name ? hint : undefined };
+}
