@@ -2,14 +2,15 @@ import Alert from '@cloudscape-design/components/alert';
 import Box from '@cloudscape-design/components/box';
 import Button from '@cloudscape-design/components/button';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import Table, { type TableProps } from '@cloudscape-design/components/table';
 import { useState, type ReactNode } from 'react';
 import { PrincipalName } from '../policy/PrincipalName';
+import { CamelCase } from '../ui/CamelCase';
 import { Empty } from '../ui/Empty';
 import { ErrorAlert } from '../ui/ErrorAlert';
 import { Loading } from '../ui/Loaded';
 import { MissingAlert } from '../ui/MissingAlert';
 import { ResourceLink } from '../ui/ResourceLink';
+import { Table, type TableProps } from '../ui/Table';
 import { Time } from '../ui/Time';
 import { useNarrow } from '../ui/useNarrow';
 import { EventDialog } from './EventDialog';
@@ -34,7 +35,7 @@ const accountColumn: Column = {
 
 const personColumn: Column = {
   header: 'Verified person',
-  minWidth: 210,
+  minWidth: 180,
   cell: ({ userIdentity }) => (userIdentity?.kmsdPerson ? <Person person={userIdentity.kmsdPerson} /> : '–'),
 };
 
@@ -56,12 +57,12 @@ function Caller({ event }: { event: AuditEvent }) {
 
 function columns(open: (event: AuditEvent) => void, withPeople: boolean): Column[] {
   const opener = (event: AuditEvent, text: string, label?: string) => (
-    <Button variant="inline-link" wrapText={false} ariaLabel={label} onClick={() => open(event)}>
-      {text}
+    <Button variant="inline-link" ariaLabel={label} onClick={() => open(event)}>
+      <CamelCase text={text} />
     </Button>
   );
   const result = (event: AuditEvent) => (
-    <span className="inline-row">
+    <span className="wrapping-row">
       <Outcome event={event} />
       {wasDenied(event) && opener(event, 'Why?', `Why? Explain the refusal of ${event.eventName}`)}
     </span>
@@ -73,9 +74,9 @@ function columns(open: (event: AuditEvent) => void, withPeople: boolean): Column
       </div>
     ));
   return [
-    { header: 'Event', isRowHeader: true, cell: (event) => opener(event, event.eventName) },
-    { header: 'Result', cell: result },
-    { header: 'Time', minWidth: withPeople ? 140 : 220, cell: ({ eventTime }) => <Time value={eventTime} /> },
+    { header: 'Event', isRowHeader: true, minWidth: 190, cell: (event) => opener(event, event.eventName) },
+    { header: 'Result', minWidth: 150, cell: result },
+    { header: 'Time', minWidth: withPeople ? 120 : 220, cell: ({ eventTime }) => <Time value={eventTime} /> },
     ...(withPeople ? [personColumn] : []),
     { header: 'Caller', minWidth: 150, cell: (event) => <Caller event={event} /> },
     { header: 'Resource', minWidth: 190, cell: (event) => (event.subjects.length > 0 ? resources(event) : '–') },
@@ -141,7 +142,6 @@ export function EventTable({ search, filters, advice, showAccounts = false }: Pr
         </Alert>
       ))}
       <Table
-        wrapLines
         ariaLabels={{ tableLabel: 'Audit events' }}
         header={filters}
         columnDefinitions={narrow ? [stacked(all)] : all}

@@ -1,9 +1,9 @@
 import Box from '@cloudscape-design/components/box';
 import Header from '@cloudscape-design/components/header';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
-import Table, { type TableProps } from '@cloudscape-design/components/table';
 import type { ReactNode } from 'react';
 import { formatBytes, formatCount, formatRelative } from '../ui/format';
+import { Table, type TableProps } from '../ui/Table';
 import { Time } from '../ui/Time';
 import { byName, nameOf, type Member, type Volume } from './status';
 
@@ -35,7 +35,7 @@ function health({ healthy, notReady = [], lastContactMilliseconds: contact }: Me
 
 function disk({ holds, freeBytes, sizeBytes, full }: Volume) {
   return (
-    <div key={holds.join()} className="nowrap">
+    <div key={holds.join()}>
       {formatBytes(freeBytes)} free ({Math.floor((100 * freeBytes) / Math.max(sizeBytes, 1))}%)
       <Detail>
         {holds.join(' and ')}
@@ -66,19 +66,20 @@ const columns: TableProps.ColumnDefinition<Member>[] = [
   {
     header: 'Name',
     isRowHeader: true,
+    minWidth: 170,
     cell: (member) => (
-      <>
+      <div className="wrap">
         <Box variant="strong">{nameOf(member)}</Box>
         <Detail>{member.address}</Detail>
         {member.site && <Detail>Site {member.site}</Detail>}
-      </>
+      </div>
     ),
   },
   { header: 'Health', minWidth: 140, cell: health },
   { header: 'Role', cell: ({ role }) => <span className="nowrap">{roles[role] ?? role}</span> },
   { header: 'Lag (entries)', cell: ({ lagEntries: lag }) => (lag === undefined ? '–' : formatCount(lag)) },
   { header: 'Read lease', cell: (member) => <span className="nowrap">{lease(member)}</span> },
-  { header: 'Disk', cell: ({ volumes }) => volumes?.map(disk) ?? '–' },
+  { header: 'Disk', minWidth: 170, cell: ({ volumes }) => volumes?.map(disk) ?? '–' },
   { header: 'Certificates expire', cell: certificates },
   { header: 'Release', minWidth: 120, cell: ({ release }) => <span className="wrap">{release ?? '–'}</span> },
 ];
@@ -86,7 +87,6 @@ const columns: TableProps.ColumnDefinition<Member>[] = [
 export function MemberTable({ members, description }: { members: Member[]; description?: string }) {
   return (
     <Table
-      wrapLines
       header={
         <Header counter={`(${members.length})`} description={description}>
           Members

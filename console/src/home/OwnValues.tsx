@@ -1,7 +1,6 @@
 import Button from '@cloudscape-design/components/button';
 import Header from '@cloudscape-design/components/header';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import Table from '@cloudscape-design/components/table';
 import { describeCall, parameterHref } from '../parameters/api';
 import { listCall, secretHref } from '../secrets/api';
 import { useSession } from '../session/context';
@@ -10,6 +9,7 @@ import { href } from '../shell/router';
 import { Empty } from '../ui/Empty';
 import { formatCount } from '../ui/format';
 import { Loaded } from '../ui/Loaded';
+import { Table } from '../ui/Table';
 import { Time } from '../ui/Time';
 import { useLongList } from '../ui/useLongList';
 import { NameCell } from '../values/cells';
@@ -42,7 +42,6 @@ function OwnTable({ noun, call, read, hrefOf }: (typeof kinds)[number]) {
             </Empty>
           }
           {...list}
-          wrapLines
           ariaLabels={{ tableLabel: `Your ${noun}` }}
           header={
             <Header

@@ -1,7 +1,6 @@
 import Button from '@cloudscape-design/components/button';
 import Header from '@cloudscape-design/components/header';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
-import Table, { type TableProps } from '@cloudscape-design/components/table';
 import type { Client } from '../api/client';
 import { isDenied } from '../api/errors';
 import type { Xml } from '../api/xml';
@@ -10,6 +9,7 @@ import { useMay, type May } from '../session/useMay';
 import { href, type PageProps } from '../shell/router';
 import { Empty } from '../ui/Empty';
 import { Loaded } from '../ui/Loaded';
+import { Table, type TableProps } from '../ui/Table';
 import { Time } from '../ui/Time';
 import { useLoad } from '../ui/useLoad';
 import { useModal } from '../ui/useModal';

@@ -1,7 +1,7 @@
 import Box from '@cloudscape-design/components/box';
-import Table, { type TableProps } from '@cloudscape-design/components/table';
 import { PrincipalName } from '../policy/PrincipalName';
 import { formatCount } from '../ui/format';
+import { Table, type TableProps } from '../ui/Table';
 import { Time } from '../ui/Time';
 import { useLongList } from '../ui/useLongList';
 import { failures, successes, type Caller } from './activity';
@@ -36,5 +36,5 @@ export function CallerTable({ callers, pageSize, cryptographic, ...rest }: Props
       cell: ({ lastUse, lastCall }) => <Time value={cryptographic ? lastUse : lastCall} relative />,
     },
   ];
-  return <Table {...rest} wrapLines ariaLabels={{ tableLabel: 'Callers' }} columnDefinitions={columns} {...list} />;
+  return <Table {...rest} ariaLabels={{ tableLabel: 'Callers' }} columnDefinitions={columns} {...list} />;
 }

@@ -1,10 +1,10 @@
 import Alert from '@cloudscape-design/components/alert';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import Table, { type TableProps } from '@cloudscape-design/components/table';
 import { recentDays } from '../policy/PeriodControl';
 import { counted } from '../policy/words';
 import { Loading } from '../ui/Loaded';
 import { ResourceLink } from '../ui/ResourceLink';
+import { Table, type TableProps } from '../ui/Table';
 import { useLongList } from '../ui/useLongList';
 import { gaps } from './activity';
 import { workloadsOf, type Dependent } from './dependents';
@@ -29,9 +29,7 @@ export function DependentList({ items, label, pageSize }: { items: Dependent[]; 
     pageSize,
     textOf: ({ kind, name }) => `${kind} ${name}`,
   });
-  return (
-    <Table {...list} variant="embedded" wrapLines ariaLabels={{ tableLabel: label }} columnDefinitions={columns} />
-  );
+  return <Table {...list} variant="embedded" ariaLabels={{ tableLabel: label }} columnDefinitions={columns} />;
 }
 
 /** Returns the callers and the kinds of values that could not be listed. */

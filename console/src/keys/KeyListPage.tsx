@@ -3,7 +3,6 @@ import Button from '@cloudscape-design/components/button';
 import CollectionPreferences from '@cloudscape-design/components/collection-preferences';
 import Pagination from '@cloudscape-design/components/pagination';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import Table from '@cloudscape-design/components/table';
 import { useCallback, useMemo } from 'react';
 import { counted } from '../policy/words';
 import { useSession } from '../session/context';
@@ -15,6 +14,7 @@ import { ErrorAlert } from '../ui/ErrorAlert';
 import { formatCount } from '../ui/format';
 import { Page } from '../ui/Page';
 import { RefreshButton } from '../ui/RefreshButton';
+import { Table } from '../ui/Table';
 import './keys.css';
 import { filters, inventoryQuery, listCommand, listKeys, type Inventory, type KeyRow } from './inventory';
 import { KeyFilters } from './KeyFilters';
@@ -134,7 +134,6 @@ export default function KeyListPage() {
             {data && <Limits inventory={data} filtered={filtered} />}
           </>
         }
-        wrapLines
         ariaLabels={{ tableLabel: 'Keys' }}
         columnDefinitions={listColumns.filter(({ id }) => id === 'alias' || columns.includes(id))}
         items={error ? [] : (data?.keys ?? [])}

@@ -13,9 +13,5 @@ export const keyStates: Record<string, { label: string; type: StatusIndicatorPro
 
 export function KeyState({ state }: { state: string }) {
   const { label, type } = keyStates[state] ?? { label: state, type: 'info' };
-  return (
-    <StatusIndicator type={type} wrapText={false}>
-      {label}
-    </StatusIndicator>
-  );
+  return <StatusIndicator type={type}>{label}</StatusIndicator>;
 }

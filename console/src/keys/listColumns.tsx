@@ -3,6 +3,7 @@ import Link from '@cloudscape-design/components/link';
 import type { TableProps } from '@cloudscape-design/components/table';
 import type { ReactNode } from 'react';
 import { Lines } from '../policy/Lines';
+import { CamelCase } from '../ui/CamelCase';
 import { formatDate, formatRelative } from '../ui/format';
 import { Time } from '../ui/Time';
 import type { KeyRow } from './inventory';
@@ -56,7 +57,7 @@ function type({ keySpec = '', keyUsage = '', origin = '', keyManager, multiRegio
 function lastUse({ lastUsed, lastOperation }: KeyRow) {
   if (!lastUsed) return muted('Never');
   return (
-    <WithDetail detail={lastOperation}>
+    <WithDetail detail={lastOperation && <CamelCase text={lastOperation} />}>
       <Time value={lastUsed} relative />
     </WithDetail>
   );
@@ -84,7 +85,7 @@ function column(id: string, header: string, minWidth: number, cell: (row: KeyRow
   return {
     id,
     title: header,
-    header: <span className="nowrap">{header}</span>,
+    header,
     minWidth,
     cell: guarded,
     sortingField: id,
@@ -95,7 +96,7 @@ function column(id: string, header: string, minWidth: number, cell: (row: KeyRow
 
 export const listColumns = [
   column('alias', 'Alias', 220, name),
-  column('keyId', 'Key ID', 320, ({ keyId }) => keyId),
+  column('keyId', 'Key ID', 200, ({ keyId }) => <span className="wrap">{keyId}</span>),
   column('state', 'State', 130, ({ state = '' }) => <KeyState state={state} />),
   column('keySpec', 'Type', 190, type),
   column('lastUsed', 'Last use', 130, lastUse, 'kms:GetKeyLastUsage'),

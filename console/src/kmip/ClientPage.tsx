@@ -2,7 +2,6 @@ import Alert, { type AlertProps } from '@cloudscape-design/components/alert';
 import Button from '@cloudscape-design/components/button';
 import Header from '@cloudscape-design/components/header';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import Table, { type TableProps } from '@cloudscape-design/components/table';
 import { useSession } from '../session/context';
 import { useMay } from '../session/useMay';
 import { href, type PageProps } from '../shell/router';
@@ -11,6 +10,7 @@ import { formatDate } from '../ui/format';
 import { Loaded } from '../ui/Loaded';
 import { Page } from '../ui/Page';
 import { RefreshButton } from '../ui/RefreshButton';
+import { Table, type TableProps } from '../ui/Table';
 import { Time } from '../ui/Time';
 import { useLoad } from '../ui/useLoad';
 import { Summary } from '../values/details';
@@ -79,7 +79,6 @@ function Details({ client }: { client: KmipClient }) {
       <Summary items={items} arn={client.arn} />
       <Table
         header={<Header>Certificates</Header>}
-        wrapLines
         ariaLabels={{ tableLabel: 'Certificates' }}
         columnDefinitions={certificateColumns}
         items={client.certificates}

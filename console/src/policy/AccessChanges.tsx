@@ -1,8 +1,8 @@
 import Alert from '@cloudscape-design/components/alert';
 import Header from '@cloudscape-design/components/header';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
-import Table, { type TableProps } from '@cloudscape-design/components/table';
 import { Empty } from '../ui/Empty';
+import { Table, type TableProps } from '../ui/Table';
 import { useLongList } from '../ui/useLongList';
 import type { AccessChange, CheckedPolicy } from './usePolicyCheck';
 import { counted } from './words';
@@ -33,7 +33,6 @@ export function AccessChanges({ access }: Pick<CheckedPolicy, 'access'>) {
         </Header>
       }
       footer={access.omitted && <Alert type="warning">The list omits {counted(access.omitted, 'change')}.</Alert>}
-      wrapLines
       ariaLabels={{ tableLabel: title }}
       columnDefinitions={columns}
       empty={<Empty title="Nobody" />}

@@ -5,11 +5,11 @@ import ColumnLayout from '@cloudscape-design/components/column-layout';
 import Link from '@cloudscape-design/components/link';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
-import Table, { type TableProps } from '@cloudscape-design/components/table';
 import { href } from '../shell/router';
 import { Empty } from '../ui/Empty';
 import { formatCount, formatTime } from '../ui/format';
 import { Loaded } from '../ui/Loaded';
+import { Table, type TableProps } from '../ui/Table';
 import { Time } from '../ui/Time';
 import { useLongList } from '../ui/useLongList';
 import { statementName } from './access';
@@ -111,13 +111,7 @@ function ChangeTable({ changes }: { changes: Change[] }) {
   const sorted = changes.toSorted((a, b) => order.indexOf(a.effect) - order.indexOf(b.effect) || b.count - a.count);
   const list = useLongList(sorted, { noun: 'affected callers', pageSize: 10, textOf });
   return (
-    <Table
-      variant="embedded"
-      wrapLines
-      ariaLabels={{ tableLabel: 'Affected callers' }}
-      columnDefinitions={columns}
-      {...list}
-    />
+    <Table variant="embedded" ariaLabels={{ tableLabel: 'Affected callers' }} columnDefinitions={columns} {...list} />
   );
 }
 

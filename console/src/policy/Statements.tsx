@@ -1,8 +1,8 @@
 import Box from '@cloudscape-design/components/box';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
-import Table, { type TableProps } from '@cloudscape-design/components/table';
 import type { ReactNode } from 'react';
 import { Empty } from '../ui/Empty';
+import { Table, type TableProps } from '../ui/Table';
 import { shareOf } from './access';
 import { list, statementsOf, type Principals, type Statement } from './document';
 import { Lines } from './Lines';
@@ -87,7 +87,6 @@ export function Statements({ policy, teams }: { policy: string; teams?: Teams })
   return (
     <Table
       variant="embedded"
-      wrapLines
       cellVerticalAlign="top"
       ariaLabels={{ tableLabel: 'Statements' }}
       columnDefinitions={conditional ? [...columns, conditionColumn] : columns}

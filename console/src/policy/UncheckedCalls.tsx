@@ -1,8 +1,8 @@
 import Alert from '@cloudscape-design/components/alert';
 import Button from '@cloudscape-design/components/button';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import Table, { type TableProps } from '@cloudscape-design/components/table';
 import { formatCount } from '../ui/format';
+import { Table, type TableProps } from '../ui/Table';
 import { useLongList } from '../ui/useLongList';
 import { PrincipalName } from './PrincipalName';
 import type { Replay, Unchecked } from './replay';
@@ -33,7 +33,6 @@ export function UncheckedCalls({ replay, onCheck }: { replay: Replay; onCheck: (
       </Alert>
       <Table
         variant="embedded"
-        wrapLines
         ariaLabels={{ tableLabel: 'Unchecked callers' }}
         columnDefinitions={columns}
         {...list}

@@ -5,12 +5,12 @@ import FormField from '@cloudscape-design/components/form-field';
 import Header from '@cloudscape-design/components/header';
 import Select from '@cloudscape-design/components/select';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
-import Table, { type TableProps } from '@cloudscape-design/components/table';
 import { useState } from 'react';
 import { useSession } from '../session/context';
 import { Empty } from '../ui/Empty';
 import { ErrorAlert } from '../ui/ErrorAlert';
 import { formatCount } from '../ui/format';
+import { Table, type TableProps } from '../ui/Table';
 import { useLoad } from '../ui/useLoad';
 import { useLongList } from '../ui/useLongList';
 import { sourceName, whoMay, type Allowed } from './access';
@@ -158,7 +158,6 @@ export function WhoCanUse({ resource, noun, actions, policy, teamsWith }: Props)
             <Box padding={{ vertical: 'xs' }}>{controls}</Box>
           </>
         }
-        wrapLines
         ariaLabels={{ tableLabel: title }}
         columnDefinitions={columns(
           identity.account,

@@ -1,8 +1,8 @@
 import Header from '@cloudscape-design/components/header';
 import Link from '@cloudscape-design/components/link';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
-import Table, { type TableProps } from '@cloudscape-design/components/table';
 import { Empty } from '../ui/Empty';
+import { Table, type TableProps } from '../ui/Table';
 import { shortKeyName } from '../values/KeyName';
 import { defaultKey, formatLastRead, secretHref, type Replica, type SecretMetadata } from './api';
 
@@ -31,7 +31,6 @@ export function ReplicasTab({ metadata: { Name, ReplicationStatus = [] } }: { me
   return (
     <Table
       header={<Header counter={`(${ReplicationStatus.length})`}>Replicas</Header>}
-      wrapLines
       ariaLabels={{ tableLabel: 'Replicas' }}
       columnDefinitions={columns}
       items={ReplicationStatus}

@@ -1,11 +1,11 @@
 import { useCollection } from '@cloudscape-design/collection-hooks';
 import Button from '@cloudscape-design/components/button';
 import Pagination from '@cloudscape-design/components/pagination';
-import Table, { type TableProps } from '@cloudscape-design/components/table';
 import TextFilter from '@cloudscape-design/components/text-filter';
 import type { ReactNode } from 'react';
 import { Empty } from './Empty';
 import { formatCount } from './format';
+import { Table, type TableProps } from './Table';
 
 interface Props<Item> {
   /** The plural, in lowercase. */
@@ -34,7 +34,6 @@ export function ListTable<Item>({ noun, items, columns, searched, sortedBy, desc
   return (
     <Table
       {...list.collectionProps}
-      wrapLines
       ariaLabels={{ tableLabel: noun }}
       header={header}
       items={list.items}

@@ -1,8 +1,8 @@
 import Container from '@cloudscape-design/components/container';
 import Header from '@cloudscape-design/components/header';
-import Table, { type TableProps } from '@cloudscape-design/components/table';
 import { Empty } from '../ui/Empty';
 import { formatCount } from '../ui/format';
+import { Table, type TableProps } from '../ui/Table';
 import { numberColumn } from './columns';
 import {
   formatAmount,
@@ -54,7 +54,6 @@ export function Charges({ report }: { report: Report }) {
     <Container fitHeight header={<Header>Charges</Header>}>
       <Table
         variant="embedded"
-        wrapLines
         ariaLabels={{ tableLabel: 'Charges' }}
         columnDefinitions={columns}
         items={chargesOf(report)}

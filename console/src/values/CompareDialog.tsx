@@ -3,7 +3,6 @@ import Button from '@cloudscape-design/components/button';
 import Modal from '@cloudscape-design/components/modal';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
-import Table, { type TableProps } from '@cloudscape-design/components/table';
 import Toggle from '@cloudscape-design/components/toggle';
 import { useState } from 'react';
 import type { Call } from '../keys/api';
@@ -12,6 +11,7 @@ import { useSession } from '../session/context';
 import { Empty } from '../ui/Empty';
 import { ErrorAlert } from '../ui/ErrorAlert';
 import { formatCount } from '../ui/format';
+import { Table, type TableProps } from '../ui/Table';
 import { useLongList } from '../ui/useLongList';
 import { compareValues, type Difference } from './objectFields';
 import { useRead } from './useRead';
@@ -46,13 +46,7 @@ function Differences({ items }: { items: Difference[] }) {
       <Box variant="p">
         Differences: {formatCount(items.filter(changed).length)} of {formatCount(items.length)}, listed first.
       </Box>
-      <Table
-        {...list}
-        variant="embedded"
-        wrapLines
-        ariaLabels={{ tableLabel: 'Differences' }}
-        columnDefinitions={columns}
-      />
+      <Table {...list} variant="embedded" ariaLabels={{ tableLabel: 'Differences' }} columnDefinitions={columns} />
     </div>
   );
 }

@@ -2,9 +2,9 @@ import Box from '@cloudscape-design/components/box';
 import Icon from '@cloudscape-design/components/icon';
 import Link from '@cloudscape-design/components/link';
 import Pagination from '@cloudscape-design/components/pagination';
-import Table, { type TableProps } from '@cloudscape-design/components/table';
 import { counted } from '../policy/words';
 import { useQuery } from '../shell/router';
+import { Table, type TableProps } from '../ui/Table';
 import type { Folder } from './folders';
 import type { Named } from './useCatalog';
 
@@ -47,7 +47,6 @@ export function FolderTable<Item extends Named>({ title, noun, rows, columns, fo
   return (
     <Table
       {...table}
-      wrapLines
       ariaLabels={{ tableLabel: title }}
       columnDefinitions={definitions}
       items={rows.slice((page - 1) * pageSize, page * pageSize)}

@@ -1,13 +1,13 @@
 import Box from '@cloudscape-design/components/box';
 import Button from '@cloudscape-design/components/button';
 import Pagination from '@cloudscape-design/components/pagination';
-import Table, { type TableProps } from '@cloudscape-design/components/table';
 import { useCallback, type ReactNode } from 'react';
 import { usePage } from '../keys/usePage';
 import { counted } from '../policy/words';
 import { useQuery } from '../shell/router';
 import { Empty } from '../ui/Empty';
 import { ErrorAlert } from '../ui/ErrorAlert';
+import { Table, type TableProps } from '../ui/Table';
 import type { TablePage } from './api';
 
 /** Returns a function that sets a filter in the page's URL, and goes back to the first page. */
@@ -83,7 +83,6 @@ export function PagedTable<Item>({ title, noun, columns, filters, children, list
           {children}
         </div>
       }
-      wrapLines
       ariaLabels={{ tableLabel: title }}
       columnDefinitions={columns}
       items={error ? [] : (data?.items ?? [])}

@@ -6,7 +6,6 @@ import Header from '@cloudscape-design/components/header';
 import Modal from '@cloudscape-design/components/modal';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
-import Table, { type TableProps } from '@cloudscape-design/components/table';
 import { useState } from 'react';
 import type { Client } from '../api/client';
 import type { Call } from '../keys/api';
@@ -16,6 +15,7 @@ import { Code } from '../ui/Code';
 import { Empty } from '../ui/Empty';
 import { ErrorAlert } from '../ui/ErrorAlert';
 import { Loading } from '../ui/Loaded';
+import { Table, type TableProps } from '../ui/Table';
 import { useLongList } from '../ui/useLongList';
 import { send } from './api';
 import { isBrokenJson, parseFields, type Field } from './objectFields';
@@ -61,13 +61,7 @@ function Content({ text, masked }: { text: string; masked: boolean }) {
     );
   return (
     <>
-      <Table
-        {...list}
-        variant="embedded"
-        wrapLines
-        ariaLabels={{ tableLabel: 'Fields' }}
-        columnDefinitions={columns(masked)}
-      />
+      <Table {...list} variant="embedded" ariaLabels={{ tableLabel: 'Fields' }} columnDefinitions={columns(masked)} />
       <ExpandableSection headerText="As text">{whole}</ExpandableSection>
     </>
   );

@@ -4,13 +4,13 @@ import CopyToClipboard from '@cloudscape-design/components/copy-to-clipboard';
 import Header from '@cloudscape-design/components/header';
 import KeyValuePairs, { type KeyValuePairsProps } from '@cloudscape-design/components/key-value-pairs';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import Table, { type TableProps } from '@cloudscape-design/components/table';
 import Tabs, { type TabsProps } from '@cloudscape-design/components/tabs';
 import { TagsDialog, type Tagging } from '../keys/TagsDialog';
 import { useSession } from '../session/context';
 import { href, useQuery } from '../shell/router';
 import { Empty } from '../ui/Empty';
 import type { Crumb } from '../ui/Page';
+import { Table, type TableProps } from '../ui/Table';
 import { useModal } from '../ui/useModal';
 import type { Tag } from './api';
 import { tagRows } from './fields';
@@ -89,7 +89,6 @@ export function TagTable({ tags = [], reload, ...tagging }: Tagging & { tags?: T
           Tags
         </Header>
       }
-      wrapLines
       ariaLabels={{ tableLabel: 'Tags' }}
       columnDefinitions={tagColumns}
       items={tags}

@@ -2,11 +2,11 @@ import Alert from '@cloudscape-design/components/alert';
 import Box from '@cloudscape-design/components/box';
 import Button from '@cloudscape-design/components/button';
 import Header from '@cloudscape-design/components/header';
-import Table, { type TableProps } from '@cloudscape-design/components/table';
 import { useEffect, useRef, useState } from 'react';
 import { useSession } from '../../session/context';
 import { Empty } from '../../ui/Empty';
 import { ErrorAlert } from '../../ui/ErrorAlert';
+import { Table, type TableProps } from '../../ui/Table';
 import { useLoad } from '../../ui/useLoad';
 import { useLongList } from '../../ui/useLongList';
 import { useModal } from '../../ui/useModal';
@@ -119,7 +119,6 @@ export function Shares({ subject: { metadata, offers, sharesOnlyWithApps: onlyAp
             </Alert>
           )
         }
-        wrapLines
         ariaLabels={{ tableLabel: 'Shares' }}
         columnDefinitions={editable ? [...columns, { header: 'Actions', width: 120, cell: remove }] : columns}
         loading={state.loading}

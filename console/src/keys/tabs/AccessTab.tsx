@@ -2,12 +2,12 @@ import Alert from '@cloudscape-design/components/alert';
 import Header from '@cloudscape-design/components/header';
 import Link from '@cloudscape-design/components/link';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import Table, { type TableProps } from '@cloudscape-design/components/table';
 import { useState } from 'react';
 import { PrincipalName } from '../../policy/PrincipalName';
 import { WhoCanUse } from '../../policy/WhoCanUse';
 import { useSession } from '../../session/context';
 import { Loading } from '../../ui/Loaded';
+import { Table, type TableProps } from '../../ui/Table';
 import { useLoad } from '../../ui/useLoad';
 import { useLongList } from '../../ui/useLongList';
 import { getPolicy } from '../api';
@@ -78,7 +78,7 @@ function ThroughServices({ subject }: { subject: Key }) {
   return (
     <SpaceBetween size="s">
       {holders.length > 0 && (
-        <Table header={header} wrapLines ariaLabels={{ tableLabel: title }} columnDefinitions={columns} {...list} />
+        <Table header={header} ariaLabels={{ tableLabel: title }} columnDefinitions={columns} {...list} />
       )}
       <NotChecked unchecked={rights.unchecked} />
     </SpaceBetween>

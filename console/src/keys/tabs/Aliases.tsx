@@ -1,9 +1,9 @@
 import Button from '@cloudscape-design/components/button';
 import Header from '@cloudscape-design/components/header';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import Table, { type TableProps } from '@cloudscape-design/components/table';
 import { useState } from 'react';
 import { Empty } from '../../ui/Empty';
+import { Table, type TableProps } from '../../ui/Table';
 import { ActionDialog, type DialogProps } from '../ActionDialog';
 import { DeleteAliasDialog } from '../DeleteAliasDialog';
 import { aliasError, AliasField, fullAlias } from '../fields';
@@ -66,7 +66,6 @@ export function Aliases(props: KeyProps) {
             Aliases
           </Header>
         }
-        wrapLines
         ariaLabels={{ tableLabel: 'Aliases' }}
         columnDefinitions={columns}
         items={(aliases ?? []).map((alias) => ({ alias }))}

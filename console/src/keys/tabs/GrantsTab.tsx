@@ -2,7 +2,6 @@ import Box from '@cloudscape-design/components/box';
 import Button from '@cloudscape-design/components/button';
 import Header from '@cloudscape-design/components/header';
 import Pagination from '@cloudscape-design/components/pagination';
-import Table, { type TableProps } from '@cloudscape-design/components/table';
 import { useCallback, useState } from 'react';
 import { Lines } from '../../policy/Lines';
 import { PrincipalName } from '../../policy/PrincipalName';
@@ -10,6 +9,7 @@ import { useSession } from '../../session/context';
 import { Empty } from '../../ui/Empty';
 import { ErrorAlert } from '../../ui/ErrorAlert';
 import { formatDate } from '../../ui/format';
+import { Table, type TableProps } from '../../ui/Table';
 import { ActionDialog, type DialogProps } from '../ActionDialog';
 import { Commands } from '../Commands';
 import { useDialog } from '../useDialog';
@@ -132,7 +132,6 @@ export function GrantsTab({ subject }: KeyProps) {
     <Box>
       <Table
         header={<Header description="A grant allows operations in addition to the key policy.">Grants</Header>}
-        wrapLines
         ariaLabels={{ tableLabel: 'Grants' }}
         columnDefinitions={
           subject.offers('kms:RevokeGrant') ? [...columns, { header: 'Actions', cell: revoke }] : columns

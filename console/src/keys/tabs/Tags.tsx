@@ -1,10 +1,10 @@
 import Button from '@cloudscape-design/components/button';
 import Header from '@cloudscape-design/components/header';
-import Table, { type TableProps } from '@cloudscape-design/components/table';
 import type { Client } from '../../api/client';
 import { useSession } from '../../session/context';
 import { Empty } from '../../ui/Empty';
 import { ErrorAlert } from '../../ui/ErrorAlert';
+import { Table, type TableProps } from '../../ui/Table';
 import { useLoad } from '../../ui/useLoad';
 import { listAll, type Tag } from '../api';
 import { TagsDialog, type Tagging } from '../TagsDialog';
@@ -65,7 +65,6 @@ export function Tags({ subject, reload }: KeyProps) {
             Tags
           </Header>
         }
-        wrapLines
         ariaLabels={{ tableLabel: 'Tags' }}
         columnDefinitions={columns}
         items={tags.error ? [] : (stored ?? [])}

@@ -1,8 +1,8 @@
 import BarChart from '@cloudscape-design/components/bar-chart';
 import { useCollection } from '@cloudscape-design/collection-hooks';
 import Pagination from '@cloudscape-design/components/pagination';
-import Table, { type TableProps } from '@cloudscape-design/components/table';
 import { formatCount } from '../../ui/format';
+import { Table, type TableProps } from '../../ui/Table';
 import { allBuckets, failures, successes, type Activity, type Bucket } from '../activity';
 import '../keys.css';
 
