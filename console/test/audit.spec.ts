@@ -1,6 +1,8 @@
 import type { Page } from '@playwright/test';
 import { isDenied } from '../src/api/errors';
+import { repairOf } from '../src/policy/repair';
 import { expect, markup, policy, review, signIn, test, visit, type Account } from './harness';
+import { createKey, createRole, member, rows, runInShell } from './keys';
 
 function ownerStatement({ id }: Account) {
   return { Effect: 'Allow', Principal: { AWS: `arn:aws:iam::${id}:root` }, Action: 'kms:*', Resource: '*' };
@@ -40,6 +42,10 @@ async function expectEvents(page: Page, names: string[]): Promise<void> {
   }).toPass({ timeout: 120_000 });
 }
 
+function repairCommand(page: Page) {
+  return page.getByRole('group', { name: 'Command that allows it' }).locator('pre');
+}
+
 async function choose(page: Page, label: string, option: string): Promise<void> {
   await page.getByRole('button', { name: new RegExp(`^${label}`) }).click();
   await page.getByRole('option', { name: option, exact: true }).click();
@@ -67,12 +73,93 @@ test("an administrator searches a key's events and learns why one was refused", 
   await expect(eventNames(page)).toHaveText(['Encrypt']);
   await page.getByRole('button', { name: 'Why?' }).click();
   await expect(page.getByRole('dialog')).toContainText('It is denied by “ReportsOnlyRead” in the key policy.');
+  await expect(repairCommand(page)).toHaveCount(0);
   await review(page, 'audit-refused');
 
   await page.keyboard.press('Escape');
   await account.admin.client.kms('PutKeyPolicy', { KeyId: keyId, Policy: policy(ownerStatement(account)) });
   await page.getByRole('button', { name: 'Why?' }).click();
   await expect(page.getByRole('dialog')).toContainText("Today's policies allow this call");
+});
+
+test('"Why?" offers the command that repairs a refused call', async ({ page, account, cluster }) => {
+  const { admin } = account;
+  const { KeyId } = await createKey(admin, 'orders');
+  await runInShell(cluster, admin, 'printf x | kmsd secret put web/db-backup --key orders');
+  await admin.client.json('ssm', 'PutParameter', { Name: '/web/url', Value: 'x', Type: 'SecureString' });
+  await cluster.kmsd(admin, 'team', 'create', 'pay', '--own', 'pay/');
+  const bob = (await member(cluster, account, 'bob', 'pay')).client;
+  await cluster.kmsd(admin, 'app', 'create', 'shop', '--no-rights');
+  const key = (await admin.client.query('iam', 'CreateAccessKey', { UserName: 'shop' })).child('AccessKey');
+  const shop = await cluster.client({
+    accessKeyId: key.text('AccessKeyId'),
+    secretAccessKey: key.text('SecretAccessKey'),
+  });
+  const job = (await createRole(cluster, account, 'job')).client;
+  await admin.client.query('iam', 'PutRolePolicy', {
+    RoleName: 'job',
+    PolicyName: 'list',
+    PolicyDocument: policy(['kms:ListKeys']),
+  });
+  const SecretId = 'web/db-backup';
+  const cases = [
+    ['shop', 'secretsmanager', 'GetSecretValue', { SecretId }, 'app update shop'],
+    [
+      'bob',
+      'secretsmanager',
+      'PutSecretValue',
+      { SecretId, SecretString: 'y', ClientRequestToken: KeyId },
+      'team update pay',
+    ],
+    ['bob', 'ssm', 'GetParameter', { Name: '/web/url', WithDecryption: true }, 'team update pay'],
+    ['shop', 'ssm', 'GetParametersByPath', { Path: '/web' }, 'app update shop'],
+    ['shop', 'ssm', 'PutParameter', { Name: 'flat', Value: 'x', Type: 'String' }, 'app update shop'],
+    ['job', 'kms', 'DescribeKey', { KeyId }, 'key share'],
+    ['shop', 'kms', 'Encrypt', { KeyId, Plaintext: 'AAAA' }, 'key share'],
+  ] as const;
+  await signIn(page, admin, '/audit?show=refused');
+  for (const [caller, service, operation, input, command] of cases) {
+    const client = { shop, bob, job }[caller];
+    expect(await client.json(service, operation, input).catch(isDenied)).toBe(true);
+    await page.getByLabel('Event name').fill(operation);
+    await page.getByLabel('Caller').fill(caller);
+    await expectEvents(page, [operation]);
+    await page.getByRole('button', { name: 'Why?' }).click();
+    await expect(repairCommand(page)).toContainText(`kmsd ${command}`);
+    if (operation === 'Encrypt') {
+      await expect(rows(page, 'Policies evaluated').filter({ hasText: 'Key policy' })).toContainText('Defers to IAM');
+      await review(page, 'audit-repair');
+    }
+    await runInShell(cluster, admin, await repairCommand(page).innerText());
+    await client.json(service, operation, input);
+    await page.keyboard.press('Escape');
+  }
+});
+
+test('no command is offered that would not help, or would allow a whole prefix', () => {
+  Object.assign(globalThis, { location: { origin: 'http://localhost' } });
+  const principal = { type: 'IAMUser', arn: 'arn:aws:iam::111111111111:user/kmsd-app/shop' };
+  const secret = (name: string) => `arn:aws:secretsmanager:us-east-1:111111111111:secret:${name}-AbCdEf`;
+  const denied = {
+    allowed: false,
+    explicit: false,
+    principal,
+    action: 'secretsmanager:GetSecretValue',
+    resource: secret('a $b'),
+  };
+  const offered = repairOf(denied);
+  Reflect.deleteProperty(globalThis, 'location');
+  expect(offered?.command).toContain("--read-secrets 'a $b'");
+  const obstacles = [
+    { explicit: true },
+    { key: { ...denied, explicit: true } },
+    ...['boundary', 'session'].map((kind) => ({ policies: [{ kind, policy: 'limit', attachedTo: principal.arn }] })),
+    { principal: { ...principal, arn: principal.arn.replaceAll('1', '2') } },
+    { action: 'secretsmanager:DeleteSecret' },
+    { resource: secret('web/') },
+    { resource: secret('*') },
+  ];
+  for (const obstacle of obstacles) expect(repairOf({ ...denied, ...obstacle })).toBeUndefined();
 });
 
 test('a search can be narrowed by time, continued, and come up empty', async ({ page, account }) => {

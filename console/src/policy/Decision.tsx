@@ -3,10 +3,11 @@ import Box from '@cloudscape-design/components/box';
 import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
-import Table, { type TableProps } from '@cloudscape-design/components/table';
 import { Code } from '../ui/Code';
+import { Table, type TableProps } from '../ui/Table';
 import { policyName, statementName, type Explanation } from './access';
 import { PrincipalName } from './PrincipalName';
+import { repairOf, type Repair } from './repair';
 
 type Policy = NonNullable<Explanation['policies']>[number];
 
@@ -19,7 +20,14 @@ const kinds: Record<string, string> = {
   resource: 'Resource policy',
 };
 
-function reason({ allowed, statement, grant, ground, principal, resource }: Explanation): string {
+/** Reports whether a key policy has a matching Allow, such as the one for the account, but IAM has decided. */
+function defersToIam({ kind, allows, denies }: Policy, { ground = '' }: Explanation): boolean {
+  const iamDecided = ['identity-based policy', 'permissions boundary', 'session policy'].includes(ground);
+  return kind === 'key' && Boolean(allows) && !denies && iamDecided;
+}
+
+function reason(explanation: Explanation): string {
+  const { allowed, statement, grant, ground, principal, resource, policies = [] } = explanation;
   if (statement) {
     const verb = allowed ? 'allowed' : 'denied';
     return `It is ${verb} by ${statementName(statement)} in ${policyName(statement)}.`;
@@ -28,10 +36,14 @@ function reason({ allowed, statement, grant, ground, principal, resource }: Expl
   if (allowed)
     return principal.type === 'Root' ? "It is allowed for the account's root user." : 'No policy forbids it.';
   if (ground === 'resource-based policy' && resource.includes(':kms:')) return 'The key policy does not allow it.';
-  return `No ${ground ?? 'policy'} allows it.`;
+  const lacking = `No ${ground ?? 'policy'} allows it.`;
+  const defers = policies.some((policy) => defersToIam(policy, explanation));
+  return defers ? `The key policy defers to IAM. ${lacking}` : lacking;
 }
 
-function says({ allows, denies }: Policy) {
+function says(policy: Policy, explanation: Explanation) {
+  const { allows, denies } = policy;
+  if (defersToIam(policy, explanation)) return <StatusIndicator type="info">Defers to IAM</StatusIndicator>;
   if (denies) return <StatusIndicator type="error">Denies</StatusIndicator>;
   return allows ? (
     <StatusIndicator>Allows</StatusIndicator>
@@ -40,10 +52,10 @@ function says({ allows, denies }: Policy) {
   );
 }
 
-const columns: TableProps.ColumnDefinition<Policy>[] = [
+const columns = (explanation: Explanation): TableProps.ColumnDefinition<Policy>[] => [
   { header: 'Evaluated', cell: ({ kind }) => kinds[kind] ?? kind, isRowHeader: true },
   { header: 'Name', cell: ({ policy }) => <span className="wrap">{policy.split('/').at(-1)}</span>, minWidth: 120 },
-  { header: 'Result', cell: says, minWidth: 120 },
+  { header: 'Result', cell: (policy) => says(policy, explanation), minWidth: 120 },
 ];
 
 function Grant({ grant }: { grant: NonNullable<Explanation['grant']> }) {
@@ -61,8 +73,7 @@ function verdict({ allowed, action, key }: Explanation) {
   return { type: 'warning', header: `${action} is allowed, but the use of its KMS key is not` } as const;
 }
 
-/** Shows whether an action is allowed, and the statement or grant that decides. */
-export function Decision({ explanation }: { explanation: Explanation }) {
+function Evaluation({ explanation, repair }: { explanation: Explanation; repair?: Repair }) {
   const { action, statement, grant, policies = [], absentContextKeys = [], key } = explanation;
   return (
     <SpaceBetween size="m">
@@ -72,19 +83,31 @@ export function Decision({ explanation }: { explanation: Explanation }) {
           <div className="wrap">This is the result for a request without {absentContextKeys.join(', ')}.</div>
         )}
       </Alert>
+      {repair && (
+        <div>
+          <Box variant="p">
+            <span className="wrap">The account's administrator can {repair.effect}:</span>
+          </Box>
+          <Code text={repair.command} label="Command that allows it" />
+        </div>
+      )}
       {statement && <Code text={JSON.stringify(statement.text, null, 2)} label="Deciding statement" />}
       {grant && <Grant grant={grant} />}
       {policies.length > 0 && (
         <Table
           variant="embedded"
-          wrapLines
           ariaLabels={{ tableLabel: `Policies evaluated for ${action}` }}
-          columnDefinitions={columns}
+          columnDefinitions={columns(explanation)}
           items={policies}
         />
       )}
       {key && <Box variant="h3">The KMS key behind it</Box>}
-      {key && <Decision explanation={key} />}
+      {key && <Evaluation explanation={key} />}
     </SpaceBetween>
   );
+}
+
+/** Shows whether an action is allowed, the statement or grant that decides, and the command that would allow it. */
+export function Decision({ explanation }: { explanation: Explanation }) {
+  return <Evaluation explanation={explanation} repair={repairOf(explanation)} />;
 }
