@@ -1,6 +1,7 @@
 package target
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -43,6 +44,9 @@ func (s *Server) explainVariables(ctx context.Context, std *cli.Streams, parsed 
 	if given["endpoint"] && !untrusted && !slices.ContainsFunc(s.Endpoint, l.hasURL) {
 		return err // the user has named another cluster
 	}
+	if answeredByChosenCluster(std, l, err) {
+		return err // repeated with the login, the command would change another cluster or have other rights
+	}
 	needsEndpoint := admin != nil && admin.ignoresLogin() && !given["endpoint"]
 	l.needsSelection = l.needsSelection || given["endpoint"] || s.servesMachine
 	namesRegion := given["region"] || slices.ContainsFunc(parsed.Args, func(arg string) bool { return strings.HasPrefix(arg, "arn:") })
@@ -63,6 +67,15 @@ func (s *Server) explainVariables(ctx context.Context, std *cli.Streams, parsed 
 			err, safetext.Line(std.Getenv(l.otherRegion[0])), l.otherRegion[0], l.region, strings.Join(l.otherRegion, " "))
 	}
 	return err
+}
+
+// answeredByChosenCluster reports whether the variables that hide a login are meant for kmsd, as those of kmsd dev
+// or an application are: they name an endpoint, which has accepted the credential.
+func answeredByChosenCluster(std *cli.Streams, l *savedLogin, err error) bool {
+	endpoint := cmp.Or(std.Getenv("KMSD_ENDPOINT"), std.Getenv("AWS_ENDPOINT_URL_KMS"), std.Getenv("AWS_ENDPOINT_URL"))
+	chosen := kmsclient.Target{Endpoints: strings.Fields(endpoint)}
+	accepted := dependsOnRegion(err) || codeOf(err) == "AccessDenied"
+	return len(l.hiddenBy) > 0 && !chosen.IsAWS() && accepted
 }
 
 // dependsOnTarget reports whether another endpoint, credential or Region could have prevented an error.
