@@ -23,7 +23,7 @@ var (
 	assignment = regexp.MustCompile(`(?i)(access[_ ]?key[_ ]?id|secret[_ ]?access[_ ]?key|session[_ ]?token)["'=: \t]+([^\s"',;]+)`)
 	// columns match an access key in the AWS CLI's text output and in the AWS console's CSV file.
 	columns = regexp.MustCompile(`(?m)^ACCESSKEY\t(\S+)\t\S+\t(\S+)|^CREDENTIALS\t(\S+)\t\S+\t(\S+)\t(\S+)|\AAccess key ID,Secret access key\s+(\w+),(\S+)\s*\z`)
-	keyID   = regexp.MustCompile(`^\w+$`)
+	keyID   = regexp.MustCompile(`^[\w.-]+$`)
 	keyText = regexp.MustCompile(`^[\w+/=.-]+$`)
 )
 
@@ -89,12 +89,17 @@ func readText(ctx context.Context, std *cli.Streams, hasDefault bool) (string, e
 	return text, err
 }
 
+// minRealKeyID is the length of the shortest access key ID outside kmsd dev.
+const minRealKeyID = 16
+
 // nextQuestion asks for what the entries still lack, or returns "". It keeps asking while the text is no
 // credential, so that the rest of a slow paste does not go to the shell.
 func nextQuestion(text string) string {
 	invited, err := invitation.Parse(text)
 	key := parseAccessKey(text)
 	hasKey := err == nil && keyID.MatchString(key.AccessKeyID) && keyText.MatchString(key.SecretAccessKey)
+	isGreeting := len(key.AccessKeyID) < minRealKeyID // such as "Hi Bob"
+	hasKey = hasKey && !isGreeting
 	switch {
 	case invited != nil, errors.Is(err, invitation.ErrSeveral), hasKey && strings.HasSuffix(text, "\n"):
 		return ""
