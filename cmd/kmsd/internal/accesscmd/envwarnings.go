@@ -29,14 +29,14 @@ var harmfulVariables = []struct {
 	{"AWS_USE_DUALSTACK_ENDPOINT", "refuse the cluster's endpoint", true},
 }
 
-// warnings name the kept lines that may defeat the new ones. There are none for a file that already had the
-// application's credential and an endpoint, because its lines were chosen for the application.
-func (f *envFile) warnings(credential, connection map[string]string) []string {
+// warnings name the kept lines that may defeat the new ones. If the file already had the application's credential
+// and an endpoint, its endpoints, Region and CAs were chosen for the application, and get no warning.
+func (f *envFile) warnings(credential, connection map[string]string) (list []string) {
 	sameRole := f.has("AWS_ROLE_ARN") && f.value("AWS_ROLE_ARN") == credential["AWS_ROLE_ARN"]
-	if f.hasEndpoint() && (f.has(accessKeyID) || sameRole) {
-		return nil
+	wasConnected := f.hasEndpoint() && (f.has(accessKeyID) || sameRole)
+	if !wasConnected {
+		list = slices.Concat(f.connectionWarnings(connection), f.caWarnings)
 	}
-	list := slices.Concat(f.connectionWarnings(connection), f.caWarnings)
 	for _, v := range harmfulVariables {
 		if f.has(v.name) && (!v.isSwitch || strings.EqualFold(f.value(v.name), "true")) {
 			list = append(list, fmt.Sprintf("the file keeps its %s, so clients may %s: remove that line", v.name, v.effect))

@@ -165,6 +165,15 @@ func TestAppEnvFileKeepsOtherLines(t *testing.T) {
 	})
 }
 
+func TestAppRotateWarnsOfKeptProfile(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		path := filepath.Join(t.TempDir(), "shop.env")
+		s.saveEnvFile(path, "AWS_PROFILE=dev\n")
+		s.kmsd(0, "app create shop --no-rights --env-file "+path)
+		s.kmsd(0, "app rotate shop --env-file "+path, "keeps its AWS_PROFILE")
+	})
+}
+
 func TestAppEnvFileWarnsOfKeptLines(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		path := filepath.Join(t.TempDir(), "shop.env")
