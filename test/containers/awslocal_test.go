@@ -65,6 +65,11 @@ aws --endpoint-url http://127.0.0.1:4566 secretsmanager list-secrets --query 'le
 		t.Errorf("want no secret without the scripts, and one with them:\n%s", counts)
 	}
 
+	for _, program := range []string{"run-init", "awslocal"} {
+		out, _ := s.command(t, "env", "AWS_ENDPOINT_URL=https://127.0.0.1:4566", program, "/etc/localstack/init/ready.d", "true").CombinedOutput()
+		wantText(t, string(out), "kmsd dev -- "+program)
+	}
+
 	refused := func(want string) {
 		p := s.start(t)
 		await(t, "the container to exit", func() bool { return !p.Running() })

@@ -20,7 +20,9 @@ func TestDevOnATerminal(t *testing.T) {
 		m, out := newSimulatedMachine(t), newScreen(t)
 		ctx, stop := context.WithCancel(t.Context())
 		stopNode := make(chan context.CancelFunc, 3)
+		m.env["AWS_ENDPOINT_URL_KMS"] = "https://other.example"
 		p := m.process(out, out)
+		delete(m.env, "AWS_ENDPOINT_URL_KMS")
 		p.NotifyContext = func(ctx context.Context, _ ...os.Signal) (context.Context, context.CancelFunc) {
 			ctx, cancel := context.WithCancel(ctx)
 			stopNode <- cancel
@@ -32,7 +34,7 @@ func TestDevOnATerminal(t *testing.T) {
 		time.Sleep(time.Minute)
 
 		greeting := regexp.MustCompile(`^Three nodes are ready\. .*deletes its keys.*\n\n.*second terminal:\n\n` +
-			`unset AWS_PROFILE AWS_SESSION_TOKEN\nexport \S+ AWS_ACCESS_KEY_ID=(\S+) AWS_SECRET_ACCESS_KEY=(\S+) .*\n\n.*kmsd key create`).FindStringSubmatch(string(out.Bytes()))
+			`unset AWS_PROFILE AWS_SESSION_TOKEN AWS_ENDPOINT_URL_KMS\nexport \S+ AWS_ACCESS_KEY_ID=(\S+) AWS_SECRET_ACCESS_KEY=(\S+) .*\n\n.*kmsd key create`).FindStringSubmatch(string(out.Bytes()))
 		if greeting == nil {
 			t.Fatalf("got:\n%s", out.Bytes())
 		}

@@ -5,14 +5,26 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
-// unsetLine removes what a shell may have for AWS, and what some clients would prefer to the cluster's variables
-// or send with them.
-const unsetLine = "unset AWS_PROFILE AWS_SESSION_TOKEN\n"
+// unsetLine removes the variables that some clients would prefer to the cluster's, or send with them. It has
+// the two commonest, and the others that are set here, since the second terminal is likely to have them too.
+func unsetLine(getenv func(string) string) string {
+	names := []string{"AWS_PROFILE", "AWS_SESSION_TOKEN"}
+	replaced := []string{"AWS_ENDPOINT_URL", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"}
+	for _, name := range append(kmsclient.SelectingVariables(), "KMSD_ENDPOINT") {
+		if getenv(name) != "" && !slices.Contains(names, name) && !slices.Contains(replaced, name) {
+			names = append(names, name)
+		}
+	}
+	return "unset " + strings.Join(names, " ") + "\n"
+}
 
 // greet prints the variables for a person, with what to do next.
 func (d *Dev) greet(std *cli.Streams, exports string) error {
@@ -23,7 +35,7 @@ func (d *Dev) greet(std *cli.Streams, exports string) error {
 	}
 	program, _ := os.Executable() // after an error, the line is left out
 	_, err := fmt.Fprintf(std.Out, "%s %s\n\nPaste this into a second terminal:\n\n%s%s\nThen create a key there: kmsd key create shop\n\n",
-		ready, keys, unsetLine+exports, pathLine(program))
+		ready, keys, unsetLine(std.Getenv)+exports, pathLine(program))
 	return err
 }
 
