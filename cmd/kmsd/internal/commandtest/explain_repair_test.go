@@ -11,7 +11,8 @@ import (
 func (s *appSite) followRepair(question string, texts ...string) {
 	s.t.Helper()
 	for _, line := range strings.Split(s.kmsd(0, "explain "+question, texts...).out, "\n  kmsd ")[1:] {
-		s.kmsd(0, line)
+		command, _, _ := strings.Cut(line, "\n")
+		s.kmsd(0, command)
 	}
 	s.wantAbsent(s.kmsd(0, "explain "+question), "denied", "To allow it")
 }
@@ -40,16 +41,17 @@ func TestExplainOffersTheRepair(t *testing.T) {
 		}
 		// This name ends like the suffix of a secret's ARN.
 		_, repair, _ := strings.Cut(s.kmsd(0, "explain job CreateSecret job-backup").out, "\n  kmsd ")
+		repair, _, _ = strings.Cut(repair, "\n")
 		s.kmsd(0, repair)
 		s.as(job, func() { s.kmsd(0, "secret put job-backup"+s.valueFlag("v")) })
 
-		s.followRepair(s.teamRole("ops")+" Encrypt "+s.key, "--team ops")
+		s.followRepair(s.teamRole("ops")+" Encrypt "+s.key, "--team ops", "lets everyone in team ops use the key in every way")
 
 		s.newKey("closed", appInput{"Policy": s.policyOnlyForRoot()})
 		s.wantAbsent(s.kmsd(0, "explain job Decrypt closed"), "defers to IAM")
 		var secret struct{ ARN string }
 		s.do("secretsmanager:DescribeSecret", appInput{"SecretId": "web/db"}, &secret)
-		s.followRepair(s.teamRole("ops")+" PutSecretValue "+secret.ARN, "team update ops")
+		s.followRepair(s.teamRole("ops")+" PutSecretValue "+secret.ARN, "team update ops", "lets everyone in team ops read and change")
 	})
 }
 
@@ -62,7 +64,7 @@ func TestExplainOffersNoRepairThatWouldFail(t *testing.T) {
 		s.denyDecrypt("*")
 		for _, question := range []string{
 			"job Decrypt shop", "job GetSecretValue web/db", "job CreateGrant shop", "job Encrypt alias/aws/secretsmanager",
-			"job ListKeys", "bounded Encrypt shop", "bounded GetSecretValue plain",
+			"job DescribeKey shop", "job DescribeSecret plain", "job ListKeys", "bounded Encrypt shop", "bounded GetSecretValue plain",
 		} {
 			s.wantAbsent(s.kmsd(0, "explain "+question, "denied"), "To allow it")
 		}

@@ -14,7 +14,6 @@ import (
 // valueFlags has the narrowest flag of kmsd app update and kmsd team update that allows an action.
 var valueFlags = map[string]string{
 	"secretsmanager:GetSecretValue": "--secret",
-	"secretsmanager:DescribeSecret": "--secret",
 	"secretsmanager:CreateSecret":   "--write-secrets",
 	"secretsmanager:PutSecretValue": "--write-secrets",
 	"secretsmanager:UpdateSecret":   "--write-secrets",
@@ -30,28 +29,38 @@ var keyUses = slices.Concat(
 	kms.UseActions(kms.SignVerify, true), kms.UseActions(kms.KeyAgreement, true), kms.UseActions(kms.EncapsulateDecapsulate, true),
 )
 
+// keyLookups are part of a share, but no reason for one.
+var keyLookups = []string{"kms:DescribeKey", "kms:GetPublicKey"}
+
+// A repair is a command with its effect, which is more than allowing the one call. The zero value means that there is none.
+type repair struct{ command, effect string }
+
 // printRepair prints the commands that would allow a denied call, if there are any.
 func (c *Explain) printRepair(std *cli.Streams, e *admin.ExplainResponse) error {
 	commands := c.repairCommands(e)
-	if len(commands) == 0 || slices.Contains(commands, "") {
+	if len(commands) == 0 || slices.Contains(commands, repair{}) {
 		return nil
 	}
 	resource, _ := kms.ParseARN(e.Resource)
 	if err := std.Printf("\nTo allow it, an administrator of account %s can run:\n", resource.Account); err != nil {
 		return err
 	}
-	for _, command := range commands {
-		if err := std.Printf("  %s --region %s%s\n", command, safetext.ShellWord(resource.Region), std.Target); err != nil {
+	flags := " --region " + safetext.ShellWord(resource.Region) + std.Target
+	if !c.HasEndpoint() { // the admin socket has answered, and the variables or the login may name another cluster
+		flags += " --endpoint URL"
+	}
+	for _, r := range commands {
+		if err := std.Printf("  %s%s\n    That lets %s.\n", r.command, flags, r.effect); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// repairCommands returns a command for each missing permission, or "" for one that no command gives.
-func (c *Explain) repairCommands(e *admin.ExplainResponse) (commands []string) {
+// repairCommands returns a command for each missing permission.
+func (c *Explain) repairCommands(e *admin.ExplainResponse) (commands []repair) {
 	if strings.HasPrefix(e.Action, "kms:") {
-		return []string{c.repairKeyCall(e)}
+		return []repair{c.repairKeyCall(e)}
 	}
 	if !e.Allowed {
 		commands = append(commands, c.updateCommand(e))
@@ -68,28 +77,31 @@ func (c *Explain) repairCommands(e *admin.ExplainResponse) (commands []string) {
 
 // repairKeyCall offers a share unless the key may be AWS managed. Such a key has an alias under aws/, and
 // its policy does not defer its use to IAM.
-func (c *Explain) repairKeyCall(e *admin.ExplainResponse) string {
+func (c *Explain) repairKeyCall(e *admin.ExplainResponse) repair {
 	switch {
 	case strings.Contains(c.Resource, "alias/aws/"):
-		return ""
+		return repair{}
 	case strings.HasPrefix(c.Resource, "alias/"):
 		return shareCommand(e, c.Resource)
 	case e.Ground == iam.ByIdentity.String():
 		return shareCommand(e, e.Resource)
 	}
-	return ""
+	return repair{}
 }
 
 // shareCommand omits --only, which would take away the use that an earlier share allows.
-func shareCommand(e *admin.ExplainResponse, key string) string {
+func shareCommand(e *admin.ExplainResponse, key string) repair {
 	kind, name := findIdentity(e, "app", "team", "user")
-	if kind == "" || !lacksOnlyAllow(e) || !slices.Contains(keyUses, e.Action) {
-		return ""
+	if kind == "" || !lacksOnlyAllow(e) || !slices.Contains(keyUses, e.Action) || slices.Contains(keyLookups, e.Action) {
+		return repair{}
 	}
-	return "kmsd key share " + safetext.ShellWord(key) + " --" + kind + " " + safetext.ShellWord(name)
+	return repair{
+		command: "kmsd key share " + safetext.ShellWord(key) + " --" + kind + " " + safetext.ShellWord(name),
+		effect:  describeHolder(kind, name) + " use the key in every way, such as decrypting or signing. To allow one use, add --only",
+	}
 }
 
-func (c *Explain) updateCommand(e *admin.ExplainResponse) string {
+func (c *Explain) updateCommand(e *admin.ExplainResponse) repair {
 	kind, name := findIdentity(e, "app", "team")
 	flag := valueFlags[e.Action]
 	value := c.Resource // a secret's ARN does not show where its name ends
@@ -98,9 +110,25 @@ func (c *Explain) updateCommand(e *admin.ExplainResponse) string {
 	}
 	isPrefix := strings.HasSuffix(value, "/") || strings.Contains(e.Resource, "*")
 	if kind == "" || flag == "" || isPrefix || !lacksOnlyAllow(e) {
-		return ""
+		return repair{}
 	}
-	return "kmsd " + kind + " update " + safetext.ShellWord(name) + " " + flag + " " + safetext.ShellWord(value)
+	access := " read "
+	if strings.HasPrefix(flag, "--write-") {
+		access = " read and change "
+	} else if flag == "--parameter-path" {
+		access = " read the parameters below "
+	}
+	return repair{
+		command: "kmsd " + kind + " update " + safetext.ShellWord(name) + " " + flag + " " + safetext.ShellWord(value),
+		effect:  describeHolder(kind, name) + access + value,
+	}
+}
+
+func describeHolder(kind, name string) string {
+	if kind == "team" {
+		return "everyone in team " + name
+	}
+	return kind + " " + name
 }
 
 // lacksOnlyAllow reports whether one more Allow in the resource's account is the remedy. It is not after a Deny, beyond a
