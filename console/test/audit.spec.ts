@@ -114,7 +114,7 @@ test('"Why?" offers the command that repairs a refused call', async ({ page, acc
     ['bob', 'ssm', 'GetParameter', { Name: '/web/url', WithDecryption: true }, 'team update pay'],
     ['shop', 'ssm', 'GetParametersByPath', { Path: '/web' }, 'app update shop'],
     ['shop', 'ssm', 'PutParameter', { Name: 'flat', Value: 'x', Type: 'String' }, 'app update shop'],
-    ['job', 'kms', 'DescribeKey', { KeyId }, 'key share'],
+    ['job', 'kms', 'GenerateDataKey', { KeyId, NumberOfBytes: 32 }, 'key share'],
     ['shop', 'kms', 'Encrypt', { KeyId, Plaintext: 'AAAA' }, 'key share'],
   ] as const;
   await signIn(page, admin, '/audit?show=refused');
@@ -152,6 +152,9 @@ test('no command is offered that would not help, or would allow a whole prefix',
   expect(offered?.command).toContain("--read-secrets 'a $b'");
   const obstacles = [
     { explicit: true },
+    { nearest: { policy: 'orders', conditionKey: 'aws:sourceip' } },
+    { action: 'secretsmanager:DescribeSecret' },
+    { action: 'kms:Decrypt', resource: 'arn:aws:kms:us-east-1:111111111111:key/managed' },
     { key: { ...denied, explicit: true } },
     ...['boundary', 'session'].map((kind) => ({ policies: [{ kind, policy: 'limit', attachedTo: principal.arn }] })),
     { principal: { ...principal, arn: principal.arn.replaceAll('1', '2') } },

@@ -44,6 +44,7 @@ export interface Explanation {
   resource: string;
   policies?: { kind: string; policy: string; attachedTo: string; allows?: boolean; denies?: boolean }[];
   absentContextKeys?: string[];
+  nearest?: { policy: string; conditionKey?: string };
   key?: Explanation;
 }
 

@@ -12,7 +12,6 @@ export interface Repair {
 
 /** The flag of kmsd app update and kmsd team update that allows an action. */
 const valueFlags: Record<string, string | undefined> = {
-  'secretsmanager:DescribeSecret': 'read-secrets',
   'secretsmanager:GetSecretValue': 'read-secrets',
   'secretsmanager:PutSecretValue': 'write-secrets',
   'secretsmanager:UpdateSecret': 'write-secrets',
@@ -21,6 +20,9 @@ const valueFlags: Record<string, string | undefined> = {
   'ssm:GetParametersByPath': 'parameter-path',
   'ssm:PutParameter': 'write-parameters',
 };
+
+/** These are part of a share, but no reason for one. */
+const keyLookups = ['kms:DescribeKey', 'kms:GetPublicKey'];
 
 function parseArn(arn: string) {
   const [, , , region = '', account = '', ...rest] = arn.split(':');
@@ -37,6 +39,9 @@ function shareKey(explanation: Explanation): Repair | undefined {
   const { region, account, path } = parseArn(explanation.resource);
   const caller = identities(explanation).find((arn) => /^(user|role)\//.test(parseArn(arn).path));
   if (!caller || !path.startsWith('key/')) return undefined;
+  // An AWS managed key cannot be shared, and its policy does not defer to IAM.
+  const defers = explanation.policies?.some(({ kind, allows }) => kind === 'key' && allows);
+  if (!defers || keyLookups.includes(explanation.action)) return undefined;
   const holder = holderOf(caller, account);
   // With --only, the command would take away the use that an earlier share allows.
   const command = shareCommand({ keyId: path.slice('key/'.length), who: [holder], level: 'use' }, region);
@@ -65,13 +70,17 @@ function addValue(explanation: Explanation): Repair | undefined {
   };
 }
 
-/** Reports whether a Deny, a permissions boundary or a session policy would override a further Allow. */
-function isBlocked({ allowed, explicit, policies = [] }: Explanation): boolean {
+/**
+ * Reports whether a Deny, a permissions boundary or a session policy would override a further Allow,
+ * or whether that would bypass a condition that someone has written.
+ */
+function isBlocked({ allowed, explicit, nearest, policies = [] }: Explanation): boolean {
   const limits = (kind: string) => {
     const limiting = policies.filter((policy) => policy.kind === kind);
     return limiting.length > 0 && !limiting.some(({ allows }) => allows);
   };
-  return !allowed && (explicit || limits('boundary') || limits('session'));
+  const hasCondition = nearest?.conditionKey !== undefined && !nearest.policy.includes(':policy/kmsd-');
+  return !allowed && (explicit || hasCondition || limits('boundary') || limits('session'));
 }
 
 /** Returns the kmsd command that allows a denied call, if there is one. */
