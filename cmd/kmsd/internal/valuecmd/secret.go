@@ -13,7 +13,7 @@ import (
 
 // Secret is "kmsd secret".
 type Secret struct {
-	Put      secretPut      `cmd:"" help:"Store a secret, a new version of it, or one of its fields. The value comes from standard input, a file or a hidden prompt. The current one is read first, if you may, so that a repeated command adds no version." example:"kmsd secret put shop/env --env-file .env --key shop"`
+	Put      secretPut      `cmd:"" help:"Store a secret, a new version of it, or one of its fields. The value comes from standard input, a file or a hidden prompt. The current one is read first, if you may, so that a repeated command adds no version." example:"kmsd secret put shop/env --env-file shop.env --key shop"`
 	Get      secretGet      `cmd:"" help:"Print a secret's value, or one of its fields." example:"kmsd secret get shop/env --field DB_PASSWORD"`
 	List     secretList     `cmd:"" help:"List secrets, without their values." example:"kmsd secret list shop/"`
 	History  secretHistory  `cmd:"" help:"List a secret's versions, newest first." example:"kmsd secret history shop/env"`
