@@ -13,8 +13,8 @@ import (
 // A pattern matches the first words of a command line, or a command and its unknown flag. The first match wins.
 // Hints are constant, so that they cannot repeat a secret.
 var guesses = []struct{ pattern, hint string }{
-	{`kms (create-key|keys create)|key (new|add|generate)`, "To create a key: kmsd key create NAME"},
-	{`kms (list-keys|list-aliases|keys list)`, "To list keys and their aliases: kmsd key list"},
+	{`create-key|kms (create-key|keys create)|key (new|add|generate)`, "To create a key: kmsd key create NAME"},
+	{`list-keys|kms (list-keys|list-aliases|keys list)`, "To list keys and their aliases: kmsd key list"},
 	{`kms (describe-key|keys describe)|key (describe|view|get|read|info|versions)`, "To see a key and its rotation: kmsd key show KEY"},
 	{`kms schedule-key-deletion|key (destroy|rm|remove)`, "To delete a key: kmsd key delete KEY"},
 	{`kms get-public-key|key export`, "Secret key material cannot be exported. To print a public key: kmsd key public KEY"},
@@ -35,6 +35,8 @@ var guesses = []struct{ pattern, hint string }{
 	{`kv get|read|secret (show|view|read)|secrets versions access|secretsmanager get-secret-value`, "To print a secret: kmsd secret get NAME"},
 	{`kv (put|patch)|write|secrets? (create|set|add)|secretsmanager (create-secret|put-secret-value)`, "To store a secret: kmsd secret put NAME --file FILE"},
 	{`kv delete|secret (destroy|rm|remove)|secretsmanager delete-secret`, "To delete a secret: kmsd secret delete NAME"},
+	{`secret restore|secretsmanager restore-secret`, "To cancel a secret's deletion: kmsd secret undelete NAME"},
+	{`env|exec|agent`, "To give a program its secrets: kmsd run --secret NAME -- PROGRAM"},
 	{`kv metadata|secrets? (versions|describe)`, "To list a secret's versions: kmsd secret history NAME"},
 	{`kv|secretsmanager list-secrets|secret list --all`, "To list all secrets: kmsd secret list"},
 	{`ssm get-parameter|parameter (show|view|read)`, "To print a parameter: kmsd parameter get NAME"},
@@ -43,8 +45,13 @@ var guesses = []struct{ pattern, hint string }{
 	{`api (-f|-F|--field|--raw-field|--input|--cli-input-json)`, "The request is one JSON object, as an argument or on standard input: kmsd api OPERATION JSON"},
 
 	{`auth login|configure`, "To sign in: kmsd login URL"},
+	{`sso login|login --web`, "To sign in with a browser: kmsd login URL --sso"},
 	{`auth (logout|revoke)`, "To sign out: kmsd logout"},
 	{`auth|sts get-caller-identity|token lookup`, "To see who you are: kmsd whoami"},
+	{`iam|invite|user (add|invite)`, "To give a person access: kmsd user create NAME --team TEAM --invite"},
+	{`user (rm|remove)`, "To delete a user: kmsd user delete NAME"},
+	{`team add`, "To create a team: kmsd team create TEAM --key KEY\nTo add a member: kmsd user update NAME --team TEAM"},
+	{`team members`, "To see a team's members: kmsd team show TEAM"},
 	{`account create (--name|[^-]\S*)`, "An account has a 12-digit ID and no name: kmsd account create --account-id ID"},
 	{`logs?|cloudtrail|audit (logs?|list)`, "To see who did what: kmsd audit search"},
 	{`audit (search|tail) --app`, "To see an application's calls: kmsd audit search --principal NAME"},
