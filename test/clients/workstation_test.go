@@ -48,6 +48,8 @@ func readSnippets(t *testing.T, pages ...string) *snippets {
 				heading = firstLine(section)
 			}
 			exempt := strings.Contains(section, "([not tested](../reference/tested.md)):")
+			// These need a fixed port, so test/containers runs them in a network namespace.
+			exempt = exempt || (page == manual.Testing && strings.Contains(heading, "LocalStack"))
 			for _, m := range fencedBlock.FindAllStringSubmatch(section, -1) {
 				s.all = append(s.all, &snippet{page: page, heading: heading, language: m[1], text: m[2], used: exempt})
 			}
