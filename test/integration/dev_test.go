@@ -18,7 +18,6 @@ import (
 
 	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testport"
-	"github.com/kmsd/kmsd/kms"
 )
 
 // setenv gives a process environment variables.
