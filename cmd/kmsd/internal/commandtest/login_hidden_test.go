@@ -118,10 +118,13 @@ func TestErrorsNameTheVariableThatChangesTheRegion(t *testing.T) {
 func TestErrorsDoNotBlameHarmlessVariables(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		laptop := s.loggedInLaptop()
+		laptop.runWithInput(s.created.AccessKeyID+" "+s.created.SecretAccessKey,
+			"login", s.env["AWS_ENDPOINT_URL"], "--region", testRegion, "--ca-bundle", s.created.CAFile, "--profile", "staging")
 		ownVariables := "AWS_ENDPOINT_URL=" + s.env["AWS_ENDPOINT_URL"] + " AWS_CA_BUNDLE=" + s.created.CAFile + " AWS_REGION=" + testRegion +
 			" AWS_ACCESS_KEY_ID=" + s.created.AccessKeyID + " AWS_SECRET_ACCESS_KEY=" + s.created.SecretAccessKey
 		for _, c := range [][2]string{
 			{ownVariables, "secret delete absent --yes"},
+			{"AWS_PROFILE=staging", "secret delete absent --yes"},
 			{ownVariables, "key delete absent --yes"},
 			{"AWS_PROFILE=kmsd AWS_CA_BUNDLE=" + s.created.CAFile + " AWS_ENDPOINT_URL=" + s.env["AWS_ENDPOINT_URL"], "secret get absent"},
 			{"AWS_REGION=" + testRegion + " AWS_DEFAULT_REGION=ap-south-1", "secret get absent"},

@@ -1,7 +1,6 @@
 package target
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -44,7 +43,7 @@ func (s *Server) explainVariables(ctx context.Context, std *cli.Streams, parsed 
 	if given["endpoint"] && !untrusted && !slices.ContainsFunc(s.Endpoint, l.hasURL) {
 		return err // the user has named another cluster
 	}
-	if answeredByChosenCluster(std, l, err) {
+	if len(l.hiddenBy) > 0 && s.answeredByChosenCluster(ctx, std, err) {
 		return err // repeated with the login, the command would change another cluster or have other rights
 	}
 	needsEndpoint := admin != nil && admin.ignoresLogin() && !given["endpoint"]
@@ -69,13 +68,15 @@ func (s *Server) explainVariables(ctx context.Context, std *cli.Streams, parsed 
 	return err
 }
 
-// answeredByChosenCluster reports whether the variables that hide a login are meant for kmsd, as those of kmsd dev
-// or an application are: they name an endpoint, which has accepted the credential.
-func answeredByChosenCluster(std *cli.Streams, l *savedLogin, err error) bool {
-	endpoint := cmp.Or(std.Getenv("KMSD_ENDPOINT"), std.Getenv("AWS_ENDPOINT_URL_KMS"), std.Getenv("AWS_ENDPOINT_URL"))
-	chosen := kmsclient.Target{Endpoints: strings.Fields(endpoint)}
-	accepted := dependsOnRegion(err) || codeOf(err) == "AccessDenied"
-	return len(l.hiddenBy) > 0 && !chosen.IsAWS() && accepted
+// answeredByChosenCluster reports whether the variables that hide a login are meant for kmsd, as those of kmsd dev,
+// an application or another login are: they lead to a cluster, which has accepted the credential.
+func (s *Server) answeredByChosenCluster(ctx context.Context, std *cli.Streams, failure error) bool {
+	accepted := dependsOnRegion(failure) || codeOf(failure) == "AccessDenied"
+	if !accepted {
+		return false
+	}
+	client, err := Resolve(ctx, std, s.Options(""))
+	return err == nil && !client.Target().IsAWS()
 }
 
 // dependsOnTarget reports whether another endpoint, credential or Region could have prevented an error.
