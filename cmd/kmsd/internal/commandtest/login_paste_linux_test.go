@@ -64,15 +64,15 @@ func TestLoginOnATerminal(t *testing.T) {
 			func(word string) []string { return []string{"Hi Bob,\r\r> " + wrap(word)} },
 			func(word string) []string { return []string{"“" + wrap(word) + "”.\r\nThanks\r\n"} },
 			func(word string) []string { return []string{"Hi Bob,\r", word[:70] + "\r", word[70:]} },
-			func(word string) []string { return []string{"Hello\r", "Bob\r", word} },
+			func(word string) []string { return []string{"Hello\r", "Bob\r", "\r", word} },
 		} {
 			bob := s.invite(fmt.Sprint("bob", i))
 			s.wantPrinted(bob.loginOnTerminal(paste(bob.word)...), cli.ExitOK, "^Invitation.*Saved")
 			bob.wantOnlySavedKey()
 		}
 		eve := s.invite("eve")
-		s.wantPrinted(eve.loginOnTerminal(wrap(eve.word[:200]), "\r"), cli.ExitUsage, "incomplete or damaged")
-		s.wantPrinted(eve.loginOnTerminal(wrap(eve.word[20:]), "\r", "yes\r"), cli.ExitUsage, "one access key")
+		s.wantPrinted(eve.loginOnTerminal(wrap(eve.word[:200]), "\r", "\r"), cli.ExitUsage, "incomplete or damaged")
+		s.wantPrinted(eve.loginOnTerminal(wrap(eve.word[20:]), "\r", "\r", "yes\r"), cli.ExitUsage, "one access key")
 		s.wantPrinted(eve.loginOnTerminal("\x03"+wrap(eve.word)), cli.ExitFailed, "interrupted")
 		id, secret := s.created.AccessKeyID, s.created.SecretAccessKey
 		for _, entries := range [][]string{

@@ -79,11 +79,14 @@ func readText(ctx context.Context, std *cli.Streams, hasDefault bool) (string, e
 		question = "Invitation or access key ID (hidden; empty for AWS_ACCESS_KEY_ID): "
 	}
 	var text string
+	afterBlank := true // one blank line may be part of a message
 	err := std.PromptPasted(ctx, question, func(entry string) string {
 		text += entry
-		if strings.TrimSpace(entry) == "" {
+		isBlank := strings.TrimSpace(entry) == ""
+		if isBlank && afterBlank {
 			return ""
 		}
+		afterBlank = isBlank
 		return nextQuestion(text)
 	})
 	return text, err
@@ -108,7 +111,7 @@ func nextQuestion(text string) string {
 	case keyID.MatchString(strings.TrimSpace(text)):
 		return "Secret access key: "
 	}
-	return "Paste the rest, or press Enter if that was all: "
+	return "Paste the rest, or press Enter twice if that was all: "
 }
 
 // parseAccessKey returns no key unless the text has exactly one.
