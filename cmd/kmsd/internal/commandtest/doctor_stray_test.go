@@ -24,7 +24,7 @@ func TestDoctorRestoresDespiteStrayFiles(t *testing.T) {
 		})
 		h.initAlone(h.fileSeal()...)
 		mustWork(t, os.RemoveAll(h.data))
-		for _, part := range []string{"raft", "seal", "before-recovery/raft", "recovery/seal"} {
+		for _, part := range []string{"raft", "seal", "before-recovery/raft", "recovery/seal", "raft.forgotten.1/raft.db"} {
 			mustWork(t, os.MkdirAll(filepath.Join(h.data, part), 0o700))
 			if next := h.examine("--gone", "all").Next; next != nil && next.ID == "restore-cluster" {
 				t.Errorf("despite %s: %+v", part, next)

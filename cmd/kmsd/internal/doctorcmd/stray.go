@@ -34,7 +34,7 @@ func strayFiles(dir string) (paths []string) {
 
 // mayHaveState reports whether a directory has a node's log or root key, or cannot be read.
 func mayHaveState(dir string) bool {
-	return slices.ContainsFunc([]string{"raft", "raft.forgotten", "seal"}, func(name string) bool {
+	return slices.ContainsFunc([]string{"raft", "raft.db", "raft.forgotten", "seal"}, func(name string) bool {
 		_, err := os.Lstat(filepath.Join(dir, name))
 		return !errors.Is(err, fs.ErrNotExist)
 	})
