@@ -45,7 +45,8 @@ function shareKey(explanation: Explanation): Repair | undefined {
   const holder = holderOf(caller, account);
   // With --only, the command would take away the use that an earlier share allows.
   const command = shareCommand({ keyId: path.slice('key/'.length), who: [holder], level: 'use' }, region);
-  return { command, effect: `allow ${holder.kind === 'team' ? 'the whole team' : 'this caller'} every use of the key` };
+  const who = holder.kind === 'team' ? 'the whole team' : 'this caller';
+  return { command, effect: `allow ${who} every use of the key, without conditions` };
 }
 
 /** Returns the name of one secret or parameter. A final slash or a wildcard would stand for many. */
