@@ -35,7 +35,7 @@ type Dev struct {
 	LogLevel string `default:"error" enum:"debug,info,warn,error" help:"Minimum log level: debug, info, warn or error. warn also shows Raft's records, and info the nodes' metrics addresses."`
 
 	Expose          bool   `help:"Allow --listen and --kmip-listen to name an address other than loopback, as is needed in a container. The API is plain HTTP."`
-	TestCredentials bool   `help:"Use the public root credential kmsdtestaccesskey with the secret kmsdtestsecretkey, instead of a random one. For another pair, set KMSD_ROOT_ACCESS_KEY_ID and KMSD_ROOT_SECRET_ACCESS_KEY."`
+	TestCredentials bool   `help:"Use the public root credential kmsdtestaccesskey with the secret kmsdtestsecretkey, instead of a random one."`
 	Socket          string `env:"KMSD_DEV_SOCKET" placeholder:"PATH" help:"Create the first node's admin socket at this path. The container image sets it, so that kmsd status works there."`
 
 	// Console has its own variables, because those of a server on this host must not affect dev.
