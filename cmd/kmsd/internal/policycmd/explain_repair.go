@@ -97,7 +97,7 @@ func shareCommand(e *admin.ExplainResponse, key string) repair {
 	}
 	return repair{
 		command: "kmsd key share " + safetext.ShellWord(key) + " --" + kind + " " + safetext.ShellWord(name),
-		effect:  describeHolder(kind, name) + " use the key in every way, such as decrypting or signing, without conditions. To allow one use, add --only",
+		effect:  describeHolder(kind, name) + " use the key in every way, without conditions; --only limits it",
 	}
 }
 
