@@ -3,6 +3,7 @@ package doctorcmd
 import (
 	"encoding/json"
 	"slices"
+	"time"
 
 	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -68,13 +69,23 @@ func (c *clusterState) isAboutRemoved(r doctor.Result) bool {
 // runs reports whether a member has answered the probe, the leader or another member. One that has just
 // crashed is still listed as healthy, so the leader must have heard it since the probe began.
 func (c *clusterState) runs(probe *admin.NodeProbe) bool {
-	wasHeard := func(m admin.Member) bool {
-		return m.MemberID == probe.MemberID && m.LastContact != nil && *m.LastContact < c.probeTime.Milliseconds()
-	}
-	if probe.Problem == "" || (hasLeader(c.members) && slices.ContainsFunc(c.members, wasHeard)) {
+	if probe.Problem == "" || c.wasHeardWithin(probe.MemberID, c.probeTime) {
 		return true
 	}
+	if c.wasHeardWithin(probe.MemberID, c.probeTime+resultReuse) {
+		return false // another member's success may be from before a crash
+	}
 	return slices.ContainsFunc(c.probes, func(other admin.NodeProbe) bool { return reaches(&other, probe.MemberID) })
+}
+
+// resultReuse is how long a member reuses the results of its tests.
+const resultReuse = 5 * time.Second
+
+// wasHeardWithin reports whether a leader has heard a member so recently.
+func (c *clusterState) wasHeardWithin(id string, period time.Duration) bool {
+	return hasLeader(c.members) && slices.ContainsFunc(c.members, func(m admin.Member) bool {
+		return m.MemberID == id && m.LastContact != nil && *m.LastContact < period.Milliseconds()
+	})
 }
 
 // reaches reports whether a member has connected to another. A failure without a subject may concern any link.

@@ -25,14 +25,16 @@ func TestOnlyStoppedMembersAreToldToStart(t *testing.T) {
 		n3Problem string
 		want      string
 	}{
-		"nobody reaches it":         {[]admin.Member{leader, {MemberID: "n3"}}, fails, "silent", doctor.KindUnreachable},
-		"there is no leader":        {[]admin.Member{heard(200)}, fails, "silent", doctor.KindUnreachable},
-		"another's test has hung":   {nil, []doctor.Result{doctor.Ports.Fail("no result", nil, "")}, "silent", doctor.KindUnreachable},
-		"it has answered the probe": {nil, fails, "", doctor.KindBlocked},
-		"the leader hears it":       {[]admin.Member{leader, heard(200)}, fails, "silent", doctor.KindBlocked},
-		"it has just crashed":       {[]admin.Member{leader, heard(1200)}, fails, "silent", doctor.KindUnreachable},
-		"another member reaches it": {nil, nil, "silent", doctor.KindBlocked},
-		"it has just been removed":  {[]admin.Member{leader}, nil, "silent", ""},
+		"nobody reaches it":          {[]admin.Member{leader, {MemberID: "n3"}}, fails, "silent", doctor.KindUnreachable},
+		"there is no leader":         {[]admin.Member{heard(200)}, fails, "silent", doctor.KindUnreachable},
+		"another's test has hung":    {nil, []doctor.Result{doctor.Ports.Fail("no result", nil, "")}, "silent", doctor.KindUnreachable},
+		"it has answered the probe":  {nil, fails, "", doctor.KindBlocked},
+		"the leader hears it":        {[]admin.Member{leader, heard(200)}, fails, "silent", doctor.KindBlocked},
+		"it has just crashed":        {[]admin.Member{leader, heard(1200)}, fails, "silent", doctor.KindUnreachable},
+		"another's result is old":    {[]admin.Member{leader, heard(1200)}, nil, "silent", doctor.KindUnreachable},
+		"only the leader is cut off": {[]admin.Member{leader, heard(7000)}, nil, "silent", doctor.KindBlocked},
+		"another member reaches it":  {nil, nil, "silent", doctor.KindBlocked},
+		"it has just been removed":   {[]admin.Member{leader}, nil, "silent", ""},
 	} {
 		facts := []byte(`{"members":[{"id":"n3"}]}`)
 		state := clusterState{members: c.listed, probeTime: time.Second, probes: []admin.NodeProbe{
