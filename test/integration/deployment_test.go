@@ -287,6 +287,9 @@ func runProgram(t *testing.T, program string, env []string, args ...string) (r r
 	t.Helper()
 	poll(t, pollInterval, strings.Join(args, " "), func() bool {
 		r = runOnce(t, program, env, args...)
+		if r.code == 0 && strings.Contains(r.stderr, "The confirmation failed") {
+			return true // the backup is saved, so a repetition would refuse its file name
+		}
 		return !strings.Contains(r.stderr, "ServiceUnavailableException") && !strings.Contains(r.stderr, "KMSInternalException")
 	})
 	return r
