@@ -22,7 +22,8 @@ import (
 func open(t *testing.T) (*bucket.Store, *awss3.Store) {
 	t.Helper()
 	served := bucket.Serve(t)
-	for _, v := range append(served.Env(), "AWS_CONFIG_FILE=/dev/null", "AWS_SHARED_CREDENTIALS_FILE=/dev/null", "AWS_MAX_ATTEMPTS=1") {
+	isolated := []string{"AWS_PROFILE=", "AWS_DEFAULT_PROFILE=", "AWS_CONFIG_FILE=/dev/null", "AWS_SHARED_CREDENTIALS_FILE=/dev/null", "AWS_MAX_ATTEMPTS=1"}
+	for _, v := range append(served.Env(), isolated...) {
 		name, value, _ := strings.Cut(v, "=")
 		t.Setenv(name, value)
 	}
