@@ -65,6 +65,7 @@ func TestLoginOnATerminal(t *testing.T) {
 			func(word string) []string { return []string{"“" + wrap(word) + "”.\r\nThanks\r\n"} },
 			func(word string) []string { return []string{"Hi Bob,\r", word[:70] + "\r", word[70:]} },
 			func(word string) []string { return []string{"Hello\r", "Bob\r", "\r", word} },
+			func(word string) []string { return []string{"\r", word} },
 		} {
 			bob := s.invite(fmt.Sprint("bob", i))
 			s.wantPrinted(bob.loginOnTerminal(paste(bob.word)...), cli.ExitOK, "^Invitation.*Saved")

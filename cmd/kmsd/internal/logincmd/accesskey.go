@@ -79,7 +79,7 @@ func readText(ctx context.Context, std *cli.Streams, hasDefault bool) (string, e
 		question = "Invitation or access key ID (hidden; empty for AWS_ACCESS_KEY_ID): "
 	}
 	var text string
-	afterBlank := true // one blank line may be part of a message
+	afterBlank := hasDefault // one blank line may be part of a message
 	err := std.PromptPasted(ctx, question, func(entry string) string {
 		text += entry
 		isBlank := strings.TrimSpace(entry) == ""
@@ -87,10 +87,16 @@ func readText(ctx context.Context, std *cli.Streams, hasDefault bool) (string, e
 			return ""
 		}
 		afterBlank = isBlank
-		return nextQuestion(text)
+		next := nextQuestion(text)
+		if isBlank && next == askForRest {
+			return "Paste the rest, or press Enter again: "
+		}
+		return next
 	})
 	return text, err
 }
+
+const askForRest = "Paste the rest, or press Enter twice if that was all: "
 
 // minRealKeyID is the length of the shortest access key ID outside kmsd dev.
 const minRealKeyID = 16
@@ -111,7 +117,7 @@ func nextQuestion(text string) string {
 	case keyID.MatchString(strings.TrimSpace(text)):
 		return "Secret access key: "
 	}
-	return "Paste the rest, or press Enter twice if that was all: "
+	return askForRest
 }
 
 // parseAccessKey returns no key unless the text has exactly one.
