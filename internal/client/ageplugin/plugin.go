@@ -31,17 +31,20 @@ type session struct {
 	ctx      context.Context
 	plugin   *plugin.Plugin
 	connect  func() (envelope.KMS, error)
+	explain  func(error) error
 	fileKeys [][]byte // to wipe at the end
 }
 
 // Serve runs the state machine recipient-v1 or identity-v1, and returns the plugin's exit code. It
 // calls connect when it first needs the KMS, so that age shows an error from it to the user.
-func Serve(ctx context.Context, phase string, connect func() (envelope.KMS, error), stdin io.Reader, stdout, stderr io.Writer) (int, error) {
+// explain may add advice to the errors of connect and the KMS.
+func Serve(ctx context.Context, phase string, connect func() (envelope.KMS, error), explain func(error) error,
+	stdin io.Reader, stdout, stderr io.Writer) (int, error) {
 	p, err := plugin.New(Name)
 	if err != nil {
 		return 0, err
 	}
-	s := &session{ctx: ctx, plugin: p, connect: sync.OnceValues(connect)}
+	s := &session{ctx: ctx, plugin: p, connect: sync.OnceValues(connect), explain: explain}
 	defer s.wipe()
 	p.SetIO(stdin, stdout, stderr)
 	p.HandleRecipient(s.parseRecipient)
@@ -79,14 +82,14 @@ func (r *recipient) Wrap(fileKey []byte) ([]*age.Stanza, error) {
 	r.fileKeys = append(r.fileKeys, fileKey)
 	kms, err := r.connect()
 	if err != nil {
-		return nil, err
+		return nil, r.explain(err)
 	}
 	wrapped, err := kms.Encrypt(r.ctx, r.Key, fileKey, withPurpose(r.Context))
 	if err == nil {
 		err = envelope.CheckReturnedARN(wrapped.KeyARN)
 	}
 	if err != nil {
-		return nil, err
+		return nil, r.explain(err)
 	}
 	stanza, err := newStanza(wrapped.KeyARN, r.Context, wrapped.Ciphertext)
 	return []*age.Stanza{stanza}, err
@@ -117,7 +120,7 @@ func (i *identity) Unwrap(stanzas []*age.Stanza) ([]byte, error) {
 	}
 	kms, err := i.connect()
 	if err != nil {
-		return nil, err
+		return nil, i.explain(err)
 	}
 	unwrapper := envelope.NewUnwrapper(kms, envelope.Policy(i.identityData))
 	var exclusions, failures []error
@@ -133,7 +136,7 @@ func (i *identity) Unwrap(stanzas []*age.Stanza) ([]byte, error) {
 		}
 	}
 	if len(failures) > 0 {
-		return nil, errors.Join(failures...)
+		return nil, i.explain(errors.Join(failures...))
 	}
 	for _, exclusion := range exclusions {
 		_ = i.plugin.DisplayMessage(exclusion.Error()) // only a hint

@@ -52,7 +52,8 @@ func converse(t *testing.T, connect func() (envelope.KMS, error), phase string, 
 	fromPlugin, stdout := io.Pipe()
 	replies, toPlugin := io.Pipe()
 	go func() {
-		_, err := ageplugin.Serve(t.Context(), phase, connect, io.MultiReader(strings.NewReader(input.String()), replies), stdout, io.Discard)
+		explain := func(err error) error { return err }
+		_, err := ageplugin.Serve(t.Context(), phase, connect, explain, io.MultiReader(strings.NewReader(input.String()), replies), stdout, io.Discard)
 		replies.Close()
 		stdout.CloseWithError(err)
 	}()

@@ -41,6 +41,20 @@ func Usagef(format string, args ...any) error {
 	return &ExitError{ExitUsage, fmt.Errorf(format, args...)}
 }
 
+// Summaryf returns an error that sums up failures which are already printed. It wraps one of them, without its
+// text or exit code, so that the advice for that cause can follow.
+func Summaryf(cause error, format string, args ...any) error {
+	return &ExitError{ExitFailed, summary{fmt.Sprintf(format, args...), cause}}
+}
+
+type summary struct {
+	text  string
+	cause error
+}
+
+func (s summary) Error() string { return s.text }
+func (s summary) Unwrap() error { return s.cause }
+
 // ExitCode returns the exit code of a command that has failed.
 func ExitCode(err error) int {
 	if exit, ok := errors.AsType[*ExitError](err); ok {

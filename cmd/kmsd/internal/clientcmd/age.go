@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/alecthomas/kong"
+
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/ageplugin"
@@ -79,9 +81,12 @@ type AgePlugin struct {
 }
 
 // Run answers age on standard input and output.
-func (c *AgePlugin) Run(ctx context.Context, std *cli.Streams) error {
+func (c *AgePlugin) Run(ctx context.Context, std *cli.Streams, parsed *kong.Context) error {
 	connect := func() (envelope.KMS, error) { return c.ConnectAsUser(ctx, std) }
-	code, err := cli.Interruptible(ctx, func() (int, error) { return ageplugin.Serve(ctx, c.Phase, connect, std.In, std.Raw, std.Err) })
+	explain := func(err error) error { return c.ExplainForPlugin(ctx, std, parsed, err) }
+	code, err := cli.Interruptible(ctx, func() (int, error) {
+		return ageplugin.Serve(ctx, c.Phase, connect, explain, std.In, std.Raw, std.Err)
+	})
 	if err == nil && code != 0 {
 		return fmt.Errorf("the age plugin failed with code %d", code)
 	}

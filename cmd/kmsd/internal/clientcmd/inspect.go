@@ -116,18 +116,20 @@ func forEachFile(ctx context.Context, std *cli.Streams, paths []string, done str
 		return process(paths[0])
 	}
 	tried, failed := 0, 0
+	var lastFailure error
 	for fatal := false; tried < len(paths) && !fatal && ctx.Err() == nil; tried++ {
 		if err := process(paths[tried]); err != nil {
 			std.PrintError(err)
 			failed++
+			lastFailure = err
 			_, fatal = errors.AsType[fatalError](err)
 		}
 	}
 	if skipped := len(paths) - tried; skipped > 0 {
-		return fmt.Errorf("stopped early: %d of %d files were not %s (%d failed, %d not tried)", failed+skipped, len(paths), done, failed, skipped)
+		return cli.Summaryf(lastFailure, "stopped early: %d of %d files were not %s (%d failed, %d not tried)", failed+skipped, len(paths), done, failed, skipped)
 	}
 	if failed > 0 {
-		return fmt.Errorf("%d of %d files were not %s", failed, len(paths), done)
+		return cli.Summaryf(lastFailure, "%d of %d files were not %s", failed, len(paths), done)
 	}
 	return nil
 }

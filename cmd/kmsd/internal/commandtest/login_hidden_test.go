@@ -1,8 +1,11 @@
 package commandtest
 
 import (
+	"encoding/base64"
+	"io"
 	"maps"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -10,6 +13,8 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/test/sweep"
 )
+
+const keyForAWS = "AWS_ACCESS_KEY_ID=AKIAIOSFODNN7EXAMPLE AWS_SECRET_ACCESS_KEY=other"
 
 // loggedInLaptop returns a laptop with the root's login, and with the profile "work" for AWS.
 func (s *appSite) loggedInLaptop() *servedNode {
@@ -76,9 +81,8 @@ func TestErrorsNameTheVariableThatHidesALogin(t *testing.T) {
 		laptop := s.loggedInLaptop()
 		endpoint := " --endpoint " + s.env["AWS_ENDPOINT_URL"]
 		sealed := laptop.runWithInput("text", "encrypt", "--key", "shop").out
-		const keys = "AWS_ACCESS_KEY_ID=AKIAIOSFODNN7EXAMPLE AWS_SECRET_ACCESS_KEY=other"
 		for _, assignments := range []string{
-			"AWS_PROFILE=work", "AWS_PROFILE=absent", "AWS_PROFILE=work AWS_REGION=ap-south-1", keys, keys + " AWS_PROFILE=kmsd",
+			"AWS_PROFILE=work", "AWS_PROFILE=absent", "AWS_PROFILE=work AWS_REGION=ap-south-1", keyForAWS, keyForAWS + " AWS_PROFILE=kmsd",
 		} {
 			for _, line := range []string{
 				"whoami", "key list", "members", "console", "token create", "sso remove", "whoami" + endpoint, "key list" + endpoint, "encrypt --key shop", "decrypt",
@@ -95,6 +99,59 @@ func TestErrorsNameTheVariableThatHidesALogin(t *testing.T) {
 		}
 		laptop.addAWSProfile("default")
 		laptop.wantWorkingRemedies("AWS_PROFILE=work", "", "whoami")
+	})
+}
+
+func TestSummariesNameTheVariableThatHidesALogin(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		laptop := s.loggedInLaptop()
+		sealed := laptop.runWithInput("text", "encrypt", "--key", "shop").out
+		line := "rewrap --key shop"
+		for range 2 {
+			path := filepath.Join(t.TempDir(), "sealed")
+			mustWork(t, os.WriteFile(path, []byte(sealed), 0o600))
+			line += " " + path
+		}
+		for _, assignments := range []string{"AWS_PROFILE=work", keyForAWS + " AWS_PROFILE=kmsd", "AWS_REGION=ap-south-1"} {
+			s.wantPrinted(laptop.runWithVariables(assignments, "", line), cli.ExitFailed, "2 of 2 files were not rewrapped")
+			laptop.wantWorkingRemedies(assignments, "", line)
+		}
+	})
+}
+
+func TestMovesNameTheVariableThatHidesALogin(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		laptop := s.loggedInLaptop()
+		ownKey := "AWS_ACCESS_KEY_ID=" + s.created.AccessKeyID + " AWS_SECRET_ACCESS_KEY=" + s.created.SecretAccessKey
+		for _, line := range []string{"migrate aws --from-profile absent", "rewrap --key shop --from-profile absent file"} {
+			got := laptop.runWithVariables(keyForAWS+" AWS_PROFILE=kmsd", "", line)
+			if !strings.Contains(got.err, "the target: ") || !strings.Contains(got.err, "unset AWS_ACCESS_KEY_ID") {
+				t.Errorf("kmsd %s with a key for AWS: got %q", line, got.err)
+			}
+			got = laptop.runWithVariables(ownKey+" AWS_PROFILE=kmsd", "", line)
+			if !strings.Contains(got.err, "absent") || strings.Contains(got.err, "unset") {
+				t.Errorf("kmsd %s with a key for kmsd: got %q, want the source's error", line, got.err)
+			}
+		}
+	})
+}
+
+func TestAgeShowsTheVariableThatHidesALogin(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		laptop := s.loggedInLaptop()
+		laptop.env["AWS_PROFILE"] = "work"
+		recipient := laptop.runWithInput("", "age", "recipient", "--key", "shop").out
+		input := "-> add-recipient " + recipient + "\n-> wrap-file-key\n" + strings.Repeat("A", 22) + "\n-> done\n\n"
+		var out stoppingWriter
+		process := laptop.process(&out, io.Discard)
+		process.Stdin = io.MultiReader(strings.NewReader(input), ageReplies{&out})
+		run(t.Context(), []string{"age", "plugin", "recipient-v1"}, process)
+
+		_, body, _ := strings.Cut(string(out.Bytes()), "-> error recipient 0\n")
+		message, err := base64.RawStdEncoding.DecodeString(body)
+		if err != nil || !strings.HasSuffix(string(message), "To use the login, run: unset AWS_PROFILE") {
+			t.Errorf("got %q in %q", message, out.Bytes())
+		}
 	})
 }
 

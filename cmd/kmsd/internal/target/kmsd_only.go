@@ -71,6 +71,9 @@ func ResolveSource(ctx context.Context, std *cli.Streams, target *kmsclient.Clie
 	if _, err := target.Credentials(ctx); err != nil {
 		return nil, fmt.Errorf("the target's credentials: %w", err)
 	}
+	if err := checkHidingCredential(ctx, std, target); err != nil {
+		return nil, fmt.Errorf("the target: %w", err)
+	}
 	for _, name := range targetVariables {
 		if err := std.Unsetenv(name); err != nil {
 			return nil, err

@@ -26,6 +26,8 @@ type savedLogin struct {
 	hiddenBy, otherRegion, otherCA []string
 	// selected is set if a flag or a variable names the profile. needsSelection is set if one has to.
 	selected, needsSelection bool
+	// withoutFlags is set if the advice cannot offer --profile.
+	withoutFlags bool
 }
 
 // findLogin returns nil if the user has no login, or if profileFlag names another profile.
@@ -114,7 +116,7 @@ func (l *savedLogin) hiddenAdvice() string {
 	if l.needsSelection && !l.selected {
 		remedy += "; export AWS_PROFILE=" + kmsclient.LoginProfile
 	}
-	if !slices.ContainsFunc(all, overridesProfileFlag) {
+	if !l.withoutFlags && !slices.ContainsFunc(all, overridesProfileFlag) {
 		remedy = "pass --profile " + kmsclient.LoginProfile + ", or " + remedy
 	}
 	return fmt.Sprintf("Your login at %s is hidden by %s.\nTo use the login, %s", l.urls[0], strings.Join(l.hiddenBy, ", "), remedy)

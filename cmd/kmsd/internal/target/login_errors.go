@@ -48,6 +48,7 @@ func (s *Server) explainVariables(ctx context.Context, std *cli.Streams, parsed 
 	}
 	needsEndpoint := admin != nil && admin.ignoresLogin() && !given["endpoint"]
 	l.needsSelection = l.needsSelection || given["endpoint"] || s.servesMachine
+	l.withoutFlags = s.isPlugin
 	namesRegion := given["region"] || slices.ContainsFunc(parsed.Args, func(arg string) bool { return strings.HasPrefix(arg, "arn:") })
 	isRegional := dependsOnRegion(err) && (admin == nil || admin.reach.Has(Account))
 	switch {
@@ -66,6 +67,27 @@ func (s *Server) explainVariables(ctx context.Context, std *cli.Streams, parsed 
 			err, safetext.Line(std.Getenv(l.otherRegion[0])), l.otherRegion[0], l.region, strings.Join(l.otherRegion, " "))
 	}
 	return err
+}
+
+// ExplainForPlugin is explainVariables for an error that another program prints. Its user cannot pass flags.
+func (s *Server) ExplainForPlugin(ctx context.Context, std *cli.Streams, parsed *kong.Context, err error) error {
+	s.isPlugin = true
+	return s.explainVariables(ctx, std, parsed, nil, err)
+}
+
+// checkHidingCredential fails if the login's cluster rejects a credential that variables have put in the login's
+// place. It must run before ResolveSource removes them, because explainVariables cannot name them afterward.
+func checkHidingCredential(ctx context.Context, std *cli.Streams, client *kmsclient.Client) error {
+	l := findLogin(ctx, std, "")
+	target := client.Target()
+	if l == nil || len(l.hiddenBy) == 0 || !slices.ContainsFunc(target.Endpoints, l.hasURL) || len(target.Services) > 0 {
+		return nil
+	}
+	_, err := client.Caller(ctx)
+	if kmsclient.Code(err) == "InvalidClientTokenId" {
+		return err
+	}
+	return nil // the command's own calls report any other failure
 }
 
 // answeredByChosenCluster reports whether the variables that hide a login are meant for kmsd, as those of kmsd dev,

@@ -17,6 +17,8 @@ type Server struct {
 
 	// servesMachine is set if the command never falls back to a person's login.
 	servesMachine bool
+	// isPlugin is set if another program chooses the command line.
+	isPlugin bool
 }
 
 func (s *Server) serverFlags() *Server { return s }

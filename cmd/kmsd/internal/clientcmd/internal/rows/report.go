@@ -28,6 +28,8 @@ type report struct {
 	verb      string // describes the rows in Remaining
 	showsKeys bool
 	shown     map[string]bool // the old keys whose new key has been printed
+
+	lastFailure error
 }
 
 func newReport(std *cli.Streams, verb string) *report {
@@ -41,6 +43,7 @@ func (r *report) add(j *job) {
 	switch {
 	case j.err != nil:
 		r.Failed++
+		r.lastFailure = j.err
 		r.std.PrintError(fmt.Errorf("line %d: %s", j.number, transfer.Summary(j.err)))
 	case len(j.row.ciphertext) == 0:
 		r.Empty++

@@ -57,7 +57,7 @@ func Rewrap(ctx context.Context, std *cli.Streams, c Config) error {
 	}
 	report.printCounts()
 	if report.Failed > 0 {
-		return fmt.Errorf("%s failed", plural.Counted(report.Failed, "row"))
+		return cli.Summaryf(report.lastFailure, "%s failed", plural.Counted(report.Failed, "row"))
 	}
 	return nil
 }
@@ -76,7 +76,7 @@ func Check(ctx context.Context, std *cli.Streams, c Config) error {
 	}
 	switch {
 	case report.Remaining+report.Failed > 0:
-		return fmt.Errorf("the move is not complete: %d remaining, %d failed", report.Remaining, report.Failed)
+		return cli.Summaryf(report.lastFailure, "the move is not complete: %d remaining, %d failed", report.Remaining, report.Failed)
 	case report.Done == 0:
 		return errors.New("the input has no ciphertext: check the export")
 	}
