@@ -126,6 +126,7 @@ test('"Why?" offers the command that repairs a refused call', async ({ page, acc
     await expectEvents(page, [operation]);
     await page.getByRole('button', { name: 'Why?' }).click();
     await expect(repairCommand(page)).toContainText(`kmsd ${command}`);
+    if (caller === 'bob') await expect(page.getByRole('dialog')).toContainText('and list the names of all');
     if (operation === 'Encrypt') {
       await expect(rows(page, 'Policies evaluated').filter({ hasText: 'Key policy' })).toContainText('Defers to IAM');
       await review(page, 'audit-repair');

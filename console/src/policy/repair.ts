@@ -46,7 +46,7 @@ function shareKey(explanation: Explanation): Repair | undefined {
   // With --only, the command would take away the use that an earlier share allows.
   const command = shareCommand({ keyId: path.slice('key/'.length), who: [holder], level: 'use' }, region);
   const who = holder.kind === 'team' ? 'the whole team' : 'this caller';
-  return { command, effect: `allow ${who} every use of the key, without conditions` };
+  return { command, effect: `allow ${who} every use of the key, without conditions (--only limits it)` };
 }
 
 /** Returns the name of one secret or parameter. A final slash or a wildcard would stand for many. */
@@ -65,9 +65,12 @@ function addValue(explanation: Explanation): Repair | undefined {
   const name = kind === 'team' ? teamName(entity) : entity;
   const who = kind === 'team' ? `everyone in team ${name}` : `the application ${name}`;
   const verb = flag.startsWith('write-') ? 'read and change' : 'read';
+  const below = flag === 'parameter-path' ? ' and the parameters below it' : '';
+  const noun = flag.endsWith('secrets') ? 'secrets' : 'parameters';
+  const listing = kind === 'team' ? `, and list the names of all ${noun}` : '';
   return {
     command: kmsdCli([kind, 'update', name], { [flag]: value, region }),
-    effect: `let ${who} ${verb} ${value}${flag === 'parameter-path' ? ' and the parameters below it' : ''}`,
+    effect: `let ${who} ${verb} ${value}${below}${listing}`,
   };
 }
 

@@ -51,7 +51,8 @@ func TestExplainOffersTheRepair(t *testing.T) {
 		s.wantAbsent(s.kmsd(0, "explain job Decrypt closed"), "defers to IAM")
 		var secret struct{ ARN string }
 		s.do("secretsmanager:DescribeSecret", appInput{"SecretId": "web/db"}, &secret)
-		s.followRepair(s.teamRole("ops")+" PutSecretValue "+secret.ARN, "team update ops", "lets everyone in team ops read and change")
+		s.followRepair(s.teamRole("ops")+" PutSecretValue "+secret.ARN, "team update ops", "lets everyone in team ops read and change",
+			"and list the names of all secrets")
 	})
 }
 

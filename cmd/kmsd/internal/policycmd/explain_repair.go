@@ -105,7 +105,9 @@ func (c *Explain) updateCommand(e *admin.ExplainResponse) repair {
 	kind, name := findIdentity(e, "app", "team")
 	flag := valueFlags[e.Action]
 	value := c.Resource // a secret's ARN does not show where its name ends
+	noun := "secrets"
 	if strings.HasPrefix(e.Action, "ssm:") {
+		noun = "parameters"
 		value = shortName(e.Resource)
 	}
 	isPrefix := strings.HasSuffix(value, "/") || strings.Contains(e.Resource, "*")
@@ -118,9 +120,13 @@ func (c *Explain) updateCommand(e *admin.ExplainResponse) repair {
 	} else if flag == "--parameter-path" {
 		access = " read the parameters below "
 	}
+	effect := describeHolder(kind, name) + access + value
+	if kind == "team" {
+		effect += ", and list the names of all " + noun
+	}
 	return repair{
 		command: "kmsd " + kind + " update " + safetext.ShellWord(name) + " " + flag + " " + safetext.ShellWord(value),
-		effect:  describeHolder(kind, name) + access + value,
+		effect:  effect,
 	}
 }
 
