@@ -172,6 +172,21 @@ func TestErrorsNameTheVariableThatChangesTheRegion(t *testing.T) {
 	})
 }
 
+func TestErrorsDoNotBlameVariablesForAnOutage(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		laptop := s.loggedInLaptop()
+		path := laptop.env["AWS_CONFIG_FILE"]
+		stopped := strings.ReplaceAll(savedIn(path).out, s.env["AWS_ENDPOINT_URL"], "https://"+s.freeAddr())
+		mustWork(t, os.WriteFile(path, []byte(stopped), 0o600))
+		for _, line := range []string{"encrypt --key shop", "secret get db", "key list", "members"} {
+			got := laptop.runWithVariables(keyForAWS+" AWS_PROFILE=kmsd", "text", line)
+			if !strings.Contains(got.err, "connection refused") || strings.Contains(got.err, "unset") {
+				t.Errorf("kmsd %s: got %q", line, got.err)
+			}
+		}
+	})
+}
+
 func TestErrorsDoNotBlameHarmlessVariables(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		laptop := s.loggedInLaptop()

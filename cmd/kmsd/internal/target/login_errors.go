@@ -5,8 +5,10 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/alecthomas/kong"
 
@@ -43,6 +45,9 @@ func (s *Server) explainVariables(ctx context.Context, std *cli.Streams, parsed 
 	if given["endpoint"] && !untrusted && !slices.ContainsFunc(s.Endpoint, l.hasURL) {
 		return err // the user has named another cluster
 	}
+	if !untrusted && l.isUnreachable(err) {
+		return err // the login would fail in the same way
+	}
 	if len(l.hiddenBy) > 0 && s.answeredByChosenCluster(ctx, std, err) {
 		return err // repeated with the login, the command would change another cluster or have other rights
 	}
@@ -69,6 +74,12 @@ func (s *Server) explainVariables(ctx context.Context, std *cli.Streams, parsed 
 	return err
 }
 
+// isUnreachable reports whether an error says that one of the login's own endpoints did not answer.
+func (l *savedLogin) isUnreachable(err error) bool {
+	failure, ok := errors.AsType[*url.Error](err)
+	return ok && slices.ContainsFunc(l.urls, func(own string) bool { return strings.HasPrefix(failure.URL+"/", own+"/") })
+}
+
 // ExplainForPlugin is explainVariables for an error that another program prints. Its user cannot pass flags.
 func (s *Server) ExplainForPlugin(ctx context.Context, std *cli.Streams, parsed *kong.Context, err error) error {
 	s.isPlugin = true
@@ -83,6 +94,8 @@ func checkHidingCredential(ctx context.Context, std *cli.Streams, client *kmscli
 	if l == nil || len(l.hiddenBy) == 0 || !slices.ContainsFunc(target.Endpoints, l.hasURL) || len(target.Services) > 0 {
 		return nil
 	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
 	_, err := client.Caller(ctx)
 	if kmsclient.Code(err) == "InvalidClientTokenId" {
 		return err
