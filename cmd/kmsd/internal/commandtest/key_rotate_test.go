@@ -1,6 +1,8 @@
 package commandtest
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -53,5 +55,26 @@ func TestImportedKeyRotates(t *testing.T) {
 		s.line(0, first, "key import global -")
 		s.replicate(global)
 		s.line(3, second, "key rotate global --material -", "has replicas")
+	})
+}
+
+func TestImportsInARowWaitForTheQuota(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		setThrottle := "config set --endpoint " + s.env["AWS_ENDPOINT_URL"] + " throttle="
+		s.line(0, "", setThrottle+"aws")
+		for n, line := range []string{"key import legacy -", rotateLegacy, "key import other -"} {
+			got := s.runWithInput(numberedMaterial(n), strings.Fields(line)...) // without the pause of s.line
+			if got.code != 0 {
+				t.Errorf("kmsd %s: got %+v", line, got)
+			}
+		}
+		s.line(0, "hello", "encrypt --key other")
+
+		rates := filepath.Join(t.TempDir(), "rates.yaml")
+		mustWork(t, os.WriteFile(rates, []byte("GetParametersForImport: 0.01\n"), 0o600))
+		s.line(0, "", setThrottle+rates)
+		s.line(0, numberedMaterial(3), "key import first -")
+		s.line(1, numberedMaterial(4), "key import second -", "ThrottlingException", "run the same command again")
 	})
 }

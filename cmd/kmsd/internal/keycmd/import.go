@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/client/transport"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 )
@@ -105,8 +107,8 @@ func (k *key) importMaterial(ctx context.Context, material []byte, options input
 	if k.Spec.Asymmetric() {
 		algorithm, wrap = "RSA_AES_KEY_WRAP_SHA_256", wrapWithAES
 	}
-	var out struct{ PublicKey, ImportToken []byte }
-	if err := k.call(ctx, "GetParametersForImport", input{"WrappingAlgorithm": algorithm, "WrappingKeySpec": kms.RSA3072}, &out); err != nil {
+	out, err := k.getImportParameters(ctx, algorithm)
+	if err != nil {
 		return err
 	}
 	wrapped, err := wrap(out.PublicKey, material)
@@ -116,4 +118,18 @@ func (k *key) importMaterial(ctx context.Context, material []byte, options input
 	in := input{"ImportToken": out.ImportToken, "EncryptedKeyMaterial": wrapped, "ExpirationModel": "KEY_MATERIAL_DOES_NOT_EXPIRE"}
 	maps.Copy(in, options)
 	return k.call(ctx, "ImportKeyMaterial", in, nil)
+}
+
+type importParameters struct{ PublicKey, ImportToken []byte }
+
+// getImportParameters outlasts throttling. AWS's quota allows one call in four seconds, but the client
+// repeats a throttled call for only three.
+func (k *key) getImportParameters(ctx context.Context, algorithm string) (out importParameters, err error) {
+	deadline := time.Now().Add(transport.CallTimeout)
+	for {
+		err = k.call(ctx, "GetParametersForImport", input{"WrappingAlgorithm": algorithm, "WrappingKeySpec": kms.RSA3072}, &out)
+		if transport.Code(err) != kms.CodeThrottling || time.Now().After(deadline) {
+			return out, err
+		}
+	}
 }
