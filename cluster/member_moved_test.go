@@ -33,14 +33,18 @@ func newMovableCluster(t *testing.T, adapt func(i int, cfg *cluster.Config)) *mo
 	}
 	m.testCluster = newLoopbackCluster(t, 3, func(i int, cfg *cluster.Config) {
 		shortIntervals(i, cfg)
-		cfg.Resolve, cfg.ListenAddr, cfg.Advertise, cfg.Gossip = nil, m.addrs[i], m.addrs[i], true
-		cfg.Peers = m.hints[i]
+		m.configure(i, cfg)
 		if adapt != nil {
 			adapt(i, cfg)
 		}
 	})
 	m.ready()
 	return m
+}
+
+func (m *movableCluster) configure(i int, cfg *cluster.Config) {
+	cfg.Resolve, cfg.ListenAddr, cfg.Advertise, cfg.Gossip = nil, m.addrs[i], m.addrs[i], true
+	cfg.Peers = m.hints[i]
 }
 
 // leaveUnreplicated stops all nodes, leaves entries in one node's log that the others lack, and returns that
@@ -113,7 +117,7 @@ func TestAllMembersMove(t *testing.T) {
 				m.addrs[i] = testport.Addr(t)
 			}
 			for i, named := range hints {
-				m.hints[i] = []string{"127.0.0.1:1"} // nothing listens there
+				m.hints[i] = []string{testport.Addr(t)} // nothing listens there
 				for _, j := range named {
 					m.hints[i] = append(m.hints[i], m.addrs[j])
 				}
@@ -121,14 +125,7 @@ func TestAllMembersMove(t *testing.T) {
 			m.startAll()
 			m.ready()
 			m.wantKeys([]string{id})
-			for _, n := range m.nodes {
-				for j, other := range m.founded.NodeIDs {
-					until(t, "the state has the new addresses", func() bool {
-						r, ok := n.Machine().View().Node(other)
-						return ok && r.Address == m.addrs[j]
-					})
-				}
-			}
+			m.awaitRegistered()
 			m.hints = [3][]string{} // they are needed once
 			m.stopAll()
 			m.startAll()
@@ -186,7 +183,7 @@ func TestMemberReturnsToMovedAndRenewedMembers(t *testing.T) {
 		})
 	}
 	m.addrs[down] = testport.Addr(t)
-	m.hints[down] = []string{"127.0.0.1:1", m.addrs[lead]}
+	m.hints[down] = []string{testport.Addr(t), m.addrs[lead]}
 	m.start(down)
 	m.ready()
 	m.wantKeys([]string{id})
@@ -194,7 +191,7 @@ func TestMemberReturnsToMovedAndRenewedMembers(t *testing.T) {
 }
 
 // The gossip keys that a node stores follow the state. If the file is missing or damaged, the node
-// waits for the leader as it did at its first start.
+// gets them from the leader as it did at its first start.
 func TestStoredGossipKeys(t *testing.T) {
 	sweep.Long(t)
 	inRealTime(t)

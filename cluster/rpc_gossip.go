@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"fmt"
 	"time"
 
@@ -10,8 +11,13 @@ import (
 	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
-// gossipLeaveTimeout bounds the broadcast that this node is shutting down.
-const gossipLeaveTimeout = 200 * time.Millisecond
+const (
+	// gossipLeaveTimeout bounds the broadcast that this node is shutting down.
+	gossipLeaveTimeout = 200 * time.Millisecond
+	// firstLeaderTimeout is how long a starting node waits for a leader before it suspects that the
+	// members have moved.
+	firstLeaderTimeout = 5 * time.Second
+)
 
 // runGossip participates in gossip until the node stops. It starts with the keys from the previous
 // run, because gossip may be needed to find the leader, and the current keys arrive only with the
@@ -24,6 +30,7 @@ func (n *Node) runGossip() {
 	if err != nil {
 		n.log.Error("cannot start gossip with the keys from the previous run", "err", err)
 	}
+	n.awaitGossipKeys()
 	for n.ctx.Err() == nil {
 		applied := n.applied.Load()
 		if rec := n.machine.View().GossipKeys(); rec != nil && rec.ModIndex > seen {
@@ -38,6 +45,26 @@ func (n *Node) runGossip() {
 		_ = n.applied.Wait(n.ctx, applied+1) // fails when the node stops
 	}
 	n.stopGossip()
+}
+
+// awaitGossipKeys returns when gossip runs or the state has its keys. If no leader appears to send the
+// state, it starts gossip with a random key, which is enough to exchange addresses over streams.
+func (n *Node) awaitGossipKeys() {
+	for n.gossip.Load() == nil {
+		ctx, cancel := context.WithTimeout(n.ctx, firstLeaderTimeout)
+		hasState := n.awaitGenesis(ctx)
+		cancel()
+		if hasState || n.ctx.Err() != nil {
+			return
+		}
+		if n.knownLeader() != "" {
+			continue
+		}
+		n.log.Info("starting gossip with a temporary key to find a leader")
+		if err := n.setGossipKeys([][]byte{kmscrypto.Random(gossipKeySize)}); err != nil {
+			n.log.Error("cannot start gossip", "err", err)
+		}
+	}
 }
 
 func (n *Node) stopGossip() {
@@ -111,7 +138,7 @@ func (n *Node) setGossipKeys(keys [][]byte) error {
 		NodeID: n.id, ClusterID: n.clusterID, Bind: n.Addr().String(), Advertise: n.cfg.Advertise, Keys: keys,
 		Dial: n.port.DialAnybody, Accept: n.port.Gossip(), Known: n.peers.mayBeMember, Peers: n.gossipSeeds,
 		Meta:   func() gossip.Meta { return gossip.Meta{APIAddress: n.cfg.APIAddress, Version: n.versions().newest} },
-		Logger: n.log, Registerer: n.cfg.Registerer, Listen: n.cfg.Host.ListenPackets,
+		Logger: n.log, Registerer: n.cfg.Registerer, Listen: n.cfg.Host.ListenPackets, Unanswered: n.discoveryLogger(),
 	})
 	if err == nil {
 		n.gossip.Store(g)
@@ -119,14 +146,30 @@ func (n *Node) setGossipKeys(keys [][]byte) error {
 	return err
 }
 
-// gossipSeeds returns the other members' addresses from the state or as remembered. While the
-// node has no lease, it adds the addresses in Config.Peers.
+// discoveryLogger returns a function that logs why gossip does not find the other members. It logs only
+// while the node has no leader, and at most once a minute.
+func (n *Node) discoveryLogger() func(error) {
+	next := n.started + firstLeaderTimeout
+	return func(err error) {
+		now := n.clock.Boot()
+		if now < next || n.knownLeader() != "" {
+			return
+		}
+		next = now + repeatEvery
+		n.log.Warn("this node has no leader and cannot reach some members: if their addresses have changed, set cluster.peers to the new ones",
+			"err", err)
+	}
+}
+
+// gossipSeeds returns the other members' addresses, both from the state and as remembered, because the
+// state may be an old snapshot. While the node has no lease, it adds the addresses in Config.Peers.
 func (n *Node) gossipSeeds() []string {
 	var out []string
 	for _, id := range n.peers.otherIDs() {
 		if r, ok := n.machine.View().Node(id); ok && r.Address != "" {
 			out = append(out, r.Address)
-		} else if p := n.peers.remembered()[id]; p.address != "" {
+		}
+		if p := n.peers.remembered()[id]; p.address != "" {
 			out = append(out, p.address)
 		}
 	}

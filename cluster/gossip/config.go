@@ -61,6 +61,9 @@ type Config struct {
 	// to no live member are retried every 30 seconds, so that a node finds the others again after a
 	// partition. Default: only the addresses given to Join.
 	Peers func() []string
+	// Unanswered is called after each round of these retries in which addresses did not respond, with an
+	// error that names them. Calls do not overlap. It may be nil.
+	Unanswered func(error)
 	// Meta returns the metadata to publish for this node. It is called at startup and at least
 	// every 30 seconds. Default: no metadata.
 	Meta func() Meta

@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -87,7 +88,8 @@ func (g *Gossip) contact(addr string) error {
 		}
 	}
 	if answered == 0 {
-		return fmt.Errorf("gossip: joining %s: %w", addr, err)
+		cause := cmp.Or(errors.Unwrap(err), err) // memberlist wraps it in a list of several lines
+		return fmt.Errorf("gossip: joining %s: %w", addr, cause)
 	}
 	return nil
 }
@@ -104,8 +106,10 @@ func (g *Gossip) maintain() {
 			wait = g.cfg.timing.minRetry
 		case <-time.After(wait/2 + rand.N(wait/2+1)):
 			g.refresh()
-			missing := g.missing()
-			_, _ = g.contactAll(missing) // tried again later
+			_, err := g.contactAll(g.missing())
+			if err != nil && g.ctx.Err() == nil && g.cfg.Unanswered != nil {
+				g.cfg.Unanswered(err)
+			}
 			wait = min(2*wait, g.cfg.timing.maxRetry)
 		}
 	}
