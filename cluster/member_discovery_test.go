@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"errors"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -89,6 +90,42 @@ func (m *movableCluster) awaitRegistered() {
 			})
 		}
 	}
+}
+
+// blockPeersFiles makes writes to every node's peers.json fail until unblock is called.
+func (m *movableCluster) blockPeersFiles() (unblock func()) {
+	each := func(do func(path string) error) {
+		for _, dir := range m.dirs {
+			if err := do(filepath.Join(dir, "peers.json")); err != nil {
+				m.t.Fatal(err)
+			}
+		}
+	}
+	each(func(path string) error { return errors.Join(os.Rename(path, path+".old"), os.Mkdir(path, 0o700)) })
+	return func() {
+		each(func(path string) error { return errors.Join(os.Remove(path), os.Rename(path+".old", path)) })
+	}
+}
+
+// The nodes stop before their next attempt to write peers.json. Their log has the new addresses, but they
+// cannot apply it without a leader.
+func TestStoppingNodeStoresNewAddresses(t *testing.T) {
+	sweep.Long(t)
+	simulate(t, func(t *testing.T) {
+		m := simulateMovableCluster(t)
+		m.stopAll()
+		m.moveAll(7001)
+		m.nameFirst()
+		m.startAll()
+		unblock := m.blockPeersFiles()
+		m.ready()
+		m.awaitRegistered()
+		unblock()
+		m.stopAll()
+		m.hints = [3][]string{}
+		m.startAll()
+		m.ready()
+	})
 }
 
 func TestMovedMembersAreFoundWithoutGossipKeys(t *testing.T) {

@@ -93,6 +93,7 @@ type Node struct {
 	certs        *certStore
 	peers        *peerTable
 	departure    *departure
+	follower     *trustFollower
 
 	machine          *fsm.Machine
 	applied          watermark // published by the machine
@@ -246,7 +247,8 @@ func (n *Node) open(ctx context.Context) error {
 	n.work.Go(n.readIndexLoop)
 	n.work.Go(n.staleLoop)
 	n.work.Go(n.removeFirstStartFiles)
-	n.goWhenCaughtUp(newTrustFollower(n).run)
+	n.follower = newTrustFollower(n)
+	n.goWhenCaughtUp(n.follower.run)
 	n.goWhenCaughtUp(newCertRenewer(n).run)
 	n.work.Go(n.registerAddresses)
 	n.work.Go(n.watchRemoval)
