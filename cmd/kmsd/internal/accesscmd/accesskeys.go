@@ -192,6 +192,7 @@ func (a *identity) createAndDeliverKey(ctx context.Context, old string, o output
 	if o.file == nil {
 		return key.ID, a.printKey(ctx, key.ID, old, func() error { return o.deliver(a, credential) })
 	}
+	o.file.oldKeys = append(o.file.oldKeys, old) // it is in no tag if it was created by other means
 	if err := o.deliver(a, credential); err != nil {
 		return "", err // the key stays, because the file may be in place even so
 	}

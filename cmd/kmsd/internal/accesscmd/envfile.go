@@ -37,6 +37,10 @@ type envFile struct {
 	isForeign bool
 	// caWarnings are the result of checkKeptCAs.
 	caWarnings []string
+	// oldKeys has the IDs of the application's earlier access keys, deleted or not.
+	oldKeys []string
+	// written has the new file's lines.
+	written envLines
 }
 
 // openEnvFile runs before the command changes anything, so that a bad path leaves no credential behind.
@@ -48,7 +52,7 @@ func (s *session) openEnvFile(ctx context.Context, path *string, app, kind strin
 	if *path == "" || *path == "-" {
 		return nil, cli.Usagef("--env-file needs a file name: to print the variables, leave it out")
 	}
-	f := &envFile{path: *path}
+	f := &envFile{path: *path, oldKeys: formerKeys}
 	old, err := f.read()
 	if err == nil && kind == user {
 		err = f.checkNoRole()
@@ -63,7 +67,7 @@ func (s *session) openEnvFile(ctx context.Context, path *string, app, kind strin
 	if _, err := f.with(nil, connection); err != nil {
 		return nil, err
 	}
-	if err := f.checkKeyOwner(ctx, s, app, formerKeys); err != nil {
+	if err := f.checkKeyOwner(ctx, s, app); err != nil {
 		return nil, err
 	}
 	f.caWarnings = f.checkKeptCAs(ctx, s, connection)
@@ -134,8 +138,8 @@ func (f *envFile) inherit(old fs.FileInfo) error {
 }
 
 // checkKeyOwner fails if the file has an access key that IAM does not know as the application's. A deleted key
-// cannot be told from one that works in another account, in another cluster or at AWS, unless it is among formerKeys.
-func (f *envFile) checkKeyOwner(ctx context.Context, s *session, app string, formerKeys []string) error {
+// cannot be told from one that works in another account, in another cluster or at AWS, unless it is among oldKeys.
+func (f *envFile) checkKeyOwner(ctx context.Context, s *session, app string) error {
 	id := f.value(accessKeyID)
 	if id == "" && f.value(secretAccessKey) == "" {
 		return nil
@@ -145,7 +149,7 @@ func (f *envFile) checkKeyOwner(ctx context.Context, s *session, app string, for
 	if err != nil && kmsclient.OutcomeOf(err) != kmsclient.Refused {
 		return err
 	}
-	isFormer := err != nil && id != "" && slices.Contains(formerKeys, id)
+	isFormer := err != nil && id != "" && slices.Contains(f.oldKeys, id)
 	if !isFormer && !strings.EqualFold(owner.UserName, app) {
 		return cli.Usagef("--env-file %s: it has an outdated access key, or someone else's access key, which would be lost\n"+
 			"Nothing was changed. Name another file, or remove that key from this one if it is no longer needed", f.path)
@@ -154,12 +158,12 @@ func (f *envFile) checkKeyOwner(ctx context.Context, s *session, app string, for
 }
 
 // write puts a credential into the file, and the connection's variables if it has no endpoint.
-func (f *envFile) write(s *session, credential, connection map[string]string) error {
-	text, err := f.with(credential, connection)
+func (f *envFile) write(s *session, credential, connection map[string]string) (err error) {
+	f.written, err = f.with(credential, connection)
 	if err != nil {
 		return err
 	}
-	if _, err := f.next.Write([]byte(text)); err != nil {
+	if _, err := f.next.Write([]byte(strings.Join(f.written, ""))); err != nil {
 		return err
 	}
 	if err := f.next.Commit(); err != nil {

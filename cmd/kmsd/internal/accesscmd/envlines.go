@@ -69,7 +69,8 @@ func parseEnvLines(text string) (envLines, error) {
 		if parts == nil {
 			continue
 		}
-		name, value := parts[2], parts[4]
+		name := parts[2]
+		value, _ := cutComment(parts[4])
 		isCredential := slices.Contains(credentialVariables, name)
 		switch {
 		case name == "AWS_ACCESS_KEY" || name == "AWS_SECRET_KEY":
@@ -82,6 +83,16 @@ func parseEnvLines(text string) (envLines, error) {
 		seen[name] = true
 	}
 	return lines, nil
+}
+
+// cutComment splits the text after an equals sign. The comment keeps its leading blanks. It is empty unless the
+// value is one word, because it might otherwise be inside quotes.
+func cutComment(text string) (value, remark string) {
+	value = comment.ReplaceAllString(text, "")
+	if !oneWord.MatchString(value) {
+		return text, ""
+	}
+	return value, text[len(value):]
 }
 
 // find returns the index and the parts of a variable's last assignment, or -1.
@@ -125,9 +136,9 @@ func (l envLines) needsConnection(connection map[string]string) bool {
 	return !l.hasEndpoint() || (!l.isInUse() && sameURL(l.value(endpointURL), connection[endpointURL]))
 }
 
-// with returns the text with a new credential. If it needs the connection's variables, it also gets
+// with returns the lines with a new credential. If it needs the connection's variables, it also gets
 // those that it lacks, so that no call goes to AWS.
-func (l envLines) with(credential, connection map[string]string) (string, error) {
+func (l envLines) with(credential, connection map[string]string) (envLines, error) {
 	changes := map[string]string{}
 	for _, name := range append([]string{sessionToken}, tokenSources...) {
 		if l.value(name) != "" {
@@ -153,27 +164,19 @@ func (l envLines) with(credential, connection map[string]string) (string, error)
 	l = slices.Clone(l)
 	for _, name := range slices.Sorted(maps.Keys(changes)) {
 		if needsQuotes.MatchString(changes[name]) {
-			return "", cli.Usagef("--env-file cannot hold %s, whose value would need quotes: choose one without special characters, such as \\ and $", name)
+			return nil, cli.Usagef("--env-file cannot hold %s, whose value would need quotes: choose one without special characters, such as \\ and $", name)
 		}
 		l = l.set(name, changes[name])
 	}
-	return strings.Join(l, ""), nil
+	return l, nil
 }
 
 // set writes a value without quotes, the only form that systemd, Docker and kubectl read alike.
 func (l envLines) set(name, value string) envLines {
 	if i, parts := l.find(name); i >= 0 {
-		equals := parts[3]
-		if strings.HasPrefix(equals, "=") {
-			equals = "=" // a shell would run what follows a blank as a command
-		}
-		l[i] = parts[1] + name + equals + value + parts[5]
-		return l
+		return l.replace(i, parts, value)
 	}
-	start, end := "", "\n"
-	if len(l) > 0 && strings.HasSuffix(l[0], "\r\n") {
-		end = "\r\n"
-	}
+	start, end := "", l.lineEnd()
 	if l.usesExport() {
 		start = "export "
 	}
@@ -181,6 +184,32 @@ func (l envLines) set(name, value string) envLines {
 		l[last] += end
 	}
 	return append(l, start+name+"="+value+end)
+}
+
+// replace gives an assignment a new value. Its comment moves to a line above if the old value is empty, because
+// the file may be a template for a reader that knows no such comments, or if the new one is, because some readers
+// would take the comment for the value.
+func (l envLines) replace(i int, parts []string, value string) envLines {
+	start, name, equals, end := parts[1], parts[2], parts[3], parts[5]
+	if strings.HasPrefix(equals, "=") {
+		equals = "=" // a shell would run what follows a blank as a command
+	}
+	old, remark := cutComment(parts[4])
+	replacesValue := strings.Trim(old, `'"`) != "" && value != ""
+	if remark == "" || replacesValue {
+		l[i] = start + name + equals + value + remark + end
+		return l
+	}
+	afterBOM := strings.TrimPrefix(start, "\ufeff")
+	bom := strings.TrimSuffix(start, afterBOM)
+	return slices.Replace(l, i, i+1, bom+strings.TrimSpace(remark)+l.lineEnd(), afterBOM+name+equals+value+end)
+}
+
+func (l envLines) lineEnd() string {
+	if len(l) > 0 && strings.HasSuffix(l[0], "\r\n") {
+		return "\r\n"
+	}
+	return "\n"
 }
 
 // usesExport reports whether the access key's line, or else every assignment, begins with "export". One such line

@@ -100,6 +100,7 @@ func TestAppEnvFileIsCheckedFirst(t *testing.T) {
 		refused(dir+"/wide", "UTF-16")
 		for text, cause := range map[string]string{
 			"-----BEGIN CERTIFICATE-----\nabc=\n": "NAME=value", "# c\n{\"a\": 1}": "NAME=value", "a: b\n": "NAME=value", "A=b\\\n": "backslash",
+			`A="b #c" AWS_ACCESS_KEY_ID=d`: "beside other text", "AWS_ACCESS_KEY_ID=a b # c": "beside other text",
 		} {
 			s.saveEnvFile(dir+"/other", text)
 			refused(dir+"/other", cause)
@@ -142,6 +143,11 @@ func TestAppEnvFileKeepsOtherLines(t *testing.T) {
 		for _, c := range [][2]string{
 			{"# mine\nAWS_ENDPOINT_URL=https://lb\nAWS_CA_BUNDLE=/etc/ca\nAWS_ACCESS_KEY_ID=ID\nAWS_SECRET_ACCESS_KEY=SECRET\nAWS_SESSION_TOKEN=old\nA='b c'"},
 			{"\ufeffAWS_ACCESS_KEY_ID = ID\r\n\r\nAWS_ENDPOINT_URL_KMS=https://lb\r\n  export AWS_SECRET_ACCESS_KEY=SECRET\r\n"},
+			{"AWS_ENDPOINT_URL=https://lb\nAWS_ACCESS_KEY_ID=ID # for kmsd\nAWS_SECRET_ACCESS_KEY=SECRET\t#it's new\nA=b # not AWS_ROLE_ARN=c\n"},
+			{
+				"\ufeffAWS_ACCESS_KEY_ID= # fill in\r\nAWS_SECRET_ACCESS_KEY=\r\nAWS_SESSION_TOKEN='old' # a day\r\nAWS_ENDPOINT_URL=https://lb",
+				"\ufeff# fill in\r\nAWS_ACCESS_KEY_ID=ID\r\nAWS_SECRET_ACCESS_KEY=SECRET\r\n# a day\r\nAWS_SESSION_TOKEN=\r\nAWS_ENDPOINT_URL=https://lb",
+			},
 			{"AWS_ENDPOINT_URL=https://lb\r\nA=b", "AWS_ENDPOINT_URL=https://lb\r\nA=b\r\nAWS_ACCESS_KEY_ID=ID\r\nAWS_SECRET_ACCESS_KEY=SECRET\r\n"},
 		} {
 			s.saveEnvFile(path, strings.NewReplacer("=ID", "="+id, "= ID", "= "+id).Replace(c[0]))
@@ -171,6 +177,48 @@ func TestAppRotateWarnsOfKeptProfile(t *testing.T) {
 		s.saveEnvFile(path, "AWS_PROFILE=dev\n")
 		s.kmsd(0, "app create shop --no-rights --env-file "+path)
 		s.kmsd(0, "app rotate shop --env-file "+path, "keeps its AWS_PROFILE")
+	})
+}
+
+func TestAppEnvFileWarnsOfOldKeys(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		path := filepath.Join(t.TempDir(), "shop.env")
+		const added = "other AWS clients would use the added AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_ENDPOINT_URL"
+		// In the texts, OLD stands for the application's access key.
+		for i, c := range []struct {
+			before, command, text string
+			lines                 []int
+			warnsOfAdded          bool
+		}{
+			{"", "revoke NAME --yes", "KMS_URL=a\nKMS_ID=OLD\nKMS_SECRET=hunter2\n", []int{2}, true},
+			{"", "rotate NAME --json", "export KMS_ID='OLD'\r\n\r\nexport URL=kms://OLD:hunter2@host", []int{1, 3}, true},
+			{"app revoke NAME --yes", "rotate NAME", "KMS_ID=OLD\n", []int{1}, true},
+			{"untag", "rotate NAME", "KMS_ID=OLD\n", []int{1}, true},
+			{"", "rotate NAME", "AWS_ACCESS_KEY_ID=OLD\nAWS_SECRET_ACCESS_KEY=a\nAWS_ENDPOINT_URL=https://lb\nCOPY=OLD\n", []int{4}, false},
+			{"", "rotate NAME", " # OLD\nAWS_ACCESS_KEY_ID=OLD # OLD\nS3_ID=AKIAAAAAAAAAAAAAAAAA\n", nil, false},
+		} {
+			name := fmt.Sprint("app", i)
+			old := s.keyID(s.app(0, "create "+name+" --key shop"))
+			fill := strings.NewReplacer("NAME", name, "OLD", old).Replace
+			if c.before == "untag" {
+				s.do("iam:UntagUser", appInput{"UserName": name, "TagKeys": []string{"kmsd:app-key"}}, nil)
+			} else if c.before != "" {
+				s.kmsd(0, fill(c.before))
+			}
+			s.saveEnvFile(path, fill(c.text))
+			got := s.app(0, fill(c.command)+" --env-file "+path, "Wrote the variables")
+			s.wantAbsent(got, "hunter2")
+			for _, line := range c.lines {
+				s.wantPrinted(got, 0, fmt.Sprintf("Warning: line %d still has the old access key %s", line, old))
+			}
+			if strings.Count(got.err, "still has") != len(c.lines) || strings.Contains(got.err, added) != c.warnsOfAdded {
+				t.Errorf("%q: got %s", c.text, got.err)
+			}
+			if strings.Contains(c.command, "--json") && !strings.Contains(got.out, "still has") {
+				t.Errorf("the JSON lacks the warning: %s", got.out)
+			}
+		}
 	})
 }
 
