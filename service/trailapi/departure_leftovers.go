@@ -53,8 +53,6 @@ func (d *departure) leftovers(ctx context.Context) (done bool, err error) {
 	}
 	if len(olderRoles) > 0 {
 		d.notChecked(olderSessions + " At that time they used " + strings.Join(slices.Sorted(maps.Keys(olderRoles)), ", ") + ".")
-	} else if len(d.out.NotChecked) > 0 {
-		d.notChecked(olderSessions)
 	}
 	taken, omittedUntil := takeNewest(sortedValues(found), func(l admin.Leftover) time.Time { return l.Time }, d.at.To)
 	d.out.NotEnded = taken
@@ -84,10 +82,7 @@ func (d *departure) remedy(c *call) string {
 			return d.rotationRemedy(c)
 		}
 	case "CreateAccessKey":
-		key, exists := d.r.View.AccessKey(c.text("accessKeyId"))
-		if !exists || key.UniqueID == string(c.Caller.Person.UserID) { // a user's own keys end with the user
-			return ""
-		}
+		return d.accessKeyRemedy(c)
 	case "CreateGrant":
 		if key, isOwn := d.ownResource(c); isOwn {
 			if _, exists := d.r.View.Grant(key.Region, path.Base(key.Resource), c.text("grantId")); !exists {
@@ -103,7 +98,11 @@ func (d *departure) remedy(c *call) string {
 			return remedyShare
 		}
 	case "TagResource": // this tag hands a key to a team
-		if !strings.Contains(strings.ToLower(string(c.Parameters)), `"`+ownership.Tag+`"`) {
+		if !c.hasTag(ownership.Tag) {
+			return ""
+		}
+	case "CreateUser", "TagUser": // this one hands over an application
+		if !c.hasTag(ownership.RunByTag) {
 			return ""
 		}
 	case "CreateKey":
@@ -112,6 +111,24 @@ func (d *departure) remedy(c *call) string {
 		}
 	}
 	return remedies[string(c.Name)]
+}
+
+// accessKeyRemedy is the remedy for an access key that was created for another user, and still exists.
+func (d *departure) accessKeyRemedy(c *call) string {
+	key, exists := d.r.View.AccessKey(c.text("accessKeyId"))
+	if !exists || key.UniqueID == string(c.Caller.Person.UserID) { // a user's own keys end with the user
+		return ""
+	}
+	owner, isUser := d.r.View.Identity(key.UniqueID)
+	switch {
+	case isUser && owner.Path == kms.PeoplePath:
+		return remedyPersonKey
+	case !isUser || owner.Path != kms.AppPath:
+		return remedies["CreateAccessKey"]
+	case len(d.r.View.AccessKeys(key.Account, key.Type, key.UniqueID)) == 1:
+		return remedyApplicationKey + ". " + ownership.RotateInstead
+	}
+	return remedyApplicationKey
 }
 
 // isPendingDeletion reports whether the key or secret of a call can still be saved from its deletion.
@@ -176,6 +193,10 @@ func parseCall(e *trail.Event) *call {
 	_ = json.Unmarshal(e.Parameters, &c.request) // either may be absent
 	_ = json.Unmarshal(e.Response, &c.response)
 	return c
+}
+
+func (c *call) hasTag(key string) bool {
+	return strings.Contains(strings.ToLower(string(c.Parameters)), `"`+key+`"`)
 }
 
 func (c *call) opensOlderSession() bool {

@@ -10,7 +10,9 @@ import (
 var remedies = func() map[string]string {
 	byOperation := map[string]string{}
 	for remedy, operations := range map[string]string{
-		remedyAccessKey: "CreateAccessKey",
+		"Delete these access keys with aws iam delete-access-key, and run kmsd user report for each user": "CreateAccessKey",
+		"They handed these applications to a team. Check each with kmsd app show. To take one back, run " +
+			"kmsd app update NAME --remove-team TEAM, and then kmsd app revoke NAME --env-file FILE": "CreateUser TagUser",
 		"These keys are pending deletion. To keep one, run kmsd key undelete":                                           "ScheduleKeyDeletion",
 		"These secrets are pending deletion. To keep one, run kmsd secret undelete":                                     "DeleteSecret",
 		"Run kmsd account reset-root":                                                                                   "CreateAccount ResetRootCredential",
@@ -40,17 +42,16 @@ var remedies = func() map[string]string {
 	return byOperation
 }()
 
-const remedyAccessKey = "Replace these with kmsd app rotate or kmsd user rotate, then --finish, until none is listed. " +
-	"For other users, use aws iam delete-access-key"
-
 // identifiers are the members of records that say what a call concerned.
 var identifiers = strings.Fields(`userName groupName roleName roleArn accountId name accessKeyId policyName policyArn keyId grantId granteePrincipal
 secretId resourceArn tokenId webIdentityTokenId url issuer subject openIDConnectProviderArn sAMLProviderArn fingerprint`)
 
 // These remedies depend on more than the operation.
 const (
-	remedyOlderSession = "An operator runs kmsd account revoke-sessions"
-	remedyOtherPath    = "These sessions outlive the user, who was not under the path " + kms.PeoplePath + " when they began. " +
+	remedyApplicationKey = "Run kmsd app revoke NAME --env-file FILE, and restart the application with that file"
+	remedyPersonKey      = "Delete these people with kmsd user delete NAME, which prints how to invite each again"
+	remedyOlderSession   = "An operator runs kmsd account revoke-sessions"
+	remedyOtherPath      = "These sessions outlive the user, who was not under the path " + kms.PeoplePath + " when they began. " +
 		"Give each role the Deny that kmsd user report prints. An operator's kmsd account revoke-sessions would end those of all accounts"
 	remedyShare       = "Their shares of these keys stay. Check each with kmsd key show, and end one with kmsd key unshare"
 	remedyOwnRotation = "Check the rotation. If it uses the built-in function, it fails without them"

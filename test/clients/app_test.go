@@ -41,6 +41,25 @@ func testAppRoles(t *testing.T, p *provider) {
 	}
 }
 
+// TestStolenLaptop runs the commands with which the page on compromises ends the theft of a person's credential.
+func TestStolenLaptop(t *testing.T) {
+	t.Parallel()
+	names := strings.NewReplacer("bob", "robbed", "checkout", "robbed-app", "team pay", "team robbed") // TestTour has the page's
+	const call = "aws sts get-caller-identity"
+	const theft = "kmsd team create robbed --no-rights && kmsd app create robbed-app --no-rights --team robbed && " +
+		"kmsd app rotate robbed-app --env-file robbed-app.env && kmsd user create robbed --team robbed >laptop.env && " +
+		"(. ./laptop.env; kmsd app rotate robbed-app >thief.env)\n"
+	dev.tourShell(t, identityRegion).Run(t, slices.Concat(
+		[]manual.Step{{Command: theft}},
+		manual.Steps(names.Replace(manual.Section(t, manual.WrongHands, "Leaked access key"))),
+		[]manual.Step{
+			{Command: "(set -a; . ./robbed-app.env; " + call + ")\n"},
+			{Command: "(. ./thief.env; " + call + " 2>&1 || true) | grep InvalidClientTokenId\n"},
+			{Command: "(. ./laptop.env; " + call + " 2>&1 || true) | grep InvalidClientTokenId\n"},
+		},
+	))
+}
+
 // TestLeakedCredential runs the command with which the page on compromises opens.
 func TestLeakedCredential(t *testing.T) {
 	t.Parallel()

@@ -9,6 +9,11 @@ const (
 	RunPolicyPath = "/kmsd-run/"
 )
 
+// RotateInstead follows the advice to revoke the access keys of applications that have only one. With two, nobody
+// can tell which one an application runs with, and finishing the rotation could leave only a thief's.
+const RotateInstead = "These have only one access key, so you can avoid the outage instead: run kmsd app rotate NAME --env-file FILE, " +
+	"restart the application, and then run kmsd app rotate NAME --finish and kmsd user report NAME"
+
 // RunPolicyARN returns the ARN of the policy with which a team runs its applications.
 func RunPolicyARN(account, team string) string {
 	return "arn:aws:iam::" + account + ":policy" + RunPolicyPath + "kmsd-run-" + strings.ToLower(team)

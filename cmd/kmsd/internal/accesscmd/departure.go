@@ -101,8 +101,10 @@ func (d *departure) preview(ctx context.Context, asJSON bool) error {
 var errOlderReport = &cli.ExitError{Code: cli.ExitRefused, Err: errors.New("the node's release has no such report. " +
 	"Until it is upgraded, kmsd audit search --values-read lists what they read")}
 
-const searchFailed = "Credentials and grants that they created are not ended, and could not be listed in full. " +
-	"Nor could role sessions from before cluster version 13, which kmsd account revoke-sessions ends."
+const (
+	searchFailed  = "Credentials and grants that they created are not ended, and could not be listed in full."
+	olderSessions = "Role sessions from before cluster version 13 are not ended either. An operator ends them with kmsd account revoke-sessions."
+)
 
 // search fills in the report, as far as it gets.
 func (d *departure) search(ctx context.Context) (err error) {
@@ -120,6 +122,9 @@ func (d *departure) search(ctx context.Context) (err error) {
 	d.Read.Finish(err)
 	if err != nil {
 		d.NotChecked = append(d.NotChecked, searchFailed)
+	}
+	if errors.Is(err, errOlderReport) {
+		d.NotChecked = append(d.NotChecked, olderSessions)
 	}
 	return err
 }

@@ -2,6 +2,7 @@ package accesscmd
 
 import (
 	"context"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -9,16 +10,51 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/apis/ownership"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
 // A teamApp is an application that was handed to a team. Its access keys outlast a membership.
 type teamApp struct {
 	Name string `json:"name"`
 	Team string `json:"team"`
+
+	hasOneKey bool
 }
 
-const replaceKnownKeys = "End them with kmsd app revoke. To avoid an outage, finish any open rotation instead, " +
-	"and then run kmsd app rotate, --finish and kmsd user report for the application"
+// asTeamApp counts the application's access keys. If that fails, it is just not offered a rotation.
+func (a *identity) asTeamApp(ctx context.Context, team string) teamApp {
+	keys, _ := a.listKeys(ctx)
+	return teamApp{Name: a.name(), Team: team, hasOneKey: len(keys) == 1}
+}
+
+// revokeCommand returns the command that replaces all of an application's access keys, whichever it runs with.
+func revokeCommand(app string) string { return "kmsd app revoke " + app + " --env-file FILE" }
+
+// knownKeyRemedies returns a row with a command for each application, grouped by the advice above it.
+func (s *session) knownKeyRemedies(known ...teamApp) map[string]table {
+	byRemedy := map[string]table{}
+	for _, app := range known {
+		remedy := "Run each command, and restart the application with that file"
+		if app.hasOneKey {
+			remedy += ". " + ownership.RotateInstead
+		}
+		row := []string{"  " + app.Name}
+		if app.Team != "" {
+			row = append(row, "run by team "+app.Team)
+		}
+		row = append(row, revokeCommand(app.Name)+s.target)
+		byRemedy[remedy] = append(byRemedy[remedy], row)
+	}
+	return byRemedy
+}
+
+func (s *session) noteKnownKeys(known ...teamApp) {
+	byRemedy := s.knownKeyRemedies(known...)
+	for _, remedy := range slices.Sorted(maps.Keys(byRemedy)) {
+		s.note("%s:", remedy)
+		_ = s.std.ErrTable(byRemedy[remedy]...)
+	}
+}
 
 // A teamFilter selects the teams whose applications are listed.
 type teamFilter func(ownership.Runner) bool
@@ -36,34 +72,36 @@ func teamsNamed(names []string) teamFilter {
 }
 
 // handedOver lists the applications of some teams. With a nil filter, it makes no call.
-func (s *session) handedOver(ctx context.Context, wanted teamFilter) (found []teamApp, err error) {
+func (s *session) handedOver(ctx context.Context, wanted teamFilter) ([]teamApp, error) {
 	if wanted == nil {
 		return nil, nil
 	}
 	all, err := s.about(apps).appendKind(ctx, nil, user)
-	for _, a := range all {
-		if r := a.runner(); r.Team != "" && wanted(r) {
-			found = append(found, teamApp{Name: a.name(), Team: r.Team})
-		}
+	if err != nil {
+		return nil, err
 	}
-	return found, err
+	all = slices.DeleteFunc(all, func(a *identity) bool { return a.runner().Team == "" || !wanted(a.runner()) })
+	return kmsclient.ReadEach(kmsclient.MaxReads, all, func(a *identity) (teamApp, error) {
+		return a.asTeamApp(ctx, a.runner().Team), nil
+	})
 }
 
 func unlistedApplications(err error) string {
 	return "They may know the access keys of applications that their teams run, which could not be listed: " + firstLine(err)
 }
 
-// warnOfKnownKeys names the applications of teams that have lost members. It revokes nothing, because that would stop them.
-func (s *session) warnOfKnownKeys(ctx context.Context, left teamFilter) (hasAny bool) {
+// formerMembers are those who have lost their access to a team's applications.
+const formerMembers = "former members"
+
+// warnOfKnownKeys names the applications of teams to which someone has lost access. It revokes nothing, because that would stop them.
+func (s *session) warnOfKnownKeys(ctx context.Context, who string, left teamFilter) (hasAny bool) {
 	found, err := s.handedOver(ctx, left)
 	if err != nil {
 		s.note("Warning: %s", unlistedApplications(err))
 	}
 	if len(found) > 0 {
-		s.note("Warning: former members may know the access keys of these applications, which still work. %s:", replaceKnownKeys)
-	}
-	for _, app := range found {
-		s.note("  %s", app.Name)
+		s.note("Warning: %s may know the access keys of these applications, which still work.", who)
+		s.noteKnownKeys(found...)
 	}
 	return len(found) > 0
 }
@@ -110,9 +148,6 @@ func (s *session) teamOfGroup(arn string) (name string, isTeam bool) {
 }
 
 func (d *departure) printApplications(std *cli.Streams) error {
-	byRemedy := map[string]table{}
-	for _, app := range d.Applications {
-		byRemedy[replaceKnownKeys] = append(byRemedy[replaceKnownKeys], []string{"  " + app.Name, "run by team " + app.Team})
-	}
-	return printGroups(std, "As a team's member, they may have seen the access keys of these applications, which still work.", byRemedy)
+	const title = "As a team's member, they may have seen the access keys of these applications, which still work."
+	return printGroups(std, title, d.s.knownKeyRemedies(d.Applications...))
 }

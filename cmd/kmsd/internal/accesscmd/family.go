@@ -60,6 +60,18 @@ func renamedUser(e entity) error {
 		"aws iam tag-user --user-name %[3]s --tags Key=%[4]s,Value=%[3]s", e.Arn, e.tag(people.tagKey), e.UserName, people.tagKey)
 }
 
+// isRenamedApplication reports whether an application's tag has another name, as after IAM's UpdateUser.
+func isRenamedApplication(e entity) bool {
+	createdAs := e.tag(apps.tagKey)
+	return e.UserName != "" && e.Path == apps.path && createdAs != "" && !apps.owns(e, e.UserName)
+}
+
+func (s *session) renamedApplication(e entity) error {
+	createdAs := e.tag(apps.tagKey)
+	return fmt.Errorf("%s was created as %q, so kmsd app leaves it alone. An administrator can rename it back: %s",
+		e.Arn, createdAs, s.iamCommand("update-user", "--user-name", e.UserName, "--new-user-name", createdAs))
+}
+
 func (f *family) edited(what string) error {
 	return fmt.Errorf("%s was edited by other means, and an update would undo that: edit it there, or use %[2]s delete and %[2]s create", what, f.command)
 }

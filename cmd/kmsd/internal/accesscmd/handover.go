@@ -75,7 +75,7 @@ func (c *updateCmd) handOver(ctx context.Context, a *identity) error {
 	}
 	return a.updateAndShow(ctx, update, func() error {
 		if isMoved {
-			a.noteKeysRemain(former)
+			a.noteKeysRemain(ctx, former)
 		}
 		return a.show(ctx, c.JSON)
 	})
@@ -171,7 +171,7 @@ func (c *updateCmd) takeBack(ctx context.Context, a *identity) error {
 		if err := a.untagUser(ctx); err != nil {
 			return err
 		}
-		a.noteKeysRemain(team)
+		a.noteKeysRemain(ctx, team)
 	}
 	if !c.DryRun {
 		if err := a.untagPolicy(ctx); err != nil && !missing(err) {
@@ -194,6 +194,7 @@ func (a *identity) untagPolicy(ctx context.Context) error {
 	return a.Call(ctx, "iam:UntagPolicy", input{"PolicyArn": a.policyARN(a.name()), "TagKeys": []string{ownership.RunByTag}}, nil)
 }
 
-func (a *identity) noteKeysRemain(team string) {
-	a.note("Warning: the team %s no longer runs %s, but the access keys that its members know still work. %s.", team, a.name(), replaceKnownKeys)
+func (a *identity) noteKeysRemain(ctx context.Context, team string) {
+	a.note("Warning: the team %s no longer runs %s, but the access keys that its members know still work.", team, a.name())
+	a.noteKnownKeys(a.asTeamApp(ctx, ""))
 }

@@ -54,6 +54,8 @@ type identity struct {
 	unlocked bool
 	// deletedKeys has the access keys that endAllKeys has deleted.
 	deletedKeys []string
+	// lostRights has the additions that deleteUser has taken away.
+	lostRights []string
 	// group holds a team's local members. loadGroup sets both.
 	group   *identity
 	members []entity
@@ -127,6 +129,8 @@ func (s *session) find(ctx context.Context, name string) (*identity, error) {
 			return a, nil
 		case s.family == people && a.Path == people.path && a.tag(people.tagKey) != "":
 			taken = renamedUser(a.entity)
+		case s.family == apps && isRenamedApplication(a.entity):
+			taken = s.renamedApplication(a.entity)
 		case s.family == apps && people.owns(a.entity, name):
 			taken = fmt.Errorf("%w\nThat is a person, whom kmsd user manages", a.notOurs(a.Arn))
 		default:

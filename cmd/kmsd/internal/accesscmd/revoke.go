@@ -79,6 +79,8 @@ func (s *session) applicationWithKey(ctx context.Context, id string) (*identity,
 	switch {
 	case err != nil, s.owns(a.entity, owner.UserName):
 		return a, err
+	case isRenamedApplication(a.entity):
+		return nil, fmt.Errorf("nothing was changed, and %s still works: %w", id, s.renamedApplication(a.entity))
 	case a.Path == people.path:
 		return nil, fmt.Errorf("nothing was changed, because %s belongs to the person %s\nTo end their access: kmsd user delete %[2]s", id, a.UserName)
 	}

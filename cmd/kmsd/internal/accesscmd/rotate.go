@@ -61,8 +61,8 @@ func (c *RotationFlags) begin(ctx context.Context, a *identity) error {
 		return err
 	}
 	if len(keys) > 1 {
-		return fmt.Errorf("%[1]s already has two access keys: %[2]s rotate %[1]s --finish deletes the old one, and --cancel the new one. "+
-			"To replace both, rotate again after that%[3]s",
+		return fmt.Errorf("%[1]s already has two access keys. If the new one is in use, run %[2]s rotate %[1]s --finish, "+
+			"and otherwise --cancel. To replace both, rotate again after that%[3]s",
 			a.name(), a.command, a.theftAdvice())
 	}
 	var old string

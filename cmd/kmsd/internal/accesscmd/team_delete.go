@@ -46,7 +46,7 @@ func (c *teamDelete) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	if p.runsApplications() {
-		defer a.warnOfKnownKeys(ctx, a.isRunner) // also after a failure, because a repeated command may not find that policy
+		defer a.warnOfKnownKeys(ctx, formerMembers, a.isRunner) // also after a failure, because a repeated command may not find that policy
 	}
 	if err := a.withLock(ctx, a.deleteTeam); err != nil {
 		return a.partlyDeleted(err)

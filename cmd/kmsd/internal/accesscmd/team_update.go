@@ -51,7 +51,7 @@ func (c *teamUpdate) Run(ctx context.Context, std *cli.Streams) error {
 	show := func() error {
 		c.reportGains(ctx, a.session, false) // the reports could outlast the lock
 		c.reportLosses(ctx, a.session, owned)
-		if c.losesMembers && a.warnOfKnownKeys(ctx, a.isRunner) {
+		if c.losesMembers && a.warnOfKnownKeys(ctx, formerMembers, a.isRunner) {
 			a.note("First block those people, or wait until their sessions have expired. Until then, they can create new access keys.")
 		}
 		return a.showTeam(ctx, c.JSON)

@@ -27,7 +27,7 @@ type User struct {
 
 type userRotate struct {
 	Name   string `arg:"" help:"The user."`
-	Invite bool   `xor:"step" help:"End all of the user's access keys now, and print an invitation."`
+	Invite bool   `xor:"step" help:"End all of the user's access keys now, and print an invitation. If a key was stolen, use kmsd user delete instead."`
 	RotationFlags
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
@@ -55,13 +56,32 @@ func (c *userDelete) Run(ctx context.Context, std *cli.Streams) error {
 		}
 	}
 	if err != nil {
-		s.warnOfKnownKeys(ctx, left) // a repeated command may no longer see the teams
+		s.warnOfKnownKeys(ctx, a.name(), left) // a repeated command may no longer see the teams
 		return a.partlyDeleted(fmt.Errorf("%w\nThe user's role sessions work until the user is deleted", err))
 	}
 	s.note("Deleted %s (%s). Its access keys and sessions are refused, except any named below.", a.Arn, a.UserId)
 	d := a.departure(ctx)
 	d.teams = left
+	defer s.note("If their credential was stolen, act on the report, and invite them again: %s", a.inviteCommand())
 	return d.finish(ctx, c.JSON)
+}
+
+// inviteCommand returns the command that creates a deleted user again, with the rights that kmsd user can give.
+func (a *identity) inviteCommand() string {
+	had := a.userDetails(sortedSet(a.lostRights))
+	var flags []string
+	for _, team := range had.Teams {
+		flags = append(flags, "--team "+team)
+	}
+	switch {
+	case had.Admin:
+		flags = append(flags, "--admin")
+	case had.Auditor:
+		flags = append(flags, "--auditor")
+	case len(flags) == 0:
+		flags = append(flags, "--no-rights")
+	}
+	return "kmsd user create " + a.name() + " " + strings.Join(flags, " ") + " --invite" + a.target
 }
 
 func (a *identity) departure(ctx context.Context) *departure {
@@ -82,6 +102,7 @@ func (a *identity) deleteUser(ctx context.Context) error {
 	if others := without(a.userDetails(held).Additions, []string{inlinePolicy + personPolicyName}); len(others) > 0 {
 		a.note("The user also loses: %s.", cell(others))
 	}
+	a.lostRights = append(a.lostRights, held...)
 	if err := a.takeAway(ctx, held); err != nil {
 		return err
 	}

@@ -108,13 +108,14 @@ func (c *userRotate) reinvite(ctx context.Context, a *identity) error {
 		return cli.Usagef("this would end your own access: run kmsd login --rotate, or ask another administrator")
 	}
 	question := "This ends all access keys and console sessions of " + a.name() + " now, and prints an invitation.\n" +
-		"It ends neither role sessions nor what they have created. For those, use kmsd user delete."
+		"It ends neither role sessions nor what they have created. If a key was stolen, use kmsd user delete instead."
 	if err := c.Ask(a.std, question); err != nil {
 		return err
 	}
 	if err := a.revokeKeys(ctx); err != nil {
 		return fmt.Errorf("%w\nAn access key may still work. Repeat the command", err)
 	}
+	defer a.noteRemainingAccess(ctx)
 	err := a.withLock(ctx, func(ctx context.Context) error {
 		if err := a.requireNoKey(ctx); err != nil {
 			return err
@@ -125,6 +126,19 @@ func (c *userRotate) reinvite(ctx context.Context, a *identity) error {
 		return fmt.Errorf("%w\nThe old access keys are deleted. Repeat the command", err)
 	}
 	return nil
+}
+
+// noteRemainingAccess says what the holder of a person's deleted access key may still have.
+func (a *identity) noteRemainingAccess(ctx context.Context) {
+	a.warnOfKnownKeys(ctx, "whoever had the old access key", a.teamsOf(ctx, match{ARN: a.Arn}))
+	a.note("The role sessions of %s survive, and so does whatever was set up with the old access key.", a.name())
+	a.note("To see what was read and set up: kmsd user report %s", a.name())
+	a.note("%s", a.deleteIf("the access key was stolen"))
+}
+
+// deleteIf returns the remedy for a person's stolen credential.
+func (a *identity) deleteIf(condition string) string {
+	return "If " + condition + ", delete the user, and then invite them again: kmsd user delete " + a.name()
 }
 
 // revokeKeys first denies everything, because a holder who keeps replacing the key would survive its deletion.
@@ -167,7 +181,7 @@ func (a *identity) invitationState() string {
 // theftAdvice completes an error that a thief who replaces the new access key can cause.
 func (a *identity) theftAdvice() string {
 	if a.family != people {
-		return "\nIf a key has leaked, end all of them: kmsd app revoke " + a.name()
+		return "\nIf a key has leaked, end all of them: " + revokeCommand(a.name())
 	}
-	return "\nIf somebody else may have replaced a key, end all of them: kmsd user rotate " + a.name() + " --invite"
+	return "\n" + a.deleteIf("somebody else may have replaced a key")
 }

@@ -64,7 +64,7 @@ func (c *userUpdate) Run(ctx context.Context, std *cli.Streams) error {
 	if len(without(held, next)) > 0 {
 		a.note(assumedRolesRemain)
 	}
-	a.warnOfKnownKeys(ctx, teamsNamed(c.RemoveTeam))
+	a.warnOfKnownKeys(ctx, formerMembers, teamsNamed(c.RemoveTeam))
 	if c.RemoveAdmin || c.Auditor {
 		a.warnIfStillAdministrator(ctx, next)
 	}

@@ -255,7 +255,7 @@ func TestLeaversAreReportedWithTheirTeamsApplications(t *testing.T) {
 			"user report bob", "user delete bob --dry-run", "user delete bob --yes", "user update eve --remove-team shop",
 			"team update shop --remove-group shop", "team delete shop --yes",
 		} {
-			s.wantAbsent(s.line(0, "", line, `kmsd app rotate.*\n +checkout`), "storefront", "nightly")
+			s.wantAbsent(s.line(0, "", line, `\n +checkout +run by team shop +kmsd app revoke checkout --env-file FILE`), "storefront", "nightly")
 		}
 		s.wantWorking(true, key)
 	})
@@ -267,7 +267,7 @@ func TestAnApplicationIsTakenBackDespiteItsLock(t *testing.T) {
 		members := s.ownersOf("pay/")
 		s.all(0, "app "+createCheckout+" --team shop", "team create web --no-rights", "app create later --read-secrets a/")
 		dan, key := s.kmsd(0, "user create dan --team web"), s.firstKeyBy(members[0], "checkout")
-		s.line(0, "yes\n", "app update checkout --team web", "shop loses it", "still work.*kmsd app rotate")
+		s.line(0, "yes\n", "app update checkout --team web", "shop loses it", "(?s)still work.*kmsd app rotate.*kmsd app revoke checkout")
 		s.app(cli.ExitUsage, "update checkout --remove-team shop", "run by the team web")
 		s.app(0, "update checkout --remove-team web --dry-run")
 		s.wantRunning(false, "checkout", members...)

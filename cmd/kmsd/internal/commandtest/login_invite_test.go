@@ -114,7 +114,7 @@ func TestLoginRotate(t *testing.T) {
 		bob.wantPrinted(bob.runWithInput(second.out, "login", bob.url), 0, "Saved") // the same principal needs no question
 		bob.wantPrinted(bob.run("login", "--rotate", "--yes"), 0, "Replaced")
 		bob.wantOnlySavedKey()
-		s.kmsd(1, "user rotate bob --finish --yes", "kmsd user rotate bob --invite")
+		s.kmsd(1, "user rotate bob --finish --yes", "kmsd user delete bob")
 
 		root := bob.credential(s.created.AccessKeyID, s.created.SecretAccessKey)
 		for want, key := range map[string]result{

@@ -120,7 +120,7 @@ func TestUserDeleteDoesNotDependOnItsReport(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		bob := s.kmsd(0, "user create bob --admin")
 		s.asUserDenied(`["cloudtrail:*","iam:TagUser","iam:GetAccessKeyLastUsed"]`, func() {
-			s.kmsd(0, "user delete bob --yes", "Not searched", "could not be listed", "revoke-sessions")
+			s.wantAbsent(s.kmsd(0, "user delete bob --yes", "Not searched", "could not be listed"), "revoke-sessions")
 		})
 		s.wantWorking(false, bob)
 
@@ -130,7 +130,7 @@ func TestUserDeleteDoesNotDependOnItsReport(t *testing.T) {
 "Condition":{"StringNotEquals":{"aws:RequestedRegion":"ap-south-1"}}}}`
 		s.do("iam:PutUserPolicy", appInput{"UserName": "ada", "PolicyName": "region", "PolicyDocument": deny}, nil)
 		s.as(ada, func() {
-			s.wantAbsent(s.kmsd(0, "user delete eve --yes --region ap-south-1", "may be missing"), "CreateAccessKey")
+			s.wantAbsent(s.kmsd(0, "user delete eve --yes --region ap-south-1", "may be missing"), "CreateAccessKey", "revoke-sessions")
 		})
 	})
 }
