@@ -22,7 +22,7 @@ const knownApps = (page: Page) => page.getByRole('listitem').filter({ hasText: '
 test('the pages say who runs an application, and how to end a leak', async ({ page, account: { admin }, cluster }) => {
   const kmsd = await handOver(cluster, admin);
   const runShown = async (purpose: string, flag: string) =>
-    kmsd(`${(await command(page, purpose)).replace('kmsd ', '')} ${flag}`);
+    kmsd(`${(await command(page, purpose)).replace('kmsd ', '').replace(' --env-file FILE', '')} ${flag}`);
   const main = page.getByRole('main');
   await signIn(page, admin, '/teams/team-pay');
   await expect(main).toContainText(/Runs these applications, and has their rightscheckoutLast.*Not listed: shares/);
@@ -34,7 +34,7 @@ test('the pages say who runs an application, and how to end a leak', async ({ pa
   await expect(rows(page, 'Access keys')).toHaveText([/Active/]);
   await review(page, 'app-run-by');
   await page.getByRole('button', { name: /^Delete AKIA/ }).click();
-  await expect(page.getByRole('dialog')).toContainText('kmsd app revoke checkout');
+  await expect(page.getByRole('dialog')).toContainText('kmsd app revoke checkout --env-file FILE');
   await review(page, 'app-key-delete');
   await button(page, 'Cancel').click();
   await runShown('After a leak', '--yes');
@@ -47,7 +47,10 @@ test('the pages say who runs an application, and how to end a leak', async ({ pa
   await review(page, 'app-role');
   await kmsd('user create bob --team pay');
   await visit(page, '/users/bob');
-  await expect(main).toContainText(/Not listed: shares.*kmsd user rotate bob --invite/s);
+  await expect(main).toContainText(
+    /Not listed: shares.*kmsd user delete bob.*kmsd user create bob --team TEAM --invite/s,
+  );
+  await expect(main).not.toContainText('rotate bob --invite');
 
   await visit(page, '/keys/create');
   await next(page, 'Name the key');
@@ -117,6 +120,8 @@ test("a person's report names their addresses and their teams' applications", as
   await page.reload();
   await expect(rows(page, 'addresses')).toHaveText([/^(127\.0\.0\.1|::1)/]);
   await expect(knownApps(page)).toHaveText(['checkout, run by team pay']);
+  await expect(page.getByRole('main')).toContainText('kmsd app revoke checkout --env-file FILE');
+  await expect(page.getByRole('main')).not.toContainText('finish any open rotation');
   await review(page, 'person-applications');
   await expect(page.getByRole('main')).not.toContainText('Addresses are missing');
 

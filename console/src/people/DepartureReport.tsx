@@ -151,9 +151,8 @@ export function DepartureReport({ who }: { who: Who[] }) {
       {error && (
         <ErrorAlert error={error} header="The report is incomplete" onRetry={reload}>
           <div>
-            What they set up is not ended: their grants, the credentials that they created, and role sessions from
-            before cluster version 13 may still work. Someone who can search the audit log can repeat the report with
-            this page's address or the command below.
+            What they set up is not ended: their grants and the credentials that they created may still work. Someone
+            who can search the audit log can repeat the report with this page's address or the command below.
           </div>
         </ErrorAlert>
       )}

@@ -1,5 +1,6 @@
 import Alert from '@cloudscape-design/components/alert';
 import { listAll, unlessMissing } from '../iam/api';
+import { revokeCommand } from '../iam/CredentialCommands';
 import { pathOf, teamName } from '../iam/layout';
 import { handedOver, type Runner } from '../iam/runBy';
 import { NotChecked } from '../keys/NotChecked';
@@ -7,6 +8,7 @@ import { failed, forbidden } from '../keys/unchecked';
 import { Lines } from '../policy/Lines';
 import { useSession } from '../session/context';
 import { permitted } from '../session/permitted';
+import { Code } from '../ui/Code';
 import { Loading } from '../ui/Loaded';
 import { ResourceLink } from '../ui/ResourceLink';
 import { useLoad } from '../ui/useLoad';
@@ -23,7 +25,8 @@ export function KnownKeys({ wanted }: { wanted: (runner: Runner) => boolean }) {
   );
   if (loading) return <Loading what="the applications" />;
   if (!data) return <NotChecked unchecked={[error ? failed(checked, error) : forbidden(checked)]} />;
-  const lines = data.filter(wanted).map(({ arn, name, team }) => (
+  const apps = data.filter(wanted);
+  const lines = apps.map(({ arn, name, team }) => (
     <>
       <ResourceLink arn={arn} text={name} />, run by team {team}
     </>
@@ -32,8 +35,8 @@ export function KnownKeys({ wanted }: { wanted: (runner: Runner) => boolean }) {
   return (
     <Alert type="warning" header="They may have seen the access keys of these applications">
       <Lines items={lines} />
-      The keys keep working. End them with kmsd app revoke. To avoid an outage, finish any open rotation instead, and
-      then run kmsd app rotate, --finish and kmsd user report for the application.
+      The keys keep working. Run each command, and restart the application with that file:
+      <Code text={apps.map(({ name }) => revokeCommand(name)).join('\n')} label="Commands that replace the keys" />
     </Alert>
   );
 }
