@@ -45,6 +45,7 @@ func TestCompromise(t *testing.T) {
 	wantShown(t, s.run(t, "admin", "the replaced key", oldKeyState), `^PendingDeletion\n$`)
 	wantShown(t, s.run(t, "admin", "reading the values", readValues), `^one\ntwo\nthree\nnew password\nfour\tnew token\n$`)
 	wantShown(t, openDocument(t, manual.Operations).run(t, s, rotateAPICA), `The next API CA is in use`)
+	wantShown(t, s.run(t, "admin", "the trusted CAs", "grep -c BEGIN kmsd-ca.pem\n"), `^1\n$`)
 	const list = "aws --endpoint-url https://kms1.example.com:9400 kms list-keys --query 'length(Keys)' --output json 2>&1 || true\n"
 	wantShown(t, s.run(t, "admin", "a client with the next API CA", list), `^5\n`)
 	s.run(t, "kms1", "a new root access key", "sudo -u kmsd kmsd root-credential reset --yes\n")

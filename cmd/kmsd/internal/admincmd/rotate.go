@@ -96,6 +96,7 @@ func (c *RotateRecovery) Run(ctx context.Context, std *cli.Streams) error {
 		}
 		return fmt.Errorf("%w. %s", err, advice)
 	}
+	defer backupfile.AdviseRootRotation(std.Err, "the old identity", c.Flags(std))
 	if c.JSON {
 		return nil
 	}

@@ -2,6 +2,7 @@ package admincmd
 
 import (
 	"context"
+	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
@@ -30,10 +31,12 @@ func (c *RotateCA) Run(ctx context.Context, std *cli.Streams) error {
 		if err := c.Ask(std, "All nodes will switch to certificates from the next API CA. Clients that do not trust it will no longer be able to connect."); err != nil {
 			return err
 		}
-		done = "The next API CA is in use. kmsd ca now prints only this CA."
+		done = "The next API CA is in use. Until clients stop trusting the old one, whoever has its key can pose as the cluster.\n" +
+			"Replace every copy of the CA bundle with the output of kmsd ca, which now has only the new CA.\n" +
+			"Everyone also repeats kmsd login, and deletes the old CA from their browser."
 	}
 	if err := client.RotateAuthority(ctx, c.Finish); err != nil {
 		return err
 	}
-	return c.Done(std, &admin.RotateAuthorityResponse{}, done)
+	return c.Done(std, &admin.RotateAuthorityResponse{}, strings.Split(done, "\n")...)
 }

@@ -121,7 +121,8 @@ func (c *backupRecipientsCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	what := "Future backups will be encrypted to these public keys:\n  " + strings.Join(c.Recipients, "\n  ")
-	if removed := slices.DeleteFunc(s.BackupRecipients, func(r string) bool { return slices.Contains(c.Recipients, r) }); len(removed) > 0 {
+	removed := slices.DeleteFunc(s.BackupRecipients, func(r string) bool { return slices.Contains(c.Recipients, r) })
+	if len(removed) > 0 {
 		what += "\nand no longer to these:\n  " + strings.Join(removed, "\n  ")
 	}
 	if err := c.Ask(std, what); err != nil {
@@ -129,6 +130,9 @@ func (c *backupRecipientsCmd) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	if err := client.SetBackupRecipients(ctx, &admin.SetBackupRecipientsRequest{Recipients: c.Recipients}); err != nil {
 		return err
+	}
+	if len(removed) > 0 {
+		defer backupfile.AdviseRootRotation(std.Err, "a removed recipient", c.Flags(std))
 	}
 	return c.Done(std, &admin.SetBackupRecipientsResponse{}, "Future backups will be encrypted to the new recipients. Existing backups are unchanged.")
 }

@@ -71,7 +71,9 @@ func TestKMIPClientOutlivesTheCluster(t *testing.T) {
 		fresh.writeFile([]byte(fresh.must("kmip", "ca", "--data", fresh.data).out), db.dir, "ca.pem")
 		fresh.wantStart(db, "with both KMIP CAs")
 		fresh.wantStart(late, "before the KMIP CA's rotation ends")
-		fresh.must("kmip", "rotate-ca", "--finish", "--yes", "--data", fresh.data)
+		finished := fresh.must("kmip", "rotate-ca", "--finish", "--yes", "--data", fresh.data)
+		fresh.wantPrinted(finished, 0, "Replace every client's ca.pem with the output of kmsd kmip ca")
+		fresh.writeFile([]byte(fresh.must("kmip", "ca", "--data", fresh.data).out), db.dir, "ca.pem")
 		fresh.wantStart(db, "with a certificate from the former KMIP CA")
 		if _, err := fresh.connect(late.dir).get(db.id); err == nil || !strings.Contains(err.Error(), "unknown authority") {
 			t.Errorf("a client that trusts only the former KMIP CA: %v", err)

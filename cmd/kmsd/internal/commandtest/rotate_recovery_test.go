@@ -46,7 +46,7 @@ func TestRotateRecoveryIsRefusedBeforeItPrints(t *testing.T) {
 		n.iam("PutUserPolicy", "UserName", "ana", "PolicyName", "rotate", "PolicyDocument",
 			`{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"kmsd:SetRecoveryRecipient","Resource":"*"}}`)
 		n.useKey(id, secret)
-		got := n.want(cli.ExitOK, printedIdentity, "", "rotate-recovery", "--json")
+		got := n.want(cli.ExitOK, printedIdentity, "(?s)Warning: .*run: kmsd rotate-root.*", "rotate-recovery", "--json")
 		if after := recipient(); after == before || !strings.Contains(got.out, `"`+after+`"`) {
 			t.Errorf("backups are encrypted to %s, which was not printed", after)
 		}

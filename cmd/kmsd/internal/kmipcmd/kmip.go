@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
@@ -151,10 +152,11 @@ func (c *kmipRotateCACmd) Run(ctx context.Context, std *cli.Streams) error {
 		if err := c.Ask(std, "All nodes will switch to certificates from the next KMIP CA. Clients that do not trust it will get no more keys."); err != nil {
 			return err
 		}
-		done = "The next KMIP CA is in use. kmsd kmip ca now prints only this CA."
+		done = "The next KMIP CA is in use. Until clients stop trusting the old one, whoever has its key can pose as the cluster.\n" +
+			"Replace every client's ca.pem with the output of kmsd kmip ca, which now has only the new CA."
 	}
 	if err := client.RotateKMIPAuthority(ctx, c.Finish); err != nil {
 		return err
 	}
-	return c.Done(std, &admin.RotateAuthorityResponse{}, done)
+	return c.Done(std, &admin.RotateAuthorityResponse{}, strings.Split(done, "\n")...)
 }
