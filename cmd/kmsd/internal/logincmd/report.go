@@ -39,7 +39,7 @@ func (c *Login) report(ctx context.Context, std *cli.Streams, principal string) 
 	if std.OnTerminal() && users == dailyCommands && len(set) == 0 && !isHidden {
 		fmt.Fprintln(std.Err, "kmsd is ready to use. AWS's own tools call Amazon unless you also run:")
 		err := std.Printf("export AWS_PROFILE=%s %s\n", c.Profile, c.sdkVariables(std))
-		fmt.Fprintln(std.Err, oldClientsNotice)
+		c.printNotices(std)
 		return err
 	}
 	fmt.Fprintln(std.Err, users)
@@ -48,8 +48,21 @@ func (c *Login) report(ctx context.Context, std *cli.Streams, principal string) 
 		fmt.Fprintln(std.Out, "unset", strings.Join(set, " "))
 	}
 	err := std.Printf("export AWS_PROFILE=%s\nexport %s\n", c.Profile, c.sdkVariables(std))
-	fmt.Fprintln(std.Err, oldClientsNotice)
+	c.printNotices(std)
 	return err
+}
+
+// printNotices follows sdkVariables.
+func (c *Login) printNotices(std *cli.Streams) {
+	fmt.Fprintln(std.Err, oldClientsNotice)
+	if c.suggestsNodeCAs(std) {
+		fmt.Fprintln(std.Err, "Set NODE_EXTRA_CA_CERTS only for programs that call kmsd: Node.js then trusts the CA for every site.")
+	}
+}
+
+// suggestsNodeCAs is false if the variable is set, because it takes one file, which may have a company's CA.
+func (c *Login) suggestsNodeCAs(std *cli.Streams) bool {
+	return c.caFile != "" && std.Getenv("NODE_EXTRA_CA_CERTS") == ""
 }
 
 // warnIfHidden reports whether this shell's variables keep kmsd from using the new login, and names them.
@@ -69,7 +82,7 @@ func (c *Login) sdkVariables(std *cli.Streams) string {
 		return variables
 	}
 	variables += " AWS_CA_BUNDLE=" + safetext.ShellWord(c.caFile)
-	if std.Getenv("NODE_EXTRA_CA_CERTS") == "" { // it takes one file, which may have a company's CA
+	if c.suggestsNodeCAs(std) {
 		variables += " NODE_EXTRA_CA_CERTS=" + safetext.ShellWord(c.caFile)
 	}
 	return variables
