@@ -57,6 +57,7 @@ func (n adminNode) localStatus(ctx context.Context) *admin.GetStatusResponse {
 	n.addRootKeyStatus(out)
 	warn(out, doctor.WarnTrustPolicies.Each(n.trustWarnings())...)
 	warn(out, doctor.WarnByteQuota.Each(byteQuotaWarnings(n.cluster.State().View()))...)
+	warn(out, n.exampleSecretWarnings()...)
 	warn(out, n.kmipWarnings()...)
 	warn(out, n.clockWarnings()...)
 	n.addSuspended(out)

@@ -193,7 +193,7 @@ func (d *DevConfig) initialize(ctx context.Context, dir string, sealer seal.Seal
 	if err != nil {
 		return devFile{}, fmt.Errorf("creating the cluster: %w", err)
 	}
-	if root.IsDummy() { // only here: later starts may get a credential that is not the cluster's
+	if root.isDummy() { // only here: later starts may get a credential that is not the cluster's
 		if err := d.markPublic(dir); err != nil {
 			return devFile{}, err
 		}

@@ -22,13 +22,15 @@ const (
 
 const alphanumeric = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
 
-// IsDummy reports whether anyone could know or guess the credential: it lacks the form of a real one, or it
-// is from kmsd's or AWS's documentation.
-func (c Credential) IsDummy() bool {
+// IsPublic reports whether anyone could know or guess the credential.
+func (c Credential) IsPublic() bool { return c.isDummy() || isExampleSecret([]byte(c.Secret)) }
+
+// isDummy reports whether the credential makes a cluster only for tests: it is that of --test-credentials, or lacks
+// the form of a real one. AWS's example secret gets only a warning, because scripts test backups and joins with it.
+func (c Credential) isDummy() bool {
 	const minLength = 16
 	wellFormed := len(c.ID) >= minLength && len(c.Secret) >= minLength && strings.Trim(c.ID, alphanumeric) == ""
-	published := c.ID == TestAccessKeyID || strings.HasSuffix(c.Secret, "EXAMPLEKEY")
-	return published || !wellFormed
+	return c.ID == TestAccessKeyID || !wellFormed
 }
 
 // testOnlyFile marks the data directory of a node whose credential or key material is public. Nothing

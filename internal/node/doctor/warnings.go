@@ -71,6 +71,7 @@ var (
 	WarnFIPSOnly  = kind("fips-only", Node, Warning, "this FIPS mode is not supported", "sudo systemctl edit kmsd && "+FixRestart)
 	WarnDevOrigin = kind("dev-origin", Node, Warning, "kmsd dev created this cluster and printed its root credential",
 		"kmsd init --data NEW-DIRECTORY --cluster-advertise HOST:9500 --seal file:NEW-KEY-FILE")
+	WarnExampleSecret = kind("example-secret", Node, Warning, "a root access key has AWS's published example secret", "sudo kmsd root-credential reset")
 	WarnTrustPolicies = kind("trust-policies", Node, Warning, "stored trust policies would be refused today", "kmsd policy review")
 	WarnByteQuota     = kind("byte-quota", Node, Warning, "the stored values are near their quota",
 		"kmsd config set quota.cluster-bytes=SIZE --endpoint URL")

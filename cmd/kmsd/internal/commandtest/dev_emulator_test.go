@@ -45,7 +45,7 @@ func TestDevWithDummyPair(t *testing.T) {
 		"AKIAABCDEFGHIJKLMNOP": "y",
 		"dummy-access_key.id":  "dummy-secret-access-key",
 		"ASIA":                 "<secret>",
-		"AKIAIOSFODNN7EXAMPLE": "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY",
+		"example":              exampleSecret,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			m, data := newSimulatedMachine(t), filepath.Join(memnet.TempDir(t), "data")

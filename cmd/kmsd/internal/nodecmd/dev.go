@@ -111,7 +111,7 @@ func (d *Dev) warnIfExposed(std *cli.Streams, root node.Credential) {
 		return
 	}
 	risk := "Anyone on the network path can read the traffic"
-	if root.IsDummy() {
+	if root.IsPublic() {
 		risk = "Anyone who can connect has full access with the public test credentials"
 	}
 	fmt.Fprintf(std.Err, "WARNING: kmsd dev listens on %s over plain HTTP. %s. Never use it for real keys or secrets.\n", d.Listen, risk)
