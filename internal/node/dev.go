@@ -22,6 +22,7 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/sys/durable"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/service"
 )
 
@@ -326,16 +327,26 @@ func (c *DevCluster) WaitReady(ctx context.Context) error {
 	return nil
 }
 
+// awaitView waits until the cluster is ready, and returns its current state. It retries, because on a busy
+// machine a ready cluster can lose its leader again.
+func (c *DevCluster) awaitView(ctx context.Context) (*fsm.View, error) {
+	for {
+		if err := c.WaitReady(ctx); err != nil {
+			return nil, err
+		}
+		view, err := c.Nodes[0].cluster.View(ctx)
+		if err == nil || !sleep.For(ctx, devReadyPollInterval) {
+			return view, err
+		}
+	}
+}
+
 // readRoot reads the root credential from the cluster's state. The secret is stored nowhere
 // else.
 func (c *DevCluster) readRoot(ctx context.Context, d *DevConfig, file devFile) error {
 	starting, cancel := context.WithTimeout(ctx, DevStartTimeout)
 	defer cancel()
-	if err := c.WaitReady(starting); err != nil {
-		return err
-	}
-	member := c.Nodes[0].cluster
-	view, err := member.View(starting)
+	view, err := c.awaitView(starting)
 	if err != nil {
 		return err
 	}
@@ -343,7 +354,7 @@ func (c *DevCluster) readRoot(ctx context.Context, d *DevConfig, file devFile) e
 	if !ok {
 		return fmt.Errorf("access key %s of %s does not exist", file.AccessKeyID, devFileName)
 	}
-	secret, err := member.Keyring().Open(service.SecretPurpose, key.ID, key.Secret)
+	secret, err := c.Nodes[0].cluster.Keyring().Open(service.SecretPurpose, key.ID, key.Secret)
 	if err != nil {
 		return fmt.Errorf("decrypting the root credential: %w", err)
 	}
