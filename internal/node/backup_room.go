@@ -79,19 +79,35 @@ func (n adminNode) keepLimit(ctx context.Context, r *backupRound, room volume.Ro
 	if room.Size == 0 || room.Free >= needed {
 		return room
 	}
-	for _, b := range r.expendable(ctx) {
-		size := r.sizeOf(ctx, b)
-		if room.Free+maxHourlyBackups*size < needed {
-			continue // a whole day of such files makes no difference: something else has filled the volume
-		}
-		if n.removeEarly(ctx, r, b) {
-			room.Free += size
-		}
-		if room.Free >= needed {
+	list := r.expendable(ctx)
+	var sizes []uint64
+	for _, b := range list {
+		sizes = append(sizes, r.sizeOf(ctx, b))
+	}
+	for room.Free < needed {
+		i := nextToDelete(sizes, needed-room.Free)
+		if i < 0 {
 			break
 		}
+		if n.removeEarly(ctx, r, list[i]) {
+			room.Free += sizes[i]
+		}
+		sizes[i] = 0 // it has nothing more to free
 	}
 	return room
+}
+
+// nextToDelete returns the index of the file at which the sizes add up to the missing bytes, or -1 if all together
+// are too small. Deleting that file first spares the smaller ones before it, unless they are needed too.
+func nextToDelete(sizes []uint64, missing uint64) int {
+	var sum uint64
+	for i, size := range sizes {
+		sum += size
+		if sum >= missing {
+			return i
+		}
+	}
+	return -1
 }
 
 // sizeOf returns the space that deleting a backup frees.

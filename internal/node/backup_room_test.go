@@ -148,6 +148,26 @@ func TestHourlyBackupsMakeWay(t *testing.T) {
 	}
 }
 
+func TestOnlyNeededFilesAreDeleted(t *testing.T) {
+	t.Parallel()
+	for missing, want := range map[uint64][]int{1: {0}, 15: {1, 0}, 50: {2}, 105: {2, 0}, 220: {3, 2, 1, 0}, 221: nil} {
+		sizes, left := []uint64{10, 10, 100, 100}, missing
+		var got []int
+		for left > 0 {
+			i := nextToDelete(sizes, left)
+			if i < 0 {
+				break
+			}
+			got = append(got, i)
+			left -= min(left, sizes[i])
+			sizes[i] = 0
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("for %d bytes, the files %v are deleted, want %v", missing, got, want)
+		}
+	}
+}
+
 // The default backup.dir is usually on the volume of the data directory.
 func TestHourlyBackupsLeaveRoomForTheNode(t *testing.T) {
 	t.Parallel()
@@ -173,6 +193,8 @@ func TestHourlyBackupsLeaveRoomForTheNode(t *testing.T) {
 		n.wantFiles("with room for one more", 1, 5)
 		backUpWith(volume.Low.MaxBytes / 2)
 		n.wantFiles("when something else has filled the volume", 1, 5)
+		backUpWith(volume.Low.MaxBytes - 5*uint64(n.countedBackup().Size))
+		n.wantFiles("when all hourly ones together are too small", 1, 5)
 		backUpWith(volume.Low.MaxBytes + uint64(n.countedBackup().Size) - 1)
 		if _, after := n.wantFiles("without room for one more", 1, 4); slices.Contains(after, before[3]) {
 			t.Errorf("the oldest hourly backup is among %q", after)
