@@ -159,7 +159,15 @@ func TestInitChoosesBackup(t *testing.T) {
 	want(cli.ExitOK, `Skipped \S+empty.*Skipped \S+damaged.*Chose \S+one.backup`, dir("one", "damaged", "empty"))
 	want(cli.ExitOK, `Skipped \S+foreign.*Chose \S+future.*dated in the future`, dir("future", "foreign"))
 	want(cli.ExitFailed, `name one.*two.backup.*recovered.backup`, dir("one", "two", "recovered"))
-	want(cli.ExitFailed, `locked.backup .* may be the newest`, dir("one", "locked"))
+	want(cli.ExitFailed, `locked.backup .* may be the newest.*identity opens.*\n +\S+one.backup`, dir("one", "locked"))
+	want(cli.ExitFailed, `no usable backup`, dir("locked", "foreign"))
+	rekeyed := dirWith(t, map[string][]byte{
+		"kmsd-0123abcd-0123abcd-20000104T000000Z.backup": all["locked"],
+		"kmsd-0123abcd-0123abcd-20000103T000000Z.backup": all["locked"],
+		"kmsd-0123abcd-0123abcd-20000102T000000Z.backup": all["one"][:len(all["one"])-1],
+		"kmsd-0123abcd-0123abcd-20000101T000000Z.backup": all["one"],
+	})
+	want(cli.ExitFailed, `may be the newest.*identity opens[^\n]*\n +\S+20000101T000000Z.backup [^\n]*\n$`, rekeyed)
 	want(cli.ExitFailed, `no usable backup`, dir("damaged"))
 	want(cli.ExitFailed, `no such file`, dir("one"), filepath.Join(dir(), "missing"))
 

@@ -26,6 +26,8 @@ import (
 // maxBackupHeader is how much of a file is read for its header, in bytes.
 const maxBackupHeader = 1<<20 + 16
 
+var errNoUsableBackup = errors.New("--from-backup: no usable backup was found")
+
 // automaticName matches the cluster and the series in the name of an automatic backup.
 var automaticName = regexp.MustCompile(`(kmsd-[0-9a-f]{8}-[0-9a-f]{8})-\d{8}T[^/]*$`)
 
@@ -66,7 +68,7 @@ func (c candidate) position() (p fsm.Position) {
 // cluster begins another. So does a restore of the nodes' disks, which only the marks reveal. Nothing
 // tells a real one from a drill, so the operator must choose.
 type backupChoice struct {
-	std    *cli.Streams
+	say    func(format string, args ...any)
 	keys   *backupfile.Keys
 	best   *backupfile.Backup
 	newest map[string]candidate // by history
@@ -76,7 +78,8 @@ type backupChoice struct {
 
 // chooseBackup opens the newest intact backup of the sources, and prints what it chose and skipped.
 func chooseBackup(ctx context.Context, std *cli.Streams, keys *backupfile.Keys, sources []string) (*backupfile.Backup, error) {
-	c := &backupChoice{std: std, keys: keys, newest: map[string]candidate{}}
+	say := func(format string, args ...any) { fmt.Fprintln(std.Err, safetext.Line(fmt.Sprintf(format, args...))) }
+	c := &backupChoice{keys: keys, say: say, newest: map[string]candidate{}}
 	var stored []storedBackup
 	for _, source := range sources {
 		list, err := listBackups(ctx, std, source)
@@ -98,11 +101,7 @@ func chooseBackup(ctx context.Context, std *cli.Streams, keys *backupfile.Keys, 
 	if err != nil {
 		return nil, fmt.Errorf("%w. To leave that backup out, name another one in --from-backup", err)
 	}
-	return c.decide(len(stored))
-}
-
-func (c *backupChoice) say(format string, args ...any) {
-	fmt.Fprintln(c.std.Err, safetext.Line(fmt.Sprintf(format, args...)))
+	return c.decide(ctx, candidates, len(stored))
 }
 
 // open decrypts and checks a backup.
@@ -200,17 +199,16 @@ func historyOf(b *backupfile.Backup) string {
 }
 
 // decide returns the newest backup, unless another one may be newer.
-func (c *backupChoice) decide(found int) (*backupfile.Backup, error) {
+func (c *backupChoice) decide(ctx context.Context, candidates []candidate, found int) (*backupfile.Backup, error) {
+	if c.best == nil && len(c.locked) > 0 {
+		return nil, c.lockedError(ctx, "a skipped file", candidates)
+	}
 	if c.best == nil {
-		return nil, errors.New("--from-backup: no usable backup was found")
+		return nil, errNoUsableBackup
 	}
 	if len(c.newest) > 1 {
-		var lines []string
-		for _, history := range slices.Sorted(maps.Keys(c.newest)) {
-			lines = append(lines, c.newest[history].String())
-		}
 		return nil, fmt.Errorf("the backups are from several clusters, or from before and after a recovery. "+
-			"These are the newest of each; name one in --from-backup:\n%s", strings.Join(lines, "\n"))
+			"These are the newest of each; name one in --from-backup:\n%s", c.listNewest())
 	}
 	if len(c.forked) > 0 {
 		return nil, fmt.Errorf("the backups are from different histories, as after the nodes' disks were restored, and each may have keys "+
@@ -220,7 +218,7 @@ func (c *backupChoice) decide(found int) (*backupfile.Backup, error) {
 	h := &c.best.Header
 	for _, other := range c.locked {
 		if o := &other.header; o.ClusterID == h.ClusterID && (o.Index > h.Index || o.Created.After(h.Created)) {
-			return nil, fmt.Errorf("%v may be the newest backup: add its --recovery-identity, or name another one in --from-backup", other)
+			return nil, c.lockedError(ctx, other.String(), candidates)
 		}
 	}
 	c.say("Chose %v, the newest usable backup of %d.", c.newest[historyOf(c.best)], found)
@@ -228,4 +226,31 @@ func (c *backupChoice) decide(found int) (*backupfile.Backup, error) {
 		c.say("WARNING: that backup is dated in the future. If the cluster's clocks were ahead, an earlier one may have keys that were destroyed too soon.")
 	}
 	return c.best, nil
+}
+
+// listNewest returns a line for the newest backup of each history.
+func (c *backupChoice) listNewest() string {
+	var lines []string
+	for _, history := range slices.Sorted(maps.Keys(c.newest)) {
+		lines = append(lines, c.newest[history].String())
+	}
+	return strings.Join(lines, "\n")
+}
+
+// lockedError explains that a backup for other identities may be the newest, and names the newest that the operator
+// can restore instead. That takes a second search, because the first ends each series at such a file. It goes by
+// the recipients, because a file that opens only with another file's root key cannot be restored on its own.
+func (c *backupChoice) lockedError(ctx context.Context, locked string, candidates []candidate) error {
+	isOwn := func(recipient string) bool { return slices.Contains(c.keys.Recipients(), recipient) }
+	isForOthers := func(other candidate) bool { return !slices.ContainsFunc(other.header.Recipients, isOwn) }
+	own := &backupChoice{keys: c.keys, say: func(string, ...any) {}, newest: map[string]candidate{}}
+	err := own.openNewest(ctx, slices.DeleteFunc(slices.Clone(candidates), isForOthers))
+	switch {
+	case err != nil:
+		return fmt.Errorf("%s may be the newest backup: add its --recovery-identity. An older one cannot be read: %w", locked, err)
+	case own.best == nil:
+		return errNoUsableBackup
+	}
+	return fmt.Errorf("%s may be the newest backup: add its --recovery-identity. "+
+		"To do without the later changes, name the newest backup that your identity opens in --from-backup:\n%s", locked, own.listNewest())
 }

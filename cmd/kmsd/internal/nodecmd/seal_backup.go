@@ -3,7 +3,6 @@ package nodecmd
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -39,7 +38,7 @@ func readRootKeys(ctx context.Context, std *cli.Streams, flags *backupfile.Recov
 		}
 	}
 	if len(roots) == 0 {
-		return nil, errors.New("--from-backup: no usable backup was found")
+		return nil, errNoUsableBackup
 	}
 	unwrap := func(wrapped []byte) (*kmscrypto.Root, error) { return backup.UnwrapRoot(wrapped, keys.Identities...) }
 	return append(cluster.SuccessorRoots(dataDir, roots, unwrap), roots...), nil
