@@ -127,7 +127,8 @@ var ErrJoining = errors.New("joining was interrupted: join again, with the same 
 // ErrRemoved is returned for the directory of a node that was removed from its cluster, or
 // has left it. FatalError returns it, with exit code 0, when a running node learns of its
 // removal.
-var ErrRemoved = errors.New("this node was removed from its cluster: wipe its data directory before you join again")
+var ErrRemoved = errors.New("this node was removed from its cluster, or has left it. " +
+	"Do not wipe its data directory yet: run kmsd doctor, with --gone all if the cluster has no node left")
 
 // requireMember returns an error if the directory contains no node or a removed node.
 func (d dataDir) requireMember() error {

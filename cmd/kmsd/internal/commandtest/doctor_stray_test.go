@@ -37,17 +37,23 @@ func TestDoctorRestoresDespiteStrayFiles(t *testing.T) {
 		h.examine().wantStep("join", "sudo mv")
 		d := h.examine("--gone", "all")
 		d.wantStep("restore-cluster", "setup --init")
-		fill := strings.NewReplacer("sudo ", "", "BACKUP", old.path("backups"), "RECOVERY-FILE", h.path("recovery.txt"))
-		for _, command := range d.Next.Actions[0].Commands {
-			command = fill.Replace(command)
-			if args, isSetup := strings.CutPrefix(command, "kmsd setup "); isSetup {
-				h.setup(cli.ExitOK, "is restored as of", strings.Fields(args)...)
-			} else {
-				mustWork(t, exec.Command("sh", "-c", command).Run())
-			}
-		}
+		h.followRestore(d, old.path("backups"))
 		if kept, _ := filepath.Glob(h.data + "-set-aside.*/.ann's notes"); len(kept) != 1 {
 			t.Error("the stray file was not kept")
 		}
 	})
+}
+
+// followRestore runs the commands of the step restore-cluster.
+func (h *setupHost) followRestore(d *diagnosis, backups string) {
+	h.t.Helper()
+	fill := strings.NewReplacer("sudo ", "", "BACKUP", backups, "RECOVERY-FILE", h.path("recovery.txt"))
+	for _, command := range d.Next.Actions[0].Commands {
+		command = fill.Replace(command)
+		if args, isSetup := strings.CutPrefix(command, "kmsd setup "); isSetup {
+			h.setup(cli.ExitOK, "is restored as of", strings.Fields(args)...)
+		} else {
+			mustWork(h.t, exec.Command("sh", "-c", command).Run())
+		}
+	}
 }

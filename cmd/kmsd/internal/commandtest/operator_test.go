@@ -371,7 +371,7 @@ func (n *testNode) leave() {
 			n.t.Errorf("%s is still there: %v", name, err)
 		}
 	}
-	if got := runCLI(n.t, "server", "--config", n.config); got.code != cli.ExitNotConfigured || !strings.Contains(got.err, "wipe its data directory") {
+	if got := runCLI(n.t, "server", "--config", n.config); got.code != cli.ExitNotConfigured || !strings.Contains(got.err, "Do not wipe its data directory yet: run kmsd doctor") {
 		n.t.Errorf("starting a node that has left: %+v", got)
 	}
 }

@@ -162,9 +162,19 @@ func (e *examination) checkNonMember(cause error) {
 		e.add(doctor.Node.Warn("the data directory contains no member: a join or recovery is not finished", cause, doctor.ShowLog))
 		return
 	}
-	e.add(doctor.Node.Warn("this node has left its cluster, or was removed from it", nil, fixRetire))
-	if stored, err := cluster.ReadStored(e.Config.Data); err == nil && stored.Removed {
+	stored, err := cluster.ReadStored(e.Config.Data) // a node that has left lacks its certificate, but still lists its peers
+	remains := filesWithoutState(e.Config.Data)
+	if len(remains) > 0 && slices.Contains(e.Gone, "all") {
+		e.state = stateEmptied
+		e.stray = remains
+		e.add(doctor.Node.Fail("this node has left its cluster, and has erased its keys", nil, fixSetUp))
+	} else {
+		e.add(doctor.Node.Warn("this node has left its cluster, or was removed from it", nil, fixRetire))
+	}
+	if err == nil && stored.Removed {
 		e.state = stateRemoved
+	}
+	if stored != nil && e.state != stateUnknown {
 		e.Config.Cluster.Peers = append(e.Config.Cluster.Peers, stored.Peers...)
 	}
 }

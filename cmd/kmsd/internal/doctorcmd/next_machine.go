@@ -120,6 +120,19 @@ func restoreCluster(s *situation) *Step {
 	return step
 }
 
+// restoreElsewhere leaves a removed node's data in place. It cannot be recovered, but a cluster that is restored from a backup can
+// take its keys.
+func restoreElsewhere(m *member) *Step {
+	step := compareNode(m, doctor.Peer{Endpoint: "NEW-CLUSTER-URL"}, "No member is left. This node was removed, but may have keys that the backups lack.")
+	step.ID = "restore-elsewhere"
+	step.Notes = []string{
+		"Do not wipe " + m.label() + ". Restore the cluster on a machine whose node has left or is lost, or on a new one. Doctor prints how there.",
+		"Before the comparison, export an operator's AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and AWS_CA_BUNDLE with the restored cluster's CA.",
+	}
+	step.Actions = slices.Insert(step.Actions, 0, doctor.Action{On: "that machine", Commands: []string{doctor.RunHere + " --gone all"}})
+	return step
+}
+
 func nodeIsStopped(s *situation) *Step {
 	m := s.self
 	switch {
@@ -131,8 +144,14 @@ func nodeIsStopped(s *situation) *Step {
 		step := compareNode(m, s.contact, "This node's disk was restored from an old image, so it cannot start. It may also have writes that the cluster lacks.")
 		step.Then += " If the cluster has no leader, run kmsd doctor on a node that was not restored. Only if none is left, add --gone all here."
 		return step
+	case s.state == stateRemoved && s.allGone && s.contact.Address == "" && !m.inPod():
+		return restoreElsewhere(m)
 	case s.state == stateRemoved:
-		return compareNode(m, s.contact, "This node was removed from its cluster, and still has its data.")
+		step := compareNode(m, s.contact, "This node was removed from its cluster, and still has its data.")
+		if !s.allGone && s.contact.Address == "" {
+			step.Then += " Only if the cluster has no node left, add --gone all here."
+		}
+		return step
 	case s.state != stateStopped:
 		return nil
 	}

@@ -140,6 +140,9 @@ var stepCases = map[string]struct {
 	"a node that cannot start":  {[]event{fullDisk, idle(stateStopped)}, "fix", "the disk is full"},
 	"an outdated node":          {[]event{idle(stateOutdated), hasContact, nodesGone}, "compare", "compare /data --endpoint https://n2"},
 	"an outdated sole survivor": {[]event{idle(stateOutdated), allGone}, "recover", "CA was rotated.*kmsd recover --take-over"},
+	"a removed node, all gone":  {[]event{idle(stateRemoved), allGone}, "restore-elsewhere", "Do not wipe.*doctor --gone all.*compare /data"},
+	"a removed node is alone":   {[]event{idle(stateRemoved)}, "compare", "add --gone all"},
+	"removed, but one answers":  {[]event{idle(stateRemoved), allGone, hasContact}, "compare", "--endpoint https://n2"},
 	"a removed node":            {[]event{idle(stateRemoved), hasContact}, "compare", "compare /data"},
 
 	"an election":    {[]event{leaderless, nodesGone}, "wait", ""},

@@ -23,7 +23,7 @@ const (
 	stateOutdated // stopped, and restored from too old an image to start
 	stateRemoved  // stopped, and no longer a member
 	stateEmpty
-	stateEmptied // empty, but kmsd setup has created a node here
+	stateEmptied // kmsd setup has created a node here that is gone, or the node has left and all others are gone
 )
 
 // A situation is everything from which the next step is chosen.

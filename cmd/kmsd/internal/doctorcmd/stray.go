@@ -14,8 +14,16 @@ import (
 
 // strayFiles returns the entries of a data directory that has no node. It returns none if the directory may
 // have part of one, whose state could be newer than any backup.
-func strayFiles(dir string) (paths []string) {
-	if _, err := cluster.IDOf(dir); !errors.Is(err, cluster.ErrNoNode) || mayHaveState(dir) {
+func strayFiles(dir string) []string {
+	if _, err := cluster.IDOf(dir); !errors.Is(err, cluster.ErrNoNode) {
+		return nil
+	}
+	return filesWithoutState(dir)
+}
+
+// filesWithoutState returns the entries of a data directory, or none if it may have a copy of the state.
+func filesWithoutState(dir string) (paths []string) {
+	if mayHaveState(dir) {
 		return nil
 	}
 	entries, _ := os.ReadDir(dir) // the caller reports a directory without stray files
