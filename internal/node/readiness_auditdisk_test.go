@@ -31,6 +31,7 @@ func TestAuditDiskWatchIgnoresMembersThatAreNotBlocked(t *testing.T) {
 			w := &auditDiskWatch{
 				limit:   auditBlockedLimit,
 				blocked: func() time.Duration { return max(0, time.Since(stalls)) },
+				probe:   func() {},
 				others:  func() []string { return []string{"other"} },
 				call: func(context.Context, string, string, []byte) ([]byte, error) {
 					requests.Add(1)

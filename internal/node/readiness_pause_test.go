@@ -19,6 +19,7 @@ import (
 // A pausingDisk holds a node's audit records back. Like the real log, it counts as blocked only once something waits.
 type pausingDisk struct {
 	paused       atomic.Bool
+	full         atomic.Bool
 	waitingSince atomic.Pointer[time.Time]
 }
 
@@ -53,6 +54,13 @@ func (d *pausingDisk) blocked() time.Duration {
 type pausingTrail struct {
 	service.Trail
 	disk *pausingDisk
+}
+
+func (p pausingTrail) Healthy() error {
+	if p.disk.full.Load() {
+		return audit.ErrUnhealthy
+	}
+	return p.Trail.Healthy()
 }
 
 func (p pausingTrail) Append(ctx context.Context, r *audit.Record) error {
@@ -172,12 +180,24 @@ func TestBlockedAuditDiskEndsReadiness(t *testing.T) {
 		{name: "the others are well", nodes: 3, ready: 700 * ms, notReady: 750 * ms},
 		{name: "with synced records", nodes: 3, sync: true, ready: 1900 * ms, notReady: 2000 * ms},
 		{name: "there is no other", nodes: 1, ready: 9900 * ms, notReady: 10_000 * ms},
-		{name: "another is blocked too", nodes: 3, ready: 9900 * ms, notReady: 10_000 * ms, other: func(c *illCluster, i int) {
+		{name: "the others are blocked too", nodes: 3, ready: 9900 * ms, notReady: 10_000 * ms, other: func(c *illCluster, i int) {
+			c.disks[i].noteWaiting(0)
+			c.disks[(i+1)%3].noteWaiting(0)
+		}},
+		{name: "the others recover first", nodes: 3, ready: 9900 * ms, notReady: 10_000 * ms, other: func(c *illCluster, i int) {
+			c.disks[i].pause(3 * time.Second)
+			c.disks[(i+1)%3].pause(5 * time.Second)
+		}},
+		{name: "one is free and one is blocked", nodes: 3, ready: 700 * ms, notReady: 1000 * ms, other: func(c *illCluster, i int) {
 			c.disks[i].noteWaiting(0)
 		}},
-		{name: "another recovers first", nodes: 3, ready: 9900 * ms, notReady: 10_000 * ms, other: func(c *illCluster, i int) {
-			c.disks[i].noteWaiting(0)
-			c.disks[i].pause(3 * time.Second)
+		{name: "one is draining and one is blocked", nodes: 3, ready: 9900 * ms, notReady: 10_000 * ms, other: func(c *illCluster, i int) {
+			c.Nodes[i].Server.Drain(c.t.Context())
+			c.disks[(i+1)%3].noteWaiting(0)
+		}},
+		{name: "one is not ready and one is blocked", nodes: 3, ready: 9900 * ms, notReady: 10_000 * ms, other: func(c *illCluster, i int) {
+			c.disks[i].full.Store(true)
+			c.disks[(i+1)%3].noteWaiting(0)
 		}},
 		{name: "another has one slow write", nodes: 3, ready: 700 * ms, notReady: 1300 * ms, other: func(c *illCluster, i int) {
 			c.disks[i].noteWaiting(0)
