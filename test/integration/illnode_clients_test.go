@@ -38,6 +38,8 @@ const (
 	pluginTimeout  = 3 * time.Second
 	// sdkTimeout makes a write that hangs fail before the observation ends.
 	sdkTimeout = 12 * time.Second
+	// A read that takes slowRead has waited for an ill node.
+	slowRead = time.Second
 )
 
 // A loggedCall is also a line of testdata/reader.py.
@@ -86,6 +88,8 @@ type observation struct {
 	began  time.Time
 	failed []loggedCall
 	pause  time.Duration // the longest time that a client went without a successful read
+	// lastSlowRead is how far into the fault the latest slow read began.
+	lastSlowRead time.Duration
 }
 
 func (l *callLog) since(began time.Time) observation {
@@ -103,6 +107,9 @@ func (l *callLog) since(began time.Time) observation {
 			o.failed = append(o.failed, call)
 		case !call.isWrite:
 			noteRead(call.Client, call.Ended)
+			if time.Duration(call.Ended-call.Began) >= slowRead {
+				o.lastSlowRead = max(o.lastSlowRead, time.Unix(0, call.Began).Sub(began))
+			}
 		}
 	}
 	for client := range lastRead {

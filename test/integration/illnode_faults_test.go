@@ -32,6 +32,7 @@ type illFault struct {
 	begin      func(*illCluster, *member)
 	hangs      bool // the node answers nothing
 	everywhere bool // the fault affects all nodes, and ends after auditPause
+	twoNodes   bool // the fault affects both followers
 }
 
 var illFaults = []illFault{
@@ -48,14 +49,37 @@ var illFaults = []illFault{
 // auditStall is measured on a follower only. A leader hands over after ten seconds, so a write can exceed sdkTimeout.
 var auditStall = illFault{name: "with a stalled audit disk", begin: func(c *illCluster, m *member) { c.stall(auditVolume(m)) }}
 
-// auditPause is how long the disks stall in sharedPause.
-const auditPause = 8 * time.Second
+// slowWrite is how long each audit write takes in twoSlowDisks.
+const slowWrite = 3 * time.Second
 
-var sharedPause = illFault{name: "all audit disks paused", everywhere: true, begin: func(c *illCluster, _ *member) {
-	for _, m := range c.members {
-		time.AfterFunc(auditPause, c.stall(auditVolume(m)))
+var twoSlowDisks = illFault{name: "both followers with slow audit disks", twoNodes: true, begin: func(c *illCluster, _ *member) {
+	for _, m := range c.followers(c.awaitHealthy()) {
+		c.slowDown(auditVolume(m))
 	}
 }}
+
+// auditPause is the time from the first disk's stall in a shared pause until the last resumes.
+const auditPause = 8 * time.Second
+
+var sharedPauses = []illFault{
+	sharedPause("all audit disks paused", 0, 0),
+	sharedPause("all audit disks paused, 0.3 s apart", 300*time.Millisecond, time.Second),
+	sharedPause("all audit disks paused, 1.5 s apart", 1500*time.Millisecond, time.Second),
+}
+
+// sharedPause stalls the audit disks one after another, and resumes them in the same order.
+func sharedPause(name string, betweenStarts, betweenEnds time.Duration) illFault {
+	return illFault{name: name, everywhere: true, begin: func(c *illCluster, _ *member) {
+		began := time.Now()
+		for i, m := range c.members {
+			starts := began.Add(time.Duration(i) * betweenStarts)
+			ends := began.Add(auditPause - time.Duration(len(c.members)-1-i)*betweenEnds)
+			<-time.After(time.Until(starts))
+			thaw := c.stall(auditVolume(m))
+			time.AfterFunc(time.Until(ends), thaw)
+		}
+	}}
+}
 
 func auditVolume(m *member) string { return filepath.Join(m.dir, "volume") }
 
@@ -138,9 +162,21 @@ func (c *illCluster) fillAuditVolume(m *member) {
 	}
 }
 
-// stall blocks all writes to a volume. The shell thaws it when its input ends, even if the test is killed.
+// stall blocks all writes to a volume.
 func (c *illCluster) stall(volume string) (thaw func()) {
-	cmd := exec.Command("sh", "-c", `fsfreeze --freeze "$0" && echo && read -r _; fsfreeze --unfreeze "$0"`, volume)
+	return c.freezeVolume(volume, `read -r _`)
+}
+
+// slowDown lets the writes to a volume through only once in slowWrite. A status above 128 means that read timed out.
+func (c *illCluster) slowDown(volume string) {
+	const loop = `while read -r -t %g _; (($? > 128)); do fsfreeze --unfreeze "$0"; fsfreeze --freeze "$0"; done`
+	c.freezeVolume(volume, fmt.Sprintf(loop, slowWrite.Seconds()))
+}
+
+// freezeVolume freezes a volume while a script waits for the end of its input. So the shell thaws the volume even
+// if the test is killed.
+func (c *illCluster) freezeVolume(volume, script string) (thaw func()) {
+	cmd := exec.Command("bash", "-c", `fsfreeze --freeze "$0" && echo && `+script+`; fsfreeze --unfreeze "$0"`, volume)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	input, inErr := cmd.StdinPipe()
 	output, outErr := cmd.StdoutPipe()

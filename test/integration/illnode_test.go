@@ -16,12 +16,18 @@ const faultLength = 20 * time.Second
 type illGoal struct {
 	pause      time.Duration // of reads; 0 sets no limit
 	failsUntil time.Duration // calls that begin earlier in the fault may fail
+	slowUntil  time.Duration // reads that begin later must take less than slowRead; 0 sets no limit
 }
 
 func goalOf(fault illFault, route, client string) illGoal {
 	switch {
 	case fault.everywhere:
 		return illGoal{pause: auditPause + 3*time.Second}
+	case fault.twoNodes: // a call can meet both nodes before it reaches the third
+		goal := goalOf(auditStall, route, client)
+		goal.pause = 7 * time.Second
+		goal.slowUntil = 7 * time.Second
+		return goal
 	case client == ownClient:
 		return illGoal{}
 	case route == steering:
@@ -35,8 +41,8 @@ var (
 	illClients = []string{goSDK, boto3, ownClient}
 )
 
-// TestIllNode makes one of three nodes ill, or pauses all audit disks, while clients with default retries call
-// through load balancers. It prints each route's failed calls and longest pause of reads as a Markdown table.
+// TestIllNode makes one of three nodes ill, slows two audit disks down or pauses all, while clients with default retries
+// call through load balancers. It prints each route's failed calls and longest pause of reads as a Markdown table.
 func TestIllNode(t *testing.T) {
 	table := fmt.Sprintf("| %s | %s |\n|---|---|---|---|\n", strings.Join(illClients, " / "), strings.Join(illRoutes, " | "))
 	measure := func(name string, fault illFault, leads bool) {
@@ -49,7 +55,10 @@ func TestIllNode(t *testing.T) {
 		measure("leader "+fault.name, fault, true)
 	}
 	measure("follower "+auditStall.name, auditStall, false)
-	measure(sharedPause.name, sharedPause, false)
+	measure(twoSlowDisks.name, twoSlowDisks, false)
+	for _, pause := range sharedPauses {
+		measure(pause.name, pause, false)
+	}
 	fmt.Printf("\n%s\n", table)
 }
 
@@ -96,6 +105,9 @@ func (o observation) check(t *testing.T, who string, goal illGoal) {
 	t.Helper()
 	if goal.pause > 0 && o.pause > goal.pause {
 		t.Errorf("%s: reads paused for %v, want %v at most", who, o.pause, goal.pause)
+	}
+	if goal.slowUntil > 0 && o.lastSlowRead >= goal.slowUntil {
+		t.Errorf("%s: a read that began %v into the fault took %v or longer", who, o.lastSlowRead, slowRead)
 	}
 	for _, call := range o.failed {
 		if after := time.Unix(0, call.Began).Sub(o.began); goal.failsUntil == 0 || after >= goal.failsUntil {
