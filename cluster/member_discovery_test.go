@@ -213,3 +213,32 @@ func TestLogExplainsFailedDiscovery(t *testing.T) {
 		}
 	})
 }
+
+// Without a leader, node 0 has only its snapshot, which lacks the new address of node 1.
+func TestStoppingNodeStoresNoOlderAddresses(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		m := simulateMovableCluster(t)
+		if err := m.nodes[0].Snapshot(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		m.stop(1)
+		m.addrs[1] = memnet.Addr(1, 7001)
+		m.start(1)
+		m.ready()
+		m.awaitRegistered()
+		m.stopAll()
+		read := func() string {
+			text, err := os.ReadFile(filepath.Join(m.dirs[0], "peers.json"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			return string(text)
+		}
+		before := read()
+		m.start(0)
+		m.stop(0)
+		if after := read(); after != before {
+			t.Errorf("got %s, want %s", after, before)
+		}
+	})
+}
