@@ -45,37 +45,6 @@ func (f *envFile) warnings(credential, connection map[string]string) (list []str
 	return append(list, f.oldKeyWarnings()...)
 }
 
-// oldKeyWarnings name the lines that have an earlier access key under another name. The application probably reads
-// those, and leaves the standard names to its other clients, so the variables that were added are named too.
-func (f *envFile) oldKeyWarnings() (list []string) {
-	replaced, _ := f.written.find(accessKeyID)
-	for i, line := range f.written {
-		isComment := strings.HasPrefix(strings.TrimLeft(line, "\ufeff \t"), "#")
-		if isComment || i == replaced {
-			continue
-		}
-		at := slices.IndexFunc(f.oldKeys, func(id string) bool { return keyIDPattern.MatchString(id) && strings.Contains(line, id) })
-		if at >= 0 {
-			list = append(list, fmt.Sprintf("line %d still has the old access key %s. Before you restart the application, "+
-				"replace that and its secret with the values of %s and %s", i+1, f.oldKeys[at], accessKeyID, secretAccessKey))
-		}
-	}
-	if added := f.addedAWSVariables(); len(list) > 0 && len(added) > 0 {
-		list = append(list, fmt.Sprintf("the application's other AWS clients would use the added %s: "+
-			"if it has any, remove those lines afterward", strings.Join(added, ", ")))
-	}
-	return list
-}
-
-func (f *envFile) addedAWSVariables() (names []string) {
-	for _, name := range append([]string{accessKeyID, secretAccessKey, endpointURL, caBundle}, regionVariables...) {
-		if !f.has(name) && f.written.has(name) {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
 // connectionWarnings name the endpoints and Regions that lead elsewhere, and what a kept endpoint has kept out.
 func (l envLines) connectionWarnings(connection map[string]string) (list []string) {
 	for _, name := range slices.Concat([]string{endpointURL, stsEndpoint, "KMSD_ENDPOINT"}, serviceEndpoints, regionVariables) {

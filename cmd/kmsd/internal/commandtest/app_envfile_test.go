@@ -196,11 +196,13 @@ func TestAppEnvFileWarnsOfOldKeys(t *testing.T) {
 			{"app revoke NAME --yes", "rotate NAME", "KMS_ID=OLD\n", []int{1}, true},
 			{"untag", "rotate NAME", "KMS_ID=OLD\n", []int{1}, true},
 			{"", "rotate NAME", "AWS_ACCESS_KEY_ID=OLD\nAWS_SECRET_ACCESS_KEY=a\nAWS_ENDPOINT_URL=https://lb\nCOPY=OLD\n", []int{4}, false},
+			{"", "revoke NAME --yes", "AWS_ACCESS_KEY_ID=OLD\nAWS_SECRET_ACCESS_KEY=HIDDEN\nAWS_ENDPOINT_URL=https://lb\nDSN=a?s=HIDDEN\n", []int{4}, false},
 			{"", "rotate NAME", " # OLD\nAWS_ACCESS_KEY_ID=OLD # OLD\nS3_ID=AKIAAAAAAAAAAAAAAAAA\n", nil, false},
 		} {
 			name := fmt.Sprint("app", i)
-			old := s.keyID(s.app(0, "create "+name+" --key shop"))
-			fill := strings.NewReplacer("NAME", name, "OLD", old).Replace
+			old := s.app(0, "create "+name+" --key shop")
+			secret := s.exportsOf(old)["AWS_SECRET_ACCESS_KEY"]
+			fill := strings.NewReplacer("NAME", name, "OLD", s.keyID(old), "HIDDEN", secret).Replace
 			if c.before == "untag" {
 				s.do("iam:UntagUser", appInput{"UserName": name, "TagKeys": []string{"kmsd:app-key"}}, nil)
 			} else if c.before != "" {
@@ -208,9 +210,12 @@ func TestAppEnvFileWarnsOfOldKeys(t *testing.T) {
 			}
 			s.saveEnvFile(path, fill(c.text))
 			got := s.app(0, fill(c.command)+" --env-file "+path, "Wrote the variables")
-			s.wantAbsent(got, "hunter2")
+			s.wantAbsent(got, "hunter2", secret, "another access key")
 			for _, line := range c.lines {
-				s.wantPrinted(got, 0, fmt.Sprintf("Warning: line %d still has the old access key %s", line, old))
+				s.wantPrinted(got, 0, fmt.Sprintf("Warning: line %d still has the old (secret access key|access key %s)", line, s.keyID(old)))
+			}
+			if strings.Count(got.err, "the comment in line") != strings.Count(c.text, "# OLD") {
+				t.Errorf("%q: got %s", c.text, got.err)
 			}
 			if strings.Count(got.err, "still has") != len(c.lines) || strings.Contains(got.err, added) != c.warnsOfAdded {
 				t.Errorf("%q: got %s", c.text, got.err)
@@ -219,6 +224,12 @@ func TestAppEnvFileWarnsOfOldKeys(t *testing.T) {
 				t.Errorf("the JSON lacks the warning: %s", got.out)
 			}
 		}
+
+		s.saveEnvFile(path, "S3_ID=AKIAAAAAAAAAAAAAAAAA\n")
+		s.wantAbsent(s.app(0, "create shop --key shop --env-file "+path), "Warning")
+		s.saveEnvFile(path, "KMS_ID="+s.keyID(savedIn(path))+"\n")
+		s.all(0, "app rotate shop", "app rotate shop --finish --yes", "app rotate shop", "app rotate shop --finish --yes")
+		s.app(0, "revoke shop --yes --env-file "+path, "line 1 has another access key", added)
 	})
 }
 
