@@ -214,7 +214,18 @@ func (c *call) identify() string {
 			parts = append(parts, text)
 		}
 	}
-	return cmp.Or(strings.Join(parts, ", "), "-")
+	return cmp.Or(strings.Join(append(parts, c.sharedWith()...), ", "), "-")
+}
+
+// sharedWith names those with whom the call has shared a key.
+func (c *call) sharedWith() (names []string) {
+	share, _ := c.request["share"].(map[string]any)
+	holders, _ := share["who"].([]any)
+	for _, holder := range holders {
+		who, _ := holder.(map[string]any)
+		names = append(names, findText(who, "kind")+" "+findText(who, "name"))
+	}
+	return names
 }
 
 // text returns a string of the request or the response, also from within one of their objects.

@@ -49,9 +49,10 @@ secretId resourceArn tokenId webIdentityTokenId url issuer subject openIDConnect
 // These remedies depend on more than the operation.
 const (
 	remedyApplicationKey = "Run kmsd app revoke NAME --env-file FILE, and restart the application with that file"
-	remedyPersonKey      = "Delete these people with kmsd user delete NAME, which prints how to invite each again"
-	remedyOlderSession   = "An operator runs kmsd account revoke-sessions"
-	remedyOtherPath      = "These sessions outlive the user, who was not under the path " + kms.PeoplePath + " when they began. " +
+	remedyPersonKey      = "They know these people's access keys. After a theft, run kmsd user delete NAME for each. " +
+		"Otherwise kmsd user rotate NAME --invite is enough"
+	remedyOlderSession = "An operator runs kmsd account revoke-sessions"
+	remedyOtherPath    = "These sessions outlive the user, who was not under the path " + kms.PeoplePath + " when they began. " +
 		"Give each role the Deny that kmsd user report prints. An operator's kmsd account revoke-sessions would end those of all accounts"
 	remedyShare       = "Their shares of these keys stay. Check each with kmsd key show, and end one with kmsd key unshare"
 	remedyOwnRotation = "Check the rotation. If it uses the built-in function, it fails without them"

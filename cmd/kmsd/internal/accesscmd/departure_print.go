@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
@@ -37,13 +38,17 @@ func (d *departure) printText(std *cli.Streams) error {
 	for _, dependent := range d.Dependents {
 		byEffect[dependent.Effect] = append(byEffect[dependent.Effect], []string{"  " + dependent.ARN})
 	}
+	dependentsTitle := "The following stops working or stops applying without them."
+	if strings.Contains(d.who[0].ARN, ":user"+apps.path) {
+		dependentsTitle = "Change none of the following unless you delete the application."
+	}
 	err := errors.Join(
 		d.Read.Print(std),
 		d.printKeys(std),
 		d.printAddresses(std),
 		printGroups(std, "They set up the following, which does not end with them. Some of it may have been undone since.", byRemedy),
 		d.printApplications(std),
-		printGroups(std, "The following stops working or stops applying without them.", byEffect),
+		printGroups(std, dependentsTitle, byEffect),
 	)
 	for _, sentence := range d.NotChecked {
 		err = errors.Join(err, std.Printf("\n%s\n", sentence))

@@ -68,7 +68,8 @@ func isRenamedApplication(e entity) bool {
 
 func (s *session) renamedApplication(e entity) error {
 	createdAs := e.tag(apps.tagKey)
-	return fmt.Errorf("%s was created as %q, so kmsd app leaves it alone. An administrator can rename it back: %s",
+	return fmt.Errorf("%s was created as %q, so kmsd app leaves it alone. An administrator can rename it back: %s\n"+
+		"Then repeat this command, with that name",
 		e.Arn, createdAs, s.iamCommand("update-user", "--user-name", e.UserName, "--new-user-name", createdAs))
 }
 

@@ -29,6 +29,7 @@ type entity struct {
 	RoleLastUsed                  time.Time   `xml:"RoleLastUsed>LastUsedDate"`
 	Tags                          []storedTag `xml:"Tags>member"`
 	AssumeRolePolicyDocument      string
+	Boundary                      string `xml:"PermissionsBoundary>PermissionsBoundaryArn"`
 }
 
 type storedTag struct{ Key, Value string }

@@ -62,26 +62,37 @@ func (c *userDelete) Run(ctx context.Context, std *cli.Streams) error {
 	s.note("Deleted %s (%s). Its access keys and sessions are refused, except any named below.", a.Arn, a.UserId)
 	d := a.departure(ctx)
 	d.teams = left
-	defer s.note("If their credential was stolen, act on the report, and invite them again: %s", a.inviteCommand())
+	defer a.noteInvitation()
 	return d.finish(ctx, c.JSON)
 }
 
-// inviteCommand returns the command that creates a deleted user again, with the rights that kmsd user can give.
-func (a *identity) inviteCommand() string {
-	had := a.userDetails(sortedSet(a.lostRights))
-	var flags []string
-	for _, team := range had.Teams {
+// noteInvitation says how to create a deleted user again. It names what kmsd user cannot give, which may have been a Deny.
+func (a *identity) noteInvitation() {
+	had := a.userDetails(without(sortedSet(a.lostRights), []string{inlinePolicy + personPolicyName}))
+	a.note("If their credential was stolen, act on the report, check these rights, and invite them again: kmsd user create %s %s --invite",
+		a.name(), strings.Join(had.flags(), " "))
+	if a.Boundary != "" {
+		had.Additions = append(had.Additions, "the permissions boundary "+a.Boundary)
+	}
+	if len(had.Additions) > 0 {
+		a.note("Before you send that invitation, add again whichever of these limited them: %s.", cell(had.Additions))
+	}
+}
+
+// flags returns the flags of kmsd user create for the user's rights.
+func (d *userDetails) flags() (flags []string) {
+	for _, team := range d.Teams {
 		flags = append(flags, "--team "+team)
 	}
 	switch {
-	case had.Admin:
+	case d.Admin:
 		flags = append(flags, "--admin")
-	case had.Auditor:
+	case d.Auditor:
 		flags = append(flags, "--auditor")
 	case len(flags) == 0:
 		flags = append(flags, "--no-rights")
 	}
-	return "kmsd user create " + a.name() + " " + strings.Join(flags, " ") + " --invite" + a.target
+	return flags
 }
 
 func (a *identity) departure(ctx context.Context) *departure {

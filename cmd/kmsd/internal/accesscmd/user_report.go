@@ -6,6 +6,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -29,6 +30,24 @@ func (c *userReport) Run(ctx context.Context, std *cli.Streams) error {
 	return s.newDeparture(ctx, who...).preview(ctx, c.JSON)
 }
 
+// currentARN returns the ARN of the user with a unique ID. It is empty if that is deleted, or the users cannot be listed.
+func (s *session) currentARN(ctx context.Context, userID string) string {
+	type users struct {
+		Users []entity `xml:"Users>member"`
+	}
+	for page, err := range kmsclient.Pages[users](ctx, s.Client, "iam:ListUsers", input{"MaxItems": maxIAMPage}) {
+		if err != nil {
+			break
+		}
+		for _, u := range page.Users {
+			if u.UserId == userID {
+				return u.Arn
+			}
+		}
+	}
+	return ""
+}
+
 // find returns a user, or subjects of one issuer. It names the other matches.
 func (c *userReport) find(ctx context.Context, s *session) ([]match, error) {
 	namesSubject := c.IssuerFlags != IssuerFlags{}
@@ -36,7 +55,7 @@ func (c *userReport) find(ctx context.Context, s *session) ([]match, error) {
 	case c.Exact && c.Issuer != "":
 		return []match{{Issuer: c.Issuer, Subject: c.Person}}, nil
 	case !namesSubject && kms.IsUserID(c.Person):
-		return []match{{User: c.Person}}, nil
+		return []match{{User: c.Person, ARN: s.currentARN(ctx, c.Person)}}, nil
 	}
 	found, err := s.findPerson(ctx, admin.FindPersonRequest{Name: c.Person, Issuer: c.Issuer, Exact: c.Exact})
 	if err != nil {

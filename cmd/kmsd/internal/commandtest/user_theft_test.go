@@ -45,13 +45,27 @@ func TestPrintedStepsEndATheftFromAMember(t *testing.T) {
 		}
 		s.wantWorking(true, deployed, issued, session)
 
-		report := s.kmsd(0, s.printedCommand(reinvited, "user delete")+" --yes", s.keyID(issued), "kmsd key unshare", key)
+		report := s.kmsd(0, s.printedCommand(reinvited, "user delete")+" --yes", s.keyID(issued), "kmsd key unshare", key+", app other")
 		t.Log(reinvited.err, report.out, report.err)
 		s.wantAbsent(report, "app rotate", "--finish")
-		s.kmsd(0, strings.Replace(s.printedCommand(report, "app revoke checkout"), "FILE", path, 1)+" --yes")
+		s.kmsd(0, "key share pay/orders --app checkout")
+		revoked := s.kmsd(0, strings.Replace(s.printedCommand(report, "app revoke checkout"), "FILE", path, 1)+" --yes")
+		s.wantAbsent(s.kmsd(0, s.printedCommand(revoked, "user report"), "unless you delete the application"), "app revoke")
 		s.kmsd(0, s.printedCommand(report, "user create bob --team shop --auditor --invite"), "Invited")
 		s.wantWorking(false, bob, deployed, issued, session)
 		s.wantWorking(true, savedIn(path))
+	})
+}
+
+func TestNewInvitationNamesTheLimitsThatItLacks(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		const boundary = "arn:aws:iam::aws:policy/ReadOnlyAccess"
+		s.all(0, "user create ada --admin --invite", "user create eve --no-rights --invite")
+		s.do("iam:PutUserPermissionsBoundary", appInput{"UserName": "ada", "PermissionsBoundary": boundary}, nil)
+		s.do("iam:PutUserPolicy", appInput{"UserName": "ada", "PolicyName": "own", "PolicyDocument": s.allowing("kms:*")}, nil)
+		s.kmsd(0, "user delete ada --yes", "kmsd user create ada --admin --invite\n", "limited them: inline policy own, the permissions boundary "+boundary)
+		endpoint := " --endpoint " + s.env["AWS_ENDPOINT_URL"]
+		s.wantAbsent(s.kmsd(0, "user delete eve --yes"+endpoint, "kmsd user create eve --no-rights --invite"+endpoint), "limited them")
 	})
 }
 
@@ -67,7 +81,7 @@ func TestOnlyAnApplicationWithOneKeyIsOfferedARotation(t *testing.T) {
 		}
 		s.firstKeyBy(ada, "checkout")
 		s.as(ada, func() { s.kmsd(0, "user create eve --no-rights") })
-		s.wantAbsent(s.kmsd(0, "user report ada", revoke, "kmsd user delete NAME"), "app rotate", "user rotate")
+		s.wantAbsent(s.kmsd(0, "user report ada", revoke, "After a theft, run kmsd user delete NAME"), "app rotate", "--finish")
 		s.wantAbsent(s.app(0, "update checkout --remove-team shop", "kmsd app revoke checkout --env-file FILE"), "app rotate")
 	})
 }
