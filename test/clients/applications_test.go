@@ -147,7 +147,7 @@ func (a application) javaScript(t *testing.T, dir string) {
 		t.Fatal(err)
 	}
 	a.write(t, dir, "example.mjs", a.get(t, manual.SDKs, "JavaScript", "js"))
-	wantShown(t, a.run(t, dir, a.get(t, manual.SDKs, "JavaScript", "sh")+"node example.mjs\n"), printsHello)
+	wantShown(t, a.run(t, dir, a.get(t, manual.SDKs, "JavaScript", "sh")), printsHello)
 	a.runAsApplication(t, dir, "javascript", "node example.mjs")
 	a.example(t, dir, "JavaScript", "")
 }

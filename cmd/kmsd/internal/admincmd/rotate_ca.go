@@ -26,14 +26,15 @@ func (c *RotateCA) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	done := "Distribute the output of kmsd ca to all clients: it contains the current and the next API CA. Then run kmsd rotate-ca --finish."
+	done := "Distribute the output of kmsd ca to all clients: it contains the current and the next API CA.\n" +
+		"Everyone with a login, you too, runs kmsd login to get both. Then run kmsd rotate-ca --finish."
 	if c.Finish {
 		if err := c.Ask(std, "All nodes will switch to certificates from the next API CA. Clients that do not trust it will no longer be able to connect."); err != nil {
 			return err
 		}
 		done = "The next API CA is in use. Until clients stop trusting the old one, whoever has its key can pose as the cluster.\n" +
 			"Replace every copy of the CA bundle with the output of kmsd ca, which now has only the new CA.\n" +
-			"Everyone also repeats kmsd login, and deletes the old CA from their browser."
+			"Everyone runs kmsd login once more, and deletes the old CA from their browser."
 	}
 	if err := client.RotateAuthority(ctx, c.Finish); err != nil {
 		return err

@@ -64,7 +64,7 @@ type commandTree struct {
 	Resume           admincmd.Resume            `cmd:"" help:"Resume the deletion, expiry and rotation of keys after a restore, a recovery or a jump of the clocks." example:"kmsd resume"`
 	RepairTime       admincmd.RepairTime        `cmd:"" help:"Set the cluster's time back after the clocks were ahead." example:"kmsd repair-time"`
 	Seal             nodecmd.Seal               `cmd:"" help:"Change the seal that protects a node's root key."`
-	RotateCA         admincmd.RotateCA          `cmd:"" name:"rotate-ca" help:"Rotate the API CA in two steps. Run it once to create the next CA, and again with --finish when clients trust both the old and the new CA." example:"kmsd rotate-ca"`
+	RotateCA         admincmd.RotateCA          `cmd:"" name:"rotate-ca" help:"Rotate the API CA. Run it once to create the next CA, and again with --finish when clients trust both the old and the new CA. Then remove the old one from every client." example:"kmsd rotate-ca"`
 	RotateRoot       admincmd.RotateRoot        `cmd:"" help:"Rotate the cluster's root key, which encrypts everything on the nodes' disks. The rotation runs in the background while the cluster keeps serving requests." example:"kmsd rotate-root"`
 	RotateRecovery   admincmd.RotateRecovery    `cmd:"" help:"Create a new recovery identity and encrypt future backups to it. The identity is printed only once." example:"kmsd rotate-recovery --endpoint https://kms.example.com"`
 	Unseal           admincmd.Unseal            `cmd:"" help:"Submit one share to a node that is waiting to be unsealed (seal shamir:…). The share is read from the terminal or from standard input." example:"kmsd unseal"`

@@ -20,7 +20,7 @@ type KMIP struct {
 	Client   kmipClientCmds  `cmd:"" help:"Create, list, renew and revoke the KMIP clients of your own account, which can be any account."`
 	Object   kmipObjectCmds  `cmd:"" help:"Create and list the KMIP objects of your own account."`
 	CA       kmipCACmd       `cmd:"" name:"ca" help:"Print the CA certificates that KMIP clients must trust." example:"kmsd kmip ca >ca.pem"`
-	RotateCA kmipRotateCACmd `cmd:"" name:"rotate-ca" help:"Rotate the KMIP CA in two steps. Run it once to create the next CA, and again with --finish when all clients trust both. The clients' own certificates remain valid." example:"kmsd kmip rotate-ca"`
+	RotateCA kmipRotateCACmd `cmd:"" name:"rotate-ca" help:"Rotate the KMIP CA. Run it once to create the next CA, and again with --finish when all clients trust both. Then remove the old one from every client. The clients' own certificates remain valid." example:"kmsd kmip rotate-ca"`
 }
 
 type kmipClientCmds struct {

@@ -30,7 +30,7 @@ import (
 
 // Login is "kmsd login".
 type Login struct {
-	URL         string `arg:"" optional:"" name:"url" help:"URL of a node or load balancer. With several, separated by commas, kmsd fails over and AWS's tools use the first."`
+	URL         string `arg:"" optional:"" name:"url" help:"URL of a node or load balancer. With several, separated by commas, kmsd fails over and AWS's tools use the first. Without one, the profile keeps its cluster and access key, and gets the current CA."`
 	Profile     string `default:"kmsd" placeholder:"NAME" help:"The profile to write; by default kmsd, which daily commands use if nothing else names an endpoint or a credential."`
 	Region      string `help:"The profile's Region. Default: its current one, AWS_REGION, or us-east-1."`
 	CABundle    string `name:"ca-bundle" env:"AWS_CA_BUNDLE" placeholder:"FILE" help:"PEM file with the cluster's CA certificate. The profile gets a copy."`
@@ -45,7 +45,7 @@ type Login struct {
 	isPiped    bool   // standard input has the credential, so it cannot answer questions
 	input      string // what was piped, typed or pasted
 	invitation *invitation.Invitation
-	saved      aws.Credentials // what --rotate replaces
+	saved      aws.Credentials // the profile's access key, if the command has no URL
 }
 
 // Reach implements target.Command.
@@ -63,13 +63,15 @@ func (c *Login) Validate() error {
 		return errors.New("--rotate uses the profile's cluster and access key, so it takes neither a URL nor --sso")
 	case !profileName().MatchString(c.Profile):
 		return errors.New("--profile takes up to 64 letters, digits and the characters _.@+-")
-	case c.Rotate:
-		return nil
+	case c.URL == "" && c.SSO:
+		return errNoURL
 	case c.URL == "":
-		return errors.New(`expected "<url>"`)
+		return nil
 	}
 	return c.parseURLs()
 }
+
+var errNoURL = errors.New(`expected "<url>"`)
 
 func (c *Login) parseURLs() error {
 	c.urls = strings.Split(c.URL, ",")
@@ -133,17 +135,29 @@ func (c *Login) readCredential(ctx context.Context, std *cli.Streams, current co
 		return c.useProfile(std, current)
 	case c.SSO:
 		return nil
+	case c.URL == "":
+		if !hasLoginKey(current) {
+			return cli.Usagef("%w, as in: kmsd login https://kms.example.com", errNoURL)
+		}
+		if !std.Interactive() && !isDevice(std.In) { // it may have an invitation, which must not be ignored
+			return cli.Usagef("%w. To update only the profile's CA, run: kmsd login </dev/null", errNoURL)
+		}
+		return c.useProfile(std, current)
 	}
 	c.isPiped = !std.Interactive()
 	return c.readInput(ctx, std)
 }
 
-// useProfile selects the cluster and the access key of --rotate.
+func hasLoginKey(profile config.SharedConfig) bool {
+	return profile.BaseEndpoint != "" && profile.Credentials.HasKeys()
+}
+
+// useProfile selects the profile's cluster and access key.
 func (c *Login) useProfile(std *cli.Streams, current config.SharedConfig) error {
 	if selected := std.Getenv("AWS_PROFILE"); c.Profile == kmsclient.LoginProfile && cmp.Or(selected, c.Profile) != c.Profile {
-		return cli.Usagef("AWS_PROFILE selects the profile %.64q: name it with --profile, or unset the variable to rotate the key of %s", selected, c.Profile)
+		return cli.Usagef("AWS_PROFILE selects the profile %.64q: name it with --profile, or unset the variable to use the key of %s", selected, c.Profile)
 	}
-	if current.BaseEndpoint == "" || !current.Credentials.HasKeys() {
+	if !hasLoginKey(current) {
 		return cli.Usagef("the profile %s has no access key from kmsd login. Single sign-on needs no rotation, and --profile selects another", c.Profile)
 	}
 	c.saved = current.Credentials
@@ -166,7 +180,10 @@ func (c *Login) withAccessKey(ctx context.Context, std *cli.Streams, ca []byte) 
 	if c.invitation != nil {
 		return c.withInvitation(ctx, std, ca)
 	}
-	key, err := accessKeyOf(std, c.input)
+	key := c.saved
+	if !key.HasKeys() {
+		key, err = accessKeyOf(std, c.input)
+	}
 	if err != nil {
 		return "", err
 	}

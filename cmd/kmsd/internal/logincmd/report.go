@@ -56,7 +56,7 @@ func (c *Login) report(ctx context.Context, std *cli.Streams, principal string) 
 func (c *Login) printNotices(std *cli.Streams) {
 	fmt.Fprintln(std.Err, oldClientsNotice)
 	if c.suggestsNodeCAs(std) {
-		fmt.Fprintln(std.Err, "Set NODE_EXTRA_CA_CERTS only for programs that call kmsd: Node.js then trusts the CA for every site.")
+		fmt.Fprintln(std.Err, "Leave out NODE_EXTRA_CA_CERTS unless a Node.js program calls kmsd: it then trusts the CA for every site.")
 	}
 }
 

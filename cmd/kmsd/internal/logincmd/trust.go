@@ -75,7 +75,8 @@ func (c *Login) confirm(ctx context.Context, std *cli.Streams, fingerprint strin
 		if slices.Contains(c.invitation.Fingerprints, fingerprint) {
 			return nil
 		}
-		return fmt.Errorf("nothing was saved: the server's CA has the fingerprint %s, which is not the invitation's. Check the URL", fingerprint)
+		return fmt.Errorf("nothing was saved: the server's CA has the fingerprint %s, which is not the invitation's. "+
+			"Check the URL. If the CA was rotated, ask for a new invitation", fingerprint)
 	}
 	if answer == "" {
 		text := "the server's CA is unknown. Its SHA-256 fingerprint is\n" + fingerprint + "\nCompare it with what kmsd ca --fingerprint prints on a node"
