@@ -124,6 +124,7 @@ func TestSlowAuditDiskIsAvoidedWhileAMemberIsFree(t *testing.T) {
 	slow := modelDisk{until: 20 * s, write: 3 * s}
 	lessSlow := modelDisk{until: 20 * s, write: s}
 	slowIdle := modelDisk{until: 20 * s, write: 3 * s, idle: true}
+	paused := modelDisk{until: 8 * s}
 	free := modelDisk{}
 	avoided := []readySpan{{0, 750 * ms, true}, {900 * ms, 20 * s, false}, {20*s + 300*ms, 22 * s, true}}
 	kept := []readySpan{{0, 22 * s, true}}
@@ -140,6 +141,8 @@ func TestSlowAuditDiskIsAvoidedWhileAMemberIsFree(t *testing.T) {
 		{name: "four of five", disks: []modelDisk{slow, slow, slowIdle, lessSlow, free}, want: avoided},
 		{name: "beside a silent and an old member", disks: []modelDisk{slow, slow, {silentFrom: 1}, {old: true}, free}, want: avoided},
 		{name: "all three", disks: []modelDisk{slow, slow, slowIdle}, want: kept},
+		{name: "the third pauses later", disks: []modelDisk{paused, paused, {from: 600 * ms, until: 8 * s, idle: true}}, want: kept},
+		{name: "the third resumes before the limit", disks: []modelDisk{paused, paused, {until: 600 * ms}}, want: kept},
 		{name: "the third is silent", disks: []modelDisk{slow, slow, {silentFrom: 1}}, want: kept},
 		{name: "the third is old", disks: []modelDisk{slow, slow, {old: true}}, want: kept},
 		{
