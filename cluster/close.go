@@ -128,7 +128,6 @@ func (n *Node) stop() error {
 	close(n.raftStopped)
 	n.raftWork.Wait()
 	n.metrics.unregister()
-	n.storeLastMembers()
 	if err := n.history.storePosition(); err != nil {
 		n.log.Warn("cannot store this node's position", "err", err)
 	}
@@ -138,17 +137,6 @@ func (n *Node) stop() error {
 	}
 	errs = append(errs, n.lock.Release())
 	return errors.Join(errs...)
-}
-
-// storeLastMembers stores the changes to members and CAs that the trustFollower had no time for. The
-// next start needs them to find a leader, and cannot apply the log before it has one.
-func (n *Node) storeLastMembers() {
-	if !n.isCaughtUp() || n.fatal.failed.Load() {
-		return
-	}
-	if err := n.follower.adopt(); err != nil {
-		n.log.Error("cannot update the trusted members and CAs", "err", err)
-	}
 }
 
 // abortOpen cleans up after a failed Open.

@@ -93,7 +93,6 @@ type Node struct {
 	certs        *certStore
 	peers        *peerTable
 	departure    *departure
-	follower     *trustFollower
 
 	machine          *fsm.Machine
 	applied          watermark // published by the machine
@@ -247,8 +246,7 @@ func (n *Node) open(ctx context.Context) error {
 	n.work.Go(n.readIndexLoop)
 	n.work.Go(n.staleLoop)
 	n.work.Go(n.removeFirstStartFiles)
-	n.follower = newTrustFollower(n)
-	n.goWhenCaughtUp(n.follower.run)
+	startTrustFollower(n)
 	n.goWhenCaughtUp(newCertRenewer(n).run)
 	n.work.Go(n.registerAddresses)
 	n.work.Go(n.watchRemoval)

@@ -69,6 +69,26 @@ func newCertRenewer(n *Node) *certRenewer {
 	}
 }
 
+func newDiscoveryWatch(n *Node) *discoveryWatch {
+	return &discoveryWatch{localNode: n.local(), applied: &n.applied, knownLeader: n.knownLeader, nextWarning: n.started + firstLeaderTimeout}
+}
+
+// startTrustFollower also stores the last changes after Raft has stopped. The next start needs them
+// to find a leader, and cannot apply the log before it has one.
+func startTrustFollower(n *Node) {
+	follower := newTrustFollower(n)
+	n.goWhenCaughtUp(follower.run)
+	n.raftWork.Go(func() {
+		<-n.raftStopped
+		if !n.isCaughtUp() || n.fatal.failed.Load() {
+			return
+		}
+		if err := follower.adopt(); err != nil {
+			n.log.Error("cannot update the trusted members and CAs", "err", err)
+		}
+	})
+}
+
 func newCARotation(n *Node, l *leadership) *caRotation {
 	return &caRotation{
 		localNode:    n.local(),

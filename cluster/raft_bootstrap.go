@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"errors"
 
 	"github.com/hashicorp/raft"
@@ -49,21 +48,11 @@ func (n *Node) bootstrap(
 // hasGenesis reports whether the cluster's first command is applied.
 func (n *Node) hasGenesis() bool { return n.machine.View().Meta() != nil }
 
-// awaitGenesis waits until the cluster's first command is applied. It returns false if ctx is done first.
-func (n *Node) awaitGenesis(ctx context.Context) bool {
-	for index := uint64(1); !n.hasGenesis(); index = n.applied.Load() + 1 {
-		if n.applied.Wait(ctx, index) != nil {
-			return false
-		}
-	}
-	return true
-}
-
 // removeFirstStartFiles waits until the cluster's first command is applied, and then removes the
 // files that allow this node to start without a log. If they remained, a node that lost its log
 // could bootstrap the cluster again or vote twice.
 func (n *Node) removeFirstStartFiles() {
-	if !n.awaitGenesis(n.ctx) {
+	if !awaitGenesis(n.ctx, n.machine, &n.applied) {
 		return
 	}
 	for _, name := range []string{fileGenesis, fileJoined, filePending} {

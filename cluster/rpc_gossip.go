@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"fmt"
 	"time"
 
@@ -11,13 +10,8 @@ import (
 	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
-const (
-	// gossipLeaveTimeout bounds the broadcast that this node is shutting down.
-	gossipLeaveTimeout = 200 * time.Millisecond
-	// firstLeaderTimeout is how long a starting node waits for a leader before it suspects that the
-	// members have moved.
-	firstLeaderTimeout = 5 * time.Second
-)
+// gossipLeaveTimeout bounds the broadcast that this node is shutting down.
+const gossipLeaveTimeout = 200 * time.Millisecond
 
 // runGossip participates in gossip until the node stops. It starts with the keys from the previous
 // run, because gossip may be needed to find the leader, and the current keys arrive only with the
@@ -30,7 +24,12 @@ func (n *Node) runGossip() {
 	if err != nil {
 		n.log.Error("cannot start gossip with the keys from the previous run", "err", err)
 	}
-	n.awaitGossipKeys()
+	for n.gossip.Load() == nil && newDiscoveryWatch(n).staysLeaderless(n.ctx) {
+		n.log.Info("starting gossip with a temporary key to find a leader") // streams need no shared key
+		if err := n.setGossipKeys([][]byte{kmscrypto.Random(gossipKeySize)}); err != nil {
+			n.log.Error("cannot start gossip", "err", err)
+		}
+	}
 	for n.ctx.Err() == nil {
 		applied := n.applied.Load()
 		if rec := n.machine.View().GossipKeys(); rec != nil && rec.ModIndex > seen {
@@ -45,26 +44,6 @@ func (n *Node) runGossip() {
 		_ = n.applied.Wait(n.ctx, applied+1) // fails when the node stops
 	}
 	n.stopGossip()
-}
-
-// awaitGossipKeys returns when gossip runs or the state has its keys. If no leader appears to send the
-// state, it starts gossip with a random key, which is enough to exchange addresses over streams.
-func (n *Node) awaitGossipKeys() {
-	for n.gossip.Load() == nil {
-		ctx, cancel := context.WithTimeout(n.ctx, firstLeaderTimeout)
-		hasState := n.awaitGenesis(ctx)
-		cancel()
-		if hasState || n.ctx.Err() != nil {
-			return
-		}
-		if n.knownLeader() != "" {
-			continue
-		}
-		n.log.Info("starting gossip with a temporary key to find a leader")
-		if err := n.setGossipKeys([][]byte{kmscrypto.Random(gossipKeySize)}); err != nil {
-			n.log.Error("cannot start gossip", "err", err)
-		}
-	}
 }
 
 func (n *Node) stopGossip() {
@@ -138,27 +117,12 @@ func (n *Node) setGossipKeys(keys [][]byte) error {
 		NodeID: n.id, ClusterID: n.clusterID, Bind: n.Addr().String(), Advertise: n.cfg.Advertise, Keys: keys,
 		Dial: n.port.DialAnybody, Accept: n.port.Gossip(), Known: n.peers.mayBeMember, Peers: n.gossipSeeds,
 		Meta:   func() gossip.Meta { return gossip.Meta{APIAddress: n.cfg.APIAddress, Version: n.versions().newest} },
-		Logger: n.log, Registerer: n.cfg.Registerer, Listen: n.cfg.Host.ListenPackets, Unanswered: n.discoveryLogger(),
+		Logger: n.log, Registerer: n.cfg.Registerer, Listen: n.cfg.Host.ListenPackets, Unanswered: newDiscoveryWatch(n).logUnanswered,
 	})
 	if err == nil {
 		n.gossip.Store(g)
 	}
 	return err
-}
-
-// discoveryLogger returns a function that logs why gossip does not find the other members. It logs only
-// while the node has no leader, and at most once a minute.
-func (n *Node) discoveryLogger() func(error) {
-	next := n.started + firstLeaderTimeout
-	return func(err error) {
-		now := n.clock.Boot()
-		if now < next || n.knownLeader() != "" {
-			return
-		}
-		next = now + repeatEvery
-		n.log.Warn("this node has no leader and cannot reach some members: if their addresses have changed, set cluster.peers to the new ones",
-			"err", err)
-	}
 }
 
 // gossipSeeds returns the other members' addresses, both from the state and as remembered, because the
