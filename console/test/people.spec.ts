@@ -99,7 +99,7 @@ test('a team and a person are created as the commands do, listed apart, and remo
   await submit(page, 'Remove person');
   expect(await bob.query('sts', 'GetCallerIdentity', {}).catch(isCredentialRejected)).toBe(true);
   await expect(rows(page, 'values')).toHaveText([/staging\/db.*Unchanged/]);
-  await expect(rows(page, 'calls')).toHaveText([/CreateAccessKey.*checkout.*kmsd app rotate/]);
+  await expect(rows(page, 'calls')).toHaveText([/CreateAccessKey.*checkout.*kmsd app revoke/]);
   await review(page, 'person-removed');
   await expect(page.getByText('still have access')).toBeHidden();
   expect(await cluster.kmsd(admin, ...(await commandOf(page)))).toContain('staging/db');
