@@ -66,13 +66,14 @@ func (a api) departureReport(ctx context.Context, r *service.Request, in *admin.
 	if in.Identity != nil {
 		return identityReport(ctx, r, in)
 	}
-	isUser := in.User != nil && kms.IsUserID(*in.User) && in.Issuer == nil && in.Subject == nil
+	namesUser := isRoot(r, personOf(in)) || (in.User != nil && kms.IsUserID(*in.User))
+	isUser := namesUser && in.Issuer == nil && in.Subject == nil
 	isSubject := in.User == nil && in.UserARN == nil && in.Issuer != nil && in.Subject != nil
 	switch {
 	case !a.scans():
 		return nil, errNoScan
 	case !isUser && !isSubject:
-		return nil, refusal(kms.CodeValidation, "A report needs either a user's unique ID, or an issuer and a subject.")
+		return nil, refusal(kms.CodeValidation, "A report needs a user's unique ID, the ARN of your account's root user, or an issuer and a subject.")
 	}
 	d := &departure{api: a, r: r, who: personOf(in), maySearch: searchableRegions(r)}
 	if in.UserARN != nil {
@@ -114,8 +115,7 @@ const missedRecords = "Some of what they set up or used may be missing, because 
 func (d *departure) scan(ctx context.Context, operations []string, visit func(*trail.Event)) (next int64, err error) {
 	q := successfulCalls(d.r, operations)
 	q.To = d.at.To
-	auditquery.Narrow(q, &admin.SearchEventsRequest{PersonFilter: d.who}, nil)
-	since, err := d.Scan(ctx, q, func(e *trail.Event) {
+	since, err := d.scanPerson(ctx, d.r, q, d.who, func(e *trail.Event) {
 		if d.maySearch(string(e.Region)) {
 			d.noteAddress(e)
 			visit(e)

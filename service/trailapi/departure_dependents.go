@@ -45,6 +45,9 @@ var resourceKinds = []struct {
 
 // dependents lists what stops working or stops applying without the person, according to the current state.
 func (d *departure) dependents(ctx context.Context) (done bool, err error) {
+	if isRoot(d.r, d.who) { // it cannot be deleted
+		return true, nil
+	}
 	if err := d.findUserARN(ctx); err != nil {
 		return false, err
 	}

@@ -121,6 +121,8 @@ func (d *departure) accessKeyRemedy(c *call) string {
 	}
 	owner, isUser := d.r.View.Identity(key.UniqueID)
 	switch {
+	case key.Type == kms.PrincipalRoot:
+		return remedyRootKey
 	case isUser && owner.Path == kms.PeoplePath:
 		return remedyPersonKey
 	case !isUser || owner.Path != kms.AppPath:
@@ -214,7 +216,20 @@ func (c *call) identify() string {
 			parts = append(parts, text)
 		}
 	}
-	return cmp.Or(strings.Join(append(parts, c.sharedWith()...), ", "), "-")
+	return cmp.Or(strings.Join(slices.Concat(parts, c.sharedWith(), c.recipients()), ", "), "-")
+}
+
+// recipients returns the public keys to which the call had backups encrypted.
+func (c *call) recipients() []string {
+	var in struct {
+		Recipient  string
+		Recipients []string
+	}
+	isChange := string(c.Name) == "SetBackupRecipients" || string(c.Name) == "SetRecoveryRecipient"
+	if !isChange || json.Unmarshal(c.Parameters, &in) != nil {
+		return nil
+	}
+	return append(in.Recipients, strings.Fields(in.Recipient)...)
 }
 
 // sharedWith names those with whom the call has shared a key.

@@ -233,6 +233,8 @@ func TestReportRejectsMalformedRequests(t *testing.T) {
 	for members, want := range map[string]string{
 		``: kms.CodeValidation, `"user":"bob"`: kms.CodeValidation, `"subject":"bob"`: kms.CodeValidation,
 		user + `,"subject":"a"`: kms.CodeValidation, user + `,"marker":"x"`: kms.CodeInvalidMarker,
+		`"user":"` + kms.RootARN(testkit.OtherAccount) + `"`:          kms.CodeValidation,
+		`"user":"` + kms.RootARN(testkit.Account) + `","subject":"a"`: kms.CodeValidation,
 	} {
 		if got := s.Admin(t, testkit.Root, "GetDepartureReport", "{"+members+"}").Refusal; got == nil || got.Code != want {
 			t.Errorf("%s: got %v, want %s", members, got, want)

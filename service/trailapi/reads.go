@@ -58,8 +58,7 @@ func (a api) knownValues(ctx context.Context, found *reads, who admin.PersonFilt
 	operations = slices.Concat(operations, sessionOperations)
 	q := successfulCalls(found.r, operations)
 	q.To = top
-	auditquery.Narrow(q, &admin.SearchEventsRequest{PersonFilter: who}, nil)
-	since, err := a.Scan(ctx, q, found.add)
+	since, err := a.scanPerson(ctx, found.r, q, who, found.add)
 	if err == nil {
 		err = a.addOlderSessions(ctx, found, operations)
 	}
@@ -73,6 +72,29 @@ func (a api) knownValues(ctx context.Context, found *reads, who admin.PersonFilt
 	}
 	page.ValuesRead = admin.ValuesRead{Values: values, NotSearched: slices.Sorted(maps.Keys(found.notSearched))}
 	return page, nil
+}
+
+// isRoot reports whether a filter names only the root user of the caller's account.
+func isRoot(r *service.Request, who admin.PersonFilter) bool {
+	user := who.User
+	who.User = nil
+	return user != nil && *user == kms.RootARN(r.Principal.Account) && who == admin.PersonFilter{}
+}
+
+// scanPerson is Scan, limited to one person's calls. The records of a root user name no person, so they are found by
+// its ARN. It cannot assume roles, but it can issue a federated user's session.
+func (a api) scanPerson(ctx context.Context, r *service.Request, q *trail.Query, who admin.PersonFilter, visit func(*trail.Event)) (int64, error) {
+	if !isRoot(r, who) {
+		auditquery.Narrow(q, &admin.SearchEventsRequest{PersonFilter: who}, nil)
+		return a.Scan(ctx, q, visit)
+	}
+	root := *who.User
+	auditquery.Require(q, trail.Principal, root)
+	return a.Scan(ctx, q, func(e *trail.Event) {
+		if string(e.Caller.ARN) == root || string(e.Caller.RoleARN) == root { // the index also matches a provider's subject
+			visit(e)
+		}
+	})
 }
 
 var errNoScan = refusal(kms.CodeUnsupportedOperation, "This search is not available on this node.")

@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -93,10 +95,15 @@ func (d *departure) finish(ctx context.Context, asJSON bool) error {
 
 // preview prints the report for a command that has changed nothing, and so fails if the search does.
 func (d *departure) preview(ctx context.Context, asJSON bool) error {
-	d.teams = d.s.teamsOf(ctx, d.who[0])
+	d.teams = nil
+	if !d.isOnRoot() {
+		d.teams = d.s.teamsOf(ctx, d.who[0])
+	}
 	err := d.searchWithApplications(ctx)
 	return cmp.Or(d.print(ctx, asJSON), err)
 }
+
+func (d *departure) isOnRoot() bool { return d.who[0].User == kms.RootARN(d.s.account) }
 
 var errOlderReport = &cli.ExitError{Code: cli.ExitRefused, Err: errors.New("the node's release has no such report. " +
 	"Until it is upgraded, kmsd audit search --values-read lists what they read")}
@@ -116,6 +123,10 @@ func (d *departure) search(ctx context.Context) (err error) {
 	}
 	if lacksRoute(err) {
 		err = errOlderReport
+	}
+	if d.isOnRoot() && kmsclient.Code(err) == kms.CodeValidation {
+		err = &cli.ExitError{Code: cli.ExitRefused, Err: fmt.Errorf("the node's release has no report on a root user. "+
+			"Until it is upgraded, kmsd audit search --principal %s lists the calls", *d.User)}
 	}
 	d.merge(pages)
 	d.mergeAddresses(pages)

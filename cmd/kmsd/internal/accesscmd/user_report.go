@@ -12,7 +12,7 @@ import (
 )
 
 type userReport struct {
-	Person string `arg:"" help:"A user's name or unique ID, an email address, or a subject. A deleted user has only its unique ID."`
+	Person string `arg:"" help:"A user's name or unique ID, an email address, a subject, or root for the account's root user. A deleted user has only its unique ID."`
 	IssuerFlags
 	cli.Format
 	target.KmsdOnly
@@ -48,12 +48,15 @@ func (s *session) currentARN(ctx context.Context, userID string) string {
 	return ""
 }
 
-// find returns a user, or subjects of one issuer. It names the other matches.
+// find returns a user, the root user, or subjects of one issuer. It names the other matches.
 func (c *userReport) find(ctx context.Context, s *session) ([]match, error) {
 	namesSubject := c.IssuerFlags != IssuerFlags{}
+	root := match{User: kms.RootARN(s.account)}
 	switch {
 	case c.Exact && c.Issuer != "":
 		return []match{{Issuer: c.Issuer, Subject: c.Person}}, nil
+	case !namesSubject && c.Person == root.User:
+		return []match{root}, nil
 	case !namesSubject && kms.IsUserID(c.Person):
 		return []match{{User: c.Person, ARN: s.currentARN(ctx, c.Person)}}, nil
 	}
@@ -64,6 +67,13 @@ func (c *userReport) find(ctx context.Context, s *session) ([]match, error) {
 	who := filter(found.Matches, func(m match) bool { return m.Match == admin.MatchUser })
 	if namesSubject || len(who) == 0 {
 		who = filter(found.Matches, isChosen)
+	}
+	mayMeanRoot := !namesSubject && c.Person == "root"
+	if mayMeanRoot && len(who) == 0 {
+		who = []match{root}
+	} else if mayMeanRoot {
+		s.note("Warning: this report is on a user or subject named root, and not on the account's root user.")
+		s.note("To report on the root user: %s", s.reportCommand(root))
 	}
 	if len(who) == 0 {
 		s.listCandidates(c.Person, found, s.reportCommand)

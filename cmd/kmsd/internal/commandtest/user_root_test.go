@@ -1,0 +1,100 @@
+package commandtest
+
+import (
+	"io"
+	"net/http"
+	"regexp"
+	"testing"
+
+	"filippo.io/age"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/kms"
+)
+
+func TestReportOnRootUserAfterAReset(t *testing.T) {
+	for name, isTenant := range map[string]bool{"operator": false, "tenant": true} {
+		t.Run(name, func(t *testing.T) {
+			withAppSite(t, func(t *testing.T, s *appSite) {
+				s.newSecret("earlier", s.key)
+				if isTenant {
+					s.useNewAccount()
+				}
+				intruder := s.kmsd(0, "user create intruder --admin")
+				s.newSecret("taken", s.key)
+				s.as(intruder, func() { s.kmsd(0, "secret put unrelated"+s.valueFlag("v")) })
+				federated := s.session("sts:GetFederationToken", appInput{"Name": "any", "Policy": s.allowing("*")})
+				s.as(federated, func() { s.kmsd(0, "secret put federated"+s.valueFlag("v")) })
+				s.do("iam:CreateAccessKey", appInput{}, nil)
+				s.line(0, "", "user report root", `sudo kmsd account reset-root ACCOUNT on a node:\n.* CreateAccessKey +AKIA`)
+
+				var reset struct{ AccessKeyID, SecretAccessKey string }
+				if isTenant {
+					s.asRoot()
+				}
+				decodeResult(t, s.kmsd(0, "account reset-root --json --yes "+s.account+" --endpoint "+s.env["AWS_ENDPOINT_URL"]), &reset)
+				s.useKey(reset.AccessKeyID, reset.SecretAccessKey)
+				want := []string{"taken", "federated", s.keyID(intruder), "kmsd user delete NAME"}
+				got := s.kmsd(0, "user report root", want...)
+				s.wantAbsent(got, "unrelated", "check the ID", "Warning")
+				if isTenant {
+					s.wantAbsent(got, "earlier", "reset-root")
+				}
+				s.kmsd(0, s.printedCommand(got, "user report "+kms.RootARN(s.account)), want...)
+			})
+		})
+	}
+}
+
+func TestUserNamedRootDoesNotHideTheRootUser(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.newSecret("by-the-account", s.key)
+		s.as(s.kmsd(0, "user create root --admin"), func() { s.kmsd(0, "secret put by-the-user"+s.valueFlag("v")) })
+		got := s.kmsd(0, "user report root", "by-the-user", "not on the account's root user")
+		s.wantAbsent(got, "by-the-account")
+		s.wantAbsent(s.kmsd(0, s.printedCommand(got, "user report arn:"), "by-the-account"), "by-the-user")
+	})
+}
+
+func TestSubjectCannotPassForTheRootUser(t *testing.T) {
+	withPeople(t, func(t *testing.T, s *appSite) {
+		root := kms.RootARN(s.account)
+		s.as(s.signInAs(root, "a@example.com", true), func() { s.line(0, "text", "encrypt --raw --key shop") })
+		s.kmsd(0, "user report --exact --issuer "+firstIssuer+" "+root, "alias/shop")
+		s.wantAbsent(s.kmsd(0, "user report root"), "alias/shop")
+	})
+}
+
+func TestReportNamesBackupRecipients(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		identity, err := age.GenerateX25519Identity()
+		mustWork(t, err)
+		recipient := identity.Recipient().String()
+		endpoint := " --endpoint " + s.env["AWS_ENDPOINT_URL"]
+		s.as(s.kmsd(0, "user create ada --admin"), func() {
+			s.all(0, "rotate-recovery --yes"+endpoint, "backup recipients --yes "+recipient+endpoint, "backup create -o "+t.TempDir()+"/b"+endpoint)
+		})
+		s.line(0, "", "user report ada",
+			`sudo kmsd rotate-recovery on a node, and then kmsd rotate-root.*\n.* SetRecoveryRecipient +age1`,
+			`sudo kmsd backup recipients on a node .*, and then kmsd rotate-root.*\n.* SetBackupRecipients +`+regexp.QuoteMeta(recipient),
+			`any recipient.* compromised node:\n.* GetBackup`)
+	})
+}
+
+func TestOlderNodeHasNoReportOnRootUser(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		older := s.proxyThrough(func(_ string, node http.Handler, w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path != "/v1/people/report" {
+				node.ServeHTTP(w, r)
+				return
+			}
+			w.Header().Set("X-Amzn-Requestid", "1")
+			w.Header().Set("X-Amzn-Errortype", kms.CodeValidation)
+			w.WriteHeader(http.StatusBadRequest)
+			io.WriteString(w, `{"__type":"ValidationException","message":"A report needs either a user's unique ID, or an issuer and a subject."}`)
+		})
+		got := s.kmsd(cli.ExitRefused, "user report root --endpoint "+older, "no report on a root user")
+		search := regexp.MustCompile(`audit search --principal \S+`).FindString(got.err)
+		s.kmsd(0, search+" --endpoint "+s.env["AWS_ENDPOINT_URL"], "CreateAlias")
+	})
+}
