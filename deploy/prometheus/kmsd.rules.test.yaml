@@ -163,6 +163,31 @@ tests:
     promql_expr_test:
       - { eval_time: 61m, expr: *firing }
       - { eval_time: 62m, expr: *firing, exp_samples: [{ labels: '{alertname="KmsdBackupOld", instance="kms2"}', value: 1 }] }
+  - name: KmsdBackupRecipientAdded, also after the nodes are gone
+    interval: 1m
+    input_series:
+      - { series: 'kmsd_cluster_backup_recipient_added_index{instance="kms1"}', values: 0x4 70 stale }
+      - { series: 'kmsd_cluster_backup_recipient_added_index{instance="kms2"}', values: 0x4 stale }
+    promql_expr_test:
+      - { eval_time: 4m, expr: *firing }
+      - { eval_time: 5m, expr: *firing, exp_samples: [{ labels: '{alertname="KmsdBackupRecipientAdded"}', value: 1 }] }
+      - { eval_time: 60m, expr: *firing, exp_samples: [{ labels: '{alertname="KmsdBackupRecipientAdded"}', value: 1 }] }
+      - { eval_time: 66m, expr: *firing }
+  - name: KmsdBackupRecipientAdded, if the change is between a restart and the next scrape
+    interval: 1m
+    input_series:
+      - { series: 'kmsd_cluster_backup_recipient_added_index{instance="kms1"}', values: 70x4 stale _x4 90x5 }
+    promql_expr_test:
+      - { eval_time: 9m, expr: *firing }
+      - { eval_time: 10m, expr: *firing, exp_samples: [{ labels: '{alertname="KmsdBackupRecipientAdded"}', value: 1 }] }
+  - name: KmsdBackupRecipientAdded, but not for a restart of all nodes or for a new node
+    interval: 1m
+    input_series:
+      - { series: 'kmsd_cluster_backup_recipient_added_index{instance="kms1"}', values: 70x4 stale _x4 70x20 }
+      - { series: 'kmsd_cluster_backup_recipient_added_index{instance="kms2"}', values: 70x4 stale _x9 70x15 }
+      - { series: 'kmsd_cluster_backup_recipient_added_index{instance="kms3"}', values: _x20 70x10 }
+    promql_expr_test:
+      - { eval_time: 30m, expr: 'count_over_time(ALERTS[30m])' }
   - name: KmsdKeysNotBackedUp
     interval: 1m
     input_series:

@@ -152,6 +152,13 @@ groups:
         annotations:
           summary: "The last backup is more than two days old, or is dated in the future"
           description: "Run kmsd status on the leader, and check any job that runs kmsd backup."
+      - alert: KmsdBackupRecipientAdded
+        # A node omits the metric until it is ready, so starting or joining changes nothing.
+        expr: max(changes(kmsd_cluster_backup_recipient_added_index[1h])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Backups have a new recipient, whose identity can decrypt every key"
+          description: "kmsd status lists the recipients. Unless you ran kmsd backup recipients or kmsd rotate-recovery, treat an operator's credential as stolen. This alert ends after an hour."
       - alert: KmsdKeysNotBackedUp
         expr: kmsd_cluster_unbacked_key_materials > 0
         for: 30m

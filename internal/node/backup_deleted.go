@@ -6,9 +6,9 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 )
 
-// An extra backup is retained if it is the only one with a value that has since been deleted. Once
-// retainedBurst of them are less than retainedWindow old, the last must be retainedSpacing old, so
-// that clients which create and delete values all day cannot fill the store with full backups.
+// An extra backup is retained if it is the only one with a value that has since been deleted, or the last before
+// a new recipient. Once retainedBurst of them are less than retainedWindow old, the last must be retainedSpacing
+// old, so that clients which make such changes all day cannot fill the store with full backups.
 const (
 	retainedBurst   = 8
 	retainedWindow  = 24 * time.Hour
@@ -20,7 +20,8 @@ const (
 func planRetention(state *fsm.Snapshot, isRegular bool, made *fsm.RecordCoverage) {
 	meta := state.View().Meta()
 	files := meta.BackupFiles()
-	made.RetainPrevious = hasDeletedValues(files.Counted, state) && mayRetain(files, made.Backup)
+	isNeeded := retainsForNewRecipient(meta) || hasDeletedValues(files.Counted, state)
+	made.RetainPrevious = isNeeded && mayRetain(files, made.Backup)
 	switch {
 	case isRegular:
 		made.File.Base = state.Index()

@@ -17,8 +17,7 @@ const (
 )
 
 // olderExtras divides the extra backups that have a successor into those that stay, so that a mistake can be
-// undone, and those that are replaced. Both lists begin with the newest, and omit the backups that are
-// retained for a deleted value.
+// undone, and those that are replaced. Both lists begin with the newest, and omit the retained backups.
 //
 // The last backup of each hour stays. It undoes the changes up to the next remaining backup, which may be
 // much later in a quiet cluster, so undoWindow is measured from that one. Only names are used, because a
@@ -26,11 +25,12 @@ const (
 func (r *backupRound) olderExtras() (hourly, replaced []backupEntry) {
 	extras := slices.DeleteFunc(slices.Clone(r.own), func(b backupEntry) bool { return !r.inHistory(b) })
 	slices.SortStableFunc(extras, highestIndexFirst)
+	isRetained := r.retained()
 	var next backupEntry
 	for _, b := range extras {
 		isNewest := b.extra == extras[0].extra
 		switch {
-		case isNewest || r.files.Retains(b.extra):
+		case isNewest || isRetained(b):
 			next = b
 		case r.replaces(next, b):
 			replaced = append(replaced, b)
@@ -57,8 +57,9 @@ func (r *backupRound) hourlyBeforeRollback(ctx context.Context) (hourly []backup
 	restored := r.state.View().Meta().Restored
 	extras := slices.DeleteFunc(slices.Clone(r.own), func(b backupEntry) bool { return b.isRegular() || b.extra >= restored })
 	slices.SortStableFunc(extras, highestIndexFirst)
+	isRetained := r.retained()
 	for i, b := range extras {
-		if i > 0 && !r.files.Retains(b.extra) && r.continues(ctx, extras[i-1], b) {
+		if i > 0 && !isRetained(b) && r.continues(ctx, extras[i-1], b) {
 			hourly = append(hourly, b)
 		}
 	}

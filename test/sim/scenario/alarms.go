@@ -79,19 +79,20 @@ func (m *machine) checkLeft() {
 var extraBackup = regexp.MustCompile(`-(\d{8}T\d{6}Z)(?:-or-\w+)?-extra-`)
 
 // checkSuperseded returns an error if the leader's directory has more than one extra backup per hour from the cluster's present
-// series since the last rollback, apart from those that a wrong clock has dated in the future and the last one before a jump.
+// series since the last rollback, apart from those that a wrong clock has dated in the future and the last ones before a
+// jump and before a new recipient.
 func (w *world) checkSuperseded() error {
 	if w.leader.node() == nil {
 		return fmt.Errorf("%v is not running", w.leader)
 	}
 	var extras []string
 	hours := map[time.Time]bool{}
-	beforeJump := 0
+	beforeJump, beforeRecipient := 0, 0
 	live := w.leader.node().Cluster().State().View().Meta()
 	for _, path := range matching(w.leader.backupDir(), extraBackup) {
 		date := must(time.Parse("20060102T150405Z", extraBackup.FindStringSubmatch(path)[1]))
 		state := w.backupsOnDisk()[path]
-		if state != nil && live.BackupFiles().Retains(state.Index()) { // it has a value that was deleted
+		if state != nil && live.BackupFiles().Retains(state.Index()) { // it has a deleted value, or preceded a new recipient
 			continue
 		}
 		if state != nil && *state.View().Meta().BackupSeries == *live.BackupSeries && state.Index() >= live.Restored && time.Until(date) < time.Minute {
@@ -100,9 +101,12 @@ func (w *world) checkSuperseded() error {
 			if date.UnixMilli() <= live.ResumedFrom {
 				beforeJump = 1
 			}
+			if state.Index() < live.RecipientAdded {
+				beforeRecipient = 1
+			}
 		}
 	}
-	if len(extras) > len(hours)+beforeJump {
+	if len(extras) > len(hours)+beforeJump+beforeRecipient {
 		return fmt.Errorf("there are %v", extras)
 	}
 	return nil
