@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/sys/failpoint"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -96,12 +98,27 @@ func (c *RotateRecovery) Run(ctx context.Context, std *cli.Streams) error {
 		}
 		return fmt.Errorf("%w. %s", err, advice)
 	}
+	defer c.reportOtherRecipients(ctx, std, client, out.RecoveryRecipient)
 	defer backupfile.AdviseRootRotation(std.Err, "the old identity", c.Flags(std))
 	if c.JSON {
 		return nil
 	}
 	_, err = io.WriteString(std.Out, "New backups are encrypted to this identity. Older ones remain encrypted to the old identity, so keep it\nfor as long as you keep them. Create a new backup now with kmsd backup create.\n")
 	return err
+}
+
+// reportOtherRecipients names the recipients that the rotation has kept. The caller need not be allowed to read them.
+func (c *RotateRecovery) reportOtherRecipients(ctx context.Context, std *cli.Streams, client *adminclient.Client, recovery string) {
+	s, err := client.Status(ctx)
+	if err != nil || !slices.Contains(s.BackupRecipients, recovery) { // or the node has not applied the change yet
+		_ = safetext.Fprintf(std.Err, "Any other backup recipients stay. To list them, run: kmsd status%s\n", c.Flags(std))
+		return
+	}
+	others := slices.DeleteFunc(s.BackupRecipients, func(r string) bool { return r == recovery })
+	if len(others) > 0 {
+		_ = safetext.Fprintf(std.Err, "These backup recipients stay: %s\nTo remove them all, run: kmsd backup recipients %s%s\n",
+			strings.Join(others, ", "), recovery, c.Flags(std))
+	}
 }
 
 // ProbeRecipient is not a public key. The audit log shows it as the parameter of a refused call.

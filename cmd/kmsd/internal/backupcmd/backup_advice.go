@@ -31,10 +31,11 @@ type adviser struct {
 	// target has the flags that reach the cluster, and identities those that decrypt backups.
 	target, identities string
 	endpoint           string
+	overNetwork        bool // the command has not used the admin socket
 }
 
 func newAdviser(std *cli.Streams, op *target.Admin, flags *backupfile.RecoveryFlags, settings *nodeSeal, s *source, live *backupfile.Backup) *adviser {
-	a := &adviser{source: s, live: live, auditDir: settings.AuditDir, target: op.Flags(std)}
+	a := &adviser{source: s, live: live, auditDir: settings.AuditDir, target: op.Flags(std), overNetwork: op.HasEndpoint()}
 	a.host = config.DescribeHost(doctor.RunsIn(std.Getenv), std.Getenv("KMSD_NAME"), op.Data, op.Config, settings.Seal)
 	a.onNode = op.Config != "" || a.host.Runs == doctor.InPod
 	for _, file := range flags.RecoveryIdentity {

@@ -35,6 +35,8 @@ type RestoreResult struct {
 	UndoFile      string       `json:"undoFile"`
 	KeepNewer     bool         `json:"keepNewer"`
 	Changes       []fsm.Change `json:"changes"`
+	// NewRecipients are the cluster's backup recipients that the backup lacks. The rollback keeps them.
+	NewRecipients []string `json:"newRecipients,omitempty"`
 }
 
 // restoreAll rolls everything that belongs to accounts back to the backup. The current state is
@@ -61,7 +63,7 @@ func (c *Restore) restoreAll(ctx context.Context, std *cli.Streams, o *opener) e
 	if err != nil {
 		return err
 	}
-	request, err := c.prepare(ctx, std, client, r, live, b)
+	request, err := c.prepare(ctx, std, client, r, o.adviser(s, live))
 	if err != nil {
 		return errors.Join(err, os.Remove(r.UndoFile))
 	}
@@ -157,7 +159,8 @@ func (c *Restore) saveUndoFile(ctx context.Context, client *adminclient.Client, 
 
 // prepare shows the changes, asks for confirmation and stages the backup. None of this is visible
 // to clients. It returns the request that applies the restore.
-func (c *Restore) prepare(ctx context.Context, std *cli.Streams, client *adminclient.Client, r *RestoreResult, live, b *backupfile.Backup) (*admin.RestoreBackupRequest, error) {
+func (c *Restore) prepare(ctx context.Context, std *cli.Streams, client *adminclient.Client, r *RestoreResult, a *adviser) (*admin.RestoreBackupRequest, error) {
+	live, b := a.live, a.source.Backup
 	if live.Header.ClusterID != b.Header.ClusterID {
 		return nil, &cli.ExitError{Code: cli.ExitRefused, Err: fmt.Errorf("%s is a backup of another cluster: use kmsd init --from-backup to create a cluster from it", c.File)}
 	}
@@ -171,7 +174,7 @@ func (c *Restore) prepare(ctx context.Context, std *cli.Streams, client *admincl
 	if isDirectory(c.File) && !opensAllOf(live, b) {
 		return nil, &cli.ExitError{Code: cli.ExitRefused, Err: fmt.Errorf("%s has a newer root key than the cluster: use --missing instead", c.File)}
 	}
-	if err := c.confirm(std, r, live, b); err != nil {
+	if err := c.confirm(std, r, a); err != nil {
 		return nil, err
 	}
 	id := service.NewUUID()
@@ -186,8 +189,9 @@ func (c *Restore) prepare(ctx context.Context, std *cli.Streams, client *admincl
 	}, nil
 }
 
-// plan fills in the changes.
+// plan fills in the changes and the new recipients.
 func (r *RestoreResult) plan(live, b *backupfile.Backup) (err error) {
+	r.NewRecipients, _ = splitRecipients(live, b)
 	r.Changes, err = live.Machine.Snapshot().PlanRestore(b.Machine.Snapshot(), r.KeepNewer)
 	if refusal, ok := errors.AsType[*kms.Error](err); ok {
 		return &cli.ExitError{Code: cli.ExitRefused, Err: fmt.Errorf("%s Restore without --keep-newer, or choose another backup", refusal.Message)}

@@ -11,7 +11,7 @@ func TestBackupOfNewerVersionIsRefused(t *testing.T) {
 	t.Parallel()
 	live := &backupfile.Backup{Header: backup.Header{ClusterVersion: 6}}
 	newer := &backupfile.Backup{Header: backup.Header{ClusterVersion: 7}}
-	_, err := (&Restore{File: "newer.backup"}).prepare(t.Context(), nil, nil, nil, live, newer)
+	_, err := (&Restore{File: "newer.backup"}).prepare(t.Context(), nil, nil, nil, &adviser{live: live, source: &source{Backup: newer}})
 	const want = "newer.backup needs cluster version 7, but the cluster has version 6: upgrade every member first"
 	if err == nil || err.Error() != want {
 		t.Errorf("got %v", err)

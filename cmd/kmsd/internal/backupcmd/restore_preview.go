@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/node/doctor"
@@ -19,16 +18,19 @@ import (
 
 // confirm prints what the restore changes and, without --yes, asks. The answer "keep" turns
 // --keep-newer on.
-func (c *Restore) confirm(std *cli.Streams, r *RestoreResult, live, b *backupfile.Backup) error {
+func (c *Restore) confirm(std *cli.Streams, r *RestoreResult, a *adviser) error {
 	w := std.Err
 	if c.Yes && !c.JSON {
 		w = std.Out
 	}
 	preview := func() error {
-		if err := r.plan(live, b); err != nil {
+		if err := r.plan(a.live, a.source.Backup); err != nil {
 			return err
 		}
-		return r.print(w, live.Header.Recipients)
+		if err := r.print(w, a.live.Header.Recipients); err != nil {
+			return err
+		}
+		return a.printNewRecipients(w)
 	}
 	if err := preview(); err != nil || c.Yes {
 		return err

@@ -1,0 +1,94 @@
+package commandtest
+
+import (
+	"encoding/json"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupcmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+func unknownRecipient(t *testing.T) string {
+	identity, err := backupfile.NewIdentity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return identity.Recipient().String()
+}
+
+func (n *forkNode) wantRecipients(want ...string) {
+	n.t.Helper()
+	var status admin.GetStatusResponse
+	err := json.Unmarshal([]byte(n.ask("status", "--json").out), &status)
+	if err != nil || !slices.Equal(status.BackupRecipients, want) {
+		n.t.Errorf("the recipients are %q, want %q: %v", status.BackupRecipients, want, err)
+	}
+}
+
+// setPrintedRecipients runs the "kmsd backup recipients" of an output.
+func (n *forkNode) setPrintedRecipients(output string) {
+	n.t.Helper()
+	command := regexp.MustCompile(`kmsd (backup recipients .*)`).FindStringSubmatch(output)
+	if command == nil {
+		n.t.Fatalf("there is no command in:\n%s", output)
+	}
+	n.succeed(append(strings.Fields(command[1]), "--yes")...)
+}
+
+func TestRollbackNamesNewRecipients(t *testing.T) {
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		own, other := n.created.RecoveryRecipient, unknownRecipient(t)
+		rollback := n.withKeys("restore", n.backup("old"), "--data", n.data)
+		if got := n.runWithInput("no", rollback...); got.code != cli.ExitUsage || strings.Contains(got.err, "recipients") {
+			t.Errorf("with the backup's recipients, got %+v", got)
+		}
+
+		n.succeed("backup", "recipients", own, other, "--yes")
+		got := n.runWithInput("no", rollback...)
+		beforeQuestion := "which the backup lacks: " + other + "\nIf you did not add them, remove them: sudo -u kmsd kmsd backup recipients " + own + " --config .*\nContinue"
+		if !regexp.MustCompile(beforeQuestion).MatchString(got.err) {
+			t.Errorf("got %+v", got)
+		}
+		n.setPrintedRecipients(got.err)
+		n.wantRecipients(own)
+
+		n.succeed("backup", "recipients", other, "--yes") // only the seal opens the undo file
+		got = n.ask(append(rollback, "--yes", "--json", "--endpoint", "https://"+n.api, "--ca-bundle", n.created.CAFile)...)
+		var result backupcmd.RestoreResult
+		if err := json.Unmarshal([]byte(got.out), &result); err != nil || !slices.Equal(result.NewRecipients, []string{other}) {
+			t.Errorf("got %+v, %v", got, err)
+		}
+		if !strings.Contains(got.err, "return to the backup's recipients: kmsd backup recipients "+own+" --endpoint https://") {
+			t.Errorf("got %+v", got)
+		}
+		n.wantRecipients(other)
+		n.setPrintedRecipients(got.err)
+		n.wantRecipients(own)
+	})
+}
+
+func TestRotateRecoveryNamesRemainingRecipients(t *testing.T) {
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		if got := n.ask("rotate-recovery"); got.code != cli.ExitOK || strings.Contains(got.err, "recipients") {
+			t.Errorf("without other recipients, got %+v", got)
+		}
+		other := unknownRecipient(t)
+		n.succeed("backup", "recipients", other, "--yes")
+		got := n.want(cli.ExitOK, printedIdentity, "(?s).*\nThese backup recipients stay: "+other+"\nTo remove .*", "rotate-recovery", "--json")
+		n.setPrintedRecipients(got.err)
+		n.wantRecipients(firstValue(got.out, "recoveryRecipient"))
+
+		n.iam("CreateUser", "UserName", "ana")
+		n.iam("PutUserPolicy", "UserName", "ana", "PolicyName", "rotate", "PolicyDocument",
+			`{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"kmsd:SetRecoveryRecipient","Resource":"*"}}`)
+		key := n.iam("CreateAccessKey", "UserName", "ana")
+		n.useKey(firstValue(key, "AccessKeyId"), firstValue(key, "SecretAccessKey"))
+		n.want(cli.ExitOK, printedIdentity, "(?s).*\nAny other backup recipients stay. To list them, run: kmsd status --endpoint .*",
+			"rotate-recovery", "--endpoint", "https://"+n.api, "--ca-bundle", n.created.CAFile)
+	})
+}
