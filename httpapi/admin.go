@@ -203,12 +203,14 @@ func (x *exchange) runAdmin(ctx context.Context, a adminRoute) (out []byte, stre
 		return nil, nil, err
 	}
 	source := sourceOf(x.r)
-	if _, local := peerOf(x.r.Context()); local {
+	_, atSocket := peerOf(x.r.Context())
+	if atSocket {
 		source.IP = adminSocketName
 	}
 	call := &service.Call{
 		Service: admin.ServiceName, Operation: a.operation, Body: x.adminInput(a), Region: caller.region,
 		Principal: caller.principal, SessionToken: caller.token, Source: source, RequestID: x.id, InvocationID: invocationID(x.r.Header),
+		AtSocket: atSocket,
 	}
 	out, err = x.do(ctx, caller.session, call)
 	return out, call.Stream, err

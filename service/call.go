@@ -28,6 +28,8 @@ type Call struct {
 	SessionToken kms.SessionToken
 	Source       kms.Source
 	RequestID    string
+	// AtSocket is set if the call has arrived at this node's admin socket, signed or not. It is not forwarded.
+	AtSocket bool
 	// ExternalKey is the key ID in the path of an XKS request. All other requests name keys in
 	// their bodies.
 	ExternalKey string

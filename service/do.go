@@ -7,12 +7,14 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // do runs one call. The order of the steps follows AWS and is documented only here:
 //
 //  1. Decode the request and check the model's constraints. This needs no state, so it also
-//     runs before forwarding.
+//     runs before forwarding. Refuse a custody call that has come over the network, if this
+//     node is set to. The leader cannot tell where a call has arrived.
 //  2. Forward a write to the leader, which repeats all steps from its own View. Serve a call
 //     that needs no credentials directly.
 //  3. Look up the call in the idempotency table (leader).
@@ -64,6 +66,9 @@ func (s *Service) do(ctx context.Context, c *Call, view *fsm.View) ([]byte, erro
 		return nil, s.refuse(ctx, r, err)
 	case op.Public:
 		return s.readPublic(ctx, r, in)
+	case op.Custody != "" && s.socketCustody && !c.AtSocket:
+		op.params(in, &r.Record.RequestParameters)
+		return nil, s.refuse(ctx, r, op.custodyError())
 	case r.isStale() && !r.allowsStale():
 		op.params(in, &r.Record.RequestParameters)
 		return nil, s.refuse(ctx, r, r.notStaleError())
@@ -81,6 +86,10 @@ var errDryRun = &kms.Error{Code: kms.CodeDryRun, Message: "The request would hav
 var errUpgrading = &kms.Error{
 	Code:    kms.CodeServiceUnavailable,
 	Message: "The cluster is being upgraded. The request can be served when every node runs the new release. Nothing was done.",
+}
+
+func (op *Row) custodyError() error {
+	return &kms.Error{Code: kms.CodeAccessDenied, Message: "This cluster " + op.Custody + admin.OnlyAtSocket}
 }
 
 // read serves a call from the View.

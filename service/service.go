@@ -70,6 +70,8 @@ type Config struct {
 	// RefusesExpired reports whether wrong clocks have paused the deletion of expired values, which must
 	// then be refused. It is given a request's state and time. It may be nil.
 	RefusesExpired func(view *fsm.View, now int64) bool
+	// SocketCustody refuses the custody calls (Traits.Custody) unless they arrive at the admin socket.
+	SocketCustody bool
 	// Fenced returns an error while the node must serve only its local operator. It may be nil.
 	Fenced func() error
 	// WhileUnfenced runs work whenever Fenced returns nil, until its context is done. It may be nil.
@@ -148,6 +150,7 @@ type Service struct {
 	lastUseInterval time.Duration // between GatherUsage's rounds
 
 	refusesExpired func(*fsm.View, int64) bool // may be nil
+	socketCustody  bool
 }
 
 type opKey struct{ service, name string }
@@ -169,6 +172,7 @@ func New(cfg Config) *Service {
 		s.staleView = func() *fsm.View { return nil }
 	}
 	s.refusesExpired = cfg.RefusesExpired
+	s.socketCustody = cfg.SocketCustody
 	s.knownActions = sync.OnceValue(s.actions)
 	s.actionIndex = sync.OnceValue(s.indexActions)
 	s.metrics = newMetrics(cfg.Registerer, &s.pools, s.throttle)

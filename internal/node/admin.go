@@ -77,6 +77,7 @@ func (n adminNode) nodeStatus(ctx context.Context) *admin.GetStatusResponse {
 		SupportedVersion:      s.Supports,
 		HoldsVersion:          n.holdsVersion(&s),
 		WaitingFeatures:       waitingFeatures(&s),
+		Custody:               n.cfg.custody(),
 		Role:                  admin.RoleUnknown,
 		LeaderID:              s.LeaderID,
 		Term:                  s.Term,

@@ -78,6 +78,8 @@ type Config struct {
 	Listen func(*Config) error
 	// AdminSocket is the path of the admin socket, or empty for none.
 	AdminSocket string
+	// SocketCustody makes the node accept custody calls only there.
+	SocketCustody bool
 	// ServeTLS selects TLS instead of plain HTTP for the API. Unless TLS names a certificate, the
 	// API CA issues one for CertificateHosts.
 	ServeTLS         bool
@@ -180,6 +182,14 @@ func (c *Config) diskSpace(dir string) volume.Room {
 	return volume.MeasureWith(c.Host.DiskSpace, dir)
 }
 
+// custody returns the setting api.custody.
+func (c *Config) custody() string {
+	if c.SocketCustody {
+		return admin.CustodySocket
+	}
+	return admin.CustodyNetwork
+}
+
 // NewConfig turns validated settings into a node's configuration, and opens the seals and
 // files that they name. The caller adds the listeners and streams.
 func NewConfig(ctx context.Context, cfg *config.Config, log *slog.Logger) (Config, error) {
@@ -193,6 +203,7 @@ func NewConfig(ctx context.Context, cfg *config.Config, log *slog.Logger) (Confi
 		XKS:             cfg.XKS,
 		KMIP:            cfg.KMIP,
 		AdminSocket:     filepath.Join(cfg.Data, ownersocket.AdminName),
+		SocketCustody:   cfg.API.Custody == admin.CustodySocket,
 		ServeTLS:        true,
 		TLS:             cfg.TLS,
 		Limits:          APILimits{Connections: cfg.API.Connections, Memory: cfg.API.Memory, Share: cfg.API.AddressShare},

@@ -48,6 +48,7 @@ func (n *Node) openPipeline(registry Registry) {
 	pipeline.StaleView, pipeline.Fenced = n.cluster.StaleView, n.cluster.Fenced
 	pipeline.WhileUnfenced = func(ctx context.Context, work func(context.Context)) { n.cluster.WhileFenced(ctx, false, work) }
 	pipeline.RefusesExpired = cluster.RefusesExpired
+	pipeline.SocketCustody = cfg.SocketCustody
 	pipeline.Keys = fullKeys(n.cluster.Keyring())
 	pipeline.Trail = n.auditDestination()
 	pipeline.Answer = providerKeys.Answer

@@ -13,7 +13,7 @@ import (
 // local are the operations that need no credentials on the admin socket, public
 // those that need none anywhere.
 var (
-	local  = []string{"GetStatus", "ProbeCluster", "ListMembers", "LeaveCluster", "ResetRootCredential", "GetBackup", "ConfirmBackup", "GetUsage", "ListAccessFindings", "StageBackup", "RestoreBackup", "ResumeDue", "PreviewTimeRepair", "RepairTime", "RotateAuthority", "RotateKMIPAuthority", "RotateRootKey", "ChangeSeal", "StartStaleReads", "StopStaleReads", "Unfence"}
+	local  = []string{"GetStatus", "ProbeCluster", "ListMembers", "LeaveCluster", "RemoveMember", "CreateJoinToken", "SetBackupRecipients", "SetRecoveryRecipient", "CloseAccount", "ResetRootCredential", "GetBackup", "ConfirmBackup", "GetUsage", "ListAccessFindings", "StageBackup", "RestoreBackup", "ResumeDue", "PreviewTimeRepair", "RepairTime", "RotateAuthority", "RotateKMIPAuthority", "RotateRootKey", "ChangeSeal", "StartStaleReads", "StopStaleReads", "Unfence"}
 	public = []string{"GetAuthority", "GetKMIPAuthority"}
 	// aboutAccess are the operations under /v1/access, which any account may call, with the actions
 	// that their descriptors name.

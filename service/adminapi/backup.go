@@ -7,6 +7,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/admin"
@@ -30,13 +31,23 @@ func (a *api) backupOps() []*service.Row {
 			Act:    a.confirmBackup,
 		}.Row(),
 		service.Op[wire.SetBackupRecipientsRequest, wire.SetBackupRecipientsResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "SetBackupRecipients", Operator: "kmsd:SetBackupRecipients"},
-			Params: func(in *wire.SetBackupRecipientsRequest, p *audit.Params) { p.Strings("recipients", in.Recipients) },
+			Traits: custodyCall("SetBackupRecipients", "changes the recipients of backups"),
+			Params: func(in *wire.SetBackupRecipientsRequest, p *audit.Params) {
+				p.Strings("recipients", withoutIdentities(in.Recipients))
+			},
 			Write:  a.setBackupRecipients,
 			Repeat: emptyResponse[wire.SetBackupRecipientsResponse],
 		}.Row(),
 		a.restoreKeyOp(),
 	}, a.restoreOps()...)
+}
+
+// withoutIdentities hides the private keys that an operator has pasted in place of recipients.
+func withoutIdentities(recipients []string) (shown []string) {
+	for _, recipient := range recipients {
+		shown = append(shown, safetext.Redact(recipient))
+	}
+	return shown
 }
 
 // An exporter is a Node that can write a backup which does not count as the cluster's last one.

@@ -46,7 +46,10 @@ func (a *api) leaveCluster(ctx context.Context, _ *service.Request, in *wire.Lea
 	return &wire.LeaveClusterResponse{}, nil
 }
 
-func (a *api) removeMember(ctx context.Context, _ *service.Request, in *wire.RemoveMemberRequest) (*wire.RemoveMemberResponse, error) {
+func (a *api) removeMember(ctx context.Context, r *service.Request, in *wire.RemoveMemberRequest) (*wire.RemoveMemberResponse, error) {
+	if r.View == nil { // the audit record would belong to no account
+		return nil, kms.ErrUnavailable
+	}
 	if err := a.node.RemovePeer(ctx, in.MemberID, given(in.Force)); err != nil {
 		return nil, err
 	}

@@ -6,14 +6,14 @@
 // create a sign-in link for the console, and ConsoleLogin needs only that link.
 //
 // Over a node's admin socket, no credentials are needed to read status, members, usage and
-// findings, to run the checks of kmsd doctor, to make that node leave, to reset a root credential, to
-// fetch an encrypted backup, to restore a backup and then resume scheduled tasks, to repair the
-// cluster's time, or to rotate the root key. The node's seal and what it serves in an outage can be changed
-// only there. Only the owner of the data
+// findings, to run the checks of kmsd doctor, to make the custody calls, to fetch an encrypted
+// backup, to restore a backup and then resume scheduled tasks, to repair the cluster's time, or to
+// rotate the root key. The node's seal and what it serves in an outage can be changed only there, and
+// with api.custody set to socket, the custody calls are accepted only there. Only the owner of the data
 // directory and root can open the socket, and they could do the same with the files.
 //
-// Trust: with a join token, a root credential of the operator account or permission to remove
-// members, an attacker can obtain or destroy every key of the cluster. Secrets appear only in
+// Trust: with a join token or the custody calls, an attacker can obtain or destroy every key of
+// the cluster. Secrets appear only in
 // responses. No audit record, command or log line contains the secret of a token or an access key
 // in the clear.
 //
@@ -67,7 +67,7 @@ type TokenSpec struct {
 	Created, Expires int64
 	Uses             uint32
 	CIDRs            []string // canonical; empty: any network
-	CreatedBy        string   // ARN
+	CreatedBy        string   // an ARN, or the user at the admin socket
 }
 
 // Token is a join token that becomes valid when its Create command is applied.
@@ -137,6 +137,11 @@ func Rows(cfg Config) []*service.Row {
 // emptyResponse responds to a retry of a write whose response has no content.
 func emptyResponse[Out any](*service.Request, *fsm.Once) (*Out, error) { return new(Out), nil }
 
+// custodyCall returns the traits of an operation that gives keys away, or takes them from their owners.
+func custodyCall(name, does string) service.Traits {
+	return service.Traits{Service: wire.ServiceName, Name: name, Operator: "kmsd:" + name, Local: true, Custody: does}
+}
+
 func (a *api) memberOps() []*service.Row {
 	return []*service.Row{
 		service.Op[wire.GetStatusRequest, wire.GetStatusResponse]{
@@ -148,7 +153,7 @@ func (a *api) memberOps() []*service.Row {
 			Read:   a.listMembers,
 		}.Row(),
 		service.Op[wire.LeaveClusterRequest, wire.LeaveClusterResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "LeaveCluster", Operator: "kmsd:LeaveCluster", Local: true},
+			Traits: custodyCall("LeaveCluster", "lets a node leave"),
 			Params: func(in *wire.LeaveClusterRequest, p *audit.Params) {
 				p.OptString("memberId", in.MemberID)
 				p.OptBool("force", in.Force)
@@ -156,7 +161,7 @@ func (a *api) memberOps() []*service.Row {
 			Act: a.leaveCluster,
 		}.Row(),
 		service.Op[wire.RemoveMemberRequest, wire.RemoveMemberResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "RemoveMember", Operator: "kmsd:RemoveMember"},
+			Traits: custodyCall("RemoveMember", "removes members"),
 			Params: func(in *wire.RemoveMemberRequest, p *audit.Params) {
 				p.String("memberId", in.MemberID)
 				p.OptBool("force", in.Force)
@@ -183,7 +188,7 @@ func (a *api) memberOps() []*service.Row {
 func (a *api) secretOps() []*service.Row {
 	return []*service.Row{
 		service.Op[wire.CreateJoinTokenRequest, wire.CreateJoinTokenResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "CreateJoinToken", Operator: "kmsd:CreateJoinToken"},
+			Traits: custodyCall("CreateJoinToken", "admits nodes"),
 			Check:  checkNetworks,
 			Params: func(in *wire.CreateJoinTokenRequest, p *audit.Params) {
 				audit.OptInt(p, "ttlSeconds", in.TTLSeconds)
@@ -193,7 +198,7 @@ func (a *api) secretOps() []*service.Row {
 			Write: a.createJoinToken, Repeat: repeatJoinToken,
 		}.Row(),
 		service.Op[wire.ResetRootCredentialRequest, wire.RootCredential]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "ResetRootCredential", Operator: "kmsd:ResetRootCredential", Local: true},
+			Traits: custodyCall("ResetRootCredential", "resets root credentials"),
 			Params: func(in *wire.ResetRootCredentialRequest, p *audit.Params) {
 				p.String("accountId", in.AccountID)
 			},

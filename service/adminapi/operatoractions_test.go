@@ -7,14 +7,19 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kmsd/kmsd/internal/node/operations"
 	"github.com/kmsd/kmsd/internal/test/manual"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/service/adminapi"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // A power is a row of the manual's table of operator permissions.
-type power struct{ reach, seen string }
+type power struct {
+	reach, seen string
+	custody     bool
+}
 
 var actionName = regexp.MustCompile(`kmsd:[A-Za-z*]+`)
 
@@ -30,7 +35,8 @@ func documentedPowers(t *testing.T) map[string]power {
 			if _, twice := powers[action]; twice {
 				t.Errorf("%s has two rows", action)
 			}
-			powers[action] = power{reach: strings.Trim(cells[2], "*"), seen: cells[4]}
+			class, custody := strings.CutSuffix(cells[2], ", custody")
+			powers[action] = power{reach: strings.Trim(class, "*"), seen: cells[4], custody: custody}
 		}
 	}
 	return powers
@@ -40,13 +46,33 @@ func operatorRows() []*service.Row {
 	return slices.DeleteFunc(adminapi.Rows(adminapi.Config{}), func(row *service.Row) bool { return row.Operator == "" })
 }
 
-// Every action of operators is classified in the manual, and only those that change nothing count as reading.
-func TestEveryOperatorActionIsClassified(t *testing.T) {
+// withinAccount are the operations of the admin API that need no operator. They read what is public, or act
+// in the caller's own account, and none returns a KMS key's material. That is why they are no custody calls.
+var withinAccount = strings.Fields(`
+	GetAuthority GetKMIPAuthority GetIssuer GetIssuerKeys GetSignOn ListOwnTeams CreateConsoleLink ConsoleLogin
+	BlockSubject UnblockSubject ListBlockedSubjects FindPerson GetDepartureReport SearchEvents GetAccountUsage
+	MoveParameters MoveSecrets MoveKMIPObjects AgreeToResetKeyPolicy AgreeToRestoreKey
+	CreateKMIPObject ListKMIPObjects CreateKMIPClient RenewKMIPClient RevokeKMIPClient ListKMIPClients
+	ListKeyInventory GetKeyActivity ListKeyDependents GetKeyDeadlines GetSecretDeadlines GetParameterDeadlines
+	ListKeyShares ChangeKeyShares CheckKeyShares CreateKeyStore ListKeyStores SetKeyStore RotateKeyStore DeleteKeyStore
+	CheckAccess ExplainAccess ExplainAccessAllowed ExplainDenial CheckKeyPolicy ReplayKeyPolicy
+`)
+
+// Every operation of the admin API has a class, which for operators' actions stands in the manual. Only those
+// that change nothing count as reading.
+func TestEveryAdminOperationIsClassified(t *testing.T) {
 	t.Parallel()
 	powers := documentedPowers(t)
-	for _, row := range operatorRows() {
+	for _, row := range operations.Config(operations.Backends{}).Rows {
 		p, ok := powers[row.Operator]
 		switch {
+		case row.Service != admin.ServiceName:
+		case p.custody != (row.Custody != ""):
+			t.Errorf("%s and the descriptor disagree on whether %s is a custody call", manual.Permissions, row.Name)
+		case row.Operator == "":
+			if !slices.Contains(withinAccount, row.Name) {
+				t.Errorf("%s needs no operator, and is not listed as staying within an account", row.Name)
+			}
 		case !ok:
 			t.Errorf("%s does not say what an operator can do with %s", manual.Permissions, row.Operator)
 		case !slices.Contains([]string{"reads", "maintains", "disrupts", "rolls back", "gets keys"}, p.reach):

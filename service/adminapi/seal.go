@@ -6,6 +6,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/admin"
@@ -27,8 +28,10 @@ func (a *api) sealOps() []*service.Row {
 			Act:    a.changeSeal,
 		}.Row(),
 		service.Op[wire.SetRecoveryRecipientRequest, wire.SetRecoveryRecipientResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "SetRecoveryRecipient", Operator: "kmsd:SetRecoveryRecipient"},
-			Params: func(in *wire.SetRecoveryRecipientRequest, p *audit.Params) { p.String("recipient", in.Recipient) },
+			Traits: custodyCall("SetRecoveryRecipient", "replaces the recovery identity"),
+			Params: func(in *wire.SetRecoveryRecipientRequest, p *audit.Params) {
+				p.String("recipient", safetext.Redact(in.Recipient))
+			},
 			Write:  a.setRecoveryRecipient,
 			Repeat: emptyResponse[wire.SetRecoveryRecipientResponse],
 		}.Row(),

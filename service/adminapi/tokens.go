@@ -40,6 +40,9 @@ func checkNetworks(in *wire.CreateJoinTokenRequest) error {
 func (a *api) createJoinToken(_ context.Context, r *service.Request, in *wire.CreateJoinTokenRequest) (fsm.Args, *wire.CreateJoinTokenResponse, error) {
 	uses, ttl := value(in.Uses, wire.DefaultTokenUses), value(in.TTLSeconds, wire.DefaultTokenTTL)
 	spec := TokenSpec{Created: r.Now, Expires: r.Now + int64(ttl)*1000, Uses: uint32(uses), CreatedBy: r.Principal.ARN}
+	if r.Principal.Type == kms.PrincipalLocalOperator {
+		spec.CreatedBy = "uid " + r.Principal.UniqueID + " at an admin socket"
+	}
 	for _, text := range in.CIDRs {
 		n, _ := network(text) // validated by checkNetworks
 		spec.CIDRs = append(spec.CIDRs, n)

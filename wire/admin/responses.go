@@ -42,6 +42,8 @@ type GetStatusResponse struct {
 	// FIPSMode is "off", "on" or "only". FIPSModule is the version of Go's cryptographic module.
 	FIPSMode   string `json:"fipsMode,omitempty"`
 	FIPSModule string `json:"fipsModule,omitempty"`
+	// Custody is the node's setting api.custody. Releases without it accept custody calls over the network.
+	Custody string `json:"custody,omitempty"`
 	// Ready reports whether the node is serving. NotReady lists the reasons if it is not.
 	Ready    bool     `json:"ready"`
 	NotReady []string `json:"notReady,omitempty"`

@@ -21,7 +21,7 @@ type RevokeJoinTokenRequest struct {
 // JoinToken is a join token's metadata. Its secret is not stored.
 type JoinToken struct {
 	TokenID string `json:"tokenId"`
-	// CreatedBy is the ARN of the principal that made it.
+	// CreatedBy is the ARN of the principal that made it, or describes a creator that has none.
 	CreatedBy string    `json:"createdBy,omitempty"`
 	Expires   time.Time `json:"expires"`
 	Uses      int       `json:"uses"` // how many more nodes can join with it

@@ -39,7 +39,7 @@ func (c *Client) Accounts(ctx context.Context) (*admin.ListAccountsResponse, err
 
 // CloseAccount closes an account permanently.
 func (c *Client) CloseAccount(ctx context.Context, accountID string) error {
-	return c.do(ctx, call{method: http.MethodDelete, path: "/v1/accounts/", segment: accountID, changes: true}, nil)
+	return c.do(ctx, call{method: http.MethodDelete, path: "/v1/accounts/", segment: accountID, mayBeLocal: true, changes: true}, nil)
 }
 
 // PreviewAccountPurge counts the values of a closed account.

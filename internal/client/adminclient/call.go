@@ -28,6 +28,7 @@ type call struct {
 	query         url.Values
 	body          any  // JSON; nil for none
 	local         bool // needs no credentials on the admin socket
+	mayBeLocal    bool // likewise, but is signed there if credentials are found
 	public        bool // never needs credentials
 	changes       bool // may have taken effect even if no response arrives
 }
@@ -83,16 +84,33 @@ func (e *Error) Error() string {
 	return text
 }
 
+// NeedsSocket reports whether the node has refused a custody call because it came over the network.
+func (e *Error) NeedsSocket() bool {
+	return e.Code == kms.CodeAccessDenied && strings.HasSuffix(e.Message, admin.OnlyAtSocket)
+}
+
 // Unwrap returns Err.
 func (e *Error) Unwrap() error { return e.Err }
 
 // do sends a call and decodes the response into out, unless out is nil.
 func (c *Client) do(ctx context.Context, k call, out any) error {
 	r, err := c.request(ctx, k)
+	if errors.Is(err, ErrNoCredentials) && k.mayBeLocal && c.cfg.Socket != "" {
+		return c.sendUnsigned(ctx, r, out)
+	}
 	if err != nil {
 		return err
 	}
 	return c.send(ctx, r, out)
+}
+
+// sendUnsigned sends a call that earlier releases accept only with a signature.
+func (c *Client) sendUnsigned(ctx context.Context, r *transport.Request, out any) error {
+	err := c.send(ctx, r, out)
+	if e, ok := errors.AsType[*Error](err); ok && e.Code == kms.CodeMissingAuthentication {
+		return fmt.Errorf("%w\nThis node or the leader runs an older release, which needs them even at the admin socket", ErrNoCredentials)
+	}
+	return err
 }
 
 // stream sends a read-only call and copies the response, of any size, to w.

@@ -62,7 +62,7 @@ type Config struct {
 	// NoWait makes a call fail at once if no node is available, as it always does on the socket.
 	NoWait bool
 	// Credentials sign requests to Endpoint. On the socket, they sign only the calls that require
-	// credentials there. They may be nil.
+	// or have required credentials there. They may be nil.
 	Credentials *Credentials
 	// Find looks for the credentials when a call needs some and Credentials is nil. Nil means
 	// that there are none.
@@ -80,7 +80,7 @@ type Config struct {
 }
 
 // ErrNoCredentials is returned for a call that needs credentials when there are
-// none. Nothing was sent.
+// none. Nothing was changed.
 var ErrNoCredentials = errors.New("this command needs credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY to those of the operator account")
 
 // Client calls a cluster's nodes. It is safe for concurrent use.
@@ -171,7 +171,7 @@ func (c *Client) Members(ctx context.Context) (*admin.ListMembersResponse, error
 // printed: to show it, convert it to a string or use AppendJSON.
 func (c *Client) CreateJoinToken(ctx context.Context, in *admin.CreateJoinTokenRequest) (*admin.CreateJoinTokenResponse, error) {
 	out := new(admin.CreateJoinTokenResponse)
-	return out, c.do(ctx, call{method: http.MethodPost, path: "/v1/tokens", body: in, changes: true}, out)
+	return out, c.do(ctx, call{method: http.MethodPost, path: "/v1/tokens", body: in, mayBeLocal: true, changes: true}, out)
 }
 
 // JoinTokens lists the tokens with which nodes can still join, without their secrets.
@@ -200,7 +200,7 @@ func (c *Client) RemoveMember(ctx context.Context, memberID string, force bool) 
 	if force {
 		query.Set("force", strconv.FormatBool(force))
 	}
-	return c.do(ctx, call{method: http.MethodDelete, path: "/v1/members/", segment: memberID, query: query, changes: true}, nil)
+	return c.do(ctx, call{method: http.MethodDelete, path: "/v1/members/", segment: memberID, query: query, mayBeLocal: true, changes: true}, nil)
 }
 
 // ResetRootCredential gives an account's root user a new access key and revokes the old ones. The
@@ -255,13 +255,13 @@ func (c *Client) Export(ctx context.Context, w io.Writer) error {
 
 // SetBackupRecipients sets the public keys that future backups are encrypted to.
 func (c *Client) SetBackupRecipients(ctx context.Context, in *admin.SetBackupRecipientsRequest) error {
-	return c.do(ctx, call{method: http.MethodPut, path: "/v1/backup/recipients", body: in, changes: true}, nil)
+	return c.do(ctx, call{method: http.MethodPut, path: "/v1/backup/recipients", body: in, mayBeLocal: true, changes: true}, nil)
 }
 
 // SetRecoveryRecipient replaces the recovery identity.
 func (c *Client) SetRecoveryRecipient(ctx context.Context, recipient string) error {
 	in := &admin.SetRecoveryRecipientRequest{Recipient: recipient}
-	return c.do(ctx, call{method: http.MethodPut, path: "/v1/backup/recovery", body: in, changes: true}, nil)
+	return c.do(ctx, call{method: http.MethodPut, path: "/v1/backup/recovery", body: in, mayBeLocal: true, changes: true}, nil)
 }
 
 // RotateRootKey starts a rotation of the cluster's root key.

@@ -31,6 +31,8 @@ type Caller struct {
 	ExternalKey string
 	// Source is where the calls come from: the variable Source if it is the zero value.
 	Source kms.Source
+	// AtSocket is set if they arrive at the admin socket.
+	AtSocket bool
 }
 
 // Root is the root user of Account, Other that of OtherAccount.
@@ -102,7 +104,7 @@ func (s *Solo) Local(t testing.TB, uid uint32, op, body string) Answer {
 // LocalIn is Local with a context.
 func (s *Solo) LocalIn(ctx context.Context, t testing.TB, uid uint32, op, body string) Answer {
 	t.Helper()
-	a := s.with(ctx, s.Service.OpenLocal(ctx), kms.LocalOperator(uid), Root, "kmsd", op, body)
+	a := s.with(ctx, s.Service.OpenLocal(ctx), kms.LocalOperator(uid), Caller{Region: Region, AtSocket: true}, "kmsd", op, body)
 	a.decode(t)
 	return a
 }
@@ -151,7 +153,7 @@ func (s *Solo) with(ctx context.Context, session *service.Session, principal kms
 	}
 	raw, err := session.Do(ctx, &service.Call{
 		Service: serviceName, Operation: op, Body: []byte(body), Region: who.Region, Principal: principal, SessionToken: who.Token,
-		Source: source, RequestID: a.RequestID, InvocationID: who.Invocation, ExternalKey: who.ExternalKey,
+		Source: source, RequestID: a.RequestID, InvocationID: who.Invocation, ExternalKey: who.ExternalKey, AtSocket: who.AtSocket,
 	})
 	if err == nil {
 		a.Raw = raw

@@ -103,7 +103,7 @@ func (n *namedAccount) Validate() error {
 
 // accountCloseCmd is "kmsd account close".
 type accountCloseCmd struct {
-	target.Admin
+	target.Custody
 	cli.Confirmation
 	namedAccount
 }

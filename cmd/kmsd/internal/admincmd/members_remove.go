@@ -11,7 +11,7 @@ import (
 
 // RemovePeer is "kmsd remove-peer".
 type RemovePeer struct {
-	target.Admin
+	target.Custody
 	cli.Confirmation
 	ID    string `arg:"" help:"The member's ID, name or address, as shown by kmsd members."`
 	Force bool   `help:"Remove the member even if the remaining members would lose quorum. All keys may be lost."`

@@ -48,7 +48,7 @@ func rootText(r *admin.RootKeyRotation) string {
 
 // RotateRecovery is "kmsd rotate-recovery".
 type RotateRecovery struct {
-	target.Admin
+	target.Custody
 	cli.Confirmation
 }
 

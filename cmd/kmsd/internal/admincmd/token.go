@@ -23,7 +23,7 @@ type Token struct {
 
 // tokenCreateCmd is "kmsd token create".
 type tokenCreateCmd struct {
-	target.Admin
+	target.Custody
 	TTL  time.Duration `default:"1h" help:"How long the token is valid, from 1s to 24h."`
 	Uses int           `default:"1" help:"How many nodes can join with the token, from 1 to 100."`
 	CIDR []string      `placeholder:"CIDR" help:"Networks from which nodes can join with the token. Default: any network."`

@@ -103,7 +103,7 @@ func readHeader(path string) (*backup.Header, error) {
 
 // backupRecipientsCmd is "kmsd backup recipients".
 type backupRecipientsCmd struct {
-	target.Admin
+	target.Custody
 	cli.Confirmation
 	Recipients []string `arg:"" help:"The age public keys (age1…), as printed by age-keygen."`
 }

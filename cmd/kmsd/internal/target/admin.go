@@ -27,6 +27,10 @@ type Admin struct {
 	flags flagSet
 	// socketOnly is set if the command has no --endpoint.
 	socketOnly bool
+	// maySign is set if the command needs no credentials at the admin socket, but uses those that it finds.
+	maySign bool
+	// ignoresCredentials keeps it from looking for them.
+	ignoresCredentials bool
 	// useLogin lets the command fall back to the profile that kmsd login has saved.
 	useLogin bool
 	resolved *kmsclient.Client

@@ -17,6 +17,9 @@ import (
 )
 
 func (a *Admin) credentials(ctx context.Context, std *cli.Streams) (*adminclient.Credentials, error) {
+	if a.ignoresCredentials {
+		return nil, adminclient.ErrNoCredentials
+	}
 	if id := std.Getenv("AWS_ACCESS_KEY_ID"); id != "" && a.Profile == "" { // also if the shared files are broken
 		return &adminclient.Credentials{
 			AccessKeyID: id, SecretAccessKey: std.Getenv("AWS_SECRET_ACCESS_KEY"), SessionToken: std.Getenv("AWS_SESSION_TOKEN"),

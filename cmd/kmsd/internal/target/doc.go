@@ -8,9 +8,10 @@
 //	KmsdOrAWS    the KMS API    calls AWS KMS             kmsd encrypt
 //	AdminRemote  the admin API  fails                     kmsd console
 //	Admin        the admin API  uses the admin socket     kmsd members
+//	Custody      the admin API  uses the admin socket     kmsd token create
 //	Local        the admin API  always uses that socket   kmsd unseal
 //
-// A command that embeds Admin also declares its [Reach], which decides whether the endpoint may come from the AWS
+// A command that embeds Admin or Custody also declares its [Reach], which decides whether the endpoint may come from the AWS
 // configuration or the login. The table targetCases in package commandtest specifies the outcomes.
 //
 // Trust: anyone who controls the environment or the AWS configuration chooses the server of a command

@@ -45,7 +45,7 @@ func run(ctx context.Context, std *cli.Streams, parsed *kong.Context) (*Admin, e
 	if err == nil {
 		err = parsed.Run(std)
 	}
-	return admin, admin.explain(err)
+	return admin, admin.explain(admin.explainCustody(parsed.Args, err))
 }
 
 func selected(parsed *kong.Context) any { return parsed.Selected().Target.Addr().Interface() }

@@ -1,0 +1,68 @@
+package target
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/adminclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/kms"
+)
+
+// Custody is Admin for a custody call that is signed if there are credentials. At the admin socket it needs none.
+type Custody struct {
+	Admin
+	NoSignRequest bool `help:"At the admin socket, ignore the credentials in the environment and in the AWS configuration. The audit log then shows the local user."`
+}
+
+func (c *Custody) prepare(ctx context.Context, std *cli.Streams, parsed *kong.Context) (*Admin, error) {
+	c.maySign = true
+	c.ignoresCredentials = c.NoSignRequest
+	admin, err := c.Admin.prepare(ctx, std, parsed)
+	if err == nil && c.NoSignRequest && c.HasEndpoint() {
+		err = cli.Usagef("--no-sign-request works only at a node's admin socket, not with an endpoint")
+	}
+	return admin, err
+}
+
+// explainCustody adds the next step to the error of a custody call that needs the admin socket, or that has
+// failed there because of credentials that are meant for something else, such as a bucket.
+func (a *Admin) explainCustody(args []string, err error) error {
+	failure, called := errors.AsType[*adminclient.Error](err)
+	if called && failure.NeedsSocket() {
+		where := "a node"
+		if a.reach.Has(Node) {
+			where = "the node itself"
+		}
+		advised := fmt.Sprintf("%s On %s, run: sudo kmsd %s", safetext.Line(failure.Message), where, withoutServerFlags(args))
+		text := strings.Replace(err.Error(), failure.Error(), advised, 1)
+		return &cli.ExitError{Code: cli.ExitRefused, Err: errors.New(text)}
+	}
+	_, unusable := errors.AsType[configError](err)
+	rejected := called && (failure.Code == kms.CodeAccessDenied || slices.Contains(credentialCodes, failure.Code))
+	if a.maySign && !a.HasEndpoint() && (unusable || rejected) {
+		return fmt.Errorf("%w\nAt the admin socket, this command needs no credentials. To ignore those that it has found, add --no-sign-request", err)
+	}
+	return err
+}
+
+// withoutServerFlags returns a command line without the flags of Server, quoted for a shell.
+func withoutServerFlags(args []string) string {
+	var kept []string
+	for i := 0; i < len(args); i++ {
+		name, _, hasValue := strings.Cut(args[i], "=")
+		switch {
+		case name != "--endpoint" && name != "--profile" && name != "--ca-bundle":
+			kept = append(kept, safetext.ShellWord(args[i]))
+		case !hasValue:
+			i++
+		}
+	}
+	return strings.Join(kept, " ")
+}

@@ -1,0 +1,105 @@
+package adminapi_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/service"
+)
+
+var custodyCalls = strings.Fields("CreateJoinToken SetBackupRecipients SetRecoveryRecipient ResetRootCredential LeaveCluster RemoveMember CloseAccount")
+
+func startWithSocketCustody(t *testing.T) *testkit.Solo {
+	t.Helper()
+	s := start(t)
+	s.Service = s.NewServiceWith(func(c *service.Config) { c.SocketCustody = true })
+	return s
+}
+
+func atSocket(who testkit.Caller) testkit.Caller {
+	who.AtSocket = true
+	return who
+}
+
+// With socket custody, not even the root user can make the custody calls over the network. All others work as before.
+func TestSocketCustodyRefusesOnlyCustodyCalls(t *testing.T) {
+	t.Parallel()
+	for _, call := range bodies {
+		t.Run(call.op, func(t *testing.T) {
+			t.Parallel()
+			s := startWithSocketCustody(t)
+			before := s.Machine.Digest()
+			who := testkit.Root
+			who.Source.IP = "admin.sock" // what the audit log shows for the socket proves nothing
+			a := s.Admin(t, who, call.op, call.body)
+			refused := a.Refusal != nil && strings.HasSuffix(a.Refusal.Message, " only at a node's admin socket.")
+			if refused != slices.Contains(custodyCalls, call.op) {
+				t.Fatalf("got %v, %v", a.Body, a.Refusal)
+			}
+			if !refused {
+				return
+			}
+			if done := s.Member.Done(); len(done) != 0 || s.Machine.Digest() != before {
+				t.Errorf("the refused call did something: %q", done)
+			}
+			record := s.Record(t, a)
+			wantSame(t, record["errorCode"], "AccessDenied")
+			wantSame(t, record["userIdentity"].(obj)["accessKeyId"], testkit.AccessKey)
+		})
+	}
+}
+
+// At the socket, a custody call needs no signature. One that has a signature is authorized and recorded as its signer's.
+func TestCustodyCallsAtTheSocket(t *testing.T) {
+	t.Parallel()
+	for _, op := range custodyCalls {
+		t.Run(op, func(t *testing.T) {
+			t.Parallel()
+			body := bodyOf(t, op)
+			s := startWithSocketCustody(t)
+			before := s.Machine.Digest()
+			denied := s.Admin(t, atSocket(testkit.Other), op, body)
+			if denied.Refusal == nil || !strings.Contains(denied.Refusal.Message, "is not authorized") || s.Machine.Digest() != before {
+				t.Errorf("another account got %v, %v", denied.Body, denied.Refusal)
+			}
+
+			signed := s.Admin(t, atSocket(testkit.Root), op, body)
+			wantOK(t, signed)
+			wantSame(t, s.Record(t, signed)["userIdentity"].(obj)["accessKeyId"], testkit.AccessKey)
+
+			s = startWithSocketCustody(t)
+			unsigned := s.Local(t, uid, op, body)
+			wantOK(t, unsigned)
+			record := s.Record(t, unsigned)
+			wantSame(t, record["userIdentity"], parse(t, `{"type":"LocalOperator","uid":"1000"}`))
+			wantSame(t, record["recipientAccountId"], testkit.Account)
+		})
+	}
+}
+
+func TestTokenListNamesTheLocalCreator(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	wantOK(t, s.Local(t, uid, "CreateJoinToken", `{}`))
+	tokens := s.Admin(t, testkit.Root, "ListJoinTokens", `{}`).Body["tokens"].([]any)
+	wantSame(t, tokens[0].(obj)["createdBy"], "uid 1000 at an admin socket")
+}
+
+// An operator who pastes an identity in place of its public key must not publish it in the audit log.
+func TestPastedIdentityIsNotRecorded(t *testing.T) {
+	t.Parallel()
+	secret := strings.Repeat("Q", 58)
+	for op, body := range map[string]string{
+		"SetBackupRecipients":  `{"recipients":["AGE-SECRET-KEY-1` + secret + `"]}`,
+		"SetRecoveryRecipient": `{"recipient":"AGE-SECRET-KEY-1` + secret + `"}`,
+	} {
+		s := start(t)
+		recorded := fmt.Sprint(s.Record(t, s.Admin(t, testkit.Root, op, body))["requestParameters"])
+		if strings.Contains(recorded, secret) || !strings.Contains(recorded, "AGE-SECRET-KEY-") {
+			t.Errorf("%s was recorded with %s", op, recorded)
+		}
+	}
+}
