@@ -59,7 +59,9 @@ aws kms create-alias --alias-name alias/orders --target-key-id "$KEY"
 	wantShown(t, used.run(t, s, "Usage and chargeback"), `(?s)\n222233334444 +arn:aws:kms:\S+ +0\.\d\d .*\n20\d\d-\d\d,222233334444,arn:aws:kms:`)
 	used.finish(t)
 
-	wantShown(t, d.run(t, s, "Close an account"), `222233334444 +Active .*\n333344445555 +Closed `)
+	s.refuses(t, "admin", "kmsd account close 333344445555 --yes --endpoint https://kms.example.com", `On a node, run: sudo kmsd account close`)
+	d.run(t, s, "Close an account")
+	wantShown(t, s.run(t, "admin", "the accounts", "kmsd account list --endpoint https://kms.example.com\n"), `222233334444 +Active .*\n333344445555 +Closed `)
 	s.refuses(t, "reports", "aws --endpoint-url https://kms.example.com sts get-caller-identity", `\(InvalidClientTokenId\)`)
 	reset := d.run(t, s, "Reset a root credential")
 	ids := examples["AKIAIOSFODNN7EXAMPLE"].FindAllStringSubmatch(reset, -1)
