@@ -40,8 +40,9 @@ type Traits struct {
 	// Local is set if calls over the node's admin socket need no credentials. Read and Act
 	// then get no View when the node cannot prove that its state is fresh.
 	Local bool
-	// Custody is set for the calls that Config.SocketCustody confines to the admin socket. It says in the
-	// refusal what the call does: "admits nodes". Such an operation must be Local.
+	// Custody is set for the calls that give keys away or take them from their owners, which
+	// Config.SocketCustody confines to the admin socket. It says in the refusal what the call does:
+	// "admits nodes". Such an operation must be Local.
 	Custody string
 	// Quiet is set for status queries that health checks send repeatedly. They get no audit record
 	// when they arrive over the admin socket without a credential.

@@ -42,7 +42,7 @@ func (n adminNode) survey(context.Context) []doctor.Result {
 	s := cluster.SurveyOf(n.cluster)
 	facts := &doctor.Facts{
 		Host: n.cfg.host(), Leads: n.cluster.Status().Leads, Starting: s.Uptime < startingPeriod, Members: n.peersIn(s),
-		LostState: s.LostState, LostLog: [2]uint64{s.LostTerm, s.LostIndex},
+		Custody: n.cfg.custody(), LostState: s.LostState, LostLog: [2]uint64{s.LostTerm, s.LostIndex},
 	}
 	if n.cluster.Ready() != nil {
 		facts.History = stretchesOf(s)

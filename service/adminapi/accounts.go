@@ -29,7 +29,10 @@ func (a *api) accountOps() []*service.Row {
 			Read:   listAccounts,
 		}.Row(),
 		service.Op[wire.CloseAccountRequest, wire.CloseAccountResponse]{
-			Traits: custodyCall("CloseAccount", "closes accounts"),
+			Traits: service.Traits{
+				Service: wire.ServiceName, Name: "CloseAccount", Operator: "kmsd:CloseAccount",
+				Local: true, Custody: "closes accounts",
+			},
 			Params: func(in *wire.CloseAccountRequest, p *audit.Params) { p.String("accountId", in.AccountID) },
 			Write:  closeAccount,
 			Repeat: emptyResponse[wire.CloseAccountResponse],

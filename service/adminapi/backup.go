@@ -31,7 +31,10 @@ func (a *api) backupOps() []*service.Row {
 			Act:    a.confirmBackup,
 		}.Row(),
 		service.Op[wire.SetBackupRecipientsRequest, wire.SetBackupRecipientsResponse]{
-			Traits: custodyCall("SetBackupRecipients", "changes the recipients of backups"),
+			Traits: service.Traits{
+				Service: wire.ServiceName, Name: "SetBackupRecipients", Operator: "kmsd:SetBackupRecipients",
+				Local: true, Custody: "changes the recipients of backups",
+			},
 			Params: func(in *wire.SetBackupRecipientsRequest, p *audit.Params) {
 				p.Strings("recipients", withoutIdentities(in.Recipients))
 			},

@@ -137,11 +137,6 @@ func Rows(cfg Config) []*service.Row {
 // emptyResponse responds to a retry of a write whose response has no content.
 func emptyResponse[Out any](*service.Request, *fsm.Once) (*Out, error) { return new(Out), nil }
 
-// custodyCall returns the traits of an operation that gives keys away, or takes them from their owners.
-func custodyCall(name, does string) service.Traits {
-	return service.Traits{Service: wire.ServiceName, Name: name, Operator: "kmsd:" + name, Local: true, Custody: does}
-}
-
 func (a *api) memberOps() []*service.Row {
 	return []*service.Row{
 		service.Op[wire.GetStatusRequest, wire.GetStatusResponse]{
@@ -153,7 +148,10 @@ func (a *api) memberOps() []*service.Row {
 			Read:   a.listMembers,
 		}.Row(),
 		service.Op[wire.LeaveClusterRequest, wire.LeaveClusterResponse]{
-			Traits: custodyCall("LeaveCluster", "lets a node leave"),
+			Traits: service.Traits{
+				Service: wire.ServiceName, Name: "LeaveCluster", Operator: "kmsd:LeaveCluster",
+				Local: true, Custody: "lets a node leave",
+			},
 			Params: func(in *wire.LeaveClusterRequest, p *audit.Params) {
 				p.OptString("memberId", in.MemberID)
 				p.OptBool("force", in.Force)
@@ -161,7 +159,10 @@ func (a *api) memberOps() []*service.Row {
 			Act: a.leaveCluster,
 		}.Row(),
 		service.Op[wire.RemoveMemberRequest, wire.RemoveMemberResponse]{
-			Traits: custodyCall("RemoveMember", "removes members"),
+			Traits: service.Traits{
+				Service: wire.ServiceName, Name: "RemoveMember", Operator: "kmsd:RemoveMember",
+				Local: true, Custody: "removes members",
+			},
 			Params: func(in *wire.RemoveMemberRequest, p *audit.Params) {
 				p.String("memberId", in.MemberID)
 				p.OptBool("force", in.Force)
@@ -188,8 +189,11 @@ func (a *api) memberOps() []*service.Row {
 func (a *api) secretOps() []*service.Row {
 	return []*service.Row{
 		service.Op[wire.CreateJoinTokenRequest, wire.CreateJoinTokenResponse]{
-			Traits: custodyCall("CreateJoinToken", "admits nodes"),
-			Check:  checkNetworks,
+			Traits: service.Traits{
+				Service: wire.ServiceName, Name: "CreateJoinToken", Operator: "kmsd:CreateJoinToken",
+				Local: true, Custody: "admits nodes",
+			},
+			Check: checkNetworks,
 			Params: func(in *wire.CreateJoinTokenRequest, p *audit.Params) {
 				audit.OptInt(p, "ttlSeconds", in.TTLSeconds)
 				audit.OptInt(p, "uses", in.Uses)
@@ -198,7 +202,10 @@ func (a *api) secretOps() []*service.Row {
 			Write: a.createJoinToken, Repeat: repeatJoinToken,
 		}.Row(),
 		service.Op[wire.ResetRootCredentialRequest, wire.RootCredential]{
-			Traits: custodyCall("ResetRootCredential", "resets root credentials"),
+			Traits: service.Traits{
+				Service: wire.ServiceName, Name: "ResetRootCredential", Operator: "kmsd:ResetRootCredential",
+				Local: true, Custody: "resets root credentials",
+			},
 			Params: func(in *wire.ResetRootCredentialRequest, p *audit.Params) {
 				p.String("accountId", in.AccountID)
 			},

@@ -28,7 +28,10 @@ func (a *api) sealOps() []*service.Row {
 			Act:    a.changeSeal,
 		}.Row(),
 		service.Op[wire.SetRecoveryRecipientRequest, wire.SetRecoveryRecipientResponse]{
-			Traits: custodyCall("SetRecoveryRecipient", "replaces the recovery identity"),
+			Traits: service.Traits{
+				Service: wire.ServiceName, Name: "SetRecoveryRecipient", Operator: "kmsd:SetRecoveryRecipient",
+				Local: true, Custody: "replaces the recovery identity",
+			},
 			Params: func(in *wire.SetRecoveryRecipientRequest, p *audit.Params) {
 				p.String("recipient", safetext.Redact(in.Recipient))
 			},

@@ -36,11 +36,15 @@ func TestRestoredNodes(t *testing.T) {
 	const last = `kmsd resume|backup compare \S+\.backup`
 	for _, next := range []string{"--keep-newer", "backup compare", "sudo mv", "setup --join", last} {
 		out := s.run(t, "kms3", manual.BadDay, credentials+"set +e\n"+step+"true\n")
-		step = regexp.MustCompile(`(?m)^Next, on .*:\n(  .*\n)+`).FindString(out)
-		if !regexp.MustCompile(next).MatchString(step) {
+		actions := regexp.MustCompile(`(?m)^(?:Next|Then), on (.*):\n((?:  .*\n)+)`).FindAllStringSubmatch(out, -1)
+		if len(actions) == 0 || !regexp.MustCompile(next).MatchString(actions[len(actions)-1][2]) {
 			t.Fatalf("want a step with %q in:\n%s", next, out)
 		}
-		_, step, _ = strings.Cut(step, "\n")
+		step = actions[len(actions)-1][2]
+		if next == "setup --join" { // another node first removes this one, and prints the token to paste
+			token := regexp.MustCompile(`kmsd1\.\S+`).FindString(s.run(t, actions[0][1], manual.BadDay, actions[0][2]))
+			step = "{\n" + step + "} <<<" + token + "\n"
+		}
 		step = strings.ReplaceAll(step, s.hosts["kms3"].root, "") // run adds it again
 	}
 	wantShown(t, s.run(t, "admin", "the lost secret", "kmsd secret get orders/db\n"), `swordfish`)

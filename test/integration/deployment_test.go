@@ -32,6 +32,7 @@ type deployment struct {
 	root    initOutput
 	region  string
 	program string         // the binary for new members
+	env     []string       // the settings of new members
 	wrapper []string       // a program and its arguments, which starts each server
 	trusted *x509.CertPool // the API CA
 	members []*member      // including former ones, in order of creation
@@ -337,7 +338,7 @@ func (f *deployment) newMember() *member {
 	must(f.t, "making the node's place", 0, os.MkdirAll(filepath.Join(dir, "keys"), 0o700))
 	m := &member{
 		f: f, name: name, dir: dir, data: filepath.Join(dir, "data"), seal: filepath.Join(dir, "keys", "seal.key"),
-		config: filepath.Join(dir, "kmsd.yaml"), program: f.program, env: []string{"KMSD_NAME=" + name},
+		config: filepath.Join(dir, "kmsd.yaml"), program: f.program, env: append([]string{"KMSD_NAME=" + name}, f.env...),
 	}
 	m.move()
 	f.members = append(f.members, m)

@@ -27,16 +27,19 @@ type badDay struct {
 	revoked credential
 }
 
-// startBadDay starts three nodes. With backups, they share a backup.dir.
+// startBadDay starts three nodes, with the api.custody that refuses the most. With backups, they share a backup.dir.
 func startBadDay(t *testing.T, backups bool) *badDay {
 	t.Parallel()
 	f := startDrill(t)
+	f.env = []string{"KMSD_API_CUSTODY=socket"}
+	settings := f.env
 	d := &badDay{operator: operator{deployment: f}, n1: f.members[0], n2: f.members[1], n3: f.members[2]}
 	d.prepare()
 	if backups {
 		d.backups = t.TempDir()
-		f.restartWith("KMSD_BACKUP_DIR="+d.backups, "KMSD_BACKUP_WITHIN=1m")
+		settings = append(settings, "KMSD_BACKUP_DIR="+d.backups, "KMSD_BACKUP_WITHIN=1m")
 	}
+	f.restartWith(settings...)
 	d.revoked = d.n1.user(d.rootKey(), "leaver", `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"kms:ListKeys","Resource":"*"}}`)
 	d.ledger = d.n1.write(2)
 	f.checkDigests()
@@ -226,7 +229,7 @@ func TestDrillDoctorReplacedDisk(t *testing.T) {
 
 	d.n3.crash()
 	d.lose(d.n3)
-	d.wantRepaired(d.n1, "--gone nodes", "n4$ kmsd token create")
+	d.wantRepaired(d.n1, "--gone nodes", "sudo kmsd token create", "n4$ sudo kmsd setup --join", "--api-custody socket")
 	d.wantFailureTolerated(d.n2)
 	if strings.Contains(d.saw, "although it runs") {
 		t.Error("kmsd doctor has blamed the firewall for a crash")

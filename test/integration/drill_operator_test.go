@@ -3,6 +3,7 @@
 package integration_test
 
 import (
+	"cmp"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -23,6 +24,8 @@ type operator struct {
 	lost []*member
 	// ran has the commands so far, and saw their output.
 	ran, saw string
+	// token is the last join token on the screen.
+	token string
 	// mustRestart is set once a command has said to restart the clients.
 	mustRestart bool
 }
@@ -53,6 +56,8 @@ ping() { :; }
 var (
 	printedAction  = regexp.MustCompile(`(?m)^(?:Next|Then), on (.*):\n((?:  \S.*\n)+)`)
 	printedRepeat  = regexp.MustCompile(`(?m)^    ((?:kmsd|aws) .*)$`)
+	printedCustody = regexp.MustCompile(`(?m)^    (sudo kmsd .*)  # on (.*)$`)
+	printedToken   = regexp.MustCompile(`(?m)^kmsd1\.\S+$`)
 	asksForRepeats = regexp.MustCompile(`[Rr]un the commands above`)
 )
 
@@ -145,6 +150,9 @@ func (o *operator) repeat(m *member, out string) {
 		}
 		o.shell(m, command[1])
 	}
+	for _, command := range printedCustody.FindAllStringSubmatch(out, -1) {
+		o.shell(o.machine(m, command[2]), command[1])
+	}
 }
 
 func (o *operator) machine(here *member, name string) *member {
@@ -153,6 +161,8 @@ func (o *operator) machine(here *member, name string) *member {
 		return here
 	case "the new machine":
 		return o.newMember()
+	case "a node that serves":
+		return o.alive()[0]
 	}
 	i := slices.IndexFunc(o.members, func(m *member) bool { return m.name == name || m.cluster == name })
 	if i < 0 || slices.Contains(o.lost, o.members[i]) {
@@ -163,9 +173,8 @@ func (o *operator) machine(here *member, name string) *member {
 
 // execute runs one command of a step, and what that prints. advice is the text that has the step.
 func (o *operator) execute(m *member, command, advice string) (ok bool) {
-	if strings.Contains(advice, "URL and MEMBER:9500 stand for") {
-		serving := o.alive()[0]
-		command = strings.NewReplacer("URL", "https://"+serving.api, "MEMBER:9500", serving.cluster).Replace(command)
+	if strings.Contains(advice, "MEMBER:9500 stands for") {
+		command = strings.ReplaceAll(command, "MEMBER:9500", o.alive()[0].cluster)
 	}
 	switch {
 	case strings.HasPrefix(command, "sudo systemctl stop"):
@@ -218,16 +227,20 @@ func (o *operator) start(m *member) {
 	supervise(m.name+" to run", func(m *member) bool { _, ok := m.tryStatus(); return ok }, m)
 }
 
-// shell runs a command line on a machine, and answers yes. It returns the standard output, followed by the rest after a failure.
+// shell runs a command line on a machine, and answers yes or pastes the token. It returns the standard output, followed by the rest after a failure.
 func (o *operator) shell(m *member, line string) (out string, ok bool) {
 	var stderr strings.Builder
 	cmd := exec.CommandContext(o.t.Context(), "bash", "-c", standIns+line)
 	cmd.Stdin = strings.NewReader("yes\n")
+	if strings.Contains(line, "--token -") {
+		cmd.Stdin = strings.NewReader(o.token + "\n")
+	}
 	cmd.Stderr = &stderr
 	cmd.Env = append(slices.Clone(m.env), "PATH="+os.Getenv("PATH"), "HOME="+m.dir, "PROGRAM="+fastBinary, "KMSD_CONFIG="+m.config,
 		"AWS_ACCESS_KEY_ID="+o.root.AccessKeyID, "AWS_SECRET_ACCESS_KEY="+o.root.SecretAccessKey, "AWS_CA_BUNDLE="+o.root.APICAFile,
 		"AWS_DEFAULT_REGION=us-east-1", "AWS_EC2_METADATA_DISABLED=true")
 	stdout, err := cmd.Output()
+	o.token = cmp.Or(printedToken.FindString(string(stdout)), o.token)
 	o.ran += m.name + "$ " + line + "\n"
 	o.saw += "\n" + m.name + "$ " + line + "\n" + stderr.String() + string(stdout)
 	if err == nil && strings.Contains(stderr.String()+string(stdout), doctor.RestartClients) {

@@ -14,11 +14,11 @@ const (
 
 // The fixes that several warnings or checks suggest. Words in uppercase are placeholders.
 const (
-	FixAddNode     = "kmsd token create --ttl 10m"
+	FixAddNode     = "sudo kmsd token create --ttl 10m"
 	FixBackup      = "kmsd backup create --endpoint URL -o FILE"
 	FixCertificate = "cp NEW-CERTIFICATE TLS-CERT-FILE && cp NEW-KEY TLS-KEY-FILE"
 	FixClock       = "sudo timedatectl set-ntp true"
-	FixRecovery    = "kmsd rotate-recovery --endpoint URL"
+	FixRecovery    = "sudo kmsd rotate-recovery"
 	FixReseal      = "sudo kmsd setup --reseal"
 	FixRestart     = "sudo systemctl restart kmsd"
 	FixSeal        = "kmsd seal change" + withConfig + " --to file:NEW-KEY-FILE"
@@ -74,7 +74,5 @@ func Blocked(r Result) Result {
 	return r
 }
 
-// FixRemovePeer returns the command that removes a member.
-func FixRemovePeer(id string) string {
-	return "kmsd remove-peer " + safetext.Line(id) + " --endpoint URL"
-}
+// FixRemovePeer returns the command that removes a member, on another node.
+func FixRemovePeer(id string) string { return "sudo kmsd remove-peer " + safetext.ShellWord(id) }

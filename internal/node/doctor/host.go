@@ -122,8 +122,11 @@ func (h Host) command(prefix, args string) string {
 	return prefix + "kmsd " + args
 }
 
-// Join returns the command that makes this host, with an empty data directory, a member. target has the
-// flags that reach the cluster's API, and address is a member's cluster address.
-func (h Host) Join(target, address string) string {
-	return "kmsd token create --ttl 10m" + target + " | " + h.AsRoot("setup --join "+safetext.ShellWord(address)+" --token -")
+// Invite returns the command that prints a join token on this host's running node.
+func (h Host) Invite() string { return h.AsRoot("token create --ttl 10m") }
+
+// Join returns the command that asks for that token, and makes this host, with an empty data directory, a
+// member. address is a member's cluster address.
+func (h Host) Join(address string) string {
+	return h.AsRoot("setup --join " + safetext.ShellWord(address) + " --token -")
 }

@@ -13,6 +13,8 @@ type Action struct {
 	// On names the machine.
 	On       string   `json:"on"`
 	Commands []string `json:"commands"`
+	// Then is the action that follows, where only one can be given.
+	Then *Action `json:"then,omitempty"`
 }
 
 // Here is the place of an action that runs where the advice was printed.
@@ -25,17 +27,22 @@ const RestartClients = "restart the clients that use a role session"
 func PrintActions(w io.Writer, actions ...Action) error {
 	var text strings.Builder
 	opening := "Next"
-	for _, a := range actions {
-		text.WriteString(opening + ", on " + safetext.Line(a.On) + ":\n")
-		lines := make([]string, len(a.Commands))
-		for i, command := range a.Commands {
-			lines[i] = "  " + safetext.Line(command)
+	for _, first := range actions {
+		for a := &first; a != nil; a = a.Then {
+			text.WriteString(opening + ", on " + safetext.Line(a.On) + ":\n" + a.block())
+			opening = "Then"
 		}
-		text.WriteString(strings.Join(lines, " &&\n") + "\n")
-		opening = "Then"
 	}
 	_, err := io.WriteString(w, text.String())
 	return err
+}
+
+func (a *Action) block() string {
+	lines := make([]string, len(a.Commands))
+	for i, command := range a.Commands {
+		lines[i] = "  " + safetext.Line(command)
+	}
+	return strings.Join(lines, " &&\n") + "\n"
 }
 
 // SetAside returns the commands that move backups from their directory or bucket into a subdirectory, where nodes do not look.

@@ -68,8 +68,8 @@ func (s *session) applicationWithKey(ctx context.Context, id string) (*identity,
 	case err != nil:
 		return nil, err
 	case owner.UserName == "":
-		return nil, fmt.Errorf("nothing was changed, because %s belongs to the root user\nAn operator replaces it with: kmsd account reset-root %s%s",
-			id, s.account, s.target)
+		return nil, fmt.Errorf("nothing was changed, because %s belongs to the root user\nAn operator replaces it on a node with: sudo kmsd account reset-root %s",
+			id, s.account)
 	}
 	if strings.HasSuffix(s.caller, ":user"+people.path+owner.UserName) {
 		return nil, fmt.Errorf("nothing was changed, because %s is your own access key. Replace it now with kmsd login --rotate\n"+

@@ -2,6 +2,7 @@ package backupcmd
 
 import (
 	"bufio"
+	"cmp"
 	"io"
 	"os"
 	"path/filepath"
@@ -31,7 +32,8 @@ type adviser struct {
 	// target has the flags that reach the cluster, and identities those that decrypt backups.
 	target, identities string
 	endpoint           string
-	overNetwork        bool // the command has not used the admin socket
+	node               string // see liveNode
+	overNetwork        bool   // the command has not used the admin socket
 }
 
 func newAdviser(std *cli.Streams, op *target.Admin, flags *backupfile.RecoveryFlags, settings *nodeSeal, s *source, live *backupfile.Backup) *adviser {
@@ -51,6 +53,7 @@ func newAdviser(std *cli.Streams, op *target.Admin, flags *backupfile.RecoveryFl
 	default:
 		a.endpoint = localEndpoint(op.Data, live)
 	}
+	a.node = a.liveNode()
 	return a
 }
 
@@ -67,7 +70,17 @@ func localEndpoint(data string, live *backupfile.Backup) string {
 }
 
 func (a *adviser) listWriter(to io.Writer) listWriter {
-	return listWriter{Writer: bufio.NewWriter(to), endpoint: a.endpoint}
+	return listWriter{Writer: bufio.NewWriter(to), endpoint: a.endpoint, node: a.node}
+}
+
+// liveNode names the machine for the custody calls: the node at the endpoint, if that is one node's own address.
+func (a *adviser) liveNode() string {
+	for _, member := range a.live.Machine.View().Nodes() {
+		if "https://"+member.APIAddress == a.endpoint {
+			return cmp.Or(member.Name, member.Address)
+		}
+	}
+	return "a running node of " + cmp.Or(a.endpoint, "the cluster")
 }
 
 func (a *adviser) run(commands ...string) *doctor.Action {

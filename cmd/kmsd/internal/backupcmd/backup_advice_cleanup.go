@@ -67,10 +67,11 @@ func (a *adviser) moveContents(dir string) []string {
 
 // rejoin replaces this machine's node by a new member. empty are the commands that clear its data directory.
 func (a *adviser) rejoin(empty ...string) *doctor.Action {
+	there := &doctor.Action{On: a.node}
 	var commands, addresses []string
 	for _, member := range a.live.Machine.View().Nodes() {
 		if member.ID == a.source.stored.NodeID {
-			commands = append(commands, "kmsd remove-peer "+safetext.ShellWord(member.ID)+a.target)
+			there.Commands = append(there.Commands, doctor.FixRemovePeer(member.ID))
 		} else {
 			addresses = append(addresses, member.Address)
 		}
@@ -79,5 +80,7 @@ func (a *adviser) rejoin(empty ...string) *doctor.Action {
 		commands = append(commands, a.moveContents(filepath.Clean(a.auditDir))...)
 	}
 	commands = append(commands, empty...)
-	return a.run(append(commands, a.host.Join(a.target, strings.Join(addresses, ",")), a.host.AsRoot("doctor"))...)
+	there.Commands = append(there.Commands, doctor.Host{}.Invite())
+	there.Then = a.run(append(commands, a.host.Join(strings.Join(addresses, ",")), a.host.AsRoot("doctor"))...)
+	return there
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -189,7 +190,12 @@ type listWriter struct {
 	*bufio.Writer
 	// endpoint is added to the commands, unless it is empty.
 	endpoint string
+	// node is where the custody commands run.
+	node string
 }
+
+// custodyCommand matches the commands that a cluster may accept only at a node's admin socket.
+var custodyCommand = regexp.MustCompile(`^kmsd (remove-peer|rotate-recovery|backup recipients|root-credential reset|account (reset-root|close))\b`)
 
 // command prints a line of kmsd or aws commands, each of which needs the success of the one before it.
 func (w listWriter) command(commands ...string) {
@@ -203,6 +209,8 @@ func (w listWriter) command(commands ...string) {
 func (w listWriter) withEndpoint(line string) string {
 	endpoint := safetext.ShellWord(w.endpoint)
 	switch {
+	case custodyCommand.MatchString(line):
+		line = "sudo " + line + "  # on " + w.node
 	case w.endpoint == "":
 	case strings.HasPrefix(line, "aws "):
 		line += " --endpoint-url " + endpoint

@@ -31,7 +31,7 @@ func TestComplete(t *testing.T) {
 		"status --endpoint ":                "", // any text
 		"account close ":                    "",
 		"nonsense --nonsense=":              "",
-		"token create --ttl 1h --uses 2 --": "--help --config --data --endpoint --profile --ca-bundle --json --ttl --uses --cidr",
+		"token create --ttl 1h --uses 2 --": "--help --config --data --endpoint --profile --ca-bundle --json --no-sign-request --ttl --uses --cidr",
 	} {
 		got := runCLI(t, append([]string{"complete", "--"}, strings.Split(line, " ")...)...)
 		var words []string

@@ -33,8 +33,8 @@ type commandTree struct {
 	Doctor           doctorcmd.Doctor           `cmd:"" help:"Check this machine or a cluster, and show the fix for each finding. With the recovery identity, also prove that a backup restores. The exit code is 1 if a check fails." example:"kmsd doctor --endpoint https://kms.example.com"`
 	Members          admincmd.Members           `cmd:"" help:"List the members of the cluster." example:"kmsd members --endpoint https://kms.example.com"`
 	Token            admincmd.Token             `cmd:"" help:"Create, list and revoke join tokens."`
-	Leave            admincmd.Leave             `cmd:"" help:"Permanently remove a running node from the cluster and erase its keys. A node that is only stopped remains a member." example:"kmsd leave kms3 --endpoint https://kms3.example.com:9400"`
-	RemovePeer       admincmd.RemovePeer        `cmd:"" help:"Permanently remove a dead member from the cluster." example:"kmsd remove-peer MEMBER-ID --endpoint https://kms.example.com"`
+	Leave            admincmd.Leave             `cmd:"" help:"Permanently remove a running node from the cluster and erase its keys. A node that is only stopped remains a member." example:"kmsd leave kms3"`
+	RemovePeer       admincmd.RemovePeer        `cmd:"" help:"Permanently remove a dead member from the cluster." example:"kmsd remove-peer MEMBER-ID"`
 	RootCredential   admincmd.RootCredential    `cmd:"" help:"Replace the operator account's root credential."`
 	Account          admincmd.Account           `cmd:"" help:"Create, list and close accounts, and replace their root credentials."`
 	Key              keycmd.Commands            `cmd:"" help:"Create, list, rotate, disable and delete keys."`
@@ -66,7 +66,7 @@ type commandTree struct {
 	Seal             nodecmd.Seal               `cmd:"" help:"Change the seal that protects a node's root key."`
 	RotateCA         admincmd.RotateCA          `cmd:"" name:"rotate-ca" help:"Rotate the API CA. Run it once to create the next CA, and again with --finish when clients trust both the old and the new CA. Then remove the old one from every client." example:"kmsd rotate-ca"`
 	RotateRoot       admincmd.RotateRoot        `cmd:"" help:"Rotate the cluster's root key, which encrypts everything on the nodes' disks. The rotation runs in the background while the cluster keeps serving requests." example:"kmsd rotate-root"`
-	RotateRecovery   admincmd.RotateRecovery    `cmd:"" help:"Create a new recovery identity and encrypt future backups to it. The identity is printed only once." example:"kmsd rotate-recovery --endpoint https://kms.example.com"`
+	RotateRecovery   admincmd.RotateRecovery    `cmd:"" help:"Create a new recovery identity and encrypt future backups to it. The identity is printed only once." example:"kmsd rotate-recovery"`
 	Unseal           admincmd.Unseal            `cmd:"" help:"Submit one share to a node that is waiting to be unsealed (seal shamir:…). The share is read from the terminal or from standard input." example:"kmsd unseal"`
 	CA               admincmd.CA                `cmd:"" name:"ca" help:"Print the API CA certificate, for use as AWS_CA_BUNDLE." example:"kmsd ca >kmsd-ca.pem"`
 	Config           configCmd                  `cmd:"" help:"Check a node's configuration, or read and change the cluster settings."`

@@ -47,11 +47,12 @@ func TestAccountCommands(t *testing.T) {
 				t.Errorf("account list shows %+v", a)
 			}
 		}
-		// Without credentials, a caller on the socket can only replace a root credential.
+		// Without credentials, a caller on the socket can only close an account and replace a root credential.
 		n.withoutCredentials()
-		for _, args := range [][]string{{"create"}, {"list"}, {"close", "777788889999", "--yes"}} {
+		for _, args := range [][]string{{"create"}, {"list"}} {
 			n.want(cli.ExitUsage, "", "kmsd: this command needs credentials: .*\n", append([]string{"account"}, args...)...)
 		}
+		n.want(cli.ExitOK, "Account 777788889999 is closed.\n", "", "account", "close", "777788889999", "--yes")
 		n.want(cli.ExitOK, printed, "", "account", "reset-root", list.Accounts[0].AccountID, "--yes")
 	})
 }

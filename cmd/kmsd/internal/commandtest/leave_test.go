@@ -48,7 +48,8 @@ type namedCluster struct {
 	balancer *balancer
 }
 
-func newNamedCluster(t *testing.T, size int) *namedCluster {
+// newNamedCluster starts a cluster. Each of flags is a further setting of the node with its index.
+func newNamedCluster(t *testing.T, size int, flags ...string) *namedCluster {
 	first := newSimulatedNode(t)
 	first.init()
 	first.asRoot()
@@ -60,7 +61,8 @@ func newNamedCluster(t *testing.T, size int) *namedCluster {
 			n.wantPrinted(n.join(strings.TrimSpace(first.ask("token", "create").out), first.clusterAddr), cli.ExitOK, "")
 		}
 		api := first.freeAddr()
-		n.serve("--name", fmt.Sprint("n", i), "--api-listen", api, "--api-advertise", api)
+		own := flags[min(i, len(flags)):min(i+1, len(flags))]
+		n.serve(append([]string{"--name", fmt.Sprint("n", i), "--api-listen", api, "--api-advertise", api}, own...)...)
 		c.nodes = append(c.nodes, n)
 		c.balancer.nodes = append(c.balancer.nodes, api)
 	}

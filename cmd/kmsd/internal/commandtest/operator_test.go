@@ -193,13 +193,13 @@ func TestOperatorCredentials(t *testing.T) {
 		n.want(cli.ExitFailed, "", "kmsd: reading --ca-bundle: .*\n", "members", "--endpoint", endpoint, "--ca-bundle", "/nonexistent")
 		n.want(cli.ExitFailed, "", "kmsd: --ca-bundle: .* contains no certificate: .*\n", "members", "--endpoint", endpoint, "--ca-bundle", n.config)
 		n.env["AWS_SECRET_ACCESS_KEY"] = strings.Repeat("x", 40)
-		n.want(cli.ExitRefused, "", "kmsd: InvalidSignatureException: .*\n", "token", "create")
+		n.want(cli.ExitRefused, "", "kmsd: InvalidSignatureException: .*\n.*--no-sign-request\n", "token", "create")
 		n.want(cli.ExitRefused, "", "kmsd: InvalidSignatureException: .*\n", "status", "--endpoint", endpoint, "--ca-bundle", bundle)
 		n.env["AWS_ACCESS_KEY_ID"] = "AKIAAAAAAAAAAAAAAAAA"
-		n.want(cli.ExitRefused, "", "kmsd: UnrecognizedClientException: .*\n", "token", "create")
+		n.want(cli.ExitRefused, "", "kmsd: UnrecognizedClientException: .*\n.*--no-sign-request\n", "token", "create")
 		n.withoutCredentials()
-		n.want(cli.ExitUsage, "", "kmsd: this command needs credentials: .*\n", "token", "create")
-		n.want(cli.ExitUsage, "", "Warning: .*\nkmsd: this command needs credentials: .*\n", "remove-peer", n.created.NodeID, "--yes")
+		n.want(cli.ExitUsage, "", "kmsd: this command needs credentials: .*\n", "token", "list")
+		n.want(cli.ExitUsage, "", "kmsd: this command needs credentials: .*\n", "token", "create", "--endpoint", endpoint, "--ca-bundle", bundle)
 		n.want(cli.ExitUsage, "", "kmsd: this command needs credentials: .*\n", "status", "--endpoint", endpoint, "--ca-bundle", bundle)
 		for _, command := range []string{"config get", "config set throttle=off", "explain carol kms:Decrypt"} {
 			n.want(cli.ExitUsage, "", "kmsd: this command needs (your )?credentials: .*\n", strings.Fields(command)...)

@@ -34,7 +34,7 @@ func TestRotateRecoveryIsRefusedBeforeItPrints(t *testing.T) {
 
 		n.asRoot()
 		n.env["AWS_SECRET_ACCESS_KEY"] = strings.Repeat("x", 40)
-		n.want(cli.ExitRefused, "", "kmsd: InvalidSignatureException: .*\n", "rotate-recovery")
+		n.want(cli.ExitRefused, "", "kmsd: InvalidSignatureException: .*\n.*add --no-sign-request\n", "rotate-recovery")
 		id, secret := key[0][1]+key[1][1], key[0][2]+key[1][2]
 		n.useKey(id, secret)
 		n.want(cli.ExitRefused, "", "kmsd: AccessDeniedException: .*kmsd:SetRecoveryRecipient.*\n  To see why: .*\n", "rotate-recovery")

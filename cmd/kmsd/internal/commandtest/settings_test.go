@@ -69,6 +69,7 @@ api:
   - :9400
   advertise: 192.0.2.1:9400
   name: []
+  custody: network
   proxy-protocol: []
   connections: 0
   memory: 0
@@ -152,7 +153,7 @@ func TestConfigCheckPrintsWhatIsInEffect(t *testing.T) {
 	const want = `{"data": "/nonexistent/kmsd", "name": "", "site": "", "seal": "file:/nonexistent.key", "seal-spare": "", "seal-on-same-disk": true, ` +
 		`"seal-in-memory": false, "seal-under-own-key": false, ` +
 		`"cluster": {"listen": "192.0.2.1:9500", "advertise": "192.0.2.1:9500", "peers": [], "hold-version": false}, ` +
-		`"api": {"listen": [":9400"], "advertise": "192.0.2.1:9400", "name": [], "proxy-protocol": [], "connections": 0, "memory": 0, "address-share": 50, "fast-path": true}, ` +
+		`"api": {"listen": [":9400"], "advertise": "192.0.2.1:9400", "name": [], "custody": "network", "proxy-protocol": [], "connections": 0, "memory": 0, "address-share": 50, "fast-path": true}, ` +
 		`"tls": {"cert": "", "key": ""}, "xks": {"listen": "", "cert": "", "key": "", "client-roots": "", "client-name": []}, ` +
 		`"kmip": {"listen": "", "connections": 1000, "name": [], "cert": "", "key": ""}, ` +
 		`"console": {"enabled": true, "issuer": "", "client": "", "roles": [], "scopes": ["openid", "email", "profile"], "origins": []}, ` +

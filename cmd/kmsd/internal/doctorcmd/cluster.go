@@ -103,6 +103,7 @@ func (e *examination) checkCluster(ctx context.Context) {
 	for _, n := range c.probes {
 		e.addProbe(&n)
 	}
+	e.addCustody()
 }
 
 func probeFix(err error) string {

@@ -29,11 +29,9 @@ func compareData(m *member, with doctor.Peer) string {
 	return m.host.AsOperator("backup compare " + safetext.ShellWord(m.host.Data) + endpointFlag(with))
 }
 
-func removePeer(s *situation, m *member) string {
-	if m.inPod() { // a pod's own address works only inside Kubernetes
-		return doctor.FixRemovePeer(safetext.ShellWord(m.ID))
-	}
-	return "kmsd remove-peer " + safetext.ShellWord(m.ID) + endpointFlag(s.leader().Peer)
+// removePeer removes a member at the admin socket of another, which works with any api.custody.
+func removePeer(on, m *member) []doctor.Action {
+	return on.run(on.host.AsRoot("remove-peer " + safetext.ShellWord(m.ID)))
 }
 
 func ofCopies() func(doctor.Result) bool {
@@ -113,7 +111,7 @@ func copyIsAhead(s *situation) *Step {
 			return step
 		case m.inPod():
 			return &Step{
-				ID: "rejoin-pod", Cause: cause, Actions: m.run(removePeer(s, m)), explains: ofCopies(),
+				ID: "rejoin-pod", Cause: cause, Actions: removePeer(s.leader(), m), explains: ofCopies(),
 				Notes: []string{"Keep its volume. Once it is removed, the pod sets its data aside for the comparison, and joins again."},
 			}
 		}

@@ -82,19 +82,20 @@ func noNode(s *situation) *Step {
 		return moveStrayFirst(s, restoreCluster(s))
 	}
 	m := s.self
+	invite := doctor.Action{On: cmp.Or(s.contact.Address, "a node that serves"), Commands: []string{doctor.Host{}.Invite()}}
 	step := &Step{
 		ID: "join", Cause: "This machine has no node, but a cluster has existed.",
 		Notes: []string{
 			"If its disk is only not mounted, mount it instead.",
-			"If another machine still has its node, follow kmsd doctor there until it serves. Then join it.", credentialsNote,
+			"If another machine still has its node, follow kmsd doctor there until it serves. Then join it.",
 		},
-		Actions:  m.run(m.host.Join(endpointFlag(s.contact), cmp.Or(s.contact.Address, "MEMBER:9500"))),
+		Actions:  append([]doctor.Action{invite}, m.run(m.host.Join(cmp.Or(s.contact.Address, "MEMBER:9500")))...),
 		explains: ofOutage(), Then: runAgain + " Only if no machine has a node any more, add --gone all.",
 	}
 	if m.inPod() {
 		step.Actions = m.run(showPods)
 	} else if s.contact.Address == "" {
-		step.Notes = append(step.Notes, "URL and MEMBER:9500 stand for that node's API and cluster address, which kmsd members lists there.")
+		step.Notes = append(step.Notes, "MEMBER:9500 stands for that node's cluster address, which kmsd members lists there.")
 	}
 	return moveStrayFirst(s, step)
 }

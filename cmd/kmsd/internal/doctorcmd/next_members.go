@@ -2,6 +2,7 @@ package doctorcmd
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -50,10 +51,12 @@ func memberCannotFollow(s *situation) *Step {
 
 func removeMember(s *situation, m *member, cause, note string) *Step {
 	return &Step{
-		ID: "remove", Cause: cause, Notes: []string{note, credentialsNote},
-		Actions: s.self.run(removePeer(s, m)), explains: ofOutage(doctor.WarnForkedMember),
+		ID: "remove", Cause: cause, Notes: []string{note},
+		Actions: removePeer(s.self, m), explains: ofOutage(doctor.WarnForkedMember),
 	}
 }
+
+func hasSocketCustody(m *member) bool { return answers(m) && m.facts.Custody == admin.CustodySocket }
 
 // twoVoters finishes the replacement of a node. Unlike a single voter, two are never intended.
 func twoVoters(s *situation) *Step {
@@ -81,10 +84,12 @@ func twoVoters(s *situation) *Step {
 		step.Notes = []string{"The missing pod joins when it starts."}
 		step.Actions = s.self.run(showPods)
 	default:
-		leader := s.leader()
-		join := doctor.Host{}.Join(endpointFlag(leader.Peer), cmp.Or(leader.Address, "MEMBER:9500"))
-		step.Notes = []string{"Give kmsd setup the same flags as on the other nodes, and add the node to the load balancer.", credentialsNote}
-		step.Actions = []doctor.Action{{On: "the new machine", Commands: []string{join}}}
+		join := doctor.Host{}.Join(cmp.Or(s.leader().Address, "MEMBER:9500"))
+		if slices.ContainsFunc(s.members, hasSocketCustody) {
+			join += " --api-custody socket"
+		}
+		step.Notes = []string{"Give kmsd setup the same flags as on the other nodes, and add the node to the load balancer."}
+		step.Actions = append(s.self.run(s.self.host.Invite()), doctor.Action{On: "the new machine", Commands: []string{join}})
 	}
 	return step
 }

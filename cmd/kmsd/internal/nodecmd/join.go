@@ -111,7 +111,7 @@ func (c *Join) namePredecessors(std *cli.Streams) {
 		return
 	}
 	for _, id := range stored.Predecessors {
-		fmt.Fprintf(std.Err, "Another member has this node's address. If this node replaces it, it can become a voter only after you run:\n  %s\n"+
+		fmt.Fprintf(std.Err, "Another member has this node's address. If this node replaces it, it can become a voter only after you run this on a running node:\n  %s\n"+
 			"If that member still runs, correct this node's cluster.advertise instead.\n",
 			doctor.FixRemovePeer(id))
 	}

@@ -5,29 +5,25 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
-	"github.com/kmsd/kmsd/internal/sys/ownersocket"
 	"github.com/kmsd/kmsd/internal/text/safetext"
-	"github.com/kmsd/kmsd/internal/version"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // pollInterval is the delay between two looks at a starting node.
 const pollInterval = 200 * time.Millisecond
 
-// invite prints a command line for each further node. Only this run has the root credential, without
-// which nobody can create a token, so it creates all of them. The cluster is valid even if that fails.
+// invite prints a command line for each further node, each with its own token. The cluster is valid even if that fails.
 func (s *setupRun) invite(ctx context.Context, sealer seal.Sealer, founded *InitResult) error {
 	s.say("The API CA, for AWS_CA_BUNDLE, is %s.\n", founded.CAFile)
 	if s.Nodes == 1 {
 		return nil
 	}
-	tokens, err := s.createTokens(ctx, sealer, founded)
+	tokens, err := s.createTokens(ctx, sealer)
 	if err != nil {
 		s.say("No join tokens were created: %s\n", err.Error())
 		return ctx.Err()
@@ -54,7 +50,7 @@ func (s *setupRun) joinLine() string {
 
 // createTokens runs the new node in this process for a moment. Unlike the service, that works
 // without systemd, and without anyone entering shares.
-func (s *setupRun) createTokens(ctx context.Context, sealer seal.Sealer, founded *InitResult) (tokens []string, err error) {
+func (s *setupRun) createTokens(ctx context.Context, sealer seal.Sealer) (tokens []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.Wait)
 	defer cancel()
 	stop, err := s.runNode(ctx, sealer)
@@ -62,7 +58,7 @@ func (s *setupRun) createTokens(ctx context.Context, sealer seal.Sealer, founded
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, stop()) }()
-	client, err := s.socketClient(&adminclient.Credentials{AccessKeyID: founded.AccessKeyID, SecretAccessKey: founded.SecretAccessKey})
+	client, err := socketClient(s.std, s.Config.Data)
 	if err != nil {
 		return nil, err
 	}
@@ -102,13 +98,6 @@ func (s *setupRun) runNode(ctx context.Context, sealer seal.Sealer) (stop func()
 		defer cancel()
 		return n.Stop(stopping)
 	}, nil
-}
-
-func (s *setupRun) socketClient(credentials *adminclient.Credentials) (*adminclient.Client, error) {
-	return adminclient.New(adminclient.Config{
-		Socket: filepath.Join(s.Config.Data, ownersocket.AdminName), Credentials: credentials, Dial: s.std.Dial,
-		UserAgent: "kmsd/" + version.Current().Version,
-	})
 }
 
 // pause waits for pollInterval, and reports whether ctx is still alive.

@@ -73,7 +73,7 @@ func (s *setupRun) createNode(ctx context.Context) (err error) {
 	if s.clusterID != "" {
 		s.say("This machine already is a node of cluster %s.", s.clusterID)
 		if s.Init {
-			s.say("If you lost the secrets of the first run, replace them with kmsd root-credential reset and kmsd rotate-recovery.")
+			s.say("If you lost the secrets of the first run, replace them with sudo kmsd root-credential reset and sudo kmsd rotate-recovery.")
 		}
 		return s.recordCluster()
 	}

@@ -18,12 +18,15 @@ func (s *setupRun) report(state *nodeState) {
 			s.Config.API.Advertise, state.status.Role, plural.Counted(len(state.members.Members), "member"), plural.Counted(state.members.Quorum.Voters, "voter"))
 	}
 	if !s.invited && (state == nil && s.Nodes > 1 || state != nil && len(state.members.Members) < s.Nodes) {
-		s.say("\nTo add a node, use a line that the first node printed. If none is left, run kmsd token create with the\n"+
-			"operator account's credentials, and enter the token when this command asks for it on the new node:\n\n  %s", s.joinLine())
+		s.say("\nTo add a node, use a line that the first node printed. If none is left, run sudo kmsd token create on a\n"+
+			"running node, and enter the token when this command asks for it on the new node:\n\n  %s", s.joinLine())
 	}
 	s.say("\nStill unprotected:")
 	for _, risk := range slices.Concat(s.clusterRisks(state), s.sealRisks(), s.storageRisks()) {
 		s.say("  - %s", risk)
+	}
+	if s.Config.API.Custody != admin.CustodySocket {
+		s.say("  - An administrator's access key can copy every key. Set api.custody to socket on every node.")
 	}
 	s.say("  - The root user has every permission, and nothing alerts you, until you create administrators and set up monitoring.")
 	s.say("\nTo check this machine and the cluster, run sudo kmsd doctor.")

@@ -109,7 +109,7 @@ type nodeState struct {
 
 // observe returns the node's state, or the reason why it is not ready.
 func (s *setupRun) observe(ctx context.Context) (*nodeState, error) {
-	client, err := s.socketClient(nil)
+	client, err := socketClient(s.std, s.Config.Data)
 	if err != nil {
 		return nil, err
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/text/safetext"
-	"github.com/kmsd/kmsd/kms"
 )
 
 // Custody is Admin for a custody call that is signed if there are credentials. At the admin socket it needs none.
@@ -45,7 +44,7 @@ func (a *Admin) explainCustody(args []string, err error) error {
 		return &cli.ExitError{Code: cli.ExitRefused, Err: errors.New(text)}
 	}
 	_, unusable := errors.AsType[configError](err)
-	rejected := called && (failure.Code == kms.CodeAccessDenied || slices.Contains(credentialCodes, failure.Code))
+	rejected := called && slices.Contains(credentialCodes, failure.Code)
 	if a.maySign && !a.HasEndpoint() && (unusable || rejected) {
 		return fmt.Errorf("%w\nAt the admin socket, this command needs no credentials. To ignore those that it has found, add --no-sign-request", err)
 	}
