@@ -117,10 +117,18 @@ func (p *project) up(nodes ...string) (down func() (logs string)) {
 	}
 }
 
+// setCustody has the effect of KMSD_API_CUSTODY in the file's x-environment.
+func (p *project) setCustody(value string) {
+	for _, name := range slices.Concat([]string{"bootstrap"}, nodes) {
+		p.services[name].env = append(p.services[name].env, "KMSD_API_CUSTODY="+value)
+	}
+}
+
 // testCompose brings the cluster up after an interrupted first attempt, uses it through HAProxy, and
-// brings it up again without the first node's data.
+// brings it up again without the first node's data. It begins with api.custody set to socket.
 func testCompose(t *testing.T, b builder, kmsd *image) {
 	p := newProject(t, b, kmsd)
+	p.setCustody("socket")
 	interrupted := p.services["bootstrap"].start(t)
 	await(t, "the first node's files", func() bool { return exists(p.volumes["kms1-data"], "node.json") })
 	interrupted.kill()
@@ -152,6 +160,10 @@ func testCompose(t *testing.T, b builder, kmsd *image) {
 			return json.Unmarshal(status, &s) == nil && s.Quorum.Voters == 3 && s.Quorum.HealthyVoters == 3
 		})
 	}
+	refusal := p.network.call(root.AccessKeyID+":"+root.SecretAccessKey, "kmsd", "", "{}",
+		"--cacert", ca, "--resolve", "kms.example.com:443:172.30.80.10", "https://kms.example.com/v1/tokens")
+	wantText(t, refusal, "only at a node's admin socket")
+	wantText(t, output(t, p.services["kms2"].command(t, "/kmsd", "token", "create", "--json")), `"token"`)
 	if logs := down(); strings.Contains(logs, root.SecretAccessKey) || strings.Contains(logs, root.RecoveryIdentity) {
 		t.Error("a secret is in the logs")
 	}

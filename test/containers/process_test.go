@@ -56,9 +56,12 @@ func (n *network) attach(t *testing.T, address string) string {
 
 // call sends a signed request with curl. It returns the response, or "" if there is none.
 func (n *network) call(credential, service, target, body string, args ...string) string {
+	if target != "" { // the admin API has none
+		args = append(args, "--header", "X-Amz-Target: "+target)
+	}
 	out, _ := exec.Command("ip", slices.Concat([]string{
 		"netns", "exec", n.name, "curl", "--silent", "--noproxy", "*", "--max-time", "30", "--user", credential,
-		"--aws-sigv4", "aws:amz:us-east-1:" + service, "--header", "X-Amz-Target: " + target,
+		"--aws-sigv4", "aws:amz:us-east-1:" + service,
 		"--header", "Content-Type: application/x-amz-json-1.1", "--data", body,
 	}, args)...).Output()
 	return string(out)
