@@ -26,6 +26,7 @@ func TestChart(t *testing.T) {
 		"sites":       testSites,
 		"move":        testMove,
 		"options":     testOptions,
+		"custody":     testCustody,
 	} {
 		t.Run(namespace, func(t *testing.T) {
 			t.Parallel()
@@ -35,7 +36,7 @@ func TestChart(t *testing.T) {
 }
 
 // reinstall applies the manifests as Argo CD would, without Helm's access to the cluster.
-const reinstall = `helm template kmsd deploy/helm/kmsd --set recoveryRecipient="$(grep -o 'age1.*' recovery.txt)" | kubectl apply -f -`
+const reinstall = `helm template kmsd deploy/helm/kmsd --values custody.yaml --set recoveryRecipient="$(grep -o 'age1.*' recovery.txt)" | kubectl apply -f -`
 
 func testVolumeLoss(s *site) {
 	s.install("", "")
@@ -60,6 +61,7 @@ func testVolumeLoss(s *site) {
 	}
 	s.wantRefused(s.readToken(lost), "kmsd-0", "its pod was deleted")
 	s.awaitEvents("RemovePodMember", 1)
+	s.checkCustody()
 	s.checkNoSecrets()
 	s.checkDeletedMarker(ciphertext)
 }
@@ -122,6 +124,7 @@ func testUpgrade(s *site) {
 	if out := s.sh("kubectl exec kmsd-0 -- kmsd config check"); !regexp.MustCompile(`hold-version:?\s+true`).MatchString(out) {
 		s.t.Errorf("the version is not held:\n%s", out)
 	}
+	s.checkCustody()
 
 	s.follow("Uninstall")
 	realcluster.Until(s.t, "the pods to stop", func() bool { return len(s.current()) == 0 })
@@ -179,6 +182,7 @@ func testRecover(s *site) {
 	s.wantWaiting("kmsd-0", "kmsd-1")
 	s.follow("Recover from quorum loss")
 	s.wantVoters(3)
+	s.checkCustody()
 	s.wantDecrypts(ciphertext)
 	realcluster.Until(s.t, "the previous state to be deleted", func() bool {
 		_, err := os.Stat(s.pod("kmsd-2").root() + "/var/lib/kmsd/node/before-recovery")
@@ -204,5 +208,6 @@ func testRestore(s *site) {
 	s.follow("Restore from a backup")
 	s.wantVoters(3)
 	s.wantDecrypts(ciphertext)
+	s.checkCustody()
 	s.checkNoSecrets()
 }

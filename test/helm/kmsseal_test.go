@@ -25,7 +25,7 @@ const (
 	kmsSealValues = `bootstrap: false
 seal: {kmsKey: %q}
 envFrom: [{secretRef: {name: outer}}]
-extraEnv: [{name: AWS_CA_BUNDLE, value: /etc/outer/ca.pem}]
+extraEnv: [{name: KMSD_API_CUSTODY, value: socket}, {name: AWS_CA_BUNDLE, value: /etc/outer/ca.pem}]
 extraVolumes: [{name: outer-ca, secret: {secretName: outer-ca}}]
 extraVolumeMounts: [{name: outer-ca, mountPath: /etc/outer, readOnly: true}]
 `
