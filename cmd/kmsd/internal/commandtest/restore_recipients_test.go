@@ -48,6 +48,7 @@ func TestRollbackNamesNewRecipients(t *testing.T) {
 			t.Errorf("with the backup's recipients, got %+v", got)
 		}
 
+		n.withoutCredentials() // the admin socket needs none, for the printed command either
 		n.succeed("backup", "recipients", own, other, "--yes")
 		got := n.runWithInput("no", rollback...)
 		beforeQuestion := "which the backup lacks: " + other + "\nIf you did not add them, remove them: sudo -u kmsd kmsd backup recipients " + own + " --config .*\nContinue"
@@ -58,6 +59,7 @@ func TestRollbackNamesNewRecipients(t *testing.T) {
 		n.wantRecipients(own)
 
 		n.succeed("backup", "recipients", other, "--yes") // only the seal opens the undo file
+		n.asRoot()
 		got = n.ask(append(rollback, "--yes", "--json", "--endpoint", "https://"+n.api, "--ca-bundle", n.created.CAFile)...)
 		var result backupcmd.RestoreResult
 		if err := json.Unmarshal([]byte(got.out), &result); err != nil || !slices.Equal(result.NewRecipients, []string{other}) {
@@ -74,6 +76,7 @@ func TestRollbackNamesNewRecipients(t *testing.T) {
 
 func TestRotateRecoveryNamesRemainingRecipients(t *testing.T) {
 	runForkNode(t, func(t *testing.T, n *forkNode) {
+		n.withoutCredentials()
 		if got := n.ask("rotate-recovery"); got.code != cli.ExitOK || strings.Contains(got.err, "recipients") {
 			t.Errorf("without other recipients, got %+v", got)
 		}
