@@ -33,11 +33,9 @@ aws ssm get-parameter-history --name /payments/token --with-decryption --query '
 func TestCompromise(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
-	install := openDocument(t, manual.Install)
-	for _, section := range []string{prepareHost, initFirstNode, joinOtherNodes, setUpAdmin} {
-		install.run(t, s, section)
-	}
+	installWithCustody(t, s, "socket", "")
 	d := openDocument(t, manual.WrongHands)
+	d.done = []string{revokeCredential, checkCustody, rollBackTheft, finishRollback} // in TestStolenOperatorCredential
 	s.run(t, "admin", "stored values", storeValues)
 	wantShown(t, d.run(t, s, "Secure the cluster"), `All sessions are revoked.\nAWS managed keys rotated: 2\.`)
 	wantShown(t, d.run(t, s, "Secure each account"), `(?s)^(Moved: 1\. Left: 0.*){3}Moved: 2\. Left: 0.*Moved: 0\. Left: 0.*will be destroyed`)
