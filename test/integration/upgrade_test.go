@@ -71,6 +71,9 @@ func TestUpgrade(t *testing.T) {
 			if p.commit == "7f51292a" {
 				t.Run("applications", func(t *testing.T) { applicationsAmong(t, program) })
 			}
+			if p.commit == "341583f8" {
+				t.Run("custody", func(t *testing.T) { custodyAmong(t, program) })
+			}
 			if p.version >= 5 {
 				t.Run("held", func(t *testing.T) { heldUpgradeFrom(t, p, program) })
 			}
