@@ -187,7 +187,7 @@ func (s *site) environment(h *host) []string {
 	if strings.HasPrefix(h.name, "kms") {
 		env = append(env,
 			"KMSD_SEAL_IN_MEMORY=true", // see newHost
-			"KMSD_DATA="+h.path("/var/lib/kmsd"), "KMSD_CLUSTER_LISTEN="+h.cluster, "KMSD_CLUSTER_ADVERTISE="+h.cluster,
+			"KMSD_NAME="+h.name, "KMSD_DATA="+h.path("/var/lib/kmsd"), "KMSD_CLUSTER_LISTEN="+h.cluster, "KMSD_CLUSTER_ADVERTISE="+h.cluster,
 			"KMSD_API_LISTEN="+h.api, "KMSD_API_ADVERTISE="+h.api, "KMSD_METRICS_LISTEN="+h.metrics, "KMSD_API_PROXY_PROTOCOL=127.0.0.1/32")
 	}
 	return env
