@@ -197,6 +197,9 @@ type listWriter struct {
 // custodyCommand matches the commands that a cluster may accept only at a node's admin socket.
 var custodyCommand = regexp.MustCompile(`^kmsd (remove-peer|rotate-recovery|backup recipients|root-credential reset|account (reset-root|close))\b`)
 
+// onNode completes a custody command for the admin socket of a node.
+func onNode(node, command string) string { return "sudo " + command + "  # on " + node }
+
 // command prints a line of kmsd or aws commands, each of which needs the success of the one before it.
 func (w listWriter) command(commands ...string) {
 	var complete []string
@@ -210,7 +213,7 @@ func (w listWriter) withEndpoint(line string) string {
 	endpoint := safetext.ShellWord(w.endpoint)
 	switch {
 	case custodyCommand.MatchString(line):
-		line = "sudo " + line + "  # on " + w.node
+		line = onNode(w.node, line)
 	case w.endpoint == "":
 	case strings.HasPrefix(line, "aws "):
 		line += " --endpoint-url " + endpoint

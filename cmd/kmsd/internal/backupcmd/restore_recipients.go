@@ -49,7 +49,7 @@ func (a *adviser) setRecipients(recipients []string) string {
 		args += " RECIPIENT"
 	}
 	if a.overNetwork {
-		return "kmsd " + args + a.target
+		return onNode(a.node, "kmsd "+args)
 	}
 	return a.host.AsNode(args)
 }

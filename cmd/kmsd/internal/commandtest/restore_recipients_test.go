@@ -33,7 +33,7 @@ func (n *forkNode) wantRecipients(want ...string) {
 // setPrintedRecipients runs the "kmsd backup recipients" of an output.
 func (n *forkNode) setPrintedRecipients(output string) {
 	n.t.Helper()
-	command := regexp.MustCompile(`kmsd (backup recipients .*)`).FindStringSubmatch(output)
+	command := regexp.MustCompile(`kmsd (backup recipients [^#\n]*)`).FindStringSubmatch(output)
 	if command == nil {
 		n.t.Fatalf("there is no command in:\n%s", output)
 	}
@@ -65,7 +65,7 @@ func TestRollbackNamesNewRecipients(t *testing.T) {
 		if err := json.Unmarshal([]byte(got.out), &result); err != nil || !slices.Equal(result.NewRecipients, []string{other}) {
 			t.Errorf("got %+v, %v", got, err)
 		}
-		if !strings.Contains(got.err, "return to the backup's recipients: kmsd backup recipients "+own+" --endpoint https://") {
+		if !strings.Contains(got.err, "return to the backup's recipients: sudo kmsd backup recipients "+own+"  # on ") {
 			t.Errorf("got %+v", got)
 		}
 		n.wantRecipients(other)
