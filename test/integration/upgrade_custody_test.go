@@ -48,5 +48,7 @@ func custodyAmong(t *testing.T, previous string) {
 	// The older members still accept the call, which is why the doctor warns.
 	f.ok(overNetwork(old))
 	wantTokens(2)
-	until(t, "the doctor's warning", func() bool { return strings.Contains(current.local("doctor").stdout, "this release has no api.custody") })
+	until(t, "the doctor's warning", func() bool {
+		return strings.Contains(current.local("doctor").stdout, "this release has no api.custody")
+	})
 }
