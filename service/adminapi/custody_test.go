@@ -103,3 +103,13 @@ func TestPastedIdentityIsNotRecorded(t *testing.T) {
 		}
 	}
 }
+
+// The ID is all that RestoreBackup needs once the parts are staged, so the audit log must not reveal it.
+func TestStagedRestoreCannotBeTakenFromTheAuditLog(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	for _, op := range []string{"StageBackup", "RestoreBackup"} {
+		recorded := s.Record(t, s.Admin(t, testkit.Root, op, bodyOf(t, op)))["requestParameters"].(obj)["restore"]
+		wantSame(t, recorded, testkit.OtherMemberID[:8])
+	}
+}

@@ -21,7 +21,7 @@ func (a *api) restoreOps() []*service.Row {
 		service.Op[wire.StageBackupRequest, wire.StageBackupResponse]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "StageBackup", Operator: "kmsd:StageBackup", Local: true},
 			Params: func(in *wire.StageBackupRequest, p *audit.Params) {
-				p.String("restore", in.Restore)
+				p.String("restore", shownRestoreID(in.Restore))
 				p.Int("part", int64(*in.Part))
 			},
 			Write:  a.stageBackup,
@@ -30,7 +30,7 @@ func (a *api) restoreOps() []*service.Row {
 		service.Op[wire.RestoreBackupRequest, wire.RestoreBackupResponse]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "RestoreBackup", Operator: "kmsd:RestoreBackup", Local: true},
 			Params: func(in *wire.RestoreBackupRequest, p *audit.Params) {
-				p.String("restore", in.Restore)
+				p.String("restore", shownRestoreID(in.Restore))
 				p.OptBool("keepNewer", in.KeepNewer)
 				if in.BackupTime != nil {
 					p.String("backupTime", time.UnixMilli(int64(*in.BackupTime)).UTC().Format(time.RFC3339))
@@ -93,6 +93,13 @@ func restoreBackup(_ context.Context, r *service.Request, in *wire.RestoreBackup
 	}
 	options.Operator = service.ShownOperator(&r.Principal)
 	return restore, &wire.RestoreBackupResponse{}, nil
+}
+
+// shownRestoreID returns enough of a restore's ID to connect its audit records. With the whole ID, a reader of the
+// log could apply the staged parts, or only the first of them, without the backup's keyring.
+func shownRestoreID(uuid string) string {
+	start, _, _ := strings.Cut(uuid, "-")
+	return start
 }
 
 // restoreID converts a validated UUID to bytes.

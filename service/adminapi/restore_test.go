@@ -61,7 +61,7 @@ func TestRestoreBackup(t *testing.T) {
 	if s.Known(t, session) {
 		t.Error("a session has outlived the restore")
 	}
-	wantSame(t, s.Record(t, a)["requestParameters"], parse(t, `{"restore":"`+testkit.OtherMemberID+`"}`))
+	wantSame(t, s.Record(t, a)["requestParameters"], parse(t, `{"restore":"`+testkit.OtherMemberID[:8]+`"}`))
 }
 
 // A part that another keyring sealed is rejected, and one part cannot be substituted for another.
@@ -100,5 +100,5 @@ func TestRestoreBackupWithLargeIndex(t *testing.T) {
 	a := s.Admin(t, testkit.Root, "RestoreBackup",
 		fmt.Sprintf(`{"restore":%q,"parts":%d,"seen":5000000000,"keepNewer":true,"backupTime":1700000000000}`, testkit.OtherMemberID, parts))
 	wantOK(t, a)
-	wantSame(t, s.Record(t, a)["requestParameters"], obj{"restore": testkit.OtherMemberID, "keepNewer": true, "backupTime": "2023-11-14T22:13:20Z"})
+	wantSame(t, s.Record(t, a)["requestParameters"], obj{"restore": testkit.OtherMemberID[:8], "keepNewer": true, "backupTime": "2023-11-14T22:13:20Z"})
 }
