@@ -95,7 +95,7 @@ func (e *Error) Unwrap() error { return e.Err }
 // do sends a call and decodes the response into out, unless out is nil.
 func (c *Client) do(ctx context.Context, k call, out any) error {
 	r, err := c.request(ctx, k)
-	if errors.Is(err, ErrNoCredentials) && k.mayBeLocal && c.cfg.Socket != "" {
+	if errors.Is(err, ErrNoCredentials) && k.mayBeLocal && c.cfg.Socket != "" && !c.cfg.SignsCustody {
 		return c.sendUnsigned(ctx, r, out)
 	}
 	if err != nil {

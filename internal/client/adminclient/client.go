@@ -67,6 +67,8 @@ type Config struct {
 	// Find looks for the credentials when a call needs some and Credentials is nil. Nil means
 	// that there are none.
 	Find func(context.Context) (*Credentials, error)
+	// SignsCustody makes the calls that are signed on the socket if there are credentials fail without them.
+	SignsCustody bool
 	// Region is that of the credential scope. Default us-east-1.
 	Region string
 	// TLS holds the CAs to trust for HTTPS endpoints. The default is the system's CAs.

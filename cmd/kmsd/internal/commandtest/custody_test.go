@@ -8,6 +8,8 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/internal/test/testtext"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 const (
@@ -108,4 +110,30 @@ func TestDoctorWarnsOnlyIfCustodyDiffers(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A profile that was named may belong to another cluster, so it must not lead to an unsigned change of the local one.
+func TestCustodyCommandWithAProfileIsNeverUnsigned(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		n.init()
+		n.serve()
+		n.asRoot()
+		n.wantReady(n.https(n.created.CAFile))
+		n.wantPrinted(n.ask("account", "create", "--account-id", "210987654321"), cli.ExitOK, "")
+		n.withoutCredentials()
+		n.env["AWS_CONFIG_FILE"] = testtext.WriteFile(t, "[profile empty]\nendpoint_url = https://other.example.com\n"+
+			"[profile other]\naws_access_key_id = AKIAAAAAAAAAAAAAAAAA\naws_secret_access_key = x\n")
+		closeAccount := func(flags ...string) result {
+			return n.ask(append([]string{"account", "close", "210987654321", "--yes"}, flags...)...)
+		}
+		n.wantPrinted(closeAccount("--profile", "empty"), cli.ExitUsage, "needs credentials")
+		n.wantPrinted(closeAccount("--profile", "other"), cli.ExitRefused, "UnrecognizedClientException[^\n]*\n$")
+		n.wantPrinted(closeAccount("--profile", "other", "--no-sign-request"), cli.ExitUsage, "not with an endpoint or --profile")
+		n.asRoot()
+		if list := n.ask("account", "list").out; strings.Count(list, admin.AccountActive) != 2 {
+			t.Errorf("an account was closed:\n%s", list)
+		}
+	})
 }

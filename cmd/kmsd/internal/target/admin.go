@@ -27,8 +27,8 @@ type Admin struct {
 	flags flagSet
 	// socketOnly is set if the command has no --endpoint.
 	socketOnly bool
-	// maySign is set if the command needs no credentials at the admin socket, but uses those that it finds.
-	maySign bool
+	// mayOmitSignature is set if the command needs no credentials at the admin socket, but uses those that it finds.
+	mayOmitSignature bool
 	// ignoresCredentials keeps it from looking for them.
 	ignoresCredentials bool
 	// useLogin lets the command fall back to the profile that kmsd login has saved.
@@ -67,6 +67,7 @@ func (a *Admin) ClientWithTimeout(std *cli.Streams, timeout time.Duration) (*adm
 func (a *Admin) connect(std *cli.Streams, cfg adminclient.Config) (*adminclient.Client, error) {
 	cfg.UserAgent = "kmsd/" + version.Current().Version
 	cfg.Dial = std.Dial
+	cfg.SignsCustody = !a.mayOmitSignature
 	cfg.Find = func(ctx context.Context) (*adminclient.Credentials, error) { return a.credentials(ctx, std) }
 	if !a.HasEndpoint() {
 		cfg.Socket = a.socket(std)

@@ -14,18 +14,19 @@ import (
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
-// Custody is Admin for a custody call that is signed if there are credentials. At the admin socket it needs none.
+// Custody is Admin for a custody call that is signed if there are credentials. At the admin socket it needs
+// none, unless it has --profile: that may be meant for another cluster, and only a signature would show the mistake.
 type Custody struct {
 	Admin
 	NoSignRequest bool `help:"At the admin socket, ignore the credentials in the environment and in the AWS configuration. The audit log then shows the local user."`
 }
 
 func (c *Custody) prepare(ctx context.Context, std *cli.Streams, parsed *kong.Context) (*Admin, error) {
-	c.maySign = true
+	c.mayOmitSignature = c.Profile == ""
 	c.ignoresCredentials = c.NoSignRequest
 	admin, err := c.Admin.prepare(ctx, std, parsed)
-	if err == nil && c.NoSignRequest && c.HasEndpoint() {
-		err = cli.Usagef("--no-sign-request works only at a node's admin socket, not with an endpoint")
+	if err == nil && c.NoSignRequest && (c.HasEndpoint() || c.Profile != "") {
+		err = cli.Usagef("--no-sign-request works only at a node's admin socket, not with an endpoint or --profile")
 	}
 	return admin, err
 }
@@ -45,7 +46,7 @@ func (a *Admin) explainCustody(args []string, err error) error {
 	}
 	_, unusable := errors.AsType[configError](err)
 	rejected := called && slices.Contains(credentialCodes, failure.Code)
-	if a.maySign && !a.HasEndpoint() && (unusable || rejected) {
+	if a.mayOmitSignature && !a.HasEndpoint() && (unusable || rejected) {
 		return fmt.Errorf("%w\nAt the admin socket, this command needs no credentials. To ignore those that it has found, add --no-sign-request", err)
 	}
 	return err
