@@ -13,6 +13,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/sys/failpoint"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
@@ -115,10 +116,15 @@ func (c *RotateRecovery) reportOtherRecipients(ctx context.Context, std *cli.Str
 		return
 	}
 	others := slices.DeleteFunc(s.BackupRecipients, func(r string) bool { return r == recovery })
-	if len(others) > 0 {
-		_ = safetext.Fprintf(std.Err, "These backup recipients stay: %s\nTo remove them all, run: kmsd backup recipients %s%s\n",
-			strings.Join(others, ", "), recovery, c.Flags(std))
+	if len(others) == 0 {
+		return
 	}
+	remove := "kmsd backup recipients " + recovery + c.Flags(std)
+	if !c.HasEndpoint() {
+		host := doctor.Host{Runs: doctor.RunsIn(std.Getenv), Name: s.Name, Data: c.Data, Config: c.Config}
+		remove = host.AsRoot("backup recipients " + recovery)
+	}
+	_ = safetext.Fprintf(std.Err, "These backup recipients stay: %s\nTo remove them all, run: %s\n", strings.Join(others, ", "), remove)
 }
 
 // ProbeRecipient is not a public key. The audit log shows it as the parameter of a refused call.
