@@ -152,7 +152,7 @@ func (a *adviser) choose(r *CompareResult, status *admin.GetStatusResponse) (str
 		return "This is the state before a recovery, which may have dropped its last writes on purpose. Keep it for as long as you may need them.", nil
 	case route == compare.LeftBehind && len(r.Items) > 0:
 		return "The cluster had the source's writes, and was rolled back since. Run the commands above only for what you did not mean to undo. " +
-			"kmsd restore --missing --include-undecided brings back its keys and values.", a.setAside()
+			"kmsd restore --missing --include-undecided brings back its keys and values, and after a theft also the thief's.", a.setAside()
 	case route == compare.Unordered && has(undecidedValues):
 		return a.restoreMissing("Keep the source. " + unordered + " Also answer all in the next step.")
 	case route == compare.Unordered && has(undecidedChanges):

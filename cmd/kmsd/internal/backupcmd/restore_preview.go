@@ -37,7 +37,7 @@ func (c *Restore) confirm(std *cli.Streams, r *RestoreResult, a *adviser) error 
 	}
 	question := "Continue? Type yes: "
 	if !r.KeepNewer && slices.ContainsFunc(r.Changes, func(c fsm.Change) bool { return lossOf(&c) != noLoss }) {
-		question = "Type keep to restore but keep the newer keys, key material and values (recommended; as --keep-newer),\nor yes to remove them: "
+		question = "Type keep to restore but keep the newer keys, key material and values (as --keep-newer; recommended, except after a theft),\nor yes to remove them: "
 	}
 	if _, err := io.WriteString(w, question); err != nil {
 		return err
