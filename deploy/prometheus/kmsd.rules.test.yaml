@@ -188,6 +188,15 @@ tests:
       - { series: 'kmsd_cluster_backup_recipient_added_index{instance="kms3"}', values: _x20 70x10 }
     promql_expr_test:
       - { eval_time: 30m, expr: 'count_over_time(ALERTS[30m])' }
+  - name: KmsdCustodyDiffers, once a node has joined without the setting
+    interval: 1m
+    input_series:
+      - { series: 'kmsd_api_custody_info{instance="kms1",custody="socket"}', values: 1x100 }
+      - { series: 'kmsd_api_custody_info{instance="kms2",custody="socket"}', values: 1x100 }
+      - { series: 'kmsd_api_custody_info{instance="kms3",custody="network"}', values: _x40 1x60 }
+    promql_expr_test:
+      - { eval_time: 69m, expr: *firing }
+      - { eval_time: 70m, expr: *firing, exp_samples: [{ labels: '{alertname="KmsdCustodyDiffers"}', value: 1 }] }
   - name: KmsdKeysNotBackedUp
     interval: 1m
     input_series:

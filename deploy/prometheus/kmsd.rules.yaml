@@ -285,6 +285,13 @@ groups:
         annotations:
           summary: "The nodes have been running different releases for a day"
           description: "Run kmsd members to see which nodes still need the upgrade."
+      - alert: KmsdCustodyDiffers
+        expr: count(count by (custody) (kmsd_api_custody_info)) > 1
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "Only some nodes have api.custody: socket, so an administrator's access key can copy every key"
+          description: "Run kmsd doctor to see which nodes lack the setting."
       - alert: KmsdNodeCertificateEnds
         expr: 0 < kmsd_cluster_certificate_expiry_timestamp_seconds < time() + 5 * 86400
         for: 1h

@@ -28,7 +28,11 @@ func (n *Node) registerNodeMetrics(registry prometheus.Registerer) {
 	n.registerKMIPExpiryMetric(registry)
 	v := version.Current()
 	build.WithLabelValues(v.Version, v.Revision, v.Go, v.FIPSMode, v.FIPSModule, n.cluster.ID(), n.cfg.Name).Set(1)
-	registry.MustRegister(build, warningMetrics{adminNode{n}}, &recipientMetric{n: n},
+	custody := prometheus.NewGaugeVec(prometheus.GaugeOpts{
+		Name: "kmsd_api_custody_info", Help: "Always 1. The label gives the node's setting api.custody.",
+	}, []string{"custody"})
+	custody.WithLabelValues(n.cfg.custody()).Set(1)
+	registry.MustRegister(build, custody, warningMetrics{adminNode{n}}, &recipientMetric{n: n},
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "kmsd_cluster_last_backup_timestamp_seconds", Help: "Unix time of the cluster's latest backup by any node, or 0 if there has been none.",
 		}, n.lastBackup),

@@ -3,8 +3,6 @@ package doctorcmd
 import (
 	"cmp"
 	"encoding/json"
-	"maps"
-	"slices"
 
 	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -13,37 +11,40 @@ import (
 // addCustody shows each member's api.custody. Either value is a valid choice, but one member that accepts
 // the custody calls over the network defeats the setting of all others.
 func (e *examination) addCustody() {
-	settings := e.custodyByMember()
-	anySocket := slices.Contains(slices.Collect(maps.Values(settings)), admin.CustodySocket)
+	byMember := e.factsByMember()
+	anySocket := false
+	for _, facts := range byMember {
+		anySocket = anySocket || facts.Custody == admin.CustodySocket
+	}
 	const defeats = ", so an administrator's access key can copy every key, although other members have socket"
 	for _, n := range e.cluster.probes {
-		setting, known := settings[n.MemberID]
-		result := doctor.Cluster.OK("api.custody is " + cmp.Or(setting, admin.CustodyNetwork))
+		facts, known := byMember[n.MemberID]
+		result := doctor.Cluster.OK("api.custody is " + cmp.Or(facts.Custody, admin.CustodyNetwork))
 		switch {
 		case !known:
 			continue
-		case anySocket && setting == "":
+		case anySocket && facts.Custody == "":
 			result = doctor.Cluster.Warn("this release has no api.custody"+defeats, nil, fixUpgrade)
-		case anySocket && setting != admin.CustodySocket:
-			result = doctor.Cluster.Warn(result.Text+defeats, nil, doctor.FixSettings)
+		case anySocket && facts.Custody != admin.CustodySocket:
+			result = doctor.Cluster.Warn(result.Text+defeats, nil, facts.Host.Fit(doctor.FixSettings)+"  # set api.custody to socket")
 		}
 		e.report.add(cmp.Or(n.Name, n.MemberID), result)
 	}
 }
 
-// custodyByMember has "" for a member whose release lacks the setting, and no entry for one that has not answered.
-func (e *examination) custodyByMember() map[string]string {
-	settings := map[string]string{}
+// factsByMember has no entry for a member that has not answered.
+func (e *examination) factsByMember() map[string]doctor.Facts {
+	byMember := map[string]doctor.Facts{}
 	for _, m := range e.cluster.members {
 		if e.runsOtherRelease(&m) {
-			settings[m.MemberID] = "" // the oldest releases send no facts
+			byMember[m.MemberID] = doctor.Facts{} // the oldest releases send none
 		}
 	}
 	for _, n := range e.cluster.probes {
 		var facts doctor.Facts
 		if json.Unmarshal(n.Facts, &facts) == nil {
-			settings[n.MemberID] = facts.Custody
+			byMember[n.MemberID] = facts
 		}
 	}
-	return settings
+	return byMember
 }
