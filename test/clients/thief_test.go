@@ -112,9 +112,11 @@ func installWithCustody(t *testing.T, s *site, custody, flags string) {
 }
 
 func newTheft(t *testing.T, custody string) *theft {
+	//lint:ignore SA1019 Recovery identities are X25519 keys.
+	identity := valueOf(age.GenerateX25519Identity())
 	x := &theft{
 		t: t, site: newSite(t), random: rand.New(rand.NewPCG(sweep.Seed(t), 0)), kmip: testport.Addr(t),
-		identity: valueOf(age.GenerateX25519Identity()), issuer: fakeissuer.New(t),
+		identity: identity, issuer: fakeissuer.New(t),
 		vars: map[string]string{}, clientKeys: map[string]*ecdsa.PrivateKey{}, before: map[string]string{},
 	}
 	installWithCustody(t, x.site, custody, "--kmip-listen "+x.kmip)

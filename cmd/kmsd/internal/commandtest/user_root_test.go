@@ -6,8 +6,6 @@ import (
 	"regexp"
 	"testing"
 
-	"filippo.io/age"
-
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/kms"
 )
@@ -67,9 +65,7 @@ func TestSubjectCannotPassForTheRootUser(t *testing.T) {
 
 func TestReportNamesBackupRecipients(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
-		identity, err := age.GenerateX25519Identity()
-		mustWork(t, err)
-		recipient := identity.Recipient().String()
+		recipient := unknownRecipient(t)
 		endpoint := " --endpoint " + s.env["AWS_ENDPOINT_URL"]
 		s.as(s.kmsd(0, "user create ada --admin"), func() {
 			s.all(0, "rotate-recovery --yes"+endpoint, "backup recipients --yes "+recipient+endpoint, "backup create -o "+t.TempDir()+"/b"+endpoint)
