@@ -273,12 +273,12 @@ var adminPaths = []struct {
 	local        bool
 	body         string
 }{
-	{"GET", "/v1/status", true, ""}, {"GET", "/v1/members", true, ""}, {"POST", "/v1/tokens", false, ""}, {"POST", "/v1/leave", true, ""},
-	{"DELETE", "/v1/members/" + testkit.OtherMemberID, false, ""}, {"POST", "/v1/accounts/" + testkit.OtherAccount + "/root-credential", true, ""},
+	{"GET", "/v1/status", true, ""}, {"GET", "/v1/members", true, ""}, {"POST", "/v1/tokens", true, ""}, {"GET", "/v1/tokens", false, ""}, {"POST", "/v1/leave", true, ""},
+	{"DELETE", "/v1/members/" + testkit.OtherMemberID, true, ""}, {"POST", "/v1/accounts/" + testkit.OtherAccount + "/root-credential", true, ""},
 	{"GET", "/v1/usage?month=2026-12", true, ""}, {"GET", "/v1/config", false, ""}, {"PUT", "/v1/config", false, ""}, {"POST", "/v1/explain", false, `{"principal":"111122223333","action":"kms:ListKeys","resource":"*"}`},
 	{"GET", "/v1/access-findings", true, ""},
 	{"POST", "/v1/explain/allowed", false, `{"action":"kms:ListKeys","resource":"*"}`},
-	{"POST", "/v1/accounts", false, ""}, {"GET", "/v1/accounts", false, ""}, {"DELETE", "/v1/accounts/" + testkit.OtherAccount, false, ""},
+	{"POST", "/v1/accounts", false, ""}, {"GET", "/v1/accounts", false, ""}, {"DELETE", "/v1/accounts/" + testkit.OtherAccount, true, ""},
 }
 
 // Unsigned requests get nothing over the network, and the local calls on the socket. A partial
@@ -365,7 +365,7 @@ func TestAdminInput(t *testing.T) {
 		{"POST", "/v1/accounts", `{"accountId":""}`, "ValidationException"},
 		{"DELETE", "/v1/accounts/1", ``, "ValidationException"},
 		{"DELETE", "/v1/accounts", ``, "<UnknownOperationException/>"},
-		{"DELETE", member + "?force=false", ``, "MissingAuthenticationTokenException"},
+		{"DELETE", member + "?force=false", ``, ""},
 		{"PUT", "/v1/leave", ``, "<UnknownOperationException/>"},
 		{"POST", "/v1/leave/", ``, "UnknownOperationException"},
 		{"POST", "//v1/leave", ``, "UnknownOperationException"},

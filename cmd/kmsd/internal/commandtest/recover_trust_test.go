@@ -67,7 +67,7 @@ func TestWipedNodeIsToldToRemoveItsPredecessor(t *testing.T) {
 		wiped.stop()
 		mustWork(t, os.RemoveAll(wiped.data))
 		got := wiped.join(strings.TrimSpace(n.ask("token", "create").out), n.clusterAddr)
-		command := regexp.MustCompile("kmsd remove-peer " + uuid).FindString(got.err)
+		command := regexp.MustCompile("sudo kmsd remove-peer " + uuid).FindString(got.err)
 		if got.code != cli.ExitOK || command == "" {
 			t.Fatalf("join: %+v", got)
 		}

@@ -22,7 +22,8 @@ type Custody struct {
 }
 
 func (c *Custody) prepare(ctx context.Context, std *cli.Streams, parsed *kong.Context) (*Admin, error) {
-	c.mayOmitSignature = c.Profile == ""
+	isOnNode := HasNode(std, c.Data) || std.CanSee(c.socket(std)) // elsewhere, missing credentials get the advice to name an endpoint
+	c.mayOmitSignature = c.NoSignRequest || (isOnNode && c.Profile == "")
 	c.ignoresCredentials = c.NoSignRequest
 	admin, err := c.Admin.prepare(ctx, std, parsed)
 	if err == nil && c.NoSignRequest && (c.HasEndpoint() || c.Profile != "") {
