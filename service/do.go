@@ -66,12 +66,15 @@ func (s *Service) do(ctx context.Context, c *Call, view *fsm.View) ([]byte, erro
 		return nil, s.refuse(ctx, r, err)
 	case op.Public:
 		return s.readPublic(ctx, r, in)
-	case op.Custody != "" && s.socketCustody && !c.AtSocket:
-		op.params(in, &r.Record.RequestParameters)
-		return nil, s.refuse(ctx, r, op.custodyError())
 	case r.isStale() && !r.allowsStale():
 		op.params(in, &r.Record.RequestParameters)
 		return nil, s.refuse(ctx, r, r.notStaleError())
+	}
+	if err := s.checkCustody(ctx, r, in); err != nil {
+		op.params(in, &r.Record.RequestParameters)
+		return nil, s.refuse(ctx, r, err)
+	}
+	switch {
 	case op.Write:
 		return s.forwardWrite(ctx, r, in)
 	case op.isAct:
@@ -88,8 +91,20 @@ var errUpgrading = &kms.Error{
 	Message: "The cluster is being upgraded. The request can be served when every node runs the new release. Nothing was done.",
 }
 
-func (op *Row) custodyError() error {
-	return &kms.Error{Code: kms.CodeAccessDenied, Message: "This cluster " + op.Custody + admin.OnlyAtSocket}
+// checkCustody refuses a custody call that this node accepts only at its admin socket.
+func (s *Service) checkCustody(ctx context.Context, r *Request, in any) error {
+	if r.op.Custody == "" || !s.socketCustody || r.AtSocket {
+		return nil
+	}
+	if r.op.CustodyIf != nil {
+		if err := s.decide(ctx, r, in); err != nil {
+			return err
+		}
+		if !r.op.CustodyIf(r.View, in) {
+			return nil
+		}
+	}
+	return &kms.Error{Code: kms.CodeAccessDenied, Message: "This cluster " + r.op.Custody + admin.OnlyAtSocket}
 }
 
 // read serves a call from the View.

@@ -42,8 +42,10 @@ type Traits struct {
 	Local bool
 	// Custody is set for the calls that give keys away or take them from their owners, which
 	// Config.SocketCustody confines to the admin socket. It says in the refusal what the call does:
-	// "admits nodes". Such an operation must be Local.
+	// "admits nodes". Without CustodyIf, such an operation must be Local.
 	Custody string
+	// CustodyIf, where set, limits Custody to some calls. It is asked only about callers who are authorized.
+	CustodyIf func(view *fsm.View, in any) bool
 	// Quiet is set for status queries that health checks send repeatedly. They get no audit record
 	// when they arrive over the admin socket without a credential.
 	Quiet bool

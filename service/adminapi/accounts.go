@@ -19,7 +19,10 @@ import (
 func (a *api) accountOps() []*service.Row {
 	return []*service.Row{
 		service.Op[wire.CreateAccountRequest, wire.RootCredential]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "CreateAccount", Operator: "kmsd:CreateAccount", Once: true},
+			Traits: service.Traits{
+				Service: wire.ServiceName, Name: "CreateAccount", Operator: "kmsd:CreateAccount", Once: true,
+				Custody: "creates an account that a policy or grant already names", CustodyIf: claimsNamedAccount,
+			},
 			Params: func(in *wire.CreateAccountRequest, p *audit.Params) { p.OptString("accountId", in.AccountID) },
 			Write:  a.createAccount, Repeat: a.repeatRootCredential,
 		}.Row(),
@@ -57,6 +60,17 @@ func (a *api) createAccount(_ context.Context, r *service.Request, in *wire.Crea
 	}
 	recordRootKey(r, &key)
 	return fsm.CreateAccount{Account: fsm.Account{ID: account, Created: r.Now, Status: fsm.StatusActive}, AccessKey: key}, out, nil
+}
+
+// claimsNamedAccount reports whether the new account would inherit rights. Policies and grants can name accounts
+// that the cluster lacks, for example if they were copied from AWS.
+func claimsNamedAccount(view *fsm.View, in any) bool {
+	account := in.(*wire.CreateAccountRequest).AccountID
+	if account == nil {
+		return false
+	}
+	_, exists := view.Account(*account)
+	return !exists && view.Snapshot().NamesAccount(*account)
 }
 
 // freeAccount returns a random account id that is not in use.

@@ -2,11 +2,13 @@ package adminapi_test
 
 import (
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 )
 
@@ -111,5 +113,44 @@ func TestStagedRestoreCannotBeTakenFromTheAuditLog(t *testing.T) {
 	for _, op := range []string{"StageBackup", "RestoreBackup"} {
 		recorded := s.Record(t, s.Admin(t, testkit.Root, op, bodyOf(t, op)))["requestParameters"].(obj)["restore"]
 		wantSame(t, recorded, testkit.OtherMemberID[:8])
+	}
+}
+
+// Whoever creates an account gets what policies and grants already allow its ID.
+func TestAccountThatIsAlreadyNamedNeedsTheSocket(t *testing.T) {
+	t.Parallel()
+	const named, create = "777700001111", `{"accountId":"777700001111"}`
+	policy := `{"Statement":{"Effect":"Allow","Principal":{"AWS":["` + testkit.OtherAccount + `","` + named + `"]},"Action":"%s"%s}}`
+	for name, allow := range map[string]func(*testing.T, *testkit.Solo) testkit.Answer{
+		"key policy": func(t *testing.T, s *testkit.Solo) testkit.Answer {
+			return s.Call(t, testkit.Other, "CreateKey", obj{"Policy": fmt.Sprintf(policy, "kms:*", `,"Resource":"*"`)})
+		},
+		"grant": func(t *testing.T, s *testkit.Solo) testkit.Answer {
+			key := s.Call(t, testkit.Other, "CreateKey", `{}`).Body["KeyMetadata"].(obj)["KeyId"]
+			return s.Call(t, testkit.Other, "CreateGrant", obj{"KeyId": key, "GranteePrincipal": kms.RootARN(named), "Operations": []string{"Decrypt"}})
+		},
+		"trust policy": func(t *testing.T, s *testkit.Solo) testkit.Answer {
+			form := url.Values{"RoleName": {"r"}, "AssumeRolePolicyDocument": {fmt.Sprintf(policy, "sts:AssumeRole", "")}}
+			return s.Raw(t, testkit.Other, "iam", "CreateRole", form.Encode())
+		},
+		"secret policy": func(t *testing.T, s *testkit.Solo) testkit.Answer {
+			wantOK(t, s.Raw(t, testkit.Other, "secretsmanager", "CreateSecret", `{"Name":"s"}`))
+			body := fmt.Sprintf(`{"SecretId":"s","ResourcePolicy":%q}`, fmt.Sprintf(policy, "secretsmanager:GetSecretValue", `,"Resource":"*"`))
+			return s.Raw(t, testkit.Other, "secretsmanager", "PutResourcePolicy", body)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := startWithSocketCustody(t)
+			wantOK(t, allow(t, s))
+			refused := s.Admin(t, testkit.Root, "CreateAccount", create)
+			wantRefusal(t, refused, "AccessDeniedException", "This cluster creates an account that a policy or grant already names only at a node's admin socket.")
+			wantSame(t, s.Record(t, refused)["errorCode"], "AccessDenied")
+			if a := s.Admin(t, testkit.Other, "CreateAccount", create); a.Refusal == nil || !strings.Contains(a.Refusal.Message, "is not authorized") {
+				t.Errorf("a tenant learns which IDs are named: %v", a.Refusal)
+			}
+			wantOK(t, s.Admin(t, testkit.Root, "CreateAccount", `{"accountId":"777700002222"}`))
+			wantOK(t, s.Admin(t, atSocket(testkit.Root), "CreateAccount", create))
+		})
 	}
 }

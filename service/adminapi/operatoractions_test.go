@@ -67,7 +67,7 @@ func TestEveryAdminOperationIsClassified(t *testing.T) {
 		p, ok := powers[row.Operator]
 		switch {
 		case row.Service != admin.ServiceName:
-		case p.custody != (row.Custody != ""):
+		case p.custody != (row.Custody != "" && row.CustodyIf == nil):
 			t.Errorf("%s and the descriptor disagree on whether %s is a custody call", manual.Permissions, row.Name)
 		case row.Operator == "":
 			if !slices.Contains(withinAccount, row.Name) {
