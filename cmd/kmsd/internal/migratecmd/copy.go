@@ -39,7 +39,7 @@ func (m *migration) copy(ctx context.Context, e *entry) error {
 	if !e.samePlan(&planned) {
 		return errChanged
 	}
-	var w writer = &secretWriter{store: m.target, entry: e, arn: e.TargetARN}
+	var w writer = &secretWriter{store: m.target, entry: e, arn: e.TargetARN, isOwned: to != nil && to.owner != ""}
 	if e.Kind == kindParameter {
 		w = &parameterWriter{store: m.target, entry: e}
 	}

@@ -61,6 +61,8 @@ type item struct {
 	deleted, replica      bool
 	policies              []policy
 	hidesPolicies         bool // it may have others
+	// owner is the AWS service that manages a secret, if any. AWS may refuse to tag such a secret.
+	owner string
 	// location identifies the item among those of all services, and revision its current version.
 	location, revision string
 	// ownTags are the tags that an earlier migration has given a source. They are never copied.

@@ -109,6 +109,9 @@ func (m *migration) examine(ctx context.Context, e *entry) (from, to *item, err 
 	if err == nil && to == nil && m.Update {
 		e.remark("it is new, unless it was deleted in the target")
 	}
+	if err == nil && from.owner != "" {
+		e.remark("AWS keeps rotating it for " + from.owner + ", so the copy goes stale")
+	}
 	if err == nil && e.Status != statusSkipped {
 		e.noteSelectors(from, cmp.Or(to, &item{}))
 	}

@@ -28,7 +28,8 @@ func (m *migration) examineExisting(ctx context.Context, e *entry, from, to *ite
 			to.key, commandLine("--key", to.key), m.source.argumentsFor(e))
 	case upToDate && !to.isUnfinished():
 		e.Status, e.Versions = statusUnchanged, 0
-		e.unsynced = m.Update && !isSynced(from, to) && !to.replica && m.checkOrigin(e, from, to) == nil
+		canTag := !to.replica && to.owner == ""
+		e.unsynced = m.Update && !isSynced(from, to) && canTag && m.checkOrigin(e, from, to) == nil
 		if !to.isCopyOf(from) {
 			e.remark("the target's history, labels or tags differ")
 		}

@@ -17,6 +17,8 @@ type secretWriter struct {
 	*store
 	entry *entry
 	arn   string
+	// isOwned is set if an AWS service manages the secret, which then gets no tags.
+	isOwned bool
 }
 
 func (w *secretWriter) write(ctx context.Context, operation string, v version, in input) error {
@@ -102,6 +104,9 @@ func (w *secretWriter) overwrite(ctx context.Context, v version, _ *item) error 
 }
 
 func (w *secretWriter) tag(ctx context.Context, t tag) error {
+	if w.isOwned {
+		return nil
+	}
 	return w.call(ctx, "secretsmanager:TagResource", input{"SecretId": w.arn, "Tags": []tag{t}}, nil)
 }
 
