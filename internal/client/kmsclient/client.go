@@ -81,6 +81,16 @@ func (c *Client) UsesProfileEndpoint() bool {
 	return slices.Contains(c.target.Endpoints, c.sources.profile.BaseEndpoint)
 }
 
+// HasEndpoints reports whether the AWS configuration has an endpoint for each of some services, such as "ssm".
+func (c *Client) HasEndpoints(ctx context.Context, names ...string) bool {
+	for _, s := range services {
+		if url, _ := c.sources.endpoint(ctx, s.id); url == "" && slices.Contains(names, s.name) {
+			return false
+		}
+	}
+	return true
+}
+
 // SameAs reports whether the client has the endpoint, Region and caller of a profile's client. It neither
 // calls that one nor fetches its credentials.
 func (c *Client) SameAs(ctx context.Context, profile *Client) bool {

@@ -1,12 +1,16 @@
 package migratecmd_test
 
 import (
+	"context"
 	"fmt"
+	"net"
 	"net/http"
+	"os"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 )
 
@@ -66,6 +70,65 @@ func TestReadsStayBelowAQuarterOfTheQuotas(t *testing.T) {
 			}
 		}
 		r.migrate(2, fromAWS+"--quota-percent 0", "at least 1")
+	})
+}
+
+// The runbook's step 5 has these figures.
+func TestDurationOfACatchUp(t *testing.T) {
+	withRig(t, func(r *rig) {
+		const n = 24
+		for i := range n {
+			r.put(source, fmt.Sprint("db", i), 1, 1)
+			r.put(source, fmt.Sprint("/token", i), 1, 1)
+		}
+		r.migrate(0, fromAWS+"--quota-percent 10000")
+		for flags, perThousand := range map[string]time.Duration{
+			"--only secrets":                        90 * time.Second,
+			"--only parameters":                     23 * time.Minute,
+			"--only parameters --quota-percent 100": 6 * time.Minute,
+		} {
+			start := time.Now()
+			r.migrate(0, fromAWS+"--update "+flags, "24 unchanged")
+			if got := time.Since(start) * 1000 / n; (got - perThousand).Abs() > perThousand/7 {
+				r.Errorf("%s takes %s for 1,000 values, want about %s", flags, got, perThousand)
+			}
+		}
+	})
+}
+
+// renamedNetwork connects every address to one of the simulated network.
+type renamedNetwork struct {
+	cli.Network
+	address string
+}
+
+func (n renamedNetwork) Dial(ctx context.Context, _ string) (net.Conn, error) {
+	return n.Network.Dial(ctx, n.address)
+}
+
+func TestSourceWithAnEndpointForEachService(t *testing.T) {
+	withRig(t, func(r *rig) {
+		setEndpoints := func(urls ...string) {
+			text := fmt.Sprintf(profiles, r.endpoint, source, testkit.AccessKey, testkit.RootSecret)
+			text = strings.Replace(text, "endpoint_url = "+r.endpoint, "services = each", 1) + "[services each]\n"
+			for i, url := range urls {
+				text += []string{"kms", "secrets_manager", "ssm"}[i] + " =\n  endpoint_url = " + url + "\n"
+			}
+			r.check(os.WriteFile(r.profiles, []byte(text), 0o600))
+		}
+		r.put(source, "db", 1, 1)
+		setEndpoints(r.endpoint, r.endpoint)
+		r.migrate(2, fromAWS, "one for each of")
+		setEndpoints(r.endpoint, r.endpoint, r.endpoint)
+		r.migrate(0, fromAWS+"--prefix one/", "1 copied")
+
+		r.dialer = renamedNetwork{r.network, strings.TrimPrefix(r.endpoint, "http://")}
+		const domain = "-fips." + source + ".amazonaws.com"
+		setEndpoints("http://kms"+domain, "http://secretsmanager"+domain, "http://ssm"+domain)
+		r.migrate(0, fromAWS, "1 copied")
+		if origin := r.tagOf(targetRegion, "db", "kmsd:source"); !strings.HasPrefix(origin, "AWS arn:") {
+			r.Errorf("the copy's source is %q, want the one that a profile without endpoints has", origin)
+		}
 	})
 }
 

@@ -91,8 +91,9 @@ func (c *awsCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if client.Region() == "" {
 		return cli.Usagef("the source's profile has no region: pass --from-region")
 	}
-	if t := client.Target(); len(t.Services) > 0 || len(t.Endpoints) > 0 && !client.UsesProfileEndpoint() {
-		return cli.Usagef("the source's profile has endpoints for single services: use one with endpoint_url, or with none for AWS")
+	hasAnyEndpoint := len(client.Target().Endpoints) > 0 || len(client.Target().Services) > 0
+	if hasAnyEndpoint && !client.HasEndpoints(ctx, "kms", "secretsmanager", "ssm") { // the others could be another provider's
+		return cli.Usagef("the source's profile has endpoints for single services: give it one for each of kms, secrets_manager and ssm, or an endpoint_url")
 	}
 	if err := checkDistinct(ctx, client, m.target.client); err != nil {
 		return err

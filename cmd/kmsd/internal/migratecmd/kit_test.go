@@ -45,6 +45,7 @@ type rig struct {
 	cluster            *testcluster.Cluster
 	aws                *testcluster.Cluster // set by withAWS
 	network            memnet.Machine
+	dialer             cli.Network // of commands
 	node               http.Handler
 	endpoint, profiles string
 	env                map[string]string
@@ -60,6 +61,7 @@ func withRig(t *testing.T, test func(*rig)) {
 	network := memnet.New(1)
 	testcluster.Run(t, testcluster.Options{Size: 1, Network: network}, func(t *testing.T, c *testcluster.Cluster) {
 		r := &rig{T: t, cluster: c, network: network.Machine(1), profiles: filepath.Join(t.TempDir(), "config")}
+		r.dialer = r.network
 		r.node = r.proxyTo(c)
 		r.intercept(r.node.ServeHTTP)
 		r.endpoint = r.serve(r.dispatch)
@@ -175,7 +177,7 @@ func (r *rig) runCommand(grammar any, args string) (int, string) {
 	r.Helper()
 	var out bytes.Buffer
 	std := cli.NewStreams(cli.Process{
-		Stdin: r.stdin, Stdout: &out, Stderr: cmp.Or(r.stderr, io.Discard), Network: r.network,
+		Stdin: r.stdin, Stdout: &out, Stderr: cmp.Or(r.stderr, io.Discard), Network: r.dialer,
 		Getenv: func(name string) string { return r.env[name] }, Unsetenv: func(string) error { return nil },
 		LoadAWSConfig: func(ctx context.Context, options ...func(*config.LoadOptions) error) (aws.Config, error) {
 			options = append(options, config.WithSharedConfigFiles([]string{r.profiles}), config.WithSharedCredentialsFiles([]string{}))

@@ -25,9 +25,14 @@ func (s *store) String() string {
 	return cmp.Or(cmp.Or(s.client.Target().Endpoints...), "AWS") + " (" + s.client.Region() + ")"
 }
 
+// locationOf returns the address and the ARN of an item. AWS has the same address with and without an endpoint for
+// each service, so that adding those does not make it another source.
 func (s *store) locationOf(arn string) string {
-	endpoint := cmp.Or(cmp.Or(s.client.Target().Endpoints...), "AWS")
-	return strings.TrimSuffix(endpoint, "/") + " " + arn
+	t := s.client.Target()
+	if len(t.Endpoints) == 0 || (t.IsAWS() && len(t.Services) > 0) {
+		return "AWS " + arn
+	}
+	return strings.TrimSuffix(t.Endpoints[0], "/") + " " + arn
 }
 
 func (s *store) call(ctx context.Context, action string, in input, out any) error {
