@@ -3,6 +3,9 @@ package ownership
 import "strings"
 
 const (
+	// ApplicationTag and PersonTag mark what kmsd app and kmsd user have created. Their value is the name.
+	ApplicationTag = "kmsd:app"
+	PersonTag      = "kmsd:user"
 	// RunByTag hands an application to a team. It is on the application's user and on its policy.
 	RunByTag = "kmsd:run-by"
 	// RunPolicyPath is the IAM path of the policies with which teams run their applications.

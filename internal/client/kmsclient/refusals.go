@@ -21,6 +21,8 @@ var (
 	secretDeleted   = refusal{"InvalidRequestException", "You can't perform this operation on the secret because it was marked for deletion"}
 	tooManyVersions = refusal{kms.CodeLimitExceeded, "You exceeded the maximum number of versions of a secret"}
 	unqualifiedName = refusal{kms.CodeValidation, "Parameter name must be a fully qualified name"}
+	lockout         = refusal{kms.CodeMalformedPolicy, "The new key policy will not allow you to update the key policy"}
+	badPrincipals   = refusal{kms.CodeMalformedPolicy, "Policy contains a statement with one or more invalid principals"}
 )
 
 func (r refusal) matches(code, message string) bool {
@@ -35,3 +37,9 @@ func (r refusal) caused(err error) bool {
 // IsUnknownFunction reports whether RotateSecret has failed because the rotation function is not
 // registered for the caller's account.
 func IsUnknownFunction(err error) bool { return unknownFunction.caused(err) }
+
+// IsLockout reports whether a key policy was refused because the caller could not change it afterward.
+func IsLockout(err error) bool { return lockout.caused(err) }
+
+// HasInvalidPrincipals reports whether a key policy was refused because it names a principal that does not exist.
+func HasInvalidPrincipals(err error) bool { return badPrincipals.caused(err) }

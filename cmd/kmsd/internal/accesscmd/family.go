@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/apis/ownership"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -20,8 +21,8 @@ type family struct {
 }
 
 var (
-	apps   = &family{command: "kmsd app", noun: "application", path: kms.AppPath, tagKey: "kmsd:app", kinds: []string{user, role}}
-	people = &family{command: "kmsd user", noun: "user", path: kms.PeoplePath, tagKey: "kmsd:user", kinds: []string{user}}
+	apps   = &family{command: "kmsd app", noun: "application", path: kms.AppPath, tagKey: ownership.ApplicationTag, kinds: []string{user, role}}
+	people = &family{command: "kmsd user", noun: "user", path: kms.PeoplePath, tagKey: ownership.PersonTag, kinds: []string{user}}
 	teams  = &family{command: "kmsd team", noun: "team", path: kms.TeamPath, tagKey: "kmsd:team", kinds: []string{role}, prefix: kms.TeamPrefix}
 )
 

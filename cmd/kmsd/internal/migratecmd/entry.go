@@ -37,6 +37,8 @@ type entry struct {
 	Reason    string   `json:"reason,omitempty"`
 	NotCopied []string `json:"notCopied,omitempty"`
 	Remedies  []remedy `json:"remedies,omitempty"`
+	// Replacements are made in a new key's policy, or in the resource policy that a remedy has.
+	Replacements []replacement `json:"replacements,omitempty"`
 
 	origin tag
 	listed listedValue

@@ -19,7 +19,12 @@ type keyPlan struct {
 	pairs                    *transfer.Pairs
 	sourceNames, targetNames keyNames
 	// hiddenKey is a key of the target without an alias whose tags are unreadable. It may be any key's pair.
-	hiddenKey string
+	hiddenKey  string
+	identities *directory
+
+	surveyOnce sync.Once
+	surveyed   survey
+	surveyErr  error
 
 	mu      sync.Mutex
 	planned map[string]*plannedKey // by the source's ARN
@@ -42,6 +47,7 @@ func (k *keyPlan) load(ctx context.Context) (err error) {
 	if k.targetNames, err = k.target.readKeyNames(ctx, k.pairs.Target); err != nil {
 		return err
 	}
+	k.identities = newDirectory(k.target)
 	k.hiddenKey = ""
 	for arn, key := range k.pairs.Target {
 		if key.Hidden && len(k.targetNames.aliasesOf[arn]) == 0 {
@@ -104,13 +110,4 @@ func (m *migration) planKeys(ctx context.Context) (entries []*entry, err error) 
 	}
 	slices.SortFunc(entries, byName)
 	return entries, err
-}
-
-// targetAccount asks STS only if it must, because a target at AWS may have no endpoint for that.
-func (k *keyPlan) targetAccount(ctx context.Context) (string, error) {
-	for arn := range k.pairs.Target {
-		return accountOf(arn), nil
-	}
-	caller, err := k.target.client.Caller(ctx)
-	return caller.Account, err
 }

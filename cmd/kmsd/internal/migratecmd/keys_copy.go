@@ -57,8 +57,13 @@ func (k *keyPlan) create(ctx context.Context, e *entry, c keyCopy, pairTag trans
 	}
 	var out struct{ KeyMetadata keyMetadata }
 	err := k.target.call(ctx, "kms:CreateKey", in, &out)
-	if kmsclient.Code(err) == "MalformedPolicyDocumentException" {
+	if kmsclient.IsLockout(err) {
 		e.advise("A new key's policy must let you call kms:PutKeyPolicy. If it leaves that to IAM, add the permission to your own policy")
+	}
+	if kmsclient.HasInvalidPrincipals(err) {
+		e.advise("The target lacks a principal that the policy names. With iam:GetUser and iam:GetRole, the plan finds those of your account")
+	}
+	if kmsclient.Code(err) == "MalformedPolicyDocumentException" {
 		k.advisePairing(e)
 	}
 	if kmsclient.OutcomeOf(err) == kmsclient.Unknown && k.target.client.Target().IsAWS() {

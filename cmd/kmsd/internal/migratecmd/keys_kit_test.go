@@ -1,7 +1,9 @@
 package migratecmd_test
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -151,6 +153,24 @@ func (r *rig) replaceInResponses(name, old, replacement string) {
 		w.Header().Set("X-Amzn-Requestid", "1")
 		w.WriteHeader(response.Code)
 		io.WriteString(w, regexp.MustCompile(old).ReplaceAllString(response.Body.String(), replacement))
+	})
+}
+
+// pretendPartition puts the source's ARNs into another partition. Requests must be sent as they were signed, so
+// the source is called directly.
+func (r *rig) pretendPartition(partition string) {
+	r.intercept(func(w http.ResponseWriter, request *http.Request) {
+		if "http://"+request.Host == r.endpoint {
+			r.node.ServeHTTP(w, request)
+			return
+		}
+		var in obj
+		r.check(json.Unmarshal([]byte(strings.ReplaceAll(bodyOf(request), partition, "aws")), &in))
+		service := map[string]string{"ListSecrets": "secretsmanager", "DescribeParameters": "ssm"}[operation(request)]
+		out, err := json.Marshal(r.call(atAWS, cmp.Or(service, "kms")+":"+operation(request), in))
+		r.check(err)
+		w.Header().Set("X-Amzn-Requestid", "1")
+		io.WriteString(w, strings.ReplaceAll(string(out), "arn:aws:", "arn:"+partition+":"))
 	})
 }
 

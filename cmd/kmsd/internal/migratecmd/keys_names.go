@@ -77,3 +77,19 @@ func accountOf(arn string) string {
 	}
 	return ""
 }
+
+// partitionOf returns the partition in an ARN, such as aws or aws-us-gov.
+func partitionOf(arn string) string {
+	partition, _, _ := strings.Cut(strings.TrimPrefix(arn, "arn:"), ":")
+	return partition
+}
+
+// anyARN returns an ARN with one side's account and partition. It asks STS only if the side has no keys, because
+// at AWS it may have no endpoint for that.
+func (s *store) anyARN(ctx context.Context, keys transfer.Keys) (string, error) {
+	for arn := range keys {
+		return arn, nil
+	}
+	caller, err := s.client.Caller(ctx)
+	return caller.Arn, err
+}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/transfer"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
 // A keyCopy is what a key's pair gets from it.
@@ -40,17 +41,36 @@ func (k *keyPlan) examine(ctx context.Context, e *entry) (c keyCopy, err error) 
 	case !errors.Is(err, transfer.ErrNoPair):
 		return c, err
 	case !isListed:
-		err = errors.New("it belongs to another account")
+		err = k.examineUnlisted(ctx, e, describeErr)
 	case describeErr != nil:
 		err = describeErr
 	default:
 		c, err = k.examineUnpaired(ctx, e, key)
 	}
+	if err != nil {
+		e.Replacements = nil
+	}
 	if err != nil && e.TargetARN == "" && len(e.Remedies) == 0 {
 		k.advisePairing(e)
 	}
-	e.basis = fmt.Sprint(c.policy.text, c.tags, c.aliases, c.rotationDays)
+	e.basis = fmt.Sprint(c.policy.text, e.Replacements, c.tags, c.aliases, c.rotationDays)
 	return c, err
+}
+
+// examineUnlisted skips a key that a value names although it was deleted, and refuses any other that the source
+// does not list.
+func (k *keyPlan) examineUnlisted(ctx context.Context, e *entry, describeErr error) error {
+	inSource, err := k.source.anyARN(ctx, k.pairs.Source)
+	switch {
+	case err != nil:
+		return err
+	case accountOf(inSource) != accountOf(e.SourceARN):
+		return errors.New("it belongs to another account")
+	case kmsclient.CauseOf(describeErr) == kmsclient.KeyNotFound:
+		e.Status, e.Reason = statusSkipped, "it is deleted"
+		return nil
+	}
+	return cmp.Or(describeErr, errors.New("the source does not list it yet: run the command again"))
 }
 
 func (k *keyPlan) advisePairing(e *entry) {
@@ -79,10 +99,7 @@ func (k *keyPlan) examineUnpaired(ctx context.Context, e *entry, key keyMetadata
 		return c, fmt.Errorf("%s may already be its pair: allow kms:ListResourceTags on that key, or give it an alias if it is not", k.hiddenKey)
 	}
 	e.Status = statusCreate
-	if c.policy.isDefault(e.SourceARN) {
-		return c, nil
-	}
-	return c, k.checkPrincipals(ctx, e, c.policy)
+	return c, nil
 }
 
 // readCopy reads a source key, and refuses it if its policy could mean something else in the target.
@@ -108,6 +125,9 @@ func (k *keyPlan) readCopy(ctx context.Context, e *entry, key keyMetadata) (c ke
 		return c, fmt.Errorf("its %d tags leave no room for %s", maxTags, transfer.PairTag)
 	}
 	if err := k.checkPortable(ctx, key.Arn, c.policy, changing...); err != nil {
+		return c, err
+	}
+	if c.policy, err = k.adapt(ctx, e, c.policy); err != nil {
 		return c, err
 	}
 	if c.rotationDays, err = k.source.rotationDays(ctx, key.Arn); err != nil {

@@ -55,12 +55,19 @@ func (k *keyPlan) comparePolicies(ctx context.Context, e *entry) (policy, error)
 		return from, err
 	case err != nil:
 		e.remark("the policies may differ: one is unreadable")
-	case !sameKeyPolicy(e.SourceARN, from, e.TargetARN, to):
-		e.remark("the policies differ")
-		e.otherPolicy = true
-		if k.lacksDeny(ctx, e.SourceARN, from, to) {
-			e.stricterPolicy = "the policy of its key " + e.Source
-		}
+		return from, nil
+	}
+	c := k.compare(ctx, from, to)
+	if sameKeyPolicy(e.SourceARN, c.from, e.TargetARN, c.to) {
+		return from, nil
+	}
+	e.remark("the policies differ")
+	e.otherPolicy = true
+	for _, r := range c.unreplaced {
+		e.remark("in its pair's, replace " + resourceOf(r.Source) + " with " + resourceOf(r.Target))
+	}
+	if k.lacksDeny(ctx, e.SourceARN, from, to) {
+		e.stricterPolicy = "the policy of its key " + e.Source
 	}
 	return from, nil
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"path"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -102,7 +101,7 @@ func TestRefusedKeyBlocksOnlyItsValuesUntilPairedByHand(t *testing.T) {
 			{"multi-Region", obj{"MultiRegion": true}, nil},
 			{"imported", obj{}, withOrigin("EXTERNAL")},
 			{"custom key store", obj{}, withOrigin("AWS_CLOUDHSM")},
-			{"another account", obj{}, func(arn string) { r.replaceInResponses("ListKeys", path.Base(arn), kmsclient.NewToken()) }},
+			{"does not list it", obj{}, func(arn string) { r.replaceInResponses("ListKeys", path.Base(arn), kmsclient.NewToken()) }},
 			{"policy is unreadable", obj{}, func(arn string) { r.deny("GetKeyPolicy", arn) }},
 			{"leave no room", obj{"Tags": keyTags(fullTags...)}, nil},
 			{"names .*:key/1", denying("kms:EncryptionContext:a", "arn:aws:kms:us-east-1:111122223333:key/1"), nil},
@@ -132,6 +131,27 @@ func TestRefusedKeyBlocksOnlyItsValuesUntilPairedByHand(t *testing.T) {
 	})
 }
 
+func TestKeyThatTheSourceDoesNotList(t *testing.T) {
+	withAWS(t, func(r *rig) {
+		key := r.newKey(atAWS, obj{})
+		r.putUnder(atAWS, "pay/db", key, 1)
+		r.replaceInResponses("ListSecrets", path.Base(key), kmsclient.NewToken())
+		r.migrate(0, forth+"--only keys pay/", "skipped .*it is deleted")
+		r.replaceInResponses("ListSecrets", testkit.Account+":key/", "999999999999:key/")
+		r.migrate(1, forth+"--only keys pay/", "refused .*it belongs to another account", "by hand")
+	})
+}
+
+func TestPolicyOfAnotherPartitionIsRefused(t *testing.T) {
+	withAWS(t, func(r *rig) {
+		r.newKey(atAWS, obj{"Policy": denyGuests}, "strict")
+		r.newKey(atAWS, obj{}, "plain")
+		r.pretendPartition("aws-us-gov")
+		r.migrate(1, forth, "alias/strict .*partition aws-us-gov, and the target has only aws", "1 refused, 1 copied")
+		r.wantNoAdvice(forth, "PutKeyPolicy")
+	})
+}
+
 func TestOnlyADefaultPolicyChangesAccountOrRegion(t *testing.T) {
 	withAWS(t, func(r *rig) {
 		plain := r.newKey(source, obj{"Policy": keyPolicy()})
@@ -156,35 +176,6 @@ func TestPrefixCannotEscapeAPolicyThatNamesParameters(t *testing.T) {
 		r.newKey(atAWS, obj{"Policy": keyPolicy(denyIf("kms:EncryptionContext:PARAMETER_ARN", "*:parameter/prod/*"))})
 		r.migrateWithoutWrites(1, forth+"--prefix imported/", "names .*PARAMETER_ARN")
 		r.migrate(0, forth, "1 copied")
-	})
-}
-
-func TestMissingPrincipalsAreNamed(t *testing.T) {
-	withAWS(t, func(r *rig) {
-		const trust = `{"Version": "2012-10-17", "Statement": {"Effect": "Allow", "Principal": {"AWS": "` + iamPrefix + `root"}, "Action": "sts:AssumeRole"}}`
-		r.callIAM("aws", "CreateRole", obj{"RoleName": "admin", "Path": "/sso/", "AssumeRolePolicyDocument": trust})
-		r.callIAM("aws", "CreateUser", obj{"UserName": "auditor"})
-		policy := keyPolicy(`{"Effect": "Allow", "Principal": {"AWS": ["` + iamPrefix + `role/sso/admin", "` + iamPrefix + `user/auditor"]}, "Action": "kms:*", "Resource": "*"}`)
-		key := r.newKey(atAWS, obj{"Policy": policy})
-		r.migrateWithoutWrites(1, forth, "lacks: .*role/sso/admin, .*user/auditor", "aws iam create-user --user-name auditor --path / --endpoint-url "+r.endpoint)
-
-		_, out := r.run(forth)
-		advised := regexp.MustCompile(`create-role --role-name (\S+) --path (\S+) .* --assume-role-policy-document '(.*)'`).FindStringSubmatch(out)
-		if advised == nil || strings.Contains(advised[3], "Allow") {
-			r.Fatalf("want a role that nobody can assume:\n%s", out)
-		}
-		r.callIAM("kmsd", "CreateRole", obj{"RoleName": advised[1], "Path": advised[2], "AssumeRolePolicyDocument": advised[3]})
-
-		r.deny("", "GetUser") // so the plan cannot tell, and the target rejects the policy
-		r.migrate(1, forth, "not checked: .*user/auditor", "failed .*invalid principals", "by hand")
-		r.equal("pairs after a rejected policy", len(r.pairsOf(key)), 0)
-		r.intercept(r.node.ServeHTTP)
-		r.callIAM("kmsd", "CreateUser", obj{"UserName": "auditor"})
-		r.migrate(0, forth, "1 copied")
-
-		r.newKey(atAWS, obj{"Policy": policy})
-		r.callIAM("aws", "DeleteUser", obj{"UserName": "auditor"})
-		r.migrateWithoutWrites(1, forth, "deleted principal AIDA")
 	})
 }
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// A policy is a key's or a value's policy, in a form that can be compared. It is never evaluated or rewritten.
+// A policy is a key's or a value's policy, in a form that can be compared. It is never evaluated.
 type policy struct {
 	text       string
 	version    string
@@ -63,9 +63,19 @@ func (s statement) is(path, value string) bool { return slices.Equal(s[path], []
 
 func (s statement) equal(other statement) bool { return maps.EqualFunc(s, other, slices.Equal) }
 
-func (s statement) denies() bool { return !s.is("Effect", "Allow") }
+func (s statement) allows() bool { return s.is("Effect", "Allow") }
 
-func (p policy) hasDeny() bool { return slices.ContainsFunc(p.statements, statement.denies) }
+func (s statement) denies() bool { return !s.allows() }
+
+// restrictsUse reports whether the statement denies anything but deleting a secret, as the CDK does for each one
+// that rotates.
+func (s statement) restrictsUse() bool {
+	actions := s["Action"]
+	onlyDeletion := len(actions) == 1 && strings.EqualFold(actions[0], "secretsmanager:DeleteSecret")
+	return s.denies() && !onlyDeletion
+}
+
+func (p policy) restrictsUse() bool { return slices.ContainsFunc(p.statements, statement.restrictsUse) }
 
 // isDefault reports whether a key's policy only leaves all decisions to the IAM policies of its account.
 func (p policy) isDefault(keyARN string) bool {
@@ -73,9 +83,8 @@ func (p policy) isDefault(keyARN string) bool {
 		return false
 	}
 	s := p.statements[0]
-	partition, _, _ := strings.Cut(keyARN, ":kms:")
 	account := accountOf(keyARN)
-	namesRoot := s.is("Principal AWS", partition+":iam::"+account+":root") || s.is("Principal AWS", account)
+	namesRoot := s.is("Principal AWS", "arn:"+partitionOf(keyARN)+":iam::"+account+":root") || s.is("Principal AWS", account)
 	return len(s) == 4 && namesRoot && !s.denies() && s.is("Action", "kms:*") && s.is("Resource", "*")
 }
 
@@ -100,14 +109,4 @@ func (p policy) find(matches func(text string) bool) string {
 		}
 	}
 	return ""
-}
-
-// principals returns the users, roles and accounts that the policy names.
-func (p policy) principals() (all []string) {
-	for _, s := range p.statements {
-		all = append(all, s["Principal AWS"]...)
-		all = append(all, s["NotPrincipal AWS"]...)
-	}
-	slices.Sort(all)
-	return slices.Compact(all)
 }

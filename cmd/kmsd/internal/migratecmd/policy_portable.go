@@ -34,26 +34,18 @@ func (k *keyPlan) checkPortable(ctx context.Context, arn string, p policy, chang
 	if found := cmp.Or(p.findAny(changing...), p.restrictsByUnsetKey(), p.find(hasUnsetVariable)); found != "" {
 		return fmt.Errorf("its policy names %.200s, which does not mean the same in the target", found)
 	}
-	account, err := k.targetAccount(ctx)
+	inTarget, err := k.target.anyARN(ctx, k.pairs.Target)
 	if err != nil {
 		return err
 	}
-	if account != accountOf(arn) || k.target.client.Region() != k.source.client.Region() {
+	partition := partitionOf(arn)
+	if partition != partitionOf(inTarget) && p.findAny("arn:"+partition+":") != "" {
+		return fmt.Errorf("its policy has ARNs of the partition %s, and the target has only %s", partition, partitionOf(inTarget))
+	}
+	if accountOf(inTarget) != accountOf(arn) || k.target.client.Region() != k.source.client.Region() {
 		return errors.New("its policy is not the default, and the target has another account or Region")
 	}
 	return nil
-}
-
-// lacksDeny reports whether the target's policies lack a Deny of the source that they could have word for word.
-func (k *keyPlan) lacksDeny(ctx context.Context, arn string, from policy, to ...policy) bool {
-	for _, s := range from.statements {
-		hasIt := func(p policy) bool { return slices.ContainsFunc(p.statements, s.equal) }
-		alone := policy{statements: []statement{s}}
-		if s.denies() && !slices.ContainsFunc(to, hasIt) && k.checkPortable(ctx, arn, alone) == nil {
-			return true
-		}
-	}
-	return false
 }
 
 // findAny returns the first path or value that contains one of the texts in any letter case, or "".

@@ -1,91 +1,155 @@
 package migratecmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/transfer"
+	"github.com/kmsd/kmsd/kms"
 )
 
-// trustsNobody is the trust policy of a role that exists only so that key policies can name it.
-const trustsNobody = `{"Version":"2012-10-17","Statement":[{"Effect":"Deny","Principal":{"AWS":"*"},"Action":"sts:AssumeRole"}]}`
+// A replacement is an application or person that a copied policy names in place of a user or role.
+type replacement struct {
+	Source string `json:"source"`
+	Target string `json:"target"`
+	// Team runs the application, so its members can act as it.
+	Team string `json:"team,omitempty"`
+}
 
-var (
-	identityARN = regexp.MustCompile(`^arn:[\w-]+:iam::\d+:(user|role)(/(?:.*/)?)([^/]+)$`)
-	// deletedIdentity matches the unique ID that a policy shows for a deleted user or role.
-	deletedIdentity = regexp.MustCompile(`^A[A-Z0-9]+$`)
-)
+func bySource(a, b replacement) int { return strings.Compare(a.Source, b.Source) }
 
-// checkPrincipals refuses a key whose policy names users or roles that the target lacks, as CreateKey would.
-func (k *keyPlan) checkPrincipals(ctx context.Context, e *entry, p policy) error {
-	var missing, unchecked []string
-	account := accountOf(e.SourceARN)
-	for _, principal := range p.principals() {
-		parts := identityARN.FindStringSubmatch(principal)
-		switch {
-		case principal == "*" || principal == account || strings.HasSuffix(principal, ":"+account+":root"):
-			continue
-		case deletedIdentity.MatchString(principal):
-			return fmt.Errorf("its policy names the deleted principal %s: remove that at the source", principal)
-		case parts == nil || accountOf(principal) != account:
-			unchecked = append(unchecked, principal)
-			continue
-		}
-		kind, path, name := parts[1], parts[2], parts[3]
-		switch found, err := k.target.identityARN(ctx, kind, name); {
-		case kmsclient.Code(err) == "NoSuchEntity":
-			missing = append(missing, principal)
-			k.adviseIdentity(e, kind, path, name)
-		case err != nil:
-			unchecked = append(unchecked, principal)
-		case found != principal:
-			missing = append(missing, principal+" (it has "+found+")")
+func arnsOf(replacements []replacement) map[string]string {
+	arns := map[string]string{}
+	for _, r := range replacements {
+		arns[r.Source] = r.Target
+	}
+	return arns
+}
+
+// An adaptation collects what the principals of one policy become in the target.
+type adaptation struct {
+	*keyPlan
+	account string
+	// named has the policy's users, roles and sessions.
+	named        []principal
+	replacements []replacement
+	remedies     []remedy
+	// needsHand is set if no new user, role or application would let the policy be copied.
+	needsHand bool
+	// These become the refusal and the remarks.
+	missing, unneeded, unchecked, patterns, remarks []string
+}
+
+// adapt returns the policy that a copy gets, in which applications and people replace the source's users and roles.
+// It refuses one that the target would reject, or in which a restriction would apply to nobody.
+func (k *keyPlan) adapt(ctx context.Context, e *entry, p policy) (policy, error) {
+	a := &adaptation{keyPlan: k, account: accountOf(e.SourceARN), named: p.principals()}
+	for _, u := range p.uses() {
+		if err := a.examine(ctx, u); err != nil {
+			return p, err
 		}
 	}
-	if len(missing) > 0 {
-		return errors.New("its policy names principals that the target lacks: " + strings.Join(missing, ", "))
+	if len(a.missing) > 0 {
+		if !a.needsHand {
+			e.Remedies = append(e.Remedies, a.remedies...)
+		}
+		return p, errors.New("its policy names principals that the target lacks: " + strings.Join(a.missing, ", "))
 	}
-	if len(unchecked) > 0 {
-		e.remark("not checked: whether the target has " + strings.Join(unchecked, ", "))
+	a.addRemarks(e)
+	e.Replacements = a.replacements
+	return p.replace(arnsOf(a.replacements)), nil
+}
+
+func (a *adaptation) addRemarks(e *entry) {
+	for _, text := range a.remarks {
+		e.remark(text)
+	}
+	if len(a.patterns) > 0 {
+		e.remark("check the wildcard in " + strings.Join(a.patterns, ", ") + ": applications have the path " + kms.AppPath + ", and people " + kms.PeoplePath)
+	}
+	if len(a.unneeded) > 0 {
+		e.remark("its policy's conditions admit " + strings.Join(a.unneeded, ", ") + ", which the target lacks")
+	}
+	if len(a.unchecked) > 0 {
+		e.remark("not checked: whether the target has " + strings.Join(a.unchecked, ", "))
+	}
+}
+
+// deletedIdentity matches the unique ID that a policy shows for a deleted user or role.
+var deletedIdentity = regexp.MustCompile(`^A[A-Z0-9]+(:[\w+=,.@-]+)?$`)
+
+func (a *adaptation) examine(ctx context.Context, u use) error {
+	switch {
+	case u.text == "*" || u.text == a.account || strings.HasSuffix(u.text, ":"+a.account+":root"):
+	case u.isPattern:
+		if u.inDeny || u.isRestricted {
+			a.patterns = append(a.patterns, u.text)
+		}
+	case u.mustExist && deletedIdentity.MatchString(u.text):
+		return fmt.Errorf("its policy names the deleted principal %s: remove that at the source", u.text)
+	case u.isPrincipal && accountOf(u.text) == a.account:
+		return a.examinePrincipal(ctx, u)
+	case u.isPrincipal || u.mustExist:
+		a.unchecked = append(a.unchecked, u.text)
 	}
 	return nil
 }
 
-// identityARN looks up a user or role. It does not retry, because a target at AWS may have no endpoint for IAM.
-func (s *store) identityARN(ctx context.Context, kind, name string) (string, error) {
-	var out struct{ User, Role struct{ Arn string } }
-	action, in := "iam:GetUser", input{"UserName": name}
-	if kind == "role" {
-		action, in = "iam:GetRole", input{"RoleName": name}
+func (a *adaptation) examinePrincipal(ctx context.Context, u use) error {
+	others, err := a.identities.lookUp(ctx, u.name)
+	if err != nil && u.isRestricted && !u.mustExist {
+		return fmt.Errorf("its policy denies %s, and looking that up needs iam:GetUser and iam:GetRole: %s", u, transfer.Summary(err))
 	}
-	err := s.client.Call(ctx, action, in, &out)
-	return cmp.Or(out.User.Arn, out.Role.Arn), err
+	if err != nil {
+		a.unchecked = append(a.unchecked, u.arn)
+		return nil
+	}
+	found, exists := others.find(u.principal)
+	switch {
+	case !exists && !u.mustExist && !u.isRestricted:
+		a.unneeded = append(a.unneeded, u.String())
+	case !exists:
+		return a.addMissing(ctx, u, others)
+	case found.arn != u.arn && !u.isSession():
+		return a.addReplacement(ctx, u.principal, found, others)
+	case u.isRestricted:
+		a.checkDenied(found, others)
+	}
+	return nil
 }
 
-// adviseIdentity names the endpoint in its command, so that the AWS CLI does not change the source instead.
-func (k *keyPlan) adviseIdentity(e *entry, kind, path, name string) {
-	target := k.target.client.Target()
-	endpoint := cmp.Or(target.Endpoints...)
-	for _, s := range target.Services {
-		if s.Service == "iam" {
-			endpoint = s.URL
+// addReplacement refuses to give one application what the policies of any keys allow two principals.
+func (a *adaptation) addReplacement(ctx context.Context, p principal, successor identity, others namesakes) error {
+	all, err := a.survey(ctx)
+	if err != nil {
+		return err
+	}
+	rivals := slices.Clone(a.named)
+	for _, s := range all.named(p.name) {
+		rivals = append(rivals, s.principal)
+	}
+	for _, rival := range rivals {
+		if found, _ := others.find(rival); found == successor && rival != p && !rival.isSession() {
+			return fmt.Errorf("the source's policies name %s and %s, which would both become %s", p, rival, successor)
 		}
 	}
-	words := []string{"aws", "iam", "create-" + kind, "--" + kind + "-name", name, "--path", path, "--endpoint-url", endpoint}
-	if target.Profile != "default" {
-		words = append(words, "--profile", target.Profile)
+	a.replacements = append(a.replacements, replacement{Source: p.arn, Target: successor.arn, Team: successor.team})
+	return nil
+}
+
+// checkDenied remarks on a Deny whose principal exists, but is probably not the one that the program uses.
+func (a *adaptation) checkDenied(denied identity, others namesakes) {
+	for _, other := range others {
+		if other.isAppOrPerson && other != denied {
+			a.remarks = append(a.remarks, fmt.Sprintf("its policy denies %s, and not %s", denied, other))
+			return
+		}
 	}
-	if target.CABundleFrom == "--ca-bundle" {
-		words = append(words, "--ca-bundle", target.CABundle)
+	if denied.isPlaceholder {
+		a.remarks = append(a.remarks, fmt.Sprintf("its policy denies %s, which nobody can assume, so no program is denied", denied))
 	}
-	purpose := "To create the user " + name + ", without credentials"
-	if kind == "role" {
-		purpose = "To create the role " + name + ", so that nobody can assume it"
-		words = append(words, "--assume-role-policy-document", trustsNobody)
-	}
-	e.advise(purpose, commandLine(words...))
 }

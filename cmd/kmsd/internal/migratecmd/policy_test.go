@@ -1,6 +1,8 @@
 package migratecmd_test
 
 import (
+	"encoding/json"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -51,5 +53,91 @@ func TestUpdateCopiesNothingPastALaterDenyOfTheValue(t *testing.T) {
 		setPolicy(targetRegion, deny)
 		r.migrate(0, forth+"--update")
 		r.want("db", 2, 2)
+	})
+}
+
+func TestPoliciesAreComparedAfterTheReplacement(t *testing.T) {
+	withAWS(t, func(r *rig) {
+		r.addIdentities("aws", "role/worker", "user/intern")
+		r.manage("app create worker --no-rights")
+		denyWorker := naming("Deny", "Principal", "role/worker")
+		key := r.guardedKey("pay", denyWorker)
+		replaced := keyPolicy(naming("Deny", "Principal", "user/kmsd-app/worker"))
+		pair := r.newKey(targetRegion, obj{"Policy": replaced}, "pay")
+		r.migrate(0, forth, "1 to adopt", "role/worker +user/kmsd-app/worker")
+
+		r.deny("", "Action=Get") // a catch-up needs no permission for IAM
+		for n, side := range []string{atAWS, targetRegion} {
+			direction := []string{forth, back}[n]
+			r.put(side, "pay/db", n+2, n+2)
+			r.wantNoAdvice(direction+"--update", "differ")
+			r.migrate(0, direction+"--update pay/", "1 copied")
+		}
+		r.intercept(r.node.ServeHTTP)
+
+		// A word-for-word copy of a Deny applies to nobody once its user has become a person.
+		denyIntern := naming("Deny", "ArnEquals", "user/intern")
+		r.call(atAWS, "kms:PutKeyPolicy", obj{"KeyId": key, "Policy": keyPolicy(denyWorker, denyIntern)})
+		copied := keyPolicy(naming("Deny", "Principal", "user/kmsd-app/worker"), denyIntern)
+		r.call(targetRegion, "kms:PutKeyPolicy", obj{"KeyId": pair, "Policy": copied})
+		r.manage("user create intern --no-rights")
+		r.put(atAWS, "pay/db", 4, 4)
+		r.migrateWithoutWrites(1, forth+"--update", "replace user/intern with user/kmsd-user/intern", "has a Deny that the target lacks")
+		r.call(targetRegion, "kms:PutKeyPolicy", obj{"KeyId": pair, "Policy": strings.Replace(copied, "user/intern", "user/kmsd-user/intern", 1)})
+		r.migrate(0, forth+"--update", "1 copied")
+	})
+}
+
+func TestKeyWhoseDenyAppliesToNobodyIsNotAdopted(t *testing.T) {
+	withAWS(t, func(r *rig) {
+		deny := naming("Deny", "ArnEquals", "role/worker")
+		r.guardedKey("pay", deny)
+		r.newKey(targetRegion, obj{"Policy": keyPolicy(deny)}, "pay")
+		r.migrateWithoutWrites(1, forth, "kmsd app create worker")
+		r.manage("app create worker --no-rights")
+		r.migrateWithoutWrites(1, forth, "that key has another policy")
+	})
+}
+
+func TestAdvisedResourcePolicyFollowsAnApplication(t *testing.T) {
+	withAWS(t, func(r *rig) {
+		deny := strings.Replace(naming("Deny", "ArnEquals", "role/worker"), "kms:Decrypt", "secretsmanager:GetSecretValue", 1)
+		policy := `{"Version": "2012-10-17", "Statement": ` + deny + `}`
+		r.put(atAWS, "pay/db", 1, 1)
+		r.call(atAWS, "secretsmanager:PutResourcePolicy", obj{"SecretId": "pay/db", "ResourcePolicy": policy})
+		r.migrateWithoutWrites(1, forth, "kmsd app create worker", "Fill in an adapted POLICY")
+
+		accessKey := r.manage("app create worker --read-secrets pay/")
+		_, out := r.run(forth)
+		for _, command := range regexp.MustCompile(`kmsd api (\S+) '(.*)'`).FindAllStringSubmatch(out, -1) {
+			var in obj
+			r.check(json.Unmarshal([]byte(command[2]), &in))
+			r.call(targetRegion, command[1], in)
+		}
+		r.migrate(0, forth+"--overwrite")
+		r.equal("the denied secret", r.canRead(accessKey, "pay/db"), false)
+		r.put(atAWS, "pay/db", 2, 2)
+		r.migrate(0, forth+"--update", "1 copied")
+
+		r.call(targetRegion, "secretsmanager:PutResourcePolicy", obj{"SecretId": "pay/db", "ResourcePolicy": policy})
+		r.migrate(0, forth, "resource policy lacks a Deny")
+	})
+}
+
+func TestDenyOfDeletionAloneBlocksNothing(t *testing.T) {
+	withAWS(t, func(r *rig) {
+		onlyDeletion := resourcePolicy("Deny", "secretsmanager:DeleteSecret", "*")
+		for name, policy := range map[string]string{
+			"rotating":   onlyDeletion,
+			"also-reads": strings.Replace(onlyDeletion, `"secretsmanager:DeleteSecret"`, `["secretsmanager:DeleteSecret", "secretsmanager:GetSecretValue"]`, 1),
+			"all-others": strings.Replace(onlyDeletion, `"Action"`, `"NotAction"`, 1),
+		} {
+			r.put(atAWS, name, 1, 1)
+			r.call(atAWS, "secretsmanager:PutResourcePolicy", obj{"SecretId": name, "ResourcePolicy": policy})
+		}
+		r.migrate(1, forth, "create +secret +rotating .*not copied: resource policy", "2 refused, 1 copied")
+		r.put(atAWS, "rotating", 2, 2)
+		r.migrate(0, forth+"--update rotating")
+		r.want("rotating", 2, 2)
 	})
 }

@@ -48,7 +48,7 @@ func (it *item) mayHavePolicy() bool { return it.hidesPolicies || len(it.policie
 
 // checkResourcePolicy refuses a value that a resource policy may deny to someone, until the target has a policy.
 func (k *keyPlan) checkResourcePolicy(ctx context.Context, e *entry, from, to *item) error {
-	if !from.hidesPolicies && !slices.ContainsFunc(from.policies, policy.hasDeny) {
+	if !from.hidesPolicies && !slices.ContainsFunc(from.policies, policy.restrictsUse) {
 		return nil
 	}
 	if to != nil && len(to.policies) > 0 {
@@ -57,11 +57,14 @@ func (k *keyPlan) checkResourcePolicy(ctx context.Context, e *entry, from, to *i
 			return fmt.Errorf("the target's resource policy names the source's ARN: replace that with %s", to.arn)
 		}
 		isStricter := func(p policy) bool { return k.lacksDeny(ctx, from.arn, p, to.policies...) }
-		if slices.ContainsFunc(from.policies, isStricter) {
+		lacksDeny := slices.ContainsFunc(from.policies, isStricter)
+		if lacksDeny {
 			e.stricterPolicy = "its resource policy"
 		}
-		if !slices.ContainsFunc(to.policies, policy.hasDeny) {
+		if !slices.ContainsFunc(to.policies, policy.restrictsUse) {
 			e.remark("the target's resource policy has no Deny: compare it with the source's")
+		} else if lacksDeny {
+			e.remark("the target's resource policy lacks a Deny of the source's")
 		}
 		return nil
 	}
@@ -92,22 +95,35 @@ func (k *keyPlan) adviseResourcePolicy(ctx context.Context, e *entry, from, to *
 	text := "POLICY"
 	if from.hidesPolicies || len(from.policies) > 1 {
 		purpose += ". Fill in POLICY from the source"
-	} else if err := k.checkPortable(ctx, from.arn, from.policies[0]); err != nil {
+	} else if adapted, remarks, err := k.adaptResourcePolicy(ctx, e, from); err != nil {
 		purpose += ". Fill in an adapted POLICY, because " + transfer.Summary(err)
 	} else {
-		text = from.policies[0].text
+		text = adapted.text
+		purpose = strings.TrimSuffix(purpose+"; "+remarks, "; ")
 	}
 	action, in := "secretsmanager:PutResourcePolicy", input{"SecretId": e.Target, "ResourcePolicy": text}
 	if e.Kind == kindParameter {
-		account, err := k.targetAccount(ctx)
+		inTarget, err := k.target.anyARN(ctx, k.pairs.Target)
 		if err != nil {
 			return err
 		}
-		arn := fmt.Sprintf("arn:aws:ssm:%s:%s:parameter/%s", k.target.client.Region(), account, strings.TrimPrefix(e.Target, "/"))
+		arn := fmt.Sprintf("arn:aws:ssm:%s:%s:parameter/%s", k.target.client.Region(), accountOf(inTarget), strings.TrimPrefix(e.Target, "/"))
 		action, in = "ssm:PutResourcePolicy", input{"ResourceArn": arn, "Policy": text}
 	}
 	e.advise(purpose, append(commands, k.apiCommand(action, in))...)
 	return nil
+}
+
+// adaptResourcePolicy returns the policy for a value's copy, and what the user should know about it.
+func (k *keyPlan) adaptResourcePolicy(ctx context.Context, e *entry, from *item) (p policy, remarks string, err error) {
+	if err := k.checkPortable(ctx, from.arn, from.policies[0]); err != nil {
+		return p, "", err
+	}
+	advice := entry{SourceARN: from.arn} // the value's own remarks give way to its refusal
+	p, err = k.adapt(ctx, &advice, from.policies[0])
+	e.Remedies = append(e.Remedies, advice.Remedies...)
+	e.Replacements = advice.Replacements
+	return p, advice.Reason, err
 }
 
 // placeholderCommand creates the target with the source's tags, on which other policies may depend.

@@ -24,19 +24,26 @@ func commandLine(words ...string) string {
 	return strings.Join(words, " ")
 }
 
-// printRemedies prints those of the entries with a status. Several keys can have the same one.
+// printRemedies prints those of the entries with a status. Commands with the same purpose stand together, each once.
 func (m *migration) printRemedies(entries []*entry, status string) (err error) {
-	printed := map[string]bool{}
-	for _, e := range entries {
+	var purposes []string
+	commands := map[string][]string{}
+	for _, e := range where(entries, func(e *entry) bool { return e.Status == status && !m.JSON }) {
 		for _, r := range e.Remedies {
-			if m.JSON || e.Status != status || printed[r.Purpose] {
-				continue
+			if _, isKnown := commands[r.Purpose]; !isKnown {
+				purposes = append(purposes, r.Purpose)
 			}
-			printed[r.Purpose] = true
-			err = cmp.Or(err, m.std.Printf("\n%s.\n", r.Purpose))
-			for _, command := range r.Commands {
+			commands[r.Purpose] = append(commands[r.Purpose], r.Commands...)
+		}
+	}
+	for _, purpose := range purposes {
+		err = cmp.Or(err, m.std.Printf("\n%s.\n", purpose))
+		printed := map[string]bool{}
+		for _, command := range commands[purpose] {
+			if !printed[command] {
 				err = cmp.Or(err, m.std.Printf("  %s\n", command))
 			}
+			printed[command] = true
 		}
 	}
 	return err

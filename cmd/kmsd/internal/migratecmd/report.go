@@ -3,6 +3,7 @@ package migratecmd
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,7 +29,30 @@ func (m *migration) printPlan(entries []*entry) error {
 	} else if len(values) == 1 {
 		rows = keys
 	}
-	return cmp.Or(m.print("Plan", entries, rows), m.printRemedies(entries, statusRefused))
+	return cmp.Or(m.print("Plan", entries, rows), m.printReplacements(entries), m.printRemedies(entries, statusRefused))
+}
+
+// printReplacements lists each replacement once, with the first of the keys and values whose policies have it.
+func (m *migration) printReplacements(entries []*entry) error {
+	const shownNames = 3
+	names := map[replacement][]string{}
+	for _, e := range entries {
+		for _, r := range e.Replacements {
+			names[r] = append(names[r], shorten(e.Source))
+		}
+	}
+	if m.JSON || len(names) == 0 {
+		return nil
+	}
+	rows := [][]string{{"PRINCIPAL", "BECOMES", "RUN BY TEAM", "IN THE POLICY OF"}}
+	for _, r := range slices.SortedFunc(maps.Keys(names), bySource) {
+		policies := strings.Join(names[r][:min(len(names[r]), shownNames)], ", ")
+		if more := len(names[r]) - shownNames; more > 0 {
+			policies += fmt.Sprintf(" and %d more", more)
+		}
+		rows = append(rows, []string{resourceOf(r.Source), resourceOf(r.Target), cmp.Or(r.Team, "-"), policies})
+	}
+	return cmp.Or(m.std.Printf("\n"), m.std.Table(rows...))
 }
 
 // shown returns the entries of a table. A terminal gets the refusals last, where they stay visible, and no

@@ -1,0 +1,128 @@
+package migratecmd
+
+import (
+	"context"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/kmsd/kmsd/internal/apis/ownership"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+)
+
+// An identity is a user or role of the target.
+type identity struct {
+	principal
+	// isAppOrPerson is set if kmsd app or kmsd user has created it, under its present name.
+	isAppOrPerson bool
+	// isPlaceholder is set if nobody can act as it.
+	isPlaceholder bool
+	team          string
+}
+
+// namesakes are the target's user and role of one name. IAM ignores a name's letter case.
+type namesakes []identity
+
+// find returns the identity that a copied policy names for a principal of the source: the same one, or else an
+// application or person. A placeholder yields to an application.
+func (n namesakes) find(p principal) (identity, bool) {
+	var managed []principal
+	for _, other := range n {
+		if other.isAppOrPerson {
+			managed = append(managed, other.principal)
+		}
+	}
+	successor, hasSuccessor := p.successor(managed)
+	for _, other := range n {
+		isRoleOfSession := p.isSession() && other.kind == kindRole && other.name == p.name
+		yields := other.isPlaceholder && hasSuccessor
+		if isRoleOfSession || (other.arn == p.arn && !yields) {
+			return other, true
+		}
+	}
+	if !hasSuccessor {
+		return identity{}, false
+	}
+	return n[slices.IndexFunc(n, func(other identity) bool { return other.principal == successor })], true
+}
+
+// A directory looks up the target's users and roles, each name once.
+type directory struct {
+	target *store
+
+	mu      sync.Mutex
+	lookups map[string]func() (namesakes, error)
+}
+
+func newDirectory(target *store) *directory {
+	return &directory{target: target, lookups: map[string]func() (namesakes, error){}}
+}
+
+func (d *directory) lookUp(ctx context.Context, name string) (namesakes, error) {
+	d.mu.Lock()
+	if d.lookups[name] == nil {
+		d.lookups[name] = sync.OnceValues(func() (namesakes, error) { return d.read(ctx, name) })
+	}
+	lookup := d.lookups[name]
+	d.mu.Unlock()
+	return lookup()
+}
+
+func (d *directory) read(ctx context.Context, name string) (found namesakes, err error) {
+	for _, kind := range []string{"User", "Role"} {
+		var out struct {
+			Entity iamEntity `xml:",any"`
+		}
+		err := d.call(ctx, "iam:Get"+kind, input{kind + "Name": name}, &out)
+		if kmsclient.Code(err) == "NoSuchEntity" {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		found = append(found, out.Entity.identity())
+	}
+	if len(found) == 2 && !found[0].isAppOrPerson && found[1].isAppOrPerson { // only then can a user yield
+		found[0].isPlaceholder = d.hasNoAccessKey(ctx, name)
+	}
+	return found, nil
+}
+
+func (d *directory) hasNoAccessKey(ctx context.Context, user string) bool {
+	var out struct {
+		Keys []struct{} `xml:"AccessKeyMetadata>member"`
+	}
+	err := d.call(ctx, "iam:ListAccessKeys", input{"UserName": user}, &out)
+	return err == nil && len(out.Keys) == 0
+}
+
+// call does not retry at AWS, where the target may have no endpoint for IAM.
+func (d *directory) call(ctx context.Context, action string, in input, out any) error {
+	if d.target.client.Target().IsAWS() {
+		return d.target.send(ctx, action, in, out)
+	}
+	return d.target.call(ctx, action, in, out)
+}
+
+// An iamEntity is a user or role, as IAM returns it.
+type iamEntity struct {
+	Arn, AssumeRolePolicyDocument string
+	Tags                          []tag `xml:"Tags>member"`
+}
+
+func (e iamEntity) identity() (i identity) {
+	i.principal, _ = parsePrincipal(e.Arn)
+	switch {
+	case i.isApplication():
+		i.isAppOrPerson = strings.EqualFold(tagValue(e.Tags, ownership.ApplicationTag), i.name)
+	case i.isPerson():
+		i.isAppOrPerson = strings.EqualFold(tagValue(e.Tags, ownership.PersonTag), i.name)
+	}
+	i.team = ownership.RunnerOf(e.Tags, func(t tag) (string, string) { return t.Key, t.Value }).Team
+	text, _ := url.PathUnescape(e.AssumeRolePolicyDocument)
+	if trust, err := parsePolicy(text); err == nil {
+		i.isPlaceholder = !slices.ContainsFunc(trust.statements, statement.allows)
+	}
+	return i
+}

@@ -1,0 +1,88 @@
+package migratecmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+)
+
+// trustsNobody is the trust policy of a role that exists only so that key policies can name it.
+const trustsNobody = `{"Version":"2012-10-17","Statement":[{"Effect":"Deny","Principal":{"AWS":"*"},"Action":"sts:AssumeRole"}]}`
+
+// addMissing records a principal that the target lacks, and how to create it. A name that any key denies gets no
+// placeholder: the Deny would apply to that, and the program would have to use another name.
+func (a *adaptation) addMissing(ctx context.Context, u use, others namesakes) error {
+	all, err := a.survey(ctx)
+	if err != nil {
+		return err
+	}
+	known := all.named(u.name)
+	denied := slices.IndexFunc(known, func(s surveyed) bool {
+		_, exists := others.find(s.principal)
+		return s.deniedBy != "" && !exists
+	})
+	taken := slices.IndexFunc(others, func(other identity) bool { return other.kind == u.kind })
+	switch {
+	case taken >= 0:
+		a.missing = append(a.missing, fmt.Sprintf("%s (it has %s)", u, others[taken]))
+		a.needsHand = true
+	case u.isRestricted:
+		a.missing = append(a.missing, u.String()+" (denied)")
+		if !a.adviseSuccessor(u.principal, others) {
+			a.needsHand = true
+		}
+	case denied >= 0:
+		a.missing = append(a.missing, fmt.Sprintf("%s (denied by %s)", u, known[denied].deniedBy))
+		if !a.adviseSuccessor(known[denied].principal, others) {
+			a.remedies = append(a.remedies, remedy{Purpose: "Pair " + known[denied].deniedBy + " first, and then run this command again"})
+		}
+	default:
+		a.missing = append(a.missing, u.String())
+		a.advisePlaceholder(u.principal, known)
+	}
+	return nil
+}
+
+// adviseSuccessor reports whether a new application or person could take a denied principal's place.
+func (a *adaptation) adviseSuccessor(p principal, others namesakes) bool {
+	if p.isSignOnOrSession() || len(others) > 0 || a.target.client.Target().IsAWS() {
+		return false
+	}
+	purpose := "A policy denies these. Create each as an application, with its rights and, for a pod or CI job, its role. " +
+		"For a person, use kmsd user create instead"
+	command := commandLine("kmsd", "app", "create", p.name, "--no-rights") + a.targetFlags
+	a.remedies = append(a.remedies, remedy{purpose, []string{command}})
+	return true
+}
+
+// advisePlaceholder names the endpoint in its command, so that the AWS CLI does not change the source instead.
+func (a *adaptation) advisePlaceholder(p principal, known []surveyed) {
+	for _, other := range known {
+		if p.isSession() && other.kind == kindRole && other.name == p.name { // another key may need the role's path
+			p = other.principal
+		}
+	}
+	target := a.target.client.Target()
+	endpoint := cmp.Or(target.Endpoints...)
+	for _, s := range target.Services {
+		if s.Service == "iam" {
+			endpoint = s.URL
+		}
+	}
+	words := []string{"aws", "iam", "create-" + p.kind, "--" + p.kind + "-name", p.name, "--path", cmp.Or(p.path, "/"), "--endpoint-url", endpoint}
+	if target.Profile != "default" {
+		words = append(words, "--profile", target.Profile)
+	}
+	if target.CABundleFrom == "--ca-bundle" {
+		words = append(words, "--ca-bundle", target.CABundle)
+	}
+	if p.kind == kindRole {
+		words = append(words, "--assume-role-policy-document", trustsNobody)
+	}
+	purpose := "These commands create placeholders that nobody can use, as for administrators' roles"
+	if !target.IsAWS() {
+		purpose += ". For a program or person that moves, run kmsd app create NAME or kmsd user create NAME instead"
+	}
+	a.remedies = append(a.remedies, remedy{purpose, []string{commandLine(words...)}})
+}
