@@ -137,6 +137,7 @@ func (s *side) get(user, name string) (string, error) {
 
 // wantAccess tries every user with every value, a file, and every order that existed before the move.
 func (s *shop) wantAccess(at *side) {
+	s.wantProgramAccess(at)
 	for _, u := range users {
 		refused := strings.Fields(u.cannotRead)
 		for name, want := range s.values {

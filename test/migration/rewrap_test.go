@@ -15,12 +15,15 @@ import (
 	"github.com/kmsd/kmsd/internal/test/realcluster"
 )
 
+// oneRow limits the page's export to the row that moves first.
+const oneRow = " where id = 7"
+
 // TestTextColumnInOneCluster runs the recipe with the two variations that the page describes.
 func TestTextColumnInOneCluster(t *testing.T) {
 	o := newOperator(t)
 	o.startPostgreSQL()
 	o.env = append(o.env, "OLD="+o.kmsd.cluster.NewKey("alias/old"), "NEW="+o.kmsd.cluster.NewKey("alias/new"))
-	omit := strings.NewReplacer("::bytea", "", "unhex", "", "hex", "", "--from-profile aws", "")
+	omit := strings.NewReplacer("::bytea", "", "unhex", "", "hex", "", "--from-profile aws", "", oneRow, "")
 	for _, db := range databases {
 		const ciphertext = "$(printf hello | kmsd encrypt --raw --key old --context order=1 | base64)" // with line breaks
 		o.query(db, "create table orders (id bigint, dek text); insert into orders values (1, '"+ciphertext+"')")
@@ -31,6 +34,31 @@ func TestTextColumnInOneCluster(t *testing.T) {
 		o.run(steps[0].Command + omit.Replace(o.steps("### Check the table")[0].Command))
 		o.wantOutput(db.client+" 'select dek from orders' | base64 -d | kmsd decrypt --raw --key new --context order=1", "hello")
 	}
+}
+
+func TestCiphertextInsideAText(t *testing.T) {
+	o := newOperator(t)
+	o.startPostgreSQL()
+	o.env = append(o.env, "OLD="+o.kmsd.cluster.NewKey("alias/old"), "NEW="+o.kmsd.cluster.NewKey("alias/new"))
+	db := databases[0]
+	const wrapped = "v1.$(printf hello | kmsd encrypt --raw --key old --context order=7 | base64 -w0).nonce"
+	o.query(db, "create table orders (id bigint, dek text); insert into orders values (7, '"+wrapped+"')")
+	section := strings.NewReplacer("--from-profile aws", "", "'ciphertext', dek", "'ciphertext', split_part(dek, '.', 2)").Replace(o.section("### " + db.name))
+	load, _, _ := strings.Cut(manual.Block(t, section, "sql"), "update ")
+	o.write("apply.sql", load+manual.Block(t, o.section("### Ciphertexts inside a text"), "sql"))
+	o.follow(manual.Steps(section)...)
+	const read = " 'select dek from orders' | cut -d. -f"
+	o.wantOutput(db.client+read+"1,3", "v1.nonce\n")
+	o.wantOutput(db.client+read+"2 | base64 -d | kmsd decrypt --raw --key new --context order=7", "hello")
+}
+
+func TestExportFailsIfRowsAreHidden(t *testing.T) {
+	o := newOperator(t)
+	o.startPostgreSQL()
+	db := databases[0]
+	o.query(db, "create table orders (id bigint, dek bytea); alter table orders enable row level security")
+	o.query(db, "create role tenant login password 'test'; grant select on orders to tenant")
+	o.wantFailure("export PGUSER=tenant\n"+o.steps("### " + db.name)[0].Command, "row-level security")
 }
 
 // A recipe has the page's commands for one database.
@@ -44,6 +72,8 @@ func (s *shop) rewrapRows(db database) {
 	s.write("apply.sql", manual.Block(s, s.section("### "+db.name), "sql"))
 	steps := s.steps("### " + db.name)
 	r := recipe{db, steps[0].Command, steps[1].Command, s.steps("### Check the table")[0].Command}
+	s.moveOneRow(r)
+	r.export = strings.Replace(r.export, oneRow, "", 1)
 
 	s.run(r.export)
 	s.applyHalfLines(r)
@@ -58,6 +88,18 @@ func (s *shop) rewrapRows(db database) {
 	s.run(r.rewrap)
 	s.wantTraffic("the rewrap")
 	s.wantChecked(r)
+}
+
+// moveOneRow runs the page's commands as they are, which must leave all other rows alone.
+func (s *shop) moveOneRow(r recipe) {
+	before := s.unmoved(r.database)
+	order := before[0]
+	s.run(strings.Replace(r.export, oneRow, fmt.Sprint(" where id = ", order), 1) + r.rewrap)
+	if !slices.Equal(s.unmoved(r.database), before[1:]) {
+		s.Fatalf("the commands for %s have not moved exactly order %d", r.name, order)
+	}
+	_, err := s.rows(r.database)[order].read(s.to, "shop")
+	check(s.T, err)
 }
 
 // unmoved lists the orders that are still the old side's, and that the running service does not rewrite.
@@ -114,14 +156,14 @@ func (s *shop) killRewrap(r recipe) {
 
 // wantChecked compares the result of --check with the table, which keeps growing.
 func (s *shop) wantChecked(r recipe) {
-	count := func() int64 { return s.number(s.query(r.database, "select count(*) from orders")) }
+	count := func() int64 { return s.number(s.query(r.database, "select count(dek) from orders")) }
 	least := count()
 	s.run(r.export)
 	most := count()
 	var got struct{ Done, Empty int64 }
 	check(s.T, json.Unmarshal([]byte(s.run(r.check)), &got))
-	if total := got.Done + got.Empty; got.Empty != 1 || total < least || total > most {
-		s.Fatalf("--check counts %+v in %s, want %d to %d rows, of which one is empty", got, r.name, least, most)
+	if got.Empty != 1 || got.Done < least || got.Done > most {
+		s.Fatalf("--check counts %+v in %s, want %d to %d done, and one empty", got, r.name, least, most)
 	}
 }
 

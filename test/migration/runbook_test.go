@@ -18,8 +18,10 @@ func TestMoveAndBack(t *testing.T) {
 	s.kmsd.createUsers()
 	s.write("shop.config.new", s.aws.profile("shop")+s.kmsd.profile("shop"))
 	s.run("mv shop.config.new shop.config")
-	s.step(s.steps("## 2."))
+	s.followForPrograms("## 1.")
+	s.createKeys()
 	s.nameKeys()
+	s.followForPrograms("### Restore the other rights")
 	s.kmsd.grantAccess()
 
 	s.copyResourcePolicy()
@@ -49,11 +51,12 @@ func TestMoveAndBack(t *testing.T) {
 
 // startShop returns a running service that knows only AWS.
 func startShop(t *testing.T) *shop {
-	s := &shop{operator: newOperator(t), values: map[string]string{}}
+	s := &shop{operator: newOperator(t), values: map[string]string{}, programValues: map[string]string{}}
 	s.home = s.aws
 	s.aws.createUsers()
 	s.aws.createValues()
 	s.aws.grantAccess()
+	s.createPrograms()
 	for name := range valueKeys {
 		s.values[name] = name
 	}
@@ -101,6 +104,10 @@ func (s *shop) copyValuesAndFiles(commands []manual.Step) {
 func (s *shop) finishMove() {
 	s.change(s.from, "shop/api", "api-from-"+s.from.name)
 	s.change(s.from, "/shop/token", "token-from-"+s.from.name)
+	for name := range s.programValues {
+		s.programValues[name] = "from-" + s.from.name
+		s.from.put(name, s.programValues[name])
+	}
 	s.step(s.steps("## 5."))
 	s.deploy(s.to, readBoth)
 	want := "rotated-in-kmsd api-from-" + s.from.name + " token-from-" + s.from.name

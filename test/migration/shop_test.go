@@ -22,6 +22,8 @@ type shop struct {
 	log string
 	// values has what each secret and parameter was last set to, on either side.
 	values map[string]string
+	// programValues has the same for the secrets whose keys' policies name programs.
+	programValues map[string]string
 }
 
 func (s *shop) script(job string, readBoth bool, first, last int64) string {

@@ -41,10 +41,14 @@ func newSide(t *testing.T, name string, c *realcluster.Cluster) *side {
 }
 
 func (s *side) addUser(name string) {
+	s.call("iam:CreateUser", input{"UserName": name}, nil)
+	s.addAccessKey(name)
+}
+
+func (s *side) addAccessKey(name string) {
 	var out struct {
 		AccessKey struct{ AccessKeyId, SecretAccessKey string }
 	}
-	s.call("iam:CreateUser", input{"UserName": name}, nil)
 	s.call("iam:CreateAccessKey", input{"UserName": name}, &out)
 	s.mu.Lock()
 	defer s.mu.Unlock()
