@@ -17,6 +17,7 @@ type row struct {
 	ciphertext []byte // empty for null and ""
 	encoding   encoding
 	context    json.RawMessage // an object of strings, or nil
+	contextKey string          // the context's keyEntry, if it has one
 }
 
 // parseRow parses a line. It refuses what a database could read differently, such as a repeated field.
@@ -44,8 +45,7 @@ func parseRow(line string) (*row, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.context, err = parseContext(object.Get("context"))
-	return r, err
+	return r, r.parseContext(object.Get("context"))
 }
 
 func whyNoObject(line string) error {
@@ -94,20 +94,24 @@ func checkUnique(object *jsonobject.Object) error {
 	return nil
 }
 
-func parseContext(text string) (json.RawMessage, error) {
+func (r *row) parseContext(text string) error {
 	if text == "" || text == "null" {
-		return nil, nil
+		return nil
 	}
 	object, ok := jsonobject.Parse(text)
 	if !ok {
-		return nil, errors.New(`"context" must be an object of strings`)
+		return errors.New(`"context" must be an object of strings`)
 	}
 	for _, m := range object.Members {
 		if m.Value[0] != '"' {
-			return nil, fmt.Errorf("the context's %.100q must be a string: cast it to text", m.Name)
+			return fmt.Errorf("the context's %.100q must be a string: cast it to text", m.Name)
 		}
 	}
-	return json.RawMessage(text), checkUnique(object)
+	if value := object.Get(keyEntry); value != "" {
+		_ = json.Unmarshal([]byte(value), &r.contextKey) // it is a valid string
+	}
+	r.context = json.RawMessage(text)
+	return checkUnique(object)
 }
 
 // addContext puts the row's encryption context, if it has one, into a request.

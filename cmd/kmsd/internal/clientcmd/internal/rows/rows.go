@@ -31,6 +31,8 @@ type Config struct {
 	// Output receives the changed rows. It is nil for a dry run and for Check.
 	Output     io.Writer
 	NoProgress bool
+
+	isCheck bool
 }
 
 // A result is the outcome for one row. If the row is neither done nor failed, the table still needs an update.
@@ -67,6 +69,7 @@ func Check(ctx context.Context, std *cli.Streams, c Config) error {
 	if c.Key == "" {
 		fmt.Fprintln(std.Err, "Any key of the target counts as done. Before you retire one of them, check with --from-key OLD --key NEW.")
 	}
+	c.isCheck = true
 	report := newReport(std, "remaining")
 	if err := run(ctx, std, c, report); err != nil {
 		return err
@@ -97,6 +100,10 @@ func run(ctx context.Context, std *cli.Streams, c Config, report *report) error 
 	}
 	if err != nil {
 		return err
+	}
+	keepsKeys := !c.BetweenServices && c.Key == "" // new material changes no key's ARN
+	if c.isCheck || !keepsKeys {
+		handle = checkingContextKey(handle)
 	}
 	return process(ctx, std.In, c, handle, report)
 }
