@@ -258,7 +258,8 @@ func TestBadRowsFailAlone(t *testing.T) {
 		table += m.source.export(m.source.key, 7, 8, 9, 10) + rowLine(11, secret) + rowLine(12, dataKey(12)) + good[:50]
 		output := m.run(1, rowsByName, table, "line 2: it has no field", "line 3: it already has", `line 4: the field "id" is given twice`,
 			"line 5: it is longer", `line 6: the source: the field "context" is missing`, "line 7: verifying", "line 8: verifying",
-			"line 9: the target: no permission", "line 13: it does not end with }", "11 rows failed")
+			"line 9: the target: no permission", "line 13: it does not end with }", "11 rows failed",
+			"with padding, or it is wrapped in the application's own format", "another service's, or it is wrapped in the application's own format")
 		m.apply(output, m.target.key, 1, 10)
 	})
 }

@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	errDoubledBackslashes = errors.New("its backslashes are doubled or its bytes escaped: export with psql -At instead of COPY TO, and with bytea_output=hex")
+	errDoubledBackslashes = errors.New("its backslashes are doubled or its bytes escaped: export with psql -At instead of COPY TO, and with bytea_output=hex, or with mysql --raw")
 	errURLSafe            = errors.New("the column has URL-safe base64: translate - and _ to + and / in the export, and back in the update")
 )
 
@@ -64,7 +64,7 @@ func whyUndecodable(text string, e encoding) error {
 	case urlErr == nil && strings.HasPrefix(text, "AQ") && strings.ContainsAny(text, "-_"):
 		return errURLSafe
 	}
-	return errors.New("the ciphertext is neither hex nor base64 with padding")
+	return errors.New("the ciphertext is neither hex nor base64 with padding, or it is wrapped in the application's own format")
 }
 
 // encode returns a ciphertext as the content of a JSON string.

@@ -44,7 +44,7 @@ var badLines = [][2]string{
 	{"{\"ciphertext\":\"AQL7\",\"id\":\"\xe9\"}", "UTF-8"},
 	{`{"ciphertext":"AQL7"}{"ciphertext":"AQL7"}`, "not valid JSON"},
 	{`{"ciphertext":"\\\\x0102"}`, "COPY TO"},
-	{`{"ciphertext":"AQL7\\n/w=="}`, "COPY TO"},
+	{`{"ciphertext":"AQL7\\n/w=="}`, "mysql --raw"},
 	{`{"ciphertext":"AQL7","id":"a\\"b"}`, "COPY TO"},
 	{`{"ciphertext":"0102f"}`, "truncated"},
 	{`{"ciphertext":"0x0102fb"}`, "0x"},

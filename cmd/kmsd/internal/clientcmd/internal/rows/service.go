@@ -67,7 +67,7 @@ func (s *service) explain(err error, r *row) error {
 		if r.context == nil {
 			cause = `the field "context" is missing`
 		}
-		return fmt.Errorf("%s: %s, or the ciphertext is damaged or another service's", s.name, cause)
+		return fmt.Errorf("%s: %s, or the ciphertext is damaged or another service's, or it is wrapped in the application's own format", s.name, cause)
 	}
 	return err
 }
