@@ -40,6 +40,8 @@ type Options struct {
 	NoAWS bool
 	// UseLogin selects LoginProfile if nothing names a profile, an endpoint or a credential.
 	UseLogin bool
+	// IsSource is set for the side that a command copies from. Flags and variables do not configure it.
+	IsSource bool
 	// MFACode asks for the code of a profile's mfa_serial. Without it, such a profile is refused.
 	MFACode func(device string) (string, error)
 	// LoadConfig loads the AWS configuration, like config.LoadDefaultConfig. Required.
@@ -68,6 +70,9 @@ const FromDefault = "default"
 
 // A ServiceEndpoint is where one service is called.
 type ServiceEndpoint struct{ Service, URL, From string }
+
+// ErrNeedsMFA means that the profile needs Options.MFACode.
+var ErrNeedsMFA = errors.New("the profile has mfa_serial")
 
 // sources are the places that a Target comes from.
 type sources struct {
@@ -113,6 +118,9 @@ func loadSources(ctx context.Context, o Options, options []func(*config.LoadOpti
 		options = append(options, config.WithCustomCABundle(bytes.NewReader(bundle)))
 	}
 	cfg, err := o.LoadConfig(ctx, options...)
+	if _, needsCode := errors.AsType[config.AssumeRoleTokenProviderNotSetError](err); needsCode {
+		return nil, ErrNeedsMFA
+	}
 	if _, missing := errors.AsType[config.SharedConfigProfileNotExistError](err); missing && o.profilesHidden() {
 		err = fmt.Errorf("%w\n%s", err, hiddenAdvice)
 	}

@@ -35,6 +35,10 @@ type Process struct {
 
 	// NotifyContext is like signal.NotifyContext. It is nil in a process that gets no signals.
 	NotifyContext func(context.Context, ...os.Signal) (context.Context, context.CancelFunc)
+	// OpenTerminal opens the controlling terminal. It is nil in a process that never has one.
+	OpenTerminal func() (io.ReadWriteCloser, error)
+	// DetachStdin keeps Stdin from the programs that libraries start, unless it is nil.
+	DetachStdin func()
 	// Network, Clock, DiskSpace and Stat replace the machine's in tests, unless they are nil.
 	Network   Network
 	Clock     Clock
@@ -64,6 +68,8 @@ func CurrentProcess() Process {
 		Getenv: os.Getenv, LookupEnv: os.LookupEnv, Environ: os.Environ, Unsetenv: os.Unsetenv, LoadAWSConfig: config.LoadDefaultConfig,
 		NotifyContext: signal.NotifyContext,
 		NotifyHangup:  notifyHangup,
+		OpenTerminal:  openTerminal,
+		DetachStdin:   detachStdin,
 	}
 }
 

@@ -32,20 +32,6 @@ func (s *Streams) Prompt(ctx context.Context, question string) (string, error) {
 	})
 }
 
-// MFAPrompt returns a function that asks for the code of an MFA device.
-func (s *Streams) MFAPrompt(ctx context.Context) func(device string) (string, error) {
-	return func(device string) (string, error) {
-		code, err := s.Prompt(ctx, "MFA code for "+device+": ")
-		if err != nil {
-			return "", err
-		}
-		if len(code) != 6 || strings.Trim(code, "0123456789") != "" {
-			return "", errors.New("the profile has mfa_serial: enter the device's six digits")
-		}
-		return code, nil
-	}
-}
-
 // PromptHidden asks for a line without echo. Standard input must be a terminal.
 func (s *Streams) PromptHidden(ctx context.Context, question string) ([]byte, error) {
 	terminal := int(s.In.(*os.File).Fd())

@@ -52,6 +52,13 @@ type Streams struct {
 	DiskSpace     func() (free, total uint64)
 	Unsetenv      func(name string) error
 	stat          func(path string) (os.FileInfo, error)
+	openTerminal  func() (io.ReadWriteCloser, error)
+	detachStdin   func()
+
+	// AsksForMFA is set if the command accepts a target profile with mfa_serial.
+	AsksForMFA    bool
+	inputReserved bool
+	asking        chan struct{} // holds a value while the question for an MFA code is open
 }
 
 // NewStreams returns the streams of a command that runs in p.
@@ -60,6 +67,7 @@ func NewStreams(p Process) *Streams {
 		In: p.Stdin, Out: safetext.NewWriter(p.Stdout), Err: safetext.NewWriter(p.Stderr), Raw: p.Stdout, RawErr: p.Stderr, Environ: p.Environ,
 		Getenv: p.Getenv, LoadAWSConfig: p.LoadAWSConfig, NotifyHangup: p.NotifyHangup, Network: p.Network, Clock: p.Clock,
 		NotifyContext: p.NotifyContext, DiskSpace: p.DiskSpace, stat: p.Stat, Unsetenv: p.Unsetenv,
+		openTerminal: p.OpenTerminal, detachStdin: p.DetachStdin, asking: make(chan struct{}, 1),
 	}
 }
 

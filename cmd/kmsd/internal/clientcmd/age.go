@@ -82,6 +82,7 @@ type AgePlugin struct {
 
 // Run answers age on standard input and output.
 func (c *AgePlugin) Run(ctx context.Context, std *cli.Streams, parsed *kong.Context) error {
+	std.ReserveInput()
 	connect := func() (envelope.KMS, error) { return c.ConnectAsUser(ctx, std) }
 	explain := func(err error) error { return c.ExplainForPlugin(ctx, std, parsed, err) }
 	code, err := cli.Interruptible(ctx, func() (int, error) {

@@ -1,6 +1,7 @@
 package clientcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -159,6 +160,7 @@ func (p *DiskPassphrase) openVolume(std *cli.Streams, path string, kms luks.KMS)
 	if err != nil {
 		return nil, err
 	}
+	std.ReserveInputFor(cmp.Or(p.PassphraseFile, standardStream))
 	volume.Passphrase = func(ctx context.Context) ([][]byte, error) { return p.read(ctx, std) }
 	volume.Warn = func(message string) { std.PrintError(errors.New(message)) }
 	return volume, nil

@@ -27,6 +27,7 @@ type fileInput struct {
 }
 
 func openFileInput(ctx context.Context, std *cli.Streams, path string) (*fileInput, error) {
+	std.ReserveInputFor(path)
 	in := &fileInput{name: "standard input", src: std.In}
 	if path != standardStream {
 		file, err := cli.Interruptible(ctx, func() (*os.File, error) { return os.Open(path) })

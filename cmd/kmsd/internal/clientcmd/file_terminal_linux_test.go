@@ -16,17 +16,28 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 )
 
+// openPseudoterminal returns both sides of a pseudoterminal.
+func openPseudoterminal(t *testing.T) (master, terminal *os.File) {
+	must := func(err error) {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
+	must(err)
+	t.Cleanup(func() { master.Close() })
+	must(unix.IoctlSetPointerInt(int(master.Fd()), unix.TIOCSPTLCK, 0))
+	number, err := unix.IoctlGetUint32(int(master.Fd()), unix.TIOCGPTN)
+	must(err)
+	terminal, err = os.OpenFile("/dev/pts/"+strconv.Itoa(int(number)), os.O_RDWR|unix.O_NOCTTY, 0)
+	must(err)
+	t.Cleanup(func() { terminal.Close() })
+	return master, terminal
+}
+
 // openTerminal returns a pseudoterminal and a reader of what it shows.
 func (f *fileFixture) openTerminal() (terminal *os.File, screen *bufio.Reader) {
-	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
-	f.must(err)
-	f.t.Cleanup(func() { master.Close() })
-	f.must(unix.IoctlSetPointerInt(int(master.Fd()), unix.TIOCSPTLCK, 0))
-	number, err := unix.IoctlGetUint32(int(master.Fd()), unix.TIOCGPTN)
-	f.must(err)
-	terminal, err = os.OpenFile("/dev/pts/"+strconv.Itoa(int(number)), os.O_RDWR|unix.O_NOCTTY, 0)
-	f.must(err)
-	f.t.Cleanup(func() { terminal.Close() })
+	master, terminal := openPseudoterminal(f.t)
 	return terminal, bufio.NewReader(master)
 }
 

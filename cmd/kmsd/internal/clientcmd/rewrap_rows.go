@@ -68,6 +68,7 @@ func (c *Rewrap) runRows(ctx context.Context, std *cli.Streams) error {
 	if isTerminalStream(std.In) {
 		return cli.Usagef("--rows reads JSON Lines from standard input, as in kmsd rewrap --rows <old.jsonl >new.jsonl")
 	}
+	std.ReserveInput()
 	if std.Getenv("GOGC") == "" {
 		earlygc.Restore()
 		debug.SetGCPercent(rowsGCPercent)

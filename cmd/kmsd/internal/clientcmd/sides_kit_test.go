@@ -26,6 +26,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/test/memnet"
 	"github.com/kmsd/kmsd/internal/test/testcluster"
@@ -36,12 +37,13 @@ import (
 type obj = testkit.JSON
 
 // A move runs commands in virtual time between two clusters with the same account ID and Region. The
-// profiles source and target lead to them, and the profile bare has no endpoint.
+// profiles of profilesOf lead to them, and the profile bare has no endpoint.
 type move struct {
 	*testing.T
 	source, target *side
 	network        memnet.Machine
 	profiles       string
+	openTerminal   func() (io.ReadWriteCloser, error) // nil for no terminal
 }
 
 // A side is a cluster behind a proxy that counts its calls.
@@ -67,8 +69,7 @@ func withMove(t *testing.T, test func(*move)) {
 		m := &move{T: t, network: memnet.New(1).Machine(0), profiles: filepath.Join(t.TempDir(), "config")}
 		m.source = newSide(t)
 		m.target = newSide(t)
-		const common = "region = " + testkit.Region + "\naws_access_key_id = id\naws_secret_access_key = secret\n"
-		text := "[profile bare]\n" + common
+		text := "[profile bare]\nregion = " + testkit.Region + "\n" + accessKey
 		for name, s := range map[string]*side{"source": m.source, "target": m.target} {
 			listener, err := m.network.Listen("127.0.0.1:0")
 			m.must(err)
@@ -78,11 +79,65 @@ func withMove(t *testing.T, test func(*move)) {
 				server.Close()
 				time.Sleep(time.Second) // until the clients have noticed
 			})
-			text += fmt.Sprintf("[profile %s]\nendpoint_url = http://%s\n%s", name, listener.Addr(), common)
+			text += profilesOf(name, "http://"+listener.Addr().String())
 		}
 		m.must(os.WriteFile(m.profiles, []byte(text), 0o600))
 		test(m)
 	})
+}
+
+const accessKey = "aws_access_key_id = id\naws_secret_access_key = secret\n"
+
+// profilesOf returns a side's profiles. The one with its name has an access key.
+func profilesOf(name, url string) string {
+	return strings.NewReplacer("NAME", name, "URL", url, "REGION", testkit.Region, "KEY\n", accessKey).Replace(`[profile NAME]
+endpoint_url = URL
+region = REGION
+KEY
+[profile NAME-mfa]
+endpoint_url = URL
+region = REGION
+source_profile = NAME
+role_arn = arn:aws:iam::111122223333:role/mover
+mfa_serial = NAME-phone
+[profile NAME-sso]
+endpoint_url = URL
+region = REGION
+sso_start_url = https://sso.invalid/start
+sso_region = REGION
+sso_account_id = 111122223333
+sso_role_name = mover
+[profile NAME-fips]
+endpoint_url = URL
+use_fips_endpoint = true
+region = REGION
+KEY
+[profile NAME-services]
+services = NAME
+use_fips_endpoint = true
+region = REGION
+KEY
+[services NAME]
+kms =
+  endpoint_url = URL
+`)
+}
+
+const (
+	mfaCode       = "024680"
+	sessionLength = 2 * time.Minute
+)
+
+// assumeRole answers like AWS's STS for a role that needs MFA.
+func assumeRole(w http.ResponseWriter, r *http.Request) {
+	if r.FormValue("TokenCode") != mfaCode {
+		w.WriteHeader(http.StatusForbidden)
+		fmt.Fprint(w, "<ErrorResponse><Error><Code>AccessDenied</Code><Message>MultiFactorAuthentication failed</Message></Error></ErrorResponse>")
+		return
+	}
+	fmt.Fprintf(w, `<AssumeRoleResponse><AssumeRoleResult><Credentials><AccessKeyId>%s</AccessKeyId><SecretAccessKey>secret</SecretAccessKey>
+<SessionToken>token</SessionToken><Expiration>%s</Expiration></Credentials></AssumeRoleResult></AssumeRoleResponse>`,
+		kmsclient.NewToken(), time.Now().Add(sessionLength).UTC().Format(time.RFC3339))
 }
 
 func newSide(t *testing.T) *side {
@@ -129,6 +184,11 @@ func (s *side) must(op string, in obj) obj {
 }
 
 func (s *side) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("X-Amzn-Requestid", kmsclient.NewToken())
+	if r.FormValue("Action") == "AssumeRole" {
+		assumeRole(w, r)
+		return
+	}
 	_, op, _ := strings.Cut(r.Header.Get("X-Amz-Target"), ".")
 	var in obj
 	if json.NewDecoder(r.Body).Decode(&in) != nil {
@@ -144,7 +204,6 @@ func (s *side) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			refusal = &kms.Error{Code: code}
 		}
 	}
-	w.Header().Set("X-Amzn-Requestid", kmsclient.NewToken())
 	if refusal != nil {
 		w.WriteHeader(http.StatusBadRequest)
 		out = obj{"__type": refusal.Code, "message": refusal.Message}
@@ -176,7 +235,7 @@ func (m *move) stream(ctx context.Context, line string, stdin io.Reader, stdout 
 	}
 	var stderr bytes.Buffer
 	std := cli.NewStreams(cli.Process{
-		Stdin: stdin, Stdout: stdout, Stderr: &stderr, Network: m.network,
+		Stdin: stdin, Stdout: stdout, Stderr: &stderr, Network: m.network, OpenTerminal: m.openTerminal,
 		Getenv: func(string) string { return "" }, Unsetenv: func(string) error { return nil },
 		LoadAWSConfig: func(ctx context.Context, options ...func(*config.LoadOptions) error) (aws.Config, error) {
 			options = append(options, config.WithSharedConfigFiles([]string{m.profiles}), config.WithSharedCredentialsFiles([]string{}))
@@ -187,7 +246,7 @@ func (m *move) stream(ctx context.Context, line string, stdin io.Reader, stdout 
 	if err != nil {
 		return cli.ExitUsage, err.Error()
 	}
-	if err := command.Run(std); err != nil {
+	if err := target.Run(ctx, std, command); err != nil {
 		std.PrintError(err)
 		return cli.ExitCode(err), stderr.String()
 	}

@@ -22,6 +22,9 @@ type policyCmd struct {
 
 // Run prints the policy, which is JSON with or without --json, or replaces it.
 func (c *policyCmd) Run(ctx context.Context, std *cli.Streams) error {
+	if c.Set != nil {
+		std.ReserveInputFor(*c.Set)
+	}
 	k, err := c.open(ctx, std)
 	if err != nil {
 		return err

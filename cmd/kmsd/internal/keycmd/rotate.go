@@ -31,6 +31,9 @@ func (c *rotateCmd) Run(ctx context.Context, std *cli.Streams) error {
 		}
 		operation, in["RotationPeriodInDays"], result = "EnableKeyRotation", days, fmt.Sprintf("rotates every %d days", days)
 	}
+	if c.Material != nil {
+		std.ReserveInputFor(*c.Material)
+	}
 	k, err := c.open(ctx, std)
 	if err != nil {
 		return err

@@ -53,6 +53,7 @@ func (c *Verify) Run(ctx context.Context, std *cli.Streams) error {
 	if c.File == "-" && (c.Signature == "-" || c.PublicKey == "-" || std.Interactive()) {
 		return cli.Usagef("name the signed file")
 	}
+	std.ReserveInputFor(c.File, c.Signature)
 	key, err := c.key(ctx, std)
 	if err != nil {
 		return err

@@ -37,9 +37,13 @@ func (k *KmsdOnly) Connect(ctx context.Context, std *cli.Streams) (*kmsclient.Cl
 // find their endpoints, credentials, Region and CA here.
 func Resolve(ctx context.Context, std *cli.Streams, o kmsclient.Options) (*kmsclient.Client, error) {
 	o.LoadConfig, o.Getenv, o.Dial = std.LoadAWSConfig, std.Getenv, std.Dial
+	asksForMFA := std.AsksForMFA || o.IsSource
+	if asksForMFA {
+		o.MFACode = std.MFAPrompt(ctx)
+	}
 	client, err := kmsclient.New(ctx, o)
 	if err != nil {
-		return nil, &cli.ExitError{Code: cli.ExitUsage, Err: configError{err}}
+		return nil, &cli.ExitError{Code: cli.ExitUsage, Err: configError{explainMFA(err, asksForMFA)}}
 	}
 	return client, nil
 }
@@ -79,8 +83,11 @@ func ResolveSource(ctx context.Context, std *cli.Streams, target *kmsclient.Clie
 			return nil, err
 		}
 	}
-	source, err := Resolve(ctx, std, kmsclient.Options{Profile: profile, Region: region, MFACode: std.MFAPrompt(ctx)})
-	if err == nil && len(source.Target().Endpoints) > 0 {
+	source, err := Resolve(ctx, std, kmsclient.Options{Profile: profile, Region: region, IsSource: true})
+	if err != nil {
+		return nil, fmt.Errorf("the source: %w", err)
+	}
+	if len(source.Target().Endpoints) > 0 {
 		err = source.Target().Check()
 	}
 	return source, err

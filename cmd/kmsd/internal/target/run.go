@@ -29,6 +29,7 @@ func Run(ctx context.Context, std *cli.Streams, parsed *kong.Context) error {
 		_, err := run(ctx, std, parsed)
 		return err
 	}
+	std.AsksForMFA = hasTwoSides(parsed)
 	server := command.serverFlags()
 	std.Target = server.Flags(std)
 	admin, err := run(ctx, std, parsed)

@@ -124,7 +124,9 @@ func collect(ctx context.Context, ordered <-chan *job, out *output, report *repo
 		case <-flush:
 			err = out.flush(ctx)
 		case <-progress:
-			report.printCounts()
+			if !report.std.AwaitsCode() {
+				report.printCounts()
+			}
 		case <-ctx.Done():
 			err = cli.ErrInterrupted
 		}
