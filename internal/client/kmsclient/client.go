@@ -137,6 +137,8 @@ func (c *Client) regionOf(key string) (string, error) {
 		region = name.Region
 	}
 	switch {
+	case region == "" && c.sources.IsSource:
+		return "", errors.New("the source's profile has no region: add one to it, or name the key by its ARN")
 	case region == "":
 		return "", errors.New("no Region is set: name the key by its ARN, pass --region, or set AWS_REGION")
 	case !regionName().MatchString(region) || c.endpoints.URLs[0] == "" && !awsRegionName.MatchString(region):
@@ -177,9 +179,10 @@ func (c *Client) prepare(ctx context.Context, r *request) (aws.Credentials, erro
 		return aws.Credentials{}, &Error{Cause: Misconfigured, message: err.Error()}
 	}
 	r.region, r.caBundle = region, c.sources.CABundle
+	r.sourceProfile = c.sources.sourceProfile()
 	credentials, err := c.Credentials(ctx)
 	if err != nil {
-		return aws.Credentials{}, c.target.explainCredentials(err)
+		return aws.Credentials{}, c.explainCredentials(err)
 	}
 	return credentials, nil
 }

@@ -87,7 +87,7 @@ func hasCredentials(profile *config.SharedConfig) bool {
 	case profile.CredentialSource != "":
 		return profile.CredentialSource == "Environment" // the others are metadata services
 	}
-	return profile.WebIdentityTokenFile != "" || profile.SSOSessionName != "" || profile.SSOStartURL != "" ||
+	return profile.WebIdentityTokenFile != "" || usesIdentityCenter(profile) ||
 		profile.LoginSession != "" || profile.CredentialProcess != ""
 }
 
@@ -95,7 +95,7 @@ func hasCredentials(profile *config.SharedConfig) bool {
 func (c *Client) SessionVariables(ctx context.Context) (map[string]string, error) {
 	session, err := c.Credentials(ctx)
 	if err != nil {
-		return nil, c.target.explainCredentials(err)
+		return nil, c.explainCredentials(err)
 	}
 	return map[string]string{
 		"AWS_ACCESS_KEY_ID":     session.AccessKeyID,

@@ -79,6 +79,8 @@ type request struct {
 	endpoint, caBundle string
 	// signIn is the command that replaces the session, if that comes from single sign-on.
 	signIn string
+	// sourceProfile is the profile's name if the call goes to a source.
+	sourceProfile string
 	// caller is set for a denial that does not name the principal.
 	caller string
 }
@@ -98,7 +100,7 @@ func (r request) explain(err error) *Error {
 		return &Error{Cause: Other, message: "the call to KMS was canceled", err: context.Canceled}
 	}
 	if unavailable, ok := errors.AsType[*transport.UnavailableError](err); ok {
-		return explainUnavailable("KMS", unavailable)
+		return explainUnavailable("KMS", unavailable, r.sourceProfile)
 	}
 	api, ok := errors.AsType[smithy.APIError](err)
 	if !ok {
@@ -165,6 +167,9 @@ func (r request) credentialsAdvice(code string) string {
 			"\nIf that is refused, ask an administrator to check kmsd user blocked."
 	}
 	advice := "Check the access key or profile, the endpoint, and this machine's clock. kmsd whoami shows where each setting comes from."
+	if r.sourceProfile != "" {
+		advice = sourceAdvice(r.sourceProfile, "this machine's clock, and the credentials and the endpoint")
+	}
 	if strings.Contains(code, "Signature") {
 		advice += "\n" + HostAdvice
 	}
@@ -200,8 +205,12 @@ func (r request) explainCommand(message string) string {
 	return shellWords(words)
 }
 
-func explainUnavailable(service string, err *transport.UnavailableError) *Error {
-	return &Error{Cause: Unavailable, message: service + " is unavailable: " + err.Describe(reason) + "\n" + UnavailableAdvice(err), err: err}
+func explainUnavailable(service string, err *transport.UnavailableError, sourceProfile string) *Error {
+	advice := UnavailableAdvice(err)
+	if sourceProfile != "" && dependsOnFlags(err) {
+		advice = sourceAdvice(sourceProfile, "the network, and endpoint_url and ca_bundle")
+	}
+	return &Error{Cause: Unavailable, message: service + " is unavailable: " + err.Describe(reason) + "\n" + advice, err: err}
 }
 
 // UnavailableAdvice returns the next step after no endpoint has answered.
@@ -219,6 +228,13 @@ func UnavailableAdvice(err *transport.UnavailableError) string {
 		next = "No endpoint is set, so the call went to AWS. For kmsd, pass --endpoint or set AWS_ENDPOINT_URL."
 	}
 	return next
+}
+
+// dependsOnFlags reports whether the failure may come from the CA, or from the lack of an endpoint.
+func dependsOnFlags(err *transport.UnavailableError) bool {
+	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	wentToAWS := slices.Equal(err.URLs, []string{""})
+	return untrusted || (wentToAWS && !onlyTheKey(err))
 }
 
 // onlyTheKey reports whether an endpoint is working, but could not reach the key in its HSM.
@@ -239,7 +255,7 @@ func mayNeedTLS(e *transport.UnavailableError) bool {
 	return false
 }
 
-func (t Target) explainCredentials(err error) *Error {
+func (c *Client) explainCredentials(err error) *Error {
 	if explained, ok := errors.AsType[*Error](err); ok {
 		return explained
 	}
@@ -247,7 +263,7 @@ func (t Target) explainCredentials(err error) *Error {
 		return &Error{Cause: Other, message: "the search for credentials was canceled", err: context.Canceled}
 	}
 	if unavailable, ok := errors.AsType[*transport.UnavailableError](err); ok {
-		return explainUnavailable("STS, which issues the profile's credentials,", unavailable)
+		return explainUnavailable("STS, which issues the profile's credentials,", unavailable, c.sources.sourceProfile())
 	}
 	if errors.Is(err, errNoSession) {
 		return &Error{Cause: Misconfigured, message: "no AWS credentials: " + err.Error(), err: err}
@@ -256,18 +272,25 @@ func (t Target) explainCredentials(err error) *Error {
 	if _, network := errors.AsType[*net.OpError](err); network || errors.Is(err, context.DeadlineExceeded) {
 		cause = Unavailable // the credentials come from a service that may be reachable later
 	}
-	return &Error{Cause: cause, message: "no AWS credentials: " + reason(err) + "\n" + t.credentialsAdvice(err), err: err}
+	return &Error{Cause: cause, message: "no AWS credentials: " + reason(err) + "\n" + c.credentialsAdvice(err), err: err}
 }
 
-// credentialsAdvice does not recommend an access key to a pod or CI job whose token was refused.
-func (t Target) credentialsAdvice(err error) string {
-	if t.withheld {
+// credentialsAdvice does not recommend an access key to a pod or CI job whose token was refused, to a person
+// who must sign in, or for a source.
+func (c *Client) credentialsAdvice(err error) string {
+	if c.target.withheld {
 		return hiddenAdvice
 	}
 	call, called := errors.AsType[*smithy.OperationError](err)
 	_, refused := errors.AsType[smithy.APIError](err)
 	if called && refused && call.Operation() == "AssumeRoleWithWebIdentity" {
 		return "Check that the role exists, and that it trusts the token's issuer, audience and subject, and a job's branch. A pod's subject names its service account."
+	}
+	if advice := c.sources.signInAdvice(); advice != "" {
+		return advice
+	}
+	if profile := c.sources.sourceProfile(); profile != "" {
+		return sourceAdvice(profile, "the credentials")
 	}
 	return "Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or select a profile with --profile or AWS_PROFILE. kmsd login saves one."
 }

@@ -42,7 +42,7 @@ func TestSessionThatExpiresInAnOutageIsRenewedAtOnce(t *testing.T) {
 
 		issuer.down = true
 		time.Sleep(2 * time.Hour)
-		if _, err := c.Credentials(t.Context()); err == nil || c.target.explainCredentials(err).Cause != Unavailable {
+		if _, err := c.Credentials(t.Context()); err == nil || c.explainCredentials(err).Cause != Unavailable {
 			t.Errorf("during the outage: got %v, want STS reported as unavailable", err)
 		}
 

@@ -101,3 +101,21 @@ func TestFilesTakeMFACodesFromAPipeOrElseTheTerminal(t *testing.T) {
 		m.run(2, "encrypt --profile source-mfa --key shop", "text", "does not ask for MFA codes")
 	})
 }
+
+func TestAdviceForASourceNamesItsProfile(t *testing.T) {
+	withMove(t, func(m *move) {
+		m.typeAfter(0, "111111")
+		m.source.intercept(func(string, obj, obj) string { return "ExpiredTokenException" })
+		for profile, advice := range map[string]string{
+			"source-mfa": "a new MFA code",
+			"source-sso": "aws sso login --profile source-sso",
+			"source":     "in the profile source.",
+		} {
+			code, stderr := m.stream(m.Context(), rowsInside+namedKeys+" --from-profile "+profile, strings.NewReader(""), io.Discard)
+			misleads := strings.Contains(stderr, "AWS_ACCESS_KEY_ID") || strings.Contains(stderr, "whoami")
+			if code != 1 || misleads || !strings.Contains(stderr, advice) || strings.Contains(stderr, "111111") {
+				m.Errorf("%s: exit code %d, want 1 and %q:\n%s", profile, code, advice, stderr)
+			}
+		}
+	})
+}
