@@ -161,6 +161,7 @@ func invoke[In, Out any](ctx context.Context, c *Client, r request, in *In,
 			o.Credentials = aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) { return credentials, nil })
 			if endpoint != "" {
 				o.BaseEndpoint = &endpoint
+				o.EndpointOptions.UseFIPSEndpoint = aws.FIPSEndpointStateDisabled // the SDK refuses it with an endpoint
 			}
 		})
 	})

@@ -119,3 +119,17 @@ func TestAdviceForASourceNamesItsProfile(t *testing.T) {
 		}
 	})
 }
+
+func TestRewrapUsesTheEndpointOfAProfileWithFIPS(t *testing.T) {
+	withMove(t, func(m *move) {
+		table := m.source.export(m.source.key, 1)
+		m.target.pair(m.target.key, m.source.key)
+		for _, kind := range []string{"fips", "services"} {
+			sides := " --profile target-" + kind + " --from-profile source-" + kind
+			m.apply(m.run(0, "rewrap --rows"+sides, table), m.target.key, 1)
+			file := filepath.Join(m.TempDir(), "file")
+			m.must(os.WriteFile(file, []byte(m.run(0, "encrypt --profile source --key shop", "text")), 0o600))
+			m.run(0, "rewrap --key shop "+file+sides, "")
+		}
+	})
+}
