@@ -56,7 +56,7 @@ func (m *move) typeAfter(delay time.Duration, code string) *atomic.Int32 {
 
 func TestRowsAskAgainWhenASessionEnds(t *testing.T) {
 	withMove(t, func(m *move) {
-		const delay = 30 * time.Second
+		const delay = 21 * time.Second // no answer coincides with a progress line or a timeout
 		answers := m.typeAfter(delay, mfaCode)
 		first := strings.NewReader(m.source.export(m.source.key, 1, 2))
 		pause := readerFunc(func() { time.Sleep(sessionLength + time.Second) })
