@@ -1,13 +1,14 @@
 package cli
 
 import (
-	"errors"
 	"io"
 	"io/fs"
 	"os"
-	"runtime"
 	"slices"
 )
+
+// terminalPath names the controlling terminal.
+const terminalPath = "/dev/tty"
 
 // ReserveInput declares that standard input carries the command's data. From then on, neither the question
 // for an MFA code nor a profile's credential_process reads it. A command that reads all of its input before
@@ -33,38 +34,11 @@ func detachStdin() {
 	if err == nil && info.Mode()&fs.ModeCharDevice != 0 {
 		return // it is one of those already
 	}
-	keyboard, _ := terminalPaths()
-	replacement, err := os.OpenFile(keyboard, os.O_RDWR, 0)
+	replacement, err := os.OpenFile(terminalPath, os.O_RDWR, 0)
 	if err != nil {
 		replacement, _ = os.Open(os.DevNull) // with nil, the program has no input either
 	}
 	os.Stdin = replacement
 }
 
-// terminalPaths returns the devices of the controlling terminal.
-func terminalPaths() (keyboard, screen string) {
-	if runtime.GOOS == "windows" {
-		return "CONIN$", "CONOUT$"
-	}
-	return "/dev/tty", "/dev/tty"
-}
-
-// A terminal is the open controlling terminal.
-type terminal struct{ keyboard, screen *os.File }
-
-func openTerminal() (io.ReadWriteCloser, error) {
-	keyboardPath, screenPath := terminalPaths()
-	keyboard, err := os.OpenFile(keyboardPath, os.O_RDWR, 0)
-	if err != nil {
-		return nil, err
-	}
-	screen, err := os.OpenFile(screenPath, os.O_RDWR, 0)
-	if err != nil {
-		return nil, errors.Join(err, keyboard.Close())
-	}
-	return terminal{keyboard, screen}, nil
-}
-
-func (t terminal) Read(p []byte) (int, error)  { return t.keyboard.Read(p) }
-func (t terminal) Write(p []byte) (int, error) { return t.screen.Write(p) }
-func (t terminal) Close() error                { return errors.Join(t.keyboard.Close(), t.screen.Close()) }
+func openTerminal() (io.ReadWriteCloser, error) { return os.OpenFile(terminalPath, os.O_RDWR, 0) }
