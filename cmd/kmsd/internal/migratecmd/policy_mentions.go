@@ -99,7 +99,8 @@ func (p policy) replace(arns map[string]string) policy {
 	var text strings.Builder
 	copied := 0
 	eachString(p.text, func(path, value string, start, end int) {
-		namesPrincipals, _ := classifyPath(strings.TrimPrefix(path, " Statement "))
+		_, inStatement, _ := strings.Cut(path, " ")
+		namesPrincipals, _ := classifyPath(inStatement)
 		if namesPrincipals && arns[value] != "" {
 			quoted, _ := json.Marshal(arns[value]) // a string has no error
 			text.WriteString(p.text[copied:start])
@@ -127,7 +128,7 @@ func eachString(text string, visit func(path, value string, start, end int)) {
 				inner := path
 				if token == '{' {
 					name, _ := decoder.Token()
-					inner += " " + name.(string)
+					inner = strings.TrimPrefix(path+" "+name.(string), " ")
 				}
 				walk(inner)
 			}
