@@ -145,8 +145,6 @@ func (m *realMove) checkOtherCommands() {
 	m.equal(strings.Contains(stderr, "neither UTF-8"), true)
 
 	m.write("file", succeed("encrypt --key shop --profile source", "value"))
-	m.equal(succeed("run --env A=file:file"+drain+" -- cat", "text"), "text")
-
 	_, stderr = m.exec(0, nil, "migrate aws --only keys --yes"+bothMFA, mfaCode+"\n"+mfaCode+"\n")
 	if strings.Count(stderr, "MFA code for ") != 2 {
 		m.Errorf("want a question for each side:\n%s", stderr)
@@ -154,4 +152,5 @@ func (m *realMove) checkOtherCommands() {
 
 	// Without data on standard input, a helper may still read it.
 	succeed("rewrap file --key shop --profile target --from-profile source-ask", mfaCode+"\n")
+	succeed("run --env A=file:file --profile target-ask -- true", mfaCode+"\n")
 }

@@ -56,7 +56,6 @@ func (c *Run) Validate() error {
 
 // Run reads the values and starts the program.
 func (c *Run) Run(ctx context.Context, std *cli.Streams) error {
-	std.ReserveInput() // for the program
 	client, err := c.Connect(ctx, std)
 	if err != nil {
 		return err
