@@ -2,6 +2,7 @@ package migratecmd
 
 import (
 	"context"
+	"fmt"
 	"net/url"
 	"slices"
 	"strings"
@@ -45,6 +46,19 @@ func (n namesakes) find(p principal) (identity, bool) {
 		return identity{}, false
 	}
 	return n[slices.IndexFunc(n, func(other identity) bool { return other.principal == successor })], true
+}
+
+// doubtAbout says why a Deny of one of them probably misses the program, or returns "".
+func (n namesakes) doubtAbout(denied identity) string {
+	for _, other := range n {
+		if other.isAppOrPerson && other != denied {
+			return fmt.Sprintf("denies %s, and not %s", denied, other)
+		}
+	}
+	if denied.isPlaceholder {
+		return fmt.Sprintf("denies %s, which nobody can assume", denied)
+	}
+	return ""
 }
 
 // A directory looks up the target's users and roles, each name once.

@@ -1,6 +1,7 @@
 package migratecmd
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -15,11 +16,24 @@ type survey map[string][]surveyed
 
 type surveyed struct {
 	principal
-	// deniedBy names a key that has no pair yet, if its policy restricts the principal.
+	// namedBy is one of the keys whose policies have the principal.
+	namedBy string
+	// deniedBy is a key whose policy restricts the principal, unless its pair does that under another name.
 	deniedBy string
 }
 
 func (s survey) named(name string) []surveyed { return s[strings.ToLower(name)] }
+
+// add keeps one entry for each principal.
+func (s survey) add(found surveyed) {
+	name := strings.ToLower(found.name)
+	i := slices.IndexFunc(s[name], func(other surveyed) bool { return other.principal == found.principal })
+	if i < 0 {
+		s[name] = append(s[name], found)
+		return
+	}
+	s[name][i].deniedBy = cmp.Or(s[name][i].deniedBy, found.deniedBy)
+}
 
 // survey reads the policies when it is first called.
 func (k *keyPlan) survey(ctx context.Context) (survey, error) {
@@ -29,10 +43,7 @@ func (k *keyPlan) survey(ctx context.Context) (survey, error) {
 		lists, k.surveyErr = kmsclient.ReadEach(workers, arns, func(arn string) ([]surveyed, error) { return k.surveyKey(ctx, arn) })
 		k.surveyed = survey{}
 		for _, found := range slices.Concat(lists...) {
-			name := strings.ToLower(found.name)
-			if !slices.Contains(k.surveyed[name], found) {
-				k.surveyed[name] = append(k.surveyed[name], found)
-			}
+			k.surveyed.add(found)
 		}
 	})
 	return k.surveyed, k.surveyErr
@@ -54,16 +65,31 @@ func (k *keyPlan) surveyKey(ctx context.Context, arn string) (all []surveyed, er
 	if key.unusable() != "" {
 		return nil, nil
 	}
-	_, pairErr := k.pairs.Of(arn)
+	rewritten, err := k.rewrittenInPair(ctx, arn, p)
+	name := k.newEntry(arn).Source
 	for _, u := range p.uses() {
 		if !u.isPrincipal || accountOf(u.arn) != accountOf(arn) {
 			continue
 		}
-		found := surveyed{principal: u.principal}
-		if u.isRestricted && pairErr != nil {
-			found.deniedBy = k.newEntry(arn).Source
+		found := surveyed{principal: u.principal, namedBy: name}
+		if u.isRestricted && !slices.Contains(rewritten, u.principal) {
+			found.deniedBy = name
 		}
 		all = append(all, found)
 	}
-	return all, nil
+	return all, err
+}
+
+// rewrittenInPair returns the principals of a key's policy that its pair's policy does not have, if it has a pair.
+func (k *keyPlan) rewrittenInPair(ctx context.Context, arn string, p policy) ([]principal, error) {
+	pair, err := k.pairs.Of(arn)
+	if err != nil {
+		return nil, nil
+	}
+	ofPair, err := k.target.keyPolicy(ctx, pair)
+	if affectsAll(err) {
+		return nil, err
+	}
+	kept := ofPair.principals()
+	return slices.DeleteFunc(p.principals(), func(named principal) bool { return slices.Contains(kept, named) }), nil
 }

@@ -123,7 +123,9 @@ func (m *migration) each(parent context.Context, verb, failure string, entries [
 	for {
 		select {
 		case <-time.After(progressInterval):
-			fmt.Fprintf(m.std.Err, "%s %d of %d.\n", verb, done.Load(), len(entries))
+			if !m.std.AwaitsCode() {
+				fmt.Fprintf(m.std.Err, "%s %d of %d.\n", verb, done.Load(), len(entries))
+			}
 		case <-finished:
 			if parent.Err() != nil {
 				return cli.ErrInterrupted

@@ -71,26 +71,49 @@ func withoutMerges(arns map[string]string, named []principal) map[string]string 
 	return arns
 }
 
-// hasDeny reports whether the target's policy has the source's statement number i. A Deny of a single sign-on role or
-// a session must be rewritten by hand, so any Deny of the same actions counts that the source does not have.
+// forgiveExemptions updates the unreplaced principals that the target's policy does not restrict. An outdated
+// exemption only makes its Deny stricter.
+func (c *comparison) forgiveExemptions() {
+	arns := arnsOf(c.unreplaced)
+	for _, u := range c.to.uses() {
+		if u.isRestricted {
+			delete(arns, u.text)
+		}
+	}
+	c.to = c.to.replace(arns)
+}
+
+// hasDeny reports whether the target's policy has the source's statement number i, as it is or rewritten by hand.
 func (c comparison) hasDeny(i int) bool {
 	deny := c.from.statements[i]
-	needsHand := slices.ContainsFunc(deny.mentions(), func(m mention) bool {
-		p, ok := m.principal()
-		return ok && m.restricts && p.isSignOnOrSession()
-	})
 	return slices.ContainsFunc(c.to.statements, func(other statement) bool {
-		sameActions := slices.Equal(other["Action"], deny["Action"]) && slices.Equal(other["NotAction"], deny["NotAction"])
-		isRewritten := needsHand && other.denies() && sameActions && !slices.ContainsFunc(c.from.statements, other.equal)
-		return other.equal(deny) || isRewritten
+		isNew := !slices.ContainsFunc(c.from.statements, other.equal)
+		return other.equal(deny) || (isNew && mayBeRewritten(deny, other))
 	})
+}
+
+// mayBeRewritten reports whether two statements deny the same actions, and may differ only because one of them names
+// a single sign-on role or a session. Someone must choose another name for that.
+func mayBeRewritten(a, b statement) bool {
+	sameActions := slices.Equal(a["Action"], b["Action"]) && slices.Equal(a["NotAction"], b["NotAction"])
+	if !a.denies() || !b.denies() || !sameActions {
+		return false
+	}
+	original, rewritten := a.restricted(), b.restricted()
+	if !slices.ContainsFunc(original, principal.isSignOnOrSession) { // on the way back
+		original, rewritten = rewritten, original
+	}
+	others := slices.DeleteFunc(slices.Clone(original), principal.isSignOnOrSession)
+	return len(others) < len(original) && containsAll(rewritten, others)
 }
 
 // lacksDeny reports whether the target's policies lack a Deny of the source that they could have.
 func (k *keyPlan) lacksDeny(ctx context.Context, arn string, from policy, to ...policy) bool {
 	var comparisons []comparison
 	for _, p := range to {
-		comparisons = append(comparisons, k.compare(ctx, from, p))
+		c := k.compare(ctx, from, p)
+		c.forgiveExemptions()
+		comparisons = append(comparisons, c)
 	}
 	for i, s := range from.statements {
 		hasIt := func(c comparison) bool { return c.hasDeny(i) }

@@ -50,6 +50,16 @@ func (m mention) principal() (principal, bool) {
 	return p, ok && !m.isPattern() && !neverMatches
 }
 
+// restricted returns the users, roles and sessions that the statement restricts.
+func (s statement) restricted() (all []principal) {
+	for _, m := range s.mentions() {
+		if p, ok := m.principal(); ok && m.restricts {
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
 // A use sums up a policy's mentions of one text.
 type use struct {
 	text                           string
@@ -88,6 +98,12 @@ func (p policy) principals() (all []principal) {
 		}
 	}
 	return all
+}
+
+// deniesByAttribute returns a condition key of a Deny that tests the caller's tags or type, or "".
+func (p policy) deniesByAttribute() string {
+	denials := policy{statements: slices.DeleteFunc(slices.Clone(p.statements), statement.allows)}
+	return denials.findAny("aws:PrincipalTag/", "aws:PrincipalType")
 }
 
 // replace returns the policy with other ARNs in its mentions. The rest of its text stays as it is, also where an

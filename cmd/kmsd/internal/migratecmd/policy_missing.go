@@ -10,6 +10,13 @@ import (
 // trustsNobody is the trust policy of a role that exists only so that key policies can name it.
 const trustsNobody = `{"Version":"2012-10-17","Statement":[{"Effect":"Deny","Principal":{"AWS":"*"},"Action":"sts:AssumeRole"}]}`
 
+// The commands under these purposes lack the rights, so they fail if they are pasted without a decision.
+const (
+	createDeniedRoles = "A policy denies these roles. Create an application for each, and add its rights to the command. " +
+		"It gets all that the policies allow the role, so if no program uses the role, pass --no-rights and discard the access key"
+	createDeniedUsers = "A policy denies these users. Create either a person or an application for each, and add its rights to the command"
+)
+
 // addMissing records a principal that the target lacks, and how to create it. A name that any key denies gets no
 // placeholder: the Deny would apply to that, and the program would have to use another name.
 func (a *adaptation) addMissing(ctx context.Context, u use, others namesakes) error {
@@ -35,7 +42,8 @@ func (a *adaptation) addMissing(ctx context.Context, u use, others namesakes) er
 	case denied >= 0:
 		a.missing = append(a.missing, fmt.Sprintf("%s (denied by %s)", u, known[denied].deniedBy))
 		if !a.adviseSuccessor(known[denied].principal, others) {
-			a.remedies = append(a.remedies, remedy{Purpose: "Pair " + known[denied].deniedBy + " first, and then run this command again"})
+			purpose := fmt.Sprintf("First give %s a pair whose policy does not name %s, and then run this command again", known[denied].deniedBy, known[denied])
+			a.remedies = append(a.remedies, remedy{Purpose: purpose})
 		}
 	default:
 		a.missing = append(a.missing, u.String())
@@ -49,10 +57,12 @@ func (a *adaptation) adviseSuccessor(p principal, others namesakes) bool {
 	if p.isSignOnOrSession() || len(others) > 0 || a.target.client.Target().IsAWS() {
 		return false
 	}
-	purpose := "A policy denies these. Create each as an application, with its rights and, for a pod or CI job, its role. " +
-		"For a person, use kmsd user create instead"
-	command := commandLine("kmsd", "app", "create", p.name, "--no-rights") + a.targetFlags
-	a.remedies = append(a.remedies, remedy{purpose, []string{command}})
+	create := func(family string) string { return commandLine("kmsd", family, "create", p.name) + a.targetFlags }
+	if p.kind == kindRole {
+		a.remedies = append(a.remedies, remedy{createDeniedRoles, []string{create("app")}})
+	} else {
+		a.remedies = append(a.remedies, remedy{createDeniedUsers, []string{create("user"), create("app")}})
+	}
 	return true
 }
 

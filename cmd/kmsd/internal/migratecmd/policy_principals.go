@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/transfer"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -60,6 +61,9 @@ func (k *keyPlan) adapt(ctx context.Context, e *entry, p policy) (policy, error)
 		return p, errors.New("its policy names principals that the target lacks: " + strings.Join(a.missing, ", "))
 	}
 	a.addRemarks(e)
+	if key := p.deniesByAttribute(); key != "" {
+		e.remark("check its Deny by " + key + ", which an application may not match as the role did")
+	}
 	e.Replacements = a.replacements
 	return p.replace(arnsOf(a.replacements)), nil
 }
@@ -101,12 +105,8 @@ func (a *adaptation) examine(ctx context.Context, u use) error {
 
 func (a *adaptation) examinePrincipal(ctx context.Context, u use) error {
 	others, err := a.identities.lookUp(ctx, u.name)
-	if err != nil && u.isRestricted && !u.mustExist {
-		return fmt.Errorf("its policy denies %s, and looking that up needs iam:GetUser and iam:GetRole: %s", u, transfer.Summary(err))
-	}
 	if err != nil {
-		a.unchecked = append(a.unchecked, u.arn)
-		return nil
+		return a.addUnchecked(u, err)
 	}
 	found, exists := others.find(u.principal)
 	switch {
@@ -117,7 +117,25 @@ func (a *adaptation) examinePrincipal(ctx context.Context, u use) error {
 	case found.arn != u.arn && !u.isSession():
 		return a.addReplacement(ctx, u.principal, found, others)
 	case u.isRestricted:
-		a.checkDenied(found, others)
+		if doubt := others.doubtAbout(found); doubt != "" {
+			a.remarks = append(a.remarks, "its policy "+doubt)
+		}
+	}
+	return nil
+}
+
+// addUnchecked records a principal that cannot be looked up. It refuses a restriction that the target would
+// accept without its principal.
+func (a *adaptation) addUnchecked(u use, err error) error {
+	switch {
+	case kmsclient.CauseOf(err) == kmsclient.Unavailable && !a.target.client.Target().IsAWS():
+		return err
+	case u.isRestricted && !u.mustExist:
+		return fmt.Errorf("its policy denies %s, and looking that up needs iam:GetUser and iam:GetRole: %s", u, transfer.Summary(err))
+	case u.isRestricted:
+		a.remarks = append(a.remarks, "not checked: whether its Deny of "+u.String()+" applies to a program, which needs iam:GetUser and iam:GetRole")
+	default:
+		a.unchecked = append(a.unchecked, u.arn)
 	}
 	return nil
 }
@@ -128,28 +146,18 @@ func (a *adaptation) addReplacement(ctx context.Context, p principal, successor 
 	if err != nil {
 		return err
 	}
-	rivals := slices.Clone(a.named)
-	for _, s := range all.named(p.name) {
-		rivals = append(rivals, s.principal)
+	merges := func(rival principal) bool {
+		found, _ := others.find(rival)
+		return found == successor && rival != p && !rival.isSession()
 	}
-	for _, rival := range rivals {
-		if found, _ := others.find(rival); found == successor && rival != p && !rival.isSession() {
-			return fmt.Errorf("the source's policies name %s and %s, which would both become %s", p, rival, successor)
+	if i := slices.IndexFunc(a.named, merges); i >= 0 {
+		return fmt.Errorf("its policy names %s and %s, which would both become %s", p, a.named[i], successor)
+	}
+	for _, rival := range all.named(p.name) {
+		if merges(rival.principal) {
+			return fmt.Errorf("its policy names %s, and that of %s names %s, which would both become %s", p, rival.namedBy, rival, successor)
 		}
 	}
 	a.replacements = append(a.replacements, replacement{Source: p.arn, Target: successor.arn, Team: successor.team})
 	return nil
-}
-
-// checkDenied remarks on a Deny whose principal exists, but is probably not the one that the program uses.
-func (a *adaptation) checkDenied(denied identity, others namesakes) {
-	for _, other := range others {
-		if other.isAppOrPerson && other != denied {
-			a.remarks = append(a.remarks, fmt.Sprintf("its policy denies %s, and not %s", denied, other))
-			return
-		}
-	}
-	if denied.isPlaceholder {
-		a.remarks = append(a.remarks, fmt.Sprintf("its policy denies %s, which nobody can assume, so no program is denied", denied))
-	}
 }

@@ -88,6 +88,35 @@ func TestPoliciesAreComparedAfterTheReplacement(t *testing.T) {
 	})
 }
 
+func TestPairWhoseDenyAppliesToNobodyIsMarked(t *testing.T) {
+	withAWS(t, func(r *rig) {
+		r.addIdentities("aws", "role/worker")
+		deny := naming("Deny", "ArnEquals", "role/worker")
+		in := pairedWith(r.guardedKey("pay", deny))
+		in["Policy"] = keyPolicy(deny)
+		r.newKey(targetRegion, in, "pay")
+		r.guardedKey("sales", naming("Allow", "Principal", "role/worker"))
+		r.migrate(1, forth+"--dry-run", "its pair denies role/worker, which the target lacks", "kmsd app create worker")
+		r.equal("placeholders", r.followPlaceholders(forth), 0)
+
+		r.addPlaceholder("worker")
+		r.migrate(0, forth+"--dry-run pay/", "its pair denies role/worker, which nobody can assume")
+		r.deny("", "GetUser")
+		r.migrate(0, forth+"--dry-run pay/", "not checked: whether its pair's Deny of role/worker applies")
+	})
+}
+
+func TestOutdatedExemptionDoesNotStopAnUpdate(t *testing.T) {
+	withAWS(t, func(r *rig) {
+		r.manage("app create early --no-rights")
+		r.guardedKey("pay", naming("Deny", "ArnNotEquals", "root", "role/early", "role/late"))
+		r.migrate(0, forth)
+		r.manage("app create late --no-rights")
+		r.put(atAWS, "pay/db", 2, 2)
+		r.migrate(0, forth+"--update", "replace role/late with user/kmsd-app/late", "1 copied")
+	})
+}
+
 func TestKeyWhoseDenyAppliesToNobodyIsNotAdopted(t *testing.T) {
 	withAWS(t, func(r *rig) {
 		deny := naming("Deny", "ArnEquals", "role/worker")

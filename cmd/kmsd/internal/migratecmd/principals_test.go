@@ -2,6 +2,7 @@ package migratecmd_test
 
 import (
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 )
@@ -100,7 +101,7 @@ func TestTwoPrincipalsNeverMerge(t *testing.T) {
 		r.manage("app create two --no-rights")
 		r.guardedKey("first", naming("Allow", "Principal", "role/two"))
 		r.guardedKey("second", naming("Allow", "Principal", "user/two"))
-		r.migrateWithoutWrites(1, forth+"first/", "would both become user/kmsd-app/two")
+		r.migrateWithoutWrites(1, forth+"first/", "that of alias/second names user/two, which would both become user/kmsd-app/two")
 
 		r.addRoleApplication("apart")
 		r.manage("user create apart --no-rights")
@@ -115,8 +116,8 @@ func TestDeniedNameGetsNoPlaceholder(t *testing.T) {
 		r.addIdentities("aws", "role/worker", "role/admin")
 		r.guardedKey("sales", naming("Allow", "Principal", "role/worker", "role/admin"))
 		r.guardedKey("pay", naming("Deny", "Principal", "role/worker"))
-		r.migrateWithoutWrites(1, forth+"pay/", `role/worker \(denied\)`, "  kmsd app create worker --no-rights")
-		r.migrateWithoutWrites(1, forth+"sales/", `role/worker \(denied by alias/pay\)`, "  kmsd app create worker --no-rights")
+		r.migrateWithoutWrites(1, forth+"pay/", `role/worker \(denied\)`, "  kmsd app create worker\n")
+		r.migrateWithoutWrites(1, forth+"sales/", `role/worker \(denied by alias/pay\)`, "  kmsd app create worker")
 		r.equal("placeholders", r.followPlaceholders(forth+"sales/"), 1)
 
 		accessKey := r.manage("app create worker --read-secrets pay/ --read-secrets sales/")
@@ -144,13 +145,14 @@ func TestMissingPrincipalBlocksOnlyIfItIsRestricted(t *testing.T) {
 			code      int
 			output    string
 		}{
-			{naming("Deny", "ArnEquals", "user/intern"), 1, "kmsd app create intern"},
+			{naming("Deny", "ArnEquals", "user/intern"), 1, "kmsd user create intern.*\n  kmsd app create intern"},
 			{naming("Allow", "StringNotEquals", "user/guest"), 1, "kmsd app create guest"},
 			{naming("Deny", "ArnNotEquals", "root", "role/emergency"), 0, "admit role/emergency, which the target lacks"},
 			{naming("Deny", "ArnNotLike", "root", signOnRoles), 0, `check the wildcard in \S+AWSReservedSSO_\*`},
 			{naming("Deny", "ArnLike", "arn:aws:iam::*:role/ci"), 0, `check the wildcard in \S+role/ci`},
 			{naming("Allow", "ArnLike", "role/ci-*"), 0, `create +alias/case5 +\S+ +- +-\n`},
 			{naming("Deny", "ArnEquals", "arn:aws:iam::999999999999:role/ci"), 0, "not checked: .*999999999999:role/ci"},
+			{denyIf("aws:PrincipalTag/team", "guests"), 0, "check its Deny by aws:PrincipalTag/team"},
 		} {
 			name := fmt.Sprint("case", i)
 			key := r.guardedKey(name, c.statement)
@@ -163,6 +165,19 @@ func TestMissingPrincipalBlocksOnlyIfItIsRestricted(t *testing.T) {
 		}
 		r.deny("", "GetUser")
 		r.migrate(1, forth+"case0/", "denies user/intern, and looking that up needs iam:GetUser")
+		r.addIdentities("aws", "role/real")
+		r.addIdentities("kmsd", "role/real")
+		r.guardedKey("real", naming("Deny", "Principal", "role/real"))
+		r.migrate(0, forth+"real/", "not checked: whether its Deny of role/real applies")
+
+		r.intercept(func(w http.ResponseWriter, request *http.Request) {
+			if operation(request) == "" {
+				refuse(w, http.StatusServiceUnavailable, "ServiceUnavailable")
+				return
+			}
+			r.node.ServeHTTP(w, request)
+		})
+		r.migrate(1, forth+"--wait 1s case0/", "nothing was copied: .*unavailable")
 	})
 }
 
@@ -171,7 +186,7 @@ func TestDeniedSignOnRoleIsPairedByHand(t *testing.T) {
 		r.addIdentities("aws", signOnRole)
 		r.guardedKey("sales", naming("Allow", "Principal", signOnRole))
 		key := r.guardedKey("pay", denyIf("aws:username", "guest"), naming("Deny", "Principal", signOnRole))
-		r.migrateWithoutWrites(1, forth, "To pair alias/pay by hand", "Pair alias/pay first")
+		r.migrateWithoutWrites(1, forth, "To pair alias/pay by hand", "First give alias/pay a pair")
 		r.wantNoAdvice(forth, "aws iam create")
 		r.wantNoAdvice(forth, "kmsd app create")
 
@@ -183,6 +198,14 @@ func TestDeniedSignOnRoleIsPairedByHand(t *testing.T) {
 		r.call(targetRegion, "kms:PutKeyPolicy", obj{"KeyId": pair, "Policy": rewritten})
 		r.equal("placeholders", r.followPlaceholders(forth), 1)
 		r.migrate(0, forth+"--update")
+		r.put(targetRegion, "pay/db", 2, 2)
+		r.migrate(0, back+"--update pay/", "1 copied")
+
+		r.addIdentities("aws", "role/worker")
+		widened := keyPolicy(denyIf("aws:username", "guest"), naming("Deny", "Principal", signOnRole, "role/worker"))
+		r.call(atAWS, "kms:PutKeyPolicy", obj{"KeyId": key, "Policy": widened})
+		r.put(atAWS, "pay/db", 3, 3)
+		r.migrateWithoutWrites(1, forth+"--update pay/", "has a Deny that the target lacks")
 	})
 }
 
