@@ -6,6 +6,8 @@ const (
 	// ApplicationTag and PersonTag mark what kmsd app and kmsd user have created. Their value is the name.
 	ApplicationTag = "kmsd:app"
 	PersonTag      = "kmsd:user"
+	// PlaceholderTag marks a user or role that exists only so that the policies which kmsd migrate copies can name it.
+	PlaceholderTag = "kmsd:placeholder"
 	// RunByTag hands an application to a team. It is on the application's user and on its policy.
 	RunByTag = "kmsd:run-by"
 	// RunPolicyPath is the IAM path of the policies with which teams run their applications.

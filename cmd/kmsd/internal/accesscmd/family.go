@@ -74,6 +74,14 @@ func (s *session) renamedApplication(e entity) error {
 		e.Arn, createdAs, s.iamCommand("update-user", "--user-name", e.UserName, "--new-user-name", createdAs))
 }
 
+// takenByPlaceholder does not suggest another name, because the migrated policies' Denies would miss that.
+func (s *session) takenByPlaceholder(a *identity) error {
+	kind := strings.ToLower(a.kind)
+	return fmt.Errorf("%s is a placeholder from kmsd migrate. To use its name, an administrator can delete it: %s\n"+
+		"Then create the %s, and put it into the policies of the keys and secrets that have already moved",
+		a.Arn, s.iamCommand("delete-"+kind, "--"+kind+"-name", a.iamName()), s.noun)
+}
+
 func (f *family) edited(what string) error {
 	return fmt.Errorf("%s was edited by other means, and an update would undo that: edit it there, or use %[2]s delete and %[2]s create", what, f.command)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/internal/apis/ownership"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
@@ -132,6 +133,8 @@ func (s *session) find(ctx context.Context, name string) (*identity, error) {
 			taken = renamedUser(a.entity)
 		case s.family == apps && isRenamedApplication(a.entity):
 			taken = s.renamedApplication(a.entity)
+		case a.tag(ownership.PlaceholderTag) != "":
+			taken = s.takenByPlaceholder(a)
 		case s.family == apps && people.owns(a.entity, name):
 			taken = fmt.Errorf("%w\nThat is a person, whom kmsd user manages", a.notOurs(a.Arn))
 		default:

@@ -46,6 +46,8 @@ type entry struct {
 	basis string
 	// otherPolicy is set for a key whose pair has another policy.
 	otherPolicy bool
+	// doubtfulDeny is set if a Deny in the policy of a key's pair may miss the program that it is meant for.
+	doubtfulDeny bool
 	// stricterPolicy names a policy of the source that has a Deny which the target lacks, if any.
 	stricterPolicy string
 	// sourceKeys are the names of the keys that --key replaces.
@@ -67,6 +69,11 @@ func (e *entry) writes() bool {
 func (e *entry) needsTags() bool { return e.Status == statusUnchanged && e.unsynced }
 
 func (e *entry) remark(text string) { e.Reason = strings.TrimPrefix(e.Reason+"; "+text, "; ") }
+
+func (e *entry) doubtDeny(text string) {
+	e.remark(text)
+	e.doubtfulDeny = true
+}
 
 func (e *entry) fail(status string, err error) {
 	e.Status, e.Versions, e.Reason = status, 0, transfer.Summary(err)

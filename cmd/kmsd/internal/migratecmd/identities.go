@@ -17,7 +17,7 @@ type identity struct {
 	principal
 	// isAppOrPerson is set if kmsd app or kmsd user has created it, under its present name.
 	isAppOrPerson bool
-	// isPlaceholder is set if nobody can act as it.
+	// isPlaceholder is set if it exists only so that policies can name it.
 	isPlaceholder bool
 	team          string
 }
@@ -56,7 +56,7 @@ func (n namesakes) doubtAbout(denied identity) string {
 		}
 	}
 	if denied.isPlaceholder {
-		return fmt.Sprintf("denies %s, which nobody can assume", denied)
+		return fmt.Sprintf("denies the placeholder %s", denied)
 	}
 	return ""
 }
@@ -97,18 +97,7 @@ func (d *directory) read(ctx context.Context, name string) (found namesakes, err
 		}
 		found = append(found, out.Entity.identity())
 	}
-	if len(found) == 2 && !found[0].isAppOrPerson && found[1].isAppOrPerson { // only then can a user yield
-		found[0].isPlaceholder = d.hasNoAccessKey(ctx, name)
-	}
 	return found, nil
-}
-
-func (d *directory) hasNoAccessKey(ctx context.Context, user string) bool {
-	var out struct {
-		Keys []struct{} `xml:"AccessKeyMetadata>member"`
-	}
-	err := d.call(ctx, "iam:ListAccessKeys", input{"UserName": user}, &out)
-	return err == nil && len(out.Keys) == 0
 }
 
 // call does not retry at AWS, where the target may have no endpoint for IAM.
@@ -134,8 +123,9 @@ func (e iamEntity) identity() (i identity) {
 		i.isAppOrPerson = strings.EqualFold(tagValue(e.Tags, ownership.PersonTag), i.name)
 	}
 	i.team = ownership.RunnerOf(e.Tags, func(t tag) (string, string) { return t.Key, t.Value }).Team
+	i.isPlaceholder = tagValue(e.Tags, ownership.PlaceholderTag) != ""
 	text, _ := url.PathUnescape(e.AssumeRolePolicyDocument)
-	if trust, err := parsePolicy(text); err == nil {
+	if trust, err := parsePolicy(text); err == nil { // a role's trust policy is more certain than its tag
 		i.isPlaceholder = !slices.ContainsFunc(trust.statements, statement.allows)
 	}
 	return i

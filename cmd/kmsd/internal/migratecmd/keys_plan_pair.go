@@ -63,11 +63,11 @@ func (k *keyPlan) checkDenied(ctx context.Context, e *entry, ofPair policy) {
 		switch {
 		case err != nil && (u.isApplication() || u.isPerson()):
 		case err != nil:
-			e.remark("not checked: whether its pair's Deny of " + u.String() + " applies to a program, which needs iam:GetUser and iam:GetRole")
+			e.doubtDeny("not checked: whether its pair's Deny of " + u.String() + " applies to a program, which needs iam:GetUser and iam:GetRole")
 		case !exists:
-			e.remark("its pair denies " + u.String() + ", which the target lacks")
+			e.doubtDeny("its pair denies " + u.String() + ", which the target lacks")
 		case found.arn == u.arn && others.doubtAbout(found) != "":
-			e.remark("its pair " + others.doubtAbout(found))
+			e.doubtDeny("its pair " + others.doubtAbout(found))
 		}
 	}
 }
@@ -93,7 +93,7 @@ func (k *keyPlan) comparePolicies(ctx context.Context, e *entry) (policy, error)
 	e.remark("the policies differ")
 	e.otherPolicy = true
 	for _, r := range c.unreplaced {
-		e.remark("in its pair's, replace " + resourceOf(r.Source) + " with " + resourceOf(r.Target))
+		e.remark("its pair's should name " + resourceOf(r.Target) + " in place of " + resourceOf(r.Source))
 	}
 	if k.lacksDeny(ctx, e.SourceARN, from, to) {
 		e.stricterPolicy = "the policy of its key " + e.Source

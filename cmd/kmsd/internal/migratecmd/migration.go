@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -64,12 +65,21 @@ func (m *migration) run(ctx context.Context, from source) error {
 		}
 	}
 	if n := count(entries, statusRefused) + count(entries, statusFailed); n > 0 {
-		return fmt.Errorf("%d of %d cannot be copied, for the reasons above%s", n, len(entries), outdatedNames(entries))
+		return fmt.Errorf("%d of %d cannot be copied, for the reasons above%s%s", n, len(entries), outdatedNames(entries), m.findAdvice(entries))
 	}
 	if names := outdatedNames(entries); m.DryRun && names != "" {
 		fmt.Fprintln(m.std.Err, names)
 	}
 	return nil
+}
+
+// findAdvice says how to see the plan's advice again, if the result has been printed below it.
+func (m *migration) findAdvice(entries []*entry) string {
+	hasAdvice := slices.ContainsFunc(entries, func(e *entry) bool { return e.Status == statusRefused && len(e.Remedies) > 0 })
+	if m.JSON || !hasAdvice || count(entries, statusCopied) == 0 {
+		return ""
+	}
+	return "\nRun the same command again to see what to do about them"
 }
 
 // carryOut asks for confirmation, unless it only tags equal values, and then writes.

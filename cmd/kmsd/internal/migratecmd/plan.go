@@ -22,7 +22,9 @@ func (m *migration) plan(ctx context.Context) ([]*entry, error) {
 		return nil, err
 	}
 	keys, err := m.planKeys(ctx)
-	return append(keys, values...), err
+	entries := append(keys, values...)
+	withdrawPlaceholders(entries)
+	return entries, err
 }
 
 func (m *migration) copiesOnlyKeys() bool { return m.keys != nil && m.keys.source.only == onlyKeys }

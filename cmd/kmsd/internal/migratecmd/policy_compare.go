@@ -9,7 +9,7 @@ import (
 // A comparison has a policy of each side, in which both name an application or person by the same ARN.
 type comparison struct {
 	from, to policy
-	// unreplaced has the users and roles that the target's policy still names, although a copy would not.
+	// unreplaced has the replacements that a new copy would get, and that the target's policy lacks.
 	unreplaced []replacement
 }
 
@@ -20,7 +20,8 @@ func (k *keyPlan) compare(ctx context.Context, from, to policy) (c comparison) {
 	forward := successorsIn(fromNamed, toNamed)
 	for p, found := range k.findAll(ctx, fromNamed) {
 		forward[p.arn] = found.arn
-		if found.arn != p.arn && slices.Contains(toNamed, p) {
+		isOutdated := slices.Contains(toNamed, p) || !slices.Contains(toNamed, found.principal)
+		if found.arn != p.arn && isOutdated {
 			c.unreplaced = append(c.unreplaced, replacement{Source: p.arn, Target: found.arn})
 		}
 	}

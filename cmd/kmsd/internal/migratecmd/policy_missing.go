@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
+
+	"github.com/kmsd/kmsd/internal/apis/ownership"
 )
 
 // trustsNobody is the trust policy of a role that exists only so that key policies can name it.
@@ -45,6 +47,9 @@ func (a *adaptation) addMissing(ctx context.Context, u use, others namesakes) er
 			purpose := fmt.Sprintf("First give %s a pair whose policy does not name %s, and then run this command again", known[denied].deniedBy, known[denied])
 			a.remedies = append(a.remedies, remedy{Purpose: purpose})
 		}
+	case (u.isApplication() || u.isPerson()) && a.target.client.Target().IsAWS(): // the program has another ARN there
+		a.missing = append(a.missing, u.String())
+		a.needsHand = true
 	default:
 		a.missing = append(a.missing, u.String())
 		a.advisePlaceholder(u.principal, known)
@@ -58,11 +63,12 @@ func (a *adaptation) adviseSuccessor(p principal, others namesakes) bool {
 		return false
 	}
 	create := func(family string) string { return commandLine("kmsd", family, "create", p.name) + a.targetFlags }
-	if p.kind == kindRole {
-		a.remedies = append(a.remedies, remedy{createDeniedRoles, []string{create("app")}})
-	} else {
-		a.remedies = append(a.remedies, remedy{createDeniedUsers, []string{create("user"), create("app")}})
+	r := remedy{Purpose: createDeniedRoles, Commands: []string{create("app")}, deniedName: p.name}
+	if p.kind == kindUser {
+		r.Purpose = createDeniedUsers
+		r.Commands = []string{create("user"), create("app")}
 	}
+	a.remedies = append(a.remedies, r)
 	return true
 }
 
@@ -87,12 +93,26 @@ func (a *adaptation) advisePlaceholder(p principal, known []surveyed) {
 	if target.CABundleFrom == "--ca-bundle" {
 		words = append(words, "--ca-bundle", target.CABundle)
 	}
+	words = append(words, "--tags", "Key="+ownership.PlaceholderTag+",Value=true")
 	if p.kind == kindRole {
 		words = append(words, "--assume-role-policy-document", trustsNobody)
 	}
-	purpose := "These commands create placeholders that nobody can use, as for administrators' roles"
+	purpose := "An administrator can create placeholders that nobody can use, as for AWS's administrators"
 	if !target.IsAWS() {
 		purpose += ". For a program or person that moves, run kmsd app create NAME or kmsd user create NAME instead"
 	}
-	a.remedies = append(a.remedies, remedy{purpose, []string{commandLine(words...)}})
+	a.remedies = append(a.remedies, remedy{Purpose: purpose, Commands: []string{commandLine(words...)}, placeholderName: p.name})
+}
+
+// withdrawPlaceholders removes those of the names that a value's policy denies, which the survey does not cover.
+func withdrawPlaceholders(entries []*entry) {
+	denied := map[string]bool{}
+	for _, e := range entries {
+		for _, r := range e.Remedies {
+			denied[r.deniedName] = r.deniedName != ""
+		}
+	}
+	for _, e := range entries {
+		e.Remedies = slices.DeleteFunc(e.Remedies, func(r remedy) bool { return denied[r.placeholderName] })
+	}
 }

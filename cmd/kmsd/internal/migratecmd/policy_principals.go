@@ -42,7 +42,7 @@ type adaptation struct {
 	// needsHand is set if no new user, role or application would let the policy be copied.
 	needsHand bool
 	// These become the refusal and the remarks.
-	missing, unneeded, unchecked, patterns, remarks []string
+	missing, unneeded, unchecked, exemptPatterns, doubts []string
 }
 
 // adapt returns the policy that a copy gets, in which applications and people replace the source's users and roles.
@@ -60,20 +60,20 @@ func (k *keyPlan) adapt(ctx context.Context, e *entry, p policy) (policy, error)
 		}
 		return p, errors.New("its policy names principals that the target lacks: " + strings.Join(a.missing, ", "))
 	}
-	a.addRemarks(e)
 	if key := p.deniesByAttribute(); key != "" {
-		e.remark("check its Deny by " + key + ", which an application may not match as the role did")
+		a.doubts = append(a.doubts, "its Deny by "+key+" may not match applications")
 	}
+	a.addRemarks(e)
 	e.Replacements = a.replacements
 	return p.replace(arnsOf(a.replacements)), nil
 }
 
 func (a *adaptation) addRemarks(e *entry) {
-	for _, text := range a.remarks {
-		e.remark(text)
+	for _, text := range a.doubts {
+		e.doubtDeny(text)
 	}
-	if len(a.patterns) > 0 {
-		e.remark("check the wildcard in " + strings.Join(a.patterns, ", ") + ": applications have the path " + kms.AppPath + ", and people " + kms.PeoplePath)
+	if len(a.exemptPatterns) > 0 {
+		e.remark("its Deny exempts the wildcard " + strings.Join(a.exemptPatterns, ", ") + ", which may match nobody in the target")
 	}
 	if len(a.unneeded) > 0 {
 		e.remark("its policy's conditions admit " + strings.Join(a.unneeded, ", ") + ", which the target lacks")
@@ -89,10 +89,10 @@ var deletedIdentity = regexp.MustCompile(`^A[A-Z0-9]+(:[\w+=,.@-]+)?$`)
 func (a *adaptation) examine(ctx context.Context, u use) error {
 	switch {
 	case u.text == "*" || u.text == a.account || strings.HasSuffix(u.text, ":"+a.account+":root"):
-	case u.isPattern:
-		if u.inDeny || u.isRestricted {
-			a.patterns = append(a.patterns, u.text)
-		}
+	case u.isPattern && u.isRestricted:
+		a.doubts = append(a.doubts, "its Deny of the wildcard "+u.text+" may not match applications or people, such as user"+kms.AppPath+"NAME")
+	case u.isPattern && u.inDeny:
+		a.exemptPatterns = append(a.exemptPatterns, u.text)
 	case u.mustExist && deletedIdentity.MatchString(u.text):
 		return fmt.Errorf("its policy names the deleted principal %s: remove that at the source", u.text)
 	case u.isPrincipal && accountOf(u.text) == a.account:
@@ -118,7 +118,7 @@ func (a *adaptation) examinePrincipal(ctx context.Context, u use) error {
 		return a.addReplacement(ctx, u.principal, found, others)
 	case u.isRestricted:
 		if doubt := others.doubtAbout(found); doubt != "" {
-			a.remarks = append(a.remarks, "its policy "+doubt)
+			a.doubts = append(a.doubts, "its policy "+doubt)
 		}
 	}
 	return nil
@@ -133,7 +133,7 @@ func (a *adaptation) addUnchecked(u use, err error) error {
 	case u.isRestricted && !u.mustExist:
 		return fmt.Errorf("its policy denies %s, and looking that up needs iam:GetUser and iam:GetRole: %s", u, transfer.Summary(err))
 	case u.isRestricted:
-		a.remarks = append(a.remarks, "not checked: whether its Deny of "+u.String()+" applies to a program, which needs iam:GetUser and iam:GetRole")
+		a.doubts = append(a.doubts, "not checked: whether its Deny of "+u.String()+" applies to a program, which needs iam:GetUser and iam:GetRole")
 	default:
 		a.unchecked = append(a.unchecked, u.arn)
 	}

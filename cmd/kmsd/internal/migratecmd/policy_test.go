@@ -82,7 +82,7 @@ func TestPoliciesAreComparedAfterTheReplacement(t *testing.T) {
 		r.call(targetRegion, "kms:PutKeyPolicy", obj{"KeyId": pair, "Policy": copied})
 		r.manage("user create intern --no-rights")
 		r.put(atAWS, "pay/db", 4, 4)
-		r.migrateWithoutWrites(1, forth+"--update", "replace user/intern with user/kmsd-user/intern", "has a Deny that the target lacks")
+		r.migrateWithoutWrites(1, forth+"--update", "name user/kmsd-user/intern in place of user/intern", "has a Deny that the target lacks")
 		r.call(targetRegion, "kms:PutKeyPolicy", obj{"KeyId": pair, "Policy": strings.Replace(copied, "user/intern", "user/kmsd-user/intern", 1)})
 		r.migrate(0, forth+"--update", "1 copied")
 	})
@@ -100,7 +100,7 @@ func TestPairWhoseDenyAppliesToNobodyIsMarked(t *testing.T) {
 		r.equal("placeholders", r.followPlaceholders(forth), 0)
 
 		r.addPlaceholder("worker")
-		r.migrate(0, forth+"--dry-run pay/", "its pair denies role/worker, which nobody can assume")
+		r.migrate(0, forth+"--dry-run pay/", "its pair denies the placeholder role/worker")
 		r.deny("", "GetUser")
 		r.migrate(0, forth+"--dry-run pay/", "not checked: whether its pair's Deny of role/worker applies")
 	})
@@ -113,7 +113,7 @@ func TestOutdatedExemptionDoesNotStopAnUpdate(t *testing.T) {
 		r.migrate(0, forth)
 		r.manage("app create late --no-rights")
 		r.put(atAWS, "pay/db", 2, 2)
-		r.migrate(0, forth+"--update", "replace role/late with user/kmsd-app/late", "1 copied")
+		r.migrate(0, forth+"--update", "name user/kmsd-app/late in place of role/late", "1 copied")
 	})
 }
 
@@ -134,7 +134,13 @@ func TestAdvisedResourcePolicyFollowsAnApplication(t *testing.T) {
 		policy := `{"Version": "2012-10-17", "Statement": ` + deny + `}`
 		r.put(atAWS, "pay/db", 1, 1)
 		r.call(atAWS, "secretsmanager:PutResourcePolicy", obj{"SecretId": "pay/db", "ResourcePolicy": policy})
+		r.addIdentities("aws", "role/worker")
+		r.newKey(atAWS, obj{"Policy": keyPolicy(naming("Allow", "Principal", "role/worker"))})
 		r.migrateWithoutWrites(1, forth, "kmsd app create worker", "Fill in an adapted POLICY")
+		r.equal("placeholders", r.followPlaceholders(forth), 0)
+		r.addPlaceholder("worker")
+		r.migrateWithoutWrites(1, forth+"pay/", "adapted POLICY, because its policy denies the placeholder role/worker")
+		r.callIAM("kmsd", "DeleteRole", obj{"RoleName": "worker"})
 
 		accessKey := r.manage("app create worker --read-secrets pay/")
 		_, out := r.run(forth)

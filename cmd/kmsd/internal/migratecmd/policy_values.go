@@ -89,17 +89,16 @@ func (k *keyPlan) adviseResourcePolicy(ctx context.Context, e *entry, from, to *
 	purpose := "To give " + e.Target + " its policy"
 	var commands []string
 	if to == nil {
-		purpose = "Create " + e.Target + " with its policy, and then pass --overwrite " + k.source.argumentsFor(e) + " to copy it"
+		purpose = "Create " + e.Target + " with its policy, and then copy that name alone, with the arguments --overwrite " + k.source.argumentsFor(e)
 		commands = append(commands, k.placeholderCommand(e, from))
 	}
 	text := "POLICY"
 	if from.hidesPolicies || len(from.policies) > 1 {
 		purpose += ". Fill in POLICY from the source"
-	} else if adapted, remarks, err := k.adaptResourcePolicy(ctx, e, from); err != nil {
+	} else if adapted, err := k.adaptResourcePolicy(ctx, e, from); err != nil {
 		purpose += ". Fill in an adapted POLICY, because " + transfer.Summary(err)
 	} else {
 		text = adapted.text
-		purpose = strings.TrimSuffix(purpose+"; "+remarks, "; ")
 	}
 	action, in := "secretsmanager:PutResourcePolicy", input{"SecretId": e.Target, "ResourcePolicy": text}
 	if e.Kind == kindParameter {
@@ -114,16 +113,20 @@ func (k *keyPlan) adviseResourcePolicy(ctx context.Context, e *entry, from, to *
 	return nil
 }
 
-// adaptResourcePolicy returns the policy for a value's copy, and what the user should know about it.
-func (k *keyPlan) adaptResourcePolicy(ctx context.Context, e *entry, from *item) (p policy, remarks string, err error) {
+// adaptResourcePolicy returns the policy for a value's copy. It refuses one whose Deny may miss its program, since
+// nobody reads a command before pasting it.
+func (k *keyPlan) adaptResourcePolicy(ctx context.Context, e *entry, from *item) (policy, error) {
 	if err := k.checkPortable(ctx, from.arn, from.policies[0]); err != nil {
-		return p, "", err
+		return policy{}, err
 	}
-	advice := entry{SourceARN: from.arn} // the value's own remarks give way to its refusal
-	p, err = k.adapt(ctx, &advice, from.policies[0])
-	e.Remedies = append(e.Remedies, advice.Remedies...)
-	e.Replacements = advice.Replacements
-	return p, advice.Reason, err
+	result := entry{SourceARN: from.arn}
+	p, err := k.adapt(ctx, &result, from.policies[0])
+	e.Remedies = append(e.Remedies, result.Remedies...)
+	e.Replacements = result.Replacements
+	if result.doubtfulDeny {
+		return p, errors.New(result.Reason)
+	}
+	return p, err
 }
 
 // placeholderCommand creates the target with the source's tags, on which other policies may depend.

@@ -45,28 +45,37 @@ func (r *rig) addRoleApplication(name string) {
 // manage runs kmsd app, team or user at the target, and returns the ID of the access key that it prints, if any.
 func (r *rig) manage(args string) string {
 	r.Helper()
-	var grammar struct {
-		App  accesscmd.App  `cmd:""`
-		Team accesscmd.Team `cmd:""`
-		User accesscmd.User `cmd:""`
-	}
-	code, out := r.runCommand(&grammar, args+" --profile kmsd")
+	code, out := r.tryToManage(args)
 	if code != 0 {
 		r.Fatalf("%s: %s", args, out)
 	}
 	return regexp.MustCompile(`AKIA\w+`).FindString(out)
 }
 
+func (r *rig) tryToManage(args string) (int, string) {
+	r.Helper()
+	var grammar struct {
+		App  accesscmd.App  `cmd:""`
+		Team accesscmd.Team `cmd:""`
+		User accesscmd.User `cmd:""`
+	}
+	return r.runCommand(&grammar, args+" --profile kmsd")
+}
+
 // followPlaceholders runs the commands of the AWS CLI that a plan prints, and returns their number.
 func (r *rig) followPlaceholders(args string) int {
 	r.Helper()
 	_, out := r.run(args + " --dry-run")
-	commands := regexp.MustCompile(`aws iam create-(\w+) \S+ (\S+) --path (\S+) [^'\n]*(?:'(.*)')?`).FindAllStringSubmatch(out, -1)
+	commands := regexp.MustCompile(`aws iam create-(\w+) \S+ (\S+) --path (\S+) .*Key=(\S+),Value=(\w+)(?:.*-document '(.*)')?`).FindAllStringSubmatch(out, -1)
+	if len(commands) != strings.Count(out, "aws iam create-") {
+		r.Fatalf("a command has another form:\n%s", out)
+	}
 	for _, c := range commands {
+		tags := []obj{{"Key": c[4], "Value": c[5]}}
 		if c[1] == "user" {
-			r.callIAM("kmsd", "CreateUser", obj{"UserName": c[2], "Path": c[3]})
+			r.callIAM("kmsd", "CreateUser", obj{"UserName": c[2], "Path": c[3], "Tags": tags})
 		} else {
-			r.callIAM("kmsd", "CreateRole", obj{"RoleName": c[2], "Path": c[3], "AssumeRolePolicyDocument": c[4]})
+			r.callIAM("kmsd", "CreateRole", obj{"RoleName": c[2], "Path": c[3], "Tags": tags, "AssumeRolePolicyDocument": c[6]})
 		}
 	}
 	return len(commands)

@@ -1,6 +1,7 @@
 package migratecmd_test
 
 import (
+	"bytes"
 	"fmt"
 	"net/http"
 	"strings"
@@ -81,13 +82,13 @@ func TestWhoCanTakeAPrincipalsPlace(t *testing.T) {
 		r.addRoleApplication("pod")
 		r.addIdentities("kmsd", "user/pod")
 		r.guardedKey("pod", naming("Deny", "ArnEquals", "user/pod"))
-		r.migrate(0, forth+"--dry-run pod/", "user/pod +role/kmsd-app/pod")
-		r.callIAM("kmsd", "CreateAccessKey", obj{"UserName": "pod"})
 		r.migrate(0, forth+"--dry-run pod/", "denies user/pod, and not role/kmsd-app/pod")
+		r.callIAM("kmsd", "TagUser", obj{"UserName": "pod", "Tags": []obj{{"Key": "kmsd:placeholder", "Value": "true"}}})
+		r.migrate(0, forth+"--dry-run pod/", "user/pod +role/kmsd-app/pod")
 
 		r.addPlaceholder("unused")
 		r.guardedKey("unused", naming("Deny", "ArnEquals", "role/unused"))
-		r.migrate(0, forth+"unused/", "denies role/unused, which nobody can assume")
+		r.migrate(0, forth+"unused/", "denies the placeholder role/unused")
 	})
 }
 
@@ -148,15 +149,18 @@ func TestMissingPrincipalBlocksOnlyIfItIsRestricted(t *testing.T) {
 			{naming("Deny", "ArnEquals", "user/intern"), 1, "kmsd user create intern.*\n  kmsd app create intern"},
 			{naming("Allow", "StringNotEquals", "user/guest"), 1, "kmsd app create guest"},
 			{naming("Deny", "ArnNotEquals", "root", "role/emergency"), 0, "admit role/emergency, which the target lacks"},
-			{naming("Deny", "ArnNotLike", "root", signOnRoles), 0, `check the wildcard in \S+AWSReservedSSO_\*`},
-			{naming("Deny", "ArnLike", "arn:aws:iam::*:role/ci"), 0, `check the wildcard in \S+role/ci`},
+			{naming("Deny", "ArnNotLike", "root", signOnRoles), 0, `exempts the wildcard \S+AWSReservedSSO_\*`},
+			{naming("Deny", "ArnLike", "arn:aws:iam::*:role/ci"), 0, `Deny of the wildcard \S+role/ci may not match`},
 			{naming("Allow", "ArnLike", "role/ci-*"), 0, `create +alias/case5 +\S+ +- +-\n`},
 			{naming("Deny", "ArnEquals", "arn:aws:iam::999999999999:role/ci"), 0, "not checked: .*999999999999:role/ci"},
-			{denyIf("aws:PrincipalTag/team", "guests"), 0, "check its Deny by aws:PrincipalTag/team"},
+			{denyIf("aws:PrincipalTag/team", "guests"), 0, "Deny by aws:PrincipalTag/team may not match"},
 		} {
 			name := fmt.Sprint("case", i)
 			key := r.guardedKey(name, c.statement)
+			var stderr bytes.Buffer
+			r.stderr = &stderr
 			r.migrate(c.code, forth+name+"/", c.output)
+			r.equal(c.statement+" has a warning", strings.Contains(stderr.String(), "may stop applying"), strings.Contains(c.output, "may not match"))
 			if c.code == 0 {
 				r.equal(c.statement, r.policyOf(targetRegion, r.pairOf(key)), r.policyOf(atAWS, key))
 			} else {
@@ -247,6 +251,25 @@ func TestMissingPrincipalsAreNamed(t *testing.T) {
 		r.newKey(atAWS, obj{"Policy": policy})
 		r.callIAM("aws", "DeleteUser", obj{"UserName": "auditor"})
 		r.migrateWithoutWrites(1, forth, "deleted principal AIDA")
+	})
+}
+
+func TestForgottenProgramTakesItsNameBack(t *testing.T) {
+	withAWS(t, func(r *rig) {
+		r.addIdentities("aws", "role/worker", "user/bob")
+		r.guardedKey("pay", naming("Allow", "Principal", "role/worker", "user/bob"))
+		r.newKey(atAWS, obj{})
+		r.migrate(1, forth, "1 copied", "Run the same command again to see what to do")
+		r.equal("placeholders", r.followPlaceholders(forth), 2)
+		r.migrate(0, forth)
+		for line, advice := range map[string]string{"app create worker": "delete-role --role-name worker", "user create bob": "delete-user --user-name bob"} {
+			if code, out := r.tryToManage(line + " --no-rights"); code != 1 || !strings.Contains(out, advice) {
+				r.Errorf("%s: exit code %d, want 1 and %q:\n%s", line, code, advice, out)
+			}
+		}
+		r.callIAM("kmsd", "DeleteRole", obj{"RoleName": "worker"})
+		r.manage("app create worker --no-rights")
+		r.migrate(0, forth, "should name user/kmsd-app/worker in place of role/worker")
 	})
 }
 

@@ -68,16 +68,21 @@ func (m *migration) shown(entries []*entry) []*entry {
 	return shown
 }
 
-// warnOfPolicies repeats the remark on different policies below the plan, because it concerns every value of a key.
+// warnOfPolicies repeats two remarks below the plan, because they concern every value of a key.
 func (m *migration) warnOfPolicies(entries []*entry) {
+	m.warnOfKeys(where(entries, func(e *entry) bool { return e.otherPolicy }),
+		"these keys' pairs have other policies, so other principals may read the copies")
+	m.warnOfKeys(where(entries, func(e *entry) bool { return e.doubtfulDeny && e.isUsableKey() }),
+		"a Deny may stop applying under these keys, so check their remarks")
+}
+
+func (m *migration) warnOfKeys(keys []*entry, warning string) {
 	var names []string
-	for _, e := range entries {
-		if e.otherPolicy {
-			names = append(names, e.Source)
-		}
+	for _, e := range keys {
+		names = append(names, e.Source)
 	}
 	if len(names) > 0 {
-		m.std.PrintError(fmt.Errorf("warning: these keys' pairs have other policies, so other principals may read the copies: %s", strings.Join(names, ", ")))
+		m.std.PrintError(fmt.Errorf("warning: %s: %s", warning, strings.Join(names, ", ")))
 	}
 }
 
