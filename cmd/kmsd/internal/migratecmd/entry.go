@@ -46,7 +46,7 @@ type entry struct {
 	basis string
 	// otherPolicy is set for a key whose pair has another policy.
 	otherPolicy bool
-	// doubtfulDeny is set if a Deny in the policy of a key's pair may miss the program that it is meant for.
+	// doubtfulDeny is set if a Deny in the policy of its copy may miss the program that it is meant for.
 	doubtfulDeny bool
 	// stricterPolicy names a policy of the source that has a Deny which the target lacks, if any.
 	stricterPolicy string

@@ -2,7 +2,6 @@ package migratecmd
 
 import (
 	"context"
-	"fmt"
 	"net/url"
 	"slices"
 	"strings"
@@ -46,19 +45,6 @@ func (n namesakes) find(p principal) (identity, bool) {
 		return identity{}, false
 	}
 	return n[slices.IndexFunc(n, func(other identity) bool { return other.principal == successor })], true
-}
-
-// doubtAbout says why a Deny of one of them probably misses the program, or returns "".
-func (n namesakes) doubtAbout(denied identity) string {
-	for _, other := range n {
-		if other.isAppOrPerson && other != denied {
-			return fmt.Sprintf("denies %s, and not %s", denied, other)
-		}
-	}
-	if denied.isPlaceholder {
-		return fmt.Sprintf("denies the placeholder %s", denied)
-	}
-	return ""
 }
 
 // A directory looks up the target's users and roles, each name once.

@@ -48,30 +48,6 @@ func (k *keyPlan) examinePair(ctx context.Context, e *entry) (c keyCopy, err err
 // isWayBack reports whether a key's pair is the original.
 func (k *keyPlan) isWayBack(e *entry) bool { return k.pairs.Target[e.TargetARN].CopyOf != e.SourceARN }
 
-// checkDenied remarks on the users and roles that a pair's policy restricts in vain, as a word-for-word copy can.
-func (k *keyPlan) checkDenied(ctx context.Context, e *entry, ofPair policy) {
-	if k.target.client.Target().IsAWS() { // it may have no endpoint for IAM
-		return
-	}
-	for _, u := range ofPair.uses() {
-		isOwn := u.isPrincipal && accountOf(u.arn) == accountOf(e.TargetARN)
-		if !isOwn || !u.isRestricted {
-			continue
-		}
-		others, err := k.identities.lookUp(ctx, u.name)
-		found, exists := others.find(u.principal)
-		switch {
-		case err != nil && (u.isApplication() || u.isPerson()):
-		case err != nil:
-			e.doubtDeny("not checked: whether its pair's Deny of " + u.String() + " applies to a program, which needs iam:GetUser and iam:GetRole")
-		case !exists:
-			e.doubtDeny("its pair denies " + u.String() + ", which the target lacks")
-		case found.arn == u.arn && others.doubtAbout(found) != "":
-			e.doubtDeny("its pair " + others.doubtAbout(found))
-		}
-	}
-}
-
 // comparePolicies marks a pair with different policies, and returns the source's.
 func (k *keyPlan) comparePolicies(ctx context.Context, e *entry) (policy, error) {
 	from, fromErr := k.source.keyPolicy(ctx, e.SourceARN)
@@ -84,7 +60,7 @@ func (k *keyPlan) comparePolicies(ctx context.Context, e *entry) (policy, error)
 		return from, nil
 	}
 	if !k.isWayBack(e) {
-		k.checkDenied(ctx, e, to)
+		k.checkDenies(ctx, e, e.TargetARN, to)
 	}
 	c := k.compare(ctx, from, to)
 	if sameKeyPolicy(e.SourceARN, c.from, e.TargetARN, c.to) {

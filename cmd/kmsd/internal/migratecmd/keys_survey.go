@@ -90,6 +90,9 @@ func (k *keyPlan) rewrittenInPair(ctx context.Context, arn string, p policy) ([]
 	if affectsAll(err) {
 		return nil, err
 	}
+	if err != nil {
+		return nil, nil
+	}
 	kept := ofPair.principals()
 	return slices.DeleteFunc(p.principals(), func(named principal) bool { return slices.Contains(kept, named) }), nil
 }

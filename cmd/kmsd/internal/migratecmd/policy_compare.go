@@ -84,13 +84,33 @@ func (c *comparison) forgiveExemptions() {
 	c.to = c.to.replace(arns)
 }
 
-// hasDeny reports whether the target's policy has the source's statement number i, as it is or rewritten by hand.
-func (c comparison) hasDeny(i int) bool {
-	deny := c.from.statements[i]
-	return slices.ContainsFunc(c.to.statements, func(other statement) bool {
-		isNew := !slices.ContainsFunc(c.from.statements, other.equal)
-		return other.equal(deny) || (isNew && mayBeRewritten(deny, other))
-	})
+// findStatements reports for each of the source's statements whether the target's policy has it: as it is, for more
+// principals, or rewritten by hand. A rewritten statement stands for only one.
+func (c comparison) findStatements() (found []bool) {
+	added := slices.DeleteFunc(slices.Clone(c.to.statements), func(s statement) bool { return slices.ContainsFunc(c.from.statements, s.equal) })
+	for _, s := range c.from.statements {
+		hasIt := slices.ContainsFunc(c.to.statements, s.isCoveredBy)
+		i := slices.IndexFunc(added, func(other statement) bool { return mayBeRewritten(s, other) })
+		if !hasIt && i >= 0 {
+			added = slices.Delete(added, i, i+1)
+			hasIt = true
+		}
+		found = append(found, hasIt)
+	}
+	return found
+}
+
+// isCoveredBy reports whether another statement is equal to a Deny, except that it may name more principals to deny.
+func (s statement) isCoveredBy(other statement) bool {
+	for path, values := range s {
+		otherValues, exists := other[path]
+		namesPrincipals, isNegated := classifyPath(path)
+		namesMore := namesPrincipals && !isNegated && containsAll(otherValues, values)
+		if !exists || !(namesMore || slices.Equal(values, otherValues)) {
+			return false
+		}
+	}
+	return len(s) == len(other)
 }
 
 // mayBeRewritten reports whether two statements deny the same actions, and may differ only because one of them names
@@ -110,16 +130,16 @@ func mayBeRewritten(a, b statement) bool {
 
 // lacksDeny reports whether the target's policies lack a Deny of the source that they could have.
 func (k *keyPlan) lacksDeny(ctx context.Context, arn string, from policy, to ...policy) bool {
-	var comparisons []comparison
+	var foundIn [][]bool
 	for _, p := range to {
 		c := k.compare(ctx, from, p)
 		c.forgiveExemptions()
-		comparisons = append(comparisons, c)
+		foundIn = append(foundIn, c.findStatements())
 	}
 	for i, s := range from.statements {
-		hasIt := func(c comparison) bool { return c.hasDeny(i) }
+		hasIt := func(found []bool) bool { return found[i] }
 		alone := policy{statements: []statement{s}}
-		if s.restrictsUse() && !slices.ContainsFunc(comparisons, hasIt) && k.checkPortable(ctx, arn, alone) == nil {
+		if s.restrictsUse() && !slices.ContainsFunc(foundIn, hasIt) && k.checkPortable(ctx, arn, alone) == nil {
 			return true
 		}
 	}

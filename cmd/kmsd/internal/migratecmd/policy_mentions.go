@@ -100,12 +100,6 @@ func (p policy) principals() (all []principal) {
 	return all
 }
 
-// deniesByAttribute returns a condition key of a Deny that tests the caller's tags or type, or "".
-func (p policy) deniesByAttribute() string {
-	denials := policy{statements: slices.DeleteFunc(slices.Clone(p.statements), statement.allows)}
-	return denials.findAny("aws:PrincipalTag/", "aws:PrincipalType")
-}
-
 // replace returns the policy with other ARNs in its mentions. The rest of its text stays as it is, also where an
 // encryption context has one of the ARNs.
 func (p policy) replace(arns map[string]string) policy {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/transfer"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/kms"
 )
 
 // A replacement is an application or person that a copied policy names in place of a user or role.
@@ -60,9 +59,7 @@ func (k *keyPlan) adapt(ctx context.Context, e *entry, p policy) (policy, error)
 		}
 		return p, errors.New("its policy names principals that the target lacks: " + strings.Join(a.missing, ", "))
 	}
-	if key := p.deniesByAttribute(); key != "" {
-		a.doubts = append(a.doubts, "its Deny by "+key+" may not match applications")
-	}
+	a.doubts = append(a.doubts, p.doubtsAboutConditions()...)
 	a.addRemarks(e)
 	e.Replacements = a.replacements
 	return p.replace(arnsOf(a.replacements)), nil
@@ -89,9 +86,7 @@ var deletedIdentity = regexp.MustCompile(`^A[A-Z0-9]+(:[\w+=,.@-]+)?$`)
 func (a *adaptation) examine(ctx context.Context, u use) error {
 	switch {
 	case u.text == "*" || u.text == a.account || strings.HasSuffix(u.text, ":"+a.account+":root"):
-	case u.isPattern && u.isRestricted:
-		a.doubts = append(a.doubts, "its Deny of the wildcard "+u.text+" may not match applications or people, such as user"+kms.AppPath+"NAME")
-	case u.isPattern && u.inDeny:
+	case u.isPattern && u.inDeny && !u.isRestricted:
 		a.exemptPatterns = append(a.exemptPatterns, u.text)
 	case u.mustExist && deletedIdentity.MatchString(u.text):
 		return fmt.Errorf("its policy names the deleted principal %s: remove that at the source", u.text)
@@ -133,7 +128,7 @@ func (a *adaptation) addUnchecked(u use, err error) error {
 	case u.isRestricted && !u.mustExist:
 		return fmt.Errorf("its policy denies %s, and looking that up needs iam:GetUser and iam:GetRole: %s", u, transfer.Summary(err))
 	case u.isRestricted:
-		a.doubts = append(a.doubts, "not checked: whether its Deny of "+u.String()+" applies to a program, which needs iam:GetUser and iam:GetRole")
+		a.doubts = append(a.doubts, uncheckedDeny(u.principal))
 	default:
 		a.unchecked = append(a.unchecked, u.arn)
 	}

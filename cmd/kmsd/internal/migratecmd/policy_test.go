@@ -96,13 +96,30 @@ func TestPairWhoseDenyAppliesToNobodyIsMarked(t *testing.T) {
 		in["Policy"] = keyPolicy(deny)
 		r.newKey(targetRegion, in, "pay")
 		r.guardedKey("sales", naming("Allow", "Principal", "role/worker"))
-		r.migrate(1, forth+"--dry-run", "its pair denies role/worker, which the target lacks", "kmsd app create worker")
+		r.migrate(1, forth+"--dry-run", "its copy denies role/worker, which the target lacks", "kmsd app create worker")
 		r.equal("placeholders", r.followPlaceholders(forth), 0)
 
 		r.addPlaceholder("worker")
-		r.migrate(0, forth+"--dry-run pay/", "its pair denies the placeholder role/worker")
+		r.migrate(0, forth+"--dry-run pay/", "its copy denies the placeholder role/worker")
 		r.deny("", "GetUser")
-		r.migrate(0, forth+"--dry-run pay/", "not checked: whether its pair's Deny of role/worker applies")
+		r.migrate(0, forth+"--dry-run pay/", "not checked: whether its Deny of role/worker applies")
+	})
+}
+
+func TestDenyOfAWildcardIsMarkedUntilItIsAdapted(t *testing.T) {
+	withAWS(t, func(r *rig) {
+		key := r.guardedKey("pay", naming("Deny", "ArnLike", "role/ci-*"))
+		accessKey := r.manage("app create ci-deploy --read-secrets pay/")
+		r.migrate(0, forth+"--only keys", "create .*Deny of the wildcard")
+		r.migrate(0, forth, "unchanged .*Deny of the wildcard")
+		adapted := keyPolicy(naming("Deny", "ArnLike", "role/ci-*", "user/kmsd-app/ci-*"))
+		r.call(targetRegion, "kms:PutKeyPolicy", obj{"KeyId": r.pairOf(key), "Policy": adapted})
+		r.wantNoAdvice(forth, "wildcard")
+		r.equal("the denied secret", r.canRead(accessKey, "pay/db"), false)
+		r.put(atAWS, "pay/db", 2, 2)
+		r.migrate(0, forth+"--update", "1 copied")
+		r.put(targetRegion, "pay/db", 3, 3)
+		r.migrateWithoutWrites(1, back+"--update pay/", "has a Deny that the target lacks")
 	})
 }
 
@@ -156,6 +173,13 @@ func TestAdvisedResourcePolicyFollowsAnApplication(t *testing.T) {
 
 		r.call(targetRegion, "secretsmanager:PutResourcePolicy", obj{"SecretId": "pay/db", "ResourcePolicy": policy})
 		r.migrate(0, forth, "resource policy lacks a Deny")
+		r.manage("app delete worker --yes")
+		r.migrate(0, forth, "pay/db .*its copy denies role/worker, which the target lacks")
+
+		exempting := strings.NewReplacer("ArnEquals", "ArnNotLike", "role/worker", "role/work*", "GetSecretValue", "PutSecretValue").Replace(policy)
+		r.put(atAWS, "other", 1, 1)
+		r.call(atAWS, "secretsmanager:PutResourcePolicy", obj{"SecretId": "other", "ResourcePolicy": exempting})
+		r.migrate(1, forth+"other", "its Deny exempts the wildcard")
 	})
 }
 

@@ -56,6 +56,9 @@ func (k *keyPlan) checkResourcePolicy(ctx context.Context, e *entry, from, to *i
 		if slices.ContainsFunc(to.policies, namesSource) {
 			return fmt.Errorf("the target's resource policy names the source's ARN: replace that with %s", to.arn)
 		}
+		for _, p := range to.policies {
+			k.checkDenies(ctx, e, to.arn, p)
+		}
 		isStricter := func(p policy) bool { return k.lacksDeny(ctx, from.arn, p, to.policies...) }
 		lacksDeny := slices.ContainsFunc(from.policies, isStricter)
 		if lacksDeny {
@@ -95,10 +98,11 @@ func (k *keyPlan) adviseResourcePolicy(ctx context.Context, e *entry, from, to *
 	text := "POLICY"
 	if from.hidesPolicies || len(from.policies) > 1 {
 		purpose += ". Fill in POLICY from the source"
-	} else if adapted, err := k.adaptResourcePolicy(ctx, e, from); err != nil {
+	} else if adapted, remarks, err := k.adaptResourcePolicy(ctx, e, from); err != nil {
 		purpose += ". Fill in an adapted POLICY, because " + transfer.Summary(err)
 	} else {
 		text = adapted.text
+		purpose = strings.TrimSuffix(purpose+"; "+remarks, "; ")
 	}
 	action, in := "secretsmanager:PutResourcePolicy", input{"SecretId": e.Target, "ResourcePolicy": text}
 	if e.Kind == kindParameter {
@@ -113,20 +117,20 @@ func (k *keyPlan) adviseResourcePolicy(ctx context.Context, e *entry, from, to *
 	return nil
 }
 
-// adaptResourcePolicy returns the policy for a value's copy. It refuses one whose Deny may miss its program, since
-// nobody reads a command before pasting it.
-func (k *keyPlan) adaptResourcePolicy(ctx context.Context, e *entry, from *item) (policy, error) {
+// adaptResourcePolicy returns the policy for a value's copy, and the remarks on it. It refuses one whose Deny may
+// miss its program, so that the printed command cannot be pasted as it is.
+func (k *keyPlan) adaptResourcePolicy(ctx context.Context, e *entry, from *item) (p policy, remarks string, err error) {
 	if err := k.checkPortable(ctx, from.arn, from.policies[0]); err != nil {
-		return policy{}, err
+		return p, "", err
 	}
 	result := entry{SourceARN: from.arn}
-	p, err := k.adapt(ctx, &result, from.policies[0])
+	p, err = k.adapt(ctx, &result, from.policies[0])
 	e.Remedies = append(e.Remedies, result.Remedies...)
 	e.Replacements = result.Replacements
 	if result.doubtfulDeny {
-		return p, errors.New(result.Reason)
+		return p, "", errors.New(result.Reason)
 	}
-	return p, err
+	return p, result.Reason, err
 }
 
 // placeholderCommand creates the target with the source's tags, on which other policies may depend.

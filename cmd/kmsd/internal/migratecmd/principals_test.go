@@ -205,10 +205,14 @@ func TestDeniedSignOnRoleIsPairedByHand(t *testing.T) {
 		r.put(targetRegion, "pay/db", 2, 2)
 		r.migrate(0, back+"--update pay/", "1 copied")
 
+		second := keyPolicy(denyIf("aws:username", "guest"), naming("Deny", "Principal", signOnRole), naming("Deny", "ArnEquals", signOnRole+"2"))
+		r.call(atAWS, "kms:PutKeyPolicy", obj{"KeyId": key, "Policy": second})
+		r.put(atAWS, "pay/db", 3, 3)
+		r.migrateWithoutWrites(1, forth+"--update pay/", "has a Deny that the target lacks")
+
 		r.addIdentities("aws", "role/worker")
 		widened := keyPolicy(denyIf("aws:username", "guest"), naming("Deny", "Principal", signOnRole, "role/worker"))
 		r.call(atAWS, "kms:PutKeyPolicy", obj{"KeyId": key, "Policy": widened})
-		r.put(atAWS, "pay/db", 3, 3)
 		r.migrateWithoutWrites(1, forth+"--update pay/", "has a Deny that the target lacks")
 	})
 }

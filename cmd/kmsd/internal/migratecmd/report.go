@@ -68,17 +68,17 @@ func (m *migration) shown(entries []*entry) []*entry {
 	return shown
 }
 
-// warnOfPolicies repeats two remarks below the plan, because they concern every value of a key.
+// warnOfPolicies repeats two remarks below the plan, because they concern who can read the values.
 func (m *migration) warnOfPolicies(entries []*entry) {
-	m.warnOfKeys(where(entries, func(e *entry) bool { return e.otherPolicy }),
+	m.warnOfEntries(where(entries, func(e *entry) bool { return e.otherPolicy }),
 		"these keys' pairs have other policies, so other principals may read the copies")
-	m.warnOfKeys(where(entries, func(e *entry) bool { return e.doubtfulDeny && e.isUsableKey() }),
-		"a Deny may stop applying under these keys, so check their remarks")
+	m.warnOfEntries(where(entries, func(e *entry) bool { return e.doubtfulDeny && e.Status != statusRefused }),
+		"a Deny may stop applying to the copies of these, so check their remarks")
 }
 
-func (m *migration) warnOfKeys(keys []*entry, warning string) {
+func (m *migration) warnOfEntries(entries []*entry, warning string) {
 	var names []string
-	for _, e := range keys {
+	for _, e := range entries {
 		names = append(names, e.Source)
 	}
 	if len(names) > 0 {
