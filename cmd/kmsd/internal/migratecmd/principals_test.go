@@ -6,9 +6,12 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 func TestPolicyFollowsAnApplication(t *testing.T) {
+	sweep.Long(t)
 	withAWS(t, func(r *rig) {
 		for i, c := range []struct {
 			statement  string
