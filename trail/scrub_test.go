@@ -141,7 +141,7 @@ func TestScrubFindsDamageFromBeforeAndAfterCompression(t *testing.T) {
 	withGappyLog(t, func(g *gappyLog) {
 		time.Sleep(time.Until(time.Unix(began+200, 0)))
 		g.start()
-		go g.index.Run(g.t.Context())
+		g.runIndex()
 		time.Sleep(3*oneDay + 2*time.Hour)
 		g.write(1, 7)
 		g.compress(1)

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -75,6 +76,13 @@ func (g *gappyLog) start() {
 	g.index.Tend()
 }
 
+// runIndex maintains the index in the background. The test's directory is removed only after that has stopped.
+func (g *gappyLog) runIndex() {
+	var running sync.WaitGroup
+	running.Go(func() { g.index.Run(g.t.Context()) })
+	g.t.Cleanup(running.Wait)
+}
+
 func (g *gappyLog) want(gaps ...trail.Gap) {
 	g.t.Helper()
 	if diff := cmp.Diff(gaps, g.index.Gaps([]trail.Log{g.Log})); diff != "" {
@@ -139,7 +147,7 @@ func TestGapsFoundWithoutASearch(t *testing.T) {
 	t.Parallel()
 	withGappyLog(t, func(g *gappyLog) {
 		g.start()
-		go g.index.Run(g.t.Context())
+		g.runIndex()
 		time.Sleep(2 * time.Hour)
 		if g.index.HasSuspects() {
 			g.t.Error("an intact log is suspected")
