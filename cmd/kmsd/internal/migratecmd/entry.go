@@ -46,8 +46,8 @@ type entry struct {
 	basis string
 	// otherPolicy is set for a key whose pair has another policy.
 	otherPolicy bool
-	// doubtfulDeny is set if a Deny in the policy of its copy may miss the program that it is meant for.
-	doubtfulDeny bool
+	// mayWiden is set if the policy of its copy may give a program more access than the source's.
+	mayWiden bool
 	// stricterPolicy names a policy of the source that has a Deny which the target lacks, if any.
 	stricterPolicy string
 	// sourceKeys are the names of the keys that --key replaces.
@@ -70,9 +70,9 @@ func (e *entry) needsTags() bool { return e.Status == statusUnchanged && e.unsyn
 
 func (e *entry) remark(text string) { e.Reason = strings.TrimPrefix(e.Reason+"; "+text, "; ") }
 
-func (e *entry) doubtDeny(text string) {
+func (e *entry) addDoubt(text string) {
 	e.remark(text)
-	e.doubtfulDeny = true
+	e.mayWiden = true
 }
 
 func (e *entry) fail(status string, err error) {

@@ -9,15 +9,18 @@ import (
 	"github.com/kmsd/kmsd/kms"
 )
 
-// This file finds the Denies that may miss the program that they are meant for. They get a remark and a warning.
+// This file finds the statements that may give a program more access in the target. They get a remark and a warning.
 
-// doubtsAboutConditions names the Denies by a wildcard, or by the caller's tags or type. A policy that also has a
-// wildcard for applications or people has been adapted.
+// doubtsAboutConditions names the wildcards that admit all users, and the Denies by a wildcard or by the caller's
+// tags or type. A policy that also denies a wildcard for applications or people has been adapted.
 func (p policy) doubtsAboutConditions() (doubts []string) {
 	var patterns []string
 	for _, u := range p.uses() {
 		if u.isPattern && u.isRestricted && u.text != "*" {
 			patterns = append(patterns, u.text)
+		}
+		if !u.isRestricted && strings.Contains(u.text, ":user/*") {
+			doubts = append(doubts, "its wildcard "+u.text+" also admits applications that were roles")
 		}
 	}
 	all := strings.Join(patterns, ", ")
@@ -30,6 +33,21 @@ func (p policy) doubtsAboutConditions() (doubts []string) {
 		doubts = append(doubts, "its Deny by "+key+" may not match applications")
 	}
 	return doubts
+}
+
+// exemptsOnlyAsUser reports whether a Deny's NotPrincipal lists a role without a session. That exempts nobody, but
+// would exempt the user that replaces the role.
+func (p policy) exemptsOnlyAsUser(r replacement) bool {
+	role, _ := parsePrincipal(r.Source)
+	successor, _ := parsePrincipal(r.Target)
+	if role.kind != kindRole || successor.kind != kindUser {
+		return false
+	}
+	isSession := func(text string) bool { return strings.Contains(text, ":assumed-role/"+role.name+"/") }
+	return slices.ContainsFunc(p.statements, func(s statement) bool {
+		exempted := s["NotPrincipal AWS"]
+		return s.denies() && slices.Contains(exempted, role.arn) && !slices.ContainsFunc(exempted, isSession)
+	})
 }
 
 // doubtAbout says why a Deny of one of them probably misses the program, or returns "".
@@ -55,7 +73,7 @@ func (k *keyPlan) checkDenies(ctx context.Context, e *entry, arn string, p polic
 		return
 	}
 	for _, doubt := range p.doubtsAboutConditions() {
-		e.doubtDeny(doubt)
+		e.addDoubt(doubt)
 	}
 	for _, u := range p.uses() {
 		isOwn := u.isPrincipal && accountOf(u.arn) == accountOf(arn)
@@ -67,11 +85,11 @@ func (k *keyPlan) checkDenies(ctx context.Context, e *entry, arn string, p polic
 		switch {
 		case err != nil && (u.isApplication() || u.isPerson()):
 		case err != nil:
-			e.doubtDeny(uncheckedDeny(u.principal))
+			e.addDoubt(uncheckedDeny(u.principal))
 		case !exists:
-			e.doubtDeny("its copy denies " + u.String() + ", which the target lacks")
+			e.addDoubt("its copy denies " + u.String() + ", which the target lacks")
 		case found.arn == u.arn && others.doubtAbout(found) != "":
-			e.doubtDeny("its copy " + others.doubtAbout(found))
+			e.addDoubt("its copy " + others.doubtAbout(found))
 		}
 	}
 }

@@ -60,6 +60,11 @@ func (k *keyPlan) adapt(ctx context.Context, e *entry, p policy) (policy, error)
 		return p, errors.New("its policy names principals that the target lacks: " + strings.Join(a.missing, ", "))
 	}
 	a.doubts = append(a.doubts, p.doubtsAboutConditions()...)
+	for _, r := range a.replacements {
+		if p.exemptsOnlyAsUser(r) {
+			a.doubts = append(a.doubts, "its NotPrincipal exempts no session of "+resourceOf(r.Source)+", but exempts its application")
+		}
+	}
 	a.addRemarks(e)
 	e.Replacements = a.replacements
 	return p.replace(arnsOf(a.replacements)), nil
@@ -67,7 +72,7 @@ func (k *keyPlan) adapt(ctx context.Context, e *entry, p policy) (policy, error)
 
 func (a *adaptation) addRemarks(e *entry) {
 	for _, text := range a.doubts {
-		e.doubtDeny(text)
+		e.addDoubt(text)
 	}
 	if len(a.exemptPatterns) > 0 {
 		e.remark("its Deny exempts the wildcard " + strings.Join(a.exemptPatterns, ", ") + ", which may match nobody in the target")

@@ -117,8 +117,8 @@ func (k *keyPlan) adviseResourcePolicy(ctx context.Context, e *entry, from, to *
 	return nil
 }
 
-// adaptResourcePolicy returns the policy for a value's copy, and the remarks on it. It refuses one whose Deny may
-// miss its program, so that the printed command cannot be pasted as it is.
+// adaptResourcePolicy returns the policy for a value's copy, and the remarks on it. It refuses one that may widen
+// access, so that the printed command cannot be pasted as it is.
 func (k *keyPlan) adaptResourcePolicy(ctx context.Context, e *entry, from *item) (p policy, remarks string, err error) {
 	if err := k.checkPortable(ctx, from.arn, from.policies[0]); err != nil {
 		return p, "", err
@@ -127,7 +127,7 @@ func (k *keyPlan) adaptResourcePolicy(ctx context.Context, e *entry, from *item)
 	p, err = k.adapt(ctx, &result, from.policies[0])
 	e.Remedies = append(e.Remedies, result.Remedies...)
 	e.Replacements = result.Replacements
-	if result.doubtfulDeny {
+	if result.mayWiden {
 		return p, "", errors.New(result.Reason)
 	}
 	return p, result.Reason, err

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -157,13 +158,15 @@ func TestMissingPrincipalBlocksOnlyIfItIsRestricted(t *testing.T) {
 			{naming("Allow", "ArnLike", "role/ci-*"), 0, `create +alias/case5 +\S+ +- +-\n`},
 			{naming("Deny", "ArnEquals", "arn:aws:iam::999999999999:role/ci"), 0, "not checked: .*999999999999:role/ci"},
 			{denyIf("aws:PrincipalTag/team", "guests"), 0, "Deny by aws:PrincipalTag/team may not match"},
+			{naming("Allow", "ArnLike", "user/*"), 0, "also admits applications that were roles"},
+			{naming("Deny", "ArnNotLike", "root", "user/*"), 0, "also admits applications that were roles"},
 		} {
 			name := fmt.Sprint("case", i)
 			key := r.guardedKey(name, c.statement)
 			var stderr bytes.Buffer
 			r.stderr = &stderr
 			r.migrate(c.code, forth+name+"/", c.output)
-			r.equal(c.statement+" has a warning", strings.Contains(stderr.String(), "may stop applying"), strings.Contains(c.output, "may not match"))
+			r.equal(c.statement+" has a warning", strings.Contains(stderr.String(), "more programs may read"), regexp.MustCompile("may not match|also admits").MatchString(c.output))
 			if c.code == 0 {
 				r.equal(c.statement, r.policyOf(targetRegion, r.pairOf(key)), r.policyOf(atAWS, key))
 			} else {
@@ -217,6 +220,19 @@ func TestDeniedSignOnRoleIsPairedByHand(t *testing.T) {
 		widened := keyPolicy(denyIf("aws:username", "guest"), naming("Deny", "Principal", signOnRole, "role/worker"))
 		r.call(atAWS, "kms:PutKeyPolicy", obj{"KeyId": key, "Policy": widened})
 		r.migrateWithoutWrites(1, forth+"--update pay/", "has a Deny that the target lacks")
+	})
+}
+
+func TestExemptionThatOnlyTheApplicationGetsIsMarked(t *testing.T) {
+	withAWS(t, func(r *rig) {
+		r.addIdentities("aws", "role/worker")
+		r.manage("app create worker --no-rights")
+		r.guardedKey("alone", naming("Deny", "NotPrincipal", "root", "role/worker"))
+		r.migrate(0, forth+"alone/", "exempts no session of role/worker, but exempts its application")
+		r.guardedKey("whole", naming("Deny", "NotPrincipal", "root", "role/worker", sessionPrefix+"worker/night"))
+		r.equal("placeholders", r.followPlaceholders(forth+"whole/"), 1)
+		r.wantNoAdvice(forth+"whole/", "exempts no session")
+		r.migrate(0, forth+"whole/", "role/worker +user/kmsd-app/worker")
 	})
 }
 

@@ -72,8 +72,8 @@ func (m *migration) shown(entries []*entry) []*entry {
 func (m *migration) warnOfPolicies(entries []*entry) {
 	m.warnOfEntries(where(entries, func(e *entry) bool { return e.otherPolicy }),
 		"these keys' pairs have other policies, so other principals may read the copies")
-	m.warnOfEntries(where(entries, func(e *entry) bool { return e.doubtfulDeny && e.Status != statusRefused }),
-		"a Deny may stop applying to the copies of these, so check their remarks")
+	m.warnOfEntries(where(entries, func(e *entry) bool { return e.mayWiden && e.Status != statusRefused }),
+		"more programs may read the copies of these, so check their remarks")
 }
 
 func (m *migration) warnOfEntries(entries []*entry, warning string) {
