@@ -14,89 +14,144 @@ import (
 // TestCommandsDocument compares docs/reference/commands.md with the command line.
 func TestCommandsDocument(t *testing.T) {
 	t.Parallel()
-	var b strings.Builder
+	doc := commandsDocument{common: map[string]bool{}, describedAt: map[string]string{}}
 	commands := commandModel().Leaves(true)
-	common := map[string]bool{"help": true}
 	for _, group := range []struct{ name, example string }{{"account", "whoami"}, {"admin", "status"}, {"client", "k8s-plugin"}} {
 		example := commands[slices.IndexFunc(commands, func(n *kong.Node) bool { return n.Name == group.example })]
-		flags := slices.DeleteFunc(slices.Clone(example.Flags), func(f *kong.Flag) bool { return f.Name == "key" || f.Name == "socket" })
-		b.WriteString("### Common flags of " + group.name + " commands\n\n")
-		writeFlags(&b, flags, map[string]bool{"help": true})
-		for _, f := range flags {
-			common[f.Name+f.Help] = true
-		}
+		doc.writeCommonFlags(group.name, example.Flags)
 	}
 	for _, s := range config.Settings() {
-		common[s.Flag+s.Tag.Get("help")] = true
+		doc.common[s.Flag+s.Tag.Get("help")] = true
 	}
 	for _, n := range commands {
-		writeCommand(&b, n, common)
+		doc.writeCommand(n)
 	}
-	wantGenerated(t, manual.Commands, "the command line", b.String())
+	wantGenerated(t, manual.Commands, "the command line", doc.String())
 }
 
-// writeCommand writes a command's section, without the flags that it has in common with others.
-func writeCommand(b *strings.Builder, n *kong.Node, common map[string]bool) {
+// commandsDocument builds the command reference, in which each flag is described once.
+type commandsDocument struct {
+	strings.Builder
+	// common holds the name and help of each node setting, and of each flag that a group of commands shares.
+	common map[string]bool
+	// describedAt maps the description of any other flag to the first command that has it.
+	describedAt map[string]string
+}
+
+// writeCommonFlags writes the flags of a group of commands, taking them from one of its commands.
+func (d *commandsDocument) writeCommonFlags(group string, flags []*kong.Flag) {
+	d.WriteString("### Common flags of " + group + " commands\n\n")
+	for _, f := range flags {
+		if f.Hidden || f.Name == "key" || f.Name == "socket" {
+			continue
+		}
+		d.WriteString(describeFlag(f))
+		d.common[f.Name+f.Help] = true
+	}
+	d.WriteString("\n")
+}
+
+// writeCommand writes a command's section. A flag that is described further up gets a link.
+func (d *commandsDocument) writeCommand(n *kong.Node) {
+	d.WriteString("### " + n.FullPath() + "\n\n")
+	if usage := commandUsage(n); usage != n.FullPath() {
+		d.WriteString("`" + usage + "`\n\n")
+	}
+	d.WriteString(n.Help + "\n\nExample: `" + n.Tag.Get("example") + "`\n\n")
+	list := ""
+	for _, arg := range n.Positional {
+		list += "- `" + arg.Name + "`: " + arg.Help + "\n"
+	}
+	var others []string
+	var repeated []*kong.Flag
+	for _, f := range n.Flags {
+		description := describeFlag(f)
+		switch {
+		case f.Hidden || d.common[f.Name+f.Help]:
+		case description == "- `--yes`: Do not ask for confirmation.\n":
+			others = append(others, "`--yes`") // the page's introduction describes it
+		case d.describedAt[description] != "":
+			repeated = append(repeated, f)
+		default:
+			list += description
+			d.describedAt[description] = n.FullPath()
+		}
+	}
+	others = append(others, d.linkFlags(repeated)...)
+	if link := linkCommonFlags(n); link != "" {
+		others = append(others, link)
+	}
+	if list != "" {
+		d.WriteString(list + "\n")
+	}
+	if len(others) > 0 {
+		d.WriteString("Also: " + strings.Join(others, "; ") + ".\n\n")
+	}
+}
+
+// linkFlags names flags that are already described, with one link for each command that describes some.
+func (d *commandsDocument) linkFlags(flags []*kong.Flag) (links []string) {
+	var commands []string
+	names := map[string][]string{}
+	for _, f := range flags {
+		command := d.describedAt[describeFlag(f)]
+		if names[command] == nil {
+			commands = append(commands, command)
+		}
+		names[command] = append(names[command], "`--"+f.Name+"`")
+	}
+	for _, command := range commands {
+		link := "[" + strings.TrimPrefix(command, "kmsd ") + "](#" + strings.ReplaceAll(command, " ", "-") + ")"
+		links = append(links, strings.Join(names[command], ", ")+" as in "+link)
+	}
+	return links
+}
+
+// commandUsage returns a command with its arguments and required flags.
+func commandUsage(n *kong.Node) string {
 	usage := n.FullPath()
 	for _, arg := range n.Positional {
 		usage += " " + arg.Summary()
 	}
-	has, endpoint := map[string]bool{}, ""
 	for _, f := range n.Flags {
 		if f.Required {
 			usage += " --" + f.Name + "=" + f.FormatPlaceHolder()
 		}
-		has[f.Name] = true
-		if f.Name == "endpoint" {
-			endpoint = f.Help
-		}
 	}
-	b.WriteString("### " + n.FullPath() + "\n\n")
-	if usage != n.FullPath() {
-		b.WriteString("`" + usage + "`\n\n")
-	}
-	b.WriteString(n.Help)
-	switch {
-	case has["cluster-listen"]:
-		b.WriteString(" It accepts the [node settings](configuration.md#node-settings) as flags.")
-	case has["members"]:
-		b.WriteString(" With `--members` it is an [admin command](#common-flags-of-admin-commands).")
-	case endpoint == "":
-	case strings.HasPrefix(endpoint, "URL of a node"):
-		b.WriteString(" This is an [account command](#common-flags-of-account-commands).")
-	case strings.HasPrefix(endpoint, "URL of a KMS node"):
-		b.WriteString(" This is a [client command](#common-flags-of-client-commands).")
-	default:
-		b.WriteString(" This is an [admin command](#common-flags-of-admin-commands).")
-	}
-	b.WriteString("\n\nExample: `" + n.Tag.Get("example") + "`\n\n")
-	for _, arg := range n.Positional {
-		b.WriteString("- `" + arg.Name + "`: " + arg.Help + "\n")
-	}
-	if len(n.Positional) > 0 {
-		b.WriteString("\n")
-	}
-	writeFlags(b, n.Flags, common)
+	return usage
 }
 
-// writeFlags writes a table of flags, unless all of them are left out.
-func writeFlags(b *strings.Builder, flags []*kong.Flag, without map[string]bool) {
-	rows := ""
-	for _, f := range flags {
-		if f.Hidden || without[f.Name] || without[f.Name+f.Help] {
-			continue
-		}
-		names := "`--" + f.Name + "`"
-		for _, env := range f.Envs {
-			names += ", `" + env + "`"
-		}
-		byDefault := ""
-		if f.Default != "" {
-			byDefault = "`" + f.Default + "`"
-		}
-		rows += "| " + names + " | " + byDefault + " | " + strings.ReplaceAll(f.Help, "|", `\|`) + " |\n"
+// linkCommonFlags returns a link to the flags of a command's group, or "" if it is in none.
+func linkCommonFlags(n *kong.Node) string {
+	help := map[string]string{}
+	for _, f := range n.Flags {
+		help[f.Name] = f.Help
 	}
-	if rows != "" {
-		b.WriteString("| flag, environment variable | default | description |\n|---|---|---|\n" + rows + "\n")
+	const admin = "[admin flags](#common-flags-of-admin-commands)"
+	switch {
+	case help["cluster-listen"] != "":
+		return "[node settings](configuration.md#node-settings) as flags"
+	case help["members"] != "":
+		return admin + ", with `--members`"
+	case help["endpoint"] == "":
+		return ""
+	case strings.HasPrefix(help["endpoint"], "URL of a node"):
+		return "[account flags](#common-flags-of-account-commands)"
+	case strings.HasPrefix(help["endpoint"], "URL of a KMS node"):
+		return "[client flags](#common-flags-of-client-commands)"
 	}
+	return admin
+}
+
+// describeFlag returns a flag's list item, with its environment variables and its default.
+func describeFlag(f *kong.Flag) string {
+	item := "- `--" + f.Name + "`"
+	for _, env := range f.Envs {
+		item += ", `" + env + "`"
+	}
+	item += ": " + strings.ReplaceAll(f.Help, "<", `\<`) // Markdown would take <dir> for HTML
+	if f.Default != "" {
+		item += " Default: `" + f.Default + "`."
+	}
+	return item + "\n"
 }
