@@ -75,6 +75,7 @@ func testDebian(t *testing.T, deb string) {
 
 	checkOperatorUnit(t, deb)
 	checkPackagedLicenses(t, "/")
+	checkPackagedManual(t, "/")
 	unit := readUnit(t)
 	units := packagedUnits(t)
 	// systemd-analyze exits with 0 even if it complains about a setting.
@@ -92,6 +93,22 @@ func testDebian(t *testing.T, deb string) {
 		t.Errorf("after purging: user: %v, data: %v, program: %v; want the program gone alone", err, exists(t, dataDir), exists(t, "/usr/bin/kmsd"))
 	}
 	dpkg(t, "--install", deb)
+}
+
+// checkPackagedManual checks that a package whose files are below dir has every page of the commit,
+// readable by everyone.
+func checkPackagedManual(t *testing.T, dir string) {
+	t.Helper()
+	pages := command(t, root, nil, "git", "ls-tree", "-r", "--name-only", "HEAD", "README.md", "docs")
+	if !strings.Contains(pages, "docs/operate/bad-day.md") {
+		t.Fatalf("the commit has the pages %q", pages)
+	}
+	for page := range strings.FieldsSeq(pages) {
+		info, err := os.Stat(filepath.Join(dir, "usr/share/doc/kmsd", page))
+		if err != nil || info.Mode() != 0o644 || info.Size() == 0 {
+			t.Errorf("the packaged %s: %v, %v", page, info, err)
+		}
+	}
 }
 
 // packagedUnits returns the installed copy of each unit in deploy/systemd. None may name the binary

@@ -111,6 +111,7 @@ func testRPM(t *testing.T, file string) {
 	}
 	m.checkOwner(t)
 	checkPackagedLicenses(t, m.root)
+	checkPackagedManual(t, m.root)
 	_, calls = m.rpm(t, "--nodeps", "--reinstall", file) // as an upgrade: the new one comes, then the old one goes
 	wantCalls("replaced", calls, "daemon-reload", "daemon-reload")
 	_, calls = m.rpm(t, "--erase", "kmsd")
