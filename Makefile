@@ -14,7 +14,7 @@ FIRST ?= 1
 # Which steps of .ci/run "make slow" and "make release-check" run. Default: all.
 CHECKS ?=
 
-.PHONY: build build-fips man release test check lint generate clients console console-test console-screenshots bench bench-server bench-report bench-scale bench-aged bench-failover bench-sites drill docker-test kubelet-test scale simulate fuzz mutation vulncheck ci slow release-check
+.PHONY: build build-fips man site release test check lint generate clients console console-test console-screenshots bench bench-server bench-report bench-scale bench-aged bench-failover bench-sites drill docker-test kubelet-test scale simulate fuzz mutation vulncheck ci slow release-check
 
 build: # a static binary, bin/kmsd, and bin/kmsd-pkcs11 for HSMs
 	mkdir -p bin
@@ -26,6 +26,9 @@ build-fips: # the same with Go's certified FIPS 140-3 module, in FIPS mode
 man: # the manual page, bin/kmsd.1
 	mkdir -p bin
 	$(GO) run ./cmd/kmsd man >bin/kmsd.1
+
+site: # the manual as a site with search, bin/site/index.html: needs mdbook and mdbook-mermaid
+	deploy/site/build
 
 release: # programs, packages, SBOMs and checksums of this commit: bin/release
 	rm -rf bin/release
@@ -44,7 +47,7 @@ lint: # formatting, vet, staticcheck, apidiff, go.mod, generated code
 
 generate: # wire types from wire/*/api.txt, and the generated parts of the manual
 	$(GO) generate ./...
-	$(GO) test ./cmd/kmsd/internal/commandtest ./internal/test/deptest -run '^Test(CompatibilityTable|.*Document)$$' -update
+	$(GO) test ./cmd/kmsd/internal/commandtest ./internal/test/deptest ./internal/test/manual -run '^Test(CompatibilityTable|.*Document)$$' -update
 
 clients: # real clients, and the commands in the manual: needs root and micromamba to install them
 	bash .ci/run clients

@@ -13,9 +13,6 @@ import (
 	"github.com/kmsd/kmsd/internal/test/manual"
 )
 
-// llmsIndex is the index of the manual for language models. It is Markdown despite its name.
-const llmsIndex = "llms.txt"
-
 var (
 	link     = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	heading  = regexp.MustCompile(`(?m)^#+ +(.*?) *$`)
@@ -141,19 +138,19 @@ func TestSources(t *testing.T) {
 	}
 }
 
-// TestIndex: the index of the manual and llms.txt link to every page.
+// TestIndex checks that every page has a list item in the index, from which the site takes its navigation.
 func TestIndex(t *testing.T) {
 	t.Parallel()
 	pages, err := filepath.Glob(manual.Path(t, "docs/*/*.md"))
 	if err != nil || len(pages) < 10 {
 		t.Fatalf("found %d pages, %v", len(pages), err)
 	}
+	index := manual.Read(t, manual.Index)
 	for _, page := range pages {
 		name := filepath.Base(filepath.Dir(page)) + "/" + filepath.Base(page)
-		for index, link := range map[string]string{manual.Index: name, llmsIndex: "docs/" + name} {
-			if !strings.Contains(manual.Read(t, index), "]("+link+")") {
-				t.Errorf("%s does not link to %s", index, link)
-			}
+		item := regexp.MustCompile(`(?m)^- \[[^]]+\]\(` + regexp.QuoteMeta(name) + `\)`)
+		if !item.MatchString(index) {
+			t.Errorf("no list item of %s begins with a link to %s", manual.Index, name)
 		}
 	}
 }

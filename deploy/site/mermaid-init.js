@@ -1,0 +1,2 @@
+// Draws the diagrams. Their background stays light in every theme: see site.css.
+mermaid.initialize({ startOnLoad: true });
