@@ -14,7 +14,6 @@ import (
 // cause it with real processes and apply the remedy.
 var shown = map[string][]string{
 	"A follower fails":                          {"TestCrashesUnderLoad", "TestRemovedMember"},
-	"A node's disk is replaced":                 {"TestDrillDoctorReplacedDisk"},
 	"The leader fails":                          {"TestCrashesUnderLoad", "TestFailover"},
 	"A follower is partitioned":                 {"isolate"},
 	"The leader is partitioned with a minority": {"split"},
@@ -29,6 +28,9 @@ var shown = map[string][]string{
 	"Snapshots fail":                            {"TestNoRoomForSnapshots"},
 	"Destroyed secrets remain after a day":      {"TestNoRoomForSnapshots"},
 	"The audit log cannot be written":           {"TestNoRoomForRecords"},
+	"The leader runs out of file descriptors":   {"TestDrillLeaderWithoutDescriptors"},
+	"No inodes are free":                        {"TestDrillNoInodes"},
+	"The data volume is not mounted":            {"TestDrillUnmountedDataVolume"},
 	"kmsd crashes":                              {"TestCrashIsNoExitCode", "TestCrashesUnderLoad"},
 	"The disk fails or hangs":                   {"hangingDisk"},
 	"The Raft log is corrupt or missing, or several snapshots are corrupt":    {"damagedLog", "TestDamagedFiles"},
