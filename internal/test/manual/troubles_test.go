@@ -13,10 +13,8 @@ import (
 // shown names, for each problem in docs/operate/troubleshooting.md, the functions of test/ that
 // cause it with real processes and apply the remedy.
 var shown = map[string][]string{
-	"A follower fails":                          {"TestCrashesUnderLoad", "TestRemovedMember"},
-	"The leader fails":                          {"TestCrashesUnderLoad", "TestFailover"},
-	"A follower is partitioned":                 {"isolate"},
-	"The leader is partitioned with a minority": {"split"},
+	"A node fails":                              {"TestCrashesUnderLoad", "TestRemovedMember", "TestFailover"},
+	"A node is cut off from the majority":       {"isolate", "split"},
 	"The leader stalls":                         {"TestDrillWrongMTU"},
 	"A follower stalls":                         {"TestDrillWrongMTU"},
 	"The network drops large packets":           {"TestDrillWrongMTU"},
