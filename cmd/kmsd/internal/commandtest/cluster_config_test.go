@@ -32,7 +32,7 @@ func TestClusterSettingsDocument(t *testing.T) {
 	t.Parallel()
 	var b strings.Builder
 	for _, s := range admincmd.ClusterSettings {
-		b.WriteString("### `" + s.Name + "`\n\n" + s.Value + ". Default: `" + s.Default + "`.\n\n" + s.Help + "\n\n")
+		b.WriteString("### `" + s.Name + "`\n\n" + linkPages(s.Help) + " Values: " + s.Value + ". Default: `" + s.Default + "`.\n\n")
 	}
 	wantSection(t, manual.Configuration, "the settings of the cluster", b.String())
 }

@@ -27,18 +27,36 @@ func TestMetricsDocument(t *testing.T) {
 			help[m[1]] = m[2]
 		}
 	}
-	table := "| metric | type | labels | description |\n|---|---|---|---|\n"
+	table := "| metric | description |\n|---|---|\n"
 	for _, name := range slices.Sorted(maps.Keys(help)) {
-		kind, labels := "", []string{}
-		for _, detail := range known[name] {
-			if label, isLabel := strings.CutPrefix(detail, "label "); isLabel {
-				label, _, _ = strings.Cut(label, "=")
-				labels = append(labels, "`"+label+"`")
-			} else {
-				kind = detail
-			}
-		}
-		table += "| `" + name + "` | " + kind + " | " + strings.Join(slices.Compact(labels), ", ") + " | " + help[name] + " |\n"
+		table += "| " + metricCell(t, name, known[name]) + " | " + help[name] + " |\n"
 	}
 	wantGenerated(t, manual.Metrics, "the metrics", table)
+}
+
+// metricCell returns a metric's name with its labels. It marks histograms, and checks the page's
+// rule that the name tells counters from gauges.
+func metricCell(t *testing.T, name string, details []string) string {
+	t.Helper()
+	var kind string
+	var labels []string
+	for _, detail := range details {
+		if label, isLabel := strings.CutPrefix(detail, "label "); isLabel {
+			label, _, _ = strings.Cut(label, "=")
+			labels = append(labels, "`"+label+"`")
+		} else {
+			kind = detail
+		}
+	}
+	if (kind == "counter") != strings.HasSuffix(name, "_total") {
+		t.Errorf("%s is a %s, but counters and no others must end in _total", name, kind)
+	}
+	cell := "`" + name + "`"
+	if kind != "counter" && kind != "gauge" {
+		cell += " (" + kind + ")"
+	}
+	if len(labels) > 0 {
+		cell += " by " + strings.Join(slices.Compact(labels), ", ")
+	}
+	return cell
 }

@@ -2,6 +2,7 @@ package commandtest
 
 import (
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -19,18 +20,31 @@ import (
 	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
-// TestSettingsDocument compares docs/reference/configuration.md with the settings.
+// TestSettingsDocument compares docs/reference/configuration.md with the settings. The page lists
+// only their keys, so each flag and variable must follow from its key.
 func TestSettingsDocument(t *testing.T) {
 	t.Parallel()
 	var b strings.Builder
 	for _, s := range config.Settings() {
-		b.WriteString("### `" + s.Key + "`\n\n`--" + s.Flag + "`, `" + s.Env + "`")
-		if text := s.Tag.Get("default"); text != "" {
-			b.WriteString(". Default: `" + text + "`")
+		flag := strings.ReplaceAll(s.Key, ".", "-")
+		variable := "KMSD_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+		if s.Flag != flag || s.Env != variable {
+			t.Errorf("%s has the names --%s and %s, want --%s and %s", s.Key, s.Flag, s.Env, flag, variable)
 		}
-		b.WriteString(".\n\n" + s.Tag.Get("help") + "\n\n")
+		b.WriteString("### `" + s.Key + "`\n\n" + linkPages(s.Tag.Get("help")))
+		if text := s.Tag.Get("default"); text != "" {
+			b.WriteString(" Default: `" + text + "`.")
+		}
+		b.WriteString("\n\n")
 	}
 	wantSection(t, manual.Configuration, "the settings", b.String())
+}
+
+var pageInHelp = regexp.MustCompile(`\bdocs/(\w+/[\w-]+\.md)`)
+
+// linkPages turns the paths of pages in a help text into links from a page of the reference.
+func linkPages(help string) string {
+	return pageInHelp.ReplaceAllString(help, "[$0](../$1)")
 }
 
 // effectiveConfig returns the lines of "config check".
