@@ -20,18 +20,12 @@ import (
 	"github.com/kmsd/kmsd/internal/test/testtext"
 )
 
-// TestSettingsDocument compares docs/reference/configuration.md with the settings. The page lists
-// only their keys, so each flag and variable must follow from its key.
+// TestSettingsDocument compares docs/reference/configuration.md with the settings.
 func TestSettingsDocument(t *testing.T) {
 	t.Parallel()
 	var b strings.Builder
 	for _, s := range config.Settings() {
-		flag := strings.ReplaceAll(s.Key, ".", "-")
-		variable := "KMSD_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
-		if s.Flag != flag || s.Env != variable {
-			t.Errorf("%s has the names --%s and %s, want --%s and %s", s.Key, s.Flag, s.Env, flag, variable)
-		}
-		b.WriteString("### `" + s.Key + "`\n\n" + linkPages(s.Tag.Get("help")))
+		b.WriteString("### `" + s.Key + "`\n\n`--" + s.Flag + "`, `" + s.Env + "`: " + linkPages(s.Tag.Get("help")))
 		if text := s.Tag.Get("default"); text != "" {
 			b.WriteString(" Default: `" + text + "`.")
 		}
