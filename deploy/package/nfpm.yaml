@@ -27,7 +27,7 @@ contents:
   - { dst: /usr/share/doc/kmsd, type: dir } # RPM removes only directories that are listed
   - { dst: /usr/share/doc/kmsd/examples, type: dir }
   - { src: bin/package/copyright, dst: /usr/share/doc/kmsd/copyright } # minimal systems omit the other files here
-  - { src: README.md, dst: /usr/share/doc/kmsd/README.md }
+  - { src: README.md, dst: /usr/share/doc/kmsd/ }
   - { src: docs, dst: /usr/share/doc/kmsd/docs, type: tree }
   - { src: deploy/kmsd.yaml, dst: /usr/share/doc/kmsd/examples/kmsd.yaml }
   - { src: deploy/prometheus/kmsd.rules.yaml, dst: /usr/share/doc/kmsd/examples/kmsd.rules.yaml }
