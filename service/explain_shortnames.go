@@ -38,7 +38,7 @@ func (q *Question) resourceARN(view *fsm.View) string {
 	service, _, _ := strings.Cut(strings.ToLower(q.Action), ":")
 	switch isName := q.Resource != "*" && !strings.HasPrefix(q.Resource, "arn:"); {
 	case isName && valuePrefixes[service] != "":
-		return q.valueARN(service)
+		return q.valueARN(view, service)
 	case kms.ValidKeyID(strings.ToLower(q.Resource)):
 		return kms.KeyARN(q.Region, q.Account, q.Resource)
 	case !qualified:
@@ -56,11 +56,16 @@ func (q *Question) resourceARN(view *fsm.View) string {
 var valuePrefixes = map[string]string{apis.SecretsManager.Name: "secret:", apis.SSM.Name: "parameter/"}
 
 // valueARN expands the name of a secret or a parameter. A secret's ARN lacks its suffix, which its
-// ResourceType finds.
-func (q *Question) valueARN(service string) string {
+// ResourceType finds. A new secret gets a placeholder, so that the end of its name is not taken for the suffix.
+func (q *Question) valueARN(view *fsm.View, service string) string {
 	name := q.Resource
 	if service == apis.SSM.Name {
 		name = strings.TrimPrefix(name, "/")
+	}
+	if strings.EqualFold(q.Action, "secretsmanager:CreateSecret") {
+		if _, exists := view.Secret(q.Account, q.Region, name); !exists {
+			name += "-??????"
+		}
 	}
 	return strings.Join([]string{"arn", kms.Partition, service, q.Region, q.Account, valuePrefixes[service] + name}, ":")
 }
