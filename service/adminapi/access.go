@@ -34,7 +34,7 @@ func explainAccessOp() *service.Row {
 			}
 			q := explainQuestion(in)
 			r.Confine(q)
-			return explainResponse(r.Explain(q))
+			return explainResponse(r, q)
 		},
 	}.Row()
 }

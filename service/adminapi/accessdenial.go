@@ -39,7 +39,7 @@ func (cfg Config) explainDenial(ctx context.Context, r *service.Request, in *wir
 	if err != nil || explanation == nil {
 		return out, err
 	}
-	out.Explanation = showExplanation(explanation)
+	out.Explanation = showWithAdvice(r, explanation, "")
 	return out, nil
 }
 

@@ -33,7 +33,7 @@ func explainOps() []*service.Row {
 const contextPrefix = "kms:EncryptionContext:"
 
 func explain(_ context.Context, r *service.Request, in *wire.ExplainRequest) (*wire.ExplainResponse, error) {
-	return explainResponse(r.Explain(explainQuestion(in)))
+	return explainResponse(r, explainQuestion(in))
 }
 
 func explainQuestion(in *wire.ExplainRequest) *service.Question {
@@ -42,11 +42,12 @@ func explainQuestion(in *wire.ExplainRequest) *service.Question {
 	return q
 }
 
-func explainResponse(e *service.Explanation, err error) (*wire.ExplainResponse, error) {
+func explainResponse(r *service.Request, q *service.Question) (*wire.ExplainResponse, error) {
+	e, err := r.Explain(q)
 	if err != nil {
 		return nil, err
 	}
-	return showExplanation(e), nil
+	return showWithAdvice(r, e, q.Resource), nil
 }
 
 func showExplanation(e *service.Explanation) *wire.ExplainResponse {

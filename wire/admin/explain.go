@@ -87,6 +87,22 @@ type ExplainResponse struct {
 	Unbounded []string `json:"unboundedProviders,omitempty"`
 	// Key is the decision on the KMS key behind a secret, a parameter or a KMIP object, which must allow the call too.
 	Key *ExplainResponse `json:"key,omitempty"`
+	// KeyState is the state of the key in Resource, if the action fails in that state. It is absent unless the
+	// caller may describe the key in its own account.
+	KeyState string `json:"keyState,omitempty"`
+	// Repairs are the commands that together allow a denied call, including the use of Key. They are absent if
+	// the call lacks more than an Allow, or if no command gives that.
+	Repairs []Repair `json:"repairs,omitempty"`
+}
+
+// Repair is a kmsd command that gives a missing permission.
+type Repair struct {
+	// Arguments are the words after "kmsd", unquoted and without an endpoint.
+	Arguments []string `json:"arguments"`
+	// Effect completes "That lets …". A command allows more than the one call.
+	Effect string `json:"effect"`
+	// MayRun is set for a share that the caller may make itself. Other commands are for an administrator.
+	MayRun bool `json:"mayRun,omitempty"`
 }
 
 // Statement is a statement of a policy.

@@ -40,9 +40,7 @@ func TestExplainOffersTheRepair(t *testing.T) {
 			}
 		}
 		// This name ends like the suffix of a secret's ARN.
-		_, repair, _ := strings.Cut(s.kmsd(0, "explain job CreateSecret job-backup").out, "\n  kmsd ")
-		repair, _, _ = strings.Cut(repair, "\n")
-		s.kmsd(0, repair)
+		s.followRepair("job CreateSecret job-backup", "--write-secrets job-backup ")
 		s.as(job, func() { s.kmsd(0, "secret put job-backup"+s.valueFlag("v")) })
 
 		s.followRepair(s.teamRole("ops")+" Encrypt "+s.key, "--team ops", "lets everyone in team ops use the key in every way")
@@ -53,6 +51,24 @@ func TestExplainOffersTheRepair(t *testing.T) {
 		s.do("secretsmanager:DescribeSecret", appInput{"SecretId": "web/db"}, &secret)
 		s.followRepair(s.teamRole("ops")+" PutSecretValue "+secret.ARN, "team update ops", "lets everyone in team ops read and change",
 			"and list the names of all secrets")
+	})
+}
+
+func TestExplainRepairsAShare(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.all(0, "team create pay --own pay/", "key create pay/orders", "user create ann --no-rights")
+		job := s.app(0, "create job --no-rights")
+		s.kmsd(0, "key share pay/orders --app job --only encrypt")
+		s.as(s.kmsd(0, "user create bob --team pay"), func() {
+			s.kmsd(0, "explain ann Decrypt pay/orders", "To allow it, an administrator") // owners share only with applications
+			s.wantAbsent(s.kmsd(0, "explain job Decrypt pay/orders"), "administrator", "--only")
+			s.followRepair("job Decrypt pay/orders", "To allow it, run:")
+		})
+		s.as(job, func() {
+			encrypted := s.line(0, "hello", "encrypt --key pay/orders").out
+			s.kmsd(0, "decrypt "+strings.TrimPrefix(s.valueFlag(encrypted), " --file "), "hello")
+		})
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -16,7 +17,6 @@ import (
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/test/manual"
 	"github.com/kmsd/kmsd/internal/test/testsign"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -58,18 +58,20 @@ func (n *testNode) iam(op string, params ...string) string {
 	return string(text)
 }
 
-// examples are the commands of the page's blocks, each with what it prints.
-func examples(t *testing.T) (all [][2]string) {
+// examples are the commands of a text's console blocks, each with what it prints.
+func examples(t *testing.T, text string) (all [][2]string) {
 	t.Helper()
-	for _, block := range regexp.MustCompile("(?s)```console\n\\$ kmsd (.*?)\n(.*?)```").FindAllStringSubmatch(manual.Read(t, manual.Explain), -1) {
+	for _, block := range regexp.MustCompile("(?s)```console\n\\$ kmsd (.*?)\n(.*?)```").FindAllStringSubmatch(text, -1) {
 		all = append(all, [2]string{block[1], block[2]})
+	}
+	if len(all) != 3 {
+		t.Errorf("there are %d examples", len(all))
 	}
 	return all
 }
 
-// TestExplainDocument runs the commands in docs/use/access-denied.md and checks that they print
-// what the page shows, except for the IDs.
-func TestExplainDocument(t *testing.T) {
+// withCarol runs a test on a node with the examples' user and key. actual replaces the examples' IDs by the node's.
+func withCarol(t *testing.T, test func(t *testing.T, n *testNode, key string, actual *strings.Replacer)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newSimulatedNode(t)
@@ -87,19 +89,23 @@ func TestExplainDocument(t *testing.T) {
 		n.env["AWS_REGION"] = testRegion
 		n.iam("PutUserPolicy", "UserName", "carol", "PolicyName", "orders", "PolicyDocument", carol)
 		ids := []string{docAccount, n.created.Account, docKey, *made.KeyMetadata.KeyId, docUser, id, "us-east-1", testRegion}
-		actual := strings.NewReplacer(ids...)
-		all := examples(t)
-		for _, e := range all {
+		test(t, n, *made.KeyMetadata.Arn, strings.NewReplacer(ids...))
+	})
+}
+
+// TestExplainInAPipe checks the output that scripts depend on.
+func TestExplainInAPipe(t *testing.T) {
+	withCarol(t, func(t *testing.T, n *testNode, key string, actual *strings.Replacer) {
+		text, err := os.ReadFile("testdata/explain-piped.txt")
+		mustWork(t, err)
+		for _, e := range examples(t, string(text)) {
 			got := n.ask(strings.Fields(actual.Replace(e[0]))...)
 			otherErrors := regexp.MustCompile(valuesNotListed).ReplaceAllString(got.err, "")
 			if want := actual.Replace(e[1]); got.code != cli.ExitOK || otherErrors != "" || collapseSpaces(got.out) != collapseSpaces(want) {
 				t.Errorf("%s: got %+v\n%s\nwant\n%s", e[0], got, got.out, want)
 			}
 		}
-		if len(all) != 3 {
-			t.Errorf("the page has %d examples", len(all))
-		}
-		n.checkExplainOptions(*made.KeyMetadata.Arn)
+		n.checkExplainOptions(key)
 	})
 }
 

@@ -67,7 +67,7 @@ func TestTerminalsGetNamesAndPipesGetARNs(t *testing.T) {
 		s.onScreen("parameter list", `\n/a +SecureString +shop `)
 		s.onScreen("team show pay", `Secret +shop/\nPolicy +KmsdAuditor\n`)
 		s.onScreen("explain --who Decrypt shop", `\napp shop +always.* of policy kmsd-app-shop of app shop`)
-		s.onScreen("explain shop Sign apple", `(?s)denied.*Principal +app shop .*Resource +arn:.*of policy kmsd-app-shop of app shop: `)
+		s.onScreen("explain shop Sign apple --verbose", `(?s)denied.*Principal +app shop .*Resource +arn:.*of policy kmsd-app-shop of app shop: `)
 		s.onScreen("audit search --key shop", `CreateAlias`)
 		s.onScreen("status", `leader`)
 		s.onScreen("key create e --type ed25519", `^Created alias/e: arn:.*\nType: Ed25519 signing`)

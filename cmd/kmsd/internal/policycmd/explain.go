@@ -13,6 +13,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/iam"
+	"github.com/kmsd/kmsd/internal/apis/repair"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -30,6 +31,7 @@ type Explain struct {
 
 	SessionPolicy string `placeholder:"FILE" help:"File with the session policy of the role session or federated user."`
 	Grant         string `placeholder:"ID" help:"The grant that kms:RetireGrant would retire."`
+	Verbose       bool   `help:"On a terminal, also show ARNs, the deciding statement and every policy that was evaluated. Piped output always has them."`
 }
 
 // Reach implements target.Command.
@@ -80,13 +82,26 @@ func (c *Explain) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	if c.JSON {
-		return c.Answer(std, out)
+	return c.print(ctx, std, out)
+}
+
+// print prints an explanation as JSON, as a summary or in full.
+func (c *Explain) print(ctx context.Context, std *cli.Streams, e *admin.ExplainResponse) (err error) {
+	if e.Repairs == nil { // nodes of earlier releases send none
+		e.Repairs = repair.Finder{Resource: c.Resource}.Find(e)
 	}
-	if err := c.printExplanation(std, out); err != nil {
+	switch {
+	case c.JSON:
+		return c.Answer(std, e)
+	case std.OnTerminal() && !c.Verbose:
+		err = c.printSummary(ctx, std, e)
+	default:
+		err = c.printExplanation(std, e)
+	}
+	if err != nil {
 		return err
 	}
-	return c.printRepair(std, out)
+	return c.printRepairs(std, e)
 }
 
 // assignArguments assigns the positional arguments to their fields. With --who there is no principal, so they
@@ -208,12 +223,16 @@ func explanationRows(e *admin.ExplainResponse) [][]string {
 	return rows
 }
 
-func nearestRows(n *admin.NearestStatement) [][]string {
-	reason := "its " + n.Element + " does not match"
+// mismatch says why the nearest statement does not apply.
+func mismatch(n *admin.NearestStatement) string {
 	if n.ConditionKey != "" {
-		reason = "its Condition on " + n.ConditionKey + " does not hold"
+		return "its Condition on " + n.ConditionKey + " does not hold"
 	}
-	rows := [][]string{{"Nearest", fmt.Sprintf("statement %d of policy %s of %s: %s", n.Index+1, n.Policy, n.Holder, reason)}}
+	return "its " + n.Element + " does not match"
+}
+
+func nearestRows(n *admin.NearestStatement) [][]string {
+	rows := [][]string{{"Nearest", fmt.Sprintf("statement %d of policy %s of %s: %s", n.Index+1, n.Policy, n.Holder, mismatch(n))}}
 	if advice := resourceAdvice[n.Mistake]; advice != "" {
 		rows = append(rows, []string{"Hint", advice})
 	}

@@ -56,17 +56,22 @@ func qualifyAction(name string) (string, error) {
 	return found[0], nil
 }
 
-// showNames puts the names of the resource's account into some columns, on a terminal.
-func (c *Explain) showNames(std *cli.Streams, resource string, rows [][]string, columns ...int) {
-	arn, ok := kms.ParseARN(resource)
-	if !ok || !std.OnTerminal() {
-		return
-	}
+// namesFor returns the names of a resource's account and Region. A key goes by the alias in the question.
+func (c *Explain) namesFor(resource string) cli.Names {
+	arn, _ := kms.ParseARN(resource)
 	names := cli.Names{Account: arn.Account, Region: arn.Region}
 	if strings.HasPrefix(c.Resource, "alias/") && strings.HasPrefix(c.Action, "kms:") {
 		names.Aliases = map[string]string{resource: c.Resource}
 	}
-	names.Replace(rows, columns...)
+	return names
+}
+
+// showNames puts the names of the resource's account into some columns, on a terminal.
+func (c *Explain) showNames(std *cli.Streams, resource string, rows [][]string, columns ...int) {
+	if _, ok := kms.ParseARN(resource); !ok || !std.OnTerminal() {
+		return
+	}
+	c.namesFor(resource).Replace(rows, columns...)
 	for _, row := range rows {
 		last := len(row) - 1
 		row[last] = strings.Replace(row[last], " of policy policy ", " of policy ", 1) // a name includes its kind

@@ -69,13 +69,17 @@ func (c *policyReviewCmd) Run(ctx context.Context, std *cli.Streams) error {
 	case c.JSON:
 		return c.Answer(std, &admin.ListAccessFindingsResponse{Findings: findings})
 	}
-	return printFindings(std, findings)
+	return c.printFindings(std, findings)
 }
 
-func printFindings(std *cli.Streams, findings []admin.AccessFinding) error {
+// printFindings prints the findings, and what a review cannot see. That matters before an upgrade, which reviews a backup,
+// and while findings remain.
+func (c *policyReviewCmd) printFindings(std *cli.Streams, findings []admin.AccessFinding) error {
 	rows := [][]string{{"No findings in the stored policies, grants and key stores."}}
 	if len(findings) > 0 {
 		rows = findingRows(findings)
+	} else if c.Backup == "" && std.OnTerminal() {
+		return std.Table(rows...)
 	}
 	const others = "The upgrade notes in the manual name the other changes that stored data does not show."
 	return std.Table(append(rows, nil, []string{service.SessionPolicyNote}, []string{others})...)
