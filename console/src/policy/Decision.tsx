@@ -3,11 +3,11 @@ import Box from '@cloudscape-design/components/box';
 import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
+import { kmsdCli } from '../ui/cli';
 import { Code } from '../ui/Code';
 import { Table, type TableProps } from '../ui/Table';
-import { policyName, statementName, type Explanation } from './access';
+import { policyName, statementName, type Explanation, type Repair } from './access';
 import { PrincipalName } from './PrincipalName';
-import { repairOf, type Repair } from './repair';
 
 type Policy = NonNullable<Explanation['policies']>[number];
 
@@ -73,8 +73,22 @@ function verdict({ allowed, action, key }: Explanation) {
   return { type: 'warning', header: `${action} is allowed, but the use of its KMS key is not` } as const;
 }
 
-function Evaluation({ explanation, repair }: { explanation: Explanation; repair?: Repair }) {
-  const { action, statement, grant, policies = [], absentContextKeys = [], key } = explanation;
+function RepairCommand({ repair }: { repair: Repair }) {
+  return (
+    <div>
+      <Box variant="p">
+        <span className="wrap">
+          {repair.mayRun ? 'You' : "The account's administrator"} can let {repair.effect}:
+        </span>
+      </Box>
+      <Code text={kmsdCli(repair.arguments)} label="Command that allows it" />
+    </div>
+  );
+}
+
+/** Shows whether an action is allowed, the statement or grant that decides, and the commands that would allow it. */
+export function Decision({ explanation }: { explanation: Explanation }) {
+  const { action, statement, grant, policies = [], absentContextKeys = [], key, repairs = [] } = explanation;
   return (
     <SpaceBetween size="m">
       <Alert {...verdict(explanation)}>
@@ -83,14 +97,9 @@ function Evaluation({ explanation, repair }: { explanation: Explanation; repair?
           <div className="wrap">This is the result for a request without {absentContextKeys.join(', ')}.</div>
         )}
       </Alert>
-      {repair && (
-        <div>
-          <Box variant="p">
-            <span className="wrap">The account's administrator can {repair.effect}:</span>
-          </Box>
-          <Code text={repair.command} label="Command that allows it" />
-        </div>
-      )}
+      {repairs.map((repair) => (
+        <RepairCommand key={repair.effect} repair={repair} />
+      ))}
       {statement && <Code text={JSON.stringify(statement.text, null, 2)} label="Deciding statement" />}
       {grant && <Grant grant={grant} />}
       {policies.length > 0 && (
@@ -102,12 +111,7 @@ function Evaluation({ explanation, repair }: { explanation: Explanation; repair?
         />
       )}
       {key && <Box variant="h3">The KMS key behind it</Box>}
-      {key && <Evaluation explanation={key} />}
+      {key && <Decision explanation={key} />}
     </SpaceBetween>
   );
-}
-
-/** Shows whether an action is allowed, the statement or grant that decides, and the command that would allow it. */
-export function Decision({ explanation }: { explanation: Explanation }) {
-  return <Evaluation explanation={explanation} repair={repairOf(explanation)} />;
 }

@@ -32,6 +32,14 @@ export interface Allowed extends Reason {
   key?: Reason & { resource: string };
 }
 
+export interface Repair {
+  /** The words after "kmsd". */
+  arguments: string[];
+  /** What the command lets someone do, which is more than the one call. */
+  effect: string;
+  mayRun?: boolean;
+}
+
 export interface Explanation {
   allowed: boolean;
   explicit: boolean;
@@ -44,8 +52,9 @@ export interface Explanation {
   resource: string;
   policies?: { kind: string; policy: string; attachedTo: string; allows?: boolean; denies?: boolean }[];
   absentContextKeys?: string[];
-  nearest?: { policy: string; conditionKey?: string };
   key?: Explanation;
+  /** The commands that together allow a denied call. Nodes of earlier releases send none. */
+  repairs?: Repair[];
 }
 
 export interface Question {
