@@ -35,6 +35,9 @@ func RunsIn(getenv func(string) string) string {
 	return InService
 }
 
+// NoFix takes the place of a fix that kmsd dev cannot follow. Only JSON shows it.
+const NoFix = "# none for kmsd dev, which loses its keys in a restart unless it has --data"
+
 // HelmUpgrade changes the settings or the release of pods.
 const HelmUpgrade = "helm upgrade RELEASE CHART --reuse-values --values VALUES-FILE"
 
@@ -51,7 +54,7 @@ func (h Host) Fit(fix string) string {
 	case h.Runs == InPod:
 		return h.fitPod(fix)
 	case h.Runs == InDev && needsService.MatchString(fix):
-		return "# none for kmsd dev, which loses its keys in a restart unless it has --data"
+		return NoFix
 	}
 	return strings.NewReplacer(
 		" "+DefaultConfig, " "+safetext.ShellWord(cmp.Or(h.Config, DefaultConfig)),

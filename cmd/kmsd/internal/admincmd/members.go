@@ -32,18 +32,41 @@ func (c *Members) Run(ctx context.Context, std *cli.Streams) error {
 	if c.JSON {
 		return c.Answer(std, out)
 	}
+	rows := memberRows(out.Members)
+	notes, verdict := memberNotes(out.Members), describeQuorum(out)
+	before, after := "", "\n"+notes+verdict
+	if std.OnTerminal() {
+		std.SortByName(rows, 1)
+		rows = fewerColumns(rows)
+		before, after = verdict+NamesOf(out.Members).Replace(notes)+"\n", ""
+	}
+	fmt.Fprint(std.Out, before)
+	if err := std.Table(rows...); err != nil {
+		return err
+	}
+	_, err = fmt.Fprint(std.Out, after)
+	return err
+}
+
+func memberRows(members []admin.Member) [][]string {
 	rows := [][]string{{"ID", "NAME", "ROLE", "HEALTHY", "ADDRESS", "API", "HEARD", "LAG", "LEASE", "VERSION", "RELEASE"}}
-	text := "\n"
-	hasSites := len(Sites(out.Members)) > 0
+	hasSites := len(Sites(members)) > 0
 	if hasSites {
 		rows[0] = append(rows[0], "SITE")
 	}
-	for _, m := range out.Members {
+	for _, m := range members {
 		row := memberRow(&m)
 		if hasSites {
 			row = append(row, cmp.Or(m.Site, "-"))
 		}
 		rows = append(rows, row)
+	}
+	return rows
+}
+
+// memberNotes returns a line for each problem that a member reports.
+func memberNotes(members []admin.Member) (text string) {
+	for _, m := range members {
 		if !m.StaleUntil.IsZero() {
 			text += safetext.Cell(memberLabel(m.Name, m.Address)+" may serve stale reads until "+m.StaleUntil.Format(time.RFC3339)) + "\n"
 		}
@@ -54,22 +77,19 @@ func (c *Members) Run(ctx context.Context, std *cli.Streams) error {
 			text += safetext.Cell(memberLabel(m.Name, m.Address)+" warns: "+what) + "\n"
 		}
 	}
-	std.SortByName(rows, 1)
-	if std.OnTerminal() {
-		rows = fewerColumns(rows)
+	return text
+}
+
+// describeQuorum returns the lines that say which failures the cluster tolerates.
+func describeQuorum(list *admin.ListMembersResponse) string {
+	q := list.Quorum
+	if !slices.ContainsFunc(list.Members, func(m admin.Member) bool { return m.Role == admin.RoleLeader }) {
+		return fmt.Sprintf("There is no leader. %d of %d voters are reachable, and a quorum requires %d.\n", q.Healthy, q.Voters, q.Needed)
 	}
-	if err := std.Table(rows...); err != nil {
-		return err
+	if sites := DescribeSites(list); sites != "" {
+		return fmt.Sprintf("Sites: %s.\n%v.\n", sites, q)
 	}
-	if !slices.ContainsFunc(out.Members, func(m admin.Member) bool { return m.Role == admin.RoleLeader }) {
-		_, err = fmt.Fprintf(std.Out, "%sThere is no leader. %d of %d voters are reachable, and a quorum requires %d.\n", text, out.Quorum.Healthy, out.Quorum.Voters, out.Quorum.Needed)
-		return err
-	}
-	if sites := DescribeSites(out); sites != "" {
-		text += "Sites: " + sites + ".\n"
-	}
-	_, err = fmt.Fprintf(std.Out, "%s%v.\n", text, out.Quorum)
-	return err
+	return fmt.Sprintf("%v.\n", q)
 }
 
 // fewerColumns makes the table fit a terminal. Commands take a member's name, so it keeps the IDs only if

@@ -37,12 +37,16 @@ func (l memberList) withID(id string) *admin.Member {
 	return &l.all[i]
 }
 
-// describe returns the words by which questions and results name a member.
+// describe returns the words by which questions and results name a member. They include the ID unless its name is distinct.
 func (l memberList) describe(id string) string {
-	if m := l.withID(id); m != nil {
-		return describeMember(m)
+	m := l.withID(id)
+	switch {
+	case m == nil:
+		return id
+	case NamesOf(l.all)[id] != id:
+		return safetext.Line(memberLabel(m.Name, m.Address))
 	}
-	return id
+	return describeMember(m)
 }
 
 func describeMember(m *admin.Member) string {

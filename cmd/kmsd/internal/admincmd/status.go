@@ -35,9 +35,16 @@ func (c *Status) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	if c.JSON {
+	switch {
+	case c.JSON:
 		err = c.Answer(std, s)
-	} else {
+	case std.OnTerminal():
+		var names NodeNames
+		if s.Quorum != nil { // only a leader lists the members
+			names = FetchNames(ctx, client)
+		}
+		err = std.Table(terminalStatusRows(s, names)...)
+	default:
 		err = std.Table(statusRows(s)...)
 	}
 	if err == nil && !s.Ready {
@@ -46,8 +53,24 @@ func (c *Status) Run(ctx context.Context, std *cli.Streams) error {
 	return err
 }
 
-func statusRows(s *admin.GetStatusResponse) [][]string {
-	rows := slices.Concat(nodeRows(s), hostRows(s), secretRows(s), backupRows(s))
+func statusRows(s *admin.GetStatusResponse) [][]string { return append(factRows(s), warningRows(s)...) }
+
+func factRows(s *admin.GetStatusResponse) [][]string {
+	return slices.Concat(nodeRows(s), hostRows(s), secretRows(s), backupRows(s))
+}
+
+// terminalStatusRows puts the warnings right below the readiness, and calls the nodes by their names.
+func terminalStatusRows(s *admin.GetStatusResponse, names NodeNames) [][]string {
+	rows := slices.Insert(factRows(s), 1, warningRows(s)...)
+	for _, row := range rows {
+		if row[0] != "Node" && row[0] != "Next command" {
+			row[1] = names.Replace(row[1])
+		}
+	}
+	return rows
+}
+
+func warningRows(s *admin.GetStatusResponse) (rows [][]string) {
 	for _, text := range s.Notices {
 		rows = append(rows, []string{"Notice", text})
 	}

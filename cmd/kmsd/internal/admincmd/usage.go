@@ -3,13 +3,11 @@ package admincmd
 import (
 	"context"
 	"fmt"
-	"io"
 	"strconv"
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
-	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/usage"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -72,7 +70,7 @@ func (c *Usage) Run(ctx context.Context, std *cli.Streams) error {
 	case c.JSON:
 		return c.Answer(std, &all)
 	case c.CSV:
-		return ReportMissing(std.Err, "Not counted", all.Missing)
+		return ReportMissing(ctx, std, client, std.Err, "Not counted", all.Missing)
 	}
 	if !c.Keys {
 		all.Usage = sums(all.Usage)
@@ -92,7 +90,7 @@ func (c *Usage) Run(ctx context.Context, std *cli.Streams) error {
 	if err := std.Table(rows...); err != nil {
 		return err
 	}
-	return ReportMissing(std.Out, "Not counted", all.Missing)
+	return ReportMissing(ctx, std, client, std.Out, "Not counted", all.Missing)
 }
 
 // sums adds up the usage of each account.
@@ -139,33 +137,4 @@ func usageRow(u *admin.Usage, decimals int, secrets bool) []string {
 		return append(row, fraction(u.SecretMonths), formatNumber(r.Secrets), fraction(u.ParameterMonths), formatNumber(r.Parameters))
 	}
 	return row
-}
-
-// ReportMissing prints a line, prefixed with label, for each range of missing records.
-func ReportMissing(w io.Writer, label string, missing []admin.MissingRecords) error {
-	for _, m := range missing {
-		if err := safetext.Fprintf(w, "%s: %s\n", label, describeMissing(&m)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func describeMissing(m *admin.MissingRecords) string {
-	span := ""
-	if m.From != nil {
-		span += " from " + m.From.Format(time.RFC3339)
-	}
-	if m.To != nil {
-		span += " until " + m.To.Format(time.RFC3339)
-	}
-	switch {
-	case m.Reason == admin.MissingBeforeBackup:
-		return "requests and deleted keys" + span + ", when this cluster was created from a backup"
-	case m.Reason == admin.MissingDamagedTotals:
-		return "totals" + span + ", if their records have been deleted: this node's " + node.UsageFile + " was damaged. Compare with another node"
-	case m.Records != 0:
-		return formatNumber(m.Records) + " records of " + memberLabel(m.Name, m.NodeID) + span
-	}
-	return "records of " + memberLabel(m.Name, m.NodeID) + span
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/sys/invalidcred"
 	"github.com/kmsd/kmsd/internal/text/plural"
@@ -60,7 +59,7 @@ func (c *auditSearchCmd) listInvalid(ctx context.Context, std *cli.Streams, in *
 	if c.own != nil && len(sum.Sources) == 0 {
 		fmt.Fprintln(std.Err, "Only the operator account has these records, also for the access keys of other accounts.")
 	}
-	return admincmd.ReportMissing(std.Err, "Not searched", missing)
+	return c.reportMissing(ctx, std, missing)
 }
 
 // read adds up all pages, and returns the records that the node lacks.

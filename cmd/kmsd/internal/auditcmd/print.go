@@ -6,6 +6,7 @@ import (
 	"io"
 	"math"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,8 +23,13 @@ type RecordPrinter struct {
 	// Aliases has the names under which the table shows key ARNs.
 	Aliases map[string]string
 	// warn, if set, sees each record first.
-	warn          func(*trail.Event)
-	headerPrinted bool
+	warn      func(*trail.Event)
+	hasHeader bool
+	// pending are the rows that flush has yet to print, and widths are those of the columns so far.
+	pending [][]string
+	widths  [5]int
+	// omittedDate is today's date if the table has no room for it.
+	omittedDate string
 	// account is that of the first row. Rows name theirs only once namesAccounts says that there are several.
 	account       string
 	namesAccounts bool
@@ -40,7 +46,10 @@ func newRecordPrinter(std *cli.Streams, asJSON bool) *RecordPrinter {
 	return &RecordPrinter{Out: std.Out, Table: !asJSON, width: std.Width()}
 }
 
-// Page prints one page of records.
+// measuredRows is how many rows are enough to choose the columns' widths.
+const measuredRows = 100
+
+// Page prints one page of records. If hidden lookups have left few rows, these wait for the next page or for flush.
 func (p *RecordPrinter) Page(records []string) error {
 	var e trail.Event
 	accounts := map[string]bool{}
@@ -50,6 +59,7 @@ func (p *RecordPrinter) Page(records []string) error {
 		}
 	}
 	p.namesAccounts = p.namesAccounts || len(accounts) > 1
+	hiddenBefore := p.hidden
 	for _, record := range records {
 		if e.Parse([]byte(record)) != nil {
 			continue
@@ -58,9 +68,13 @@ func (p *RecordPrinter) Page(records []string) error {
 			return err
 		}
 	}
-	return nil
+	if p.hidden > hiddenBefore && len(p.pending) < measuredRows {
+		return nil
+	}
+	return p.flush()
 }
 
+// event prints a record as JSON, or adds it to the pending rows.
 func (p *RecordPrinter) event(e *trail.Event) error {
 	if p.warn != nil {
 		p.warn(e)
@@ -73,12 +87,10 @@ func (p *RecordPrinter) event(e *trail.Event) error {
 		p.hidden++
 		return nil
 	}
-	if !p.headerPrinted {
-		p.headerPrinted = true
+	if !p.hasHeader {
+		p.hasHeader = true
 		p.account = string(e.Account)
-		if err := p.row("TIME", "WHO", "OPERATION", "ANSWER", "ON"); err != nil {
-			return err
-		}
+		p.pending = append(p.pending, []string{"TIME", "WHO", "OPERATION", "ANSWER", "ON"})
 	}
 	answer := "ok"
 	if e.Outcome() != trail.OutcomeSucceeded {
@@ -93,7 +105,8 @@ func (p *RecordPrinter) event(e *trail.Event) error {
 	if p.namesAccounts {
 		on = strings.TrimSpace(on + " in " + string(e.Account))
 	}
-	return p.row(time.Unix(e.Time, 0).Format(time.DateTime), callerName(&e.Caller), string(e.Name), answer, on)
+	p.pending = append(p.pending, []string{time.Unix(e.Time, 0).Format(time.DateTime), callerName(&e.Caller), string(e.Name), answer, on})
+	return nil
 }
 
 // lookups matches the operations that read only settings, as commands such as kmsd key show do by the dozen.
@@ -104,17 +117,51 @@ func isLookup(e *trail.Event) bool {
 	return e.ReadOnly && e.Outcome() == trail.OutcomeSucceeded && lookups.Match(e.Name)
 }
 
-// row prints a line of the table. The columns have fixed widths, because later rows are not known
-// yet.
-func (p *RecordPrinter) row(cells ...string) error {
-	const wide = 140
-	limit := cmp.Or(p.width, math.MaxInt)
-	widths := []int{19, 28, 24, 14, 0}
-	if limit < wide {
-		widths = []int{19, 16, 20, 12, 0}
+// maxColumn keeps one long name from widening every row.
+const maxColumn = 40
+
+// widen returns the widths that the columns need for more rows.
+func widen(widths [5]int, rows [][]string) [5]int {
+	for _, row := range rows {
+		for i, cell := range row {
+			if width := cli.CellWidth(cell); width <= maxColumn {
+				widths[i] = max(widths[i], width)
+			}
+		}
 	}
-	_, err := io.WriteString(p.Out, cli.FormatRow(cells, widths, limit))
-	return err
+	return widths
+}
+
+// dateToOmit returns today's date if the first rows are all from today and too wide with it, and otherwise "".
+func dateToOmit(rows [][]string, limit int) string {
+	today := time.Now().Format(time.DateOnly + " ")
+	widths := widen([5]int{}, rows)
+	isOlder := func(row []string) bool { return !strings.HasPrefix(row[0], today) }
+	isTooWide := func(row []string) bool { return strings.Count(cli.FormatRow(row, widths[:], limit), "\n") > 1 }
+	if slices.ContainsFunc(rows[1:], isOlder) || !slices.ContainsFunc(rows, isTooWide) {
+		return ""
+	}
+	return today
+}
+
+// flush prints the pending rows, in columns that are as wide as the widest cell so far.
+func (p *RecordPrinter) flush() error {
+	rows := p.pending
+	p.pending = nil
+	limit := cmp.Or(p.width, math.MaxInt)
+	if len(rows) > 0 && p.widths[0] == 0 {
+		p.omittedDate = dateToOmit(rows, limit)
+	}
+	for _, row := range rows {
+		row[0] = strings.TrimPrefix(row[0], p.omittedDate)
+	}
+	p.widths = widen(p.widths, rows)
+	for _, row := range rows {
+		if _, err := io.WriteString(p.Out, cli.FormatRow(row, p.widths[:], limit)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // callerName returns a short, readable name for a caller.

@@ -148,7 +148,7 @@ func (c *auditSearchCmd) Run(ctx context.Context, std *cli.Streams) error {
 	next, err := c.pages(ctx, std, in)
 	if err == nil {
 		next = next.orElse(kms.CodeSerialization, func(error) (pager, error) { return c.pagesOfOlderNode(ctx, std, *in) })
-		printed, err = c.print(std, next)
+		printed, err = c.print(ctx, std, next)
 	}
 	if err == nil && c.own != nil {
 		c.own.reportGaps(std.Err)
@@ -295,7 +295,7 @@ func (c *auditSearchCmd) pagesOfNode(ctx context.Context, std *cli.Streams, in *
 const maxHidden = 1000
 
 // print prints records up to the limit, and then lists the records that the node could not search.
-func (c *auditSearchCmd) print(std *cli.Streams, next pager) (printed int, err error) {
+func (c *auditSearchCmd) print(ctx context.Context, std *cli.Streams, next pager) (printed int, err error) {
 	limit := c.Limit
 	if limit <= 0 {
 		limit = math.MaxInt
@@ -308,7 +308,7 @@ func (c *auditSearchCmd) print(std *cli.Streams, next pager) (printed int, err e
 	for more && printed-out.hidden < limit && (c.Limit <= 0 || out.hidden < maxHidden) {
 		page, err := next(min(limit-printed+out.hidden, admin.MaxSearchAuditLimit))
 		if err != nil {
-			return printed, err
+			return printed, cmp.Or(out.flush(), err)
 		}
 		out.Aliases = page.Aliases
 		if err := out.Page(page.Records); err != nil {
@@ -321,6 +321,9 @@ func (c *auditSearchCmd) print(std *cli.Streams, next pager) (printed int, err e
 			c.lacksRecords = true
 		}
 	}
+	if err := out.flush(); err != nil {
+		return printed, err
+	}
 	if out.hidden > 0 {
 		fmt.Fprintf(std.Err, "Not shown: %s of settings, which --json and --operation include.\n", plural.Counted(out.hidden, "successful lookup"))
 	}
@@ -329,7 +332,19 @@ func (c *auditSearchCmd) print(std *cli.Streams, next pager) (printed int, err e
 			return printed, err
 		}
 	}
-	return printed, admincmd.ReportMissing(std.Err, "Not searched", missing)
+	return printed, c.reportMissing(ctx, std, missing)
+}
+
+// reportMissing lists the records that the node has said it lacks.
+func (c *auditSearchCmd) reportMissing(ctx context.Context, std *cli.Streams, missing []admin.MissingRecords) error {
+	if len(missing) == 0 {
+		return nil
+	}
+	client, err := c.Client(std)
+	if err != nil {
+		return err
+	}
+	return admincmd.ReportMissing(ctx, std, client, std.Err, "Not searched", missing)
 }
 
 // Run prints the latest records, and then follows new ones.
@@ -355,7 +370,7 @@ func (c *auditTailCmd) Run(ctx context.Context, std *cli.Streams) error {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	folder.Follow(ctx, q.Conditions, func(e *trail.Event) {
-		if err := out.event(e); err != nil {
+		if err := cmp.Or(out.event(e), out.flush()); err != nil {
 			end(err)
 		}
 	})

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // programs begin the commands that tables suggest.
@@ -28,14 +30,14 @@ func words(cell string) (list []string) {
 // wrappedWidth returns the width of the narrowest column that a cell can be wrapped into.
 func wrappedWidth(cell string) int {
 	width := 0
-	for _, line := range wrap(cell, minWrapped) {
+	for _, line := range Wrap(cell, minWrapped) {
 		width = max(width, textWidth(line))
 	}
 	return max(width, min(minWrapped, textWidth(cell)))
 }
 
-// wrap breaks a cell at spaces. A line exceeds the width only if it cannot be broken.
-func wrap(cell string, width int) (lines []string) {
+// Wrap breaks a cell at spaces. A line exceeds the width only if it cannot be broken.
+func Wrap(cell string, width int) (lines []string) {
 	if textWidth(cell) <= width {
 		return []string{cell}
 	}
@@ -56,7 +58,7 @@ func wrap(cell string, width int) (lines []string) {
 // wrapRow returns the cells of each line of a row.
 func wrapRow(row []string, widths []int) (lines [][]string) {
 	for column, cell := range row {
-		for i, part := range wrap(cell, widths[column]) {
+		for i, part := range Wrap(cell, widths[column]) {
 			if i == len(lines) {
 				lines = append(lines, make([]string, len(row)))
 			}
@@ -71,6 +73,9 @@ func wrapRow(row []string, widths []int) (lines [][]string) {
 func FormatRow(row []string, widths []int, limit int) string {
 	return alignCells(escapeRow(row), widths, limit)
 }
+
+// CellWidth returns the number of columns that FormatRow needs for a cell.
+func CellWidth(cell string) int { return textWidth(safetext.Cell(cell)) }
 
 // alignCells puts each cell into its column. One that would cross the limit continues on an indented line.
 func alignCells(cells []string, widths []int, limit int) string {

@@ -40,7 +40,8 @@ func TestDevOnATerminal(t *testing.T) {
 		}
 		m.useKey(greeting[1], greeting[2])
 		const target = " --endpoint http://127.0.0.1:9401"
-		m.onScreen("members"+target, `^NAME +ROLE +HEALTHY .*\nnode-?0 +\S+ +no .*\n.*\n.*\n\n`)
+		m.onScreen("members"+target, `^2 of 3 voters .*\n\nNAME +ROLE +HEALTHY .*\nnode-?0 +\S+ +no .*\n.*\n.*\n$`)
+		m.onScreen("status"+target, `\nLeader +node-?[12]\n`)
 		if advice := m.run(strings.Fields("doctor" + target)...); strings.Contains(advice.out, "stop it") || !strings.Contains(advice.out, "--data") {
 			t.Errorf("got %+v", advice)
 		}

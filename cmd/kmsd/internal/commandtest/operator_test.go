@@ -101,8 +101,8 @@ func TestOperatorCommands(t *testing.T) {
 		n.want(cli.ExitRefused, "", `kmsd: NotFoundException: .*\n`, "remove-peer", "00000000-0000-4000-8000-000000000000", "--yes")
 		n.want(cli.ExitRefused, "", `kmsd: QuorumAtRiskException: .*\n`, "leave", "--yes")
 		// Without --yes, the end of standard input does not count as confirmation.
-		n.want(cli.ExitUsage, "", `(?s)Node \S+ at `+n.clusterAddr+` \(`+n.created.NodeID+`\) will permanently leave cluster `+uuid+`\. .*Continue\? Type yes: kmsd: not confirmed, nothing was done: .*\n`, "leave")
-		n.want(cli.ExitUsage, "", `(?s)Warning: member .* is running\..*Member \S+ at `+n.clusterAddr+` \(`+n.created.NodeID+`\) will be permanently removed.*not confirmed.*\n`, "remove-peer", "localhost")
+		n.want(cli.ExitUsage, "", `(?s)Node \S+ at `+n.clusterAddr+` will permanently leave cluster `+uuid+`\. .*Continue\? Type yes: kmsd: not confirmed, nothing was done: .*\n`, "leave")
+		n.want(cli.ExitUsage, "", `(?s)Warning: member .* is running\..*Member \S+ at `+n.clusterAddr+` will be permanently removed.*not confirmed.*\n`, "remove-peer", "localhost")
 		n.want(cli.ExitRefused, "", `kmsd: no member has the ID, name or address "x"\n`, "remove-peer", "x", "--yes")
 		n.want(cli.ExitRefused, "", `kmsd: NotFoundException: .*\n`, "account", "reset-root", "000000000000", "--yes")
 		n.resetRoot()
@@ -360,7 +360,7 @@ func (n *testNode) leave() {
 		got = n.ask("leave", "--yes")
 		return !strings.Contains(got.err, "QuorumAtRiskException")
 	})
-	if got.code != cli.ExitOK || got.err != "" || !regexp.MustCompile(`^Node \S+ at `+n.clusterAddr+` \(`+uuid+`\) has left the cluster\.\n$`).MatchString(got.out) {
+	if got.code != cli.ExitOK || got.err != "" || !regexp.MustCompile(`^Node \S+ at `+n.clusterAddr+` has left the cluster\.\n$`).MatchString(got.out) {
 		n.t.Errorf("leave: got %+v", got)
 	}
 	until(n.t, "the server to exit", func() bool { return strings.Contains(string(n.out.Bytes()), "has left its cluster") })

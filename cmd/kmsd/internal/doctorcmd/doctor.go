@@ -13,6 +13,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
@@ -28,10 +29,11 @@ type Doctor struct {
 	target.Server `set:"endpointHelp=Check the cluster at this URL instead of this machine. Default without a node or its settings: the selected profile's endpoint_url. Requests are signed with the operator account's credentials, as for kmsd status."`
 	Backup        string `placeholder:"FILE" help:"Prove that this backup restores, in memory. Requires --recovery-identity. Without --endpoint, nothing else is checked. Default with --recovery-identity: a new backup from --endpoint."`
 	backupfile.RecoveryFlags
-	Gone   []string `enum:"nodes,all,seal" placeholder:"nodes|all|seal" help:"Say what is lost for good: the nodes that do not answer, all nodes, or the seal that does not open. Without it, the advice is to bring them back."`
-	Bundle string   `placeholder:"FILE" help:"Also write a support bundle, a JSON file without secrets. The file must not exist."`
-	Strict bool     `help:"Also exit with code 1 after a warning, or a check that could not be made."`
-	JSON   bool     `help:"Print JSON."`
+	Gone    []string `enum:"nodes,all,seal" placeholder:"nodes|all|seal" help:"Say what is lost for good: the nodes that do not answer, all nodes, or the seal that does not open. Without it, the advice is to bring them back."`
+	Bundle  string   `placeholder:"FILE" help:"Also write a support bundle, a JSON file without secrets. The file must not exist."`
+	Strict  bool     `help:"Also exit with code 1 after a warning, or a check that could not be made."`
+	Verbose bool     `help:"On a terminal, also print each check that passed."`
+	JSON    bool     `help:"Print JSON."`
 
 	Config config.Config `embed:""`
 }
@@ -75,7 +77,7 @@ func (c *Doctor) Run(ctx context.Context, std *cli.Streams, parsed *kong.Context
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if printErr := e.report.print(std, c.JSON); printErr != nil {
+	if printErr := e.printReport(); printErr != nil {
 		return printErr
 	}
 	if err != nil {
@@ -133,6 +135,17 @@ func (e *examination) run(ctx context.Context) (err error) {
 		e.add(doctor.Restore.Skip("no backup was restored, because that needs the recovery identity", nil, fixProve))
 	}
 	return err
+}
+
+func (e *examination) printReport() error {
+	switch {
+	case e.JSON:
+		return e.std.JSON(&e.report)
+	case e.std.OnTerminal():
+		s := screen{width: e.std.Width(), names: admincmd.NamesOf(e.cluster.members), verbose: e.Verbose}
+		return s.print(e.std.Out, &e.report)
+	}
+	return e.report.print(e.std.Out)
 }
 
 // add adds results that concern no particular member.

@@ -5,10 +5,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/text/plural"
 	"github.com/kmsd/kmsd/internal/text/safetext"
@@ -80,11 +80,9 @@ func (r *Report) conclude(s *situation) {
 	}
 }
 
-func (r *Report) print(std *cli.Streams, asJSON bool) error {
-	if asJSON {
-		return std.JSON(r)
-	}
-	w := bufio.NewWriter(std.Out) // Flush returns its first error
+// print prints every finding, and then the next step.
+func (r *Report) print(out io.Writer) error {
+	w := bufio.NewWriter(out) // Flush returns its first error
 	printf := func(format string, args ...any) { _ = safetext.Fprintf(w, format, args...) }
 	var symptoms []Finding
 	for _, f := range merged(r.Findings) {
@@ -92,18 +90,16 @@ func (r *Report) print(std *cli.Streams, asJSON bool) error {
 			symptoms = append(symptoms, f)
 			continue
 		}
-		printf("%-8s %-13s %s\n", f.Level, f.Check, f.describe())
-		if f.Fix != "" {
-			printf("%22s fix: %s\n", "", f.Fix)
-		}
+		printf("%s%s\n", f.columns(), f.describe())
+		f.printFix(w)
 	}
-	printf("\n%d ok, %s, %d failed, %d skipped\n", r.OK, plural.Counted(r.Warnings, "warning"), r.Failed, r.Skipped)
+	printf("\n%s\n", r.counts())
 	if r.Next == nil {
 		return w.Flush()
 	}
 	printf("\nCause: %s\n", r.Next.Cause)
 	for _, f := range symptoms {
-		printf("%-8s %-13s %s\n", f.Level, f.Check, f.describe())
+		printf("%s%s\n", f.columns(), f.describe())
 	}
 	printf("\n")
 	for _, note := range r.Next.Notes {
@@ -112,6 +108,10 @@ func (r *Report) print(std *cli.Streams, asJSON bool) error {
 	_ = doctor.PrintActions(w, r.Next.Actions...)
 	printf("%s\n", r.Next.Then)
 	return w.Flush()
+}
+
+func (r *Report) counts() string {
+	return fmt.Sprintf("%d ok, %s, %d failed, %d skipped", r.OK, plural.Counted(r.Warnings, "warning"), r.Failed, r.Skipped)
 }
 
 // merged combines the findings that several members have in common.
@@ -126,6 +126,18 @@ func merged(findings []Finding) (out []Finding) {
 		out = append(out, f)
 	}
 	return out
+}
+
+// columns returns the start of a finding's line.
+func (f *Finding) columns() string { return fmt.Sprintf("%-8s %-13s ", f.Level, f.Check) }
+
+// hasFix reports whether the finding has a fix that the operator should follow.
+func (f *Finding) hasFix() bool { return f.Fix != "" && f.Fix != doctor.NoFix && !f.Symptom }
+
+func (f *Finding) printFix(w *bufio.Writer) {
+	if f.hasFix() {
+		_ = safetext.Fprintf(w, "%22s fix: %s\n", "", f.Fix) // Flush returns the error
+	}
 }
 
 func (f *Finding) describe() string {
