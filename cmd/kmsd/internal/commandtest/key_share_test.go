@@ -46,8 +46,19 @@ func TestShareWithAnApplication(t *testing.T) {
 		s.app(2, "update job --remove-key shop", "--no-rights")
 		s.app(0, "update job --remove-key shop --no-rights --json", `"warnings"`, "kmsd key unshare "+s.key+" --app job")
 		s.wantWorking(true, job)
-		s.all(0, "key unshare shop --app job", "key unshare shop --app job")
+		s.kmsd(0, "key unshare shop --app job", "Removed the share of shop with app job.")
+		s.kmsd(0, "key unshare shop --app job", "shop was not shared with app job.")
 		s.wantWorking(false, job)
+	})
+}
+
+func TestUnshareSaysWhichSharesExisted(t *testing.T) {
+	withAppSite(t, func(_ *testing.T, s *appSite) {
+		s.all(0, "app create job --no-rights", "app create idle --no-rights", "key share shop --app job")
+		s.kmsd(0, "key unshare shop --app job --admin", "shop was not shared with app job (administration).")
+		s.kmsd(0, "key unshare shop --app job --app idle", "Removed the share of shop with app job.", "shop was not shared with app idle.")
+		s.kmsd(0, "key share shop --app job")
+		s.kmsd(0, "key unshare shop --app JOB", "Removed any share of shop with app JOB.")
 	})
 }
 

@@ -71,7 +71,7 @@ func TestTerminalsGetNamesAndPipesGetARNs(t *testing.T) {
 		s.onScreen("audit search --key shop", `CreateAlias`)
 		s.onScreen("status", `leader`)
 		s.onScreen("key create e --type ed25519", `^Created alias/e: arn:.*\nType: Ed25519 signing`)
-		s.onScreen("key disable e --yes", `(?s)^Key +arn:.*Type +Ed25519 signing`)
+		s.onScreen("key disable e --yes", `(?s)^e is disabled.*Key +arn:.*Type +Ed25519 signing`)
 		s.kmsd(0, "key disable e --yes", "SIGN_VERIFY")
 		s.kmsd(0, "key list", "KEY ID", "alias/shop", "SYMMETRIC_DEFAULT")
 		s.kmsd(0, "app show shop", s.key)
@@ -89,5 +89,24 @@ func TestListsShowCredentialsOnATerminal(t *testing.T) {
 		s.onScreen("user list", `ACCESS KEY +LAST USED\nbob .* auditor +0 days old +2000-01-01\n +0 days old +never\neve .* none +-\n$`)
 		s.onScreen("app list", `\nci +role .*/main +- +never\nshop +user .* 0 days old +never\n$`)
 		s.asUserDenied(`["iam:GetCredentialReport"]`, func() { s.onScreen("user list", `\nbob .* unknown +unknown\n`) })
+	})
+}
+
+func TestKeyCommandsGiveTheAnswerFirst(t *testing.T) {
+	withAppSite(t, func(_ *testing.T, s *appSite) {
+		s.onScreen("key disable shop --yes", `^shop is disabled\..*\nKey +arn:`)
+		s.onScreen("key update shop --tag kmsd:prefix=a/ --yes", `^Key arn:.*: set tags\.\nOwner `)
+		s.wantAbsent(s.kmsd(0, "key rotate-managed --data "+s.data, "rotated: 0."), "move-values")
+	})
+}
+
+func TestWhoamiShowsOnlyASocketThatExists(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		dir := t.TempDir()
+		s.env["KMSD_DATA"] = dir
+		s.onScreen("whoami", `\nCA .*\n(?: .*\n)*$`)
+		s.kmsd(0, "whoami", "admin.sock")
+		mustWork(t, os.WriteFile(path.Join(dir, "admin.sock"), nil, 0o600))
+		s.onScreen("whoami", `\nAdmin changes\s+\S+admin.sock`)
 	})
 }

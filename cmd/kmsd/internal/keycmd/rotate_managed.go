@@ -40,6 +40,9 @@ func (c *keyRotateManagedCmd) Run(ctx context.Context, std *cli.Streams) error {
 			return fmt.Errorf("stopped at account %s (keys rotated so far: %d): %w", account, out.Rotated, err)
 		}
 	}
+	if out.Rotated == 0 {
+		return c.Done(std, out, "AWS managed keys rotated: 0.")
+	}
 	return c.Done(std, out, fmt.Sprintf("AWS managed keys rotated: %d.", out.Rotated),
 		"Stored values stay under the old material until their accounts run kmsd key move-values.")
 }

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"path"
 	"slices"
 	"strings"
 
@@ -54,7 +56,6 @@ func (c *shareCmd) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	in := &admin.ChangeKeySharesRequest{Who: c.holders(), Level: &level}
 	return c.changeShares(ctx, std, in, shareTexts{
-		done:      "Shared %s with %s (" + levelText(level) + ").",
 		unchecked: "shared, but not checked",
 		failed:    "the share is stored, but the access differs from it",
 	})
@@ -70,19 +71,17 @@ type unshareCmd struct {
 func (c *unshareCmd) Run(ctx context.Context, std *cli.Streams) error {
 	in := &admin.ChangeKeySharesRequest{Who: c.holders(), Remove: new(true)}
 	texts := shareTexts{
-		done:      "Removed any share of %s with %s.",
 		unchecked: "removed, but not checked",
 		failed:    "access remains: end it, and run this command again to check",
 	}
 	if c.Admin {
 		in.Level = new(admin.LevelAdmin)
-		texts.done = "Removed any share of %s with %s (administration)."
 	}
 	return c.changeShares(ctx, std, in, texts)
 }
 
-// shareTexts has the messages for the outcomes of a change. done takes the key and the holders.
-type shareTexts struct{ done, unchecked, failed string }
+// shareTexts has the messages for the check after a change.
+type shareTexts struct{ unchecked, failed string }
 
 // shareResult is what --json prints.
 type shareResult struct {
@@ -106,13 +105,15 @@ func (c *oneKey) changeShares(ctx context.Context, std *cli.Streams, in *admin.C
 	}
 	in.KeyID = k.ARN
 	notes := k.replacedShares(ctx, in)
+	done := ""
+	if !c.JSON {
+		done = k.describeChange(ctx, c.Key, in)
+	}
 	if err := k.client.ChangeShares(ctx, in); err != nil {
 		return err
 	}
-	if !c.JSON {
-		if err := std.Printf(texts.done+"\n", c.Key, holderNames(in.Who)); err != nil {
-			return err
-		}
+	if _, err := io.WriteString(std.Out, done); err != nil {
+		return err
 	}
 	findings, err := k.client.CheckShares(ctx, in)
 	findings = append(notes, findings...)
@@ -122,6 +123,40 @@ func (c *oneKey) changeShares(ctx context.Context, std *cli.Streams, in *admin.C
 	}
 	printFindings(std, findings, maxShown)
 	return failure
+}
+
+// describeChange returns the lines that report a change. It must run before a removal, to tell which shares existed.
+func (k *key) describeChange(ctx context.Context, name string, in *admin.ChangeKeySharesRequest) string {
+	var text strings.Builder
+	if in.Remove == nil {
+		_ = safetext.Fprintf(&text, "Shared %s with %s (%s).\n", name, holderNames(in.Who), levelText(*in.Level))
+		return text.String()
+	}
+	before := k.shares(ctx)
+	suffix := ""
+	if in.Level != nil {
+		suffix = " (" + levelText(*in.Level) + ")"
+		before.Items = slices.DeleteFunc(before.Items, func(s share) bool { return s.Level != *in.Level })
+	}
+	for _, h := range in.Who {
+		_ = safetext.Fprintf(&text, removalFormat(before, h), name, h.Kind+" "+h.Name+suffix)
+	}
+	return text.String()
+}
+
+// removalFormat returns the sentence for a key and a holder. It denies that there was a share only if the list proves that.
+func removalFormat(before partialList[share], h admin.ShareHolder) string {
+	hadShare := slices.ContainsFunc(before.Items, func(s share) bool { return s.ShareHolder == h })
+	hasOtherSpelling := slices.ContainsFunc(before.Items, func(s share) bool {
+		return strings.HasSuffix(strings.ToLower(h.Name), strings.ToLower(path.Base(s.Name))) // such as an ARN
+	})
+	switch {
+	case hadShare:
+		return "Removed the share of %s with %s.\n"
+	case hasOtherSpelling, before.Incomplete != "":
+		return "Removed any share of %s with %s.\n"
+	}
+	return "%s was not shared with %s.\n"
 }
 
 // replacedShares returns a note for each use that a holder loses when a share with --only replaces its current one. It

@@ -17,29 +17,40 @@ type stopCmd struct {
 }
 
 // stop makes a change that stops the key, and shows what depends on the key. It shows that before it asks. With --yes,
-// it makes the change first, so as not to delay it.
-func (c *stopCmd) stop(ctx context.Context, std *cli.Streams, k *key, effect string, change func() error) (*details, error) {
-	timeout := callers.Timeout
+// it makes and reports the change first, so as not to delay it. change returns the sentence that reports it.
+func (c *stopCmd) stop(ctx context.Context, std *cli.Streams, k *key, effect string, change func() (string, error)) error {
 	if c.Yes {
-		timeout = callers.TimeoutAfterChange
-		if err := change(); err != nil {
-			return nil, err
-		}
+		return c.stopAtOnce(ctx, std, k, change)
 	}
-	d := k.details(ctx, timeout)
-	if !c.Yes || !c.JSON {
-		if err := std.ErrTable(d.rows(std.ErrOnTerminal())...); err != nil {
-			return nil, err
-		}
+	d := k.details(ctx, callers.Timeout)
+	if err := std.ErrTable(d.rows(std.ErrOnTerminal())...); err != nil {
+		return err
 	}
 	d.warnOfReplicas(std)
-	if c.Yes {
-		return d, nil
-	}
 	if err := c.Ask(std, "Key "+safetext.Line(c.Key)+":\n"+effect); err != nil {
-		return nil, err
+		return err
 	}
-	return d, change()
+	done, err := change()
+	if err != nil {
+		return err
+	}
+	return c.Report(std, d, "%s", done)
+}
+
+func (c *stopCmd) stopAtOnce(ctx context.Context, std *cli.Streams, k *key, change func() (string, error)) error {
+	done, err := change()
+	if err == nil && !c.JSON {
+		err = std.Printf("%s\n", done)
+	}
+	if err != nil {
+		return err
+	}
+	d := k.details(ctx, callers.TimeoutAfterChange)
+	d.warnOfReplicas(std)
+	if c.JSON {
+		return std.JSON(d)
+	}
+	return std.ErrTable(d.rows(std.ErrOnTerminal())...)
 }
 
 type disableCmd struct{ stopCmd }
@@ -54,14 +65,10 @@ func (c *disableCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if len(k.replicas()) > 0 {
 		effect = "Nothing can use this key in its own Region until it is enabled."
 	}
-	d, err := c.stop(ctx, std, k, effect, func() error {
+	return c.stop(ctx, std, k, effect, func() (string, error) {
 		k.State = "Disabled"
-		return k.call(ctx, "DisableKey", nil, nil)
+		return c.Key + " is disabled. kmsd key enable undoes that.", k.call(ctx, "DisableKey", nil, nil)
 	})
-	if err != nil {
-		return err
-	}
-	return c.Report(std, d, "%s is disabled. kmsd key enable undoes that.", c.Key)
 }
 
 type deleteCmd struct {
@@ -85,23 +92,20 @@ func (c *deleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if len(k.replicas()) > 0 {
 		effect = "This key stops working in its own Region now. Once it is destroyed in every Region, all that it has encrypted is lost."
 	}
-	d, err := c.stop(ctx, std, k, effect, func() error {
-		if k.isDeleted() {
-			return nil
+	return c.stop(ctx, std, k, effect, func() (string, error) {
+		if !k.isDeleted() {
+			var out metadata
+			if err := k.call(ctx, "ScheduleKeyDeletion", input{"PendingWindowInDays": c.Days}, &out); err != nil {
+				return "", err
+			}
+			k.State, k.Deletion = out.State, out.Deletion
 		}
-		var out metadata
-		err := k.call(ctx, "ScheduleKeyDeletion", input{"PendingWindowInDays": c.Days}, &out)
-		k.State, k.Deletion = out.State, out.Deletion
-		return err
+		when := "at " + k.Deletion.String()
+		if k.Deletion.IsZero() {
+			when = "after its replicas"
+		}
+		return c.Key + " will be destroyed " + when + ". Until then, kmsd key undelete brings it back.", nil
 	})
-	if err != nil {
-		return err
-	}
-	when := "at " + k.Deletion.String()
-	if k.Deletion.IsZero() {
-		when = "after its replicas"
-	}
-	return c.Report(std, d, "%s will be destroyed %s. Until then, kmsd key undelete brings it back.", c.Key, when)
 }
 
 type enableCmd struct{ oneKey }

@@ -48,15 +48,21 @@ func (c *updateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil && len(done) == 0 {
 		return err
 	}
+	if err == nil {
+		err = c.report(std, k, done)
+	} else {
+		err = partlyDone(strings.Join(done, ", "), err)
+	}
 	// This also follows a failure, because the repeated command would not know the former owner.
 	if c.handsOver() || slices.ContainsFunc(c.RemoveTag, ownership.IsTag) {
 		k.reportOwnerChange(ctx, std, before.Tags)
 	} else if err == nil && len(removals) > 0 {
 		k.readOwner(ctx).warn(std)
 	}
-	if err != nil {
-		return partlyDone(strings.Join(done, ", "), err)
-	}
+	return err
+}
+
+func (c *updateCmd) report(std *cli.Streams, k *key, done []string) error {
 	if c.Description != nil {
 		k.Description = *c.Description
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -26,7 +27,8 @@ type setting struct {
 	From  string `json:"from"`
 }
 
-// adminRows show the targets of the commands that may prefer the local node.
+// adminRows show the targets of the commands that may prefer the local node. A terminal gets a row
+// only for another endpoint, or for a socket that exists.
 var adminRows = []struct {
 	label, name string
 	reach       target.Reach
@@ -55,7 +57,8 @@ func (c *Whoami) Run(ctx context.Context, std *cli.Streams) error {
 		add("Endpoint of "+e.Service, e.Service+"Endpoint", e.URL, "", e.From)
 	}
 	add("Principal", "principal", caller.Arn, "unknown", t.CredentialsFrom)
-	if !c.JSON && std.OnTerminal() { // a refused lookup is recorded, which a script would repeat
+	forPerson := !c.JSON && std.OnTerminal()
+	if forPerson { // a refused lookup is recorded, which a script would repeat
 		teams := teamsOf(ctx, client, caller.Arn)
 		if len(teams) > 0 {
 			add("Teams", "teams", strings.Join(teams, ", "), "", "the cluster")
@@ -72,7 +75,9 @@ func (c *Whoami) Run(ctx context.Context, std *cli.Streams) error {
 		if err != nil { // most admin commands lack the --region that has made the profile usable
 			from = "they cannot read the profile"
 		}
-		if !row.ifDifferent || address != previous {
+		isRepeated := row.ifDifferent && address == previous
+		isNeedless := address == settings["endpoint"].Value || (filepath.IsAbs(address) && !std.Exists(address))
+		if !isRepeated && (!forPerson || !isNeedless) {
 			add(row.label, row.name, address, "none", from)
 		}
 		previous = address
