@@ -102,6 +102,28 @@ func TestErrorsNameTheVariableThatHidesALogin(t *testing.T) {
 	})
 }
 
+func TestRevokedKeyDoesNotLeadToTheLogin(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		laptop := s.loggedInLaptop()
+		s.newSecret("db", s.key)
+		const run = "run --env PASSWORD=secret:db -- true"
+		revoked := keyForAWS + " AWS_ENDPOINT_URL=" + s.env["AWS_ENDPOINT_URL"] + " AWS_CA_BUNDLE=" + s.created.CAFile + " AWS_REGION=" + testRegion
+		for _, line := range []string{"secret get db", run} {
+			got := laptop.runWithVariables(revoked, "", line)
+			if !strings.Contains(got.err, "load the new variables") || strings.Contains(got.err, "unset") || strings.Contains(got.err, "--profile") {
+				t.Errorf("kmsd %s: got %q", line, got.err)
+			}
+		}
+		// Without an endpoint, the access key may be meant for AWS.
+		for line, warns := range map[string]bool{"secret get db": false, run: true} {
+			got := laptop.runWithVariables(keyForAWS+" AWS_PROFILE=kmsd", "", line)
+			if !strings.Contains(got.err, "unset") || strings.Contains(got.err, "with your rights") != warns {
+				t.Errorf("kmsd %s: got %q", line, got.err)
+			}
+		}
+	})
+}
+
 func TestSummariesNameTheVariableThatHidesALogin(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		laptop := s.loggedInLaptop()

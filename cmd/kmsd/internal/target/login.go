@@ -28,6 +28,8 @@ type savedLogin struct {
 	selected, needsSelection bool
 	// withoutFlags is set if the advice cannot offer --profile.
 	withoutFlags bool
+	// startsProgram is set for kmsd run.
+	startsProgram bool
 }
 
 // findLogin returns nil if the user has no login, or if profileFlag names another profile.
@@ -119,7 +121,11 @@ func (l *savedLogin) hiddenAdvice() string {
 	if !l.withoutFlags && !slices.ContainsFunc(all, overridesProfileFlag) {
 		remedy = "pass --profile " + kmsclient.LoginProfile + ", or " + remedy
 	}
-	return fmt.Sprintf("Your login at %s is hidden by %s.\nTo use the login, %s", l.urls[0], strings.Join(l.hiddenBy, ", "), remedy)
+	advice := fmt.Sprintf("Your login at %s is hidden by %s.\nTo use the login, %s", l.urls[0], strings.Join(l.hiddenBy, ", "), remedy)
+	if l.startsProgram && l.isHiddenByKey() {
+		advice += "\nDo not do that for a service: it would start with your rights instead of its own."
+	}
+	return advice
 }
 
 // hiddenAdviceWithEndpoint is hiddenAdvice for a command that takes its endpoint from no profile.

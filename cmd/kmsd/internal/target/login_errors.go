@@ -51,6 +51,10 @@ func (s *Server) explainVariables(ctx context.Context, std *cli.Streams, parsed 
 	if len(l.hiddenBy) > 0 && s.answeredByChosenCluster(ctx, std, err) {
 		return err // repeated with the login, the command would change another cluster or have other rights
 	}
+	if l.isHiddenByRejectedKey(std, err) {
+		return fmt.Errorf("%w\n%s", err, replacedKeyAdvice)
+	}
+	l.startsProgram = strings.HasPrefix(parsed.Command(), "run ")
 	needsEndpoint := admin != nil && admin.ignoresLogin() && !given["endpoint"]
 	l.needsSelection = l.needsSelection || given["endpoint"] || s.servesMachine
 	l.withoutFlags = s.isPlugin
@@ -73,6 +77,18 @@ func (s *Server) explainVariables(ctx context.Context, std *cli.Streams, parsed 
 	}
 	return err
 }
+
+// replacedKeyAdvice does not offer the login, with which a service would get the person's rights.
+const replacedKeyAdvice = "The access key comes from AWS_ACCESS_KEY_ID. If it was rotated or revoked, load the new variables."
+
+// isHiddenByRejectedKey reports whether the variables, like an application's, name both a cluster and an access key that it rejects.
+func (l *savedLogin) isHiddenByRejectedKey(std *cli.Streams, err error) bool {
+	isRejected := codeOf(err) != "AccessDenied" && slices.Contains(credentialCodes, codeOf(err))
+	namesCluster := std.Getenv("AWS_ENDPOINT_URL") != "" || std.Getenv("KMSD_ENDPOINT") != ""
+	return isRejected && namesCluster && l.isHiddenByKey()
+}
+
+func (l *savedLogin) isHiddenByKey() bool { return slices.Contains(l.hiddenBy, "AWS_ACCESS_KEY_ID") }
 
 // isUnreachable reports whether an error says that one of the login's own endpoints did not answer.
 func (l *savedLogin) isUnreachable(err error) bool {
