@@ -112,6 +112,9 @@ func parseText(text, account, region string) (*File, error) {
 		return nil, root.errorf("the file is empty")
 	}
 	top := fieldsOf(root, "a seed file", "keys", "aliases", "secrets", "parameters", "users", "roles")
+	if top.has("Keys") || top.has("Aliases") {
+		return nil, fmt.Errorf("%w\nTo convert a seed file of local-kms, see docs/reference/seed-files.md#converting-an-emulators-keys", top.err)
+	}
 	for _, section := range []struct {
 		name string
 		read func(*node) error

@@ -87,6 +87,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 var badFiles = map[string]string{
 	"# nothing\n":                                        "line 1: the file is empty",
 	"- a":                                                "line 1: a seed file must be a mapping",
+	"Keys:\n  Symmetric: {}":                             "line 1: unknown field Keys: the fields of a seed file are keys, aliases, secrets, parameters, users, roles\nTo convert",
 	"\nkey: []":                                          "line 2: unknown field key: the fields of a seed file are keys,",
 	"keys:\n  alias: a":                                  "line 2: keys must be a list",
 	"keys:\n\t- alias: a":                                "line 2, column 1: YAML is indented with spaces",
