@@ -11,15 +11,35 @@ import (
 
 func TestWarningsDocument(t *testing.T) {
 	t.Parallel()
-	table := "| kind | level | meaning | fix |\n|---|---|---|---|\n"
+	var tables []string
+	for _, level := range []struct{ name, heading string }{{doctor.Failed, "Failures"}, {doctor.Warning, "Other warnings"}} {
+		tables = append(tables, "## "+level.heading+"\n\n| kind | meaning | fix |\n|---|---|---|\n"+warningRows(level.name))
+	}
+	table := strings.Join(tables, "\n")
+	wantSection(t, manual.Warnings, "the table of warnings", table)
+}
+
+// warningRows returns the rows of a level. Consecutive kinds with the same meaning and fix share a row.
+func warningRows(level string) (rows string) {
+	previous := ""
 	for _, k := range doctor.Kinds {
+		if k.Level != level {
+			continue
+		}
 		fix := "`" + strings.ReplaceAll(k.Fix, "|", `\|`) + "`"
 		if k.Is(doctor.Compare) {
 			fix = "[compare it](../operate/bad-day.md)"
 		}
-		table += fmt.Sprintf("| `%s` | %s | %s | %s |\n", k.ID, k.Level, k.Title, fix)
+		rest := fmt.Sprintf(" | %s | %s |\n", k.Title, fix)
+		if rest == previous {
+			rows = strings.TrimSuffix(rows, rest) + ", "
+		} else {
+			rows += "| "
+		}
+		rows += "`" + k.ID + "`" + rest
+		previous = rest
 	}
-	wantSection(t, manual.Warnings, "the table of warnings", table)
+	return rows
 }
 
 // The commands that fix the warnings of kmsd status exist, with these flags.
