@@ -117,7 +117,7 @@ func TestLeaveErasesOnlyTheNodeThatWasMeant(t *testing.T) {
 		c.want(cli.ExitUsage, "is not the node in", "leave n2 --yes"+data(1))
 		c.want(cli.ExitUsage, "--endpoint leads to another node, n1", "leave --yes --endpoint "+url(1)+data(2))
 		c.want(cli.ExitUsage, "Node n2 at "+c.nodes[2].clusterAddr+".*not confirmed", "leave n2"+shared)
-		c.want(cli.ExitUsage, "member n2 at "+c.nodes[2].clusterAddr+" .* is running.*not confirmed", "remove-peer n2"+shared)
+		c.want(cli.ExitUsage, "member n2 at "+c.nodes[2].clusterAddr+" is running.*not confirmed", "remove-peer n2"+shared)
 		c.env["KMSD_ENDPOINT"] = url(1)
 		c.want(cli.ExitUsage, "KMSD_ENDPOINT leads to another node, n1", "leave --yes"+data(2))
 		c.wantMembers("n0", "n1", "n2", "n3")

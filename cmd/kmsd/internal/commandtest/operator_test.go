@@ -360,7 +360,7 @@ func (n *testNode) leave() {
 		got = n.ask("leave", "--yes")
 		return !strings.Contains(got.err, "QuorumAtRiskException")
 	})
-	if got.code != cli.ExitOK || got.err != "" || !regexp.MustCompile(`^Node \S+ at `+n.clusterAddr+` has left the cluster\.\n$`).MatchString(got.out) {
+	if got.code != cli.ExitOK || got.err != "" || !regexp.MustCompile(`^Node \S+ at `+n.clusterAddr+` \(`+uuid+`\) has left the cluster\.\n$`).MatchString(got.out) {
 		n.t.Errorf("leave: got %+v", got)
 	}
 	until(n.t, "the server to exit", func() bool { return strings.Contains(string(n.out.Bytes()), "has left its cluster") })
