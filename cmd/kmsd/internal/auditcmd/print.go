@@ -144,24 +144,35 @@ func dateToOmit(rows [][]string, limit int) string {
 	return today
 }
 
-// flush prints the pending rows, in columns that are as wide as the widest cell so far.
+// pipedWidths are the columns that scripts know.
+var pipedWidths = [5]int{19, 28, 24, 14, 0}
+
+// flush prints the pending rows. On a terminal, each column is as wide as its widest cell so far.
 func (p *RecordPrinter) flush() error {
 	rows := p.pending
 	p.pending = nil
-	limit := cmp.Or(p.width, math.MaxInt)
+	widths, limit := pipedWidths, math.MaxInt
+	if p.width > 0 {
+		p.measure(rows)
+		widths, limit = p.widths, p.width
+	}
+	for _, row := range rows {
+		if _, err := io.WriteString(p.Out, cli.FormatRow(row, widths[:], limit)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// measure fits rows to the terminal: it widens the columns, and removes today's date if the first rows needed the room.
+func (p *RecordPrinter) measure(rows [][]string) {
 	if len(rows) > 0 && p.widths[0] == 0 {
-		p.omittedDate = dateToOmit(rows, limit)
+		p.omittedDate = dateToOmit(rows, p.width)
 	}
 	for _, row := range rows {
 		row[0] = strings.TrimPrefix(row[0], p.omittedDate)
 	}
 	p.widths = widen(p.widths, rows)
-	for _, row := range rows {
-		if _, err := io.WriteString(p.Out, cli.FormatRow(row, p.widths[:], limit)); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // callerName returns a short, readable name for a caller.

@@ -15,7 +15,7 @@ func recordOf(operation string) string {
 func TestColumnsAreMeasuredPastHiddenLookups(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
-	p := RecordPrinter{Out: &out, Table: true, hidesLookups: true}
+	p := RecordPrinter{Out: &out, Table: true, hidesLookups: true, width: 100}
 	for _, operation := range []string{"Sign", "GenerateDataKeyWithoutPlaintext"} {
 		if err := p.Page([]string{recordOf("DescribeKey"), recordOf(operation)}); err != nil {
 			t.Fatal(err)
@@ -30,6 +30,16 @@ func TestColumnsAreMeasuredPastHiddenLookups(t *testing.T) {
 		if strings.Index(line, "ok") != strings.Index(lines[0], "ANSWER") {
 			t.Errorf("the columns do not line up:\n%s", &out)
 		}
+	}
+}
+
+func TestPipedColumnsAreFixed(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	p := RecordPrinter{Out: &out, Table: true}
+	const header = "TIME                 WHO                           OPERATION                 ANSWER          ON\n"
+	if err := p.Page([]string{recordOf("Sign")}); err != nil || !strings.HasPrefix(out.String(), header) {
+		t.Errorf("got %v and:\n%s", err, &out)
 	}
 }
 
