@@ -31,7 +31,7 @@ kill() {
 	builtin kill "$@" || return
 	timeout 300 sh -c 'until kmsd members --endpoint %[1]s | grep "^2 of 3"; do sleep 0.2; done'
 }
-kmsd() { if [[ $1 == audit || $* == "secret get payroll/db" ]]; then script -qec "stty cols 200; kmsd $*" /dev/null; else command kmsd "$@"; fi; }`, u.shell.Replace[3])
+kmsd() { if [[ $1 == audit || $* == "secret get payroll/db" ]]; then on_terminal kmsd "$@"; else command kmsd "$@"; fi; }`, u.shell.Replace[3])
 	u.shell.Run(u, manual.Steps(pages))
 	u.await(dev, "Stopped the node at "+u.shell.Replace[1])
 	u.check(dev.Stop())

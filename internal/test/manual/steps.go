@@ -57,6 +57,10 @@ type Shell struct {
 	Replace []string
 }
 
+// onTerminal defines a function that runs a program on a terminal of 100 columns, with util-linux's script.
+const onTerminal = `on_terminal() { SHELL=$BASH script -qec "stty cols 100; $(printf '%q ' "$@")" /dev/null </dev/null | tr -d '\r'; }
+`
+
 // Run runs the steps in one shell. Each command must print the output shown below it, and must
 // succeed unless that output has an error of the AWS CLI or of kmsd.
 func (s Shell) Run(t testing.TB, steps []Step) {
@@ -66,9 +70,12 @@ func (s Shell) Run(t testing.TB, steps []Step) {
 	}
 	const end = "\n-- exit code "
 	replacer := strings.NewReplacer(s.Replace...)
-	script := "exec 2>&1\nset -o pipefail\n" + s.Prelude + "\n"
+	script := "exec 2>&1\nset -o pipefail\n" + onTerminal + s.Prelude + "\n"
 	for _, step := range steps {
 		command := replacer.Replace(step.Command)
+		if strings.HasPrefix(command, "kmsd explain ") && step.Shown != "" { // pages show its summary, which a pipe does not get
+			command = "on_terminal " + command
+		}
 		if step.Confirms {
 			command = "{ " + command + "} <<<yes\n"
 		}
