@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
@@ -132,21 +130,7 @@ func visibleEvents(r *service.Request, in *admin.SearchEventsRequest) *trail.Que
 	q := query(r, &wire.LookupEventsRequest{MaxResults: in.Limit}, nil)
 	// Anyone can get a console session or send its User-Agent, but nobody else has this session's access key.
 	if own := r.Principal.AccessKeyID; in.HideOwnReads != nil && *in.HideOwnReads && r.Principal.Session != nil {
-		q.Except = func(e *trail.Event) bool { return string(e.Caller.AccessKeyID) == own && readsMetadata(e) }
+		q.Except = func(e *trail.Event) bool { return string(e.Caller.AccessKeyID) == own && auditquery.IsLookup(e) }
 	}
 	return q
-}
-
-// metadataReads are the operations that neither use a key nor return a value, beside List and Describe.
-var metadataReads = []string{
-	"CheckAccess", "CheckKeyPolicy", "CheckKeyShares", "ExplainAccess", "ExplainAccessAllowed", "ExplainDenial", "GetAccountUsage", "GetCallerIdentity",
-	"GetKeyActivity", "GetKeyDeadlines", "GetKeyLastUsage", "GetKeyPolicy", "GetKeyRotationStatus", "GetParameterDeadlines", "GetPublicKey",
-	"GetResourcePolicies", "GetResourcePolicy", "GetSecretDeadlines", "GetStatus", "GetTraffic", "GetUsage", "LookupEvents",
-	"ReplayKeyPolicy", "SearchEvents", "FindPerson", "GetDepartureReport",
-}
-
-func readsMetadata(e *trail.Event) bool {
-	name := string(e.Name)
-	return e.ReadOnly && e.ErrorCode == nil && (string(e.Source) == "iam.amazonaws.com" ||
-		strings.HasPrefix(name, "List") || strings.HasPrefix(name, "Describe") || slices.Contains(metadataReads, name))
 }

@@ -113,3 +113,16 @@ func TestOnlyTheSearchersOwnReadsAreHidden(t *testing.T) {
 	wantFound(t, s, viewer, `"key":"`+key+`"`, others+"DescribeKey CreateKey")
 	wantFound(t, s, testkit.Root, `"hideOwnReads":true,"key":"`+key+`"`, others+"DescribeKey CreateKey") // others may have a long-term key
 }
+
+func TestLookupsAreHiddenUnlessRefused(t *testing.T) {
+	t.Parallel()
+	s := testkit.Start(t)
+	key, role := s.NewKey(t), s.NewIdentity(t, fsm.KindRole, testkit.Account, "app", allowing(`"kms:DescribeKey","kms:Encrypt"`))
+	app := s.Session(t, role)
+	s.MustAs(t, app, "DescribeKey", testkit.JSON{"KeyId": key})
+	s.MustAs(t, app, "Encrypt", testkit.JSON{"KeyId": key, "Plaintext": "AA=="})
+	s.Do(t, app, "ListGrants", testkit.JSON{"KeyId": key})
+	s.Must(t, "GetKeyPolicy", testkit.JSON{"KeyId": key})
+	wantFound(t, s, testkit.Root, `"hideLookups":true,"key":"`+key+`"`, "ListGrants Encrypt CreateKey")
+	wantFound(t, s, testkit.Root, `"hideLookups":false,"key":"`+key+`"`, "GetKeyPolicy ListGrants Encrypt DescribeKey CreateKey")
+}

@@ -28,6 +28,8 @@ type SearchAuditRequest struct {
 	Refused *bool `json:"refused,omitempty"`
 	// Denied, if true, is like Refused without the errors that only say "not found", and without dry runs that passed.
 	Denied *bool `json:"denied,omitempty"`
+	// HideLookups leaves out the successful reads of settings, such as DescribeKey.
+	HideLookups *bool `json:"hideLookups,omitempty"`
 	// Since and Until are inclusive bounds, in Unix seconds.
 	Since *int64 `json:"since,omitempty"`
 	Until *int64 `json:"until,omitempty"`
@@ -94,6 +96,7 @@ func (v *SearchAuditRequest) Decode(body []byte) error {
 		member{"account", func(r *wire.Reader) { v.Account = r.OptionalText() }},
 		member{"denied", func(r *wire.Reader) { v.Denied = r.Bool() }},
 		member{"refused", func(r *wire.Reader) { v.Refused = r.Bool() }},
+		member{"hideLookups", func(r *wire.Reader) { v.HideLookups = r.Bool() }},
 		member{"since", func(r *wire.Reader) { v.Since = unixSeconds(r.Time()) }},
 		member{"until", func(r *wire.Reader) { v.Until = unixSeconds(r.Time()) }},
 		member{"limit", func(r *wire.Reader) { v.Limit = r.Int() }},

@@ -37,7 +37,9 @@ type SearchEventsRequest struct {
 	ReadOnly *bool `json:"readOnly,omitempty"`
 	// Denied, if true, is like Refused without the errors that only say "not found", and without dry runs that passed.
 	Denied *bool `json:"denied,omitempty"`
-	// HideOwnReads leaves out the successful reads of metadata that were signed with the same temporary credentials.
+	// HideLookups is as in SearchAuditRequest.
+	HideLookups *bool `json:"hideLookups,omitempty"`
+	// HideOwnReads leaves out only the lookups that were signed with the same temporary credentials.
 	HideOwnReads *bool `json:"hideOwnReads,omitempty"`
 	// ValuesRead asks for the secrets and parameters that a person read, instead of events. It covers the whole audit
 	// log and all Regions. It requires a PersonFilter, and allows no other member except Marker.
@@ -105,6 +107,7 @@ func (v *SearchEventsRequest) Decode(body []byte) error {
 		member{"denied", func(r *wire.Reader) { v.Denied = r.Bool() }},
 		member{"refused", func(r *wire.Reader) { v.Refused = r.Bool() }},
 		member{"readOnly", func(r *wire.Reader) { v.ReadOnly = r.Bool() }},
+		member{"hideLookups", func(r *wire.Reader) { v.HideLookups = r.Bool() }},
 		member{"hideOwnReads", func(r *wire.Reader) { v.HideOwnReads = r.Bool() }},
 		member{"wholeLog", func(r *wire.Reader) { v.WholeLog = r.Bool() }},
 		member{"since", func(r *wire.Reader) { v.Since = unixSeconds(r.Time()) }},

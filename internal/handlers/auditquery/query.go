@@ -18,7 +18,7 @@ import (
 func Filters(in *admin.SearchAuditRequest) *admin.SearchEventsRequest {
 	out := &admin.SearchEventsRequest{
 		Key: in.Key, Secret: in.Secret, Parameter: in.Parameter, Operation: in.Operation, Denied: in.Denied, Since: in.Since, Until: in.Until,
-		PersonFilter: in.PersonFilter,
+		PersonFilter: in.PersonFilter, HideLookups: in.HideLookups,
 	}
 	if in.Principal != nil {
 		out.Principal = new(principalName(*in.Principal))
@@ -80,6 +80,10 @@ func Narrow(q *trail.Query, in *admin.SearchEventsRequest, keys []string) {
 	}
 	if isSet(in.Denied) {
 		Require(q, trail.Outcome, trail.OutcomeFailed)
+	}
+	if isSet(in.HideLookups) {
+		except := q.Except
+		q.Except = func(e *trail.Event) bool { return (except != nil && except(e)) || IsLookup(e) }
 	}
 }
 
