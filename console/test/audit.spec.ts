@@ -54,7 +54,7 @@ test("an administrator searches a key's events and learns why one was refused", 
   const keyId = await refuseACall(account);
   await signIn(page, account.admin, '/audit');
   await page.getByLabel('Key', { exact: true }).fill(keyId);
-  await expectEvents(page, ['CreateKey', 'Encrypt', 'DescribeKey', 'Encrypt']);
+  await expectEvents(page, ['CreateKey', 'Encrypt', 'Encrypt']);
   await page.getByRole('button', { name: 'kmsd command' }).click();
   await expect(page.getByText('kmsd audit search')).toContainText(keyId);
   const command = (await page.getByText('kmsd audit search').innerText()).split(' ').slice(1);
@@ -135,6 +135,44 @@ test('"Why?" offers the command that repairs a refused call', async ({ page, acc
     await runInShell(cluster, admin, await repairCommand(page).innerText());
     await client.json(service, operation, input);
     await page.keyboard.press('Escape');
+  }
+});
+
+test('lookups are hidden until the reader includes them, unless they were refused', async ({
+  page,
+  account,
+  cluster,
+  operator,
+}) => {
+  const { KeyId } = await createKey(account.admin, 'orders');
+  await cluster.kmsd(account.admin, 'app', 'create', 'shop', '--key', 'orders');
+  const key = (await account.admin.client.query('iam', 'CreateAccessKey', { UserName: 'shop' })).child('AccessKey');
+  const shop = await cluster.client({
+    accessKeyId: key.text('AccessKeyId'),
+    secretAccessKey: key.text('SecretAccessKey'),
+  });
+  await shop.kms('Encrypt', { KeyId, Plaintext: 'AAAA' });
+  await account.admin.client.kms('GetKeyRotationStatus', { KeyId });
+  expect(await shop.kms('ListGrants', { KeyId }).catch(isDenied)).toBe(true);
+  const notice = page.getByText('Successful lookups, such as DescribeKey, are hidden');
+  const pages = [
+    ['audit-lookups', account.admin, '/audit'],
+    ['audit-all-lookups', operator, '/all-accounts/audit'],
+  ] as const;
+  for (const [name, user, path] of pages) {
+    await signIn(page, user, `${path}?key=${KeyId}`);
+    await expectEvents(page, ['CreateKey', 'CreateAlias', 'Encrypt', 'ListGrants']);
+    await expect(rows(page, 'Audit events').filter({ hasText: 'Encrypt' })).toContainText('shop Application');
+    await expect(notice).toBeVisible();
+    await review(page, name);
+    await page.getByLabel('Include lookups').click();
+    await expect(eventNames(page).filter({ hasText: 'GetKeyRotationStatus' })).toHaveCount(1);
+    await expect(notice).toBeHidden();
+
+    await page.getByLabel('Include lookups').click();
+    await page.getByLabel('Event name').fill('GetKeyRotationStatus');
+    await expectEvents(page, ['GetKeyRotationStatus']);
+    await expect(notice).toBeHidden();
   }
 });
 

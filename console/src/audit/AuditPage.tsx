@@ -1,4 +1,3 @@
-import Checkbox from '@cloudscape-design/components/checkbox';
 import { useCallback } from 'react';
 import { serverNow } from '../api/clock';
 import { useSession } from '../session/context';
@@ -10,6 +9,7 @@ import { Page } from '../ui/Page';
 import { EventTable } from './EventTable';
 import { Export } from './Export';
 import { Filters, personFields, textsOf } from './Filters';
+import { hidesLookups, Lookups } from './Lookups';
 import { OtherMatches } from './OtherMatches';
 import { boundsOf, isoTime, parsePeriod } from './period';
 import { searchEvents } from './search';
@@ -18,9 +18,9 @@ import { useEvents, type Search } from './useEvents';
 const fields = [
   { name: 'key', label: 'Key', hint: 'Alias, ID or ARN' },
   { name: 'secret', label: 'Secret', hint: 'Name or ARN' },
-  { name: 'resource', label: 'Other resource', hint: 'Parameter, user, ARN' },
+  { name: 'resource', label: 'Other resource', hint: 'Parameter or ARN' },
   { name: 'event', label: 'Event name', hint: 'Decrypt' },
-  { name: 'user', label: 'Caller', hint: 'User, role, session or access key' },
+  { name: 'user', label: 'Caller', hint: 'Name, access key' },
   ...personFields,
   { name: 'eventId', label: 'Event ID', hint: 'UUID' },
   { name: 'accessKey', label: 'Access key ID' },
@@ -60,7 +60,8 @@ function inputOf(query: URLSearchParams) {
     refused: show === 'refused' || (show === 'succeeded' ? false : undefined),
     denied: show === 'denied' || undefined,
     readOnly: show === 'changes' ? false : undefined,
-    hideOwnReads: !query.has('own') && !eventId,
+    hideLookups: hidesLookups(query, [event, eventId, user, accessKey, email, subject, userId]),
+    hideOwnReads: hidesLookups(query, [eventId]),
     ...boundsOf(parsePeriod(query.get('period'))),
   };
 }
@@ -113,7 +114,7 @@ function SearchCommands({ input }: { input: ReturnType<typeof inputOf> }) {
 
 export default function AuditPage() {
   const { client, region } = useSession();
-  const [query, setQuery] = useQuery();
+  const [query] = useQuery();
   const start = useCallback((): Search => {
     const input = inputOf(query);
     if (input.until !== undefined && input.until < serverNow() / 1000 - historySeconds)
@@ -125,12 +126,7 @@ export default function AuditPage() {
   const elsewhere = region === defaultRegion ? 'another Region' : `${defaultRegion}, which has the events of IAM`;
   const form = (
     <Filters fields={fields} shown={shown} anyTime="Last 90 days" onSearch={search.reload}>
-      <Checkbox
-        checked={query.has('own')}
-        onChange={({ detail }) => setQuery({ own: detail.checked ? 'shown' : undefined })}
-      >
-        Include this session's own reads
-      </Checkbox>
+      <Lookups {...inputOf(query)} />
     </Filters>
   );
   return (

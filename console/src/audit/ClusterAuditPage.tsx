@@ -10,6 +10,7 @@ import { Page } from '../ui/Page';
 import { EventTable } from './EventTable';
 import { Export } from './Export';
 import { Filters, personFields, textsOf } from './Filters';
+import { hidesLookups, Lookups } from './Lookups';
 import { boundsOf, isoTime, parsePeriod } from './period';
 import { parseEvent } from './record';
 import { useEvents, type Search } from './useEvents';
@@ -17,7 +18,7 @@ import { useEvents, type Search } from './useEvents';
 const fields = [
   { name: 'key', label: 'Key', hint: 'ID, ARN or alias' },
   { name: 'secret', label: 'Secret', hint: 'Name or ARN' },
-  { name: 'principal', label: 'Caller', hint: 'Name, ARN or access key' },
+  { name: 'principal', label: 'Caller', hint: 'Name, access key' },
   { name: 'operation', label: 'Event name', hint: 'Decrypt' },
   { name: 'account', label: 'Account', hint: '12 digits' },
   ...personFields,
@@ -27,6 +28,7 @@ const shown = { '': 'All events', denied: 'Refused or failed', refused: 'Refused
 
 interface Output {
   records?: string[];
+  aliases?: Record<string, string>;
   missing?: MissingRecords[];
   nextMarker?: string;
   searchedTo?: string;
@@ -41,6 +43,7 @@ function inputOf(query: URLSearchParams) {
     key: texts.key && keyReference(texts.key),
     refused,
     denied: query.get('show') === 'denied' || undefined,
+    hideLookups: hidesLookups(query, [texts.operation, texts.principal, texts.email, texts.subject, userId]),
     ...boundsOf(parsePeriod(query.get('period'))),
   };
 }
@@ -50,10 +53,11 @@ function searchAll(client: Client, query: URLSearchParams): Search {
   return async (paging, signal) => {
     const {
       records = [],
+      aliases,
       nextMarker,
       ...rest
     } = await client.admin<Output>('POST', '/v1/audit/search', { ...input, ...paging }, { signal });
-    return { events: records.map((text) => parseEvent(text)), next: nextMarker, ...rest };
+    return { events: records.map((text) => ({ ...parseEvent(text), aliases })), next: nextMarker, ...rest };
   };
 }
 
@@ -62,7 +66,7 @@ export default function ClusterAuditPage() {
   const [query] = useQuery();
   const search = useEvents(useCallback(() => searchAll(client, query), [client, query]));
 
-  const input = inputOf(query);
+  const { hideLookups, ...input } = inputOf(query);
   const flags = { ...input, since: isoTime(input.since), until: isoTime(input.until) };
   return (
     <Page
@@ -72,7 +76,11 @@ export default function ClusterAuditPage() {
     >
       <EventTable
         search={search}
-        filters={<Filters fields={fields} shown={shown} anyTime="Any time" onSearch={search.reload} />}
+        filters={
+          <Filters fields={fields} shown={shown} anyTime="Any time" onSearch={search.reload}>
+            <Lookups hideLookups={hideLookups} />
+          </Filters>
+        }
         advice="An event must match every field exactly. Clear a field, or choose a longer time."
         showAccounts
       />

@@ -3,7 +3,7 @@ import Box from '@cloudscape-design/components/box';
 import Button from '@cloudscape-design/components/button';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useState, type ReactNode } from 'react';
-import { PrincipalName } from '../policy/PrincipalName';
+import { isApplication, PrincipalName } from '../policy/PrincipalName';
 import { CamelCase } from '../ui/CamelCase';
 import { Empty } from '../ui/Empty';
 import { ErrorAlert } from '../ui/ErrorAlert';
@@ -43,9 +43,11 @@ function Caller({ event }: { event: AuditEvent }) {
   const service = viaService(event);
   // A session's name adds nothing to the verified person.
   const isPersonsSession = event.userIdentity?.kmsdPerson && event.userIdentity.type === 'AssumedRole';
+  const role = event.userIdentity?.sessionContext?.sessionIssuer?.arn ?? '';
+  const roleKind = isApplication(role) ? 'Application' : 'Role';
   return (
     <>
-      <PrincipalName arn={callerOf(event)} kind={isPersonsSession ? 'Role' : undefined} caller inline />
+      <PrincipalName arn={callerOf(event)} kind={isPersonsSession ? roleKind : undefined} caller inline />
       {service && (
         <Box variant="small" display="block">
           via {service}
@@ -83,12 +85,13 @@ function columns(open: (event: AuditEvent) => void, withPeople: boolean): Column
   ];
 }
 
-/** Puts all of an event's cells below each other. */
+/** Puts an event's cells below each other, except for the empty ones. */
 function stacked(all: Column[]): Column {
   return {
     header: 'Event',
     isRowHeader: true,
-    cell: (event) => all.map((column, index) => <div key={index}>{column.cell(event)}</div>),
+    cell: (event) =>
+      all.map((column) => column.cell(event)).map((cell, index) => cell !== '–' && <div key={index}>{cell}</div>),
   };
 }
 

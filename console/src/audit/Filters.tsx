@@ -1,7 +1,6 @@
 import Button from '@cloudscape-design/components/button';
 import FormField from '@cloudscape-design/components/form-field';
 import Input from '@cloudscape-design/components/input';
-import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useEffect, useState, type FormEvent, type ReactNode } from 'react';
 import { useQuery } from '../shell/router';
 import { Choice } from '../ui/Choice';
@@ -70,14 +69,12 @@ export function Filters({ fields, shown, anyTime, onSearch, children }: Props) {
         />
         <PeriodField placeholder={anyTime} pending={texts} />
         <div className="wide">
-          <SpaceBetween direction="horizontal" size="m" alignItems="center">
-            <Button variant="primary" formAction="submit">
-              Search
-            </Button>
-            {children}
-          </SpaceBetween>
+          <Button variant="primary" formAction="submit">
+            Search
+          </Button>
         </div>
       </div>
+      {children}
     </form>
   );
 }

@@ -21,6 +21,7 @@ export interface AuditRecord {
   errorMessage?: string;
   userIdentity?: Partial<Record<'type' | 'arn' | 'accountId' | 'accessKeyId' | 'userName' | 'invokedBy', string>> & {
     kmsdPerson?: VerifiedPerson;
+    sessionContext?: { sessionIssuer?: { arn?: string } };
   };
   serviceEventDetails?: { reason?: string };
   resources?: { ARN?: string }[];

@@ -3,6 +3,7 @@ import { pathOf } from '../iam/layout';
 import { useSession } from '../session/context';
 
 export const isTeamRole = (arn: string) => arn.includes(`:role${pathOf('team')}`);
+export const isApplication = (arn: string) => new RegExp(`:(user|role)${pathOf('app')}`).test(arn);
 
 /** Returns a short name for a principal, given as an ARN, an account ID or the name of a service. */
 export function describePrincipal(arn: string, ownAccount: string): { name: string; kind: string } {
@@ -19,7 +20,8 @@ export function describePrincipal(arn: string, ownAccount: string): { name: stri
     'federated-user': 'Federated user, unverified name',
   };
   const where = own ? '' : ` in account ${account}`;
-  if (type !== 'assumed-role') return { name: path.at(-1) ?? arn, kind: (kinds[type] ?? type) + where };
+  const kind = isApplication(arn) ? 'Application' : (kinds[type] ?? type);
+  if (type !== 'assumed-role') return { name: path.at(-1) ?? arn, kind: kind + where };
   const [role = '', session = ''] = path;
   return { name: role, kind: (session === '*' ? 'Role' : `Role, unverified session name “${session}”`) + where };
 }

@@ -2,6 +2,7 @@ import { listRoles, listUsers } from '../iam/api';
 import { useSession } from '../session/context';
 import { useMay } from '../session/useMay';
 import { useLoad } from '../ui/useLoad';
+import { isApplication } from './PrincipalName';
 
 export interface PrincipalOption {
   /** The ARN. */
@@ -22,10 +23,11 @@ export function usePrincipals() {
         mayListRoles ? listRoles(client, signal) : [],
         mayListUsers ? listUsers(client, signal) : [],
       ]);
-      return [
-        ...roles.map(({ name, arn }) => ({ value: arn, label: name, labelTag: 'Role' })),
-        ...users.map(({ name, arn }) => ({ value: arn, label: name, labelTag: 'User' })),
-      ];
+      return [...roles, ...users].map(({ kind, name, arn }) => ({
+        value: arn,
+        label: name,
+        labelTag: isApplication(arn) ? 'Application' : kind,
+      }));
     },
     [client, mayListRoles, mayListUsers],
   );

@@ -57,8 +57,8 @@ const eventIds = (text: string) => (text.match(/"eventID":"[^"]+"/g) ?? []).sort
 
 export async function searchAudit({ page, cluster, account, operator }: Shop, { name }: User): Promise<void> {
   for (const [query, flags] of [
-    ['key=databases&own=shown', '--key=databases'],
-    ['secret=shop/db&own=shown', '--secret=shop/db'],
+    ['key=databases&lookups=shown', '--key=databases'],
+    ['secret=shop/db&lookups=shown', '--secret=shop/db'],
     ['show=refused', '--refused'],
     [
       'key=alias/databases&user=reader&show=refused&period=1-day',
@@ -81,7 +81,7 @@ export async function searchAudit({ page, cluster, account, operator }: Shop, { 
 
   await visit(page, `/audit?event=SearchEvents&user=${name}`);
   await expect(page.getByText(/^No (events match|match in)/)).toBeVisible();
-  await page.getByLabel("Include this session's own reads").click();
+  await page.getByLabel('Include lookups').click();
   await expect(rows(page, 'Audit events').first()).toContainText('SearchEvents');
   await visit(page, '/audit?key=mistyped');
   await expect(page.getByText('It is not known which key "mistyped" refers to')).toBeVisible();
