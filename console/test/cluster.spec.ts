@@ -106,5 +106,19 @@ test('a count that the node does not report is unknown, and not zero', async ({ 
   await signIn(page, operator, '/cluster');
   await expect(page.getByText('The node does not report it')).toBeVisible();
   await expect(page.getByText('No key is at risk')).toBeHidden();
+  await review(page, 'cluster-unknown');
+  await page.unrouteAll({ behavior: 'wait' });
+});
+
+test('a node that says nothing about backups, as in kmsd dev, causes no warning', async ({ page, operator }) => {
+  await page.route('**/v1/status', async (route) => {
+    const status = (await (await route.fetch()).json()) as object;
+    await route.fulfill({
+      json: { ...status, backupRecipients: undefined, lastBackup: undefined, unbacked: undefined },
+    });
+  });
+  await signIn(page, operator, '/cluster');
+  await expect(page.getByText('Healthy voters')).toBeVisible();
+  await expect(page.getByText(/^(Last backup|Keys in no backup)$/)).toHaveCount(0);
   await page.unrouteAll({ behavior: 'wait' });
 });

@@ -70,6 +70,15 @@ function Unbacked({ status: { unbacked, onlyOnNodes } }: { status: Status }) {
   );
 }
 
+/** Returns no figures if the node says nothing about backups, as that of kmsd dev does. */
+function backupFigures(status: Status) {
+  if (!status.backupRecipients && !status.lastBackup && !status.unbacked) return [];
+  return [
+    { label: 'Last backup', value: <LastBackup time={status.lastBackup} /> },
+    { label: 'Keys in no backup', value: <Unbacked status={status} /> },
+  ];
+}
+
 export function Overview({ status, members }: { status: Status; members: Member[] }) {
   const leader = members.find(({ memberId }) => memberId === status.leaderId);
   const items = [
@@ -78,13 +87,12 @@ export function Overview({ status, members }: { status: Status; members: Member[
       label: 'Leader',
       value: <Figure value={leader ? nameOf(leader) : (status.leaderId ?? 'None')}>Term {status.term}</Figure>,
     },
-    { label: 'Last backup', value: <LastBackup time={status.lastBackup} /> },
-    { label: 'Keys in no backup', value: <Unbacked status={status} /> },
+    ...backupFigures(status),
   ];
   const about = `Cluster ${status.clusterId}, version ${status.clusterVersion}, as ${status.name ?? status.nodeId} reports it.`;
   return (
     <Container header={<Header description={<span className="wrap">{about}</span>}>Overview</Header>}>
-      <KeyValuePairs columns={4} items={items} />
+      <KeyValuePairs columns={items.length} minColumnWidth={180} items={items} />
     </Container>
   );
 }

@@ -50,6 +50,7 @@ export interface Status extends NodeReport {
   leaderId?: string;
   quorum?: Quorum;
   lease?: { mode: string; remainingMilliseconds: number };
+  backupRecipients?: string[];
   lastBackup?: string;
   unbacked?: KeyCount;
   onlyOnNodes?: KeyCount;

@@ -33,7 +33,7 @@ function Summary({ lines, heading }: { lines: Line[]; heading: string }) {
   ];
   return (
     <Container header={<Header>{heading}</Header>}>
-      <KeyValuePairs columns={3} items={items} />
+      <KeyValuePairs columns={3} minColumnWidth={180} items={items} />
     </Container>
   );
 }
