@@ -81,7 +81,9 @@ test("a member's secret or parameter outside the prefix gets a hint at its name"
       await name.fill('web/db');
       await page.getByRole('textbox', { name: 'Value', exact: true }).fill('x');
       await button(page, `Create ${noun}`).click();
-      await expect(name).toHaveAccessibleDescription(/This name is not under a prefix that your team owns/);
+      await expect(name).toHaveAccessibleDescription(
+        /This name is not under a prefix that your team owns.*kmsd whoami/,
+      );
       await expect(name).toBeFocused();
       await expect(page.getByText('is not authorized')).toHaveCount(0);
       await name.fill(allowed);

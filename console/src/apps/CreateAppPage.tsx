@@ -17,6 +17,12 @@ export default function CreateAppPage() {
   const session = useSession();
   const [form, setForm] = useState<FormTexts>({ audience: location.hostname });
   const fields = [...common, ...workloadFields(form)];
+  const { region } = session;
+  const forTeam = {
+    title: 'Or let a team run it',
+    description: 'The members then issue and revoke its access keys themselves, and so gain its rights.',
+    command: createCommand('app', fields, form, { 'no-rights': Boolean(rightsError(form)), team: 'TEAM', region }),
+  };
   return (
     <Page
       title="Give an application access"
@@ -25,7 +31,8 @@ export default function CreateAppPage() {
     >
       <PlanForm
         noun="application"
-        command={createCommand('app', fields, form, { region: session.region })}
+        command={createCommand('app', fields, form, { region })}
+        alternative={form.workload ? undefined : forTeam}
         blocked={fieldError(fields, form) ?? workloadError(form) ?? rightsError(form)}
         prepare={() => planApp(session, form)}
         created={(plan, output) => <Created plan={plan} output={output} />}

@@ -21,6 +21,8 @@ interface Props {
   noun: string;
   /** The kmsd command that does the same. */
   command: string;
+  /** What the form cannot do. It appears below the form. */
+  alternative?: { title: string; description: string; command: string };
   /** Says why the form cannot be submitted yet. */
   blocked?: string;
   prepare: () => Promise<Plan>;
@@ -88,7 +90,7 @@ function Review({ noun, command, created, plan, onBack }: Props & { plan: Plan; 
 
 /** Leads from the form of an application, user or team through a review to the result. */
 export function PlanForm(props: Props) {
-  const { command, blocked, prepare, children } = props;
+  const { command, alternative, blocked, prepare, children } = props;
   const [prepared, setPrepared] = useState<{ plan: Plan; command: string }>();
   const review = useAction(async () => setPrepared({ plan: await prepare(), command }));
   if (prepared) return <Review {...props} {...prepared} onBack={() => setPrepared(undefined)} />;
@@ -104,13 +106,20 @@ export function PlanForm(props: Props) {
     </Button>
   );
   return (
-    <Form actions={next}>
-      <Container footer={<CliCommand command={command} />}>
-        <SpaceBetween size="l">
-          {children}
-          {review.error && <ErrorAlert key="error" error={review.error} header="Nothing was created" />}
-        </SpaceBetween>
-      </Container>
-    </Form>
+    <SpaceBetween size="l">
+      <Form actions={next}>
+        <Container footer={<CliCommand command={command} />}>
+          <SpaceBetween size="l">
+            {children}
+            {review.error && <ErrorAlert key="error" error={review.error} header="Nothing was created" />}
+          </SpaceBetween>
+        </Container>
+      </Form>
+      {alternative && (
+        <Container header={<Header description={alternative.description}>{alternative.title}</Header>}>
+          <Code text={alternative.command} label={alternative.title} />
+        </Container>
+      )}
+    </SpaceBetween>
   );
 }

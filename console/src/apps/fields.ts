@@ -84,8 +84,8 @@ export function rightsError(form: FormTexts): string | undefined {
 }
 
 export function createCommand(group: string, fields: Field[], form: FormTexts, otherFlags: object): string {
-  const { name = [], ...flags } = Object.fromEntries(
+  const { name: [name = 'NAME'] = [], ...flags } = Object.fromEntries(
     filled(fields, form).map(({ flag, values }) => [flag, values.filter(Boolean)]),
   );
-  return kmsdCli([group, 'create', ...name], { ...flags, ...otherFlags });
+  return kmsdCli([group, 'create', name], { ...flags, ...otherFlags });
 }

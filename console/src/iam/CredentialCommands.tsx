@@ -1,6 +1,5 @@
-import SpaceBetween from '@cloudscape-design/components/space-between';
 import { awsCli, kmsdCli } from '../ui/cli';
-import { Code } from '../ui/Code';
+import { CommandList } from '../ui/CommandList';
 import type { Entity } from './api';
 import { pathOf } from './layout';
 
@@ -27,14 +26,5 @@ function commandsOf({ kind, name, path }: Entity): Record<string, string> {
 
 /** Shows the commands that replace or end the credentials of a user, or of an application's role. */
 export function CredentialCommands({ entity }: { entity: Entity }) {
-  return (
-    <SpaceBetween size="s">
-      {Object.entries(commandsOf(entity)).map(([purpose, command]) => (
-        <div key={purpose}>
-          {purpose}:
-          <Code text={command} label={purpose} />
-        </div>
-      ))}
-    </SpaceBetween>
-  );
+  return <CommandList commands={commandsOf(entity)} />;
 }

@@ -13,8 +13,10 @@ import { Loaded } from '../ui/Loaded';
 import { Page } from '../ui/Page';
 import { Time } from '../ui/Time';
 import { useLoad } from '../ui/useLoad';
+import { entityOf } from './api';
 import { pathOf, teamName } from './layout';
 import { PolicyList } from './PolicyList';
+import { UpdateCommands } from './UpdateCommands';
 
 interface Props {
   kind: 'User' | 'Role';
@@ -86,6 +88,7 @@ export function EntityPage({ kind, name, actions, facts, children }: Props) {
               boundary={data.child('PermissionsBoundary').text('PermissionsBoundaryArn')}
             />
             {children(data)}
+            <UpdateCommands entity={entityOf(kind, data)} />
           </SpaceBetween>
         )}
       </Loaded>

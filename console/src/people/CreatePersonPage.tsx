@@ -54,18 +54,23 @@ export default function CreatePersonPage() {
   const [query] = useQuery();
   const [form, setForm] = useState<FormTexts>({ team: `${query.get('team') ?? ''} ` });
   const noRights = form.team?.trim() || form.policy ? undefined : 'Choose a team, or rights in the whole account.';
+  const flags = { admin: form.policy === adminPolicy, auditor: form.policy === auditorPolicy };
+  const invitation = {
+    title: 'Or invite them',
+    description:
+      'This is safer than a permanent key. An invitation works once, and gives them a key that nobody else has seen and that they can replace.',
+    command: createCommand('user', fields, noRights ? { ...form, team: 'TEAM' } : form, { ...flags, invite: true }),
+  };
   return (
     <Page
       title="Add a person"
       parents={[{ text: 'People', href: href('/users') }]}
-      description="They get an IAM user and an access key. For single sign-on, add their group to a team instead."
+      description="They get an IAM user and a permanent access key. For single sign-on, add their group to a team instead."
     >
       <PlanForm
         noun="user"
-        command={createCommand('user', fields, form, {
-          admin: form.policy === adminPolicy,
-          auditor: form.policy === auditorPolicy,
-        })}
+        command={createCommand('user', fields, form, flags)}
+        alternative={invitation}
         blocked={fieldError(fields, form) ?? noRights}
         prepare={() => planPerson(session, form)}
         created={created}

@@ -59,6 +59,13 @@ export default function CreateTeamPage() {
   const [form, setForm] = useState<FormTexts>({});
   const signOn = useLoad(() => loadSignOn(session.identity.account), [session]);
   const fields = signOn.data ? [...common, groupField(signOn.data.issuer)] : common;
+  const flags = { policy: form.policy || undefined, region: session.region };
+  const owning = {
+    title: 'Or let the team own a prefix',
+    description:
+      'Its members then create and delete their own keys, secrets and parameters, under a prefix such as prod/pay/.',
+    command: createCommand('team', fields, form, { own: 'PREFIX/', ...flags }),
+  };
   return (
     <Page
       title="Create a team"
@@ -67,7 +74,8 @@ export default function CreateTeamPage() {
     >
       <PlanForm
         noun="team"
-        command={createCommand('team', fields, form, { policy: form.policy || undefined, region: session.region })}
+        command={createCommand('team', fields, form, flags)}
+        alternative={owning}
         blocked={fieldError(fields, form) ?? (form.policy ? undefined : rightsError(form))}
         prepare={() => planTeam(session, form, signOn.data)}
         created={created}

@@ -2,7 +2,7 @@ import SpaceBetween from '@cloudscape-design/components/space-between';
 import Wizard, { type WizardProps } from '@cloudscape-design/components/wizard';
 import { useState, type ReactNode } from 'react';
 import { useSession, type Session } from '../../session/context';
-import { outsidePrefix } from '../../session/useOwnsPrefix';
+import { findPrefixes, outsidePrefix } from '../../session/useOwnsPrefix';
 import { navigate } from '../../shell/router';
 import { useAction } from '../../ui/useAction';
 import { allowedActions } from '../api';
@@ -28,7 +28,7 @@ async function aliasObstacle(
   alias: string,
   asMember?: boolean,
 ): Promise<string | undefined> {
-  if (!alias) return 'Enter a name under a prefix that your team owns.';
+  if (!alias) return `Enter a name under a prefix that your team owns. ${findPrefixes}`;
   const resource = `arn:aws:kms:${region}:${identity.account}:${alias}`;
   const allowed = await allowedActions(client, [{ action: 'kms:CreateAlias', resource }, { action: 'kms:ListKeys' }]);
   if (!allowed.has('kms:CreateAlias'))
