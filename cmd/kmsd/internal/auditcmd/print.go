@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/handlers/auditquery"
 	"github.com/kmsd/kmsd/trail"
 )
 
@@ -83,7 +83,7 @@ func (p *RecordPrinter) event(e *trail.Event) error {
 		_, err := fmt.Fprintf(p.Out, "%s\n", e.Line)
 		return err
 	}
-	if p.hidesLookups && isLookup(e) {
+	if p.hidesLookups && auditquery.IsLookup(e) {
 		p.hidden++
 		return nil
 	}
@@ -107,14 +107,6 @@ func (p *RecordPrinter) event(e *trail.Event) error {
 	}
 	p.pending = append(p.pending, []string{time.Unix(e.Time, 0).Format(time.DateTime), callerName(&e.Caller), string(e.Name), answer, on})
 	return nil
-}
-
-// lookups matches the operations that read only settings, as commands such as kmsd key show do by the dozen.
-var lookups = regexp.MustCompile(`^(List|Describe|Check|Explain|Who|Search|Lookup)|` +
-	`^Get(CallerIdentity|Key(Policy|LastUsage|RotationStatus|Activity)|Status|User|Role|Group|Policy|PolicyVersion|AccessKeyLastUsed)$`)
-
-func isLookup(e *trail.Event) bool {
-	return e.ReadOnly && e.Outcome() == trail.OutcomeSucceeded && lookups.Match(e.Name)
 }
 
 // maxColumn keeps one long name from widening every row.

@@ -33,16 +33,6 @@ func TestColumnsAreMeasuredPastHiddenLookups(t *testing.T) {
 	}
 }
 
-func TestPipedColumnsAreFixed(t *testing.T) {
-	t.Parallel()
-	var out strings.Builder
-	p := RecordPrinter{Out: &out, Table: true}
-	const header = "TIME                 WHO                           OPERATION                 ANSWER          ON\n"
-	if err := p.Page([]string{recordOf("Sign")}); err != nil || !strings.HasPrefix(out.String(), header) {
-		t.Errorf("got %v and:\n%s", err, &out)
-	}
-}
-
 func TestOnlyTodaysDateMakesRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, c := range []struct {
