@@ -1,1 +1,0 @@
-import{b as n}from"./chunk-7GRC4LZA.js";var r="This name is not under a prefix that your team owns.";function t(){let e=n(["kmsd:ExplainAccess","kms:UntagResource","kms:CreateGrant"]);if(!e.loading)return e("kmsd:ExplainAccess")&&!e("kms:UntagResource")&&!e("kms:CreateGrant")}export{r as a,t as b};
