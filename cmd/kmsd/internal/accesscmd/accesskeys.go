@@ -12,7 +12,9 @@ import (
 	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
-// Printing a key and recording that fact cannot be one step. So issue creates the key, deactivates it,
+// These tags let a repeated command clean up after one that was interrupted while it issued an access key.
+//
+// Printing a key and recording that fact cannot be one step. So issueKey creates the key, deactivates it,
 // records it, prints it, and only then activates it. After an interruption, an unrecorded key was never
 // printed and an inactive one does not work: both can be deleted. A recorded, active key was printed.
 //
@@ -49,15 +51,17 @@ func (k accessKey) String() string {
 	return fmt.Sprintf("%s (%s, %s)", k.ID, strings.ToLower(k.Status), use)
 }
 
-// listKeys returns only the IDs, states and creation dates.
+// listKeys returns the user's access keys with their IDs, states and creation dates.
 func (a *identity) listKeys(ctx context.Context) ([]accessKey, error) {
 	var out struct {
 		Keys []accessKey `xml:"AccessKeyMetadata>member"`
 	}
-	err := a.call(ctx, "iam:ListAccessKeys", input{}, &out)
+	err := a.callWithName(ctx, "iam:ListAccessKeys", input{}, &out)
 	return out.Keys, err
 }
 
+// accessKeys returns the user's access keys with their last use, and marks the old and the abandoned ones. A role has
+// none.
 func (a *identity) accessKeys(ctx context.Context) ([]accessKey, error) {
 	if a.kind != user {
 		return nil, nil
@@ -67,12 +71,12 @@ func (a *identity) accessKeys(ctx context.Context) ([]accessKey, error) {
 		return nil, err
 	}
 	// The tags must not be older than the list, or a key that another command has just printed would seem unrecorded.
-	if err := a.refresh(ctx); err != nil {
+	if err := a.reload(ctx); err != nil {
 		return nil, err
 	}
 	for i := range keys {
 		k := &keys[i]
-		if err := a.Call(ctx, "iam:GetAccessKeyLastUsed", input{"AccessKeyId": k.ID}, k); err != nil {
+		if err := a.session.Call(ctx, "iam:GetAccessKeyLastUsed", input{"AccessKeyId": k.ID}, k); err != nil {
 			return nil, err
 		}
 		switch before := a.tag(issuingTag); k.ID {
@@ -87,14 +91,14 @@ func (a *identity) accessKeys(ctx context.Context) ([]accessKey, error) {
 	return keys, nil
 }
 
-// settledKeys is accessKeys before a cleanup. Without the lock, a key that seems abandoned may be one that
-// another command is issuing, so it counts only if it still seems so after that command's time limit.
+// settledKeys returns the user's access keys for a cleanup. Without the lock, another command may still be issuing a
+// key that seems abandoned, so it waits for that command's time limit and looks again.
 func (a *identity) settledKeys(ctx context.Context) ([]accessKey, error) {
 	before, err := a.accessKeys(ctx)
-	if !a.unlocked || !slices.ContainsFunc(before, func(k accessKey) bool { return k.Abandoned }) {
+	if !a.lockRefused || !slices.ContainsFunc(before, func(k accessKey) bool { return k.Abandoned }) {
 		return before, err
 	}
-	a.note("Waiting a minute, because another command may be creating an access key for %s.", a.name())
+	a.session.note("Waiting a minute, because another command may be creating an access key for %s.", a.name())
 	if !sleep.For(ctx, lockExpiry) {
 		return nil, ctx.Err()
 	}
@@ -106,7 +110,7 @@ func (a *identity) settledKeys(ctx context.Context) ([]accessKey, error) {
 	return keys, err
 }
 
-// deleteAbandonedKeys returns the keys that remain.
+// deleteAbandonedKeys deletes the access keys that an interrupted command left, and returns the others.
 func (a *identity) deleteAbandonedKeys(ctx context.Context) (kept []accessKey, err error) {
 	keys, err := a.settledKeys(ctx)
 	for _, k := range keys {
@@ -114,7 +118,7 @@ func (a *identity) deleteAbandonedKeys(ctx context.Context) (kept []accessKey, e
 			kept = append(kept, k)
 			continue
 		}
-		a.note("Deleting the access key %s, which nobody can be using.", k.ID)
+		a.session.note("Deleting the access key %s, which nobody can be using.", k.ID)
 		if err := a.deleteKey(ctx, k.ID); err != nil {
 			return nil, err
 		}
@@ -123,13 +127,13 @@ func (a *identity) deleteAbandonedKeys(ctx context.Context) (kept []accessKey, e
 }
 
 func (a *identity) deleteKey(ctx context.Context, id string) error {
-	return a.call(ctx, "iam:DeleteAccessKey", input{"AccessKeyId": id}, nil)
+	return a.callWithName(ctx, "iam:DeleteAccessKey", input{"AccessKeyId": id}, nil)
 }
 
 var errKeysReturn = errors.New("another command keeps creating access keys")
 
-// endAllKeys deletes access keys until none is listed. It deletes a leaked one last, so that its ID
-// still leads to the user after an interruption.
+// endAllKeys deletes all of the user's access keys, also those that appear meanwhile. It deletes a leaked one last, so
+// that its ID still leads to the user after an interruption.
 func (a *identity) endAllKeys(ctx context.Context, leaked string) error {
 	if a.kind != user {
 		return nil
@@ -152,22 +156,22 @@ func (a *identity) endAllKeys(ctx context.Context, leaked string) error {
 	return fmt.Errorf("%w for %s", errKeysReturn, a.name())
 }
 
-// formerKeys returns the IDs that are known to be the user's even after their deletion.
+// formerKeys returns the IDs of the user's latest access keys, including deleted ones.
 func (a *identity) formerKeys() []string {
 	return append([]string{a.tag(newKeyTag), a.tag(oldKeyTag)}, a.deletedKeys...)
 }
 
 func (a *identity) setKeyStatus(ctx context.Context, id, status string) error {
-	return a.call(ctx, "iam:UpdateAccessKey", input{"AccessKeyId": id, "Status": status}, nil)
+	return a.callWithName(ctx, "iam:UpdateAccessKey", input{"AccessKeyId": id, "Status": status}, nil)
 }
 
-// issue creates and delivers an access key. old is the user's only other key, if any.
-func (a *identity) issue(ctx context.Context, old string, o output) error {
+// issueKey creates and delivers an access key. old is the user's only other key, if any.
+func (a *identity) issueKey(ctx context.Context, old string, o output) error {
 	id, err := a.createAndDeliverKey(ctx, old, o)
 	if err != nil {
 		return err
 	}
-	return a.verify(ctx, "the printed access key", func() (bool, error) { return a.hasActiveKey(ctx, id) })
+	return a.verifyUnlocked(ctx, "the printed access key", func() (bool, error) { return a.hasActiveKey(ctx, id) })
 }
 
 func (a *identity) hasActiveKey(ctx context.Context, id string) (bool, error) {
@@ -178,14 +182,14 @@ func (a *identity) hasActiveKey(ctx context.Context, id string) (bool, error) {
 func (a *identity) createAndDeliverKey(ctx context.Context, old string, o output) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, lockTimeout) // also without the lock: see settledKeys
 	defer cancel()
-	if err := a.call(ctx, "iam:TagUser", input{"Tags": []input{tag(issuingTag, cmp.Or(old, "none"))}}, nil); err != nil {
+	if err := a.callWithName(ctx, "iam:TagUser", input{"Tags": []input{tag(issuingTag, cmp.Or(old, "none"))}}, nil); err != nil {
 		return "", err
 	}
 	var key struct {
 		ID     string `xml:"AccessKey>AccessKeyId"`
 		Secret string `xml:"AccessKey>SecretAccessKey"`
 	}
-	if err := a.call(ctx, "iam:CreateAccessKey", input{}, &key); err != nil {
+	if err := a.callWithName(ctx, "iam:CreateAccessKey", input{}, &key); err != nil {
 		return "", err
 	}
 	credential := map[string]string{accessKeyID: key.ID, secretAccessKey: key.Secret}
@@ -200,10 +204,11 @@ func (a *identity) createAndDeliverKey(ctx context.Context, old string, o output
 }
 
 func (a *identity) recordKey(ctx context.Context, id, old string) error {
-	return a.call(ctx, "iam:TagUser", input{"Tags": []input{tag(issuingTag, ""), tag(newKeyTag, id), tag(oldKeyTag, old)}}, nil)
+	return a.callWithName(ctx, "iam:TagUser", input{"Tags": []input{tag(issuingTag, ""), tag(newKeyTag, id), tag(oldKeyTag, old)}}, nil)
 }
 
-// printKey keeps a new key inactive until it is recorded and printed.
+// printKey records and prints a new access key. The key is inactive until then, so that an interruption leaves no
+// working key that nobody has.
 func (a *identity) printKey(ctx context.Context, id, old string, deliver func() error) error {
 	err := a.setKeyStatus(ctx, id, "Inactive")
 	if err == nil {

@@ -20,8 +20,8 @@ var (
 	operatorEscalations = strings.Fields(`kmsd:ResetRootCredential kmsd:CreateJoinToken kmsd:SetBackupRecipients kmsd:SetRecoveryRecipient`)
 )
 
-// warnOfAdministrator says how far the managed policies and groups that a user or team gets can reach, if one of
-// them leads to every right.
+// warnOfAdministrator warns if a managed policy or group that a user or team gets leads to every right. In the operator
+// account, it adds that this reaches all accounts.
 func (s *session) warnOfAdministrator(ctx context.Context, holder string, additions []string) {
 	isAdministrator := slices.Contains(additions, adminPolicy)
 	for _, arn := range without(additions, []string{adminPolicy}) {
@@ -41,6 +41,8 @@ func (s *session) warnOfAdministrator(ctx context.Context, holder string, additi
 	}
 }
 
+// isOperatorAccount reports whether the caller's account manages the cluster, by asking whether its root user may get a
+// backup.
 func (s *session) isOperatorAccount(ctx context.Context) (bool, error) {
 	var e admin.ExplainResponse
 	question := &admin.ExplainRequest{Principal: "arn:aws:iam::" + s.account + ":root", Action: "kmsd:GetBackup", Resource: "*"}
@@ -62,7 +64,7 @@ func (s *session) routeToEveryRight(ctx context.Context, holder, arn string) (ro
 	for _, policy := range policies {
 		isHarmless := policy == auditorPolicy || strings.Contains(policy, ":policy"+teams.path)
 		if p, isPrefix := ownership.OfPolicy(policy); isPrefix {
-			_, _, err := s.findOwnPolicy(ctx, p)
+			_, _, err := s.findPrefixPolicy(ctx, p)
 			isHarmless = err == nil
 		}
 		if !isHarmless && route == "" && err == nil {

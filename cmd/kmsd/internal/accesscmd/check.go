@@ -21,7 +21,8 @@ type checker struct {
 	// parameterKeys has the keys under which a parameter was checked for local members.
 	parameterKeys []string
 
-	// These are for concurrent checks: see each.
+	// These are for the concurrent checks of the method each: its limit, the turn of listVersions, and
+	// the notes that a part keeps until the earlier parts have printed theirs.
 	limit        int
 	versionsTurn chan struct{}
 	isPart       bool
@@ -30,25 +31,28 @@ type checker struct {
 
 var errOtherAccount = errors.New("it or its key belongs to another account, whose policy must allow this access too")
 
-// check prints and returns a warning for each resource that is refused or cannot be checked.
+// check asks whether other policies refuse any of the rights. It prints and returns a warning for each resource that is
+// refused or cannot be checked.
 func (a *identity) check(ctx context.Context, r rights) []string {
 	c := checker{identity: a, limit: maxChecks, versionsTurn: make(chan struct{}, 1)}
 	c.each(slices.Sorted(maps.Keys(r.Keys)), func(c *checker, key string) error {
-		return c.ifOwn(key, func(kms.ARN) error { return c.key(ctx, key, keyActions[r.Keys[key]]) })
+		return c.ifInAccount(key, func(kms.ARN) error { return c.checkKey(ctx, key, keyActions[r.Keys[key]]) })
 	})
 	c.each(sortedSet(r.allSecrets()), func(c *checker, entry string) error {
-		return c.ifOwn(entry, func(arn kms.ARN) error { return c.secrets(ctx, entry, arn, slices.Contains(r.WriteSecrets, entry)) })
+		return c.ifInAccount(entry, func(arn kms.ARN) error {
+			return c.checkSecrets(ctx, entry, arn, slices.Contains(r.WriteSecrets, entry))
+		})
 	})
 	for _, entry := range sortedSet(slices.Concat(r.Paths, r.ReadParameters, r.WriteParameters)) { // they share parameterKeys
-		c.unchecked(entry, c.ifOwn(entry, func(arn kms.ARN) error { return c.parameters(ctx, entry, arn, r) }))
+		c.warnUnchecked(entry, c.ifInAccount(entry, func(arn kms.ARN) error { return c.checkParameters(ctx, entry, arn, r) }))
 	}
 	return c.warnings
 }
 
-// ifOwn runs a check if the resource is in the caller's account.
-func (c *checker) ifOwn(resource string, check func(kms.ARN) error) error {
+// ifInAccount runs a check if the resource is in the caller's account.
+func (c *checker) ifInAccount(resource string, check func(kms.ARN) error) error {
 	arn, _ := kms.ParseARN(resource)
-	if arn.Account != c.account {
+	if arn.Account != c.session.account {
 		return errOtherAccount
 	}
 	return check(arn)
@@ -60,27 +64,29 @@ func (c *checker) warn(format string, args ...any) {
 	c.note("Warning: %s", text)
 }
 
-func (c *checker) unchecked(resource string, err error) {
+// warnUnchecked warns that the check of a resource has failed, if err is not nil.
+func (c *checker) warnUnchecked(resource string, err error) {
 	if err != nil {
-		c.warn("could not check whether a key policy refuses the %s for %s: %v", c.noun, resource, err)
+		c.warn("could not check whether a key policy refuses the %s for %s: %v", c.session.noun, resource, err)
 	}
 }
 
-// refused warns of a decision on a resource.
-func (c *checker) refused(e *admin.ExplainResponse, what string) {
+// warnRefused warns that a policy refuses an access, and names the command that explains why.
+func (c *checker) warnRefused(e *admin.ExplainResponse, what string) {
 	by := cmp.Or(e.Ground, "policy")
 	if by == "resource-based policy" && strings.HasPrefix(e.Action, "kms:") {
 		by = "key policy"
 	}
-	c.roleWarning("on %s, the %s still refuses %s. See: kmsd explain %s %s %s", e.Resource, by, what, c.Arn, e.Action, e.Resource)
+	c.warnOfRole("on %s, the %s still refuses %s. See: kmsd explain %s %s %s", e.Resource, by, what, c.Arn, e.Action, e.Resource)
 }
 
 func (c *checker) explain(ctx context.Context, action, resource string, with map[string][]string) (*admin.ExplainResponse, error) {
 	out := new(admin.ExplainResponse)
-	return out, c.Query(ctx, "/v1/access/explain", &admin.ExplainRequest{Principal: c.Arn, Action: action, Resource: resource, Context: with}, out)
+	return out, c.session.Query(ctx, "/v1/access/explain", &admin.ExplainRequest{Principal: c.Arn, Action: action, Resource: resource, Context: with}, out)
 }
 
-func (c *checker) key(ctx context.Context, key string, actions []string) error {
+// checkKey warns of the actions that are refused on a key.
+func (c *checker) checkKey(ctx context.Context, key string, actions []string) error {
 	decisions, err := kmsclient.ReadEach(kmsclient.MaxReads, actions, func(action string) (*admin.ExplainResponse, error) {
 		return c.explain(ctx, action, key, nil)
 	})
@@ -96,33 +102,33 @@ func (c *checker) key(ctx context.Context, key string, actions []string) error {
 		}
 	}
 	if len(refused) == len(actions) {
-		c.refused(first, "every use")
+		c.warnRefused(first, "every use")
 	} else if first != nil {
-		c.refused(first, strings.Join(refused, ", "))
+		c.warnRefused(first, strings.Join(refused, ", "))
 	}
-	return c.localMembers(ctx, key, actions, refused)
+	return c.checkLocalMembers(ctx, key, actions, refused)
 }
 
-// value checks the current version of a secret or parameter. It returns the key that it examined, if any.
-func (c *checker) value(ctx context.Context, action, arn string) (key string, err error) {
+// checkValue checks the current version of a secret or parameter. It returns the key that it examined, if any.
+func (c *checker) checkValue(ctx context.Context, action, arn string) (key string, err error) {
 	e, err := c.explain(ctx, action, arn, nil)
 	if err != nil {
 		return "", err
 	}
-	return c.valueDecision(ctx, e, action, arn)
+	return c.checkDecision(ctx, e, action, arn)
 }
 
-// valueDecision is value for a decision that has been read.
-func (c *checker) valueDecision(ctx context.Context, e *admin.ExplainResponse, action, arn string) (key string, err error) {
+// checkDecision warns if a decision refuses a value or its key, and returns that key, if any.
+func (c *checker) checkDecision(ctx context.Context, e *admin.ExplainResponse, action, arn string) (key string, err error) {
 	switch {
 	case e.Key != nil && !e.Key.Allowed:
 		use := "decrypt"
 		if action == putSecret {
 			use = "encrypt"
 		}
-		c.roleWarning("the key policy of %s, or a Deny, still refuses to %s %s. See: kmsd explain %s %s %[3]s", e.Key.Resource, use, arn, c.Arn, action)
+		c.warnOfRole("the key policy of %s, or a Deny, still refuses to %s %s. See: kmsd explain %s %s %[3]s", e.Key.Resource, use, arn, c.Arn, action)
 	case !e.Allowed:
-		c.refused(e, action)
+		c.warnRefused(e, action)
 	}
 	if e.Key != nil {
 		key = e.Key.Resource
@@ -133,7 +139,7 @@ func (c *checker) valueDecision(ctx context.Context, e *admin.ExplainResponse, a
 		}
 		c.parameterKeys = append(c.parameterKeys, key)
 	}
-	return key, c.localMembers(ctx, arn, []string{action}, nil)
+	return key, c.checkLocalMembers(ctx, arn, []string{action}, nil)
 }
 
 const (
@@ -141,11 +147,11 @@ const (
 	getParameter = "ssm:GetParameter"
 )
 
-// secrets checks an entry of the rights. Below a prefix, it checks one secret for each key, and for a writer
-// each replicated one.
-func (c *checker) secrets(ctx context.Context, entry string, arn kms.ARN, writable bool) error {
+// checkSecrets checks the secret or the prefix in an entry of the rights. Below a prefix, it checks one secret for each
+// key, and for a writer also each replicated secret.
+func (c *checker) checkSecrets(ctx context.Context, entry string, arn kms.ARN, writable bool) error {
 	if !strings.HasSuffix(entry, anyBelow) {
-		return c.secret(ctx, entry, arn, writable)
+		return c.checkSecret(ctx, entry, arn, writable)
 	}
 	type list struct {
 		SecretList []struct{ ARN, KmsKeyId, PrimaryRegion string }
@@ -156,7 +162,7 @@ func (c *checker) secrets(ctx context.Context, entry string, arn kms.ARN, writab
 		in["Filters"] = []input{{"Key": "name", "Values": []string{prefix}}}
 	}
 	checked := map[string]bool{}
-	for page, err := range kmsclient.Pages[list](ctx, c.InRegion(arn.Region), "secretsmanager:ListSecrets", in) {
+	for page, err := range kmsclient.Pages[list](ctx, c.session.InRegion(arn.Region), "secretsmanager:ListSecrets", in) {
 		if err != nil {
 			return err
 		}
@@ -168,7 +174,7 @@ func (c *checker) secrets(ctx context.Context, entry string, arn kms.ARN, writab
 				chosen = append(chosen, s.ARN)
 			}
 		}
-		c.each(chosen, func(c *checker, secret string) error { return c.secret(ctx, secret, arn, writable) })
+		c.each(chosen, func(c *checker, secret string) error { return c.checkSecret(ctx, secret, arn, writable) })
 	}
 	if len(checked) == 0 && !writable {
 		c.note("No secret matches %s yet.", entry)
@@ -176,8 +182,8 @@ func (c *checker) secrets(ctx context.Context, entry string, arn kms.ARN, writab
 	return nil
 }
 
-// secret checks a secret and the keys of its labeled versions.
-func (c *checker) secret(ctx context.Context, id string, arn kms.ARN, writable bool) error {
+// checkSecret checks a secret and the keys of its labeled versions.
+func (c *checker) checkSecret(ctx context.Context, id string, arn kms.ARN, writable bool) error {
 	if name, ok := strings.CutSuffix(arn.Resource, anySuffix); ok {
 		id = strings.TrimPrefix(name, "secret:")
 	}
@@ -195,26 +201,26 @@ func (c *checker) secret(ctx context.Context, id string, arn kms.ARN, writable b
 	if err != nil {
 		return err
 	}
-	current, err := c.value(ctx, "secretsmanager:GetSecretValue", out.ARN)
+	current, err := c.checkValue(ctx, "secretsmanager:GetSecretValue", out.ARN)
 	if err == nil && writable {
-		_, err = c.value(ctx, putSecret, out.ARN)
-		c.unchecked("the replicas of "+out.ARN, c.replicas(ctx, out.ARN, arn.Region))
+		_, err = c.checkValue(ctx, putSecret, out.ARN)
+		c.warnUnchecked("the replicas of "+out.ARN, c.checkReplicas(ctx, out.ARN, arn.Region))
 	}
 	for _, v := range out.Versions {
 		if err == nil && !slices.Contains(v.KmsKeyIds, current) && !slices.Contains(v.KmsKeyIds, "DefaultEncryptionKey") {
-			err = c.version(ctx, out.ARN, v.VersionId, v.KmsKeyIds)
+			err = c.checkVersion(ctx, out.ARN, v.VersionId, v.KmsKeyIds)
 		}
 	}
 	return err
 }
 
-// replicas warns if a writer may not use a replica's key. Its writes would succeed, and not reach that replica.
-func (c *checker) replicas(ctx context.Context, secret, region string) error {
+// checkReplicas warns if a writer may not use a replica's key. Its writes would succeed, and not reach that replica.
+func (c *checker) checkReplicas(ctx context.Context, secret, region string) error {
 	var out struct {
 		Name              string
 		ReplicationStatus []struct{ Region string }
 	}
-	if err := c.InRegion(region).Call(ctx, "secretsmanager:DescribeSecret", input{"SecretId": secret}, &out); err != nil {
+	if err := c.session.InRegion(region).Call(ctx, "secretsmanager:DescribeSecret", input{"SecretId": secret}, &out); err != nil {
 		return err
 	}
 	for _, replica := range out.ReplicationStatus {
@@ -223,16 +229,16 @@ func (c *checker) replicas(ctx context.Context, secret, region string) error {
 			return err
 		}
 		if e.Key != nil && !e.Key.Allowed {
-			c.roleWarning("after a write to %[1]s, its replica in %[2]s would keep the old value. The policy of its key must allow the write, "+
+			c.warnOfRole("after a write to %[1]s, its replica in %[2]s would keep the old value. The policy of its key must allow the write, "+
 				"and the right must cover that Region. Run: %[3]s update %[4]s --write-secrets %[1]s --region %[2]s",
-				out.Name, replica.Region, c.command, c.name())
+				out.Name, replica.Region, c.session.command, c.name())
 		}
 	}
 	return nil
 }
 
-// version checks a version of a secret, which any one of its keys can decrypt.
-func (c *checker) version(ctx context.Context, secret, id string, keys []string) error {
+// checkVersion checks a version of a secret, which any one of its keys can decrypt.
+func (c *checker) checkVersion(ctx context.Context, secret, id string, keys []string) error {
 	arn, _ := kms.ParseARN(secret)
 	values := kmsclient.Via(arn.Service, arn.Region)
 	values["kms:EncryptionContext:SecretARN"] = []string{secret}
@@ -243,14 +249,14 @@ func (c *checker) version(ctx context.Context, secret, id string, keys []string)
 			return err
 		}
 		if i == len(keys)-1 {
-			c.refused(e, "to decrypt version "+id+" of "+secret)
+			c.warnRefused(e, "to decrypt version "+id+" of "+secret)
 		}
 	}
 	return nil
 }
 
-// parameters checks the SecureStrings of an entry of the rights.
-func (c *checker) parameters(ctx context.Context, entry string, arn kms.ARN, r rights) error {
+// checkParameters checks the SecureStrings of an entry of the rights.
+func (c *checker) checkParameters(ctx context.Context, entry string, arn kms.ARN, r rights) error {
 	path, isPrefix := strings.CutSuffix(strings.TrimPrefix(arn.Resource, "parameter"), anyBelow)
 	isPath := slices.Contains(r.Paths, entry)
 	var filters []input
@@ -260,7 +266,7 @@ func (c *checker) parameters(ctx context.Context, entry string, arn kms.ARN, r r
 	if isPrefix || isPath {
 		filters = append(filters, input{"Key": "Path", "Option": "Recursive", "Values": []string{path}})
 	}
-	switch found, err := c.secureStrings(ctx, arn.Region, filters); {
+	switch found, err := c.checkSecureStrings(ctx, arn.Region, filters); {
 	case err != nil || found || isWithin(path, referencePath):
 		return err
 	case isPath:
@@ -273,15 +279,16 @@ func (c *checker) parameters(ctx context.Context, entry string, arn kms.ARN, r r
 	return nil
 }
 
-// secureStrings checks those that match any of the filters. It reports whether any parameter matches.
-func (c *checker) secureStrings(ctx context.Context, region string, filters []input) (found bool, err error) {
+// checkSecureStrings checks the SecureStrings that match any of the filters. It reports whether a parameter of any type
+// matches.
+func (c *checker) checkSecureStrings(ctx context.Context, region string, filters []input) (found bool, err error) {
 	type parameters struct {
 		Parameters []struct{ ARN, Type string }
 	}
 	var secure []string
 	for _, filter := range filters {
 		in := input{"ParameterFilters": []input{filter}, "MaxResults": 50}
-		for page, err := range kmsclient.Pages[parameters](ctx, c.InRegion(region), "ssm:DescribeParameters", in) {
+		for page, err := range kmsclient.Pages[parameters](ctx, c.session.InRegion(region), "ssm:DescribeParameters", in) {
 			if err != nil {
 				return false, err
 			}
@@ -293,11 +300,11 @@ func (c *checker) secureStrings(ctx context.Context, region string, filters []in
 			}
 		}
 	}
-	return found, c.parameterValues(ctx, secure)
+	return found, c.checkParameterValues(ctx, secure)
 }
 
-// parameterValues checks the current versions of SecureStrings.
-func (c *checker) parameterValues(ctx context.Context, arns []string) error {
+// checkParameterValues checks the current versions of SecureStrings.
+func (c *checker) checkParameterValues(ctx context.Context, arns []string) error {
 	for batch := range slices.Chunk(arns, kmsclient.MaxReads) { // so that a failure keeps the earlier findings
 		decisions, err := kmsclient.ReadEach(kmsclient.MaxReads, batch, func(arn string) (*admin.ExplainResponse, error) {
 			return c.explain(ctx, getParameter, arn, nil)
@@ -306,12 +313,12 @@ func (c *checker) parameterValues(ctx context.Context, arns []string) error {
 			return err
 		}
 		for i, arn := range batch {
-			key, err := c.valueDecision(ctx, decisions[i], getParameter, arn)
+			key, err := c.checkDecision(ctx, decisions[i], getParameter, arn)
 			if err != nil {
 				return err
 			}
 			if key == "" {
-				c.unchecked(arn, errOtherAccount)
+				c.warnUnchecked(arn, errOtherAccount)
 			}
 		}
 	}

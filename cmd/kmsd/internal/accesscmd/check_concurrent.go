@@ -15,7 +15,7 @@ const maxChecks = 8
 func (c *checker) each(resources []string, check func(c *checker, resource string) error) {
 	parts, _ := kmsclient.ReadEach(c.limit, resources, func(resource string) (*checker, error) {
 		part := &checker{identity: c.identity, limit: max(1, c.limit/len(resources)), versionsTurn: c.versionsTurn, isPart: true}
-		part.unchecked(resource, check(part, resource))
+		part.warnUnchecked(resource, check(part, resource))
 		return part, nil
 	})
 	for _, part := range parts {
@@ -32,13 +32,13 @@ func (c *checker) note(format string, args ...any) {
 		c.notes = append(c.notes, fmt.Sprintf(format, args...))
 		return
 	}
-	c.identity.note(format, args...)
+	c.identity.session.note(format, args...)
 }
 
-// listVersions makes one call at a time, because ListSecretVersionIds has a quota of 50 a second. One page holds
-// all labeled versions.
+// listVersions reads the labeled versions of a secret, which fit on one page. The checks take turns, because
+// ListSecretVersionIds has a quota of 50 calls a second.
 func (c *checker) listVersions(ctx context.Context, region, secret string, out any) error {
 	c.versionsTurn <- struct{}{}
 	defer func() { <-c.versionsTurn }()
-	return c.InRegion(region).Call(ctx, "secretsmanager:ListSecretVersionIds", input{"SecretId": secret, "MaxResults": 100}, out)
+	return c.session.InRegion(region).Call(ctx, "secretsmanager:ListSecretVersionIds", input{"SecretId": secret, "MaxResults": 100}, out)
 }

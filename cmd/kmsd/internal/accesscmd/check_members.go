@@ -10,17 +10,18 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// roleWarning warns of a decision for the user or role. A team's role stands only for those who use single sign-on.
-func (c *checker) roleWarning(format string, args ...any) {
-	if c.family == teams {
+// warnOfRole warns of a refusal that was found for the application's user or role, or for a team's role. A team's role
+// stands only for its single sign-on members, so the warning says that.
+func (c *checker) warnOfRole(format string, args ...any) {
+	if c.session.family == teams {
 		format = "for single sign-on members, " + format
 	}
 	c.warn(format, args...)
 }
 
-// localMembers warns of a team's local members who are refused an action. If the role is refused some actions, it
+// checkLocalMembers warns of a team's local members who are refused an action. If the role is refused some actions, it
 // also names those who are not.
-func (c *checker) localMembers(ctx context.Context, resource string, actions, refusedToRole []string) error {
+func (c *checker) checkLocalMembers(ctx context.Context, resource string, actions, refusedToRole []string) error {
 	if len(c.members) == 0 {
 		return nil
 	}
@@ -67,28 +68,30 @@ func (c *checker) splitMembers(ctx context.Context, action, resource string) (ne
 	return never, always, err
 }
 
-// allowedMembers returns a list with at least the allowed members. Listing a whole account pays only for a large team.
+// allowedMembers returns principals who are allowed an action, among them all such members. For a small team it first
+// asks about each member, which is cheaper than listing the whole account.
 func (c *checker) allowedMembers(ctx context.Context, action, resource string) (allowed []admin.AllowedPrincipal, err error) {
 	const smallTeam = 10
 	if len(c.members) > smallTeam {
-		return c.Allowed(ctx, action, resource)
+		return c.session.Allowed(ctx, action, resource)
 	}
 	decisions, err := kmsclient.ReadEach(smallTeam, c.members, func(member entity) (*admin.ExplainResponse, error) {
 		e := new(admin.ExplainResponse)
-		return e, c.Query(ctx, "/v1/access/explain", &admin.ExplainRequest{Principal: member.Arn, Action: action, Resource: resource}, e)
+		return e, c.session.Query(ctx, "/v1/access/explain", &admin.ExplainRequest{Principal: member.Arn, Action: action, Resource: resource}, e)
 	})
 	if err != nil {
 		return nil, err
 	}
 	for _, e := range decisions {
 		if !e.Allowed || (e.Key != nil && !e.Key.Allowed) { // some calls may still be allowed
-			return c.Allowed(ctx, action, resource)
+			return c.session.Allowed(ctx, action, resource)
 		}
 		allowed = append(allowed, admin.AllowedPrincipal{Principal: e.Principal})
 	}
 	return allowed, nil
 }
 
+// someNames joins the first ten names, and counts the rest.
 func someNames(names []string) string {
 	const limit = 10
 	if len(names) <= limit {

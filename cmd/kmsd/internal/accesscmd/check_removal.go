@@ -9,25 +9,26 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// unlistedShares is what show leaves out. Listing shares would mean reading every key's policy.
+// unlistedShares tells the reader of a show command what it leaves out. Listing shares would mean reading every key's
+// policy.
 const unlistedShares = "shares of keys, which kmsd key show lists"
 
 var sharesNotListed = []string{"Not listed", unlistedShares}
 
-// holderKind is the family's flag of kmsd key share.
+// holderKind returns "app", "user" or "team", which is the flag of kmsd key share for the family.
 func (f *family) holderKind() string { return strings.TrimPrefix(f.command, "kmsd ") }
 
-// keyRemovals warns of the access that remains after --remove-key.
-func (c *checker) keyRemovals(ctx context.Context, kept rights) {
+// checkRemovedKeys warns of the access that remains after --remove-key.
+func (c *checker) checkRemovedKeys(ctx context.Context, kept rights) {
 	const maxWarnings = 20
-	who := admin.ShareHolder{Kind: c.holderKind(), Name: c.name()}
-	for _, key := range sortedSet(c.removedKeys) {
+	who := admin.ShareHolder{Kind: c.session.holderKind(), Name: c.name()}
+	for _, key := range sortedSet(c.session.removedKeys) {
 		if kept.Keys[key] != "" { // --key has added it again
 			continue
 		}
 		arn, _ := kms.ParseARN(key)
 		in := &admin.ChangeKeySharesRequest{KeyID: key, Who: []admin.ShareHolder{who}, Remove: new(true)}
-		findings, err := c.InRegion(arn.Region).CheckShares(ctx, in)
+		findings, err := c.session.InRegion(arn.Region).CheckShares(ctx, in)
 		unshare := "kmsd key unshare " + key + " --" + who.Kind + " " + who.Name
 		for _, f := range findings[:min(len(findings), maxWarnings)] {
 			if !f.Note {

@@ -49,6 +49,7 @@ func (c *createCmd) Run(ctx context.Context, std *cli.Streams) error {
 	return s.withProgress(c.create(ctx, s, r, t))
 }
 
+// findTeam looks up the team of --team, and refuses the flags that do not go with it.
 func (c *createCmd) findTeam(ctx context.Context, s *session, t *trust) (err error) {
 	switch {
 	case c.Team == "":
@@ -58,11 +59,11 @@ func (c *createCmd) findTeam(ctx context.Context, s *session, t *trust) (err err
 	case c.EnvFile != nil:
 		return cli.Usagef("--team creates no access key: leave out --env-file, and let a member pass it to kmsd app rotate")
 	}
-	c.team, err = s.openRunner(ctx, c.Team)
+	c.team, err = s.findTeamToRun(ctx, c.Team)
 	return referToAdministrator(err)
 }
 
-// referToAdministrator adds advice to the denials that a team's member gets first.
+// referToAdministrator adds to a denial that only administrators create applications. Other errors stay as they are.
 func referToAdministrator(err error) error {
 	if denied(err) {
 		return fmt.Errorf("%w\nAn administrator creates applications, and can hand them to your team with --team", err)
@@ -106,10 +107,10 @@ func (c *createCmd) create(ctx context.Context, s *session, r rights, t *trust) 
 		return c.complete(ctx, a, p, r)
 	})
 	if err == nil && c.team != nil {
-		err = s.letRun(ctx, c.team)
+		err = s.attachRunPolicy(ctx, c.team)
 	}
 	if err != nil {
-		return s.incomplete(c.Name, err)
+		return s.errIncomplete(c.Name, err)
 	}
 	o := output{json: c.JSON, file: file, warnings: a.check(ctx, r)} // this can take longer than a lock lasts
 	if t != nil {
@@ -125,9 +126,10 @@ func (c *createCmd) create(ctx context.Context, s *session, r rights, t *trust) 
 	return a.withLock(ctx, func(ctx context.Context) error { return a.firstKey(ctx, o) })
 }
 
-// complete stores the policy. One that a deleted application has left must not keep the tag of its team.
+// complete stores the application's policy, and tags it for the team of --team. It first removes the tag from a policy
+// that a deleted application has left.
 func (c *createCmd) complete(ctx context.Context, a *identity, p *storedPolicy, r rights) error {
-	if p.entity.runner().Team != "" && c.team == nil {
+	if p.entity.taggedTeam().Team != "" && c.team == nil {
 		if err := a.untagPolicy(ctx); err != nil {
 			return err
 		}
@@ -138,9 +140,10 @@ func (c *createCmd) complete(ctx context.Context, a *identity, p *storedPolicy, 
 	return a.tagPolicy(ctx, c.team)
 }
 
+// createPrincipal creates the application's user, or its role if t is not nil.
 func (c *createCmd) createPrincipal(ctx context.Context, s *session, t *trust) (*identity, error) {
 	kind, otherKind := user, role
-	in := s.marks(c.Name)
+	in := s.pathAndTag(c.Name)
 	if t != nil {
 		kind, otherKind = role, user
 		in["AssumeRolePolicyDocument"] = t.policy(s.account).String()
@@ -148,23 +151,23 @@ func (c *createCmd) createPrincipal(ctx context.Context, s *session, t *trust) (
 	if c.team != nil { // with its tag from the start, an interrupted command can be repeated
 		in["Tags"] = []input{tag(s.tagKey, c.Name), runByTag(c.team)}
 	}
-	a, err := s.principal(ctx, "Create", kind, c.Name, in)
+	a, err := s.callForIdentity(ctx, "Create", kind, c.Name, in)
 	if err != nil {
 		return nil, err
 	}
 	// A user and a role of one name would share a policy, but not a lock.
-	switch _, err := s.principal(ctx, "Get", otherKind, c.Name, input{}); {
+	switch _, err := s.callForIdentity(ctx, "Get", otherKind, c.Name, input{}); {
 	case missing(err):
 		return a, nil
 	case err != nil:
-		return nil, s.incomplete(c.Name, err)
+		return nil, s.errIncomplete(c.Name, err)
 	}
 	return nil, errors.Join(fmt.Errorf("another command has just taken the name %s", c.Name), a.deletePrincipal(ctx))
 }
 
 // compare returns the stored policy, and fails if the application exists with other settings. a may be nil.
 func (c *createCmd) compare(ctx context.Context, s *session, a *identity, r rights, t *trust) (*storedPolicy, error) {
-	p, err := s.loadOwnPolicy(ctx, c.Name, a)
+	p, err := s.loadUnsharedPolicy(ctx, c.Name, a)
 	if err != nil || a == nil {
 		return p, err
 	}
@@ -172,17 +175,18 @@ func (c *createCmd) compare(ctx context.Context, s *session, a *identity, r righ
 	if t != nil {
 		sameTrust = t.policy(s.account).equals(unescape(a.AssumeRolePolicyDocument))
 	}
-	sameTeam := a.team(ctx) == ""
+	sameTeam := a.runningTeam(ctx) == ""
 	if c.team != nil {
-		sameTeam = c.team.isRunner(a.runner())
+		sameTeam = c.team.isTeam(a.taggedTeam())
 	}
 	if !sameTrust || !sameTeam || (p.attached && !r.generates(p.text)) {
-		return nil, s.otherSettings(c.Name)
+		return nil, s.errOtherSettings(c.Name)
 	}
 	return p, nil
 }
 
-// firstKey fails if there is no key to print, so that no script continues with its own credentials instead.
+// firstKey issues a new application's access key. It fails if the application already has one, so that a script does
+// not continue with its own credentials.
 func (a *identity) firstKey(ctx context.Context, o output) error {
 	if err := a.requireNoKey(ctx); err != nil {
 		return err
@@ -190,23 +194,24 @@ func (a *identity) firstKey(ctx context.Context, o output) error {
 	return a.issueFirstKey(ctx, o)
 }
 
+// requireNoKey deletes abandoned access keys, and fails if the user has any other.
 func (a *identity) requireNoKey(ctx context.Context) error {
 	keys, err := a.deleteAbandonedKeys(ctx)
 	if len(keys) > 0 {
 		return fmt.Errorf("the %[1]s %[2]s is complete, and its access key cannot be shown again: %[3]s rotate %[2]s prints a new one, "+
-			"and %[3]s update changes its rights", a.noun, a.name(), a.command)
+			"and %[3]s update changes its rights", a.session.noun, a.name(), a.session.command)
 	}
 	return err
 }
 
 func (a *identity) issueFirstKey(ctx context.Context, o output) error {
-	if err := a.issue(ctx, "", o); err != nil {
-		return a.incomplete(a.name(), err)
+	if err := a.issueKey(ctx, "", o); err != nil {
+		return a.session.errIncomplete(a.name(), err)
 	}
 	if o.file != nil {
-		a.note("Created %s. The file has the only copy of its secret access key.", a.Arn)
+		a.session.note("Created %s. The file has the only copy of its secret access key.", a.Arn)
 		return nil
 	}
-	a.note("Created %s. Its secret access key is shown only this once.", a.Arn)
+	a.session.note("Created %s. Its secret access key is shown only this once.", a.Arn)
 	return nil
 }

@@ -29,8 +29,8 @@ const (
 // A credentialList has the credentials of users and roles by ARN. An entry is nil if they are unknown.
 type credentialList map[string][]credential
 
-// listCredentials only warns if it fails, because the rest of a list needs other permissions. It reads
-// nothing for a table that goes to a pipe, which has no columns for credentials.
+// listCredentials reads the credentials for a list on a terminal or in JSON; a piped table has no columns for them. It
+// only warns if it fails, because the caller may be allowed to read the rest of the list.
 func (s *session) listCredentials(ctx context.Context, all []*identity, format cli.Format) credentialList {
 	list := credentialList{}
 	if !format.JSON && !s.std.OnTerminal() {
@@ -70,8 +70,8 @@ func (list credentialList) addEach(ctx context.Context, users []*identity) error
 	return nil
 }
 
-// addAccessKeys reads the credential report, which saves two or three calls for each user. kmsd needs no
-// GenerateCredentialReport before it.
+// addAccessKeys adds the access keys of all users from the credential report, which saves two or three calls for each
+// user. kmsd needs no GenerateCredentialReport before it.
 func (s *session) addAccessKeys(ctx context.Context, list credentialList) error {
 	var report struct{ Content string }
 	if err := s.Call(ctx, "iam:GetCredentialReport", input{}, &report); err != nil {
@@ -111,8 +111,8 @@ func reportedKeys(fields map[string]string) []credential {
 	return keys
 }
 
-// addColumns widens a table on a terminal, and adds a row for each second access key. arn identifies the
-// rows below the header.
+// addColumns adds the age and last use of credentials to a table on a terminal, with another row for a second access
+// key. arn returns the ARN for each row below the header.
 func (list credentialList) addColumns(std *cli.Streams, rows [][]string, arn func(int) string) [][]string {
 	if !std.OnTerminal() {
 		return rows

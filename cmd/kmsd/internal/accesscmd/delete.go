@@ -20,7 +20,7 @@ func (c *deleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	if action := "iam:Delete" + a.kind; a.isDenied(ctx, action, a.Arn) {
+	if action := "iam:Delete" + a.kind; a.session.isDenied(ctx, action, a.Arn) {
 		return &cli.ExitError{Code: cli.ExitRefused, Err: fmt.Errorf("nothing was deleted, because you may not call %s on %s: ask an administrator\n"+
 			"To end only its credentials: kmsd app revoke %[2]s", action, a.name())}
 	}
@@ -29,9 +29,9 @@ func (c *deleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	if len(additions) > 0 {
-		return a.hasAdditions(additions)
+		return a.errHasAdditions(additions)
 	}
-	if _, err := a.loadOwnPolicy(ctx, a.name(), a); err != nil {
+	if _, err := a.session.loadUnsharedPolicy(ctx, a.name(), a); err != nil {
 		return err
 	}
 	keys, err := a.accessKeys(ctx)
@@ -46,22 +46,23 @@ func (c *deleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.Ask(std, question); err != nil {
 		return err
 	}
-	if a.runner().Team != "" {
+	if a.taggedTeam().Team != "" {
 		_ = a.untagUser(ctx) // the team could hold the lock, but a denied tag must not prevent the deletion
 	}
 	if err := a.withLock(ctx, a.delete); err != nil {
-		return a.partlyDeleted(err)
+		return a.errPartlyDeleted(err)
 	}
-	a.note("Deleted %s.", a.Arn)
+	a.session.note("Deleted %s.", a.Arn)
 	if t := a.trust(); t != nil {
-		a.note("The OIDC provider %s stays registered, because other roles may use it.", t.Issuer)
+		a.session.note("The OIDC provider %s stays registered, because other roles may use it.", t.Issuer)
 	}
 	return nil
 }
 
-// delete removes the principal last, so that a repeated command finds what is left.
+// delete deletes an application's access keys, policy and user or role. The user or role goes last, so that a repeated
+// command finds what is left.
 func (a *identity) delete(ctx context.Context) error {
-	p, err := a.loadOwnPolicy(ctx, a.name(), a)
+	p, err := a.session.loadUnsharedPolicy(ctx, a.name(), a)
 	if err != nil {
 		return err
 	}
@@ -74,10 +75,10 @@ func (a *identity) delete(ctx context.Context) error {
 	return a.deletePrincipal(ctx)
 }
 
-func (a *identity) hasAdditions(additions []string) error {
-	return fmt.Errorf("nothing was deleted: first remove from %s what %s did not add: %s", a.Arn, a.command, strings.Join(additions, ", "))
+func (a *identity) errHasAdditions(additions []string) error {
+	return fmt.Errorf("nothing was deleted: first remove from %s what %s did not add: %s", a.Arn, a.session.command, strings.Join(additions, ", "))
 }
 
-func (a *identity) partlyDeleted(err error) error {
-	return a.withProgress(fmt.Errorf("%w\nRepeat the command to finish deleting %s", err, a.name()))
+func (a *identity) errPartlyDeleted(err error) error {
+	return a.session.withProgress(fmt.Errorf("%w\nRepeat the command to finish deleting %s", err, a.name()))
 }

@@ -35,17 +35,18 @@ type departure struct {
 	Others   []match  `json:"others,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`
 
-	s     *session
-	who   []match // a user, or subjects of one issuer
-	teams teamFilter
+	session *session
+	who     []match // a user, or subjects of one issuer
+	teams   teamFilter
 	// unseen is set if the subject has never signed in.
 	unseen bool
 }
 
-// newDeparture first waits until the node has the other nodes' latest records.
+// newDeparture returns an empty report on a user, or on subjects of one issuer. It first waits for the node to receive
+// the other nodes' latest audit records.
 func (s *session) newDeparture(ctx context.Context, who ...match) *departure {
 	sleep.For(ctx, cli.CopyDelay)
-	d := &departure{s: s, who: who, teams: anyTeam, Read: &cli.ValuesRead{WithStored: true}, NotChecked: []string{}}
+	d := &departure{session: s, who: who, teams: anyTeam, Read: &cli.ValuesRead{WithStored: true}, NotChecked: []string{}}
 	if who[0].User != "" {
 		d.User = &who[0].User
 		return d
@@ -60,16 +61,16 @@ func (s *session) newDeparture(ctx context.Context, who ...match) *departure {
 
 func (d *departure) warn(warning string) {
 	d.Warnings = append(d.Warnings, warning)
-	d.s.note("Warning: %s", warning)
+	d.session.note("Warning: %s", warning)
 }
 
 // findOthers lists whoever else the name can mean. It runs before the report, which can be slow.
 func (d *departure) findOthers(ctx context.Context, in admin.FindPersonRequest) {
-	found, err := d.s.findPerson(ctx, in)
+	found, err := d.session.findPerson(ctx, in)
 	d.Others = filter(found.Matches, func(m match) bool { return !m.Blocked && !includes(d.who, m) })
 	if err != nil {
 		d.warn(fmt.Sprintf("the name may also mean a local user or other subjects, which keep their access. Check with kmsd user report %s%s, "+
-			"because this lookup failed: %v", safetext.ShellWord(in.Name), d.s.target, err))
+			"because this lookup failed: %v", safetext.ShellWord(in.Name), d.session.targetFlags, err))
 	}
 	for _, what := range found.NotSearched {
 		d.warn("the person may have subjects that keep their access. Not searched: " + what)
@@ -83,27 +84,28 @@ func (d *departure) findOthers(ctx context.Context, in admin.FindPersonRequest) 
 			d.warn(warning)
 		}
 	}
-	cli.ListMatches(d.s.std, "Warning: these keep their access. Run the command for each that is the same person:", d.Others, d.s.endCommand)
+	cli.ListMatches(d.session.std, "Warning: these keep their access. Run the command for each that is the same person:", d.Others, d.session.endCommand)
 }
 
-// finish prints the report after the access has ended. A failed search is part of the report, and no error.
+// finish searches and prints the report after the access has ended. A failed search is noted in the report, and is not
+// returned as an error.
 func (d *departure) finish(ctx context.Context, asJSON bool) error {
 	_ = d.searchWithApplications(ctx)
 	d.addStaleMembers(ctx)
 	return d.print(ctx, asJSON)
 }
 
-// preview prints the report for a command that has changed nothing, and so fails if the search does.
+// preview searches and prints the report for a command that has changed nothing. It fails if the search does.
 func (d *departure) preview(ctx context.Context, asJSON bool) error {
 	d.teams = nil
 	if !d.isOnRoot() {
-		d.teams = d.s.teamsOf(ctx, d.who[0])
+		d.teams = d.session.teamsOf(ctx, d.who[0])
 	}
 	err := d.searchWithApplications(ctx)
 	return cmp.Or(d.print(ctx, asJSON), err)
 }
 
-func (d *departure) isOnRoot() bool { return d.who[0].User == kms.RootARN(d.s.account) }
+func (d *departure) isOnRoot() bool { return d.who[0].User == kms.RootARN(d.session.account) }
 
 var errOlderReport = &cli.ExitError{Code: cli.ExitRefused, Err: errors.New("the node's release has no such report. " +
 	"Until it is upgraded, kmsd audit search --values-read lists what they read")}
@@ -113,11 +115,11 @@ const (
 	olderSessions = "Role sessions from before cluster version 13 are not ended either. An operator ends them with kmsd account revoke-sessions."
 )
 
-// search fills in the report, as far as it gets.
+// search fills in the report from the server's pages. After an error, the report has what was found until then.
 func (d *departure) search(ctx context.Context) (err error) {
 	var pages []admin.GetDepartureReportResponse
 	for _, m := range d.who {
-		more, failed := d.s.reportPages(ctx, reportOn(m))
+		more, failed := d.session.reportPages(ctx, reportOn(m))
 		pages = append(pages, more...)
 		err = cmp.Or(err, failed)
 	}
@@ -140,6 +142,7 @@ func (d *departure) search(ctx context.Context) (err error) {
 	return err
 }
 
+// reportOn returns the request for the report on a user or subject.
 func reportOn(m match) admin.GetDepartureReportRequest {
 	in := admin.GetDepartureReportRequest{Issuer: &m.Issuer, Subject: &m.Subject}
 	if m.User != "" {
@@ -151,6 +154,8 @@ func reportOn(m match) admin.GetDepartureReportRequest {
 	return in
 }
 
+// reportPages reads all pages of a report, at the rate that the quota allows. With an error, it returns the pages so
+// far.
 func (s *session) reportPages(ctx context.Context, in admin.GetDepartureReportRequest) (pages []admin.GetDepartureReportResponse, err error) {
 	for in.Marker == nil || *in.Marker != "" {
 		var page admin.GetDepartureReportResponse
@@ -165,6 +170,7 @@ func (s *session) reportPages(ctx context.Context, in admin.GetDepartureReportRe
 	return pages, nil
 }
 
+// merge combines the pages of the server's report, and drops duplicates.
 func (d *departure) merge(pages []admin.GetDepartureReportResponse) {
 	keys := map[string]admin.KeyUsed{}
 	for _, page := range pages {

@@ -12,7 +12,8 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// mergeAddresses keeps the addresses that appeared last, because a thief's is usually among them.
+// mergeAddresses combines the addresses of the pages. If there are too many, it keeps those that appeared last, because
+// a thief's is usually among them.
 func (d *departure) mergeAddresses(pages []admin.GetDepartureReportResponse) {
 	byAddress := map[string]admin.AddressUsed{}
 	isCut := false

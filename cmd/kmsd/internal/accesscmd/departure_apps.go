@@ -21,7 +21,8 @@ type teamApp struct {
 	hasOneKey bool
 }
 
-// asTeamApp counts the application's access keys. If that fails, it is just not offered a rotation.
+// asTeamApp describes an application for the advice on its access keys. If it cannot count them, the advice offers no
+// rotation.
 func (a *identity) asTeamApp(ctx context.Context, team string) teamApp {
 	keys, _ := a.listKeys(ctx)
 	return teamApp{Name: a.name(), Team: team, hasOneKey: len(keys) == 1}
@@ -42,7 +43,7 @@ func (s *session) knownKeyRemedies(known ...teamApp) map[string]table {
 		if app.Team != "" {
 			row = append(row, "run by team "+app.Team)
 		}
-		row = append(row, revokeCommand(app.Name)+s.target)
+		row = append(row, revokeCommand(app.Name)+s.targetFlags)
 		byRemedy[remedy] = append(byRemedy[remedy], row)
 	}
 	return byRemedy
@@ -61,7 +62,7 @@ type teamFilter func(ownership.Runner) bool
 
 func anyTeam(ownership.Runner) bool { return true }
 
-// teamsNamed returns nil if there are no names.
+// teamsNamed returns a filter for the teams with some names, or nil if there are no names.
 func teamsNamed(names []string) teamFilter {
 	if len(names) == 0 {
 		return nil
@@ -71,18 +72,18 @@ func teamsNamed(names []string) teamFilter {
 	}
 }
 
-// handedOver lists the applications of some teams. With a nil filter, it makes no call.
-func (s *session) handedOver(ctx context.Context, wanted teamFilter) ([]teamApp, error) {
+// applicationsOf lists the applications that the selected teams run. With a nil filter, it makes no call.
+func (s *session) applicationsOf(ctx context.Context, wanted teamFilter) ([]teamApp, error) {
 	if wanted == nil {
 		return nil, nil
 	}
-	all, err := s.about(apps).appendKind(ctx, nil, user)
+	all, err := s.forFamily(apps).appendKind(ctx, nil, user)
 	if err != nil {
 		return nil, err
 	}
-	all = slices.DeleteFunc(all, func(a *identity) bool { return a.runner().Team == "" || !wanted(a.runner()) })
+	all = slices.DeleteFunc(all, func(a *identity) bool { return a.taggedTeam().Team == "" || !wanted(a.taggedTeam()) })
 	return kmsclient.ReadEach(kmsclient.MaxReads, all, func(a *identity) (teamApp, error) {
-		return a.asTeamApp(ctx, a.runner().Team), nil
+		return a.asTeamApp(ctx, a.taggedTeam().Team), nil
 	})
 }
 
@@ -95,7 +96,7 @@ const formerMembers = "former members"
 
 // warnOfKnownKeys names the applications of teams to which someone has lost access. It revokes nothing, because that would stop them.
 func (s *session) warnOfKnownKeys(ctx context.Context, who string, left teamFilter) (hasAny bool) {
-	found, err := s.handedOver(ctx, left)
+	found, err := s.applicationsOf(ctx, left)
 	if err != nil {
 		s.note("Warning: %s", unlistedApplications(err))
 	}
@@ -106,11 +107,12 @@ func (s *session) warnOfKnownKeys(ctx context.Context, who string, left teamFilt
 	return len(found) > 0
 }
 
-// searchWithApplications is search for a person. Meanwhile, it lists the applications whose access keys they may have seen.
+// searchWithApplications fills in the report on a person. Concurrently, it lists their teams' applications, whose
+// access keys they may have seen.
 func (d *departure) searchWithApplications(ctx context.Context) error {
 	var listing sync.WaitGroup
 	var unlisted error
-	listing.Go(func() { d.Applications, unlisted = d.s.handedOver(ctx, d.teams) })
+	listing.Go(func() { d.Applications, unlisted = d.session.applicationsOf(ctx, d.teams) })
 	err := d.search(ctx)
 	listing.Wait()
 	if unlisted != nil {
@@ -149,5 +151,5 @@ func (s *session) teamOfGroup(arn string) (name string, isTeam bool) {
 
 func (d *departure) printApplications(std *cli.Streams) error {
 	const title = "As a team's member, they may have seen the access keys of these applications, which still work."
-	return printGroups(std, title, d.s.knownKeyRemedies(d.Applications...))
+	return printGroups(std, title, d.session.knownKeyRemedies(d.Applications...))
 }

@@ -12,13 +12,13 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// silenceNoticed exceeds a lease. The leader reports a member as cut off only after that much silence,
-// and a new leader counts from the start of its term.
+// silenceNoticed is how long the leader takes to report a silent member as cut off. It exceeds a lease, and a new
+// leader counts from the start of its term.
 const silenceNoticed = 3 * time.Second
 
 // addStaleMembers warns of cut-off members that may serve stale reads, and so still accept the person.
 func (d *departure) addStaleMembers(ctx context.Context) {
-	members, err := d.s.visibleMembers(ctx)
+	members, err := d.session.visibleMembers(ctx)
 	if err != nil && !lacksRoute(err) && !denied(err) {
 		d.NotChecked = append(d.NotChecked, fmt.Sprintf("If stale reads are on, a member that is cut off still accepts them. "+
 			"That could not be checked: an operator runs kmsd members. (%v)", err))
@@ -34,8 +34,8 @@ func (d *departure) addStaleMembers(ctx context.Context) {
 	}
 }
 
-// visibleMembers returns no members if the caller may not list them. It asks first, so that it leaves no
-// denial in the audit log.
+// visibleMembers returns the cluster's members, or none if the caller may not list them. It asks first, so that it
+// leaves no denial in the audit log.
 func (s *session) visibleMembers(ctx context.Context) ([]admin.Member, error) {
 	var access admin.CheckAccessResponse
 	err := s.Query(ctx, "/v1/access/check", &admin.CheckAccessRequest{Checks: []admin.AccessCheck{{Action: "kmsd:ListMembers"}}}, &access)

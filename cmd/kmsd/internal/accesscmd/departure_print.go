@@ -15,16 +15,16 @@ import (
 func (d *departure) print(ctx context.Context, asJSON bool) error {
 	var err error
 	if asJSON {
-		err = d.s.std.JSON(d)
+		err = d.session.std.JSON(d)
 	} else {
-		err = d.printText(d.s.std)
+		err = d.printText(d.session.std)
 	}
-	d.s.noteSurvivingSessions(ctx, d.NotEnded)
+	d.session.noteSurvivingSessions(ctx, d.NotEnded)
 	for _, m := range d.who {
-		d.s.note("To repeat the report: %s", d.s.reportCommand(m))
+		d.session.note("To repeat the report: %s", d.session.reportCommand(m))
 	}
 	if len(d.Others) > 0 {
-		d.s.note("The person may keep some access: see the commands above the report.")
+		d.session.note("The person may keep some access: see the commands above the report.")
 	}
 	return err
 }
@@ -65,7 +65,7 @@ func (d *departure) printKeys(std *cli.Streams) error {
 		rows = append(rows, []string{k.ARN, cmp.Or(k.Alias, "-"), k.LastUse.Local().Format(time.DateTime), cell(k.Operations)})
 	}
 	if std.OnTerminal() {
-		cli.Names{Account: d.s.account, Region: d.s.Region()}.Replace(rows, 0, 1)
+		cli.Names{Account: d.session.account, Region: d.session.Region()}.Replace(rows, 0, 1)
 	}
 	const title = "They used these keys, and may have kept the data and its data keys. Rotating a key does not change that:"
 	return errors.Join(std.Printf("\n%s\n", title), std.Table(rows...))

@@ -19,6 +19,7 @@ var assumedRole = regexp.MustCompile(`^arn:aws:sts::(\d+):assumed-role/([^/]+)/`
 // revokePolicyName is the inline policy that ends a role's earlier sessions.
 const revokePolicyName = "kmsd-revoke"
 
+// revokePolicy returns a policy that denies everything to a role's sessions from before a time.
 func revokePolicy(before time.Time) document {
 	deny := denyAll("OlderSessions")
 	deny.Condition = conditions{"DateLessThan": {"aws:TokenIssueTime": {before.UTC().Format(time.RFC3339)}}}

@@ -18,7 +18,7 @@ const dependentsTimeout = 5 * time.Second
 func (a *identity) warnOfDependents(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, dependentsTimeout)
 	defer cancel()
-	pages, err := a.reportPages(ctx, admin.GetDepartureReportRequest{Identity: new(cmp.Or(a.RoleId, a.UserId))})
+	pages, err := a.session.reportPages(ctx, admin.GetDepartureReportRequest{Identity: new(cmp.Or(a.RoleId, a.UserId))})
 	byEffect := map[string][]string{}
 	var notChecked []string
 	for _, page := range pages {
@@ -28,15 +28,15 @@ func (a *identity) warnOfDependents(ctx context.Context) {
 		}
 	}
 	for _, effect := range slices.Sorted(maps.Keys(byEffect)) {
-		a.note("Warning: the following depends on the %s %s. %s:", a.noun, a.name(), effect)
+		a.session.note("Warning: the following depends on the %s %s. %s:", a.session.noun, a.name(), effect)
 		for _, arn := range byEffect[effect] {
-			a.note("  %s", arn)
+			a.session.note("  %s", arn)
 		}
 	}
 	for _, sentence := range sortedSet(notChecked) {
-		a.note("%s", sentence)
+		a.session.note("%s", sentence)
 	}
 	if err != nil {
-		a.note("Warning: could not check for keys that only the %s administers, or rotations that act with its rights: %s", a.noun, firstLine(err))
+		a.session.note("Warning: could not check for keys that only the %s administers, or rotations that act with its rights: %s", a.session.noun, firstLine(err))
 	}
 }

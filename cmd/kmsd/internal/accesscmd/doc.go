@@ -6,6 +6,9 @@
 // tag, and IAM holds all their state. The commands act with the caller's own permissions. Whoever
 // controls their arguments chooses the resources and prefixes, but cannot put any other wildcard or a
 // variable into a policy.
+//
+// A command connects with a session for its family, and finds the identity that it changes. The session makes the
+// calls and prints the messages; identity.callWithName is the shorthand for IAM calls about that identity.
 package accesscmd
 
 // App is the group of commands.

@@ -43,8 +43,8 @@ type envFile struct {
 	written envLines
 }
 
-// openEnvFile runs before the command changes anything, so that a bad path leaves no credential behind.
-// It returns nil if path is nil. kind is that of the application, and formerKeys are deleted ones that it has had.
+// openEnvFile checks the file of --env-file and prepares its replacement, before the command changes anything. It
+// returns nil if path is nil; kind is the application's, and formerKeys are its deleted access keys.
 func (s *session) openEnvFile(ctx context.Context, path *string, app, kind string, formerKeys ...string) (*envFile, error) {
 	if path == nil {
 		return nil, nil
@@ -137,8 +137,8 @@ func (f *envFile) inherit(old fs.FileInfo) error {
 	return nil
 }
 
-// checkKeyOwner fails if the file has an access key that IAM does not know as the application's. A deleted key
-// cannot be told from one that works in another account, in another cluster or at AWS, unless it is among oldKeys.
+// checkKeyOwner refuses a file whose access key may be someone else's, because that key would be lost. An unknown key
+// may work in another account or at AWS, so it passes only if it is among oldKeys.
 func (f *envFile) checkKeyOwner(ctx context.Context, s *session, app string) error {
 	id := f.value(accessKeyID)
 	if id == "" && f.value(secretAccessKey) == "" {

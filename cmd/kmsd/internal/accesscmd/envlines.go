@@ -51,7 +51,8 @@ var (
 // envLines are the lines of an application's env file, with their ends.
 type envLines []string
 
-// parseEnvLines refuses a file in which it cannot replace the credential and nothing else. Errors quote no value.
+// parseEnvLines splits an env file into lines, and refuses one in which the credential cannot be replaced safely. Its
+// errors quote no value.
 func parseEnvLines(text string) (envLines, error) {
 	if strings.Contains(text, "\x00") {
 		return nil, errors.New("it is binary or UTF-16, and an env file must be UTF-8")
@@ -85,8 +86,8 @@ func parseEnvLines(text string) (envLines, error) {
 	return lines, nil
 }
 
-// cutComment splits the text after an equals sign. The comment keeps its leading blanks. It is empty unless the
-// value is one word, because it might otherwise be inside quotes.
+// cutComment splits the text after an equals sign into a value and a comment with its leading blanks. It finds a
+// comment only after a value of one word, because a # might otherwise be inside quotes.
 func cutComment(text string) (value, remark string) {
 	value = comment.ReplaceAllString(text, "")
 	if !oneWord.MatchString(value) {
@@ -171,7 +172,7 @@ func (l envLines) with(credential, connection map[string]string) (envLines, erro
 	return l, nil
 }
 
-// set writes a value without quotes, the only form that systemd, Docker and kubectl read alike.
+// set replaces or appends a variable. It writes no quotes, because systemd, Docker and kubectl treat them differently.
 func (l envLines) set(name, value string) envLines {
 	if i, parts := l.find(name); i >= 0 {
 		return l.replace(i, parts, value)
@@ -186,9 +187,8 @@ func (l envLines) set(name, value string) envLines {
 	return append(l, start+name+"="+value+end)
 }
 
-// replace gives an assignment a new value. Its comment moves to a line above if the old value is empty, because
-// the file may be a template for a reader that knows no such comments, or if the new one is, because some readers
-// would take the comment for the value.
+// replace gives the assignment in line i a new value. If the old or the new value is empty, the line's comment moves to
+// a line above, because some readers would take it for the value.
 func (l envLines) replace(i int, parts []string, value string) envLines {
 	start, name, equals, end := parts[1], parts[2], parts[3], parts[5]
 	if strings.HasPrefix(equals, "=") {
@@ -212,8 +212,8 @@ func (l envLines) lineEnd() string {
 	return "\n"
 }
 
-// usesExport reports whether the access key's line, or else every assignment, begins with "export". One such line
-// is not enough: systemd ignores those lines, and logs them with their values.
+// usesExport reports whether new lines should begin with "export": if the access key's line does, or else every
+// assignment. One such line is not enough, because systemd ignores those lines and logs their values.
 func (l envLines) usesExport() bool {
 	if _, parts := l.find(accessKeyID); parts != nil {
 		return strings.Contains(parts[1], "export")

@@ -16,8 +16,8 @@ const (
 	useNewKey    = "use the values of " + accessKeyID + " and " + secretAccessKey + " in place of that key's ID and secret"
 )
 
-// oldKeyWarnings name the lines that keep an earlier access key. The application probably reads those, and leaves
-// the standard names to its other clients, so the variables that were added are named too.
+// oldKeyWarnings names the lines that still have an earlier access key. It also names the added standard variables,
+// which such an application probably leaves to its other AWS clients.
 func (f *envFile) oldKeyWarnings() (list []string) {
 	var inComments, unknown []string
 	for i, line := range f.written {
@@ -53,7 +53,7 @@ func (f *envFile) oldKeyIn(line string) string {
 	return ""
 }
 
-// mayBeOldKey reports whether a line has a key that may be too old for the tags, which name only the last two.
+// mayBeOldKey reports whether a line may have an earlier access key of the application that the tags no longer name.
 // That is likely only if the application has had a key, and the file had none under the standard name.
 func (f *envFile) mayBeOldKey(line string) bool {
 	id := anyKeyID.FindString(line)

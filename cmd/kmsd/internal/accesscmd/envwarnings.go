@@ -29,8 +29,8 @@ var harmfulVariables = []struct {
 	{"AWS_USE_DUALSTACK_ENDPOINT", "refuse the cluster's endpoint", true},
 }
 
-// warnings name the kept lines that may defeat the new ones. If the file already had the application's credential
-// and an endpoint, its endpoints, Region and CAs were chosen for the application, and get no warning.
+// warnings names the kept lines that may defeat the new ones. It skips the endpoints, Region and CAs of a file that the
+// application already used.
 func (f *envFile) warnings(credential, connection map[string]string) (list []string) {
 	sameRole := f.has("AWS_ROLE_ARN") && f.value("AWS_ROLE_ARN") == credential["AWS_ROLE_ARN"]
 	wasConnected := f.hasEndpoint() && (f.has(accessKeyID) || sameRole)
@@ -45,7 +45,8 @@ func (f *envFile) warnings(credential, connection map[string]string) (list []str
 	return append(list, f.oldKeyWarnings()...)
 }
 
-// connectionWarnings name the endpoints and Regions that lead elsewhere, and what a kept endpoint has kept out.
+// connectionWarnings names the kept endpoints and Regions that differ from the connection's, and the variables that the
+// file still lacks.
 func (l envLines) connectionWarnings(connection map[string]string) (list []string) {
 	for _, name := range slices.Concat([]string{endpointURL, stsEndpoint, "KMSD_ENDPOINT"}, serviceEndpoints, regionVariables) {
 		own := cmp.Or(connection[name], connection[endpointURL])

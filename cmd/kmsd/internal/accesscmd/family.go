@@ -38,12 +38,13 @@ func (f *family) checkName(name string) error {
 	return nil
 }
 
-// marks returns the input that makes a new user, role or policy one of the family.
-func (f *family) marks(name string) input {
+// pathAndTag returns the input that marks a new user, role or policy as one of the family.
+func (f *family) pathAndTag(name string) input {
 	return input{"Path": f.path, "Tags": []input{tag(f.tagKey, name)}}
 }
 
-func (f *family) owns(e entity, name string) bool {
+// manages reports whether an entity has the family's path, and its tag with the given name.
+func (f *family) manages(e entity, name string) bool {
 	return e.Path == f.path && strings.EqualFold(e.tag(f.tagKey), name)
 }
 
@@ -51,12 +52,12 @@ func (f *family) policyName(name string) string {
 	return strings.Trim(f.path, "/") + "-" + strings.ToLower(name)
 }
 
-func (f *family) notOurs(arn string) error {
+func (f *family) errNotManaged(arn string) error {
 	return fmt.Errorf("%s was not made by %[2]s create, so %[2]s leaves it alone: use another name", arn, f.command)
 }
 
-// renamedUser returns the error for a person whose tag has another name, as after IAM's UpdateUser.
-func renamedUser(e entity) error {
+// errRenamedUser returns the error for a person whose tag has another name, as after IAM's UpdateUser.
+func errRenamedUser(e entity) error {
 	return fmt.Errorf("%s was created as %q, so kmsd user leaves it alone. To manage it under its new name, run: "+
 		"aws iam tag-user --user-name %[3]s --tags Key=%[4]s,Value=%[3]s", e.Arn, e.tag(people.tagKey), e.UserName, people.tagKey)
 }
@@ -64,32 +65,33 @@ func renamedUser(e entity) error {
 // isRenamedApplication reports whether an application's tag has another name, as after IAM's UpdateUser.
 func isRenamedApplication(e entity) bool {
 	createdAs := e.tag(apps.tagKey)
-	return e.UserName != "" && e.Path == apps.path && createdAs != "" && !apps.owns(e, e.UserName)
+	return e.UserName != "" && e.Path == apps.path && createdAs != "" && !apps.manages(e, e.UserName)
 }
 
-func (s *session) renamedApplication(e entity) error {
+func (s *session) errRenamedApplication(e entity) error {
 	createdAs := e.tag(apps.tagKey)
 	return fmt.Errorf("%s was created as %q, so kmsd app leaves it alone. An administrator can rename it back: %s\n"+
 		"Then repeat this command, with that name",
 		e.Arn, createdAs, s.iamCommand("update-user", "--user-name", e.UserName, "--new-user-name", createdAs))
 }
 
-// takenByPlaceholder does not suggest another name, because the migrated policies' Denies would miss that.
-func (s *session) takenByPlaceholder(a *identity) error {
+// errPlaceholder returns the error for a name that a placeholder of kmsd migrate has. It does not suggest another name,
+// because the Denies of the migrated policies would miss that.
+func (s *session) errPlaceholder(a *identity) error {
 	kind := strings.ToLower(a.kind)
 	return fmt.Errorf("%s is a placeholder from kmsd migrate. To use its name, an administrator can delete it: %s\n"+
 		"Then create the %s, and put it into the policies of the keys and secrets that have already moved",
 		a.Arn, s.iamCommand("delete-"+kind, "--"+kind+"-name", a.iamName()), s.noun)
 }
 
-func (f *family) edited(what string) error {
+func (f *family) errEdited(what string) error {
 	return fmt.Errorf("%s was edited by other means, and an update would undo that: edit it there, or use %[2]s delete and %[2]s create", what, f.command)
 }
 
-func (f *family) otherSettings(name string) error {
+func (f *family) errOtherSettings(name string) error {
 	return fmt.Errorf("the %[1]s %[2]s exists with other settings: see %[3]s show %[2]s, and use %[3]s update", f.noun, name, f.command)
 }
 
-func (f *family) incomplete(name string, err error) error {
+func (f *family) errIncomplete(name string, err error) error {
 	return fmt.Errorf("%w\nRepeat the command to complete the %s, or run %s delete %s", err, f.noun, f.command, name)
 }

@@ -68,7 +68,7 @@ func (c *listCmd) Run(ctx context.Context, std *cli.Streams) error {
 	return c.List(std, listed, credentials.addColumns(std, rows, func(i int) string { return listed[i].ARN }))
 }
 
-// listedTime is only a date on a terminal, which needs the room for credentials.
+// listedTime formats a time for a list. A terminal gets only the date, to leave room for the credentials.
 func (s *session) listedTime(t time.Time) string {
 	if s.std.OnTerminal() {
 		return t.Format(time.DateOnly)
@@ -89,6 +89,7 @@ func (f *family) list(ctx context.Context, std *cli.Streams, remote *target.Kmsd
 	return s, all, err
 }
 
+// identities returns all users and roles of the family, sorted by name.
 func (s *session) identities(ctx context.Context) (all []*identity, err error) {
 	for _, kind := range s.kinds {
 		all, err = s.appendKind(ctx, all, kind)
@@ -100,6 +101,7 @@ func (s *session) identities(ctx context.Context) (all []*identity, err error) {
 	return all, nil
 }
 
+// appendKind appends the family's users or its roles to all.
 func (s *session) appendKind(ctx context.Context, all []*identity, kind string) ([]*identity, error) {
 	type arns struct {
 		Users []string `xml:"Users>member>Arn"`
@@ -111,7 +113,7 @@ func (s *session) appendKind(ctx context.Context, all []*identity, kind string) 
 		}
 		listed := s.withoutHidden(ctx, kind, slices.Concat(page.Users, page.Roles))
 		found, err := kmsclient.ReadEach(kmsclient.MaxReads, listed, func(arn string) (*identity, error) {
-			return s.ownIdentity(ctx, kind, strings.TrimPrefix(path.Base(arn), s.prefix))
+			return s.readIfManaged(ctx, kind, strings.TrimPrefix(path.Base(arn), s.prefix))
 		})
 		if err != nil {
 			return nil, err
@@ -121,8 +123,8 @@ func (s *session) appendKind(ctx context.Context, all []*identity, kind string) 
 	return all, nil
 }
 
-// withoutHidden drops the identities that the caller may certainly not read, if the list may skip those. Trying
-// each would fill the audit log with denials.
+// withoutHidden drops and counts the ARNs that the caller may not read, unless s.hidden is nil. It asks first, because
+// trying each would fill the audit log with denials.
 func (s *session) withoutHidden(ctx context.Context, kind string, arns []string) []string {
 	if s.hidden == nil {
 		return arns
@@ -136,9 +138,10 @@ func (s *session) withoutHidden(ctx context.Context, kind string, arns []string)
 	return slices.Concat(kept...)
 }
 
-// ownIdentity reads a listed user or role, because lists have no tags. It returns nil unless that is in the family.
-func (s *session) ownIdentity(ctx context.Context, kind, name string) (*identity, error) {
-	a, err := s.principal(ctx, "Get", kind, name, input{})
+// readIfManaged reads a listed user or role with its tags, which lists lack. It returns nil for one that is gone,
+// hidden or not in the family.
+func (s *session) readIfManaged(ctx context.Context, kind, name string) (*identity, error) {
+	a, err := s.callForIdentity(ctx, "Get", kind, name, input{})
 	if denied(err) && s.hidden != nil {
 		s.hidden.Add(1)
 		return nil, nil
@@ -146,7 +149,7 @@ func (s *session) ownIdentity(ctx context.Context, kind, name string) (*identity
 	if missing(err) {
 		return nil, nil
 	}
-	if err != nil || !s.owns(a.entity, name) {
+	if err != nil || !s.manages(a.entity, name) {
 		return nil, err
 	}
 	return a, nil

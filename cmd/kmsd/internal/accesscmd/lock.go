@@ -14,7 +14,9 @@ import (
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
-// IAM has no conditional writes, so commands take turns. A command adds a lock tag with a random name to
+// The lock keeps two commands from changing an identity at once, because IAM has no conditional writes.
+//
+// A command adds a lock tag with a random name to
 // the principal, and holds the lock if it then reads no other. Of two commands, the later always sees
 // the earlier one's tag. Each command measures time only by its own clock.
 const (
@@ -34,16 +36,16 @@ const (
 // A change reads and writes an identity. It must make its calls with the given context.
 type change func(context.Context) error
 
-// withLock runs a change while no other command changes the identity. It refreshes a.entity first.
-// If the lock is refused, it only warns: a full quota or a denied tag must not prevent a revocation.
+// withLock reloads the identity, and runs a change while no other command changes it. If IAM refuses the lock, it warns
+// and continues, because a full quota or a denied tag must not prevent a revocation.
 func (a *identity) withLock(ctx context.Context, run change) error {
 	ran, err := a.lockAndRun(ctx, run)
 	if ran || kmsclient.Code(err) == "" || missing(err) {
 		return err
 	}
-	a.unlocked = true
-	a.note("Warning: continuing without the lock, so run no other command for %s meanwhile: %v", a.name(), err)
-	if err := a.refresh(ctx); err != nil {
+	a.lockRefused = true
+	a.session.note("Warning: continuing without the lock, so run no other command for %s meanwhile: %v", a.name(), err)
+	if err := a.reload(ctx); err != nil {
 		return err
 	}
 	return run(ctx)
@@ -56,12 +58,13 @@ func (a *identity) lockAndRun(ctx context.Context, run change) (ran bool, err er
 		}
 	}
 	if !ran {
-		err = fmt.Errorf("locking the %s: %w", a.noun, err)
+		err = fmt.Errorf("locking the %s: %w", a.session.noun, err)
 	}
 	return ran, err
 }
 
-// tryLock does not run the change if another command wants the lock too.
+// tryLock makes one attempt to take the lock and run the change. It reports false if another command wants the lock
+// too.
 func (a *identity) tryLock(ctx context.Context, run change) (ran bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, lockTimeout)
 	defer cancel()
@@ -70,13 +73,13 @@ func (a *identity) tryLock(ctx context.Context, run change) (ran bool, err error
 	if err := a.removeLock(ctx, lock); err != nil {
 		return false, err
 	}
-	err = a.call(ctx, "iam:Tag%s", input{"Tags": []input{tag(lock, "")}}, nil)
+	err = a.callWithName(ctx, "iam:Tag%s", input{"Tags": []input{tag(lock, "")}}, nil)
 	if kmsclient.OutcomeOf(err) == kmsclient.Refused {
 		return false, err
 	}
 	defer a.unlock(ctx, lock)
 	if err == nil {
-		err = a.refresh(ctx)
+		err = a.reload(ctx)
 	}
 	if err != nil || !slices.Equal(a.locks(), []string{lock}) {
 		return false, err
@@ -91,12 +94,12 @@ func (a *identity) unlock(ctx context.Context, lock string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
 	if err := a.removeLock(ctx, lock); err != nil && !missing(err) {
-		a.note("Warning: the next change of %s will wait a minute, because its lock could not be removed: %v", a.name(), err)
+		a.session.note("Warning: the next change of %s will wait a minute, because its lock could not be removed: %v", a.name(), err)
 	}
 }
 
 func (a *identity) removeLock(ctx context.Context, lock string) error {
-	if err := a.call(ctx, "iam:Untag%s", input{"TagKeys": []string{lock}}, nil); err != nil {
+	if err := a.callWithName(ctx, "iam:Untag%s", input{"TagKeys": []string{lock}}, nil); err != nil {
 		return err
 	}
 	a.Tags = slices.DeleteFunc(a.Tags, func(t storedTag) bool { return t.Key == lock })
@@ -124,7 +127,7 @@ func (a *identity) awaitUnlocked(ctx context.Context) error {
 				return err
 			}
 		}
-		if err := a.refresh(ctx); err != nil {
+		if err := a.reload(ctx); err != nil {
 			return err
 		}
 	}
@@ -132,16 +135,16 @@ func (a *identity) awaitUnlocked(ctx context.Context) error {
 }
 
 func (a *identity) noteWaiting() {
-	a.note("Waiting for another command that changes %s. If that was killed, this takes a minute.", a.name())
-	if team := a.runner().Team; team != "" {
-		a.note("If its team keeps it locked, an administrator can run: kmsd app update %s --remove-team %s", a.name(), safetext.ShellWord(team))
+	a.session.note("Waiting for another command that changes %s. If that was killed, this takes a minute.", a.name())
+	if team := a.taggedTeam().Team; team != "" {
+		a.session.note("If its team keeps it locked, an administrator can run: kmsd app update %s --remove-team %s", a.name(), safetext.ShellWord(team))
 	}
 }
 
-// verify checks that a change without the lock has lasted. A command that holds the lock may have read the
-// identity before the change, and overwrite it later, so verify first waits for that command.
-func (a *identity) verify(ctx context.Context, what string, holds func() (bool, error)) error {
-	if !a.unlocked {
+// verifyUnlocked checks that a change made without the lock has lasted, and does nothing after one made with it. It
+// first waits for a command that holds the lock, which could still overwrite the change.
+func (a *identity) verifyUnlocked(ctx context.Context, what string, holds func() (bool, error)) error {
+	if !a.lockRefused {
 		return nil
 	}
 	ok := false
@@ -153,15 +156,15 @@ func (a *identity) verify(ctx context.Context, what string, holds func() (bool, 
 		return fmt.Errorf("checking %s: %w", what, err)
 	}
 	if !ok {
-		return fmt.Errorf("another command has replaced %s meanwhile: see %s show %s", what, a.command, a.name())
+		return fmt.Errorf("another command has replaced %s meanwhile: see %s show %s", what, a.session.command, a.name())
 	}
 	return nil
 }
 
-// awaitLockHolder refreshes a.entity until it has no lock, or until any earlier lock has expired.
+// awaitLockHolder reloads the identity until it has no lock, or until any earlier lock has expired.
 func (a *identity) awaitLockHolder(ctx context.Context) error {
 	for start := time.Now(); ; {
-		if err := a.refresh(ctx); err != nil || len(a.locks()) == 0 || time.Since(start) > lockExpiry {
+		if err := a.reload(ctx); err != nil || len(a.locks()) == 0 || time.Since(start) > lockExpiry {
 			return err
 		}
 		if !sleep.For(ctx, time.Second) {

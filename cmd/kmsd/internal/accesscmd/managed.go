@@ -22,7 +22,8 @@ type PolicyFlag struct {
 	Policy []string `sep:"none" placeholder:"NAME" help:"A managed policy that it gets, such as AdministratorAccess or KmsdAuditor, by name or ARN."`
 }
 
-// findPolicies returns the ARNs.
+// findPolicies returns the ARNs of the policies of --policy, and warns of those that make an administrator. It refuses
+// the policies that kmsd generates.
 func (f *PolicyFlag) findPolicies(ctx context.Context, s *session, team string) (arns []string, err error) {
 	for _, name := range f.Policy {
 		arn, err := s.findPolicy(ctx, name)
@@ -79,8 +80,8 @@ func named(arns []string, name string) (found []string) {
 	return found
 }
 
-// others returns the managed policies that any holder has besides p and its runPolicy.
-func (p *storedPolicy) others() []string {
+// otherPolicies returns a team's managed policies, except for its own and the one with which it runs applications.
+func (p *storedPolicy) otherPolicies() []string {
 	return without(sortedSet(slices.Concat(p.attachments[role], p.attachments[group])), []string{p.arn, p.runPolicy})
 }
 

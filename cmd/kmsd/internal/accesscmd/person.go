@@ -37,7 +37,8 @@ func (f *SubjectFlags) lookup() admin.FindPersonRequest {
 	return admin.FindPersonRequest{Name: f.Person, Issuer: f.Issuer, Exact: f.Exact}
 }
 
-// findPerson is like cli.FindPerson. If the node refuses or lacks that search, it still finds a local user.
+// findPerson returns the users and subjects that a name can mean. If the node refuses or lacks that search, it still
+// finds a local user.
 func (s *session) findPerson(ctx context.Context, in admin.FindPersonRequest) (admin.FindPersonResponse, error) {
 	found, err := cli.FindPerson(ctx, s.Client, in)
 	if err == nil || len(found.Matches) > 0 {
@@ -49,14 +50,15 @@ func (s *session) findPerson(ctx context.Context, in admin.FindPersonRequest) (a
 			"kmsd audit search --principal ADDRESS shows the subjects in brackets, if you spell the address as the provider does."}
 	}
 	if people.checkName(in.Name) == nil {
-		if a, failed := s.principal(ctx, "Get", user, in.Name, input{}); failed == nil {
+		if a, failed := s.callForIdentity(ctx, "Get", user, in.Name, input{}); failed == nil {
 			found.Matches = append(found.Matches, match{Match: admin.MatchUser, User: a.UserId, ARN: a.Arn})
 		}
 	}
 	return found, err
 }
 
-// subjectsOnOlderNode finds the subjects and verified addresses with a name. It chooses them if they have one issuer.
+// subjectsOnOlderNode finds the subjects and verified addresses with a name, on a node that lacks the search for
+// people. It marks them as chosen if they have the requested issuer, or all the same one.
 func (s *session) subjectsOnOlderNode(ctx context.Context, in admin.FindPersonRequest) (found []match, err error) {
 	for _, who := range []admin.PersonFilter{{Subject: &in.Name}, {Email: &in.Name}} {
 		found, err = s.appendSignIns(ctx, found, admin.SearchEventsRequest{PersonFilter: who, WholeLog: new(true)})
@@ -121,14 +123,14 @@ func (s *session) listCandidates(name string, found admin.FindPersonResponse, co
 // subjectCommand returns the command of kmsd user with a verb, for exactly one subject.
 func (s *session) subjectCommand(verb string, m match) string {
 	subject := safetext.ShellWord(m.Subject)
-	flags := "--exact --issuer " + safetext.ShellWord(m.Issuer) + s.target
+	flags := "--exact --issuer " + safetext.ShellWord(m.Issuer) + s.targetFlags
 	if strings.HasPrefix(m.Subject, "-") {
 		return "kmsd user " + verb + " " + flags + " -- " + subject
 	}
 	return "kmsd user " + verb + " " + subject + " " + flags
 }
 
-// endCommand returns what ends the access of a match, or "" if it has none.
+// endCommand returns the command that ends the access of a user or subject, or "" if it is already blocked.
 func (s *session) endCommand(m match) string {
 	switch {
 	case m.Blocked:
@@ -139,7 +141,7 @@ func (s *session) endCommand(m match) string {
 	name := path.Base(m.ARN)
 	for _, f := range []*family{people, apps} {
 		if strings.HasSuffix(m.ARN, ":user"+f.path+name) {
-			return f.command + " delete " + name + s.target
+			return f.command + " delete " + name + s.targetFlags
 		}
 	}
 	return "Delete it in the console or with IAM's calls, because kmsd user did not make it."
@@ -147,7 +149,7 @@ func (s *session) endCommand(m match) string {
 
 func (s *session) reportCommand(m match) string {
 	if m.User != "" {
-		return "kmsd user report " + m.User + s.target
+		return "kmsd user report " + m.User + s.targetFlags
 	}
 	return s.subjectCommand("report", m)
 }

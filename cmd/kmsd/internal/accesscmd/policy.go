@@ -115,7 +115,7 @@ func (r rights) policy() document {
 	return d
 }
 
-// hasRoomToListKeys reports whether ListsKeys would displace nothing from the policy.
+// hasRoomToListKeys reports whether the policy stays within IAM's limit if ListsKeys is added.
 func (r rights) hasRoomToListKeys() bool {
 	r.ListsKeys = false
 	const statementSize = 100
@@ -139,7 +139,8 @@ func (r rights) editions() generator {
 	}
 }
 
-// policyKeeping is policy for a repeated create. If a stored text has these rights, its edition stays.
+// policyKeeping returns the policy for a repeated create. If the stored text already has these rights, it keeps that
+// text's edition.
 func (r rights) policyKeeping(text string) document {
 	if stored, generated := r.editions().editionOf(text); generated {
 		r.edition = stored
@@ -147,7 +148,7 @@ func (r rights) policyKeeping(text string) document {
 	return r.policy()
 }
 
-// basicPolicy allows a secret to be read only with GetSecretValue.
+// basicPolicy returns the identity policy without the statements for batches of secrets and references to them.
 func (r rights) basicPolicy() document {
 	d := document{Version: policyVersion}
 	keys := map[string][]string{}
@@ -184,7 +185,7 @@ func viaService(value string) string {
 	return arn.Service + "." + arn.Region + ".amazonaws.com"
 }
 
-// rightsOf is the inverse of policy. It returns false for a text that policy does not produce.
+// rightsOf returns the rights from which a policy was generated. It returns false for a text that was edited.
 func rightsOf(text string) (rights, bool) {
 	var d document
 	r, err := noRights(), json.Unmarshal([]byte(text), &d)
@@ -218,7 +219,7 @@ func rightsOf(text string) (rights, bool) {
 	return r, true
 }
 
-// equals ignores whitespace and the order of members.
+// equals reports whether a text is the same policy, ignoring whitespace and the order of members.
 func (d document) equals(text string) bool {
 	var ours, theirs any
 	return json.Unmarshal([]byte(d.String()), &ours) == nil && json.Unmarshal([]byte(text), &theirs) == nil &&
@@ -259,7 +260,7 @@ func (t trust) policy(account string) document {
 	}}}
 }
 
-// trustOf is the inverse of policy. It returns nil for a text that policy does not produce.
+// trustOf returns the tokens that a generated trust policy admits, or nil for a text that was edited.
 func trustOf(text, account string) *trust {
 	var d document
 	if json.Unmarshal([]byte(text), &d) != nil || len(d.Statement) == 0 {

@@ -20,7 +20,7 @@ const (
 // A generator returns one policy in any edition.
 type generator func(edition) document
 
-// editionOf returns the newest edition that has a text. It returns false for a text that was edited.
+// editionOf returns the newest edition that generates a text. It returns false for a text that was edited.
 func (g generator) editionOf(text string) (edition, bool) {
 	for e := newestEdition; e >= firstEdition; e-- {
 		if g(e).equals(text) {

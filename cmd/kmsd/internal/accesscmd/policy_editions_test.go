@@ -28,7 +28,7 @@ func TestEveryEditionIsRecognized(t *testing.T) {
 			editions := r.editions()
 			switch kind {
 			case "owner":
-				editions = ownPolicy(account, ownership.Prefix{Name: "pay/", Region: "us-east-1"})
+				editions = prefixPolicy(account, ownership.Prefix{Name: "pay/", Region: "us-east-1"})
 			case "runner":
 				editions = func(edition) document {
 					return runPolicy(account, ownership.Runner{Team: "pay", RoleID: "TEAM-ROLE-ID"})
@@ -66,7 +66,7 @@ func TestNewestEditionIsUsedOnlyIfItFitsWhole(t *testing.T) {
 	}
 	longest := strings.Repeat("p", 63) + "/"
 	for region, want := range map[string]edition{"ap-southeast-1": newestEdition, "eu-" + strings.Repeat("x", 27) + "-1": secondEdition} {
-		editions := ownPolicy(testAccount, ownership.Prefix{Name: longest, Region: region})
+		editions := prefixPolicy(testAccount, ownership.Prefix{Name: longest, Region: region})
 		if got := editions.newestThatFits(); got != want || !editions(got).fits() {
 			t.Errorf("%s: got edition %d with %d characters, want %d", region, got, len(editions(got).String()), want)
 		}

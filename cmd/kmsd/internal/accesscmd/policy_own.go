@@ -17,10 +17,10 @@ var ownerKeyActions = strings.Fields(`kms:CreateAlias kms:DeleteAlias kms:Update
 	kms:GenerateDataKeyPair kms:GenerateDataKeyPairWithoutPlaintext kms:Sign kms:Verify kms:GenerateMac kms:VerifyMac
 	kms:DeriveSharedSecret kms:Encapsulate kms:Decapsulate`)
 
-// ownPolicy returns the rights of a prefix's owner.
-func ownPolicy(account string, p ownership.Prefix) generator {
+// prefixPolicy returns the rights of a prefix's owner.
+func prefixPolicy(account string, p ownership.Prefix) generator {
 	return func(e edition) document {
-		d := basicOwnPolicy(account, p)
+		d := basicPrefixPolicy(account, p)
 		if e < thirdEdition {
 			return d
 		}
@@ -38,8 +38,8 @@ func callingPerson(account string) string {
 	return "arn:aws:iam::" + account + ":user" + people.path + "${aws:username}"
 }
 
-// basicOwnPolicy has what all editions allow.
-func basicOwnPolicy(account string, p ownership.Prefix) document {
+// basicPrefixPolicy returns the rights that a prefix's owner has in every edition.
+func basicPrefixPolicy(account string, p ownership.Prefix) document {
 	arns := func(service, resource string) []string {
 		return []string{"arn:aws:" + service + ":" + p.Region + ":" + account + ":" + resource}
 	}

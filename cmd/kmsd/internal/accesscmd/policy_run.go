@@ -4,8 +4,8 @@ import (
 	"github.com/kmsd/kmsd/internal/apis/ownership"
 )
 
-// runPolicy lets a team list the applications' names, and see and replace the access keys of those that have its tag.
-// It allows no change of their rights, and no tag but those of a rotation.
+// runPolicy returns the policy with which a team runs applications: it lists their names, and sees and replaces the
+// access keys of those that have its tag. It allows no change of their rights, and no tag but those of a rotation.
 func runPolicy(account string, team ownership.Runner) document {
 	arn := func(kind string) string { return "arn:aws:iam::" + account + ":" + kind + apps.path }
 	users := []string{arn("user") + "*"}

@@ -22,7 +22,7 @@ func trees(paths []string) (patterns []string) {
 	return patterns
 }
 
-// valueStatements allows the use of secrets and parameters.
+// valueStatements returns the statements that allow the use of secrets and parameters.
 func (r rights) valueStatements() (list []statement) {
 	add := func(s statement, contextKey string, onKey ...string) {
 		if len(s.Resource) > 0 {
@@ -49,8 +49,8 @@ func (r rights) valueStatements() (list []statement) {
 	return append(list, allow("ParameterTrees", trees(paths), "ssm:GetParametersByPath"))
 }
 
-// browsingStatements allows the lists and details that people need. The last statement is never empty,
-// so that every team has a policy.
+// browsingStatements returns the statements for the lists and details that people need. The last one is never empty, so
+// that every team has a policy.
 func (r rights) browsingStatements() []statement {
 	var lists, allKeys []string
 	if r.ListsKeys {
@@ -72,8 +72,8 @@ func (r rights) browsingStatements() []statement {
 	}
 }
 
-// keysFor lets a service use the keys of a statement's values. The encryption context selects the keys,
-// because a list would miss those of later versions and of values that move to another key.
+// keysFor returns the statement that lets a service use the keys of another statement's values. It selects the keys by
+// encryption context, because a list would miss those of later versions and of moved values.
 func keysFor(values statement, contextKey string, actions []string) statement {
 	var services []string
 	for _, arn := range values.Resource {

@@ -46,19 +46,20 @@ func (e *entity) tag(key string) string {
 
 func tag(key, value string) input { return input{"Key": key, "Value": value} }
 
-// An identity is the user or role of an application, person or team, or a team's group.
+// An identity is the IAM user or role of an application, person or team, or a team's IAM group. Its entity is what IAM
+// last returned, and its session is the command's connection.
 type identity struct {
-	*session
+	session *session
 	entity
 	kind    string
 	deleted bool
-	// unlocked is set if the lock was refused, so that other commands may be changing the identity.
-	unlocked bool
+	// lockRefused is set if the command continues without the lock, so that other commands may be changing the identity.
+	lockRefused bool
 	// deletedKeys has the access keys that endAllKeys has deleted.
 	deletedKeys []string
 	// lostRights has the additions that deleteUser has taken away.
 	lostRights []string
-	// group holds a team's local members. loadGroup sets both.
+	// group is a team's IAM group, and members are its users. loadGroup sets both.
 	group   *identity
 	members []entity
 }
@@ -66,9 +67,9 @@ type identity struct {
 func (a *identity) iamName() string { return cmp.Or(a.UserName, a.RoleName, a.GroupName) }
 
 // name returns the name that the commands take.
-func (a *identity) name() string { return strings.TrimPrefix(a.iamName(), a.prefix) }
+func (a *identity) name() string { return strings.TrimPrefix(a.iamName(), a.session.prefix) }
 
-// holders returns the identities that get the policies. a may be nil.
+// holders returns the identities to which the policies are attached: a itself, and a team's group. a may be nil.
 func (a *identity) holders() []*identity {
 	switch {
 	case a == nil:
@@ -79,33 +80,34 @@ func (a *identity) holders() []*identity {
 	return []*identity{a, a.group}
 }
 
-// refresh reads the principal again.
-func (a *identity) refresh(ctx context.Context) error {
-	now, err := a.principal(ctx, "Get", a.kind, a.name(), input{})
+// reload reads the user or role again, and fails if it no longer belongs to the family.
+func (a *identity) reload(ctx context.Context) error {
+	now, err := a.session.callForIdentity(ctx, "Get", a.kind, a.name(), input{})
 	if err != nil {
 		return err
 	}
-	if !a.owns(now.entity, a.name()) {
-		return a.notOurs(now.Arn)
+	if !a.session.manages(now.entity, a.name()) {
+		return a.session.errNotManaged(now.Arn)
 	}
 	a.entity = now.entity
 	return nil
 }
 
 func (a *identity) deletePrincipal(ctx context.Context) error {
-	err := a.call(ctx, "iam:Delete%s", input{}, nil)
+	err := a.callWithName(ctx, "iam:Delete%s", input{}, nil)
 	a.deleted = err == nil
 	return err
 }
 
-// call makes an IAM call about the principal. A %s in the action stands for its kind.
-func (a *identity) call(ctx context.Context, action string, in input, out any) error {
+// callWithName makes an IAM call about this identity, by adding its UserName, RoleName or GroupName to the input. A %s
+// in the action stands for its kind.
+func (a *identity) callWithName(ctx context.Context, action string, in input, out any) error {
 	in[a.kind+"Name"] = a.iamName()
-	return a.Call(ctx, strings.Replace(action, "%s", a.kind, 1), in, out)
+	return a.session.Call(ctx, strings.Replace(action, "%s", a.kind, 1), in, out)
 }
 
-// principal makes a call that returns a user or role, such as GetUser.
-func (s *session) principal(ctx context.Context, verb, kind, name string, in input) (*identity, error) {
+// callForIdentity makes an IAM call such as GetUser or CreateRole, and returns the identity in the response.
+func (s *session) callForIdentity(ctx context.Context, verb, kind, name string, in input) (*identity, error) {
 	var out struct {
 		Entity entity `xml:",any"`
 	}
@@ -116,29 +118,30 @@ func (s *session) principal(ctx context.Context, verb, kind, name string, in inp
 	return &identity{session: s, entity: out.Entity, kind: kind}, nil
 }
 
-// find returns nil if the name is free, and an error if only a principal outside the family has it.
+// find returns the application, person or team with a name, or nil if the name is free. It fails if a user or role
+// outside the family has the name.
 func (s *session) find(ctx context.Context, name string) (*identity, error) {
 	if err := s.checkName(name); err != nil {
 		return nil, err
 	}
 	var taken error
 	for _, kind := range s.kinds {
-		switch a, err := s.principal(ctx, "Get", kind, name, input{}); {
+		switch a, err := s.callForIdentity(ctx, "Get", kind, name, input{}); {
 		case missing(err):
 		case err != nil:
 			return nil, err
-		case s.owns(a.entity, name):
+		case s.manages(a.entity, name):
 			return a, nil
 		case s.family == people && a.Path == people.path && a.tag(people.tagKey) != "":
-			taken = renamedUser(a.entity)
+			taken = errRenamedUser(a.entity)
 		case s.family == apps && isRenamedApplication(a.entity):
-			taken = s.renamedApplication(a.entity)
+			taken = s.errRenamedApplication(a.entity)
 		case a.tag(ownership.PlaceholderTag) != "":
-			taken = s.takenByPlaceholder(a)
-		case s.family == apps && people.owns(a.entity, name):
-			taken = fmt.Errorf("%w\nThat is a person, whom kmsd user manages", a.notOurs(a.Arn))
+			taken = s.errPlaceholder(a)
+		case s.family == apps && people.manages(a.entity, name):
+			taken = fmt.Errorf("%w\nThat is a person, whom kmsd user manages", a.session.errNotManaged(a.Arn))
 		default:
-			taken = a.notOurs(a.Arn)
+			taken = a.session.errNotManaged(a.Arn)
 		}
 	}
 	return nil, taken
@@ -150,15 +153,15 @@ func (f *family) open(ctx context.Context, std *cli.Streams, remote *target.Kmsd
 	if err != nil {
 		return nil, err
 	}
-	a, err := s.existing(ctx, name)
+	a, err := s.findExisting(ctx, name)
 	if denied(err) && s.family == apps && !s.callerIsApplication() {
 		err = fmt.Errorf("%w\nCheck the name. To let your team run it, an administrator can run: kmsd app update %s --team TEAM", err, name)
 	}
 	return a, err
 }
 
-// existing is find for a name that must be taken.
-func (s *session) existing(ctx context.Context, name string) (*identity, error) {
+// findExisting returns the application, person or team with a name, and fails if there is none.
+func (s *session) findExisting(ctx context.Context, name string) (*identity, error) {
 	a, err := s.find(ctx, name)
 	if a == nil && err == nil {
 		err = fmt.Errorf("there is no %s %s: see %s list", s.noun, name, s.command)
@@ -166,8 +169,11 @@ func (s *session) existing(ctx context.Context, name string) (*identity, error) 
 	return a, err
 }
 
-// trust returns nil for a user, and for a trust policy that was edited by other means.
-func (a *identity) trust() *trust { return trustOf(unescape(a.AssumeRolePolicyDocument), a.account) }
+// trust returns the tokens that may assume an application's role. It returns nil for a user, and for a trust policy
+// that was edited by other means.
+func (a *identity) trust() *trust {
+	return trustOf(unescape(a.AssumeRolePolicyDocument), a.session.account)
+}
 
 // unescape decodes a policy in a response of IAM. A malformed one becomes empty, which equals no policy.
 func unescape(policy string) string {
@@ -189,7 +195,7 @@ func (a *identity) additions(ctx context.Context) ([]string, error) {
 	found := []string{}
 	memberships := map[string][]string{user: {"iam:ListGroupsForUser"}, role: {"iam:ListInstanceProfilesForRole"}}[a.kind]
 	for _, action := range append([]string{"iam:List" + a.kind + "Policies", "iam:ListAttached" + a.kind + "Policies"}, memberships...) {
-		for page, err := range kmsclient.Pages[lists](ctx, a.Client, action, input{a.kind + "Name": a.iamName()}) {
+		for page, err := range kmsclient.Pages[lists](ctx, a.session.Client, action, input{a.kind + "Name": a.iamName()}) {
 			if err != nil {
 				return nil, err
 			}
@@ -199,5 +205,5 @@ func (a *identity) additions(ctx context.Context) ([]string, error) {
 			found = slices.Concat(found, page.Managed, page.Groups, page.Profiles)
 		}
 	}
-	return slices.DeleteFunc(found, func(arn string) bool { return arn == a.policyARN(a.name()) }), nil
+	return slices.DeleteFunc(found, func(arn string) bool { return arn == a.session.policyARN(a.name()) }), nil
 }

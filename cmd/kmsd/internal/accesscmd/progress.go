@@ -49,17 +49,17 @@ func (s *session) Call(ctx context.Context, action string, in input, out any) er
 		effect += " " + id
 	}
 	if err == nil {
-		s.done = append(s.done, effect)
+		s.changes = append(s.changes, effect)
 	} else if kmsclient.OutcomeOf(err) == kmsclient.Unknown {
-		s.done = append(s.done, "possibly "+effect)
+		s.changes = append(s.changes, "possibly "+effect)
 	}
 	return err
 }
 
 // withProgress adds to a command's error what it has changed.
 func (s *session) withProgress(err error) error {
-	if err == nil || len(s.done) == 0 {
+	if err == nil || len(s.changes) == 0 {
 		return err
 	}
-	return fmt.Errorf("%w\nDone so far: %s", err, strings.Join(s.done, ", "))
+	return fmt.Errorf("%w\nDone so far: %s", err, strings.Join(s.changes, ", "))
 }

@@ -79,7 +79,7 @@ func (c *PolicyRefresh) print(std *cli.Streams, outdated []*outdatedPolicy) erro
 func (s *session) findOutdated(ctx context.Context) ([]*outdatedPolicy, error) {
 	outdated := []*outdatedPolicy{}
 	for _, f := range []*family{apps, teams} {
-		all, err := s.about(f).identities(ctx)
+		all, err := s.forFamily(f).identities(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -96,30 +96,31 @@ func (s *session) findOutdated(ctx context.Context) ([]*outdatedPolicy, error) {
 
 // outdatedPolicies examines the identity's own policy and those of a team's prefixes. It returns nil for each that is current.
 func (a *identity) outdatedPolicies(ctx context.Context) ([]*outdatedPolicy, error) {
-	if a.family == teams {
+	if a.session.family == teams {
 		if _, err := a.loadGroup(ctx); err != nil {
 			return nil, err
 		}
 	}
-	p, err := a.loadPolicy(ctx, a.name(), a)
+	p, err := a.session.loadPolicy(ctx, a.name(), a)
 	if err != nil {
 		return nil, err
 	}
 	r, _ := rightsOf(p.text) // no edition of the result has an edited text
 	found := []*outdatedPolicy{a.compareEditions(p, r.editions())}
-	for _, prefix := range prefixes(p.others()) {
-		owned, err := a.readPolicy(ctx, prefix.PolicyARN(a.account), p.attachments)
+	for _, prefix := range prefixes(p.otherPolicies()) {
+		owned, err := a.session.readPolicy(ctx, prefix.PolicyARN(a.session.account), p.attachments)
 		if err != nil {
 			return nil, err
 		}
-		found = append(found, a.compareEditions(owned, ownPolicy(a.account, prefix)))
+		found = append(found, a.compareEditions(owned, prefixPolicy(a.session.account, prefix)))
 	}
 	return found, nil
 }
 
-// compareEditions returns nil if a policy has the newest text, or does not exist.
+// compareEditions says what a refresh would add to a policy, or why it is skipped. It returns nil if the policy has the
+// newest text, or does not exist.
 func (a *identity) compareEditions(p *storedPolicy, g generator) *outdatedPolicy {
-	o := &outdatedPolicy{ARN: p.arn, Of: a.noun + " " + a.name(), holder: a, stored: p}
+	o := &outdatedPolicy{ARN: p.arn, Of: a.session.noun + " " + a.name(), holder: a, stored: p}
 	switch stored, generated := g.editionOf(p.text); {
 	case !p.exists, stored == newestEdition:
 		return nil
@@ -136,7 +137,7 @@ func (a *identity) compareEditions(p *storedPolicy, g generator) *outdatedPolicy
 	return o
 }
 
-// refreshAll continues after a failure that concerns only one policy.
+// refreshAll stores the newest text of each policy. It continues after a failure that concerns only one of them.
 func (s *session) refreshAll(ctx context.Context, outdated []*outdatedPolicy) (failed error) {
 	done := 0
 	for _, o := range outdated {
@@ -160,17 +161,18 @@ func (s *session) refreshAll(ctx context.Context, outdated []*outdatedPolicy) (f
 
 var errChangedMeanwhile = errors.New("it has changed since it was listed")
 
-// refresh gives up on a lock that stays, because a team can keep that of its application.
+// refresh stores the policy's newest text, unless the policy has changed since it was listed. It waits only a limited
+// time for the lock, because a team can keep its application locked.
 func (o *outdatedPolicy) refresh(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, maxLockWait)
 	defer cancel()
 	a := o.holder
 	return a.withLock(ctx, func(ctx context.Context) error {
-		own, err := a.loadPolicy(ctx, a.name(), a)
+		own, err := a.session.loadPolicy(ctx, a.name(), a)
 		if err != nil {
 			return err
 		}
-		p, err := a.readPolicy(ctx, o.ARN, own.attachments)
+		p, err := a.session.readPolicy(ctx, o.ARN, own.attachments)
 		if err != nil {
 			return err
 		}
@@ -181,9 +183,9 @@ func (o *outdatedPolicy) refresh(ctx context.Context) error {
 	})
 }
 
-// noteOutdated points to the refresh if that would add to a stored text.
+// noteOutdated suggests kmsd policy refresh if that would add actions to a stored policy.
 func (s *session) noteOutdated(p *storedPolicy, g generator) {
 	if stored, generated := g.editionOf(p.text); generated && len(g.gains(stored)) > 0 {
-		s.note("The policy %s is from an earlier release. An administrator can run: kmsd policy refresh%s", path.Base(p.arn), s.target)
+		s.note("The policy %s is from an earlier release. An administrator can run: kmsd policy refresh%s", path.Base(p.arn), s.targetFlags)
 	}
 }

@@ -36,6 +36,7 @@ type removal struct {
 
 const heldElsewhere = "the policy has that name in another Region or account"
 
+// removeFrom removes the keys, secrets and paths of the flags from r.
 func (f *RemovalFlags) removeFrom(ctx context.Context, s *session, r *rights) error {
 	keys, err := s.remove(slices.Sorted(maps.Keys(r.Keys)), f.RemoveKey, func(name string) (removal, error) {
 		return s.keyRemoval(ctx, name)
@@ -65,8 +66,8 @@ func covers(entry, arn string) bool {
 	return ok && strings.HasPrefix(arn, prefix+"/")
 }
 
-// remove returns the entries that stay. It only warns of a right that is certainly absent, so that an
-// update can be repeated.
+// remove applies the values of one --remove flag to the held entries, and returns those that stay. A right that is
+// certainly absent causes only a warning, so that an update can be repeated.
 func (s *session) remove(held, names []string, resolve func(name string) (removal, error)) ([]string, error) {
 	kept := slices.Clone(held)
 	var removals []removal
@@ -101,17 +102,17 @@ func (s *session) nothingToRemove(name string) {
 	s.note("Warning: nothing to remove, because the %s does not have %s.", s.noun, name)
 }
 
-// inAnyRegion applies a test to entries as if they were in the caller's Region and account. If the name
-// is an ARN, nothing else can be meant.
+// inAnyRegion returns a test that treats each entry as if it were in the caller's Region and account. It matches
+// nothing if the name is an ARN, which can mean only itself.
 func (s *session) inAnyRegion(name string, test func(entry string) bool) func(entry string) bool {
 	return func(entry string) bool {
 		arn, _ := kms.ParseARN(entry)
-		return !strings.HasPrefix(name, "arn:") && test(s.arn(arn.Service, "", arn.Resource))
+		return !strings.HasPrefix(name, "arn:") && test(s.toARN(arn.Service, "", arn.Resource))
 	}
 }
 
 func (s *session) keyRemoval(ctx context.Context, name string) (removal, error) {
-	arn := s.arn("kms", "key/", kmsclient.KeyID(name))
+	arn := s.toARN("kms", "key/", kmsclient.KeyID(name))
 	if keyARN.MatchString(arn) { // an ID needs no lookup, and its key may be deleted
 		s.removedKeys = append(s.removedKeys, arn)
 		removes := func(entry string) bool { return entry == arn }
@@ -133,7 +134,7 @@ func (s *session) keyRemoval(ctx context.Context, name string) (removal, error) 
 }
 
 func (s *session) secretRemoval(name string, held []string) (removal, error) {
-	arn := s.arn("secretsmanager", "secret:", name)
+	arn := s.toARN("secretsmanager", "secret:", name)
 	isPartial := slices.ContainsFunc(held, func(entry string) bool { return withoutSuffix(entry) == arn })
 	if arn == name && !isPartial {
 		arn = withoutSuffix(arn)

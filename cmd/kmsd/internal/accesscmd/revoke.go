@@ -13,7 +13,7 @@ import (
 
 type revokeCmd struct {
 	Name string `arg:"" help:"The leaked access key's ID, or the application's name."`
-	// EnvFile differs from EnvFileFlag, because nothing is issued without it.
+	// EnvFile has another help text than EnvFileFlag, because no access key is issued without it.
 	EnvFile *string `placeholder:"FILE" help:"Then write a new access key to this file, as kmsd app rotate does. Without it, the application stays stopped."`
 	DryRun  bool    `help:"Print what would end and the report, and change nothing."`
 	cli.Confirmation
@@ -30,7 +30,7 @@ func (c *revokeCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	find := s.existing
+	find := s.findExisting
 	if keyIDPattern.MatchString(c.Name) {
 		find = s.applicationWithKey
 	}
@@ -50,7 +50,8 @@ func (c *revokeCmd) Run(ctx context.Context, std *cli.Streams) error {
 	return c.revokeUser(ctx, a)
 }
 
-// applicationWithKey finds the owner of an access key. For anyone but an application, it names the right command.
+// applicationWithKey returns the application that has an access key. For anyone else's key, the error names the command
+// that ends it.
 func (s *session) applicationWithKey(ctx context.Context, id string) (*identity, error) {
 	const byName = "If you know the application, run: kmsd app revoke NAME\n" +
 		"To see who has used it, an administrator can run: kmsd audit search --principal "
@@ -64,23 +65,23 @@ func (s *session) applicationWithKey(ctx context.Context, id string) (*identity,
 			"It is deleted already, mistyped, or belongs to another account or to AWS\n%s", s.account, id, byName+id)
 	case denied(err):
 		return nil, fmt.Errorf("nothing was changed, because %s is no access key that %s may manage. "+
-			"Unless it is deleted already, it may still work: ask an administrator now\n%s", id, s.caller, byName+id)
+			"Unless it is deleted already, it may still work: ask an administrator now\n%s", id, s.callerARN, byName+id)
 	case err != nil:
 		return nil, err
 	case owner.UserName == "":
 		return nil, fmt.Errorf("nothing was changed, because %s belongs to the root user\nAn operator replaces it on a node with: sudo kmsd account reset-root %s",
 			id, s.account)
 	}
-	if strings.HasSuffix(s.caller, ":user"+people.path+owner.UserName) {
+	if strings.HasSuffix(s.callerARN, ":user"+people.path+owner.UserName) {
 		return nil, fmt.Errorf("nothing was changed, because %s is your own access key. Replace it now with kmsd login --rotate\n"+
 			"To end what a thief has done with it, an administrator can run: kmsd user delete %s", id, owner.UserName)
 	}
-	a, err := s.principal(ctx, "Get", user, owner.UserName, input{})
+	a, err := s.callForIdentity(ctx, "Get", user, owner.UserName, input{})
 	switch {
-	case err != nil, s.owns(a.entity, owner.UserName):
+	case err != nil, s.manages(a.entity, owner.UserName):
 		return a, err
 	case isRenamedApplication(a.entity):
-		return nil, fmt.Errorf("nothing was changed, and %s still works: %w", id, s.renamedApplication(a.entity))
+		return nil, fmt.Errorf("nothing was changed, and %s still works: %w", id, s.errRenamedApplication(a.entity))
 	case a.Path == people.path:
 		return nil, fmt.Errorf("nothing was changed, because %s belongs to the person %s\nTo end their access: kmsd user delete %[2]s", id, a.UserName)
 	}
@@ -91,15 +92,16 @@ func (s *session) applicationWithKey(ctx context.Context, id string) (*identity,
 // confirm asks a question, or only prints it in a dry run.
 func (c *revokeCmd) confirm(a *identity, lines ...string) error {
 	if !c.DryRun {
-		return c.Ask(a.std, strings.Join(lines, "\n"))
+		return c.Ask(a.session.std, strings.Join(lines, "\n"))
 	}
 	for _, line := range append(lines, "This is a dry run, so nothing is changed.") {
-		a.note("%s", line)
+		a.session.note("%s", line)
 	}
 	return nil
 }
 
-// confirmDeletion lists the access keys, and warns of an unusable file. Neither can make it fail.
+// confirmDeletion lists the access keys that will be deleted, and asks. It only warns of an unusable file, which must
+// not prevent the revocation.
 func (c *revokeCmd) confirmDeletion(ctx context.Context, a *identity) error {
 	if c.Yes && !c.DryRun {
 		return nil
@@ -109,16 +111,17 @@ func (c *revokeCmd) confirmDeletion(ctx context.Context, a *identity) error {
 	for _, k := range keys {
 		question = append(question, "Access key "+k.String())
 	}
-	file, err := a.openEnvFile(ctx, c.EnvFile, a.name(), user, a.formerKeys()...)
+	file, err := a.session.openEnvFile(ctx, c.EnvFile, a.name(), user, a.formerKeys()...)
 	file.close()
 	if err != nil {
-		a.note("Warning: the application will get no new access key, unless you name another file: %s", firstLine(err))
+		a.session.note("Warning: the application will get no new access key, unless you name another file: %s", firstLine(err))
 	}
 	return c.confirm(a, question...)
 }
 
-// revokeUser deletes the keys before it takes the lock or reads the file, so that neither can delay that.
-// It does not just deactivate them, because activating one again would revive its sessions.
+// revokeUser deletes an application's access keys, issues a new one and prints the report. The deletion comes before
+// the lock and the file, which could delay it; deactivating would not do, because reactivating a key revives its
+// sessions.
 func (c *revokeCmd) revokeUser(ctx context.Context, a *identity) error {
 	if err := c.confirmDeletion(ctx, a); err != nil {
 		return err
@@ -129,24 +132,25 @@ func (c *revokeCmd) revokeUser(ctx context.Context, a *identity) error {
 		return r.report(ctx, who, c.JSON)
 	}
 	if err := a.endAllKeys(ctx, c.Name); err != nil {
-		return a.withProgress(fmt.Errorf("%w\nAn access key may still work. Run: kmsd app revoke %s", err, a.name()))
+		return a.session.withProgress(fmt.Errorf("%w\nAn access key may still work. Run: kmsd app revoke %s", err, a.name()))
 	}
 	r.DeletedKeys = a.deletedKeys
 	if len(r.DeletedKeys) == 0 {
-		a.note("The application %s has no access key.", a.name())
+		a.session.note("The application %s has no access key.", a.name())
 	}
 	for _, id := range r.DeletedKeys {
-		a.note("Deleted the access key %s of %s.", id, a.name())
+		a.session.note("Deleted the access key %s of %s.", id, a.name())
 	}
 	notReplaced := c.replaceKey(ctx, a)
-	return a.withProgress(errors.Join(r.report(ctx, who, c.JSON), notReplaced))
+	return a.session.withProgress(errors.Join(r.report(ctx, who, c.JSON), notReplaced))
 }
 
-// replaceKey issues the new access key, or says how to. It gives up on a lock that stays, because the report is urgent too.
+// replaceKey writes a new access key to the file of --env-file, or says how to get one. It waits only a limited time
+// for the lock, because the report is urgent too.
 func (c *revokeCmd) replaceKey(ctx context.Context, a *identity) error {
 	rotate := "To start the application again: kmsd app rotate " + a.name() + " --env-file FILE"
 	if c.EnvFile == nil {
-		a.note("%s", rotate)
+		a.session.note("%s", rotate)
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, maxLockWait)
@@ -155,12 +159,13 @@ func (c *revokeCmd) replaceKey(ctx context.Context, a *identity) error {
 		return fmt.Errorf("the old access keys are deleted, but the file may lack a new one: %s\n"+
 			"If the file is the cause, correct it or name a new one.\n%s", firstLine(err), rotate)
 	}
-	a.note("Restart the application with that file. Do not commit it: if git tracks it, remove it with git rm --cached, and ignore it.")
+	a.session.note("Restart the application with that file. Do not commit it: if git tracks it, remove it with git rm --cached, and ignore it.")
 	return nil
 }
 
+// issueOnlyKey writes a new access key to a file, and fails if the user has another.
 func (a *identity) issueOnlyKey(ctx context.Context, path *string) error {
-	file, err := a.openEnvFile(ctx, path, a.name(), user, a.formerKeys()...)
+	file, err := a.session.openEnvFile(ctx, path, a.name(), user, a.formerKeys()...)
 	if err != nil {
 		return err
 	}
@@ -172,5 +177,5 @@ func (a *identity) issueOnlyKey(ctx context.Context, path *string) error {
 	if len(keys) > 0 {
 		return fmt.Errorf("somebody else has created the access key %s meanwhile", keys[0].ID)
 	}
-	return a.issue(ctx, "", output{file: file})
+	return a.issueKey(ctx, "", output{file: file})
 }

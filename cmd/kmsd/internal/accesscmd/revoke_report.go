@@ -27,7 +27,7 @@ type revocation struct {
 // report prints what to replace. It fails if it finds access that remains, or if the search has failed.
 func (r *revocation) report(ctx context.Context, who match, asJSON bool) error {
 	a := r.app
-	d := a.newDeparture(ctx, who)
+	d := a.session.newDeparture(ctx, who)
 	failed := d.search(ctx)
 	d.addStaleMembers(ctx)
 	if denied(failed) {
@@ -35,25 +35,25 @@ func (r *revocation) report(ctx context.Context, who match, asJSON bool) error {
 	}
 	d.Dependents = []admin.PersonDependent{} // the application stays
 	r.Report = d
-	a.note("The report covers the calls of %s, both the application's own and those of anyone else who had its credential.", cmp.Or(who.Subject, a.name()))
+	a.session.note("The report covers the calls of %s, both the application's own and those of anyone else who had its credential.", cmp.Or(who.Subject, a.name()))
 	var err error
 	if asJSON {
-		err = a.std.JSON(r)
+		err = a.session.std.JSON(r)
 	} else {
-		err = d.printText(a.std)
+		err = d.printText(a.session.std)
 	}
-	defer a.note("To repeat the report: %s", a.reportCommand(who))
+	defer a.session.note("To repeat the report: %s", a.session.reportCommand(who))
 	if failed != nil {
 		failed = fmt.Errorf("the report is incomplete, and may lack role sessions that still work: %s", firstLine(failed))
 	} else if len(d.Read.NotSearched) > 0 {
-		a.note("Warning: some records were not searched, as the report says. It may lack role sessions that still work.")
+		a.session.note("Warning: some records were not searched, as the report says. It may lack role sessions that still work.")
 	}
 	return errors.Join(err, failed, d.remainingAccess(ctx), a.checkFormerSubjects(ctx, who))
 }
 
 // remainingAccess fails if the report on an application has a credential or a grant that still works.
 func (d *departure) remainingAccess(ctx context.Context) (err error) {
-	if d.s.noteSurvivingSessions(ctx, d.NotEnded) {
+	if d.session.noteSurvivingSessions(ctx, d.NotEnded) {
 		err = errors.New("role sessions of the application do not end with its credential: run each aws iam put-role-policy above")
 	}
 	stillWorks := func(l admin.Leftover) bool { return l.Operation == "CreateAccessKey" || l.Operation == "CreateGrant" }
@@ -69,9 +69,9 @@ func (d *departure) remainingAccess(ctx context.Context) (err error) {
 // reportRights lists what the application's policy allows, for a caller who cannot learn what was used.
 func (r *revocation) reportRights(ctx context.Context, who match, asJSON bool) error {
 	a := r.app
-	defer a.note("That lacks shared keys, earlier rights, addresses, and role sessions, which may still work. "+
-		"For those, ask an administrator to run: %s", a.reportCommand(who))
-	p, err := a.loadPolicy(ctx, a.name(), a)
+	defer a.session.note("That lacks shared keys, earlier rights, addresses, and role sessions, which may still work. "+
+		"For those, ask an administrator to run: %s", a.session.reportCommand(who))
+	p, err := a.session.loadPolicy(ctx, a.name(), a)
 	if err == nil {
 		r.Additions, err = a.additions(ctx)
 	}
@@ -83,11 +83,11 @@ func (r *revocation) reportRights(ctx context.Context, who match, asJSON bool) e
 	if !generated && p.attached {
 		r.Additions = append(r.Additions, p.arn)
 	}
-	a.note("You may not search the audit log, so assume that all rights of %s were used. "+
+	a.session.note("You may not search the audit log, so assume that all rights of %s were used. "+
 		"Replace each of these secrets and parameters, also in the systems that accept them. "+
 		"kmsd secret list and kmsd parameter list show what is under a prefix.", a.name())
 	if asJSON {
-		return a.std.JSON(r)
+		return a.session.std.JSON(r)
 	}
 	var t table
 	t.addRights(stored)
@@ -95,5 +95,5 @@ func (r *revocation) reportRights(ctx context.Context, who match, asJSON bool) e
 	if len(t) == 0 {
 		t.add("Rights", "none of its own")
 	}
-	return a.printDetails(ctx, t)
+	return a.session.printDetails(ctx, t)
 }

@@ -20,10 +20,10 @@ func (c *revokeCmd) revokeRole(ctx context.Context, a *identity) error {
 	r := &revocation{summary: a.summary(), app: a}
 	r.AlsoStopped = a.rolesWithSubject(ctx, t)
 	if len(r.AlsoStopped) > 0 {
-		a.note("Warning: these applications have the same subject, and stop too: %s.", cell(r.AlsoStopped))
+		a.session.note("Warning: these applications have the same subject, and stop too: %s.", cell(r.AlsoStopped))
 	}
 	if c.EnvFile != nil {
-		a.note("A role has no access key, so its env file stays as it is.")
+		a.session.note("A role has no access key, so its env file stays as it is.")
 	}
 	question := fmt.Sprintf("This ends the sessions of the subject %q in all roles, and refuses its tokens until you unblock it.", t.Subject)
 	if err := c.confirm(a, question); err != nil {
@@ -38,7 +38,7 @@ func (c *revokeCmd) revokeRole(ctx context.Context, a *identity) error {
 		return err
 	}
 	err := r.report(ctx, who[0], c.JSON)
-	a.note("Unblocking revives no session, but accepts the leaked token again. Once that has expired, run: %s", a.subjectCommand("unblock", who[0]))
+	a.session.note("Unblocking revives no session, but accepts the leaked token again. Once that has expired, run: %s", a.session.subjectCommand("unblock", who[0]))
 	return err
 }
 
@@ -56,21 +56,21 @@ func (a *identity) checkFormerSubjects(ctx context.Context, current match) error
 	}
 	search := admin.SearchEventsRequest{Resources: []string{a.Arn}, Refused: new(false), Since: new(time.Now().Add(-maxSession).Unix())}
 	var found []match
-	for _, region := range sortedSet([]string{signInRegion, a.Region()}) {
-		regional := a.about(apps)
-		regional.Client = a.InRegion(region)
+	for _, region := range sortedSet([]string{signInRegion, a.session.Region()}) {
+		regional := a.session.forFamily(apps)
+		regional.Client = a.session.InRegion(region)
 		var err error
 		found, err = regional.appendSignIns(ctx, found, search)
 		if err != nil {
 			return fmt.Errorf("could not check for sessions of the role's former subjects: %s", firstLine(err))
 		}
 	}
-	ended := append(a.knownBlocks(ctx), current)
+	ended := append(a.session.knownBlocks(ctx), current)
 	former := filter(found, func(m match) bool { return !includes(ended, m) })
 	if len(former) == 0 {
 		return nil
 	}
-	cli.ListMatches(a.std, "These have assumed the role before its subject changed, and are not in the report:", former, a.endCommand)
+	cli.ListMatches(a.session.std, "These have assumed the role before its subject changed, and are not in the report:", former, a.session.endCommand)
 	return errors.New("sessions of the role's former subjects may still work: run each kmsd user block above, unless you already have")
 }
 
@@ -86,13 +86,13 @@ func (s *session) knownBlocks(ctx context.Context) (blocked []match) {
 	return blocked
 }
 
-// blockedSubject warns of a role that is revoked. t may be nil.
-func (c *checker) blockedSubject(ctx context.Context, t *trust) {
+// checkBlock warns if the subject of a role is blocked, as after kmsd app revoke. t may be nil.
+func (c *checker) checkBlock(ctx context.Context, t *trust) {
 	if t == nil {
 		return
 	}
-	if who := (match{Issuer: t.Issuer, Subject: t.Subject}); includes(c.knownBlocks(ctx), who) {
-		c.warn("the role's subject is blocked. To lift that once any leaked token has expired: %s", c.subjectCommand("unblock", who))
+	if who := (match{Issuer: t.Issuer, Subject: t.Subject}); includes(c.session.knownBlocks(ctx), who) {
+		c.warn("the role's subject is blocked. To lift that once any leaked token has expired: %s", c.session.subjectCommand("unblock", who))
 	}
 }
 
@@ -100,9 +100,9 @@ func (c *checker) blockedSubject(ctx context.Context, t *trust) {
 func (a *identity) rolesWithSubject(ctx context.Context, t *trust) (names []string) {
 	ctx, cancel := context.WithTimeout(ctx, dependentsTimeout)
 	defer cancel()
-	roles, err := a.appendKind(ctx, nil, role)
+	roles, err := a.session.appendKind(ctx, nil, role)
 	if err != nil {
-		a.note("Warning: could not check for other applications with that subject, which stop too: %s", firstLine(err))
+		a.session.note("Warning: could not check for other applications with that subject, which stop too: %s", firstLine(err))
 	}
 	for _, other := range roles {
 		theirs := other.trust()

@@ -86,7 +86,8 @@ func (f *RightsFlags) addTo(ctx context.Context, s *session, r *rights) error {
 	return s.fitPolicy(r)
 }
 
-// fitPolicy lowers the edition of rights that are too large for theirs, and warns of what they lose.
+// fitPolicy lowers the edition of rights whose policy is too large for IAM, and warns of what they lose. It fails if no
+// edition fits.
 func (s *session) fitPolicy(r *rights) error {
 	wanted := r.edition
 	r.edition = min(wanted, r.editions().newestThatFits())
@@ -103,8 +104,8 @@ func (s *session) fitPolicy(r *rights) error {
 	return nil
 }
 
-// arn qualifies a name with the caller's account and Region, unless it is an ARN already.
-func (s *session) arn(service, prefix, name string) string {
+// toARN qualifies a name with the caller's account and Region, unless it is an ARN already.
+func (s *session) toARN(service, prefix, name string) string {
 	if strings.HasPrefix(name, "arn:") {
 		return name
 	}
@@ -112,7 +113,7 @@ func (s *session) arn(service, prefix, name string) string {
 }
 
 func (s *session) pathARN(path string) string {
-	return s.arn("ssm", "parameter/", strings.TrimSuffix(strings.TrimPrefix(path, "/"), "/"))
+	return s.toARN("ssm", "parameter/", strings.TrimSuffix(strings.TrimPrefix(path, "/"), "/"))
 }
 
 // findKey returns a key's ARN and its entry in keyActions, which is empty if the caller may not describe the key.
@@ -124,7 +125,7 @@ func (s *session) findKey(ctx context.Context, name string) (arn, kind string, e
 	err = s.Call(ctx, "kms:DescribeKey", input{"KeyId": id}, &out)
 	switch key := out.KeyMetadata; {
 	case denied(err):
-		if arn = s.arn("kms", "key/", s.aliasTarget(ctx, id)); keyARN.MatchString(arn) {
+		if arn = s.toARN("kms", "key/", s.aliasTarget(ctx, id)); keyARN.MatchString(arn) {
 			return arn, "", nil
 		}
 		return "", "", fmt.Errorf("%w\nName the key by its ID or key ARN, which needs no permission", err)
@@ -142,7 +143,8 @@ func (s *session) findKey(ctx context.Context, name string) (arn, kind string, e
 	}
 }
 
-// aliasTarget resolves an alias without the key policy's consent. It returns id if it cannot.
+// aliasTarget returns the ID of an alias's key, or id itself if it finds none. It lists the aliases, which no key
+// policy can refuse.
 func (s *session) aliasTarget(ctx context.Context, id string) string {
 	if !strings.Contains(id, "alias/") {
 		return id
@@ -165,7 +167,7 @@ func (s *session) aliasTarget(ctx context.Context, id string) string {
 
 // findSecret returns a secret's entry in rights. It refuses a secret that the caller can see to be missing.
 func (s *session) findSecret(ctx context.Context, name string) (string, error) {
-	arn := s.arn("secretsmanager", "secret:", name)
+	arn := s.toARN("secretsmanager", "secret:", name)
 	if !secretARN.MatchString(arn) {
 		return "", cli.Usagef("write the name or ARN of one secret, without wildcards; --read-secrets and --write-secrets also take a prefix such as staging/")
 	}
@@ -183,9 +185,9 @@ func (s *session) findSecret(ctx context.Context, name string) (string, error) {
 
 func secretMissing(err error) bool { return kmsclient.Code(err) == "ResourceNotFoundException" }
 
-// secretsToRead is findSecret for a name or a prefix.
+// secretsToRead returns the entry in rights for the name of a secret, or for a prefix.
 func (s *session) secretsToRead(ctx context.Context, name string) (string, error) {
-	arn := s.arn("secretsmanager", "secret:", name)
+	arn := s.toARN("secretsmanager", "secret:", name)
 	if prefix, ok := strings.CutSuffix(arn, "/"); ok && secretARN.MatchString(arn) {
 		return prefix + anyBelow, nil
 	}
@@ -196,12 +198,13 @@ func (s *session) secretsToRead(ctx context.Context, name string) (string, error
 	return entry, err
 }
 
-// secretsToWrite also accepts the name of a missing secret, which a writer can create.
+// secretsToWrite returns the entry in rights for secrets that may be written. Unlike secretsToRead, it accepts a
+// missing secret, which a writer can create.
 func (s *session) secretsToWrite(ctx context.Context, name string) (string, error) {
 	entry, err := s.secretsToRead(ctx, name)
 	if secretMissing(err) && !strings.HasPrefix(name, "arn:") {
 		s.note("There is no secret %[1]s yet. The right covers only that name: for a prefix, write %[1]s/.", name)
-		return s.arn("secretsmanager", "secret:", name) + anySuffix, nil
+		return s.toARN("secretsmanager", "secret:", name) + anySuffix, nil
 	}
 	return entry, err
 }

@@ -42,13 +42,14 @@ func (c *RotationFlags) rotate(ctx context.Context, std *cli.Streams, f *family,
 	case a.kind == role:
 		return fmt.Errorf("%s is a role, which has no access key to rotate\nIf a token or a session has leaked: kmsd app revoke %[1]s", a.name())
 	case c.Finish || c.Cancel:
-		return a.withProgress(c.end(ctx, a))
+		return a.session.withProgress(c.endRotation(ctx, a))
 	}
-	return a.withProgress(a.withLock(ctx, func(ctx context.Context) error { return c.begin(ctx, a) }))
+	return a.session.withProgress(a.withLock(ctx, func(ctx context.Context) error { return c.startRotation(ctx, a) }))
 }
 
-func (c *RotationFlags) begin(ctx context.Context, a *identity) error {
-	file, err := a.openEnvFile(ctx, c.envFile, a.name(), user, a.formerKeys()...)
+// startRotation issues a second access key, or the first if the user has none.
+func (c *RotationFlags) startRotation(ctx context.Context, a *identity) error {
+	file, err := a.session.openEnvFile(ctx, c.envFile, a.name(), user, a.formerKeys()...)
 	if err != nil {
 		return err
 	}
@@ -63,23 +64,24 @@ func (c *RotationFlags) begin(ctx context.Context, a *identity) error {
 	if len(keys) > 1 {
 		return fmt.Errorf("%[1]s already has two access keys. If the new one is in use, run %[2]s rotate %[1]s --finish, "+
 			"and otherwise --cancel. To replace both, rotate again after that%[3]s",
-			a.name(), a.command, a.theftAdvice())
+			a.name(), a.session.command, a.theftAdvice())
 	}
 	var old string
 	if len(keys) == 1 {
 		old = keys[0].ID
 	}
-	if err := a.issue(ctx, old, output{json: c.JSON, file: file}); err != nil {
+	if err := a.issueKey(ctx, old, output{json: c.JSON, file: file}); err != nil {
 		return fmt.Errorf("%w\nThe old access key is unchanged. Repeat the command", err)
 	}
 	if old != "" {
-		a.note("The old access key %s stays until you run: %s rotate %s --finish", old, a.command, a.name())
+		a.session.note("The old access key %s stays until you run: %s rotate %s --finish", old, a.session.command, a.name())
 	}
 	return nil
 }
 
-// end deletes one of the two keys of a rotation, and only if the other works.
-func (c *RotationFlags) end(ctx context.Context, a *identity) error {
+// endRotation deletes the old access key for --finish, or the new one for --cancel. It refuses unless the other key
+// works.
+func (c *RotationFlags) endRotation(ctx context.Context, a *identity) error {
 	keys, err := a.accessKeys(ctx)
 	if err != nil {
 		return err
@@ -93,35 +95,37 @@ func (c *RotationFlags) end(ctx context.Context, a *identity) error {
 	drop, keep := keys[0], keys[1]
 	switch {
 	case keep.Abandoned && c.Finish:
-		return fmt.Errorf("the new access key is not usable: repeat %s rotate %s first", a.command, a.name())
+		return fmt.Errorf("the new access key is not usable: repeat %s rotate %s first", a.session.command, a.name())
 	case !keep.Abandoned && (!drop.Old || keep.ID != a.tag(newKeyTag)):
 		return fmt.Errorf("the access keys %s and %s are not from one rotation: delete one with aws iam delete-access-key%s", drop, keep, a.theftAdvice())
 	case c.Cancel:
 		drop, keep = keep, drop
 	}
 	if !keep.active() {
-		return fmt.Errorf("only the access key %s would remain, so nothing was deleted: see %s show %s", keep, a.command, a.name())
+		return fmt.Errorf("only the access key %s would remain, so nothing was deleted: see %s show %s", keep, a.session.command, a.name())
 	}
-	if own, _ := a.Credentials(ctx); own.AccessKeyID == drop.ID {
+	if own, _ := a.session.Credentials(ctx); own.AccessKeyID == drop.ID {
 		return cli.Usagef("this command uses the access key %s, which it would delete: switch to %s first, for example with kmsd login", drop.ID, keep.ID)
 	}
-	if err := c.Ask(a.std, fmt.Sprintf("This deletes the access key %s, and keeps %s.", drop, keep)); err != nil {
+	if err := c.Ask(a.session.std, fmt.Sprintf("This deletes the access key %s, and keeps %s.", drop, keep)); err != nil {
 		return err
 	}
 	return a.withLock(ctx, func(ctx context.Context) error { return a.deleteOneKey(ctx, drop, keep) })
 }
 
-// alreadyEnded handles a user with fewer than two keys. --finish fails unless the new one remains.
+// alreadyEnded answers --finish or --cancel for a user with fewer than two access keys. --finish fails unless the
+// remaining key is the new one.
 func (c *RotationFlags) alreadyEnded(a *identity, keys []accessKey) error {
 	hasNewKey := a.tag(issuingTag) == "" && len(keys) == 1 && keys[0].ID == a.tag(newKeyTag)
 	if c.Finish && !hasNewKey {
-		return fmt.Errorf("%[1]s has no new access key: run %[2]s rotate %[1]s first%[3]s", a.name(), a.command, a.theftAdvice())
+		return fmt.Errorf("%[1]s has no new access key: run %[2]s rotate %[1]s first%[3]s", a.name(), a.session.command, a.theftAdvice())
 	}
-	a.note("No rotation of %s is in progress, so no access key was deleted.", a.name())
+	a.session.note("No rotation of %s is in progress, so no access key was deleted.", a.name())
 	return nil
 }
 
-// deleteOneKey first checks that the user's keys are still as they were before the confirmation and the lock.
+// deleteOneKey deletes the access key drop, under the lock. It first checks that both keys are still as they were at
+// the confirmation.
 func (a *identity) deleteOneKey(ctx context.Context, drop, keep accessKey) error {
 	keys, err := a.accessKeys(ctx)
 	if err != nil {
@@ -132,7 +136,7 @@ func (a *identity) deleteOneKey(ctx context.Context, drop, keep accessKey) error
 			return k.ID == seen.ID && k.Status == seen.Status && k.Abandoned == seen.Abandoned
 		}
 		if !slices.ContainsFunc(keys, unchanged) {
-			return fmt.Errorf("another command has changed the access key %s, so nothing was deleted: see %s show %s", seen.ID, a.command, a.name())
+			return fmt.Errorf("another command has changed the access key %s, so nothing was deleted: see %s show %s", seen.ID, a.session.command, a.name())
 		}
 	}
 	if err := a.deactivateAndDelete(ctx, drop, keep); err != nil {
@@ -141,12 +145,12 @@ func (a *identity) deleteOneKey(ctx context.Context, drop, keep accessKey) error
 	if err := a.requireActiveKey(ctx, keep.ID); err != nil {
 		return err
 	}
-	a.note("Deleted the access key %s.", drop.ID)
+	a.session.note("Deleted the access key %s.", drop.ID)
 	return nil
 }
 
-// deactivateAndDelete deactivates one key, and deletes it if the other is still active. Of a --finish and a
-// --cancel, at least one thus sees the other and undoes its own step, even if they do not both use the lock.
+// deactivateAndDelete deactivates the access key drop, and deletes it if keep is still active. If a --finish and a
+// --cancel run at once without the lock, at least one thus notices the other and undoes its own step.
 func (a *identity) deactivateAndDelete(ctx context.Context, drop, keep accessKey) error {
 	err := a.setKeyStatus(ctx, drop.ID, "Inactive")
 	if denied(err) { // that must not prevent a revocation
@@ -164,9 +168,9 @@ func (a *identity) deactivateAndDelete(ctx context.Context, drop, keep accessKey
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
 	if undoErr := a.setKeyStatus(ctx, drop.ID, drop.Status); undoErr == nil {
-		a.done = append(a.done, "deactivated the access key "+drop.ID+" for a moment")
+		a.session.changes = append(a.session.changes, "deactivated the access key "+drop.ID+" for a moment")
 	} else if !missing(undoErr) {
-		a.done = append(a.done, "possibly deactivated the access key "+drop.ID)
+		a.session.changes = append(a.session.changes, "possibly deactivated the access key "+drop.ID)
 	}
 	return err
 }
@@ -174,7 +178,7 @@ func (a *identity) deactivateAndDelete(ctx context.Context, drop, keep accessKey
 func (a *identity) requireActiveKey(ctx context.Context, id string) error {
 	active, err := a.hasActiveKey(ctx, id)
 	if err == nil && !active {
-		return fmt.Errorf("another command has deactivated or deleted the access key %s: see %s show %s", id, a.command, a.name())
+		return fmt.Errorf("another command has deactivated or deleted the access key %s: see %s show %s", id, a.session.command, a.name())
 	}
 	return err
 }

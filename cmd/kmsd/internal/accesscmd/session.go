@@ -19,15 +19,16 @@ import (
 
 type input = kmsclient.Input
 
-// A session is one command's connection to the caller's account.
+// A session is one command's connection to the caller's account. Its family is the kind of identity that the command
+// manages.
 type session struct {
 	*kmsclient.Client
 	*family
-	std     *cli.Streams
-	account string
-	caller  string   // an ARN
-	target  string   // the flags with which a printed command reaches the same cluster
-	done    []string // the changes that the command has made
+	std         *cli.Streams
+	account     string
+	callerARN   string   // an ARN
+	targetFlags string   // the flags with which a printed command reaches the same cluster
+	changes     []string // the changes that the command has made
 	// removedKeys has the ARNs that --remove-key has named.
 	removedKeys []string
 	// hidden, if not nil, counts the identities that a list skips because the caller may not read them.
@@ -42,12 +43,12 @@ func (f *family) connect(ctx context.Context, std *cli.Streams, remote *target.K
 		return nil, err
 	}
 	caller, err := client.Caller(ctx)
-	return &session{Client: client, family: f, std: std, account: caller.Account, caller: caller.Arn, target: remote.Flags(std)}, err
+	return &session{Client: client, family: f, std: std, account: caller.Account, callerARN: caller.Arn, targetFlags: remote.Flags(std)}, err
 }
 
-// about returns a session for another family. It records its own changes.
-func (s *session) about(f *family) *session {
-	return &session{Client: s.Client, family: f, std: s.std, account: s.account, caller: s.caller, target: s.target}
+// forFamily returns a session on the same connection for another family. That session records its own changes.
+func (s *session) forFamily(f *family) *session {
+	return &session{Client: s.Client, family: f, std: s.std, account: s.account, callerARN: s.callerARN, targetFlags: s.targetFlags}
 }
 
 // note prints a line on standard error.
@@ -55,7 +56,7 @@ func (s *session) note(format string, args ...any) {
 	_ = safetext.Fprintf(s.std.Err, "%s\n", s.std.WithTarget(fmt.Sprintf(format, args...))) // a lost note must not interrupt a change
 }
 
-// maxAccessChecks is the limit on the resources of deniedAmong.
+// maxAccessChecks is the most resources that one call of deniedAmong can take.
 const maxAccessChecks = 100
 
 // deniedAmong returns the resources on which the caller is certain to be refused an action. Asking leaves no
@@ -81,12 +82,12 @@ func (s *session) isDenied(ctx context.Context, action, resource string) bool {
 	return len(s.deniedAmong(ctx, action, []string{resource})) > 0
 }
 
-func (s *session) callerIsApplication() bool { return strings.Contains(s.caller, ":user"+apps.path) }
+func (s *session) callerIsApplication() bool { return strings.Contains(s.callerARN, ":user"+apps.path) }
 
 func denied(err error) bool  { return strings.HasPrefix(kmsclient.Code(err), "AccessDenied") }
 func missing(err error) bool { return kmsclient.Code(err) == "NoSuchEntity" }
 
-// firstLine leaves out the advice that follows an error.
+// firstLine returns an error's text without the advice in its later lines.
 func firstLine(err error) string {
 	line, _, _ := strings.Cut(err.Error(), "\n")
 	return line

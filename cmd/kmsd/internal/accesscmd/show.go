@@ -35,8 +35,8 @@ type details struct {
 }
 
 func (a *identity) show(ctx context.Context, asJSON bool) error {
-	d := details{summary: a.summary(), Team: a.team(ctx), NotListed: unlistedShares}
-	p, err := a.loadPolicy(ctx, a.name(), a)
+	d := details{summary: a.summary(), Team: a.runningTeam(ctx), NotListed: unlistedShares}
+	p, err := a.session.loadPolicy(ctx, a.name(), a)
 	if err != nil {
 		return err
 	}
@@ -48,27 +48,28 @@ func (a *identity) show(ctx context.Context, asJSON bool) error {
 	}
 	c := checker{identity: a}
 	d.rights = c.storedRights(ctx, p)
-	c.keyRemovals(ctx, d.rights)
-	c.blockedSubject(ctx, d.Trust)
+	c.checkRemovedKeys(ctx, d.rights)
+	c.checkBlock(ctx, d.Trust)
 	if a.kind == role && d.Trust == nil {
 		c.warn("the trust policy is not shown, because it was edited by other means")
 	}
-	d.Warnings = slices.Concat(c.warnings, a.checkBranch(d.Trust))
+	d.Warnings = slices.Concat(c.warnings, a.session.checkBranch(d.Trust))
 	if asJSON {
-		return a.std.JSON(d)
+		return a.session.std.JSON(d)
 	}
-	return a.printDetails(ctx, d.rows())
+	return a.session.printDetails(ctx, d.rows())
 }
 
-// storedRights returns and checks the rights of a policy.
+// storedRights returns the rights of a stored policy, and checks whether other policies refuse them. For a missing or
+// edited policy, it warns and returns none.
 func (c *checker) storedRights(ctx context.Context, p *storedPolicy) rights {
 	switch r, generated := rightsOf(p.text); {
 	case !p.attached:
-		c.warn("the %s lacks its policy: repeat %s create", c.noun, c.command)
+		c.warn("the %s lacks its policy: repeat %s create", c.session.noun, c.session.command)
 	case !generated:
 		c.warn("the rights are not shown, because %s was edited by other means", p.arn)
 	default:
-		c.noteOutdated(p, r.editions())
+		c.session.noteOutdated(p, r.editions())
 		c.warnings = append(c.warnings, c.check(ctx, r)...)
 		return r
 	}
@@ -98,7 +99,7 @@ func (t *table) add(label string, values ...string) {
 // resourceLabels are those of the rows that hold a resource's ARN.
 var resourceLabels = []string{"Key", "Secret", "Writable secret", "Parameter path", "Parameter", "Writable parameter", "Policy", "Also has"}
 
-// printDetails shows the resources by name on a terminal.
+// printDetails prints the table of a show command. A terminal gets names instead of the resources' ARNs.
 func (s *session) printDetails(ctx context.Context, t table) error {
 	resources := slices.DeleteFunc(slices.Clone(t), func(row []string) bool { return !slices.Contains(resourceLabels, row[0]) })
 	s.std.ShowNames(ctx, s.Client, resources, 1) // they share their cells with t

@@ -11,7 +11,8 @@ import (
 	"github.com/kmsd/kmsd/internal/apis/ownership"
 )
 
-// A storedPolicy is an application's or team's managed policy, which can be three times as large as a user's inline policies.
+// A storedPolicy is an application's or team's managed policy, as read from IAM. It is managed because that can be
+// three times as large as a user's inline policies.
 type storedPolicy struct {
 	arn      string
 	exists   bool
@@ -22,7 +23,7 @@ type storedPolicy struct {
 	shared   bool // with any other principal
 	// attachments has the ARNs of all managed policies of each holder, by its kind.
 	attachments map[string][]string
-	// runPolicy is set for a team. It is the ARN of the policy with which that would run applications.
+	// runPolicy is the ARN of the policy with which a team runs applications, even if it has none yet.
 	runPolicy string
 }
 
@@ -37,7 +38,7 @@ func (s *session) loadPolicy(ctx context.Context, name string, a *identity) (*st
 		var list struct {
 			ARNs []string `xml:"AttachedPolicies>member>PolicyArn"`
 		}
-		if err := holder.call(ctx, "iam:ListAttached%sPolicies", input{}, &list); err != nil {
+		if err := holder.callWithName(ctx, "iam:ListAttached%sPolicies", input{}, &list); err != nil {
 			return nil, err
 		}
 		attachments[holder.kind] = list.ARNs
@@ -46,8 +47,8 @@ func (s *session) loadPolicy(ctx context.Context, name string, a *identity) (*st
 	if err != nil {
 		return nil, err
 	}
-	if p.exists && !s.owns(p.entity, name) {
-		return nil, s.notOurs(p.arn)
+	if p.exists && !s.manages(p.entity, name) {
+		return nil, s.errNotManaged(p.arn)
 	}
 	if s.family == teams {
 		p.runPolicy = ownership.RunPolicyARN(s.account, name)
@@ -82,7 +83,7 @@ func (s *session) readPolicy(ctx context.Context, arn string, attachments map[st
 	return p, err
 }
 
-// holdersOf counts those of p's holders that have a managed policy.
+// holdersOf counts the identities, such as a team's role and group, to which a managed policy is attached.
 func (p *storedPolicy) holdersOf(arn string) (count int) {
 	for _, attached := range p.attachments {
 		if slices.Contains(attached, arn) {
@@ -92,8 +93,9 @@ func (p *storedPolicy) holdersOf(arn string) (count int) {
 	return count
 }
 
-// loadOwnPolicy is loadPolicy before a change, which must not affect other principals.
-func (s *session) loadOwnPolicy(ctx context.Context, name string, a *identity) (*storedPolicy, error) {
+// loadUnsharedPolicy reads the policy of an application or team before a change. It refuses one that another principal
+// uses, whom the change would affect.
+func (s *session) loadUnsharedPolicy(ctx context.Context, name string, a *identity) (*storedPolicy, error) {
 	p, err := s.loadPolicy(ctx, name, a)
 	if err == nil && p.shared {
 		err = errShared(p)
@@ -105,18 +107,18 @@ func errShared(p *storedPolicy) error {
 	return fmt.Errorf("another user, group or role uses the policy %s: detach it there first", p.arn)
 }
 
-func (a *identity) lacksPolicy() error {
-	return fmt.Errorf("the %s %s lacks its policy: repeat %s create", a.noun, a.name(), a.command)
+func (a *identity) errLacksPolicy() error {
+	return fmt.Errorf("the %s %s lacks its policy: repeat %s create", a.session.noun, a.name(), a.session.command)
 }
 
-// putPolicy gives the identity all the rights of a document in one step.
+// putPolicy stores a document as the identity's policy, and attaches that. All rights change in one step.
 func (a *identity) putPolicy(ctx context.Context, p *storedPolicy, d document) (err error) {
 	switch {
 	case !p.exists:
-		in := a.marks(a.name())
-		in["PolicyName"] = a.policyName(a.name())
+		in := a.session.pathAndTag(a.name())
+		in["PolicyName"] = a.session.policyName(a.name())
 		in["PolicyDocument"] = d.String()
-		err = a.Call(ctx, "iam:CreatePolicy", in, nil)
+		err = a.session.Call(ctx, "iam:CreatePolicy", in, nil)
 	case !d.equals(p.text):
 		err = a.addVersion(ctx, p, d)
 	}
@@ -126,8 +128,8 @@ func (a *identity) putPolicy(ctx context.Context, p *storedPolicy, d document) (
 	if err := a.attach(ctx, p, p.arn); err != nil {
 		return err
 	}
-	return a.verify(ctx, "the rights", func() (bool, error) {
-		now, err := a.loadPolicy(ctx, a.name(), a)
+	return a.verifyUnlocked(ctx, "the rights", func() (bool, error) {
+		now, err := a.session.loadPolicy(ctx, a.name(), a)
 		return err == nil && d.equals(now.text), err
 	})
 }
@@ -151,7 +153,7 @@ func (a *identity) setAttached(ctx context.Context, p *storedPolicy, policies []
 			if slices.Contains(p.attachments[holder.kind], arn) == attached {
 				continue
 			}
-			if err := holder.call(ctx, action, input{"PolicyArn": arn}, nil); err != nil {
+			if err := holder.callWithName(ctx, action, input{"PolicyArn": arn}, nil); err != nil {
 				return err
 			}
 		}
@@ -159,8 +161,8 @@ func (a *identity) setAttached(ctx context.Context, p *storedPolicy, policies []
 	return nil
 }
 
-// addVersion replaces the document that p was read with. The version numbers show whether another
-// writer has come between, which one without the lock can.
+// addVersion replaces the text of a stored policy, and fails if another command has changed it since it was read. The
+// version numbers reveal such a writer, even one that took no lock.
 func (a *identity) addVersion(ctx context.Context, p *storedPolicy, d document) error {
 	current, highest, err := a.deleteOldVersions(ctx, p)
 	if err != nil {
@@ -178,7 +180,7 @@ func (a *identity) addVersion(ctx context.Context, p *storedPolicy, d document) 
 	if err == nil && restored == highest+3 { // the other's, this command's and the copy: no third writer
 		return fmt.Errorf("another command has changed the rights of %s meanwhile, so this one took its change back", a.name())
 	}
-	return errors.Join(fmt.Errorf("this command may have undone another's change, such as a revocation: check %s show %s", a.command, a.name()), err)
+	return errors.Join(fmt.Errorf("this command may have undone another's change, such as a revocation: check %s show %s", a.session.command, a.name()), err)
 }
 
 // createVersion returns the number of the new default version.
@@ -186,16 +188,17 @@ func (a *identity) createVersion(ctx context.Context, p *storedPolicy, text stri
 	var out struct {
 		Version string `xml:"PolicyVersion>VersionId"`
 	}
-	err := a.Call(ctx, "iam:CreatePolicyVersion", input{"PolicyArn": p.arn, "PolicyDocument": text, "SetAsDefault": true}, &out)
+	err := a.session.Call(ctx, "iam:CreatePolicyVersion", input{"PolicyArn": p.arn, "PolicyDocument": text, "SetAsDefault": true}, &out)
 	return versionNumber(out.Version), err
 }
 
-// restoreVersion copies an earlier version, which needs no further permission.
+// restoreVersion makes an earlier version the default, and returns its new number. It stores a copy, because that needs
+// no further permission.
 func (a *identity) restoreVersion(ctx context.Context, p *storedPolicy, number int) (int, error) {
 	var out struct {
 		Document string `xml:"PolicyVersion>Document"`
 	}
-	if err := a.Call(ctx, "iam:GetPolicyVersion", input{"PolicyArn": p.arn, "VersionId": "v" + strconv.Itoa(number)}, &out); err != nil {
+	if err := a.session.Call(ctx, "iam:GetPolicyVersion", input{"PolicyArn": p.arn, "VersionId": "v" + strconv.Itoa(number)}, &out); err != nil {
 		return 0, err
 	}
 	return a.createVersion(ctx, p, unescape(out.Document))
@@ -206,7 +209,8 @@ func versionNumber(id string) int {
 	return number
 }
 
-// deleteOldVersions returns the ID of the default version, and the highest number that a version had.
+// deleteOldVersions deletes all versions of a policy but the default. It returns the default's ID, and the highest
+// number that a version had.
 func (a *identity) deleteOldVersions(ctx context.Context, p *storedPolicy) (current string, highest int, err error) {
 	var out struct {
 		Versions []struct {
@@ -214,13 +218,13 @@ func (a *identity) deleteOldVersions(ctx context.Context, p *storedPolicy) (curr
 			IsDefaultVersion bool
 		} `xml:"Versions>member"`
 	}
-	err = a.Call(ctx, "iam:ListPolicyVersions", input{"PolicyArn": p.arn}, &out)
+	err = a.session.Call(ctx, "iam:ListPolicyVersions", input{"PolicyArn": p.arn}, &out)
 	for _, v := range out.Versions {
 		highest = max(highest, versionNumber(v.VersionId))
 		if v.IsDefaultVersion {
 			current = v.VersionId
 		} else if err == nil {
-			err = a.Call(ctx, "iam:DeletePolicyVersion", input{"PolicyArn": p.arn, "VersionId": v.VersionId}, nil)
+			err = a.session.Call(ctx, "iam:DeletePolicyVersion", input{"PolicyArn": p.arn, "VersionId": v.VersionId}, nil)
 		}
 	}
 	return current, highest, err
@@ -236,12 +240,12 @@ func (a *identity) deletePolicy(ctx context.Context, p *storedPolicy) error {
 	if _, _, err := a.deleteOldVersions(ctx, p); err != nil {
 		return err
 	}
-	return a.Call(ctx, "iam:DeletePolicy", input{"PolicyArn": p.arn}, nil)
+	return a.session.Call(ctx, "iam:DeletePolicy", input{"PolicyArn": p.arn}, nil)
 }
 
 // deleteIfUnused deletes a managed policy that nobody has. It ignores a failure, because such a policy gives no right.
 func (a *identity) deleteIfUnused(ctx context.Context, arn string) {
-	if p, err := a.readPolicy(ctx, arn, nil); err == nil && !p.shared {
+	if p, err := a.session.readPolicy(ctx, arn, nil); err == nil && !p.shared {
 		_ = a.deletePolicy(ctx, p)
 	}
 }

@@ -18,13 +18,14 @@ type Team struct {
 	Delete teamDelete `cmd:"" help:"Delete a team and end its sessions. Its users, keys, secrets and parameters stay." example:"kmsd team delete shop"`
 }
 
-// loadGroup sets a.group if the team's IAM group exists, and returns its users.
+// loadGroup reads a team's IAM group into a.group and a.members, and returns the members.
 func (a *identity) loadGroup(ctx context.Context) (members []entity, err error) {
-	a.group, a.members, err = a.findGroup(ctx, a.name())
+	a.group, a.members, err = a.session.findGroup(ctx, a.name())
 	return a.members, err
 }
 
-// findGroup returns nil if a team has no IAM group. Groups have no tags, so only the path marks it.
+// findGroup returns a team's IAM group and its users, or nil if there is none. Groups have no tags, so only the path
+// marks it as a team's.
 func (s *session) findGroup(ctx context.Context, team string) (found *identity, members []entity, err error) {
 	type response struct {
 		Group entity
@@ -37,7 +38,7 @@ func (s *session) findGroup(ctx context.Context, team string) (found *identity, 
 		case err != nil:
 			return nil, nil, err
 		case page.Group.Path != teams.path:
-			return nil, nil, teams.notOurs(page.Group.Arn)
+			return nil, nil, teams.errNotManaged(page.Group.Arn)
 		}
 		found = &identity{session: s, entity: page.Group, kind: group}
 		members = append(members, page.Users...)
@@ -51,14 +52,14 @@ func (a *identity) loadTeam(ctx context.Context) (*storedPolicy, []entity, error
 	if err != nil {
 		return nil, nil, err
 	}
-	p, err := a.loadOwnPolicy(ctx, a.name(), a)
+	p, err := a.session.loadUnsharedPolicy(ctx, a.name(), a)
 	return p, members, err
 }
 
 // includesCaller reports whether the caller is one of a team's users, or a session of its role.
 func (a *identity) includesCaller(members []entity) bool {
-	isCaller := func(m entity) bool { return m.Arn == a.caller }
-	return slices.ContainsFunc(members, isCaller) || strings.Contains(a.caller, ":assumed-role/"+a.RoleName+"/")
+	isCaller := func(m entity) bool { return m.Arn == a.session.callerARN }
+	return slices.ContainsFunc(members, isCaller) || strings.Contains(a.session.callerARN, ":assumed-role/"+a.RoleName+"/")
 }
 
 func errOwnTeam(name string) error {
@@ -87,13 +88,13 @@ type teamPlan struct {
 	signOn *signOn
 }
 
-// printPlan is the output of --dry-run.
+// printPlan prints the policies that a team would get, for --dry-run.
 func (s *session) printPlan(ctx context.Context, plan teamPlan) error {
 	out := map[string]any{"policy": plan.rights.policy(), "managedPolicies": append([]string{}, plan.managed...)}
 	if owned := prefixes(plan.managed); len(owned) > 0 {
 		documents := map[string]document{}
 		for _, p := range owned {
-			documents[p.PolicyARN(s.account)], _, _ = s.findOwnPolicy(ctx, p) // the plan has checked the prefixes that it adds
+			documents[p.PolicyARN(s.account)], _, _ = s.findPrefixPolicy(ctx, p) // the plan has checked the prefixes that it adds
 		}
 		out["prefixPolicies"] = documents
 	}
@@ -106,7 +107,8 @@ func (s *session) printPlan(ctx context.Context, plan teamPlan) error {
 	return s.std.JSON(out)
 }
 
-// putRights detaches managed policies first, so that a later failure does not prevent that.
+// putRights gives a team the rights and managed policies of a plan. It detaches policies first, so that a later failure
+// does not leave them attached.
 func (a *identity) putRights(ctx context.Context, p *storedPolicy, plan teamPlan) error {
 	if err := a.detachManaged(ctx, p, plan.managed); err != nil {
 		return err

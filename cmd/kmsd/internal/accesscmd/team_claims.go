@@ -70,7 +70,7 @@ func (o signOn) claimStatements(account string) (statements []statement) {
 	return statements
 }
 
-// requiredClaimsOf is the inverse of claimStatements.
+// requiredClaimsOf returns the claims that the statements of claimStatements require in a trust policy.
 func requiredClaimsOf(d document) (claims []string) {
 	for _, s := range d.Statement {
 		for key, values := range s.Condition[lacksValue] {
@@ -84,7 +84,7 @@ func requiredClaimsOf(d document) (claims []string) {
 // newClaims applies the flags to a team's required claims.
 func (c *teamUpdate) newClaims(a *identity, old []string) ([]string, error) {
 	for _, text := range without(c.RemoveClaim, old) {
-		a.nothingToRemove(text)
+		a.session.nothingToRemove(text)
 	}
 	return c.addClaims(without(old, c.RemoveClaim))
 }
@@ -98,7 +98,7 @@ func (a *identity) requireClaimsFirst(ctx context.Context, next *signOn) error {
 	}
 	current.RequiredClaims = slices.Concat(current.RequiredClaims, next.RequiredClaims)
 	current.Groups = without(current.Groups, without(current.Groups, next.Groups)) // the claims may need their room
-	err := a.call(ctx, "iam:UpdateAssumeRolePolicy", input{"PolicyDocument": current.policy(a.account).String()}, nil)
+	err := a.callWithName(ctx, "iam:UpdateAssumeRolePolicy", input{"PolicyDocument": current.policy(a.session.account).String()}, nil)
 	return explainTrustSize(err)
 }
 
@@ -110,7 +110,8 @@ func explainTrustSize(err error) error {
 	return fmt.Errorf("%w\nThe team's groups and required claims do not fit in a trust policy, so they are unchanged. Give it fewer groups", err)
 }
 
-// localMemberWarning returns "" unless a team requires claims and has users, who present no token.
+// localMemberWarning returns the warning that a team's required claims do not cover its local users, or "" if it lacks
+// either.
 func localMemberWarning(team string, claims, users []string) string {
 	if len(claims) == 0 || len(users) == 0 {
 		return ""
@@ -119,14 +120,15 @@ func localMemberWarning(team string, claims, users []string) string {
 		"To remove one: kmsd user update NAME --remove-team %[1]s", team, cell(claims), cell(users))
 }
 
-// warnOfLocalMembers is for dry runs. After a change, showTeam gives the same warning.
+// warnOfLocalMembers warns in a dry run that new required claims do not cover local users. After a change, showTeam
+// gives that warning.
 func (c *teamUpdate) warnOfLocalMembers(ctx context.Context, a *identity, next *signOn) error {
 	if !c.DryRun || len(c.RequireClaim) == 0 {
 		return nil
 	}
 	members, err := a.loadGroup(ctx)
 	if warning := localMemberWarning(a.name(), next.RequiredClaims, userNames(members)); warning != "" {
-		a.note("Warning: %s", warning)
+		a.session.note("Warning: %s", warning)
 	}
 	return err
 }
@@ -134,7 +136,7 @@ func (c *teamUpdate) warnOfLocalMembers(ctx context.Context, a *identity, next *
 // warnOfRequiredClaims says which of a user's new teams require claims. It only warns if it cannot tell.
 func (f MemberFlags) warnOfRequiredClaims(ctx context.Context, s *session, userName string) {
 	for _, name := range sortedSet(f.Team) {
-		team, err := s.about(teams).find(ctx, name)
+		team, err := s.forFamily(teams).find(ctx, name)
 		if err != nil {
 			s.note("Warning: could not check whether the team %s requires a second factor: %s", name, firstLine(err))
 		}

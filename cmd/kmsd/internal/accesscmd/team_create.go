@@ -84,7 +84,8 @@ func (c *teamCreate) plan(ctx context.Context, s *session) (plan teamPlan, err e
 	return plan, err
 }
 
-// ensureRole creates a team's first part. The role is also deleted last, so a group without it is someone else's.
+// ensureRole returns the team's role, and creates it if necessary. The role is created first and deleted last, so a
+// group without it is someone else's.
 func (c *teamCreate) ensureRole(ctx context.Context, s *session, plan teamPlan) (*identity, error) {
 	a, err := s.find(ctx, c.Name)
 	if a != nil || err != nil {
@@ -95,17 +96,17 @@ func (c *teamCreate) ensureRole(ctx context.Context, s *session, plan teamPlan) 
 		return nil, err
 	}
 	if taken != nil {
-		return nil, s.notOurs(taken.Arn)
+		return nil, s.errNotManaged(taken.Arn)
 	}
-	if _, err := s.loadOwnPolicy(ctx, c.Name, nil); err != nil {
+	if _, err := s.loadUnsharedPolicy(ctx, c.Name, nil); err != nil {
 		return nil, err
 	}
 	if err := c.prepareIssuer(ctx, s); err != nil {
 		return nil, err
 	}
-	in := s.marks(c.Name)
+	in := s.pathAndTag(c.Name)
 	in["AssumeRolePolicyDocument"] = plan.signOn.policy(s.account).String()
-	return s.principal(ctx, "Create", role, c.Name, in)
+	return s.callForIdentity(ctx, "Create", role, c.Name, in)
 }
 
 // completeTeam makes whatever is missing of the group and the policies. It attaches the team's own policy
@@ -113,19 +114,19 @@ func (c *teamCreate) ensureRole(ctx context.Context, s *session, plan teamPlan) 
 func (a *identity) completeTeam(ctx context.Context, plan teamPlan) error {
 	p, _, err := a.loadTeam(ctx)
 	if err != nil {
-		return a.incomplete(a.name(), err)
+		return a.session.errIncomplete(a.name(), err)
 	}
 	if stored, generated := rightsOf(p.text); generated { // a stored team gains no right
 		plan.rights.ListsKeys = stored.ListsKeys
 	}
-	sameTrust := plan.signOn.generates(unescape(a.AssumeRolePolicyDocument), a.account)
-	sameRights := plan.rights.generates(p.text) && slices.Equal(p.others(), plan.managed)
-	hasMore := len(without(p.others(), plan.managed)) > 0
+	sameTrust := plan.signOn.generates(unescape(a.AssumeRolePolicyDocument), a.session.account)
+	sameRights := plan.rights.generates(p.text) && slices.Equal(p.otherPolicies(), plan.managed)
+	hasMore := len(without(p.otherPolicies(), plan.managed)) > 0
 	if !sameTrust || hasMore || (p.attached && !sameRights) {
-		return a.otherSettings(a.name())
+		return a.session.errOtherSettings(a.name())
 	}
 	if a.group == nil {
-		a.group, err = a.principal(ctx, "Create", group, a.name(), input{"Path": a.path})
+		a.group, err = a.session.callForIdentity(ctx, "Create", group, a.name(), input{"Path": a.session.path})
 	}
 	if err == nil {
 		err = a.attachManaged(ctx, p, plan.managed)
@@ -134,7 +135,7 @@ func (a *identity) completeTeam(ctx context.Context, plan teamPlan) error {
 		err = a.putPolicy(ctx, p, plan.rights.policyKeeping(p.text))
 	}
 	if err != nil {
-		return a.incomplete(a.name(), err)
+		return a.session.errIncomplete(a.name(), err)
 	}
 	return nil
 }

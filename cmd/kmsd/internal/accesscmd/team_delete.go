@@ -33,9 +33,9 @@ func (c *teamDelete) Run(ctx context.Context, std *cli.Streams) error {
 		}
 	}
 	if len(additions) > 0 {
-		return a.hasAdditions(additions)
+		return a.errHasAdditions(additions)
 	}
-	hasPolicies := len(withoutPrefixes(p.others())) > 0
+	hasPolicies := len(withoutPrefixes(p.otherPolicies())) > 0
 	if a.includesCaller(members) && hasPolicies {
 		return errOwnTeam(c.Name)
 	}
@@ -46,19 +46,20 @@ func (c *teamDelete) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	if p.runsApplications() {
-		defer a.warnOfKnownKeys(ctx, formerMembers, a.isRunner) // also after a failure, because a repeated command may not find that policy
+		defer a.session.warnOfKnownKeys(ctx, formerMembers, a.isTeam) // also after a failure, because a repeated command may not find that policy
 	}
 	if err := a.withLock(ctx, a.deleteTeam); err != nil {
-		return a.partlyDeleted(err)
+		return a.errPartlyDeleted(err)
 	}
-	a.note("Deleted the team %s.", a.name())
+	a.session.note("Deleted the team %s.", a.name())
 	if hasPolicies {
-		a.note(assumedRolesRemain)
+		a.session.note(assumedRolesRemain)
 	}
 	return nil
 }
 
-// deleteTeam removes the rights first and the role last, so that a repeated command finds what is left.
+// deleteTeam deletes a team's policies, group and role. The rights go first and the role last, so that a repeated
+// command finds what is left.
 func (a *identity) deleteTeam(ctx context.Context) error {
 	p, members, err := a.loadTeam(ctx)
 	if err != nil {
@@ -75,7 +76,7 @@ func (a *identity) deleteTeam(ctx context.Context) error {
 		return err
 	}
 	for _, m := range members {
-		if err := a.group.call(ctx, "iam:RemoveUserFromGroup", input{"UserName": m.UserName}, nil); err != nil {
+		if err := a.group.callWithName(ctx, "iam:RemoveUserFromGroup", input{"UserName": m.UserName}, nil); err != nil {
 			return err
 		}
 	}

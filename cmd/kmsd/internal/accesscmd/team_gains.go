@@ -98,7 +98,7 @@ func (s *session) reportUnowned(ctx context.Context, h holding, limit int) error
 		if i < 0 || h.hasKey(k) {
 			return
 		}
-		line := cli.HandOverCommand(k.Aliases[i], k.Aliases[i]) + s.target
+		line := cli.HandOverCommand(k.Aliases[i], k.Aliases[i]) + s.targetFlags
 		if slices.ContainsFunc(k.Tags, func(t admin.InventoryTag) bool { return ownership.IsTag(t.Key) }) {
 			line = "# may belong to another team: " + line
 		}
@@ -156,7 +156,8 @@ func (s *session) reportValues(ctx context.Context, h holding) error {
 	return err
 }
 
-// countValues compares the names again, because a filter can be wider than a policy's pattern.
+// countValues counts the secrets or parameters of a holding. It compares the listed names again, because a filter can
+// match more than a policy's pattern.
 func (s *session) countValues(ctx context.Context, h holding, action string, in input) (count int, err error) {
 	type list struct{ SecretList, Parameters []struct{ Name string } }
 	for page, err := range kmsclient.Pages[list](ctx, s.Client, action, in) {

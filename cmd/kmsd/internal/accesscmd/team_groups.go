@@ -31,7 +31,8 @@ type signOn struct {
 	RequiredClaims []string `json:"requiredClaims,omitempty"`
 }
 
-// anyGroup must not be ForAllValues, which admits people without any group.
+// anyGroup is the operator that admits a token with at least one of the team's groups. ForAllValues would also admit
+// people without any group.
 const anyGroup = "ForAnyValue:StringEquals"
 
 func (o signOn) provider() string { return trust{Issuer: o.Issuer}.provider() }
@@ -58,7 +59,8 @@ func (o signOn) generates(text, account string) bool {
 	return o.policy(account).equals(text) || o.basicPolicy(account).equals(text)
 }
 
-// basicPolicy tests only the audience, the groups and the required claims.
+// basicPolicy returns a trust policy that tests the audience, the groups and the required claims, but not
+// email_verified.
 func (o signOn) basicPolicy(account string) document {
 	if len(o.Groups) == 0 {
 		nobody := statement{Effect: "Deny", Principal: map[string]string{"AWS": "*"}, Action: []string{"sts:AssumeRole"}}
@@ -73,7 +75,8 @@ func (o signOn) basicPolicy(account string) document {
 	return d
 }
 
-// signOnOf is the inverse of policy. It returns false for a text that no release produces.
+// signOnOf returns the groups and claims from which a team's trust policy was generated. It returns false for a text
+// that was edited.
 func signOnOf(text, account string) (o signOn, generated bool) {
 	var d document
 	if json.Unmarshal([]byte(text), &d) != nil || len(d.Statement) == 0 {
@@ -95,16 +98,16 @@ func signOnOf(text, account string) (o signOn, generated bool) {
 }
 
 func (a *identity) signOn() (signOn, bool) {
-	return signOnOf(unescape(a.AssumeRolePolicyDocument), a.account)
+	return signOnOf(unescape(a.AssumeRolePolicyDocument), a.session.account)
 }
 
 // admitsUnverified reports whether an earlier release stored the team's addresses without email_verified.
 func (a *identity) admitsUnverified() bool {
 	own, _ := a.signOn()
-	return own.admitsByEmail() && !own.policy(a.account).equals(unescape(a.AssumeRolePolicyDocument))
+	return own.admitsByEmail() && !own.policy(a.session.account).equals(unescape(a.AssumeRolePolicyDocument))
 }
 
-// claimWarning returns "" unless people may be able to put themselves into the groups.
+// claimWarning returns a warning if people may be able to set the groups' claim themselves, or "".
 func (o signOn) claimWarning() string {
 	if len(o.Groups) == 0 {
 		return ""
@@ -121,7 +124,8 @@ func (f *GroupFlags) checkGroups() error {
 	return checkLiteral(append([]string{f.Issuer, f.Audience, f.GroupsClaim}, f.Group...)...)
 }
 
-// addGroups adds the flags' groups to a team's. Those of another issuer or claim are dropped.
+// addGroups returns a team's sign-on settings with the groups of --group. It drops the old groups if the issuer or the
+// claim changes.
 func (f *GroupFlags) addGroups(ctx context.Context, s *session, old signOn) (*signOn, error) {
 	if len(f.Group) == 0 {
 		return &old, nil
@@ -147,7 +151,7 @@ func (f *GroupFlags) addGroups(ctx context.Context, s *session, old signOn) (*si
 	return next, nil
 }
 
-// activeSignOn returns nil if the caller's account has no single sign-on.
+// activeSignOn returns the issuer, audiences and claim of single sign-on, or nil if the caller's account has none.
 func (s *session) activeSignOn(ctx context.Context) (*signOn, error) {
 	var out admin.GetSignOnResponse
 	if err := s.Query(ctx, "/v1/sso", nil, &out); err != nil && !lacksRoute(err) {

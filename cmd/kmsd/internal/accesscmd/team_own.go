@@ -17,7 +17,7 @@ type OwnFlag struct {
 	Own []string `sep:"none" placeholder:"PREFIX/" help:"A prefix under which its members create and delete keys, secrets and parameters in this Region, and share those keys with applications."`
 }
 
-// maxOtherPolicies is IAM's limit on the managed policies of a role or a group, without the team's own.
+// maxOtherPolicies is how many managed policies a team can have besides its own, under IAM's limit for a role or group.
 const maxOtherPolicies = 9
 
 // prefixes returns the prefixes among some managed policies.
@@ -49,13 +49,13 @@ func (f *OwnFlag) findPrefixes(ctx context.Context, s *session, team string) (ar
 		if err := ownership.Check(name); err != nil {
 			return nil, cli.Usagef("--own %q: %w", name, err)
 		}
-		if !basicOwnPolicy(s.account, p).fits() {
+		if !basicPrefixPolicy(s.account, p).fits() {
 			return nil, cli.Usagef("--own %s: the policy would be too large for IAM: choose a shorter prefix", name)
 		}
 		if err := s.checkUnowned(ctx, team, p); err != nil {
 			return nil, err
 		}
-		if _, _, err := s.findOwnPolicy(ctx, p); err != nil {
+		if _, _, err := s.findPrefixPolicy(ctx, p); err != nil {
 			return nil, err
 		}
 		arns = append(arns, p.PolicyARN(s.account))
@@ -70,7 +70,7 @@ func (f *OwnFlag) checkRoom(managed []string, room int) error {
 	return nil
 }
 
-// checkUnowned refuses a prefix that overlaps one of someone else.
+// checkUnowned refuses a prefix that overlaps one of another owner.
 func (s *session) checkUnowned(ctx context.Context, team string, p ownership.Prefix) error {
 	owners, err := cli.FindOwners(ctx, s.Client, p.Overlaps)
 	if err != nil {
@@ -84,10 +84,10 @@ func (s *session) checkUnowned(ctx context.Context, team string, p ownership.Pre
 	return nil
 }
 
-// findOwnPolicy returns a prefix's policy in its stored edition, or else as a new one. It refuses another text,
+// findPrefixPolicy returns a prefix's policy in its stored edition, or else as a new one. It refuses another text,
 // which could give any right.
-func (s *session) findOwnPolicy(ctx context.Context, p ownership.Prefix) (d document, exists bool, err error) {
-	editions := ownPolicy(s.account, p)
+func (s *session) findPrefixPolicy(ctx context.Context, p ownership.Prefix) (d document, exists bool, err error) {
+	editions := prefixPolicy(s.account, p)
 	d = editions(editions.newestThatFits())
 	found, err := s.readPolicy(ctx, p.PolicyARN(s.account), nil)
 	if err != nil || !found.exists {
@@ -103,30 +103,31 @@ func (s *session) findOwnPolicy(ctx context.Context, p ownership.Prefix) (d docu
 // attachManaged attaches managed policies, and creates those of prefixes.
 func (a *identity) attachManaged(ctx context.Context, stored *storedPolicy, policies []string) error {
 	for _, p := range prefixes(policies) {
-		if err := a.claim(ctx, stored, p); err != nil {
+		if err := a.attachPrefix(ctx, stored, p); err != nil {
 			return err
 		}
 	}
 	return a.attach(ctx, stored, withoutPrefixes(policies)...)
 }
 
-// claim looks for other owners again afterward, because each team has its own lock.
-func (a *identity) claim(ctx context.Context, stored *storedPolicy, p ownership.Prefix) error {
-	arn := p.PolicyARN(a.account)
-	d, exists, err := a.findOwnPolicy(ctx, p)
+// attachPrefix gives a team the policy of a prefix, and creates that if necessary. Two teams have separate locks, so it
+// then looks for another owner again, and detaches the policy if there is one.
+func (a *identity) attachPrefix(ctx context.Context, stored *storedPolicy, p ownership.Prefix) error {
+	arn := p.PolicyARN(a.session.account)
+	d, exists, err := a.session.findPrefixPolicy(ctx, p)
 	if err == nil && !exists {
 		in := input{"Path": ownership.PolicyPath, "PolicyName": p.PolicyName(), "PolicyDocument": d.String()}
-		err = a.Call(ctx, "iam:CreatePolicy", in, nil)
+		err = a.session.Call(ctx, "iam:CreatePolicy", in, nil)
 	}
 	if err == nil {
 		err = a.attach(ctx, stored, arn)
 	}
-	if err != nil || slices.Contains(stored.others(), arn) {
+	if err != nil || slices.Contains(stored.otherPolicies(), arn) {
 		return err
 	}
-	if err = a.checkUnowned(ctx, a.name(), p); err != nil {
+	if err = a.session.checkUnowned(ctx, a.name(), p); err != nil {
 		for _, holder := range a.holders() {
-			err = errors.Join(err, holder.call(ctx, "iam:Detach%sPolicy", input{"PolicyArn": arn}, nil))
+			err = errors.Join(err, holder.callWithName(ctx, "iam:Detach%sPolicy", input{"PolicyArn": arn}, nil))
 		}
 	}
 	return err
@@ -134,16 +135,16 @@ func (a *identity) claim(ctx context.Context, stored *storedPolicy, p ownership.
 
 // detachManaged detaches all managed policies but the kept ones, and deletes the unedited ones of prefixes.
 func (a *identity) detachManaged(ctx context.Context, stored *storedPolicy, kept []string) error {
-	policies := without(stored.others(), kept)
+	policies := without(stored.otherPolicies(), kept)
 	if err := a.detach(ctx, stored, policies...); err != nil {
 		return err
 	}
 	for _, p := range prefixes(policies) {
-		if _, _, err := a.findOwnPolicy(ctx, p); err == nil { // an edited text could not be generated again
-			a.deleteIfUnused(ctx, p.PolicyARN(a.account))
+		if _, _, err := a.session.findPrefixPolicy(ctx, p); err == nil { // an edited text could not be generated again
+			a.deleteIfUnused(ctx, p.PolicyARN(a.session.account))
 		}
 		if !anyCovers(prefixes(kept), p.Region, p.Name) {
-			a.note("The team no longer owns %s. Its keys and values stay, and so do the shares that members made.", a.prefixName(p))
+			a.session.note("The team no longer owns %s. Its keys and values stay, and so do the shares that members made.", a.session.prefixName(p))
 		}
 	}
 	return nil
@@ -175,11 +176,11 @@ func (s *session) removePrefixes(held, added, names []string) (kept []string, er
 	return kept, nil
 }
 
-// warnOfOwned says where a removal of secrets or parameters ends no access.
+// warnOfOwned warns if removed secrets or parameters stay accessible under a prefix that the team owns.
 func (s *session) warnOfOwned(owned []ownership.Prefix, f *RemovalFlags) {
 	var removed []string
 	for _, name := range f.RemoveSecret {
-		removed = append(removed, s.arn("secretsmanager", "secret:", name))
+		removed = append(removed, s.toARN("secretsmanager", "secret:", name))
 	}
 	for _, path := range f.RemoveParameterPath {
 		removed = append(removed, s.pathARN(path)+"/")
@@ -197,7 +198,7 @@ func (s *session) warnOfOwned(owned []ownership.Prefix, f *RemovalFlags) {
 	}
 }
 
-// prefixName adds the Region, unless it is the command's.
+// prefixName returns a prefix for display, with its Region unless that is the command's.
 func (s *session) prefixName(p ownership.Prefix) string {
 	if p.Region == s.Region() {
 		return p.Name

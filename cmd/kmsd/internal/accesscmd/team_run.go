@@ -9,14 +9,14 @@ import (
 	"github.com/kmsd/kmsd/internal/apis/ownership"
 )
 
-// asRunner identifies a team in the tags of its applications.
-func (a *identity) asRunner() ownership.Runner {
+// teamRef returns the name and unique ID by which the tags of a team's applications refer to it.
+func (a *identity) teamRef() ownership.Runner {
 	return ownership.Runner{Team: a.name(), RoleID: a.RoleId}
 }
 
-// openRunner returns a team, and fails unless it can be given an application.
-func (s *session) openRunner(ctx context.Context, name string) (*identity, error) {
-	team, err := s.about(teams).existing(ctx, name)
+// findTeamToRun returns the team that is to run an application, and fails if it cannot be given one.
+func (s *session) findTeamToRun(ctx context.Context, name string) (*identity, error) {
+	team, err := s.forFamily(teams).findExisting(ctx, name)
 	if err == nil {
 		_, err = team.loadRunPolicy(ctx)
 	}
@@ -30,16 +30,16 @@ func (a *identity) loadRunPolicy(ctx context.Context) (*storedPolicy, error) {
 	if err != nil {
 		return nil, err
 	}
-	switch p, err := a.readPolicy(ctx, own.runPolicy, own.attachments); {
+	switch p, err := a.session.readPolicy(ctx, own.runPolicy, own.attachments); {
 	case err != nil:
 		return nil, err
 	case a.group == nil || !own.attached:
 		return nil, fmt.Errorf("the team %s is incomplete: repeat kmsd team create", a.name())
 	case p.shared:
 		return nil, errShared(p)
-	case own.runsApplications() && !runPolicy(a.account, a.asRunner()).equals(p.text):
+	case own.runsApplications() && !runPolicy(a.session.account, a.teamRef()).equals(p.text):
 		return nil, fmt.Errorf("the policy %s was made or edited by other means: detach it from the team's role and group first", p.arn)
-	case !own.runsApplications() && len(own.others()) >= maxOtherPolicies:
+	case !own.runsApplications() && len(own.otherPolicies()) >= maxOtherPolicies:
 		return nil, cli.Usagef("the team %s has %d prefixes and managed policies, and running applications needs the room of one",
 			a.name(), maxOtherPolicies)
 	default:
@@ -47,13 +47,14 @@ func (a *identity) loadRunPolicy(ctx context.Context) (*storedPolicy, error) {
 	}
 }
 
-// letRun gives a team the policy with which it runs applications. It replaces a deleted team's leftover.
-func (s *session) letRun(ctx context.Context, team *identity) error {
-	defer func() { s.done = append(s.done, team.done...) }()
-	asked := team.asRunner()
+// attachRunPolicy gives a team the policy with which it runs applications. It replaces the text of one that a deleted
+// team has left.
+func (s *session) attachRunPolicy(ctx context.Context, team *identity) error {
+	defer func() { s.changes = append(s.changes, team.session.changes...) }()
+	asked := team.teamRef()
 	d := runPolicy(s.account, asked)
 	return team.withLock(ctx, func(ctx context.Context) error {
-		if team.asRunner() != asked {
+		if team.teamRef() != asked {
 			return fmt.Errorf("another command has replaced the team %s meanwhile", team.name())
 		}
 		p, err := team.loadRunPolicy(ctx)
@@ -61,7 +62,7 @@ func (s *session) letRun(ctx context.Context, team *identity) error {
 		case err != nil:
 		case !p.exists:
 			in := input{"Path": ownership.RunPolicyPath, "PolicyName": path.Base(p.arn), "PolicyDocument": d.String()}
-			err = team.Call(ctx, "iam:CreatePolicy", in, nil)
+			err = team.session.Call(ctx, "iam:CreatePolicy", in, nil)
 		case !d.equals(p.text):
 			err = team.addVersion(ctx, p, d)
 		}
@@ -75,15 +76,16 @@ func (s *session) letRun(ctx context.Context, team *identity) error {
 // runsApplications reports whether the team of a policy has been handed an application, now or earlier.
 func (p *storedPolicy) runsApplications() bool { return p.holdersOf(p.runPolicy) > 0 }
 
-// applications returns the names of those that a team runs. It warns if the policy for that was edited.
+// applications returns the names of the applications that a team runs. It warns if the policy for running them was
+// edited.
 func (c *checker) applications(ctx context.Context, own *storedPolicy) (names []string) {
 	if !own.runsApplications() {
 		return nil
 	}
-	if text, err := c.policyText(ctx, own.runPolicy); err == nil && !runPolicy(c.account, c.asRunner()).equals(text) {
+	if text, err := c.session.policyText(ctx, own.runPolicy); err == nil && !runPolicy(c.session.account, c.teamRef()).equals(text) {
 		c.warn("the policy %s was edited by other means, so the team may have other rights than running applications gives", path.Base(own.runPolicy))
 	}
-	found, err := c.handedOver(ctx, c.isRunner)
+	found, err := c.session.applicationsOf(ctx, c.isTeam)
 	if err != nil {
 		c.warn("could not list the applications that the team runs, whose rights it has too: %s", firstLine(err))
 	}
@@ -93,4 +95,5 @@ func (c *checker) applications(ctx context.Context, own *storedPolicy) (names []
 	return names
 }
 
-func (a *identity) isRunner(r ownership.Runner) bool { return r == a.asRunner() }
+// isTeam reports whether an application's tag refers to this team, and not to a deleted one of the same name.
+func (a *identity) isTeam(r ownership.Runner) bool { return r == a.teamRef() }

@@ -78,7 +78,7 @@ func (a *identity) showTeam(ctx context.Context, asJSON bool) error {
 	if err != nil {
 		return err
 	}
-	p, err := a.loadPolicy(ctx, a.name(), a)
+	p, err := a.session.loadPolicy(ctx, a.name(), a)
 	if err != nil {
 		return err
 	}
@@ -88,45 +88,45 @@ func (a *identity) showTeam(ctx context.Context, asJSON bool) error {
 	}
 	c := checker{identity: a}
 	r := c.storedRights(ctx, p)
-	c.keyRemovals(ctx, r)
-	c.groups(ctx)
+	c.checkRemovedKeys(ctx, r)
+	c.checkGroups(ctx)
 	if warning := localMemberWarning(a.name(), s.RequiredClaims, s.Users); warning != "" {
 		c.warn("%s", warning)
 	}
-	for _, owned := range prefixes(p.others()) {
-		c.prefixPolicy(ctx, owned)
+	for _, owned := range prefixes(p.otherPolicies()) {
+		c.checkPrefixPolicy(ctx, owned)
 	}
 	runs := c.applications(ctx, p)
 	if asJSON {
-		return a.std.JSON(teamDetails{s, r, prefixes(p.others()), runs, withoutPrefixes(p.others()), additions, c.warnings, unlistedShares})
+		return a.session.std.JSON(teamDetails{s, r, prefixes(p.otherPolicies()), runs, withoutPrefixes(p.otherPolicies()), additions, c.warnings, unlistedShares})
 	}
 	t := s.table()
-	for _, owned := range prefixes(p.others()) {
-		t.add("Owns", a.prefixName(owned))
+	for _, owned := range prefixes(p.otherPolicies()) {
+		t.add("Owns", a.session.prefixName(owned))
 	}
 	t.addRights(r)
 	t.add("Runs application", runs...)
-	t.add("Policy", withoutPrefixes(p.others())...)
+	t.add("Policy", withoutPrefixes(p.otherPolicies())...)
 	t.add("Also has", additions...)
 	t.add("User", s.Users...)
 	for _, name := range s.Groups {
 		t.add("Group", name+" at "+s.Issuer)
 	}
 	t.add("Required claim", s.RequiredClaims...)
-	return a.printDetails(ctx, append(t, sharesNotListed))
+	return a.session.printDetails(ctx, append(t, sharesNotListed))
 }
 
-// prefixPolicy says if a prefix's policy was edited, or is outdated.
-func (c *checker) prefixPolicy(ctx context.Context, owned ownership.Prefix) {
-	p, err := c.readPolicy(ctx, owned.PolicyARN(c.account), nil)
+// checkPrefixPolicy warns if a prefix's policy was edited, and notes if it is outdated.
+func (c *checker) checkPrefixPolicy(ctx context.Context, owned ownership.Prefix) {
+	p, err := c.session.readPolicy(ctx, owned.PolicyARN(c.session.account), nil)
 	if err != nil || !p.exists {
 		return
 	}
-	editions := ownPolicy(c.account, owned)
+	editions := prefixPolicy(c.session.account, owned)
 	if _, generated := editions.editionOf(p.text); !generated {
 		c.warn("the policy %s was edited by other means, so the team may have other rights than owning %s gives", owned.PolicyName(), owned.Name)
 	}
-	c.noteOutdated(p, editions)
+	c.session.noteOutdated(p, editions)
 }
 
 // teamAdditions lists what a team's role and group have that kmsd team does not manage.
@@ -136,13 +136,14 @@ func (a *identity) teamAdditions(ctx context.Context, p *storedPolicy) (all []st
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, without(found, append(p.others(), p.runPolicy))...)
+		all = append(all, without(found, append(p.otherPolicies(), p.runPolicy))...)
 	}
 	return all, nil
 }
 
-// groups warns if strangers may get into a team's groups, or if single sign-on does not lead to them.
-func (c *checker) groups(ctx context.Context) {
+// checkGroups warns if strangers may get into a team's groups, or if the groups do not match the settings of single
+// sign-on.
+func (c *checker) checkGroups(ctx context.Context) {
 	own, generated := c.signOn()
 	if !generated {
 		c.warn("the groups are not shown, because the trust policy was edited by other means")
@@ -151,12 +152,12 @@ func (c *checker) groups(ctx context.Context) {
 		return
 	}
 	if c.admitsUnverified() {
-		c.warn("the team admits unverified email addresses. %s", teamclaims.Repair(c.account, c.name()))
+		c.warn("the team admits unverified email addresses. %s", teamclaims.Repair(c.session.account, c.name()))
 	}
 	if warning := own.claimWarning(); warning != "" {
 		c.warn("%s", warning)
 	}
-	switch active, err := c.activeSignOn(ctx); {
+	switch active, err := c.session.activeSignOn(ctx); {
 	case err != nil:
 		c.warn("could not compare the groups with the single sign-on settings: %v", err)
 	case active == nil:

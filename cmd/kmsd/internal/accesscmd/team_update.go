@@ -57,8 +57,8 @@ func (c *teamUpdate) Run(ctx context.Context, std *cli.Streams) error {
 	show := func() error {
 		c.reportGains(ctx, a.session, false) // the reports could outlast the lock
 		c.reportLosses(ctx, a.session, owned)
-		if c.losesMembers && a.warnOfKnownKeys(ctx, formerMembers, a.isRunner) {
-			a.note("First block those people, or wait until their sessions have expired. Until then, they can create new access keys.")
+		if c.losesMembers && a.session.warnOfKnownKeys(ctx, formerMembers, a.isTeam) {
+			a.session.note("First block those people, or wait until their sessions have expired. Until then, they can create new access keys.")
 		}
 		return a.showTeam(ctx, c.JSON)
 	}
@@ -70,19 +70,20 @@ func (c *teamUpdate) keepsRightsAndGroups() bool {
 		len(slices.Concat(c.Own, c.Policy, c.Group, c.RemoveOwn, c.RemovePolicy, c.RemoveGroup)) == 0
 }
 
-// keepsRequirements reports whether the flags leave what the team requires of a token.
+// keepsRequirements reports whether the flags leave the team's required claims and email verification unchanged.
 func (c *teamUpdate) keepsRequirements() bool {
 	return !c.RequireVerifiedEmail && len(c.RequireClaim)+len(c.RemoveClaim) == 0
 }
 
-// changeRequirements changes only the trust policy, so it also works if the team's rights were edited by other means.
+// changeRequirements changes what a team requires of a token. It touches only the trust policy, so it also works if the
+// team's rights were edited by other means.
 func (c *teamUpdate) changeRequirements(ctx context.Context, a *identity) error {
 	next, err := c.newSignOn(ctx, a)
 	if err != nil {
 		return err
 	}
 	if c.DryRun {
-		return a.std.JSON(map[string]any{"trustPolicy": next.policy(a.account)})
+		return a.session.std.JSON(map[string]any{"trustPolicy": next.policy(a.session.account)})
 	}
 	return c.putSignOn(ctx, a, *next)
 }
@@ -100,18 +101,18 @@ func (c *teamUpdate) update(ctx context.Context, a *identity, owned *prefixChang
 	if err != nil {
 		return err
 	}
-	*owned = prefixChange{before: prefixes(p.others()), after: prefixes(plan.managed)}
-	a.warnOfOwned(owned.after, &c.RemovalFlags)
+	*owned = prefixChange{before: prefixes(p.otherPolicies()), after: prefixes(plan.managed)}
+	a.session.warnOfOwned(owned.after, &c.RemovalFlags)
 	removesRights := !c.removesNothing() || len(c.RemoveOwn)+len(c.RemovePolicy) > 0
 	if removesRights && p.runsApplications() {
-		a.note("Warning: members can still use all rights of the applications that the team runs. Check each with kmsd app show.")
+		a.session.note("Warning: members can still use all rights of the applications that the team runs. Check each with kmsd app show.")
 	}
 	if c.DryRun {
 		c.reportGains(ctx, a.session, true)
 		c.reportLosses(ctx, a.session, *owned)
-		return a.printPlan(ctx, plan)
+		return a.session.printPlan(ctx, plan)
 	}
-	detached := withoutPrefixes(without(p.others(), plan.managed))
+	detached := withoutPrefixes(without(p.otherPolicies(), plan.managed))
 	if slices.Contains(detached, adminPolicy) && a.includesCaller(members) {
 		return errOwnTeam(c.Name)
 	}
@@ -123,7 +124,7 @@ func (c *teamUpdate) update(ctx context.Context, a *identity, owned *prefixChang
 		return fmt.Errorf("%w\nRepeat the command to finish the update", err)
 	}
 	if len(detached) > 0 {
-		a.note(assumedRolesRemain)
+		a.session.note(assumedRolesRemain)
 	}
 	if plan.signOn == nil {
 		return nil
@@ -137,17 +138,17 @@ func (c *teamUpdate) putSignOn(ctx context.Context, a *identity, next signOn) er
 	}
 	old, _ := a.signOn()
 	admittedUnverified := a.admitsUnverified()
-	if err := a.putTrustPolicy(ctx, next.policy(a.account)); err != nil {
+	if err := a.putTrustPolicy(ctx, next.policy(a.session.account)); err != nil {
 		return explainTrustSize(err)
 	}
 	dropsGroups := len(old.Groups) > 0 && !old.sharesGroupsWith(next)
 	c.losesMembers = dropsGroups || admittedUnverified || len(c.RemoveGroup) > 0
 	if c.losesMembers {
-		a.note("Existing sessions have the team's rights, also new ones, until they expire. To end a person's now, run kmsd user block.")
+		a.session.note("Existing sessions have the team's rights, also new ones, until they expire. To end a person's now, run kmsd user block.")
 	}
 	if added := without(next.RequiredClaims, old.RequiredClaims); len(added) > 0 && len(old.Groups) > 0 {
-		a.note("Sessions that began without %s last until they expire.", cell(added))
-		a.note("To end the sessions of all accounts now, an operator runs: kmsd account revoke-sessions")
+		a.session.note("Sessions that began without %s last until they expire.", cell(added))
+		a.session.note("To end the sessions of all accounts now, an operator runs: kmsd account revoke-sessions")
 	}
 	return nil
 }
@@ -170,7 +171,7 @@ func (c *teamUpdate) plan(ctx context.Context, a *identity, p *storedPolicy) (pl
 		return plan, err
 	}
 	added = append(added, owned...)
-	kept, err := a.removePrefixes(p.others(), added, c.RemoveOwn)
+	kept, err := a.session.removePrefixes(p.otherPolicies(), added, c.RemoveOwn)
 	if err != nil {
 		return plan, err
 	}
@@ -178,9 +179,9 @@ func (c *teamUpdate) plan(ctx context.Context, a *identity, p *storedPolicy) (pl
 		if p.runsApplications() && len(named([]string{p.runPolicy}, name)) > 0 {
 			return plan, cli.Usagef("--remove-policy %s stands for the team's applications: use kmsd app update with --remove-team", name)
 		}
-		removed := named(p.others(), name)
+		removed := named(p.otherPolicies(), name)
 		if len(removed) == 0 {
-			a.nothingToRemove(name)
+			a.session.nothingToRemove(name)
 		}
 		kept = without(kept, removed)
 	}
@@ -197,14 +198,14 @@ func (c *teamUpdate) plan(ctx context.Context, a *identity, p *storedPolicy) (pl
 	return plan, err
 }
 
-// newSignOn returns nil if the trust policy stays.
+// newSignOn applies the flags to a team's groups and required claims. It returns nil if no flag changes them.
 func (c *teamUpdate) newSignOn(ctx context.Context, a *identity) (*signOn, error) {
 	if len(c.Group)+len(c.RemoveGroup) == 0 && c.keepsRequirements() {
 		return nil, nil
 	}
 	old, generated := a.signOn()
 	if !generated {
-		return nil, a.edited("the trust policy of " + a.Arn)
+		return nil, a.session.errEdited("the trust policy of " + a.Arn)
 	}
 	for _, name := range without(c.RemoveGroup, old.Groups) {
 		for _, held := range without(old.Groups, slices.Concat(c.Group, c.RemoveGroup)) {
@@ -212,7 +213,7 @@ func (c *teamUpdate) newSignOn(ctx context.Context, a *identity) (*signOn, error
 				return nil, cli.Usagef("--remove-group %s matches nothing, because case matters: the team has %s", name, held)
 			}
 		}
-		a.nothingToRemove(name)
+		a.session.nothingToRemove(name)
 	}
 	old.Groups = without(old.Groups, c.RemoveGroup)
 	claims, err := c.newClaims(a, old.RequiredClaims)
@@ -227,13 +228,13 @@ func (c *teamUpdate) newSignOn(ctx context.Context, a *identity) (*signOn, error
 	if c.RequireVerifiedEmail && !next.admitsByEmail() {
 		return nil, cli.Usagef("--require-verified-email is only for a team whose groups are addresses in the claim email")
 	}
-	if unnamed := without(next.Groups, c.Group); a.unlocked && len(unnamed) > 0 {
+	if unnamed := without(next.Groups, c.Group); a.lockRefused && len(unnamed) > 0 {
 		return nil, fmt.Errorf("without the lock, keeping a group could undo another command's revocation. "+
 			"Nothing was changed. Also name these with --group or --remove-group: %s", cell(unnamed))
 	}
 	alreadyRequired := old.sharesGroupsWith(*next) && !a.admitsUnverified()
 	if next.admitsByEmail() && !alreadyRequired {
-		a.note("Warning: %s", teamclaims.VerificationWarning)
+		a.session.note("Warning: %s", teamclaims.VerificationWarning)
 	}
 	return next, c.warnOfLocalMembers(ctx, a, next)
 }

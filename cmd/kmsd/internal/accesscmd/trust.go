@@ -38,7 +38,8 @@ var (
 // maxClaim is the limit of IAM on issuers and audiences, and of OpenID Connect on subjects.
 const maxClaim = 255
 
-// trust returns nil without any flag. Otherwise, defaults supplies what the flags leave out.
+// trust returns the tokens that the flags admit, with defaults for what they leave out. It returns nil if no flag is
+// set.
 func (f *TrustFlags) trust(defaults trust) (*trust, error) {
 	if *f == (TrustFlags{}) {
 		return nil, nil
@@ -115,7 +116,7 @@ func (s *session) defaultAudience() string {
 	return endpoint
 }
 
-// describe says which tokens the workload needs.
+// describe prints which tokens the role accepts.
 func (f *TrustFlags) describe(s *session, t *trust) {
 	branches := ""
 	if t.Ref != "" {

@@ -10,10 +10,12 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// probeTimeout exceeds the leader's five seconds for an issuer, and leaves most of a lock's time for the change.
+// probeTimeout limits the check of an issuer. It exceeds the leader's five seconds, and leaves most of a lock's time
+// for the change.
 const probeTimeout = 8 * time.Second
 
-// probeAndPrepareProvider is prepareProvider with --issuer-ca. It prints and returns the warnings about the issuer.
+// probeAndPrepareProvider checks that the cluster can reach the issuer, and registers it with the CA of --issuer-ca. It
+// prints and returns the warnings about the issuer.
 func (f *TrustFlags) probeAndPrepareProvider(ctx context.Context, s *session, t *trust) (warnings []string, err error) {
 	if t == nil {
 		return nil, nil

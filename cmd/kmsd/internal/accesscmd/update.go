@@ -41,8 +41,8 @@ func (c *updateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	case c.RemoveTeam != "":
 		return c.takeBack(ctx, a)
 	}
-	if team := a.team(ctx); team != "" && !c.empty() {
-		a.note("%s is run by team %s, whose members can use every right that it gets.", a.name(), team)
+	if team := a.runningTeam(ctx); team != "" && !c.empty() {
+		a.session.note("%s is run by team %s, whose members can use every right that it gets.", a.name(), team)
 	}
 	if c.DryRun {
 		return c.update(ctx, a)
@@ -57,15 +57,16 @@ func (c *updateCmd) Run(ctx context.Context, std *cli.Streams) error {
 // the lock, which would expire while it waits.
 func (c *updateCmd) confirmTrust(a *identity) error {
 	t, _ := c.newTrust(a) // update reports the error
-	if dropped := c.dropped(a, t); dropped != "" && a.std.Attended() {
-		return c.Ask(a.std, "This drops "+dropped+". To keep it, pass "+allGitHubFlags+".")
+	if dropped := c.dropped(a, t); dropped != "" && a.session.std.Attended() {
+		return c.Ask(a.session.std, "This drops "+dropped+". To keep it, pass "+allGitHubFlags+".")
 	}
 	return nil
 }
 
 const allGitHubFlags = "--github, --environment and --branch"
 
-// dropped returns what a change of the trust policy drops without a flag that says so.
+// dropped returns the environment or branch that a new trust policy stops requiring, unless --remove-branch asks for
+// that.
 func (c *updateCmd) dropped(a *identity, t *trust) string {
 	old := a.trust()
 	if old != nil && c.RemoveBranch {
@@ -74,20 +75,21 @@ func (c *updateCmd) dropped(a *identity, t *trust) string {
 	return old.drops(t)
 }
 
+// updateAndShow runs an update under the lock, and then shows the result.
 func (a *identity) updateAndShow(ctx context.Context, update change, show func() error) error {
 	if err := a.withLock(ctx, update); err != nil {
-		return a.withProgress(err)
+		return a.session.withProgress(err)
 	}
 	return a.showUpdated(ctx, show)
 }
 
 func (a *identity) showUpdated(ctx context.Context, show func() error) error {
-	err := a.refresh(ctx)
+	err := a.reload(ctx)
 	if err == nil {
 		err = show()
 	}
 	if err != nil {
-		return a.withProgress(fmt.Errorf("the %s was updated, but cannot be shown: %w", a.noun, err))
+		return a.session.withProgress(fmt.Errorf("the %s was updated, but cannot be shown: %w", a.session.noun, err))
 	}
 	return nil
 }
@@ -97,7 +99,7 @@ func (c *updateCmd) update(ctx context.Context, a *identity) error {
 	if err != nil {
 		return err
 	}
-	p, err := a.loadOwnPolicy(ctx, a.name(), a)
+	p, err := a.session.loadUnsharedPolicy(ctx, a.name(), a)
 	if err != nil {
 		return err
 	}
@@ -109,10 +111,10 @@ func (c *updateCmd) update(ctx context.Context, a *identity) error {
 		return cli.Usagef("no rights would remain: pass --no-rights, or use kmsd app delete %s", c.Name)
 	}
 	if dropped := c.dropped(a, t); dropped != "" { // earlier releases accept this change, so scripts may rely on it
-		a.note("Warning: this drops %s. To keep it, repeat the command with %s.", dropped, allGitHubFlags)
+		a.session.note("Warning: this drops %s. To keep it, repeat the command with %s.", dropped, allGitHubFlags)
 	}
 	if c.DryRun {
-		return a.printPolicies(r, t, c.JSON)
+		return a.session.printPolicies(r, t, c.JSON)
 	}
 	if t != nil {
 		if err := c.putTrust(ctx, a, t); err != nil {
@@ -128,7 +130,7 @@ func (c *updateCmd) update(ctx context.Context, a *identity) error {
 
 func (c *updateCmd) keepsTrust() bool { return c.TrustFlags == (TrustFlags{}) && !c.RemoveBranch }
 
-// newTrust returns nil if the trust policy stays.
+// newTrust returns the tokens that the role admits after the update, or nil if no flag changes them.
 func (c *updateCmd) newTrust(a *identity) (*trust, error) {
 	switch old := a.trust(); {
 	case c.keepsTrust():
@@ -136,8 +138,8 @@ func (c *updateCmd) newTrust(a *identity) (*trust, error) {
 	case a.kind == user:
 		return nil, cli.Usagef("%s has an access key and cannot become a role: make another application with kmsd app create", c.Name)
 	case old == nil:
-		return nil, a.edited("the trust policy of " + a.Arn)
-	case a.unlocked && !c.namesWholeTrust():
+		return nil, a.session.errEdited("the trust policy of " + a.Arn)
+	case a.lockRefused && !c.namesWholeTrust():
 		return nil, fmt.Errorf("without the lock, keeping a part of the trust policy could undo another command's revocation. "+
 			"Nothing was changed. Name the subject, the issuer and the audience, which are now %q, %q and %q", old.Subject, old.Issuer, old.Audience)
 	default:
@@ -145,7 +147,8 @@ func (c *updateCmd) newTrust(a *identity) (*trust, error) {
 	}
 }
 
-// changeTrust applies the flags. A new subject does not inherit the ref, which may be stale without the lock.
+// changeTrust applies the flags to the tokens that a role admits. A new subject does not inherit the old branch, which
+// may be stale without the lock.
 func (c *updateCmd) changeTrust(old trust) (*trust, error) {
 	if c.RemoveBranch {
 		old.Ref = ""
@@ -177,22 +180,22 @@ func (c *updateCmd) putTrust(ctx context.Context, a *identity, t *trust) error {
 	if err != nil {
 		return err
 	}
-	if err := a.putTrustPolicy(ctx, t.policy(a.account)); err != nil {
+	if err := a.putTrustPolicy(ctx, t.policy(a.session.account)); err != nil {
 		return err
 	}
 	c.describe(a.session, t)
-	a.note("Existing sessions of the role last until they expire.")
+	a.session.note("Existing sessions of the role last until they expire.")
 	if old.Subject != t.Subject || old.provider() != t.provider() {
-		a.note("To end those of the former subject now: %s", a.subjectCommand("block", match{Issuer: old.Issuer, Subject: old.Subject}))
+		a.session.note("To end those of the former subject now: %s", a.session.subjectCommand("block", match{Issuer: old.Issuer, Subject: old.Subject}))
 	}
 	return nil
 }
 
 func (a *identity) putTrustPolicy(ctx context.Context, d document) error {
-	if err := a.call(ctx, "iam:UpdateAssumeRolePolicy", input{"PolicyDocument": d.String()}, nil); err != nil {
+	if err := a.callWithName(ctx, "iam:UpdateAssumeRolePolicy", input{"PolicyDocument": d.String()}, nil); err != nil {
 		return err
 	}
-	return a.verify(ctx, "the trust policy", func() (bool, error) { return d.equals(unescape(a.AssumeRolePolicyDocument)), nil })
+	return a.verifyUnlocked(ctx, "the trust policy", func() (bool, error) { return d.equals(unescape(a.AssumeRolePolicyDocument)), nil })
 }
 
 // newRights applies the flags to the rights of a stored policy.
@@ -200,9 +203,9 @@ func (a *identity) newRights(ctx context.Context, p *storedPolicy, add *RightsFl
 	r, generated := rightsOf(p.text)
 	switch {
 	case !p.attached:
-		return r, a.lacksPolicy()
+		return r, a.errLacksPolicy()
 	case !generated:
-		return r, a.edited(p.arn)
+		return r, a.session.errEdited(p.arn)
 	}
 	if err := remove.removeFrom(ctx, a.session, &r); err != nil {
 		return r, err
@@ -212,7 +215,7 @@ func (a *identity) newRights(ctx context.Context, p *storedPolicy, add *RightsFl
 	}
 	for _, removed := range remove.RemoveParameterPath {
 		for _, path := range r.Paths {
-			if isWithin(a.pathARN(removed), path) {
+			if isWithin(a.session.pathARN(removed), path) {
 				return r, cli.Usagef("%s would stay readable through %s: remove that path, and add the narrower ones", removed, path)
 			}
 		}

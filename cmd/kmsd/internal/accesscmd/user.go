@@ -51,7 +51,7 @@ type MemberFlags struct {
 
 func (f MemberFlags) empty() bool { return len(f.Team) == 0 && !f.Admin && !f.Auditor }
 
-// resolve returns the ARNs of the groups and managed policies, as additions lists them.
+// resolve returns the ARNs of the groups and managed policies that the flags stand for.
 func (f MemberFlags) resolve(ctx context.Context, s *session) (arns []string, err error) {
 	for _, name := range f.Team {
 		if err := teams.checkName(name); err != nil {
@@ -84,9 +84,9 @@ func isGroup(addition string) bool {
 func (a *identity) give(ctx context.Context, arns []string) (err error) {
 	for _, arn := range arns {
 		if isGroup(arn) {
-			err = a.call(ctx, "iam:AddUserToGroup", input{"GroupName": path.Base(arn)}, nil)
+			err = a.callWithName(ctx, "iam:AddUserToGroup", input{"GroupName": path.Base(arn)}, nil)
 		} else {
-			err = a.call(ctx, "iam:AttachUserPolicy", input{"PolicyArn": arn}, nil)
+			err = a.callWithName(ctx, "iam:AttachUserPolicy", input{"PolicyArn": arn}, nil)
 		}
 		if err != nil {
 			return err
@@ -100,11 +100,11 @@ func (a *identity) takeAway(ctx context.Context, additions []string) (err error)
 	for _, addition := range additions {
 		switch name, isInline := strings.CutPrefix(addition, inlinePolicy); {
 		case isInline:
-			err = a.call(ctx, "iam:DeleteUserPolicy", input{"PolicyName": name}, nil)
+			err = a.callWithName(ctx, "iam:DeleteUserPolicy", input{"PolicyName": name}, nil)
 		case isGroup(addition):
-			err = a.call(ctx, "iam:RemoveUserFromGroup", input{"GroupName": path.Base(addition)}, nil)
+			err = a.callWithName(ctx, "iam:RemoveUserFromGroup", input{"GroupName": path.Base(addition)}, nil)
 		default:
-			err = a.call(ctx, "iam:DetachUserPolicy", input{"PolicyArn": addition}, nil)
+			err = a.callWithName(ctx, "iam:DetachUserPolicy", input{"PolicyArn": addition}, nil)
 		}
 		if err != nil && !missing(err) {
 			return err
@@ -122,7 +122,7 @@ func (s *session) groupPolicies(ctx context.Context, groupARN string) ([]string,
 	return out.ARNs, err
 }
 
-// printUserPolicies is the output of --dry-run: the managed policies that a user would have, also through groups.
+// printUserPolicies prints, for --dry-run, the managed policies that a user would have, also through groups.
 func (s *session) printUserPolicies(ctx context.Context, additions []string) error {
 	var policies []string
 	for _, addition := range additions {

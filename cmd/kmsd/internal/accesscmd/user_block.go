@@ -25,7 +25,8 @@ type userBlock struct {
 	target.KmsdOnly
 }
 
-// Run stores the blocks before any search that it does not need for them.
+// Run blocks a person's subjects, and prints the report on them. It stores the blocks before any search that they do
+// not need, because searches can be slow.
 func (c *userBlock) Run(ctx context.Context, std *cli.Streams) error {
 	s, err := people.connect(ctx, std, &c.KmsdOnly)
 	if err != nil {
@@ -56,7 +57,7 @@ func (c *userBlock) Run(ctx context.Context, std *cli.Streams) error {
 	return nil
 }
 
-// subjects returns those that the argument means. Blocking a subject needs no audit log.
+// subjects returns the subjects that the argument means. It searches the audit log only for an address or a dry run.
 func (c *userBlock) subjects(ctx context.Context, s *session) ([]match, error) {
 	if !c.isAddress() && !c.DryRun {
 		return []match{{Issuer: c.Issuer, Subject: c.Person}}, nil
@@ -110,7 +111,7 @@ func (c *userBlock) question(who []match) string {
 	return strings.Join(lines, "\n")
 }
 
-// block tries every subject, even if one fails. It fills in a default issuer.
+// block blocks each subject, and continues after a failure. It fills in the issuer that the server has chosen.
 func (c *userBlock) block(ctx context.Context, s *session, who []match) (failed error) {
 	blocked := 0
 	for i, m := range who {

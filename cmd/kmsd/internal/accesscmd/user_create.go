@@ -42,7 +42,7 @@ func (c *userCreate) Run(ctx context.Context, std *cli.Streams) error {
 		return s.printUserPolicies(ctx, wanted)
 	}
 	if a == nil {
-		a, err = s.principal(ctx, "Create", user, c.Name, s.marks(c.Name))
+		a, err = s.callForIdentity(ctx, "Create", user, c.Name, s.pathAndTag(c.Name))
 	}
 	if err == nil {
 		err = a.withLock(ctx, func(ctx context.Context) error { return c.complete(ctx, a, wanted) })
@@ -50,29 +50,30 @@ func (c *userCreate) Run(ctx context.Context, std *cli.Streams) error {
 	return s.withProgress(err)
 }
 
-// complete gives no rights to a user who has an access key, because that may be another person of the same name.
+// complete gives a new user their rights, and an access key or invitation. It refuses a user who already has an access
+// key, because that may be another person of the same name.
 func (c *userCreate) complete(ctx context.Context, a *identity, wanted []string) error {
 	held, err := a.additions(ctx)
 	if err != nil {
-		return a.incomplete(c.Name, err)
+		return a.session.errIncomplete(c.Name, err)
 	}
 	if c.Invite {
 		held = without(held, []string{inlinePolicy + personPolicyName})
 	}
 	if len(without(held, wanted)) > 0 || (!c.Invite && a.invitationState() != "") {
-		return a.otherSettings(c.Name)
+		return a.session.errOtherSettings(c.Name)
 	}
 	if err := a.requireNoKey(ctx); err != nil {
 		return err
 	}
 	if err := a.give(ctx, without(wanted, held)); err != nil {
-		return a.incomplete(c.Name, err)
+		return a.session.errIncomplete(c.Name, err)
 	}
 	if !c.Invite {
 		return a.issueFirstKey(ctx, output{json: c.JSON})
 	}
 	if err := a.invite(ctx, c.JSON); err != nil {
-		return a.incomplete(c.Name, err)
+		return a.session.errIncomplete(c.Name, err)
 	}
 	return nil
 }

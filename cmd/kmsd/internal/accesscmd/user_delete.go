@@ -23,7 +23,7 @@ type userDelete struct {
 // deleteAttempts limits how often a deletion starts again because the user has just got a key or a right.
 const deleteAttempts = 3
 
-// Run takes no lock, because the person who leaves could hold it.
+// Run deletes a user, and prints the report on them. It takes no lock, because the person who leaves could hold it.
 func (c *userDelete) Run(ctx context.Context, std *cli.Streams) error {
 	s, err := people.connect(ctx, std, &c.KmsdOnly)
 	if err != nil {
@@ -40,7 +40,7 @@ func (c *userDelete) Run(ctx context.Context, std *cli.Streams) error {
 	case c.DryRun:
 		s.note("This would delete %s.", a.Arn)
 		return a.departure(ctx).preview(ctx, c.JSON)
-	case a.Arn == s.caller:
+	case a.Arn == s.callerARN:
 		return cli.Usagef("you cannot delete your own user: ask another administrator")
 	}
 	question := "This deletes " + a.Arn + " with its access keys, memberships and inline policies, and ends its sessions.\n" +
@@ -57,7 +57,7 @@ func (c *userDelete) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	if err != nil {
 		s.warnOfKnownKeys(ctx, a.name(), left) // a repeated command may no longer see the teams
-		return a.partlyDeleted(fmt.Errorf("%w\nThe user's role sessions work until the user is deleted", err))
+		return a.errPartlyDeleted(fmt.Errorf("%w\nThe user's role sessions work until the user is deleted", err))
 	}
 	s.note("Deleted %s (%s). Its access keys and sessions are refused, except any named below.", a.Arn, a.UserId)
 	d := a.departure(ctx)
@@ -66,16 +66,17 @@ func (c *userDelete) Run(ctx context.Context, std *cli.Streams) error {
 	return d.finish(ctx, c.JSON)
 }
 
-// noteInvitation says how to create a deleted user again. It names what kmsd user cannot give, which may have been a Deny.
+// noteInvitation says how to create a deleted user again. It also names the former policies that kmsd user cannot give,
+// because one may have been a Deny.
 func (a *identity) noteInvitation() {
 	had := a.userDetails(without(sortedSet(a.lostRights), []string{inlinePolicy + personPolicyName}))
-	a.note("If their credential was stolen, act on the report, check these rights, and invite them again: kmsd user create %s %s --invite",
+	a.session.note("If their credential was stolen, act on the report, check these rights, and invite them again: kmsd user create %s %s --invite",
 		a.name(), strings.Join(had.flags(), " "))
 	if a.Boundary != "" {
 		had.Additions = append(had.Additions, "the permissions boundary "+a.Boundary)
 	}
 	if len(had.Additions) > 0 {
-		a.note("Before you send that invitation, add again whichever of these limited them: %s.", cell(had.Additions))
+		a.session.note("Before you send that invitation, add again whichever of these limited them: %s.", cell(had.Additions))
 	}
 }
 
@@ -96,12 +97,13 @@ func (d *userDetails) flags() (flags []string) {
 }
 
 func (a *identity) departure(ctx context.Context) *departure {
-	d := a.newDeparture(ctx, match{User: a.UserId, ARN: a.Arn})
+	d := a.session.newDeparture(ctx, match{User: a.UserId, ARN: a.Arn})
 	d.findOthers(ctx, admin.FindPersonRequest{Name: a.UserName})
 	return d
 }
 
-// deleteUser also takes away the rights that were given by other means, because IAM deletes no user that has any.
+// deleteUser deletes a person's access keys, rights and user. That includes rights given by other means, because IAM
+// deletes no user that has any.
 func (a *identity) deleteUser(ctx context.Context) error {
 	if err := a.endAllKeys(ctx, ""); err != nil && !errors.Is(err, errKeysReturn) { // without rights, the user creates no more
 		return err
@@ -111,7 +113,7 @@ func (a *identity) deleteUser(ctx context.Context) error {
 		return err
 	}
 	if others := without(a.userDetails(held).Additions, []string{inlinePolicy + personPolicyName}); len(others) > 0 {
-		a.note("The user also loses: %s.", cell(others))
+		a.session.note("The user also loses: %s.", cell(others))
 	}
 	a.lostRights = append(a.lostRights, held...)
 	if err := a.takeAway(ctx, held); err != nil {

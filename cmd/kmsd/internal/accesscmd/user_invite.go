@@ -16,12 +16,12 @@ import (
 // personPolicyName is the inline policy of a user who has been invited.
 const personPolicyName = "kmsd-person"
 
-// personPolicy lets a person replace their access key, and ends an invitation that is not accepted in time.
-// A session gets no access keys, because those would outlast it.
+// personPolicy returns the policy that lets a person replace their access key, and ends an invitation that is not
+// accepted in time. It lets no session create access keys, because those would outlast it.
 func (a *identity) personPolicy(e edition, expires time.Time) document {
 	self := []string{a.Arn}
 	if e >= thirdEdition {
-		self = []string{callingPerson(a.account)}
+		self = []string{callingPerson(a.session.account)}
 	}
 	ownKeys := allow("OwnAccessKeys", self, "iam:CreateAccessKey", "iam:DeleteAccessKey", "iam:GetAccessKeyLastUsed", "iam:ListAccessKeys")
 	ownKeys.Condition = conditions{"Bool": {"kmsd:SignedByAccessKey": {"true"}}}
@@ -42,13 +42,13 @@ func denyAll(sid string) statement {
 }
 
 func (a *identity) putPersonPolicy(ctx context.Context, d document) error {
-	return a.call(ctx, "iam:PutUserPolicy", input{"PolicyName": personPolicyName, "PolicyDocument": d.String()}, nil)
+	return a.callWithName(ctx, "iam:PutUserPolicy", input{"PolicyName": personPolicyName, "PolicyDocument": d.String()}, nil)
 }
 
 // hasPersonPolicy reports whether the inline policy is known to be personPolicy, in any edition and with any expiry.
 func (a *identity) hasPersonPolicy(ctx context.Context) bool {
 	var out struct{ PolicyDocument string }
-	if a.call(ctx, "iam:GetUserPolicy", input{"PolicyName": personPolicyName}, &out) != nil {
+	if a.callWithName(ctx, "iam:GetUserPolicy", input{"PolicyName": personPolicyName}, &out) != nil {
 		return false
 	}
 	text := unescape(out.PolicyDocument)
@@ -61,13 +61,13 @@ func (a *identity) hasPersonPolicy(ctx context.Context) bool {
 var policyTime = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:]+Z`)
 
 func (a *identity) tagAsInvited(ctx context.Context, expires time.Time) error {
-	return a.call(ctx, "iam:TagUser", input{"Tags": []input{tag(invitation.Tag, expires.Format(time.RFC3339))}}, nil)
+	return a.callWithName(ctx, "iam:TagUser", input{"Tags": []input{tag(invitation.Tag, expires.Format(time.RFC3339))}}, nil)
 }
 
 // invite prints an invitation for a user who has no access key.
 func (a *identity) invite(ctx context.Context, asJSON bool) error {
 	expires := time.Now().Add(invitation.Lifetime).UTC().Truncate(time.Second)
-	fingerprints, err := a.caFingerprints(ctx)
+	fingerprints, err := a.session.caFingerprints(ctx)
 	if err != nil {
 		return err
 	}
@@ -77,16 +77,17 @@ func (a *identity) invite(ctx context.Context, asJSON bool) error {
 	if err := a.putPersonPolicy(ctx, a.personPolicy(newestEdition, expires)); err != nil {
 		return err
 	}
-	i := &invitation.Invitation{User: a.Arn, Expires: expires, Region: a.Region(), Fingerprints: fingerprints}
-	if err := a.issue(ctx, "", output{json: asJSON, invitation: i}); err != nil {
+	i := &invitation.Invitation{User: a.Arn, Expires: expires, Region: a.session.Region(), Fingerprints: fingerprints}
+	if err := a.issueKey(ctx, "", output{json: asJSON, invitation: i}); err != nil {
 		return err
 	}
-	a.note("Invited %s. Send the invitation over a private channel: until it is accepted, it is a full credential.", a.Arn)
-	a.note("It works once, until %s, with: kmsd login %s < FILE", expires.Format(time.RFC3339), a.Target().Endpoints[0])
+	a.session.note("Invited %s. Send the invitation over a private channel: until it is accepted, it is a full credential.", a.Arn)
+	a.session.note("It works once, until %s, with: kmsd login %s < FILE", expires.Format(time.RFC3339), a.session.Target().Endpoints[0])
 	return nil
 }
 
-// caFingerprints returns none if this command reaches the cluster without a CA bundle.
+// caFingerprints returns the fingerprints of the cluster's CAs for an invitation. It returns none if this command
+// reaches the cluster without a CA bundle.
 func (s *session) caFingerprints(ctx context.Context) (fingerprints []string, err error) {
 	if s.Target().CABundle == "" {
 		return nil, nil
@@ -102,14 +103,15 @@ func (s *session) caFingerprints(ctx context.Context) (fingerprints []string, er
 	return fingerprints, nil
 }
 
-// reinvite takes no lock before it revokes, because a thief could hold it.
+// reinvite deletes all of a person's access keys, and prints a new invitation. It takes the lock only after the
+// deletion, because a thief could hold it.
 func (c *userRotate) reinvite(ctx context.Context, a *identity) error {
-	if a.Arn == a.caller {
+	if a.Arn == a.session.callerARN {
 		return cli.Usagef("this would end your own access: run kmsd login --rotate, or ask another administrator")
 	}
 	question := "This ends all access keys and console sessions of " + a.name() + " now, and prints an invitation.\n" +
 		"It ends neither role sessions nor what they have created. If a key was stolen, use kmsd user delete instead."
-	if err := c.Ask(a.std, question); err != nil {
+	if err := c.Ask(a.session.std, question); err != nil {
 		return err
 	}
 	if err := a.revokeKeys(ctx); err != nil {
@@ -130,18 +132,19 @@ func (c *userRotate) reinvite(ctx context.Context, a *identity) error {
 
 // noteRemainingAccess says what the holder of a person's deleted access key may still have.
 func (a *identity) noteRemainingAccess(ctx context.Context) {
-	a.warnOfKnownKeys(ctx, "whoever had the old access key", a.teamsOf(ctx, match{ARN: a.Arn}))
-	a.note("The role sessions of %s survive, and so does whatever was set up with the old access key.", a.name())
-	a.note("To see what was read and set up: kmsd user report %s", a.name())
-	a.note("%s", a.deleteIf("the access key was stolen"))
+	a.session.warnOfKnownKeys(ctx, "whoever had the old access key", a.session.teamsOf(ctx, match{ARN: a.Arn}))
+	a.session.note("The role sessions of %s survive, and so does whatever was set up with the old access key.", a.name())
+	a.session.note("To see what was read and set up: kmsd user report %s", a.name())
+	a.session.note("%s", a.deleteUserAdvice("the access key was stolen"))
 }
 
-// deleteIf returns the remedy for a person's stolen credential.
-func (a *identity) deleteIf(condition string) string {
+// deleteUserAdvice returns the remedy for a person's stolen credential.
+func (a *identity) deleteUserAdvice(condition string) string {
 	return "If " + condition + ", delete the user, and then invite them again: kmsd user delete " + a.name()
 }
 
-// revokeKeys first denies everything, because a holder who keeps replacing the key would survive its deletion.
+// revokeKeys deletes all of a person's access keys. It first denies them everything, because someone who keeps
+// replacing the key would survive its deletion.
 func (a *identity) revokeKeys(ctx context.Context) error {
 	if err := a.putPersonPolicy(ctx, document{Version: policyVersion, Statement: []statement{denyAll("Revoking")}}); err != nil {
 		return err
@@ -151,7 +154,8 @@ func (a *identity) revokeKeys(ctx context.Context) error {
 	return a.endAllKeys(ctx, "")
 }
 
-// cancelInvitation makes an ordinary access key possible, which would otherwise expire with the invitation.
+// cancelInvitation ends a user's open invitation, if there is one. An ordinary access key would otherwise expire with
+// it.
 func (a *identity) cancelInvitation(ctx context.Context) error {
 	if a.tag(invitation.Tag) == "" {
 		return nil
@@ -159,14 +163,14 @@ func (a *identity) cancelInvitation(ctx context.Context) error {
 	if err := a.revokeKeys(ctx); err != nil {
 		return err
 	}
-	a.note("Ended the invitation of %s, which was not accepted.", a.name())
+	a.session.note("Ended the invitation of %s, which was not accepted.", a.name())
 	if err := a.putPersonPolicy(ctx, a.personPolicy(newestEdition, time.Now().UTC())); err != nil {
 		return err
 	}
-	return a.call(ctx, "iam:UntagUser", input{"TagKeys": []string{invitation.Tag}}, nil)
+	return a.callWithName(ctx, "iam:UntagUser", input{"TagKeys": []string{invitation.Tag}}, nil)
 }
 
-// invitationState returns "" for a user without an open invitation.
+// invitationState returns "invited" or "expired" for a user who has not accepted their invitation, and otherwise "".
 func (a *identity) invitationState() string {
 	expires, err := time.Parse(time.RFC3339, a.tag(invitation.Tag))
 	switch {
@@ -178,10 +182,11 @@ func (a *identity) invitationState() string {
 	return "invited"
 }
 
-// theftAdvice completes an error that a thief who replaces the new access key can cause.
+// theftAdvice returns the remedy for a theft, as a line to append to an error that a thief can cause by replacing an
+// access key.
 func (a *identity) theftAdvice() string {
-	if a.family != people {
+	if a.session.family != people {
 		return "\nIf a key has leaked, end all of them: " + revokeCommand(a.name())
 	}
-	return "\n" + a.deleteIf("somebody else may have replaced a key")
+	return "\n" + a.deleteUserAdvice("somebody else may have replaced a key")
 }

@@ -48,7 +48,7 @@ func (s *session) currentARN(ctx context.Context, userID string) string {
 	return ""
 }
 
-// find returns a user, the root user, or subjects of one issuer. It names the other matches.
+// find returns whom the argument means: a user, the root user, or subjects of one issuer. It prints the other matches.
 func (c *userReport) find(ctx context.Context, s *session) ([]match, error) {
 	namesSubject := c.IssuerFlags != IssuerFlags{}
 	root := match{User: kms.RootARN(s.account)}

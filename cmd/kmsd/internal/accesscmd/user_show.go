@@ -22,10 +22,11 @@ type userDetails struct {
 	NotListed string `json:"notListed,omitempty"`
 }
 
+// userDetails sorts a user's groups and policies into teams, levels and other additions.
 func (a *identity) userDetails(held []string) userDetails {
 	d := userDetails{summary: a.summary(), Teams: []string{}, Additions: []string{}}
 	for _, addition := range held {
-		switch team, isTeam := a.teamOfGroup(addition); {
+		switch team, isTeam := a.session.teamOfGroup(addition); {
 		case isTeam:
 			d.Teams = append(d.Teams, team)
 		case addition == adminPolicy:
@@ -39,7 +40,7 @@ func (a *identity) userDetails(held []string) userDetails {
 	return d
 }
 
-// readUser does not count the policy of an invitation as an addition, unless it was edited.
+// readUser reads a user's teams and rights. The policy of an invitation counts as an addition only if it was edited.
 func (a *identity) readUser(ctx context.Context) (userDetails, error) {
 	held, err := a.additions(ctx)
 	if slices.Contains(held, inlinePolicy+personPolicyName) && a.hasPersonPolicy(ctx) {
@@ -102,7 +103,7 @@ func (c *userList) Run(ctx context.Context, std *cli.Streams) error {
 	return nil
 }
 
-// readUsers leaves out those who were deleted meanwhile.
+// readUsers reads the teams and rights of several users, and leaves out those who were deleted meanwhile.
 func readUsers(ctx context.Context, all []*identity) ([]*userDetails, error) {
 	users, err := kmsclient.ReadEach(kmsclient.MaxReads, all, func(a *identity) (*userDetails, error) {
 		d, err := a.readUser(ctx)
@@ -139,13 +140,13 @@ func (s *session) noteOtherUsers(ctx context.Context, listed []*identity) error 
 	return nil
 }
 
-// isApplication reports false if the user's tags cannot be read.
+// isApplication reports whether kmsd app made a listed user. It reports false if the user's tags cannot be read.
 func (s *session) isApplication(ctx context.Context, u entity) bool {
 	if u.Path != apps.path {
 		return false
 	}
-	a, err := s.principal(ctx, "Get", user, u.UserName, input{}) // lists have no tags
-	return err == nil && apps.owns(a.entity, u.UserName)
+	a, err := s.callForIdentity(ctx, "Get", user, u.UserName, input{}) // lists have no tags
+	return err == nil && apps.manages(a.entity, u.UserName)
 }
 
 type userShow struct {
@@ -173,7 +174,7 @@ func (a *identity) showUser(ctx context.Context, asJSON bool) error {
 	}
 	if asJSON {
 		d.NotListed = unlistedShares
-		return a.std.JSON(d)
+		return a.session.std.JSON(d)
 	}
 	t := d.table()
 	if d.Status != "" {
@@ -183,5 +184,5 @@ func (a *identity) showUser(ctx context.Context, asJSON bool) error {
 	t.add("Team", d.Teams...)
 	t.add("Also has", d.Additions...)
 	t.addKeys(d.AccessKeys)
-	return a.printDetails(ctx, append(t, sharesNotListed))
+	return a.session.printDetails(ctx, append(t, sharesNotListed))
 }

@@ -20,7 +20,7 @@ type userUpdate struct {
 	target.KmsdOnly
 }
 
-// Run needs no lock, because each right is added or removed by a call of its own.
+// Run changes a user's teams and rights. It needs no lock, because each right is added or removed by a call of its own.
 func (c *userUpdate) Run(ctx context.Context, std *cli.Streams) error {
 	removal := MemberFlags{Team: c.RemoveTeam, Admin: c.RemoveAdmin, Auditor: c.RemoveAuditor}
 	if c.empty() && removal.empty() {
@@ -48,34 +48,34 @@ func (c *userUpdate) Run(ctx context.Context, std *cli.Streams) error {
 		return cli.Usagef("--team and --remove-team name the same team")
 	case c.Auditor && slices.Contains(next, adminPolicy):
 		return cli.Usagef("%s would stay an administrator, who can read values: add --remove-admin", c.Name)
-	case c.RemoveAdmin && a.Arn == a.caller:
+	case c.RemoveAdmin && a.Arn == a.session.callerARN:
 		return cli.Usagef("you cannot remove your own --admin: ask another administrator")
 	}
 	for _, arn := range without(removed, held) {
-		a.nothingToRemove(arn)
+		a.session.nothingToRemove(arn)
 	}
-	a.warnOfAdministrator(ctx, a.name(), added)
+	a.session.warnOfAdministrator(ctx, a.name(), added)
 	c.warnOfRequiredClaims(ctx, a.session, a.name())
 	if c.DryRun {
-		return a.printUserPolicies(ctx, next)
+		return a.session.printUserPolicies(ctx, next)
 	}
 	if err := a.changeRights(ctx, without(held, next), without(next, held)); err != nil {
-		return a.withProgress(err)
+		return a.session.withProgress(err)
 	}
 	if len(without(held, next)) > 0 {
-		a.note(assumedRolesRemain)
+		a.session.note(assumedRolesRemain)
 	}
-	a.warnOfKnownKeys(ctx, formerMembers, teamsNamed(c.RemoveTeam))
+	a.session.warnOfKnownKeys(ctx, formerMembers, teamsNamed(c.RemoveTeam))
 	if c.RemoveAdmin || c.Auditor {
 		a.warnIfStillAdministrator(ctx, next)
 	}
-	return a.withProgress(a.showUser(ctx, c.JSON))
+	return a.session.withProgress(a.showUser(ctx, c.JSON))
 }
 
-// changeRights removes rights first, so that a later failure does not prevent that. The caller's own user
-// gets the new ones first, because it may need the old ones to add them.
+// changeRights removes and adds a user's groups and policies, in that order, so that a failure leaves no right that
+// should go. For the caller's own user it adds first, because that may need the old rights.
 func (a *identity) changeRights(ctx context.Context, removed, added []string) error {
-	if a.Arn == a.caller {
+	if a.Arn == a.session.callerARN {
 		if err := a.give(ctx, added); err != nil {
 			return err
 		}
@@ -90,8 +90,8 @@ func (a *identity) changeRights(ctx context.Context, removed, added []string) er
 // warnIfStillAdministrator names the groups and managed policies through which the user is still an administrator.
 func (a *identity) warnIfStillAdministrator(ctx context.Context, additions []string) {
 	for _, arn := range additions {
-		if !strings.HasPrefix(arn, inlinePolicy) && a.routeToEveryRight(ctx, a.name(), arn) != "" {
-			a.note("Warning: %s is still an administrator through %s. For a team, pass --remove-team.", a.name(), arn)
+		if !strings.HasPrefix(arn, inlinePolicy) && a.session.routeToEveryRight(ctx, a.name(), arn) != "" {
+			a.session.note("Warning: %s is still an administrator through %s. For a team, pass --remove-team.", a.name(), arn)
 		}
 	}
 }

@@ -27,14 +27,14 @@ func (o output) deliver(a *identity, credential map[string]string) error {
 	if o.invitation != nil {
 		return o.printInvitation(a, credential)
 	}
-	connection, err := a.connectionVariables()
+	connection, err := a.session.connectionVariables()
 	if err != nil {
 		return err
 	}
 	if a.kind == role {
 		connection[stsEndpoint] = connection[endpointURL]
 	}
-	if a.kind == user && a.std.Getenv(sessionToken) != "" {
+	if a.kind == user && a.session.std.Getenv(sessionToken) != "" {
 		credential[sessionToken] = "" // in the caller's shell, its token would be sent with the new key
 	}
 	if o.file == nil {
@@ -50,13 +50,13 @@ func (o output) deliver(a *identity, credential map[string]string) error {
 
 func (o output) print(a *identity, variables map[string]string) error {
 	if o.json {
-		return a.std.JSON(struct {
+		return a.session.std.JSON(struct {
 			summary
 			Variables map[string]string `json:"variables,omitempty"`
 			Warnings  []string          `json:"warnings,omitempty"`
 		}{a.summary(), variables, o.warnings})
 	}
-	_, err := io.WriteString(a.std.Out, exports(variables))
+	_, err := io.WriteString(a.session.std.Out, exports(variables))
 	return err
 }
 
@@ -65,13 +65,13 @@ func (o output) printInvitation(a *identity, credential map[string]string) error
 	i.AccessKeyID = credential[accessKeyID]
 	i.SecretAccessKey = credential[secretAccessKey]
 	if o.json {
-		return a.std.JSON(struct {
+		return a.session.std.JSON(struct {
 			summary
 			Invitation string    `json:"invitation"`
 			Expires    time.Time `json:"expires"`
 		}{a.summary(), i.Word(), i.Expires})
 	}
-	_, err := io.WriteString(a.std.Out, i.Word()+"\n")
+	_, err := io.WriteString(a.session.std.Out, i.Word()+"\n")
 	return err
 }
 
@@ -97,7 +97,8 @@ func exports(variables map[string]string) string {
 	return lines.String()
 }
 
-// roleVariables uses the token files of the manual's examples. A GitHub job needs none.
+// roleVariables returns the variables with which a workload assumes its role. They name the token files of the manual's
+// examples; a GitHub job needs none.
 func roleVariables(arn string, t *trust) map[string]string {
 	if strings.HasPrefix(t.Subject, repositoryPrefix) {
 		return map[string]string{"AWS_ROLE_ARN": arn, kmsclient.GitHubAudienceVariable: t.Audience}
@@ -109,7 +110,7 @@ func roleVariables(arn string, t *trust) map[string]string {
 	return map[string]string{"AWS_ROLE_ARN": arn, "AWS_WEB_IDENTITY_TOKEN_FILE": file}
 }
 
-// printPolicies is the output of --dry-run. t may be nil.
+// printPolicies prints an application's policy and trust policy, for --dry-run. t may be nil.
 func (s *session) printPolicies(r rights, t *trust, asJSON bool) error {
 	documents := map[string]document{"policy": r.policy()}
 	if t != nil {
