@@ -177,7 +177,7 @@ func (c *checker) checkSecrets(ctx context.Context, entry string, arn kms.ARN, w
 		c.each(chosen, func(c *checker, secret string) error { return c.checkSecret(ctx, secret, arn, writable) })
 	}
 	if len(checked) == 0 && !writable {
-		c.note("No secret matches %s yet.", entry)
+		c.note("No secret matches %s yet.", c.session.shortName(entry))
 	}
 	return nil
 }
@@ -274,7 +274,7 @@ func (c *checker) checkParameters(ctx context.Context, entry string, arn kms.ARN
 	case !isPrefix:
 		c.note("There is no parameter %[1]s yet. The right covers only that name: for a prefix, write %[1]s/.", path)
 	case !slices.Contains(r.WriteParameters, entry):
-		c.note("No parameter matches %s yet.", entry)
+		c.note("No parameter matches %s yet.", c.session.shortName(entry))
 	}
 	return nil
 }

@@ -112,6 +112,10 @@ func (c *createCmd) create(ctx context.Context, s *session, r rights, t *trust) 
 	if err != nil {
 		return s.errIncomplete(c.Name, err)
 	}
+	if c.team != nil {
+		s.note("Created the application %s. It is run by team %s, whose members can use all its rights.", a.name(), c.team.name())
+		defer s.note("To get an access key, a member runs: kmsd app rotate %s --env-file %[1]s.env", a.name())
+	}
 	o := output{json: c.JSON, file: file, warnings: a.check(ctx, r)} // this can take longer than a lock lasts
 	if t != nil {
 		c.describe(s, t)
@@ -119,8 +123,6 @@ func (c *createCmd) create(ctx context.Context, s *session, r rights, t *trust) 
 		return o.deliver(a, roleVariables(a.Arn, t))
 	}
 	if c.team != nil {
-		s.note("Created %s. It is run by team %s, whose members can use all its rights.", a.Arn, c.team.name())
-		s.note("A member gets an access key with: kmsd app rotate %s --env-file %[1]s.env", a.name())
 		return o.print(a, nil)
 	}
 	return a.withLock(ctx, func(ctx context.Context) error { return a.firstKey(ctx, o) })
@@ -209,9 +211,9 @@ func (a *identity) issueFirstKey(ctx context.Context, o output) error {
 		return a.session.errIncomplete(a.name(), err)
 	}
 	if o.file != nil {
-		a.session.note("Created %s. The file has the only copy of its secret access key.", a.Arn)
+		a.session.note("Created the %s %s. The file has the only copy of its secret access key.", a.session.noun, a.name())
 		return nil
 	}
-	a.session.note("Created %s. Its secret access key is shown only this once.", a.Arn)
+	a.session.note("Created the %s %s. The secret access key is shown only this once.", a.session.noun, a.name())
 	return nil
 }

@@ -39,7 +39,7 @@ func (c *deleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	a.warnOfDependents(ctx)
-	question := "This deletes " + a.Arn + ". The application loses its access at once."
+	question := "This deletes the application " + a.name() + ", which loses its access at once."
 	for _, k := range keys {
 		question += "\nAccess key " + k.String()
 	}
@@ -52,7 +52,7 @@ func (c *deleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err := a.withLock(ctx, a.delete); err != nil {
 		return a.errPartlyDeleted(err)
 	}
-	a.session.note("Deleted %s.", a.Arn)
+	a.session.note("Deleted the application %s.", a.name())
 	if t := a.trust(); t != nil {
 		a.session.note("The OIDC provider %s stays registered, because other roles may use it.", t.Issuer)
 	}

@@ -2,7 +2,7 @@ package accesscmd
 
 import (
 	"context"
-	"maps"
+	"errors"
 	"path"
 	"slices"
 	"strings"
@@ -31,29 +31,51 @@ func (a *identity) asTeamApp(ctx context.Context, team string) teamApp {
 // revokeCommand returns the command that replaces all of an application's access keys, whichever it runs with.
 func revokeCommand(app string) string { return "kmsd app revoke " + app + " --env-file FILE" }
 
-// knownKeyRemedies returns a row with a command for each application, grouped by the advice above it.
-func (s *session) knownKeyRemedies(known ...teamApp) map[string]table {
-	byRemedy := map[string]table{}
+const revokeEach = "Run each command, and restart the application with that file"
+
+// revokeRows returns a row for each application, with the command that replaces its access keys.
+func (s *session) revokeRows(known []teamApp) (rows table) {
 	for _, app := range known {
-		remedy := "Run each command, and restart the application with that file"
-		if app.hasOneKey {
-			remedy += ". " + ownership.RotateInstead
-		}
 		row := []string{"  " + app.Name}
 		if app.Team != "" {
 			row = append(row, "run by team "+app.Team)
 		}
-		row = append(row, revokeCommand(app.Name)+s.targetFlags)
-		byRemedy[remedy] = append(byRemedy[remedy], row)
+		rows = append(rows, append(row, revokeCommand(app.Name)+s.targetFlags))
 	}
-	return byRemedy
+	return rows
 }
 
+// rotationAdvice returns the lines that offer a rotation to the applications with one access key, if there are any.
+// With two, finishing a rotation could delete the key that the application uses, and leave a thief's.
+func (s *session) rotationAdvice(known []teamApp) []string {
+	var names []string
+	for _, app := range known {
+		if app.hasOneKey {
+			names = append(names, app.Name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	name := "NAME"
+	if len(names) == 1 {
+		name = names[0]
+	}
+	return []string{
+		"To avoid an outage, you can instead rotate the only access key of " + cell(names) + ":",
+		"  1. kmsd app rotate " + name + " --env-file FILE" + s.targetFlags,
+		"  2. Restart the application with that file.",
+		"  3. kmsd app rotate " + name + " --finish" + s.targetFlags,
+		"  4. kmsd user report " + name + s.targetFlags,
+	}
+}
+
+// noteKnownKeys prints on standard error how to replace the access keys of some applications.
 func (s *session) noteKnownKeys(known ...teamApp) {
-	byRemedy := s.knownKeyRemedies(known...)
-	for _, remedy := range slices.Sorted(maps.Keys(byRemedy)) {
-		s.note("%s:", remedy)
-		_ = s.std.ErrTable(byRemedy[remedy]...)
+	s.note("%s:", revokeEach)
+	_ = s.std.ErrTable(s.revokeRows(known)...)
+	for _, line := range s.rotationAdvice(known) {
+		s.note("%s", line)
 	}
 }
 
@@ -150,6 +172,13 @@ func (s *session) teamOfGroup(arn string) (name string, isTeam bool) {
 }
 
 func (d *departure) printApplications(std *cli.Streams) error {
+	if len(d.Applications) == 0 {
+		return nil
+	}
 	const title = "As a team's member, they may have seen the access keys of these applications, which still work."
-	return printGroups(std, title, d.session.knownKeyRemedies(d.Applications...))
+	err := printGroups(std, title, map[string]table{revokeEach: d.session.revokeRows(d.Applications)})
+	for _, line := range d.session.rotationAdvice(d.Applications) {
+		err = errors.Join(err, std.Printf("%s\n", line))
+	}
+	return err
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 func (d *departure) print(ctx context.Context, asJSON bool) error {
@@ -17,7 +19,7 @@ func (d *departure) print(ctx context.Context, asJSON bool) error {
 	if asJSON {
 		err = d.session.std.JSON(d)
 	} else {
-		err = d.printText(d.session.std)
+		err = d.printText(ctx)
 	}
 	d.session.noteSurvivingSessions(ctx, d.NotEnded)
 	for _, m := range d.who {
@@ -29,31 +31,92 @@ func (d *departure) print(ctx context.Context, asJSON bool) error {
 	return err
 }
 
-func (d *departure) printText(std *cli.Streams) error {
-	byRemedy := map[string]table{}
-	for _, l := range d.NotEnded {
-		byRemedy[l.Remedy] = append(byRemedy[l.Remedy], []string{"  " + l.Time.Local().Format(time.DateOnly), l.Region, l.Operation, l.What})
-	}
-	byEffect := map[string]table{}
-	for _, dependent := range d.Dependents {
-		byEffect[dependent.Effect] = append(byEffect[dependent.Effect], []string{"  " + dependent.ARN})
-	}
-	dependentsTitle := "The following stops working or stops applying without them."
-	if strings.Contains(d.who[0].ARN, ":user"+apps.path) {
-		dependentsTitle = "Change none of the following unless you delete the application."
-	}
+func (d *departure) printText(ctx context.Context) error {
+	std := d.session.std
 	err := errors.Join(
 		d.Read.Print(std),
 		d.printKeys(std),
 		d.printAddresses(std),
-		printGroups(std, "They set up the following, which does not end with them. Some of it may have been undone since.", byRemedy),
+		d.printLeftovers(ctx),
 		d.printApplications(std),
-		printGroups(std, dependentsTitle, byEffect),
+		d.printDependents(ctx),
 	)
 	for _, sentence := range d.NotChecked {
 		err = errors.Join(err, std.Printf("\n%s\n", sentence))
 	}
 	return err
+}
+
+// printLeftovers prints what the person has set up, grouped by its remedy.
+func (d *departure) printLeftovers(ctx context.Context) error {
+	var keys []string
+	for _, l := range d.NotEnded {
+		keys = append(keys, policyKey(l))
+	}
+	names := d.session.terminalNames(ctx, keys)
+	byRemedy := map[string]table{}
+	for _, l := range d.NotEnded {
+		if key := policyKey(l); names[key] != key {
+			l.What = strings.Replace(strings.TrimPrefix(l.What, "default, "), key, names[key], 1)
+		}
+		owner, _, _ := strings.Cut(l.What, ", ")
+		isOwner := func(app teamApp) bool { return app.Name == owner }
+		if l.Operation == "CreateAccessKey" && slices.ContainsFunc(d.Applications, isOwner) {
+			l.Remedy = "The commands for their teams' applications, below, end these access keys"
+		}
+		byRemedy[l.Remedy] = append(byRemedy[l.Remedy], []string{"  " + l.Time.Local().Format(time.DateOnly), l.Region, l.Operation, l.What})
+	}
+	return printGroups(d.session.std, "They set up the following, which does not end with them. Some of it may have been undone since.", byRemedy)
+}
+
+// policyKey returns the ARN of the key whose policy or shares a call has changed, or "".
+func policyKey(l admin.Leftover) string {
+	parts := strings.Split(l.What, ", ")
+	if i := slices.IndexFunc(parts, keyARN.MatchString); i >= 0 && l.Operation == "PutKeyPolicy" {
+		return parts[i]
+	}
+	return ""
+}
+
+// printDependents prints the resources that rely on the person. The server's advice is about a deletion, so an
+// application, which stays, gets only the list.
+func (d *departure) printDependents(ctx context.Context) error {
+	var arns []string
+	for _, dependent := range d.Dependents {
+		arns = append(arns, dependent.ARN)
+	}
+	names := d.session.terminalNames(ctx, arns)
+	std := d.session.std
+	if len(arns) > 0 && strings.Contains(d.who[0].ARN, ":user"+apps.path) {
+		var rows table
+		for _, arn := range sortedSet(arns) {
+			rows = append(rows, []string{"  " + names[arn]})
+		}
+		const title = "These name the application in a share, grant or policy, or rotate with its rights:"
+		return errors.Join(std.Printf("\n%s\n", title), std.Table(rows...))
+	}
+	byEffect := map[string]table{}
+	for _, dependent := range d.Dependents {
+		byEffect[dependent.Effect] = append(byEffect[dependent.Effect], []string{"  " + names[dependent.ARN]})
+	}
+	return printGroups(std, "The following stops working or stops applying without them.", byEffect)
+}
+
+// terminalNames maps ARNs to names such as "key shop" on a terminal, and otherwise to themselves.
+func (s *session) terminalNames(ctx context.Context, arns []string) map[string]string {
+	arns = sortedSet(arns)
+	var rows table
+	rows.add("", arns...)
+	s.std.ShowNames(ctx, s.Client, rows, 1)
+	kinds := map[string]string{"kms": "key ", "secretsmanager": "secret ", "ssm": "parameter "}
+	names := map[string]string{}
+	for i, arn := range arns {
+		names[arn] = rows[i][1]
+		if parsed, _ := kms.ParseARN(arn); names[arn] != arn {
+			names[arn] = kinds[parsed.Service] + names[arn]
+		}
+	}
+	return names
 }
 
 func (d *departure) printKeys(std *cli.Streams) error {
@@ -67,7 +130,7 @@ func (d *departure) printKeys(std *cli.Streams) error {
 	if std.OnTerminal() {
 		cli.Names{Account: d.session.account, Region: d.session.Region()}.Replace(rows, 0, 1)
 	}
-	const title = "They used these keys, and may have kept the data and its data keys. Rotating a key does not change that:"
+	const title = "They used these keys, and may have kept the data and its data keys. Rotation does not undo that:"
 	return errors.Join(std.Printf("\n%s\n", title), std.Table(rows...))
 }
 
@@ -78,7 +141,19 @@ func printGroups(std *cli.Streams, title string, byAdvice map[string]table) erro
 	}
 	err := std.Printf("\n%s\n", title)
 	for _, advice := range slices.Sorted(maps.Keys(byAdvice)) {
-		err = errors.Join(err, std.Printf("%s:\n", advice), std.Table(byAdvice[advice]...))
+		for _, line := range adviceLines(std, advice) {
+			err = errors.Join(err, std.Printf("%s\n", line))
+		}
+		err = errors.Join(err, std.Table(byAdvice[advice]...))
 	}
 	return err
+}
+
+// adviceLines returns the heading for a group of rows. Advice that is wider than the terminal gets a line for
+// each sentence.
+func adviceLines(std *cli.Streams, advice string) []string {
+	if !std.OnTerminal() || len(advice) < std.Width() {
+		return []string{advice + ":"}
+	}
+	return strings.Split(strings.ReplaceAll(advice, ". ", ".\n")+":", "\n")
 }

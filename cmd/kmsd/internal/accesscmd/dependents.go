@@ -27,10 +27,16 @@ func (a *identity) warnOfDependents(ctx context.Context) {
 			byEffect[dependent.Effect] = append(byEffect[dependent.Effect], dependent.ARN)
 		}
 	}
+	names := a.session.terminalNames(ctx, slices.Concat(slices.Collect(maps.Values(byEffect))...))
+	if len(byEffect) > 0 {
+		a.session.note("Warning: the following depends on the %s %s.", a.session.noun, a.name())
+	}
 	for _, effect := range slices.Sorted(maps.Keys(byEffect)) {
-		a.session.note("Warning: the following depends on the %s %s. %s:", a.session.noun, a.name(), effect)
+		for _, line := range adviceLines(a.session.std, effect) {
+			a.session.note("%s", line)
+		}
 		for _, arn := range byEffect[effect] {
-			a.session.note("  %s", arn)
+			a.session.note("  %s", names[arn])
 		}
 	}
 	for _, sentence := range sortedSet(notChecked) {

@@ -123,7 +123,7 @@ func (a *identity) describeHandOver(ctx context.Context, p *storedPolicy, team *
 	t.addRights(r)
 	t.add("Named by", sortedSet(naming)...)
 	a.session.std.ShowNames(ctx, a.session.Client, t, 1)
-	a.session.note("Every member of %s can create an access key for %s, and so gains these rights and all later ones:", team.name(), a.name())
+	a.session.note("Members of %s can create access keys for %s, and so gain these rights and all later ones:", team.name(), a.name())
 	if len(t) == 0 {
 		t.add("Rights", "none yet")
 	}

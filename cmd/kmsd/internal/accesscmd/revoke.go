@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 
@@ -106,7 +108,7 @@ func (c *revokeCmd) confirmDeletion(ctx context.Context, a *identity) error {
 	if c.Yes && !c.DryRun {
 		return nil
 	}
-	question := []string{"This deletes all access keys of the application " + a.name() + ". It is refused until you restart it with a new one."}
+	question := []string{"This deletes all access keys of " + a.name() + ". It is refused until you restart it with a new one."}
 	keys, _ := a.accessKeys(ctx)
 	for _, k := range keys {
 		question = append(question, "Access key "+k.String())
@@ -159,8 +161,29 @@ func (c *revokeCmd) replaceKey(ctx context.Context, a *identity) error {
 		return fmt.Errorf("the old access keys are deleted, but the file may lack a new one: %s\n"+
 			"If the file is the cause, correct it or name a new one.\n%s", firstLine(err), rotate)
 	}
-	a.session.note("Restart the application with that file. Do not commit it: if git tracks it, remove it with git rm --cached, and ignore it.")
+	a.session.note("Restart the application with that file.")
+	if isInGitTree(*c.EnvFile) {
+		a.session.note("Do not commit it: if git tracks it, remove it with git rm --cached, and ignore it.")
+	}
 	return nil
+}
+
+// isInGitTree reports whether a file is in the working tree of a git repository. In doubt, it reports true.
+func isInGitTree(file string) bool {
+	path, err := filepath.Abs(file)
+	if err == nil {
+		path, err = filepath.EvalSymlinks(path)
+	}
+	if err != nil {
+		return true
+	}
+	for path != filepath.Dir(path) {
+		path = filepath.Dir(path)
+		if _, err := os.Lstat(filepath.Join(path, ".git")); err == nil {
+			return true
+		}
+	}
+	return false
 }
 
 // issueOnlyKey writes a new access key to a file, and fails if the user has another.

@@ -6,7 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -35,12 +38,12 @@ func (r *revocation) report(ctx context.Context, who match, asJSON bool) error {
 	}
 	d.Dependents = []admin.PersonDependent{} // the application stays
 	r.Report = d
-	a.session.note("The report covers the calls of %s, both the application's own and those of anyone else who had its credential.", cmp.Or(who.Subject, a.name()))
+	a.session.note("This report covers all calls of %s, its own as well as a thief's.", cmp.Or(who.Subject, a.name()))
 	var err error
 	if asJSON {
 		err = a.session.std.JSON(r)
 	} else {
-		err = d.printText(a.session.std)
+		err = d.printText(ctx)
 	}
 	defer a.session.note("To repeat the report: %s", a.session.reportCommand(who))
 	if failed != nil {
@@ -69,9 +72,9 @@ func (d *departure) remainingAccess(ctx context.Context) (err error) {
 // reportRights lists what the application's policy allows, for a caller who cannot learn what was used.
 func (r *revocation) reportRights(ctx context.Context, who match, asJSON bool) error {
 	a := r.app
-	defer a.session.note("That lacks shared keys, earlier rights, addresses, and role sessions, which may still work. "+
-		"For those, ask an administrator to run: %s", a.session.reportCommand(who))
-	p, err := a.session.loadPolicy(ctx, a.name(), a)
+	s := a.session
+	defer a.noteUnlisted(who)
+	p, err := s.loadPolicy(ctx, a.name(), a)
 	if err == nil {
 		r.Additions, err = a.additions(ctx)
 	}
@@ -83,17 +86,88 @@ func (r *revocation) reportRights(ctx context.Context, who match, asJSON bool) e
 	if !generated && p.attached {
 		r.Additions = append(r.Additions, p.arn)
 	}
-	a.session.note("You may not search the audit log, so assume that all rights of %s were used. "+
-		"Replace each of these secrets and parameters, also in the systems that accept them. "+
-		"kmsd secret list and kmsd parameter list show what is under a prefix.", a.name())
-	if asJSON {
-		return a.session.std.JSON(r)
+	if len(stored.allSecrets())+len(stored.allParameters()) > 0 {
+		s.note("Replace what %s could read, also in the systems that accept it:", a.name())
+	} else {
+		s.note("The application %s has these rights:", a.name())
 	}
+	if asJSON {
+		err = s.std.JSON(r)
+	} else {
+		err = s.printExposed(ctx, stored, r.Additions)
+	}
+	if len(stored.Keys)+len(r.Additions) > 0 {
+		s.note("Assume that each listed key and policy was used.")
+	}
+	return err
+}
+
+// noteUnlisted says what an application's policy does not reveal, and how an administrator finds it.
+func (a *identity) noteUnlisted(who match) {
+	if a.kind == user {
+		who.User = a.name()
+	}
+	a.session.note("Not listed: shared keys, earlier rights, addresses, and role sessions, which may still work.")
+	a.session.note("To list those, ask an administrator to run: %s", a.session.reportCommand(who))
+}
+
+// printExposed prints the rights of a leaked credential. A terminal gets the values under each prefix.
+func (s *session) printExposed(ctx context.Context, r rights, additions []string) error {
 	var t table
-	t.addRights(stored)
-	t.add("Also has", r.Additions...)
+	t.addRights(r)
+	t.add("Also has", additions...)
 	if len(t) == 0 {
 		t.add("Rights", "none of its own")
 	}
-	return a.session.printDetails(ctx, t)
+	var rows table
+	hasPrefix := false
+	for _, row := range t {
+		label, entry := row[0], row[1]
+		if label != pathLabel && !strings.HasSuffix(entry, anyBelow) {
+			rows.add(label, entry)
+			continue
+		}
+		values, isListed := s.valuesUnder(ctx, entry)
+		hasPrefix = hasPrefix || !isListed
+		switch {
+		case len(values) == 0:
+			rows.add(label, entry)
+		case label == pathLabel:
+			rows.add("Parameter", values...)
+		default:
+			rows.add(label, values...)
+		}
+	}
+	err := s.printDetails(ctx, rows)
+	if hasPrefix {
+		s.note("kmsd secret list and kmsd parameter list show what is under a prefix.")
+	}
+	return err
+}
+
+// valuesUnder returns the ARNs of the secrets or parameters that a prefix or a path covers. It reports false if it
+// cannot list them all, or if the output goes to a script, which gets the prefix.
+func (s *session) valuesUnder(ctx context.Context, entry string) (arns []string, isListed bool) {
+	arn, _ := kms.ParseARN(entry)
+	action := "ssm:DescribeParameters"
+	in := input{"MaxResults": 50}
+	if arn.Service == "secretsmanager" {
+		action = "secretsmanager:ListSecrets"
+		in = input{"MaxResults": 100, "IncludePlannedDeletion": true}
+	}
+	if !s.std.OnTerminal() || arn.Account != s.account || s.isDenied(ctx, action, "*") {
+		return nil, false
+	}
+	type list struct{ SecretList, Parameters []struct{ ARN string } }
+	for page, err := range kmsclient.Pages[list](ctx, s.InRegion(arn.Region), action, in) {
+		if err != nil {
+			return nil, false
+		}
+		for _, value := range slices.Concat(page.SecretList, page.Parameters) {
+			if covers(entry, value.ARN) || isWithin(value.ARN, entry) {
+				arns = append(arns, value.ARN)
+			}
+		}
+	}
+	return sortedSet(arns), true
 }

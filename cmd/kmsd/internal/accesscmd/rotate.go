@@ -74,7 +74,8 @@ func (c *RotationFlags) startRotation(ctx context.Context, a *identity) error {
 		return fmt.Errorf("%w\nThe old access key is unchanged. Repeat the command", err)
 	}
 	if old != "" {
-		a.session.note("The old access key %s stays until you run: %s rotate %s --finish", old, a.session.command, a.name())
+		a.session.note("The old access key %s still works.", old)
+		a.session.note("Once the new one is in use, run: %s rotate %s --finish", a.session.command, a.name())
 	}
 	return nil
 }
@@ -107,7 +108,7 @@ func (c *RotationFlags) endRotation(ctx context.Context, a *identity) error {
 	if own, _ := a.session.Credentials(ctx); own.AccessKeyID == drop.ID {
 		return cli.Usagef("this command uses the access key %s, which it would delete: switch to %s first, for example with kmsd login", drop.ID, keep.ID)
 	}
-	if err := c.Ask(a.session.std, fmt.Sprintf("This deletes the access key %s, and keeps %s.", drop, keep)); err != nil {
+	if err := c.Ask(a.session.std, fmt.Sprintf("This deletes the access key %s.\nIt keeps the access key %s.", drop, keep)); err != nil {
 		return err
 	}
 	return a.withLock(ctx, func(ctx context.Context) error { return a.deleteOneKey(ctx, drop, keep) })

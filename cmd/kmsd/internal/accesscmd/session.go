@@ -51,6 +51,13 @@ func (s *session) forFamily(f *family) *session {
 	return &session{Client: s.Client, family: f, std: s.std, account: s.account, callerARN: s.callerARN, targetFlags: s.targetFlags}
 }
 
+// shortName returns the name that commands take for the ARN of a value. The ARN of another Region or account stays.
+func (s *session) shortName(arn string) string {
+	rows := table{{arn}}
+	cli.Names{Account: s.account, Region: s.Region()}.Replace(rows, 0)
+	return rows[0][0]
+}
+
 // note prints a line on standard error.
 func (s *session) note(format string, args ...any) {
 	_ = safetext.Fprintf(s.std.Err, "%s\n", s.std.WithTarget(fmt.Sprintf(format, args...))) // a lost note must not interrupt a change

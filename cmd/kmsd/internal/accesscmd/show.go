@@ -96,8 +96,10 @@ func (t *table) add(label string, values ...string) {
 	}
 }
 
+const pathLabel = "Parameter path"
+
 // resourceLabels are those of the rows that hold a resource's ARN.
-var resourceLabels = []string{"Key", "Secret", "Writable secret", "Parameter path", "Parameter", "Writable parameter", "Policy", "Also has"}
+var resourceLabels = []string{"Key", "Secret", "Writable secret", pathLabel, "Parameter", "Writable parameter", "Policy", "Also has"}
 
 // printDetails prints the table of a show command. A terminal gets names instead of the resources' ARNs.
 func (s *session) printDetails(ctx context.Context, t table) error {
@@ -125,7 +127,7 @@ func (t *table) addRights(r rights) {
 	t.add("Key", slices.Sorted(maps.Keys(r.Keys))...)
 	t.add("Secret", r.Secrets...)
 	t.add("Writable secret", r.WriteSecrets...)
-	t.add("Parameter path", r.Paths...)
+	t.add(pathLabel, r.Paths...)
 	t.add("Parameter", r.ReadParameters...)
 	t.add("Writable parameter", r.WriteParameters...)
 }

@@ -66,8 +66,14 @@ func errOwnTeam(name string) error {
 	return cli.Usagef("you belong to %s, and could lose your rights halfway: leave it first, or ask another administrator", name)
 }
 
-const assumedRolesRemain = "If the removed rights were used to assume other roles or create credentials, those still work. " +
-	"kmsd user delete and kmsd user block end a person's sessions, and list the rest."
+// noteSurvivingAccess warns that removing groups or managed policies does not end what was set up with them.
+func (s *session) noteSurvivingAccess(removed []string) {
+	if len(without(removed, []string{auditorPolicy})) == 0 { // an auditor can set nothing up
+		return
+	}
+	s.note("If the removed rights were used to assume other roles or create credentials, those still work.")
+	s.note("kmsd user delete and kmsd user block end a person's sessions, and list the rest.")
+}
 
 func userNames(users []entity) []string {
 	names := []string{}

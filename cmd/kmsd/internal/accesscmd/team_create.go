@@ -52,9 +52,33 @@ func (c *teamCreate) Run(ctx context.Context, std *cli.Streams) error {
 	if err := a.withLock(ctx, func(ctx context.Context) error { return a.completeTeam(ctx, plan) }); err != nil {
 		return s.withProgress(err)
 	}
-	s.note("Created the team %[1]s. Add members with kmsd user create NAME --team %[1]s --invite, or kmsd team update %[1]s --group GROUP.", c.Name)
-	s.note("Members can also list the names of what they cannot use.")
-	return s.withProgress(a.showTeam(ctx, c.JSON))
+	s.note("Created the team %s.", c.Name)
+	if err := a.showTeam(ctx, c.JSON); err != nil {
+		return s.withProgress(err)
+	}
+	if kinds := plan.listableKinds(); len(kinds) > 0 {
+		s.note("Members can also list the names of what they cannot use: %s.", cell(kinds))
+	}
+	if len(c.Group) == 0 {
+		s.note("To add a person: kmsd user create NAME --team %s --invite", c.Name)
+		s.note("To add a group of single sign-on: kmsd team update %s --group GROUP", c.Name)
+	}
+	return nil
+}
+
+// listableKinds returns the kinds of resources whose names the team's generated policies reveal.
+func (p teamPlan) listableKinds() (kinds []string) {
+	isOwner := len(prefixes(p.managed)) > 0
+	if isOwner || p.rights.ListsKeys || len(p.rights.Keys) > 0 {
+		kinds = append(kinds, "keys")
+	}
+	if isOwner || len(p.rights.allSecrets()) > 0 {
+		kinds = append(kinds, "secrets")
+	}
+	if isOwner || len(p.rights.allParameters()) > 0 {
+		kinds = append(kinds, "parameters")
+	}
+	return kinds
 }
 
 func (c *teamCreate) plan(ctx context.Context, s *session) (plan teamPlan, err error) {

@@ -42,7 +42,13 @@ func (c *teamDelete) Run(ctx context.Context, std *cli.Streams) error {
 	a.warnOfDependents(ctx)
 	own, _ := a.signOn()
 	question := "This deletes the team " + a.name() + ". Its members lose its rights at once."
-	if err := c.Ask(std, question+"\nUsers: "+cell(userNames(members))+"\nGroups: "+safetext.Line(cell(own.Groups))); err != nil {
+	if len(members) > 0 {
+		question += "\nUsers: " + cell(userNames(members))
+	}
+	if len(own.Groups) > 0 {
+		question += "\nGroups: " + safetext.Line(cell(own.Groups))
+	}
+	if err := c.Ask(std, question); err != nil {
 		return err
 	}
 	if p.runsApplications() {
@@ -52,9 +58,7 @@ func (c *teamDelete) Run(ctx context.Context, std *cli.Streams) error {
 		return a.errPartlyDeleted(err)
 	}
 	a.session.note("Deleted the team %s.", a.name())
-	if hasPolicies {
-		a.session.note(assumedRolesRemain)
-	}
+	a.session.noteSurvivingAccess(withoutPrefixes(p.otherPolicies()))
 	return nil
 }
 

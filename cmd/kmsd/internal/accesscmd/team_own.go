@@ -139,13 +139,18 @@ func (a *identity) detachManaged(ctx context.Context, stored *storedPolicy, kept
 	if err := a.detach(ctx, stored, policies...); err != nil {
 		return err
 	}
+	var lost []string
 	for _, p := range prefixes(policies) {
 		if _, _, err := a.session.findPrefixPolicy(ctx, p); err == nil { // an edited text could not be generated again
 			a.deleteIfUnused(ctx, p.PolicyARN(a.session.account))
 		}
 		if !anyCovers(prefixes(kept), p.Region, p.Name) {
-			a.session.note("The team no longer owns %s. Its keys and values stay, and so do the shares that members made.", a.session.prefixName(p))
+			lost = append(lost, a.session.prefixName(p))
 		}
+	}
+	if len(lost) > 0 {
+		a.session.note("The team no longer owns %s.", cell(lost))
+		a.session.note("Its keys and values stay, and so do the shares that members made.")
 	}
 	return nil
 }

@@ -105,7 +105,8 @@ func (c *teamUpdate) update(ctx context.Context, a *identity, owned *prefixChang
 	a.session.warnOfOwned(owned.after, &c.RemovalFlags)
 	removesRights := !c.removesNothing() || len(c.RemoveOwn)+len(c.RemovePolicy) > 0
 	if removesRights && p.runsApplications() {
-		a.session.note("Warning: members can still use all rights of the applications that the team runs. Check each with kmsd app show.")
+		a.session.note("Warning: members can still use all rights of the applications that the team runs.")
+		a.session.note("Check each with kmsd app show.")
 	}
 	if c.DryRun {
 		c.reportGains(ctx, a.session, true)
@@ -123,9 +124,7 @@ func (c *teamUpdate) update(ctx context.Context, a *identity, owned *prefixChang
 	if err := a.putRights(ctx, p, plan); err != nil {
 		return fmt.Errorf("%w\nRepeat the command to finish the update", err)
 	}
-	if len(detached) > 0 {
-		a.session.note(assumedRolesRemain)
-	}
+	a.session.noteSurvivingAccess(detached)
 	if plan.signOn == nil {
 		return nil
 	}

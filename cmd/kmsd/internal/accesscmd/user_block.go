@@ -123,10 +123,11 @@ func (c *userBlock) block(ctx context.Context, s *session, who []match) (failed 
 		}
 		blocked++
 		who[i].Issuer = stored.Issuer
-		s.note("Blocked the subject %s of %s. Its sign-ins and sessions are refused, except any named below.", m.Subject, stored.Issuer)
+		s.note("Blocked the subject %s of %s.", m.Subject, stored.Issuer)
 	}
 	if blocked > 0 {
-		s.note("A block covers only the account %s. Repeat it in any other account that trusts the provider.", s.account)
+		s.note("Their sign-ins and sessions are refused, except any named below.")
+		s.note("A block covers only the account %s. Repeat it in others that trust the provider.", s.account)
 	}
 	switch {
 	case failed != nil && blocked > 0:

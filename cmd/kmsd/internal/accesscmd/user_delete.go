@@ -38,12 +38,12 @@ func (c *userDelete) Run(ctx context.Context, std *cli.Streams) error {
 		s.listCandidates(c.Name, found, s.endCommand)
 		return fmt.Errorf("there is no user %s: see kmsd user list, or for single sign-on, kmsd user block", c.Name)
 	case c.DryRun:
-		s.note("This would delete %s.", a.Arn)
+		s.note("This would delete the user %s.", a.name())
 		return a.departure(ctx).preview(ctx, c.JSON)
 	case a.Arn == s.callerARN:
 		return cli.Usagef("you cannot delete your own user: ask another administrator")
 	}
-	question := "This deletes " + a.Arn + " with its access keys, memberships and inline policies, and ends its sessions.\n" +
+	question := "This deletes " + a.name() + " with their access keys, memberships and inline policies, and ends their sessions.\n" +
 		"To see first what would stop working, use --dry-run."
 	if err := c.Ask(std, question); err != nil {
 		return err
@@ -59,7 +59,8 @@ func (c *userDelete) Run(ctx context.Context, std *cli.Streams) error {
 		s.warnOfKnownKeys(ctx, a.name(), left) // a repeated command may no longer see the teams
 		return a.errPartlyDeleted(fmt.Errorf("%w\nThe user's role sessions work until the user is deleted", err))
 	}
-	s.note("Deleted %s (%s). Its access keys and sessions are refused, except any named below.", a.Arn, a.UserId)
+	s.note("Deleted the user %s (%s).", a.name(), a.UserId)
+	s.note("Their access keys and sessions are refused, except any named below.")
 	d := a.departure(ctx)
 	d.teams = left
 	defer a.noteInvitation()
@@ -70,8 +71,8 @@ func (c *userDelete) Run(ctx context.Context, std *cli.Streams) error {
 // because one may have been a Deny.
 func (a *identity) noteInvitation() {
 	had := a.userDetails(without(sortedSet(a.lostRights), []string{inlinePolicy + personPolicyName}))
-	a.session.note("If their credential was stolen, act on the report, check these rights, and invite them again: kmsd user create %s %s --invite",
-		a.name(), strings.Join(had.flags(), " "))
+	a.session.note("If their credential was stolen, act on the report, and check the rights in this command.")
+	a.session.note("To invite them again: kmsd user create %s %s --invite", a.name(), strings.Join(had.flags(), " "))
 	if a.Boundary != "" {
 		had.Additions = append(had.Additions, "the permissions boundary "+a.Boundary)
 	}

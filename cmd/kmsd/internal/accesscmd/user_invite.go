@@ -81,8 +81,9 @@ func (a *identity) invite(ctx context.Context, asJSON bool) error {
 	if err := a.issueKey(ctx, "", output{json: asJSON, invitation: i}); err != nil {
 		return err
 	}
-	a.session.note("Invited %s. Send the invitation over a private channel: until it is accepted, it is a full credential.", a.Arn)
-	a.session.note("It works once, until %s, with: kmsd login %s < FILE", expires.Format(time.RFC3339), a.session.Target().Endpoints[0])
+	a.session.note("Invited %s. The invitation works once, until %s.", a.name(), expires.Format(time.RFC3339))
+	a.session.note("Send it over a private channel: until it is accepted, it is a full credential.")
+	a.session.note("To accept it, %s runs: kmsd login %s < FILE", a.name(), a.session.Target().Endpoints[0])
 	return nil
 }
 
@@ -110,7 +111,7 @@ func (c *userRotate) reinvite(ctx context.Context, a *identity) error {
 		return cli.Usagef("this would end your own access: run kmsd login --rotate, or ask another administrator")
 	}
 	question := "This ends all access keys and console sessions of " + a.name() + " now, and prints an invitation.\n" +
-		"It ends neither role sessions nor what they have created. If a key was stolen, use kmsd user delete instead."
+		"It ends neither role sessions nor what they have created.\nIf a key was stolen, use kmsd user delete instead."
 	if err := c.Ask(a.session.std, question); err != nil {
 		return err
 	}

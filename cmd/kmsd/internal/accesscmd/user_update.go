@@ -62,9 +62,7 @@ func (c *userUpdate) Run(ctx context.Context, std *cli.Streams) error {
 	if err := a.changeRights(ctx, without(held, next), without(next, held)); err != nil {
 		return a.session.withProgress(err)
 	}
-	if len(without(held, next)) > 0 {
-		a.session.note(assumedRolesRemain)
-	}
+	a.session.noteSurvivingAccess(without(held, next))
 	a.session.warnOfKnownKeys(ctx, formerMembers, teamsNamed(c.RemoveTeam))
 	if c.RemoveAdmin || c.Auditor {
 		a.warnIfStillAdministrator(ctx, next)

@@ -60,7 +60,7 @@ func TestRevokeEndsALeakOnAFollower(t *testing.T) {
 		s.line(cli.ExitUsage, "no\n", "app "+revoke)
 		s.wantWorking(true, leaked, second, session)
 
-		got := s.app(0, revoke+" --yes", "shop/db", "/shop/planted", "FIRST USE", "Do not commit", s.keyID(second))
+		got := s.app(0, revoke+" --yes", "shop/db", "/shop/planted", "FIRST USE", "Restart the application", s.keyID(second))
 		next := savedIn(path)
 		s.wantAbsent(got, "shop/unread", "stops working", "earlier release", s.exportsOf(next)["AWS_SECRET_ACCESS_KEY"])
 		s.wantWorking(false, leaked, second, session)

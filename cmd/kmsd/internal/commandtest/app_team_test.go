@@ -67,7 +67,7 @@ func TestMembersShipAServiceAndEndItsLeak(t *testing.T) {
 				s.app(0, "show checkout", "team shop", s.keyID(leaked))
 				s.wantAbsent(s.app(0, "list --json", "checkout", "2 applications that you may not read", "accessKey"), "other", "Warning")
 
-				got := s.app(0, "revoke --yes --env-file "+path+" "+s.keyID(leaked), "secret:pay/checkout/*", "Replace each", "kmsd user report")
+				got := s.app(0, "revoke --yes --env-file "+path+" "+s.keyID(leaked), "secret:pay/checkout/*", "Replace what checkout could read", "kmsd user report")
 				s.wantAbsent(got, "pay/checkout/db", "FIRST USE")
 				s.wantWorking(false, leaked)
 				s.wantWorking(true, savedIn(path))
@@ -267,7 +267,7 @@ func TestAnApplicationIsTakenBackDespiteItsLock(t *testing.T) {
 		members := s.ownersOf("pay/")
 		s.all(0, "app "+createCheckout+" --team shop", "team create web --no-rights", "app create later --read-secrets a/")
 		dan, key := s.kmsd(0, "user create dan --team web"), s.firstKeyBy(members[0], "checkout")
-		s.line(0, "yes\n", "app update checkout --team web", "shop loses it", "(?s)still work.*kmsd app rotate.*kmsd app revoke checkout")
+		s.line(0, "yes\n", "app update checkout --team web", "shop loses it", "(?s)still work.*kmsd app revoke checkout.*kmsd app rotate checkout")
 		s.app(cli.ExitUsage, "update checkout --remove-team shop", "run by the team web")
 		s.app(0, "update checkout --remove-team web --dry-run")
 		s.wantRunning(false, "checkout", members...)

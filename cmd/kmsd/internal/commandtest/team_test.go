@@ -116,7 +116,7 @@ func TestTeamWarnsOfAReplicaThatWritesWouldMiss(t *testing.T) {
 		s.kmsd(0, "key create far --region ap-south-1")
 		replicas := []appInput{{"Region": "ap-south-1", "KmsKeyId": "alias/far"}, {"Region": "sa-east-1"}}
 		s.do("secretsmanager:ReplicateSecretToRegions", appInput{"SecretId": "a/b", "AddReplicaRegions": replicas}, nil)
-		_, remedy, _ := strings.Cut(s.kmsd(0, "team create shop --write-secrets a/", "would keep the old value").err, "Run: kmsd ")
+		remedy := s.printedCommand(s.kmsd(0, "team create shop --write-secrets a/", "would keep the old value"), "team update shop --write-secrets")
 		s.wantAbsent(s.kmsd(0, remedy), "Warning")
 		s.as(s.kmsd(0, "user create bob --team shop"), func() {
 			s.wantAbsent(s.kmsd(0, "secret put a/b"+s.valueFlag("changed")), "arning")

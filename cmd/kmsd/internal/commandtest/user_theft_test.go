@@ -50,7 +50,7 @@ func TestPrintedStepsEndATheftFromAMember(t *testing.T) {
 		s.wantAbsent(report, "app rotate", "--finish")
 		s.kmsd(0, "key share pay/orders --app checkout")
 		revoked := s.kmsd(0, strings.Replace(s.printedCommand(report, "app revoke checkout"), "FILE", path, 1)+" --yes")
-		s.wantAbsent(s.kmsd(0, s.printedCommand(revoked, "user report"), "unless you delete the application"), "app revoke")
+		s.wantAbsent(s.kmsd(0, s.printedCommand(revoked, "user report"), "These name the application"), "app revoke", "share with them ends")
 		s.kmsd(0, s.printedCommand(report, "user create bob --team shop --auditor --invite"), "Invited")
 		s.wantWorking(false, bob, deployed, issued, session)
 		s.wantWorking(true, savedIn(path))
@@ -75,10 +75,16 @@ func TestOnlyAnApplicationWithOneKeyIsOfferedARotation(t *testing.T) {
 		s.all(0, "team create shop --no-rights", "app "+createCheckout+" --team shop")
 		ada := s.kmsd(0, "user create ada --admin --team shop")
 		s.firstKeyBy(ada, "checkout")
-		const revoke, rotate = "kmsd app revoke NAME --env-file FILE", "kmsd app rotate NAME --finish"
-		if got := s.kmsd(0, "user report ada", revoke); strings.Count(got.out, rotate) != 2 {
-			t.Errorf("want a rotation for the key and for the team's application, got %s", got.out)
+		const revoke = "kmsd app revoke checkout --env-file FILE"
+		got := s.kmsd(0, "user report ada", "CreateAccessKey", revoke, "kmsd app rotate checkout --finish")
+		if strings.Count(got.out, "app revoke") != 1 || strings.Count(got.out, "--finish") != 1 {
+			t.Errorf("want each remedy once for the key and the team's application, got %s", got.out)
 		}
+		eva := s.kmsd(0, "user create eva --admin")
+		s.app(0, "create ledger --no-rights --team shop")
+		s.firstKeyBy(eva, "ledger")
+		s.kmsd(0, "user report eva", "kmsd app revoke NAME --env-file FILE", "kmsd app rotate NAME --finish") // she is in no team
+		s.app(0, "delete ledger --yes")
 		s.firstKeyBy(ada, "checkout")
 		s.as(ada, func() { s.kmsd(0, "user create eve --no-rights") })
 		s.wantAbsent(s.kmsd(0, "user report ada", revoke, "After a theft, run kmsd user delete NAME"), "app rotate", "--finish")
