@@ -30,6 +30,9 @@ func TestTour(t *testing.T) {
 			if page.section != "" {
 				text = manual.Section(t, page.name, page.section)
 			}
+			if page.name == manual.Team {
+				text += manual.Read(t, manual.Leavers) // it deletes one of that page's users
+			}
 			steps := manual.Steps(text)
 			if len(steps) < 3 {
 				t.Errorf("the page has %d commands", len(steps))

@@ -20,6 +20,8 @@ const (
 	Accounts      = "docs/operate/accounts.md"
 	Apps          = "docs/use/apps.md"
 	Team          = "docs/use/team.md"
+	Leavers       = "docs/use/leavers.md"
+	AccessReview  = "docs/operate/access-review.md"
 	Audit         = "docs/operate/audit.md"
 	Backup        = "docs/operate/backup.md"
 	Doctor        = "docs/operate/doctor.md"

@@ -36,7 +36,7 @@ func TestAuditorCanRunTheManualsCommands(t *testing.T) {
 			"kmsd audit search --key prod/pay/orders --since -30d":   "CreateAlias",
 			"kmsd audit search --denied":                             "user/kmsd-user/bob",
 		}
-		table := manual.Section(t, manual.Team, "An auditor's questions")
+		table := manual.Section(t, manual.AccessReview, "An auditor's questions")
 		s.as(s.kmsd(0, "user create eve --auditor"), func() {
 			for _, match := range regexp.MustCompile("`(kmsd .*?)`").FindAllStringSubmatch(table, -1) {
 				command := match[1]
