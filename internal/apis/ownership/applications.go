@@ -24,22 +24,22 @@ func RunPolicyARN(account, team string) string {
 	return "arn:aws:iam::" + account + ":policy" + RunPolicyPath + "kmsd-run-" + strings.ToLower(team)
 }
 
-// A Runner is the team that runs an application. The unique ID of its role keeps a later team of the same name
+// A TeamRef is the team that runs an application. The unique ID of its role keeps a later team of the same name
 // from inheriting the application.
-type Runner struct{ Team, RoleID string }
+type TeamRef struct{ Team, RoleID string }
 
 // TagValue returns the value of RunByTag.
-func (r Runner) TagValue() string { return r.Team + "/" + r.RoleID }
+func (r TeamRef) TagValue() string { return r.Team + "/" + r.RoleID }
 
-// RunnerOf returns the team that an application's tags name, or the zero value. That team may have been deleted.
+// TeamOf returns the team that an application's tags name, or the zero value. That team may have been deleted.
 // Like a policy, it ignores the case of the tag's key.
-func RunnerOf[T any](tags []T, pair func(T) (key, value string)) Runner {
+func TeamOf[T any](tags []T, pair func(T) (key, value string)) TeamRef {
 	for _, tag := range tags {
 		key, value := pair(tag)
 		team, roleID, ok := strings.Cut(value, "/")
 		if ok && strings.EqualFold(key, RunByTag) {
-			return Runner{Team: team, RoleID: roleID}
+			return TeamRef{Team: team, RoleID: roleID}
 		}
 	}
-	return Runner{}
+	return TeamRef{}
 }

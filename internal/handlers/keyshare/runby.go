@@ -16,16 +16,16 @@ func (d directory) runnerOf(i *fsm.Identity) string {
 	if i.Kind != fsm.KindUser || !strings.HasPrefix(i.Path, kms.AppPath) {
 		return ""
 	}
-	runner := ownership.RunnerOf(i.Tags, func(t fsm.Tag) (string, string) { return t.Key, t.Value })
-	if runner.Team == "" {
+	owner := ownership.TeamOf(i.Tags, func(t fsm.Tag) (string, string) { return t.Key, t.Value })
+	if owner.Team == "" {
 		return ""
 	}
-	name := kms.TeamPrefix + runner.Team
+	name := kms.TeamPrefix + owner.Team
 	role := d.named(kms.TeamPath, name, fsm.KindRole)
-	if role == nil || role.ID != runner.RoleID || role.Name != name {
+	if role == nil || role.ID != owner.RoleID || role.Name != name {
 		return ""
 	}
-	return runner.Team
+	return owner.Team
 }
 
 // noteRunners names the teams that gain a new share through their applications.

@@ -80,16 +80,16 @@ func (s *session) noteKnownKeys(known ...teamApp) {
 }
 
 // A teamFilter selects the teams whose applications are listed.
-type teamFilter func(ownership.Runner) bool
+type teamFilter func(ownership.TeamRef) bool
 
-func anyTeam(ownership.Runner) bool { return true }
+func anyTeam(ownership.TeamRef) bool { return true }
 
 // teamsNamed returns a filter for the teams with some names, or nil if there are no names.
 func teamsNamed(names []string) teamFilter {
 	if len(names) == 0 {
 		return nil
 	}
-	return func(r ownership.Runner) bool {
+	return func(r ownership.TeamRef) bool {
 		return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, r.Team) })
 	}
 }

@@ -10,8 +10,8 @@ import (
 )
 
 // taggedTeam returns the team that the tag of an application or its policy names. That team may have been deleted.
-func (e *entity) taggedTeam() ownership.Runner {
-	return ownership.RunnerOf(e.Tags, func(t storedTag) (string, string) { return t.Key, t.Value })
+func (e *entity) taggedTeam() ownership.TeamRef {
+	return ownership.TeamOf(e.Tags, func(t storedTag) (string, string) { return t.Key, t.Value })
 }
 
 // runByTag returns the tag that hands an application to a team.

@@ -31,7 +31,7 @@ func TestEveryEditionIsRecognized(t *testing.T) {
 				editions = prefixPolicy(account, ownership.Prefix{Name: "pay/", Region: "us-east-1"})
 			case "runner":
 				editions = func(edition) document {
-					return runPolicy(account, ownership.Runner{Team: "pay", RoleID: "TEAM-ROLE-ID"})
+					return runPolicy(account, ownership.TeamRef{Team: "pay", RoleID: "TEAM-ROLE-ID"})
 				}
 			case "person":
 				expires, _ := time.Parse(time.RFC3339, policyTime.FindString(text))

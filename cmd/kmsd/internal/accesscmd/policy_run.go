@@ -6,7 +6,7 @@ import (
 
 // runPolicy returns the policy with which a team runs applications: it lists their names, and sees and replaces the
 // access keys of those that have its tag. It allows no change of their rights, and no tag but those of a rotation.
-func runPolicy(account string, team ownership.Runner) document {
+func runPolicy(account string, team ownership.TeamRef) document {
 	arn := func(kind string) string { return "arn:aws:iam::" + account + ":" + kind + apps.path }
 	users := []string{arn("user") + "*"}
 	hasTag := map[string][]string{"aws:ResourceTag/" + ownership.RunByTag: {team.TagValue()}}

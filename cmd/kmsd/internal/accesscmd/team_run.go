@@ -10,8 +10,8 @@ import (
 )
 
 // teamRef returns the name and unique ID by which the tags of a team's applications refer to it.
-func (a *identity) teamRef() ownership.Runner {
-	return ownership.Runner{Team: a.name(), RoleID: a.RoleId}
+func (a *identity) teamRef() ownership.TeamRef {
+	return ownership.TeamRef{Team: a.name(), RoleID: a.RoleId}
 }
 
 // findTeamToRun returns the team that is to run an application, and fails if it cannot be given one.
@@ -96,4 +96,4 @@ func (c *checker) applications(ctx context.Context, own *storedPolicy) (names []
 }
 
 // isTeam reports whether an application's tag refers to this team, and not to a deleted one of the same name.
-func (a *identity) isTeam(r ownership.Runner) bool { return r == a.teamRef() }
+func (a *identity) isTeam(r ownership.TeamRef) bool { return r == a.teamRef() }

@@ -108,7 +108,7 @@ func (e iamEntity) identity() (i identity) {
 	case i.isPerson():
 		i.isAppOrPerson = strings.EqualFold(tagValue(e.Tags, ownership.PersonTag), i.name)
 	}
-	i.team = ownership.RunnerOf(e.Tags, func(t tag) (string, string) { return t.Key, t.Value }).Team
+	i.team = ownership.TeamOf(e.Tags, func(t tag) (string, string) { return t.Key, t.Value }).Team
 	i.isPlaceholder = tagValue(e.Tags, ownership.PlaceholderTag) != ""
 	text, _ := url.PathUnescape(e.AssumeRolePolicyDocument)
 	if trust, err := parsePolicy(text); err == nil { // a role's trust policy is more certain than its tag
