@@ -122,7 +122,7 @@ func (c *checker) noteOtherGrants(callers []caller, grants []*fsm.Grant) {
 }
 
 func (c *checker) noteNextSteps() {
-	c.noteRunners()
+	c.noteAppTeams()
 	for _, team := range c.impliedTeams {
 		c.note("team", "", "That ARN belongs to %s, so the share covers its local and its single sign-on members.", team)
 	}

@@ -112,7 +112,7 @@ func (d directory) describe(i *fsm.Identity) holder {
 	if team, ok := d.teamOf(i); ok {
 		return team
 	}
-	h := holder{ShareHolder: admin.ShareHolder{Kind: admin.HolderApp, Name: i.ARN()}, principal: i.ID, runBy: d.runnerOf(i)}
+	h := holder{ShareHolder: admin.ShareHolder{Kind: admin.HolderApp, Name: i.ARN()}, principal: i.ID, runBy: d.teamOfApp(i)}
 	switch {
 	case i.Kind == fsm.KindGroup:
 		return holder{ShareHolder: admin.ShareHolder{Kind: admin.HolderTeam, Name: i.ARN()}, group: i.ID}

@@ -10,9 +10,9 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// runnerOf returns the name of the team that runs an application, or "". The tag counts only where the team's
+// teamOfApp returns the name of the team that runs an application, or "". The tag counts only where the team's
 // policy can match it.
-func (d directory) runnerOf(i *fsm.Identity) string {
+func (d directory) teamOfApp(i *fsm.Identity) string {
 	if i.Kind != fsm.KindUser || !strings.HasPrefix(i.Path, kms.AppPath) {
 		return ""
 	}
@@ -28,8 +28,8 @@ func (d directory) runnerOf(i *fsm.Identity) string {
 	return owner.Team
 }
 
-// noteRunners names the teams that gain a new share through their applications.
-func (c *checker) noteRunners() {
+// noteAppTeams names the teams that gain a new share through their applications.
+func (c *checker) noteAppTeams() {
 	for _, h := range c.holders {
 		if h.runBy != "" {
 			c.note("run-by", "", "The %s is run by team %s, whose members can use this share too.", h, h.runBy)
