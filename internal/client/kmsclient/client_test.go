@@ -201,7 +201,7 @@ func TestBadSettings(t *testing.T) {
 	}
 	t.Setenv("AWS_ACCESS_KEY_ID", "")
 	_, err := newClient(t, Options{Endpoints: []string{serve(t, echoSigner)}}).KeyARN(t.Context(), testKey)
-	if CauseOf(err) != Misconfigured || !strings.Contains(err.Error(), "no AWS credentials") {
+	if CauseOf(err) != Misconfigured || !strings.Contains(err.Error(), "no AWS credentials: none are set") {
 		t.Errorf("without credentials: %v", err)
 	}
 }

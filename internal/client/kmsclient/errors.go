@@ -15,6 +15,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/aws/aws-sdk-go-v2/feature/ec2/imds"
 	"github.com/aws/smithy-go"
 
 	"github.com/kmsd/kmsd/internal/client/transport"
@@ -272,7 +273,11 @@ func (c *Client) explainCredentials(err error) *Error {
 	if _, network := errors.AsType[*net.OpError](err); network || errors.Is(err, context.DeadlineExceeded) {
 		cause = Unavailable // the credentials come from a service that may be reachable later
 	}
-	return &Error{Cause: cause, message: "no AWS credentials: " + reason(err) + "\n" + c.credentialsAdvice(err), err: err}
+	why := reason(err)
+	if call, ok := errors.AsType[*smithy.OperationError](err); ok && call.Service() == imds.ServiceID && cause == Misconfigured {
+		why = "none are set, and this machine has no EC2 role" // the SDK looks there last
+	}
+	return &Error{Cause: cause, message: "no AWS credentials: " + why + "\n" + c.credentialsAdvice(err), err: err}
 }
 
 // credentialsAdvice does not recommend an access key to a pod or CI job whose token was refused, to a person

@@ -53,6 +53,21 @@ func (p *invitee) loginOnTerminal(entries ...string) result {
 	return result{code: code, out: string(y.out.Bytes())}
 }
 
+func TestHiddenLoginGetsOneRemedyOnATerminal(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		laptop := s.newLaptop()
+		laptop.env["AWS_ENDPOINT_URL"] = s.env["AWS_ENDPOINT_URL"]
+		out := newScreen(t)
+		p := laptop.process(out, out)
+		p.Stdin = strings.NewReader(s.created.AccessKeyID + " " + s.created.SecretAccessKey)
+		code := run(t.Context(), []string{"login", s.env["AWS_ENDPOINT_URL"], "--region", testRegion, "--ca-bundle", s.created.CAFile}, p)
+		text := string(out.Bytes())
+		if code != 0 || !strings.Contains(text, "hidden by AWS_ENDPOINT_URL") || strings.Count(text, "unset AWS_ENDPOINT_URL") != 1 {
+			t.Errorf("got exit code %d and:\n%s", code, text)
+		}
+	})
+}
+
 func TestLoginOnATerminal(t *testing.T) {
 	sweep.Long(t)
 	withAppSite(t, func(_ *testing.T, s *appSite) {

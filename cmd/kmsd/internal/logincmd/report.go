@@ -71,6 +71,9 @@ func (c *Login) warnIfHidden(ctx context.Context, std *cli.Streams) bool {
 	if advice == "" || c.Profile != kmsclient.LoginProfile {
 		return false
 	}
+	if std.OnTerminal() && !c.JSON { // the report ends with the remedy
+		advice, _, _ = strings.Cut(advice, "\n")
+	}
 	std.PrintError(fmt.Errorf("warning: commands in this shell will not use the profile yet\n%s", advice))
 	return true
 }
