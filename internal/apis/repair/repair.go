@@ -7,7 +7,6 @@ package repair
 
 import (
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -39,7 +38,8 @@ var keyUses = slices.Concat(
 // keyLookups are part of a share, but no reason for one.
 var keyLookups = []string{"kms:DescribeKey", "kms:GetPublicKey"}
 
-var secretSuffix = regexp.MustCompile(`-[A-Za-z0-9?]{6}$`)
+// unknownSuffix ends the ARN of a secret that does not exist.
+const unknownSuffix = "-??????"
 
 // A Finder finds the repairs for one question.
 type Finder struct {
@@ -121,7 +121,7 @@ func (f Finder) updateCommand(e *admin.ExplainResponse) admin.Repair {
 	return admin.Repair{Arguments: inRegionOf(e, who.Kind, "update", who.Name, flag, value), Effect: effect}
 }
 
-// valueName returns the name of the secret or parameter, and the plural for its kind.
+// valueName returns the name or ARN of the secret or parameter, and the plural for its kind.
 func (f Finder) valueName(e *admin.ExplainResponse) (name, noun string) {
 	arn, _ := kms.ParseARN(e.Resource)
 	switch {
@@ -130,7 +130,10 @@ func (f Finder) valueName(e *admin.ExplainResponse) (name, noun string) {
 	case f.Resource != "" && !strings.HasPrefix(f.Resource, "arn:"): // earlier releases can mistake the end of a name for the suffix
 		return f.Resource, "secrets"
 	}
-	return secretSuffix.ReplaceAllString(strings.TrimPrefix(arn.Resource, "secret:"), ""), "secrets"
+	if name, isMissing := strings.CutSuffix(arn.Resource, unknownSuffix); isMissing {
+		return strings.TrimPrefix(name, "secret:"), "secrets"
+	}
+	return e.Resource, "secrets" // in an ARN that ends in "db-backup", the name can be "db" or "db-backup"
 }
 
 // inRegionOf adds the resource's Region to the arguments of a command.

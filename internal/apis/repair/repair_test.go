@@ -30,7 +30,7 @@ func commands(named string, e *explanation) string {
 
 func TestFind(t *testing.T) {
 	t.Parallel()
-	const update = "app update shop --secret db"
+	const update = "app update shop --secret " + secret + "db-AbCdEf"
 	limits := func(kind string, allows ...bool) func(*explanation) {
 		return func(e *explanation) {
 			for _, allow := range allows {
@@ -55,7 +55,9 @@ func TestFind(t *testing.T) {
 		"plain user":          {func(e *explanation) { e.Principal.ARN = account + "user/ann" }, ""},
 		"name like a flag":    {func(e *explanation) { e.Principal.ARN = account + "user/kmsd-app/--yes" }, ""},
 		"other action":        {func(e *explanation) { e.Action = "secretsmanager:DeleteSecret" }, ""},
-		"prefix":              {func(e *explanation) { e.Resource = secret + "web/-AbCdEf" }, ""},
+		"prefix":              {func(e *explanation) { e.Resource = secret + "web/-??????" }, ""},
+		"missing secret":      {func(e *explanation) { e.Resource = secret + "db-backup-??????" }, "app update shop --secret db-backup"},
+		"partial ARN":         {func(e *explanation) { e.Resource = secret + "db-backup" }, "app update shop --secret " + secret + "db-backup"},
 		"wildcard":            {func(e *explanation) { e.Resource = secret + "*-AbCdEf" }, ""},
 		"key defers to IAM":   {func(e *explanation) { e.Key = denied("kms:Decrypt", key) }, update},
 		"key needs a share":   {func(e *explanation) { e.Key = closedKey }, update + "; key share " + key + " --app shop"},
