@@ -26,13 +26,14 @@ func TestExplainOnATerminal(t *testing.T) {
 		const (
 			readsSecret = `^Allowed: app web may call GetSecretValue on web/db.\n  secret +allowed by policy kmsd-app-web, statement Secrets\n` +
 				`  key +shop: allowed by policy kmsd-app-web, statement \w+\n`
-			nearestAndRepair = `  nearest .*\n\nTo allow it, .*\n  kmsd .*\n    That lets app job .*\n$`
+			nearestAndRepair = `  nearest .*\n\nTo allow it, .*\n  kmsd .*\n    That lets app job .*\n(    --only .*\n)?$`
 		)
 		s.onScreen("explain web GetSecretValue web/db", readsSecret+"$")
 		s.onScreen("explain web GetParameter /web/host", `^Allowed: app web may call GetParameter on /web/host.\n  parameter .*\n  key .*\n$`)
 		s.onScreen("explain job GetSecretValue web/db", `^Denied: app job may not call GetSecretValue on web/db.\n  secret .*\n`+nearestAndRepair)
 		s.onScreen("explain job GetParameter /web/host", `^Denied: .*\n  parameter +no identity-based policy allows it\n`+nearestAndRepair)
 		s.onScreen("explain job Decrypt shop", `^Denied: app job may not call Decrypt on shop.\n  key .*\n`+nearestAndRepair)
+		s.onScreen("explain web Decrypt shop", `^Denied: .*\n  key .*\n  nearest .*for calls through a service\n(  assumed +no value for kms:enc[^\n]*\n(   .*\n)?)?\nTo allow`)
 		s.onScreen("explain team-ops Decrypt shop", `^Allowed: role team-ops may call Decrypt on shop.\n  key .* of team ops, .*\n  left out +session .*\n$`)
 		s.onScreen("explain web GetSecretValue web/db --verbose", `(?s)^Decision +allowed.*"Sid": "Secrets".*POLICIES.*also needs its key`)
 

@@ -59,6 +59,7 @@ func TestExplainRepairsAShare(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.all(0, "team create pay --own pay/", "key create pay/orders", "user create ann --no-rights")
 		job := s.app(0, "create job --no-rights")
+		s.kmsd(0, "explain job Encrypt pay/orders", "--only limits it")
 		s.kmsd(0, "key share pay/orders --app job --only encrypt")
 		s.as(s.kmsd(0, "user create bob --team pay"), func() {
 			s.kmsd(0, "explain ann Decrypt pay/orders", "To allow it, an administrator") // owners share only with applications

@@ -101,7 +101,7 @@ func (c *Explain) print(ctx context.Context, std *cli.Streams, e *admin.ExplainR
 	if err != nil {
 		return err
 	}
-	return c.printRepairs(std, e)
+	return c.printRepairs(ctx, std, e)
 }
 
 // assignArguments assigns the positional arguments to their fields. With --who there is no principal, so they

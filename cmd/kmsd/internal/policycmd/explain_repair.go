@@ -1,6 +1,9 @@
 package policycmd
 
 import (
+	"context"
+	"path"
+	"slices"
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
@@ -10,7 +13,7 @@ import (
 )
 
 // printRepairs prints the commands that would allow a denied call, if there are any.
-func (c *Explain) printRepairs(std *cli.Streams, e *admin.ExplainResponse) error {
+func (c *Explain) printRepairs(ctx context.Context, std *cli.Streams, e *admin.ExplainResponse) error {
 	flags := std.Target
 	if !c.HasEndpoint() { // the admin socket has answered, and the variables or the login may name another cluster
 		flags += " --endpoint URL"
@@ -35,6 +38,29 @@ func (c *Explain) printRepairs(std *cli.Streams, e *admin.ExplainResponse) error
 		if err := std.Printf("  kmsd %s%s\n    That lets %s.\n", strings.Join(words, " "), flags, r.Effect); err != nil {
 			return err
 		}
+		if c.isFirstShare(ctx, std, e, r) {
+			if err := std.Printf("    --only limits it to one use.\n"); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
+}
+
+// isFirstShare reports whether a repair shares a key with someone who is known to have no share of it. With an
+// earlier share, --only would take away the use that this allows.
+func (c *Explain) isFirstShare(ctx context.Context, std *cli.Streams, e *admin.ExplainResponse, r admin.Repair) bool {
+	if !r.MayRun || !c.HasEndpoint() || !strings.HasPrefix(e.Action, "kms:") {
+		return false
+	}
+	client, err := c.Resolve(std)
+	if err != nil {
+		return false
+	}
+	key, _ := kms.ParseARN(e.Resource)
+	list, err := client.InRegion(key.Region).Shares(ctx, e.Resource)
+	isInRepair := func(s admin.KeyShare) bool {
+		return slices.ContainsFunc(r.Arguments, func(word string) bool { return strings.EqualFold(path.Base(word), path.Base(s.Name)) })
+	}
+	return err == nil && len(list.Edited) == 0 && !slices.ContainsFunc(list.Shares, isInRepair)
 }

@@ -17,6 +17,9 @@ import (
 // resourceLabels name the resources of each service in a summary.
 var resourceLabels = map[string]string{"kms": "key", "secretsmanager": "secret", "ssm": "parameter"}
 
+// viaService is the condition key that a direct call never has, so its absence is no assumption.
+const viaService = "kms:viaservice"
+
 // A summary is the short form of an explanation, which a terminal gets.
 type summary struct {
 	*admin.ExplainResponse
@@ -84,7 +87,11 @@ func (s summary) answer() string {
 func (s summary) decisionRows(e *admin.ExplainResponse, label, prefix string) [][]string {
 	rows := [][]string{{"  " + label, prefix + s.reason(e)}}
 	if n := e.Nearest; n != nil {
-		rows = append(rows, []string{"  nearest", fmt.Sprintf("%s, statement %d: %s", s.policy(n.Policy, n.Holder), n.Index+1, mismatch(n))})
+		why := mismatch(n)
+		if n.ConditionKey == viaService && slices.Contains(e.AbsentKeys, viaService) {
+			why = "its Condition is for calls through a service"
+		}
+		rows = append(rows, []string{"  nearest", fmt.Sprintf("%s, statement %d: %s", s.policy(n.Policy, n.Holder), n.Index+1, why)})
 		if advice := resourceAdvice[n.Mistake]; advice != "" {
 			rows = append(rows, []string{"  hint", advice})
 		}
@@ -141,6 +148,7 @@ func (s summary) caveats() (rows [][]string) {
 		absent = slices.Compact(slices.Sorted(slices.Values(slices.Concat(absent, s.Key.AbsentKeys))))
 		state = s.Key.KeyState
 	}
+	absent = slices.DeleteFunc(slices.Clone(absent), func(key string) bool { return key == viaService })
 	if state != "" {
 		rows = append(rows, []string{"  warning", "the call fails while the key's state is " + state})
 	}
