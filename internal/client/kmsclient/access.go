@@ -85,3 +85,15 @@ func adviseUpgrade(err error) error {
 	}
 	return err
 }
+
+// CheckAction returns an error if the caller is certain to be refused an action that has no resource. Unlike the
+// refused call, it leaves no denial in the audit log.
+func (c *Client) CheckAction(ctx context.Context, action string) error {
+	in := &admin.CheckAccessRequest{Checks: []admin.AccessCheck{{Action: action}}}
+	var out admin.CheckAccessResponse
+	err := c.Query(ctx, "/v1/access/check", in, &out)
+	if err == nil && len(out.Results) == 1 && out.Results[0].Decision == admin.DecisionDenied {
+		return &Error{Cause: AccessDenied, message: "you may not call " + action}
+	}
+	return nil // the call itself decides
+}

@@ -18,14 +18,14 @@ type teamApp struct {
 	Name string `json:"name"`
 	Team string `json:"team"`
 
-	hasOneKey bool
+	hasOneKey, hasNoKey bool
 }
 
 // asTeamApp describes an application for the advice on its access keys. If it cannot count them, the advice offers no
 // rotation.
 func (a *identity) asTeamApp(ctx context.Context, team string) teamApp {
-	keys, _ := a.listKeys(ctx)
-	return teamApp{Name: a.name(), Team: team, hasOneKey: len(keys) == 1}
+	keys, err := a.listKeys(ctx)
+	return teamApp{Name: a.name(), Team: team, hasOneKey: len(keys) == 1, hasNoKey: err == nil && len(keys) == 0}
 }
 
 // revokeCommand returns the command that replaces all of an application's access keys, whichever it runs with.
@@ -171,13 +171,15 @@ func (s *session) teamOfGroup(arn string) (name string, isTeam bool) {
 	return strings.CutPrefix(arn, "arn:aws:iam::"+s.account+":group"+teams.path+teams.prefix)
 }
 
+// printApplications prints the commands that replace the known access keys. A terminal gets none for an application without one.
 func (d *departure) printApplications(std *cli.Streams) error {
-	if len(d.Applications) == 0 {
+	known := slices.DeleteFunc(slices.Clone(d.Applications), func(app teamApp) bool { return app.hasNoKey && std.OnTerminal() })
+	if len(known) == 0 {
 		return nil
 	}
 	const title = "As a team's member, they may have seen the access keys of these applications, which still work."
-	err := printGroups(std, title, map[string]table{revokeEach: d.session.revokeRows(d.Applications)})
-	for _, line := range d.session.rotationAdvice(d.Applications) {
+	err := printGroups(std, title, map[string]table{revokeEach: d.session.revokeRows(known)})
+	for _, line := range d.session.rotationAdvice(known) {
 		err = errors.Join(err, std.Printf("%s\n", line))
 	}
 	return err

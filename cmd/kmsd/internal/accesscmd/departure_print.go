@@ -33,14 +33,15 @@ func (d *departure) print(ctx context.Context, asJSON bool) error {
 
 func (d *departure) printText(ctx context.Context) error {
 	std := d.session.std
-	err := errors.Join(
-		d.Read.Print(std),
-		d.printKeys(std),
-		d.printAddresses(std),
-		d.printLeftovers(ctx),
-		d.printApplications(std),
-		d.printDependents(ctx),
-	)
+	printUse := func() error { return errors.Join(d.Read.Print(std), d.printKeys(std), d.printAddresses(std)) }
+	printAccess := func() error { return errors.Join(d.printLeftovers(ctx), d.printApplications(std)) }
+	var err error
+	if std.OnTerminal() { // the access that remains is more urgent than a long list of values
+		err = errors.Join(printAccess(), std.Printf("\n"), printUse())
+	} else {
+		err = errors.Join(printUse(), printAccess())
+	}
+	err = errors.Join(err, d.printDependents(ctx))
 	for _, sentence := range d.NotChecked {
 		err = errors.Join(err, std.Printf("\n%s\n", sentence))
 	}
@@ -60,7 +61,7 @@ func (d *departure) printLeftovers(ctx context.Context) error {
 			l.What = strings.Replace(strings.TrimPrefix(l.What, "default, "), key, names[key], 1)
 		}
 		owner, _, _ := strings.Cut(l.What, ", ")
-		isOwner := func(app teamApp) bool { return app.Name == owner }
+		isOwner := func(app teamApp) bool { return app.Name == owner && !app.hasNoKey }
 		if l.Operation == "CreateAccessKey" && slices.ContainsFunc(d.Applications, isOwner) {
 			l.Remedy = "The commands for their teams' applications, below, end these access keys"
 		}

@@ -123,20 +123,13 @@ func (s *session) printExposed(ctx context.Context, r rights, additions []string
 	hasPrefix := false
 	for _, row := range t {
 		label, entry := row[0], row[1]
+		rows.add(label, entry) // a prefix stays, because it also covers values that were deleted since
 		if label != pathLabel && !strings.HasSuffix(entry, anyBelow) {
-			rows.add(label, entry)
 			continue
 		}
 		values, isListed := s.valuesUnder(ctx, entry)
 		hasPrefix = hasPrefix || !isListed
-		switch {
-		case len(values) == 0:
-			rows.add(label, entry)
-		case label == pathLabel:
-			rows.add("Parameter", values...)
-		default:
-			rows.add(label, values...)
-		}
+		rows.add(coveredLabel, values...)
 	}
 	err := s.printDetails(ctx, rows)
 	if hasPrefix {
@@ -145,8 +138,14 @@ func (s *session) printExposed(ctx context.Context, r rights, additions []string
 	return err
 }
 
-// valuesUnder returns the ARNs of the secrets or parameters that a prefix or a path covers. It reports false if it
-// cannot list them all, or if the output goes to a script, which gets the prefix.
+// coveredLabel begins the row of a value under a prefix.
+const coveredLabel = "  with"
+
+// maxListedValues keeps the values under one prefix from burying the rest of a report.
+const maxListedValues = 20
+
+// valuesUnder returns the ARNs of the secrets or parameters that a prefix or a path covers. It reports false if they
+// are too many or cannot be listed, or if the output goes to a script.
 func (s *session) valuesUnder(ctx context.Context, entry string) (arns []string, isListed bool) {
 	arn, _ := kms.ParseARN(entry)
 	action := "ssm:DescribeParameters"
@@ -167,6 +166,9 @@ func (s *session) valuesUnder(ctx context.Context, entry string) (arns []string,
 			if covers(entry, value.ARN) || isWithin(value.ARN, entry) {
 				arns = append(arns, value.ARN)
 			}
+		}
+		if len(arns) > maxListedValues {
+			return nil, false
 		}
 	}
 	return sortedSet(arns), true

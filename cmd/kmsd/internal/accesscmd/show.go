@@ -99,7 +99,7 @@ func (t *table) add(label string, values ...string) {
 const pathLabel = "Parameter path"
 
 // resourceLabels are those of the rows that hold a resource's ARN.
-var resourceLabels = []string{"Key", "Secret", "Writable secret", pathLabel, "Parameter", "Writable parameter", "Policy", "Also has"}
+var resourceLabels = []string{"Key", "Secret", "Writable secret", pathLabel, "Parameter", "Writable parameter", "Policy", "Also has", coveredLabel}
 
 // printDetails prints the table of a show command. A terminal gets names instead of the resources' ARNs.
 func (s *session) printDetails(ctx context.Context, t table) error {

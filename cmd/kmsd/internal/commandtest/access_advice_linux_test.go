@@ -3,6 +3,7 @@ package commandtest
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"testing"
 
 	"github.com/kmsd/kmsd/internal/test/sweep"
@@ -21,9 +22,16 @@ func TestMemberIsToldWhichValuesToReplace(t *testing.T) {
 			"app create site --key shop --read-secrets pay/checkout/ --team web")
 		s.as(bob, func() {
 			got := s.onTerminal("app revoke checkout --yes",
-				`Replace what checkout could read.*\nSecret +empty/\nSecret +pay/checkout/db\nParameter +/pay/checkout/db\n`+
+				`Replace what checkout could read.*\nSecret +empty/\nSecret +pay/checkout/\n  with +pay/checkout/db\n.* +/pay/checkout\n  with +/pay/checkout/db\n`+
 					`Not listed: .*role sessions.*\n.*run: kmsd user report checkout\n$`)
 			s.wantAbsent(result{out: got}, "checkout2")
+			s.kmsd(0, "key create pay/ledger")
+		})
+		for i := range 21 {
+			s.newSecret("pay/checkout/"+strconv.Itoa(i), s.key)
+		}
+		s.as(bob, func() {
+			s.onTerminal("app revoke checkout --yes", `\nSecret +pay/checkout/\n.* +/pay/checkout\n.*\nkmsd secret list `)
 		})
 		s.kmsd(0, "user report checkout")
 
@@ -31,6 +39,7 @@ func TestMemberIsToldWhichValuesToReplace(t *testing.T) {
 			s.onTerminal("app revoke site --yes", `\nSecret +pay/checkout/\nkmsd secret list .*\nAssume that each listed key`)
 		})
 		s.wantAbsent(s.kmsd(0, "audit search --denied --limit 0 --region us-east-1 --endpoint "+s.env["AWS_ENDPOINT_URL"]), "ListSecrets")
+		s.wantAbsent(s.kmsd(0, "audit search --denied --limit 0 --region us-east-1 --endpoint "+s.env["AWS_ENDPOINT_URL"]), "ListPolicies")
 	})
 }
 
@@ -49,6 +58,19 @@ func TestReportsNameTheirResourcesOnATerminal(t *testing.T) {
 		s.wantAbsent(result{out: got}, "ends", "stops")
 
 		s.onTerminal("team delete shop --yes", `depends on the team shop\.\nIt owns these keys.*\.\nTo hand them .*:\n  key pay/orders\n`)
+	})
+}
+
+func TestLeaversReportLeadsWithWorkingKeys(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		bob := s.ownersOf("pay/")[0]
+		s.all(0, "app create keyless --no-rights --team shop", "app create running --no-rights --team shop", "app rotate running")
+		s.newSecret("pay/db", s.key)
+		s.as(bob, func() { s.kmsd(0, "secret get pay/db") })
+
+		got := s.onTerminal("user report bob", `(?s)kmsd app revoke running.*pay/db`)
+		s.wantAbsent(result{out: got}, "keyless")
 	})
 }
 

@@ -48,7 +48,7 @@ func (k *key) findOwner(ctx context.Context, tags []tag, aliases []string) *owne
 	hasName := func(p ownership.Prefix) func(alias string) bool {
 		return func(alias string) bool { return p.Covers(region, ownership.Directory(alias)) }
 	}
-	related, err := cli.FindOwners(ctx, k.client, func(p ownership.Prefix) bool {
+	related, err := k.findOwners(ctx, func(p ownership.Prefix) bool {
 		return p.Covers(region, o.Tag) || slices.ContainsFunc(names, hasName(p))
 	})
 	if o.failed(err) {
@@ -76,6 +76,15 @@ func (k *key) findOwner(ctx context.Context, tags []tag, aliases []string) *owne
 			o.Owners[0], k.ARN, ownership.Tag)}
 	}
 	return o
+}
+
+// findOwners is cli.FindOwners without a refused call. A team's members may not read the teams, and each of their
+// commands would otherwise leave a denial in the audit log.
+func (k *key) findOwners(ctx context.Context, wanted func(ownership.Prefix) bool) ([]cli.Owner, error) {
+	if err := k.client.CheckAction(ctx, "iam:ListPolicies"); err != nil {
+		return nil, err
+	}
+	return cli.FindOwners(ctx, k.client, wanted)
 }
 
 // compareWithTag returns a note for each alias that does not fit the tag, for a caller who may not read the teams.

@@ -80,7 +80,7 @@ func (k *key) formerOwners(ctx context.Context, before, after []string) (names [
 		return nil, nil
 	}
 	region := k.client.Region()
-	related, err := cli.FindOwners(ctx, k.client, func(p ownership.Prefix) bool {
+	related, err := k.findOwners(ctx, func(p ownership.Prefix) bool {
 		return p.Owns(region, after) || slices.ContainsFunc(before, func(value string) bool { return p.Covers(region, value) })
 	})
 	for _, r := range related {

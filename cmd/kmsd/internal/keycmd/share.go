@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/text/safetext"
@@ -132,6 +133,8 @@ func (k *key) describeChange(ctx context.Context, name string, in *admin.ChangeK
 		_ = safetext.Fprintf(&text, "Shared %s with %s (%s).\n", name, holderNames(in.Who), levelText(*in.Level))
 		return text.String()
 	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second) // the wording must not delay a revocation
+	defer cancel()
 	before := k.shares(ctx)
 	suffix := ""
 	if in.Level != nil {
