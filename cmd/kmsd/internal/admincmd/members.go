@@ -34,11 +34,11 @@ func (c *Members) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	rows := memberRows(out.Members)
 	notes, verdict := memberNotes(out.Members), describeQuorum(out)
-	before, after := "", "\n"+notes+verdict
+	before, after := "", "\n"+joinNotes(notes)+verdict
 	if std.OnTerminal() {
 		std.SortByName(rows, 1)
 		rows = fewerColumns(rows)
-		before, after = verdict+NamesOf(out.Members).Replace(notes)+"\n", ""
+		before, after = verdict+NamesOf(out.Members).Replace(joinNotes(mergeNotes(notes)))+"\n", ""
 	}
 	fmt.Fprint(std.Out, before)
 	if err := std.Table(rows...); err != nil {
@@ -64,18 +64,44 @@ func memberRows(members []admin.Member) [][]string {
 	return rows
 }
 
-// memberNotes returns a line for each problem that a member reports.
-func memberNotes(members []admin.Member) (text string) {
+// A memberNote is a problem that a member reports. text continues the sentence after the member's name or label.
+type memberNote struct{ name, label, text string }
+
+func memberNotes(members []admin.Member) (notes []memberNote) {
 	for _, m := range members {
+		add := func(text string) {
+			notes = append(notes, memberNote{cmp.Or(m.Name, m.Address), memberLabel(m.Name, m.Address), text})
+		}
 		if !m.StaleUntil.IsZero() {
-			text += safetext.Cell(memberLabel(m.Name, m.Address)+" may serve stale reads until "+m.StaleUntil.Format(time.RFC3339)) + "\n"
+			add("may serve stale reads until " + m.StaleUntil.Format(time.RFC3339))
 		}
 		for _, why := range m.NotReady {
-			text += safetext.Cell(memberLabel(m.Name, m.Address)+" is not ready: "+why) + "\n"
+			add("is not ready: " + why)
 		}
 		for _, what := range m.Warnings {
-			text += safetext.Cell(memberLabel(m.Name, m.Address)+" warns: "+what) + "\n"
+			add("warns: " + what)
 		}
+	}
+	return notes
+}
+
+// mergeNotes gives each problem once, with the names of all members that have it.
+func mergeNotes(notes []memberNote) (merged []memberNote) {
+	for _, n := range notes {
+		i := slices.IndexFunc(merged, func(other memberNote) bool { return other.text == n.text })
+		if i < 0 {
+			merged = append(merged, n)
+			continue
+		}
+		merged[i].name += ", " + n.name
+		merged[i].label = "Each of " + merged[i].name
+	}
+	return merged
+}
+
+func joinNotes(notes []memberNote) (text string) {
+	for _, n := range notes {
+		text += safetext.Cell(n.label+" "+n.text) + "\n"
 	}
 	return text
 }

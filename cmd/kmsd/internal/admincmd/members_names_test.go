@@ -53,3 +53,13 @@ func TestStatusOnATerminalLeadsWithWarnings(t *testing.T) {
 		t.Errorf("got %q", rows)
 	}
 }
+
+func TestSharedWarningIsGivenOnce(t *testing.T) {
+	t.Parallel()
+	got := joinNotes(mergeNotes(memberNotes([]admin.Member{
+		{Name: "kms1", Warnings: []string{"the seal"}}, {Name: "kms2", Warnings: []string{"the seal", "the disk"}},
+	})))
+	if want := "Each of kms1, kms2 warns: the seal\nkms2 warns: the disk\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

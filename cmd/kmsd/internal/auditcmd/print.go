@@ -105,7 +105,11 @@ func (p *RecordPrinter) event(e *trail.Event) error {
 	if p.namesAccounts {
 		on = strings.TrimSpace(on + " in " + string(e.Account))
 	}
-	p.pending = append(p.pending, []string{time.Unix(e.Time, 0).Format(time.DateTime), callerName(&e.Caller), string(e.Name), answer, on})
+	who := callerName(&e.Caller)
+	if p.width > 0 && who != "" && who == string(e.Caller.UID) {
+		who = "local user " + who
+	}
+	p.pending = append(p.pending, []string{time.Unix(e.Time, 0).Format(time.DateTime), who, string(e.Name), answer, on})
 	return nil
 }
 

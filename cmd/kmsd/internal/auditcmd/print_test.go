@@ -50,3 +50,13 @@ func TestOnlyTodaysDateMakesRoom(t *testing.T) {
 		}
 	})
 }
+
+func TestTerminalsExplainAUserID(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	p := RecordPrinter{Out: &out, Table: true, width: 100}
+	record := strings.Replace(recordOf("GetBackup"), `"userName":"bob"`, `"uid":"0"`, 1)
+	if err := p.Page([]string{record}); err != nil || !strings.Contains(out.String(), "local user 0") {
+		t.Errorf("got %v and:\n%s", err, &out)
+	}
+}

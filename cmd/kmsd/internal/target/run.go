@@ -13,6 +13,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/kms"
 )
 
 // An adminCommand finds its target before it runs. Commands get that from Admin, AdminRemote or Local.
@@ -70,6 +71,9 @@ func (a *Admin) explain(err error) error {
 		return &cli.ExitError{Code: cli.ExitRefused, Err: err}
 	case failure.Outcome == adminclient.Unknown:
 		return &cli.ExitError{Code: cli.ExitUnknown, Err: err}
+	}
+	if failure.Code == kms.CodeServiceUnavailable {
+		return fmt.Errorf("%w\nIf this lasts, the cluster may lack a quorum. Run kmsd doctor on a node", err)
 	}
 	isStopped := errors.Is(failure, fs.ErrNotExist) || errors.Is(failure, syscall.ECONNREFUSED)
 	if isStopped && !a.HasEndpoint() {
