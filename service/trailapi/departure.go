@@ -108,8 +108,12 @@ func (d *departure) values(ctx context.Context) (done bool, err error) {
 	return page.next == 0, err
 }
 
-const missedRecords = "Some of what they set up or used may be missing, because this node lacks records, or you may not search every Region. " +
-	"An operator's kmsd audit search covers all nodes and Regions."
+// These are the reasons for an incomplete report.
+const (
+	missedRecords = "Some of what they set up or used may be missing, because this node lacks audit records."
+	missedRegions = "Some of what they set up or used may be missing, because you may not search every Region. " +
+		"An operator's kmsd audit search covers them all."
+)
 
 // scan visits one page of the person's successful calls, and returns the latest second that remains, or 0.
 func (d *departure) scan(ctx context.Context, operations []string, visit func(*trail.Event)) (next int64, err error) {
@@ -120,7 +124,7 @@ func (d *departure) scan(ctx context.Context, operations []string, visit func(*t
 			d.noteAddress(e)
 			visit(e)
 		} else {
-			d.notChecked(missedRecords)
+			d.notChecked(missedRegions)
 		}
 	})
 	return max(0, since-1), err

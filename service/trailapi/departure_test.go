@@ -45,6 +45,7 @@ func (s *readSite) reportOn(who testkit.Caller, in admin.GetDepartureReportReque
 		all.Keys = append(all.Keys, page.Keys...)
 		all.NotEnded = append(all.NotEnded, page.NotEnded...)
 		all.Dependents = append(all.Dependents, page.Dependents...)
+		all.NotSearched = append(all.NotSearched, page.NotSearched...)
 		all.NotChecked = append(all.NotChecked, page.NotChecked...)
 		all.Addresses = append(all.Addresses, page.Addresses...)
 		all.MoreAddresses = all.MoreAddresses || page.MoreAddresses
@@ -223,6 +224,20 @@ func TestReportNamesSessionsFromBeforeTheUpgrade(t *testing.T) {
 	s.Advance(time.Hour)
 	if report := s.report(testkit.Root); len(report.NotEnded) > 0 || !strings.Contains(fmt.Sprint(report.NotChecked), role.ARN()) {
 		t.Errorf("after the session has expired, got %+v", report)
+	}
+}
+
+func TestReportOnMissingRecordsGivesOneCauseAndOneRemedy(t *testing.T) {
+	t.Parallel()
+	s := newReadSite(t)
+	s.searchWith(s.index().Scan, admin.MissingRecords{From: new(s.Now())})
+	report := s.report(testkit.Root)
+	want := []string{
+		"Records of a node that is down or behind. Search again when all nodes run.",
+		"Some of what they set up or used may be missing, because this node lacks audit records.",
+	}
+	if got := slices.Concat(report.NotSearched, report.NotChecked); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

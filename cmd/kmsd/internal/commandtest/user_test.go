@@ -130,7 +130,7 @@ func TestUserDeleteDoesNotDependOnItsReport(t *testing.T) {
 "Condition":{"StringNotEquals":{"aws:RequestedRegion":"ap-south-1"}}}}`
 		s.do("iam:PutUserPolicy", appInput{"UserName": "ada", "PolicyName": "region", "PolicyDocument": deny}, nil)
 		s.as(ada, func() {
-			s.wantAbsent(s.kmsd(0, "user delete eve --yes --region ap-south-1", "may be missing"), "CreateAccessKey", "revoke-sessions")
+			s.wantAbsent(s.kmsd(0, "user delete eve --yes --region ap-south-1", "may be missing, because you may not search every Region"), "CreateAccessKey", "revoke-sessions")
 		})
 	})
 }
