@@ -179,7 +179,7 @@ func (c *Init) announce(std *cli.Streams, f *InitResult) error {
 func (c *Init) show(std *cli.Streams, f *InitResult) error {
 	seals, _ := c.Config.Seals() // checked by Validate
 	var b strings.Builder
-	b.WriteString(c.describeSecrets(f))
+	b.WriteString(c.describeSecrets(std, f))
 	fmt.Fprintln(&b, seals.Advice())
 	fmt.Fprintf(&b, "The API CA, for AWS_CA_BUNDLE, is %s.\n\n", f.CAFile)
 	fmt.Fprintf(&b, "Start the node with kmsd server. To add a node, create a token with kmsd token create,\n"+
@@ -189,10 +189,10 @@ func (c *Init) show(std *cli.Streams, f *InitResult) error {
 }
 
 // describeSecrets formats what the operator must save.
-func (c *Init) describeSecrets(f *InitResult) string {
+func (c *Init) describeSecrets(std *cli.Streams, f *InitResult) string {
 	seals, _ := c.Config.Seals() // checked by Validate
 	var b strings.Builder
-	fmt.Fprintf(&b, "Created cluster %s. %s is the data directory of its first node, %s.\n\n", f.ClusterID, c.Config.Data, f.NodeID)
+	fmt.Fprintf(&b, "Created cluster %s. %s is the data directory of its first node, %s.\n\n", f.ClusterID, c.Config.Data, nodeLabel(std, &c.Config, f.NodeID))
 	fmt.Fprintf(&b, "Save these credentials now. They are shown only once.\n\n")
 	fmt.Fprintf(&b, "  operator account    %s\n", f.Account)
 	fmt.Fprintf(&b, "  access key id       %s\n", f.AccessKeyID)

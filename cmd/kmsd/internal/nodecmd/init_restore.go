@@ -164,8 +164,8 @@ run kmsd join --token TOKEN %s on the new host, and start kmsd server there.
 
 If the original cluster is still running, the two will diverge. This one has the original's root key,
 so it can open the original's later backups until you run kmsd rotate-root there.
-`, r.ClusterID, r.Backup.Created.Format(time.RFC3339), describeKeys(r.Backup.Keys, r.Backup.Accounts), c.Config.Data, r.NodeID,
-		c.describeAPICA(r.CAFile, c.Rehearsal), c.Config.Cluster.Advertise)
+`, r.ClusterID, r.Backup.Created.Format(time.RFC3339), describeKeys(r.Backup.Keys, r.Backup.Accounts), c.Config.Data,
+		nodeLabel(std, &c.Config, r.NodeID), c.describeAPICA(r.CAFile, c.Rehearsal), c.Config.Cluster.Advertise)
 	return err
 }
 

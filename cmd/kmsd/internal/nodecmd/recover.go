@@ -141,7 +141,7 @@ Deletion, expiry and rotation of keys, secrets and parameters are paused until y
 Start the node, run kmsd doctor, and join new nodes. The lost nodes are no longer members: if they return, check them for later writes
 with kmsd backup compare before you wipe their disks.
 This node's previous data is in %s: remove it once the cluster is running.
-`, out.ClusterID, out.NodeID, c.describeClients(out.CAFile), filepath.Join(c.Config.Data, "before-recovery"))
+`, out.ClusterID, nodeLabel(std, &c.Config, out.NodeID), c.describeClients(out.CAFile), filepath.Join(c.Config.Data, "before-recovery"))
 	return err
 }
 

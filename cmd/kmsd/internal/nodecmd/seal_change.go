@@ -100,7 +100,7 @@ func (c *sealChangeCmd) show(std *cli.Streams, out SealChangeResult) error {
 	_, err = fmt.Fprintf(std.Out, `%sThe root key of node %s was resealed. Put this in the node's configuration and restart the node:
 
 %s
-%s%s`, seals.DescribeShares(out.SealShares, c.Config.Cluster.Advertise), out.NodeID, settings, oldSeal, spare)
+%s%s`, seals.DescribeShares(out.SealShares, c.Config.Cluster.Advertise), nodeLabel(std, &c.Config, out.NodeID), settings, oldSeal, spare)
 	return err
 }
 

@@ -149,7 +149,7 @@ func (s *setupRun) initCluster(ctx context.Context, sealer seal.Sealer, recovery
 	}
 	err = c.createWith(ctx, sealer, recovery, func(out *InitResult) error {
 		founded = out
-		err := s.handOver(ctx, c.describeSecrets(out)+spare)
+		err := s.handOver(ctx, c.describeSecrets(s.std, out)+spare)
 		credentialsPrinted.Hit("")
 		return err
 	})
