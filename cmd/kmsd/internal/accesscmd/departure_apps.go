@@ -79,6 +79,21 @@ func (s *session) noteKnownKeys(known ...teamApp) {
 	}
 }
 
+const keylessTitle = "These applications have no access key. If they had one, check what it has set up:"
+
+// splitKeyless separates the applications that have no access key to revoke, and returns a row with the command that
+// reports on each: role sessions and grants outlive a deleted key. Only a terminal gets that distinction.
+func (s *session) splitKeyless(all []teamApp, onTerminal bool) (known []teamApp, keyless table) {
+	for _, app := range all {
+		if app.hasNoKey && onTerminal {
+			keyless = append(keyless, []string{"  " + app.Name, "run by team " + app.Team, "kmsd user report " + app.Name + s.targetFlags})
+		} else {
+			known = append(known, app)
+		}
+	}
+	return known, keyless
+}
+
 // A teamFilter selects the teams whose applications are listed.
 type teamFilter func(ownership.TeamRef) bool
 
@@ -122,9 +137,14 @@ func (s *session) warnOfKnownKeys(ctx context.Context, who string, left teamFilt
 	if err != nil {
 		s.note("Warning: %s", unlistedApplications(err))
 	}
-	if len(found) > 0 {
+	known, keyless := s.splitKeyless(found, s.std.ErrOnTerminal())
+	if len(known) > 0 {
 		s.note("Warning: %s may know the access keys of these applications, which still work.", who)
-		s.noteKnownKeys(found...)
+		s.noteKnownKeys(known...)
+	}
+	if len(keyless) > 0 {
+		s.note("%s", keylessTitle)
+		_ = s.std.ErrTable(keyless...)
 	}
 	return len(found) > 0
 }
@@ -171,16 +191,18 @@ func (s *session) teamOfGroup(arn string) (name string, isTeam bool) {
 	return strings.CutPrefix(arn, "arn:aws:iam::"+s.account+":group"+teams.path+teams.prefix)
 }
 
-// printApplications prints the commands that replace the known access keys. A terminal gets none for an application without one.
-func (d *departure) printApplications(std *cli.Streams) error {
-	known := slices.DeleteFunc(slices.Clone(d.Applications), func(app teamApp) bool { return app.hasNoKey && std.OnTerminal() })
-	if len(known) == 0 {
-		return nil
+// printApplications prints what to do about the applications whose access keys the person may have seen.
+func (d *departure) printApplications(std *cli.Streams) (err error) {
+	known, keyless := d.session.splitKeyless(d.Applications, std.OnTerminal())
+	if len(known) > 0 {
+		const title = "As a team's member, they may have seen the access keys of these applications, which still work."
+		err = printGroups(std, title, map[string]table{revokeEach: d.session.revokeRows(known)})
 	}
-	const title = "As a team's member, they may have seen the access keys of these applications, which still work."
-	err := printGroups(std, title, map[string]table{revokeEach: d.session.revokeRows(known)})
 	for _, line := range d.session.rotationAdvice(known) {
 		err = errors.Join(err, std.Printf("%s\n", line))
+	}
+	if len(keyless) > 0 {
+		err = errors.Join(err, std.Printf("\n%s\n", keylessTitle), std.Table(keyless...))
 	}
 	return err
 }

@@ -69,8 +69,9 @@ func TestLeaversReportLeadsWithWorkingKeys(t *testing.T) {
 		s.newSecret("pay/db", s.key)
 		s.as(bob, func() { s.kmsd(0, "secret get pay/db") })
 
-		got := s.onTerminal("user report bob", `(?s)kmsd app revoke running.*pay/db`)
-		s.wantAbsent(result{out: got}, "keyless")
+		got := s.onTerminal("user report bob", `(?s)kmsd app revoke running.*kmsd user report keyless.*pay/db`)
+		got += s.onTerminal("user update bob --remove-team shop", `(?s)kmsd app revoke running.*kmsd user report keyless`)
+		s.wantAbsent(result{out: got}, "revoke keyless")
 	})
 }
 
