@@ -60,6 +60,8 @@ func TestExplainRepairsAShare(t *testing.T) {
 		s.all(0, "team create pay --own pay/", "key create pay/orders", "user create ann --no-rights")
 		job := s.app(0, "create job --no-rights")
 		s.kmsd(0, "explain job Encrypt pay/orders", "--only limits it")
+		s.newKey("exchange", appInput{"KeySpec": "ECC_NIST_P256", "KeyUsage": "KEY_AGREEMENT"})
+		s.wantAbsent(s.kmsd(0, "explain job DeriveSharedSecret exchange", "kmsd key share"), "--only")
 		s.kmsd(0, "key share pay/orders --app job --only encrypt")
 		s.as(s.kmsd(0, "user create bob --team pay"), func() {
 			s.kmsd(0, "explain ann Decrypt pay/orders", "To allow it, an administrator") // owners share only with applications

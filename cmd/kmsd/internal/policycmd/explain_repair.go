@@ -12,6 +12,9 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
+// undividedActions are those of the keys whose use --only cannot limit.
+var undividedActions = []string{"kms:DeriveSharedSecret", "kms:Encapsulate", "kms:Decapsulate"}
+
 // printRepairs prints the commands that would allow a denied call, if there are any.
 func (c *Explain) printRepairs(ctx context.Context, std *cli.Streams, e *admin.ExplainResponse) error {
 	flags := std.Target
@@ -38,7 +41,7 @@ func (c *Explain) printRepairs(ctx context.Context, std *cli.Streams, e *admin.E
 		if err := std.Printf("  kmsd %s%s\n    That lets %s.\n", strings.Join(words, " "), flags, r.Effect); err != nil {
 			return err
 		}
-		if c.isFirstShare(ctx, std, e, r) {
+		if !slices.Contains(undividedActions, e.Action) && c.isFirstShare(ctx, std, e, r) {
 			if err := std.Printf("    --only limits it to one use.\n"); err != nil {
 				return err
 			}

@@ -73,7 +73,7 @@ func (a *Admin) explain(err error) error {
 		return &cli.ExitError{Code: cli.ExitUnknown, Err: err}
 	}
 	if failure.Code == kms.CodeServiceUnavailable {
-		return fmt.Errorf("%w\nIf this lasts, the cluster may lack a quorum. Run kmsd doctor on a node", err)
+		return fmt.Errorf("%w\nIf this lasts, run kmsd doctor on a node", err)
 	}
 	isStopped := errors.Is(failure, fs.ErrNotExist) || errors.Is(failure, syscall.ECONNREFUSED)
 	if isStopped && !a.HasEndpoint() {
