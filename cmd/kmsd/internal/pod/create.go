@@ -21,6 +21,9 @@ func (p *Pod) create(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := p.checkOthersEmpty(ctx); err != nil {
+		return err
+	}
 	return p.buildFirstNode(ctx, func(first cluster.InitNode) error {
 		var authority *fsm.Authority
 		_, err := cluster.Init(ctx, cluster.InitConfig{
@@ -43,11 +46,8 @@ func (p *Pod) create(ctx context.Context) error {
 	})
 }
 
-// buildFirstNode has create make a generation's first node, provided that no other pod has a node.
+// buildFirstNode has create make a generation's first node. The caller has checked that no other pod has a node.
 func (p *Pod) buildFirstNode(ctx context.Context, create func(cluster.InitNode) error) error {
-	if err := p.checkOthersEmpty(ctx); err != nil {
-		return err
-	}
 	if err := p.createSeal(ctx); err != nil {
 		return fmt.Errorf("creating the seal's Secret: %w", err)
 	}

@@ -89,5 +89,6 @@ func TestRecoverDoesNotReplaceALaterGeneration(t *testing.T) {
 	n.setMarker(keyGeneration, "another")
 	check(t, os.MkdirAll(n.pods[1].volume.data+"/raft/raft.db", 0o700))
 	agree := func(*cluster.Survivor) error { return nil }
+	n.unresolved = 1
 	wantError(t, n.pods[0].Recover(t.Context(), false, false, 0, agree), "kmsd-1: its volume has a node")
 }

@@ -32,6 +32,8 @@ type namespace struct {
 	api      *kube.Client
 	identity *age.X25519Identity
 	pods     [3]*Pod // nil for a pod that does not answer
+	// unresolved is how many more requests to a health port find no DNS name.
+	unresolved int
 
 	mu      sync.Mutex
 	objects map[string]*object // by name; guarded by mu
@@ -94,6 +96,10 @@ func (n *namespace) replaceVolume(ordinal int) {
 
 // RoundTrip carries a request to a pod's health port.
 func (n *namespace) RoundTrip(r *http.Request) (*http.Response, error) {
+	if n.unresolved > 0 {
+		n.unresolved--
+		return nil, noSuchHost(r.URL.Hostname())
+	}
 	for _, p := range n.pods {
 		if p != nil && p.healthAddress(p.ordinal) == r.URL.Host {
 			w := httptest.NewRecorder()
@@ -101,7 +107,11 @@ func (n *namespace) RoundTrip(r *http.Request) (*http.Response, error) {
 			return w.Result(), nil
 		}
 	}
-	return nil, errors.New("no such host")
+	return nil, noSuchHost(r.URL.Hostname())
+}
+
+func noSuchHost(name string) error {
+	return &net.OpError{Op: "dial", Net: "tcp", Err: &net.DNSError{Err: "no such host", Name: name, IsNotFound: true}}
 }
 
 func (n *namespace) ServeHTTP(w http.ResponseWriter, r *http.Request) {

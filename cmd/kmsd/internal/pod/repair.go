@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -13,10 +14,14 @@ import (
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/sys/durable"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 // lockTimeout is how long a repair waits for the pod's main process to finish an attempt to join.
 const lockTimeout = 30 * time.Second
+
+// dnsTimeout is how long a repair waits for the DNS names of the other pods.
+const dnsTimeout = time.Minute
 
 // Restore builds the first node of a new generation from a backup's state. It runs beside the
 // pod's main process, which then starts the node. It fails if any pod has a node.
@@ -24,6 +29,9 @@ func (p *Pod) Restore(ctx context.Context, state *fsm.Machine, keyring *kmscrypt
 	return p.repair(ctx, func(replaces string) error {
 		if p.volume.hasNode() {
 			return errors.New("this pod's volume has a node: a restore needs empty volumes in all pods")
+		}
+		if err := p.retryUnresolved(ctx, p.checkOthersEmpty); err != nil {
+			return err
 		}
 		return p.buildFirstNode(ctx, func(first cluster.InitNode) error {
 			_, err := cluster.InitRestored(ctx, cluster.RestoredConfig{
@@ -67,10 +75,31 @@ func (p *Pod) checkNoLaterGeneration(ctx context.Context, current string) error 
 	if err != nil || own == current || current == "" && !p.volume.fenced(fenceSuperseded, own) {
 		return err
 	}
-	if err := p.checkOthersEmpty(ctx); err != nil {
+	if err := p.retryUnresolved(ctx, p.checkOthersEmpty); err != nil {
 		return fmt.Errorf("this volume is from before the last restore or recovery, and %w", err)
 	}
 	return nil
+}
+
+// retryUnresolved repeats a check of the other pods while a name does not resolve. A pod's name is published
+// only after the pod has started, and a resolver may have cached its absence.
+func (p *Pod) retryUnresolved(ctx context.Context, check func(context.Context) error) error {
+	deadline := time.Now().Add(dnsTimeout)
+	logged := ""
+	for {
+		err := check(ctx)
+		lookup, isUnresolved := errors.AsType[*net.DNSError](err)
+		if !isUnresolved || !time.Now().Before(deadline) {
+			return err
+		}
+		if lookup.Name != logged {
+			logged = lookup.Name
+			p.log.Warn("waiting for the DNS name of another pod", "name", lookup.Name, "timeout", dnsTimeout)
+		}
+		if !sleep.For(ctx, firstDelay) {
+			return ctx.Err()
+		}
+	}
 }
 
 // repair calls do with the marker's generation, while it holds the volume's lock.
