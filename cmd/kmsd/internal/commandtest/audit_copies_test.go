@@ -40,7 +40,8 @@ func TestStatusReportsGapInCopy(t *testing.T) {
 		e.Must(0, "ListKeys", map[string]any{})
 		e.wantCopyWarning(1, twoChecks, false)
 		dir := filepath.Join(e.Nodes[1].AuditDir, "nodes", e.Nodes[0].Server.Cluster().ID())
-		overwriteMiddle(t, filepath.Join(dir, "audit-*"))
+		const inFirstBlock = 300 // without a search, a check reads only the ends of a copy
+		overwrite(t, filepath.Join(dir, "audit-*"), func(int) int { return inFirstBlock })
 		e.Must(0, "ListKeys", map[string]any{})
 		status := e.wantCopyWarning(1, twoChecks, true)
 		e.on(0).want("warning audit kms1: this node's searches lack")
@@ -54,6 +55,22 @@ func TestStatusReportsGapInCopy(t *testing.T) {
 		check(os.Rename(dir, filepath.Join(e.Nodes[1].AuditDir, "..", "moved-copy")))
 		e.Start(1)
 		e.wantCopyWarning(1, twoChecks, false)
+	})
+}
+
+func TestSearchRevealsDamageWithinCopy(t *testing.T) {
+	sweep.Long(t)
+	runExamined(t, func(t *testing.T, e *examinedCluster) {
+		const twoChecks = 65 * time.Second
+		for range 6 {
+			e.Must(0, "ListKeys", map[string]any{})
+			time.Sleep(2 * time.Second) // so that each record is copied in its own block
+		}
+		overwriteMiddle(t, filepath.Join(e.Nodes[1].AuditDir, "nodes", e.Nodes[0].Server.Cluster().ID(), "audit-*"))
+		if _, refusal := e.DoIn(1, testkit.Root, "cloudtrail", "LookupEvents", testkit.JSON{}); refusal != nil {
+			t.Fatal(refusal)
+		}
+		e.wantCopyWarning(1, twoChecks, true)
 	})
 }
 

@@ -18,6 +18,12 @@ import (
 // overwriteMiddle damages the first file that matches a pattern.
 func overwriteMiddle(t *testing.T, pattern string) {
 	t.Helper()
+	overwrite(t, pattern, func(size int) int { return size / 2 })
+}
+
+// overwrite damages the first file that matches a pattern, at the offset that a function chooses.
+func overwrite(t *testing.T, pattern string, offset func(size int) int) {
+	t.Helper()
 	paths, _ := filepath.Glob(pattern)
 	if len(paths) == 0 {
 		t.Fatalf("no file matches %s", pattern)
@@ -26,7 +32,7 @@ func overwriteMiddle(t *testing.T, pattern string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	copy(data[len(data)/2:], bytes.Repeat([]byte{1}, 64))
+	copy(data[offset(len(data)):], bytes.Repeat([]byte{1}, 64))
 	if err := os.WriteFile(paths[0], data, 0o600); err != nil {
 		t.Fatal(err)
 	}
