@@ -31,6 +31,7 @@ var roleOperations = []string{"AssumeRole", "AssumeRoleWithWebIdentity", "Assume
 // leftovers lists the person's calls whose effects outlast their access.
 func (d *departure) leftovers(ctx context.Context) (done bool, err error) {
 	found := map[string]admin.Leftover{}
+	keyOwners := map[string]bool{}
 	olderRoles := map[string]bool{} // where untraceable chains of sessions could have begun
 	next, err := d.scan(ctx, slices.AppendSeq(slices.Clone(roleOperations), maps.Keys(remedies)), func(e *trail.Event) {
 		c := parseCall(e)
@@ -42,12 +43,16 @@ func (d *departure) leftovers(ctx context.Context) (done bool, err error) {
 		key := l.Region + " " + l.Operation + " " + l.What
 		if l.Time.After(found[key].Time) {
 			l.Remedy = d.remedy(c)
+			if owner := d.deletedKeyOwner(c); owner != "" {
+				keyOwners[owner] = true
+			}
 			d.r.View.ForgetReads()
 		}
 		if l.Remedy != "" {
 			found[key] = l
 		}
 	})
+	d.noteDeletedKeys(keyOwners)
 	if len(d.Missing(d.r.View, 0, 0)) > 0 {
 		d.notChecked(missedRecords)
 	}

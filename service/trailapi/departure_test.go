@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -204,6 +205,31 @@ func TestRevokedGrantsAreNoLeftovers(t *testing.T) {
 	s.Must(t, "RevokeGrant", testkit.JSON{"KeyId": key, "GrantId": grant["GrantId"]})
 	if got := s.report(testkit.Root).NotEnded; len(got) != 0 {
 		t.Errorf("got %+v", got)
+	}
+}
+
+func TestReportNamesTheOtherOwnersOfDeletedKeys(t *testing.T) {
+	t.Parallel()
+	s := newReadSite(t)
+	createAndDelete := func(user string) {
+		created := s.Raw(t, s.bob, "iam", "CreateAccessKey", "UserName="+user)
+		id := regexp.MustCompile(`AKIA\w{16}`).FindString(string(created.Raw))
+		if a := s.Raw(t, s.bob, "iam", "DeleteAccessKey", "UserName="+user+"&AccessKeyId="+id); a.Err != nil || a.Refusal != nil {
+			t.Fatal(a.Err, a.Refusal)
+		}
+	}
+	createAndDelete("bob")
+	if got := s.report(testkit.Root).NotChecked; len(got) > 0 {
+		t.Errorf("for the person's own key, got %q", got)
+	}
+	for i := range 202 {
+		name := fmt.Sprintf("job%03d", i)
+		s.NewUser(t, testkit.Account, name)
+		createAndDelete(name)
+	}
+	report := s.report(testkit.Root)
+	if len(report.NotEnded) > 0 || !strings.Contains(fmt.Sprint(report.NotChecked), "job199, and 2 more") {
+		t.Errorf("got %+v and %q", report.NotEnded, report.NotChecked)
 	}
 }
 

@@ -79,7 +79,7 @@ func (s *session) noteKnownKeys(known ...teamApp) {
 	}
 }
 
-const keylessTitle = "These applications have no access key. If they had one, check what it has set up:"
+const keylessTitle = "These applications have no access key. Check what any earlier key has set up:"
 
 // splitKeyless separates the applications that have no access key to revoke, and returns a row with the command that
 // reports on each: role sessions and grants outlive a deleted key. Only a terminal gets that distinction.

@@ -57,6 +57,23 @@ func TestPrintedStepsEndATheftFromAMember(t *testing.T) {
 	})
 }
 
+func TestReportLeadsToTheSessionOfADeletedKey(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		bob := s.ownersOf("pay/")[0]
+		s.app(0, createCheckout+" --team shop")
+		issued := s.firstKeyBy(bob, "checkout")
+		session := s.sessionOf(issued, "sts:AssumeRole", s.newRoleFor("deploy", "user/kmsd-app/checkout"))
+		s.wantAbsent(s.kmsd(0, "user report bob"), "have been deleted")
+
+		s.as(bob, func() { s.app(0, "revoke checkout --yes") })
+		s.kmsd(0, "user update bob --remove-team shop")
+		s.kmsd(0, "user delete bob --yes", "Run kmsd user report NAME for: checkout.\n")
+		s.wantWorking(true, session)
+		s.kmsd(0, "user report checkout", "aws iam put-role-policy --role-name deploy")
+	})
+}
+
 func TestNewInvitationNamesTheLimitsThatItLacks(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		const boundary = "arn:aws:iam::aws:policy/ReadOnlyAccess"
