@@ -19,6 +19,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/kmsd/kmsd/internal/test/realcluster"
+	"github.com/kmsd/kmsd/internal/test/testhost"
 )
 
 // TestMain lets the test binary be the application that kmsd run starts.
@@ -64,7 +65,7 @@ func (s *store) checkProgramWithOwnKey() {
 	run := func(script string, want ...string) {
 		s.t.Helper()
 		cmd := exec.CommandContext(s.t.Context(), "sh", "-ec", script)
-		cmd.Env = s.kms.Env("APP="+os.Args[0], "STORE="+*s.s3.Options().BaseEndpoint)
+		cmd.Env = s.kms.Env("APP="+os.Args[0], testhost.KeepEnvironment+"=1", "STORE="+*s.s3.Options().BaseEndpoint)
 		out, err := cmd.CombinedOutput()
 		for _, text := range want {
 			if err != nil || !strings.Contains(string(out), text) {

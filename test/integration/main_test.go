@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -42,8 +41,6 @@ func run(m *testing.M) int {
 		return 1
 	}
 	defer os.RemoveAll(dir)
-	os.Setenv("AWS_CONFIG_FILE", filepath.Join(dir, "config")) // commands would fall back to the developer's login
-	os.Setenv("AWS_SHARED_CREDENTIALS_FILE", filepath.Join(dir, "credentials"))
 	if err := buildBinaries(dir); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1

@@ -33,7 +33,9 @@ func selfServiceAmong(t *testing.T, previous string) {
 	bob := setUp("user create bob --team pay")
 	invitation := setUp("user create ann --team pay --invite")[0]
 	accept := func(m *member) result {
-		return runAnswering(t, binary, []string{"HOME=" + t.TempDir()}, strings.NewReader(invitation), "login", "https://"+m.api)
+		home := t.TempDir()
+		env := []string{"AWS_CONFIG_FILE=" + home + "/config", "AWS_SHARED_CREDENTIALS_FILE=" + home + "/credentials"}
+		return runAnswering(t, binary, env, strings.NewReader(invitation), "login", "https://"+m.api)
 	}
 	wantRefused := func(m *member, lines ...string) {
 		t.Helper()

@@ -23,18 +23,9 @@ const (
 	testUser = "arn:aws:iam::111122223333:user/ann"
 )
 
-// useEnvironment replaces the machine's AWS settings with an access key, a Region and the given
-// shared configuration.
+// useEnvironment sets an access key, a Region and the given shared configuration.
 func useEnvironment(t *testing.T, sharedConfig string) {
 	t.Helper()
-	for _, setting := range os.Environ() {
-		if name, _, _ := strings.Cut(setting, "="); strings.HasPrefix(name, "AWS_") {
-			t.Setenv(name, "")
-			os.Unsetenv(name)
-		}
-	}
-	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
-	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", os.DevNull)
 	t.Setenv("AWS_CONFIG_FILE", writeFile(t, []byte(sharedConfig)))
 	t.Setenv("AWS_ACCESS_KEY_ID", "AKIDENVIRONMENT")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")

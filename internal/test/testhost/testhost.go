@@ -1,5 +1,8 @@
 // Package testhost keeps the results of tests independent of the machine that runs them. It is not
 // part of the product.
+//
+// Importing it resets a test binary's umask, and hides the developer's AWS and kmsd settings, profiles
+// and proxy from it.
 package testhost
 
 import (

@@ -28,14 +28,7 @@ import (
 	"github.com/kmsd/kmsd/internal/test/testport"
 )
 
-// TestMain hides the developer's AWS variables, which the SDK reads whatever its options are.
 func TestMain(m *testing.M) {
-	for _, variable := range os.Environ() {
-		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "AWS_") {
-			os.Unsetenv(name)
-		}
-	}
-	os.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	debug.SetGCPercent(400) // as a server does
 	// The runtime's signal goroutines must not start in a synctest bubble.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGWINCH)

@@ -20,14 +20,7 @@ func TestOnlyASelectedProfileReplacesTheMachine(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "node.json"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, variable := range os.Environ() {
-		name, _, _ := strings.Cut(variable, "=")
-		if strings.HasPrefix(name, "AWS_") || strings.HasPrefix(name, "KMSD_") {
-			t.Setenv(name, "")
-		}
-	}
 	t.Setenv("AWS_CONFIG_FILE", file)
-	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", os.DevNull)
 	for _, c := range []struct {
 		profile, variable, flag, data, note string
 		follows                             bool

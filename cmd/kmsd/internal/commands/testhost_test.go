@@ -1,0 +1,3 @@
+package commands
+
+import _ "github.com/kmsd/kmsd/internal/test/testhost" // hides the developer's settings
