@@ -162,6 +162,7 @@ func testMemoryLimitOfStreams(t *testing.T) {
 		}
 		r.Header.Set("X-Amz-Target", "TrentService.Encrypt")
 		go func() { answers <- statusOf(t, greedy, r) }()
+		synctest.Wait() // if many refusals overlap, the server resets streams instead
 	}
 	// A request costs 24 KiB, plus 4 KiB for its body: two fit into the allowance, and another 18
 	// into half a MiB.
