@@ -2,11 +2,11 @@ package iam
 
 import (
 	"encoding/json"
-	"errors"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/kmsd/kmsd/internal/text/textfile"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -33,12 +33,8 @@ func Diagnose(text string, kind Kind) *Fault {
 		return nil
 	}
 	f := &Fault{Refusal: refusal}
-	var syntax *json.SyntaxError
-	if err := json.Unmarshal([]byte(text), new(any)); errors.As(err, &syntax) {
-		f.Offset = int(syntax.Offset)
-		if f.Offset > 0 && !strings.HasPrefix(syntax.Error(), "unexpected end") {
-			f.Offset-- // the character that was read last
-		}
+	if offset, found := textfile.JSONError(text); found {
+		f.Offset = offset
 		return f
 	}
 	newDiagnosis(text, kind, refusal).document(value{text, 0}, f)

@@ -7,11 +7,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"reflect"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/go-jose/go-jose/v4"
 
@@ -89,7 +87,7 @@ func keyEntries(text string) ([]json.RawMessage, error) {
 		Keys json.RawMessage `json:"keys"`
 	}
 	if err := json.Unmarshal([]byte(text), &set); err != nil {
-		return nil, errors.New("it is not a JSON Web Key Set" + describeSyntax(text, err))
+		return nil, errors.New("it is not a JSON Web Key Set" + describeSyntax(text))
 	}
 	var entries [maxEntries + 1]json.RawMessage // an array, so that further elements are skipped
 	if json.Unmarshal(set.Keys, &entries) != nil {
@@ -121,21 +119,18 @@ func (r *keyBudget) take(key jose.JSONWebKey) error {
 	return nil
 }
 
-// describeSyntax continues a message with where and why text is not JSON. It returns "" for other errors.
-func describeSyntax(text string, err error) string {
-	syntax, ok := errors.AsType[*json.SyntaxError](err)
-	if !ok {
+// describeSyntax continues a message with where and why text is not JSON. It returns "" for JSON.
+func describeSyntax(text string) string {
+	offset, found := textfile.JSONError(text)
+	if !found {
 		return ""
 	}
-	// The offset alone does not tell a wrong last character from a missing one.
-	if err := json.NewDecoder(strings.NewReader(text)).Decode(new(json.RawMessage)); err == io.EOF || err == io.ErrUnexpectedEOF {
+	if offset == len(text) {
 		return ": it is empty or truncated"
 	}
-	offset := max(int(syntax.Offset)-1, 0)
 	line, column := textfile.Position(text, offset)
-	char, _ := utf8.DecodeRuneInString(text[offset:])
-	why := textfile.Name(char) + " is not allowed here"
-	if char == '#' || char == '/' {
+	why := textfile.Unexpected(text, offset)
+	if text[offset] == '#' || text[offset] == '/' {
 		why = "JSON does not allow comments"
 	}
 	return fmt.Sprintf(": line %d, column %d: %s", line, column, why)

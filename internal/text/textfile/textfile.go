@@ -46,6 +46,15 @@ func Position(text string, offset int) (line, column int) {
 	return strings.Count(before, "\n") + 1, utf8.RuneCountInString(before[start:]) + 1
 }
 
+// Unexpected says that the character at an offset, or the end of the text, is out of place.
+func Unexpected(text string, offset int) string {
+	if offset >= len(text) {
+		return "unexpected end of file"
+	}
+	char, _ := utf8.DecodeRuneInString(text[offset:])
+	return Name(char) + " is not allowed here"
+}
+
 // names describes the characters that are invisible or look like others.
 var names = map[rune]string{
 	'\u00a0': "a no-break space", '\u202f': "a narrow no-break space", '\u200b': "a zero-width space", '\ufeff': "a byte-order mark",

@@ -3,7 +3,6 @@ package clientcmd
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -139,8 +138,8 @@ func (op apiOperation) parseRequest(text string, std *cli.Streams) (kmsclient.In
 	if strings.TrimSpace(text) == "" {
 		return kmsclient.Input{}, nil
 	}
-	if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal([]byte(text), new(json.RawMessage))); ok {
-		line, column := textfile.Position(text, int(syntax.Offset)-1)
+	if offset, found := textfile.JSONError(text); found {
+		line, column := textfile.Position(text, offset)
 		return nil, cli.Usagef(`the request is not valid JSON at line %d, column %d. In a shell, quote it like '{"NumberOfBytes":16}'`, line, column)
 	}
 	var in kmsclient.Input

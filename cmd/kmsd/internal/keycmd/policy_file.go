@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strings"
 	"unicode/utf8"
@@ -46,10 +45,9 @@ func readPolicyFile(ctx context.Context, std *cli.Streams, path string) (*policy
 	if len(f.text) <= maxFormattedPolicy {
 		return f, nil
 	}
-	err = json.Unmarshal([]byte(f.text), new(json.RawMessage))
-	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok { // the server might only call it too large
-		line, column := textfile.Position(f.text, int(syntax.Offset)-1)
-		return nil, refusef("%s, line %d, column %d: %w", path, line, column, err)
+	if offset, found := textfile.JSONError(f.text); found { // the server might only call it too large
+		line, column := textfile.Position(f.text, offset)
+		return nil, refusef("%s, line %d, column %d: %s", path, line, column, textfile.Unexpected(f.text, offset))
 	}
 	var compact bytes.Buffer
 	err = json.Compact(&compact, []byte(f.text))

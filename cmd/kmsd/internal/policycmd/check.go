@@ -149,11 +149,8 @@ func (c *policyCheckCmd) at(text string, offset int) string {
 func describeSyntaxError(text string, f *iam.Fault) string {
 	answer := f.Refusal.Message
 	switch {
-	case f.Element == "" && f.Reason == "" && strings.TrimSpace(text[f.Offset:]) == "":
-		return "unexpected end of file (" + answer + ")"
 	case f.Element == "" && f.Reason == "":
-		char, _ := utf8.DecodeRuneInString(text[f.Offset:])
-		return textfile.Name(char) + " is not allowed here (" + answer + ")"
+		return textfile.Unexpected(strings.TrimRight(text, " \t\r\n"), f.Offset) + " (" + answer + ")"
 	case f.Reason == "":
 		return f.Element + ": " + answer
 	case f.Element == "":
