@@ -2,7 +2,6 @@ package awss3
 
 import (
 	"context"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -15,6 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"github.com/kmsd/kmsd/internal/sys/tlserror"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
@@ -243,7 +243,7 @@ func (f *failure) Error() string {
 	if len(text) > maxText {
 		text = append(text[:maxText], '…')
 	}
-	if _, untrusted := errors.AsType[x509.UnknownAuthorityError](f.error); untrusted && f.envCABundle {
+	if f.envCABundle && tlserror.UnknownCA(f.error) {
 		return string(text) + " (AWS_CA_BUNDLE is set: it replaces the host's CAs and every profile's ca_bundle)"
 	}
 	return string(text)

@@ -25,11 +25,11 @@ func Reason(err error) string {
 	if lookup, ok := errors.AsType[*net.DNSError](err); ok {
 		return "looking up " + lookup.Name + ": " + lookup.Err
 	}
-	if errno, ok := errors.AsType[syscall.Errno](err); ok {
-		return errno.Error()
-	}
 	if untrusted, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return strings.TrimPrefix(untrusted.Err.Error(), "x509: ")
+	}
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
+		return errno.Error()
 	}
 	switch {
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):

@@ -189,7 +189,7 @@ func TestOperatorCredentials(t *testing.T) {
 		endpoint, bundle := "https://localhost:"+n.api[strings.LastIndexByte(n.api, ':')+1:], n.created.CAFile
 		n.asRoot()
 		n.want(cli.ExitOK, "(?s)ID .*", "", "members", "--endpoint", endpoint, "--ca-bundle", bundle)
-		n.want(cli.ExitFailed, "", "kmsd: .*certificate signed by unknown authority\n.*--ca-bundle.*\n", "members", "--endpoint", endpoint)
+		n.want(cli.ExitFailed, "", "kmsd: .*(certificate|system roots).*\n.*--ca-bundle.*\n", "members", "--endpoint", endpoint)
 		n.want(cli.ExitFailed, "", "kmsd: reading --ca-bundle: .*\n", "members", "--endpoint", endpoint, "--ca-bundle", "/nonexistent")
 		n.want(cli.ExitFailed, "", "kmsd: --ca-bundle: .* contains no certificate: .*\n", "members", "--endpoint", endpoint, "--ca-bundle", n.config)
 		n.env["AWS_SECRET_ACCESS_KEY"] = strings.Repeat("x", 40)

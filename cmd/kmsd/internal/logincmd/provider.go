@@ -2,7 +2,6 @@ package logincmd
 
 import (
 	"context"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/sys/tlserror"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
@@ -123,11 +123,10 @@ func (p *provider) send(ctx context.Context, std *cli.Streams, method, address s
 // providerError explains a failed request. It leaves out the response's body, which may repeat a token.
 func providerError(err error) error {
 	answer, answered := errors.AsType[*oauth2.RetrieveError](err)
-	_, untrusted := errors.AsType[x509.UnknownAuthorityError](err)
 	switch {
 	case errors.Is(err, context.Canceled):
 		return cli.ErrInterrupted
-	case untrusted:
+	case tlserror.UnknownCA(err):
 		return errors.New("the identity provider's certificate is from an unknown CA: pass that CA to kmsd login with --issuer-ca")
 	case !answered:
 		return fmt.Errorf("calling the identity provider: %.500s", safetext.Line(err.Error()))

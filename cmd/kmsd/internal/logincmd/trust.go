@@ -13,6 +13,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/sys/tlserror"
 )
 
 // maxCAs is how many of a server's CAs are tried. A cluster has two while it rotates them.
@@ -38,7 +39,7 @@ func (c *Login) trust(ctx context.Context, std *cli.Streams, saved string) ([]by
 	}
 	for _, ca := range append(known, nil) {
 		current, err := c.fetchCA(ctx, std, trusting(ca))
-		if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
+		if tlserror.UnknownCA(err) {
 			continue
 		}
 		if _, invalid := errors.AsType[*tls.CertificateVerificationError](err); invalid {
