@@ -66,6 +66,9 @@ func openFileOutput(ctx context.Context, std *cli.Streams, path string, in *file
 	case os.SameFile(entry, statStream(std.Raw)):
 		return newStreamOutput(std.Raw, nil, in)
 	case entry.Mode().IsRegular():
+		if fd, ok := descriptorNamed(path); ok { // on macOS, /dev/fd/3 is not a link
+			return newDescriptorOutput(fd, path, in)
+		}
 		return replaceExisting(std, path, in) // this follows no link, even if one has taken the file's place
 	case mayRedirect(entry, os.Geteuid()):
 		return nil, fmt.Errorf("%s belongs to another user and is not a regular file: choose another name, or redirect standard output", safetext.Line(path))
@@ -109,13 +112,22 @@ func openIndirectOutput(ctx context.Context, std *cli.Streams, path string, in *
 
 var descriptorPath = regexp.MustCompile(`^/(?:dev|proc/self)/fd/(\d{1,9})$`)
 
-// descriptorOf follows symbolic links to a path such as /dev/fd/3.
+// descriptorNamed returns the number in a path such as /dev/fd/3.
+func descriptorNamed(path string) (fd int, ok bool) {
+	match := descriptorPath.FindStringSubmatch(filepath.Clean(path))
+	if match == nil {
+		return 0, false
+	}
+	fd, err := strconv.Atoi(match[1])
+	return fd, err == nil
+}
+
+// descriptorOf follows symbolic links to a path that names a descriptor.
 func descriptorOf(path string) (fd int, ok bool) {
 	const maxLinks = 40
 	for range maxLinks {
-		if match := descriptorPath.FindStringSubmatch(filepath.Clean(path)); match != nil {
-			fd, err := strconv.Atoi(match[1])
-			return fd, err == nil
+		if fd, ok := descriptorNamed(path); ok {
+			return fd, true
 		}
 		target, err := os.Readlink(path)
 		if err != nil {

@@ -2,12 +2,16 @@ package clientcmd
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"syscall"
 	"testing"
 	"testing/fstest"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 )
 
 // TestReplacementWithoutUnnamedFiles covers macOS, and file systems such as NFS.
@@ -92,5 +96,30 @@ func TestSameDisk(t *testing.T) {
 	terminal := describe(t, fs.ModeDevice|fs.ModeCharDevice, syscall.Stat_t{Rdev: 1})
 	if !sameDisk(disk, disk) || sameDisk(disk, other) || sameDisk(terminal, terminal) || sameDisk(nil, disk) {
 		t.Error("sameDisk must be true only for one block device")
+	}
+}
+
+// On macOS, /dev/fd/3 looks like the regular file that the descriptor has open.
+func TestDescriptorPathNeedNotBeALink(t *testing.T) {
+	dir := t.TempDir()
+	original := descriptorPath
+	descriptorPath = regexp.MustCompile("^" + regexp.QuoteMeta(dir) + `/(\d+)$`)
+	defer func() { descriptorPath = original }()
+	log, err := os.Create(filepath.Join(dir, "log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	path := filepath.Join(dir, fmt.Sprint(log.Fd()))
+	if err := os.Link(log.Name(), path); err != nil {
+		t.Fatal(err)
+	}
+	for _, text := range []string{"1", "2"} {
+		if err := WriteOutput(t.Context(), new(cli.Streams), path, []byte(text)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got, err := os.ReadFile(log.Name()); string(got) != "12" {
+		t.Errorf("the descriptor's file has %q, %v, want 12", got, err)
 	}
 }
