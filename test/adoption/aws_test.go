@@ -3,7 +3,7 @@ package adoption
 import (
 	"fmt"
 	"net/http"
-	"os"
+	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
@@ -213,7 +213,7 @@ func testMany(u *user) {
 		source.call("ssm:PutParameter", input{"Name": "history", "Value": fmt.Sprint(i), "Type": "String", "Overwrite": true})
 	}
 	measure := "/usr/bin/time -o used -f '%M KiB, %e s' "
-	if _, err := os.Stat("/usr/bin/time"); err != nil {
+	if exec.CommandContext(u.Context(), "/usr/bin/time", "-f", "%M", "true").Run() != nil { // BSD's has no -f
 		measure = ""
 	}
 	u.migrate(0, "kmsd key create shop; "+measure+migrateAWS+"--yes", fmt.Sprintf("Result: %d copied", secrets+61))
