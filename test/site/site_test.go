@@ -64,6 +64,7 @@ func TestSite(t *testing.T) {
 			t.Errorf("a word that is on no page has results: %q", found)
 		}
 	})
+	t.Run("copy buttons", func(t *testing.T) { checkCopyButtons(t, site) })
 	t.Run("diagrams", func(t *testing.T) {
 		want := 0
 		for _, page := range pages {
