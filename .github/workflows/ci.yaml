@@ -1,5 +1,5 @@
 # Runs each step of the gate and the slow tier as a job of its own. The nightly run is the release check,
-# with fuzzing and a search for known vulnerabilities.
+# with the newest Go, fuzzing, and searches for tests that fail by chance and for known vulnerabilities.
 name: CI
 
 on:
@@ -35,10 +35,11 @@ jobs:
           persist-credentials: false
       - id: list
         run: |
-          names=$(.ci/run --list gate slow "$MORE")
+          read -ra more <<<"$MORE"
+          names=$(.ci/run --list gate slow "${more[@]}")
           echo "checks=$(jq -Rnc '[inputs]' <<<"$names")" >>"$GITHUB_OUTPUT"
         env:
-          MORE: ${{ env.KMSD_TEST_FULL && 'release' || 'guests' }}
+          MORE: ${{ env.KMSD_TEST_FULL && 'release repeat newest-go' || 'guests' }}
 
   check:
     name: ${{ matrix.check }}
@@ -73,6 +74,29 @@ jobs:
       - run: .ci/run "$CHECK"
         env:
           CHECK: ${{ matrix.check }}
+
+  # The quick tests on the platforms that the checks only compile for.
+  platform:
+    name: ${{ matrix.os }}
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [macos-latest, ubuntu-24.04-arm]
+    env:
+      KMSD_TEST_FULL: ""
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v7
+        with:
+          go-version: "1.26"
+          check-latest: true
+          cache-dependency-path: "**/go.sum"
+      - run: go install ./cmd/kmsd && kmsd dev -- kmsd key create shop
+      - run: go test -timeout 30m ./...
 
   vulncheck:
     if: inputs.full || github.event_name == 'schedule'
