@@ -124,8 +124,8 @@ func (f *SplitFlags) DescribeShares() string {
 		who = fmt.Sprintf("It takes all %d holders to open a backup, so losing one share loses every backup.", f.Threshold)
 	}
 	return fmt.Sprintf("%s\nGive each file to its holder, to keep outside the cluster. Before real keys depend on the shares,\n"+
-		"prove them all on one offline machine, and then delete shares.txt:\n\n"+
+		"prove them all on one offline machine, and then delete shares.txt. Each holder runs age with their own file:\n\n"+
 		"  umask 077\n"+
-		"  age -d -i PRIVATE-KEY %s >>shares.txt    # each holder, with their own file\n"+
+		"  age -d -i PRIVATE-KEY %s >>shares.txt\n"+
 		"  kmsd backup verify NEW-BACKUP --recovery-identity shares.txt\n\n", who, safetext.ShellWord(f.holders[0].share))
 }

@@ -2,6 +2,7 @@ package commandtest
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -19,6 +20,8 @@ func TestWarningsDocument(t *testing.T) {
 	wantSection(t, manual.Warnings, "the table of warnings", table)
 }
 
+var commandAtEnd = regexp.MustCompile(`: (kmsd .*)$`)
+
 // warningRows returns the rows of a level. Consecutive kinds with the same meaning and fix share a row.
 func warningRows(level string) (rows string) {
 	previous := ""
@@ -26,7 +29,9 @@ func warningRows(level string) (rows string) {
 		if k.Level != level {
 			continue
 		}
-		fix := "`" + strings.ReplaceAll(k.Fix, "|", `\|`) + "`"
+		command, remark, _ := strings.Cut(k.Fix, " # ") // zsh would pass a comment to the command
+		remark = commandAtEnd.ReplaceAllString(remark, ": `$1`")
+		fix := strings.TrimSpace("`" + strings.ReplaceAll(command, "|", `\|`) + "` " + remark)
 		if k.Is(doctor.Compare) {
 			fix = "[compare it](../operate/bad-day.md)"
 		}
