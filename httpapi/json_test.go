@@ -239,6 +239,9 @@ func TestMethodsAndPaths(t *testing.T) {
 			if strings.HasPrefix(c.line, "HEAD") {
 				length = len(xml)
 			}
+			if strings.HasPrefix(c.line, "CONNECT") {
+				delete(got.header, "Connection") // since Go 1.27, net/http closes the connection
+			}
 			checkHeader(t, got, map[string]string{
 				"Content-Type": c.contentType, "Content-Length": fmt.Sprint(length), "x-amzn-ErrorType": "UnknownOperationException",
 			})

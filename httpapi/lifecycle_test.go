@@ -295,9 +295,10 @@ func TestTLS(t *testing.T) {
 			addr := start(t, f, func(cfg *httpapi.Config) {
 				cfg.TLS = &tls.Config{Certificates: []tls.Certificate{cert}, MinVersion: tls.VersionTLS12}
 			})
+			curves := []tls.CurveID{tls.X25519MLKEM768, tls.X25519} // the default depends on the version of Go
 			transport := &http.Transport{
 				ForceAttemptHTTP2: c.http2,
-				TLSClientConfig:   &tls.Config{RootCAs: roots, MaxVersion: c.version},
+				TLSClientConfig:   &tls.Config{RootCAs: roots, MaxVersion: c.version, CurvePreferences: curves},
 			}
 			defer transport.CloseIdleConnections()
 			got, err := transport.RoundTrip(signedRequest(t, "kms", "POST", "https://"+addr+"/", kmsHeader("Encrypt"), "{}", now))
