@@ -11,7 +11,7 @@ import (
 )
 
 // fixDevSecret replaces the cluster instead of its root credential, without which kmsd dev does not start again.
-const fixDevSecret = "env -u KMSD_ROOT_ACCESS_KEY_ID -u KMSD_ROOT_SECRET_ACCESS_KEY kmsd dev --data NEW-DIRECTORY  # in place of this cluster"
+const fixDevSecret = "env -u KMSD_ROOT_ACCESS_KEY_ID -u KMSD_ROOT_SECRET_ACCESS_KEY kmsd dev --data NEW-DIRECTORY"
 
 // isExampleSecret reports whether a secret access key is one of those in AWS's documentation.
 func isExampleSecret(secret []byte) bool { return bytes.HasSuffix(secret, []byte("EXAMPLEKEY")) }
