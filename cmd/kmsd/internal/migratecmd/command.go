@@ -105,7 +105,10 @@ func (c *awsCmd) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	selection := &awsSource{store: from, prefix: c.Names, only: only, exact: c.Exact}
 	if c.Key == "" {
-		m.keys = &keyPlan{source: selection, target: m.target, targetFlags: std.Target, renamesValues: c.Prefix != "", planned: map[string]*plannedKey{}}
+		m.keys = &keyPlan{
+			source: selection, target: m.target, targetFlags: std.Target, renamesValues: c.Prefix != "",
+			surveyed: newOnce[survey](), planned: map[string]*plannedKey{},
+		}
 	}
 	return m.run(ctx, selection)
 }

@@ -52,21 +52,21 @@ type directory struct {
 	target *store
 
 	mu      sync.Mutex
-	lookups map[string]func() (namesakes, error)
+	lookups map[string]*once[namesakes]
 }
 
 func newDirectory(target *store) *directory {
-	return &directory{target: target, lookups: map[string]func() (namesakes, error){}}
+	return &directory{target: target, lookups: map[string]*once[namesakes]{}}
 }
 
 func (d *directory) lookUp(ctx context.Context, name string) (namesakes, error) {
 	d.mu.Lock()
 	if d.lookups[name] == nil {
-		d.lookups[name] = sync.OnceValues(func() (namesakes, error) { return d.read(ctx, name) })
+		d.lookups[name] = newOnce[namesakes]()
 	}
 	lookup := d.lookups[name]
 	d.mu.Unlock()
-	return lookup()
+	return lookup.do(func() (namesakes, error) { return d.read(ctx, name) })
 }
 
 func (d *directory) read(ctx context.Context, name string) (found namesakes, err error) {

@@ -21,10 +21,7 @@ type keyPlan struct {
 	// hiddenKey is a key of the target without an alias whose tags are unreadable. It may be any key's pair.
 	hiddenKey  string
 	identities *directory
-
-	surveyOnce sync.Once
-	surveyed   survey
-	surveyErr  error
+	surveyed   *once[survey]
 
 	mu      sync.Mutex
 	planned map[string]*plannedKey // by the source's ARN

@@ -37,16 +37,15 @@ func (s survey) add(found surveyed) {
 
 // survey reads the policies when it is first called.
 func (k *keyPlan) survey(ctx context.Context) (survey, error) {
-	k.surveyOnce.Do(func() {
+	return k.surveyed.do(func() (survey, error) {
 		arns := slices.Sorted(maps.Keys(k.pairs.Source))
-		var lists [][]surveyed
-		lists, k.surveyErr = kmsclient.ReadEach(workers, arns, func(arn string) ([]surveyed, error) { return k.surveyKey(ctx, arn) })
-		k.surveyed = survey{}
+		lists, err := kmsclient.ReadEach(workers, arns, func(arn string) ([]surveyed, error) { return k.surveyKey(ctx, arn) })
+		all := survey{}
 		for _, found := range slices.Concat(lists...) {
-			k.surveyed.add(found)
+			all.add(found)
 		}
+		return all, err
 	})
-	return k.surveyed, k.surveyErr
 }
 
 // surveyKey leaves out a key that is unreadable, since that cannot be copied either.
