@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/internal/sys/outbound"
+	"github.com/kmsd/kmsd/internal/sys/tlserror"
 )
 
 const (
@@ -103,7 +104,9 @@ func (l *connPool) connect(ctx context.Context, _, _ string) (net.Conn, error) {
 	conn := tls.Client(plain, l.tls())
 	if err := conn.HandshakeContext(ctx); err != nil {
 		_ = plain.Close()
-		if _, cut := errors.AsType[syscall.Errno](err); cut || errors.Is(err, io.EOF) || ctx.Err() != nil {
+		_, systemError := errors.AsType[syscall.Errno](err) // also if the system's CAs are unreadable
+		cut := systemError && !tlserror.UnknownCA(err)
+		if cut || errors.Is(err, io.EOF) || ctx.Err() != nil {
 			return nil, fmt.Errorf("%w: %w", Unreachable, err)
 		}
 		return nil, fmt.Errorf("%w: %w", BadTLS, err)
