@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
+// plainWord matches a word that needs no quotes. zsh replaces one that begins with "=" by the path of a program.
+var plainWord = regexp.MustCompile(`^[\w@%+:,./-][\w@%+=:,./-]*$`)
 
 // ShellWord quotes a word for a POSIX shell.
 func ShellWord(word string) string {

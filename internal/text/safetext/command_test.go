@@ -1,0 +1,38 @@
+package safetext_test
+
+import (
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kmsd/kmsd/internal/text/safetext"
+)
+
+func TestCommand(t *testing.T) {
+	for _, c := range []struct{ name, version, want string }{
+		{"shop/env", "2", "kmsd secret rollback shop/env --to 2 --yes"},
+		{"shop/env", "a;touch b", "kmsd secret rollback shop/env --to 'a;touch b' --yes"},
+		{"shop/env", "--profile", "kmsd secret rollback shop/env --to=--profile --yes"},
+		{"--profile=prod", "2", "kmsd secret rollback --to 2 --yes -- --profile=prod"},
+		{"=ls", "", "kmsd secret rollback '=ls' --to '' --yes"},
+	} {
+		got := safetext.NewCommand("kmsd secret rollback", c.name).Flag("--to", c.version).Trusted("--yes").Trusted("")
+		if got.String() != c.want {
+			t.Errorf("got  %s\nwant %s", got, c.want)
+		}
+	}
+}
+
+func TestShellPassesCommandWordsUnchanged(t *testing.T) {
+	words := []string{"a b", "it's", `"`, `\`, "$(echo no)", "`echo no`", "a;b", "*", "~", "#", "{a,b}", "=sh", "!!", "a\nb", ""}
+	command := safetext.NewCommand(`printf '%s\0'`, words...).Flag("--flag", "$HOME")
+	out, err := exec.Command("/bin/sh", "-c", command.String()).Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := strings.Split(strings.TrimSuffix(string(out), "\x00"), "\x00")
+	if want := append(words, "--flag", "$HOME"); !slices.Equal(got, want) {
+		t.Errorf("got  %q\nwant %q", got, want)
+	}
+}
