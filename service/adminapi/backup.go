@@ -114,11 +114,14 @@ func (a *api) confirmBackup(ctx context.Context, r *service.Request, in *wire.Co
 	return &wire.ConfirmBackupResponse{}, nil
 }
 
+// mixedKinds names the usual reason why valid recipients are refused. Since version 1.4, age-keygen makes post-quantum keys.
+const mixedKinds = " Either all keys are post-quantum (age1pq1…), or none is."
+
 func (a *api) setBackupRecipients(
 	_ context.Context, _ *service.Request, in *wire.SetBackupRecipientsRequest,
 ) (fsm.Args, *wire.SetBackupRecipientsResponse, error) {
 	if err := a.checkRecipients(in.Recipients); err != nil {
-		return nil, nil, invalid("The value at 'recipients' must be age public keys that can be used together to encrypt one file.")
+		return nil, nil, invalid("The value at 'recipients' must be age public keys that can be used together to encrypt one file." + mixedKinds)
 	}
 	return fsm.SetRecipients{Recipients: in.Recipients}, &wire.SetBackupRecipientsResponse{}, nil
 }

@@ -17,7 +17,7 @@ func (c cluster) age(t *testing.T) {
 	identity := func(args ...string) string {
 		return writeFile(t, succeed(t, c.Command(plugin, append([]string{"identity"}, args...)...), nil))
 	}
-	offline := writeFile(t, succeed(t, c.Command("age-keygen"), nil))
+	offline := writeFile(t, succeed(t, c.Command("age-keygen", "-pq=false"), nil))
 	file := succeed(t, c.Command("age", "-e", "-i", offline,
 		"-r", recipient("--key", "alias/age-1", "--context", "app=billing"), "-r", recipient("--key", second)), hello)
 

@@ -34,7 +34,7 @@ func BenchmarkBesideAge(b *testing.B) {
 }
 
 func (c cluster) besideAge(b *testing.B, key string, w workload) {
-	identity := writeFile(b, succeed(b, c.Command("age-keygen"), nil))
+	identity := writeFile(b, succeed(b, c.Command("age-keygen", "-pq=false"), nil))
 	dir := b.TempDir()
 	plain, out := filepath.Join(dir, "plain"), filepath.Join(dir, "out")
 	writeRandomFile(b, plain, w.size)

@@ -1,6 +1,7 @@
 package backupfile
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -78,14 +79,14 @@ func (ids *identities) combine(source string) (*Keys, error) {
 	}
 	keys := &Keys{Identities: ids.whole}
 	for i, numbers := range ids.shares.Checked() {
-		identity, err := age.ParseX25519Identity(string(combined[i]))
+		parsed, err := age.ParseIdentities(bytes.NewReader(combined[i]))
 		if err != nil {
 			return nil, fmt.Errorf("%s: the shares do not contain an age identity", source)
 		}
-		keys.Identities = append(keys.Identities, identity)
-		keys.Sets = append(keys.Sets, ShareSet{identity.Recipient().String(), numbers})
+		keys.Identities = append(keys.Identities, parsed[0])
+		keys.Sets = append(keys.Sets, ShareSet{recipientOf(parsed[0]), numbers})
 	}
 	return keys, nil
 }
 
-var errNoIdentity = errors.New("no identity found: an identity starts with AGE-SECRET-KEY-1, and a share of one with KMSDSHARE1")
+var errNoIdentity = errors.New("no identity found: an identity starts with AGE-SECRET-KEY-, and a share of one with KMSDSHARE1")

@@ -44,14 +44,20 @@ func (r *RecoveryFlags) Keys() (*Keys, error) { return readIdentities(r.Recovery
 // Recipients returns the public keys of the identities.
 func (k *Keys) Recipients() (out []string) {
 	for _, identity := range k.Identities {
-		switch id := identity.(type) {
-		case *age.X25519Identity:
-			out = append(out, id.Recipient().String())
-		case *age.HybridIdentity:
-			out = append(out, id.Recipient().String())
-		}
+		out = append(out, recipientOf(identity))
 	}
 	return out
+}
+
+// recipientOf returns the public key of an identity of either kind that age parses.
+func recipientOf(identity age.Identity) string {
+	switch id := identity.(type) {
+	case *age.X25519Identity:
+		return id.Recipient().String()
+	case *age.HybridIdentity:
+		return id.Recipient().String()
+	}
+	return ""
 }
 
 // Backup is a decrypted backup in memory.

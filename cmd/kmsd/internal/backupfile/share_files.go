@@ -20,8 +20,8 @@ const shareText = "# Share %d of %d of a kmsd recovery identity. Any %d in one f
 	"# public key: %s\n%s\n"
 
 // writeShares creates each holder's file, and returns their names. If it fails, it removes them again.
-func (f *SplitFlags) writeShares(identity *age.X25519Identity, getenv func(string) string) (created []string, err error) {
-	shares, err := shamir.Split([]byte(identity.String()), f.Threshold, len(f.holders))
+func (f *SplitFlags) writeShares(identity, recipient string, getenv func(string) string) (created []string, err error) {
+	shares, err := shamir.Split([]byte(identity), f.Threshold, len(f.holders))
 	if err != nil {
 		return nil, err
 	}
@@ -44,7 +44,7 @@ func (f *SplitFlags) writeShares(identity *age.X25519Identity, getenv func(strin
 		}
 		created = append(created, h.share)
 		cli.GiveToCaller(file, getenv)
-		text := fmt.Sprintf(shareText, i+1, len(shares), f.Threshold, identity.Recipient(), shares[i])
+		text := fmt.Sprintf(shareText, i+1, len(shares), f.Threshold, recipient, shares[i])
 		read, err := writeAndRead(file, h.recipient, text)
 		if err = errors.Join(err, file.Close()); err != nil {
 			return created, fmt.Errorf("%s: %w", h.share, err)
@@ -54,7 +54,7 @@ func (f *SplitFlags) writeShares(identity *age.X25519Identity, getenv func(strin
 	if err := durable.SyncDir(f.SharesDir); err != nil {
 		return created, err
 	}
-	return created, checkShares(stored, f.Threshold, identity.String())
+	return created, checkShares(stored, f.Threshold, identity)
 }
 
 // makeSharesDir creates the directory unless it exists.

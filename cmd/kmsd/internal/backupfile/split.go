@@ -7,6 +7,8 @@ import (
 	"os"
 	"strings"
 
+	"filippo.io/age"
+
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/crypto/seal/shamir"
 	"github.com/kmsd/kmsd/internal/text/safetext"
@@ -78,25 +80,43 @@ type Recovery struct {
 	RecoveryShares    []string `json:"recoveryShares,omitempty"`
 }
 
-// NewRecovery generates a recovery identity. If it is split, all shares are on disk and have been
+// NewRecovery generates an X25519 recovery identity. If it is split, all shares are on disk and have been
 // combined again when this returns.
 func (f *SplitFlags) NewRecovery(getenv func(string) string) (*Recovery, error) {
 	identity, err := NewIdentity()
 	if err != nil {
 		return nil, fmt.Errorf("generating the recovery key pair: %w", err)
 	}
-	out := &Recovery{RecoveryRecipient: identity.Recipient().String()}
+	return f.recoveryOf(identity.String(), identity.Recipient().String(), getenv)
+}
+
+// NewHybridRecovery is NewRecovery for a post-quantum identity.
+func (f *SplitFlags) NewHybridRecovery(getenv func(string) string) (*Recovery, error) {
+	identity, err := age.GenerateHybridIdentity()
+	if err != nil {
+		return nil, fmt.Errorf("generating the recovery key pair: %w", err)
+	}
+	return f.recoveryOf(identity.String(), identity.Recipient().String(), getenv)
+}
+
+// IsHybrid reports whether a recipient is post-quantum. age encrypts no file to such a key and another kind together.
+func IsHybrid(recipient string) bool {
+	_, err := age.ParseHybridRecipient(strings.TrimSpace(recipient))
+	return err == nil
+}
+
+func (f *SplitFlags) recoveryOf(identity, recipient string, getenv func(string) string) (*Recovery, error) {
 	if !f.Splits() {
-		out.RecoveryIdentity = identity.String()
-		return out, nil
+		return &Recovery{RecoveryIdentity: identity, RecoveryRecipient: recipient}, nil
 	}
 	if err := f.ReadHolders(); err != nil {
 		return nil, err
 	}
-	if out.RecoveryShares, err = f.writeShares(identity, getenv); err != nil {
+	files, err := f.writeShares(identity, recipient, getenv)
+	if err != nil {
 		return nil, fmt.Errorf("writing the shares: %w", err)
 	}
-	return out, nil
+	return &Recovery{RecoveryRecipient: recipient, RecoveryShares: files}, nil
 }
 
 // Describe shows a new identity or its shares, and says what to do with them.
