@@ -284,8 +284,8 @@ func urlMembers(r *http.Request, a adminRoute) ([]byte, bool) {
 
 // booleanMembers are the admin API's boolean request fields. In all others, "true" is a string.
 var booleanMembers = []string{
-	"bypassPolicyLockoutSafetyCheck", "confirm", "descending", "finish", "force", "keepNewer", "multiRegion", "refused", "remove",
-	"reset", "rotationEnabled", "temporary", "withoutOwner",
+	"bypassPolicyLockoutSafetyCheck", "cancel", "confirm", "descending", "finish", "force", "keepNewer", "multiRegion", "refused",
+	"remove", "reset", "rotationEnabled", "temporary", "withoutOwner",
 }
 
 // appendMember appends a field to a JSON object that has no closing brace yet.

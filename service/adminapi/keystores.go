@@ -54,6 +54,13 @@ func (a *api) storeOps() []*service.Row {
 			Params: func(in *wire.RotateKeyStoreRequest, p *audit.Params) {
 				p.String("name", in.Name)
 				p.OptBool("finish", in.Finish)
+				p.OptBool("cancel", in.Cancel)
+			},
+			Check: func(in *wire.RotateKeyStoreRequest) error {
+				if given(in.Finish) && given(in.Cancel) {
+					return invalid("'finish' and 'cancel' cannot be used together.")
+				}
+				return nil
 			},
 			Write: a.rotateKeyStore, Repeat: a.repeatStoreCredential,
 		}.Row(),
@@ -249,7 +256,7 @@ func (a *api) rotateKeyStore(_ context.Context, r *service.Request, in *wire.Rot
 	if err != nil {
 		return nil, nil, err
 	}
-	if in.Finish == nil || !*in.Finish {
+	if !given(in.Finish) && !given(in.Cancel) {
 		if err := r.CheckStoreShares(s); err != nil {
 			return nil, nil, err
 		}
@@ -257,15 +264,17 @@ func (a *api) rotateKeyStore(_ context.Context, r *service.Request, in *wire.Rot
 		return fsm.SetKeyStore{Store: *s, AccessKey: key}, out, err
 	}
 	keys := storeCredentials(r, s)
-	newest := keys[len(keys)-1]
+	kept := keys[len(keys)-1]
 	switch {
 	case len(keys) == 1:
 		return nil, nil, &kms.Error{Code: kms.CodeConflict, Message: "The key store " + s.Name + " has only one credential."}
-	case r.LastSignedTo(newest.ID, xks.ServiceName) == nil:
-		return nil, nil, &kms.Error{Code: kms.CodeConflict, Message: "AWS KMS has not used the new credential " + newest.ID +
+	case given(in.Cancel):
+		kept = keys[0]
+	case r.LastSignedTo(kept.ID, xks.ServiceName) == nil:
+		return nil, nil, &kms.Error{Code: kms.CodeConflict, Message: "AWS KMS has not used the new credential " + kept.ID +
 			" yet, so it would be locked out. Configure that credential in AWS KMS first. Its first use can take two minutes to register."}
 	}
-	return fsm.SetKeyStore{Store: *s, Only: newest.ID}, &wire.KeyStoreCredential{URIPathPrefix: pathPrefix(s), AccessKeyID: newest.ID}, nil
+	return fsm.SetKeyStore{Store: *s, Only: kept.ID}, &wire.KeyStoreCredential{URIPathPrefix: pathPrefix(s), AccessKeyID: kept.ID}, nil
 }
 
 func deleteKeyStore(_ context.Context, r *service.Request, in *wire.DeleteKeyStoreRequest) (fsm.Args, *wire.DeleteKeyStoreResponse, error) {

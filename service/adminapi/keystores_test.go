@@ -76,6 +76,26 @@ func TestKeyStoreLifecycle(t *testing.T) {
 }
 
 // A key store accepts only keys that AWS KMS can use, and only from its own account.
+func TestCancelKeyStoreRotation(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	first := createStore(t, s, testkit.Root, "archive", testkit.ARN(s.NewKey(t)))
+	const cancel = `{"name":"archive","cancel":true}`
+	wantRefusal(t, s.Admin(t, testkit.Root, "RotateKeyStore", cancel), "ConflictException", "The key store archive has only one credential.")
+	s.Advance(1e9)
+	second := s.Admin(t, testkit.Root, "RotateKeyStore", `{"name":"archive"}`).Body["accessKeyId"].(string)
+	wantRefusal(t, s.Admin(t, testkit.Root, "RotateKeyStore", `{"name":"archive","cancel":true,"finish":true}`),
+		"ValidationException", "'finish' and 'cancel' cannot be used together.")
+	wantRefusal(t, s.Admin(t, testkit.Other, "RotateKeyStore", cancel), "NotFoundException", "The key store archive does not exist.")
+
+	wantOK(t, s.Admin(t, testkit.Root, "RotateKeyStore", cancel))
+	for id, want := range map[string]bool{first: true, second: false} {
+		if _, _, isValid := session(t, s).Secret(id, ""); isValid != want {
+			t.Errorf("%s is valid: %v, want %v", id, isValid, want)
+		}
+	}
+}
+
 func TestKeyStoreKeys(t *testing.T) {
 	t.Parallel()
 	s := start(t)

@@ -40,6 +40,8 @@ type RotateKeyStoreRequest struct {
 	Name string `json:"name"`
 	// Finish revokes the old credential instead.
 	Finish *bool `json:"finish,omitempty"`
+	// Cancel revokes the new credential instead.
+	Cancel *bool `json:"cancel,omitempty"`
 }
 
 // DeleteKeyStoreRequest is DELETE /v1/key-stores/{name}. AWS KMS can then no longer use the store's
@@ -150,6 +152,7 @@ func (v *RotateKeyStoreRequest) Decode(body []byte) error {
 		func(c *wire.Checker) { c.RequiredText("name", &v.Name, &ruleStoreName) },
 		member{"name", func(r *wire.Reader) { v.Name = r.Text() }},
 		member{"finish", func(r *wire.Reader) { v.Finish = r.Bool() }},
+		member{"cancel", func(r *wire.Reader) { v.Cancel = r.Bool() }},
 	))
 }
 

@@ -29,13 +29,16 @@ func (c *Client) SetKeyStore(ctx context.Context, in *admin.SetKeyStoreRequest) 
 	return c.do(ctx, call{method: http.MethodPut, path: "/v1/key-stores", body: in, changes: true}, nil)
 }
 
-// RotateKeyStore creates a second credential or, if finish is set, revokes the old one.
-func (c *Client) RotateKeyStore(ctx context.Context, name string, finish bool) (*admin.KeyStoreCredential, error) {
+// RotateKeyStore creates a second credential, or revokes one of the two.
+func (c *Client) RotateKeyStore(ctx context.Context, in *admin.RotateKeyStoreRequest) (*admin.KeyStoreCredential, error) {
 	query, out := url.Values{}, new(admin.KeyStoreCredential)
-	if finish {
+	if in.Finish != nil && *in.Finish {
 		query.Set("finish", "true")
 	}
-	return out, c.do(ctx, call{method: http.MethodPost, path: "/v1/key-stores/", segment: name, rest: "/credential", query: query, changes: true}, out)
+	if in.Cancel != nil && *in.Cancel { // earlier releases refuse the parameter, even if it is false
+		query.Set("cancel", "true")
+	}
+	return out, c.do(ctx, call{method: http.MethodPost, path: "/v1/key-stores/", segment: in.Name, rest: "/credential", query: query, changes: true}, out)
 }
 
 // DeleteKeyStore deletes a key store.

@@ -11,6 +11,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -33,6 +34,10 @@ func (n *keyStoreName) check() error {
 		return errors.New("the name must be 1 to 64 letters, digits, hyphens and underscores")
 	}
 	return nil
+}
+
+func (n *keyStoreName) rotateCommand(std *cli.Streams) safetext.Command {
+	return safetext.NewCommand("kmsd xks rotate", n.Name).Trusted(std.Target)
 }
 
 // keyStoreRules is embedded by the commands that set a key store's rules.
@@ -85,7 +90,8 @@ func (c *xksCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	return printStoreCredential(std, &c.Format, out)
+	return cli.NotShown(printStoreCredential(std, &c.Format, out), "the credential",
+		"The key store was created, but nobody has its credential.\nTo get another, run: "+c.rotateCommand(std).String())
 }
 
 // printStoreCredential prints the credential of a key store.
@@ -183,7 +189,8 @@ type xksRotateCmd struct {
 	target.Admin
 	cli.Confirmation
 	keyStoreName
-	Finish bool `help:"Revoke the old credential. This is refused until AWS KMS has used the new one."`
+	Finish bool `xor:"step" help:"Revoke the old credential. This is refused until AWS KMS has used the new one."`
+	Cancel bool `xor:"step" help:"Revoke the new credential and keep the old one, for example if you lost the new one."`
 }
 
 func (*xksRotateCmd) Reach() target.Reach { return target.Cluster | target.Changes }
@@ -191,25 +198,34 @@ func (*xksRotateCmd) Reach() target.Reach { return target.Cluster | target.Chang
 // Validate checks the name.
 func (c *xksRotateCmd) Validate() error { return c.check() }
 
-// Run creates a new credential or, with --finish, revokes the old one.
+// Run creates a new credential, or revokes one of the two.
 func (c *xksRotateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	client, err := c.Client(std)
 	if err != nil {
 		return err
 	}
-	if c.Finish {
-		if err := c.AskOnTerminal(std, "The old credential of the key store "+c.Name+" will be revoked."); err != nil {
-			return err
-		}
+	if err := c.confirm(std); err != nil {
+		return err
 	}
-	out, err := client.RotateKeyStore(ctx, c.Name, c.Finish)
+	out, err := client.RotateKeyStore(ctx, &admin.RotateKeyStoreRequest{Name: c.Name, Finish: &c.Finish, Cancel: &c.Cancel})
 	switch {
 	case err != nil:
 		return err
-	case c.Finish:
+	case c.Finish || c.Cancel:
 		return c.Done(std, out, "Only the credential "+out.AccessKeyID+" is valid.")
 	}
-	return printStoreCredential(std, &c.Format, out)
+	return cli.NotShown(printStoreCredential(std, &c.Format, out), "the credential", "The old credential still works, but nobody has the new one.\n"+
+		"Before you repeat the command, run: "+c.rotateCommand(std).Trusted("--cancel").String())
+}
+
+func (c *xksRotateCmd) confirm(std *cli.Streams) error {
+	switch {
+	case c.Finish:
+		return c.AskOnTerminal(std, "The old credential of the key store "+c.Name+" will be revoked.")
+	case c.Cancel:
+		return c.Ask(std, "The new credential of the key store "+c.Name+" will be revoked. If AWS KMS already uses it, its calls will fail.")
+	}
+	return nil
 }
 
 // xksDeleteCmd is "kmsd xks delete".
