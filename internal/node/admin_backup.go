@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/kmsd/kmsd/backup"
@@ -118,7 +119,8 @@ func (n adminNode) addBackupStatus(out *admin.GetStatusResponse) {
 	}
 	warn(out, recipientWarnings(out.BackupRecipients)...)
 	if meta.RecipientsFrom != 0 {
-		warn(out, doctor.WarnRecipients.New(OldRecipientsWarning(meta)))
+		confirm := n.cfg.host().AsRoot("backup recipients " + strings.Join(meta.BackupRecipients(), " "))
+		warn(out, withFix(doctor.WarnRecipients.New(OldRecipientsWarning(meta)), confirm))
 	}
 	since, what := n.clusterCreated(state), "no backup has been made yet"
 	if last := n.lastBackupTime(meta); last > 0 {

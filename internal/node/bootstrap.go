@@ -51,13 +51,15 @@ func NoteOrigin(machine *fsm.Machine, backupTime, now time.Time) error {
 }
 
 // OldRecipientsWarning returns the warning for a cluster that was created from a backup, whose
-// recovery identity may have been retired after the backup was made.
+// recovery identity may have been retired after the backup was made. The recipients come last, because
+// post-quantum keys are so long that reports cut the text.
 func OldRecipientsWarning(meta *fsm.Cluster) string {
 	origin := "the backup"
 	if meta.RecipientsFrom != 0 { // a held cluster version may not store it
 		origin += " of " + time.UnixMilli(meta.RecipientsFrom).UTC().Format(time.RFC3339)
 	}
-	return "backups are encrypted to " + strings.Join(meta.BackupRecipients(), " and ") + ", as in " + origin +
-		". If kmsd rotate-recovery was run since then, this cluster is " +
-		"back on a RETIRED recovery identity: run kmsd rotate-recovery, with --holder if it is split, or confirm the recipients with kmsd backup recipients"
+	return "if you retired a backup recipient after " + origin + ", it is wrong to confirm the present ones, " +
+		"because the RETIRED recovery identity opens new backups: run kmsd rotate-recovery, with --holder if the identity is split, " +
+		"or pass only the valid public keys to kmsd backup recipients. Otherwise confirm them with the command that kmsd doctor prints. " +
+		"Backups are encrypted to " + strings.Join(meta.BackupRecipients(), " and ")
 }

@@ -35,5 +35,6 @@ func recipientWarnings(recipients []string) []warning {
 	if !slices.Contains(recipients, emptyRecipient) {
 		return nil
 	}
-	return []warning{doctor.WarnRecipients.New("no backup can be made, because the recovery recipient is invalid: run kmsd rotate-recovery")}
+	invalid := doctor.WarnRecipients.New("no backup can be made, because the recovery recipient is invalid: run kmsd rotate-recovery")
+	return []warning{withFix(invalid, doctor.FixRecovery)}
 }

@@ -164,6 +164,7 @@ func repairRecipientOf(t *testing.T, previous string) {
 	m.launch()
 	m.awaitReady()
 	wantText(t, m.readyStatus().stdout, "Use fips140=on", "the recovery recipient is invalid: run kmsd rotate-recovery")
+	wantText(t, m.local("status", "--json").stdout, `"command": "sudo kmsd rotate-recovery"`)
 	m.env = nil
 	m.replace(fastBinary)
 	f.json(m.admin("rotate-recovery", "--json"), &f.root)

@@ -70,5 +70,6 @@ func Leftovers(data string) []Result {
 	if _, err := os.Lstat(dir + ".json"); err != nil { // the recovery may have dropped log entries
 		return []Result{Node.Warn(text, nil, WarnDroppedWrites.About(dir, "").Command)}
 	}
-	return []Result{Node.Warn(text, nil, "sudo rm -r "+safetext.ShellQuote(dir)+"  # once the recovered cluster works")}
+	// A comment after the command would be further arguments of rm in zsh.
+	return []Result{Node.Warn(text+". Delete it once the recovered cluster works", nil, "sudo rm -r "+safetext.ShellQuote(dir))}
 }

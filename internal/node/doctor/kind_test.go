@@ -1,6 +1,8 @@
 package doctor
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -66,4 +68,24 @@ func TestStarvation(t *testing.T) {
 			}
 		}
 	})
+}
+
+// An interactive zsh has no comments, so their words would be further files.
+func TestFixesThatTakeFilesHaveNoComment(t *testing.T) {
+	data := t.TempDir()
+	for _, name := range []string{"before-recovery", "before-recovery.json"} {
+		if err := os.Mkdir(filepath.Join(data, name), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	fixes := []string{Leftovers(data)[0].Fix}
+	for _, k := range Kinds {
+		fixes = append(fixes, k.Fix)
+	}
+	for _, fix := range fixes {
+		takesFiles := strings.Contains(fix, " rm ") || strings.Contains(fix, " touch ")
+		if takesFiles && strings.Contains(fix, " # ") {
+			t.Errorf("got %s", fix)
+		}
+	}
 }

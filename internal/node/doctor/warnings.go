@@ -99,8 +99,8 @@ var (
 	WarnAuditTarget  = kind("audit-target", Node, Warning, "an audit target is behind", ShowLog)
 	WarnAuditDamaged = kind("audit-damaged", Audit, Warning, "the audit log continues after a file that is damaged or was modified",
 		"sudo kmsd audit verify PATH")
-	WarnAuditMissing  = kind("audit-missing", Audit, Warning, "audit records are missing", "sudo rm PATH # if the records cannot be put back")
-	WarnAuditGap      = kind("audit-gap", Audit, Warning, "this node's searches lack audit records", "sudo -u kmsd touch PATH # if no node has the records")
+	WarnAuditMissing  = kind("audit-missing", Audit, Warning, "audit records are missing", "sudo rm PATH")
+	WarnAuditGap      = kind("audit-gap", Audit, Warning, "this node's searches lack audit records", "sudo -u kmsd touch PATH")
 	WarnAuditCopyLags = kind("audit-copy-lags", Audit, Warning, "this node's searches lack the newest part of another node's audit log", ShowLog)
 )
 
@@ -114,7 +114,7 @@ var (
 	WarnBackupsLeft    = kind("backups-left-over", Backups, Warning, "some backups do not expire", "rm OLD-BACKUP-FILES")
 	WarnBackupOwnKey   = kind("backups-under-own-key", Backups, Failed, "the automatic backups cannot be restored while this cluster is off",
 		"aws s3api delete-bucket-encryption --bucket BUCKET --endpoint-url STORE-URL")
-	WarnRecipients = kind("backup-recipients", Backups, Warning, "the backup recipients need a review", FixRecovery)
+	WarnRecipients = kind("backup-recipients", Backups, Warning, "the backup recipients need a review", "sudo kmsd backup recipients PUBLIC-KEYS")
 	WarnRehearsal  = kind("rehearsal", Backups, Warning, "this cluster is a rehearsal",
 		"kmsd setup --init --from-backup BACKUP --recovery-identity RECOVERY-FILE")
 )

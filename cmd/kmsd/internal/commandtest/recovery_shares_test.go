@@ -103,6 +103,9 @@ func TestRotateRecoveryToShares(t *testing.T) {
 		got := n.ask(rotate...)
 		recipient := firstValue(got.out, "recoveryRecipient")
 		h.wantSplit(got.out+got.err, recipient)
+		if strings.Contains(got.err, "ends any split") || strings.Contains(got.err, "Earlier releases") {
+			t.Errorf("got %+v", got)
+		}
 		n.wantPrinted(n.ask(rotate...), cli.ExitUsage, "never overwritten")
 		n.wantRecipients(recipient)
 
@@ -137,7 +140,7 @@ func TestRotateRecoveryToShares(t *testing.T) {
 		// kmsd backup recipients does not change which of them rotate-recovery replaces.
 		n.succeed("backup", "recipients", unknownRecipient(t), "--yes")
 		remote := []string{"--endpoint", "https://" + n.api, "--ca-bundle", n.created.CAFile}
-		n.doctor(append(remote, "--backup", file, "--recovery-identity", both)...).want("failed restore .*new backups: +=> sudo kmsd rotate-recovery --holder")
+		n.doctor(append(remote, "--backup", file, "--recovery-identity", both)...).want("failed restore .*new backups.* => sudo kmsd rotate-recovery --holder")
 		n.expect(cli.ExitOK, append([]string{"rotate-recovery"}, newShareHolders(t).flags...), "not the only way to open new backups")
 	})
 }

@@ -71,7 +71,9 @@ func (e *examination) checkRecipients() {
 		if len(e.keys.Sets) > 0 { // without these flags, the new identity would be whole
 			fix += " --holder FILE --holder FILE --threshold N --shares-dir DIR"
 		}
-		e.add(doctor.Restore.Fail("the recovery identity does not open the cluster's new backups", nil, fix))
+		const text = "the recovery identity does not open the cluster's new backups. If it was replaced, try the current one or its shares. " +
+			"Only if that is lost, make another"
+		e.add(doctor.Restore.Fail(text, nil, fix))
 	}
 }
 
