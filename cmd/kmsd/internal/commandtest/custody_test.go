@@ -137,3 +137,21 @@ func TestCustodyCommandWithAProfileIsNeverUnsigned(t *testing.T) {
 		}
 	})
 }
+
+// This is the one custody call that needs credentials on a node, and sudo drops them.
+func TestRefusedAccountCreationKeepsTheCredentials(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		n.init()
+		n.serve(socketCustody)
+		n.asRoot()
+		n.iam("CreateRole", "RoleName", "shared", "AssumeRolePolicyDocument",
+			`{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"sts:AssumeRole","Principal":{"AWS":"210987654321"}}}`)
+		n.asRoot()
+		got := n.run("account", "create", "--account-id", "210987654321", "--endpoint", "https://"+n.api, "--ca-bundle", n.created.CAFile)
+		n.wantPrinted(got, cli.ExitRefused, "with your credentials in the environment, run: "+
+			"sudo --preserve-env=AWS_ACCESS_KEY_ID,AWS_SECRET_ACCESS_KEY,AWS_SESSION_TOKEN kmsd account create")
+		n.wantPrinted(n.ask(lastCommand(got.err)...), cli.ExitOK, "210987654321")
+	})
+}

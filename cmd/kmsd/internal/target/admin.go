@@ -27,6 +27,8 @@ type Admin struct {
 	flags flagSet
 	// socketOnly is set if the command has no --endpoint.
 	socketOnly bool
+	// isCustody is set if the command embeds Custody.
+	isCustody bool
 	// mayOmitSignature is set if the command needs no credentials at the admin socket, but uses those that it finds.
 	mayOmitSignature bool
 	// ignoresCredentials keeps it from looking for them.

@@ -24,6 +24,7 @@ type Custody struct {
 func (c *Custody) prepare(ctx context.Context, std *cli.Streams, parsed *kong.Context) (*Admin, error) {
 	isOnNode := HasNode(std, c.Data) || std.CanSee(c.socket(std)) // elsewhere, missing credentials get the advice to name an endpoint
 	c.mayOmitSignature = c.NoSignRequest || (isOnNode && c.Profile == "")
+	c.isCustody = true
 	c.ignoresCredentials = c.NoSignRequest
 	admin, err := c.Admin.prepare(ctx, std, parsed)
 	if err == nil && c.NoSignRequest && (c.HasEndpoint() || c.Profile != "") {
@@ -41,7 +42,11 @@ func (a *Admin) explainCustody(args []string, err error) error {
 		if a.reach.Has(Node) {
 			where = "the node itself"
 		}
-		advised := fmt.Sprintf("%s On %s, run: sudo kmsd %s", safetext.Line(failure.Message), where, withoutServerFlags(args))
+		run := "run: sudo"
+		if !a.isCustody && !a.reach.Has(Unsigned) {
+			run = "with your credentials in the environment, run: sudo --preserve-env=AWS_ACCESS_KEY_ID,AWS_SECRET_ACCESS_KEY,AWS_SESSION_TOKEN"
+		}
+		advised := fmt.Sprintf("%s On %s, %s kmsd %s", safetext.Line(failure.Message), where, run, withoutServerFlags(args))
 		text := strings.Replace(err.Error(), failure.Error(), advised, 1)
 		return &cli.ExitError{Code: cli.ExitRefused, Err: errors.New(text)}
 	}
