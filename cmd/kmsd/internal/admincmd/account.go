@@ -49,18 +49,21 @@ func (c *accountCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	return printCredential(std, &c.Format, key)
+	return printCredential(std, &c.Format, key, "Account "+key.AccountID+" was created")
 }
 
-// printCredential prints the credential of a root user.
-func printCredential(std *cli.Streams, format *cli.Format, key *admin.RootCredential) error {
+// printCredential prints the credential of a root user. done says what has changed, in case that fails.
+func printCredential(std *cli.Streams, format *cli.Format, key *admin.RootCredential, done string) (err error) {
 	if format.JSON {
-		return format.Answer(std, key)
+		err = format.Answer(std, key)
+	} else {
+		err = std.Table(
+			[]string{"Account", key.AccountID}, []string{"Access key id", key.AccessKeyID},
+			[]string{"Secret access key", string(key.SecretAccessKey)},
+		)
 	}
-	return std.Table(
-		[]string{"Account", key.AccountID}, []string{"Access key id", key.AccessKeyID},
-		[]string{"Secret access key", string(key.SecretAccessKey)},
-	)
+	return cli.NotShown(err, "the root credential", done+", but nobody has the new access key.\n"+
+		"To get another, run on a node: sudo kmsd account reset-root "+key.AccountID)
 }
 
 // accountListCmd is "kmsd account list".
@@ -156,5 +159,5 @@ func resetRoot(ctx context.Context, std *cli.Streams, format *cli.Format, client
 	if err != nil {
 		return err
 	}
-	return printCredential(std, format, key)
+	return printCredential(std, format, key, "The root user's old access keys are revoked")
 }

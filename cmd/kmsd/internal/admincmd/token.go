@@ -53,14 +53,15 @@ func (c *tokenCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
+	expires := token.Expires.UTC().Format(time.RFC3339)
+	advice := "The token " + token.TokenID + " was created, and expires at " + expires + ". To get another, repeat the command"
 	if c.JSON {
-		return c.Answer(std, token)
+		return cli.NotShown(c.Answer(std, token), "the token", advice)
 	}
 	if _, err := io.WriteString(std.Out, string(token.Token)+"\n"); err != nil {
-		return err
+		return cli.NotShown(err, "the token", advice)
 	}
-	_, err = fmt.Fprintf(std.Err, "Valid until %s for %d node(s). Keep it secret: a node that joins can read every key.\n",
-		token.Expires.UTC().Format(time.RFC3339), token.Uses)
+	_, err = fmt.Fprintf(std.Err, "Valid until %s for %d node(s). Keep it secret: a node that joins can read every key.\n", expires, token.Uses)
 	return err
 }
 

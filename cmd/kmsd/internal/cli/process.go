@@ -39,6 +39,8 @@ type Process struct {
 	OpenTerminal func() (io.ReadWriteCloser, error)
 	// DetachStdin keeps Stdin from the programs that libraries start, unless it is nil.
 	DetachStdin func()
+	// SurviveClosedPipe makes a write to a closed Stdout or Stderr fail instead of ending the process, unless it is nil.
+	SurviveClosedPipe func()
 	// Network, Clock, DiskSpace and Stat replace the machine's in tests, unless they are nil.
 	Network   Network
 	Clock     Clock
@@ -70,8 +72,13 @@ func CurrentProcess() Process {
 		NotifyHangup:  notifyHangup,
 		OpenTerminal:  openTerminal,
 		DetachStdin:   detachStdin,
+
+		SurviveClosedPipe: surviveClosedPipe,
 	}
 }
+
+// surviveClosedPipe handles SIGPIPE. Programs that the command starts would inherit an ignored signal, but not a handler.
+func surviveClosedPipe() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) }
 
 func notifyHangup(c chan<- os.Signal) (stop func()) {
 	signal.Notify(c, syscall.SIGHUP)

@@ -9,7 +9,8 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
 )
 
-// An effect is what a command does to its target. It decides what happens if the target is typed empty.
+// An effect is what a command does to its target. It decides what happens if the target is typed empty, or if
+// the output is a closed pipe.
 type effect int
 
 const (
@@ -92,6 +93,10 @@ func effectOf(parsed *kong.Context) effect {
 		}
 	}
 	return result
+}
+
+func isDryRun(parsed *kong.Context) bool {
+	return slices.ContainsFunc(parsed.Flags(), func(flag *kong.Flag) bool { return flag.Name == "dry-run" && !flag.Target.IsZero() })
 }
 
 func effectOfOperation(name string) effect {

@@ -32,6 +32,10 @@ func Run(ctx context.Context, args []string, p cli.Process) (code int) {
 		return cli.ExitUsage
 	}
 	warnOfEmptyTargets(command, std)
+	// A change must clean up and say what it has done. A listing ends silently, as in "kmsd key list | head".
+	if p.SurviveClosedPipe != nil && effectOf(command) != reading && !isDryRun(command) {
+		p.SurviveClosedPipe()
+	}
 	command.BindTo(ctx, (*context.Context)(nil))
 	letServerParseAgain(command, args, p)
 	defer std.Flush()

@@ -66,7 +66,7 @@ type commandTree struct {
 	Seal             nodecmd.Seal               `cmd:"" help:"Change the seal that protects a node's root key."`
 	RotateCA         admincmd.RotateCA          `cmd:"" name:"rotate-ca" help:"Rotate the API CA. Run it once to create the next CA, and again with --finish when clients trust both the old and the new CA. Then remove the old one from every client." example:"kmsd rotate-ca"`
 	RotateRoot       admincmd.RotateRoot        `cmd:"" help:"Rotate the cluster's root key, which encrypts everything on the nodes' disks. The rotation runs in the background while the cluster keeps serving requests." example:"kmsd rotate-root"`
-	RotateRecovery   admincmd.RotateRecovery    `cmd:"" help:"Create a new recovery identity and encrypt future backups to it. The identity is printed only once, or split among holders." example:"kmsd rotate-recovery"`
+	RotateRecovery   admincmd.RotateRecovery    `cmd:"" help:"Create a new recovery identity and encrypt future backups to it. The identity is printed only once, or split among holders." example:"kmsd rotate-recovery --holder ada.pub --holder bo.pub --holder cy.pub --threshold 2 --shares-dir shares"`
 	Unseal           admincmd.Unseal            `cmd:"" help:"Submit one share to a node that is waiting to be unsealed (seal shamir:…). The share is read from the terminal or from standard input." example:"kmsd unseal"`
 	CA               admincmd.CA                `cmd:"" name:"ca" help:"Print the API CA certificate, for use as AWS_CA_BUNDLE." example:"kmsd ca >kmsd-ca.pem"`
 	Config           configCmd                  `cmd:"" help:"Check a node's configuration, or read and change the cluster settings."`

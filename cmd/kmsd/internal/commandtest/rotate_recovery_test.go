@@ -14,7 +14,10 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 )
 
-const printedIdentity = `(?s).*AGE-SECRET-KEY-1.*`
+const (
+	printedIdentity = `(?s).*AGE-SECRET-KEY-1.*`
+	endsSplit       = "Warning: .* ends any split into shares.*--holder.\n"
+)
 
 // No identity is printed for a caller that the cluster refuses.
 func TestRotateRecoveryIsRefusedBeforeItPrints(t *testing.T) {
@@ -34,11 +37,11 @@ func TestRotateRecoveryIsRefusedBeforeItPrints(t *testing.T) {
 
 		n.asRoot()
 		n.env["AWS_SECRET_ACCESS_KEY"] = strings.Repeat("x", 40)
-		n.want(cli.ExitRefused, "", "kmsd: InvalidSignatureException: .*\n.*add --no-sign-request\n", "rotate-recovery")
+		n.want(cli.ExitRefused, "", endsSplit+"kmsd: InvalidSignatureException: .*\n.*add --no-sign-request\n", "rotate-recovery")
 		id, secret := key[0][1]+key[1][1], key[0][2]+key[1][2]
 		n.useKey(id, secret)
-		n.want(cli.ExitRefused, "", "kmsd: AccessDeniedException: .*kmsd:SetRecoveryRecipient.*\n  To see why: .*\n", "rotate-recovery")
-		n.want(cli.ExitRefused, "", "kmsd: AccessDeniedException: .*\n.*\n", "rotate-recovery", "--json")
+		n.want(cli.ExitRefused, "", endsSplit+"kmsd: AccessDeniedException: .*kmsd:SetRecoveryRecipient.*\n  To see why: .*\n", "rotate-recovery")
+		n.want(cli.ExitRefused, "", endsSplit+"kmsd: AccessDeniedException: .*\n.*\n", "rotate-recovery", "--json")
 		if got := recipient(); got != before {
 			t.Errorf("backups are encrypted to %s, want %s", got, before)
 		}
@@ -46,7 +49,7 @@ func TestRotateRecoveryIsRefusedBeforeItPrints(t *testing.T) {
 		n.iam("PutUserPolicy", "UserName", "ana", "PolicyName", "rotate", "PolicyDocument",
 			`{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"kmsd:SetRecoveryRecipient","Resource":"*"}}`)
 		n.useKey(id, secret)
-		got := n.want(cli.ExitOK, printedIdentity, "(?s)Warning: .*run: kmsd rotate-root.*", "rotate-recovery", "--json")
+		got := n.want(cli.ExitOK, printedIdentity, endsSplit+"(?s)Warning: .*run: kmsd rotate-root.*", "rotate-recovery", "--json")
 		if after := recipient(); after == before || !strings.Contains(got.out, `"`+after+`"`) {
 			t.Errorf("backups are encrypted to %s, which was not printed", after)
 		}
@@ -64,9 +67,9 @@ func TestRotateRecoveryFailsAfterItPrints(t *testing.T) {
 		code          int
 		out, err      string
 	}{
-		{lost, lost, cli.ExitFailed, "", "kmsd: no answer from .*closed\n"},
-		{invalid, lost, cli.ExitUnknown, printedIdentity, "kmsd: it is not known .* Keep the old recovery identity as well as this one.*\n"},
-		{invalid, "AccessDeniedException", cli.ExitRefused, printedIdentity, "kmsd: AccessDeniedException.* Discard the identity .*\n"},
+		{lost, lost, cli.ExitFailed, "", endsSplit + "kmsd: no answer from .*closed\n"},
+		{invalid, lost, cli.ExitUnknown, printedIdentity, endsSplit + "kmsd: it is not known .*\n  Keep the old recovery identity as well as this one.*\n"},
+		{invalid, "AccessDeniedException", cli.ExitRefused, printedIdentity, endsSplit + "kmsd: AccessDeniedException.*\n  Discard the identity .*\n"},
 	} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			code := tt.change

@@ -84,8 +84,11 @@ func (c *Join) joinWith(ctx context.Context, std *cli.Streams, sealer seal.Seale
 		UnderOwnKey: func() { printProblem(std, node.SealUnderOwnKey) },
 	})
 	out := JoinResult{c.Config.Data, config.TakeShares(sealer)}
-	if err == nil || out.SealShares != nil {
-		err = errors.Join(err, c.show(std, out))
+	if out.SealShares != nil {
+		advice := "This node cannot start without them. Remove " + c.Config.Data + ", and join again with a new token"
+		err = errors.Join(err, cli.NotShown(c.show(std, out), "the shares of the seal", advice))
+	} else if err == nil {
+		err = c.show(std, out)
 	}
 	var refusal *kms.Error
 	if errors.As(err, &refusal) {

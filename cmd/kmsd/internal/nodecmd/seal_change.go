@@ -71,15 +71,23 @@ func (c *sealChangeCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return fmt.Errorf("changing the seal: %w", err)
 	}
-	if c.JSON {
-		return std.JSON(out)
+	err = c.show(std, *out)
+	if len(out.SealShares) == 0 {
+		return err
 	}
-	return c.show(std, *out)
+	advice := "The root key was resealed, but nobody has these shares. Leave the configuration as it is, and repeat the command"
+	if len(c.FromBackup) == 0 { // for a stopped node, the command would ask for the lost shares first
+		advice += " while the node runs with its old seal"
+	}
+	return cli.NotShown(err, "the shares of the new seal", advice)
 }
 
 // show prints the new settings. It omits a spare seal that needs interactive input, because a node
 // that was unsealed without that input could not rotate its root key.
 func (c *sealChangeCmd) show(std *cli.Streams, out SealChangeResult) error {
+	if c.JSON {
+		return std.JSON(out)
+	}
 	seals, err := c.to()
 	if err != nil {
 		return err

@@ -8,8 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -30,7 +32,10 @@ func (s *setupRun) invite(ctx context.Context, sealer seal.Sealer, founded *Init
 	}
 	s.say("Run one of these lines on each of the other nodes. Keep them secret: each admits one node within an hour,\nand a node can read every key.\n")
 	for _, token := range tokens {
-		s.say("  echo %s | %s --token -\n", token, s.joinLine())
+		if err := s.std.Printf("  echo %s | %s --token -\n\n", token, s.joinLine()); err != nil {
+			return cli.NotShown(err, "the join tokens", "The cluster exists. "+lostFirstSecrets+"\nTo start the node, run: "+s.again()+
+				"\nTo get a join token then, run: "+doctor.FixAddNode)
+		}
 	}
 	if s.Config.Site != "" {
 		s.say("Add --site NAME to each line.\n")

@@ -69,12 +69,15 @@ func (s *setupRun) checkSettings(ctx context.Context) error {
 	})
 }
 
+const lostFirstSecrets = "If you lost the secrets of the first run, replace them with sudo kmsd root-credential reset and sudo kmsd rotate-recovery,\n" +
+	"which needs --holder to split the new identity."
+
 // createNode creates or joins a cluster unless the data directory has a node, and records the cluster's ID.
 func (s *setupRun) createNode(ctx context.Context) (err error) {
 	if s.clusterID != "" {
 		s.say("This machine already is a node of cluster %s.", s.clusterID)
 		if s.Init {
-			s.say("If you lost the secrets of the first run, replace them with sudo kmsd root-credential reset and sudo kmsd rotate-recovery.")
+			s.say(lostFirstSecrets)
 		}
 		if s.Splits() {
 			s.say("This run wrote no shares. To replace the recovery identity with new shares, pass --holder to sudo kmsd rotate-recovery.")
@@ -190,17 +193,17 @@ func (s *setupRun) joinCluster(ctx context.Context, sealer seal.Sealer, spare st
 	return nil
 }
 
-// handOver prints secrets that are stored nowhere else. An operator who is answering questions also
-// confirms that they are saved.
+// handOver prints secrets that are stored nowhere else, before they take effect. An operator who is answering
+// questions also confirms that they are saved.
 func (s *setupRun) handOver(ctx context.Context, secrets string) error {
 	if secrets == "" {
 		return nil
 	}
-	if isDiscarded(s.std.Raw) {
-		return usageError(errors.New("standard output is discarded, but this command prints secrets that are shown only once"))
+	if err := s.std.RefuseDiscardedOutput(); err != nil {
+		return err
 	}
 	if _, err := io.WriteString(s.std.Out, "\n"+secrets); err != nil {
-		return fmt.Errorf("printing the secrets: %w", err)
+		return cli.NotShown(err, "the secrets", "They have not taken effect, and the next run prints others")
 	}
 	if f, ok := s.std.Raw.(*os.File); ok {
 		_ = f.Sync() // fails for terminals and pipes
@@ -212,14 +215,4 @@ func (s *setupRun) handOver(ctx context.Context, secrets string) error {
 		}
 	}
 	return nil
-}
-
-func isDiscarded(w any) bool {
-	f, ok := w.(*os.File)
-	if !ok {
-		return false
-	}
-	out, outErr := f.Stat()
-	null, nullErr := os.Stat(os.DevNull)
-	return outErr == nil && nullErr == nil && os.SameFile(out, null)
 }

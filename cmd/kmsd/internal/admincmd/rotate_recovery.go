@@ -1,0 +1,171 @@
+package admincmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/internal/client/adminclient"
+	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/internal/sys/failpoint"
+	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/kms"
+)
+
+// RotateRecovery is "kmsd rotate-recovery".
+type RotateRecovery struct {
+	target.Custody
+	cli.Confirmation
+	backupfile.SplitFlags
+}
+
+// Validate checks the flags that split the identity.
+func (c *RotateRecovery) Validate() error { return c.ValidateSplit() }
+
+// Reach implements target.Command.
+func (*RotateRecovery) Reach() target.Reach { return target.Cluster | target.Changes }
+
+// recoveryPrinted is hit after the new identity is printed and before it takes effect.
+var recoveryPrinted = failpoint.New("recovery identity printed")
+
+// Run prints the new identity, or writes its shares, before the cluster uses it: in the other order,
+// a crash or a failed write would leave backups encrypted to an identity that nobody has.
+func (c *RotateRecovery) Run(ctx context.Context, std *cli.Streams) error {
+	if err := c.checkDestination(std); err != nil {
+		return err
+	}
+	client, err := c.Client(std)
+	if err != nil {
+		return err
+	}
+	if !c.Splits() { // the cluster does not know whether its identity is split
+		fmt.Fprintln(std.Err, "Warning: the new identity will be shown whole, which ends any split into shares. To split it, pass --holder.")
+	}
+	if err := c.AskOnTerminal(std, "The current recovery identity will not open future backups."); err != nil {
+		return err
+	}
+	if err := c.checkPermission(ctx, client); err != nil {
+		return err
+	}
+	out, err := c.generate(ctx, std, client)
+	if err != nil {
+		return err
+	}
+	if err := c.announce(std, out); err != nil {
+		return cli.NotShown(err, "the recovery identity", c.discardAdvice()+". Then repeat the command")
+	}
+	recoveryPrinted.Hit("")
+	if err := client.SetRecoveryRecipient(ctx, out.RecoveryRecipient); err != nil {
+		return fmt.Errorf("%w\n%s", err, c.adviseAfter(err))
+	}
+	defer c.reportOtherRecipients(ctx, std, client, out.RecoveryRecipient)
+	defer backupfile.AdviseRootRotation(std.Err, "the old identity", c.Flags(std))
+	if c.JSON {
+		return nil
+	}
+	_, err = io.WriteString(std.Out, "New backups are encrypted to this identity. Older ones remain encrypted to the old identity, so keep it\n"+
+		"for as long as you keep them. Create a new backup now with kmsd backup create.\n")
+	if c.Splits() {
+		return cli.NotShown(err, "the result", "New backups are encrypted to the new shares, so keep them")
+	}
+	// A reader that has gone away may have dropped the identity too.
+	return cli.NotShown(err, "the result", "New backups are encrypted to the new identity. Unless you have saved it, repeat the command now")
+}
+
+// checkDestination checks that somebody will have the new identity: the holders, or the reader of the output.
+func (c *RotateRecovery) checkDestination(std *cli.Streams) error {
+	if c.Splits() {
+		return c.ReadHolders()
+	}
+	return std.RefuseDiscardedOutput()
+}
+
+// generate makes a post-quantum identity if the cluster has such recipients. The caller need not be allowed to read them.
+func (c *RotateRecovery) generate(ctx context.Context, std *cli.Streams, client *adminclient.Client) (*backupfile.Recovery, error) {
+	s, err := client.Status(ctx)
+	if err != nil || !slices.ContainsFunc(s.BackupRecipients, backupfile.IsHybrid) {
+		return c.NewRecovery(std.Getenv)
+	}
+	out, err := c.NewHybridRecovery(std.Getenv)
+	if err == nil && c.Splits() {
+		fmt.Fprintln(std.Err, "Warning: the new identity is post-quantum, like the cluster's recipients. Earlier releases of kmsd cannot combine its shares.")
+	}
+	return out, err
+}
+
+func (c *RotateRecovery) announce(std *cli.Streams, out *backupfile.Recovery) error {
+	if c.JSON {
+		return std.JSON(out)
+	}
+	_, err := io.WriteString(std.Out, c.Describe(out))
+	return err
+}
+
+// adviseAfter says what to keep when the cluster has not confirmed the new identity.
+func (c *RotateRecovery) adviseAfter(err error) string {
+	failure, ok := errors.AsType[*adminclient.Error](err)
+	switch {
+	case ok && failure.Code == kms.CodeValidation:
+		return c.discardAdvice() + "\nThis command makes a post-quantum identity only if it can read the recipients, as on a node or with kmsd:GetStatus"
+	case ok && failure.Outcome == adminclient.Refused:
+		return c.discardAdvice()
+	case c.Splits():
+		return "Keep the old recovery identity as well as these shares, and try again with another --shares-dir"
+	}
+	return "Keep the old recovery identity as well as this one, and try again"
+}
+
+// discardAdvice is for a new identity that has not taken effect.
+func (c *RotateRecovery) discardAdvice() string {
+	if c.Splits() {
+		return "Delete the new shares: backups are still encrypted to the old identity"
+	}
+	return "Discard the identity that was printed: backups are still encrypted to the old one"
+}
+
+// reportOtherRecipients names the recipients that the rotation has kept. The caller need not be allowed to read them.
+func (c *RotateRecovery) reportOtherRecipients(ctx context.Context, std *cli.Streams, client *adminclient.Client, recovery string) {
+	s, err := client.Status(ctx)
+	if err != nil || !slices.Contains(s.BackupRecipients, recovery) { // or the node has not applied the change yet
+		_ = safetext.Fprintf(std.Err, "Any other backup recipients stay. To list them, run: kmsd status%s\n", c.Flags(std))
+		return
+	}
+	others := slices.DeleteFunc(s.BackupRecipients, func(r string) bool { return r == recovery })
+	if len(others) == 0 {
+		return
+	}
+	remove := "kmsd backup recipients " + recovery + c.Flags(std)
+	if !c.HasEndpoint() {
+		host := doctor.Host{Runs: doctor.RunsIn(std.Getenv), Name: s.Name, Data: c.Data, Config: c.Config}
+		remove = host.AsRoot("backup recipients " + recovery)
+	}
+	if c.Splits() {
+		fmt.Fprintln(std.Err, "Warning: the shares are not the only way to open new backups. One of these may be an earlier recovery identity.")
+	}
+	_ = safetext.Fprintf(std.Err, "These backup recipients stay: %s\nTo remove them all, run: %s\n", strings.Join(others, ", "), remove)
+}
+
+// ProbeRecipient is not a public key. The audit log shows it as the parameter of a refused call.
+const ProbeRecipient = "permission-check"
+
+// checkPermission returns the error with which the cluster would refuse the change, so that no useless
+// identity is printed. The admin API has no dry run, but the leader validates a recipient only after it
+// has authenticated and authorized the caller. So it sends one that can never be accepted.
+func (c *RotateRecovery) checkPermission(ctx context.Context, client *adminclient.Client) error {
+	err := client.SetRecoveryRecipient(ctx, ProbeRecipient)
+	if e, ok := errors.AsType[*adminclient.Error](err); ok {
+		if e.Code == kms.CodeValidation {
+			return nil
+		}
+		if e.Outcome == adminclient.Unknown {
+			e.Outcome = adminclient.Failed // this call cannot have changed anything
+		}
+	}
+	return err
+}
