@@ -200,7 +200,7 @@ func TestRefusedLoginPrintsAMRAndACR(t *testing.T) {
 		s.credentials(cli.ExitRefused, printed)
 
 		s.administer("team create web --no-rights --group shop")
-		s.login(cli.ExitOK, "team shop does not admit you.*"+printed, "")
+		s.login(cli.ExitUsage, "team shop does not admit you.*"+printed, "")
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
@@ -66,10 +67,35 @@ func (c cache) write(s *signIn) error {
 	return replaceFile(c.file(), text, 0o600)
 }
 
+// roleFile holds the ARN of the profile's role, which outlasts a sign-in that is ended or damaged.
+func (c cache) roleFile() string { return filepath.Join(c.dir, "role") }
+
+// role returns the ARN of the profile's role, or "" if it has none.
+func (c cache) role() string {
+	if s, err := c.read(); err == nil {
+		return s.Role
+	}
+	text, _ := os.ReadFile(c.roleFile()) // missing before the first sign-in
+	return string(text)
+}
+
+func (c cache) writeRole(role string) error { return replaceFile(c.roleFile(), []byte(role), 0o600) }
+
+// forgetRole is for a profile that now has an access key.
+func (c cache) forgetRole() error {
+	if err := os.Remove(c.roleFile()); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
 // replace saves a new sign-in. It returns the previous one, or nil if that is missing or damaged.
 func (c cache) replace(ctx context.Context, s *signIn) (previous *signIn, err error) {
 	err = c.locked(ctx, func() error {
 		previous, _ = c.read()
+		if err := c.writeRole(s.Role); err != nil {
+			return err
+		}
 		return c.write(s)
 	})
 	return previous, err

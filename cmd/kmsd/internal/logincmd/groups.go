@@ -9,10 +9,12 @@ import (
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
-// String tells a person who was refused what the token says about them.
+// String tells a person who was refused what the token says about them. The cluster does not say what a team lacks,
+// and a repeated login would reuse the browser's session at the provider, so it always says how to add a factor.
 func (t *idToken) String() string {
 	groups := cmp.Or(t.groupsProblem(), fmt.Sprintf("the groups %q", t.groups))
-	return fmt.Sprintf("Your ID token has the subject %q and %s.\nIt has %s and %s. A team can require a value there, such as amr=mfa for a second factor.",
+	return fmt.Sprintf("Your ID token has the subject %q and %s.\nIt has %s and %s. A team can require a value there, such as amr=mfa for a second factor.\n"+
+		"To sign in afresh, sign out at the identity provider in your browser, then log in again and use the factor.",
 		t.claim("sub"), groups, t.describe("amr"), t.describe("acr"))
 }
 

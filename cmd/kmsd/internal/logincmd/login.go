@@ -124,6 +124,9 @@ func (c *Login) Run(ctx context.Context, std *cli.Streams) error {
 		if _, err := endSignIn(ctx, std, c.Profile); err != nil {
 			return err
 		}
+		if err := cacheOf(std, c.Profile).forgetRole(); err != nil {
+			return err
+		}
 	}
 	return c.report(ctx, std, principal)
 }

@@ -19,7 +19,7 @@ type Logout struct {
 	cli.Confirmation
 }
 
-// Run deletes a profile's credentials. It keeps the endpoint, so that the profile never leads to AWS.
+// Run deletes a profile's credentials. It keeps the endpoint, so that the profile never leads to AWS, and the team.
 func (c *Logout) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.resolve(std); err != nil {
 		return err
@@ -78,6 +78,9 @@ func endSignIn(ctx context.Context, std *cli.Streams, profile string) (found boo
 	var notRevoked error
 	err = cache.locked(ctx, func() error {
 		s, notRevoked = cache.read()
+		if s != nil {
+			_ = cache.writeRole(s.Role) // logins of earlier releases did not; a full disk must not prevent a logout
+		}
 		return durable.Remove(cache.file())
 	})
 	if err != nil {

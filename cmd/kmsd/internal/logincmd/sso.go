@@ -81,11 +81,7 @@ func (c *Login) withProvider(ctx context.Context, std *cli.Streams, ca []byte) (
 	s.Subject = first.token.claim("sub")
 	s.RefreshToken = first.refreshToken
 	s.RefreshUntil = time.Now().Add(signInLifetime)
-	s.Role, err = c.findRole(ctx, std, s, first.token, settings.Roles)
-	if err != nil {
-		return "", err
-	}
-	s.Session, principal, err = s.Cluster.assume(ctx, std, first.token, s.Role)
+	principal, err = c.startSession(ctx, std, s, first.token, settings.Roles)
 	if err != nil {
 		return "", err
 	}
@@ -125,7 +121,6 @@ func (c *Login) pinProvider(ctx context.Context, std *cli.Streams, s *signIn, se
 	previous, _ := cacheOf(std, c.Profile).read() // a damaged cache pins nothing
 	if previous != nil && previous.Provider.Issuer == settings.Issuer {
 		s.Provider.CA = previous.Provider.CA
-		s.Role = previous.Role
 	}
 	if c.IssuerCA != "" {
 		bundle, err := kmsclient.ReadCABundle(c.IssuerCA)
@@ -166,10 +161,10 @@ func (s *signIn) pins() string {
 
 // repeatCommand returns the command that repeats this login. The profile remembers its team and the CAs.
 func (c *Login) repeatCommand() string {
-	command := "kmsd login " + safetext.ShellWord(strings.Join(c.urls, ",")) + " --sso"
+	command := safetext.NewCommand("kmsd login", strings.Join(c.urls, ",")).Trusted("--sso")
 	add := func(flag, value, byDefault string) {
 		if value != byDefault {
-			command += " " + flag + " " + safetext.ShellWord(value)
+			command = command.Flag(flag, value)
 		}
 	}
 	add("--profile", c.Profile, kmsclient.LoginProfile)
@@ -180,10 +175,10 @@ func (c *Login) repeatCommand() string {
 	add("--account", c.Account, "")
 	add("--scope", strings.Join(c.Scope, ","), "")
 	if c.Device {
-		command += " --device"
+		command = command.Trusted("--device")
 	}
 	if c.NoOfflineAccess {
-		command += " --no-offline-access"
+		command = command.Trusted("--no-offline-access")
 	}
-	return command
+	return command.String()
 }

@@ -66,7 +66,7 @@ func (c *Login) withNewKey(ctx context.Context, std *cli.Streams, ca []byte) (pr
 	case !isUser || c.saved.SessionToken != "":
 		return "", cli.Usagef("--rotate replaces only a person's own access key, and the profile is that of %s", caller.Arn)
 	case strings.HasPrefix(userPath, kms.AppPath):
-		return "", cli.Usagef("the profile is that of an application: use kmsd app rotate %s", path.Base(caller.Arn))
+		return "", cli.Usagef("the profile is that of an application: use %s", safetext.NewCommand("kmsd app rotate", path.Base(caller.Arn)))
 	}
 	s := &swap{c, std, ca, caller.Arn, c.saved}
 	return s.user, s.run(ctx)
@@ -181,12 +181,12 @@ func (s *swap) explainDenial(err error) error {
 	if kmsclient.CauseOf(err) != kmsclient.AccessDenied {
 		return err
 	}
-	command := "kmsd user rotate " + path.Base(s.user)
+	command := safetext.NewCommand("kmsd user rotate", path.Base(s.user))
 	switch {
 	case s.invitation == nil:
-		err = fmt.Errorf("you may not replace your own access key. Unless the cluster is being upgraded, ask an administrator to run: %s --invite", command)
+		err = fmt.Errorf("you may not replace your own access key. Unless the cluster is being upgraded, ask an administrator to run: %s", command.Trusted("--invite"))
 	case time.Now().After(s.invitation.Expires):
-		err = fmt.Errorf("the invitation has expired. Ask an administrator to run: %s --invite", command)
+		err = fmt.Errorf("the invitation has expired. Ask an administrator to run: %s", command.Trusted("--invite"))
 	default:
 		err = fmt.Errorf("the cluster does not let you accept the invitation, as while a node runs an earlier release. Ask an administrator to run: %s", command)
 	}
