@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -42,8 +43,8 @@ func (c *checker) checkLocalMembers(ctx context.Context, resource string, action
 		}
 	}
 	for _, list := range sortedSet(lists) {
-		c.warn("on %[1]s, a policy still refuses %[2]s to the local members %[3]s. See: kmsd explain USER %[4]s %[1]s",
-			resource, strings.Join(refused[list], ", "), list, refused[list][0])
+		c.warn("on %s, a policy still refuses %s to the local members %s. See: %s",
+			resource, strings.Join(refused[list], ", "), list, safetext.NewCommand("kmsd explain USER", refused[list][0], resource))
 	}
 	if len(exempt) > 0 {
 		c.warn("on %s, that refusal does not apply to the local members %s", resource, someNames(sortedSet(exempt)))

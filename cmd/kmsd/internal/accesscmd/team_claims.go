@@ -7,11 +7,12 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // ClaimFlag names what a team requires of a sign-in at the identity provider.
 type ClaimFlag struct {
-	RequireClaim []string `sep:"none" placeholder:"CLAIM=VALUE" help:"Admit only ID tokens with this value in amr or acr, such as amr=mfa for a second factor. If you repeat the flag, a token needs all the values. Local users are not covered."`
+	RequireClaim []string `sep:"none" placeholder:"CLAIM=VALUE" help:"Admit only ID tokens with this value in amr or acr, such as amr=mfa for a second factor. If you repeat the flag, a token needs all the values. Local users and the team's applications are not covered."`
 }
 
 const (
@@ -110,27 +111,39 @@ func explainTrustSize(err error) error {
 	return fmt.Errorf("%w\nThe team's groups and required claims do not fit in a trust policy, so they are unchanged. Give it fewer groups", err)
 }
 
-// localMemberWarning returns the warning that a team's required claims do not cover its local users, or "" if it lacks
-// either.
-func localMemberWarning(team string, claims, users []string) string {
-	if len(claims) == 0 || len(users) == 0 {
-		return ""
+// checkAccessKeys warns that a team's required claims cover neither its local users nor the applications that it runs.
+func (c *checker) checkAccessKeys(claims, applications []string) {
+	if len(claims) == 0 {
+		return
 	}
-	return fmt.Sprintf("the team %[1]s requires %[2]s, but local users get its rights with only an access key: %[3]s. "+
-		"To remove one: kmsd user update NAME --remove-team %[1]s", team, cell(claims), cell(users))
+	if len(c.members) > 0 {
+		c.warn("the team %s requires %s, but local users get its rights with only an access key: %s. To remove one: %s",
+			c.name(), cell(claims), cell(userNames(c.members)), safetext.NewCommand("kmsd user update NAME").Flag("--remove-team", c.name()))
+	}
+	if len(applications) > 0 {
+		c.warn("the team %s requires %s, but members can use the rights of its applications with only an access key: %s. To take one back: %s",
+			c.name(), cell(claims), cell(applications), safetext.NewCommand("kmsd app update NAME").Flag("--remove-team", c.name()))
+	}
 }
 
-// warnOfLocalMembers warns in a dry run that new required claims do not cover local users. After a change, showTeam
+// warnOfAccessKeys warns in a dry run of those whom new required claims do not cover. After a change, showTeam
 // gives that warning.
-func (c *teamUpdate) warnOfLocalMembers(ctx context.Context, a *identity, next *signOn) error {
+func (c *teamUpdate) warnOfAccessKeys(ctx context.Context, a *identity, next *signOn) error {
 	if !c.DryRun || len(c.RequireClaim) == 0 {
 		return nil
 	}
-	members, err := a.loadGroup(ctx)
-	if warning := localMemberWarning(a.name(), next.RequiredClaims, userNames(members)); warning != "" {
-		a.session.note("Warning: %s", warning)
+	if _, err := a.loadGroup(ctx); err != nil {
+		return err
 	}
-	return err
+	check := checker{identity: a}
+	var applications []string
+	if p, err := a.session.loadPolicy(ctx, a.name(), a); err == nil {
+		applications = check.applications(ctx, p)
+	} else {
+		check.warn("could not check whether the team runs applications: %s", firstLine(err))
+	}
+	check.checkAccessKeys(next.RequiredClaims, applications)
+	return nil
 }
 
 // warnOfRequiredClaims says which of a user's new teams require claims. It only warns if it cannot tell.

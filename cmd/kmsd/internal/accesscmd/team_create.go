@@ -8,6 +8,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/apis/teamclaims"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 type teamCreate struct {
@@ -60,8 +61,8 @@ func (c *teamCreate) Run(ctx context.Context, std *cli.Streams) error {
 		s.note("Members can also list the names of what they cannot use: %s.", cell(kinds))
 	}
 	if len(c.Group) == 0 {
-		s.note("To add a person: kmsd user create NAME --team %s --invite", c.Name)
-		s.note("To add a group of single sign-on: kmsd team update %s --group GROUP", c.Name)
+		s.note("To add a person: %s", safetext.NewCommand("kmsd user create NAME").Flag("--team", c.Name).Trusted("--invite"))
+		s.note("To add a group of single sign-on: %s", addGroupCommand(c.Name))
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/apis/teamclaims"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -149,6 +150,10 @@ func (f *GroupFlags) addGroups(ctx context.Context, s *session, old signOn) (*si
 	next.Groups = sortedSet(slices.Concat(next.Groups, f.Group))
 	next.RequiredClaims = old.RequiredClaims
 	return next, nil
+}
+
+func addGroupCommand(team string) safetext.Command {
+	return safetext.NewCommand("kmsd team update", team).Trusted("--group GROUP")
 }
 
 // activeSignOn returns the issuer, audiences and claim of single sign-on, or nil if the caller's account has none.

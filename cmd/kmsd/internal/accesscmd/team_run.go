@@ -14,13 +14,20 @@ func (a *identity) teamRef() ownership.TeamRef {
 	return ownership.TeamRef{Team: a.name(), RoleID: a.RoleId}
 }
 
-// findTeamToRun returns the team that is to run an application, and fails if it cannot be given one.
+// findTeamToRun returns the team that is to run an application, and fails if it cannot be given one. It warns if the
+// team requires claims, which an application's access key does not need.
 func (s *session) findTeamToRun(ctx context.Context, name string) (*identity, error) {
 	team, err := s.forFamily(teams).findExisting(ctx, name)
-	if err == nil {
-		_, err = team.loadRunPolicy(ctx)
+	if err != nil {
+		return nil, err
 	}
-	return team, err
+	if _, err := team.loadRunPolicy(ctx); err != nil {
+		return nil, err
+	}
+	if own, _ := team.signOn(); len(own.RequiredClaims) > 0 {
+		s.note("Warning: the team %s requires %s, but members can use this application's rights with only an access key.", team.name(), cell(own.RequiredClaims))
+	}
+	return team, nil
 }
 
 // loadRunPolicy reads the policy with which a team runs applications. It refuses one that could give any other

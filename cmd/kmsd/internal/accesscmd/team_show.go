@@ -90,13 +90,11 @@ func (a *identity) showTeam(ctx context.Context, asJSON bool) error {
 	r := c.storedRights(ctx, p)
 	c.checkRemovedKeys(ctx, r)
 	c.checkGroups(ctx)
-	if warning := localMemberWarning(a.name(), s.RequiredClaims, s.Users); warning != "" {
-		c.warn("%s", warning)
-	}
 	for _, owned := range prefixes(p.otherPolicies()) {
 		c.checkPrefixPolicy(ctx, owned)
 	}
 	runs := c.applications(ctx, p)
+	c.checkAccessKeys(s.RequiredClaims, runs)
 	if asJSON {
 		return a.session.std.JSON(teamDetails{s, r, prefixes(p.otherPolicies()), runs, withoutPrefixes(p.otherPolicies()), additions, c.warnings, unlistedShares})
 	}
@@ -162,7 +160,7 @@ func (c *checker) checkGroups(ctx context.Context) {
 		c.warn("could not compare the groups with the single sign-on settings: %v", err)
 	case active == nil:
 	case !active.sharesGroupsWith(own) || len(without(active.Audiences, own.Audiences)) > 0:
-		c.warn("the groups are for another issuer, client or claim than single sign-on uses. To admit a group of %s, run: kmsd team update %s --group GROUP",
-			active.Issuer, c.name())
+		c.warn("the groups are for another issuer, client or claim than single sign-on uses. To admit a group of %s, run: %s",
+			active.Issuer, addGroupCommand(c.name()))
 	}
 }

@@ -235,5 +235,5 @@ func (c *teamUpdate) newSignOn(ctx context.Context, a *identity) (*signOn, error
 	if next.admitsByEmail() && !alreadyRequired {
 		a.session.note("Warning: %s", teamclaims.VerificationWarning)
 	}
-	return next, c.warnOfLocalMembers(ctx, a, next)
+	return next, c.warnOfAccessKeys(ctx, a, next)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 type updateCmd struct {
@@ -108,7 +109,7 @@ func (c *updateCmd) update(ctx context.Context, a *identity) error {
 		return err
 	}
 	if r.empty() && !r.generates(p.text) && !c.NoRights {
-		return cli.Usagef("no rights would remain: pass --no-rights, or use kmsd app delete %s", c.Name)
+		return cli.Usagef("no rights would remain: pass --no-rights, or use %s", safetext.NewCommand("kmsd app delete", c.Name))
 	}
 	if dropped := c.dropped(a, t); dropped != "" { // earlier releases accept this change, so scripts may rely on it
 		a.session.note("Warning: this drops %s. To keep it, repeat the command with %s.", dropped, allGitHubFlags)
