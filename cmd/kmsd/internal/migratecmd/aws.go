@@ -8,6 +8,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/transfer"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 const onlyKeys = "keys"
@@ -43,7 +44,7 @@ func (s *awsSource) selectsAlias(alias string) bool {
 }
 
 func (s *awsSource) argumentsFor(e *entry) string {
-	return commandLine("--only", e.Kind+"s", "--exact", e.Source)
+	return safetext.NewCommand("--only "+e.Kind+"s --exact", e.Source).String()
 }
 
 // needsList reports whether values of a kind are copied, or decide which keys are.

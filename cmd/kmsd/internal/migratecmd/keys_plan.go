@@ -11,6 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/transfer"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // A keyCopy is what a key's pair gets from it.
@@ -74,8 +75,11 @@ func (k *keyPlan) examineUnlisted(ctx context.Context, e *entry, describeErr err
 }
 
 func (k *keyPlan) advisePairing(e *entry) {
-	command := commandLine("kmsd", "key", "update", "KEY", "--tag", transfer.PairTag+"="+e.SourceARN) + k.targetFlags
-	e.advise("To pair "+e.Source+" by hand, create a key with the same restrictions in the target, and tag it", command)
+	e.advise("To pair "+e.Source+" by hand, create a key with the same restrictions in the target, and tag it", k.pairingCommand(e))
+}
+
+func (k *keyPlan) pairingCommand(e *entry) string {
+	return safetext.NewCommand("kmsd key update KEY").Flag("--tag", transfer.PairTag+"="+e.SourceARN).Trusted(k.targetFlags).String()
 }
 
 // examineUnpaired plans to create a pair, or to adopt the key that has its aliases.

@@ -26,7 +26,7 @@ type source interface {
 	list(ctx context.Context) ([]*entry, error)
 	// read returns nil if the item no longer exists.
 	read(ctx context.Context, e *entry) (*item, error)
-	// argumentsFor returns the part of a command line that selects one entry.
+	// argumentsFor returns the end of a command line that selects one entry. Nothing may follow it.
 	argumentsFor(e *entry) string
 }
 

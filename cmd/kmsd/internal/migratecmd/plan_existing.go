@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // examineExisting decides about a name that the target has.
@@ -24,8 +26,8 @@ func (m *migration) examineExisting(ctx context.Context, e *entry, from, to *ite
 		e.Status, e.Versions, e.Reason = statusSkipped, 0, "only the target has changed"
 		return nil
 	case otherKey && !m.keyFollowsSource(e, from, to, changed):
-		return fmt.Errorf("the target exists under another key, %s: move it to the key that a new copy would get, or copy this name alone: %s %s",
-			to.key, commandLine("--key", to.key), m.source.argumentsFor(e))
+		return fmt.Errorf("the target exists under another key, %s: move it to the key that a new copy would get, or copy this name alone:%s %s",
+			to.key, safetext.NewCommand("").Flag("--key", to.key), m.source.argumentsFor(e))
 	case upToDate && !to.isUnfinished():
 		e.Status, e.Versions = statusUnchanged, 0
 		canTag := !to.replica && to.owner == ""

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/kmsd/kmsd/internal/apis/ownership"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // trustsNobody is the trust policy of a role that exists only so that key policies can name it.
@@ -62,7 +63,9 @@ func (a *adaptation) adviseSuccessor(p principal, others namesakes) bool {
 	if p.isSignOnOrSession() || len(others) > 0 || a.target.client.Target().IsAWS() {
 		return false
 	}
-	create := func(family string) string { return commandLine("kmsd", family, "create", p.name) + a.targetFlags }
+	create := func(family string) string {
+		return safetext.NewCommand("kmsd "+family+" create", p.name).Trusted(a.targetFlags).String()
+	}
 	r := remedy{Purpose: createDeniedRoles, Commands: []string{create("app")}, deniedName: p.name}
 	if p.kind == kindUser {
 		r.Purpose = createDeniedUsers
@@ -86,22 +89,23 @@ func (a *adaptation) advisePlaceholder(p principal, known []surveyed) {
 			endpoint = s.URL
 		}
 	}
-	words := []string{"aws", "iam", "create-" + p.kind, "--" + p.kind + "-name", p.name, "--path", cmp.Or(p.path, "/"), "--endpoint-url", endpoint}
+	command := safetext.NewCommand("aws iam create-"+p.kind).Flag("--"+p.kind+"-name", p.name).
+		Flag("--path", cmp.Or(p.path, "/")).Flag("--endpoint-url", endpoint)
 	if target.Profile != "default" {
-		words = append(words, "--profile", target.Profile)
+		command = command.Flag("--profile", target.Profile)
 	}
 	if target.CABundleFrom == "--ca-bundle" {
-		words = append(words, "--ca-bundle", target.CABundle)
+		command = command.Flag("--ca-bundle", target.CABundle)
 	}
-	words = append(words, "--tags", "Key="+ownership.PlaceholderTag+",Value=true")
+	command = command.Flag("--tags", "Key="+ownership.PlaceholderTag+",Value=true")
 	if p.kind == kindRole {
-		words = append(words, "--assume-role-policy-document", trustsNobody)
+		command = command.Flag("--assume-role-policy-document", trustsNobody)
 	}
 	purpose := "An administrator can create placeholders that nobody can use, as for AWS's administrators"
 	if !target.IsAWS() {
 		purpose += ". For a program or person that moves, run kmsd app create NAME or kmsd user create NAME instead"
 	}
-	a.remedies = append(a.remedies, remedy{Purpose: purpose, Commands: []string{commandLine(words...)}, placeholderName: p.name})
+	a.remedies = append(a.remedies, remedy{Purpose: purpose, Commands: []string{command.String()}, placeholderName: p.name})
 }
 
 // withdrawPlaceholders removes those of the names that a value's policy denies, which the survey does not cover.

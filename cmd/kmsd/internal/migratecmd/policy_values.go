@@ -11,6 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/transfer"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // readPolicies reads and notes an item's resource policies, which are never copied.
@@ -152,5 +153,5 @@ func (k *keyPlan) placeholderCommand(e *entry, from *item) string {
 
 func (k *keyPlan) apiCommand(action string, in input) string {
 	request, _ := json.Marshal(in) // it has only strings
-	return commandLine("kmsd", "api", action, string(request)) + k.targetFlags
+	return safetext.NewCommand("kmsd api", action, string(request)).Trusted(k.targetFlags).String()
 }

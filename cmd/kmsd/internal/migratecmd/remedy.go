@@ -3,9 +3,6 @@ package migratecmd
 import (
 	"cmp"
 	"slices"
-	"strings"
-
-	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // A remedy tells the user how to get past a refusal.
@@ -19,13 +16,6 @@ type remedy struct {
 
 func (e *entry) advise(purpose string, commands ...string) {
 	e.Remedies = append(e.Remedies, remedy{Purpose: purpose, Commands: commands})
-}
-
-func commandLine(words ...string) string {
-	for i, word := range words {
-		words[i] = safetext.ShellWord(word)
-	}
-	return strings.Join(words, " ")
 }
 
 // printRemedies prints those of the entries with a status. Commands with the same purpose stand together, each once.

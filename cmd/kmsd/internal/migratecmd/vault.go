@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // kvSource is a path in a mount of Vault's KV secrets engine.
@@ -51,7 +52,9 @@ func (s *kvSource) String() string {
 	return s.address + "/" + strings.TrimPrefix(namespace+"/"+s.mount, "/")
 }
 
-func (s *kvSource) argumentsFor(e *entry) string { return commandLine("--exact", s.mount+e.Source) }
+func (s *kvSource) argumentsFor(e *entry) string {
+	return safetext.NewCommand("--exact", s.mount+e.Source).String()
+}
 
 // metadataPath is where a folder is listed, and where a secret exists even if its versions are deleted.
 func (s *kvSource) metadataPath(name string) string {
