@@ -130,7 +130,7 @@ func (c *policyCheck) locatePrincipals(problem admin.PolicyProblem) {
 	}
 }
 
-// warn adds a warning for each action and condition key that does not exist, or that kmsd never sets.
+// warn adds a warning for each action and condition key that does not exist, or that is never set or never true.
 func (c *policyCheck) warn() {
 	if _, err := iam.Parse(c.text, iam.KeyPolicy); err != nil {
 		return
@@ -140,7 +140,7 @@ func (c *policyCheck) warn() {
 		text := names.Warning(m.Name, m.IsAction)
 		if text != "" {
 			problem := admin.PolicyProblem{Severity: admin.SeverityWarning, Code: "UnknownName", Message: strings.Replace(text, "there", "There", 1)}
-			if !m.IsAction && policynames.NeverSet(m.Name) {
+			if !m.IsAction && policynames.ValueWarning(m.Name) != "" {
 				problem.Code = "NeverSet"
 			}
 			c.add(problem, m.Offset, c.tokenEnd(m.Offset))

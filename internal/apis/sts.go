@@ -21,9 +21,9 @@ var STS = &Service{
 
 	OtherActions: strings.Fields(`AssumeRoot GetDelegatedAccessToken GetServiceBearerToken SetContext SetSourceIdentity
 		TagGetWebIdentityToken TagSession`),
-	ConditionKeys: strings.Fields(`AWSServiceName DurationSeconds ExternalId IdentityTokenAudience RequestContext/ RequestContextProviders
-		RoleAuthorizedByIdp RoleSessionName SigningAlgorithm SourceIdentity SubjectMode TaskPolicyArn TokenType
-		TransitiveTagKeys`),
+	ConditionKeys: strings.Fields(`AWSServiceName DurationSeconds ExternalId IdentityTokenAudience IdentityTokenScope RequestContext/
+		RequestContextProviders RoleAuthorizedByIdp RoleSessionName SigningAlgorithm SourceIdentity SubjectMode TaskPolicyArn
+		TokenType TransitiveTagKeys`),
 	MultivaluedKeys: []string{"IdentityTokenAudience", "TransitiveTagKeys"},
 
 	ReadOnlyAccess: []string{"GetAccessKeyInfo", "GetCallerIdentity"},

@@ -8,7 +8,7 @@ import (
 	"github.com/kmsd/kmsd/internal/apis/policynames"
 )
 
-// neverSetFindings lists the condition keys of a policy that kmsd never sets, once for each statement.
+// neverSetFindings lists the condition keys of a policy that are never set or never true, once for each statement.
 func neverSetFindings(text string) (found []iam.Finding) {
 	for i, statement := range rawStatements(text) {
 		var elements struct{ Sid string }
@@ -16,13 +16,13 @@ func neverSetFindings(text string) (found []iam.Finding) {
 		listed := map[string]bool{}
 		for _, m := range iam.Mentions(`{"Statement":` + string(statement) + `}`) {
 			key := strings.ToLower(m.Name)
-			if m.IsAction || listed[key] || !policynames.NeverSet(key) {
+			if m.IsAction || listed[key] {
 				continue
 			}
 			listed[key] = true
-			found = append(found, iam.Finding{
-				Statement: i + 1, Sid: elements.Sid, Code: "never-set-key", Detail: policynames.NeverSetWarning(m.Name),
-			})
+			if warning := policynames.ValueWarning(m.Name); warning != "" {
+				found = append(found, iam.Finding{Statement: i + 1, Sid: elements.Sid, Code: "never-set-key", Detail: warning})
+			}
 		}
 	}
 	return found

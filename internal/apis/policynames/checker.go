@@ -2,7 +2,7 @@ package policynames
 
 import "strings"
 
-// A Checker warns about the actions and condition keys that do not exist, and the keys that kmsd never sets.
+// A Checker warns about the actions and condition keys that do not exist, and the keys that are never set or never true.
 type Checker struct{ actions, keys *Catalog }
 
 // NewChecker returns a Checker for the served services. required is as for Actions.
@@ -19,8 +19,8 @@ func (c Checker) Warning(name string, isAction bool) string {
 		warning = "there is no action " + name + "."
 	case !isAction && c.keys.Unknown(name):
 		catalog, warning = c.keys, "there is no condition key "+name+"."
-	case !isAction && NeverSet(name):
-		return NeverSetWarning(name)
+	case !isAction:
+		return ValueWarning(name)
 	default:
 		return ""
 	}

@@ -1,7 +1,6 @@
 package policynames
 
 import (
-	"slices"
 	"strings"
 	"sync"
 )
@@ -31,17 +30,37 @@ var neverSetKeys = map[string]string{
 	"lambda":        `SourceFunctionArn`,
 }
 
-var neverSet = sync.OnceValue(func() *Catalog { return newCatalog(qualified(neverSetKeys)) })
+// laterKeys continues neverSetKeys, and takes all further keys. "kmsd migrate" has copied policies with them
+// in earlier releases, so it must not begin to refuse those.
+var laterKeys = map[string]string{
+	"aws": `IdentityCenterInstanceArn IdentityStoreArn OriginIdentity/ TransactionContext/ WorkloadAttestation/`,
+	"sts": `IdentityTokenScope`,
+}
+
+var (
+	neverSet = sync.OnceValue(func() *Catalog { return newCatalog(qualified(neverSetKeys)) })
+	later    = sync.OnceValue(func() *Catalog { return newCatalog(qualified(laterKeys)) })
+)
 
 // NeverSet reports whether a condition key, in any letter case, can have a value at AWS but never has
 // one in kmsd. It is false for misspelled keys, and for keys of other services' own calls, such as s3:prefix.
-func NeverSet(key string) bool {
-	key = strings.ToLower(key)
-	return slices.ContainsFunc(neverSet().folded, func(known string) bool { return covers(known, key) })
-}
+func NeverSet(key string) bool { return neverSet().Has(key) || later().Has(key) }
 
-// NeverSetWarning returns the warning about a key for which NeverSet is true.
-func NeverSetWarning(key string) string {
-	return "kmsd never sets " + key + ". An Allow or a Deny that needs its value never applies, " +
-		"and a test such as StringNotEquals or StringEqualsIfExists on it is true for every caller."
+// BlocksMigration reports whether a key is never set, and "kmsd migrate" refuses a restriction by it.
+func BlocksMigration(key string) bool { return neverSet().Has(key) }
+
+// NeverTrue reports whether a condition key, in any letter case, is false or absent for every caller.
+func NeverTrue(key string) bool { return strings.EqualFold(key, "aws:MultiFactorAuthPresent") }
+
+// ValueWarning returns the warning about a condition key that is never set or never true, and otherwise "".
+func ValueWarning(key string) string {
+	switch {
+	case NeverSet(key):
+		return "kmsd never sets " + key + ". An Allow or a Deny that needs its value never applies, " +
+			"and a test such as StringNotEquals or StringEqualsIfExists on it is true for every caller."
+	case NeverTrue(key):
+		return key + " is never true in kmsd, even after a login with a second factor, so no caller can meet a requirement for it. " +
+			"To require a second factor, use kmsd team update with --require-claim."
+	}
+	return ""
 }

@@ -1,5 +1,5 @@
 // Package policynames knows the actions and condition keys of the services that kmsd implements,
-// and finds the misspelled ones and those that never have a value. It only advises: no authorization
+// and finds the misspelled ones and those that are never set or never true. It only advises: no authorization
 // depends on it, so its input can at most cause a wrong hint.
 package policynames
 
@@ -78,7 +78,13 @@ func (c *Catalog) Unknown(name string) bool {
 			return looksLike(service, meant)
 		})
 	}
-	return !slices.ContainsFunc(c.folded, func(known string) bool { return covers(known, name) })
+	return !c.Has(name)
+}
+
+// Has reports whether a name is in the catalog.
+func (c *Catalog) Has(name string) bool {
+	name = strings.ToLower(name)
+	return slices.ContainsFunc(c.folded, func(known string) bool { return covers(known, name) })
 }
 
 // MatchesNothing reports whether a pattern with * or ? is about a service of the catalog, and

@@ -59,7 +59,7 @@ func (p policy) findAny(texts ...string) string {
 var policyVariable = regexp.MustCompile(`\$\{\s*([^\s,}]+)`)
 
 func hasUnsetVariable(text string) bool {
-	return slices.ContainsFunc(policyVariable.FindAllStringSubmatch(text, -1), func(match []string) bool { return policynames.NeverSet(match[1]) })
+	return slices.ContainsFunc(policyVariable.FindAllStringSubmatch(text, -1), func(match []string) bool { return policynames.BlocksMigration(match[1]) })
 }
 
 // matchesWithoutKey finds the operators that can be true for a condition key without a value.
@@ -72,7 +72,7 @@ func (p policy) restrictsByUnsetKey() string {
 			condition, isCondition := strings.CutPrefix(path, "Condition ")
 			operator, key, _ := strings.Cut(condition, " ")
 			restricts := s.denies() || matchesWithoutKey.MatchString(operator)
-			if isCondition && restricts && policynames.NeverSet(key) {
+			if isCondition && restricts && policynames.BlocksMigration(key) {
 				return key
 			}
 		}

@@ -59,5 +59,11 @@ func (s *seeding) apply(ctx context.Context, c *node.DevCluster, std *cli.Stream
 		Dial: std.Dial, Presets: &s.presets, State: c.Nodes[0].Cluster().State,
 	})
 	s.applied.Store(err == nil)
-	return err
+	if err != nil {
+		return err
+	}
+	for _, warning := range s.file.Warnings() {
+		std.PrintError(errors.New("warning: " + warning))
+	}
+	return nil
 }

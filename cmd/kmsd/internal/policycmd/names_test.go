@@ -199,7 +199,11 @@ func TestNeverSetAgreesWithTheServer(t *testing.T) {
 
 func TestPolicyCheckWarnsOfKeysThatAreNeverSet(t *testing.T) {
 	t.Parallel()
-	for _, key := range []string{"aws:SourceVpce", "AWS:principalorgid", "aws:MultiFactorAuthAge", "sts:RequestContext/a", "ec2:SourceInstanceARN"} {
+	for _, key := range []string{
+		"aws:SourceVpce", "AWS:principalorgid", "aws:MultiFactorAuthAge", "sts:RequestContext/a", "ec2:SourceInstanceARN",
+		"aws:OriginIdentity/Subject", "aws:TransactionContext/IdentityProvider/a", "aws:WorkloadAttestation/aws/a",
+		"aws:IdentityCenterInstanceArn", "aws:IdentityStoreArn", "sts:IdentityTokenScope",
+	} {
 		for _, use := range []string{`"Resource":"*","Condition":{"StringNotEquals":{"KEY":"a"}}`, `"Resource":"arn:aws:iam::*:user/${KEY}"`} {
 			got := warningsOf(t, `"Action":"*",`+strings.Replace(use, "KEY", key, 1))
 			if !strings.HasPrefix(got, "kmsd never sets "+key+". ") || strings.Contains(got, "\n") {
