@@ -50,13 +50,14 @@ func (n namesakes) find(p principal) (identity, bool) {
 // A directory looks up the target's users and roles, each name once.
 type directory struct {
 	target *store
+	caller *once[kmsclient.Caller]
 
 	mu      sync.Mutex
 	lookups map[string]*once[namesakes]
 }
 
 func newDirectory(target *store) *directory {
-	return &directory{target: target, lookups: map[string]*once[namesakes]{}}
+	return &directory{target: target, caller: newOnce[kmsclient.Caller](), lookups: map[string]*once[namesakes]{}}
 }
 
 func (d *directory) lookUp(ctx context.Context, name string) (namesakes, error) {
@@ -67,6 +68,14 @@ func (d *directory) lookUp(ctx context.Context, name string) (namesakes, error) 
 	lookup := d.lookups[name]
 	d.mu.Unlock()
 	return lookup.do(func() (namesakes, error) { return d.read(ctx, name) })
+}
+
+// lookUpCaller returns who the target takes this command for. That needs no permission.
+func (d *directory) lookUpCaller(ctx context.Context) (kmsclient.Caller, error) {
+	return d.caller.do(func() (caller kmsclient.Caller, err error) {
+		err = d.call(ctx, "sts:GetCallerIdentity", nil, &caller)
+		return caller, err
+	})
 }
 
 func (d *directory) read(ctx context.Context, name string) (found namesakes, err error) {
@@ -86,7 +95,7 @@ func (d *directory) read(ctx context.Context, name string) (found namesakes, err
 	return found, nil
 }
 
-// call does not retry at AWS, where the target may have no endpoint for IAM.
+// call does not retry at AWS, where the target may have no endpoint for IAM or STS.
 func (d *directory) call(ctx context.Context, action string, in input, out any) error {
 	if d.target.client.Target().IsAWS() {
 		return d.target.send(ctx, action, in, out)

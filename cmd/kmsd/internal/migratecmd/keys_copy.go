@@ -58,7 +58,8 @@ func (k *keyPlan) create(ctx context.Context, e *entry, c keyCopy, pairTag trans
 	var out struct{ KeyMetadata keyMetadata }
 	err := k.target.call(ctx, "kms:CreateKey", in, &out)
 	if kmsclient.IsLockout(err) {
-		e.advise("A new key's policy must let you call kms:PutKeyPolicy. If it leaves that to IAM, add the permission to your own policy. If it has a Deny, that must exempt you")
+		e.advise("A new key's policy must let you call kms:PutKeyPolicy. If it leaves that to IAM, add the permission to your own policy. " +
+			"If it has a Deny, that must exempt you. If its conditions admit only others, add an administrator")
 	}
 	if kmsclient.HasInvalidPrincipals(err) {
 		e.advise("The target lacks a principal that the policy names. With iam:GetUser and iam:GetRole, the plan finds those of your account")

@@ -131,6 +131,9 @@ func (k *keyPlan) readCopy(ctx context.Context, e *entry, key keyMetadata) (c ke
 	if err := k.checkPortable(ctx, key.Arn, c.policy, changing...); err != nil {
 		return c, err
 	}
+	if err := k.checkLockout(ctx, e, c); err != nil { // before adapt, which would offer placeholders in vain
+		return c, err
+	}
 	if c.policy, err = k.adapt(ctx, e, c.policy); err != nil {
 		return c, err
 	}

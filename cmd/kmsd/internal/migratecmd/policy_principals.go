@@ -90,7 +90,7 @@ var deletedIdentity = regexp.MustCompile(`^A[A-Z0-9]+(:[\w+=,.@-]+)?$`)
 
 func (a *adaptation) examine(ctx context.Context, u use) error {
 	switch {
-	case u.text == "*" || u.text == a.account || strings.HasSuffix(u.text, ":"+a.account+":root"):
+	case u.text == "*" || u.text == a.account || isRootOf(a.account, u.text):
 	case u.isPattern && u.inDeny && !u.isRestricted:
 		a.exemptPatterns = append(a.exemptPatterns, u.text)
 	case u.mustExist && deletedIdentity.MatchString(u.text):
