@@ -50,6 +50,10 @@ type entry struct {
 	mayWiden bool
 	// stricterPolicy names a policy of the source that has a Deny which the target lacks, if any.
 	stricterPolicy string
+	// conditions is about the policy of its copy.
+	conditions conditionDoubts
+	// keys are the entries of a value's keys, without --key.
+	keys []*entry
 	// sourceKeys are the names of the keys that --key replaces.
 	sourceKeys []string
 	// cause is the error that Reason summarizes, if any.

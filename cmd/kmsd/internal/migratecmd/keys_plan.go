@@ -137,6 +137,7 @@ func (k *keyPlan) readCopy(ctx context.Context, e *entry, key keyMetadata) (c ke
 	if c.policy, err = k.adapt(ctx, e, c.policy); err != nil {
 		return c, err
 	}
+	k.noteConditions(e, "its policy", c.policy)
 	if c.rotationDays, err = k.source.rotationDays(ctx, key.Arn); err != nil {
 		return c, err
 	}

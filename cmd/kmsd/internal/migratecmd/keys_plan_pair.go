@@ -61,6 +61,7 @@ func (k *keyPlan) comparePolicies(ctx context.Context, e *entry) (policy, error)
 	}
 	if !k.isWayBack(e) {
 		k.checkDenies(ctx, e, e.TargetARN, to)
+		k.noteConditions(e, "its pair's policy", to)
 	}
 	c := k.compare(ctx, from, to)
 	if sameKeyPolicy(e.SourceARN, c.from, e.TargetARN, c.to) {

@@ -18,6 +18,7 @@ func (k *keyPlan) assign(ctx context.Context, e *entry, from *item) error {
 	var kept []version
 	var used []string
 	dates := aliasDates{}
+	e.keys = nil
 	for _, v := range from.versions {
 		if v.isEncrypted() {
 			name := from.key
@@ -97,7 +98,7 @@ func (k *keyPlan) aliasDate(ctx context.Context, name, keyARN string) (time.Time
 	return time.Time{}, err
 }
 
-// pairOf returns the target's key for a version of the value e, and passes on that key's stricterPolicy.
+// pairOf returns the target's key for a version of the value e, and passes on that key's entry and its stricterPolicy.
 func (k *keyPlan) pairOf(ctx context.Context, e *entry, key string) (string, error) {
 	if key == defaultSecretKey || key == defaultParameterKey {
 		return key, nil
@@ -113,6 +114,9 @@ func (k *keyPlan) pairOf(ctx context.Context, e *entry, key string) (string, err
 		return "", fmt.Errorf("it needs the key %s (%s)", pair.Source, pair.Status)
 	}
 	e.stricterPolicy = cmp.Or(e.stricterPolicy, pair.stricterPolicy)
+	if !slices.Contains(e.keys, pair) {
+		e.keys = append(e.keys, pair)
+	}
 	return cmp.Or(pair.TargetARN, pairToCreate), nil
 }
 

@@ -108,6 +108,9 @@ func (m *migration) examine(ctx context.Context, e *entry) (from, to *item, err 
 		err = fmt.Errorf("%s has a Deny that the target lacks: add it there, or copy this name anyway, without --update: --overwrite %s",
 			e.stricterPolicy, m.source.argumentsFor(e))
 	}
+	if err == nil && m.keys != nil && e.writes() {
+		m.keys.noteValueConditions(e, from, to)
+	}
 	if err == nil && to == nil && m.Update {
 		e.remark("it is new, unless it was deleted in the target")
 	}

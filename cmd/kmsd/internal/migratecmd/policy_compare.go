@@ -139,7 +139,9 @@ func (k *keyPlan) lacksDeny(ctx context.Context, arn string, from policy, to ...
 	for i, s := range from.statements {
 		hasIt := func(found []bool) bool { return found[i] }
 		alone := policy{statements: []statement{s}}
-		if s.restrictsUse() && !slices.ContainsFunc(foundIn, hasIt) && k.checkPortable(ctx, arn, alone) == nil {
+		// A pair that was made by hand may have a Deny on key/* with another Resource.
+		namesKeys := alone.findAny(":key/") != ""
+		if s.restrictsUse() && !namesKeys && !slices.ContainsFunc(foundIn, hasIt) && k.checkPortable(ctx, arn, alone) == nil {
 			return true
 		}
 	}

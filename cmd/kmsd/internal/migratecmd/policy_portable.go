@@ -31,7 +31,7 @@ func (k *keyPlan) checkPortable(ctx context.Context, arn string, p policy, chang
 	if k.renamesValues {
 		changing = append(changing, ":parameter/", "EncryptionContext:PARAMETER_ARN")
 	}
-	if found := cmp.Or(p.findAny(changing...), p.restrictsByUnsetKey(), p.find(hasUnsetVariable)); found != "" {
+	if found := cmp.Or(p.withoutAllKeys().findAny(changing...), p.restrictsByUnsetKey(), p.find(hasUnsetVariable)); found != "" {
 		return fmt.Errorf("its policy names %.200s, which does not mean the same in the target", found)
 	}
 	inTarget, err := k.target.anyARN(ctx, k.pairs.Target)
@@ -56,25 +56,33 @@ func (p policy) findAny(texts ...string) string {
 	})
 }
 
+// withoutAllKeys returns the statements without the ending key/* of their resources, which covers a pair as it does its key.
+func (p policy) withoutAllKeys() policy {
+	var statements []statement
+	for _, s := range p.statements {
+		s = maps.Clone(s)
+		for _, path := range []string{"Resource", "NotResource"} {
+			s[path] = slices.Clone(s[path])
+			for i, arn := range s[path] {
+				s[path][i] = strings.TrimSuffix(arn, ":key/*")
+			}
+		}
+		statements = append(statements, s)
+	}
+	return policy{statements: statements}
+}
+
 var policyVariable = regexp.MustCompile(`\$\{\s*([^\s,}]+)`)
 
 func hasUnsetVariable(text string) bool {
 	return slices.ContainsFunc(policyVariable.FindAllStringSubmatch(text, -1), func(match []string) bool { return policynames.BlocksMigration(match[1]) })
 }
 
-// matchesWithoutKey finds the operators that can be true for a condition key without a value.
-var matchesWithoutKey = regexp.MustCompile(`(?i)Not|Null|IfExists|ForAllValues`)
-
 // restrictsByUnsetKey returns a condition key that kmsd never sets, unless it only keeps an Allow from applying.
 func (p policy) restrictsByUnsetKey() string {
-	for _, s := range p.statements {
-		for _, path := range slices.Sorted(maps.Keys(s)) {
-			condition, isCondition := strings.CutPrefix(path, "Condition ")
-			operator, key, _ := strings.Cut(condition, " ")
-			restricts := s.denies() || matchesWithoutKey.MatchString(operator)
-			if isCondition && restricts && policynames.BlocksMigration(key) {
-				return key
-			}
+	for _, use := range p.conditionKeys() {
+		if use.restricts && policynames.BlocksMigration(use.key) {
+			return use.key
 		}
 	}
 	return ""

@@ -105,6 +105,9 @@ func (k *keyPlan) adviseResourcePolicy(ctx context.Context, e *entry, from, to *
 		text = adapted.text
 		purpose = strings.TrimSuffix(purpose+"; "+remarks, "; ")
 	}
+	for _, remark := range k.doubtsAboutKeys(from.policies...).remarks("its policy") {
+		purpose += "; " + remark
+	}
 	action, in := "secretsmanager:PutResourcePolicy", input{"SecretId": e.Target, "ResourcePolicy": text}
 	if e.Kind == kindParameter {
 		inTarget, err := k.target.anyARN(ctx, k.pairs.Target)
