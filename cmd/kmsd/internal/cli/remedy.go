@@ -3,17 +3,41 @@ package cli
 import (
 	"regexp"
 	"slices"
-	"strings"
 )
 
-// remedy matches a line that ends with a daily command.
-var remedy = regexp.MustCompile(`(^ *(To|If|Its|Create|First) [^:]*: |\b(See|[Rr]un): )kmsd (explain|key|secret|parameter|app|team|user|audit) .*[^.]$`)
+var (
+	// remedy matches a line that ends with a daily command, and captures the command.
+	remedy = regexp.MustCompile(`(?:^ *(?:To|If|Its|Create|First) [^:]*: |\b(?:See|[Rr]un): )(kmsd (?:explain|key|secret|parameter|app|team|user|audit) .*)$`)
+	// commandWord matches a word as safetext.ShellWord quotes it.
+	commandWord = regexp.MustCompile(`(?:'[^']*'|\\'|[^ '])+`)
+)
 
 // WithTarget completes the command at the end of a line, so that it reaches the same cluster as this one.
 func (s *Streams) WithTarget(line string) string {
-	namesTarget := func(word string) bool { return word == "--endpoint" || word == "--profile" || word == "--" }
-	if !remedy.MatchString(line) || slices.ContainsFunc(strings.Fields(line), namesTarget) {
+	match := remedy.FindStringSubmatchIndex(line)
+	if match == nil {
 		return line
 	}
-	return line + s.Target
+	lead, command := line[:match[2]], line[match[2]:]
+	words := commandWord.FindAllString(command[:endOfFlags(command)], -1)
+	if slices.Contains(words, "--endpoint") || slices.Contains(words, "--profile") {
+		return line
+	}
+	return lead + AddFlags(command, s.Target)
+}
+
+// AddFlags adds flags to a command that is already text, as in a node's response. Each flag begins with a space.
+func AddFlags(command, flags string) string {
+	end := endOfFlags(command)
+	return command[:end] + flags + command[end:]
+}
+
+// endOfFlags returns the position of the space before the word "--", or the command's length if it has none.
+func endOfFlags(command string) int {
+	for _, word := range commandWord.FindAllStringIndex(command, -1) {
+		if command[word[0]:word[1]] == "--" {
+			return max(0, word[0]-1)
+		}
+	}
+	return len(command)
 }
