@@ -14,6 +14,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/valuecmd/internal/envfile"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // reservedNames load code into a program or redirect its traffic, so stored data may not set them, in any case.
@@ -64,12 +65,14 @@ func isReserved(name, value string) bool {
 	})
 }
 
-// binding returns the argument of --env that selects a stored variable.
+// binding returns the argument of --env that selects a stored variable, for a shell. A # within a word needs no quotes.
 func (v variable) binding() string {
+	name := safetext.Line(fmt.Sprintf("%.200s", v.name))
+	binding := safetext.ShellWord(name + "=" + v.source)
 	if v.path != "" {
-		return v.name + "=" + v.source
+		return binding
 	}
-	return v.name + "=" + v.source + "#" + v.name
+	return binding + "#" + safetext.ShellWord(name)
 }
 
 func (v variable) check() error {
@@ -78,7 +81,7 @@ func (v variable) check() error {
 		name := strings.SplitAfter(v.name, "=")[0] // a value may follow
 		return fmt.Errorf("%s has the name %.64q, which no variable can have: select values with --env", v.source, name)
 	case isReserved(v.name, v.value) && !v.explicit:
-		return fmt.Errorf("%s would set %.64s, which can take over the program: remove it there, or admit it with --env %.500s", v.source, v.name, v.binding())
+		return fmt.Errorf("%s would set %.64s, which can take over the program: remove it there, or admit it with --env %s", v.source, v.name, v.binding())
 	case !v.inFile && (strings.Contains(v.value, "\x00") || len(v.name)+len(v.value) > maxVariable):
 		return fmt.Errorf("%s is binary or too long for the variable %.64s: pass it with --file", v.source, v.name)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/envelope"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // maxEncryptedFile limits a file whose plaintext is held in memory.
@@ -116,7 +117,7 @@ func (r *resolver) readValues(ctx context.Context, names []valueName) error {
 func (r *resolver) addSecret(name string) error {
 	fields, err := r.values[valueName{"secret", name}].fields()
 	if err != nil {
-		return fmt.Errorf("%w\nTo put all of it into one variable, pass --env VAR=secret:%s", err, name)
+		return fmt.Errorf("%w\nTo put all of it into one variable, pass --env %s", err, safetext.ShellWord("VAR=secret:"+name))
 	}
 	if len(fields) == 0 {
 		return fmt.Errorf("the secret %q has no fields", name)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // checkReadable refuses a version that cannot be decrypted. A caller who may not read it gets a warning.
@@ -19,11 +20,11 @@ func checkReadable(ctx context.Context, std *cli.Streams, client *kmsclient.Clie
 	err := client.Call(ctx, "secretsmanager:GetSecretValue", input{"SecretId": name, "VersionId": v.ID}, nil)
 	switch kmsclient.Code(err) {
 	case "AccessDeniedException":
-		std.PrintError(fmt.Errorf("warning: could not check that version %s is readable: %w", v.ID, err))
+		std.PrintError(fmt.Errorf("warning: could not check that version %s is readable: %w", safetext.Line(v.ID), err))
 		return nil
 	case "DecryptionFailure":
 		return fmt.Errorf("nothing was changed, because version %s is unreadable: %w\nMake its key %s usable, "+
-			"for example with kmsd key enable, or choose another version with --to", v.ID, err, strings.Join(v.Keys, " or "))
+			"for example with kmsd key enable, or choose another version with --to", safetext.Line(v.ID), err, strings.Join(v.Keys, " or "))
 	}
 	return err
 }
@@ -43,9 +44,8 @@ func warnOfReplicas(ctx context.Context, std *cli.Streams, client *kmsclient.Cli
 func warnOfFailedReplicas(std *cli.Streams, secret *secretMetadata) {
 	for _, r := range secret.ReplicationStatus {
 		if r.Status == "Failed" {
-			std.PrintError(fmt.Errorf("warning: the replica in %[1]s may still serve an old value: %[2]s\n"+
-				"Remove the cause, and run: aws secretsmanager replicate-secret-to-regions --secret-id %[3]s --add-replica-regions Region=%[1]s,KmsKeyId=%[4]s",
-				r.Region, r.StatusMessage, secret.ARN, r.KmsKeyId))
+			warnf(std, "the replica in %s may still serve an old value: %s\nRemove the cause, and run: %s",
+				r.Region, safetext.Line(r.StatusMessage), replicateCommand(secret.ARN, r.Region, r.KmsKeyId))
 		}
 	}
 }
@@ -82,14 +82,14 @@ func warnOfLoss(ctx context.Context, std *cli.Streams, client *kmsclient.Client,
 	switch {
 	case secret == nil:
 	case secret.holder(labelCurrent) != written.Version:
-		warnf(std, "somebody else changed the secret at the same moment: see kmsd secret history %s", written.Name)
+		warnf(std, "somebody else changed the secret at the same moment: see %s", secretCommand("history", written.Name))
 	case secret.holder(labelPrevious) != read.Version:
 		replaced = stored{Version: secret.holder(labelPrevious)}
 		if previous, err := getSecret(ctx, client, written.ARN, &replaced.Version); err == nil {
 			replaced = previous
 		}
-		warnf(std, "this replaced a version that somebody else stored at the same moment. To compare them: kmsd secret diff %s --from %s",
-			written.Name, replaced.Version)
+		warnf(std, "this replaced a version that somebody else stored at the same moment. To compare them: %s",
+			versionCommand("diff", written.Name, "--from", replaced.Version))
 	}
 	removed := compareSecrets(replaced, written).Removed
 	if len(removed) == 0 {
@@ -102,8 +102,8 @@ func warnOfLoss(ctx context.Context, std *cli.Streams, client *kmsclient.Client,
 	if !isObject(written) {
 		cause = "the new value is not a valid JSON object, so this"
 	}
-	warnf(std, "%s removed the fields %s. --field changes one field and keeps the others.\nTo undo it: kmsd secret rollback %s --to %s",
-		cause, quoteNames(removed), written.Name, replaced.Version)
+	warnf(std, "%s removed the fields %s. --field changes one field and keeps the others.\nTo undo it: %s",
+		cause, quoteNames(removed), versionCommand("rollback", written.Name, "--to", replaced.Version))
 }
 
 // warnOfRotatedField warns if the built-in function is scheduled to rotate one of the removed fields.
@@ -111,7 +111,7 @@ func warnOfRotatedField(std *cli.Streams, secret *secretMetadata, removed []stri
 	_, field := splitFunction(secret.RotationLambdaARN)
 	field = cmp.Or(field, defaultField)
 	if secret.hasSchedule() && isBuiltIn(secret.RotationLambdaARN) && slices.Contains(removed, field) {
-		warnf(std, "without the field %.64q, the next rotation will fail. To end the schedule: kmsd secret rotate %s --off", field, secret.Name)
+		warnf(std, "without the field %.64q, the next rotation will fail. To end the schedule: %s", field, endRotationCommand(secret.Name))
 	}
 }
 

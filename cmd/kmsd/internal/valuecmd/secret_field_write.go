@@ -64,7 +64,7 @@ func (w *fieldWriter) write(ctx context.Context) (base, version stored, err erro
 			return base, version, err
 		}
 	}
-	return stored{}, stored{}, refusedf("%w, so your change was not stored: check kmsd secret diff %s, and repeat the command", errLostRace, w.name)
+	return stored{}, stored{}, refusedf("%w, so your change was not stored: check %s, and repeat the command", errLostRace, secretCommand("diff", w.name))
 }
 
 // read returns the current version, if there is one, and the secret, which is nil if it must be created.

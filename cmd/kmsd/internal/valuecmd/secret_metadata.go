@@ -62,8 +62,8 @@ func (s *secretMetadata) unfinished() string {
 }
 
 func (s *secretMetadata) unfinishedError() error {
-	return refusedf("%s has an unfinished rotation, so nothing was changed. "+
-		"Finish it with kmsd secret rotate %[1]s, or end it with kmsd secret rotate %[1]s --off", s.Name)
+	return refusedf("%s has an unfinished rotation, so nothing was changed. Finish it with %s, or end it with %s",
+		s.Name, secretCommand("rotate", s.Name), endRotationCommand(s.Name))
 }
 
 func (s *secretMetadata) hasSchedule() bool { return s.RotationEnabled && s.RotationRules != nil }

@@ -49,7 +49,7 @@ func (c *secretRotate) plan(ctx context.Context, client *kmsclient.Client, secre
 	}
 	switch {
 	case secret.unfinished() != "" && !r.mayResume(ctx):
-		return nil, refusedf("%s has a pending version from another rotation. End that first with kmsd secret rotate %[1]s --off", secret.Name)
+		return nil, refusedf("%s has a pending version from another rotation. End that first with %s", secret.Name, endRotationCommand(secret.Name))
 	case r.replacesSchedule() && c.Every == nil:
 		return nil, refusedf("%s is rotated on a schedule with %q, and a secret has one rotation. Add --every to replace that, "+
 			"or change a field once with kmsd secret put --field NAME --generate", secret.Name, secret.RotationLambdaARN)

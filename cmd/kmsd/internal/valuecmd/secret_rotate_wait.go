@@ -11,6 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -62,7 +63,7 @@ func (r *rotation) wait(ctx context.Context, std *cli.Streams) (*secretMetadata,
 		}
 		secret, err := describeSecret(ctx, r.client, r.secret.ARN)
 		if err != nil && (ctx.Err() != nil || kmsclient.Code(err) != "") {
-			return nil, unknownf("the rotation has started, but its result is not known: %w\nSee kmsd secret list %s", cmp.Or(ctx.Err(), err), r.secret.Name)
+			return nil, unknownf("the rotation has started, but its result is not known: %w\nSee %s", cmp.Or(ctx.Err(), err), secretCommand("list", r.secret.Name))
 		}
 		if err == nil && !r.isRunning(secret) {
 			return secret, r.outcome(ctx, secret)
@@ -82,12 +83,12 @@ func (r *rotation) outcome(ctx context.Context, s *secretMetadata) error {
 	case s.holder(labelCurrent) == r.version:
 		return nil
 	case s.rotationState() == rotationFailed:
-		return fmt.Errorf("the rotation has failed: %s\nkmsd retries it. To retry now, repeat the command. To stop, run kmsd secret rotate %s --off",
-			r.failure(ctx, s), s.Name)
+		return fmt.Errorf("the rotation has failed: %s\nkmsd retries it. To retry now, repeat the command. To stop, run %s",
+			r.failure(ctx, s), endRotationCommand(s.Name))
 	case s.holder(labelPrevious) == r.version && r.before.Version != "": // verify decides whether the later version has kept the change
 		return nil
 	}
-	return fmt.Errorf("the rotation has started, but somebody else has canceled it or changed the secret: see kmsd secret history %s", s.Name)
+	return fmt.Errorf("the rotation has started, but somebody else has canceled it or changed the secret: see %s", secretCommand("history", s.Name))
 }
 
 // failure returns the reason from the audit log, which may take a moment to reach the node.
@@ -103,7 +104,7 @@ func (r *rotation) failure(ctx context.Context, s *secretMetadata) string {
 		}
 		time.Sleep(time.Second)
 	}
-	return "an auditor can see why with kmsd audit search --operation RotationFailed --json --secret " + s.Name
+	return "an auditor can see why with " + safetext.NewCommand("kmsd audit search --operation RotationFailed --json").Flag("--secret", s.Name).String()
 }
 
 // verify checks that the value has really changed, and returns the fields that have.
