@@ -97,7 +97,8 @@ type ExplainResponse struct {
 
 // Repair is a kmsd command that gives a missing permission.
 type Repair struct {
-	// Arguments are the words after "kmsd", unquoted and without an endpoint.
+	// Arguments are the words after "kmsd", unquoted and without an endpoint. The flags come last, and each is
+	// followed by its value. No other word begins with a dash.
 	Arguments []string `json:"arguments"`
 	// Effect completes "That lets …". A command allows more than the one call.
 	Effect string `json:"effect"`

@@ -8,6 +8,8 @@ package teamclaims
 import (
 	"slices"
 	"strings"
+
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // IsEmail reports whether a claim is the one that email_verified covers. It ignores case in the same way
@@ -36,12 +38,8 @@ func Warning(claim string) string {
 const VerificationWarning = "People whose tokens lack email_verified=true cannot sign in to a team that requires a verified address. " +
 	"If the provider does not send that claim, all its users lose sign-in to the team."
 
-// Repair says how to make a team require a verified address. It ends with the command. IAM names have no
-// characters that a shell interprets.
+// Repair says how to make a team require a verified address. It ends with the command.
 func Repair(account, team string) string {
-	arguments := team + " --require-verified-email"
-	if strings.HasPrefix(team, "-") {
-		arguments = "--require-verified-email -- " + team
-	}
-	return "If the provider sends email_verified, run this with credentials of the account " + account + ": kmsd team update " + arguments
+	command := safetext.NewCommand("kmsd team update", team).Trusted("--require-verified-email")
+	return "If the provider sends email_verified, run this with credentials of the account " + account + ": " + command.String()
 }

@@ -156,7 +156,7 @@ func (u *Unwrapper) try(ctx context.Context, a attempt, encryptionContext map[st
 		u.outages[a.key.Region] = err
 	}
 	if kmsclient.CauseOf(err) == kmsclient.KeyNotFound && a.writtenIn != a.key.Region {
-		return nil, fmt.Errorf("the multi-Region key has no replica %s: pass --region %s, where the file was encrypted", a.key, a.writtenIn)
+		return nil, fmt.Errorf("the multi-Region key has no replica %s: %s, where the file was encrypted", a.key, passRegion(a.writtenIn))
 	}
 	if err != nil {
 		return nil, err

@@ -192,6 +192,15 @@ func TestMissingRegionIsNamed(t *testing.T) {
 	}
 }
 
+func TestRegionInAFileBecomesNoFlag(t *testing.T) {
+	t.Parallel()
+	key := envelope.WrappedKey{Provider: envelope.ProviderKMS, Info: strings.Replace(local, "us-east-1", "--yes", 1)}
+	_, err := envelope.NewUnwrapper(regionlessKMS{new(fakekms.KMS)}, envelope.Policy{}).Unwrap(t.Context(), []envelope.WrappedKey{key}, nil)
+	if err == nil || !strings.Contains(err.Error(), "pass --region=--yes ") {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestErrorsListOnlyTheFirstKeys(t *testing.T) {
 	t.Parallel()
 	kms := new(fakekms.KMS)

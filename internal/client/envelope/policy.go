@@ -12,6 +12,7 @@ import (
 
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/esdk"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // Policy says which messages may be decrypted. The zero value allows all of format 2.
@@ -131,9 +132,14 @@ func (p Policy) throughAliases(key arn.ARN, ciphertext []byte, region string) (a
 	return attempts
 }
 
+// passRegion advises a Region from a file's header, where it may begin with a dash.
+func passRegion(region string) safetext.Command {
+	return safetext.NewCommand("pass").Flag("--region", region)
+}
+
 func wrongRegion(key arn.ARN, configured string) error {
 	if configured == "" {
-		return RegionError{fmt.Errorf("no Region is set: for the key %s, pass --region %s or set AWS_REGION", key, key.Region)}
+		return RegionError{fmt.Errorf("no Region is set: for the key %s, %s or set AWS_REGION", key, passRegion(key.Region))}
 	}
 	return RegionError{fmt.Errorf("the key %s is outside the configured Region: set the Region to %s, or name the key by its ARN", key, key.Region)}
 }

@@ -124,31 +124,26 @@ const maxExplainedPairs = 10
 
 // ExplainCommand returns the command that shows the reason.
 func (d *Denial) ExplainCommand() string {
-	words := []string{d.Principal, d.Action}
+	words := []string{quoted(d.Principal), quoted(d.Action)}
 	if d.Resource != "" {
-		words = append(words, d.Resource)
+		words = append(words, quoted(d.Resource))
 	} else if d.Action == "kms:Decrypt" || d.Action == "kms:ReEncryptFrom" { // only the ciphertext names the key
 		words = append(words, "KEY")
 	}
+	command := safetext.NewCommand("kmsd explain", words...)
 	if d.Resource != "" && d.Region != "" && !strings.HasPrefix(d.Action, "iam:") && !strings.HasPrefix(d.Resource, "arn:") {
-		words = append(words, "--region", d.Region)
+		command = command.Flag("--region", quoted(d.Region))
 	}
-	return "kmsd explain " + shellWords(append(words, contextFlags(d.Context)...))
+	return withContext(command, d.Context).String()
 }
 
-func contextFlags(context map[string]string) (words []string) {
+// withContext adds an encryption context to kmsd explain. A long pair is shortened before it is quoted.
+func withContext(command safetext.Command, context map[string]string) safetext.Command {
 	names := slices.Sorted(maps.Keys(context))
 	for _, name := range names[:min(len(names), maxExplainedPairs)] {
-		words = append(words, "--context", "kms:EncryptionContext:"+name+"="+context[name])
+		command = command.Flag("--context", quoted("kms:EncryptionContext:"+name+"="+context[name]))
 	}
-	return words
-}
-
-func shellWords(words []string) string {
-	for i, word := range words {
-		words[i] = safetext.ShellWord(quoted(word))
-	}
-	return strings.Join(words, " ")
+	return command
 }
 
 // deniedResource returns a denial's resource as kmsd explain takes it, or "" if it names no single one.

@@ -129,7 +129,7 @@ func (r request) explainRefusal(code, message string) (Cause, string) {
 	}
 	command := func(own, ofAWS string) string {
 		if r.callsKmsd() {
-			return "kmsd key " + own + " " + safetext.ShellWord(cmp.Or(keyARN.FindString(message), key))
+			return safetext.NewCommand("kmsd key "+own, cmp.Or(keyARN.FindString(message), key)).String()
 		}
 		return "aws kms " + ofAWS + " --region " + r.region + " --key-id " + cmp.Or(keyARN.FindString(key+" "+message), "KEY")
 	}
@@ -191,19 +191,19 @@ func (r request) explainCommand(message string) string {
 		principal = match[1]
 	}
 	key := cmp.Or(r.key, "KEY")
-	words := []string{"kmsd", "explain", principal, "kms:" + r.action, key}
+	command := safetext.NewCommand("kmsd explain", quoted(principal), "kms:"+r.action, quoted(key))
 	if parts := strings.Split(principal, ":"); !strings.HasPrefix(key, "arn:") && len(parts) > 4 {
-		words = append(words, "--account", parts[4], "--region", r.region)
+		command = command.Flag("--account", quoted(parts[4])).Flag("--region", quoted(r.region))
 	}
-	words = append(words, contextFlags(r.context)...)
+	command = withContext(command, r.context)
 	if endpoint, err := url.Parse(r.endpoint); err == nil && endpoint.Host != "" {
 		endpoint.User = nil // the AWS configuration may have a password here
-		words = append(words, "--endpoint", endpoint.String())
+		command = command.Flag("--endpoint", quoted(endpoint.String()))
 	}
 	if r.caBundle != "" {
-		words = append(words, "--ca-bundle", r.caBundle)
+		command = command.Flag("--ca-bundle", quoted(r.caBundle))
 	}
-	return shellWords(words)
+	return command.String()
 }
 
 func explainUnavailable(service string, err *transport.UnavailableError, sourceProfile string) *Error {

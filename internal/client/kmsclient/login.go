@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // LoginProfile is the profile that kmsd login writes by default.
@@ -113,6 +115,6 @@ func (s *sources) signInCommand() string {
 	saved := struct{ Command string }{"kmsd login URL --sso"}
 	text, _ := os.ReadFile(filepath.Join(FindProfileFiles(s.Getenv).LoginDir(s.profileName()), SignInFile))
 	defer clear(text)
-	_ = json.Unmarshal(text, &saved) // the file only improves the advice
-	return quoted(saved.Command)
+	_ = json.Unmarshal(text, &saved)    // the file only improves the advice
+	return safetext.Line(saved.Command) // shortening it could remove a closing quote
 }

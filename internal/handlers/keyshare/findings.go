@@ -8,6 +8,7 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -54,7 +55,7 @@ func (c *checker) reportRemaining(who caller, why reason, actions []string) {
 		f.Text += " With that, they can give a removed right back."
 	}
 	if why.kind == "share" && who.holder.Kind == admin.HolderUser && why.owner.Kind == admin.HolderTeam {
-		f.Text += " Use kmsd key unshare with " + why.owner.flag() + " for all its members, or remove the user from the team."
+		f.Text += fmt.Sprintf(" Use %s for all its members, or remove the user from the team.", why.owner.addTo(safetext.NewCommand("kmsd key unshare with")))
 		f.Remedy = leaveTeam(who.holder, why.owner)
 	}
 	c.report(f)
@@ -145,7 +146,7 @@ func (c *checker) referToAdministrator(r *service.Request) {
 		return
 	}
 	for i, f := range c.findings {
-		endsOwnShare := strings.HasPrefix(f.Remedy, "kmsd key unshare "+c.key.ARN()+" --app ") && !strings.HasSuffix(f.Remedy, " --admin")
+		endsOwnShare := strings.HasPrefix(f.Remedy, "kmsd key unshare "+c.key.ARN()+" --app") && !strings.HasSuffix(f.Remedy, " --admin")
 		mayRun := endsOwnShare || strings.HasPrefix(f.Remedy, "kmsd key show ")
 		switch {
 		case mayRun || f.Remedy == "":

@@ -27,8 +27,10 @@ func (h holder) String() string {
 	return h.Kind + " " + h.Name
 }
 
-// flag names the holder in a command.
-func (h holder) flag() string { return "--" + h.Kind + " " + safetext.ShellWord(h.Name) }
+// addTo names the holder in kmsd key share or unshare.
+func (h holder) addTo(command safetext.Command) safetext.Command {
+	return command.Flag("--"+h.Kind, h.Name)
+}
 
 // A directory finds the holders for the keys of one account. It never shows another account's identities.
 type directory struct {

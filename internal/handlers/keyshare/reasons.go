@@ -82,11 +82,11 @@ func (c *checker) byShare(who caller, s statement) reason {
 }
 
 func (c *checker) unshareCommand(h holder, level string) string {
-	command := "kmsd key unshare " + c.key.ARN() + " " + h.flag()
+	command := h.addTo(safetext.NewCommand("kmsd key unshare", c.key.ARN()))
 	if level == admin.LevelAdmin {
-		command += " --admin"
+		command = command.Trusted("--admin")
 	}
-	return command
+	return command.String()
 }
 
 func (c *checker) byIAMPolicy(who caller, a *service.Allowed) reason {
@@ -97,7 +97,7 @@ func (c *checker) byIAMPolicy(who caller, a *service.Allowed) reason {
 	identity := c.byARN(a.Decisive.Holder)
 	owner := c.describe(identity)
 	why := reason{kind: "iam-policy", source: "the IAM policy " + path.Base(name) + " of " + owner.String(), owner: owner}
-	update := "kmsd " + owner.Kind + " update " + safetext.ShellWord(owner.Name)
+	update := safetext.NewCommand("kmsd "+owner.Kind+" update", owner.Name)
 	isTeam := owner.Kind == admin.HolderTeam && owner.principal != ""
 	isGenerated := (isTeam || identity.Path == kms.AppPath) && strings.Contains(name, ":policy"+identity.Path)
 	prefix, isOwned := ownership.OfPolicy(name)
@@ -111,23 +111,22 @@ func (c *checker) byIAMPolicy(who caller, a *service.Allowed) reason {
 		why.remedy = "Nothing to do if they belong in both teams. Otherwise run: " + leaveTeam(c.describe(who.member), owner)
 	case isOwned:
 		why.remedy = "kmsd key update " + c.key.ARN() + " --remove-tag " + ownership.Tag
+	case isGenerated && owner.Kind == admin.HolderApp:
+		why.remedy = update.Flag("--remove-key", c.key.ARN()).Trusted("--no-rights").String() // in case it is the last one
 	case isGenerated:
-		why.remedy = update + " --remove-key " + c.key.ARN()
+		why.remedy = update.Flag("--remove-key", c.key.ARN()).String()
 	case isTeam && strings.HasPrefix(name, "arn:"):
-		why.remedy = update + " --remove-policy " + path.Base(name)
+		why.remedy = update.Flag("--remove-policy", path.Base(name)).String()
 	case identity.Path == kms.PeoplePath && name == iam.AWSManagedPrefix+"AdministratorAccess":
-		why.remedy = update + " --remove-admin"
+		why.remedy = update.Trusted("--remove-admin").String()
 	default:
 		why.remedy = "Change or detach that policy."
-	}
-	if isGenerated && owner.Kind == admin.HolderApp {
-		why.remedy += " --no-rights" // in case it is the last one
 	}
 	return why
 }
 
 func leaveTeam(user, team holder) string {
-	return "kmsd user update " + user.Name + " --remove-team " + safetext.ShellWord(team.Name)
+	return safetext.NewCommand("kmsd user update", user.Name).Flag("--remove-team", team.Name).String()
 }
 
 // dependingOn names the condition keys that decide. Without kmsd:ExplainAccess, it names only those of the key policy.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/internal/handlers/inventory"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -152,7 +153,7 @@ func (v *valueCheck) noteReads(h holder, predicate string, names []string) {
 		remedy = "Remove the right to them with kmsd app update, or from the policy that gives it."
 	}
 	if v.remove && h.Kind == admin.HolderApp && !strings.HasPrefix(h.Name, "arn:") {
-		text += " If its credential has leaked, use kmsd app revoke " + h.Name + "."
+		text += " If its credential has leaked, use " + safetext.NewCommand("kmsd app revoke", h.Name).String() + "."
 	}
 	v.note("values", remedy, "%s", text)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/handlers/chunkseal"
 	"github.com/kmsd/kmsd/internal/handlers/kmipapi"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -116,7 +117,7 @@ func checkConsent(r *service.Request, in *admin.RestoreValueRequest, kept *fsm.K
 		return false, &kms.Error{Code: kms.CodeNotFound, Message: "The account " + arn.Account + " does not exist."}
 	}
 	agreed = account.ID == r.View.Meta().OperatorAccount || account.Agreed(in.ARN, max(r.Now, r.View.Time())) != 0
-	missing := "The account " + account.ID + " has not agreed: its administrator must run kmsd restore-agreement " + in.ARN
+	missing := "The account " + account.ID + " has not agreed: its administrator must run " + safetext.NewCommand("kmsd restore-agreement", in.ARN).String()
 	switch existing, refusal := r.View.CheckKeptValue(kept); {
 	case refusal != nil && refusal.Code == kms.CodeAlreadyExists: // a finished restore has ended the agreement
 		return false, refusal

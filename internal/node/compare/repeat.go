@@ -24,7 +24,7 @@ type repeat struct {
 }
 
 // change notes one thing that the source has done. command repeats it, or is empty. Its arguments alternate
-// between names of flags and their values, and a value without a flag follows an empty name.
+// between names of flags and their values, and the values without a flag come first, with empty names.
 func (r *repeat) change(detail, command string, arguments ...string) {
 	if !slices.Contains(r.item.Details, detail) {
 		r.item.Details = append(r.item.Details, detail)
@@ -35,18 +35,16 @@ func (r *repeat) change(detail, command string, arguments ...string) {
 	if r.item.Region != "" && strings.HasPrefix(command, "aws ") {
 		arguments = append(arguments, "--region", r.item.Region)
 	}
-	for argument := range slices.Chunk(arguments, 2) {
-		flag, value := argument[0], argument[1]
-		switch {
-		case flag == "":
-			command += " " + safetext.ShellWord(value)
-		case strings.HasPrefix(value, "-"):
-			command += " " + flag + "=" + safetext.ShellWord(value)
-		default:
-			command += " " + flag + " " + safetext.ShellWord(value)
-		}
+	var positional []string
+	for len(arguments) > 0 && arguments[0] == "" {
+		positional = append(positional, arguments[1])
+		arguments = arguments[2:]
 	}
-	r.item.Commands = append(r.item.Commands, command)
+	line := safetext.NewCommand(command, positional...)
+	for flag := range slices.Chunk(arguments, 2) {
+		line = line.Flag(flag[0], flag[1])
+	}
+	r.item.Commands = append(r.item.Commands, line.String())
 }
 
 // revoke is change for something that may have taken access away.
@@ -298,9 +296,9 @@ func (c *comparison) replacedThere(here, there fsm.AuthorityKey, thereIndex uint
 
 // recipientsCommand returns the command that sets a state's backup recipients, or "" if it has only the
 // recovery identity.
-func recipientsCommand(state *fsm.Cluster) (command string) {
-	for _, recipient := range state.Recipients {
-		command = cmp.Or(command, "kmsd backup recipients") + " " + safetext.ShellWord(recipient)
+func recipientsCommand(state *fsm.Cluster) string {
+	if len(state.Recipients) == 0 {
+		return ""
 	}
-	return command
+	return safetext.NewCommand("kmsd backup recipients", state.Recipients...).String()
 }

@@ -46,7 +46,7 @@ func (r *repeat) mentionOwnDeletion(here *fsm.Identity) {
 		name = strings.TrimPrefix(name, "team-")
 	}
 	if command, ok := deleteCommands[here.Path]; ok {
-		r.change("without the AWS CLI, run "+command+" "+safetext.ShellWord(name)+", and compare again", "")
+		r.change("without the AWS CLI, run "+safetext.NewCommand(command, name).String()+", and compare again", "")
 	}
 }
 
@@ -60,14 +60,15 @@ func (r *repeat) mentionOwnRotation(key *fsm.AccessKey) {
 	if !isHere || !isThere || rotateCommands[user.Path] == "" {
 		return
 	}
-	command := rotateCommands[user.Path] + " " + safetext.ShellWord(user.Name)
+	rotate := safetext.NewCommand(rotateCommands[user.Path], user.Name)
+	var command string
 	switch {
 	case len(live.AccessKeys(key.Account, key.Type, key.UniqueID)) == 1:
-		command += ", then the same with --finish"
+		command = rotate.String() + ", then the same with --finish"
 	case slices.Contains(user.Tags, fsm.Tag{Key: "kmsd:app-key", Value: key.ID}): // the new key of an open rotation
-		command += " --cancel"
+		command = rotate.Trusted("--cancel").String()
 	default:
-		command += " --finish"
+		command = rotate.Trusted("--finish").String()
 	}
 	r.change("without the AWS CLI, run "+command+", and compare again", "")
 }

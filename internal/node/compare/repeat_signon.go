@@ -4,13 +4,12 @@ import (
 	"slices"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 )
 
 // subjectBlock describes the source's block. here is nil if the live state has none.
 func (r *repeat) subjectBlock(here, there *fsm.SubjectBlock) {
-	subject := " --issuer=" + safetext.ShellWord(there.Issuer) + " -- " + safetext.ShellWord(there.Subject)
+	subject := []string{"", there.Subject, "--issuer", there.Issuer}
 	blockedHere := here != nil && !here.Lifted
 	if !blockedHere { // a block that was lifted has still ended sessions
 		command := "kmsd user block"
@@ -18,10 +17,10 @@ func (r *repeat) subjectBlock(here, there *fsm.SubjectBlock) {
 		if !slices.ContainsFunc(r.live.View().OpenIDProviders(there.Account), isIssuer) {
 			command += " --force" // it only accepts an issuer that is no provider
 		}
-		r.revoke("blocked there", command+subject)
+		r.revoke("blocked there", command, subject...)
 	}
 	if there.Lifted {
-		r.change("block lifted there", "kmsd user unblock"+subject)
+		r.change("block lifted there", "kmsd user unblock", subject...)
 	}
 }
 

@@ -86,6 +86,10 @@ func TestRevocationsHaveCommands(t *testing.T) {
 			[]string{"kmsd xks set s --key k1 --key k2 --principal '*' --via '*' --region eu-west-1 --rate 0"},
 		},
 		{
+			&fsm.KeyStore{Name: "-s"}, &fsm.KeyStore{Name: "-s", Keys: []string{"k1"}},
+			[]string{"kmsd xks set --key k1 --principal '*' --via '*' --region '*' --rate 0 -- -s"},
+		},
+		{
 			&fsm.Account{Issuer: &fsm.Issuer{Keys: []fsm.IssuerKey{{}}}}, &fsm.Account{Issuer: &fsm.Issuer{Keys: []fsm.IssuerKey{{Retired: 1}}}},
 			[]string{"aws iam disable-outbound-web-identity-federation"},
 		},
@@ -111,6 +115,14 @@ func TestNoCommandDeletesWithoutARecoveryWindow(t *testing.T) {
 		if !r.revokes || !slices.Equal(r.item.Commands, want) {
 			t.Errorf("%T: got %q (a revocation: %t), want %q", record, r.item.Commands, r.revokes, want)
 		}
+	}
+}
+
+func TestADashedNameIsNoFlagOfADeletion(t *testing.T) {
+	r := &repeat{item: new(Item)}
+	r.mentionOwnDeletion(&fsm.Identity{Path: kms.AppPath, Name: "--profile=prod"})
+	if got := r.item.Details[0]; !strings.Contains(got, "run kmsd app delete -- --profile=prod,") {
+		t.Errorf("got %q", got)
 	}
 }
 

@@ -80,15 +80,15 @@ func (c *auditSearchCmd) reportOtherMatches(ctx context.Context, std *cli.Stream
 	others := slices.DeleteFunc(found.Matches, func(m admin.PersonMatch) bool {
 		return filters[m.Match] != "" || (c.Email != "" && strings.EqualFold(m.Email, c.Email))
 	})
-	command := "kmsd audit search" + c.Flags(std)
+	command := safetext.NewCommand("kmsd audit search").Trusted(c.Flags(std))
 	if c.ValuesRead {
-		command += " --values-read"
+		command = command.Trusted("--values-read")
 	}
 	cli.ListMatches(std, "The search leaves out these, which may be the same person:", others, func(m admin.PersonMatch) string {
 		if m.User != "" {
-			return command + " --user " + m.User
+			return command.Flag("--user", m.User).String()
 		}
-		return command + " --subject=" + safetext.ShellWord(m.Subject) + " --issuer " + safetext.ShellWord(m.Issuer)
+		return command.Flag("--subject", m.Subject).Flag("--issuer", m.Issuer).String()
 	})
 }
 

@@ -153,7 +153,7 @@ func (t *transfer) printAgreements(w listWriter, items []compare.Item) {
 		w.printf("The account %s has not agreed to these. Its administrator must run the following, with --endpoint:\n", account)
 		arns := slices.Compact(slices.Sorted(slices.Values(needed[account])))
 		for _, arn := range arns {
-			w.printf("  kmsd restore-agreement %s\n", safetext.ShellWord(arn))
+			w.printf("  %s\n", safetext.NewCommand("kmsd restore-agreement", arn))
 		}
 		if len(arns) > fsm.MaxAgreements {
 			w.printf("An account holds %d agreements, and a restore frees them. Repeat both steps for the rest.\n", fsm.MaxAgreements)

@@ -25,7 +25,7 @@ func handOverCommands(source *fsm.View, key *fsm.Key) (commands []string) {
 		if value == "" {
 			continue // it names no owner
 		}
-		commands = append(commands, "kmsd key update "+safetext.ShellWord(key.ARN())+" --tag "+safetext.ShellWord(ownership.Tag+"="+value))
+		commands = append(commands, safetext.NewCommand("kmsd key update", key.ARN()).Flag("--tag", ownership.Tag+"="+value).String())
 	}
 	return commands
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/callers"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -75,8 +76,9 @@ func checkMove(ctx context.Context, alias string, old, next *key) error {
 	case !slices.Contains(names, alias):
 		return refusef("somebody else has changed %s in the meantime: run the command again", alias)
 	case len(names) == 1 && !old.isDeleted(): // a key that is pending deletion can get no other name
-		return refusef("%s is the only name of the key %s, which older data still needs\nGive it another name first: kmsd key alias %s %[3]s-old",
-			alias, old.ARN, strings.TrimPrefix(alias, "alias/"))
+		name := strings.TrimPrefix(alias, "alias/")
+		return refusef("%s is the only name of the key %s, which older data still needs\nGive it another name first: %s",
+			alias, old.ARN, safetext.NewCommand("kmsd key alias", name, name+"-old"))
 	}
 	return nil
 }

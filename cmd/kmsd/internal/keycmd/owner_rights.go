@@ -63,7 +63,7 @@ func (k *key) checkOwner(ctx context.Context, owner string) ([]admin.ShareFindin
 		if len(refused) > 0 {
 			findings = append(findings, admin.ShareFinding{
 				Text:   fmt.Sprintf("%s cannot %s the key. To see why:", inOneLine(k.newTable(true).named(refused), maxInLine)[0], right.verb),
-				Remedy: fmt.Sprintf("kmsd explain %s %s %s%s", safetext.ShellWord(refused[0]), right.action, k.ARN, right.flags),
+				Remedy: safetext.NewCommand("kmsd explain", refused[0], right.action, k.ARN).Trusted(right.flags).String(),
 			})
 		}
 	}

@@ -81,7 +81,7 @@ const replacementAdvice = "To replace it, create or import a new key, and move t
 // rotationAdvice says how to rotate a key for which kmsd generates no new material.
 func (k *key) rotationAdvice(name string) string {
 	if k.isImported() && k.Spec == kms.SymmetricDefault && len(k.replicas()) == 0 {
-		return "To give it new material: kmsd key rotate " + safetext.ShellWord(name) + " --material FILE"
+		return "To give it new material: " + safetext.NewCommand("kmsd key rotate", name).Trusted("--material FILE").String()
 	}
 	return replacementAdvice
 }

@@ -205,7 +205,7 @@ func printFindings(std *cli.Streams, findings []admin.ShareFinding, limit int) {
 		}
 		_ = safetext.Fprintf(std.Err, "%s\n", f.Text)                    // the exit code has the verdict
 		if strings.HasPrefix(f.Remedy, "kmsd ") && f.Kind != "account" { // another account has its own profile
-			f.Remedy += std.Target
+			f.Remedy = cli.AddFlags(f.Remedy, std.Target)
 		}
 		if f.Remedy != "" {
 			_ = safetext.Fprintf(std.Err, "  %s\n", f.Remedy)

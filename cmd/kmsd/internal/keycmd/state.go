@@ -140,7 +140,7 @@ func (c *undeleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 		}
 	}
 	if k.State == "Disabled" {
-		return c.Report(std, k.metadata, "%s will not be deleted. To use it, run kmsd key enable %[1]s", c.Key)
+		return c.Report(std, k.metadata, "%s will not be deleted. To use it, run %s", c.Key, safetext.NewCommand("kmsd key enable", c.Key))
 	}
 	return c.Report(std, k.metadata, "%s will not be deleted. Its state is %s.", c.Key, k.State)
 }

@@ -53,7 +53,7 @@ func warnOfMissingTag(std *cli.Streams, name string, current []tag) {
 	withoutValue, _, _ := strings.Cut(name, "=")
 	advice := ""
 	if i := slices.IndexFunc(current, func(t tag) bool { return strings.EqualFold(t.Key, withoutValue) }); i >= 0 {
-		advice = ". You may have meant --remove-tag " + safetext.ShellWord(current[i].Key)
+		advice = ". You may have meant" + safetext.NewCommand("").Flag("--remove-tag", current[i].Key).String()
 	}
 	_ = safetext.Fprintf(std.Err, "kmsd: warning: the key has no tag %q%s\n", name, advice)
 }

@@ -34,11 +34,7 @@ func (c *Explain) printRepairs(ctx context.Context, std *cli.Streams, e *admin.E
 			}
 		}
 		previous = heading
-		var words []string
-		for _, argument := range r.Arguments {
-			words = append(words, safetext.ShellWord(argument))
-		}
-		if err := std.Printf("  kmsd %s%s\n    That lets %s.\n", strings.Join(words, " "), flags, r.Effect); err != nil {
+		if err := std.Printf("  %s\n    That lets %s.\n", repairCommand(r.Arguments).Trusted(flags), r.Effect); err != nil {
 			return err
 		}
 		if !slices.Contains(undividedActions, e.Action) && c.isFirstShare(ctx, std, e, r) {
@@ -48,6 +44,14 @@ func (c *Explain) printRepairs(ctx context.Context, std *cli.Streams, e *admin.E
 		}
 	}
 	return nil
+}
+
+// repairCommand returns the command for a repair's words, whose flags come last and have one value each.
+func repairCommand(words []string) safetext.Command {
+	if flag := len(words) - 2; flag >= 0 && strings.HasPrefix(words[flag], "--") {
+		return repairCommand(words[:flag]).Flag(safetext.ShellWord(words[flag]), words[flag+1])
+	}
+	return safetext.NewCommand("kmsd", words...)
 }
 
 // isFirstShare reports whether a repair shares a key with someone who is known to have no share of it. With an
