@@ -1,5 +1,5 @@
 import { importCredential, sign } from '../src/api/sigv4';
-import { awsCli, kmsdCli, shellQuote } from '../src/ui/cli';
+import { awsCli, kmsdCli, repairCli, shellQuote } from '../src/ui/cli';
 import { formatBytes, formatRelative } from '../src/ui/format';
 import { expect, test } from './harness';
 import { run } from './harness/programs';
@@ -61,6 +61,20 @@ test('kmsd commands repeat lists and leave out what is not set', () => {
   const flags = { tag: ['a=b', 'c d'], refused: true, keys: false, since: undefined };
   expect(kmsdCli(['key', 'list'], flags, 'https://kms.example.com')).toBe(
     "kmsd key list --tag a=b --tag 'c d' --refused --endpoint https://kms.example.com",
+  );
+});
+
+test('a name with a leading dash does not become a flag of a kmsd command', () => {
+  const command = (...words: string[]) => kmsdCli(words, { team: '-ops' }, 'https://kms');
+  expect(command('user', 'update', '--profile=prod')).toBe(
+    'kmsd user update --team=-ops --endpoint https://kms -- --profile=prod',
+  );
+  expect(command('key', 'alias', '-a b', 'c')).toBe("kmsd key alias --team=-ops --endpoint https://kms -- '-a b' c");
+});
+
+test("the flags in a repair's words stay flags", () => {
+  expect(repairCli(['key', 'share', 'k', '--app', 'a b', '--region', 'eu-west-1'], 'https://kms')).toBe(
+    "kmsd key share k --app 'a b' --region eu-west-1 --endpoint https://kms",
   );
 });
 

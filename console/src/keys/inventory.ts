@@ -141,7 +141,8 @@ export function listKeys(client: Client, query: InventoryQuery, signal?: AbortSi
 /** Returns the command that lists the same keys. The AWS CLI has none. */
 export function listCommand(query: InventoryQuery, region: string): string {
   const { search, multiRegion, rotationEnabled, unusedSince } = query;
-  const command = kmsdCli(['key', 'list', ...(rotationEnabled === false ? ['--rotation=false'] : [])], {
+  const command = kmsdCli(['key', 'list'], {
+    'rotation=false': rotationEnabled === false,
     state: query.states,
     spec: query.keySpecs,
     usage: query.keyUsages,

@@ -1,4 +1,4 @@
-import { kmsdCli, shellQuote } from '../ui/cli';
+import { kmsdCli } from '../ui/cli';
 import type { Call, Tag } from './api';
 
 type Input = Record<string, string | undefined> & { Tags?: Tag[] };
@@ -69,7 +69,5 @@ export function kmsdCommand({ operation, input }: Call, region: string): string 
   const [words, given, flags] = translate?.(input as Input) ?? [];
   if (!words) return undefined;
   const args = [given].flat().filter((argument) => argument !== undefined);
-  if (args.some((argument) => argument.startsWith('-')))
-    return `${kmsdCli(words.split(' '), { ...flags, region })} -- ${args.map(shellQuote).join(' ')}`;
   return kmsdCli([...words.split(' '), ...args], { ...flags, region });
 }

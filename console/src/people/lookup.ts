@@ -1,7 +1,7 @@
 import type { Client } from '../api/client';
 import { toError } from '../api/errors';
 import { takeTurn } from '../audit/search';
-import { kmsdCli, shellQuote } from '../ui/cli';
+import { kmsdCli } from '../ui/cli';
 
 /** Names a user by its unique ID and perhaps its ARN, or a subject with its issuer. */
 export type Who = Partial<Record<'user' | 'arn' | 'issuer' | 'subject', string>>;
@@ -64,7 +64,5 @@ export async function findPerson(client: Client, lookup: Lookup, signal: AbortSi
 /** Returns the command of kmsd user with a verb, for exactly one user or subject. */
 export function userCommand(verb: string, { user, issuer, subject = '' }: Who): string {
   if (user) return kmsdCli(['user', verb, user]);
-  const flags = { exact: true, issuer };
-  if (subject.startsWith('-')) return `${kmsdCli(['user', verb], flags)} -- ${shellQuote(subject)}`;
-  return kmsdCli(['user', verb, subject], flags);
+  return kmsdCli(['user', verb, subject], { exact: true, issuer });
 }

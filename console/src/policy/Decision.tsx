@@ -3,7 +3,7 @@ import Box from '@cloudscape-design/components/box';
 import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
-import { kmsdCli } from '../ui/cli';
+import { repairCli } from '../ui/cli';
 import { Code } from '../ui/Code';
 import { Table, type TableProps } from '../ui/Table';
 import { policyName, statementName, type Explanation, type Repair } from './access';
@@ -81,7 +81,7 @@ function RepairCommand({ repair }: { repair: Repair }) {
           {repair.mayRun ? 'You' : "The account's administrator"} can let {repair.effect}:
         </span>
       </Box>
-      <Code text={kmsdCli(repair.arguments)} label="Command that allows it" />
+      <Code text={repairCli(repair.arguments)} label="Command that allows it" />
     </div>
   );
 }

@@ -52,11 +52,28 @@ export function awsCli(service: string, operation: string, input: object, region
   return ['aws', service, kebabCase(operation), ...options, ...target].join(' ');
 }
 
-/** Returns a kmsd command. Flags that are undefined or false are left out, and a list repeats its flag. */
+/**
+ * Returns a kmsd command. Flags that are undefined or false are left out, and a list repeats its flag. If a word looks
+ * like a flag, it and the remaining words come last, after "--", so nothing may be appended to the result.
+ */
 export function kmsdCli(words: string[], flags: object = {}, endpoint = location.origin): string {
   const options = present({ ...flags, endpoint }).flatMap(([name, value]) => {
     if (typeof value === 'boolean') return value ? [`--${name}`] : [];
     return [value].flat().map((each) => option(name, each));
   });
-  return ['kmsd', ...words.map(shellQuote), ...options].join(' ');
+  const quoted = words.map(shellQuote);
+  const dashed = words.findIndex((word) => word.startsWith('-'));
+  if (dashed < 0) return ['kmsd', ...quoted, ...options].join(' ');
+  return ['kmsd', ...quoted.slice(0, dashed), ...options, '--', ...quoted.slice(dashed)].join(' ');
+}
+
+/** Returns the command for the words of a repair, whose flags come last and have one value each. */
+export function repairCli(words: string[], endpoint = location.origin): string {
+  const args = [...words];
+  const flags: [string, unknown][] = [];
+  while (args.at(-2)?.startsWith('--')) {
+    const [name = '', value] = args.splice(-2);
+    flags.unshift([name.slice(2), value]);
+  }
+  return kmsdCli(args, Object.fromEntries(flags), endpoint);
 }
