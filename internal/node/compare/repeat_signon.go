@@ -4,12 +4,13 @@ import (
 	"slices"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 )
 
 // subjectBlock describes the source's block. here is nil if the live state has none.
 func (r *repeat) subjectBlock(here, there *fsm.SubjectBlock) {
-	subject := []string{"", there.Subject, "--issuer", there.Issuer}
+	subject := " --issuer=" + safetext.ShellWord(there.Issuer) + " -- " + safetext.ShellWord(there.Subject)
 	blockedHere := here != nil && !here.Lifted
 	if !blockedHere { // a block that was lifted has still ended sessions
 		command := "kmsd user block"
@@ -17,10 +18,10 @@ func (r *repeat) subjectBlock(here, there *fsm.SubjectBlock) {
 		if !slices.ContainsFunc(r.live.View().OpenIDProviders(there.Account), isIssuer) {
 			command += " --force" // it only accepts an issuer that is no provider
 		}
-		r.revoke("blocked there", command, subject...)
+		r.revoke("blocked there", command+subject)
 	}
 	if there.Lifted {
-		r.change("block lifted there", "kmsd user unblock", subject...)
+		r.change("block lifted there", "kmsd user unblock"+subject)
 	}
 }
 

@@ -24,6 +24,16 @@ func TestCommand(t *testing.T) {
 	}
 }
 
+func TestRedactedCommandStaysQuoted(t *testing.T) {
+	for _, secret := range []string{";pin-value=x", ";pin-value=it's", `"a://b:`, ";https://a:b"} {
+		command := safetext.NewCommand("true").Flag("--context", secret).Flag("--context", "@;echo injected;#")
+		redacted := safetext.Redact(command.String())
+		if out, err := exec.Command("/bin/sh", "-c", redacted).CombinedOutput(); err != nil || len(out) > 0 {
+			t.Errorf("%s: got %q, %v", redacted, out, err)
+		}
+	}
+}
+
 func TestShellPassesCommandWordsUnchanged(t *testing.T) {
 	words := []string{"a b", "it's", `"`, `\`, "$(echo no)", "`echo no`", "a;b", "*", "~", "#", "{a,b}", "=sh", "!!", "a\nb", ""}
 	command := safetext.NewCommand(`printf '%s\0'`, words...).Flag("--flag", "$HOME")

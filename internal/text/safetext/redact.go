@@ -1,6 +1,9 @@
 package safetext
 
-import "regexp"
+import (
+	"regexp"
+	"strings"
+)
 
 // hidden replaces a credential, as in url.URL.Redacted.
 const hidden = "xxxxx"
@@ -25,7 +28,23 @@ var credentials = []*regexp.Regexp{
 // and join tokens.
 func Redact(text string) string {
 	for _, credential := range credentials {
-		text = credential.ReplaceAllString(text, "${1}"+hidden+"${2}")
+		text = hide(credential, text)
 	}
 	return text
+}
+
+// hide replaces the secrets that a pattern finds. It keeps an unpaired quote, because the rest of a suggested
+// command would otherwise become shell syntax.
+func hide(credential *regexp.Regexp, text string) string {
+	var out strings.Builder
+	copied := 0
+	for _, match := range credential.FindAllStringSubmatchIndex(text, -1) {
+		start, end := match[3], match[4] // between the two groups
+		out.WriteString(text[copied:start] + hidden)
+		if OpensQuote(text[start:end]) {
+			out.WriteString("'")
+		}
+		copied = end
+	}
+	return out.String() + text[copied:]
 }

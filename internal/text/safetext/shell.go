@@ -20,3 +20,9 @@ func ShellWord(word string) string {
 func ShellQuote(word string) string {
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
+
+// OpensQuote reports whether a part of a command has an unpaired quote, given that ShellQuote has quoted its words.
+func OpensQuote(text string) bool {
+	const apostrophe = `'\''`
+	return strings.Count(strings.ReplaceAll(text, apostrophe, ""), "'")%2 == 1
+}

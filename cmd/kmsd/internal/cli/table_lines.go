@@ -20,7 +20,7 @@ func words(cell string) (list []string) {
 		} else {
 			list = append(list, word)
 		}
-		inQuotes := strings.Count(list[len(list)-1], "'")%2 == 1
+		inQuotes := safetext.OpensQuote(list[len(list)-1])
 		endsClause := !inQuotes && strings.TrimRight(word, ".,;)") != word
 		inCommand = (inCommand && !endsClause) || slices.Contains(programs, strings.TrimPrefix(word, "("))
 	}

@@ -66,3 +66,10 @@ func TestLongRowContinuesOnOneLine(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestWrapDoesNotBreakInsideQuotes(t *testing.T) {
+	const command = `kmsd secret rollback db --to 'it'\''s. echo no'`
+	if lines := Wrap("To undo it, run "+command, 20); !strings.HasSuffix(lines[len(lines)-1], command) {
+		t.Errorf("got %q", lines)
+	}
+}

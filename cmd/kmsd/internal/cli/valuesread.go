@@ -107,17 +107,17 @@ func (v *ValuesRead) search(ctx context.Context, client *kmsclient.Client, who a
 }
 
 func valuesReadCommand(who admin.PersonFilter) string {
-	command := safetext.NewCommand("kmsd audit search --values-read")
+	command := "kmsd audit search --values-read"
 	add := func(flag string, value *string) {
 		if value != nil {
-			command = command.Flag("--"+flag, *value)
+			command += " --" + flag + "=" + safetext.ShellQuote(*value)
 		}
 	}
 	add("user", who.User)
 	add("issuer", who.Issuer)
 	add("subject", who.Subject)
 	add("email", who.Email)
-	return command.String()
+	return command
 }
 
 // Print prints what to rotate, and what the search has covered.
