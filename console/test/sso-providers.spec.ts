@@ -204,7 +204,7 @@ test('a team that requires a second factor shows that, and refuses a sign-in wit
   await review(admin, 'teams-required-claim');
   await kmsd('team', 'update', 'shop', '--remove-group=developers');
   await admin.getByRole('link', { name: 'shop' }).click();
-  await expect(admin.getByText('amr=mfa (not for people with an access key)')).toBeVisible();
+  await expect(admin.getByText('amr=mfa (not for people with an access key, or for')).toBeVisible();
   await review(admin, 'team-required-claim');
   await visit(admin, '/users/-/create?team=shop');
   await admin.getByLabel('Name', { exact: true }).fill('bob');

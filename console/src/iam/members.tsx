@@ -47,10 +47,11 @@ export function Prefixes({ role }: { role: Entity }) {
 
 export function memberFacts(role: Entity) {
   const claims = requiredClaims(role);
+  const exempt = 'not for people with an access key, or for the team’s applications';
   return [
     { label: 'Owns', value: <Prefixes role={role} /> },
     { label: 'People', value: <Members role={role} /> },
     { label: 'Groups at the identity provider', value: providerGroups(role) || '–' },
-    ...(claims ? [{ label: 'Required claims', value: `${claims} (not for people with an access key)` }] : []),
+    ...(claims ? [{ label: 'Required claims', value: `${claims} (${exempt})` }] : []),
   ];
 }

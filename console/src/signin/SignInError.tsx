@@ -15,7 +15,10 @@ export function SignInError({ error }: { error: Error }) {
         <br />
         <b>Sign-in level (acr):</b> {error.acr}
       </p>
-      <p>A team can require a value in amr or acr, such as amr=mfa for a second factor.</p>
+      <p>
+        A team can require a value in amr or acr, such as amr=mfa for a second factor. To sign in afresh, sign out at
+        the identity provider, then sign in again and use the factor.
+      </p>
     </ErrorAlert>
   );
 }

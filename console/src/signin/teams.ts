@@ -68,7 +68,7 @@ export async function findOffer(config: OidcConfig, token: string): Promise<Offe
   const refuse = (error: unknown) => Promise.reject(new Refusal(toError(error), token, config, groups));
   const roles = [...new Set([...teams.map(({ roleArn }) => roleArn), ...config.roles])];
   if (roles.length === 0) {
-    const advice = 'An administrator can add one of your groups with kmsd team update TEAM --group GROUP.';
+    const advice = 'If no team has your group, an administrator adds it with kmsd team update TEAM --group GROUP.';
     return refuse(new Error(`You are in no team. ${advice}`));
   }
   return { roles, assume: (role) => assumeRole(role, token).catch(refuse) };
