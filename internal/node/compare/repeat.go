@@ -2,7 +2,6 @@ package compare
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/x509"
 	"encoding/json"
 	"slices"
@@ -272,7 +271,12 @@ func (c *comparison) clusterItems() (items []Item) {
 	}
 	for _, recipient := range here.BackupRecipients() {
 		if !slices.Contains(there.BackupRecipients(), recipient) && c.there.high < c.source.Index() {
-			add(Undecided, "backup recipients", "not a recipient there: "+recipient, cmp.Or(recipientsCommand(there), "kmsd rotate-recovery"))
+			detail, command := "not a recipient there: "+recipient, recipientsCommand(there)
+			if command == "" {
+				detail += ". If the recovery identity is split, add --holder to the command"
+				command = "kmsd rotate-recovery"
+			}
+			add(Undecided, "backup recipients", detail, command)
 			break
 		}
 	}

@@ -105,7 +105,8 @@ func (c *signOnChange) noteOutdatedTeams(ctx context.Context, s *admin.SignOn) {
 				return !strings.Contains(trust, string(quoted))
 			}
 			if !lacks("Federated") && slices.ContainsFunc(expected, lacks) {
-				c.note("The groups of the team %s are for other settings. Name them again: kmsd team update %s --group GROUP", name, name)
+				c.note("The groups of the team %s are for other settings. Name them again: %s",
+					name, safetext.NewCommand("kmsd team update", name).Trusted("--group GROUP"))
 			}
 		}
 		if page.Marker == "" {
@@ -116,6 +117,6 @@ func (c *signOnChange) noteOutdatedTeams(ctx context.Context, s *admin.SignOn) {
 }
 
 func removeClientCommand(s *admin.SignOn) string {
-	return "aws iam remove-client-id-from-open-id-connect-provider --open-id-connect-provider-arn " +
-		safetext.ShellWord(s.ProviderARN()) + " --client-id " + safetext.ShellWord(s.ClientID)
+	return safetext.NewCommand("aws iam remove-client-id-from-open-id-connect-provider").
+		Flag("--open-id-connect-provider-arn", s.ProviderARN()).Flag("--client-id", s.ClientID).String()
 }

@@ -88,7 +88,7 @@ func (c *auditSearchCmd) reportOtherMatches(ctx context.Context, std *cli.Stream
 		if m.User != "" {
 			return command.Flag("--user", m.User).String()
 		}
-		return command.Flag("--subject", m.Subject).Flag("--issuer", m.Issuer).String()
+		return command.Trusted("--subject="+safetext.ShellWord(m.Subject)).Flag("--issuer", m.Issuer).String()
 	})
 }
 

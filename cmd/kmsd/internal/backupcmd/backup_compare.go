@@ -217,10 +217,8 @@ func (w listWriter) withEndpoint(line string) string {
 	case w.endpoint == "":
 	case strings.HasPrefix(line, "aws "):
 		line += " --endpoint-url " + endpoint
-	case strings.HasPrefix(line, "kmsd user ") && strings.Contains(line, " -- "):
-		line = strings.Replace(line, " -- ", " --endpoint "+endpoint+" -- ", 1)
 	default:
-		line += " --endpoint " + endpoint
+		line = cli.AddFlags(line, " --endpoint "+endpoint)
 	}
 	return line
 }

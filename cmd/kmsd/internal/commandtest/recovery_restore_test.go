@@ -103,3 +103,11 @@ func TestRotateRecoveryNamesTheRightThatHybridRecipientsNeed(t *testing.T) {
 		n.wantPrinted(rotateWith(`"kmsd:SetRecoveryRecipient","kmsd:GetStatus"`), cli.ExitOK, "AGE-SECRET-KEY-PQ-1")
 	})
 }
+
+func TestRepeatingALostRotationMentionsHolders(t *testing.T) {
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		revert := n.image()
+		n.succeed(append([]string{"rotate-recovery"}, newShareHolders(t).flags...)...)
+		n.wantPrinted(n.ask(n.withKeys("backup", "compare", revert())...), cli.ExitFailed, "(?s)is split, add --holder.*sudo kmsd rotate-recovery")
+	})
+}
