@@ -34,13 +34,11 @@ type resource struct {
 var resourceKinds = []struct {
 	service, operation string
 	examine            func(x *examiner, region, after string) iter.Seq2[string, resource]
-	// needsRepair is set if a resource of the kind can stop working for others.
-	needsRepair bool
 }{
-	{"kms", "ListKeys", (*examiner).keys, true},
-	{"secretsmanager", "ListSecrets", (*examiner).secrets, true},
-	{"ssm", "DescribeParameters", (*examiner).parameters, false},
-	{"iam", "ListRoles", (*examiner).roles, false},
+	{"kms", "ListKeys", (*examiner).keys},
+	{"secretsmanager", "ListSecrets", (*examiner).secrets},
+	{"ssm", "DescribeParameters", (*examiner).parameters},
+	{"iam", "ListRoles", (*examiner).roles},
 }
 
 // dependents lists what stops working or stops applying without the person, according to the current state.
@@ -75,9 +73,6 @@ func (d *departure) dependents(ctx context.Context) (done bool, err error) {
 func (x *examiner) resources(yield func(reportPosition, resource) bool) {
 	start := x.at
 	for i, kind := range resourceKinds {
-		if x.identity != nil && !kind.needsRepair {
-			continue
-		}
 		mayList := x.mayList(kind.service, kind.operation)
 		for _, region := range x.regions(kind.service) {
 			at := start
@@ -180,10 +175,7 @@ func (x *examiner) secrets(region, after string) iter.Seq2[string, resource] {
 			if position == after {
 				continue
 			}
-			found := resource{arn: s.ARN()}
-			if x.identity == nil {
-				found = x.withPolicy(s.ARN(), "secretsmanager:GetResourcePolicy", s.PolicyHash)
-			}
+			found := x.withPolicy(s.ARN(), "secretsmanager:GetResourcePolicy", s.PolicyHash)
 			if x.who.Subject == nil && x.visible(x.maySearch(region)) { // the log says who scheduled it
 				found.effects = append(found.effects, x.rotationEffects(s)...)
 			}

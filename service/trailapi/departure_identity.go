@@ -16,11 +16,12 @@ import (
 // local members.
 type identity struct {
 	id, group string
+	arn       string
 	owns      []ownership.Prefix
 }
 
-// identityReport returns a page of the keys that an identity owns or alone administers, and of the rotations that
-// act with its rights. It searches no log.
+// identityReport returns a page of the keys that an identity owns or alone administers, of the rotations that
+// act with its rights, and of the policies that deny it. It searches no log.
 func identityReport(ctx context.Context, r *service.Request, in *admin.GetDepartureReportRequest) (*admin.GetDepartureReportResponse, error) {
 	if personOf(in) != (admin.PersonFilter{}) || in.UserARN != nil {
 		return nil, refusal(kms.CodeValidation, "A report is either on a person or on an identity.")
@@ -46,7 +47,7 @@ func (d *departure) findIdentity(id string) bool {
 	if !ok || found.Account != d.r.Principal.Account {
 		return false
 	}
-	d.identity = &identity{id: id}
+	d.identity = &identity{id: id, arn: found.ARN()}
 	if found.Kind != fsm.KindRole {
 		return found.Kind == fsm.KindUser && d.r.May("iam:GetUser", found.ARN())
 	}

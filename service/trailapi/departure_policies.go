@@ -25,7 +25,7 @@ const (
 	effectShare     = "The key's share with them ends. Share it with a successor if nobody else has that access"
 	effectGrant     = "Their grants on the key stop working. Check that no program relies on them"
 	effectAllow     = "The policy gives them access, which ends. Remove them from it, and name a successor if nobody else has that access"
-	effectDeny      = "A Deny in the policy names them. It does not apply to a new user of the same name"
+	effectDeny      = "A Deny in the policy names them. It does not apply to a new user, application or team of the same name"
 	effectCondition = "A condition or an exception in the policy names them. Check who has access without them, or could have it under their name"
 	effectSession   = "A policy or a grant names one of their role sessions, and now applies only to whoever takes that session name. Name a successor"
 	effectAddress   = "The policy names their address, and so its next holder too. For a team, run kmsd team update TEAM --remove-group ADDRESS"
@@ -42,7 +42,8 @@ func newExaminer(d *departure) *examiner {
 	return &examiner{departure: d, account: d.r.Principal.Account, effects: map[[32]byte][]string{}}
 }
 
-// policyEffects returns the ways in which a stored policy names the person.
+// policyEffects returns the ways in which a stored policy names the person. For an identity, it returns only those
+// in a Deny or an exception.
 func (x *examiner) policyEffects(hash [32]byte) []string {
 	effects, known := x.effects[hash]
 	if known {
@@ -52,6 +53,9 @@ func (x *examiner) policyEffects(hash [32]byte) []string {
 	for _, s := range policytext.Statements(text) {
 		for element, values := range s.Sets {
 			switch {
+			case s.Denies() && !isException(element) && slices.ContainsFunc(values, x.leaves):
+				effects = append(effects, effectDeny)
+			case x.identity != nil && !s.Denies() && !isException(element): // its own access is meant to end
 			case slices.ContainsFunc(values, x.isSession):
 				effects = append(effects, effectSession)
 			case x.testsClaim(element, "email") && slices.ContainsFunc(values, x.isAddress):
@@ -59,8 +63,6 @@ func (x *examiner) policyEffects(hash [32]byte) []string {
 			case !slices.ContainsFunc(values, x.isPerson(element)):
 			case element != policytext.Principals:
 				effects = append(effects, effectCondition)
-			case s.Denies():
-				effects = append(effects, effectDeny)
 			case keyshare.IsShare(s):
 				effects = append(effects, effectShare)
 			default:
@@ -71,6 +73,12 @@ func (x *examiner) policyEffects(hash [32]byte) []string {
 	slices.Sort(effects)
 	x.effects[hash] = slices.Compact(effects)
 	return x.effects[hash]
+}
+
+// isException reports whether an element of a statement is NotPrincipal, or a condition such as StringNotEquals.
+func isException(element string) bool {
+	operator, _, _ := strings.Cut(strings.TrimPrefix(element, "Condition "), " ")
+	return strings.Contains(strings.ToLower(operator), "not")
 }
 
 func (x *examiner) isSession(value string) bool { return slices.Contains(x.at.Names.Sessions, value) }
@@ -91,26 +99,30 @@ func (x *examiner) testsClaim(element, claim string) bool {
 
 // isPerson returns a test for the values of one element of a statement. Wildcards name nobody.
 func (x *examiner) isPerson(element string) func(value string) bool {
-	if x.who.User == nil {
+	if len(x.ids()) == 0 {
 		isSubject := x.testsClaim(element, "sub")
 		return func(value string) bool { return isSubject && value == *x.who.Subject }
 	}
 	name := x.at.Names.UserARN
+	if x.identity != nil {
+		name = x.identity.arn
+	}
+	hasName := name != ""
 	if strings.HasSuffix(element, " aws:username") {
 		name = path.Base(name)
 	}
-	return func(value string) bool { return value == *x.who.User || (x.at.Names.UserARN != "" && value == name) }
+	return func(value string) bool { return x.leaves(value) || (hasName && value == name) }
 }
 
 func (x *examiner) keyPolicyEffects(key *fsm.Key) []string {
-	var effects []string
-	if x.identity == nil {
-		effects = x.policyEffects(key.PolicyHash)
+	effects := x.policyEffects(key.PolicyHash)
+	switch {
+	case !x.isOnlyAdministrator(key):
+		return slices.Clone(effects)
+	case slices.Contains(effects, effectDeny):
+		return []string{effectLockout, effectDeny}
 	}
-	if x.isOnlyAdministrator(key) {
-		return []string{effectLockout}
-	}
-	return slices.Clone(effects)
+	return []string{effectLockout}
 }
 
 // ids returns the unique IDs that end with the deletion. A subject has none.
@@ -128,6 +140,12 @@ func (x *examiner) ids() []string {
 
 func (x *examiner) hasID(id string) bool { return slices.Contains(x.ids(), id) }
 
+// leaves reports whether a principal in a stored policy ends with the deletion.
+func (x *examiner) leaves(principal string) bool {
+	id, _, _ := strings.Cut(principal, ":") // a role's sessions end with it
+	return x.hasID(id)
+}
+
 // isOnlyAdministrator reports whether a key's policy allows kms:PutKeyPolicy to no other principal that exists.
 // A lockout through conditions is left to effectCondition.
 func (x *examiner) isOnlyAdministrator(key *fsm.Key) bool {
@@ -139,11 +157,7 @@ func (x *examiner) isOnlyAdministrator(key *fsm.Key) bool {
 	if err != nil {
 		return false
 	}
-	leaves := func(principal string) bool {
-		id, _, _ := strings.Cut(principal, ":") // a role's sessions end with it
-		return x.hasID(id)
-	}
-	isOther := func(principal string) bool { return !leaves(principal) && x.exists(principal) }
+	isOther := func(principal string) bool { return !x.leaves(principal) && x.exists(principal) }
 	administers := false
 	for i, s := range policytext.Statements(text) {
 		if s.Denies() || len(policy.CoveredActions(i, key.ARN(), []string{"kms:PutKeyPolicy"})) == 0 {
@@ -153,7 +167,7 @@ func (x *examiner) isOnlyAdministrator(key *fsm.Key) bool {
 		if len(principals) == 0 || slices.ContainsFunc(principals, isOther) {
 			return false
 		}
-		administers = administers || slices.ContainsFunc(principals, leaves)
+		administers = administers || slices.ContainsFunc(principals, x.leaves)
 	}
 	return administers
 }

@@ -31,7 +31,8 @@ func (c *deleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if len(additions) > 0 {
 		return a.errHasAdditions(additions)
 	}
-	if _, err := a.session.loadUnsharedPolicy(ctx, a.name(), a); err != nil {
+	p, err := a.session.loadUnsharedPolicy(ctx, a.name(), a)
+	if err != nil {
 		return err
 	}
 	keys, err := a.accessKeys(ctx)
@@ -39,6 +40,7 @@ func (c *deleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	a.warnOfDependents(ctx)
+	a.warnOfOwnDenies(ctx, p)
 	question := "This deletes the application " + a.name() + ", which loses its access at once."
 	for _, k := range keys {
 		question += "\nAccess key " + k.String()

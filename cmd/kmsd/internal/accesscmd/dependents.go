@@ -7,14 +7,15 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kmsd/kmsd/internal/text/policytext"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // dependentsTimeout keeps a slow check from delaying a revocation.
 const dependentsTimeout = 5 * time.Second
 
-// warnOfDependents names the keys that an application or team owns or alone administers, and the rotations that
-// act with its rights.
+// warnOfDependents names the keys that an identity owns or alone administers, the rotations that act with its
+// rights, and the resources whose policies deny it.
 func (a *identity) warnOfDependents(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, dependentsTimeout)
 	defer cancel()
@@ -43,6 +44,39 @@ func (a *identity) warnOfDependents(ctx context.Context) {
 		a.session.note("%s", sentence)
 	}
 	if err != nil {
-		a.session.note("Warning: could not check for keys that only the %s administers, or rotations that act with its rights: %s", a.session.noun, firstLine(err))
+		a.session.note("Warning: could not check for keys that only the %s administers, rotations that act with its rights, or Denies that name it: %s",
+			a.session.noun, firstLine(err))
 	}
+}
+
+// warnOfOwnDenies names the policies of an application or team that have a Deny which kmsd did not generate. Neither
+// the team's former members nor a new identity of the same name are subject to it.
+func (a *identity) warnOfOwnDenies(ctx context.Context, p *storedPolicy) {
+	var denying []string
+	if hasDeny(p.text) {
+		denying = append(denying, p.arn)
+	}
+	_, isTeamTrust := a.signOn()
+	if !isTeamTrust && hasDeny(unescape(a.AssumeRolePolicyDocument)) {
+		denying = append(denying, "the trust policy of "+a.Arn)
+	}
+	for _, arn := range withoutPrefixes(p.otherPolicies()) {
+		text, err := a.session.policyText(ctx, arn)
+		if err != nil {
+			a.session.note("Warning: could not check %s for a Deny, which ends with the %s: %s", arn, a.session.noun, firstLine(err))
+		}
+		if hasDeny(text) {
+			denying = append(denying, arn)
+		}
+	}
+	if len(denying) > 0 {
+		a.session.note("Warning: these policies have a Deny, which ends with the %s:", a.session.noun)
+	}
+	for _, policy := range denying {
+		a.session.note("  %s", policy)
+	}
+}
+
+func hasDeny(policy string) bool {
+	return slices.ContainsFunc(policytext.Statements(policy), policytext.Statement.Denies)
 }

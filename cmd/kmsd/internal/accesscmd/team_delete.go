@@ -40,6 +40,7 @@ func (c *teamDelete) Run(ctx context.Context, std *cli.Streams) error {
 		return errOwnTeam(c.Name)
 	}
 	a.warnOfDependents(ctx)
+	a.warnOfOwnDenies(ctx, p)
 	own, _ := a.signOn()
 	question := "This deletes the team " + a.name() + ". Its members lose its rights at once."
 	if len(members) > 0 {

@@ -43,6 +43,9 @@ func (c *userDelete) Run(ctx context.Context, std *cli.Streams) error {
 	case a.Arn == s.callerARN:
 		return cli.Usagef("you cannot delete your own user: ask another administrator")
 	}
+	if !c.Yes { // otherwise the report is soon enough
+		a.warnOfDependents(ctx)
+	}
 	question := "This deletes " + a.name() + " with their access keys, memberships and inline policies, and ends their sessions.\n" +
 		"To see first what would stop working, use --dry-run."
 	if err := c.Ask(std, question); err != nil {
