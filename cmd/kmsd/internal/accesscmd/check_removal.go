@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -29,7 +30,7 @@ func (c *checker) checkRemovedKeys(ctx context.Context, kept rights) {
 		arn, _ := kms.ParseARN(key)
 		in := &admin.ChangeKeySharesRequest{KeyID: key, Who: []admin.ShareHolder{who}, Remove: new(true)}
 		findings, err := c.session.InRegion(arn.Region).CheckShares(ctx, in)
-		unshare := "kmsd key unshare " + key + " --" + who.Kind + " " + who.Name
+		unshare := safetext.NewCommand("kmsd key unshare", key).Flag("--"+who.Kind, who.Name)
 		for _, f := range findings[:min(len(findings), maxWarnings)] {
 			if !f.Note {
 				c.warn("%s See: %s", f.Text, unshare)

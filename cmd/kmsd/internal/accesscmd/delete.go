@@ -7,6 +7,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 type deleteCmd struct {
@@ -22,7 +23,7 @@ func (c *deleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	if action := "iam:Delete" + a.kind; a.session.isDenied(ctx, action, a.Arn) {
 		return &cli.ExitError{Code: cli.ExitRefused, Err: fmt.Errorf("nothing was deleted, because you may not call %s on %s: ask an administrator\n"+
-			"To end only its credentials: kmsd app revoke %[2]s", action, a.name())}
+			"To end only its credentials: %s", action, a.name(), safetext.NewCommand("kmsd app revoke", a.name()))}
 	}
 	additions, err := a.additions(ctx)
 	if err != nil {

@@ -12,7 +12,6 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
-	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -69,8 +68,8 @@ func (d *departure) findOthers(ctx context.Context, in admin.FindPersonRequest) 
 	found, err := d.session.findPerson(ctx, in)
 	d.Others = filter(found.Matches, func(m match) bool { return !m.Blocked && !includes(d.who, m) })
 	if err != nil {
-		d.warn(fmt.Sprintf("the name may also mean a local user or other subjects, which keep their access. Check with kmsd user report %s%s, "+
-			"because this lookup failed: %v", safetext.ShellWord(in.Name), d.session.targetFlags, err))
+		d.warn(fmt.Sprintf("the name may also mean a local user or other subjects, which keep their access. Check with %s, "+
+			"because this lookup failed: %v", d.session.suggest("kmsd user report", in.Name, ""), err))
 	}
 	for _, what := range found.NotSearched {
 		d.warn("the person may have subjects that keep their access. Not searched: " + what)

@@ -11,6 +11,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/apis/ownership"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // A teamApp is an application that was handed to a team. Its access keys outlast a membership.
@@ -29,7 +30,16 @@ func (a *identity) asTeamApp(ctx context.Context, team string) teamApp {
 }
 
 // revokeCommand returns the command that replaces all of an application's access keys, whichever it runs with.
-func revokeCommand(app string) string { return "kmsd app revoke " + app + " --env-file FILE" }
+func revokeCommand(app string) string {
+	return safetext.NewCommand("kmsd app revoke", app).Trusted(envFileFlag).String()
+}
+
+const envFileFlag = "--env-file FILE"
+
+// suggest returns a command with one argument and trusted flags, for the session's cluster.
+func (s *session) suggest(command, argument, flags string) string {
+	return safetext.NewCommand(command, argument).Trusted(flags).Trusted(s.targetFlags).String()
+}
 
 const revokeEach = "Run each command, and restart the application with that file"
 
@@ -40,7 +50,7 @@ func (s *session) revokeRows(known []teamApp) (rows table) {
 		if app.Team != "" {
 			row = append(row, "run by team "+app.Team)
 		}
-		rows = append(rows, append(row, revokeCommand(app.Name)+s.targetFlags))
+		rows = append(rows, append(row, s.suggest("kmsd app revoke", app.Name, envFileFlag)))
 	}
 	return rows
 }
@@ -63,10 +73,10 @@ func (s *session) rotationAdvice(known []teamApp) []string {
 	}
 	return []string{
 		"To avoid an outage, you can instead rotate the only access key of " + cell(names) + ":",
-		"  1. kmsd app rotate " + name + " --env-file FILE" + s.targetFlags,
+		"  1. " + s.suggest("kmsd app rotate", name, envFileFlag),
 		"  2. Restart the application with that file.",
-		"  3. kmsd app rotate " + name + " --finish" + s.targetFlags,
-		"  4. kmsd user report " + name + s.targetFlags,
+		"  3. " + s.suggest("kmsd app rotate", name, "--finish"),
+		"  4. " + s.suggest("kmsd user report", name, ""),
 	}
 }
 
@@ -86,7 +96,7 @@ const keylessTitle = "These applications have no access key. Check what any earl
 func (s *session) splitKeyless(all []teamApp, onTerminal bool) (known []teamApp, keyless table) {
 	for _, app := range all {
 		if app.hasNoKey && onTerminal {
-			keyless = append(keyless, []string{"  " + app.Name, "run by team " + app.Team, "kmsd user report " + app.Name + s.targetFlags})
+			keyless = append(keyless, []string{"  " + app.Name, "run by team " + app.Team, s.suggest("kmsd user report", app.Name, "")})
 		} else {
 			known = append(known, app)
 		}

@@ -69,18 +69,20 @@ func (s *session) revokedBefore(ctx context.Context, roleName string) time.Time 
 	return before
 }
 
-// iamCommand returns a command of the AWS CLI. It names the endpoint, because older versions would call Amazon.
-func (s *session) iamCommand(args ...string) string {
+// iamCommand returns a command of the AWS CLI, whose flags alternate with their values. It names the endpoint, because
+// older versions would call Amazon.
+func (s *session) iamCommand(operation string, flags ...string) string {
 	t := s.Target()
-	words := slices.Concat([]string{"aws", "iam"}, args, []string{"--endpoint-url", t.Endpoints[0]})
+	command := safetext.NewCommand("aws iam " + operation)
+	for pair := range slices.Chunk(flags, 2) {
+		command = command.Flag(pair[0], pair[1])
+	}
+	command = command.Flag("--endpoint-url", t.Endpoints[0])
 	if t.CABundle != "" {
-		words = append(words, "--ca-bundle", t.CABundle)
+		command = command.Flag("--ca-bundle", t.CABundle)
 	}
 	if t.Profile != cmp.Or(s.std.Getenv("AWS_PROFILE"), "default") {
-		words = append(words, "--profile", t.Profile)
+		command = command.Flag("--profile", t.Profile)
 	}
-	for i, word := range words {
-		words[i] = safetext.ShellWord(word)
-	}
-	return strings.Join(words, " ")
+	return command.String()
 }

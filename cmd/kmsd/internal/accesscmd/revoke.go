@@ -11,6 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 type revokeCmd struct {
@@ -41,7 +42,7 @@ func (c *revokeCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return fmt.Errorf("%w\nThis shell has an application's credential. Use one with your own", err)
 	}
 	if denied(err) {
-		return fmt.Errorf("%w\nCheck the name. If it is right, ask an administrator now to run: kmsd app revoke %s", err, c.Name)
+		return fmt.Errorf("%w\nCheck the name. If it is right, ask an administrator now to run: %s", err, safetext.NewCommand("kmsd app revoke", c.Name))
 	}
 	if err != nil {
 		return err
@@ -76,7 +77,7 @@ func (s *session) applicationWithKey(ctx context.Context, id string) (*identity,
 	}
 	if strings.HasSuffix(s.callerARN, ":user"+people.path+owner.UserName) {
 		return nil, fmt.Errorf("nothing was changed, because %s is your own access key. Replace it now with kmsd login --rotate\n"+
-			"To end what a thief has done with it, an administrator can run: kmsd user delete %s", id, owner.UserName)
+			"To end what a thief has done with it, an administrator can run: %s", id, safetext.NewCommand("kmsd user delete", owner.UserName))
 	}
 	a, err := s.callForIdentity(ctx, "Get", user, owner.UserName, input{})
 	switch {
@@ -85,7 +86,8 @@ func (s *session) applicationWithKey(ctx context.Context, id string) (*identity,
 	case isRenamedApplication(a.entity):
 		return nil, fmt.Errorf("nothing was changed, and %s still works: %w", id, s.errRenamedApplication(a.entity))
 	case a.Path == people.path:
-		return nil, fmt.Errorf("nothing was changed, because %s belongs to the person %s\nTo end their access: kmsd user delete %[2]s", id, a.UserName)
+		return nil, fmt.Errorf("nothing was changed, because %s belongs to the person %s\nTo end their access: %s",
+			id, a.UserName, safetext.NewCommand("kmsd user delete", a.UserName))
 	}
 	return nil, fmt.Errorf("nothing was changed, because %s belongs to %s, which kmsd app did not make\nTo delete it: %s\nThen run: kmsd user report %s",
 		id, a.Arn, s.iamCommand("delete-access-key", "--user-name", a.UserName, "--access-key-id", id), a.UserId)
@@ -134,7 +136,7 @@ func (c *revokeCmd) revokeUser(ctx context.Context, a *identity) error {
 		return r.report(ctx, who, c.JSON)
 	}
 	if err := a.endAllKeys(ctx, c.Name); err != nil {
-		return a.session.withProgress(fmt.Errorf("%w\nAn access key may still work. Run: kmsd app revoke %s", err, a.name()))
+		return a.session.withProgress(fmt.Errorf("%w\nAn access key may still work. Run: %s", err, safetext.NewCommand("kmsd app revoke", a.name())))
 	}
 	r.DeletedKeys = a.deletedKeys
 	if len(r.DeletedKeys) == 0 {
@@ -150,7 +152,7 @@ func (c *revokeCmd) revokeUser(ctx context.Context, a *identity) error {
 // replaceKey writes a new access key to the file of --env-file, or says how to get one. It waits only a limited time
 // for the lock, because the report is urgent too.
 func (c *revokeCmd) replaceKey(ctx context.Context, a *identity) error {
-	rotate := "To start the application again: kmsd app rotate " + a.name() + " --env-file FILE"
+	rotate := "To start the application again: " + safetext.NewCommand("kmsd app rotate", a.name()).Trusted(envFileFlag).String()
 	if c.EnvFile == nil {
 		a.session.note("%s", rotate)
 		return nil

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -75,7 +75,7 @@ func (c *userDelete) Run(ctx context.Context, std *cli.Streams) error {
 func (a *identity) noteInvitation() {
 	had := a.userDetails(without(sortedSet(a.lostRights), []string{inlinePolicy + personPolicyName}))
 	a.session.note("If their credential was stolen, act on the report, and check the rights in this command.")
-	a.session.note("To invite them again: kmsd user create %s %s --invite", a.name(), strings.Join(had.flags(), " "))
+	a.session.note("To invite them again: %s", had.withRights(safetext.NewCommand("kmsd user create", a.name())).Trusted("--invite"))
 	if a.Boundary != "" {
 		had.Additions = append(had.Additions, "the permissions boundary "+a.Boundary)
 	}
@@ -84,20 +84,20 @@ func (a *identity) noteInvitation() {
 	}
 }
 
-// flags returns the flags of kmsd user create for the user's rights.
-func (d *userDetails) flags() (flags []string) {
+// withRights adds the flags for the user's rights to kmsd user create.
+func (d *userDetails) withRights(create safetext.Command) safetext.Command {
 	for _, team := range d.Teams {
-		flags = append(flags, "--team "+team)
+		create = create.Flag("--team", team)
 	}
 	switch {
 	case d.Admin:
-		flags = append(flags, "--admin")
+		return create.Trusted("--admin")
 	case d.Auditor:
-		flags = append(flags, "--auditor")
-	case len(flags) == 0:
-		flags = append(flags, "--no-rights")
+		return create.Trusted("--auditor")
+	case len(d.Teams) == 0:
+		return create.Trusted("--no-rights")
 	}
-	return flags
+	return create
 }
 
 func (a *identity) departure(ctx context.Context) *departure {
