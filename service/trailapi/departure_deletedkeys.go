@@ -13,10 +13,11 @@ import (
 // maxKeyOwners limits the owners of deleted access keys that a page names.
 const maxKeyOwners = 200
 
-// deletedKeyOwner returns the name of another user for whom a call has created an access key that no longer exists, or "".
-// The role sessions and grants that were made with such a key outlive it, and appear only in the report on that user.
+// deletedKeyOwner returns the name of another user for whom a call has created or activated an access key that no longer
+// exists, or "". The role sessions and grants that were made with such a key outlive it, and appear only in the
+// report on that user.
 func (d *departure) deletedKeyOwner(c *call) string {
-	if string(c.Name) != "CreateAccessKey" {
+	if !c.enablesAccessKey() {
 		return ""
 	}
 	owner := c.text("userName")
@@ -37,6 +38,6 @@ func (d *departure) noteDeletedKeys(owners map[string]bool) {
 	if more := len(names) - maxKeyOwners; more > 0 {
 		names = append(names[:maxKeyOwners], fmt.Sprintf("and %d more, which kmsd audit search --operation CreateAccessKey shows", more))
 	}
-	d.notChecked("Access keys that they created have been deleted, but role sessions and grants outlive a key. " +
+	d.notChecked("Access keys that they created or activated have been deleted, but role sessions and grants outlive a key. " +
 		"Run kmsd user report NAME for: " + strings.Join(names, ", ") + ".")
 }

@@ -59,7 +59,7 @@ func TestSubjectCannotPassForTheRootUser(t *testing.T) {
 		root := kms.RootARN(s.account)
 		s.as(s.signInAs(root, "a@example.com", true), func() { s.line(0, "text", "encrypt --raw --key shop") })
 		s.kmsd(0, "user report --exact --issuer "+firstIssuer+" "+root, "alias/shop")
-		s.wantAbsent(s.kmsd(0, "user report root"), "alias/shop")
+		s.wantAbsent(s.kmsd(0, "user report root"), "They used these keys")
 	})
 }
 
@@ -71,7 +71,7 @@ func TestReportNamesBackupRecipients(t *testing.T) {
 			s.all(0, "rotate-recovery --yes"+endpoint, "backup recipients --yes "+recipient+endpoint, "backup create -o "+t.TempDir()+"/b"+endpoint)
 		})
 		s.line(0, "", "user report ada",
-			`sudo kmsd rotate-recovery on a node, and then kmsd rotate-root.*\n.* SetRecoveryRecipient +age1`,
+			`sudo kmsd rotate-recovery on a node, with --holder .*, and then kmsd rotate-root.*\n.* SetRecoveryRecipient +age1`,
 			`sudo kmsd backup recipients on a node .*, and then kmsd rotate-root.*\n.* SetBackupRecipients +`+regexp.QuoteMeta(recipient),
 			`any recipient.* compromised node:\n.* GetBackup`)
 	})

@@ -115,13 +115,13 @@ func TestReportListsHandedOverApplications(t *testing.T) {
 		s.all(0, "team create shop --no-rights", "app create first --no-rights --team shop", "app create ledger --read-secrets prod/")
 		ada := s.kmsd(0, "user create ada --admin")
 		s.as(ada, func() { s.app(0, "rotate first") })
-		s.wantAbsent(s.kmsd(0, "user report ada"), "TagUser")
+		s.wantAbsent(s.kmsd(0, "user report ada"), "They handed")
 		s.as(ada, func() {
 			s.all(0, "app update ledger --team shop --yes", "app update ledger --read-secrets more/")
 			tags := []appInput{{"Key": "KMSD:RUN-BY", "Value": "shop/any"}}
 			mustWork(t, s.api().Call(t.Context(), "iam:CreateUser", appInput{"UserName": "manual", "Tags": tags}, nil))
 		})
-		s.line(0, "", "user delete ada --yes", "--remove-team TEAM", `TagUser +ledger\n`, `CreateUser +manual\n`)
+		s.line(0, "", "user delete ada --yes", "--remove-team TEAM", `TagUser +ledger, tags kmsd:run-by\n`, `CreateUser +manual, `)
 	})
 }
 
