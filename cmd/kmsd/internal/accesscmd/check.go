@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -77,7 +78,11 @@ func (c *checker) warnRefused(e *admin.ExplainResponse, what string) {
 	if by == "resource-based policy" && strings.HasPrefix(e.Action, "kms:") {
 		by = "key policy"
 	}
-	c.warnOfRole("on %s, the %s still refuses %s. See: kmsd explain %s %s %s", e.Resource, by, what, c.Arn, e.Action, e.Resource)
+	c.warnOfRole("on %s, the %s still refuses %s. See: %s", e.Resource, by, what, c.explainCommand(e.Action, e.Resource))
+}
+
+func (c *checker) explainCommand(action, resource string) safetext.Command {
+	return safetext.NewCommand("kmsd explain", c.Arn, action, resource)
 }
 
 func (c *checker) explain(ctx context.Context, action, resource string, with map[string][]string) (*admin.ExplainResponse, error) {
@@ -126,7 +131,7 @@ func (c *checker) checkDecision(ctx context.Context, e *admin.ExplainResponse, a
 		if action == putSecret {
 			use = "encrypt"
 		}
-		c.warnOfRole("the key policy of %s, or a Deny, still refuses to %s %s. See: kmsd explain %s %s %[3]s", e.Key.Resource, use, arn, c.Arn, action)
+		c.warnOfRole("the key policy of %s, or a Deny, still refuses to %s %s. See: %s", e.Key.Resource, use, arn, c.explainCommand(action, arn))
 	case !e.Allowed:
 		c.warnRefused(e, action)
 	}
@@ -229,9 +234,9 @@ func (c *checker) checkReplicas(ctx context.Context, secret, region string) erro
 			return err
 		}
 		if e.Key != nil && !e.Key.Allowed {
-			c.warnOfRole("after a write to %[1]s, its replica in %[2]s would keep the old value. The policy of its key must allow the write, "+
-				"and the right must cover that Region. Run: %[3]s update %[4]s --write-secrets %[1]s --region %[2]s",
-				out.Name, replica.Region, c.session.command, c.name())
+			c.warnOfRole("after a write to %s, its replica in %s would keep the old value. The policy of its key must allow the write, "+
+				"and the right must cover that Region. Run: %s",
+				out.Name, replica.Region, c.command("update").Flag("--write-secrets", out.Name).Flag("--region", replica.Region))
 		}
 	}
 	return nil

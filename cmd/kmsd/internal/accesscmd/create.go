@@ -114,7 +114,7 @@ func (c *createCmd) create(ctx context.Context, s *session, r rights, t *trust) 
 	}
 	if c.team != nil {
 		s.note("Created the application %s. It is run by team %s, whose members can use all its rights.", a.name(), c.team.name())
-		defer s.note("To get an access key, a member runs: kmsd app rotate %s --env-file %[1]s.env", a.name())
+		defer s.note("To get an access key, a member runs: %s", a.command("rotate").Flag("--env-file", a.name()+".env"))
 	}
 	o := output{json: c.JSON, file: file, warnings: a.check(ctx, r)} // this can take longer than a lock lasts
 	if t != nil {
@@ -200,8 +200,8 @@ func (a *identity) firstKey(ctx context.Context, o output) error {
 func (a *identity) requireNoKey(ctx context.Context) error {
 	keys, err := a.deleteAbandonedKeys(ctx)
 	if len(keys) > 0 {
-		return fmt.Errorf("the %[1]s %[2]s is complete, and its access key cannot be shown again: %[3]s rotate %[2]s prints a new one, "+
-			"and %[3]s update changes its rights", a.session.noun, a.name(), a.session.command)
+		return fmt.Errorf("the %s %s is complete, and its access key cannot be shown again: %s prints a new one, "+
+			"and %s update changes its rights", a.session.noun, a.name(), a.command("rotate"), a.session.command)
 	}
 	return err
 }

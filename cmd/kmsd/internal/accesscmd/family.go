@@ -7,6 +7,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/apis/ownership"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -38,6 +39,11 @@ func (f *family) checkName(name string) error {
 	return nil
 }
 
+// commandFor begins a suggested command of the family. A name may begin with a dash or an equals sign.
+func (f *family) commandFor(verb, name string) safetext.Command {
+	return safetext.NewCommand(f.command+" "+verb, name)
+}
+
 // pathAndTag returns the input that marks a new user, role or policy as one of the family.
 func (f *family) pathAndTag(name string) input {
 	return input{"Path": f.path, "Tags": []input{tag(f.tagKey, name)}}
@@ -58,14 +64,16 @@ func (f *family) errNotManaged(arn string) error {
 
 // errRenamedUser returns the error for a person whose tag has another name, as after IAM's UpdateUser.
 func errRenamedUser(e entity) error {
-	return fmt.Errorf("%s was created as %q, so kmsd user leaves it alone. To manage it under its new name, run: "+
-		"aws iam tag-user --user-name %[3]s --tags Key=%[4]s,Value=%[3]s", e.Arn, e.tag(people.tagKey), e.UserName, people.tagKey)
+	retag := safetext.NewCommand("aws iam tag-user").Flag("--user-name", e.UserName).Flag("--tags", "Key="+people.tagKey+",Value="+e.UserName)
+	return fmt.Errorf("%s was created as %q, so kmsd user leaves it alone. To manage it under its new name, run: %s",
+		e.Arn, e.tag(people.tagKey), retag)
 }
 
-// isRenamedApplication reports whether an application's tag has another name, as after IAM's UpdateUser.
+// isRenamedApplication reports whether an application's tag has another name, as after IAM's UpdateUser. The tag must
+// be a valid name, because the AWS CLI would replace one such as file://PATH by the content of that file.
 func isRenamedApplication(e entity) bool {
 	createdAs := e.tag(apps.tagKey)
-	return e.UserName != "" && e.Path == apps.path && createdAs != "" && !apps.manages(e, e.UserName)
+	return e.UserName != "" && e.Path == apps.path && iamName.MatchString(createdAs) && !apps.manages(e, e.UserName)
 }
 
 func (s *session) errRenamedApplication(e entity) error {
@@ -89,9 +97,9 @@ func (f *family) errEdited(what string) error {
 }
 
 func (f *family) errOtherSettings(name string) error {
-	return fmt.Errorf("the %[1]s %[2]s exists with other settings: see %[3]s show %[2]s, and use %[3]s update", f.noun, name, f.command)
+	return fmt.Errorf("the %s %s exists with other settings: see %s, and use %s update", f.noun, name, f.commandFor("show", name), f.command)
 }
 
 func (f *family) errIncomplete(name string, err error) error {
-	return fmt.Errorf("%w\nRepeat the command to complete the %s, or run %s delete %s", err, f.noun, f.command, name)
+	return fmt.Errorf("%w\nRepeat the command to complete the %s, or run %s", err, f.noun, f.commandFor("delete", name))
 }

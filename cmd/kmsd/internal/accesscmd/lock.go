@@ -11,7 +11,6 @@ import (
 
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
-	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // The lock keeps two commands from changing an identity at once, because IAM has no conditional writes.
@@ -137,7 +136,7 @@ func (a *identity) awaitUnlocked(ctx context.Context) error {
 func (a *identity) noteWaiting() {
 	a.session.note("Waiting for another command that changes %s. If that was killed, this takes a minute.", a.name())
 	if team := a.taggedTeam().Team; team != "" {
-		a.session.note("If its team keeps it locked, an administrator can run: kmsd app update %s --remove-team %s", a.name(), safetext.ShellWord(team))
+		a.session.note("If its team keeps it locked, an administrator can run: %s", apps.commandFor("update", a.name()).Flag("--remove-team", team))
 	}
 }
 
@@ -156,7 +155,7 @@ func (a *identity) verifyUnlocked(ctx context.Context, what string, holds func()
 		return fmt.Errorf("checking %s: %w", what, err)
 	}
 	if !ok {
-		return fmt.Errorf("another command has replaced %s meanwhile: see %s show %s", what, a.session.command, a.name())
+		return fmt.Errorf("another command has replaced %s meanwhile: see %s", what, a.command("show"))
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/apis/ownership"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 const (
@@ -37,7 +38,7 @@ func (f *PolicyFlag) findPolicies(ctx context.Context, s *session, team string) 
 			return nil, cli.Usagef("--policy %s stands for one team's applications: use kmsd app update with --team", name)
 		}
 		if prefix, isOwn := ownership.OfPolicy(arn); isOwn {
-			return nil, cli.Usagef("--policy %s stands for a prefix: use --own %s", name, prefix.Name)
+			return nil, cli.Usagef("--policy %s stands for a prefix: use%s", name, safetext.NewCommand("").Flag("--own", prefix.Name))
 		}
 		arns = append(arns, arn)
 	}

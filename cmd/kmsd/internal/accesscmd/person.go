@@ -9,7 +9,6 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
-	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -122,12 +121,7 @@ func (s *session) listCandidates(name string, found admin.FindPersonResponse, co
 
 // subjectCommand returns the command of kmsd user with a verb, for exactly one subject.
 func (s *session) subjectCommand(verb string, m match) string {
-	subject := safetext.ShellWord(m.Subject)
-	flags := "--exact --issuer " + safetext.ShellWord(m.Issuer) + s.targetFlags
-	if strings.HasPrefix(m.Subject, "-") {
-		return "kmsd user " + verb + " " + flags + " -- " + subject
-	}
-	return "kmsd user " + verb + " " + subject + " " + flags
+	return people.commandFor(verb, m.Subject).Trusted("--exact").Flag("--issuer", m.Issuer).Trusted(s.targetFlags).String()
 }
 
 // endCommand returns the command that ends the access of a user or subject, or "" if it is already blocked.
@@ -141,7 +135,7 @@ func (s *session) endCommand(m match) string {
 	name := path.Base(m.ARN)
 	for _, f := range []*family{people, apps} {
 		if strings.HasSuffix(m.ARN, ":user"+f.path+name) {
-			return f.command + " delete " + name + s.targetFlags
+			return s.suggest(f.command+" delete", name, "")
 		}
 	}
 	return "Delete it in the console or with IAM's calls, because kmsd user did not make it."
@@ -149,7 +143,7 @@ func (s *session) endCommand(m match) string {
 
 func (s *session) reportCommand(m match) string {
 	if m.User != "" {
-		return "kmsd user report " + m.User + s.targetFlags
+		return s.suggest("kmsd user report", m.User, "")
 	}
 	return s.subjectCommand("report", m)
 }

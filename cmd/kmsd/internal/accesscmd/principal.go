@@ -13,6 +13,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/apis/ownership"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // The kinds of identity, as IAM's actions spell them.
@@ -68,6 +69,9 @@ func (a *identity) iamName() string { return cmp.Or(a.UserName, a.RoleName, a.Gr
 
 // name returns the name that the commands take.
 func (a *identity) name() string { return strings.TrimPrefix(a.iamName(), a.session.prefix) }
+
+// command begins a suggested command about the identity, such as kmsd app show NAME.
+func (a *identity) command(verb string) safetext.Command { return a.session.commandFor(verb, a.name()) }
 
 // holders returns the identities to which the policies are attached: a itself, and a team's group. a may be nil.
 func (a *identity) holders() []*identity {
@@ -155,7 +159,8 @@ func (f *family) open(ctx context.Context, std *cli.Streams, remote *target.Kmsd
 	}
 	a, err := s.findExisting(ctx, name)
 	if denied(err) && s.family == apps && !s.callerIsApplication() {
-		err = fmt.Errorf("%w\nCheck the name. To let your team run it, an administrator can run: kmsd app update %s --team TEAM", err, name)
+		err = fmt.Errorf("%w\nCheck the name. To let your team run it, an administrator can run: %s",
+			err, apps.commandFor("update", name).Trusted("--team TEAM"))
 	}
 	return a, err
 }

@@ -40,7 +40,7 @@ func (c *RotationFlags) rotate(ctx context.Context, std *cli.Streams, f *family,
 	case err != nil:
 		return err
 	case a.kind == role:
-		return fmt.Errorf("%s is a role, which has no access key to rotate\nIf a token or a session has leaked: kmsd app revoke %[1]s", a.name())
+		return fmt.Errorf("%s is a role, which has no access key to rotate\nIf a token or a session has leaked: %s", a.name(), a.command("revoke"))
 	case c.Finish || c.Cancel:
 		return a.session.withProgress(c.endRotation(ctx, a))
 	}
@@ -62,9 +62,9 @@ func (c *RotationFlags) startRotation(ctx context.Context, a *identity) error {
 		return err
 	}
 	if len(keys) > 1 {
-		return fmt.Errorf("%[1]s already has two access keys. If the new one is in use, run %[2]s rotate %[1]s --finish, "+
-			"and otherwise --cancel. To replace both, rotate again after that%[3]s",
-			a.name(), a.session.command, a.theftAdvice())
+		return fmt.Errorf("%s already has two access keys. If the new one is in use, run %s, "+
+			"and otherwise --cancel. To replace both, rotate again after that%s",
+			a.name(), a.command("rotate").Trusted("--finish"), a.theftAdvice())
 	}
 	var old string
 	if len(keys) == 1 {
@@ -75,7 +75,7 @@ func (c *RotationFlags) startRotation(ctx context.Context, a *identity) error {
 	}
 	if old != "" {
 		a.session.note("The old access key %s still works.", old)
-		a.session.note("Once the new one is in use, run: %s rotate %s --finish", a.session.command, a.name())
+		a.session.note("Once the new one is in use, run: %s", a.command("rotate").Trusted("--finish"))
 	}
 	return nil
 }
@@ -96,14 +96,14 @@ func (c *RotationFlags) endRotation(ctx context.Context, a *identity) error {
 	drop, keep := keys[0], keys[1]
 	switch {
 	case keep.Abandoned && c.Finish:
-		return fmt.Errorf("the new access key is not usable: repeat %s rotate %s first", a.session.command, a.name())
+		return fmt.Errorf("the new access key is not usable: repeat %s first", a.command("rotate"))
 	case !keep.Abandoned && (!drop.Old || keep.ID != a.tag(newKeyTag)):
 		return fmt.Errorf("the access keys %s and %s are not from one rotation: delete one with aws iam delete-access-key%s", drop, keep, a.theftAdvice())
 	case c.Cancel:
 		drop, keep = keep, drop
 	}
 	if !keep.active() {
-		return fmt.Errorf("only the access key %s would remain, so nothing was deleted: see %s show %s", keep, a.session.command, a.name())
+		return fmt.Errorf("only the access key %s would remain, so nothing was deleted: see %s", keep, a.command("show"))
 	}
 	if own, _ := a.session.Credentials(ctx); own.AccessKeyID == drop.ID {
 		return cli.Usagef("this command uses the access key %s, which it would delete: switch to %s first, for example with kmsd login", drop.ID, keep.ID)
@@ -119,7 +119,7 @@ func (c *RotationFlags) endRotation(ctx context.Context, a *identity) error {
 func (c *RotationFlags) alreadyEnded(a *identity, keys []accessKey) error {
 	hasNewKey := a.tag(issuingTag) == "" && len(keys) == 1 && keys[0].ID == a.tag(newKeyTag)
 	if c.Finish && !hasNewKey {
-		return fmt.Errorf("%[1]s has no new access key: run %[2]s rotate %[1]s first%[3]s", a.name(), a.session.command, a.theftAdvice())
+		return fmt.Errorf("%s has no new access key: run %s first%s", a.name(), a.command("rotate"), a.theftAdvice())
 	}
 	a.session.note("No rotation of %s is in progress, so no access key was deleted.", a.name())
 	return nil
@@ -137,7 +137,7 @@ func (a *identity) deleteOneKey(ctx context.Context, drop, keep accessKey) error
 			return k.ID == seen.ID && k.Status == seen.Status && k.Abandoned == seen.Abandoned
 		}
 		if !slices.ContainsFunc(keys, unchanged) {
-			return fmt.Errorf("another command has changed the access key %s, so nothing was deleted: see %s show %s", seen.ID, a.session.command, a.name())
+			return fmt.Errorf("another command has changed the access key %s, so nothing was deleted: see %s", seen.ID, a.command("show"))
 		}
 	}
 	if err := a.deactivateAndDelete(ctx, drop, keep); err != nil {
@@ -179,7 +179,7 @@ func (a *identity) deactivateAndDelete(ctx context.Context, drop, keep accessKey
 func (a *identity) requireActiveKey(ctx context.Context, id string) error {
 	active, err := a.hasActiveKey(ctx, id)
 	if err == nil && !active {
-		return fmt.Errorf("another command has deactivated or deleted the access key %s: see %s show %s", id, a.session.command, a.name())
+		return fmt.Errorf("another command has deactivated or deleted the access key %s: see %s", id, a.command("show"))
 	}
 	return err
 }

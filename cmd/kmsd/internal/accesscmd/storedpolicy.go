@@ -180,7 +180,7 @@ func (a *identity) addVersion(ctx context.Context, p *storedPolicy, d document) 
 	if err == nil && restored == highest+3 { // the other's, this command's and the copy: no third writer
 		return fmt.Errorf("another command has changed the rights of %s meanwhile, so this one took its change back", a.name())
 	}
-	return errors.Join(fmt.Errorf("this command may have undone another's change, such as a revocation: check %s show %s", a.session.command, a.name()), err)
+	return errors.Join(fmt.Errorf("this command may have undone another's change, such as a revocation: check %s", a.command("show")), err)
 }
 
 // createVersion returns the number of the new default version.

@@ -135,13 +135,13 @@ func (c *userRotate) reinvite(ctx context.Context, a *identity) error {
 func (a *identity) noteRemainingAccess(ctx context.Context) {
 	a.session.warnOfKnownKeys(ctx, "whoever had the old access key", a.session.teamsOf(ctx, match{ARN: a.Arn}))
 	a.session.note("The role sessions of %s survive, and so does whatever was set up with the old access key.", a.name())
-	a.session.note("To see what was read and set up: kmsd user report %s", a.name())
+	a.session.note("To see what was read and set up: %s", a.command("report"))
 	a.session.note("%s", a.deleteUserAdvice("the access key was stolen"))
 }
 
 // deleteUserAdvice returns the remedy for a person's stolen credential.
 func (a *identity) deleteUserAdvice(condition string) string {
-	return "If " + condition + ", delete the user, and then invite them again: kmsd user delete " + a.name()
+	return "If " + condition + ", delete the user, and then invite them again: " + a.command("delete").String()
 }
 
 // revokeKeys deletes all of a person's access keys. It first denies them everything, because someone who keeps
