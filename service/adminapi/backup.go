@@ -4,6 +4,8 @@ import (
 	"context"
 	"io"
 	"net/netip"
+	"slices"
+	"strings"
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
@@ -114,14 +116,20 @@ func (a *api) confirmBackup(ctx context.Context, r *service.Request, in *wire.Co
 	return &wire.ConfirmBackupResponse{}, nil
 }
 
-// mixedKinds names the usual reason why valid recipients are refused. Since version 1.4, age-keygen makes post-quantum keys.
-const mixedKinds = " Either all keys are post-quantum (age1pq1…), or none is."
+// mixedKinds returns a sentence on the usual reason why valid recipients are refused, or "" if it does not apply.
+// Since version 1.4, age-keygen makes post-quantum keys.
+func mixedKinds(recipients []string) string {
+	if !slices.ContainsFunc(recipients, func(r string) bool { return strings.HasPrefix(r, "age1pq1") }) {
+		return ""
+	}
+	return " Either all keys must be post-quantum (age1pq1…), or none."
+}
 
 func (a *api) setBackupRecipients(
 	_ context.Context, _ *service.Request, in *wire.SetBackupRecipientsRequest,
 ) (fsm.Args, *wire.SetBackupRecipientsResponse, error) {
 	if err := a.checkRecipients(in.Recipients); err != nil {
-		return nil, nil, invalid("The value at 'recipients' must be age public keys that can be used together to encrypt one file." + mixedKinds)
+		return nil, nil, invalid("The value at 'recipients' must be age public keys that can be used together to encrypt one file." + mixedKinds(in.Recipients))
 	}
 	return fsm.SetRecipients{Recipients: in.Recipients}, &wire.SetBackupRecipientsResponse{}, nil
 }

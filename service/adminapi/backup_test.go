@@ -282,7 +282,7 @@ func TestSetBackupRecipients(t *testing.T) {
 	s := start(t)
 	// The public key of age's own documentation.
 	const someone = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p"
-	const message = "The value at 'recipients' must be age public keys that can be used together to encrypt one file. Either all keys are post-quantum (age1pq1…), or none is."
+	const message = "The value at 'recipients' must be age public keys that can be used together to encrypt one file."
 	for _, list := range []string{`"age1ql3z7"`, `"` + someone + `x"`, `"# a comment"`, `"` + someone + `","AGE-SECRET-KEY-1"`} {
 		wantRefusal(t, s.Admin(t, testkit.Root, "SetBackupRecipients", `{"recipients":[`+list+`]}`), "ValidationException", message)
 	}

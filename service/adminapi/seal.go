@@ -56,8 +56,10 @@ func (a *api) setRecoveryRecipient(
 ) (fsm.Args, *wire.SetRecoveryRecipientResponse, error) {
 	meta := r.View.Meta()
 	others := slices.DeleteFunc(slices.Clone(meta.Recipients), func(r string) bool { return r == meta.RecoveryRecipient })
-	if err := a.checkRecipients(append([]string{in.Recipient}, others...)); err != nil {
-		return nil, nil, invalid("The value at 'recipient' must be an age public key that can be used together with the other recipients to encrypt one file." + mixedKinds)
+	recipients := append([]string{in.Recipient}, others...)
+	if err := a.checkRecipients(recipients); err != nil {
+		return nil, nil, invalid("The value at 'recipient' must be an age public key that can be used together with the other recipients to encrypt one file." +
+			mixedKinds(recipients))
 	}
 	return fsm.SetRecovery{Recipient: in.Recipient}, &wire.SetRecoveryRecipientResponse{}, nil
 }

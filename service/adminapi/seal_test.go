@@ -48,7 +48,7 @@ func TestSetRecoveryRecipient(t *testing.T) {
 	t.Parallel()
 	s := start(t)
 	wantRefusal(t, s.Admin(t, testkit.Root, "SetRecoveryRecipient", `{"recipient":"age1ql3z7"}`), "ValidationException",
-		"The value at 'recipient' must be an age public key that can be used together with the other recipients to encrypt one file. Either all keys are post-quantum (age1pq1…), or none is.")
+		"The value at 'recipient' must be an age public key that can be used together with the other recipients to encrypt one file.")
 	const someone = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p" // of age's own documentation
 	wantOK(t, s.Admin(t, testkit.Root, "SetRecoveryRecipient", `{"recipient":"`+someone+`"}`))
 	if got := s.Machine.View().Meta(); got.RecoveryRecipient != someone || !slices.Equal(got.BackupRecipients(), []string{someone}) {

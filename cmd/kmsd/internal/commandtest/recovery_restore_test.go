@@ -63,7 +63,7 @@ func TestHybridRecoveryIdentity(t *testing.T) {
 		identity, err := age.GenerateHybridIdentity()
 		n.check(err)
 		other := identity.Recipient().String()
-		n.expect(cli.ExitRefused, []string{"backup", "recipients", n.created.RecoveryRecipient, other, "--yes"}, "Either all keys are post-quantum")
+		n.expect(cli.ExitRefused, []string{"backup", "recipients", n.created.RecoveryRecipient, other, "--yes"}, "Either all keys must be post-quantum")
 		n.succeed("backup", "recipients", other, "--yes")
 
 		whole := n.expect(cli.ExitOK, []string{"rotate-recovery"}, "AGE-SECRET-KEY-PQ-1")
