@@ -250,7 +250,7 @@ func setKeyStore(_ context.Context, r *service.Request, in *wire.SetKeyStoreRequ
 
 // rotateKeyStore creates another credential. That gives the caller the use of all keys, so the
 // caller must be allowed to share them. With Finish it only deletes the old credential, once AWS
-// KMS has used the new one.
+// KMS has used the new one. With Cancel it only deletes the new credential, until then.
 func (a *api) rotateKeyStore(_ context.Context, r *service.Request, in *wire.RotateKeyStoreRequest) (fsm.Args, *wire.KeyStoreCredential, error) {
 	s, err := namedStore(r, in.Name)
 	if err != nil {
@@ -265,12 +265,16 @@ func (a *api) rotateKeyStore(_ context.Context, r *service.Request, in *wire.Rot
 	}
 	keys := storeCredentials(r, s)
 	kept := keys[len(keys)-1]
+	isNewUsed := r.LastSignedTo(kept.ID, xks.ServiceName) != nil
 	switch {
 	case len(keys) == 1:
 		return nil, nil, &kms.Error{Code: kms.CodeConflict, Message: "The key store " + s.Name + " has only one credential."}
+	case given(in.Cancel) && isNewUsed:
+		return nil, nil, &kms.Error{Code: kms.CodeConflict, Message: "The new credential " + kept.ID +
+			" has been used, so AWS KMS could be locked out. Finish this rotation, and then start another."}
 	case given(in.Cancel):
 		kept = keys[0]
-	case r.LastSignedTo(kept.ID, xks.ServiceName) == nil:
+	case !isNewUsed:
 		return nil, nil, &kms.Error{Code: kms.CodeConflict, Message: "AWS KMS has not used the new credential " + kept.ID +
 			" yet, so it would be locked out. Configure that credential in AWS KMS first. Its first use can take two minutes to register."}
 	}

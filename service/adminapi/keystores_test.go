@@ -63,6 +63,8 @@ func TestKeyStoreLifecycle(t *testing.T) {
 	wantRefusal(t, s.Admin(t, testkit.Root, "RotateKeyStore", finish), "ConflictException",
 		"AWS KMS has not used the new credential "+second+" yet, so it would be locked out. Configure that credential in AWS KMS first. Its first use can take two minutes to register.")
 	s.Raw(t, testkit.Caller{AccessKey: second, Region: "eu-west-1"}, "kms-xks-proxy", "GetHealthStatus", `{"requestMetadata":{"kmsOperation":"KmsHealthCheck","kmsRequestId":"1"}}`)
+	wantRefusal(t, s.Admin(t, testkit.Root, "RotateKeyStore", `{"name":"`+name+`","cancel":true}`), "ConflictException",
+		"The new credential "+second+" has been used, so AWS KMS could be locked out. Finish this rotation, and then start another.")
 	a = s.Admin(t, testkit.Root, "RotateKeyStore", finish)
 	wantSame(t, any(a.Body), any(obj{"uriPathPrefix": "/111122223333/" + name, "accessKeyId": second}))
 	if _, _, ok := session(t, s).Secret(id, ""); ok {

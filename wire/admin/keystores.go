@@ -40,7 +40,7 @@ type RotateKeyStoreRequest struct {
 	Name string `json:"name"`
 	// Finish revokes the old credential instead.
 	Finish *bool `json:"finish,omitempty"`
-	// Cancel revokes the new credential instead.
+	// Cancel revokes the new credential instead, unless it has been used.
 	Cancel *bool `json:"cancel,omitempty"`
 }
 
