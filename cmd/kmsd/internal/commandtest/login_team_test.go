@@ -133,6 +133,12 @@ func TestProfileKeepsARoleThatIsNoTeams(t *testing.T) {
 		s.administer("app create robot --no-rights --audience kmsd --subject u1 --issuer " + s.provider.url)
 		s.login(cli.ExitOK, "assumed-role/robot/", "--role arn:aws:iam::"+s.server.created.Account+":role/kmsd-app/robot")
 		s.login(cli.ExitOK, "assumed-role/robot/", "")
+
+		saved, account := s.cache(), s.server.created.Account
+		mustWork(t, os.WriteFile(s.cacheFile, []byte(strings.ReplaceAll(saved, account, "999999999999")), 0o600))
+		s.wantLoginRefused(cli.ExitUsage, "pass --team with one of shop\n", "--account "+account)
+		mustWork(t, os.WriteFile(s.cacheFile, []byte(saved), 0o600))
+
 		s.administer("app delete robot --yes")
 		s.wantLoginRefused(cli.ExitRefused, signInAfresh+".*pass --team or --role", "")
 		s.login(cli.ExitOK, "team-shop/", "--team shop")

@@ -47,7 +47,8 @@ func (c *Login) findRole(ctx context.Context, std *cli.Streams, s *signIn, token
 	roles = append(roles, published...)
 	slices.Sort(roles)
 	roles = slices.Compact(roles)
-	neverListed := current != "" && !isTeamRole(current) // only assuming it shows whether it admits the token
+	inAccount := c.Account == "" || strings.Contains(current, ":"+c.Account+":")
+	neverListed := current != "" && inAccount && !isTeamRole(current) // only assuming it shows whether it admits the token
 	switch {
 	case wanted == "" && (neverListed || slices.Contains(roles, current)):
 		return current, nil
