@@ -34,6 +34,7 @@ func TestReportOnAnIdentityNamesItsDenies(t *testing.T) {
 	want := map[string]string{secret.ARN(): deny, role.ARN(): deny}
 	want[key("Deny", bobARN, "")] = deny
 	want[key("Deny", "*", condition("StringEquals", "aws:userid", s.bobID()))] = deny
+	want[key("Deny", "*", condition("StringLike", "aws:userid", s.bobID()+"*"))] = deny
 	want[key("Deny", "*", condition("StringEquals", "aws:username", "bob"))] = other
 	want[key("Deny", "*", condition("StringNotEquals", "aws:userid", s.bobID()))] = other
 	want[key("Allow", testkit.Account, condition("StringNotEquals", "aws:userid", s.bobID()))] = other

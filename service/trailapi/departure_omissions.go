@@ -29,9 +29,9 @@ var omissions = map[string]omission{
 	"DeleteSecret":        {"The secret was restored, with its policy and tags.", (*departure).secretIsRestored},
 	"RotateSecret":        {"The rotation is off, or is the built-in one, which is among the dependents of its user.", (*departure).rotationEnds},
 	"CreateKey":           {"The key has new material and the default policy, and no tag.", lacks("policy", "tags", "customKeyStoreId")},
-	"CreateSecret":        {"The secret is new and has no tag or replica. Its value is among those that they know.", lacks("tags", "addReplicaRegions")},
+	"CreateSecret":        {"The secret is new, and has the default key and no tag or replica.", lacks("kmsKeyId", "tags", "addReplicaRegions")},
 	"UpdateSecret":        {"The secret keeps its key. Any new value is among those that they know.", lacks("kmsKeyId")},
-	"PutParameter":        {"The parameter is new and has no tag or policy. Its value is among those that they know.", lacks("overwrite", "tags", "policies")},
+	"PutParameter":        {"The parameter is new, and has the default key and no tag or policy.", lacks("overwrite", "keyId", "tags", "policies")},
 	"UpdateSecretVersionStage": {"The built-in rotation made the call, for a value that it generated.",
 		func(_ *departure, c *call) bool { return c.Caller.InvokedBy != nil }},
 }

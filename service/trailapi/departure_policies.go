@@ -143,7 +143,7 @@ func (x *examiner) hasID(id string) bool { return slices.Contains(x.ids(), id) }
 // leaves reports whether a principal in a stored policy ends with the deletion.
 func (x *examiner) leaves(principal string) bool {
 	id, _, _ := strings.Cut(principal, ":") // a role's sessions end with it
-	return x.hasID(id)
+	return x.hasID(strings.TrimSuffix(id, "*"))
 }
 
 // isOnlyAdministrator reports whether a key's policy allows kms:PutKeyPolicy to no other principal that exists.

@@ -21,12 +21,13 @@ var remedies = func() map[string]string {
 var remedyTable = []struct{ remedy, operations string }{
 	// Credentials
 	{"Delete these access keys with aws iam delete-access-key, and run kmsd user report for each user", "CreateAccessKey"},
-	{"They activated these access keys. Deactivate any that should not work with aws iam update-access-key", "UpdateAccessKey"},
+	{"They activated these access keys. If they also created one, follow the advice for that. " +
+		"Deactivate any other that should not work with aws iam update-access-key", "UpdateAccessKey"},
 	{remedyRootKey, "CreateAccount ResetRootCredential"},
 	{remedyOtherPath, "AssumeRole"},
 	{"These tokens expire within an hour. If one was exchanged for a role session, run kmsd account revoke-sessions", "GetWebIdentityToken"},
 	{"Run kmsd kmip client revoke", "CreateKMIPClient RenewKMIPClient"},
-	{"Run kmsd xks rotate", "CreateKeyStore RotateKeyStore"},
+	{"Run kmsd xks rotate, after you have finished or canceled any open rotation", "CreateKeyStore RotateKeyStore"},
 	{"Replace the key store's credential", "CreateCustomKeyStore UpdateCustomKeyStore"},
 
 	// Rights
@@ -55,7 +56,7 @@ var remedyTable = []struct{ remedy, operations string }{
 	{remedyDeletedValue, "DeleteParameter DeleteParameters"},
 	{"They may have a copy of this key material. Rotate or replace the key", "ImportKeyMaterial"},
 	{"Check the copy", "ReplicateKey UpdatePrimaryRegion ReplicateSecretToRegions StopReplicationToReplica"},
-	{"Check the tags and the replicas of these secrets", "CreateSecret"},
+	{"Check the key, the tags and the replicas of these secrets", "CreateSecret"},
 	{"Check the key and the other settings of these values, which later versions can keep",
 		"UpdateSecret PutParameter MoveSecrets MoveParameters MoveKMIPObjects"},
 	{"Check which version is in use, because they may know an older one", "UpdateSecretVersionStage LabelParameterVersion UnlabelParameterVersion"},
@@ -94,7 +95,7 @@ const (
 		"Give each role the Deny that kmsd user report prints. An operator's kmsd account revoke-sessions would end those of all accounts"
 	remedyHandOver = "They handed these applications to a team. Check each with kmsd app show. To take one back, run " +
 		"kmsd app update NAME --remove-team TEAM, and then kmsd app revoke NAME --env-file FILE"
-	remedyRoutineTags  = "kmsd's commands set these tags as they work. They need no action, unless a policy names one"
+	remedyRoutineTags  = "kmsd's commands set these tags as they work, but so can a thief. Check any open rotation before you finish it"
 	remedyDeletedValue = "These are deleted, with their policies and tags. Check any that exists again"
 	remedyShare        = "Their shares of these keys stay. Check each with kmsd key show, and end one with kmsd key unshare"
 	remedyOwnRotation  = "Check the rotation. If it uses the built-in function, it fails without them"

@@ -111,6 +111,7 @@ var errOlderReport = &cli.ExitError{Code: cli.ExitRefused, Err: errors.New("the 
 
 const (
 	searchFailed  = "Credentials and grants that they created are not ended, and could not be listed in full."
+	deniesUnknown = "Nor could the policies that name them. A Deny in one does not apply to a new user of the same name."
 	olderSessions = "Role sessions from before cluster version 13 are not ended either. An operator ends them with kmsd account revoke-sessions."
 )
 
@@ -133,7 +134,7 @@ func (d *departure) search(ctx context.Context) (err error) {
 	d.mergeAddresses(pages)
 	d.Read.Finish(err)
 	if err != nil {
-		d.NotChecked = append(d.NotChecked, searchFailed)
+		d.NotChecked = append(d.NotChecked, searchFailed, deniesUnknown)
 	}
 	if errors.Is(err, errOlderReport) {
 		d.NotChecked = append(d.NotChecked, olderSessions)

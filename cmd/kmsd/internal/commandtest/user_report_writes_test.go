@@ -17,8 +17,8 @@ func TestReportOnRoutineWorkIsShort(t *testing.T) {
 			s.line(0, "b", "secret put pay/visa")
 		})
 		got := s.line(0, "", "user delete bob --yes", `as they work.*\n.*agUser +checkout, tags kmsd:app-\*\n`)
-		if rows := strings.Count(got.out, "  2000-01-01  "); rows != 5 {
-			t.Errorf("got %d calls, want the key, its alias, the access key, its activation and the routine tags: %s", rows, got.out)
+		if rows := strings.Count(got.out, "  2000-01-01  "); rows != 6 {
+			t.Errorf("got %d calls, want the key, its alias, the secret, the access key, its activation and the routine tags: %s", rows, got.out)
 		}
 	})
 }
