@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/kmsd/kmsd/internal/sys/durable"
 )
 
 // A file is what the log needs of an open file.
@@ -27,8 +29,16 @@ func openAppend(path string, create bool) (file, error) {
 	if create {
 		flags |= os.O_CREATE | os.O_EXCL
 	}
-	return os.OpenFile(path, flags, 0o600)
+	f, err := os.OpenFile(path, flags, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	return osFile{f}, nil
 }
+
+type osFile struct{ *os.File }
+
+func (f osFile) Sync() error { return durable.Sync(f.File) }
 
 // errRemoved means that the current file of a copy was displaced.
 var errRemoved = errors.New("the file was moved, truncated or deleted while it was in use")
@@ -59,7 +69,7 @@ func persist(dir, name string, size int64) error {
 			_, err = f.WriteAt(buf, at)
 		}
 	}
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
+	if err = errors.Join(err, durable.Sync(f), f.Close()); err != nil {
 		return fmt.Errorf("rewriting audit records: %w", err)
 	}
 	return syncDir(dir)
@@ -134,7 +144,7 @@ func syncDir(dir string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(d.Sync(), d.Close())
+	return errors.Join(durable.Sync(d), d.Close())
 }
 
 // lockDir locks the directory exclusively, because two writers would break the chain. The lock is

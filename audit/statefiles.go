@@ -64,7 +64,7 @@ func writeHead(path string, head savedHead) error {
 		return durable.WriteFile(path, sector)
 	}
 	_, err = f.WriteAt(sector, 0)
-	return errors.Join(err, f.Sync(), f.Close())
+	return errors.Join(err, durable.Sync(f), f.Close())
 }
 
 // save writes the files whose content has changed. Losses come first, because until they are

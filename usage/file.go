@@ -14,6 +14,8 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 	"go.etcd.io/bbolt"
+
+	"github.com/kmsd/kmsd/internal/sys/durable"
 )
 
 // These are the file's buckets.
@@ -59,9 +61,10 @@ func (f *file) open(path string, logger *slog.Logger) (replaced bool, err error)
 		return false, err
 	}
 	isNew := !exists(path)
+	isScratch := durable.IsScratch(path)
 	// The list of free pages is stored. Without it bbolt walks the file after each failed
 	// transaction, and reports damage by a panic in another goroutine.
-	f.db, err = bbolt.Open(path, 0o600, &bbolt.Options{Timeout: lockWait, FreelistType: bbolt.FreelistMapType})
+	f.db, err = bbolt.Open(path, 0o600, &bbolt.Options{Timeout: lockWait, FreelistType: bbolt.FreelistMapType, NoSync: isScratch, NoGrowSync: isScratch})
 	if err != nil && isNew {
 		_ = os.Remove(path) // the next start would mistake the partial file for damage
 	}

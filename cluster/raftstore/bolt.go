@@ -16,6 +16,7 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 
 	"github.com/kmsd/kmsd/cluster/internal/consensus"
+	"github.com/kmsd/kmsd/internal/sys/durable"
 )
 
 // A boltStore adds checksums to a raft-boltdb store. It is safe for concurrent use.
@@ -33,14 +34,17 @@ type boltStore struct {
 }
 
 func boltOptions(path string) raftboltdb.Options {
+	isScratch := durable.IsScratch(path)
 	return raftboltdb.Options{
 		Path: path,
 		BoltOptions: &bbolt.Options{
 			Timeout:        lockWait,
 			FreelistType:   bbolt.FreelistMapType,
 			NoFreelistSync: true, // the freelist is rebuilt at startup; syncing it would slow every write
+			NoSync:         isScratch,
+			NoGrowSync:     isScratch,
 		},
-		NoSync:                  false,
+		NoSync:                  isScratch,
 		MsgpackUseNewTimeFormat: true,
 	}
 }

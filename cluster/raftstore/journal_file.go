@@ -30,6 +30,11 @@ type journalFile interface {
 
 type osFile struct{ *os.File }
 
+// A scratchFile is the journal of a temporary cluster.
+type scratchFile struct{ *os.File }
+
+func (scratchFile) Datasync() error { return nil }
+
 // StartJournal makes later appends go through the file raft.journal, until Close. The caller must
 // first ensure that no release without a journal can open the directory. If the file cannot be
 // created, the DB continues without it. Calls must not overlap.
@@ -70,8 +75,11 @@ func createJournal(path string, id []byte) (journalFile, error) {
 		return nil, err
 	}
 	_, err = f.WriteAt(encodeHeader(id), 0)
-	if err = errors.Join(err, writeZeros(f, journalSize), f.Sync(), durable.SyncDir(filepath.Dir(path))); err != nil {
+	if err = errors.Join(err, writeZeros(f, journalSize), durable.Sync(f), durable.SyncDir(filepath.Dir(path))); err != nil {
 		return nil, errors.Join(err, f.Close(), os.Remove(path))
+	}
+	if durable.IsScratch(path) {
+		return scratchFile{f}, nil
 	}
 	return osFile{f}, nil
 }

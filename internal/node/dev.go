@@ -435,6 +435,5 @@ func (d *DevConfig) dataDir() (dir string, remove func() error, err error) {
 	if d.Data != "" {
 		return d.Data, func() error { return nil }, durable.MkdirAll(d.Data)
 	}
-	dir, err = os.MkdirTemp("", "kmsd-dev-")
-	return dir, func() error { return os.RemoveAll(dir) }, err
+	return durable.Scratch("", "kmsd-dev-")
 }

@@ -62,7 +62,7 @@ var consensusBugs = []bug{
 
 var storageBugs = []bug{
 	{"raft-log-not-synced",
-		edit{"cluster/raftstore/bolt.go", "NoSync:                  false,", "NoSync: BUG,"}},
+		edit{"cluster/raftstore/bolt.go", "NoSync:                  isScratch,", "NoSync: BUG,"}},
 	{"journal-not-synced",
 		omit("cluster/raftstore/journal.go", "if err := ", "j.file.Datasync()")},
 	{"journal-not-replayed",
@@ -74,7 +74,7 @@ var storageBugs = []bug{
 		edit{"internal/sys/durable/dir.go", "func SyncDir(dir string) error {",
 			`func SyncDir(dir string) error { if BUG && filepath.Base(dir) == "raft" { return nil };`}},
 	{"file-renamed-before-sync",
-		omit("internal/sys/durable/file.go", "if err := ", "f.tmp.Sync()")},
+		omit("internal/sys/durable/file.go", "if err := ", "Sync(f.tmp)")},
 	{"rename-not-synced",
 		omit("internal/sys/durable/file.go", "HitFile(f.path)\n\treturn ", "SyncDir(filepath.Dir(f.path))")},
 	{"snapshot-not-synced",

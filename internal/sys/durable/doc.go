@@ -5,7 +5,8 @@
 // Every function returns nil only after it has fsynced the data and its directory entry. After an
 // error or a crash, a path holds either its complete old content or its complete new content. At
 // most a temporary file is left, which RemoveTemporary deletes. A failed fsync is never retried on
-// the same file, because the kernel may have dropped the pages and would report success.
+// the same file, because the kernel may have dropped the pages and would report success. The one
+// exception is a temporary directory from Scratch, in which nothing is synced.
 //
 // Files are created with mode 0600, and directories with 0700. The package trusts the directories
 // that it is given: anyone who can write to them can replace their contents. ReadPrivate rejects

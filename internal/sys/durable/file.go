@@ -84,7 +84,7 @@ func (f *File) CommitNew() error { return f.commit(os.Link) }
 
 func (f *File) commit(publish func(from, to string) error) error {
 	defer f.Abort()
-	if err := f.tmp.Sync(); err != nil {
+	if err := Sync(f.tmp); err != nil {
 		return fmt.Errorf("syncing %s: %w", f.path, err)
 	}
 	fileSynced.HitFile(f.path)
