@@ -5,6 +5,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/kmsd/kmsd/internal/sys/durable"
 	"github.com/kmsd/kmsd/internal/volume"
 )
 
@@ -51,35 +52,50 @@ func NodeDir(t testing.TB) string {
 
 var (
 	tempMu   sync.Mutex
-	tempDirs = map[testing.TB][]string{} // guarded by tempMu
+	tempDirs = map[testing.TB][]func() error{} // guarded by tempMu: each function removes one
 )
 
 // TempDirIn is like t.TempDir, with another parent directory.
-//
-// Cleanups run in reverse order, so a test's first call registers the removal of all its directories,
-// including those of t.TempDir. A directory that a running cluster gets later thus outlives the cluster.
 func TempDirIn(t testing.TB, parent string) (string, error) {
 	dir, err := os.MkdirTemp(parent, "kmsd-test-")
 	if err != nil {
 		return "", err
 	}
+	removeLast(t, func() error { return os.RemoveAll(dir) })
+	return dir, nil
+}
+
+// ScratchDir is SocketDir for nodes in this process, which then do not wait for the disk.
+func ScratchDir(t testing.TB) string {
+	t.Helper()
+	dir, remove, err := durable.Scratch(TempRoot(), "kmsd-test-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	removeLast(t, remove)
+	return dir
+}
+
+// removeLast registers the removal of a directory. Cleanups run in reverse order, so a test's first call
+// registers the removal of all its directories, including those of t.TempDir. A directory that a running
+// cluster gets later thus outlives the cluster.
+func removeLast(t testing.TB, remove func() error) {
 	tempMu.Lock()
 	defer tempMu.Unlock()
 	if tempDirs[t] == nil {
 		t.TempDir()
 		t.Cleanup(func() { removeTempDirs(t) })
 	}
-	tempDirs[t] = append(tempDirs[t], dir)
-	return dir, nil
+	tempDirs[t] = append(tempDirs[t], remove)
 }
 
 func removeTempDirs(t testing.TB) {
 	tempMu.Lock()
-	dirs := tempDirs[t]
+	removals := tempDirs[t]
 	delete(tempDirs, t)
 	tempMu.Unlock()
-	for _, dir := range dirs {
-		if err := os.RemoveAll(dir); err != nil {
+	for _, remove := range removals {
+		if err := remove(); err != nil {
 			t.Error(err)
 		}
 	}

@@ -42,7 +42,7 @@ func newSimulatedNode(t *testing.T) *testNode { return newSimulatedMachine(t).ne
 func (m *machine) newNode(more string) *testNode {
 	t := m.t
 	t.Helper()
-	n := &testNode{machine: m, dir: testhost.SocketDir(t), clusterAddr: m.freeAddr()}
+	n := &testNode{machine: m, dir: testhost.ScratchDir(t), clusterAddr: m.freeAddr()}
 	n.data, n.config = filepath.Join(n.dir, "data"), filepath.Join(n.dir, "kmsd.yaml")
 	text := "data: " + n.data + "\nseal: file:" + filepath.Join(n.dir, "seal.key") + "\nseal-on-same-disk: true\ndrain: 100ms\n" +
 		"cluster: {listen: '" + n.clusterAddr + "'}\n" +
