@@ -1,7 +1,5 @@
 package fsm
 
-import "github.com/tidwall/btree"
-
 // The ordered indexes. They are derived from the tables. Snapshots do not have them, and
 // Restore builds them again.
 const (
@@ -88,24 +86,19 @@ func (p indexEntry) same(q indexEntry) bool {
 
 // ordered holds one owner's records, sorted by key. It is stored in a table under its owner, and
 // uses the same copy-on-write epochs as the tables.
-//
-// The tree is tidwall/btree's copy-on-write map. Copy gives both trees a new identity, after which
-// each copies a node before its first change; Get, Ascend and Min only read nodes and never the
-// identity (checked in v1.8.2). Readers of a published tree therefore need no lock while its
-// successor is being changed, as long as only one goroutine copies and changes trees.
 type ordered struct {
 	Versioned
 	epoch  uint64
 	owner  string
 	weight int
-	tree   *btree.Map[string, record]
+	tree   tree
 }
 
 func (o *ordered) appendID(dst []byte) []byte { return append(dst, o.owner...) }
 
 func (o *ordered) mutable(epoch, index uint64, owner string) *ordered {
 	if o == nil {
-		o = &ordered{epoch: epoch, owner: owner, tree: new(btree.Map[string, record])}
+		o = &ordered{epoch: epoch, owner: owner, tree: newTree()}
 	} else if o.epoch != epoch {
 		o = &ordered{epoch: epoch, owner: owner, weight: o.weight, tree: o.tree.Copy()}
 	}
@@ -175,7 +168,7 @@ func orderedOf(rec record) *ordered {
 		return o
 	}
 	key, member, weight := single.entry()
-	o := &ordered{owner: string(single.appendID(nil)), weight: weight, tree: new(btree.Map[string, record])}
+	o := &ordered{owner: string(single.appendID(nil)), weight: weight, tree: newTree()}
 	o.setModIndex(single.mod())
 	o.tree.Set(key, member)
 	return o
