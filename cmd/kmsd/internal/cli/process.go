@@ -41,6 +41,9 @@ type Process struct {
 	DetachStdin func()
 	// SurviveClosedPipe makes a write to a closed Stdout or Stderr fail instead of ending the process, unless it is nil.
 	SurviveClosedPipe func()
+	// ControlCollector calls f, which tunes or runs the garbage collector. It is nil in a process that several
+	// commands share.
+	ControlCollector func(f func())
 	// Network, Clock, DiskSpace and Stat replace the machine's in tests, unless they are nil.
 	Network   Network
 	Clock     Clock
@@ -74,6 +77,7 @@ func CurrentProcess() Process {
 		DetachStdin:   detachStdin,
 
 		SurviveClosedPipe: surviveClosedPipe,
+		ControlCollector:  func(f func()) { f() },
 	}
 }
 

@@ -54,6 +54,7 @@ type Streams struct {
 	stat          func(path string) (os.FileInfo, error)
 	openTerminal  func() (io.ReadWriteCloser, error)
 	detachStdin   func()
+	collector     func(f func())
 
 	// AsksForMFA is set if the command accepts a target profile with mfa_serial.
 	AsksForMFA    bool
@@ -67,7 +68,14 @@ func NewStreams(p Process) *Streams {
 		In: p.Stdin, Out: safetext.NewWriter(p.Stdout), Err: safetext.NewWriter(p.Stderr), Raw: p.Stdout, RawErr: p.Stderr, Environ: p.Environ,
 		Getenv: p.Getenv, LoadAWSConfig: p.LoadAWSConfig, NotifyHangup: p.NotifyHangup, Network: p.Network, Clock: p.Clock,
 		NotifyContext: p.NotifyContext, DiskSpace: p.DiskSpace, stat: p.Stat, Unsetenv: p.Unsetenv,
-		openTerminal: p.OpenTerminal, detachStdin: p.DetachStdin, asking: make(chan struct{}, 1),
+		openTerminal: p.OpenTerminal, detachStdin: p.DetachStdin, collector: p.ControlCollector, asking: make(chan struct{}, 1),
+	}
+}
+
+// ControlCollector calls f, which tunes or runs the garbage collector, if the command has the process to itself.
+func (s *Streams) ControlCollector(f func()) {
+	if s.collector != nil {
+		s.collector(f)
 	}
 }
 

@@ -140,7 +140,7 @@ func (c *Rewrap) rewrap(ctx context.Context, std *cli.Streams, source envelope.K
 		return err
 	}
 	if in.info.Size() > largeFile {
-		debug.FreeOSMemory() // the buffers of earlier files must not add to this one's
+		std.ControlCollector(debug.FreeOSMemory) // the buffers of earlier files must not add to this one's
 	}
 	if c.FromProfile != nil { // the source does not know the new keys
 		if err := target.resolve(ctx, message); err != nil {

@@ -70,8 +70,10 @@ func (c *Rewrap) runRows(ctx context.Context, std *cli.Streams) error {
 	}
 	std.ReserveInput()
 	if std.Getenv("GOGC") == "" {
-		earlygc.Restore()
-		debug.SetGCPercent(rowsGCPercent)
+		std.ControlCollector(func() {
+			earlygc.Restore()
+			debug.SetGCPercent(rowsGCPercent)
+		})
 	}
 	if std.Getenv("GOMAXPROCS") == "" { // one thread handles five times the default rate, and waking others costs CPU time
 		runtime.GOMAXPROCS(1)

@@ -125,7 +125,7 @@ func (d *Dev) Run(ctx context.Context, std *cli.Streams) error {
 	log := config.Log{Level: d.LogLevel}
 	std.QueueLog(log.Handler)
 	harden.AbortOnPanic()
-	tuneGC(std.Getenv)
+	std.ControlCollector(func() { tuneGC(std.Getenv) })
 	if len(d.Command) > 0 {
 		return d.runCommand(ctx, std)
 	}

@@ -46,7 +46,7 @@ func (c *Server) Run(ctx context.Context, std *cli.Streams) error {
 	c.Config.SetEnvironment(settings.Environment(std))
 	std.QueueLog(c.Config.Log.Handler)
 	harden.AbortOnPanic()
-	tuneGC(std.Getenv)
+	std.ControlCollector(func() { tuneGC(std.Getenv) })
 	log := c.Config.Log.Logger(std.Err)
 	if err := node.CheckFIPSMode(); err != nil {
 		log.Warn("some operations will fail", "why", err)
@@ -70,7 +70,7 @@ func (c *Server) Run(ctx context.Context, std *cli.Streams) error {
 	running, stopBackground := context.WithCancel(ctx)
 	var background sync.WaitGroup
 	background.Go(func() { m.ReportReadiness(running) })
-	background.Go(debug.FreeOSMemory) // loading the state leaves more garbage than state
+	background.Go(func() { std.ControlCollector(debug.FreeOSMemory) }) // loading the state leaves more garbage than state
 	background.Go(func() { reloadOnHangup(running, std, m) })
 	if c.member != nil {
 		background.Go(func() { c.member.Run(running, m, log) })
