@@ -43,7 +43,8 @@ const (
 	writeGrace = 10 * time.Second
 	// quietPoll is how often Quiesce checks for calls in flight.
 	quietPoll = 10 * time.Millisecond
-	// maxStreams bounds the requests in flight on one HTTP/2 connection.
+	// maxStreams bounds the requests in flight on one HTTP/2 connection. Do not lower it: Go's client
+	// sends 100 before it learns the limit, and at 32 a healthy node failed over a tenth of a burst.
 	maxStreams = 100
 	// frameSize bounds a frame of HTTP/2, in bytes. It is the lowest limit that the
 	// protocol allows, because a connection allocates as much as a frame's header

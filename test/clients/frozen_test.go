@@ -17,11 +17,13 @@ import (
 	"github.com/kmsd/kmsd/internal/test/realcluster"
 )
 
-// goCaller surrounds the page's configuration. For each line of input, it makes a call and prints the error.
+// goCaller surrounds the page's configuration. For each line of input, it makes more calls at once than
+// the SDK's retry quota allows, and prints the first error.
 const goCaller = `package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"fmt"
 	"log"
@@ -29,6 +31,9 @@ import (
 	"os"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/ratelimit"
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
@@ -45,13 +50,24 @@ func main() {
 	}
 	keys := kms.NewFromConfig(cfg, func(o *kms.Options) { o.BaseEndpoint = &os.Args[1] })
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
-		_, err := keys.ListKeys(ctx, nil)
-		fmt.Println(err)
+		const calls = 60
+		results := make(chan error)
+		for range calls {
+			go func() {
+				_, err := keys.ListKeys(ctx, nil)
+				results <- err
+			}()
+		}
+		var first error
+		for range calls {
+			first = cmp.Or(first, <-results)
+		}
+		fmt.Println(first)
 	}
 }
 `
 
-// goTimeout checks that each of the page's settings moves a client off a frozen node, behind a load balancer
+// goTimeout checks that each of the page's settings moves a busy client off a frozen node, behind a load balancer
 // that steers only new connections.
 func (a application) goTimeout(t *testing.T, _ string) {
 	const heading = "Retries and failover"
@@ -62,7 +78,7 @@ func (a application) goTimeout(t *testing.T, _ string) {
 		var target atomic.Pointer[realcluster.Node]
 		target.Store(c.Nodes[1])
 		cmd := exec.CommandContext(t.Context(), a.buildGo(t, t.TempDir(), fmt.Sprintf(goCaller, setup)), steer(t, &target))
-		cmd.Env = c.Env("AWS_MAX_ATTEMPTS=10")
+		cmd.Env = c.Env()
 		call := startCaller(t, cmd)
 		call("at first")
 		c.Signal(c.Nodes[1], syscall.SIGSTOP)
@@ -72,7 +88,7 @@ func (a application) goTimeout(t *testing.T, _ string) {
 	}
 }
 
-// startCaller starts goCaller, and returns a function that expects its next call to succeed.
+// startCaller starts goCaller, and returns a function that expects its next calls to succeed.
 func startCaller(t *testing.T, cmd *exec.Cmd) (call func(when string)) {
 	cmd.Stderr = t.Output()
 	input, inErr := cmd.StdinPipe()

@@ -14,7 +14,9 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/ratelimit"
 	"github.com/aws/aws-sdk-go-v2/aws/retry"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
@@ -23,9 +25,11 @@ import (
 )
 
 // The kinds of clients. The SDK for Go makes overlapping calls, of which some are writes. boto3 makes one
-// read after another. kmsd's own client has the deadline of the Kubernetes plugin.
+// read after another. The busy client is the SDK for Go with the settings of docs/use/sdks.md, and only reads.
+// kmsd's own client has the deadline of the Kubernetes plugin.
 const (
 	goSDK     = "Go"
+	busyGoSDK = "busy Go"
 	boto3     = "boto3"
 	ownClient = "kmsd"
 )
@@ -34,6 +38,7 @@ const (
 	// clientsOfAKind connect in turn, so that one of them begins on each node.
 	clientsOfAKind = 3
 	callEvery      = 200 * time.Millisecond
+	busyCallEvery  = 20 * time.Millisecond
 	writeEvery     = 25 // calls
 	pluginTimeout  = 3 * time.Second
 	// sdkTimeout makes a write that hangs fail before the observation ends.
@@ -125,9 +130,11 @@ func (c *illCluster) startClients(kind, url string) *callLog {
 	case boto3:
 		c.startBoto3(log, url)
 	case goSDK:
-		c.startInProcess(log, func() illCall { return c.sdkCall(url) }, true)
+		c.startInProcess(log, func() illCall { return c.sdkCall(url, defaultRetries) }, callEvery, true)
+	case busyGoSDK:
+		c.startInProcess(log, func() illCall { return c.sdkCall(url, manualsSettings) }, busyCallEvery, false)
 	case ownClient:
-		c.startInProcess(log, func() illCall { return c.ownCall(url) }, false)
+		c.startInProcess(log, func() illCall { return c.ownCall(url) }, callEvery, false)
 	}
 	until(c.t, "the first calls of "+kind+" at "+url, log.allConnected)
 	return log
@@ -135,13 +142,13 @@ func (c *illCluster) startClients(kind, url string) *callLog {
 
 type illCall func(ctx context.Context, isWrite bool) error
 
-func (c *illCluster) startInProcess(log *callLog, newClient func() illCall, writes bool) {
+func (c *illCluster) startInProcess(log *callLog, newClient func() illCall, every time.Duration, writes bool) {
 	ctx := c.t.Context()
 	for i := range clientsOfAKind {
 		call := newClient()
 		must(c.t, "a client's first call", 0, call(ctx, false))
 		go func() {
-			tick := time.Tick(callEvery)
+			tick := time.Tick(every)
 			for n := 1 + i*writeEvery/clientsOfAKind; ctx.Err() == nil; n++ {
 				isWrite := writes && n%writeEvery == 0
 				go log.record(i, isWrite, func() error { return call(ctx, isWrite) })
@@ -151,11 +158,18 @@ func (c *illCluster) startInProcess(log *callLog, newClient func() illCall, writ
 	}
 }
 
-func (c *illCluster) sdkCall(url string) illCall {
-	client := c.kms(c.members[0], func(o *kms.Options) {
-		o.BaseEndpoint = &url
-		o.Retryer = retry.NewStandard()
+func defaultRetries(o *kms.Options) { o.Retryer = retry.NewStandard() }
+
+func manualsSettings(o *kms.Options) {
+	o.HTTPClient = o.HTTPClient.(*awshttp.BuildableClient).WithReadTimeout(5 * time.Second)
+	o.Retryer = retry.NewStandard(func(o *retry.StandardOptions) {
+		o.MaxAttempts = 10
+		o.RateLimiter = ratelimit.None
 	})
+}
+
+func (c *illCluster) sdkCall(url string, settings func(*kms.Options)) illCall {
+	client := c.kms(c.members[0], settings, func(o *kms.Options) { o.BaseEndpoint = &url })
 	return func(ctx context.Context, isWrite bool) (err error) {
 		ctx, cancel := context.WithTimeout(ctx, sdkTimeout)
 		defer cancel()

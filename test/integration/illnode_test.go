@@ -28,8 +28,10 @@ func goalOf(fault illFault, route, client string) illGoal {
 		goal.pause = 7 * time.Second
 		goal.slowUntil = 7 * time.Second
 		return goal
-	case client == ownClient:
+	case client == ownClient, fault.hangs:
 		return illGoal{}
+	case route == steering && client == busyGoSDK:
+		return illGoal{pause: 5 * time.Second}
 	case route == steering:
 		return illGoal{pause: 5 * time.Second, failsUntil: 7 * time.Second}
 	}
@@ -38,10 +40,10 @@ func goalOf(fault illFault, route, client string) illGoal {
 
 var (
 	illRoutes  = []string{"haproxy.cfg", "requests.cfg", steering}
-	illClients = []string{goSDK, boto3, ownClient}
+	illClients = []string{goSDK, busyGoSDK, boto3, ownClient}
 )
 
-// TestIllNode makes one of three nodes ill, slows two audit disks down or pauses all, while clients with default retries
+// TestIllNode makes one of three nodes ill, slows two audit disks down or pauses all, while clients
 // call through load balancers. It prints each route's failed calls and longest pause of reads as a Markdown table.
 func TestIllNode(t *testing.T) {
 	table := fmt.Sprintf("| %s | %s |\n|---|---|---|---|\n", strings.Join(illClients, " / "), strings.Join(illRoutes, " | "))
@@ -68,11 +70,11 @@ func measureIllNode(t *testing.T, fault illFault, leads bool) (cells []string) {
 	steerer := c.startSteering()
 	urls := []string{c.startHAProxy(illRoutes[0]), c.startHAProxy(illRoutes[1]), steerer.url}
 	clients := illClients
-	if fault.hangs { // no server can move an SDK off a node that does not answer
-		clients = []string{ownClient}
+	if fault.hangs { // only a client's own timeout moves it off a node that does not answer
+		clients = []string{busyGoSDK, ownClient}
 	}
 	if fault.everywhere { // the pause outlasts pluginTimeout
-		clients = []string{goSDK, boto3}
+		clients = []string{goSDK, busyGoSDK, boto3}
 	}
 	logs := map[[2]string]*callLog{}
 	for i, route := range illRoutes {
