@@ -18,7 +18,7 @@ var layers = []layer{
 	{"features", "backup/… delivery trail usage saml webidentity xksclient internal/kmip/…", "pure base types core features"},
 	{"rules", "cluster/internal/clocks cluster/internal/outage", "pure"},
 	{"replication", "cluster/…", "pure rules base crypto/…"},
-	{"pipeline", "service", "pure base types core"},
+	{"pipeline", "service service/internal/testhook", "pure base types core"},
 	{"handlers", "service/… internal/handlers/…", "pure base types core features pipeline handlers"},
 	{"http", "httpapi/…", "kms base types iam/sigv4 pipeline"},
 	{"clients", "internal/client/… cmd/kmsd-pkcs11 cmd/kmsd/internal/cli cmd/kmsd/internal/child cmd/kmsd/internal/accesscmd cmd/kmsd/internal/clientcmd/… cmd/kmsd/internal/earlygc " +
