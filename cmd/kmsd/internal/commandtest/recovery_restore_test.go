@@ -36,7 +36,8 @@ func (n *forkNode) restoreFromShares(h *shareHolders) *forkNode {
 // confirmRecipients runs the fix that doctor prints for the recipients of a restored cluster.
 func (n *forkNode) confirmRecipients() {
 	n.t.Helper()
-	d := n.examine().want("warning backups .*: if you retired .* it is wrong to confirm .* run kmsd rotate-recovery, with --holder .* => sudo kmsd backup recipients age1")
+	d := n.examine().want("warning backups .*: if you retired .* it is wrong to confirm .* run kmsd rotate-recovery, with --holder .* " +
+		"remove any retired recipient that it keeps.* kmsd rotate-root.* => sudo kmsd backup recipients age1")
 	i := slices.IndexFunc(d.Findings, func(f doctorcmd.Finding) bool { return f.Kind == doctor.WarnRecipients.ID })
 	fix := strings.Fields(d.Findings[i].Fix)[2:]
 	n.wantPrinted(n.run(fix...), cli.ExitUsage, "not confirmed")
