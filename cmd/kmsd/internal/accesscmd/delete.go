@@ -79,7 +79,11 @@ func (a *identity) delete(ctx context.Context) error {
 }
 
 func (a *identity) errHasAdditions(additions []string) error {
-	return fmt.Errorf("nothing was deleted: first remove from %s what %s did not add: %s", a.Arn, a.session.command, strings.Join(additions, ", "))
+	holders := a.Arn
+	if a.group != nil {
+		holders += " and " + a.group.Arn
+	}
+	return fmt.Errorf("nothing was deleted: first remove from %s what %s did not add: %s", holders, a.session.command, strings.Join(additions, ", "))
 }
 
 func (a *identity) errPartlyDeleted(err error) error {

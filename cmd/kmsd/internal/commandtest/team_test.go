@@ -200,7 +200,7 @@ func TestTeamAndUserChangeOnlyWhatTheyMade(t *testing.T) {
 		s.kmsd(2, "team update shop --policy kmsd-app-shop", "belongs to an application")
 		s.do("iam:AddUserToGroup", appInput{"GroupName": "team-shop", "UserName": "shop"}, nil)
 		s.do("iam:PutGroupPolicy", appInput{"GroupName": "team-shop", "PolicyName": "own", "PolicyDocument": s.allowing("kms:ListKeys")}, nil)
-		s.kmsd(1, "team delete shop --yes", "inline policy own", "user/kmsd-app/shop")
+		s.kmsd(1, "team delete shop --yes", "group/kmsd-team/team-shop", "inline policy own", "user/kmsd-app/shop")
 		s.do("iam:UpdateAssumeRolePolicy", appInput{"RoleName": "team-shop", "PolicyDocument": s.trustingAccount()}, nil)
 		s.kmsd(1, "team update shop --remove-group a", "edited by other means")
 	})
