@@ -303,6 +303,7 @@ func TestHealthAndMetrics(t *testing.T) {
 			`kmsd_http_requests_total{code="NotFoundException",operation="DescribeKey"} [1-9]`,
 			`kmsd_http_request_duration_seconds_count{operation="CreateKey"} [1-9]`,
 			`kmsd_cluster_\w+`, `kmsd_audit_\w+`, `go_goroutines `,
+			`go_gc_gomemlimit_bytes [\d.]+e\+(0\d|1[0-3])$`, // the node has set a limit
 		} {
 			if !regexp.MustCompile(`(?m)^` + want).MatchString(text) {
 				t.Errorf("node %d has no metric %s", i, want)
