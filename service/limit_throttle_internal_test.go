@@ -117,6 +117,7 @@ func TestRecentCalls(t *testing.T) {
 func BenchmarkThrottle(b *testing.B) {
 	const accounts = 10_000
 	op := &Row{Traits: Traits{Quota: QuotaSymmetric}}
+	op.otherRegion = func(any) (string, []Quota) { return "", nil }
 	for _, part := range []struct {
 		name     string
 		accounts int
