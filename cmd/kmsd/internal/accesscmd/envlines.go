@@ -96,9 +96,13 @@ func cutComment(text string) (value, remark string) {
 	return value, text[len(value):]
 }
 
-// find returns the index and the parts of a variable's last assignment, or -1.
+// find returns the index and the parts of a variable's last assignment, or -1. It may read every line, so a loop over
+// the lines must not call it.
 func (l envLines) find(name string) (int, []string) {
 	for i, line := range slices.Backward(l) {
+		if !strings.Contains(line, name) { // much faster than the pattern
+			continue
+		}
 		if parts := assignment.FindStringSubmatch(line); parts != nil && parts[2] == name {
 			return i, parts
 		}

@@ -19,14 +19,19 @@ const (
 // oldKeyWarnings names the lines that still have an earlier access key. It also names the added standard variables,
 // which such an application probably leaves to its other AWS clients.
 func (f *envFile) oldKeyWarnings() (list []string) {
+	oldSecret := f.value(secretAccessKey)
+	newID := f.written.value(accessKeyID)
+	// Another key is likely to be an earlier one, which the tags no longer name, only if the application has had a key
+	// and the file had none under the standard name.
+	mayHaveUnknownKey := !f.has(accessKeyID) && slices.ContainsFunc(f.oldKeys, anyKeyID.MatchString)
 	var inComments, unknown []string
 	for i, line := range f.written {
-		switch old := f.oldKeyIn(line); {
+		switch old := f.oldKeyIn(line, oldSecret); {
 		case old != "" && isComment(line):
 			inComments = append(inComments, fmt.Sprintf("the comment in line %d has %s", i+1, old))
 		case old != "":
 			list = append(list, fmt.Sprintf("line %d still has %s. Before you restart the application, %s", i+1, old, useNewKey))
-		case f.mayBeOldKey(line):
+		case mayHaveUnknownKey && hasOtherKey(line, newID):
 			unknown = append(unknown, fmt.Sprintf("line %d has another access key. If the application calls kmsd with it, %s", i+1, useNewKey))
 		}
 	}
@@ -41,24 +46,22 @@ func (f *envFile) oldKeyWarnings() (list []string) {
 }
 
 // oldKeyIn describes the part of an earlier access key that a line has, or returns "".
-func (f *envFile) oldKeyIn(line string) string {
+func (f *envFile) oldKeyIn(line, oldSecret string) string {
 	for _, id := range anyKeyID.FindAllString(line, -1) {
 		if slices.Contains(f.oldKeys, id) {
 			return "the old access key " + id
 		}
 	}
-	if secret := f.value(secretAccessKey); len(secret) == secretLength && strings.Contains(line, secret) {
+	if len(oldSecret) == secretLength && strings.Contains(line, oldSecret) {
 		return "the old secret access key"
 	}
 	return ""
 }
 
-// mayBeOldKey reports whether a line may have an earlier access key of the application that the tags no longer name.
-// That is likely only if the application has had a key, and the file had none under the standard name.
-func (f *envFile) mayBeOldKey(line string) bool {
+// hasOtherKey reports whether a line that is not a comment has an access key other than the new one.
+func hasOtherKey(line, newID string) bool {
 	id := anyKeyID.FindString(line)
-	isOther := id != "" && id != f.written.value(accessKeyID) && !isComment(line)
-	return isOther && !f.has(accessKeyID) && slices.ContainsFunc(f.oldKeys, anyKeyID.MatchString)
+	return id != "" && id != newID && !isComment(line)
 }
 
 // isComment reports whether a line has nothing but a comment, besides the new access key's ID.
