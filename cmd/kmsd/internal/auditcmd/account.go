@@ -22,7 +22,7 @@ func (c *auditSearchCmd) chooseScope(ctx context.Context, std *cli.Streams) erro
 	if !c.HasEndpoint() || c.AllAccounts {
 		return nil
 	}
-	if client, err := c.Client(std); err != nil || !client.Denied(ctx, "kmsd:SearchAudit") {
+	if client, err := c.sharedClient(std); err != nil || !client.Denied(ctx, "kmsd:SearchAudit") {
 		return err
 	}
 	client, err := c.Resolve(std)

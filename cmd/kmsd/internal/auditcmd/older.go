@@ -35,7 +35,7 @@ func (c *auditSearchCmd) pagesOfOlderNode(ctx context.Context, std *cli.Streams,
 		in.Refused = new(true)
 	}
 	next, err := c.pages(ctx, std, &in)
-	return func(limit int) (*admin.SearchAuditResponse, error) {
+	return func(int) (*admin.SearchAuditResponse, error) {
 		page, err := next(admin.MaxSearchAuditLimit)
 		if err != nil {
 			return nil, err
@@ -44,10 +44,6 @@ func (c *auditSearchCmd) pagesOfOlderNode(ctx context.Context, std *cli.Streams,
 			var e trail.Event
 			return e.Parse([]byte(record)) == nil && !e.Matches(local.Conditions)
 		})
-		if len(page.Records) > limit { // the search ends with these
-			page.Records = page.Records[:limit]
-			page.NextMarker = "more"
-		}
 		return page, nil
 	}, err
 }
@@ -61,14 +57,14 @@ func (s *accountSearch) pagesOfLookup(ctx context.Context, in *admin.SearchAudit
 	if unknown, ok := errors.AsType[*kms.Error](err); ok {
 		err = &cli.ExitError{Code: cli.ExitRefused, Err: unknown}
 	}
-	return func(limit int) (*admin.SearchAuditResponse, error) {
+	return func(int) (*admin.SearchAuditResponse, error) {
 		page, err := s.lookup(ctx, q)
 		q.Before = page.Next
 		out := new(admin.SearchAuditResponse)
-		for _, found := range page.Events[:min(limit, len(page.Events))] {
+		for _, found := range page.Events {
 			out.Records = append(out.Records, string(found.Line))
 		}
-		if page.Next != nil || len(page.Events) > limit {
+		if page.Next != nil {
 			out.NextMarker = "more"
 		}
 		return out, err

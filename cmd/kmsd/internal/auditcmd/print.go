@@ -74,6 +74,28 @@ func (p *RecordPrinter) Page(records []string) error {
 	return p.flush()
 }
 
+// upTo cuts off the records that would be shown after the first n.
+func (p *RecordPrinter) upTo(n int, records []string) []string {
+	if len(records) <= n {
+		return records
+	}
+	var e trail.Event
+	for i, record := range records {
+		if e.Parse([]byte(record)) == nil && p.hides(&e) {
+			continue
+		}
+		if n == 0 {
+			return records[:i]
+		}
+		n--
+	}
+	return records
+}
+
+func (p *RecordPrinter) hides(e *trail.Event) bool {
+	return p.Table && p.hidesLookups && auditquery.IsLookup(e)
+}
+
 // event prints a record as JSON, or adds it to the pending rows.
 func (p *RecordPrinter) event(e *trail.Event) error {
 	if p.warn != nil {
@@ -83,7 +105,7 @@ func (p *RecordPrinter) event(e *trail.Event) error {
 		_, err := fmt.Fprintf(p.Out, "%s\n", e.Line)
 		return err
 	}
-	if p.hidesLookups && auditquery.IsLookup(e) {
+	if p.hides(e) {
 		p.hidden++
 		return nil
 	}

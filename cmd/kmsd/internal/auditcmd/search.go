@@ -57,12 +57,21 @@ type auditSearchCmd struct {
 	target.Admin
 	AuditDir string `env:"KMSD_AUDIT_DIR" placeholder:"DIR" help:"The directory to read if neither <dir> nor --endpoint is given. Default: the audit subdirectory of --data."`
 
-	own *accountSearch // set if the caller can search only its own account
+	client *adminclient.Client
+	own    *accountSearch // set if the caller can search only its own account
 	// lacksRecords is set once an operator's search has named records that the node lacks.
 	lacksRecords bool
 }
 
 func (*auditSearchCmd) Reach() target.Reach { return target.Account | target.Unsigned }
+
+// sharedClient returns the same client for all calls of the command, so that they can share a connection.
+func (c *auditSearchCmd) sharedClient(std *cli.Streams) (_ *adminclient.Client, err error) {
+	if c.client == nil {
+		c.client, err = c.Client(std)
+	}
+	return c.client, err
+}
 
 // auditTailCmd is "kmsd audit tail".
 type auditTailCmd struct {
@@ -104,7 +113,7 @@ func (c *auditSearchCmd) AfterApply(parsed *kong.Context) error {
 	return nil
 }
 
-// A pager returns the next page of a search, with up to limit records.
+// A pager returns the next page of a search, which should have limit records. Those of an older node can have more.
 type pager func(limit int) (*admin.SearchAuditResponse, error)
 
 // orElse returns a pager that changes to the alternative if the first page is refused with the code.
@@ -148,7 +157,7 @@ func (c *auditSearchCmd) Run(ctx context.Context, std *cli.Streams) error {
 	next, err := c.pages(ctx, std, in)
 	if err == nil {
 		next = next.orElse(kms.CodeSerialization, func(error) (pager, error) { return c.pagesOfOlderNode(ctx, std, *in) })
-		printed, err = c.print(ctx, std, next)
+		printed, err = c.print(ctx, std, newRecordPrinter(std, c.JSON), next)
 	}
 	if err == nil && c.own != nil {
 		c.own.reportGaps(std.Err)
@@ -279,7 +288,7 @@ func (c *auditSearchCmd) pagesOfDir(ctx context.Context, std *cli.Streams, in *a
 }
 
 func (c *auditSearchCmd) pagesOfNode(ctx context.Context, std *cli.Streams, in *admin.SearchAuditRequest) (pager, error) {
-	client, err := c.Client(std)
+	client, err := c.sharedClient(std)
 	return func(limit int) (*admin.SearchAuditResponse, error) {
 		in.Limit = &limit
 		page, err := client.SearchAudit(ctx, in)
@@ -291,31 +300,37 @@ func (c *auditSearchCmd) pagesOfNode(ctx context.Context, std *cli.Streams, in *
 	}, err
 }
 
-// maxHidden is after how many hidden lookups a search with a limit ends.
-const maxHidden = 1000
+// maxHidden is after how many hidden lookups a search with a limit ends. One listing of a large account can make
+// over a thousand.
+const maxHidden = 20_000
 
 // print prints records up to the limit, and then lists the records that the node could not search.
-func (c *auditSearchCmd) print(ctx context.Context, std *cli.Streams, next pager) (printed int, err error) {
+func (c *auditSearchCmd) print(ctx context.Context, std *cli.Streams, out *RecordPrinter, next pager) (printed int, err error) {
 	limit := c.Limit
 	if limit <= 0 {
 		limit = math.MaxInt
 	}
-	out := newRecordPrinter(std, c.JSON)
 	out.warn = c.sessionNameWarning(std.Err)
 	out.hidesLookups = cmp.Or(c.Operation, c.Principal, c.User, c.Subject, c.Email) == ""
 	var missing []admin.MissingRecords
 	more := true
 	for more && printed-out.hidden < limit && (c.Limit <= 0 || out.hidden < maxHidden) {
-		page, err := next(min(limit-printed+out.hidden, admin.MaxSearchAuditLimit))
+		wanted := limit - (printed - out.hidden)
+		size := min(wanted, admin.MaxSearchAuditLimit)
+		if out.hidden > 0 { // any number of lookups may precede the wanted records
+			size = admin.MaxSearchAuditLimit
+		}
+		page, err := next(size)
 		if err != nil {
 			return printed, cmp.Or(out.flush(), err)
 		}
 		out.Aliases = page.Aliases
-		if err := out.Page(page.Records); err != nil {
+		records := out.upTo(wanted, page.Records)
+		if err := out.Page(records); err != nil {
 			return printed, err
 		}
-		printed += len(page.Records)
-		more = page.NextMarker != ""
+		printed += len(records)
+		more = page.NextMarker != "" || len(records) < len(page.Records)
 		if len(page.Missing) > 0 {
 			missing = page.Missing
 			c.lacksRecords = true
@@ -340,7 +355,7 @@ func (c *auditSearchCmd) reportMissing(ctx context.Context, std *cli.Streams, mi
 	if len(missing) == 0 {
 		return nil
 	}
-	client, err := c.Client(std)
+	client, err := c.sharedClient(std)
 	if err != nil {
 		return err
 	}
