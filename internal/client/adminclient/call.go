@@ -149,7 +149,7 @@ func (c *Client) send(ctx context.Context, r *transport.Request, out any) error 
 	r.Header.Set("User-Agent", c.cfg.UserAgent)
 	r.Region = c.cfg.Region
 	r.Timeout = c.cfg.Timeout
-	body, unknown, err := transport.Send(ctx, c.http, c.endpoints, r)
+	body, unknown, err := c.exchange(ctx, r)
 	if err != nil {
 		e := newError(r, err, unknown)
 		c.advise(e, err)

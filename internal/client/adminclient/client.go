@@ -89,7 +89,8 @@ var ErrNoCredentials = errors.New("this command needs credentials: set AWS_ACCES
 type Client struct {
 	cfg       Config
 	endpoints *transport.Endpoints
-	http      *http.Client
+	// separate opens a connection for each call. shared reuses them, and is nil if the client never does.
+	separate, shared *http.Client
 }
 
 // New returns a client. It does not connect yet.
@@ -99,8 +100,6 @@ func New(cfg Config) (*Client, error) {
 	}
 	c := &Client{cfg: cfg}
 	c.cfg.fillDefaults()
-	// Each call uses a new connection. On a reused one, net/http could retry a call whose outcome
-	// is unknown.
 	network := &http.Transport{DisableKeepAlives: true, TLSClientConfig: cfg.TLS, TLSHandshakeTimeout: dialTimeout, DialContext: c.dial}
 	if cfg.Socket != "" {
 		c.endpoints = &transport.Endpoints{URLs: []string{"http://" + socketHost}, NoWait: true}
@@ -117,7 +116,10 @@ func New(cfg Config) (*Client, error) {
 			return nil, errors.New("the endpoint must look like https://kms.example.com:9400")
 		}
 	}
-	c.http = &http.Client{Transport: network, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	c.separate = withoutRedirects(network)
+	if !c.endpoints.NoWait { // otherwise a read would not be repeated after a reused connection has closed
+		c.shared = withoutRedirects(reusing(network))
+	}
 	return c, nil
 }
 
