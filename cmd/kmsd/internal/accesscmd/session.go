@@ -66,9 +66,19 @@ func (s *session) note(format string, args ...any) {
 // maxAccessChecks is the most resources that one call of deniedAmong can take.
 const maxAccessChecks = 100
 
-// deniedAmong returns the resources on which the caller is certain to be refused an action. Asking leaves no
+// deniedAmong returns the resources on which the caller is certain to be refused an action.
+func (s *session) deniedAmong(ctx context.Context, action string, resources []string) []string {
+	return s.withDecision(ctx, admin.DecisionDenied, action, resources)
+}
+
+// isAllowed reports whether the caller is certain to be allowed an action.
+func (s *session) isAllowed(ctx context.Context, action, resource string) bool {
+	return len(s.withDecision(ctx, admin.DecisionAllowed, action, []string{resource})) > 0
+}
+
+// withDecision returns the resources on which the caller would get a decision for an action. Asking leaves no
 // denial in the audit log.
-func (s *session) deniedAmong(ctx context.Context, action string, resources []string) (refused []string) {
+func (s *session) withDecision(ctx context.Context, decision, action string, resources []string) (found []string) {
 	var in admin.CheckAccessRequest
 	for _, resource := range resources {
 		in.Checks = append(in.Checks, admin.AccessCheck{Action: action, Resource: &resource})
@@ -78,11 +88,11 @@ func (s *session) deniedAmong(ctx context.Context, action string, resources []st
 		return nil // the calls themselves decide
 	}
 	for _, result := range out.Results {
-		if result.Decision == admin.DecisionDenied && result.Resource != nil {
-			refused = append(refused, *result.Resource)
+		if result.Decision == decision && result.Resource != nil {
+			found = append(found, *result.Resource)
 		}
 	}
-	return refused
+	return found
 }
 
 func (s *session) isDenied(ctx context.Context, action, resource string) bool {

@@ -48,10 +48,11 @@ func (a *identity) putPersonPolicy(ctx context.Context, d document) error {
 // hasPersonPolicy reports whether the inline policy is known to be personPolicy, in any edition and with any expiry.
 func (a *identity) hasPersonPolicy(ctx context.Context) bool {
 	var out struct{ PolicyDocument string }
-	if a.callWithName(ctx, "iam:GetUserPolicy", input{"PolicyName": personPolicyName}, &out) != nil {
-		return false
-	}
-	text := unescape(out.PolicyDocument)
+	err := a.callWithName(ctx, "iam:GetUserPolicy", input{"PolicyName": personPolicyName}, &out)
+	return err == nil && a.isPersonPolicy(unescape(out.PolicyDocument))
+}
+
+func (a *identity) isPersonPolicy(text string) bool {
 	expires, _ := time.Parse(time.RFC3339, policyTime.FindString(text))
 	editions := generator(func(e edition) document { return a.personPolicy(e, expires) })
 	_, generated := editions.editionOf(text)
