@@ -35,12 +35,13 @@ func (r *Request) Confine(q *Question) Resource {
 	return res
 }
 
-// asker returns a principal of the account who can request the action.
+// asker returns a principal of the account who can request the action, and has no policies. A decision for it finds
+// the resource as others see it. The root user's would not, because some resource policies do not apply to it.
 func (a *action) asker(account string) kms.Principal {
 	if caller, ok := federationCallers[a.name]; ok {
 		return kms.Principal{Type: caller, Account: account, Web: new(kms.WebIdentity)}
 	}
-	return kms.RootPrincipal(account, "")
+	return simulatedFederatedUser(account, anySession)
 }
 
 // resourceTags returns the tags of the resource that was decided on.

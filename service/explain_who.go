@@ -143,7 +143,7 @@ type whoQuery struct {
 	unknown func(p *kms.Principal, name string) bool
 }
 
-// begin evaluates the question for the root user of the resource's account. This rejects an invalid
+// begin evaluates the question for an asker of the resource's account. This rejects an invalid
 // question and determines the kind of the resource.
 func (w *whoQuery) begin() error {
 	arn, _ := kms.ParseARN(w.q.Resource)
