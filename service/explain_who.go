@@ -10,6 +10,7 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
 	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // Allowed is a principal that is allowed the action in a Who query.
@@ -97,7 +98,7 @@ func (r *Request) Who(ctx context.Context, q *Question, after string) (*AllowedP
 			return nil, err
 		}
 		if a != nil {
-			fits := budget.Take(a.Principal, a.If, a.Decisive, a.Decision.Sid, a.keyReason())
+			fits := budget.Take(a.shownParts()...)
 			if !fits {
 				page.Next = previous
 				return page, nil
@@ -109,12 +110,25 @@ func (r *Request) Who(ctx context.Context, q *Question, after string) (*AllowedP
 	return page, nil
 }
 
-// keyReason returns what a response shows of Key.
-func (a *Allowed) keyReason() []any {
-	if a.Key == nil {
-		return nil
+// shownParts returns what a response shows of the entry. It names policies, which can be far larger.
+func (a *Allowed) shownParts() []any {
+	p := &a.Principal
+	parts := []any{admin.PrincipalSeen{Type: string(p.Type), ARN: p.ARN, UniqueID: p.UniqueID}, a.If, shownReason(a.Decisive, a.Decision, a.Grant)}
+	if k := a.Key; k != nil {
+		parts = append(parts, k.Resource, shownReason(k.Decisive, k.Decision, k.Grant))
 	}
-	return []any{a.Key.Resource, a.Key.Decisive, a.Key.Decision}
+	return parts
+}
+
+// shownReason returns the names of the statement and the grant that allow a call. Each may be nil.
+func shownReason(policy *Consulted, decision iam.Decision, grant *fsm.Grant) (reason admin.AllowedKey) {
+	if policy != nil {
+		reason.Statement = &admin.StatementRef{Policy: policy.Name, Holder: policy.Holder, Sid: decision.Sid}
+	}
+	if grant != nil {
+		reason.GrantID = grant.ID
+	}
+	return reason
 }
 
 // UseSlowPool moves the call from its admission pool to the pool for slow, CPU-bound work for the rest
