@@ -39,7 +39,9 @@ func (c *aliasCmd) move(ctx context.Context, std *cli.Streams, k *key, alias str
 	if err := checkMove(ctx, alias, old, k); err != nil {
 		return err
 	}
+	checked := sayIfSlow(std, "who would lose access if "+alias+" moves")
 	result := previewMove(ctx, alias, old, k)
+	checked()
 	if err := std.ErrTable(result.rows(std, alias)...); err != nil {
 		return err
 	}

@@ -48,11 +48,13 @@ func (k *key) ownAliases(ctx context.Context, std *cli.Streams, names []string) 
 
 // confirmRemoval names the values that store the aliases, and those whose rights test them.
 func (c *updateCmd) confirmRemoval(ctx context.Context, std *cli.Streams, k *key, aliases []string) error {
+	checked := sayIfSlow(std, "who and what uses "+strings.Join(aliases, " or "))
 	d := k.details(ctx, callers.Timeout)
 	ctx, cancel := context.WithTimeout(ctx, callers.Timeout)
 	defer cancel()
 	values := k.valuesStoring(ctx, aliases...)
 	lost := d.lossesWithout(ctx, aliases...)
+	checked()
 
 	t := k.newTable(std.ErrOnTerminal())
 	t.add("Key", k.ARN)

@@ -24,12 +24,14 @@ func (c *keyMoveValuesCmd) confirm(ctx context.Context, std *cli.Streams, region
 		t.skip("who loses access", lookup.failure)
 		return askOrWarn(std, &c.Confirmation, t, effect, true)
 	}
+	checked := sayIfSlow(std, "who would lose access to the values under "+c.Key)
 	d := from.details(ctx, callers.Timeout)
 	ctx, cancel := context.WithTimeout(ctx, callers.Timeout)
 	defer cancel()
 	uses := d.narrowUses(ctx, true)
 	uses.all = slices.DeleteFunc(uses.all, func(u use) bool { return !u.storesValues() })
 	lost := d.compare(ctx, uses, to.ARN, nil)
+	checked()
 
 	t := from.newTable(std.ErrOnTerminal())
 	t.add("Old key", from.ARN)

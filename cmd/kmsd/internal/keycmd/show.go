@@ -20,7 +20,9 @@ func (c *showCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
+	checked := sayIfSlow(std, "who and what uses "+c.Key)
 	d := k.details(ctx, callers.Timeout)
+	checked()
 	return cmp.Or(ctx.Err(), c.List(std, d, d.rows(std.OnTerminal())))
 }
 

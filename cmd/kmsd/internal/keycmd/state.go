@@ -22,7 +22,9 @@ func (c *stopCmd) stop(ctx context.Context, std *cli.Streams, k *key, effect str
 	if c.Yes {
 		return c.stopAtOnce(ctx, std, k, change)
 	}
+	checked := sayIfSlow(std, "who and what uses "+c.Key)
 	d := k.details(ctx, callers.Timeout)
+	checked()
 	if err := std.ErrTable(d.rows(std.ErrOnTerminal())...); err != nil {
 		return err
 	}
@@ -45,7 +47,9 @@ func (c *stopCmd) stopAtOnce(ctx context.Context, std *cli.Streams, k *key, chan
 	if err != nil {
 		return err
 	}
+	checked := sayIfSlow(std, "who and what used "+c.Key)
 	d := k.details(ctx, callers.TimeoutAfterChange)
+	checked()
 	d.warnOfReplicas(std)
 	if c.JSON {
 		return std.JSON(d)
