@@ -106,6 +106,9 @@ func AWSManagedPolicies() []*ManagedPolicy { return awsManaged() }
 
 // AWSManaged returns the AWS managed policy with the given ARN.
 func AWSManaged(arn string) (*ManagedPolicy, bool) {
+	if !strings.HasPrefix(arn, AWSManagedPrefix) {
+		return nil, false
+	}
 	for _, p := range awsManaged() {
 		if p.ARN() == arn {
 			return p, true
