@@ -200,6 +200,9 @@ type explainer struct {
 	session *[]iam.Attached
 	in      any
 	shown   string
+	// authorize decides the call on the key, or the resource with a ResourceType, that decide has looked up. It is
+	// nil for other resources.
+	authorize func() (iam.Decision, error)
 }
 
 // decide finds the kind of the resource, and decides by the policies that apply to it.
@@ -304,7 +307,8 @@ func (x *explainer) onKey() error {
 	if x.in != nil && x.action.rule != nil {
 		x.useParameters(&rule, &key)
 	}
-	decision, err := r.service.decideKey(r, &rule, &key, nil)
+	x.authorize = func() (iam.Decision, error) { return r.service.decideKey(r, &rule, &key, nil) }
+	decision, err := x.authorize()
 	if err != nil {
 		return err
 	}

@@ -18,7 +18,9 @@ func (x *explainer) onResource() error {
 	} else if op.on.requires(op, &res) {
 		return notFound("resource", x.out.Resource)
 	}
-	decision, err := r.service.decideOn(r, x.action.name, &res, defaultConditions(op.conditions))
+	own := defaultConditions(op.conditions)
+	x.authorize = func() (iam.Decision, error) { return r.service.decideOn(r, x.action.name, &res, own) }
+	decision, err := x.authorize()
 	if err != nil {
 		return err
 	}

@@ -90,7 +90,8 @@ func (r *Request) Who(ctx context.Context, q *Question, after string) (*AllowedP
 		previous := page.Next
 		evaluated++
 		page.Next = marker
-		if p.Type == "" {
+		r.View.ForgetReads()
+		if p.Type == "" || w.isRefused(&p) {
 			continue
 		}
 		a, err := w.evaluate(p)
@@ -155,6 +156,8 @@ type whoQuery struct {
 	names []string
 	// unknown, if set, names further condition keys that count as unknown for a principal.
 	unknown func(p *kms.Principal, name string) bool
+	// last is the latest call that decide has simulated, which isRefused reuses.
+	last *explainer
 }
 
 // begin evaluates the question for an asker of the resource's account. This rejects an invalid
@@ -230,6 +233,7 @@ func (w *whoQuery) decide(p kms.Principal) (*Allowed, error) {
 		if err != nil {
 			return nil, err
 		}
+		w.last = x
 		if !x.out.Decision.Allowed {
 			continue
 		}

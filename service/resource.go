@@ -52,7 +52,8 @@ type ResourceType struct {
 	// Service is the service's name in ARNs, and the prefix of its condition keys.
 	Service string
 	// Find looks up a resource by its name in the caller's account, or by its ARN. It must read
-	// only Request.View, whose read set becomes the precondition of a write.
+	// only Request.View, whose read set becomes the precondition of a write. Of the caller it may use only
+	// the account, because Who reuses the result for others.
 	Find func(r *Request, name string) Resource
 	// NotFound is the error for a missing resource. Only authorized callers of its account get it.
 	NotFound *kms.Error
