@@ -163,20 +163,13 @@ func (w *whoQuery) services(after string, yield yield) bool {
 	return true
 }
 
-// sessions yields the sessions that the resource policy names or that may retire the question's
-// grant. A role represents all other sessions.
+// sessions yields the sessions that the policies name or that may retire the question's grant. A role
+// represents all other sessions.
 func (w *whoQuery) sessions(after string, yield yield) bool {
-	if w.resourcePolicy == nil {
-		return true
-	}
-	policy, err := w.r.service.policy(w.r.View, w.resourcePolicy.hash, w.resourcePolicy.Kind.iamKind())
-	if err != nil {
-		return true // begin has already compiled it
-	}
-	names := slices.Clone(policy.Principals())
+	names := w.policyPrincipals()
 	if region, key := w.key(); w.q.GrantID != "" {
-		g, _ := w.r.View.Grant(region, key, w.q.GrantID)                                         // begin has found it
-		if own, _ := w.r.View.ListGranteeGrants(region, key, g.Retiring, "", 1); len(own) == 0 { // otherwise grants yields it
+		g, _ := w.r.View.Grant(region, key, w.q.GrantID) // begin has found it
+		if w.firstGrantOf(g.Retiring) == "" {            // otherwise grants yields it
 			names = append(names, g.Retiring)
 		}
 	}
@@ -192,35 +185,15 @@ func (w *whoQuery) sessions(after string, yield yield) bool {
 	return true
 }
 
-// grants yields the sessions that the key's grants name.
+// grants yields the sessions that the keys' grants name, and the policies do not.
 func (w *whoQuery) grants(after string, yield yield) bool {
-	return w.eachGrantee(after, yield, func(g *fsm.Grant) kms.Principal { return w.session(g.Grantee) })
-}
-
-// eachGrantee yields the principal of each of the key's grants, once for each grantee.
-func (w *whoQuery) eachGrantee(after string, yield yield, principal func(*fsm.Grant) kms.Principal) bool {
-	if w.resourcePolicy == nil || w.resourcePolicy.Kind != KindKey {
-		return true
-	}
-	region, key := w.key()
-	after = strings.TrimPrefix(after, beforeGrantID)
-	for more := true; more; {
-		var list []*fsm.Grant
-		list, more = w.r.View.ListGrants(region, key, after, whoBatchSize)
-		for _, g := range list {
-			after = g.ID
-			p := principal(g)
-			if p.Type != "" {
-				if first, _ := w.r.View.ListGranteeGrants(region, key, g.GranteeName(), "", 1); len(first) == 0 || first[0].ID != g.ID {
-					p = kms.Principal{} // it is listed under another grant
-				}
-			}
-			if !yield(beforeGrantID+after, p) {
-				return false
-			}
+	named := w.policyPrincipals()
+	return w.eachGrantee(after, yield, func(g *fsm.Grant) kms.Principal {
+		if _, isNamed := slices.BinarySearch(named, g.Grantee); isNamed {
+			return kms.Principal{}
 		}
-	}
-	return true
+		return w.session(g.Grantee)
+	})
 }
 
 // key returns the Region and the ID of the resource, if that is a key.

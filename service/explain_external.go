@@ -70,7 +70,7 @@ func isClaimKey(name string) bool {
 	return prefix == "saml" || strings.Contains(prefix, ".")
 }
 
-// named yields stand-ins for the principals that the resource's policy names. Their markers are
+// named yields stand-ins for the principals that the policies name. Their markers are
 // numbers, because a stored name can be a unique ID that the policy's readers do not see.
 func (w *whoQuery) named(after string, yield yield) bool {
 	names := w.namedInPolicy()
@@ -85,21 +85,20 @@ func (w *whoQuery) named(after string, yield yield) bool {
 
 var accountPattern = regexp.MustCompile(`\b[0-9]{12}\b`)
 
-// namedInPolicy returns the principals of the resource's policy in their stored form. They include
-// every account that its conditions mention, since "*" may be limited to those.
+// namedInPolicy returns the principals of the policies in their stored form. They include every
+// account that conditions mention, since "*" may be limited to those. A resource without a policy has none.
 func (w *whoQuery) namedInPolicy() []string {
 	if w.names != nil || w.resourcePolicy == nil {
 		return w.names
 	}
-	policy, err := w.r.service.policy(w.r.View, w.resourcePolicy.hash, w.resourcePolicy.Kind.iamKind())
-	if err != nil {
-		return nil // begin has already compiled it
-	}
-	text, _ := w.r.View.PolicyText(w.resourcePolicy.hash)
-	all := slices.Concat(policy.Principals(), policy.ServicePrincipals(), []string{anyAccount})
-	shown, _ := ShowPolicy(w.r.View, text)
-	for _, account := range accountPattern.FindAllString(shown, -1) {
-		all = append(all, kms.RootARN(account))
+	var all []string
+	for _, policy := range w.policies {
+		all = slices.Concat(all, policy.Principals(), policy.ServicePrincipals(), []string{anyAccount})
+		text, _ := w.r.View.PolicyText(policy.hash)
+		shown, _ := ShowPolicy(w.r.View, text)
+		for _, account := range accountPattern.FindAllString(shown, -1) {
+			all = append(all, kms.RootARN(account))
+		}
 	}
 	seen := map[string]bool{}
 	w.names = slices.DeleteFunc(all, func(name string) bool {
@@ -110,8 +109,11 @@ func (w *whoQuery) namedInPolicy() []string {
 	return w.names
 }
 
-// grantees yields stand-ins for the key's grantees that its policy does not name.
+// grantees yields stand-ins for the keys' grantees that the policies do not name.
 func (w *whoQuery) grantees(after string, yield yield) bool {
+	if w.resourcePolicy == nil {
+		return true
+	}
 	return w.eachGrantee(after, yield, func(g *fsm.Grant) kms.Principal {
 		name := g.GranteeName()
 		if kms.ValidAccount(name) {

@@ -152,6 +152,9 @@ type whoQuery struct {
 	onlyAccount string
 	// resourcePolicy is nil if the resource has no policy.
 	resourcePolicy *Consulted
+	// policies and keys are the resource's own and those of its KeyUse. They and their grants name candidates.
+	policies []namingPolicy
+	keys     []*fsm.Key
 	// names caches namedInPolicy.
 	names []string
 	// unknown, if set, names further condition keys that count as unknown for a principal.
@@ -184,7 +187,7 @@ func (w *whoQuery) begin() error {
 	if x.resourcePolicy != nil {
 		w.q.Resource = x.out.Resource // an alias is replaced by its key, since a call could name either
 	}
-	return nil
+	return w.findSources(x)
 }
 
 // evaluate evaluates the question for one principal. It returns nil if no call is allowed.

@@ -3,6 +3,8 @@ package adminapi_test
 import (
 	"maps"
 	"math/rand/v2"
+	"path"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -11,6 +13,7 @@ import (
 
 	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -26,8 +29,8 @@ func TestWhoOmitsNobodyUnderRandomPolicies(t *testing.T) {
 			w := newWhoWorld(t, rand.New(rand.NewPCG(seed, n)))
 			for _, q := range w.questions() {
 				listed := w.compareWithFullEvaluation(t, q, testkit.Root, "ExplainAllowed")
-				w.compareWithFullEvaluation(t, q, testkit.Other, "ExplainAccessAllowed")
-				w.compareWithExplain(t, q, listed)
+				confined := w.compareWithFullEvaluation(t, q, testkit.Other, "ExplainAccessAllowed")
+				w.compareWithExplain(t, q, listed, confined)
 				w.countKinds(seen, listed)
 			}
 		})
@@ -79,8 +82,8 @@ func (w *whoWorld) compareWithFullEvaluation(t *testing.T, q obj, who testkit.Ca
 	return listed
 }
 
-// compareWithExplain checks that whoever is allowed one particular call is listed. A role represents its sessions.
-func (w *whoWorld) compareWithExplain(t *testing.T, q obj, listed allowedByARN) {
+// compareWithExplain checks that whoever is allowed one particular call is in both lists.
+func (w *whoWorld) compareWithExplain(t *testing.T, q obj, listed, confined allowedByARN) {
 	call := maps.Clone(q)
 	if q["context"] == nil {
 		call["context"] = obj{"aws:SourceIp": []string{pick(w.random, "10.0.0.1", "192.0.2.1")}}
@@ -94,10 +97,21 @@ func (w *whoWorld) compareWithExplain(t *testing.T, q obj, listed allowedByARN) 
 			continue
 		}
 		shown := answer.Body["principal"].(obj)["arn"].(string)
-		if listed[shown] == nil && listed[strings.TrimSuffix(shown, "ci")+"*"] == nil {
-			t.Errorf("%v is allowed, but not listed", call)
+		if !listed.covers(shown) || !confined.covers(shown) {
+			t.Errorf("%v is allowed, but the lists are %q and %q", call, slices.Sorted(maps.Keys(listed)), slices.Sorted(maps.Keys(confined)))
 		}
 	}
+}
+
+// covers reports whether a principal is listed, or represented by its role or by a stand-in.
+func (l allowedByARN) covers(arn string) bool {
+	parts, _ := kms.ParseARN(arn)
+	standIns := []string{"*", kms.RootARN(parts.Account)}
+	if session, ok := strings.CutPrefix(parts.Resource, "assumed-role/"); ok {
+		standIns = append(standIns, "arn:aws:iam::"+parts.Account+":role/"+path.Dir(session))
+	}
+	isListedStandIn := func(name string) bool { return l[name] != nil && l[name].External }
+	return l[arn] != nil || l[strings.TrimSuffix(arn, "ci")+"*"] != nil || slices.ContainsFunc(standIns, isListedStandIn)
 }
 
 // countKinds counts the ways in which candidates were allowed, to show that the random policies reach each.

@@ -1,6 +1,7 @@
 package adminapi_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/kmsd/kmsd/fsm"
@@ -25,4 +26,47 @@ func TestWhoListsASessionThatMayManageASecretsPolicy(t *testing.T) {
 		wantSame(t, whoCan(t, s, action, "db"), []string{tenantIAM + "root grant", session + " resource policy 0"})
 	}
 	wantOK(t, s.Raw(t, assume(t, s, user, role.ARN()), "secretsmanager", "DeleteResourcePolicy", `{"SecretId":"db"}`))
+}
+
+// A value's rights may go to a whole role or account, while its key names one session or principal of those.
+func TestWhoListsThoseWhomOnlyAValuesKeyNames(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	const sessions = "arn:aws:sts::" + tenant + ":assumed-role/deploy/"
+	role := s.NewIdentity(t, fsm.KindRole, tenant, "deploy", allow("secretsmanager:GetSecretValue", "*", ""))
+	s.SetTrust(t, role.ID, trustsAll)
+	starter, _ := s.NewUser(t, tenant, "/starter", allow("sts:AssumeRole", "*", ""))
+	named, _ := s.NewUser(t, testkit.Account, "/named", everything)
+	granted, _ := s.NewUser(t, testkit.Account, "/granted", everything)
+	key := tenantKey(t, s, delegation,
+		keyStatement("Allow", sessions+"ci", "kms:Decrypt", ""), keyStatement("Allow", foreignIAM+"user/named", "kms:Decrypt", ""))
+	for _, grantee := range []string{sessions + "ci", sessions + "nightly", foreignIAM + "user/granted"} {
+		s.MustAs(t, testkit.Other, "CreateGrant", obj{"KeyId": key, "GranteePrincipal": grantee, "Operations": []string{"Decrypt"}})
+	}
+	created := s.Raw(t, testkit.Other, "secretsmanager", "CreateSecret", jsonText(obj{"Name": "db", "SecretString": "x", "KmsKeyId": key}))
+	secret := parse(t, string(created.Raw)).(obj)["ARN"].(string)
+	const action = "secretsmanager:GetSecretValue"
+	want := []string{tenantIAM + "root", sessions + "ci", sessions + "nightly"}
+	wantSame(t, allowed(t, s, action, secret, nil), want)
+
+	policy := policyOf(keyStatement("Allow", testkit.Account, action, ""))
+	wantOK(t, s.Raw(t, testkit.Other, "secretsmanager", "PutResourcePolicy", jsonText(obj{"SecretId": "db", "ResourcePolicy": policy})))
+	wantListed := func() {
+		t.Helper()
+		var got []string
+		for _, line := range whoCan(t, s, action, secret) {
+			got = append(got, strings.Fields(line)[0])
+		}
+		wantSame(t, got, append(want, foreignIAM+"user/named", foreignIAM+"user/granted"))
+	}
+	wantListed()
+	for _, reader := range []testkit.Caller{assume(t, s, starter, role.ARN()), named, granted} {
+		wantOK(t, s.Raw(t, reader, "secretsmanager", "GetSecretValue", jsonText(obj{"SecretId": secret})))
+	}
+
+	// The former key still opens the current version.
+	next := tenantKey(t, s, delegation)
+	s.MustAs(t, testkit.Other, "CreateGrant", obj{"KeyId": next, "GranteePrincipal": sessions + "nightly", "Operations": []string{"Decrypt"}})
+	wantOK(t, s.Raw(t, testkit.Other, "secretsmanager", "UpdateSecret", jsonText(obj{"SecretId": "db", "KmsKeyId": next})))
+	wantListed()
 }
