@@ -1,6 +1,7 @@
 package adminapi_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -69,4 +70,18 @@ func TestWhoListsThoseWhomOnlyAValuesKeyNames(t *testing.T) {
 	s.MustAs(t, testkit.Other, "CreateGrant", obj{"KeyId": next, "GranteePrincipal": sessions + "nightly", "Operations": []string{"Decrypt"}})
 	wantOK(t, s.Raw(t, testkit.Other, "secretsmanager", "UpdateSecret", jsonText(obj{"SecretId": "db", "KmsKeyId": next})))
 	wantListed()
+}
+
+// The shortcut would read the stored policies of each stand-in after the first, and refuse it.
+func TestWhoListsEveryStandInOfAnAccount(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	statements := []string{delegation}
+	want := []string{tenantIAM + "root default 0"}
+	for i, name := range []string{"ann", "bob"} {
+		s.NewUser(t, testkit.Account, "/"+name)
+		statements = append(statements, keyStatement("Allow", foreignIAM+"user/"+name, "kms:Decrypt", ""))
+		want = append(want, fmt.Sprint(foreignIAM, "user/", name, " default ", i+1, " external"))
+	}
+	wantSame(t, whoCan(t, s, "kms:Decrypt", tenantKey(t, s, statements...)), want)
 }
