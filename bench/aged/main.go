@@ -28,6 +28,7 @@ var rows = []row{
 	{name: "reread", measure: measureReread, fullOnly: true},
 	{name: "grants", measure: measureGrants},
 	{name: "replay", measure: measureReplay},
+	{name: "keyreport", measure: measureKeyReport},
 	{name: "disk", measure: measureDisk, fullOnly: true},
 }
 

@@ -69,6 +69,11 @@ func (n *Node) Run(ctx context.Context, args ...string) ([]byte, error) {
 	return out, nil
 }
 
+// ClientSettings are the Settings with which commands such as kmsd key call the node's API.
+func (n *Node) ClientSettings() []string {
+	return []string{"AWS_ENDPOINT_URL=https://" + n.api, "AWS_CA_BUNDLE=" + n.authority(), "AWS_REGION=" + Region}
+}
+
 // environment returns the environment of the node's server and commands.
 func (n *Node) environment() []string {
 	env := Environment("KMSD_CONFIG="+n.config(), "AWS_ACCESS_KEY_ID="+rootAccessKeyID, "AWS_SECRET_ACCESS_KEY="+rootSecretAccessKey)
