@@ -36,7 +36,7 @@ type dailyCommand struct {
 }
 
 var dailyCommands = []dailyCommand{
-	{name: "user list", args: "--json", roundTrips: 19},
+	{name: "user list", args: "--json", roundTrips: 8},
 	{name: "app list", args: "--json", roundTrips: 11},
 	{name: "team list", roundTrips: 8},
 	{name: "team create", args: "new$N" + threePrefixes, roundTrips: 38},
@@ -50,7 +50,7 @@ var dailyCommands = []dailyCommand{
 	{name: "key show", args: "shop", roundTrips: 18},
 	{name: "key list", roundTrips: 5},
 	{name: "explain", args: "--who Decrypt shop", roundTrips: 8},
-	{name: "doctor", roundTrips: 13 + 17}, // the node tests its CPU for half a second
+	{name: "doctor", roundTrips: 10 + 17}, // the node tests its CPU for half a second
 	{name: "audit search", roundTrips: 8},
 }
 
