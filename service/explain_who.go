@@ -211,18 +211,32 @@ const allowAll = `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action"
 
 // evaluateWithSessionPolicy evaluates the question for a federated user who is not allowed by name
 // only, as with a grant from another account. Access that only identity policies give is listed
-// under the users who have those policies.
-func (w *whoQuery) evaluateWithSessionPolicy(p kms.Principal) (*Allowed, error) {
-	p, err := withSessionPolicy(p, allowAll)
+// under the users who have those policies, unless a value's key names the federated user.
+func (w *whoQuery) evaluateWithSessionPolicy(bare kms.Principal) (*Allowed, error) {
+	p, err := withSessionPolicy(bare, allowAll)
 	if err != nil {
 		return nil, err
 	}
 	a, err := w.decide(p)
-	if a == nil || a.Decision.Ground == iam.ByIdentity {
+	if a == nil || (a.Decision.Ground == iam.ByIdentity && !w.mayUseKey(bare)) {
 		return nil, err
 	}
 	a.If = append(a.If, IfSessionPolicy)
 	return a, nil
+}
+
+// mayUseKey reports whether the call uses a value's key, and that key can allow the principal to.
+func (w *whoQuery) mayUseKey(p kms.Principal) bool {
+	x, err := w.simulate(p, true)
+	if err != nil {
+		return false
+	}
+	use := x.keyUse()
+	if use == nil {
+		return false
+	}
+	key, _, err := x.decideKeyUse(use, w.q.confinedTo)
+	return err == nil && key != nil && key.out.Decision.Allowed
 }
 
 // decide evaluates the question for one principal, first pessimistically about the values that only

@@ -72,6 +72,28 @@ func TestWhoListsThoseWhomOnlyAValuesKeyNames(t *testing.T) {
 	wantListed()
 }
 
+// The user who issues the token has the right to the secret, but cannot be listed instead, because the key refuses it.
+func TestWhoListsAFederatedUserWhomOnlyAValuesKeyNames(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	const action = "secretsmanager:GetSecretValue"
+	const federated = "arn:aws:sts::" + tenant + ":federated-user/"
+	broker, _ := s.NewUser(t, tenant, "/broker", allow(action, "*", ""), allow("sts:GetFederationToken", "*", ""))
+	key := tenantKey(t, s, delegation,
+		keyStatement("Allow", federated+"named", "kms:Decrypt", ""), keyStatement("Allow", federated+"other", "kms:Encrypt", ""))
+	s.MustAs(t, testkit.Other, "CreateGrant", obj{"KeyId": key, "GranteePrincipal": federated + "granted", "Operations": []string{"Decrypt"}})
+	wantOK(t, s.Raw(t, testkit.Other, "secretsmanager", "CreateSecret", jsonText(obj{"Name": "db", "SecretString": "x", "KmsKeyId": key})))
+
+	want := []string{tenantIAM + "root", federated + "named if its session policy", federated + "granted if its session policy"}
+	wantSame(t, allowed(t, s, action, "db", obj{"account": tenant}), want)
+	for name, canRead := range map[string]bool{"named": true, "granted": true, "other": false} {
+		reader := sessionOf(t, s.Raw(t, broker, "sts", "GetFederationToken", form("Name", name, "Policy", everything)))
+		if got := s.Raw(t, reader, "secretsmanager", "GetSecretValue", `{"SecretId":"db"}`).Refusal == nil; got != canRead {
+			t.Errorf("%s can read the secret: %t, want %t", name, got, canRead)
+		}
+	}
+}
+
 // The shortcut would read the stored policies of each stand-in after the first, and refuse it.
 func TestWhoListsEveryStandInOfAnAccount(t *testing.T) {
 	t.Parallel()
