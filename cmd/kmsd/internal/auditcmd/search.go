@@ -304,6 +304,10 @@ func (c *auditSearchCmd) pagesOfNode(ctx context.Context, std *cli.Streams, in *
 // over a thousand.
 const maxHidden = 20_000
 
+// pageGrowth is how many records a page asks for per hidden lookup so far. Pages do not jump to their largest size,
+// because the node searches until a page is full, which is slow if few records match.
+const pageGrowth = 16
+
 // print prints records up to the limit, and then lists the records that the node could not search.
 func (c *auditSearchCmd) print(ctx context.Context, std *cli.Streams, out *RecordPrinter, next pager) (printed int, err error) {
 	limit := c.Limit
@@ -316,10 +320,7 @@ func (c *auditSearchCmd) print(ctx context.Context, std *cli.Streams, out *Recor
 	more := true
 	for more && printed-out.hidden < limit && (c.Limit <= 0 || out.hidden < maxHidden) {
 		wanted := limit - (printed - out.hidden)
-		size := min(wanted, admin.MaxSearchAuditLimit)
-		if out.hidden > 0 { // any number of lookups may precede the wanted records
-			size = admin.MaxSearchAuditLimit
-		}
+		size := min(max(wanted, pageGrowth*out.hidden), admin.MaxSearchAuditLimit)
 		page, err := next(size)
 		if err != nil {
 			return printed, cmp.Or(out.flush(), err)

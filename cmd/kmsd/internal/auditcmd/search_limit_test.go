@@ -46,7 +46,7 @@ func TestLimitCountsShownRecords(t *testing.T) {
 		note                      string
 	}{
 		{name: "no lookups", limit: 2, shown: 2, calls: 1, note: "newest 2 records"},
-		{name: "one record", lookups: 1505, limit: 1, shown: 1, calls: 5, note: "1505 successful lookups"},
+		{name: "one record", lookups: 1505, limit: 1, shown: 1, calls: 6, note: "1505 successful lookups"},
 		{name: "surplus on the last page", lookups: 1505, limit: 2, shown: 2, calls: 5, note: "newest 2 records"},
 		{name: "exactly all", lookups: 1505, limit: 3, shown: 3, calls: 5},
 		{name: "default", lookups: 1505, limit: 100, shown: 3, calls: 4},
