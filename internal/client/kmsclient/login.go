@@ -62,7 +62,7 @@ func (o Options) selectsTarget() bool {
 // hasProfileFiles reports whether the environment says where the files are. A process with an empty
 // environment, such as a test, must not act with its user's login.
 func hasProfileFiles(getenv func(string) string) bool {
-	return getenv("HOME") != "" || getenv("AWS_CONFIG_FILE") != ""
+	return getenv(HomeVariable) != "" || getenv("AWS_CONFIG_FILE") != ""
 }
 
 // DefaultSelectsTarget reports whether the default profile may name an endpoint or a credential.

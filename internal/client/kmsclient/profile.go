@@ -17,7 +17,7 @@ type ProfileFiles struct{ Config, Credentials string }
 // FindProfileFiles returns the files that the environment selects.
 func FindProfileFiles(getenv func(string) string) ProfileFiles {
 	defaults := ProfileFiles{config.DefaultSharedConfigFilename(), config.DefaultSharedCredentialsFilename()}
-	if home := getenv("HOME"); home != "" {
+	if home := getenv(HomeVariable); home != "" {
 		defaults = ProfileFiles{filepath.Join(home, ".aws", "config"), filepath.Join(home, ".aws", "credentials")}
 	}
 	return ProfileFiles{

@@ -17,7 +17,7 @@ func SyncDir(dir string) error {
 		return fmt.Errorf("opening a directory to sync it: %w", err)
 	}
 	defer d.Close()
-	if err := Sync(d); err != nil {
+	if err := syncEntries(d); err != nil {
 		return fmt.Errorf("syncing directory %s: %w", dir, err)
 	}
 	dirSynced.HitFile(dir)

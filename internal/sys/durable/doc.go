@@ -11,6 +11,8 @@
 // Files are created with mode 0600, and directories with 0700. The package trusts the directories
 // that it is given: anyone who can write to them can replace their contents. ReadPrivate rejects
 // files that other users could have read or written.
+//
+// On Windows, which runs no node, files inherit their folder's rights, and directories are not synced.
 package durable
 
 // The permissions of everything that the package makes.

@@ -91,7 +91,7 @@ func (f *File) commit(publish func(from, to string) error) error {
 	if err := f.tmp.Close(); err != nil {
 		return fmt.Errorf("closing %s: %w", f.path, err)
 	}
-	if err := publish(f.tmp.Name(), f.path); err != nil {
+	if err := retryWhileInUse(func() error { return publish(f.tmp.Name(), f.path) }); err != nil {
 		return fmt.Errorf("publishing %s: %w", f.path, err)
 	}
 	fileInPlace.HitFile(f.path)
@@ -131,7 +131,8 @@ func writeFile(path string, data []byte, commit func(*File) error) error {
 
 // Remove deletes the file or empty directory at path. A missing path is not an error.
 func Remove(path string) error {
-	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	err := retryWhileInUse(func() error { return os.Remove(path) })
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	fileRemoved.HitFile(path)
@@ -183,7 +184,11 @@ func ReadPrivate(path string, limit int64) ([]byte, error) {
 	if !info.Mode().IsRegular() { // opening a pipe would wait for a writer
 		return nil, fmt.Errorf("%s: %w", path, ErrNotPrivate)
 	}
-	f, err := os.Open(path)
+	var f *os.File
+	err = retryWhileInUse(func() (err error) {
+		f, err = os.Open(path)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -191,7 +196,7 @@ func ReadPrivate(path string, limit int64) ([]byte, error) {
 	if info, err = f.Stat(); err != nil {
 		return nil, err
 	}
-	if !info.Mode().IsRegular() || info.Mode().Perm()&0o077 != 0 {
+	if !info.Mode().IsRegular() || info.Mode().Perm()&othersPermissions != 0 {
 		return nil, fmt.Errorf("%s: %w", path, ErrNotPrivate)
 	}
 	data, err := io.ReadAll(io.LimitReader(f, limit+1))

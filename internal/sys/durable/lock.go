@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-
-	"golang.org/x/sys/unix"
 )
 
 // lockName is the lock file in a locked directory. It is never removed, because a process that
@@ -28,23 +26,14 @@ func LockDir(dir string) (*Lock, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := flock(f); err != nil {
+	if err := tryLock(f); err != nil {
 		_ = f.Close() // nothing was written
-		if errors.Is(err, unix.EWOULDBLOCK) {
+		if errors.Is(err, errLockHeld) {
 			return nil, fmt.Errorf("%s: %w", dir, ErrLocked)
 		}
 		return nil, fmt.Errorf("locking %s: %w", dir, err)
 	}
 	return &Lock{f: f}, nil
-}
-
-func flock(f *os.File) error {
-	for {
-		err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
-		if !errors.Is(err, unix.EINTR) {
-			return err
-		}
-	}
 }
 
 // Release unlocks the directory. The Lock must not be used afterward.
@@ -53,5 +42,5 @@ func (l *Lock) Release() error { return UnlockAndClose(l.f) }
 // UnlockAndClose releases a file's flock and closes the file. Closing is not enough while another
 // goroutine starts a program, because the child shares the lock until it calls exec.
 func UnlockAndClose(f *os.File) error {
-	return errors.Join(unix.Flock(int(f.Fd()), unix.LOCK_UN), f.Close())
+	return errors.Join(unlock(f), f.Close())
 }

@@ -1,3 +1,5 @@
+//go:build unix
+
 // Package ownersocket listens on Unix sockets whose file permissions are the only access control.
 //
 // Trust: other users of the machine can neither connect to such a socket nor replace it.

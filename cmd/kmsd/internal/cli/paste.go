@@ -4,11 +4,10 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"os"
+	"time"
 	"unicode/utf8"
 
-	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 )
 
@@ -20,6 +19,9 @@ const (
 	ctrlW     = 0x17
 	backspace = 0x7f
 )
+
+// pastePause is the time without input after which a paste counts as complete.
+const pastePause = 200 * time.Millisecond
 
 // PromptPasted asks without echo for a typed line, or a paste of any number of lines. It passes the entry to next,
 // which returns a further question or "". Echo stays off in between. Standard input must be a terminal.
@@ -82,28 +84,4 @@ func (s *Streams) DiscardPasted() {
 	defer term.Restore(terminal, state)
 	rest, _ := readUntilPause(terminal) // a closed terminal leaves nothing for the shell
 	clear(rest)
-}
-
-// readUntilPause reads from a terminal in raw mode until nothing has arrived for 200 ms.
-func readUntilPause(terminal int) (keys []byte, err error) {
-	for chunk := make([]byte, 4096); ; {
-		var ready unix.FdSet
-		ready.Set(terminal)
-		n, err := unix.Select(terminal+1, &ready, nil, nil, &unix.Timeval{Usec: 200_000})
-		if err == nil && n == 0 {
-			return keys, nil
-		}
-		if err == nil {
-			n, err = unix.Read(terminal, chunk)
-		}
-		switch {
-		case err == unix.EINTR:
-		case err != nil:
-			return keys, err
-		case n == 0:
-			return keys, io.EOF
-		default:
-			keys = append(keys, chunk[:n]...)
-		}
-	}
 }

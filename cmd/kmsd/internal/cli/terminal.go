@@ -7,9 +7,6 @@ import (
 	"slices"
 )
 
-// terminalPath names the controlling terminal.
-const terminalPath = "/dev/tty"
-
 // ReserveInput declares that standard input carries the command's data. From then on, neither the question
 // for an MFA code nor a profile's credential_process reads it. A command that reads all of its input before
 // its first call need not call it.
@@ -34,11 +31,11 @@ func detachStdin() {
 	if err == nil && info.Mode()&fs.ModeCharDevice != 0 {
 		return // it is one of those already
 	}
-	replacement, err := os.OpenFile(terminalPath, os.O_RDWR, 0)
+	replacement, err := os.OpenFile(TerminalPath, os.O_RDWR, 0)
 	if err != nil {
 		replacement, _ = os.Open(os.DevNull) // with nil, the program has no input either
 	}
 	os.Stdin = replacement
 }
 
-func openTerminal() (io.ReadWriteCloser, error) { return os.OpenFile(terminalPath, os.O_RDWR, 0) }
+func openTerminal() (io.ReadWriteCloser, error) { return os.OpenFile(TerminalPath, os.O_RDWR, 0) }
