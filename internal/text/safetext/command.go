@@ -36,7 +36,7 @@ func (c Command) Trusted(flags string) Command {
 	return c
 }
 
-// String returns the command for a POSIX shell. The arguments precede the flags, unless one looks like a flag.
+// String returns the command for the user's shell. The arguments precede the flags, unless one looks like a flag.
 // Then they come last, after "--", so nothing may be appended to the result.
 func (c Command) String() string {
 	var arguments strings.Builder
@@ -44,7 +44,7 @@ func (c Command) String() string {
 		arguments.WriteString(" " + ShellWord(argument))
 	}
 	if slices.ContainsFunc(c.arguments, looksLikeFlag) {
-		return c.name + c.flags + " --" + arguments.String()
+		return c.name + c.flags + " " + ShellWord("--") + arguments.String()
 	}
 	return c.name + arguments.String() + c.flags
 }

@@ -1,28 +1,105 @@
 package safetext
 
 import (
+	"os"
 	"regexp"
+	"runtime"
+	"slices"
 	"strings"
 )
 
-// plainWord matches a word that needs no quotes. zsh replaces one that begins with "=" by the path of a program.
-var plainWord = regexp.MustCompile(`^[\w@%+:,./-][\w@%+=:,./-]*$`)
+// A shell is the syntax of suggested commands.
+type shell int
 
-// ShellWord quotes a word for a POSIX shell.
-func ShellWord(word string) string {
-	if plainWord.MatchString(word) {
+const (
+	posix shell = iota
+	powerShell
+)
+
+// userShell is the shell into which the user pastes them.
+var userShell = shellOn(runtime.GOOS, os.Getenv)
+
+// shellOn assumes PowerShell on Windows, except in Git Bash, which sets MSYSTEM.
+func shellOn(system string, getenv func(string) string) shell {
+	if system == "windows" && getenv("MSYSTEM") == "" {
+		return powerShell
+	}
+	return posix
+}
+
+// plainWords match the words that need no quotes. zsh replaces one that begins with "=" by the path of a program.
+// PowerShell expands one that begins with "@", splits at commas, and can split or drop one that begins with "-".
+var plainWords = [...]*regexp.Regexp{
+	posix:      regexp.MustCompile(`^[\w@%+:,./-][\w@%+=:,./-]*$`),
+	powerShell: regexp.MustCompile(`^[\w/][\w@+=:./-]*$`),
+}
+
+// powerShellQuote matches the characters that end a single-quoted string in PowerShell, unless they are doubled.
+var powerShellQuote = regexp.MustCompile(`['‘’‚‛]`)
+
+// ShellWord quotes a word for the user's shell.
+func ShellWord(word string) string { return userShell.word(word) }
+
+func (s shell) word(word string) string {
+	if plainWords[s].MatchString(word) {
 		return word
 	}
-	return ShellQuote(word)
+	return s.quote(word)
 }
 
 // ShellQuote is ShellWord, but also quotes a word that does not need it.
-func ShellQuote(word string) string {
+func ShellQuote(word string) string { return userShell.quote(word) }
+
+func (s shell) quote(word string) string {
+	if s == powerShell {
+		return "'" + powerShellQuote.ReplaceAllString(word, "$0$0") + "'"
+	}
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
 
 // OpensQuote reports whether a part of a command has an unpaired quote, given that ShellQuote has quoted its words.
-func OpensQuote(text string) bool {
+func OpensQuote(text string) bool { return userShell.opensQuote(text) }
+
+func (s shell) opensQuote(text string) bool {
+	if s == powerShell {
+		return len(powerShellQuote.FindAllString(text, -1))%2 == 1
+	}
 	const apostrophe = `'\''`
 	return strings.Count(strings.ReplaceAll(text, apostrophe, ""), "'")%2 == 1
+}
+
+// SetVariables returns the command that sets environment variables, given as pairs of a trusted name and a value.
+func SetVariables(pairs ...string) string { return userShell.set(pairs) }
+
+func (s shell) set(pairs []string) string {
+	var assignments []string
+	for pair := range slices.Chunk(pairs, 2) {
+		value := s.word(pair[1])
+		if s == powerShell { // it would run a value without quotes as a command
+			value = s.quote(pair[1])
+		}
+		assignments = append(assignments, pair[0]+"="+value)
+	}
+	if s == powerShell {
+		return "$env:" + strings.Join(assignments, "; $env:")
+	}
+	return "export " + strings.Join(assignments, " ")
+}
+
+// UnsetVariables returns the command that removes environment variables. Their names are trusted.
+func UnsetVariables(names ...string) string { return userShell.unset(names) }
+
+func (s shell) unset(names []string) string {
+	if s == powerShell {
+		return "$env:" + strings.Join(names, "=$null; $env:") + "=$null"
+	}
+	return "unset " + strings.Join(names, " ")
+}
+
+// ForShell selects one of two fixed texts, for advice that differs by more than its quotes.
+func ForShell(forPOSIX, forPowerShell string) string {
+	if userShell == powerShell {
+		return forPowerShell
+	}
+	return forPOSIX
 }

@@ -3,6 +3,8 @@ package cli
 import (
 	"regexp"
 	"slices"
+
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 var (
@@ -35,7 +37,7 @@ func AddFlags(command, flags string) string {
 // endOfFlags returns the position of the space before the word "--", or the command's length if it has none.
 func endOfFlags(command string) int {
 	for _, word := range commandWord.FindAllStringIndex(command, -1) {
-		if command[word[0]:word[1]] == "--" {
+		if command[word[0]:word[1]] == safetext.ShellWord("--") {
 			return max(0, word[0]-1)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/invitation"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // storesValue lists the commands to which users may pass a secret as an argument by mistake.
@@ -30,7 +31,7 @@ var (
 // a word that may be a secret.
 func describeParseError(err error, args []string) error {
 	if strings.Contains(err.Error(), invitation.Prefix) {
-		return errors.New("an invitation is secret, so it is no argument: run kmsd login URL < FILE")
+		return errors.New("an invitation is secret, so it is no argument: run " + safetext.ForShell("kmsd login URL < FILE", "Get-Content FILE | kmsd login URL"))
 	}
 	failed, ok := errors.AsType[*kong.ParseError](err)
 	if !ok || failed.Context == nil || failed.Context.Error == nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/invitation"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
@@ -57,8 +58,9 @@ func accessKeyOf(std *cli.Streams, text string) (aws.Credentials, error) {
 		key = parseAccessKey(text)
 	}
 	if !key.HasKeys() || !keyText.MatchString(key.AccessKeyID+key.SecretAccessKey+key.SessionToken) {
-		return key, cli.Usagef("this command needs one access key: its ID and secret on two lines of standard input, or as export lines, " +
-			"or in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY with </dev/null\nIt also takes an invitation, which must be copied whole.")
+		return key, cli.Usagef("this command needs one access key: its ID and secret on two lines of standard input, or as export lines, "+
+			"or in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY with %s\nIt also takes an invitation, which must be copied whole.",
+			safetext.ForShell("</dev/null", "an empty answer"))
 	}
 	return key, nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/sys/durable"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // keySettings make up an access key.
@@ -33,7 +34,7 @@ func (c *Logout) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	if std.Getenv("AWS_ACCESS_KEY_ID") != "" {
-		fmt.Fprintln(std.Err, "This shell still has an access key. To remove it: unset AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_SESSION_TOKEN")
+		fmt.Fprintln(std.Err, "This shell still has an access key. To remove it:", safetext.UnsetVariables("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"))
 	}
 	if !hadSignIn && !hadKey {
 		return std.Printf("The profile %s has no login. --profile selects another.\n", c.Profile)

@@ -36,18 +36,19 @@ func (c *Login) report(ctx context.Context, std *cli.Streams, principal string) 
 	isHidden := c.warnIfHidden(ctx, std)
 	set := slices.DeleteFunc(slices.Clone(overriding), func(name string) bool { return std.Getenv(name) == "" })
 	users := c.whoUsesProfile(ctx, std)
+	profile := []string{"AWS_PROFILE", c.Profile}
 	if std.OnTerminal() && users == dailyCommands && len(set) == 0 && !isHidden {
 		fmt.Fprintln(std.Err, "kmsd is ready to use. AWS's own tools call Amazon unless you also run:")
-		err := std.Printf("export AWS_PROFILE=%s %s\n", c.Profile, c.sdkVariables(std))
+		err := std.Printf("%s\n", safetext.SetVariables(slices.Concat(profile, c.sdkVariables(std))...))
 		c.printNotices(std)
 		return err
 	}
 	fmt.Fprintln(std.Err, users)
 	fmt.Fprintln(std.Err, "To select it for all commands, and to keep AWS's tools and SDKs from calling Amazon, run:")
 	if len(set) > 0 {
-		fmt.Fprintln(std.Out, "unset", strings.Join(set, " "))
+		fmt.Fprintln(std.Out, safetext.UnsetVariables(set...))
 	}
-	err := std.Printf("export AWS_PROFILE=%s\nexport %s\n", c.Profile, c.sdkVariables(std))
+	err := std.Printf("%s\n%s\n", safetext.SetVariables(profile...), safetext.SetVariables(c.sdkVariables(std)...))
 	c.printNotices(std)
 	return err
 }
@@ -78,15 +79,15 @@ func (c *Login) warnIfHidden(ctx context.Context, std *cli.Streams) bool {
 	return true
 }
 
-// sdkVariables are for the SDKs that take a profile's credential, but not its endpoint or its CA.
-func (c *Login) sdkVariables(std *cli.Streams) string {
-	variables := "AWS_SDK_LOAD_CONFIG=1 AWS_ENDPOINT_URL=" + safetext.ShellWord(c.urls[0])
+// sdkVariables returns names and values for the SDKs that take a profile's credential, but not its endpoint or its CA.
+func (c *Login) sdkVariables(std *cli.Streams) []string {
+	variables := []string{"AWS_SDK_LOAD_CONFIG", "1", "AWS_ENDPOINT_URL", c.urls[0]}
 	if c.caFile == "" {
 		return variables
 	}
-	variables += " AWS_CA_BUNDLE=" + safetext.ShellWord(c.caFile)
+	variables = append(variables, "AWS_CA_BUNDLE", c.caFile)
 	if c.suggestsNodeCAs(std) {
-		variables += " NODE_EXTRA_CA_CERTS=" + safetext.ShellWord(c.caFile)
+		variables = append(variables, "NODE_EXTRA_CA_CERTS", c.caFile)
 	}
 	return variables
 }

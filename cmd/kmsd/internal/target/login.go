@@ -59,7 +59,7 @@ func findLogin(ctx context.Context, std *cli.Streams, profileFlag string) *saved
 
 // readLogin returns the login in the files that an environment selects, or nil.
 func readLogin(ctx context.Context, getenv func(string) string) *savedLogin {
-	if getenv("HOME") == "" && getenv("AWS_CONFIG_FILE") == "" {
+	if getenv(kmsclient.HomeVariable) == "" && getenv("AWS_CONFIG_FILE") == "" {
 		return nil
 	}
 	files := kmsclient.FindProfileFiles(getenv)
@@ -77,7 +77,7 @@ func readLoginInHome(ctx context.Context, std *cli.Streams) *savedLogin {
 	if std.Getenv("AWS_CONFIG_FILE") == os.DevNull { // kmsd run hides the profiles on purpose
 		return nil
 	}
-	onlyHome := map[string]string{"HOME": std.Getenv("HOME")}
+	onlyHome := map[string]string{kmsclient.HomeVariable: std.Getenv(kmsclient.HomeVariable)}
 	l := readLogin(ctx, func(name string) string { return onlyHome[name] })
 	if l != nil {
 		l.hiddenBy = setOtherThan(std, "", fileVariables...)
@@ -114,9 +114,9 @@ func (l *savedLogin) hasURL(url string) bool {
 // hiddenAdvice names the variables that hide the login, and ends with the shell command that selects it.
 func (l *savedLogin) hiddenAdvice() string {
 	all := slices.Concat(l.hiddenBy, l.otherRegion, l.otherCA)
-	remedy := "run: unset " + strings.Join(all, " ")
+	remedy := "run: " + safetext.UnsetVariables(all...)
 	if l.needsSelection && !l.selected {
-		remedy += "; export AWS_PROFILE=" + kmsclient.LoginProfile
+		remedy += "; " + safetext.SetVariables("AWS_PROFILE", kmsclient.LoginProfile)
 	}
 	if !l.withoutFlags && !slices.ContainsFunc(all, overridesProfileFlag) {
 		remedy = "pass --profile " + kmsclient.LoginProfile + ", or " + remedy

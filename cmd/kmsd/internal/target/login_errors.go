@@ -70,10 +70,10 @@ func (s *Server) explainVariables(ctx context.Context, std *cli.Streams, parsed 
 	case l.needsSelection && !l.selected:
 		return err // the command would not use the login without the variables either
 	case len(l.otherCA) > 0 && untrusted && !given["ca-bundle"]:
-		return fmt.Errorf("%w\nAWS_CA_BUNDLE replaces your login's CA.\nTo use the login's, run: unset AWS_CA_BUNDLE", err)
+		return fmt.Errorf("%w\nAWS_CA_BUNDLE replaces your login's CA.\nTo use the login's, run: %s", err, safetext.UnsetVariables("AWS_CA_BUNDLE"))
 	case len(l.otherRegion) > 0 && isRegional && !namesRegion:
-		return fmt.Errorf("%w\nThe Region %s comes from %s, but your login's is %s.\nTo use the login's, run: unset %s",
-			err, safetext.Line(std.Getenv(l.otherRegion[0])), l.otherRegion[0], l.region, strings.Join(l.otherRegion, " "))
+		return fmt.Errorf("%w\nThe Region %s comes from %s, but your login's is %s.\nTo use the login's, run: %s",
+			err, safetext.Line(std.Getenv(l.otherRegion[0])), l.otherRegion[0], l.region, safetext.UnsetVariables(l.otherRegion...))
 	}
 	return err
 }
