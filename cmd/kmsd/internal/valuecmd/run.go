@@ -4,19 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
-	"os/signal"
 	"regexp"
 	"slices"
-	"syscall"
 	"time"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/child"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/envelope"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/internal/sys/harden"
 )
 
 // Run is "kmsd run".
@@ -64,6 +61,9 @@ func (c *Run) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return cli.StartError(err)
 	}
+	if err := child.CheckArguments(program, c.Command[2:]); err != nil {
+		return err
+	}
 	w := &watcher{run: c, std: std, client: client}
 	values, err := kmsclient.Retry(ctx, c.Wait, w.first, func(err error) { std.PrintError(fmt.Errorf("waiting up to %s: %w", c.Wait, err)) })
 	if err != nil {
@@ -75,15 +75,11 @@ func (c *Run) Run(ctx context.Context, std *cli.Streams) error {
 	return replaceProcess(ctx, program, c.Command[1:], values)
 }
 
-// replaceProcess replaces this process with the program, which thus gets its signals and decides its exit code.
+// replaceProcess creates the files of --file, and replaces this process with the program.
 func replaceProcess(ctx context.Context, path string, args []string, values programValues) error {
 	env, err := withMemoryFiles(values.env, values.files)
 	if err != nil {
 		return err
 	}
-	signal.Reset(os.Interrupt, syscall.SIGTERM)
-	if ctx.Err() != nil {
-		return cli.ErrInterrupted
-	}
-	return cli.StartError(harden.WithOriginalUmask(func() error { return syscall.Exec(path, args, env) }))
+	return child.Replace(ctx, path, args, env)
 }

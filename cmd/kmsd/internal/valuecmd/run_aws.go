@@ -102,8 +102,8 @@ func (c *Run) addGitHubSession(ctx context.Context, client *kmsclient.Client, va
 }
 
 // checkStoredKey reports a stored AWS key that the program would not get, or would use with kmsd's settings.
-func (c *Run) checkStoredKey(std *cli.Streams, variables []variable) error {
-	i := slices.IndexFunc(variables, func(v variable) bool { return secretAccessKey.MatchString(v.name) && v.value != "" })
+func (c *Run) checkStoredKey(std *cli.Streams, rules variableRules, variables []variable) error {
+	i := slices.IndexFunc(variables, func(v variable) bool { return secretAccessKey.MatchString(rules.key(v.name)) && v.value != "" })
 	if i < 0 {
 		return nil
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -16,26 +15,6 @@ import (
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
-
-// reservedNames load code into a program or redirect its traffic, so stored data may not set them, in any case.
-var reservedNames = strings.Fields(`
-PATH HOME SHELL ENV BASH* SHELLOPTS IFS CDPATH PS4 PROMPT_COMMAND ZDOTDIR TMPDIR XDG_* EDITOR VISUAL PAGER BROWSER LESSOPEN
-LD_* DYLD_* GCONV_PATH GLIBC_TUNABLES LOCPATH NLSPATH HOSTALIASES LOCALDOMAIN RES_OPTIONS GODEBUG GOFLAGS
-PYTHONPATH PYTHONHOME PYTHONSTARTUP PYTHONUSERBASE PYTHONWARNINGS PYTHONINSPECT PERL5* PERLLIB RUBYOPT RUBYLIB GEM_* BUNDLE_GEMFILE LUA_* PHPRC PHP_INI_*
-NODE_OPTIONS NODE_PATH NPM_CONFIG_* *JAVA_OPTIONS JAVA_TOOL_OPTIONS JAVA_OPTS JAVA_HOME CLASSPATH DOTNET_STARTUP_HOOKS CORECLR_*
-GIT_SSH* GIT_CONFIG* GIT_EXEC_PATH *_ASKPASS HTTP_PROXY HTTPS_PROXY ALL_PROXY OPENSSL_* SSL_CERT_FILE SSL_CERT_DIR SSLKEYLOGFILE *_CA_BUNDLE
-NODE_EXTRA_CA_CERTS NODE_TLS_* AWS_*_FILE AWS_*PROFILE AWS_CONTAINER_* KMSD_*
-AWS_ENDPOINT_URL AWS_ENDPOINT_URL_* AWS_IGNORE_CONFIGURED_ENDPOINT_URLS AWS_EC2_METADATA_SERVICE_ENDPOINT* AWS_USE_FIPS_ENDPOINT
-AWS_USE_DUALSTACK_ENDPOINT AWS_STS_REGIONAL_ENDPOINTS AWS_S3_US_EAST_1_REGIONAL_ENDPOINT AWS_ACCOUNT_ID_ENDPOINT_MODE AWS_*ENDPOINT_DISCOVERY*`)
-
-var (
-	// harmlessName matches credentials that only share a prefix with reserved names, such as LaunchDarkly's LD_SDK_KEY.
-	harmlessName = regexp.MustCompile(`(?i)^(LD|GEM|GIT_SSH)_(\w*_)?(KEY|TOKEN|ID)$`)
-	proxyName    = regexp.MustCompile(`(?i)^(HTTPS?|ALL)_PROXY$`)
-)
-
-// maxVariable is Linux's limit for one name and value.
-const maxVariable = 128<<10 - 2
 
 const namePattern = envfile.NamePattern
 
@@ -54,17 +33,6 @@ type variable struct {
 	inFile              bool
 }
 
-func isReserved(name, value string) bool {
-	emptyProxy := value == "" && proxyName.MatchString(name)
-	if emptyProxy || harmlessName.MatchString(name) {
-		return false
-	}
-	return slices.ContainsFunc(reservedNames, func(pattern string) bool {
-		matches, _ := filepath.Match(pattern, strings.ToUpper(name))
-		return matches
-	})
-}
-
 // binding returns the argument of --env that selects a stored variable, for a shell. A # within a word needs no quotes.
 func (v variable) binding() string {
 	name := safetext.Line(fmt.Sprintf("%.200s", v.name))
@@ -75,15 +43,15 @@ func (v variable) binding() string {
 	return binding + "#" + safetext.ShellWord(name)
 }
 
-func (v variable) check() error {
+func (v variable) check(rules variableRules) error {
 	switch {
 	case !variableName.MatchString(v.name):
 		name := strings.SplitAfter(v.name, "=")[0] // a value may follow
 		return fmt.Errorf("%s has the name %.64q, which no variable can have: select values with --env", v.source, name)
-	case isReserved(v.name, v.value) && !v.explicit:
+	case rules.isReserved(v.name, v.value) && !v.explicit:
 		return fmt.Errorf("%s would set %.64s, which can take over the program: remove it there, or admit it with --env %s", v.source, v.name, v.binding())
-	case !v.inFile && (strings.Contains(v.value, "\x00") || len(v.name)+len(v.value) > maxVariable):
-		return fmt.Errorf("%s is binary or too long for the variable %.64s: pass it with --file", v.source, v.name)
+	case !v.inFile && !rules.canHold(v.name, v.value):
+		return fmt.Errorf("%s is binary or too long for the variable %.64s: %s", v.source, v.name, rules.otherwise)
 	}
 	return nil
 }
@@ -98,22 +66,23 @@ func (f environmentFlags) replaces(later, earlier variable) bool {
 }
 
 // choose returns one variable for each name. Its error lists every name that is refused.
-func (f environmentFlags) choose(variables []variable) ([]variable, error) {
+func (f environmentFlags) choose(rules variableRules, variables []variable) ([]variable, error) {
 	byName := map[string]variable{}
 	conflicts := map[string]error{}
 	for _, v := range variables {
-		earlier, twice := byName[v.name]
-		byName[v.name] = v
-		delete(conflicts, v.name)
+		key := rules.key(v.name)
+		earlier, twice := byName[key]
+		byName[key] = v
+		delete(conflicts, key)
 		if twice && !f.replaces(v, earlier) {
-			conflicts[v.name] = fmt.Errorf("%.64s is set twice, by %s and by %s", v.name, earlier.source, v.source)
+			conflicts[key] = fmt.Errorf("%.64s is set twice, by %s and by %s", v.name, earlier.source, v.source)
 		}
 	}
 	var chosen []variable
 	var problems []error
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		chosen = append(chosen, byName[name])
-		problems = append(problems, cmp.Or(byName[name].check(), conflicts[name]))
+		problems = append(problems, cmp.Or(byName[name].check(rules), conflicts[name]))
 	}
 	if len(conflicts) > 0 {
 		problems = append(problems, errors.New("select a value with one --env, or let later secrets and paths win with --override"))
@@ -123,38 +92,36 @@ func (f environmentFlags) choose(variables []variable) ([]variable, error) {
 
 // environment adds variables to the inherited ones. Only a name from the command line replaces one of those.
 // The variables of --file are returned separately, for the caller to create their files.
-func (c *Run) environment(ctx context.Context, std *cli.Streams, client *kmsclient.Client, variables []variable) (env []string, files []variable, err error) {
-	variables, err = c.choose(variables)
+func (c *Run) environment(ctx context.Context, std *cli.Streams, client *kmsclient.Client, rules variableRules, variables []variable) (env []string, files []variable, err error) {
+	variables, err = c.choose(rules, variables)
 	if err != nil {
 		return nil, nil, err
 	}
-	values := map[string]string{}
-	for _, entry := range slices.Backward(std.Environ()) {
-		name, value, _ := strings.Cut(entry, "=")
-		values[name] = value
-	}
+	values, names := rules.index(std.Environ())
 	if err := c.separateAWS(std, awsSettings{values, client.Target()}); err != nil {
 		return nil, nil, err
 	}
 	if err := c.addGitHubSession(ctx, client, values); err != nil {
 		return nil, nil, err
 	}
-	if err := c.checkStoredKey(std, variables); err != nil {
+	if err := c.checkStoredKey(std, rules, variables); err != nil {
 		return nil, nil, err
 	}
 	for _, v := range variables {
+		key := rules.key(v.name)
 		switch {
 		case v.inFile:
-			delete(values, v.name)
+			delete(values, key)
 			files = append(files, v)
-		case v.explicit || !isSet(values, v.name):
-			values[v.name] = v.value
+		case v.explicit || !isSet(values, key):
+			values[key] = v.value
+			names[key] = v.name
 		default:
 			std.PrintError(fmt.Errorf("warning: %s is already set, so its value in %s is ignored: to use it, pass --env %s", v.name, v.source, v.binding()))
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(values)) {
-		env = append(env, name+"="+values[name])
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		env = append(env, cmp.Or(names[key], key)+"="+values[key])
 	}
 	return env, files, nil
 }

@@ -41,7 +41,7 @@ func TestHarmlessSettingsAreNotReserved(t *testing.T) {
 	} {
 		for entry := range strings.FieldsSeq(entries) {
 			name, value, _ := strings.Cut(entry, "=")
-			if got := isReserved(name, value); got != want {
+			if got := unixRules.isReserved(name, value); got != want {
 				t.Errorf("%s: reserved is %t", entry, got)
 			}
 		}

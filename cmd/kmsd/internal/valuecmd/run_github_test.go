@@ -51,7 +51,7 @@ func environmentInJob(t *testing.T, run Run, audience string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	env, _, err := run.environment(t.Context(), std, client, nil)
+	env, _, err := run.environment(t.Context(), std, client, unixRules, nil)
 	return fmt.Sprint(env, err)
 }
 

@@ -94,7 +94,7 @@ func (w *watcher) read(ctx context.Context) (programValues, error) {
 	var warnings strings.Builder
 	buffered := *w.std
 	buffered.Err = &warnings
-	env, files, err := w.run.environment(ctx, &buffered, w.client, variables)
+	env, files, err := w.run.environment(ctx, &buffered, w.client, systemRules, variables)
 	if warnings.String() != w.warnings {
 		w.warnings = warnings.String()
 		_, _ = io.WriteString(w.std.Err, w.warnings)

@@ -64,7 +64,7 @@ func warnOfFinalSpace(std *cli.Streams, value []byte) {
 	case len(end) == 0 || !oneLine || isObject(stored{data: value}):
 	case isEmpty(end):
 		warnf(std, "the value is one line with a final newline, which programs will read as part of it. "+
-			"If that is not intended, store it again with printf %%s instead of echo")
+			"If that is not intended, store it again %s", safetext.ForShell("with printf %s instead of echo", "at the prompt, because PowerShell's pipe adds one"))
 	default:
 		warnf(std, "the value ends with white space, which programs will read as part of it. If that is not intended, store it again without the space")
 	}
@@ -116,7 +116,7 @@ func warnOfRotatedField(std *cli.Streams, secret *secretMetadata, removed []stri
 }
 
 func (c *secretPut) warnIfReserved(std *cli.Streams, field, value string) {
-	if isReserved(field, value) {
+	if systemRules.isReserved(field, value) {
 		v := variable{name: field, source: "secret:" + c.Name}
 		warnf(std, "%.64s can take over a program, so kmsd run --secret will need --env %s", field, v.binding())
 	}
