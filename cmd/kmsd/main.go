@@ -12,7 +12,6 @@ import (
 	"syscall"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/commands"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/earlygc"
 	"github.com/kmsd/kmsd/internal/sys/failpoint"
@@ -25,7 +24,7 @@ func main() {
 	failpoint.Start()
 	earlygc.RestoreSoon()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	code := commands.Run(ctx, clientcmd.Arguments(os.Args), cli.CurrentProcess())
+	code := commands.Run(ctx, commands.Arguments(os.Args), cli.CurrentProcess())
 	stop()
 	os.Exit(code)
 }

@@ -45,7 +45,7 @@ var libraries = map[string][]string{
 	"go.etcd.io/bbolt":                    {"cluster/raftstore", "usage"},
 	"go.opentelemetry.io/otel":            {"internal/node"},
 	"golang.org/x/crypto":                 {"crypto", "crypto/seal", "cluster/trust", "cmd/kmsd/internal/keycmd", "cmd/kmsd/internal/keyfile"},
-	"golang.org/x/sys":                    {"cmd/kmsd/internal/accesscmd", "cmd/kmsd/internal/child", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/valuecmd", "cmd/kmsd/internal/nodecmd", "bench/server", "internal/sys/durable", "internal/node/doctor", "internal/sys/harden", "internal/volume", "cmd/kmsd-pkcs11", "cluster", "cluster/peernet", "audit", "delivery", "internal/node/config", "httpapi", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/machine"},
+	"golang.org/x/sys":                    {"cmd/kmsd/internal/accesscmd", "cmd/kmsd/internal/child", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/logincmd", "cmd/kmsd/internal/valuecmd", "cmd/kmsd/internal/nodecmd", "bench/server", "internal/sys/durable", "internal/node/doctor", "internal/sys/harden", "internal/volume", "cmd/kmsd-pkcs11", "cluster", "cluster/peernet", "audit", "delivery", "internal/node/config", "httpapi", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/machine"},
 	"golang.org/x/oauth2":                 {"cmd/kmsd/internal/logincmd"},
 	"golang.org/x/time":                   {"service", "cmd/kmsd/internal/pod", "cmd/kmsd/internal/clientcmd/internal/rows", "cmd/kmsd/internal/migratecmd"}, // token buckets
 	"golang.org/x/term":                   {"cmd/kmsd/internal/cli", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/valuecmd"},

@@ -9,8 +9,6 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
-
-	"github.com/kmsd/kmsd/internal/node/config"
 )
 
 // overview is the help of kmsd itself. It names every command on one screen.
@@ -49,7 +47,7 @@ func expandHelp(node *kong.Node, args []string) []string {
 func printHelp(options kong.HelpOptions, ctx *kong.Context) error {
 	node := ctx.Selected()
 	if node == nil {
-		_, err := io.WriteString(ctx.Stdout, overview)
+		_, err := io.WriteString(ctx.Stdout, systemOverview())
 		return err
 	}
 	if len(node.Children) == 0 {
@@ -83,10 +81,7 @@ func printCommandHelp(options kong.HelpOptions, ctx *kong.Context) error {
 
 // hideSettings hides the node settings, except for --data and those that the rest of the help mentions.
 func hideSettings(command *kong.Node) {
-	isSetting := map[string]bool{}
-	for _, s := range config.Settings() {
-		isSetting[s.Flag] = true
-	}
+	isSetting := settingFlags()
 	texts := []string{"--data", command.Help, command.Detail}
 	for _, flag := range command.Flags {
 		if !isSetting[flag.Name] {

@@ -22,12 +22,8 @@ func TestOverview(t *testing.T) {
 	if strings.Count(overview, "\n") > 36 || regexp.MustCompile(`.{81}`).MatchString(overview) {
 		t.Error("help.txt exceeds 36 lines of 80 columns")
 	}
-	var named []string
-	for _, list := range regexp.MustCompile(`(?m)^  (\S+, )*\S+`).FindAllString(overview, -1) {
-		named = append(named, strings.Split(list[2:], ", ")...)
-	}
 	for _, command := range commandsOf(Model().Node) {
-		if !slices.Contains(named, command.text) {
+		if !slices.Contains(commandsIn(overview), command.text) {
 			t.Errorf("help.txt lacks %s", command.text)
 		}
 	}

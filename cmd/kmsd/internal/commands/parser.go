@@ -7,10 +7,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
 )
 
 // errHelp unwinds the parser when it has printed the help.
@@ -22,7 +19,6 @@ func newParser(tree any, p cli.Process) *kong.Kong {
 		kong.Name("kmsd"),
 		kong.Description("A key management service with the API of AWS KMS."),
 		kong.Writers(p.Stdout, p.Stderr),
-		kong.Vars{"settingsHelp": admincmd.SettingsHelp()},
 		kong.Exit(func(int) { panic(errHelp) }),
 		kong.Help(printHelp),
 		kong.PostBuild(showExamples),
@@ -30,7 +26,7 @@ func newParser(tree any, p cli.Process) *kong.Kong {
 		kong.KindMapper(reflect.String, kong.MapperFunc(decodeString)),
 		kong.TypeMapper(reflect.TypeFor[[]string](), stringsMapper()),
 	}
-	parser, err := kong.New(tree, append(options, settings.FlagSources(p.LookupEnv)...)...)
+	parser, err := kong.New(tree, append(options, systemOptions(p)...)...)
 	if err != nil {
 		panic("kmsd: command line: " + err.Error())
 	}
@@ -65,25 +61,6 @@ func parseArguments(parser *kong.Kong, args []string) (*kong.Context, error) {
 		return parsed, describeParseError(err, args)
 	}
 	return parsed, refuseEmptyValues(parsed)
-}
-
-// letServerParseAgain lets kmsd server find out which settings its next start would get.
-func letServerParseAgain(command *kong.Context, args []string, p cli.Process) {
-	serverOf := func(parsed *kong.Context) *nodecmd.Server {
-		server, _ := parsed.Selected().Target.Addr().Interface().(*nodecmd.Server)
-		return server
-	}
-	server := serverOf(command)
-	if server == nil {
-		return
-	}
-	server.SetParser(func() (*nodecmd.Server, error) {
-		again, err := parseArguments(ParserFor(args, p), args)
-		if err != nil {
-			return nil, err
-		}
-		return serverOf(again), nil
-	})
 }
 
 // otherSpelling has the flags that every command accepts under two names.

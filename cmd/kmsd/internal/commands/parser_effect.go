@@ -5,8 +5,6 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
-
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
 )
 
 // An effect is what a command does to its target. It decides what happens if the target is typed empty, or if
@@ -76,7 +74,7 @@ var operationEffects = map[effect]string{
 
 // effectOf returns the effect of the selected command with its flags.
 func effectOf(parsed *kong.Context) effect {
-	if api, ok := parsed.Selected().Target.Addr().Interface().(*clientcmd.API); ok {
+	if api, ok := parsed.Selected().Target.Addr().Interface().(interface{ OperationName() string }); ok {
 		return effectOfOperation(api.OperationName())
 	}
 	command := parsed.Selected().Path()

@@ -17,6 +17,10 @@ func Run(ctx context.Context, args []string, p cli.Process) (code int) {
 	std := cli.NewStreams(p)
 	std.Interrupt = ctx
 	std.Run = Run
+	if err := limitToSystem(args, std); err != nil {
+		std.PrintError(err)
+		return cli.ExitUsage
+	}
 	defer func() {
 		if r := recover(); r != nil {
 			if r != errHelp {

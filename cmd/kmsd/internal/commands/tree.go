@@ -1,3 +1,5 @@
+//go:build unix
+
 package commands
 
 import (
@@ -28,7 +30,7 @@ type commandTree struct {
 	Logout           logincmd.Logout            `cmd:"" help:"Delete the sign-in or the access key that kmsd login has saved. The profile keeps its URL and CA." example:"kmsd logout"`
 	Credentials      logincmd.Credentials       `cmd:"" help:"Print the session of kmsd login --sso as JSON, and renew it when needed. AWS's tools run this as the profile's credential_process." example:"kmsd credentials --profile kmsd"`
 	Whoami           logincmd.Whoami            `cmd:"" help:"Show the endpoint, principal and Region in use, what admin commands would call, and where each came from." example:"kmsd whoami"`
-	Console          admincmd.Console           `cmd:"" help:"Print a link that signs you in to the web console with your own rights. It works once, for five minutes." example:"kmsd console --endpoint https://kms.example.com"`
+	Console          logincmd.Console           `cmd:"" help:"Print a link that signs you in to the web console with your own rights. It works once, for five minutes." example:"kmsd console --endpoint https://kms.example.com"`
 	Status           admincmd.Status            `cmd:"" help:"Show the status of a node. The exit code is 0 only if the node is ready to serve requests." example:"kmsd status --endpoint https://kms1.example.com:9400"`
 	Doctor           doctorcmd.Doctor           `cmd:"" help:"Check this machine or a cluster, and show the fix for each finding. With the recovery identity, also prove that a backup restores. The exit code is 1 if a check fails." example:"kmsd doctor --endpoint https://kms.example.com"`
 	Members          admincmd.Members           `cmd:"" help:"List the members of the cluster." example:"kmsd members --endpoint https://kms.example.com"`

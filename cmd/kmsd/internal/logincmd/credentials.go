@@ -16,7 +16,6 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 const (
@@ -162,7 +161,7 @@ func (s *signIn) refresh(ctx context.Context, std *cli.Streams) (*idToken, error
 // processArguments returns the arguments in credential_process. They name the cluster, because a running
 // program keeps its endpoint, and must not get the session of a later login to another cluster.
 func processArguments(url, profile string) string {
-	return " credentials --cluster " + safetext.ShellWord(url) + " --profile " + profile
+	return " credentials --cluster " + processWord(url) + " --profile " + profile
 }
 
 // credentialProcess returns the setting that makes AWS's tools run this program. It prefers the name in
@@ -173,11 +172,13 @@ func credentialProcess(url, profile string) (string, error) {
 		return "", err
 	}
 	inPath, err := exec.LookPath("kmsd")
-	if err == nil && followLinks(inPath) == followLinks(program) {
+	isInPath := err == nil && followLinks(inPath) == followLinks(program)
+	if isInPath {
 		program = inPath
 	}
-	if strings.ContainsAny(program, "#;\r\n") {
-		return "", cli.Usagef("a profile cannot name the program %q: move it to a path without # and ;", program)
+	program, err = processProgram(program, isInPath)
+	if err != nil {
+		return "", err
 	}
-	return safetext.ShellWord(program) + processArguments(url, profile), nil
+	return program + processArguments(url, profile), nil
 }

@@ -10,9 +10,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"os/exec"
-	"runtime"
-	"strings"
 	"time"
 
 	"golang.org/x/oauth2"
@@ -142,31 +139,6 @@ func callback(state string, responses chan<- url.Values) http.HandlerFunc {
 			}
 		}
 	}
-}
-
-// openBrowser starts BROWSER or the desktop's browser. The channel receives the error if that fails.
-func openBrowser(std *cli.Streams, link string) <-chan error {
-	program := strings.TrimSpace(std.Getenv("BROWSER"))
-	switch {
-	case program != "":
-	case runtime.GOOS == "darwin" && std.Interactive():
-		program = "open"
-	case std.Getenv("DISPLAY") != "" || std.Getenv("WAYLAND_DISPLAY") != "":
-		program = "xdg-open"
-	default:
-		return nil
-	}
-	words := []string{program}
-	if _, err := exec.LookPath(program); err != nil { // it may have arguments
-		words = strings.Fields(program)
-	}
-	failed := make(chan error, 1)
-	go func() {
-		if err := exec.Command(words[0], append(words[1:], link)...).Run(); err != nil {
-			failed <- fmt.Errorf("%s: %w", program, err)
-		}
-	}()
-	return failed
 }
 
 // onDevice runs the device flow (RFC 8628). It sends PKCE too, which Keycloak can demand.

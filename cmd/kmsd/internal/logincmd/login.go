@@ -1,5 +1,5 @@
 // Package logincmd has the commands that save and show how to reach a cluster: login, logout,
-// credentials and whoami.
+// credentials, whoami and console.
 //
 // Trust: until its CA is confirmed, the server may be anyone. It receives no signed request before
 // that, and nothing that it sends is saved. A cluster chooses the identity provider and the client, so
@@ -25,6 +25,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/invitation"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -143,7 +144,7 @@ func (c *Login) readCredential(ctx context.Context, std *cli.Streams, current co
 			return cli.Usagef("%w, as in: kmsd login https://kms.example.com", errNoURL)
 		}
 		if !std.Interactive() && !isDevice(std.In) { // it may have an invitation, which must not be ignored
-			return cli.Usagef("%w. To update only the profile's CA, run: kmsd login </dev/null", errNoURL)
+			return cli.Usagef("%w. To update only the profile's CA, run: %s", errNoURL, safetext.ForShell("kmsd login </dev/null", "cmd /c 'kmsd login <NUL'"))
 		}
 		return c.useProfile(std, current)
 	}
@@ -246,6 +247,7 @@ func (c *Login) save(std *cli.Streams, ca []byte, key aws.Credentials, process s
 		if err := replaceFile(c.caFile, ca, 0o644); err != nil {
 			return err
 		}
+		c.caFile = pathForProfile(c.caFile)
 	}
 	if err := c.saveURLs(std); err != nil {
 		return err

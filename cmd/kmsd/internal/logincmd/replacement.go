@@ -47,7 +47,7 @@ func (c *Login) terminal(std *cli.Streams) (_ *cli.Streams, release func()) {
 	if !c.isPiped || !std.ErrOnTerminal() {
 		return std, func() {}
 	}
-	keyboard, err := os.Open("/dev/tty")
+	keyboard, err := os.Open(cli.TerminalPath)
 	if err != nil {
 		return std, func() {}
 	}

@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
@@ -185,10 +184,7 @@ func replaceFile(path string, data []byte, mode fs.FileMode) error {
 		return err
 	}
 	defer f.Abort()
-	if old, err := os.Stat(path); err == nil {
-		owner := old.Sys().(*syscall.Stat_t)
-		_ = os.Lchown(f.Name(), int(owner.Uid), int(owner.Gid)) // only root can give a file away
-	}
+	f.KeepOwner()
 	_, err = f.Write(data)
 	if err := errors.Join(err, os.Chmod(f.Name(), mode)); err != nil {
 		return err

@@ -69,6 +69,16 @@ func (c *Whoami) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	add("Region", "region", t.Region, "", t.RegionFrom)
 	add("CA", "caBundle", t.CABundle, "the system's", t.CABundleFrom)
+	if hasAdminCommands {
+		c.addAdminRows(std, settings["endpoint"].Value, forPerson, add)
+	}
+	if c.JSON {
+		return errors.Join(err, std.JSON(settings))
+	}
+	return errors.Join(err, std.Table(rows...))
+}
+
+func (c *Whoami) addAdminRows(std *cli.Streams, endpoint string, forPerson bool, add func(label, name, value, ifEmpty, from string)) {
 	previous := ""
 	for _, row := range adminRows {
 		address, from, err := c.DescribeAdmin(std, row.reach)
@@ -76,16 +86,12 @@ func (c *Whoami) Run(ctx context.Context, std *cli.Streams) error {
 			from = "they cannot read the profile"
 		}
 		isRepeated := row.ifDifferent && address == previous
-		isNeedless := address == settings["endpoint"].Value || (filepath.IsAbs(address) && !std.Exists(address))
+		isNeedless := address == endpoint || (filepath.IsAbs(address) && !std.Exists(address))
 		if !isRepeated && (!forPerson || !isNeedless) {
 			add(row.label, row.name, address, "none", from)
 		}
 		previous = address
 	}
-	if c.JSON {
-		return errors.Join(err, std.JSON(settings))
-	}
-	return errors.Join(err, std.Table(rows...))
 }
 
 // teamsOf returns the team of a session, or those of a local user who may read them.

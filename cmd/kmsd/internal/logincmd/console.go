@@ -1,4 +1,4 @@
-package admincmd
+package logincmd
 
 import (
 	"cmp"
