@@ -98,6 +98,23 @@ jobs:
       - run: go install ./cmd/kmsd && kmsd dev -- kmsd key create shop
       - run: go test -timeout 30m ./...
 
+  # The check "windows" tests the client under Wine.
+  windows:
+    name: windows-latest
+    runs-on: windows-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v7
+        with:
+          go-version: "1.26"
+          check-latest: true
+          cache-dependency-path: "**/go.sum"
+      - run: go install ./cmd/kmsd
+      - run: kmsd version
+
   vulncheck:
     if: inputs.full || github.event_name == 'schedule'
     runs-on: ubuntu-24.04
