@@ -3,6 +3,7 @@
 package release_test
 
 import (
+	"archive/zip"
 	"encoding/json"
 	"io/fs"
 	"os"
@@ -16,7 +17,7 @@ import (
 	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
-// platform is the one for which the tests build a release.
+// platform is the one for which the tests build a release, beside the Windows client.
 const platform = "linux/amd64"
 
 // release builds a release of the commit that is checked out, as "make release" does, and
@@ -25,7 +26,7 @@ func release(t *testing.T, env ...string) (dir string, files []string) {
 	t.Helper()
 	dir = t.TempDir()
 	env = append(env, "GOTOOLCHAIN=local") // another Go would compile everything again
-	command(t, root, env, "deploy/package/release", dir, platform)
+	command(t, root, env, "deploy/package/release", dir, platform, "windows/amd64")
 	err := fs.WalkDir(os.DirFS(dir), ".", func(path string, d fs.DirEntry, err error) error {
 		if err == nil && !d.IsDir() {
 			files = append(files, path)
@@ -42,10 +43,11 @@ func release(t *testing.T, env ...string) (dir string, files []string) {
 // root on Debian. A full run builds the release twice.
 func TestRelease(t *testing.T) {
 	dir, files := release(t, "TZ=America/Lima")
-	if len(files) != 8 {
-		t.Fatalf("the release has the files %q, want two programs, their SBOMs and licenses, two packages and their sums", files)
+	if len(files) != 10 {
+		t.Fatalf("the release has the files %q, want two programs, their SBOMs and licenses, two packages, a zip with its SBOM, and their sums", files)
 	}
 	checkFiles(t, dir, files)
+	checkZip(t, dir, files)
 	checkPackages(t, dir, files)
 	if sweep.Full() {
 		checkReproducible(t, dir, files)
@@ -77,13 +79,32 @@ func checkFiles(t *testing.T, dir string, files []string) {
 	if got := command(t, dir, nil, "./"+program, "version"); !strings.HasSuffix(got, " "+runtime.Version()+" "+platform+" commit "+commit+"\n") {
 		t.Errorf("the program says %q, want %s and the commit %s", got, runtime.Version(), commit)
 	}
-	checkSBOM(t, filepath.Join(dir, program+".cdx.json"))
+	checkSBOM(t, filepath.Join(dir, program+".cdx.json"), "github.com/hashicorp/raft", "github.com/fxamacker/cbor/v2")
 	licensetest.Check(t, filepath.Join(dir, program+".licenses.txt"), filepath.Join(dir, program))
+}
+
+// checkZip checks the Windows client, without running it.
+func checkZip(t *testing.T, dir string, files []string) {
+	name := files[slices.IndexFunc(files, func(name string) bool { return strings.HasSuffix(name, "_windows_amd64.zip") })]
+	archive, err := zip.OpenReader(filepath.Join(dir, name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer archive.Close()
+	unpacked := t.TempDir()
+	if err := os.CopyFS(unpacked, archive); err != nil {
+		t.Fatal(err)
+	}
+	if got := command(t, unpacked, nil, "go", "version", "-m", "kmsd.exe"); !strings.Contains(got, "GOOS=windows") || !strings.Contains(got, "vcs.modified=false") {
+		t.Errorf("kmsd.exe is not a build of the commit for Windows:\n%s", got)
+	}
+	checkSBOM(t, filepath.Join(dir, strings.TrimSuffix(name, ".zip")+".cdx.json"), "github.com/alecthomas/kong")
+	licensetest.Check(t, filepath.Join(unpacked, "licenses.txt"), filepath.Join(unpacked, "kmsd.exe"))
 }
 
 // checkSBOM checks that the SBOM lists the modules from go.mod that the program is known to
 // contain, with their versions.
-func checkSBOM(t *testing.T, path string) {
+func checkSBOM(t *testing.T, path string, modules ...string) {
 	t.Helper()
 	var sbom struct {
 		Components []struct{ Name, Version string }
@@ -95,7 +116,7 @@ func checkSBOM(t *testing.T, path string) {
 	for _, c := range sbom.Components {
 		listed[c.Name] = c.Version
 	}
-	for _, module := range []string{"github.com/hashicorp/raft", "github.com/fxamacker/cbor/v2"} {
+	for _, module := range modules {
 		if want := strings.TrimSpace(command(t, root, nil, "go", "list", "-m", "-f", "{{.Version}}", module)); listed[module] != want {
 			t.Errorf("the SBOM has %s %q, want %s", module, listed[module], want)
 		}
