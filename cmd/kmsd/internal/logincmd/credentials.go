@@ -172,11 +172,10 @@ func credentialProcess(url, profile string) (string, error) {
 		return "", err
 	}
 	inPath, err := exec.LookPath("kmsd")
-	isInPath := err == nil && followLinks(inPath) == followLinks(program)
-	if isInPath {
+	if err == nil && followLinks(inPath) == followLinks(program) {
 		program = inPath
 	}
-	program, err = processProgram(program, isInPath)
+	program, err = processProgram(program)
 	if err != nil {
 		return "", err
 	}

@@ -110,6 +110,12 @@ func (c *Login) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
+	if ca != nil { // before an invitation is spent
+		c.caFile, err = caFileOf(std, c.Profile)
+		if err != nil {
+			return err
+		}
+	}
 	logIn := c.withAccessKey
 	switch {
 	case c.SSO:
@@ -235,6 +241,15 @@ func (c *Login) client(ctx context.Context, std *cli.Streams, ca []byte, key aws
 	})
 }
 
+// caFileOf returns the path of a profile's CA, which is beside the profile.
+func caFileOf(std *cli.Streams, profile string) (string, error) {
+	settings, err := filepath.Abs(kmsclient.FindProfileFiles(std.Getenv).Config)
+	if err != nil {
+		return "", err
+	}
+	return pathForProfile(filepath.Join(filepath.Dir(settings), "kmsd-ca-"+profile+".pem"))
+}
+
 // save writes a profile with an access key or a credential_process. The endpoint comes first, so that an
 // interruption cannot direct the key at AWS. It reads the files again, because the prompts may have taken long.
 func (c *Login) save(std *cli.Streams, ca []byte, key aws.Credentials, process string) error {
@@ -243,11 +258,9 @@ func (c *Login) save(std *cli.Streams, ca []byte, key aws.Credentials, process s
 		return err
 	}
 	if ca != nil {
-		c.caFile = filepath.Join(filepath.Dir(settings.path), "kmsd-ca-"+c.Profile+".pem")
 		if err := replaceFile(c.caFile, ca, 0o644); err != nil {
 			return err
 		}
-		c.caFile = pathForProfile(c.caFile)
 	}
 	if err := c.saveURLs(std); err != nil {
 		return err

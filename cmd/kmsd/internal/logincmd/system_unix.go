@@ -24,13 +24,13 @@ func desktopBrowser(std *cli.Streams) browser {
 }
 
 // pathForProfile returns the name by which a profile refers to a file.
-func pathForProfile(path string) string { return path }
+func pathForProfile(path string) (string, error) { return path, nil }
 
 // processWord returns a word of credential_process, which AWS's tools split as a shell does.
 func processWord(word string) string { return safetext.ShellWord(word) }
 
 // processProgram returns the first word of credential_process.
-func processProgram(program string, _ bool) (string, error) {
+func processProgram(program string) (string, error) {
 	if strings.ContainsAny(program, "#;\r\n") {
 		return "", cli.Usagef("a profile cannot name the program %q: move it to a path without # and ;", program)
 	}

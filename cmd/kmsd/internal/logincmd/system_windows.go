@@ -1,7 +1,10 @@
 package logincmd
 
 import (
+	"errors"
 	"path/filepath"
+	"regexp"
+	"strings"
 
 	"golang.org/x/sys/windows"
 
@@ -13,6 +16,9 @@ const hasAdminCommands = false
 // desktopBrowser calls Windows itself, because "cmd /c start" would interpret the link.
 func desktopBrowser(*cli.Streams) browser {
 	return func(link string) error {
+		if strings.ContainsAny(link, `" `) { // Windows puts it between quotes on the browser's command line
+			return errors.New("the link has a quotation mark or a space")
+		}
 		wide, err := windows.UTF16PtrFromString(link)
 		if err != nil {
 			return err
@@ -21,28 +27,41 @@ func desktopBrowser(*cli.Streams) browser {
 	}
 }
 
-// pathForProfile returns the name by which a profile refers to a file. If that helps, it has the directory's short
-// name, which is ASCII without spaces: the AWS CLI reads a profile in the local code page, and the SDKs as UTF-8.
-func pathForProfile(path string) string {
-	dir, err := windows.UTF16PtrFromString(filepath.Dir(path))
-	if err != nil || plainWindowsPath.MatchString(path) {
-		return path
+var asciiText = regexp.MustCompile(`^[[:ascii:]]*$`)
+
+// pathForProfile returns the name by which a profile refers to a file. It must be ASCII, because the SDKs read
+// profiles as UTF-8 and the AWS CLI in the local code page, in which the whole file could be invalid.
+func pathForProfile(path string) (string, error) {
+	for _, name := range []string{path, withShortDirectory(path)} {
+		if asciiText.MatchString(name) {
+			return name, nil
+		}
 	}
-	buffer := make([]uint16, windows.MAX_LONG_PATH)
-	if _, err := windows.GetShortPathName(dir, &buffer[0], windows.MAX_LONG_PATH); err != nil {
-		return path
-	}
-	short := filepath.Join(windows.UTF16ToString(buffer), filepath.Base(path))
-	if !plainWindowsPath.MatchString(short) { // a volume can have short names turned off
-		return path
-	}
-	return short
+	return "", cli.Usagef("the AWS CLI could not read a profile that names %s: set AWS_CONFIG_FILE to a path of only ASCII characters", path)
 }
 
-// processWord returns a word of credential_process as it is. No valid URL has a character that is special to cmd.exe.
+// withShortDirectory replaces the existing directories of a path by their short names, which are ASCII without
+// spaces. A volume can have those turned off.
+func withShortDirectory(path string) string {
+	dir := filepath.Dir(path)
+	wide, err := windows.UTF16PtrFromString(dir)
+	if err != nil || dir == path {
+		return path
+	}
+	short := make([]uint16, windows.MAX_LONG_PATH)
+	if _, err := windows.GetShortPathName(wide, &short[0], windows.MAX_LONG_PATH); err != nil {
+		return filepath.Join(withShortDirectory(dir), filepath.Base(path))
+	}
+	return filepath.Join(windows.UTF16ToString(short), filepath.Base(path))
+}
+
+// processWord returns a word of credential_process as it is. No URL that a login accepts has a character that is special to cmd.exe.
 func processWord(word string) string { return word }
 
 // processProgram returns the first word of credential_process.
-func processProgram(program string, isInPath bool) (string, error) {
-	return unquotedProgram(pathForProfile(program), isInPath)
+func processProgram(program string) (string, error) {
+	if !plainWindowsPath.MatchString(program) {
+		program = withShortDirectory(program)
+	}
+	return unquotedProgram(program)
 }

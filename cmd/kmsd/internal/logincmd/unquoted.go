@@ -10,13 +10,11 @@ import (
 var plainWindowsPath = regexp.MustCompile(`^[\w:\\.~-]+$`)
 
 // unquotedProgram returns the first word of credential_process on Windows. It cannot have quotes: the SDK for Go
-// passes the setting to cmd.exe with a backslash before each, which cmd.exe does not remove.
-func unquotedProgram(path string, isInPath bool) (string, error) {
-	switch {
-	case plainWindowsPath.MatchString(path):
-		return path, nil
-	case isInPath:
-		return "kmsd", nil
+// passes the setting to cmd.exe with a backslash before each, which cmd.exe does not remove. Nor can it be a
+// name without a path, which cmd.exe looks for in the current directory first.
+func unquotedProgram(path string) (string, error) {
+	if !plainWindowsPath.MatchString(path) {
+		return "", cli.Usagef(`a profile cannot name the program %s: move it to a path of only ASCII letters and digits, without spaces`, path)
 	}
-	return "", cli.Usagef("a profile cannot name the program %s\nPut it into PATH as kmsd.exe, or move it to a path of only ASCII letters and digits", path)
+	return path, nil
 }
