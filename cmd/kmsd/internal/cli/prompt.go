@@ -42,7 +42,7 @@ func (s *Streams) PromptHidden(ctx context.Context, question string) ([]byte, er
 	defer term.Restore(terminal, state) // an interrupted read leaves echo off
 	fmt.Fprint(s.Err, question)
 	defer fmt.Fprintln(s.Err)
-	return Interruptible(ctx, func() ([]byte, error) { return term.ReadPassword(terminal) })
+	return Interruptible(ctx, func() ([]byte, error) { return readHiddenLine(s.In.(*os.File)) })
 }
 
 // ErrInterrupted is the error of an abandoned read or write.

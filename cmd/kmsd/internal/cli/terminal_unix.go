@@ -4,12 +4,17 @@ package cli
 
 import (
 	"io"
+	"os"
 
 	"golang.org/x/sys/unix"
+	"golang.org/x/term"
 )
 
 // TerminalPath names the controlling terminal.
 const TerminalPath = "/dev/tty"
+
+// readHiddenLine reads a line without echo.
+func readHiddenLine(terminal *os.File) ([]byte, error) { return term.ReadPassword(int(terminal.Fd())) }
 
 // readUntilPause reads from a terminal in raw mode until nothing has arrived for pastePause.
 func readUntilPause(terminal int) (keys []byte, err error) {

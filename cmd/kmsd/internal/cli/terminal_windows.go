@@ -1,10 +1,13 @@
 package cli
 
 import (
+	"io"
+	"os"
 	"unicode/utf16"
 	"unsafe"
 
 	"golang.org/x/sys/windows"
+	"golang.org/x/term"
 )
 
 // TerminalPath names the console's keyboard. It cannot be written to, which only the question for an MFA code would do.
@@ -19,6 +22,28 @@ type inputRecord struct {
 	_         [3]uint16 // the repeat count and the key's codes
 	character uint16
 	_         uint32 // the control keys
+}
+
+// readHiddenLine reads a line without echo, and leaves the console in raw mode. term.ReadPassword would keep Ctrl-U
+// in the line, and erase only the last byte of a character.
+func readHiddenLine(terminal *os.File) (line []byte, err error) {
+	if _, err := term.MakeRaw(int(terminal.Fd())); err != nil {
+		return nil, err
+	}
+	for key := make([]byte, 1); ; {
+		if _, err := io.ReadFull(terminal, key); err != nil {
+			return nil, err
+		}
+		switch key[0] {
+		case ctrlC:
+			return nil, ErrInterrupted
+		case '\r', ctrlD:
+			return line, nil
+		case '\n': // the rest of a pasted CRLF
+		default:
+			line = applyKey(line, key[0])
+		}
+	}
 }
 
 // readUntilPause reads from a console in raw mode until nothing has arrived for pastePause. It reads events,
