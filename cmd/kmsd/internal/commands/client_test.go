@@ -16,7 +16,8 @@ func TestClientTreeFollowsTheWholeTree(t *testing.T) {
 	for field := range reflect.TypeFor[clientTree]().Fields() {
 		names = append(names, strings.ToLower(field.Name))
 		whole, _ := reflect.TypeFor[commandTree]().FieldByName(field.Name)
-		if field.Type != whole.Type || (field.Tag != whole.Tag && field.Name != "Run") { // it has no files in memory
+		doesLess := field.Name == "Run" || field.Name == "Whoami"
+		if field.Type != whole.Type || (field.Tag != whole.Tag && !doesLess) {
 			t.Errorf("%s differs between the trees", field.Name)
 		}
 	}

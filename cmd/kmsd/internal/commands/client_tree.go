@@ -10,7 +10,7 @@ type clientTree struct {
 	Login       logincmd.Login       `cmd:"" help:"Save a cluster's URL, its CA and your credential as an AWS profile. With --sso, you sign in at the identity provider. Otherwise an invitation or an access key comes from the terminal, standard input or the environment." example:"kmsd login https://kms.example.com"`
 	Logout      logincmd.Logout      `cmd:"" help:"Delete the sign-in or the access key that kmsd login has saved. The profile keeps its URL and CA." example:"kmsd logout"`
 	Credentials logincmd.Credentials `cmd:"" help:"Print the session of kmsd login --sso as JSON, and renew it when needed. AWS's tools run this as the profile's credential_process." example:"kmsd credentials --profile kmsd"`
-	Whoami      logincmd.Whoami      `cmd:"" help:"Show the endpoint, principal and Region in use, what admin commands would call, and where each came from." example:"kmsd whoami"`
+	Whoami      logincmd.Whoami      `cmd:"" help:"Show the endpoint, principal and Region in use, and where each came from." example:"kmsd whoami"`
 	Console     logincmd.Console     `cmd:"" help:"Print a link that signs you in to the web console with your own rights. It works once, for five minutes." example:"kmsd console --endpoint https://kms.example.com"`
 	Secret      valuecmd.Secret      `cmd:"" help:"Store, read and roll back secrets."`
 	Parameter   valuecmd.Parameter   `cmd:"" help:"Store and read parameters."`
