@@ -62,6 +62,7 @@ func (s *site) refuseOtherCommands() {
 
 func (s *site) acceptInvitation() {
 	invitation := s.administer("user create bob --team shop --invite")
+	s.with(`AWS_CONFIG_FILE=C:\Łukasz\config`).start(invitation, kmsd, "login", s.url).want(2, `set AWS_CONFIG_FILE`) // it has no short name yet
 	s.start(invitation, kmsd, "login", s.url, "--profile", "piped").want(0, `\$env:AWS_PROFILE='piped'\n\$env:AWS_SDK_LOAD_CONFIG='1'; `)
 	s.run(kmsd, "login", "--rotate", "--profile", "piped").want(0, `Replaced`)
 	s.with("MSYSTEM=MINGW64").run("cmd", "/c", kmsd, "login", "--profile", "piped", "<NUL").want(0, `export AWS_PROFILE=piped\n.* AWS_CA_BUNDLE='C:\\`)
@@ -87,7 +88,7 @@ func (s *site) storeValues() {
 	s.run(kmsd, "parameter", "get", "/shop/db/port").want(0, `^5432$`)
 
 	put := s.onConsole(kmsd, "secret", "put", "shop/typed")
-	put.answer("line):", "geheim-ä\r")
+	put.answer("line):", "wrong\x15geheim-ö\x7fä\r") // with Ctrl-U and Backspace
 	put.answer("Again:", "geheim-ä\r")
 	put.await("shop/typed")
 	s.wantNo(`geheim`, put.want(0, ``))
@@ -107,6 +108,9 @@ func (s *site) passVariables() {
 
 	s.start(`{"comspec":"x"}`, kmsd, "secret", "put", "shop/reserved").want(0, ``)
 	s.run(kmsd, "run", "--secret", "shop/reserved", "--", probe, "show").want(1, `would set comspec`)
+	s.start(`{"Temp":""}`, kmsd, "secret", "put", "shop/empty").want(0, ``)
+	s.run(kmsd, "run", "--secret", "shop/empty", "--env", "TEMP=secret:shop/empty#Temp", "--", probe, "show").want(0, `\nTEMP=\n`)
+	s.start("1", kmsd, "secret", "put", "shop/empty", "--field", "BASH x").want(0, `--env 'BASH x=secret:shop/empty#BASH x'`)
 }
 
 const tools = `C:\Program Files (x86)\tools\`
@@ -123,8 +127,12 @@ func (s *site) startBatchFiles() {
 func (s *site) superviseProgram() {
 	s.run(withSecret(probe, "exit", "7")...).want(7, `^$`)
 	s.run(withSecret("missing")...).want(127, `not found`)
+	s.write(`C:\project\local.cmd`, "")
+	s.write(`C:\start.cmd`, `@cd /d C:\project & "%USERPROFILE%\go\bin\kmsd.exe" run --secret shop/env -- local`)
+	s.run("cmd", "/c", `C:\start.cmd`).want(126, `write \.\\local`)
 	s.run(withSecret(probe, "kill-parent")...).want(1, `^$`)
 	s.run(withSecret(probe, "detach")...).want(0, `^survived`)
+	s.run(withSecret(probe, "break-away")...).want(0, `^$`)
 
 	interrupted := s.onConsole(withSecret(probe, "await-interrupt")...)
 	interrupted.answer("waiting", "\x03")

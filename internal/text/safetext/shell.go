@@ -96,7 +96,7 @@ func (s shell) unset(names []string) string {
 	return "unset " + strings.Join(names, " ")
 }
 
-// ForShell selects one of two fixed texts, for advice that differs by more than its quotes.
+// ForShell selects one of two texts, for advice that differs by more than the quotes of its words.
 func ForShell(forPOSIX, forPowerShell string) string {
 	if userShell == powerShell {
 		return forPowerShell

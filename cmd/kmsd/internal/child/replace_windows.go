@@ -98,9 +98,10 @@ func endChildrenWithProcess() (release func(), err error) {
 	return release, windows.AssignProcessToJobObject(job, windows.CurrentProcess())
 }
 
+// setLimits always lets a child leave the job on request, as a daemon does. Otherwise it could not start.
 func setLimits(job windows.Handle, flags uint32) error {
 	limits := new(windows.JOBOBJECT_EXTENDED_LIMIT_INFORMATION)
-	limits.BasicLimitInformation.LimitFlags = flags
+	limits.BasicLimitInformation.LimitFlags = flags | windows.JOB_OBJECT_LIMIT_BREAKAWAY_OK
 	// The call takes the address as a number, so the struct must not be on a stack, which can move.
 	var pinner runtime.Pinner
 	pinner.Pin(limits)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"os/exec"
 
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
@@ -80,6 +81,9 @@ func StartError(err error) error {
 	code := exitNotExecutable
 	if errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist) {
 		code = exitNotFound
+	}
+	if lookup, ok := errors.AsType[*exec.Error](err); ok && lookup.Err == exec.ErrDot { // Windows searches there by default
+		err = fmt.Errorf("%w\nTo start it, write .%c%s", err, os.PathSeparator, lookup.Name)
 	}
 	return &ExitError{Code: code, Err: fmt.Errorf("starting the command: %w", err)}
 }

@@ -40,7 +40,21 @@ func (v variable) binding() string {
 	if v.path != "" {
 		return binding
 	}
-	return binding + "#" + safetext.ShellWord(name)
+	inParts := binding + "#" + safetext.ShellWord(name)
+	whole := name + "=" + v.source + "#" + name
+	if inParts == whole {
+		return whole
+	}
+	return safetext.ForShell(inParts, safetext.ShellQuote(whole)) // in PowerShell, a # after a quote begins a comment
+}
+
+// isSelectedBy reports whether --env NAME=SOURCE gives a stored variable its own value.
+func (v variable) isSelectedBy(rules variableRules, name, source string) bool {
+	own := v.source
+	if v.path == "" {
+		own += "#" + v.name
+	}
+	return rules.key(name) == rules.key(v.name) && source == own
 }
 
 func (v variable) check(rules variableRules) error {
@@ -76,6 +90,9 @@ func (f environmentFlags) choose(rules variableRules, variables []variable) ([]v
 		delete(conflicts, key)
 		if twice && !f.replaces(v, earlier) {
 			conflicts[key] = fmt.Errorf("%.64s is set twice, by %s and by %s", v.name, earlier.source, v.source)
+			if earlier.name != v.name {
+				conflicts[key] = fmt.Errorf("%w, because Windows does not tell it from %.64s", conflicts[key], earlier.name)
+			}
 		}
 	}
 	var chosen []variable

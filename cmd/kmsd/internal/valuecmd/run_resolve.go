@@ -49,7 +49,7 @@ func (c *Run) resolve(ctx context.Context, client *kmsclient.Client) ([]variable
 		if err != nil {
 			return nil, err
 		}
-		admitsField := i < len(c.Env) && slices.ContainsFunc(r.variables, func(v variable) bool { return v.binding() == text })
+		admitsField := i < len(c.Env) && slices.ContainsFunc(r.variables, func(v variable) bool { return v.isSelectedBy(systemRules, parts[1], source) })
 		if isEmpty(value) && !admitsField { // the fields of --secret may be empty
 			return nil, fmt.Errorf("%s is empty", source)
 		}

@@ -45,7 +45,7 @@ func TestOnlyWindowsIgnoresCase(t *testing.T) {
 	for _, tt := range []struct{ inherited, stored, onlyWindows, onlyLinux string }{
 		{"", "comspec=x", "would set comspec", "comspec=x"},
 		{"", "Temp=x", "would set Temp", "Temp=x"},
-		{"", "db=1 DB=2", "DB is set twice", "db=1"},
+		{"", "db=1 DB=2", "DB is set twice, by secret:s and by secret:s, because Windows does not tell it from db", "db=1"},
 		{"", "!db=1 !DB=2", "DB is set twice", "db=1"},
 		{"", "db=1 !Db=2", "Db=2]", "db=1"},
 		{"Db=1", "db=2", "db is already set", "db=2"},

@@ -64,7 +64,7 @@ func warnOfFinalSpace(std *cli.Streams, value []byte) {
 	case len(end) == 0 || !oneLine || isObject(stored{data: value}):
 	case isEmpty(end):
 		warnf(std, "the value is one line with a final newline, which programs will read as part of it. "+
-			"If that is not intended, store it again %s", safetext.ForShell("with printf %s instead of echo", "at the prompt, because PowerShell's pipe adds one"))
+			"If that is not intended, store it again %s", safetext.ForShell("with printf %s instead of echo", "at the prompt, because PowerShell adds one to pipes and files"))
 	default:
 		warnf(std, "the value ends with white space, which programs will read as part of it. If that is not intended, store it again without the space")
 	}

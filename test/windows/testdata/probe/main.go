@@ -11,11 +11,13 @@ import (
 	"os/signal"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
+	"golang.org/x/sys/windows"
 
 	"github.com/kmsd/kmsd/kmsdtest"
 )
@@ -55,6 +57,10 @@ func main() {
 		started := must(cmd.StderrPipe())
 		check(cmd.Start())
 		must(io.ReadAll(started))
+	case "break-away":
+		cmd := exec.Command(os.Args[0], "exit", "0")
+		cmd.SysProcAttr = &syscall.SysProcAttr{CreationFlags: windows.CREATE_BREAKAWAY_FROM_JOB}
+		check(cmd.Run())
 	case "outlive":
 		other := must(os.FindProcess(must(strconv.Atoi(args[0]))))
 		os.Stderr.Close()
