@@ -299,8 +299,10 @@ func TestResourceFunctionWithTarget(t *testing.T) {
 		Traits: service.Traits{Service: "widgets", Name: "Get", Identity: "widgets:Get"},
 		Resource: func(r *service.Request, in *widgetRequest) (arn, shown string) {
 			if role, ok := r.View.IdentityNamed(r.Principal.Account, fsm.KindRole, in.ID); ok {
+				//lint:ignore SA1019 The method must keep working.
 				r.SetTarget(role)
 			} else {
+				//lint:ignore SA1019 The method must keep working.
 				r.NotThere()
 			}
 			return widgetARN(r.Principal.Account, in.ID), "widget " + in.ID
