@@ -8,10 +8,13 @@ import (
 	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
+// untilInvalidEvent is longer than the node's interval. Otherwise both could end at the same instant, in any order.
+const untilInvalidEvent = time.Minute + 2*time.Second
+
 // wantInvalid waits for the node's next event, and checks the summary of its own files.
 func (n *testNode) wantInvalid(row string) {
 	n.t.Helper()
-	time.Sleep(time.Minute)
+	time.Sleep(untilInvalidEvent)
 	got := n.run("audit", "search", "--invalid-credentials", n.data+"/audit")
 	if !strings.Contains(strings.Join(strings.Fields(got.out), " "), row) {
 		n.t.Errorf("got %+v, want %q", got, row)
@@ -28,7 +31,7 @@ func TestAuditSearchFindsWhoTriesARevokedKey(t *testing.T) {
 		s.do("iam:UpdateAccessKey", appInput{"UserName": "cy", "AccessKeyId": s.keyID(inactive), "Status": "Inactive"}, nil)
 		for range 2 {
 			s.wantWorking(false, deleted, inactive)
-			time.Sleep(time.Minute)
+			time.Sleep(untilInvalidEvent)
 		}
 		s.inEachSearch(func(where string) {
 			const row = ` +2 +UnrecognizedClientException\n`
