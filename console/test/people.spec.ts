@@ -148,7 +148,9 @@ test('a removal names the sessions that remain, and what it could not search', a
     await account.createUser('regional', { Effect: 'Allow', Action: '*', Resource: '*', Condition }),
     report,
   );
-  await expect(main).toContainText(/Not searchedRegions in which you lack.*Not checkedMore may depend.*before-move/);
+  await expect(main).toContainText(
+    /Not searchedRegions in which you lack.*Not checked.*may not search every Region.*More may depend.*before-move/,
+  );
   await signIn(page, await account.createUser('manager', ['iam:*']), report);
   await expect(main).toContainText('What they set up is not ended');
 });
