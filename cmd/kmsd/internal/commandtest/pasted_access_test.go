@@ -41,7 +41,7 @@ func TestAdviceQuotesANameWithALeadingEqualsSign(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.app(0, "create =ls --key shop")
 		s.app(1, "create =ls --key shop", "kmsd app rotate '=ls' prints a new one")
-		s.app(0, "create =job --key shop --issuer "+firstIssuer+" --subject job --audience kmsd")
+		s.app(0, "create =job --key shop --issuer https://a.invalid --subject job --audience kmsd")
 		s.app(1, "rotate =job", "kmsd app revoke '=job'\n")
 		s.asUserWith("bob", nil, func() { s.app(3, "show =ls", "kmsd app update '=ls' --team TEAM\n") })
 	})
