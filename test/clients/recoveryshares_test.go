@@ -62,11 +62,10 @@ func TestRecoveryShares(t *testing.T) {
 	install := openDocument(t, manual.Install)
 	install.run(t, s, prepareHost)
 	h := newHolders(t, s)
-	const initFlag = "--init --api-name"
-	s.shown[initFlag] = "--init --holder ada.pub --holder bo.pub --holder cy.pub --threshold 2 --shares-dir shares --api-name"
-	for _, section := range []string{initFirstNode, joinOtherNodes, setUpAdmin} {
-		install.run(t, s, section)
-	}
+	initWithHolders := manual.Block(t, manual.Section(t, manual.Install, initFirstNode), "sh")
+	s.run(t, "kms1", "the setup with holders", initWithHolders)
+	install.run(t, s, joinOtherNodes)
+	install.run(t, s, setUpAdmin)
 	s.run(t, "admin", "a key and a secret", `scp -r kms1.example.com:shares shares
 export KMSD_ENDPOINT=https://kms1.example.com:9400
 kmsd key create orders
