@@ -27,7 +27,6 @@ var shown = map[string][]string{
 	"Destroyed secrets remain after a day":      {"TestNoRoomForSnapshots"},
 	"The audit log cannot be written":           {"TestNoRoomForRecords"},
 	"The leader runs out of file descriptors":   {"TestDrillLeaderWithoutDescriptors"},
-	"No inodes are free":                        {"TestDrillNoInodes"},
 	"The data volume is not mounted":            {"TestDrillUnmountedDataVolume"},
 	"kmsd crashes":                              {"TestCrashIsNoExitCode", "TestCrashesUnderLoad"},
 	"The disk fails or hangs":                   {"hangingDisk"},
@@ -37,7 +36,6 @@ var shown = map[string][]string{
 	"A node exits with code 70":                                               {"TestUpgrade"},
 	"The seal key is missing":                                                 {"missingSeal"},
 	"The seal's KMS or HSM is unreachable":                                    {"TestKMSSeal", "TestModuleSeal"},
-	"A node waits for Shamir shares":                                          {"TestSharedSeal"},
 	"The API certificate has expired":                                         {"endedCertificate"},
 	"A Raft log sync fails, or the disk is reverted to an older image":        {"olderImage"},
 }
