@@ -24,11 +24,8 @@ contents:
   - { src: cmd/kmsd/internal/commands/completion/kmsd.fish, dst: /usr/share/fish/vendor_completions.d/kmsd.fish }
   - { src: cmd/kmsd/internal/commands/completion/kmsd.zsh, dst: /usr/share/zsh/vendor-completions/_kmsd, packager: deb }
   - { src: cmd/kmsd/internal/commands/completion/kmsd.zsh, dst: /usr/share/zsh/site-functions/_kmsd, packager: rpm }
-  - { dst: /usr/share/doc/kmsd, type: dir } # RPM removes only directories that are listed
-  - { dst: /usr/share/doc/kmsd/examples, type: dir }
+  - { src: bin/package/doc, dst: /usr/share/doc/kmsd, type: tree } # a tree lists its directories, so RPM removes them
   - { src: bin/package/copyright, dst: /usr/share/doc/kmsd/copyright } # minimal systems omit the other files here
-  - { src: README.md, dst: /usr/share/doc/kmsd/ }
-  - { src: docs, dst: /usr/share/doc/kmsd/docs, type: tree }
   - { src: deploy/kmsd.yaml, dst: /usr/share/doc/kmsd/examples/kmsd.yaml }
   - { src: deploy/prometheus/kmsd.rules.yaml, dst: /usr/share/doc/kmsd/examples/kmsd.rules.yaml }
   - { src: deploy/grafana/kmsd.json, dst: /usr/share/doc/kmsd/examples/kmsd-dashboard.json }

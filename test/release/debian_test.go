@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"os/user"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -95,8 +96,11 @@ func testDebian(t *testing.T, deb string) {
 	dpkg(t, "--install", deb)
 }
 
+// markdownLink matches a relative link to a Markdown file.
+var markdownLink = regexp.MustCompile(`\]\(([^):#\s]+\.md)[#)]`)
+
 // checkPackagedManual checks that a package whose files are below dir has every page of the commit,
-// readable by everyone.
+// and the Markdown files that the pages link to.
 func checkPackagedManual(t *testing.T, dir string) {
 	t.Helper()
 	pages := command(t, root, nil, "git", "ls-tree", "-r", "--name-only", "HEAD", "README.md", "docs")
@@ -104,11 +108,29 @@ func checkPackagedManual(t *testing.T, dir string) {
 		t.Fatalf("the commit has the pages %q", pages)
 	}
 	for page := range strings.FieldsSeq(pages) {
-		info, err := os.Stat(filepath.Join(dir, "usr/share/doc/kmsd", page))
-		if err != nil || info.Mode() != 0o644 || info.Size() == 0 {
-			t.Errorf("the packaged %s: %v, %v", page, info, err)
+		installed := filepath.Join(dir, "usr/share/doc/kmsd", page)
+		if err := checkReadable(installed); err != nil {
+			t.Error(err)
+			continue
+		}
+		for _, link := range markdownLink.FindAllStringSubmatch(read(t, installed), -1) {
+			if err := checkReadable(filepath.Join(filepath.Dir(installed), link[1])); err != nil {
+				t.Errorf("the packaged %s links to %s: %v", page, link[1], err)
+			}
 		}
 	}
+}
+
+// checkReadable returns an error unless a file has content that everyone can read.
+func checkReadable(path string) error {
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	if info.Mode() != 0o644 || info.Size() == 0 {
+		return fmt.Errorf("%s has the mode %v and %d bytes", path, info.Mode(), info.Size())
+	}
+	return nil
 }
 
 // packagedUnits returns the installed copy of each unit in deploy/systemd. None may name the binary
