@@ -31,12 +31,14 @@ const (
 type listedPackage struct {
 	ImportPath, Export      string
 	GoFiles, IgnoredGoFiles []string
+	Imports                 []string
 }
 
-func listPrograms(t *testing.T) map[string]listedPackage {
+// listPackages compiles the packages of a pattern, and returns them and their dependencies by import path.
+func listPackages(t *testing.T, pattern string) map[string]listedPackage {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "go", "list", "-deps", "-export", "-buildvcs=false",
-		"-json=ImportPath,Export,GoFiles,IgnoredGoFiles", programs)
+		"-json=ImportPath,Export,GoFiles,IgnoredGoFiles,Imports", pattern)
 	cmd.Dir, cmd.Stderr = root, os.Stderr
 	out, err := cmd.Output()
 	if err != nil {
@@ -53,12 +55,16 @@ func listPrograms(t *testing.T) map[string]listedPackage {
 	return packages
 }
 
+func importerOf(fset *token.FileSet, packages map[string]listedPackage) types.Importer {
+	return importer.ForCompiler(fset, "gc", func(path string) (io.ReadCloser, error) { return os.Open(packages[path].Export) })
+}
+
 // findAccesses type-checks the programs' own packages, and returns the files that have each access.
 func findAccesses(t *testing.T) map[access][]string {
 	t.Helper()
-	packages := listPrograms(t)
+	packages := listPackages(t, programs)
 	fset := token.NewFileSet()
-	imports := importer.ForCompiler(fset, "gc", func(path string) (io.ReadCloser, error) { return os.Open(packages[path].Export) })
+	imports := importerOf(fset, packages)
 	found := map[access][]string{}
 	for _, p := range packages {
 		dir, ours := strings.CutPrefix(p.ImportPath, module+"/")
