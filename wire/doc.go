@@ -1,7 +1,7 @@
-// Package wire is the runtime for the generated request and response types of wire/kms, wire/iam
-// and wire/sts. It has readers for awsJson 1.1 requests and query protocol forms, checks of the API
-// model's constraints with AWS's error messages, and append-style writers for JSON and query
-// protocol XML.
+// Package wire is the runtime for the generated request and response types of each AWS service,
+// such as those in wire/kms. It has readers for awsJson 1.1 requests and query protocol forms,
+// checks of the API model's constraints with AWS's error messages, and append-style writers for
+// JSON and query protocol XML.
 //
 // A request either decodes completely and satisfies every constraint of the model, or is rejected
 // with a *SerializationError or a *ConstraintError. Neither error contains values of sensitive

@@ -76,7 +76,7 @@ func (n *Node) clockWarnings() (out []warning) {
 	return out
 }
 
-// addSuspended reports whether scheduled tasks are suspended, and why.
+// addSuspended adds to the status whether scheduled tasks are suspended, and why.
 func (n adminNode) addSuspended(out *admin.GetStatusResponse) {
 	view, clocks := n.cluster.State().View(), n.cluster.Clocks()
 	s := &admin.Suspended{Since: clocks.State, ClockJump: n.clocksJumped(), ClockTime: clocks.Wall, Overdue: []admin.Overdue{}}
