@@ -18,7 +18,10 @@ import (
 	"github.com/kmsd/kmsd/internal/test/manual"
 )
 
-var searchResult = regexp.MustCompile(`<li><a href="([^"?#]+)[^"]*" aria-details=`)
+var (
+	searchResult = regexp.MustCompile(`<li><a href="([^"?#]+)[^"]*" aria-details=`)
+	rankingFirst = regexp.MustCompile(`(?s)src="[./]*search-\w+\.js".*src="[./]*searcher-\w+\.js"`)
+)
 
 func TestSite(t *testing.T) {
 	out, err := exec.CommandContext(t.Context(), manual.Path(t, "deploy/site/build")).CombinedOutput()
@@ -62,6 +65,27 @@ func TestSite(t *testing.T) {
 		}
 		if found := search(t, site, "zzyzx"); len(found) > 0 {
 			t.Errorf("a word that is on no page has results: %q", found)
+		}
+	})
+	t.Run("search by title", func(t *testing.T) {
+		for query, page := range map[string]string{
+			"backup":  "docs/operate/backup.html",
+			"backups": "docs/operate/backup.html",
+			"restore": "docs/operate/backup.html",
+			"install": "docs/operate/install.html",
+			"upgrade": "docs/operate/upgrade.html",
+			"audit":   "docs/operate/audit.html", // an earlier page has the word later in its title
+		} {
+			if found := search(t, site, query); slices.Index(found, page) != 0 {
+				t.Errorf("the results for %q do not begin with %s: %q", query, page, found)
+			}
+		}
+	})
+	t.Run("ranking loads before the searcher", func(t *testing.T) {
+		for _, page := range []string{"index.html", "docs/use/run.html"} {
+			if !rankingFirst.MatchString(manual.Read(t, "bin/site/"+page)) {
+				t.Errorf("%s can answer a query before search.js has loaded", page)
+			}
 		}
 	})
 	t.Run("copy buttons", func(t *testing.T) { checkCopyButtons(t, site) })
