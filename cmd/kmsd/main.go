@@ -5,11 +5,8 @@
 package main
 
 import (
-	"context"
 	"log"
 	"os"
-	"os/signal"
-	"syscall"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/commands"
@@ -23,8 +20,8 @@ func main() {
 	log.SetOutput(cli.LibraryLog{Out: os.Stderr})
 	failpoint.Start()
 	earlygc.RestoreSoon()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	code := commands.Run(ctx, commands.Arguments(os.Args), cli.CurrentProcess())
-	stop()
-	os.Exit(code)
+	ctx, keepCatching := cli.CatchInterrupts()
+	process := cli.CurrentProcess()
+	process.KeepCatchingSignals = keepCatching
+	os.Exit(commands.Run(ctx, commands.Arguments(os.Args), process))
 }

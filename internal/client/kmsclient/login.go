@@ -3,11 +3,11 @@ package kmsclient
 import (
 	"context"
 	"encoding/json"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
@@ -83,7 +83,7 @@ func (f ProfileFiles) EndpointsFile(profile string) string {
 
 // Endpoints returns all URLs of a profile's login if url is the first of them, and otherwise only url.
 func (f ProfileFiles) Endpoints(profile, url string) []string {
-	text, _ := os.ReadFile(f.EndpointsFile(profile)) // most profiles have none
+	text, _ := bounded.ReadFile(f.EndpointsFile(profile), bounded.DefaultLimit) // most profiles have none
 	if urls := strings.Fields(string(text)); len(urls) > 0 && urls[0] == url {
 		return urls
 	}
@@ -113,7 +113,7 @@ func (s *sources) signInCommand() string {
 		return ""
 	}
 	saved := struct{ Command string }{"kmsd login URL --sso"}
-	text, _ := os.ReadFile(filepath.Join(FindProfileFiles(s.Getenv).LoginDir(s.profileName()), SignInFile))
+	text, _ := bounded.ReadFile(filepath.Join(FindProfileFiles(s.Getenv).LoginDir(s.profileName()), SignInFile), bounded.DefaultLimit)
 	defer clear(text)
 	_ = json.Unmarshal(text, &saved)    // the file only improves the advice
 	return safetext.Line(saved.Command) // shortening it could remove a closing quote

@@ -38,6 +38,9 @@ func (f ProfileFiles) Read(ctx context.Context, name string) (config.SharedConfi
 }
 
 func (f ProfileFiles) load(ctx context.Context, name string) (profile config.SharedConfig, exists bool, err error) {
+	if err := checkLengths(f.Config, f.Credentials); err != nil {
+		return profile, false, err
+	}
 	profile, err = config.LoadSharedConfigProfile(ctx, name, func(o *config.LoadSharedConfigOptions) {
 		o.ConfigFiles = []string{f.Config}
 		o.CredentialsFiles = []string{f.Credentials}

@@ -20,6 +20,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/feature/ec2/imds"
 	"github.com/aws/smithy-go/logging"
 
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
@@ -240,7 +241,7 @@ func CheckEndpoint(endpoint string) error {
 
 // ReadCABundle returns the PEM text of a file with at least one certificate.
 func ReadCABundle(path string) ([]byte, error) {
-	text, err := os.ReadFile(path)
+	text, err := bounded.ReadFile(path, bounded.DefaultLimit)
 	if err != nil {
 		return nil, fmt.Errorf("reading the CA bundle: %w", err)
 	}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/config"
+
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
 // Process holds the standard streams and the environment with which a command runs. Only the
@@ -41,6 +43,8 @@ type Process struct {
 	DetachStdin func()
 	// SurviveClosedPipe makes a write to a closed Stdout or Stderr fail instead of ending the process, unless it is nil.
 	SurviveClosedPipe func()
+	// KeepCatchingSignals prevents a second Ctrl-C or SIGTERM from ending the process, unless it is nil.
+	KeepCatchingSignals func()
 	// ControlCollector calls f, which tunes or runs the garbage collector. It is nil in a process that several
 	// commands share.
 	ControlCollector func(f func())
@@ -70,7 +74,7 @@ type Clock interface {
 func CurrentProcess() Process {
 	return Process{
 		Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr,
-		Getenv: os.Getenv, LookupEnv: os.LookupEnv, Environ: os.Environ, Unsetenv: os.Unsetenv, LoadAWSConfig: config.LoadDefaultConfig,
+		Getenv: os.Getenv, LookupEnv: os.LookupEnv, Environ: os.Environ, Unsetenv: os.Unsetenv, LoadAWSConfig: kmsclient.LoadConfig,
 		NotifyContext: signal.NotifyContext,
 		NotifyHangup:  notifyHangup,
 		OpenTerminal:  openTerminal,

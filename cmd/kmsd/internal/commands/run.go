@@ -8,6 +8,10 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 )
 
+// servers are the commands that serve, or run a program. A second signal must not end them, because a supervisor may
+// send one during their orderly stop.
+var servers = []string{"server", "dev", "kubernetes run", "k8s-plugin", "disk serve", "ssh-agent", "run", "run-child"}
+
 // Run parses the arguments, runs the command until it finishes or ctx is canceled, and returns the
 // exit code.
 func Run(ctx context.Context, args []string, p cli.Process) (code int) {
@@ -39,6 +43,9 @@ func Run(ctx context.Context, args []string, p cli.Process) (code int) {
 	// A change must clean up and say what it has done. A listing ends silently, as in "kmsd key list | head".
 	if p.SurviveClosedPipe != nil && effectOf(command) != reading && !isDryRun(command) {
 		p.SurviveClosedPipe()
+	}
+	if p.KeepCatchingSignals != nil && slices.Contains(servers, command.Selected().Path()) {
+		p.KeepCatchingSignals()
 	}
 	command.BindTo(ctx, (*context.Context)(nil))
 	letServerParseAgain(command, args, p)
