@@ -33,6 +33,24 @@ func TestOutputKeepsTheLineAndItsEncoding(t *testing.T) {
 	}
 }
 
+func TestAnotherFormatStopsTheRun(t *testing.T) {
+	const csv, object = "1,AQL7\n\n", `{"ciphertext":102}` + "\n"
+	for text, want := range map[string]bool{
+		strings.Repeat(csv, 100):                                    true,
+		strings.Repeat(csv, 99) + object + strings.Repeat(csv, 200): false,
+		strings.Repeat(object, 200):                                 false,
+	} {
+		in := newInput(strings.NewReader(text))
+		_, err := in.next()
+		for err != io.EOF && !stopsRun(err) {
+			_, err = in.next()
+		}
+		if stopsRun(err) != want || want && !strings.Contains(err.Error(), "psql -At") {
+			t.Errorf("%.20q: got %v at line %d", text, err, in.number)
+		}
+	}
+}
+
 var badLines = [][2]string{
 	{"   json_build_object", "psql -At"},
 	{"(3 rows)", "psql -At"},
