@@ -63,7 +63,12 @@ func (e *examination) writeBundle(f *os.File) error {
 	}
 	out := json.NewEncoder(f)
 	out.SetIndent("", "  ")
-	if err := errors.Join(out.Encode(b), f.Close()); err != nil {
+	err := out.Encode(b)
+	if err != nil {
+		_ = f.Truncate(0) // after dropping root's privileges, the process may be unable to remove the file
+	}
+	if err := errors.Join(err, f.Close()); err != nil {
+		_ = os.Remove(f.Name())
 		return fmt.Errorf("writing the support bundle: %w", err)
 	}
 	return nil
