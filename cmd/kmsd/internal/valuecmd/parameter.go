@@ -72,7 +72,7 @@ func (c *parameterPut) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	value, err := c.read(ctx, std, maxParameter)
+	value, err := c.readVerbatim(ctx, std, maxParameter)
 	if err != nil {
 		return err
 	}

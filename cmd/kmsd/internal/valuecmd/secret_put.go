@@ -95,7 +95,7 @@ func (c *secretPut) value(ctx context.Context, std *cli.Streams) ([]byte, error)
 	if c.EnvFile != nil {
 		return c.readEnvFile(ctx, std)
 	}
-	return c.read(ctx, std, maxSecret)
+	return c.readVerbatim(ctx, std, maxSecret)
 }
 
 func encodeFields(fields map[string]string) []byte {

@@ -60,6 +60,15 @@ func (s *valueSource) read(ctx context.Context, std *cli.Streams, limit int) (va
 	return value, err
 }
 
+// readVerbatim is read for a value that is stored byte for byte, including what an editor on Windows has added.
+func (s *valueSource) readVerbatim(ctx context.Context, std *cli.Streams, limit int) ([]byte, error) {
+	value, err := s.read(ctx, std, limit)
+	if bytes.HasPrefix(value, []byte("\ufeff")) || bytes.HasPrefix(value, []byte("\xff\xfe")) {
+		std.PrintError(errors.New("warning: the value begins with a byte-order mark, which is stored too: if it is text, save it as plain UTF-8"))
+	}
+	return value, err
+}
+
 // isEmpty is also true for the output of echo $UNSET.
 func isEmpty(value []byte) bool { return len(bytes.Trim(value, "\r\n")) == 0 }
 
