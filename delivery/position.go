@@ -10,6 +10,7 @@ import (
 	"os"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 )
 
@@ -51,7 +52,7 @@ func readPosition(path, dir string) (p position, err error) {
 	if err == nil && !info.Mode().IsRegular() {
 		return p, errors.New("it is not a regular file")
 	}
-	text, err := os.ReadFile(path)
+	text, err := bounded.ReadFile(path, bounded.DefaultLimit)
 	if err != nil {
 		return p, err
 	}

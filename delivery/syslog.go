@@ -1,15 +1,17 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"net"
-	"os"
 	"sync/atomic"
 	"time"
 
+	"github.com/kmsd/kmsd/internal/sys/bounded"
+	"github.com/kmsd/kmsd/internal/text/textfile"
 	"github.com/kmsd/kmsd/trail"
 )
 
@@ -91,18 +93,20 @@ func (s *Syslog) tls() (*tls.Config, error) {
 	}
 	out := &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12}
 	if s.cfg.CA != "" {
-		text, err := os.ReadFile(s.cfg.CA)
+		text, err := bounded.ReadFile(s.cfg.CA, bounded.DefaultLimit)
 		if err != nil {
 			return nil, err
 		}
 		out.RootCAs = x509.NewCertPool()
-		if !out.RootCAs.AppendCertsFromPEM(text) {
+		if !out.RootCAs.AppendCertsFromPEM(textfile.PEM(text)) {
 			return nil, fmt.Errorf("%s has no certificate", s.cfg.CA)
 		}
 	}
 	if s.cfg.Cert != "" {
-		cert, err := tls.LoadX509KeyPair(s.cfg.Cert, s.cfg.Key)
-		if err != nil {
+		certText, certErr := bounded.ReadFile(s.cfg.Cert, bounded.DefaultLimit)
+		keyText, keyErr := bounded.ReadFile(s.cfg.Key, bounded.DefaultLimit)
+		cert, err := tls.X509KeyPair(textfile.PEM(certText), textfile.PEM(keyText))
+		if err := cmp.Or(certErr, keyErr, err); err != nil {
 			return nil, err
 		}
 		out.Certificates = []tls.Certificate{cert}

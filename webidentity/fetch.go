@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/netip"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
@@ -112,16 +112,8 @@ func (f *fetcher) get(ctx context.Context, address string, limit int) ([]byte, h
 	case resp.StatusCode != http.StatusOK:
 		return nil, nil, fmt.Errorf("%s returned %s", address, resp.Status)
 	}
-	text, err := readAll(resp.Body, limit)
+	text, err := bounded.ReadAll(resp.Body, limit)
 	return text, resp.Header, err
-}
-
-func readAll(r io.Reader, limit int) ([]byte, error) {
-	text, err := io.ReadAll(io.LimitReader(r, int64(limit)+1))
-	if err == nil && len(text) > limit {
-		err = fmt.Errorf("it is longer than %d bytes", limit)
-	}
-	return text, err
 }
 
 // transport returns a transport for the URL's host only. Without a proxy, it checks each address

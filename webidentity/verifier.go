@@ -5,15 +5,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
 
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 	"github.com/kmsd/kmsd/kms"
 )
@@ -191,19 +190,14 @@ func ReadKeys(path string) ([]jose.JSONWebKey, error) {
 }
 
 func readKeys(path string) (keys []jose.JSONWebKey, skipped string, err error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, "", err
-	}
-	defer f.Close()
 	const maxFile = 2 + 2*maxKeySet // the longest document in UTF-16, with its byte order mark
-	data, err := io.ReadAll(io.LimitReader(f, maxFile+1))
+	data, err := bounded.ReadFile(path, maxFile)
+	text := textfile.Decode(data)
+	if bounded.IsTooLong(err) || len(text) > maxKeySet {
+		return nil, "", fmt.Errorf("%s: %w", path, bounded.TooLongError{Limit: maxKeySet})
+	}
 	if err != nil {
 		return nil, "", err
-	}
-	text := textfile.Decode(data)
-	if len(data) > maxFile || len(text) > maxKeySet {
-		return nil, "", fmt.Errorf("%s: it is longer than %d bytes", path, maxKeySet)
 	}
 	keys, skipped, err = parseKeys(text)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 )
 
@@ -70,8 +71,8 @@ func OpenCredential(path string) (*Credential, error) {
 
 // ReadCredential reads the key of a credential that is already decrypted. Errors refer to it as path.
 func ReadCredential(r io.Reader, path string) (*Credential, error) {
-	key, err := io.ReadAll(io.LimitReader(r, keySize+1))
-	if err != nil {
+	key, err := bounded.ReadAll(r, keySize)
+	if err != nil && !bounded.IsTooLong(err) {
 		return nil, fmt.Errorf("reading the seal's credential: %w", err)
 	}
 	if len(key) != keySize {

@@ -1,17 +1,16 @@
 package apitls
 
 import (
-	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
 	"slices"
 	"time"
 
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
@@ -82,7 +81,7 @@ func same(a, b os.FileInfo) bool {
 
 // load reads and validates both files.
 func (f *files) load(now time.Time) (*tls.Certificate, error) {
-	raw, err := read(f.cert)
+	raw, err := bounded.ReadFile(f.cert, maxFile)
 	if err != nil {
 		return nil, fmt.Errorf("reading tls.cert: %w", err)
 	}
@@ -90,7 +89,7 @@ func (f *files) load(now time.Time) (*tls.Certificate, error) {
 	if block, _ := pem.Decode(chain); block == nil || block.Type != pemCertificate {
 		return nil, fmt.Errorf("tls.cert: %s does not begin with a PEM certificate%s", f.cert, pemHint(raw))
 	}
-	secret, err := read(f.key)
+	secret, err := bounded.ReadFile(f.key, maxFile)
 	if err != nil {
 		return nil, fmt.Errorf("reading tls.key: %w", err)
 	}
@@ -120,20 +119,4 @@ func pemHint(data []byte) string {
 		return ": " + err.Error()
 	}
 	return ""
-}
-
-// read reads a file of at most maxFile bytes.
-func read(path string) ([]byte, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	var b bytes.Buffer
-	if n, err := b.ReadFrom(io.LimitReader(file, maxFile+1)); err != nil {
-		return nil, err
-	} else if n > maxFile {
-		return nil, fmt.Errorf("%s is larger than %d bytes", path, maxFile)
-	}
-	return b.Bytes(), nil
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/service"
@@ -154,7 +155,7 @@ const devFileName = "dev.json"
 // loadOrCreate returns the cluster's description, creating the cluster first if it does not exist.
 func (d *DevConfig) loadOrCreate(ctx context.Context, dir string, sealer seal.Sealer) (devFile, error) {
 	path := filepath.Join(dir, devFileName)
-	text, err := os.ReadFile(path)
+	text, err := bounded.ReadFile(path, bounded.DefaultLimit)
 	if errors.Is(err, fs.ErrNotExist) {
 		return d.initialize(ctx, dir, sealer)
 	}

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 )
 
 // bootUnits are the links that "systemctl enable" creates for the units that a boot needs.
@@ -29,7 +31,7 @@ func (e Entry) BootFixes(crypttab string) (fixes []string) {
 		}
 	}
 	fstab := filepath.Join(etc, "fstab")
-	mounts, err := os.ReadFile(fstab)
+	mounts, err := bounded.ReadFile(fstab, bounded.DefaultLimit)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		fixes = append(fixes, fmt.Sprintf("Check that its mounts have the option _netdev (%v).", err))
 	}

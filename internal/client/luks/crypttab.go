@@ -2,13 +2,13 @@ package luks
 
 import (
 	"fmt"
-	"io"
-	"os"
 	"path"
 	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 )
 
 const maxCrypttab = 1 << 20
@@ -24,17 +24,9 @@ type Entry struct {
 
 // ReadCrypttab reads a crypttab file.
 func ReadCrypttab(file string) ([]Entry, error) {
-	f, err := os.Open(file)
+	text, err := bounded.ReadFile(file, maxCrypttab)
 	if err != nil {
 		return nil, err
-	}
-	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, maxCrypttab+1))
-	if err != nil {
-		return nil, err
-	}
-	if len(text) > maxCrypttab {
-		return nil, fmt.Errorf("%s is larger than 1 MiB", file)
 	}
 	return parseCrypttab(string(text)), nil
 }

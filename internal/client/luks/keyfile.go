@@ -5,10 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
@@ -67,13 +67,8 @@ func createFile(path string, data []byte) error {
 
 // Key returns the file's key as 64 hexadecimal digits. The caller wipes it.
 func (k KeyFile) Key(ctx context.Context) ([]byte, error) {
-	f, err := os.Open(k.Path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, maxKeyFile))
-	if err != nil {
+	text, err := bounded.ReadFile(k.Path, maxKeyFile)
+	if err != nil && !bounded.IsTooLong(err) {
 		return nil, err
 	}
 	var wrapped wrappedKey

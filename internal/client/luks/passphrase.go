@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
@@ -15,14 +16,12 @@ const maxPassphrase = 8 << 20
 // ReadPassphrase returns the passphrases that a file may stand for: its exact contents, which is how
 // cryptsetup reads a key file, and its first line as text, which is what one would type.
 func ReadPassphrase(r io.Reader) ([][]byte, error) {
-	exact, err := io.ReadAll(io.LimitReader(r, maxPassphrase+1))
+	exact, err := bounded.ReadAll(r, maxPassphrase)
 	switch {
 	case err != nil:
 		return nil, err
 	case len(exact) == 0:
 		return nil, errors.New("it is empty")
-	case len(exact) > maxPassphrase:
-		return nil, errors.New("it is larger than 8 MiB")
 	}
 	first, _, _ := strings.Cut(textfile.Decode(exact), "\n")
 	line := []byte(strings.TrimSuffix(first, "\r"))

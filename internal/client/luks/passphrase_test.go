@@ -27,5 +27,5 @@ func TestReadPassphrase(t *testing.T) {
 	_, err := ReadPassphrase(strings.NewReader(""))
 	wantError(t, err, "empty")
 	_, err = ReadPassphrase(bytes.NewReader(make([]byte, maxPassphrase+1)))
-	wantError(t, err, "larger")
+	wantError(t, err, "longer than")
 }

@@ -6,13 +6,14 @@ import (
 	"encoding/xml"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 )
 
 const (
@@ -78,12 +79,12 @@ func (e *ResponseError) UnknownPath() bool {
 }
 
 func readResponse(response *http.Response) ([]byte, error) {
-	body, err := io.ReadAll(io.LimitReader(response.Body, maxResponse+1))
+	body, err := bounded.ReadAll(response.Body, maxResponse)
 	switch {
+	case bounded.IsTooLong(err):
+		return nil, fmt.Errorf("the response is larger than %d bytes", maxResponse)
 	case err != nil:
 		return nil, fmt.Errorf("reading the response: %w", err)
-	case len(body) > maxResponse:
-		return nil, fmt.Errorf("the response is larger than %d bytes", maxResponse)
 	case response.StatusCode == http.StatusOK:
 		return body, nil
 	}

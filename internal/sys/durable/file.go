@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/sys/failpoint"
 )
 
@@ -199,12 +200,9 @@ func ReadPrivate(path string, limit int64) ([]byte, error) {
 	if !info.Mode().IsRegular() || info.Mode().Perm()&othersPermissions != 0 {
 		return nil, fmt.Errorf("%s: %w", path, ErrNotPrivate)
 	}
-	data, err := io.ReadAll(io.LimitReader(f, limit+1))
+	data, err := bounded.ReadAll(f, int(limit))
 	if err != nil {
 		return nil, fmt.Errorf("reading %s: %w", path, err)
-	}
-	if int64(len(data)) > limit {
-		return nil, fmt.Errorf("%s: longer than %d bytes", path, limit)
 	}
 	return data, nil
 }

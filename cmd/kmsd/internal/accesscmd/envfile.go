@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -16,10 +15,11 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 )
 
-const maxEnvFile = 64 << 10
+const maxEnvFile = 1 << 20
 
 // EnvFileFlag sends an application's variables to a file.
 type EnvFileFlag struct {
@@ -105,12 +105,9 @@ func (f *envFile) read() (fs.FileInfo, error) {
 	if size, _ := unix.Fgetxattr(int(file.Fd()), "system.posix_acl_access", nil); size > 0 {
 		return nil, errors.New("it has an access control list, which would be lost")
 	}
-	text, err := io.ReadAll(io.LimitReader(file, maxEnvFile+1))
+	text, err := bounded.ReadAll(file, maxEnvFile)
 	if err != nil {
 		return nil, err
-	}
-	if len(text) > maxEnvFile {
-		return nil, fmt.Errorf("it is larger than %d bytes", maxEnvFile)
 	}
 	f.envLines, err = parseEnvLines(string(text))
 	return info, err

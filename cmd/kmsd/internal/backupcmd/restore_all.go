@@ -174,7 +174,7 @@ func (c *Restore) prepare(ctx context.Context, std *cli.Streams, client *admincl
 	if isDirectory(c.File) && !opensAllOf(live, b) {
 		return nil, &cli.ExitError{Code: cli.ExitRefused, Err: fmt.Errorf("%s has a newer root key than the cluster: use --missing instead", c.File)}
 	}
-	if err := c.confirm(std, r, a); err != nil {
+	if err := c.confirm(ctx, std, r, a); err != nil {
 		return nil, err
 	}
 	id := service.NewUUID()

@@ -3,6 +3,7 @@ package backupcmd
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -18,7 +19,7 @@ import (
 
 // confirm prints what the restore changes and, without --yes, asks. The answer "keep" turns
 // --keep-newer on.
-func (c *Restore) confirm(std *cli.Streams, r *RestoreResult, a *adviser) error {
+func (c *Restore) confirm(ctx context.Context, std *cli.Streams, r *RestoreResult, a *adviser) error {
 	w := std.Err
 	if c.Yes && !c.JSON {
 		w = std.Out
@@ -39,11 +40,11 @@ func (c *Restore) confirm(std *cli.Streams, r *RestoreResult, a *adviser) error 
 	if !r.KeepNewer && slices.ContainsFunc(r.Changes, func(c fsm.Change) bool { return lossOf(&c) != noLoss }) {
 		question = "Type keep to restore but keep the newer keys, key material and values (as --keep-newer; recommended, except after a theft),\nor yes to remove them: "
 	}
-	if _, err := io.WriteString(w, question); err != nil {
+	answer, err := std.Prompt(ctx, question)
+	if err != nil {
 		return err
 	}
-	line, _ := bufio.NewReader(std.In).ReadString('\n') // no input counts as no
-	switch strings.TrimSpace(line) {
+	switch answer {
 	case "yes":
 		return nil
 	case "keep":

@@ -4,6 +4,8 @@ import (
 	"context"
 	"io"
 	"os"
+
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 )
 
 // Open opens a file, or standard input for "-".
@@ -22,8 +24,8 @@ func (s *Streams) ReadFile(ctx context.Context, path string, limit int) ([]byte,
 			return nil, err
 		}
 		defer f.Close()
-		data, err := io.ReadAll(io.LimitReader(f, int64(limit)+1))
-		if len(data) > limit {
+		data, err := bounded.ReadAll(f, limit)
+		if bounded.IsTooLong(err) {
 			return nil, Usagef("the input %q is longer than the limit of %d bytes", path, limit)
 		}
 		return data, err

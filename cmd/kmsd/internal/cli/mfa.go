@@ -10,9 +10,6 @@ import (
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
-// maxAnswer is the most bytes that are read for an MFA code.
-const maxAnswer = 1024
-
 var (
 	errNoTerminal = errors.New("there is no terminal")
 	errNoCode     = errors.New("the profile has mfa_serial: enter the device's six digits")
@@ -60,24 +57,12 @@ func (s *Streams) askForCode(device string) (string, error) {
 	return ask(terminal, terminal, question)
 }
 
-// ask prints a question and reads one line. It reads nothing beyond it, because the next question may need that.
+// ask prints a question and reads one line.
 func ask(in io.Reader, out io.Writer, question string) (string, error) {
 	if _, err := fmt.Fprint(out, question); err != nil {
 		return "", err
 	}
-	var line []byte
-	var next [1]byte
-	for len(line) < maxAnswer && next[0] != '\n' {
-		_, err := io.ReadFull(in, next[:])
-		if err != nil && len(line) == 0 {
-			return "", err
-		}
-		if err != nil {
-			break
-		}
-		line = append(line, next[0])
-	}
-	return strings.TrimSpace(string(line)), nil
+	return readAnswer(in)
 }
 
 func (s *Streams) terminal() (io.ReadWriteCloser, error) {

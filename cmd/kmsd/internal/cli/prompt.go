@@ -1,10 +1,10 @@
 package cli
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"strings"
 
@@ -27,9 +27,29 @@ func (s *Streams) Prompt(ctx context.Context, question string) (string, error) {
 		return "", err
 	}
 	return Interruptible(ctx, func() (string, error) {
-		line, _ := bufio.NewReader(s.In).ReadString('\n')
-		return strings.TrimSpace(line), nil
+		line, _ := readAnswer(s.In)
+		return line, nil
 	})
+}
+
+// maxAnswer is the most bytes that are read for an answer. A terminal's line has at most half as many.
+const maxAnswer = 8 << 10
+
+// readAnswer reads one line. It reads nothing beyond it, because the next question may need that.
+func readAnswer(in io.Reader) (string, error) {
+	var line []byte
+	var next [1]byte
+	for len(line) < maxAnswer && next[0] != '\n' {
+		_, err := io.ReadFull(in, next[:])
+		if err != nil && len(line) == 0 {
+			return "", err
+		}
+		if err != nil {
+			break
+		}
+		line = append(line, next[0])
+	}
+	return strings.TrimSpace(string(line)), nil
 }
 
 // PromptHidden asks for a line without echo. Standard input must be a terminal.

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -51,8 +52,8 @@ func (k publicKey) messageOf(file io.Reader) (message, error) {
 		mu, err := k.muOf(file)
 		return message{algorithm, "EXTERNAL_MU", mu}, err
 	}
-	data, err := io.ReadAll(io.LimitReader(file, maxRawMessage+1))
-	if err == nil && (len(data) == 0 || len(data) > maxRawMessage) {
+	data, err := bounded.ReadAll(file, maxRawMessage)
+	if bounded.IsTooLong(err) || err == nil && len(data) == 0 {
 		err = errors.New("an Ed25519 key signs only files of 1 to 4,096 bytes\nFor any size, create a P-256 key: kmsd key create NAME --type signing")
 	}
 	return message{algorithm, "RAW", data}, err

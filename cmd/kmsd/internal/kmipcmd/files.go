@@ -21,6 +21,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/kmip/kmipcert"
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -116,7 +117,7 @@ func (f *kmipFiles) resume(account, name string) (string, error) {
 }
 
 func (f *kmipFiles) isPending(name string) bool {
-	text, err := os.ReadFile(f.pendingPath(name))
+	text, err := bounded.ReadFile(f.pendingPath(name), bounded.DefaultLimit)
 	return err == nil && string(text) == name
 }
 
@@ -129,7 +130,7 @@ func (f *kmipFiles) generate() (crypto.Signer, error) {
 
 // readRequest returns only the signing request in a file, which may also hold its private key.
 func readRequest(path string) (string, error) {
-	text, err := os.ReadFile(path)
+	text, err := bounded.ReadFile(path, bounded.DefaultLimit)
 	if err != nil {
 		return "", fmt.Errorf("reading --csr: %w", err)
 	}
@@ -155,7 +156,7 @@ func (f *kmipFiles) abandon(name string, err error) error {
 }
 
 func (f *kmipFiles) savedKey(name string) (crypto.Signer, error) {
-	text, err := os.ReadFile(f.keyPath(name))
+	text, err := bounded.ReadFile(f.keyPath(name), bounded.DefaultLimit)
 	if err != nil {
 		return nil, err
 	}
@@ -184,7 +185,7 @@ func (f *kmipFiles) savedFingerprint(name string) (*string, error) {
 // save writes the certificates, and the combined file if the directory has the private key.
 func (f *kmipFiles) save(name string, out *admin.KMIPCredential) error {
 	files := map[string][]byte{kmipCAFile: []byte(out.CA), kmipCertFile: []byte(out.Certificate)}
-	if key, err := os.ReadFile(f.keyPath(name)); err == nil {
+	if key, err := bounded.ReadFile(f.keyPath(name), bounded.DefaultLimit); err == nil {
 		files[kmipBothFile] = slices.Concat(files[kmipCertFile], key)
 	}
 	err := durable.MkdirAll(f.dir(name))

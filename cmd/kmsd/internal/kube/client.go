@@ -16,10 +16,11 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 )
 
 const (
@@ -51,11 +52,11 @@ func NewClient(getenv func(string) string, dir string) (*Client, error) {
 	if host == "" || port == "" {
 		return nil, errors.New("this command runs only in a pod: KUBERNETES_SERVICE_HOST or KUBERNETES_SERVICE_PORT is not set")
 	}
-	namespace, err := os.ReadFile(filepath.Join(dir, "namespace"))
+	namespace, err := bounded.ReadFile(filepath.Join(dir, "namespace"), bounded.DefaultLimit)
 	if err != nil {
 		return nil, fmt.Errorf("reading the pod's namespace: %w", err)
 	}
-	ca, err := os.ReadFile(filepath.Join(dir, "ca.crt"))
+	ca, err := bounded.ReadFile(filepath.Join(dir, "ca.crt"), bounded.DefaultLimit)
 	if err != nil {
 		return nil, fmt.Errorf("reading the API server's CA: %w", err)
 	}
@@ -99,7 +100,7 @@ func (c *Client) do(ctx context.Context, method, path string, in, out any) error
 }
 
 func (c *Client) newRequest(ctx context.Context, method, path string, in any) (*http.Request, error) {
-	token, err := os.ReadFile(c.tokenFile) // the kubelet replaces it before it expires
+	token, err := bounded.ReadFile(c.tokenFile, bounded.DefaultLimit) // the kubelet replaces it before it expires
 	if err != nil {
 		return nil, fmt.Errorf("reading the pod's token: %w", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 )
 
 // DecryptCredentials adds to env the credentials of seals, decrypted as systemd will at the service's next
@@ -37,7 +38,7 @@ func (h Host) DecryptCredentials(ctx context.Context, env *config.Environment, c
 
 // DecryptFile returns the secret in a credential's file.
 func (h Host) DecryptFile(ctx context.Context, name, path string) ([]byte, error) {
-	credential, err := os.ReadFile(path)
+	credential, err := bounded.ReadFile(path, bounded.DefaultLimit)
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
@@ -24,7 +25,7 @@ func EnvironmentFile(configFile string) string {
 
 // LoadEnvironment gives this process the variables of the EnvironmentFile, if there is one.
 func LoadEnvironment(configFile string) error {
-	text, err := os.ReadFile(EnvironmentFile(configFile))
+	text, err := bounded.ReadFile(EnvironmentFile(configFile), bounded.DefaultLimit)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

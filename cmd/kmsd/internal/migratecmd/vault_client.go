@@ -11,7 +11,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -20,6 +19,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/transfer"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
@@ -56,7 +56,7 @@ func newVaultClient(std *cli.Streams, retry *transfer.Retrier) (*vaultClient, er
 		return nil, errors.New("set VAULT_ADDR to a URL such as https://vault.example.com:8200")
 	}
 	if home := std.Getenv("HOME"); token == "" && home != "" {
-		saved, _ := os.ReadFile(filepath.Join(home, ".vault-token")) // the next check reports a missing token
+		saved, _ := bounded.ReadFile(filepath.Join(home, ".vault-token"), bounded.DefaultLimit) // the next check reports a missing token
 		token = strings.TrimSpace(textfile.Decode(saved))
 	}
 	if token == "" || strings.ContainsFunc(token, unicode.IsControl) {
@@ -87,8 +87,8 @@ func vaultTLS(getenv func(string) string) (*tls.Config, error) {
 		config.RootCAs.AppendCertsFromPEM(bundle)
 	}
 	if path := getenv("VAULT_CLIENT_CERT"); path != "" {
-		certificate, certificateErr := os.ReadFile(path)
-		key, keyErr := os.ReadFile(getenv("VAULT_CLIENT_KEY"))
+		certificate, certificateErr := bounded.ReadFile(path, bounded.DefaultLimit)
+		key, keyErr := bounded.ReadFile(getenv("VAULT_CLIENT_KEY"), bounded.DefaultLimit)
 		pair, err := tls.X509KeyPair(textfile.PEM(certificate), textfile.PEM(key))
 		if err := cmp.Or(certificateErr, keyErr, err); err != nil {
 			return nil, fmt.Errorf("VAULT_CLIENT_CERT and VAULT_CLIENT_KEY: %w", err)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 )
@@ -60,10 +61,11 @@ func checkReplaceable(path string) error {
 		return err
 	case !info.Mode().IsRegular():
 		return errors.New("it is a link, a directory or a special file")
-	case info.Size() > maxDevEnvFile:
+	}
+	data, err := bounded.ReadFile(path, maxDevEnvFile)
+	if bounded.IsTooLong(err) {
 		return errForeign
 	}
-	data, err := os.ReadFile(path)
 	if err != nil {
 		return err
 	}

@@ -107,7 +107,7 @@ func (c *kubernetesRestore) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	b, err := backupfile.ReadStream(std.In)
+	b, err := cli.Interruptible(ctx, func() (*backupfile.Backup, error) { return backupfile.ReadStream(std.In) })
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package nodecmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -57,13 +58,13 @@ type kubernetesCredential struct {
 }
 
 // Run prints the credential.
-func (c *kubernetesCredential) Run(std *cli.Streams) error {
+func (c *kubernetesCredential) Run(ctx context.Context, std *cli.Streams) error {
 	flags := backupfile.RecoveryFlags{RecoveryIdentity: c.RecoveryIdentity}
 	keys, err := flags.Keys()
 	if err != nil {
 		return err
 	}
-	text, err := pod.DecryptCredential(std.In, keys.Identities)
+	text, err := cli.Interruptible(ctx, func() ([]byte, error) { return pod.DecryptCredential(std.In, keys.Identities) })
 	if err != nil {
 		return fmt.Errorf("decrypting the key root-credential of the cluster's ConfigMap, from standard input: %w", err)
 	}

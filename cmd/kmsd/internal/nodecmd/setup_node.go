@@ -16,6 +16,7 @@ import (
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 )
 
@@ -124,7 +125,7 @@ func (s *setupRun) createNode(ctx context.Context) (err error) {
 
 func (s *setupRun) recordCluster() error {
 	path := machine.ClusterIDFile(s.ConfigPath)
-	if text, err := os.ReadFile(path); err == nil && strings.TrimSpace(string(text)) == s.clusterID {
+	if text, err := bounded.ReadFile(path, bounded.DefaultLimit); err == nil && strings.TrimSpace(string(text)) == s.clusterID {
 		return nil
 	}
 	return durable.WriteFile(path, []byte(s.clusterID+"\n"))

@@ -1,6 +1,7 @@
 package pod
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"filippo.io/age/armor"
 
 	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 )
 
 // CredentialFormat is the AWS credentials file of a root user, with the account, the access key ID and the secret.
@@ -40,9 +42,13 @@ func encryptCredential(recipient, account string, root node.Credential) (string,
 // DecryptCredential returns the text of the root credential that the first pod has left in the
 // marker.
 func DecryptCredential(encrypted io.Reader, identities []age.Identity) ([]byte, error) {
-	r, err := age.Decrypt(armor.NewReader(io.LimitReader(encrypted, maxCredential)), identities...)
+	text, err := bounded.ReadAll(encrypted, maxCredential)
 	if err != nil {
 		return nil, err
 	}
-	return io.ReadAll(r)
+	r, err := age.Decrypt(armor.NewReader(bytes.NewReader(text)), identities...)
+	if err != nil {
+		return nil, err
+	}
+	return bounded.ReadAll(r, maxCredential)
 }

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/kube"
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
@@ -23,7 +23,7 @@ const (
 
 // fenced reports whether a fence applies to a generation. An I/O error counts as yes.
 func (v volume) fenced(f fence, generation string) bool {
-	text, err := os.ReadFile(v.path(string(f)))
+	text, err := bounded.ReadFile(v.path(string(f)), bounded.DefaultLimit)
 	return !errors.Is(err, fs.ErrNotExist) && (err != nil || string(text) == generation)
 }
 

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/kube"
 	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
@@ -112,7 +112,7 @@ func (p *Pod) join(ctx context.Context, marker *kube.ConfigMap) error {
 
 func (p *Pod) joinConfig(ctx context.Context, marker *kube.ConfigMap) (cluster.JoinConfig, error) {
 	pin, pinErr := pinOf(marker)
-	token, tokenErr := os.ReadFile(p.settings.TokenFile)
+	token, tokenErr := bounded.ReadFile(p.settings.TokenFile, bounded.DefaultLimit)
 	replicas, replicasErr := p.api.Replicas(ctx, p.set)
 	sealer, sealErr := p.openSeal(ctx)
 	cfg := cluster.JoinConfig{

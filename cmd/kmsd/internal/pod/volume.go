@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
@@ -63,7 +64,7 @@ func (v volume) hasNode() bool {
 }
 
 func (v volume) generation() (string, error) {
-	text, err := os.ReadFile(v.path(fileGeneration))
+	text, err := bounded.ReadFile(v.path(fileGeneration), bounded.DefaultLimit)
 	return strings.TrimSpace(string(text)), err
 }
 

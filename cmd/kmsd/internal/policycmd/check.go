@@ -2,11 +2,10 @@ package policycmd
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -15,6 +14,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/keyfile"
 	"github.com/kmsd/kmsd/iam"
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 )
@@ -49,8 +49,8 @@ const maxPolicyFile = 1 << 20
 var policyKinds = map[string]iam.Kind{"key": iam.KeyPolicy, "identity": iam.IdentityPolicy, "trust": iam.TrustPolicy}
 
 // Run checks the file with the parser that the service uses.
-func (c *policyCheckCmd) Run(std *cli.Streams) error {
-	data, err := c.read(std.In)
+func (c *policyCheckCmd) Run(ctx context.Context, std *cli.Streams) error {
+	data, err := readPolicy(ctx, std, c.File)
 	if err != nil {
 		return err
 	}
@@ -123,20 +123,20 @@ func (c *policyCheckCmd) noEffectWarnings(text string) (warnings []string) {
 	return warnings
 }
 
-func (c *policyCheckCmd) read(in io.Reader) ([]byte, error) {
-	if c.File != "-" {
-		f, err := os.Open(c.File)
+// readPolicy reads a file, or standard input for "-".
+func readPolicy(ctx context.Context, std *cli.Streams, path string) ([]byte, error) {
+	return cli.Interruptible(ctx, func() ([]byte, error) {
+		in, err := std.Open(path)
 		if err != nil {
 			return nil, err
 		}
-		defer f.Close()
-		in = f
-	}
-	data, err := io.ReadAll(io.LimitReader(in, maxPolicyFile+1))
-	if err == nil && len(data) > maxPolicyFile {
-		err = fmt.Errorf("%s is too large for a policy", c.File)
-	}
-	return data, err
+		defer in.Close()
+		data, err := bounded.ReadAll(in, maxPolicyFile)
+		if bounded.IsTooLong(err) {
+			return nil, fmt.Errorf("%s is too large for a policy: %w", path, err)
+		}
+		return data, err
+	})
 }
 
 // at returns a message prefix with the file name, line and column of an offset.

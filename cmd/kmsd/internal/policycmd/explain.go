@@ -64,7 +64,7 @@ func (c *Explain) Run(ctx context.Context, std *cli.Streams) error {
 	if in.Context, err = parseContext(c.Context); err != nil {
 		return &cli.ExitError{Code: cli.ExitUsage, Err: err}
 	}
-	if err := c.addSessionAndGrant(in, std.In); err != nil {
+	if err := c.addSessionAndGrant(ctx, std, in); err != nil {
 		return &cli.ExitError{Code: cli.ExitUsage, Err: err}
 	}
 	if c.Who {

@@ -1,18 +1,19 @@
 package policycmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // addSessionAndGrant puts --session-policy and --grant into the request.
-func (c *Explain) addSessionAndGrant(in *admin.ExplainRequest, stdin io.Reader) error {
+func (c *Explain) addSessionAndGrant(ctx context.Context, std *cli.Streams, in *admin.ExplainRequest) error {
 	if c.Grant != "" {
 		in.GrantID = &c.Grant
 	}
@@ -22,7 +23,7 @@ func (c *Explain) addSessionAndGrant(in *admin.ExplainRequest, stdin io.Reader) 
 	case c.Who:
 		return errors.New("--session-policy is for one principal, and cannot be used with --who")
 	}
-	data, err := (&policyCheckCmd{File: c.SessionPolicy}).read(stdin)
+	data, err := readPolicy(ctx, std, c.SessionPolicy)
 	if err != nil {
 		return fmt.Errorf("--session-policy: %w", err)
 	}

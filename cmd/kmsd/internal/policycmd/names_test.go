@@ -23,7 +23,7 @@ func warningsOf(t *testing.T, elements string) string {
 	t.Helper()
 	var out strings.Builder
 	c := policyCheckCmd{Kind: "identity", File: testtext.WriteFile(t, `{"Version":"2012-10-17","Statement":{"Effect":"Deny",`+elements+`}}`)}
-	if err := c.Run(cli.NewStreams(cli.Process{Stdout: &out, Stderr: t.Output()})); err != nil {
+	if err := c.Run(t.Context(), cli.NewStreams(cli.Process{Stdout: &out, Stderr: t.Output()})); err != nil {
 		t.Errorf("%s: %v", elements, err)
 	}
 	_, warnings, _ := strings.Cut(out.String(), "\n")
@@ -103,7 +103,7 @@ func TestPolicyCheckPlacesAndBoundsWarnings(t *testing.T) {
 		"Warning: " + file + ", line 3, column 24: there is no condition key aws:Frobnicate.\n"
 	var out strings.Builder
 	c := policyCheckCmd{Kind: "auto", File: file}
-	if err := c.Run(cli.NewStreams(cli.Process{Stdout: &out, Stderr: t.Output()})); err != nil || out.String() != want {
+	if err := c.Run(t.Context(), cli.NewStreams(cli.Process{Stdout: &out, Stderr: t.Output()})); err != nil || out.String() != want {
 		t.Errorf("got %s, %v, want %s", &out, err, want)
 	}
 	got := warningsOf(t, `"Resource":"*","Action":[`+strings.Repeat(`"kms:x",`, 200)+`"kms:*"]`)
