@@ -36,8 +36,10 @@ func (r *AdminRemote) prepare(_ context.Context, std *cli.Streams, _ *kong.Conte
 	case configured.Login != kmsclient.LoginIrrelevant:
 		return &r.admin, cli.Usagef("name the cluster's URL with --endpoint, or your login with --profile %s", kmsclient.LoginProfile)
 	}
-	return &r.admin, configError{cli.Usagef("name the cluster's URL with --endpoint or AWS_ENDPOINT_URL")}
+	return &r.admin, configError{errNoCluster}
 }
+
+var errNoCluster = cli.Usagef("name the cluster's URL with --endpoint or AWS_ENDPOINT_URL")
 
 // Resolved returns the client of AWS's APIs at the same endpoint.
 func (r *AdminRemote) Resolved() *kmsclient.Client { return r.admin.resolved }

@@ -20,8 +20,8 @@ var (
 
 // A savedLogin is the profile of kmsd login, with the variables that keep a command from using it.
 type savedLogin struct {
-	region, caFile string
-	urls           []string
+	name, region, caFile string
+	urls                 []string
 	// hiddenBy select another profile, endpoint or credential. otherRegion and otherCA replace only that setting.
 	hiddenBy, otherRegion, otherCA []string
 	// selected is set if a flag or a variable names the profile. needsSelection is set if one has to.
@@ -37,7 +37,7 @@ func findLogin(ctx context.Context, std *cli.Streams, profileFlag string) *saved
 	if profileFlag != "" && profileFlag != kmsclient.LoginProfile {
 		return nil
 	}
-	l := readLogin(ctx, std.Getenv)
+	l := readLogin(ctx, std.Getenv, kmsclient.LoginProfile)
 	if l == nil {
 		l = readLoginInHome(ctx, std)
 	}
@@ -57,19 +57,19 @@ func findLogin(ctx context.Context, std *cli.Streams, profileFlag string) *saved
 	return l
 }
 
-// readLogin returns the login in the files that an environment selects, or nil.
-func readLogin(ctx context.Context, getenv func(string) string) *savedLogin {
+// readLogin returns a login in the files that an environment selects, or nil.
+func readLogin(ctx context.Context, getenv func(string) string, name string) *savedLogin {
 	if getenv(kmsclient.HomeVariable) == "" && getenv("AWS_CONFIG_FILE") == "" {
 		return nil
 	}
 	files := kmsclient.FindProfileFiles(getenv)
-	profile, err := files.Read(ctx, kmsclient.LoginProfile)
+	profile, err := files.Read(ctx, name)
 	hasCredential := profile.Credentials.HasKeys() || profile.CredentialProcess != ""
 	if err != nil || !hasCredential || kmsclient.CheckEndpoint(profile.BaseEndpoint) != nil {
 		return nil
 	}
-	urls := files.Endpoints(kmsclient.LoginProfile, profile.BaseEndpoint)
-	return &savedLogin{region: profile.Region, caFile: profile.CustomCABundle, urls: urls, needsSelection: files.DefaultSelectsTarget(ctx)}
+	urls := files.Endpoints(name, profile.BaseEndpoint)
+	return &savedLogin{name: name, region: profile.Region, caFile: profile.CustomCABundle, urls: urls, needsSelection: files.DefaultSelectsTarget(ctx)}
 }
 
 // readLoginInHome returns the login in ~/.aws if variables select other files, or nil.
@@ -78,7 +78,7 @@ func readLoginInHome(ctx context.Context, std *cli.Streams) *savedLogin {
 		return nil
 	}
 	onlyHome := map[string]string{kmsclient.HomeVariable: std.Getenv(kmsclient.HomeVariable)}
-	l := readLogin(ctx, func(name string) string { return onlyHome[name] })
+	l := readLogin(ctx, func(name string) string { return onlyHome[name] }, kmsclient.LoginProfile)
 	if l != nil {
 		l.hiddenBy = setOtherThan(std, "", fileVariables...)
 	}

@@ -1,6 +1,7 @@
 package target
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -23,38 +24,41 @@ import (
 var regionalCodes = []string{"AccessDeniedException", "NotFoundException", "ResourceNotFoundException", "ParameterNotFound"}
 
 // credentialCodes are the other errors that a call with the wrong credential gets.
-var credentialCodes = []string{"AccessDenied", "UnrecognizedClientException", "InvalidClientTokenId", "InvalidSignatureException", "ExpiredTokenException"}
+var credentialCodes = []string{
+	"AccessDenied", "UnrecognizedClientException", "InvalidClientTokenId", "InvalidSignatureException", "SignatureDoesNotMatch",
+	"ExpiredTokenException", "ExpiredToken",
+}
 
 // A configError means that the AWS configuration cannot be loaded, or names no cluster.
 type configError struct{ error }
 
 func (e configError) Unwrap() error { return e.error }
 
-// explainVariables adds to a command's error which variables have overridden the user's login, if that may be
-// the cause. admin is nil unless the command uses the admin API.
+// explainVariables adds to a command's error which variables have overridden the user's login. It returns nil
+// if they are not the cause. admin is nil unless the command uses the admin API.
 func (s *Server) explainVariables(ctx context.Context, std *cli.Streams, parsed *kong.Context, admin *Admin, err error) error {
 	if !dependsOnTarget(err) || (admin != nil && admin.meansLocalNode(std)) {
-		return err
+		return nil
 	}
 	l := findLogin(ctx, std, s.Profile)
 	if l == nil {
-		return err
+		return nil
 	}
 	given := flagsOf(parsed).given
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	if given["endpoint"] && !untrusted && !slices.ContainsFunc(s.Endpoint, l.hasURL) {
-		return err // the user has named another cluster
+		return nil // the user has named another cluster
 	}
 	if !untrusted && l.isUnreachable(err) {
-		return err // the login would fail in the same way
+		return nil // the login would fail in the same way
 	}
 	if len(l.hiddenBy) > 0 && s.answeredByChosenCluster(ctx, std, err) {
-		return err // repeated with the login, the command would change another cluster or have other rights
+		return nil // repeated with the login, the command would change another cluster or have other rights
 	}
 	if l.isHiddenByRejectedKey(std, err) {
 		return fmt.Errorf("%w\n%s", err, replacedKeyAdvice)
 	}
-	l.startsProgram = strings.HasPrefix(parsed.Command(), "run ")
+	l.startsProgram = startsProgram(parsed)
 	needsEndpoint := admin != nil && admin.ignoresLogin() && !given["endpoint"]
 	l.needsSelection = l.needsSelection || given["endpoint"] || s.servesMachine
 	l.withoutFlags = s.isPlugin
@@ -68,14 +72,14 @@ func (s *Server) explainVariables(ctx context.Context, std *cli.Streams, parsed 
 	case len(l.hiddenBy) > 0:
 		return fmt.Errorf("%w\n%s", err, l.hiddenAdvice())
 	case l.needsSelection && !l.selected:
-		return err // the command would not use the login without the variables either
+		return nil // the command would not use the login without the variables either
 	case len(l.otherCA) > 0 && untrusted && !given["ca-bundle"]:
 		return fmt.Errorf("%w\nAWS_CA_BUNDLE replaces your login's CA.\nTo use the login's, run: %s", err, safetext.UnsetVariables("AWS_CA_BUNDLE"))
 	case len(l.otherRegion) > 0 && isRegional && !namesRegion:
 		return fmt.Errorf("%w\nThe Region %s comes from %s, but your login's is %s.\nTo use the login's, run: %s",
 			err, safetext.Line(std.Getenv(l.otherRegion[0])), l.otherRegion[0], l.region, safetext.UnsetVariables(l.otherRegion...))
 	}
-	return err
+	return nil
 }
 
 // replacedKeyAdvice does not offer the login, with which a service would get the person's rights.
@@ -83,10 +87,19 @@ const replacedKeyAdvice = "The access key comes from AWS_ACCESS_KEY_ID. If it wa
 
 // isHiddenByRejectedKey reports whether the variables, like an application's, name both a cluster and an access key that it rejects.
 func (l *savedLogin) isHiddenByRejectedKey(std *cli.Streams, err error) bool {
-	isRejected := codeOf(err) != "AccessDenied" && slices.Contains(credentialCodes, codeOf(err))
-	namesCluster := std.Getenv("AWS_ENDPOINT_URL") != "" || std.Getenv("KMSD_ENDPOINT") != ""
-	return isRejected && namesCluster && l.isHiddenByKey()
+	return isRejection(err) && variablesNameCluster(std) && l.isHiddenByKey()
 }
+
+// isRejection reports whether the server has not accepted the credentials, as opposed to denying them a permission.
+func isRejection(err error) bool {
+	return codeOf(err) != "AccessDenied" && slices.Contains(credentialCodes, codeOf(err))
+}
+
+func variablesNameCluster(std *cli.Streams) bool {
+	return std.Getenv("AWS_ENDPOINT_URL") != "" || std.Getenv("KMSD_ENDPOINT") != ""
+}
+
+func startsProgram(parsed *kong.Context) bool { return strings.HasPrefix(parsed.Command(), "run ") }
 
 func (l *savedLogin) isHiddenByKey() bool { return slices.Contains(l.hiddenBy, "AWS_ACCESS_KEY_ID") }
 
@@ -99,7 +112,7 @@ func (l *savedLogin) isUnreachable(err error) bool {
 // ExplainForPlugin is explainVariables for an error that another program prints. Its user cannot pass flags.
 func (s *Server) ExplainForPlugin(ctx context.Context, std *cli.Streams, parsed *kong.Context, err error) error {
 	s.isPlugin = true
-	return s.explainVariables(ctx, std, parsed, nil, err)
+	return cmp.Or(s.explainVariables(ctx, std, parsed, nil, err), err)
 }
 
 // checkHidingCredential fails if the login's cluster rejects a credential that variables have put in the login's

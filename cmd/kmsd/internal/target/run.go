@@ -34,7 +34,10 @@ func Run(ctx context.Context, std *cli.Streams, parsed *kong.Context) error {
 	server := command.serverFlags()
 	std.Target = server.Flags(std)
 	admin, err := run(ctx, std, parsed)
-	return server.explainVariables(ctx, std, parsed, admin, err)
+	if explained := server.explainVariables(ctx, std, parsed, admin, err); explained != nil {
+		return explained
+	}
+	return server.offerLogins(ctx, std, parsed, admin, err)
 }
 
 // run runs the command, and returns its Admin if it has one.
@@ -62,7 +65,7 @@ func (a *Admin) explain(err error) error {
 	case errors.Is(err, adminclient.ErrNoCredentials) && a.reach.Has(Account):
 		const own = "this command needs your credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE"
 		text := strings.Replace(err.Error(), adminclient.ErrNoCredentials.Error(), own, 1) // not the operator's
-		return configError{cli.Usagef("%s", text)}
+		return &cli.ExitError{Code: cli.ExitUsage, Err: cli.Summaryf(err, "%s", text)}
 	case errors.Is(err, adminclient.ErrNoCredentials):
 		return &cli.ExitError{Code: cli.ExitUsage, Err: err}
 	case !called:

@@ -1,0 +1,94 @@
+package commandtest
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/test/sweep"
+)
+
+// logInAs saves the root's login under a name.
+func (s *appSite) logInAs(laptop *servedNode, profile string) {
+	key := s.created.AccessKeyID + " " + s.created.SecretAccessKey
+	got := laptop.runWithInput(key, "login", s.env["AWS_ENDPOINT_URL"], "--region", testRegion, "--ca-bundle", s.created.CAFile, "--profile", profile)
+	s.wantPrinted(got, cli.ExitOK, "Saved the profile")
+}
+
+func TestErrorsAboutCredentialsOfferALogin(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		url := s.env["AWS_ENDPOINT_URL"]
+		endpoint := " --endpoint " + url + " --ca-bundle " + s.created.CAFile
+		for _, profile := range []string{"kmsd", "prod"} {
+			laptop := s.newLaptop()
+			s.logInAs(laptop, profile)
+			laptop.addAWSProfile("work")
+			flag := "--profile " + profile
+			type offer struct {
+				variables, line string
+				code            int
+				flags           string
+			}
+			offers := []offer{
+				{"", "token create" + endpoint, cli.ExitUsage, flag},
+				{"", "key list" + endpoint, cli.ExitUsage, flag},
+				{"", "secret list" + endpoint, cli.ExitUsage, flag},
+				{"", "console" + endpoint, cli.ExitUsage, flag},
+				{"", "encrypt --key shop --region " + testRegion + endpoint, cli.ExitFailed, flag},
+				{"", "secret list --profile work" + endpoint, cli.ExitRefused, flag},
+				{"", "token create", cli.ExitUsage, "--endpoint " + url + " " + flag},
+			}
+			if profile == "prod" { // commands use the other by themselves, or name the variables that hide it
+				offers = append(offers,
+					offer{"", "secret list", cli.ExitUsage, flag},
+					offer{"", "console", cli.ExitUsage, "--endpoint " + url + " " + flag},
+					offer{"AWS_ENDPOINT_URL=" + url + "/", "whoami", cli.ExitUsage, flag},
+					offer{keyForAWS, "whoami" + endpoint, cli.ExitRefused, flag},
+					offer{keyForAWS, "members" + endpoint, cli.ExitRefused, flag},
+				)
+			}
+			for _, c := range offers {
+				got := laptop.runWithVariables(c.variables, "text", c.line)
+				if got.code != c.code || !strings.HasSuffix(got.err, c.flags+"\n") || strings.Count(got.err, flag) != 1 {
+					t.Errorf("%+v: got %+v", c, got)
+				}
+				if got := laptop.runWithVariables(c.variables, "text", c.line+" "+c.flags); got.code != cli.ExitOK {
+					t.Errorf("%+v: got %+v with the offered flags", c, got)
+				}
+			}
+		}
+	})
+}
+
+func TestErrorsOfferNoUnsuitableLogin(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		url := s.env["AWS_ENDPOINT_URL"]
+		endpoint := " --endpoint " + url + " --ca-bundle " + s.created.CAFile
+		laptop := s.newLaptop()
+		s.logInAs(laptop, "prod")
+		laptop.addAWSProfile("revoked")
+		laptop.addAWSProfile("aws")
+		path := laptop.env["AWS_CONFIG_FILE"]
+		others := "\n[profile revoked]\nendpoint_url = " + url + "\n[profile aws]\nendpoint_url = https://kms.us-east-1.amazonaws.com\n" +
+			"[profile empty]\nendpoint_url = " + url + "\n"
+		mustWork(t, os.WriteFile(path, []byte(savedIn(path).out+others), 0o600))
+		ownKey := "AWS_ACCESS_KEY_ID=" + s.created.AccessKeyID + " AWS_SECRET_ACCESS_KEY=" + s.created.SecretAccessKey
+		for why, c := range map[string][2]string{
+			"another cluster":       {"", "secret list --endpoint https://" + s.freeAddr()},
+			"another person":        {"", "secret list --profile revoked" + endpoint},
+			"an application's key":  {keyForAWS + " AWS_ENDPOINT_URL=" + url, "secret list --ca-bundle " + s.created.CAFile},
+			"a service":             {keyForAWS, "run --env A=secret:db" + endpoint + " -- true"},
+			"accepted credentials":  {ownKey, "secret get absent" + endpoint},
+			"no need of any at all": {keyForAWS, "token create --data " + s.data},
+		} {
+			if got := laptop.runWithVariables(c[0], "", c[1]); got.code == cli.ExitOK || strings.Contains(got.err, "--profile prod") {
+				t.Errorf("%s: got %+v", why, got)
+			}
+		}
+		if got := laptop.run("secret", "list"); strings.Count(got.err, "For your login") != 2 {
+			t.Errorf("got %+v, want only prod and revoked", got)
+		}
+	})
+}

@@ -1,0 +1,129 @@
+package target
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/adminclient"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
+)
+
+// offerLogins adds the flags of the user's logins to an error about missing or rejected credentials. admin is nil
+// unless the command uses the admin API.
+func (s *Server) offerLogins(ctx context.Context, std *cli.Streams, parsed *kong.Context, admin *Admin, err error) error {
+	if !dependsOnTarget(err) || s.isPlugin {
+		return err
+	}
+	options := s.Options("")
+	options.UseLogin = !s.servesMachine && (admin == nil || admin.useLogin)
+	client, unresolved := Resolve(ctx, std, options)
+	if unresolved != nil {
+		return err
+	}
+	used := client.Target()
+	if admin != nil {
+		used.Endpoints = admin.Endpoint
+	}
+	isMissing := lacksCredentials(err, used)
+	if !isMissing && !s.mayReplaceRejected(std, parsed, admin, err) {
+		return err
+	}
+	logins := readLogins(ctx, std.Getenv)
+	var advice string
+	switch {
+	case len(used.Endpoints) > 0:
+		advice = s.offerForEndpoint(logins, used)
+	case isMissing || admin != nil: // otherwise AWS has rejected the credentials
+		advice = offerAll(logins, used, admin != nil)
+	}
+	if advice == "" {
+		return err
+	}
+	return fmt.Errorf("%w%s", err, advice)
+}
+
+// lacksCredentials reports whether a command has failed because nothing selects credentials, or a cluster for them.
+func lacksCredentials(err error, used kmsclient.Target) bool {
+	causes := []error{adminclient.ErrNoCredentials, kmsclient.ErrNoCredentials, kmsclient.ErrNoEndpoint, errNoCluster}
+	if slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) }) {
+		return true
+	}
+	return used.CredentialsFrom == "" && kmsclient.AskedMetadataService(err)
+}
+
+// mayReplaceRejected reports whether credentials were rejected whose place a person's login may take. It must not
+// take that of a service's access key.
+func (s *Server) mayReplaceRejected(std *cli.Streams, parsed *kong.Context, admin *Admin, err error) bool {
+	switch {
+	case !isRejection(err):
+		return false
+	case hasTwoSides(parsed): // they may be the source's
+		return false
+	case admin != nil && admin.mayOmitSignature && !admin.HasEndpoint(): // it needs none
+		return false
+	}
+	usesKeyVariable := s.Profile == "" && std.Getenv("AWS_ACCESS_KEY_ID") != ""
+	mayBeService := variablesNameCluster(std) || startsProgram(parsed)
+	return !usesKeyVariable || !mayBeService
+}
+
+// readLogins returns the profiles that have an endpoint and a credential, as kmsd login saves them.
+func readLogins(ctx context.Context, getenv func(string) string) (logins []*savedLogin) {
+	for _, name := range kmsclient.FindProfileFiles(getenv).NamesWithEndpoint() {
+		l := readLogin(ctx, getenv, name)
+		if l != nil && !(kmsclient.Target{Endpoints: l.urls}).IsAWS() {
+			logins = append(logins, l)
+		}
+	}
+	return logins
+}
+
+// offerForEndpoint returns a line that names the logins for the command's endpoint. It returns "" if the command
+// has used one of them, because another would act as someone else.
+func (s *Server) offerForEndpoint(logins []*savedLogin, used kmsclient.Target) string {
+	var flags []string
+	for _, l := range logins {
+		if !slices.ContainsFunc(used.Endpoints, l.hasURL) {
+			continue
+		}
+		if l.isUsedBy(used) {
+			return ""
+		}
+		flags = append(flags, "--profile "+l.name)
+	}
+	if len(flags) == 0 {
+		return ""
+	}
+	verb := "Add"
+	if s.Profile != "" {
+		verb = "Use"
+	}
+	return "\nYou have a login for this endpoint. " + verb + " " + strings.Join(flags, " or ")
+}
+
+// offerAll returns a line for each login, for a command that has no endpoint.
+func offerAll(logins []*savedLogin, used kmsclient.Target, needsEndpoint bool) (advice string) {
+	for _, l := range logins {
+		isOffered := l.name == kmsclient.LoginProfile && used.Login == kmsclient.LoginUnused // by SuggestEndpoint or a warning
+		url := safetext.ShellWord(l.urls[0])
+		switch {
+		case isOffered || l.isUsedBy(used):
+		case needsEndpoint:
+			advice += "\nFor your login " + l.name + ", add: --endpoint " + url + " --profile " + l.name
+		default:
+			advice += "\nFor your login at " + url + ", add: --profile " + l.name
+		}
+	}
+	return advice
+}
+
+func (l *savedLogin) isUsedBy(used kmsclient.Target) bool {
+	return used.CredentialsFrom == "profile "+l.name
+}
