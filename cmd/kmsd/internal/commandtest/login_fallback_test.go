@@ -24,7 +24,7 @@ func TestLoginServesANewShell(t *testing.T) {
 		down := "https://" + n.freeAddr()
 		laptop.env["AWS_DEFAULT_PROFILE"] = "other"
 		exports := "unset AWS_DEFAULT_PROFILE\nexport AWS_PROFILE=kmsd\nexport AWS_SDK_LOAD_CONFIG=1 AWS_ENDPOINT_URL=" + down + ` AWS_CA_BUNDLE=\S+kmsd.pem NODE_EXTRA_CA_CERTS=\S+kmsd.pem\n$`
-		want(cli.ExitOK, "daily commands use it.*call Amazon.*"+exports, "login "+down+","+url+" --region eu-west-3 --ca-bundle "+n.created.CAFile)
+		want(cli.ExitOK, "calling Amazon.*"+exports, "login "+down+","+url+" --region eu-west-3 --ca-bundle "+n.created.CAFile)
 		delete(laptop.env, "AWS_DEFAULT_PROFILE")
 
 		for _, line := range []string{

@@ -20,8 +20,6 @@ var overriding = []string{
 	"AWS_DEFAULT_PROFILE", "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "AWS_ACCESS_KEY", "AWS_SECRET_KEY",
 }
 
-const oldClientsNotice = "The AWS CLI before 2.13 and boto3 before 1.28 call Amazon even so: pass them --endpoint-url or endpoint_url."
-
 // report says what uses the profile, and prints the shell commands that make everything else use it.
 func (c *Login) report(ctx context.Context, std *cli.Streams, principal string) error {
 	if c.JSON {
@@ -35,35 +33,38 @@ func (c *Login) report(ctx context.Context, std *cli.Streams, principal string) 
 	fmt.Fprintf(std.Err, "Saved the profile %s for %s.\n", c.Profile, safetext.Line(principal))
 	isHidden := c.warnIfHidden(ctx, std)
 	set := slices.DeleteFunc(slices.Clone(overriding), func(name string) bool { return std.Getenv(name) == "" })
-	users := c.whoUsesProfile(ctx, std)
-	profile := []string{"AWS_PROFILE", c.Profile}
-	if std.OnTerminal() && users == dailyCommands && len(set) == 0 && !isHidden {
-		fmt.Fprintln(std.Err, "kmsd is ready to use. AWS's own tools call Amazon unless you also run:")
-		err := std.Printf("%s\n", safetext.SetVariables(slices.Concat(profile, c.sdkVariables(std))...))
-		c.printNotices(std)
-		return err
+	needsFlag := c.flagNotice(ctx, std)
+	if needsFlag != "" {
+		fmt.Fprintln(std.Err, needsFlag)
 	}
-	fmt.Fprintln(std.Err, users)
-	fmt.Fprintln(std.Err, "To select it for all commands, and to keep AWS's tools and SDKs from calling Amazon, run:")
+	if needsFlag == "" && len(set) == 0 && !isHidden {
+		fmt.Fprintln(std.Err, "kmsd is ready to use. AWS's own tools call Amazon unless you also run:")
+	} else {
+		fmt.Fprintln(std.Err, "To select it for all commands, and to keep AWS's tools and SDKs from calling Amazon, run:")
+	}
 	if len(set) > 0 {
 		fmt.Fprintln(std.Out, safetext.UnsetVariables(set...))
 	}
-	err := std.Printf("%s\n%s\n", safetext.SetVariables(profile...), safetext.SetVariables(c.sdkVariables(std)...))
-	c.printNotices(std)
-	return err
+	return c.printVariables(std)
 }
 
-// printNotices follows sdkVariables.
-func (c *Login) printNotices(std *cli.Streams) {
-	fmt.Fprintln(std.Err, oldClientsNotice)
-	if c.suggestsNodeCAs(std) {
+// printVariables prints the commands that select the profile. Only a script gets NODE_EXTRA_CA_CERTS, which few
+// people need, and only if it is not set: it takes one file, which may have a company's CA.
+func (c *Login) printVariables(std *cli.Streams) error {
+	profile := []string{"AWS_PROFILE", c.Profile}
+	forSDKs := c.sdkVariables()
+	if std.OnTerminal() {
+		return std.Printf("%s\n", safetext.SetVariables(slices.Concat(profile, forSDKs)...))
+	}
+	setsNodeCAs := c.caFile != "" && std.Getenv("NODE_EXTRA_CA_CERTS") == ""
+	if setsNodeCAs {
+		forSDKs = append(forSDKs, "NODE_EXTRA_CA_CERTS", c.caFile)
+	}
+	err := std.Printf("%s\n%s\n", safetext.SetVariables(profile...), safetext.SetVariables(forSDKs...))
+	if setsNodeCAs {
 		fmt.Fprintln(std.Err, "Leave out NODE_EXTRA_CA_CERTS unless a Node.js program calls kmsd: it then trusts the CA for every site.")
 	}
-}
-
-// suggestsNodeCAs is false if the variable is set, because it takes one file, which may have a company's CA.
-func (c *Login) suggestsNodeCAs(std *cli.Streams) bool {
-	return c.caFile != "" && std.Getenv("NODE_EXTRA_CA_CERTS") == ""
+	return err
 }
 
 // warnIfHidden reports whether this shell's variables keep kmsd from using the new login, and names them.
@@ -80,21 +81,16 @@ func (c *Login) warnIfHidden(ctx context.Context, std *cli.Streams) bool {
 }
 
 // sdkVariables returns names and values for the SDKs that take a profile's credential, but not its endpoint or its CA.
-func (c *Login) sdkVariables(std *cli.Streams) []string {
+func (c *Login) sdkVariables() []string {
 	variables := []string{"AWS_SDK_LOAD_CONFIG", "1", "AWS_ENDPOINT_URL", c.urls[0]}
-	if c.caFile == "" {
-		return variables
-	}
-	variables = append(variables, "AWS_CA_BUNDLE", c.caFile)
-	if c.suggestsNodeCAs(std) {
-		variables = append(variables, "NODE_EXTRA_CA_CERTS", c.caFile)
+	if c.caFile != "" {
+		variables = append(variables, "AWS_CA_BUNDLE", c.caFile)
 	}
 	return variables
 }
 
-const dailyCommands = "kmsd's daily commands use it in every shell whose variables name no other profile, endpoint or credential."
-
-func (c *Login) whoUsesProfile(ctx context.Context, std *cli.Streams) string {
+// flagNotice says that commands need --profile. It returns "" if they find the profile by themselves.
+func (c *Login) flagNotice(ctx context.Context, std *cli.Streams) string {
 	switch {
 	case c.Profile == "default":
 	case c.Profile != kmsclient.LoginProfile:
@@ -102,5 +98,5 @@ func (c *Login) whoUsesProfile(ctx context.Context, std *cli.Streams) string {
 	case kmsclient.FindProfileFiles(std.Getenv).DefaultSelectsTarget(ctx):
 		return "Commands use it only with --profile " + c.Profile + ", because your default profile names an endpoint or a credential."
 	}
-	return dailyCommands
+	return ""
 }
