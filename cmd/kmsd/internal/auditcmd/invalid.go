@@ -126,7 +126,7 @@ func (s *InvalidSummary) print(std *cli.Streams, asJSON bool) (err error) {
 		err = std.Table(rows...)
 	}
 	if s.overLimit {
-		fmt.Fprintf(std.Err, "These are the newest %d sources. There are more: --limit=0 shows all.\n", s.limit)
+		fmt.Fprintln(std.Err, newest(s.limit, "source"), "There are more: --limit=0 shows all.")
 	}
 	if s.Unlisted > 0 {
 		fmt.Fprintf(std.Err, "Not listed: %s beyond the nodes' limits, with any credential.\n", plural.Counted(int(s.Unlisted), "attempt"))

@@ -16,8 +16,9 @@ import (
 )
 
 // identityName names the person behind a call, and the role. It puts a verified address in angle brackets
-// and a subject in square brackets, which no name of a user, a role or a session can contain.
-func identityName(c *trail.Caller) string {
+// and a subject in square brackets, which no name of a user, a role or a session can contain. Without
+// withSession, it leaves out the name that a user has given to the session.
+func identityName(c *trail.Caller, withSession bool) string {
 	p := &c.Person
 	role := string(c.RoleARN)
 	role = role[strings.LastIndexByte(role, '/')+1:]
@@ -30,7 +31,9 @@ func identityName(c *trail.Caller) string {
 		person = "[" + string(p.Subject) + "]"
 	case p.UserID != nil && kms.PrincipalType(c.Type) == kms.PrincipalAssumedRole:
 		person = cmp.Or(string(p.UserName()), string(p.UserID))
-		role = session
+		if withSession {
+			role = session
+		}
 	default:
 		return session
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"slices"
 	"strings"
 	"time"
 
@@ -26,10 +25,11 @@ type RecordPrinter struct {
 	warn      func(*trail.Event)
 	hasHeader bool
 	// pending are the rows that flush has yet to print, and widths are those of the columns so far.
-	pending [][]string
+	pending []row
 	widths  [5]int
-	// omittedDate is today's date if the table has no room for it.
-	omittedDate string
+	// layout is chosen for the first rows. If it omits dates, date is the one that applies to the next row.
+	layout layout
+	date   string
 	// account is that of the first row. Rows name theirs only once namesAccounts says that there are several.
 	account       string
 	namesAccounts bool
@@ -109,57 +109,36 @@ func (p *RecordPrinter) event(e *trail.Event) error {
 		p.hidden++
 		return nil
 	}
-	if !p.hasHeader {
-		p.hasHeader = true
+	if !p.hasHeader && len(p.pending) == 0 {
 		p.account = string(e.Account)
-		p.pending = append(p.pending, []string{"TIME", "WHO", "OPERATION", "ANSWER", "ON"})
-	}
-	answer := "ok"
-	if e.Outcome() != trail.OutcomeSucceeded {
-		answer = cmp.Or(string(e.ErrorCode), "failed")
-	}
-	on := ""
-	if resources := e.ResourceRefs(); len(resources) > 0 {
-		name := string(resources[0].Name)
-		on = cmp.Or(p.Aliases[name], string(resources[0].ValueName()), name[strings.LastIndexByte(name, ':')+1:])
 	}
 	p.namesAccounts = p.namesAccounts || string(e.Account) != p.account
-	if p.namesAccounts {
-		on = strings.TrimSpace(on + " in " + string(e.Account))
-	}
-	who := callerName(&e.Caller)
-	if p.width > 0 && who != "" && who == string(e.Caller.UID) {
-		who = "local user " + who
-	}
-	p.pending = append(p.pending, []string{time.Unix(e.Time, 0).Format(time.DateTime), who, string(e.Name), answer, on})
+	p.pending = append(p.pending, p.rowOf(e))
 	return nil
 }
 
-// maxColumn keeps one long name from widening every row.
-const maxColumn = 40
-
-// widen returns the widths that the columns need for more rows.
-func widen(widths [5]int, rows [][]string) [5]int {
-	for _, row := range rows {
-		for i, cell := range row {
-			if width := cli.CellWidth(cell); width <= maxColumn {
-				widths[i] = max(widths[i], width)
-			}
-		}
+func (p *RecordPrinter) rowOf(e *trail.Event) row {
+	r := row{time: time.Unix(e.Time, 0), operation: string(e.Name), answer: "ok"}
+	if e.Outcome() != trail.OutcomeSucceeded {
+		r.answer = cmp.Or(string(e.ErrorCode), "failed")
 	}
-	return widths
-}
-
-// dateToOmit returns today's date if the first rows are all from today and too wide with it, and otherwise "".
-func dateToOmit(rows [][]string, limit int) string {
-	today := time.Now().Format(time.DateOnly + " ")
-	widths := widen([5]int{}, rows)
-	isOlder := func(row []string) bool { return !strings.HasPrefix(row[0], today) }
-	isTooWide := func(row []string) bool { return strings.Count(cli.FormatRow(row, widths[:], limit), "\n") > 1 }
-	if slices.ContainsFunc(rows[1:], isOlder) || !slices.ContainsFunc(rows, isTooWide) {
-		return ""
+	r.who = callerName(&e.Caller, identityName(&e.Caller, true))
+	r.shortWho = callerName(&e.Caller, identityName(&e.Caller, false))
+	if p.width > 0 && r.who != "" && r.who == string(e.Caller.UID) {
+		r.who = "local user " + r.who
+		r.shortWho = r.who
 	}
-	return today
+	if resources := e.ResourceRefs(); len(resources) > 0 {
+		name := string(resources[0].Name)
+		value := string(resources[0].ValueName())
+		r.on = cmp.Or(p.Aliases[name], value, name[strings.LastIndexByte(name, ':')+1:])
+		r.shortOn = cmp.Or(value, cli.KeyName(r.on))
+	}
+	if p.namesAccounts {
+		r.on = strings.TrimSpace(r.on + " in " + string(e.Account))
+		r.shortOn = strings.TrimSpace(r.shortOn + " in " + string(e.Account))
+	}
+	return r
 }
 
 // pipedWidths are the columns that scripts know.
@@ -169,33 +148,41 @@ var pipedWidths = [5]int{19, 28, 24, 14, 0}
 func (p *RecordPrinter) flush() error {
 	rows := p.pending
 	p.pending = nil
+	if len(rows) == 0 {
+		return nil
+	}
 	widths, limit := pipedWidths, math.MaxInt
 	if p.width > 0 {
 		p.measure(rows)
 		widths, limit = p.widths, p.width
 	}
-	for _, row := range rows {
-		if _, err := io.WriteString(p.Out, cli.FormatRow(row, widths[:], limit)); err != nil {
-			return err
+	var text strings.Builder
+	if !p.hasHeader {
+		p.hasHeader = true
+		text.WriteString(formatLine(header, widths, limit))
+	}
+	for _, r := range rows {
+		if p.layout.omitsDates && r.date() != p.date {
+			p.date = r.date()
+			text.WriteString(p.date + "\n")
 		}
+		text.WriteString(formatLine(p.layout.cells(r), widths, limit))
 	}
-	return nil
+	_, err := io.WriteString(p.Out, text.String())
+	return err
 }
 
-// measure fits rows to the terminal: it widens the columns, and removes today's date if the first rows needed the room.
-func (p *RecordPrinter) measure(rows [][]string) {
-	if len(rows) > 0 && p.widths[0] == 0 {
-		p.omittedDate = dateToOmit(rows, p.width)
+// measure chooses the layout if these are the first rows, and widens the columns for them.
+func (p *RecordPrinter) measure(rows []row) {
+	if !p.hasHeader {
+		p.date = time.Now().Format(time.DateOnly)
+		p.layout = chooseLayout(rows, p.date, p.width)
 	}
-	for _, row := range rows {
-		row[0] = strings.TrimPrefix(row[0], p.omittedDate)
-	}
-	p.widths = widen(p.widths, rows)
+	p.widths = p.layout.widen(p.widths, rows)
 }
 
-// callerName returns a short, readable name for a caller.
-func callerName(c *trail.Caller) string {
-	name := identityName(c)
+// callerName returns a short, readable name for a caller, given that of its identity.
+func callerName(c *trail.Caller, name string) string {
 	if string(c.Type) == "AWSAccount" {
 		name = string(c.Account)
 	}

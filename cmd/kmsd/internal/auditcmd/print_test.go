@@ -2,6 +2,7 @@ package auditcmd
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -33,7 +34,7 @@ func TestColumnsAreMeasuredPastHiddenLookups(t *testing.T) {
 	}
 }
 
-func TestOnlyTodaysDateMakesRoom(t *testing.T) {
+func TestOnlyTodaysDateIsLeftOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, c := range []struct {
 			age      time.Duration
@@ -59,4 +60,35 @@ func TestTerminalsExplainAUserID(t *testing.T) {
 	if err := p.Page([]string{record}); err != nil || !strings.Contains(out.String(), "local user 0") {
 		t.Errorf("got %v and:\n%s", err, &out)
 	}
+}
+
+func TestRowsFitByLeavingOutTheLeast(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		record := func(age time.Duration, role, operation, code string) string {
+			return fmt.Sprintf(`{"userIdentity":{"type":"AssumedRole","accountId":"1","arn":"assumed-role/%[1]s/demo",`+
+				`"sessionContext":{"sessionIssuer":{"arn":"role/%[1]s"}},"kmsdPerson":{"accountId":"1","userId":"AIDA","arn":"user/administrator"}},`+
+				`"eventTime":%q,"eventName":%q,"errorCode":%q,"resources":[{"type":"AWS::KMS::Key","ARN":"key"}]}`,
+				role, time.Now().Add(-age).UTC().Format(time.RFC3339), operation, code)
+		}
+		const day = 24 * time.Hour
+		recent := record(0, "release-pipeline", "GetPublicKey", "AccessDenied")
+		for name, c := range map[string]struct {
+			records []string
+			width   int
+			want    string
+		}{
+			"wide":         {[]string{recent}, 120, `\n\S+ \S+  administrator as release-pipeline/demo .* alias/firmware-signing\n$`},
+			"no date":      {[]string{recent}, 105, `ON\n\S+  administrator as release-pipeline/demo .* alias/firmware-signing\n$`},
+			"short names":  {[]string{recent}, 95, `ON\n\S+  administrator as release-pipeline  .*  firmware-signing\n$`},
+			"older":        {[]string{record(day, "reports", "Sign", "AccessDenied")}, 95, `ON\n\S+ \S+  administrator as reports  .*\n$`},
+			"several days": {[]string{recent, record(day, "a", "Sign", "x"), record(day, "a", "Sign", "x")}, 95, `ON\n.*Get.*\n[\d-]{10}\n(\S+  adm.*\n){2}$`},
+			"long cells":   {[]string{recent, record(0, "a", "GenerateDataKeyWithoutPlaintext", "DisabledException")}, 100, `ON\n(\S+  adm.*signing\n){2}$`},
+		} {
+			var out strings.Builder
+			p := RecordPrinter{Out: &out, Table: true, width: c.width, Aliases: map[string]string{"key": "alias/firmware-signing"}}
+			if err := p.Page(c.records); err != nil || !regexp.MustCompile(c.want).MatchString(out.String()) {
+				t.Errorf("%s: got %v and:\n%s", name, err, &out)
+			}
+		}
+	})
 }

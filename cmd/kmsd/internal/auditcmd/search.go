@@ -344,11 +344,27 @@ func (c *auditSearchCmd) print(ctx context.Context, std *cli.Streams, out *Recor
 		fmt.Fprintf(std.Err, "Not shown: %s of settings, which --json and --operation include.\n", plural.Counted(out.hidden, "successful lookup"))
 	}
 	if more {
-		if _, err := fmt.Fprintf(std.Err, "These are the newest %d records. There may be more: --limit=0 shows all.\n", printed-out.hidden); err != nil {
+		if _, err := fmt.Fprintln(std.Err, whyStopped(printed-out.hidden, limit)); err != nil {
 			return printed, err
 		}
 	}
 	return printed, c.reportMissing(ctx, std, missing)
+}
+
+// whyStopped explains a search that has ended before the log did.
+func whyStopped(shown, limit int) string {
+	if shown < limit {
+		return "The search stopped after that many lookups. For older records, add --until or --operation, or --limit=0 for all."
+	}
+	return newest(shown, "record") + " There may be more: --limit=0 shows all."
+}
+
+// newest returns a sentence that says how many items are shown.
+func newest(count int, noun string) string {
+	if count == 1 {
+		return "This is the newest " + noun + "."
+	}
+	return "These are the newest " + plural.Counted(count, noun) + "."
 }
 
 // reportMissing lists the records that the node has said it lacks.

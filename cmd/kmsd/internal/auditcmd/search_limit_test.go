@@ -50,7 +50,8 @@ func TestLimitCountsShownRecords(t *testing.T) {
 		{name: "surplus on the last page", lookups: 1505, limit: 2, shown: 2, calls: 5, note: "newest 2 records"},
 		{name: "exactly all", lookups: 1505, limit: 3, shown: 3, calls: 5},
 		{name: "default", lookups: 1505, limit: 100, shown: 3, calls: 4},
-		{name: "too many lookups", lookups: maxHidden + 1, limit: 500, calls: 40, note: "--limit=0 shows all"},
+		{name: "too many lookups", lookups: maxHidden + 1, limit: 500, calls: 40, note: "stopped after that many lookups"},
+		{name: "limit of one", limit: 1, shown: 1, calls: 1, note: "This is the newest record."},
 		{name: "no limit", lookups: maxHidden + 1, shown: 3, calls: 41},
 		{name: "older node", lookups: 3, limit: 2, leastPage: 50, shown: 2, calls: 1, note: "newest 2 records"},
 		{name: "older node and a pipe", limit: 2, leastPage: 50, piped: true, shown: 2, calls: 1, note: "newest 2 records"},
@@ -67,7 +68,7 @@ func TestLimitCountsShownRecords(t *testing.T) {
 		if shown := strings.Count(out.String(), "Encrypt"); shown != c.shown || log.calls != c.calls {
 			t.Errorf("%s: got %d records in %d calls, want %d in %d", c.name, shown, log.calls, c.shown, c.calls)
 		}
-		saysMore := strings.Contains(notes.String(), "There may be more")
+		saysMore := strings.Contains(notes.String(), "--limit=0")
 		if !strings.Contains(notes.String(), c.note) || saysMore != (c.shown < 3) {
 			t.Errorf("%s: got the notes %q, want %q", c.name, notes.String(), c.note)
 		}

@@ -38,7 +38,7 @@ func TestAuditSearchFindsWhoTriesARevokedKey(t *testing.T) {
 			s.line(0, "", search+where, s.keyID(deleted)+row, s.keyID(inactive)+row)
 			s.line(0, "", search+where+" --principal "+s.keyID(deleted), `^LAST RECORDED .*\n\S+ \S+ +[0-9.]+ +`+s.keyID(deleted)+row+`(Searching.*\n)?$`)
 		})
-		s.line(0, "", search+"--limit 1", "newest 1 sources")
+		s.line(0, "", search+"--limit 1", "This is the newest source")
 		s.line(0, "", search+"--since -1s", "No such attempt")
 		s.line(2, "", search+"--principal bob", "an access key ID")
 		s.line(2, "", search+"--key shop", "takes only")
