@@ -72,25 +72,36 @@ func (c *Usage) Run(ctx context.Context, std *cli.Streams) error {
 	case c.CSV:
 		return ReportMissing(ctx, std, client, std.Err, "Not counted", all.Missing)
 	}
+	var rows [][]string
+	if c.Keys && std.OnTerminal() {
+		rows = keyRows(all.Usage, c.findAliases(ctx, std, regionsOf(all.Usage)))
+	} else {
+		rows = c.fullRows(all.Usage, all.Secrets)
+	}
+	if err := std.Table(rows...); err != nil {
+		return err
+	}
+	return ReportMissing(ctx, std, client, std.Out, "Not counted", all.Missing)
+}
+
+// fullRows returns a table with a column for each price class.
+func (c *Usage) fullRows(list []admin.Usage, secrets bool) [][]string {
 	if !c.Keys {
-		all.Usage = sums(all.Usage)
+		list = sums(list)
 	}
 	rows := [][]string{{"ACCOUNT", "KEY", "KEY-MONTHS", "PLAIN", "RSA 2048", "ASYMMETRIC", "PAIRS ECC", "PAIRS RSA", "COST"}}
-	if all.Secrets {
+	if secrets {
 		rows[0] = append(rows[0], "SECRET-MONTHS", "SECRET CALLS", "PARAMETER-MONTHS", "PARAMETER CALLS")
 	}
-	for i := range all.Usage {
-		rows = append(rows, usageRow(&all.Usage[i], 2, all.Secrets))
+	for i := range list {
+		rows = append(rows, usageRow(&list[i], 2, secrets))
 	}
 	if !c.Keys {
 		for i, row := range rows {
 			rows[i] = append(row[:1], row[2:]...)
 		}
 	}
-	if err := std.Table(rows...); err != nil {
-		return err
-	}
-	return ReportMissing(ctx, std, client, std.Out, "Not counted", all.Missing)
+	return rows
 }
 
 // sums adds up the usage of each account.
