@@ -61,13 +61,27 @@ func factRows(s *admin.GetStatusResponse) [][]string {
 
 // terminalStatusRows puts the warnings right below the readiness, and calls the nodes by their names.
 func terminalStatusRows(s *admin.GetStatusResponse, names NodeNames) [][]string {
-	rows := slices.Insert(factRows(s), 1, warningRows(s)...)
+	rows := slices.Insert(factRows(withoutRoutineErasure(s)), 1, warningRows(s)...)
 	for _, row := range rows {
 		if row[0] != "Node" && row[0] != "Next command" {
 			row[1] = names.Replace(row[1])
 		}
 	}
 	return rows
+}
+
+// withoutRoutineErasure returns a status that mentions destroyed secrets only if an operator has to act. The others
+// expire by themselves, and appear even if nobody has deleted a key, as after a restore.
+func withoutRoutineErasure(s *admin.GetStatusResponse) *admin.GetStatusResponse {
+	shown := *s
+	isOverdue := func(w admin.Fix) bool { return doctor.KindOf(w) == doctor.WarnNotErased }
+	if !slices.ContainsFunc(doctor.WarningsOf(s.Warnings, s.Fixes), isOverdue) {
+		shown.DestroyedSecrets = nil
+	}
+	if d := s.DestroyedInBackups; d != nil && !d.InKeptCopies {
+		shown.DestroyedInBackups = nil
+	}
+	return &shown
 }
 
 func warningRows(s *admin.GetStatusResponse) (rows [][]string) {
