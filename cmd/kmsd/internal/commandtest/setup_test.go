@@ -24,7 +24,7 @@ func TestSetupThreeNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newSimulatedMachine(t)
 		first := m.newSetupHost()
-		out := first.setup(cli.ExitOK, `systemd is not running.*kmsd server --config.*Still unprotected:.*three nodes.*on the data disk.*Backups in`,
+		out := first.setup(cli.ExitOK, `systemd is not running.*kmsd server --config.*Still unprotected:.*three nodes.*on the data disk.*Backups in.*create administrators`,
 			first.fileSeal("--init", "--api-name", "kms.example.com", "--name", "first", "--api-custody", "socket")...)
 		if strings.Contains(out, "can copy every key") {
 			t.Errorf("the setting is ignored:\n%s", out)
@@ -178,8 +178,11 @@ func TestSetupFromBackup(t *testing.T) {
 			return len(backups) > 0
 		})
 		restored.write("recovery.txt", printed(t, out, "recovery identity"))
-		restored.setup(cli.ExitOK, `is restored as of.*kmsd resume`,
+		report := restored.setup(cli.ExitOK, `is restored as of.*kmsd resume.*kmsd token create prints.*Nothing alerts you`,
 			restored.fileSeal("--init", "--from-backup", backups[0], "--recovery-identity", restored.path("recovery.txt"))...)
+		if strings.Contains(report, "first node printed") || strings.Contains(report, "create administrators") {
+			t.Errorf("the report is that of a new cluster:\n%s", report)
+		}
 		restored.serve()
 		m.useKey(printed(t, out, "access key id"), printed(t, out, "secret access key"))
 		if got := m.run("token", "create", "--config", restored.config); got.code != cli.ExitOK {

@@ -18,8 +18,8 @@ func (s *setupRun) report(state *nodeState) {
 			s.Config.API.Advertise, state.status.Role, plural.Counted(len(state.members.Members), "member"), plural.Counted(state.members.Quorum.Voters, "voter"))
 	}
 	if !s.invited && (state == nil && s.Nodes > 1 || state != nil && len(state.members.Members) < s.Nodes) {
-		s.say("\nTo add a node, use a line that the first node printed. If none is left, run sudo kmsd token create on a\n"+
-			"running node, and enter the token when this command asks for it on the new node:\n\n  %s", s.joinLine())
+		s.say("\nTo add a node, run this on it. It asks for an unused token, which sudo kmsd token create prints on a\n"+
+			"running node:\n\n  %s", s.joinLine())
 	}
 	s.say("\nStill unprotected:")
 	for _, risk := range slices.Concat(s.clusterRisks(state), s.sealRisks(), s.storageRisks()) {
@@ -28,7 +28,11 @@ func (s *setupRun) report(state *nodeState) {
 	if s.Config.API.Custody != admin.CustodySocket {
 		s.say("  - An administrator's access key can copy every key. Set api.custody to socket on every node.")
 	}
-	s.say("  - The root user has every permission, and nothing alerts you, until you create administrators and set up monitoring.")
+	if s.Init && !s.restores() { // any other cluster may have administrators
+		s.say("  - The root user has every permission, and nothing alerts you, until you create administrators and set up monitoring.")
+	} else {
+		s.say("  - Nothing alerts you until your monitoring covers this node.")
+	}
 	s.say("\nTo check this machine and the cluster, run sudo kmsd doctor.")
 }
 
