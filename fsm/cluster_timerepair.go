@@ -11,7 +11,7 @@ import (
 // RepairTime sets the state's time back, and corrects the dates that wrong clocks have put into the
 // future. A deletion that is further away than its whole waiting period starts that period again.
 // Join tokens, console links and agreements are dropped, because their real age is unknown. Dates
-// that clients chose, and dates that are only displayed, stay.
+// that clients chose stay.
 type RepairTime struct {
 	// To is the correct time, in milliseconds since 1970. It must be the command's time, which a
 	// majority of the clocks confirm.

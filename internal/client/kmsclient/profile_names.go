@@ -1,27 +1,25 @@
 package kmsclient
 
 import (
-	"bufio"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 )
 
 // NamesWithEndpoint returns the sorted names of the profiles that set endpoint_url, as far as the config file is
 // readable. Read parses the whole file for each profile, and people have hundreds for AWS. Names that kmsd login
 // would not accept are left out, so none needs quoting.
 func (f ProfileFiles) NamesWithEndpoint() (names []string) {
-	file, err := os.Open(f.Config)
+	text, err := bounded.ReadFile(f.Config, bounded.DefaultLimit)
 	if err != nil {
 		return nil
 	}
-	defer file.Close()
 	header := regexp.MustCompile(`^\[\s*(?:profile\s+(\w[\w.@+-]{0,63})|(default))\s*\]`)
 	profile := ""
-	lines := bufio.NewScanner(file)
-	for lines.Scan() {
-		line := strings.TrimSpace(lines.Text())
+	for line := range strings.Lines(string(text)) {
+		line = strings.TrimSpace(line)
 		switch match := header.FindStringSubmatch(line); {
 		case match != nil:
 			profile = match[1] + match[2]

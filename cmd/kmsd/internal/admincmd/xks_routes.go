@@ -4,14 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -71,14 +70,9 @@ func routeOf(value any, dir string) (route admin.Route, err error) {
 }
 
 func readRouteRoots(path string) (string, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, config.MaxFileSize+1))
-	if err == nil && (len(data) == 0 || len(data) > config.MaxFileSize) { // empty roots would select the system's CAs
-		err = fmt.Errorf("%s: it is empty, or longer than %d bytes", path, config.MaxFileSize)
+	data, err := bounded.ReadFile(path, config.MaxFileSize)
+	if err == nil && len(data) == 0 { // empty roots would select the system's CAs
+		err = fmt.Errorf("%s: it is empty", path)
 	}
 	return string(textfile.PEM(data)), err
 }

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"github.com/kmsd/kmsd/backup/awss3"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/delivery"
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 )
 
 // inBucket reports whether the command verifies a bucket (audit.bucket) rather than a directory.
@@ -38,7 +38,7 @@ func (c *auditVerifyCmd) Validate() error {
 func (c *auditVerifyCmd) verifyBucket(ctx context.Context, std *cli.Streams) error {
 	keys := map[string]*rsa.PublicKey{}
 	for _, path := range c.DigestKey {
-		text, err := os.ReadFile(path)
+		text, err := bounded.ReadFile(path, bounded.DefaultLimit)
 		if err != nil {
 			return err
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 )
 
@@ -75,7 +76,7 @@ func (c cache) role() string {
 	if s, err := c.read(); err == nil {
 		return s.Role
 	}
-	text, _ := os.ReadFile(c.roleFile()) // missing before the first sign-in
+	text, _ := bounded.ReadFile(c.roleFile(), bounded.DefaultLimit) // missing before the first sign-in
 	return string(text)
 }
 

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/sys/tlserror"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
@@ -117,7 +117,7 @@ func (p *provider) send(ctx context.Context, std *cli.Streams, method, address s
 	if response.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("the identity provider answered %.200q with HTTP status %d", address, response.StatusCode)
 	}
-	return io.ReadAll(io.LimitReader(response.Body, maxDocument))
+	return bounded.ReadAll(response.Body, maxDocument)
 }
 
 // providerError explains a failed request. It leaves out the response's body, which may repeat a token.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 )
 
@@ -61,7 +62,7 @@ func readSharedFile(path string, sections ...string) (*sharedFile, error) {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		return nil, cli.Usagef("%s is not a regular file", path)
 	}
-	data, err := os.ReadFile(path)
+	data, err := bounded.ReadFile(path, bounded.DefaultLimit)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}

@@ -4,12 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -160,7 +160,7 @@ type identity struct {
 }
 
 func readIdentity(dataDir string) (id identity, err error) {
-	text, err := os.ReadFile(filepath.Join(dataDir, nodeFile))
+	text, err := bounded.ReadFile(filepath.Join(dataDir, nodeFile), bounded.DefaultLimit)
 	if err != nil {
 		return id, err
 	}
