@@ -22,10 +22,8 @@ func Reparse(text string) (string, error) {
 // ForgeRecoveryShare changes one byte of a recovery share's value or of its sealed identity, and
 // corrects its checksum.
 func ForgeRecoveryShare(text string, value bool) string {
-	data, ok := decodeRecoveryShare(text[len(recoveryPrefix):])
-	if !ok {
-		panic("not a share")
-	}
+	found, _ := recoveryFormat.Find(text)
+	data := found[0].Secret
 	if value {
 		data[valueOffset] ^= 1
 	} else {

@@ -226,7 +226,7 @@ func (p *service) OpenKey(ctx context.Context, wrapped []byte, _ seal.Binding) (
 		}
 		text, askErr := p.cfg.Ask(ctx, refused+err.Error())
 		if askErr != nil {
-			return nil, errors.Join(err, askErr)
+			return nil, errors.Join(fmt.Errorf("%s%w", refused, err), askErr)
 		}
 		refused = ""
 		if _, err := (&Seal{service: p}).Add(text); err != nil {

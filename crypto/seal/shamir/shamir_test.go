@@ -189,6 +189,16 @@ func TestCommandAsks(t *testing.T) {
 	if _, err := s.Open(t.Context(), file, node); !errors.Is(err, gone) {
 		t.Errorf("got %v", err)
 	}
+	// A pipe shows no prompt, so the error must say why its last share did not count.
+	s = newSeal(t, shamir.Config{Needed: 2, Total: 2, Ask: func(_ context.Context, why string) (string, error) {
+		if strings.Contains(why, "already") {
+			return "", gone
+		}
+		return made.Shares[0], nil
+	}})
+	if _, err := s.Open(t.Context(), file, node); !errors.Is(err, gone) || !strings.Contains(err.Error(), "share 1 was already entered") {
+		t.Errorf("got %v", err)
+	}
 }
 
 // TestNobodySeesNoShares checks that a running node creates no set, because nobody would receive
@@ -235,6 +245,7 @@ func TestGolden(t *testing.T) {
 func FuzzAdd(f *testing.F) {
 	f.Add(goldenShares[0])
 	f.Add("12" + goldenShares[0][1:])
+	f.Add("> Ada's, 2027-01-04: " + strings.ReplaceAll(goldenShares[0], "-", "=E2=80=90=\n"))
 	f.Fuzz(func(t *testing.T, text string) {
 		again, err := shamir.Reparse(text)
 		if err != nil {

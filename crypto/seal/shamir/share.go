@@ -27,8 +27,8 @@ const (
 
 var alphabet = base32.NewEncoding("0123456789ABCDEFGHJKMNPQRSTVWXYZ").WithPadding(base32.NoPadding)
 
-// readable removes separators, and corrects look-alike characters from typists and word processors.
-var readable = strings.NewReplacer("-", "", "\u2011", "", "\u2013", "", " ", "", "\u00a0", "", "\t", "", "\r", "", "O", "0", "I", "1", "L", "1")
+// readable corrects the letters that look like digits of the alphabet.
+var readable = strings.NewReplacer("O", "0", "I", "1", "L", "1")
 
 // A share is one person's part of the secret.
 type share struct {
@@ -37,7 +37,8 @@ type share struct {
 	value  func() []byte // a closure hides it from formatters
 }
 
-var errNoShare = errors.New("this is not a share, or it contains a typo: a share is a number and eight groups of eight letters and digits")
+// ErrNoShare is the error for text without an intact unseal share.
+var ErrNoShare = errors.New("this is not a share, or it contains a typo: a share is a number and eight groups of eight letters and digits")
 
 // text returns the share for its owner.
 func (s *share) text() string {
@@ -56,25 +57,25 @@ func (s *share) sum() []byte {
 	return hash[:sumSize]
 }
 
-// parseShare parses a share that an operator entered. Errors never include the text.
-func parseShare(text string) (*share, error) {
-	text = readable.Replace(strings.ToUpper(strings.TrimSpace(text)))
+// decodeShare returns the share that consists of exactly these letters and digits, or nil.
+func decodeShare(text string) *share {
+	text = readable.Replace(text)
 	at := len(text) - textSize
 	if at < 1 {
-		return nil, errNoShare
+		return nil
 	}
 	number, err := strconv.Atoi(text[:at])
 	if err != nil || number < 1 || number > MaxShares {
-		return nil, errNoShare
+		return nil
 	}
 	set, rest := text[at:at+groupSize], text[at+groupSize:]
 	value, err := alphabet.DecodeString(rest)
 	if err != nil {
-		return nil, errNoShare
+		return nil
 	}
 	s := &share{set, number, func() []byte { return value[:valueSize:valueSize] }}
 	if string(s.sum()) != string(value[valueSize:]) {
-		return nil, errNoShare
+		return nil
 	}
-	return s, nil
+	return s
 }

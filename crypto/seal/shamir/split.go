@@ -12,7 +12,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
+
+	"github.com/kmsd/kmsd/internal/text/pasted"
 )
 
 // A recovery share needs nothing on a disk: it carries its set's header and the sealed identity.
@@ -30,7 +31,15 @@ const (
 	maxIdentity     = 1024
 )
 
-var recoveryStart = regexp.MustCompile(`(?i)` + recoveryPrefix)
+var pastedPrefix = pasted.Spaced("KMSDSHARE") + `[1IL]`
+
+var recoveryFormat = pasted.Format[[]byte]{
+	Prefix: regexp.MustCompile(pastedPrefix),
+	Parse:  func(_, letters string) ([]byte, int) { return decodeRecoveryShare(letters) },
+	Damaged: regexp.MustCompile(recoveryPrefix +
+		`|` + pastedPrefix + `\W*[0O][0-9A-Z]{7}\W*[0-9A-Z]{8}` + // a note can say "kmsd share 1" too
+		`|\b(?:` + wrappedGroup + `\W+){9}` + wrappedGroup), // more groups than an unseal share has
+}
 
 // Split returns the text of total shares, any needed of which give the identity back.
 func Split(identity []byte, needed, total int) ([]string, error) {
@@ -82,34 +91,29 @@ func encodeRecoveryShare(one *share, common []byte) string {
 	return strings.Join(groups, "-")
 }
 
-// decodeRecoveryShare returns the bytes of the share whose prefix precedes text, without the checksum.
-// It skips line breaks and punctuation, and ignores whatever follows the share.
-func decodeRecoveryShare(text string) (data []byte, ok bool) {
-	text = strings.Map(letterOrDigit, text)
-	text = readable.Replace(strings.ToUpper(text))
+// decodeRecoveryShare decodes the letters and digits that follow a share's prefix, and ignores any after
+// its end. It returns the share's bytes without the checksum and the length of their text, or 0.
+func decodeRecoveryShare(text string) (data []byte, used int) {
+	text = readable.Replace(text)
 	start, err := alphabet.DecodeString(text[:min(len(text), groupSize)])
 	if err != nil || len(start) < valueOffset {
-		return nil, false
+		return nil, 0
 	}
 	length := int(binary.BigEndian.Uint16(start))
 	end := alphabet.EncodedLen(length)
 	if length < headOffset+recoverySumSize || len(text) < end {
-		return nil, false
+		return nil, 0
 	}
 	data, err = alphabet.DecodeString(text[:end])
 	if err != nil || len(data) != length {
-		return nil, false
+		return nil, 0
 	}
 	data, given := data[:length-recoverySumSize], data[length-recoverySumSize:]
 	sum := sha256.Sum256(data)
-	return data, bytes.Equal(given, sum[:recoverySumSize])
-}
-
-func letterOrDigit(r rune) rune {
-	if unicode.IsLetter(r) || unicode.IsDigit(r) {
-		return r
+	if !bytes.Equal(given, sum[:recoverySumSize]) {
+		return nil, 0
 	}
-	return -1
+	return data, end
 }
 
 // A Combiner collects the shares that Split made. Its zero value is ready for use.
@@ -127,23 +131,21 @@ type recoverySet struct {
 // Add collects all shares in a text, and returns how many it found. It checks each share, even
 // beyond the threshold, so that holders can prove theirs. Errors never quote the text.
 func (c *Combiner) Add(text string) (found int, err error) {
-	pieces := recoveryStart.Split(text, -1)
-	line := 1
-	for i, piece := range pieces[1:] {
-		line += strings.Count(pieces[i], "\n")
-		if !c.add(piece, line) {
-			return 0, fmt.Errorf("the share on line %d is mistyped or truncated", line)
+	const mistyped = "the share on line %d is mistyped or truncated"
+	shares, damagedLine := recoveryFormat.Find(text)
+	if damagedLine > 0 {
+		return 0, fmt.Errorf(mistyped, damagedLine)
+	}
+	for _, one := range shares {
+		if !c.add(one.Secret, one.Line) {
+			return 0, fmt.Errorf(mistyped, one.Line)
 		}
 	}
-	return len(pieces) - 1, nil
+	return len(shares), nil
 }
 
-// add collects one share, and reports whether it is valid.
-func (c *Combiner) add(text string, line int) bool {
-	data, ok := decodeRecoveryShare(text)
-	if !ok {
-		return false
-	}
+// add collects one decoded share, and reports whether it is valid.
+func (c *Combiner) add(data []byte, line int) bool {
 	named, sealed, err := parseHead(data[headOffset:])
 	if err != nil {
 		return false

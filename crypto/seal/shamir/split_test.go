@@ -77,7 +77,7 @@ func TestPastedRecoveryShares(t *testing.T) {
 		"quoted in a mail": regexp.MustCompile(`.{60}`).ReplaceAllString(text, "$0\r\n> "),
 		"with spaces":      strings.ReplaceAll(text, "-", "\u00a0"),
 		"with long dashes": strings.ReplaceAll(text, "-", "\u2014"),
-		"with look-alikes": strings.NewReplacer("SHARE1", "SHARE1", "0", "O", "1", "l").Replace(text),
+		"with look-alikes": strings.NewReplacer("0", "O", "1", "l").Replace(text),
 	} {
 		if got, err := combine(pasted); got != identity {
 			t.Errorf("%s: %v", name, err)
@@ -132,6 +132,7 @@ func FuzzRecoveryShares(f *testing.F) {
 	shares := split(f, 2, 3)
 	f.Add(shares[0] + "\n" + shares[1])
 	f.Add("KMSDSHARE1-00000000")
+	f.Add("kmsd share l=C2=A0" + shares[0][len("KMSDSHARE1"):])
 	f.Add("")
 	f.Fuzz(func(t *testing.T, text string) {
 		got, err := combine(text)

@@ -152,7 +152,7 @@ func (s *Seal) Open(ctx context.Context, create bool) (seal.Sealer, error) {
 			return nil, err
 		}
 		cfg.Create = create
-		cfg.Ask = func(ctx context.Context, why string) (string, error) { return AskShare(ctx, env.Stdin, why) }
+		cfg.Ask = (&ShareReader{In: env.Stdin}).askUntilIntact
 		return shamir.New(cfg)
 	case SealCredential:
 		if key, ok := env.Credentials[s.value]; ok {

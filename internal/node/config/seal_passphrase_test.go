@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
 
@@ -37,26 +36,6 @@ func TestCommentThroughAPipeDoesNotSeal(t *testing.T) {
 	}
 	if !errors.Is(err, ErrPassphraseComment) {
 		t.Errorf("got %v", err)
-	}
-}
-
-// TestShareAsSaved reads two shares from one input, as seal change does.
-func TestShareAsSaved(t *testing.T) {
-	t.Parallel()
-	shares := []string{"1-HZEH7H91-XV5RFZK5", "2-HZEH7H91-EPPCG6ZV"}
-	_, printed, _ := strings.Cut(Seals{{Kind: sealShamir, value: "2of2"}}.DescribeShares(shares, "[::1]:9500"), "\n\n")
-	for _, text := range []string{printed, shares[0] + "\n" + shares[1], "# Anna\n\n" + shares[0] + " # Jörg\n" + shares[1] + "\n# end\n"} {
-		for name, data := range testtext.Encodings(text) {
-			r, in := &secretReader{what: "share", extract: shareIn}, bytes.NewReader(data)
-			for _, want := range shares {
-				if got, err := r.readLine(in); string(got) != want || err != nil {
-					t.Errorf("%q, %s: got %q, %v, want %q", text, name, got, err, want)
-				}
-			}
-			if got, err := r.readLine(in); err == nil || err.Error() != "there is no share" {
-				t.Errorf("%q, %s: at the end got %q, %v", text, name, got, err)
-			}
-		}
 	}
 }
 

@@ -1,12 +1,7 @@
 package config
 
 import (
-	"bytes"
-	"context"
 	"fmt"
-	"io"
-	"os"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -58,30 +53,4 @@ func (list Seals) DescribeShares(shares []string, node string) string {
 		fmt.Fprintf(&b, "  Share %d of %d of %s, set %s:\n  %s\n\n", i+1, len(shares), node, strings.Split(share, "-")[1], share)
 	}
 	return b.String()
-}
-
-// AskShare reads a share from stdin, without echo if it is a terminal.
-func AskShare(ctx context.Context, stdin io.Reader, why string) (string, error) {
-	r := &secretReader{stdin: stdin, what: "share", question: why + "\nShare: ", extract: shareIn, echo: make(chan func(), 1)}
-	if f, ok := stdin.(*os.File); ok && IsTerminal(f) {
-		r.path = "/dev/tty" // unlike the terminal's own device, this can be opened by other users
-	}
-	text, err := r.wait(ctx)
-	return string(text), err
-}
-
-// shareHeading matches the line that DescribeShares prints above a share.
-var shareHeading = regexp.MustCompile(`^Share \d+ of \d+ of .*, set \w+:`)
-
-// shareIn returns the share in a line of input, or nothing for a blank line, a comment or a
-// heading. The input is split at each LF byte and cannot be decoded as a whole, because the next
-// share belongs to the next reader. Shares are ASCII, however, so dropping zero bytes and the byte
-// order mark is enough to decode UTF-16.
-func shareIn(line []byte) []byte {
-	line = bytes.ReplaceAll(line, []byte{0}, nil)
-	for _, mark := range []string{"\xef\xbb\xbf", "\xff\xfe", "\xfe\xff"} {
-		line = bytes.TrimPrefix(line, []byte(mark))
-	}
-	line, _, _ = bytes.Cut(line, []byte("#"))
-	return bytes.TrimSpace(shareHeading.ReplaceAll(bytes.TrimSpace(line), nil))
 }

@@ -18,6 +18,9 @@ import (
 // maxPassphrase bounds the line that is read, in bytes.
 const maxPassphrase = 1024
 
+// errNoSecret means that the input has ended. The kind of secret follows it in a message.
+var errNoSecret = errors.New("there is no")
+
 // A secretReader reads a one-line secret from a terminal, a pipe, a file descriptor or a file.
 type secretReader struct {
 	path     string
@@ -28,6 +31,8 @@ type secretReader struct {
 	// extract returns the secret in a line, or nothing if the line is to be skipped. If it is nil,
 	// the first line is the secret.
 	extract func(line []byte) []byte
+	// hint is shown on a terminal after a line is skipped, if it is not empty. extract may set it.
+	hint string
 	// echo receives a function that turns the terminal's echo back on, once it has been turned off.
 	echo chan func()
 }
@@ -83,7 +88,7 @@ func (r *secretReader) wait(ctx context.Context) ([]byte, error) {
 
 func (r *secretReader) read() ([]byte, error) {
 	if r.path == "" {
-		return r.readLine(r.stdin)
+		return r.readLine(r.stdin, io.Discard)
 	}
 	f, err := os.Open(r.path)
 	if err != nil {
@@ -93,7 +98,7 @@ func (r *secretReader) read() ([]byte, error) {
 	terminal, err := unix.IoctlGetTermios(fd, getTermios)
 	if err != nil { // not a terminal
 		defer f.Close()
-		return r.readLine(f)
+		return r.readLine(f, io.Discard)
 	}
 	silent := *terminal
 	silent.Lflag &^= unix.ECHO
@@ -125,7 +130,7 @@ func (r *secretReader) ask(from io.Reader, question string) ([]byte, error) {
 	if _, err := to.WriteString(question); err != nil {
 		return nil, err
 	}
-	line, err := r.readLine(from)
+	line, err := r.readLine(from, to)
 	_, _ = to.WriteString("\n") // the typed newline was not echoed
 	return line, err
 }
@@ -145,7 +150,7 @@ func cleanPassphrase(line []byte) seal.Passphrase {
 }
 
 // readLine reads one byte at a time, so that the input after the line is left for the next reader.
-func (r *secretReader) readLine(from io.Reader) ([]byte, error) {
+func (r *secretReader) readLine(from io.Reader, prompts io.Writer) ([]byte, error) {
 	line, b := make([]byte, 0, maxPassphrase), make([]byte, 1)
 	for {
 		n, err := from.Read(b)
@@ -158,8 +163,10 @@ func (r *secretReader) readLine(from io.Reader) ([]byte, error) {
 				return line, nil
 			}
 			if r.extract == nil || err != nil {
-				return nil, errors.New("there is no " + r.what)
+				return nil, fmt.Errorf("%w %s", errNoSecret, r.what)
 			}
+			_, _ = io.WriteString(prompts, r.hint) // reading does not depend on it
+			r.hint = ""
 		case err != nil:
 			return nil, err
 		case n == 1 && len(line) == maxPassphrase:

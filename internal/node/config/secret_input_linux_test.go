@@ -90,6 +90,15 @@ func TestPassphraseIsTyped(t *testing.T) {
 	}
 }
 
+func TestSkippedLineShowsTheHint(t *testing.T) {
+	t.Parallel()
+	r := &secretReader{hint: "More: ", extract: bytes.TrimSpace}
+	var shown bytes.Buffer
+	if line, err := r.readLine(strings.NewReader("\n\nsecret\n"), &shown); string(line) != "secret" || shown.String() != "More: " {
+		t.Errorf("got %q, %v, after showing %q", line, err, shown.String())
+	}
+}
+
 // TestPassphraseIsNotTyped cancels the program while it is prompting.
 func TestPassphraseIsNotTyped(t *testing.T) {
 	t.Parallel()

@@ -34,7 +34,7 @@ func (c *Unseal) Run(ctx context.Context, std *cli.Streams) error {
 	out, err := client.Unseal(ctx, in)
 	if err == nil && !c.Reset {
 		var share string
-		if share, err = config.AskShare(ctx, std.In, describeSets(out)); err != nil {
+		if share, err = askShare(ctx, std, describeSets(out)); err != nil {
 			return err
 		}
 		out, err = client.Unseal(ctx, &admin.UnsealRequest{Share: &share})
@@ -50,6 +50,19 @@ func (c *Unseal) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	_, err = fmt.Fprintln(std.Out, describeSets(out))
 	return err
+}
+
+// askShare finds the share in the input, so that a node of an older release accepts it too.
+func askShare(ctx context.Context, std *cli.Streams, why string) (string, error) {
+	reader := &config.ShareReader{In: std.In}
+	share, err := reader.Ask(ctx, why)
+	if reader.AtTerminal() && ctx.Err() == nil {
+		std.DiscardPasted()
+	}
+	if errors.Is(err, shamir.ErrNoShare) {
+		return "", &cli.ExitError{Code: cli.ExitRefused, Err: err}
+	}
+	return share, err
 }
 
 // describeSets says how many shares are missing.
