@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"regexp"
 	"strings"
 
 	"filippo.io/age"
@@ -13,10 +12,6 @@ import (
 	"github.com/kmsd/kmsd/crypto/seal/shamir"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 )
-
-// identityText matches an age identity anywhere in a file: on its own, among the comments of
-// age-keygen, in the output of kmsd init, or in JSON.
-var identityText = regexp.MustCompile(`(?i)AGE-SECRET-KEY-(PQ-)?1[0-9A-Z]+`)
 
 // maxIdentities bounds a file of identities, in bytes.
 const maxIdentities = 1 << 20
@@ -48,27 +43,29 @@ type identities struct {
 
 // add finds the identities and shares in a file's contents. path names it in errors.
 func (ids *identities) add(path string, data []byte) error {
-	content := textfile.Decode(data)
-	if strings.HasPrefix(content, "age-encryption.org/") || strings.Contains(content, "BEGIN AGE ENCRYPTED FILE") {
+	if isEncrypted(textfile.Decode(data)) {
 		return fmt.Errorf("%s is encrypted: decrypt it with age -d first", path)
 	}
-	texts := identityText.FindAllString(content, -1)
-	for i, text := range texts {
-		parsed, err := age.ParseIdentities(strings.NewReader(strings.ToUpper(text)))
-		if err != nil { // its text may quote the identity
-			return fmt.Errorf("%s: identity %d is mistyped or truncated", path, i+1)
-		}
-		ids.whole = append(ids.whole, parsed...)
+	whole, damagedLine := identityFormat.Find(string(data))
+	if damagedLine > 0 {
+		return fmt.Errorf("%s: the identity on line %d is mistyped or truncated", path, damagedLine)
 	}
-	// Holders append to one file, each in their own encoding. Without its zero bytes, a share in UTF-16 is ASCII.
-	shares, err := ids.shares.Add(strings.ReplaceAll(string(data), "\x00", ""))
+	for _, one := range whole {
+		ids.whole = append(ids.whole, one.Secret)
+	}
+	shares, err := ids.shares.Add(string(data))
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
-	if len(texts)+shares == 0 {
+	if len(whole)+shares == 0 {
 		return fmt.Errorf("%s: %w", path, errNoIdentity)
 	}
 	return nil
+}
+
+// isEncrypted reports whether a text is an age file.
+func isEncrypted(text string) bool {
+	return strings.HasPrefix(text, "age-encryption.org/") || strings.Contains(text, "BEGIN AGE ENCRYPTED FILE")
 }
 
 // combine returns all identities, including those of the shares. source names the files in errors.

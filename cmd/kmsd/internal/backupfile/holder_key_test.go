@@ -1,0 +1,84 @@
+package backupfile
+
+import (
+	"crypto/ecdsa"
+	"crypto/ed25519"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/rsa"
+	"fmt"
+	"math/big"
+	"regexp"
+	"strings"
+	"testing"
+
+	"filippo.io/age"
+)
+
+func wrap(text string, width int, lineBreak string) string {
+	return regexp.MustCompile(fmt.Sprintf(`.{%d}`, width)).ReplaceAllString(text, "${0}"+lineBreak)
+}
+
+// rsaKey returns a public key of some size, to which there is no private key.
+func rsaKey(bits int) string {
+	n := new(big.Int).SetBit(big.NewInt(1), bits-1, 1)
+	return authorizedKey(&rsa.PublicKey{N: n, E: 65537})
+}
+
+func TestHolderFilesAreJudgedByTheirKeys(t *testing.T) {
+	t.Parallel()
+	key := must(age.ParseX25519Identity(testIdentity)).Recipient().String()
+	hybrid := must(age.ParseHybridIdentity(testHybrid)).Recipient().String()
+	old := must(NewIdentity()).Recipient().String()
+	ed, large := authorizedKey(ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)).Public()), rsaKey(3072)
+	ec := authorizedKey(must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)).Public())
+	const plugin = "age1yubikey1qwt50d05nh5vutpdzmlg5wn80xq5negm4uj9ghv0snvdd3yysf5yw3rhl3t"
+	rfc4716 := func(key string) string {
+		return "---- BEGIN SSH2 PUBLIC KEY ----\r\nComment: \"ada\"\r\n" + wrap(strings.Fields(key)[1], 64, "\r\n") + "\r\n---- END SSH2 PUBLIC KEY ----\r\n"
+	}
+	for text, want := range map[string]string{
+		"# created: 2027-01-04T12:00:00Z\n# public key: " + key:  key,
+		"Hi,\n\n> my key is \"" + strings.ToUpper(key) + "\".\n": key,
+		"# " + old + "\n" + key:                                  key,
+		key + " # was " + old:                                    key,
+		key + "\n" + key:                                         key,
+		plugin + "\n" + key:                                      key,
+		wrap(hybrid, 72, "\n> ") + "\nAda":                       hybrid,
+		ec + "\n" + ed + "\n" + rsaKey(1024):                     ed,
+		ed + "\nada@laptop":                                      ed,
+		ed + " replaces " + old:                                  ed,
+		`command="a#b" ` + ed:                                    ed,
+		rfc4716(ed):                                              ed,
+		rfc4716(large):                                           large,
+		strings.Replace(large, " ", "\n", 1) + "\nada":           large,
+		wrap(strings.ReplaceAll(large, "=", "=3D"), 75, "=\n"):   large,
+	} {
+		if got, err := parseHolderKey([]byte(text)); err != nil || fmt.Sprint(got) != fmt.Sprint(parsePublicKey(want)) {
+			t.Errorf("%q: got %v, %v", text, got, err)
+		}
+	}
+	for text, want := range map[string]string{
+		ed + "\n" + wrap(large, 72, "\n"): "has 2 usable public keys",
+		"# " + old + "\n# " + key:         "has 2 usable public keys",
+		"# " + old + "\n" + key[:30]:      "key on line 2",
+		ed + "\n" + hybrid[:100]:          "key on line 2",
+		ed[:len(ed)-3] + "\nada@laptop":   "key on line 1",
+		"# " + old + "\n" + ec:            "unsupported type",
+		"# " + old + "\n" + plugin:        "unsupported type",
+		rsaKey(1024):                      "unsupported type",
+		"Ada will send it on Monday":      "has no public key",
+		"# " + key + "\n" + testHybrid:    "is a private key",
+		key + "\n" + testIdentity[:40]:    "is a private key",
+		key + "\n" + wrap(strings.ReplaceAll(testIdentity, "-", "\u2010"), 30, "\n"): "is a private key",
+		"# " + key + "\nAGE-PLUGIN-YUBIKEY-1QQQQQQQQQQQQQQQQQQQQ":                    "is a private key",
+		"PuTTY-User-Key-File-3: ssh-ed25519\nPublic-Lines: 1\n" + ed[12:]:            "is a private key",
+		ed + "\n-----BEGIN RSA PRIVATE KEY-----":                                     "is a private key",
+		"-----BEGIN AGE ENCRYPTED FILE-----":                                         "is an encrypted private key",
+		fmt.Sprintf(shareText, 1, 3, 2, key, sampleShares()[0]):                      "is a recovery share",
+	} {
+		_, err := parseHolderKey([]byte(text))
+		if err == nil || !strings.Contains(err.Error(), want) || regexp.MustCompile(`\w{12}`).MatchString(err.Error()) {
+			t.Errorf("%q: got %v, want %q", text, err, want)
+		}
+	}
+}
