@@ -45,6 +45,9 @@ func ReadYAML(path string) (map[string]any, error) {
 
 func parseYAML(data []byte) (map[string]any, error) {
 	text := PlainSpaces(textfile.Decode(data))
+	if err := checkCost(text); err != nil {
+		return nil, err
+	}
 	var tree map[string]any
 	err := yaml.Unmarshal([]byte(text), &tree)
 	if err == nil && (utf8.ValidString(text) || !hasInvalidText(tree)) {

@@ -9,7 +9,6 @@ import (
 	"github.com/goccy/go-yaml/ast"
 	"github.com/goccy/go-yaml/lexer"
 	"github.com/goccy/go-yaml/parser"
-	"github.com/goccy/go-yaml/token"
 
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/text/textfile"
@@ -45,7 +44,7 @@ func parseYAML(text string) (*node, error) {
 		return nil, fmt.Errorf("line %d: Unicode's noncharacters are not allowed", 1+strings.Count(text[:i], "\n"))
 	}
 	tokens := lexer.Tokenize(protectBlanks(text))
-	if err := checkDepth(tokens); err != nil {
+	if err := config.CheckDepth(tokens); err != nil {
 		return nil, err
 	}
 	file, err := parser.Parse(tokens, 0)
@@ -69,25 +68,6 @@ func parseYAML(text string) (*node, error) {
 		}
 	}
 	return root, nil
-}
-
-// maxDepth limits the nesting of brackets, because the parser's time and memory are quadratic in it.
-const maxDepth = 64
-
-func checkDepth(tokens token.Tokens) error {
-	depth := 0
-	for _, t := range tokens {
-		switch t.Type {
-		case token.SequenceStartType, token.MappingStartType:
-			depth++
-		case token.SequenceEndType, token.MappingEndType:
-			depth--
-		}
-		if depth > maxDepth {
-			return fmt.Errorf("line %d: this is nested too deeply", t.Position.Line)
-		}
-	}
-	return nil
 }
 
 type converter struct{ anchors map[string]*node }
