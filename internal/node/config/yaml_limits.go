@@ -13,7 +13,7 @@ import (
 // The parser stores the whole path with each value, so its time and memory are quadratic without these limits.
 const (
 	maxDepth      = 64
-	maxPathLength = 2048 // of the names above a value, in bytes
+	maxPathLength = 1024 // of the names above a value, in bytes
 )
 
 // maxExpandedSize limits a file with all its aliases expanded, in nodes and bytes.

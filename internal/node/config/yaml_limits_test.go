@@ -32,8 +32,8 @@ func TestCostlyYAMLIsRefused(t *testing.T) {
 		{"indentation", indented.String(), deep},
 		{"long name", name + ": [a, b]", long},
 		{"long explicit name", "? " + name + " # comment\n: [a, b]", long},
-		{"long names together", name[:1500] + ":\n- " + name[:1500] + ": [a, b]", long},
-		{"long names after an anchor", "&anchor !!str " + name[:1500] + ":\n " + name[:1500] + ": [a, b]", long},
+		{"long names together", name[:700] + ":\n- " + name[:700] + ": [a, b]", long},
+		{"long names after an anchor", "&anchor !!str " + name[:700] + ":\n " + name[:700] + ": [a, b]", long},
 		{"aliases", "a0: &a0 x\n" + lines(20, "a%[1]d: &a%[1]d [*a%[2]d, *a%[2]d]\n"), aliases},
 		{"merges", "a0: &a0 {x: y}\n" + lines(18, "a%[1]d: &a%[1]d {<<: [*a%[2]d, *a%[2]d]}\n"), aliases},
 	} {
