@@ -52,7 +52,8 @@ type Config struct {
 
 	Drain time.Duration `env:"KMSD_DRAIN" default:"5s" help:"How long /readyz fails before a node that is stopping or leaving the cluster stops accepting requests. Set it longer than the load balancer's health checks take to mark the node unhealthy. At most 5m."`
 
-	env *Environment // see SetEnvironment
+	env          *Environment // see SetEnvironment
+	fileWarnings []string
 }
 
 // Cluster configures the port for traffic between members.
@@ -184,7 +185,7 @@ func (c *Config) Finalize() error {
 	}
 	for _, check := range checks {
 		if err := check(); err != nil {
-			return err
+			return c.withFileWarnings(err)
 		}
 	}
 	if c.Audit.Dir == "" {

@@ -1,14 +1,9 @@
 package config
 
 import (
-	"errors"
-	"fmt"
-	"io/fs"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
 )
 
 // Setting describes one field of Config, with its names as a key, a flag and an environment variable.
@@ -62,101 +57,4 @@ func kebab(name string) string {
 		b.WriteRune(r)
 	}
 	return strings.ToLower(b.String())
-}
-
-// ReadFile reads a YAML file and returns its values by flag. It refuses unknown keys,
-// settings without a value and repeated keys. A section may be empty.
-func ReadFile(path string) (map[string]any, error) {
-	tree, err := ReadYAML(path)
-	if errors.Is(err, fs.ErrPermission) {
-		return nil, fmt.Errorf("reading the configuration: %w: use sudo, or give this user access", err)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("reading the configuration: %w", err)
-	}
-	known := map[string]Setting{}
-	for _, s := range Settings() {
-		known[s.Key] = s
-	}
-	values := map[string]any{}
-	if err := flatten(values, known, "", tree); err != nil {
-		return nil, fmt.Errorf("reading the configuration %s: %w", path, err)
-	}
-	return values, nil
-}
-
-// flatten puts the leaves of the file's tree into values, by flag.
-func flatten(values map[string]any, known map[string]Setting, prefix string, tree map[string]any) error {
-	for name := range tree {
-		if !settingName().MatchString(name) { // do not quote it: it may be part of a value, such as a password
-			return fmt.Errorf("a key %s is not a valid setting name: put a space after each colon, and put values in quotes", sectionOf(prefix))
-		}
-	}
-	for name, value := range tree {
-		key := prefix + name
-		if below, ok := value.(map[string]any); (ok || value == nil) && isSection(known, key) {
-			if err := flatten(values, known, key+".", below); err != nil {
-				return err
-			}
-			continue
-		}
-		s, ok := known[key]
-		if !ok {
-			return fmt.Errorf("there is no setting %q", key)
-		}
-		leaf, ok := fileValue(value, s.Type)
-		if !ok {
-			return fmt.Errorf("the value of %s has the wrong type", key)
-		}
-		values[s.Flag] = leaf
-	}
-	return nil
-}
-
-// settingName matches the keys that an error may quote.
-var settingName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\pL\d_.-]{1,64}$`) })
-
-func sectionOf(prefix string) string {
-	if prefix == "" {
-		return "at the top level"
-	}
-	return "in " + strings.TrimSuffix(prefix, ".")
-}
-
-func isSection(known map[string]Setting, key string) bool {
-	for k := range known {
-		if strings.HasPrefix(k, key+".") {
-			return true
-		}
-	}
-	return false
-}
-
-// fileValue converts a scalar or a list of scalars to the types that kong parses: a string or a
-// list of strings.
-func fileValue(value any, kind reflect.Type) (any, bool) {
-	list, isList := value.([]any)
-	if kind.Kind() != reflect.Slice {
-		return scalar(value)
-	}
-	if !isList {
-		list = []any{value}
-	}
-	out := make([]any, len(list))
-	for i, element := range list {
-		text, ok := scalar(element)
-		if !ok {
-			return nil, false
-		}
-		out[i] = text
-	}
-	return out, true
-}
-
-func scalar(value any) (string, bool) {
-	switch value.(type) {
-	case string, bool, int64, uint64, float64:
-		return fmt.Sprint(value), true
-	}
-	return "", false
 }

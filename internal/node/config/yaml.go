@@ -21,6 +21,20 @@ const MaxFileSize = 64 << 10
 // ReadYAML reads a YAML mapping from a file in any encoding that textfile supports. Errors give the
 // file and the position, but never quote its contents.
 func ReadYAML(path string) (map[string]any, error) {
+	doc, err := readDocument(path)
+	if err != nil {
+		return nil, err
+	}
+	return doc.tree, nil
+}
+
+// A document is a YAML mapping with the text from which it was decoded.
+type document struct {
+	tree map[string]any
+	text string
+}
+
+func readDocument(path string) (*document, error) {
 	f, err := os.Open(path)
 	if err != nil && (strings.Contains(path, "\n") || strings.Contains(path, ": ") || strings.HasPrefix(path, "{")) {
 		return nil, errors.New("there is no such file: give the name of a file, not its content")
@@ -36,14 +50,14 @@ func ReadYAML(path string) (map[string]any, error) {
 	if len(data) > MaxFileSize {
 		return nil, fmt.Errorf("%s: it is longer than %d bytes", path, MaxFileSize)
 	}
-	tree, err := parseYAML(data)
+	doc, err := parseYAML(data)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	return tree, nil
+	return doc, nil
 }
 
-func parseYAML(data []byte) (map[string]any, error) {
+func parseYAML(data []byte) (*document, error) {
 	text := PlainSpaces(textfile.Decode(data))
 	if err := checkCost(text); err != nil {
 		return nil, err
@@ -51,7 +65,7 @@ func parseYAML(data []byte) (map[string]any, error) {
 	var tree map[string]any
 	err := yaml.Unmarshal([]byte(text), &tree)
 	if err == nil && (utf8.ValidString(text) || !hasInvalidText(tree)) {
-		return tree, nil
+		return &document{tree, text}, nil
 	}
 	if at := invalidByte(text); at >= 0 {
 		line, column := textfile.Position(text, at)

@@ -20,16 +20,16 @@ const createsTag = "creates"
 // fallbackTag names the file that a command reads without --config, if it can.
 const fallbackTag = "fallback"
 
-// readConfigFile returns the values of the file that --config names, by flag. It omits the settings
-// that have an environment variable set, which takes precedence.
-func readConfigFile(ctx *kong.Context, lookupEnv func(string) (string, bool)) (values map[string]any, err error) {
+// readConfigFile returns the file that --config names. It omits the settings that have an environment
+// variable set, which takes precedence.
+func readConfigFile(ctx *kong.Context, lookupEnv func(string) (string, bool)) (file config.File, err error) {
 	command := ctx.Selected()
 	if command == nil {
-		return nil, nil
+		return file, nil
 	}
 	for _, flag := range command.Flags {
 		if path := configPath(ctx, flag); path != "" {
-			values, err = config.ReadFile(path)
+			file, err = config.ReadFile(path)
 			if flag.Tag.Has(createsTag) && errors.Is(err, fs.ErrNotExist) {
 				err = nil
 			}
@@ -37,10 +37,10 @@ func readConfigFile(ctx *kong.Context, lookupEnv func(string) (string, bool)) (v
 	}
 	for _, s := range config.Settings() {
 		if _, set := lookupEnv(s.Env); set {
-			delete(values, s.Flag)
+			delete(file.Values, s.Flag)
 		}
 	}
-	return values, err
+	return file, err
 }
 
 // configPath returns the file that a flag names, or "" unless it is --config.

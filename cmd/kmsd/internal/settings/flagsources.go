@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/kmsd/kmsd/internal/node/config"
 )
 
 // FlagSources returns the options with which a parser takes the flags that are not on the command
@@ -24,7 +26,7 @@ func FlagSources(lookupEnv func(name string) (string, bool)) []kong.Option {
 type flagSources struct {
 	lookupEnv func(name string) (string, bool)
 	loaded    bool
-	file      map[string]any       // the configuration file's values, by flag name
+	file      config.File
 	invalid   map[*kong.Flag]error // the flags whose variables could not be parsed
 }
 
@@ -59,6 +61,7 @@ func (s *flagSources) load(ctx *kong.Context) (err error) {
 		}
 	}
 	s.file, err = readConfigFile(ctx, s.lookupEnv)
+	warn(ctx, s.file.Warnings...)
 	return err
 }
 
@@ -78,8 +81,11 @@ func (s *flagSources) applyVariable(flag *kong.Flag) error {
 	return nil
 }
 
-func (s *flagSources) fromFile(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
-	return s.file[flag.Name], nil
+// fromFile returns the file's value for a flag that is not on the command line, or nil.
+func (s *flagSources) fromFile(ctx *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
+	value := s.file.Values[flag.Name]
+	warn(ctx, surprises(flag, value)...)
+	return value.ForFlag(), nil
 }
 
 // checkVariables reports an invalid variable, unless its flag was given another value.
