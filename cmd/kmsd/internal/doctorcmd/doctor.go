@@ -59,6 +59,9 @@ func (c *Doctor) Run(ctx context.Context, std *cli.Streams, parsed *kong.Context
 		return err
 	}
 	c.Config.SetEnvironment(settings.Environment(std))
+	for _, warning := range c.Config.FileWarnings() {
+		fmt.Fprintln(std.Err, "kmsd: warning:", warning)
+	}
 	keys, err := c.Keys()
 	if err != nil {
 		return &cli.ExitError{Code: cli.ExitUsage, Err: err}

@@ -31,6 +31,9 @@ func (c *ConfigCheck) Validate() error { return c.Config.Finalize() }
 
 // Run prints the configuration.
 func (c *ConfigCheck) Run(ctx context.Context, std *cli.Streams) error {
+	for _, warning := range c.Config.FileWarnings() {
+		fmt.Fprintln(std.Err, "Warning:", warning)
+	}
 	serviceErr := adoptServiceEnvironment(ctx, std, &c.Config, c.ConfigFile.Config)
 	if err := becomeNodeUser(std, c.Config.Data, c.callersSeals(), nil); err != nil {
 		return err

@@ -48,6 +48,9 @@ func (c *Server) Run(ctx context.Context, std *cli.Streams) error {
 	harden.AbortOnPanic()
 	std.ControlCollector(func() { tuneGC(std.Getenv) })
 	log := c.Config.Log.Logger(std.Err)
+	for _, warning := range c.Config.FileWarnings() {
+		log.Warn("check the configuration file", "why", warning)
+	}
 	if err := node.CheckFIPSMode(); err != nil {
 		log.Warn("some operations will fail", "why", err)
 	}
