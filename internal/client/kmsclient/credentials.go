@@ -10,7 +10,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials/ec2rolecreds"
-	"github.com/aws/aws-sdk-go-v2/credentials/processcreds"
 )
 
 // credentialsTimeout is the time that the SDK gives a credential_process, which may prompt the user.
@@ -31,19 +30,16 @@ func (c *Client) Credentials(ctx context.Context) (aws.Credentials, error) {
 			cmp.Or(s.variables.SharedConfigFile, config.DefaultSharedConfigFilename()),
 			cmp.Or(s.variables.SharedCredentialsFile, config.DefaultSharedCredentialsFilename()))
 	}
+	if err := s.checkCredentialSource(); err != nil {
+		return aws.Credentials{}, err
+	}
 	ctx, cancel := context.WithTimeout(ctx, credentialsTimeout)
 	defer cancel()
 	found, err := retrieveUnexpired(ctx, s.cfg.Credentials)
 	if explained, ok := errors.AsType[*Error](err); ok {
 		return found, explained // without the SDK's prefixes
 	}
-	if _, ok := errors.AsType[*processcreds.ProviderError](err); ok { // its text may quote what the program has printed
-		err = errors.New("the profile's credential_process returned none")
-		if s.usesSignOn() {
-			err = errNoSession
-		}
-	}
-	return found, err
+	return found, s.nameFailedSetting(err)
 }
 
 // retrieveUnexpired returns a provider's credentials, or the reason why they cannot be renewed. After a
@@ -78,9 +74,7 @@ func (s *sources) credentialsFrom() string {
 
 // hasCredentials reports whether a profile, or the one from which it takes a role, names credentials.
 func hasCredentials(profile *config.SharedConfig) bool {
-	for profile.Source != nil {
-		profile = profile.Source
-	}
+	profile = lastSource(profile)
 	switch {
 	case profile.Credentials.HasKeys():
 		return true
@@ -89,6 +83,14 @@ func hasCredentials(profile *config.SharedConfig) bool {
 	}
 	return profile.WebIdentityTokenFile != "" || usesIdentityCenter(profile) ||
 		profile.LoginSession != "" || profile.CredentialProcess != ""
+}
+
+// lastSource follows source_profile to the profile that has the credentials.
+func lastSource(profile *config.SharedConfig) *config.SharedConfig {
+	for profile.Source != nil {
+		profile = profile.Source
+	}
+	return profile
 }
 
 // SessionVariables returns the client's current session as the variables that AWS's tools read.

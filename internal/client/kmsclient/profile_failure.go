@@ -1,0 +1,100 @@
+package kmsclient
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/credentials/processcreds"
+	"github.com/aws/smithy-go"
+
+	"github.com/kmsd/kmsd/internal/client/transport"
+	"github.com/kmsd/kmsd/internal/text/safetext"
+)
+
+// settingError says that a setting of a profile has failed to give credentials.
+func settingError(profile *config.SharedConfig, setting, problem string) error {
+	return fmt.Errorf("%s in the profile %s %s", setting, safetext.ShellWord(profile.Profile), problem)
+}
+
+// credentialProfile returns the profile whose settings give the credentials, before any role is assumed. It is
+// empty if they come from elsewhere.
+func (s *sources) credentialProfile() *config.SharedConfig {
+	profile := lastSource(&s.profile)
+	if s.credentialsFrom() != "profile "+s.profileName() || profile.Credentials.HasKeys() {
+		return &config.SharedConfig{}
+	}
+	return profile
+}
+
+// checkCredentialSource refuses credential_source = Environment without an access key in the environment. The
+// SDK would report that as a failed call to STS.
+func (s *sources) checkCredentialSource() error {
+	const setting = "credential_source = Environment"
+	profile := s.credentialProfile()
+	switch {
+	case profile.CredentialSource != "Environment" || s.variables.Credentials.HasKeys():
+		return nil
+	case s.IsSource:
+		return settingError(profile, setting, "cannot work for a source: put the access key into another profile, and name that with source_profile")
+	}
+	return settingError(profile, setting, "needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+}
+
+// nameFailedSetting replaces an error of the SDK's providers that one setting has caused. It returns others unchanged.
+func (s *sources) nameFailedSetting(err error) error {
+	if err == nil {
+		return nil
+	}
+	profile := s.credentialProfile()
+	process, processFailed := errors.AsType[*processcreds.ProviderError](err)
+	// With a role, the wait may also have been for STS or for an MFA code.
+	waitsForProcess := profile.CredentialProcess != "" && s.profile.RoleARN == "" && !usesIdentityCenter(profile)
+	switch {
+	case processFailed && s.usesSignOn():
+		return errNoSession
+	case processFailed:
+		return settingError(profile, "credential_process", processProblem(process))
+	case waitsForProcess && errors.Is(err, context.DeadlineExceeded):
+		late := settingError(profile, "credential_process", processTimedOut)
+		return &Error{Cause: Unavailable, message: "no AWS credentials: " + late.Error(), err: err} // it may still finish
+	case profile.WebIdentityTokenFile != "" && strings.Contains(err.Error(), "unable to read file at"): // the SDK has no type for this
+		return settingError(profile, "web_identity_token_file", "names a file that does not exist or cannot be read: "+profile.WebIdentityTokenFile)
+	case s.IsSource && isRoleDenied(err) && s.signInAdvice() == "":
+		advice := sourceAdvice(s.profileName(), "the role's trust policy, and role_arn and any external_id")
+		return &Error{Cause: Misconfigured, message: "no AWS credentials: " + reason(err) + "\n" + advice, err: err}
+	}
+	return err
+}
+
+// isRoleDenied reports whether STS has accepted the credentials, but not for the role.
+func isRoleDenied(err error) bool {
+	call, called := errors.AsType[*smithy.OperationError](err)
+	return called && call.Operation() == "AssumeRole" && transport.Code(err) == "AccessDenied"
+}
+
+const processTimedOut = "did not finish in time, which is at most a minute: if it waits for a sign-in, run it yourself first"
+
+// processProblem says how a credential_process has failed. It quotes neither the command nor the SDK's error, which
+// may contain the program's output: both can hold secrets.
+func processProblem(failure *processcreds.ProviderError) string {
+	const notFound = 127 // the shell's exit code
+	exit, exited := errors.AsType[*exec.ExitError](failure)
+	start, notStarted := errors.AsType[*exec.Error](failure)
+	switch {
+	case strings.HasPrefix(failure.Err.Error(), "credential process timed out"): // the SDK has no type for this
+		return processTimedOut
+	case notStarted:
+		return "could not be started: " + start.Error()
+	case exited && exit.ExitCode() == notFound:
+		return "names a program that was not found. If the setting begins and ends with a quote, " +
+			"AWS's SDK for Go removes both: put the word env before the first"
+	case exited:
+		return "failed (" + exit.String() + "): run the program yourself to see why"
+	}
+	return "printed no valid credentials: its standard output must be only a JSON object with \"Version\": 1, AccessKeyId and " +
+		"SecretAccessKey, and any Expiration in the format of RFC 3339"
+}
