@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os/exec"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials/processcreds"
+	"github.com/aws/aws-sdk-go-v2/feature/ec2/imds"
 	"github.com/aws/smithy-go"
 
 	"github.com/kmsd/kmsd/internal/client/transport"
@@ -54,6 +56,8 @@ func (s *sources) nameFailedSetting(err error) error {
 	// With a role, the wait may also have been for STS or for an MFA code.
 	waitsForProcess := profile.CredentialProcess != "" && s.profile.RoleARN == "" && !usesIdentityCenter(profile)
 	switch {
+	case errors.Is(err, context.Canceled):
+		return err
 	case processFailed && s.usesSignOn():
 		return errNoSession
 	case processFailed:
@@ -63,11 +67,32 @@ func (s *sources) nameFailedSetting(err error) error {
 		return &Error{Cause: Unavailable, message: "no AWS credentials: " + late.Error(), err: err} // it may still finish
 	case profile.WebIdentityTokenFile != "" && strings.Contains(err.Error(), "unable to read file at"): // the SDK has no type for this
 		return settingError(profile, "web_identity_token_file", "names a file that does not exist or cannot be read: "+profile.WebIdentityTokenFile)
+	case s.profile.RoleARN != "" && metadataFailed(err):
+		return noInstanceRole(lastSource(&s.profile), err)
 	case s.IsSource && isRoleDenied(err) && s.signInAdvice() == "":
 		advice := sourceAdvice(s.profileName(), "the role's trust policy, and role_arn and any external_id")
 		return &Error{Cause: Misconfigured, message: "no AWS credentials: " + reason(err) + "\n" + advice, err: err}
 	}
 	return err
+}
+
+// metadataFailed reports whether a call has failed because EC2's metadata service gave no credentials to sign it with.
+func metadataFailed(err error) bool {
+	call, called := errors.AsType[*smithy.OperationError](err)
+	return called && (call.Service() == imds.ServiceID || metadataFailed(call.Err))
+}
+
+// noInstanceRole says why the metadata service was asked. The SDK would report its failure as one of STS.
+func noInstanceRole(profile *config.SharedConfig, err error) *Error {
+	why := settingError(profile, "role_arn", "has no source_profile, and no EC2 role was found")
+	if profile.CredentialSource != "" {
+		why = settingError(profile, "credential_source", "needs an EC2 role, and none was found")
+	}
+	cause := Misconfigured
+	if _, network := errors.AsType[*net.OpError](err); network || errors.Is(err, context.DeadlineExceeded) {
+		cause = Unavailable
+	}
+	return &Error{Cause: cause, message: "no AWS credentials: " + why.Error(), err: err}
 }
 
 // isRoleDenied reports whether STS has accepted the credentials, but not for the role.

@@ -20,6 +20,8 @@ func sourceFailure(ctx context.Context, t *testing.T, sections string, processTi
 	endpoint := serve(t, func(_ http.ResponseWriter, r *http.Request) { t.Errorf("got a request for %s", r.URL) })
 	useEnvironment(t, "[profile old]\nendpoint_url = "+endpoint+"\n"+sections+"\n")
 	t.Setenv("AWS_ACCESS_KEY_ID", "")
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "false")
+	t.Setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", serve(t, http.NotFound))
 	load := func(ctx context.Context, options ...func(*config.LoadOptions) error) (aws.Config, error) {
 		setTimeout := config.WithProcessCredentialOptions(func(o *processcreds.Options) { o.Timeout = processTimeout })
 		return config.LoadDefaultConfig(ctx, append(options, setTimeout)...)
@@ -39,6 +41,8 @@ func TestFailingProfileNamesItsSetting(t *testing.T) {
 		role + "source_profile = b\n[profile b]\n" + role + "credential_source=Environment": "credential_source = Environment in the profile b",
 		role + "source_profile = b\n[profile b]\ncredential_process = false":                "credential_process in the profile b failed",
 		role + "web_identity_token_file = " + filepath.Join(t.TempDir(), "absent"):          "web_identity_token_file in the profile old names a file that does not exist",
+		role: "role_arn in the profile old has no source_profile",
+		role + "credential_source = Ec2InstanceMetadata": "credential_source in the profile old needs an EC2 role",
 
 		`credential_process = "/bin/echo" "a" "b c"`:                process + "names a program that was not found",
 		`credential_process = env "/bin/echo" "a" "b c"`:            process + "printed no valid credentials",
