@@ -12,6 +12,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials/processcreds"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
 // sourceFailure returns the error of a call with the source profile "old". sections are the config file after its heading.
@@ -35,6 +37,7 @@ func sourceFailure(ctx context.Context, t *testing.T, sections string, processTi
 }
 
 func TestFailingProfileNamesItsSetting(t *testing.T) {
+	sweep.Long(t) // a failure below a role is retried for three seconds
 	const role, process = "role_arn = arn:aws:iam::111122223333:role/r\n", "credential_process in the profile old "
 	for sections, want := range map[string]string{
 		role + "credential_source = Environment":                                            "credential_source = Environment in the profile old cannot work for a source",

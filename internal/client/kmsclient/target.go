@@ -126,7 +126,7 @@ func loadSources(ctx context.Context, o Options, options []func(*config.LoadOpti
 		err = fmt.Errorf("%w\n%s", err, hiddenAdvice)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("loading the AWS configuration: %w", err)
+		return nil, fmt.Errorf("loading the AWS configuration: %w", explainProfile(err))
 	}
 	s := &sources{Options: o, cfg: cfg, login: login}
 	for _, source := range cfg.ConfigSources {

@@ -43,7 +43,7 @@ func Resolve(ctx context.Context, std *cli.Streams, o kmsclient.Options) (*kmscl
 	}
 	client, err := kmsclient.New(ctx, o)
 	if err != nil {
-		return nil, &cli.ExitError{Code: cli.ExitUsage, Err: configError{explainProfile(explainMFA(err, asksForMFA))}}
+		return nil, &cli.ExitError{Code: cli.ExitUsage, Err: configError{explainMFA(err, asksForMFA)}}
 	}
 	return client, nil
 }
