@@ -34,12 +34,16 @@ const (
 var pastedPrefix = pasted.Spaced("KMSDSHARE") + `[1IL]`
 
 var recoveryFormat = pasted.Format[[]byte]{
-	Prefix: regexp.MustCompile(pastedPrefix),
-	Parse:  func(_, letters string) ([]byte, int) { return decodeRecoveryShare(letters) },
-	Damaged: regexp.MustCompile(recoveryPrefix +
-		`|` + pastedPrefix + `\W*[0O][0-9A-Z]{7}\W*[0-9A-Z]{8}` + // a note can say "kmsd share 1" too
+	Prefix:  regexp.MustCompile(pastedPrefix),
+	Parse:   func(_, letters string) ([]byte, int) { return decodeRecoveryShare(letters) },
+	Damaged: regexp.MustCompile(recoveryPrefix),
+	Similar: regexp.MustCompile(pastedPrefix + `\W*[0O][0-9A-Z]{7}\W*[0-9A-Z]{8}` + // a note can say "kmsd share 1" too
 		`|\b(?:` + wrappedGroup + `\W+){9}` + wrappedGroup), // more groups than an unseal share has
 }
+
+// SkippedShareLine returns the line of text that looks like a damaged recovery share, or 0. Combiner skips such
+// text, because it may be a note.
+func SkippedShareLine(text string) int { return recoveryFormat.SimilarLine(text) }
 
 // Split returns the text of total shares, any needed of which give the identity back.
 func Split(identity []byte, needed, total int) ([]string, error) {

@@ -2,6 +2,7 @@ package config
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,8 +19,10 @@ const maxShareLines = 200
 // A ShareReader reads unseal shares from standard input, without echo if it is a terminal. It stops at
 // the line on which a share ends, because the rest of the input may be for another reader.
 type ShareReader struct {
-	In   io.Reader
-	line int // the number of lines that were read
+	In      io.Reader
+	line    int      // the number of lines that were read
+	lines   []string // those of the last Ask, without blank lines and comments
+	skipped error    // about the first damaged share that askUntilIntact has skipped
 }
 
 // AtTerminal reports whether the input is a terminal.
@@ -34,7 +37,7 @@ func (r *ShareReader) Ask(ctx context.Context, why string) (string, error) {
 	if r.AtTerminal() {
 		input.path = "/dev/tty" // unlike the terminal's own device, this can be opened by other users
 	}
-	var lines []string
+	r.lines = nil
 	var numbers []int // of lines
 	input.extract = func(raw []byte) []byte {
 		r.line++
@@ -42,24 +45,24 @@ func (r *ShareReader) Ask(ctx context.Context, why string) (string, error) {
 		if line == "" {
 			return nil
 		}
-		lines = append(lines, line)
+		r.lines = append(r.lines, line)
 		numbers = append(numbers, r.line)
-		share, damagedLine := shamir.FindShare(strings.Join(lines, "\n"), false)
-		if share != "" || damagedLine > 0 || len(lines) == maxShareLines {
+		share, damagedLine := shamir.FindShare(strings.Join(r.lines, "\n"), false)
+		if share != "" || damagedLine > 0 || len(r.lines) == maxShareLines {
 			return raw
 		}
-		if len(lines) == 1 {
+		if len(r.lines) == 1 {
 			input.hint = "\nEnter the rest of the share, or press Ctrl-D if there is no more: "
 		}
 		return nil
 	}
 	if _, err := input.wait(ctx); err != nil {
-		endedEarly := errors.Is(err, errNoSecret) && len(lines) > 0
+		endedEarly := errors.Is(err, errNoSecret) && len(r.lines) > 0
 		if !endedEarly {
 			return "", err
 		}
 	}
-	share, damagedLine := shamir.FindShare(strings.Join(lines, "\n"), true)
+	share, damagedLine := shamir.FindShare(strings.Join(r.lines, "\n"), true)
 	switch {
 	case share != "":
 		return share, nil
@@ -71,11 +74,21 @@ func (r *ShareReader) Ask(ctx context.Context, why string) (string, error) {
 	return "", shamir.ErrNoShare
 }
 
-// askUntilIntact is like Ask, but lets a person at a terminal correct a typo.
+// askUntilIntact is like Ask, but skips damaged shares, so that a person can correct a typo and a file can have a spare
+// share. If the input ends first, the error names the first damaged one.
 func (r *ShareReader) askUntilIntact(ctx context.Context, why string) (string, error) {
 	share, err := r.Ask(ctx, why)
-	for errors.Is(err, shamir.ErrNoShare) && r.AtTerminal() {
+	for errors.Is(err, shamir.ErrNoShare) {
+		r.skipped = cmp.Or(r.skipped, err)
+		for start := range r.lines { // an intact share may have ended a truncated one
+			if share, _ := shamir.FindShare(strings.Join(r.lines[start:], "\n"), true); share != "" {
+				return share, nil
+			}
+		}
 		share, err = r.Ask(ctx, err.Error()+"; "+why)
+	}
+	if errors.Is(err, errNoSecret) {
+		err = cmp.Or(r.skipped, err)
 	}
 	return share, err
 }

@@ -55,6 +55,9 @@ func TestMailedShares(t *testing.T) {
 		}
 		data = append(mailed(testtext.Mistyped(random, testShares[0], 2)), mailed(testShares[1])...)
 		r = &ShareReader{In: bytes.NewReader(data)}
+		if got, err := r.askUntilIntact(t.Context(), ""); got != testShares[1] {
+			t.Fatalf("after a typo, %q: got %q, %v", data, got, err)
+		}
 		if got, err := r.askUntilIntact(t.Context(), ""); err == nil || !refusal.MatchString(err.Error()) {
 			t.Fatalf("with a typo, %q: got %q, %v", data, got, err)
 		}

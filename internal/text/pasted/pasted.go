@@ -64,9 +64,10 @@ type Format[T any] struct {
 	// Parse reads a secret from the start of the letters and digits that follow a prefix. It returns
 	// how many it has used, or 0 if they are not an intact secret.
 	Parse func(prefix, letters string) (secret T, used int)
-	// Damaged matches what is left of a secret that is not intact. It must not match a note, even
-	// one with the words of the prefix.
+	// Damaged matches the exact start of a secret. Where no intact secret has it, one is damaged.
 	Damaged *regexp.Regexp
+	// Similar matches what is probably left of a secret whose start has changed too, but may be a note.
+	Similar *regexp.Regexp
 }
 
 // Found is an intact secret, and the line on which it starts.
@@ -84,6 +85,13 @@ func (f Format[T]) Find(text string) (found []Found[T], damagedLine int) {
 		}
 	}
 	return found, damagedLine
+}
+
+// SimilarLine returns the first line on which Similar matches outside the intact secrets, or 0.
+func (f Format[T]) SimilarLine(text string) int {
+	f.Damaged = f.Similar
+	_, line := f.Find(text)
+	return line
 }
 
 func (f Format[T]) find(reading string) (found []Found[T], damagedLine int) {

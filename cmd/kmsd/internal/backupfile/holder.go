@@ -2,12 +2,12 @@ package backupfile
 
 import (
 	"fmt"
-	"io"
-	"os"
 	"path/filepath"
 	"strings"
 
 	"filippo.io/age"
+
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 )
 
 // maxHolderFile bounds a holder's file, in bytes.
@@ -22,14 +22,9 @@ type holder struct {
 
 // readHolder reads a holder's public key. Errors never quote the file, which may be a private key.
 func readHolder(file, sharesDir string) (*holder, error) {
-	f, err := os.Open(file)
+	data, err := bounded.ReadFile(file, maxHolderFile)
 	if err != nil {
 		return nil, fmt.Errorf("--holder takes a file with a public key: %w", err)
-	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, maxHolderFile+1))
-	if err != nil {
-		return nil, fmt.Errorf("--holder: %w", err)
 	}
 	recipient, err := parseHolderKey(data)
 	if err != nil {

@@ -40,9 +40,6 @@ var (
 
 // parseHolderKey returns the only usable public key in a holder's file.
 func parseHolderKey(data []byte) (age.Recipient, error) {
-	if len(data) > maxHolderFile {
-		return nil, errors.New("is too large to be a public key")
-	}
 	text := textfile.Decode(data)
 	if kind := kindOfSecret(text); kind != "" {
 		return nil, fmt.Errorf("is %s, which only its holder should have. %s", kind, askForNewKey)

@@ -2,14 +2,15 @@ package backupfile
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 
 	"filippo.io/age"
 
 	"github.com/kmsd/kmsd/crypto/seal/shamir"
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
@@ -21,12 +22,9 @@ const maxIdentities = 1 << 20
 func readIdentities(paths ...string) (*Keys, error) {
 	var found identities
 	for _, path := range paths {
-		data, err := os.ReadFile(path)
+		data, err := bounded.ReadFile(path, maxIdentities)
 		if err != nil {
 			return nil, fmt.Errorf("reading the recovery identity: %w", err)
-		}
-		if len(data) > maxIdentities {
-			return nil, fmt.Errorf("%s is too large to be an identity file", path)
 		}
 		if err := found.add(path, data); err != nil {
 			return nil, err
@@ -39,6 +37,8 @@ func readIdentities(paths ...string) (*Keys, error) {
 type identities struct {
 	whole  []age.Identity
 	shares shamir.Combiner
+	// skipped is about the first text that looked like a damaged secret. It matters only if the rest is not enough.
+	skipped error
 }
 
 // add finds the identities and shares in a file's contents. path names it in errors.
@@ -57,8 +57,21 @@ func (ids *identities) add(path string, data []byte) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
+	skipped := findSkipped(path, string(data))
 	if len(whole)+shares == 0 {
-		return fmt.Errorf("%s: %w", path, errNoIdentity)
+		return cmp.Or(skipped, fmt.Errorf("%s: %w", path, errNoIdentity))
+	}
+	ids.skipped = cmp.Or(ids.skipped, skipped)
+	return nil
+}
+
+// findSkipped returns an error if a file has text that looks like a damaged identity or share.
+func findSkipped(path, text string) error {
+	if line := identityFormat.SimilarLine(text); line > 0 {
+		return fmt.Errorf("%s: the identity on line %d is mistyped or truncated", path, line)
+	}
+	if line := shamir.SkippedShareLine(text); line > 0 {
+		return fmt.Errorf("%s: the share on line %d is mistyped or truncated", path, line)
 	}
 	return nil
 }
@@ -72,7 +85,7 @@ func isEncrypted(text string) bool {
 func (ids *identities) combine(source string) (*Keys, error) {
 	combined, err := ids.shares.Identities()
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", source, err)
+		return nil, errors.Join(ids.skipped, fmt.Errorf("%s: %w", source, err))
 	}
 	keys := &Keys{Identities: ids.whole}
 	for i, numbers := range ids.shares.Checked() {

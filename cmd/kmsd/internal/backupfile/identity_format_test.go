@@ -18,7 +18,7 @@ const (
 	testHybrid   = "AGE-SECRET-KEY-PQ-1J2EDUD332U4ZFWZ0WNUPY05HFG9X50FS86GFWH0CD0TC9PLSKZSSLRG2UK"
 )
 
-// identitiesIn returns the identities in a file, separated by spaces.
+// identitiesIn returns the identities in a file, separated by spaces. It also fails if anything was skipped.
 func identitiesIn(text string) (string, error) {
 	var found identities
 	if err := found.add("file", []byte(text)); err != nil {
@@ -28,7 +28,7 @@ func identitiesIn(text string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return strings.Trim(fmt.Sprint(keys.Identities), "[]"), nil
+	return strings.Trim(fmt.Sprint(keys.Identities), "[]"), found.skipped
 }
 
 func sampleShares() []string {
@@ -41,7 +41,7 @@ func TestMailedSecrets(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(sweep.Seed(t), 0))
 	shares := sampleShares()
-	refusal := regexp.MustCompile(`^file: the (identity|share) on line [2-5] is mistyped or truncated$`)
+	refusal := regexp.MustCompile(`^file: the (identity|share) on line [2-5] is mistyped or truncated(\nfile: too few shares.*)?$`)
 	for _, c := range []struct {
 		before, secret string
 		lookAlikes     []string
@@ -92,6 +92,27 @@ func TestUnusualIdentityFiles(t *testing.T) {
 	} {
 		if _, err := identitiesIn(testHybrid + "\n\n" + damaged); err == nil || !strings.HasSuffix(err.Error(), "on line 3 is mistyped or truncated") {
 			t.Errorf("%q: got %v", damaged, err)
+		}
+	}
+}
+
+func TestSkippedTextMattersOnlyIfTheRestIsNotEnough(t *testing.T) {
+	t.Parallel()
+	shares := sampleShares()
+	damaged := strings.Replace(shares[2], "SHARE", "SHAER", 1)
+	for text, wantErr := range map[string]string{
+		testIdentity + "\n" + strings.Repeat("12345678\n", 10): "", // a list of backup codes
+		shares[0] + "\n" + damaged + "\n" + shares[1]:          "",
+		shares[0] + "\n" + damaged:                             "the share on line 2 is mistyped",
+		damaged:                                                "the share on line 1 is mistyped",
+	} {
+		var found identities
+		err := found.add("file", []byte(text))
+		if err == nil {
+			_, err = found.combine("file")
+		}
+		if (err == nil) != (wantErr == "") || !strings.Contains(fmt.Sprint(err), wantErr) {
+			t.Errorf("%q: got %v, want %q", text, err, wantErr)
 		}
 	}
 }

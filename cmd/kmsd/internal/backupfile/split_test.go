@@ -146,7 +146,7 @@ func TestRefusedHolders(t *testing.T) {
 		{"dee.pub", "", "has no public key"},
 		{"dee.pub", public[:len(public)-1], "is mistyped"},
 		{"dee.pub", authorizedKey(must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)).Public()), "unsupported type"},
-		{"dee.pub", strings.Repeat("#", maxHolderFile+1), "too large"},
+		{"dee.pub", strings.Repeat("#", maxHolderFile+1), "longer than 65536 bytes"},
 	} {
 		c.Holder = append(holders[:3:3], c.write(bad.name, bad.text))
 		_, err := c.NewRecovery(noVariables)

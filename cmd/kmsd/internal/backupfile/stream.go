@@ -12,11 +12,11 @@ const magic = "KMSDBACK"
 // ReadStream decrypts a backup that follows its identity files in one stream, so that the
 // identities need not be stored on the machine.
 func ReadStream(r io.Reader) (*Backup, error) {
-	data, err := io.ReadAll(r)
+	data, err := io.ReadAll(io.LimitReader(r, maxIdentities))
 	if err != nil {
 		return nil, err
 	}
-	start := bytes.Index(data[:min(len(data), maxIdentities)], []byte(magic))
+	start := bytes.Index(data, []byte(magic))
 	if start < 0 {
 		return nil, errors.New("the input must be the recovery identity or its shares, followed by the backup")
 	}
@@ -30,5 +30,9 @@ func ReadStream(r io.Reader) (*Backup, error) {
 	if err != nil {
 		return nil, err
 	}
-	return keys.Read(bytes.NewReader(data[start:]))
+	file, err := io.ReadAll(io.MultiReader(bytes.NewReader(data[start:]), r))
+	if err != nil {
+		return nil, err
+	}
+	return keys.Read(bytes.NewReader(file))
 }
