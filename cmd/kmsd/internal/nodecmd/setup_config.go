@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/alecthomas/kong"
 	"github.com/goccy/go-yaml"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
@@ -200,7 +201,7 @@ func inheritedFlags(c, defaults *config.Config) (flags []string) {
 		value := settingValue(c, s).Interface()
 		text := fmt.Sprint(value)
 		if list, ok := value.([]string); ok {
-			text = strings.Join(list, ",")
+			text = kong.JoinEscaped(list, ',')
 		}
 		ownAddress := strings.HasSuffix(s.Flag, "-listen") && !strings.HasPrefix(text, ":") && !strings.HasPrefix(text, "0.0.0.0:")
 		switch _, isBool := value.(bool); {
