@@ -3,10 +3,9 @@ package config
 import (
 	"cmp"
 	"fmt"
-	"io"
-	"os"
 
 	"github.com/kmsd/kmsd/crypto/attestation"
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
@@ -23,23 +22,13 @@ func (c *Attestation) Read() (*attestation.Roots, error) {
 	if c.Roots == "" {
 		return nil, nil
 	}
-	f, err := os.Open(c.Roots)
+	text, err := bounded.ReadFile(c.Roots, maxRootsFile)
 	if err != nil {
 		return nil, fmt.Errorf("--attestation-roots: %w", err)
 	}
-	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, maxRootsFile+1))
-	if err == nil && len(text) > maxRootsFile {
-		err = fmt.Errorf("the file is larger than %d bytes", maxRootsFile)
-	}
-	var roots *attestation.Roots
-	if err == nil {
-		if roots, err = attestation.ParseRoots(textfile.PEM(text)); err != nil {
-			err = cmp.Or(textfile.WhyNoPEM(text), err)
-		}
-	}
+	roots, err := attestation.ParseRoots(textfile.PEM(text))
 	if err != nil {
-		return nil, fmt.Errorf("--attestation-roots: %s: %w", c.Roots, err)
+		return nil, fmt.Errorf("--attestation-roots: %s: %w", c.Roots, cmp.Or(textfile.WhyNoPEM(text), err))
 	}
 	return roots, nil
 }

@@ -6,10 +6,10 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 
 	"github.com/kmsd/kmsd/internal/apitls"
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
@@ -50,7 +50,7 @@ func (c *XKS) roots() (*x509.CertPool, error) {
 	if c.ClientRoots == "" {
 		return nil, nil
 	}
-	text, err := os.ReadFile(c.ClientRoots)
+	text, err := bounded.ReadFile(c.ClientRoots, bounded.DefaultLimit)
 	if err != nil {
 		return nil, fmt.Errorf("--xks-client-roots: %w", err)
 	}

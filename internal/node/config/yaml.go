@@ -3,8 +3,6 @@ package config
 import (
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"slices"
 	"strings"
 	"unicode"
@@ -12,6 +10,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
@@ -35,20 +34,12 @@ type document struct {
 }
 
 func readDocument(path string) (*document, error) {
-	f, err := os.Open(path)
+	data, err := bounded.ReadFile(path, MaxFileSize)
 	if err != nil && (strings.Contains(path, "\n") || strings.Contains(path, ": ") || strings.HasPrefix(path, "{")) {
 		return nil, errors.New("there is no such file: give the name of a file, not its content")
 	}
 	if err != nil {
 		return nil, err
-	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, MaxFileSize+1))
-	if err != nil {
-		return nil, err
-	}
-	if len(data) > MaxFileSize {
-		return nil, fmt.Errorf("%s: it is longer than %d bytes", path, MaxFileSize)
 	}
 	doc, err := parseYAML(data)
 	if err != nil {

@@ -4,15 +4,14 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"io"
 	"maps"
 	"net/url"
-	"os"
 	"slices"
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/apis"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/wire"
@@ -61,17 +60,9 @@ type object = map[string]any
 // Read reads a seed file. region applies to entries without one. Errors give the line and the cause,
 // and never quote a secret.
 func Read(path, account, region string) (*File, error) {
-	in, err := os.Open(path)
+	data, err := bounded.ReadFile(path, maxFileSize)
 	if err != nil {
 		return nil, err
-	}
-	defer in.Close()
-	data, err := io.ReadAll(io.LimitReader(in, maxFileSize+1))
-	if err != nil {
-		return nil, err
-	}
-	if len(data) > maxFileSize {
-		return nil, fmt.Errorf("%s: it is larger than %d MiB", path, maxFileSize>>20)
 	}
 	file, err := parse(data, account, region)
 	if err != nil {
