@@ -24,6 +24,7 @@ func (a api) departureRow() *service.Row {
 			auditquery.RecordPerson(new(personOf(in)), p)
 			p.OptString("userArn", in.UserARN)
 			p.OptString("identity", in.Identity)
+			p.OptBool("shares", in.Shares)
 		},
 		Read: a.departureReport,
 	}.Row()
@@ -43,6 +44,8 @@ type departure struct {
 	maySearch func(region string) bool
 	// identity is set instead of who in the report on a team or an application.
 	identity *identity
+	// onlyShares is set if the report lists the identity's shares of keys, and nothing else.
+	onlyShares bool
 }
 
 // A reportPosition is the content of a marker.
@@ -70,6 +73,8 @@ func (a api) departureReport(ctx context.Context, r *service.Request, in *admin.
 	isUser := namesUser && in.Issuer == nil && in.Subject == nil
 	isSubject := in.User == nil && in.UserARN == nil && in.Issuer != nil && in.Subject != nil
 	switch {
+	case in.Shares != nil:
+		return nil, refusal(kms.CodeValidation, "Shares are listed only for an identity.")
 	case !a.scans():
 		return nil, errNoScan
 	case !isUser && !isSubject:

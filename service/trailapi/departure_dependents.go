@@ -27,6 +27,7 @@ const hiddenResources = "More may depend on them, because you may not list or re
 type resource struct {
 	arn     string
 	effects []string
+	shares  []admin.HeldShare
 }
 
 // resourceKinds has the operation that lists each kind, and a function that examines those after a position.
@@ -60,6 +61,10 @@ func (d *departure) dependents(ctx context.Context) (done bool, err error) {
 			fits = size.Take(dependent)
 			d.out.Dependents = append(d.out.Dependents, dependent)
 		}
+		for _, share := range found.shares {
+			fits = size.Take(share)
+			d.out.Shares = append(d.out.Shares, share)
+		}
 		examined++
 		if !fits || examined == resourcesPerPage || time.Since(began) > timePerPage {
 			d.at = position
@@ -73,6 +78,9 @@ func (d *departure) dependents(ctx context.Context) (done bool, err error) {
 func (x *examiner) resources(yield func(reportPosition, resource) bool) {
 	start := x.at
 	for i, kind := range resourceKinds {
+		if x.onlyShares && kind.service != "kms" {
+			continue
+		}
 		mayList := x.mayList(kind.service, kind.operation)
 		for _, region := range x.regions(kind.service) {
 			at := start
@@ -123,7 +131,11 @@ func (x *examiner) regions(serviceName string) (regions []string) {
 
 // visible returns its argument, and notes if the report lacks something.
 func (x *examiner) visible(allowed bool) bool {
-	if !allowed {
+	switch {
+	case allowed:
+	case x.onlyShares:
+		x.notChecked(hiddenShares)
+	default:
 		x.notChecked(hiddenResources)
 	}
 	return allowed
@@ -134,17 +146,28 @@ func (x *examiner) keys(region, after string) iter.Seq2[string, resource] {
 		ids, _ := x.r.View.ListKeys(x.account, region, after, resourcesPerPage)
 		for _, id := range ids {
 			key, _ := x.r.View.Key(region, id)
-			if !yield(id, resource{key.ARN(), x.keyEffects(key)}) {
+			found := resource{arn: key.ARN()}
+			if x.onlyShares {
+				found.shares = x.shares(key)
+			} else {
+				found.effects = x.keyEffects(key)
+			}
+			if !yield(id, found) {
 				return
 			}
 		}
 	}
 }
 
-// keyEffects also accepts kmsd:ExplainAccess, which shows who may use a key even if its policy names only the person.
-func (x *examiner) keyEffects(key *fsm.Key) (effects []string) {
+// explains reports whether the caller has kmsd:ExplainAccess, which shows who may use a key even if its policy names
+// only the person.
+func (x *examiner) explains(key *fsm.Key) bool {
 	access := x.r.KeyAccess(key)
-	explains := access != nil && access.Explains
+	return access != nil && access.Explains
+}
+
+func (x *examiner) keyEffects(key *fsm.Key) (effects []string) {
+	explains := x.explains(key)
 	if x.visible(explains || x.r.May("kms:GetKeyPolicy", key.ARN())) {
 		effects = x.keyPolicyEffects(key)
 	}
@@ -219,7 +242,7 @@ func (x *examiner) roles(_, after string) iter.Seq2[string, resource] {
 	return func(yield func(string, resource) bool) {
 		roles, _ := x.r.View.Identities(x.account, fsm.KindRole, after, math.MaxInt32)
 		for _, role := range roles {
-			if !yield(strings.ToLower(role.Name), resource{role.ARN(), x.policyEffects(role.Trust)}) {
+			if !yield(strings.ToLower(role.Name), resource{arn: role.ARN(), effects: x.policyEffects(role.Trust)}) {
 				return
 			}
 		}
@@ -231,5 +254,5 @@ func (x *examiner) withPolicy(arn, action string, policy [32]byte) resource {
 	if !x.visible(x.r.May(action, arn)) {
 		return resource{arn: arn}
 	}
-	return resource{arn, slices.Clone(x.policyEffects(policy))}
+	return resource{arn: arn, effects: slices.Clone(x.policyEffects(policy))}
 }

@@ -12,8 +12,7 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// An identity is a user or role that is about to be deleted, by its unique ID. A team also has the group of its
-// local members.
+// An identity is an existing user or role, by its unique ID. A team also has the group of its local members.
 type identity struct {
 	id, group string
 	arn       string
@@ -21,16 +20,19 @@ type identity struct {
 }
 
 // identityReport returns a page of the keys that an identity owns or alone administers, of the rotations that
-// act with its rights, and of the policies that deny it. It searches no log.
+// act with its rights, and of the policies that deny it, or else a page of its shares. It searches no log.
 func identityReport(ctx context.Context, r *service.Request, in *admin.GetDepartureReportRequest) (*admin.GetDepartureReportResponse, error) {
 	if personOf(in) != (admin.PersonFilter{}) || in.UserARN != nil {
 		return nil, refusal(kms.CodeValidation, "A report is either on a person or on an identity.")
 	}
-	d := &departure{r: r, maySearch: searchableRegions(r)}
+	d := &departure{r: r, maySearch: searchableRegions(r), onlyShares: in.Shares != nil && *in.Shares}
 	if !d.findIdentity(*in.Identity) {
 		return nil, refusal(kms.CodeNotFound, "The account has no user or role with that unique ID that you may read.")
 	}
 	markers := pagetoken.For("GetDepartureReport", r.Principal.Account, *in.Identity)
+	if d.onlyShares {
+		markers = pagetoken.For("GetDepartureReport shares", r.Principal.Account, *in.Identity)
+	}
 	if !markers.Unmarshal(in.Marker, &d.at) {
 		return nil, errMarker
 	}

@@ -40,15 +40,25 @@ func (d *departure) keysUsed(ctx context.Context) (done bool, err error) {
 }
 
 func (d *departure) withAliases(keys []admin.KeyUsed) []admin.KeyUsed {
-	mayList := d.r.Permission("kms", "ListAliases").ByRegion()
+	aliasOf := d.aliasFinder()
 	for i, key := range keys {
-		arn, _ := kms.ParseARN(key.ARN)
-		if arn.Account != d.r.Principal.Account || !mayList(arn.Region) {
-			continue
-		}
-		if aliases, _ := d.r.View.ListKeyAliases(arn.Account, arn.Region, path.Base(arn.Resource), "", 1); len(aliases) > 0 {
-			keys[i].Alias = aliases[0].Name
-		}
+		keys[i].Alias = aliasOf(key.ARN)
 	}
 	return keys
+}
+
+// aliasFinder returns a function that returns a key's first alias, or "" if the caller may list none.
+func (d *departure) aliasFinder() func(keyARN string) string {
+	mayList := d.r.Permission("kms", "ListAliases").ByRegion()
+	return func(keyARN string) string {
+		arn, _ := kms.ParseARN(keyARN)
+		if arn.Account != d.r.Principal.Account || !mayList(arn.Region) {
+			return ""
+		}
+		aliases, _ := d.r.View.ListKeyAliases(arn.Account, arn.Region, path.Base(arn.Resource), "", 1)
+		if len(aliases) == 0 {
+			return ""
+		}
+		return aliases[0].Name
+	}
 }

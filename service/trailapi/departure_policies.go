@@ -36,10 +36,11 @@ type examiner struct {
 	*departure
 	account string
 	effects map[[32]byte][]string // by the hash of a policy
+	aliasOf func(keyARN string) string
 }
 
 func newExaminer(d *departure) *examiner {
-	return &examiner{departure: d, account: d.r.Principal.Account, effects: map[[32]byte][]string{}}
+	return &examiner{departure: d, account: d.r.Principal.Account, effects: map[[32]byte][]string{}, aliasOf: d.aliasFinder()}
 }
 
 // policyEffects returns the ways in which a stored policy names the person. For an identity, it returns only those

@@ -44,6 +44,7 @@ func (s *readSite) reportOn(who testkit.Caller, in admin.GetDepartureReportReque
 		}
 		all.Values = append(all.Values, page.Values...)
 		all.Keys = append(all.Keys, page.Keys...)
+		all.Shares = append(all.Shares, page.Shares...)
 		all.NotEnded = append(all.NotEnded, page.NotEnded...)
 		all.Dependents = append(all.Dependents, page.Dependents...)
 		all.NotSearched = append(all.NotSearched, page.NotSearched...)

@@ -19,7 +19,9 @@ type GetDepartureReportRequest struct {
 	// Identity is the unique ID of an existing user or role, such as an application's. A team's role stands for the
 	// whole team. The report then has only the Dependents that need a repair before it is deleted.
 	Identity *string `json:"identity,omitempty"`
-	Marker   *string `json:"marker,omitempty"`
+	// Shares asks for the Identity's Shares instead of its Dependents. A node of an earlier release refuses it.
+	Shares *bool   `json:"shares,omitempty"`
+	Marker *string `json:"marker,omitempty"`
 }
 
 // GetDepartureReportResponse is a page of the report. An item can appear on several pages, and a page may
@@ -35,7 +37,8 @@ type GetDepartureReportResponse struct {
 	NotEnded   []Leftover        `json:"notEnded,omitempty"`
 	Dependents []PersonDependent `json:"dependents,omitempty"`
 	Keys       []KeyUsed         `json:"keys,omitempty"`
-	// NotChecked has a sentence for each reason why those three may be incomplete.
+	Shares     []HeldShare       `json:"shares,omitempty"`
+	// NotChecked has a sentence for each reason why those four may be incomplete.
 	NotChecked []string `json:"notChecked,omitempty"`
 
 	// Addresses are those of the calls that this page has searched. In a report on a person, the list is nil
@@ -86,6 +89,14 @@ type PersonDependent struct {
 	Effect string `json:"effect"`
 }
 
+// A HeldShare is one level at which a key is shared with a user, an application or a team.
+type HeldShare struct {
+	Key string `json:"key"` // an ARN
+	// Alias requires kms:ListAliases.
+	Alias string `json:"alias,omitempty"`
+	Level string `json:"level"`
+}
+
 // A KeyUsed is a key that a person used directly, and not through a secret or a parameter.
 type KeyUsed struct {
 	ARN string `json:"arn"`
@@ -123,6 +134,7 @@ func (v *GetDepartureReportRequest) Decode(body []byte) error {
 		member{"issuer", func(r *wire.Reader) { v.Issuer = r.OptionalText() }},
 		member{"subject", func(r *wire.Reader) { v.Subject = r.OptionalText() }},
 		member{"identity", func(r *wire.Reader) { v.Identity = r.OptionalText() }},
+		member{"shares", func(r *wire.Reader) { v.Shares = r.Bool() }},
 		member{"marker", func(r *wire.Reader) { v.Marker = r.OptionalText() }},
 	))
 }

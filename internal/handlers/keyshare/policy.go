@@ -48,6 +48,26 @@ func IsShare(s policytext.Statement) bool {
 	return ok
 }
 
+// LevelsHeld returns the levels at which a key is shared with any of some unique IDs. It also reports whether an
+// edited share names one of them, whose level is unknown.
+func LevelsHeld(view *fsm.View, key *fsm.Key, ids []string) (levels []string, edited bool) {
+	text, _ := view.PolicyText(key.PolicyHash)
+	if !slices.ContainsFunc(ids, func(id string) bool { return strings.Contains(text, id) }) {
+		return nil, false // most policies need no parsing
+	}
+	for _, s := range readPolicy(view, key).statements {
+		switch {
+		case !slices.ContainsFunc(s.holders, func(id string) bool { return slices.Contains(ids, id) }):
+		case s.edited:
+			edited = true
+		default:
+			levels = append(levels, s.level)
+		}
+	}
+	slices.Sort(levels)
+	return slices.Compact(levels), edited // a team is in two statements
+}
+
 // Admitted returns the groups to whose members a statement is limited, or else its principals.
 func Admitted(s policytext.Statement) []string {
 	if groups := s.Sets[groupsCondition]; groups != nil && slices.Contains(s.Sets[policytext.Principals], "*") {

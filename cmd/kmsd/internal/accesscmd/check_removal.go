@@ -10,12 +10,6 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// unlistedShares tells the reader of a show command what it leaves out. Listing shares would mean reading every key's
-// policy.
-const unlistedShares = "shares of keys, which kmsd key show lists"
-
-var sharesNotListed = []string{"Not listed", unlistedShares}
-
 // holderKind returns "app", "user" or "team", which is the flag of kmsd key share for the family.
 func (f *family) holderKind() string { return strings.TrimPrefix(f.command, "kmsd ") }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// dependentsTimeout keeps a slow check from delaying a revocation.
+// dependentsTimeout keeps a slow check from delaying a revocation, or a command that shows its result.
 const dependentsTimeout = 5 * time.Second
 
 // warnOfDependents names the keys that an identity owns or alone administers, the rotations that act with its

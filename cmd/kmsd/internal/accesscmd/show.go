@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
@@ -31,11 +32,11 @@ type details struct {
 	AccessKeys []accessKey `json:"accessKeys,omitempty"`
 	Additions  []string    `json:"additions"`
 	Warnings   []string    `json:"warnings,omitempty"`
-	NotListed  string      `json:"notListed"`
+	heldShares
 }
 
 func (a *identity) show(ctx context.Context, asJSON bool) error {
-	d := details{summary: a.summary(), Team: a.runningTeam(ctx), NotListed: unlistedShares}
+	d := details{summary: a.summary(), Team: a.runningTeam(ctx)}
 	p, err := a.session.loadPolicy(ctx, a.name(), a)
 	if err != nil {
 		return err
@@ -46,6 +47,7 @@ func (a *identity) show(ctx context.Context, asJSON bool) error {
 	if d.Additions, err = a.additions(ctx); err != nil {
 		return err
 	}
+	search := a.searchShares(ctx)
 	c := checker{identity: a}
 	d.rights = c.storedRights(ctx, p)
 	c.checkRemovedKeys(ctx, d.rights)
@@ -54,6 +56,7 @@ func (a *identity) show(ctx context.Context, asJSON bool) error {
 		c.warn("the trust policy is not shown, because it was edited by other means")
 	}
 	d.Warnings = slices.Concat(c.warnings, a.session.checkBranch(d.Trust))
+	d.heldShares = <-search
 	if asJSON {
 		return a.session.std.JSON(d)
 	}
@@ -84,7 +87,8 @@ func (d *details) rows() table {
 	t.addRights(d.rights)
 	t.add("Also has", d.Additions...)
 	t.addKeys(d.AccessKeys)
-	return append(t, sharesNotListed)
+	t.addShares(d.heldShares)
+	return t
 }
 
 // A table has rows of a label and a value.
@@ -103,7 +107,9 @@ var resourceLabels = []string{"Key", "Secret", "Writable secret", pathLabel, "Pa
 
 // printDetails prints the table of a show command. A terminal gets names instead of the resources' ARNs.
 func (s *session) printDetails(ctx context.Context, t table) error {
-	resources := slices.DeleteFunc(slices.Clone(t), func(row []string) bool { return !slices.Contains(resourceLabels, row[0]) })
+	resources := slices.DeleteFunc(slices.Clone(t), func(row []string) bool {
+		return !slices.Contains(resourceLabels, row[0]) && !strings.HasPrefix(row[0], sharedLabel)
+	})
 	s.std.ShowNames(ctx, s.Client, resources, 1) // they share their cells with t
 	return s.std.Table(t...)
 }

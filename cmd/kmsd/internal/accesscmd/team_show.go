@@ -70,7 +70,7 @@ type teamDetails struct {
 	Policies  []string           `json:"managedPolicies,omitempty"`
 	Additions []string           `json:"additions,omitempty"`
 	Warnings  []string           `json:"warnings,omitempty"`
-	NotListed string             `json:"notListed"`
+	heldShares
 }
 
 func (a *identity) showTeam(ctx context.Context, asJSON bool) error {
@@ -86,6 +86,7 @@ func (a *identity) showTeam(ctx context.Context, asJSON bool) error {
 	if err != nil {
 		return err
 	}
+	search := a.searchShares(ctx)
 	c := checker{identity: a}
 	r := c.storedRights(ctx, p)
 	c.checkRemovedKeys(ctx, r)
@@ -95,8 +96,9 @@ func (a *identity) showTeam(ctx context.Context, asJSON bool) error {
 	}
 	runs := c.applications(ctx, p)
 	c.checkAccessKeys(s.RequiredClaims, runs)
+	shares := <-search
 	if asJSON {
-		return a.session.std.JSON(teamDetails{s, r, prefixes(p.otherPolicies()), runs, withoutPrefixes(p.otherPolicies()), additions, c.warnings, unlistedShares})
+		return a.session.std.JSON(teamDetails{s, r, prefixes(p.otherPolicies()), runs, withoutPrefixes(p.otherPolicies()), additions, c.warnings, shares})
 	}
 	t := s.table()
 	for _, owned := range prefixes(p.otherPolicies()) {
@@ -111,7 +113,8 @@ func (a *identity) showTeam(ctx context.Context, asJSON bool) error {
 		t.add("Group", name+" at "+s.Issuer)
 	}
 	t.add("Required claim", s.RequiredClaims...)
-	return a.session.printDetails(ctx, append(t, sharesNotListed))
+	t.addShares(shares)
+	return a.session.printDetails(ctx, t)
 }
 
 // checkPrefixPolicy warns if a prefix's policy was edited, and notes if it is outdated.

@@ -17,8 +17,7 @@ type userDetails struct {
 	Additions  []string    `json:"additions"`
 	AccessKeys []accessKey `json:"accessKeys,omitempty"`
 	// Status is "invited" or "expired" until the user has accepted an invitation.
-	Status    string `json:"status,omitempty"`
-	NotListed string `json:"notListed,omitempty"`
+	Status string `json:"status,omitempty"`
 }
 
 // userDetails sorts a user's groups and policies into teams, levels and other additions.
@@ -81,18 +80,24 @@ func (c *userShow) Run(ctx context.Context, std *cli.Streams) error {
 	return a.showUser(ctx, c.JSON)
 }
 
+type shownUser struct {
+	userDetails
+	heldShares
+}
+
 func (a *identity) showUser(ctx context.Context, asJSON bool) error {
 	d, err := a.readUser(ctx)
 	if err != nil {
 		return err
 	}
+	search := a.searchShares(ctx)
 	d.AccessKeys, err = a.accessKeys(ctx)
+	shares := <-search
 	if err != nil {
 		return err
 	}
 	if asJSON {
-		d.NotListed = unlistedShares
-		return a.session.std.JSON(d)
+		return a.session.std.JSON(shownUser{d, shares})
 	}
 	t := d.table()
 	if d.Status != "" {
@@ -102,5 +107,6 @@ func (a *identity) showUser(ctx context.Context, asJSON bool) error {
 	t.add("Team", d.Teams...)
 	t.add("Also has", d.Additions...)
 	t.addKeys(d.AccessKeys)
-	return a.session.printDetails(ctx, append(t, sharesNotListed))
+	t.addShares(shares)
+	return a.session.printDetails(ctx, t)
 }

@@ -151,10 +151,6 @@ func TestHandOverListsWhatTheTeamGains(t *testing.T) {
 		for _, line := range []string{"team update shop --remove-own pay/", "key unshare shop --team shop", "explain --who Decrypt shop"} {
 			s.line(0, "", line, "applications that (it|the team) runs|team that runs one of these")
 		}
-		for _, line := range []string{"app show checkout", "team show shop", "user show bob"} {
-			s.kmsd(0, line, "shares of keys")
-			s.kmsd(0, line+" --json", "shares of keys")
-		}
 	})
 }
 

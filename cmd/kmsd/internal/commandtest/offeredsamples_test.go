@@ -24,7 +24,7 @@ var samples = [][2]string{
 	{"app revoke", "a --yes"}, {"policy refresh", "--yes"},
 	{"team create", "t --key a --require-claim amr=mfa"}, {"team update", "t --read-secrets s"}, {"user create", "u --team t"},
 	{"app update", "a --team t --yes"}, {"app show", "a"}, {"team show", "t"}, {"team list"},
-	{"key share", "shop --user u --admin"}, {"key show", "shop"}, {"key unshare", "shop --user u"},
+	{"key share", "shop --user u --admin"}, {"key show", "shop"}, {"user show", "u"}, {"key unshare", "shop --user u"},
 	{"user update", "u --auditor"}, {"user rotate", "u"}, {"user show", "u"}, {"user list"},
 	{"user report", "u"}, {"user delete", "u --yes"},
 	{"user block", "u --issuer https://gone.invalid --force --yes"}, {"user blocked"}, {"user unblock", "u --issuer https://gone.invalid"},

@@ -1,0 +1,28 @@
+package trailapi
+
+import (
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/handlers/keyshare"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// These are the reasons for an incomplete list of shares.
+const (
+	hiddenShares = "More keys may be shared with them, because you may not list or read some of the account's keys."
+	editedShares = "A share that names them is not listed, because it was edited by other means."
+)
+
+// shares returns the identity's shares of a key. It needs the same permission as keyEffects needs for the policy.
+func (x *examiner) shares(key *fsm.Key) (held []admin.HeldShare) {
+	if !x.visible(x.r.May("kms:GetKeyPolicy", key.ARN()) || x.explains(key)) {
+		return nil
+	}
+	levels, edited := keyshare.LevelsHeld(x.r.View, key, x.ids())
+	if edited {
+		x.notChecked(editedShares)
+	}
+	for _, level := range levels {
+		held = append(held, admin.HeldShare{Key: key.ARN(), Alias: x.aliasOf(key.ARN()), Level: level})
+	}
+	return held
+}
