@@ -25,10 +25,10 @@ test('the pages say who runs an application, and how to end a leak', async ({ pa
     kmsd(`${(await command(page, purpose)).replace('kmsd ', '').replace(' --env-file FILE', '')} ${flag}`);
   const main = page.getByRole('main');
   await signIn(page, admin, '/teams/team-pay');
-  await expect(main).toContainText(/Runs these applications, and has their rightscheckoutLast.*Not listed: shares/);
+  await expect(main).toContainText(/Runs these applications, and has their rightscheckoutLast/);
   await review(page, 'team-runs');
   await page.getByRole('link', { name: 'checkout' }).click();
-  await expect(main).toContainText(/Run byteam pay.*Not listed: shares.*May read these secrets/);
+  await expect(main).toContainText(/Run byteam pay.*May read these secrets/);
   await runShown('Issue', '--json');
   await page.reload();
   await expect(rows(page, 'Access keys')).toHaveText([/Active/]);
@@ -47,9 +47,7 @@ test('the pages say who runs an application, and how to end a leak', async ({ pa
   await review(page, 'app-role');
   await kmsd('user create bob --team pay');
   await visit(page, '/users/bob');
-  await expect(main).toContainText(
-    /Not listed: shares.*kmsd user delete bob.*kmsd user create bob --team TEAM --invite/s,
-  );
+  await expect(main).toContainText(/kmsd user delete bob.*kmsd user create bob --team TEAM --invite/s);
   await expect(main).not.toContainText('rotate bob --invite');
 
   await visit(page, '/keys/create');
@@ -60,6 +58,41 @@ test('the pages say who runs an application, and how to end a leak', async ({ pa
   await next(page, 'Review and create');
   await button(page, 'Create key').click();
   await expect(page.getByText('run by team pay, whose members').first()).toBeVisible();
+});
+
+test('the pages list shared keys, and say if there may be more', async ({ page, account, cluster }) => {
+  const kmsd = await handOver(cluster, account.admin);
+  await kmsd('key create orders');
+  await kmsd('key share orders --app checkout --only encrypt');
+  await kmsd('key share orders --team web');
+  const main = page.getByRole('main');
+  const checkout = '/applications/users/checkout';
+  await signIn(page, account.admin, '/teams/team-web');
+  await expect(rows(page, 'shared keys')).toHaveText(['alias/ordersus-east-1Use']);
+  await visit(page, '/teams/team-pay');
+  await expect(main).toContainText('No key is shared with them directly');
+  await visit(page, checkout);
+  await expect(rows(page, 'shared keys')).toHaveText(['alias/ordersus-east-1Encrypt only']);
+  await expect(main).not.toContainText('Not listed');
+  await review(page, 'app-shared-keys');
+
+  const report = '**/v1/people/report';
+  const endless = { shares: [{ key: 'a', level: 'use' }], nextMarker: 'more' };
+  await page.route(report, (route) => route.fulfill({ json: endless }));
+  await page.reload();
+  await expect(main).toContainText(/Shared keys \(10\+\).*Not listed: any other shares/);
+  await page.route(report, (route) => route.fulfill({ status: 400, json: { __type: 'SerializationException' } }));
+  await page.reload();
+  await expect(main).toContainText('Not listed: shares of keys');
+  await page.unroute(report);
+
+  for (const [name, more] of Object.entries({ reader: [], searcher: ['cloudtrail:LookupEvents'] })) {
+    await signIn(page, await account.createUser(name, ['iam:Get*', 'iam:List*', ...more]), checkout);
+    await expect(main).toContainText('Not listed: shares of keys');
+    await expect(main).not.toContainText('No key is shared');
+    await review(page, `app-shared-keys-${name}`);
+  }
+  expect(await kmsd('audit search --denied')).not.toContain('GetDepartureReport');
 });
 
 test("a member keeps the developer's console, and sees what a share reaches", async ({ page, account, cluster }) => {

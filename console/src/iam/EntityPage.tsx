@@ -16,6 +16,7 @@ import { useLoad } from '../ui/useLoad';
 import { entityOf } from './api';
 import { pathOf, teamName } from './layout';
 import { PolicyList } from './PolicyList';
+import { SharedKeys } from './SharedKeys';
 import { UpdateCommands } from './UpdateCommands';
 
 interface Props {
@@ -87,6 +88,7 @@ export function EntityPage({ kind, name, actions, facts, children }: Props) {
               name={name}
               boundary={data.child('PermissionsBoundary').text('PermissionsBoundaryArn')}
             />
+            <SharedKeys identity={data.text(`${kind}Id`)} />
             {children(data)}
             <UpdateCommands entity={entityOf(kind, data)} />
           </SpaceBetween>

@@ -15,9 +15,6 @@ import { LabeledLists } from './LabeledLists';
 import { listPolicies, managed, type PolicyEntry } from './policies';
 import { describeRights, rightsOf } from './rights';
 
-/** Listing them would mean reading every key's policy. */
-const sharesNotListed = "Not listed: shares of keys, which each key's page lists.";
-
 /** Shows the generated policy of a team or application as its rights, and any other as JSON. */
 function Content({ name, document }: { name: string; document: string }) {
   const rights = rightsOf(document);
@@ -86,13 +83,7 @@ export function PolicyList({ kind, name, boundary }: Props) {
   );
   const counter = policies.data && `(${policies.data.entries.length})`;
   return (
-    <Container
-      header={
-        <Header counter={counter} description={sharesNotListed}>
-          Policies
-        </Header>
-      }
-    >
+    <Container header={<Header counter={counter}>Policies</Header>}>
       <Loaded state={policies} what="the policies">
         {({ entries, denied }) => (
           <SpaceBetween size="s">
@@ -103,7 +94,7 @@ export function PolicyList({ kind, name, boundary }: Props) {
             )}
             {entries.length + denied.length === 0 && (
               <Empty title="No policies">
-                This {kind.toLowerCase()} can do only what key policies and grants allow it directly.
+                This {kind.toLowerCase()} can do only what shares, key policies and grants allow it directly.
               </Empty>
             )}
             {entries.map((entry, index) => (

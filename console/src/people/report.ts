@@ -1,6 +1,9 @@
 import type { Client } from '../api/client';
+import { hasCode } from '../api/errors';
 import { allPages } from '../api/pages';
 import { takeTurn } from '../audit/search';
+import type { Level } from '../keys/shares/api';
+import { isPermitted } from '../session/permitted';
 import { awaitCopies, type Who } from './lookup';
 
 // The server computes the report on a person who leaves. wire/admin/departure.go describes its members.
@@ -17,6 +20,12 @@ export interface KeyUsed {
   lastUse: string;
 }
 
+export interface HeldShare {
+  key: string;
+  alias?: string;
+  level: Level;
+}
+
 export interface ReportPage {
   values?: Value[];
   since?: string;
@@ -24,6 +33,7 @@ export interface ReportPage {
   notEnded?: Leftover[];
   dependents?: Dependent[];
   keys?: KeyUsed[];
+  shares?: HeldShare[];
   notChecked?: string[];
   addresses?: AddressUsed[];
   moreAddresses?: boolean;
@@ -56,6 +66,31 @@ export async function readDependents(client: Client, identity: string, signal: A
     return { items: [page], next: page.nextMarker };
   });
   return mergePages(pages);
+}
+
+/** A page examines up to 10,000 keys. */
+const maxSharePages = 10;
+
+/** Returns the shares of keys with a user, role or team, given by its unique ID, and whether those are all. */
+export async function readShares(client: Client, identity: string, signal: AbortSignal) {
+  const pages: ReportPage[] = [];
+  const maySearch = await isPermitted(client, { action: 'cloudtrail:LookupEvents', resource: '*' }, signal);
+  let finished = false;
+  try {
+    while (maySearch && !finished && pages.length < maxSharePages) {
+      await takeTurn();
+      const input = { identity, shares: true, marker: pages.at(-1)?.nextMarker };
+      const page = await client.admin<ReportPage>('POST', '/v1/people/report', input, { signal });
+      pages.push(page);
+      finished = !page.nextMarker;
+    }
+  } catch (error) {
+    const isOlderNode = hasCode(error, 'SerializationException') || hasCode(error, 'UnknownOperationException');
+    const mayNotReadTeam = hasCode(error, 'NotFoundException');
+    if (!isOlderNode && !mayNotReadTeam) throw error;
+  }
+  const complete = finished && !pages.some((page) => page.notChecked);
+  return { shares: pages.flatMap((page) => page.shares ?? []), complete };
 }
 
 /** Among the states of several reads, the first in this list applies. */
