@@ -22,20 +22,21 @@ type heldShares struct {
 // searchShares runs shares beside the command's other calls.
 func (a *identity) searchShares(ctx context.Context) <-chan heldShares {
 	result := make(chan heldShares, 1)
-	go func() { result <- a.shares(ctx) }()
+	id := cmp.Or(a.RoleId, a.UserId)
+	go func() { result <- a.session.shares(ctx, id) }()
 	return result
 }
 
-// shares searches the account's keys. A search that is refused, partial or slow does not fail the command.
-func (a *identity) shares(ctx context.Context) heldShares {
+// shares searches the account's keys for a unique ID. A refused, partial or slow search does not fail the command.
+func (s *session) shares(ctx context.Context, id string) heldShares {
 	held := heldShares{Shares: []admin.HeldShare{}, NotListed: unlistedShares}
 	ctx, cancel := context.WithTimeout(ctx, dependentsTimeout)
 	defer cancel()
-	if a.session.isDenied(ctx, "cloudtrail:LookupEvents", "*") {
+	if s.isDenied(ctx, "cloudtrail:LookupEvents", "*") {
 		return held
 	}
-	in := admin.GetDepartureReportRequest{Identity: new(cmp.Or(a.RoleId, a.UserId)), Shares: new(true)}
-	pages, err := a.session.reportPages(ctx, in)
+	in := admin.GetDepartureReportRequest{Identity: &id, Shares: new(true)}
+	pages, err := s.reportPages(ctx, in)
 	complete := err == nil
 	for _, page := range pages {
 		held.Shares = append(held.Shares, page.Shares...)
