@@ -39,19 +39,6 @@ export const routes: Route[] = [
   { path: '/parameters/-/create', page: () => import('./parameters/CreateParameterPage') },
   { path: '/parameters/:name', page: () => import('./parameters/ParameterPage') },
 
-  // KMIP
-  {
-    path: '/kmip/clients',
-    page: () => import('./kmip/ClientListPage'),
-    nav: { section: 'KMIP', text: 'Clients', needs: ['kmsd:ListKMIPClients'] },
-  },
-  { path: '/kmip/clients/:name', page: () => import('./kmip/ClientPage') },
-  {
-    path: '/kmip/objects',
-    page: () => import('./kmip/ObjectListPage'),
-    nav: { section: 'KMIP', text: 'Objects', needs: ['kmsd:ListKMIPObjects'] },
-  },
-
   // Access. The lists are checked by path, because a team that runs applications may list only those.
   {
     path: '/users',
@@ -82,6 +69,19 @@ export const routes: Route[] = [
     nav: { section: 'Access', text: 'Roles', needs: ['iam:ListRoles@role/'] },
   },
   { path: '/roles/:name', page: () => import('./iam/RolePage') },
+
+  // KMIP
+  {
+    path: '/kmip/clients',
+    page: () => import('./kmip/ClientListPage'),
+    nav: { section: 'KMIP', text: 'Clients', needs: ['kmsd:ListKMIPClients'] },
+  },
+  { path: '/kmip/clients/:name', page: () => import('./kmip/ClientPage') },
+  {
+    path: '/kmip/objects',
+    page: () => import('./kmip/ObjectListPage'),
+    nav: { section: 'KMIP', text: 'Objects', needs: ['kmsd:ListKMIPObjects'] },
+  },
 
   // The account
   {

@@ -1,7 +1,7 @@
 import type { Page } from '@playwright/test';
 import { isDenied } from '../src/api/errors';
 import { expect, markup, policy, review, signIn, test, visit, type Account } from './harness';
-import { createKey, createRole, member, rows, runInShell } from './keys';
+import { button, createKey, createRole, member, rows, runInShell } from './keys';
 
 function ownerStatement({ id }: Account) {
   return { Effect: 'Allow', Principal: { AWS: `arn:aws:iam::${id}:root` }, Action: 'kms:*', Resource: '*' };
@@ -68,6 +68,7 @@ test("an administrator searches a key's events and learns why one was refused", 
   await page.keyboard.press('Escape');
   await expect(page.getByRole('button', { name: 'CreateKey' })).toBeFocused();
 
+  await button(page, 'More filters').click();
   await choose(page, 'Show', 'Refused or failed');
   await expect(eventNames(page)).toHaveText(['Encrypt']);
   await page.getByRole('button', { name: 'Why?' }).click();
@@ -118,6 +119,7 @@ test('"Why?" offers the command that repairs a refused call', async ({ page, acc
     ['shop', 'kms', 'Encrypt', { KeyId, Plaintext: 'AAAA' }, 'key share'],
   ] as const;
   await signIn(page, admin, '/audit?show=refused');
+  await button(page, 'More filters').click();
   for (const [caller, service, operation, input, command] of cases) {
     const client = { shop, bob, job }[caller];
     expect(await client.json(service, operation, input).catch(isDenied)).toBe(true);
@@ -170,6 +172,7 @@ test('lookups are hidden until the reader includes them, unless they were refuse
     await expect(notice).toBeHidden();
 
     await page.getByLabel('Include lookups').click();
+    await button(page, 'More filters').click();
     await page.getByLabel('Event name').fill('GetKeyRotationStatus');
     await expectEvents(page, ['GetKeyRotationStatus']);
     await expect(notice).toBeHidden();
@@ -188,6 +191,7 @@ test('lookups are hidden until the reader includes them, unless they were refuse
 test('a search can be narrowed by time, continued, and come up empty', async ({ page, account }) => {
   await Promise.all(Array.from({ length: 60 }, () => account.admin.client.kms('GenerateRandom', { NumberOfBytes: 1 })));
   await signIn(page, account.admin, '/audit');
+  await button(page, 'More filters').click();
   await page.getByLabel('Event name').fill('GenerateRandom');
   await page.getByRole('button', { name: /^Time/ }).click();
   await page.getByRole('radio', { name: 'Last 1 hour' }).check();
@@ -199,6 +203,24 @@ test('a search can be narrowed by time, continued, and come up empty', async ({ 
   await page.getByLabel('Event name').fill(markup);
   await page.keyboard.press('Enter');
   await expect(page.getByText('Values must match exactly')).toBeVisible();
+});
+
+test('three filters are shown, and the others on demand or if they are set', async ({ page, account }) => {
+  const labels = page.getByRole('search').locator('label');
+  const main = ['Key', 'Caller', 'Time'];
+  await signIn(page, account.admin, '/audit');
+  await expect(labels).toHaveText(main);
+  await review(page, 'audit-filters');
+  await button(page, 'More filters').click();
+  await expect(labels).toHaveCount(10);
+  await review(page, 'audit-more-filters');
+  await page.getByLabel('Event name').fill('CreateUser');
+  await button(page, 'Fewer filters').click();
+  await expect(labels).toHaveText([...main, 'Event name']);
+  await visit(page, '/audit?show=changes&secret=db&source=kms.amazonaws.com');
+  await expect(labels).toHaveText([...main, 'Show', 'Secret', 'Service']);
+  await page.getByLabel('Secret', { exact: true }).clear();
+  await expect(page.getByLabel('Secret', { exact: true })).toBeFocused();
 });
 
 test('an auditor who may not ask why is told the permission', async ({ page, account }) => {
@@ -214,6 +236,7 @@ test('an auditor who may not ask why is told the permission', async ({ page, acc
 test("an operator searches another account's events", async ({ page, account, operator }) => {
   await refuseACall(account);
   await signIn(page, operator, '/all-accounts/audit');
+  await button(page, 'More filters').click();
   await page.getByRole('textbox', { name: 'Account' }).fill(account.id);
   await page.getByLabel('Caller').fill('reports-app');
   await expectEvents(page, ['DescribeKey', 'Encrypt']);
@@ -230,7 +253,11 @@ test('the start page leaves out "not found", and leads to a failed rotation', as
   await expectEvents(page, ['DescribeSecret']);
   await visit(page, '/');
   const check = page.getByRole('group', { name: 'Refused or failed calls' });
+  await expect(page.locator('.check:visible')).toHaveText([/root user/]);
+  await review(page, 'overview-folded');
+  await page.getByRole('button', { name: /^\d+ checks found nothing wrong/ }).click();
   await expect(check).toContainText('None');
+  await review(page, 'overview-unfolded');
 
   // The built-in function cannot rotate a binary value.
   await call('CreateSecret', { Name: 'seed', SecretBinary: 'AAAA' });

@@ -9,6 +9,7 @@ test('clients at risk are marked, and the command shown revokes one', async ({ p
   const { admin } = account;
   await signIn(page, admin, '/kmip/clients');
   await expect(page.getByText('This account has no KMIP clients')).toBeVisible();
+  await expect(page.getByRole('navigation', { name: 'Pages' })).toContainText(/Access.*KMIP.*Account/);
   const key = await createKey(admin, 'databases');
   await createClient(cluster, admin, 'gateway', '--product=ceph-rgw');
   await createClient(cluster, admin, 'orders-db', '--product=pg_tde', '--days=10');

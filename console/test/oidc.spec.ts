@@ -107,6 +107,7 @@ test("a group's member chooses a team, is named in the audit log, and is blocked
   await expect(events.locator('> :nth-child(4)')).toContainText([operator.name, 'carol@example.comEmail at localhost']);
   await expect(events.first()).not.toContainText('carol');
   await review(page, 'audit-people');
+  await button(page, 'More filters').click();
   await page.getByLabel('Verified email').fill('carol@example.com');
   await button(page, 'Search').click();
   await expect(events).toHaveText([/team-shop/]);

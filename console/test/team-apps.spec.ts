@@ -95,6 +95,23 @@ test('the pages list shared keys, and say if there may be more', async ({ page, 
   expect(await kmsd('audit search --denied')).not.toContain('GetDepartureReport');
 });
 
+test('the lists show what a team owns, and who is only invited', async ({ page, account, cluster }) => {
+  const kmsd = await handOver(cluster, account.admin);
+  await member(cluster, account, 'bob', 'pay');
+  await kmsd('user create ann --team web --invite');
+  await kmsd('user create cy --team web --invite');
+  const Tags = [{ Key: 'kmsd:invited', Value: '2020-01-01T00:00:00Z' }];
+  await account.admin.client.query('iam', 'TagUser', { UserName: 'cy', Tags });
+  await signIn(page, account.admin, '/teams');
+  await expect(rows(page, 'teams')).toHaveText([/^paybobpay\//, /^webann, cy–/]);
+  await review(page, 'teams-own');
+  await visit(page, '/users');
+  await expect(rows(page, 'people')).toHaveText([/^ann.*Invited/, /^bob.*Active/, /^cy.*Invitation expired/]);
+  await review(page, 'people-invited');
+  await page.getByRole('link', { name: 'ann' }).click();
+  await expect(page.getByRole('main')).toContainText('StateInvited');
+});
+
 test("a member keeps the developer's console, and sees what a share reaches", async ({ page, account, cluster }) => {
   const kmsd = await handOver(cluster, account.admin);
   const bob = await member(cluster, account, 'bob', 'pay');

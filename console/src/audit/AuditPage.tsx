@@ -16,11 +16,11 @@ import { searchEvents } from './search';
 import { useEvents, type Search } from './useEvents';
 
 const fields = [
-  { name: 'key', label: 'Key', hint: 'Alias, ID or ARN' },
+  { name: 'key', label: 'Key', hint: 'Alias, ID or ARN', main: true },
   { name: 'secret', label: 'Secret', hint: 'Name or ARN' },
   { name: 'resource', label: 'Other resource', hint: 'Parameter or ARN' },
   { name: 'event', label: 'Event name', hint: 'Decrypt' },
-  { name: 'user', label: 'Caller', hint: 'Name, access key' },
+  { name: 'user', label: 'Caller', hint: 'Name, access key', main: true },
   ...personFields,
   { name: 'eventId', label: 'Event ID', hint: 'UUID' },
   { name: 'accessKey', label: 'Access key ID' },

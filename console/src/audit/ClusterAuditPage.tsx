@@ -17,9 +17,9 @@ import { postSearch } from './search';
 import { useEvents, type Search } from './useEvents';
 
 const fields = [
-  { name: 'key', label: 'Key', hint: 'ID, ARN or alias' },
+  { name: 'key', label: 'Key', hint: 'ID, ARN or alias', main: true },
   { name: 'secret', label: 'Secret', hint: 'Name or ARN' },
-  { name: 'principal', label: 'Caller', hint: 'Name, access key' },
+  { name: 'principal', label: 'Caller', hint: 'Name, access key', main: true },
   { name: 'operation', label: 'Event name', hint: 'Decrypt' },
   { name: 'account', label: 'Account', hint: '12 digits' },
   ...personFields,

@@ -11,6 +11,8 @@ export interface SearchField {
   name: string;
   label: string;
   hint?: string;
+  /** A main field is always shown. The others appear on demand, or if they are set. */
+  main?: boolean;
 }
 
 /** These match only what the cluster has verified, and never a session name. */
@@ -37,6 +39,7 @@ interface Props {
 export function Filters({ fields, shown, anyTime, onSearch, children }: Props) {
   const [query, setQuery] = useQuery();
   const [texts, setTexts] = useState(() => textsOf(fields, query));
+  const [expanded, setExpanded] = useState(false);
   useEffect(() => setTexts(textsOf(fields, query)), [fields, query]);
 
   const submit = (event: FormEvent) => {
@@ -44,36 +47,46 @@ export function Filters({ fields, shown, anyTime, onSearch, children }: Props) {
     setQuery(texts);
     onSearch();
   };
+  const input = ({ name, label, hint }: SearchField) => (
+    <FormField key={name} label={label} stretch>
+      <Input
+        value={texts[name] ?? ''}
+        placeholder={hint}
+        spellcheck={false}
+        onChange={({ detail }) => setTexts({ ...texts, [name]: detail.value })}
+      />
+    </FormField>
+  );
+  const others = fields.filter(({ name, hint, main }) => !main && (texts[name] !== undefined || (expanded && hint)));
+  const show = query.get('show') ?? '';
+  const offersShow = expanded || show !== '';
   return (
     <form role="search" onSubmit={submit}>
-      <div className="filters filter-grid">
-        {fields
-          .filter(({ name, hint }) => hint ?? query.has(name))
-          .map(({ name, label, hint }) => (
-            <FormField key={name} label={label} stretch>
-              <Input
-                value={texts[name] ?? ''}
-                placeholder={hint}
-                spellcheck={false}
-                onChange={({ detail }) => setTexts({ ...texts, [name]: detail.value })}
-              />
-            </FormField>
-          ))}
-      </div>
       <div className="filters">
-        <Choice
-          label="Show"
-          options={shown}
-          value={query.get('show') ?? ''}
-          onChange={(show) => setQuery({ ...texts, show })}
-        />
+        {fields.filter(({ main }) => main).map(input)}
         <PeriodField placeholder={anyTime} pending={texts} />
-        <div className="wide">
+        <div className="fixed inline-row">
           <Button variant="primary" formAction="submit">
             Search
           </Button>
+          <Button
+            variant="inline-link"
+            formAction="none"
+            ariaExpanded={expanded}
+            onClick={() => setExpanded(!expanded)}
+          >
+            {expanded ? 'Fewer filters' : 'More filters'}
+          </Button>
         </div>
       </div>
+      {(offersShow || others.length > 0) && (
+        <div className="filters filter-grid">
+          {offersShow && (
+            <Choice label="Show" options={shown} value={show} onChange={(show) => setQuery({ ...texts, show })} />
+          )}
+          {others.map(input)}
+        </div>
+      )}
       {children}
     </form>
   );

@@ -1,6 +1,7 @@
 import Box from '@cloudscape-design/components/box';
 import Button from '@cloudscape-design/components/button';
 import Container from '@cloudscape-design/components/container';
+import ExpandableSection from '@cloudscape-design/components/expandable-section';
 import Header from '@cloudscape-design/components/header';
 import Link from '@cloudscape-design/components/link';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
@@ -40,6 +41,8 @@ function Findings({ findings }: { findings: Finding[] }) {
   );
 }
 
+const isFine = ({ data }: Outcome) => data?.findings.length === 0 && !data.partial;
+
 function Result({ check, data, error }: Outcome) {
   if (error) return <StatusIndicator type="error">Not checked: {error.message}</StatusIndicator>;
   if (!data)
@@ -48,12 +51,35 @@ function Result({ check, data, error }: Outcome) {
         <StatusIndicator type="loading">Checking</StatusIndicator>
       </div>
     );
-  if (data.findings.length === 0 && !data.partial) return <StatusIndicator>{check.fine}</StatusIndicator>;
+  if (isFine({ check, data })) return <StatusIndicator>{check.fine}</StatusIndicator>;
   return (
     <>
       <Findings findings={data.findings} />
       {data.partial && <StatusIndicator type="stopped">Not fully checked. {data.partial}</StatusIndicator>}
     </>
+  );
+}
+
+function Rows({ outcomes }: { outcomes: Outcome[] }) {
+  return outcomes.map((outcome) => (
+    <div key={outcome.check.title} className="check" role="group" aria-label={outcome.check.title}>
+      <Box variant="strong">{outcome.check.title}</Box>
+      <div className="wrap">
+        <Result {...outcome} />
+      </div>
+    </div>
+  ));
+}
+
+/** Folds the checks that found nothing into one row. */
+function FineRows({ outcomes }: { outcomes: Outcome[] }) {
+  const checked = outcomes.length === 1 ? '1 check' : `${outcomes.length} checks`;
+  return (
+    <div className="fine-checks">
+      <ExpandableSection headerText={<StatusIndicator>{checked} found nothing wrong</StatusIndicator>}>
+        <Rows outcomes={outcomes} />
+      </ExpandableSection>
+    </div>
   );
 }
 
@@ -63,6 +89,7 @@ export function Attention({ may, developer }: { may: May; developer: boolean }) 
   const allowed = useMemo(() => checks.filter(({ needs }) => may(needs)), [may]);
   const outcomes = useOutcomes(allowed, round, developer);
   const shown = outcomes.filter(({ data, error }) => !developer || (error ?? data?.findings.length));
+  const fine = shown.filter(isFine);
   // Only operators are concerned with the cluster.
   const lacking = [...new Set(checks.map(({ needs }) => needs))].filter(
     (needs) => needs !== 'kmsd:GetStatus' && !may(needs),
@@ -73,14 +100,8 @@ export function Attention({ may, developer }: { may: May; developer: boolean }) 
       header={<Header actions={<RefreshButton onClick={() => setRound(round + 1)} />}>What needs attention</Header>}
       footer={!developer && lacking.length > 0 && <Box variant="small">Further checks need {lacking.join(', ')}.</Box>}
     >
-      {shown.map((outcome) => (
-        <div key={outcome.check.title} className="check" role="group" aria-label={outcome.check.title}>
-          <Box variant="strong">{outcome.check.title}</Box>
-          <div className="wrap">
-            <Result {...outcome} />
-          </div>
-        </div>
-      ))}
+      <Rows outcomes={shown.filter((outcome) => !isFine(outcome))} />
+      {fine.length > 0 && <FineRows outcomes={fine} />}
     </Container>
   );
 }

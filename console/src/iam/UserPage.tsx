@@ -16,6 +16,7 @@ import { useModal } from '../ui/useModal';
 import { AccessKeyDialog, LastUse, type KeyChange } from './AccessKeyDialog';
 import { entityOf, listAll, type Entity } from './api';
 import { CredentialCommands } from './CredentialCommands';
+import { invitationState } from './details';
 import { EntityPage } from './EntityPage';
 import { runnerOf } from './runBy';
 import { RunBy } from './runByFacts';
@@ -106,7 +107,11 @@ function AccessKeys({ user }: { user: Xml }) {
 
 function facts(user: Xml) {
   const runner = runnerOf(user);
-  return runner ? [{ label: 'Run by', value: <RunBy {...runner} /> }] : [];
+  const invitation = invitationState(user);
+  return [
+    ...(runner ? [{ label: 'Run by', value: <RunBy {...runner} /> }] : []),
+    ...(invitation ? [{ label: 'State', value: invitation }] : []),
+  ];
 }
 
 export default function UserPage({ params: { name = '' } }: PageProps) {

@@ -49,6 +49,8 @@ const indicators = {
   Deactivated: 'stopped',
   'No access key': 'stopped',
   'Uses tokens': 'info',
+  Invited: 'pending',
+  'Invitation expired': 'stopped',
 } as const;
 
 export const stateColumn = detailColumn(

@@ -2,7 +2,7 @@ import { listEntities } from '../iam/api';
 import { createdColumn, nameColumn, removeColumn, textColumn, type Column } from '../iam/columns';
 import { EntityList } from '../iam/EntityList';
 import { pathOf, teamName } from '../iam/layout';
-import { Members, providerGroups } from '../iam/members';
+import { Members, Prefixes, providerGroups } from '../iam/members';
 import { requiredClaims } from '../iam/trust';
 import { useSession } from '../session/context';
 import { useMay } from '../session/useMay';
@@ -19,6 +19,7 @@ export default function TeamsPage() {
   const columns: Column[] = [
     nameColumn(() => may('iam:GetRole'), teamName),
     { header: 'People', minWidth: 200, cell: (role) => <Members role={role} /> },
+    { header: 'Owns', minWidth: 160, cell: (role) => <Prefixes role={role} /> },
     textColumn('Groups at the identity provider', providerGroups),
     ...(teams.data?.some(requiredClaims) ? [textColumn('Required claims', requiredClaims)] : []),
     createdColumn,

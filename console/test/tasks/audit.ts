@@ -15,11 +15,14 @@ export async function checkOverview({ page }: Shop, { name }: User): Promise<voi
   );
   await expect(check('Expiring parameters')).toContainText('/trial expires in 5 days');
   await expect(check('KMIP certificates')).toContainText('orders-db expires in 10 days');
-  await expect(check('Rotation of keys')).toContainText('None is overdue');
   await expect(check('Rotation of secrets')).toContainText('The rotation of seed');
   await expect(check('Refused or failed')).toContainText('calls in us-east-1');
-  await expect(page.locator('.check').last()).toContainText('Rotation of keys'); // the only one without a warning
+  const fine = button(page, '1 check found nothing wrong');
+  await expect(fine).toBeVisible();
+  await expect(check('Rotation of keys')).toBeHidden();
   await review(page, `overview-${name}`);
+  await fine.click();
+  await expect(check('Rotation of keys')).toContainText('None is overdue');
   await check('Use of the root user').getByRole('link').click();
   await expect(rows(page, 'Audit events').first()).toContainText('Root user');
 }
