@@ -1,13 +1,17 @@
 package trailapi_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -73,5 +77,29 @@ func TestSharesNeedAnIdentityThatTheCallerMayRead(t *testing.T) {
 		if got == nil || got.Code != want {
 			t.Errorf("with %s, got %v, want %s", member, got, want)
 		}
+	}
+}
+
+func TestSharesFillSeveralPages(t *testing.T) {
+	sweep.Long(t)
+	t.Parallel()
+	s := newReadSite(t)
+	first := s.keyWith(testkit.Root, statement("Allow", testkit.Account, "kms:*", ""))
+	s.shareWithBob(testkit.Root, first, admin.LevelUse)
+	s.shareWithBob(testkit.Root, first, admin.LevelAdmin)
+	policy := s.Must(t, "GetKeyPolicy", testkit.JSON{"KeyId": first})["Policy"]
+	const keys = 5000
+	for range keys - 1 {
+		s.Must(t, "CreateKey", testkit.JSON{"Policy": policy})
+		s.Advance(time.Second)
+	}
+	var page admin.GetDepartureReportResponse
+	a := s.Admin(t, testkit.Root, "GetDepartureReport", fmt.Sprintf(`{"identity":%q,"shares":true}`, s.bobID()))
+	if err := json.Unmarshal(a.Raw, &page); err != nil || page.NextMarker == "" || len(a.Raw) > service.PageBytes {
+		t.Errorf("the first page has %d bytes and the marker %q: %v", len(a.Raw), page.NextMarker, err)
+	}
+	all := s.reportOn(testkit.Root, admin.GetDepartureReportRequest{Identity: new(s.bobID()), Shares: new(true)}).Shares
+	if distinct := slices.Compact(slices.Clone(all)); len(all) != 2*keys || len(distinct) != len(all) {
+		t.Errorf("got %d shares, of which %d are distinct, want %d", len(all), len(distinct), 2*keys)
 	}
 }
