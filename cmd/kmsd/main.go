@@ -23,5 +23,6 @@ func main() {
 	ctx, keepCatching := cli.CatchInterrupts()
 	process := cli.CurrentProcess()
 	process.KeepCatchingSignals = keepCatching
-	os.Exit(commands.Run(ctx, commands.Arguments(os.Args), process))
+	code := commands.Run(ctx, commands.Arguments(os.Args), process)
+	os.Exit(code)
 }

@@ -13,7 +13,7 @@ func TestSecretCommands(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		for _, value := range []string{" a\r\n", "\ufeff\x00\x1b[2J\u009b\u202e<", "\xff\xfe", strings.Repeat("é", 32768)} {
 			warned := strings.Contains(s.line(0, value, "secret put bytes").err, "byte-order mark")
-			if want := strings.ContainsAny(value, "\ufeff\xff"); warned != want {
+			if want := strings.HasPrefix(value, "\ufeff") || value == "\xff\xfe"; warned != want {
 				t.Errorf("%.50q: the warning about a byte-order mark is %t, want %t", value, warned, want)
 			}
 			var decoded struct {
