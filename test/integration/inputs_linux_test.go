@@ -182,6 +182,7 @@ func (c *waitingCommand) interrupt(want ending) {
 	switch {
 	case want == endsOnFirst:
 		c.wantExitCode()
+		wantText(c.t, c.Stderr.String(), "interrupted")
 	case want == endsOnSecond && exitSignal(c.process) != syscall.SIGINT:
 		c.t.Errorf("the command ended with %v, want SIGINT: %s", c.Cmd.ProcessState, c.Stderr)
 	case want == outlastsSignals && !c.Running():

@@ -57,12 +57,24 @@ func (s *Streams) askForCode(device string) (string, error) {
 	return ask(terminal, terminal, question)
 }
 
-// ask prints a question and reads one line.
+// ask prints a question and reads one line. It reads nothing beyond it, because the next question may need that.
 func ask(in io.Reader, out io.Writer, question string) (string, error) {
 	if _, err := fmt.Fprint(out, question); err != nil {
 		return "", err
 	}
-	return readAnswer(in)
+	var line []byte
+	var next [1]byte
+	for len(line) < maxAnswer && next[0] != '\n' {
+		_, err := io.ReadFull(in, next[:])
+		if err != nil && len(line) == 0 {
+			return "", err
+		}
+		if err != nil {
+			break
+		}
+		line = append(line, next[0])
+	}
+	return strings.TrimSpace(string(line)), nil
 }
 
 func (s *Streams) terminal() (io.ReadWriteCloser, error) {

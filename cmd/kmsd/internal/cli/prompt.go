@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -21,35 +22,18 @@ func (s *Streams) Interactive() bool {
 // from a terminal has its standard input, but often captures standard error.
 func (s *Streams) Attended() bool { return s.Interactive() && s.ErrOnTerminal() }
 
+// maxAnswer is the most bytes that are read for an answer. A terminal's line has no more.
+const maxAnswer = 4096
+
 // Prompt asks for a line. The end of the input is an empty answer.
 func (s *Streams) Prompt(ctx context.Context, question string) (string, error) {
 	if _, err := fmt.Fprint(s.Err, question); err != nil {
 		return "", err
 	}
 	return Interruptible(ctx, func() (string, error) {
-		line, _ := readAnswer(s.In)
-		return line, nil
+		line, _ := bufio.NewReader(io.LimitReader(s.In, maxAnswer)).ReadString('\n')
+		return strings.TrimSpace(line), nil
 	})
-}
-
-// maxAnswer is the most bytes that are read for an answer. A terminal's line has at most half as many.
-const maxAnswer = 8 << 10
-
-// readAnswer reads one line. It reads nothing beyond it, because the next question may need that.
-func readAnswer(in io.Reader) (string, error) {
-	var line []byte
-	var next [1]byte
-	for len(line) < maxAnswer && next[0] != '\n' {
-		_, err := io.ReadFull(in, next[:])
-		if err != nil && len(line) == 0 {
-			return "", err
-		}
-		if err != nil {
-			break
-		}
-		line = append(line, next[0])
-	}
-	return strings.TrimSpace(string(line)), nil
 }
 
 // PromptHidden asks for a line without echo. Standard input must be a terminal.

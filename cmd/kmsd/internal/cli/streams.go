@@ -147,6 +147,9 @@ func (s *Streams) PrintError(err error) {
 		return
 	}
 	text := err.Error()
+	if errors.Is(err, context.Canceled) {
+		text = strings.ReplaceAll(text, context.Canceled.Error(), ErrInterrupted.Error())
+	}
 	answer, isAnswer := errors.AsType[*adminclient.Error](err)
 	if short, isDenial := s.shortenDenial(err); isDenial && s.ErrOnTerminal() {
 		text = short

@@ -70,6 +70,16 @@ func TestEveryCommandWithATargetHasAnEffect(t *testing.T) {
 	}
 }
 
+func TestServersAreCommands(t *testing.T) {
+	t.Parallel()
+	commands := slices.Concat(Model().Leaves(false), Model().Children) // the leaves lack hidden commands
+	for _, name := range servers {
+		if !slices.ContainsFunc(commands, func(command *kong.Node) bool { return command.Path() == name }) {
+			t.Errorf("kmsd %s is no command, so a second signal would end the server that is meant", name)
+		}
+	}
+}
+
 func TestEmptyTargetsOfEveryCommand(t *testing.T) {
 	sweep.Long(t)
 	t.Parallel()
