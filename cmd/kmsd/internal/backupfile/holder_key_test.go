@@ -33,6 +33,8 @@ func TestHolderFilesAreJudgedByTheirKeys(t *testing.T) {
 	ed, large := authorizedKey(ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)).Public()), rsaKey(3072)
 	ec := authorizedKey(must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)).Public())
 	const plugin = "age1yubikey1qwt50d05nh5vutpdzmlg5wn80xq5negm4uj9ghv0snvdd3yysf5yw3rhl3t"
+	const dkim = "DKIM-Signature: v=1;\n bh=47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=;\n\n"
+	quote := "\n> like mine: " + old
 	rfc4716 := func(key string) string {
 		return "---- BEGIN SSH2 PUBLIC KEY ----\r\nComment: \"ada\"\r\n" + wrap(strings.Fields(key)[1], 64, "\r\n") + "\r\n---- END SSH2 PUBLIC KEY ----\r\n"
 	}
@@ -40,35 +42,61 @@ func TestHolderFilesAreJudgedByTheirKeys(t *testing.T) {
 		"# created: 2027-01-04T12:00:00Z\n# public key: " + key:  key,
 		"Hi,\n\n> my key is \"" + strings.ToUpper(key) + "\".\n": key,
 		"# " + old + "\n" + key:                                  key,
-		key + " # was " + old:                                    key,
-		key + "\n" + key:                                         key,
-		plugin + "\n" + key:                                      key,
-		wrap(hybrid, 72, "\n> ") + "\nAda":                       hybrid,
-		ec + "\n" + ed + "\n" + rsaKey(1024):                     ed,
-		ed + "\nada@laptop":                                      ed,
-		ed + " replaces " + old:                                  ed,
-		`command="a#b" ` + ed:                                    ed,
-		rfc4716(ed):                                              ed,
-		rfc4716(large):                                           large,
-		strings.Replace(large, " ", "\n", 1) + "\nada":           large,
-		wrap(strings.ReplaceAll(large, "=", "=3D"), 75, "=\n"):   large,
+		"# public key: " + old + "\n" + key:                      key,
+		"# old: " + old + "\n# public key: " + key:               key,
+		"Key #1: " + key:              key,
+		dkim + "# public key: " + key: key,
+		dkim + key:                    key,
+		key + "\nI kept the PRIVATE KEY (AGE-SECRET-KEY-...) safe.": key,
+		key + "\n" + key:                                       key,
+		plugin + "\n" + key:                                    key,
+		wrap(hybrid, 72, "\n> ") + "\nAda":                     hybrid,
+		ec + "\n" + ed + "\n" + rsaKey(1024):                   ed,
+		ed + "\nada@laptop":                                    ed,
+		ed + " replaces " + old:                                ed,
+		`command="a#b" ` + ed:                                  ed,
+		rfc4716(ed):                                            ed,
+		rfc4716(large):                                         large,
+		strings.Replace(large, " ", "\n", 1) + "\nada":         large,
+		wrap(strings.ReplaceAll(large, "=", "=3D"), 75, "=\n"): large,
 	} {
 		if got, err := parseHolderKey([]byte(text)); err != nil || fmt.Sprint(got) != fmt.Sprint(parsePublicKey(want)) {
 			t.Errorf("%q: got %v, %v", text, got, err)
 		}
 	}
 	for text, want := range map[string]string{
-		ed + "\n" + wrap(large, 72, "\n"): "has 2 usable public keys",
-		"# " + old + "\n# " + key:         "has 2 usable public keys",
-		"# " + old + "\n" + key[:30]:      "key on line 2",
-		ed + "\n" + hybrid[:100]:          "key on line 2",
-		ed[:len(ed)-3] + "\nada@laptop":   "key on line 1",
-		"# " + old + "\n" + ec:            "unsupported type",
-		"# " + old + "\n" + plugin:        "unsupported type",
-		rsaKey(1024):                      "unsupported type",
-		"Ada will send it on Monday":      "has no public key",
-		"# " + key + "\n" + testHybrid:    "is a private key",
-		key + "\n" + testIdentity[:40]:    "is a private key",
+		ed + "\n" + wrap(large, 72, "\n"):                 "has 2 usable public keys",
+		key + " # was " + old:                             "has 2 usable public keys",
+		"# public key: " + key + quote:                    "has 2 usable public keys",
+		"Key #1: " + key + quote:                          "has 2 usable public keys",
+		"# mine: " + key + quote:                          "line 1 may have another",
+		plugin + quote:                                    "line 1 may have another",
+		ec + quote:                                        "line 1 may have another",
+		ec + "\n> " + ed:                                  "line 1 may have another",
+		ec + "\n# public key: " + old:                     "line 1 may have another",
+		dkim + quote:                                      "line 2 may have another",
+		large[:200] + quote:                               "key on line 1",
+		large[:200] + "\n" + old:                          "key on line 1",
+		"agel" + key[4:] + quote:                          "key on line 1",
+		"aeg1" + key[4:] + "\n" + old:                     "key on line 1",
+		"age1qq1" + key[7:] + "\n" + old:                  "key on line 1",
+		strings.Replace(ed, "AAAAC3", "AAAC3", 1) + quote: "key on line 1",
+		ec + " ada replaces " + old:                       "unsupported type",
+		"# " + old + "\n# " + key:                         "commented out or revoked",
+		"# old: " + old + "\nA new one will follow.":      "commented out or revoked",
+		"> # old: " + old:                                 "commented out or revoked",
+		"# REVOKED, laptop stolen: " + old:                "commented out or revoked",
+		"#" + ed:                                          "commented out or revoked",
+		"@revoked * " + ed:                                "commented out or revoked",
+		"# " + old + "\n" + key[:30]:                      "key on line 2",
+		ed + "\n" + hybrid[:100]:                          "key on line 2",
+		ed[:len(ed)-3] + "\nada@laptop":                   "key on line 1",
+		"# " + old + "\n" + ec:                            "unsupported type",
+		"# " + old + "\n" + plugin:                        "unsupported type",
+		rsaKey(1024):                                      "unsupported type",
+		"Ada will send it on Monday":                      "has no public key",
+		"# " + key + "\n" + testHybrid:                    "is a private key",
+		key + "\n" + testIdentity[:40]:                    "is a private key",
 		key + "\n" + wrap(strings.ReplaceAll(testIdentity, "-", "\u2010"), 30, "\n"): "is a private key",
 		"# " + key + "\nAGE-PLUGIN-YUBIKEY-1QQQQQQQQQQQQQQQQQQQQ":                    "is a private key",
 		"PuTTY-User-Key-File-3: ssh-ed25519\nPublic-Lines: 1\n" + ed[12:]:            "is a private key",
@@ -80,5 +108,16 @@ func TestHolderFilesAreJudgedByTheirKeys(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), want) || regexp.MustCompile(`\w{12}`).MatchString(err.Error()) {
 			t.Errorf("%q: got %v, want %q", text, err, want)
 		}
+	}
+}
+
+func TestSplitNamesTheHoldersKeys(t *testing.T) {
+	t.Parallel()
+	key := must(age.ParseX25519Identity(testIdentity)).Recipient().String()
+	ed := authorizedKey(ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)).Public())
+	f := &SplitFlags{holders: []*holder{{"ada.pub", "ada.age", parsePublicKey(key)}, {"bo.pub", "bo.age", parsePublicKey(ed + " bo@laptop")}}}
+	want := "…" + key[len(key)-8:] + " (ada.pub), …" + ed[len(ed)-8:] + " (bo.pub)."
+	if got := f.DescribeShares(); !strings.Contains(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -143,6 +143,12 @@ func (f *SplitFlags) DescribeShares() string {
 	if f.Threshold == len(f.Holder) {
 		who = fmt.Sprintf("It takes all %d holders to open a backup, so losing one share loses every backup.", f.Threshold)
 	}
+	var keys []string
+	for _, h := range f.holders {
+		key := strings.TrimSpace(fmt.Sprint(h.recipient))
+		keys = append(keys, fmt.Sprintf("…%s (%s)", key[len(key)-8:], safetext.Line(h.file)))
+	}
+	who += "\nTheir keys end in " + strings.Join(keys, ", ") + "."
 	return fmt.Sprintf("%s\nGive each file to its holder, to keep outside the cluster. Before real keys depend on the shares,\n"+
 		"prove them all on one offline machine, and then delete shares.txt. Each holder runs age with their own file:\n\n"+
 		"  umask 077\n"+
