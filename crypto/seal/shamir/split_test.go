@@ -100,7 +100,10 @@ func TestWrongRecoveryShares(t *testing.T) {
 		if shares[2][i] == 'X' {
 			typo = "Y"
 		}
-		wrong = append(wrong, before+typo+after, before+after, before)
+		wrong = append(wrong, before+typo+after, before+after)
+		if i >= len("KMSDSHARE1-")+3*len("GROUPOF8-") { // less may be a note
+			wrong = append(wrong, before)
+		}
 	}
 	for _, share := range wrong {
 		got, err := combine(shares[0], "", shares[1], share)

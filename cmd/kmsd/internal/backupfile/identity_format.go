@@ -14,8 +14,8 @@ import (
 var identityFormat = pasted.Format[age.Identity]{
 	Prefix:  regexp.MustCompile(identityPrefix),
 	Parse:   parseIdentity,
-	Damaged: regexp.MustCompile(`AGE-SECRET-KEY-(?:PQ-)?1[0-9A-Z]`),
-	Similar: regexp.MustCompile(`AGE-SECRET-KEY-[0-9A-Z]{20}` +
+	Damaged: regexp.MustCompile(`AGE-SECRET-KEY-(?:PQ-)?1[0-9A-Z]{16}`), // a note can quote the first few characters
+	Similar: regexp.MustCompile(`AGE-SECRET-KEY-(?:(?:PQ-)?1[0-9A-Z]|[0-9A-Z]{20})` +
 		// A note can say "age secret key 1" too, but words or age1… follow it.
 		`|` + identityPrefix + `(?:A|\W*[0-9B-Z])\W*` + pasted.Wrapped(20) +
 		`|` + identityPrefix + `(?:\W*` + bech32 + `){30}` +

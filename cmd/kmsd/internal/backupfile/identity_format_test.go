@@ -101,10 +101,16 @@ func TestSkippedTextMattersOnlyIfTheRestIsNotEnough(t *testing.T) {
 	shares := sampleShares()
 	damaged := strings.Replace(shares[2], "SHARE", "SHAER", 1)
 	for text, wantErr := range map[string]string{
-		testIdentity + "\n" + strings.Repeat("12345678\n", 10): "", // a list of backup codes
-		shares[0] + "\n" + damaged + "\n" + shares[1]:          "",
-		shares[0] + "\n" + damaged:                             "the share on line 2 is mistyped",
-		damaged:                                                "the share on line 1 is mistyped",
+		testIdentity + "\n" + strings.Repeat("12345678\n", 10):                                         "", // a list of backup codes
+		shares[0] + "\n" + damaged + "\n" + shares[1]:                                                  "",
+		shares[0] + "\n" + damaged:                                                                     "the share on line 2 is mistyped",
+		"# starts with KMSDSHARE1\n" + testIdentity:                                                    "",
+		"# old one: AGE-SECRET-KEY-1QQQ...\n" + testIdentity:                                           "",
+		"# old one: KMSDSHARE1-0AB...\nThe new identity follows below.\n" + testIdentity:               "",
+		"A share starts with KMSDSHARE1. Keep yours in a safe place.\n" + shares[0] + "\n" + shares[1]: "",
+		shares[0] + "\n" + shares[1][:15]:                                                              "the share on line 2 is mistyped",
+		testIdentity[:19]:                                                                              "the identity on line 1 is mistyped",
+		damaged:                                                                                        "the share on line 1 is mistyped",
 	} {
 		var found identities
 		err := found.add("file", []byte(text))
@@ -113,6 +119,23 @@ func TestSkippedTextMattersOnlyIfTheRestIsNotEnough(t *testing.T) {
 		}
 		if (err == nil) != (wantErr == "") || !strings.Contains(fmt.Sprint(err), wantErr) {
 			t.Errorf("%q: got %v, want %q", text, err, wantErr)
+		}
+	}
+}
+
+// Holders prove their shares by giving more than the threshold.
+func TestMistypedSpareShareIsRefused(t *testing.T) {
+	t.Parallel()
+	shares := sampleShares()
+	for i := len("KMSDSHARE1-"); i < 60; i++ {
+		if shares[2][i] == '-' {
+			continue
+		}
+		for _, separator := range []string{"-", " ", ""} {
+			mistyped := strings.ReplaceAll(shares[2][:i]+shares[2][i+1:], "-", separator)
+			if err := new(identities).add("file", []byte(shares[0]+"\n"+shares[1]+"\n"+mistyped)); err == nil {
+				t.Errorf("%q was skipped", mistyped)
+			}
 		}
 	}
 }
