@@ -69,9 +69,8 @@ func TestRefusedShareInput(t *testing.T) {
 	t.Parallel()
 	mistyped := strings.Replace(testShares[1], "X", "Y", 1)
 	for text, want := range map[string]string{
-		"# Ada\n\nBo's:\n" + mistyped + "\n":                                "line 5: ",
-		strings.ReplaceAll(mistyped, "-", "") + "\n" + testShares[1] + "\n": "line 2: ",
-		strings.Repeat("a note\n", maxShareLines):                           "from line 2 on: ",
+		"# Ada\n\nBo's:\n" + mistyped + "\n":                 "line 5: ",
+		"> " + mistyped[:20] + "\n> " + mistyped[20:] + "\n": "line 2: ",
 	} {
 		r := &ShareReader{In: io.MultiReader(strings.NewReader(testShares[0]+"\n"+text), iotest.ErrReader(io.ErrNoProgress))}
 		if _, err := r.Ask(t.Context(), ""); err != nil {
@@ -79,6 +78,45 @@ func TestRefusedShareInput(t *testing.T) {
 		}
 		if _, err := r.Ask(t.Context(), ""); !errors.Is(err, shamir.ErrNoShare) || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", text, err, want)
+		}
+	}
+}
+
+func TestIntactShareWinsOverNotes(t *testing.T) {
+	t.Parallel()
+	for _, note := range []string{
+		"Share 1 of 3 of keystore.platform.internal.acmecorp.com:9500, set HZEH7H91:",
+		"Share 1 of 3 of node0:9500, set HZEH7H91: # received 20270104, verified 20270105",
+		"Received 20270104, verified 20270105",
+		"Attached herewith: recovery material",
+		strings.Repeat("A long paragraph. ", 300),
+		strings.Repeat("1 1 1 1\n", 1000),
+	} {
+		r := &ShareReader{In: strings.NewReader(note + "\n" + testShares[0])}
+		if got, err := r.Ask(t.Context(), ""); got != testShares[0] {
+			t.Errorf("%.80q: got %q, %v", note, got, err)
+		}
+		if _, err := r.askUntilIntact(t.Context(), ""); !errors.Is(err, errNoSecret) {
+			t.Errorf("%.80q: at the end got %v", note, err)
+		}
+	}
+}
+
+func TestInputWithoutShare(t *testing.T) {
+	t.Parallel()
+	const tooLong = "the input is longer than 262144 bytes"
+	mistyped := strings.Replace(testShares[1], "X", "Y", 1)
+	for text, want := range map[string]string{
+		"Ada's:\n# " + testShares[0] + "\n":                          "there is no share outside comments: line 2 starts with #",
+		"\na note\n":                                                 "from line 2 on: ",
+		"a note\n" + testShares[0][:50]:                              "line 2: ",
+		strings.Repeat("# x\n", 70000):                               tooLong,
+		strings.Repeat("x", 270000):                                  tooLong,
+		strings.Repeat(mistyped+strings.Repeat(" ", 1000)+"\n", 300): tooLong,
+	} {
+		r := &ShareReader{In: strings.NewReader(text)}
+		if _, err := r.askUntilIntact(t.Context(), ""); err == nil || !strings.HasPrefix(err.Error(), want) {
+			t.Errorf("%.80q: got %v, want %q", text, err, want)
 		}
 	}
 }

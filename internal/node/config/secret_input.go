@@ -18,16 +18,21 @@ import (
 // maxPassphrase bounds the line that is read, in bytes.
 const maxPassphrase = 1024
 
+// maxSecretInput bounds all that is read, including skipped lines, in bytes.
+const maxSecretInput = 256 << 10
+
 // errNoSecret means that the input has ended. The kind of secret follows it in a message.
 var errNoSecret = errors.New("there is no")
 
 // A secretReader reads a one-line secret from a terminal, a pipe, a file descriptor or a file.
 type secretReader struct {
-	path     string
-	stdin    io.Reader // used if path is empty; it is then not a terminal, and stays open
-	what     string    // "passphrase"
-	question string    // the prompt on a terminal
-	isNew    bool      // on a terminal, ask twice
+	path      string
+	stdin     io.Reader // used if path is empty; it is then not a terminal, and stays open
+	what      string    // "passphrase"
+	question  string    // the prompt on a terminal
+	isNew     bool      // on a terminal, ask twice
+	longLines bool      // a line may be longer than maxPassphrase
+	size      int       // the bytes that count toward maxSecretInput so far
 	// extract returns the secret in a line, or nothing if the line is to be skipped. If it is nil,
 	// the first line is the secret.
 	extract func(line []byte) []byte
@@ -154,7 +159,10 @@ func (r *secretReader) readLine(from io.Reader, prompts io.Writer) ([]byte, erro
 	line, b := make([]byte, 0, maxPassphrase), make([]byte, 1)
 	for {
 		n, err := from.Read(b)
+		r.size += n
 		switch {
+		case r.size > maxSecretInput:
+			return nil, fmt.Errorf("the input is longer than %d bytes: give only the %s", maxSecretInput, r.what)
 		case n == 1 && b[0] == '\n', errors.Is(err, io.EOF):
 			if r.extract != nil {
 				line = r.extract(line)
@@ -169,7 +177,7 @@ func (r *secretReader) readLine(from io.Reader, prompts io.Writer) ([]byte, erro
 			r.hint = ""
 		case err != nil:
 			return nil, err
-		case n == 1 && len(line) == maxPassphrase:
+		case n == 1 && len(line) == maxPassphrase && !r.longLines:
 			return nil, fmt.Errorf("the %s is longer than %d bytes", r.what, maxPassphrase)
 		case n == 1:
 			line = append(line, b[0])
