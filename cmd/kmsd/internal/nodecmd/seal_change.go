@@ -179,6 +179,9 @@ func socketClient(std *cli.Streams, dataDir string) (*adminclient.Client, error)
 // askNode asks the running node to reseal its root key, which does not require the old seal. why is
 // the old seal's error.
 func (c *sealChangeCmd) askNode(ctx context.Context, std *cli.Streams, seals []string, why error) (nodeID string, shares []string, err error) {
+	if ctx.Err() != nil {
+		return "", nil, cli.ErrInterrupted
+	}
 	client, err := socketClient(std, c.Config.Data)
 	if err != nil {
 		return "", nil, err
