@@ -144,7 +144,7 @@ func (p *RecordPrinter) rowOf(e *trail.Event) row {
 // pipedWidths are the columns that scripts know.
 var pipedWidths = [5]int{19, 28, 24, 14, 0}
 
-// flush prints the pending rows. On a terminal, each column is as wide as its widest cell so far.
+// flush prints the pending rows. On a terminal, later rows can widen a column, but never narrow it.
 func (p *RecordPrinter) flush() error {
 	rows := p.pending
 	p.pending = nil
@@ -159,14 +159,14 @@ func (p *RecordPrinter) flush() error {
 	var text strings.Builder
 	if !p.hasHeader {
 		p.hasHeader = true
-		text.WriteString(formatLine(header, widths, limit))
+		text.WriteString(cli.FormatRow(header, widths[:], limit))
 	}
 	for _, r := range rows {
 		if p.layout.omitsDates && r.date() != p.date {
 			p.date = r.date()
 			text.WriteString(p.date + "\n")
 		}
-		text.WriteString(formatLine(p.layout.cells(r), widths, limit))
+		text.WriteString(cli.FormatRow(p.layout.cells(r), widths[:], limit))
 	}
 	_, err := io.WriteString(p.Out, text.String())
 	return err
@@ -178,7 +178,7 @@ func (p *RecordPrinter) measure(rows []row) {
 		p.date = time.Now().Format(time.DateOnly)
 		p.layout = chooseLayout(rows, p.date, p.width)
 	}
-	p.widths = p.layout.widen(p.widths, rows)
+	p.widths = p.layout.fit(p.widths, rows, p.width)
 }
 
 // callerName returns a short, readable name for a caller, given that of its identity.

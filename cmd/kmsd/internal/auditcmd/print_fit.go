@@ -68,19 +68,4 @@ func (l layout) widen(widths [5]int, rows []row) [5]int {
 	return widths
 }
 
-// formatLine aligns a row. If that keeps it on one line, it gives up the padding of columns, from the right.
-func formatLine(cells []string, widths [5]int, limit int) string {
-	aligned := cli.FormatRow(cells, widths[:], limit)
-	if isOneLine(aligned) {
-		return aligned
-	}
-	for i := len(widths) - 2; i >= 0; i-- {
-		widths[i] = 0
-		if line := cli.FormatRow(cells, widths[:], limit); isOneLine(line) {
-			return line
-		}
-	}
-	return aligned
-}
-
 func isOneLine(text string) bool { return strings.Count(text, "\n") == 1 }

@@ -3,6 +3,7 @@ package auditcmd
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -91,4 +92,36 @@ func TestRowsFitByLeavingOutTheLeast(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestOnlyARowsOwnLongCellMovesItsColumns(t *testing.T) {
+	t.Parallel()
+	record := func(who, operation, code, key string) string {
+		text := fmt.Sprintf(`{"userIdentity":{"type":"IAMUser","userName":%q},"eventTime":"2026-12-01T10:00:00Z","eventName":%q,"errorCode":%q,`+
+			`"resources":[{"type":"AWS::KMS::Key","ARN":%q}]}`, who, operation, code, key)
+		return strings.Replace(text, `"errorCode":"",`, "", 1)
+	}
+	ordinary := []string{
+		record("bob", "GetSecretValue", "", "prod/pay/orders"),
+		record("bob", "GetSecretValue", "", "prod/pay/checkout/db"),
+		record("checkout-in-the-second-datacenter", "GenerateDataKey", "", "aws/secretsmanager"),
+	}
+	for name, long := range map[string]string{
+		"error code": record("bob", "GetSecretValue", "ResourceNotFoundException", "x"),
+		"operation":  record("bob", "GenerateDataKeyPairWithoutPlaintext", "", "x"),
+	} {
+		var out strings.Builder
+		p := RecordPrinter{Out: &out, Table: true, width: 100}
+		for range 2 { // a later page must keep the columns
+			if err := p.Page(append([]string{long}, ordinary...)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		text := out.String()
+		aligned := regexp.MustCompile(fmt.Sprintf(`(?m)^.{%d}ok +(prod|aws)/`, strings.Index(text, "ANSWER"))).FindAllString(text, -1)
+		isMoved := func(start string) bool { return strings.LastIndexByte(start, ' ') != strings.Index(text, " ON\n") }
+		if len(aligned) != 2*len(ordinary) || slices.ContainsFunc(aligned, isMoved) || strings.Contains(text, "\n ") {
+			t.Errorf("with a long %s, got:\n%s", name, text)
+		}
+	}
 }
