@@ -102,7 +102,7 @@ func TestErrorsNameTheVariableThatHidesALogin(t *testing.T) {
 	})
 }
 
-func TestRevokedKeyDoesNotLeadToTheLogin(t *testing.T) {
+func TestRevokedKeyLeadsToNewVariablesFirst(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		laptop := s.loggedInLaptop()
 		s.newSecret("db", s.key)
@@ -110,7 +110,7 @@ func TestRevokedKeyDoesNotLeadToTheLogin(t *testing.T) {
 		revoked := keyForAWS + " AWS_ENDPOINT_URL=" + s.env["AWS_ENDPOINT_URL"] + " AWS_CA_BUNDLE=" + s.created.CAFile + " AWS_REGION=" + testRegion
 		for _, line := range []string{"secret get db", run} {
 			got := laptop.runWithVariables(revoked, "", line)
-			if !strings.Contains(got.err, "load the new variables") || strings.Contains(got.err, "unset") || strings.Contains(got.err, "--profile") {
+			if !strings.Contains(got.err, "load the new variables") || strings.Contains(got.err, "unset") {
 				t.Errorf("kmsd %s: got %q", line, got.err)
 			}
 		}

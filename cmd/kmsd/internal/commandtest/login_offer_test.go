@@ -78,8 +78,6 @@ func TestErrorsOfferNoUnsuitableLogin(t *testing.T) {
 		for why, c := range map[string][2]string{
 			"another cluster":       {"", "secret list --endpoint https://" + s.freeAddr()},
 			"another person":        {"", "secret list --profile revoked" + endpoint},
-			"an application's key":  {keyForAWS + " AWS_ENDPOINT_URL=" + url, "secret list --ca-bundle " + s.created.CAFile},
-			"a service":             {keyForAWS, "run --env A=secret:db" + endpoint + " -- true"},
 			"accepted credentials":  {ownKey, "secret get absent" + endpoint},
 			"no need of any at all": {keyForAWS, "token create --data " + s.data},
 		} {
@@ -89,6 +87,57 @@ func TestErrorsOfferNoUnsuitableLogin(t *testing.T) {
 		}
 		if got := laptop.run("secret", "list"); strings.Count(got.err, "For your login") != 2 {
 			t.Errorf("got %+v, want only prod and revoked", got)
+		}
+	})
+}
+
+func TestARejectedKeyInVariablesOffersTheLogin(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.newSecret("db", s.key)
+		stale := keyForAWS + " AWS_CA_BUNDLE=" + s.created.CAFile + " AWS_REGION=" + testRegion + " AWS_ENDPOINT_URL=" + s.env["AWS_ENDPOINT_URL"]
+		for _, profile := range []string{"kmsd", "prod"} {
+			laptop := s.newLaptop()
+			s.logInAs(laptop, profile)
+			flag := " --profile " + profile
+			for command, rest := range map[string]string{
+				"whoami": "", "key list": "", "secret get db": "", "encrypt --key shop": "", "audit search": "", "run": " --env A=secret:db -- true",
+			} {
+				got := laptop.runWithVariables(stale, "text", command+rest)
+				isOffered := strings.Contains(got.err, "To use your login for this endpoint instead, add"+flag+"\n")
+				if !isOffered || strings.Contains(got.err, "with your rights") != (command == "run") {
+					t.Errorf("%s: got %+v", command, got)
+				}
+				if command == "run" {
+					continue // this kit cannot start programs
+				}
+				if got := laptop.runWithVariables(stale, "text", command+flag+rest); got.code != cli.ExitOK {
+					t.Errorf("%s: got %+v with%s", command, got, flag)
+				}
+			}
+		}
+		other := s.newLaptop()
+		s.logInAs(other, "kmsd")
+		path := other.env["AWS_CONFIG_FILE"]
+		elsewhere := strings.ReplaceAll(savedIn(path).out, s.env["AWS_ENDPOINT_URL"], "https://"+s.freeAddr())
+		mustWork(t, os.WriteFile(path, []byte(elsewhere), 0o600))
+		if got := other.runWithVariables(stale, "", "key list"); got.code != cli.ExitRefused || strings.Contains(got.err, "--profile") {
+			t.Errorf("got %+v with a login for another cluster", got)
+		}
+	})
+}
+
+func TestARejectedLoginIsNotOffered(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		laptop := s.newLaptop()
+		s.logInAs(laptop, "kmsd")
+		path := laptop.env["AWS_SHARED_CREDENTIALS_FILE"]
+		wrong := strings.ReplaceAll(savedIn(path).out, s.created.SecretAccessKey, "wrong")
+		mustWork(t, os.WriteFile(path, []byte(wrong), 0o600))
+		for _, line := range []string{"whoami", "key list", "audit search", "members", "console"} {
+			if got := laptop.runWithVariables("", "", line); got.code != cli.ExitRefused || strings.Contains(got.err, "--profile") {
+				t.Errorf("%s: got %+v", line, got)
+			}
 		}
 	})
 }

@@ -111,6 +111,8 @@ func (l *savedLogin) hasURL(url string) bool {
 	return slices.Contains(l.urls, strings.TrimSuffix(url, "/"))
 }
 
+const serviceWarning = "\nDo not do that for a service: it would start with your rights instead of its own."
+
 // hiddenAdvice names the variables that hide the login, and ends with the shell command that selects it.
 func (l *savedLogin) hiddenAdvice() string {
 	all := slices.Concat(l.hiddenBy, l.otherRegion, l.otherCA)
@@ -123,7 +125,7 @@ func (l *savedLogin) hiddenAdvice() string {
 	}
 	advice := fmt.Sprintf("Your login at %s is hidden by %s.\nTo use the login, %s", l.urls[0], strings.Join(l.hiddenBy, ", "), remedy)
 	if l.startsProgram && l.isHiddenByKey() {
-		advice += "\nDo not do that for a service: it would start with your rights instead of its own."
+		advice += serviceWarning
 	}
 	return advice
 }

@@ -56,7 +56,7 @@ func (s *Server) explainVariables(ctx context.Context, std *cli.Streams, parsed 
 		return nil // repeated with the login, the command would change another cluster or have other rights
 	}
 	if l.isHiddenByRejectedKey(std, err) {
-		return fmt.Errorf("%w\n%s", err, replacedKeyAdvice)
+		return s.offerLogins(ctx, std, parsed, admin, fmt.Errorf("%w\n%s", err, replacedKeyAdvice))
 	}
 	l.startsProgram = startsProgram(parsed)
 	needsEndpoint := admin != nil && admin.ignoresLogin() && !given["endpoint"]
@@ -82,7 +82,7 @@ func (s *Server) explainVariables(ctx context.Context, std *cli.Streams, parsed 
 	return nil
 }
 
-// replacedKeyAdvice does not offer the login, with which a service would get the person's rights.
+// replacedKeyAdvice precedes the offer of a login, with which a service would get the person's rights.
 const replacedKeyAdvice = "The access key comes from AWS_ACCESS_KEY_ID. If it was rotated or revoked, load the new variables."
 
 // isHiddenByRejectedKey reports whether the variables, like an application's, name both a cluster and an access key that it rejects.

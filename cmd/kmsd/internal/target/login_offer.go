@@ -21,18 +21,12 @@ func (s *Server) offerLogins(ctx context.Context, std *cli.Streams, parsed *kong
 	if !dependsOnTarget(err) || s.isPlugin {
 		return err
 	}
-	options := s.Options("")
-	options.UseLogin = !s.servesMachine && (admin == nil || admin.useLogin)
-	client, unresolved := Resolve(ctx, std, options)
+	used, unresolved := s.usedTarget(ctx, std, admin)
 	if unresolved != nil {
 		return err
 	}
-	used := client.Target()
-	if admin != nil {
-		used.Endpoints = admin.Endpoint
-	}
 	isMissing := lacksCredentials(err, used)
-	if !isMissing && !s.mayReplaceRejected(std, parsed, admin, err) {
+	if !isMissing && !mayReplaceRejected(parsed, admin, err) {
 		return err
 	}
 	logins := readLogins(ctx, std.Getenv)
@@ -46,7 +40,32 @@ func (s *Server) offerLogins(ctx context.Context, std *cli.Streams, parsed *kong
 	if advice == "" {
 		return err
 	}
+	if startsProgram(parsed) && used.CredentialsFrom == keyVariable {
+		advice += serviceWarning
+	}
 	return fmt.Errorf("%w%s", err, advice)
+}
+
+const keyVariable = "AWS_ACCESS_KEY_ID"
+
+// usedTarget returns the endpoints that the command has called, and the source of its credentials.
+func (s *Server) usedTarget(ctx context.Context, std *cli.Streams, admin *Admin) (kmsclient.Target, error) {
+	if admin == nil {
+		options := s.Options("")
+		options.UseLogin = !s.servesMachine
+		client, err := Resolve(ctx, std, options)
+		if err != nil {
+			return kmsclient.Target{}, err
+		}
+		return client.Target(), nil
+	}
+	client, err := admin.Resolve(std) // its options now have the login's endpoint, which a new client would take for a flag
+	if err != nil {
+		return kmsclient.Target{}, err
+	}
+	used := client.Target()
+	used.Endpoints = admin.Endpoint
+	return used, nil
 }
 
 // lacksCredentials reports whether a command has failed because nothing selects credentials, or a cluster for them.
@@ -58,9 +77,8 @@ func lacksCredentials(err error, used kmsclient.Target) bool {
 	return used.CredentialsFrom == "" && kmsclient.AskedMetadataService(err)
 }
 
-// mayReplaceRejected reports whether credentials were rejected whose place a person's login may take. It must not
-// take that of a service's access key.
-func (s *Server) mayReplaceRejected(std *cli.Streams, parsed *kong.Context, admin *Admin, err error) bool {
+// mayReplaceRejected reports whether credentials were rejected whose place a person's login may take.
+func mayReplaceRejected(parsed *kong.Context, admin *Admin, err error) bool {
 	switch {
 	case !isRejection(err):
 		return false
@@ -69,9 +87,7 @@ func (s *Server) mayReplaceRejected(std *cli.Streams, parsed *kong.Context, admi
 	case admin != nil && admin.mayOmitSignature && !admin.HasEndpoint(): // it needs none
 		return false
 	}
-	usesKeyVariable := s.Profile == "" && std.Getenv("AWS_ACCESS_KEY_ID") != ""
-	mayBeService := variablesNameCluster(std) || startsProgram(parsed)
-	return !usesKeyVariable || !mayBeService
+	return true
 }
 
 // readLogins returns the profiles that have an endpoint and a credential, as kmsd login saves them.
@@ -101,11 +117,14 @@ func (s *Server) offerForEndpoint(logins []*savedLogin, used kmsclient.Target) s
 	if len(flags) == 0 {
 		return ""
 	}
-	verb := "Add"
-	if s.Profile != "" {
-		verb = "Use"
+	choice := strings.Join(flags, " or ")
+	switch {
+	case s.Profile != "":
+		return "\nYou have a login for this endpoint. Use " + choice
+	case used.CredentialsFrom != "":
+		return "\nTo use your login for this endpoint instead, add " + choice
 	}
-	return "\nYou have a login for this endpoint. " + verb + " " + strings.Join(flags, " or ")
+	return "\nYou have a login for this endpoint. Add " + choice
 }
 
 // offerAll returns a line for each login, for a command that has no endpoint.
