@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
@@ -60,7 +59,7 @@ func (a *identity) show(ctx context.Context, asJSON bool) error {
 	if asJSON {
 		return a.session.std.JSON(d)
 	}
-	return a.session.printDetails(ctx, d.rows())
+	return a.session.printDetails(ctx, append(d.rows(), a.session.shareRows(ctx, d.heldShares)...))
 }
 
 // storedRights returns the rights of a stored policy, and checks whether other policies refuse them. For a missing or
@@ -87,7 +86,6 @@ func (d *details) rows() table {
 	t.addRights(d.rights)
 	t.add("Also has", d.Additions...)
 	t.addKeys(d.AccessKeys)
-	t.addShares(d.heldShares)
 	return t
 }
 
@@ -107,9 +105,7 @@ var resourceLabels = []string{"Key", "Secret", "Writable secret", pathLabel, "Pa
 
 // printDetails prints the table of a show command. A terminal gets names instead of the resources' ARNs.
 func (s *session) printDetails(ctx context.Context, t table) error {
-	resources := slices.DeleteFunc(slices.Clone(t), func(row []string) bool {
-		return !slices.Contains(resourceLabels, row[0]) && !strings.HasPrefix(row[0], sharedLabel)
-	})
+	resources := slices.DeleteFunc(slices.Clone(t), func(row []string) bool { return !slices.Contains(resourceLabels, row[0]) })
 	s.std.ShowNames(ctx, s.Client, resources, 1) // they share their cells with t
 	return s.std.Table(t...)
 }

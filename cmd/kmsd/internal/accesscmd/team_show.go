@@ -113,7 +113,7 @@ func (a *identity) showTeam(ctx context.Context, asJSON bool) error {
 		t.add("Group", name+" at "+s.Issuer)
 	}
 	t.add("Required claim", s.RequiredClaims...)
-	t.addShares(shares)
+	t = append(t, a.session.shareRows(ctx, shares)...)
 	return a.session.printDetails(ctx, t)
 }
 

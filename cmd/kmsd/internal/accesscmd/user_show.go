@@ -107,6 +107,6 @@ func (a *identity) showUser(ctx context.Context, asJSON bool) error {
 	t.add("Team", d.Teams...)
 	t.add("Also has", d.Additions...)
 	t.addKeys(d.AccessKeys)
-	t.addShares(shares)
+	t = append(t, a.session.shareRows(ctx, shares)...)
 	return a.session.printDetails(ctx, t)
 }

@@ -33,10 +33,16 @@ func TestShowSaysWhenSharesAreMissing(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.all(0, "app create courier --no-rights", "key share shop --app courier")
 		const show, none, some = "app show courier", `Not listed +shares of keys`, `Shared key .*\nNot listed +any other shares`
-		for _, actions := range []string{`["cloudtrail:*"]`, `["kms:ListKeys"]`, `["kms:GetKeyPolicy","kmsd:ExplainAccess"]`} {
+		for actions, reason := range map[string]string{
+			`["cloudtrail:*"]`:                          `You lack cloudtrail:LookupEvents\.`,
+			`["kms:ListKeys"]`:                          `You lack kms:ListKeys\.`,
+			`["cloudtrail:*","kms:ListKeys"]`:           `You lack cloudtrail:LookupEvents and kms:ListKeys\.`,
+			`["kms:GetKeyPolicy","kmsd:ExplainAccess"]`: `More keys may be shared`,
+		} {
 			records := s.recordsOf(func() {
 				s.asUserDenied(actions, func() {
-					s.wantAbsent(s.line(0, "", show, none), s.key)
+					s.wantAbsent(s.line(0, "", show, none), s.key, "Reason")
+					s.onTerminal(show, none+`.*\nReason +`+reason)
 					s.line(0, "", show+" --json", `"shares": ?\[\]`, `"notListed": ?"shares of keys`)
 				})
 			})
@@ -59,5 +65,26 @@ func TestShowSaysWhenSharesAreMissing(t *testing.T) {
 		s.line(0, "", show+" --endpoint "+hanging, none)
 		s.behindOlderRelease("/v1/people/report")
 		s.line(0, "", show, none)
+	})
+}
+
+func TestTerminalsGetSharesSortedByName(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.all(0, "app create courier --no-rights")
+		for _, name := range strings.Fields("f e d c b a") {
+			s.all(0, "key create "+name, "key share "+name+" --app courier")
+		}
+		s.onTerminal("app show courier", `key +a\s+Shared key +b\s+Shared key +c\s+Shared key +d\s+Shared key +e\s+Shared key +f\s`)
+	})
+}
+
+func TestJSONKeepsNotListedWhenSharesAreComplete(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.all(0, "team create ops --no-rights", "user create bob --team ops", "app create courier --no-rights")
+		for _, line := range []string{"team create pay --no-rights", "team update pay --key shop", "app update courier --key shop", "user update bob --auditor"} {
+			s.line(0, "", line+" --json", `"notListed": ?""`)
+		}
 	})
 }
