@@ -191,6 +191,7 @@ func (c *Client) prepare(ctx context.Context, r *request) (aws.Credentials, erro
 	}
 	r.region, r.caBundle = region, c.sources.CABundle
 	r.sourceProfile = c.sources.sourceProfile()
+	r.endpointProfile = c.endpointProfile()
 	credentials, err := c.Credentials(ctx)
 	if err != nil {
 		return aws.Credentials{}, c.explainCredentials(err)

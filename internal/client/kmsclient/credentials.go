@@ -26,9 +26,10 @@ func (c *Client) Credentials(ctx context.Context) (aws.Credentials, error) {
 	s := c.sources
 	noMetadata := s.NoAWS || s.login == LoginUsed
 	if s.cfg.Credentials == nil || (noMetadata && s.cfg.ConfigSources != nil && c.target.CredentialsFrom == "") {
-		return aws.Credentials{}, fmt.Errorf("%w in the environment or in profile %s (%s, %s)", ErrNoCredentials, c.target.Profile,
+		err := fmt.Errorf("%w in the environment or in profile %s (%s, %s)", ErrNoCredentials, c.target.Profile,
 			cmp.Or(s.variables.SharedConfigFile, config.DefaultSharedConfigFilename()),
 			cmp.Or(s.variables.SharedCredentialsFile, config.DefaultSharedCredentialsFilename()))
+		return aws.Credentials{}, withLine(err, s.whyNoKey())
 	}
 	if err := s.checkCredentialSource(); err != nil {
 		return aws.Credentials{}, err

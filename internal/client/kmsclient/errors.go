@@ -82,6 +82,8 @@ type request struct {
 	signIn string
 	// sourceProfile is the profile's name if the call goes to a source.
 	sourceProfile string
+	// endpointProfile is the profile's name if the endpoints come from it.
+	endpointProfile string
 	// caller is set for a denial that does not name the principal.
 	caller string
 }
@@ -101,7 +103,7 @@ func (r request) explain(err error) *Error {
 		return &Error{Cause: Other, message: "the call to KMS was canceled", err: context.Canceled}
 	}
 	if unavailable, ok := errors.AsType[*transport.UnavailableError](err); ok {
-		return explainUnavailable("KMS", unavailable, r.sourceProfile)
+		return explainUnavailable("KMS", unavailable, r.sourceProfile, r.endpointProfile)
 	}
 	api, ok := errors.AsType[smithy.APIError](err)
 	if !ok {
@@ -206,17 +208,22 @@ func (r request) explainCommand(message string) string {
 	return command.String()
 }
 
-func explainUnavailable(service string, err *transport.UnavailableError, sourceProfile string) *Error {
+func explainUnavailable(service string, err *transport.UnavailableError, sourceProfile, endpointProfile string) *Error {
 	advice := UnavailableAdvice(err)
-	if sourceProfile != "" && dependsOnFlags(err) {
+	switch {
+	case sourceProfile != "" && (advice == networkAdvice || dependsOnFlags(err)):
 		advice = sourceAdvice(sourceProfile, "the network, and endpoint_url and ca_bundle")
+	case endpointProfile != "" && (advice == networkAdvice || mayNeedTLS(err)):
+		advice += " The endpoint is endpoint_url in the profile " + safetext.ShellWord(endpointProfile) + "."
 	}
 	return &Error{Cause: Unavailable, message: service + " is unavailable: " + err.Describe(reason) + "\n" + advice, err: err}
 }
 
+const networkAdvice = "Check the endpoints and the network, and run kmsd status on a node."
+
 // UnavailableAdvice returns the next step after no endpoint has answered.
 func UnavailableAdvice(err *transport.UnavailableError) string {
-	next := "Check the endpoints and the network, and run kmsd status on a node."
+	next := networkAdvice
 	if onlyTheKey(err) {
 		next = "Check the key's custom key store: aws kms describe-custom-key-stores"
 	} else if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
@@ -264,7 +271,7 @@ func (c *Client) explainCredentials(err error) *Error {
 		return &Error{Cause: Other, message: "the search for credentials was canceled", err: context.Canceled}
 	}
 	if unavailable, ok := errors.AsType[*transport.UnavailableError](err); ok {
-		return explainUnavailable("STS, which issues the profile's credentials,", unavailable, c.sources.sourceProfile())
+		return explainUnavailable("STS, which issues the profile's credentials,", unavailable, c.sources.sourceProfile(), c.endpointProfile())
 	}
 	if errors.Is(err, errNoSession) {
 		return &Error{Cause: Misconfigured, message: "no AWS credentials: " + err.Error(), err: err}
@@ -274,8 +281,13 @@ func (c *Client) explainCredentials(err error) *Error {
 		cause = Unavailable // the credentials come from a service that may be reachable later
 	}
 	why := reason(err)
-	if call, ok := errors.AsType[*smithy.OperationError](err); ok && call.Service() == imds.ServiceID && cause == Misconfigured {
-		why = "none are set, and this machine has no EC2 role" // the SDK looks there last
+	if call, ok := errors.AsType[*smithy.OperationError](err); ok && call.Service() == imds.ServiceID { // the SDK looks there last
+		if mistake := c.sources.whyNoKey(); mistake != "" {
+			return &Error{Cause: cause, message: "no AWS credentials: " + mistake, err: err}
+		}
+		if cause == Misconfigured {
+			why = "none are set, and this machine has no EC2 role"
+		}
 	}
 	return &Error{Cause: cause, message: "no AWS credentials: " + why + "\n" + c.credentialsAdvice(err), err: err}
 }

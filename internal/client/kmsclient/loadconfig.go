@@ -23,18 +23,29 @@ func LoadConfig(ctx context.Context, options ...func(*config.LoadOptions) error)
 		}
 	}
 	files := FindProfileFiles(os.Getenv)
-	var profile config.SharedConfig
-	if !isPipe(files.Config) && !isPipe(files.Credentials) { // a pipe can be read only once
-		name := cmp.Or(chosen.SharedConfigProfile, os.Getenv("AWS_PROFILE"), os.Getenv("AWS_DEFAULT_PROFILE"), "default")
-		profile, _, _ = files.load(ctx, name) // the SDK reports the same errors
-	}
+	profile := files.peek(ctx, selectedProfile(chosen.SharedConfigProfile, os.Getenv))
 	err := checkLengths(files.Config, files.Credentials,
 		cmp.Or(os.Getenv("AWS_CA_BUNDLE"), profile.CustomCABundle),
-		cmp.Or(os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE"), profile.WebIdentityTokenFile))
+		os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE"), lastSource(&profile).WebIdentityTokenFile,
+		os.Getenv("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"))
 	if err != nil {
 		return aws.Config{}, err
 	}
 	return config.LoadDefaultConfig(ctx, options...)
+}
+
+// selectedProfile returns the name of the profile that the SDK loads. option may be empty.
+func selectedProfile(option string, getenv func(string) string) string {
+	return cmp.Or(option, getenv("AWS_PROFILE"), getenv("AWS_DEFAULT_PROFILE"), "default")
+}
+
+// peek returns a profile that the SDK also loads, and leaves errors to it. The result is empty if a file is a
+// pipe, which can be read only once.
+func (f ProfileFiles) peek(ctx context.Context, name string) (profile config.SharedConfig) {
+	if !isPipe(f.Config) && !isPipe(f.Credentials) {
+		profile, _, _ = f.load(ctx, name)
+	}
+	return profile
 }
 
 func isPipe(path string) bool {

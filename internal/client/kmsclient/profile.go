@@ -55,7 +55,7 @@ func (f ProfileFiles) load(ctx context.Context, name string) (profile config.Sha
 // checkProfileWithSpaces refuses a profile whose name the AWS CLI has quoted in the config file, if its
 // settings there matter. The SDK would use its access key without them.
 func checkProfileWithSpaces(ctx context.Context, o Options) error {
-	name := cmp.Or(o.Profile, o.Getenv("AWS_PROFILE"), o.Getenv("AWS_DEFAULT_PROFILE"))
+	name := selectedProfile(o.Profile, o.Getenv)
 	if !strings.ContainsAny(name, " \t") {
 		return nil
 	}

@@ -1,6 +1,8 @@
 package kmsclient
 
 import (
+	"slices"
+
 	"github.com/aws/aws-sdk-go-v2/config"
 
 	"github.com/kmsd/kmsd/internal/text/safetext"
@@ -18,6 +20,24 @@ func (s *sources) sourceProfile() string {
 		return ""
 	}
 	return s.profileName()
+}
+
+// endpointProfile returns the profile's name if all endpoints come from it, and otherwise "".
+func (c *Client) endpointProfile() string {
+	from := "profile " + c.target.Profile
+	elsewhere := func(e ServiceEndpoint) bool { return e.From != from }
+	if c.target.EndpointsFrom != from || slices.ContainsFunc(c.target.Services, elsewhere) {
+		return ""
+	}
+	return c.target.Profile
+}
+
+// whyNoKey names a mistake in the files that has left the client without credentials, or returns "".
+func (s *sources) whyNoKey() string {
+	if s.cfg.ConfigSources == nil { // a fixed configuration, such as that of Static
+		return ""
+	}
+	return FindProfileFiles(s.Getenv).whyIgnored(s.profileName())
 }
 
 // signInAdvice returns the next step if the profile has failed to give credentials, and it or one from which

@@ -1,8 +1,10 @@
 package kmsclient
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/config"
@@ -18,18 +20,55 @@ var profileAdvice = []struct{ sign, advice string }{
 }
 
 // explainProfile names the setting for which the SDK has refused to load a profile. It returns other errors unchanged.
-func explainProfile(err error) error {
+func explainProfile(ctx context.Context, o Options, err error) error {
+	files := FindProfileFiles(o.Getenv)
 	if role, ok := errors.AsType[config.SharedConfigAssumeRoleError](err); ok {
-		problem := "does not exist"
+		problem, why := "does not exist", files.whyAbsent
 		if role.Err == nil {
-			problem = "has no credentials"
+			problem, why = "has no credentials", files.whyIgnored
 		}
-		return fmt.Errorf("source_profile names the profile %s, which %s", safetext.ShellWord(role.Profile), problem)
+		return withLine(fmt.Errorf("source_profile names the profile %s, which %s", safetext.ShellWord(role.Profile), problem), why(role.Profile))
+	}
+	if absent, ok := errors.AsType[config.SharedConfigProfileNotExistError](err); ok {
+		if o.profilesHidden() {
+			return withLine(err, hiddenAdvice)
+		}
+		return withLine(err, files.whyAbsent(absent.Profile))
 	}
 	for _, known := range profileAdvice {
 		if strings.Contains(err.Error(), known.sign) {
-			return fmt.Errorf("%w\n%s", err, known.advice)
+			return withLine(err, known.advice)
 		}
 	}
+	return explainCABundle(ctx, o, err)
+}
+
+// explainCABundle names the setting of a CA bundle that the SDK has refused. It returns other errors unchanged.
+func explainCABundle(ctx context.Context, o Options, err error) error {
+	setting, path := "AWS_CA_BUNDLE", o.Getenv("AWS_CA_BUNDLE")
+	if path == "" {
+		name := selectedProfile(o.Profile, o.Getenv)
+		setting = "ca_bundle in the profile " + safetext.ShellWord(name)
+		path = FindProfileFiles(o.Getenv).peek(ctx, name).CustomCABundle
+	}
+	failure, failed := errors.AsType[*fs.PathError](err)
+	unreadable := failed && failure.Path == path
+	switch {
+	case unreadable && strings.HasPrefix(path, "~"):
+		return fmt.Errorf("%s begins with ~, which AWS's SDK for Go does not expand: write the full path", setting)
+	case unreadable:
+		return fmt.Errorf("%s names a file that cannot be read: %w", setting, failure)
+	case path != "" && strings.Contains(err.Error(), "custom CA bundle PEM file"): // the SDK has no type for this
+		return fmt.Errorf("%s names a file without a readable certificate: %s\n"+
+			"AWS's SDK for Go needs PEM, in UTF-8 without a byte-order mark or indentation.", setting, path)
+	}
 	return err
+}
+
+// withLine adds a line to an error, unless the line is empty.
+func withLine(err error, line string) error {
+	if line == "" {
+		return err
+	}
+	return fmt.Errorf("%w\n%s", err, line)
 }

@@ -122,11 +122,8 @@ func loadSources(ctx context.Context, o Options, options []func(*config.LoadOpti
 	if _, needsCode := errors.AsType[config.AssumeRoleTokenProviderNotSetError](err); needsCode {
 		return nil, ErrNeedsMFA
 	}
-	if _, missing := errors.AsType[config.SharedConfigProfileNotExistError](err); missing && o.profilesHidden() {
-		err = fmt.Errorf("%w\n%s", err, hiddenAdvice)
-	}
 	if err != nil {
-		return nil, fmt.Errorf("loading the AWS configuration: %w", explainProfile(err))
+		return nil, fmt.Errorf("loading the AWS configuration: %w", explainProfile(ctx, o, err))
 	}
 	s := &sources{Options: o, cfg: cfg, login: login}
 	for _, source := range cfg.ConfigSources {
