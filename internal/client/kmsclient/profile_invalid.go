@@ -60,7 +60,7 @@ func explainCABundle(ctx context.Context, o Options, err error) error {
 		return fmt.Errorf("%s names a file that cannot be read: %w", setting, failure)
 	case path != "" && strings.Contains(err.Error(), "custom CA bundle PEM file"): // the SDK has no type for this
 		return fmt.Errorf("%s names a file without a readable certificate: %s\n"+
-			"AWS's SDK for Go needs PEM, in UTF-8 without a byte-order mark or indentation.", setting, path)
+			"AWS's SDK for Go needs PEM, in UTF-8 without a byte-order mark or indentation", setting, path)
 	}
 	return err
 }
