@@ -38,14 +38,16 @@ func parseHolderKey(data []byte) (age.Recipient, error) {
 	}
 	found := scanKeys(strings.Split(text, "\n"))
 	switch {
-	case found.damaged > 0:
-		return nil, fmt.Errorf("is mistyped or truncated, or has an unsupported type of key: check the key on line %d", found.damaged)
 	case len(found.usable) > 1:
 		return nil, fmt.Errorf("has %d usable public keys: keep only one, whose private key its holder has as a file", len(found.usable))
 	case len(found.usable) == 1 && found.rival() > 0:
-		return nil, fmt.Errorf("has a usable public key, but line %d may have another key: keep only the holder's own", found.rival())
+		return nil, fmt.Errorf("has a usable public key, but perhaps another or a mistyped key on line %d: keep only the holder's own", found.rival())
+	case len(found.usable) == 1 && !keyStart.MatchString(withoutQuotations(text)):
+		return nil, errors.New("has a public key only in a quoted message, so it may be someone else's: keep only the holder's own key")
 	case len(found.usable) == 1:
 		return slices.Collect(maps.Values(found.usable))[0], nil
+	case found.damaged > 0:
+		return nil, fmt.Errorf("is mistyped or truncated, or has an unsupported type of key: check the key on line %d", found.damaged)
 	case found.unsupported > 0:
 		return nil, errors.New("has an unsupported type of key: it needs " + usableKeys + ". " + askForNewKey)
 	case found.disabled > 0:

@@ -22,6 +22,8 @@ var (
 	keyLabel = regexp.MustCompile(`(?i)^[\s>]*#?\s*public key:`)
 	// disabledLine matches a comment or a revoked key, even in a quotation.
 	disabledLine = regexp.MustCompile(`^[\s>]*(?:#|@revoked)`)
+	// quotation matches a quoted line of a mail, or all that follows the separator which some mail programs write instead.
+	quotation = regexp.MustCompile(`(?im)^[ \t]*>.*|^(?:-+ ?(?:Original|Forwarded) Message|_{10})(?s:.*)`)
 	// keyLine matches a line that starts with a key. SSH's parser would take a quotation mark for an option.
 	keyLine = regexp.MustCompile(`^\s*(?:age1|ssh-)`)
 	// keyStart captures a public key, as far as it is on the line.
@@ -39,6 +41,7 @@ type foundKeys struct {
 	usable  map[string]age.Recipient
 	ownLine bool // a usable key has a line of its own
 	labeled bool // a usable key follows keyLabel
+	prose   bool // a line is neither a key nor a comment
 
 	damaged     int
 	unsupported int // intact, on a line of its own
@@ -49,12 +52,21 @@ type foundKeys struct {
 // rival returns a line that may have the holder's key instead of the usable one, or 0.
 func (f *foundKeys) rival() int {
 	switch {
-	case f.ownLine: // as in a list of all of a person's keys
+	case f.ownLine && !f.prose: // as in a list of all of a person's keys
 		return 0
-	case f.labeled:
+	case f.labeled && !f.prose:
 		return f.unsupported
 	}
-	return cmp.Or(f.unsupported, f.disabled, f.unknown)
+	return cmp.Or(f.damaged, f.unsupported, f.disabled, f.unknown)
+}
+
+// withoutQuotations returns what the sender of a mail has written. A file that is quoted as a whole counts as that.
+func withoutQuotations(text string) string {
+	own := quotation.ReplaceAllString(text, "")
+	if strings.TrimSpace(own) == "" {
+		return text
+	}
+	return own
 }
 
 // scanKeys finds everything that looks like a public key. It modifies the lines.
@@ -79,6 +91,7 @@ func scanKeys(lines []string) *foundKeys {
 			f.unsupported = cmp.Or(f.unsupported, i+1)
 			continue
 		}
+		f.prose = f.prose || strings.TrimSpace(line) != ""
 		rest := f.takeKeys(line, lines[i+1:])
 		if likeKey.MatchString(rest) {
 			f.damaged = cmp.Or(f.damaged, i+1)
