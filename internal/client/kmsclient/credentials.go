@@ -27,8 +27,8 @@ func (c *Client) Credentials(ctx context.Context) (aws.Credentials, error) {
 	noMetadata := s.NoAWS || s.login == LoginUsed
 	if s.cfg.Credentials == nil || (noMetadata && s.cfg.ConfigSources != nil && c.target.CredentialsFrom == "") {
 		err := fmt.Errorf("%w in the environment or in profile %s (%s, %s)", ErrNoCredentials, c.target.Profile,
-			cmp.Or(s.variables.SharedConfigFile, config.DefaultSharedConfigFilename()),
-			cmp.Or(s.variables.SharedCredentialsFile, config.DefaultSharedCredentialsFilename()))
+			shownPath(cmp.Or(s.variables.SharedConfigFile, config.DefaultSharedConfigFilename())),
+			shownPath(cmp.Or(s.variables.SharedCredentialsFile, config.DefaultSharedCredentialsFilename())))
 		return aws.Credentials{}, withLine(err, s.whyNoKey())
 	}
 	if err := s.checkCredentialSource(); err != nil {

@@ -66,7 +66,7 @@ func (s *sources) nameFailedSetting(err error) error {
 		late := settingError(profile, "credential_process", processTimedOut)
 		return &Error{Cause: Unavailable, message: "no AWS credentials: " + late.Error(), err: err} // it may still finish
 	case profile.WebIdentityTokenFile != "" && strings.Contains(err.Error(), "unable to read file at"): // the SDK has no type for this
-		return settingError(profile, "web_identity_token_file", "names a file that does not exist or cannot be read: "+profile.WebIdentityTokenFile)
+		return settingError(profile, "web_identity_token_file", "names a file that does not exist or cannot be read: "+shownPath(profile.WebIdentityTokenFile))
 	case s.profile.RoleARN != "" && metadataFailed(err):
 		return noInstanceRole(lastSource(&s.profile), err)
 	case s.IsSource && isRoleDenied(err) && s.signInAdvice() == "":

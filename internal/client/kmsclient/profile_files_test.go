@@ -82,6 +82,22 @@ func TestUnusableCABundleOfAProfileIsNamed(t *testing.T) {
 	wantProfileFailure(t, "[profile old]\nca_bundle = other\n", "", "AWS_CA_BUNDLE names a file that cannot be read")
 }
 
+func TestContentsInPlaceOfAPathAreNotShown(t *testing.T) {
+	wantProfileFailure(t, "[profile old]\nca_bundle = ca.pem\n  planted\n"+profileKey, "", "has several lines")
+	useEnvironment(t, "")
+	t.Setenv("AWS_ACCESS_KEY_ID", "")
+	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", "[old]\n"+profileKey)
+	for _, profile := range []string{"old", ""} {
+		c, err := New(t.Context(), Options{Profile: profile, NoAWS: true, LoadConfig: LoadConfig})
+		if err == nil {
+			_, err = c.Credentials(t.Context())
+		}
+		if err == nil || !strings.Contains(err.Error(), "has several lines") || strings.Contains(err.Error(), "planted") {
+			t.Errorf("profile %q: got %v", profile, err)
+		}
+	}
+}
+
 func TestLongTokenFilesAreRefused(t *testing.T) {
 	const role = "role_arn = arn:aws:iam::111122223333:role/r\n"
 	long := writeFile(t, nil)

@@ -20,8 +20,19 @@ func (f ProfileFiles) whyAbsent(name string) string {
 	return cmp.Or(f.whyIgnored(name), "It is in neither "+describeFile(f.Config)+" nor "+describeFile(f.Credentials)+".")
 }
 
+// shownPath returns a path for a message. One with a line break is probably a file's contents, which may be secret.
+func shownPath(path string) string {
+	if strings.ContainsAny(path, "\r\n") {
+		return "a setting that has several lines instead of a path"
+	}
+	return path
+}
+
 // describeFile returns a path, with the reason if the SDK gets nothing from it.
 func describeFile(path string) string {
+	if shown := shownPath(path); shown != path {
+		return shown
+	}
 	text, err := readAgain(path)
 	if unreadable, ok := errors.AsType[*fs.PathError](err); ok {
 		return fmt.Sprintf("%s (%v)", path, unreadable.Err)

@@ -54,6 +54,8 @@ func explainCABundle(ctx context.Context, o Options, err error) error {
 	failure, failed := errors.AsType[*fs.PathError](err)
 	unreadable := failed && failure.Path == path
 	switch {
+	case unreadable && shownPath(path) != path:
+		return fmt.Errorf("%s has several lines, but must be a path", setting)
 	case unreadable && strings.HasPrefix(path, "~"):
 		return fmt.Errorf("%s begins with ~, which AWS's SDK for Go does not expand: write the full path", setting)
 	case unreadable:
