@@ -71,7 +71,7 @@ func terminalStatusRows(s *admin.GetStatusResponse, names NodeNames) [][]string 
 }
 
 // withoutRoutineErasure returns a status that mentions destroyed secrets only if an operator has to act. The others
-// expire by themselves, and appear even if nobody has deleted a key, as after a restore.
+// are erased automatically, and appear even if nobody has deleted a key, as after a restore.
 func withoutRoutineErasure(s *admin.GetStatusResponse) *admin.GetStatusResponse {
 	shown := *s
 	isOverdue := func(w admin.Fix) bool { return doctor.KindOf(w) == doctor.WarnNotErased }

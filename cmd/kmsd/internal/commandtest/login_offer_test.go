@@ -40,7 +40,7 @@ func TestErrorsAboutCredentialsOfferALogin(t *testing.T) {
 				{"", "secret list --profile work" + endpoint, cli.ExitRefused, flag},
 				{"", "token create", cli.ExitUsage, "--endpoint " + url + " " + flag},
 			}
-			if profile == "prod" { // commands use the other by themselves, or name the variables that hide it
+			if profile == "prod" { // commands select the default login automatically, or name the variables that hide it
 				offers = append(offers,
 					offer{"", "secret list", cli.ExitUsage, flag},
 					offer{"", "console", cli.ExitUsage, "--endpoint " + url + " " + flag},

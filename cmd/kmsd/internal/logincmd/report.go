@@ -89,7 +89,7 @@ func (c *Login) sdkVariables() []string {
 	return variables
 }
 
-// flagNotice says that commands need --profile. It returns "" if they find the profile by themselves.
+// flagNotice says that commands need --profile. It returns "" if they select the profile automatically.
 func (c *Login) flagNotice(ctx context.Context, std *cli.Streams) string {
 	switch {
 	case c.Profile == "default":
