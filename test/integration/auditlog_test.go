@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -117,30 +118,50 @@ func trailFiles(t *testing.T, dir, kind string) []string {
 	return files
 }
 
+// copyEnd finds the last record of a copy in the output of "kmsd audit verify --members".
+var copyEnd = regexp.MustCompile(` matches up to record (\d+)`)
+
 // compareCopies lets the command compare a node's log, and one that was cut off, with the copies on
-// the other nodes.
+// the other nodes. The copies can be far behind the log, so the cut is made where they end.
 func (c *cluster) compareCopies(t *testing.T, data string) {
 	t.Helper()
 	env := []string{"AWS_ACCESS_KEY_ID=" + c.accessKey, "AWS_SECRET_ACCESS_KEY=" + c.secretKey, "AWS_EC2_METADATA_DISABLED=true"}
-	compare := func(dir string) result {
-		return runCommand(t, env, "audit", "verify", dir, "--members", "--endpoint", c.nodes[0].endpoint)
+	// compare repeats the command while it leaves out members that were too slow to report.
+	compare := func(dir string) (r result) {
+		poll(t, pollInterval, "the members to report their copies", func() bool {
+			r = runCommand(t, env, "audit", "verify", dir, "--members", "--endpoint", c.nodes[0].endpoint)
+			return !strings.Contains(r.stdout, "Not compared") && !strings.Contains(r.stderr, "no other member has reported")
+		})
+		return r
 	}
 	own := filepath.Join(data, "node0", "audit")
-	if r := compare(own); r.code != 0 || strings.Count(r.stdout, " matches up to record ") != 2 {
-		t.Errorf("a whole log: %+v", r)
+	whole := compare(own)
+	ends := copyEnd.FindAllStringSubmatch(whole.stdout, -1)
+	if whole.code != 0 || len(ends) != 2 {
+		t.Fatalf("a whole log: %+v", whole)
 	}
-	cut := t.TempDir()
-	files := trailFiles(t, own, ".jsonl")
-	for _, file := range files {
+	copied, err := strconv.Atoi(ends[0][1])
+	must(t, "reading the end of a copy", copied, err)
+	cut := copyFirstRecords(t, own, copied-1)
+	if r := compare(cut); r.code != 1 || !strings.Contains(r.stderr, "the newest records are missing") {
+		t.Errorf("a log that lacks record %d: %+v", copied, r)
+	}
+}
+
+// copyFirstRecords copies the first records of an audit log to a new directory, which it returns.
+func copyFirstRecords(t *testing.T, dir string, records int) string {
+	t.Helper()
+	out := t.TempDir()
+	for _, file := range trailFiles(t, dir, ".jsonl") {
+		if records == 0 {
+			break
+		}
 		text, err := os.ReadFile(file)
 		must(t, "reading the log", text, err)
-		if file == files[len(files)-1] {
-			text = text[:len(text)/2]
-			text = text[:bytes.LastIndexByte(text, '\n')+1]
-		}
-		must(t, "copying the log", 0, os.WriteFile(filepath.Join(cut, filepath.Base(file)), text, 0o600))
+		lines := slices.Collect(bytes.Lines(text))
+		lines = lines[:min(len(lines), records)]
+		records -= len(lines)
+		must(t, "copying the log", 0, os.WriteFile(filepath.Join(out, filepath.Base(file)), bytes.Join(lines, nil), 0o600))
 	}
-	if r := compare(cut); r.code != 1 || !strings.Contains(r.stderr, "the newest records are missing") {
-		t.Errorf("a log that was cut off: %+v", r)
-	}
+	return out
 }
