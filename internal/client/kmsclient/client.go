@@ -67,6 +67,7 @@ func New(ctx context.Context, o Options) (*Client, error) {
 		o.Endpoints = c.target.Endpoints
 	}
 	roles.use(s.cfg, o.Endpoints, c.endpoints, c.api.Options().HTTPClient)
+	s.stsAtEndpoints = roles.endpoints != nil
 	if c.target.CredentialsFrom == GitHubAudienceVariable {
 		s.cfg.Credentials = c.gitHubCredentials()
 	}

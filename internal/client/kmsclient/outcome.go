@@ -42,8 +42,9 @@ func OutcomeOf(err error) Outcome {
 }
 
 func (c *Client) withOutcome(err error, uncertain bool) error {
+	_, decided := errors.AsType[*outcomeError](err)
 	switch {
-	case !c.sources.NoAWS:
+	case decided, !c.sources.NoAWS:
 	case uncertain:
 		return &outcomeError{err, Unknown}
 	case Code(err) != "":

@@ -43,7 +43,11 @@ func (s *sources) checkCredentialSource() error {
 	case s.IsSource:
 		return settingError(profile, setting, "cannot work for a source: put the access key into another profile, and name that with source_profile")
 	}
-	return settingError(profile, setting, "needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	err := settingError(profile, setting, "needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	if s.stsAtEndpoints {
+		return &outcomeError{err, Failed} // scripts expect the exit code of a failed call to the endpoints
+	}
+	return err
 }
 
 // nameFailedSetting replaces an error of the SDK's providers that one setting has caused. It returns others unchanged.
@@ -66,7 +70,7 @@ func (s *sources) nameFailedSetting(err error) error {
 		late := settingError(profile, "credential_process", processTimedOut)
 		return &Error{Cause: Unavailable, message: "no AWS credentials: " + late.Error(), err: err} // it may still finish
 	case profile.WebIdentityTokenFile != "" && strings.Contains(err.Error(), "unable to read file at"): // the SDK has no type for this
-		return settingError(profile, "web_identity_token_file", "names a file that does not exist or cannot be read: "+shownPath(profile.WebIdentityTokenFile))
+		return unreadableToken(profile, err)
 	case s.profile.RoleARN != "" && metadataFailed(err):
 		return noInstanceRole(lastSource(&s.profile), err)
 	case s.IsSource && isRoleDenied(err) && s.signInAdvice() == "":
@@ -74,6 +78,16 @@ func (s *sources) nameFailedSetting(err error) error {
 		return &Error{Cause: Misconfigured, message: "no AWS credentials: " + reason(err) + "\n" + advice, err: err}
 	}
 	return err
+}
+
+// unreadableToken replaces the SDK's error about a token file. If that has made a call to the endpoints fail, the
+// result is still Unavailable: callers wait for the file, and scripts expect that exit code.
+func unreadableToken(profile *config.SharedConfig, err error) error {
+	why := settingError(profile, "web_identity_token_file", "names a file that does not exist or cannot be read: "+shownPath(profile.WebIdentityTokenFile))
+	if _, unavailable := errors.AsType[*transport.UnavailableError](err); unavailable {
+		return &Error{Cause: Unavailable, message: "no AWS credentials: " + quoted(why.Error())}
+	}
+	return why
 }
 
 // metadataFailed reports whether a call has failed because EC2's metadata service gave no credentials to sign it with.

@@ -66,6 +66,36 @@ func TestFailingProfileNamesItsSetting(t *testing.T) {
 	}
 }
 
+// The outcome decides a command's exit code, which scripts depend on.
+func TestNamingASettingKeepsTheOutcome(t *testing.T) {
+	sweep.Long(t) // a failure below a role is retried for three seconds
+	const role = "role_arn = arn:aws:iam::111122223333:role/r\n"
+	const chain, environment = role + "source_profile = b\n[profile b]\n", role + "credential_source = Environment"
+	token := role + "web_identity_token_file = " + filepath.Join(t.TempDir(), "absent")
+	endpoint := serve(t, func(_ http.ResponseWriter, r *http.Request) { t.Errorf("got a request for %s", r.URL) })
+	for _, c := range []struct {
+		sections, stsPath, setting string
+		cause                      Cause
+		outcome                    Outcome
+	}{
+		{environment, "", "credential_source", Misconfigured, Failed},
+		{chain + environment, "", "credential_source", Misconfigured, Failed},
+		{environment, "/sts", "credential_source", Misconfigured, NotSent},
+		{token, "", "web_identity_token_file", Misconfigured, NotSent},
+		{chain + token, "", "web_identity_token_file", Unavailable, Failed},
+		{chain + token, "/sts", "web_identity_token_file", Misconfigured, NotSent},
+	} {
+		useEnvironment(t, "[profile old]\n"+c.sections+"\n")
+		t.Setenv("AWS_ACCESS_KEY_ID", "")
+		t.Setenv("AWS_ENDPOINT_URL", endpoint)
+		t.Setenv("AWS_ENDPOINT_URL_STS", endpoint+c.stsPath)
+		_, err := newClient(t, Options{Profile: "old", NoAWS: true}).Caller(t.Context())
+		if CauseOf(err) != c.cause || OutcomeOf(err) != c.outcome || !strings.Contains(err.Error(), c.setting) {
+			t.Errorf("%+v: got cause %d, outcome %d: %v", c, CauseOf(err), OutcomeOf(err), err)
+		}
+	}
+}
+
 func TestSlowCredentialProcessIsNamed(t *testing.T) {
 	const want = "credential_process in the profile old did not finish in time"
 	err := sourceFailure(t.Context(), t, "credential_process = exec sleep 600", time.Millisecond)

@@ -82,6 +82,8 @@ type sources struct {
 	variables config.EnvConfig
 	profile   config.SharedConfig
 	login     LoginState
+	// stsAtEndpoints says that a role is assumed at the client's own endpoints.
+	stsAtEndpoints bool
 }
 
 func loadSources(ctx context.Context, o Options, options []func(*config.LoadOptions) error) (*sources, error) {
