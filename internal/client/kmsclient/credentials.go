@@ -15,6 +15,8 @@ import (
 // credentialsTimeout is the time that the SDK gives a credential_process, which may prompt the user.
 const credentialsTimeout = time.Minute
 
+const tokenFileVariable = "AWS_WEB_IDENTITY_TOKEN_FILE"
+
 // ErrNoCredentials means that the AWS configuration has no credentials.
 var ErrNoCredentials = errors.New("none were found")
 
@@ -64,7 +66,7 @@ func (s *sources) credentialsFrom() string {
 	case s.Profile == "" && s.variables.Credentials.HasKeys():
 		return "AWS_ACCESS_KEY_ID"
 	case s.Profile == "" && s.variables.WebIdentityTokenFilePath != "":
-		return "AWS_WEB_IDENTITY_TOKEN_FILE"
+		return tokenFileVariable
 	case s.Profile == "" && readsEnvironment && s.Getenv(GitHubAudienceVariable) != "":
 		return GitHubAudienceVariable
 	case hasCredentials(&s.profile):

@@ -59,6 +59,7 @@ func (s *sources) nameFailedSetting(err error) error {
 	process, processFailed := errors.AsType[*processcreds.ProviderError](err)
 	// With a role, the wait may also have been for STS or for an MFA code.
 	waitsForProcess := profile.CredentialProcess != "" && s.profile.RoleARN == "" && !usesIdentityCenter(profile)
+	tokenUnread := strings.Contains(err.Error(), "unable to read file at") // the SDK has no type for this
 	switch {
 	case errors.Is(err, context.Canceled):
 		return err
@@ -69,7 +70,9 @@ func (s *sources) nameFailedSetting(err error) error {
 	case waitsForProcess && errors.Is(err, context.DeadlineExceeded):
 		late := settingError(profile, "credential_process", processTimedOut)
 		return &Error{Cause: Unavailable, message: "no AWS credentials: " + late.Error(), err: err} // it may still finish
-	case profile.WebIdentityTokenFile != "" && strings.Contains(err.Error(), "unable to read file at"): // the SDK has no type for this
+	case tokenUnread && s.credentialsFrom() == tokenFileVariable:
+		return errors.New(tokenFileVariable + " " + unreadableFile + shownPath(s.variables.WebIdentityTokenFilePath))
+	case tokenUnread && profile.WebIdentityTokenFile != "":
 		return unreadableToken(profile, err)
 	case s.profile.RoleARN != "" && metadataFailed(err):
 		return noInstanceRole(lastSource(&s.profile), err)
@@ -80,10 +83,12 @@ func (s *sources) nameFailedSetting(err error) error {
 	return err
 }
 
+const unreadableFile = "names a file that does not exist or cannot be read: "
+
 // unreadableToken replaces the SDK's error about a token file. If that has made a call to the endpoints fail, the
 // result is still Unavailable: callers wait for the file, and scripts expect that exit code.
 func unreadableToken(profile *config.SharedConfig, err error) error {
-	why := settingError(profile, "web_identity_token_file", "names a file that does not exist or cannot be read: "+shownPath(profile.WebIdentityTokenFile))
+	why := settingError(profile, "web_identity_token_file", unreadableFile+shownPath(profile.WebIdentityTokenFile))
 	if _, unavailable := errors.AsType[*transport.UnavailableError](err); unavailable {
 		return &Error{Cause: Unavailable, message: "no AWS credentials: " + quoted(why.Error())}
 	}

@@ -83,7 +83,7 @@ func TestUnusableCABundleOfAProfileIsNamed(t *testing.T) {
 }
 
 func TestContentsInPlaceOfAPathAreNotShown(t *testing.T) {
-	wantProfileFailure(t, "[profile old]\nca_bundle = ca.pem\n  planted\n"+profileKey, "", "has several lines")
+	wantProfileFailure(t, "[profile old]\nca_bundle = ca.pem\n  planted\n"+profileKey, "", "must be a path")
 	useEnvironment(t, "")
 	t.Setenv("AWS_ACCESS_KEY_ID", "")
 	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", "[old]\n"+profileKey)
@@ -94,6 +94,22 @@ func TestContentsInPlaceOfAPathAreNotShown(t *testing.T) {
 		}
 		if err == nil || !strings.Contains(err.Error(), "has several lines") || strings.Contains(err.Error(), "planted") {
 			t.Errorf("profile %q: got %v", profile, err)
+		}
+	}
+}
+
+func TestTokenInPlaceOfItsPathIsNotShown(t *testing.T) {
+	const role, token = "arn:aws:iam::111122223333:role/r", "eyJhbGciOiJSUzI1NiJ9.eyJzdWIiOiJhIn0.planted"
+	const unreadable = " names a file that does not exist or cannot be read: "
+	wantProfileFailure(t, "[profile old]\nrole_arn = "+role+"\nweb_identity_token_file = "+token, "", "has a token instead of a path")
+	t.Setenv("AWS_ACCESS_KEY_ID", "")
+	t.Setenv("AWS_ROLE_ARN", role)
+	absent := filepath.Join(t.TempDir(), "eyJ.a.b")
+	for path, want := range map[string]string{token: "a setting that has a token instead of a path", absent: absent} {
+		t.Setenv("AWS_WEB_IDENTITY_TOKEN_FILE", path)
+		_, err := newClient(t, Options{NoAWS: true}).Credentials(t.Context())
+		if err == nil || err.Error() != "AWS_WEB_IDENTITY_TOKEN_FILE"+unreadable+want {
+			t.Errorf("got %v, want %q", err, want)
 		}
 	}
 }

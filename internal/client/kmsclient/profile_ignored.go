@@ -20,9 +20,12 @@ func (f ProfileFiles) whyAbsent(name string) string {
 	return cmp.Or(f.whyIgnored(name), "It is in neither "+describeFile(f.Config)+" nor "+describeFile(f.Credentials)+".")
 }
 
-// shownPath returns a path for a message. One with a line break is probably a file's contents, which may be secret.
+// shownPath returns a path for a message, unless it looks like a file's contents, which may be secret.
 func shownPath(path string) string {
-	if strings.ContainsAny(path, "\r\n") {
+	switch {
+	case strings.HasPrefix(path, "eyJ"): // the start of every JWT
+		return "a setting that has a token instead of a path"
+	case strings.ContainsAny(path, "\r\n"):
 		return "a setting that has several lines instead of a path"
 	}
 	return path

@@ -55,7 +55,7 @@ func explainCABundle(ctx context.Context, o Options, err error) error {
 	unreadable := failed && failure.Path == path
 	switch {
 	case unreadable && shownPath(path) != path:
-		return fmt.Errorf("%s has several lines, but must be a path", setting)
+		return fmt.Errorf("%s must be a path, and not a file's contents", setting)
 	case unreadable && strings.HasPrefix(path, "~"):
 		return fmt.Errorf("%s begins with ~, which AWS's SDK for Go does not expand: write the full path", setting)
 	case unreadable:
