@@ -17,13 +17,19 @@ const (
 	rsaStart     = "AAAAB3NzaC1yc2E"
 )
 
+// earlierMail matches the start of a mail that a reply repeats without marking each line.
+const earlierMail = `^-+ ?(?:Original|Forwarded) Message|^_{10}` +
+	`|^(?:-.*|\pZ*)\n(?:From|Von|De)\pZ?:` + // a header after an empty line or a separator, as in Outlook
+	`|^On .* wrote:\s+[^>\s]` +
+	`|<blockquote`
+
 var (
 	// keyLabel matches what age-keygen writes before a public key.
 	keyLabel = regexp.MustCompile(`(?i)^[\s>]*#?\s*public key:`)
 	// disabledLine matches a comment or a revoked key, even in a quotation.
 	disabledLine = regexp.MustCompile(`^[\s>]*(?:#|@revoked)`)
-	// quotation matches a quoted line of a mail, or all that follows the separator which some mail programs write instead.
-	quotation = regexp.MustCompile(`(?im)^[ \t]*>.*|^(?:-+ ?(?:Original|Forwarded) Message|_{10})(?s:.*)`)
+	// quotation matches a quoted line of a mail, or an earlier mail up to the end of the text.
+	quotation = regexp.MustCompile(`(?im)^[ \t]*>.*|(?:` + earlierMail + `)(?s:.*)`)
 	// keyLine matches a line that starts with a key. SSH's parser would take a quotation mark for an option.
 	keyLine = regexp.MustCompile(`^\s*(?:age1|ssh-)`)
 	// keyStart captures a public key, as far as it is on the line.

@@ -25,6 +25,36 @@ func rsaKey(bits int) string {
 	return authorizedKey(&rsa.PublicKey{N: n, E: 65537})
 }
 
+func TestKeyInAnEarlierMailIsRefused(t *testing.T) {
+	t.Parallel()
+	key := must(NewIdentity()).Recipient().String()
+	const header = "From: Bob\r\nSent: Monday\r\nSubject: your key\r\n\r\n"
+	for _, before := range []string{
+		"Attached.\r\n\r\n" + header,
+		header + "Attached.\n\n" + header,
+		"Anbei.\n-----Ursprüngliche Nachricht-----\nVon: Bob\n\n",
+		"Ci-joint.\n \nDe\u00a0: Bob\n\n",
+		"Attached.\n\nOn Monday, Bob wrote:\nLike mine: ",
+		"<div>Attached.</div><blockquote type=\"cite\">",
+	} {
+		if got, err := parseHolderKey([]byte(before + key)); err == nil || !strings.Contains(err.Error(), "only in a quoted message") {
+			t.Errorf("%q: got %v, %v", before, got, err)
+		}
+	}
+	for _, text := range []string{
+		header + key,
+		"\n" + header + key,
+		"Received: by a server\n" + header + key,
+		key + "\n\n" + header + "Please send it.",
+		"On Monday, Bob wrote:\n\n> Please send it.\n\n" + key,
+		"This is what age-keygen wrote:\n" + key,
+	} {
+		if got, err := parseHolderKey([]byte(text)); err != nil || fmt.Sprint(got) != key {
+			t.Errorf("%q: got %v, %v", text, got, err)
+		}
+	}
+}
+
 func TestHolderFilesAreJudgedByTheirKeys(t *testing.T) {
 	t.Parallel()
 	key := must(age.ParseX25519Identity(testIdentity)).Recipient().String()
