@@ -94,6 +94,7 @@ func (m *member) setFault(what, value string) {
 func (f *deployment) wrongClock() {
 	f.t.Helper()
 	m := f.leader()
+	_, earlier := m.loggedOutages()
 	m.setFault("clock", "1 90s")
 	m.awaitUnready("the wall clock differs")
 	poll(f.t, pollInterval, "another leader", func() bool { return f.leader() != m })
@@ -101,12 +102,23 @@ func (f *deployment) wrongClock() {
 		r := f.leader().local("members")
 		return strings.Contains(r.stdout, m.cluster+" is not ready: the wall clock differs") && strings.Contains(r.stdout, "2 of 3 voters are healthy")
 	})
+	poll(f.t, pollInterval, m.name+" to log that it is not ready", func() bool {
+		begun, ended := m.loggedOutages()
+		return begun == ended+1
+	})
 	m.setFault("clock", "1 0s")
 	m.awaitReady()
-	poll(f.t, pollInterval, m.name+" to log both", func() bool {
-		log := m.Stderr.String()
-		return strings.Count(log, `msg="node not ready any more"`) == 1 && strings.Count(log, `msg="node ready again"`) == 1
+	poll(f.t, pollInterval, m.name+" to log that it is ready again", func() bool {
+		begun, ended := m.loggedOutages()
+		return begun == ended && ended > earlier
 	})
+}
+
+// loggedOutages returns how often the member has logged that it is not ready, and that it is ready
+// again. A busy machine can cause an outage at any time.
+func (m *member) loggedOutages() (begun, ended int) {
+	log := m.Stderr.String()
+	return strings.Count(log, `msg="node not ready any more"`), strings.Count(log, `msg="node ready again"`)
 }
 
 // hangingDisk makes the leader exit because its disk hangs. The disk is then replaced.
