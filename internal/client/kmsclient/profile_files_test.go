@@ -2,6 +2,7 @@ package kmsclient
 
 import (
 	"context"
+	"encoding/base64"
 	"net"
 	"net/http"
 	"os"
@@ -94,6 +95,20 @@ func TestContentsInPlaceOfAPathAreNotShown(t *testing.T) {
 		}
 		if err == nil || !strings.Contains(err.Error(), "has several lines") || strings.Contains(err.Error(), "planted") {
 			t.Errorf("profile %q: got %v", profile, err)
+		}
+	}
+}
+
+func TestEncodedFileInPlaceOfItsPathIsNotShown(t *testing.T) {
+	const path = "deploy/production/aws/credentials123" // also valid base64
+	encoded := base64.StdEncoding.EncodeToString([]byte("[old]\n" + profileKey))
+	useEnvironment(t, "")
+	t.Setenv("AWS_ACCESS_KEY_ID", "")
+	for value, wantShown := range map[string]bool{encoded: false, path: true} {
+		t.Setenv("AWS_SHARED_CREDENTIALS_FILE", value)
+		_, err := newClient(t, Options{NoAWS: true}).Credentials(t.Context())
+		if err == nil || strings.Contains(err.Error(), value) != wantShown {
+			t.Errorf("got %v, want the value to be shown: %v", err, wantShown)
 		}
 	}
 }

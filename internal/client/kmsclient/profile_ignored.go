@@ -3,12 +3,14 @@ package kmsclient
 import (
 	"bytes"
 	"cmp"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"regexp"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/text/safetext"
@@ -27,8 +29,16 @@ func shownPath(path string) string {
 		return "a setting that has a token instead of a path"
 	case strings.ContainsAny(path, "\r\n"):
 		return "a setting that has several lines instead of a path"
+	case isEncodedText(path):
+		return "a setting that has a file in base64 instead of a path"
 	}
 	return path
+}
+
+// isEncodedText reports whether a value is lines of text in base64, as CI systems often store a file.
+func isEncodedText(value string) bool {
+	text, err := base64.StdEncoding.DecodeString(value)
+	return err == nil && utf8.Valid(text) && bytes.ContainsRune(text, '\n')
 }
 
 // describeFile returns a path, with the reason if the SDK gets nothing from it.
