@@ -20,6 +20,7 @@ const (
 // earlierMail matches the start of a mail that a reply repeats without marking each line.
 const earlierMail = `^-+ ?(?:Original|Forwarded) Message|^_{10}` +
 	`|^(?:-.*|\pZ*)\n(?:From|Von|De)\pZ?:` + // a header after an empty line or a separator, as in Outlook
+	`|^(?:-.*|\pZ*)\n(?:\pL+\pZ?[:：].*\n){4}` + // its four lines in any other language
 	`|^On .* wrote:\s+[^>\s]` +
 	`|<blockquote`
 

@@ -33,6 +33,8 @@ func TestKeyInAnEarlierMailIsRefused(t *testing.T) {
 		"Attached.\r\n\r\n" + header,
 		header + "Attached.\n\n" + header,
 		"Anbei.\n-----Ursprüngliche Nachricht-----\nVon: Bob\n\n",
+		"In allegato.\r\n\r\nDa: Bob\r\nInviato: lunedì\r\nA: Ada\r\nOggetto: chiave\r\n\r\n",
+		"请查收。\n\n发件人：Bob\n发送时间：周一\n收件人：Ada\n主题：密钥\n\n",
 		"Ci-joint.\n \nDe\u00a0: Bob\n\n",
 		"Attached.\n\nOn Monday, Bob wrote:\nLike mine: ",
 		"<div>Attached.</div><blockquote type=\"cite\">",
@@ -47,6 +49,7 @@ func TestKeyInAnEarlierMailIsRefused(t *testing.T) {
 		"Received: by a server\n" + header + key,
 		key + "\n\n" + header + "Please send it.",
 		"On Monday, Bob wrote:\n\n> Please send it.\n\n" + key,
+		"Hello,\n\nName: Ada\nTeam: Payments\nKey: " + key + "\n",
 		"This is what age-keygen wrote:\n" + key,
 	} {
 		if got, err := parseHolderKey([]byte(text)); err != nil || fmt.Sprint(got) != key {
