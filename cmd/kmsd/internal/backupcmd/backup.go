@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"strings"
@@ -31,7 +32,15 @@ type Backup struct {
 // backupCreateCmd is "kmsd backup".
 type backupCreateCmd struct {
 	target.Admin
-	Output string `short:"o" required:"" placeholder:"FILE" help:"The file to write. It must not exist."`
+	Output string `short:"o" required:"" placeholder:"FILE" help:"The file to write, which must not exist, or - for standard output. Only a file counts as a backup in kmsd status."`
+}
+
+// Validate keeps JSON out of a backup on standard output.
+func (c *backupCreateCmd) Validate() error {
+	if c.Output == "-" && c.JSON {
+		return errors.New("--json cannot be combined with -o -, which writes only the backup to standard output")
+	}
+	return nil
 }
 
 func (*backupCreateCmd) Reach() target.Reach {
@@ -42,6 +51,9 @@ const unconfirmedWarning = "WARNING: %s is saved, but kmsd status may not count 
 
 // Run fetches a backup. The file gets its name only when it is complete, and is confirmed after that.
 func (c *backupCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
+	if c.Output == "-" {
+		return c.stream(ctx, std)
+	}
 	client, err := c.Client(std)
 	if err != nil {
 		return err
@@ -75,6 +87,47 @@ func (c *backupCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	_, err = fmt.Fprintf(std.Out, "%s contains %s in %s, as of %s.\n", c.Output,
 		describeContents(header), plural.Counted(header.Accounts, "account"), header.Created.Format(time.RFC3339))
 	return err
+}
+
+// stream writes a backup to standard output, without a temporary file. The cluster does not count it, because
+// nothing tells whether it arrives.
+func (c *backupCreateCmd) stream(ctx context.Context, std *cli.Streams) error {
+	if std.OnTerminal() {
+		return &cli.ExitError{Code: cli.ExitUsage, Err: errors.New("a backup is binary, so it is not written to a terminal: " +
+			"redirect it, and leave out -t if you use kubectl exec or ssh")}
+	}
+	client, err := c.Client(std)
+	if err != nil {
+		return err
+	}
+	r, w := io.Pipe()
+	checked := make(chan error, 1)
+	go func() { checked <- backup.CheckSum(r) }()
+	out := &recordingWriter{w: std.Raw}
+	err = client.Export(ctx, io.MultiWriter(out, w))
+	w.Close()
+	damage := <-checked
+	switch {
+	case out.err != nil: // the client would blame the node
+		return fmt.Errorf("writing the backup to standard output: %w", out.err)
+	case err != nil:
+		return err
+	case damage != nil:
+		return fmt.Errorf("discard the output: %w", damage)
+	}
+	fmt.Fprintln(std.Err, "Wrote the backup to standard output. kmsd status does not count it. Check your copy with kmsd backup verify.")
+	return nil
+}
+
+// A recordingWriter keeps the error of its last write.
+type recordingWriter struct {
+	w   io.Writer
+	err error
+}
+
+func (r *recordingWriter) Write(p []byte) (n int, err error) {
+	n, r.err = r.w.Write(p)
+	return n, r.err
 }
 
 func describeContents(h *backup.Header) string {
