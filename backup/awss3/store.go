@@ -164,6 +164,9 @@ func (s *Store) unfinished(ctx context.Context, filter *string, prefix string) (
 	pages := s3.NewListMultipartUploadsPaginator(s.client, &s3.ListMultipartUploadsInput{Bucket: &s.bucket, Prefix: filter})
 	for pages.HasMorePages() {
 		page, err := call(ctx, s, func(ctx context.Context) (*s3.ListMultipartUploadsOutput, error) { return pages.NextPage(ctx) })
+		if api, ok := errors.AsType[apiError](err); ok && api.ErrorCode() == "NoSuchUpload" {
+			break // rclone has no list until its first multipart upload
+		}
 		if err != nil {
 			return nil, fmt.Errorf("listing incomplete multipart uploads: %w", err)
 		}
@@ -174,6 +177,12 @@ func (s *Store) unfinished(ctx context.Context, filter *string, prefix string) (
 		}
 	}
 	return uploads, nil
+}
+
+// An apiError is an error response of the store.
+type apiError interface {
+	error
+	ErrorCode() string
 }
 
 func (s *Store) abort(ctx context.Context, key string, id *string) error {
@@ -205,12 +214,11 @@ func (s *Store) Check(ctx context.Context) error {
 // CheckPut verifies that the store accepts uploads through Put. It leaves nothing behind. It sends
 // no part, because with SSE-KMS that would require kms:Decrypt, which Put does not.
 func (s *Store) CheckPut(ctx context.Context) error {
-	key := s.prefix + checkName
-	id, err := s.begin(ctx, key)
-	if err != nil {
+	u := s.Create(ctx, checkName)
+	if err := u.begin(); err != nil {
 		return err
 	}
-	return s.abort(ctx, key, id)
+	return s.abort(ctx, s.prefix+checkName, u.id)
 }
 
 // checkName names the upload that the checks start and never complete.

@@ -40,6 +40,8 @@ type Upload struct {
 	id    *string // of the upload; nil while everything fits into one part
 	parts []types.CompletedPart
 	keyID string
+	// noSHA256 is set once the store has refused that checksum for parts. Their ETags then confirm them.
+	noSHA256 bool
 	// mayExist is set when the object may have been created, and done when it is known to be
 	// complete.
 	mayExist, done bool
@@ -123,33 +125,57 @@ func status(err error) int {
 	return 0
 }
 
-// begin starts a multipart upload.
-func (s *Store) begin(ctx context.Context, key string) (id *string, err error) {
-	out, err := call(ctx, s, func(ctx context.Context) (*s3.CreateMultipartUploadOutput, error) {
-		return s.client.CreateMultipartUpload(ctx, &s3.CreateMultipartUploadInput{
-			Bucket: &s.bucket, Key: &key, ChecksumAlgorithm: types.ChecksumAlgorithmSha256,
-		})
-	})
-	if err != nil {
-		return nil, fmt.Errorf("starting a multipart upload: %w", err)
+// begin starts the multipart upload.
+func (u *Upload) begin() error {
+	in := &s3.CreateMultipartUploadInput{Bucket: &u.s.bucket, Key: new(u.s.prefix + u.name)}
+	if !u.noSHA256 {
+		in.ChecksumAlgorithm = types.ChecksumAlgorithmSha256
 	}
-	return out.UploadId, nil
+	out, err := call(u.ctx, u.s, func(ctx context.Context) (*s3.CreateMultipartUploadOutput, error) {
+		return u.s.client.CreateMultipartUpload(ctx, in)
+	})
+	if u.refusesSHA256(err) {
+		u.noSHA256 = true
+		return u.begin()
+	}
+	if err != nil {
+		return fmt.Errorf("starting a multipart upload: %w", err)
+	}
+	u.id = out.UploadId
+	return nil
+}
+
+// refusesSHA256 reports whether the upload should start again without that checksum, for which Cloudflare R2
+// answers 501. Other stores need it, because the ETag of an encrypted part is not its MD5.
+func (u *Upload) refusesSHA256(err error) bool {
+	return u.s.thirdParty && status(err) == http.StatusNotImplemented && !u.noSHA256 && len(u.parts) == 0
 }
 
 // send uploads the buffered bytes as one part.
-func (u *Upload) send() (err error) {
-	key := u.s.prefix + u.name
+func (u *Upload) send() error {
 	if u.id == nil {
-		if u.id, err = u.s.begin(u.ctx, key); err != nil {
+		if err := u.begin(); err != nil {
 			return err
 		}
 	}
-	sum, number := checksum(u.part), int32(len(u.parts)+1)
+	key, number := u.s.prefix+u.name, int32(len(u.parts)+1)
+	in := &s3.UploadPartInput{Bucket: &u.s.bucket, Key: &key, UploadId: u.id, PartNumber: &number, Body: bytes.NewReader(u.part)}
+	if !u.noSHA256 {
+		in.ChecksumSHA256 = new(checksum(u.part))
+	}
 	out, err := call(u.ctx, u.s, func(ctx context.Context) (*s3.UploadPartOutput, error) {
-		return u.s.client.UploadPart(ctx, &s3.UploadPartInput{
-			Bucket: &u.s.bucket, Key: &key, UploadId: u.id, PartNumber: &number, Body: bytes.NewReader(u.part), ChecksumSHA256: &sum,
+		return u.s.client.UploadPart(ctx, in, func(o *s3.Options) {
+			if u.noSHA256 { // the SDK would add a CRC in a trailer
+				o.RequestChecksumCalculation = aws.RequestChecksumCalculationWhenRequired
+			}
 		})
 	})
+	if u.refusesSHA256(err) {
+		u.Abort() // an upload keeps the algorithm with which it was started
+		u.id = nil
+		u.noSHA256 = true
+		return u.send()
+	}
 	if status(err) == http.StatusForbidden {
 		return fmt.Errorf("storing a part of %s (with SSE-KMS, this needs kms:Decrypt on the bucket's key): %w", u.name, err)
 	}

@@ -6,14 +6,13 @@ package bucket
 import (
 	"bytes"
 	"crypto/md5"
-	"crypto/sha256"
-	"encoding/base64"
 	"encoding/hex"
 	"encoding/pem"
 	"encoding/xml"
 	"fmt"
 	"io"
 	"log"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -59,9 +58,11 @@ type Store struct {
 	CA string
 
 	mu       sync.Mutex
+	provider Provider
 	faults   map[string]Fault // by operation
 	objects  map[string][]byte
 	headers  map[string]map[string]string // with the metadata of objects that have some
+	sums     map[string]checksums         // of the objects that clients have uploaded
 	uploads  map[string]*upload           // by id
 	requests map[string]int               // requests by operation
 
@@ -73,6 +74,8 @@ type Store struct {
 type upload struct {
 	key   string
 	parts map[int][]byte
+	// sha256 is set if the upload was created with that algorithm, which each part must then use.
+	sha256 bool
 }
 
 // Serve starts a store, which stops when the test ends.
@@ -80,6 +83,7 @@ func Serve(t testing.TB) *Store {
 	s := &Store{
 		faults: map[string]Fault{}, objects: map[string][]byte{}, headers: map[string]map[string]string{},
 		uploads: map[string]*upload{}, requests: map[string]int{}, keyIDs: map[string]string{},
+		sums: map[string]checksums{},
 	}
 	server := httptest.NewUnstartedServer(s)
 	server.Config.ErrorLog = log.New(io.Discard, "", 0)
@@ -121,6 +125,7 @@ func (s *Store) Put(key string, content []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.objects[key] = content
+	delete(s.sums, key)
 }
 
 // Begin starts a multipart upload and leaves it unfinished.
@@ -132,7 +137,7 @@ func (s *Store) Begin(key string) {
 
 func (s *Store) begin(key string) (id string) {
 	id = strconv.Itoa(len(s.uploads) + 1)
-	s.uploads[id] = &upload{key, map[int][]byte{}}
+	s.uploads[id] = &upload{key: key, parts: map[int][]byte{}}
 	return id
 }
 
@@ -203,10 +208,14 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		a = response{status: http.StatusNotFound, code: "NoSuchBucket"}
 	case fault == Cut:
 		panic(http.ErrAbortHandler)
+	case s.unimplemented(operation, r):
+		a = notImplemented
 	default:
 		if fault == Damaged && len(body) > 0 {
 			body[len(body)/2] ^= 1
-			r.Header.Del("X-Amz-Checksum-Sha256") // a store that compares it would have noticed
+			if r.Header.Get(sha256Header) != "" {
+				r.Header.Set(sha256Header, sha256Of(body)) // a store that compares it would have noticed
+			}
 		}
 		a = handle(key, r, body)
 		s.nameKey(w.Header(), operation, key)
@@ -261,25 +270,28 @@ func (s *Store) route(r *http.Request) (string, func(key string, r *http.Request
 	case r.Method == http.MethodDelete:
 		return "DeleteObject", s.remove
 	}
-	return "", func(string, *http.Request, []byte) response {
-		return response{status: http.StatusNotImplemented, code: "NotImplemented"}
-	}
+	return "", func(string, *http.Request, []byte) response { return notImplemented }
 }
+
+var notImplemented = response{status: http.StatusNotImplemented, code: "NotImplemented"}
 
 // received verifies a request's checksum, and returns a response with the body's checksums.
 func received(r *http.Request, body []byte) response {
-	sum, tag := sha256.Sum256(body), md5.Sum(body)
-	text := base64.StdEncoding.EncodeToString(sum[:])
-	if want := r.Header.Get("X-Amz-Checksum-Sha256"); want != "" && want != text {
-		return response{status: http.StatusBadRequest, code: "BadDigest"}
+	header := map[string]string{"ETag": fmt.Sprintf(`"%x"`, md5.Sum(body))}
+	if want := r.Header.Get(sha256Header); want != "" {
+		if want != sha256Of(body) {
+			return response{status: http.StatusBadRequest, code: "BadDigest"}
+		}
+		header[sha256Header] = want
 	}
-	return response{status: http.StatusOK, header: map[string]string{"ETag": `"` + hex.EncodeToString(tag[:]) + `"`, "X-Amz-Checksum-Sha256": text}}
+	return response{status: http.StatusOK, header: header}
 }
 
 func (s *Store) putObject(key string, r *http.Request, body []byte) response {
 	a := received(r, body)
 	if a.status == http.StatusOK {
 		s.objects[key], s.headers[key] = body, map[string]string{}
+		s.sums[key] = checksums{etag: a.header["ETag"], sha256: a.header[sha256Header]}
 		for name := range r.Header {
 			if strings.HasPrefix(name, "X-Amz-Meta-") {
 				s.headers[key][name] = r.Header.Get(name)
@@ -289,19 +301,23 @@ func (s *Store) putObject(key string, r *http.Request, body []byte) response {
 	return a
 }
 
-func (s *Store) get(key string, _ *http.Request, _ []byte) response {
+func (s *Store) get(key string, r *http.Request, _ []byte) response {
 	content, ok := s.objects[key]
 	if !ok {
 		return response{status: http.StatusNotFound, code: "NoSuchKey"}
 	}
-	return response{status: http.StatusOK, header: s.headers[key], body: content}
+	header := s.checksumHeaders(key, r)
+	maps.Copy(header, s.headers[key])
+	return response{status: http.StatusOK, header: header, body: content}
 }
 
-func (s *Store) create(key string, _ *http.Request, _ []byte) response {
+func (s *Store) create(key string, r *http.Request, _ []byte) response {
+	id := s.begin(key)
+	s.uploads[id].sha256 = r.Header.Get("X-Amz-Checksum-Algorithm") == "SHA256"
 	return response{status: http.StatusOK, body: struct {
 		XMLName  xml.Name `xml:"InitiateMultipartUploadResult"`
 		UploadId string
-	}{UploadId: s.begin(key)}}
+	}{UploadId: id}}
 }
 
 var noUpload = response{status: http.StatusNotFound, code: "NoSuchUpload"}
@@ -311,6 +327,9 @@ func (s *Store) putPart(_ string, r *http.Request, body []byte) response {
 	number, err := strconv.Atoi(r.URL.Query().Get("partNumber"))
 	if u == nil || err != nil {
 		return noUpload
+	}
+	if u.sha256 != (r.Header.Get(sha256Header) != "") {
+		return response{status: http.StatusBadRequest, code: "InvalidRequest"}
 	}
 	a := received(r, body)
 	if a.status == http.StatusOK {
@@ -334,7 +353,7 @@ func (s *Store) complete(key string, r *http.Request, body []byte) response {
 	if err := xml.Unmarshal(body, &in); err != nil || len(in.Part) == 0 {
 		return response{status: http.StatusBadRequest, code: "MalformedXML"}
 	}
-	var whole bytes.Buffer
+	var parts [][]byte
 	for i, p := range in.Part {
 		part, tag := u.parts[p.PartNumber], md5.Sum(u.parts[p.PartNumber])
 		switch {
@@ -343,13 +362,17 @@ func (s *Store) complete(key string, r *http.Request, body []byte) response {
 		case i+1 < len(in.Part) && len(part) < minPart:
 			return response{status: http.StatusBadRequest, code: "EntityTooSmall"}
 		}
-		whole.Write(part)
+		parts = append(parts, part)
 	}
-	s.objects[key], s.uploads[id] = whole.Bytes(), nil
+	if s.provider == R2 && !uniform(parts) {
+		return response{status: http.StatusBadRequest, code: "InvalidPart"}
+	}
+	s.objects[key], s.uploads[id] = bytes.Join(parts, nil), nil
+	s.sums[key] = composite(parts, u.sha256)
 	return response{status: http.StatusOK, body: struct {
 		XMLName xml.Name `xml:"CompleteMultipartUploadResult"`
 		ETag    string
-	}{ETag: fmt.Sprintf(`"0-%d"`, len(in.Part))}}
+	}{ETag: s.sums[key].etag}}
 }
 
 func (s *Store) abort(_ string, r *http.Request, _ []byte) response {
@@ -395,6 +418,9 @@ func (s *Store) list(_ string, r *http.Request, _ []byte) response {
 }
 
 func (s *Store) listUploads(_ string, r *http.Request, _ []byte) response {
+	if s.provider == Rclone && len(s.uploads) == 0 {
+		return noUpload
+	}
 	type begun struct{ Key, UploadId string }
 	out := struct {
 		XMLName xml.Name `xml:"ListMultipartUploadsResult"`
