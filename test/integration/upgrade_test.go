@@ -33,6 +33,7 @@ var predecessors = []predecessor{
 	{"7f51292a", 13, "internal/version/VERSION"},
 	{"341583f8", 13, "internal/version/VERSION"},
 	{"a22fb87d", 13, "internal/version/VERSION"},
+	{"f0d174b3", 13, "internal/version/VERSION"},
 }
 
 func (p predecessor) rotatesRoot() bool  { return p.version >= 4 }
