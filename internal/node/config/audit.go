@@ -93,7 +93,7 @@ func (c *Audit) NewSyslog(name string, now func() time.Time) *delivery.Syslog {
 
 // OpenBucket opens the store that audit.bucket names, without contacting it.
 func (c *Audit) OpenBucket(ctx context.Context) (*awss3.Store, error) {
-	return awss3.OpenWith(ctx, c.Bucket, c.env.orProcess().LoadAWSConfig)
+	return c.env.OpenBucket(ctx, c.Bucket)
 }
 
 // Check tests whether the targets would accept records.
@@ -108,7 +108,7 @@ func (c *Audit) Check(ctx context.Context) error {
 	}
 	s, err := c.OpenBucket(ctx)
 	if err == nil {
-		err = s.CheckPut(ctx)
+		err = c.env.AsService(func() error { return s.CheckPut(ctx) })
 	}
 	if err != nil {
 		return fmt.Errorf("cannot send audit records to %s: %w", c.Bucket, err)

@@ -47,12 +47,8 @@ func (c *Backup) Store(ctx context.Context) (BackupStore, error) {
 	if !c.remote() {
 		return backupDir(c.Dir), nil
 	}
-	s, err := c.openBucket(ctx)
-	return bucket{s}, err
-}
-
-func (c *Backup) openBucket(ctx context.Context) (*awss3.Store, error) {
-	return awss3.OpenWith(ctx, c.Dir, c.env.orProcess().LoadAWSConfig)
+	s, err := c.env.OpenBucket(ctx, c.Dir)
+	return bucket{s, c.env}, err
 }
 
 // remote reports whether backups go to a service instead of into a directory.
@@ -66,15 +62,27 @@ func (c *Backup) Check(ctx context.Context) error {
 	if !c.remote() {
 		return backupDir(c.Dir).check(ctx)
 	}
-	s, err := c.openBucket(ctx)
+	s, err := c.env.OpenBucket(ctx, c.Dir)
 	if err != nil {
 		return err
 	}
-	return s.Check(ctx)
+	return c.env.AsService(func() error { return s.Check(ctx) })
 }
 
 // bucket is a store in S3 or an S3-compatible service.
-type bucket struct{ *awss3.Store }
+type bucket struct {
+	*awss3.Store
+	env *Environment
+}
+
+// List implements BackupStore. Of the methods, only this one is also called by commands.
+func (b bucket) List(ctx context.Context, prefix string) (names []string, err error) {
+	err = b.env.AsService(func() (err error) {
+		names, err = b.Store.List(ctx, prefix)
+		return err
+	})
+	return names, err
+}
 
 // Create implements BackupStore.
 func (b bucket) Create(ctx context.Context, name string) (BackupFile, error) {

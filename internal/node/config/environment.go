@@ -7,6 +7,9 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	awsconfig "github.com/aws/aws-sdk-go-v2/config"
+
+	"github.com/kmsd/kmsd/backup/awss3"
+	"github.com/kmsd/kmsd/crypto/seal"
 )
 
 // Environment is what seals and stores read from their process, apart from the settings.
@@ -20,6 +23,57 @@ type Environment struct {
 	// Credentials are systemd credentials that the process has decrypted itself, by name. They take
 	// precedence over those that systemd passed. It may be nil.
 	Credentials map[string][]byte
+	// Service is set in a command that opens the node's seals and buckets in the service's place.
+	Service Service
+}
+
+// A Service lends a command the user and the variables of the node's service.
+type Service interface {
+	// Do runs f with them, and adds to its error where the variables come from.
+	Do(f func() error) error
+	// IsRootsOwn reports whether a file is one that the service's user can neither read nor replace.
+	IsRootsOwn(path string) bool
+}
+
+// AsService runs f, which opens or calls a KMS, an HSM or a bucket, as the node's service would. e may be nil.
+func (e *Environment) AsService(f func() error) error {
+	if e == nil || e.Service == nil {
+		return f()
+	}
+	return e.Service.Do(f)
+}
+
+// OpenBucket opens the store at an s3:// URL, without contacting it.
+func (e *Environment) OpenBucket(ctx context.Context, url string) (store *awss3.Store, err error) {
+	err = e.AsService(func() (err error) {
+		store, err = awss3.OpenWith(ctx, url, e.orProcess().LoadAWSConfig)
+		return err
+	})
+	return store, err
+}
+
+// A serviceSealer is a KMS or HSM seal that is called as the node's service.
+type serviceSealer struct {
+	seal.Sealer
+	env *Environment
+}
+
+// Seal implements seal.Sealer.
+func (s serviceSealer) Seal(ctx context.Context, rootKey []byte, b seal.Binding) (sealed []byte, err error) {
+	err = s.env.AsService(func() (err error) {
+		sealed, err = s.Sealer.Seal(ctx, rootKey, b)
+		return err
+	})
+	return sealed, err
+}
+
+// Open implements seal.Sealer.
+func (s serviceSealer) Open(ctx context.Context, sealed []byte, b seal.Binding) (rootKey []byte, err error) {
+	err = s.env.AsService(func() (err error) {
+		rootKey, err = s.Sealer.Open(ctx, sealed, b)
+		return err
+	})
+	return rootKey, err
 }
 
 // SetEnvironment makes the seals and stores that c names use env instead of the real process.

@@ -39,10 +39,8 @@ func (c *Config) CheckSeals(ctx context.Context, stores HSMs, notes io.Writer) e
 			errs = append(errs, fmt.Errorf("%s does not open this node: %w", s.flag, err))
 		}
 	}
-	if err := errors.Join(append(errs, stores.check(ctx))...); err != nil {
-		return fmt.Errorf("%w\nThis check needs the same environment variables as the server", err)
-	}
-	return nil
+	storesErr := c.env.AsService(func() error { return stores.check(ctx) })
+	return errors.Join(append(errs, storesErr)...)
 }
 
 // Interactive reports whether the seal waits for input each time that it is used.

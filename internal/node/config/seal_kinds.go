@@ -133,17 +133,9 @@ func (s *Seal) Open(ctx context.Context, create bool) (seal.Sealer, error) {
 	env := s.env.orProcess()
 	switch s.Kind {
 	case SealAWSKMS:
-		sealer, err := awskms.OpenObserved(ctx, s.value, env.LoadAWSConfig, s.noteKey)
-		if err != nil {
-			return nil, err
-		}
-		return &kmsSealer{sealer, s}, nil
+		return s.openKMS(ctx, env)
 	case SealPKCS11:
-		program, err := pkcs11HelperPath()
-		if err != nil {
-			return nil, s.error("%w", err)
-		}
-		return pkcs11.Open(s.value, program, create)
+		return s.openHSM(env, create)
 	case SealPassphrase:
 		return s.openPassphrase(create)
 	case sealShamir:
@@ -160,7 +152,8 @@ func (s *Seal) Open(ctx context.Context, create bool) (seal.Sealer, error) {
 		}
 		dir := env.Getenv(credentialsDir)
 		if dir == "" {
-			return nil, s.error("systemd passed no credentials to this process: $%s is not set. The unit needs LoadCredentialEncrypted=%s:FILE; run other commands through systemd-run with the same property", credentialsDir, s.value)
+			return nil, s.error("systemd passed no credentials to this process: $%s is not set. The unit needs LoadCredentialEncrypted=%s:FILE. "+
+				"Run other commands with sudo and the unit's --config, or through systemd-run with the same property", credentialsDir, s.value)
 		}
 		return seal.OpenCredential(filepath.Join(dir, s.value))
 	}
@@ -168,6 +161,34 @@ func (s *Seal) Open(ctx context.Context, create bool) (seal.Sealer, error) {
 		return seal.CreateFile(s.value)
 	}
 	return seal.OpenFile(s.value)
+}
+
+func (s *Seal) openKMS(ctx context.Context, env *Environment) (seal.Sealer, error) {
+	var sealer seal.Sealer
+	err := env.AsService(func() (err error) {
+		sealer, err = awskms.OpenObserved(ctx, s.value, env.LoadAWSConfig, s.noteKey)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &kmsSealer{serviceSealer{sealer, env}, s}, nil
+}
+
+func (s *Seal) openHSM(env *Environment, create bool) (seal.Sealer, error) {
+	program, err := pkcs11HelperPath()
+	if err != nil {
+		return nil, s.error("%w", err)
+	}
+	sealer, err := pkcs11.Open(s.value, program, create)
+	if err != nil {
+		return nil, err
+	}
+	_, pinFile, _ := pkcs11.ParseURI(s.value)                  // parseSeal has checked it
+	if env.Service == nil || env.Service.IsRootsOwn(pinFile) { // such a PIN is an offline spare's
+		return sealer, nil
+	}
+	return serviceSealer{sealer, env}, nil
 }
 
 // Advice tells the operator what the new node needs at each start.

@@ -21,7 +21,7 @@ const (
 	FixRecovery    = "sudo kmsd rotate-recovery"
 	FixReseal      = "sudo kmsd setup --reseal"
 	FixRestart     = "sudo systemctl restart kmsd"
-	FixSeal        = "kmsd seal change" + withConfig + " --to file:NEW-KEY-FILE"
+	FixSeal        = "sudo kmsd seal change" + withConfig + " --to file:NEW-KEY-FILE"
 	FixSealAccess  = ShowSettings + " # once the seal is back. If it is lost for good: kmsd doctor --gone seal"
 	FixSettings    = EditSettings + " && " + FixRestart
 	FixStart       = "sudo systemctl start kmsd"
@@ -34,7 +34,7 @@ const (
 	ShowSettings   = "sudo kmsd config check" + withConfig
 
 	// withCredentials runs a command with the node's seal and the operator's credentials, which sudo would drop.
-	withCredentials = "sudo -u kmsd --preserve-env=AWS_ACCESS_KEY_ID,AWS_SECRET_ACCESS_KEY,AWS_SESSION_TOKEN,AWS_CA_BUNDLE "
+	withCredentials = "sudo --preserve-env=AWS_ACCESS_KEY_ID,AWS_SECRET_ACCESS_KEY,AWS_SESSION_TOKEN,AWS_CA_BUNDLE "
 	withConfig      = " --config " + DefaultConfig
 
 	compareCopy = withCredentials + "kmsd backup compare PATH" + withConfig

@@ -43,7 +43,7 @@ const HelmUpgrade = "helm upgrade RELEASE CHART --reuse-values --values VALUES-F
 
 var (
 	// needsService matches the fixes that work only beside the systemd unit.
-	needsService = regexp.MustCompile(`systemctl|journalctl|sudoedit|apt-get|kmsd setup|sudo -u kmsd|^ssh `)
+	needsService = regexp.MustCompile(`systemctl|journalctl|sudoedit|apt-get|kmsd setup|sudo -u kmsd|sudo --preserve-env|^ssh `)
 	// changesSettings matches those among them that change the settings or the release.
 	changesSettings = regexp.MustCompile(`^sudoedit /etc/kmsd|systemctl edit|hold\.conf|apt-get`)
 )
@@ -87,28 +87,15 @@ func (h Host) pod() string { return safetext.ShellWord(cmp.Or(h.Name, "POD")) }
 
 func (h Host) inPod(args string) string { return "kubectl exec -i " + h.pod() + " -- kmsd " + args }
 
-// AsRoot returns a kmsd command that starts as root and switches to the node's user.
+// AsRoot returns a kmsd command that starts as root, and switches to the node's user where it has to.
 func (h Host) AsRoot(args string) string { return h.command("sudo ", args) }
 
-// AsNode returns a kmsd command that needs the node's files or its seal.
-func (h Host) AsNode(args string) string {
-	if h.TPMFile != "" {
-		return h.command(h.withTPM(), args)
-	}
-	return h.command("sudo -u kmsd ", args)
-}
+// AsNode returns a kmsd command that needs the node's socket or its files. One that may open the node's seal
+// or bucket needs AsRoot, because only root can read the service's variables and its TPM credential.
+func (h Host) AsNode(args string) string { return h.command("sudo -u kmsd ", args) }
 
-// AsOperator is AsNode for a command that also needs the operator's credentials.
-func (h Host) AsOperator(args string) string {
-	if h.TPMFile != "" {
-		return h.command(h.withTPM()+"--property=EnvironmentFile=CREDENTIALS-FILE ", args)
-	}
-	return h.command(withCredentials, args)
-}
-
-func (h Host) withTPM() string {
-	return "sudo systemd-run --pipe --wait --uid=kmsd --property=LoadCredentialEncrypted=kmsd-seal:" + safetext.ShellWord(h.TPMFile) + " "
-}
+// AsOperator is AsRoot for a command that also needs the operator's credentials.
+func (h Host) AsOperator(args string) string { return h.command(withCredentials, args) }
 
 func (h Host) command(prefix, args string) string {
 	switch {

@@ -46,6 +46,7 @@ var libraries = map[string][]string{
 	"go.opentelemetry.io/otel":            {"internal/node"},
 	"golang.org/x/crypto":                 {"crypto", "crypto/seal", "cluster/trust", "cmd/kmsd/internal/keycmd", "cmd/kmsd/internal/keyfile"},
 	"golang.org/x/sys":                    {"cmd/kmsd/internal/accesscmd", "cmd/kmsd/internal/child", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/logincmd", "cmd/kmsd/internal/valuecmd", "cmd/kmsd/internal/nodecmd", "bench/server", "internal/sys/durable", "internal/node/doctor", "internal/sys/harden", "internal/volume", "cmd/kmsd-pkcs11", "cluster", "cluster/peernet", "audit", "delivery", "internal/node/config", "httpapi", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/machine"},
+	"golang.org/x/net":                    {"cmd/kmsd/internal/machine"},
 	"golang.org/x/oauth2":                 {"cmd/kmsd/internal/logincmd"},
 	"golang.org/x/time":                   {"service", "cmd/kmsd/internal/pod", "cmd/kmsd/internal/clientcmd/internal/rows", "cmd/kmsd/internal/migratecmd"}, // token buckets
 	"golang.org/x/term":                   {"cmd/kmsd/internal/cli", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/valuecmd"},
@@ -53,7 +54,7 @@ var libraries = map[string][]string{
 	"k8s.io/kms":                          {"internal/client/k8splugin"},
 	// The linearizability checker.
 	"github.com/anishathalye/porcupine":  {},
-	"github.com/aws/aws-sdk-go-v2":       {"internal/client/adminclient", "cmd/kmsd/internal/demo", "cmd/kmsd/internal/seed", "kmsdtest", "crypto/seal/awskms", "backup/awss3", "bench/aged", "bench/internal/node", "bench/server", "xksclient", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/logincmd", "internal/node/config", "internal/client/kmsclient", "internal/client/transport", "internal/client/envelope", "cmd/kmsd/internal/clientcmd/internal/rows", "examples/go"},
+	"github.com/aws/aws-sdk-go-v2":       {"internal/client/adminclient", "cmd/kmsd/internal/demo", "cmd/kmsd/internal/seed", "kmsdtest", "crypto/seal/awskms", "backup/awss3", "bench/aged", "bench/internal/node", "bench/server", "xksclient", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/logincmd", "cmd/kmsd/internal/machine", "internal/node/config", "internal/client/kmsclient", "internal/client/transport", "internal/client/envelope", "cmd/kmsd/internal/clientcmd/internal/rows", "examples/go"},
 	"github.com/aws/smithy-go":           {"internal/client/kmsclient", "internal/client/transport"},
 	"github.com/c2sp/wycheproof":         {},
 	"github.com/google/go-cmp":           {},

@@ -97,7 +97,7 @@ func (a *adviser) reading(command, path, flags string) string {
 	case !a.onNode:
 		return "kmsd " + args
 	case a.usesSocket() && flags != " --missing": // which needs credentials even there
-		return a.host.AsNode(args)
+		return a.host.AsRoot(args)
 	}
 	return a.host.AsOperator(args)
 }

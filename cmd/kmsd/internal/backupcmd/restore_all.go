@@ -13,6 +13,7 @@ import (
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/handlers/chunkseal"
@@ -142,6 +143,7 @@ func (c *Restore) saveUndoFile(ctx context.Context, client *adminclient.Client, 
 		return nil, fmt.Errorf("creating the undo file: %w. Name a writable directory with --undo-dir", err)
 	}
 	defer f.Abort()
+	machine.KeepOwner(f, c.Data)
 	if err := client.Export(ctx, f); err != nil {
 		return nil, err
 	}

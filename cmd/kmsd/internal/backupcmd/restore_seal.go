@@ -6,7 +6,8 @@ import (
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/node/config"
@@ -22,21 +23,29 @@ type nodeSeal struct {
 	AuditDir string `env:"KMSD_AUDIT_DIR" hidden:""`
 }
 
-// rootKey unseals the node's root key, which decrypts the backups created under it.
-func (n *nodeSeal) rootKey(ctx context.Context, std *cli.Streams, data string) (*kmscrypto.Root, error) {
-	sealer, err := n.openSeal(ctx, std, data)
+// open opens the seals as the node's service does. The caller's variables stay the administrator's.
+func (n *nodeSeal) open(ctx context.Context, std *cli.Streams, op *target.Admin) (seal.Sealer, error) {
+	if n.Seal == "" {
+		return nil, cli.Usagef("the node's seal is needed to read its files: add --config with the node's configuration")
+	}
+	role := machine.Client
+	if op.SignsWithVariables() {
+		role = machine.Administrator
+	}
+	node := &config.Config{Data: op.Data, Seal: n.Seal, SealSpare: n.SealSpare, SealOnSameDisk: n.SealOnSameDisk}
+	machine.FindService(std, op.Config, op.Data, role).Apply(ctx, node)
+	return node.OpenSeal(ctx, false)
+}
+
+// rootKey unseals the root key of the node in dataDir, which decrypts the backups created under it.
+func (o *opener) rootKey(ctx context.Context, dataDir string) (*kmscrypto.Root, error) {
+	sealer, err := o.seal()
 	if err != nil {
 		return nil, err
 	}
-	root, err := cluster.RootKey(ctx, data, sealer)
+	root, err := cluster.RootKey(ctx, dataDir, sealer)
 	if err != nil {
-		return nil, fmt.Errorf("opening the root key of the node in %s: %w", data, err)
+		return nil, fmt.Errorf("opening the root key of the node in %s: %w", dataDir, err)
 	}
 	return root, nil
-}
-
-func (n *nodeSeal) openSeal(ctx context.Context, std *cli.Streams, data string) (seal.Sealer, error) {
-	node := config.Config{Data: data, Seal: n.Seal, SealSpare: n.SealSpare, SealOnSameDisk: n.SealOnSameDisk}
-	node.SetEnvironment(settings.Environment(std))
-	return node.OpenSeal(ctx, false)
 }

@@ -51,15 +51,10 @@ func newOpener(ctx context.Context, std *cli.Streams, op *target.Admin, flags *b
 	})
 	o.adviser = func(s *source, live *backupfile.Backup) *adviser { return newAdviser(std, op, flags, node, s, live) }
 	o.live = sync.OnceValues(o.readExport)
-	o.seal = sync.OnceValues(func() (seal.Sealer, error) {
-		if node.Seal == "" {
-			return nil, cli.Usagef("the node's seal is needed to read its files: add --config with the node's configuration")
-		}
-		return node.openSeal(ctx, std, op.Data)
-	})
+	o.seal = sync.OnceValues(func() (seal.Sealer, error) { return node.open(ctx, std, op) })
 	o.keys.Fallbacks = append(o.keys.Fallbacks, func() (*kmscrypto.Root, error) { return o.currentRoot(), nil })
 	if node.Seal != "" {
-		o.keys.Fallbacks = append(o.keys.Fallbacks, func() (*kmscrypto.Root, error) { return node.rootKey(ctx, std, op.Data) })
+		o.keys.Fallbacks = append(o.keys.Fallbacks, func() (*kmscrypto.Root, error) { return o.rootKey(ctx, op.Data) })
 	}
 	return o, nil
 }

@@ -10,8 +10,10 @@ import (
 	"filippo.io/age"
 
 	"github.com/kmsd/kmsd/backup"
+	"github.com/kmsd/kmsd/backup/awss3"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // RecoveryFlags is embedded by the commands that open a backup.
@@ -30,6 +32,8 @@ type Keys struct {
 	// Fallbacks are other sources of a root key, tried in order when nothing else decrypts a
 	// backup.
 	Fallbacks []func() (*kmscrypto.Root, error)
+	// fallbackErr has the errors of those that were tried. Each is tried only once.
+	fallbackErr error
 }
 
 // A ShareSet describes the shares that were given of one identity.
@@ -70,6 +74,9 @@ type Backup struct {
 // Open decrypts a backup file.
 func (k *Keys) Open(path string) (*Backup, error) {
 	f, err := os.Open(path)
+	if err != nil && strings.HasPrefix(path, awss3.Scheme) { // the AWS variables are needed for the cluster
+		return nil, fmt.Errorf("%s is in a bucket, and this command reads only files: download it first, as with aws s3 cp", safetext.Redact(path))
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -107,7 +114,6 @@ func (k *Keys) rootOf(file *backup.File) (*kmscrypto.Root, error) {
 	if !errors.Is(err, backup.ErrOtherIdentity) {
 		return root, err
 	}
-	errs := []error{k.wrongIdentityError(&file.Header)}
 	for {
 		for _, root := range k.roots {
 			if root.ID() == file.Header.RootID {
@@ -115,24 +121,28 @@ func (k *Keys) rootOf(file *backup.File) (*kmscrypto.Root, error) {
 			}
 		}
 		if len(k.Fallbacks) == 0 {
-			return nil, errors.Join(errs...)
+			return nil, k.lockedError(&file.Header)
 		}
 		root, err := k.Fallbacks[0]()
 		k.Fallbacks = k.Fallbacks[1:]
 		if root != nil {
 			k.roots = append(k.roots, root)
 		}
-		errs = append(errs, err)
+		k.fallbackErr = errors.Join(k.fallbackErr, err)
 	}
 }
 
-// wrongIdentityError returns an error that names the identities that would decrypt the backup.
-func (k *Keys) wrongIdentityError(h *backup.Header) error {
+// lockedError returns an error that names the identities that would decrypt the backup.
+func (k *Keys) lockedError(h *backup.Header) error {
 	recipients := strings.Join(h.Recipients, " or ")
-	if len(k.Identities) == 0 {
-		return fmt.Errorf("%w than this node's: pass --recovery-identity with the identity of %s", backup.ErrOtherRoot, recipients)
+	switch {
+	case len(k.Identities) > 0:
+		wrong := fmt.Errorf("%w: add --recovery-identity with the identity of %s (the flag may be repeated)", backup.ErrOtherIdentity, recipients)
+		return errors.Join(wrong, k.fallbackErr)
+	case k.fallbackErr != nil: // the node's root key is not known, and may well be the right one
+		return fmt.Errorf("the node's seal cannot be used: %w\nWithout the seal, pass --recovery-identity with the identity of %s", k.fallbackErr, recipients)
 	}
-	return fmt.Errorf("%w: add --recovery-identity with the identity of %s (the flag may be repeated)", backup.ErrOtherIdentity, recipients)
+	return fmt.Errorf("%w than this node's: pass --recovery-identity with the identity of %s", backup.ErrOtherRoot, recipients)
 }
 
 // NewIdentity generates a recovery identity to which backups can be encrypted. Where X25519 is

@@ -102,19 +102,12 @@ func TestDoctorWithStoppedNode(t *testing.T) {
 	})
 }
 
-// A stopped node's seal and bucket can be checked only with the service's credentials.
-func TestDoctorLoadsTheServicesVariables(t *testing.T) {
-	t.Setenv("SEAL_ENDPOINT", "")
+func TestDoctorReportsUnreadableVariables(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newSimulatedNode(t)
-		path := filepath.Join(filepath.Dir(n.config), "seal.env")
-		mustWork(t, os.WriteFile(path, []byte("SEAL_ENDPOINT=kms.example.com\n"), 0o600))
 		n.examine().wantNone("skipped node .*environment variables")
-		if got := os.Getenv("SEAL_ENDPOINT"); got != "kms.example.com" {
-			t.Errorf("the variable is %q", got)
-		}
-		mustWork(t, os.Remove(path))
-		mustWork(t, os.Mkdir(path, 0o700))
+		mustWork(t, os.Mkdir(filepath.Join(filepath.Dir(n.config), "seal.env"), 0o700))
 		n.examine().want("skipped node : the service's environment variables could not be read")
 	})
 }

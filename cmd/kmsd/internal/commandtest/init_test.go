@@ -144,9 +144,7 @@ func TestInitIsForEmptyDirectories(t *testing.T) {
 		t.Errorf("node.json became %s, %v", after, err)
 	}
 	other := newTestNode(t, "")
-	if err := os.MkdirAll(filepath.Join(other.data, "lost+found"), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	mustWork(t, os.MkdirAll(filepath.Join(other.data, "photos"), 0o700))
 	if got := runCLI(t, "init", "--config", other.config); got.code != cli.ExitFailed || !strings.Contains(got.err, "is not empty") {
 		t.Errorf("a directory with something in it: %+v", got)
 	}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/doctor"
@@ -68,13 +67,13 @@ func (e *examination) loadEnvironment(ctx context.Context) {
 		return
 	}
 	file := cmp.Or(e.ConfigFile, "/etc/kmsd/kmsd.yaml")
-	env := settings.Environment(e.std)
-	c.SetEnvironment(env)
-	if err := machine.NewHost(e.std.Getenv("PATH")).DecryptCredentials(ctx, env, file, c.Seal, c.SealSpare); err != nil {
+	service := machine.FindService(e.std, file, c.Data, machine.Checker)
+	env, err := service.EnvironmentFor(ctx, c.Seal, c.SealSpare)
+	if err != nil {
 		e.add(sealFailure("systemd could not decrypt the seal's credential, so the node would not start", err))
 	}
-	e.environmentErr = machine.LoadEnvironment(file)
-	e.hasEnvironment = e.environmentErr == nil && machine.Exists(machine.EnvironmentFile(file))
+	c.SetEnvironment(env)
+	e.hasEnvironment, e.environmentErr = service.HasFile(), service.FileError()
 }
 
 // checkIdleMachine checks a machine before setup, or with a stopped node.

@@ -139,7 +139,7 @@ func backupIsAhead(s *situation) *Step {
 	step := &Step{
 		ID: "compare", Cause: "A backup has writes that the cluster lacks, so it may accept revoked credentials. The cluster may have new writes too.",
 		Notes:   []string{"If the file is unreadable, or you have left its writes behind on purpose, move it out of backup.dir instead."},
-		Actions: m.run(m.host.AsNode("backup compare " + file)), Then: followComparison, explains: ofKinds(doctor.WarnBackupAhead, doctor.WarnEarlierBackup),
+		Actions: m.run(m.host.AsRoot("backup compare " + file)), Then: followComparison, explains: ofKinds(doctor.WarnBackupAhead, doctor.WarnEarlierBackup),
 	}
 	if dropper, _ := s.find(doctor.WarnDroppedWrites.ID); dropper != nil && found.Kind == doctor.WarnEarlierBackup.ID {
 		step.ID = "set-aside"

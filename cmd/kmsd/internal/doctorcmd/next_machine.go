@@ -108,15 +108,18 @@ func restoreCluster(s *situation) *Step {
 	step.Actions = m.run("sudo rm -f "+safetext.ShellWord(formerID), m.host.AsRoot("setup --init --keep-api-ca"+fromBackup(s)))
 	choice := "If the machines do not share backup.dir, first copy the others' backups here: the newest can be on any of them. " +
 		"If the command lists several, as after an earlier recovery, name the newest of the cluster that clients used last."
+	settings := "Backups do not contain the nodes' settings. On a machine without a configuration, first put seal.env back, and add the old nodes' " +
+		"flags to kmsd setup, such as --api-name, --api-proxy-protocol and --backup-dir. Leave out their names and addresses."
 	if m.inPod() {
 		choice = "Use the newest backup."
+		settings = "Backups do not contain the nodes' settings, so the release needs the old one's values."
 		step.Actions = m.run("cat RECOVERY-FILE BACKUP | " + m.host.AsNode("kubernetes restore --keep-api-ca"))
 	}
 	step.Notes = []string{
 		switchOffNote,
 		"After a compromise or in a drill, omit --keep-api-ca, and give clients the new API CA, which kmsd ca prints. " +
 			"Also omit it if that CA was rotated after the backup.",
-		choice, identityNote,
+		choice, settings, identityNote,
 		"Afterward, " + doctor.RestartClients + ". " + addNodesNote,
 	}
 	return step

@@ -109,7 +109,7 @@ func trustDisk(lost []*member) *Step {
 	return &Step{
 		ID: "trust-disk", Cause: "There is no leader, because Raft state was lost on " + labels(lost) + ", as after disks were restored.",
 		Notes:   []string{"Keep the other nodes running. The one with the latest log will lead, so only writes that no disk has are lost."},
-		Actions: m.run(doctor.FixStop, m.host.AsNode("recover --trust-disk"), startNode), explains: ofOutage(),
+		Actions: m.run(doctor.FixStop, m.host.AsRoot("recover --trust-disk"), startNode), explains: ofOutage(),
 	}
 }
 
@@ -173,7 +173,7 @@ func recoverFrom(m *member, others []*member, cause string) *Step {
 		step.Notes = append(step.Notes, "The state from before an earlier recovery is moved beside the data directory. "+
 			"Choose another place if that disk has the seal. Compare the state with kmsd backup compare before you delete it.")
 	}
-	commands = append(commands, m.host.AsNode("recover --take-over"), doctor.FixStart)
+	commands = append(commands, m.host.AsRoot("recover --take-over"), doctor.FixStart)
 	step.Actions = append(step.Actions, m.run(commands...)...)
 	step.Notes = append(step.Notes, addNodesNote)
 	for _, other := range others {

@@ -148,7 +148,7 @@ var stepCases = map[string]struct {
 	"an election":    {[]event{leaderless, nodesGone}, "wait", ""},
 	"a starved CPU":  {[]event{leaderless, noCPU, silent("n2"), finds("n1", doctor.DiskSync.Fail("slow", nil, "df"))}, "free-cpu", "top"},
 	"two are silent": {[]event{leaderless, silent("n2", "n3")}, "start", "on n2:.*on n3:"},
-	"two are gone":   {[]event{leaderless, silent("n2", "n3"), nodesGone}, "recover", "leader.First switch the lost nodes off.*compromise or in a drill, omit --take-over.*stop kmsd && +sudo -u kmsd kmsd recover --take-over --config /n1.yaml"},
+	"two are gone":   {[]event{leaderless, silent("n2", "n3"), nodesGone}, "recover", "leader.First switch the lost nodes off.*compromise or in a drill, omit --take-over.*stop kmsd && +sudo kmsd recover --take-over --config /n1.yaml"},
 	"a second recovery": {[]event{leaderless, silent("n2", "n3"), nodesGone, warns("n1", doctor.WarnKeptCopy, "/data/before-recovery")},
 		"recover", "has the seal.*mv /data/before-recovery /data-before-n1 &&.*recover --take-over"},
 	"one is replaced, one is silent": {[]event{leaderless, replaced("n2"), silent("n3")}, "start", "address of n2.*Next, on n3: [^:]*data of n2 and n3"},

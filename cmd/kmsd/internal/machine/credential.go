@@ -11,9 +11,9 @@ import (
 	"github.com/kmsd/kmsd/internal/sys/bounded"
 )
 
-// DecryptCredentials adds to env the credentials of seals, decrypted as systemd will at the service's next
+// decryptCredentials adds to env the credentials of seals, decrypted as systemd will at the service's next
 // start. It does nothing unless it runs as root, and leaves out a credential whose file it does not know.
-func (h Host) DecryptCredentials(ctx context.Context, env *config.Environment, configFile string, seals ...string) error {
+func (h Host) decryptCredentials(ctx context.Context, env *config.Environment, configFile string, seals ...string) error {
 	if os.Geteuid() != 0 || env.Getenv("CREDENTIALS_DIRECTORY") != "" {
 		return nil
 	}

@@ -2,9 +2,10 @@ package machine
 
 import (
 	"errors"
-	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/kmsd/kmsd/internal/sys/bounded"
@@ -23,16 +24,117 @@ func EnvironmentFile(configFile string) string {
 	return filepath.Join(filepath.Dir(configFile), "seal.env")
 }
 
-// LoadEnvironment gives this process the variables of the EnvironmentFile, if there is one.
-func LoadEnvironment(configFile string) error {
-	text, err := bounded.ReadFile(EnvironmentFile(configFile), bounded.DefaultLimit)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
+// variables are environment variables, by name.
+type variables map[string]string
+
+// readVariables reads a file for systemd's EnvironmentFile=.
+func readVariables(path string) (variables, error) {
+	text, err := bounded.ReadFile(path, bounded.DefaultLimit)
+	if err != nil {
+		return nil, err
 	}
+	v := variables{}
 	for _, line := range textfile.Lines(text) {
-		if name, value, ok := strings.Cut(line, "="); ok && !textfile.IsComment(line) {
-			err = errors.Join(err, os.Setenv(strings.TrimSpace(name), strings.Trim(strings.TrimSpace(value), `"'`)))
+		name, value, ok := strings.Cut(line, "=")
+		name = strings.TrimSpace(name)
+		if ok && name != "" && !strings.ContainsAny(name, "#; \t") { // systemd skips comments and invalid names
+			v[name] = strings.Trim(strings.TrimSpace(value), `"'`)
+		}
+	}
+	return v, nil
+}
+
+func processVariables() variables {
+	v := variables{}
+	for _, entry := range os.Environ() {
+		name, value, _ := strings.Cut(entry, "=")
+		v[name] = value
+	}
+	return v
+}
+
+// replaceWith changes the variables of this process from v to next.
+func (v variables) replaceWith(next variables) (err error) {
+	for name := range v {
+		if _, stays := next[name]; !stays {
+			err = errors.Join(err, os.Unsetenv(name))
+		}
+	}
+	for name, value := range next {
+		if before, set := v[name]; !set || before != value {
+			err = errors.Join(err, os.Setenv(name, value))
 		}
 	}
 	return err
+}
+
+// A family is a set of variables that make one setting together, so that they must come from one source.
+type family func(name string) bool
+
+// has reports whether a variable of the family has a value.
+func (v variables) has(f family) bool { return len(v.only(f)) > 0 }
+
+// only returns the variables of the family that have a value.
+func (v variables) only(f family) variables {
+	selected := variables{}
+	for name, value := range v {
+		if f(name) && value != "" {
+			selected[name] = value
+		}
+	}
+	return selected
+}
+
+func (v variables) drop(f family) {
+	maps.DeleteFunc(v, func(name, _ string) bool { return f(name) })
+}
+
+// The variables that name the AWS SDK's files with profiles.
+const (
+	awsConfigFile      = "AWS_CONFIG_FILE"
+	awsCredentialsFile = "AWS_SHARED_CREDENTIALS_FILE"
+)
+
+// isIdentity is the family of AWS credentials that need no profile.
+func isIdentity(name string) bool {
+	prefixes := []string{"AWS_ACCESS_KEY", "AWS_SECRET_", "AWS_SESSION_TOKEN", "AWS_WEB_IDENTITY_", "AWS_ROLE_", "AWS_CONTAINER_"}
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+}
+
+func isProfile(name string) bool {
+	return slices.Contains([]string{"AWS_PROFILE", "AWS_DEFAULT_PROFILE", awsConfigFile, awsCredentialsFile}, name)
+}
+
+func isCredential(name string) bool { return isIdentity(name) || isProfile(name) }
+
+func isRegion(name string) bool { return name == "AWS_REGION" || name == "AWS_DEFAULT_REGION" }
+
+func isEndpoint(name string) bool { return strings.HasPrefix(name, "AWS_ENDPOINT_URL") }
+
+func isProxy(name string) bool {
+	return slices.Contains([]string{"HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY"}, strings.ToUpper(name))
+}
+
+// isForCluster is the family with which an administrator reaches a cluster. It leaves out a bucket's
+// endpoint and the switch for the instance role, without which requests would go to Amazon.
+func isForCluster(name string) bool {
+	isAWS := strings.HasPrefix(name, "AWS_") && name != "AWS_ENDPOINT_URL_S3" && name != "AWS_EC2_METADATA_DISABLED"
+	return isAWS || isProxy(name)
+}
+
+// awsFiles returns the AWS SDK's two files with profiles, for a user with these variables and this home directory.
+func (v variables) awsFiles(home string) variables {
+	files := variables{awsConfigFile: filepath.Join(home, ".aws/config"), awsCredentialsFile: filepath.Join(home, ".aws/credentials")}
+	maps.Copy(files, v.only(func(name string) bool { return files[name] != "" }))
+	return files
+}
+
+// hasContent reports whether one of the variables names a file that is not empty.
+func (v variables) hasContent() bool {
+	for _, path := range v {
+		if info, err := os.Stat(path); err == nil && info.Size() > 0 {
+			return true
+		}
+	}
+	return false
 }

@@ -99,14 +99,31 @@ func (u *User) MakeDir(dir string) error {
 	return nil
 }
 
-// isEmpty reports whether dir is empty. It first removes the empty lost+found of a new file system, which
-// fsck creates again if it needs one.
+// isEmpty reports whether dir is empty, once it has lost the lost+found of a new file system.
 func isEmpty(dir string) bool {
-	entries, err := os.ReadDir(dir)
-	if err == nil && len(entries) == 1 && entries[0].Name() == "lost+found" {
-		return unix.Rmdir(filepath.Join(dir, entries[0].Name())) == nil
+	if RemoveLostAndFound(dir) != nil {
+		return false
 	}
+	entries, err := os.ReadDir(dir)
 	return err == nil && len(entries) == 0
+}
+
+// RemoveLostAndFound empties a directory that has only the empty lost+found of a new file system, which
+// fsck creates again if it needs one. It leaves any other directory as it is.
+func RemoveLostAndFound(dir string) error {
+	entries, _ := os.ReadDir(dir) // the caller reports a directory that it cannot use
+	if len(entries) != 1 || entries[0].Name() != "lost+found" {
+		return nil
+	}
+	path := filepath.Join(dir, entries[0].Name())
+	err := unix.Rmdir(path)
+	if errors.Is(err, unix.ENOTEMPTY) {
+		return fmt.Errorf("%s is not empty, and may have files of an earlier node: move it off the volume, or delete it", path)
+	}
+	if err != nil {
+		return &fs.PathError{Op: "remove", Path: path, Err: err}
+	}
+	return nil
 }
 
 // makeDir creates a directory under a temporary name, so that it never exists with another mode or owner.

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"os"
 	"os/user"
+	"path/filepath"
 	"strconv"
 	"syscall"
 
+	"github.com/kmsd/kmsd/internal/sys/durable"
 	"github.com/kmsd/kmsd/internal/sys/harden"
 )
 
@@ -27,7 +29,7 @@ func OwnerOf(path string) *User {
 			return owner
 		}
 	}
-	return &User{Name: id, uid: int(stat.Uid), gid: int(stat.Gid)}
+	return &User{Name: id, uid: int(stat.Uid), gid: int(stat.Gid), home: "/"}
 }
 
 // BecomeOwner makes a process that runs as root continue as the owner of a node's file. It then has the
@@ -42,4 +44,13 @@ func BecomeOwner(path string) error {
 		return fmt.Errorf("switching to the owner of %s: %w", path, err)
 	}
 	return nil
+}
+
+// KeepOwner gives a file that root is creating to the owner of a data directory, if that user also owns
+// the file's directory. Root then leaves no file there that the service cannot read.
+func KeepOwner(f *durable.File, dataDir string) {
+	owner, dirOwner := OwnerOf(dataDir), OwnerOf(filepath.Dir(f.Name()))
+	if owner != nil && dirOwner != nil && owner.uid == dirOwner.uid {
+		_ = f.SetAccess(owner.uid, owner.gid, 0o600) // some file systems refuse, and root can still read the file
+	}
 }

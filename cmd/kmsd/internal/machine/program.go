@@ -1,5 +1,5 @@
-// Package machine changes the host on which kmsd setup runs: the service's user, its files, its
-// systemd unit and the credential that the TPM protects.
+// Package machine knows the host on which a node is installed: the service's user, its files and
+// variables, its systemd unit and the credential that the TPM protects.
 //
 // Trust: it runs as root, and runs the programs that it finds in $PATH. Whatever lies in the service
 // user's directories must be written through User.Do, because that user could replace a file there
@@ -10,7 +10,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -20,12 +19,10 @@ import (
 type Host struct {
 	// Path lists the directories to search for them, like $PATH.
 	Path string
-	env  []string
 }
 
-// NewHost returns a Host whose programs get the current environment. They run as root, so they must
-// not get what LoadEnvironment adds later.
-func NewHost(path string) Host { return Host{Path: path, env: os.Environ()} }
+// NewHost returns a Host that finds its programs in path.
+func NewHost(path string) Host { return Host{Path: path} }
 
 // run runs a program and returns its standard output, also if it fails. The error includes its
 // standard error.
@@ -36,7 +33,7 @@ func (h Host) run(ctx context.Context, stdin []byte, name string, args ...string
 	}
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, path, args...)
-	cmd.Env, cmd.Stdin, cmd.Stderr = h.env, bytes.NewReader(stdin), &stderr
+	cmd.Stdin, cmd.Stderr = bytes.NewReader(stdin), &stderr
 	out, err := cmd.Output()
 	if err != nil {
 		return out, fmt.Errorf("%s %s: %w: %s", name, args[0], err, strings.TrimSpace(stderr.String()))

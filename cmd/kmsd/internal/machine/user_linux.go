@@ -25,3 +25,15 @@ func (u *User) become() (restore func() error, err error) {
 		return errors.Join(syscall.Setresuid(0, 0, 0), syscall.Setresgid(gid, gid, -1), syscall.Setgroups(groups))
 	}, nil
 }
+
+// AsRoot runs f as root. The process must be root, or within a call of Do that root has made.
+func (u *User) AsRoot(f func() error) error {
+	before := os.Geteuid()
+	if err := syscall.Seteuid(0); err != nil {
+		return err
+	}
+	harden.Memory() // a change of IDs resets the dumpable flag
+	defer harden.Memory()
+	err := f()
+	return errors.Join(err, syscall.Seteuid(before))
+}

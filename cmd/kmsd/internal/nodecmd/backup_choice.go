@@ -19,6 +19,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/text/plural"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
@@ -77,12 +78,12 @@ type backupChoice struct {
 }
 
 // chooseBackup opens the newest intact backup of the sources, and prints what it chose and skipped.
-func chooseBackup(ctx context.Context, std *cli.Streams, keys *backupfile.Keys, sources []string) (*backupfile.Backup, error) {
+func chooseBackup(ctx context.Context, std *cli.Streams, env *config.Environment, keys *backupfile.Keys, sources []string) (*backupfile.Backup, error) {
 	say := func(format string, args ...any) { fmt.Fprintln(std.Err, safetext.Line(fmt.Sprintf(format, args...))) }
 	c := &backupChoice{keys: keys, say: say, newest: map[string]candidate{}}
 	var stored []storedBackup
 	for _, source := range sources {
-		list, err := listBackups(ctx, std, source)
+		list, err := listBackups(ctx, env, source)
 		if err != nil {
 			return nil, fmt.Errorf("--from-backup: %w", err)
 		}

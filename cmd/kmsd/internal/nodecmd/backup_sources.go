@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/backup/awss3"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/node/config"
 )
 
 const (
@@ -42,10 +42,10 @@ func (s storedBackup) read(ctx context.Context, use func(io.Reader) error) error
 
 func isBucket(source string) bool { return strings.HasPrefix(source, awss3.Scheme) }
 
-// listBackups returns the backups that one value of --from-backup names.
-func listBackups(ctx context.Context, std *cli.Streams, source string) (list []storedBackup, err error) {
+// listBackups returns the backups that one value of --from-backup names. env is for buckets.
+func listBackups(ctx context.Context, env *config.Environment, source string) (list []storedBackup, err error) {
 	if isBucket(source) {
-		return listBucket(ctx, std, source)
+		return listBucket(ctx, env, source)
 	}
 	if info, err := os.Stat(source); err != nil || !info.IsDir() {
 		return []storedBackup{localBackup(source)}, err
@@ -64,28 +64,35 @@ func localBackup(name string) storedBackup {
 }
 
 // listBucket returns the backups directly under a prefix, or the one object that url names.
-func listBucket(ctx context.Context, std *cli.Streams, url string) (list []storedBackup, err error) {
+func listBucket(ctx context.Context, env *config.Environment, url string) (list []storedBackup, err error) {
 	place, only := awss3.TrimProfile(url), ""
 	profile := url[len(place):]
 	if dir, name := path.Split(place); dir != awss3.Scheme && strings.HasSuffix(name, backupSuffix) {
 		place, only = dir, name
 	}
-	store, err := awss3.OpenWith(ctx, place+profile, std.LoadAWSConfig)
+	store, err := env.OpenBucket(ctx, place+profile)
 	if err != nil {
 		return nil, err
 	}
 	names := []string{only}
 	if only == "" {
-		names, err = store.List(ctx, "")
+		err = env.AsService(func() (err error) {
+			names, err = store.List(ctx, "")
+			return err
+		})
 	}
 	for _, name := range names {
 		if !strings.HasSuffix(name, backupSuffix) || strings.Contains(name, "/") {
 			continue
 		}
-		list = append(list, storedBackup{strings.TrimSuffix(place, "/") + "/" + name + profile, func(ctx context.Context) (io.ReadCloser, error) {
-			content, _, err := store.Get(ctx, name)
+		open := func(ctx context.Context) (content io.ReadCloser, err error) {
+			err = env.AsService(func() (err error) {
+				content, _, err = store.Get(ctx, name)
+				return err
+			})
 			return content, err
-		}})
+		}
+		list = append(list, storedBackup{strings.TrimSuffix(place, "/") + "/" + name + profile, open})
 	}
 	return list, err
 }

@@ -13,7 +13,6 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/text/safetext"
@@ -34,8 +33,14 @@ func (c *ConfigCheck) Run(ctx context.Context, std *cli.Streams) error {
 	for _, warning := range c.Config.FileWarnings() {
 		fmt.Fprintln(std.Err, "Warning:", warning)
 	}
-	serviceErr := adoptServiceEnvironment(ctx, std, &c.Config, c.ConfigFile.Config)
-	if err := becomeNodeUser(std, c.Config.Data, c.callersSeals(), nil); err != nil {
+	service := machine.FindService(std, c.ConfigFile.Config, c.Config.Data, machine.Checker)
+	env, err := service.EnvironmentFor(ctx, c.Config.Seal, c.Config.SealSpare)
+	c.Config.SetEnvironment(env)
+	serviceErr := machine.CredentialError(err)
+	if err := service.FileError(); !errors.Is(err, fs.ErrPermission) { // the caller may have passed the variables
+		serviceErr = errors.Join(serviceErr, err)
+	}
+	if err := becomeNodeUser(std, c.Config.Data, c.callersSeals()); err != nil {
 		return err
 	}
 	check := node.CheckStart(ctx, &c.Config, wallTime(std))
@@ -102,24 +107,6 @@ func (c *ConfigCheck) callersSeals() config.Seals {
 	return slices.DeleteFunc(seals, func(s *config.Seal) bool {
 		return s.Kind != config.SealCredential && (file["seal"] == s.String() || file["seal-spare"] == s.String())
 	})
-}
-
-// adoptServiceEnvironment gives cfg the credentials and variables that systemd gives the service, as far
-// as this user can read them.
-func adoptServiceEnvironment(ctx context.Context, std *cli.Streams, cfg *config.Config, configFile string) error {
-	env := settings.Environment(std)
-	cfg.SetEnvironment(env)
-	if configFile == "" {
-		return nil
-	}
-	err := machine.NewHost(std.Getenv("PATH")).DecryptCredentials(ctx, env, configFile, cfg.Seal, cfg.SealSpare)
-	if err != nil {
-		return fmt.Errorf("systemd could not decrypt the seal's credential: %w. Run sudo kmsd setup --reseal", err)
-	}
-	if err := machine.LoadEnvironment(configFile); !errors.Is(err, fs.ErrPermission) {
-		return err
-	}
-	return nil
 }
 
 func wallTime(std *cli.Streams) time.Time {

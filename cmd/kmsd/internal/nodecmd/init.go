@@ -12,7 +12,7 @@ import (
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/fsm"
@@ -79,25 +79,38 @@ func (c *Init) Run(ctx context.Context, std *cli.Streams) error {
 	if err := node.CheckFIPSMode(); err != nil {
 		return err
 	}
-	c.Config.SetEnvironment(settings.Environment(std))
-	create := c.create
-	if c.restores() {
-		create = c.restore
-	}
-	if err := create(ctx, std); err != nil {
+	if err := c.createOrRestore(ctx, std); err != nil {
 		return fmt.Errorf("creating the cluster: %w", err)
 	}
 	return nil
+}
+
+func (c *Init) createOrRestore(ctx context.Context, std *cli.Streams) error {
+	if err := machine.RemoveLostAndFound(c.Config.Data); err != nil {
+		return err
+	}
+	if err := config.CheckEmptyDir(c.Config.Data); err != nil { // before the seal creates a key file
+		return err
+	}
+	service := newNodesService(ctx, std, c.ConfigFile.Config, &c.Config)
+	if c.restores() {
+		return c.restore(ctx, std, service)
+	}
+	return c.create(ctx, std)
+}
+
+// newNodesService gives cfg the environment of a node that is being created. The data directory says
+// nothing about its user, because the node will belong to the caller.
+func newNodesService(ctx context.Context, std *cli.Streams, configFile string, cfg *config.Config) *machine.Service {
+	service := machine.FindService(std, configFile, "", machine.Repairer)
+	service.Apply(ctx, cfg)
+	return service
 }
 
 // credentialsPrinted is hit after the credentials are printed and before they become valid.
 var credentialsPrinted = failpoint.New("credentials printed")
 
 func (c *Init) create(ctx context.Context, std *cli.Streams) error {
-	// Check this before opening the seal, which may create a key file.
-	if err := config.CheckEmptyDir(c.Config.Data); err != nil {
-		return err
-	}
 	if err := c.ReadHolders(); err != nil {
 		return err
 	}

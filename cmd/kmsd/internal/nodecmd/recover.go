@@ -13,7 +13,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/apitls"
 	"github.com/kmsd/kmsd/internal/node/config"
@@ -93,9 +93,9 @@ type RecoverResult struct {
 
 // Run creates a single-node cluster from this node's data.
 func (c *Recover) Run(ctx context.Context, std *cli.Streams) error {
-	c.Config.SetEnvironment(settings.Environment(std))
+	machine.FindService(std, c.ConfigFile.Config, c.Config.Data, machine.Repairer).Apply(ctx, &c.Config)
 	seals, _ := c.Config.Seals() // OpenSeal reports an error
-	if err := becomeNodeUser(std, c.Config.Data, seals, nil); err != nil {
+	if err := becomeNodeUser(std, c.Config.Data, seals); err != nil {
 		return err
 	}
 	sealer, err := c.Config.OpenSeal(ctx, false)

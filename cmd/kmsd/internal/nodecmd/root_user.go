@@ -23,38 +23,22 @@ import (
 
 // becomeNodeUser makes root continue as the user who last ran the node, who could not use root's files.
 // If only root can use one of the seals, such as an offline spare, it warns instead.
-func becomeNodeUser(std *cli.Streams, dataDir string, existing, created config.Seals) error {
+func becomeNodeUser(std *cli.Streams, dataDir string, seals config.Seals) error {
 	owner := machine.OwnerOf(cluster.NodeFile(dataDir))
 	if owner == nil {
 		return nil
 	}
-	var dirs []string
-	for _, s := range created {
-		if s.Kind == config.SealFile && !machine.Exists(s.Path()) {
-			dirs = append(dirs, machine.ExistingAncestor(s.Path()))
-		}
+	if why := owner.CheckAccess(unix.R_OK, seals.Files()...); why != nil {
+		warnOfRoot(std, dataDir, owner, why)
+		return nil
 	}
-	why := errors.Join(checkAccess(owner, unix.R_OK, slices.Concat(existing, created).Files()), checkAccess(owner, unix.W_OK, dirs))
-	if why == nil {
-		return machine.BecomeOwner(cluster.NodeFile(dataDir))
-	}
+	return machine.BecomeOwner(cluster.NodeFile(dataDir))
+}
+
+func warnOfRoot(std *cli.Streams, dataDir string, owner *machine.User, why error) {
 	fmt.Fprintf(std.Err, "Warning: running as root, because the user %s cannot use a seal: %s\n"+
 		"If this command changes the node, its files will belong to root. Then run: %s\n",
 		owner.Name, safetext.Line(why.Error()), node.RepairFiles(dataDir, fs.ErrPermission))
-	return nil
-}
-
-// checkAccess returns an error if one of the paths exists, and the user lacks this access to it.
-func checkAccess(user *machine.User, mode uint32, paths []string) error {
-	paths = slices.DeleteFunc(paths, func(path string) bool { return !machine.Exists(path) })
-	return user.Do(func() error {
-		for _, path := range paths {
-			if err := unix.Access(path, mode); errors.Is(err, fs.ErrPermission) {
-				return fmt.Errorf("%s: %w", path, err)
-			}
-		}
-		return nil
-	})
 }
 
 // dropRoot makes root continue as the user who last ran the node, unless only root can start it with these settings.
@@ -84,7 +68,7 @@ func (c *Server) whyOnlyRoot(ctx context.Context, std *cli.Streams, owner *machi
 		}
 	}
 	seals, _ := cfg.Seals() // checked by Validate
-	if err := checkAccess(owner, unix.R_OK, append(seals.Files(), c.ConfigFile.Config)); err != nil {
+	if err := owner.CheckAccess(unix.R_OK, append(seals.Files(), c.ConfigFile.Config)...); err != nil {
 		return err
 	}
 	checkFiles := func() error {

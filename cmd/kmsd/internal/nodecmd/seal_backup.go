@@ -11,19 +11,23 @@ import (
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // readRootKeys returns the distinct root keys of the backups that the recovery identities open. A backup's
 // age does not matter, because its state is not used. If the node in dataDir is in a rotation, its new key comes first.
-func readRootKeys(ctx context.Context, std *cli.Streams, flags *backupfile.RecoveryFlags, sources []string, dataDir string) (roots []*kmscrypto.Root, err error) {
+func readRootKeys(
+	ctx context.Context, std *cli.Streams, service *machine.Service, flags *backupfile.RecoveryFlags, sources []string, dataDir string,
+) (roots []*kmscrypto.Root, err error) {
 	keys, err := flags.Keys()
 	if err != nil {
 		return nil, err
 	}
+	env := service.ForRestore().Environment()
 	for _, source := range sources {
-		list, err := listBackups(ctx, std, source)
+		list, err := listBackups(ctx, env, source)
 		if err != nil {
 			return nil, fmt.Errorf("--from-backup: %w", err)
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/crypto/seal"
@@ -66,8 +66,9 @@ type SealChangeResult struct {
 
 // Run reseals the root key with the new seals.
 func (c *sealChangeCmd) Run(ctx context.Context, std *cli.Streams) error {
-	c.Config.SetEnvironment(settings.Environment(std))
-	out, err := c.change(ctx, std)
+	service := machine.FindService(std, c.ConfigFile.Config, c.Config.Data, machine.Repairer)
+	service.Apply(ctx, &c.Config, c.To...)
+	out, err := c.change(ctx, std, service)
 	if err != nil {
 		return fmt.Errorf("changing the seal: %w", err)
 	}
@@ -112,7 +113,7 @@ func (c *sealChangeCmd) show(std *cli.Streams, out SealChangeResult) error {
 	return err
 }
 
-func (c *sealChangeCmd) change(ctx context.Context, std *cli.Streams) (*SealChangeResult, error) {
+func (c *sealChangeCmd) change(ctx context.Context, std *cli.Streams, service *machine.Service) (*SealChangeResult, error) {
 	seals, err := c.to()
 	if err == nil {
 		err = c.Config.CheckNewSeals(seals)
@@ -128,13 +129,17 @@ func (c *sealChangeCmd) change(ctx context.Context, std *cli.Streams) (*SealChan
 	}
 	var to seal.Sealer
 	losesSpare := len(seals) < cluster.SealCount(c.Config.Data)
-	out.NodeID, err = c.reseal(ctx, std, seals, func() (_ seal.Sealer, err error) {
+	changer := sealChanger{machine.OwnerOf(cluster.NodeFile(c.Config.Data)), c.Config.Data, seals}
+	out.NodeID, err = c.reseal(ctx, std, service, changer, func() (_ seal.Sealer, err error) {
+		if err := changer.createKeyFile(); err != nil {
+			return nil, err
+		}
 		to, err = c.Config.NewSeals(ctx, names, stateReader(std, &c.Config))
 		return to, err
 	})
 	out.SealShares = config.TakeShares(to)
 	if errors.Is(err, cluster.ErrSealed) {
-		out.NodeID, out.SealShares, err = c.askNode(ctx, std, names, err)
+		out.NodeID, out.SealShares, err = c.askNode(ctx, std, changer, names, err)
 	}
 	if errors.Is(err, cluster.ErrNoNode) || errors.Is(err, cluster.ErrJoining) || errors.Is(err, cluster.ErrRemoved) {
 		err = notConfigured(err)
@@ -145,29 +150,33 @@ func (c *sealChangeCmd) change(ctx context.Context, std *cli.Streams) (*SealChan
 	return out, err
 }
 
-// reseal takes the root key from the backups, or else from the old seal.
-func (c *sealChangeCmd) reseal(ctx context.Context, std *cli.Streams, targets config.Seals, to func() (seal.Sealer, error)) (nodeID string, err error) {
+// reseal takes the root key from the backups, or else from the old seal. It calls to only once it has that key.
+func (c *sealChangeCmd) reseal(
+	ctx context.Context, std *cli.Streams, service *machine.Service, changer sealChanger, to func() (seal.Sealer, error),
+) (nodeID string, err error) {
 	var roots []*kmscrypto.Root
 	var old config.Seals
 	if len(c.FromBackup) > 0 { // possibly only root can read them
-		roots, err = readRootKeys(ctx, std, &c.RecoveryFlags, c.FromBackup, c.Config.Data)
+		roots, err = readRootKeys(ctx, std, service, &c.RecoveryFlags, c.FromBackup, c.Config.Data)
 	} else {
 		old, err = c.Config.Seals()
 	}
 	if err != nil {
 		return "", err
 	}
-	if err := becomeNodeUser(std, c.Config.Data, old, targets); err != nil {
-		return "", err
-	}
-	if roots != nil {
-		return cluster.ReplaceSeal(ctx, c.Config.Data, roots, to)
-	}
-	from, err := c.Config.OpenSeal(ctx, false)
-	if err != nil {
-		return "", fmt.Errorf("%w: %w", cluster.ErrSealed, err)
-	}
-	return cluster.ChangeSeal(ctx, c.Config.Data, from, to)
+	err = changer.do(std, old, func() (err error) {
+		if roots != nil {
+			nodeID, err = cluster.ReplaceSeal(ctx, c.Config.Data, roots, to)
+			return err
+		}
+		from, err := c.Config.OpenSeal(ctx, false)
+		if err != nil {
+			return fmt.Errorf("%w: %w", cluster.ErrSealed, err)
+		}
+		nodeID, err = cluster.ChangeSeal(ctx, c.Config.Data, from, to)
+		return err
+	})
+	return nodeID, err
 }
 
 func socketClient(std *cli.Streams, dataDir string) (*adminclient.Client, error) {
@@ -178,7 +187,9 @@ func socketClient(std *cli.Streams, dataDir string) (*adminclient.Client, error)
 
 // askNode asks the running node to reseal its root key, which does not require the old seal. why is
 // the old seal's error.
-func (c *sealChangeCmd) askNode(ctx context.Context, std *cli.Streams, seals []string, why error) (nodeID string, shares []string, err error) {
+func (c *sealChangeCmd) askNode(
+	ctx context.Context, std *cli.Streams, changer sealChanger, seals []string, why error,
+) (nodeID string, shares []string, err error) {
 	if ctx.Err() != nil {
 		return "", nil, cli.ErrInterrupted
 	}
@@ -186,10 +197,20 @@ func (c *sealChangeCmd) askNode(ctx context.Context, std *cli.Streams, seals []s
 	if err != nil {
 		return "", nil, err
 	}
+	if changer.newKeyFile() != "" && answers(ctx, client) { // for a stopped node, nothing may take the lost file's place
+		if err := changer.createKeyFile(); err != nil {
+			return "", nil, err
+		}
+	}
 	out, err := client.ChangeSeal(ctx, seals)
 	if err != nil {
 		return "", nil, fmt.Errorf("%w. A running node does not need the old seal, but the request to it failed: %w. "+
 			"For a stopped node, add --from-backup and --recovery-identity", why, err)
 	}
 	return out.NodeID, out.SealShares, nil
+}
+
+func answers(ctx context.Context, client *adminclient.Client) bool {
+	_, err := client.Status(ctx)
+	return err == nil
 }

@@ -14,7 +14,7 @@ func TestInterruptedSealChangeGivesNoAdvice(t *testing.T) {
 	cancel()
 	var c sealChangeCmd
 	c.Config.Data = t.TempDir()
-	if _, _, err := c.askNode(ctx, &cli.Streams{}, nil, ctx.Err()); !errors.Is(err, cli.ErrInterrupted) {
+	if _, _, err := c.askNode(ctx, &cli.Streams{}, sealChanger{}, nil, ctx.Err()); !errors.Is(err, cli.ErrInterrupted) {
 		t.Errorf("got %v", err)
 	}
 }

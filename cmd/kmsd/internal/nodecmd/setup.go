@@ -11,7 +11,6 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
@@ -72,7 +71,9 @@ type setupRun struct {
 	unit   machine.Unit
 	hasTPM bool
 	user   *machine.User
-	env    *config.Environment
+	// service opens the seals and buckets, through env.
+	service *machine.Service
+	env     *config.Environment
 
 	clusterID string             // empty until the data directory contains a node
 	chosen    config.Config      // Config before it was finalized: the contents of the file
@@ -84,14 +85,14 @@ type setupRun struct {
 
 // Run sets up the node.
 func (c *Setup) Run(ctx context.Context, std *cli.Streams) (err error) {
-	s := &setupRun{Setup: c, std: std, host: machine.NewHost(std.Getenv("PATH")), env: settings.Environment(std)}
+	s := &setupRun{Setup: c, std: std, host: machine.NewHost(std.Getenv("PATH"))}
 	if c.ConfigPath, err = filepath.Abs(c.ConfigPath); err != nil {
 		return err
 	}
 	if err := s.plan(ctx); err != nil {
 		return usageError(err)
 	}
-	if s.user, err = s.host.EnsureUser(ctx, c.User, c.Config.Data); err != nil {
+	if err := s.findService(ctx); err != nil {
 		return err
 	}
 	unlock, err := machine.Lock(filepath.Dir(c.ConfigPath))
@@ -109,7 +110,7 @@ func (s *setupRun) apply(ctx context.Context) error {
 		return errors.New("another command has just changed the data directory: run this one again")
 	}
 	steps := []func(context.Context) error{
-		s.loadEnvironmentFile, s.makeDirectories, s.prepareSeal, s.checkSettings, s.writeConfig,
+		s.makeDirectories, s.prepareSeal, s.checkSettings, s.writeConfig,
 		s.createNode, s.writeDropIns, s.start,
 	}
 	for _, step := range steps {

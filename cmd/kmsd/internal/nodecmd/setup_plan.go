@@ -14,7 +14,8 @@ import (
 	"github.com/kmsd/kmsd/internal/node/config"
 )
 
-// plan completes and validates the flags, and asks for what is missing. It changes nothing.
+// plan completes and validates the flags, and asks for what is missing. It changes nothing, except
+// that it creates the service's user to read a bucket.
 func (s *setupRun) plan(ctx context.Context) error {
 	if err := normalizeSettings(&s.Config); err != nil {
 		return err
@@ -77,12 +78,14 @@ func (s *setupRun) checkAction(ctx context.Context) (err error) {
 	case s.clusterID != "":
 		return nil
 	case s.restores():
-		if slices.ContainsFunc(s.FromBackup, isBucket) { // the file may have its credentials
-			if err := s.loadEnvironmentFile(ctx); err != nil {
+		service := machine.FindService(s.std, s.ConfigPath, "", machine.Checker)
+		if slices.ContainsFunc(s.FromBackup, isBucket) { // only the service's user may read it
+			if err := s.findService(ctx); err != nil {
 				return err
 			}
+			service = s.service
 		}
-		s.backup, err = s.openBackup(ctx, s.std, s.Config.Cluster.HoldVersion)
+		s.backup, err = s.openBackup(ctx, s.std, service, s.Config.Cluster.HoldVersion)
 		return err
 	}
 	if err := s.initCommand().Validate(); err != nil {

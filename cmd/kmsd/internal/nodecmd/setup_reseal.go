@@ -50,7 +50,7 @@ func (s *setupRun) reseal(ctx context.Context) error {
 
 // resealFromBackup gives a stopped node whose TPM and spare seal are both lost a new one of each.
 func (s *setupRun) resealFromBackup(ctx context.Context) error {
-	roots, err := readRootKeys(ctx, s.std, &s.RecoveryFlags, s.FromBackup, s.Config.Data)
+	roots, err := readRootKeys(ctx, s.std, s.service, &s.RecoveryFlags, s.FromBackup, s.Config.Data)
 	if err == nil && s.env.Credentials == nil {
 		err = s.createCredential(ctx)
 	}

@@ -15,9 +15,14 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// loadEnvironmentFile gives this process the variables that the service will have.
-func (s *setupRun) loadEnvironmentFile(context.Context) error {
-	return machine.LoadEnvironment(s.ConfigPath)
+// findService creates the service's user if it is missing, and reads the service's variables.
+func (s *setupRun) findService(ctx context.Context) (err error) {
+	if s.user, err = s.host.EnsureUser(ctx, s.User, s.Config.Data); err != nil {
+		return err
+	}
+	s.service = s.user.Service(s.std, s.ConfigPath, machine.Checker)
+	s.env = s.service.Environment()
+	return s.service.FileError()
 }
 
 // writeDropIns adapts the unit to the configuration. It leaves existing drop-ins as they are.

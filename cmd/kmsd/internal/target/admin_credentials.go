@@ -41,6 +41,11 @@ func (a *Admin) credentials(ctx context.Context, std *cli.Streams) (*adminclient
 	return &adminclient.Credentials{AccessKeyID: found.AccessKeyID, SecretAccessKey: found.SecretAccessKey, SessionToken: found.SessionToken}, nil
 }
 
+// SignsWithVariables reports whether the command takes the credentials in the caller's variables for an operator's.
+func (a *Admin) SignsWithVariables() bool {
+	return a.Profile == "" && (a.HasEndpoint() || !a.reach.Has(Unsigned))
+}
+
 // tlsConfig returns the TLS settings with the CAs that the command trusts, or nil for the system's CAs.
 func (a *Admin) tlsConfig(std *cli.Streams) (*tls.Config, error) {
 	usesTLS := slices.ContainsFunc(a.Endpoint, func(url string) bool { return !strings.HasPrefix(url, "http://") })
