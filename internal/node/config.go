@@ -63,6 +63,10 @@ type Config struct {
 	ConfigFile string
 	// ReadSettings, if set, returns the finalized settings that the next start would get.
 	ReadSettings func() (*config.Config, error)
+	// SealSecret, if set, is the Kubernetes Secret of which the first seal's key file is a copy.
+	// CheckSealSecret then returns why a new pod could not open the node with it, or nil.
+	SealSecret      string
+	CheckSealSecret func(context.Context) error
 
 	// APIListeners serve the AWS API, and MetricsListener serves Prometheus.
 	APIListeners    []net.Listener

@@ -5,6 +5,7 @@ import (
 
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/iam/sigv4"
+	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/sys/invalidcred"
 	"github.com/kmsd/kmsd/service/adminapi"
 )
@@ -19,6 +20,8 @@ func (n *Node) MayDeleteAuditFiles() bool           { return n.auditEvent() != n
 func (n *Node) CloseAuditLog() error                { return n.auditLog.Close() }
 func (n *Node) TakeInvalid() invalidcred.Counts     { return n.invalid.Take() }
 func (n *Node) CannotServe() bool                   { return n.cannotServe() }
+
+func (c *Config) SetSettings(settings *config.Config) { c.settings = settings }
 
 func (c *Config) SetAuditDisk(blocked func() time.Duration, probe func()) {
 	c.auditBlocked = blocked

@@ -34,6 +34,8 @@ type sealTest struct {
 	err   error
 	// changed is set for a seal that has changed since the start, and that this process cannot try.
 	changed bool
+	// secret is the Kubernetes Secret that err is about, if any.
+	secret string
 }
 
 func (t sealTest) failed() bool { return t.err != nil }
@@ -66,6 +68,17 @@ func (w *startWatch) testSeal(ctx context.Context, s *config.Seal, before *start
 		t.err = s.Check(ctx)
 	}
 	return t
+}
+
+// testSecret tests the source of a pod's key file. The next pod gets a new copy, so this pod's proves nothing.
+func (w *startWatch) testSecret(ctx context.Context, t *sealTest) {
+	if w.cfg.SealSecret == "" {
+		return
+	}
+	if err := w.cfg.CheckSealSecret(ctx); err != nil {
+		t.err = err
+		t.secret = w.cfg.SealSecret
+	}
 }
 
 // sourceFiles returns the files that decide whether a seal still works, for seals that are not tried each time.
@@ -106,7 +119,7 @@ func (c *StartCheck) judgeSeals(tests []sealTest, settings *config.Config, state
 	for _, t := range tests {
 		name := "the " + t.seal.Kind + " seal"
 		if t.failed() {
-			c.add(StartAtRisk, doctor.Seal, name+" does not open the node", t.err, repairSeal(t.seal))
+			c.add(StartAtRisk, doctor.Seal, name+" does not open the node", t.err, repairSeal(t))
 			continue
 		}
 		if t.changed {
@@ -117,7 +130,7 @@ func (c *StartCheck) judgeSeals(tests []sealTest, settings *config.Config, state
 	switch {
 	case len(working) == 0:
 		cause := errors.New("this node would fail to start again until one of its seals works")
-		c.add(StartFails, doctor.Seal, doctor.WarnSealFails.Title, cause, repairSeal(tests[0].seal))
+		c.add(StartFails, doctor.Seal, doctor.WarnSealFails.Title, cause, repairSeal(tests[0]))
 	case working.All(settings.LostAtReboot):
 		c.add(StartAtRisk, doctor.Seal, sealInMemory, nil, fixSealInMemory)
 	case needsOwnCluster(working, settings, state):

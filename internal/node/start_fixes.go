@@ -36,7 +36,11 @@ func addSpareSeal(seals config.Seals) string {
 }
 
 // repairSeal returns the fix for a seal that fails. Only a seal that is typed in has nothing to put back.
-func repairSeal(s *config.Seal) string {
+func repairSeal(t sealTest) string {
+	if t.secret != "" {
+		return "sudo kmsd backup create -o - >BACKUP-FILE  # now, unless you can put the Secret " + t.secret + " back"
+	}
+	s := t.seal
 	if s.Interactive() && s.Kind != config.SealPassphrase { // the node can make new shares, but has no terminal
 		return strings.Replace(doctor.FixSeal, "file:NEW-KEY-FILE", s.String(), 1)
 	}

@@ -88,6 +88,7 @@ func (w *startWatch) test(ctx context.Context, before *startReport, maxAge time.
 	for _, s := range seals {
 		report.seals = append(report.seals, w.testSeal(ctx, s, before, maxAge))
 	}
+	w.testSecret(ctx, &report.seals[0])
 	check.judgeSeals(report.seals, settings, w.cluster.State().View())
 	if err := w.cluster.SealedFiles().Check(); err != nil && !slices.ContainsFunc(report.seals, sealTest.failed) {
 		check.add(StartAtRisk, doctor.Seal, "an offline spare or a new seal may not open the node", err, addSpareSeal(seals))

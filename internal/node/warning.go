@@ -42,7 +42,9 @@ func (c *Config) host() doctor.Host {
 	case c.RemovedDirs != "":
 		runs = doctor.InPod
 	}
-	return config.DescribeHost(runs, c.Name, c.DataDir, c.ConfigFile, seal)
+	host := config.DescribeHost(runs, c.Name, c.DataDir, c.ConfigFile, seal)
+	host.SealSecret = c.SealSecret
+	return host
 }
 
 // fitFixes adapts the fixes in a finished status to this node's installation.

@@ -25,6 +25,8 @@ type Host struct {
 	// SealFile is the key file of a file seal, and TPMFile the encrypted credential of a TPM seal.
 	SealFile string `json:"sealFile,omitempty"`
 	TPMFile  string `json:"tpmFile,omitempty"`
+	// SealSecret is the Kubernetes Secret from which a pod copies SealFile.
+	SealSecret string `json:"sealSecret,omitempty"`
 }
 
 // RunsIn tells a command whether it runs in one of the chart's pods.

@@ -36,8 +36,8 @@ var (
 	ErrNotFound = errors.New("not found")
 	// ErrConflict is returned if an object already exists, or has changed since it was read.
 	ErrConflict = errors.New("conflict")
-
-	errForbidden = errors.New("forbidden")
+	// ErrForbidden is returned if the service account lacks the permission.
+	ErrForbidden = errors.New("forbidden")
 )
 
 // A Client calls the API server with the pod's service account. It is safe for concurrent use.
@@ -132,7 +132,7 @@ func statusError(code int, body *json.Decoder) error {
 	var status struct{ Message string }
 	_ = body.Decode(&status) // the code is enough without a message
 	if code == http.StatusForbidden {
-		return fmt.Errorf("%w: %.300q", errForbidden, status.Message)
+		return fmt.Errorf("%w: %.300q", ErrForbidden, status.Message)
 	}
 	return fmt.Errorf("status %d: %.300q", code, status.Message)
 }

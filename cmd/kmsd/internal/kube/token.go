@@ -121,7 +121,7 @@ func (v *Verifier) flaw(c *claims, now time.Time) string {
 func (v *Verifier) checkPod(ctx context.Context, id Identity) error {
 	pod, err := v.client.Pod(ctx, id.Pod)
 	switch {
-	case errors.Is(err, errForbidden):
+	case errors.Is(err, ErrForbidden):
 		return fmt.Errorf("%w: the member may not read its pod", ErrToken)
 	case err != nil && !errors.Is(err, ErrNotFound):
 		return err

@@ -109,6 +109,7 @@ func (c *Server) open(ctx context.Context, log *slog.Logger, std *cli.Streams) (
 	cfg.Host, cfg.Clock = clusterHost(std), std.Clock
 	if c.member != nil {
 		cfg.Vouch, cfg.RemovedDirs = c.member.Vouch, c.member.RemovedDirs()
+		cfg.SealSecret, cfg.CheckSealSecret = c.member.SealSecret(), c.member.CheckSealSecret
 	}
 	var listeners []net.Listener
 	cfg.Listen = func(cfg *node.Config) (err error) {

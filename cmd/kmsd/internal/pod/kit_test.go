@@ -47,6 +47,8 @@ type object struct {
 	Metadata kube.Metadata  `json:"metadata"`
 	Data     map[string]any `json:"data"`
 	Spec     map[string]int `json:"spec"`
+	// status, unless it is zero, is the answer to a request for the object.
+	status int
 }
 
 func check(t *testing.T, err error) {
@@ -142,6 +144,8 @@ func (n *namespace) serve(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusConflict)
 	case old == nil:
 		w.WriteHeader(http.StatusNotFound)
+	case old.status != 0:
+		w.WriteHeader(old.status)
 	case r.Method == http.MethodGet:
 		_ = json.NewEncoder(w).Encode(old) // the client reports a failure
 	default:

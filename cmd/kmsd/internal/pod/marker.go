@@ -71,5 +71,6 @@ func pinOf(marker *kube.ConfigMap) (pin [32]byte, err error) {
 // foreignVolume is the error for a node that is not of the marker's generation.
 func (p *Pod) foreignVolume() error {
 	return fmt.Errorf("this volume's node does not belong to the cluster in the ConfigMap %s, which was restored, recovered or replaced since. "+
+		"It may have writes that the cluster lacks, which kmsd backup compare lists. "+
 		"To join that cluster, delete this pod and its PersistentVolumeClaim", p.markerName())
 }

@@ -35,6 +35,8 @@ type Member struct {
 	changes  sync.Mutex    // held while a pod is admitted or a member removed
 	reach    reachGate
 	leader   leaderWatch
+	// secretErr is the last outcome of CheckSealSecret, or nil before the first.
+	secretErr atomic.Pointer[error]
 }
 
 // Member returns the companion of the pod's node.

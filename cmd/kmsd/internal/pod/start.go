@@ -65,13 +65,14 @@ func (p *Pod) prepare(ctx context.Context) error {
 	if err := p.publishClaim(ctx); err != nil {
 		return err
 	}
-	if err := p.mayStart(ctx); err != nil {
+	// A pod that may not start needs the key too, for kmsd doctor and for a comparison of its volume.
+	if err := errors.Join(p.mayStart(ctx), p.fetchOrKeepSealKey(ctx)); err != nil {
 		return err
 	}
 	if cluster.IsRehearsal(p.volume.data) { // the settings may have been finalized while the volume was empty
 		p.node.IsolateRehearsal()
 	}
-	return p.fetchOrKeepSealKey(ctx)
+	return nil
 }
 
 func (p *Pod) createOrJoin(ctx context.Context) error {
