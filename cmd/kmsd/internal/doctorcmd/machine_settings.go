@@ -3,6 +3,7 @@ package doctorcmd
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"os"
 	"slices"
 	"strings"
@@ -114,6 +115,8 @@ func (e *examination) checkSeals(ctx context.Context, hasNode bool) {
 	switch untried := strings.Count(notes.String(), "\n"); {
 	case err != nil && slices.ContainsFunc(seals, opens):
 		e.add(doctor.Seal.Fail("a seal or an HSM does not work", err, doctor.ShowSettings))
+	case errors.Is(err, fs.ErrNotExist) && e.host().SealSecret != "":
+		e.add(sealFailure("this pod has no key from the Secret "+e.host().SealSecret, nil))
 	case err != nil:
 		e.add(sealFailure("a seal or an HSM does not work", err))
 	case untried == 0:

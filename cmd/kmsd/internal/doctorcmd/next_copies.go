@@ -31,7 +31,11 @@ func compareData(m *member, with doctor.Peer) string {
 
 // removePeer removes a member at the admin socket of another, which works with any api.custody.
 func removePeer(on, m *member) []doctor.Action {
-	return on.run(on.host.AsRoot("remove-peer " + safetext.ShellWord(m.ID)))
+	args := "remove-peer " + safetext.ShellWord(m.ID)
+	if on.inPod() { // the command would sign with the pod's credentials for its seal or its bucket
+		args += " --no-sign-request"
+	}
+	return on.run(on.host.AsRoot(args))
 }
 
 func ofCopies() func(doctor.Result) bool {
@@ -46,10 +50,22 @@ func compareNode(m *member, with doctor.Peer, cause string) *Step {
 		Actions: m.run(doctor.FixStop, compareData(m, with)), Then: followComparison, explains: ofCopies(),
 	}
 	if m.inPod() {
-		step.Notes = []string{"Keep the volume of " + m.label() + ". Copy the directory node from it, and the seal's key to a file."}
-		step.Actions = m.run("KMSD_SEAL=file:KEY-FILE kmsd backup compare COPY --data COPY --endpoint URL")
+		seal := "file:KEY-FILE"
+		step.Notes = []string{"Keep the volume of " + m.label() + ". Copy the directory node from it, with a second pod that mounts it."}
+		if m.host.SealFile == "" {
+			seal = "awskms:KEY-ARN"
+		} else {
+			step.Notes = append(step.Notes, "Copy the seal's key to a file.")
+		}
+		step.Actions = m.run("KMSD_SEAL=" + seal + " kmsd backup compare COPY --data COPY --endpoint URL")
 	}
 	return step
+}
+
+// compareBackupOfPod needs no second pod, but a cluster that has a leader.
+func compareBackupOfPod(m *member, step *Step) {
+	step.Notes = []string{"Keep the volume of " + m.label() + ".", identityNote, credentialsNote}
+	step.Actions = m.run(m.host.AsRoot(backUpToWorkstation), "kmsd backup compare BACKUP-FILE --recovery-identity RECOVERY-FILE --endpoint URL")
 }
 
 // askThere is for a node whose paths only it knows.
@@ -67,6 +83,9 @@ func twoClusters(s *situation) *Step {
 		step := compareNode(s.self, successor.Peer, cause+successor.label()+" was recovered into a new one.")
 		if s.self.find(doctor.WarnFenced.ID) != nil {
 			step.Cause = successor.label() + " has taken over, and " + s.self.label() + " may have writes that it lacks."
+			if s.self.inPod() && s.hasLeader {
+				compareBackupOfPod(s.self, step)
+			}
 			step.Notes = append(step.Notes, unfenceNote)
 		} else if s.hasLeader {
 			step.Notes = append([]string{
@@ -153,11 +172,14 @@ func backupIsAhead(s *situation) *Step {
 		return step
 	}
 	if inBucket {
-		name := safetext.ShellWord(path.Base(found.Subject))
+		name, leader := safetext.ShellWord(path.Base(found.Subject)), s.leader().Peer
+		if m.inPod() { // a pod's endpoint does not work on a workstation
+			leader.Endpoint = ""
+		}
 		step.Notes = append(step.Notes, identityNote, "Once the comparison is clean, move the object out of backup.dir.")
 		step.Actions = []doctor.Action{{On: "your workstation", Commands: []string{
 			"aws s3 cp " + file + " " + name + " --profile STORE-PROFILE --endpoint-url STORE-URL",
-			"kmsd backup compare " + name + " --recovery-identity RECOVERY-FILE" + endpointFlag(s.leader().Peer),
+			"kmsd backup compare " + name + " --recovery-identity RECOVERY-FILE" + endpointFlag(leader),
 		}}}
 	}
 	return step

@@ -30,15 +30,18 @@ func sealDoesNotOpen(s *situation) *Step {
 	} else {
 		step.explains = ofOutage(doctor.WarnSealFails)
 	}
-	if !s.sealGone {
-		step.ID = "restore-seal"
-		step.Notes = []string{"Bring the seal back: mount its medium, or repair the connection to its KMS or HSM."}
-		step.Actions = m.run(m.host.AsRoot("config check"))
-		step.Then = runAgain + " Only if the seal is lost for good, add --gone seal."
+	if s.sealGone {
+		step.ID = "replace-seal"
+		replaceSeal(s, m, step)
 		return step
 	}
-	step.ID = "replace-seal"
-	replaceSeal(s, m, step)
+	step.ID = "restore-seal"
+	step.Notes = []string{"Bring the seal back: mount its medium, or repair the connection to its KMS or HSM."}
+	step.Actions = m.run(m.host.AsRoot("config check"))
+	step.Then = runAgain + " Only if the seal is lost for good, add --gone seal."
+	if m.inPod() {
+		restorePodSeal(s, m, step)
+	}
 	return step
 }
 
@@ -55,8 +58,7 @@ func replaceSeal(s *situation, m *member, step *Step) {
 	}
 	switch {
 	case m.inPod():
-		step.Notes = []string{"All pods share the seal, so the cluster must be restored from a backup, under a new seal. Make one while a pod still runs."}
-		step.Actions = m.run(doctor.FixBackup)
+		replacePodSeal(s, m, step)
 	case m.host.TPMFile != "":
 		step.Notes = []string{"The command asks for the spare passphrase. If that is lost too, add --from-backup and --recovery-identity."}
 		step.Actions = m.run(m.host.AsRoot("setup --reseal"))

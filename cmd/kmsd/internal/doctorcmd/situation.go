@@ -137,7 +137,9 @@ func (e *examination) host() doctor.Host {
 	if file == "" && e.std.Exists(doctor.DefaultConfig) {
 		file = doctor.DefaultConfig
 	}
-	return config.DescribeHost(doctor.RunsIn(e.std.Getenv), e.Config.NodeName(), e.Config.Data, file, e.Config.Seal)
+	host := config.DescribeHost(doctor.RunsIn(e.std.Getenv), e.Config.NodeName(), e.Config.Data, file, e.Config.Seal)
+	host.SealSecret = e.std.Getenv("KMSD_POD_SEAL_SECRET")
+	return host
 }
 
 // situation collects what the checks have found.
