@@ -3,6 +3,7 @@
 package helm_test
 
 import (
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -11,11 +12,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/aws/aws-sdk-go-v2/service/kms"
+
 	"github.com/kmsd/kmsd/internal/test/realcluster"
 )
 
 func TestChart(t *testing.T) {
 	k := startKubelet(t, startControlPlane(t))
+	outer := startOuterCluster(newSite(t, k, nil, "outer"))
 	for namespace, test := range map[string]func(*site){
 		"volume-loss": testVolumeLoss,
 		"upgrade":     testUpgrade,
@@ -25,18 +29,19 @@ func TestChart(t *testing.T) {
 		"fork":        testFork,
 		"sites":       testSites,
 		"move":        testMove,
+		"secret":      testSecret,
 		"options":     testOptions,
 		"custody":     testCustody,
 	} {
 		t.Run(namespace, func(t *testing.T) {
 			t.Parallel()
-			test(newSite(t, k, namespace))
+			test(newSite(t, k, outer, namespace))
 		})
 	}
 }
 
 // reinstall applies the manifests as Argo CD would, without Helm's access to the cluster.
-const reinstall = `helm template kmsd deploy/helm/kmsd --values custody.yaml --set recoveryRecipient="$(grep -o 'age1.*' recovery.txt)" | kubectl apply -f -`
+const reinstall = `helm template kmsd deploy/helm/kmsd --values %s --set recoveryRecipient="$(grep -o 'age1.*' recovery.txt)" | kubectl apply -f -`
 
 func testVolumeLoss(s *site) {
 	s.install("", "")
@@ -118,9 +123,7 @@ func testUpgrade(s *site) {
 	s.checkDisruptionBudget()
 	s.whileServing(ciphertext, func() { s.follow("Upgrade") })
 	s.wantVoters(3)
-	if slices.ContainsFunc(old, func(p *pod) bool { return !p.gone.Load() }) {
-		s.t.Error("the upgrade has not replaced every pod")
-	}
+	s.wantReplaced(old)
 	if out := s.sh("kubectl exec kmsd-0 -- kmsd config check"); !regexp.MustCompile(`hold-version:?\s+true`).MatchString(out) {
 		s.t.Errorf("the version is not held:\n%s", out)
 	}
@@ -128,11 +131,18 @@ func testUpgrade(s *site) {
 
 	s.follow("Uninstall")
 	realcluster.Until(s.t, "the pods to stop", func() bool { return len(s.current()) == 0 })
-	s.sh(reinstall) // all pods have new IP addresses
+	s.sh(fmt.Sprintf(reinstall, "custody.yaml")) // all pods have new IP addresses
 	s.wantVoters(3)
 	s.wantDecrypts(ciphertext)
 	if got := s.kept(); got != kept {
 		s.t.Errorf("the Secret, the ConfigMap and the claims are %s, want %s", got, kept)
+	}
+}
+
+func (s *site) wantReplaced(old []*pod) {
+	s.t.Helper()
+	if slices.ContainsFunc(old, func(p *pod) bool { return !p.gone.Load() }) {
+		s.t.Error("the upgrade has not replaced every pod")
 	}
 }
 
@@ -176,7 +186,7 @@ func (s *site) wantWaiting(names ...string) {
 }
 
 func testRecover(s *site) {
-	s.install("", "")
+	s.installWithOutsideValues()
 	ciphertext := s.encrypt()
 	s.sh("kubectl delete pvc/data-kmsd-{0,1} pod/kmsd-{0,1}")
 	s.wantWaiting("kmsd-0", "kmsd-1")
@@ -188,17 +198,26 @@ func testRecover(s *site) {
 		_, err := os.Stat(s.pod("kmsd-2").root() + "/var/lib/kmsd/node/before-recovery")
 		return err != nil
 	})
+	s.checkRepaired()
+}
+
+// checkRepaired checks that backups reach the bucket again, and that doctor has nothing left to advise.
+func (s *site) checkRepaired() {
+	key, err := s.kms().CreateKey(s.t.Context(), &kms.CreateKeyInput{})
+	check(s.t, err)
+	s.awaitBackupOf(*key.KeyMetadata.Arn)
+	s.awaitAdvice("kmsd-0", "", "")
 }
 
 func testRestore(s *site) {
-	s.install("", "")
+	s.installWithOutsideValues()
 	ciphertext, marker := s.encrypt(), s.marker()
-	s.sh("kubectl exec kmsd-0 -- kmsd backup create -o /var/lib/kmsd/kmsd.backup; mv " + s.pod("kmsd-0").root() + "/var/lib/kmsd/kmsd.backup .")
+	s.saveBackup()
 
 	s.follow("Uninstall")
 	s.sh("kubectl delete pvc --all")
 	realcluster.Until(s.t, "the pods to stop", func() bool { return len(s.current()) == 0 })
-	s.sh(reinstall)
+	s.sh(fmt.Sprintf(reinstall, "values.yaml"))
 	s.wantWaiting("kmsd-0", "kmsd-1", "kmsd-2")
 	if now := s.marker(); now.Data["generation"] != marker.Data["generation"] {
 		s.t.Fatalf("the ConfigMap was %v and is %v", marker, now)
@@ -210,4 +229,5 @@ func testRestore(s *site) {
 	s.wantDecrypts(ciphertext)
 	s.checkCustody()
 	s.checkNoSecrets()
+	s.checkRepaired()
 }

@@ -5,6 +5,7 @@ package helm_test
 import (
 	"net/http"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -31,7 +32,8 @@ func (s *site) checkCustody() {
 	for _, p := range s.current() {
 		s.wantFailure(s.asRoot(p.Metadata.Name, "token create"), custodyRefusal)
 	}
-	s.sh("kubectl exec kmsd-1 -- kmsd token create")
+	example := regexp.MustCompile("kubectl exec [^`]* token create[^`]*")
+	s.sh(example.FindString(manual.Section(s.t, manual.Kubernetes, "Key custody")) + " | grep .")
 }
 
 // testCustody sets api.custody in a release that has the chart's default, and whose pods have credentials for a bucket.

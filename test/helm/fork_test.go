@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/kmsd/kmsd/internal/test/bucket"
 	"github.com/kmsd/kmsd/internal/test/manual"
 	"github.com/kmsd/kmsd/internal/test/realcluster"
 )
@@ -22,13 +25,16 @@ const (
 	traceArguments = "exec 7>>trace; BASH_XTRACEFD=7; set -x"
 )
 
+var keyARN = regexp.MustCompile(`arn:aws:kms:[\w:-]+:key/[\w-]+`)
+
 // testFork takes two volumes back to snapshots, while the third has a newer key, secret and revocation.
 func testFork(s *site) {
-	s.install("", "")
+	s.installWithOutsideValues()
 	s.connectWorkstation("kmsd-0")
 	s.sh("kmsd key create orders; kmsd app create legacy --key orders | grep ACCESS_KEY >legacy.env")
 	restoreVolumes := s.snapshotVolumes("kmsd-0", "kmsd-1")
 	key := s.makeNewerWrites()
+	s.awaitBackupOf(key)
 	restoreVolumes()
 	s.awaitFork()
 	s.wantFailure("kmsd secret get invoices/password", "invoices/password")
@@ -52,6 +58,27 @@ func testFork(s *site) {
 			s.t.Errorf("%s still warns:\n%s", p.Metadata.Name, out)
 		}
 	}
+	s.compareForkedBackups()
+}
+
+// compareForkedBackups follows doctor for each backup in the bucket that has the lost history.
+func (s *site) compareForkedBackups() {
+	object := regexp.MustCompile(`s3://` + bucket.Name + `/(\S+)`)
+	for next := s.awaitAdvice("kmsd-0", "", "compare"); next.ID == "compare"; {
+		download, compare := next.Actions[0].Commands[0], fillIn(next.Actions[0].Commands[1])
+		key := object.FindStringSubmatch(download)[1]
+		check(s.t, os.WriteFile(s.shell.Dir+"/"+path.Base(key), s.bucket.Object(key), 0o600))
+		if out, _ := s.try(compare); !strings.Contains(out, "The cluster lacks no") {
+			s.t.Fatalf("%s prints:\n%s", compare, out)
+		}
+		s.removeObject(key)
+		realcluster.Until(s.t, "doctor to forget "+key, func() bool {
+			var report string
+			next, report = s.askDoctor("kmsd-0", "")
+			return report != "" && !strings.Contains(report, key)
+		})
+	}
+	s.awaitAdvice("kmsd-0", "", "")
 }
 
 // makeNewerWrites returns the ARN of the key that it creates.
@@ -62,7 +89,7 @@ func (s *site) makeNewerWrites() string {
 		kmsd app delete legacy`)
 	// A write needs only two nodes. The third has it once it has answered a read.
 	s.sh("kmsd secret get invoices/password --endpoint " + s.forwardPort("kmsd-2"))
-	return regexp.MustCompile(`arn:aws:kms:[\w:-]+:key/[\w-]+`).FindString(created)
+	return keyARN.FindString(created)
 }
 
 // snapshotVolumes copies the volumes of the first pods while their processes are frozen. restore puts the

@@ -80,13 +80,17 @@ func (k *kubelet) add(o podObject) {
 	k.running.Go(func() { p.run(ctx) })
 }
 
-// writeHosts publishes localhost, and the names that headless Services give to pods.
+// writeHosts publishes localhost, the names that headless Services give to pods, and the API's Service
+// with the addresses of its pods.
 func (k *kubelet) writeHosts() error {
 	var hosts strings.Builder
 	hosts.WriteString("127.0.0.1 localhost\n")
 	for _, p := range k.pods {
 		if !p.gone.Load() && (p.namedEarly.Load() || p.ready.Load()) {
 			fmt.Fprintf(&hosts, "%s %s.%s.%s.svc.cluster.local\n", p.ip, p.Spec.Hostname, p.Spec.Subdomain, p.Metadata.Namespace)
+		}
+		if p.ready.Load() {
+			fmt.Fprintf(&hosts, "%s kmsd.%s.svc\n", p.ip, p.Metadata.Namespace)
 		}
 	}
 	if hosts.String() == k.hosts {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kmsd/kmsd/internal/test/bucket"
 	"github.com/kmsd/kmsd/internal/test/manual"
 	"github.com/kmsd/kmsd/internal/test/realcluster"
 )
@@ -31,10 +32,12 @@ type site struct {
 	t         *testing.T
 	namespace string
 	shell     manual.Shell
+	outer     *outerCluster
+	bucket    *bucket.Store // nil before writeOutsideValues
 }
 
-func newSite(t *testing.T, k *kubelet, namespace string) *site {
-	s := &site{kubelet: k, t: t, namespace: namespace}
+func newSite(t *testing.T, k *kubelet, outer *outerCluster, namespace string) *site {
+	s := &site{kubelet: k, t: t, namespace: namespace, outer: outer}
 	dir := t.TempDir()
 	check(t, os.WriteFile(dir+"/kubeconfig", []byte(kubeconfig), 0o600))
 	check(t, os.Symlink(manual.Path(t, "deploy"), dir+"/deploy"))
@@ -73,6 +76,12 @@ func (s *site) runSteps(steps []manual.Step) {
 	if s.t.Failed() {
 		s.t.FailNow()
 	}
+}
+
+// saveBackup writes kmsd.backup on the workstation, with the page's command.
+func (s *site) saveBackup() {
+	s.t.Helper()
+	s.runSteps(slices.DeleteFunc(s.steps("Values"), func(step manual.Step) bool { return !strings.Contains(step.Command, "backup create") }))
 }
 
 // install follows the page, with more flags for helm install. Before that command it runs before.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kmsd/kmsd/internal/test/manual"
 	"github.com/kmsd/kmsd/internal/test/realcluster"
 )
 
@@ -37,6 +38,7 @@ func testSites(s *site) {
 	if west.ready.Load() {
 		s.t.Error("a stale pod is ready beside current ones")
 	}
+	newer := s.encrypt()
 	for _, p := range east {
 		s.cutOff(p)
 	}
@@ -44,12 +46,38 @@ func testSites(s *site) {
 	s.wantDecrypts(ciphertext)
 
 	s.follow("Sites")
-	s.sh("kubectl delete pvc/data-kmsd-{0,1,2} pod/kmsd-{0,1,2}")
-	realcluster.Until(s.t, "the new members", func() bool { return len(s.readyPods()) == 3 && len(s.members()) == 4 })
-	s.wantDecrypts(s.encrypt())
-	s.sh("kubectl delete pvc/data-kmsd-3 pod/kmsd-3")
+	for _, p := range east {
+		check(s.t, ipWith([]string{"-n", p.id}, "route del blackhole 10.88.1.0/24"))
+	}
+	s.moveBack()
+	s.wantDecrypts(ciphertext)
+	s.wantDecrypts(newer)
+}
+
+// moveBack finds the first site's newer key both in a backup of its running pods and, after they have restarted, in a volume.
+func (s *site) moveBack() {
+	s.awaitReadyPods(s.pod("kmsd-3"))
+	s.connectWorkstation("kmsd-3")
+	var next advice
+	realcluster.Until(s.t, "the old site's fence and quorum", func() bool {
+		next, _ = s.askDoctor("kmsd-0", "")
+		return strings.Contains(next.script(), "backup create")
+	})
+	missing, _ := s.try(next.script()) // it fails because a key is missing
+	key := keyARN.FindString(missing)
+	if key == "" {
+		s.t.Fatalf("the comparison lists no key:\n%s", missing)
+	}
+
+	s.sh("kubectl delete pod/kmsd-{0,1,2}")
+	s.awaitLog("kmsd-0", "does not belong")
+	s.shell.Replace = append(s.shell.Replace, "kmsd.kmsd.svc", "kmsd."+s.namespace+".svc:9400")
+	steps := s.steps("Move back to the first site")
+	replace := slices.IndexFunc(steps, func(step manual.Step) bool { return strings.HasPrefix(step.Command, "kubectl delete") })
+	s.runSteps(steps[:replace])
+	s.sh("kmsd key enable " + key + "; grep CreateKey kmsd-0-audit.jsonl")
+	s.runSteps(steps[replace:])
 	realcluster.Until(s.t, "the survivor to give its vote back", func() bool {
 		return len(s.readyPods()) == 4 && slices.ContainsFunc(s.members(), func(m member) bool { return m.Name == "kmsd-3" && m.Role == "nonvoter" })
 	})
-	s.wantDecrypts(ciphertext)
 }
