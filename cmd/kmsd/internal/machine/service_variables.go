@@ -39,6 +39,7 @@ func (s *Service) chooseVariables(mayDefault bool) {
 	callerChooses := s.usesCallersCredentials || (mayDefault && !hasCredentials)
 	if s.user != nil && callerChooses && !file.has(isProfile) && s.needsRoot() {
 		s.user = nil
+		maps.Copy(s.own, s.own.awsFiles(s.callers["HOME"])) // the very files that were checked
 	}
 	if s.user != nil {
 		maps.Copy(s.own, s.own.awsFiles(s.user.home)) // the SDK looks up the home directory only when the process starts
