@@ -15,6 +15,9 @@ func lastBackupIsUncounted(meta *fsm.Cluster) bool {
 	if meta.BackedUp.Index != 0 || meta.Files != nil || meta.RecipientAdded != 0 {
 		return false
 	}
+	if series := meta.BackupSeries; series != nil && series.UnnamedUntil == 0 {
+		return false // a restore or a recovery began the series, and has dropped the records of the former members' backups
+	}
 	if kept := meta.KeptBackup; kept != nil {
 		return meta.LastBackup > kept.Made
 	}

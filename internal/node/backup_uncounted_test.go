@@ -23,6 +23,7 @@ func TestUnbackedAfterUpgrade(t *testing.T) {
 			want string
 		}{
 			"no backup":                  {fsm.Cluster{}, lacking},
+			"on a former member":         {fsm.Cluster{LastBackup: 2, BackupSeries: &fsm.BackupSeries{ID: "0123abcd"}}, lacking},
 			"fetched before the upgrade": {fsm.Cluster{LastBackup: 2}, unknown},
 			"fetched after an automatic": {fsm.Cluster{LastBackup: 2, KeptBackup: &fsm.KeptBackup{Made: 1, Index: 1}}, unknown},
 			"automatic":                  {fsm.Cluster{LastBackup: 2, KeptBackup: &fsm.KeptBackup{Made: 2, Index: 1}}, lacking},
