@@ -307,6 +307,8 @@ func (s *Store) get(key string, r *http.Request, _ []byte) response {
 		return response{status: http.StatusNotFound, code: "NoSuchKey"}
 	}
 	header := s.checksumHeaders(key, r)
+	header["Content-Length"] = strconv.Itoa(len(content)) // the AWS CLI needs these two, also for HEAD
+	header["Last-Modified"] = "Mon, 04 Jan 2027 12:00:00 GMT"
 	maps.Copy(header, s.headers[key])
 	return response{status: http.StatusOK, header: header, body: content}
 }
