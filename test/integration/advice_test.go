@@ -13,9 +13,14 @@ var drasticAdvice = regexp.MustCompile(`kmsd (recover|restore|remove-peer|backup
 func (f *deployment) wantCalmAdvice(during string, members ...*member) {
 	f.t.Helper()
 	for _, m := range members {
-		out := runOnce(f.t, binary, append([]string{"KMSD_CONFIG=" + m.config}, m.env...), "doctor").stdout
-		if drasticAdvice.MatchString(out) || !strings.Contains(out, " failed, ") {
-			f.t.Errorf("%s, kmsd doctor on %s prints:\n%s", during, m.name, out)
-		}
+		m.wantCalm(during, runOnce(f.t, binary, append([]string{"KMSD_CONFIG=" + m.config}, m.env...), "doctor").stdout)
+	}
+}
+
+// wantCalm checks one output of kmsd doctor.
+func (m *member) wantCalm(during, out string) {
+	m.f.t.Helper()
+	if drasticAdvice.MatchString(out) || !strings.Contains(out, " failed, ") {
+		m.f.t.Errorf("%s, kmsd doctor on %s prints:\n%s", during, m.name, out)
 	}
 }

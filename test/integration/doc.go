@@ -9,7 +9,8 @@
 //   - "failover", "scale" and "sites" take measurements, so they need an otherwise idle machine.
 //   - "netns" also uses failpoints, and needs root and iproute2's "ip". It creates network
 //     namespaces and mounts file systems, and removes them afterward.
-//   - "drill" also uses failpoints, and needs root, to change the memory of a node that it has started.
+//   - "drill" also uses failpoints, and needs root. The tests then run in their own namespaces, without a
+//     network, where they add users and change the memory of a node that they have started.
 //   - "upgrade" and "keep" build earlier commits from the repository's history.
 //
 // Trust: a test is its cluster's root user and runs only what it built. Nothing here is reachable

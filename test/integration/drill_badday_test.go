@@ -4,7 +4,6 @@ package integration_test
 
 import (
 	"context"
-	"errors"
 	"os"
 	"strings"
 	"sync"
@@ -21,29 +20,42 @@ import (
 type badDay struct {
 	operator
 	n1, n2, n3 *member
-	backups    string
-	ledger     []drillEntry
+	// backsUp is set if the writes before the accident reach a backup.
+	backsUp bool
+	ledger  []drillEntry
 	// revoked is an access key that works in every image, and is deleted afterward.
 	revoked credential
 }
 
-// startBadDay starts three nodes, with the api.custody that refuses the most. With backups, they share a backup.dir.
-func startBadDay(t *testing.T, backups bool) *badDay {
+const listsKeys = `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"kms:ListKeys","Resource":"*"}}`
+
+// startBadDay installs three nodes, with the api.custody that refuses the most. They share a backup.dir.
+func startBadDay(t *testing.T, choose func(*operator) installation, backsUp bool) *badDay {
 	t.Parallel()
-	f := startDrill(t)
-	f.env = []string{"KMSD_API_CUSTODY=socket"}
-	settings := f.env
-	d := &badDay{operator: operator{deployment: f}, n1: f.members[0], n2: f.members[1], n3: f.members[2]}
-	d.prepare()
-	if backups {
-		d.backups = t.TempDir()
-		settings = append(settings, "KMSD_BACKUP_DIR="+d.backups, "KMSD_BACKUP_WITHIN=1m")
+	d := &badDay{operator: operator{deployment: newDeployment(t)}, backsUp: backsUp}
+	t.Cleanup(d.showScreen)
+	d.installation = choose(&d.operator)
+	t.Cleanup(d.end) // the nodes stop before what they depend on
+	within := "1h"
+	if backsUp {
+		within = "1m"
 	}
-	f.restartWith(settings...)
-	d.revoked = d.n1.user(d.rootKey(), "leaver", `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"kms:ListKeys","Resource":"*"}}`)
+	d.flags = append(d.flags, "--api-custody socket", "--backup-within "+within, "--seal-on-same-disk", "--drain 300ms")
+	d.install()
+	d.n1, d.n2, d.n3 = d.members[0], d.members[1], d.members[2]
+	d.startApplication()
+	d.revoked = d.n1.user(d.rootKey(), "leaver", listsKeys)
 	d.ledger = d.n1.write(2)
-	f.checkDigests()
+	d.checkDigests()
 	return d
+}
+
+// onEveryInstallation runs an accident once for each installation.
+func onEveryInstallation(t *testing.T, backsUp bool, accident func(*badDay)) {
+	t.Parallel()
+	for name, choose := range installations {
+		t.Run(name, func(t *testing.T) { accident(startBadDay(t, choose, backsUp)) })
+	}
 }
 
 // goOn makes the writes that the accident endangers.
@@ -52,8 +64,8 @@ func (d *badDay) goOn() {
 	last := running[len(running)-1]
 	last.iam(d.rootKey(), "DeleteAccessKey", "UserName", "leaver", "AccessKeyId", d.revoked.AccessKeyID)
 	d.ledger = append(d.ledger, last.write(3)...)
-	if d.backups != "" {
-		d.awaitBackupOf(d.backups, d.ledger)
+	if d.backsUp {
+		d.awaitNothingUnbacked()
 	}
 }
 
@@ -74,6 +86,18 @@ func (d *badDay) wantRepaired(first *member, words ...string) {
 	if want := len(d.members) - len(d.lost); len(d.alive()) != want || d.memberCount() != want {
 		t.Fatalf("%d nodes run, and the cluster has %d members; want %d", len(d.alive()), d.memberCount(), want)
 	}
+	d.wantServed()
+	for _, m := range d.alive() {
+		if found := d.asRoot(m, "find /var/lib/kmsd -ignore_readdir_race -user root"); found != "" {
+			t.Errorf("on %s, these files belong to root:\n%s", m.name, found)
+		}
+	}
+}
+
+// wantServed checks that the running nodes serve the application and the ledger, and refuse the revoked access key.
+func (d *badDay) wantServed() {
+	t := d.t
+	t.Helper()
 	d.wantApplicationWorks()
 	d.wantLedger(d.ledger)
 	for _, m := range d.alive() {
@@ -99,12 +123,13 @@ func (d *badDay) restoreAfterRestart(machines ...*member) {
 }
 
 func TestDrillDoctorTwoRestoredAndNoticed(t *testing.T) {
-	d := startBadDay(t, false)
-	d.restoreAfterRestart(d.n1, d.n2)
-	d.start(d.n3)
-	d.startBehind(d.n1)
-	d.startBehind(d.n2)
-	d.wantRepaired(d.n3, "recover --trust-disk")
+	onEveryInstallation(t, false, func(d *badDay) {
+		d.restoreAfterRestart(d.n1, d.n2)
+		d.start(d.n3)
+		d.startBehind(d.n1)
+		d.startBehind(d.n2)
+		d.wantRepaired(d.n3, "recover --trust-disk")
+	})
 }
 
 func (d *badDay) fork() {
@@ -114,64 +139,70 @@ func (d *badDay) fork() {
 }
 
 func TestDrillDoctorFork(t *testing.T) {
-	d := startBadDay(t, true)
-	d.restore(d.n1, d.n2)
-	d.fork()
-	d.wantRepaired(d.n1, "--keep-newer", "-delete", "setup --join", "resume")
-	if got := strings.Count(d.ran, "kmsd restore "); got != 1 {
-		t.Errorf("the fork took %d restores:\n%s", got, d.ran)
-	}
+	onEveryInstallation(t, true, func(d *badDay) {
+		d.restore(d.n1, d.n2)
+		d.fork()
+		d.wantRepaired(d.n1, "--keep-newer", "-delete", "setup --join", "resume")
+		if got := strings.Count(d.ran, "kmsd restore "); got != 1 {
+			d.t.Errorf("the fork took %d restores:\n%s", got, d.ran)
+		}
 
-	// Without a leader, the node that has joined again cannot apply the removal of its former self.
-	d.awaitVoters(3)
-	d.crashAll()
-	d.lose(d.n1, d.n2)
-	d.wantRepaired(d.n3, "kmsd recover")
+		// Without a leader, the node that has joined again cannot apply the removal of its former self.
+		d.awaitVoters(3)
+		d.crashAll()
+		d.lose(d.n1, d.n2)
+		d.wantRepaired(d.n3, "kmsd recover")
+	})
 }
 
 func TestDrillDoctorForkWithWritesOnBothSides(t *testing.T) {
-	d := startBadDay(t, false)
-	d.restore(d.n1, d.n2)
-	d.fork()
-	d.ledger = append(d.ledger, d.n1.write(2)...)
-	d.wantRepaired(d.n3, "--missing", "setup --join")
+	onEveryInstallation(t, false, func(d *badDay) {
+		d.restore(d.n1, d.n2)
+		d.fork()
+		d.ledger = append(d.ledger, d.n1.write(2)...)
+		d.wantRepaired(d.n3, "--missing", "setup --join")
+	})
 }
 
 // A rollback to the node would make the backup's later revocation look intended.
 func TestDrillDoctorForkedNodeIsBehindABackup(t *testing.T) {
-	d := startBadDay(t, true)
-	images := takeImages(d.n1, d.n2)
-	d.ledger = append(d.ledger, d.n1.write(2)...)
-	d.checkDigests()
-	d.n3.stop()
-	d.goOn()
-	d.crashAll()
-	revert(images)
-	d.fork()
-	d.wantRepaired(d.n1, "--missing")
+	onEveryInstallation(t, true, func(d *badDay) {
+		images := takeImages(d.n1, d.n2)
+		d.ledger = append(d.ledger, d.n1.write(2)...)
+		d.checkDigests()
+		d.n3.stop()
+		d.goOn()
+		d.crashAll()
+		revert(images)
+		d.fork()
+		d.wantRepaired(d.n1, "--missing")
+	})
 }
 
 // The rotation also renews the certificates, so the two sides refuse each other's handshakes.
 func TestDrillDoctorForkAcrossRootKeyRotation(t *testing.T) {
-	d := startBadDay(t, false)
-	images := takeImages(d.n1, d.n2)
-	d.rotateRoot()
-	d.goOn()
-	d.crashAll()
-	revert(images)
-	d.fork()
-	wantText(t, d.n1.admin("remove-peer", d.n3.name).stderr, "has writes that this cluster lacks", "not confirmed")
-	d.wantRepaired(d.n1, "--missing", "rotate-root", "setup --join")
+	onEveryInstallation(t, false, func(d *badDay) {
+		images := takeImages(d.n1, d.n2)
+		d.rotateRoot()
+		d.goOn()
+		d.crashAll()
+		revert(images)
+		d.fork()
+		wantText(d.t, d.n1.admin("remove-peer", d.n3.name).stderr, "has writes that this cluster lacks", "not confirmed")
+		d.wantRepaired(d.n1, "--missing", "rotate-root", "setup --join")
+	})
 }
 
 func TestDrillDoctorAllRestored(t *testing.T) {
-	d := startBadDay(t, true)
-	d.restore(d.members...)
-	startAll(d.members...)
-	if out, clean := d.shell(d.n1, "kmsd doctor"); clean {
-		t.Errorf("kmsd doctor passes just after the start:\n%s", out)
-	}
-	d.wantRepaired(d.n1, "--keep-newer", "resume")
+	onEveryInstallation(t, true, func(d *badDay) {
+		d.restore(d.members...)
+		startAll(d.members...)
+		if out, clean := d.shell(d.n1, "sudo kmsd doctor"); clean {
+			d.t.Errorf("kmsd doctor passes just after the start:\n%s", out)
+		}
+		d.wantRepaired(d.n1, "--keep-newer", "resume")
+		d.followManual()
+	})
 }
 
 func (d *badDay) lose(machines ...*member) {
@@ -180,12 +211,13 @@ func (d *badDay) lose(machines ...*member) {
 }
 
 func TestDrillDoctorQuorumLost(t *testing.T) {
-	d := startBadDay(t, false)
-	d.goOn()
-	d.crashAll()
-	d.lose(d.n2, d.n3)
-	d.wantRepaired(d.n1, "--gone nodes", "recover --take-over", "resume")
-	d.wantNoRestart()
+	onEveryInstallation(t, false, func(d *badDay) {
+		d.goOn()
+		d.crashAll()
+		d.lose(d.n2, d.n3)
+		d.wantRepaired(d.n1, "--gone nodes", "recover --take-over", "resume")
+		d.wantNoRestart()
+	})
 }
 
 // wantNoRestart checks that the application still has the session from before the accident.
@@ -198,43 +230,45 @@ func (d *badDay) wantNoRestart() {
 
 // The two nodes have a quorum of their own, and are still in the load balancer.
 func TestDrillDoctorLostNodesReturn(t *testing.T) {
-	d := startBadDay(t, false)
-	d.goOn()
-	d.crashAll()
-	d.lose(d.n2, d.n3)
-	d.wantRepaired(d.n1, "recover --take-over")
-	d.ledger = append(d.ledger, d.n1.write(2)...)
+	onEveryInstallation(t, false, func(d *badDay) {
+		d.goOn()
+		d.crashAll()
+		d.lose(d.n2, d.n3)
+		d.wantRepaired(d.n1, "recover --take-over")
+		d.ledger = append(d.ledger, d.n1.write(2)...)
 
-	d.gone, d.lost = "", nil
-	supervise("the old nodes to be fenced", isFenced, d.n2, d.n3)
-	isTurnedAway := func(err error) bool { return err != nil && strings.Count(err.Error(), "This node is fenced") == 2 }
-	for _, m := range []*member{d.n2, d.n3} {
-		d.application().await(m, "turn the application away", isTurnedAway)
-	}
-	d.application().await(d.n1, "serve the application", func(err error) bool { return err == nil })
-	supervise("the split to be reported", warns("two clusters are running"), d.members...)
-	d.wantRepaired(d.n1, "n2$ sudo kmsd doctor", "n3$ sudo kmsd doctor", "backup compare", "setup --join")
-	d.wantNoRestart()
-	d.awaitVoters(3)
+		d.gone, d.lost = "", nil
+		supervise("the old nodes to be fenced", isFenced, d.n2, d.n3)
+		isTurnedAway := func(err error) bool { return err != nil && strings.Count(err.Error(), "This node is fenced") == 2 }
+		for _, m := range []*member{d.n2, d.n3} {
+			d.application().await(m, "turn the application away", isTurnedAway)
+		}
+		d.application().await(d.n1, "serve the application", func(err error) bool { return err == nil })
+		supervise("the split to be reported", warns("two clusters are running"), d.members...)
+		d.wantRepaired(d.n1, "n2$ sudo kmsd doctor", "n3$ sudo kmsd doctor", "backup compare", "setup --join")
+		d.wantNoRestart()
+		d.awaitVoters(3)
+	})
 }
 
 // A node's disk is replaced by an empty one. Later another node's whole machine is replaced.
 func TestDrillDoctorReplacedDisk(t *testing.T) {
-	d := startBadDay(t, false)
-	d.goOn()
-	d.n2.crash()
-	must(t, "replacing the disk", 0, errors.Join(os.RemoveAll(d.n2.data), os.Mkdir(d.n2.data, 0o700)))
-	d.wantRepaired(d.n1, "n2$ sudo kmsd doctor", "setup --join", "remove-peer")
-	d.wantFailureTolerated(d.n1)
+	onEveryInstallation(t, false, func(d *badDay) {
+		d.goOn()
+		d.n2.crash()
+		d.asRoot(d.n2, "rm -r /var/lib/kmsd && mkdir -p /var/lib/kmsd/lost+found")
+		d.wantRepaired(d.n1, "n2$ sudo kmsd doctor", "setup --join", "remove-peer")
+		d.wantFailureTolerated(d.n1)
 
-	d.n3.crash()
-	d.lose(d.n3)
-	d.wantRepaired(d.n1, "--gone nodes", "sudo kmsd token create", "n4$ sudo kmsd setup --join", "--api-custody socket")
-	d.wantFailureTolerated(d.n2)
-	if strings.Contains(d.saw, "although it runs") {
-		t.Error("kmsd doctor has blamed the firewall for a crash")
-	}
-	d.wantNoRestart()
+		d.n3.crash()
+		d.lose(d.n3)
+		d.wantRepaired(d.n1, "--gone nodes", "sudo kmsd token create", "n4$ sudo kmsd setup --join", "--api-custody socket")
+		d.wantFailureTolerated(d.n2)
+		if strings.Contains(d.saw, "although it runs") {
+			d.t.Error("kmsd doctor has blamed the firewall for a crash")
+		}
+		d.wantNoRestart()
+	})
 }
 
 // wantFailureTolerated checks that the others serve and write without a member, and starts that again.
@@ -250,67 +284,70 @@ func (d *badDay) wantFailureTolerated(m *member) {
 }
 
 func TestDrillDoctorSurvivorIsBehindItsBackup(t *testing.T) {
-	d := startBadDay(t, true)
-	d.n1.stop()
-	d.goOn()
-	d.crashAll()
-	d.lose(d.n2, d.n3)
-	d.wantRepaired(d.n1, "recover", "--keep-newer")
-	wantText(t, d.saw, "WARNING: the backup "+d.backups)
+	onEveryInstallation(t, true, func(d *badDay) {
+		d.n1.stop()
+		d.goOn()
+		d.crashAll()
+		d.lose(d.n2, d.n3)
+		d.wantRepaired(d.n1, "recover", "--keep-newer")
+		wantText(d.t, d.saw, "WARNING: the backup "+d.backups)
+	})
 }
 
 func TestDrillDoctorOneSurvivorIsOld(t *testing.T) {
-	d := startBadDay(t, false)
-	d.restoreAfterRestart(d.n1)
-	d.lose(d.n2)
-	d.start(d.n3)
-	d.startBehind(d.n1)
-	d.n1.stop()
-	wantText(t, d.n1.run("recover").stderr, "n3 at "+d.n3.cluster+" has a later log")
-	d.n3.stop()
-	wantText(t, d.n1.run("recover").stderr, "member n3 at "+d.n3.cluster+" is ahead", "not confirmed")
-	d.start(d.n3)
-	d.wantRepaired(d.n1, "n3$ sudo -u kmsd kmsd recover --take-over", "setup --join")
-	d.wantNoRestart()
+	onEveryInstallation(t, false, func(d *badDay) {
+		d.restoreAfterRestart(d.n1)
+		d.lose(d.n2)
+		d.start(d.n3)
+		d.startBehind(d.n1)
+		d.n1.stop()
+		wantText(d.t, d.n1.run("recover").stderr, "n3 at "+d.n3.cluster+" has a later log")
+		d.n3.stop()
+		wantText(d.t, d.n1.run("recover").stderr, "member n3 at "+d.n3.cluster+" is ahead", "not confirmed")
+		d.start(d.n3)
+		d.wantRepaired(d.n1, "n3$ sudo kmsd recover --take-over", "setup --join")
+		d.wantNoRestart()
+	})
 }
 
 func TestDrillDoctorOnlyTheBackupIsLeft(t *testing.T) {
-	d := startBadDay(t, true)
-	d.goOn()
-	d.crashAll()
-	d.lose(d.n2, d.n3)
-	must(t, "deleting the data", 0, os.RemoveAll(d.n1.data))
-	d.gone = "all"
-	d.wantRepaired(d.n1, "--gone all", "--keep-api-ca --from-backup", "resume")
+	onEveryInstallation(t, true, func(d *badDay) {
+		d.goOn()
+		d.crashAll()
+		d.lose(d.n2, d.n3)
+		must(d.t, "deleting the data", 0, os.RemoveAll(d.n1.data))
+		d.gone = "all"
+		d.wantRepaired(d.n1, "--gone all", "--keep-api-ca --from-backup", "resume")
+	})
 }
 
 func TestDrillDoctorSealLost(t *testing.T) {
-	d := startBadDay(t, true)
-	d.goOn()
-	d.n1.stop()
-	for _, m := range d.members {
-		must(t, "deleting the seal", 0, os.Remove(m.seal))
-	}
-	d.gone = "seal"
-	d.wantRepaired(d.n1, "--gone seal", "--from-backup")
-	d.restartWith()
-	d.wantApplicationWorks()
-	d.wantLedger(d.ledger)
+	onEveryInstallation(t, true, func(d *badDay) {
+		d.goOn()
+		d.n1.stop()
+		d.loseSeals()
+		d.gone = "seal"
+		d.wantRepaired(d.n1, "--gone seal", "--from-backup")
+		d.restartWith()
+		d.wantApplicationWorks()
+		d.wantLedger(d.ledger)
+	})
 }
 
 func TestDrillDoctorTwoClusters(t *testing.T) {
-	d := startBadDay(t, false)
-	d.crashAll()
-	d.ok(d.n1.run("recover", "--keep-api-ca", "--yes"))
-	startAll(d.members...)
-	d.n1.id = d.n1.nodeID()
-	d.goOn()
-	supervise("the split to be reported", warns("two clusters are running"), d.members...)
-	d.wantRepaired(d.n1, "--keep-newer", "setup --join")
+	onEveryInstallation(t, false, func(d *badDay) {
+		d.crashAll()
+		d.ok(d.n1.run("recover", "--keep-api-ca", "--yes"))
+		startAll(d.members...)
+		d.n1.id = d.n1.nodeID()
+		d.goOn()
+		supervise("the split to be reported", warns("two clusters are running"), d.members...)
+		d.wantRepaired(d.n1, "--keep-newer", "setup --join")
+	})
 }
 
 func TestDrillDoctorIsCalmDuringRestarts(t *testing.T) {
-	d := startBadDay(t, true)
+	d := startBadDay(t, withKeyFile, true)
 	for _, m := range d.members {
 		d.ledger = append(d.ledger, m.write(1)...)
 		m.stop()
@@ -330,7 +367,7 @@ func TestDrillDoctorIsCalmDuringRestarts(t *testing.T) {
 }
 
 func TestDrillDoctorNamesAStarvedCPU(t *testing.T) {
-	d := startBadDay(t, false)
+	d := startBadDay(t, withKeyFile, false)
 	ctx, cancel := context.WithCancel(t.Context())
 	var throttle sync.WaitGroup
 	defer throttle.Wait()

@@ -4,9 +4,8 @@ package integration_test
 
 import (
 	"cmp"
-	"os"
+	"fmt"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -19,6 +18,8 @@ import (
 // An operator runs only what kmsd doctor and its commands print. It adds credentials and answers.
 type operator struct {
 	*deployment
+	installation
+	workstation *member
 	// gone is the answer to --gone, if that is asked. lost are the machines that no longer exist.
 	gone string
 	lost []*member
@@ -30,23 +31,8 @@ type operator struct {
 	mustRestart bool
 }
 
-// standIns replace sudo, kmsd setup and the system's tools. Like the real sudo, this one drops the credentials.
+// standIns replace the tools that only show something.
 const standIns = `set -o pipefail
-sudo() (
-	[[ $* == *--preserve-env=* ]] || unset AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_CA_BUNDLE
-	while [[ $1 == -* ]]; do
-		[[ $1 == -u ]] && shift
-		shift
-	done
-	"$@"
-)
-kmsd() {
-	case "$1 $2" in
-	"setup --init") set -- init "${@:3}" ;;
-	"setup --join") set -- join ${3//,/ } "$4" "$(cat)" "${@:6}" ;;
-	esac
-	"$PROGRAM" "$@"
-}
 journalctl() { :; }
 top() { :; }
 ssh() { :; }
@@ -58,26 +44,17 @@ var (
 	printedRepeat  = regexp.MustCompile(`(?m)^    ((?:kmsd|aws) .*)$`)
 	printedCustody = regexp.MustCompile(`(?m)^    (sudo kmsd .*)  # on (.*)$`)
 	printedToken   = regexp.MustCompile(`(?m)^kmsd1\.\S+$`)
+	asksForMove    = regexp.MustCompile(`(?s)Once the comparison is clean, move the object out.*aws s3 cp (\S+)`)
+	// sealIsMissed matches the messages of a command that has not opened a seal or a bucket as the service does.
+	sealIsMissed   = regexp.MustCompile(`seal cannot be used|running as root|seal\.env`)
 	asksForRepeats = regexp.MustCompile(`[Rr]un the commands above`)
 )
 
-// prepare does what precedes any accident: the operator has a copy of the API CA, and kmsd setup has marked each machine.
-func (o *operator) prepare() {
-	o.t.Cleanup(func() {
-		if o.t.Failed() || testing.Verbose() {
-			o.t.Logf("the operator's screen:\n%s", regexp.MustCompile(`(?m)^ok .*\n`).ReplaceAllString(o.saw, ""))
-		}
-	})
-	copied := filepath.Join(o.dir, "kmsd-ca.pem")
-	copyDir(o.t, o.root.APICAFile, copied)
-	o.root.APICAFile = copied
-	for _, m := range o.members {
-		o.markMachine(m)
+// showScreen logs what the operator has seen, except for doctor's passed checks.
+func (o *operator) showScreen() {
+	if o.t.Failed() || testing.Verbose() {
+		o.t.Logf("the operator's screen:\n%s", regexp.MustCompile(`(?m)^ok .*\n`).ReplaceAllString(o.saw, ""))
 	}
-}
-
-func (o *operator) markMachine(m *member) {
-	must(o.t, "writing cluster-id", 0, os.WriteFile(filepath.Join(m.dir, "cluster-id"), []byte(o.root.ClusterID+"\n"), 0o600))
 }
 
 // repair follows the advice that begins on a machine, until kmsd doctor is clean on every machine.
@@ -160,7 +137,9 @@ func (o *operator) machine(here *member, name string) *member {
 	case "this machine":
 		return here
 	case "the new machine":
-		return o.newMember()
+		return o.newMachine()
+	case "your workstation":
+		return o.workstation
 	case "a node that serves":
 		return o.alive()[0]
 	}
@@ -171,12 +150,28 @@ func (o *operator) machine(here *member, name string) *member {
 	return o.members[i]
 }
 
+// fillIn replaces the placeholders that only the operator can know.
+func (o *operator) fillIn(command string) string {
+	if o.store != nil {
+		command = strings.NewReplacer("STORE-PROFILE", "store", "STORE-URL", o.store.URL).Replace(command)
+	}
+	return strings.NewReplacer("RECOVERY-FILE", "recovery.txt", "NEW-KEY-FILE", "/media/other/seal.key").Replace(command)
+}
+
 // execute runs one command of a step, and what that prints. advice is the text that has the step.
 func (o *operator) execute(m *member, command, advice string) (ok bool) {
 	if strings.Contains(advice, "MEMBER:9500 stands for") {
 		command = strings.ReplaceAll(command, "MEMBER:9500", o.alive()[0].cluster)
 	}
+	command = o.fillIn(command)
 	switch {
+	case command == doctor.EditSettings:
+		o.editSeal(m)
+		return true
+	case command == doctor.FixRestart:
+		m.stop()
+		startAll(m)
+		return true
 	case strings.HasPrefix(command, "sudo systemctl stop"):
 		if m.runs() {
 			m.stop()
@@ -189,14 +184,15 @@ func (o *operator) execute(m *member, command, advice string) (ok bool) {
 	case strings.Contains(command, "-delete") && !strings.Contains(advice, "It can be discarded"):
 		o.t.Fatalf("a wipe is advised before a clean comparison:\n%s", advice)
 	}
-	out, ok := o.shell(m, strings.ReplaceAll(command, "RECOVERY-FILE", o.identity()))
+	out, ok := o.shell(m, command)
 	if !ok && strings.Contains(out, "pass --recovery-identity") {
-		out, ok = o.shell(m, command+" --recovery-identity "+o.identity())
+		out, ok = o.shell(m, command+" --recovery-identity recovery.txt")
 	}
 	if ok && strings.Contains(command, " setup ") {
-		o.markMachine(m)
-		startAll(m)
-		m.id = m.nodeID()
+		o.startNew(m)
+	}
+	if object := asksForMove.FindStringSubmatch(advice); object != nil && strings.Contains(out, "It can be discarded") {
+		o.mustRun(m, o.fillIn("aws s3 rm "+object[1]+" --profile STORE-PROFILE --endpoint-url STORE-URL")) // the workstation has its copy
 	}
 	if !strings.Contains(out, "--gone ") || o.gone == "" { // examine answers that question
 		o.follow(m, out)
@@ -227,22 +223,34 @@ func (o *operator) start(m *member) {
 	supervise(m.name+" to run", func(m *member) bool { _, ok := m.tryStatus(); return ok }, m)
 }
 
-// shell runs a command line on a machine, and answers yes or pastes the token. It returns the standard output, followed by the rest after a failure.
+// codeTimedOut is the exit code of timeout(1).
+const codeTimedOut = 124
+
+// shell runs a command line on a machine as a user who may use sudo, and answers yes or pastes the token.
+// It returns the standard output, followed by the rest after a failure.
 func (o *operator) shell(m *member, line string) (out string, ok bool) {
 	var stderr strings.Builder
-	cmd := exec.CommandContext(o.t.Context(), "bash", "-c", standIns+line)
+	cmd := exec.CommandContext(o.t.Context(), scripts+"/on", m.dir, "timeout", fmt.Sprint(commandTimeout.Seconds()),
+		"setpriv", "--reuid=drill", "--regid=drill", "--init-groups", "bash", "-c", standIns+o.completeSetup(m, line))
 	cmd.Stdin = strings.NewReader("yes\n")
 	if strings.Contains(line, "--token -") {
 		cmd.Stdin = strings.NewReader(o.token + "\n")
 	}
 	cmd.Stderr = &stderr
-	cmd.Env = append(slices.Clone(m.env), "PATH="+os.Getenv("PATH"), "HOME="+m.dir, "PROGRAM="+fastBinary, "KMSD_CONFIG="+m.config,
-		"AWS_ACCESS_KEY_ID="+o.root.AccessKeyID, "AWS_SECRET_ACCESS_KEY="+o.root.SecretAccessKey, "AWS_CA_BUNDLE="+o.root.APICAFile,
-		"AWS_DEFAULT_REGION=us-east-1", "AWS_EC2_METADATA_DISABLED=true")
+	cmd.Env = []string{
+		"HOME=" + home, "AWS_DEFAULT_REGION=us-east-1", "AWS_CA_BUNDLE=" + operatorCA,
+		"AWS_ACCESS_KEY_ID=" + o.root.AccessKeyID, "AWS_SECRET_ACCESS_KEY=" + o.root.SecretAccessKey,
+	}
 	stdout, err := cmd.Output()
 	o.token = cmp.Or(printedToken.FindString(string(stdout)), o.token)
 	o.ran += m.name + "$ " + line + "\n"
 	o.saw += "\n" + m.name + "$ " + line + "\n" + stderr.String() + string(stdout)
+	if cmd.ProcessState.ExitCode() == codeTimedOut {
+		o.t.Fatalf("the command does not end on %s: %s", m.name, line)
+	}
+	if found := sealIsMissed.FindString(stderr.String()); found != "" {
+		o.t.Fatalf("on %s, %s says %q", m.name, line, found)
+	}
 	if err == nil && strings.Contains(stderr.String()+string(stdout), doctor.RestartClients) {
 		o.mustRestart = true
 	}
@@ -250,4 +258,22 @@ func (o *operator) shell(m *member, line string) (out string, ok bool) {
 		return string(stdout) + stderr.String(), false
 	}
 	return string(stdout), true
+}
+
+func (o *operator) mustRun(m *member, line string) string {
+	o.t.Helper()
+	out, ok := o.shell(m, line)
+	if !ok {
+		o.t.Fatalf("the command fails on %s: %s", m.name, line)
+	}
+	return out
+}
+
+// wantCalmAdvice is the deployment's method for nodes on machines.
+func (o *operator) wantCalmAdvice(during string, members ...*member) {
+	o.t.Helper()
+	for _, m := range members {
+		out, _ := o.shell(m, "sudo kmsd doctor")
+		m.wantCalm(during, out)
+	}
 }

@@ -30,6 +30,9 @@ func setParallel() error {
 	return flag.Set("test.parallel", strconv.Itoa(parallelTests))
 }
 
+// runTests runs the tests once the binaries are built. The drill replaces it.
+var runTests = (*testing.M).Run
+
 func run(m *testing.M) int {
 	if err := setParallel(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -45,7 +48,7 @@ func run(m *testing.M) int {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
-	code := m.Run()
+	code := runTests(m)
 	if err := shared.end(); err != nil {
 		fmt.Fprintln(os.Stderr, "the shared cluster:", err)
 		return 1
