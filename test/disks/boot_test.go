@@ -151,7 +151,7 @@ func (s *site) checkOtherVolume() {
 	if code == 0 {
 		s.Fatal("the machine got the key of another volume")
 	}
-	contains(s.T, out, "no permission", "kmsd explain", "kms:EncryptionContext:kmsd:volume="+s.uuid("/root/other"))
+	contains(s.T, out, "may not decrypt", "kmsd explain", "kms:EncryptionContext:kmsd:volume="+s.uuid("/root/other"))
 }
 
 // addNofail lets the boot continue without the volume data. The mount must wait for the passphrase

@@ -40,9 +40,7 @@ func newHost(t *testing.T, binary string) *host {
 }
 
 func (h *host) boot() {
-	machine := h.image.Boot(h.T, h.options)
-	machine.Run(h.T, `sudo() { "$@"; }`)
-	h.machine = machine
+	h.machine = h.image.Boot(h.T, h.options)
 }
 
 func (h *host) run(command string) string {

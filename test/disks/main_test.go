@@ -53,7 +53,7 @@ func runAll(t *testing.T, tests map[string]func(*testing.T, *realcluster.Cluster
 // that kmsd's package recommends.
 func newImage(t *testing.T) *guest.Image {
 	t.Helper()
-	return guest.NewImage(t, "cryptsetup-bin", "e2fsprogs", "libtss2-esys-3.0.2-0", "libtss2-rc0", "postgresql", "mariadb-server", "mariadb-backup", "nats-server")
+	return guest.NewImage(t, "cryptsetup-bin", "e2fsprogs", "libtss2-esys-3.0.2-0", "libtss2-rc0", "postgresql", "mariadb-server", "mariadb-backup", "nats-server", "sudo")
 }
 
 // codeBlocks returns the contents of a text's code blocks in one language.

@@ -49,6 +49,7 @@ func testNode(t *testing.T, c *realcluster.Cluster) {
 	h.mountAsDoctorSays()
 	h.checkInvalidSettings()
 	h.clearTPM()
+	h.recoverWithTPM()
 	h.purge()
 }
 
@@ -96,7 +97,7 @@ func (h *host) checkDoctor() {
 	timedOut := regexp.MustCompile(`(?m)^\w+ +(seal|backups) .*(did not finish|deadline exceeded)|localhost: the node ran no checks`)
 	var out string
 	for range 10 {
-		out, _ = h.machine.Try(h.T, "kmsd doctor")
+		out, _ = h.machine.Try(h.T, "kmsd doctor | cat") // a terminal gets only the checks that did not pass
 		if !timedOut.MatchString(out) {
 			break
 		}
@@ -156,7 +157,7 @@ func (h *host) mountAsDoctorSays() {
 	out, _ := h.machine.Try(h.T, "kmsd config check --config /etc/kmsd/kmsd.yaml >/dev/null")
 	contains(h.T, out, says, "sudo mount /var/lib/kmsd")
 	out, _ = h.machine.Try(h.T, "kmsd doctor --config /etc/kmsd/kmsd.yaml")
-	fix := regexp.MustCompile(says + `\s+Next, on this machine:\s+(.*)`).FindStringSubmatch(out)
+	fix := regexp.MustCompile(says + `\.\s+Next, on this machine:\s+(.*)`).FindStringSubmatch(out)
 	if fix == nil {
 		h.Fatalf("kmsd doctor reports:\n%s", out)
 	}

@@ -36,6 +36,7 @@ func packDebian(t *testing.T, binary string) string {
 // install installs the package, which must not start anything. The data directory then gets a new
 // volume of its own.
 func (h *host) install() {
+	h.run(`printf "%s required pam_permit.so\n" auth account session >/etc/pam.d/sudo`) // the image ran no package's scripts
 	h.run("dpkg --install /root/kmsd.deb")
 	h.wantUnit("LoadState=loaded", "UnitFileState=disabled", "ActiveState=inactive")
 	h.run("mkfs.ext4 -q /dev/vdb && echo /dev/vdb /var/lib/kmsd ext4 defaults >>/etc/fstab && mount /var/lib/kmsd")

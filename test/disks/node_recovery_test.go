@@ -1,0 +1,40 @@
+//go:build slow
+
+package disks
+
+import (
+	"strings"
+
+	"github.com/kmsd/kmsd/internal/node/doctor"
+)
+
+// recoverWithTPM runs the commands that need the TPM's credential, in the form in which kmsd doctor prints them.
+// None gets the recovery identity, so each has to open the seal. It invalidates the spare passphrase.
+func (h *host) recoverWithTPM() {
+	printed := doctor.Host{Config: doctor.DefaultConfig, TPMFile: "/etc/kmsd/seal.cred"}
+	const backup = "/var/backups/kmsd/manual.backup"
+	h.run(printed.AsNode("backup create -o " + backup))
+	contains(h.T, h.run(printed.AsRoot("backup compare "+backup)), "It can be discarded")
+	contains(h.T, h.run(printed.AsRoot("restore "+backup+" --keep-newer --yes")), "The cluster is restored")
+	h.refused("with sudo", printed.AsNode("backup compare "+backup))
+	h.use()
+
+	h.run(doctor.FixStop)
+	contains(h.T, h.run(printed.AsRoot("recover --take-over --yes")), "was recovered on this node")
+	contains(h.T, h.run(printed.AsRoot("seal change --to credential:kmsd-seal")), "was resealed")
+	h.run(doctor.FixStart)
+	h.run(printed.AsNode("resume --yes"))
+	h.use()
+
+	// The second form is the one that earlier releases printed.
+	const compare = "backup compare /var/lib/kmsd/before-recovery"
+	const withSystemd = "sudo systemd-run --pipe --wait --uid=kmsd --property=LoadCredentialEncrypted=kmsd-seal:/etc/kmsd/seal.cred kmsd "
+	credentials := "AWS_ACCESS_KEY_ID=" + h.value(`access key id +(\S+)`) + " AWS_SECRET_ACCESS_KEY=" + h.value(`secret access key +(\S+)`) + " "
+	for _, command := range []string{credentials + printed.AsOperator(compare), withSystemd + compare + " --config " + doctor.DefaultConfig} {
+		out, _ := h.machine.Try(h.T, command+" --json") // the exit code is the verdict
+		contains(h.T, out, `"discardable"`)
+	}
+	if files := strings.TrimSpace(h.run("find /var/lib/kmsd /var/backups/kmsd -user root")); files != "" {
+		h.Errorf("these files belong to root:\n%s", files)
+	}
+}
