@@ -132,6 +132,9 @@ func copyRaftFiles(from, to string) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
+		if !entry.Type().IsRegular() { // root may be reading the directory of another user
+			return fmt.Errorf("%s has a symbolic link, %s: replace it with the file itself", from, entry.Name())
+		}
 		return os.Chmod(path, durable.FileMode)
 	})
 }

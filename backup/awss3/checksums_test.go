@@ -116,6 +116,14 @@ func TestAmazonKeepsItsChecksums(t *testing.T) {
 	}
 
 	w, s := openOnWire(t, "")
+	wantRoundTrip(t, s, 100)
+	w.served.Object("100")[0] ^= 1
+	w.alter = func(_ *http.Request, r *http.Response) { r.Header.Del("ETag") }
+	if _, err := read(t.Context(), s, "100"); err == nil {
+		t.Error("Amazon's checksum was hidden from the SDK")
+	}
+
+	w, s = openOnWire(t, "")
 	w.served.Imitate(bucket.R2)
 	if err := s.Check(t.Context()); err == nil || w.served.Asked("UploadPart") != 1 {
 		t.Errorf("after a 501 from Amazon: got %v and the requests %q", err, w.requests)

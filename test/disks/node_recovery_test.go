@@ -26,14 +26,12 @@ func (h *host) recoverWithTPM() {
 	h.run(printed.AsNode("resume --yes"))
 	h.use()
 
-	// The second form is the one that earlier releases printed.
+	// Earlier releases had systemd decrypt the credential, which must still work. --pipe would need D-Bus.
 	const compare = "backup compare /var/lib/kmsd/before-recovery"
-	const withSystemd = "sudo systemd-run --pipe --wait --uid=kmsd --property=LoadCredentialEncrypted=kmsd-seal:/etc/kmsd/seal.cred kmsd "
+	const withSystemd = "systemd-run --uid=kmsd -p Type=oneshot -p StandardOutput=file:/root/out -p LoadCredentialEncrypted=kmsd-seal:/etc/kmsd/seal.cred kmsd "
 	credentials := "AWS_ACCESS_KEY_ID=" + h.value(`access key id +(\S+)`) + " AWS_SECRET_ACCESS_KEY=" + h.value(`secret access key +(\S+)`) + " "
-	for _, command := range []string{credentials + printed.AsOperator(compare), withSystemd + compare + " --config " + doctor.DefaultConfig} {
-		out, _ := h.machine.Try(h.T, command+" --json") // the exit code is the verdict
-		contains(h.T, out, `"discardable"`)
-	}
+	contains(h.T, h.run(credentials+printed.AsOperator(compare)), "It can be discarded")
+	contains(h.T, h.run(withSystemd+compare+" --config "+doctor.DefaultConfig+" && cat /root/out"), "It can be discarded")
 	if files := strings.TrimSpace(h.run("find /var/lib/kmsd /var/backups/kmsd -user root")); files != "" {
 		h.Errorf("these files belong to root:\n%s", files)
 	}

@@ -31,8 +31,9 @@ type Environment struct {
 type Service interface {
 	// Do runs f with them, and adds to its error where the variables come from.
 	Do(f func() error) error
-	// IsRootsOwn reports whether a file is one that the service's user can neither read nor replace.
-	IsRootsOwn(path string) bool
+	// ForPIN returns the Service for an HSM whose PIN is in this file. If only root can read it, as for
+	// an offline spare, that is one that stays root.
+	ForPIN(path string) Service
 }
 
 // AsService runs f, which opens or calls a KMS, an HSM or a bucket, as the node's service would. e may be nil.

@@ -184,11 +184,11 @@ func (s *Seal) openHSM(env *Environment, create bool) (seal.Sealer, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, pinFile, _ := pkcs11.ParseURI(s.value)                  // parseSeal has checked it
-	if env.Service == nil || env.Service.IsRootsOwn(pinFile) { // such a PIN is an offline spare's
+	if env.Service == nil {
 		return sealer, nil
 	}
-	return serviceSealer{sealer, env}, nil
+	_, pinFile, _ := pkcs11.ParseURI(s.value) // parseSeal has checked it
+	return serviceSealer{sealer, &Environment{Service: env.Service.ForPIN(pinFile)}}, nil
 }
 
 // Advice tells the operator what the new node needs at each start.

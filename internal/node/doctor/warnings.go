@@ -67,7 +67,7 @@ var (
 	WarnSealOnDisk  = kind("seal-on-data-disk", Seal, Warning, "the seal's key file is on the data directory's file system", FixSeal)
 	WarnWeakSeal    = kind("weak-seal", Seal, Warning, "the seal's passphrase may be a comment", FixSeal)
 	WarnSpareLost   = kind("spare-seal-lost", Seal, Warning, "a spare seal that is not in this node's settings can no longer unseal it, because the root key was rotated or the node was recovered",
-		"kmsd seal change"+withConfig+" --to file:KEY-FILE --to passphrase:/dev/tty")
+		"sudo kmsd seal change"+withConfig+" --to file:KEY-FILE --to passphrase:/dev/tty")
 	WarnFIPSOnly  = kind("fips-only", Node, Warning, "this FIPS mode is not supported", "sudo systemctl edit kmsd && "+FixRestart)
 	WarnDevOrigin = kind("dev-origin", Node, Warning, "kmsd dev created this cluster and printed its root credential",
 		"kmsd init --data NEW-DIRECTORY --cluster-advertise HOST:9500 --seal file:NEW-KEY-FILE")

@@ -22,7 +22,7 @@ type Lock struct{ f *os.File }
 // The kernel releases the lock when the process exits for any reason. The lock is advisory and
 // local: it does not exclude another machine that mounts the same network file system.
 func LockDir(dir string) (*Lock, error) {
-	f, err := os.OpenFile(filepath.Join(dir, lockName), os.O_RDWR|os.O_CREATE, FileMode)
+	f, err := os.OpenFile(filepath.Join(dir, lockName), os.O_RDWR|os.O_CREATE|noFollow, FileMode)
 	if err != nil {
 		return nil, err
 	}

@@ -102,3 +102,16 @@ func TestUnlockWhileAChildHasTheFile(t *testing.T) {
 		}
 	}
 }
+
+// Root locks directories that belong to the service's user.
+func TestLockDirFollowsNoLink(t *testing.T) {
+	t.Parallel()
+	dir, target := t.TempDir(), filepath.Join(t.TempDir(), "target")
+	if err := os.Symlink(target, filepath.Join(dir, "lock")); err != nil {
+		t.Fatal(err)
+	}
+	_, lockErr := durable.LockDir(dir)
+	if _, err := os.Stat(target); lockErr == nil || !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("locking: %v; the link's target: %v", lockErr, err)
+	}
+}

@@ -16,6 +16,8 @@ const (
 	othersPermissions fs.FileMode = 0o077
 	// errLockHeld is the error of tryLock for a file that is locked already.
 	errLockHeld = unix.EWOULDBLOCK
+	// noFollow keeps root from creating the target of a link that a directory's owner has made.
+	noFollow = unix.O_NOFOLLOW
 )
 
 func tryLock(f *os.File) error {

@@ -14,6 +14,7 @@ const (
 	othersPermissions fs.FileMode = 0
 	// errLockHeld is the error of tryLock for a file that is locked already.
 	errLockHeld = windows.ERROR_LOCK_VIOLATION
+	noFollow    = 0
 
 	inUseTimeout  = 2 * time.Second
 	inUseInterval = 20 * time.Millisecond

@@ -3,6 +3,7 @@ package backupcmd
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
@@ -24,7 +25,7 @@ type nodeSeal struct {
 }
 
 // open opens the seals as the node's service does. The caller's variables stay the administrator's.
-func (n *nodeSeal) open(ctx context.Context, std *cli.Streams, op *target.Admin) (seal.Sealer, error) {
+func (n *nodeSeal) open(ctx context.Context, std *cli.Streams, op *target.Admin) (*seal.Any, error) {
 	if n.Seal == "" {
 		return nil, cli.Usagef("the node's seal is needed to read its files: add --config with the node's configuration")
 	}
@@ -37,15 +38,33 @@ func (n *nodeSeal) open(ctx context.Context, std *cli.Streams, op *target.Admin)
 	return node.OpenSeal(ctx, false)
 }
 
-// rootKey unseals the root key of the node in dataDir, which decrypts the backups created under it.
+// rootKey unseals the root key of the node in dataDir, which decrypts the backups created under it. It does
+// not use cluster.RootKey, which may finish a recovery, and would leave root's files in the directory.
 func (o *opener) rootKey(ctx context.Context, dataDir string) (*kmscrypto.Root, error) {
 	sealer, err := o.seal()
 	if err != nil {
 		return nil, err
 	}
-	root, err := cluster.RootKey(ctx, dataDir, sealer)
-	if err != nil {
+	var key []byte
+	keeping := new(seal.Any)
+	for _, one := range sealer.Seals {
+		keeping.Seals = append(keeping.Seals, keepingSealer{one, &key})
+	}
+	if err := cluster.CheckSeal(ctx, dataDir, keeping); err != nil {
 		return nil, fmt.Errorf("opening the root key of the node in %s: %w", dataDir, err)
 	}
-	return root, nil
+	return kmscrypto.ParseRoot(key)
+}
+
+// A keepingSealer keeps a copy of the last key that it has opened.
+type keepingSealer struct {
+	seal.Sealer
+	key *[]byte
+}
+
+// Open implements seal.Sealer.
+func (s keepingSealer) Open(ctx context.Context, sealed []byte, b seal.Binding) ([]byte, error) {
+	key, err := s.Sealer.Open(ctx, sealed, b)
+	*s.key = slices.Clone(key)
+	return key, err
 }

@@ -31,7 +31,7 @@ type opener struct {
 	// export returns a backup of the live state, and live its content. Each does its work once.
 	export func() ([]byte, error)
 	live   func() (*backupfile.Backup, error)
-	seal   func() (seal.Sealer, error)
+	seal   func() (*seal.Any, error)
 	// adviser returns the adviser for an opened source.
 	adviser func(s *source, live *backupfile.Backup) *adviser
 }
@@ -51,7 +51,7 @@ func newOpener(ctx context.Context, std *cli.Streams, op *target.Admin, flags *b
 	})
 	o.adviser = func(s *source, live *backupfile.Backup) *adviser { return newAdviser(std, op, flags, node, s, live) }
 	o.live = sync.OnceValues(o.readExport)
-	o.seal = sync.OnceValues(func() (seal.Sealer, error) { return node.open(ctx, std, op) })
+	o.seal = sync.OnceValues(func() (*seal.Any, error) { return node.open(ctx, std, op) })
 	o.keys.Fallbacks = append(o.keys.Fallbacks, func() (*kmscrypto.Root, error) { return o.currentRoot(), nil })
 	if node.Seal != "" {
 		o.keys.Fallbacks = append(o.keys.Fallbacks, func() (*kmscrypto.Root, error) { return o.rootKey(ctx, op.Data) })
@@ -108,7 +108,7 @@ func (o *opener) open(ctx context.Context, path string) (*source, error) {
 		b, err := o.keys.Open(path)
 		return &source{Backup: b, path: path}, err
 	}
-	stored, err := cluster.ReadState(ctx, path, o.currentRoot(), o.seal)
+	stored, err := cluster.ReadState(ctx, path, o.currentRoot(), func() (seal.Sealer, error) { return o.seal() })
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}

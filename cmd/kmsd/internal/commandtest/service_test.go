@@ -59,6 +59,26 @@ func TestBucketURLIsNotAMissingFile(t *testing.T) {
 	})
 }
 
+// Root compares directories that the service's user can change.
+func TestComparisonFollowsNoLinks(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		n.init()
+		n.serve()
+		copied, target := filepath.Join(n.dir, "copy"), fileWith(t, nil)
+		mustWork(t, errors.Join(os.MkdirAll(filepath.Join(copied, "raft"), 0o700), os.Chmod(target, 0o755)))
+		node, err := os.ReadFile(filepath.Join(n.data, "node.json"))
+		mustWork(t, errors.Join(err, os.WriteFile(filepath.Join(copied, "node.json"), node, 0o600)))
+		mustWork(t, os.Symlink(target, filepath.Join(copied, "raft", "raft.db")))
+
+		n.wantExit(cli.ExitFailed, "has a symbolic link, raft.db", "backup", "compare", copied)
+		if info, err := os.Stat(target); err != nil || info.Mode().Perm() != 0o755 || info.Size() != 0 {
+			t.Errorf("the link's target has changed: %v, %v", info, err)
+		}
+	})
+}
+
 func TestInitAndJoinOnNewVolumes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -132,5 +152,8 @@ func TestSealChangeCreatesTheServicesKeyFile(t *testing.T) {
 			t.Errorf("the key file belongs to %d, and the spare to %d", owner(key+".2"), owner(spare))
 		}
 		n.wantExit(cli.ExitOK, "sudo chown 54321 "+spare, "seal", "change", "--seal", "file:"+spare, "--to", "file:"+spare)
+		hidden := filepath.Join(n.dir, "hidden", "seal.key")
+		mustWork(t, os.Mkdir(filepath.Dir(hidden), 0o700))
+		n.wantExit(cli.ExitOK, "sudo chown 54321 "+hidden, "seal", "change", "--seal", "file:"+spare, "--to", "file:"+hidden)
 	})
 }

@@ -24,7 +24,7 @@ import (
 // privileges, and so do the other members.
 func (e *examination) checkMachine(ctx context.Context) error {
 	e.loadEnvironment(ctx) // only root can read the files
-	if err := machine.BecomeOwner(e.Config.Data); err != nil {
+	if err := machine.OwnerOf(e.Config.Data).Become(); err != nil {
 		return err
 	}
 	e.add(doctor.TimeSync())

@@ -101,8 +101,10 @@ func isIdentity(name string) bool {
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 
+func isProfileFile(name string) bool { return name == awsConfigFile || name == awsCredentialsFile }
+
 func isProfile(name string) bool {
-	return slices.Contains([]string{"AWS_PROFILE", "AWS_DEFAULT_PROFILE", awsConfigFile, awsCredentialsFile}, name)
+	return name == "AWS_PROFILE" || name == "AWS_DEFAULT_PROFILE" || isProfileFile(name)
 }
 
 func isCredential(name string) bool { return isIdentity(name) || isProfile(name) }
@@ -115,26 +117,24 @@ func isProxy(name string) bool {
 	return slices.Contains([]string{"HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY"}, strings.ToUpper(name))
 }
 
-// isForCluster is the family with which an administrator reaches a cluster. It leaves out a bucket's
-// endpoint and the switch for the instance role, without which requests would go to Amazon.
+// isForCluster is the family with which an administrator reaches a cluster. It leaves out the endpoints of
+// single services, the files that may have them, and the switch for the instance role. Without those,
+// requests could go to Amazon.
 func isForCluster(name string) bool {
-	isAWS := strings.HasPrefix(name, "AWS_") && name != "AWS_ENDPOINT_URL_S3" && name != "AWS_EC2_METADATA_DISABLED"
-	return isAWS || isProxy(name)
+	if strings.HasPrefix(name, "AWS_ENDPOINT_URL_") || isProfileFile(name) || name == "AWS_EC2_METADATA_DISABLED" {
+		return false
+	}
+	return strings.HasPrefix(name, "AWS_") || isProxy(name)
 }
 
 // awsFiles returns the AWS SDK's two files with profiles, for a user with these variables and this home directory.
 func (v variables) awsFiles(home string) variables {
 	files := variables{awsConfigFile: filepath.Join(home, ".aws/config"), awsCredentialsFile: filepath.Join(home, ".aws/credentials")}
-	maps.Copy(files, v.only(func(name string) bool { return files[name] != "" }))
+	maps.Copy(files, v.only(isProfileFile))
 	return files
 }
 
-// hasContent reports whether one of the variables names a file that is not empty.
-func (v variables) hasContent() bool {
-	for _, path := range v {
-		if info, err := os.Stat(path); err == nil && info.Size() > 0 {
-			return true
-		}
-	}
-	return false
+func hasContent(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Size() > 0
 }

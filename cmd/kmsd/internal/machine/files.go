@@ -99,7 +99,7 @@ func (u *User) MakeDir(dir string) error {
 	return nil
 }
 
-// isEmpty reports whether dir is empty, once it has lost the lost+found of a new file system.
+// isEmpty reports whether dir is empty. It first calls RemoveLostAndFound.
 func isEmpty(dir string) bool {
 	if RemoveLostAndFound(dir) != nil {
 		return false

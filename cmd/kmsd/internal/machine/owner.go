@@ -3,19 +3,32 @@ package machine
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/user"
 	"path/filepath"
 	"strconv"
 	"syscall"
 
+	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 	"github.com/kmsd/kmsd/internal/sys/harden"
 )
 
 // OwnerOf returns the owner of path if this process runs as root and that is another user, and otherwise nil.
-func OwnerOf(path string) *User {
-	info, err := os.Stat(path)
+func OwnerOf(path string) *User { return ownerBy(os.Stat(path)) }
+
+// NodeOwner is OwnerOf for the user who last ran the node in dataDir. That user cannot pass for root by
+// removing the node's file, or by replacing it with a link.
+func NodeOwner(dataDir string) *User {
+	info, err := os.Lstat(cluster.NodeFile(dataDir))
+	if err != nil {
+		return OwnerOf(dataDir)
+	}
+	return ownerBy(info, nil)
+}
+
+func ownerBy(info fs.FileInfo, err error) *User {
 	if os.Geteuid() != 0 || err != nil {
 		return nil
 	}
@@ -32,16 +45,15 @@ func OwnerOf(path string) *User {
 	return &User{Name: id, uid: int(stat.Uid), gid: int(stat.Gid), home: "/"}
 }
 
-// BecomeOwner makes a process that runs as root continue as the owner of a node's file. It then has the
-// node's permissions, and neither it nor an HSM's library can leave files that belong to root.
-func BecomeOwner(path string) error {
-	owner := OwnerOf(path)
-	if owner == nil {
+// Become makes a process that runs as root continue as u, unless u is nil. It then has the node's
+// permissions, and neither it nor an HSM's library can leave files that belong to root.
+func (u *User) Become() error {
+	if u == nil {
 		return nil
 	}
 	defer harden.Memory() // a change of IDs resets the dumpable flag
-	if err := errors.Join(syscall.Setgroups(owner.groups), syscall.Setgid(owner.gid), syscall.Setuid(owner.uid)); err != nil {
-		return fmt.Errorf("switching to the owner of %s: %w", path, err)
+	if err := errors.Join(syscall.Setgroups(u.groups), syscall.Setgid(u.gid), syscall.Setuid(u.uid)); err != nil {
+		return fmt.Errorf("switching to the user %s: %w", u.Name, err)
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 // TestBecomeOwner runs in a child process, because the change is permanent. Only root changes its user.
 func TestBecomeOwner(t *testing.T) {
 	if dir := os.Getenv("KMSD_TEST_OWNED_DIR"); dir != "" {
-		err := BecomeOwner(dir)
+		err := OwnerOf(dir).Become()
 		fmt.Printf("ids %d %d %d %v\n", os.Getuid(), os.Geteuid(), os.Getegid(), err)
 		os.Exit(0)
 	}

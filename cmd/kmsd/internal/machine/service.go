@@ -1,11 +1,18 @@
 package machine
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
+	"os"
+	"os/user"
+	"path/filepath"
+	"slices"
+	"strings"
 	"sync"
 
 	"golang.org/x/sys/unix"
@@ -17,11 +24,14 @@ import (
 	"github.com/kmsd/kmsd/internal/node/doctor"
 )
 
+// defaultUser is the user in the package's unit.
+const defaultUser = "kmsd"
+
 // A Service lets a command open the node's seals and buckets as the node's service does: as its user,
 // with its home directory and with the variables of its EnvironmentFile.
 //
-// The process has those variables only together with that user, during Do. Root must never act on them,
-// because they can name a file that the user may change, and such a file can name a program.
+// The process has those variables only together with that user, during Do. Root must never act on a file that
+// the user may change, because such a file can name a program.
 type Service struct {
 	std        *cli.Streams
 	configFile string
@@ -34,29 +44,35 @@ type Service struct {
 	callers, own variables
 	// usesCallersCredentials is set if the caller's AWS credentials replace the service's.
 	usesCallersCredentials bool
-	systemCAs              *x509.CertPool // nil unless the service has other ones than the caller
+	// rootsPIN is set for an HSM whose PIN only root can read.
+	rootsPIN  bool
+	systemCAs *x509.CertPool // nil unless the service has other ones than the caller
 
 	mu      sync.Mutex
 	active  int          // the number of calls of Do that have not returned
 	restore func() error // ends them
 }
 
-// FindService returns the service of a node. configFile and dataDir may be empty.
+// FindService returns the service of the node in dataDir. configFile may be empty.
 func FindService(std *cli.Streams, configFile, dataDir string, role Role) *Service {
 	s := readService(std, configFile, role)
-	// The data directory comes first, because its owner could replace the files in it. An empty machine
-	// may already have the service's AWS files.
-	paths := []string{s.file[awsConfigFile], s.file[awsCredentialsFile]}
-	if dataDir != "" {
-		paths = append([]string{dataDir, cluster.NodeFile(dataDir)}, paths...)
-	}
-	for _, path := range paths {
-		if s.user == nil {
-			s.user = OwnerOf(path)
-		}
-	}
+	s.user = s.findUser(dataDir)
 	s.chooseVariables(false)
 	return s
+}
+
+// findUser returns nil unless the caller is root, and the service has another user.
+func (s *Service) findUser(dataDir string) *User {
+	// The directory comes first, because its owner could replace the files in it.
+	owner := cmp.Or(OwnerOf(dataDir), NodeOwner(dataDir), OwnerOf(s.file[awsConfigFile]), OwnerOf(s.file[awsCredentialsFile]))
+	if owner != nil || os.Geteuid() != 0 || !s.HasFile() || Exists(cluster.NodeFile(dataDir)) {
+		return owner
+	}
+	// The machine has no node yet, or its volume is not mounted.
+	if account, err := user.Lookup(defaultUser); err == nil {
+		owner, _ = newUser(account) // the same lookup has just succeeded
+	}
+	return owner
 }
 
 // Service returns the service that runs as u.
@@ -69,8 +85,9 @@ func (u *User) Service(std *cli.Streams, configFile string, role Role) *Service 
 	return s
 }
 
-// ForRestore returns the service with which to read the bucket that --from-backup names. If the service has
-// no AWS credentials, that may be with root's own.
+// ForRestore returns the service with which to read the bucket that --from-backup names, which need not be the
+// node's. Credentials that are passed by hand apply unless the EnvironmentFile has a key. If neither has any,
+// root's own profiles do.
 func (s *Service) ForRestore() *Service {
 	reader := readService(s.std, s.configFile, s.role)
 	reader.user = s.user
@@ -188,9 +205,21 @@ func (s *Service) switchProcess() (restore func() error, err error) {
 	return restore, nil
 }
 
-// IsRootsOwn implements config.Service.
-func (s *Service) IsRootsOwn(path string) bool {
-	return s.user != nil && !s.user.controls(path) && s.user.CheckAccess(unix.R_OK, path) != nil
+// ForPIN implements config.Service.
+func (s *Service) ForPIN(path string) config.Service {
+	if s.user == nil || s.user.WhyOnlyRoot(unix.R_OK, path) == nil {
+		return s
+	}
+	root := readService(s.std, s.configFile, s.role)
+	root.own = maps.Clone(s.callers)
+	root.rootsPIN = true
+	for name, value := range s.file {
+		isUsersPath := func(part string) bool { return filepath.IsAbs(part) && s.user.controls(part) }
+		if !slices.ContainsFunc(filepath.SplitList(value), isUsersPath) {
+			root.own[name] = value
+		}
+	}
+	return root
 }
 
 // An explainedError is the failure of a seal or a bucket, with the origin of its variables.
@@ -199,7 +228,9 @@ type explainedError struct {
 	origin string
 }
 
-func (e explainedError) Error() string { return e.error.Error() + ". " + e.origin }
+func (e explainedError) Error() string {
+	return strings.TrimSuffix(e.error.Error(), ".") + ". " + e.origin
+}
 
 func (e explainedError) Unwrap() error { return e.error }
 
@@ -214,17 +245,23 @@ func (s *Service) explain(err error) error {
 
 func (s *Service) describeOrigin() string {
 	path := EnvironmentFile(s.configFile)
+	ran := "This ran"
+	if s.user != nil {
+		ran += " as the user " + s.user.Name + ","
+	}
 	switch {
 	case s.configFile == "":
-		return "This command needs the same environment variables as the server"
+		return ran + " without --config, so it needs the server's environment variables"
 	case errors.Is(s.fileErr, fs.ErrPermission):
 		return "This user cannot read the service's variables in " + path + ": run the command with sudo, as root"
 	case s.FileError() != nil:
 		return "The service's variables cannot be read: " + s.fileErr.Error()
+	case s.rootsPIN:
+		return "Only root can read the PIN, so this ran as root, without the variables in " + path + " that name the service's own files"
 	case s.usesCallersCredentials:
-		return "Your own AWS credentials were used. Without them, the command uses the service's, with the variables in " + path
+		return ran + " with the AWS credentials that you passed. Without those, it uses the service's, as in " + path
 	case !s.HasFile():
-		return "If the service needs variables for its seal or buckets, put them into " + path
+		return ran + " without " + path + ", where the variables for the seal and the buckets belong"
 	}
-	return "The variables for the seal and the buckets come from " + path
+	return ran + " with the variables in " + path
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"golang.org/x/sys/unix"
 
+	"github.com/kmsd/kmsd/internal/sys/durable"
 	"github.com/kmsd/kmsd/internal/test/testhost"
 )
 
@@ -110,18 +111,30 @@ func TestRootsOwnProfiles(t *testing.T) {
 		t.Error("the node's seal would be opened with root's profile")
 	}
 
+	if s := FindService(streams(), configWith(t, serviceKey+"AWS_CA_BUNDLE=/ca"), in.data, Checker); s.ForRestore().user == nil {
+		t.Error("the service's key would be used with root's profile")
+	}
+
 	roots := in.writeProfile(filepath.Join(in.dir, "root.conf"), 0)
+	setCallers(t, "AWS_SHARED_CREDENTIALS_FILE="+roots)
+	if s := FindService(streams(), configWith(t, "AWS_CONFIG_FILE="+roots), in.data, Repairer); s.user == nil {
+		t.Error("the service's profiles would be used as root")
+	}
 	setCallers(t, "AWS_CONFIG_FILE="+roots)
 	in.wantCallsAs(0, FindService(streams(), file, in.data, Repairer))
 
 	// The service's user could have put these in place, although it cannot read them.
 	hidden := in.writeProfile(filepath.Join(in.dir, "aws.conf"), serviceUID)
 	link := filepath.Join(in.data, "link")
-	mustWork(t, errors.Join(os.Chmod(hidden, 0), os.Symlink(roots, link)))
+	rootsLink := filepath.Join(in.dir, "link")
+	shared := in.writeProfile(filepath.Join(in.dir, "shared.conf"), 0)
+	mustWork(t, errors.Join(os.Chmod(hidden, 0), os.Symlink(roots, link), os.Symlink(hidden, rootsLink), os.Chmod(shared, 0o666)))
 	for _, list := range []string{
 		"AWS_CONFIG_FILE=" + hidden,
 		"AWS_CONFIG_FILE=" + link,
 		"AWS_CONFIG_FILE=" + hidden + " AWS_SHARED_CREDENTIALS_FILE=" + roots,
+		"AWS_CONFIG_FILE=" + rootsLink + " AWS_SHARED_CREDENTIALS_FILE=" + roots,
+		"AWS_CONFIG_FILE=" + shared + " AWS_SHARED_CREDENTIALS_FILE=" + roots,
 	} {
 		setCallers(t, list)
 		if s := FindService(streams(), file, in.data, Repairer); s.user == nil || s.ForRestore().user == nil {
@@ -144,5 +157,69 @@ func TestCanceledLookupEndsAsTheServicesUser(t *testing.T) {
 	cancel()
 	if found, err := cfg.Credentials.Retrieve(ctx); found.AccessKeyID != fmt.Sprint("uid", serviceUID) {
 		t.Errorf("got %q, %v", found.AccessKeyID, err)
+	}
+}
+
+// The service may have an instance role, and then nothing shows that it has credentials of its own.
+func TestAdministratorsKeyIsNotTheServices(t *testing.T) {
+	in := install(t)
+	setCallers(t, "AWS_ACCESS_KEY_ID=admin AWS_CA_BUNDLE=ca")
+	if own := FindService(streams(), configWith(t, ""), in.data, Administrator).own; own.has(isForCluster) {
+		t.Errorf("got %q", own.only(isForCluster))
+	}
+}
+
+func TestPINThatOnlyRootReads(t *testing.T) {
+	in := install(t)
+	setCallers(t, "")
+	roots, users := filepath.Join(in.dir, "pin"), filepath.Join(in.data, "pin")
+	mustWork(t, errors.Join(os.WriteFile(roots, nil, 0o600), os.Symlink(roots, users), os.Lchown(users, serviceUID, serviceUID)))
+	s := FindService(streams(), configWith(t, "HSM_A="+in.dir+"/hsm.conf HSM_B=/lib:"+in.data+"/lib"), in.data, Checker)
+	for pin, want := range map[string]string{
+		roots: fmt.Sprint(0, true, false),
+		users: fmt.Sprint(serviceUID, true, true),
+	} {
+		mustWork(t, s.ForPIN(pin).Do(func() error {
+			if got := fmt.Sprint(os.Geteuid(), os.Getenv("HSM_A") != "", os.Getenv("HSM_B") != ""); got != want {
+				t.Errorf("%s: the user and the two variables are %s, want %s", pin, got, want)
+			}
+			return nil
+		}))
+	}
+}
+
+// A command that stays root writes into the service's directories, so the service must not be able to cause that.
+func TestServiceCannotKeepACommandRoot(t *testing.T) {
+	in := install(t)
+	roots, own, link := filepath.Join(in.data, "roots"), filepath.Join(in.data, "own"), filepath.Join(in.data, "node.json")
+	mustWork(t, errors.Join(os.WriteFile(roots, nil, 0o600), os.WriteFile(own, nil, 0), os.Chown(own, serviceUID, serviceUID)))
+	if NodeOwner(in.data) == nil {
+		t.Fatal("without its file, the node is root's")
+	}
+	mustWork(t, errors.Join(os.Symlink(roots, link), os.Lchown(link, serviceUID, serviceUID)))
+	user := NodeOwner(in.data)
+	if user == nil {
+		t.Fatal("with a link, the node is root's")
+	}
+	if err := user.WhyOnlyRoot(unix.R_OK, own, link); err != nil {
+		t.Error(err)
+	}
+	if user.WhyOnlyRoot(unix.R_OK, roots) == nil {
+		t.Error("root's file needs no root")
+	}
+}
+
+func TestKeepOwner(t *testing.T) {
+	in := install(t)
+	others := t.TempDir()
+	mustWork(t, os.Chown(others, serviceUID+1, 0))
+	for dir, isGiven := range map[string]bool{in.data: true, in.dir: false, others: false} {
+		f, err := durable.Create(filepath.Join(dir, "undo"))
+		mustWork(t, err)
+		KeepOwner(f, in.data)
+		if owner := OwnerOf(f.Name()); (owner != nil) != isGiven {
+			t.Errorf("in %s, the file belongs to %v", dir, owner)
+		}
+		f.Abort()
 	}
 }

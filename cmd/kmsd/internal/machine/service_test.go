@@ -25,10 +25,14 @@ func mustWork(t *testing.T, err error) {
 	}
 }
 
+func isAWSOrProxy(name string) bool {
+	return (strings.HasPrefix(name, "AWS_") && name != "AWS_EC2_METADATA_DISABLED") || isProxy(name)
+}
+
 // setCallers replaces the process's variables for AWS and proxies with a list of NAME=VALUE.
 func setCallers(t *testing.T, list string) {
 	for name := range processVariables() {
-		if isForCluster(name) {
+		if isAWSOrProxy(name) {
 			t.Setenv(name, "")
 			mustWork(t, os.Unsetenv(name))
 		}
@@ -57,6 +61,10 @@ func TestVariablesOfTheService(t *testing.T) {
 		callers  = "AWS_ACCESS_KEY_ID=caller AWS_SECRET_ACCESS_KEY=c AWS_SESSION_TOKEN=t "
 		cluster  = "AWS_CA_BUNDLE=ca AWS_ENDPOINT_URL=cluster HTTPS_PROXY=office "
 	)
+	profiles, keys := filepath.Join(t.TempDir(), "config"), filepath.Join(t.TempDir(), "credentials")
+	mustWork(t, os.WriteFile(profiles, []byte("[profile p]\nregion=a\nendpoint_url=b\nca_bundle=c\n"), 0o600))
+	mustWork(t, os.WriteFile(keys, []byte("[default]\naws_access_key_id=service\n"), 0o600))
+	withProfiles, withKeys := "AWS_CONFIG_FILE="+profiles+" ", "AWS_SHARED_CREDENTIALS_FILE="+keys+" "
 	for name, c := range map[string]struct {
 		role               Role
 		file, caller, want string
@@ -70,7 +78,9 @@ func TestVariablesOfTheService(t *testing.T) {
 		"but not with a token":            {Checker, services, "AWS_SESSION_TOKEN=t AWS_PROFILE=p", services},
 		"nor with half of a key":          {Checker, "AWS_SECRET_ACCESS_KEY=s", "AWS_ACCESS_KEY_ID=caller", "AWS_SECRET_ACCESS_KEY=s"},
 		"a bucket's endpoint stays":       {Checker, services, callers + "AWS_ENDPOINT_URL_S3=s3", services + "AWS_ENDPOINT_URL_S3=s3"},
-		"nothing overrides a profile":     {Checker, "AWS_CONFIG_FILE=f", cluster + "AWS_REGION=r AWS_ENDPOINT_URL_S3=s3", "AWS_CONFIG_FILE=f"},
+		"nothing overrides a profile":     {Checker, withProfiles, "AWS_CA_BUNDLE=ca AWS_REGION=r AWS_ENDPOINT_URL_S3=s3", withProfiles},
+		"a key file has no endpoint":      {Administrator, withKeys, callers + "AWS_ENDPOINT_URL_KMS=kms", withKeys + "AWS_ENDPOINT_URL_KMS=kms"},
+		"a role on the admin socket":      {Client, "AWS_ENDPOINT_URL_KMS=kms", callers + cluster, "AWS_ENDPOINT_URL_KMS=kms"},
 		"nor the general endpoint":        {Checker, "AWS_ENDPOINT_URL=all", "AWS_ENDPOINT_URL_KMS=kms", "AWS_ENDPOINT_URL=all"},
 		"nor the Region":                  {Checker, "AWS_DEFAULT_REGION=a", "AWS_REGION=b", "AWS_DEFAULT_REGION=a"},
 		"nor the proxy":                   {Checker, "https_proxy=own", "HTTPS_PROXY=office NO_PROXY=*", "https_proxy=own"},
@@ -87,7 +97,7 @@ func TestVariablesOfTheService(t *testing.T) {
 			var got []string
 			mustWork(t, FindService(streams(), configWith(t, c.file), "", c.role).Do(func() error {
 				for name, value := range processVariables() {
-					if isForCluster(name) || isEndpoint(name) {
+					if isAWSOrProxy(name) {
 						got = append(got, name+"="+value)
 					}
 				}
@@ -103,6 +113,16 @@ func TestVariablesOfTheService(t *testing.T) {
 				t.Error("the caller has not got its variables back")
 			}
 		})
+	}
+}
+
+func TestOtherBucketByHand(t *testing.T) {
+	setCallers(t, "AWS_ACCESS_KEY_ID=caller AWS_REGION=r AWS_ENDPOINT_URL_S3=s3")
+	profiles := filepath.Join(t.TempDir(), "config")
+	mustWork(t, os.WriteFile(profiles, []byte("[profile seal]\nregion=a\nendpoint_url=b\n"), 0o600))
+	own := FindService(streams(), configWith(t, "AWS_CONFIG_FILE="+profiles), "", Checker).ForRestore().own
+	if own["AWS_ACCESS_KEY_ID"] != "caller" || own["AWS_REGION"] != "r" || own["AWS_ENDPOINT_URL_S3"] != "s3" {
+		t.Errorf("got %q", own.only(isAWSOrProxy))
 	}
 }
 
@@ -176,10 +196,10 @@ func TestSystemCAsOfTheService(t *testing.T) {
 func TestFailureNamesTheOriginOfTheVariables(t *testing.T) {
 	withFile, withoutFile := configWith(t, "AWS_REGION=r"), configWith(t, "")
 	for _, c := range []struct{ file, caller, want string }{
-		{withFile, "", "failed. The variables for the seal and the buckets come from " + EnvironmentFile(withFile)},
-		{withoutFile, "", "put them into " + EnvironmentFile(withoutFile)},
-		{withFile, "AWS_PROFILE=p", "Your own AWS credentials were used"},
-		{"", "", "the same environment variables as the server"},
+		{withFile, "", "failed. This ran with the variables in " + EnvironmentFile(withFile)},
+		{withoutFile, "", "without " + EnvironmentFile(withoutFile)},
+		{withFile, "AWS_PROFILE=p", "the AWS credentials that you passed"},
+		{"", "", "the server's environment variables"},
 		{withoutFile, "KMSD_POD_TOKEN_FILE=/token", ""},
 	} {
 		setCallers(t, c.caller)

@@ -3,6 +3,11 @@ package machine
 import (
 	"maps"
 	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/kmsd/kmsd/internal/sys/bounded"
 )
 
 // A Role says what the caller's own variables mean to a command. In every role, the EnvironmentFile
@@ -23,25 +28,35 @@ const (
 )
 
 // chooseVariables sets s.own. If the caller has chosen AWS files that only root can read, it gives up the
-// service's user. With mayDefault, root's default files count as chosen if the service has no credentials.
-func (s *Service) chooseVariables(mayDefault bool) {
-	s.usesCallersCredentials = s.role == Repairer && s.callers.passCredentials()
-	hasProfiles := s.file.has(isProfile) || (s.user != nil && s.file.awsFiles(s.user.home).hasContent())
-	hasCredentials := hasProfiles || s.file.has(isIdentity)
+// service's user. forRestore is as in ForRestore.
+func (s *Service) chooseVariables(forRestore bool) {
+	profiles := s.readProfiles()
+	hasCredentials := s.file.has(isCredential) || profiles != ""
+	mayBeByHand := s.role == Repairer || (forRestore && !s.file.has(isIdentity))
+	s.usesCallersCredentials = mayBeByHand && s.callers.passCredentials()
+
 	file := maps.Clone(s.file)
+	s.own = maps.Clone(s.callers)
 	if s.usesCallersCredentials {
 		file.drop(isIdentity)
 		file.drop(s.callers.namesProfile)
+		profiles = "" // what is passed with the credentials overrides a profile, as for any AWS client
+	} else if hasCredentials {
+		s.own.drop(isCredential)
 	}
-	s.own = s.callersRest(hasProfiles)
+	if !s.usesCallersCredentials && s.areForCluster(hasCredentials) {
+		s.own.drop(isForCluster)
+	}
+	s.own.dropOverriding(file, profiles)
 	maps.Copy(s.own, file)
 
-	callerChooses := s.usesCallersCredentials || (mayDefault && !hasCredentials)
-	if s.user != nil && callerChooses && !file.has(isProfile) && s.needsRoot() {
+	callerChooses := s.usesCallersCredentials || (forRestore && !hasCredentials)
+	switch {
+	case s.user == nil:
+	case callerChooses && s.needsRoot(file):
 		s.user = nil
 		maps.Copy(s.own, s.own.awsFiles(s.callers["HOME"])) // the very files that were checked
-	}
-	if s.user != nil {
+	default:
 		maps.Copy(s.own, s.own.awsFiles(s.user.home)) // the SDK looks up the home directory only when the process starts
 		maps.Copy(s.own, variables{"HOME": s.user.home, "USER": s.user.Name, "LOGNAME": s.user.Name})
 		maps.Copy(s.own, file)
@@ -49,41 +64,49 @@ func (s *Service) chooseVariables(mayDefault bool) {
 	s.addSystemCAs()
 }
 
-// callersRest returns those of the caller's variables that neither override nor mix with the service's.
-func (s *Service) callersRest(hasProfiles bool) variables {
-	rest := maps.Clone(s.callers)
-	switch {
-	case s.usesCallersCredentials:
-	case hasProfiles: // a variable would override the profile's setting
-		rest.drop(isForCluster)
-		rest.drop(isEndpoint)
-	case s.areForCluster():
-		rest.drop(isForCluster)
-	case s.file.has(isIdentity):
-		rest.drop(isCredential)
+// readProfiles returns the text of the service's AWS files, only to see which settings they have.
+func (s *Service) readProfiles() (text string) {
+	files := s.file.only(isProfileFile)
+	if s.user != nil {
+		files = s.file.awsFiles(s.user.home)
 	}
-	for _, f := range []family{isProxy, isRegion} {
-		if s.file.has(f) {
-			rest.drop(f)
+	for _, path := range files {
+		if hasContent(path) { // and so it is no pipe
+			content, _ := bounded.ReadFile(path, bounded.DefaultLimit) // the SDK reports what matters
+			text += string(content)
 		}
 	}
-	if s.file["AWS_ENDPOINT_URL"] != "" { // the endpoint of a single service would override it
-		rest.drop(isEndpoint)
+	return text
+}
+
+// dropOverriding drops the variables that would override a setting of the service, although they have another
+// name. An endpoint stays if the service has none, because the request would otherwise go to Amazon.
+func (v variables) dropOverriding(file variables, profiles string) {
+	if file.has(isProxy) {
+		v.drop(isProxy)
 	}
-	return rest
+	if file.has(isRegion) || strings.Contains(profiles, "region") {
+		v.drop(isRegion)
+	}
+	if file["AWS_ENDPOINT_URL"] != "" || strings.Contains(profiles, "endpoint_url") {
+		v.drop(isEndpoint)
+	}
+	if strings.Contains(profiles, "ca_bundle") {
+		delete(v, "AWS_CA_BUNDLE")
+	}
 }
 
 // areForCluster reports whether the caller's variables are an administrator's, and not the service's.
-func (s *Service) areForCluster() bool {
+func (s *Service) areForCluster(serviceHasCredentials bool) bool {
 	const keyID = "AWS_ACCESS_KEY_ID"
-	switch {
-	case s.file.has(isIdentity):
-		hasOtherKey := s.callers[keyID] != "" && s.callers[keyID] != s.file[keyID]
-		return hasOtherKey || s.role == Client || s.role == Administrator
-	case s.role == Administrator: // a caller who is the service's user, without a file, has the service's variables
-		return s.user != nil || s.file.has(isForCluster)
+	serviceHasOwn := serviceHasCredentials || s.file.has(isForCluster) || s.file.has(isEndpoint)
+	switch s.role {
+	case Administrator: // a caller who is the service's user, as in a pod, may have the service's variables
+		return serviceHasOwn || s.user != nil
+	case Client:
+		return serviceHasOwn
 	}
-	return false
+	return serviceHasCredentials && s.callers[keyID] != "" && s.callers[keyID] != s.file[keyID]
 }
 
 // passCredentials reports whether the variables select AWS credentials.
@@ -93,25 +116,25 @@ func (v variables) passCredentials() bool {
 
 // namesProfile reports whether a variable selects a profile, or a file that has some.
 func (v variables) namesProfile(name string) bool {
-	if name == awsConfigFile || name == awsCredentialsFile {
-		return variables{name: v[name]}.hasContent()
+	if isProfileFile(name) {
+		return hasContent(v[name])
 	}
 	return isProfile(name) && v[name] != ""
 }
 
 // needsRoot reports whether the caller's AWS configuration has a file that only root can read, and none
-// that the service's user could make name a program.
-func (s *Service) needsRoot() bool {
+// that the service's user could make name a program. file has the service's variables that apply.
+func (s *Service) needsRoot(file variables) bool {
 	profiles := slices.Collect(maps.Values(s.own.awsFiles(s.callers["HOME"])))
-	if slices.ContainsFunc(profiles, s.user.controls) {
+	if file.has(isProfile) || slices.ContainsFunc(profiles, s.user.controls) {
 		return false
 	}
 	needed := []string{s.own["AWS_WEB_IDENTITY_TOKEN_FILE"]}
-	if s.file["AWS_CA_BUNDLE"] == "" {
+	if file["AWS_CA_BUNDLE"] == "" {
 		needed = append(needed, s.own["AWS_CA_BUNDLE"])
 	}
 	if !s.own.has(isIdentity) {
 		needed = append(needed, profiles...)
 	}
-	return slices.ContainsFunc(needed, s.IsRootsOwn)
+	return s.user.WhyOnlyRoot(unix.R_OK, needed...) != nil
 }

@@ -4,15 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/user"
-	"path/filepath"
-	"slices"
 	"strconv"
-	"syscall"
-
-	"golang.org/x/sys/unix"
 )
 
 // A User is the user that the service runs as.
@@ -80,45 +74,4 @@ func (u *User) enter() (restore func() error, err error) {
 		return nil, fmt.Errorf("switching to the user %s: %w", u.Name, err)
 	}
 	return restore, nil
-}
-
-// CheckAccess returns an error if one of the paths exists, and u lacks this access to it, as in access(2).
-func (u *User) CheckAccess(mode uint32, paths ...string) error {
-	paths = slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return !Exists(path) })
-	return u.Do(func() error {
-		for _, path := range paths {
-			if err := unix.Access(path, mode); errors.Is(err, fs.ErrPermission) {
-				return fmt.Errorf("%s: %w", path, err)
-			}
-		}
-		return nil
-	})
-}
-
-// controls reports whether u may be able to change a file, or a directory on the way to it.
-func (u *User) controls(path string) bool {
-	absolute, err := filepath.Abs(path)
-	if err != nil {
-		return true
-	}
-	resolved, err := filepath.EvalSymlinks(ExistingAncestor(absolute))
-	if err != nil {
-		return true
-	}
-	for _, path := range []string{absolute, resolved} {
-		for ; path != filepath.Dir(path); path = filepath.Dir(path) {
-			if info, err := os.Lstat(path); err == nil && u.mayChange(info) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-func (u *User) mayChange(info fs.FileInfo) bool {
-	stat := info.Sys().(*syscall.Stat_t)
-	inGroup := int(stat.Gid) == u.gid || slices.Contains(u.groups, int(stat.Gid))
-	isShared := info.Mode()&0o002 != 0 || (inGroup && info.Mode()&0o020 != 0)
-	modeCounts := info.Mode()&(fs.ModeSymlink|fs.ModeSticky|fs.ModeDevice) == 0
-	return int(stat.Uid) == u.uid || (isShared && modeCounts)
 }

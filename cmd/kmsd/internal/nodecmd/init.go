@@ -13,6 +13,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/fsm"
@@ -92,19 +93,11 @@ func (c *Init) createOrRestore(ctx context.Context, std *cli.Streams) error {
 	if err := config.CheckEmptyDir(c.Config.Data); err != nil { // before the seal creates a key file
 		return err
 	}
-	service := newNodesService(ctx, std, c.ConfigFile.Config, &c.Config)
+	c.Config.SetEnvironment(settings.Environment(std))
 	if c.restores() {
-		return c.restore(ctx, std, service)
+		return c.restore(ctx, std)
 	}
 	return c.create(ctx, std)
-}
-
-// newNodesService gives cfg the environment of a node that is being created. The data directory says
-// nothing about its user, because the node will belong to the caller.
-func newNodesService(ctx context.Context, std *cli.Streams, configFile string, cfg *config.Config) *machine.Service {
-	service := machine.FindService(std, configFile, "", machine.Repairer)
-	service.Apply(ctx, cfg)
-	return service
 }
 
 // credentialsPrinted is hit after the credentials are printed and before they become valid.

@@ -13,7 +13,7 @@ import (
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/apitls"
@@ -63,8 +63,8 @@ type restoreResult struct {
 }
 
 // restore creates a single-node cluster from a backup.
-func (c *Init) restore(ctx context.Context, std *cli.Streams, service *machine.Service) error {
-	b, err := c.openBackup(ctx, std, service, c.Config.Cluster.HoldVersion)
+func (c *Init) restore(ctx context.Context, std *cli.Streams) error {
+	b, err := c.openBackup(ctx, std, settings.Environment(std), c.Config.Cluster.HoldVersion)
 	if err != nil {
 		return err
 	}
@@ -96,13 +96,13 @@ func (c *Init) announceRestored(std *cli.Streams, out *restoreResult) error {
 	return c.showRestored(std, out)
 }
 
-// openBackup finds, decrypts and checks the backup.
-func (r *restoreFlags) openBackup(ctx context.Context, std *cli.Streams, service *machine.Service, holdVersion bool) (*backupfile.Backup, error) {
+// openBackup finds, decrypts and checks the backup. env is for buckets.
+func (r *restoreFlags) openBackup(ctx context.Context, std *cli.Streams, env *config.Environment, holdVersion bool) (*backupfile.Backup, error) {
 	keys, err := r.Keys()
 	if err != nil {
 		return nil, err
 	}
-	b, err := chooseBackup(ctx, std, service.ForRestore().Environment(), keys, r.FromBackup)
+	b, err := chooseBackup(ctx, std, env, keys, r.FromBackup)
 	if err != nil {
 		return nil, err
 	}

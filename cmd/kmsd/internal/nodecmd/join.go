@@ -12,6 +12,7 @@ import (
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
@@ -63,7 +64,7 @@ func (c *Join) Run(ctx context.Context, std *cli.Streams) error {
 	if err := machine.RemoveLostAndFound(c.Config.Data); err != nil {
 		return fmt.Errorf("joining the cluster: %w", err)
 	}
-	newNodesService(ctx, std, c.ConfigFile.Config, &c.Config)
+	c.Config.SetEnvironment(settings.Environment(std))
 	sealer, err := c.Config.OpenSeal(ctx, true)
 	if err != nil {
 		return err

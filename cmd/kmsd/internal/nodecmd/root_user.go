@@ -24,15 +24,15 @@ import (
 // becomeNodeUser makes root continue as the user who last ran the node, who could not use root's files.
 // If only root can use one of the seals, such as an offline spare, it warns instead.
 func becomeNodeUser(std *cli.Streams, dataDir string, seals config.Seals) error {
-	owner := machine.OwnerOf(cluster.NodeFile(dataDir))
+	owner := machine.NodeOwner(dataDir)
 	if owner == nil {
 		return nil
 	}
-	if why := owner.CheckAccess(unix.R_OK, seals.Files()...); why != nil {
+	if why := owner.WhyOnlyRoot(unix.R_OK, seals.Files()...); why != nil {
 		warnOfRoot(std, dataDir, owner, why)
 		return nil
 	}
-	return machine.BecomeOwner(cluster.NodeFile(dataDir))
+	return owner.Become()
 }
 
 func warnOfRoot(std *cli.Streams, dataDir string, owner *machine.User, why error) {
@@ -52,7 +52,7 @@ func (c *Server) dropRoot(ctx context.Context, log *slog.Logger, std *cli.Stream
 		return nil
 	}
 	log.Info("the node runs as the owner of its files instead of root", "name", owner.Name)
-	return machine.BecomeOwner(cluster.NodeFile(c.Config.Data))
+	return owner.Become()
 }
 
 // firstUnprivilegedPort is the lowest port on which every user may listen.

@@ -129,7 +129,7 @@ func (c *sealChangeCmd) change(ctx context.Context, std *cli.Streams, service *m
 	}
 	var to seal.Sealer
 	losesSpare := len(seals) < cluster.SealCount(c.Config.Data)
-	changer := sealChanger{machine.OwnerOf(cluster.NodeFile(c.Config.Data)), c.Config.Data, seals}
+	changer := sealChanger{machine.NodeOwner(c.Config.Data), c.Config.Data, seals}
 	out.NodeID, err = c.reseal(ctx, std, service, changer, func() (_ seal.Sealer, err error) {
 		if err := changer.createKeyFile(); err != nil {
 			return nil, err

@@ -12,8 +12,8 @@ import (
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
-// A sealChanger is root, changing the seal of a node that belongs to another user. If owner is nil, the
-// caller is the node's user, and needs none of this.
+// A sealChanger chooses the user for each step when root changes the seal of another user's node.
+// owner is that user. It is nil if the caller runs the node, and then no step changes the user.
 type sealChanger struct {
 	owner   *machine.User
 	dataDir string
@@ -62,14 +62,17 @@ func (c sealChanger) do(std *cli.Streams, old config.Seals, change func() error)
 		}
 	}
 	files := append(old.Files(), c.targets.Files()...)
-	why := errors.Join(c.owner.CheckAccess(unix.R_OK, files...), c.owner.CheckAccess(unix.W_OK, dirs...))
+	why := errors.Join(c.owner.WhyOnlyRoot(unix.R_OK, files...), c.owner.WhyOnlyRoot(unix.W_OK, dirs...))
 	if why == nil {
 		return c.owner.Do(change)
 	}
 	warnOfRoot(std, c.dataDir, c.owner, why)
+	if err := change(); err != nil {
+		return err
+	}
 	if first := c.targets[0]; first.Kind == config.SealFile && c.owner.CheckAccess(unix.R_OK, first.Path()) != nil {
-		fmt.Fprintf(std.Err, "The service must be able to read its new key file: sudo chown %s %s\n",
+		fmt.Fprintf(std.Err, "Warning: the service cannot read its new key file. Let it enter the file's directory, and run: sudo chown %s %s\n",
 			safetext.ShellWord(c.owner.Name), safetext.ShellWord(first.Path()))
 	}
-	return change()
+	return nil
 }

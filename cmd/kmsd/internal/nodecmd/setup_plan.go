@@ -78,14 +78,14 @@ func (s *setupRun) checkAction(ctx context.Context) (err error) {
 	case s.clusterID != "":
 		return nil
 	case s.restores():
-		service := machine.FindService(s.std, s.ConfigPath, "", machine.Checker)
+		var env *config.Environment
 		if slices.ContainsFunc(s.FromBackup, isBucket) { // only the service's user may read it
 			if err := s.findService(ctx); err != nil {
 				return err
 			}
-			service = s.service
+			env = s.service.ForRestore().Environment()
 		}
-		s.backup, err = s.openBackup(ctx, s.std, service, s.Config.Cluster.HoldVersion)
+		s.backup, err = s.openBackup(ctx, s.std, env, s.Config.Cluster.HoldVersion)
 		return err
 	}
 	if err := s.initCommand().Validate(); err != nil {
