@@ -36,3 +36,18 @@ func (h *host) recoverWithTPM() {
 		h.Errorf("these files belong to root:\n%s", files)
 	}
 }
+
+// checkEnvironmentFile follows doctor's advice for a seal.env that is created after the setup, and then loses the file.
+func (h *host) checkEnvironmentFile() {
+	const unused = "the unit does not load this file"
+	doctorSays := func() string { return h.run("kmsd doctor 2>&1 | cat; true") }
+	h.run("install -m 600 /dev/null /etc/kmsd/seal.env")
+	contains(h.T, doctorSays(), unused, "sudo kmsd setup")
+	h.run("sudo kmsd setup" + slowly)
+	if out := doctorSays(); strings.Contains(out, unused) {
+		h.Errorf("kmsd doctor reports:\n%s", out)
+	}
+	h.run("mv /etc/kmsd/seal.env /root")
+	contains(h.T, doctorSays(), "systemd would not start the node")
+	h.run("sudo install -m 600 /root/seal.env /etc/kmsd/seal.env")
+}

@@ -34,6 +34,7 @@ func testNode(t *testing.T, c *realcluster.Cluster) {
 	h.checkSandbox()
 	h.joinSecondNode()
 	h.checkDoctor()
+	h.checkEnvironmentFile()
 	h.run("systemctl kill --signal KILL second") // it has no vote
 	h.upgrade()
 	h.kill("KILL")

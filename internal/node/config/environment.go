@@ -53,15 +53,17 @@ func (e *Environment) OpenBucket(ctx context.Context, url string) (store *awss3.
 	return store, err
 }
 
-// A serviceSealer is a KMS or HSM seal that is called as the node's service.
-type serviceSealer struct {
+// Around returns a seal that makes each call of s through run, which can change the process's user.
+func Around(s seal.Sealer, run func(func() error) error) seal.Sealer { return aroundSealer{s, run} }
+
+type aroundSealer struct {
 	seal.Sealer
-	env *Environment
+	run func(func() error) error
 }
 
 // Seal implements seal.Sealer.
-func (s serviceSealer) Seal(ctx context.Context, rootKey []byte, b seal.Binding) (sealed []byte, err error) {
-	err = s.env.AsService(func() (err error) {
+func (s aroundSealer) Seal(ctx context.Context, rootKey []byte, b seal.Binding) (sealed []byte, err error) {
+	err = s.run(func() (err error) {
 		sealed, err = s.Sealer.Seal(ctx, rootKey, b)
 		return err
 	})
@@ -69,8 +71,8 @@ func (s serviceSealer) Seal(ctx context.Context, rootKey []byte, b seal.Binding)
 }
 
 // Open implements seal.Sealer.
-func (s serviceSealer) Open(ctx context.Context, sealed []byte, b seal.Binding) (rootKey []byte, err error) {
-	err = s.env.AsService(func() (err error) {
+func (s aroundSealer) Open(ctx context.Context, sealed []byte, b seal.Binding) (rootKey []byte, err error) {
+	err = s.run(func() (err error) {
 		rootKey, err = s.Sealer.Open(ctx, sealed, b)
 		return err
 	})

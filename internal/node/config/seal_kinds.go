@@ -172,7 +172,7 @@ func (s *Seal) openKMS(ctx context.Context, env *Environment) (seal.Sealer, erro
 	if err != nil {
 		return nil, err
 	}
-	return &kmsSealer{serviceSealer{sealer, env}, s}, nil
+	return &kmsSealer{Around(sealer, env.AsService), s}, nil
 }
 
 func (s *Seal) openHSM(env *Environment, create bool) (seal.Sealer, error) {
@@ -188,7 +188,7 @@ func (s *Seal) openHSM(env *Environment, create bool) (seal.Sealer, error) {
 		return sealer, nil
 	}
 	_, pinFile, _ := pkcs11.ParseURI(s.value) // parseSeal has checked it
-	return serviceSealer{sealer, &Environment{Service: env.Service.ForPIN(pinFile)}}, nil
+	return Around(sealer, env.Service.ForPIN(pinFile).Do), nil
 }
 
 // Advice tells the operator what the new node needs at each start.

@@ -140,14 +140,8 @@ func TestSealChangeCreatesTheServicesKeyFile(t *testing.T) {
 		if owner(key) != service {
 			t.Errorf("the key file belongs to %d", owner(key))
 		}
-		mustWork(t, filepath.WalkDir(n.data, func(path string, _ fs.DirEntry, err error) error {
-			if owner(path) != service {
-				t.Errorf("%s belongs to %d", path, owner(path))
-			}
-			return err
-		}))
 
-		n.wantExit(cli.ExitOK, "running as root", "seal", "change", "--to", "file:"+key+".2", "--to", "file:"+spare)
+		n.wantExit(cli.ExitOK, "", "seal", "change", "--to", "file:"+key+".2", "--to", "file:"+spare)
 		if owner(key+".2") != service || owner(spare) != 0 {
 			t.Errorf("the key file belongs to %d, and the spare to %d", owner(key+".2"), owner(spare))
 		}
@@ -155,5 +149,12 @@ func TestSealChangeCreatesTheServicesKeyFile(t *testing.T) {
 		hidden := filepath.Join(n.dir, "hidden", "seal.key")
 		mustWork(t, os.Mkdir(filepath.Dir(hidden), 0o700))
 		n.wantExit(cli.ExitOK, "sudo chown 54321 "+hidden, "seal", "change", "--seal", "file:"+spare, "--to", "file:"+hidden)
+		n.wantExit(cli.ExitOK, "", "recover", "--yes", "--seal", "file:"+hidden)
+		mustWork(t, filepath.WalkDir(n.data, func(path string, _ fs.DirEntry, err error) error {
+			if owner(path) != service {
+				t.Errorf("%s belongs to %d", path, owner(path))
+			}
+			return err
+		}))
 	})
 }

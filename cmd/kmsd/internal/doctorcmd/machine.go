@@ -74,6 +74,15 @@ func (e *examination) loadEnvironment(ctx context.Context) {
 	}
 	c.SetEnvironment(env)
 	e.hasEnvironment, e.environmentErr = service.HasFile(), service.FileError()
+	for _, flaw := range service.Flaws() {
+		e.add(doctor.Node.Warn(flaw, nil, "sudoedit "+safetext.ShellWord(machine.EnvironmentFile(file))))
+	}
+	switch err := machine.NewHost(e.std.Getenv("PATH")).CheckEnvironmentFile(ctx, file); {
+	case errors.Is(err, machine.ErrEnvironmentMissing):
+		e.add(doctor.Node.Fail("systemd would not start the node", err, "sudo install -m 600 YOUR-COPY "+safetext.ShellWord(machine.EnvironmentFile(file))))
+	case err != nil:
+		e.add(doctor.Node.Warn("the service does not get the variables with which this command checks it", err, e.host().AsRoot("setup")))
+	}
 }
 
 // checkIdleMachine checks a machine before setup, or with a stopped node.

@@ -111,12 +111,15 @@ func (e *examination) checkSeals(ctx context.Context, hasNode bool) {
 		e.add(doctor.Seal.Skip("a seal is tried only when the node starts", why, doctor.FixStart))
 	}
 	seals, _ := e.Config.Seals() // checkSettings has parsed them
+	isLocal := func(s *config.Seal) bool { return s.Kind != config.SealAWSKMS && s.Kind != config.SealPKCS11 }
 	opens := func(s *config.Seal) bool { return !s.Interactive() && s.Check(ctx) == nil }
 	switch untried := strings.Count(notes.String(), "\n"); {
 	case err != nil && slices.ContainsFunc(seals, opens):
 		e.add(doctor.Seal.Fail("a seal or an HSM does not work", err, doctor.ShowSettings))
 	case errors.Is(err, fs.ErrNotExist) && e.host().SealSecret != "":
 		e.add(sealFailure("this pod has no key from the Secret "+e.host().SealSecret, nil))
+	case err != nil && errors.Is(e.environmentErr, fs.ErrPermission) && !seals.All(isLocal): // the seal need not be lost
+		e.add(doctor.Node.Fail("a seal or an HSM does not work without the service's variables", err, doctor.RunHere))
 	case err != nil:
 		e.add(sealFailure("a seal or an HSM does not work", err))
 	case untried == 0:

@@ -52,15 +52,9 @@ func (h Host) DecryptFile(ctx context.Context, name, path string) ([]byte, error
 // credentialFile returns the file from which the node's unit loads an encrypted credential, or "". It asks
 // the unit, so that the node's settings cannot make root decrypt what the service would not get.
 func (h Host) credentialFile(ctx context.Context, name, configFile string) (path string) {
-	configFile, err := filepath.Abs(configFile)
-	if err != nil || h.FindUnit(ctx, configFile) != UnitInstalled {
-		return ""
-	}
-	unit, _ := h.run(ctx, nil, "systemctl", "cat", UnitName) // without output, the file is unknown
-	for line := range strings.Lines(string(unit)) {
-		value, ok := strings.CutPrefix(strings.TrimSpace(line), "LoadCredentialEncrypted=")
-		id, file, _ := strings.Cut(value, ":")
-		if ok && (id == name || value == "") { // an empty value resets the list
+	values, _ := h.unitSetting(ctx, configFile, "LoadCredentialEncrypted")
+	for _, value := range values {
+		if id, file, _ := strings.Cut(value, ":"); id == name {
 			path = file
 		}
 	}

@@ -12,7 +12,6 @@ import (
 	"os/user"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 
 	"golang.org/x/sys/unix"
@@ -21,7 +20,6 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
 	"github.com/kmsd/kmsd/internal/node/config"
-	"github.com/kmsd/kmsd/internal/node/doctor"
 )
 
 // defaultUser is the user in the package's unit.
@@ -40,6 +38,7 @@ type Service struct {
 	// file has the variables of the EnvironmentFile, unless fileErr says why not.
 	file    variables
 	fileErr error
+	flaws   []string
 	// callers are the variables with which the command was started, and own those that Do sets.
 	callers, own variables
 	// usesCallersCredentials is set if the caller's AWS credentials replace the service's.
@@ -98,13 +97,16 @@ func (s *Service) ForRestore() *Service {
 func readService(std *cli.Streams, configFile string, role Role) *Service {
 	s := &Service{std: std, configFile: configFile, role: role, callers: processVariables(), fileErr: fs.ErrNotExist}
 	if configFile != "" {
-		s.file, s.fileErr = readVariables(EnvironmentFile(configFile))
+		s.file, s.flaws, s.fileErr = readVariables(EnvironmentFile(configFile))
 	}
 	return s
 }
 
 // HasFile reports whether the EnvironmentFile was read.
 func (s *Service) HasFile() bool { return s.fileErr == nil }
+
+// Flaws describes the lines of the EnvironmentFile that systemd will not read as they are meant.
+func (s *Service) Flaws() []string { return s.flaws }
 
 // FileError returns an error if the EnvironmentFile exists, but could not be read.
 func (s *Service) FileError() error {
@@ -220,48 +222,4 @@ func (s *Service) ForPIN(path string) config.Service {
 		}
 	}
 	return root
-}
-
-// An explainedError is the failure of a seal or a bucket, with the origin of its variables.
-type explainedError struct {
-	error
-	origin string
-}
-
-func (e explainedError) Error() string {
-	return strings.TrimSuffix(e.error.Error(), ".") + ". " + e.origin
-}
-
-func (e explainedError) Unwrap() error { return e.error }
-
-func (s *Service) explain(err error) error {
-	_, isExplained := errors.AsType[explainedError](err)
-	inPod := doctor.RunsIn(s.std.Getenv) == doctor.InPod // every command there has the node's variables
-	if err == nil || isExplained || inPod || errors.Is(err, context.Canceled) {
-		return err
-	}
-	return explainedError{err, s.describeOrigin()}
-}
-
-func (s *Service) describeOrigin() string {
-	path := EnvironmentFile(s.configFile)
-	ran := "This ran"
-	if s.user != nil {
-		ran += " as the user " + s.user.Name + ","
-	}
-	switch {
-	case s.configFile == "":
-		return ran + " without --config, so it needs the server's environment variables"
-	case errors.Is(s.fileErr, fs.ErrPermission):
-		return "This user cannot read the service's variables in " + path + ": run the command with sudo, as root"
-	case s.FileError() != nil:
-		return "The service's variables cannot be read: " + s.fileErr.Error()
-	case s.rootsPIN:
-		return "Only root can read the PIN, so this ran as root, without the variables in " + path + " that name the service's own files"
-	case s.usesCallersCredentials:
-		return ran + " with the AWS credentials that you passed. Without those, it uses the service's, as in " + path
-	case !s.HasFile():
-		return ran + " without " + path + ", where the variables for the seal and the buckets belong"
-	}
-	return ran + " with the variables in " + path
 }

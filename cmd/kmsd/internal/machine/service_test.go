@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -88,6 +89,7 @@ func TestVariablesOfTheService(t *testing.T) {
 		"credentials by hand":             {Repairer, services + "AWS_ENDPOINT_URL_KMS=kms", callers + "AWS_ENDPOINT_URL_KMS=other", callers + "AWS_ENDPOINT_URL_KMS=kms"},
 		"without the service's token":     {Repairer, services + "AWS_SESSION_TOKEN=t", "AWS_ACCESS_KEY_ID=caller", "AWS_ACCESS_KEY_ID=caller"},
 		"with the service's profiles":     {Repairer, "AWS_CONFIG_FILE=f", callers, callers + "AWS_CONFIG_FILE=f"},
+		"and with their CA":               {Repairer, withProfiles, callers + "AWS_CA_BUNDLE=ca", callers + withProfiles},
 		"a profile by hand":               {Repairer, services + "AWS_PROFILE=own", "AWS_PROFILE=p", "AWS_PROFILE=p"},
 		"comments and quotes in the file": {Checker, `#AWS_PROFILE=a ;AWS_PROFILE=b AWS_REGION="r"`, "", "AWS_REGION=r"},
 	} {
@@ -199,6 +201,7 @@ func TestFailureNamesTheOriginOfTheVariables(t *testing.T) {
 		{withFile, "", "failed. This ran with the variables in " + EnvironmentFile(withFile)},
 		{withoutFile, "", "without " + EnvironmentFile(withoutFile)},
 		{withFile, "AWS_PROFILE=p", "the AWS credentials that you passed"},
+		{configWith(t, "AWS_CONFIG_FILE=/missing"), "", "cannot read the AWS_CONFIG_FILE /missing: no such file"},
 		{"", "", "the server's environment variables"},
 		{withoutFile, "KMSD_POD_TOKEN_FILE=/token", ""},
 	} {
@@ -207,6 +210,52 @@ func TestFailureNamesTheOriginOfTheVariables(t *testing.T) {
 		err := s.Do(func() error { return s.Do(func() error { return cause }) })
 		if !errors.Is(err, cause) || !strings.Contains(err.Error(), c.want) || (c.want == "" && err != cause) {
 			t.Errorf("got %q, want %q", err, c.want)
+		}
+	}
+}
+
+// The expectations are those of systemd.exec(5), on EnvironmentFile=.
+func TestFlawsOfTheFile(t *testing.T) {
+	for text, want := range map[string]string{
+		"# a\r\n; b\r\n\r\nA = 'se #cret'\r\nB=se#cret\nC=\n": "",
+		"\ufeffA=secret":       "byte-order mark",
+		"A=1\nexport B=secret": "line 2 of .* is ignored",
+		"A: secret":            "line 1 of .* is ignored",
+		`A="secret`:            "does not end with the quote",
+		"A=secret # ours":      "has a comment",
+	} {
+		file := configWith(t, "")
+		mustWork(t, os.WriteFile(EnvironmentFile(file), []byte(text), 0o600))
+		s := FindService(streams(), file, "", Checker)
+		flaws, failure := strings.Join(s.Flaws(), "\n"), s.Do(func() error { return errors.New("failed") }).Error()
+		pattern := regexp.MustCompile(want)
+		if (flaws == "") != (want == "") || !pattern.MatchString(flaws) || !pattern.MatchString(failure) || strings.Contains(flaws, "cret") {
+			t.Errorf("%q: got %q and %q, want %q", text, flaws, failure, want)
+		}
+	}
+}
+
+func TestUnitAndFileMustAgree(t *testing.T) {
+	bin := t.TempDir()
+	for _, c := range []struct {
+		variables, setting string
+		want               error
+	}{
+		{"A=b", "EnvironmentFile=FILE", nil},
+		{"A=b", "EnvironmentFile=-FILE", nil},
+		{"A=b", "EnvironmentFile=FILE\nEnvironmentFile=", ErrEnvironmentUnused},
+		{"", "EnvironmentFile=FILE", ErrEnvironmentMissing},
+		{"", "EnvironmentFile=-FILE", nil},
+		{"", "", nil},
+	} {
+		file := configWith(t, c.variables)
+		unit := "LoadState=loaded --config " + file + "\n" + strings.ReplaceAll(c.setting, "FILE", EnvironmentFile(file))
+		mustWork(t, os.WriteFile(filepath.Join(bin, "systemctl"), []byte("#!/bin/sh\necho '"+unit+"'\n"), 0o755))
+		if err := NewHost(bin).CheckEnvironmentFile(t.Context(), file); !errors.Is(err, c.want) {
+			t.Errorf("%+v: got %v", c, err)
+		}
+		if err := NewHost("").CheckEnvironmentFile(t.Context(), file); err != nil {
+			t.Errorf("without systemd: %v", err)
 		}
 	}
 }

@@ -40,7 +40,9 @@ func (s *Service) chooseVariables(forRestore bool) {
 	if s.usesCallersCredentials {
 		file.drop(isIdentity)
 		file.drop(s.callers.namesProfile)
-		profiles = "" // what is passed with the credentials overrides a profile, as for any AWS client
+		if s.callers.has(isEndpoint) { // the caller has described another place than the profiles do
+			profiles = ""
+		}
 	} else if hasCredentials {
 		s.own.drop(isCredential)
 	}

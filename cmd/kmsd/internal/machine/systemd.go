@@ -2,6 +2,9 @@ package machine
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -55,4 +58,45 @@ func (h Host) UnitFailed(ctx context.Context) bool {
 	out, _ := h.run(ctx, nil, "systemctl", "show", "--property=SubState", UnitName)
 	words := strings.Fields(string(out))
 	return slices.Contains(words, "SubState=failed") || slices.Contains(words, "SubState=auto-restart")
+}
+
+// unitSetting returns the values of a list in the unit and its drop-ins. isKnown is false unless systemd has
+// a unit for this configuration file.
+func (h Host) unitSetting(ctx context.Context, configFile, name string) (values []string, isKnown bool) {
+	configFile, err := filepath.Abs(configFile)
+	if err != nil || h.FindUnit(ctx, configFile) != UnitInstalled {
+		return nil, false
+	}
+	unit, err := h.run(ctx, nil, "systemctl", "cat", UnitName)
+	for line := range strings.Lines(string(unit)) {
+		value, ok := strings.CutPrefix(strings.TrimSpace(line), name+"=")
+		switch {
+		case ok && value == "": // this resets the list
+			values = nil
+		case ok:
+			values = append(values, value)
+		}
+	}
+	return values, err == nil
+}
+
+// The ways in which the unit and the EnvironmentFile can disagree.
+var (
+	ErrEnvironmentMissing = errors.New("the unit loads this file, but it is missing")
+	ErrEnvironmentUnused  = errors.New("the unit does not load this file")
+)
+
+// CheckEnvironmentFile returns an error if the service's next start would not get the EnvironmentFile,
+// although the unit names it or it exists.
+func (h Host) CheckEnvironmentFile(ctx context.Context, configFile string) error {
+	files, isKnown := h.unitSetting(ctx, configFile, "EnvironmentFile")
+	path, _ := filepath.Abs(EnvironmentFile(configFile)) // unitSetting has checked it
+	isRequired := slices.Contains(files, path)
+	switch {
+	case isRequired && !Exists(path):
+		return fmt.Errorf("%s: %w", path, ErrEnvironmentMissing)
+	case isKnown && Exists(path) && !isRequired && !slices.Contains(files, "-"+path):
+		return fmt.Errorf("%s: %w", path, ErrEnvironmentUnused)
+	}
+	return nil
 }

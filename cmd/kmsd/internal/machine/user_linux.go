@@ -29,11 +29,11 @@ func (u *User) become() (restore func() error, err error) {
 // AsRoot runs f as root. The process must be root, or within a call of Do that root has made.
 func (u *User) AsRoot(f func() error) error {
 	before := os.Geteuid()
-	if err := syscall.Seteuid(0); err != nil {
+	if err := syscall.Setresuid(0, 0, 0); err != nil {
 		return err
 	}
 	harden.Memory() // a change of IDs resets the dumpable flag
 	defer harden.Memory()
 	err := f()
-	return errors.Join(err, syscall.Seteuid(before))
+	return errors.Join(err, syscall.Setresuid(before, before, 0))
 }

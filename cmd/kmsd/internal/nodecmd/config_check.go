@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/goccy/go-yaml"
+	"golang.org/x/sys/unix"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
@@ -40,7 +41,10 @@ func (c *ConfigCheck) Run(ctx context.Context, std *cli.Streams) error {
 	if err := service.FileError(); !errors.Is(err, fs.ErrPermission) { // the caller may have passed the variables
 		serviceErr = errors.Join(serviceErr, err)
 	}
-	if err := becomeNodeUser(std, c.Config.Data, c.callersSeals()); err != nil {
+	for _, flaw := range service.Flaws() {
+		fmt.Fprintln(std.Err, "Warning:", flaw)
+	}
+	if err := c.becomeNodeUser(std); err != nil {
 		return err
 	}
 	check := node.CheckStart(ctx, &c.Config, wallTime(std))
@@ -79,6 +83,18 @@ func (c *ConfigCheck) Run(ctx context.Context, std *cli.Streams) error {
 		return fmt.Errorf("cannot write backups to %s: %w", c.Config.Backup.Dir, err)
 	}
 	return c.Config.Audit.Check(ctx)
+}
+
+// becomeNodeUser makes root continue as the node's user, unless it has named a seal that only root can use.
+func (c *ConfigCheck) becomeNodeUser(std *cli.Streams) error {
+	owner := machine.NodeOwner(c.Config.Data)
+	if owner == nil {
+		return nil
+	}
+	if why := owner.WhyOnlyRoot(unix.R_OK, c.callersSeals().Files()...); why != nil {
+		return safetext.Fprintf(std.Err, "Warning: checking as root, because the user %s cannot use a seal: %s\n", owner.Name, why.Error())
+	}
+	return owner.Become()
 }
 
 func printProblem(std *cli.Streams, problem node.StartProblem) {

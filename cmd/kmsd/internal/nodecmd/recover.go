@@ -14,6 +14,7 @@ import (
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
+	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/apitls"
 	"github.com/kmsd/kmsd/internal/node/config"
@@ -94,14 +95,10 @@ type RecoverResult struct {
 // Run creates a single-node cluster from this node's data.
 func (c *Recover) Run(ctx context.Context, std *cli.Streams) error {
 	machine.FindService(std, c.ConfigFile.Config, c.Config.Data, machine.Repairer).Apply(ctx, &c.Config)
-	seals, _ := c.Config.Seals() // OpenSeal reports an error
-	if err := becomeNodeUser(std, c.Config.Data, seals); err != nil {
-		return err
-	}
-	sealer, err := c.Config.OpenSeal(ctx, false)
-	if err != nil {
-		return err
-	}
+	return withNodesSeal(ctx, &c.Config, func(sealer seal.Sealer) error { return c.recover(ctx, std, sealer) })
+}
+
+func (c *Recover) recover(ctx context.Context, std *cli.Streams, sealer seal.Sealer) error {
 	log := slog.New(slog.NewTextHandler(std.Err, &slog.HandlerOptions{Level: slog.LevelWarn, ReplaceAttr: config.RedactAttr}))
 	out := &RecoverResult{CAFile: filepath.Join(c.Config.Data, caFileName)}
 	cfg := cluster.RecoverConfig{

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"log/slog"
 	"net"
 	"slices"
@@ -16,29 +15,50 @@ import (
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
+	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
-	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
-// becomeNodeUser makes root continue as the user who last ran the node, who could not use root's files.
-// If only root can use one of the seals, such as an offline spare, it warns instead.
-func becomeNodeUser(std *cli.Streams, dataDir string, seals config.Seals) error {
-	owner := machine.NodeOwner(dataDir)
-	if owner == nil {
-		return nil
-	}
-	if why := owner.WhyOnlyRoot(unix.R_OK, seals.Files()...); why != nil {
-		warnOfRoot(std, dataDir, owner, why)
-		return nil
-	}
-	return owner.Become()
+// needsRoot reports whether the node's user cannot use one of the seals, such as an offline spare.
+// owner is nil if the caller is that user.
+func needsRoot(owner *machine.User, seals config.Seals) bool {
+	return owner != nil && owner.CheckAccess(unix.R_OK, seals.Files()...) != nil
 }
 
-func warnOfRoot(std *cli.Streams, dataDir string, owner *machine.User, why error) {
-	fmt.Fprintf(std.Err, "Warning: running as root, because the user %s cannot use a seal: %s\n"+
-		"If this command changes the node, its files will belong to root. Then run: %s\n",
-		owner.Name, safetext.Line(why.Error()), node.RepairFiles(dataDir, fs.ErrPermission))
+// openAsRoot opens seals as root, during owner.Do. Only their own calls run as root, so the node's files
+// stay its user's. A KMS or an HSM among them still switches to that user.
+func openAsRoot(owner *machine.User, open func() (seal.Sealer, error)) (sealer seal.Sealer, err error) {
+	err = owner.AsRoot(func() (err error) {
+		sealer, err = open()
+		return err
+	})
+	return config.Around(sealer, owner.AsRoot), err
+}
+
+// withNodesSeal opens the node's seals and calls use. Root does that as the user who last ran the node,
+// who could not use root's files.
+func withNodesSeal(ctx context.Context, cfg *config.Config, use func(seal.Sealer) error) error {
+	owner := machine.NodeOwner(cfg.Data)
+	seals, _ := cfg.Seals() // OpenSeal reports an error
+	open := func() (seal.Sealer, error) { return cfg.OpenSeal(ctx, false) }
+	if needsRoot(owner, seals) {
+		return owner.Do(func() error {
+			sealer, err := openAsRoot(owner, open)
+			if err != nil {
+				return err
+			}
+			return use(sealer)
+		})
+	}
+	if err := owner.Become(); err != nil {
+		return err
+	}
+	sealer, err := open()
+	if err != nil {
+		return err
+	}
+	return use(sealer)
 }
 
 // dropRoot makes root continue as the user who last ran the node, unless only root can start it with these settings.

@@ -129,13 +129,16 @@ func (c *sealChangeCmd) change(ctx context.Context, std *cli.Streams, service *m
 	}
 	var to seal.Sealer
 	losesSpare := len(seals) < cluster.SealCount(c.Config.Data)
-	changer := sealChanger{machine.NodeOwner(c.Config.Data), c.Config.Data, seals}
-	out.NodeID, err = c.reseal(ctx, std, service, changer, func() (_ seal.Sealer, err error) {
+	changer := sealChanger{machine.NodeOwner(c.Config.Data), seals}
+	openNew := changer.opener(seals, func() (_ seal.Sealer, err error) {
+		to, err = c.Config.NewSeals(ctx, names, stateReader(std, &c.Config))
+		return to, err
+	})
+	out.NodeID, err = c.reseal(ctx, std, service, changer, func() (seal.Sealer, error) {
 		if err := changer.createKeyFile(); err != nil {
 			return nil, err
 		}
-		to, err = c.Config.NewSeals(ctx, names, stateReader(std, &c.Config))
-		return to, err
+		return openNew()
 	})
 	out.SealShares = config.TakeShares(to)
 	if errors.Is(err, cluster.ErrSealed) {
@@ -143,6 +146,9 @@ func (c *sealChangeCmd) change(ctx context.Context, std *cli.Streams, service *m
 	}
 	if errors.Is(err, cluster.ErrNoNode) || errors.Is(err, cluster.ErrJoining) || errors.Is(err, cluster.ErrRemoved) {
 		err = notConfigured(err)
+	}
+	if err == nil {
+		changer.warnOfUnreadableKey(std)
 	}
 	if err == nil && losesSpare {
 		fmt.Fprintln(std.Err, "Warning: the node had a spare seal, and will have none. To keep one, run this command again with a second --to.")
@@ -164,12 +170,13 @@ func (c *sealChangeCmd) reseal(
 	if err != nil {
 		return "", err
 	}
-	err = changer.do(std, old, func() (err error) {
+	openOld := changer.opener(old, func() (seal.Sealer, error) { return c.Config.OpenSeal(ctx, false) })
+	err = changer.do(func() (err error) {
 		if roots != nil {
 			nodeID, err = cluster.ReplaceSeal(ctx, c.Config.Data, roots, to)
 			return err
 		}
-		from, err := c.Config.OpenSeal(ctx, false)
+		from, err := openOld()
 		if err != nil {
 			return fmt.Errorf("%w: %w", cluster.ErrSealed, err)
 		}

@@ -1,13 +1,14 @@
 package nodecmd
 
 import (
-	"errors"
 	"fmt"
+	"slices"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
+	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
@@ -16,7 +17,6 @@ import (
 // owner is that user. It is nil if the caller runs the node, and then no step changes the user.
 type sealChanger struct {
 	owner   *machine.User
-	dataDir string
 	targets config.Seals
 }
 
@@ -50,29 +50,31 @@ func (c sealChanger) createKeyFile() error {
 	return nil
 }
 
-// do runs change as the node's user. If only root can use one of the seals, it warns, and stays root.
-func (c sealChanger) do(std *cli.Streams, old config.Seals, change func() error) error {
+// do runs change as the node's user.
+func (c sealChanger) do(change func() error) error {
 	if c.owner == nil {
 		return change()
 	}
-	var dirs []string
-	for _, s := range c.targets {
-		if s.Kind == config.SealFile && !machine.Exists(s.Path()) && s.Path() != c.newKeyFile() {
-			dirs = append(dirs, machine.ExistingAncestor(s.Path()))
-		}
+	return c.owner.Do(change)
+}
+
+// opener returns open, or a function that calls it as root if only root can use or create one of the seals.
+// It must be called as root, and its result during do.
+func (c sealChanger) opener(seals config.Seals, open func() (seal.Sealer, error)) func() (seal.Sealer, error) {
+	rootMustCreate := func(s *config.Seal) bool {
+		isNewSpare := s.Kind == config.SealFile && !machine.Exists(s.Path()) && s.Path() != c.newKeyFile()
+		return isNewSpare && c.owner.CheckAccess(unix.W_OK, machine.ExistingAncestor(s.Path())) != nil
 	}
-	files := append(old.Files(), c.targets.Files()...)
-	why := errors.Join(c.owner.WhyOnlyRoot(unix.R_OK, files...), c.owner.WhyOnlyRoot(unix.W_OK, dirs...))
-	if why == nil {
-		return c.owner.Do(change)
+	if c.owner == nil || (!needsRoot(c.owner, seals) && !slices.ContainsFunc(seals, rootMustCreate)) {
+		return open
 	}
-	warnOfRoot(std, c.dataDir, c.owner, why)
-	if err := change(); err != nil {
-		return err
-	}
-	if first := c.targets[0]; first.Kind == config.SealFile && c.owner.CheckAccess(unix.R_OK, first.Path()) != nil {
-		fmt.Fprintf(std.Err, "Warning: the service cannot read its new key file. Let it enter the file's directory, and run: sudo chown %s %s\n",
+	return func() (seal.Sealer, error) { return openAsRoot(c.owner, open) }
+}
+
+// warnOfUnreadableKey says if the service could not start with its new key file.
+func (c sealChanger) warnOfUnreadableKey(std *cli.Streams) {
+	if first := c.targets[0]; first.Kind == config.SealFile && needsRoot(c.owner, c.targets[:1]) {
+		fmt.Fprintf(std.Err, "WARNING: the service cannot read its new key file. Let it enter the file's directory, and run: sudo chown %s %s\n",
 			safetext.ShellWord(c.owner.Name), safetext.ShellWord(first.Path()))
 	}
-	return nil
 }

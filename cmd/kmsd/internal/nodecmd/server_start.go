@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/kmsd/kmsd/cluster"
@@ -66,6 +67,9 @@ func withPermissionAdvice(cfg *config.Config, err error) error {
 		if strings.HasPrefix(file.Path+"/", strings.TrimSuffix(dir, "/")+"/") {
 			return fmt.Errorf("%w. If root has left files there, run: %s", err, node.RepairFiles(dir, err))
 		}
+	}
+	if seals, _ := cfg.Seals(); slices.Contains(seals.Files(), file.Path) {
+		return fmt.Errorf("%w. The service's user must own that file, and be able to enter its directory", err)
 	}
 	return err
 }

@@ -95,6 +95,9 @@ func (c *Setup) Run(ctx context.Context, std *cli.Streams) (err error) {
 	if err := s.findService(ctx); err != nil {
 		return err
 	}
+	for _, flaw := range s.service.Flaws() {
+		fmt.Fprintln(std.Err, "Warning:", flaw)
+	}
 	unlock, err := machine.Lock(filepath.Dir(c.ConfigPath))
 	if err != nil {
 		return err

@@ -104,6 +104,9 @@ func (s *setupRun) explainStart() {
 	}
 	s.say("Have your service manager run this command. It stays in the foreground and logs to standard error:\n\n"+
 		"  sudo -u %s kmsd server --config %s", safetext.ShellWord(s.User), safetext.ShellWord(s.ConfigPath))
+	if s.service.HasFile() {
+		s.say("\nThe command needs the variables in %s, which it does not read itself.", machine.EnvironmentFile(s.ConfigPath))
+	}
 }
 
 // nodeState is what a ready node reports.
