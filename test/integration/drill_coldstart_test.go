@@ -72,9 +72,10 @@ func (m *member) correctSealEnvironment() {
 	t := m.f.t
 	t.Helper()
 	path := filepath.Join(filepath.Dir(m.config), "seal.env")
-	must(t, "writing seal.env", 0, os.WriteFile(path, []byte("AWS_SECRET_ACCESS_KEY=wrong\n"), 0o600))
+	untilSecret := "AWS_ACCESS_KEY_ID=" + m.f.root.AccessKeyID + "\nAWS_SECRET_ACCESS_KEY="
+	must(t, "writing seal.env", 0, os.WriteFile(path, []byte(untilSecret+"wrong\n"), 0o600))
 	wantText(t, m.run("doctor").stdout, "sudoedit /etc/kmsd/seal.env")
-	must(t, "correcting seal.env", 0, os.WriteFile(path, []byte("AWS_SECRET_ACCESS_KEY="+m.f.root.SecretAccessKey+"\n"), 0o600))
+	must(t, "correcting seal.env", 0, os.WriteFile(path, []byte(untilSecret+m.f.root.SecretAccessKey+"\n"), 0o600))
 	wantText(t, m.run("doctor").stdout, "the awskms seal of the next start opens the node")
 	must(t, "deleting seal.env", 0, os.Remove(path))
 }
