@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/kmsd/kmsd/internal/test/testaudit"
 	"github.com/kmsd/kmsd/internal/test/testkit"
@@ -92,6 +93,7 @@ func (d *auditDrill) logrotate(directives ...string) {
 	if out, err := exec.Command("logrotate", "--force", "--state", config+".state", config).CombinedOutput(); err != nil {
 		t.Fatalf("logrotate with %q: %v\n%s", directives, err, out)
 	}
+	time.Sleep(pollInterval) // a node checks its file at most every 10 ms, and writes to the rotated one until then
 }
 
 func TestDrillLogrotate(t *testing.T) {
