@@ -56,8 +56,9 @@ func (s *Service) describeOrigin() string {
 		return "Note that " + s.flaws[0]
 	}
 	for _, name := range []string{awsConfigFile, awsCredentialsFile} { // the SDK skips them in silence
-		if file := s.file[name]; file != "" && unix.Access(file, unix.R_OK) != nil {
-			return fmt.Sprintf("%s with the variables in %s, but cannot read the %s %s: %v", ran, path, name, file, unix.Access(file, unix.R_OK))
+		file := s.file[name]
+		if err := unix.Access(file, unix.R_OK); err != nil && file != "" {
+			return fmt.Sprintf("%s with the variables in %s, but cannot read the %s %s: %v", ran, path, name, file, err)
 		}
 	}
 	return ran + " with the variables in " + path

@@ -118,6 +118,18 @@ func TestVariablesOfTheService(t *testing.T) {
 	}
 }
 
+// Earlier releases printed the comparison for the service's user, who cannot read the file.
+func TestAdministratorWhoCannotReadTheFile(t *testing.T) {
+	file := configWith(t, "")
+	mustWork(t, os.Mkdir(EnvironmentFile(file), 0o700))
+	for caller, want := range map[string]string{"": "", "AWS_ENDPOINT_URL_KMS=kms": "admin"} {
+		setCallers(t, "AWS_ACCESS_KEY_ID=admin "+caller)
+		if got := FindService(streams(), file, "", Administrator).own["AWS_ACCESS_KEY_ID"]; got != want {
+			t.Errorf("with %q, the seal gets the key %q, want %q", caller, got, want)
+		}
+	}
+}
+
 func TestOtherBucketByHand(t *testing.T) {
 	setCallers(t, "AWS_ACCESS_KEY_ID=caller AWS_REGION=r AWS_ENDPOINT_URL_S3=s3")
 	profiles := filepath.Join(t.TempDir(), "config")

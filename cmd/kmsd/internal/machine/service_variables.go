@@ -103,8 +103,11 @@ func (s *Service) areForCluster(serviceHasCredentials bool) bool {
 	const keyID = "AWS_ACCESS_KEY_ID"
 	serviceHasOwn := serviceHasCredentials || s.file.has(isForCluster) || s.file.has(isEndpoint)
 	switch s.role {
-	case Administrator: // a caller who is the service's user, as in a pod, may have the service's variables
-		return serviceHasOwn || s.user != nil
+	case Administrator:
+		// A caller who is the service's user, as in a pod, may have the service's variables. One who can neither
+		// read the file nor name an endpoint does not, and would send the administrator's signature to Amazon.
+		lacksFile := s.FileError() != nil && !s.callers.has(isEndpoint)
+		return serviceHasOwn || s.user != nil || lacksFile
 	case Client:
 		return serviceHasOwn
 	}
