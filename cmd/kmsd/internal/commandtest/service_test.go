@@ -149,7 +149,9 @@ func TestSealChangeCreatesTheServicesKeyFile(t *testing.T) {
 		hidden := filepath.Join(n.dir, "hidden", "seal.key")
 		mustWork(t, os.Mkdir(filepath.Dir(hidden), 0o700))
 		n.wantExit(cli.ExitOK, "sudo chown 54321 "+hidden, "seal", "change", "--seal", "file:"+spare, "--to", "file:"+hidden)
-		n.wantExit(cli.ExitOK, "", "recover", "--yes", "--seal", "file:"+hidden)
+		n.wantExit(cli.ExitOK, "run sudo kmsd seal change", "recover", "--yes", "--seal", "file:"+hidden)
+		n.wantExit(cli.ExitOK, "", "seal", "change", "--seal", "file:"+hidden, "--to", "file:"+key)
+		n.wantExit(cli.ExitOK, "", change...) // with the service's own key file
 		mustWork(t, filepath.WalkDir(n.data, func(path string, _ fs.DirEntry, err error) error {
 			if owner(path) != service {
 				t.Errorf("%s belongs to %d", path, owner(path))

@@ -40,9 +40,15 @@ func readVariables(path string) (v variables, flaws []string, err error) {
 	if text != string(data) {
 		flaws = append(flaws, path+" has a byte-order mark or is in UTF-16, so systemd can miss variables: save it as UTF-8 without that mark")
 	}
+	continued := ""
 	for i, line := range strings.Split(text, "\n") {
-		line = strings.TrimSpace(line)
+		line = strings.TrimSpace(continued + line)
+		continued = ""
 		if line == "" || line[0] == '#' || line[0] == ';' {
+			continue
+		}
+		if start, continues := strings.CutSuffix(line, `\`); continues {
+			continued = start
 			continue
 		}
 		name, value, isAssignment := strings.Cut(line, "=")

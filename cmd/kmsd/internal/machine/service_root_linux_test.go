@@ -169,6 +169,22 @@ func TestAdministratorsKeyIsNotTheServices(t *testing.T) {
 	}
 }
 
+// The unit may give the service its key in another way.
+func TestVariablesByHandWithoutAFile(t *testing.T) {
+	in := install(t)
+	user := OwnerOf(in.data)
+	user.home = in.data
+	mustWork(t, os.Mkdir(filepath.Join(in.data, ".aws"), 0o755))
+	mustWork(t, os.WriteFile(filepath.Join(in.data, ".aws/config"), []byte("[default]\noutput=json\n"), 0o644))
+	setCallers(t, serviceKey+"AWS_ENDPOINT_URL_KMS=kms AWS_CA_BUNDLE=ca")
+	for _, role := range []Role{Checker, Repairer, Client, Administrator} {
+		s := user.Service(streams(), configWith(t, ""), role)
+		if s.own["AWS_ACCESS_KEY_ID"] != "service" || s.own["AWS_REGION"] == "" || s.own["AWS_CA_BUNDLE"] == "" {
+			t.Errorf("role %d: got %q", role, s.own.only(isAWSOrProxy))
+		}
+	}
+}
+
 func TestPINThatOnlyRootReads(t *testing.T) {
 	in := install(t)
 	setCallers(t, "")

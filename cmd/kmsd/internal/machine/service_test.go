@@ -229,7 +229,7 @@ func TestFailureNamesTheOriginOfTheVariables(t *testing.T) {
 // The expectations are those of systemd.exec(5), on EnvironmentFile=.
 func TestFlawsOfTheFile(t *testing.T) {
 	for text, want := range map[string]string{
-		"# a\r\n; b\r\n\r\nA = 'se #cret'\r\nB=se#cret\nC=\n": "",
+		"# a\r\n; b\r\n\r\nA = 'se #cret'\r\nB=se#cret\nC=\nD=a,\\\nb\n": "",
 		"\ufeffA=secret":       "byte-order mark",
 		"A=1\nexport B=secret": "line 2 of .* is ignored",
 		"A: secret":            "line 1 of .* is ignored",
@@ -254,7 +254,8 @@ func TestUnitAndFileMustAgree(t *testing.T) {
 		want               error
 	}{
 		{"A=b", "EnvironmentFile=FILE", nil},
-		{"A=b", "EnvironmentFile=-FILE", nil},
+		{"A=b", "EnvironmentFile = -FILE*", nil},
+		{"A=b", "EnvironmentFile=%E/kmsd/seal.env", nil},
 		{"A=b", "EnvironmentFile=FILE\nEnvironmentFile=", ErrEnvironmentUnused},
 		{"", "EnvironmentFile=FILE", ErrEnvironmentMissing},
 		{"", "EnvironmentFile=-FILE", nil},

@@ -2,6 +2,7 @@ package machine
 
 import (
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -27,11 +28,14 @@ const (
 	Administrator
 )
 
+// credentialSetting matches the settings that give an AWS profile credentials.
+var credentialSetting = regexp.MustCompile(`(?i)aws_access_key_id|credential_process|role_arn|sso_|login_session`)
+
 // chooseVariables sets s.own. If the caller has chosen AWS files that only root can read, it gives up the
 // service's user. forRestore is as in ForRestore.
 func (s *Service) chooseVariables(forRestore bool) {
 	profiles := s.readProfiles()
-	hasCredentials := s.file.has(isCredential) || profiles != ""
+	hasCredentials := s.file.has(isCredential) || credentialSetting.MatchString(profiles)
 	mayBeByHand := s.role == Repairer || (forRestore && !s.file.has(isIdentity))
 	s.usesCallersCredentials = mayBeByHand && s.callers.passCredentials()
 
@@ -104,10 +108,11 @@ func (s *Service) areForCluster(serviceHasCredentials bool) bool {
 	serviceHasOwn := serviceHasCredentials || s.file.has(isForCluster) || s.file.has(isEndpoint)
 	switch s.role {
 	case Administrator:
-		// A caller who is the service's user, as in a pod, may have the service's variables. One who can neither
-		// read the file nor name an endpoint does not, and would send the administrator's signature to Amazon.
+		// The service's user, as in a pod, may have the service's variables, and root may pass them by hand. Without
+		// an endpoint, the seal's request would go to Amazon with the administrator's signature.
+		isRootWithoutKMS := s.user != nil && s.callers["AWS_ENDPOINT_URL_KMS"] == ""
 		lacksFile := s.FileError() != nil && !s.callers.has(isEndpoint)
-		return serviceHasOwn || s.user != nil || lacksFile
+		return serviceHasOwn || isRootWithoutKMS || lacksFile
 	case Client:
 		return serviceHasOwn
 	}

@@ -69,11 +69,13 @@ func (h Host) unitSetting(ctx context.Context, configFile, name string) (values 
 	}
 	unit, err := h.run(ctx, nil, "systemctl", "cat", UnitName)
 	for line := range strings.Lines(string(unit)) {
-		value, ok := strings.CutPrefix(strings.TrimSpace(line), name+"=")
+		key, value, _ := strings.Cut(line, "=")
+		value = strings.TrimSpace(value)
 		switch {
-		case ok && value == "": // this resets the list
+		case strings.TrimSpace(key) != name:
+		case value == "": // this resets the list
 			values = nil
-		case ok:
+		default:
 			values = append(values, value)
 		}
 	}
@@ -91,11 +93,14 @@ var (
 func (h Host) CheckEnvironmentFile(ctx context.Context, configFile string) error {
 	files, isKnown := h.unitSetting(ctx, configFile, "EnvironmentFile")
 	path, _ := filepath.Abs(EnvironmentFile(configFile)) // unitSetting has checked it
-	isRequired := slices.Contains(files, path)
+	mayLoad := func(value string) bool {
+		matches, _ := filepath.Match(strings.TrimPrefix(value, "-"), path)
+		return matches || strings.Contains(value, "%") // only systemd can resolve that
+	}
 	switch {
-	case isRequired && !Exists(path):
+	case slices.Contains(files, path) && !Exists(path):
 		return fmt.Errorf("%s: %w", path, ErrEnvironmentMissing)
-	case isKnown && Exists(path) && !isRequired && !slices.Contains(files, "-"+path):
+	case isKnown && Exists(path) && !slices.ContainsFunc(files, mayLoad):
 		return fmt.Errorf("%s: %w", path, ErrEnvironmentUnused)
 	}
 	return nil

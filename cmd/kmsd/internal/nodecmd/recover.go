@@ -95,6 +95,14 @@ type RecoverResult struct {
 // Run creates a single-node cluster from this node's data.
 func (c *Recover) Run(ctx context.Context, std *cli.Streams) error {
 	machine.FindService(std, c.ConfigFile.Config, c.Config.Data, machine.Repairer).Apply(ctx, &c.Config)
+	seals, err := c.Config.Seals()
+	if err != nil {
+		return err
+	}
+	if owner := machine.NodeOwner(c.Config.Data); needsRoot(owner, seals[:1]) && !c.TrustDisk {
+		fmt.Fprintf(std.Err, "Warning: the user %s cannot use the first seal. Before you start the recovered node, give it another: "+
+			"run sudo kmsd seal change --to NEW-SEAL with this command's --config and --seal.\n", owner.Name)
+	}
 	return withNodesSeal(ctx, &c.Config, func(sealer seal.Sealer) error { return c.recover(ctx, std, sealer) })
 }
 
