@@ -120,15 +120,17 @@ func (b *runbook) next(about string) (last result) {
 
 func (b *runbook) host(name string) *member { return b.members[name[3]-'1'] }
 
+var sudoPrefix = regexp.MustCompile(`^sudo( -u kmsd| --preserve-env=\S+)? +`)
+
 // command runs one line of a block, and answers its question with yes.
 func (b *runbook) command(host, line string) (r result) {
 	b.t.Helper()
 	env := []string{"AWS_ACCESS_KEY_ID=" + b.root.AccessKeyID, "AWS_SECRET_ACCESS_KEY=" + b.root.SecretAccessKey, "AWS_CA_BUNDLE=" + b.root.APICAFile}
-	if strings.HasPrefix(line, "sudo -u kmsd ") { // it drops the environment, and the socket is not in its default place here
+	if host != "admin" && !strings.Contains(line, "--preserve-env") { // sudo drops the environment, and the socket is not in its default place here
 		env = []string{"KMSD_CONFIG=" + b.host(host).config}
 	}
 	if host != "admin" {
-		_, line, _ = strings.Cut(strings.ReplaceAll(line, "/etc/kmsd/kmsd.yaml", b.host(host).config), "-u kmsd ")
+		line = sudoPrefix.ReplaceAllString(strings.ReplaceAll(line, "/etc/kmsd/kmsd.yaml", b.host(host).config), "")
 	}
 	poll(b.t, pollInterval, line, func() bool {
 		r = runAnswering(b.t, binary, env, strings.NewReader("yes\n"), strings.Fields(line)[1:]...)
