@@ -240,6 +240,10 @@ func TestDrillOutdatedNode(t *testing.T) {
 	ledger := first.write(2)
 	images := takeImages(outdated)
 	f.rotateRoot()
+	// The node then gives the others the proof that it has replaced the key in its image.
+	poll(t, pollInterval, "the node to renew its certificate", func() bool {
+		return strings.Contains(outdated.Stderr.String(), "renewed the node's certificate")
+	})
 	ledger = append(ledger, first.write(2)...)
 	outdated.crash()
 	revert(images)
