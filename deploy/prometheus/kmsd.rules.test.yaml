@@ -1,5 +1,5 @@
 # Tests for "promtool test rules": each alert fires only for the affected node, and only after its
-# pending period.
+# pending period. Most tests have too few series to count as a node, so they ignore KmsdNoNodeFound.
 rule_files: [kmsd.rules.yaml]
 evaluation_interval: 1m
 tests:
@@ -10,8 +10,32 @@ tests:
       - { series: 'up{job="kmsd", instance="kms2"}', values: 1 0x10 }
       - { series: 'up{job="other", instance="web"}', values: 0x10 }
     promql_expr_test:
-      - { eval_time: 2m, expr: &firing 'group by (alertname, instance) (ALERTS{alertstate="firing"})' }
+      - { eval_time: 2m, expr: &firing 'group by (alertname, instance) (ALERTS{alertstate="firing", alertname!="KmsdNoNodeFound"})' }
       - { eval_time: 3m, expr: *firing, exp_samples: [{ labels: '{alertname="KmsdNodeDown", instance="kms2"}', value: 1 }] }
+  - name: KmsdNoNodeFound after the targets vanish, until one returns
+    interval: 1m
+    input_series:
+      - { series: 'up{job="kmsd", instance="kms1"}', values: 1 stale _x8 1 }
+      - { series: 'kmsd_build_info{job="kmsd", instance="kms1"}', values: 1 stale _x8 1 }
+      - { series: 'up{job="other", instance="web"}', values: 1x10 }
+    promql_expr_test:
+      - { eval_time: 5m, expr: &all 'group by (alertname, severity) (ALERTS{alertstate="firing"})' }
+      - { eval_time: 6m, expr: *all, exp_samples: [{ labels: '{alertname="KmsdNoNodeFound", severity="critical"}', value: 1 }] }
+      - { eval_time: 10m, expr: *all }
+  - name: KmsdNoNodeFound with another job name, only once those nodes are gone
+    interval: 1m
+    input_series:
+      - { series: 'up{job="kubernetes-pods", instance="kms1"}', values: 1x9 0x10 }
+      - { series: 'kmsd_build_info{job="kubernetes-pods", instance="kms1"}', values: 1x9 stale }
+    promql_expr_test:
+      - { eval_time: 9m, expr: *all }
+      - { eval_time: 15m, expr: *all, exp_samples: [{ labels: '{alertname="KmsdNoNodeFound", severity="critical"}', value: 1 }] }
+  - name: KmsdNoNodeFound leaves unreachable targets to KmsdNodeDown
+    interval: 1m
+    input_series:
+      - { series: 'up{job="kmsd", instance="kms1"}', values: 0x10 }
+    promql_expr_test:
+      - { eval_time: 10m, expr: *all, exp_samples: [{ labels: '{alertname="KmsdNodeDown", severity="critical"}', value: 1 }] }
   - name: KmsdNodeNotReady
     interval: 1m
     input_series:
@@ -187,7 +211,7 @@ tests:
       - { series: 'kmsd_cluster_backup_recipient_added_index{instance="kms2"}', values: 70x4 stale _x9 70x15 }
       - { series: 'kmsd_cluster_backup_recipient_added_index{instance="kms3"}', values: _x20 70x10 }
     promql_expr_test:
-      - { eval_time: 30m, expr: 'count_over_time(ALERTS[30m])' }
+      - { eval_time: 30m, expr: 'count_over_time(ALERTS{alertname!="KmsdNoNodeFound"}[30m])' }
   - name: KmsdCustodyDiffers, once a node has joined without the setting
     interval: 1m
     input_series:
@@ -289,8 +313,10 @@ tests:
   - name: KmsdCertificateEnds
     interval: 1m
     input_series:
-      - { series: 'kmsd_api_certificate_expiry_timestamp_seconds{instance="kms1"}', values: 0x70 }
-      - { series: 'kmsd_api_certificate_expiry_timestamp_seconds{instance="kms2"}', values: 1209660x70 }
+      # kms1 has a short-lived certificate with three days left, and kms3 an intermediate that ends first.
+      - { series: 'kmsd_api_certificate_expiry_timestamp_seconds{instance="kms1"}', values: 259200x70 }
+      - { series: 'kmsd_warnings_by_kind{instance="kms2", kind="api-certificate", level="warning"}', values: _ _ 1x70 }
+      - { series: 'kmsd_warnings_by_kind{instance="kms3", kind="certificate-chain", level="warning"}', values: 1x70 }
     promql_expr_test:
       - { eval_time: 61m, expr: *firing }
       - { eval_time: 62m, expr: *firing, exp_samples: [{ labels: '{alertname="KmsdCertificateEnds", instance="kms2"}', value: 1 }] }

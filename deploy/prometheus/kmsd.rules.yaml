@@ -10,6 +10,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is unreachable"
           description: "Check journalctl -u kmsd for the reason, and start the node. If its host is permanently lost, remove the member and add a new node."
+      - alert: KmsdNoNodeFound
+        # One cluster hides the absence of another. Copy this rule for each, with its labels in both selectors.
+        expr: absent(up{job="kmsd"}) unless on () kmsd_build_info
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "Prometheus finds no kmsd node, so no other alert can fire"
+          description: "Check that the nodes or pods still exist, and that Prometheus lists them as targets of the job kmsd."
       - alert: KmsdNodeNotReady
         expr: kmsd_cluster_ready == 0
         for: 1m
@@ -307,9 +315,10 @@ groups:
           summary: "{{ $labels.instance }}: the certificate of a KMIP client expires within 30 days"
           description: "The client then gets no keys, and a database does not start. kmsd status names it. Its account runs kmsd kmip client renew."
       - alert: KmsdCertificateEnds
-        expr: 0 < kmsd_api_certificate_expiry_timestamp_seconds < time() + 14 * 86400
+        # The node decides: two weeks before the end, or later for a short-lived certificate.
+        expr: kmsd_warnings_by_kind{kind="api-certificate"} > 0
         for: 1h
         labels: { severity: critical }
         annotations:
-          summary: "The API certificate of {{ $labels.instance }} expires within two weeks"
+          summary: "The API certificate of {{ $labels.instance }} expires soon"
           description: "Renew the files of tls.cert and tls.key. If kmsd issued the certificate, automatic renewal has failed: check the node's log."

@@ -14,8 +14,12 @@ import (
 	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
-// maxFile bounds a file, in bytes: a chain of many certificates fits.
-const maxFile = 1 << 20
+const (
+	// maxFile bounds a file, in bytes: a chain of many certificates fits.
+	maxFile = 1 << 20
+	// maxChain bounds the search for a misplaced leaf, which is repeated on every tick.
+	maxChain = 10
+)
 
 // FromFiles returns a Source for the certificate chain in certFile and the private key in keyFile,
 // both PEM. If they cannot be used, the error names the file. Run picks up later changes to the
@@ -101,6 +105,9 @@ func (f *files) load(now time.Time) (*tls.Certificate, error) {
 		if why := textfile.WhyNoPEM(secret); why != nil {
 			return nil, fmt.Errorf("tls.key: %s: %w", f.key, why)
 		}
+		if hasLaterLeaf(chain, key) {
+			return nil, fmt.Errorf("tls.cert: the chain in %s is in the wrong order: put the server's certificate first, and its issuers after it", f.cert)
+		}
 		return nil, fmt.Errorf("tls.cert %s and tls.key %s cannot be used: %w", f.cert, f.key, err)
 	}
 	switch usages := pair.Leaf.ExtKeyUsage; {
@@ -111,6 +118,21 @@ func (f *files) load(now time.Time) (*tls.Certificate, error) {
 			pair.Leaf.NotBefore.Format(time.RFC3339), pair.Leaf.NotAfter.Format(time.RFC3339))
 	}
 	return &pair, nil
+}
+
+// hasLaterLeaf reports whether key belongs to a certificate other than the first one in chain.
+func hasLaterLeaf(chain, key []byte) bool {
+	_, rest := pem.Decode(chain)
+	for range maxChain {
+		var block *pem.Block
+		if block, rest = pem.Decode(rest); block == nil {
+			break
+		}
+		if _, err := tls.X509KeyPair(pem.EncodeToMemory(block), key); err == nil {
+			return true
+		}
+	}
+	return false
 }
 
 // pemHint returns an error suffix that explains why a file is not valid PEM, or "".

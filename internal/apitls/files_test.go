@@ -294,12 +294,41 @@ func TestFilesOutOfTime(t *testing.T) {
 	}
 }
 
+func TestShortLivedCertificateIsLoggedInItsLastQuarter(t *testing.T) {
+	t.Parallel()
+	b, p := newBench(t), newPaths(t)
+	p.write(t, newPair(t, "a", epoch, epoch.Add(160*time.Hour)))
+	s := fromFiles(t, b, p)
+	b.advance(119 * time.Hour)
+	b.tick(s)
+	if lines := b.logged("level=WARN"); len(lines) != 0 {
+		t.Errorf("with 41 hours left: %q", lines)
+	}
+	b.advance(time.Hour)
+	b.tick(s)
+	if lines := b.logged("expires soon"); len(lines) != 1 {
+		t.Errorf("with 40 hours left: %q", lines)
+	}
+}
+
+func TestExpiredIssuerIsServedAndLogged(t *testing.T) {
+	t.Parallel()
+	b, p := newBench(t), newPaths(t)
+	chain := yearPair(t, "a")
+	chain.cert = append(chain.cert, newPair(t, "issuer", epoch.Add(-900*day), epoch.Add(-day)).cert...)
+	p.write(t, chain)
+	s := fromFiles(t, b, p)
+	if lines := b.logged("level=WARN"); len(lines) != 1 || !strings.Contains(lines[0], "CN=issuer") || name(t, s) != "a" {
+		t.Errorf("logged %q", lines)
+	}
+}
+
 // TestExpiry checks the metric, and the warnings that start 14 days before expiry.
 func TestExpiry(t *testing.T) {
 	t.Parallel()
 	b, p := newBench(t), newPaths(t)
 	end := epoch.Add(15 * day)
-	p.write(t, newPair(t, "a", epoch.Add(-day), end))
+	p.write(t, newPair(t, "a", epoch.Add(-75*day), end))
 	s := fromFiles(t, b, p)
 	if got := b.metric("kmsd_api_certificate_expiry_timestamp_seconds", ""); got != float64(end.Unix()) || !s.NotAfter().Equal(end) {
 		t.Errorf("expiry %v and %v, want %v", got, s.NotAfter(), end)

@@ -121,6 +121,21 @@ func TestRenewal(t *testing.T) {
 	}
 }
 
+// TestIssuedCertificateKeepsItsNotice expects the full 14 days, although the certificate has only 30.
+func TestIssuedCertificateKeepsItsNotice(t *testing.T) {
+	t.Parallel()
+	b, st := newBench(t), &state{t: t, a: newAuthority(t, epoch.Add(-day))}
+	s, err := apitls.FromAuthority(b.config(), st.find, hosts(t, "kms.example.com"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for days, want := range map[time.Duration]bool{15: false, 16: true} {
+		if got := s.Judge(epoch.Add(days*day), apitls.Notice).LeafEndsSoon; got != want {
+			t.Errorf("after %d days: ends soon is %v", days, got)
+		}
+	}
+}
+
 // TestNoAuthorityYet starts a Source on a node whose state is still empty.
 func TestNoAuthorityYet(t *testing.T) {
 	t.Parallel()

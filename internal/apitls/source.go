@@ -16,9 +16,7 @@ import (
 const (
 	// pollEvery is how often a Source checks for changed files or a due renewal.
 	pollEvery = 2 * time.Second
-	// warnBefore is how long before the certificate expires warnings begin.
-	warnBefore = 14 * 24 * time.Hour
-	// warnEvery is how often the warning is repeated.
+	// warnEvery is how often a warning of the expiry is repeated.
 	warnEvery = 24 * time.Hour
 	// failureLogEvery is how often an unchanged failure is logged again.
 	failureLogEvery = time.Hour
@@ -55,13 +53,19 @@ type Source struct {
 	cfg     Config
 	loader  loader
 	metrics *metrics
-	current atomic.Pointer[tls.Certificate] // nil until there is one
+	current atomic.Pointer[chain] // nil until there is one
 
 	mu            sync.Mutex // held while the loader runs
 	warned        time.Time  // guarded by mu
 	lastFailure   string     // guarded by mu: the failure that was logged last
 	failureLogged time.Time  // guarded by mu
 	failingSince  time.Time  // guarded by mu: when the failures began; zero if the last attempt succeeded
+}
+
+// A chain is a certificate in use.
+type chain struct {
+	pair   *tls.Certificate
+	issuer *x509.Certificate // as in Verdict
 }
 
 func newSource(cfg Config, m loader) (*Source, error) {
@@ -88,7 +92,7 @@ func (s *Source) TLS() *tls.Config {
 		CipherSuites: append([]uint16(nil), suites...),
 		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 			if c := s.current.Load(); c != nil {
-				return c, nil
+				return c.pair, nil
 			}
 			return nil, errNoCertificate
 		},
@@ -109,7 +113,7 @@ var suites = []uint16{
 // NotAfter returns when the current certificate expires, or the zero time if there is none.
 func (s *Source) NotAfter() time.Time {
 	if c := s.current.Load(); c != nil {
-		return c.Leaf.NotAfter
+		return c.pair.Leaf.NotAfter
 	}
 	return time.Time{}
 }
@@ -156,7 +160,7 @@ func (s *Source) renew(force bool) error {
 	case err != nil:
 		s.metrics.failed.Inc()
 	case cert != nil:
-		s.current.Store(cert)
+		s.current.Store(&chain{cert, firstIssuerToEnd(cert)})
 		s.metrics.renewed.Inc()
 		s.cfg.Logger.Info("the API has a new certificate", "subject", cert.Leaf.Subject.String(),
 			"serial", cert.Leaf.SerialNumber.Text(16), "not_before", cert.Leaf.NotBefore, "not_after", cert.Leaf.NotAfter)
@@ -184,26 +188,6 @@ func (s *Source) logFailure(err error) {
 	}
 	s.lastFailure, s.failureLogged = err.Error(), now
 	s.cfg.Logger.Error("the API's certificate cannot be renewed", "error", err)
-}
-
-// warn logs a warning if the current certificate expires soon. The caller holds mu.
-func (s *Source) warn(now time.Time) {
-	end := s.NotAfter()
-	switch {
-	case end.IsZero():
-		return
-	case end.Sub(now) > warnBefore:
-		s.warned = time.Time{}
-		return
-	case !s.warned.IsZero() && now.Sub(s.warned) < warnEvery:
-		return
-	}
-	s.warned = now
-	if now.After(end) {
-		s.cfg.Logger.Error("the API's certificate has expired", "not_after", end)
-		return
-	}
-	s.cfg.Logger.Warn("the API's certificate expires soon", "not_after", end)
 }
 
 // valid reports whether a certificate is within its validity period.

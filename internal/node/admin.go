@@ -26,12 +26,6 @@ const (
 	// maxClockSkew is the clock skew above which the status warns: the difference between this node's
 	// wall clock and the median of all members' clocks.
 	maxClockSkew = time.Second
-	// nodeCertWarningPeriod is how long before the node's certificate expires the status starts to
-	// warn. The certificate is normally renewed at least six days before it expires.
-	nodeCertWarningPeriod = 5 * 24 * time.Hour
-	// apiCertWarningPeriod is the same threshold for the API certificate. Certificates that kmsd
-	// issues are renewed earlier than that.
-	apiCertWarningPeriod = 14 * 24 * time.Hour
 	// leaderWaitTimeout is how long Members waits for a leader. It is long enough for an election.
 	leaderWaitTimeout = 3 * time.Second
 )
@@ -184,7 +178,7 @@ func (n adminNode) nodeWarnings(s *cluster.Status) []warning {
 	if s.ClockAhead.Abs() > maxClockSkew {
 		add(doctor.WarnClockSkew, fmt.Sprintf("clock skew: the wall clock differs from the members' median by %v", s.ClockAhead))
 	}
-	out = append(out, n.nodeCertificateWarnings(s.CertificateEnds)...)
+	out = append(out, n.certificateWarnings(s.CertificateEnds)...)
 	if n.holdsVersion(s) {
 		out = append(out, holdWarning(s.ClusterVersion, "this node"))
 	}
@@ -192,7 +186,6 @@ func (n adminNode) nodeWarnings(s *cluster.Status) []warning {
 		lost := doctor.WarnSpareLost.New(doctor.WarnSpareLost.Title + ": add it again with kmsd seal change")
 		out = append(out, withFix(lost, addSpareSeal(n.cfg.Seals)))
 	}
-	out = append(out, n.apiCertificateWarnings()...)
 	out = append(out, n.nextStart.warnings()...)
 	out = append(out, doctor.WarnAuditTarget.Each(n.auditTargetWarnings())...)
 	if s.Snapshots != nil {
@@ -209,27 +202,6 @@ func (n adminNode) nodeWarnings(s *cluster.Status) []warning {
 		add(doctor.WarnNotErased, "secrets that were destroyed at "+s.Unpurged.Since.UTC().Format(time.RFC3339)+" may still be on the disk: check the log for the cause")
 	}
 	return out
-}
-
-func (n adminNode) nodeCertificateWarnings(expiry time.Time) []warning {
-	if expiry.IsZero() || expiry.Sub(n.cfg.now()) >= nodeCertWarningPeriod {
-		return nil
-	}
-	return []warning{doctor.WarnNodeCertificate.New("the node's certificate expires at " + expiry.UTC().Format(time.RFC3339) + " and has not been renewed")}
-}
-
-func (n adminNode) apiCertificateWarnings() []warning {
-	expiry := n.apiCertificateExpiry()
-	if expiry.IsZero() || expiry.Sub(n.cfg.now()) >= apiCertWarningPeriod {
-		return nil
-	}
-	text := "the API certificate expires at " + expiry.Format(time.RFC3339) +
-		": renew tls.cert and tls.key or, if kmsd issues the certificate, check the log for the cause"
-	w := doctor.WarnAPICertificate.New(text)
-	if n.cfg.TLS.Cert == "" {
-		w.Command = doctor.ShowLog
-	}
-	return []warning{w}
 }
 
 // Members implements adminapi.Node. Without a leader it asks the members directly, because that is

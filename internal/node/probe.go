@@ -147,7 +147,7 @@ func (n adminNode) probe(ctx context.Context) []byte {
 // statusResults sorts what kmsd status knows into checks.
 func (n adminNode) statusResults(ctx context.Context) []doctor.Result {
 	status := n.localStatus(ctx)
-	results := slices.Concat(readinessResults(status), n.certificateResults(status), n.lastBackupResults(status))
+	results := slices.Concat(readinessResults(status), n.certificateResults(status.CertificateExpires), n.lastBackupResults(status))
 	for _, w := range status.Fixes {
 		if !doctor.KindOf(w).Is(doctor.Retested) {
 			results = append(results, doctor.FromStatus(w))

@@ -55,35 +55,3 @@ func (n adminNode) lastBackupResults(status *admin.GetStatusResponse) []doctor.R
 	}
 	return []doctor.Result{doctor.Backups.OK("the last backup was made " + status.LastBackup.Format(time.RFC3339))}
 }
-
-func (n adminNode) certificateResults(status *admin.GetStatusResponse) []doctor.Result {
-	ends := status.CertificateExpires
-	results := []doctor.Result{n.certificateResult("the node certificate", ends, n.nodeCertificateWarnings(ends))}
-	if n.apiCerts != nil {
-		results = append(results, n.certificateResult("the API certificate", status.APICertificateExpires, n.apiCertificateWarnings()))
-	}
-	if n.xksCerts != nil {
-		results = append(results, doctor.Expiry("the XKS certificate", n.xksCerts.NotAfter(), n.cfg.now()))
-	}
-	if n.kmipCerts != nil {
-		ends, now := n.kmipCerts.NotAfter(), n.cfg.now()
-		if ends.Before(now) || ends.Sub(now) >= kmipExpiryNotice { // in between, the status warns
-			results = append(results, doctor.Expiry("the KMIP certificate", ends, now))
-		}
-	}
-	return results
-}
-
-// certificateResult uses the status's thresholds, which allow for automatic renewal.
-func (n adminNode) certificateResult(name string, ends time.Time, warnings []warning) doctor.Result {
-	at := ends.UTC().Format(time.RFC3339)
-	switch {
-	case ends.IsZero():
-		return doctor.Labeled(doctor.Certificates.Fail(name+" has not been issued", nil, doctor.ShowLog), doctor.KindNotIssued, "")
-	case len(warnings) == 0:
-		return doctor.Certificates.OK(name + " is valid until " + at)
-	case ends.Before(n.cfg.now()):
-		return doctor.Certificates.Fail(name+" expired at "+at, nil, warnings[0].Command)
-	}
-	return doctor.Certificates.Warn(name+" expires at "+at, nil, warnings[0].Command)
-}

@@ -146,13 +146,13 @@ func checkSettings(ctx context.Context, cfg *config.Config, log *slog.Logger, no
 }
 
 func (c *StartCheck) checkCertificate(files config.Certificate, now time.Time) {
-	leaf, err := files.Load()
-	switch {
+	verdict, err := files.Judge(now)
+	switch leaf := verdict.Leaf; {
 	case err != nil:
-		c.add(StartInvalid, doctor.Certificates, files.Name+" cannot be loaded, so the node would not start", err, doctor.FixCertificate)
+		c.add(StartInvalid, doctor.Certificates, files.Name+" cannot be loaded, so the node would not start", err, files.Fix)
 	case now.Before(leaf.NotBefore), now.After(leaf.NotAfter):
 		cause := fmt.Errorf("%s is only valid from %s to %s", files.Cert, leaf.NotBefore.Format(time.RFC3339), leaf.NotAfter.Format(time.RFC3339))
-		c.add(StartUnusable, doctor.Certificates, "clients would reject "+files.Name+" after a restart", cause, doctor.FixCertificate)
+		c.add(StartUnusable, doctor.Certificates, "clients would reject "+files.Name+" after a restart", cause, files.Fix)
 	}
 }
 

@@ -11,12 +11,8 @@ import (
 	"github.com/kmsd/kmsd/internal/node/doctor"
 )
 
-const (
-	// kmipExpiryNotice is how long before a certificate expires the warnings begin.
-	kmipExpiryNotice = 30 * 24 * time.Hour
-	// maxKMIPWarnings limits the clients that kmsd status names.
-	maxKMIPWarnings = 5
-)
+// maxKMIPWarnings limits the clients that kmsd status names.
+const maxKMIPWarnings = 5
 
 // activeKMIPClients yields the clients that have a role and an open account, in the order in which
 // they expire. The others cannot be renewed.
@@ -33,10 +29,10 @@ func activeKMIPClients(state *fsm.Snapshot) iter.Seq[*fsm.KMIPClient] {
 	}
 }
 
-// kmipWarnings reports the certificates of clients, and the listener's from files, that expire soon.
+// kmipWarnings reports the certificates of clients that expire soon.
 func (n *Node) kmipWarnings() (out []warning) {
 	now := n.cfg.now()
-	soon := now.Add(kmipExpiryNotice)
+	soon := now.Add(doctor.KMIPNotice)
 	for c := range activeKMIPClients(n.cluster.State()) {
 		if c.FirstExpiry() > soon.UnixMilli() {
 			break
@@ -47,28 +43,18 @@ func (n *Node) kmipWarnings() (out []warning) {
 		}
 		out = append(out, kmipClientWarning(c, now))
 	}
-	if n.kmipCerts != nil && n.kmipCerts.NotAfter().Before(soon) {
-		out = append(out, doctor.WarnKMIPCertificate.New("the certificate in kmip.cert "+describeExpiry(n.kmipCerts.NotAfter(), now)))
-	}
 	return out
 }
 
 // kmipClientWarning also covers an old key pair that has a successor, because the client may still use
 // the old one.
 func kmipClientWarning(c *fsm.KMIPClient, now time.Time) warning {
-	expiry := describeExpiry(time.UnixMilli(c.FirstExpiry()), now)
+	expiry := doctor.DescribeExpiry(time.UnixMilli(c.FirstExpiry()), now)
 	if old := c.Certificates[0]; len(c.Certificates) > 1 && old.Expires == c.FirstExpiry() {
 		return doctor.WarnKMIPOldKey.New(fmt.Sprintf("the old certificate of the KMIP client %s %s: install the new one, then revoke the fingerprint %x",
 			c.ARN(), expiry, old.Fingerprint()))
 	}
 	return doctor.WarnKMIPClient.New("the certificate of the KMIP client " + c.ARN() + " " + expiry + ": the client gets no keys without a valid one")
-}
-
-func describeExpiry(at, now time.Time) string {
-	if at.After(now) {
-		return "expires at " + at.UTC().Format(time.RFC3339)
-	}
-	return "expired at " + at.UTC().Format(time.RFC3339)
 }
 
 func (n *Node) registerKMIPExpiryMetric(registry prometheus.Registerer) {

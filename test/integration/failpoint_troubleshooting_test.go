@@ -209,7 +209,7 @@ func (f *deployment) endedCertificate() {
 		must(t, "making a key", private, err)
 		template := &x509.Certificate{
 			SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "kms"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
-			NotBefore: ends.Add(-48 * time.Hour), NotAfter: ends, IsCA: true, BasicConstraintsValid: true,
+			NotBefore: ends.AddDate(0, 0, -90), NotAfter: ends, IsCA: true, BasicConstraintsValid: true,
 		}
 		der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
 		must(t, "making a certificate", der, err)

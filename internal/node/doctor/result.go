@@ -7,7 +7,6 @@ package doctor
 
 import (
 	"strings"
-	"time"
 
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -79,19 +78,4 @@ const maxDetail = 1000
 func detail(text string) string {
 	text = strings.ReplaceAll(safetext.Redact(text), "\n", "; ")
 	return strings.ToValidUTF8(text[:min(len(text), maxDetail)], "")
-}
-
-// certificateNotice is how long before its expiry an operator's certificate causes a warning.
-const certificateNotice = 14 * 24 * time.Hour
-
-// Expiry judges a certificate that the operator has to renew.
-func Expiry(name string, ends, now time.Time) Result {
-	at := ends.UTC().Format(time.RFC3339)
-	switch {
-	case ends.Before(now):
-		return Certificates.Fail(name+" expired at "+at, nil, FixCertificate)
-	case ends.Sub(now) < certificateNotice:
-		return Certificates.Warn(name+" expires at "+at, nil, FixCertificate)
-	}
-	return Certificates.OK(name + " is valid until " + at)
 }

@@ -83,7 +83,11 @@ var (
 	WarnNodeCertificate = kind("node-certificate", Certificates, Warning, "the node certificate was not renewed", ShowLog, Retested)
 	WarnAPICertificate  = kind("api-certificate", Certificates, Warning, "the API certificate expires soon", FixCertificate, Retested)
 	WarnKMIPCertificate = kind("kmip-certificate", Certificates, Warning, "the KMIP certificate expires soon",
-		"cp NEW-CERTIFICATE KMIP-CERT-FILE && cp NEW-KEY KMIP-KEY-FILE")
+		"cp NEW-CERTIFICATE KMIP-CERT-FILE && cp NEW-KEY KMIP-KEY-FILE", Retested)
+	WarnXKSCertificate = kind("xks-certificate", Certificates, Warning, "the XKS certificate expires soon",
+		"cp NEW-CERTIFICATE XKS-CERT-FILE && cp NEW-KEY XKS-KEY-FILE", Retested)
+	WarnCertificateChain = kind("certificate-chain", Certificates, Warning, "an intermediate or root in a listener's chain expires soon",
+		FixCertificate, Retested)
 	WarnKMIPClient = kind("kmip-client", Certificates, Warning, "a KMIP client's certificate expires soon",
 		"kmsd kmip client renew NAME --endpoint URL")
 	WarnKMIPOldKey = kind("kmip-old-certificate", Certificates, Warning, "a KMIP client's old certificate expires soon",

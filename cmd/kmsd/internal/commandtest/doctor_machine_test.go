@@ -87,7 +87,7 @@ func TestDoctorWithStoppedNode(t *testing.T) {
 		valid := n.examine(own...).want("ok certificates : the API certificate is valid")
 		ends, err := time.Parse(time.RFC3339, regexp.MustCompile(`API certificate is valid until (\S+Z)`).FindStringSubmatch(valid.lines)[1])
 		mustWork(t, err)
-		time.Sleep(time.Until(ends) - 13*24*time.Hour)
+		time.Sleep(time.Until(ends) - 7*24*time.Hour)
 		n.examine(own...).want("warning certificates : the API certificate expires")
 		time.Sleep(40 * 24 * time.Hour)
 		n.examine(own...).want("failed certificates : the API certificate expired", "warning certificates : the node certificate expired")
@@ -155,7 +155,7 @@ func TestDoctorFindsExpiringCertificateOfRunningNode(t *testing.T) {
 		_, n.env["KMSD_TLS_CERT"], n.env["KMSD_TLS_KEY"] = testkit.WriteServerCertificate(t, n.dir) // valid for 30 days
 		n.init()
 		n.serve()
-		clock.days.Store(17)
+		clock.days.Store(23)
 		n.examine().want(`warning certificates \S+: the API certificate expires .*cp NEW-CERTIFICATE`).wantNone(`warning node`)
 		clock.days.Store(31)
 		n.examine().want(`failed certificates \S+: the API certificate expired`)

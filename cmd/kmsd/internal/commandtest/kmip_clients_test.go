@@ -4,9 +4,7 @@ import (
 	"bytes"
 	"crypto/elliptic"
 	"encoding/json"
-	"io"
 	"math"
-	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -128,13 +126,7 @@ const kmipMetrics = "127.0.0.1:9600" // on the simulated network
 
 // daysToKMIPExpiry reads the metric that the alert uses.
 func (n *kmipNode) daysToKMIPExpiry() float64 {
-	response, err := (&http.Client{Transport: n.transport()}).Get("http://" + kmipMetrics + "/metrics")
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	defer response.Body.Close()
-	text, _ := io.ReadAll(response.Body)
-	at, _ := strconv.ParseFloat(string(regexp.MustCompile(`\nkmsd_kmip_client_certificate_expiry_timestamp_seconds (\S+)`).FindSubmatch(text)[1]), 64)
+	at, _ := strconv.ParseFloat(submatches(`\nkmsd_kmip_client_certificate_expiry_timestamp_seconds (\S+)`, n.scrape()), 64)
 	return math.Round(time.Until(time.Unix(int64(at), 0)).Hours() / 24)
 }
 
@@ -145,9 +137,6 @@ func (n *kmipNode) wantOperatorsCertificate() {
 	n.serveKMIP("--kmip-cert", certFile, "--kmip-key", keyFile)
 	n.writeFile(n.readFile(caFile), db.dir, "ca.pem")
 	n.wantStart(db, "with kmip.cert")
-	if status := n.ask("status").out; !strings.Contains(status, "the certificate in kmip.cert expires at ") {
-		n.t.Errorf("no warning of a certificate that is valid for 30 days:\n%s", status)
-	}
 }
 
 // kmipFixes returns the commands that kmsd status offers for its warnings about KMIP.

@@ -99,7 +99,7 @@ func (n *kmipNode) readFile(path ...string) []byte {
 	return content
 }
 
-func (n *kmipNode) writeFile(content []byte, path ...string) string {
+func (n *testNode) writeFile(content []byte, path ...string) string {
 	n.t.Helper()
 	if err := os.WriteFile(filepath.Join(path...), content, 0o600); err != nil {
 		n.t.Fatal(err)

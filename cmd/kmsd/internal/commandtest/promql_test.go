@@ -54,7 +54,7 @@ func wantExposed(t *testing.T, where, query string, exposed map[string]string) s
 	for _, list := range labelLists.FindAllStringSubmatch(query, -1) {
 		named = append(named, strings.FieldsFunc(list[1], func(r rune) bool { return r == ',' || r == ' ' })...)
 	}
-	values := manual.Read(t, manual.Metrics) + prometheusLabels
+	values := manual.Read(t, manual.Metrics) + manual.Read(t, manual.Warnings) + prometheusLabels
 	for _, match := range labelMatch.FindAllStringSubmatch(query, -1) {
 		named = append(named, match[1])
 		for value := range strings.SplitSeq(match[2], "|") {

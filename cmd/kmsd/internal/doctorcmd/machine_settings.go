@@ -148,8 +148,8 @@ func (e *examination) checkCertificates(stored *cluster.Stored) {
 		e.add(doctor.Certificates.OK("the node issues its API certificate when it starts"))
 	}
 	for _, files := range c.Certificates() {
-		if leaf, err := files.Load(); err == nil { // checkSettings reports an error
-			e.add(doctor.Expiry(files.Name, leaf.NotAfter, e.now()))
+		if verdict, err := files.Judge(e.now()); err == nil { // checkSettings reports an error
+			e.add(files.Results(verdict, e.now())...)
 		}
 	}
 	if stored != nil {
