@@ -380,3 +380,8 @@ const CompactBatch = compactBatch
 
 // DeleteEntries deletes log entries, even if they should be retained.
 func (n *Node) DeleteEntries(first, last uint64) error { return n.store.DeleteRange(first, last) }
+
+// SignReceipt returns a receipt that the holder of any key has signed.
+func SignReceipt(signer *trust.Credentials, stored trust.Lineage, holder string, p fsm.Position) *trust.Notice {
+	return must(signer.SignNotice(stored, purposeReceipt, encodeCBOR(receipt{holder, p})))
+}

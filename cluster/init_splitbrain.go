@@ -116,9 +116,10 @@ func (s *sightings) add(node SplitNode, now time.Duration) (first bool) {
 	if s.last == nil {
 		s.last = map[string]sighting{}
 	}
-	before, ok := s.last[node.ID]
+	maps.DeleteFunc(s.last, func(_ string, seen sighting) bool { return now-seen.at >= sightingTTL })
+	_, running := s.last[node.ID]
 	s.last[node.ID] = sighting{node, now}
-	return !ok || now-before.at >= sightingTTL
+	return !running
 }
 
 func (s *sightings) recent(now time.Duration) []SplitNode {

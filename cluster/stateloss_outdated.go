@@ -14,6 +14,7 @@ import (
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
+	"github.com/kmsd/kmsd/kms"
 )
 
 // A node is outdated if its disk was restored from an image so old that the other members cannot tell it
@@ -60,6 +61,9 @@ type receiptBook struct {
 
 	// ahead has the fsm.Position that each member has shown, if this node's history lacks it.
 	ahead sync.Map
+	// aheadStrangers are the holders of such positions that joined in the lost history. They cannot be
+	// removed from this one, so they are reported only while they present their receipts.
+	aheadStrangers sightings
 }
 
 // open reads the receipts, or returns an *ExitError if the node is outdated.
@@ -186,11 +190,21 @@ func (b *receiptBook) keep(ctx context.Context, member string, body []byte) (pee
 }
 
 // judge stops this node for good if a receipt, from any sender, proves it outdated. notice may be nil.
+//
+// A restored node may have renewed its key before the receipt arrives. Only an earlier key then vouches for
+// the receipt. That key may have been stolen, so the receipt can report a fork, but never stop the node.
 func (b *receiptBook) judge(notice *trust.Notice) {
 	n := b.n
-	superseded, err := n.certs.current().VerifyNotice(purposeReceipt, notice)
 	var r receipt
-	if err != nil || decodeCBOR(notice.Text, &r) != nil || n.peers.isRemoved(r.Holder) || n.fatal.failed.Load() {
+	if notice == nil || decodeCBOR(notice.Text, &r) != nil || n.peers.isRemoved(r.Holder) || n.fatal.failed.Load() {
+		return
+	}
+	creds := n.certs.current()
+	superseded, err := creds.VerifyNotice(purposeReceipt, notice)
+	if err != nil {
+		if creds.VerifyRelatedNotice(n.certs.storedLineage(), purposeReceipt, notice) == nil {
+			b.noteAhead(r)
+		}
 		return
 	}
 	var why string
@@ -227,15 +241,24 @@ func (b *receiptBook) isShutOut(holder string) bool {
 // noteAhead records that a receipt's holder has writes which this node has lost. The history gate cannot
 // see that fork if the two no longer accept each other's certificates.
 func (b *receiptBook) noteAhead(r receipt) {
-	if !b.n.isCaughtUp() || !b.n.machine.Snapshot().Lacks(r.Position) {
+	n := b.n
+	if !n.isCaughtUp() || !n.machine.Snapshot().Lacks(r.Position) {
 		return
 	}
-	if _, known := b.ahead.Swap(r.Holder, r.Position); !known {
-		b.n.log.Error("a member has writes that this cluster lacks, as after disks were restored: run kmsd doctor", "member", r.Holder)
+	var first bool
+	switch {
+	case n.peers.isKnown(r.Holder):
+		_, known := b.ahead.Swap(r.Holder, r.Position)
+		first = !known
+	case kms.ValidKeyID(r.Holder): // a node's ID is a UUID too, and other text must not reach the warning
+		first = b.aheadStrangers.add(SplitNode{ID: r.Holder}, n.clock.Boot())
+	}
+	if first {
+		n.log.Error("a member has writes that this cluster lacks, as after disks were restored: run kmsd doctor", "member", r.Holder)
 	}
 }
 
-// withAhead adds the members that noteAhead has recorded to a sorted list of IDs.
+// withAhead adds the holders that noteAhead has recorded to a sorted list of IDs.
 func (b *receiptBook) withAhead(forked []string) []string {
 	state := b.n.machine.Snapshot()
 	for holder, position := range b.ahead.Range {
@@ -243,6 +266,9 @@ func (b *receiptBook) withAhead(forked []string) []string {
 		if isMember && state.Lacks(position.(fsm.Position)) {
 			forked = append(forked, holder.(string))
 		}
+	}
+	for _, holder := range b.aheadStrangers.recent(b.n.clock.Boot()) {
+		forked = append(forked, holder.ID)
 	}
 	slices.Sort(forked)
 	return slices.Compact(forked)

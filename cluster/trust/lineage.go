@@ -76,11 +76,7 @@ func (l Lineage) Ancestor(holder Identity, accept Accept) (Identity, error) {
 	}
 	var chain []*x509.Certificate
 	for _, der := range l[:min(len(l), maxLineage)] {
-		cert, err := x509.ParseCertificate(der)
-		if err != nil {
-			break
-		}
-		id, err := identify(cert)
+		id, cert, err := parseLink(der)
 		if err != nil || id.ClusterID != holder.ClusterID || len(chain) == 0 && id != holder {
 			break
 		}
@@ -93,6 +89,16 @@ func (l Lineage) Ancestor(holder Identity, accept Accept) (Identity, error) {
 		}
 	}
 	return Identity{}, ErrLineage
+}
+
+// parseLink parses one certificate of a lineage. It checks no signature.
+func parseLink(der []byte) (Identity, *x509.Certificate, error) {
+	cert, err := x509.ParseCertificate(der)
+	if err != nil {
+		return Identity{}, nil, err
+	}
+	id, err := identify(cert)
+	return id, cert, err
 }
 
 // isSigned reports whether each certificate is signed by the key of the next one. It begins

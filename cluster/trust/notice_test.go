@@ -47,13 +47,14 @@ func TestNoticeNeedsTheNodesKeyOrASuccessor(t *testing.T) {
 	}
 	byCA, altered := sign(issue(id, nil)), sign(own, nil)
 	altered.Text = []byte("other")
-	for name, notice := range map[string]*trust.Notice{
+	forged := map[string]*trust.Notice{
 		"none": nil, "empty": {}, "malformed": {Lineage: trust.Lineage{{1}}}, "altered": altered,
 		"another key from the CA": byCA,
 		"a borrowed lineage":      {Text: byCA.Text, Signature: byCA.Signature, Lineage: lineage},
 		"an extended lineage":     {Text: byCA.Text, Signature: byCA.Signature, Lineage: append(byCA.Lineage[:1:1], lineage[1:]...)},
 		"a recovered node":        sign(issue(otherID, own)),
-	} {
+	}
+	for name, notice := range forged {
 		if _, err := own.VerifyNotice("test", notice); err == nil {
 			t.Errorf("%s is accepted", name)
 		}
@@ -63,5 +64,24 @@ func TestNoticeNeedsTheNodesKeyOrASuccessor(t *testing.T) {
 	}
 	if _, err := next.VerifyNotice("test", sign(own, nil)); err == nil {
 		t.Error("a replaced key is accepted")
+	}
+
+	// A restored copy of the node has replaced the key own with another one than next.
+	restored, stored := issue(id, own)
+	for name, notice := range map[string]*trust.Notice{
+		"the current key": sign(restored, stored), "an earlier key": sign(own, nil), "its other successor": sign(next, lineage),
+	} {
+		if err := restored.VerifyRelatedNotice(stored, "test", notice); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	for name, notice := range forged {
+		if restored.VerifyRelatedNotice(stored, "test", notice) == nil {
+			t.Errorf("%s is accepted as related", name)
+		}
+	}
+	recovered, stored := issue(otherID, own)
+	if recovered.VerifyRelatedNotice(stored, "test", forged["a recovered node"]) == nil {
+		t.Error("a key from before a recovery is accepted")
 	}
 }

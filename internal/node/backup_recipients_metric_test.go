@@ -28,7 +28,7 @@ func TestRecipientMetricChangesOnlyWithANewRecipient(t *testing.T) {
 		watch := func(when string, i int, want uint64) {
 			t.Helper()
 			c.Until("the node has the metric", func() bool {
-				got := recipientMetric(t, registries[c.Nodes[i].Server.Config().DataDir])
+				got := gauge(t, registries[c.Nodes[i].Server.Config().DataDir], recipientMetric)
 				if len(got) > 0 && got[0] != float64(want) {
 					t.Fatalf("%s: node %d shows %v, want %d", when, i, got[0], want)
 				}
@@ -65,7 +65,7 @@ func TestRecipientMetricChangesOnlyWithANewRecipient(t *testing.T) {
 		}
 		c.Start(0)
 		time.Sleep(time.Minute)
-		if got := recipientMetric(t, registries[c.Nodes[0].Server.Config().DataDir]); len(got) > 0 {
+		if got := gauge(t, registries[c.Nodes[0].Server.Config().DataDir], recipientMetric); len(got) > 0 {
 			t.Errorf("a node that cannot know whether it is current shows %v", got)
 		}
 		c.Start(1)
@@ -81,12 +81,14 @@ func TestRecipientMetricChangesOnlyWithANewRecipient(t *testing.T) {
 	})
 }
 
-// recipientMetric returns the metric's value, or nothing if it is absent.
-func recipientMetric(t *testing.T, registry *prometheus.Registry) []float64 {
+const recipientMetric = "kmsd_cluster_backup_recipient_added_index"
+
+// gauge returns a metric's value, or nothing if it is absent.
+func gauge(t *testing.T, registry *prometheus.Registry, name string) []float64 {
 	families, err := registry.Gather()
 	check(t, err)
 	for _, family := range families {
-		if family.GetName() == "kmsd_cluster_backup_recipient_added_index" {
+		if family.GetName() == name {
 			return []float64{family.GetMetric()[0].GetGauge().GetValue()}
 		}
 	}

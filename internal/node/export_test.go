@@ -21,6 +21,8 @@ func (n *Node) CloseAuditLog() error                { return n.auditLog.Close() 
 func (n *Node) TakeInvalid() invalidcred.Counts     { return n.invalid.Take() }
 func (n *Node) CannotServe() bool                   { return n.cannotServe() }
 
+var CopyPrivate = copyPrivate
+
 func (c *Config) SetSettings(settings *config.Config) { c.settings = settings }
 
 func (c *Config) SetAuditDisk(blocked func() time.Duration, probe func()) {
