@@ -47,13 +47,14 @@ func TestGetFederationToken(t *testing.T) {
 	if got := federate(t, s, alice, "Policy", allowKMS); got.PackedPolicySize != "2" {
 		t.Errorf("a policy of %d of 8192 characters takes %s %%", len(allowKMS), got.PackedPolicySize)
 	}
+	foreign := s.NewManagedPolicy(t, testkit.OtherAccount, "P", allowKMS)
 	for name, tt := range map[string]struct{ want, params string }{
 		"a short name":         {"ValidationException: 1 validation error detected: Value 'b' at 'name'", "Name=b"},
 		"a long name":          {"ValidationException: 1 validation error detected: Value", "Name=" + strings.Repeat("b", 33)},
 		"a session of a day":   {"ValidationException: 1 validation error detected: Value '129601' at 'durationSeconds'", "Name=bob DurationSeconds=129601"},
 		"a session of minutes": {"ValidationException: 1 validation error detected: Value '899' at 'durationSeconds'", "Name=bob DurationSeconds=899"},
 		"no policy":            {"MalformedPolicyDocument", "Name=bob Policy={}"},
-		"another's policy":     {"ValidationException: The specified policy does not exist: arn:aws:iam::444455556666:policy/P", "Name=bob PolicyArns.member.1.arn=arn:aws:iam::444455556666:policy/P"},
+		"another's policy":     {"ValidationException: The specified policy does not exist: " + foreign, "Name=bob PolicyArns.member.1.arn=" + foreign},
 		"one tag twice": {"InvalidParameterValue: Duplicate tag keys found. Please note that Tag keys are case insensitive.",
 			"Name=bob Tags.member.1.Key=a Tags.member.1.Value=1 Tags.member.2.Key=A Tags.member.2.Value=1"},
 	} {

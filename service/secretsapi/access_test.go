@@ -295,3 +295,14 @@ func TestPolicyNames(t *testing.T) {
 	k.same(k.must("ListResourcePolicies", id("s")), obj{"ResourcePolicies": []obj{{"PolicyName": "default"}}})
 	k.want(badToken, root, "ListResourcePolicies", id("s", obj{"NextToken": "x"}))
 }
+
+// Otherwise a caller could evade a Deny on aws:RequestedRegion.
+func TestARNFindsNoSecretOfAnotherRegion(t *testing.T) {
+	t.Parallel()
+	k := start(t)
+	arn := k.create("db")
+	for op, body := range map[string]obj{"GetSecretValue": id(arn), "PutSecretValue": id(arn, obj{"SecretString": "new", "ClientRequestToken": v(2)})} {
+		k.want(noSecret, inWest, op, body)
+		k.want(success, root, op, body)
+	}
+}

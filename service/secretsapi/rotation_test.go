@@ -181,6 +181,21 @@ func TestBuiltInFailures(t *testing.T) {
 	})
 }
 
+func TestBuiltInRotationFailsOnceItsSchedulerIsDeleted(t *testing.T) {
+	withLeader(t, func(t *testing.T, k *kit) {
+		who, userID := k.NewUser(t, testkit.Account, "deployer", policy(allow("*")))
+		k.create("db")
+		k.want(success, who, "RotateSecret", rotation("db", builtIn, 2, monthly))
+		k.pass(0)
+		k.Change(t, userID, func(user *fsm.Identity) { user.Inline = nil })
+		k.Apply(t, fsm.DeleteAccessKey{Account: testkit.Account, ID: who.AccessKey})
+		k.Apply(t, fsm.DeleteIdentity{ID: userID})
+		k.NewUser(t, testkit.Account, "deployer", policy(allow("*"))) // a namesake does not inherit the schedule
+		k.pass(30 * 24 * time.Hour)
+		k.lastReason("RotationFailed", 1, "The principal that scheduled this call no longer exists.")
+	})
+}
+
 func TestScheduledRotation(t *testing.T) {
 	withLeader(t, func(t *testing.T, k *kit) {
 		labels := []string{"AWSCURRENT"}
