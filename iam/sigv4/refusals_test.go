@@ -185,6 +185,19 @@ func TestParameterOrderIsFree(t *testing.T) {
 	}
 }
 
+// A missing header has the same canonical form as an empty one, so the signatures are equal.
+func TestSignedHeaderMustBePresent(t *testing.T) {
+	t.Parallel()
+	r := request()
+	r.Header.Set("X-Empty", "")
+	newSigner().sign(r, append(botocore(), "x-empty")...)
+	if err := check(r, sigv4.JSON); err != nil {
+		t.Errorf("an empty header: %v", err)
+	}
+	r.Header.Del("X-Empty")
+	wantMismatch(t, check(r, sigv4.JSON))
+}
+
 func TestSignedHeaderLimits(t *testing.T) {
 	t.Parallel()
 	try := func(name string, extra int) error {
