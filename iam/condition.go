@@ -290,7 +290,12 @@ func (c *condition) holdsAbsent() bool {
 // of the policy's values or, for a negated operator, none of them.
 func (c *condition) holdsFor(v string, m *matcher, deny bool) bool {
 	m.uncertain = false
-	result := c.compareAll(v, m)
+	var result outcome
+	if prefix, ok := m.sessionPrefix(); ok {
+		result = c.compareSessions(prefix, v, m)
+	} else {
+		result = c.compareAll(v, m)
+	}
 	switch {
 	case result == matched:
 		return !c.negated

@@ -112,6 +112,21 @@ func (h *simulatedContext) values(c *conditions, name string) ([]string, bool) {
 	return values, len(values) > 0
 }
 
+// SessionNameUnknown tells the policy engine whether a role stands for sessions of any name. The engine asks only if the
+// name matters, so a condition that treats all of the role's sessions alike is still decided.
+func (c *conditions) SessionNameUnknown() bool {
+	const name = "aws:userid"
+	h := c.r.simulated
+	if h == nil || !h.anyCall {
+		return false
+	}
+	if _, given := h.given[name]; given {
+		return false
+	}
+	h.unknown[name] = true
+	return true
+}
+
 // note records whether an overridden condition key is absent or unknown.
 func (h *simulatedContext) note(name string, values []string) ([]string, bool) {
 	switch {

@@ -63,6 +63,9 @@ func isPrincipalKey(name string) bool {
 	}, name)
 }
 
+// isFederationKey reports whether only the sessions from an identity provider have a condition key.
+func isFederationKey(name string) bool { return isClaimKey(name) || name == "aws:federatedprovider" }
+
 // isClaimKey reports whether a condition key can come from an identity provider, whose keys begin with
 // its host name.
 func isClaimKey(name string) bool {

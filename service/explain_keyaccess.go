@@ -50,7 +50,7 @@ func (a *KeyAccess) isUnknown(p *kms.Principal, name string) bool {
 	case strings.HasPrefix(name, "aws:principaltag/"):
 		return !a.Explains || (a.anyTags && p.RoleID != "")
 	}
-	return p.RoleID != "" && (isClaimKey(name) || name == "aws:federatedprovider")
+	return p.RoleID != "" && isFederationKey(name)
 }
 
 // Allowed returns nil if no call by a principal is allowed an action. The principal is named as in a stored

@@ -289,8 +289,20 @@ func (w *whoQuery) override(c *conditions, name string) ([]string, bool) {
 		return iam.Unknowable, true
 	case w.isExternal(p):
 		return unknownOfStandIn(c, name)
+	case isFederationKey(name):
+		return iam.Unknowable, w.trustsProvider(p)
 	}
 	return nil, false
+}
+
+// trustsProvider reports whether a principal is a role whose sessions can come from an identity provider.
+func (w *whoQuery) trustsProvider(p *kms.Principal) bool {
+	role, ok := w.r.View.Identity(p.RoleID)
+	if !ok || p.Service != nil {
+		return false
+	}
+	trust, err := w.r.service.policy(w.r.View, role.Trust, iam.TrustPolicy)
+	return err != nil || trust.CanAllow(webIdentityAction) || trust.CanAllow(samlAction)
 }
 
 // depends returns the condition keys that decide whether a call is allowed.

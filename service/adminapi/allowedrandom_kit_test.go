@@ -37,6 +37,8 @@ var keyPolicyConditions = []string{
 	`{"StringNotEquals":{"aws:PrincipalTag/team":"red"}}`,
 	`{"ArnLike":{"aws:PrincipalArn":"arn:aws:iam::*:role/*"}}`,
 	`{"StringEquals":{"aws:PrincipalAccount":"${aws:ResourceAccount}"}}`,
+	`{"StringLike":{"aws:userid":"*:ci"}}`,
+	`{"StringNotLike":{"aws:userid":["*:ci","AIDA*"]}}`,
 	`{"IpAddress":{"aws:SourceIp":"10.0.0.0/8"}}`,
 	`{"NotIpAddress":{"aws:SourceIp":"10.0.0.0/8"}}`,
 	`{"StringEquals":{"kms:EncryptionContext:app":"orders"}}`,

@@ -53,3 +53,16 @@ func TestExplainSessionsGrantsAndStores(t *testing.T) {
 		n.want(cli.ExitOK, `(?s)Decision +allowed, as a key store that has the key\n.*`, "", "explain", store, "kms:Decrypt", key)
 	})
 }
+
+func TestKeyShowListsARoleWhoseSessionThePolicyNames(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		trust := appInput{"Effect": "Allow", "Principal": appInput{"AWS": s.account}, "Action": "sts:AssumeRole"}
+		s.do("iam:CreateRole", appInput{"RoleName": "oncall", "AssumeRolePolicyDocument": policyOf(trust)}, nil)
+		delegation, onlyAnn := allowStatement("kms:*", "*"), allowStatement("kms:Decrypt", "*", "StringLike", "aws:userid", "*:ann")
+		delegation["Principal"] = appInput{"AWS": s.account}
+		onlyAnn["Principal"] = appInput{"AWS": "arn:aws:iam::" + s.account + ":role/oncall"}
+		s.do("kms:PutKeyPolicy", appInput{"KeyId": s.key, "Policy": policyOf(delegation, onlyAnn)}, nil)
+		s.line(0, "", "key show shop", `oncall\S* \(decrypt; under conditions\)`)
+		s.line(0, "", "explain --who Decrypt shop", `oncall.*aws:userid`)
+	})
+}
