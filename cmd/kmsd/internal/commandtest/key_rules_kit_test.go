@@ -46,6 +46,8 @@ type accessUser struct {
 	// NewKey is about the calls by alias/shop after its move. OldKey is about the calls by any name of the old key,
 	// after the move or removal. Each is one of lossOutcomes.
 	NewKey, OldKey string
+	// Gains is set if the move names the user as one who may gain access.
+	Gains bool
 }
 
 // A lossOutcome says where a preview lists a user, and whether one of the user's calls then fails.

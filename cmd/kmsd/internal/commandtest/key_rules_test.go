@@ -105,6 +105,21 @@ func (a *accessSite) checkLosses() {
 	a.wantOutcomes("move", preview, "the old key", a.newlyFailing(byAnyName, a.key, a.spareAlias()), oldKey)
 	a.storeValues("under the new key")
 	a.wantOutcomes("move", preview, "access", a.newlyFailing(byAlias, a.alias), newKey)
+	a.wantGains(preview, byAlias)
+}
+
+// wantGains checks who is said to gain access, and that a call of each newly succeeds.
+func (a *accessSite) wantGains(preview string, before map[triedCall]int) {
+	gained := map[string]bool{}
+	for call := range a.successes(a.alias) {
+		gained[call.user] = gained[call.user] || before[call] == 0
+	}
+	named := a.namedIn(preview, "May gain access")
+	for name, user := range a.Users {
+		if named[name] != user.Gains || (user.Gains && !gained[name]) {
+			a.t.Errorf("%s: named as gaining: %t, gains: %t, want %t", name, named[name], gained[name], user.Gains)
+		}
+	}
 }
 
 // newlyFailing returns the users with a call that succeeded before, and now fails by each of the names.

@@ -3,6 +3,7 @@ package keycmd
 import (
 	"context"
 	"fmt"
+	"maps"
 
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -18,6 +19,18 @@ type question struct {
 }
 
 func (q question) id() string { return fmt.Sprintf("%q %q %q", q.action, q.resource, q.values) }
+
+// about returns the same question about a key. Unless aliases is nil, it asks as if that key had those.
+func (q question) about(keyARN string, aliases []string) question {
+	const aliasesKey = "kms:ResourceAliases"
+	values := map[string][]string{}
+	maps.Copy(values, q.values)
+	delete(values, aliasesKey)
+	if aliases != nil {
+		values[aliasesKey] = aliases
+	}
+	return question{q.action, keyARN, values}
+}
 
 // access finds out who is allowed what, and caches the answers. It is not safe for concurrent use.
 type access struct {

@@ -19,6 +19,7 @@ type aliasMove struct {
 	Previous string   `json:"previousKey"`
 	Old      *details `json:"previousKeyDetails"`
 	losses
+	Gains gains `json:"mayGainAccess"`
 	// OldKey has those whose rights to the old key test the alias.
 	OldKey losses `json:"onPreviousKey"`
 	// Followers store the alias, so their next versions go under the new key.
@@ -92,9 +93,14 @@ func previewMove(ctx context.Context, alias string, old, next *key) *aliasMove {
 	defer cancel()
 	m := &aliasMove{metadata: next.metadata, Previous: old.ARN, Old: d, OldKey: d.lossesWithout(ctx, alias)}
 	aliases, err := next.aliases(ctx)
-	m.losses = d.compare(ctx, d.narrowUses(ctx, false), next.ARN, append(aliases, alias))
+	aliases = append(aliases, alias)
+	m.losses = d.compare(ctx, d.narrowUses(ctx, false), next.ARN, aliases)
 	m.Certain.failed(err)
 	m.Followers = d.valuesStoring(ctx, alias)
+	m.Gains = d.findGains(ctx, next, aliases, false)
+	if m.Gains.failed(err) { // a Deny may test one of the missing aliases
+		m.Gains.Items = []right{}
+	}
 	return m
 }
 
@@ -112,6 +118,7 @@ func (m *aliasMove) rows(std *cli.Streams, alias string) [][]string {
 	if m.OldKey.any() {
 		m.OldKey.addTo(t, "the old key", "their rights test "+alias+": "+shareAdvice(old.ARN))
 	}
+	m.Gains.addTo(t, &m.losses)
 	t.addIfAny("Store the name", m.Followers)
 	if len(m.Followers.Items) > 0 {
 		t.add("", "their next versions go under the new key")

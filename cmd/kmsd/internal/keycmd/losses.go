@@ -34,12 +34,7 @@ func (d *details) compare(ctx context.Context, uses useList, keyARN string, alia
 	before := slices.DeleteFunc(slices.Clone(uses.all), func(u use) bool { return len(u.allowed) == 0 })
 	var questions []question
 	for _, u := range before {
-		values := map[string][]string{}
-		maps.Copy(values, u.values)
-		if aliases != nil {
-			values["kms:ResourceAliases"] = aliases
-		}
-		questions = append(questions, question{u.action, keyARN, values})
+		questions = append(questions, u.about(keyARN, aliases))
 	}
 	if uses.gap.failed(d.access.ask(ctx, questions)) {
 		before = nil

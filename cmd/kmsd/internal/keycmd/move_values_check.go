@@ -11,7 +11,7 @@ import (
 	"github.com/kmsd/kmsd/kms"
 )
 
-// confirm shows who would lose access to the values, and asks on a terminal. A failed lookup does not prevent the move.
+// confirm shows who would lose or gain access to the values, and asks on a terminal. A failed lookup does not prevent the move.
 func (c *keyMoveValuesCmd) confirm(ctx context.Context, std *cli.Streams, region string) error {
 	effect := "Whoever reads or writes the values under " + c.Key + " needs " + *c.To + " from now on."
 	from, to, err := c.describeKeys(ctx, std, region)
@@ -31,6 +31,7 @@ func (c *keyMoveValuesCmd) confirm(ctx context.Context, std *cli.Streams, region
 	uses := d.narrowUses(ctx, true)
 	uses.all = slices.DeleteFunc(uses.all, func(u use) bool { return !u.storesValues() })
 	lost := d.compare(ctx, uses, to.ARN, nil)
+	gained := d.findGains(ctx, to, nil, true)
 	checked()
 
 	t := from.newTable(std.ErrOnTerminal())
@@ -38,7 +39,8 @@ func (c *keyMoveValuesCmd) confirm(ctx context.Context, std *cli.Streams, region
 	d.addUse(t)
 	t.add("New key", to.ARN)
 	lost.addTo(t, "access", shareAdvice(to.ARN))
-	return askOrWarn(std, &c.Confirmation, t, effect, d.mayHaveValues() && lost.any())
+	gained.addTo(t, &lost)
+	return askOrWarn(std, &c.Confirmation, t, effect, d.mayHaveValues() && (lost.any() || gained.mayHaveItems()))
 }
 
 var errOnSocket = errors.New("that needs --endpoint instead of the admin socket")

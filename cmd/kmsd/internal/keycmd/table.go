@@ -107,6 +107,7 @@ func (t *table) named(items []string) []string {
 var subjects = map[string]string{
 	"Can use": "who can use it", "Last used": "last use", "Last rotated": "last rotation", "KMIP objects": "KMIP objects",
 	"Loses access": "who loses access", "Loses the old key": "who loses access", "Store the name": "the values that store the name",
+	"May gain access": "who gains access",
 }
 
 func subjectOf(label string) string {

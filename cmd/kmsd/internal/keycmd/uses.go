@@ -74,7 +74,7 @@ func questionsOf(uses []use) (questions []question) {
 }
 
 // findGeneralUses asks who may call the key directly, and who may through each service for any value.
-func (d *details) findGeneralUses(ctx context.Context) (list useList) {
+func (d *details) findGeneralUses(ctx context.Context) useList {
 	var uses []use
 	for _, action := range kms.UseActions(d.Usage, d.Spec.Asymmetric()) {
 		uses = append(uses, use{question: question{action: action, resource: d.ARN}})
@@ -85,11 +85,16 @@ func (d *details) findGeneralUses(ctx context.Context) (list useList) {
 			uses = append(uses, use{question: question{r.keyAction, d.ARN, via}, route: r})
 		}
 	}
-	if list.gap.failed(d.access.ask(ctx, questionsOf(uses))) {
+	return d.access.answerUses(ctx, uses)
+}
+
+// answerUses finds out who is allowed each use.
+func (a *access) answerUses(ctx context.Context, uses []use) (list useList) {
+	if list.gap.failed(a.ask(ctx, questionsOf(uses))) {
 		return list
 	}
 	for _, u := range uses {
-		u.allowed = d.access.answer(u.question)
+		u.allowed = a.answer(u.question)
 		list.all = append(list.all, u)
 	}
 	return list
