@@ -65,6 +65,7 @@ test('moving an alias names everyone whose calls then fail', async ({ page, acco
   const dora = await createUser('dora', reads, through('secretsmanager', 'kms:Decrypt', '*', 'db'));
   const emil = await createUser('emil', byAlias);
   await createUser('gus', byRequest);
+  const hana = await createUser('hana', ['kms:Encrypt'], { Effect: 'Deny', Action: 'kms:*', Resource: old.Arn });
   const finn = await createUser('finn');
   await createUser('unrelated', reads, through('secretsmanager', 'kms:Decrypt', old.Arn, 'elsewhere'));
   const grant = { KeyId: old.KeyId, GranteePrincipal: finn.arn, Operations: ['GenerateDataKeyWithoutPlaintext'] };
@@ -77,8 +78,9 @@ test('moving an alias names everyone whose calls then fail', async ({ page, acco
     emil: () => emil.client.kms('Encrypt', { KeyId: 'alias/shop', Plaintext: 'eA==' }),
     'emil, old key': () => emil.client.kms('Encrypt', { KeyId: old.Arn, Plaintext: 'eA==' }),
     finn: () => finn.client.kms('GenerateDataKeyWithoutPlaintext', { KeyId: 'alias/shop', KeySpec: 'AES_256' }),
+    hana: () => hana.client.kms('Encrypt', { KeyId: 'alias/shop', Plaintext: 'eA==' }),
   };
-  expect(await failing(calls)).toEqual([]);
+  expect(await failing(calls)).toEqual(['hana']);
 
   await signIn(page, admin, `/keys/${old.KeyId}?tab=access`);
   const readers = rows(page, 'Who can use it through a service').getByRole('rowheader');
@@ -95,6 +97,7 @@ test('moving an alias names everyone whose calls then fail', async ({ page, acco
   await expect(listed(dialog, 'May lose access')).toContainText([partner.id]);
   await expect(listed(dialog, 'Loses the old key')).toHaveText(['emil User (encrypt)']);
   await expect(listed(dialog, 'May lose the old key')).toHaveText(['gus User (encrypt; under conditions)']);
+  await expect(listed(dialog, 'May gain access')).toHaveText(['hana User (encrypt)']);
   await expect(rows(dialog, 'Values').getByRole('rowheader')).toHaveText(['db', '/token']);
   await expect(dialog).toContainText("Other accounts' values that store the alias are not listed");
   await expect(dialog).not.toContainText(/Not checked|Everyone/);

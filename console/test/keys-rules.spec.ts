@@ -19,6 +19,7 @@ interface AccessUser {
   unchecked?: boolean;
   newKey?: string;
   oldKey?: string;
+  gains?: boolean;
 }
 
 interface AccessCase {
@@ -102,7 +103,13 @@ for (const given of rules.access.filter(({ managed }) => !managed)) {
     const removal = await lossesOfRemoval(client, key, 'alias/shop', rights, signal);
     const move = await lossesOfMove(client, key, 'alias/shop', next, rights, signal);
     expect([removal.unchecked, move.unchecked]).toEqual([rights.unchecked, rights.unchecked]);
-    for (const { arn, oldKey, newKey } of users) {
+    for (const { arn, oldKey, newKey, gains = false } of users) {
+      expect
+        .soft(
+          move.gains.some(({ principal }) => principal.arn === arn),
+          `${arn} gains`,
+        )
+        .toBe(gains);
       expectLoss('removal', removal.oldKey, arn, oldKey);
       expectLoss('move, old key', move.oldKey, arn, oldKey);
       expectLoss('move, new key', move.newKey, arn, newKey);

@@ -29,7 +29,7 @@ async function loadTarget(client: Client, from: KeyMetadata, name: string, signa
   return key;
 }
 
-function LostAccess({ losses: { newKey, oldKey, unchecked }, from }: { losses: Losses; from: KeyMetadata }) {
+function LostAccess({ losses: { newKey, oldKey, gains, unchecked }, from }: { losses: Losses; from: KeyMetadata }) {
   const harmless = newKey.certain.length + newKey.possible.length + unchecked.length === 0;
   return (
     <SpaceBetween size="s">
@@ -45,6 +45,9 @@ function LostAccess({ losses: { newKey, oldKey, unchecked }, from }: { losses: L
       </Losers>
       <Losers header="May lose the old key" rights={oldKey.possible} metadata={from}>
         Their rights test an alias. Check whether they need this one for old data.
+      </Losers>
+      <Losers header="May gain access" rights={gains} metadata={from}>
+        Only the new key allows this. If a Deny names this key, add the new one.
       </Losers>
     </SpaceBetween>
   );

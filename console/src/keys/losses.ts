@@ -2,8 +2,8 @@
 import type { Client } from '../api/client';
 import { permitted } from '../session/permitted';
 import { listAliases, type KeyMetadata } from './api';
-import { isOtherAccount, rightsTo, usesOf, type Right, type RightList } from './rights';
-import { failed, forbidden, type Unchecked } from './unchecked';
+import { isLookup, isOtherAccount, readRights, rightsTo, usesOf, type Right, type RightList } from './rights';
+import { failed, forbidden, type PartialList, type Unchecked } from './unchecked';
 import type { Key } from './useKey';
 
 /** The rights that a change ends on one key. */
@@ -19,12 +19,14 @@ export interface Losses {
   newKey: Ended;
   /** They test the alias, so they end for the key that has it now. */
   oldKey: Ended;
+  /** Only the new key gives them, as after a Deny that names the old one. */
+  gains: Right[];
   unchecked: Unchecked[];
 }
 
 const what = 'who loses access';
 const none: Ended = { certain: [], possible: [] };
-const unknown = (reason: Unchecked): Losses => ({ newKey: none, oldKey: none, unchecked: [reason] });
+const unknown = (reason: Unchecked): Losses => ({ newKey: none, oldKey: none, gains: [], unchecked: [reason] });
 
 const isConditional = (right: Right) => Boolean(right.if?.length);
 const ruleOf = (right: Right) => JSON.stringify([right.statement, right.grantId, right.if]);
@@ -46,7 +48,7 @@ function mayLose(before: Right, after: Right, sameKey: boolean): boolean {
 async function compare(
   client: Client,
   { items, unconfirmed = [] }: RightList,
-  { arn, aliases, sameKey }: { arn: string; aliases: string[]; sameKey: boolean },
+  { arn, aliases, sameKey }: { arn: string; aliases?: string[]; sameKey: boolean },
   signal: AbortSignal,
 ): Promise<Ended> {
   const rights = [...items, ...unconfirmed];
@@ -66,6 +68,24 @@ async function compare(
   return { certain, possible: possible.filter(({ principal }) => !named.has(principal.arn)) };
 }
 
+/** Compares the keys in the other direction: a gain is what moving back would certainly end. */
+async function findGains(
+  client: Client,
+  from: KeyMetadata,
+  to: { key: KeyMetadata; aliases: string[] },
+  { values }: RightList,
+  signal: AbortSignal,
+): Promise<PartialList<Right>> {
+  if (!values) return { items: [], unchecked: [] };
+  try {
+    const rights = await readRights(client, to.key, values, signal, to.aliases);
+    const { certain } = await compare(client, rights, { arn: from.Arn, sameKey: false }, signal);
+    return { items: certain.filter(({ use }) => !isLookup(use.action)), unchecked: rights.unchecked };
+  } catch (error) {
+    return { items: [], unchecked: [failed('who gains access', error)] };
+  }
+}
+
 export async function lossesOfRemoval(
   client: Client,
   { metadata, aliases = [] }: Key,
@@ -75,7 +95,12 @@ export async function lossesOfRemoval(
 ): Promise<Losses> {
   const after = { arn: metadata.Arn, aliases: aliases.filter((name) => name !== alias), sameKey: true };
   try {
-    return { newKey: none, oldKey: await compare(client, rights, after, signal), unchecked: rights.unchecked };
+    return {
+      newKey: none,
+      oldKey: await compare(client, rights, after, signal),
+      gains: [],
+      unchecked: rights.unchecked,
+    };
   } catch (error) {
     return unknown(failed(what, error));
   }
@@ -100,7 +125,10 @@ export async function lossesOfMove(
     if (explainable.length < keys.length) return unknown(forbidden(what));
     const aliases = [alias, ...(await listAliases(client, to.Arn, signal))];
     const newKey = await compare(client, rights, { arn: to.Arn, aliases, sameKey: false }, signal);
-    return { ...(await lossesOfRemoval(client, subject, alias, rights, signal)), newKey };
+    const { oldKey, unchecked } = await lossesOfRemoval(client, subject, alias, rights, signal);
+    const gains = await findGains(client, subject.metadata, { key: to, aliases }, rights, signal);
+    const further = gains.unchecked.filter((each) => !unchecked.some(({ what }) => what === each.what));
+    return { newKey, oldKey, gains: gains.items, unchecked: [...unchecked, ...further] };
   } catch (error) {
     return unknown(failed(what, error));
   }

@@ -24,6 +24,8 @@ export interface Right extends Allowed {
 
 export interface RightList extends PartialList<Right> {
   unconfirmed?: Right[];
+  /** The values for which the rights were looked up. It is absent if they were not. */
+  values?: PartialList<Dependent>;
 }
 
 const services = [
@@ -83,14 +85,16 @@ function forValue(use: Use, arn: string): Use[] {
   return [{ ...use, context: { ...use.context, [`kms:EncryptionContext:${valueKey}`]: [arn] } }];
 }
 
-async function readRights(
+/** Finds who could use a key if the values were under it. `aliases` is as in `rightsTo`. */
+export async function readRights(
   client: Client,
   key: KeyMetadata,
   values: PartialList<Dependent>,
   signal: AbortSignal,
+  aliases?: string[],
 ): Promise<RightList> {
   const uses = [...directActions(key).map((action) => ({ action })), ...serviceUses(key, client.region)];
-  const general = await rightsTo(client, key.Arn, uses, signal);
+  const general = await rightsTo(client, key.Arn, uses, signal, aliases);
   const settled = general.filter((right) => !dependsOnValue(right));
   const candidates = general.filter(dependsOnValue);
   const open = usesOf(candidates);
@@ -98,7 +102,7 @@ async function readRights(
   const usesByValue = Array.from(arns, (arn) => open.flatMap((use) => forValue(use, arn))).filter(
     (each) => each.length > 0,
   );
-  const specific = await rightsTo(client, key.Arn, usesByValue.slice(0, maxValues).flat(), signal);
+  const specific = await rightsTo(client, key.Arn, usesByValue.slice(0, maxValues).flat(), signal, aliases);
 
   const unchecked: Unchecked[] = values.unchecked
     .filter(({ what }) => open.some(({ through }) => through === what))
@@ -115,7 +119,7 @@ async function readRights(
   const unconfirmed = candidates
     .filter(({ use }) => uncheckedKinds.has(use.through))
     .map((right) => ({ ...right, unconfirmed: true }));
-  return { items: [...settled, ...specific], unconfirmed, unchecked };
+  return { items: [...settled, ...specific], unconfirmed, unchecked, values };
 }
 
 export const whoCanUse = 'who can use it';
