@@ -175,6 +175,7 @@ func (c *Client) advise(e *Error, cause error) {
 	e.wrongSignature = badSignature && !transport.ClocksDiffer(cause)
 	all, unavailable := errors.AsType[*transport.UnavailableError](cause)
 	_, noResponse := errors.AsType[*url.Error](cause)
+	noResponse = noResponse || transport.ProxyFailed(cause)
 	if !unavailable || !noResponse || errors.Is(cause, context.Canceled) {
 		return
 	}
@@ -199,7 +200,7 @@ func newError(r *transport.Request, err error, unknown bool) *Error {
 		err = all.Errs[0]
 	}
 	e := &Error{Err: err}
-	if response, ok := errors.AsType[*transport.ResponseError](err); ok {
+	if response, ok := errors.AsType[*transport.ResponseError](err); ok && !transport.ProxyFailed(err) {
 		e = fromResponse(r, response)
 	}
 	if several {

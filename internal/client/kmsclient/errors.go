@@ -221,11 +221,16 @@ func explainUnavailable(service string, err *transport.UnavailableError, sourceP
 
 const networkAdvice = "Check the endpoints and the network, and run kmsd status on a node."
 
+// ProxyAdvice is the next step after a transport.ProxyError.
+const ProxyAdvice = "Check that the proxy allows and reaches the endpoint, or add the endpoint's host to NO_PROXY."
+
 // UnavailableAdvice returns the next step after no endpoint has answered.
 func UnavailableAdvice(err *transport.UnavailableError) string {
 	next := networkAdvice
 	if onlyTheKey(err) {
 		next = "Check the key's custom key store: aws kms describe-custom-key-stores"
+	} else if transport.ProxyFailed(err) {
+		next = ProxyAdvice
 	} else if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
 		next = "Pass the CA certificate with --ca-bundle or AWS_CA_BUNDLE (kmsd ca prints it), and use a host name that the certificate lists."
 	} else if slices.ContainsFunc(err.Errs, transport.ClocksDiffer) {
@@ -298,6 +303,9 @@ func (c *Client) credentialsAdvice(err error) string {
 	if c.target.withheld {
 		return hiddenAdvice
 	}
+	if transport.ProxyFailed(err) {
+		return ProxyAdvice
+	}
 	call, called := errors.AsType[*smithy.OperationError](err)
 	_, refused := errors.AsType[smithy.APIError](err)
 	if called && refused && call.Operation() == "AssumeRoleWithWebIdentity" {
@@ -314,6 +322,9 @@ func (c *Client) credentialsAdvice(err error) string {
 
 // reason returns the part of the SDK's error that tells the user something.
 func reason(err error) string {
+	if transport.ProxyFailed(err) {
+		return quoted(transport.Reason(err))
+	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		return "no response in time"
 	}

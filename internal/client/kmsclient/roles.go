@@ -24,6 +24,8 @@ type roleSessions struct {
 	// general is AWS_ENDPOINT_URL or the profile's endpoint_url, if it applies to STS. The SDK creates the
 	// STS client for credentials before it reads that setting.
 	general *string
+	// configured is the endpoint that the AWS configuration gives to STS, or "".
+	configured string
 }
 
 // options returns the settings with which the AWS configuration must be loaded.
@@ -53,7 +55,8 @@ func renewLate(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = 10 * time.Seco
 // other hosts, or the configuration names an endpoint specifically for STS.
 func (r *roleSessions) use(cfg aws.Config, listed []string, e *transport.Endpoints, client aws.HTTPClient) {
 	r.client = client
-	ownEndpoint := aws.ToString(sts.NewFromConfig(cfg).Options().BaseEndpoint) != aws.ToString(cfg.BaseEndpoint)
+	r.configured = aws.ToString(sts.NewFromConfig(cfg).Options().BaseEndpoint)
+	ownEndpoint := r.configured != aws.ToString(cfg.BaseEndpoint)
 	if len(listed) > 0 && !ownEndpoint && !slices.ContainsFunc(listed, belongsToAWS) {
 		r.endpoints = e
 	}
@@ -80,9 +83,11 @@ func callSTS[In, Out any](ctx context.Context, r *roleSessions, in *In, options 
 		// wait for this call.
 		ctx, cancel := context.WithTimeout(ctx, transport.CallTimeout)
 		defer cancel()
-		return operation(ctx, in, append(slices.Clip(options), func(o *sts.Options) {
-			o.BaseEndpoint = cmp.Or(o.BaseEndpoint, r.general)
-		})...)
+		return transport.NamingProxy(func(ctx context.Context, _ string) (*Out, error) {
+			return operation(ctx, in, append(slices.Clip(options), func(o *sts.Options) {
+				o.BaseEndpoint = cmp.Or(o.BaseEndpoint, r.general)
+			})...)
+		})(ctx, r.configured)
 	}
 	return transport.Failover(ctx, r.endpoints, func(ctx context.Context, endpoint string) (*Out, error) {
 		return operation(ctx, in, append(slices.Clip(options), func(o *sts.Options) {

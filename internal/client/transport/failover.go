@@ -119,6 +119,7 @@ func Failover[T any](ctx context.Context, e *Endpoints, attempt func(ctx context
 func failover[T any](parent context.Context, e *Endpoints, s schedule, attempt func(context.Context, string) (T, error)) (T, error) {
 	ctx, cancel := withTimeout(parent, s.total)
 	defer cancel()
+	attempt = NamingProxy(attempt)
 	if s.cheap && len(e.URLs) == 1 && e.Reconnect != nil {
 		attempt = hedged(e, attempt)
 	}

@@ -16,11 +16,21 @@ import (
 // Reason says why a request got no response, without the names of Go's operations and the addresses.
 // It returns the text of any other error.
 func Reason(err error) string {
+	if proxy, ok := errors.AsType[*ProxyError](err); ok {
+		return proxy.Error()
+	}
+	if isProxyConnect(err) {
+		return "the proxy failed: " + causeOf(err)
+	}
+	return causeOf(err)
+}
+
+func causeOf(err error) string {
 	if failed, ok := errors.AsType[*url.Error](err); ok {
 		err = failed.Err
 	}
-	if operation, ok := errors.AsType[*net.OpError](err); ok && operation.Op == "proxyconnect" {
-		return "the proxy failed: " + Reason(operation.Err)
+	if isProxyConnect(err) {
+		err = errors.Unwrap(err)
 	}
 	if lookup, ok := errors.AsType[*net.DNSError](err); ok {
 		return "looking up " + lookup.Name + ": " + lookup.Err

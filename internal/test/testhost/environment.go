@@ -15,6 +15,9 @@ import (
 // chosen its environment. Children inherit it, unless a test builds their environment from nothing.
 const KeepEnvironment = "KMSD_TEST_KEEP_ENVIRONMENT"
 
+// KeepProxy is the variable that makes a test binary use the proxy that another test has set for it.
+const KeepProxy = "KMSD_TEST_KEEP_PROXY"
+
 var (
 	// settingPrefixes begin the variables that kmsd and its libraries read.
 	settingPrefixes = []string{"AWS_", "KMSD_", "VAULT_", "OTEL_"}
@@ -26,7 +29,9 @@ func init() {
 	if !testing.Testing() {
 		return
 	}
-	ignoreProxy()
+	if os.Getenv(KeepProxy) == "" {
+		ignoreProxy()
+	}
 	if os.Getenv(KeepEnvironment) == "" {
 		resetEnvironment()
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
+	"github.com/kmsd/kmsd/internal/client/transport"
 	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -61,6 +62,8 @@ func (e *examination) checkEndpoint(ctx context.Context) error {
 	case isRefusal(err):
 		e.add(doctor.Cluster.Skip("the cluster refused the call", err, fixCredentials))
 		return &cli.ExitError{Code: cli.ExitRefused, Err: err}
+	case transport.ProxyFailed(err):
+		e.add(doctor.Cluster.Fail("the call did not get past this machine's proxy, so nothing else was checked", err, fixProxy))
 	case untrusted:
 		e.add(doctor.Certificates.Fail("this machine does not accept the endpoint's certificate, so nothing else was checked", err, fixCA))
 	default: // without a quorum, a node cannot authenticate a remote caller

@@ -62,6 +62,8 @@ func clusterError(err error) error {
 		return errNoRoute
 	case code == "AccessDenied" || code == "AccessDeniedException":
 		return &cli.ExitError{Code: cli.ExitRefused, Err: fmt.Errorf("%w: %s", errDenied, text)}
+	case transport.ProxyFailed(err):
+		return fmt.Errorf("calling the cluster: %s\n%s", text, kmsclient.ProxyAdvice)
 	}
 	return fmt.Errorf("calling the cluster: %s", text)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/client/transport"
 	"github.com/kmsd/kmsd/internal/sys/tlserror"
 )
 
@@ -66,6 +67,9 @@ func (c *Login) confirmCA(ctx context.Context, std *cli.Streams) ([]byte, error)
 		if ca, err = c.fetchCA(ctx, std, trusting(pem.EncodeToMemory(block))); err == nil {
 			return ca, c.confirm(ctx, std, adminclient.Fingerprint(block.Bytes))
 		}
+	}
+	if transport.ProxyFailed(err) {
+		return nil, err
 	}
 	return nil, errors.Join(errors.New("the server's certificate cannot be verified: check the URL, or pass its CA with --ca-bundle"), err)
 }
