@@ -20,6 +20,9 @@ var overriding = []string{
 	"AWS_DEFAULT_PROFILE", "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "AWS_ACCESS_KEY", "AWS_SECRET_KEY",
 }
 
+// oldClientsNotice is the exception to the report's promise about AWS's tools.
+const oldClientsNotice = "The AWS CLI before 2.13 and boto3 before 1.28 call Amazon even so: pass them --endpoint-url or endpoint_url."
+
 // report says what uses the profile, and prints the shell commands that make everything else use it.
 func (c *Login) report(ctx context.Context, std *cli.Streams, principal string) error {
 	if c.JSON {
@@ -45,7 +48,9 @@ func (c *Login) report(ctx context.Context, std *cli.Streams, principal string) 
 	if len(set) > 0 {
 		fmt.Fprintln(std.Out, safetext.UnsetVariables(set...))
 	}
-	return c.printVariables(std)
+	err := c.printVariables(std)
+	fmt.Fprintln(std.Err, oldClientsNotice)
+	return err
 }
 
 // printVariables prints the commands that select the profile. Only a script gets NODE_EXTRA_CA_CERTS, which few
