@@ -32,7 +32,7 @@ func (c *RestoreAgreement) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	out, err := client.AgreeToRestoreKey(ctx, c.Key)
 	if errors.Is(err, adminclient.ErrNoCredentials) {
-		return &cli.ExitError{Code: cli.ExitUsage, Err: errors.New("this command needs credentials of the key's account: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")}
+		return target.NeedsCredentials(err, "this command needs credentials of the key's account: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	}
 	if err != nil {
 		return err

@@ -2,6 +2,7 @@ package commandtest
 
 import (
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -13,7 +14,7 @@ import (
 func (s *appSite) logInAs(laptop *servedNode, profile string) {
 	key := s.created.AccessKeyID + " " + s.created.SecretAccessKey
 	got := laptop.runWithInput(key, "login", s.env["AWS_ENDPOINT_URL"], "--region", testRegion, "--ca-bundle", s.created.CAFile, "--profile", profile)
-	s.wantPrinted(got, cli.ExitOK, "Saved the profile")
+	s.wantPrinted(got, cli.ExitOK, "Saved the profile.*AWS CLI before 2.13 and boto3 before 1.28 call Amazon")
 }
 
 func TestErrorsAboutCredentialsOfferALogin(t *testing.T) {
@@ -33,6 +34,7 @@ func TestErrorsAboutCredentialsOfferALogin(t *testing.T) {
 			}
 			offers := []offer{
 				{"", "token create" + endpoint, cli.ExitUsage, flag},
+				{"", "restore-agreement " + s.key + endpoint, cli.ExitUsage, flag},
 				{"", "key list" + endpoint, cli.ExitUsage, flag},
 				{"", "secret list" + endpoint, cli.ExitUsage, flag},
 				{"", "console" + endpoint, cli.ExitUsage, flag},
@@ -42,6 +44,7 @@ func TestErrorsAboutCredentialsOfferALogin(t *testing.T) {
 			}
 			if profile == "prod" { // commands select the default login automatically, or name the variables that hide it
 				offers = append(offers,
+					offer{"", "restore-agreement " + s.key, cli.ExitUsage, "--endpoint " + url + " " + flag},
 					offer{"", "secret list", cli.ExitUsage, flag},
 					offer{"", "console", cli.ExitUsage, "--endpoint " + url + " " + flag},
 					offer{"AWS_ENDPOINT_URL=" + url + "/", "whoami", cli.ExitUsage, flag},
@@ -59,6 +62,28 @@ func TestErrorsAboutCredentialsOfferALogin(t *testing.T) {
 				}
 			}
 		}
+	})
+}
+
+func TestADefaultProfileWithMFAOffersALogin(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		url := s.env["AWS_ENDPOINT_URL"]
+		laptop := s.newLaptop()
+		s.logInAs(laptop, "kmsd")
+		laptop.addAWSProfile("work")
+		path := laptop.env["AWS_CONFIG_FILE"]
+		const withMFA = "\n[default]\nrole_arn = arn:aws:iam::123456789012:role/a\nsource_profile = work\nmfa_serial = a\n"
+		mustWork(t, os.WriteFile(path, []byte(savedIn(path).out+withMFA), 0o600))
+		for _, line := range []string{"secret list", "whoami", "key list", "members", "encrypt --key shop", "token create", "members --endpoint " + url} {
+			got := laptop.runWithVariables("", "text", line)
+			offer := regexp.MustCompile(`mfa_serial(?s:.*)login.*[Aa]dd:? (.*--profile kmsd)\n$`).FindStringSubmatch(got.err)
+			if offer == nil {
+				t.Errorf("%s: got %+v", line, got)
+			} else if got := laptop.runWithVariables("", "text", line+" "+offer[1]); got.code != cli.ExitOK {
+				t.Errorf("%s: got %+v with %s", line, got, offer[1])
+			}
+		}
+		s.wantAbsent(laptop.run("secret", "list", "--endpoint", "https://"+s.freeAddr()), "--profile")
 	})
 }
 

@@ -22,10 +22,13 @@ func (s *Server) offerLogins(ctx context.Context, std *cli.Streams, parsed *kong
 		return err
 	}
 	used, unresolved := s.usedTarget(ctx, std, admin)
-	if unresolved != nil {
+	needsMFA := s.defaultNeedsMFA(err, unresolved)
+	if needsMFA {
+		used = s.targetWithoutProfile(std)
+	} else if unresolved != nil {
 		return err
 	}
-	isMissing := lacksCredentials(err, used)
+	isMissing := needsMFA || lacksCredentials(err, used)
 	if !isMissing && !mayReplaceRejected(parsed, admin, err) {
 		return err
 	}
@@ -66,6 +69,20 @@ func (s *Server) usedTarget(ctx context.Context, std *cli.Streams, admin *Admin)
 	used := client.Target()
 	used.Endpoints = admin.Endpoint
 	return used, nil
+}
+
+// defaultNeedsMFA reports whether a command has failed because of mfa_serial in a profile that no flag names.
+func (s *Server) defaultNeedsMFA(err, unresolved error) bool {
+	_, misconfigured := errors.AsType[configError](err)
+	return misconfigured && s.Profile == "" && errors.Is(unresolved, kmsclient.ErrNeedsMFA)
+}
+
+// targetWithoutProfile is usedTarget for a command whose profile cannot be loaded.
+func (s *Server) targetWithoutProfile(std *cli.Streams) kmsclient.Target {
+	if s.HasEndpoint() {
+		return kmsclient.Target{Endpoints: s.Endpoint}
+	}
+	return kmsclient.Target{Endpoints: strings.Fields(std.Getenv("AWS_ENDPOINT_URL"))}
 }
 
 // lacksCredentials reports whether a command has failed because nothing selects credentials, or a cluster for them.

@@ -63,9 +63,7 @@ func (a *Admin) explain(err error) error {
 	case decided:
 		return err
 	case errors.Is(err, adminclient.ErrNoCredentials) && a.reach.Has(Account):
-		const own = "this command needs your credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE"
-		text := strings.Replace(err.Error(), adminclient.ErrNoCredentials.Error(), own, 1) // not the operator's
-		return &cli.ExitError{Code: cli.ExitUsage, Err: cli.Summaryf(err, "%s", text)}
+		return NeedsCredentials(err, "this command needs your credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE")
 	case errors.Is(err, adminclient.ErrNoCredentials):
 		return &cli.ExitError{Code: cli.ExitUsage, Err: err}
 	case !called:
@@ -83,6 +81,13 @@ func (a *Admin) explain(err error) error {
 		return a.explainNoServer(err)
 	}
 	return err
+}
+
+// NeedsCredentials rewords adminclient.ErrNoCredentials for a command that needs other credentials than the
+// operator's. It keeps the cause, so that the user's logins are offered.
+func NeedsCredentials(err error, text string) error {
+	text = strings.Replace(err.Error(), adminclient.ErrNoCredentials.Error(), text, 1)
+	return &cli.ExitError{Code: cli.ExitUsage, Err: cli.Summaryf(err, "%s", text)}
 }
 
 func (a *Admin) explainNoServer(err error) error {
