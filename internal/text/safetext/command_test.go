@@ -35,14 +35,22 @@ func TestRedactedCommandStaysQuoted(t *testing.T) {
 }
 
 func TestShellPassesCommandWordsUnchanged(t *testing.T) {
-	words := []string{"a b", "it's", `"`, `\`, "$(echo no)", "`echo no`", "a;b", "*", "~", "#", "{a,b}", "=sh", "!!", "a\nb", ""}
-	command := safetext.NewCommand(`printf '%s\0'`, words...).Flag("--flag", "$HOME")
-	out, err := exec.Command("/bin/sh", "-c", command.String()).Output()
-	if err != nil {
-		t.Fatal(err)
+	words := []string{
+		"a b", "it's", `"`, `\`, `\\`, `a\';echo no;#`, `'\`, `\\\"a\b`, "\\\n",
+		"$(echo no)", "`echo no`", "a;b", "*", "~", "#", "{a,b}", "=sh", "!!", "a\nb", "",
 	}
-	got := strings.Split(strings.TrimSuffix(string(out), "\x00"), "\x00")
-	if want := append(words, "--flag", "$HOME"); !slices.Equal(got, want) {
-		t.Errorf("got  %q\nwant %q", got, want)
+	command := safetext.NewCommand(`printf '%s\0'`, words...).Flag("--flag", "$HOME")
+	for _, shell := range []string{"/bin/sh", "bash", "zsh -f", "fish --no-config"} {
+		args := append(strings.Fields(shell), "-c", command.String())
+		if _, err := exec.LookPath(args[0]); err != nil && shell != "/bin/sh" {
+			continue // TestCommandsForVariables has the text that they need
+		}
+		run := exec.Command(args[0], args[1:]...)
+		run.Env = append(run.Environ(), "HOME="+t.TempDir())
+		out, err := run.Output()
+		got := strings.Split(strings.TrimSuffix(string(out), "\x00"), "\x00")
+		if want := append(words, "--flag", "$HOME"); err != nil || !slices.Equal(got, want) {
+			t.Errorf("%s: got  %q, %v\nwant %q", shell, got, err, want)
+		}
 	}
 }

@@ -37,6 +37,9 @@ var plainWords = [...]*regexp.Regexp{
 // powerShellQuote matches the characters that end a single-quoted string in PowerShell, unless they are doubled.
 var powerShellQuote = regexp.MustCompile(`['‘’‚‛]`)
 
+// posixEscape matches a quote or a backslash, with the next character unless fish would read the pair as an escape.
+var posixEscape = regexp.MustCompile(`\\[^'\\]|['\\]`)
+
 // ShellWord quotes a word for the user's shell.
 func ShellWord(word string) string { return userShell.word(word) }
 
@@ -54,7 +57,14 @@ func (s shell) quote(word string) string {
 	if s == powerShell {
 		return "'" + powerShellQuote.ReplaceAllString(word, "$0$0") + "'"
 	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+	return "'" + posixEscape.ReplaceAllStringFunc(word, escapeOutsideQuotes) + "'"
+}
+
+func escapeOutsideQuotes(match string) string {
+	if len(match) > 1 { // all shells keep it, and JSON stays legible
+		return match
+	}
+	return `'\` + match + `'`
 }
 
 // OpensQuote reports whether a part of a command has an unpaired quote, given that ShellQuote has quoted its words.

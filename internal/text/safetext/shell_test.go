@@ -47,6 +47,7 @@ func TestCommandsForVariables(t *testing.T) {
 	names := []string{"A", "B"}
 	for _, tt := range []struct{ got, want string }{
 		{posix.set(pairs), `export A=calc B='o'\''neil'`},
+		{posix.set([]string{"A", `a\"b\`}), `export A='a\"b'\\''`},
 		{posix.unset(names), `unset A B`},
 		{powerShell.set(pairs), `$env:A='calc'; $env:B='o''neil'`},
 		{powerShell.unset(names), `$env:A=$null; $env:B=$null`},

@@ -11,7 +11,7 @@ var (
 	// remedy matches a line that ends with a daily command, and captures the command.
 	remedy = regexp.MustCompile(`(?:^ *(?:To|If|Its|Create|First) [^:]*: |\b(?:See|[Rr]un): )(kmsd (?:explain|key|secret|parameter|app|team|user|audit) .*)$`)
 	// commandWord matches a word as safetext.ShellWord quotes it.
-	commandWord = regexp.MustCompile(`(?:'[^']*'|\\'|[^ '])+`)
+	commandWord = regexp.MustCompile(`(?:'[^']*'|\\['\\]|[^ '])+`)
 )
 
 // WithTarget completes the command at the end of a line, so that it reaches the same cluster as this one.

@@ -15,6 +15,7 @@ func TestWithTarget(t *testing.T) {
 		"To undo it: kmsd secret rollback --to 1§ -- --profile",
 		"To undo it: kmsd secret rollback --to 1§ -- --",
 		"To undo it: kmsd secret rollback db --to 'a -- b --endpoint c'§",
+		`To undo it: kmsd secret rollback --to 'a'\\' --profile -- '§ -- -db`,
 		`To undo it: kmsd secret rollback --to 'it'\''s --profile -- '§ -- -db`,
 		"If it's the team's, run: kmsd team show§ -- -ops",
 		"If that's so, run: kmsd team show§ -- '-a b'",
