@@ -190,7 +190,7 @@ type xksRotateCmd struct {
 	cli.Confirmation
 	keyStoreName
 	Finish bool `xor:"step" help:"Revoke the old credential. This is refused until AWS KMS has used the new one."`
-	Cancel bool `xor:"step" help:"Revoke the new credential and keep the old one, for example if you lost the new one. This is refused once AWS KMS has used it."`
+	Cancel bool `xor:"step" help:"Revoke the new credential and keep the old one, for example if you lost the new one. This is refused once AWS KMS has used it, but a use can take two minutes to register."`
 }
 
 func (*xksRotateCmd) Reach() target.Reach { return target.Cluster | target.Changes }
@@ -223,7 +223,8 @@ func (c *xksRotateCmd) confirm(std *cli.Streams) error {
 	case c.Finish:
 		return c.AskOnTerminal(std, "The old credential of the key store "+c.Name+" will be revoked.")
 	case c.Cancel:
-		return c.Ask(std, "The new credential of the key store "+c.Name+" will be revoked. Make sure that AWS KMS does not have it.")
+		return c.Ask(std, "The new credential of the key store "+c.Name+" will be revoked. Make sure that AWS KMS does not have it: "+
+			"a use in the last two minutes may not have registered.")
 	}
 	return nil
 }

@@ -194,6 +194,7 @@ func (n *testNode) rotateStore(store *externalStore) {
 	}
 	old := store.KeyStoreCredential
 	store.KeyStoreCredential = n.newKeyStore("xks", "rotate", "archive")
+	n.wantPrinted(n.run("xks", "rotate", "archive", "--cancel", "--data", n.data), cli.ExitUsage, "last two minutes")
 	store.ask("/health", "")
 	run("Only the credential "+store.AccessKeyID+" is valid.", "rotate", "archive", "--finish")
 	store.KeyStoreCredential, old = old, store.KeyStoreCredential
