@@ -42,7 +42,7 @@ ping() { :; }
 var (
 	printedAction  = regexp.MustCompile(`(?m)^(?:Next|Then), on (.*):\n((?:  \S.*\n)+)`)
 	printedRepeat  = regexp.MustCompile(`(?m)^    ((?:kmsd|aws) .*)$`)
-	printedCustody = regexp.MustCompile(`(?m)^    (sudo kmsd .*)  # on (.*)$`)
+	printedCustody = regexp.MustCompile(`(?m)^    On (.*):\n    (sudo kmsd .*)$`)
 	printedToken   = regexp.MustCompile(`(?m)^kmsd1\.\S+$`)
 	asksForMove    = regexp.MustCompile(`(?s)Once the comparison is clean, move the object out.*aws s3 cp (\S+)`)
 	// sealIsMissed matches the messages of a command that has not opened a seal or a bucket as the service does.
@@ -128,7 +128,7 @@ func (o *operator) repeat(m *member, out string) {
 		o.shell(m, command[1])
 	}
 	for _, command := range printedCustody.FindAllStringSubmatch(out, -1) {
-		o.shell(o.machine(m, command[2]), command[1])
+		o.shell(o.machine(m, command[1]), command[2])
 	}
 }
 

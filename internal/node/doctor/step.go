@@ -3,6 +3,7 @@ package doctor
 import (
 	"io"
 	"path"
+	"regexp"
 	"strings"
 
 	"github.com/kmsd/kmsd/internal/text/safetext"
@@ -38,11 +39,39 @@ func PrintActions(w io.Writer, actions ...Action) error {
 }
 
 func (a *Action) block() string {
-	lines := make([]string, len(a.Commands))
-	for i, command := range a.Commands {
-		lines[i] = "  " + safetext.Line(command)
+	var lines []string
+	notes := ""
+	for _, fix := range a.Commands {
+		command, note := SplitFix(safetext.Line(fix))
+		lines = append(lines, "  "+command)
+		if note != "" {
+			notes += "Note: " + note + "\n"
+		}
 	}
-	return strings.Join(lines, " &&\n") + "\n"
+	return strings.Join(lines, " &&\n") + "\n" + notes
+}
+
+// commented matches a command with a comment. A # in a quoted word begins none.
+var commented = regexp.MustCompile(`^((?:'[^']*'|\\.|[^'\\])*?) +# (.*)$`)
+
+// SplitFix separates a fix from its comment, which an interactive zsh would take for arguments.
+func SplitFix(fix string) (command, note string) {
+	if match := commented.FindStringSubmatch(fix); match != nil {
+		return match[1], match[2]
+	}
+	return fix, ""
+}
+
+// PrintFix prints a fix at an indentation of at least one, and its comment on the next line.
+func PrintFix(w io.Writer, indent int, fix string) error {
+	command, note := SplitFix(safetext.Line(fix))
+	margin := strings.Repeat(" ", indent-1)
+	text := margin + " fix: " + command + "\n"
+	if note != "" {
+		text += margin + "note: " + note + "\n"
+	}
+	_, err := io.WriteString(w, text)
+	return err
 }
 
 // SetAside returns the commands that move backups from their directory or bucket into a subdirectory, where nodes do not look.

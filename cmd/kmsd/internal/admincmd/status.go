@@ -92,7 +92,11 @@ func warningRows(s *admin.GetStatusResponse) (rows [][]string) {
 		rows = append(rows, []string{"Warning", w.Warning})
 		// kmsd doctor prints all fixes. This one must come before anything else that an operator might try.
 		if doctor.KindOf(w).Is(doctor.Compare) {
-			rows = append(rows, []string{"Next command", w.Command})
+			command, note := doctor.SplitFix(w.Command)
+			rows = append(rows, []string{"Next command", command})
+			if note != "" {
+				rows = append(rows, []string{"Note", note})
+			}
 		}
 	}
 	return rows

@@ -197,11 +197,11 @@ type listWriter struct {
 // custodyCommand matches the commands that a cluster may accept only at a node's admin socket.
 var custodyCommand = regexp.MustCompile(`^kmsd (remove-peer|rotate-recovery|backup recipients|root-credential reset|account (reset-root|close))\b`)
 
-// onNode completes a custody command for the admin socket of a node.
-func onNode(node, command string) string { return "sudo " + command + "  # on " + node }
-
 // command prints a line of kmsd or aws commands, each of which needs the success of the one before it.
 func (w listWriter) command(commands ...string) {
+	if custodyCommand.MatchString(commands[0]) {
+		w.printf("    On %s:\n", w.node)
+	}
 	var complete []string
 	for _, line := range commands {
 		complete = append(complete, w.withEndpoint(line))
@@ -213,7 +213,7 @@ func (w listWriter) withEndpoint(line string) string {
 	endpoint := safetext.ShellWord(w.endpoint)
 	switch {
 	case custodyCommand.MatchString(line):
-		line = onNode(w.node, line)
+		line = "sudo " + line
 	case w.endpoint == "":
 	case strings.HasPrefix(line, "aws "):
 		line += " --endpoint-url " + endpoint

@@ -35,6 +35,9 @@ func (a *adviser) printNewRecipients(w io.Writer) error {
 		step = "return to the backup's recipients"
 		wanted = recipientsOf(a.source.Backup)
 	}
+	if a.overNetwork {
+		step += ", on " + a.node
+	}
 	return safetext.Fprintf(w, "The rollback keeps these backup recipients, which the backup lacks: %s\nIf you did not add them, %s: %s\n",
 		strings.Join(added, ", "), step, a.setRecipients(wanted))
 }
@@ -49,7 +52,7 @@ func (a *adviser) setRecipients(recipients []string) string {
 		args += " RECIPIENT"
 	}
 	if a.overNetwork {
-		return onNode(a.node, "kmsd "+args)
+		return "sudo kmsd " + args
 	}
 	return a.host.AsNode(args)
 }

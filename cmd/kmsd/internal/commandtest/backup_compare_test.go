@@ -372,7 +372,7 @@ func TestCompareListsRemovedMembersAndTokens(t *testing.T) {
 		compare := n.withKeys("backup", "compare", n.backup("newer"))
 		revert()
 
-		n.expect(cli.ExitFailed, compare, "LOST REVOCATIONS", "sudo kmsd remove-peer "+id+"  # on ", "kmsd token revoke "+token+" --endpoint ")
+		n.expect(cli.ExitFailed, compare, "LOST REVOCATIONS", "    On ", ":\n    sudo kmsd remove-peer "+id+"\n", "kmsd token revoke "+token+" --endpoint ")
 		for _, revoke := range revocations {
 			n.succeed(revoke...)
 		}

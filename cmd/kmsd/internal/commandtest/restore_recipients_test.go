@@ -65,7 +65,7 @@ func TestRollbackNamesNewRecipients(t *testing.T) {
 		if err := json.Unmarshal([]byte(got.out), &result); err != nil || !slices.Equal(result.NewRecipients, []string{other}) {
 			t.Errorf("got %+v, %v", got, err)
 		}
-		if !strings.Contains(got.err, "return to the backup's recipients: sudo kmsd backup recipients "+own+"  # on ") {
+		if !regexp.MustCompile("return to the backup's recipients, on .+: sudo kmsd backup recipients " + own + "\n").MatchString(got.err) {
 			t.Errorf("got %+v", got)
 		}
 		n.wantRecipients(other)

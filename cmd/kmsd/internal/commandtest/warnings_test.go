@@ -29,7 +29,7 @@ func warningRows(level string) (rows string) {
 		if k.Level != level {
 			continue
 		}
-		command, remark, _ := strings.Cut(k.Fix, " # ") // zsh would pass a comment to the command
+		command, remark := doctor.SplitFix(k.Fix)
 		remark = commandAtEnd.ReplaceAllString(remark, ": `$1`")
 		fix := strings.TrimSpace("`" + strings.ReplaceAll(command, "|", `\|`) + "` " + remark)
 		if k.Is(doctor.Compare) {

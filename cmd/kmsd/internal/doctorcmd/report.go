@@ -136,7 +136,7 @@ func (f *Finding) hasFix() bool { return f.Fix != "" && f.Fix != doctor.NoFix &&
 
 func (f *Finding) printFix(w *bufio.Writer) {
 	if f.hasFix() {
-		_ = safetext.Fprintf(w, "%22s fix: %s\n", "", f.Fix) // Flush returns the error
+		_ = doctor.PrintFix(w, 23, f.Fix) // Flush returns the error
 	}
 }
 

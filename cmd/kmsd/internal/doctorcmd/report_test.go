@@ -61,3 +61,17 @@ func TestPipeGetsEveryFindingAndOnlyRealFixes(t *testing.T) {
 		t.Errorf("got %v and:\n%s", err, text)
 	}
 }
+
+func TestCommentsAreNotPartOfCommands(t *testing.T) {
+	const command = `ls 'a # b'\''s'\\' # c'`
+	const fix = command + "  # or it's gone"
+	r := Report{Next: &Step{Actions: []doctor.Action{{On: doctor.Here, Commands: []string{fix, "true"}}}}}
+	r.add("", doctor.Node.Fail("a file is missing", nil, fix))
+	var out strings.Builder
+	err := r.print(&out)
+	for _, want := range []string{"fix: " + command + "\n", " note: or it's gone\n", "  " + command + " &&\n  true\nNote: or it's gone\n"} {
+		if err != nil || !strings.Contains(out.String(), want) {
+			t.Errorf("got %v, want %q in:\n%s", err, want, &out)
+		}
+	}
+}

@@ -16,6 +16,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
@@ -98,7 +99,8 @@ func (c *ConfigCheck) becomeNodeUser(std *cli.Streams) error {
 }
 
 func printProblem(std *cli.Streams, problem node.StartProblem) {
-	fmt.Fprintf(std.Err, "Warning: %s\n  fix: %s\n", safetext.Line(problem.String()), safetext.Line(problem.Result().Fix))
+	fmt.Fprintf(std.Err, "Warning: %s\n", safetext.Line(problem.String()))
+	_ = doctor.PrintFix(std.Err, 2, problem.Result().Fix)
 }
 
 // checkOwnKey only warns, because such a node starts while other members serve.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/text/plural"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -47,7 +48,11 @@ func (s *setupRun) clusterRisks(state *nodeState) (risks []string) {
 	}
 	for _, fix := range state.status.Fixes {
 		if !s.reportedOtherwise(fix, quorum) {
-			risks = append(risks, fmt.Sprintf("Warning: %s. Run: %s", fix.Warning, fix.Command))
+			command, note := doctor.SplitFix(fix.Command)
+			if note != "" {
+				note = " (" + note + ")"
+			}
+			risks = append(risks, fmt.Sprintf("Warning: %s. Run%s: %s", fix.Warning, note, command))
 		}
 	}
 	return risks
