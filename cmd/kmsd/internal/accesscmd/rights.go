@@ -44,6 +44,7 @@ func (f *RightsFlags) empty() bool {
 
 // addTo looks the resources up and adds them to r.
 func (f *RightsFlags) addTo(ctx context.Context, s *session, r *rights) error {
+	isUpdate := !r.empty()
 	for _, name := range f.Key {
 		arn, kind, err := s.findKey(ctx, name)
 		if err != nil {
@@ -83,7 +84,24 @@ func (f *RightsFlags) addTo(ctx context.Context, s *session, r *rights) error {
 		}
 		r.Paths = append(r.Paths, arn)
 	}
-	return s.fitPolicy(r)
+	if err := s.fitPolicy(r); err != nil {
+		return cli.Usagef("%w: %s", err, r.roomAdvice(isUpdate))
+	}
+	return nil
+}
+
+// roomAdvice says how to shorten a policy that is too large.
+func (r *rights) roomAdvice(isUpdate bool) string {
+	advice := "keep several values in one secret, or under one prefix"
+	removal := "--remove-secret or --remove-parameter-path for each name that a prefix replaces"
+	if len(r.Keys) > len(r.allSecrets())+len(r.allParameters()) {
+		advice = "give it keys with kmsd key share instead of --key, because a share takes no room here"
+		removal = "--remove-key for each key that you have shared"
+	}
+	if isUpdate {
+		advice += "\nTo make room, add to the same command " + removal + "."
+	}
+	return advice
 }
 
 // fitPolicy lowers the edition of rights whose policy is too large for IAM, and warns of what they lose. It fails if no
@@ -92,8 +110,7 @@ func (s *session) fitPolicy(r *rights) error {
 	wanted := r.edition
 	r.edition = min(wanted, r.editions().newestThatFits())
 	if size := len(r.policy().String()); size > maxPolicy {
-		return cli.Usagef("the policy would have %d characters, and IAM allows %d: keep several values in one secret, "+
-			"or under one prefix", size, maxPolicy)
+		return fmt.Errorf("the policy would have %d characters, and IAM allows %d", size, maxPolicy)
 	}
 	if r.edition < wanted && !r.forPeople {
 		s.note("Warning: the policy is too large for GetResourcePolicy and ListTagsForResource, which Terraform needs. Use a prefix for several values.")

@@ -108,7 +108,8 @@ func explainTrustSize(err error) error {
 	if err == nil || !strings.Contains(err.Error(), "ACLSizePerRole") {
 		return err
 	}
-	return fmt.Errorf("%w\nThe team's groups and required claims do not fit in a trust policy, so they are unchanged. Give it fewer groups", err)
+	return fmt.Errorf("%w\nThe team's groups and required claims do not fit in a trust policy, so they were not saved. "+
+		"Give it fewer groups, or divide them between teams", err)
 }
 
 // checkAccessKeys warns that a team's required claims cover neither its local users nor the applications that it runs.

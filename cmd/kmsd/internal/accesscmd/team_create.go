@@ -131,7 +131,8 @@ func (c *teamCreate) ensureRole(ctx context.Context, s *session, plan teamPlan) 
 	}
 	in := s.pathAndTag(c.Name)
 	in["AssumeRolePolicyDocument"] = plan.signOn.policy(s.account).String()
-	return s.callForIdentity(ctx, "Create", role, c.Name, in)
+	a, err = s.callForIdentity(ctx, "Create", role, c.Name, in)
+	return a, explainTrustSize(err)
 }
 
 // completeTeam makes whatever is missing of the group and the policies. It attaches the team's own policy

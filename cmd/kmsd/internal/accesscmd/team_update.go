@@ -158,7 +158,7 @@ func (c *teamUpdate) plan(ctx context.Context, a *identity, p *storedPolicy) (pl
 		return plan, err
 	}
 	if c.ListKeys && !plan.rights.ListsKeys && !plan.rights.hasRoomToListKeys() {
-		return plan, cli.Usagef("the team's policy has no room for --list-keys: keep several values in one secret, or under one prefix")
+		return plan, cli.Usagef("the team's policy has no room for --list-keys: %s", plan.rights.roomAdvice(true))
 	}
 	plan.rights.ListsKeys = plan.rights.ListsKeys || c.ListKeys
 	added, err := c.findPolicies(ctx, a.session, a.name())

@@ -2,6 +2,8 @@ package accesscmd
 
 import (
 	"context"
+	"fmt"
+	"slices"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
@@ -42,12 +44,24 @@ func (c *userCreate) Run(ctx context.Context, std *cli.Streams) error {
 		return s.printUserPolicies(ctx, wanted)
 	}
 	if a == nil {
-		a, err = s.callForIdentity(ctx, "Create", user, c.Name, s.pathAndTag(c.Name))
+		a, err = c.create(ctx, s, wanted)
 	}
 	if err == nil {
 		err = a.withLock(ctx, func(ctx context.Context) error { return c.complete(ctx, a, wanted) })
 	}
 	return s.withProgress(err)
+}
+
+// maxTeams is IAM's limit on the groups of a user.
+const maxTeams = 10
+
+// create creates the IAM user, unless IAM would later refuse one of the teams.
+func (c *userCreate) create(ctx context.Context, s *session, wanted []string) (*identity, error) {
+	if count := len(wanted) - len(slices.DeleteFunc(slices.Clone(wanted), isGroup)); count > maxTeams {
+		err := fmt.Errorf("a user can be in at most %d teams, not %d: name fewer, or create a team with the rights of several", maxTeams, count)
+		return nil, &cli.ExitError{Code: cli.ExitRefused, Err: err}
+	}
+	return s.callForIdentity(ctx, "Create", user, c.Name, s.pathAndTag(c.Name))
 }
 
 // complete gives a new user their rights, and an access key or invitation. It refuses a user who already has an access

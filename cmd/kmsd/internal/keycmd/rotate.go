@@ -62,7 +62,7 @@ func rotationDays(period string) (int, error) {
 	return days, nil
 }
 
-// explain adds advice to a refusal that is due to the origin of the key's material.
+// explain adds advice to a refusal that is due to the origin of the key's material, or to the limit on rotations.
 func (c *rotateCmd) explain(k *key, err error) error {
 	code := kmsclient.Code(err)
 	switch {
@@ -70,6 +70,11 @@ func (c *rotateCmd) explain(k *key, err error) error {
 		return refusef("%q is an imported key, and has no new material to rotate to\n%s", c.Key, k.rotationAdvice(c.Key))
 	case code == kms.CodeUnsupportedOperation && k.Origin != string(kms.OriginKMS):
 		return fmt.Errorf("%w\n%s", err, k.rotationAdvice(c.Key))
+	case code == kms.CodeLimitExceeded && k.isImported():
+		return fmt.Errorf("%w\n%s", err, replacementAdvice)
+	case code == kms.CodeLimitExceeded:
+		schedule := safetext.NewCommand("kmsd key rotate", c.Key).Trusted("--every 90d")
+		return fmt.Errorf("%w\nTo rotate it on a schedule, which has no limit: %s\n%s", err, schedule, replacementAdvice)
 	}
 	return err
 }
