@@ -1,5 +1,5 @@
 import { importCredential, sign } from '../src/api/sigv4';
-import { awsCli, kmsdCli, repairCli, shellQuote } from '../src/ui/cli';
+import { awsCli, kmsdCli, repairCli, shellQuote, splitFix } from '../src/ui/cli';
 import { formatBytes, formatRelative } from '../src/ui/format';
 import { expect, test } from './harness';
 import { run } from './harness/programs';
@@ -44,6 +44,12 @@ test('a shell reads each quoted word as it was', async () => {
   const { stdout } = await run('sh', ['-c', `printf '%s\\0' ${words.map(shellQuote).join(' ')}`]);
   expect(stdout.split('\0').slice(0, -1)).toEqual(words);
   expect(shellQuote('\r\u001b\u202e')).toMatch(/^[ -~]+$/);
+  expect(shellQuote('a\\"b\\')).toBe(String.raw`'a\"b'\\''`);
+});
+
+test("a fix's comment is not part of its command", () => {
+  expect(splitFix(`ls 'a # b'  # or it's gone`)).toEqual({ command: `ls 'a # b'`, note: `or it's gone` });
+  expect(splitFix(`ls 'a # b'`)).toEqual({ command: `ls 'a # b'` });
 });
 
 test("the AWS CLI runs the console's commands", async ({ balancer, cluster, account }) => {

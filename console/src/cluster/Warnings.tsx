@@ -2,6 +2,7 @@ import Box from '@cloudscape-design/components/box';
 import Container from '@cloudscape-design/components/container';
 import Header from '@cloudscape-design/components/header';
 import Icon from '@cloudscape-design/components/icon';
+import { splitFix } from '../ui/cli';
 import { Code } from '../ui/Code';
 import { warningsOf, type Member } from './status';
 import './cluster.css';
@@ -14,6 +15,16 @@ function sentence(text: string): string {
       (word) => word.charAt(0).toUpperCase() + word.slice(1),
     )
     .replace(/\.?$/, '.');
+}
+
+function Fix({ fix }: { fix: string }) {
+  const { command, note } = splitFix(fix);
+  return (
+    <>
+      <Code text={command.replace('--endpoint URL', `--endpoint ${location.origin}`)} label="Command that fixes it" />
+      {note && <Box variant="small">Note: {note}</Box>}
+    </>
+  );
 }
 
 export function Warnings({ nodes }: { nodes: Member[] }) {
@@ -40,12 +51,7 @@ export function Warnings({ nodes }: { nodes: Member[] }) {
               <Box variant="small" display="block" padding={{ bottom: 'xxs' }}>
                 Reported by {names.join(', ')}
               </Box>
-              {command && (
-                <Code
-                  text={command.replace('--endpoint URL', `--endpoint ${location.origin}`)}
-                  label="Command that fixes it"
-                />
-              )}
+              {command && <Fix fix={command} />}
             </div>
           </li>
         ))}

@@ -10,10 +10,16 @@ function printed(character: string): string {
   return `'"$(printf '${octal.join('')}')"'`;
 }
 
-/** Quotes a word for POSIX shells. */
+/** Quotes a word for POSIX shells and fish, which reads some backslashes inside single quotes as escapes. */
 export function shellQuote(word: string): string {
   if (/^[\w@%+:,./-][\w@%+=:,./-]*$/.test(word)) return word;
-  return `'${word.replaceAll("'", String.raw`'\''`).replace(invisible, printed)}'`;
+  return `'${word.replace(/'|\\(?!["\w])/g, String.raw`'\$&'`).replace(invisible, printed)}'`;
+}
+
+/** Separates a node's fix from its comment, which zsh would take for arguments. */
+export function splitFix(fix: string): { command: string; note?: string } {
+  const [, command = fix, note] = /^((?:'[^']*'|\\.|[^'\\])*?) +# (.*)$/.exec(fix) ?? [];
+  return { command, note };
 }
 
 function kebabCase(name: string): string {
