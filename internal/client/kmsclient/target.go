@@ -152,7 +152,10 @@ func (s *sources) target(ctx context.Context) Target {
 	t.RegionFrom = s.origin(s.Region, s.profile.Region, "--region", "AWS_REGION", "AWS_DEFAULT_REGION")
 	t.CABundleFrom = s.origin(s.CABundle, s.profile.CustomCABundle, "--ca-bundle", "AWS_CA_BUNDLE")
 	if len(s.Endpoints) > 0 {
-		t.EndpointsFrom = s.origin(strings.Join(s.Endpoints, ","), "", "--endpoint", "KMSD_ENDPOINT")
+		t.EndpointsFrom = "--endpoint"
+		if variable := strings.Fields(s.Getenv("KMSD_ENDPOINT")); strings.Join(variable, "") == strings.Join(s.Endpoints, ",") {
+			t.EndpointsFrom = "KMSD_ENDPOINT" // it may have spaces beside its commas
+		}
 		return t
 	}
 	for _, service := range services {

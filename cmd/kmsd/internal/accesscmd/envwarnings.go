@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
@@ -50,7 +51,7 @@ func (f *envFile) warnings(credential, connection map[string]string) (list []str
 func (l envLines) connectionWarnings(connection map[string]string) (list []string) {
 	for _, name := range slices.Concat([]string{endpointURL, stsEndpoint, "KMSD_ENDPOINT"}, serviceEndpoints, regionVariables) {
 		own := cmp.Or(connection[name], connection[endpointURL])
-		leadsThere := sameURL(l.value(name), own) || slices.Contains(strings.Split(l.value(name), ","), connection[endpointURL])
+		leadsThere := sameURL(l.value(name), own) || slices.Contains(strings.Split(cli.TrimAtCommas(l.value(name)), ","), connection[endpointURL])
 		switch {
 		case l.has(name) && !leadsThere:
 			list = append(list, fmt.Sprintf("the file keeps its %s, which is not %s", name, own))

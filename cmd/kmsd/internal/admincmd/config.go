@@ -85,7 +85,7 @@ var ClusterSettings = []ClusterSetting{
 		Set: func(in *admin.SetConfigRequest, value string) error {
 			in.Regions = []string{}
 			if value != cli.AllRegions {
-				in.Regions = strings.Split(value, ",")
+				in.Regions = strings.Split(cli.TrimAtCommas(value), ",")
 			}
 			return nil
 		},

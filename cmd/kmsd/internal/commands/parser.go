@@ -23,6 +23,7 @@ func newParser(tree any, p cli.Process) *kong.Kong {
 		kong.Help(printHelp),
 		kong.PostBuild(showExamples),
 		kong.PostBuild(addSpellings),
+		kong.PostBuild(cli.TrimLists),
 		kong.KindMapper(reflect.String, kong.MapperFunc(decodeString)),
 		kong.TypeMapper(reflect.TypeFor[[]string](), stringsMapper()),
 	}

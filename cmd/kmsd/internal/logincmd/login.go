@@ -75,7 +75,7 @@ func (c *Login) Validate() error {
 var errNoURL = errors.New(`expected "<url>"`)
 
 func (c *Login) parseURLs() error {
-	c.urls = strings.Split(c.URL, ",")
+	c.urls = strings.Split(cli.TrimAtCommas(c.URL), ",")
 	for i, url := range c.urls {
 		c.urls[i] = strings.TrimSuffix(url, "/")
 		if !plainURL.MatchString(c.urls[i]) {

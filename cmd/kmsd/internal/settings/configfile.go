@@ -69,7 +69,8 @@ func FromFile(path string) (*config.Config, error) {
 			Config config.Config `embed:""`
 		} `cmd:""`
 	}
-	parser, err := kong.New(&tree, FlagSources(func(string) (string, bool) { return "", false })...)
+	sources := FlagSources(func(string) (string, bool) { return "", false })
+	parser, err := kong.New(&tree, append(sources, kong.PostBuild(cli.TrimLists))...)
 	if err != nil {
 		return nil, err
 	}

@@ -49,8 +49,9 @@ func TestCommasSeparateEveryList(t *testing.T) {
 		}
 		for text, want := range map[string][]string{
 			`a`: {"a"}, `a,b`: {"a", "b"}, `"a,b"`: {"a", "b"}, `a\,b,c`: {"a,b", "c"}, `[a, b]`: {"a", "b"}, `["a, b"]`: {"a, b"}, `[]`: {},
+			`a , b, `: {"a", "b"}, `a \, b, c`: {"a , b", "c"}, `" a, b "`: {" a", "b "}, `" a"`: {" a"}, `[" a ", b]`: {" a ", "b"},
 		} {
-			c, err := read(t, s.Key+": "+text)
+			c, err := settings.FromFile(testtext.WriteFile(t, s.Key+": "+text))
 			if got := valueOf(c, s.Key).([]string); err != nil || !slices.Equal(got, want) || len(c.FileWarnings()) > 0 {
 				t.Errorf("%s: %s: got %q, %v and the warnings %q, want %q", s.Key, text, got, err, c.FileWarnings(), want)
 			}
@@ -80,7 +81,6 @@ func TestFileWarnings(t *testing.T) {
 		{"api: {memory: 1.0e3}", "api.memory", 1000, "is read as 1000, although --api-memory would refuse it: write 1000"},
 		{"api: {fast-path: FALSE}", "api.fast-path", false, ""},
 		{"api: {name: ''}", "api.name", []string{""}, "has an empty element"},
-		{"api:\n  name: https://ann:planted@a, b", "api.name", []string{"https://ann:planted@a", " b"}, "the elements keep their spaces"},
 		{"log.level: warn\nlog: {level: debug}", "log.level", "warn", "log.level is in the configuration file twice"},
 		{"name: a\n---\nname: b", "name", "a", "only the first is read"},
 	} {
@@ -89,7 +89,7 @@ func TestFileWarnings(t *testing.T) {
 			t.Errorf("%q: got %#v, %v, want %#v", c.file, valueOf(got, c.key), err, c.value)
 		}
 		warnings := strings.Join(got.FileWarnings(), "\n")
-		if len(got.FileWarnings()) != min(len(c.warning), 1) || !strings.Contains(warnings, c.warning) || strings.Contains(warnings, "planted") {
+		if len(got.FileWarnings()) != min(len(c.warning), 1) || !strings.Contains(warnings, c.warning) {
 			t.Errorf("%q: got the warnings %q, want %q", c.file, warnings, c.warning)
 		}
 	}
@@ -105,7 +105,6 @@ func TestRefusalsNameTheirCause(t *testing.T) {
 		"name: [a]":                         "YAML reads it as a list",
 		"usage: {prices: {keyMonth: 1}}":    "YAML reads it as a mapping",
 		"name: !!binary YQ==":               "remove its YAML tag",
-		"audit:\n  keep: 400d, 20GiB":       "the elements keep their spaces",
 		"console: {origins: ['']}\nname: a": "has an empty element",
 	} {
 		c, err := read(t, file, "--seal=file:/seal.key", "--cluster-advertise=a:1")

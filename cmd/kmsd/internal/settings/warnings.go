@@ -3,8 +3,6 @@ package settings
 import (
 	"fmt"
 	"reflect"
-	"slices"
-	"strings"
 
 	"github.com/alecthomas/kong"
 
@@ -22,8 +20,8 @@ func warn(ctx *kong.Context, warnings ...string) {
 	}
 }
 
-// surprises returns a warning for each part of a value that is read unlike the same text in its flag, and for
-// spaces beside commas. They quote only what YAML has read as a number or a boolean. Credentials are parts of URLs.
+// surprises returns a warning for each part of a value that is read unlike the same text in its flag.
+// They quote only what YAML has read as a number or a boolean. Credentials are parts of URLs.
 func surprises(flag *kong.Flag, value config.FileValue) (warnings []string) {
 	add := func(format string, args ...any) {
 		warnings = append(warnings, value.Key+" in the configuration file "+fmt.Sprintf(format, args...))
@@ -37,14 +35,10 @@ func surprises(flag *kong.Flag, value config.FileValue) (warnings []string) {
 			add("is read as %s, although --%s would refuse it: write %[1]s", s.Read, flag.Name)
 		case value.IsList && s.Read == "":
 			add("has an empty element: remove it, or write [] for an empty list")
-		case flag.IsSlice() && !value.IsList && slices.ContainsFunc(kong.SplitEscaped(s.Read, ','), hasOuterSpace):
-			add("is split at its commas, and the elements keep their spaces: remove the spaces, or write a YAML list")
 		}
 	}
 	return warnings
 }
-
-func hasOuterSpace(text string) bool { return text != strings.TrimSpace(text) }
 
 // parse returns what a flag that is no list makes of a text, or nil if it refuses the text.
 func parse(flag *kong.Flag, text string) any {

@@ -101,7 +101,7 @@ func (l *savedLogin) isHiddenBy(std *cli.Streams, name string, hasProfileFlag bo
 	case name == "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS":
 		return strings.EqualFold(value, "true")
 	case strings.Contains(name, "ENDPOINT"):
-		return !slices.ContainsFunc(strings.Split(value, ","), l.hasURL)
+		return !slices.ContainsFunc(strings.Split(cli.TrimAtCommas(value), ","), l.hasURL)
 	}
 	losesToProfile := strings.HasSuffix(name, "_PROFILE") || strings.HasPrefix(name, "AWS_CONTAINER_") || name == "AWS_ROLE_ARN"
 	return !hasProfileFlag && !losesToProfile

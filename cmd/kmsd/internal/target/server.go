@@ -40,7 +40,7 @@ func (s *Server) Flags(std *cli.Streams) (flags string) {
 			flags += " --" + flag + " " + safetext.ShellWord(value)
 		}
 	}
-	add("endpoint", strings.Join(s.Endpoint, ","), std.Getenv("KMSD_ENDPOINT"))
+	add("endpoint", strings.Join(s.Endpoint, ","), cli.TrimAtCommas(std.Getenv("KMSD_ENDPOINT")))
 	add("profile", s.Profile, "")
 	add("ca-bundle", s.CABundle, std.Getenv("AWS_CA_BUNDLE"))
 	return flags
