@@ -27,3 +27,12 @@ func TestTerminalsShowDestroyedSecretsThatNeedAction(t *testing.T) {
 		}
 	}
 }
+
+func TestNextCommandHasNoComment(t *testing.T) {
+	t.Parallel()
+	w := doctor.WarnTwoClusters.New("the history has forked")
+	rows := warningRows(&admin.GetStatusResponse{Warnings: []string{w.Warning}, Fixes: []admin.Fix{w}})
+	if len(rows) != 3 || !strings.HasSuffix(rows[1][1], "--endpoint URL") || rows[2][0] != "Note" {
+		t.Errorf("got %q", rows)
+	}
+}
