@@ -40,7 +40,7 @@ func TestSavedCertificates(t *testing.T) {
 	certificates, keys := testtext.Encodings(string(certificate)), testtext.Encodings(string(private))
 	for name := range keys {
 		c := config.TLS{Cert: testtext.WriteBytes(t, certificates[name]), Key: testtext.WriteBytes(t, keys[name])}
-		if _, err := (config.Certificate{TLS: c}).Load(); err != nil {
+		if _, err := (config.Certificate{TLS: c}).Judge(time.Now()); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 		if _, err := target.NewClient(&cli.Streams{Getenv: os.Getenv}, "", target.Server{Endpoint: []string{"https://a"}, CABundle: c.Cert}, 0); err != nil {
@@ -53,7 +53,7 @@ func TestSavedCertificates(t *testing.T) {
 		want      string
 	}{{certificate, encrypted, "decrypt it with openssl pkey"}, {der, private, "it is binary"}, {certificate, secret, "it is binary"}} {
 		c := config.TLS{Cert: testtext.WriteBytes(t, tt.cert), Key: testtext.WriteBytes(t, tt.key)}
-		if _, err := (config.Certificate{TLS: c}).Load(); err == nil || !strings.Contains(err.Error(), tt.want) {
+		if _, err := (config.Certificate{TLS: c}).Judge(time.Now()); err == nil || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("got %v, want %q", err, tt.want)
 		}
 	}
