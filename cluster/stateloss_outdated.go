@@ -38,6 +38,8 @@ const (
 	maxReceiptDelay = 10 * time.Minute
 	// outdatedAfter is how long a node with a replaced key waits for a member that still accepts it.
 	outdatedAfter = 5 * time.Second
+	// maxAheadStrangers limits the warnings that forged receipts can cause.
+	maxAheadStrangers = 8
 )
 
 var errOutdated = errors.New("this node is outdated: its disk was restored from an old image, and the cluster has continued without it. " +
@@ -242,20 +244,32 @@ func (b *receiptBook) isShutOut(holder string) bool {
 // see that fork if the two no longer accept each other's certificates.
 func (b *receiptBook) noteAhead(r receipt) {
 	n := b.n
-	if !n.isCaughtUp() || !n.machine.Snapshot().Lacks(r.Position) {
+	if r.Holder == n.id || !n.isCaughtUp() || !n.machine.Snapshot().Lacks(r.Position) {
 		return
 	}
 	var first bool
-	switch {
-	case n.peers.isKnown(r.Holder):
+	if n.peers.isKnown(r.Holder) {
 		_, known := b.ahead.Swap(r.Holder, r.Position)
 		first = !known
-	case kms.ValidKeyID(r.Holder): // a node's ID is a UUID too, and other text must not reach the warning
-		first = b.aheadStrangers.add(SplitNode{ID: r.Holder}, n.clock.Boot())
+	} else {
+		first = b.noteStranger(r.Holder)
 	}
 	if first {
 		n.log.Error("a member has writes that this cluster lacks, as after disks were restored: run kmsd doctor", "member", r.Holder)
 	}
+}
+
+// noteStranger records a holder that is no member, and reports whether it is new.
+func (b *receiptBook) noteStranger(holder string) (first bool) {
+	if !kms.ValidKeyID(holder) { // a node's ID is a UUID too, and other text must not reach the warning
+		return false
+	}
+	now, stranger := b.n.clock.Boot(), SplitNode{ID: holder}
+	others := b.aheadStrangers.recent(now)
+	if len(others) >= maxAheadStrangers && !slices.Contains(others, stranger) {
+		return false
+	}
+	return b.aheadStrangers.add(stranger, now)
 }
 
 // withAhead adds the holders that noteAhead has recorded to a sorted list of IDs.

@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -142,6 +143,7 @@ func TestReplacedKeyStopsNoNode(t *testing.T) {
 				unrelated, _ := c.issueKey(0, nil)
 				c.wantIgnored(0, "another key from the CA", cluster.SignReceipt(unrelated, nil, holder, lostPosition))
 				c.wantIgnored(0, "a malformed holder", cluster.SignReceipt(stolen, nil, "n2. Wipe n1", lostPosition))
+				c.wantIgnored(0, "the node as its own holder", cluster.SignReceipt(stolen, nil, n.ID(), lostPosition))
 
 				endorsed, lineage := c.issueKey(0, stolen)
 				n.JudgeReceipt(cluster.SignReceipt(stolen, nil, holder, lostPosition))
@@ -157,6 +159,23 @@ func TestReplacedKeyStopsNoNode(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestForgedReceiptsNameFewStrangers(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 1, fixedAddresses)
+		c.ready()
+		n := c.nodes[0]
+		stolen := n.Credentials()
+		c.renewKeys(0)
+		for i := range 100 {
+			n.JudgeReceipt(cluster.SignReceipt(stolen, nil, fmt.Sprintf("00000000-0000-4000-8000-%012d", i), lostPosition))
+		}
+		if got := len(n.Status().Forked); got != 8 {
+			t.Errorf("%d holders are reported, want 8", got)
+		}
+		c.awaitForked(0)
+	})
 }
 
 func TestReceiptsOfEarlierKeysRaiseNoFalseAlarm(t *testing.T) {
