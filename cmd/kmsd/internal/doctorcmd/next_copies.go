@@ -136,7 +136,22 @@ func copyIsAhead(s *situation) *Step {
 		}
 		return compareNode(m, s.leader().Peer, cause)
 	}
-	return backupIsAhead(s)
+	return cmp.Or(strangerIsAhead(s), backupIsAhead(s))
+}
+
+// strangerIsAhead is for a node that joined in the lost history, so that the cluster knows only its ID.
+func strangerIsAhead(s *situation) *Step {
+	for _, f := range s.findings {
+		isSubject := func(m *member) bool { return m.ID == f.Subject }
+		if f.Kind != doctor.WarnForkedMember.ID || slices.ContainsFunc(s.members, isSubject) {
+			continue
+		}
+		step := askThere(s.member(f.Subject), "The node "+f.Subject+" joined in a history that this cluster has lost, as after a disk was restored. "+
+			"It has writes that the cluster lacks, and the cluster may accept credentials that were revoked there.")
+		step.Notes = append(step.Notes, "This warning ends when that node stops, even if its writes are still missing here.")
+		return step
+	}
+	return nil
 }
 
 // isAhead reports whether a member that has a leader has found the fork.

@@ -172,6 +172,7 @@ var stepCases = map[string]struct {
 
 	"a fork":                     {[]event{n3Forked, newBackup, isPaused}, "compare", "on n3: .*compare /data --endpoint https://n1 --config /n3.yaml"},
 	"a forked member is silent":  {[]event{n3Forked, silent("n3")}, "examine", "Do not wipe n3"},
+	"a stranger is ahead":        {[]event{warns("n1", doctor.WarnForkedMember, "n9")}, "examine", "Do not wipe n9.*ends when that node stops.*on n9:"},
 	"a forked member is gone":    {[]event{n3Forked, silent("n3"), nodesGone}, "remove", "remove-peer n3"},
 	"a refusing member is ahead": {[]event{n3Forked, link(doctor.KindRefused, "n3"), nodesGone}, "examine", "on n3:"},
 	"a backup is ahead":          {[]event{newBackup, isPaused}, "compare", "on n2: .*compare /backups/new"},
