@@ -153,8 +153,8 @@ func (s *sources) target(ctx context.Context) Target {
 	t.CABundleFrom = s.origin(s.CABundle, s.profile.CustomCABundle, "--ca-bundle", "AWS_CA_BUNDLE")
 	if len(s.Endpoints) > 0 {
 		t.EndpointsFrom = "--endpoint"
-		if variable := strings.Fields(s.Getenv("KMSD_ENDPOINT")); strings.Join(variable, "") == strings.Join(s.Endpoints, ",") {
-			t.EndpointsFrom = "KMSD_ENDPOINT" // it may have spaces beside its commas
+		if strings.ReplaceAll(s.Getenv("KMSD_ENDPOINT"), " ", "") == strings.Join(s.Endpoints, ",") { // a URL has no spaces
+			t.EndpointsFrom = "KMSD_ENDPOINT"
 		}
 		return t
 	}

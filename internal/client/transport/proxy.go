@@ -22,11 +22,10 @@ type ProxyError struct {
 func (e *ProxyError) Unwrap() error { return e.Err }
 
 func (e *ProxyError) Error() string {
-	reason := causeOf(e.Err)
-	if status := Status(e.Err); status != 0 {
-		reason = http.StatusText(status)
+	if status := Status(e.Err); status != 0 { // without a tunnel, it may have passed the request on
+		return "the proxy " + e.Address + " answered: " + http.StatusText(status)
 	}
-	return "the proxy " + e.Address + " did not connect: " + reason
+	return "the proxy " + e.Address + " did not connect: " + causeOf(e.Err)
 }
 
 // ProxyFailed reports whether err's tree has a *ProxyError.

@@ -66,7 +66,11 @@ func (s *faultSite) wantProxy(row commandRow, endpoint, reason string) {
 		text, _ := base64.RawStdEncoding.DecodeString(strings.Join(base64Line.FindAllString(output, -1), ""))
 		output = string(text)
 	}
-	named := strings.Contains(output, "the proxy "+tunnelProxy+" did not connect: "+reason) && strings.Contains(output, "NO_PROXY")
+	verb := " did not connect: "
+	if strings.HasPrefix(endpoint, "http://") {
+		verb = " answered: "
+	}
+	named := strings.Contains(output, "the proxy "+tunnelProxy+verb+reason) && strings.Contains(output, "NO_PROXY")
 	if reason == "" {
 		named = !strings.Contains(output, "proxy") && !strings.Contains(output, "NO_PROXY")
 	}
