@@ -45,7 +45,7 @@ func TestMovesNameWhoMayUseOnlyTheNewKey(t *testing.T) {
 			addDenied(fmt.Sprintf("u%02d", i))
 		}
 		s.line(0, "", "key alias next shop --move --yes --json",
-			`May gain access +\S+/ann \(decrypt\)\n +\S+/direct \(encrypt\)\n`, `/u17 .*\n +and 3 more\n`,
+			`May gain access +\S+/ann \(decrypt\)\n +\S+/direct \(encrypt\)\n`, `/u20 \(`,
 			`(?s)"mayGainAccess": .*/u20"`)
 	})
 }

@@ -1,9 +1,6 @@
 package keycmd
 
-import (
-	"context"
-	"fmt"
-)
+import "context"
 
 // gains are the rights that a new key gives and the old one does not, as after a Deny that names only the old key.
 type gains struct{ partialList[right] }
@@ -39,13 +36,11 @@ func (g *gains) addTo(t *table, lost *losses) {
 		caveat = gap{}
 	}
 	lines := t.named(texts(g.Items))
-	switch {
-	case len(lines) == 0 && caveat.Incomplete == "":
+	if len(lines) == 0 && caveat.Incomplete == "" {
 		return
-	case t.terminal:
+	}
+	if t.terminal {
 		lines = inOneLine(lines, maxShown)
-	case len(lines) > maxShown:
-		lines = append(lines[:maxShown], fmt.Sprintf("and %d more", len(g.Items)-maxShown))
 	}
 	t.addLines("May gain access", lines, len(lines), caveat)
 	if len(g.Items) > 0 {
