@@ -10,8 +10,12 @@ import (
 
 const userIDKey = "aws:userid"
 
-// maxUserID exceeds the length of any session's aws:userid.
-const maxUserID = 256
+const (
+	// maxUserID exceeds the length of any session's aws:userid, in bytes.
+	maxUserID = 256
+	// impossibleName is a name that no session has, and that equals no wildcard.
+	impossibleName = " "
+)
 
 // A sessionContext is a Context that can leave the name of a simulated session open.
 type sessionContext interface {
@@ -31,12 +35,16 @@ func (e *evaluation) sessionPrefix() (prefix string, ok bool) {
 // compareSessions is compareAll for a caller that represents all sessions of a role. It reports a match only if that
 // holds for any name.
 func (c *condition) compareSessions(prefix, s string, m *matcher) outcome {
-	dependsOnName := func(p pattern) bool { return p.hasVariable(userIDKey) && strings.Contains(s, prefix) }
-	if c.key == userIDKey && s == m.caller.UniqueID {
-		if c.family != familyLike {
-			s = prefix + " " // a literal * must not match
+	isUserID := c.key == userIDKey && s == m.caller.UniqueID
+	hasUserID := func(p pattern) bool { return p.hasVariable(userIDKey) }
+	dependsOnName := func(p pattern) bool {
+		if isUserID {
+			return p.matchesSomeSession(prefix, c.family, m)
 		}
-		dependsOnName = func(p pattern) bool { return p.matchesSomeSession(prefix, c.family, m) }
+		return hasUserID(p) && strings.Contains(s, prefix)
+	}
+	if isUserID && c.family != familyLike && !slices.ContainsFunc(c.texts, hasUserID) {
+		s = prefix + impossibleName // a policy's "ROLEID:*" is literal here, and matches no real session
 	}
 	result := c.compareAll(s, m)
 	if context, ok := m.Context.(sessionContext); ok && result == unmatched && slices.ContainsFunc(c.texts, dependsOnName) {

@@ -23,6 +23,7 @@ var userIDCases = []struct{ effect, operator, values string }{
 	{"Allow", "StringLike", `["A#:*","B#:ann"]`},
 	{"Allow", "StringEquals", `"A#:${aws:PrincipalTag/lead}"`},
 	{"Allow", "StringEquals", `["A#:*","A#:","A#"]`}, // no session has such an ID
+	{"Allow", "StringEquals", `"${aws:userid}"`},
 	{"Deny", "StringNotLike", `"A#:*"`},
 	{"Deny", "StringNotLike", `["A#:*","B#:ann"]`},
 	{"Deny", "StringNotEquals", `"A#:ann"`},
