@@ -1,7 +1,6 @@
 package node
 
 import (
-	"iter"
 	"time"
 
 	"github.com/kmsd/kmsd/internal/apitls"
@@ -12,21 +11,27 @@ import (
 // warn. The certificate is normally renewed at least six days before it expires.
 const nodeCertWarningPeriod = 5 * 24 * time.Hour
 
-// listenerVerdicts yields the verdict on each listener's certificate. It omits the KMIP CA's, which a
-// handshake renews.
-func (n *Node) listenerVerdicts(now time.Time) iter.Seq2[doctor.Listener, apitls.Verdict] {
-	api := doctor.API
-	if n.cfg.TLS.Cert == "" {
-		api = doctor.IssuedAPI
-	}
-	listeners := []doctor.Listener{api, doctor.XKS, doctor.KMIP}
-	return func(yield func(doctor.Listener, apitls.Verdict) bool) {
-		for i, source := range []*apitls.Source{n.apiCerts, n.xksCerts, n.kmipCerts} {
-			if source != nil && !yield(listeners[i], source.Judge(now, listeners[i].Notice)) {
-				return
-			}
+// A judgedListener is a listener with the verdict on its certificate.
+type judgedListener struct {
+	doctor.Listener
+	verdict apitls.Verdict
+}
+
+// judgeListeners omits a certificate from the KMIP CA, which a handshake renews.
+func (n *Node) judgeListeners(now time.Time) (out []judgedListener) {
+	add := func(l doctor.Listener, source *apitls.Source) {
+		if source != nil {
+			out = append(out, judgedListener{l, source.Judge(now, l.Notice)})
 		}
 	}
+	if n.cfg.TLS.Cert == "" {
+		add(doctor.IssuedAPI, n.apiCerts)
+	} else {
+		add(doctor.API, n.apiCerts)
+	}
+	add(doctor.XKS, n.xksCerts)
+	add(doctor.KMIP, n.kmipCerts)
+	return out
 }
 
 // certificateWarnings covers the listeners, and the cluster port's certificate, which ends at nodeEnds.
@@ -36,8 +41,8 @@ func (n *Node) certificateWarnings(nodeEnds time.Time) (out []warning) {
 		text := "the node's certificate expires at " + nodeEnds.UTC().Format(time.RFC3339) + " and has not been renewed"
 		out = append(out, doctor.WarnNodeCertificate.New(text))
 	}
-	for listener, verdict := range n.listenerVerdicts(now) {
-		out = append(out, listener.Warnings(verdict, now)...)
+	for _, l := range n.judgeListeners(now) {
+		out = append(out, l.Warnings(l.verdict, now)...)
 	}
 	return out
 }
@@ -46,8 +51,8 @@ func (n *Node) certificateWarnings(nodeEnds time.Time) (out []warning) {
 func (n *Node) certificateResults(nodeEnds time.Time) []doctor.Result {
 	now := n.cfg.now()
 	results := []doctor.Result{nodeCertificateResult(nodeEnds, now)}
-	for listener, verdict := range n.listenerVerdicts(now) {
-		results = append(results, listener.Results(verdict, now)...)
+	for _, l := range n.judgeListeners(now) {
+		results = append(results, l.Results(l.verdict, now)...)
 	}
 	return results
 }

@@ -25,10 +25,22 @@ type Listener struct {
 
 // The listeners. IssuedAPI is the API with a certificate from the cluster's CA.
 var (
-	IssuedAPI = Listener{"the API certificate", apitls.Notice, ShowLog, WarnAPICertificate, "check the log to see why it was not renewed", false}
-	API       = Listener{"the API certificate", apitls.Notice, WarnAPICertificate.Fix, WarnAPICertificate, "renew tls.cert and tls.key", true}
-	XKS       = Listener{"the XKS certificate", apitls.Notice, WarnXKSCertificate.Fix, WarnXKSCertificate, "renew xks.cert and xks.key", false}
-	KMIP      = Listener{"the KMIP certificate", KMIPNotice, WarnKMIPCertificate.Fix, WarnKMIPCertificate, "renew kmip.cert and kmip.key", false}
+	API = Listener{
+		Name: "the API certificate", Notice: apitls.Notice, needsNames: true,
+		kind: WarnAPICertificate, Fix: WarnAPICertificate.Fix, advice: "renew tls.cert and tls.key",
+	}
+	IssuedAPI = Listener{
+		Name: API.Name, Notice: apitls.Notice,
+		kind: WarnAPICertificate, Fix: ShowLog, advice: "check the log to see why it was not renewed",
+	}
+	XKS = Listener{
+		Name: "the XKS certificate", Notice: apitls.Notice,
+		kind: WarnXKSCertificate, Fix: WarnXKSCertificate.Fix, advice: "renew xks.cert and xks.key",
+	}
+	KMIP = Listener{
+		Name: "the KMIP certificate", Notice: KMIPNotice,
+		kind: WarnKMIPCertificate, Fix: WarnKMIPCertificate.Fix, advice: "renew kmip.cert and kmip.key",
+	}
 )
 
 // KMIPNotice is how long before a certificate of KMIP expires the warnings begin.

@@ -3,7 +3,6 @@ package accesscmd
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
@@ -57,7 +56,13 @@ const maxTeams = 10
 
 // create creates the IAM user, unless IAM would later refuse one of the teams.
 func (c *userCreate) create(ctx context.Context, s *session, wanted []string) (*identity, error) {
-	if count := len(wanted) - len(slices.DeleteFunc(slices.Clone(wanted), isGroup)); count > maxTeams {
+	count := 0
+	for _, arn := range wanted {
+		if isGroup(arn) {
+			count++
+		}
+	}
+	if count > maxTeams {
 		err := fmt.Errorf("a user can be in at most %d teams, not %d: name fewer, or create a team with the rights of several", maxTeams, count)
 		return nil, &cli.ExitError{Code: cli.ExitRefused, Err: err}
 	}
