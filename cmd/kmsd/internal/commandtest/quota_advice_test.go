@@ -62,6 +62,8 @@ func TestTeamLimitsNameAWayOn(t *testing.T) {
 		s.kmsd(cli.ExitRefused, "user create ann"+numberedFlags("--team t%d", 11), "10 teams")
 		s.wantAbsent(s.kmsd(0, "user list"), "ann")
 		s.kmsd(0, "user create ann --auditor --team t0"+numberedFlags("--team t%d", 10))
+		s.kmsd(cli.ExitRefused, "user update ann --team t10", "add --remove-team")
+		s.kmsd(0, "user update ann --team t10 --remove-team t0")
 
 		s.useIssuer(firstIssuer)
 		s.kmsd(cli.ExitRefused, "team create all --no-rights"+numberedFlags("--group person%d@a-long-name.example.com", 70), "divide them between teams")
