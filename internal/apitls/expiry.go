@@ -70,7 +70,7 @@ func (s *Source) warn(now time.Time) {
 	}
 	s.warned = now
 	if v.IssuerEndsSoon {
-		s.cfg.Logger.Warn("an issuer in the chain of the API's certificate has expired or expires soon",
+		s.cfg.Logger.Warn("an issuer in a listener's certificate chain has expired or expires soon",
 			"subject", v.Issuer.Subject.String(), "not_after", v.Issuer.NotAfter)
 	}
 	switch {

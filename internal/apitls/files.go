@@ -106,7 +106,7 @@ func (f *files) load(now time.Time) (*tls.Certificate, error) {
 			return nil, fmt.Errorf("tls.key: %s: %w", f.key, why)
 		}
 		if hasLaterLeaf(chain, key) {
-			return nil, fmt.Errorf("tls.cert: the chain in %s is in the wrong order: put the server's certificate first, and its issuers after it", f.cert)
+			return nil, fmt.Errorf("the chain in %s is in the wrong order: put the server's certificate first, and its issuers after it", f.cert)
 		}
 		return nil, fmt.Errorf("tls.cert %s and tls.key %s cannot be used: %w", f.cert, f.key, err)
 	}

@@ -48,17 +48,14 @@ const KMIPNotice = 30 * 24 * time.Hour
 
 // Warnings returns what kmsd status says about the listener's certificate.
 func (l Listener) Warnings(v apitls.Verdict, now time.Time) (warnings []admin.Fix) {
-	add := func(kind *Kind, text string) {
-		w := kind.New(text)
+	if v.LeafEndsSoon {
+		w := l.kind.New(l.Name + " " + DescribeExpiry(v.Leaf.NotAfter, now) + ": " + l.advice)
 		w.Command = l.Fix
 		warnings = append(warnings, w)
 	}
-	if v.LeafEndsSoon {
-		add(l.kind, l.Name+" "+DescribeExpiry(v.Leaf.NotAfter, now)+": "+l.advice)
-	}
 	if v.IssuerEndsSoon {
 		text, advice := l.describeIssuer(v, now)
-		add(WarnCertificateChain, text+": "+advice)
+		warnings = append(warnings, WarnCertificateChain.New(text+": "+advice))
 	}
 	return warnings
 }
@@ -76,7 +73,7 @@ func (l Listener) Results(v apitls.Verdict, now time.Time) (results []Result) {
 	}
 	if v.IssuerEndsSoon {
 		text, advice := l.describeIssuer(v, now)
-		results = append(results, Labeled(Certificates.Warn(text, errors.New(advice), l.Fix), WarnCertificateChain.ID, ""))
+		results = append(results, Labeled(Certificates.Warn(text, errors.New(advice), WarnCertificateChain.Fix), WarnCertificateChain.ID, ""))
 	}
 	if l.needsNames && len(v.Leaf.DNSNames)+len(v.Leaf.IPAddresses) == 0 {
 		why := errors.New("kmsd and most SDKs ignore the common name: request a certificate with the host names in subjectAltName")

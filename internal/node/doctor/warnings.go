@@ -87,7 +87,7 @@ var (
 	WarnXKSCertificate = kind("xks-certificate", Certificates, Warning, "the XKS certificate expires soon",
 		"cp NEW-CERTIFICATE XKS-CERT-FILE && cp NEW-KEY XKS-KEY-FILE", Retested)
 	WarnCertificateChain = kind("certificate-chain", Certificates, Warning, "an intermediate or root in a listener's chain expires soon",
-		FixCertificate, Retested)
+		"cp NEW-CHAIN CERT-FILE", Retested)
 	WarnKMIPClient = kind("kmip-client", Certificates, Warning, "a KMIP client's certificate expires soon",
 		"kmsd kmip client renew NAME --endpoint URL")
 	WarnKMIPOldKey = kind("kmip-old-certificate", Certificates, Warning, "a KMIP client's old certificate expires soon",
