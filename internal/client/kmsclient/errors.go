@@ -19,6 +19,7 @@ import (
 	"github.com/aws/smithy-go"
 
 	"github.com/kmsd/kmsd/internal/client/transport"
+	"github.com/kmsd/kmsd/internal/sys/tlserror"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
@@ -231,6 +232,8 @@ func UnavailableAdvice(err *transport.UnavailableError) string {
 		next = "Check the key's custom key store: aws kms describe-custom-key-stores"
 	} else if transport.ProxyFailed(err) {
 		next = ProxyAdvice
+	} else if tlserror.OutOfDate(err) != nil {
+		next = "Check this machine's clock. If it is right, that certificate must be renewed: run kmsd doctor on the node."
 	} else if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
 		next = "Pass the CA certificate with --ca-bundle or AWS_CA_BUNDLE (kmsd ca prints it), and use a host name that the certificate lists."
 	} else if slices.ContainsFunc(err.Errs, transport.ClocksDiffer) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -11,6 +12,8 @@ import (
 	"os"
 	"strings"
 	"syscall"
+
+	"github.com/kmsd/kmsd/internal/sys/tlserror"
 )
 
 // Reason says why a request got no response, without the names of Go's operations and the addresses.
@@ -36,7 +39,11 @@ func causeOf(err error) string {
 		return "looking up " + lookup.Name + ": " + lookup.Err
 	}
 	if untrusted, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return strings.TrimPrefix(untrusted.Err.Error(), "x509: ")
+		reason := strings.TrimPrefix(untrusted.Err.Error(), "x509: ")
+		if cert := tlserror.OutOfDate(err); cert != nil {
+			reason += fmt.Sprintf(" (%q)", cert.Subject) // it may be an intermediate
+		}
+		return reason
 	}
 	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		return errno.Error()

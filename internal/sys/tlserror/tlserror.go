@@ -18,3 +18,13 @@ func UnknownCA(err error) bool {
 	_, invalid := errors.AsType[x509.CertificateInvalidError](err)
 	return unverified && !wrongName && !invalid
 }
+
+// OutOfDate returns the certificate of the peer's chain that has failed a handshake because it has expired
+// or is not yet valid, or else nil.
+func OutOfDate(err error) *x509.Certificate {
+	invalid, ok := errors.AsType[x509.CertificateInvalidError](err)
+	if !ok || invalid.Reason != x509.Expired {
+		return nil
+	}
+	return invalid.Cert
+}

@@ -8,7 +8,9 @@ import (
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"io"
+	"net"
 	"net/http"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -27,7 +29,7 @@ type chainSpec struct {
 	lacksNames, isReversed bool
 }
 
-// useChain writes the files of a listener, and returns the flags that name them.
+// useChain writes the files of a listener and their root, and returns the flags that name them.
 func (n *testNode) useChain(listener string, spec chainSpec) (flags []string, leafEnds time.Time) {
 	template := func(name string, life, left float64) (*x509.Certificate, *ecdsa.PrivateKey) {
 		key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -36,17 +38,21 @@ func (n *testNode) useChain(listener string, spec chainSpec) (flags []string, le
 		return &x509.Certificate{Subject: pkix.Name{CommonName: name}, NotBefore: inDays(left - life), NotAfter: inDays(left)}, key
 	}
 	issuer, issuerKey := template("Example Issuing CA", spec.issuerLife, spec.issuerLeft)
-	issuer.IsCA, issuer.BasicConstraintsValid = true, true
+	root, rootKey := template("Example Root", 5000, 2500)
+	for _, ca := range []*x509.Certificate{issuer, root} {
+		ca.IsCA, ca.BasicConstraintsValid = true, true
+	}
 	leaf, key := template("kms.example.com", spec.leafLife, spec.leafLeft)
 	if !spec.lacksNames {
-		leaf.DNSNames = []string{"kms.example.com"}
+		leaf.IPAddresses = []net.IP{net.IPv4(127, 0, 0, 1)}
 	}
-	sign := func(cert *x509.Certificate, key *ecdsa.PrivateKey) []byte {
+	sign := func(cert, issuer *x509.Certificate, key, issuerKey *ecdsa.PrivateKey) []byte {
 		der, err := x509.CreateCertificate(rand.Reader, cert, issuer, key.Public(), issuerKey)
 		mustWork(n.t, err)
 		return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
 	}
-	chain := [][]byte{sign(leaf, key), sign(issuer, issuerKey)}
+	chain := [][]byte{sign(leaf, issuer, key, issuerKey), sign(issuer, root, issuerKey, rootKey)}
+	n.writeFile(sign(root, root, rootKey, rootKey), n.dir, listener+"-root.crt")
 	if spec.isReversed {
 		slices.Reverse(chain)
 	}
@@ -143,6 +149,25 @@ func TestOperatorsCertificateIsJudged(t *testing.T) {
 			ends, _ := strconv.ParseFloat(submatches(`\nkmsd_api_certificate_expiry_timestamp_seconds (\S+)`, metrics), 64)
 			if int64(ends) != leafEnds.Unix() {
 				t.Errorf("%s: the metric has %v, but the leaf ends at %v", c.name, time.Unix(int64(ends), 0), leafEnds)
+			}
+		}
+	})
+}
+
+func TestClientsNameAnExpiredIntermediate(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t)
+		n.init()
+		flags, _ := n.useChain("tls", chainSpec{leafLife: 365, leafLeft: 90, issuerLife: 1000, issuerLeft: -1})
+		n.serve(flags...)
+		n.asRoot()
+		remote := []string{"--endpoint", "https://" + n.api, "--ca-bundle", filepath.Join(n.dir, "tls-root.crt")}
+		n.doctor(remote...).want(`failed certificates .*is not valid now.*CN=Example Issuing CA.* => ssh NODE sudo kmsd doctor`)
+		for _, command := range []string{"members", "key list"} {
+			got := n.run(append(strings.Fields(command), remote...)...)
+			if !regexp.MustCompile(`has expired.*CN=Example Issuing CA.*\n.*run kmsd doctor on the node`).MatchString(got.err) {
+				t.Errorf("%s: %+v", command, got)
 			}
 		}
 	})

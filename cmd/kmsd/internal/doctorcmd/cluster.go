@@ -15,6 +15,7 @@ import (
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/client/transport"
 	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/internal/sys/tlserror"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -64,6 +65,8 @@ func (e *examination) checkEndpoint(ctx context.Context) error {
 		return &cli.ExitError{Code: cli.ExitRefused, Err: err}
 	case transport.ProxyFailed(err):
 		e.add(doctor.Cluster.Fail("the call did not get past this machine's proxy, so nothing else was checked", err, fixProxy))
+	case tlserror.OutOfDate(err) != nil:
+		e.add(doctor.Certificates.Fail("by this machine's clock, a certificate in the endpoint's chain is not valid now", err, doctor.RunOnNode))
 	case untrusted:
 		e.add(doctor.Certificates.Fail("this machine does not accept the endpoint's certificate, so nothing else was checked", err, fixCA))
 	default: // without a quorum, a node cannot authenticate a remote caller
