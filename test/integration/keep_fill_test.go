@@ -31,9 +31,12 @@ func (k *keeper) fill() {
 	k.people()
 	k.accounts()
 	k.values()
+	k.versions()
 	k.schedules()
 	k.objects()
 	k.repairs()
+	k.teams()
+	k.signOn()
 	k.consoleLink()
 	k.f.ok(k.f.members[0].admin("config", "set", "quota.aliases-per-key=60", "quota.keys-per-region=5000", "stale-reads=1h"))
 	k.f.token("--uses", "3") // one that nobody has used up
@@ -312,6 +315,7 @@ func (k *keeper) fillLog() {
 	k.logValues()
 	k.logObjects()
 	k.logRepairs()
+	k.logSignOn()
 }
 
 // logProviders creates, changes and deletes identity providers and instance profiles.

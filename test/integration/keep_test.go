@@ -52,6 +52,7 @@ func TestKeepDirectories(t *testing.T) {
 			k.backUp()
 			k.readAll()
 			k.readValues()
+			k.readAccess()
 			k.useLate()
 			k.noteUsage()
 			k.consoleLink() // an entry that is only in the journal

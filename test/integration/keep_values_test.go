@@ -3,6 +3,7 @@
 package integration_test
 
 import (
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -51,6 +52,23 @@ func (k *keeper) values() {
 	)
 }
 
+// versions creates a secret with five versions, of which two have no label, and reads each by its ID.
+func (k *keeper) versions() {
+	here := k.regions[0]
+	secret := k.newSecret(obj{"Name": "kept/versions"})
+	var ids []string
+	for i, label := range []string{"AWSCURRENT", "AWSCURRENT", "custom", "AWSCURRENT", "AWSCURRENT"} {
+		id := requestToken()
+		k.call("secretsmanager", here, "PutSecretValue", obj{
+			"SecretId": secret, "SecretString": fmt.Sprint("version ", i+1), "ClientRequestToken": id, "VersionStages": []string{label},
+		})
+		ids = append(ids, id)
+	}
+	for _, id := range ids {
+		k.c.Uses = append(k.c.Uses, k.call("secretsmanager", here, "GetSecretValue", obj{"SecretId": secret, "VersionId": id}))
+	}
+}
+
 // logValues writes values that are only in the log. It deletes none, because that would purge the log.
 func (k *keeper) logValues() {
 	here := k.regions[0]
@@ -84,6 +102,7 @@ func (k *keeper) schedules() {
 	poll(k.t, pollInterval, "the secret's rotation", func() bool {
 		return strings.Contains(k.call("secretsmanager", here, "DescribeSecret", obj{"SecretId": "kept/rotated"}).Answer, "LastRotatedDate")
 	})
+	k.rotateField()
 	k.call("secretsmanager", here, "DeleteSecret", obj{"SecretId": "kept/ending", "RecoveryWindowInDays": 7})
 	k.call("secretsmanager", here, "DeleteSecret", obj{"SecretId": "kept/gone", "ForceDeleteWithoutRecovery": true})
 
@@ -93,6 +112,12 @@ func (k *keeper) schedules() {
 	k.call("ssm", here, "PutResourcePolicy", obj{"ResourceArn": sharedParameter, "Policy": `{"Version":"2012-10-17","Statement":[` +
 		`{"Effect":"Allow","Principal":{"AWS":"` + tenant + `"},"Action":"ssm:GetParameter","Resource":"` + sharedParameter + `"}]}`})
 	k.call("ssm", here, "UpdateServiceSetting", obj{"SettingId": tierSetting, "SettingValue": "Intelligent-Tiering"})
+}
+
+// rotateField creates a secret whose rotation replaces one chosen field.
+func (k *keeper) rotateField() {
+	k.newSecret(obj{"Name": "kept/fields", "SecretString": `{"SESSION_KEY":"initial","password":"stays"}`})
+	k.remote("secret", "rotate", "kept/fields", "--field", "SESSION_KEY", "--every", "30d", "--region", k.regions[0], "--yes")
 }
 
 const (
@@ -108,6 +133,10 @@ func (k *keeper) readValues() {
 		k.call("secretsmanager", here, "DescribeSecret", obj{"SecretId": "kept/db"}),
 		k.call("secretsmanager", here, "DescribeSecret", obj{"SecretId": "kept/rotated"}),
 		k.call("secretsmanager", here, "DescribeSecret", obj{"SecretId": "kept/ending"}),
+		k.call("secretsmanager", here, "DescribeSecret", obj{"SecretId": "kept/fields"}),
+		k.call("secretsmanager", here, "ListSecretVersionIds", obj{"SecretId": "kept/db", "IncludeDeprecated": true}),
+		k.call("secretsmanager", here, "ListSecretVersionIds", obj{"SecretId": "kept/versions", "IncludeDeprecated": true}),
+		k.call("secretsmanager", here, "ListSecretVersionIds", obj{"SecretId": "kept/versions"}),
 		k.call("ssm", here, "DescribeParameters", obj{}),
 		k.call("ssm", here, "ListTagsForResource", obj{"ResourceType": "Parameter", "ResourceId": "/kept/list"}),
 		k.call("ssm", here, "GetResourcePolicies", obj{"ResourceArn": sharedParameter}),

@@ -17,9 +17,10 @@ import (
 // An Exchange is a request and its answer.
 type Exchange struct {
 	By Credential
-	// Service is iam, or one of targetPrefixes.
+	// Service is iam, kmsd for the admin API, or one of targetPrefixes.
 	Service, Region string
-	// Operation is in the body already for IAM.
+	// Operation is in the body already for IAM. For the admin API it is a method and a path,
+	// such as "GET /v1/sso".
 	Operation, Body string
 	Status          int
 	// Answer is without the request's id.
@@ -33,11 +34,16 @@ var requestID = regexp.MustCompile(`<RequestId>[^<]*</RequestId>`)
 
 // Ask sends the request to an endpoint, signed at a time, and returns the answer.
 func (x *Exchange) Ask(ctx context.Context, client *http.Client, endpoint string, now time.Time) (status int, answer string, err error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, endpoint+"/", strings.NewReader(x.Body))
+	method, path, contentType := http.MethodPost, "/", "application/x-www-form-urlencoded; charset=utf-8"
+	if x.Service == "kmsd" {
+		method, path, _ = strings.Cut(x.Operation, " ")
+		contentType = "application/json"
+	}
+	req, err := http.NewRequestWithContext(ctx, method, endpoint+path, strings.NewReader(x.Body))
 	if err != nil {
 		return 0, "", err
 	}
-	req.Header.Set("Content-Type", "application/x-www-form-urlencoded; charset=utf-8")
+	req.Header.Set("Content-Type", contentType)
 	if prefix := targetPrefixes[x.Service]; prefix != "" {
 		req.Header.Set("Content-Type", "application/x-amz-json-1.1")
 		req.Header.Set("X-Amz-Target", prefix+"."+x.Operation)
