@@ -29,7 +29,7 @@ var (
 // supports the version that added it, so no member receives a command that it does not know.
 const (
 	OldestVersion uint32 = 1
-	NewestVersion uint32 = 13
+	NewestVersion uint32 = 14
 )
 
 // CredentialOnce is the first cluster version in which idempotency keys depend on the caller's

@@ -26,6 +26,7 @@ var featuresSince = map[uint32][]string{
 	12: {"a fence that outlives the node that took over", "protection from restored and copied disks"},
 	13: {"checks that backups still restore", "keeping the last backup of a deleted value", "remembering restored keys and values",
 		"resource policies in a full cluster", "rotating a chosen field of a secret", "kmsd sso setup", "blocking subjects", "naming the person in chained sessions"},
+	14: {"retiring key material", "the authors of secrets' versions"},
 }
 
 // waitingFeatures lists the features that this release has but the cluster's version lacks.
