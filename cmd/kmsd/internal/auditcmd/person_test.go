@@ -28,7 +28,7 @@ func TestChosenNamesDoNotPassForAPerson(t *testing.T) {
 		}
 		var warning strings.Builder
 		(&auditFilter{Principal: "ada@example.com"}).sessionNameWarning(&warning)(&e)
-		if got := callerName(&e.Caller, identityName(&e.Caller, true)); got != tt.want || (warning.Len() > 0) != tt.warns {
+		if got := callerName(&e.Caller, e.Caller.Name(true)); got != tt.want || (warning.Len() > 0) != tt.warns {
 			t.Errorf("got %q and the warning %q, want %q", got, &warning, tt.want)
 		}
 	}

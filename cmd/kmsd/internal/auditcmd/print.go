@@ -122,8 +122,8 @@ func (p *RecordPrinter) rowOf(e *trail.Event) row {
 	if e.Outcome() != trail.OutcomeSucceeded {
 		r.answer = cmp.Or(string(e.ErrorCode), "failed")
 	}
-	r.who = callerName(&e.Caller, identityName(&e.Caller, true))
-	r.shortWho = callerName(&e.Caller, identityName(&e.Caller, false))
+	r.who = callerName(&e.Caller, e.Caller.Name(true))
+	r.shortWho = callerName(&e.Caller, e.Caller.Name(false))
 	if p.width > 0 && r.who != "" && r.who == string(e.Caller.UID) {
 		r.who = "local user " + r.who
 		r.shortWho = r.who
