@@ -273,6 +273,9 @@ func TestSince(t *testing.T) {
 		if c.Type >= 300 || name == "61 version 5" || name == "110 version 3" || slices.Contains(withOwnReserves, name) {
 			later[name] = 13
 		}
+		if name == "120 version 2" || name == "200 version 3" {
+			later[name] = 14
+		}
 		if got, want := c.Since(), max(1, later[name]); got != want {
 			t.Errorf("command type %s came with cluster version %d, want %d", name, got, want)
 		}

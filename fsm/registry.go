@@ -340,5 +340,9 @@ var commands = func() *registry {
 	register(r, TypeBlockSubject, 1, blockSubject)
 	register(r, TypeUnblockSubject, 1, unblockSubject)
 	register(r, TypeSetSignOn, 1, setSignOn)
+
+	r.since = 14
+	register(r, TypeSetSecret, 2, setSecret)
+	register(r, TypeRestoreValue, 3, restoreValue)
 	return r
 }()

@@ -61,3 +61,6 @@ func (m *Machine) UpgradeFor(backup *Snapshot) {
 	m.state.put(tableMeta, index, &meta)
 	m.Skip(index + 1)
 }
+
+// WithHistory sets the History of the steps of a restore.
+var WithHistory = withHistory

@@ -30,7 +30,8 @@ type KeptValue struct {
 
 // A KeptVersion identifies a version in a backup.
 type KeptVersion struct {
-	// Hash is the SHA-256 hash of the version's record.
+	// Hash is the SHA-256 hash of the version's record without its author, so that a restore can
+	// continue across the upgrade to SecretAuthors.
 	Hash [32]byte `cbor:"1,keyasint"`
 	// Number and Created are set for the version of a parameter.
 	Number  int64 `cbor:"2,keyasint,omitempty"`
@@ -75,7 +76,7 @@ func withHistory(steps []KeptValue) []KeptValue {
 
 // version returns the step's entry in History.
 func (k *KeptValue) version() KeptVersion {
-	only := KeptValue{SecretVersion: k.SecretVersion, ParameterVersion: k.ParameterVersion}
+	only := KeptValue{SecretVersion: k.SecretVersion.withoutAuthor(), ParameterVersion: k.ParameterVersion}
 	entry := KeptVersion{Hash: sha256.Sum256(only.Encode())}
 	if v := k.ParameterVersion; v != nil {
 		entry.Number, entry.Created = v.Number, v.Created

@@ -17,6 +17,9 @@ type RestoreValue struct {
 }
 
 func (c RestoreValue) command() (Type, uint8) {
+	if c.Kept.SecretVersion.hasAuthor() {
+		return TypeRestoreValue, 3
+	}
 	if k := &c.Kept; k.Policy != "" || k.PolicyID != "" || k.Last {
 		return TypeRestoreValue, 2
 	}

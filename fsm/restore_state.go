@@ -151,6 +151,7 @@ func (t *txn) tooNew(records []record) bool {
 	return ok && (meta.ClusterVersion < SecretStorage && slices.ContainsFunc(records, needsSecretStorage) ||
 		meta.ClusterVersion < KeyRecovery && slices.ContainsFunc(records, needsKeyRecovery) ||
 		meta.ClusterVersion < ValueRestores && slices.ContainsFunc(records, needsValueRestores) ||
+		(meta.ClusterVersion < SecretAuthors && slices.ContainsFunc(records, needsSecretAuthors)) ||
 		(meta.ClusterVersion < People && slices.ContainsFunc(records, needsPeople)) ||
 		meta.ClusterVersion < KMIPVersion && slices.ContainsFunc(records, needsKMIP))
 }

@@ -38,7 +38,12 @@ type VersionKeys struct {
 	Keys      []WrappedKey `cbor:"3,keyasint"`
 }
 
-func (SetSecret) command() (Type, uint8) { return TypeSetSecret, 1 }
+func (c SetSecret) command() (Type, uint8) {
+	if c.Version.hasAuthor() {
+		return TypeSetSecret, 2
+	}
+	return TypeSetSecret, 1
+}
 
 func (c SetSecret) check() error {
 	s := &c.Secret

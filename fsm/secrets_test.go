@@ -61,6 +61,8 @@ func secretRead(name, id string, at int64) fsm.RecordSecretReads {
 
 var secretGoldens = []fsm.Args{
 	fullSecret("app/db"),
+	writtenBy(ada, fullSecret("app/db")),
+	restoreWithAuthor(),
 	fsm.DestroySecret{Secret: secretRef(region, "app/db"), DeletionDate: start + 7*day},
 	fsm.CollectSecretVersions{Secret: secretRef(region, "app/db")},
 	fsm.PromoteSecret{Secret: secretRef(replicaRegion, "app/db")},

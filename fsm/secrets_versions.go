@@ -38,6 +38,9 @@ type SecretVersion struct {
 	Keys []WrappedKey `cbor:"9,keyasint"`
 	// Restored is when RestoreValue added the version, or 0.
 	Restored int64 `cbor:"10,keyasint,omitempty"`
+	// Author names who wrote the version, for display in the secret's account. It is empty if the version
+	// was stored below cluster version SecretAuthors.
+	Author string `cbor:"11,keyasint,omitempty"`
 }
 
 // WrappedKey is a data key that is encrypted under a KMS key.
@@ -63,7 +66,7 @@ func secretVersionIndexEntries(rec record) []indexEntry {
 }
 
 func (v *SecretVersion) storedBytes() (account string, n int) {
-	n = len(v.Name) + len(v.ID) + len(v.Ciphertext)
+	n = len(v.Name) + len(v.ID) + len(v.Ciphertext) + len(v.Author)
 	for _, k := range v.Keys {
 		n += len(k.KeyARN) + len(k.Blob)
 	}
@@ -73,6 +76,9 @@ func (v *SecretVersion) storedBytes() (account string, n int) {
 func (v *SecretVersion) check() error {
 	if v.ID == "" || v.Created < 0 || len(v.Ciphertext) == 0 || v.ModIndex != 0 {
 		return errors.New("not a new version of a secret")
+	}
+	if len(v.Author) > MaxAuthor {
+		return errors.New("a version whose author is too long")
 	}
 	return checkWrappedKeys(v.Keys)
 }
