@@ -79,6 +79,7 @@ func (a api) restore(_ context.Context, r *service.Request, in *admin.RestoreVal
 		return nil, nil, err
 	}
 	kept.Last = kept.Last && r.View.ClusterVersion() >= fsm.History
+	kept.FitAuthor(r.View.ClusterVersion())
 	out := new(admin.RestoreValueResponse)
 	if kept.KMIPObject != nil {
 		compromised := in.Compromised

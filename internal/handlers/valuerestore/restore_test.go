@@ -207,3 +207,20 @@ func TestDenialsNeedTheClusterVersion(t *testing.T) {
 	step.Policy = ""
 	k.restore(step, true, "")
 }
+
+func TestAuthorsAreRestoredFromTheirClusterVersionOn(t *testing.T) {
+	t.Parallel()
+	s := testkit.StartInVersion(t, fsm.SecretAuthors-1)
+	k := &kit{s, t, "secretsmanager", s.NewKeyOf(t, testkit.Other)}
+	steps, _ := k.lose()
+	for _, step := range steps {
+		step.SecretVersion.Author = "ada"
+	}
+	k.restore(steps[0], true, "")
+	k.Apply(t, fsm.VersionBump{Version: fsm.SecretAuthors})
+	k.restore(steps[1], true, "") // it continues the same restore, so it needs no agreement
+	got := k.kept()
+	if before, after := got[0].SecretVersion.Author, got[1].SecretVersion.Author; before != "" || after != "ada" {
+		t.Errorf("the authors are %q before the upgrade, and %q after it", before, after)
+	}
+}
