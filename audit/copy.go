@@ -90,6 +90,12 @@ func (r *Record) keepParametersOf(account string) {
 	}
 }
 
+// IdentityIn returns the userIdentity that an account's trail has for a principal's calls.
+func IdentityIn(account string, p kms.Principal) []byte {
+	r := Record{Principal: p, RecipientAccount: account, copied: p.Account != account}
+	return r.appendIdentity(nil)
+}
+
 // appendOtherAccount appends the userIdentity of a caller from another account (CloudTrail
 // userIdentity element: AWSAccount).
 func (r *Record) appendOtherAccount(dst []byte) []byte {

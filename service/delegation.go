@@ -35,6 +35,9 @@ func (r *Request) Delegate() ([]byte, error) {
 	return tokenEncoder.Marshal(delegation{Caller: *t, IP: r.Source.IP, TLSVersion: r.Source.TLSVersion})
 }
 
+// IsDelegated reports whether a Job makes the call, through Leader.CallAs.
+func (c *Call) IsDelegated() bool { return c.delegation != nil }
+
 // DelegatedBy returns the unique ID of the user or role that a result of Delegate describes, or "".
 func DelegatedBy(caller []byte) string {
 	var d delegation

@@ -152,6 +152,13 @@ func (e *Event) member(s *scanner) {
 	}
 }
 
+// ParseCaller parses the userIdentity of a record, which must be valid JSON.
+func ParseCaller(identity []byte) *Caller {
+	c := new(Caller)
+	c.parse(&scanner{rest: identity, text: new([]byte)})
+	return c
+}
+
 func (c *Caller) parse(s *scanner) {
 	var provider, issuerID []byte
 	s.enter('{')

@@ -114,7 +114,7 @@ func (c *change) putValue(ctx context.Context, id string, p plaintext) (added bo
 		return false, err
 	}
 	c.dataKeys[id] = dataKey{key: key}
-	c.Version = &fsm.SecretVersion{ID: id, Created: c.r.Now, Binary: p.binary, Keys: []fsm.WrappedKey{encrypted}}
+	c.Version = &fsm.SecretVersion{ID: id, Created: c.r.Now, Binary: p.binary, Keys: []fsm.WrappedKey{encrypted}, Author: c.author()}
 	bound := identity(&c.Secret, c.Version)
 	c.Version.Ciphertext = crypto.SealValue(key, p.data, bound[:]...)
 	return true, nil

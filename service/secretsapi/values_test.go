@@ -158,8 +158,8 @@ func TestListSecretVersionIds(t *testing.T) {
 	k.put("s", 3)
 	k.put("s", 2)
 	k.same(k.must("ListSecretVersionIds", id("s"))["Versions"], []obj{
-		{"VersionId": v(3), "VersionStages": []string{"AWSPREVIOUS"}, "CreatedDate": k.seconds(), "KmsKeyIds": []string{"DefaultEncryptionKey"}},
-		{"VersionId": v(2), "VersionStages": []string{"AWSCURRENT"}, "CreatedDate": k.seconds(), "KmsKeyIds": []string{"DefaultEncryptionKey"}},
+		{"VersionId": v(3), "VersionStages": []string{"AWSPREVIOUS"}, "CreatedDate": k.seconds(), "KmsKeyIds": []string{"DefaultEncryptionKey"}, "KmsdAuthor": "root user"},
+		{"VersionId": v(2), "VersionStages": []string{"AWSCURRENT"}, "CreatedDate": k.seconds(), "KmsKeyIds": []string{"DefaultEncryptionKey"}, "KmsdAuthor": "root user"},
 	})
 	all := id("s", obj{"IncludeDeprecated": true, "MaxResults": 2})
 	first := k.must("ListSecretVersionIds", all)

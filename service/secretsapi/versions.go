@@ -60,6 +60,9 @@ func versionEntry(r *service.Request, s *fsm.Secret, v *fsm.SecretVersion) wire.
 		VersionId: &v.ID, VersionStages: s.StagesOf(v.ID),
 		CreatedDate: date(v.Created), LastAccessedDate: date(r.LastSecretRead(s, v.ID)),
 	}
+	if v.Author != "" && r.Principal.Account == s.Account {
+		entry.KmsdAuthor = &v.Author
+	}
 	for _, key := range v.Keys {
 		id := key.KeyARN
 		if key.Default {

@@ -282,6 +282,7 @@ func (v *SecretVersionsListEntry) AppendJSON(dst []byte) []byte {
 	dst = wire.AppendTime(dst, "LastAccessedDate", v.LastAccessedDate)
 	dst = wire.AppendTime(dst, "CreatedDate", v.CreatedDate)
 	dst = wire.AppendTexts(dst, "KmsKeyIds", v.KmsKeyIds)
+	dst = wire.AppendOptionalText(dst, "KmsdAuthor", v.KmsdAuthor)
 	return append(dst, '}')
 }
 

@@ -216,6 +216,7 @@ type SecretVersionsListEntry struct {
 	LastAccessedDate *time.Time
 	CreatedDate      *time.Time
 	KmsKeyIds        []string
+	KmsdAuthor       *string
 }
 
 // StopReplicationToReplicaResponse is the API shape of that name.

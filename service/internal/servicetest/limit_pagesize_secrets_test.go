@@ -3,10 +3,13 @@ package servicetest_test
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/service"
 )
 
 func init() { worstCases = append(worstCases, worstSecrets) }
@@ -29,10 +32,12 @@ func worstSecrets(t *testing.T, s *testkit.Solo) []pagedList {
 	}
 	must("CreateSecret", obj{"Name": "versions"})
 	for i := range 101 {
-		must("PutSecretValue", obj{
-			"SecretId": "versions", "SecretString": "a", "ClientRequestToken": fmt.Sprint(escaped(61), i),
-			"VersionStages": []string{fmt.Sprint(escaped(254), i%19)},
-		})
+		stored, _ := s.Machine.View().Secret(testkit.Account, testkit.Region, "versions")
+		version := &fsm.SecretVersion{ID: fmt.Sprint(escaped(61), i), Created: s.Now().UnixMilli(), Ciphertext: []byte{1}, Author: escaped(fsm.MaxAuthor)}
+		version.Keys = slices.Repeat([]fsm.WrappedKey{{KeyARN: testkit.ARN(service.NewUUID()), Blob: []byte{1}}}, fsm.MaxWrappedKeys)
+		next := *stored
+		next.MoveStage(fmt.Sprint(escaped(254), i%fsm.MaxSecretStages), version.ID)
+		s.Apply(t, fsm.SetSecret{Secret: next, Version: version})
 	}
 	must("PutResourcePolicy", obj{"SecretId": "versions", "ResourcePolicy": `{"Version":"2012-10-17","Statement":[
 		{"Effect":"Deny","Principal":"*","Action":"secretsmanager:DeleteSecret","Resource":"*"}]}`})

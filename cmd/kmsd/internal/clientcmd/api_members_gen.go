@@ -114,6 +114,7 @@ var responseMembers = map[string][]string{
 		"Key",
 		"KmsKeyId",
 		"KmsKeyIds",
+		"KmsdAuthor",
 		"LastAccessedDate",
 		"LastChangedDate",
 		"LastRotatedDate",
