@@ -34,6 +34,8 @@ test('a value is fetched only on a click, which is recorded', async ({ page, acc
     await openTab(page, tab);
     await expect(rows(page, table).filter({ hasText: text })).toHaveCount(1);
   }
+  await expect(page.getByRole('columnheader', { name: 'Author' })).toBeVisible();
+  await expect(rows(page, 'versions')).toContainText(['administrator', 'administrator']);
   await review(page, 'secret-versions');
   await openTab(page, 'Value');
   await expect(page.getByText('The value is hidden')).toBeVisible();

@@ -5,6 +5,7 @@ import { Commands } from '../keys/Commands';
 import { Lines } from '../policy/Lines';
 import { useSession } from '../session/context';
 import { Empty } from '../ui/Empty';
+import { visible } from '../ui/format';
 import { ListTable } from '../ui/ListTable';
 import { Loaded } from '../ui/Loaded';
 import { ResourceLink } from '../ui/ResourceLink';
@@ -26,6 +27,8 @@ interface Version {
   KmsKeyIds?: string[];
   CreatedDate?: number;
   LastAccessedDate?: number;
+  /** Is absent for other accounts, and for a version from before cluster version 14. */
+  KmsdAuthor?: string;
 }
 
 type Row = Version & { position: number };
@@ -42,6 +45,7 @@ const columns: TableProps.ColumnDefinition<Row>[] = [
   { header: 'Version', isRowHeader: true, minWidth: 200, cell: (row) => <span className="wrap">{row.VersionId}</span> },
   { header: 'Labels', minWidth: 150, cell: (row) => <Labels labels={row.VersionStages} /> },
   { header: 'Created', minWidth: 110, cell: (row) => <Time value={row.CreatedDate} relative /> },
+  { header: 'Author', minWidth: 130, cell: (row) => <span className="wrap">{visible(row.KmsdAuthor ?? '–')}</span> },
   { header: 'Last read', minWidth: 130, cell: (row) => formatLastRead(row.LastAccessedDate) },
   { header: 'Keys', minWidth: 120, cell: ({ KmsKeyIds = [] }) => <Lines items={KmsKeyIds.map(keyOf)} /> },
 ];
@@ -86,14 +90,21 @@ export function VersionsTab({ secret, readable, reload }: SecretProps & { readab
         {(list) => (
           <ListTable<Row>
             noun="versions"
-            header={<Header counter={`(${list.length})`}>Versions</Header>}
+            header={
+              <Header
+                counter={`(${list.length})`}
+                description="A rollback adds no version, so only the audit log names who did it."
+              >
+                Versions
+              </Header>
+            }
             items={list.map((version, position) => ({ ...version, position }))}
             columns={[
               ...columns,
               ...(readable ? [valueColumn(secret.arn)] : []),
               ...(readable || movable ? [{ header: 'Actions', cell }] : []),
             ]}
-            searched={['VersionId', 'VersionStages']}
+            searched={['VersionId', 'VersionStages', 'KmsdAuthor']}
             sortedBy="position"
             descending
             empty={<Empty title="No versions">The secret has no value yet.</Empty>}
