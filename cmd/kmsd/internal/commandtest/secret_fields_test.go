@@ -89,7 +89,7 @@ func TestSecretPutField(t *testing.T) {
 		}
 		s.line(1, "", "secret put db --remove-field z --remove-field typo", `no field "typo"`)
 		s.wantSecret("db", kept+`,"port":2,"pin":"2","new":"\"\n<"}`)
-		s.line(0, "", "secret history db", `^VERSION.*\n.* AWSCURRENT\n.* AWSPREVIOUS\n(.*-\n){3}$`)
+		s.line(0, "", "secret history db", `^VERSION.*\n.* AWSCURRENT +root user\n.* AWSPREVIOUS +root user\n(.*- +root user\n){3}$`)
 		s.line(0, "", "secret rollback db")
 		s.wantSecret("db", kept+`,"port":2,"pin":"2","a,b":0}`)
 		s.line(0, "x", "secret put db --field LD_PRELOAD", "warning: .*LD_PRELOAD")
@@ -176,7 +176,7 @@ func TestSecretPutFieldWastesNoVersions(t *testing.T) {
 		s.line(0, "4", "secret put db --field d", storedSilently)
 		s.wantSecret("db", `{"b":"2","a":"1","d":"4"}`)
 		wantVersions(6)
-		s.line(0, "", "secret history db", `^VERSION.*\n.*CURRENT\n.*-\n.*draft.*\n.*PREVIOUS\n(.*-\n){2}$`)
+		s.line(0, "", "secret history db", `^VERSION.*\n.*CURRENT .*\n.* -  .*\n.*draft.*\n.*PREVIOUS .*\n(.* -  .*\n){2}$`)
 	})
 }
 
@@ -189,7 +189,7 @@ func TestSecretHistoryMarksADraftThatLostARace(t *testing.T) {
 		s.line(0, "2", "secret put db --field a")
 		s.line(0, "x", "secret put db")
 		s.line(0, "y", "secret put db")
-		s.line(0, "", "secret history db", `^VERSION.*\n.*CURRENT\n.*PREVIOUS\n(.*-\n){3}.*draft.*\n.*-\n$`)
+		s.line(0, "", "secret history db", `^VERSION.*\n.*CURRENT .*\n.*PREVIOUS .*\n(.* -  .*\n){3}.*draft.*\n.* -  .*\n$`)
 		s.line(0, "", "secret history db --json", `"abandoned": true`)
 	})
 }

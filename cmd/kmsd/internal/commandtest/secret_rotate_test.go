@@ -168,7 +168,7 @@ func TestSecretRotateWithAnEndpoint(t *testing.T) {
 		failAt := s.registerRotator()
 		s.line(0, `{"user":"u","pw":"old"}`, "secret put db")
 		s.line(0, "", "secret rotate db --function db --field pw --every 7d", `^Rotated "pw" of db .*\nWaiting.*\n$`)
-		s.line(0, "", "secret history db", `^VERSION.*\n.* AWSCURRENT\n`)
+		s.line(0, "", "secret history db", `^VERSION.*\n.* AWSCURRENT +root user\n`)
 		s.line(1, "", "secret rotate db --field user", `changed "pw" instead of "user"`)
 
 		failAt.Store("setSecret")

@@ -39,7 +39,8 @@ func TestSecretCommands(t *testing.T) {
 		s.line(0, "A=2", "secret put shop/env --env-file -", "Stored")
 		s.line(0, "A=2", "secret put shop/env --env-file - --key shop", "already")
 		s.line(0, "", "secret list shop/", `^NAME.*\nshop/env +alias/shop .*-\n$`)
-		s.line(0, "", "secret history shop/env", `^VERSION.*\n.*AWSCURRENT\n.*AWSPREVIOUS\n.*-\n$`)
+		s.line(0, "", "secret history shop/env", `^VERSION +CREATED +LABELS +AUTHOR\n.*AWSCURRENT +root user\n.*AWSPREVIOUS +root user\n.*- +root user\n$`)
+		s.line(0, "", "secret history shop/env --json", `"kmsdAuthor": "root user"`)
 		s.line(1, "", "secret get shop/env --field B", "no field")
 		for _, code := range []int{0, 1} { // the second changes nothing
 			s.line(code, "", "secret rollback shop/env")

@@ -16,6 +16,7 @@ type secretVersion struct {
 	Created kmsclient.Time `json:"createdDate"`
 	Labels  []string       `json:"versionStages,omitempty"`
 	Keys    []string       `json:"kmsKeyIds"`
+	Author  string         `json:"kmsdAuthor,omitempty"`
 	// Abandoned is set by markAbandoned.
 	Abandoned bool `json:"abandoned,omitempty"`
 }
@@ -62,13 +63,13 @@ func (c *secretHistory) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	markAbandoned(versions)
-	rows := [][]string{{"VERSION", "CREATED", "LABELS"}}
+	rows := [][]string{{"VERSION", "CREATED", "LABELS", "AUTHOR"}}
 	for _, v := range versions {
 		labels := cmp.Or(strings.Join(v.Labels, ","), "-")
 		if v.Abandoned {
 			labels += " (draft, or rolled back)"
 		}
-		rows = append(rows, []string{v.ID, v.Created.String(), labels})
+		rows = append(rows, []string{v.ID, v.Created.String(), labels, cmp.Or(v.Author, "-")})
 	}
 	return c.List(std, input{"versions": versions}, rows)
 }
