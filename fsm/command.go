@@ -168,6 +168,8 @@ const (
 	TypeBlockSubject   Type = 320
 	TypeUnblockSubject Type = 321
 	TypeSetSignOn      Type = 322
+
+	TypeSetRetirement Type = 340
 )
 
 const (

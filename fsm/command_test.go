@@ -25,7 +25,7 @@ var writeGolden = flag.Bool("write-golden", false, "write golden files that do n
 
 // goldens holds one fixed value per command and version. A changed encoding is a
 // new version, never a new golden file.
-var goldens = append(slices.Concat(timeGoldens, kmipObjectGoldens, kmipClientGoldens, linkGoldens, iamGoldens, grantGoldens, openIDGoldens, federationGoldens, profileGoldens, restoreGoldens, secretGoldens, coverageGoldens, parameterGoldens), []fsm.Args{
+var goldens = append(slices.Concat(timeGoldens, kmipObjectGoldens, kmipClientGoldens, linkGoldens, iamGoldens, grantGoldens, openIDGoldens, federationGoldens, profileGoldens, restoreGoldens, secretGoldens, coverageGoldens, parameterGoldens, retirementGoldens), []fsm.Args{
 	genesisWithConfig(),
 	fsm.LeaderOpen{Term: 7, NodeID: "node-a"},
 	fsm.LeaderOpen{Term: 7, NodeID: "node-a", Mark: 1<<63 + 9},
@@ -273,7 +273,7 @@ func TestSince(t *testing.T) {
 		if c.Type >= 300 || name == "61 version 5" || name == "110 version 3" || slices.Contains(withOwnReserves, name) {
 			later[name] = 13
 		}
-		if name == "120 version 2" || name == "200 version 3" {
+		if c.Type >= 340 || slices.Contains([]string{"64 version 5", "99 version 3", "120 version 2", "200 version 3"}, name) {
 			later[name] = 14
 		}
 		if got, want := c.Since(), max(1, later[name]); got != want {

@@ -10,7 +10,9 @@ import (
 // recoveryArgs generates the commands of cluster version 10, except those of restoreArgs.
 func (g *generator) recoveryArgs(m *fsm.Machine) fsm.Args {
 	key := 1 + g.rng.IntN(12)
-	switch g.rng.IntN(10) {
+	switch g.rng.IntN(11) {
+	case 10:
+		return g.retirementArgs(m.View(), key)
 	case 9:
 		name := fmt.Sprint(key % 2)
 		return []fsm.Args{blockOf(name), unblockOf(name), signOnWith(name), fsm.SetSignOn{}}[g.rng.IntN(4)]

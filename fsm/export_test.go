@@ -63,6 +63,15 @@ func (m *Machine) BulkKeys(k Key, n int, idOf func(int) string) {
 	m.Skip(index)
 }
 
+// BulkRetirements gives an account n retirements of keys that do not exist, in one step.
+func (m *Machine) BulkRetirements(account string, n int) {
+	index := m.state.index + 1
+	for i := range n {
+		m.state.put(tableRetirements, index, &Retirement{Account: account, KeyID: fmt.Sprint(i)})
+	}
+	m.Skip(index)
+}
+
 // BulkGrants writes the n grants that made gives, in one step.
 func (m *Machine) BulkGrants(n int, made func(int) Grant) {
 	index := m.state.index + 1

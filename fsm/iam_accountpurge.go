@@ -10,8 +10,8 @@ const (
 )
 
 // PurgeAccount deletes some of a closed account's values: secrets of the Region with their primaries
-// and replicas, or else its parameters, or else KMIP objects of any Region, or else blocks of subjects. It
-// leaves no task behind, so nothing more is deleted once a rollback has reopened the account.
+// and replicas, or else its parameters, or else KMIP objects of any Region, or else blocks of subjects and
+// retirements. It leaves no task behind, so nothing more is deleted once a rollback has reopened the account.
 type PurgeAccount struct {
 	ID     string `cbor:"1,keyasint"`
 	Region string `cbor:"2,keyasint,omitempty"`
@@ -42,6 +42,9 @@ func purgeAccount(t *txn, c *PurgeAccount) (*kms.Error, error) {
 	} else {
 		for _, b := range cast[*SubjectBlock](first(blocksByOwner, c.ID)) {
 			t.drop(tableSubjectBlocks, b)
+		}
+		for _, r := range cast[*Retirement](first(retirementsByOwner, c.ID)) {
+			t.drop(tableRetirements, r)
 		}
 	}
 	return nil, nil
@@ -79,8 +82,8 @@ func (t *txn) purgeParameters(parameters []*Parameter) {
 type AccountValues struct {
 	Secrets, Parameters, KMIPObjects int
 	Bytes                            int64
-	// Blocks counts the blocks of subjects, which are outside that quota.
-	Blocks int
+	// Blocks and Retirements count the blocks of subjects and the retired materials, which are outside that quota.
+	Blocks, Retirements int
 	// Region is one that has secrets or parameters, or empty.
 	Region string
 }
@@ -96,6 +99,7 @@ func (v *View) AccountValues(account string) AccountValues {
 		return o.tree.Len()
 	}
 	values := AccountValues{KMIPObjects: size(kmipObjectsInOrder, account), Blocks: size(blocksByOwner, account), Bytes: v.root.bytesOf(account)}
+	values.Retirements = size(retirementsByOwner, account)
 	for _, owner := range v.ValueOwners() {
 		if owner.Account == account {
 			values.Secrets += size(secretsByName, account, owner.Region)

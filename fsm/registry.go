@@ -344,5 +344,8 @@ var commands = func() *registry {
 	r.since = 14
 	register(r, TypeSetSecret, 2, setSecret)
 	register(r, TypeRestoreValue, 3, restoreValue)
+	register(r, TypeSetRetirement, 1, setRetirement)
+	register(r, TypeRestoreKey, 5, restoreKey)
+	register(r, TypeRestoreMaterials, 3, restoreMaterials)
 	return r
 }()

@@ -77,6 +77,8 @@ func (p *restorePlan) mergeSet(live, old []*Key) *kms.Error {
 		return cannotKeep(live[0], "the backup has it with other key material.")
 	case len(old)+len(newer) > maxRelated:
 		return cannotKeep(live[0], "together with the backup it has too many replicas.")
+	case len(old) == 0:
+		p.keepRetirements(live[0], list.materials)
 	}
 	for _, k := range old {
 		next := *k

@@ -19,6 +19,8 @@ type KeptKey struct {
 	Tags      []Tag      `cbor:"3,keyasint,omitempty"`
 	// Service is the service of an AWS managed key, such as "s3".
 	Service string `cbor:"4,keyasint,omitempty"`
+	// Retired has the retirements of its materials. The cluster may lack them after a rollback.
+	Retired []KeptRetirement `cbor:"5,keyasint,omitempty"`
 }
 
 // KeptKey returns a key in the form in which it is restored: disabled, and without a scheduled
@@ -47,6 +49,9 @@ func (v *View) KeptKey(region, id string) (kept *KeptKey, ok bool) {
 		plain := *m
 		plain.ModIndex = 0
 		out.Materials = append(out.Materials, plain)
+		if r, ok := v.Retirement(k.ID, m.ID); ok {
+			out.Retired = append(out.Retired, KeptRetirement{m.ID, r.Created})
+		}
 	}
 	return out, true
 }
@@ -141,6 +146,9 @@ type RestoreKey struct {
 }
 
 func (c RestoreKey) command() (Type, uint8) {
+	if len(c.Kept.Retired) > 0 {
+		return TypeRestoreKey, 5
+	}
 	if c.EndsAgreement || c.Kept.Service != "" {
 		return TypeRestoreKey, 4
 	}
@@ -178,6 +186,7 @@ func restoreKey(t *txn, c *RestoreKey) (*kms.Error, error) {
 	for i := range c.Kept.Materials {
 		t.put(tableMaterials, &c.Kept.Materials[i])
 	}
+	t.restoreRetirements(k, c.Kept.Materials, c.Kept.Retired)
 	t.putNewKey(k, c.Policy, c.Kept.Tags)
 	t.traceRestore(RestoreHash(k.ID, ""))
 	alias := kms.ManagedAliasPrefix + c.Kept.Service
@@ -211,11 +220,15 @@ type RestoreMaterials struct {
 	Region    string     `cbor:"2,keyasint"`
 	KeyID     string     `cbor:"3,keyasint"`
 	Materials []Material `cbor:"4,keyasint"`
-	// EndsAgreement is as in RestoreKey.
-	EndsAgreement bool `cbor:"5,keyasint,omitempty"`
+	// EndsAgreement is as in RestoreKey, and Retired as in KeptKey.
+	EndsAgreement bool             `cbor:"5,keyasint,omitempty"`
+	Retired       []KeptRetirement `cbor:"6,keyasint,omitempty"`
 }
 
 func (c RestoreMaterials) command() (Type, uint8) {
+	if len(c.Retired) > 0 {
+		return TypeRestoreMaterials, 3
+	}
 	if c.EndsAgreement {
 		return TypeRestoreMaterials, 2
 	}
@@ -256,6 +269,7 @@ func restoreMaterials(t *txn, c *RestoreMaterials) (*kms.Error, error) {
 		return &kms.Error{Code: kms.CodeAlreadyExists, Message: "The key " + k.ARN() + " exists."}, nil
 	}
 	t.createdIDs = []string{k.ID, strconv.Itoa(len(t.changes))}
+	t.restoreRetirements(k, c.Materials, c.Retired)
 	if c.EndsAgreement {
 		t.endAgreement(k.Account, k.ARN())
 	}

@@ -22,8 +22,9 @@ const (
 
 // The kinds of changes that concern key material.
 const (
-	ChangeOfKey      = "key"
-	ChangeOfMaterial = "key material"
+	ChangeOfKey        = "key"
+	ChangeOfMaterial   = "key material"
+	ChangeOfRetirement = "retirement of key material"
 )
 
 // A Change describes the effect of a restore on one resource. Changes are hashed into RestoreState
@@ -160,7 +161,7 @@ func (p *restorePlan) findOwners() {
 var listedTables = []uint8{
 	tableConfig, tableAccounts, tableAccessKeys, tableIdentities, tableManagedPolicies, tableInstanceProfiles,
 	tableOpenIDProviders, tableSAMLProviders, tableKeyStores, tableCustomStores, tableAliases, tableGrants,
-	tableParameterSettings, tableKMIPClients, tableSubjectBlocks, tableSignOn,
+	tableParameterSettings, tableKMIPClients, tableSubjectBlocks, tableSignOn, tableRetirements,
 }
 
 // list adds the removed, revived and reverted resources to the changes.
@@ -270,6 +271,8 @@ func (p *restorePlan) name(rec record) (c Change) {
 		c = Change{Kind: "identity provider", Name: r.ARN(), Account: r.Account}
 	case *SubjectBlock:
 		c = Change{Kind: "blocked subject", Name: r.Subject, Of: r.Issuer, Account: r.Account}
+	case *Retirement:
+		c = Change{Kind: ChangeOfRetirement, Name: r.MaterialID, Of: r.KeyARN(), Account: r.Account, Region: r.Region}
 	case *SignOn:
 		c = Change{Kind: "single sign-on", Name: r.Issuer, Account: r.Account}
 	case *KeyStore:

@@ -153,6 +153,7 @@ func (t *txn) tooNew(records []record) bool {
 		meta.ClusterVersion < ValueRestores && slices.ContainsFunc(records, needsValueRestores) ||
 		(meta.ClusterVersion < SecretAuthors && slices.ContainsFunc(records, needsSecretAuthors)) ||
 		(meta.ClusterVersion < People && slices.ContainsFunc(records, needsPeople)) ||
+		(meta.ClusterVersion < Retirements && slices.ContainsFunc(records, isRetirement)) ||
 		meta.ClusterVersion < KMIPVersion && slices.ContainsFunc(records, needsKMIP))
 }
 

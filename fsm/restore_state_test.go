@@ -55,6 +55,7 @@ func populated(t testing.TB) *driver {
 	d.addKMIPObjects()
 	d.ok(blockOf("ada"))
 	d.ok(signOnWith("kmsd"))
+	d.ok(retire(1, materialID(keyID(1))))
 	d.ok(mark(1))
 	d.PutNotice(fsm.RestoreNotice{Index: 1, Account: account, Changes: []fsm.Change{{Fate: fsm.FateRemoved, Kind: "key", Name: keyARN(9)}}})
 	for name, n := range d.TableSizes() {

@@ -65,6 +65,8 @@ const (
 
 	marksInOrder  // "" → marks of the history by log index
 	blocksByOwner // account → blocks of subjects by ID
+
+	retirementsByOwner // account → retirements by key ID and material
 	indexCount
 )
 

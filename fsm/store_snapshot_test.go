@@ -211,6 +211,9 @@ func TestSnapshotGolden(t *testing.T) {
 	settings := started(t, nil)
 	settings.ok(fsm.SetConfig{AliasesPerKey: ptr[uint32](20), Throttle: throttle()})
 	checkSnapshot(t, "snapshot-1-settings.hex", settings)
+	retired, first, _ := withRotatedKey(t)
+	retired.ok(retire(1, first))
+	checkSnapshot(t, "snapshot-1-retirements.hex", retired)
 }
 
 func checkSnapshot(t *testing.T, name string, d *driver) {

@@ -55,7 +55,9 @@ const (
 	tableSubjectBlocks uint8 = 43
 	tableSignOn        uint8 = 44
 
-	tableCount = 45
+	tableRetirements uint8 = 45
+
+	tableCount = 46
 )
 
 // A collection describes one table. Persist, Restore, Digest, the ordered indexes and the
@@ -136,6 +138,8 @@ func init() {
 
 		tableSubjectBlocks: {"subjectBlocks", of[SubjectBlock](), blockIndexEntries, false, extraBackup},
 		tableSignOn:        {"signOn", of[SignOn](), nil, false, extraBackup},
+
+		tableRetirements: {"retirements", of[Retirement](), retirementIndexEntries, false, extraBackup},
 	}
 }
 

@@ -41,7 +41,8 @@ func purgeAccount(_ context.Context, r *service.Request, in *wire.PurgeAccountRe
 		p.Int("parameters", int64(v.Parameters))
 		p.Int("kmipObjects", int64(v.KMIPObjects))
 	})
-	return fsm.PurgeAccount{ID: in.AccountID, Region: v.Region}, &wire.PurgeAccountResponse{Done: v.Secrets+v.Parameters+v.KMIPObjects+v.Blocks == 0}, nil
+	left := v.Secrets + v.Parameters + v.KMIPObjects + v.Blocks + v.Retirements
+	return fsm.PurgeAccount{ID: in.AccountID, Region: v.Region}, &wire.PurgeAccountResponse{Done: left == 0}, nil
 }
 
 func closedAccountValues(view *fsm.View, id string) (fsm.AccountValues, error) {
