@@ -87,6 +87,8 @@ var adminRoutes = []adminRoute{
 	{method: http.MethodPost, path: "/v1/key-shares", operation: "ListKeyShares"},
 	{method: http.MethodPost, path: "/v1/key-shares/change", operation: "ChangeKeyShares"},
 	{method: http.MethodPost, path: "/v1/key-shares/check", operation: "CheckKeyShares"},
+	{method: http.MethodPost, path: "/v1/key-materials/retire", operation: "RetireKeyMaterial"},
+	{method: http.MethodPost, path: "/v1/key-materials/reinstate", operation: "ReinstateKeyMaterial"},
 	{method: http.MethodGet, path: "/v1/deadlines/keys", operation: "GetKeyDeadlines"},
 	{method: http.MethodGet, path: "/v1/deadlines/secrets", operation: "GetSecretDeadlines"},
 	{method: http.MethodGet, path: "/v1/deadlines/parameters", operation: "GetParameterDeadlines"},

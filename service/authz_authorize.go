@@ -63,6 +63,24 @@ func (s *Service) decideKey(r *Request, rule *keyRule, key *Key, in any) (iam.De
 	return res.evaluate(subject, request, policy), nil
 }
 
+// authorizeRelated authorizes the action on the other keys of a multi-Region key's set, if the rule needs that.
+// Adding a key to the set rewrites all of them, so a write is decided again if that happens meanwhile.
+func (s *Service) authorizeRelated(r *Request, rule *keyRule, key *Key, in any) error {
+	if !rule.AllRelated {
+		return nil
+	}
+	for _, other := range r.View.Related(key.Key) {
+		if other.Region == key.Region {
+			continue
+		}
+		related, _ := r.View.Key(other.Region, other.ID) // unlike the list, this adds the key to the read set
+		if err := s.authorizeKey(r, rule, &Key{Key: related, ARN: related.ARN()}, in); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // authorizeCopy checks the permissions that a call needs in another Region to replicate a key
 // there. Only identity policies are evaluated.
 func (s *Service) authorizeCopy(r *Request, rule *keyRule, key *Key, in any) error {

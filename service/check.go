@@ -65,6 +65,9 @@ func (s *Service) checkKey(r *Request, i int, in any) error {
 	if !own {
 		r.recordKey(key)
 	}
+	if err := s.authorizeRelated(r, rule, key, in); err != nil {
+		return err
+	}
 	if err := s.authorizeCopy(r, rule, key, in); err != nil {
 		return err
 	}

@@ -188,6 +188,8 @@ type KeyTraits struct {
 	States States
 	// Primary is set if the key must be the primary of a set of multi-Region keys.
 	Primary bool
+	// AllRelated is set if the call affects all related multi-Region keys, and so needs Action on each.
+	AllRelated bool
 	// DaysUnused is set if Action has the condition key kms:TrailingDaysWithoutKeyUsage.
 	DaysUnused bool
 	// Managed says which calls, naming the key by its alias, create a missing AWS managed

@@ -55,7 +55,7 @@ var withinAccount = strings.Fields(`
 	CreateKMIPObject ListKMIPObjects CreateKMIPClient RenewKMIPClient RevokeKMIPClient ListKMIPClients
 	ListKeyInventory GetKeyActivity ListKeyDependents GetKeyDeadlines GetSecretDeadlines GetParameterDeadlines
 	ListKeyShares ChangeKeyShares CheckKeyShares CreateKeyStore ListKeyStores SetKeyStore RotateKeyStore DeleteKeyStore
-	CheckAccess ExplainAccess ExplainAccessAllowed ExplainDenial CheckKeyPolicy ReplayKeyPolicy
+	RetireKeyMaterial ReinstateKeyMaterial CheckAccess ExplainAccess ExplainAccessAllowed ExplainDenial CheckKeyPolicy ReplayKeyPolicy
 `)
 
 // Every operation of the admin API has a class, which for operators' actions stands in the manual. Only those

@@ -128,7 +128,7 @@ func restoreMaterials(r *service.Request, live *fsm.Key, kept *fsm.KeptKey, agre
 		ids[i] = missing[i].ID
 	}
 	r.Record.Additional.Strings("keyMaterialIds", ids)
-	restore := fsm.RestoreMaterials{Account: live.Account, Region: live.Region, KeyID: live.ID, Materials: missing}
+	restore := fsm.RestoreMaterials{Account: live.Account, Region: live.Region, KeyID: live.ID, Materials: missing, Retired: kept.Retired}
 	restore.EndsAgreement = r.View.ClusterVersion() >= fsm.History
 	return restore, &wire.RestoreKeyResponse{KeyARN: live.ARN(), AddedMaterials: len(missing)}, nil
 }

@@ -122,6 +122,9 @@ func (a *api) open(
 		return nil, nil, invalidCiphertext(crypto.DummyDecrypt(canonical, ciphertext))
 	}
 	defer h.Release()
+	if err := checkCiphertextMaterial(r, key, h.Opened().ID()); err != nil {
+		return nil, nil, err
+	}
 	if key.External != nil {
 		plaintext, err = a.openDouble(ctx, r, key, h.Opened(), canonical)
 		return plaintext, new(h.Opened().ID()), err

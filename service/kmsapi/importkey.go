@@ -1,6 +1,7 @@
 package kmsapi
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -214,6 +215,9 @@ func (a *api) importKeyMaterial(_ context.Context, r *service.Request, in *wire.
 	id := crypto.MaterialID(key.ID, secret)
 	fresh, err := checkImportType(r, key, in, id)
 	if err != nil {
+		return nil, nil, err
+	}
+	if err := checkMaterialToUse(r, key, cmp.Or(key.CurrentMaterial, id)); err != nil { // an import can enable the key
 		return nil, nil, err
 	}
 	sealed, err := a.Keyring.Seal(MaterialPurpose, materialName(key.ID, id), secret)

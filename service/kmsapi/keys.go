@@ -203,6 +203,11 @@ func listKeys(_ context.Context, r *service.Request, in *wire.ListKeysRequest) (
 func setKeyState[In any](enabled bool) func(context.Context, *service.Request, *In) (fsm.Args, *service.None, error) {
 	return func(_ context.Context, r *service.Request, _ *In) (fsm.Args, *service.None, error) {
 		key := &r.Keys[0]
+		if enabled {
+			if err := checkMaterialToUse(r, key, key.CurrentMaterial); err != nil {
+				return nil, nil, err
+			}
+		}
 		r.Record.ResponseElements.String("keyId", key.ARN)
 		return fsm.SetKeyState{Account: key.Account, Region: key.Region, KeyID: key.ID, Enabled: enabled}, nil, nil
 	}

@@ -157,6 +157,9 @@ func rotateKeyOnDemand(_ context.Context, r *service.Request, _ *wire.RotateKeyO
 	if key.Origin == kms.OriginExternal && !r.View.PendingEverywhere(key.Key) {
 		return nil, nil, &kms.Error{Code: kms.CodeInvalidState, Message: "No available key material pending rotation for the key: " + key.ARN + "."}
 	}
+	if err := checkMaterialToUse(r, key, key.PendingMaterial); err != nil {
+		return nil, nil, err
+	}
 	r.Record.ResponseElements.String("keyId", key.ARN)
 	return fsm.RotateKeyOnDemand{Account: key.Account, Region: key.Region, KeyID: key.ID}, &wire.RotateKeyOnDemandResponse{KeyId: &key.ARN}, nil
 }
@@ -207,6 +210,9 @@ func listKeyRotations(_ context.Context, r *service.Request, in *wire.ListKeyRot
 		out.Rotations[i] = rotationEntry(key, m)
 		if m.Pending && !r.View.PendingEverywhere(key.Key) {
 			out.Rotations[i].KeyMaterialState = awaitedMaterial
+		}
+		if retired, ok := r.View.Retirement(key.ID, m.ID); ok {
+			out.Rotations[i].KmsdRetirementDate = new(time.UnixMilli(retired.Created).UTC())
 		}
 	}
 	if more {

@@ -198,7 +198,12 @@ func (a *api) decryptExternal(_ context.Context, r *service.Request, in *xks.Dec
 	if !ok {
 		return nil, invalidCiphertext(nil)
 	}
+	refusal := invalidCiphertext(nil)
 	for id := range materialsWithPrefix(r, key, prefix) {
+		if err := checkCiphertextMaterial(r, key, id); err != nil {
+			refusal = err // another material may have the same prefix
+			continue
+		}
 		h, ok, err := a.material(r, key, id)
 		if err != nil {
 			return nil, err
@@ -216,7 +221,7 @@ func (a *api) decryptExternal(_ context.Context, r *service.Request, in *xks.Dec
 			return &xks.DecryptResponse{Plaintext: plaintext}, nil
 		}
 	}
-	return nil, invalidCiphertext(nil)
+	return nil, refusal
 }
 
 // materialsBatchSize is how many of a key's materials are read at a time.

@@ -80,7 +80,7 @@ func (c *call) identify() string {
 			parts = append(parts, text)
 		}
 	}
-	parts = slices.Concat(parts, c.texts("names"), c.sharedWith(), c.recipients())
+	parts = slices.Concat(parts, c.texts("names"), c.texts("keyMaterialIds"), c.sharedWith(), c.recipients())
 	if keys := c.tagKeys(); c.changesOnlyRoutineTags() {
 		parts = append(parts, "tags kmsd:app-*")
 	} else if len(keys) > 0 {

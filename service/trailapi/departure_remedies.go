@@ -50,6 +50,8 @@ var remedyTable = []struct{ remedy, operations string }{
 	// Keys and values
 	{"Check these aliases, which select the key that programs use and can give access to it", "CreateAlias UpdateAlias DeleteAlias"},
 	{"Check that these should be usable again", "EnableKey CancelKeyDeletion ConnectCustomKeyStore RestoreSecret RestoreKey RestoreValue"},
+	{"These keys refuse ciphertexts under this material. Unless they should, run kmsd key retire-material KEY --material ID --undo", "RetireKeyMaterial"},
+	{"These keys accept this retired material again. Unless they should, run kmsd key retire-material KEY --material ID", "ReinstateKeyMaterial"},
 	{"They agreed that an operator restores these keys or resets their policies. Tell the operators", "AgreeToRestoreKey AgreeToResetKeyPolicy"},
 	{"These keys are pending deletion. To keep one, run kmsd key undelete", "ScheduleKeyDeletion"},
 	{"These secrets are pending deletion. To keep one, run kmsd secret undelete", "DeleteSecret"},

@@ -74,6 +74,8 @@ var adminRequests = map[string]any{
 	"ChangeKeyShares":                      admin.ChangeKeySharesRequest{},
 	"CheckKeyShares":                       admin.CheckKeySharesRequest{},
 	"ListKeyShares":                        admin.ListKeySharesRequest{},
+	"RetireKeyMaterial":                    admin.KeyMaterialsRequest{},
+	"ReinstateKeyMaterial":                 admin.KeyMaterialsRequest{},
 	"CloseAccount":                         admin.CloseAccountRequest{},
 	"GetSignOn":                            admin.GetSignOnRequest{},
 	"SetSignOn":                            admin.SetSignOnRequest{},

@@ -26,6 +26,7 @@ func emptyRequests() []decoder {
 		new(admin.ListKeySharesRequest),
 		new(admin.ChangeKeySharesRequest),
 		new(admin.CheckKeySharesRequest),
+		new(admin.KeyMaterialsRequest),
 		new(admin.ListOwnTeamsRequest),
 		new(admin.MoveValuesRequest),
 		new(admin.PreviewTimeRepairRequest),

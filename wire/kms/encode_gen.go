@@ -476,6 +476,7 @@ func (v *RotationsListEntry) AppendJSON(dst []byte) []byte {
 	dst = wire.AppendTime(dst, "ValidTo", v.ValidTo)
 	dst = wire.AppendTime(dst, "RotationDate", v.RotationDate)
 	dst = wire.AppendEnum(dst, "RotationType", v.RotationType)
+	dst = wire.AppendTime(dst, "KmsdRetirementDate", v.KmsdRetirementDate)
 	return append(dst, '}')
 }
 

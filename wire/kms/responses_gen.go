@@ -366,6 +366,7 @@ type RotationsListEntry struct {
 	ValidTo                *time.Time
 	RotationDate           *time.Time
 	RotationType           string
+	KmsdRetirementDate     *time.Time
 }
 
 // ScheduleKeyDeletionResponse is the API shape of that name.

@@ -17,6 +17,7 @@ import (
 	"github.com/kmsd/kmsd/internal/handlers/inventory"
 	"github.com/kmsd/kmsd/internal/handlers/keyshare"
 	"github.com/kmsd/kmsd/internal/handlers/kmipapi"
+	"github.com/kmsd/kmsd/internal/handlers/retirement"
 	"github.com/kmsd/kmsd/internal/handlers/signon"
 	"github.com/kmsd/kmsd/internal/handlers/valuerestore"
 	"github.com/kmsd/kmsd/service"
@@ -79,6 +80,7 @@ func Config(b Backends) service.Config {
 			inventory.Rows(b.Records),
 			inventory.DeadlineRows(refusals),
 			keyshare.Rows(),
+			retirement.Rows(),
 			adminapi.Rows(adminapi.Config{
 				Node:            b.Admin,
 				Keyring:         keyring,

@@ -53,6 +53,7 @@ var responseMembers = map[string][]string{
 		"KeyState",
 		"KeyUsage",
 		"Keys",
+		"KmsdRetirementDate",
 		"LastUpdatedDate",
 		"Mac",
 		"MacAlgorithm",

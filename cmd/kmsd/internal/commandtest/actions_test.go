@@ -39,11 +39,13 @@ var borrowedActions = map[string][]string{
 
 // borrowingWrites are the writes that are part of another operation, or another way to call it.
 var borrowingWrites = map[string][]string{
-	"kmip ClearFresh":        {"kmip:Get"},
-	"kmip ConsumeUsageLimit": {"kmip:Encrypt"},
-	"kmsd ChangeKeyShares":   {"kms:PutKeyPolicy"},
-	"kmsd ConfirmBackup":     {"kmsd:GetBackup"},
-	"kmsd CreateKMIPObject":  {"kmip:Create"},
+	"kmip ClearFresh":           {"kmip:Get"},
+	"kmip ConsumeUsageLimit":    {"kmip:Encrypt"},
+	"kmsd ChangeKeyShares":      {"kms:PutKeyPolicy"},
+	"kmsd ConfirmBackup":        {"kmsd:GetBackup"},
+	"kmsd CreateKMIPObject":     {"kmip:Create"},
+	"kmsd ReinstateKeyMaterial": {"kms:EnableKey"},
+	"kmsd RetireKeyMaterial":    {"kms:DisableKey"},
 }
 
 // Each action belongs to one operation, so that its name determines how it is authorized.

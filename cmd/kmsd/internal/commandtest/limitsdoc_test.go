@@ -15,6 +15,7 @@ var limits = []struct{ what, file, constant, whenExceeded string }{
 	{"aliases per key", "fsm/cluster_config.go", "DefaultAliasesPerKey", "LimitExceededException"},
 	{"grants per key", "fsm/kms_grants.go", "maxGrants", "LimitExceededException"},
 	{"on-demand rotations per key", "fsm/kms_rotation.go", "MaxOnDemandRotations", "LimitExceededException"},
+	{"retired materials per account", "fsm/kms_retirement.go", "maxRetirements", "LimitExceededException"},
 	{"keys per multi-Region set", "fsm/kms_multiregion.go", "maxRelated", "LimitExceededException"},
 	{"AWS managed keys per account", "service/managed.go", "MaxManagedKeys", "further aliases are not found"},
 	{"tags per key", "fsm/kms_tags.go", "maxTags", "TagException"},

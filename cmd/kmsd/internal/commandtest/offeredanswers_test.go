@@ -59,6 +59,8 @@ var adminCalls = map[string][2]any{
 	"ChangeKeyShares":       {admin.ChangeKeySharesRequest{}, admin.ChangeKeySharesResponse{}},
 	"CheckKeyShares":        {admin.CheckKeySharesRequest{}, admin.CheckKeySharesResponse{}},
 	"ListKeyShares":         {admin.ListKeySharesRequest{}, admin.ListKeySharesResponse{}},
+	"RetireKeyMaterial":     {admin.KeyMaterialsRequest{}, admin.KeyMaterialsResponse{}},
+	"ReinstateKeyMaterial":  {admin.KeyMaterialsRequest{}, admin.KeyMaterialsResponse{}},
 	"ReplayKeyPolicy":       {admin.ReplayKeyPolicyRequest{}, admin.ReplayKeyPolicyResponse{}},
 	"GetAuthority":          {admin.GetAuthorityRequest{}, admin.GetAuthorityResponse{}},
 	"ConfirmBackup":         {admin.ConfirmBackupRequest{}, admin.ConfirmBackupResponse{}},
@@ -136,7 +138,7 @@ func TestAdminCalls(t *testing.T) {
 	inspect(t, func(dir string, n ast.Node) {
 		row, ok := n.(*ast.CompositeLit)
 		mixed := slices.Contains([]string{"internal/handlers/kmipapi", "internal/handlers/valuerestore", "internal/handlers/signon",
-			"internal/handlers/keyshare", "service/iamapi", "service/secretsapi", "service/ssmapi", "service/trailapi"}, dir)
+			"internal/handlers/keyshare", "internal/handlers/retirement", "service/iamapi", "service/secretsapi", "service/ssmapi", "service/trailapi"}, dir)
 		if !ok || dir != "service/adminapi" && dir != "internal/handlers/inventory" && !mixed {
 			return
 		}
