@@ -140,6 +140,9 @@ func (r request) explainRefusal(code, message string) (Cause, string) {
 	case "DisabledException":
 		return KeyDisabled, subject + " is disabled\nIts administrator can enable it: " + command("enable", "enable-key")
 	case "KMSInvalidStateException":
+		if retiredMaterial.matches(code, message) {
+			return KeyDisabled, strings.Replace(message, ". ", ".\n", 1)
+		}
 		if pendingDeletion.MatchString(message) {
 			return KeyDisabled, subject + " is pending deletion\nIts administrator can keep it, and then enable it: " + command("undelete", "cancel-key-deletion")
 		}

@@ -286,6 +286,8 @@ func created(state *fsm.Snapshot, record any) int64 {
 		return r.Created
 	case *fsm.SubjectBlock:
 		return r.Created
+	case *fsm.Retirement:
+		return r.Created
 	case *fsm.JoinToken:
 		return r.Created
 	case *fsm.KeyStore:

@@ -125,6 +125,9 @@ func (r *repeat) creation(record any) {
 	case *fsm.SubjectBlock:
 		r.subjectBlock(nil, there)
 		return
+	case *fsm.Retirement:
+		r.revoke("retired there", r.retireCommand(there))
+		return
 	case *fsm.SignOn:
 		r.signOn(there)
 		return
@@ -146,6 +149,8 @@ func (r *repeat) deletion(record any) {
 	switch here := record.(type) {
 	case *fsm.SecretVersion, *fsm.ParameterVersion: // old versions go without a request
 	case *fsm.SubjectBlock: // only lifted blocks and those of closed accounts are deleted
+	case *fsm.Retirement:
+		r.change("not retired there", r.retireCommand(here)+" --undo")
 	case *fsm.SignOn:
 		r.revoke(deletedThere, "kmsd sso remove")
 	case *fsm.Key:
@@ -220,6 +225,7 @@ func (r *repeat) update(liveRecord, sourceRecord any) {
 		r.keyStore(sourceRecord.(*fsm.KeyStore))
 	case *fsm.SubjectBlock:
 		r.subjectBlock(here, sourceRecord.(*fsm.SubjectBlock))
+	case *fsm.Retirement: // both have retired the material, at different times
 	case *fsm.SignOn:
 		r.signOn(sourceRecord.(*fsm.SignOn))
 	case []fsm.WrappedKey:

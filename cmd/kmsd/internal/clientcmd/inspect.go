@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/internal/client/envelope"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
@@ -34,6 +36,8 @@ type InspectResult struct {
 type inspectedKey struct {
 	Provider string `json:"provider"`
 	ARN      string `json:"arn,omitempty"`
+	// Material is the first half of the ID of the key material, if the ciphertext is kmsd's.
+	Material string `json:"keyMaterialId,omitempty"`
 	// Info is what any other provider has stored, in base64.
 	Info []byte `json:"info,omitempty"`
 }
@@ -81,12 +85,22 @@ func describeHeader(path string, h *envelope.Header) InspectResult {
 	}
 	for _, key := range h.Keys {
 		if key.Provider == envelope.ProviderKMS && utf8.ValidString(key.Info) {
-			file.Keys = append(file.Keys, inspectedKey{Provider: key.Provider, ARN: key.Info})
+			file.Keys = append(file.Keys, inspectedKey{Provider: key.Provider, ARN: key.Info, Material: materialOf(key)})
 		} else {
 			file.Keys = append(file.Keys, inspectedKey{Provider: key.Provider, Info: []byte(key.Info)})
 		}
 	}
 	return file
+}
+
+// materialOf returns the material that a wrapped key names, or "". Some of AWS's ciphertexts pass for kmsd's, but
+// then name another key.
+func materialOf(key envelope.WrappedKey) string {
+	blob, err := crypto.ParseBlob(key.Ciphertext)
+	if err != nil || !strings.HasSuffix(key.Info, "/"+blob.KeyID) {
+		return ""
+	}
+	return blob.MaterialID
 }
 
 func (f InspectResult) rows() [][]string {
@@ -96,6 +110,9 @@ func (f InspectResult) rows() [][]string {
 			rows = append(rows, []string{"key", key.ARN})
 		} else {
 			rows = append(rows, []string{"other key", fmt.Sprintf("%q of the provider %q", key.Info, key.Provider)})
+		}
+		if key.Material != "" {
+			rows = append(rows, []string{"material", key.Material})
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(f.Context)) {

@@ -42,7 +42,7 @@ var commandEffects = map[effect][]string{
 	},
 	destroying: {
 		"account close", "account purge", "account reset-root", "account revoke-sessions", "app delete", "app revoke",
-		"backup recipients", "key delete", "key disable", "key reset-policy", "key unshare", "kmip client revoke",
+		"backup recipients", "key delete", "key disable", "key reset-policy", "key retire-material", "key unshare", "kmip client revoke",
 		"kubernetes recover", "kubernetes restore", "leave", "logout", "parameter delete",
 		"recover", "remove-peer", "repair-time", "restore", "resume", "root-credential reset", "rotate-recovery",
 		"secret delete", "secret rollback", "sso remove", "stale-reads stop", "team delete", "token revoke",

@@ -65,7 +65,7 @@ func readCall(r *http.Request) proxiedCall {
 		c.effect = encoded.Effect
 	case readingRoutes.MatchString(c.name), strings.Contains(c.body, admincmd.ProbeRecipient):
 		c.effect = transport.Read
-	case r.URL.Path == "/v1/key-shares/change":
+	case r.URL.Path == "/v1/key-shares/change", strings.HasPrefix(r.URL.Path, "/v1/key-materials/"):
 		c.effect = transport.DeduplicatedWrite
 	case r.URL.Path == "/v1/restore/parts": // a part has a number, and no effect until the restore
 		c.effect = transport.Read

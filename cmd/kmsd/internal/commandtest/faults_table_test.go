@@ -17,6 +17,7 @@ const realTimeGroup = "daemons"
 // Steps and texts that several rows use.
 const (
 	stepKey       = "key create $N"
+	stepRetire    = "key retire-material $N --yes"
 	stepSecret    = "secret put $N --file $DIR/text"
 	stepField     = "secret put $N --field b --generate"
 	stepParameter = "parameter put /$N --file $DIR/text"
@@ -37,6 +38,7 @@ const (
 
 	askShop      = "kms:DescribeKey KeyId=alias/shop"
 	askKey       = "kms:DescribeKey KeyId=alias/$N"
+	askMaterials = "kms:ListKeyRotations KeyId=$KEY IncludeKeyMaterial=ALL_KEY_MATERIAL"
 	askKeyPolicy = "kms:GetKeyPolicy KeyId=$KEY"
 	askAppPolicy = "iam:GetPolicy PolicyArn=arn:aws:iam::$OWNER:policy/kmsd-app/kmsd-app-$N"
 	askSecret    = "secretsmanager:GetSecretValue SecretId=$N"
@@ -78,6 +80,8 @@ var serverCommands = map[string][]commandRow{
 		},
 		{line: "encrypt --raw --key shop $DIR/text"},
 		{line: "key rotate shop"},
+		{line: stepRetire, before: steps(stepKey, "key rotate $N"), result: shows(askMaterials, "KmsdRetirementDate")},
+		{line: stepRetire + " --undo", before: steps(stepKey, "key rotate $N", stepRetire), result: lacks(askMaterials, "KmsdRetirementDate")},
 		{line: "key enable shop"},
 		{line: "key disable $N --yes", before: steps(stepKey), result: shows(askKey, `"Disabled"`)},
 		{line: "key delete $N --yes", before: steps(stepKey), result: shows(askKey, `"PendingDeletion"`)},

@@ -13,20 +13,21 @@ import (
 // details describe a key and what depends on it, for kmsd key show and before each change that can break something.
 type details struct {
 	*key
-	Aliases      partialList[string]  `json:"aliases"`
-	Rotation     *rotation            `json:"rotation"` // nil if unknown
-	LastRotation event                `json:"lastRotation"`
-	LastUse      event                `json:"lastUse"`
-	Tags         partialList[tag]     `json:"tags"`
-	Owner        *owner               `json:"owner,omitempty"`
-	Replicas     partialList[replica] `json:"replicas"`
-	Shares       partialList[share]   `json:"shares"`
-	Users        partialList[user]    `json:"canUse"`
-	Grants       grantCount           `json:"grants"`
-	Callers      callerList           `json:"callers"`
-	Secrets      valueList            `json:"secrets"`
-	Parameters   valueList            `json:"parameters"`
-	Objects      valueList            `json:"kmipObjects"`
+	Aliases      partialList[string]     `json:"aliases"`
+	Rotation     *rotation               `json:"rotation"` // nil if unknown
+	LastRotation event                   `json:"lastRotation"`
+	Retired      partialList[generation] `json:"retiredMaterials"`
+	LastUse      event                   `json:"lastUse"`
+	Tags         partialList[tag]        `json:"tags"`
+	Owner        *owner                  `json:"owner,omitempty"`
+	Replicas     partialList[replica]    `json:"replicas"`
+	Shares       partialList[share]      `json:"shares"`
+	Users        partialList[user]       `json:"canUse"`
+	Grants       grantCount              `json:"grants"`
+	Callers      callerList              `json:"callers"`
+	Secrets      valueList               `json:"secrets"`
+	Parameters   valueList               `json:"parameters"`
+	Objects      valueList               `json:"kmipObjects"`
 
 	rotationGap gap
 	access      access

@@ -56,16 +56,17 @@ func (k *key) canRotate() bool {
 func (d *details) findRotations(ctx context.Context) {
 	if !d.canRotate() {
 		d.Rotation = new(rotation)
+		d.Retired = emptyList[generation]()
 		return
 	}
 	d.rotationGap.failed(d.call(ctx, "GetKeyRotationStatus", nil, &d.Rotation))
-	type rotations struct {
-		Rotations []struct{ RotationDate kmsclient.Time }
-	}
-	for page, err := range kmsclient.Pages[rotations](ctx, d.client, "kms:ListKeyRotations", input{"KeyId": d.ARN}) {
-		d.LastRotation.failed(err)
-		for _, r := range page.Rotations { // oldest first
-			d.LastRotation.Date = r.RotationDate
+	all, err := d.materials(ctx)
+	d.LastRotation.failed(err)
+	d.Retired.failed(err)
+	d.Retired.Items = retiredAmong(all)
+	for _, m := range all {
+		if !m.rotated.IsZero() {
+			d.LastRotation.Date = m.rotated
 		}
 	}
 }

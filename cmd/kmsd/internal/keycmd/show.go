@@ -37,6 +37,9 @@ func (d *details) rows(terminal bool) [][]string {
 	if d.canRotate() {
 		t.addFact("Last rotated", d.LastRotation.String(), d.LastRotation.gap)
 	}
+	if len(d.Retired.Items) > 0 {
+		t.addLines("Retired material", texts(d.Retired.Items), maxShown, gap{})
+	}
 	if len(d.Replicas.Items) > 0 {
 		t.addList("Replicas", texts(d.Replicas.Items), d.Replicas.gap)
 	}

@@ -66,8 +66,10 @@ func Rewrap(ctx context.Context, std *cli.Streams, c Config) error {
 
 // Check prints the Counts of standard input, and fails unless the move is complete.
 func Check(ctx context.Context, std *cli.Streams, c Config) error {
-	if c.Key == "" {
-		fmt.Fprintln(std.Err, "Any key of the target counts as done. Before you retire one of them, check with --from-key OLD --key NEW.")
+	if c.Key == "" && c.BetweenServices {
+		fmt.Fprintln(std.Err, "Any key of the target counts as done. Before you disable one of them, check with --from-key OLD --key NEW.")
+	} else if c.Key == "" {
+		fmt.Fprintln(std.Err, "The current material of any key counts as done. Before you disable a whole key, check with --from-key OLD --key NEW.")
 	}
 	c.isCheck = true
 	report := newReport(std, "remaining")

@@ -1,0 +1,167 @@
+package keycmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/callers"
+	"github.com/kmsd/kmsd/internal/text/safetext"
+)
+
+// minMaterialDigits is how much of a material's ID a ciphertext has, and so kmsd inspect shows.
+const minMaterialDigits = 32
+
+const retireEffect = `
+That includes files, rows, their backups, and AWS's data under an external key store (XKS).
+A disk, and another cluster's seal, fail only at their next start: move them to the current material first.
+Stored secrets, parameters and KMIP objects stay readable.`
+
+type retireCmd struct {
+	Material []string `sep:"none" placeholder:"ID" help:"Only this material. Repeatable. Default: all earlier materials, or with --undo those that were retired last."`
+	Undo     bool     `help:"Let retired material decrypt again."`
+	cli.Confirmation
+	oneKey
+}
+
+// retirement is what kmsd key retire-material --json prints.
+type retirement struct {
+	metadata
+	// Changed has the materials that the command has retired or reinstated.
+	Changed []string `json:"keyMaterialIds"`
+}
+
+// Run changes only the materials that it has listed, whatever happens to the key while it asks.
+func (c *retireCmd) Run(ctx context.Context, std *cli.Streams) error {
+	k, err := c.open(ctx, std)
+	if err != nil {
+		return err
+	}
+	if err := c.checkKey(k); err != nil {
+		return err
+	}
+	all, err := k.materials(ctx)
+	if err != nil {
+		return err
+	}
+	chosen, err := c.choose(all)
+	if err != nil {
+		return err
+	}
+	out := retirement{k.metadata, []string{}}
+	if len(chosen) == 0 {
+		return c.Report(std, out, "Nothing to change: %s has retired %d of its %d materials.", c.Key, len(retiredAmong(all)), len(all))
+	}
+	if err := c.confirm(ctx, std, k, chosen); err != nil {
+		return err
+	}
+	for _, m := range chosen {
+		out.Changed = append(out.Changed, m.ID)
+	}
+	if err := k.client.SetRetirement(ctx, k.ARN, out.Changed, !c.Undo); err != nil {
+		return err
+	}
+	if c.JSON {
+		return std.JSON(out)
+	}
+	name := safetext.Line(c.Key)
+	if c.Undo {
+		_, err = fmt.Fprintf(std.Out, "%s decrypts with this material again:%s\n", name, listed(chosen))
+		return err
+	}
+	undo := safetext.NewCommand("kmsd key retire-material", c.Key).Trusted("--undo")
+	_, err = fmt.Fprintf(std.Out, "%s has retired this material:%s\nTo undo that: %s\n", name, listed(chosen), undo)
+	return err
+}
+
+func (c *retireCmd) checkKey(k *key) error {
+	primary := k.regions.PrimaryKey.ARN
+	switch {
+	case k.managedByAWS:
+		return refusef("%s is an AWS managed key, whose material cannot be retired", c.Key)
+	case !k.canRotate():
+		return refusef("%s cannot rotate, so it has no earlier material\n%s", c.Key, replacementAdvice)
+	case primary != "" && primary != k.ARN:
+		return refusef("%s is a replica. Name its primary key, which covers all Regions: %s", c.Key, primary)
+	case k.isDeleted():
+		return refusef("%s is pending deletion\nTo keep it: %s", c.Key, safetext.NewCommand("kmsd key undelete", c.Key))
+	}
+	return nil
+}
+
+// choose returns the materials to change.
+func (c *retireCmd) choose(all []generation) ([]generation, error) {
+	chosen := slices.Clone(all)
+	switch {
+	case len(c.Material) > 0:
+		var err error
+		if chosen, err = c.named(all); err != nil {
+			return nil, err
+		}
+	case c.Undo:
+		chosen = retiredLast(all)
+	default:
+		chosen = slices.DeleteFunc(chosen, func(m generation) bool { return !m.isEarlier() })
+		if len(chosen) == 0 {
+			return nil, refusef("%s has no earlier material\nRotate it first: %s", c.Key, safetext.NewCommand("kmsd key rotate", c.Key))
+		}
+	}
+	return slices.DeleteFunc(chosen, func(m generation) bool { return m.isRetired() != c.Undo }), nil
+}
+
+// named returns the materials of --material.
+func (c *retireCmd) named(all []generation) (named []generation, err error) {
+	for _, id := range c.Material {
+		i := slices.IndexFunc(all, func(m generation) bool { return strings.HasPrefix(m.ID, strings.ToLower(id)) })
+		switch {
+		case len(id) < minMaterialDigits:
+			return nil, cli.Usagef("--material takes a material's ID, or its first %d digits", minMaterialDigits)
+		case i < 0:
+			return nil, refusef("%s has no material %q", c.Key, id)
+		case !c.Undo && !all[i].isEarlier():
+			return nil, refusef("%s is the current or pending material of %s. Only earlier material can be retired", id, c.Key)
+		case !slices.Contains(named, all[i]):
+			named = append(named, all[i])
+		}
+	}
+	return named, nil
+}
+
+// retiredLast returns the materials of the latest retirement. An earlier one may have answered another theft.
+func retiredLast(all []generation) []generation {
+	if len(all) == 0 {
+		return nil
+	}
+	last := slices.MaxFunc(all, func(a, b generation) int { return a.Retired.Compare(b.Retired.Time) })
+	return slices.DeleteFunc(slices.Clone(all), func(m generation) bool { return !m.Retired.Equal(last.Retired.Time) })
+}
+
+// confirm asks, unless --yes is given. Before a retirement, it shows what depends on the key.
+func (c *retireCmd) confirm(ctx context.Context, std *cli.Streams, k *key, chosen []generation) error {
+	if c.Yes {
+		return nil
+	}
+	name := "Key " + safetext.Line(c.Key) + ":\n"
+	if c.Undo {
+		heading := "This material decrypts again in every Region, also what a thief has forged with it:"
+		return c.Ask(std, name+heading+listed(chosen))
+	}
+	checked := sayIfSlow(std, "who and what uses "+c.Key)
+	d := k.details(ctx, callers.Timeout)
+	checked()
+	if err := std.ErrTable(d.rows(std.ErrOnTerminal())...); err != nil {
+		return err
+	}
+	heading := "What was encrypted with this material stops decrypting, in every Region:"
+	return c.Ask(std, name+heading+listed(chosen)+retireEffect)
+}
+
+// listed puts each material on a new line.
+func listed(materials []generation) (text string) {
+	for _, m := range materials {
+		text += "\n  " + safetext.Line(m.String())
+	}
+	return text
+}

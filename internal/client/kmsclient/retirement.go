@@ -1,0 +1,23 @@
+package kmsclient
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/kmsd/kmsd/internal/client/transport"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// SetRetirement retires materials of a key in the client's Region, or undoes that.
+func (c *Client) SetRetirement(ctx context.Context, key string, materialIDs []string, retired bool) error {
+	path := "/v1/key-materials/reinstate"
+	if retired {
+		path = "/v1/key-materials/retire"
+	}
+	err := c.callRoute(ctx, transport.DeduplicatedWrite, path, &admin.KeyMaterialsRequest{KeyID: key, MaterialIDs: materialIDs}, nil)
+	if CauseOf(err) == Unavailable || Code(err) == kms.CodeUnknownOperation {
+		return fmt.Errorf("%w\nRetiring needs cluster version 14. If you are upgrading, finish that and end any hold", err)
+	}
+	return err
+}
