@@ -112,6 +112,25 @@ test('a key is rotated and replicated', async ({ page, account, balancer }) => {
   await review(page, 'key-disable-replica');
 });
 
+test('retired material is shown', async ({ page, account, cluster }) => {
+  const { admin } = account;
+  const { KeyId } = await createKey(admin, 'ledger');
+  await admin.client.kms('RotateKeyOnDemand', { KeyId });
+  await admin.client.kms('RotateKeyOnDemand', { KeyId });
+  await signIn(page, admin, `/keys/${KeyId}?tab=rotation`);
+  await expect(rows(page, 'Past rotations')).toHaveText([/Encryption and decryption/, /Decryption only/]);
+  await expect(page.getByText('This key has retired material')).toHaveCount(0);
+
+  const printed = await cluster.kmsd(admin, 'key', 'retire-material', KeyId, '--yes', '--json');
+  const { keyMaterialIds } = JSON.parse(printed) as { keyMaterialIds: string[] };
+  await page.reload();
+  await expect(page.getByRole('main').getByRole('listitem').filter({ hasText: 'retired' })).toContainText(
+    keyMaterialIds,
+  );
+  await expect(rows(page, 'Past rotations')).toHaveText([/Encryption and decryption/, /retired/]);
+  await review(page, 'key-retired');
+});
+
 test('descriptions, aliases and tags are edited, and stay text', async ({ page, account, cluster }) => {
   const { admin } = account;
   const { KeyId } = await createKey(admin, 'payments', {

@@ -9,7 +9,7 @@ import { kmsdCli } from '../ui/cli';
 import { Code } from '../ui/Code';
 import { formatDate, formatRelative, formatTime } from '../ui/format';
 import { Time } from '../ui/Time';
-import type { KeyMetadata } from './api';
+import type { KeyMetadata, Rotation } from './api';
 import { KeyState } from './KeyState';
 import { originName, rotates, specName, typeOf } from './kinds';
 import { NoPermission } from './NoPermission';
@@ -40,6 +40,21 @@ function StateNotice({ metadata: { KeyState, DeletionDate, PendingDeletionWindow
   return (
     <Alert type="warning">
       This key does not work because its key store is disconnected. Ask an operator to connect it.
+    </Alert>
+  );
+}
+
+function RetirementNotice({ retired }: { retired: Rotation[] }) {
+  return (
+    <Alert header="This key has retired material">
+      Ciphertexts under it no longer decrypt, in any Region. Stored secrets, parameters and KMIP objects stay readable.
+      <ul>
+        {retired.map(({ KeyMaterialId, KmsdRetirementDate }) => (
+          <li key={KeyMaterialId} className="wrap">
+            {KeyMaterialId}, retired <Time value={KmsdRetirementDate} relative />
+          </li>
+        ))}
+      </ul>
     </Alert>
   );
 }
@@ -97,7 +112,7 @@ function OwnerNotice({ subject, mismatch }: { subject: Key; mismatch: NonNullabl
 }
 
 export function KeySummary({ subject }: { subject: Key }) {
-  const { metadata } = subject;
+  const { metadata, retired = [] } = subject;
   const { region } = useSession();
   const { owner, mismatch } = useOwnership(
     subject.prefixes ?? [],
@@ -128,6 +143,7 @@ export function KeySummary({ subject }: { subject: Key }) {
   return (
     <SpaceBetween size="l">
       {noticed.includes(metadata.KeyState) && <StateNotice metadata={metadata} />}
+      {retired.length > 0 && <RetirementNotice retired={retired} />}
       {mismatch && <OwnerNotice subject={subject} mismatch={mismatch} />}
       <Container>
         <SpaceBetween size="m">

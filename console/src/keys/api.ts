@@ -36,6 +36,8 @@ export interface Rotation {
   RotationType?: string;
   KeyMaterialId?: string;
   KeyMaterialState?: string;
+  /** Is set if the material no longer decrypts what callers send. */
+  KmsdRetirementDate?: number;
 }
 
 export interface LastUsage {

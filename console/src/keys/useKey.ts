@@ -59,6 +59,8 @@ export interface Key {
   rotation?: RotationStatus;
   /** The oldest first. */
   rotations?: Rotation[];
+  /** The materials that no longer decrypt what callers send. */
+  retired?: Rotation[];
   usage?: LastUsage;
   /** The values of the tag that decides which team owns the key. */
   prefixes?: string[];
@@ -100,15 +102,16 @@ export async function loadKey(client: Client, keyId: string, signal: AbortSignal
     read('ListResourceTags', () => listAll<Tag>(client, { operation: 'ListResourceTags', input }, 'Tags', signal)),
   ]);
   // This follows the status, so that it includes a rotation that has just ended.
-  const rotations = await read('ListKeyRotations', () =>
-    listAll<Rotation>(client, { operation: 'ListKeyRotations', input }, 'Rotations', signal),
-  );
+  const allMaterials = { operation: 'ListKeyRotations', input: { ...input, IncludeKeyMaterial: 'ALL_KEY_MATERIAL' } };
+  const materials = await read('ListKeyRotations', () => listAll<Rotation>(client, allMaterials, 'Rotations', signal));
+  const rotations = materials?.filter(({ RotationDate }) => RotationDate);
+  const retired = materials?.filter(({ KmsdRetirementDate }) => KmsdRetirementDate);
   const name = aliases?.[0] ? aliasName(aliases[0]) : metadata.KeyId;
   const prefixes = tags && prefixesOf(tags);
   const sharesOnlyWithApps =
     Boolean(prefixes?.some(Boolean)) && offered.get('kms:PutKeyPolicy') === false && !offered.has('kms:UntagResource');
   const offers = (action: KeyAction) => offered.has(action);
-  return { metadata, name, aliases, rotation, rotations, usage, prefixes, sharesOnlyWithApps, offers };
+  return { metadata, name, aliases, rotation, rotations, retired, usage, prefixes, sharesOnlyWithApps, offers };
 }
 
 const pollMs = 1000;

@@ -14,6 +14,11 @@ import { RotateDialog, ScheduleDialog, StopRotationDialog } from '../rotationDia
 import { useDialog } from '../useDialog';
 import type { Key, KeyProps } from '../useKey';
 
+function usedFor({ KeyMaterialState, KmsdRetirementDate }: Rotation): string {
+  if (KmsdRetirementDate) return 'Only stored values (retired)';
+  return KeyMaterialState === 'CURRENT' ? 'Encryption and decryption' : 'Decryption only';
+}
+
 const columns: TableProps.ColumnDefinition<Rotation>[] = [
   { header: 'Time', isRowHeader: true, cell: ({ RotationDate }) => <Time value={RotationDate} /> },
   { header: 'Started', cell: ({ RotationType }) => (RotationType === 'ON_DEMAND' ? 'On demand' : 'Automatically') },
@@ -21,10 +26,7 @@ const columns: TableProps.ColumnDefinition<Rotation>[] = [
     header: 'Material ID',
     cell: ({ KeyMaterialId = '' }) => <span title={KeyMaterialId}>{KeyMaterialId.slice(0, 16)}…</span>,
   },
-  {
-    header: 'Used for',
-    cell: ({ KeyMaterialState }) => (KeyMaterialState === 'CURRENT' ? 'Encryption and decryption' : 'Decryption only'),
-  },
+  { header: 'Used for', cell: usedFor },
 ];
 
 function History({ rotations }: { rotations: Rotation[] }) {
