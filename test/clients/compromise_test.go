@@ -16,6 +16,7 @@ aws secretsmanager create-secret --name payments/database --kms-key-id alias/pay
 aws ssm put-parameter --name /payments/token --type SecureString --key-id alias/payments --value four
 kmsd kmip client create gateway --key alias/databases --server kms.example.com:5696 --endpoint "$AWS_ENDPOINT_URL"
 kmsd kmip object create invoices --client gateway --endpoint "$AWS_ENDPOINT_URL"
+echo forged | kmsd encrypt --key databases >stolen.enc
 printf 'new password' >new-password
 printf 'new token' >new-token
 `
@@ -38,7 +39,8 @@ func TestCompromise(t *testing.T) {
 	d.done = []string{revokeCredential, checkCustody, rollBackTheft, finishRollback} // in TestStolenOperatorCredential
 	s.run(t, "admin", "stored values", storeValues)
 	wantShown(t, d.run(t, s, "Secure the cluster"), `All sessions are revoked.\nAWS managed keys rotated: 2\.`)
-	wantShown(t, d.run(t, s, "Secure each account"), `(?s)^(Moved: 1\. Left: 0.*){3}Moved: 2\. Left: 0.*Moved: 0\. Left: 0.*will be destroyed`)
+	wantShown(t, d.run(t, s, "Secure each account"), `(?s)^(Moved: 1\. Left: 0.*){3}databases has retired this material.*Moved: 2\. Left: 0.*Moved: 0\. Left: 0.*will be destroyed`)
+	wantShown(t, s.run(t, "admin", "a file under the stolen material", "kmsd decrypt stolen.enc 2>&1 || true\n"), `is retired`)
 	const oldKeyState = `aws kms describe-key --key-id alias/payments-stolen --query KeyMetadata.KeyState --output text`
 	wantShown(t, s.run(t, "admin", "the replaced key", oldKeyState), `^PendingDeletion\n$`)
 	wantShown(t, s.run(t, "admin", "reading the values", readValues), `^one\ntwo\nthree\nnew password\nfour\tnew token\n$`)
