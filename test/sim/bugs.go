@@ -117,6 +117,11 @@ var authorizationBugs = []bug{
 	{"revocation-not-awaited",
 		edit{"cluster/write_propose.go", "if err := n.awaitStable(ctx, l, index); err != nil {",
 			"if BUG && cmd.Type == fsm.TypeDeleteGrant { return out.result, index, nil }; if err := n.awaitStable(ctx, l, index); err != nil {"}},
+	{"retirement-not-awaited",
+		edit{"cluster/write_propose.go", "if err := n.awaitStable(ctx, l, index); err != nil {",
+			"if BUG && cmd.Type == fsm.TypeSetRetirement { return out.result, index, nil }; if err := n.awaitStable(ctx, l, index); err != nil {"}},
+	{"retired-material-decrypts",
+		skip("service/kmsapi/retirement.go", "func checkCiphertextMaterial(r *service.Request, key *service.Key, materialID string) error", "nil")},
 }
 
 var auditBugs = []bug{

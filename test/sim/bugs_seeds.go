@@ -79,6 +79,8 @@ var lastFound = map[string]plan{
 	"requests-of-any-size":             {407, ""},
 	"restart-renews-stale-deadline":    {2, "quorum-outage"},
 	"resync-without-replay":            {8, finale},
+	"retired-material-decrypts":        {1, "retirement"},
+	"retirement-not-awaited":           {1, "retirement"},
 	"retry-creates-second-key":         {1, "retried-writes"},
 	"revocation-not-awaited":           {1, "late-messages"},
 	"running-node-misses-new-keys":     {1, "missed-renewal"},

@@ -22,6 +22,7 @@ import (
 
 	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/test/sim/result"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // callTimeout is longer than a node tries to forward a write.
@@ -29,7 +30,7 @@ const callTimeout = 15 * time.Second
 
 type object = map[string]any
 
-// A request is a call of the AWS API.
+// A request is a call of the AWS API, or of the admin API with a path as its operation.
 type request struct {
 	service, operation string
 	input              object
@@ -146,7 +147,11 @@ var signer = v4.NewSigner()
 func (c *clients) sign(m *machine, req request, invocation string) *http.Request {
 	header, body := encode(req)
 	header.Set("Amz-Sdk-Invocation-Id", invocation)
-	out := must(http.NewRequest(http.MethodPost, "http://"+m.addr(apiPort)+"/", bytes.NewReader(body)))
+	path := "/"
+	if req.service == admin.ServiceName {
+		path = req.operation
+	}
+	out := must(http.NewRequest(http.MethodPost, "http://"+m.addr(apiPort)+path, bytes.NewReader(body)))
 	out.Header = header
 	as := cmp.Or(req.as, c.root)
 	hash := sha256.Sum256(body)
@@ -157,6 +162,9 @@ func (c *clients) sign(m *machine, req request, invocation string) *http.Request
 }
 
 func encode(req request) (http.Header, []byte) {
+	if req.service == admin.ServiceName {
+		return http.Header{"Content-Type": {"application/json"}}, must(json.Marshal(req.input))
+	}
 	if target, ok := targets[req.service]; ok {
 		header := http.Header{"Content-Type": {"application/x-amz-json-1.1"}, "X-Amz-Target": {target + req.operation}}
 		return header, must(json.Marshal(req.input))

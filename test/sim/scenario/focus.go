@@ -26,6 +26,7 @@ var focuses = []trial{
 	{"partition", rounds(4, isolate), withManyWrites},
 	{"split", rounds(3, splitCluster), func(s *settings) { withManyWrites(s); s.size = 5 }},
 	{"late-messages", rounds(4, onFollower(delayMessages)), withManyWrites},
+	{"retirement", rounds(4, onFollower(delayMessages)), func(s *settings) { withManyWrites(s); s.retires = true }},
 	{"slow-follower", rounds(4, onFollower(pickFault(slowDisk, isolate, stallApply))), withManyWrites},
 	{"no-leases", inTurn(switchLeasesOff, rounds(2, onFollower(slowDisk)), rounds(4, suspend)), withManyWrites},
 	{"failed-write", rounds(4, onAll(failWrite), powerFailureEverywhere), withAuditSync},

@@ -62,6 +62,9 @@ func (c *clients) createRegisters() {
 	c.registers = []*register{
 		c.description(), c.secret(), c.parameter(), c.keyState(), c.accessKey(), c.userPolicy(), c.grant(),
 	}
+	if c.retires {
+		c.registers = append(c.registers, c.retirement())
+	}
 	for _, r := range c.registers {
 		r.seen = r.initial
 	}

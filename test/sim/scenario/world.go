@@ -46,6 +46,7 @@ type settings struct {
 	sharedBackups bool          // all nodes have the same backup.dir
 	retention     time.Duration // backup.keep and audit.keep
 	auditTarget   bool          // audit.stdout is set
+	retires       bool          // clients retire key material. Without that, trials, finales and focuses keep their seeds
 	finale        finale
 }
 
@@ -145,6 +146,7 @@ func (w *world) begin() {
 
 func (w *world) run() {
 	w.event("the finale is %T%+[1]v", w.finale)
+	w.retires = !*onlyFinale
 	w.begin()
 	if !*onlyFinale {
 		w.checkFailover()
