@@ -3,7 +3,6 @@
 package integration_test
 
 import (
-	"context"
 	"encoding/json"
 	"os"
 	"path/filepath"
@@ -11,9 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/config"
-	"github.com/aws/aws-sdk-go-v2/credentials"
 
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
@@ -218,16 +215,9 @@ func (c *mixedCluster) wantEverywhere(code, caller, action, input string) {
 
 // callAs makes one call. It deletes an access key that the call has created, so that there is room for the next.
 func (c *mixedCluster) callAs(caller string, m *member, action string, in kmsclient.Input) error {
-	key := c.callers[caller]
-	load := func(ctx context.Context, options ...func(*config.LoadOptions) error) (aws.Config, error) {
-		static := credentials.NewStaticCredentialsProvider(key.AccessKeyID, key.SecretAccessKey, "")
-		none := []string{os.DevNull}
-		options = append(options, config.WithCredentialsProvider(static), config.WithSharedConfigFiles(none), config.WithSharedCredentialsFiles(none))
-		return config.LoadDefaultConfig(ctx, options...)
-	}
 	ctx := c.t.Context()
 	client, err := kmsclient.New(ctx, kmsclient.Options{
-		Endpoints: []string{"https://" + m.api}, Region: c.region, CABundle: c.root.APICAFile, LoadConfig: load,
+		Endpoints: []string{"https://" + m.api}, Region: c.region, CABundle: c.root.APICAFile, LoadConfig: loadOnly(c.callers[caller]),
 	})
 	must(c.t, "making a client", client, err)
 	if action != "iam:CreateAccessKey" {

@@ -40,7 +40,7 @@ func heldUpgradeFrom(t *testing.T, p predecessor, previous string) {
 		m.env = append(m.env, holdVariable, "KMSD_BACKUP_DIR="+backups)
 	}
 
-	f.replaceAll(fastBinary)
+	values.during(func() { f.replaceAll(fastBinary) })
 	f.wantHeld(p)
 	values.extend(f.members[0])
 	keys = append(keys, useKeys(t, clients()...)...)
@@ -55,7 +55,7 @@ func heldUpgradeFrom(t *testing.T, p predecessor, previous string) {
 	f.members[1].launch()
 	f.members[1].awaitReady()
 	f.wantNoDamage()
-	f.replaceAll(previous)
+	values.during(func() { f.replaceAll(previous) })
 	values.check()
 	checkKeys(t, "after the rollback", keys, clients()...)
 	f.wantRecords(before)
@@ -64,11 +64,11 @@ func heldUpgradeFrom(t *testing.T, p predecessor, previous string) {
 	f.rotateRoot()
 	before = f.records()
 
-	f.replaceAll(fastBinary)
+	values.during(func() { f.replaceAll(fastBinary) })
 	f.wantHeld(p)
 	f.wantRecords(before)
 	f.wantNoDamage()
-	f.releaseHold(p)
+	values.during(func() { f.releaseHold(p) })
 	values.check()
 	f.storesValues()
 	checkKeys(t, "after the release", keys, clients()[0])

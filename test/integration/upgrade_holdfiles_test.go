@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"io/fs"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -33,6 +34,7 @@ func (f *deployment) workWhileHeld(backups string) {
 	for _, cert := range busy.bundle() {
 		f.trusted.AddCert(cert)
 	}
+	must(t, "distributing the CA bundle", 0, os.WriteFile(f.root.APICAFile, []byte(busy.local("ca").stdout), 0o600))
 	f.ok(busy.local("rotate-ca", "--finish", "--yes"))
 	busy.callMany(indexedCalls, "GenerateRandom", fields{"NumberOfBytes": 1})
 	busy.finishAuditFile()

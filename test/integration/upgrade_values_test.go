@@ -40,11 +40,16 @@ func (l *valueLedger) extend(m *member) {
 	l.check()
 }
 
-func (l *valueLedger) client(m *member) valueClient {
-	c := m.values()
-	c.region = l.region
-	return c
+// during runs restarts, in which no write of a secret may fail if the predecessor stores values.
+func (l *valueLedger) during(restarts func()) {
+	if l.kmip == nil {
+		restarts()
+		return
+	}
+	l.f.withoutFailedWrites(restarts)
 }
+
+func (l *valueLedger) client(m *member) valueClient { return m.valuesIn(l.region) }
 
 func (l *valueLedger) check() {
 	if l.kmip == nil {
