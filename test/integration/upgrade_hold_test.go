@@ -34,14 +34,17 @@ func heldUpgradeFrom(t *testing.T, p predecessor, previous string) {
 	}
 	keys := useKeys(t, clients()...)
 	values := f.newValueLedger(p)
+	shared := f.newSharedKey(p)
 	backups := filepath.Join(f.dir, "backups")
 	must(t, "making a directory", 0, os.Mkdir(backups, 0o700))
 	for _, m := range f.members {
 		m.env = append(m.env, holdVariable, "KMSD_BACKUP_DIR="+backups)
 	}
 
+	shared.changeLeaders()
 	values.during(func() { f.replaceAll(fastBinary) })
 	f.wantHeld(p)
+	shared.wantRefusalWhileHeld()
 	values.extend(f.members[0])
 	keys = append(keys, useKeys(t, clients()...)...)
 	f.workWhileHeld(backups)
@@ -72,6 +75,7 @@ func heldUpgradeFrom(t *testing.T, p predecessor, previous string) {
 	values.check()
 	f.storesValues()
 	checkKeys(t, "after the release", keys, clients()[0])
+	shared.wantVersion14()
 }
 
 // replaceAll restarts one member at a time with a program, and checks that no write is lost.
