@@ -209,3 +209,14 @@ func (f *deployment) newHeldMember() *member {
 	m.program, m.env = fastBinary, append(m.env, holdVariable)
 	return m
 }
+
+// startHeld starts one node of this tree at the previous program's cluster version, so that members can return to that program.
+func startHeld(t *testing.T, previous string) *deployment {
+	t.Helper()
+	f := startOneWith(t, previous)
+	f.program, f.env = binary, []string{holdVariable}
+	first := f.members[0]
+	first.env = append(first.env, holdVariable)
+	first.replace(binary)
+	return f
+}

@@ -11,7 +11,7 @@ import (
 // sharesAmong checks that the nodes of a release without shares give nobody more access.
 func sharesAmong(t *testing.T, previous string) {
 	t.Parallel()
-	f := startOneWith(t, binary)
+	f := startHeld(t, previous)
 	f.joinTwo()
 	f.awaitVoters(3)
 	root := []string{"AWS_ACCESS_KEY_ID=" + f.root.AccessKeyID, "AWS_SECRET_ACCESS_KEY=" + f.root.SecretAccessKey}

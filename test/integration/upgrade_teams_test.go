@@ -12,7 +12,7 @@ import (
 // member nothing more, whether they follow or lead.
 func selfServiceAmong(t *testing.T, previous string) {
 	t.Parallel()
-	f := startOneWith(t, binary)
+	f := startHeld(t, previous)
 	f.joinTwo()
 	f.awaitVoters(3)
 	root := []string{"AWS_ACCESS_KEY_ID=" + f.root.AccessKeyID, "AWS_SECRET_ACCESS_KEY=" + f.root.SecretAccessKey}
