@@ -12,25 +12,33 @@ import (
 // These authors contain a space, so no user can have the same name.
 const (
 	authorBuiltIn = "built-in rotation"
-	authorRoot    = "root user"
+	// authorTestCopy is for the copy of the current value, which the function has not generated.
+	authorTestCopy = "built-in rotation (test copy)"
+	authorRoot     = "root user"
 )
 
 // author returns the author of the version that the change adds, or "" if the cluster cannot store one yet.
 func (c *change) author() string {
-	// Only the built-in function makes delegated calls. RotateSecret adds a version only for a function to test.
-	isBuiltIn := c.r.IsDelegated() || (c.r.Operation == "RotateSecret" && usesBuiltIn(&c.Secret))
 	switch {
 	case c.r.View.ClusterVersion() < fsm.SecretAuthors:
 		return ""
-	case isBuiltIn:
+	case c.r.IsDelegated(): // only the built-in function makes delegated calls
 		return authorBuiltIn
+	case c.r.Operation == "RotateSecret" && usesBuiltIn(&c.Secret):
+		return authorTestCopy
 	}
-	name := callerName(c.r.Principal, c.Secret.Account)
-	if len(name) > fsm.MaxAuthor {
-		const ellipsis = "…"
-		return strings.ToValidUTF8(name[:fsm.MaxAuthor-len(ellipsis)], "") + ellipsis
+	return shortened(callerName(c.r.Principal, c.Secret.Account))
+}
+
+// shortened cuts the middle out of a name that is too long. A provider chooses its start, the subject, so the
+// account and the role at its end must remain.
+func shortened(name string) string {
+	if len(name) <= fsm.MaxAuthor {
+		return name
 	}
-	return name
+	const ellipsis, keptEnd = "…", 128
+	start, end := name[:fsm.MaxAuthor-len(ellipsis)-keptEnd], name[len(name)-keptEnd:]
+	return strings.ToValidUTF8(start+ellipsis+end, "")
 }
 
 // callerName names a principal to an account. It reads the identity that the account's audit log gets,

@@ -63,7 +63,10 @@ func TestAuthorIsTheVerifiedCaller(t *testing.T) {
 		{session(team, subject(own, "1", "ada@example.com")), "<ada@example.com> as team-pay"},
 		{session(team, subject(own, "repo:shop/web:ref:refs/heads/main", "")), "[repo:shop/web:ref:refs/heads/main] as team-pay"},
 		{session(team, subject(own, "<boss@example.com>", "")), "[<boss@example.com>] as team-pay"},
-		{session(team, subject(own, "a"+strings.Repeat("é", 300), "")), "[a" + strings.Repeat("é", 253) + "…"},
+		{
+			session(team, subject(foreign, "a"+strings.Repeat("é", 300), "")),
+			"[a" + strings.Repeat("é", 189) + "…" + strings.Repeat("é", 49) + "] of " + foreign + " as team-pay",
+		},
 		{session(team, subject(foreign, "1", "ada@example.com")), "[1] of " + foreign + " as team-pay"},
 		{session(team, user(foreign, eveID, "eve")), eveID + " of " + foreign + " as team-pay"},
 		{other, "account " + foreign},
@@ -101,7 +104,7 @@ func TestBuiltInRotationIsItsOwnAuthor(t *testing.T) {
 		k.want(success, ada, "RotateSecret", rotation("db", builtIn, 3))
 		k.pass(0)
 		k.want(success, ada, "PutSecretValue", version("db", 4))
-		k.hasAuthors(root, "db", "root user", "built-in rotation", "built-in rotation", "ada")
+		k.hasAuthors(root, "db", "root user", "built-in rotation (test copy)", "built-in rotation", "ada")
 	})
 }
 
