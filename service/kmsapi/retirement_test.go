@@ -190,10 +190,40 @@ func TestRetiringNeedsThePermissionOnEveryReplica(t *testing.T) {
 		}
 		record := s.Record(t, done)
 		wantJSON(t, record["requestParameters"], `{"keyId":"`+key+`","keyMaterialIds":["`+material+`"]}`)
-		if !strings.Contains(fmt.Sprint(record["responseElements"]), replica) {
+		if !strings.Contains(fmt.Sprint(record["resources"]), replica) {
 			t.Errorf("the record does not name the replica: %v", record)
 		}
 	}
+}
+
+// The replica's policy changes after the call was authorized, and before its command is applied.
+func TestRetiringSeesAReplicasNewPolicy(t *testing.T) {
+	t.Parallel()
+	s := testkit.Start(t)
+	key := newPrimary(t, s, nil)
+	replicate(t, s, key, inOtherRegion.Region)
+	material, old := rotatePast(t, s, key)
+	s.Fault = func(fsm.Command) error {
+		s.Fault = nil
+		policy := `{"Statement":{"Effect":"Deny","Principal":"*","Action":"kms:DisableKey","Resource":"*"}}`
+		s.Apply(t, fsm.PutKeyPolicy{Account: testkit.Account, Region: inOtherRegion.Region, KeyID: key, Policy: policy})
+		return nil
+	}
+	wantCode(t, changeMaterials(t, s, testkit.Root, retireOp, key, material), "AccessDeniedException")
+	wantOutcome(t, decryptAs(t, s, testkit.Root, old), success)
+}
+
+// A policy that lets only an idle key be disabled also governs retiring.
+func TestRetiringHasTheDaysWithoutUsage(t *testing.T) {
+	t.Parallel()
+	s := testkit.Start(t)
+	key := s.NewKey(t)
+	material, _ := rotatePast(t, s, key)
+	user, _ := s.NewUser(t, testkit.Account, "janitor", `{"Statement":{"Effect":"Allow","Action":"kms:DisableKey","Resource":"*",
+		"Condition":{"NumericGreaterThan":{"kms:TrailingDaysWithoutKeyUsage":"30"}}}}`)
+	wantCode(t, changeMaterials(t, s, user, retireOp, key, material), "AccessDeniedException")
+	s.Advance(32 * 24 * time.Hour)
+	wantOutcome(t, changeMaterials(t, s, user, retireOp, key, material), success)
 }
 
 func TestRetiringRefuses(t *testing.T) {

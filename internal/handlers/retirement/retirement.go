@@ -65,14 +65,12 @@ func setRetirement(r *service.Request, materialIDs []string, retired bool) (fsm.
 	case key.Replica:
 		return nil, nil, &kms.Error{Code: kms.CodeUnsupportedOperation, Message: key.ARN + " is a multi-region replica key."}
 	}
-	var replicas []string
 	for _, related := range r.View.Related(key.Key) {
 		if related.Replica {
-			replicas = append(replicas, related.ARN())
+			r.Record.Resources = append(r.Record.Resources, audit.Resource{Account: related.Account, ARN: related.ARN()})
 		}
 	}
 	r.Record.ResponseElements.String("keyId", key.ARN)
-	r.Record.ResponseElements.Strings("replicaKeys", replicas)
 	ids := slices.Compact(slices.Sorted(slices.Values(materialIDs)))
 	command := fsm.SetRetirement{Account: key.Account, Region: key.Region, KeyID: key.ID, MaterialIDs: ids, Retired: retired}
 	return command, new(admin.KeyMaterialsResponse), nil
