@@ -147,6 +147,7 @@ func TestErrorsNameTheNextStep(t *testing.T) {
 		{"alias/a", "DisabledException", testKey + " is disabled.", KeyDisabled, "key enable " + testKey},
 		{testKey, "KMSInvalidStateException", "pending deletion", KeyDisabled, "kmsd key undelete " + testKey},
 		{testKey, "KMSInvalidStateException", "pending import", KeyDisabled, "pending import\nTo see its state"},
+		{testKey, "KMSInvalidStateException", "The key material 1 is retired. Its administrator", KeyDisabled, "is retired.\nIts administrator"},
 		{"alias/app", "NotFoundException", "", KeyNotFound, "alias/app does not exist"},
 		{"alias/a", "NotFoundException", "", KeyNotFound, "alias/a does not exist in us-east-1"},
 		{testKey, "AccessDeniedException", denied, AccessDenied, "kmsd explain " + testUser + " kms:Decrypt " + testKey + " --context kms:EncryptionContext:k=v"},

@@ -22,6 +22,7 @@ var (
 	tooManyVersions = refusal{kms.CodeLimitExceeded, "You exceeded the maximum number of versions of a secret"}
 	unqualifiedName = refusal{kms.CodeValidation, "Parameter name must be a fully qualified name"}
 	lockout         = refusal{kms.CodeMalformedPolicy, "The new key policy will not allow you to update the key policy"}
+	upgrading       = refusal{kms.CodeServiceUnavailable, "The cluster is being upgraded"}
 	retiredMaterial = refusal{kms.CodeInvalidState, "The key material "}
 	badPrincipals   = refusal{kms.CodeMalformedPolicy, "Policy contains a statement with one or more invalid principals"}
 )

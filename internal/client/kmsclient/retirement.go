@@ -16,8 +16,8 @@ func (c *Client) SetRetirement(ctx context.Context, key string, materialIDs []st
 		path = "/v1/key-materials/retire"
 	}
 	err := c.callRoute(ctx, transport.DeduplicatedWrite, path, &admin.KeyMaterialsRequest{KeyID: key, MaterialIDs: materialIDs}, nil)
-	if CauseOf(err) == Unavailable || Code(err) == kms.CodeUnknownOperation {
-		return fmt.Errorf("%w\nRetiring needs cluster version 14. If you are upgrading, finish that and end any hold", err)
+	if Code(err) == kms.CodeUnknownOperation {
+		return fmt.Errorf("the node runs an earlier release, which cannot retire key material: finish the upgrade\n%w", err)
 	}
 	return err
 }
