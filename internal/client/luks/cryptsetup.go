@@ -87,7 +87,7 @@ func (c *cryptsetup) header(ctx context.Context) (*header, error) {
 	}
 	uuid, err := c.run(ctx, nil, "luksUUID", "--disable-locks")
 	if exitCode(err) == exitInvalid {
-		return nil, fmt.Errorf("%s is not a LUKS volume\nFor a detached header, name the header. For a key file, pass --name. cryptsetup luksFormat creates a volume, and erases the device", c.path)
+		return nil, fmt.Errorf("%s is not a LUKS volume\nFor a detached header, name the header. For a key file, pass --name to disk enroll or disk key. cryptsetup luksFormat creates a volume, and erases the device", c.path)
 	} else if err != nil {
 		return nil, err
 	}

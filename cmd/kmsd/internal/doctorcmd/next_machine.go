@@ -36,7 +36,7 @@ func sealDoesNotOpen(s *situation) *Step {
 		return step
 	}
 	step.ID = "restore-seal"
-	step.Notes = []string{"Bring the seal back: mount its medium, or repair the connection to its KMS or HSM."}
+	step.Notes = []string{"Bring the seal back: mount its medium, make its KMS key usable again, or repair the connection to its KMS or HSM."}
 	step.Actions = m.run(m.host.AsRoot("config check"))
 	step.Then = runAgain + " Only if the seal is lost for good, add --gone seal."
 	if m.inPod() {
