@@ -121,7 +121,7 @@ func (k *sharedKey) wantRefusalWhileHeld() {
 	if k == nil {
 		return
 	}
-	wantText(k.t, k.run("root", fastBinary, k.members[0], "key retire-material shop --yes").stderr, "Retiring needs cluster version 14")
+	wantText(k.t, k.run("root", fastBinary, k.members[0], "key retire-material shop --yes").stderr, "release any hold on the cluster version")
 	k.wantVersion13()
 }
 
@@ -175,7 +175,8 @@ func (k *sharedKey) retireUnmovedSeal() {
 	must(k.t, "stopping the other cluster", 0, m.Stop())
 	m.launch()
 	m.waitsForSeal(1, "is retired")
-	k.mustRun("root", fastBinary, "key retire-material shop --undo --yes")
+	undo := strings.Fields("key retire-material shop --undo")
+	k.ok(runAnswering(k.t, fastBinary, k.environment("root", k.members[0]), strings.NewReader("yes\n"), undo...))
 	m.awaitReady()
 	k.wantDecryption(k.blob, "KMSInvalidStateException") // only the last retirement is undone
 

@@ -126,7 +126,7 @@ func (r *repeat) creation(record any) {
 		r.subjectBlock(nil, there)
 		return
 	case *fsm.Retirement:
-		r.revoke("retired there", r.retireCommand(there))
+		r.retirement(there)
 		return
 	case *fsm.SignOn:
 		r.signOn(there)
@@ -150,7 +150,7 @@ func (r *repeat) deletion(record any) {
 	case *fsm.SecretVersion, *fsm.ParameterVersion: // old versions go without a request
 	case *fsm.SubjectBlock: // only lifted blocks and those of closed accounts are deleted
 	case *fsm.Retirement:
-		r.change("not retired there", r.retireCommand(here)+" --undo")
+		r.change("not retired there", "kmsd key retire-material --undo", "", r.primaryOf(here), "--material", here.MaterialID)
 	case *fsm.SignOn:
 		r.revoke(deletedThere, "kmsd sso remove")
 	case *fsm.Key:

@@ -1,18 +1,22 @@
 package compare
 
-import (
-	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/text/safetext"
-)
+import "github.com/kmsd/kmsd/fsm"
 
-// retireCommand returns the command that retires a material. It names the key that is the primary here, or
-// else in the source, from which a missing key is restored.
-func (r *repeat) retireCommand(retired *fsm.Retirement) string {
-	arn := retired.KeyARN()
-	for _, view := range []*fsm.View{r.source.View(), r.live.View()} {
+// retirement describes a retirement that only the source has.
+func (r *repeat) retirement(there *fsm.Retirement) {
+	arn := r.primaryOf(there)
+	if key, ok := r.live.View().Key(there.Region, there.KeyID); ok && key.CurrentMaterial == there.MaterialID {
+		r.revoke("current here, so rotate the key and move its data before you retire it", "kmsd key rotate", "", arn)
+	}
+	r.revoke("retired there", "kmsd key retire-material", "", arn, "--material", there.MaterialID)
+}
+
+// primaryOf returns the ARN of a retirement's primary key here, or else in the source, from which a missing key is restored.
+func (r *repeat) primaryOf(retired *fsm.Retirement) string {
+	for _, view := range []*fsm.View{r.live.View(), r.source.View()} {
 		if key, ok := view.Key(retired.Region, retired.KeyID); ok {
-			arn = view.Primary(key).ARN()
+			return view.Primary(key).ARN()
 		}
 	}
-	return safetext.NewCommand("kmsd key retire-material", arn).Flag("--material", retired.MaterialID).String()
+	return retired.KeyARN()
 }

@@ -118,7 +118,7 @@ func (r *RestoreResult) print(to io.Writer, recipients []string) error {
 		fmt.Fprintln(w, "PEOPLE WHO WERE BLOCKED AFTER THE BACKUP CAN SIGN IN AGAIN. To repeat the blocks, run kmsd backup compare on the undo file afterward.")
 	}
 	if slices.ContainsFunc(r.Changes, func(c fsm.Change) bool { return c.Kind == fsm.ChangeOfRetirement && c.Fate == fsm.FateRemoved }) {
-		fmt.Fprintln(w, "RETIRED KEY MATERIAL DECRYPTS AGAIN. To repeat the retirements, run kmsd backup compare on the undo file afterward.")
+		fmt.Fprintln(w, "RETIRED KEY MATERIAL DECRYPTS AGAIN, and also encrypts if the backup predates its rotation. To repeat the retirements, run kmsd backup compare on the undo file afterward.")
 	}
 	if r.KeepNewer {
 		fmt.Fprintln(w, "Keys that clients create until the restore takes effect are kept and disabled, too. New values are also kept.")

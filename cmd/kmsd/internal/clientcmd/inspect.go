@@ -37,7 +37,7 @@ type inspectedKey struct {
 	Provider string `json:"provider"`
 	ARN      string `json:"arn,omitempty"`
 	// Material is the first half of the ID of the key material, if the ciphertext is kmsd's.
-	Material string `json:"keyMaterialId,omitempty"`
+	Material string `json:"keyMaterialIdPrefix,omitempty"`
 	// Info is what any other provider has stored, in base64.
 	Info []byte `json:"info,omitempty"`
 }

@@ -32,13 +32,13 @@ func TestRetireMaterial(t *testing.T) {
 		s.line(0, "", "kmip client create db --key shop --out "+t.TempDir())
 		s.line(0, "", "kmip object create master --client db")
 		s.newSecret("db", s.key)
-		s.line(3, "", retireShop, "no earlier material", "kmsd key rotate shop")
+		s.line(3, "", retireShop, "no earlier material", "kmsd key rotate "+s.key)
 		material, old := s.rotatePast("shop")
 		path := filepath.Join(t.TempDir(), "moved.enc")
 		mustWork(t, os.WriteFile(path, []byte(old), 0o600))
 		s.line(0, "", "inspect "+path, "material +"+material[:32]+"\n")
 		s.line(0, "", "rewrap --key shop "+path)
-		s.wantAbsent(s.line(0, "", "inspect --json "+path, `"keyMaterialId": "\w{32}"`), material[:32])
+		s.wantAbsent(s.line(0, "", "inspect --json "+path, `"keyMaterialIdPrefix": "\w{32}"`), material[:32])
 
 		s.line(2, "no", retireShop, "Secrets +db", material+` \(encrypted until `, "A disk, and another cluster's seal, fail only at their next start", "XKS")
 		s.line(0, old, "decrypt", "^hello$")
@@ -52,7 +52,7 @@ func TestRetireMaterial(t *testing.T) {
 		s.line(0, "", "key move-values shop --endpoint "+s.env["AWS_ENDPOINT_URL"], `Moved: 2\. Left: 0`) // it has to read the KMIP object
 
 		refused := s.line(1, old, "decrypt", "key material "+material+" of .* is retired")
-		s.line(0, "yes", s.printedCommand(refused, "key retire-material"), "decrypts with this material again")
+		s.line(0, "yes", s.printedCommand(refused, "key retire-material"), "decrypts with this material again:\n  "+material+` \(encrypted until `)
 		s.line(0, old, "decrypt", "^hello$")
 		s.line(0, "", retireShop+" --undo --json", `"keyMaterialIds": \[\]`)
 	})
@@ -65,11 +65,14 @@ func TestUndoLeavesAnEarlierRetirement(t *testing.T) {
 		s.line(0, "", retireShop+" --yes")
 		second, secondFile := s.rotatePast("shop")
 		third, _ := s.rotatePast("shop")
-		s.wantAbsent(s.line(0, "", retireShop+" --yes --json", second, third), first)
+		retired := s.line(0, "", retireShop+" --yes", second, third)
+		s.wantAbsent(retired, first)
 		s.line(2, "no", retireShop+" --undo", second+` \(retired at `, third)
+		s.line(3, "", retireShop+" --undo --yes", "name it with --material", "\n +"+first)
 		s.line(1, secondFile, "decrypt", "is retired")
-		s.wantAbsent(s.line(0, "", retireShop+" --undo --yes", second, third), first)
+		s.wantAbsent(s.line(0, "yes", retireShop+" --undo", second, third), first)
 		s.line(0, secondFile, "decrypt", "^hello$")
+		s.line(0, "", s.printedCommand(retired, "key retire-material "+s.key)+" --yes", "Nothing to change")
 		s.line(1, firstFile, "decrypt", "is retired")
 		s.line(0, "", retireShop+" --undo --yes --material "+strings.ToUpper(first[:32])+" --material "+first)
 		s.line(0, firstFile, "decrypt", "^hello$")
@@ -109,6 +112,7 @@ func TestRetiringCoversReplicas(t *testing.T) {
 		s.as(admin, func() { s.wantAbsent(s.line(0, "yes", "key retire-material "+primary), "key disable") })
 		s.line(1, old, "decrypt --key "+replica, "is retired", "kmsd key retire-material "+primary)
 		s.line(0, "", "key show "+replica, "Retired material +"+material)
+		s.line(0, "", "audit search --endpoint "+s.env["AWS_ENDPOINT_URL"]+" --key "+replica, "RetireKeyMaterial")
 	})
 }
 
@@ -145,23 +149,49 @@ func TestReportListsRetiringAndUndoing(t *testing.T) {
 func TestCompareRepeatsARetirement(t *testing.T) {
 	sweep.Long(t)
 	t.Parallel()
+	t.Run("backup after the rotation", func(t *testing.T) { rollBackRetirement(t, stepKey, "key rotate $N", stepBackup, stepRetire) })
+	t.Run("backup before the rotation", func(t *testing.T) { rollBackRetirement(t, stepKey, stepBackup, "key rotate $N", stepRetire) })
+}
+
+// rollBackRetirement takes the steps, rolls back, and runs the commands that the comparison prints.
+func rollBackRetirement(t *testing.T, before ...string) {
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Second) }) // until the clients see that their connections are closed
 		s := newFaultSite(newSimulatedMachine(t))
-		steps(stepKey, "key rotate $N", stepBackup, stepRetire)(s)
+		steps(before...)(s)
 		preview := s.do(stepRestore)
 		if !strings.Contains(preview, "RETIRED KEY MATERIAL DECRYPTS AGAIN") || strings.Contains(s.do(askMaterials), "KmsdRetirementDate") {
 			t.Fatalf("the rollback printed %s", preview)
 		}
 		undo := regexp.MustCompile(`in the undo file (\S+),`).FindStringSubmatch(preview)[1]
 		output, _ := s.command(commandRow{line: "backup compare " + undo + " --recovery-identity $DIR/identity"}, s.proxyURL)
-		command := regexp.MustCompile(`kmsd (key retire-material .*)`).FindStringSubmatch(output)
-		if command == nil || !strings.Contains(output, "retired there") {
+		commands := regexp.MustCompile(`kmsd (key (rotate|retire-material) .*)`).FindAllStringSubmatch(output, -1)
+		if !strings.Contains(output, "retired there") {
 			t.Fatalf("the comparison printed %s", output)
 		}
-		s.do(command[1] + " --yes")
-		if got := s.do(askMaterials); !strings.Contains(got, "KmsdRetirementDate") {
-			t.Errorf("after the printed command, the materials are %s", got)
+		for _, command := range commands {
+			s.do(strings.Replace(command[1], "retire-material", "retire-material --yes", 1))
 		}
+		if got := s.do(askMaterials); !strings.Contains(got, "KmsdRetirementDate") {
+			t.Errorf("after the printed commands, the materials are %s", got)
+		}
+	})
+}
+
+// The rollback makes the first material current again, and the restore adds the second.
+func TestRetiringSparesNewerMaterialAfterARollback(t *testing.T) {
+	sweep.Long(t)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(time.Second) }) // until the clients see that their connections are closed
+		s := newFaultSite(newSimulatedMachine(t))
+		steps(stepKey, stepBackup, "key rotate $N")(s)
+		undo := regexp.MustCompile(`in the undo file (\S+),`).FindStringSubmatch(s.do(stepRestore))[1]
+		s.do("restore " + undo + " --key $KEY --recovery-identity $DIR/identity")
+		output, _ := s.command(commandRow{line: stepRetire}, s.proxyURL)
+		if !strings.Contains(output, "is back at older material") || strings.Contains(s.do(askMaterials), "KmsdRetirementDate") {
+			t.Errorf("got %s", output)
+		}
+		steps("key rotate $N", stepRetire)(s)
 	})
 }

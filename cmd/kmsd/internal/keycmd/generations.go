@@ -17,6 +17,7 @@ type generation struct {
 	rotated, replaced kmsclient.Time
 }
 
+func (m generation) isCurrent() bool { return m.state == "CURRENT" }
 func (m generation) isEarlier() bool { return m.state == "NON_CURRENT" }
 func (m generation) isRetired() bool { return !m.Retired.IsZero() }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/callers"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
@@ -46,7 +47,7 @@ func (c *retireCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	chosen, err := c.choose(all)
+	chosen, err := c.choose(k, all)
 	if err != nil {
 		return err
 	}
@@ -66,13 +67,22 @@ func (c *retireCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if c.JSON {
 		return std.JSON(out)
 	}
+	return c.print(std, k, chosen)
+}
+
+// print reports the change. Its undo names the key's ARN and the materials, so it stays right in any Region and at any later time.
+func (c *retireCmd) print(std *cli.Streams, k *key, changed []generation) (err error) {
+	undo := safetext.NewCommand("kmsd key retire-material", k.ARN).Trusted("--undo")
+	for i, m := range changed {
+		undo = undo.Flag("--material", m.ID)
+		changed[i].Retired = kmsclient.Time{} // it is from before the change
+	}
 	name := safetext.Line(c.Key)
 	if c.Undo {
-		_, err = fmt.Fprintf(std.Out, "%s decrypts with this material again:%s\n", name, listed(chosen))
-		return err
+		_, err = fmt.Fprintf(std.Out, "%s decrypts with this material again:%s\n", name, listed(changed))
+	} else {
+		_, err = fmt.Fprintf(std.Out, "%s has retired this material:%s\nTo undo that: %s%s\n", name, listed(changed), undo, std.Target)
 	}
-	undo := safetext.NewCommand("kmsd key retire-material", c.Key).Trusted("--undo")
-	_, err = fmt.Fprintf(std.Out, "%s has retired this material:%s\nTo undo that: %s\n", name, listed(chosen), undo)
 	return err
 }
 
@@ -92,27 +102,40 @@ func (c *retireCmd) checkKey(k *key) error {
 }
 
 // choose returns the materials to change.
-func (c *retireCmd) choose(all []generation) ([]generation, error) {
-	chosen := slices.Clone(all)
+func (c *retireCmd) choose(k *key, all []generation) (chosen []generation, err error) {
 	switch {
 	case len(c.Material) > 0:
-		var err error
-		if chosen, err = c.named(all); err != nil {
-			return nil, err
-		}
+		chosen, err = c.named(k, all)
 	case c.Undo:
-		chosen = retiredLast(all)
+		chosen, err = c.retiredLast(all)
 	default:
-		chosen = slices.DeleteFunc(chosen, func(m generation) bool { return !m.isEarlier() })
-		if len(chosen) == 0 {
-			return nil, refusef("%s has no earlier material\nRotate it first: %s", c.Key, safetext.NewCommand("kmsd key rotate", c.Key))
-		}
+		chosen, err = c.earlier(k, all)
 	}
-	return slices.DeleteFunc(chosen, func(m generation) bool { return m.isRetired() != c.Undo }), nil
+	return slices.DeleteFunc(chosen, func(m generation) bool { return m.isRetired() != c.Undo }), err
+}
+
+// earlier returns the materials from before the current one.
+func (c *retireCmd) earlier(k *key, all []generation) ([]generation, error) {
+	earlier := slices.DeleteFunc(slices.Clone(all), func(m generation) bool { return !m.isEarlier() })
+	if len(earlier) == 0 {
+		return nil, refusef("%s has no earlier material\n%s", c.Key, k.rotateFirst())
+	}
+	if last := earlier[len(earlier)-1]; slices.Index(all, last) > slices.IndexFunc(all, generation.isCurrent) {
+		return nil, refusef("%s is back at older material, as after a rollback, so this would retire the newer %s\n%s", c.Key, last.ID, k.rotateFirst())
+	}
+	return earlier, nil
+}
+
+func (k *key) rotateFirst() string {
+	rotate := safetext.NewCommand("kmsd key rotate", k.ARN)
+	if k.isImported() {
+		rotate = rotate.Trusted("--material FILE")
+	}
+	return "Rotate the key and move its data first: " + rotate.String()
 }
 
 // named returns the materials of --material.
-func (c *retireCmd) named(all []generation) (named []generation, err error) {
+func (c *retireCmd) named(k *key, all []generation) (named []generation, err error) {
 	for _, id := range c.Material {
 		i := slices.IndexFunc(all, func(m generation) bool { return strings.HasPrefix(m.ID, strings.ToLower(id)) })
 		switch {
@@ -121,7 +144,7 @@ func (c *retireCmd) named(all []generation) (named []generation, err error) {
 		case i < 0:
 			return nil, refusef("%s has no material %q", c.Key, id)
 		case !c.Undo && !all[i].isEarlier():
-			return nil, refusef("%s is the current or pending material of %s. Only earlier material can be retired", id, c.Key)
+			return nil, refusef("%s is the current or pending material of %s\n%s", id, c.Key, k.rotateFirst())
 		case !slices.Contains(named, all[i]):
 			named = append(named, all[i])
 		}
@@ -129,13 +152,19 @@ func (c *retireCmd) named(all []generation) (named []generation, err error) {
 	return named, nil
 }
 
-// retiredLast returns the materials of the latest retirement. An earlier one may have answered another theft.
-func retiredLast(all []generation) []generation {
-	if len(all) == 0 {
-		return nil
+// retiredLast returns the materials of the latest retirement. An earlier one may have answered another theft, and
+// a script that repeats the command must not reach it.
+func (c *retireCmd) retiredLast(all []generation) ([]generation, error) {
+	retired := retiredAmong(all)
+	if len(retired) == 0 {
+		return nil, nil
 	}
-	last := slices.MaxFunc(all, func(a, b generation) int { return a.Retired.Compare(b.Retired.Time) })
-	return slices.DeleteFunc(slices.Clone(all), func(m generation) bool { return !m.Retired.Equal(last.Retired.Time) })
+	date := slices.MaxFunc(retired, func(a, b generation) int { return a.Retired.Compare(b.Retired.Time) }).Retired
+	last := slices.DeleteFunc(slices.Clone(retired), func(m generation) bool { return !m.Retired.Equal(date.Time) })
+	if c.Yes && len(last) < len(retired) {
+		return nil, refusef("%s has retired material at different times, so name it with --material, or leave out --yes:%s", c.Key, listed(retired))
+	}
+	return last, nil
 }
 
 // confirm asks, unless --yes is given. Before a retirement, it shows what depends on the key.
@@ -143,7 +172,7 @@ func (c *retireCmd) confirm(ctx context.Context, std *cli.Streams, k *key, chose
 	if c.Yes {
 		return nil
 	}
-	name := "Key " + safetext.Line(c.Key) + ":\n"
+	name := "Key " + safetext.Line(k.ARN) + ":\n"
 	if c.Undo {
 		heading := "This material decrypts again in every Region, also what a thief has forged with it:"
 		return c.Ask(std, name+heading+listed(chosen))
