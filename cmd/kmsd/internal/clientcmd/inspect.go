@@ -112,7 +112,7 @@ func (f InspectResult) rows() [][]string {
 			rows = append(rows, []string{"other key", fmt.Sprintf("%q of the provider %q", key.Info, key.Provider)})
 		}
 		if key.Material != "" {
-			rows = append(rows, []string{"material", key.Material})
+			rows = append(rows, []string{"", "material " + key.Material}) // as a label, it would widen the column
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(f.Context)) {
