@@ -173,6 +173,10 @@ func (x *theft) steal() (harm []string) {
 		x.do(r)
 		files = append(files, []byte(x.do(download)))
 	}
+	await(x.t, "a certificate of the thief's CA", func() bool { // a node looks for a new CA every two seconds
+		status := x.site.run(x.t, "admin", "the status", "kmsd status --endpoint https://kms1.example.com:9400 2>&1 || true\n")
+		return strings.Contains(status, "certificate signed by unknown authority")
+	})
 	for _, path := range x.backupFiles() {
 		files = append(files, valueOf(os.ReadFile(path)))
 	}
