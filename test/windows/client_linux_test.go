@@ -32,6 +32,7 @@ func TestClient(t *testing.T) {
 	s.refuseOtherCommands()
 	s.acceptInvitation()
 	s.storeValues()
+	s.checkPromptKeys()
 	s.passVariables()
 	s.startBatchFiles()
 	s.superviseProgram()
@@ -92,6 +93,20 @@ func (s *site) storeValues() {
 	put.answer("Again:", "geheim-ä\r")
 	put.await("shop/typed")
 	s.wantNo(`geheim`, put.want(0, ``))
+	s.run(kmsd, "secret", "get", "shop/typed").want(0, `^geheim-ä$`)
+}
+
+func (s *site) checkPromptKeys() {
+	for _, command := range [][]string{{"secret", "put", "shop/typed"}, {"login", s.url, "--profile", "interrupted"}} {
+		prompt := s.onConsole(append([]string{probe, "watch-prompt", kmsd}, command...)...)
+		prompt.answer("pastes=", "\x03")
+		prompt.await("restored=")
+		prompt.want(0, `pastes=true.*interrupted.*failed=true,restored=true`)
+	}
+	put := s.onConsole(probe, "watch-prompt", kmsd, "secret", "put", "shop/typed")
+	put.answer("pastes=", "\x16\r") // a Ctrl-V that does not paste
+	put.await("restored=")
+	put.want(0, `control.*character.*failed=true,restored=true`)
 	s.run(kmsd, "secret", "get", "shop/typed").want(0, `^geheim-ä$`)
 }
 

@@ -56,8 +56,8 @@ func (c *Unseal) Run(ctx context.Context, std *cli.Streams) error {
 func askShare(ctx context.Context, std *cli.Streams, why string) (string, error) {
 	reader := &config.ShareReader{In: std.In}
 	share, err := reader.Ask(ctx, why)
-	if reader.AtTerminal() && ctx.Err() == nil {
-		std.DiscardPasted()
+	if reader.AtTerminal() {
+		std.DiscardPasted(ctx)
 	}
 	if errors.Is(err, shamir.ErrNoShare) {
 		return "", &cli.ExitError{Code: cli.ExitRefused, Err: err}

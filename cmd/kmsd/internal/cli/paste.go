@@ -27,7 +27,7 @@ const pastePause = 200 * time.Millisecond
 // which returns a further question or "". Echo stays off in between. Standard input must be a terminal.
 func (s *Streams) PromptPasted(ctx context.Context, question string, next func(entry string) string) error {
 	terminal := int(s.In.(*os.File).Fd())
-	state, err := term.MakeRaw(terminal)
+	state, err := makeRaw(terminal)
 	if err != nil {
 		return err
 	}
@@ -75,9 +75,12 @@ func applyKey(entry []byte, key byte) []byte {
 
 // DiscardPasted reads the rest of a paste, which the shell would otherwise run and keep in its history.
 // Standard input must be a terminal.
-func (s *Streams) DiscardPasted() {
+func (s *Streams) DiscardPasted(ctx context.Context) {
+	if ctx.Err() != nil {
+		return // an abandoned prompt is still reading, and could take the input that this would wait for
+	}
 	terminal := int(s.In.(*os.File).Fd())
-	state, err := term.MakeRaw(terminal)
+	state, err := makeRaw(terminal)
 	if err != nil {
 		return
 	}

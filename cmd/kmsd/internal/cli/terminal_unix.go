@@ -13,6 +13,9 @@ import (
 // TerminalPath names the controlling terminal.
 const TerminalPath = "/dev/tty"
 
+// makeRaw turns off echo and line editing, and returns the previous state.
+func makeRaw(terminal int) (*term.State, error) { return term.MakeRaw(terminal) }
+
 // readHiddenLine reads a line without echo.
 func readHiddenLine(terminal *os.File) ([]byte, error) { return term.ReadPassword(int(terminal.Fd())) }
 

@@ -19,15 +19,34 @@ var readConsoleInput = windows.NewLazySystemDLL("kernel32.dll").NewProc("ReadCon
 type inputRecord struct {
 	eventType uint16
 	isKeyDown int32
-	_         [3]uint16 // the repeat count and the key's codes
+	_         uint16 // the repeat count
+	key       uint16
+	_         uint16 // the scan code
 	character uint16
 	_         uint32 // the control keys
+}
+
+// makeRaw turns off echo and line editing, and returns the previous state. The classic console pastes on Ctrl-V and
+// Shift-Insert only with processed input and without virtual-terminal input, and term.MakeRaw sets the opposite.
+// With processed input, Ctrl-C arrives as a signal.
+func makeRaw(terminal int) (*term.State, error) {
+	state, err := term.GetState(terminal)
+	if err != nil {
+		return nil, err
+	}
+	var mode uint32
+	if err := windows.GetConsoleMode(windows.Handle(terminal), &mode); err != nil {
+		return nil, err
+	}
+	mode &^= windows.ENABLE_ECHO_INPUT | windows.ENABLE_LINE_INPUT | windows.ENABLE_VIRTUAL_TERMINAL_INPUT
+	mode |= windows.ENABLE_PROCESSED_INPUT
+	return state, windows.SetConsoleMode(windows.Handle(terminal), mode)
 }
 
 // readHiddenLine reads a line without echo, and leaves the console in raw mode. term.ReadPassword would keep Ctrl-U
 // in the line, and erase only the last byte of a character.
 func readHiddenLine(terminal *os.File) (line []byte, err error) {
-	if _, err := term.MakeRaw(int(terminal.Fd())); err != nil {
+	if _, err := makeRaw(int(terminal.Fd())); err != nil {
 		return nil, err
 	}
 	for key := make([]byte, 1); ; {
@@ -35,8 +54,6 @@ func readHiddenLine(terminal *os.File) (line []byte, err error) {
 			return nil, err
 		}
 		switch key[0] {
-		case ctrlC:
-			return nil, ErrInterrupted
 		case '\r', ctrlD:
 			return line, nil
 		case '\n': // the rest of a pasted CRLF
@@ -61,7 +78,9 @@ func readUntilPause(terminal int) (keys []byte, err error) {
 		if ok == 0 {
 			return nil, err
 		}
-		if record.eventType == windows.KEY_EVENT && record.isKeyDown != 0 && record.character != 0 {
+		// A pasted character that the keyboard lacks arrives as if it were typed with Alt: on the release of that key.
+		isTyped := record.isKeyDown != 0 || record.key == windows.VK_MENU
+		if record.eventType == windows.KEY_EVENT && isTyped && record.character != 0 {
 			text = append(text, record.character)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"unicode"
 	"os"
 	"unicode/utf8"
 
@@ -75,14 +76,18 @@ func isEmpty(value []byte) bool { return len(bytes.Trim(value, "\r\n")) == 0 }
 // maxTyped is below the length at which a terminal silently cuts a line: 1,024 bytes on macOS.
 const maxTyped = 1000
 
-// promptTwice catches typing errors, and a pasted value of several lines.
+// promptTwice catches typing errors, keys that the terminal has not handled, and a pasted value of several lines.
 func promptTwice(ctx context.Context, std *cli.Streams) ([]byte, error) {
-	defer std.DiscardPasted()
+	defer std.DiscardPasted(ctx)
 	value, err := std.PromptHidden(ctx, "Value (one line): ")
 	if err != nil {
 		return nil, err
 	}
 	if len(value) > maxTyped {
+	if bytes.ContainsFunc(value, func(r rune) bool { return unicode.IsControl(r) && r != '\t' }) {
+		return nil, cli.Usagef("the entry has a control character, so nothing was stored. An arrow key sends one, and so does a Ctrl-V that does not paste.\n" +
+			"Paste with the terminal's menu, or pass --file")
+	}
 		return nil, cli.Usagef("a terminal may cut a value of this length: pass --file")
 	}
 	again, err := std.PromptHidden(ctx, "Again: ")

@@ -67,6 +67,8 @@ func main() {
 		must(other.Wait())
 		time.Sleep(time.Second)
 		fmt.Println("survived")
+	case "watch-prompt":
+		watchPrompt(args)
 	case "kmsdtest":
 		kmsdtest.Start(fakeTest{})
 	}
@@ -77,6 +79,28 @@ func run(args []string) {
 	cmd.Stdout = os.Stdout
 	cmd.Stderr = os.Stderr
 	check(cmd.Run())
+}
+
+// watchPrompt runs a command, and reports the console's mode at its hidden prompt and afterward. Wine has no
+// clipboard keys, but the classic console pastes on Ctrl-V in just the modes that this accepts.
+func watchPrompt(args []string) {
+	mode := func() (bits uint32) {
+		check(windows.GetConsoleMode(windows.Stdin, &bits))
+		return bits
+	}
+	check(windows.SetConsoleMode(windows.Stdin, mode()|windows.ENABLE_VIRTUAL_TERMINAL_INPUT)) // as an earlier program may leave it
+	before := mode()
+	signal.Notify(make(chan os.Signal, 1), os.Interrupt)
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
+	check(cmd.Start())
+	for mode()&windows.ENABLE_ECHO_INPUT != 0 {
+		time.Sleep(10 * time.Millisecond)
+	}
+	pastes := mode()&(windows.ENABLE_PROCESSED_INPUT|windows.ENABLE_VIRTUAL_TERMINAL_INPUT) == windows.ENABLE_PROCESSED_INPUT
+	fmt.Printf("pastes=%t\n", pastes)
+	err := cmd.Wait()
+	fmt.Printf("failed=%t,restored=%t\n", err != nil, mode() == before)
 }
 
 type fakeTest struct{ testing.TB }
