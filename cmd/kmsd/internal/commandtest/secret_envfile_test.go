@@ -1,6 +1,7 @@
 package commandtest
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -19,7 +20,7 @@ func TestSecretGetEnv(t *testing.T) {
 		s.line(2, "", "secret get db --env --json")
 		s.line(2, "", "secret get db --env --field A")
 		for _, value := range []string{
-			"hunter2", "{}", `{"A":1}`, `{"A": null}`, `{"A":["hunter2"]}`, `{"A=hunter2":1}`, `{"A":"hunter2\u0000"}`, `{"A":"\ud800"}`, `{"A":"","A":""}`,
+			"hunter2", "{}", `{"A":{}}`, `{"A": null}`, `{"A":["hunter2"]}`, `{"A=hunter2":1}`, `{"A":"hunter2\u0000"}`, `{"A":"\ud800"}`, `{"A":"","A":""}`,
 		} {
 			s.line(0, value, "secret put db")
 			if got := s.line(1, "", "secret get db --env", "leave out --env"); got.out != "" || strings.Contains(got.err, "hunter2") {
@@ -31,13 +32,37 @@ func TestSecretGetEnv(t *testing.T) {
 	})
 }
 
+func TestSecretGetEnvWarnsOfWhatOthersMisread(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		for _, c := range []struct{ value, file, warning string }{
+			{`{"URL":"db?ssl=1","HASH":"$2b$x","NAME":"it's","PEM":"a\nb"}`, "HASH='$2b$x'\nNAME=\"it's\"\nPEM='a\nb'\nURL='db?ssl=1'\n", `^$`},
+			{`{"A":"it's-$5","B":"x","C":"${B}"}`, "A=\"it's-\\$5\"\nB=x\nC='${B}'\n", `^kmsd: warning: .* misread the fields "A", "C", .*\n.*kmsd run\n$`},
+			{`{"port":5432,"rate":-1.50e+3,"tls":true,"user":"1"}`, "port=5432\nrate=-1.50e+3\ntls=true\nuser=1\n", `^kmsd: warning: .*"port", "rate", "tls" into text.\n.*\n$`},
+		} {
+			s.line(0, c.value, "secret put db")
+			if got := s.line(0, "", "secret get db --env"); got.out != c.file || !regexp.MustCompile(c.warning).MatchString(got.err) {
+				t.Errorf("%s: got %+v", c.value, got)
+			}
+		}
+	})
+}
+
 func TestSecretPutWarnsOfDoubledDollars(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		const line = "HASH=$$2b$$10$$rye"
 		s.line(0, line, "secret put db --env-file -", `warning: .*line 1: .*\$\$\n.*--expand`)
 		s.wantSecret("db", `{"HASH":"$$2b$$10$$rye"}`)
-		s.line(0, line, "secret put db --env-file - --expand", storedSilently)
-		s.wantSecret("db", `{"HASH":"$2b$10$rye"}`)
-		s.line(0, line, "secret put db --env-file - --no-expand", storedSilently)
+		s.line(0, line, "secret put expanded --env-file - --expand", storedSilently)
+		s.wantSecret("expanded", `{"HASH":"$2b$10$rye"}`)
+		s.line(0, line, "secret put kept --env-file - --no-expand", storedSilently)
+	})
+}
+
+func TestRunGivesThePlaceOfAMistakeInJSON(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.line(0, "{\n\"A\": hunter2}", "secret put db")
+		for _, line := range []string{"run --secret db -- true", "run --env A=secret:db#A -- true", "secret get db --env"} {
+			s.wantAbsent(s.line(1, "", line, "not a JSON object.*near line 2, column 6"), "hunter2")
+		}
 	})
 }

@@ -61,7 +61,7 @@ func getSecret(ctx context.Context, client *kmsclient.Client, name string, versi
 
 type secretGet struct {
 	Field   *string `placeholder:"NAME" help:"Print only this field of a JSON object."`
-	Env     bool    `help:"Print the fields as a .env file that kmsd secret put --env-file reads back unchanged."`
+	Env     bool    `help:"Print the fields as a .env file for kmsd secret put --env-file. Do not give it to docker run or kubectl, which keep the quotes as part of the values."`
 	Version *string `placeholder:"ID" help:"A version from kmsd secret history, or AWSPREVIOUS. Default: the current one."`
 	oneSecret
 }
@@ -83,7 +83,7 @@ func (c *secretGet) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	if c.Env {
-		v.data, err = v.asEnvFile()
+		v.data, err = v.asEnvFile(std)
 		if err != nil {
 			return fmt.Errorf("%w\nTo print the secret as it is stored, leave out --env, or use --json", err)
 		}

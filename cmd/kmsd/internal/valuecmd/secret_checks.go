@@ -70,11 +70,6 @@ func warnOfFinalSpace(std *cli.Streams, value []byte) {
 	}
 }
 
-func isObject(v stored) bool {
-	_, err := v.object()
-	return err == nil
-}
-
 // warnOfLoss says what a whole put has removed. read is the version that was current shortly before,
 // if the caller could read it. secret is the description after the put, or nil.
 func warnOfLoss(ctx context.Context, std *cli.Streams, client *kmsclient.Client, read, written stored, secret *secretMetadata) {

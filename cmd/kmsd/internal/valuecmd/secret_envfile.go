@@ -2,10 +2,10 @@ package valuecmd
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/valuecmd/internal/envfile"
@@ -45,8 +45,8 @@ func (c *secretPut) readEnvFile(ctx context.Context, std *cli.Streams) ([]byte, 
 	return value, nil
 }
 
-// asEnvFile returns a text from which readEnvFile gets the same fields.
-func (v stored) asEnvFile() ([]byte, error) {
+// asEnvFile returns a text from which readEnvFile gets the same fields, and warns of what may be read differently.
+func (v stored) asEnvFile(std *cli.Streams) ([]byte, error) {
 	object, err := v.object()
 	if err != nil {
 		return nil, err
@@ -62,10 +62,23 @@ func (v stored) asEnvFile() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	var retyped []string
 	for _, m := range object.Members {
-		if !strings.HasPrefix(m.Value, `"`) {
-			return nil, fmt.Errorf("the field %.64q is not a string, and a .env file would turn it into one", m.Name)
+		switch decodeJSON(m.Value).(type) {
+		case string:
+		case json.Number, bool:
+			retyped = append(retyped, m.Name)
+		default:
+			return nil, fmt.Errorf("the field %.64q is null, an array or an object, which a .env file cannot hold", m.Name)
 		}
+	}
+	if disputed := envfile.Disputed(fields); len(disputed) > 0 {
+		warnf(std, "other programs may misread the fields %s, because readers of .env files disagree about the backslashes or $ in their lines.\n"+
+			"kmsd secret put reads them back unchanged. To give a program the exact values, start it with kmsd run", quoteNames(disputed))
+	}
+	if len(retyped) > 0 {
+		warnf(std, "storing this file again turns the numbers and Booleans in the fields %s into text.\n"+
+			"kmsd secret put --field changes one field and keeps the types", quoteNames(retyped))
 	}
 	return text, nil
 }

@@ -7,11 +7,10 @@ package valuecmd
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"unicode"
 	"os"
+	"unicode"
 	"unicode/utf8"
 
 	"golang.org/x/term"
@@ -19,7 +18,6 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/internal/text/jsonobject"
 )
 
 type input = kmsclient.Input
@@ -84,11 +82,11 @@ func promptTwice(ctx context.Context, std *cli.Streams) ([]byte, error) {
 		return nil, err
 	}
 	if len(value) > maxTyped {
+		return nil, cli.Usagef("a terminal may cut a value of this length: pass --file")
+	}
 	if bytes.ContainsFunc(value, func(r rune) bool { return unicode.IsControl(r) && r != '\t' }) {
 		return nil, cli.Usagef("the entry has a control character, so nothing was stored. An arrow key sends one, and so does a Ctrl-V that does not paste.\n" +
 			"Paste with the terminal's menu, or pass --file")
-	}
-		return nil, cli.Usagef("a terminal may cut a value of this length: pass --file")
 	}
 	again, err := std.PromptHidden(ctx, "Again: ")
 	if err == nil && !bytes.Equal(value, again) {
@@ -125,47 +123,4 @@ func (c *common) printValue(std *cli.Streams, v stored) (err error) {
 		_, err = std.Raw.Write(v.data)
 	}
 	return err
-}
-
-// object parses a value that is a JSON object with distinct names.
-func (v stored) object() (*jsonobject.Object, error) {
-	object, ok := jsonobject.Parse(string(v.data))
-	if !ok || !utf8.Valid(v.data) {
-		return nil, fmt.Errorf("the secret %q is not a JSON object, so it has no fields: kmsd secret put --env-file stores one", v.Name)
-	}
-	seen := map[string]bool{}
-	for _, m := range object.Members {
-		if seen[m.Name] {
-			return nil, fmt.Errorf("the secret %q has the field %.64q twice", v.Name, m.Name)
-		}
-		seen[m.Name] = true
-	}
-	return object, nil
-}
-
-// fields returns the members of a JSON object. Values other than strings and null keep their JSON text.
-func (v stored) fields() (map[string]string, error) {
-	v.data = bytes.TrimSpace(v.data)
-	object, err := v.object()
-	if err != nil {
-		return nil, err
-	}
-	fields := map[string]string{}
-	for _, m := range object.Members {
-		var value string
-		if err := json.Unmarshal([]byte(m.Value), &value); err != nil {
-			value = m.Value
-		}
-		fields[m.Name] = value
-	}
-	return fields, nil
-}
-
-func (v stored) field(name string) ([]byte, error) {
-	fields, err := v.fields()
-	value, found := fields[name]
-	if err == nil && !found {
-		err = fmt.Errorf("the secret %q has no field %q", v.Name, name)
-	}
-	return []byte(value), err
 }

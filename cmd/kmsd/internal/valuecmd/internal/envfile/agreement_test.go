@@ -104,6 +104,28 @@ func TestAcceptsAgreedLinesAndReportsOthers(t *testing.T) {
 	}
 }
 
+func TestExportsThatAreNotDisputedAreReadExactly(t *testing.T) {
+	t.Parallel()
+	g := newGenerator(t)
+	count := sweep.Size(1000, 10000)
+	exports := readings{}
+	for range count {
+		values := map[string]string{"A": g.repeat(6, g.piece), "Z": g.repeat(6, g.piece)}
+		if text, err := Format(values); err == nil && len(Disputed(values)) == 0 {
+			exports[string(text)] = values
+		}
+	}
+	if len(exports) < count/2 {
+		t.Errorf("only %d of %d exports are not disputed", len(exports), count)
+	}
+	found := agreed(t, slices.Collect(maps.Keys(exports)))
+	for text, want := range exports {
+		if !maps.Equal(found[text], want) {
+			t.Errorf("%q: a reader does not get %q, but there is no warning", text, want)
+		}
+	}
+}
+
 func wantValues(t *testing.T, text string, expand bool, want map[string]string) {
 	t.Helper()
 	file, err := Parse([]byte(text), Options{Expand: expand, MaxBytes: maxSecret})

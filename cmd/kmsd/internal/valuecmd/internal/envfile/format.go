@@ -38,6 +38,18 @@ func Format(values map[string]string) ([]byte, error) {
 	return text, nil
 }
 
+// Disputed returns the sorted names of the values whose lines from Format other programs may read differently.
+func Disputed(values map[string]string) []string {
+	var names []string
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		a, _, _ := readAssignment(name + "=" + quoteValue(values[name]))
+		if a.warning != "" || a.hasReference {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 // quoteValue avoids escapes where it can, because other readers disagree about them.
 func quoteValue(value string) string {
 	switch {

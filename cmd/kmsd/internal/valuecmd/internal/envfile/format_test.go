@@ -39,5 +39,10 @@ func FuzzFormat(f *testing.F) {
 				t.Errorf("%q, expand=%t: got %q, %v", text, expand, file.Values, err)
 			}
 		}
+		file, _ := Parse(text, Options{})
+		importWarns := len(file.Warnings)+len(file.References) > 0
+		if disputed := Disputed(want); (len(disputed) > 0) != importWarns {
+			t.Errorf("%q: the disputed names are %q, but the import finds %+v", text, disputed, file)
+		}
 	})
 }
