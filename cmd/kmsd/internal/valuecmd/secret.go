@@ -32,6 +32,12 @@ type oneSecret struct {
 	common
 }
 
+// asAsked names a version as the user did, for suggested commands. Only an ARN finds a secret of another account or Region.
+func (c *oneSecret) asAsked(v stored) stored {
+	v.Name = c.Name
+	return v
+}
+
 type secretResponse struct {
 	Name, ARN, VersionId, SecretString string
 	SecretBinary                       []byte

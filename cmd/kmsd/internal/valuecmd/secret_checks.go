@@ -2,10 +2,8 @@ package valuecmd
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -15,18 +13,20 @@ import (
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
-// checkReadable refuses a version that cannot be decrypted. A caller who may not read it gets a warning.
-func checkReadable(ctx context.Context, std *cli.Streams, client *kmsclient.Client, name string, v secretVersion) error {
-	err := client.Call(ctx, "secretsmanager:GetSecretValue", input{"SecretId": name, "VersionId": v.ID}, nil)
+// checkReadable refuses a version that cannot be decrypted, and returns its value. A caller who may not read it
+// gets a warning, and no value.
+func checkReadable(ctx context.Context, std *cli.Streams, client *kmsclient.Client, name string, v secretVersion) (stored, error) {
+	var out secretResponse
+	err := client.Call(ctx, "secretsmanager:GetSecretValue", input{"SecretId": name, "VersionId": v.ID}, &out)
 	switch kmsclient.Code(err) {
 	case "AccessDeniedException":
 		std.PrintError(fmt.Errorf("warning: could not check that version %s is readable: %w", safetext.Line(v.ID), err))
-		return nil
+		return stored{}, nil
 	case "DecryptionFailure":
-		return fmt.Errorf("nothing was changed, because version %s is unreadable: %w\nMake its key %s usable, "+
+		return stored{}, fmt.Errorf("nothing was changed, because version %s is unreadable: %w\nMake its key %s usable, "+
 			"for example with kmsd key enable, or choose another version with --to", safetext.Line(v.ID), err, strings.Join(v.Keys, " or "))
 	}
-	return err
+	return out.stored(), err
 }
 
 // warnOfReplicas describes a secret after a write, and warns of its failed replicas. It returns nil if it cannot.
@@ -67,46 +67,6 @@ func warnOfFinalSpace(std *cli.Streams, value []byte) {
 			"If that is not intended, store it again %s", safetext.ForShell("with printf %s instead of echo", "at the prompt, because PowerShell adds one to pipes and files"))
 	default:
 		warnf(std, "the value ends with white space, which programs will read as part of it. If that is not intended, store it again without the space")
-	}
-}
-
-// warnOfLoss says what a whole put has removed. read is the version that was current shortly before,
-// if the caller could read it. secret is the description after the put, or nil.
-func warnOfLoss(ctx context.Context, std *cli.Streams, client *kmsclient.Client, read, written stored, secret *secretMetadata) {
-	replaced := read
-	switch {
-	case secret == nil:
-	case secret.holder(labelCurrent) != written.Version:
-		warnf(std, "somebody else changed the secret at the same moment: see %s", secretCommand("history", written.Name))
-	case secret.holder(labelPrevious) != read.Version:
-		replaced = stored{Version: secret.holder(labelPrevious)}
-		if previous, err := getSecret(ctx, client, written.ARN, &replaced.Version); err == nil {
-			replaced = previous
-		}
-		warnf(std, "this replaced a version that somebody else stored at the same moment. To compare them: %s",
-			versionCommand("diff", written.Name, "--from", replaced.Version))
-	}
-	removed := compareSecrets(replaced, written).Removed
-	if len(removed) == 0 {
-		return
-	}
-	if secret != nil && isObject(written) {
-		warnOfRotatedField(std, secret, removed)
-	}
-	cause := "this"
-	if !isObject(written) {
-		cause = "the new value is not a valid JSON object, so this"
-	}
-	warnf(std, "%s removed the fields %s. --field changes one field and keeps the others.\nTo undo it: %s",
-		cause, quoteNames(removed), versionCommand("rollback", written.Name, "--to", replaced.Version))
-}
-
-// warnOfRotatedField warns if the built-in function is scheduled to rotate one of the removed fields.
-func warnOfRotatedField(std *cli.Streams, secret *secretMetadata, removed []string) {
-	_, field := splitFunction(secret.RotationLambdaARN)
-	field = cmp.Or(field, defaultField)
-	if secret.hasSchedule() && isBuiltIn(secret.RotationLambdaARN) && slices.Contains(removed, field) {
-		warnf(std, "without the field %.64q, the next rotation will fail. To end the schedule: %s", field, endRotationCommand(secret.Name))
 	}
 }
 

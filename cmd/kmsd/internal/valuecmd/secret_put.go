@@ -72,7 +72,8 @@ func (c *secretPut) Run(ctx context.Context, std *cli.Streams) error {
 	if !created {
 		secret := warnOfReplicas(ctx, std, client, written.ARN)
 		if !unreadable {
-			warnOfLoss(ctx, std, client, current, written, secret)
+			asked := c.asAsked(written)
+			reportPut(std, findReplaced(ctx, std, client, current, asked, secret), asked, secret)
 		}
 	}
 	return c.Report(std, written, "Stored %s as version %s.", written.Name, written.Version)

@@ -98,7 +98,8 @@ func (c *secretRollback) Run(ctx context.Context, std *cli.Streams) error {
 		return fmt.Errorf("nothing was changed: %s stays at version %s, because AWSPREVIOUS is newer, as it is after a rollback. "+
 			"Choose a version from kmsd secret history with --to", c.Name, current.ID)
 	}
-	if err := checkReadable(ctx, std, client, c.Name, target); err != nil {
+	restored, err := checkReadable(ctx, std, client, c.Name, target)
+	if err != nil {
 		return err
 	}
 	if target.ID != current.ID {
@@ -107,6 +108,12 @@ func (c *secretRollback) Run(ctx context.Context, std *cli.Streams) error {
 			return err
 		}
 	}
-	warnOfReplicas(ctx, std, client, c.Name)
+	secret := warnOfReplicas(ctx, std, client, c.Name)
+	// The replaced version is read last, because an outage of its key may be the reason for the rollback.
+	if target.ID != current.ID && restored.Version != "" {
+		if replaced, err := getSecret(ctx, client, c.Name, &current.ID); err == nil {
+			reportRollback(std, replaced, c.asAsked(restored), secret)
+		}
+	}
 	return c.Report(std, stored{Name: c.Name, Version: target.ID}, "%s is at version %s of %s.", c.Name, target.ID, target.Created.String())
 }

@@ -1,0 +1,103 @@
+package commandtest
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/kmsd/kmsd/internal/test/sweep"
+)
+
+// wantNotes checks that a write has printed exactly this on standard error, and one line on standard output.
+func (s *appSite) wantNotes(got result, notes string) {
+	s.t.Helper()
+	if got.err != notes || !regexp.MustCompile(`^(Stored|\S+ is at) .*\n$`).MatchString(got.out) {
+		s.t.Errorf("got %+v, want the notes %q", got, notes)
+	}
+}
+
+func TestSecretPutNamesAColleaguesFields(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		members := s.ownersOf("shop/")
+		bob, carol := members[0], members[1]
+		const put = "secret put shop/env --env-file -"
+		var file string
+		s.as(carol, func() {
+			s.wantNotes(s.line(0, "API_KEY=leaked\nHOST=db\nLOG=info", put), "")
+			file = s.line(0, "", "secret get shop/env --env").out
+		})
+		s.as(bob, func() {
+			s.wantNotes(s.line(0, strings.Replace(file, "leaked", "fresh", 1), put), `Changed fields: "API_KEY"`+"\n")
+		})
+		s.as(carol, func() {
+			edited := strings.Replace(file, "info", "debug", 1) + "NEW=1\n"
+			s.wantNotes(s.line(0, edited, put), `Changed fields: "API_KEY", "LOG"`+"\n"+`Added fields: "NEW"`+"\n")
+			s.wantNotes(s.line(0, "", "secret rollback shop/env"), `Changed fields: "API_KEY", "LOG"`+"\n"+`Removed fields: "NEW"`+"\n")
+			s.wantSecret("shop/env", `{"API_KEY":"fresh","HOST":"db","LOG":"info"}`)
+			s.wantNotes(s.line(0, "", "secret rollback shop/env --to AWSCURRENT"), "")
+		})
+	})
+}
+
+func TestSecretWritesWarnOfARotatedField(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		const warning = `warning: this changed the field "TOKEN", which the built-in function rotates`
+		const file = "TOKEN=leaked\nLOG=info"
+		endpoint := s.requireEndpointFlag()
+		for name, schedule := range map[string]string{"once": "", "scheduled": " --every 30d"} {
+			secret := " " + name + endpoint
+			s.line(0, file, "secret put --env-file -"+secret)
+			s.line(0, "", "secret rotate --field TOKEN"+schedule+secret)
+			rotated := s.line(0, "", "secret get --env"+secret).out
+			for _, line := range []string{"secret put --env-file -", "secret rollback"} {
+				got := s.line(0, file, line+secret, `^.*\nChanged fields: "TOKEN"\n`, warning)
+				s.wantAbsent(got, "leaked")
+				s.pasteAfter(got, "To undo it: ")
+				s.line(0, "", "secret get --env"+secret, "^"+rotated+"$")
+				s.line(0, "", "secret rotate"+secret)
+				rotated = s.line(0, "", "secret get --env"+secret).out
+			}
+			s.wantNotes(s.line(0, strings.Replace(rotated, "info", "debug", 1), "secret put --env-file -"+secret), `Changed fields: "LOG"`+"\n")
+			s.line(0, "", "secret rotate --off"+secret)
+			s.wantNotes(s.line(0, file, "secret put --env-file -"+secret), `Changed fields: "LOG", "TOKEN"`+"\n")
+		}
+		s.line(0, "LOG=info", "secret put new --env-file -"+endpoint)
+		first := regexp.MustCompile(`(?m)^\S+-\S+`).FindString(s.line(0, "", "secret history new"+endpoint).out)
+		s.line(0, "", "secret put new --field password --generate"+endpoint)
+		s.line(0, "", "secret rotate new --every 30d"+endpoint)
+		s.line(0, "", "secret rollback new"+endpoint, `this changed the field "password"`)
+		s.line(0, "", "secret rollback new --to "+first+endpoint, `Removed fields: "password"`, "the next rotation will fail")
+	})
+}
+
+func TestSecretWritesNameNothingThatTheyCannotRead(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.line(0, `{"A":"1"}`, "secret put db")
+		s.asUserDenied(`["secretsmanager:GetSecretValue"]`, func() {
+			s.wantNotes(s.line(0, `{"A":"2","B":"2"}`, "secret put db"), "")
+			s.wantAbsent(s.line(0, "", "secret rollback db", "could not check that version"), "fields")
+		})
+		s.wantSecret("db", `{"A":"1"}`)
+
+		s.line(0, `{"A":"1"}`, "secret put other --key shop")
+		s.createdKey("lost")
+		s.line(0, `{"A":"2"}`, "secret put other --key lost")
+		s.line(0, "", "key disable lost --yes")
+		s.wantNotes(s.line(0, "", "secret rollback other"), "")
+		s.wantSecret("other", `{"A":"1"}`)
+
+		s.line(0, "text", "secret put plain")
+		s.wantNotes(s.line(0, `{"A":"1"}`, "secret put plain"), "")
+		s.wantNotes(s.line(0, "", "secret rollback plain"), `Removed fields: "A"`+"\n")
+	})
+}
+
+func TestUndoNamesTheSecretAsItsWriterDid(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		arn := regexp.MustCompile(`arn:[^"]+`).FindString(s.line(0, `{"A":"1"}`, "secret put db --json --region ap-south-1").out)
+		s.pasteAfter(s.line(0, `{"B":"2"}`, "secret put "+arn), "To undo it: ")
+		s.wantSecret(arn, `{"A":"1"}`)
+	})
+}
