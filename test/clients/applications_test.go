@@ -43,6 +43,7 @@ func TestApplications(t *testing.T) {
 		"login": a.login, "no SDK": a.withoutSDK, "Go": a.goSDK, "kmsdtest": a.goTest, "Python": a.python, "JavaScript": a.javaScript,
 		"SOPS": a.sops, "OpenTofu": a.openTofu, "Vault": a.vault, "cosign": a.cosign, "Go timeout": a.goTimeout,
 		"test suite": a.testSuite, "helmfile": a.helmfile, "Ansible": a.ansible, "pipeline": a.tofuPipeline,
+		"Java": a.java,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -88,6 +88,19 @@ func (s *snippets) get(t *testing.T, page, heading, language string) string {
 	return ""
 }
 
+// getAll returns all of a section's blocks, which the caller must run.
+func (s *snippets) getAll(page, heading string) (texts []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, b := range s.all {
+		if b.page == page && b.heading == heading {
+			b.used = true
+			texts = append(texts, b.text)
+		}
+	}
+	return texts
+}
+
 // workstation is a developer's machine: a home directory with the cluster's CA certificate, and
 // shells that reach one node over TLS.
 type workstation struct {
