@@ -27,6 +27,7 @@ func (c *RotateCA) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	done := "Distribute the output of kmsd ca to all clients: it contains the current and the next API CA.\n" +
+		"Check that each has both, because some imports, such as Java's keytool, take only a file's first certificate.\n" +
 		"Everyone with a login, you too, runs kmsd login to get both. Then run kmsd rotate-ca --finish."
 	if c.Finish {
 		if err := c.Ask(std, "All nodes will switch to certificates from the next API CA. Clients that do not trust it will no longer be able to connect."); err != nil {

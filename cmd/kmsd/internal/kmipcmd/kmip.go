@@ -147,7 +147,8 @@ func (c *kmipRotateCACmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	done := "Give the output of kmsd kmip ca to all KMIP clients: it contains the current and the next CA. Then run kmsd kmip rotate-ca --finish."
+	done := "Give the output of kmsd kmip ca to all KMIP clients: it contains the current and the next CA.\n" +
+		"Check that each has both, because some imports take only a file's first certificate. Then run kmsd kmip rotate-ca --finish."
 	if c.Finish {
 		if err := c.Ask(std, "All nodes will switch to certificates from the next KMIP CA. Clients that do not trust it will get no more keys."); err != nil {
 			return err
