@@ -23,6 +23,7 @@ type Deadline struct {
 	// Due is absent for missing material, and for a key whose deletion waits for its replicas.
 	Due time.Time `json:"due,omitzero"`
 	// LastUsed and LastRefused show that a resource is in use. Only deletions and missing material have them.
+	// For a secret, LastUsed is only a day: its midnight UTC.
 	LastUsed    time.Time `json:"lastUsed,omitzero"`
 	LastRefused time.Time `json:"lastRefused,omitzero"`
 }

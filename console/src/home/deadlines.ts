@@ -2,7 +2,7 @@ import { parameterHref } from '../parameters/api';
 import { secretHref } from '../secrets/api';
 import { permitted, type AccessCheck } from '../session/permitted';
 import { href } from '../shell/router';
-import { formatCount, formatRelative } from '../ui/format';
+import { formatCount, formatDay, formatRelative } from '../ui/format';
 import type { Check, Finding } from './check';
 
 type Kind =
@@ -31,10 +31,18 @@ interface Answer {
   partial?: boolean;
 }
 
-function describe({ kind, name, alias, due, lastUsed, lastRefused }: Deadline): Finding {
+function describeUse({ kind, lastUsed, lastRefused }: Deadline): string {
+  if (lastRefused) return 'is still called';
+  // Secrets Manager keeps only the day of the last read.
+  if (kind === 'secret_deletion') return `was read on ${formatDay(lastUsed ?? 0)} (UTC)`;
+  return `was used ${formatRelative(lastUsed ?? 0)}`;
+}
+
+function describe(deadline: Deadline): Finding {
+  const { kind, name, alias, due } = deadline;
   const label = alias ?? name;
   const when = due ? formatRelative(due) : 'after its replicas';
-  const use = lastRefused ? 'is still called' : `was used ${formatRelative(lastUsed ?? 0)}`;
+  const use = describeUse(deadline);
   const deletion = { text: `${label} will be destroyed ${when}, but ${use}.`, fix: 'Cancel the deletion' };
   const material = (state: string) => ({
     text: `The material of ${label} ${state}. Import it with aws kms import-key-material.`,

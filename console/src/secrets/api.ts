@@ -1,5 +1,6 @@
 import type { Client } from '../api/client';
 import { href } from '../shell/router';
+import { formatDay } from '../ui/format';
 import type { Tag } from '../values/api';
 import { loadSubject, type Subject } from '../values/subject';
 
@@ -81,8 +82,7 @@ export function labeledVersion({ VersionIdsToStages = {} }: SecretMetadata, labe
 
 /** Secrets Manager keeps only the day of the last read, as midnight UTC. */
 export function formatLastRead(day?: number): string {
-  if (!day) return 'Never';
-  return new Date(day * 1000).toLocaleDateString('en-US', { dateStyle: 'medium', timeZone: 'UTC' });
+  return day ? formatDay(day) : 'Never';
 }
 
 const operations = [

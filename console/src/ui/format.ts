@@ -6,6 +6,7 @@ export type TimeValue = number | string | Date;
 const day = { year: 'numeric', month: 'short', day: 'numeric' } as const;
 const clock = { hour: '2-digit', minute: '2-digit', second: '2-digit', hourCycle: 'h23' } as const;
 const dateFormat = new Intl.DateTimeFormat('en-US', day);
+const utcDateFormat = new Intl.DateTimeFormat('en-US', { ...day, timeZone: 'UTC' });
 const timeFormat = new Intl.DateTimeFormat('en-US', { ...day, ...clock, timeZoneName: 'short' });
 const relativeFormat = new Intl.RelativeTimeFormat('en-US');
 const countFormat = new Intl.NumberFormat('en-US');
@@ -25,6 +26,11 @@ export function toDate(value: TimeValue): Date {
 
 export function formatDate(value: TimeValue): string {
   return dateFormat.format(toDate(value));
+}
+
+/** Formats a whole day that arrives as its midnight UTC. It has no hour, and a time zone must not shift it. */
+export function formatDay(value: TimeValue): string {
+  return utcDateFormat.format(toDate(value));
 }
 
 export function formatTime(value: TimeValue): string {
