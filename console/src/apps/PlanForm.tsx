@@ -12,7 +12,7 @@ import { Commands } from '../keys/Commands';
 import { formatPolicy } from '../policy/document';
 import { CliCommand } from '../ui/CliCommand';
 import { Code } from '../ui/Code';
-import { ErrorAlert } from '../ui/ErrorAlert';
+import { FailureAlert } from '../ui/ErrorAlert';
 import { useAction } from '../ui/useAction';
 import type { Plan } from './plan';
 import { useCreation } from './useCreation';
@@ -77,7 +77,7 @@ function Review({ noun, command, created, plan, onBack }: Props & { plan: Plan; 
           <Summary plan={plan} />
           {creation.running && creation.status && <Alert>{creation.status}</Alert>}
           {creation.error && (
-            <ErrorAlert
+            <FailureAlert
               error={creation.error}
               header={`The ${noun} is not complete. Try again, or run the kmsd command`}
             />
@@ -111,7 +111,7 @@ export function PlanForm(props: Props) {
         <Container footer={<CliCommand command={command} />}>
           <SpaceBetween size="l">
             {children}
-            {review.error && <ErrorAlert key="error" error={review.error} header="Nothing was created" />}
+            {review.error && <FailureAlert key="error" error={review.error} header="Nothing was created" />}
           </SpaceBetween>
         </Container>
       </Form>

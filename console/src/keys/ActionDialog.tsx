@@ -5,7 +5,7 @@ import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useState, type FormEvent, type ReactNode } from 'react';
 import { useSession } from '../session/context';
 import { CliCommand } from '../ui/CliCommand';
-import { ErrorAlert } from '../ui/ErrorAlert';
+import { FailureAlert } from '../ui/ErrorAlert';
 import { useNotify } from '../ui/notifications';
 import { useAction } from '../ui/useAction';
 import type { Call } from './api';
@@ -107,7 +107,7 @@ export function ActionDialog({
       }}
     >
       <SpaceBetween size="m">
-        {action.error && <ErrorAlert key="error" error={action.error} header="The change failed" />}
+        {action.error && <FailureAlert key="error" error={action.error} header="The change failed" />}
         <form
           key="form"
           onSubmit={onSubmit}

@@ -16,8 +16,9 @@ import { useDraft, type Draft } from '../policy/useDraft';
 import { checkKeyPolicy, hasErrors, type CheckedPolicy } from '../policy/usePolicyCheck';
 import { useSession } from '../session/context';
 import { navigate } from '../shell/router';
-import { ErrorAlert } from '../ui/ErrorAlert';
+import { FailureAlert } from '../ui/ErrorAlert';
 import { useNotify } from '../ui/notifications';
+import { Reveal } from '../ui/Reveal';
 import { useAction } from '../ui/useAction';
 import { getPolicy, type Call, type KeyMetadata } from './api';
 import { Commands } from './Commands';
@@ -65,7 +66,7 @@ export function PolicyForm({ metadata, stored }: { metadata: KeyMetadata; stored
   const notify = useNotify();
   const { draft, changed, update, discard } = useDraft(metadata.Arn, stored);
   const [stage, setStage] = useState<Stage>({ name: 'edit' });
-  const [invalid, setInvalid] = useState<string>();
+  const [invalid, setInvalid] = useState<CheckedPolicy>();
   const top = useStageFocus(stage.name);
 
   const leave = () => {
@@ -81,7 +82,7 @@ export function PolicyForm({ metadata, stored }: { metadata: KeyMetadata; stored
   };
   const review = async () => {
     const checked = await checkKeyPolicy(client, draft.text, metadata.Arn);
-    setInvalid(hasErrors(checked.problems) ? draft.text : undefined);
+    setInvalid(hasErrors(checked.problems) ? checked : undefined);
     if (hasErrors(checked.problems) || (await conflicts())) return;
     setStage({ name: 'review', checked });
   };
@@ -123,22 +124,29 @@ export function PolicyForm({ metadata, stored }: { metadata: KeyMetadata; stored
   );
   return (
     <div ref={top} className="page" tabIndex={-1}>
-      <Form
-        actions={actions}
-        errorText={invalid === draft.text ? 'Correct the errors in the policy first.' : undefined}
-      >
+      <Form actions={actions}>
         <SpaceBetween size="l">
           {stage.name === 'edit' && (
             <KeyPolicyEditor
               kind={metadata}
               keyArn={metadata.Arn}
               value={draft.text}
-              onChange={(text) => update({ ...draft, text })}
+              onChange={(text) => {
+                setInvalid(undefined);
+                update({ ...draft, text });
+              }}
             />
           )}
           {stage.name === 'review' && <Review metadata={metadata} draft={draft} checked={stage.checked} />}
           {stage.name === 'conflict' && <Conflict draft={draft} theirs={stage.theirs} onResolve={edit} />}
-          {next.error && <ErrorAlert error={next.error} header="The policy was not saved" />}
+          {invalid && (
+            <Reveal cause={invalid}>
+              <div role="alert">
+                <Alert type="error">Correct the errors in the policy first.</Alert>
+              </div>
+            </Reveal>
+          )}
+          {next.error && <FailureAlert error={next.error} header="The policy was not saved" />}
         </SpaceBetween>
       </Form>
     </div>

@@ -7,6 +7,7 @@ import { useState, type FormEvent } from 'react';
 import { useSession } from '../session/context';
 import { kmsdCli } from '../ui/cli';
 import { Loading } from '../ui/Loaded';
+import { Reveal } from '../ui/Reveal';
 import { useLoad } from '../ui/useLoad';
 import { blockScope, useBlock } from './blocks';
 import { ChangeDialog } from './ChangeDialog';
@@ -107,6 +108,7 @@ export function BlockPersonDialog({ onClose }: { onClose: () => void }) {
   const candidates = candidatesOf(lookup, found);
   const selected = candidates.filter((match) => choices[idOf(match)] ?? match.chosen);
   const users = found?.matches.filter(({ user }) => user) ?? [];
+  const foundNothing = !searching && found?.matches.length === 0;
   const departure = { name: lookup.name, who: [] };
   const block = useBlock(departure);
   const hasReport = selected.length > 0 && selected.every(({ issuer }) => issuer);
@@ -137,7 +139,13 @@ export function BlockPersonDialog({ onClose }: { onClose: () => void }) {
       ))}
       {searching && <Loading what="the sign-ins" />}
       {users.length > 0 && <div>A block does not remove the local user {users.map(nameOf).join(' or ')}.</div>}
-      <Caveats header="Not searched" items={found?.notSearched} />
+      {found?.notSearched && (
+        <Reveal cause={foundNothing ? asked : undefined}>
+          <div role="alert">
+            <Caveats header="Not searched" items={found.notSearched} />
+          </div>
+        </Reveal>
+      )}
     </ChangeDialog>
   );
 }

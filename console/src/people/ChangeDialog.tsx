@@ -5,7 +5,7 @@ import Modal from '@cloudscape-design/components/modal';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import type { ReactNode } from 'react';
 import { CliCommand } from '../ui/CliCommand';
-import { ErrorAlert } from '../ui/ErrorAlert';
+import { FailureAlert } from '../ui/ErrorAlert';
 import { useAction } from '../ui/useAction';
 
 interface Props {
@@ -49,7 +49,7 @@ export function ChangeDialog({ title, submit, command, blocked, report, change, 
       onDismiss={action.running ? undefined : onClose}
     >
       <SpaceBetween size="m">
-        {action.error && <ErrorAlert key="error" error={action.error} header="The change was not completed" />}
+        {action.error && <FailureAlert key="error" error={action.error} header="The change was not completed" />}
         {children}
         {report && report !== location.hash && (
           <Link key="report" href={report}>

@@ -5,6 +5,7 @@ import Modal from '@cloudscape-design/components/modal';
 import RadioGroup from '@cloudscape-design/components/radio-group';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useState } from 'react';
+import { Reveal } from '../ui/Reveal';
 import type { Statement } from './document';
 import { PrincipalPicker } from './PrincipalInput';
 import { allowAudit, denyUse, type KeyKind } from './templates';
@@ -30,11 +31,11 @@ export function AddStatementDialog({ kind, onAdd, onDismiss }: Props) {
   const principals = usePrincipals();
   const [template, setTemplate] = useState('audit');
   const [arns, setArns] = useState<string[]>([]);
-  const [submitted, setSubmitted] = useState(false);
+  const [refusal, setRefusal] = useState<object>();
   const add = () => {
     const statement = templates.find(({ value }) => value === template)?.build(arns, kind);
-    setSubmitted(true);
     if (statement && arns.length > 0) onAdd(statement);
+    else setRefusal({});
   };
   const footer = (
     <Box float="right">
@@ -51,13 +52,15 @@ export function AddStatementDialog({ kind, onAdd, onDismiss }: Props) {
   return (
     <Modal visible header="Add a statement" footer={footer} onDismiss={onDismiss}>
       <SpaceBetween size="l">
-        <PrincipalPicker
-          label="Who"
-          errorText={submitted && arns.length === 0 ? 'Choose at least one role, user or account.' : undefined}
-          principals={principals}
-          value={arns}
-          onChange={setArns}
-        />
+        <Reveal cause={refusal}>
+          <PrincipalPicker
+            label="Who"
+            errorText={refusal && arns.length === 0 ? 'Choose at least one role, user or account.' : undefined}
+            principals={principals}
+            value={arns}
+            onChange={setArns}
+          />
+        </Reveal>
         <FormField
           label="What"
           description="To let someone use or administer the key, share it under “Who can use it”."

@@ -9,6 +9,7 @@ import { useState, type ReactNode } from 'react';
 import { useSession } from '../session/context';
 import { Code } from '../ui/Code';
 import { Loaded } from '../ui/Loaded';
+import { Reveal } from '../ui/Reveal';
 import { useLoad } from '../ui/useLoad';
 import { explain, policyName, statementName, type Allowed, type Question } from './access';
 import { Decision } from './Decision';
@@ -48,9 +49,11 @@ function Answer({ principal, action, resource }: Question) {
   return (
     <SpaceBetween size="l">
       <div key="answer" aria-live="polite">
-        <Loaded state={answer} what="the explanation">
-          {(explanation) => <Decision explanation={explanation} />}
-        </Loaded>
+        <Reveal cause={tried && answer.error}>
+          <Loaded state={answer} what="the explanation">
+            {(explanation) => <Decision explanation={explanation} />}
+          </Loaded>
+        </Reveal>
       </div>
       {keys.length > 0 && <ContextForm key="form" keys={keys} onSubmit={(next) => setTried({ keys, context: next })} />}
     </SpaceBetween>

@@ -3,6 +3,7 @@ import Box from '@cloudscape-design/components/box';
 import Button from '@cloudscape-design/components/button';
 import type { ReactNode } from 'react';
 import { ApiError, isDenied, isThrottled, isUnavailable } from '../api/errors';
+import { Reveal } from './Reveal';
 
 interface Props {
   error: Error;
@@ -40,5 +41,14 @@ export function ErrorAlert({ error, what = 'this page', header, onRetry, childre
         )}
       </Alert>
     </div>
+  );
+}
+
+/** Shows the error of something that the user has just submitted, and brings it into view. */
+export function FailureAlert(props: Props) {
+  return (
+    <Reveal cause={props.error}>
+      <ErrorAlert {...props} />
+    </Reveal>
   );
 }

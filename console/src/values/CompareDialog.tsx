@@ -9,7 +9,7 @@ import type { Call } from '../keys/api';
 import { Commands } from '../keys/Commands';
 import { useSession } from '../session/context';
 import { Empty } from '../ui/Empty';
-import { ErrorAlert } from '../ui/ErrorAlert';
+import { FailureAlert } from '../ui/ErrorAlert';
 import { formatCount } from '../ui/format';
 import { Table, type TableProps } from '../ui/Table';
 import { useLongList } from '../ui/useLongList';
@@ -81,7 +81,7 @@ export function CompareDialog({
       onDismiss={onClose}
     >
       <SpaceBetween size="m">
-        {error && <ErrorAlert error={error} what="the values" />}
+        {error && <FailureAlert error={error} what="the values" />}
         {data ? (
           <Differences items={data} />
         ) : (

@@ -11,10 +11,11 @@ import { useSession } from '../session/context';
 import { useMayOnNew } from '../session/useMay';
 import { navigate } from '../shell/router';
 import { Empty } from '../ui/Empty';
-import { ErrorAlert } from '../ui/ErrorAlert';
+import { FailureAlert } from '../ui/ErrorAlert';
 import { Loading } from '../ui/Loaded';
 import { useNotify } from '../ui/notifications';
 import { Page, type Crumb } from '../ui/Page';
+import { Reveal } from '../ui/Reveal';
 import { useAction } from '../ui/useAction';
 import { send } from './api';
 
@@ -34,14 +35,16 @@ interface Props {
 /** PutParameter has no request token, so its retry after a lost response finds the name taken. */
 function Failure({ noun, error, existing }: { noun: string; error: Error; existing: string }) {
   if (!hasCode(error, 'ResourceExistsException', 'ParameterAlreadyExists')) {
-    return <ErrorAlert error={error} header={`Creating the ${noun} failed`} />;
+    return <FailureAlert error={error} header={`Creating the ${noun} failed`} />;
   }
   return (
-    <div role="alert">
-      <Alert type="error" header="The name is taken" action={<Button href={existing}>Open the {noun}</Button>}>
-        Choose another name, or store a new value in the existing {noun}.
-      </Alert>
-    </div>
+    <Reveal cause={error}>
+      <div role="alert">
+        <Alert type="error" header="The name is taken" action={<Button href={existing}>Open the {noun}</Button>}>
+          Choose another name, or store a new value in the existing {noun}.
+        </Alert>
+      </div>
+    </Reveal>
   );
 }
 

@@ -6,7 +6,7 @@ import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useRef, useState } from 'react';
 import type { Call } from '../keys/api';
 import { useSession } from '../session/context';
-import { ErrorAlert } from '../ui/ErrorAlert';
+import { FailureAlert } from '../ui/ErrorAlert';
 import { useAction } from '../ui/useAction';
 import { valueError } from './fields';
 import { parseFields } from './objectFields';
@@ -88,7 +88,7 @@ export function useDraftValue({ maxBytes, opened, currentVersion, read, earlier 
           </Box>
         </div>
       )}
-      {load.error && <ErrorAlert key="error" error={load.error} what="the value" />}
+      {load.error && <FailureAlert key="error" error={load.error} what="the value" />}
       <ValueField key={loads} label="New value" maxBytes={maxBytes} value={value} onChange={setValue} />
       {loads === 0 && opened !== '' && parseFields(value) && (
         <Alert key="whole" type="warning">

@@ -3,9 +3,10 @@ import Button from '@cloudscape-design/components/button';
 import { useState } from 'react';
 import { useMay } from '../../session/useMay';
 import { useOwnsPrefix } from '../../session/useOwnsPrefix';
-import { ErrorAlert } from '../../ui/ErrorAlert';
+import { FailureAlert } from '../../ui/ErrorAlert';
 import { Loading } from '../../ui/Loaded';
 import { Page } from '../../ui/Page';
+import { Reveal } from '../../ui/Reveal';
 import { keysCrumb } from '../links';
 import { CreateWizard } from './CreateWizard';
 import { FinishSetup } from './FinishSetup';
@@ -17,7 +18,7 @@ export default function CreateKeyPage() {
   const asMember = useOwnsPrefix();
   const [chosen, setPlan] = useState(defaultPlan);
   const plan = { ...chosen, asMember };
-  const { run, running, error, unfinished, unanswered } = useCreation();
+  const { run, reset, running, error, unfinished, unanswered } = useCreation();
   const change = (changes: Partial<Plan>) => setPlan((previous) => ({ ...previous, ...changes }));
   const props = { plan, change, running };
   const submit = () => run(plan);
@@ -27,19 +28,21 @@ export default function CreateKeyPage() {
     if (unfinished) return <FinishSetup {...props} unfinished={unfinished} onRetry={submit} />;
     if (unanswered) {
       return (
-        <div role="alert">
-          <Alert
-            type="warning"
-            header="It is not known whether the key was created"
-            action={
-              <Button loading={running} onClick={submit}>
-                Retry
-              </Button>
-            }
-          >
-            {error?.message} Retrying here does not create a second key.
-          </Alert>
-        </div>
+        <Reveal cause={error}>
+          <div role="alert">
+            <Alert
+              type="warning"
+              header="It is not known whether the key was created"
+              action={
+                <Button loading={running} onClick={submit}>
+                  Retry
+                </Button>
+              }
+            >
+              {error?.message} Retrying here does not create a second key.
+            </Alert>
+          </div>
+        </Reveal>
       );
     }
     if (may('kms:CreateKey')) return undefined;
@@ -50,10 +53,10 @@ export default function CreateKeyPage() {
     );
   }
   const other = instead();
-  const failure = error && <ErrorAlert error={error} header="The key was not created" />;
+  const failure = error && <FailureAlert error={error} header="The key was not created" />;
   return (
     <Page title="Create key" parents={[keysCrumb]} bare={!other}>
-      {other ?? <CreateWizard {...props} failure={failure} onSubmit={submit} />}
+      {other ?? <CreateWizard {...props} failure={failure} onMove={reset} onSubmit={submit} />}
     </Page>
   );
 }

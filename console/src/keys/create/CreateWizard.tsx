@@ -4,6 +4,7 @@ import { useState, type ReactNode } from 'react';
 import { useSession, type Session } from '../../session/context';
 import { findPrefixes, outsidePrefix } from '../../session/useOwnsPrefix';
 import { navigate } from '../../shell/router';
+import { Reveal } from '../../ui/Reveal';
 import { useAction } from '../../ui/useAction';
 import { allowedActions } from '../api';
 import { aliasError, daysError, descriptionError, fullAlias, rotationPeriods, tagsError } from '../fields';
@@ -19,6 +20,8 @@ interface Props extends StepProps {
   running: boolean;
   /** Why the last attempt failed. */
   failure: ReactNode;
+  /** Is called when the user asks for another step. */
+  onMove: () => void;
   onSubmit: () => void;
 }
 
@@ -39,10 +42,11 @@ async function aliasObstacle(
     : undefined;
 }
 
-export function CreateWizard({ plan, change, running, failure, onSubmit }: Props) {
+export function CreateWizard({ plan, change, running, failure, onMove, onSubmit }: Props) {
   const session = useSession();
   const [step, setStep] = useState(0);
   const [obstacle, setObstacle] = useState<{ alias: string; message?: string }>();
+  const [refusal, setRefusal] = useState<object>();
   const alias = plan.alias.trim() && fullAlias(plan.alias);
   const malformed = alias ? aliasError(plan.alias) : undefined;
   const errors = [
@@ -51,10 +55,12 @@ export function CreateWizard({ plan, change, running, failure, onSubmit }: Props
   ];
 
   const move = useAction(async (wanted: number) => {
+    onMove();
     const invalid = errors.slice(0, wanted).findIndex(Boolean);
     const leavesName = invalid < 0 && (alias !== '' || plan.asMember) && step <= nameStep && wanted > nameStep;
     const message = leavesName ? await aliasObstacle(session, alias, plan.asMember).catch(() => undefined) : undefined;
     setObstacle({ alias, message });
+    setRefusal(invalid >= 0 || message ? {} : undefined);
     if (invalid >= 0) setStep(invalid);
     else setStep(message ? nameStep : wanted);
   });
@@ -77,14 +83,16 @@ export function CreateWizard({ plan, change, running, failure, onSubmit }: Props
     },
   ];
   return (
-    <Wizard
-      steps={steps}
-      activeStepIndex={step}
-      submitButtonText="Create key"
-      isLoadingNextStep={running || move.running}
-      onNavigate={({ detail }) => move.run(detail.requestedStepIndex)}
-      onCancel={() => navigate(keysCrumb.href)}
-      onSubmit={onSubmit}
-    />
+    <Reveal cause={refusal} selector='[aria-invalid="true"]'>
+      <Wizard
+        steps={steps}
+        activeStepIndex={step}
+        submitButtonText="Create key"
+        isLoadingNextStep={running || move.running}
+        onNavigate={({ detail }) => move.run(detail.requestedStepIndex)}
+        onCancel={() => navigate(keysCrumb.href)}
+        onSubmit={onSubmit}
+      />
+    </Reveal>
   );
 }

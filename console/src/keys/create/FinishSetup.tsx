@@ -4,6 +4,7 @@ import Container from '@cloudscape-design/components/container';
 import Form from '@cloudscape-design/components/form';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import { ErrorAlert } from '../../ui/ErrorAlert';
+import { Reveal } from '../../ui/Reveal';
 import { aliasError, AliasField } from '../fields';
 import { keyHref } from '../links';
 import { plannedLevels, type StepProps } from './plan';
@@ -42,9 +43,13 @@ export function FinishSetup({ plan, change, unfinished: { keyId, failed }, runni
         <Alert type="success" header="The key is created">
           Its ID is {keyId}. You can finish its setup here, or later on its page.
         </Alert>
-        {failed.map(({ step, error }) => (
-          <ErrorAlert key={step} error={error} header={failures[step]} />
-        ))}
+        <Reveal cause={failed}>
+          <SpaceBetween size="m">
+            {failed.map(({ step, error }) => (
+              <ErrorAlert key={step} error={error} header={failures[step]} />
+            ))}
+          </SpaceBetween>
+        </Reveal>
         {levels.length > 0 && <HolderFields plan={plan} change={change} levels={levels} />}
         {needsAlias && (
           <Container>
