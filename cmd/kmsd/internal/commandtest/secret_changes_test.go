@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kmsd/kmsd/internal/test/sweep"
 )
@@ -53,7 +54,7 @@ func TestSecretWritesWarnOfARotatedField(t *testing.T) {
 			for _, line := range []string{"secret put --env-file -", "secret rollback"} {
 				got := s.line(0, file, line+secret, `^.*\nChanged fields: "TOKEN"\n`, warning)
 				s.wantAbsent(got, "leaked")
-				s.pasteAfter(got, "To undo it: ")
+				s.pasteAfter(got, "undo this: ")
 				s.line(0, "", "secret get --env"+secret, "^"+rotated+"$")
 				s.line(0, "", "secret rotate"+secret)
 				rotated = s.line(0, "", "secret get --env"+secret).out
@@ -68,6 +69,57 @@ func TestSecretWritesWarnOfARotatedField(t *testing.T) {
 		s.line(0, "", "secret rotate new --every 30d"+endpoint)
 		s.line(0, "", "secret rollback new"+endpoint, `this changed the field "password"`)
 		s.line(0, "", "secret rollback new --to "+first+endpoint, `Removed fields: "password"`, "the next rotation will fail")
+	})
+}
+
+func TestSecretWritesWarnOfARotatedPassword(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.line(0, "leaked", "secret put db")
+		s.line(0, "", "secret rotate db")
+		rotated := s.line(0, "", "secret get db").out
+		for _, line := range []string{"secret rollback db", "secret put db"} {
+			s.pasteAfter(s.line(0, "leaked", line, "warning: this changed a password"), "undo this: ")
+			s.wantSecret("db", rotated)
+		}
+		s.wantNotes(s.line(0, rotated, "secret put db --key shop"), "")
+	})
+}
+
+func TestSecretWritesHideTheEndOfWrappedBase64(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		const put = "secret put db --env-file -"
+		s.line(0, "KEY=old", put)
+		for _, end := range []string{"SsKujJiW9bMjWdwJPAlcMw==", "SsKujJiW9bM="} {
+			s.wantAbsent(s.line(0, "DEBUG_1=\nKEY=firstline\n"+end, put, `Added fields: "DEBUG_1", \(one whose name`), "SsKu")
+			s.wantAbsent(s.line(0, "KEY=old", put, `removed the fields "DEBUG_1", \(one whose name`), "SsKu")
+			s.wantAbsent(s.line(0, "", "secret rollback db", "Added fields"), "SsKu")
+			s.line(0, "KEY=old", put)
+		}
+	})
+}
+
+func TestSecretRollbackReadsTheReplacedVersionByID(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.line(0, `{"A":"1"}`, "secret put db")
+		likeALabel := "AWS" + strings.Repeat("1", 32)
+		s.do("secretsmanager:PutSecretValue", appInput{"SecretId": "db", "SecretString": `{"A":"2"}`, "ClientRequestToken": likeALabel}, nil)
+		s.wantNotes(s.line(0, "", "secret rollback db"), `Changed fields: "A"`+"\n")
+	})
+}
+
+func TestSecretRollbackGivesUpAReadThatHangs(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.line(0, `{"A":"1"}`, "secret put db")
+		s.line(0, `{"A":"2"}`, "secret put db")
+		const readOfReplaced = 5
+		hanging := s.beforeCall(readOfReplaced, func() { time.Sleep(time.Minute) })
+		start := time.Now()
+		s.wantNotes(s.line(0, "", "secret rollback db"+hanging), "")
+		if took := time.Since(start); took > 10*time.Second {
+			t.Errorf("the rollback took %s of virtual time", took)
+		}
+		s.wantSecret("db", `{"A":"1"}`)
+		time.Sleep(time.Minute) // lets the proxy finish
 	})
 }
 

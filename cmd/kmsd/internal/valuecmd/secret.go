@@ -65,6 +65,13 @@ func getSecret(ctx context.Context, client *kmsclient.Client, name string, versi
 	return out.stored(), nil
 }
 
+// getVersion reads a version by its ID, even one that getSecret would take for a label.
+func getVersion(ctx context.Context, client *kmsclient.Client, name, id string) (stored, error) {
+	var out secretResponse
+	err := client.Call(ctx, "secretsmanager:GetSecretValue", input{"SecretId": name, "VersionId": id}, &out)
+	return out.stored(), err
+}
+
 type secretGet struct {
 	Field   *string `placeholder:"NAME" help:"Print only this field of a JSON object."`
 	Env     bool    `help:"Print the fields as a .env file for kmsd secret put --env-file. Do not give it to docker run or kubectl, which keep the quotes as part of the values."`

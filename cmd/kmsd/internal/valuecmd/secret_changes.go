@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
@@ -21,7 +24,7 @@ func findReplaced(ctx context.Context, std *cli.Streams, client *kmsclient.Clien
 		warnf(std, "somebody else changed the secret at the same moment: see %s", secretCommand("history", written.Name))
 	case secret.holder(labelPrevious) != read.Version:
 		replaced = stored{Version: secret.holder(labelPrevious)}
-		if previous, err := getSecret(ctx, client, written.ARN, &replaced.Version); err == nil {
+		if previous, err := getVersion(ctx, client, written.ARN, replaced.Version); err == nil {
 			replaced = previous
 		}
 		warnf(std, "this replaced a version that somebody else stored at the same moment. To compare them: %s",
@@ -33,12 +36,14 @@ func findReplaced(ctx context.Context, std *cli.Streams, client *kmsclient.Clien
 // reportPut says what a whole put has done to the fields, because an old file undoes what others have stored since.
 // secret is the description after the put, or nil.
 func reportPut(std *cli.Streams, replaced, written stored, secret *secretMetadata) {
-	if typedFields(replaced) == nil {
+	if len(replaced.data) == 0 { // there was no version, or it is unreadable
 		return
 	}
 	d := compareSecrets(replaced, written)
-	nameFields(std, "Changed", d.Changed)
-	nameFields(std, "Added", d.Added)
+	if typedFields(replaced) != nil {
+		nameFields(std, "Changed", written, d.Changed)
+		nameFields(std, "Added", written, d.Added)
+	}
 	warnOfRotation(std, secret, d)
 	if len(d.Removed) == 0 {
 		return
@@ -47,35 +52,72 @@ func reportPut(std *cli.Streams, replaced, written stored, secret *secretMetadat
 	if !isObject(written) {
 		cause = "the new value is not a valid JSON object, so this"
 	}
-	warnf(std, "%s removed the fields %s. --field changes one field and keeps the others.\nTo undo it: %s", cause, quoteNames(d.Removed), d.undoCommand())
+	warnf(std, "%s removed the fields %s. --field changes one field and keeps the others.\nTo undo it: %s",
+		cause, quoteFields(replaced, d.Removed), d.undoCommand())
 }
 
-// reportRollback is like reportPut. A rollback is expected to remove the fields that were added later.
-func reportRollback(std *cli.Streams, replaced, restored stored, secret *secretMetadata) {
+// rollbackReadLimit keeps an outage of the replaced version's key, which may be the reason for a rollback, from delaying its result.
+const rollbackReadLimit = 5 * time.Second
+
+// reportRollback is like reportPut, but reads the replaced version. A rollback is expected to remove the fields that were added later.
+func reportRollback(ctx context.Context, std *cli.Streams, client *kmsclient.Client, replacedID string, restored stored, secret *secretMetadata) {
+	ctx, cancel := context.WithTimeout(ctx, rollbackReadLimit)
+	defer cancel()
+	replaced, err := getVersion(ctx, client, restored.ARN, replacedID)
+	if err != nil {
+		return
+	}
 	d := compareSecrets(replaced, restored)
-	nameFields(std, "Changed", d.Changed)
-	nameFields(std, "Added", d.Added)
-	nameFields(std, "Removed", d.Removed)
+	nameFields(std, "Changed", restored, d.Changed)
+	nameFields(std, "Added", restored, d.Added)
+	nameFields(std, "Removed", replaced, d.Removed)
 	warnOfRotation(std, secret, d)
 }
 
-func nameFields(std *cli.Streams, verb string, names []string) {
+func nameFields(std *cli.Streams, verb string, v stored, names []string) {
 	if len(names) > 0 {
-		fmt.Fprintf(std.Err, "%s fields: %s\n", verb, quoteNames(names))
+		fmt.Fprintf(std.Err, "%s fields: %s\n", verb, quoteFields(v, names))
 	}
+}
+
+// quoteFields is quoteNames for fields of v, but hides a name that may be a part of a value.
+func quoteFields(v stored, names []string) string {
+	fields := typedFields(v)
+	var quoted []string
+	for _, name := range names {
+		if value, isText := fields[name].(string); isText && looksLikeBase64(name+"="+value) {
+			quoted = append(quoted, "(one whose name looks like the last line of a base64 value that lacks quotes)")
+		} else {
+			quoted = append(quoted, quoteNames([]string{name}))
+		}
+	}
+	return strings.Join(quoted, ", ")
+}
+
+var paddedLine = regexp.MustCompile(`^[\w-]+==?$`)
+
+// looksLikeBase64 reports whether a line of a .env file may be the end of wrapped base64, whose padding makes it an assignment.
+func looksLikeBase64(line string) bool {
+	hasBothCases := line != strings.ToUpper(line) && line != strings.ToLower(line)
+	return paddedLine.MatchString(line) && len(line)%4 == 0 && hasBothCases
 }
 
 func (d difference) undoCommand() safetext.Command {
 	return versionCommand("rollback", d.To.Name, "--to", d.From.Version)
 }
 
-// warnOfRotation warns if a write has changed or removed the field that the built-in function rotates.
+// warnOfRotation warns if a write has changed or removed what the built-in function rotates. The printed
+// rollback changes it too, so the warning must also suit a user who has meant the change.
 func warnOfRotation(std *cli.Streams, secret *secretMetadata, d difference) {
-	if field, isRotated := secret.rotatedField(); isRotated && slices.Contains(d.Changed, field) {
-		warnf(std, "this changed the field %.64q, which the built-in function rotates. "+
-			"Check that its value is not one from before the last rotation.\nTo undo it: %s", field, d.undoCommand())
-	}
-	if isObject(d.To) {
+	const undo = "\nIf you did not mean to change it, undo this: %s"
+	field, isRotated := secret.rotatedField()
+	switch {
+	case !isRotated || d.Equal:
+	case slices.Contains(d.Changed, field):
+		warnf(std, "this changed the field %.64q, which the built-in function rotates."+undo, field, d.undoCommand())
+	case typedFields(d.From) == nil && typedFields(d.To) == nil:
+		warnf(std, "this changed a password that the built-in function rotates."+undo, d.undoCommand())
+	case isObject(d.To):
 		warnOfRotatedField(std, secret, d.Removed)
 	}
 }

@@ -16,8 +16,7 @@ import (
 // checkReadable refuses a version that cannot be decrypted, and returns its value. A caller who may not read it
 // gets a warning, and no value.
 func checkReadable(ctx context.Context, std *cli.Streams, client *kmsclient.Client, name string, v secretVersion) (stored, error) {
-	var out secretResponse
-	err := client.Call(ctx, "secretsmanager:GetSecretValue", input{"SecretId": name, "VersionId": v.ID}, &out)
+	value, err := getVersion(ctx, client, name, v.ID)
 	switch kmsclient.Code(err) {
 	case "AccessDeniedException":
 		std.PrintError(fmt.Errorf("warning: could not check that version %s is readable: %w", safetext.Line(v.ID), err))
@@ -26,7 +25,7 @@ func checkReadable(ctx context.Context, std *cli.Streams, client *kmsclient.Clie
 		return stored{}, fmt.Errorf("nothing was changed, because version %s is unreadable: %w\nMake its key %s usable, "+
 			"for example with kmsd key enable, or choose another version with --to", safetext.Line(v.ID), err, strings.Join(v.Keys, " or "))
 	}
-	return out.stored(), err
+	return value, err
 }
 
 // warnOfReplicas describes a secret after a write, and warns of its failed replicas. It returns nil if it cannot.

@@ -109,11 +109,8 @@ func (c *secretRollback) Run(ctx context.Context, std *cli.Streams) error {
 		}
 	}
 	secret := warnOfReplicas(ctx, std, client, c.Name)
-	// The replaced version is read last, because an outage of its key may be the reason for the rollback.
 	if target.ID != current.ID && restored.Version != "" {
-		if replaced, err := getSecret(ctx, client, c.Name, &current.ID); err == nil {
-			reportRollback(std, replaced, c.asAsked(restored), secret)
-		}
+		reportRollback(ctx, std, client, current.ID, c.asAsked(restored), secret)
 	}
 	return c.Report(std, stored{Name: c.Name, Version: target.ID}, "%s is at version %s of %s.", c.Name, target.ID, target.Created.String())
 }
