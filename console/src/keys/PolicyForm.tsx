@@ -66,7 +66,7 @@ export function PolicyForm({ metadata, stored }: { metadata: KeyMetadata; stored
   const notify = useNotify();
   const { draft, changed, update, discard } = useDraft(metadata.Arn, stored);
   const [stage, setStage] = useState<Stage>({ name: 'edit' });
-  const [invalid, setInvalid] = useState<CheckedPolicy>();
+  const [invalid, setInvalid] = useState<{ text: string }>();
   const top = useStageFocus(stage.name);
 
   const leave = () => {
@@ -82,7 +82,7 @@ export function PolicyForm({ metadata, stored }: { metadata: KeyMetadata; stored
   };
   const review = async () => {
     const checked = await checkKeyPolicy(client, draft.text, metadata.Arn);
-    setInvalid(hasErrors(checked.problems) ? checked : undefined);
+    setInvalid(hasErrors(checked.problems) ? { text: draft.text } : undefined);
     if (hasErrors(checked.problems) || (await conflicts())) return;
     setStage({ name: 'review', checked });
   };
@@ -139,7 +139,7 @@ export function PolicyForm({ metadata, stored }: { metadata: KeyMetadata; stored
           )}
           {stage.name === 'review' && <Review metadata={metadata} draft={draft} checked={stage.checked} />}
           {stage.name === 'conflict' && <Conflict draft={draft} theirs={stage.theirs} onResolve={edit} />}
-          {invalid && (
+          {invalid?.text === draft.text && (
             <Reveal cause={invalid}>
               <div role="alert">
                 <Alert type="error">Correct the errors in the policy first.</Alert>
