@@ -113,7 +113,7 @@ func startEngine(t *testing.T, socket string) <-chan []string {
 func (e exporter) checkKubectl(recipe string) {
 	plane := newControlPlane(e.t)
 	plane.restartAPIServer()
-	realcluster.Until(e.t, "the API server", func() bool { return plane.ready() && plane.createSecret("first", "x") == nil })
+	realcluster.Until(e.t, "the API server", func() bool { return plane.ready() && plane.createSecret("web", "from kubectl create") == nil })
 	e.env = plane.env
 	wantSecret := func(want map[string]string) {
 		e.t.Helper()
@@ -134,12 +134,18 @@ func (e exporter) checkKubectl(recipe string) {
 			e.t.Fatalf("%v\n%s", err, out)
 		}
 	}
-	apply(awkward)
-	wantSecret(awkward)
+	first := maps.Clone(awkward)
+	first["password"] = "from kmsd"
+	apply(first)
+	wantSecret(first)
 
 	apply(map[string]any{"URL": "new", "EMPTY": "", "port": 5432, "tls": true})
 	updated := map[string]string{"URL": "new", "EMPTY": "", "port": "5432", "tls": "true"}
 	wantSecret(updated)
+	e.store(48151623)
+	if out, err := e.shell(recipe, ""); err == nil || strings.Contains(out, "48151623") {
+		e.t.Errorf("the recipe accepts or shows a value that has no fields:\n%s", out)
+	}
 	if out, err := e.shell("kmsd secret delete web/env --yes; "+recipe, ""); err == nil {
 		e.t.Errorf("the recipe succeeds although kmsd fails:\n%s", out)
 	}
