@@ -73,7 +73,8 @@ func (v stored) asEnvFile(std *cli.Streams) ([]byte, error) {
 		}
 	}
 	if disputed := envfile.Disputed(fields); len(disputed) > 0 {
-		warnf(std, "other programs may misread the fields %s, because readers of .env files disagree about the backslashes or $ in their lines.\n"+
+		warnf(std, "other programs may misread the fields %s, because readers of .env files disagree about the backslashes or $ in their lines. "+
+			"Such a line can also hide the lines after it.\n"+
 			"kmsd secret put reads them back unchanged. To give a program the exact values, start it with kmsd run", quoteNames(disputed))
 	}
 	if len(retyped) > 0 {

@@ -48,6 +48,9 @@ func (s *valueSource) read(ctx context.Context, std *cli.Streams, limit int) (va
 		value, err = std.ReadFile(ctx, *s.File, limit)
 	case std.Interactive():
 		value, err = promptTwice(ctx, std)
+		if err == nil && len(value) == 0 {
+			err = cli.Usagef("the value is empty, so nothing was stored")
+		}
 	default:
 		if value, err = std.ReadFile(ctx, "-", limit); isEmpty(value) {
 			value = nil
