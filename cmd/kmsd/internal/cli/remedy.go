@@ -10,11 +10,13 @@ import (
 var (
 	// remedy matches a line that ends with a daily command, and captures the command.
 	remedy = regexp.MustCompile(`(?:^ *(?:To|If|Its|Create|First) [^:]*: |\b(?:See|[Rr]un): )(kmsd (?:explain|key|secret|parameter|app|team|user|audit) .*)$`)
+	// withoutRegion matches those of the daily commands whose --region is missing, or means something else.
+	withoutRegion = regexp.MustCompile(`^kmsd (?:audit |key (?:reset-|rotate-managed))`)
 	// commandWord matches a word as safetext.ShellWord quotes it.
 	commandWord = regexp.MustCompile(`(?:'[^']*'|\\['\\]|[^ '])+`)
 )
 
-// WithTarget completes the command at the end of a line, so that it reaches the same cluster as this one.
+// WithTarget completes the command at the end of a line, so that it reaches the same cluster and Region as this one.
 func (s *Streams) WithTarget(line string) string {
 	match := remedy.FindStringSubmatchIndex(line)
 	if match == nil {
@@ -25,7 +27,11 @@ func (s *Streams) WithTarget(line string) string {
 	if slices.Contains(words, "--endpoint") || slices.Contains(words, "--profile") {
 		return line
 	}
-	return lead + AddFlags(command, s.Target)
+	flags := s.Target
+	if s.Region != "" && !withoutRegion.MatchString(command) && !slices.Contains(words, "--region") {
+		flags += " --region " + safetext.ShellWord(s.Region)
+	}
+	return lead + AddFlags(command, flags)
 }
 
 // AddFlags adds flags to a command that is already text, as in a node's response. Each flag begins with a space.

@@ -29,3 +29,20 @@ func TestWithTarget(t *testing.T) {
 		}
 	}
 }
+
+func TestWithTargetKeepsTheRegion(t *testing.T) {
+	t.Parallel()
+	std := &Streams{Region: "eu-west-1"}
+	for _, line := range []string{ // § is where the Region belongs
+		"To end it: kmsd secret rotate --off§ -- -db",
+		"To undo it: kmsd key enable shop§",
+		"To allow it: kmsd app update web --write-secrets db --region ap-south-1",
+		"To repair it: kmsd key reset-policy shop",
+		"To see why: kmsd audit search --secret db",
+	} {
+		want := strings.Replace(line, "§", " --region eu-west-1", 1)
+		if got := std.WithTarget(strings.Replace(line, "§", "", 1)); got != want {
+			t.Errorf("got  %s\nwant %s", got, want)
+		}
+	}
+}

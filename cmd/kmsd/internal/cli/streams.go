@@ -33,6 +33,8 @@ type Streams struct {
 	RawErr io.Writer
 	// Target is the result of the command's Server.Flags.
 	Target string
+	// Region is the --region of a command that has connected as target.KmsdOnly, or "".
+	Region string
 	// NamedKey is the key that the user has named by an alias. Calls use its ARN, but a denial shows the name.
 	NamedKey struct{ ARN, Alias string }
 	// Interrupt ends the wait for a confirmation, unless it is nil.

@@ -146,10 +146,23 @@ func TestSecretWritesNameNothingThatTheyCannotRead(t *testing.T) {
 	})
 }
 
-func TestUndoNamesTheSecretAsItsWriterDid(t *testing.T) {
+func TestSuggestedCommandsReachTheSameSecret(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
-		arn := regexp.MustCompile(`arn:[^"]+`).FindString(s.line(0, `{"A":"1"}`, "secret put db --json --region ap-south-1").out)
-		s.pasteAfter(s.line(0, `{"B":"2"}`, "secret put "+arn), "To undo it: ")
-		s.wantSecret(arn, `{"A":"1"}`)
+		const value, other = `{"password":"1"}`, " --region ap-south-1"
+		s.line(0, value, "secret put db")
+		s.line(0, "", "secret rotate db --every 30d")
+		arn := regexp.MustCompile(`arn:[^"]+`).FindString(s.line(0, value, "secret put db --json"+other).out)
+		endpoint := s.requireEndpointFlag()
+		for _, secret := range []string{arn + endpoint, "db" + other + endpoint} {
+			s.line(0, "", "secret rotate --every 30d "+secret)
+			before := s.line(0, "", "secret get "+secret).out
+			got := s.line(0, `{"B":"2"}`, "secret put "+secret)
+			s.pasteAfter(got, "To end the schedule: ")
+			s.pasteAfter(got, "To undo it: ")
+			s.line(0, "", "secret get "+secret, "^"+before+"$")
+			s.line(0, "", "secret list"+other+endpoint, `db .* -\n$`)
+			s.line(0, "", "secret list"+endpoint, `db .* scheduled\n$`)
+		}
 	})
 }

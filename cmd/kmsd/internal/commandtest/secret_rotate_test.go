@@ -74,7 +74,7 @@ func TestSecretRotateLeavesAPersonsPendingValue(t *testing.T) {
 		s.do("secretsmanager:PutSecretValue", appInput{
 			"SecretId": "db", "ClientRequestToken": strings.Repeat("1", 32), "SecretString": "chosen", "VersionStages": []string{"AWSPENDING"},
 		}, nil)
-		s.followSecretHint(s.line(3, "", "secret rotate db"), "End that first with")
+		s.followSecretHint(s.line(3, "", "secret rotate db"), "To end that first:")
 		s.line(0, "", "secret rotate db")
 		s.line(0, "", "secret get db", `^\w{32}$`)
 	})
@@ -100,6 +100,7 @@ func TestSecretRotateWaitsThroughAnOutage(t *testing.T) {
 		s.line(0, "", "secret rotate db --off")
 		got := s.line(4, "", "secret rotate db"+outage(time.Hour), "result is not known", "schedule on again")
 		s.line(0, "", "secret list", `db .* scheduled\n$`)
+		time.Sleep(time.Hour) // the hint names the endpoint that has the outage
 		s.followSecretHint(got, "To end it:")
 		s.line(0, "", "secret list", `db .* -\n$`)
 	})
@@ -123,7 +124,7 @@ func TestSecretListShowsAFailedRotation(t *testing.T) {
 		}
 		s.line(0, "", "secret list --json", `"rotation": "failed"`)
 		s.line(3, "", "secret rotate db", "choose one with --field")
-		s.followSecretHint(s.line(3, "", "secret rotate db --field KEY"), "End that first with")
+		s.followSecretHint(s.line(3, "", "secret rotate db --field KEY"), "To end that first:")
 		s.line(0, "", "secret rotate db --field KEY --every 1d")
 		s.line(0, "", "secret list", `db .* scheduled\n$`)
 		s.followSecretHint(s.line(0, "", "secret put db --remove-field KEY"), "To end the schedule:", "is off")

@@ -21,6 +21,7 @@ func (*KmsdOnly) Reach() Reach { return Account }
 
 // Connect returns the client. It sends no request.
 func (k *KmsdOnly) Connect(ctx context.Context, std *cli.Streams) (*kmsclient.Client, error) {
+	std.Region = k.Region
 	options := k.Options(k.Region)
 	options.UseLogin = true
 	client, err := Resolve(ctx, std, options)

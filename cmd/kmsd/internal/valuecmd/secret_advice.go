@@ -6,7 +6,8 @@ import (
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
-// secretCommand begins a suggested command about one secret, whose name may look like a flag.
+// secretCommand begins a suggested command about one secret, whose name may look like a flag. Pass the name or ARN
+// that the user has given, and put the command at the end of a line that cli.Streams.WithTarget completes.
 func secretCommand(verb, name string) safetext.Command {
 	return safetext.NewCommand("kmsd secret "+verb, name)
 }

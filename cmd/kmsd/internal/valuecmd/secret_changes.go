@@ -21,13 +21,13 @@ func findReplaced(ctx context.Context, std *cli.Streams, client *kmsclient.Clien
 	switch {
 	case secret == nil:
 	case secret.holder(labelCurrent) != written.Version:
-		warnf(std, "somebody else changed the secret at the same moment: see %s", secretCommand("history", written.Name))
+		warnf(std, "somebody else changed the secret at the same moment.\nSee: %s", secretCommand("history", written.Name))
 	case secret.holder(labelPrevious) != read.Version:
 		replaced = stored{Version: secret.holder(labelPrevious)}
 		if previous, err := getVersion(ctx, client, written.ARN, replaced.Version); err == nil {
 			replaced = previous
 		}
-		warnf(std, "this replaced a version that somebody else stored at the same moment. To compare them: %s",
+		warnf(std, "this replaced a version that somebody else stored at the same moment.\nTo compare them: %s",
 			versionCommand("diff", written.Name, "--from", replaced.Version))
 	}
 	return replaced
@@ -118,7 +118,7 @@ func warnOfRotation(std *cli.Streams, secret *secretMetadata, d difference) {
 	case typedFields(d.From) == nil && typedFields(d.To) == nil:
 		warnf(std, "this changed a password that the built-in function rotates."+undo, d.undoCommand())
 	case isObject(d.To):
-		warnOfRotatedField(std, secret, d.Removed)
+		warnOfRotatedField(std, secret, d.To.Name, d.Removed)
 	}
 }
 
@@ -132,9 +132,9 @@ func (s *secretMetadata) rotatedField() (field string, isRotated bool) {
 }
 
 // warnOfRotatedField warns if the built-in function is scheduled to rotate one of the removed fields.
-func warnOfRotatedField(std *cli.Streams, secret *secretMetadata, removed []string) {
+func warnOfRotatedField(std *cli.Streams, secret *secretMetadata, name string, removed []string) {
 	field, isRotated := secret.rotatedField()
 	if isRotated && secret.hasSchedule() && slices.Contains(removed, field) {
-		warnf(std, "without the field %.64q, the next rotation will fail. To end the schedule: %s", field, endRotationCommand(secret.Name))
+		warnf(std, "without the field %.64q, the next rotation will fail.\nTo end the schedule: %s", field, endRotationCommand(name))
 	}
 }

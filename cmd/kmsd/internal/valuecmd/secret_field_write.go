@@ -64,7 +64,7 @@ func (w *fieldWriter) write(ctx context.Context) (base, version stored, err erro
 			return base, version, err
 		}
 	}
-	return stored{}, stored{}, refusedf("%w, so your change was not stored: check %s, and repeat the command", errLostRace, secretCommand("diff", w.name))
+	return stored{}, stored{}, refusedf("%w, so your change was not stored. Check their change, and repeat the command.\nSee: %s", errLostRace, secretCommand("diff", w.name))
 }
 
 // read returns the current version, if there is one, and the secret, which is nil if it must be created.
@@ -77,7 +77,7 @@ func (w *fieldWriter) read(ctx context.Context) (stored, *secretMetadata, error)
 	case err != nil:
 		return stored{}, nil, err
 	case secret.unfinished() != "": // its version has a copy of the old field
-		return stored{}, nil, secret.unfinishedError()
+		return stored{}, nil, unfinishedError(w.name)
 	case w.key != nil && kmsclient.KeyID(*w.key) != cmp.Or(secret.Key, "alias/aws/secretsmanager"):
 		return stored{}, nil, cli.Usagef("a change of a field keeps the secret's key: leave out --key, or put the whole value")
 	case secret.holder(labelCurrent) == "":
@@ -112,7 +112,7 @@ func (w *fieldWriter) store(ctx context.Context, base stored, secret *secretMeta
 	if err != nil {
 		return stored{}, err
 	}
-	warnOfRotatedField(w.std, secret, w.edit.remove)
+	warnOfRotatedField(w.std, secret, w.name, w.edit.remove)
 	if err := w.confirm(ctx, version); err != nil {
 		return stored{}, unknownf("the change was stored as version %s, but may not last: %w\nCheck the field, and repeat the command if necessary",
 			version.Version, err)

@@ -61,9 +61,9 @@ func (s *secretMetadata) unfinished() string {
 	return ""
 }
 
-func (s *secretMetadata) unfinishedError() error {
-	return refusedf("%s has an unfinished rotation, so nothing was changed. Finish it with %s, or end it with %s",
-		s.Name, secretCommand("rotate", s.Name), endRotationCommand(s.Name))
+func unfinishedError(name string) error {
+	return refusedf("%s has an unfinished rotation, so nothing was changed.\nTo finish it: %s\nTo end it: %s",
+		name, secretCommand("rotate", name), endRotationCommand(name))
 }
 
 func (s *secretMetadata) hasSchedule() bool { return s.RotationEnabled && s.RotationRules != nil }

@@ -87,7 +87,7 @@ func (c *secretRotate) Run(ctx context.Context, std *cli.Streams) error {
 	after, err := r.wait(ctx, std)
 	if err != nil {
 		if c.revivesSchedule(secret) {
-			warnf(std, "this command has turned the secret's earlier schedule on again. To end it: %s", endRotationCommand(secret.Name))
+			warnf(std, "this command has turned the secret's earlier schedule on again.\nTo end it: %s", endRotationCommand(c.Name))
 		}
 		return err
 	}
@@ -109,7 +109,7 @@ func (c *secretRotate) finish(ctx context.Context, std *cli.Streams, r *rotation
 	}{stored: stored{Name: after.Name, ARN: after.ARN, Version: r.version}, Next: after.NextRotationDate}
 	if c.revivesSchedule(r.secret) {
 		if err := r.client.Call(ctx, "secretsmanager:CancelRotateSecret", input{"SecretId": after.ARN}, nil); err != nil {
-			return failedf("the rotation has ended, but has turned the earlier schedule on again. Run %s: %w", endRotationCommand(after.Name), err)
+			return failedf("the rotation has ended, but has turned the earlier schedule on again: %w\nTo end it: %s", err, endRotationCommand(c.Name))
 		}
 		out.Next = kmsclient.Time{}
 	}
@@ -146,7 +146,7 @@ func (c *secretRotate) discardPending(ctx context.Context, std *cli.Streams, cli
 	if !c.Discard && !isBuiltIn(secret.RotationLambdaARN) {
 		if _, err := getSecret(ctx, client, secret.ARN, &version); kmsclient.Code(err) != secretNotFound {
 			warnf(std, "the pending version stays, because the database may already have its password.\nIf it has, run: %s\nIf not, run: %s",
-				versionCommand("rollback", secret.Name, "--to", labelPending), endRotationCommand(secret.Name).Trusted("--discard"))
+				versionCommand("rollback", c.Name, "--to", labelPending), endRotationCommand(c.Name).Trusted("--discard"))
 			return nil
 		}
 	}

@@ -36,7 +36,7 @@ func isBuiltIn(arn string) bool {
 
 // plan chooses the function and the version, and refuses a rotation that cannot work. It changes nothing.
 func (c *secretRotate) plan(ctx context.Context, client *kmsclient.Client, secret *secretMetadata) (*rotation, error) {
-	r := &rotation{client: client, secret: secret, version: cmp.Or(secret.unfinished(), kmsclient.NewToken())}
+	r := &rotation{client: client, name: c.Name, secret: secret, version: cmp.Or(secret.unfinished(), kmsclient.NewToken())}
 	r.function, r.field = splitFunction(c.functionARN(secret))
 	if c.Field != nil {
 		r.field = *c.Field
@@ -49,7 +49,7 @@ func (c *secretRotate) plan(ctx context.Context, client *kmsclient.Client, secre
 	}
 	switch {
 	case secret.unfinished() != "" && !r.mayResume(ctx):
-		return nil, refusedf("%s has a pending version from another rotation. End that first with %s", secret.Name, endRotationCommand(secret.Name))
+		return nil, refusedf("%s has a pending version from another rotation.\nTo end that first: %s", secret.Name, endRotationCommand(c.Name))
 	case r.replacesSchedule() && c.Every == nil:
 		return nil, refusedf("%s is rotated on a schedule with %q, and a secret has one rotation. Add --every to replace that, "+
 			"or change a field once with kmsd secret put --field NAME --generate", secret.Name, secret.RotationLambdaARN)

@@ -25,6 +25,7 @@ const (
 // A rotation is one run of a rotation function.
 type rotation struct {
 	client *kmsclient.Client
+	name   string // or the ARN, as the user has given it
 	// secret and before are from before the start. before is empty if the value was not read.
 	secret *secretMetadata
 	before stored
@@ -63,7 +64,7 @@ func (r *rotation) wait(ctx context.Context, std *cli.Streams) (*secretMetadata,
 		}
 		secret, err := describeSecret(ctx, r.client, r.secret.ARN)
 		if err != nil && (ctx.Err() != nil || kmsclient.Code(err) != "") {
-			return nil, unknownf("the rotation has started, but its result is not known: %w\nSee %s", cmp.Or(ctx.Err(), err), secretCommand("list", r.secret.Name))
+			return nil, unknownf("the rotation has started, but its result is not known: %w\nSee: %s", cmp.Or(ctx.Err(), err), secretCommand("list", r.secret.Name))
 		}
 		if err == nil && !r.isRunning(secret) {
 			return secret, r.outcome(ctx, secret)
@@ -83,12 +84,12 @@ func (r *rotation) outcome(ctx context.Context, s *secretMetadata) error {
 	case s.holder(labelCurrent) == r.version:
 		return nil
 	case s.rotationState() == rotationFailed:
-		return fmt.Errorf("the rotation has failed: %s\nkmsd retries it. To retry now, repeat the command. To stop, run %s",
-			r.failure(ctx, s), endRotationCommand(s.Name))
+		return fmt.Errorf("the rotation has failed: %s\nkmsd retries it. To retry now, repeat the command.\nTo stop, run: %s",
+			r.failure(ctx, s), endRotationCommand(r.name))
 	case s.holder(labelPrevious) == r.version && r.before.Version != "": // verify decides whether the later version has kept the change
 		return nil
 	}
-	return fmt.Errorf("the rotation has started, but somebody else has canceled it or changed the secret: see %s", secretCommand("history", s.Name))
+	return fmt.Errorf("the rotation has started, but somebody else has canceled it or changed the secret.\nSee: %s", secretCommand("history", r.name))
 }
 
 // failure returns the reason from the audit log, which may take a moment to reach the node.
