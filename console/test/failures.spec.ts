@@ -51,9 +51,9 @@ async function refuse(page: Page, pattern: RegExp, released?: Promise<void>): Pr
   });
 }
 
-/** Opens the dialog for a new value of a secret with nine fields. */
-async function editFields(page: Page, { admin }: Account): Promise<Locator> {
-  const fields = Object.fromEntries(Array.from({ length: 9 }, (_, index) => [`FIELD_${index}`, 'old']));
+/** Opens the dialog for a new value of a secret with several fields. */
+async function editFields(page: Page, { admin }: Account, count = 9): Promise<Locator> {
+  const fields = Object.fromEntries(Array.from({ length: count }, (_, index) => [`FIELD_${index}`, 'old']));
   await admin.client.json('secretsmanager', 'CreateSecret', { Name: 'api', SecretString: JSON.stringify(fields) });
   await signIn(page, admin, '/secrets');
   await page.getByRole('link', { name: 'api', exact: true }).click();
@@ -91,6 +91,18 @@ for (const [device, viewport] of Object.entries({ laptop, phone })) {
     await expectInView(alertWith(page, 'Could not load the value'));
   });
 }
+
+test('a name that repeats one on another page of fields is reported where it is typed', async ({ page, account }) => {
+  await editFields(page, account, 60);
+  const name = page.getByRole('dialog').getByRole('textbox', { name: 'Field name' }).nth(8);
+  await name.evaluate((element) => element.scrollIntoView({ block: 'center' }));
+  await name.fill('FIELD_59');
+  await expectInView(page.getByText('Another row has this name.').filter({ visible: true }));
+  await expect(page.getByText('A row on page 3 has an error.')).toBeVisible();
+  await expect(button(page, 'Store value')).toBeDisabled();
+  await name.fill('FIELD_60');
+  await expect(button(page, 'Store value')).toBeEnabled();
+});
 
 test('a failure that arrives while the user types waits for a pause', async ({ page, account }) => {
   await page.clock.install();

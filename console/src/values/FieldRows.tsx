@@ -2,6 +2,7 @@ import AttributeEditor from '@cloudscape-design/components/attribute-editor';
 import Input from '@cloudscape-design/components/input';
 import Pagination from '@cloudscape-design/components/pagination';
 import SpaceBetween from '@cloudscape-design/components/space-between';
+import StatusIndicator from '@cloudscape-design/components/status-indicator';
 import Textarea from '@cloudscape-design/components/textarea';
 import Toggle from '@cloudscape-design/components/toggle';
 import { useState } from 'react';
@@ -11,12 +12,13 @@ import { isJson, type Field } from './objectFields';
 /** More would make typing slow. */
 const pageSize = 25;
 
-/** Returns what is wrong with each row. */
+/** Returns what is wrong with each row. All rows of a repeated name get the error, because some may be on other pages. */
 export function rowErrors(rows: Field[]): (string | undefined)[] {
-  const first = new Map(rows.map(({ name }, index) => [name, index] as const).toReversed());
-  return rows.map(({ name, value }, index) => {
+  const counts = new Map<string, number>();
+  for (const { name } of rows) counts.set(name, (counts.get(name) ?? 0) + 1);
+  return rows.map(({ name, value }) => {
     if (name === '') return value === '' ? undefined : 'Enter a name.';
-    return first.get(name) === index ? undefined : 'Another row has this name.';
+    return counts.get(name) === 1 ? undefined : 'Another row has this name.';
   });
 }
 
@@ -27,6 +29,8 @@ export function FieldRows({ rows, onChange }: { rows: Field[]; onChange: (rows: 
   const pages = Math.max(Math.ceil(rows.length / pageSize), 1);
   const page = Math.min(wanted, pages);
   const [start, errors] = [(page - 1) * pageSize, rowErrors(rows)];
+  const pageOf = (index: number) => Math.floor(index / pageSize) + 1;
+  const hiddenError = errors.findIndex((error, index) => error !== undefined && pageOf(index) !== page);
   const name = (row: Field, index: number) => (
     <Input
       {...confidentialInput}
@@ -60,6 +64,11 @@ export function FieldRows({ rows, onChange }: { rows: Field[]; onChange: (rows: 
           pagesCount={pages}
           onChange={({ detail }) => setPage(detail.currentPageIndex)}
         />
+      )}
+      {hiddenError >= 0 && (
+        <StatusIndicator key="hidden" type="error">
+          A row on page {pageOf(hiddenError)} has an error.
+        </StatusIndicator>
       )}
       <AttributeEditor
         key="rows"
