@@ -15,8 +15,7 @@ func TestMovedAliasEncryptsWithTheNewKey(t *testing.T) {
 		old := s.line(0, "hello", "encrypt --key shop").out
 		const move = "key alias next shop --move"
 		s.line(3, "yes", "key alias next absent --move", "leave out --move")
-		s.line(3, "yes", move, "kmsd key alias shop shop-old")
-		s.line(0, "", "key alias shop shop-old")
+		s.pasteAfter(s.line(3, "yes", move, "kmsd key alias "+s.key+" shop-old"), "First give it another name: ")
 		s.refusesAfter("key disable next --yes", move, "Disabled")
 		s.line(3, "yes", move, "Disabled")
 		s.line(0, "", "key enable next")

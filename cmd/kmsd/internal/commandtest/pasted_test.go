@@ -138,7 +138,7 @@ func TestPastedAdviceForADashedKeyName(t *testing.T) {
 		s.line(0, "", "key update alias/-k --remove-tag=-tag", "You may have meant --remove-tag=-Tag\n")
 
 		const move = "key alias --move --yes -- shop -k"
-		s.pasteAfter(s.line(3, "", move), "Give it another name first: ")
+		s.pasteAfter(s.line(3, "", move), "First give it another name: ")
 		s.line(0, "", move)
 		s.line(0, "", "key show alias/-k-old", "Enabled")
 	})

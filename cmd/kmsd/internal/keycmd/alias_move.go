@@ -80,8 +80,8 @@ func checkMove(ctx context.Context, alias string, old, next *key) error {
 		return refusef("somebody else has changed %s in the meantime: run the command again", alias)
 	case len(names) == 1 && !old.isDeleted(): // a key that is pending deletion can get no other name
 		name := strings.TrimPrefix(alias, "alias/")
-		return refusef("%s is the only name of the key %s, which older data still needs\nGive it another name first: %s",
-			alias, old.ARN, safetext.NewCommand("kmsd key alias", name, name+"-old"))
+		return refusef("%s is the only name of the key %s, which older data still needs\nFirst give it another name: %s",
+			alias, old.ARN, safetext.NewCommand("kmsd key alias", old.ARN, name+"-old"))
 	}
 	return nil
 }
