@@ -82,6 +82,11 @@ func TestSecretWritesWarnOfARotatedPassword(t *testing.T) {
 			s.wantSecret("db", rotated)
 		}
 		s.wantNotes(s.line(0, rotated, "secret put db --key shop"), "")
+		for _, value := range []string{`{"password":"leaked"}`, "leaked", `{"user":"x"}`, `{"user":"x","password":"leaked"}`} {
+			s.line(0, value, "secret put db", "warning: this changed .* the built-in function rotates")
+		}
+		s.line(0, "", "secret rotate db --field user")
+		s.wantAbsent(s.line(0, "{broken", "secret put db", "removed the fields"), "this changed")
 	})
 }
 
@@ -89,9 +94,9 @@ func TestSecretWritesHideTheEndOfWrappedBase64(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		const put = "secret put db --env-file -"
 		s.line(0, "KEY=old", put)
-		for _, end := range []string{"SsKujJiW9bMjWdwJPAlcMw==", "SsKujJiW9bM="} {
-			s.wantAbsent(s.line(0, "DEBUG_1=\nKEY=firstline\n"+end, put, `Added fields: "DEBUG_1", \(one whose name`), "SsKu")
-			s.wantAbsent(s.line(0, "KEY=old", put, `removed the fields "DEBUG_1", \(one whose name`), "SsKu")
+		for _, end := range []string{"SsKujJiW9bMjWdwJPAlcMw==", "SsKujJiW9bMjWdwJPAl="} {
+			s.wantAbsent(s.line(0, "databaseUrl=\nKEY=firstline\n"+end, put, `Added fields: \(one whose name.*\), "databaseUrl"`), "SsKu")
+			s.wantAbsent(s.line(0, "KEY=old", put, `removed the fields \(one whose name.*\), "databaseUrl"`), "SsKu")
 			s.wantAbsent(s.line(0, "", "secret rollback db", "Added fields"), "SsKu")
 			s.line(0, "KEY=old", put)
 		}

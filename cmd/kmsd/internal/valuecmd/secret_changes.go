@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -41,8 +40,8 @@ func reportPut(std *cli.Streams, replaced, written stored, secret *secretMetadat
 	}
 	d := compareSecrets(replaced, written)
 	if typedFields(replaced) != nil {
-		nameFields(std, "Changed", written, d.Changed)
-		nameFields(std, "Added", written, d.Added)
+		printFields(std, "Changed", quoteNames(d.Changed))
+		printFields(std, "Added", quoteFields(written, d.Added))
 	}
 	warnOfRotation(std, secret, d)
 	if len(d.Removed) == 0 {
@@ -68,24 +67,24 @@ func reportRollback(ctx context.Context, std *cli.Streams, client *kmsclient.Cli
 		return
 	}
 	d := compareSecrets(replaced, restored)
-	nameFields(std, "Changed", restored, d.Changed)
-	nameFields(std, "Added", restored, d.Added)
-	nameFields(std, "Removed", replaced, d.Removed)
+	printFields(std, "Changed", quoteNames(d.Changed))
+	printFields(std, "Added", quoteFields(restored, d.Added))
+	printFields(std, "Removed", quoteFields(replaced, d.Removed))
 	warnOfRotation(std, secret, d)
 }
 
-func nameFields(std *cli.Streams, verb string, v stored, names []string) {
-	if len(names) > 0 {
-		fmt.Fprintf(std.Err, "%s fields: %s\n", verb, quoteFields(v, names))
+func printFields(std *cli.Streams, verb, quoted string) {
+	if quoted != "" {
+		fmt.Fprintf(std.Err, "%s fields: %s\n", verb, quoted)
 	}
 }
 
-// quoteFields is quoteNames for fields of v, but hides a name that may be a part of a value.
+// quoteFields is quoteNames for fields that only the version v has. It hides a name that may be a part of a value.
 func quoteFields(v stored, names []string) string {
 	fields := typedFields(v)
 	var quoted []string
 	for _, name := range names {
-		if value, isText := fields[name].(string); isText && looksLikeBase64(name+"="+value) {
+		if value, isText := fields[name].(string); isText && looksLikeBase64(name, value) {
 			quoted = append(quoted, "(one whose name looks like the last line of a base64 value that lacks quotes)")
 		} else {
 			quoted = append(quoted, quoteNames([]string{name}))
@@ -94,12 +93,17 @@ func quoteFields(v stored, names []string) string {
 	return strings.Join(quoted, ", ")
 }
 
-var paddedLine = regexp.MustCompile(`^[\w-]+==?$`)
+// minBase64Name is the length below which an empty field is more likely an ordinary one, such as databaseUrl.
+const minBase64Name = 15
 
-// looksLikeBase64 reports whether a line of a .env file may be the end of wrapped base64, whose padding makes it an assignment.
-func looksLikeBase64(line string) bool {
-	hasBothCases := line != strings.ToUpper(line) && line != strings.ToLower(line)
-	return paddedLine.MatchString(line) && len(line)%4 == 0 && hasBothCases
+// looksLikeBase64 reports whether a field may be the last line of wrapped base64 in a .env file, where the
+// padding makes that line an assignment.
+func looksLikeBase64(name, value string) bool {
+	if len(name+"="+value)%4 != 0 {
+		return false
+	}
+	hasBothCases := name != strings.ToUpper(name) && name != strings.ToLower(name)
+	return value == "=" || (value == "" && hasBothCases && len(name) >= minBase64Name)
 }
 
 func (d difference) undoCommand() safetext.Command {
@@ -109,13 +113,17 @@ func (d difference) undoCommand() safetext.Command {
 // warnOfRotation warns if a write has changed or removed what the built-in function rotates. The printed
 // rollback changes it too, so the warning must also suit a user who has meant the change.
 func warnOfRotation(std *cli.Streams, secret *secretMetadata, d difference) {
-	const undo = "\nIf you did not mean to change it, undo this: %s"
 	field, isRotated := secret.rotatedField()
+	if !isRotated || d.Equal {
+		return
+	}
+	const undo = "\nIf you did not mean to change it, undo this: %s"
+	_, chosenField := splitFunction(secret.RotationLambdaARN)
+	hasPlainValue := typedFields(d.From) == nil || typedFields(d.To) == nil
 	switch {
-	case !isRotated || d.Equal:
-	case slices.Contains(d.Changed, field):
+	case slices.Contains(d.Changed, field), slices.Contains(d.Added, field):
 		warnf(std, "this changed the field %.64q, which the built-in function rotates."+undo, field, d.undoCommand())
-	case typedFields(d.From) == nil && typedFields(d.To) == nil:
+	case hasPlainValue && chosenField == "": // the function then replaces all of it
 		warnf(std, "this changed a password that the built-in function rotates."+undo, d.undoCommand())
 	case isObject(d.To):
 		warnOfRotatedField(std, secret, d.To.Name, d.Removed)

@@ -64,7 +64,7 @@ func (r *rotation) wait(ctx context.Context, std *cli.Streams) (*secretMetadata,
 		}
 		secret, err := describeSecret(ctx, r.client, r.secret.ARN)
 		if err != nil && (ctx.Err() != nil || kmsclient.Code(err) != "") {
-			return nil, unknownf("the rotation has started, but its result is not known: %w\nSee: %s", cmp.Or(ctx.Err(), err), secretCommand("list", r.secret.Name))
+			return nil, unknownf("the rotation has started, but its result is not known: %w\nSee: %s", cmp.Or(ctx.Err(), err), secretCommand("history", r.name))
 		}
 		if err == nil && !r.isRunning(secret) {
 			return secret, r.outcome(ctx, secret)
