@@ -212,11 +212,17 @@ func (s *site) checkRepaired() {
 func testRestore(s *site) {
 	s.installWithOutsideValues()
 	ciphertext, marker := s.encrypt(), s.marker()
+	older := s.bucket.Keys()
 	s.saveBackup()
 
 	s.follow("Uninstall")
 	s.sh("kubectl delete pvc --all")
 	realcluster.Until(s.t, "the pods to stop", func() bool { return len(s.current()) == 0 })
+	for _, key := range s.bucket.Keys() {
+		if strings.HasSuffix(key, ".backup") && !slices.Contains(older, key) {
+			s.removeObject(key) // doctor would rightly advise comparing a backup that is newer than the restored one
+		}
+	}
 	s.sh(fmt.Sprintf(reinstall, "values.yaml"))
 	s.wantWaiting("kmsd-0", "kmsd-1", "kmsd-2")
 	if now := s.marker(); now.Data["generation"] != marker.Data["generation"] {

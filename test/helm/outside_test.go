@@ -114,7 +114,11 @@ func (s *site) awaitBackupOf(key string) {
 				return false
 			}
 			seen[name] = true
-			check(s.t, os.WriteFile(s.shell.Dir+"/bucket.backup", s.bucket.Object(name), 0o600))
+			backup := s.bucket.Object(name)
+			if backup == nil { // a newer one has just replaced it
+				return false
+			}
+			check(s.t, os.WriteFile(s.shell.Dir+"/bucket.backup", backup, 0o600))
 			return strings.Contains(s.sh("kmsd backup verify bucket.backup --list --recovery-identity recovery.txt"), path.Base(key))
 		})
 	})
