@@ -70,6 +70,17 @@ func TestEveryCommandWithATargetHasAnEffect(t *testing.T) {
 	}
 }
 
+func TestSuggestedCommandsGetARegionOnlyIfTheyTakeOne(t *testing.T) {
+	t.Parallel()
+	std := &cli.Streams{Region: "eu-west-1"}
+	for _, command := range Model().Leaves(false) {
+		line := std.WithTarget("To go on: kmsd " + command.Path() + " NAME")
+		if strings.Contains(line, "--region") && !commandtest.HasFlag(command, "region") {
+			t.Errorf("kmsd %s must match withoutRegion in the package cli", command.Path())
+		}
+	}
+}
+
 func TestServersAreCommands(t *testing.T) {
 	t.Parallel()
 	commands := slices.Concat(Model().Leaves(false), Model().Children) // the leaves lack hidden commands

@@ -130,6 +130,19 @@ func TestPastedExplanationOfADenial(t *testing.T) {
 	})
 }
 
+func TestPastedEnableReachesTheUndeletedKey(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.line(0, "", "key disable shop --yes")
+		endpoint := s.requireEndpointFlag()
+		other := " shop --region ap-south-1" + endpoint
+		s.line(0, "", "key create"+other)
+		s.line(0, "", "key delete --yes"+other)
+		s.pasteAfter(s.line(0, "", "key undelete"+other), "To use it, run ")
+		s.line(0, "", "key show"+other, "Enabled")
+		s.line(0, "", "key show shop"+endpoint, "Disabled")
+	})
+}
+
 func TestPastedAdviceForADashedKeyName(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.newKey("-k", appInput{"Tags": []appInput{{"TagKey": "-Tag", "TagValue": "1"}}})

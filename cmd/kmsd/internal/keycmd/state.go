@@ -144,7 +144,11 @@ func (c *undeleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 		}
 	}
 	if k.State == "Disabled" {
-		return c.Report(std, k.metadata, "%s will not be deleted. To use it, run %s", c.Key, safetext.NewCommand("kmsd key enable", c.Key))
+		enable := safetext.NewCommand("kmsd key enable", c.Key).Trusted(std.Target)
+		if c.Region != "" {
+			enable = enable.Flag("--region", c.Region)
+		}
+		return c.Report(std, k.metadata, "%s will not be deleted. To use it, run %s", c.Key, enable)
 	}
 	return c.Report(std, k.metadata, "%s will not be deleted. Its state is %s.", c.Key, k.State)
 }
