@@ -1,6 +1,9 @@
 package trail
 
-import "time"
+import (
+	"math/bits"
+	"time"
+)
 
 // SetBlockLines makes blocks of so many lines, so that small logs have many.
 func (x *Index) SetBlockLines(n uint64) { x.blockLines = n }
@@ -45,6 +48,12 @@ func Reencode(request, answer []byte) (_ []byte, ok bool) {
 
 // Last returns the last line of a log that is indexed.
 func (x *Index) Last(log string) uint64 { return x.last(log) }
+
+// BlocksToRead returns how many blocks of a log's live segment a search reads.
+func (x *Index) BlocksToRead(log string, q *Query) int {
+	s := search{Query: q}
+	return bits.OnesCount64(s.lookInto(x.log(log).live))
+}
 
 // NewParser returns the function with which a Follower parses lines.
 func NewParser() func(line []byte, seq uint64) *Event { return new(Event).parseAt }

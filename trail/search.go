@@ -335,7 +335,11 @@ func (c *Condition) blocks(page func(number int) *page) (some uint64) {
 	for _, stored := range c.indexed() {
 		for _, value := range stored.Values {
 			at := slotOf(stored.Attribute, []byte(value))
-			some |= page(at.page).blocks(at)
+			found := page(at.page).blocks(at)
+			if found != 0 && stored.Attribute == ResourceName {
+				found &= impliedBlocks(value, page)
+			}
+			some |= found
 		}
 	}
 	return some

@@ -23,7 +23,7 @@ const (
 // It is a bit-sliced Bloom filter: each block has a filter of the same size, and cell i holds bit i
 // of every filter, so one lookup finds all candidate blocks. The four cells of a value are in one
 // page, which has its own checksum, so a lookup reads 512 bytes. With 1,024 events per block, the
-// false positive rate is about 1 in 5,000.
+// false positive rate is about 1 in 5,000 for events on a few keys, and 1 in 500 for thousands of keys.
 type segment struct {
 	number uint64
 	times  [segmentBlocks]span

@@ -1,0 +1,36 @@
+package trail
+
+import (
+	"math"
+	"strings"
+
+	"github.com/kmsd/kmsd/kms"
+)
+
+// The records of a block with many different keys fill its filter, so that one block in 500 seems to
+// have any given name. A search for a key therefore also asks for what else the key's events must have.
+
+var (
+	valueCalls = Condition{EventSource, []string{SourceSecrets, SourceParameters}}
+	refusals   = Condition{Refused, []string{"true"}}
+	// parameterLists are the calls that succeed even if a name in the request is invalid.
+	parameterLists = Condition{EventName, []string{"GetParameters", "DeleteParameters"}}
+	// freeNames are the events that can have any text as a resource's name.
+	freeNames = Condition{EventSource, []string{SourceSecrets, SourceParameters, sourceIAM}}
+)
+
+// impliedBlocks returns the blocks that have the other values of an event with this resource name.
+func impliedBlocks(name string, page func(number int) *page) uint64 {
+	if strings.HasPrefix(name, kms.AliasPrefix) {
+		return aliasChanges.blocks(page) | freeNames.blocks(page)
+	}
+	arn, _ := kms.ParseARN(name)
+	id := shortName([]byte(name))
+	if arn.Service != "kms" || !strings.HasPrefix(arn.Resource, "key/") || len(id) == 0 {
+		return math.MaxUint64
+	}
+	at := slotOf(ResourceName, id)
+	// A request that mistakes a key's ARN for the name of a secret or parameter is indexed without the ID.
+	invalidNames := valueCalls.blocks(page) & (refusals.blocks(page) | parameterLists.blocks(page))
+	return page(at.page).blocks(at) | invalidNames
+}
