@@ -7,20 +7,26 @@ import (
 	"time"
 )
 
-// maxTableAge is the age up to which Run builds missing tables. No route asks for older callers.
-const maxTableAge = 90 * 24 * time.Hour
+const (
+	// maxTableAge is the age up to which Run builds missing tables. No route asks for older callers.
+	maxTableAge = 90 * 24 * time.Hour
+	// busyTableDelay is how long the tables of a busy copy wait, so that they cost a burst of calls no
+	// throughput. It leaves Run the rest of an hour to build them.
+	busyTableDelay = 45 * time.Minute
+)
 
-// withoutTable returns the newest segment whose table should be built now. The tables of a busy copy
-// wait, so that they cost no throughput.
+// withoutTable returns the newest segment whose table should be built now. Only Run may call it.
 func (l *logIndex) withoutTable(oldest uint64) (number uint64, ok bool) {
-	if owner := l.owner.Load(); owner != nil && owner.Busy() {
-		return 0, false
-	}
+	owner := l.owner.Load()
+	busy := owner != nil && owner.Busy()
 	since := time.Now().Add(-maxTableAge).Unix()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, k := range slices.Backward(l.finished) {
-		if !k.hasTable && k.number >= oldest && k.times.last >= since {
+		if k.hasTable || k.number < oldest || k.times.last < since {
+			continue
+		}
+		if !busy || time.Since(k.notes.lastRead) >= busyTableDelay {
 			return k.number, true
 		}
 	}

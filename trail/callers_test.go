@@ -1,7 +1,6 @@
 package trail_test
 
 import (
-	"context"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/trail"
 )
@@ -287,32 +287,78 @@ func TestGroupRecordsIgnoreReplacedRecords(t *testing.T) {
 	}
 }
 
-func TestBusyCopyGetsTablesOnceItIsQuiet(t *testing.T) {
+func TestBusyCopyGetsItsTables(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		name      string
+		staysBusy bool
+		wait      time.Duration
+	}{
+		{"once it is quiet", false, 90 * time.Second},
+		{"within an hour", true, 28 * time.Minute},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p := newPair(t, 1)
+				p.add(10, time.Second/2) // the owner indexes the next lines during the pause that follows
+				p.add(400, 5*time.Second)
+				go p.other.Run(t.Context())
+				time.Sleep(30 * time.Minute)
+				p.wantFirstTable(false)
+				p.change(func() { p.busy = tt.staysBusy })
+				p.add(400, tt.wait) // newer segments must not hold up the first
+				p.wantFirstTable(true)
+			})
+		})
+	}
+}
+
+func TestBacklogOfOneLogDoesNotDelayAnother(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p := newPair(t, 1)
-		p.add(10, time.Second/2) // the owner indexes the next lines during the pause that follows
-		p.add(400, 5*time.Second)
-		e := p.entries[50]
-		q := trail.CallerQuery{Account: e.account, ARN: keyARN(e.account, e.keyName), From: began - 10, To: began + 100}
-		_, want := rowsOf(t, p.owner, q)
-		ctx, cancel := context.WithCancel(t.Context())
-		defer cancel()
-		go p.other.Run(ctx)
-		for _, busy := range []bool{true, false} {
-			p.change(func() { p.busy = busy })
-			time.Sleep(90 * time.Second)
-			first, _ := filepath.Glob(filepath.Join(p.files, "a", "0_*"))
-			info, err := os.Stat(first[0])
-			if err != nil {
-				t.Fatal(err)
-			}
-			hasTable := info.Size() > trail.TableOffset
-			if _, got := rowsOf(t, p.other, q); got != want || got == 0 || hasTable == busy {
-				t.Errorf("busy: %t: got %d of %d calls; table: %t", busy, got, want, hasTable)
-			}
+		p.add(10, time.Second/2)
+		p.add(2000, 5*time.Second)
+		p.stop()
+		t.Cleanup(synctest.Wait) // Run must end before its directory is deleted
+
+		slowlyQuiet := func() bool { // with its pauses, Run needs over a minute for each of the ten tables
+			sleep.For(t.Context(), 15*time.Second)
+			return false
+		}
+		go p.other.FollowCopy(t.Context(), p.log(), trail.Owner{Busy: slowlyQuiet, Ask: p.ask})
+		synctest.Wait()
+		go p.other.Run(t.Context())
+		time.Sleep(time.Second)
+
+		p.logs = []string{"b"}
+		p.grow(200)
+		p.grow(1)
+		p.other.After(trail.Log{Name: "b", Dir: filepath.Join(p.dir, "b")})
+		time.Sleep(5 * time.Minute)
+		if built, _ := filepath.Glob(filepath.Join(p.files, "b", "0_*")); len(built) != 1 {
+			t.Errorf("the second log has the index files %v, want one", built)
 		}
 	})
+}
+
+// wantFirstTable checks whether the copy's first segment has a table, and that the copy counts all calls either way.
+func (p *pair) wantFirstTable(want bool) {
+	p.t.Helper()
+	first, _ := filepath.Glob(filepath.Join(p.files, "a", "0_*"))
+	info, err := os.Stat(first[0])
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	if hasTable := info.Size() > trail.TableOffset; hasTable != want {
+		p.t.Errorf("has a table: %t, want %t", hasTable, want)
+	}
+	e := p.entries[50]
+	q := trail.CallerQuery{Account: e.account, ARN: keyARN(e.account, e.keyName), From: began - 10, To: began + 100}
+	_, all := rowsOf(p.t, p.owner, q)
+	if _, got := rowsOf(p.t, p.other, q); got != all || got == 0 {
+		p.t.Errorf("got %d of %d calls", got, all)
+	}
 }
 
 // Sessions add no rows, and volumes only up to a limit.

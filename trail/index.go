@@ -82,7 +82,7 @@ type segmentInfo struct {
 
 // segmentNotes are what the Index learns about a finished segment later. A rebuilt segment gets new ones.
 type segmentNotes struct {
-	lastRead       time.Time   // when all of its lines were read; only Run changes it
+	lastRead       time.Time   // when it was built, or all of its lines were read; only Run changes it
 	noAliasChanges atomic.Bool // see aliasChanges
 }
 

@@ -25,7 +25,8 @@ func (l *logIndex) make(number uint64) *segment {
 }
 
 const (
-	// maintainEvery is how often Run looks for missing segments.
+	// maintainEvery is how often Run looks for missing segments. It also limits each log's turn, so that
+	// the backlog of one does not delay the others.
 	maintainEvery = time.Minute
 	// pauseRatio is the ratio of pause to work, which limits Run to a quarter of one CPU.
 	pauseRatio = 3
@@ -35,6 +36,7 @@ const (
 // lines that the logs no longer have. It returns when ctx is done.
 func (x *Index) Run(ctx context.Context) {
 	for ctx.Err() == nil {
+		nextRound := time.Now().Add(maintainEvery)
 		x.mu.Lock()
 		logs := make([]*logIndex, 0, len(x.logs))
 		for _, l := range x.logs {
@@ -44,7 +46,7 @@ func (x *Index) Run(ctx context.Context) {
 		for _, l := range logs {
 			l.maintain(ctx)
 		}
-		sleep.For(ctx, maintainEvery)
+		sleep.For(ctx, time.Until(nextRound))
 		if ctx.Err() == nil { // at shutdown, all logs are forgotten
 			x.clean()
 		}
@@ -75,7 +77,8 @@ func (l *logIndex) maintain(ctx context.Context) {
 	l.dropOutdated(l.firstLine())
 	l.updateSuspects()
 	l.scrub(ctx)
-	for ctx.Err() == nil {
+	turnEnds := time.Now().Add(maintainEvery)
+	for ctx.Err() == nil && time.Now().Before(turnEnds) {
 		number, ok := l.missing(oldest)
 		if !ok {
 			return
