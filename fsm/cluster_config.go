@@ -146,7 +146,7 @@ func (v *View) Config() Config {
 
 // Throttle returns the rate limits, or nil for none, and the log index of the last change to any
 // setting. The read set and MaxIndex do not change, because no response shows the limits and no
-// command depends on them. The pointer stays the same until the limits change or a snapshot is
+// write is decided from them. The pointer stays the same until the limits change or a snapshot is
 // restored.
 func (v *View) Throttle() (t *Throttle, since uint64) {
 	if v.root.settings == nil {

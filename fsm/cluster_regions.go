@@ -54,7 +54,8 @@ func (v *View) Serves(region string) bool {
 	return v.root.settings == nil || v.root.settings.Regions.Has(region)
 }
 
-// KeyRegions returns the Regions in which there are keys, in order. No command depends on it.
+// KeyRegions returns the Regions in which there are keys, in order.
+// Apply never reads it, so it may change without a cluster version.
 func (v *View) KeyRegions() (found []string) {
 	v.root.indexes[keysByOwner].each(func(rec record) bool {
 		_, region, _ := strings.Cut(rec.(*ordered).owner, "/") // account/Region
@@ -66,14 +67,16 @@ func (v *View) KeyRegions() (found []string) {
 	return found
 }
 
-// HasCustomerKeys reports whether an account has customer managed keys in a Region. No command depends on it.
+// HasCustomerKeys reports whether an account has customer managed keys in a Region.
+// Apply never reads it, so it may change without a cluster version.
 func (v *View) HasCustomerKeys(account, region string) bool {
 	keys, _ := v.root.owned(keysByOwner, account, region)
 	return keys != nil && keys.weight > 0
 }
 
 // AccountRegions returns the Regions in which an account has customer managed keys, custom key stores or
-// service settings. It visits the Regions of all accounts. No command depends on it.
+// service settings. It visits the Regions of all accounts.
+// Apply never reads it, so it may change without a cluster version.
 func (v *View) AccountRegions(account string) []string {
 	var found []string
 	for _, index := range []uint8{keysByOwner, customStoresByOwner} {
@@ -95,8 +98,8 @@ func (v *View) AccountRegions(account string) []string {
 	return slices.Compact(found)
 }
 
-// ManagedKeys counts the AWS managed keys of an account in all Regions. No command depends
-// on it.
+// ManagedKeys counts the AWS managed keys of an account in all Regions.
+// Apply never reads it, so it may change without a cluster version.
 func (v *View) ManagedKeys(account string) int {
 	if o, _ := v.root.owned(managedKeys, account); o != nil {
 		return o.tree.Len()

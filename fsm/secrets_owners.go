@@ -9,8 +9,8 @@ import (
 // An Owner is an account in a Region.
 type Owner struct{ Account, Region string }
 
-// ValueOwners returns the accounts and Regions that have secrets or parameters, in order. No command
-// depends on it.
+// ValueOwners returns the accounts and Regions that have secrets or parameters, in order.
+// Apply never reads it, so it may change without a cluster version.
 func (v *View) ValueOwners() (owners []Owner) {
 	for _, index := range []uint8{secretsByName, parametersByPath} {
 		v.root.indexes[index].each(func(rec record) bool {
@@ -25,7 +25,8 @@ func (v *View) ValueOwners() (owners []Owner) {
 	return slices.Compact(owners)
 }
 
-// AdvancedParameters counts the parameters of the advanced tier. No command depends on it.
+// AdvancedParameters counts the parameters of the advanced tier.
+// Apply never reads it, so it may change without a cluster version.
 func (v *View) AdvancedParameters(owner Owner) int {
 	if o, _ := v.root.owned(parametersByPath, owner.Account, owner.Region); o != nil {
 		return o.weight

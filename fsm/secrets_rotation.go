@@ -65,7 +65,8 @@ func (r *SecretRotation) Stopped() *SecretRotation {
 }
 
 // NextSecretRotations returns, for each active account, up to limit secrets in the order in which
-// their rotations are due. No command depends on it.
+// their rotations are due.
+// Apply never reads it, so it may change without a cluster version.
 func (v *View) NextSecretRotations(limit int) (byAccount [][]Due) {
 	for _, o := range v.root.rotatingAccounts() {
 		var due []Due
@@ -79,7 +80,7 @@ func (v *View) NextSecretRotations(limit int) (byAccount [][]Due) {
 }
 
 // FailingSecretRotations counts the secrets of active accounts whose latest rotation attempt failed.
-// No command depends on it.
+// Apply never reads it, so it may change without a cluster version.
 func (v *View) FailingSecretRotations() (n int) {
 	for _, o := range v.root.rotatingAccounts() {
 		n += o.weight
