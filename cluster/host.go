@@ -12,7 +12,7 @@ import (
 // is the real machine. The clocks are replaced by Config.Clock.
 type Host struct {
 	// TrustDates lets commands advance the state's time without regard to the members' clocks. It is for
-	// tests that date commands by a clock of their own.
+	// tests that take timestamps from a clock of their own.
 	TrustDates bool
 	// Network replaces TCP on the cluster port.
 	Network peernet.Network

@@ -68,7 +68,7 @@ func (l *leadership) handleAdmit(ctx context.Context, body []byte) ([]byte, uint
 	return cert, index, nil
 }
 
-// checkTokenDates refuses what the command's date would let pass: a token from clocks that were ahead,
+// checkTokenDates refuses what the command's timestamp would let pass: a token from clocks that were ahead,
 // and one that has expired during a jump. A node that was admitted may still repeat its request.
 func (l *leadership) checkTokenDates(tokenID, nodeID string, now int64) error {
 	view := l.n.machine.View()

@@ -10,7 +10,7 @@ import (
 	"github.com/kmsd/kmsd/kms"
 )
 
-// votersPoll is how often a leader looks at the voters' replies while a command waits for its date.
+// votersPoll is how often a leader looks at the voters' replies while a command waits for its timestamp.
 const votersPoll = 2 * time.Millisecond
 
 // sampleClocks returns what the leader knows about the members' clocks, without asking them.

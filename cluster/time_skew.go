@@ -52,7 +52,7 @@ func (l *leadership) skew() time.Duration {
 	return l.sampleClocks().LeaderSkew(l.n.clock.Wall(), l.n.machine.View().Time())
 }
 
-// rejectsWrites reports whether the leader's clock is too wrong to date records. It returns false if no
+// rejectsWrites reports whether the leader's clock is too wrong for the timestamps of records. It returns false if no
 // other voter is reachable and healthy, so that the cluster always has a node that takes writes.
 func (l *leadership) rejectsWrites() bool {
 	return clocks.IsTooSkewedToWrite(l.skew()) && l.sampleClocks().HasHealthyVoter()

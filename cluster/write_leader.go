@@ -256,7 +256,7 @@ func (l *leadership) tryOpen() (index uint64, err error) {
 	if err := l.learnVersion(); err != nil {
 		return 0, err
 	}
-	// The command has no date, because no other clock is known yet.
+	// The command has no timestamp, because no other clock is known yet.
 	cmd, err := fsm.NewCommand(fsm.ReqKey{}, fsm.Meta{}, l.marking())
 	if err != nil {
 		return 0, err

@@ -40,7 +40,7 @@ func (n *Node) Propose(ctx context.Context, cmd fsm.Command) (fsm.Result, uint64
 	return n.proposeOwn(ctx, cmd)
 }
 
-// proposeOwn is Propose for this package's commands. They are dated by meta, so a wrong clock does not stop them.
+// proposeOwn is Propose for this package's commands. They get their timestamps from meta, so a wrong clock does not stop them.
 func (n *Node) proposeOwn(ctx context.Context, cmd fsm.Command) (fsm.Result, uint64, error) {
 	leave, ok := n.proposals.enter()
 	if !ok {
@@ -64,7 +64,7 @@ func (n *Node) propose(ctx context.Context, cmd fsm.Command) (fsm.Result, uint64
 	if err := n.mayPropose(cmd); err != nil {
 		return fsm.Result{}, 0, err
 	}
-	if cmd, err = l.date(ctx, cmd); err != nil {
+	if cmd, err = l.stamp(ctx, cmd); err != nil {
 		return fsm.Result{}, 0, err
 	}
 	entry, err := n.sealCommand(cmd)
@@ -118,7 +118,7 @@ func (n *Node) awaitStable(ctx context.Context, l *leadership, index uint64) err
 	return nil
 }
 
-// meta dates a command by this node's clock, or by the median if the clock is too far ahead of it.
+// meta takes a command's timestamp from this node's clock, or from the median if the clock is too far ahead of it.
 func (n *Node) meta() fsm.Meta {
 	now := clocks.CommandTime(n.clock.Wall(), n.skew())
 	return fsm.Meta{Time: now.UnixMilli()}

@@ -9,7 +9,7 @@ import (
 const (
 	// MaxSkew is how far two clocks may differ and still agree.
 	MaxSkew = 60 * time.Second
-	// maxWriteSkew is the skew above which a leader's clock must not date the clients' records.
+	// maxWriteSkew is the skew above which a leader's clock must not supply the timestamps of the clients' records.
 	maxWriteSkew = 5 * time.Minute
 )
 
@@ -35,8 +35,8 @@ func Corrected(own time.Time, skew time.Duration) time.Time {
 	return own
 }
 
-// CommandTime returns the date for a node's own command. It corrects only a clock that is ahead, because an
-// early date cannot move the state's time.
+// CommandTime returns the timestamp for a node's own command. It corrects only a clock that is ahead, because an
+// early timestamp cannot move the state's time.
 func CommandTime(own time.Time, skew time.Duration) time.Time { return Corrected(own, max(skew, 0)) }
 
 // IsAhead reports whether wall is later than reference by more than MaxSkew.

@@ -16,7 +16,7 @@ const (
 
 // State is what the replicated state says about time.
 type State struct {
-	// Time is the latest date of any command, or 0 before the first.
+	// Time is the latest timestamp of any command, or 0 before the first.
 	Time int64
 	// RecentJumps is the sum of the jumps that Time has lately followed without an operator's consent.
 	RecentJumps int64
@@ -26,7 +26,7 @@ type State struct {
 	Restored bool
 	// RecordsJumps is set if the cluster version has the commands that record jumps.
 	RecordsJumps bool
-	// TrustDates is set by tests whose commands carry arbitrary dates.
+	// TrustDates is set by tests whose commands carry arbitrary timestamps.
 	TrustDates bool
 }
 

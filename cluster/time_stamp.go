@@ -20,21 +20,21 @@ var errClocksDiffer = &kms.Error{
 	Code: kms.CodeConflict, Message: "Too few voters' clocks agree with the leader's. Correct the clocks first. Nothing was done.",
 }
 
-// A runningClock is the running time of a leader's term.
+// A runningClock continues the state's time by the leader's boot clock, which never jumps.
 type runningClock struct {
 	mu    sync.Mutex
 	clock clocks.Running // guarded by mu
 }
 
-// runningTime returns the time that it would be if the clocks, which show wall, had not jumped ahead.
+// runningTime returns what the wall clocks would show if they had not jumped ahead. wall is what they do show.
 func (l *leadership) runningTime(wall int64) int64 {
 	l.running.mu.Lock()
 	defer l.running.mu.Unlock()
 	return l.running.clock.Time(l.n.machine.View().Time(), lease.Reading{Wall: wall, Boot: l.n.clock.Boot()})
 }
 
-// date returns a command with the date that the members' clocks allow. Every proposal passes through it.
-func (l *leadership) date(ctx context.Context, cmd fsm.Command) (fsm.Command, error) {
+// stamp sets a log entry's timestamp to a time that the members' clocks confirm. Every proposal passes through it.
+func (l *leadership) stamp(ctx context.Context, cmd fsm.Command) (fsm.Command, error) {
 	asked := cmd.Time()
 	if cmd.Type == fsm.TypeRepairTime {
 		sample := l.askClocks(ctx, func(s clocks.Sample) bool { return s.Agrees(asked) })
@@ -49,22 +49,22 @@ func (l *leadership) date(ctx context.Context, cmd fsm.Command) (fsm.Command, er
 	state := l.n.timeState() // it may have advanced during the poll
 	allowed := state.Allow(asked, confirmed)
 	running := l.runningTime(allowed)
-	dating := state.Date(clocks.Proposal{Asked: asked, Allowed: allowed, Running: running, Resumes: cmd.Type == fsm.TypeResumeDue})
-	if dating.Refused {
+	stamp := state.Stamp(clocks.Proposal{Asked: asked, Allowed: allowed, Running: running, Resumes: cmd.Type == fsm.TypeResumeDue})
+	if stamp.Refused {
 		return cmd, errClocksDiffer
 	}
-	if dating.RecordJump {
-		if err := l.followJump(ctx, running, dating.Time); err != nil {
+	if stamp.RecordJump {
+		if err := l.followJump(ctx, running, stamp.Time); err != nil {
 			return cmd, fmt.Errorf("%w: recording a jump of the clocks: %v", kms.ErrUnavailable, err)
 		}
 	}
-	if dating.Time == asked && dating.StateTime == 0 {
+	if stamp.Time == asked && stamp.StateTime == 0 {
 		return cmd, nil
 	}
-	return cmd.WithTime(dating.Time, dating.StateTime)
+	return cmd.WithTime(stamp.Time, stamp.StateTime)
 }
 
-// followJump records a jump, so that several small ones cannot add up unnoticed.
+// followJump commits a jump of the clocks to the log, so that several small ones cannot add up unnoticed.
 func (l *leadership) followJump(ctx context.Context, from, to int64) error {
 	cmd, err := fsm.NewCommand(fsm.ReqKey{}, fsm.Meta{Time: to}, fsm.FollowJump{From: from})
 	if err != nil {
@@ -83,8 +83,8 @@ func (l *leadership) followJump(ctx context.Context, from, to int64) error {
 	return nil
 }
 
-// keepTime advances the state's time when nothing else does: at the start of a term, whose first
-// command has no date, and after a jump. It also records that the clocks are behind.
+// keepTime advances the state's time when no write does. That is necessary after a jump of the clocks, and at
+// the start of a term, whose first log entry has no timestamp. If the clocks are behind the state's time, it records that.
 func (l *leadership) keepTime() {
 	allowedLag := clocks.MaxSkew.Milliseconds() // until the first round has succeeded
 	behind := clocks.BehindWatch{Since: l.n.clock.Boot()}

@@ -27,25 +27,25 @@ func (r *Running) Time(stateTime int64, now lease.Reading) int64 {
 	return running
 }
 
-// NeedsConfirmation reports whether the members' clocks must confirm a command's date.
+// NeedsConfirmation reports whether the members' clocks must confirm a command's timestamp.
 func (s State) NeedsConfirmation(asked int64) bool { return asked > s.Time && !s.TrustDates }
 
-// Allow lowers a command's date to the time that the members have confirmed, but not below the state's time.
+// Allow lowers a command's timestamp to the time that the members have confirmed, but not below the state's time.
 func (s State) Allow(asked, confirmed int64) int64 { return min(asked, max(confirmed, s.Time)) }
 
-// A Proposal describes a command whose date needs confirmation.
+// A Proposal describes a command whose timestamp needs confirmation.
 type Proposal struct {
-	Asked   int64 // the command's date
+	Asked   int64 // the command's timestamp
 	Allowed int64 // the result of State.Allow
 	Running int64 // the result of Running.Time
 	Resumes bool  // the command is an operator's consent to a jump
 }
 
-// A Dating tells the leader how to date a command.
-type Dating struct {
-	// Refused is set if the command must not be proposed, because too few clocks agree with its date.
+// A Stamp tells the leader which timestamp to give a command.
+type Stamp struct {
+	// Refused is set if the command must not be proposed, because too few clocks agree with its timestamp.
 	Refused bool
-	// Time is the date for the command's records.
+	// Time is the timestamp for the command's records.
 	Time int64
 	// StateTime, unless it is 0, is what the state's time advances to instead of Time.
 	StateTime int64
@@ -53,20 +53,20 @@ type Dating struct {
 	RecordJump bool
 }
 
-// Date decides how far a command advances the state's time. Only an operator can take it across a large jump.
-func (s State) Date(p Proposal) Dating {
+// Stamp decides how far a command advances the state's time. Only an operator can take it across a large jump.
+func (s State) Stamp(p Proposal) Stamp {
 	jump := p.Allowed - p.Running
 	switch {
 	case p.Resumes && s.NeedsResume(p.Asked-p.Allowed):
-		return Dating{Refused: true}
+		return Stamp{Refused: true}
 	case p.Resumes || !isJump(jump):
-		return Dating{Time: p.Allowed}
+		return Stamp{Time: p.Allowed}
 	case !s.NeedsResume(jump):
-		return Dating{Time: p.Allowed, RecordJump: s.RecordsJumps}
+		return Stamp{Time: p.Allowed, RecordJump: s.RecordsJumps}
 	case s.RecordsJumps:
-		return Dating{Time: p.Allowed, StateTime: p.Running}
+		return Stamp{Time: p.Allowed, StateTime: p.Running}
 	default:
-		return Dating{Time: p.Running}
+		return Stamp{Time: p.Running}
 	}
 }
 

@@ -40,7 +40,7 @@ func TestRunningTimeStartsFromTheState(t *testing.T) {
 	}
 }
 
-func TestAllowedDate(t *testing.T) {
+func TestAllowedTimestamp(t *testing.T) {
 	for _, tt := range []struct {
 		name              string
 		asked, confirmed  int64
@@ -60,12 +60,12 @@ func TestAllowedDate(t *testing.T) {
 		}
 		s.TrustDates = true
 		if s.NeedsConfirmation(tt.asked) {
-			t.Errorf("%s: a trusted date needs confirmation", tt.name)
+			t.Errorf("%s: a trusted timestamp needs confirmation", tt.name)
 		}
 	}
 }
 
-func TestDate(t *testing.T) {
+func TestStamp(t *testing.T) {
 	const write, resume = false, true
 	current := State{RecordsJumps: true}
 	afterJumps := State{RecordsJumps: true, RecentJumps: day}
@@ -76,21 +76,21 @@ func TestDate(t *testing.T) {
 		state          State
 		resumes        bool
 		asked, allowed int64
-		want           Dating
+		want           Stamp
 	}{
-		{"no jump", current, write, idle, idle, Dating{Time: noon + idle}},
-		{"only the leader's clock jumped", current, write, 9 * day, 0, Dating{Time: noon}},
-		{"the smallest jump", current, write, idle + 1, idle + 1, Dating{Time: noon + idle + 1, RecordJump: true}},
-		{"the largest that is followed", current, write, day, day, Dating{Time: noon + day, RecordJump: true}},
-		{"a larger one dates only records", current, write, day + 1, day + 1, Dating{Time: noon + day + 1, StateTime: noon}},
-		{"so does one small jump too many", afterJumps, write, hour, hour, Dating{Time: noon + hour, StateTime: noon}},
-		{"an old version records no jump", oldVersion, write, day, day, Dating{Time: noon + day}},
-		{"an old version lowers the date", oldVersion, write, day + 1, day + 1, Dating{Time: noon}},
-		{"an operator crosses a large jump", current, resume, 9 * day, 9 * day, Dating{Time: noon + 9*day}},
-		{"but only as far as confirmed", current, resume, 9 * day, 8 * day, Dating{Time: noon + 8*day}},
-		{"and not if a large jump would remain", current, resume, 9*day + 1, 8 * day, Dating{Refused: true}},
+		{"no jump", current, write, idle, idle, Stamp{Time: noon + idle}},
+		{"only the leader's clock jumped", current, write, 9 * day, 0, Stamp{Time: noon}},
+		{"the smallest jump", current, write, idle + 1, idle + 1, Stamp{Time: noon + idle + 1, RecordJump: true}},
+		{"the largest that is followed", current, write, day, day, Stamp{Time: noon + day, RecordJump: true}},
+		{"a larger one affects only records", current, write, day + 1, day + 1, Stamp{Time: noon + day + 1, StateTime: noon}},
+		{"so does one small jump too many", afterJumps, write, hour, hour, Stamp{Time: noon + hour, StateTime: noon}},
+		{"an old version records no jump", oldVersion, write, day, day, Stamp{Time: noon + day}},
+		{"an old version lowers the timestamp", oldVersion, write, day + 1, day + 1, Stamp{Time: noon}},
+		{"an operator crosses a large jump", current, resume, 9 * day, 9 * day, Stamp{Time: noon + 9*day}},
+		{"but only as far as confirmed", current, resume, 9 * day, 8 * day, Stamp{Time: noon + 8*day}},
+		{"and not if a large jump would remain", current, resume, 9*day + 1, 8 * day, Stamp{Refused: true}},
 	} {
-		got := tt.state.Date(Proposal{Asked: noon + tt.asked, Allowed: noon + tt.allowed, Running: noon, Resumes: tt.resumes})
+		got := tt.state.Stamp(Proposal{Asked: noon + tt.asked, Allowed: noon + tt.allowed, Running: noon, Resumes: tt.resumes})
 		if got != tt.want {
 			t.Errorf("%s: got %+v, want %+v", tt.name, got, tt.want)
 		}
