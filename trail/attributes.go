@@ -95,8 +95,6 @@ func (e *Event) ResourceRefs() (list []ResourceRef) {
 	return list
 }
 
-const sourceIAM = "iam.amazonaws.com"
-
 // eachResource yields the resources that the record lists. Records of IAM and STS calls list none,
 // so for those it yields the resources that their parameters and responses name.
 func (e *Event) eachResource(yield func(ResourceRef)) {
@@ -104,7 +102,7 @@ func (e *Event) eachResource(yield func(ResourceRef)) {
 		yield(ResourceRef{r.Type, r.ARN})
 	}
 	switch string(e.Source) {
-	case sourceIAM:
+	case "iam.amazonaws.com":
 		e.eachIAMResource(yield)
 	case "sts.amazonaws.com":
 		s := scanner{rest: e.Response, text: &e.text}

@@ -8,22 +8,18 @@ import (
 )
 
 // The records of a block with many different keys fill its filter, so that one block in 500 seems to
-// have any given name. A search for a key therefore also asks for what else the key's events must have.
+// have any given name. A search for a key's ARN therefore also asks for the key's ID. An alias implies
+// nothing, because secrets and roles can have the same name.
 
 var (
 	valueCalls = Condition{EventSource, []string{SourceSecrets, SourceParameters}}
 	refusals   = Condition{Refused, []string{"true"}}
 	// parameterLists are the calls that succeed even if a name in the request is invalid.
 	parameterLists = Condition{EventName, []string{"GetParameters", "DeleteParameters"}}
-	// freeNames are the events that can have any text as a resource's name.
-	freeNames = Condition{EventSource, []string{SourceSecrets, SourceParameters, sourceIAM}}
 )
 
 // impliedBlocks returns the blocks that have the other values of an event with this resource name.
 func impliedBlocks(name string, page func(number int) *page) uint64 {
-	if strings.HasPrefix(name, kms.AliasPrefix) {
-		return aliasChanges.blocks(page) | freeNames.blocks(page)
-	}
 	arn, _ := kms.ParseARN(name)
 	id := shortName([]byte(name))
 	if arn.Service != "kms" || !strings.HasPrefix(arn.Resource, "key/") || len(id) == 0 {

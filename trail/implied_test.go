@@ -41,17 +41,15 @@ func busyIndex(t *testing.T, r *rand.Rand, text, replacement string) *trail.Inde
 func TestSearchForQuietKeyReadsFewBlocks(t *testing.T) {
 	t.Parallel()
 	const searches, blocks, oneIn = 20_000, trail.SegmentLines / 1024, 3000
-	arn := keyARN("111122223333", "")
-	for _, tt := range []struct{ name, prefix, text, replacement string }{
-		{"ARN, with refused calls", arn, `"readOnly"`, `"errorCode":"AccessDenied","readOnly"`},
-		{"ARN, with reads of secrets", arn, "kms.amazonaws.com", trail.SourceSecrets},
-		{"alias, with refused calls", "alias/", `"readOnly"`, `"errorCode":"AccessDenied","readOnly"`},
+	for _, tt := range []struct{ name, text, replacement string }{
+		{"with refused calls", `"readOnly"`, `"errorCode":"AccessDenied","readOnly"`},
+		{"with reads of secrets", "kms.amazonaws.com", trail.SourceSecrets},
 	} {
 		r := rand.New(rand.NewPCG(1, 0))
 		x := busyIndex(t, r, tt.text, tt.replacement)
 		read := 0
 		for range searches {
-			read += x.BlocksToRead("a", byResource(tt.prefix+randomID(r)))
+			read += x.BlocksToRead("a", byResource(keyARN("111122223333", randomID(r))))
 		}
 		t.Logf("%s: read %d of %d blocks", tt.name, read, searches*blocks)
 		if read*oneIn > searches*blocks {
@@ -78,8 +76,8 @@ func TestSearchFindsNamesThatLookLikeKeys(t *testing.T) {
 		{"arn:aws:kms:r:a:key/", "iam", "GetPolicy", refused + request(`"policyArn":"arn:aws:kms:r:a:key/"`)},
 		{"alias/x", "kms", "DeleteAlias", resource("AWS::KMS::Key", "arn:aws:kms:r:a:alias/x")},
 		{"alias/x", "secretsmanager", "GetSecretValue", resource("AWS::SecretsManager::Secret", "arn:aws:secretsmanager:r:a:secret:alias/x-AbCdEf")},
-		{"alias/x", "ssm", "GetParameters", request(`"names":["alias/x"]`)},
-		{"alias/x", "iam", "GetRole", refused + request(`"roleName":"alias/x"`)},
+		{"alias/x", "kmsd", "RestoreValue", resource("AWS::SecretsManager::Secret", "arn:aws:secretsmanager:r:a:secret:alias/x-AbCdEf")},
+		{"alias/x", "sts", "AssumeRole", resource("AWS::IAM::Role", "arn:aws:iam::a:role/path:alias/x")},
 	} {
 		dir := t.TempDir()
 		line := fmt.Sprintf(`{"eventTime":"%s","eventSource":"%s.amazonaws.com","eventName":"%s","eventID":"e",%s,"kmsd":{"seq":1,"prev":"%064d"}}`,
