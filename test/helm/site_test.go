@@ -17,10 +17,16 @@ import (
 )
 
 // prelude replaces the two commands of kubectl that need a real kubelet, and answers kmsd's questions.
+//
+// It also waits for deletions itself. kubectl 1.34 can wait forever for a pod that its StatefulSet has
+// already replaced: https://github.com/kubernetes/kubernetes/issues/135562.
 const prelude = `kubectl() {
 	case $1 in
 	logs) cat "` + work + `/pods/$NAMESPACE.$2/log" ;;
 	exec) [[ $2 != -i ]] || shift; sh "` + work + `/pods/$NAMESPACE.$2/exec" "${@:4}" ;;
+	delete)
+		command kubectl "$@" --wait=false || return
+		while [[ $(command kubectl get pods,pvc --output 'jsonpath={..deletionTimestamp}') == *Z* ]]; do sleep 0.2; done ;;
 	*) command kubectl "$@" ;;
 	esac
 }
