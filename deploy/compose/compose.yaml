@@ -8,9 +8,6 @@
 x-environment: &environment
   KMSD_API_NAME: kms.example.com
   KMSD_API_PROXY_PROTOCOL: 172.30.80.10/32
-  # Uncomment this, and no access key can copy the keys. Commands such as "kmsd token create" then
-  # work only under "docker compose exec".
-  # KMSD_API_CUSTODY: socket
   # The host's disk holds three audit logs and six copies, each up to this size.
   KMSD_AUDIT_KEEP: 400d,2GiB
   # All volumes share one disk here. In production, keep the seal key on a separate medium.

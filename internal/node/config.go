@@ -207,7 +207,7 @@ func NewConfig(ctx context.Context, cfg *config.Config, log *slog.Logger) (Confi
 		XKS:             cfg.XKS,
 		KMIP:            cfg.KMIP,
 		AdminSocket:     filepath.Join(cfg.Data, ownersocket.AdminName),
-		SocketCustody:   cfg.API.Custody == admin.CustodySocket,
+		SocketCustody:   cfg.API.Custody != admin.CustodyNetwork,
 		ServeTLS:        true,
 		TLS:             cfg.TLS,
 		Limits:          APILimits{Connections: cfg.API.Connections, Memory: cfg.API.Memory, Share: cfg.API.AddressShare},

@@ -117,18 +117,10 @@ func (p *project) up(nodes ...string) (down func() (logs string)) {
 	}
 }
 
-// setCustody has the effect of KMSD_API_CUSTODY in the file's x-environment.
-func (p *project) setCustody(value string) {
-	for _, name := range slices.Concat([]string{"bootstrap"}, nodes) {
-		p.services[name].env = append(p.services[name].env, "KMSD_API_CUSTODY="+value)
-	}
-}
-
 // testCompose brings the cluster up after an interrupted first attempt, uses it through HAProxy, and
-// brings it up again without the first node's data. It begins with api.custody set to socket.
+// brings it up again without the first node's data.
 func testCompose(t *testing.T, b builder, kmsd *image) {
 	p := newProject(t, b, kmsd)
-	p.setCustody("socket")
 	interrupted := p.services["bootstrap"].start(t)
 	await(t, "the first node's files", func() bool { return exists(p.volumes["kms1-data"], "node.json") })
 	interrupted.kill()

@@ -85,7 +85,7 @@ func StartWith(t testing.TB, size int, options Options) *Cluster {
 	c.Restart(first)
 	for range size - 1 {
 		var made struct{ Token string }
-		c.decode(c.Run("kmsd", "token", "create", "--json", "--endpoint", first.Endpoint), &made)
+		c.decode(c.onNode(first, "token", "create", "--json"), &made)
 		n := c.addNode(options)
 		c.onNode(n, "join", "--token", made.Token, first.clusterAddr)
 		c.Restart(n)

@@ -8,25 +8,21 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// addCustody shows each member's api.custody. Either value is a valid choice, but one member that accepts
-// the custody calls over the network defeats the setting of all others.
+// addCustody shows each member's api.custody. One member that accepts the custody calls over the network
+// defeats the setting of all others. kmsd dev has no such setting.
 func (e *examination) addCustody() {
+	const risk = ", so an administrator's access key can copy every key"
 	byMember := e.factsByMember()
-	anySocket := false
-	for _, facts := range byMember {
-		anySocket = anySocket || facts.Custody == admin.CustodySocket
-	}
-	const defeats = ", so an administrator's access key can copy every key, although other members have socket"
 	for _, n := range e.cluster.probes {
 		facts, known := byMember[n.MemberID]
-		result := doctor.Cluster.OK("api.custody is " + cmp.Or(facts.Custody, admin.CustodyNetwork))
+		result := doctor.Cluster.OK("api.custody is " + facts.Custody)
 		switch {
 		case !known:
 			continue
-		case anySocket && facts.Custody == "":
-			result = doctor.Cluster.Warn("this release has no api.custody"+defeats, nil, fixUpgrade)
-		case anySocket && facts.Custody != admin.CustodySocket:
-			result = doctor.Cluster.Warn(result.Text+defeats, nil, facts.Host.Fit(doctor.FixSettings)+"  # set api.custody to socket")
+		case facts.Custody == "":
+			result = doctor.Cluster.Warn("this release has no api.custody"+risk, nil, fixUpgrade)
+		case facts.Custody != admin.CustodySocket && facts.Host.Runs != doctor.InDev:
+			result = doctor.Cluster.Warn(result.Text+risk, nil, facts.Host.Fit(doctor.FixSettings)+"  # set api.custody to socket")
 		}
 		e.report.add(cmp.Or(n.Name, n.MemberID), result)
 	}

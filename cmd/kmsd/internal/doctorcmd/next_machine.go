@@ -90,7 +90,7 @@ func noNode(s *situation) *Step {
 		Notes: []string{
 			"If its disk is only not mounted, mount it instead.",
 			"If another machine still has its node, follow kmsd doctor there until it serves. Then join it.",
-			"On a machine without a configuration, add the other nodes' flags to kmsd setup, such as --api-custody.",
+			"On a machine without a configuration, add the other nodes' flags to kmsd setup, such as --api-name.",
 		},
 		Actions:  append([]doctor.Action{invite}, m.run(m.host.Join(cmp.Or(s.contact.Address, "MEMBER:9500")))...),
 		explains: ofOutage(), Then: runAgain + " Only if no machine has a node any more, add --gone all.",

@@ -2,7 +2,6 @@ package doctorcmd
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -56,8 +55,6 @@ func removeMember(s *situation, m *member, cause, note string) *Step {
 	}
 }
 
-func hasSocketCustody(m *member) bool { return answers(m) && m.facts.Custody == admin.CustodySocket }
-
 // twoVoters finishes the replacement of a node. Unlike a single voter, two are never intended.
 func twoVoters(s *situation) *Step {
 	var voters, candidates []admin.Member
@@ -85,9 +82,6 @@ func twoVoters(s *situation) *Step {
 		step.Actions = s.self.run(showPods)
 	default:
 		join := doctor.Host{}.Join(cmp.Or(s.leader().Address, "MEMBER:9500"))
-		if slices.ContainsFunc(s.members, hasSocketCustody) {
-			join += " --api-custody socket"
-		}
 		step.Notes = []string{"Give kmsd setup the same flags as on the other nodes, and add the node to the load balancer."}
 		step.Actions = append(s.self.run(s.self.host.Invite()), doctor.Action{On: "the new machine", Commands: []string{join}})
 	}

@@ -175,7 +175,9 @@ func (s *setupRun) writeConfig(context.Context) error {
 	if err != nil {
 		return err
 	}
-	defaults.Data = "" // always stated
+	// These two are always stated. After a rollback, a release with another default must still confine custody.
+	defaults.Data = ""
+	defaults.API.Custody = ""
 	text, err := yaml.MarshalWithOptions(settingsTree(&s.chosen, changedSettings(&s.chosen, defaults), plainValue), yaml.IndentSequence(true))
 	if err != nil {
 		return err
