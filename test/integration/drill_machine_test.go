@@ -81,7 +81,9 @@ var printedJoin = regexp.MustCompile(`(?m)^  (echo kmsd1\..*)$`)
 func (o *operator) install() {
 	first := o.newMachine()
 	o.asRoot(first, "for holder in ada bo cy; do age-keygen -o $holder.key; age-keygen -y $holder.key >$holder.pub; done")
-	out := o.mustRun(first, "sudo kmsd setup --init"+o.initFlags)
+	// The file belongs to the operator, and setup prints the secrets as the service's user.
+	out := o.mustRun(first, "umask 022; sudo kmsd setup --init"+o.initFlags+" >setup.txt && stat -c 'file mode %a' setup.txt && cat setup.txt")
+	wantText(o.t, out, "file mode 640")
 	o.saveSecrets(first, out)
 	o.handOver(first)
 	o.startNew(first)

@@ -49,6 +49,9 @@ func (o output) deliver(a *identity, credential map[string]string) error {
 }
 
 func (o output) print(a *identity, variables map[string]string) error {
+	if variables[secretAccessKey] != "" {
+		a.session.std.ProtectOutput()
+	}
 	if o.json {
 		return a.session.std.JSON(struct {
 			summary
@@ -64,6 +67,7 @@ func (o output) printInvitation(a *identity, credential map[string]string) error
 	i := *o.invitation
 	i.AccessKeyID = credential[accessKeyID]
 	i.SecretAccessKey = credential[secretAccessKey]
+	a.session.std.ProtectOutput()
 	if o.json {
 		return a.session.std.JSON(struct {
 			summary

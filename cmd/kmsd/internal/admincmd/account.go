@@ -54,6 +54,7 @@ func (c *accountCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 
 // printCredential prints the credential of a root user. done says what has changed, in case that fails.
 func printCredential(std *cli.Streams, format *cli.Format, key *admin.RootCredential, done string) (err error) {
+	std.ProtectOutput()
 	if format.JSON {
 		err = format.Answer(std, key)
 	} else {

@@ -55,6 +55,7 @@ func (c *tokenCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	expires := token.Expires.UTC().Format(time.RFC3339)
 	advice := "The token " + token.TokenID + " was created, and expires at " + expires + ". To get another, repeat the command"
+	std.ProtectOutput()
 	if c.JSON {
 		return cli.NotShown(c.Answer(std, token), "the token", advice)
 	}

@@ -96,6 +96,7 @@ func (c *xksCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 
 // printStoreCredential prints the credential of a key store.
 func printStoreCredential(std *cli.Streams, format *cli.Format, out *admin.KeyStoreCredential) error {
+	std.ProtectOutput()
 	if format.JSON {
 		return format.Answer(std, out)
 	}

@@ -41,6 +41,7 @@ func (c *Console) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return linkFailure(err)
 	}
+	std.ProtectOutput()
 	return c.PrintValue(std, "url", link)
 }
 

@@ -74,6 +74,7 @@ func (c *Credentials) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		std.PrintError(fmt.Errorf("warning: your session was not renewed, and ends at %s: %w\nTo sign in again: %s", s.Session.Expiration.Format(time.RFC3339), err, s.Command))
 	}
+	std.ProtectOutput()
 	return std.JSON(struct {
 		Version int
 		session

@@ -207,6 +207,9 @@ func (d *Dev) Announce(ctx context.Context, c *node.DevCluster, std *cli.Streams
 			return fmt.Errorf("writing the environment file: %w", err)
 		}
 	}
+	if !c.Root.IsPublic() {
+		std.ProtectOutput()
+	}
 	if d.JSON {
 		values := map[string]string{}
 		for _, variable := range d.variables(c) {

@@ -174,6 +174,7 @@ func (c *Init) announce(std *cli.Streams, f *InitResult) error {
 	if c.JSON {
 		show = func(std *cli.Streams, f *InitResult) error { return std.JSON(f) }
 	}
+	std.ProtectOutput()
 	if err := show(std, f); err != nil {
 		return fmt.Errorf("printing the credentials: %w", err)
 	}

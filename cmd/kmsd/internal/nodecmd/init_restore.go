@@ -78,10 +78,11 @@ func (c *Init) restore(ctx context.Context, std *cli.Streams) error {
 	}
 	defer fmt.Fprintln(std.Err, "\nWARNING: "+restoreWarning(b)+".") // the last thing on the screen
 	out.SealShares = config.TakeShares(sealer)
-	err = c.announceRestored(std, out)
 	if len(out.SealShares) == 0 {
-		return err
+		return c.announceRestored(std, out)
 	}
+	std.ProtectOutput()
+	err = c.announceRestored(std, out)
 	return cli.NotShown(err, "the shares of the seal", "The restored node cannot start without them. Remove "+c.Config.Data+" and run kmsd init again")
 }
 

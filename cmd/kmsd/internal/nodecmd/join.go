@@ -89,6 +89,7 @@ func (c *Join) joinWith(ctx context.Context, std *cli.Streams, sealer seal.Seale
 	})
 	out := JoinResult{c.Config.Data, config.TakeShares(sealer)}
 	if out.SealShares != nil {
+		std.ProtectOutput()
 		advice := "This node cannot start without them. Remove " + c.Config.Data + ", and join again with a new token"
 		err = errors.Join(err, cli.NotShown(c.show(std, out), "the shares of the seal", advice))
 	} else if err == nil {

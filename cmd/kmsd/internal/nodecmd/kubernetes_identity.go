@@ -68,6 +68,7 @@ func (c *kubernetesCredential) Run(ctx context.Context, std *cli.Streams) error 
 	if err != nil {
 		return fmt.Errorf("decrypting the key root-credential of the cluster's ConfigMap, from standard input: %w", err)
 	}
+	std.ProtectOutput()
 	if c.JSON {
 		return printCredentialJSON(std, string(text))
 	}

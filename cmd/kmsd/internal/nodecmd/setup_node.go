@@ -70,7 +70,7 @@ func (s *setupRun) checkSettings(ctx context.Context) error {
 	})
 }
 
-const lostFirstSecrets = "If you lost the secrets of the first run, replace them with sudo kmsd root-credential reset and sudo kmsd rotate-recovery,\n" +
+const lostFirstSecrets = "If you lost the secrets of the first run, replace them with sudo kmsd root-credential reset and sudo kmsd rotate-recovery --keep-root,\n" +
 	"which needs --holder to split the new identity."
 
 // createNode creates or joins a cluster unless the data directory has a node, and records the cluster's ID.
@@ -85,6 +85,7 @@ func (s *setupRun) createNode(ctx context.Context) (err error) {
 		}
 		return s.recordCluster()
 	}
+	s.std.ProtectOutput() // now, because the secrets are printed as the service's user, who does not own the file
 	var recovery *backupfile.Recovery
 	if s.Init && s.backup == nil {
 		// The service's user may be unable to write to --shares-dir, and must not own the shares.

@@ -14,6 +14,7 @@ import (
 // reseal seals the root key under the TPM and a spare seal again, using whichever of them still works.
 // That one keeps working at every point, so an interrupted run can be repeated.
 func (s *setupRun) reseal(ctx context.Context) error {
+	s.std.ProtectOutput() // as in createNode
 	why := s.unsealWithTPM(ctx)
 	if why == nil {
 		return s.replaceSpare(ctx)
