@@ -22,7 +22,7 @@ func (c *crashes) ofRollback(t *testing.T) {
 		m.env = []string{fastElections, at.kill()}
 		m.launch()
 		m.awaitReady()
-		restore := []string{"restore", path, "--recovery-identity", f.identity(), "--yes"}
+		restore := []string{"restore", path, "--recovery-identity", f.identity(), "--yes", "--remove-newer"}
 		if r := runOnce(t, binary, nil, append(restore, "--data", m.data)...); r.code == 0 {
 			t.Errorf("the restore has succeeded at a node that was killed")
 		}

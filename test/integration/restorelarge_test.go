@@ -103,7 +103,7 @@ func TestRestoreOfManyKeys(t *testing.T) {
 		t.Errorf("a key from before the restore is %s", got)
 	}
 
-	plain := restore(path)
+	plain := restore(path, "--remove-newer")
 	removed := map[string]bool{}
 	for _, c := range plain.Changes {
 		removed[c.Name[strings.LastIndex(c.Name, "/")+1:]] = c.Change == "removed" && c.Type == "key"

@@ -47,7 +47,7 @@ func TestRestoreOfValues(t *testing.T) {
 
 	wantText(t, restore(old, "--keep-newer"), "Kept", "secret version ", ":parameter/standard")
 	wantNewer(c)
-	wantText(t, restore(old), "VALUES ARE LOST", "secret version ", ":parameter/standard")
+	wantText(t, restore(old, "--remove-newer"), "VALUES ARE LOST", "secret version ", ":parameter/standard")
 	c.wantSecret("db", "value-1")
 
 	clone := newDeployment(t)

@@ -273,12 +273,12 @@ func (c *largeCluster) restoreKey() {
 func (c *largeCluster) restoreAndUndo() {
 	b := c.backedUp()
 	c.addKey()
-	c.restoreAll("restore", b)
+	c.restoreAll("restore", b, "--remove-newer")
 	saved, err := filepath.Glob(filepath.Join(c.dir, "before-restore-*.backup"))
 	if err != nil || len(saved) != 1 {
 		c.t.Fatalf("want one undo file, got %v, %v", saved, err)
 	}
-	c.restoreAll("undo", &largeBackup{saved[0], c.keys, c.ledger})
+	c.restoreAll("undo", &largeBackup{saved[0], c.keys, c.ledger}, "--remove-newer")
 	c.restoreAll("restore --keep-newer", &largeBackup{b.path, c.keys, b.ledger}, "--keep-newer")
 	for _, newer := range c.ledger[len(b.ledger):] {
 		_, err = c.kms(c.members[0]).EnableKey(c.t.Context(), &kms.EnableKeyInput{KeyId: &newer.arn})

@@ -21,6 +21,7 @@ type Restore struct {
 	Missing          bool     `help:"Restore all keys, key material and values that the cluster lacks and has not destroyed. Nothing is removed. The exit code is 1 if anything was skipped or refused."`
 	IncludeUndecided bool     `help:"With --missing, also restore the items that may have been destroyed on purpose. --yes alone skips them."`
 	KeepNewer        bool     `help:"Keep the keys, key material, secrets, parameters, their versions and the KMIP objects that are newer than the backup, so that no ciphertext or value is lost. Such keys are disabled. Recommended."`
+	RemoveNewer      bool     `help:"Remove what --keep-newer would keep, as after a theft. Data encrypted under the removed keys can no longer be decrypted. A rollback that has anything to remove needs one of the two flags, or asks."`
 	UndoDir          string   `placeholder:"DIR" help:"Where a rollback saves the current state. Default: beside the backup or the data directory."`
 	Key              selector `placeholder:"KEY" help:"Restore only this key or its lost material, given by its ARN, ID or alias in the backup. Without this flag, --resource or --missing, the whole cluster is rolled back."`
 	Resource         selector `placeholder:"ARN" help:"Restore only this secret, parameter or KMIP object, or its lost versions, given by its ARN, name or KMIP identifier in the backup."`
@@ -55,6 +56,8 @@ func (c *Restore) Validate() error {
 	switch {
 	case len(c.RecoveryIdentity) == 0 && c.Seal == "":
 		return errNoKeys
+	case c.RemoveNewer && (single || c.Missing || c.KeepNewer):
+		return errors.New("--remove-newer applies only to a rollback, and cannot be combined with --keep-newer, --key, --resource or --missing")
 	case c.Missing && (single || c.KeepNewer):
 		return errors.New("--missing cannot be combined with --key, --resource or --keep-newer")
 	case c.IncludeUndecided && !c.Missing:

@@ -196,7 +196,7 @@ func (r *RestoreResult) plan(live, b *backupfile.Backup) (err error) {
 	r.NewRecipients, _ = splitRecipients(live, b)
 	r.Changes, err = live.Machine.Snapshot().PlanRestore(b.Machine.Snapshot(), r.KeepNewer)
 	if refusal, ok := errors.AsType[*kms.Error](err); ok {
-		return &cli.ExitError{Code: cli.ExitRefused, Err: fmt.Errorf("%s Restore without --keep-newer, or choose another backup", refusal.Message)}
+		return &cli.ExitError{Code: cli.ExitRefused, Err: fmt.Errorf("%s Restore with --remove-newer instead, or choose another backup", refusal.Message)}
 	}
 	if r.Changes == nil {
 		r.Changes = []fsm.Change{}

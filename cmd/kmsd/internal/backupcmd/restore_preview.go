@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -17,7 +16,7 @@ import (
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
-// confirm prints what the restore changes and, without --yes, asks. The answer "keep" turns
+// confirm prints what the restore changes and asks, unless the flags have decided. The answer "keep" turns
 // --keep-newer on.
 func (c *Restore) confirm(ctx context.Context, std *cli.Streams, r *RestoreResult, a *adviser) error {
 	w := std.Err
@@ -33,25 +32,36 @@ func (c *Restore) confirm(ctx context.Context, std *cli.Streams, r *RestoreResul
 		}
 		return a.printNewRecipients(w)
 	}
-	if err := preview(); err != nil || c.Yes {
+	if err := preview(); err != nil {
 		return err
 	}
-	question := "Continue? Type yes: "
-	if !r.KeepNewer && slices.ContainsFunc(r.Changes, func(c fsm.Change) bool { return lossOf(&c) != noLoss }) {
-		question = "Type keep to restore but keep the newer keys, key material and values (as --keep-newer; recommended, except after a theft),\nor yes to remove them: "
+	loses := slices.ContainsFunc(r.Changes, func(c fsm.Change) bool { return lossOf(&c) != noLoss })
+	if !loses || c.KeepNewer || c.RemoveNewer {
+		return c.Ask(std, "This rolls back the whole cluster.")
 	}
-	answer, err := std.Prompt(ctx, question)
+	keep, err := c.askAboutNewer(ctx, std)
+	if err != nil || !keep {
+		return err
+	}
+	r.KeepNewer = true
+	return preview()
+}
+
+// askAboutNewer accepts only a choice by name. Removing loses keys, but after a theft, keeping leaves the thief's values current.
+func (c *Restore) askAboutNewer(ctx context.Context, std *cli.Streams) (keep bool, err error) {
+	const flags = "Pass --keep-newer (recommended, except after a theft) or --remove-newer"
+	if c.Yes {
+		return false, cli.Usagef("nothing was done, because the rollback would remove newer keys or values, and --yes does not decide that.\n%s", flags)
+	}
+	answer, err := std.Prompt(ctx, "Type keep to restore but keep the newer keys, key material and values (recommended, except after a theft),\n"+
+		"or remove to restore and remove them: ")
 	if err != nil {
-		return err
+		return false, err
 	}
-	switch answer {
-	case "yes":
-		return nil
-	case "keep":
-		r.KeepNewer = true
-		return preview()
+	if answer != "keep" && answer != "remove" {
+		return false, cli.Usagef("not confirmed, nothing was done: answer keep or remove.\n%s", flags)
 	}
-	return &cli.ExitError{Code: cli.ExitUsage, Err: errors.New("not confirmed, nothing was done: answer yes, or pass --yes")}
+	return answer == "keep", nil
 }
 
 // A loss is what a change destroys.

@@ -46,7 +46,7 @@ func TestKMIPObjectsAreListedBackedUpAndRestored(t *testing.T) {
 
 		n.must("restore", backup, "--recovery-identity", identity, "--keep-newer", "--yes", "--data", n.data)
 		time.Sleep(time.Second) // undo files are named by the time
-		n.must("restore", backup, "--recovery-identity", identity, "--yes", "--data", n.data)
+		n.must("restore", backup, "--recovery-identity", identity, "--remove-newer", "--yes", "--data", n.data)
 		undo, _ := filepath.Glob(filepath.Join(n.dir, "before-restore-*"))
 		wantOutput(n.must("restore", slices.Max(undo), "--recovery-identity", identity, "--resource=newer", "--compromised=no", "--data", n.data),
 			newer+` was restored.\nIts state is Active`)

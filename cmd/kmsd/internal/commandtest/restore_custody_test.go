@@ -34,7 +34,7 @@ type custodyNode struct {
 func newCustodyNode(t *testing.T) *custodyNode {
 	n := &custodyNode{forkNode: &forkNode{testNode: newSimulatedNode(t)}}
 	n.init("--account", "111122223333")
-	n.serve("--api-custody", "socket")
+	n.serve()
 	n.asRoot()
 	n.identity = testtext.WriteFile(n.t, n.created.RecoveryIdentity)
 	n.caller = kept.Credential{AccessKeyID: n.created.AccessKeyID, SecretAccessKey: n.created.SecretAccessKey}
@@ -42,7 +42,7 @@ func newCustodyNode(t *testing.T) *custodyNode {
 	older := n.backup("older")
 	n.key, n.secret = n.newKey(), n.putSecret("CreateSecret", "lost", "v")
 	n.file = n.backup("newer")
-	n.succeed(n.remoteRestore(older, n.identity)...)
+	n.succeed(n.remoteRestore(older, n.identity, "--remove-newer")...)
 	return n
 }
 

@@ -89,7 +89,7 @@ func TestWhatARollbackLeftBehindIsNotAdvised(t *testing.T) {
 		older := n.backup("older.backup")
 		key := n.newKey()
 		time.Sleep(time.Second)
-		n.succeed(n.withKeys("restore", older, "--yes")...)
+		n.succeed(n.withKeys("restore", older, "--remove-newer", "--yes")...)
 		out := n.expect(cli.ExitFailed, n.withKeys("backup", "compare", filepath.Dir(older)), "/before-restore-", key, "was rolled back")
 		if strings.Contains(out, "Next, on") {
 			t.Errorf("the comparison of the undo file has a next step:\n%s", out)
