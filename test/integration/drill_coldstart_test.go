@@ -125,7 +125,7 @@ func TestDrillRunAsRoot(t *testing.T) {
 	for _, args := range [][]string{
 		{"seal", "change", "--to", "file:" + m.seal, "--to", spare},
 		{"config", "check", "--seal", spare},
-		{"seal", "change", "--seal", spare, "--to", "file:" + m.seal},
+		{"seal", "change", "--seal", spare, "--to", "file:" + m.seal, "--no-spare"},
 	} {
 		r := m.run(args...)
 		f.ok(r)

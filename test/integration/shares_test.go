@@ -80,7 +80,7 @@ func TestSharedSeal(t *testing.T) {
 	m.launch()
 	m.awaitReady()
 	must(t, "removing the key file", 0, os.Remove(spare))
-	code, said = m.typed("", "seal", "change", "--to", "shamir:2of2")
+	code, said = m.typed("", "seal", "change", "--to", "shamir:2of2", "--no-spare")
 	if code != 0 {
 		t.Fatalf("kmsd seal change exited with %d and %q", code, said)
 	}

@@ -125,7 +125,7 @@ func TestSealUnderOwnKey(t *testing.T) {
 		n.wantColdStart()
 		delete(n.env, "KMSD_SEAL_SPARE")
 
-		n.changeSeal(own, "--seal-under-own-key")
+		n.changeSeal(own, "--seal-under-own-key", "--no-spare")
 		n.restartServer()
 		n.wantStartWarning(says)
 		n.examine().want("warning seal .*" + says + ".*kmsd seal change")
@@ -252,7 +252,7 @@ func TestLostSealIsReplacedFromBackup(t *testing.T) {
 	})
 }
 
-func TestReplacingASealWarnsOfADroppedSpare(t *testing.T) {
+func TestReplacingALostSealDropsNoSpare(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newSimulatedNode(t)
@@ -262,7 +262,7 @@ func TestReplacingASealWarnsOfADroppedSpare(t *testing.T) {
 		n.serve()
 		backup := n.backupFlags()
 		n.stop()
-		n.wantExit(cli.ExitOK, "had a spare seal", append([]string{"seal", "change", "--to", n.keyFileSeal("new.key")}, backup...)...)
+		n.wantExit(cli.ExitUsage, "has a spare seal", append([]string{"seal", "change", "--to", n.keyFileSeal("new.key")}, backup...)...)
 		n.changeSeal(n.keyFileSeal("new.key"), append(backup, "--to", spare)...)
 		n.serve()
 		n.wantExit(cli.ExitOK, "", "config", "check", "--seal", spare)

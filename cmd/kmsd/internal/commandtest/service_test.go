@@ -145,7 +145,7 @@ func TestSealChangeCreatesTheServicesKeyFile(t *testing.T) {
 		if owner(key+".2") != service || owner(spare) != 0 {
 			t.Errorf("the key file belongs to %d, and the spare to %d", owner(key+".2"), owner(spare))
 		}
-		n.wantExit(cli.ExitOK, "sudo chown 54321 "+spare, "seal", "change", "--seal", "file:"+spare, "--to", "file:"+spare)
+		n.wantExit(cli.ExitOK, "sudo chown 54321 "+spare, "seal", "change", "--seal", "file:"+spare, "--to", "file:"+spare, "--no-spare")
 		hidden := filepath.Join(n.dir, "hidden", "seal.key")
 		mustWork(t, os.Mkdir(filepath.Dir(hidden), 0o700))
 		n.wantExit(cli.ExitOK, "sudo chown 54321 "+hidden, "seal", "change", "--seal", "file:"+spare, "--to", "file:"+hidden)

@@ -18,6 +18,7 @@ import (
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/sys/ownersocket"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/internal/version"
 )
 
@@ -29,9 +30,10 @@ type Seal struct {
 // sealChangeCmd is "kmsd seal change".
 type sealChangeCmd struct {
 	cli.ConfigFile
-	Config config.Config `embed:""`
-	To     []string      `required:"" sep:"none" placeholder:"KIND:…" help:"The new seal, in the format of the seal setting. Repeat the flag to add a spare seal; either one can unseal the node."`
-	JSON   bool          `help:"Print JSON."`
+	Config  config.Config `embed:""`
+	To      []string      `required:"" sep:"none" placeholder:"KIND:…" help:"The new seal, in the format of the seal setting. Repeat the flag to add a spare seal; either one can unseal the node."`
+	NoSpare bool          `help:"Drop the node's spare seal. Without this flag, a node that has one needs a second --to."`
+	JSON    bool          `help:"Print JSON."`
 
 	FromBackup []string `sep:"none" placeholder:"FILE|DIR|URL" help:"Replace the lost seal of a stopped node: take the root key from this backup, or from any in a directory or in s3://BUCKET/PREFIX. The node keeps its own, newer state. Requires --recovery-identity."`
 	backupfile.RecoveryFlags
@@ -50,6 +52,9 @@ func (c *sealChangeCmd) Validate() error {
 	if err != nil {
 		return err
 	}
+	if c.NoSpare && len(to) > 1 {
+		return errors.New("--no-spare cannot be used with a second --to, which is a spare seal")
+	}
 	return errors.Join(to.Validate(c.Config.Data), c.Config.Finalize())
 }
 
@@ -66,21 +71,36 @@ type SealChangeResult struct {
 
 // Run reseals the root key with the new seals.
 func (c *sealChangeCmd) Run(ctx context.Context, std *cli.Streams) error {
+	if err := c.checkSpare(); err != nil {
+		return err
+	}
 	service := machine.FindService(std, c.ConfigFile.Config, c.Config.Data, machine.Repairer)
 	service.Apply(ctx, &c.Config, c.To...)
 	out, err := c.change(ctx, std, service)
 	if err != nil {
 		return fmt.Errorf("changing the seal: %w", err)
 	}
-	err = c.show(std, *out)
 	if len(out.SealShares) == 0 {
-		return err
+		return c.show(std, *out)
 	}
+	std.ProtectOutput()
 	advice := "The root key was resealed, but nobody has these shares. Leave the configuration as it is, and repeat the command"
 	if len(c.FromBackup) == 0 { // for a stopped node, the command would ask for the lost shares first
 		advice += " while the node runs with its old seal"
 	}
-	return cli.NotShown(err, "the shares of the new seal", advice)
+	return cli.NotShown(c.show(std, *out), "the shares of the new seal", advice)
+}
+
+// checkSpare refuses to drop a spare seal unasked. Keeping it unasked would be wrong too, because it may be the stolen one.
+func (c *sealChangeCmd) checkSpare() error {
+	if c.NoSpare || len(c.To) >= cluster.SealCount(c.Config.Data) {
+		return nil
+	}
+	keep := "To have one, name it with a second --to, such as: --to passphrase:/dev/tty"
+	if c.Config.SealSpare != "" && c.Config.SealSpare != c.To[0] {
+		keep = "To keep it, add: --to " + safetext.ShellWord(c.Config.SealSpare)
+	}
+	return cli.Usagef("nothing was done, because the node has a spare seal and would have none.\n%s\nTo drop it, add: --no-spare", keep)
 }
 
 // show prints the new settings. It omits a spare seal that needs interactive input, because a node
@@ -128,7 +148,6 @@ func (c *sealChangeCmd) change(ctx context.Context, std *cli.Streams, service *m
 		names = append(names, out.Spare)
 	}
 	var to seal.Sealer
-	losesSpare := len(seals) < cluster.SealCount(c.Config.Data)
 	changer := sealChanger{machine.NodeOwner(c.Config.Data), seals}
 	openNew := changer.opener(seals, func() (_ seal.Sealer, err error) {
 		to, err = c.Config.NewSeals(ctx, names, stateReader(std, &c.Config))
@@ -149,9 +168,6 @@ func (c *sealChangeCmd) change(ctx context.Context, std *cli.Streams, service *m
 	}
 	if err == nil {
 		changer.warnOfUnreadableKey(std)
-	}
-	if err == nil && losesSpare {
-		fmt.Fprintln(std.Err, "Warning: the node had a spare seal, and will have none. To keep one, run this command again with a second --to.")
 	}
 	return out, err
 }

@@ -1,0 +1,41 @@
+package commandtest
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"testing"
+
+	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+)
+
+func TestSealChangeDropsASpareOnlyOnRequest(t *testing.T) {
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		first, spare, next := n.keyFileSeal("first.key"), n.keyFileSeal("spare.key"), n.keyFileSeal("next.key")
+		change := func(args ...string) result {
+			return n.run(append([]string{"seal", "change", "--config", n.config}, args...)...)
+		}
+		wantSeals := func(want int) {
+			t.Helper()
+			if got := cluster.SealCount(n.data); got != want {
+				t.Fatalf("the node has %d seals, want %d", got, want)
+			}
+		}
+		n.wantPrinted(change("--to", first), cli.ExitOK, "was resealed") // it has no spare yet
+		n.wantPrinted(change("--to", first, "--to", spare, "--no-spare"), cli.ExitUsage, "cannot be used with a second --to")
+		n.wantPrinted(change("--to", first, "--to", spare), cli.ExitOK, "was resealed")
+
+		before := n.digest(filepath.Join(n.data, "seal"))
+		n.wantPrinted(change("--to", next), cli.ExitUsage, "(?s)has a spare seal.*second --to.*--no-spare")
+		n.wantPrinted(change("--to", next, "--seal-spare", spare), cli.ExitUsage, "To keep it, add: --to "+regexp.QuoteMeta(spare))
+		if _, err := os.Stat(filepath.Join(n.dir, "next.key")); err == nil || n.digest(filepath.Join(n.data, "seal")) != before {
+			t.Error("a refused change has written a file")
+		}
+
+		n.wantPrinted(change("--to", next, "--to", spare), cli.ExitOK, "was resealed")
+		wantSeals(2)
+		n.wantPrinted(change("--to", next, "--no-spare"), cli.ExitOK, "was resealed")
+		wantSeals(1)
+	})
+}
