@@ -59,8 +59,8 @@ func OldRecipientsWarning(meta *fsm.Cluster) string {
 		origin += " of " + time.UnixMilli(meta.RecipientsFrom).UTC().Format(time.RFC3339)
 	}
 	return "if you retired a backup recipient after " + origin + ", it is wrong to confirm the present ones, " +
-		"because the RETIRED recovery identity opens new backups: pass only the valid public keys to kmsd backup recipients, " +
-		"or run kmsd rotate-recovery, with --holder if the identity is split, and remove any retired recipient that it keeps. " +
-		"Then run kmsd rotate-root. If you retired none, confirm them with the command that kmsd doctor prints. " +
+		"because the RETIRED recovery identity opens new backups: pass only the valid public keys to kmsd backup recipients --rotate-root, " +
+		"or run kmsd rotate-recovery --rotate-root, with --holder if the identity is split, and remove any retired recipient that it keeps. " +
+		"If you retired none, confirm them with the command that kmsd doctor prints. " +
 		"Backups are encrypted to " + strings.Join(meta.BackupRecipients(), " and ")
 }

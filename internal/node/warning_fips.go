@@ -35,6 +35,6 @@ func recipientWarnings(recipients []string) []warning {
 	if !slices.Contains(recipients, emptyRecipient) {
 		return nil
 	}
-	invalid := doctor.WarnRecipients.New("no backup can be made, because the recovery recipient is invalid: run kmsd rotate-recovery")
-	return []warning{withFix(invalid, doctor.FixRecovery)}
+	invalid := doctor.WarnRecipients.New("no backup can be made, because the recovery recipient is invalid: run kmsd rotate-recovery --keep-root")
+	return []warning{withFix(invalid, doctor.FixRecovery+" --keep-root")}
 }

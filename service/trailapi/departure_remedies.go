@@ -81,10 +81,10 @@ const (
 	remedyRootKey = "They know a root access key. Run sudo kmsd account reset-root ACCOUNT on a node"
 	remedyBackup  = "They have a backup. With the identity of any recipient that it was encrypted to, even one removed since, " +
 		"they have every key. If so, respond as to a compromised node"
-	remedyRecovery = "They chose the recovery identity. Run sudo kmsd rotate-recovery on a node, " +
+	remedyRecovery = "They chose the recovery identity. Run sudo kmsd rotate-recovery --rotate-root on a node, " +
 		"with --holder for each share if you split the identity" + afterRecipient
-	remedyRecipients = "They chose who can decrypt backups. Run sudo kmsd backup recipients on a node with only your own public keys" + afterRecipient
-	afterRecipient   = ", and then kmsd rotate-root. If they can have obtained a backup meanwhile, respond as to a compromised node"
+	remedyRecipients = "They chose who can decrypt backups. Run sudo kmsd backup recipients --rotate-root on a node with only your own public keys" + afterRecipient
+	afterRecipient   = ". If they can have obtained a backup meanwhile, respond as to a compromised node"
 )
 
 // These remedies depend on more than the operation.

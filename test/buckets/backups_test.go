@@ -88,7 +88,7 @@ func newBackupSite(t *testing.T, endpoint string) *backupSite {
 	identity, err := age.GenerateX25519Identity()
 	must(t, err)
 	must(t, os.WriteFile(s.identity, []byte(identity.String()), 0o600))
-	s.kms.Run("kmsd", "backup", "recipients", "--yes", "--endpoint", s.kms.Nodes[0].Endpoint, identity.Recipient().String())
+	s.kms.Run("kmsd", "backup", "recipients", "--yes", "--keep-root", "--data", s.kms.Nodes[0].DataDir, identity.Recipient().String())
 	return s
 }
 

@@ -100,10 +100,14 @@ type theft struct {
 	before map[string]string
 }
 
-// installWithCustody follows the installation guide with a value of api.custody, and more flags for kms1.
+// installWithCustody follows the installation guide with more flags for kms1. socket is the default, and needs no flag.
 func installWithCustody(t *testing.T, s *site, custody, flags string) {
 	t.Helper()
-	s.shown["--api-custody socket"] = "--drain 100ms --oidc-networks 127.0.0.0/8 --api-custody " + custody
+	shared := "--drain 100ms --oidc-networks 127.0.0.0/8"
+	if custody != "socket" {
+		shared += " --api-custody " + custody
+	}
+	s.shown["--api-name "] = shared + " --api-name "
 	s.shown["--init "] = "--init " + flags + " "
 	install := openDocument(t, manual.Install)
 	for _, section := range []string{prepareHost, initFirstNode, joinOtherNodes, setUpAdmin} {

@@ -14,8 +14,8 @@ for name in offline ada bo cy; do
 	age-keygen -y $name.key >$name.pub
 done
 grep -q '^age1pq1' offline.pub
-kmsd backup recipients --yes "$(cat offline.pub)" --endpoint "$NODE" >&2
-kmsd rotate-recovery --holder ada.pub --holder bo.pub --holder cy.pub --threshold 2 --shares-dir shares --endpoint "$NODE" >&2
+kmsd backup recipients --yes --keep-root "$(cat offline.pub)" --data "$DATA" >&2
+kmsd rotate-recovery --holder ada.pub --holder bo.pub --holder cy.pub --threshold 2 --shares-dir shares --rotate-root --data "$DATA" >&2
 kmsd key create orders >&2
 echo hello | kmsd encrypt --raw --key orders -o ciphertext
 kmsd backup create -o backup --endpoint "$NODE" >&2
@@ -30,6 +30,6 @@ func TestReaderCombinesHybridShares(t *testing.T) {
 	c := realcluster.Start(t, 1)
 	script := c.Command("sh", "-c", hybridShares)
 	script.Dir = t.TempDir()
-	script.Env = c.Env("NODE="+c.Nodes[0].Endpoint, "READER="+manual.Path(t, "examples/read-backup/read_backup.py"))
+	script.Env = c.Env("NODE="+c.Nodes[0].Endpoint, "DATA="+c.Nodes[0].DataDir, "READER="+manual.Path(t, "examples/read-backup/read_backup.py"))
 	wantBytes(t, "the plaintext", succeed(t, script, nil), []byte("hello\n"))
 }

@@ -33,7 +33,7 @@ func (c *chaos) enableBackups() error {
 	c.f.root.RecoveryIdentity = identity.String()
 	c.f.root.AccessKeyID, c.f.root.SecretAccessKey = c.root.AccessKeyID, c.root.SecretAccessKey
 	c.identity = c.f.identity()
-	_, err = c.hosts[0].ask("backup", "recipients", "--yes", identity.Recipient().String())
+	_, err = c.hosts[0].ask("backup", "recipients", "--yes", "--keep-root", identity.Recipient().String())
 	return err
 }
 

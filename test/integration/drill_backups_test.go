@@ -58,7 +58,7 @@ func TestDrillBackupsDeletedAndIdentityLost(t *testing.T) {
 	f.awaitBackupOf(dir, ledger)
 
 	var rotated struct{ RecoveryIdentity string }
-	f.json(f.leader().admin("rotate-recovery", "--json"), &rotated)
+	f.json(f.leader().admin("rotate-recovery", "--keep-root", "--json"), &rotated)
 	f.root.RecoveryIdentity = rotated.RecoveryIdentity
 	f.restartWith()
 	f.awaitNothingUnbacked()

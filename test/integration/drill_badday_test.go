@@ -29,7 +29,7 @@ type badDay struct {
 
 const listsKeys = `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"kms:ListKeys","Resource":"*"}}`
 
-// startBadDay installs three nodes, with the api.custody that refuses the most. They share a backup.dir.
+// startBadDay installs three nodes that share a backup.dir.
 func startBadDay(t *testing.T, choose func(*operator) installation, backsUp bool) *badDay {
 	t.Parallel()
 	d := &badDay{operator: operator{deployment: newDeployment(t)}, backsUp: backsUp}
@@ -40,7 +40,7 @@ func startBadDay(t *testing.T, choose func(*operator) installation, backsUp bool
 	if backsUp {
 		within = "1m"
 	}
-	d.flags = append(d.flags, "--api-custody socket", "--backup-within "+within, "--seal-on-same-disk", "--drain 300ms")
+	d.flags = append(d.flags, "--backup-within "+within, "--seal-on-same-disk", "--drain 300ms")
 	d.install()
 	d.n1, d.n2, d.n3 = d.members[0], d.members[1], d.members[2]
 	d.startApplication()
@@ -262,7 +262,7 @@ func TestDrillDoctorReplacedDisk(t *testing.T) {
 
 		d.n3.crash()
 		d.lose(d.n3)
-		d.wantRepaired(d.n1, "--gone nodes", "sudo kmsd token create", "n4$ sudo kmsd setup --join", "--api-custody socket")
+		d.wantRepaired(d.n1, "--gone nodes", "sudo kmsd token create", "n4$ sudo kmsd setup --join")
 		d.wantFailureTolerated(d.n2)
 		if strings.Contains(d.saw, "although it runs") {
 			d.t.Error("kmsd doctor has blamed the firewall for a crash")

@@ -107,13 +107,13 @@ func (c *crashes) ofNewRecovery(t *testing.T) {
 	m := f.members[0]
 	const at hit = "recovery identity printed;;1"
 	env := []string{"KMSD_CONFIG=" + m.config, "AWS_ACCESS_KEY_ID=" + f.root.AccessKeyID, "AWS_SECRET_ACCESS_KEY=" + f.root.SecretAccessKey}
-	r := runOnce(t, m.program, append(env, at.kill()), "rotate-recovery")
+	r := runOnce(t, m.program, append(env, at.kill()), "rotate-recovery", "--rotate-root")
 	f.checkKilled(r, at)
 	c.add(at)
 	if !strings.Contains(r.stdout, "AGE-SECRET-KEY-1") {
 		t.Errorf("it has printed %q", r.stdout)
 	}
 	f.backup(m, "old")
-	f.json(m.admin("rotate-recovery", "--json"), &f.root)
+	f.json(m.admin("rotate-recovery", "--keep-root", "--json"), &f.root)
 	f.backup(m, "new")
 }

@@ -25,7 +25,7 @@ func TestFIPSOnlyCreatesNothing(t *testing.T) {
 		{"setup", "--init", "--nodes", "1", "--no-start", "--user", me.Username, "--unit-dir", m.dir},
 		{"join", "--token", f.token(), f.members[0].cluster},
 		{"kubernetes", "identity", identity},
-		{"rotate-recovery", "--data", f.members[0].data},
+		{"rotate-recovery", "--keep-root", "--data", f.members[0].data},
 	} {
 		if r := m.run(args...); r.code == 0 || r.stdout != "" || !strings.Contains(r.stderr, fipsOnly) {
 			t.Errorf("%s: got %+v", args[0], r)

@@ -115,7 +115,7 @@ func (f *deployment) splitRecovery() (shares [][]byte) {
 		return out
 	}
 	holders := []string{"ada", "bo", "cy"}
-	args := []string{"rotate-recovery", "--threshold", "2", "--shares-dir", filepath.Join(dir, "shares")}
+	args := []string{"rotate-recovery", "--keep-root", "--threshold", "2", "--shares-dir", filepath.Join(dir, "shares")}
 	for _, holder := range holders {
 		output("age-keygen", "-o", holder+".key")
 		public := filepath.Join(dir, holder+".pub")

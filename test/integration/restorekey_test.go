@@ -91,7 +91,7 @@ func TestRestoreAcrossRotateRecovery(t *testing.T) {
 	path, _ := f.backup(m, "old.backup")
 	old := filepath.Join(f.dir, "old.txt")
 	must(t, "keeping the old identity", 0, os.Rename(f.identity(), old))
-	r := m.admin("rotate-recovery", "--json")
+	r := m.admin("rotate-recovery", "--keep-root", "--json")
 	f.ok(r)
 	var made struct{ RecoveryIdentity, RecoveryRecipient string }
 	must(t, "reading the new identity", 0, json.Unmarshal([]byte(r.stdout), &made))
@@ -129,7 +129,7 @@ func TestClusterFromBackupWarnsOfItsRecipients(t *testing.T) {
 	f.restored(old, path)
 	m := f.members[0]
 	wantText(t, m.local("status").stdout, warning)
-	f.ok(m.admin("rotate-recovery"))
+	f.ok(m.admin("rotate-recovery", "--rotate-root"))
 	if out := m.local("status").stdout; strings.Contains(out, warning) {
 		t.Errorf("status still warns:\n%s", out)
 	}

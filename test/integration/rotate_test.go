@@ -137,7 +137,7 @@ func TestRotateRecovery(t *testing.T) {
 	was := f.identity()
 	kept := filepath.Join(f.dir, "old.txt")
 	must(t, "keeping the old identity", 0, os.Rename(was, kept))
-	r := m.admin("rotate-recovery", "--json")
+	r := m.admin("rotate-recovery", "--keep-root", "--json")
 	f.ok(r)
 	var made struct{ RecoveryIdentity, RecoveryRecipient string }
 	must(t, "reading the new identity", 0, json.Unmarshal([]byte(r.stdout), &made))
@@ -149,10 +149,10 @@ func TestRotateRecovery(t *testing.T) {
 		}
 	}
 	f.ok(runCommand(t, nil, "backup", "verify", old, "--recovery-identity", kept))
-	if r := m.admin("rotate-recovery"); r.code != 0 || !strings.Contains(r.stdout, "  recovery identity   AGE-SECRET-KEY-1") {
+	if r := m.admin("rotate-recovery", "--keep-root"); r.code != 0 || !strings.Contains(r.stdout, "  recovery identity   AGE-SECRET-KEY-1") {
 		t.Errorf("got %+v", r)
 	}
-	if r := m.local("rotate-recovery"); r.code != 0 || !strings.Contains(r.stdout, "AGE-SECRET-KEY") {
+	if r := m.local("rotate-recovery", "--keep-root"); r.code != 0 || !strings.Contains(r.stdout, "AGE-SECRET-KEY") {
 		t.Errorf("without credentials: got %+v", r)
 	}
 }

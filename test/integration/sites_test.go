@@ -157,7 +157,6 @@ func (m *member) wantKey(key string, served bool) {
 
 func startTwoSites(t *testing.T) *deployment {
 	f := newDeployment(t)
-	f.wrapper = []string{"/usr/bin/env", "KMSD_API_CUSTODY=socket"} // as in the installation guide
 	first := f.newMember()
 	first.env = append(first.env, "KMSD_SITE=east")
 	f.readInit(first.run("init", "--json"))

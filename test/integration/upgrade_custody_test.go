@@ -15,7 +15,6 @@ func custodyAmong(t *testing.T, previous string) {
 	f.awaitVoters(3)
 	old := f.leader()
 	current := f.followers(old)[0]
-	current.env = append(current.env, "KMSD_API_CUSTODY=socket")
 	current.replace(binary)
 	until(t, "a leader of the earlier release", func() bool {
 		if old = f.leader(); old == current {

@@ -165,10 +165,10 @@ func repairRecipientOf(t *testing.T, previous string) {
 	m.launch()
 	m.awaitReady()
 	wantText(t, m.readyStatus().stdout, "Use fips140=on", "the recovery recipient is invalid: run kmsd rotate-recovery")
-	wantText(t, m.local("status", "--json").stdout, `"command": "sudo kmsd rotate-recovery"`)
+	wantText(t, m.local("status", "--json").stdout, `"command": "sudo kmsd rotate-recovery --keep-root"`)
 	m.env = nil
 	m.replace(fastBinary)
-	f.json(m.admin("rotate-recovery", "--json"), &f.root)
+	f.json(m.admin("rotate-recovery", "--keep-root", "--json"), &f.root)
 	f.backup(m, "repaired.backup")
 }
 

@@ -10,9 +10,15 @@ import (
 // Denied reports whether the node says that the caller is denied an action that has no resource. It
 // reports false if the node does not say, as those of earlier releases cannot.
 func (c *Client) Denied(ctx context.Context, action string) bool {
+	denied, _ := c.CheckDenied(ctx, action)
+	return denied
+}
+
+// CheckDenied is Denied for a caller that cannot continue without the answer.
+func (c *Client) CheckDenied(ctx context.Context, action string) (bool, error) {
 	in, out := &admin.CheckAccessRequest{Checks: []admin.AccessCheck{{Action: action}}}, new(admin.CheckAccessResponse)
 	err := c.do(ctx, call{method: http.MethodPost, path: "/v1/access/check", body: in}, out)
-	return err == nil && len(out.Results) == 1 && out.Results[0].Decision == admin.DecisionDenied
+	return err == nil && len(out.Results) == 1 && out.Results[0].Decision == admin.DecisionDenied, err
 }
 
 // ExplainAccess is like Explain, within the caller's account.

@@ -266,7 +266,8 @@ func (c *comparison) clusterItems() (items []Item) {
 		}
 	}
 	// Only a rotation rewrites a term. One that has begun here counts, because it waits for a forked member's removal.
-	if c.madeOnlyThere(live.Keyring()[0].ModIndex, source.Keyring()[0].ModIndex) && here.RootRotation == nil {
+	rotatedThere := c.madeOnlyThere(live.Keyring()[0].ModIndex, source.Keyring()[0].ModIndex)
+	if rotatedThere && here.RootRotation == nil {
 		add(Revocation, "root key", "rotated there", "kmsd rotate-root")
 	}
 	if a, b := live.Authority(), source.Authority(); a != nil && b != nil && c.replacedThere(a.API, b.API, b.ModIndex) {
@@ -281,6 +282,9 @@ func (c *comparison) clusterItems() (items []Item) {
 			if command == "" {
 				detail += ". If the recovery identity is split, add --holder to the command"
 				command = "kmsd rotate-recovery"
+			}
+			if rotatedThere { // a rotation locks a recipient out only after its removal. Without the flag, the command asks
+				command += " --rotate-root"
 			}
 			add(Undecided, "backup recipients", detail, command)
 			break

@@ -33,6 +33,14 @@ func rootText(r *admin.RootKeyRotation) string {
 	if len(r.WaitsFor) == 0 {
 		return text
 	}
+	return text + ": " + waitText(r)
+}
+
+// waitText says what a rotation is waiting for.
+func waitText(r *admin.RootKeyRotation) string {
+	if len(r.WaitsFor) == 0 {
+		return "waiting for the leader"
+	}
 	pendingStep := map[string]string{admin.RootSealing: "seal the new key", admin.RootClearing: "purge the data that depends on the old key"}
-	return text + ": waiting for these nodes to " + pendingStep[r.Step] + ": " + strings.Join(r.WaitsFor, ", ")
+	return "waiting for these nodes to " + pendingStep[r.Step] + ": " + strings.Join(r.WaitsFor, ", ")
 }

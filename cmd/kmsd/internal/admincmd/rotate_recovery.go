@@ -12,7 +12,6 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
-	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/sys/failpoint"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
@@ -21,7 +20,7 @@ import (
 // RotateRecovery is "kmsd rotate-recovery".
 type RotateRecovery struct {
 	target.Custody
-	cli.Confirmation
+	RootChoice
 	backupfile.SplitFlags
 }
 
@@ -44,13 +43,13 @@ func (c *RotateRecovery) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	if !c.Splits() { // the cluster does not know whether its identity is split
-		fmt.Fprintln(std.Err, "Warning: the new identity will be shown whole, which ends any split into shares. To split it, pass --holder.")
-	}
-	if err := c.AskOnTerminal(std, "The current recovery identity will not open future backups."); err != nil {
+	if err := c.confirm(ctx, std); err != nil {
 		return err
 	}
 	if err := c.checkPermission(ctx, client); err != nil {
+		return err
+	}
+	if err := c.CheckRotation(ctx, client, c.HasEndpoint()); err != nil {
 		return err
 	}
 	out, err := c.generate(ctx, std, client)
@@ -65,12 +64,30 @@ func (c *RotateRecovery) Run(ctx context.Context, std *cli.Streams) error {
 		return fmt.Errorf("%w\n%s", err, c.adviseAfter(err))
 	}
 	defer c.reportOtherRecipients(ctx, std, client, out.RecoveryRecipient)
-	defer backupfile.AdviseRootRotation(std.Err, "the old identity", c.Flags(std))
+	if err := c.FinishRotation(ctx, std, client, &c.Admin); err != nil {
+		return fmt.Errorf("%w\nNew backups are encrypted to the new identity, so keep it or its shares", err)
+	}
+	return c.reportResult(std)
+}
+
+// confirm asks about the root key, unless a flag has decided. Then scripts need no confirmation.
+func (c *RotateRecovery) confirm(ctx context.Context, std *cli.Streams) error {
+	const change = "Future backups will be encrypted to a new recovery identity, instead of the current one."
+	if !c.Splits() { // the cluster does not know whether its identity is split
+		fmt.Fprintln(std.Err, "Warning: the new identity will be shown whole, which ends any split into shares. To split it, pass --holder.")
+	}
+	if !c.HasChosen() {
+		return c.Choose(ctx, std, change)
+	}
+	return c.AskOnTerminal(std, c.WithEffect(change))
+}
+
+func (c *RotateRecovery) reportResult(std *cli.Streams) error {
 	if c.JSON {
 		return nil
 	}
-	_, err = io.WriteString(std.Out, "New backups are encrypted to this identity. Older ones remain encrypted to the old identity, so keep it\n"+
-		"for as long as you keep them. Create a new backup now with kmsd backup create.\n")
+	lines := append([]string{"New backups are encrypted to this identity. Keep the old one for as long as you keep its backups."}, c.Outcome()...)
+	_, err := io.WriteString(std.Out, strings.Join(lines, "\n")+"\n")
 	if c.Splits() {
 		return cli.NotShown(err, "the result", "New backups are encrypted to the new shares, so keep them")
 	}
@@ -100,6 +117,9 @@ func (c *RotateRecovery) generate(ctx context.Context, std *cli.Streams, client 
 }
 
 func (c *RotateRecovery) announce(std *cli.Streams, out *backupfile.Recovery) error {
+	if !c.Splits() {
+		std.ProtectOutput()
+	}
 	if c.JSON {
 		return std.JSON(out)
 	}
@@ -140,15 +160,14 @@ func (c *RotateRecovery) reportOtherRecipients(ctx context.Context, std *cli.Str
 	if len(others) == 0 {
 		return
 	}
-	remove := "kmsd backup recipients " + recovery + c.Flags(std)
-	if !c.HasEndpoint() {
-		host := doctor.Host{Runs: doctor.RunsIn(std.Getenv), Name: s.Name, Data: c.Data, Config: c.Config}
-		remove = host.AsRoot("backup recipients " + recovery)
+	remove := "backup recipients " + recovery
+	if c.RotateRoot { // otherwise that command asks
+		remove += " --rotate-root"
 	}
 	if c.Splits() {
 		fmt.Fprintln(std.Err, "Warning: the shares are not the only way to open new backups. One of these may be an earlier recovery identity.")
 	}
-	_ = safetext.Fprintf(std.Err, "These backup recipients stay: %s\nTo remove them all, run: %s\n", strings.Join(others, ", "), remove)
+	_ = safetext.Fprintf(std.Err, "These backup recipients stay: %s\nTo remove them all, run: %s\n", strings.Join(others, ", "), commandFor(std, &c.Admin, s.Name, remove))
 }
 
 // ProbeRecipient is not a public key. The audit log shows it as the parameter of a refused call.

@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/kmsd/kmsd/backup"
@@ -18,13 +17,12 @@ import (
 	"github.com/kmsd/kmsd/internal/text/plural"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
-	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // Backup groups the commands on backups.
 type Backup struct {
 	Create     backupCreateCmd     `cmd:"" default:"withargs" help:"Write the cluster's complete state to a file, encrypted to the recovery identity. The cluster keeps serving requests." example:"kmsd backup create -o kmsd-2026-12-24.backup"`
-	Recipients backupRecipientsCmd `cmd:"" help:"Replace the list of age public keys that future backups are encrypted to. Include the public key of the recovery identity if it should still open them." example:"kmsd backup recipients YOUR-PUBLIC-KEY"`
+	Recipients backupRecipientsCmd `cmd:"" help:"Replace the list of age public keys that future backups are encrypted to. Include the public key of the recovery identity if it should still open them. Removing one needs --rotate-root or --keep-root." example:"kmsd backup recipients YOUR-PUBLIC-KEY --rotate-root"`
 	Compare    backupCompareCmd    `cmd:"" help:"List the keys, values and revocations that a backup or a stopped node has and the running cluster lacks. This changes nothing. The exit code is 0 only if the source can be discarded." example:"kmsd backup compare kmsd-2026-12-24.backup --recovery-identity recovery.txt"`
 	Verify     backupVerifyCmd     `cmd:"" help:"Verify that a backup is complete and that every key, secret and parameter in it can be decrypted. This changes nothing and does not need a cluster." example:"kmsd backup verify kmsd-2026-12-24.backup --recovery-identity recovery.txt"`
 }
@@ -152,42 +150,6 @@ func readHeader(path string) (*backup.Header, error) {
 		return nil, err
 	}
 	return &b.Header, nil
-}
-
-// backupRecipientsCmd is "kmsd backup recipients".
-type backupRecipientsCmd struct {
-	target.Custody
-	cli.Confirmation
-	Recipients []string `arg:"" help:"The age public keys (age1…), as printed by age-keygen."`
-}
-
-func (*backupRecipientsCmd) Reach() target.Reach { return target.Cluster | target.Changes }
-
-// Run replaces the recipients.
-func (c *backupRecipientsCmd) Run(ctx context.Context, std *cli.Streams) error {
-	client, err := c.Client(std)
-	if err != nil {
-		return err
-	}
-	s, err := client.Status(ctx)
-	if err != nil {
-		return err
-	}
-	what := "Future backups will be encrypted to these public keys:\n  " + strings.Join(c.Recipients, "\n  ")
-	removed := slices.DeleteFunc(s.BackupRecipients, func(r string) bool { return slices.Contains(c.Recipients, r) })
-	if len(removed) > 0 {
-		what += "\nand no longer to these:\n  " + strings.Join(removed, "\n  ")
-	}
-	if err := c.Ask(std, what); err != nil {
-		return err
-	}
-	if err := client.SetBackupRecipients(ctx, &admin.SetBackupRecipientsRequest{Recipients: c.Recipients}); err != nil {
-		return err
-	}
-	if len(removed) > 0 {
-		defer backupfile.AdviseRootRotation(std.Err, "a removed recipient", c.Flags(std))
-	}
-	return c.Done(std, &admin.SetBackupRecipientsResponse{}, "Future backups will be encrypted to the new recipients. Existing backups are unchanged.")
 }
 
 // backupVerifyCmd is "kmsd backup verify".

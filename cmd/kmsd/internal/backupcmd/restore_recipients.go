@@ -1,6 +1,7 @@
 package backupcmd
 
 import (
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -30,19 +31,24 @@ func (a *adviser) printNewRecipients(w io.Writer) error {
 	if len(added) == 0 {
 		return nil
 	}
-	step := "remove them"
+	step, caveat := "remove them", ""
 	if len(wanted) == 0 {
 		step = "return to the backup's recipients"
+		caveat = "After that command, only the removed recipients open the undo file. Run it before the rollback, or once you no longer need that file."
 		wanted = recipientsOf(a.source.Backup)
 	}
 	if a.overNetwork {
 		step += ", on " + a.node
 	}
-	return safetext.Fprintf(w, "The rollback keeps these backup recipients, which the backup lacks: %s\nIf you did not add them, %s: %s\n",
+	err := safetext.Fprintf(w, "The rollback keeps these backup recipients, which the backup lacks: %s\nIf you did not add them, %s: %s\n",
 		strings.Join(added, ", "), step, a.setRecipients(wanted))
+	if err == nil && caveat != "" {
+		_, err = fmt.Fprintln(w, caveat)
+	}
+	return err
 }
 
-// setRecipients returns the command that replaces the backup recipients.
+// setRecipients returns the command that replaces the backup recipients, and locks the removed ones out.
 func (a *adviser) setRecipients(recipients []string) string {
 	args := "backup recipients"
 	for _, recipient := range recipients {
@@ -51,6 +57,7 @@ func (a *adviser) setRecipients(recipients []string) string {
 	if len(recipients) == 0 { // the source is from before the cluster had any
 		args += " RECIPIENT"
 	}
+	args += " --rotate-root"
 	if a.overNetwork {
 		return "sudo kmsd " + args
 	}

@@ -22,11 +22,18 @@ type appSite struct {
 	issuerKey    *ecdsa.PrivateKey // of appIssuers
 }
 
-func withAppSite(t *testing.T, test func(*testing.T, *appSite)) {
+func withAppSite(t *testing.T, test func(*testing.T, *appSite)) { withAppSiteAnd(t, nil, test) }
+
+// withNetworkCustody is withAppSite for a test that makes custody calls at the endpoint.
+func withNetworkCustody(t *testing.T, test func(*testing.T, *appSite)) {
+	withAppSiteAnd(t, []string{networkCustody}, test)
+}
+
+func withAppSiteAnd(t *testing.T, settings []string, test func(*testing.T, *appSite)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		issuerKey, flags := offlineIssuers(t)
-		s := &appSite{servedNode: newServedNode(t, flags...), issuerKey: issuerKey}
+		s := &appSite{servedNode: newServedNode(t, append(flags, settings...)...), issuerKey: issuerKey}
 		s.root = s.api()
 		s.key = s.newKey("shop", appInput{})
 		s.account = strings.Split(s.key, ":")[4]

@@ -159,7 +159,7 @@ func TestBackupReceipts(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		n.want(cli.ExitOK, "(?s).*", "(?s).*run: kmsd rotate-root.*", "backup", "recipients", "--yes", identity.Recipient().String())
+		n.want(cli.ExitOK, "(?s).*root key was kept.*", "", "backup", "recipients", "--keep-root", "--yes", identity.Recipient().String())
 		other.wantReceiptRefused(receipt, "new recipient")
 		n.wantUnbackedKeys("2")
 

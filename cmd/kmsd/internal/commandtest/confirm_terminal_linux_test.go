@@ -14,7 +14,7 @@ func TestCommandsThatAskOnlyOnATerminal(t *testing.T) {
 	t.Parallel()
 	h := newMachine(t).newSetupHost()
 	h.env["KMSD_DATA"] = t.TempDir()
-	for _, line := range []string{"token revoke abc", "xks rotate store --finish", "rotate-recovery", "disk remove " + h.path("missing")} {
+	for _, line := range []string{"token revoke abc", "xks rotate store --finish", "rotate-recovery --keep-root", "disk remove " + h.path("missing")} {
 		declined := func(line string, terminal bool) bool {
 			var out testtext.Buffer
 			p := h.process(&out, &out)

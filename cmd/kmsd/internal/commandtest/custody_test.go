@@ -13,16 +13,16 @@ import (
 )
 
 const (
-	socketCustody  = "--api-custody=socket"
+	networkCustody = "--api-custody=network"
 	otherRecipient = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p"
 )
 
-// Each custody command is refused over the network, and the command that it prints works on a node without credentials.
+// By default, each custody command is refused over the network, and the command that it prints works on a node without credentials.
 func TestCustodyCommandsMoveToANode(t *testing.T) {
 	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := newNamedCluster(t, 3, socketCustody, socketCustody, socketCustody)
+		c := newNamedCluster(t, 3)
 		endpoint := " --endpoint https://" + balancerAddress
 		c.want(cli.ExitOK, "210987654321", "account create --account-id 210987654321"+endpoint)
 		c.nodes[0].examine().want("ok cluster n0: api.custody is socket", "ok cluster n2: api.custody is socket")
@@ -35,8 +35,8 @@ func TestCustodyCommandsMoveToANode(t *testing.T) {
 			line string
 		}{
 			{1, "token create --ttl 10m"},
-			{1, "rotate-recovery --json"},
-			{1, "backup recipients " + otherRecipient + " --yes"},
+			{1, "rotate-recovery --rotate-root --json"},
+			{1, "backup recipients " + otherRecipient + " --keep-root --yes"},
 			{1, "account reset-root 210987654321 --yes"},
 			{1, "account close 210987654321 --yes"},
 			{2, "leave n2 --force --yes"},
@@ -69,7 +69,7 @@ func TestCustodyCommandIgnoresOtherCredentialsOnRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newSimulatedNode(t)
 		n.init()
-		n.serve(socketCustody)
+		n.serve()
 		n.wantReady(n.https(n.created.CAFile))
 		n.useKey("AKIAAAAAAAAAAAAAAAAA", strings.Repeat("x", 40))
 		n.wantPrinted(n.ask("token", "create"), cli.ExitRefused, "add --no-sign-request")
@@ -83,13 +83,13 @@ func TestCustodyCommandIgnoresOtherCredentialsOnRequest(t *testing.T) {
 	})
 }
 
-func TestDoctorWarnsOnlyIfCustodyDiffers(t *testing.T) {
+func TestDoctorWarnsOfNetworkCustody(t *testing.T) {
 	sweep.Long(t)
 	t.Parallel()
 	for name, test := range map[string]struct{ flags, warned []string }{
 		"none": {},
-		"some": {[]string{socketCustody}, []string{"n1"}},
-		"all":  {flags: []string{socketCustody, socketCustody}},
+		"some": {[]string{networkCustody}, []string{"n0"}},
+		"all":  {[]string{networkCustody, networkCustody}, []string{"n0", "n1"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -144,7 +144,7 @@ func TestRefusedAccountCreationKeepsTheCredentials(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newSimulatedNode(t)
 		n.init()
-		n.serve(socketCustody)
+		n.serve()
 		n.asRoot()
 		n.iam("CreateRole", "RoleName", "shared", "AssumeRolePolicyDocument",
 			`{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"sts:AssumeRole","Principal":{"AWS":"210987654321"}}}`)

@@ -38,7 +38,7 @@ func TestDevWithExampleSecret(t *testing.T) {
 			return got.out
 		}
 		call("token", "create")
-		identity := fileWith(t, []byte(call("rotate-recovery", "--yes")))
+		identity := fileWith(t, []byte(call("rotate-recovery", "--keep-root")))
 		file := filepath.Join(dir, "dev.backup")
 		call("backup", "create", "-o", file)
 		d.stop()

@@ -44,6 +44,7 @@ func newFaultSite(m *machine) *faultSite {
 	if m.simulated() {
 		_, flags = offlineIssuers(m.t)
 	}
+	s.env["KMSD_API_CUSTODY"] = "network" // the proxy reaches only the API
 	s.serve(flags...)
 	s.asRoot()
 	s.proxyURL = s.serveHTTP("127.0.0.1:0", s.proxy)

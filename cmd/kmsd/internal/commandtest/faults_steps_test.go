@@ -176,7 +176,7 @@ func (s *faultSite) addMember() *testNode {
 	if got := n.join(token, s.clusterAddr); got.code != cli.ExitOK {
 		s.t.Fatalf("join: %+v", got)
 	}
-	n.serve()
+	n.serve(networkCustody)
 	var status struct{ NodeID string }
 	s.check(json.Unmarshal([]byte(n.ask("status", "--json").out), &status))
 	s.vars["MEMBER"] = status.NodeID

@@ -32,6 +32,7 @@ const (
 	stepXKS       = "xks create $N --key $KEY"
 	stepBackup    = "backup create -o $DIR/backup"
 	stepRestore   = "restore $DIR/backup --recovery-identity $DIR/identity --yes"
+	stepRollback  = stepRestore + " --remove-newer"
 	stepEncrypt   = "encrypt --key shop -o $DIR/encrypted $DIR/text"
 	stepSign      = "sign --key signer -o $DIR/signature $DIR/text"
 	stepKeyFile   = "disk enroll $DIR/keyfile --name tank --key shop"
@@ -275,12 +276,13 @@ var serverCommands = map[string][]commandRow{
 		{line: stepBackup},
 		{line: "backup compare $DIR/backup --recovery-identity $DIR/identity", before: steps(stepBackup)},
 		{line: "restore-agreement $KEY", before: steps(askShop)},
-		{line: stepRestore, before: steps(stepBackup, stepParameter), result: shows(askParameter, "ParameterNotFound")},
-		{line: "resume --yes", before: steps(stepBackup, stepRestore), result: lacks("GET /v1/status", `"suspended"`)},
+		{line: stepRollback, before: steps(stepBackup, stepParameter), result: shows(askParameter, "ParameterNotFound")},
+		{line: "resume --yes", before: steps(stepBackup, stepRollback), result: lacks("GET /v1/status", `"suspended"`)},
 		{line: stepRestore + " --resource $ARN", before: loseParameter, result: parameterIsStored, partial: saysRepeat},
 		{line: stepRestore + " --missing --include-undecided", before: revertDisk, result: parameterIsStored, partial: saysRepeat},
-		{line: "rotate-recovery --yes", result: recipientsChange},
-		{line: "backup recipients $RECIPIENT --yes", before: newBackupRecipient, result: shows("GET /v1/status", "$RECIPIENT")},
+		{line: "rotate-recovery --keep-root --yes", result: recipientsChange},
+		{line: "rotate-recovery --rotate-root --yes", result: changes("GET /v1/status", `"rootKeyId":"\w+`), partial: "so keep it or its shares"},
+		{line: "backup recipients $RECIPIENT --keep-root --yes", before: newBackupRecipient, result: shows("GET /v1/status", "$RECIPIENT")},
 	},
 	"volumes": {
 		{line: "disk rekey $DIR/volume --key $N --crypttab $DIR/crypttab", before: enrollVolume, result: volumeIsRekeyed},

@@ -159,7 +159,7 @@ func rollBackRetirement(t *testing.T, before ...string) {
 		t.Cleanup(func() { time.Sleep(time.Second) }) // until the clients see that their connections are closed
 		s := newFaultSite(newSimulatedMachine(t))
 		steps(before...)(s)
-		preview := s.do(stepRestore)
+		preview := s.do(stepRollback)
 		if !strings.Contains(preview, "RETIRED KEY MATERIAL DECRYPTS AGAIN") || strings.Contains(s.do(askMaterials), "KmsdRetirementDate") {
 			t.Fatalf("the rollback printed %s", preview)
 		}
@@ -186,7 +186,7 @@ func TestRetiringSparesNewerMaterialAfterARollback(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Second) }) // until the clients see that their connections are closed
 		s := newFaultSite(newSimulatedMachine(t))
 		steps(stepKey, stepBackup, "key rotate $N")(s)
-		undo := regexp.MustCompile(`in the undo file (\S+),`).FindStringSubmatch(s.do(stepRestore))[1]
+		undo := regexp.MustCompile(`in the undo file (\S+),`).FindStringSubmatch(s.do(stepRollback))[1]
 		s.do("restore " + undo + " --key $KEY --recovery-identity $DIR/identity")
 		output, _ := s.command(commandRow{line: stepRetire}, s.proxyURL)
 		if !strings.Contains(output, "is back at older material") || strings.Contains(s.do(askMaterials), "KmsdRetirementDate") {

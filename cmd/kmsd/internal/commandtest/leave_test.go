@@ -104,7 +104,7 @@ func TestLeaveErasesOnlyTheNodeThatWasMeant(t *testing.T) {
 	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := newNamedCluster(t, 4)
+		c := newNamedCluster(t, 4, slices.Repeat([]string{networkCustody}, 4)...)
 		const shared = " --endpoint https://" + balancerAddress
 		url := func(i int) string { return "https://" + c.nodes[i].api }
 		data := func(i int) string { return " --data " + c.nodes[i].data }
@@ -138,7 +138,7 @@ func TestDataAndEndpointMustAgree(t *testing.T) {
 	sweep.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := newNamedCluster(t, 2)
+		c := newNamedCluster(t, 2, networkCustody, networkCustody)
 		own, peer := "https://"+c.nodes[0].api, "https://"+c.nodes[1].api
 		data := " --data " + c.nodes[0].data
 		stranger := c.nodes[0].neighbor()

@@ -77,7 +77,7 @@ func (m *machine) wantWorkingRemedies(assignments, input, line string) {
 
 func TestErrorsNameTheVariableThatHidesALogin(t *testing.T) {
 	sweep.Long(t)
-	withAppSite(t, func(t *testing.T, s *appSite) {
+	withNetworkCustody(t, func(t *testing.T, s *appSite) {
 		laptop := s.loggedInLaptop()
 		endpoint := " --endpoint " + s.env["AWS_ENDPOINT_URL"]
 		sealed := laptop.runWithInput("text", "encrypt", "--key", "shop").out

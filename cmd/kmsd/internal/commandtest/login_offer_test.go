@@ -19,7 +19,7 @@ func (s *appSite) logInAs(laptop *servedNode, profile string) {
 
 func TestErrorsAboutCredentialsOfferALogin(t *testing.T) {
 	sweep.Long(t)
-	withAppSite(t, func(t *testing.T, s *appSite) {
+	withNetworkCustody(t, func(t *testing.T, s *appSite) {
 		url := s.env["AWS_ENDPOINT_URL"]
 		endpoint := " --endpoint " + url + " --ca-bundle " + s.created.CAFile
 		for _, profile := range []string{"kmsd", "prod"} {
@@ -66,7 +66,7 @@ func TestErrorsAboutCredentialsOfferALogin(t *testing.T) {
 }
 
 func TestADefaultProfileWithMFAOffersALogin(t *testing.T) {
-	withAppSite(t, func(t *testing.T, s *appSite) {
+	withNetworkCustody(t, func(t *testing.T, s *appSite) {
 		url := s.env["AWS_ENDPOINT_URL"]
 		laptop := s.newLaptop()
 		s.logInAs(laptop, "kmsd")

@@ -104,7 +104,7 @@ func (m *machine) process(stdout, stderr io.Writer) cli.Process {
 		load = func(context.Context, ...func(*awsconfig.LoadOptions) error) (aws.Config, error) { return *fixed, nil }
 	}
 	return cli.Process{
-		Stdin: strings.NewReader(""), Stdout: stdout, Stderr: stderr,
+		Stdin: strings.NewReader(""), Stdout: guardOutput(m.t, stdout), Stderr: stderr,
 		Getenv: env.get, LookupEnv: env.lookup, Unsetenv: env.unset, LoadAWSConfig: load,
 		NotifyHangup: m.notifyHangup, Network: m.host.Network, Clock: m.clock, DiskSpace: m.host.DiskSpace, Stat: m.stat,
 	}

@@ -191,7 +191,7 @@ var printers = []struct {
 	{"kmsd account purge", "PreviewAccountPurge", []string{"444455556666", "--yes"}},
 	{"kmsd repair-time", "RepairTime", []string{"--yes"}},
 	{"kmsd resume", "ResumeDue", []string{"--yes"}},
-	{"kmsd backup recipients", "SetBackupRecipients", []string{"--yes", "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p"}},
+	{"kmsd backup recipients", "SetBackupRecipients", []string{"--yes", "--keep-root", "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p"}},
 	{"kmsd rotate-ca", "RotateAuthority", []string{}},
 	{"kmsd rotate-root", "RotateRootKey", []string{}},
 	{"kmsd rotate-recovery", backupfile.Recovery{}, nil},

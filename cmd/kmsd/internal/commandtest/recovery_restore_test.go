@@ -36,8 +36,8 @@ func (n *forkNode) restoreFromShares(h *shareHolders) *forkNode {
 // confirmRecipients runs the fix that doctor prints for the recipients of a restored cluster.
 func (n *forkNode) confirmRecipients() {
 	n.t.Helper()
-	d := n.examine().want("warning backups .*: if you retired .* it is wrong to confirm .* run kmsd rotate-recovery, with --holder .* " +
-		"remove any retired recipient that it keeps.* kmsd rotate-root.* => sudo kmsd backup recipients age1")
+	d := n.examine().want("warning backups .*: if you retired .* it is wrong to confirm .* run kmsd rotate-recovery --rotate-root, with --holder .* " +
+		"remove any retired recipient that it keeps.* => sudo kmsd backup recipients age1")
 	i := slices.IndexFunc(d.Findings, func(f doctorcmd.Finding) bool { return f.Kind == doctor.WarnRecipients.ID })
 	fix := strings.Fields(d.Findings[i].Fix)[2:]
 	n.wantPrinted(n.run(fix...), cli.ExitUsage, "not confirmed")
@@ -48,7 +48,7 @@ func (n *forkNode) confirmRecipients() {
 func TestDoctorsFixAfterARestoreKeepsAllRecipients(t *testing.T) {
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		h := newShareHolders(t)
-		split := firstValue(n.succeed(append([]string{"rotate-recovery", "--json"}, h.flags...)...), "recoveryRecipient")
+		split := firstValue(n.succeed(append([]string{"rotate-recovery", "--keep-root", "--json"}, h.flags...)...), "recoveryRecipient")
 		other := unknownRecipient(t)
 		n.succeed("backup", "recipients", split, other, "--yes")
 
@@ -65,13 +65,13 @@ func TestHybridRecoveryIdentity(t *testing.T) {
 		n.check(err)
 		other := identity.Recipient().String()
 		n.expect(cli.ExitRefused, []string{"backup", "recipients", n.created.RecoveryRecipient, other, "--yes"}, "Either all keys must be post-quantum")
-		n.succeed("backup", "recipients", other, "--yes")
+		n.succeed("backup", "recipients", other, "--keep-root", "--yes")
 
-		whole := n.expect(cli.ExitOK, []string{"rotate-recovery"}, "AGE-SECRET-KEY-PQ-1")
+		whole := n.expect(cli.ExitOK, []string{"rotate-recovery", "--keep-root"}, "AGE-SECRET-KEY-PQ-1")
 		n.wantPrinted(n.run("backup", "verify", n.backup("whole"), "--recovery-identity", fileWith(t, []byte(whole))), cli.ExitOK, "all secrets")
 
 		h := newShareHolders(t)
-		out := n.expect(cli.ExitOK, append([]string{"rotate-recovery", "--json"}, h.flags...), "Earlier releases of kmsd cannot combine its shares")
+		out := n.expect(cli.ExitOK, append([]string{"rotate-recovery", "--keep-root", "--json"}, h.flags...), "Earlier releases of kmsd cannot combine its shares")
 		split := firstValue(out, "recoveryRecipient")
 		n.putSecret("CreateSecret", "db", "swordfish")
 
@@ -91,14 +91,16 @@ func TestRotateRecoveryNamesTheRightThatHybridRecipientsNeed(t *testing.T) {
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		identity, err := age.GenerateHybridIdentity()
 		n.check(err)
-		n.succeed("backup", "recipients", identity.Recipient().String(), "--yes")
+		n.stop()
+		n.serve(networkCustody)
+		n.succeed("backup", "recipients", identity.Recipient().String(), "--keep-root", "--yes")
 		n.iam("CreateUser", "UserName", "ana")
 		key := n.iam("CreateAccessKey", "UserName", "ana")
 		rotateWith := func(actions string) result {
 			n.iam("PutUserPolicy", "UserName", "ana", "PolicyName", "rotate", "PolicyDocument",
 				`{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":[`+actions+`],"Resource":"*"}}`)
 			n.useKey(firstValue(key, "AccessKeyId"), firstValue(key, "SecretAccessKey"))
-			return n.run("rotate-recovery", "--endpoint", "https://"+n.api, "--ca-bundle", n.created.CAFile)
+			return n.run("rotate-recovery", "--keep-root", "--endpoint", "https://"+n.api, "--ca-bundle", n.created.CAFile)
 		}
 		n.wantPrinted(rotateWith(`"kmsd:SetRecoveryRecipient"`), cli.ExitRefused, "(?s)Discard the identity.*kmsd:GetStatus")
 		n.wantPrinted(rotateWith(`"kmsd:SetRecoveryRecipient","kmsd:GetStatus"`), cli.ExitOK, "AGE-SECRET-KEY-PQ-1")
@@ -108,7 +110,21 @@ func TestRotateRecoveryNamesTheRightThatHybridRecipientsNeed(t *testing.T) {
 func TestRepeatingALostRotationMentionsHolders(t *testing.T) {
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		revert := n.image()
-		n.succeed(append([]string{"rotate-recovery"}, newShareHolders(t).flags...)...)
-		n.wantPrinted(n.ask(n.withKeys("backup", "compare", revert())...), cli.ExitFailed, "(?s)is split, add --holder.*sudo kmsd rotate-recovery")
+		n.succeed(append([]string{"rotate-recovery", "--keep-root"}, newShareHolders(t).flags...)...)
+		n.wantPrinted(n.ask(n.withKeys("backup", "compare", revert())...), cli.ExitFailed, "(?s)is split, add --holder.*sudo kmsd rotate-recovery\n")
+	})
+}
+
+func TestRepeatingALostRotationAlsoRotatesTheRootKey(t *testing.T) {
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		revert := n.image()
+		n.succeed("backup", "recipients", otherRecipient, "--rotate-root", "--yes")
+		got := n.ask(n.withKeys("backup", "compare", revert())...)
+		root := n.rootKeyID()
+		n.setPrintedRecipients(got.out)
+		n.wantRecipients(otherRecipient)
+		if n.rootKeyID() == root {
+			t.Errorf("the printed command has kept the root key:\n%s", got.out)
+		}
 	})
 }

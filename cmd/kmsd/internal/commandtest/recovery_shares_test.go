@@ -80,7 +80,7 @@ func (h *shareHolders) wantSplit(output, recipient string) {
 func TestRotateRecoveryToShares(t *testing.T) {
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		h := newShareHolders(t)
-		rotate := append([]string{"rotate-recovery", "--json"}, h.flags...)
+		rotate := append([]string{"rotate-recovery", "--rotate-root", "--json"}, h.flags...)
 
 		n.iam("CreateUser", "UserName", "ana")
 		key := n.iam("CreateAccessKey", "UserName", "ana")
@@ -138,10 +138,10 @@ func TestRotateRecoveryToShares(t *testing.T) {
 		}
 
 		// kmsd backup recipients does not change which of them rotate-recovery replaces.
-		n.succeed("backup", "recipients", unknownRecipient(t), "--yes")
+		n.succeed("backup", "recipients", unknownRecipient(t), "--keep-root", "--yes")
 		remote := []string{"--endpoint", "https://" + n.api, "--ca-bundle", n.created.CAFile}
 		n.doctor(append(remote, "--backup", file, "--recovery-identity", both)...).want("failed restore .*new backups.* => sudo kmsd rotate-recovery --holder")
-		n.expect(cli.ExitOK, append([]string{"rotate-recovery"}, newShareHolders(t).flags...), "not the only way to open new backups")
+		n.expect(cli.ExitOK, append([]string{"rotate-recovery", "--keep-root"}, newShareHolders(t).flags...), "not the only way to open new backups")
 	})
 }
 

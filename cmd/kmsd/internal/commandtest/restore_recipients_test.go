@@ -51,21 +51,21 @@ func TestRollbackNamesNewRecipients(t *testing.T) {
 		n.withoutCredentials() // the admin socket needs none, for the printed command either
 		n.succeed("backup", "recipients", own, other, "--yes")
 		got := n.runWithInput("no", rollback...)
-		beforeQuestion := "which the backup lacks: " + other + "\nIf you did not add them, remove them: sudo -u kmsd kmsd backup recipients " + own + " --config .*\nContinue"
+		beforeQuestion := "which the backup lacks: " + other + "\nIf you did not add them, remove them: sudo -u kmsd kmsd backup recipients " + own + " --rotate-root --config .*\n.*\nContinue"
 		if !regexp.MustCompile(beforeQuestion).MatchString(got.err) {
 			t.Errorf("got %+v", got)
 		}
 		n.setPrintedRecipients(got.err)
 		n.wantRecipients(own)
 
-		n.succeed("backup", "recipients", other, "--yes") // only the seal opens the undo file
+		n.succeed("backup", "recipients", other, "--keep-root", "--yes") // only the seal opens the undo file
 		n.asRoot()
 		got = n.ask(append(rollback, "--yes", "--json", "--endpoint", "https://"+n.api, "--ca-bundle", n.created.CAFile)...)
 		var result backupcmd.RestoreResult
 		if err := json.Unmarshal([]byte(got.out), &result); err != nil || !slices.Equal(result.NewRecipients, []string{other}) {
 			t.Errorf("got %+v, %v", got, err)
 		}
-		if !regexp.MustCompile("return to the backup's recipients, on .+: sudo kmsd backup recipients " + own + "\n").MatchString(got.err) {
+		if !regexp.MustCompile("return to the backup's recipients, on .+: sudo kmsd backup recipients " + own + " --rotate-root\n.*only the removed recipients open the undo file").MatchString(got.err) {
 			t.Errorf("got %+v", got)
 		}
 		n.wantRecipients(other)
@@ -77,21 +77,23 @@ func TestRollbackNamesNewRecipients(t *testing.T) {
 func TestRotateRecoveryNamesRemainingRecipients(t *testing.T) {
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		n.withoutCredentials()
-		if got := n.ask("rotate-recovery"); got.code != cli.ExitOK || strings.Contains(got.err, "recipients") {
+		if got := n.ask("rotate-recovery", "--keep-root"); got.code != cli.ExitOK || strings.Contains(got.err, "recipients") {
 			t.Errorf("without other recipients, got %+v", got)
 		}
 		other := unknownRecipient(t)
-		n.succeed("backup", "recipients", other, "--yes")
-		got := n.want(cli.ExitOK, printedIdentity, "(?s).*\nThese backup recipients stay: "+other+"\nTo remove .*", "rotate-recovery", "--json")
+		n.succeed("backup", "recipients", other, "--keep-root", "--yes")
+		got := n.want(cli.ExitOK, printedIdentity, "(?s).*\nThese backup recipients stay: "+other+"\nTo remove .*", "rotate-recovery", "--rotate-root", "--json")
 		n.setPrintedRecipients(got.err)
 		n.wantRecipients(firstValue(got.out, "recoveryRecipient"))
 
+		n.stop()
+		n.serve(networkCustody)
 		n.iam("CreateUser", "UserName", "ana")
 		n.iam("PutUserPolicy", "UserName", "ana", "PolicyName", "rotate", "PolicyDocument",
 			`{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"kmsd:SetRecoveryRecipient","Resource":"*"}}`)
 		key := n.iam("CreateAccessKey", "UserName", "ana")
 		n.useKey(firstValue(key, "AccessKeyId"), firstValue(key, "SecretAccessKey"))
 		n.want(cli.ExitOK, printedIdentity, "(?s).*\nAny other backup recipients stay. To list them, run: kmsd status --endpoint .*",
-			"rotate-recovery", "--endpoint", "https://"+n.api, "--ca-bundle", n.created.CAFile)
+			"rotate-recovery", "--keep-root", "--endpoint", "https://"+n.api, "--ca-bundle", n.created.CAFile)
 	})
 }

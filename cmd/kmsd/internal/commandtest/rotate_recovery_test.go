@@ -37,11 +37,11 @@ func TestRotateRecoveryIsRefusedBeforeItPrints(t *testing.T) {
 
 		n.asRoot()
 		n.env["AWS_SECRET_ACCESS_KEY"] = strings.Repeat("x", 40)
-		n.want(cli.ExitRefused, "", endsSplit+"kmsd: InvalidSignatureException: .*\n.*add --no-sign-request\n", "rotate-recovery")
+		n.want(cli.ExitRefused, "", endsSplit+"kmsd: InvalidSignatureException: .*\n.*add --no-sign-request\n", "rotate-recovery", "--keep-root")
 		id, secret := key[0][1]+key[1][1], key[0][2]+key[1][2]
 		n.useKey(id, secret)
-		n.want(cli.ExitRefused, "", endsSplit+"kmsd: AccessDeniedException: .*kmsd:SetRecoveryRecipient.*\n  To see why: .*\n", "rotate-recovery")
-		n.want(cli.ExitRefused, "", endsSplit+"kmsd: AccessDeniedException: .*\n.*\n", "rotate-recovery", "--json")
+		n.want(cli.ExitRefused, "", endsSplit+"kmsd: AccessDeniedException: .*kmsd:SetRecoveryRecipient.*\n  To see why: .*\n", "rotate-recovery", "--keep-root")
+		n.want(cli.ExitRefused, "", endsSplit+"kmsd: AccessDeniedException: .*\n.*\n", "rotate-recovery", "--keep-root", "--json")
 		if got := recipient(); got != before {
 			t.Errorf("backups are encrypted to %s, want %s", got, before)
 		}
@@ -49,7 +49,7 @@ func TestRotateRecoveryIsRefusedBeforeItPrints(t *testing.T) {
 		n.iam("PutUserPolicy", "UserName", "ana", "PolicyName", "rotate", "PolicyDocument",
 			`{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"kmsd:SetRecoveryRecipient","Resource":"*"}}`)
 		n.useKey(id, secret)
-		got := n.want(cli.ExitOK, printedIdentity, endsSplit+"(?s)Warning: .*run: kmsd rotate-root.*", "rotate-recovery", "--json")
+		got := n.want(cli.ExitOK, printedIdentity, endsSplit, "rotate-recovery", "--keep-root", "--json")
 		if after := recipient(); after == before || !strings.Contains(got.out, `"`+after+`"`) {
 			t.Errorf("backups are encrypted to %s, which was not printed", after)
 		}
@@ -82,8 +82,8 @@ func TestRotateRecoveryFailsAfterItPrints(t *testing.T) {
 			w.WriteHeader(http.StatusBadRequest)
 			fmt.Fprintf(w, `{"__type":%q}`, code)
 		}))
-		n.want(tt.code, tt.out, tt.err, "rotate-recovery", "--endpoint", server.URL)
-		n.want(tt.code, tt.out, tt.err, "rotate-recovery", "--endpoint", server.URL, "--json")
+		n.want(tt.code, tt.out, tt.err, "rotate-recovery", "--keep-root", "--endpoint", server.URL)
+		n.want(tt.code, tt.out, tt.err, "rotate-recovery", "--keep-root", "--endpoint", server.URL, "--json")
 		server.Close()
 	}
 }

@@ -109,7 +109,7 @@ func TestReplacedIdentityDoesNotOpenTheNewRootKey(t *testing.T) {
 	sweep.Long(t)
 	runStalledRotation(t, func(t *testing.T, n stalledRotation) {
 		n.asRoot()
-		got := n.ask("rotate-recovery", "--yes")
+		got := n.ask("rotate-recovery", "--keep-root")
 		n.withoutCredentials()
 		n.created.RecoveryIdentity = regexp.MustCompile(`AGE-SECRET-KEY-\w+`).FindString(got.out)
 		if got.code != cli.ExitOK {

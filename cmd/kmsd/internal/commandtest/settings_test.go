@@ -77,7 +77,7 @@ api:
   - :9400
   advertise: 192.0.2.1:9400
   name: []
-  custody: network
+  custody: socket
   proxy-protocol: []
   connections: 0
   memory: 0
@@ -161,7 +161,7 @@ func TestConfigCheckPrintsWhatIsInEffect(t *testing.T) {
 	const want = `{"data": "/nonexistent/kmsd", "name": "", "site": "", "seal": "file:/nonexistent.key", "seal-spare": "", "seal-on-same-disk": true, ` +
 		`"seal-in-memory": false, "seal-under-own-key": false, ` +
 		`"cluster": {"listen": "192.0.2.1:9500", "advertise": "192.0.2.1:9500", "peers": [], "hold-version": false}, ` +
-		`"api": {"listen": [":9400"], "advertise": "192.0.2.1:9400", "name": [], "custody": "network", "proxy-protocol": [], "connections": 0, "memory": 0, "address-share": 50, "fast-path": true}, ` +
+		`"api": {"listen": [":9400"], "advertise": "192.0.2.1:9400", "name": [], "custody": "socket", "proxy-protocol": [], "connections": 0, "memory": 0, "address-share": 50, "fast-path": true}, ` +
 		`"tls": {"cert": "", "key": ""}, "xks": {"listen": "", "cert": "", "key": "", "client-roots": "", "client-name": []}, ` +
 		`"kmip": {"listen": "", "connections": 1000, "name": [], "cert": "", "key": ""}, ` +
 		`"console": {"enabled": true, "issuer": "", "client": "", "roles": [], "scopes": ["openid", "email", "profile"], "origins": []}, ` +
@@ -209,7 +209,7 @@ func TestEverySettingIsInAllThreePlaces(t *testing.T) {
 		"data": "/nonexistent/other", "name": "other", "site": "east", "seal": "file:/other.key", "seal-spare": "credential:kmsd-seal", "seal-on-same-disk": "true",
 		"seal-in-memory": "true", "seal-under-own-key": "true",
 		"cluster.listen": "192.0.2.2:1", "cluster.advertise": "other:2", "cluster.peers": "other:6", "api.listen": "192.0.2.2:3", "api.advertise": "other:4",
-		"api.name": "other.example", "api.custody": "socket", "api.proxy-protocol": "192.0.2.0/24", "api.connections": "123", "api.memory": "456", "api.address-share": "78",
+		"api.name": "other.example", "api.custody": "network", "api.proxy-protocol": "192.0.2.0/24", "api.connections": "123", "api.memory": "456", "api.address-share": "78",
 		"api.fast-path": "false", "cluster.hold-version": "true", "tls.cert": certFile, "tls.key": keyFile,
 		"xks.listen": "192.0.2.2:6", "xks.cert": certFile, "xks.key": keyFile, "xks.client-roots": caFile, "xks.client-name": "cks.kms.eu-west-1.amazonaws.com",
 		"kmip.listen": "192.0.2.2:7", "kmip.connections": "12", "kmip.name": "kmip.example", "kmip.cert": certFile, "kmip.key": keyFile,

@@ -46,7 +46,7 @@ func TestSetupAsks(t *testing.T) {
 		{"kms1\nnew\nfile\ntpm\n" + endOfInput, cli.ExitUsage, `is not HOST:PORT.*the word new: .*seal type.*tpm needs.*Seal: `},
 		{"new\nfile:" + h.path("seal.key") + "\nno\n", cli.ExitUsage, `the word new: .*no TPM.*Use it anyway.*--seal-on-same-disk`},
 		{"new\nfile:" + h.path("seal.key") + "\nyes\n" + endOfInput, cli.ExitFailed, `recovery identity.*when you have saved.*is invalid`},
-		{"new\nyes\n", cli.ExitOK, `Discard any credentials.*when you have saved.*Still unprotected.*can copy every key. Set api.custody`},
+		{"new\nyes\n", cli.ExitOK, `Discard any credentials.*when you have saved.*Still unprotected`},
 		{"", cli.ExitOK, `^This machine already is a node`},
 	} {
 		var out testtext.Buffer

@@ -25,7 +25,7 @@ func TestSetupThreeNodes(t *testing.T) {
 		m := newSimulatedMachine(t)
 		first := m.newSetupHost()
 		out := first.setup(cli.ExitOK, `systemd is not running.*kmsd server --config.*Still unprotected:.*three nodes.*on the data disk.*Backups in.*create administrators`,
-			first.fileSeal("--init", "--api-name", "kms.example.com", "--name", "first", "--api-custody", "socket")...)
+			first.fileSeal("--init", "--api-name", "kms.example.com", "--name", "first")...)
 		if strings.Contains(out, "can copy every key") {
 			t.Errorf("the setting is ignored:\n%s", out)
 		}
@@ -50,7 +50,7 @@ func TestSetupThreeNodes(t *testing.T) {
 		join(lines[1], cli.ExitOK, `Joined the cluster`)
 		until(t, "three voters", func() bool { return strings.Contains(second.setup(cli.ExitOK, ""), "3 members and 3 voters") })
 		if text := second.read("etc/kmsd.yaml"); !strings.Contains(text, "kms.example.com") || !strings.Contains(text, "custody: socket") || strings.Contains(text, "first") {
-			t.Errorf("want the shared name and custody, and not the first node's own:\n%s", text)
+			t.Errorf("want the shared name, the default custody, and not the first node's name:\n%s", text)
 		}
 
 		m.useKey(printed(t, out, "access key id"), printed(t, out, "secret access key"))

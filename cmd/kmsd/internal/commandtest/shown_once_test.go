@@ -98,7 +98,7 @@ func TestLostAccessKeyIsDeleted(t *testing.T) {
 
 func TestLostRecoveryIdentityChangesNothing(t *testing.T) {
 	runForkNode(t, func(t *testing.T, n *forkNode) {
-		rotate := []string{"rotate-recovery", "--data", n.data}
+		rotate := []string{"rotate-recovery", "--rotate-root", "--data", n.data}
 		n.loseOutput("", "still encrypted to the old one", rotate...)
 		n.loseOutput("", "Delete the new shares", slices.Concat(rotate, newShareHolders(t).flags)...)
 
@@ -137,7 +137,7 @@ func (w *writerUntil) Write(p []byte) (int, error) {
 func TestOutputThatEndsAfterTheChangeIsReported(t *testing.T) {
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		var stderr testtext.Buffer
-		code := run(t.Context(), []string{"rotate-recovery", "--data", n.data}, n.process(&writerUntil{text: "New backups"}, &stderr))
+		code := run(t.Context(), []string{"rotate-recovery", "--rotate-root", "--data", n.data}, n.process(&writerUntil{text: "New backups"}, &stderr))
 		n.wantPrinted(result{code: code, err: string(stderr.Bytes())}, cli.ExitFailed, "encrypted to the new identity. Unless you have saved it")
 
 		host := n.newSetupHost()

@@ -13,7 +13,7 @@ import (
 func TestReportOnRootUserAfterAReset(t *testing.T) {
 	for name, isTenant := range map[string]bool{"operator": false, "tenant": true} {
 		t.Run(name, func(t *testing.T) {
-			withAppSite(t, func(t *testing.T, s *appSite) {
+			withNetworkCustody(t, func(t *testing.T, s *appSite) {
 				s.newSecret("earlier", s.key)
 				if isTenant {
 					s.useNewAccount()
@@ -64,15 +64,15 @@ func TestSubjectCannotPassForTheRootUser(t *testing.T) {
 }
 
 func TestReportNamesBackupRecipients(t *testing.T) {
-	withAppSite(t, func(t *testing.T, s *appSite) {
+	withNetworkCustody(t, func(t *testing.T, s *appSite) {
 		recipient := unknownRecipient(t)
 		endpoint := " --endpoint " + s.env["AWS_ENDPOINT_URL"]
 		s.as(s.kmsd(0, "user create ada --admin"), func() {
-			s.all(0, "rotate-recovery --yes"+endpoint, "backup recipients --yes "+recipient+endpoint, "backup create -o "+t.TempDir()+"/b"+endpoint)
+			s.all(0, "rotate-recovery --keep-root"+endpoint, "backup recipients --keep-root --yes "+recipient+endpoint, "backup create -o "+t.TempDir()+"/b"+endpoint)
 		})
 		s.line(0, "", "user report ada",
-			`sudo kmsd rotate-recovery on a node, with --holder .*, and then kmsd rotate-root.*\n.* SetRecoveryRecipient +age1`,
-			`sudo kmsd backup recipients on a node .*, and then kmsd rotate-root.*\n.* SetBackupRecipients +`+regexp.QuoteMeta(recipient),
+			`sudo kmsd rotate-recovery --rotate-root on a node, with --holder .*\n.* SetRecoveryRecipient +age1`,
+			`sudo kmsd backup recipients --rotate-root on a node .*\n.* SetBackupRecipients +`+regexp.QuoteMeta(recipient),
 			`any recipient.* compromised node:\n.* GetBackup`)
 	})
 }

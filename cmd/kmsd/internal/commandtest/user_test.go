@@ -61,7 +61,7 @@ func (s *appSite) chainedSession() result {
 
 func TestUserDeleteEndsAccessAndListsWhatRemains(t *testing.T) {
 	sweep.Long(t)
-	withAppSite(t, func(t *testing.T, s *appSite) {
+	withNetworkCustody(t, func(t *testing.T, s *appSite) {
 		for _, name := range []string{"db/known", "db/replaced", "db/unread"} {
 			s.newSecret(name, s.key)
 		}

@@ -2,12 +2,10 @@ package commandtest
 
 import (
 	"os"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/test/sweep"
@@ -48,18 +46,5 @@ func TestLoginDropsTheRotatedCA(t *testing.T) {
 			t.Errorf("afterward, the profile trusts %s", trusted)
 		}
 		bob.wantPrinted(bob.run("whoami"), 0, "user/kmsd-user/bob")
-	})
-}
-
-func TestOnlyARemovedRecipientNeedsANewRootKey(t *testing.T) {
-	withAppSite(t, func(t *testing.T, s *appSite) {
-		endpoint := " --endpoint " + s.env["AWS_ENDPOINT_URL"]
-		first := regexp.MustCompile(`age1\w+`).FindString(s.kmsd(0, "status"+endpoint).out)
-		identity, err := backupfile.NewIdentity()
-		mustWork(t, err)
-		second := identity.Recipient().String()
-		s.wantAbsent(s.kmsd(0, "backup recipients --yes "+first+" "+second+endpoint), "rotate-root")
-		removed := s.kmsd(0, "backup recipients --yes --json "+second+endpoint)
-		s.kmsd(0, s.printedCommand(removed, "rotate-root"), "The root key is being replaced")
 	})
 }

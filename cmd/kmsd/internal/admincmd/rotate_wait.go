@@ -1,0 +1,129 @@
+package admincmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/internal/client/adminclient"
+	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/internal/sys/sleep"
+	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+const (
+	// rotationTimeout is how long a command waits for a new root key. A healthy cluster needs a few seconds.
+	rotationTimeout = 5 * time.Minute
+	// rotationReportInterval is how often the command says what it is waiting for.
+	rotationReportInterval = 15 * time.Second
+	rotationPollInterval   = time.Second
+)
+
+// FinishRotation gives the cluster a root key that no removed recipient can have, if the operator has chosen that.
+// The recipients must have been changed already, so its error has the exit code ExitFailed, whatever the cause.
+func (c *RootChoice) FinishRotation(ctx context.Context, std *cli.Streams, client *adminclient.Client, cluster *target.Admin) error {
+	if !c.RotateRoot {
+		return nil
+	}
+	fmt.Fprintln(std.Err, "The recipients were changed. Waiting for the rotation of the root key.")
+	w := &rotationWait{client: client, names: FetchNames(ctx, client)}
+	if w.run(ctx, std) {
+		return nil
+	}
+	command := func(args string) string { return commandFor(std, cluster, w.nodeName, args) }
+	next := "The rotation continues in the background. It has finished once this shows no row \"Root key\": " + command("status")
+	if w.running == nil || w.oldRoot == "" {
+		next = "When kmsd status shows no row \"Root key\", run: " + command("rotate-root")
+	}
+	if w.running != nil && len(w.running.WaitsFor) > 0 {
+		next = "If one of these nodes is down, start it or remove it.\n" + next
+	}
+	return &cli.ExitError{Code: cli.ExitFailed, Err: fmt.Errorf("the recipients were changed, but the rotation of the root key has not finished: %s\n%s\n%s",
+		w.describe(), next, rootReason)}
+}
+
+// A rotationWait starts a rotation once none is running, and follows it. One that began earlier does not count,
+// because its key may be encrypted to a removed recipient.
+type rotationWait struct {
+	client   *adminclient.Client
+	names    NodeNames
+	nodeName string
+	// oldRoot is the root key's ID from when no rotation was running. Until then it is empty.
+	oldRoot string
+	// running is from the last status, and err is the error of the last step.
+	running *admin.RootKeyRotation
+	err     error
+}
+
+// run reports whether the new rotation has finished. It continues only after failures that have changed nothing,
+// such as an election.
+func (w *rotationWait) run(ctx context.Context, std *cli.Streams) (finished bool) {
+	ctx, cancel := context.WithTimeout(ctx, rotationTimeout)
+	defer cancel()
+	for reported := time.Now(); ; {
+		finished, err := w.step(ctx)
+		if finished || ctx.Err() != nil {
+			return finished
+		}
+		w.err = err
+		if failure, ok := errors.AsType[*adminclient.Error](err); ok && failure.Outcome != adminclient.Failed {
+			return false
+		}
+		if time.Since(reported) >= rotationReportInterval {
+			reported = time.Now()
+			_ = safetext.Fprintf(std.Err, "Not finished yet: %s\n", w.describe())
+		}
+		sleep.For(ctx, rotationPollInterval)
+	}
+}
+
+// step reads the status, and starts the rotation if it is due.
+func (w *rotationWait) step(ctx context.Context) (finished bool, err error) {
+	s, err := w.client.Status(ctx)
+	if err != nil {
+		return false, err
+	}
+	w.nodeName = s.Name
+	w.running = s.RootKeyRotation
+	switch {
+	case s.RootKeyID == "":
+		return false, errors.New("the node has no state yet")
+	case w.running != nil:
+		return false, nil
+	case w.oldRoot != "" && s.RootKeyID != w.oldRoot:
+		return true, nil
+	}
+	w.oldRoot = s.RootKeyID
+	return false, w.client.RotateRootKey(ctx)
+}
+
+// describe says what the command is waiting for.
+func (w *rotationWait) describe() string {
+	var causes []string
+	switch {
+	case w.running != nil && w.oldRoot == "":
+		causes = append(causes, "an earlier rotation is "+waitText(w.running))
+	case w.running != nil:
+		causes = append(causes, "it is "+waitText(w.running))
+	case w.err == nil:
+		causes = append(causes, "it may not have started")
+	}
+	if w.err != nil {
+		causes = append(causes, w.err.Error())
+	}
+	return w.names.Replace(strings.Join(causes, "; "))
+}
+
+// commandFor returns a command that reaches the same cluster in the same way: at its endpoint, or on the same node.
+func commandFor(std *cli.Streams, cluster *target.Admin, nodeName, args string) string {
+	if cluster.HasEndpoint() {
+		return "kmsd " + args + cluster.Flags(std)
+	}
+	host := doctor.Host{Runs: doctor.RunsIn(std.Getenv), Name: nodeName, Data: cluster.Data, Config: cluster.Config}
+	return host.AsRoot(args)
+}
