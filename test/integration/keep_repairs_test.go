@@ -45,7 +45,7 @@ func (k *keeper) repairs() {
 		"PutParameter", obj{"Name": "purged", "Type": "String", "Value": "purged"})
 	x.Service = "ssm"
 	k.query(nil, x)
-	k.remote("account", "close", purged, "--yes")
+	k.f.ok(k.f.members[0].admin("account", "close", purged, "--yes"))
 	k.remote("account", "purge", purged, "--yes")
 
 	k.c.Uses = append(k.c.Uses,
