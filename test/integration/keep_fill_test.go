@@ -33,6 +33,8 @@ func (k *keeper) fill() {
 	k.values()
 	k.versions()
 	k.schedules()
+	k.authors("kept/authors", "writer")
+	k.retirements("kept/retired")
 	k.objects()
 	k.repairs()
 	k.teams()
@@ -316,6 +318,8 @@ func (k *keeper) fillLog() {
 	k.logObjects()
 	k.logRepairs()
 	k.logSignOn()
+	k.authors("kept/authors-in-log", "writer-in-log")
+	k.retirements("kept/retired-in-log")
 }
 
 // logProviders creates, changes and deletes identity providers and instance profiles.

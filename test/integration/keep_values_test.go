@@ -102,6 +102,7 @@ func (k *keeper) schedules() {
 	poll(k.t, pollInterval, "the secret's rotation", func() bool {
 		return strings.Contains(k.call("secretsmanager", here, "DescribeSecret", obj{"SecretId": "kept/rotated"}).Answer, "LastRotatedDate")
 	})
+	k.noteAuthor("kept/rotated", "built-in rotation")
 	k.rotateField()
 	k.call("secretsmanager", here, "DeleteSecret", obj{"SecretId": "kept/ending", "RecoveryWindowInDays": 7})
 	k.call("secretsmanager", here, "DeleteSecret", obj{"SecretId": "kept/gone", "ForceDeleteWithoutRecovery": true})

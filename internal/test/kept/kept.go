@@ -39,7 +39,20 @@ type Cluster struct {
 	Searches []Search
 	// KMIP is absent from the archives of commits before 6c52dfa.
 	KMIP *KMIPClient
+	// Retirements and Authors are absent from the archives of commits before ebfba1f.
+	Retirements []Retirement
+	Authors     []Author
 }
+
+// A Retirement is a retired key material, with a ciphertext that needs it.
+type Retirement struct {
+	Region, KeyID, MaterialID string
+	// Ciphertext and Plaintext are in base64.
+	Ciphertext, Plaintext string
+}
+
+// An Author is the author of a secret's version.
+type Author struct{ Account, Region, Secret, VersionID, Name string }
 
 // A Node is a member: its data directory and its seal's key file, below Cluster.Dir.
 type Node struct{ ID, Data, Seal string }

@@ -79,11 +79,13 @@ func TestKeptBackups(t *testing.T) {
 		k := startKept(t, c)
 		k.wantAnswers(c.Uses, false)
 		k.wantObjects()
+		k.wantAuthors()
+		k.undoRetirements()
 	})
 }
 
 // TestKeptBackupsRestore restores the backup of an earlier version into its own cluster, after the keys
-// that decrypt the kept ciphertexts were disabled.
+// that decrypt the kept ciphertexts were disabled and the retirements were undone.
 func TestKeptBackupsRestore(t *testing.T) {
 	sweep.Long(t)
 	t.Parallel()
@@ -92,6 +94,7 @@ func TestKeptBackupsRestore(t *testing.T) {
 		until(t, "the newest cluster version", func() bool {
 			return k.Nodes[0].Cluster().Status().ClusterVersion == fsm.NewestVersion
 		})
+		k.undoRetirements()
 		k.disableKeys()
 		got := k.command(0, "restore", filepath.Join(k.kept.Dir, kept.BackupFile),
 			"--recovery-identity", filepath.Join(k.kept.Dir, kept.IdentityFile), "--yes")
@@ -100,6 +103,7 @@ func TestKeptBackupsRestore(t *testing.T) {
 		}
 		k.wantAnswers(k.kept.Uses, false)
 		k.wantObjects()
+		k.wantAuthors()
 	})
 }
 

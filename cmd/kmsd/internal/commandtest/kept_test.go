@@ -191,6 +191,8 @@ func TestKeptDirectories(t *testing.T) {
 		k.wantAnswers(k.kept.Reads, true)
 		k.wantAnswers(k.kept.Uses, true)
 		k.wantObjects()
+		k.wantAuthors()
+		k.undoRetirements()
 	})
 }
 
