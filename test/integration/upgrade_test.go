@@ -34,12 +34,15 @@ var predecessors = []predecessor{
 	{"341583f8", 13, "internal/version/VERSION"},
 	{"a22fb87d", 13, "internal/version/VERSION"},
 	{"f0d174b3", 13, "internal/version/VERSION"},
+	{"ebfba1f2", 14, "internal/version/VERSION"},
 }
 
-func (p predecessor) rotatesRoot() bool  { return p.version >= 4 }
-func (p predecessor) storesValues() bool { return p.version >= 8 }
-func (p predecessor) hasJournal() bool   { return p.version >= 9 }
-func (p predecessor) resetsPolicy() bool { return p.version >= 10 }
+func (p predecessor) rotatesRoot() bool     { return p.version >= 4 }
+func (p predecessor) storesValues() bool    { return p.version >= 8 }
+func (p predecessor) hasJournal() bool      { return p.version >= 9 }
+func (p predecessor) resetsPolicy() bool    { return p.version >= 10 }
+func (p predecessor) retiresMaterial() bool { return p.version >= fsm.Retirements }
+func (p predecessor) storesAuthors() bool   { return p.version >= fsm.SecretAuthors }
 
 // hasOlderVersion reports whether an upgrade raises the cluster version. If not, there is nothing to hold.
 func (p predecessor) hasOlderVersion() bool { return p.version < fsm.NewestVersion }
