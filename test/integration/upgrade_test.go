@@ -149,6 +149,7 @@ func upgradeFrom(t *testing.T, p predecessor, previous string) {
 	}
 	values.check()
 	f.storesValues()
+	f.wantCustodyOnNodes()
 
 	old := upgraded.root().RootKeyID
 	f.ok(upgraded.local("rotate-root"))
