@@ -13,6 +13,9 @@ import (
 // oneHost lets three pods share the guest.
 const oneHost = "--set antiAffinity=preferred "
 
+// bucketFlags are those of the page's installation. The guest has no bucket.
+const bucketFlags = "--set backup.url=s3://example-backups/kmsd --set 'envFrom[0].secretRef.name=kmsd-bucket'"
+
 // kubeletStages build on each other. A client writes during all of them.
 var kubeletStages = []struct {
 	name string
@@ -44,7 +47,8 @@ func TestKubelet(t *testing.T) {
 }
 
 func (h *kubeHost) install() {
-	wantText(h.T, h.follow("Install", "--wait", oneHost+"--wait"), "3 of 3 voters")
+	h.run("touch bucket.env")
+	wantText(h.T, h.follow("Install", bucketFlags, "--set backup.url=none", "--wait", oneHost+"--wait"), "3 of 3 voters")
 	h.startLedger()
 }
 
@@ -118,7 +122,7 @@ func (h *kubeHost) installPrevious() {
 	h.run("systemctl stop ledger && rm attempted acknowledged failed recovery.txt root.ini")
 	h.follow("Uninstall")
 	h.run("kubectl delete namespace kmsd")
-	h.follow("Install", "deploy/", "previous/", "--wait", oneHost+"--set image.tag=previous --wait")
+	h.follow("Install", "deploy/", "previous/", bucketFlags, "", "--wait", oneHost+"--set image.tag=previous --wait")
 	h.startLedger()
 }
 
@@ -128,7 +132,7 @@ func (h *kubeHost) clusterVersion() string {
 
 func (h *kubeHost) upgrade() {
 	before := h.clusterVersion()
-	h.follow("Upgrade", "0.2.0", version(h.T))
+	h.follow("Upgrade", "0.2.0", version(h.T)+" --set backup.url=none")
 	images := h.run("kubectl get pods -o jsonpath='{.items[*].status.containerStatuses[*].image}'")
 	if strings.Count(images, ":"+version(h.T)) != 3 {
 		h.Errorf("the pods run %s, want the new image in all three", images)

@@ -32,6 +32,7 @@ func TestChart(t *testing.T) {
 		"secret":      testSecret,
 		"options":     testOptions,
 		"custody":     testCustody,
+		"backups":     testBackups,
 	} {
 		t.Run(namespace, func(t *testing.T) {
 			t.Parallel()
@@ -129,9 +130,10 @@ func testUpgrade(s *site) {
 	}
 	s.checkCustody()
 
+	s.sh("helm get values kmsd --output yaml >installed.yaml")
 	s.follow("Uninstall")
 	realcluster.Until(s.t, "the pods to stop", func() bool { return len(s.current()) == 0 })
-	s.sh(fmt.Sprintf(reinstall, "custody.yaml")) // all pods have new IP addresses
+	s.sh(fmt.Sprintf(reinstall, "installed.yaml")) // all pods have new IP addresses
 	s.wantVoters(3)
 	s.wantDecrypts(ciphertext)
 	if got := s.kept(); got != kept {

@@ -16,9 +16,6 @@ const (
 	custodyRefusal = "only at a node's admin socket"
 	// custodyNote is in the notes of a release that lacks the setting.
 	custodyNote = "So can an administrator's access key"
-	// bucketCredentials are the pods' credentials for another service, which kmsd does not know.
-	bucketCredentials = "kubectl create secret generic bucket" +
-		" --from-literal AWS_ACCESS_KEY_ID=AKIABUCKETEXAMPLE234 --from-literal AWS_SECRET_ACCESS_KEY=bucket-secret"
 )
 
 // asRoot returns a command with which the root user calls a pod from the workstation.
@@ -39,7 +36,7 @@ func (s *site) checkCustody() {
 // testCustody sets api.custody in a release that has the chart's default, and whose pods have credentials for a bucket.
 func testCustody(s *site) {
 	s.shell.Replace = append(s.shell.Replace, "helm install kmsd deploy/helm/kmsd --values custody.yaml", "helm install kmsd deploy/helm/kmsd")
-	s.install(bucketCredentials, "--set envFrom[0].secretRef.name=bucket")
+	s.install("", "")
 	s.sh(s.asRoot("kmsd-0", "token create"))
 	if notes := s.sh("helm get notes kmsd"); !strings.Contains(notes, custodyNote) {
 		s.t.Errorf("the notes do not mention the missing setting:\n%s", notes)

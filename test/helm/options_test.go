@@ -32,6 +32,7 @@ END
 kubectl wait --for=condition=Established crd --all --timeout=5m`
 
 func testOptions(s *site) {
+	s.omitBucket("")
 	s.install(prerequisites, "--set seal.existingSecret=own-seal,tls.existingSecret=own-tls,backup.existingClaim=backups"+
 		",serviceMonitor.enabled=true,antiAffinity=preferred,podLabels.team=security,nodeSelector.disk=ssd,tolerations[0].operator=Exists"+
 		",service.extraPorts[0].name=kmip,service.extraPorts[0].port=5696,service.type=NodePort,service.externalTrafficPolicy=Local"+
@@ -52,9 +53,8 @@ func testOptions(s *site) {
 		return err == nil
 	})
 	s.checkBadValues()
-	s.sh("helm template kmsd deploy/helm/kmsd --set bootstrap=false,tls.existingSecret=a,tls.names[0]=kmip.example.com" +
+	s.sh("helm template kmsd deploy/helm/kmsd --set bootstrap=false,backup.url=none,tls.existingSecret=a,tls.names[0]=kmip.example.com" +
 		",extraEnv[0].name=KMSD_KMIP_LISTEN,extraEnv[0].value=:5696 | grep -A1 KMSD_KMIP_NAME | grep localhost,kmip.example.com")
-	s.checkBackupWarning()
 }
 
 func (s *site) checkMetrics() {
@@ -79,33 +79,22 @@ func (s *site) checkNetworkPolicy() {
 	}
 }
 
-func (s *site) checkBackupWarning() {
-	for values, warns := range map[string]bool{"": true, ",backup.url=s3://a": false, ",backup.existingClaim=b": false} {
-		notes := s.sh("helm install other deploy/helm/kmsd --dry-run=client --set bootstrap=false" + values)
-		if strings.Contains(notes, "WARNING: there are no automatic backups") != warns {
-			s.t.Errorf("with %q, want a warning: %t\n%s", values, warns, notes)
-		}
-	}
-}
-
 func (s *site) checkBadValues() {
 	const template = "helm template kmsd deploy/helm/kmsd "
 	s.wantFailure(template, "kmsd kubernetes identity")
 	for values, message := range map[string]string{
-		"replicas=2":                               "replicas",
-		"replicas=5,sites='{a,b,c,a,a}'":           "two of five",
-		"replicas=5,nonVoters=1":                   "3 replicas",
-		"replica=3":                                "replica",
-		"recoveryRecipient=AGE-SECRET-KEY-1":       "recoveryRecipient",
-		"seal.existingSecret=a,seal.kmsKey=b":      "only one of seal",
-		"backup.url=s3://a,backup.existingClaim=b": "only one of backup",
-		"image.repository=kmsd:1":                  "image.tag",
-		"tls.names[0]=https://a":                   "names",
-		"account=1234":                             "account",
-		"backup.url=/var/backups":                  "url",
-		"tls.existingSecret=a,tls.names[0]=b":      "tls.names",
-		"fullnameOverride=kms.example.com":         "fullnameOverride",
+		"replicas=2":                          "replicas",
+		"replicas=5,sites='{a,b,c,a,a}'":      "two of five",
+		"replicas=5,nonVoters=1":              "3 replicas",
+		"replica=3":                           "replica",
+		"recoveryRecipient=AGE-SECRET-KEY-1":  "recoveryRecipient",
+		"seal.existingSecret=a,seal.kmsKey=b": "only one of seal",
+		"image.repository=kmsd:1":             "image.tag",
+		"tls.names[0]=https://a":              "names",
+		"account=1234":                        "account",
+		"tls.existingSecret=a,tls.names[0]=b": "tls.names",
+		"fullnameOverride=kms.example.com":    "fullnameOverride",
 	} {
-		s.wantFailure(template+"--set bootstrap=false --set "+values, message)
+		s.wantFailure(template+"--set bootstrap=false,backup.url=none --set "+values, message)
 	}
 }

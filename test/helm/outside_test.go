@@ -27,6 +27,9 @@ const (
 	outerFlags    = " --data outer --seal file:outer.key --seal-on-same-disk --cluster-listen 127.0.0.1:9500" +
 		" --api-listen " + hostIP + ":9400 --api-advertise " + hostIP + ":9400"
 
+	// bucketFlags are those of the page's installation.
+	bucketFlags = "--set backup.url=s3://example-backups/kmsd --set 'envFrom[0].secretRef.name=kmsd-bucket'"
+
 	outsideValues = `seal: {kmsKey: %q}
 backup: {url: "s3://` + bucket.Name + `/kmsd"}
 envFrom: [{secretRef: {name: outer}}]
@@ -71,9 +74,22 @@ func (s *site) newOuterKey() (arn string) {
 	return *key.KeyMetadata.Arn
 }
 
+// writeBucketVariables writes the file that the page's installation reads. Those credentials are unknown to kmsd.
+func (s *site) writeBucketVariables() {
+	env := []string{
+		"AWS_ACCESS_KEY_ID=" + bucket.AccessKeyID, "AWS_SECRET_ACCESS_KEY=bucket-secret", "AWS_REGION=us-east-1",
+		"AWS_ENDPOINT_URL_S3=" + s.serveBucket(), "AWS_EC2_METADATA_DISABLED=true",
+	}
+	check(s.t, os.WriteFile(s.shell.Dir+"/bucket.env", []byte(strings.Join(env, "\n")), 0o600))
+}
+
+// omitBucket makes the page's installation use other flags in place of those for its bucket.
+func (s *site) omitBucket(flags string) {
+	s.shell.Replace = append([]string{bucketFlags, flags}, s.shell.Replace...)
+}
+
 // serveBucket returns the URL of a store that takes the outer cluster's access key, as S3 and AWS KMS take the same one.
 func (s *site) serveBucket() string {
-	s.bucket = bucket.Serve(s.t)
 	listener, err := net.Listen("tcp", hostIP+":0")
 	check(s.t, err)
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -101,7 +117,8 @@ func (s *site) writeOutsideValues() (sealKey string) {
 // installWithOutsideValues gives the pods credentials that their own cluster does not know.
 func (s *site) installWithOutsideValues() {
 	s.writeOutsideValues()
-	s.install(outsideSecrets, "--values values.yaml")
+	s.omitBucket("--values values.yaml")
+	s.install(outsideSecrets, "")
 }
 
 // awaitBackupOf waits until a backup in the bucket has a key.

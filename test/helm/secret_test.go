@@ -18,7 +18,8 @@ const (
 
 // testSecret loses the seal's Secret twice: it is put back the first time, and is gone for good the second.
 func testSecret(s *site) {
-	s.install(bucketCredentials, "--set envFrom[0].secretRef.name=bucket")
+	// With automatic backups, doctor would rightly advise comparing one that is newer than the restored one.
+	s.install("", "--set backup.url=none")
 	ciphertext := s.encrypt()
 	s.sh(`kubectl get secret kmsd-seal -o jsonpath='{.data.seal\.key}' | base64 -d >seal.key; head -c 32 /dev/urandom >other.key`)
 	s.whileServing(ciphertext, func() {

@@ -39,11 +39,11 @@ type site struct {
 	namespace string
 	shell     manual.Shell
 	outer     *outerCluster
-	bucket    *bucket.Store // nil before writeOutsideValues
+	bucket    *bucket.Store
 }
 
 func newSite(t *testing.T, k *kubelet, outer *outerCluster, namespace string) *site {
-	s := &site{kubelet: k, t: t, namespace: namespace, outer: outer}
+	s := &site{kubelet: k, t: t, namespace: namespace, outer: outer, bucket: bucket.Serve(t)}
 	dir := t.TempDir()
 	check(t, os.WriteFile(dir+"/kubeconfig", []byte(kubeconfig), 0o600))
 	check(t, os.Symlink(manual.Path(t, "deploy"), dir+"/deploy"))
@@ -53,7 +53,7 @@ func newSite(t *testing.T, k *kubelet, outer *outerCluster, namespace string) *s
 			"PATH=" + filepath.Dir(binary) + ":" + os.Getenv("PATH"), "HOME=" + dir, "KUBECONFIG=" + dir + "/kubeconfig",
 			"NAMESPACE=" + namespace, "AWS_EC2_METADATA_DISABLED=true",
 		},
-		Replace: []string{"namespace kmsd", "namespace " + namespace},
+		Replace: []string{"namespace kmsd", "namespace " + namespace, "example-backups", bucket.Name},
 	}
 	t.Cleanup(s.showLogs)
 	return s
@@ -99,6 +99,7 @@ func (s *site) install(before, flags string) {
 
 func (s *site) runInstall(before, flags string) {
 	s.t.Helper()
+	s.writeBucketVariables()
 	steps := s.steps("Install")
 	i := slices.IndexFunc(steps, func(step manual.Step) bool { return strings.HasPrefix(step.Command, "helm install") })
 	steps[i].Command = before + "\n" + strings.TrimSpace(steps[i].Command) + " " + flags + "\n"

@@ -33,9 +33,9 @@ seal:
   # A key in AWS KMS or in another kmsd cluster, as in the setting "seal: awskms:KEY".
   kmsKey: ""
 
-# Set at most one of these. Without them, there are no automatic backups.
+# Where automatic backups go. Set exactly one of these.
 backup:
-  # s3://BUCKET/PREFIX
+  # s3://BUCKET/PREFIX, or "none" to run without automatic backups.
   url: ""
   # A PersistentVolumeClaim that all pods can mount (ReadWriteMany).
   existingClaim: ""

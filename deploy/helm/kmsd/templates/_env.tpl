@@ -7,7 +7,6 @@ TMPDIR is for the commands that read a kept copy of the state, because /tmp is r
 {{- $name := include "kmsd.name" . -}}
 {{- $namespace := .Release.Namespace -}}
 {{- if and .Values.seal.existingSecret .Values.seal.kmsKey }}{{ fail "set only one of seal.existingSecret and seal.kmsKey" }}{{ end -}}
-{{- if and .Values.backup.url .Values.backup.existingClaim }}{{ fail "set only one of backup.url and backup.existingClaim" }}{{ end -}}
 {{- if regexMatch ":[^/]*$" .Values.image.repository }}{{ fail "image.repository must not include a tag: set image.tag" }}{{ end -}}
 {{- if and .Values.nonVoters (ne (int .Values.replicas) 3) }}{{ fail "nonVoters requires 3 replicas" }}{{ end -}}
 {{- range .Values.sites -}}
@@ -31,7 +30,7 @@ TMPDIR is for the commands that read a kept copy of the state, because /tmp is r
   "KMSD_POD_SEAL_SECRET" (include "kmsd.sealSecret" .)
   "KMSD_POD_CREATE_SEAL" (include "kmsd.createsSeal" .)
   "KMSD_SEAL" (ternary "file:/media/kmsd-seal/seal.key" (printf "awskms:%s" .Values.seal.kmsKey) (empty .Values.seal.kmsKey))
-  "KMSD_BACKUP_DIR" (ternary .Values.backup.url "/var/backups/kmsd" (empty .Values.backup.existingClaim))
+  "KMSD_BACKUP_DIR" (include "kmsd.backupDir" .)
 -}}
 {{- if .Values.bootstrap -}}
 {{- $hint := "set recoveryRecipient to the public key that \"kmsd kubernetes identity recovery.txt\" prints" -}}
@@ -50,6 +49,7 @@ TMPDIR is for the commands that read a kept copy of the state, because /tmp is r
 {{- else -}}
 {{- $_ := set $env "KMSD_API_NAME" $names -}}
 {{- end -}}
+{{- include "kmsd.checkBackups" . -}}
 {{- range .Values.extraEnv }}{{ $_ := unset $env .name }}{{ end -}}
 - name: KMSD_NAME
   valueFrom:

@@ -1,0 +1,110 @@
+//go:build slow
+
+package helm_test
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/internal/test/bucket"
+	"github.com/kmsd/kmsd/internal/test/manual"
+)
+
+const (
+	noBackups = "would have no automatic backups"
+	// optionalBackups is the last commit whose chart installs without a place for backups.
+	optionalBackups = "ebfba1f2"
+
+	ownDir = "extraEnv[0].name=KMSD_BACKUP_DIR,extraEnv[0]."
+	// envSources are for envFrom. The installation has also created kmsd-bucket, which has only credentials.
+	envSources = `kubectl create secret generic place --from-literal KMSD_BACKUP_DIR=s3://a
+kubectl create configmap place --from-literal BACKUP_DIR=s3://a
+kubectl create configmap file --from-literal KMSD_CONFIG=/etc/own/kmsd.yaml
+kubectl create configmap empty`
+)
+
+// testBackups upgrades a release that an earlier chart has installed without backups.
+func testBackups(s *site) {
+	s.sh("mkdir previous; git -C " + manual.Path(s.t, ".") + " archive " + optionalBackups + " deploy/helm | tar -x -C previous")
+	s.shell.Replace = append(s.shell.Replace, "install kmsd deploy/", "install kmsd previous/deploy/")
+	s.omitBucket("--set extraEnv[0].name=KMSD_API_CUSTODY,extraEnv[0].value=socket")
+	s.install(envSources, "")
+	s.checkAcceptedBackupValues()
+	s.checkRefusedBackupValues()
+
+	const upgrade = "helm upgrade kmsd deploy/helm/kmsd --wait "
+	pods := s.current()
+	s.whileServing(s.encrypt(), func() {
+		const state = "helm history kmsd; kubectl get statefulset kmsd -o jsonpath='{.metadata.generation}'"
+		before := s.sh(state)
+		s.wantFailure(upgrade+"--reset-then-reuse-values --set holdVersion=true", noBackups)
+		if after := s.sh(state); after != before {
+			s.t.Errorf("the refused upgrade has changed\n%s\nto\n%s", before, after)
+		}
+		s.sh(upgrade + "--reuse-values --set backup.url=none")
+		s.sh("helm rollback kmsd 1 --wait")
+		if !slices.Equal(s.current(), pods) {
+			s.t.Error(`the refusal, "none" or the rollback has replaced a pod`)
+		}
+		s.sh(upgrade + "--reset-then-reuse-values " + strings.ReplaceAll(bucketFlags, "example-backups", bucket.Name))
+		s.wantVoters(3)
+	})
+	s.checkRepaired()
+	s.checkCustody()
+}
+
+// renderOther is a command that renders another release, with Helm's access to the cluster.
+const renderOther = "helm install other deploy/helm/kmsd --dry-run=server --set bootstrap=false"
+
+func (s *site) checkAcceptedBackupValues() {
+	variable := regexp.MustCompile(`name: KMSD_BACKUP_DIR\s+(.*)`)
+	for values, want := range map[string]string{
+		"backup.url=s3://a":                                                     `value: "s3://a"`,
+		"backup.existingClaim=b":                                                `value: "/var/backups/kmsd"`,
+		"backup.url=null,backup.existingClaim=b":                                `value: "/var/backups/kmsd"`,
+		"backup.url=none":                                                       "",
+		"backup.url=none,backup.existingClaim=null":                             "",
+		ownDir + "value=/mnt/backups":                                           "value: /mnt/backups",
+		ownDir + "value=/var/backups/kmsd/a,backup.existingClaim=b":             "value: /var/backups/kmsd/a",
+		ownDir + "valueFrom.secretKeyRef.name=place":                            "valueFrom:",
+		"extraEnv[0].name=KMSD_CONFIG,extraEnv[0].value=/a":                     "",
+		"envFrom[0].secretRef.name=kmsd-bucket,envFrom[1].secretRef.name=place": "",
+		"envFrom[0].configMapRef.name=place,envFrom[0].prefix=KMSD_":            "",
+		"envFrom[0].configMapRef.name=file":                                     "",
+		"envFrom[0].secretRef.name=created-later":                               "",
+	} {
+		var got string
+		for _, found := range variable.FindAllStringSubmatch(s.sh(renderOther+","+values), -1) {
+			got += found[1]
+		}
+		if got != want {
+			s.t.Errorf("with %s, KMSD_BACKUP_DIR has %q, want %q", values, got, want)
+		}
+	}
+	s.sh("helm template kmsd deploy/helm/kmsd --set bootstrap=false,envFrom[0].secretRef.name=place")
+}
+
+func (s *site) checkRefusedBackupValues() {
+	for _, way := range []string{"backup.url=s3://", "backup.existingClaim=", "backup.url=none"} {
+		s.wantFailure(renderOther, "--set "+way)
+	}
+	for values, message := range map[string]string{
+		"backup.url=":     noBackups,
+		"backup.url=null": noBackups,
+		"extraEnv[0].name=KMSD_BACKUP_KEEP,extraEnv[0].value=48h": noBackups,
+		"envFrom[0].secretRef.name=kmsd-bucket":                   noBackups,
+		"envFrom[0].secretRef.name=place,envFrom[0].prefix=A_":    noBackups,
+		"envFrom[0].configMapRef.name=empty":                      noBackups,
+		"backup.url=/var/backups":                                 "does not match pattern",
+		"backup.url=None":                                         "does not match pattern",
+		"backup.url=s3://a,backup.existingClaim=b":                "only one of backup",
+		"backup.url=none,backup.existingClaim=b":                  "only one of backup",
+		"backup.existingClaim=none":                               "must name a volume claim",
+		ownDir + "value=none":                                     "must name a directory",
+		ownDir + "value=,backup.url=s3://a":                       "must name a directory",
+		ownDir + "value=/mnt/backups,backup.url=none":             "backup.url is none",
+	} {
+		s.wantFailure(renderOther+","+values, message)
+	}
+}
