@@ -4,7 +4,6 @@ package helm_test
 
 import (
 	"net/http"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,11 +11,7 @@ import (
 	"github.com/kmsd/kmsd/internal/test/manual"
 )
 
-const (
-	custodyRefusal = "only at a node's admin socket"
-	// custodyNote is in the notes of a release that lacks the setting.
-	custodyNote = "So can an administrator's access key"
-)
+const custodyRefusal = "only at a node's admin socket"
 
 // asRoot returns a command with which the root user calls a pod from the workstation.
 func (s *site) asRoot(name, arguments string) string {
@@ -33,21 +28,22 @@ func (s *site) checkCustody() {
 	s.sh(example.FindString(manual.Section(s.t, manual.Kubernetes, "Key custody")) + " | grep .")
 }
 
-// testCustody sets api.custody in a release that has the chart's default, and whose pods have credentials for a bucket.
+// testCustody checks the page's installation, whose pods have credentials for a bucket, and then chooses network.
 func testCustody(s *site) {
-	s.shell.Replace = append(s.shell.Replace, "helm install kmsd deploy/helm/kmsd --values custody.yaml", "helm install kmsd deploy/helm/kmsd")
 	s.install("", "")
-	s.sh(s.asRoot("kmsd-0", "token create"))
-	if notes := s.sh("helm get notes kmsd"); !strings.Contains(notes, custodyNote) {
-		s.t.Errorf("the notes do not mention the missing setting:\n%s", notes)
+	if settings := s.sh("kubectl get statefulset kmsd -o yaml"); strings.Contains(settings, "CUSTODY") {
+		s.t.Fatalf("want the server's default, got:\n%s", settings)
 	}
-
-	s.whileServing(s.encrypt(), func() { s.follow("Key custody") })
-	s.wantVoters(3)
+	s.checkCustody()
 	s.checkRefusedCommands()
 	s.checkOtherPorts()
 	s.checkCommandsInPod()
-	s.checkIssuerValues()
+
+	s.sh("helm upgrade kmsd deploy/helm/kmsd --reset-then-reuse-values --set extraEnv[0].name=KMSD_API_CUSTODY,extraEnv[0].value=network --wait")
+	s.wantVoters(3)
+	for _, p := range s.current() {
+		s.sh(s.asRoot(p.Metadata.Name, "token create"))
+	}
 }
 
 func (s *site) checkRefusedCommands() {
@@ -63,7 +59,9 @@ func (s *site) checkRefusedCommands() {
 		"leave kmsd-0",
 		"remove-peer kmsd-2",
 	} {
-		s.wantFailure(s.asRoot("kmsd-0", arguments), custodyRefusal)
+		for _, p := range s.current() {
+			s.wantFailure(s.asRoot(p.Metadata.Name, arguments), custodyRefusal)
+		}
 	}
 	after := s.wantVoters(3)
 	if !slices.EqualFunc(before, after, func(a, b member) bool { return a.MemberID == b.MemberID }) {
@@ -90,14 +88,4 @@ func (s *site) checkCommandsInPod() {
 	s.wantFailure(inPod+"rotate-recovery", "add --no-sign-request")
 	s.sh(inPod + "rotate-recovery --no-sign-request")
 	s.sh(inPod + "account reset-root 222233334444")
-}
-
-// checkIssuerValues applies the page's other extraEnv, which replaces that of the installation.
-func (s *site) checkIssuerValues() {
-	values := manual.Block(s.t, manual.Section(s.t, manual.Kubernetes, "Let a pod read a secret"), "yaml")
-	check(s.t, os.WriteFile(s.shell.Dir+"/issuer.yaml", []byte(values), 0o600))
-	release := s.sh("helm upgrade kmsd deploy/helm/kmsd --reset-then-reuse-values --values issuer.yaml --dry-run=client")
-	if !strings.Contains(release, "name: KMSD_API_CUSTODY") || strings.Contains(release, custodyNote) {
-		s.t.Errorf("want the setting, and no note about it:\n%s", release)
-	}
 }

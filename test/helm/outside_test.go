@@ -33,7 +33,7 @@ const (
 	outsideValues = `seal: {kmsKey: %q}
 backup: {url: "s3://` + bucket.Name + `/kmsd"}
 envFrom: [{secretRef: {name: outer}}]
-extraEnv: [{name: KMSD_API_CUSTODY, value: socket}, {name: AWS_CA_BUNDLE, value: /etc/outer/ca.pem}, {name: KMSD_BACKUP_WITHIN, value: 1m}]
+extraEnv: [{name: AWS_CA_BUNDLE, value: /etc/outer/ca.pem}, {name: KMSD_BACKUP_WITHIN, value: 1m}]
 extraVolumes: [{name: outer-ca, secret: {secretName: outer-ca}}]
 extraVolumeMounts: [{name: outer-ca, mountPath: /etc/outer, readOnly: true}]
 `

@@ -114,7 +114,6 @@ clusterDomain: cluster.local
 fullnameOverride: ""
 
 # Other node settings (KMSD_…) and the AWS SDK's variables, in the format of a container's fields.
-# With {name: KMSD_API_CUSTODY, value: socket}, no access key can copy the keys.
 extraEnv: []
 envFrom: []
 extraVolumes: []
