@@ -54,6 +54,22 @@ func testBackups(s *site) {
 	s.checkCustody()
 }
 
+// testRehearsal restores into a new namespace as the page says. The copy must leave the original's bucket alone.
+func testRehearsal(s *site) {
+	ciphertext := s.copyOuterCluster()
+	s.writeBucketVariables()
+	s.shell.Replace = append(s.shell.Replace,
+		`--set recoveryRecipient="$RECIPIENT"`, "--set bootstrap=false", " --wait", "", "--keep-api-ca", "--rehearsal")
+	steps := s.steps("Install")
+	steps = steps[:1+slices.IndexFunc(steps, installsChart)]
+	s.runSteps(slices.DeleteFunc(steps, func(step manual.Step) bool { return strings.HasPrefix(step.Command, "RECIPIENT=") }))
+	s.restoreIntoNewNamespace()
+	s.wantDecrypts(ciphertext)
+	if keys := s.bucket.Keys(); len(keys) > 0 {
+		s.t.Errorf("the copy has written %v", keys)
+	}
+}
+
 // renderOther is a command that renders another release, with Helm's access to the cluster.
 const renderOther = "helm install other deploy/helm/kmsd --dry-run=server --set bootstrap=false"
 

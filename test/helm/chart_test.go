@@ -26,6 +26,7 @@ func TestChart(t *testing.T) {
 		"scale":       testScale,
 		"recover":     testRecover,
 		"restore":     testRestore,
+		"rehearsal":   testRehearsal,
 		"fork":        testFork,
 		"sites":       testSites,
 		"move":        testMove,

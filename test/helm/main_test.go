@@ -41,7 +41,7 @@ func TestMain(m *testing.M) {
 // runInNamespaces runs this program again. When it ends, so do all its processes and mounts.
 func runInNamespaces() int {
 	args := append([]string{"--net", "--mount", "--pid", "--kill-child", "--mount-proc"}, os.Args...)
-	cmd := exec.Command("unshare", append(args, "-test.parallel=12")...) // the tests mostly wait
+	cmd := exec.Command("unshare", append(args, "-test.parallel=13")...) // the tests mostly wait
 	cmd.Env = append(os.Environ(), insideVariable+"=1")
 	cmd.SysProcAttr = &unix.SysProcAttr{Pdeathsig: unix.SIGKILL}
 	runtime.LockOSThread() // that signal follows the end of the thread

@@ -13,6 +13,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/credentials"
@@ -47,6 +48,7 @@ type outerCluster struct {
 	AccessKeyID, SecretAccessKey string
 	dir                          string
 	client                       *kms.Client
+	backingUp                    sync.Mutex // a node writes one backup at a time
 }
 
 // startOuterCluster runs a cluster on a site's workstation.

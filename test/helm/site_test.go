@@ -101,10 +101,12 @@ func (s *site) runInstall(before, flags string) {
 	s.t.Helper()
 	s.writeBucketVariables()
 	steps := s.steps("Install")
-	i := slices.IndexFunc(steps, func(step manual.Step) bool { return strings.HasPrefix(step.Command, "helm install") })
+	i := slices.IndexFunc(steps, installsChart)
 	steps[i].Command = before + "\n" + strings.TrimSpace(steps[i].Command) + " " + flags + "\n"
 	s.runSteps(steps)
 }
+
+func installsChart(step manual.Step) bool { return strings.HasPrefix(step.Command, "helm install") }
 
 func (s *site) try(script string) (string, error) {
 	cmd := exec.CommandContext(s.t.Context(), "bash", "-e", "-o", "pipefail", "-c", prelude+"\n"+script)
