@@ -37,10 +37,13 @@ func testCustody(s *site) {
 	s.checkCustody()
 	s.checkRefusedCommands()
 	s.checkOtherPorts()
+	ciphertext := s.encrypt()
 	s.checkCommandsInPod()
 
+	// The new pods must also open the root key that those commands have rotated.
 	s.sh("helm upgrade kmsd deploy/helm/kmsd --reset-then-reuse-values --set extraEnv[0].name=KMSD_API_CUSTODY,extraEnv[0].value=network --wait")
 	s.wantVoters(3)
+	s.wantDecrypts(ciphertext)
 	for _, p := range s.current() {
 		s.sh(s.asRoot(p.Metadata.Name, "token create"))
 	}
@@ -52,8 +55,8 @@ func (s *site) checkRefusedCommands() {
 	s.sh(s.asRoot("kmsd-0", "account create --account-id 222233334444"))
 	for _, arguments := range []string{
 		"token create",
-		"backup recipients " + recipient,
-		"rotate-recovery",
+		"backup recipients --keep-root " + recipient,
+		"rotate-recovery --rotate-root",
 		"account reset-root 222233334444",
 		"account close 222233334444",
 		"leave kmsd-0",
@@ -85,7 +88,8 @@ func (s *site) checkOtherPorts() {
 // checkCommandsInPod runs custody commands beside the credentials for the bucket.
 func (s *site) checkCommandsInPod() {
 	const inPod = "kubectl exec -i kmsd-0 -- kmsd "
-	s.wantFailure(inPod+"rotate-recovery", "add --no-sign-request")
-	s.sh(inPod + "rotate-recovery --no-sign-request")
+	s.wantFailure(inPod+"rotate-recovery --keep-root", "add --no-sign-request")
+	s.wantFailure(inPod+"rotate-recovery --no-sign-request --yes", "--keep-root")
+	s.sh(inPod + "rotate-recovery --no-sign-request --rotate-root | grep 'root key was rotated'")
 	s.sh(inPod + "account reset-root 222233334444")
 }
