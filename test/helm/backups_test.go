@@ -17,11 +17,6 @@ const (
 	optionalBackups = "ebfba1f2"
 
 	ownDir = "extraEnv[0].name=KMSD_BACKUP_DIR,extraEnv[0]."
-	// envSources are for envFrom. The installation has also created kmsd-bucket, which has only credentials.
-	envSources = `kubectl create secret generic place --from-literal KMSD_BACKUP_DIR=s3://a
-kubectl create configmap place --from-literal BACKUP_DIR=s3://a
-kubectl create configmap file --from-literal KMSD_CONFIG=/etc/own/kmsd.yaml
-kubectl create configmap empty`
 )
 
 // testBackups upgrades a release that an earlier chart has installed without backups.
@@ -29,7 +24,7 @@ func testBackups(s *site) {
 	s.sh("mkdir previous; git -C " + manual.Path(s.t, ".") + " archive " + optionalBackups + " deploy/helm | tar -x -C previous")
 	s.shell.Replace = append(s.shell.Replace, "install kmsd deploy/", "install kmsd previous/deploy/")
 	s.omitBucket("--set extraEnv[0].name=KMSD_API_CUSTODY,extraEnv[0].value=socket")
-	s.install(envSources, "")
+	s.install("", "")
 	s.checkAcceptedBackupValues()
 	s.checkRefusedBackupValues()
 
@@ -70,25 +65,20 @@ func testRehearsal(s *site) {
 	}
 }
 
-// renderOther is a command that renders another release, with Helm's access to the cluster.
-const renderOther = "helm install other deploy/helm/kmsd --dry-run=server --set bootstrap=false"
+// renderOther is a command that renders another release.
+const renderOther = "helm template other deploy/helm/kmsd --set bootstrap=false"
 
 func (s *site) checkAcceptedBackupValues() {
 	variable := regexp.MustCompile(`name: KMSD_BACKUP_DIR\s+(.*)`)
 	for values, want := range map[string]string{
-		"backup.url=s3://a":                                                     `value: "s3://a"`,
-		"backup.existingClaim=b":                                                `value: "/var/backups/kmsd"`,
-		"backup.url=null,backup.existingClaim=b":                                `value: "/var/backups/kmsd"`,
-		"backup.url=none":                                                       "",
-		"backup.url=none,backup.existingClaim=null":                             "",
-		ownDir + "value=/mnt/backups":                                           "value: /mnt/backups",
-		ownDir + "value=/var/backups/kmsd/a,backup.existingClaim=b":             "value: /var/backups/kmsd/a",
-		ownDir + "valueFrom.secretKeyRef.name=place":                            "valueFrom:",
-		"extraEnv[0].name=KMSD_CONFIG,extraEnv[0].value=/a":                     "",
-		"envFrom[0].secretRef.name=kmsd-bucket,envFrom[1].secretRef.name=place": "",
-		"envFrom[0].configMapRef.name=place,envFrom[0].prefix=KMSD_":            "",
-		"envFrom[0].configMapRef.name=file":                                     "",
-		"envFrom[0].secretRef.name=created-later":                               "",
+		"backup.url=s3://a":                                         `value: "s3://a"`,
+		"backup.existingClaim=b":                                    `value: "/var/backups/kmsd"`,
+		"backup.url=null,backup.existingClaim=b":                    `value: "/var/backups/kmsd"`,
+		"backup.url=none":                                           "",
+		"backup.url=none,backup.existingClaim=null":                 "",
+		ownDir + "value=/mnt/backups":                               "value: /mnt/backups",
+		ownDir + "value=/var/backups/kmsd/a,backup.existingClaim=b": "value: /var/backups/kmsd/a",
+		ownDir + "valueFrom.secretKeyRef.name=place":                "valueFrom:",
 	} {
 		var got string
 		for _, found := range variable.FindAllStringSubmatch(s.sh(renderOther+","+values), -1) {
@@ -98,7 +88,6 @@ func (s *site) checkAcceptedBackupValues() {
 			s.t.Errorf("with %s, KMSD_BACKUP_DIR has %q, want %q", values, got, want)
 		}
 	}
-	s.sh("helm template kmsd deploy/helm/kmsd --set bootstrap=false,envFrom[0].secretRef.name=place")
 }
 
 func (s *site) checkRefusedBackupValues() {
@@ -110,8 +99,6 @@ func (s *site) checkRefusedBackupValues() {
 		"backup.url=null": noBackups,
 		"extraEnv[0].name=KMSD_BACKUP_KEEP,extraEnv[0].value=48h": noBackups,
 		"envFrom[0].secretRef.name=kmsd-bucket":                   noBackups,
-		"envFrom[0].secretRef.name=place,envFrom[0].prefix=A_":    noBackups,
-		"envFrom[0].configMapRef.name=empty":                      noBackups,
 		"backup.url=/var/backups":                                 "does not match pattern",
 		"backup.url=None":                                         "does not match pattern",
 		"backup.url=s3://a,backup.existingClaim=b":                "only one of backup",

@@ -7,7 +7,10 @@
 {{- end -}}
 {{- end -}}
 
-{{/* Fails unless the values name a place for backups, or "none". Helm then changes nothing. */}}
+{{/*
+Fails unless the values name a place for backups, or "none". Helm then changes nothing.
+envFrom does not count, because Helm cannot always read its sources, and most have only credentials.
+*/}}
 {{- define "kmsd.checkBackups" -}}
 {{- $backup := .Values.backup -}}
 {{- if and $backup.url $backup.existingClaim -}}
@@ -16,8 +19,10 @@
 {{- if eq $backup.existingClaim "none" -}}
 {{- fail "backup.existingClaim must name a volume claim. To run without automatic backups, clear it and set backup.url=none" -}}
 {{- end -}}
+{{- $inExtraEnv := false -}}
 {{- range .Values.extraEnv -}}
 {{- if eq .name "KMSD_BACKUP_DIR" -}}
+{{- $inExtraEnv = true -}}
 {{- if or (eq (toString .value) "none") (not (or .value .valueFrom)) -}}
 {{- fail "KMSD_BACKUP_DIR in extraEnv must name a directory or a bucket. To run without automatic backups, remove it and set backup.url=none" -}}
 {{- end -}}
@@ -26,26 +31,10 @@
 {{- end -}}
 {{- end -}}
 {{- end -}}
-{{- if not (or $backup.url $backup.existingClaim (include "kmsd.envMaySetBackupDir" .)) -}}
+{{- if not (or $backup.url $backup.existingClaim $inExtraEnv) -}}
 {{- fail `the cluster would have no automatic backups. Add one of:
   --set backup.url=s3://BUCKET/PREFIX   a bucket, with its credentials in envFrom
   --set backup.existingClaim=CLAIM      a volume claim that all pods can mount
   --set backup.url=none                 no automatic backups` -}}
-{{- end -}}
-{{- end -}}
-
-{{/*
-Not empty if the operator's own variables set backup.dir, or may do so where Helm cannot see it: in a
-configuration file, or in a source of envFrom that lookup does not find, as under "helm template".
-*/}}
-{{- define "kmsd.envMaySetBackupDir" -}}
-{{- $variables := list "KMSD_BACKUP_DIR" "KMSD_CONFIG" -}}
-{{- range .Values.extraEnv }}{{ if has .name $variables }}true{{ end }}{{ end -}}
-{{- range .Values.envFrom -}}
-{{- $prefix := .prefix | default "" -}}
-{{- $kind := ternary "ConfigMap" "Secret" (empty .secretRef) -}}
-{{- $source := lookup "v1" $kind $.Release.Namespace (or .secretRef .configMapRef).name -}}
-{{- if not $source }}true{{ end -}}
-{{- range $key, $_ := $source.data }}{{ if has (print $prefix $key) $variables }}true{{ end }}{{ end -}}
 {{- end -}}
 {{- end -}}
