@@ -119,7 +119,7 @@ func (n adminNode) addBackupStatus(out *admin.GetStatusResponse) {
 	}
 	warn(out, recipientWarnings(out.BackupRecipients)...)
 	if meta.RecipientsFrom != 0 {
-		confirm := n.cfg.host().AsRoot("backup recipients " + strings.Join(meta.BackupRecipients(), " "))
+		confirm := n.cfg.host().AsCustodian("backup recipients " + strings.Join(meta.BackupRecipients(), " "))
 		warn(out, withFix(doctor.WarnRecipients.New(OldRecipientsWarning(meta)), confirm))
 	}
 	since, what := n.clusterCreated(state), "no backup has been made yet"

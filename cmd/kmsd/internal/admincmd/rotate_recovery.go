@@ -160,14 +160,18 @@ func (c *RotateRecovery) reportOtherRecipients(ctx context.Context, std *cli.Str
 	if len(others) == 0 {
 		return
 	}
-	remove := "backup recipients " + recovery
+	args := "backup recipients " + recovery
 	if c.RotateRoot { // otherwise that command asks
-		remove += " --rotate-root"
+		args += " --rotate-root"
+	}
+	remove := hostOf(std, &c.Admin, s.Name).AsCustodian(args)
+	if c.HasEndpoint() {
+		remove = "kmsd " + args + c.Flags(std)
 	}
 	if c.Splits() {
 		fmt.Fprintln(std.Err, "Warning: the shares are not the only way to open new backups. One of these may be an earlier recovery identity.")
 	}
-	_ = safetext.Fprintf(std.Err, "These backup recipients stay: %s\nTo remove them all, run: %s\n", strings.Join(others, ", "), commandFor(std, &c.Admin, s.Name, remove))
+	_ = safetext.Fprintf(std.Err, "These backup recipients stay: %s\nTo remove them all, run: %s\n", strings.Join(others, ", "), remove)
 }
 
 // ProbeRecipient is not a public key. The audit log shows it as the parameter of a refused call.

@@ -35,7 +35,10 @@ func (c *RootChoice) FinishRotation(ctx context.Context, std *cli.Streams, clien
 	if w.run(ctx, std) {
 		return nil
 	}
-	command := func(args string) string { return commandFor(std, cluster, w.nodeName, args) }
+	command := hostOf(std, cluster, w.nodeName).AsRoot
+	if cluster.HasEndpoint() {
+		command = func(args string) string { return "kmsd " + args + cluster.Flags(std) }
+	}
 	next := "The rotation continues in the background. It has finished once this shows no row \"Root key\": " + command("status")
 	if w.running == nil || w.oldRoot == "" {
 		next = "When kmsd status shows no row \"Root key\", run: " + command("rotate-root")
@@ -119,11 +122,7 @@ func (w *rotationWait) describe() string {
 	return w.names.Replace(strings.Join(causes, "; "))
 }
 
-// commandFor returns a command that reaches the same cluster in the same way: at its endpoint, or on the same node.
-func commandFor(std *cli.Streams, cluster *target.Admin, nodeName, args string) string {
-	if cluster.HasEndpoint() {
-		return "kmsd " + args + cluster.Flags(std)
-	}
-	host := doctor.Host{Runs: doctor.RunsIn(std.Getenv), Name: nodeName, Data: cluster.Data, Config: cluster.Config}
-	return host.AsRoot(args)
+// hostOf describes the node whose admin socket a command has used.
+func hostOf(std *cli.Streams, cluster *target.Admin, nodeName string) doctor.Host {
+	return doctor.Host{Runs: doctor.RunsIn(std.Getenv), Name: nodeName, Data: cluster.Data, Config: cluster.Config}
 }

@@ -61,5 +61,5 @@ func (a *adviser) setRecipients(recipients []string) string {
 	if a.overNetwork {
 		return "sudo kmsd " + args
 	}
-	return a.host.AsNode(args)
+	return a.host.AsCustodian(args)
 }

@@ -51,7 +51,7 @@ func TestRollbackNamesNewRecipients(t *testing.T) {
 		n.withoutCredentials() // the admin socket needs none, for the printed command either
 		n.succeed("backup", "recipients", own, other, "--yes")
 		got := n.runWithInput("no", rollback...)
-		beforeQuestion := "which the backup lacks: " + other + "\nIf you did not add them, remove them: sudo -u kmsd kmsd backup recipients " + own + " --rotate-root --config .*\n.*\nContinue"
+		beforeQuestion := "which the backup lacks: " + other + "\nIf you did not add them, remove them: sudo kmsd backup recipients " + own + " --rotate-root --config .*\n.*\nContinue"
 		if !regexp.MustCompile(beforeQuestion).MatchString(got.err) {
 			t.Errorf("got %+v", got)
 		}

@@ -31,11 +31,7 @@ func compareData(m *member, with doctor.Peer) string {
 
 // removePeer removes a member at the admin socket of another, which works with any api.custody.
 func removePeer(on, m *member) []doctor.Action {
-	args := "remove-peer " + safetext.ShellWord(m.ID)
-	if on.inPod() { // the command would sign with the pod's credentials for its seal or its bucket
-		args += " --no-sign-request"
-	}
-	return on.run(on.host.AsRoot(args))
+	return on.run(on.host.AsCustodian("remove-peer " + safetext.ShellWord(m.ID)))
 }
 
 func ofCopies() func(doctor.Result) bool {
