@@ -97,6 +97,7 @@ func (n adminNode) addBackupStatus(out *admin.GetStatusResponse) {
 		return
 	}
 	out.BackupRecipients = meta.BackupRecipients()
+	out.RecoveryRecipient = meta.RecoveryRecipient
 	if meta.Rehearsal {
 		warn(out, doctor.WarnRehearsal.New(RehearsalNotice))
 		return

@@ -96,6 +96,9 @@ type GetStatusResponse struct {
 	OnlyOnNodes *KeyCount `json:"onlyOnNodes,omitempty"`
 	// BackupRecipients are the age public keys that backups are encrypted to.
 	BackupRecipients []string `json:"backupRecipients,omitempty"`
+	// RecoveryRecipient is the key that SetRecoveryRecipient replaces. It need not be among BackupRecipients,
+	// because SetBackupRecipients can remove it. Earlier releases do not send it.
+	RecoveryRecipient string `json:"recoveryRecipient,omitempty"`
 	// Suspended is absent unless scheduled tasks are suspended after a restore or a jump of the clocks.
 	Suspended *Suspended `json:"suspended,omitempty"`
 	// RootKeyID names the root key in use; absent while the node has no state yet.

@@ -79,7 +79,7 @@ func (c *RootChoice) Outcome() []string {
 		return []string{"The root key was kept, so the old identity and any earlier backup still open new backups.", createBackup}
 	}
 	return []string{
-		"The root key was rotated, so earlier backups open only with the old identity.", createBackup,
+		"The root key was rotated. An earlier backup now opens only with an identity that it was encrypted to.", createBackup,
 		"If a node had an offline spare seal, kmsd status on that node says how to add it again.",
 	}
 }

@@ -52,6 +52,9 @@ func (c *RotateRecovery) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.CheckRotation(ctx, client, c.HasEndpoint()); err != nil {
 		return err
 	}
+	if err := c.checkReplacesOne(ctx, std, client); err != nil {
+		return err
+	}
 	out, err := c.generate(ctx, std, client)
 	if err != nil {
 		return err
@@ -80,6 +83,34 @@ func (c *RotateRecovery) confirm(ctx context.Context, std *cli.Streams) error {
 		return c.Choose(ctx, std, change)
 	}
 	return c.AskOnTerminal(std, c.WithEffect(change))
+}
+
+// checkReplacesOne refuses to report a stolen identity as locked out if the change would only add a recipient.
+// That is so after kmsd backup recipients has put the operator's own keys in the recovery identity's place.
+func (c *RotateRecovery) checkReplacesOne(ctx context.Context, std *cli.Streams, client *adminclient.Client) error {
+	if !c.RotateRoot {
+		return nil
+	}
+	s, err := client.Status(ctx)
+	if err != nil || s.RecoveryRecipient == "" || slices.Contains(s.BackupRecipients, s.RecoveryRecipient) {
+		return err
+	}
+	return &cli.ExitError{Code: cli.ExitRefused, Err: fmt.Errorf(
+		"nothing was done, because this command would remove none of the recipients, which were all set with kmsd backup recipients.\n"+
+			"Create an identity with kmsd kubernetes identity FILE, or with its --holder flags for shares. Then pass its public key:\n%s",
+		c.recipientsCommand(std, s.Name, "PUBLIC-KEY"))}
+}
+
+// recipientsCommand returns the command that removes all recipients but one. Without --rotate-root, it asks.
+func (c *RotateRecovery) recipientsCommand(std *cli.Streams, nodeName, recipient string) string {
+	args := "backup recipients " + recipient
+	if c.RotateRoot {
+		args += " --rotate-root"
+	}
+	if c.HasEndpoint() {
+		return "kmsd " + args + c.Flags(std)
+	}
+	return hostOf(std, &c.Admin, nodeName).AsCustodian(args)
 }
 
 func (c *RotateRecovery) reportResult(std *cli.Streams) error {
@@ -160,18 +191,8 @@ func (c *RotateRecovery) reportOtherRecipients(ctx context.Context, std *cli.Str
 	if len(others) == 0 {
 		return
 	}
-	args := "backup recipients " + recovery
-	if c.RotateRoot { // otherwise that command asks
-		args += " --rotate-root"
-	}
-	remove := hostOf(std, &c.Admin, s.Name).AsCustodian(args)
-	if c.HasEndpoint() {
-		remove = "kmsd " + args + c.Flags(std)
-	}
-	if c.Splits() {
-		fmt.Fprintln(std.Err, "Warning: the shares are not the only way to open new backups. One of these may be an earlier recovery identity.")
-	}
-	_ = safetext.Fprintf(std.Err, "These backup recipients stay: %s\nTo remove them all, run: %s\n", strings.Join(others, ", "), remove)
+	_ = safetext.Fprintf(std.Err, "Warning: these other recipients stay, and still open new backups: %s\nOne may be an earlier recovery identity. To remove them all, run: %s\n",
+		strings.Join(others, ", "), c.recipientsCommand(std, s.Name, recovery))
 }
 
 // ProbeRecipient is not a public key. The audit log shows it as the parameter of a refused call.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -30,9 +31,15 @@ func (c *RootChoice) FinishRotation(ctx context.Context, std *cli.Streams, clien
 	if !c.RotateRoot {
 		return nil
 	}
-	fmt.Fprintln(std.Err, "The recipients were changed. Waiting for the rotation of the root key.")
+	fmt.Fprintln(std.Err, "The new recipients are in effect. Waiting for the rotation of the root key.")
 	w := &rotationWait{client: client, names: FetchNames(ctx, client)}
-	if w.run(ctx, std) {
+	finished := w.run(ctx, std)
+	if w.added != "" {
+		return &cli.ExitError{Code: cli.ExitFailed, Err: fmt.Errorf("somebody has added the backup recipient %s meanwhile, which may get the new root key.\n"+
+			"If that was not you, check with kmsd doctor that every member has api.custody: socket. Then remove it with kmsd backup recipients --rotate-root",
+			safetext.Line(w.added))}
+	}
+	if finished {
 		return nil
 	}
 	command := hostOf(std, cluster, w.nodeName).AsRoot
@@ -44,9 +51,9 @@ func (c *RootChoice) FinishRotation(ctx context.Context, std *cli.Streams, clien
 		next = "When kmsd status shows no row \"Root key\", run: " + command("rotate-root")
 	}
 	if w.running != nil && len(w.running.WaitsFor) > 0 {
-		next = "If one of these nodes is down, start it or remove it.\n" + next
+		next = "If one of these nodes is down, start it or remove it. If it runs, its log says why it cannot continue.\n" + next
 	}
-	return &cli.ExitError{Code: cli.ExitFailed, Err: fmt.Errorf("the recipients were changed, but the rotation of the root key has not finished: %s\n%s\n%s",
+	return &cli.ExitError{Code: cli.ExitFailed, Err: fmt.Errorf("the new recipients are in effect, but the rotation of the root key has not finished: %s\n%s\n%s",
 		w.describe(), next, rootReason)}
 }
 
@@ -58,6 +65,9 @@ type rotationWait struct {
 	nodeName string
 	// oldRoot is the root key's ID from when no rotation was running. Until then it is empty.
 	oldRoot string
+	// recipients are from the first status, and added is a further one that a later status has listed.
+	recipients []string
+	added      string
 	// running is from the last status, and err is the error of the last step.
 	running *admin.RootKeyRotation
 	err     error
@@ -70,7 +80,7 @@ func (w *rotationWait) run(ctx context.Context, std *cli.Streams) (finished bool
 	defer cancel()
 	for reported := time.Now(); ; {
 		finished, err := w.step(ctx)
-		if finished || ctx.Err() != nil {
+		if finished || w.added != "" || ctx.Err() != nil {
 			return finished
 		}
 		w.err = err
@@ -93,6 +103,7 @@ func (w *rotationWait) step(ctx context.Context) (finished bool, err error) {
 	}
 	w.nodeName = s.Name
 	w.running = s.RootKeyRotation
+	w.noteRecipients(s.BackupRecipients)
 	switch {
 	case s.RootKeyID == "":
 		return false, errors.New("the node has no state yet")
@@ -103,6 +114,17 @@ func (w *rotationWait) step(ctx context.Context) (finished bool, err error) {
 	}
 	w.oldRoot = s.RootKeyID
 	return false, w.client.RotateRootKey(ctx)
+}
+
+func (w *rotationWait) noteRecipients(current []string) {
+	if w.recipients == nil {
+		w.recipients = current
+	}
+	for _, recipient := range current {
+		if !slices.Contains(w.recipients, recipient) {
+			w.added = recipient
+		}
+	}
 }
 
 // describe says what the command is waiting for.

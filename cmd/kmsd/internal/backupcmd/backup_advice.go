@@ -34,6 +34,8 @@ type adviser struct {
 	endpoint           string
 	node               string // see liveNode
 	overNetwork        bool   // the command has not used the admin socket
+	// ownRecipients are the public keys of the identities that the operator has passed.
+	ownRecipients []string
 }
 
 func newAdviser(std *cli.Streams, op *target.Admin, flags *backupfile.RecoveryFlags, settings *nodeSeal, s *source, live *backupfile.Backup) *adviser {

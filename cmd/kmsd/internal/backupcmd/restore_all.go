@@ -193,7 +193,7 @@ func (c *Restore) prepare(ctx context.Context, std *cli.Streams, client *admincl
 
 // plan fills in the changes and the new recipients.
 func (r *RestoreResult) plan(live, b *backupfile.Backup) (err error) {
-	r.NewRecipients, _ = splitRecipients(live, b)
+	r.NewRecipients = addedRecipients(live, b)
 	r.Changes, err = live.Machine.Snapshot().PlanRestore(b.Machine.Snapshot(), r.KeepNewer)
 	if refusal, ok := errors.AsType[*kms.Error](err); ok {
 		return &cli.ExitError{Code: cli.ExitRefused, Err: fmt.Errorf("%s Restore with --remove-newer instead, or choose another backup", refusal.Message)}

@@ -10,24 +10,25 @@ import (
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
-// splitRecipients divides the cluster's backup recipients into those that a backup lacks and those that it has.
-func splitRecipients(live, b *backupfile.Backup) (added, common []string) {
-	for _, recipient := range recipientsOf(live) {
-		if slices.Contains(recipientsOf(b), recipient) {
-			common = append(common, recipient)
-		} else {
-			added = append(added, recipient)
-		}
-	}
-	return added, common
+// addedRecipients returns the cluster's backup recipients that a backup lacks.
+func addedRecipients(live, b *backupfile.Backup) []string {
+	return slices.DeleteFunc(slices.Clone(recipientsOf(live)), func(r string) bool { return slices.Contains(recipientsOf(b), r) })
 }
 
 // recipientsOf reads the state, because a node's directory has no header.
 func recipientsOf(b *backupfile.Backup) []string { return b.Machine.View().Meta().BackupRecipients() }
 
 // printNewRecipients names the recipients that a rollback to the source keeps although the source lacks them.
+// One whose identity the operator has passed is their own, and probably replaces a lost or stolen one of the source.
 func (a *adviser) printNewRecipients(w io.Writer) error {
-	added, wanted := splitRecipients(a.live, a.source.Backup)
+	var added, wanted []string
+	for _, recipient := range recipientsOf(a.live) {
+		if slices.Contains(a.ownRecipients, recipient) || slices.Contains(recipientsOf(a.source.Backup), recipient) {
+			wanted = append(wanted, recipient)
+		} else {
+			added = append(added, recipient)
+		}
+	}
 	if len(added) == 0 {
 		return nil
 	}
@@ -40,7 +41,7 @@ func (a *adviser) printNewRecipients(w io.Writer) error {
 	if a.overNetwork {
 		step += ", on " + a.node
 	}
-	err := safetext.Fprintf(w, "The rollback keeps these backup recipients, which the backup lacks: %s\nIf you did not add them, %s: %s\n",
+	err := safetext.Fprintf(w, "The rollback keeps these backup recipients, which the backup lacks: %s\nUnless you have added them or replaced the recovery identity since, %s: %s\n",
 		strings.Join(added, ", "), step, a.setRecipients(wanted))
 	if err == nil && caveat != "" {
 		_, err = fmt.Fprintln(w, caveat)

@@ -49,7 +49,11 @@ func newOpener(ctx context.Context, std *cli.Streams, op *target.Admin, flags *b
 		err := o.client.Export(ctx, &file)
 		return file.Bytes(), err
 	})
-	o.adviser = func(s *source, live *backupfile.Backup) *adviser { return newAdviser(std, op, flags, node, s, live) }
+	o.adviser = func(s *source, live *backupfile.Backup) *adviser {
+		a := newAdviser(std, op, flags, node, s, live)
+		a.ownRecipients = o.keys.Recipients()
+		return a
+	}
 	o.live = sync.OnceValues(o.readExport)
 	o.seal = sync.OnceValues(func() (*seal.Any, error) { return node.open(ctx, std, op) })
 	o.keys.Fallbacks = append(o.keys.Fallbacks, func() (*kmscrypto.Root, error) { return o.currentRoot(), nil })

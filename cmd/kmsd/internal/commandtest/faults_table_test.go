@@ -56,6 +56,7 @@ var (
 	secretIsStored    = shows(askSecret, `"SecretString":"[^,]*$N`)
 	parameterIsStored = shows(askParameter, `"Value":"$N"`)
 	memberIsGone      = lacks("GET /v1/members", `"memberId":"$MEMBER","name"`)
+	rootKeyChanges    = changes("GET /v1/status", `"rootKeyId":"\w+`)
 	recipientsChange  = changes("GET /v1/status", `age1\w+`)
 	teamRunsApp       = allOf(shows("iam:GetUser UserName=$N", "run-by"), shows(askAppPolicy, "run-by"),
 		shows("iam:ListAttachedRolePolicies RoleName=team-$N", "kmsd-run-"), shows("iam:ListAttachedGroupPolicies GroupName=team-$N", "kmsd-run-"))
@@ -281,7 +282,8 @@ var serverCommands = map[string][]commandRow{
 		{line: stepRestore + " --resource $ARN", before: loseParameter, result: parameterIsStored, partial: saysRepeat},
 		{line: stepRestore + " --missing --include-undecided", before: revertDisk, result: parameterIsStored, partial: saysRepeat},
 		{line: "rotate-recovery --keep-root --yes", result: recipientsChange},
-		{line: "rotate-recovery --rotate-root --yes", result: changes("GET /v1/status", `"rootKeyId":"\w+`), partial: "so keep it or its shares"},
+		{line: "rotate-recovery --rotate-root --yes", result: rootKeyChanges, partial: "so keep it or its shares"},
+		{line: "backup recipients $RECIPIENT --rotate-root --yes", before: newBackupRecipient, result: rootKeyChanges, partial: "recipients are in effect"},
 		{line: "backup recipients $RECIPIENT --keep-root --yes", before: newBackupRecipient, result: shows("GET /v1/status", "$RECIPIENT")},
 	},
 	"volumes": {

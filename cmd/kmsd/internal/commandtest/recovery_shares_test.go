@@ -141,7 +141,7 @@ func TestRotateRecoveryToShares(t *testing.T) {
 		n.succeed("backup", "recipients", unknownRecipient(t), "--keep-root", "--yes")
 		remote := []string{"--endpoint", "https://" + n.api, "--ca-bundle", n.created.CAFile}
 		n.doctor(append(remote, "--backup", file, "--recovery-identity", both)...).want("failed restore .*new backups.* => sudo kmsd rotate-recovery --holder")
-		n.expect(cli.ExitOK, append([]string{"rotate-recovery", "--keep-root"}, newShareHolders(t).flags...), "not the only way to open new backups")
+		n.expect(cli.ExitOK, append([]string{"rotate-recovery", "--keep-root"}, newShareHolders(t).flags...), "still open new backups: age1")
 	})
 }
 

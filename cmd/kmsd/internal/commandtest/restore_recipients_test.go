@@ -51,7 +51,7 @@ func TestRollbackNamesNewRecipients(t *testing.T) {
 		n.withoutCredentials() // the admin socket needs none, for the printed command either
 		n.succeed("backup", "recipients", own, other, "--yes")
 		got := n.runWithInput("no", rollback...)
-		beforeQuestion := "which the backup lacks: " + other + "\nIf you did not add them, remove them: sudo kmsd backup recipients " + own + " --rotate-root --config .*\n.*\nContinue"
+		beforeQuestion := "which the backup lacks: " + other + "\nUnless you have added them .*, remove them: sudo kmsd backup recipients " + own + " --rotate-root --config .*\n.*\nContinue"
 		if !regexp.MustCompile(beforeQuestion).MatchString(got.err) {
 			t.Errorf("got %+v", got)
 		}
@@ -82,7 +82,9 @@ func TestRotateRecoveryNamesRemainingRecipients(t *testing.T) {
 		}
 		other := unknownRecipient(t)
 		n.succeed("backup", "recipients", other, "--keep-root", "--yes")
-		got := n.want(cli.ExitOK, printedIdentity, "(?s).*\nThese backup recipients stay: "+other+"\nTo remove .*", "rotate-recovery", "--rotate-root", "--json")
+		got := n.want(cli.ExitOK, printedIdentity, "(?s).*recipients stay, and still open new backups: "+other+"\n.*To remove .*", "rotate-recovery", "--keep-root", "--json")
+		n.wantRecipients(firstValue(got.out, "recoveryRecipient"), other)
+		got = n.want(cli.ExitOK, printedIdentity, "(?s).*recipients stay, and still open new backups: "+other+"\n.*To remove .*", "rotate-recovery", "--rotate-root", "--json")
 		n.setPrintedRecipients(got.err)
 		n.wantRecipients(firstValue(got.out, "recoveryRecipient"))
 
@@ -95,5 +97,17 @@ func TestRotateRecoveryNamesRemainingRecipients(t *testing.T) {
 		n.useKey(firstValue(key, "AccessKeyId"), firstValue(key, "SecretAccessKey"))
 		n.want(cli.ExitOK, printedIdentity, "(?s).*\nAny other backup recipients stay. To list them, run: kmsd status --endpoint .*",
 			"rotate-recovery", "--keep-root", "--endpoint", "https://"+n.api, "--ca-bundle", n.created.CAFile)
+	})
+}
+
+// The backup's recipient is the identity that the operator has replaced, so the advice would let a thief back in.
+func TestRollbackDoesNotAdviseReturningToAReplacedIdentity(t *testing.T) {
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		rollback := n.withKeys("restore", n.backup("old"), "--data", n.data)
+		current := fileWith(t, []byte(n.succeed("rotate-recovery", "--rotate-root")))
+		got := n.runWithInput("no", append(rollback, "--recovery-identity", current)...)
+		if !strings.Contains(got.err, "Continue?") || strings.Contains(got.err, "backup recipients") {
+			t.Errorf("got %+v", got)
+		}
 	})
 }

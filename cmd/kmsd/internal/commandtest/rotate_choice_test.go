@@ -1,7 +1,11 @@
 package commandtest
 
 import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -169,6 +173,25 @@ func TestUnfinishedRotationNamesTheMembersAndKeepsTheIdentity(t *testing.T) {
 	})
 }
 
+func TestRemovalNoticesARecipientThatIsAddedDuringTheWait(t *testing.T) {
+	sweep.Long(t)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newNamedCluster(t, 3)
+		n, thief := c.nodes[0], unknownRecipient(t)
+		c.nodes[2].stop()
+		time.Sleep(10 * time.Second)
+		done := make(chan result)
+		go func() {
+			done <- n.run("backup", "recipients", otherRecipient, "--rotate-root", "--yes", "--data", n.data)
+		}()
+		time.Sleep(10 * time.Second)
+		n.wantPrinted(n.ask("backup", "recipients", otherRecipient, thief, "--yes"), cli.ExitOK, "")
+		c.nodes[2].serve()
+		n.wantPrinted(<-done, cli.ExitFailed, "added the backup recipient "+thief)
+	})
+}
+
 func TestRemovalChecksThePermissionToRotateFirst(t *testing.T) {
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		n.stop()
@@ -197,4 +220,46 @@ func TestRemovalChecksThePermissionToRotateFirst(t *testing.T) {
 			t.Error("the root key was not rotated")
 		}
 	})
+}
+
+// The identity in use may be one that the operator has supplied, which rotate-recovery would keep.
+func TestRotateRecoveryDoesNotPretendToEndASuppliedIdentity(t *testing.T) {
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		newIdentity := func(name string) (file, recipient string) {
+			file = filepath.Join(n.dir, name)
+			return file, strings.TrimSpace(n.run("kubernetes", "identity", file).out)
+		}
+		stolen, supplied := newIdentity("stolen.txt")
+		n.identity = stolen
+		n.succeed("backup", "recipients", supplied, "--keep-root", "--yes")
+		earlier, root := n.backup("earlier"), n.rootKeyID()
+
+		got := n.ask("rotate-recovery", "--rotate-root")
+		if got.code != cli.ExitRefused || got.out != "" || n.rootKeyID() != root {
+			t.Fatalf("got %+v", got)
+		}
+		n.wantRecipients(supplied)
+		_, next := newIdentity("next.txt")
+		n.setPrintedRecipients(strings.Replace(got.err, "PUBLIC-KEY", next, 1))
+		if n.thiefOpens(earlier, n.backup("later")) {
+			t.Error("after the printed command, the old identity opens a new backup")
+		}
+	})
+}
+
+// A second run would remove no recipient, and so not ask again.
+func TestUnknownOutcomeOfARemovalNamesTheFlag(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPut {
+			panic(http.ErrAbortHandler)
+		}
+		w.Header().Set("x-amzn-RequestId", "1")
+		fmt.Fprint(w, `{"backupRecipients":["age1old"]}`)
+	}))
+	defer server.Close()
+	m := newMachine(t)
+	m.useKey("AKIAAAAAAAAAAAAAAAAA", "secret")
+	got := m.runWithInput("rotate\n", "backup", "recipients", otherRecipient, "--endpoint", server.URL)
+	m.wantPrinted(got, cli.ExitUnknown, "Repeat the command with --rotate-root")
 }
