@@ -4,7 +4,9 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
@@ -35,7 +37,25 @@ func TestSealChangeDropsASpareOnlyOnRequest(t *testing.T) {
 
 		n.wantPrinted(change("--to", next, "--to", spare), cli.ExitOK, "was resealed")
 		wantSeals(2)
-		n.wantPrinted(change("--to", next, "--no-spare"), cli.ExitOK, "was resealed")
+		n.wantPrinted(change("--to", next, "--no-spare", "--seal-spare", spare), cli.ExitOK, "Remove the setting seal-spare")
 		wantSeals(1)
+	})
+}
+
+func TestDoctorsRepairOfALostSealNamesTheSpare(t *testing.T) {
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		n.changeSeal(n.keyFileSeal("first.key"), "--to", n.keyFileSeal("spare.key"))
+		n.restartServer()
+		n.check(os.Remove(filepath.Join(n.dir, "first.key")))
+		time.Sleep(time.Minute)
+		advice := n.run("doctor", "--config", n.config, "--gone", "seal").out
+		command := regexp.MustCompile(`kmsd (seal change .*SPARE-SEAL.*)`).FindStringSubmatch(advice)
+		if command == nil {
+			t.Fatalf("got:\n%s", advice)
+		}
+		line := strings.Replace(command[1], "SPARE-SEAL", n.keyFileSeal("spare.key"), 1)
+		n.wantPrinted(n.run(strings.Fields(line)...), cli.ExitOK, "was resealed")
+		n.restartServer()
+		n.wantExit(cli.ExitOK, "", "config", "check", "--seal", n.keyFileSeal("spare.key"))
 	})
 }

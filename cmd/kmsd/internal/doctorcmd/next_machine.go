@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
 	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/text/safetext"
@@ -55,6 +56,11 @@ func replaceSeal(s *situation, m *member, step *Step) {
 	if m.host.SealFile == "" {
 		afterward = []string{m.host.Fit(doctor.EditSettings)}
 		step.Notes = []string{"Put the setting that the change prints into the node's configuration."}
+	}
+	hasSpare := m == s.self && cluster.SealCount(m.host.Data) > 1
+	if hasSpare && !m.inPod() && m.host.TPMFile == "" {
+		change += " --to SPARE-SEAL"
+		step.Notes = append(step.Notes, "SPARE-SEAL is the spare that the node should have, such as file:PATH. To have none, write --no-spare instead of that --to.")
 	}
 	switch {
 	case m.inPod():

@@ -96,7 +96,7 @@ func (c *sealChangeCmd) checkSpare() error {
 	if c.NoSpare || len(c.To) >= cluster.SealCount(c.Config.Data) {
 		return nil
 	}
-	keep := "To have one, name it with a second --to, such as: --to passphrase:/dev/tty"
+	keep := "To have one, name it with a second --to, such as: --to file:SPARE-KEY-FILE"
 	if c.Config.SealSpare != "" && c.Config.SealSpare != c.To[0] {
 		keep = "To keep it, add: --to " + safetext.ShellWord(c.Config.SealSpare)
 	}
@@ -117,6 +117,9 @@ func (c *sealChangeCmd) show(std *cli.Streams, out SealChangeResult) error {
 	if len(seals) > 1 && seals[1].Interactive() {
 		spare = fmt.Sprintf("Leave seal-spare out of the configuration. If the first seal is lost, start the node with\n--seal %s.\n", out.Spare)
 		out.Spare = ""
+	}
+	if out.Spare == "" && c.Config.SealSpare != "" { // the next rotation of the root key would seal with it again
+		spare = "Remove the setting seal-spare, or the old spare will unseal the node again later.\n" + spare
 	}
 	settings, err := yaml.Marshal(out)
 	if err != nil {
