@@ -58,6 +58,9 @@ func (c *API) Run(ctx context.Context, std *cli.Streams) error {
 		return adviseKeyARN(err, in)
 	}
 	defer clear(out)
+	if op.Name == "GenerateDataKey" || op.Name == "GenerateDataKeyPair" {
+		std.ProtectOutput()
+	}
 	return std.JSON(out)
 }
 

@@ -13,7 +13,8 @@ import (
 
 // newCredential matches every kind of credential that a command creates and prints.
 var newCredential = regexp.MustCompile(`AGE-SECRET-KEY-[A-Z0-9-]{50}|kmsd1\.[a-z2-7]{20,}\.|kmsd-invite-[\w-]{40}|#signin=|` +
-	`(?i:secret.?access.?key)\W+[A-Za-z0-9+/]{40}|Share \d+ of \d+ of |"sealShares"|spare passphrase {2,}\w`)
+	`(?i:secret.?access.?key)\W+[A-Za-z0-9+/]{40}|Share \d+ of \d+ of |"sealShares"|spare passphrase {2,}\w|"PrivateKeyPlaintext"|` +
+	`(?s:"CiphertextBlob".*"Plaintext")`)
 
 // A publicFile stands in for the file that a shell creates for standard output under the umask 022. It fails the
 // test if a credential is written while others can read it. All commands of all tests write to one, so that a new

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -85,7 +86,9 @@ func (s *setupRun) createNode(ctx context.Context) (err error) {
 		}
 		return s.recordCluster()
 	}
-	s.std.ProtectOutput() // now, because the secrets are printed as the service's user, who does not own the file
+	if s.printsSecrets() { // now, because they are printed as the service's user, who does not own the file
+		s.std.ProtectOutput()
+	}
 	var recovery *backupfile.Recovery
 	if s.Init && s.backup == nil {
 		// The service's user may be unable to write to --shares-dir, and must not own the shares.
@@ -122,6 +125,12 @@ func (s *setupRun) createNode(ctx context.Context) (err error) {
 		return err
 	}
 	return s.user.Do(func() error { return s.invite(ctx, sealer, founded) })
+}
+
+// printsSecrets reports whether a new node comes with a root credential, a spare passphrase or the shares of a seal.
+func (s *setupRun) printsSecrets() bool {
+	seals, _ := s.Config.Seals() // checked by plan
+	return s.Init || s.needsSparePassphrase() || slices.ContainsFunc(seals, (*config.Seal).Interactive)
 }
 
 func (s *setupRun) recordCluster() error {
