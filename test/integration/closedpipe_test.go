@@ -8,15 +8,15 @@ import (
 	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
-// intoClosedPipe runs a command against a member's endpoint, as in "kmsd … | mistyped".
-func (m *member) intoClosedPipe(line string) *process {
+// intoClosedPipe runs a command against a member's endpoint, as in "kmsd … | mistyped". variables replace the client's.
+func (m *member) intoClosedPipe(line string, variables ...string) *process {
 	t := m.f.t
 	t.Helper()
 	r, w := logPipe(t)
 	_ = r.Close()
 	p := command(strings.Fields(line)...)
 	p.Cmd.Stdout = w
-	setenv(m.clientVariables()...)(p)
+	setenv(append(m.clientVariables(), variables...)...)(p)
 	if err := p.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -53,7 +53,7 @@ func TestClosedPipeEndsOnlyListingsSilently(t *testing.T) {
 		t.Errorf("the first run did not clean up: %s", again.stderr)
 	}
 
-	p := m.intoClosedPipe("root-credential reset --yes --json")
+	p := m.intoClosedPipe("root-credential reset --yes --json --data "+m.data, "KMSD_ENDPOINT=")
 	wantText(t, p.Stderr.String(), "old access keys are revoked")
 	if code := p.Cmd.ProcessState.ExitCode(); code != 1 {
 		t.Errorf("got exit code %d, want 1", code)

@@ -82,7 +82,7 @@ func TestRestoreOfARunningCluster(t *testing.T) {
 	}
 
 	stop := f.readers(out.CiphertextBlob)
-	f.ok(f.members[2].local(append(args, "--yes")...))
+	f.ok(f.members[2].local(append(args, "--remove-newer", "--yes")...))
 	for i, client := range clients { // the first call at each node after the response
 		if _, err := client.DescribeKey(t.Context(), &kms.DescribeKeyInput{KeyId: &later}); code(err) != "NotFoundException" {
 			t.Errorf("node %d still has the newer key: %v", i, err)

@@ -54,7 +54,7 @@ func TestRestoreNamesAndReturnsWhatItRemoves(t *testing.T) {
 		t.Errorf("a declined restore ends with %d, and moves the last backup from %v to %v", r.code, before, after)
 	}
 
-	r := restore(path, "--yes")
+	r := restore(path, "--remove-newer", "--yes")
 	f.ok(r)
 	undo, _ := filepath.Glob(filepath.Join(f.dir, "before-restore-*.backup"))
 	if len(undo) != 1 {
