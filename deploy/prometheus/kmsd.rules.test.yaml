@@ -212,7 +212,7 @@ tests:
       - { series: 'kmsd_cluster_backup_recipient_added_index{instance="kms3"}', values: _x20 70x10 }
     promql_expr_test:
       - { eval_time: 30m, expr: 'count_over_time(ALERTS{alertname!="KmsdNoNodeFound"}[30m])' }
-  - name: KmsdCustodyDiffers, once a node has joined without the setting
+  - name: KmsdCustodyDiffers, once a node has joined with network custody
     interval: 1m
     input_series:
       - { series: 'kmsd_api_custody_info{instance="kms1",custody="socket"}', values: 1x100 }

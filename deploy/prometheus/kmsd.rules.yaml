@@ -299,7 +299,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Only some nodes have api.custody: socket, so an administrator's access key can copy every key"
-          description: "Run kmsd doctor to see which nodes lack the setting."
+          description: "Run kmsd doctor to see which nodes have api.custody: network."
       - alert: KmsdNodeCertificateEnds
         expr: 0 < kmsd_cluster_certificate_expiry_timestamp_seconds < time() + 5 * 86400
         for: 1h

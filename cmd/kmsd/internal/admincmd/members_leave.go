@@ -77,7 +77,7 @@ func (c *Leave) choose(answering *admin.GetStatusResponse, members memberList) (
 	if c.Node != "" {
 		id, err := members.find(c.Node)
 		if err == nil && local != "" && id != local {
-			return "", cli.Usagef("%q is not the node in %s: run the command on that node, or with --endpoint and without --data", c.Node, c.Data)
+			return "", cli.Usagef("%q is not the node in %s: run the command on that node", c.Node, c.Data)
 		}
 		return id, err
 	}

@@ -56,8 +56,10 @@ func (c *Restore) Validate() error {
 	switch {
 	case len(c.RecoveryIdentity) == 0 && c.Seal == "":
 		return errNoKeys
-	case c.RemoveNewer && (single || c.Missing || c.KeepNewer):
-		return errors.New("--remove-newer applies only to a rollback, and cannot be combined with --keep-newer, --key, --resource or --missing")
+	case c.RemoveNewer && c.KeepNewer:
+		return errors.New("--remove-newer cannot be combined with --keep-newer")
+	case c.RemoveNewer && (single || c.Missing):
+		return errors.New("--remove-newer applies only to a rollback: --key, --resource and --missing remove nothing")
 	case c.Missing && (single || c.KeepNewer):
 		return errors.New("--missing cannot be combined with --key, --resource or --keep-newer")
 	case c.IncludeUndecided && !c.Missing:
