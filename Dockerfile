@@ -5,7 +5,7 @@
 # See docs/operate/containers.md.
 
 # The tag selects Go's newest patch release, and "kmsd version" prints which one that was.
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

@@ -52,7 +52,7 @@ generate: # wire types from wire/*/api.txt, and the generated parts of the manua
 clients: # real clients, and the commands in the manual: needs root and micromamba to install them
 	bash .ci/run clients
 
-console: console/node_modules # the web console's bundle, internal/node/console/dist: needs Node.js 20
+console: console/node_modules # the web console's bundle, internal/node/console/dist: needs Node.js 26
 	npm --prefix console run build
 
 console-test: console # the console's types, ESLint and browser tests: needs the packages chromium-headless-shell and awscli
@@ -114,7 +114,7 @@ mutation: # changes to the rules that no test notices; takes AREA, FILES, WORKER
 	bash test/mutation/run
 
 vulncheck: # known vulnerabilities: needs the database at vuln.go.dev
-	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.9.0 ./...
+	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
 
 ci: # the gate, which every change must pass
 	bash .ci/run

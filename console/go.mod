@@ -2,4 +2,4 @@
 // of "./..." and out of kmsd's module zip.
 module github.com/kmsd/kmsd/console
 
-go 1.26.4
+go 1.27.0

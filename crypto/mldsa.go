@@ -9,8 +9,8 @@ import (
 	"filippo.io/mldsa/mldsacrypto"
 )
 
-// mldsaScheme is ML-DSA (FIPS 204) with an empty context. It uses filippo.io/mldsa, which is the
-// standard library's code in Go 1.27 and is outside the FIPS module until then. Signing is hedged.
+// mldsaScheme is ML-DSA (FIPS 204) with an empty context. It uses filippo.io/mldsa, because
+// crypto/mldsa fails in a build with the certified FIPS module. Signing is hedged.
 // Its time depends on the number of rejected candidates, which FIPS 204 allows (§3.2: they reveal
 // nothing about the key), and not otherwise on the key. Verification is not constant-time. The
 // library cannot verify EXTERNAL_MU, so muVerifier does that.

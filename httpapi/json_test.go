@@ -240,7 +240,7 @@ func TestMethodsAndPaths(t *testing.T) {
 				length = len(xml)
 			}
 			if strings.HasPrefix(c.line, "CONNECT") {
-				delete(got.header, "Connection") // since Go 1.27, net/http closes the connection
+				delete(got.header, "Connection") // net/http closes the connection
 			}
 			checkHeader(t, got, map[string]string{
 				"Content-Type": c.contentType, "Content-Length": fmt.Sprint(length), "x-amzn-ErrorType": "UnknownOperationException",

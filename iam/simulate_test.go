@@ -206,7 +206,7 @@ func startSimulator(t *testing.T) *simulator {
 		t.Fatal(err)
 	}
 	if err := cmd.Start(); err != nil {
-		t.Fatalf("Node.js 20 or newer must be installed: %v", err)
+		t.Fatalf("Node.js 26 or newer must be installed: %v", err)
 	}
 	t.Cleanup(func() {
 		in.Close()

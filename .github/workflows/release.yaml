@@ -36,7 +36,7 @@ jobs:
           echo "VERSION=$version" >>"$GITHUB_ENV"
       - uses: actions/setup-go@v7
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache: false
       - uses: azure/setup-helm@v5

@@ -279,7 +279,7 @@ func (a application) goTest(t *testing.T, dir string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a.write(t, dir, "go.mod", "module example.com/orders\n\ngo 1.26\n")
+	a.write(t, dir, "go.mod", "module example.com/orders\n\ngo 1.27\n")
 	a.write(t, dir, "orders_test.go", a.get(t, manual.Testing, "Go tests", "go"))
 	cmd := exec.CommandContext(t.Context(), "sh", "-ec", `go work init . "$0"; go test -vet=off -v`, root)
 	cmd.Dir = dir

@@ -15,7 +15,7 @@ var jsDir = filepath.Join("testdata", "js")
 // installedJS reports what is missing to run the AWS SDK for JavaScript.
 func installedJS() error {
 	if _, err := exec.LookPath("node"); err != nil {
-		return errors.New("Node.js 20 or newer must be installed")
+		return errors.New("Node.js 26 or newer must be installed")
 	}
 	if _, err := os.Stat(filepath.Join(jsDir, "node_modules", "@aws-sdk", "client-ssm")); err != nil {
 		return errors.New("the AWS SDK for JavaScript must be installed (make clients, or npm ci in test/clients/" + jsDir + "): " + err.Error())

@@ -91,7 +91,7 @@ func (x *theft) sendKMIP(r theftRow) (answer string, ok bool) {
 	defer conn.Close()
 	stream := ttlv.NewStream(conn, 1<<20)
 	var response kmip.ResponseMessage
-	if err := stream.Roundtrip(new(kmip.NewRequestMessage(kmip.V1_4, payload)), &response); err != nil {
+	if err := stream.RoundTrip(new(kmip.NewRequestMessage(kmip.V1_4, payload)), &response); err != nil {
 		return err.Error(), false
 	}
 	item := response.BatchItem[0]

@@ -45,7 +45,7 @@ func (x session) send(reason kmip.ResultReason, items ...kmip.OperationPayload) 
 	x.t.Helper()
 	request := kmip.NewRequestMessage(x.version, items...)
 	var response kmip.ResponseMessage
-	check(x.t, x.stream.Roundtrip(&request, &response))
+	check(x.t, x.stream.RoundTrip(&request, &response))
 	if response.Header.ProtocolVersion != x.version || len(response.BatchItem) != len(items) {
 		x.t.Fatalf("%d items in version %v got this response:\n%s", len(items), x.version, ttlv.MarshalText(&response))
 	}

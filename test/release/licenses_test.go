@@ -45,7 +45,7 @@ func licensesWith(t *testing.T, names ...string) (string, error) {
 		"LICENSE": {},
 		"internal/node/console/dist/licenses.txt": {},
 
-		"go.mod":                {Data: []byte("module app\ngo 1.26\nrequire example.com/lib v1.0.0\nreplace example.com/lib => ./lib\n")},
+		"go.mod":                {Data: []byte("module app\ngo 1.27\nrequire example.com/lib v1.0.0\nreplace example.com/lib => ./lib\n")},
 		"cmd/app/main.go":       {Data: []byte(`package main; import _ "example.com/lib/copied/pkg"`)},
 		"lib/go.mod":            {Data: []byte("module example.com/lib\n")},
 		"lib/copied/pkg/pkg.go": {Data: []byte("package pkg")},

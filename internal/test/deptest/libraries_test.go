@@ -10,7 +10,7 @@ import (
 var libraries = map[string][]string{
 	// The recovery key pair, whose identity leaves the process once.
 	"filippo.io/age": {"backup", "cmd/kmsd/internal/backupfile", "internal/client/ageplugin", "cmd/kmsd/internal/pod"},
-	// ML-DSA, until Go 1.27 has it.
+	// ML-DSA, which the certified FIPS module lacks.
 	"filippo.io/mldsa":           {"crypto"},
 	"github.com/alecthomas/kong": {"cmd/kmsd/internal/doctorcmd", "cmd/kmsd/internal/keycmd", "cmd/kmsd/internal/commands", "cmd/kmsd/internal/commandtest", "cmd/kmsd/internal/nodecmd", "cmd/kmsd/internal/auditcmd", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/settings", "cmd/kmsd/internal/target"},
 	// ML-KEM-512, which crypto/mlkem lacks, and secret sharing.

@@ -19,7 +19,7 @@ var pins = map[string]string{
 	"github.com/hashicorp/memberlist":     "v0.6.0",
 	"github.com/hashicorp/raft":           "v1.7.3",
 	"github.com/hashicorp/raft-boltdb/v2": "v2.3.1",
-	"go.etcd.io/bbolt":                    "v1.4.3",
+	"go.etcd.io/bbolt":                    "v1.5.1",
 }
 
 func TestPinnedLibraries(t *testing.T) {

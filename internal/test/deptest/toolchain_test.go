@@ -10,7 +10,7 @@ import (
 )
 
 // minimumGo is the oldest Go that builds kmsd. "go get" raises it when a dependency needs a newer one.
-const minimumGo = "1.26.4"
+const minimumGo = "1.27.0"
 
 func TestModulesRequireNoNewerGo(t *testing.T) {
 	t.Parallel()

@@ -28,7 +28,7 @@ func (c *KMIPClient) Call(t testing.TB, conn net.Conn, batch ...kmip.OperationPa
 	config.RootCAs.AppendCertsFromPEM(c.CA)
 	stream := ttlv.NewStream(tls.Client(conn, config), -1)
 	request, response := kmip.NewRequestMessage(kmip.V1_4, batch...), kmip.ResponseMessage{}
-	check(t, stream.Roundtrip(&request, &response))
+	check(t, stream.RoundTrip(&request, &response))
 	check(t, response.BatchItem[0].Err())
 	return response.BatchItem
 }

@@ -18,7 +18,7 @@ func JSONError(text string) (offset int, found bool) {
 	}
 	start := skipSpace(text, 0)
 	if strings.HasPrefix(text[start:], ",") || strings.HasPrefix(text[start:], ":") {
-		return start, true // only here, Go 1.27 reads further before it fails
+		return start, true // only here, the decoder reads further before it fails
 	}
 	input := &byteByByte{text: text}
 	decoder := json.NewDecoder(input)

@@ -109,7 +109,7 @@ func (n *testNode) writeFile(content []byte, path ...string) string {
 
 func (c *kmipConn) call(payload kmip.OperationPayload) (kmip.OperationPayload, error) {
 	request, response := kmip.NewRequestMessage(kmip.V1_2, payload), kmip.ResponseMessage{}
-	if err := c.stream.Roundtrip(&request, &response); err != nil {
+	if err := c.stream.RoundTrip(&request, &response); err != nil {
 		return nil, err
 	}
 	return response.BatchItem[0].ResponsePayload, response.BatchItem[0].Err()
