@@ -112,7 +112,7 @@ func TestRestoreOfARunningCluster(t *testing.T) {
 	if err != nil || len(saved) != 1 {
 		t.Fatalf("the previous states are saved in %v", saved)
 	}
-	f.ok(f.members[0].admin("restore", saved[0], "--recovery-identity", f.identity(), "--yes"))
+	f.ok(f.members[0].admin("restore", saved[0], "--recovery-identity", f.identity(), "--remove-newer", "--yes"))
 	back, err := clients[2].Decrypt(t.Context(), &kms.DecryptInput{CiphertextBlob: sealed.CiphertextBlob})
 	if err != nil || string(back.Plaintext) != "later" {
 		t.Errorf("the newer key is not back: %v", err)

@@ -38,7 +38,7 @@ func (c *largeCluster) storeValues() {
 	c.restoreAll("restore --keep-newer", b, "--keep-newer")
 	client.wantSecret("secret-0", "newer")
 	client.wantParameter("/scale/0", "newer")
-	c.restoreAll("restore", b)
+	c.restoreAll("restore", b, "--remove-newer")
 	c.joinNode()
 	joined := c.members[len(c.members)-1].values()
 	joined.wantSecret("secret-0", value)
