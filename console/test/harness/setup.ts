@@ -26,11 +26,9 @@ async function serveControl(nodes: ClusterNode[]) {
 async function formCluster(first: ClusterNode, others: ClusterNode[]) {
   const created = await first.command(['init', '--json', '--account', operatorAccount]);
   const { accessKeyId, secretAccessKey, apiCaFile } = JSON.parse(created) as Shared['root'] & { apiCaFile: string };
-  const root = { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey, AWS_CA_BUNDLE: apiCaFile };
-  const createToken = ['token', 'create', '--json', '--endpoint', `https://127.0.0.1:${first.port}`];
   await first.start();
   for (const node of others) {
-    const { token } = JSON.parse(await first.command(createToken, root)) as { token: string };
+    const { token } = JSON.parse(await first.command(['token', 'create', '--json'])) as { token: string };
     await node.command(['join', '--token', token, first.clusterAddress]);
     await node.start();
   }
