@@ -40,6 +40,9 @@ async function setUp(browser: Browser, row: Row) {
     scopes: row.scopes,
     claims: { openid: [...Object.keys(claims), 'amr', 'acr'] },
     findAccount: (_: unknown, accountId: string) => ({ accountId, claims: () => claims }),
+    // The provider ignores an account's claim `sub`.
+    subjectTypes: ['pairwise'],
+    pairwiseIdentifier: () => claims.sub,
   });
   cleanups.push(stop);
 

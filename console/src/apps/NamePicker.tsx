@@ -40,7 +40,7 @@ export function NamePicker({ source, value, onChange }: Props) {
         statusType={may.loading || found.loading ? 'loading' : 'finished'}
         loadingText="Searching"
         empty="Nothing to suggest. Enter a name."
-        enteredTextLabel={(text) => `Use ${text}`}
+        i18nStrings={{ enteredTextLabel: (text) => `Use ${text}` }}
         onFocus={() => setUsed(true)}
         onChange={({ detail }) => change(chosen, detail.value)}
         onSelect={({ detail }) => change([...chosen, detail.value], '')}

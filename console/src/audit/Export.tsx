@@ -17,7 +17,7 @@ function download(name: string, text: string): void {
 /** Saves all results of a search, not only those that are shown. */
 export function Export({ found }: { found?: Found }) {
   const notify = useNotify();
-  const running = useRef<AbortController>();
+  const running = useRef<AbortController>(undefined);
   useEffect(() => () => running.current?.abort(), []);
   const save = useAction(async (search: Search, format: string) => {
     const { signal } = (running.current = new AbortController());

@@ -1,7 +1,7 @@
 import Button from '@cloudscape-design/components/button';
 import FormField from '@cloudscape-design/components/form-field';
 import Input from '@cloudscape-design/components/input';
-import { useEffect, useState, type FormEvent, type ReactNode } from 'react';
+import { useEffect, useState, type ReactNode, type SubmitEvent } from 'react';
 import { useQuery } from '../shell/router';
 import { Choice } from '../ui/Choice';
 import { PeriodField } from './PeriodField';
@@ -42,7 +42,7 @@ export function Filters({ fields, shown, anyTime, onSearch, children }: Props) {
   const [expanded, setExpanded] = useState(false);
   useEffect(() => setTexts(textsOf(fields, query)), [fields, query]);
 
-  const submit = (event: FormEvent) => {
+  const submit = (event: SubmitEvent) => {
     event.preventDefault();
     setQuery(texts);
     onSearch();

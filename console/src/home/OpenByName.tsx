@@ -3,7 +3,7 @@ import Container from '@cloudscape-design/components/container';
 import FormField from '@cloudscape-design/components/form-field';
 import Header from '@cloudscape-design/components/header';
 import Input from '@cloudscape-design/components/input';
-import { useState, type FormEvent } from 'react';
+import { useState, type SubmitEvent } from 'react';
 import { keyReference } from '../keys/links';
 import { parameterHref } from '../parameters/api';
 import { secretHref } from '../secrets/api';
@@ -20,7 +20,7 @@ function targetOf(kind: string, name: string): string {
 export function OpenByName() {
   const [kind, setKind] = useState('secret');
   const [name, setName] = useState('');
-  const submit = (event: FormEvent) => {
+  const submit = (event: SubmitEvent) => {
     event.preventDefault();
     if (name.trim()) navigate(targetOf(kind, name.trim()));
   };

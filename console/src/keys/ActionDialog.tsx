@@ -2,7 +2,7 @@ import Box from '@cloudscape-design/components/box';
 import Button from '@cloudscape-design/components/button';
 import Modal, { type ModalProps } from '@cloudscape-design/components/modal';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import { useState, type FormEvent, type ReactNode } from 'react';
+import { useState, type ReactNode, type SubmitEvent } from 'react';
 import { useSession } from '../session/context';
 import { CliCommand } from '../ui/CliCommand';
 import { FailureAlert } from '../ui/ErrorAlert';
@@ -74,7 +74,7 @@ export function ActionDialog({
     if (message) notify(warning ? 'warning' : 'success', <span className="wrap">{message}</span>);
     onClose();
   });
-  const onSubmit = (event: FormEvent) => {
+  const onSubmit = (event: SubmitEvent) => {
     event.preventDefault();
     if (!blocked) action.run();
   };

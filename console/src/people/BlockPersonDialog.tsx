@@ -3,7 +3,7 @@ import Checkbox from '@cloudscape-design/components/checkbox';
 import FormField from '@cloudscape-design/components/form-field';
 import Input from '@cloudscape-design/components/input';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import { useState, type FormEvent } from 'react';
+import { useState, type SubmitEvent } from 'react';
 import { useSession } from '../session/context';
 import { kmsdCli } from '../ui/cli';
 import { Loading } from '../ui/Loaded';
@@ -59,7 +59,7 @@ function NameForm({
   onChange: (form: typeof blank) => void;
   onFind: () => void;
 }) {
-  const submit = (event: FormEvent) => {
+  const submit = (event: SubmitEvent) => {
     event.preventDefault();
     onFind();
   };

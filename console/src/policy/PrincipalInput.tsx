@@ -37,7 +37,7 @@ export function PrincipalInput({
       loadingText="Loading roles and users"
       placeholder={listed ? 'Find a role or user, or enter an ARN' : 'Enter the ARN of a role or user'}
       empty={listed ? 'No role or user found' : 'You cannot list roles and users. Enter an ARN.'}
-      enteredTextLabel={(text) => `Use “${text}”`}
+      i18nStrings={{ enteredTextLabel: (text) => `Use “${text}”` }}
       onChange={({ detail }) => onChange(detail.value)}
       onSelect={({ detail }) => onSelect(exact(detail.value.trim()))}
       onBlur={onBlur}

@@ -63,11 +63,11 @@ export function Layout({ endsAt }: { endsAt: number }) {
         />
       }
       content={
-        <NotifyContext.Provider value={notify}>
-          <BreadcrumbContext.Provider value={setCrumbs}>
+        <NotifyContext value={notify}>
+          <BreadcrumbContext value={setCrumbs}>
             <CurrentPage key={`${region} ${path}`} path={path} />
-          </BreadcrumbContext.Provider>
-        </NotifyContext.Provider>
+          </BreadcrumbContext>
+        </NotifyContext>
       }
     />
   );

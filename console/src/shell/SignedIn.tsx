@@ -58,9 +58,9 @@ export function SignedIn({ signIn, served }: { signIn: SignIn; served: string[] 
   };
 
   return (
-    <SessionContext.Provider value={session}>
+    <SessionContext value={session}>
       <TopBar menus={[regionMenu, accountMenu(signIn)]} />
       <Layout endsAt={signIn.endsAt} />
-    </SessionContext.Provider>
+    </SessionContext>
   );
 }

@@ -50,7 +50,7 @@ export function KeyInput({ label, hint, type, error, value, onChange }: InputPro
         statusType={loading ? 'loading' : 'finished'}
         loadingText="Searching keys"
         empty="No keys to suggest. Enter an alias, ID or ARN."
-        enteredTextLabel={(text) => `Use ${text}`}
+        i18nStrings={{ enteredTextLabel: (text) => `Use ${text}` }}
         onChange={({ detail }) => onChange(detail.value)}
       />
     </FormField>

@@ -16,7 +16,7 @@ export interface Read<Data> {
  * each one is recorded as a read by the user. The result is dropped when the user leaves the page.
  */
 export function useRead<Data>(): Read<Data> {
-  const current = useRef<AbortController>();
+  const current = useRef<AbortController>(undefined);
   const [state, setState] = useState<Pick<Read<Data>, 'data' | 'error' | 'running'>>({ running: false });
   const clear = useCallback(() => {
     current.current?.abort();

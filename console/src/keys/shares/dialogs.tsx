@@ -74,7 +74,7 @@ export function ShareDialog({ keyId, levels, onlyApps, onChanged, onClose }: Pro
           value={typed}
           options={suggestions.slice(0, maxSuggestions).map((holder) => ({ value: holder.name }))}
           filteringType="manual"
-          enteredTextLabel={(text) => `Use “${text}”`}
+          i18nStrings={{ enteredTextLabel: (text) => `Use “${text}”` }}
           onChange={({ detail }) => setTyped(detail.value)}
         />
       </FormField>
