@@ -14,6 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"github.com/kmsd/kmsd/internal/sys/awsload"
 	"github.com/kmsd/kmsd/internal/sys/tlserror"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
@@ -43,13 +44,9 @@ func OpenWith(ctx context.Context, url string, load func(context.Context, ...fun
 	if err != nil {
 		return nil, err
 	}
-	var options []func(*config.LoadOptions) error
-	if at.profile != "" {
-		options = append(options, config.WithSharedConfigProfile(at.profile))
-	}
-	settings, err := load(ctx, options...)
+	settings, err := awsload.Config(ctx, load, at.profile)
 	if err != nil {
-		return nil, fmt.Errorf("loading the AWS configuration: %w", err)
+		return nil, err
 	}
 	if settings.Region == "" {
 		return nil, errors.New("the store has no Region: set AWS_REGION, or the profile's region")

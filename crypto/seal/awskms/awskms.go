@@ -25,6 +25,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
 
 	"github.com/kmsd/kmsd/crypto/seal"
+	"github.com/kmsd/kmsd/internal/sys/awsload"
 )
 
 // Kind is the kind of these seals.
@@ -78,15 +79,12 @@ func OpenObserved(
 		return nil, err
 	}
 	var options []func(*config.LoadOptions) error
-	if profile != "" {
-		options = append(options, config.WithSharedConfigProfile(profile))
-	}
 	if name, err := arn.Parse(key); err == nil {
 		options = append(options, config.WithRegion(name.Region))
 	}
-	settings, err := load(ctx, options...)
+	settings, err := awsload.Config(ctx, load, profile, options...)
 	if err != nil {
-		return nil, fmt.Errorf("loading the AWS configuration: %w", err)
+		return nil, err
 	}
 	if settings.Region == "" {
 		return nil, errors.New("the seal's KMS key has no Region: specify the key by its ARN, or set AWS_REGION or the profile's region")

@@ -54,8 +54,8 @@ var libraries = map[string][]string{
 	"k8s.io/kms":                          {"internal/client/k8splugin"},
 	// The linearizability checker.
 	"github.com/anishathalye/porcupine":  {},
-	"github.com/aws/aws-sdk-go-v2":       {"internal/client/adminclient", "cmd/kmsd/internal/demo", "cmd/kmsd/internal/seed", "kmsdtest", "crypto/seal/awskms", "backup/awss3", "bench/aged", "bench/internal/node", "bench/server", "xksclient", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/logincmd", "cmd/kmsd/internal/machine", "internal/node/config", "internal/client/kmsclient", "internal/client/transport", "internal/client/envelope", "cmd/kmsd/internal/clientcmd/internal/rows", "examples/go"},
-	"github.com/aws/smithy-go":           {"internal/client/kmsclient", "internal/client/transport"},
+	"github.com/aws/aws-sdk-go-v2":       {"internal/client/adminclient", "cmd/kmsd/internal/demo", "cmd/kmsd/internal/seed", "kmsdtest", "crypto/seal/awskms", "backup/awss3", "internal/sys/awsload", "bench/aged", "bench/internal/node", "bench/server", "xksclient", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/logincmd", "cmd/kmsd/internal/machine", "internal/node/config", "internal/client/kmsclient", "internal/client/transport", "internal/client/envelope", "cmd/kmsd/internal/clientcmd/internal/rows", "examples/go"},
+	"github.com/aws/smithy-go":           {"internal/client/kmsclient", "internal/client/transport", "internal/sys/awsload"},
 	"github.com/c2sp/wycheproof":         {},
 	"github.com/google/go-cmp":           {},
 	"github.com/prometheus/client_model": {},

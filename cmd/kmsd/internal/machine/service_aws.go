@@ -28,7 +28,7 @@ func (s *Service) loadAWSConfig(ctx context.Context, options ...func(*awsconfig.
 		return cfg, err
 	}
 	// After a cancellation, the SDK's cache continues to look for credentials in the background. It would
-	// do that as root once Do has returned, so the call waits for it.
+	// do that as root once Do has returned, so the call waits for it. Package awsload limits its requests.
 	cache := cfg.Credentials
 	cfg.Credentials = aws.CredentialsProviderFunc(func(ctx context.Context) (found aws.Credentials, err error) {
 		if err := s.enter(); err != nil {

@@ -160,6 +160,11 @@ func TestCanceledLookupEndsAsTheServicesUser(t *testing.T) {
 	}
 }
 
+func TestSilentSTSTimesOutAsTheServicesUser(t *testing.T) {
+	in := install(t)
+	wantSilentSTSToTimeOut(t, in.dir, in.data, serviceUID)
+}
+
 // The service may have an instance role, and then nothing shows that it has credentials of its own.
 func TestAdministratorsKeyIsNotTheServices(t *testing.T) {
 	in := install(t)
