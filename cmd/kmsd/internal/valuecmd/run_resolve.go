@@ -27,9 +27,10 @@ type resolver struct {
 	variables []variable
 }
 
-func (c *Run) resolve(ctx context.Context, client *kmsclient.Client) ([]variable, error) {
+// resolve reads the variables of all flags, with up to atOnce concurrent calls.
+func (c *Run) resolve(ctx context.Context, client *kmsclient.Client, atOnce int) ([]variable, error) {
 	r := &resolver{client: client, policy: envelope.Policy{Keys: c.Key}, values: map[valueName]stored{}}
-	if err := r.readValues(ctx, c.valueNames()); err != nil {
+	if err := r.readValues(ctx, atOnce, c.valueNames()); err != nil {
 		return nil, err
 	}
 	for _, name := range c.Secret {
@@ -85,7 +86,7 @@ func (c *Run) valueNames() (names []valueName) {
 }
 
 // readSources reads the first source alone, so that the others find a working node and an open connection.
-func readSources[Source, Result any](sources []Source, read func(Source) (Result, error)) ([]Result, error) {
+func readSources[Source, Result any](atOnce int, sources []Source, read func(Source) (Result, error)) ([]Result, error) {
 	if len(sources) == 0 {
 		return nil, nil
 	}
@@ -93,13 +94,13 @@ func readSources[Source, Result any](sources []Source, read func(Source) (Result
 	if err != nil {
 		return nil, err
 	}
-	others, err := kmsclient.ReadEach(kmsclient.MaxReads, sources[1:], read)
+	others, err := kmsclient.ReadEach(atOnce, sources[1:], read)
 	return append([]Result{first}, others...), err
 }
 
 // readValues fills in r.values.
-func (r *resolver) readValues(ctx context.Context, names []valueName) error {
-	values, err := readSources(names, func(v valueName) (stored, error) {
+func (r *resolver) readValues(ctx context.Context, atOnce int, names []valueName) error {
+	values, err := readSources(atOnce, names, func(v valueName) (stored, error) {
 		if v.kind == "parameter" {
 			return getParameter(ctx, r.client, v.name)
 		}

@@ -18,6 +18,10 @@ import (
 
 var errStale = errors.New("the node is cut off from its cluster, so its values may be outdated\nRun kmsd status on a node")
 
+// sourcesPerConnection is how many sources a poll reads one after the other. Each concurrent read keeps a connection
+// to the node open, and nobody waits for a poll. A fixed number of connections would make one of hundreds of sources too slow.
+const sourcesPerConnection = 10
+
 // programValues are what a program gets.
 type programValues struct {
 	env   []string
@@ -66,14 +70,14 @@ type watcher struct {
 // first reads the values for the first start, for which stale ones suffice.
 func (w *watcher) first(ctx context.Context) (programValues, error) {
 	if w.run.Watch == nil {
-		return w.read(ctx)
+		return w.read(ctx, kmsclient.MaxReads)
 	}
 	ctx, stale := transport.TrackStale(ctx)
-	versions, err := w.readVersions(ctx)
+	versions, err := w.readVersions(ctx, kmsclient.MaxReads)
 	if err != nil {
 		return programValues{}, err
 	}
-	values, err := w.read(ctx)
+	values, err := w.read(ctx, kmsclient.MaxReads)
 	if err != nil {
 		return programValues{}, err
 	}
@@ -86,8 +90,8 @@ func (w *watcher) first(ctx context.Context) (programValues, error) {
 }
 
 // read resolves and checks all values. It does not repeat the warnings of the previous read.
-func (w *watcher) read(ctx context.Context) (programValues, error) {
-	variables, err := w.run.resolve(ctx, w.client)
+func (w *watcher) read(ctx context.Context, atOnce int) (programValues, error) {
+	variables, err := w.run.resolve(ctx, w.client, atOnce)
 	if err != nil {
 		return programValues{}, err
 	}
@@ -129,14 +133,15 @@ func (w *watcher) awaitChange(ctx context.Context, idle func()) *launch {
 // make the program alternate between versions.
 func (w *watcher) poll(ctx context.Context) (*launch, error) {
 	ctx, stale := transport.TrackStale(ctx)
-	versions, err := w.readVersions(ctx)
+	atOnce := min(1+len(w.run.watched())/sourcesPerConnection, kmsclient.MaxReads)
+	versions, err := w.readVersions(ctx, atOnce)
 	if stale.Load() {
 		return nil, errStale
 	}
 	if err != nil || versions == w.versions {
 		return nil, err
 	}
-	values, err := w.read(ctx)
+	values, err := w.read(ctx, atOnce)
 	if stale.Load() {
 		return nil, errStale
 	}
