@@ -33,6 +33,9 @@ func (b *Budget) Take(parts ...any) bool {
 	return !b.full
 }
 
+// Full reports whether Take has rejected an item.
+func (b *Budget) Full() bool { return b.full }
+
 // Upper bounds of the XML and JSON encoding overhead, in bytes.
 const (
 	memberBytes = len("<member></member>")

@@ -17,6 +17,8 @@ type Query struct {
 	Conditions []Condition
 	// Except leaves out the events for which it returns true. It may be nil, and Scan ignores it.
 	Except func(*Event) bool
+	// Enough, if not nil, ends a Scan once it returns true, as if the work had become too much.
+	Enough func() bool
 	// From and To are the inclusive time range, in Unix seconds. A To of 0 means no upper bound.
 	From, To int64
 	// Limit is the maximum number of events in a page.
@@ -75,7 +77,7 @@ func (x *Index) Search(ctx context.Context, q *Query) (Page, error) { return x.s
 // the time from which it has visited all events, which is q.From unless the work was too much. It
 // may then have visited some earlier events too.
 func (x *Index) Scan(ctx context.Context, q *Query, visit func(*Event)) (since int64, err error) {
-	page, err := x.search(ctx, &Query{Conditions: q.Conditions, From: q.From, To: q.To, Limit: 1}, visit)
+	page, err := x.search(ctx, &Query{Conditions: q.Conditions, Enough: q.Enough, From: q.From, To: q.To, Limit: 1}, visit)
 	if page.Next != nil {
 		return page.Next.Time + 1, nil
 	}
@@ -225,7 +227,8 @@ func (s *search) run(ctx context.Context) (Page, error) {
 		if s.full() && next < s.found[len(s.found)-1].Time {
 			break
 		}
-		if (s.work >= maxWork || time.Since(began) > maxTime) && next < s.top { // at least one second is done
+		hasEnough := s.Enough != nil && s.Enough()
+		if (hasEnough || s.work >= maxWork || time.Since(began) > maxTime) && next < s.top { // at least one second is done
 			return s.end(&Place{next, lastLog, math.MaxUint64}), nil
 		}
 		p := heap.Pop(&s.parts).(part)

@@ -121,9 +121,11 @@ const (
 )
 
 // scan visits one page of the person's successful calls, and returns the latest second that remains, or 0.
-func (d *departure) scan(ctx context.Context, operations []string, visit func(*trail.Event)) (next int64, err error) {
+// visit must take each new row from the budget.
+func (d *departure) scan(ctx context.Context, operations []string, rows *service.Budget, visit func(*trail.Event)) (next int64, err error) {
 	q := successfulCalls(d.r, operations)
 	q.To = d.at.To
+	q.Enough = rows.Full
 	since, err := d.scanPerson(ctx, d.r, q, d.who, func(e *trail.Event) {
 		if d.maySearch(string(e.Region)) {
 			d.noteAddress(e)

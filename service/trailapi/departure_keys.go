@@ -7,6 +7,7 @@ import (
 
 	"github.com/kmsd/kmsd/internal/handlers/inventory"
 	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -17,14 +18,18 @@ const maxKeyPages = 20
 // keysUsed lists the keys with which the person made cryptographic calls.
 func (d *departure) keysUsed(ctx context.Context) (done bool, err error) {
 	found := map[string]admin.KeyUsed{}
-	next, err := d.scan(ctx, inventory.Cryptographic, func(e *trail.Event) {
+	var rows service.Budget
+	next, err := d.scan(ctx, inventory.Cryptographic, &rows, func(e *trail.Event) {
 		if e.Caller.InvokedBy != nil {
 			return // the values cover it
 		}
 		for _, resource := range e.Resources {
-			key := found[string(resource.ARN)]
+			key, isKnown := found[string(resource.ARN)]
 			key.Merge(&admin.KeyUsed{ARN: string(resource.ARN), Operations: []string{string(e.Name)}, LastUse: timeOf(e)})
 			found[key.ARN] = key
+			if !isKnown {
+				rows.Take(key)
+			}
 		}
 	})
 	taken, omittedUntil := takeNewest(d.withAliases(sortedValues(found)), func(k admin.KeyUsed) time.Time { return k.LastUse }, d.at.To)

@@ -11,6 +11,7 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/apis/ownership"
 	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -32,7 +33,9 @@ func (d *departure) leftovers(ctx context.Context) (done bool, err error) {
 	found := map[string]admin.Leftover{}
 	keyOwners := map[string]bool{}
 	olderRoles := map[string]bool{} // where untraceable chains of sessions could have begun
-	next, err := d.scan(ctx, slices.AppendSeq(slices.Clone(signInOperations), maps.Keys(remedies)), func(e *trail.Event) {
+	var rows service.Budget
+	operations := slices.AppendSeq(slices.Clone(signInOperations), maps.Keys(remedies))
+	next, err := d.scan(ctx, operations, &rows, func(e *trail.Event) {
 		c := parseCall(e)
 		d.at.Names.learn(c)
 		if c.opensOlderSession() && len(olderRoles) < maxOlderRoles {
@@ -50,9 +53,13 @@ func (d *departure) leftovers(ctx context.Context) (done bool, err error) {
 			}
 			d.r.View.ForgetReads()
 		}
-		if l.Remedy != "" {
-			found[key] = l
+		if l.Remedy == "" {
+			return
 		}
+		if _, isKnown := found[key]; !isKnown {
+			rows.Take(l)
+		}
+		found[key] = l
 	})
 	d.noteDeletedKeys(keyOwners)
 	if len(d.Missing(d.r.View, 0, 0)) > 0 {

@@ -58,6 +58,7 @@ func (a api) knownValues(ctx context.Context, found *reads, who admin.PersonFilt
 	operations = slices.Concat(operations, sessionOperations)
 	q := successfulCalls(found.r, operations)
 	q.To = top
+	q.Enough = found.rows.Full
 	since, err := a.scanPerson(ctx, found.r, q, who, found.add)
 	if err == nil {
 		err = a.addOlderSessions(ctx, found, operations)
@@ -150,6 +151,9 @@ func (a api) addOlderSessions(ctx context.Context, found *reads, operations []st
 
 // takeNewest returns the newest items that fit into a response, and the time of the newest among the
 // others. It takes all from the second top on, so that the search advances.
+//
+// The next page reads the records of the others again. A scan must therefore end once its items fill a response, or
+// the cost of all pages would be quadratic.
 func takeNewest[T any](items []T, timeOf func(T) time.Time, top int64) (taken []T, omittedUntil int64) {
 	slices.SortStableFunc(items, func(a, b T) int { return timeOf(b).Compare(timeOf(a)) })
 	var budget service.Budget

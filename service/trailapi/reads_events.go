@@ -9,6 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/trail"
+	"github.com/kmsd/kmsd/wire/admin"
 	wire "github.com/kmsd/kmsd/wire/cloudtrail"
 )
 
@@ -23,6 +24,7 @@ var (
 type reads struct {
 	r           *service.Request
 	byARN       map[string]*valueReads
+	rows        service.Budget  // counts about the size of their rows
 	sessions    map[string]bool // the access keys of the person's role sessions
 	maySearch   func(region string) bool
 	notSearched map[string]bool
@@ -79,6 +81,7 @@ func (f *reads) note(arn, version string, at int64) *valueReads {
 	if v == nil {
 		v = &valueReads{versions: map[string]int64{}}
 		f.byARN[arn] = v
+		f.rows.Take(admin.ValueRead{ARN: arn})
 	}
 	v.last = max(v.last, at)
 	v.versions[version] = max(v.versions[version], at)
