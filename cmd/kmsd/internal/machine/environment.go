@@ -2,15 +2,11 @@ package machine
 
 import (
 	"errors"
-	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"github.com/kmsd/kmsd/internal/sys/bounded"
-	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
 // ClusterIDFile returns the path of the file in which kmsd setup records that this machine has had a node.
@@ -27,55 +23,6 @@ func EnvironmentFile(configFile string) string {
 
 // variables are environment variables, by name.
 type variables map[string]string
-
-// readVariables reads a file for systemd's EnvironmentFile=. flaws describe the lines that systemd does not
-// read as their author has probably meant. They quote nothing, because the values are secret.
-func readVariables(path string) (v variables, flaws []string, err error) {
-	data, err := bounded.ReadFile(path, bounded.DefaultLimit)
-	if err != nil {
-		return nil, nil, err
-	}
-	v = variables{}
-	text := textfile.Decode(data)
-	if text != string(data) {
-		flaws = append(flaws, path+" has a byte-order mark or is in UTF-16, so systemd can miss variables: save it as UTF-8 without that mark")
-	}
-	continued := ""
-	for i, line := range strings.Split(text, "\n") {
-		line = strings.TrimSpace(continued + line)
-		continued = ""
-		if line == "" || line[0] == '#' || line[0] == ';' {
-			continue
-		}
-		if start, continues := strings.CutSuffix(line, `\`); continues {
-			continued = start
-			continue
-		}
-		name, value, isAssignment := strings.Cut(line, "=")
-		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
-		isValid := isAssignment && name != "" && !strings.ContainsAny(name, " \t")
-		if isValid {
-			v[name] = strings.Trim(value, `"'`)
-		}
-		if flaw := flawOf(isValid, value); flaw != "" {
-			flaws = append(flaws, fmt.Sprintf("line %d of %s %s", i+1, path, flaw))
-		}
-	}
-	return v, flaws, nil
-}
-
-func flawOf(isAssignment bool, value string) string {
-	isQuoted := strings.HasPrefix(value, `"`) || strings.HasPrefix(value, "'")
-	switch {
-	case !isAssignment:
-		return "is ignored: write NAME=VALUE, without export"
-	case isQuoted && (len(value) == 1 || value[len(value)-1] != value[0]):
-		return "does not end with the quote that begins its value"
-	case !isQuoted && strings.Contains(value, " #"):
-		return "has a comment that becomes part of the value: give it a line of its own"
-	}
-	return ""
-}
 
 func processVariables() variables {
 	v := variables{}

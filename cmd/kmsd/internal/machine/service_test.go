@@ -9,7 +9,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -222,27 +221,6 @@ func TestFailureNamesTheOriginOfTheVariables(t *testing.T) {
 		err := s.Do(func() error { return s.Do(func() error { return cause }) })
 		if !errors.Is(err, cause) || !strings.Contains(err.Error(), c.want) || (c.want == "" && err != cause) {
 			t.Errorf("got %q, want %q", err, c.want)
-		}
-	}
-}
-
-// The expectations are those of systemd.exec(5), on EnvironmentFile=.
-func TestFlawsOfTheFile(t *testing.T) {
-	for text, want := range map[string]string{
-		"# a\r\n; b\r\n\r\nA = 'se #cret'\r\nB=se#cret\nC=\nD=a,\\\nb\n": "",
-		"\ufeffA=secret":       "byte-order mark",
-		"A=1\nexport B=secret": "line 2 of .* is ignored",
-		"A: secret":            "line 1 of .* is ignored",
-		`A="secret`:            "does not end with the quote",
-		"A=secret # ours":      "has a comment",
-	} {
-		file := configWith(t, "")
-		mustWork(t, os.WriteFile(EnvironmentFile(file), []byte(text), 0o600))
-		s := FindService(streams(), file, "", Checker)
-		flaws, failure := strings.Join(s.Flaws(), "\n"), s.Do(func() error { return errors.New("failed") }).Error()
-		pattern := regexp.MustCompile(want)
-		if (flaws == "") != (want == "") || !pattern.MatchString(flaws) || !pattern.MatchString(failure) || strings.Contains(flaws, "cret") {
-			t.Errorf("%q: got %q and %q, want %q", text, flaws, failure, want)
 		}
 	}
 }
