@@ -16,23 +16,28 @@ const (
 	maxPathLength = 1024 // of the names above a value, in bytes
 )
 
+// maxNames limits one mapping, because the parser copies all later names for each one. No key policy has room for more.
+const maxNames = 4096
+
 // maxExpandedSize limits a file with all its aliases expanded, in nodes and bytes.
 const maxExpandedSize = 16 * MaxFileSize
 
 // A level is a pair of brackets, an entry of a list or a name that encloses the current token.
 type level struct {
 	bracket    bool
+	isList     bool // in brackets, where each name begins a mapping of its own
+	names      int  // directly within this level
 	column     int
 	pathLength int
 }
 
-// CheckDepth refuses YAML whose nesting, by brackets or by indentation, would be too costly to parse.
-func CheckDepth(tokens token.Tokens) error {
+// CheckShape refuses YAML that would be too costly to parse, because of its nesting or the width of a mapping.
+func CheckShape(tokens token.Tokens) error {
 	open := nesting{{bracket: true}}
 	for _, t := range tokens {
 		switch t.Type {
 		case token.SequenceStartType, token.MappingStartType:
-			open.push(level{bracket: true}, 0)
+			open.push(level{bracket: true, isList: t.Type == token.SequenceStartType}, 0)
 		case token.SequenceEndType, token.MappingEndType:
 			open.closeFrom(0)
 			open = open[:max(len(open)-1, 1)]
@@ -44,6 +49,9 @@ func CheckDepth(tokens token.Tokens) error {
 			open.enter(t.Position.Column, 0)
 		case token.MappingValueType:
 			open.enter(keyOf(t))
+			if open.countName() > maxNames {
+				return fmt.Errorf("line %d: this mapping has more than %d names: a list needs a - before each entry", t.Position.Line, maxNames)
+			}
 		}
 		if len(open)-1 > maxDepth {
 			return fmt.Errorf("line %d: this is nested too deeply", t.Position.Line)
@@ -98,10 +106,19 @@ func (n *nesting) enter(column, nameLength int) {
 	n.push(level{column: column}, nameLength)
 }
 
+// countName counts the name at the top of the stack, and returns how many its mapping has so far.
+func (n nesting) countName() int {
+	parent := &n[len(n)-2]
+	if !parent.isList {
+		parent.names++
+	}
+	return parent.names
+}
+
 // checkCost refuses a text that would be too costly to decode. It leaves syntax errors to the decoder.
 func checkCost(text string) error {
 	tokens := lexer.Tokenize(text)
-	if err := CheckDepth(tokens); err != nil {
+	if err := CheckShape(tokens); err != nil {
 		return err
 	}
 	file, err := parser.Parse(tokens, 0)

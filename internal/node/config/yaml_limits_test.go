@@ -34,6 +34,7 @@ func TestCostlyYAMLIsRefused(t *testing.T) {
 		{"long explicit name", "? " + name + " # comment\n: [a, b]", long},
 		{"long names together", name[:700] + ":\n- " + name[:700] + ": [a, b]", long},
 		{"long names after an anchor", "&anchor !!str " + name[:700] + ":\n " + name[:700] + ": [a, b]", long},
+		{"names", lines(maxNames+1, "a%d: %d\n"), "more than 4096 names"},
 		{"aliases", "a0: &a0 x\n" + lines(20, "a%[1]d: &a%[1]d [*a%[2]d, *a%[2]d]\n"), aliases},
 		{"merges", "a0: &a0 {x: y}\n" + lines(18, "a%[1]d: &a%[1]d {<<: [*a%[2]d, *a%[2]d]}\n"), aliases},
 	} {
@@ -48,7 +49,7 @@ func TestLongFlatYAMLIsRead(t *testing.T) {
 	for name, text := range map[string]string{
 		"empty":    "",
 		"comment":  "# nothing\n",
-		"names":    lines(300, "name-%d: %d\n"),
+		"names":    lines(maxNames, "name-%d: %d\n"),
 		"sections": lines(300, "name-%d:\n  list:\n  - a: [%d]\n    b: {c: d}\n  - - e\n"),
 		"JSON":     "{" + lines(300, `"name-%d": {"a": [%d]}, `) + `"z": 1}`,
 		"aliases":  "a: &a [b, c]\n" + lines(300, "name-%d: [*a, %d]\n"),

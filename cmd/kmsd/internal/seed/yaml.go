@@ -43,8 +43,11 @@ func parseYAML(text string) (*node, error) {
 	if i := strings.IndexAny(text, tabStandIn+spaceStandIn); i >= 0 {
 		return nil, fmt.Errorf("line %d: Unicode's noncharacters are not allowed", 1+strings.Count(text[:i], "\n"))
 	}
+	if err := checkBeginnings(text); err != nil {
+		return nil, err
+	}
 	tokens := lexer.Tokenize(protectBlanks(text))
-	if err := config.CheckDepth(tokens); err != nil {
+	if err := checkCost(tokens); err != nil {
 		return nil, err
 	}
 	file, err := parser.Parse(tokens, 0)
