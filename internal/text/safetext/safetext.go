@@ -33,6 +33,14 @@ func Line(text string) string {
 	return b.String()
 }
 
+// Shorten replaces the middle of a long text with an ellipsis. It keeps that many characters at each end.
+func Shorten(text string, kept int) string {
+	if letters := []rune(text); len(letters) > 2*kept {
+		return string(letters[:kept]) + "…" + string(letters[len(letters)-kept:])
+	}
+	return text
+}
+
 func isInvalid(r rune, size int) bool { return r == utf8.RuneError && size == 1 }
 
 // Fprintf is fmt.Fprintf for a trusted format and untrusted arguments: strings, errors and

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // Output is what --json prints. Its only member is "plan" or "result".
@@ -141,13 +143,7 @@ func outdatedNames(entries []*entry) string {
 }
 
 // shorten keeps one long name from widening every row. JSON has whole names.
-func shorten(name string) string {
-	const kept = 40
-	if letters := []rune(name); len(letters) > 2*kept {
-		return string(letters[:kept]) + "…" + string(letters[len(letters)-kept:])
-	}
-	return name
-}
+func shorten(name string) string { return safetext.Shorten(name, 40) }
 
 func count(entries []*entry, status string) int {
 	return len(where(entries, func(e *entry) bool { return e.Status == status }))

@@ -12,6 +12,7 @@ import (
 	"github.com/kmsd/kmsd/internal/apis"
 	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/sys/bounded"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/wire"
@@ -135,7 +136,7 @@ func (r *reader) add(f *fields, stage int, c *call, in object) {
 	})
 	c.line, c.in = f.line, in
 	if err := c.check(); err != nil {
-		f.fail(f.node, "%s: %v", c.operation, err)
+		f.fail(f.node, "%s: %s", c.operation, safetext.Shorten(err.Error(), 200)) // it may quote a long value
 	}
 	r.stages[stage] = append(r.stages[stage], c)
 }

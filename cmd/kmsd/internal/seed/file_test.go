@@ -135,6 +135,14 @@ func TestBadFiles(t *testing.T) {
 	}
 }
 
+func TestErrorAboutALongValueIsShort(t *testing.T) {
+	t.Parallel()
+	_, err := parse([]byte("keys:\n- alias: a\n  description: "+strings.Repeat("x", 10000)), "123456789012", "us-east-1")
+	if err == nil || len(err.Error()) > 500 || !strings.Contains(err.Error(), "at 'description' failed to satisfy") {
+		t.Errorf("got %.600v", err)
+	}
+}
+
 func FuzzParse(f *testing.F) {
 	f.Add(sample)
 	for text := range badFiles {

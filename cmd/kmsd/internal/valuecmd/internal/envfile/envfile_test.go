@@ -116,3 +116,10 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestErrorAboutManyLinesIsShort(t *testing.T) {
+	_, err := Parse([]byte(strings.Repeat("bad\nbad\nA=1\n", 1000)), Options{})
+	if err == nil || !strings.Contains(err.Error(), ", 58-59 and 1960 more: ") || len(err.Error()) > 300 {
+		t.Errorf("got %.400v", err)
+	}
+}

@@ -8,6 +8,9 @@ import (
 // Lines are line numbers in ascending order.
 type Lines []int
 
+// maxRanges keeps a message short if a file is of another kind altogether.
+const maxRanges = 20
+
 // String returns a text such as "line 3" or "lines 3, 7-9".
 func (l Lines) String() string {
 	if len(l) == 1 {
@@ -19,6 +22,9 @@ func (l Lines) String() string {
 		if i > 0 && line == l[i-1]+1 {
 			ranges[len(ranges)-1] = fmt.Sprintf("%d-%d", first, line)
 			continue
+		}
+		if len(ranges) == maxRanges {
+			return fmt.Sprintf("lines %s and %d more", strings.Join(ranges, ", "), len(l)-i)
 		}
 		first = line
 		ranges = append(ranges, fmt.Sprint(line))
