@@ -2,7 +2,8 @@
 // credentials.
 //
 // The SDK's credentials cache removes the caller's deadline from a lookup, and makes all later callers wait for
-// that lookup. Without a timeout of its own, one unanswered request would block them forever.
+// that lookup. Without a timeout of its own, one unanswered request would block them until the SDK gives up,
+// after a minute.
 //
 // Trust: an attacker who controls STS, or another source of credentials, can make each lookup fail.
 package awsload
