@@ -16,14 +16,20 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kmsd/kmsd/cluster/snapstore"
+	"github.com/kmsd/kmsd/internal/sys/durable"
 )
 
 func open(t *testing.T, dir string) *snapstore.Store {
 	t.Helper()
+	return openWith(t, dir, func(f *os.File) snapstore.File { return f })
+}
+
+func openWith(t *testing.T, dir string, file func(*os.File) snapstore.File) *snapstore.Store {
+	t.Helper()
 	s, err := snapstore.Open(snapstore.Config{
 		Leads: func() bool { return true },
 		Dir:   dir, RaftLog: hclog.NewNullLogger(), Logger: slog.New(slog.NewTextHandler(t.Output(), nil)), Wall: time.Now,
-		Room: func(int64, bool) error { return nil }, File: func(f *os.File) snapstore.File { return f },
+		Room: func(int64, bool) error { return nil }, File: file,
 		Check: func(io.Reader) error { return nil }, Failure: new(atomic.Pointer[snapstore.WriteFailure]),
 	})
 	if err != nil {
@@ -157,5 +163,34 @@ func TestOvertakenSnapshotIsDiscarded(t *testing.T) {
 	}
 	if entries := onDisk(t, dir); len(entries) != 1 {
 		t.Errorf("the directory holds %v, want only the newer snapshot", entries)
+	}
+}
+
+// A syncedFile records the most bytes that one sync has had to write.
+type syncedFile struct {
+	*os.File
+	unsynced, most int
+}
+
+func (f *syncedFile) Write(p []byte) (int, error) {
+	f.unsynced += len(p)
+	return len(p), nil
+}
+
+func (f *syncedFile) Sync() error {
+	f.most, f.unsynced = max(f.most, f.unsynced), 0
+	return nil
+}
+
+func TestSnapshotIsSyncedWhileItIsWritten(t *testing.T) {
+	t.Parallel()
+	var file syncedFile
+	sink := create(t, openWith(t, t.TempDir(), func(f *os.File) snapstore.File {
+		file.File = f
+		return &file
+	}), 1)
+	_, err := sink.Write(make([]byte, 3*durable.SyncBytes+1))
+	if err = errors.Join(err, sink.Close()); err != nil || file.most != durable.SyncBytes || file.unsynced != 0 {
+		t.Errorf("one sync had %d bytes to write, and %d remain: %v", file.most, file.unsynced, err)
 	}
 }

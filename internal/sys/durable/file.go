@@ -30,8 +30,9 @@ const tempMark = ".tmp-"
 // File is a file under construction. It has a temporary name beside its final
 // one until Commit or CommitNew. It belongs to one goroutine.
 type File struct {
-	tmp  *os.File
-	path string
+	tmp   *os.File
+	paced Paced
+	path  string
 }
 
 // Create starts a new file for path. Nothing is visible there before Commit. The caller must finish
@@ -41,7 +42,7 @@ func Create(path string) (*File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("creating a temporary file: %w", err)
 	}
-	return &File{tmp: tmp, path: path}, nil
+	return &File{tmp: tmp, paced: Paced{To: tmp, Sync: func() error { return Sync(tmp) }}, path: path}, nil
 }
 
 // Reserve creates an empty temporary file next to path and returns its name. It is for callers that
@@ -67,7 +68,7 @@ func (f *File) SetAccess(uid, gid int, mode fs.FileMode) error {
 }
 
 // Write appends p.
-func (f *File) Write(p []byte) (int, error) { return f.tmp.Write(p) }
+func (f *File) Write(p []byte) (int, error) { return f.paced.Write(p) }
 
 // fill writes random data, which no file system can compress.
 func (f *File) fill(size int64) error {
