@@ -11,7 +11,6 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/kmsd/kmsd/cluster/raftstore"
 	"github.com/kmsd/kmsd/cluster/snapstore"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/crypto/seal"
@@ -89,9 +88,8 @@ type Config struct {
 
 // hooks let this package's tests inject faults and override timing.
 type hooks struct {
-	tune         func(*raft.Config)
-	heartbeat    func(context.Context) // runs before a heartbeat or a ReadIndex request is handled
-	writeTimeout time.Duration         // instead of raftstore.WriteLimit
+	tune      func(*raft.Config)
+	heartbeat func(context.Context) // runs before a heartbeat or a ReadIndex request is handled
 	// raftStall is consensus.Config.StallTimeout.
 	raftStall       time.Duration
 	hash            time.Duration // instead of hashEvery
@@ -167,7 +165,7 @@ func (c *Config) validate() error {
 // setDefaults fills in the hooks that no test has set.
 func (h *hooks) setDefaults() {
 	for d, fallback := range map[*time.Duration]time.Duration{
-		&h.writeTimeout: raftstore.WriteLimit, &h.hash: hashEvery, &h.renew: renewEvery,
+		&h.hash: hashEvery, &h.renew: renewEvery,
 		&h.promote: promoteAfter, &h.askRemovedAfter: askRemovedAfter, &h.goodbye: goodbyeTimeout,
 		&h.purge.every: purgeEvery, &h.purge.poll: purgePollInterval, &h.purge.retry: purgeRetry, &h.purge.lagTimeout: purgeLagTimeout,
 	} {

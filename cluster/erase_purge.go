@@ -66,8 +66,8 @@ func (n *Node) purgeLoop() {
 	tick := time.NewTicker(n.cfg.hooks.purge.poll)
 	defer tick.Stop()
 	limiter := newLogLimiter(p)
-	limitTick := time.NewTicker(n.raft.ReloadableConfig().SnapshotInterval)
-	defer limitTick.Stop()
+	limitTimer := time.NewTimer(limiter.untilNextRun())
+	defer limitTimer.Stop()
 	for {
 		if err := p.check(n.ctx); err != nil && n.ctx.Err() == nil && !n.closing.Load() {
 			p.failed(err)
@@ -75,8 +75,9 @@ func (n *Node) purgeLoop() {
 		select {
 		case <-tick.C:
 		case <-n.erasures:
-		case <-limitTick.C:
+		case <-limitTimer.C:
 			limiter.run(n.ctx)
+			limitTimer.Reset(limiter.untilNextRun())
 		case <-n.ctx.Done():
 			return
 		}
@@ -208,13 +209,18 @@ func (p *purger) isDue() bool {
 
 // hour returns the number of this node's hourly period that contains t.
 func (p *purger) hour(t time.Time) int64 {
-	every := p.n.cfg.hooks.purge.every.Milliseconds()
+	every := p.n.cfg.hooks.purge.every
+	return t.Add(p.stagger(every)).UnixMilli() / every.Milliseconds()
+}
+
+// stagger returns this node's offset in a period. The members' offsets divide the period evenly.
+func (p *purger) stagger(period time.Duration) time.Duration {
 	nodes := p.n.machine.View().Nodes()
 	rank := slices.IndexFunc(nodes, func(r *fsm.NodeRecord) bool { return r.ID == p.n.id })
 	if rank < 0 {
-		return t.UnixMilli() / every
+		return 0
 	}
-	return (t.UnixMilli() + every*int64(rank)/int64(len(nodes))) / every
+	return period * time.Duration(rank) / time.Duration(len(nodes))
 }
 
 // blockedBy returns why the disk must not be purged now, or nil.

@@ -375,9 +375,6 @@ func StorePosition(dir, nodeID string, p fsm.Position) error {
 	return dataDir(dir).writeChecked(filePosition, f)
 }
 
-// CompactBatch is how many log entries are deleted at a time.
-const CompactBatch = compactBatch
-
 // DeleteEntries deletes log entries, even if they should be retained.
 func (n *Node) DeleteEntries(first, last uint64) error { return n.store.DeleteRange(first, last) }
 
@@ -385,3 +382,6 @@ func (n *Node) DeleteEntries(first, last uint64) error { return n.store.DeleteRa
 func SignReceipt(signer *trust.Credentials, stored trust.Lineage, holder string, p fsm.Position) *trust.Notice {
 	return must(signer.SignNotice(stored, purposeReceipt, encodeCBOR(receipt{holder, p})))
 }
+
+// UntilLogIsLimited returns how long the node would wait for its next check of the log's size.
+func (n *Node) UntilLogIsLimited() time.Duration { return newLogLimiter(&purger{n: n}).untilNextRun() }

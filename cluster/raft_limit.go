@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"time"
 
 	"github.com/kmsd/kmsd/cluster/raftstore"
 	"github.com/kmsd/kmsd/cluster/snapstore"
@@ -29,6 +30,14 @@ type logLimiter struct {
 
 func newLogLimiter(p *purger) *logLimiter {
 	return &logLimiter{purger: p, period: p.hour(p.n.clock.Wall())}
+}
+
+// untilNextRun returns the time until this node's next turn, which comes once a minute. Members that
+// compacted at the same time would all be slow at once.
+func (l *logLimiter) untilNextRun() time.Duration {
+	every := l.n.raft.ReloadableConfig().SnapshotInterval
+	now := l.n.clock.Wall().Add(l.stagger(every))
+	return now.Round(every).Add(every).Sub(now)
 }
 
 // run enforces the limit once. The next run repeats a failed snapshot or compaction. A failed

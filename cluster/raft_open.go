@@ -79,10 +79,11 @@ func (n *Node) openStores(config *raft.Config) (err error) {
 		base = failpointLog{base}
 	}
 	// On a disk that is known to be slow, a long write is no sign of a hang. Such a leader is left to watchProgress.
-	leadsOnFastDisk := func() bool { return n.lead.Load() != nil && !n.raft.HasSlowDisk() }
+	// Nobody could replace a sole voter.
+	shouldGiveWay := func() bool { return n.lead.Load() != nil && !n.raft.HasSlowDisk() && len(n.raft.Voters()) > 1 }
 	watched := &raftstore.WatchedLog{
-		LogStore: base, Leads: leadsOnFastDisk, Fail: n.storeFailed,
-		Limit: n.cfg.hooks.writeTimeout, Configured: n.configured,
+		LogStore: base, Leads: shouldGiveWay, Fail: n.storeFailed,
+		Limit: raftstore.WriteLimit, Configured: n.configured,
 	}
 	if n.logs, err = raft.NewLogCache(raftCache, retainingLog{watched, n}); err != nil {
 		return err

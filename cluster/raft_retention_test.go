@@ -89,7 +89,7 @@ func TestCompactionKeepsEntriesAfterTransfer(t *testing.T) {
 		c.ready()
 		c.snapshot(0, 1)
 		sent, transfer := c.beginTransfer()
-		c.appendBarriers(2*cluster.CompactBatch + 100)
+		c.appendBarriers(2*raftstore.StepEntries + 100)
 		erased := c.resetRoot()
 		until(t, "the log is compacted twice", func() bool { return cuts.Load() >= 2 })
 		c.wantLogFrom(0, sent)
@@ -118,7 +118,7 @@ func TestLogWithGapStarts(t *testing.T) {
 		c.stop(2)
 		c.ready()
 		_, behind := c.logBounds(0)
-		c.appendBarriers(cluster.CompactBatch + 100)
+		c.appendBarriers(raftstore.StepEntries + 100)
 		var ids []string
 		for i := range 2 {
 			ids = append(ids, c.snapshot(i, 1)...)

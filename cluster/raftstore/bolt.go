@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -177,6 +179,10 @@ func (b *boltStore) DeleteRange(first, last uint64) error {
 	})
 }
 
+// beyondStep is how many entries beyond visits before it lets writes pass.
+const beyondStep = 1 << 16
+
+// beyond returns the highest index from which the entries exceed limit bytes, or 0. A gap ends the search.
 func (b *boltStore) beyond(limit uint64) uint64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -184,7 +190,26 @@ func (b *boltStore) beyond(limit uint64) uint64 {
 	if err != nil {
 		return 0
 	}
-	return b.contents.beyond(last, limit)
+	for index, size := last, uint64(0); ; index-- {
+		entry, ok := b.contents.entries[index]
+		if !ok {
+			return 0
+		}
+		size += uint64(entry.size)
+		if size > limit {
+			return index
+		}
+		if index%beyondStep == 0 {
+			b.mu.Unlock()
+			runtime.Gosched()
+			b.mu.Lock()
+		}
+	}
+}
+
+// database returns bbolt's handle, which raft-boltdb does not expose.
+func (b *boltStore) database() *bbolt.DB {
+	return (*bbolt.DB)(reflect.ValueOf(b.store).Elem().FieldByName("conn").Convert(reflect.TypeFor[*bbolt.DB]()).UnsafePointer())
 }
 
 // Set appends the digest to the variables of an election, which has no time for more transactions.

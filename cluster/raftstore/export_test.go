@@ -1,5 +1,11 @@
 package raftstore
 
+import (
+	"context"
+
+	"github.com/hashicorp/raft"
+)
+
 // BoltOptions are how raft.db is opened.
 var BoltOptions = boltOptions
 
@@ -23,3 +29,11 @@ func (s *DB) WrapJournal(wrap func(JournalFile) JournalFile) { s.journal.setFile
 
 // AwaitDigest waits for the write to raft.db that follows a change of its log.
 func (s *DB) AwaitDigest() { s.bolt.behind.Wait() }
+
+// StartRewrite, CatchUp and Abandon are the parts of Rewrite during which writes continue.
+func (s *DB) StartRewrite() (*rewriter, error)        { return s.startRewrite() }
+func (w *rewriter) CatchUp(ctx context.Context) error { return w.catchUp(ctx) }
+func (w *rewriter) Abandon()                          { w.abandon() }
+
+// Log returns the new file's log.
+func (w *rewriter) Log() raft.LogStore { return w.to }

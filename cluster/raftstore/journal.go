@@ -2,6 +2,7 @@ package raftstore
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"sync"
 
@@ -13,7 +14,7 @@ import (
 // its start.
 //
 // Recovery relies on one invariant: an entry in the file with an index above raft.db's last one
-// belongs to the log. The file is therefore wiped before raft.db loses any entry.
+// belongs to the log. The file is therefore wiped before raft.db loses its last entry.
 type journal struct {
 	path    string
 	dropped uint64 // see DroppedEntry; set before Open returns
@@ -22,6 +23,7 @@ type journal struct {
 	id      []byte     // guarded by writeMu
 	end     int        // offset of the next frame; guarded by writeMu
 	used    int        // the file has only zeros from this offset; guarded by writeMu
+	oldest  uint64     // the lowest index in the file, or 0; guarded by writeMu
 	buf     []byte     // guarded by writeMu
 	// failed is the first write error. The files' content is unknown after it, so every later write
 	// fails too. Guarded by writeMu.
@@ -89,19 +91,29 @@ func (l journaledLog) StoreLogs(logs []*raft.Log) error {
 	})
 }
 
-// DeleteRange leaves no entry in the journal. A deleted entry can thus neither return after a crash,
-// nor outlast a Rewrite.
+// DeleteRange leaves none of the deleted entries in the journal. They can thus neither return after a
+// crash, nor outlast a Rewrite.
 func (l journaledLog) DeleteRange(first, last uint64) error {
 	return l.write(func() error {
-		if err := l.move(nil); err != nil {
-			return err
-		}
-		if err := l.wipe(); err != nil {
+		if err := l.clearUpTo(last); err != nil {
 			return err
 		}
 		defer l.updateDigest()
 		return l.bolt.DeleteRange(first, last)
 	})
+}
+
+// clearUpTo empties the journal, unless all its entries and the last one in raft.db come after index.
+// That saves three syncs in most steps of a compaction.
+func (l journaledLog) clearUpTo(index uint64) error {
+	stored, err := l.bolt.LastIndex()
+	if err != nil || index < min(l.oldest, stored) {
+		return err
+	}
+	if err := l.move(nil); err != nil {
+		return err
+	}
+	return l.wipe()
 }
 
 // updateDigest works in the background, and only if the next append can go to the journal meanwhile. On a
@@ -143,6 +155,7 @@ func (j *journal) append(logs []*raft.Log) error {
 	}
 	j.end += len(j.buf)
 	j.used = max(j.used, j.end)
+	j.oldest = min(cmp.Or(j.oldest, logs[0].Index), logs[0].Index)
 	if err := j.sync(); err != nil {
 		return err
 	}
@@ -174,7 +187,7 @@ func (j *journal) wipe() error {
 	if err := writeZeros(j.file, j.used); err != nil {
 		return err
 	}
-	j.used = pageSize
+	j.used, j.oldest = pageSize, 0
 	return j.sync()
 }
 

@@ -76,14 +76,18 @@ func (w *rewriter) abandon() {
 
 var errBusy = errors.New("the log grows faster than it can be copied")
 
-// catchUp copies until only a few entries are missing.
+// catchUp copies until only a few entries are missing, and only a few have been compacted since they were copied.
 func (w *rewriter) catchUp(ctx context.Context) error {
 	for range rewritePasses {
 		copied, err := w.copy(ctx, w.db)
 		if err != nil {
 			return err
 		}
-		if copied <= rewriteTail {
+		trimmed, err := w.trim(w.db)
+		if err != nil {
+			return err
+		}
+		if copied <= rewriteTail && trimmed <= StepEntries {
 			return nil
 		}
 	}
@@ -182,7 +186,10 @@ func (w *rewriter) complete(ctx context.Context) error {
 	if _, err := w.copy(ctx, old); err != nil {
 		return err
 	}
-	if err := w.trim(old); err != nil {
+	if _, err := w.trim(old); err != nil {
+		return err
+	}
+	if err := w.checkRange(old); err != nil {
 		return err
 	}
 	for name, value := range old.bolt.variables() {
@@ -193,28 +200,27 @@ func (w *rewriter) complete(ctx context.Context) error {
 	return nil
 }
 
-// trim deletes entries at the beginning of the new log that the old file no longer has.
-// Then it checks that both logs have the same range.
-func (w *rewriter) trim(old raft.LogStore) error {
+// trim deletes the entries at the beginning of the new log that the old file no longer has, and returns their number.
+func (w *rewriter) trim(old raft.LogStore) (trimmed uint64, err error) {
 	first, last, err := Bounds(old)
-	if err != nil {
-		return err
+	from, to, other := Bounds(w.to)
+	if err := errors.Join(err, other); err != nil {
+		return 0, err
 	}
-	from, to, err := Bounds(w.to)
-	if err != nil {
-		return err
+	if last > 0 {
+		to = min(to, first-1)
 	}
-	switch {
-	case last == 0 && to > 0:
-		err = w.to.DeleteRange(from, to)
-	case from < first && to > 0:
-		err = w.to.DeleteRange(from, first-1)
+	if to < from {
+		return 0, nil
 	}
-	if err != nil {
-		return err
-	}
-	from, to, err = Bounds(w.to)
-	if err == nil && (from != first || to != last) {
+	return to - from + 1, w.to.DeleteRange(from, to)
+}
+
+// checkRange returns an error unless both logs have the same range.
+func (w *rewriter) checkRange(old raft.LogStore) error {
+	first, last, err := Bounds(old)
+	from, to, other := Bounds(w.to)
+	if err = errors.Join(err, other); err == nil && (from != first || to != last) {
 		err = fmt.Errorf("the log is %d to %d, the copy is %d to %d", first, last, from, to)
 	}
 	return err
