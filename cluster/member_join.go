@@ -86,7 +86,7 @@ func (c *JoinConfig) validate() error {
 // cluster.
 var ErrOtherCluster = errors.New("the directory contains a node that has already joined, and that node does not know the CA in the join token. " +
 	"The token belongs to another cluster, or this cluster has rotated its CA. " +
-	"Start the node with kmsd server, or remove the directory and join again")
+	"Start the node with kmsd server. If that fails, keep the directory and run kmsd doctor")
 
 // errJoinerRemoved accompanies the rejection if the cluster has removed the node that an earlier,
 // interrupted attempt created.

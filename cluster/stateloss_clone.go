@@ -47,7 +47,7 @@ const (
 )
 
 var errClone = errors.New("this node is a copy of a member that is running, and was refused. " +
-	"Switch this machine off, or wipe its data directory and join it as a new node")
+	"Switch this machine off, and run kmsd doctor on a member")
 
 // A claimVerdict is what the process at a member's address says about a process ID. It is empty if
 // none has answered.

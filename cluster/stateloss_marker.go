@@ -87,7 +87,8 @@ func (n *Node) markStateLoss(why string) {
 		}
 		sleep.For(context.Background(), forwardRetryDelay)
 		if n.clock.Boot()-began > markerWriteTimeout {
-			n.log.Error("this node may have lost Raft state and cannot record that on disk: wipe its data directory and join it again",
+			n.log.Error("this node may have lost Raft state and cannot record that on disk: "+
+				"keep its data directory, repair its storage, and run kmsd doctor",
 				"why", why, "err", err)
 			return
 		}

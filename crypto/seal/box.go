@@ -88,12 +88,12 @@ func (b *box) open(sealed []byte, to Binding) ([]byte, error) {
 	}
 	out, err := aead.Open(nil, nil, sealed[len(head):], bind(head, to))
 	if err != nil {
-		return nil, errors.New("kmsd: the sealed root key cannot be decrypted: the file was changed, or belongs to another node or cluster: restore it, or wipe the node and join again")
+		return nil, errors.New("kmsd: the sealed root key cannot be decrypted: the file was changed, or belongs to another node or cluster: restore it, or run kmsd doctor")
 	}
 	return out, nil
 }
 
-var errMalformed = errors.New("kmsd: the sealed root key is truncated or too long: restore it, or wipe the node and join again")
+var errMalformed = errors.New("kmsd: the sealed root key is truncated or too long: restore it, or run kmsd doctor")
 
 // errOtherKind ends the error for a root key that another kind of seal has sealed.
 var errOtherKind = errors.New("configure the seal that it was sealed with")

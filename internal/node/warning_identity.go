@@ -13,7 +13,7 @@ import (
 func identityWarnings(s *cluster.Status) (out []warning) {
 	for _, c := range s.Clones {
 		text := fmt.Sprintf("a copy of member %s was started while the member was running, and was refused: it ran on %s, "+
-			"and holds all keys. Switch it off or wipe it", cmp.Or(c.Name, c.ID), c.Address)
+			"and holds all keys. Switch it off, and wipe it once kmsd doctor reports nothing else", cmp.Or(c.Name, c.ID), c.Address)
 		out = append(out, doctor.WarnClone.New(text))
 	}
 	if s.StateLoss {

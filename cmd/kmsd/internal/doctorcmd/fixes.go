@@ -14,7 +14,7 @@ const (
 	fixCA            = "ssh NODE sudo -u kmsd kmsd ca >kmsd-ca.pem && export AWS_CA_BUNDLE=kmsd-ca.pem"
 	fixCredentials   = "export AWS_PROFILE=OPERATOR-PROFILE"
 	fixProxy         = `export NO_PROXY="$NO_PROXY,ENDPOINT-HOST"  # or make the proxy allow and reach the endpoint`
-	fixRetire        = "sudo systemctl disable kmsd  # to join again instead, save the audit log, empty the data directory and run kmsd setup"
+	fixRetire        = "sudo systemctl disable kmsd  # to join again instead, once kmsd doctor passes on a member: save the audit log, empty the data directory and run kmsd setup"
 	fixUpgrade       = "ssh NODE sudo apt-get install ./NEW-PACKAGE"
 	showStores       = "aws kms describe-custom-key-stores"
 )
