@@ -1,4 +1,4 @@
-//go:build upgrade || keep
+//go:build upgrade || keep || bulk
 
 package integration_test
 
