@@ -3,6 +3,7 @@ package seed
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/goccy/go-yaml/lexer"
 	"github.com/goccy/go-yaml/token"
@@ -22,7 +23,8 @@ var namingFields = []string{"name", "alias", "id"}
 // be stopped, so it must not get all of a large file that is too wide.
 func checkBeginnings(text string) error {
 	for length := 64 << 10; length < len(text); length *= 4 {
-		if err := checkCost(lexer.Tokenize(simplify.Replace(text[:length]))); err != nil {
+		beginning := strings.TrimRight(text[:length], ":") // a final colon would turn a value into a name
+		if err := checkCost(lexer.Tokenize(simplify.Replace(beginning))); err != nil {
 			return err
 		}
 	}

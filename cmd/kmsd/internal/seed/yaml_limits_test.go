@@ -86,3 +86,15 @@ func TestWidestValidFilesAreRead(t *testing.T) {
 		}
 	}
 }
+
+// A long value would look like a name if the text were cut just after one of its colons.
+func TestValidFileIsReadWhereverItsBeginningEnds(t *testing.T) {
+	t.Parallel()
+	const arn = "arn:aws:iam::123456789012:root,"
+	entries, _ := fill(70<<10, "parameters:\n", "- name: /p@\n  type: StringList\n  value: "+strings.Repeat(arn, 120)+"a\n", "")
+	for shift := range len(arn) {
+		if err := checkBeginnings(strings.Repeat("\n", shift) + entries); err != nil {
+			t.Errorf("after %d blank lines: %v", shift, err)
+		}
+	}
+}
