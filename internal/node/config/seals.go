@@ -192,7 +192,9 @@ func CheckEmptyDir(dir string) error {
 	case err != nil:
 		return err
 	case len(entries) > 0:
-		return fmt.Errorf("%s is not empty: a data directory can be initialized only once. If kmsd init was interrupted and there is no node.json, delete the directory and run kmsd init again", dir)
+		return fmt.Errorf("%s is not empty: a data directory can be initialized only once. "+
+			"If a node has ever run here, keep the directory and run kmsd doctor. "+
+			"If kmsd init was interrupted before that, delete the directory and run kmsd init again", dir)
 	}
 	return nil
 }

@@ -141,7 +141,8 @@ func (c *Server) open(ctx context.Context, log *slog.Logger, std *cli.Streams) (
 	}
 	switch {
 	case errors.Is(err, cluster.ErrNoNode):
-		err = noNodeError(c.Config.Data, fmt.Errorf("%w. If kmsd init was interrupted, remove the directory and run kmsd init again", err))
+		err = noNodeError(c.Config.Data, fmt.Errorf("%w. If a node has ever run here, keep the directory and run kmsd doctor. "+
+			"If kmsd init was interrupted before that, remove the directory and run kmsd init again", err))
 	case errors.Is(err, cluster.ErrJoining), errors.Is(err, cluster.ErrRemoved):
 		err = notConfigured(err)
 	}
