@@ -146,7 +146,7 @@ func TestMembersLimitTheirLogsInTurn(t *testing.T) {
 			var turns []time.Duration
 			for _, n := range c.nodes {
 				wait := n.UntilLogIsLimited()
-				if wait < every/2 || wait > every*3/2 {
+				if wait < every/20 || wait > every+every/20 {
 					t.Errorf("the next turn is in %v", wait)
 				}
 				turns = append(turns, wait%every)

@@ -37,7 +37,8 @@ func newLogLimiter(p *purger) *logLimiter {
 func (l *logLimiter) untilNextRun() time.Duration {
 	every := l.n.raft.ReloadableConfig().SnapshotInterval
 	now := l.n.clock.Wall().Add(l.stagger(every))
-	return now.Round(every).Add(every).Sub(now)
+	margin := every / 20 // the timer may fire early by the wall clock
+	return now.Add(margin).Truncate(every).Add(every).Sub(now)
 }
 
 // run enforces the limit once. The next run repeats a failed snapshot or compaction. A failed
