@@ -14,6 +14,11 @@ import (
 	"github.com/cloudflare/circl/secretsharing"
 )
 
+// scalars provides the field in which the secret is shared.
+//
+//lint:ignore SA1019 quantum computers threaten the group's elements, but only its scalars are used
+var scalars = group.Ristretto255
+
 // MaxShares is the maximum number of shares in a set.
 const MaxShares = 20
 
@@ -50,7 +55,7 @@ func newSet(needed, total int) (*set, []*share, error) {
 	_, _ = rand.Read(id) // never fails
 	s := &set{id: alphabet.EncodeToString(id), needed: needed, total: total}
 	s.head = append(append([]byte{headFormat}, id...), byte(needed), byte(total))
-	secret := group.Ristretto255.RandomNonZeroScalar(rand.Reader)
+	secret := scalars.RandomNonZeroScalar(rand.Reader)
 	var all []*share
 	for i, part := range secretsharing.New(rand.Reader, uint(needed-1), secret).Share(uint(total)) {
 		value, err := part.Value.MarshalBinary()
@@ -125,8 +130,8 @@ func (s *set) add(one *share) error {
 	}
 	parts := make([]secretsharing.Share, len(s.shares))
 	for i, part := range s.shares {
-		parts[i].ID = group.Ristretto255.NewScalar().SetUint64(uint64(part.number))
-		parts[i].Value = group.Ristretto255.NewScalar()
+		parts[i].ID = scalars.NewScalar().SetUint64(uint64(part.number))
+		parts[i].Value = scalars.NewScalar()
 		if err := parts[i].Value.UnmarshalBinary(part.value()); err != nil {
 			return err
 		}
