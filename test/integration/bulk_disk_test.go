@@ -25,6 +25,8 @@ const (
 type limitedDisk struct {
 	device string // major:minor
 	cgroup string
+	// earlierReads are those of the loop device's earlier uses.
+	earlierReads int
 }
 
 // mountLimitedDisk creates a volume and mounts it at a new directory.
@@ -38,6 +40,7 @@ func mountLimitedDisk(t *testing.T, path string) limitedDisk {
 	must(t, "preparing a volume", 0, errors.Join(os.Chmod(path, 0o700), os.Remove(filepath.Join(path, "lost+found")), unix.Stat(path, &info)))
 
 	d := limitedDisk{device: fmt.Sprintf("%d:%d", unix.Major(info.Dev), unix.Minor(info.Dev))}
+	d.earlierReads = d.reads(t)
 	parent, limits := d.cgroupLimits()
 	var err error
 	d.cgroup, err = os.MkdirTemp(parent, "kmsd-test-")
@@ -66,14 +69,14 @@ func (d limitedDisk) wrapper() []string {
 	return []string{"/bin/sh", "-c", `echo $$ >"$0/cgroup.procs" && exec "$@"`, d.cgroup}
 }
 
-// reads returns how many read requests the device has served.
+// reads returns how many read requests the volume has served.
 func (d limitedDisk) reads(t *testing.T) (count int) {
 	t.Helper()
 	text, err := os.ReadFile("/sys/dev/block/" + d.device + "/stat")
 	must(t, "reading a disk's statistics", text, err)
 	_, err = fmt.Sscan(string(text), &count)
 	must(t, "reading a disk's statistics", text, err)
-	return count
+	return count - d.earlierReads
 }
 
 // evict removes a file from the page cache, including the pages that a process has mapped.

@@ -42,7 +42,7 @@ func (d *badDay) failSyncs(calls string) {
 	leader := d.leader()
 	followers := d.followers(leader)
 	for _, m := range followers {
-		m.injectFault(calls, 3*time.Second)
+		m.injectFault(calls, 8*time.Second)
 	}
 	ctx, cancel := context.WithCancel(d.t.Context())
 	var writes sync.WaitGroup
