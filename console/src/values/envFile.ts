@@ -21,12 +21,17 @@ export interface EnvFile {
   warnings: string[];
 }
 
+/** Keeps a message short if a file is of another kind altogether. */
+const maxRanges = 20;
+
 /** Returns a text such as "line 3" or "lines 3, 7-9". */
 function formatLines(lines: number[]): string {
   const firsts = lines.filter((line, i) => lines[i - 1] !== line - 1);
   const lasts = lines.filter((line, i) => lines[i + 1] !== line + 1);
   const ranges = firsts.map((first, i) => (first === lasts[i] ? first : [first, lasts[i]].join('-')));
-  return `${lines.length === 1 ? 'line' : 'lines'} ${ranges.join(', ')}`;
+  const firstOmitted = firsts[maxRanges];
+  const more = firstOmitted === undefined ? '' : ` and ${String(lines.length - lines.indexOf(firstOmitted))} more`;
+  return `${lines.length === 1 ? 'line' : 'lines'} ${ranges.slice(0, maxRanges).join(', ')}${more}`;
 }
 
 /** Groups lines by what is wrong with them. */
