@@ -136,6 +136,7 @@ func (b *boltStore) LastIndex() (uint64, error) { return b.store.LastIndex() }
 
 func (b *boltStore) GetLog(index uint64, log *raft.Log) error {
 	*log = raft.Log{}
+	b.readAhead(index, true)
 	switch err := b.store.GetLog(index, log); {
 	case errors.Is(err, raft.ErrLogNotFound), errors.Is(err, bolterrors.ErrDatabaseNotOpen), errors.Is(err, bolterrors.ErrInvalidMapping):
 		return err

@@ -1,7 +1,5 @@
 package raftstore
 
-import "go.etcd.io/bbolt"
-
 // Appends and votes wait for a deletion, so a compaction is divided into steps.
 const (
 	// StepEntries is how many entries one step deletes at most. It is twice as many as one append adds, so
@@ -14,29 +12,17 @@ const (
 // PrepareStep returns the last entry of the first step of deleting the entries from first to last.
 //
 // It also brings the pages that the step will visit into the page cache, while appends continue. The oldest
-// entries are the likeliest to have left the cache, and bbolt reads them one page at a time. Errors are left
-// to the deletion.
+// entries are the likeliest to have left the cache. Errors are left to the deletion.
 func (s *DB) PrepareStep(first, last uint64) (end uint64) {
 	last = min(last, first+StepEntries-1)
 	size := 0
 	for end = first; ; end++ {
 		_ = s.use(func(b *boltStore) error {
-			size += b.touch(end)
+			size += b.readAhead(end, false)
 			return nil
 		})
 		if end >= last || size >= stepBytes {
 			return end
 		}
 	}
-}
-
-// touch reads the pages that lead to an entry, and returns its size. Unlike GetLog, it does not read the
-// entry itself, which may fill many more pages. Each entry has its own transaction, because a write that
-// enlarges the file waits for all open ones.
-func (b *boltStore) touch(index uint64) (size int) {
-	_ = b.database().View(func(tx *bbolt.Tx) error {
-		size = len(tx.Bucket([]byte(bucketLogs)).Get(bigEndian.AppendUint64(nil, index)))
-		return nil
-	})
-	return size
 }

@@ -79,8 +79,9 @@ func (d limitedDisk) reads(t *testing.T) (count int) {
 	return count - d.earlierReads
 }
 
-// evict removes a file from the page cache, including the pages that a process has mapped.
-func evict(pid int, path string) error {
+// evictLog removes the running member's raft.db from the page cache, including the pages that it has mapped.
+func (m *member) evictLog() error {
+	pid, path := m.Cmd.Process.Pid, filepath.Join(m.data, "raft", "raft.db")
 	process, err := unix.PidfdOpen(pid, 0)
 	if err != nil {
 		return err

@@ -16,8 +16,8 @@ import (
 	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
-// A callLog summarizes calls of one kind. Safe for concurrent use.
-type callLog struct {
+// A callSummary summarizes calls of one kind. Safe for concurrent use.
+type callSummary struct {
 	mu           sync.Mutex
 	calls, fails int
 	slowest      time.Duration
@@ -25,7 +25,7 @@ type callLog struct {
 }
 
 // time makes a call and records it, unless ctx has ended it.
-func (l *callLog) time(ctx context.Context, call func() error) {
+func (l *callSummary) time(ctx context.Context, call func() error) {
 	began := time.Now()
 	err := call()
 	took := time.Since(began)
@@ -48,7 +48,7 @@ func (l *callLog) time(ctx context.Context, call func() error) {
 type bulkPhase struct {
 	name                     string
 	took                     time.Duration
-	writes, decrypts, probes callLog
+	writes, decrypts, probes callSummary
 }
 
 // observe runs work beside a steady load of Decrypt calls and readiness probes on every node. It evicts the
@@ -86,7 +86,7 @@ func (c *bulkCluster) observe(name string, work func(context.Context, *bulkPhase
 			})
 		})
 		every(evictEvery, func() {
-			if err := evict(m.Cmd.Process.Pid, m.data+"/raft/raft.db"); err != nil && m.runs() {
+			if err := m.evictLog(); err != nil && m.runs() {
 				c.t.Errorf("evicting the log of %s: %v", m.name, err)
 			}
 		})
@@ -99,12 +99,13 @@ func (c *bulkCluster) observe(name string, work func(context.Context, *bulkPhase
 	return p
 }
 
-// createSecrets creates secrets through all nodes, without retries, until there are count or ctx is done.
+// createSecrets creates secrets through the running nodes, without retries, until there are count or ctx is done.
 func (c *bulkCluster) createSecrets(ctx context.Context, p *bulkPhase, clients, count int, value string) {
 	var begun atomic.Int64
 	var callers sync.WaitGroup
+	running := c.alive()
 	for i := range clients {
-		client := c.members[i%len(c.members)].values()
+		client := running[i%len(running)].values()
 		callers.Go(func() {
 			for int(begun.Add(1)) <= count && ctx.Err() == nil {
 				body := fields{"Name": fmt.Sprint("secret-", c.secrets.Add(1)), "SecretString": value, "ClientRequestToken": requestToken()}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -68,6 +69,30 @@ func TestBulkJob(t *testing.T) {
 	}
 }
 
+// TestBulkCatchUp times a follower that has missed a job, which the leader must then read from its disk.
+func TestBulkCatchUp(t *testing.T) {
+	const missedSmall = 10_000 // so few that the leader keeps its log
+	c := startBulkCluster(t)
+	leader := c.leader()
+	follower, disk := c.followers(leader)[0], c.disks[slices.Index(c.members, leader)]
+	must(t, "stopping a follower", 0, follower.Stop())
+	var job bulkPhase
+	c.createSecrets(t.Context(), &job, bulkClients, missedSmall, strings.Repeat("s", smallSize))
+	c.createSecrets(t.Context(), &job, bulkClients, largeSecrets, strings.Repeat("l", largeSize))
+	must(t, "creating secrets", 0, job.writes.firstFailure)
+	must(t, "evicting the log", 0, leader.evictLog())
+
+	began, before := time.Now(), disk.reads(t)
+	follower.launch()
+	follower.awaitReady()
+	reads := disk.reads(t) - before
+	fmt.Printf("The follower was ready after %.0f s, and %d reads on the leader.\n", time.Since(began).Seconds(), reads)
+	follower.values().wantSecret(fmt.Sprint("secret-", missedSmall+largeSecrets), strings.Repeat("l", largeSize))
+	if pages := largeSecrets * largeSize / os.Getpagesize(); reads > pages/4 {
+		t.Errorf("the leader has needed %d reads for about %d pages", reads, pages)
+	}
+}
+
 func startBulkCluster(t *testing.T) *bulkCluster {
 	c := &bulkCluster{deployment: newDeployment(t)}
 	if commit := os.Getenv("KMSD_TEST_RELEASE"); commit != "" {
@@ -125,7 +150,7 @@ func (c *bulkCluster) check(p *bulkPhase) {
 	t.Helper()
 	fmt.Printf("| %s | %.0f s | %d | %.1f s | %.1f s | %d of %d |\n", p.name, p.took.Seconds(), p.writes.calls,
 		p.writes.slowest.Seconds(), p.decrypts.slowest.Seconds(), p.probes.fails, p.probes.calls)
-	for kind, l := range map[string]*callLog{"writes": &p.writes, "Decrypt calls": &p.decrypts} {
+	for kind, l := range map[string]*callSummary{"writes": &p.writes, "Decrypt calls": &p.decrypts} {
 		if l.fails > 0 {
 			t.Errorf("%s: %d of %d %s failed, the first %v", p.name, l.fails, l.calls, kind, l.firstFailure)
 		}
