@@ -19,8 +19,9 @@ import (
 var errStale = errors.New("the node is cut off from its cluster, so its values may be outdated\nRun kmsd status on a node")
 
 // sourcesPerConnection is how many sources a poll reads one after the other. Each concurrent read keeps a connection
-// to the node open, and nobody waits for a poll. A fixed number of connections would make one of hundreds of sources too slow.
-const sourcesPerConnection = 10
+// to the node open, or several, because net/http dials again while a handshake is pending. Nobody waits for a poll, but
+// a fixed number of connections would make one of hundreds of sources too slow.
+const sourcesPerConnection = 25
 
 // programValues are what a program gets.
 type programValues struct {

@@ -38,6 +38,7 @@ func (s *watchSite) pollFromAfar() (next *launch, connections int32) {
 	var dials atomic.Int32
 	far.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		dials.Add(1)
+		time.Sleep(5 * roundTrip) // a handshake takes longer than a request
 		conn, err := near.DialContext(ctx, network, address)
 		return distantConn{conn}, err
 	}
@@ -67,7 +68,7 @@ func TestPollOfManySourcesTakesFewRoundTrips(t *testing.T) {
 		s.watchParameters(200)
 		began := time.Now()
 		s.pollFromAfar()
-		if roundTrips := time.Since(began) / roundTrip; roundTrips > 12 {
+		if roundTrips := time.Since(began) / roundTrip; roundTrips > 40 {
 			s.t.Errorf("the poll took %d round trips", roundTrips)
 		}
 	})
