@@ -59,6 +59,8 @@ var (
 		`(?:(?P<equals>=)(?P<quoted>(?:[ \t]*(?:` + quotedText + `))*)(?P<unquoted>` + unquotedText + `))?)?[\r\n]?`)
 	quotedString = regexp.MustCompile(`(?s)` + quotedText)
 	variableName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
+	// swallowedVariable matches a continuation line that looks like an assignment.
+	swallowedVariable = regexp.MustCompile(`\\\n[A-Za-z_]\w*=`)
 	// unquotedEscape also matches the blanks at the end of a value, and at its start.
 	unquotedEscape = regexp.MustCompile(`(?s)^[ \t]+|[ \t]+$|\\[\r\n]|\\(.?)`)
 	quotedEscapes  = strings.NewReplacer("\\\n", "", `\\`, `\`, `\"`, `"`, `\$`, `$`, "\\`", "`")
@@ -110,6 +112,8 @@ func (e entry) flaw(rest string) string {
 		return "does not end with the quote that begins its value"
 	case strings.Contains(strings.ReplaceAll(e.unquoted, "\\\n", ""), `\`):
 		return "has a backslash that systemd removes: put the value in single quotes"
+	case swallowedVariable.MatchString(e.unquoted):
+		return "ends with a backslash, so the next line becomes part of its value: put the value in single quotes"
 	case e.quoted == "" && endsWithQuote(e.value()):
 		return "ends with a quote that becomes part of the value: remove it, or put the whole value in quotes"
 	}

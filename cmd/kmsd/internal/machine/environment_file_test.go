@@ -35,7 +35,7 @@ var environmentFiles = []struct {
 	{`A=CORP\secret`, variables{"A": "CORPsecret"}, "line 1 of .* has a backslash"},
 	{"A=secret\\ \nB=1", variables{"A": "secret ", "B": "1"}, "has a backslash"},
 	{"A=secret,\\\r\nB=1", variables{"A": "secret,", "B": "1"}, "has a backslash"},
-	{"A=secret\\\nB=1", variables{"A": "secretB=1"}, ""},
+	{"A=secret\\\nB=1", variables{"A": "secretB=1"}, "line 1 of .* the next line becomes part"},
 	{"A=secret'", variables{"A": "secret'"}, "ends with a quote"},
 	{"A=1\n# C:\\\nB=secret", variables{"A": "1", "B": "secret"}, "line 2 of .* skips the next line"},
 	{"A=1\nB=secret\xf6", nil, "line 2 of .* refuses the whole file"},
