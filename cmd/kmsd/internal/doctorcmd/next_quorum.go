@@ -107,8 +107,11 @@ func chooseByHand(s *situation) *Step {
 func trustDisk(lost []*member) *Step {
 	m := slices.MaxFunc(lost, func(a, b *member) int { return slices.Compare(a.facts.LostLog[:], b.facts.LostLog[:]) })
 	return &Step{
-		ID: "trust-disk", Cause: "There is no leader, because Raft state was lost on " + labels(lost) + ", as after disks were restored.",
-		Notes:   []string{"Keep the other nodes running. The one with the latest log will lead, so only writes that no disk has are lost."},
+		ID: "trust-disk", Cause: "There is no leader, because Raft state was lost on " + labels(lost) + ", as after disks were restored or their syncs failed.",
+		Notes: []string{
+			"If syncs have failed, repair the storage first.",
+			"Keep the other nodes running. The one with the latest log will lead, so only writes that no disk has are lost.",
+		},
 		Actions: m.run(doctor.FixStop, m.host.AsRoot("recover --trust-disk"), startNode), explains: ofOutage(),
 	}
 }
