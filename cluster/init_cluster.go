@@ -3,12 +3,11 @@ package cluster
 import (
 	"context"
 	"crypto/ecdsa"
-	"crypto/rand"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"os"
 	"time"
+	"uuid"
 
 	"github.com/kmsd/kmsd/cluster/trust"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
@@ -105,7 +104,7 @@ type member struct {
 }
 
 func newClusterBuilder(cfg InitConfig) (*clusterBuilder, error) {
-	f := &clusterBuilder{cfg: cfg, clusterID: newUUID(), root: kmscrypto.NewRoot()}
+	f := &clusterBuilder{cfg: cfg, clusterID: uuid.NewV4().String(), root: kmscrypto.NewRoot()}
 	var err error
 	if f.ca, err = trust.NewAuthority(f.clusterID, cfg.Now); err != nil {
 		return nil, err
@@ -122,7 +121,7 @@ func newClusterBuilder(cfg InitConfig) (*clusterBuilder, error) {
 }
 
 func (f *clusterBuilder) newMember(i int) (m member, err error) {
-	m.file = nodeFile{Format: nodeFormat, ClusterID: f.clusterID, NodeID: newUUID(), Bootstrap: i == 0}
+	m.file = nodeFile{Format: nodeFormat, ClusterID: f.clusterID, NodeID: uuid.NewV4().String(), Bootstrap: i == 0}
 	if m.key, err = trust.NewKey(); err != nil {
 		return m, err
 	}
@@ -266,13 +265,4 @@ func mustBeEmpty(dir string) error {
 		return fmt.Errorf("the directory is not empty")
 	}
 	return nil
-}
-
-// newUUID returns a random UUID (RFC 9562, version 4).
-func newUUID() string {
-	var b [16]byte
-	_, _ = rand.Read(b[:]) // never returns an error: it crashes the program on failure
-	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
-	h := hex.EncodeToString(b[:])
-	return h[:8] + "-" + h[8:12] + "-" + h[12:16] + "-" + h[16:20] + "-" + h[20:]
 }

@@ -12,6 +12,7 @@ import (
 	"net"
 	"os"
 	"time"
+	"uuid"
 
 	"github.com/kmsd/kmsd/cluster/peernet"
 	"github.com/kmsd/kmsd/cluster/trust"
@@ -227,7 +228,7 @@ func (j *joiner) startOver(ctx context.Context) (err error) {
 	if j.key, err = trust.NewKey(); err != nil {
 		return err
 	}
-	return j.begin(ctx, newUUID())
+	return j.begin(ctx, uuid.NewV4().String())
 }
 
 // begin stores the node's identity for the cluster that the token's CA identifies. It first removes

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"time"
+	"uuid"
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/crypto"
@@ -53,7 +54,7 @@ func AccountID(i int) string { return fmt.Sprintf("%012d", 100_000_000_001+i%Acc
 func KeyID(i int) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "key %d", i))
 	sum[6], sum[8] = sum[6]&0x0f|0x40, sum[8]&0x3f|0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", sum[:4], sum[4:6], sum[6:8], sum[8:10], sum[10:16])
+	return uuid.UUID(sum[:16]).String()
 }
 
 // A builder builds a state from the commands that a cluster would have applied.

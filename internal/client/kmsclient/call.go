@@ -3,14 +3,13 @@ package kmsclient
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"encoding/json"
-	"fmt"
 	"iter"
 	"maps"
 	"net/http"
 	"slices"
 	"strings"
+	"uuid"
 
 	"github.com/kmsd/kmsd/internal/client/transport"
 )
@@ -135,8 +134,4 @@ func (c *Client) exchange(ctx context.Context, r request, m message, outs ...any
 }
 
 // NewToken returns a random idempotency token.
-func NewToken() string {
-	var id [16]byte
-	rand.Read(id[:])
-	return fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
-}
+func NewToken() string { return uuid.NewV4().String() }

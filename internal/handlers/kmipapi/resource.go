@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"time"
+	"uuid"
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/kms"
@@ -66,7 +67,7 @@ func onGroup[P any](r *service.Request, _ *request[P]) service.Resource {
 func newID(r *service.Request, n int) string {
 	b := sha256.Sum256(fmt.Appendf(nil, "kmsd/kmip-object/v1/%d/%s", n, r.RequestID))
 	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:16])
+	return uuid.UUID(b[:16]).String()
 }
 
 // An object is a private copy of a record, at the time of a call.
