@@ -74,9 +74,11 @@ func (o *Overlay) editRandomness(src string) {
 // editMaps makes the iteration order of maps independent of addresses.
 func (o *Overlay) editMaps(src string) {
 	dir := src + "internal/runtime/maps/"
-	for _, name := range []string{"map.go", "runtime.go", "runtime_fast64.go", "table.go"} {
+	for _, name := range []string{"map.go", "runtime.go", "table.go"} {
 		o.replaceAll(dir+name, "typ.Hasher(", "simHash(typ, ")
 	}
+	const inlinedHash = "if memHashAESImplemented && UseAeshash {"
+	o.replaceAll(dir+"runtime_fast64.go", inlinedHash, "if simByAddress(typ) { hash = m.seed } else "+inlinedHash)
 	o.After(dir+"table.go", "func (t *table) split(typ *abi.MapType, m *Map) {", "simCheckSplit(typ)")
 }
 
