@@ -2,6 +2,7 @@ package clients_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,8 @@ type site struct {
 	shown map[string]string
 	// printed holds all that the commands have written to standard output and standard error.
 	printed strings.Builder
+	// answer is what the operator types at a question. The default is "yes".
+	answer string
 }
 
 // host is one machine of the document.
@@ -196,7 +199,7 @@ func (s *site) environment(h *host) []string {
 }
 
 // run types a script into a shell of a host. Variables that it sets stay set in the
-// host's later scripts. The first command that asks for confirmation gets the answer "yes".
+// host's later scripts. The first command that asks for confirmation gets s.answer.
 func (s *site) run(t *testing.T, name, where, script string) string {
 	t.Helper()
 	h, ok := s.hosts[name]
@@ -210,7 +213,7 @@ func (s *site) run(t *testing.T, name, where, script string) string {
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "bash", "-c", prologue+s.localize(h, script)+epilogue)
 	cmd.Dir, cmd.Env = h.home, s.environment(h)
-	cmd.Stdin = strings.NewReader("yes\n")
+	cmd.Stdin = strings.NewReader(cmp.Or(s.answer, "yes") + "\n")
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	started := time.Now()

@@ -53,7 +53,9 @@ func TestStolenOperatorCredential(t *testing.T) {
 	if x.findsExport(d) {
 		t.Error("the procedure finds a change of the recipients that was refused")
 	}
+	x.site.answer = "remove"
 	d.run(t, x.site, rollBackTheft)
+	x.site.answer = ""
 	x.do(parseTheftRow("open sts:GetCallerIdentity", 0)) // which is why the page repeats its first steps
 	d.run(t, x.site, revokeCredential)
 	d.run(t, x.site, finishRollback)
