@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto"
 	"crypto/ecdsa"
+	"crypto/ed25519"
 	"crypto/rsa"
 	"crypto/x509"
 	"fmt"
@@ -26,12 +27,15 @@ func newSigner(ctx context.Context, client *kmsclient.Client, name string) (*sig
 	if err != nil {
 		return nil, err
 	}
-	public, err := x509.ParsePKIXPublicKey(key.PublicKey)
-	if err != nil || key.KeyUsage != kms.SignVerify {
-		return nil, fmt.Errorf("%q is %s for %s, but this needs a signing key of RSA, a NIST curve or Ed25519\n"+
-			"Create one: kmsd key create NAME --type signing", name, key.KeySpec, key.KeyUsage)
+	public, _ := x509.ParsePKIXPublicKey(key.PublicKey) // it fails for secp256k1
+	switch public.(type) {
+	case *rsa.PublicKey, *ecdsa.PublicKey, ed25519.PublicKey:
+		if key.KeyUsage == kms.SignVerify {
+			return &signer{ctx, client, key.KeyId, public}, nil
+		}
 	}
-	return &signer{ctx, client, key.KeyId, public}, nil
+	return nil, fmt.Errorf("%q is %s for %s, but this needs a signing key of RSA, a NIST curve or Ed25519\n"+
+		"Create one: kmsd key create NAME --type signing", name, key.KeySpec, key.KeyUsage)
 }
 
 // Public implements crypto.Signer.
