@@ -15,7 +15,7 @@ for name in offline ada bo cy; do
 done
 grep -q '^age1pq1' offline.pub
 kmsd backup recipients --yes --keep-root "$(cat offline.pub)" --data "$DATA" >&2
-kmsd rotate-recovery --holder ada.pub --holder bo.pub --holder cy.pub --threshold 2 --shares-dir shares --rotate-root --data "$DATA" >&2
+kmsd rotate-recovery --holder ada.pub --holder bo.pub --holder cy.pub --threshold 2 --shares-dir shares --keep-root --data "$DATA" >&2
 kmsd key create orders >&2
 echo hello | kmsd encrypt --raw --key orders -o ciphertext
 kmsd backup create -o backup --endpoint "$NODE" >&2
