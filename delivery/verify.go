@@ -14,10 +14,10 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
+
+	"github.com/kmsd/kmsd/internal/text/lazyre"
 )
 
 // Objects gives read access to an object store. The Store of package backup/awss3 implements it.
@@ -51,9 +51,7 @@ const (
 )
 
 // digestForm extracts the account, Region and trail from a digest's name.
-var digestForm = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`^AWSLogs/(\d{12})/CloudTrail-Digest/([a-z0-9-]+)/\d{4}/\d\d/\d\d/\d{12}_CloudTrail-Digest_[a-z0-9-]+_(.+)_[a-z0-9-]+_\d{8}T\d{6}Z\.json\.gz$`)
-})
+var digestForm = lazyre.New(`^AWSLogs/(\d{12})/CloudTrail-Digest/([a-z0-9-]+)/\d{4}/\d\d/\d\d/\d{12}_CloudTrail-Digest_[a-z0-9-]+_(.+)_[a-z0-9-]+_\d{8}T\d{6}Z\.json\.gz$`)
 
 // Verify checks every digest that Buckets have written, and every file that the digests list. keys
 // holds the public keys by fingerprint. The error names the first object that was changed or
@@ -66,7 +64,7 @@ func Verify(ctx context.Context, store Objects, keys map[string]*rsa.PublicKey) 
 	}
 	chains, files := map[string][]string{}, map[string]bool{}
 	for _, name := range names {
-		if m := digestForm().FindStringSubmatch(name); m != nil {
+		if m := digestForm.FindStringSubmatch(name); m != nil {
 			chain := m[1] + " " + m[2] + " " + m[3]
 			chains[chain] = append(chains[chain], name)
 		} else if strings.Contains(name, "/CloudTrail/") {

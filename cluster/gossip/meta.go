@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"regexp"
 	"strconv"
-	"sync"
 	"sync/atomic"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/kmsd/kmsd/internal/text/lazyre"
 )
 
 // Meta is what a node reports about itself. For the others it is only a hint.
@@ -67,7 +67,7 @@ func (c wireMeta) check() error {
 	return nil
 }
 
-var dnsName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[A-Za-z0-9_]([A-Za-z0-9_.-]{0,252})$`) })
+var dnsName = lazyre.New(`^[A-Za-z0-9_]([A-Za-z0-9_.-]{0,252})$`)
 
 // validAddr reports whether s is host:port with a DNS name or a dialable IP address, and a port
 // from 1 to 65535.
@@ -82,7 +82,7 @@ func validAddr(s string) bool {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		return validIP(ip)
 	}
-	return dnsName().MatchString(host)
+	return dnsName.MatchString(host)
 }
 
 func validIP(ip netip.Addr) bool {

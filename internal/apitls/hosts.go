@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
+
+	"github.com/kmsd/kmsd/internal/text/lazyre"
 )
 
 // maxName bounds a DNS name, in bytes (RFC 1035 section 2.3.4).
@@ -20,9 +20,7 @@ type Hosts struct {
 	IPs   []netip.Addr
 }
 
-var dnsName = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`^(\*\.)?([a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9])?\.)*[a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9])?$`)
-})
+var dnsName = lazyre.New(`^(\*\.)?([a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9])?\.)*[a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9])?$`)
 
 // ParseHosts parses names and addresses, each with an optional port, and drops duplicates. It skips
 // unspecified addresses (0.0.0.0, ::) and empty hosts, which are valid for listening but not for
@@ -46,7 +44,7 @@ func ParseHosts(values ...string) (Hosts, error) {
 			continue
 		}
 		name := strings.ToLower(strings.TrimSuffix(host, "."))
-		if len(name) > maxName || !dnsName().MatchString(name) {
+		if len(name) > maxName || !dnsName.MatchString(name) {
 			return Hosts{}, fmt.Errorf("%q is neither a DNS name nor an IP address", v)
 		}
 		if !slices.Contains(h.Names, name) {

@@ -6,26 +6,23 @@ import (
 	"encoding/hex"
 	"net"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/text/lazyre"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/admin"
 )
 
 var (
-	functionARN = sync.OnceValue(func() *regexp.Regexp {
-		return regexp.MustCompile(`^arn:aws:lambda:([a-z]{1,16}-){2,3}\d{1,2}:\d{12}:function:[\w-]{1,64}(:[\w$-]{1,128})?$`)
-	})
+	functionARN = lazyre.New(`^arn:aws:lambda:([a-z]{1,16}-){2,3}\d{1,2}:\d{12}:function:[\w-]{1,64}(:[\w$-]{1,128})?$`)
 	// functionURL excludes user names and queries, which could hold credentials.
-	functionURL = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^https://[\w.:\[\]-]{1,261}(/[\w.~/%:-]{0,512})?$`) })
-	functionKey = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[!-~]{32,256}$`) })
+	functionURL = lazyre.New(`^https://[\w.:\[\]-]{1,261}(/[\w.~/%:-]{0,512})?$`)
+	functionKey = lazyre.New(`^[!-~]{32,256}$`)
 )
 
 // maxFunctionBytes limits the size of all rotation functions, for the same reason as maxRoots.
@@ -38,7 +35,7 @@ func checkFunctions(functions []wire.RotationFunction) error {
 		switch {
 		case size > maxFunctionBytes:
 			return invalid("The rotation functions must not exceed " + strconv.Itoa(maxFunctionBytes) + " bytes in total.")
-		case !functionARN().MatchString(f.ARN):
+		case !functionARN.MatchString(f.ARN):
 			return invalid("The ARN of a rotation function must have the form arn:aws:lambda:us-east-1:111122223333:function:example.")
 		case slices.ContainsFunc(functions[:i], func(o wire.RotationFunction) bool { return o.ARN == f.ARN }):
 			return invalid("The function " + f.ARN + " is given twice.")
@@ -58,7 +55,7 @@ func functionProblem(f wire.RotationFunction) string {
 		return "needs a URL of the form https://HOST[:PORT][/PATH]"
 	case len(f.Accounts) == 0 || slices.ContainsFunc(f.Accounts, func(id string) bool { return !kms.ValidAccount(id) }):
 		return "needs a list of account IDs, each of 12 digits"
-	case !functionKey().MatchString(f.Key):
+	case !functionKey.MatchString(f.Key):
 		return "needs a key of 32 to 256 printable ASCII characters without spaces"
 	case f.Roots != "" && !onlyCertificates(f.Roots):
 		return "has roots that are not only PEM certificates"
@@ -67,7 +64,7 @@ func functionProblem(f wire.RotationFunction) string {
 }
 
 func validFunctionURL(text string) bool {
-	if !functionURL().MatchString(text) {
+	if !functionURL.MatchString(text) {
 		return false
 	}
 	u, err := url.Parse(text)

@@ -40,7 +40,7 @@ func CheckKeys(keys []string) error {
 // CheckReturnedARN reports whether a key that the KMS has named in a response can be stored in a
 // file and found again.
 func CheckReturnedARN(key string) error {
-	if !validKeyARN().MatchString(key) {
+	if !validKeyARN.MatchString(key) {
 		return fmt.Errorf("the KMS returned %s instead of a key ARN, so the file could not be decrypted", quote(key))
 	}
 	return nil

@@ -1,18 +1,15 @@
 package kmsclient
 
 import (
-	"regexp"
-	"sync"
+	"github.com/kmsd/kmsd/internal/text/lazyre"
 )
 
 // keyIdentifier matches what KMS accepts as a key: an ARN, an alias or a key ID.
-var keyIdentifier = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`^(arn:|alias/|(?i:mrk-[0-9a-f]{32}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})$)`)
-})
+var keyIdentifier = lazyre.New(`^(arn:|alias/|(?i:mrk-[0-9a-f]{32}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})$)`)
 
 // KeyID returns the alias for a bare name such as "shop", and any other identifier as it is.
 func KeyID(name string) string {
-	if name == "" || keyIdentifier().MatchString(name) {
+	if name == "" || keyIdentifier.MatchString(name) {
 		return name
 	}
 	return "alias/" + name

@@ -4,10 +4,9 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
-	"regexp"
-	"sync"
 
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/lazyre"
 )
 
 // ContextKey is the key of the encryption context. Its value is a volume's UUID, or the name of a
@@ -33,15 +32,13 @@ type wrappedKey struct {
 	Ciphertext []byte `json:"ciphertext"`
 }
 
-var keyARNPattern = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`^arn:[a-z0-9-]{1,32}:kms:[a-z0-9-]{1,63}:[0-9]{12}:key/[\w-]{1,128}$`)
-})
+var keyARNPattern = lazyre.New(`^arn:[a-z0-9-]{1,32}:kms:[a-z0-9-]{1,63}:[0-9]{12}:key/[\w-]{1,128}$`)
 
 func (w wrappedKey) validate() error {
 	switch {
 	case w.Type != tokenType:
 		return errors.New("it is not in kmsd's format")
-	case !keyARNPattern().MatchString(w.KeyARN):
+	case !keyARNPattern.MatchString(w.KeyARN):
 		return errors.New("it has no valid key ARN")
 	case len(w.Ciphertext) == 0 || len(w.Ciphertext) > maxCiphertext:
 		return errors.New("its ciphertext is empty or too long")

@@ -6,10 +6,10 @@ import (
 	"io/fs"
 	"maps"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
+
+	"github.com/kmsd/kmsd/internal/text/lazyre"
 )
 
 // A File is the content of a configuration file.
@@ -77,7 +77,7 @@ func ReadFile(path string) (File, error) {
 // add adds the leaves of a section. written is the same section, with its scalars as they are written.
 func (f *File) add(known map[string]Setting, prefix string, tree, written map[string]any) error {
 	for name := range tree {
-		if !settingName().MatchString(name) { // do not quote it: it may be part of a value, such as a password
+		if !settingName.MatchString(name) { // do not quote it: it may be part of a value, such as a password
 			return fmt.Errorf("a key %s is not a valid setting name: put a space after each colon, and put values in quotes", sectionOf(prefix))
 		}
 	}
@@ -107,7 +107,7 @@ func (f *File) add(known map[string]Setting, prefix string, tree, written map[st
 }
 
 // settingName matches the keys that an error may quote.
-var settingName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\pL\d_.-]{1,64}$`) })
+var settingName = lazyre.New(`^[\pL\d_.-]{1,64}$`)
 
 func sectionOf(prefix string) string {
 	if prefix == "" {

@@ -23,7 +23,7 @@ import (
 // restoreKey restores one deleted key, or the material that an existing one has lost.
 func (c *Restore) restoreKey(ctx context.Context, std *cli.Streams, o *opener) error {
 	wanted := string(c.Key)
-	if alias := kmsclient.KeyID(wanted); alias != wanted && target.BareName().MatchString(alias) {
+	if alias := kmsclient.KeyID(wanted); alias != wanted && target.BareName.MatchString(alias) {
 		account, err := o.client.OperatorAccount(ctx)
 		if err != nil {
 			return err

@@ -14,7 +14,7 @@ import (
 var errInvalidName = errors.New("a key's name has up to 250 letters, digits and the characters /_-, is no key ID, and does not begin with aws/")
 
 func validAlias(alias string) bool {
-	return aliasName().MatchString(alias) && !strings.HasPrefix(alias, "alias/aws/")
+	return aliasName.MatchString(alias) && !strings.HasPrefix(alias, "alias/aws/")
 }
 
 type aliasCmd struct {

@@ -5,18 +5,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
-	"sync"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/apis/ownership"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/lazyre"
 	"github.com/kmsd/kmsd/kms"
 )
 
-var aliasName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^alias/[\w/-]{1,250}$`) })
+var aliasName = lazyre.New(`^alias/[\w/-]{1,250}$`)
 
 // newKey is embedded by the commands that create a key.
 type newKey struct {

@@ -32,7 +32,7 @@ type savedProfile struct {
 
 func (p *savedProfile) resolve(std *cli.Streams) error {
 	p.Profile = cmp.Or(p.Profile, std.Getenv("AWS_PROFILE"), kmsclient.LoginProfile)
-	if !profileName().MatchString(p.Profile) {
+	if !profileName.MatchString(p.Profile) {
 		return cli.Usagef("%.80q cannot be a profile of kmsd login", p.Profile)
 	}
 	return nil

@@ -2,12 +2,12 @@ package machine
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/kmsd/kmsd/internal/sys/bounded"
+	"github.com/kmsd/kmsd/internal/text/lazyre"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
@@ -55,14 +55,14 @@ const (
 )
 
 var (
-	entryPattern = regexp.MustCompile(`(?s)^[ \t]*(?:(?P<comment>[#;][^\r\n]*)|(?P<name>[^\r\n][^=\r\n]*)` +
+	entryPattern = lazyre.New(`(?s)^[ \t]*(?:(?P<comment>[#;][^\r\n]*)|(?P<name>[^\r\n][^=\r\n]*)` +
 		`(?:(?P<equals>=)(?P<quoted>(?:[ \t]*(?:` + quotedText + `))*)(?P<unquoted>` + unquotedText + `))?)?[\r\n]?`)
-	quotedString = regexp.MustCompile(`(?s)` + quotedText)
-	variableName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
+	quotedString = lazyre.New(`(?s)` + quotedText)
+	variableName = lazyre.New(`^[A-Za-z_]\w*$`)
 	// swallowedVariable matches a continuation line that looks like an assignment.
-	swallowedVariable = regexp.MustCompile(`\\\n[A-Za-z_]\w*=`)
+	swallowedVariable = lazyre.New(`\\\n[A-Za-z_]\w*=`)
 	// unquotedEscape also matches the blanks at the end of a value, and at its start.
-	unquotedEscape = regexp.MustCompile(`(?s)^[ \t]+|[ \t]+$|\\[\r\n]|\\(.?)`)
+	unquotedEscape = lazyre.New(`(?s)^[ \t]+|[ \t]+$|\\[\r\n]|\\(.?)`)
 	quotedEscapes  = strings.NewReplacer("\\\n", "", `\\`, `\`, `\"`, `"`, `\$`, `$`, "\\`", "`")
 )
 

@@ -4,13 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/apis"
+	"github.com/kmsd/kmsd/internal/text/lazyre"
 	"github.com/kmsd/kmsd/service"
 )
 
@@ -23,11 +22,11 @@ const (
 	AccessKeyIDRule = "must be up to 128 letters, digits, hyphens, underscores and periods"
 )
 
-var accessKeyID = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[A-Za-z0-9_.-]{1,128}$`) })
+var accessKeyID = lazyre.New(`^[A-Za-z0-9_.-]{1,128}$`)
 
 // ValidAccessKeyID reports whether a development cluster accepts an access key ID. The rule is wider than
 // AWS's, because test suites use dummies such as "test".
-func ValidAccessKeyID(id string) bool { return accessKeyID().MatchString(id) }
+func ValidAccessKeyID(id string) bool { return accessKeyID.MatchString(id) }
 
 // An identity is the entry of a user or role.
 type identity struct {

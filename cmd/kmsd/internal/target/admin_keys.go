@@ -3,26 +3,25 @@ package target
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/lazyre"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // BareName matches a key's name or alias.
-var BareName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\w/-]{1,256}$`) })
+var BareName = lazyre.New(`^[\w/-]{1,256}$`)
 
 // ResolveKeys replaces names and aliases in the caller's account and Region with key ARNs. Unlike
 // DescribeKey, the inventory is also on the admin socket, and has keys whose policy locks everyone out.
 func (a *Admin) ResolveKeys(ctx context.Context, std *cli.Streams, names ...*string) error {
 	for _, name := range names {
 		alias := kmsclient.KeyID(*name)
-		if !BareName().MatchString(alias) || !strings.HasPrefix(alias, "alias/") {
+		if !BareName.MatchString(alias) || !strings.HasPrefix(alias, "alias/") {
 			continue
 		}
 		region := a.ResolveRegion(std, "")
