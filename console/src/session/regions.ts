@@ -25,7 +25,7 @@ export function useRegion(served: string[]) {
     select(region);
     writePreference('region', region);
   }, [region]);
-  return { region, select };
+  return region;
 }
 
 export function offeredRegions(served: string[], selected: string): string[] {

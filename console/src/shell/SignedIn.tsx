@@ -6,6 +6,7 @@ import type { SignIn } from '../session/storage';
 import { signOut } from '../session/store';
 import { formatTime } from '../ui/format';
 import { Layout } from './Layout';
+import { LeaveDialog } from './LeaveDialog';
 import { sectionOf } from './navigation';
 import { href, navigate, useLocation } from './router';
 import { choices, TopBar, type Menu } from './TopBar';
@@ -39,7 +40,7 @@ function accountMenu({ identity, endsAt }: SignIn): Menu {
 
 export function SignedIn({ signIn, served }: { signIn: SignIn; served: string[] }) {
   const { path } = useLocation();
-  const { region, select } = useRegion(served);
+  const region = useRegion(served);
   const session = useMemo(() => {
     const onCredentialRejected = () => signOut(rejected, signIn.id);
     const client = new Client(region, signIn.credential, { onCredentialRejected });
@@ -47,8 +48,7 @@ export function SignedIn({ signIn, served }: { signIn: SignIn; served: string[] 
   }, [signIn, region, served]);
 
   const switchRegion = (next: string) => {
-    select(next);
-    navigate(href(sectionOf(path), { region: next })); // a key of one Region does not exist in the next
+    location.hash = href(sectionOf(path), { region: next }); // a key of one Region does not exist in the next
   };
   const regionMenu: Menu = {
     ...choices(Object.fromEntries(session.regions.map((name) => [name, name])), region, switchRegion),
@@ -61,6 +61,7 @@ export function SignedIn({ signIn, served }: { signIn: SignIn; served: string[] 
     <SessionContext value={session}>
       <TopBar menus={[regionMenu, accountMenu(signIn)]} />
       <Layout endsAt={signIn.endsAt} />
+      <LeaveDialog />
     </SessionContext>
   );
 }

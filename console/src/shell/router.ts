@@ -1,4 +1,4 @@
-import { useMemo, useSyncExternalStore } from 'react';
+import { useEffect, useMemo, useSyncExternalStore } from 'react';
 
 // Routes are in the URL's fragment, so plain links work and no search term reaches a server's log.
 
@@ -13,14 +13,54 @@ export function href(path: string, query: Query = {}): string {
   return present.length > 0 ? `#${path}?${new URLSearchParams(present).toString()}` : `#${path}`;
 }
 
-export function navigate(target: string, { replace = false } = {}): void {
-  history[replace ? 'replaceState' : 'pushState'](null, '', target);
-  window.dispatchEvent(new HashChangeEvent('hashchange'));
+const listeners = new Set<() => void>();
+/** What leaving the page would lose. */
+const guards = new Set<{ loss: string }>();
+/** The address of the page that is shown. With a loss, the browser has another one, and the user must decide. */
+let shown: { hash: string; loss?: string } = { hash: '' };
+
+function show(next: typeof shown): void {
+  shown = next;
+  listeners.forEach((listener) => listener());
 }
 
 function subscribe(listener: () => void): () => void {
-  window.addEventListener('hashchange', listener);
-  return () => window.removeEventListener('hashchange', listener);
+  listeners.add(listener);
+  return () => listeners.delete(listener);
+}
+
+/** Opens an address without asking, as after saving or canceling. */
+export function navigate(target: string, { replace = false } = {}): void {
+  history[replace ? 'replaceState' : 'pushState'](null, '', target);
+  show({ hash: location.hash });
+}
+
+/** Follows a change of the browser's address, unless a guard holds the page. */
+export function followAddress(): void {
+  const [guard] = guards;
+  show(guard && location.hash !== shown.hash ? { hash: shown.hash, loss: guard.loss } : { hash: location.hash });
+}
+
+/** While `active`, the user must confirm Back, a link, another Region and closing the tab. */
+export function useLeaveGuard(active: boolean, loss = 'Your changes are not saved.'): void {
+  useEffect(() => {
+    if (!active) return undefined;
+    const guard = { loss };
+    const warn = (event: Event) => event.preventDefault();
+    guards.add(guard);
+    window.addEventListener('beforeunload', warn);
+    return () => {
+      guards.delete(guard);
+      window.removeEventListener('beforeunload', warn);
+    };
+  }, [active, loss]);
+}
+
+/** Returns the question that a guard has raised, if any. */
+export function useLeaving() {
+  const { hash, loss } = useSyncExternalStore(subscribe, () => shown);
+  if (loss === undefined) return undefined;
+  return { loss, stay: () => navigate(hash), leave: () => show({ hash: location.hash }) };
 }
 
 function parse(hash: string): { path: string; query: URLSearchParams } {
@@ -29,12 +69,12 @@ function parse(hash: string): { path: string; query: URLSearchParams } {
 }
 
 export function useLocation() {
-  const hash = useSyncExternalStore(subscribe, () => location.hash);
+  const hash = useSyncExternalStore(subscribe, () => shown.hash);
   return useMemo(() => parse(hash), [hash]);
 }
 
 function changeQuery(changes: Query): void {
-  const { path, query } = parse(location.hash);
+  const { path, query } = parse(shown.hash);
   navigate(href(path, { ...Object.fromEntries(query), ...changes }), { replace: true });
 }
 

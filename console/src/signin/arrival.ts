@@ -4,7 +4,7 @@ import { toError } from '../api/errors';
 import { defaultRegion } from '../session/regions';
 import { storeSignIn, type Secrets } from '../session/storage';
 import { resumeSession, signOut } from '../session/store';
-import { href, navigate } from '../shell/router';
+import { followAddress, href, navigate } from '../shell/router';
 import { finishOidc } from './oidc';
 import { startSession } from './start';
 import { findOffer, type Offer } from './teams';
@@ -70,9 +70,12 @@ function takeOidcResponse(): boolean {
 
 /** Removes a link's token or an authorization code from the URL and the history, and signs in with it. */
 export function watchArrivals(): void {
+  followAddress();
   if (!takeLink(location.href) && !takeOidcResponse()) void resumeSession();
   // The event comes later than the change, and a page may have navigated on in between.
-  window.addEventListener('hashchange', ({ newURL }) => newURL && takeLink(newURL));
+  window.addEventListener('hashchange', ({ newURL }) => {
+    if (!takeLink(newURL)) followAddress();
+  });
 }
 
 function subscribe(listener: () => void): () => void {
