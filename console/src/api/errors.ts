@@ -1,5 +1,8 @@
 /** An error response of the API. The status is 0 if no response arrived. */
 export class ApiError extends Error {
+  /** Is set if an earlier attempt of the same call got no answer. */
+  followsUnanswered = false;
+
   constructor(
     readonly code: string,
     message: string,
@@ -26,6 +29,11 @@ export function isThrottled(error: unknown): boolean {
 /** Reports whether no node could answer. A write may still have taken effect. */
 export function isUnavailable(error: unknown): boolean {
   return error instanceof ApiError && (error.status === 0 || error.status >= 500);
+}
+
+/** Reports whether a write that failed may have taken effect. A retry can be refused because it has. */
+export function mayHaveApplied(error: unknown): boolean {
+  return isUnavailable(error) || (error instanceof ApiError && error.followsUnanswered);
 }
 
 /** Reports whether the credential has expired, was deleted, or never existed. */

@@ -68,11 +68,14 @@ function pause(attempts: number): Promise<void> {
 export async function send(call: Call): Promise<string> {
   const headers = { ...call.headers, 'amz-sdk-invocation-id': call.invocationId ?? crypto.randomUUID() };
   const deadline = performance.now() + retryWindowMs;
+  let unanswered = false;
   for (let attempts = 1; ; attempts++) {
     const time = serverNow();
     try {
       return await attempt({ ...call, headers: { ...headers, 'amz-sdk-request': `attempt=${attempts}` } }, time);
     } catch (error) {
+      if (error instanceof ApiError) error.followsUnanswered = unanswered;
+      unanswered ||= isUnavailable(error);
       const retryable = isUnavailable(error) || isThrottled(error) || (error instanceof ApiError && wasSkewed(time));
       if (!retryable || performance.now() > deadline) throw error;
     }

@@ -2,12 +2,12 @@ import Box from '@cloudscape-design/components/box';
 import Button from '@cloudscape-design/components/button';
 import Modal, { type ModalProps } from '@cloudscape-design/components/modal';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import { useState, type ReactNode, type SubmitEvent } from 'react';
+import { useState, type ReactNode, type SubmitEvent, type SyntheticEvent } from 'react';
 import { useSession } from '../session/context';
+import { useLeaveGuard } from '../shell/router';
 import { CliCommand } from '../ui/CliCommand';
-import { FailureAlert } from '../ui/ErrorAlert';
 import { useNotify } from '../ui/notifications';
-import { useAction } from '../ui/useAction';
+import { useWrites, type Write } from '../ui/useWrites';
 import type { Call } from './api';
 import { Commands } from './Commands';
 import type { Key } from './useKey';
@@ -19,6 +19,7 @@ export interface DialogProps {
 }
 
 interface Props {
+  /** Names the object, as `done` does. */
   title: string;
   submit: string;
   dismiss?: string;
@@ -30,8 +31,10 @@ interface Props {
   done?: string;
   /** Says why the action cannot be submitted yet. */
   blocked?: string;
-  /** Runs before the calls, and prevents them by failing. */
-  before?: (invocationId: string) => Promise<void>;
+  /** Runs before the calls, and prevents them by failing. It must pass any write of its own to `write`. */
+  before?: (write: Write) => Promise<void>;
+  /** Is called after each write that has, or may have, taken effect. */
+  onWritten?: () => void;
   /** Gets the last call's output, and returns a warning that replaces `done`. */
   after?: (output: unknown) => Promise<string | undefined>;
   size?: ModalProps.Size;
@@ -49,6 +52,7 @@ export function ActionDialog({
   done,
   blocked,
   before,
+  onWritten,
   after,
   size,
   onClose,
@@ -56,24 +60,30 @@ export function ActionDialog({
 }: Props) {
   const { client } = useSession();
   const notify = useNotify();
-  // With the same ID, submitting again after a lost response does not repeat the change.
-  const [invocationId] = useState(() => crypto.randomUUID());
   // A slip of the mouse or Escape must not discard a draft.
   const [typed, setTyped] = useState(false);
-  const action = useAction(async () => {
-    await before?.(invocationId);
+  const [edited, setEdited] = useState(false);
+  useLeaveGuard(edited);
+  const onInput = ({ target }: SyntheticEvent) => {
+    setEdited(true);
+    if (target instanceof HTMLTextAreaElement) setTyped(true);
+  };
+  const change = async (write: Write) => {
+    await before?.(write);
     let output: unknown;
     for (const { service = 'kms', operation, input } of calls) {
-      output =
+      output = await write<unknown>(operation, (invocationId) =>
         service === 'iam'
-          ? await client.query(service, operation, input, { invocationId })
-          : await client.json(service, operation, input, { invocationId });
+          ? client.query(service, operation, input, { invocationId })
+          : client.json(service, operation, input, { invocationId }),
+      );
     }
     const warning = await after?.(output);
     const message = warning ?? done;
     if (message) notify(warning ? 'warning' : 'success', <span className="wrap">{message}</span>);
     onClose();
-  });
+  };
+  const action = useWrites(change, { title, onWritten });
   const onSubmit = (event: SubmitEvent) => {
     event.preventDefault();
     if (!blocked) action.run();
@@ -81,7 +91,7 @@ export function ActionDialog({
   const footer = (
     <Box float="right">
       <SpaceBetween direction="horizontal" size="xs">
-        <Button variant="link" onClick={onClose}>
+        <Button variant="link" disabled={action.writing} onClick={onClose}>
           {dismiss}
         </Button>
         <Button
@@ -103,16 +113,13 @@ export function ActionDialog({
       header={<span className="wrap">{title}</span>}
       footer={footer}
       onDismiss={({ detail }) => {
+        if (action.writing) return;
         if (!typed || detail.reason === 'closeButton') onClose();
       }}
     >
       <SpaceBetween size="m">
-        {action.error && <FailureAlert key="error" error={action.error} header="The change failed" />}
-        <form
-          key="form"
-          onSubmit={onSubmit}
-          onInput={({ target }) => setTyped(typed || target instanceof HTMLTextAreaElement)}
-        >
+        {action.failure}
+        <form key="form" onSubmit={onSubmit} onInput={onInput}>
           <SpaceBetween size="m">{children}</SpaceBetween>
         </form>
         {command && <CliCommand key="command" command={command} expanded />}

@@ -1,40 +1,47 @@
 import { useState } from 'react';
+import { useOverwrite, type Settings } from '../ui/useOverwrite';
 import { ActionDialog } from './ActionDialog';
 import type { Call, Tag } from './api';
-import { filledTags, tagsError, TagsField } from './fields';
+import { filledTags, maxTags, tagsError, TagsField } from './fields';
 
 export interface Tagging {
+  /** The name of the key, secret or parameter. */
+  name: string;
   read: () => Promise<Tag[]>;
   /** Each returns a call, and is absent if the user may not make it. */
   add?: (tags: Tag[]) => Call;
   remove?: (names: string[]) => Call;
 }
 
-/** Returns the calls that turn one set of tags into another. Removing comes first, because of the quota. */
-function tagCalls({ add, remove }: Tagging, before: Tag[], after: Tag[]): Call[] {
-  const removed = before.map(({ TagKey }) => TagKey).filter((name) => !after.some(({ TagKey }) => TagKey === name));
-  const added = after.filter(
-    (tag) => !before.some((old) => old.TagKey === tag.TagKey && old.TagValue === tag.TagValue),
-  );
-  return [...(remove && removed.length > 0 ? [remove(removed)] : []), ...(add && added.length > 0 ? [add(added)] : [])];
+const prefix = 'the tag ';
+
+function settingsOf(tags: Tag[]): Settings {
+  return Object.fromEntries(tags.map(({ TagKey, TagValue }) => [prefix + TagKey, TagValue]));
+}
+
+/** Returns the calls for the edited tags. Adding comes first if the quota allows, so that a refusal loses no tag. */
+function tagCalls({ add, remove }: Tagging, tags: Tag[], edited: Settings): Call[] {
+  const added = tags.filter(({ TagKey }) => prefix + TagKey in edited);
+  const removed = Object.keys(edited)
+    .filter((name) => edited[name] === undefined)
+    .map((name) => name.slice(prefix.length));
+  const adding = add && added.length > 0 ? [add(added)] : [];
+  const removing = remove && removed.length > 0 ? [remove(removed)] : [];
+  return tags.length + removed.length <= maxTags ? [...adding, ...removing] : [...removing, ...adding];
 }
 
 export function TagsDialog({ stored, onClose, ...tagging }: Tagging & { stored: Tag[]; onClose: () => void }) {
   const [tags, setTags] = useState(stored);
-  const calls = tagCalls(tagging, stored, filledTags(tags));
+  const overwrite = useOverwrite(settingsOf(stored), async () => settingsOf(await tagging.read()));
+  const edited = overwrite.edited(settingsOf(filledTags(tags)));
+  const calls = tagCalls(tagging, filledTags(tags), edited);
   const blocked = tagsError(tags) ?? (calls.length === 0 ? 'Nothing has changed.' : undefined);
-  const before = async () => {
-    const known = (tag: Tag) =>
-      [...stored, ...filledTags(tags)].some((own) => own.TagKey === tag.TagKey && own.TagValue === tag.TagValue);
-    if (!(await tagging.read()).every(known))
-      throw new Error('Somebody else has changed the tags meanwhile. Cancel, and edit them again.');
-  };
   return (
     <ActionDialog
-      before={before}
-      title="Edit tags"
+      {...overwrite.sets(edited)}
+      title={`Edit tags of ${tagging.name}`}
       submit="Save"
-      done="The tags are saved."
+      done={`The tags of ${tagging.name} are saved.`}
       size="large"
       calls={calls}
       blocked={blocked}

@@ -19,7 +19,7 @@ interface DayRange {
 
 export const rotationPeriods = { min: 90, max: 2560 };
 export const waitingPeriods = { min: 7, max: 30 };
-const maxTags = 50;
+export const maxTags = 50;
 
 export function daysError(text: string, { min, max }: DayRange): string | undefined {
   const valid = /^\d+$/.test(text) && Number(text) >= min && Number(text) <= max;
@@ -87,13 +87,27 @@ export function DescriptionField({ value, onChange }: Props<string>) {
   );
 }
 
-function tagKeyError({ TagKey, TagValue }: Tag, index: number, tags: Tag[]): string | undefined {
-  if (TagKey === '') return TagValue === '' ? undefined : 'Enter a name for the tag.';
-  return tags.findIndex((other) => other.TagKey === TagKey) < index ? 'Another tag has this name.' : undefined;
+function tagTextError(text: string, maxLength: number): string | undefined {
+  if (Array.from(text).length > maxLength) return `Use at most ${maxLength} characters.`;
+  return /^[\p{L}\p{M}\p{N}\p{White_Space}_.:/=+@-]*$/u.test(text)
+    ? undefined
+    : 'Use only letters, digits, spaces and _ . : / = + - @.';
 }
 
+function tagKeyError({ TagKey, TagValue }: Tag, index: number, tags: Tag[]): string | undefined {
+  if (TagKey === '') return TagValue === '' ? undefined : 'Enter a name for the tag.';
+  if (/^aws:/i.test(TagKey)) return 'Names that begin with aws: are reserved.';
+  if (tags.findIndex((other) => other.TagKey === TagKey) < index) return 'Another tag has this name.';
+  return tagTextError(TagKey, 128);
+}
+
+/** Returns the first error, with the name of its tag. */
 export function tagsError(tags: Tag[]): string | undefined {
-  return tags.map(tagKeyError).find(Boolean);
+  const errors = tags.map((tag, index) => {
+    const error = tagKeyError(tag, index, tags) ?? tagTextError(tag.TagValue, 256);
+    return error && tag.TagKey ? `Tag “${tag.TagKey}”: ${error}` : error;
+  });
+  return errors.find(Boolean);
 }
 
 /** Leaves out the rows that were added and not filled in. */
@@ -122,7 +136,7 @@ export function TagsField({ value, onChange, writable = true, fixed = 0 }: TagsP
       items={value}
       definition={[
         { label: 'Tag name', control: input('TagKey'), errorText: (tag, index) => tagKeyError(tag, index, value) },
-        { label: 'Tag value', control: input('TagValue') },
+        { label: 'Tag value', control: input('TagValue'), errorText: ({ TagValue }) => tagTextError(TagValue, 256) },
       ]}
       addButtonText="Add tag"
       removeButtonText="Remove"

@@ -73,6 +73,7 @@ export function TagsTab({ parameter }: Props) {
     <Loaded state={tags} what="the tags">
       {({ TagList }) => (
         <TagTable
+          name={ResourceId}
           read={async () =>
             tagRows((await send<{ TagList?: Tag[] }>(client, parameterCall('ListTagsForResource', named))).TagList)
           }

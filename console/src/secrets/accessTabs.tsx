@@ -47,6 +47,7 @@ export function TagsTab({ secret, reload }: SecretProps) {
   const { client } = useSession();
   return (
     <TagTable
+      name={secret.metadata?.Name ?? SecretId}
       read={async () => tagRows((await send<SecretMetadata>(client, secretCall('DescribeSecret', { SecretId }))).Tags)}
       tags={secret.metadata?.Tags}
       reload={reload}

@@ -1,8 +1,9 @@
 import Alert from '@cloudscape-design/components/alert';
 import Box from '@cloudscape-design/components/box';
 import Button from '@cloudscape-design/components/button';
-import type { ReactNode } from 'react';
+import { useContext, type ReactNode } from 'react';
 import { ApiError, isDenied, isThrottled, isUnavailable } from '../api/errors';
+import { SessionContext } from '../session/context';
 import { Reveal } from './Reveal';
 
 interface Props {
@@ -10,11 +11,13 @@ interface Props {
   /** What could not be loaded, such as "the key". */
   what?: string;
   header?: string;
+  type?: 'warning' | 'error';
   onRetry?: () => void;
   children?: ReactNode;
 }
 
-function advice(error: Error): string | undefined {
+function advice(error: Error, isRoot: boolean): string | undefined {
+  if (isDenied(error) && isRoot) return 'Not even the root user is allowed this. Sign in as a principal that is.';
   if (isDenied(error)) return "Ask your account's administrator for the permission, or sign in as another principal.";
   if (isThrottled(error)) return 'The account has exceeded its request quota. Wait a moment and try again.';
   if (isUnavailable(error))
@@ -22,16 +25,17 @@ function advice(error: Error): string | undefined {
   return undefined;
 }
 
-export function ErrorAlert({ error, what = 'this page', header, onRetry, children }: Props) {
+export function ErrorAlert({ error, what = 'this page', header, type, onRetry, children }: Props) {
+  const isRoot = useContext(SessionContext)?.identity.arn.endsWith(':root') ?? false;
   const denied = isDenied(error);
   return (
     <div role="alert" className="wrap">
       <Alert
-        type={denied && !header ? 'warning' : 'error'}
+        type={type ?? (denied && !header ? 'warning' : 'error')}
         header={header ?? (denied ? `You do not have permission to see ${what}` : `Could not load ${what}`)}
         action={onRetry && <Button onClick={onRetry}>Retry</Button>}
       >
-        <div>{advice(error)}</div>
+        <div>{advice(error, isRoot)}</div>
         <div>{error.message}</div>
         {children}
         {error instanceof ApiError && error.requestId && (

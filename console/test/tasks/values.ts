@@ -87,7 +87,7 @@ export async function manageSecret({ page, cluster }: Shop, user: User): Promise
     Tags: [{ Key: 'owner', Value: 'theirs' }],
   });
   await button(page, 'Save').click();
-  await expect(page.getByText('Somebody else has changed the tags')).toBeVisible();
+  await expect(page.getByText('Somebody else has changed the tag owner')).toBeVisible();
   await submit(page, 'Cancel');
   await openAction(page, 'Delete');
   await submit(page, 'Delete secret');

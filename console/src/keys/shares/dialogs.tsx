@@ -7,6 +7,7 @@ import { maxSuggestions } from '../../policy/PrincipalInput';
 import { usePrincipals } from '../../policy/usePrincipals';
 import { useSession } from '../../session/context';
 import { Choice } from '../../ui/Choice';
+import type { Write } from '../../ui/useWrites';
 import { ActionDialog } from '../ActionDialog';
 import { changeShares, holderKinds, holderOf, levelNames, shareCommand } from './api';
 import type { Holder, Level, ShareChange } from './api';
@@ -32,8 +33,8 @@ const applicationField = {
 /** Returns the props with which an ActionDialog makes a change. */
 function useChange(change: ShareChange, onChanged: Props['onChanged']) {
   const { client, region } = useSession();
-  const before = async (invocationId: string) => {
-    await changeShares(client, change, invocationId);
+  const before = async (write: Write) => {
+    await write('Changing the shares', (invocationId) => changeShares(client, change, invocationId));
     onChanged(change);
   };
   return { before, calls: [], command: change.who.length > 0 ? shareCommand(change, region) : undefined };

@@ -11,8 +11,9 @@ import { TagsDialog, type Tagging } from '../TagsDialog';
 import { useDialog } from '../useDialog';
 import type { Key, KeyProps } from '../useKey';
 
-function taggingOf(client: Client, { metadata: { KeyId }, offers }: Key): Tagging {
+function taggingOf(client: Client, { name, metadata: { KeyId }, offers }: Key): Tagging {
   return {
+    name,
     read: () => listAll<Tag>(client, { operation: 'ListResourceTags', input: { KeyId } }, 'Tags'),
     add: offers('kms:TagResource') ? (Tags) => ({ operation: 'TagResource', input: { KeyId, Tags } }) : undefined,
     remove: offers('kms:UntagResource')
