@@ -9,6 +9,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -41,9 +42,9 @@ func (c *Sign) Run(ctx context.Context, std *cli.Streams) error {
 // Verify is "kmsd verify".
 type Verify struct {
 	File      string `arg:"" optional:"" default:"-" help:"The signed file. Default: standard input."`
-	Key       string `xor:"key" required:"" placeholder:"KEY" help:"The signing key's name, alias, ID or ARN."`
+	Key       string `xor:"key" required:"" placeholder:"KEY" help:"The signing key's name, alias, ID or ARN. It must be enabled."`
 	PublicKey string `xor:"key" required:"" placeholder:"FILE" help:"Instead of --key, verify offline with this public key or certificate. The certificate itself is not checked."`
-	Signature string `required:"" placeholder:"FILE" help:"The signature from kmsd sign, OpenSSL, WebCrypto or the AWS CLI: binary, hex or base64."`
+	Signature string `required:"" placeholder:"FILE" help:"The signature from kmsd sign, OpenSSL, WebCrypto, Vault or the AWS CLI: binary, hex or base64."`
 	cli.Format
 	target.KmsdOnly
 }
@@ -94,5 +95,27 @@ func (c *Verify) key(ctx context.Context, std *cli.Streams) (publicKey, error) {
 	if err != nil {
 		return publicKey{}, err
 	}
-	return fetchPublicKey(ctx, client, c.Key)
+	key, err := fetchPublicKey(ctx, client, c.Key)
+	if err != nil {
+		return publicKey{}, err
+	}
+	return key, c.checkState(ctx, client, key.KeyId)
+}
+
+// checkState refuses a key with which the API's Verify would not work, although GetPublicKey does. It passes a caller
+// who may not describe the key. Policies can test the alias of a request, so it names the key as the user did.
+func (c *Verify) checkState(ctx context.Context, client *kmsclient.Client, arn string) error {
+	k, err := describe(ctx, client, c.Key)
+	switch {
+	case kmsclient.CauseOf(err) == kmsclient.AccessDenied:
+		return nil
+	case err != nil:
+		return err
+	case k.ARN != arn:
+		return fmt.Errorf("%q has just moved to another key: run the command again", c.Key)
+	case k.State == "Enabled", k.State == "Updating":
+		return nil
+	}
+	return fmt.Errorf("%q is in the state %s, so its signatures are not accepted\n"+
+		"If you trust this signature anyway, use --public-key with the output of: kmsd key public %s", c.Key, k.State, k.ARN)
 }

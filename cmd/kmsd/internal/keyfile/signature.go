@@ -7,6 +7,7 @@ import (
 	"math/big"
 	"slices"
 
+	"github.com/kmsd/kmsd/internal/text/lazyre"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 	"github.com/kmsd/kmsd/kms"
 )
@@ -20,8 +21,14 @@ var signatureSizes = map[kms.KeySpec]int{
 // scalarSizes are those of the two numbers of an ECDSA signature, which WebCrypto and JWS concatenate.
 var scalarSizes = map[kms.KeySpec]int{kms.ECCNistP256: 32, kms.ECCSecgP256K1: 32, kms.ECCNistP384: 48, kms.ECCNistP521: 66}
 
+// transitSignature matches a signature of Vault's transit engine, alone or in the output of vault write.
+var transitSignature = lazyre.New(`\bvault:v\d+:([\w+/=-]+)`)
+
 // Signature returns the signature in a file, in the form that keys of the spec produce.
 func Signature(data []byte, spec kms.KeySpec) ([]byte, error) {
+	if found := transitSignature.FindAllStringSubmatch(textfile.Decode(data), 2); len(found) == 1 {
+		data = []byte(found[0][1])
+	}
 	text := textfile.PEM(data)
 	switch {
 	case bytes.HasPrefix(text, []byte("-----BEGIN SSH SIGNATURE")):
