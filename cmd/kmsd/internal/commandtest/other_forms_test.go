@@ -31,7 +31,8 @@ func TestCiphertextsAndKeysInEveryBase64(t *testing.T) {
 		s.line(0, `{"kty":"oct","k":"`+base64.RawURLEncoding.EncodeToString(material)+`"}`, "key import legacy -")
 		hmacJWK := `{"kty":"oct","alg":"HS256","k":"` + base64.RawURLEncoding.EncodeToString(material) + `"}`
 		s.line(2, hmacJWK, "key import mac -", "JWK of an HMAC key")
-		s.line(0, hmacJWK, "key import mac - --type hmac", "its whole text becomes")
+		s.line(2, hmacJWK, "key import mac - --type hmac", "looks like a JWK")
+		s.line(0, hmacJWK, "key import mac - --type hmac --exact")
 		s.line(2, "%2B"+base64.StdEncoding.EncodeToString(ciphertext), "decrypt --raw", "it is text, but not")
 		s.line(2, "vault:v1:"+base64.StdEncoding.EncodeToString(ciphertext), "decrypt --raw", "Vault")
 		s.as(s.app(0, "create job --no-rights"), func() { s.line(1, string(ciphertext), "decrypt --raw", "kms:Decrypt KEY\n") })

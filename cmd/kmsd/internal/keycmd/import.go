@@ -19,7 +19,8 @@ const maxKeyFile = 64 << 10
 type importCmd struct {
 	newKey
 	File        string `arg:"" help:"A private key from OpenSSL or OpenSSH; an AES key as 32 bytes, hex or base64; or the bytes of an HMAC key. - is standard input."`
-	TrimNewline bool   `help:"For an HMAC key that is text: leave out the file's final newline and its byte-order mark."`
+	TrimNewline bool   `xor:"text" help:"For an HMAC key that is text: leave out the file's final newline and its byte-order mark."`
+	Exact       bool   `xor:"text" help:"For an HMAC key that is text: use all of the file's bytes, also a final newline or white space."`
 	cli.Confirmation
 }
 
@@ -34,7 +35,7 @@ func (c *importCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	defer clear(data)
-	material, err := c.material(std, data)
+	material, err := c.material(data)
 	if err != nil {
 		return cli.Usagef("%s: %w", c.File, err)
 	}

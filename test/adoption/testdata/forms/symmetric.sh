@@ -16,7 +16,8 @@ has_mac() {
 }
 
 openssl rand -hex 24 >text
-expect 0 'warning.*newline.*--trim-newline' kmsd key import whole text --type hmac
+expect 2 'final newline' kmsd key import whole text --type hmac
+expect 0 ^Imported kmsd key import whole text --type hmac --exact
 has_mac whole "$(<text)"$'\n'
 expect 0 ^Imported kmsd key import trimmed text --type hmac --trim-newline
 has_mac trimmed "$(<text)"
