@@ -4,9 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
-
-	"github.com/kmsd/kmsd/internal/apis"
 )
 
 // KeyFindings lists the statements of a key policy that cannot have their written effect. keyARN is empty
@@ -23,37 +20,19 @@ func KeyFindings(text, keyARN string) (found []Finding) {
 			detail := fmt.Sprintf("%.80q never has a value in a key policy, so new statements with it are refused. Use it in an IAM policy.", key.Name)
 			found = append(found, Finding{i + 1, s.sid, "iam-only-condition", detail})
 		}
-		if reason := s.whyNoEffect(&doc.statements[i], keyARN); reason != "" {
+		if reason := s.whyNoEffect(&doc.statements[i], policyHolders["kms"], keyARN); reason != "" {
 			found = append(found, Finding{i + 1, s.sid, "no-effect", "The statement has no effect, because " + reason + "."})
 		}
 	}
 	return found
 }
 
-var kmsActions = sync.OnceValue(func() []string {
-	return slices.DeleteFunc(apis.Served.Actions(), func(action string) bool { return !strings.HasPrefix(action, "kms:") })
-})
-
-func (s *statement) whyNoEffect(c *clause, keyARN string) string {
-	switch {
-	case len(c.actions) == 0:
-		return "it has no Action"
-	case len(c.resources) == 0:
-		return `it has no Resource: add "Resource": "*"`
-	case !slices.ContainsFunc(kmsActions(), s.coversAction):
-		return "it covers no action of KMS"
-	case keyARN != "" && !s.mayCoverKey(keyARN), keyARN == "" && !c.mayCoverSomeKey():
-		return `it does not cover the key: write "Resource": "*"`
-	}
-	return ""
-}
-
 func (s *statement) coversAction(action string) bool {
 	return s.appliesToAction(&evaluation{Request: &Request{Action: action}, left: maxSteps})
 }
 
-// mayCoverKey counts a resource with a variable as a match.
-func (s *statement) mayCoverKey(arn string) bool {
+// mayCover counts a resource with a variable as a match.
+func (s *statement) mayCover(arn string) bool {
 	hasVariable := slices.ContainsFunc(s.resources, func(p pattern) bool { return len(p.vars) > 0 })
 	return hasVariable || s.coversResource(&matcher{evaluation: &evaluation{Request: &Request{Resource: arn}, left: maxSteps}})
 }
@@ -84,7 +63,7 @@ func (c *clause) mayCoverSomeKey() bool {
 // It ignores the statement's principals and conditions.
 func (p *Policy) CoveredActions(index int, keyARN string, actions []string) []string {
 	s := &p.statements[index]
-	if s.void || !s.mayCoverKey(keyARN) {
+	if s.void || !s.mayCover(keyARN) {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(actions), func(action string) bool { return !s.coversAction(action) })

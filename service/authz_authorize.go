@@ -177,12 +177,17 @@ func (r *Request) clusterARN() string {
 // Locks reports whether the given key policy would lock the caller out of changing the policy again
 // (AWS KMS: PutKeyPolicy, "lockout check"). It uses the condition keys of the current call.
 func (r *Request) Locks(key *Key, policy *iam.Policy) (bool, error) {
+	return r.refusedUnder(policy, putKeyPolicy, key)
+}
+
+// refusedUnder reports whether the caller would be refused an action if the key had the policy.
+func (r *Request) refusedUnder(policy *iam.Policy, action string, key *Key) (bool, error) {
 	subject, err := r.service.subject(r)
 	if err != nil {
 		return false, err
 	}
 	res := key.resource()
-	request := r.prepare(putKeyPolicy, &res, r.conditions.fromParams)
+	request := r.prepare(action, &res, r.conditions.fromParams)
 	return !res.evaluate(subject, request, policy).Allowed, nil
 }
 

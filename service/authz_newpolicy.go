@@ -39,15 +39,19 @@ func (r *Request) NewKeyPolicy(key *Key, text string, bypass bool) (string, erro
 
 // checkKeyConditions is iam.CheckKeyConditions for a key, which may be a new one.
 func (r *Request) checkKeyConditions(key *Key, text string) *iam.Fault {
-	fault := iam.CheckKeyConditions(text, "")
-	if fault == nil {
+	if iam.CheckKeyConditions(text, "") == nil {
 		return nil
 	}
+	return iam.CheckKeyConditions(text, r.shownKeyPolicy(key))
+}
+
+// shownKeyPolicy returns a key's policy as GetKeyPolicy does, or "" for a new key.
+func (r *Request) shownKeyPolicy(key *Key) string {
 	existing, ok := r.View.Key(key.Region, key.ID)
 	if !ok {
-		return fault
+		return ""
 	}
 	stored, _ := r.View.PolicyText(existing.PolicyHash)
-	current, _ := ShowPolicy(r.View, stored) // a stored policy is well-formed
-	return iam.CheckKeyConditions(text, current)
+	shown, _ := ShowPolicy(r.View, stored) // a stored policy is well-formed
+	return shown
 }

@@ -70,6 +70,14 @@ func (a *KeyAccess) AllowedWithAnyTags(principal, action string) (*Allowed, erro
 	return a.Allowed(principal, action)
 }
 
+// AllowedUnder is like Allowed for a user or role of the key's account, as if the key had another policy. That must
+// be in its stored form.
+func (a *KeyAccess) AllowedUnder(policy *iam.Policy, principal, action string) (*Allowed, error) {
+	a.query.keyPolicy = policy
+	defer func() { a.query.keyPolicy = nil }()
+	return a.Allowed(principal, action)
+}
+
 // Denial returns the decision on an action for which Allowed returns nil.
 func (a *KeyAccess) Denial(principal, action string) (iam.Decision, error) {
 	p, _ := a.ask(principal, action)

@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -15,7 +16,7 @@ import (
 	wirekms "github.com/kmsd/kmsd/wire/kms"
 )
 
-// maxPolicyProblems bounds the errors, and the warnings, about one policy.
+// maxPolicyProblems bounds the errors, and each kind of warning, about one policy.
 const maxPolicyProblems = 50
 
 // CheckKeyPolicy validates a policy as PutKeyPolicy does for the call's first key, or as CreateKey
@@ -29,8 +30,9 @@ func (r *Request) CheckKeyPolicy(ctx context.Context, text string, bypass bool) 
 		return nil, err
 	}
 	c := &policyCheck{r: r, key: key, text: text, problems: []admin.PolicyProblem{}}
+	var bound string
 	if err = checkPolicyText(text); err == nil {
-		_, err = r.NewKeyPolicy(key, text, bypass)
+		bound, err = r.NewKeyPolicy(key, text, bypass)
 	}
 	if err != nil && !isRefusal(err) {
 		return nil, err
@@ -39,10 +41,45 @@ func (r *Request) CheckKeyPolicy(ctx context.Context, text string, bypass bool) 
 		c.locate(err)
 	}
 	c.warn()
-	if err == nil {
+	valid := err == nil
+	if bound != "" { // also after a lockout, which can depend on a new key's tags
 		c.warnOfNoEffect()
 	}
-	return &admin.CheckKeyPolicyResponse{Valid: err == nil, Problems: c.problems}, nil
+	if valid {
+		if err := c.warnOfHiddenKey(bound); err != nil {
+			return nil, err
+		}
+	}
+	return &admin.CheckKeyPolicyResponse{Valid: valid, Problems: c.problems}, nil
+}
+
+// CheckResourcePolicy finds the new Deny statements without effect in the policy of a secret or a parameter. It
+// compares only the two texts, and leaves validation to PutResourcePolicy. It moves the call to the pool for slow work.
+func (r *Request) CheckResourcePolicy(ctx context.Context, arn, text, stored string) (*admin.CheckKeyPolicyResponse, error) {
+	parts, _ := kms.ParseARN(arn)
+	if parts.Service != "secretsmanager" && parts.Service != "ssm" {
+		return nil, invalid("The value at 'resourceArn' is not the ARN of a secret or a parameter.")
+	}
+	if err := r.requirePossible(parts.Service+":PutResourcePolicy", arn); err != nil {
+		return nil, err
+	}
+	if err := r.UseSlowPool(ctx); err != nil {
+		return nil, err
+	}
+	c := &policyCheck{r: r, text: text, problems: []admin.PolicyProblem{}}
+	if len(text) <= iam.MaxKeyPolicy { // the work grows with the product of the sizes
+		c.addFindings(admin.ProblemIneffectiveDeny, iam.IneffectiveDenies(text, stored, arn))
+	}
+	return &admin.CheckKeyPolicyResponse{Valid: true, Problems: c.problems}, nil
+}
+
+// requirePossible returns the denial if no call by the caller would be allowed, whatever its parameters.
+func (r *Request) requirePossible(action, resource string) error {
+	decision, _, err := r.checkOwn(admin.AccessCheck{Action: action, Resource: &resource})
+	if err == nil && decision == admin.DecisionDenied {
+		return &kms.Error{Code: kms.CodeAccessDenied, Message: "You are not authorized to perform: " + action + " on resource: " + resource}
+	}
+	return err
 }
 
 // checkedKey returns the key whose policy is checked. Without one it returns a key as CreateKey makes
@@ -152,15 +189,37 @@ func (c *policyCheck) warn() {
 	}
 }
 
-// warnOfNoEffect adds a warning for each statement of a valid policy that cannot have its written effect.
+// warnOfNoEffect adds a warning for each statement of a well-formed policy that cannot have its written effect.
 func (c *policyCheck) warnOfNoEffect() {
-	for _, f := range iam.KeyFindings(c.text, c.key.ARN) {
-		if len(c.problems) >= maxPolicyProblems {
-			return
-		}
+	denies := iam.IneffectiveDenies(c.text, c.r.shownKeyPolicy(c.key), c.key.ARN)
+	c.addFindings(admin.ProblemIneffectiveDeny, denies)
+	c.addFindings("NoEffect", slices.DeleteFunc(iam.KeyFindings(c.text, c.key.ARN), func(f iam.Finding) bool {
+		return slices.ContainsFunc(denies, func(deny iam.Finding) bool { return deny.Statement == f.Statement })
+	}))
+}
+
+// addFindings adds warnings about whole statements. They have their own bound, so that no other warnings hide them.
+func (c *policyCheck) addFindings(code string, findings []iam.Finding) {
+	for _, f := range findings[:min(len(findings), maxPolicyProblems)] {
 		from, to := iam.StatementSpan(c.text, f.Statement-1)
-		c.add(admin.PolicyProblem{Severity: admin.SeverityWarning, Code: "NoEffect", Message: f.Detail}, from, to)
+		c.add(admin.PolicyProblem{Severity: admin.SeverityWarning, Code: code, Message: f.Detail}, from, to)
 	}
+}
+
+// warnOfHiddenKey adds a warning if the policy, given in its stored form, would not let the caller describe the key.
+func (c *policyCheck) warnOfHiddenKey(bound string) error {
+	policy, err := iam.Parse(bound, iam.KeyPolicy)
+	if err != nil {
+		return err
+	}
+	refused, err := c.r.refusedUnder(policy, describeKey, c.key)
+	if refused {
+		c.problems = append(c.problems, admin.PolicyProblem{
+			Severity: admin.SeverityWarning, Code: admin.ProblemCannotDescribe,
+			Message: "You would lack kms:DescribeKey, without which neither the console nor kmsd key can open the key. Allow yourself that action.",
+		})
+	}
+	return err
 }
 
 // add adds a problem in a range of bytes.

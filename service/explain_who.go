@@ -159,6 +159,8 @@ type whoQuery struct {
 	names []string
 	// unknown, if set, names further condition keys that count as unknown for a principal.
 	unknown func(p *kms.Principal, name string) bool
+	// keyPolicy, if set, replaces the key's policy for the users and roles of its account.
+	keyPolicy *iam.Policy
 	// last is the latest call that decide has simulated, which isRefused reuses.
 	last *explainer
 }
@@ -279,7 +281,7 @@ func (w *whoQuery) simulate(p kms.Principal, hopeful bool) (*explainer, error) {
 	if w.isExternal(&p) {
 		return w.simulateExternal(p, hopeful)
 	}
-	return w.r.simulateCall(w.q, w.action, p, &simulatedContext{anyCall: true, hopeful: hopeful, override: w.override})
+	return w.r.simulateCall(w.q, w.action, p, &simulatedContext{anyCall: true, hopeful: hopeful, override: w.override, keyPolicy: w.keyPolicy})
 }
 
 // override is a simulatedContext.override.

@@ -38,9 +38,13 @@ func checkKeyPolicyOp() *service.Row {
 		}},
 		Params: func(in *wire.CheckKeyPolicyRequest, p *audit.Params) {
 			p.OptString("keyId", in.KeyID)
+			p.OptString("resourceArn", in.ResourceARN)
 			p.OptBool("bypassPolicyLockoutSafetyCheck", in.Bypass)
 		},
 		Read: func(ctx context.Context, r *service.Request, in *wire.CheckKeyPolicyRequest) (*wire.CheckKeyPolicyResponse, error) {
+			if in.ResourceARN != nil {
+				return r.CheckResourcePolicy(ctx, *in.ResourceARN, in.Policy, orEmpty(in.StoredPolicy))
+			}
 			out, err := r.CheckKeyPolicy(ctx, in.Policy, in.Bypass != nil && *in.Bypass)
 			if err != nil {
 				return nil, err

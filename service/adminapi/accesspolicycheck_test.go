@@ -1,6 +1,8 @@
 package adminapi_test
 
 import (
+	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf16"
@@ -61,7 +63,7 @@ func TestCheckKeyPolicyWarnsAboutUnknownNames(t *testing.T) {
 		Severity: "warning", Code: "UnknownName", Message: "There is no action kms:Decrpt. Did you mean kms:Decrypt?",
 		Start: &admin.TextPosition{Offset: at, Line: 2, Column: column}, End: &admin.TextPosition{Offset: at + 12, Line: 2, Column: column + 12},
 	}, {
-		Severity: "warning", Code: "NoEffect", Message: "The statement has no effect, because it covers no action of KMS.",
+		Severity: "warning", Code: "IneffectiveDeny", Message: "The new Deny has no effect, because it covers no action of KMS.",
 		Start: &admin.TextPosition{Offset: 124, Line: 2, Column: 1}, End: &admin.TextPosition{Offset: 202, Line: 2, Column: 79},
 	}}})
 }
@@ -118,4 +120,46 @@ func TestCheckKeyPolicyRefusesResourceTags(t *testing.T) {
 	if a.Body["valid"] != false || !strings.Contains(string(a.Raw), "aws:ResourceTag/level never has a value in a key policy") {
 		t.Errorf("got %s, %v", a.Raw, a.Refusal)
 	}
+}
+
+func problemCodes(out admin.CheckKeyPolicyResponse) (codes []string) {
+	for _, p := range out.Problems {
+		codes = append(codes, p.Code)
+	}
+	return slices.Compact(codes)
+}
+
+func TestCheckKeyPolicyTellsNewDeniesFromStoredOnes(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	stored := keyStatement("Deny", "*", "kms:Decrpt", "")
+	key := tenantKey(t, s, delegation+","+stored)
+	codes := func(statements ...string) []string {
+		in := obj{"keyId": key, "policy": policyOf(statements...)}
+		return problemCodes(mustAccess[admin.CheckKeyPolicyResponse](t, s, testkit.Other, "CheckKeyPolicy", in))
+	}
+	wantSame(t, codes(delegation, stored), []string{"UnknownName", "NoEffect"})
+	crowded := append(slices.Repeat([]string{stored}, 60), delegation, keyStatement("Deny", "*", "kms:Encrpt", ""))
+	wantSame(t, codes(crowded...), []string{"UnknownName", "IneffectiveDeny", "NoEffect"})
+	wantSame(t, codes(keyStatement("Allow", tenant, "kms:PutKeyPolicy", "")), []string{"CannotDescribe"})
+}
+
+func TestCheckKeyPolicyOfASecret(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	var created struct{ ARN string }
+	if err := json.Unmarshal(s.Raw(t, testkit.Other, "secretsmanager", "CreateSecret", `{"Name":"db"}`).Raw, &created); err != nil {
+		t.Fatal(err)
+	}
+	arn := created.ARN
+	policy := policyOf(keyStatement("Deny", "*", "secretsmanager:GetSecret", ""))
+	codes := func(in obj) []string {
+		return problemCodes(mustAccess[admin.CheckKeyPolicyResponse](t, s, testkit.Other, "CheckKeyPolicy", in))
+	}
+	wantSame(t, codes(obj{"resourceArn": arn, "policy": policy}), []string{"IneffectiveDeny"})
+	wantSame(t, len(codes(obj{"resourceArn": arn, "policy": policy, "storedPolicy": policy})), 0)
+	wantSame(t, len(codes(obj{"resourceArn": arn, "policy": strings.Replace(policy, "GetSecret", "GetSecretValue", 1)})), 0)
+	reader, _ := s.NewUser(t, tenant, "/reader", allow("secretsmanager:Get*", "*", ""))
+	wantErrorCode(t, callAccess(t, s, reader, "CheckKeyPolicy", obj{"resourceArn": arn, "policy": policy}), "AccessDeniedException")
+	wantErrorCode(t, callAccess(t, s, testkit.Other, "CheckKeyPolicy", obj{"resourceArn": "db", "policy": policy}), "ValidationException")
 }

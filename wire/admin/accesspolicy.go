@@ -13,6 +13,10 @@ type CheckKeyPolicyRequest struct {
 	KeyID  *string `json:"keyId,omitempty"`
 	Policy string  `json:"policy"`
 	Bypass *bool   `json:"bypassPolicyLockoutSafetyCheck,omitempty"`
+	// ResourceARN names a secret or a parameter instead of a key. Its policy is not validated: the only problems are
+	// the Deny statements without effect that StoredPolicy does not have.
+	ResourceARN  *string `json:"resourceArn,omitempty"`
+	StoredPolicy *string `json:"storedPolicy,omitempty"`
 }
 
 // CheckKeyPolicyResponse lists the problems of a policy, errors first.
@@ -28,12 +32,15 @@ type CheckKeyPolicyResponse struct {
 }
 
 // AccessChanges compares what two key policies say about each principal that they name. IAM policies,
-// grants and statements about other principals can still allow or deny the same actions.
+// grants and statements about other principals can still allow or deny the same actions. A caller with
+// kmsd:ExplainAccess also gets the users and roles that a change for the key's own account affects.
 type AccessChanges struct {
 	Gains  []AccessChange `json:"gains"`
 	Losses []AccessChange `json:"losses"`
 	// Omitted counts the changes for which the response has no room.
 	Omitted int `json:"omitted,omitempty"`
+	// Notes are sentences for people about what the lists leave out.
+	Notes []string `json:"notes,omitempty"`
 }
 
 // An AccessChange describes, for people, what one principal gains or loses.
@@ -50,11 +57,20 @@ const (
 	SeverityWarning = "warning"
 )
 
+// The codes of the warnings that clients act on. The API accepts such a policy.
+const (
+	// ProblemIneffectiveDeny is a Deny without effect that the stored policy does not have.
+	ProblemIneffectiveDeny = "IneffectiveDeny"
+	// ProblemCannotDescribe means that the caller could no longer open the key.
+	ProblemCannotDescribe = "CannotDescribe"
+)
+
 // PolicyProblem is an error for which a policy is refused, or a warning about a name that does not
 // exist or a statement without effect.
 type PolicyProblem struct {
 	Severity string `json:"severity"`
-	// Code and Message are those of PutKeyPolicy's error. A warning has the code UnknownName, NeverSet or NoEffect.
+	// Code and Message are those of PutKeyPolicy's error. A warning has the code UnknownName, NeverSet or NoEffect,
+	// or a Problem… constant.
 	Code    string `json:"code"`
 	Message string `json:"message"`
 	Reason  string `json:"reason,omitempty"`  // adds detail to Message
@@ -154,10 +170,14 @@ func (v *CheckKeyPolicyRequest) Decode(body []byte) error {
 		func(c *wire.Checker) {
 			c.OptionalText("keyId", v.KeyID, &rulePolicyKeyID)
 			c.RequiredText("policy", &v.Policy, &rulePolicyText)
+			c.OptionalText("resourceArn", v.ResourceARN, &rulePolicyKeyID)
+			c.OptionalText("storedPolicy", v.StoredPolicy, &rulePolicyText)
 		},
 		member{"keyId", func(r *wire.Reader) { v.KeyID = r.OptionalText() }},
 		member{"policy", func(r *wire.Reader) { v.Policy = r.Text() }},
 		member{"bypassPolicyLockoutSafetyCheck", func(r *wire.Reader) { v.Bypass = r.Bool() }},
+		member{"resourceArn", func(r *wire.Reader) { v.ResourceARN = r.OptionalText() }},
+		member{"storedPolicy", func(r *wire.Reader) { v.StoredPolicy = r.OptionalText() }},
 	))
 }
 

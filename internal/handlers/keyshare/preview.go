@@ -35,10 +35,33 @@ func Preview(r *service.Request, proposed string, out *admin.CheckKeyPolicyRespo
 	c.actions = sortedSet(slices.Concat(levelActions(key, admin.LevelUse), levelActions(key, admin.LevelAdmin), unsharedActions(key)))
 	before, errBefore := c.read(stored, current)
 	after, errAfter := c.read(proposed, proposed)
-	out.Access = new(admin.AccessChanges)
-	out.Access.Gains = c.gains(before, after, " (no longer denied, if otherwise allowed)", &out.Access.Omitted)
-	out.Access.Losses = c.gains(after, before, " (now denied)", &out.Access.Omitted)
-	return cmp.Or(errBefore, errAfter)
+	if err := cmp.Or(errBefore, errAfter); err != nil {
+		return err
+	}
+	otherRegions := c.otherRegions()
+	if len(otherRegions) > 0 {
+		c.where = " in " + key.Region
+	}
+	access := &admin.AccessChanges{Gains: []admin.AccessChange{}, Losses: []admin.AccessChange{}}
+	c.omitted = &access.Omitted
+	c.addGains(&access.Gains, before, after, " (no longer denied, if otherwise allowed)")
+	c.addGains(&access.Losses, after, before, " (now denied)")
+	if len(otherRegions) > 0 && len(access.Losses) > 0 {
+		access.Notes = append(access.Notes, "The same key in "+strings.Join(otherRegions, ", ")+
+			" has its own policy. To end someone's access, change it there too.")
+	}
+	out.Access = access
+	return c.addMembers(r, proposed, changedActions(before[thisAccount], after[thisAccount]), access)
+}
+
+// otherRegions returns the Regions of the other keys of a multi-Region set.
+func (c comparison) otherRegions() (regions []string) {
+	for _, related := range c.view.Related(c.key) {
+		if related.Region != c.key.Region {
+			regions = append(regions, related.Region)
+		}
+	}
+	return sortedSet(regions)
 }
 
 // dropDeleted removes the unique IDs that a policy shows in place of deleted principals. An unknown ARN could
@@ -71,6 +94,10 @@ type comparison struct {
 	directory
 	key     *fsm.Key
 	actions []string
+	// where names the key's Region, if other Regions have the same key.
+	where string
+	// omitted counts the changes beyond maxChanges.
+	omitted *int
 }
 
 // An actionSet has a bit for each of a comparison's actions.
@@ -139,7 +166,10 @@ func (c comparison) scope(s statement) (principals []string, conditions string) 
 	return principals, limits.String()
 }
 
-const anyone = "anyone, in any account"
+const (
+	anyone      = "anyone, in any account"
+	thisAccount = "this account, as its IAM policies allow"
+)
 
 // describeAll leaves out deleted principals.
 func (c comparison) describeAll(principals []string) (names []string) {
@@ -158,7 +188,7 @@ func (c comparison) describePrincipal(principal string) string {
 	case principal == "*":
 		return anyone
 	case account == c.account:
-		return "this account, as its IAM policies allow"
+		return thisAccount
 	case account != "":
 		return "account " + account
 	case identity == nil:
@@ -171,19 +201,25 @@ func (c comparison) describePrincipal(principal string) string {
 	return h.String()
 }
 
-// gains lists what the second policy gives beyond the first. ofDeny marks what is only due to a Deny. It counts
-// the changes beyond maxChanges in omitted.
-func (c comparison) gains(before, after rules, ofDeny string, omitted *int) []admin.AccessChange {
-	changes := []admin.AccessChange{}
+// add appends a change to a list, unless it is empty or the list has it.
+func (c comparison) add(changes *[]admin.AccessChange, who string, set actionSet, mark string, conditional bool) {
+	if set == 0 {
+		return
+	}
+	change := admin.AccessChange{Who: who, What: c.describeSet(set) + c.where + mark, Conditional: conditional}
+	switch {
+	case slices.Contains(*changes, change):
+	case len(*changes) == maxChanges:
+		*c.omitted++
+	default:
+		*changes = append(*changes, change)
+	}
+}
+
+// addGains lists what the second policy gives beyond the first. ofDeny marks what is only due to a Deny.
+func (c comparison) addGains(changes *[]admin.AccessChange, before, after rules, ofDeny string) {
 	add := func(who string, set actionSet, mark string, conditional bool) {
-		set &^= after[who][alwaysDeny]
-		switch {
-		case set == 0:
-		case len(changes) == maxChanges:
-			*omitted++
-		default:
-			changes = append(changes, admin.AccessChange{Who: who, What: c.describeSet(set) + mark, Conditional: conditional})
-		}
+		c.add(changes, who, set&^after[who][alwaysDeny], mark, conditional)
 	}
 	for _, who := range sortedSet(slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after))) {
 		allowed, partlyAllowed := addedActions(before[who], after[who], alwaysAllow)
@@ -193,7 +229,6 @@ func (c comparison) gains(before, after rules, ofDeny string, omitted *int) []ad
 		add(who, freed&^allowed, ofDeny, false)
 		add(who, partlyFreed&^freed&^allowed, ofDeny, true)
 	}
-	return changes
 }
 
 // addedActions returns the actions for which only the second of a principal's rules have the effect of always: for

@@ -41,6 +41,44 @@ func TestPreviewListsGainsAndLosses(t *testing.T) {
 	wantSame(t, s.preview(blind, policyOf(delegation)).Access, nil)
 }
 
+func TestPreviewNamesWhomTheAccountsStatementAffects(t *testing.T) {
+	s := newSite(t)
+	s.addUser("user eve", testkit.Account, "/kmsd-user/eve", allowing("kms:Decrypt", ""))
+	editor := s.addUser("user ed", testkit.Account, "/kmsd-user/ed", allowing("kms:*KeyPolicy", ""))
+	notDecrypt := strings.Replace(statement("Allow", iamARN+"root", "kms:Decrypt", ""), "Action", "NotAction", 1)
+	const account = "this account, as its IAM policies allow: Decrypt"
+	for _, c := range []struct {
+		before, after []string
+		want          string
+	}{
+		{[]string{delegation}, []string{notDecrypt}, "-" + account + "-user eve: Decrypt"},
+		{[]string{notDecrypt}, []string{delegation}, "+" + account + "+user eve: Decrypt"},
+		{[]string{delegation}, []string{notDecrypt, statement("Allow", iamARN+"root", "kms:Decrypt", inShop)}, "-" + account + "?-user eve: Decrypt?"},
+		{[]string{delegation}, []string{notDecrypt, statement("Allow", s.identities["user eve"].ARN(), "kms:Decrypt", "")}, "+user eve: Decrypt-" + account},
+	} {
+		s.putPolicy(policyOf(c.before...))
+		access := s.preview(testkit.Root, policyOf(c.after...)).Access
+		wantSame(t, changesText("+", access.Gains)+changesText("-", access.Losses), c.want)
+		wantSame(t, access.Notes, nil)
+	}
+	access := s.preview(editor, policyOf(notDecrypt)).Access
+	wantSame(t, changesText("-", access.Losses), "-"+account)
+	wantSame(t, access.Notes, []string{"You need kmsd:ExplainAccess to see which users and roles of this account are affected."})
+}
+
+func TestPreviewLimitsAChangeToItsRegion(t *testing.T) {
+	s := newSite(t)
+	s.useNewKey(obj{"MultiRegion": true})
+	denied := policyOf(delegation, statement("Deny", s.identities["app job"].ARN(), "kms:Decrypt", ""))
+	alone := s.preview(testkit.Root, denied).Access
+	wantSame(t, changesText("-", alone.Losses), "-app job: Decrypt (now denied)")
+	wantSame(t, alone.Notes, nil)
+	s.Must(t, "ReplicateKey", obj{"KeyId": s.key, "ReplicaRegion": "us-west-2"})
+	replicated := s.preview(testkit.Root, denied).Access
+	wantSame(t, changesText("-", replicated.Losses), "-app job: Decrypt in "+testkit.Region+" (now denied)")
+	wantSame(t, replicated.Notes, []string{"The same key in us-west-2 has its own policy. To end someone's access, change it there too."})
+}
+
 func changesText(sign string, changes []admin.AccessChange) (text string) {
 	for _, c := range changes {
 		text += sign + c.Who + ": " + c.What

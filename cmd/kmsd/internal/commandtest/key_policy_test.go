@@ -75,3 +75,39 @@ func TestKeyPolicyAcceptsItsOwnOutputNearTheLimit(t *testing.T) {
 		s.line(0, "", "key policy shop", `"New"`)
 	})
 }
+
+func TestKeyPolicyRefusesANewDenyWithoutEffect(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		with := func(denies ...string) string {
+			policy := s.line(0, "", "key policy shop").out
+			for _, deny := range denies {
+				policy = strings.Replace(policy, "[", `[{"Effect":"Deny","Principal":"*",`+deny+"},", 1)
+			}
+			return s.setPolicyLine(policy) + " --yes"
+		}
+		const typo = `"Action":"kms:Decrpt","Resource":"*"`
+		before := s.line(0, "", "key policy shop").out
+		for _, deny := range []string{typo, `"Action":"kms:Decrypt"`, `"Action":"kms:Decrypt","Resource":"arn:aws:kms:*:*:alias/shop"`} {
+			s.line(3, "", with(deny), `line \d+, column \d+: The new Deny has no effect`, "--allow-no-effect")
+		}
+		if after := s.line(0, "", "key policy shop").out; after != before {
+			t.Errorf("a refused policy was saved: %s", after)
+		}
+		s.line(2, "", "key policy shop --allow-no-effect", "needs --set")
+		s.line(0, "", with(typo)+" --allow-no-effect", "Replaced")
+		s.line(0, "", with(`"Action":"kms:GenerateDataKey*","Resource":"*"`), "Warning .*The statement has no effect", "Replaced")
+		s.line(1, "x", "encrypt --key shop")
+	})
+}
+
+func TestKeyPolicyNamesPeopleAndOtherRegions(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.replicate(s.newKey("ledger", appInput{"MultiRegion": true}))
+		s.app(0, "create nightly --key ledger")
+		narrowed := strings.Replace(s.line(0, "", "key policy ledger").out, `"Action": "kms:*"`, `"NotAction": "kms:Decrypt"`, 1)
+		s.line(0, narrowed, "key policy ledger --set - --yes",
+			"Loses access +app nightly: Decrypt in "+testRegion, "Note +The same key in sa-east-1 has its own policy")
+	})
+}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,9 +16,18 @@ import (
 )
 
 type policyCmd struct {
-	Set *string `placeholder:"FILE" help:"Replace the whole policy, including its shares, after showing what changes. - is standard input, and needs --yes."`
+	Set           *string `placeholder:"FILE" help:"Replace the whole policy, including its shares, after showing what changes. - is standard input, and needs --yes."`
+	AllowNoEffect bool    `help:"With --set, save a new Deny even though it has no effect."`
 	cli.Confirmation
 	oneKey
+}
+
+// Validate refuses a flag that would be ignored.
+func (c *policyCmd) Validate() error {
+	if c.AllowNoEffect && c.Set == nil {
+		return errors.New("--allow-no-effect needs --set")
+	}
+	return nil
 }
 
 // Run prints the policy, which is JSON with or without --json, or replaces it.
@@ -51,7 +61,7 @@ func (c *policyCmd) replace(ctx context.Context, std *cli.Streams, k *key, curre
 	if err != nil {
 		return err
 	}
-	change, err := file.check(ctx, k)
+	change, err := file.check(ctx, k, c.AllowNoEffect)
 	if err != nil {
 		return err
 	}
@@ -109,6 +119,9 @@ func (c *policyChange) print(std *cli.Streams, current, proposed string) error {
 		}
 		if c.Access.Omitted > 0 {
 			rows = append(rows, []string{"Not listed", fmt.Sprintf("%d more changes of access", c.Access.Omitted)})
+		}
+		for _, note := range c.Access.Notes {
+			rows = append(rows, []string{"Note", note})
 		}
 	}
 	rows = append(rows, c.replayed...)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -55,7 +56,7 @@ func readPolicyFile(ctx context.Context, std *cli.Streams, path string) (*policy
 }
 
 // check has the server validate the policy. It drops deleted principals from the text, since they would block every edit.
-func (f *policyFile) check(ctx context.Context, k *key) (*policyChange, error) {
+func (f *policyFile) check(ctx context.Context, k *key, allowNoEffect bool) (*policyChange, error) {
 	change := &policyChange{ARN: k.ARN, Dropped: []string{}, Warnings: []string{}}
 	out, err := k.checkPolicy(ctx, f.text)
 	if err == nil && out.WithoutDeleted != "" {
@@ -73,6 +74,10 @@ func (f *policyFile) check(ctx context.Context, k *key) (*policyChange, error) {
 	}
 	if !out.Valid {
 		return nil, refusef("the policy was not saved\n%s", strings.Join(problems, "\n"))
+	}
+	ineffective := slices.ContainsFunc(out.Problems, func(p admin.PolicyProblem) bool { return p.Code == admin.ProblemIneffectiveDeny })
+	if ineffective && !allowNoEffect {
+		return nil, refusef("the policy was not saved\n%s\nCorrect the Deny, or pass --allow-no-effect to save it as it is", strings.Join(problems, "\n"))
 	}
 	change.Access = out.Access
 	change.Warnings = append(change.Warnings, problems...)

@@ -1,0 +1,84 @@
+package iam
+
+import (
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/kmsd/kmsd/internal/apis"
+	"github.com/kmsd/kmsd/internal/text/policytext"
+	"github.com/kmsd/kmsd/kms"
+)
+
+// A policyHolder is a type of resource that has a policy.
+type policyHolder struct {
+	kind                  Kind
+	prefix, service, noun string
+	// replicated is set if the policy also applies to the resource's replicas in other Regions.
+	replicated bool
+}
+
+// policyHolders are by the service in their ARNs.
+var policyHolders = map[string]policyHolder{
+	"kms":            {KeyPolicy, "kms:", "KMS", "key", false},
+	"secretsmanager": {ResourcePolicy, "secretsmanager:", "Secrets Manager", "secret", true},
+	"ssm":            {ResourcePolicy, "ssm:", "Parameter Store", "parameter", false},
+}
+
+var servedActions = sync.OnceValue(func() []string { return apis.Served.Actions() })
+
+// IneffectiveDenies lists the new Deny statements without effect in a policy for the key, secret or parameter arn.
+// Their code is no-effect.
+//
+// stored is the resource's policy as the API shows it, or "". Its statements are not new, even with fewer
+// principals or actions, so that they never block an edit.
+func IneffectiveDenies(text, stored, arn string) (found []Finding) {
+	parts, _ := kms.ParseARN(arn)
+	holder, known := policyHolders[parts.Service]
+	p, err := Parse(text, holder.kind)
+	if !known || err != nil {
+		return nil
+	}
+	doc, _ := parseDocument(text) // Parse has read it
+	old := policytext.Statements(stored)
+	for i, written := range statementValues(text) {
+		s := &p.statements[i]
+		reason := s.whyNoEffect(&doc.statements[i], holder, arn)
+		if s.deny && reason != "" && !slices.ContainsFunc(old, policytext.Parse(written.text).Within) {
+			found = append(found, Finding{i + 1, s.sid, "no-effect", "The new Deny has no effect, because " + reason + "."})
+		}
+	}
+	return found
+}
+
+// whyNoEffect returns "" if the statement can apply to the resource. An empty arn stands for any key.
+func (s *statement) whyNoEffect(c *clause, holder policyHolder, arn string) string {
+	covered := func(action string) bool { return strings.HasPrefix(action, holder.prefix) && s.coversAction(action) }
+	switch {
+	case len(c.actions) == 0:
+		return "it has no Action"
+	case len(c.resources) == 0:
+		return `it has no Resource: add "Resource": "*"`
+	case !slices.ContainsFunc(servedActions(), covered):
+		return "it covers no action of " + holder.service
+	case arn == "" && c.mayCoverSomeKey(), arn != "" && s.mayCover(arn), holder.replicated && s.mayCoverReplica(c, arn):
+		return ""
+	}
+	return "it does not cover the " + holder.noun + `: write "Resource": "*"`
+}
+
+// mayCoverReplica reports whether the statement covers the resource in a Region that it names.
+func (s *statement) mayCoverReplica(c *clause, arn string) bool {
+	if c.notResource { // it can apply in the Regions that it does not name
+		return s.mayCover(inRegion(arn, "other"))
+	}
+	return slices.ContainsFunc(c.resources, func(resource string) bool {
+		_, region, _ := cutRegion(resource)
+		return s.mayCover(inRegion(arn, region))
+	})
+}
+
+func inRegion(arn, region string) string {
+	before, _, after := cutRegion(arn)
+	return before + region + after
+}
