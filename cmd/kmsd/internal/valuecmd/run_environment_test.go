@@ -38,6 +38,8 @@ func TestHarmlessSettingsAreNotReserved(t *testing.T) {
 	for entries, want := range map[string]bool{
 		"LD_SDK_KEY=x ld_client_id=x LD_TOKEN=x GEM_HOST_API_KEY=x GIT_SSH_KEY=x HTTP_PROXY= all_proxy=":     false,
 		"LD_PRELOAD= LD_KEY_PATH=x GIT_SSH_COMMAND=x HTTP_PROXY=x PATH= AWS_CONTAINER_AUTHORIZATION_TOKEN=x": true,
+		"DOCKER_HOST=x CONTAINER_HOST=x":     true,
+		"DOCKER_PASSWORD=x CONTAINER_NAME=x": false,
 	} {
 		for entry := range strings.FieldsSeq(entries) {
 			name, value, _ := strings.Cut(entry, "=")

@@ -3,6 +3,7 @@ package valuecmd
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -64,6 +65,30 @@ func TestOnlyWindowsIgnoresCase(t *testing.T) {
 		}
 		if tt.onlyLinux != "" && (!strings.Contains(linux, tt.onlyLinux) || strings.Contains(windows, tt.onlyLinux)) {
 			t.Errorf("want %q only on Linux, got %.200q there and %.200q on Windows", tt.onlyLinux, linux, windows)
+		}
+	}
+}
+
+func TestEmptyInheritedVariablesCountAsUnset(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		inherited, stored, want string
+		warns                   bool
+	}{
+		{"DB_PASSWORD=", "DB_PASSWORD=stored", "DB_PASSWORD=stored", false},
+		{"TRUST_PROXY=", "TRUST_PROXY=1", "TRUST_PROXY=1", false},
+		{"OTHER=", "DB_PASSWORD=stored", "OTHER=", false},
+		{"DB_HOST=localhost", "DB_HOST=production", "DB_HOST=localhost", true},
+		{"no_proxy=", "no_proxy=*", "no_proxy=", true},
+		{"HTTPS_PROXY=mine", "https_proxy=", "HTTPS_PROXY=mine", true},
+	} {
+		for _, system := range []string{"linux", "windows"} {
+			got := environmentUnder(t, system, tt.inherited, tt.stored)
+			_, env, _ := strings.Cut(got, "[")
+			env, _, _ = strings.Cut(env, "]")
+			if !slices.Contains(strings.Fields(env), tt.want) || strings.Contains(got, "already set") != tt.warns {
+				t.Errorf("%+v on %s: got %s", tt, system, got)
+			}
 		}
 	}
 }
