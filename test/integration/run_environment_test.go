@@ -27,14 +27,13 @@ services="AWS_ENDPOINT_URL_KMS=$url AWS_ENDPOINT_URL_SECRETS_MANAGER=$url AWS_EN
 `
 
 const projectsScript = `
-kmsd secret put laravel --env-file "$projects/laravel.env"
+refused kmsd secret put laravel --env-file "$projects/laravel.env"
 says 'line 14:' --expand --no-expand
+kmsd secret put laravel --env-file "$projects/laravel.env" --no-expand
+quiet
 run --secret laravel
 has 'MAIL_FROM_NAME=${APP_NAME}' AWS_USE_PATH_STYLE_ENDPOINT=false
 ! grep own-aws err || fail "an empty key is no key"
-kmsd secret put laravel --env-file "$projects/laravel.env" --no-expand
-quiet
-grep -q already out err
 for project in laravel compose node; do
 	kmsd secret put $project --env-file "$projects/$project.env" --expand
 	quiet
@@ -85,6 +84,9 @@ has LD_SDK_KEY=sdk https_proxy=
 HTTPS_PROXY=$url run --secret harmless
 lacks https_proxy
 
+B= run --secret defaults
+has B=default
+quiet
 export B=inherited
 run --secret defaults
 has B=inherited

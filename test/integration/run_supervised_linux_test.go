@@ -69,7 +69,7 @@ func TestRunFileDir(t *testing.T) {
 	runUnprivileged(t, `
 ssh-keygen -q -t ed25519 -N '' -f key
 ./kmsd secret put key --file key
-printf 'User stored\n' | ./kmsd secret put config
+printf 'User stored\n' | ./kmsd secret put config --file -
 mkdir "$memory/other"
 run() { ./kmsd run --file-dir "$memory" --file KEY=secret:key --file CONFIG=secret:config -- "$@"; }
 want "$(run sh -c 'exec ssh-keygen -y -f "$KEY"')" "$(cat key.pub)"

@@ -48,7 +48,7 @@ func TestExportRecipes(t *testing.T) {
 func (e exporter) store(fields any) {
 	e.t.Helper()
 	text, _ := json.Marshal(fields)
-	if out, err := e.shell("kmsd secret put web/env", string(text)); err != nil {
+	if out, err := e.shell("kmsd secret put web/env --replace", string(text)); err != nil {
 		e.t.Fatalf("%v\n%s", err, out)
 	}
 }

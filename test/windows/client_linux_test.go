@@ -125,7 +125,10 @@ func (s *site) passVariables() {
 	s.run(kmsd, "run", "--secret", "shop/reserved", "--", probe, "show").want(1, `would set comspec`)
 	s.start(`{"Temp":""}`, kmsd, "secret", "put", "shop/empty").want(0, ``)
 	s.run(kmsd, "run", "--secret", "shop/empty", "--env", "TEMP=secret:shop/empty#Temp", "--", probe, "show").want(0, `\nTEMP=\n`)
-	s.start("1", kmsd, "secret", "put", "shop/empty", "--field", "BASH x").want(0, `--env 'BASH x=secret:shop/empty#BASH x'`)
+	s.start("1", kmsd, "secret", "put", "shop/empty", "--field", ".A_ASKPASS").want(0, `--env '\.A_ASKPASS=secret:shop/empty#\.A_ASKPASS'`)
+	s.start("1\r\n", kmsd, "secret", "put", "shop/piped").want(2, `--trim-newline`)
+	s.start("1\r\n", kmsd, "secret", "put", "shop/piped", "--trim-newline").want(0, ``)
+	s.run(kmsd, "secret", "get", "shop/piped").want(0, `^1$`)
 }
 
 const tools = `C:\Program Files (x86)\tools\`

@@ -21,7 +21,6 @@ func TestInvalidValuesNameTheFlagAndItsRange(t *testing.T) {
 			{3, "secret delete db --days 31", "--days.*7 to 30"},
 			{2, "key delete shop --days x", "--days: expected a whole number.*7 to 30"},
 			{3, "secret delete db --yes --days 3", "--days.*7 to 30"},
-			{3, "secret get db --version 1", "--version must"},
 			{3, "key create a --usage x", "--usage .*AES-256.*sign or encrypt"},
 			{3, "key create a --type ed25519 --usage encrypt", "--usage .*Ed25519.*--type rsa"},
 			{3, "key list --type x", "--spec must .*RSA_2048"},

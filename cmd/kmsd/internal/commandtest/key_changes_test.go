@@ -94,7 +94,9 @@ func TestRepairOfValuesThatStoreARemovedAlias(t *testing.T) {
 			repair := regexp.MustCompile(`kmsd (` + kind + ` get .*) \| kmsd (.*)`).FindStringSubmatch(strings.ReplaceAll(got.err, "NAME", name))
 			s.line(0, s.line(0, "", repair[1]).out, repair[2])
 			s.line(0, "", kind+" get "+name, "^v$")
-			s.line(0, "new", kind+" put "+name)
+			s.line(0, "new\n", kind+" put "+name+" --file -")
+			s.line(0, s.line(0, "", repair[1]).out, repair[2])
+			s.line(0, "", kind+" get "+name, "^new\n$")
 		}
 		s.asUserDenied(`["ssm:*"]`, func() {
 			s.line(0, "", "key update store --remove-alias store", `Not checked +the rest of the values that store the name \(no permission\)`)

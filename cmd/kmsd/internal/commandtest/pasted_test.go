@@ -51,17 +51,27 @@ func (s *appSite) requireEndpointFlag() string {
 	return flag
 }
 
+// scheduleRotation turns on the built-in function, and keeps the current version.
+func (s *appSite) scheduleRotation(name string) {
+	s.t.Helper()
+	s.do("secretsmanager:RotateSecret", appInput{
+		"SecretId": name, "RotationLambdaARN": "arn:aws:lambda:" + testRegion + ":" + s.account + ":function:kmsd-random-password",
+		"RotationRules": appInput{"AutomaticallyAfterDays": 30}, "RotateImmediately": false,
+	}, nil)
+}
+
 func TestPastedUndoOfSecretPut(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		endpoint := s.requireEndpointFlag()
-		const value = `{"A":"1","B":"2"}`
+		const value = `{"password":"1"}`
 		ordinary := strings.Repeat("1", 32)
 		for name, version := range map[string]string{
 			"db": hostileVersion, "-db": ordinary, "--profile=prod": hostileVersion,
 			"dash": "--" + ordinary, "period": ordinary + ".", "-period.": ordinary,
 		} {
 			s.do("secretsmanager:CreateSecret", appInput{"Name": name, "SecretString": value, "ClientRequestToken": version}, nil)
-			s.pasteAfter(s.line(0, `{"A":"2"}`, "secret put"+endpoint+" -- "+name), "To undo it: ")
+			s.scheduleRotation(name)
+			s.pasteAfter(s.line(0, `{"password":"2"}`, "secret put"+endpoint+" -- "+name), "undo this: ")
 			s.line(0, "", "secret get"+endpoint+" -- "+name, "^"+value+"$")
 		}
 	})
@@ -70,9 +80,10 @@ func TestPastedUndoOfSecretPut(t *testing.T) {
 func TestVersionCannotAddALineToTheUndo(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		const version = "2027-01-04-release-candidate\necho injected\n"
-		s.do("secretsmanager:CreateSecret", appInput{"Name": "db", "SecretString": `{"B":"2"}`, "ClientRequestToken": version}, nil)
-		got := s.line(0, "{}", "secret put db")
-		if args := shellArguments(t, got.err, "To undo it: "); len(args) != 5 || strings.Count(got.err, "\n") != 2 {
+		s.do("secretsmanager:CreateSecret", appInput{"Name": "db", "SecretString": "1", "ClientRequestToken": version}, nil)
+		s.scheduleRotation("db")
+		got := s.line(0, "2", "secret put db")
+		if args := shellArguments(t, got.err, "undo this: "); len(args) != 5 || strings.Count(got.err, "\n") != 2 {
 			t.Errorf("got the arguments %q from:\n%s", args, got.err)
 		}
 	})
@@ -95,7 +106,7 @@ func TestPastedEndOfARotation(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.line(0, `{"password":"1"}`, "secret put -- -db")
 		s.line(0, "", "secret rotate --every 30d -- -db")
-		got := s.pasteAfter(s.line(0, "{}", "secret put -- -db"), "To end the schedule: ")
+		got := s.pasteAfter(s.line(0, "{}", "secret put --replace -- -db"), "To end the schedule: ")
 		if !strings.Contains(got.out, "The rotation of -db is off") {
 			t.Errorf("got %+v", got)
 		}

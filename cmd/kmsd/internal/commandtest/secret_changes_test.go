@@ -32,7 +32,8 @@ func TestSecretPutNamesAColleaguesFields(t *testing.T) {
 		})
 		s.as(carol, func() {
 			edited := strings.Replace(file, "info", "debug", 1) + "NEW=1\n"
-			s.wantNotes(s.line(0, edited, put), `Changed fields: "API_KEY", "LOG"`+"\n"+`Added fields: "NEW"`+"\n")
+			s.line(2, edited, put, `would return the field "API_KEY" to an earlier value`)
+			s.wantNotes(s.line(0, edited, put+" --replace"), `Changed fields: "API_KEY", "LOG"`+"\n"+`Added fields: "NEW"`+"\n")
 			s.wantNotes(s.line(0, "", "secret rollback shop/env"), `Changed fields: "API_KEY", "LOG"`+"\n"+`Removed fields: "NEW"`+"\n")
 			s.wantSecret("shop/env", `{"API_KEY":"fresh","HOST":"db","LOG":"info"}`)
 			s.wantNotes(s.line(0, "", "secret rollback shop/env --to AWSCURRENT"), "")
@@ -51,7 +52,7 @@ func TestSecretWritesWarnOfARotatedField(t *testing.T) {
 			s.line(0, file, "secret put --env-file -"+secret)
 			s.line(0, "", "secret rotate --field TOKEN"+schedule+secret)
 			rotated := s.line(0, "", "secret get --env"+secret).out
-			for _, line := range []string{"secret put --env-file -", "secret rollback"} {
+			for _, line := range []string{"secret put --replace --env-file -", "secret rollback"} {
 				got := s.line(0, file, line+secret, `^.*\nChanged fields: "TOKEN"\n`, warning)
 				s.wantAbsent(got, "leaked")
 				s.pasteAfter(got, "undo this: ")
@@ -61,7 +62,7 @@ func TestSecretWritesWarnOfARotatedField(t *testing.T) {
 			}
 			s.wantNotes(s.line(0, strings.Replace(rotated, "info", "debug", 1), "secret put --env-file -"+secret), `Changed fields: "LOG"`+"\n")
 			s.line(0, "", "secret rotate --off"+secret)
-			s.wantNotes(s.line(0, file, "secret put --env-file -"+secret), `Changed fields: "LOG", "TOKEN"`+"\n")
+			s.wantNotes(s.line(0, file, "secret put --replace --env-file -"+secret), `Changed fields: "LOG", "TOKEN"`+"\n")
 		}
 		s.line(0, "LOG=info", "secret put new --env-file -"+endpoint)
 		first := regexp.MustCompile(`(?m)^\S+-\S+`).FindString(s.line(0, "", "secret history new"+endpoint).out)
@@ -77,28 +78,30 @@ func TestSecretWritesWarnOfARotatedPassword(t *testing.T) {
 		s.line(0, "leaked", "secret put db")
 		s.line(0, "", "secret rotate db")
 		rotated := s.line(0, "", "secret get db").out
-		for _, line := range []string{"secret rollback db", "secret put db"} {
+		for _, line := range []string{"secret rollback db", "secret put db --replace"} {
 			s.pasteAfter(s.line(0, "leaked", line, "warning: this changed a password"), "undo this: ")
 			s.wantSecret("db", rotated)
 		}
 		s.wantNotes(s.line(0, rotated, "secret put db --key shop"), "")
 		for _, value := range []string{`{"password":"leaked"}`, "leaked", `{"user":"x"}`, `{"user":"x","password":"leaked"}`} {
-			s.line(0, value, "secret put db", "warning: this changed .* the built-in function rotates")
+			s.line(0, value, "secret put db --replace", "warning: this changed .* the built-in function rotates")
 		}
 		s.line(0, "", "secret rotate db --field user")
-		s.wantAbsent(s.line(0, "{broken", "secret put db", "removed the fields"), "this changed")
+		s.wantAbsent(s.line(0, "{broken", "secret put db --replace", "Removed fields"), "this changed")
 	})
 }
 
 func TestSecretWritesHideTheEndOfWrappedBase64(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		const put = "secret put db --env-file -"
+		const replace = put + " --replace"
 		s.line(0, "KEY=old", put)
 		for _, end := range []string{"SsKujJiW9bMjWdwJPAlcMw==", "SsKujJiW9bMjWdwJPAl="} {
-			s.wantAbsent(s.line(0, "databaseUrl=\nKEY=firstline\n"+end, put, `Added fields: \(one whose name.*\), "databaseUrl"`), "SsKu")
-			s.wantAbsent(s.line(0, "KEY=old", put, `removed the fields \(one whose name.*\), "databaseUrl"`), "SsKu")
+			s.wantAbsent(s.line(0, "databaseUrl=\nKEY=firstline\n"+end, replace, `Added fields: \(one whose name.*\), "databaseUrl"`), "SsKu")
+			s.wantAbsent(s.line(2, "KEY=old", put, `remove the fields \(one whose name.*\), "databaseUrl"`), "SsKu")
+			s.wantAbsent(s.line(0, "KEY=old", replace, `Removed fields: \(one whose name.*\), "databaseUrl"`), "SsKu")
 			s.wantAbsent(s.line(0, "", "secret rollback db", "Added fields"), "SsKu")
-			s.line(0, "KEY=old", put)
+			s.line(0, "KEY=old", replace)
 		}
 	})
 }
@@ -146,7 +149,7 @@ func TestSecretWritesNameNothingThatTheyCannotRead(t *testing.T) {
 		s.wantSecret("other", `{"A":"1"}`)
 
 		s.line(0, "text", "secret put plain")
-		s.wantNotes(s.line(0, `{"A":"1"}`, "secret put plain"), "")
+		s.wantNotes(s.line(0, `{"A":"1"}`, "secret put plain --replace"), "")
 		s.wantNotes(s.line(0, "", "secret rollback plain"), `Removed fields: "A"`+"\n")
 	})
 }
@@ -162,9 +165,10 @@ func TestSuggestedCommandsReachTheSameSecret(t *testing.T) {
 		for _, secret := range []string{arn + endpoint, "db" + other + endpoint} {
 			s.line(0, "", "secret rotate --every 30d "+secret)
 			before := s.line(0, "", "secret get "+secret).out
-			got := s.line(0, `{"B":"2"}`, "secret put "+secret)
-			s.pasteAfter(got, "To end the schedule: ")
-			s.pasteAfter(got, "To undo it: ")
+			s.pasteAfter(s.line(0, `{"password":"2"}`, "secret put --replace "+secret), "undo this: ")
+			s.line(0, "", "secret get "+secret, "^"+before+"$")
+			s.pasteAfter(s.line(0, `{"B":"2"}`, "secret put --replace "+secret), "To end the schedule: ")
+			s.line(0, "", "secret rollback "+secret)
 			s.line(0, "", "secret get "+secret, "^"+before+"$")
 			s.line(0, "", "secret list"+other+endpoint, `db .* -\n$`)
 			s.line(0, "", "secret list"+endpoint, `db .* scheduled\n$`)

@@ -22,12 +22,12 @@ func TestSecretGetEnv(t *testing.T) {
 		for _, value := range []string{
 			"hunter2", "{}", `{"A":{}}`, `{"A": null}`, `{"A":["hunter2"]}`, `{"A=hunter2":1}`, `{"A":"hunter2\u0000"}`, `{"A":"\ud800"}`, `{"A":"","A":""}`,
 		} {
-			s.line(0, value, "secret put db")
+			s.line(0, value, "secret put db --replace")
 			if got := s.line(1, "", "secret get db --env", "leave out --env"); got.out != "" || strings.Contains(got.err, "hunter2") {
 				t.Errorf("%s: got %+v", value, got)
 			}
 		}
-		s.line(0, "{\n  \"A\" : \"1\"\n}\n", "secret put db")
+		s.line(0, "{\n  \"A\" : \"1\"\n}\n", "secret put db --replace")
 		s.line(0, "", "secret get db --env", "^A=1\n$")
 	})
 }
@@ -39,7 +39,7 @@ func TestSecretGetEnvWarnsOfWhatOthersMisread(t *testing.T) {
 			{`{"A":"it's-$5","B":"x","C":"${B}"}`, "A=\"it's-\\$5\"\nB=x\nC='${B}'\n", `^kmsd: warning: .* misread the fields "A", "C", .*\n.*kmsd run\n$`},
 			{`{"port":5432,"rate":-1.50e+3,"tls":true,"user":"1"}`, "port=5432\nrate=-1.50e+3\ntls=true\nuser=1\n", `^kmsd: warning: .*"port", "rate", "tls" into text.\n.*\n$`},
 		} {
-			s.line(0, c.value, "secret put db")
+			s.line(0, c.value, "secret put db --replace")
 			if got := s.line(0, "", "secret get db --env"); got.out != c.file || !regexp.MustCompile(c.warning).MatchString(got.err) {
 				t.Errorf("%s: got %+v", c.value, got)
 			}
@@ -55,6 +55,22 @@ func TestSecretPutWarnsOfDoubledDollars(t *testing.T) {
 		s.line(0, line, "secret put expanded --env-file - --expand", storedSilently)
 		s.wantSecret("expanded", `{"HASH":"$2b$10$rye"}`)
 		s.line(0, line, "secret put kept --env-file - --no-expand", storedSilently)
+	})
+}
+
+func TestSecretPutNeedsADecisionAboutOwnReferences(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		const file = "HOST=db\nURL=postgres://${HOST}/x"
+		for _, text := range []string{file, "HOST=db\nURL=\"$HOST\"", "A=1\nURL=${B:-${HOST}}\nHOST=db"} {
+			s.wantAbsent(s.line(2, text, "secret put db --env-file -", `line 2: nothing was stored.*\n.*--expand .*--no-expand`), "HOST")
+		}
+		s.line(3, "", "secret get db", "ResourceNotFound")
+		s.line(0, file, "secret put db --env-file - --expand", storedSilently)
+		s.wantSecret("db", `{"HOST":"db","URL":"postgres://db/x"}`)
+		s.line(0, file, "secret put kept --env-file - --no-expand", storedSilently)
+		s.wantSecret("kept", `{"HOST":"db","URL":"postgres://${HOST}/x"}`)
+		s.line(0, "A=pa$word\nB='${A}'\nC=\"\\$A\"\nD=$$A", "secret put passwords --env-file -")
+		s.wantSecret("passwords", `{"A":"pa$word","B":"${A}","C":"$A","D":"$$A"}`)
 	})
 }
 

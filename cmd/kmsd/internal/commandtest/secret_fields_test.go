@@ -72,7 +72,7 @@ func TestSecretPutField(t *testing.T) {
 		const kept = "\ufeff{\r\n" + ` "big": 12345678901234567890.10, "z":null, "o":{"a": [true]}, "e":"\u00e9<"`
 		s.line(0, kept+`,"port":1,"pin":"1","a,b":0}`, "secret put db")
 		s.line(0, "2", "secret put db --field port", storedSilently, `: changed the field "port"\.`)
-		s.line(0, "2\r\n", "secret put db --field pin", "final newline")
+		s.line(0, "2\r\n", "secret put db --field pin --file -", storedSilently)
 		s.line(0, "\ufeff2", "secret put db --field pin", storedSilently)
 		s.line(0, "\"\n<", "secret put db --field new --remove-field a,b", storedSilently, `: added the field "new" and removed "a,b"\.`)
 		s.line(0, "2", "secret put db --field pin", "already has")
@@ -102,7 +102,7 @@ func TestSecretPutField(t *testing.T) {
 		s.line(0, "1", "secret put empty --field a", storedSilently)
 		s.wantSecret("empty", `{"a":"1"}`)
 		for _, value := range []string{"text", `{"a":1,"a":2}`, `[]`} {
-			s.line(0, value, "secret put other")
+			s.line(0, value, "secret put other --replace")
 			s.line(1, "x", "secret put other --field a")
 			s.wantSecret("other", value)
 		}
@@ -134,8 +134,8 @@ func TestSecretPutFieldLosesNoConcurrentChange(t *testing.T) {
 			codes []int
 		}{
 			{"field", func() { s.line(0, "new", "secret put "+name+" --field b") }, []int{0, 0, 0, 0, 0, 0}},
-			{"whole", func() { s.line(0, `{"a":"old","b":"new"}`, "secret put "+name) }, []int{0, 0, 0, 0, 4, 4}},
-			{"same", func() { s.line(0, `{"a":"theirs","b":"new"}`, "secret put "+name) }, []int{0, 0, 3, 3, 4, 4}},
+			{"whole", func() { s.line(0, `{"a":"old","b":"new"}`, "secret put --replace "+name) }, []int{0, 0, 0, 0, 4, 4}},
+			{"same", func() { s.line(0, `{"a":"theirs","b":"new"}`, "secret put --replace "+name) }, []int{0, 0, 3, 3, 4, 4}},
 			{"built-in", func() { s.line(0, "", "secret rotate "+name+" --field b") }, []int{0, 0, 0, 0, 0, 0}},
 			{"slow-rotation", beginRotation, []int{3, 4, 4, 4, 4, 4}},
 		} {
@@ -187,7 +187,7 @@ func TestSecretHistoryMarksADraftThatLostARace(t *testing.T) {
 		s.line(0, "1", "secret put db --field a"+s.beforeCall(swapCall, func() { s.line(0, `{"b":"2"}`, "secret put db") }))
 		s.line(0, "", "secret rollback db")
 		s.line(0, "2", "secret put db --field a")
-		s.line(0, "x", "secret put db")
+		s.line(0, "x", "secret put db --replace")
 		s.line(0, "y", "secret put db")
 		s.line(0, "", "secret history db", `^VERSION.*\n.*CURRENT .*\n.*PREVIOUS .*\n(.* -  .*\n){3}.*draft.*\n.* -  .*\n$`)
 		s.line(0, "", "secret history db --json", `"abandoned": true`)
@@ -209,23 +209,12 @@ func TestSecretPutAtTheLimitOfVersions(t *testing.T) {
 	})
 }
 
-func TestSecretPutWarnsOfWhatItRemoves(t *testing.T) {
+func TestSecretPutWarnsOfASimultaneousChange(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
-		const value = `{"A":"1","B":"2","C":"3"}` + "\n"
-		s.line(0, value, "secret put db", storedSilently)
-		s.followSecretHint(s.line(0, "A=2", "secret put db --env-file -", `removed the fields "B", "C"\.`), "To undo it:")
-		s.followSecretHint(s.line(0, `{"A":`, "secret put db", `not a valid JSON object.*"A", "B", "C"`), "To undo it:")
-		s.wantSecret("db", value)
+		s.line(0, `{"A":"1"}`, "secret put db", storedSilently)
 		racing := s.beforeCall(2, func() { s.line(0, "4", "secret put db --field D") })
-		got := s.line(0, "A=1\nB=2\nC=3", "secret put db --env-file -"+racing, "same moment", `removed the fields "D"\.`)
+		got := s.line(0, "A=1\nB=2", "secret put db --env-file -"+racing, "same moment", `Removed fields: "D"`)
 		s.followSecretHint(got, "To compare them:", "D +removed")
-		s.asUserDenied(`["secretsmanager:GetSecretValue"]`, func() { s.line(0, "x", "secret put db", storedSilently) })
-		s.asUserWith("writer", []string{"secretsmanager:PutSecretValue"}, func() { s.line(0, "y", "secret put db") })
-		s.line(0, "z\n", "secret put db", "final newline.*printf %s instead")
-		s.wantSecret("db", "z\n")
-		for _, value := range []string{"z", "two\nlines\n", "\xff\n"} {
-			s.line(0, value, "secret put db", storedSilently)
-		}
 	})
 }
 
@@ -233,16 +222,49 @@ func TestSecretDiff(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.line(0, `{"same":"é","type":1,"big":9007199254740992,"gone":null}`, "secret put a")
 		s.line(3, "", "secret diff a", "AWSPREVIOUS")
-		s.line(0, `{"type":"1", "big":9007199254740993,"same":"\u00e9","new":"hunter2"}`, "secret put a")
+		s.line(0, `{"type":"1", "big":9007199254740993,"same":"\u00e9","new":"hunter2"}`, "secret put a --replace")
 		s.line(0, "", "secret diff a", `^FIELD.*\nbig +changed\ntype +changed\ngone +removed\nnew +added\n$`)
 		s.line(0, "", "secret diff a --to AWSPREVIOUS", "the same")
 		s.line(0, `{"same":"é","own":"x"}`, "secret put b")
 		s.line(0, "", "secret diff a b", `^FIELD.*\n(\w+ +only in a\n){3}own +only in b\n$`)
-		s.line(0, "hunter2", "secret put b")
+		s.line(0, "hunter2", "secret put b --replace")
 		s.line(0, "", "secret diff a b", "^The values differ")
 		if got := s.line(0, "", "secret diff a b --json", `"equal": false`); strings.Contains(got.out, "hunter2") {
 			t.Errorf("the output has a value: %s", got.out)
 		}
+	})
+}
+
+func TestSecretVersionsAreNamedByAnyLabel(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.line(0, `{"A":"1"}`, "secret put db")
+		id, longLabel := "AWS"+strings.Repeat("1", 32), strings.Repeat("L", 40)
+		s.do("secretsmanager:PutSecretValue", appInput{
+			"SecretId": "db", "SecretString": `{"A":"2"}`, "ClientRequestToken": id, "VersionStages": []string{"PROPOSED", longLabel},
+		}, nil)
+		s.asUserWith("reader", []string{"secretsmanager:GetSecretValue"}, func() {
+			for _, version := range []string{"PROPOSED", longLabel, id} {
+				s.line(0, "", "secret get db --field A --version "+version, "^2$")
+				s.line(0, "", "secret diff db --from AWSCURRENT --to "+version, "A +changed")
+			}
+			for _, version := range []string{"TYPO", "1", strings.Repeat("2", 32)} {
+				s.line(3, "", "secret get db --version "+version, "kmsd secret history")
+			}
+		})
+	})
+}
+
+func TestSecretPutWarnsOfAFieldThatRunRefuses(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		const warning = `warning: kmsd run --secret will refuse this secret, because .*`
+		s.line(0, `{"TOKEN":"1"}`, "secret put db", storedSilently)
+		if got := s.runArguments(0, "2", "secret", "put", "db", "--field", "TOKEN "); !regexp.MustCompile(warning + `"TOKEN "`).MatchString(got.err) {
+			t.Errorf("got %+v", got)
+		}
+		s.line(1, "", "run --secret db -- true", `"TOKEN "`)
+		s.line(0, `{"TOKEN":"1","TOKEN ":"2","B":"3"}`, "secret put db", `^Stored .*\nAdded fields: "B"\n$`)
+		s.line(0, `{"TOKEN":"1","TOKEN ":"2","B":"3","DOCKER_HOST":"x"}`, "secret put db", warning+"--env DOCKER_HOST=secret:db#DOCKER_HOST")
+		s.line(0, `{"first name":"1","path":"/"}`, "secret put other", storedSilently)
 	})
 }
 

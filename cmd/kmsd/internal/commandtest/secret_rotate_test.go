@@ -51,7 +51,7 @@ func TestSecretRotateRefusesWhatCannotWork(t *testing.T) {
 			{"text", "--field password", "not a JSON object"},
 			{"text", "--function absent", `^kmsd: the rotation function .*:absent" is not registered.*\n.*rotation.functions`},
 		} {
-			s.line(0, c.value, "secret put db --key shop")
+			s.line(0, c.value, "secret put db --key shop --replace")
 			s.line(3, "", "secret rotate db --every 1d "+c.flags, c.says)
 		}
 		for _, flags := range []string{"--every=", "--every 30", "--every 0d", "--every 1h", "--field=", "--function=", "--off --every 1d", "--discard"} {

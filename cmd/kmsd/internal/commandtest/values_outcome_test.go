@@ -11,22 +11,43 @@ import (
 	"github.com/kmsd/kmsd/internal/test/sweep"
 )
 
-func TestParameterPutWarnsOfAChangedTypeOrKey(t *testing.T) {
+const parameterStoredSilently = `^Stored /p as version \d+\. It is .*\n$`
+
+func TestParameterPutLosesNoTypeOrKeyByOmission(t *testing.T) {
+	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
-		const quiet = `^Stored /p as version \d+\. It is a SecureString under \S+\n$`
-		s.line(0, "v", "parameter put /p --key shop", quiet, "alias/shop")
-		s.putParameter("/p", s.key) // the same key by another name
-		s.line(0, "v", "parameter put /p", quiet)
-		for flag, now := range map[string]string{"--type String": "a String without a key", "--key alias/aws/ssm": "a SecureString under alias/aws/ssm"} {
-			s.line(0, "v", "parameter put /p --key shop", quiet)
-			s.asUserDenied(`["kms:*"]`, func() { s.line(0, "v", "parameter put /p "+flag) })
-			s.line(0, "v", "parameter put /p", "It is "+now, "warning: .* from a SecureString under alias/shop to "+now+".* --key alias/shop")
+		s.line(0, "v", "parameter put /p", parameterStoredSilently)
+		s.line(0, "v", "parameter put /p --type String", parameterStoredSilently)
+		s.line(2, "new", "parameter put /p", "once a SecureString under alias/aws/ssm, and would now be a String", "--key alias/aws/ssm .* --type String")
+		s.line(0, "v", "parameter put /p --type SecureString", parameterStoredSilently)
+		s.line(0, "v", "parameter put /p", parameterStoredSilently)
+
+		var managed struct{ KeyMetadata struct{ Arn string } }
+		s.do("kms:DescribeKey", appInput{"KeyId": "alias/aws/ssm"}, &managed)
+		for _, flag := range []string{"--type String", "--key alias/aws/ssm", "--key " + managed.KeyMetadata.Arn} {
+			s.line(0, "v", "parameter put /p --key alias/shop", parameterStoredSilently)
+			for range 2 { // the second version hides the change from a comparison with the previous one
+				s.line(0, "theirs", "parameter put /p "+flag, parameterStoredSilently)
+				s.line(2, "new", "parameter put /p", "nothing was stored.* once a SecureString under alias/shop", "Pass --key alias/shop .* or "+flag+" if")
+				s.line(2, "new", "parameter put /p --type SecureString", "Pass --key alias/shop ")
+			}
+			s.line(0, "", "parameter get /p", "^theirs$")
 		}
+		s.asUserDenied(`["ssm:GetParameterHistory"]`, func() { s.line(0, "v", "parameter put /p", "Stored", "could not check") })
 		s.line(0, "v", "parameter put /p --key alias/shop --json", `"type": "SecureString"`, `"keyId": "alias/shop"`)
-		s.asUserDenied(`["ssm:GetParameterHistory"]`, func() {
-			s.line(0, "v", "parameter put /p", "could not check .* --key alias/shop")
-			s.line(0, "v", "parameter put /p --key alias/shop", quiet)
-		})
+		s.line(0, "v", "parameter put /p", parameterStoredSilently, "alias/shop")
+	})
+}
+
+func TestParameterPutAllowsAMoveBetweenOwnKeys(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.line(0, "v", "parameter put /p --key shop", parameterStoredSilently)
+		s.putParameter("/p", s.key) // the same key by another name
+		s.line(0, "v", "parameter put /p", parameterStoredSilently)
+		s.createdKey("next")
+		s.putParameter("/p", "alias/next")
+		s.line(0, "v", "parameter put /p", "Stored", "warning: .* to a SecureString under alias/next.* --key "+s.key)
+		s.asUserDenied(`["kms:DescribeKey"]`, func() { s.line(0, "v", "parameter put /p", parameterStoredSilently) })
 	})
 }
 

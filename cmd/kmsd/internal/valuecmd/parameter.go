@@ -79,7 +79,13 @@ func (c *parameterPut) Run(ctx context.Context, std *cli.Streams) error {
 	if !utf8.Valid(value) {
 		return cli.Usagef("a parameter must be UTF-8 text: store other data with kmsd secret put")
 	}
-	warnOfFinalSpace(std, value)
+	err = c.checkEnd(std, value, func() ([]byte, error) {
+		current, err := getParameter(ctx, client, c.Name)
+		return current.data, err
+	})
+	if err != nil {
+		return err
+	}
 	var out struct{ Version int }
 	in := c.request(value, listedParameter{Type: secureString})
 	err = client.Call(ctx, "ssm:PutParameter", in, &out)
@@ -90,7 +96,9 @@ func (c *parameterPut) Run(ctx context.Context, std *cli.Streams) error {
 			return fmt.Errorf("the parameter exists, and its key and type could not be read: %w", cmp.Or(failed, err))
 		}
 		in = c.request(value, existing[0])
-		c.warnOfChange(ctx, std, client, existing[0], protectionOf(in))
+		if err := c.checkProtection(ctx, std, client, existing[0], protectionOf(in)); err != nil {
+			return err
+		}
 		err = client.Call(ctx, "ssm:PutParameter", in, &out)
 	}
 	if err != nil {

@@ -3,11 +3,15 @@ package valuecmd
 import (
 	"cmp"
 	"context"
-	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
+
+const defaultParameterKey = "alias/aws/ssm"
 
 // protection is the type and key of a parameter's version. Whoever may overwrite the parameter can change
 // them, and so read the values that kmsd parameter put stores later.
@@ -21,7 +25,7 @@ func protectionOf(in input) (p protection) {
 	p.Type, _ = in["Type"].(string)
 	if p.Type == secureString {
 		key, _ := in["KeyId"].(string)
-		p.Key = cmp.Or(key, "alias/aws/ssm")
+		p.Key = cmp.Or(key, defaultParameterKey)
 	}
 	return p
 }
@@ -36,7 +40,7 @@ func (p protection) describe() string {
 // flag returns the flag that selects this protection.
 func (p protection) flag() string {
 	if p.Type == secureString {
-		return "--key " + p.Key
+		return "--key " + safetext.ShellWord(p.Key)
 	}
 	return "--type " + p.Type
 }
@@ -51,36 +55,82 @@ func (p protection) equals(ctx context.Context, client *kmsclient.Client, other 
 	return arn != "" && arn == otherARN
 }
 
-// warnOfChange warns if the previous write changed the protection, unless the flags choose the next one.
-func (c *parameterPut) warnOfChange(ctx context.Context, std *cli.Streams, client *kmsclient.Client, current listedParameter, next protection) {
-	chosen := c.Key != nil || (c.Type != nil && *c.Type != secureString)
-	if chosen || current.Version < 2 {
-		return
+// Protections in the order of their strength.
+const (
+	withoutKey = iota
+	underDefaultKey
+	underOwnKey
+)
+
+// strength recognizes the default key by its ID too, if the caller may describe it.
+func (p protection) strength(ctx context.Context, client *kmsclient.Client) int {
+	if p.Type != secureString {
+		return withoutKey
 	}
-	before, err := protectionBefore(ctx, client, current)
-	if err != nil {
-		std.PrintError(fmt.Errorf("warning: could not check whether the previous write changed the type or key, so pass %s if that is right: %w", next.flag(), err))
-		return
+	if p.Key == defaultParameterKey || strings.HasSuffix(p.Key, ":"+defaultParameterKey) {
+		return underDefaultKey
 	}
-	now := protection{current.Type, current.Key}
-	if before != next && !before.equals(ctx, client, now) {
-		std.PrintError(fmt.Errorf("warning: version %d changed %s from %s to %s. If that was not intended, others may read this value: store a new one with %s",
-			current.Version, current.Name, before.describe(), now.describe(), before.flag()))
+	var out struct{ KeyMetadata struct{ KeyManager string } }
+	err := client.Call(ctx, "kms:DescribeKey", input{"KeyId": p.Key}, &out)
+	if err == nil && out.KeyMetadata.KeyManager == "AWS" {
+		return underDefaultKey
 	}
+	return underOwnKey
 }
 
-// protectionBefore returns that of the version before the current one, or the current one's if there is none.
-func protectionBefore(ctx context.Context, client *kmsclient.Client, current listedParameter) (protection, error) {
-	before := protection{current.Type, current.Key}
-	for page, err := range kmsclient.Pages[struct{ Parameters []listedParameter }](ctx, client, "ssm:GetParameterHistory", input{"Name": current.Name}) {
+// checkProtection refuses a version that is less protected than an earlier one, unless the flags choose that. A move
+// between two customer managed keys is ordinary, and gets one warning.
+func (c *parameterPut) checkProtection(ctx context.Context, std *cli.Streams, client *kmsclient.Client, current listedParameter, next protection) error {
+	chosen := c.Key != nil || (c.Type != nil && *c.Type != secureString)
+	if chosen || current.Version < 2 {
+		return nil
+	}
+	earlier, err := protectionsBefore(ctx, client, current)
+	if err != nil {
+		warnf(std, "could not check whether an earlier write changed the type or key, so pass %s if that is right: %w", next.flag(), err)
+		return nil
+	}
+	if !slices.ContainsFunc(earlier, func(p protection) bool { return p != next }) {
+		return nil
+	}
+	strength := next.strength(ctx, client)
+	if strength == underOwnKey {
+		if before := earlier[0]; !before.equals(ctx, client, next) && before.strength(ctx, client) == underOwnKey {
+			warnf(std, "version %d changed %s from %s to %s. If that was not intended, others may read this value: store a new one with %s",
+				current.Version, current.Name, before.describe(), next.describe(), before.flag())
+		}
+		return nil
+	}
+	strongest := next
+	for _, p := range earlier {
+		if s := p.strength(ctx, client); s > strength {
+			strongest, strength = p, s
+		}
+		if strength == underOwnKey {
+			break
+		}
+	}
+	if strongest == next {
+		return nil
+	}
+	return cli.Usagef("nothing was stored, because %s was once %s, and would now be %s.\nPass %s to protect it as before, or %s if you mean that",
+		current.Name, strongest.describe(), next.describe(), strongest.flag(), next.flag())
+}
+
+// protectionsBefore returns the different protections of the versions before the current one, newest first.
+func protectionsBefore(ctx context.Context, client *kmsclient.Client, current listedParameter) (earlier []protection, err error) {
+	in := input{"Name": current.Name, "MaxResults": 50}
+	for page, err := range kmsclient.Pages[struct{ Parameters []listedParameter }](ctx, client, "ssm:GetParameterHistory", in) {
 		if err != nil {
-			return protection{}, err
+			return nil, err
 		}
 		for _, v := range page.Parameters {
 			if v.Version < current.Version {
-				before = protection{v.Type, v.Key}
+				p := protection{v.Type, v.Key}
+				earlier = append(slices.DeleteFunc(earlier, func(other protection) bool { return other == p }), p)
 			}
 		}
 	}
-	return before, nil
+	slices.Reverse(earlier)
+	return earlier, nil
 }

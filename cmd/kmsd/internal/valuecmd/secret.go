@@ -9,11 +9,12 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/text/lazyre"
 )
 
 // Secret is "kmsd secret".
 type Secret struct {
-	Put      secretPut      `cmd:"" help:"Store a secret, a new version of it, or one of its fields. The value comes from standard input, a file or a hidden prompt. The current one is read first, if you may, so that a repeated command adds no version." example:"kmsd secret put shop/env --env-file shop.env --key shop"`
+	Put      secretPut      `cmd:"" help:"Store a secret, a new version of it, or one of its fields. The value comes from standard input, a file or a hidden prompt. The last versions are read first, if you may, so that a repeated command adds no version and an outdated file undoes no change." example:"kmsd secret put shop/env --env-file shop.env --key shop"`
 	Get      secretGet      `cmd:"" help:"Print a secret's value, or one of its fields." example:"kmsd secret get shop/env --field DB_PASSWORD"`
 	List     secretList     `cmd:"" help:"List secrets, without their values." example:"kmsd secret list shop/"`
 	History  secretHistory  `cmd:"" help:"List a secret's versions, newest first." example:"kmsd secret history shop/env"`
@@ -47,35 +48,46 @@ func (r secretResponse) stored() stored {
 	return stored{Name: r.Name, ARN: r.ARN, Version: r.VersionId, data: append(r.SecretBinary, r.SecretString...), binary: r.SecretBinary != nil}
 }
 
-// getSecret returns the current version if version is nil.
-func getSecret(ctx context.Context, client *kmsclient.Client, name string, version *string) (stored, error) {
-	in, out := input{"SecretId": name}, secretResponse{}
-	if version != nil && strings.HasPrefix(*version, "AWS") {
-		in["VersionStage"] = version
-	} else if version != nil {
-		in["VersionId"] = version
+// versionID matches every ID of a version, and the labels that are as long.
+var versionID = lazyre.New(`(?s)^.{32,64}$`)
+
+// getSecret returns the version with an ID or a label, or the current one if version is nil.
+func getSecret(ctx context.Context, client *kmsclient.Client, name string, version *string) (v stored, err error) {
+	mayBeID := version != nil && versionID.MatchString(*version)
+	if mayBeID {
+		v, err = getVersion(ctx, client, name, *version)
 	}
-	err := client.Call(ctx, "secretsmanager:GetSecretValue", in, &out)
+	if !mayBeID || kmsclient.Code(err) == secretNotFound {
+		in := input{"SecretId": name}
+		if version != nil {
+			in["VersionStage"] = version
+		}
+		v, err = getSecretValue(ctx, client, in)
+	}
 	if version != nil && kmsclient.Code(err) == secretNotFound {
 		err = fmt.Errorf("%w\nTo see its versions: kmsd secret history NAME", err)
 	}
 	if err != nil {
 		return stored{}, fmt.Errorf("reading the secret %q: %w", name, err)
 	}
-	return out.stored(), nil
+	return v, nil
 }
 
-// getVersion reads a version by its ID, even one that getSecret would take for a label.
+// getVersion reads a version by its ID.
 func getVersion(ctx context.Context, client *kmsclient.Client, name, id string) (stored, error) {
+	return getSecretValue(ctx, client, input{"SecretId": name, "VersionId": id})
+}
+
+func getSecretValue(ctx context.Context, client *kmsclient.Client, in input) (stored, error) {
 	var out secretResponse
-	err := client.Call(ctx, "secretsmanager:GetSecretValue", input{"SecretId": name, "VersionId": id}, &out)
+	err := client.Call(ctx, "secretsmanager:GetSecretValue", in, &out)
 	return out.stored(), err
 }
 
 type secretGet struct {
 	Field   *string `placeholder:"NAME" help:"Print only this field of a JSON object."`
 	Env     bool    `help:"Print the fields as a .env file for kmsd secret put --env-file. Do not give it to docker run or kubectl, which keep the quotes as part of the values."`
-	Version *string `placeholder:"ID" help:"A version from kmsd secret history, or AWSPREVIOUS. Default: the current one."`
+	Version *string `placeholder:"ID" help:"A version or label from kmsd secret history, such as AWSPREVIOUS. Default: the current one."`
 	oneSecret
 }
 

@@ -32,45 +32,38 @@ func findReplaced(ctx context.Context, std *cli.Streams, client *kmsclient.Clien
 	return replaced
 }
 
-// reportPut says what a whole put has done to the fields, because an old file undoes what others have stored since.
-// secret is the description after the put, or nil.
+// reportPut says what a whole put has done to the fields. secret is the description after the put, or nil.
 func reportPut(std *cli.Streams, replaced, written stored, secret *secretMetadata) {
 	if len(replaced.data) == 0 { // there was no version, or it is unreadable
 		return
 	}
 	d := compareSecrets(replaced, written)
 	if typedFields(replaced) != nil {
-		printFields(std, "Changed", quoteNames(d.Changed))
-		printFields(std, "Added", quoteFields(written, d.Added))
+		d.print(std)
 	}
 	warnOfRotation(std, secret, d)
-	if len(d.Removed) == 0 {
-		return
-	}
-	cause := "this"
-	if !isObject(written) {
-		cause = "the new value is not a valid JSON object, so this"
-	}
-	warnf(std, "%s removed the fields %s. --field changes one field and keeps the others.\nTo undo it: %s",
-		cause, quoteFields(replaced, d.Removed), d.undoCommand())
 }
 
-// rollbackReadLimit keeps an outage of the replaced version's key, which may be the reason for a rollback, from delaying its result.
-const rollbackReadLimit = 5 * time.Second
+// optionalReadLimit keeps an outage of an earlier version's key, which may be the reason for a write, from delaying it.
+const optionalReadLimit = 5 * time.Second
 
-// reportRollback is like reportPut, but reads the replaced version. A rollback is expected to remove the fields that were added later.
+// reportRollback is like reportPut, but reads the replaced version.
 func reportRollback(ctx context.Context, std *cli.Streams, client *kmsclient.Client, replacedID string, restored stored, secret *secretMetadata) {
-	ctx, cancel := context.WithTimeout(ctx, rollbackReadLimit)
+	ctx, cancel := context.WithTimeout(ctx, optionalReadLimit)
 	defer cancel()
 	replaced, err := getVersion(ctx, client, restored.ARN, replacedID)
 	if err != nil {
 		return
 	}
 	d := compareSecrets(replaced, restored)
-	printFields(std, "Changed", quoteNames(d.Changed))
-	printFields(std, "Added", quoteFields(restored, d.Added))
-	printFields(std, "Removed", quoteFields(replaced, d.Removed))
+	d.print(std)
 	warnOfRotation(std, secret, d)
+}
+
+func (d difference) print(std *cli.Streams) {
+	printFields(std, "Changed", quoteNames(d.Changed))
+	printFields(std, "Added", quoteFields(d.To, d.Added))
+	printFields(std, "Removed", quoteFields(d.From, d.Removed))
 }
 
 func printFields(std *cli.Streams, verb, quoted string) {

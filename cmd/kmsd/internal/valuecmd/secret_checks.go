@@ -1,12 +1,9 @@
 package valuecmd
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
@@ -53,25 +50,21 @@ func warnf(std *cli.Streams, format string, args ...any) {
 	std.PrintError(fmt.Errorf("warning: "+format, args...))
 }
 
-// warnOfFinalSpace warns of a password that was stored with echo, or pasted with a space. After a JSON object,
-// white space is harmless.
-func warnOfFinalSpace(std *cli.Streams, value []byte) {
-	visible := bytes.TrimRightFunc(value, func(r rune) bool { return unicode.In(r, unicode.White_Space, unicode.Cf) })
-	end := value[len(visible):]
-	oneLine := utf8.Valid(value) && !bytes.Contains(visible, []byte("\n"))
-	switch {
-	case len(end) == 0 || !oneLine || isObject(stored{data: value}):
-	case isEmpty(end):
-		warnf(std, "the value is one line with a final newline, which programs will read as part of it. "+
-			"If that is not intended, store it again %s", safetext.ForShell("with printf %s instead of echo", "at the prompt, because PowerShell adds one to pipes and files"))
-	default:
-		warnf(std, "the value ends with white space, which programs will read as part of it. If that is not intended, store it again without the space")
+// warnIfRunRefuses warns of a field with which a service would not start again. Other programs accept any field.
+func (c *secretPut) warnIfRunRefuses(std *cli.Streams, field, value string) {
+	v := variable{name: field, value: value, source: "secret:" + c.Name}
+	if err := v.check(systemRules); err != nil {
+		warnf(std, "kmsd run --secret will refuse this secret, because %w", err)
 	}
 }
 
-func (c *secretPut) warnIfReserved(std *cli.Streams, field, value string) {
-	if systemRules.isReserved(field, value) {
-		v := variable{name: field, source: "secret:" + c.Name}
-		warnf(std, "%.64s can take over a program, so kmsd run --secret will need --env %s", field, v.binding())
+// warnOfAddedFields is warnIfRunRefuses for a whole JSON object. A new one is often not meant for kmsd run.
+func (c *secretPut) warnOfAddedFields(std *cli.Streams, current, next stored) {
+	if c.EnvFile != nil || typedFields(current) == nil {
+		return
+	}
+	fields := fieldTexts(next)
+	for _, name := range compareSecrets(current, next).Added {
+		c.warnIfRunRefuses(std, name, fields[name])
 	}
 }

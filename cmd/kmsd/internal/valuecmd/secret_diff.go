@@ -16,8 +16,8 @@ import (
 type secretDiff struct {
 	oneSecret
 	Other *string `arg:"" optional:"" help:"The secret to compare it with. Default: the same one."`
-	From  *string `placeholder:"ID" help:"The version of the first secret. Default: AWSPREVIOUS, or the current one if there are two secrets."`
-	To    *string `placeholder:"ID" help:"The version to compare it with. Default: the current one."`
+	From  *string `placeholder:"ID" help:"The version or label of the first secret. Default: AWSPREVIOUS, or the current one if there are two secrets."`
+	To    *string `placeholder:"ID" help:"The version or label to compare it with. Default: the current one."`
 }
 
 // Run succeeds whether or not the values differ.

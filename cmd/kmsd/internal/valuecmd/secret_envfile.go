@@ -14,7 +14,7 @@ import (
 // envFileFlags say how "secret put" reads its --env-file.
 type envFileFlags struct {
 	Expand   bool `xor:"expand" help:"Replace each reference in the .env file with the value from a line above, as Docker Compose does. The environment is never read."`
-	NoExpand bool `xor:"expand" help:"Store the references in the .env file as text, without a warning."`
+	NoExpand bool `xor:"expand" help:"Store the references in the .env file as text."`
 }
 
 // readEnvFile returns the variables of --env-file as a JSON object.
@@ -32,15 +32,19 @@ func (c *secretPut) readEnvFile(ctx context.Context, std *cli.Streams) ([]byte, 
 	if len(value) > maxSecret {
 		return nil, cli.Usagef("%s has %d bytes as JSON, and a secret holds %d: split it", path, len(value), maxSecret)
 	}
-	if len(file.References) > 0 && !c.NoExpand {
-		std.PrintError(fmt.Errorf("warning: %s: %s: references such as ${NAME} are stored as text, and so is $$\n"+
-			"Pass --expand to read them as Docker Compose does, or --no-expand to keep them", path, file.References))
+	const choice = "Pass --expand to read them as Docker Compose does, or --no-expand to keep them"
+	switch {
+	case c.NoExpand:
+	case len(file.OwnReferences) > 0:
+		return nil, cli.Usagef("%s: %s: nothing was stored, because references such as ${NAME} name variables of this file.\n%s", path, file.OwnReferences, choice)
+	case len(file.References) > 0:
+		warnf(std, "%s: %s: references such as ${NAME} are stored as text, and so is $$\n%s", path, file.References, choice)
 	}
 	for _, warning := range file.Warnings {
 		std.PrintError(fmt.Errorf("warning: %s: %s", path, warning))
 	}
 	for _, name := range slices.Sorted(maps.Keys(file.Values)) {
-		c.warnIfReserved(std, name, file.Values[name])
+		c.warnIfRunRefuses(std, name, file.Values[name])
 	}
 	return value, nil
 }

@@ -35,14 +35,14 @@ func (c *secretPut) putFields(ctx context.Context, std *cli.Streams, client *kms
 	}
 	edit := fieldEdit{remove: c.RemoveField}
 	if len(c.Field) > 0 {
-		value, err := c.fieldValue(ctx, std)
+		value, err := c.fieldValue(ctx, std, client)
 		if err != nil {
 			return err
 		}
 		edit.name = c.Field[0]
 		edit.value = value
+		c.warnIfRunRefuses(std, edit.name, edit.value)
 	}
-	c.warnIfReserved(std, edit.name, edit.value)
 	if c.New {
 		value, err := edit.apply(stored{})
 		if err != nil {
@@ -81,7 +81,7 @@ func (c *secretPut) checkFieldFlags() error {
 	return nil
 }
 
-func (c *secretPut) fieldValue(ctx context.Context, std *cli.Streams) (string, error) {
+func (c *secretPut) fieldValue(ctx context.Context, std *cli.Streams, client *kmsclient.Client) (string, error) {
 	if c.Generate {
 		return (rand.Text() + rand.Text())[:passwordLength], nil // 160 bits
 	}
@@ -93,8 +93,10 @@ func (c *secretPut) fieldValue(ctx context.Context, std *cli.Streams) (string, e
 		return "", cli.Usagef("a field holds UTF-8 text, and this value is binary or in another encoding, such as UTF-16: convert it, or use base64")
 	}
 	text := textfile.Decode(data)
-	warnOfFinalSpace(std, []byte(text))
-	return text, nil
+	return text, c.checkEnd(std, []byte(text), func() ([]byte, error) {
+		current, err := getSecret(ctx, client, c.Name, nil)
+		return []byte(fieldTexts(current)[c.Field[0]]), err
+	})
 }
 
 // apply returns the value after the edit. A secret without a version has no fields.

@@ -19,7 +19,8 @@ const (
 )
 
 type secretPut struct {
-	New     bool    `help:"Only create the secret. If it exists, change nothing and fail."`
+	New     bool    `xor:"exists" help:"Only create the secret. If it exists, change nothing and fail."`
+	Replace bool    `xor:"exists" help:"Store a whole value even if that removes a field, or returns a field or a plain value to one of the last ten versions."`
 	EnvFile *string `xor:"source" placeholder:"FILE" help:"Store the variables of a .env file as a JSON object, for kmsd run. They replace all earlier fields."`
 	envFileFlags
 	valueSource
@@ -29,7 +30,7 @@ type secretPut struct {
 	binary bool
 }
 
-// Run adds no version for an unchanged value, so that a repeated command keeps the version to roll back to.
+// Run stores a whole value, or changes fields.
 func (c *secretPut) Run(ctx context.Context, std *cli.Streams) error {
 	if c.EnvFile == nil && (c.Expand || c.NoExpand) {
 		return cli.Usagef("--expand and --no-expand need --env-file")
@@ -48,18 +49,32 @@ func (c *secretPut) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	warnOfFinalSpace(std, value)
 	if c.New {
+		if err := c.checkEnd(std, value, func() ([]byte, error) { return nil, nil }); err != nil {
+			return err
+		}
 		return c.putNew(ctx, std, client, value)
 	}
+	return c.putWhole(ctx, std, client, value)
+}
+
+// putWhole adds no version for an unchanged value, so that a repeated command keeps the version to roll back to.
+func (c *secretPut) putWhole(ctx context.Context, std *cli.Streams, client *kmsclient.Client, value []byte) error {
 	current, err := getSecret(ctx, client, c.Name, nil)
 	if err != nil && kmsclient.Code(err) == "" { // a writer need not be allowed to read
+		return err
+	}
+	if err := c.checkEnd(std, value, func() ([]byte, error) { return current.data, nil }); err != nil {
 		return err
 	}
 	unchanged := bytes.Equal(current.data, value)
 	if unchanged && c.hasKey(ctx, client, current) {
 		return c.keepVersion(ctx, std, client, current)
 	}
+	if err := c.confirmUndoing(ctx, std, client, current, value); err != nil {
+		return err
+	}
+	c.warnOfAddedFields(std, current, stored{data: value})
 	c.binary = unchanged && current.binary
 	seemsNew := kmsclient.Code(err) == secretNotFound
 	unreadable := err != nil && !seemsNew

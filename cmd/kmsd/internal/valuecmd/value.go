@@ -30,8 +30,9 @@ type common struct {
 
 // valueSource is embedded by the commands that store a value.
 type valueSource struct {
-	File *string `xor:"source" placeholder:"FILE" help:"Read the value from this file. Default: standard input, or a hidden prompt on a terminal."`
-	Key  *string `placeholder:"KEY" help:"The KMS key to encrypt it under. Default: its current key, or at first the account's default key."`
+	File        *string `xor:"source" placeholder:"FILE" help:"Read the value from this file, byte for byte. - is standard input. Default: standard input, or a hidden prompt on a terminal."`
+	TrimNewline bool    `help:"Drop the value's final newline. One piped line that ends in a newline needs this, or --file - to keep it."`
+	Key         *string `placeholder:"KEY" help:"The KMS key to encrypt it under. Default: its current key, or at first the account's default key."`
 }
 
 // Validate refuses an empty --key, which usually comes from a shell variable that is not set.
@@ -55,6 +56,9 @@ func (s *valueSource) read(ctx context.Context, std *cli.Streams, limit int) (va
 		if value, err = std.ReadFile(ctx, "-", limit); isEmpty(value) {
 			value = nil
 		}
+	}
+	if s.TrimNewline {
+		value, _ = cutNewline(value)
 	}
 	if err == nil && len(value) == 0 {
 		err = cli.Usagef("the value is empty: pipe it in, pass --file, or run the command on a terminal")

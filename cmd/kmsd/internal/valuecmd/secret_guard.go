@@ -1,0 +1,155 @@
+package valuecmd
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/client/kmsclient"
+)
+
+// comparedVersions is how many versions a whole put reads at most, including the current one.
+const comparedVersions = 10
+
+// confirmUndoing stops a whole put that would undo a change, as an outdated file does, unless the user means it.
+func (c *secretPut) confirmUndoing(ctx context.Context, std *cli.Streams, client *kmsclient.Client, current stored, value []byte) error {
+	if c.Replace || current.Version == "" {
+		return nil
+	}
+	undone := describeUndoing(ctx, client, current, stored{data: value})
+	if undone == "" {
+		return nil
+	}
+	if !std.Attended() {
+		advice := "If you mean that, pass --replace"
+		if typedFields(current) != nil {
+			advice += ". To change one field and keep the others, use --field"
+		}
+		return cli.Usagef("nothing was stored, because this would %s.\n%s", undone, advice)
+	}
+	answer, err := std.Prompt(ctx, fmt.Sprintf("This would %s.\nContinue? Type yes: ", undone))
+	if err != nil {
+		return err
+	}
+	if answer != "yes" {
+		return cli.Usagef("not confirmed, nothing was stored: answer yes, or pass --replace")
+	}
+	now, err := getSecret(ctx, client, current.ARN, nil)
+	if err == nil && now.Version != current.Version {
+		return refusedf("somebody else changed the secret while the question was open, so nothing was stored.\nSee: %s", secretCommand("diff", c.Name))
+	}
+	return nil
+}
+
+// describeUndoing says which fields a value would remove, or return to an earlier value. It returns "" if there are none.
+func describeUndoing(ctx context.Context, client *kmsclient.Client, current, next stored) string {
+	before := fieldTexts(current)
+	after := fieldTexts(next)
+	var removed, changed []string
+	for _, name := range slices.Sorted(maps.Keys(before)) {
+		value, kept := after[name]
+		if !kept {
+			removed = append(removed, name)
+		} else if value != before[name] {
+			changed = append(changed, name)
+		}
+	}
+	returned := findReturned(ctx, client, current, after, changed)
+	switch {
+	case slices.Contains(returned, plainField):
+		return "return the secret to an earlier value"
+	case slices.Contains(removed, plainField):
+		return "replace a plain value with a JSON object"
+	case len(removed) > 0 && !isObject(next):
+		return "remove " + theFields(current, removed) + ", as the new value is not a valid JSON object"
+	}
+	var parts []string
+	if len(removed) > 0 {
+		parts = append(parts, "remove "+theFields(current, removed))
+	}
+	if len(returned) > 0 {
+		parts = append(parts, "return "+theFields(current, returned)+" to an earlier value")
+	}
+	return strings.Join(parts, ", and ")
+}
+
+func theFields(v stored, names []string) string {
+	if len(names) == 1 {
+		return "the field " + quoteFields(v, names)
+	}
+	return "the fields " + quoteFields(v, names)
+}
+
+// plainField names the only field of a value that is not a JSON object. It is not UTF-8, so no real field has it.
+const plainField = "\xff"
+
+// fieldTexts returns the fields without their types, because a .env file turns numbers and Booleans into text.
+func fieldTexts(v stored) map[string]string {
+	fields := typedFields(v)
+	if fields == nil {
+		return map[string]string{plainField: string(v.data)}
+	}
+	texts := map[string]string{}
+	for name, value := range fields {
+		text, isText := value.(string)
+		if !isText {
+			encoded, _ := json.Marshal(value) // it was decoded from JSON
+			text = string(encoded)
+		}
+		texts[name] = text
+	}
+	return texts
+}
+
+// findReturned returns those of the changed fields that have had their next value before.
+func findReturned(ctx context.Context, client *kmsclient.Client, current stored, next map[string]string, changed []string) (returned []string) {
+	if len(changed) == 0 {
+		return nil
+	}
+	earlier := readEarlierVersions(ctx, client, current)
+	for _, name := range changed {
+		hadValue := func(fields map[string]string) bool {
+			value, existed := fields[name]
+			return existed && value == next[name]
+		}
+		if slices.ContainsFunc(earlier, hadValue) {
+			returned = append(returned, name)
+		}
+	}
+	return returned
+}
+
+// readEarlierVersions returns the fields of the last versions. One that cannot be read in time has none.
+func readEarlierVersions(ctx context.Context, client *kmsclient.Client, current stored) []map[string]string {
+	ctx, cancel := context.WithTimeout(ctx, optionalReadLimit)
+	defer cancel()
+	names := []string{labelPrevious} // for a writer who may not list versions
+	if versions, err := versionsOf(ctx, client, current.ARN); err == nil {
+		names = earlierVersions(versions, current.Version)
+	}
+	earlier, _ := kmsclient.ReadEach(comparedVersions, names, func(name string) (map[string]string, error) {
+		version, err := getSecret(ctx, client, current.ARN, &name)
+		if err != nil {
+			return nil, nil
+		}
+		return fieldTexts(version), nil
+	})
+	return earlier
+}
+
+// earlierVersions returns the IDs of the versions to compare. A newer one than the current version counts if it was
+// rolled back, but not if it waits under a label such as AWSPENDING.
+func earlierVersions(versions []secretVersion, current string) (ids []string) {
+	currentAge := versionAge(versions, current)
+	for age, v := range versions {
+		waits := age < currentAge && len(v.Labels) > 0 && !slices.Contains(v.Labels, labelPrevious)
+		if v.ID != current && !waits && len(ids) < comparedVersions-1 {
+			ids = append(ids, v.ID)
+		}
+	}
+	return ids
+}
