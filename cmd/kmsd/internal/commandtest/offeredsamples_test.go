@@ -13,7 +13,7 @@ import (
 var samples = [][2]string{
 	{"key create", "a"}, {"key import", "b @/material"}, {"key rotate", "a --every 90d"}, {"key public", "signer"}, {"key alias", "b c"},
 	{"key update", "a --tag k=v"}, {"key policy", "a"}, {"key alias", "a c --move --yes"},
-	{"secret put", "s --key a --file @/material"}, {"secret put", "s --file @/policy"}, {"secret get", "s"}, {"secret list"},
+	{"secret put", "s --key a --file @/material"}, {"secret put", "s --file @/policy --replace"}, {"secret get", "s"}, {"secret list"},
 	{"secret history", "s"}, {"secret rollback", "s"}, {"secret delete", "s --yes"}, {"secret undelete", "s"},
 	{"secret put", "f --field a --generate"},
 	{"secret rotate", "f --field a --every 1d"}, {"secret diff", "f"}, {"secret diff", "f s --to AWSPREVIOUS"}, {"secret list"},
