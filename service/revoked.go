@@ -55,6 +55,17 @@ func (t Token) formerHolder(view *fsm.View) kms.Principal {
 	return kms.Principal{Type: t.Type, Account: t.Account, AccessKeyID: t.AccessKeyID, UniqueID: t.Subject + ":" + t.Name, Person: t.person()}
 }
 
+// formerKeyOwner names the owner of the deleted access key that requested a session, for its audit records.
+func (t *Token) formerKeyOwner(view *fsm.View) kms.Principal {
+	if root := kms.RootPrincipal(t.Account, ""); root.UniqueID == t.Subject {
+		return root
+	}
+	if user, ok := view.Identity(t.Subject); ok {
+		return kms.Principal{UniqueID: user.ID, ARN: user.ARN()}
+	}
+	return kms.Principal{}
+}
+
 // refuseRevoked refuses a correctly signed call with a revoked credential, counts it, and records it at a limited rate.
 // The response is that to an unknown access key, even if the record cannot be written.
 func (x *Session) refuseRevoked(ctx context.Context, c *Call) error {

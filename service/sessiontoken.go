@@ -163,7 +163,10 @@ func (t *Token) holder(view *fsm.View) (kms.Principal, bool) {
 		p.Session.StandsFor = t.By
 	}
 	if t.By != "" {
-		_, by, ok := accessKeyOwner(view, t.By)
+		key, by, ok := accessKeyOwner(view, t.By)
+		if key == nil {
+			by = t.formerKeyOwner(view)
+		}
 		ok = ok && by.UniqueID == t.Subject
 		if t.Type == kms.PrincipalFederated {
 			p.UniqueID, p.ARN = t.Account+":"+t.Name, kms.FederatedARN(t.Account, t.Name)

@@ -64,3 +64,17 @@ func TestRevokedTokensOfAnEarlierTermAreNotRecorded(t *testing.T) {
 		t.Errorf("active is %t, and verifiable is %t", active, verifiable)
 	}
 }
+
+func TestSessionOfADeletedAccessKeyKeepsItsCaller(t *testing.T) {
+	t.Parallel()
+	s := withPeople(t).Solo
+	bob, _ := s.NewUser(t, testkit.Account, "bob")
+	session := mustSTS(t, s, bob, "GetSessionToken")
+	must(t, s, testkit.Root, "DeleteAccessKey", "UserName", "bob", "AccessKeyId", bob.AccessKey)
+	if a := s.Raw(t, session, "kms", "ListKeys", "{}"); a.Refusal == nil || a.Refusal.Code != kms.CodeUnrecognizedClient {
+		t.Fatalf("got %+v", a)
+	}
+	if records := wantSearch(t, s, testkit.Root, `"user":"bob","refused":true`, "ListKeys"); !strings.Contains(records, ":user/bob") {
+		t.Errorf("the record names no caller: %s", records)
+	}
+}
