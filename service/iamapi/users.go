@@ -41,6 +41,9 @@ func userOps() []*service.Row {
 			Traits: service.Traits{Once: true}, On: on(fsm.KindUser, func(in *wire.DeleteUserRequest) string { return in.UserName }),
 			Params: named("userName", func(in *wire.DeleteUserRequest) string { return in.UserName }),
 			Write: func(_ context.Context, r *service.Request, in *wire.DeleteUserRequest) (fsm.Args, *service.None, error) {
+				if user, err := find(r, fsm.KindUser, in.UserName); err == nil {
+					r.Record.Additional.String("userId", user.ID) // the name can be used again
+				}
 				return remove(r, fsm.KindUser, in.UserName)
 			},
 		}),

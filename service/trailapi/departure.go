@@ -89,6 +89,9 @@ func (a api) departureReport(ctx context.Context, r *service.Request, in *admin.
 		return nil, errMarker
 	}
 	d.out.Addresses = []admin.AddressUsed{}
+	if in.Marker == nil {
+		d.out.Ended = d.accessEnded(ctx)
+	}
 	done, err := reportParts[d.at.Part](d, ctx)
 	if err != nil {
 		return nil, fmt.Errorf("%w: searching for events: %w", kms.ErrUnavailable, err)

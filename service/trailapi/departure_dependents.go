@@ -53,11 +53,12 @@ func (d *departure) dependents(ctx context.Context) (done bool, err error) {
 	began := time.Now()
 	examined := 0
 	var size service.Budget
-	for position, found := range newExaminer(d).resources {
+	x := newExaminer(d)
+	for position, found := range x.resources {
 		d.r.View.ForgetReads()
 		fits := true
 		for _, effect := range found.effects {
-			dependent := admin.PersonDependent{ARN: found.arn, Effect: effect}
+			dependent := admin.PersonDependent{ARN: found.arn, Alias: x.aliasOf(found.arn), Effect: effect}
 			fits = size.Take(dependent)
 			d.out.Dependents = append(d.out.Dependents, dependent)
 		}

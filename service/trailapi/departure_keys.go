@@ -3,6 +3,7 @@ package trailapi
 import (
 	"context"
 	"path"
+	"strings"
 	"time"
 
 	"github.com/kmsd/kmsd/internal/handlers/inventory"
@@ -52,12 +53,14 @@ func (d *departure) withAliases(keys []admin.KeyUsed) []admin.KeyUsed {
 	return keys
 }
 
-// aliasFinder returns a function that returns a key's first alias, or "" if the caller may list none.
+// aliasFinder returns a function that returns a key's first alias, or "" if the caller may list none or the ARN
+// is not a key's.
 func (d *departure) aliasFinder() func(keyARN string) string {
 	mayList := d.r.Permission("kms", "ListAliases").ByRegion()
 	return func(keyARN string) string {
 		arn, _ := kms.ParseARN(keyARN)
-		if arn.Account != d.r.Principal.Account || !mayList(arn.Region) {
+		isKey := arn.Service == "kms" && strings.HasPrefix(arn.Resource, "key/")
+		if !isKey || arn.Account != d.r.Principal.Account || !mayList(arn.Region) {
 			return ""
 		}
 		aliases, _ := d.r.View.ListKeyAliases(arn.Account, arn.Region, path.Base(arn.Resource), "", 1)

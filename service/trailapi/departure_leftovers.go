@@ -34,6 +34,7 @@ func (d *departure) leftovers(ctx context.Context) (done bool, err error) {
 	keyOwners := map[string]bool{}
 	olderRoles := map[string]bool{} // where untraceable chains of sessions could have begun
 	var rows service.Budget
+	aliasOf := d.aliasFinder()
 	operations := slices.AppendSeq(slices.Clone(signInOperations), maps.Keys(remedies))
 	next, err := d.scan(ctx, operations, &rows, func(e *trail.Event) {
 		c := parseCall(e)
@@ -48,6 +49,9 @@ func (d *departure) leftovers(ctx context.Context) (done bool, err error) {
 		}
 		if l.Time.After(found[key].Time) {
 			l.Remedy = d.remedy(c)
+			if len(c.Resources) > 0 && !c.has("aliasName") {
+				l.Alias = aliasOf(string(c.Resources[0].ARN))
+			}
 			if owner := d.deletedKeyOwner(c); owner != "" {
 				keyOwners[owner] = true
 			}

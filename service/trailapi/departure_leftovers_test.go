@@ -32,6 +32,7 @@ func TestReportListsTheCallsThatCanWidenAccess(t *testing.T) {
 		{"iam:UpdateAccessKey", "UserName=ann&AccessKeyId=$accessKey&Status=Active", "^ann, $accessKey$"},
 		{"iam:TagUser", "UserName=ann&Tags.member.1.Key=$lock&Tags.member.1.Value=", `^ann, tags kmsd:app-\*$`},
 		{"iam:TagUser", "UserName=ann&Tags.member.1.Key=$lock&Tags.member.1.Value=&Tags.member.2.Key=level&Tags.member.2.Value=9", "^ann, tags .* level$"},
+		{"iam:UntagUser", "UserName=ann&TagKeys.member.1=kmsd:app-lock-0f8fad5b-d9cb-469f-a165-70867728950e", `^ann, tags kmsd:app-\*$`},
 		{"iam:UntagUser", "UserName=ann&TagKeys.member.1=level", "^ann, tags level$"},
 		{"iam:UntagUser", "UserName=bob&TagKeys.member.1=level", "^bob, tags level$"},
 		{"iam:UpdateUser", "UserName=ann&NewUserName=eve&NewPath=/admins/", "^ann, eve, /admins/$"},

@@ -97,7 +97,7 @@ const (
 		"Give each role the Deny that kmsd user report prints. An operator's kmsd account revoke-sessions would end those of all accounts"
 	remedyHandOver = "They handed these applications to a team. Check each with kmsd app show. To take one back, run " +
 		"kmsd app update NAME --remove-team TEAM, and then kmsd app revoke NAME --env-file FILE"
-	remedyRoutineTags  = "kmsd's commands set these tags as they work, but so can a thief. Check any open rotation before you finish it"
+	remedyRoutineTags  = "kmsd's commands and the console set these tags as they work, but so can a thief. Check any open rotation before you finish it"
 	remedyDeletedValue = "These are deleted, with their policies and tags. Check any that exists again"
 	remedyShare        = "Their shares of these keys stay. Check each with kmsd key show, and end one with kmsd key unshare"
 	remedyOwnRotation  = "Check the rotation. If it uses the built-in function, it fails without them"

@@ -27,6 +27,8 @@ type GetDepartureReportRequest struct {
 // GetDepartureReportResponse is a page of the report. An item can appear on several pages, and a page may
 // be empty even if more follow.
 type GetDepartureReportResponse struct {
+	// Ended is when the user was deleted or the subject was blocked, if the caller can know. It is on the first page.
+	Ended time.Time `json:"ended,omitzero"`
 	// Values are the secrets and parameters that the person read or stored. See ValueRead.Merge.
 	Values []ValueRead `json:"values,omitempty"`
 	// Since is where the audit log begins. It is on the page that completes the Values.
@@ -79,12 +81,16 @@ type Leftover struct {
 	What      string    `json:"what"`
 	Remedy    string    `json:"remedy"`
 	EventID   string    `json:"eventId"`
+	// Alias is that of the key in What. It requires kms:ListAliases.
+	Alias string `json:"alias,omitempty"`
 }
 
 // A PersonDependent is a key, secret, parameter or role on which something stops working or stops applying
 // without a person.
 type PersonDependent struct {
 	ARN string `json:"arn"`
+	// Alias is that of a key. It requires kms:ListAliases.
+	Alias string `json:"alias,omitempty"`
 	// Effect says what changes, and what to do.
 	Effect string `json:"effect"`
 }

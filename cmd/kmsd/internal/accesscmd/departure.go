@@ -37,6 +37,8 @@ type departure struct {
 	session *session
 	who     []match // a user, or subjects of one issuer
 	teams   teamFilter
+	// ended has a time for each of who whose access is known to have ended.
+	ended []time.Time
 	// unseen is set if the subject has never signed in.
 	unseen bool
 }
@@ -176,6 +178,9 @@ func (d *departure) merge(pages []admin.GetDepartureReportResponse) {
 	for _, page := range pages {
 		d.Read.Add(&admin.ValuesRead{Values: page.Values, NotSearched: page.NotSearched})
 		d.Read.Since = cmp.Or(page.Since, d.Read.Since)
+		if !page.Ended.IsZero() {
+			d.ended = append(d.ended, page.Ended)
+		}
 		d.NotEnded = append(d.NotEnded, page.NotEnded...)
 		d.Dependents = append(d.Dependents, page.Dependents...)
 		d.NotChecked = append(d.NotChecked, page.NotChecked...)

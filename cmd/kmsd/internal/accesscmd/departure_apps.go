@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/apis/ownership"
@@ -19,14 +20,27 @@ type teamApp struct {
 	Name string `json:"name"`
 	Team string `json:"team"`
 
-	hasOneKey, hasNoKey bool
+	// Revoked is set if none of its access keys existed while they had access.
+	Revoked bool `json:"revoked,omitempty"`
+
+	keys []accessKey // nil if they are unknown
 }
 
 // asTeamApp describes an application for the advice on its access keys. If it cannot count them, the advice offers no
 // rotation.
 func (a *identity) asTeamApp(ctx context.Context, team string) teamApp {
 	keys, err := a.listKeys(ctx)
-	return teamApp{Name: a.name(), Team: team, hasOneKey: len(keys) == 1, hasNoKey: err == nil && len(keys) == 0}
+	return teamApp{Name: a.name(), Team: team, Revoked: err == nil && len(keys) == 0, keys: keys}
+}
+
+// markRevoked marks the applications whose access keys were all created after a person's access had ended.
+func markRevoked(all []teamApp, ended time.Time) {
+	mayBeKnown := func(k accessKey) bool { return !k.Created.After(ended) }
+	for i, app := range all {
+		if len(app.keys) > 0 && !slices.ContainsFunc(app.keys, mayBeKnown) {
+			all[i].Revoked = true
+		}
+	}
 }
 
 // revokeCommand returns the command that replaces all of an application's access keys, whichever it runs with.
@@ -60,7 +74,7 @@ func (s *session) revokeRows(known []teamApp) (rows table) {
 func (s *session) rotationAdvice(known []teamApp) []string {
 	var names []string
 	for _, app := range known {
-		if app.hasOneKey {
+		if len(app.keys) == 1 {
 			names = append(names, app.Name)
 		}
 	}
@@ -89,19 +103,19 @@ func (s *session) noteKnownKeys(known ...teamApp) {
 	}
 }
 
-const keylessTitle = "These applications have no access key. Check what any earlier key has set up:"
+const revokedTitle = "These applications have no access key that they can have seen. Check what any earlier key has set up:"
 
-// splitKeyless separates the applications that have no access key to revoke, and returns a row with the command that
-// reports on each: role sessions and grants outlive a deleted key. Only a terminal gets that distinction.
-func (s *session) splitKeyless(all []teamApp, onTerminal bool) (known []teamApp, keyless table) {
+// splitRevoked separates the applications that have no access key to revoke, and returns a row with the command that
+// reports on each: role sessions and grants outlive a deleted key.
+func (s *session) splitRevoked(all []teamApp) (known []teamApp, revoked table) {
 	for _, app := range all {
-		if app.hasNoKey && onTerminal {
-			keyless = append(keyless, []string{"  " + app.Name, "run by team " + app.Team, s.suggest("kmsd user report", app.Name, "")})
+		if app.Revoked {
+			revoked = append(revoked, []string{"  " + app.Name, "run by team " + app.Team, s.suggest("kmsd user report", app.Name, "")})
 		} else {
 			known = append(known, app)
 		}
 	}
-	return known, keyless
+	return known, revoked
 }
 
 // A teamFilter selects the teams whose applications are listed.
@@ -147,14 +161,14 @@ func (s *session) warnOfKnownKeys(ctx context.Context, who string, left teamFilt
 	if err != nil {
 		s.note("Warning: %s", unlistedApplications(err))
 	}
-	known, keyless := s.splitKeyless(found, s.std.ErrOnTerminal())
+	known, revoked := s.splitRevoked(found)
 	if len(known) > 0 {
 		s.note("Warning: %s may know the access keys of these applications, which still work.", who)
 		s.noteKnownKeys(known...)
 	}
-	if len(keyless) > 0 {
-		s.note("%s", keylessTitle)
-		_ = s.std.ErrTable(keyless...)
+	if len(revoked) > 0 {
+		s.note("%s", revokedTitle)
+		_ = s.std.ErrTable(revoked...)
 	}
 	return len(found) > 0
 }
@@ -167,6 +181,9 @@ func (d *departure) searchWithApplications(ctx context.Context) error {
 	listing.Go(func() { d.Applications, unlisted = d.session.applicationsOf(ctx, d.teams) })
 	err := d.search(ctx)
 	listing.Wait()
+	if len(d.ended) == len(d.who) {
+		markRevoked(d.Applications, slices.MaxFunc(d.ended, time.Time.Compare))
+	}
 	if unlisted != nil {
 		d.NotChecked = append(d.NotChecked, unlistedApplications(unlisted))
 	}
@@ -203,7 +220,7 @@ func (s *session) teamOfGroup(arn string) (name string, isTeam bool) {
 
 // printApplications prints what to do about the applications whose access keys the person may have seen.
 func (d *departure) printApplications(std *cli.Streams) (err error) {
-	known, keyless := d.session.splitKeyless(d.Applications, std.OnTerminal())
+	known, revoked := d.session.splitRevoked(d.Applications)
 	if len(known) > 0 {
 		const title = "As a team's member, they may have seen the access keys of these applications, which still work."
 		err = printGroups(std, title, map[string]table{revokeEach: d.session.revokeRows(known)})
@@ -211,8 +228,8 @@ func (d *departure) printApplications(std *cli.Streams) (err error) {
 	for _, line := range d.session.rotationAdvice(known) {
 		err = errors.Join(err, std.Printf("%s\n", line))
 	}
-	if len(keyless) > 0 {
-		err = errors.Join(err, std.Printf("\n%s\n", keylessTitle), std.Table(keyless...))
+	if len(revoked) > 0 {
+		err = errors.Join(err, std.Printf("\n%s\n", revokedTitle), std.Table(revoked...))
 	}
 	return err
 }

@@ -61,7 +61,7 @@ func (d *departure) printLeftovers(ctx context.Context) error {
 			l.What = strings.Replace(strings.TrimPrefix(l.What, "default, "), key, names[key], 1)
 		}
 		owner, _, _ := strings.Cut(l.What, ", ")
-		isOwner := func(app teamApp) bool { return app.Name == owner && !app.hasNoKey }
+		isOwner := func(app teamApp) bool { return app.Name == owner && !app.Revoked }
 		if l.Operation == "CreateAccessKey" && slices.ContainsFunc(d.Applications, isOwner) {
 			l.Remedy = "The commands for their teams' applications, below, end these access keys"
 		}

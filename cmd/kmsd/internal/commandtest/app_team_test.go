@@ -257,6 +257,41 @@ func TestLeaversAreReportedWithTheirTeamsApplications(t *testing.T) {
 	})
 }
 
+func TestReportDoesNotAskForARevocationThatWasDone(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.ownersOf("pay/")
+		s.all(0, "app "+createCheckout+" --team shop", "app rotate checkout")
+		var bob struct {
+			ID string `xml:"User>UserId"`
+		}
+		s.do("iam:GetUser", appInput{"UserName": "bob"}, &bob)
+		const revoke = "kmsd app revoke checkout"
+		wantAsked := func(want bool, people ...string) {
+			t.Helper()
+			for _, person := range people {
+				if got := s.kmsd(0, "user report "+person, "checkout"); strings.Contains(got.out, revoke) != want {
+					t.Errorf("%s: got %+v, want a revocation: %t", person, got, want)
+				}
+			}
+		}
+		s.kmsd(0, "user delete bob --yes", revoke)
+		s.app(0, "rotate checkout")
+		wantAsked(true, bob.ID) // the old access key still works
+		s.app(0, "revoke checkout --yes")
+		wantAsked(false, bob.ID)
+		s.app(0, "rotate checkout")
+		wantAsked(false, bob.ID)
+		s.kmsd(0, "user report --json "+bob.ID, `"revoked": true`)
+
+		wantAsked(true, "carol")
+		s.kmsd(0, "user block carol --yes", revoke)
+		s.all(0, "app revoke checkout --yes", "app rotate checkout")
+		wantAsked(false, bob.ID, "carol")
+		s.asUserDenied(`["kmsd:ListBlockedSubjects"]`, func() { wantAsked(true, "carol") })
+	})
+}
+
 func TestAnApplicationIsTakenBackDespiteItsLock(t *testing.T) {
 	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {

@@ -69,6 +69,23 @@ func TestDeletionNamesTheKeysThatItLeavesWithoutAnAdministrator(t *testing.T) {
 	})
 }
 
+func TestUserDeleteWarnsOfAKeyThatOnlyTheyManage(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(_ *testing.T, s *appSite) {
+		s.all(0, "user create ada --no-rights", "user create bob --no-rights", "user create dan --no-rights")
+		const lockout = "Nobody else can change the key's policy"
+		for _, name := range []string{"ada", "bob"} {
+			only := `{"Statement":{"Effect":"Allow","Action":"kms:*","Resource":"*","Principal":{"AWS":"arn:aws:iam::` + s.account + `:user/kmsd-user/` + name + `"}}}`
+			key := s.newKey(name, appInput{})
+			s.do("kms:PutKeyPolicy", appInput{"KeyId": key, "Policy": only, "BypassPolicyLockoutSafetyCheck": true}, nil)
+			s.kmsd(2, "user delete "+name, lockout, key, "not confirmed")
+		}
+		s.wantAbsent(s.kmsd(2, "user delete dan"), lockout)
+		s.kmsd(0, "user delete ada --yes", lockout)
+		s.asUserDenied(`["cloudtrail:*"]`, func() { s.line(0, "yes\n", "user delete bob", "could not check for keys", "Deleted the user bob") })
+	})
+}
+
 func TestTeamDeleteNamesTheRotationsThatFailAfterIt(t *testing.T) {
 	sweep.Long(t)
 	withPeople(t, func(t *testing.T, s *appSite) {
