@@ -189,6 +189,7 @@ func (c *checker) checkSecrets(ctx context.Context, entry string, arn kms.ARN, w
 
 // checkSecret checks a secret and the keys of its labeled versions.
 func (c *checker) checkSecret(ctx context.Context, id string, arn kms.ARN, writable bool) error {
+	isNoted := slices.Contains(c.session.missingSecrets, id)
 	if name, ok := strings.CutSuffix(arn.Resource, anySuffix); ok {
 		id = strings.TrimPrefix(name, "secret:")
 	}
@@ -200,7 +201,10 @@ func (c *checker) checkSecret(ctx context.Context, id string, arn kms.ARN, writa
 		}
 	}
 	err := c.listVersions(ctx, arn.Region, id, &out)
-	if writable && secretMissing(err) {
+	if secretMissing(err) {
+		if !writable && !isNoted {
+			c.warn("there is no secret %s", id)
+		}
 		return nil
 	}
 	if err != nil {

@@ -2,6 +2,7 @@ package accesscmd
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
@@ -13,7 +14,7 @@ import (
 // holderKind returns "app", "user" or "team", which is the flag of kmsd key share for the family.
 func (f *family) holderKind() string { return strings.TrimPrefix(f.command, "kmsd ") }
 
-// checkRemovedKeys warns of the access that remains after --remove-key.
+// checkRemovedKeys warns of the access that remains after --remove-key, and records those keys in the session.
 func (c *checker) checkRemovedKeys(ctx context.Context, kept rights) {
 	const maxWarnings = 20
 	who := admin.ShareHolder{Kind: c.session.holderKind(), Name: c.name()}
@@ -24,6 +25,9 @@ func (c *checker) checkRemovedKeys(ctx context.Context, kept rights) {
 		arn, _ := kms.ParseARN(key)
 		in := &admin.ChangeKeySharesRequest{KeyID: key, Who: []admin.ShareHolder{who}, Remove: new(true)}
 		findings, err := c.session.InRegion(arn.Region).CheckShares(ctx, in)
+		if slices.ContainsFunc(findings, func(f admin.ShareFinding) bool { return !f.Note && f.Kind != "unchecked" }) {
+			c.session.stillUsableKeys = append(c.session.stillUsableKeys, key)
+		}
 		unshare := safetext.NewCommand("kmsd key unshare", key).Flag("--"+who.Kind, who.Name)
 		for _, f := range findings[:min(len(findings), maxWarnings)] {
 			if !f.Note {

@@ -1,6 +1,7 @@
 package accesscmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,7 +45,7 @@ func (c *createCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	if c.DryRun {
-		return s.printPolicies(r, t, c.JSON)
+		return cmp.Or(s.printPolicies(r, t, c.JSON), c.preview(ctx, s, r, t))
 	}
 	return s.withProgress(c.create(ctx, s, r, t))
 }
@@ -71,24 +72,48 @@ func referToAdministrator(err error) error {
 	return err
 }
 
-// create makes whatever is missing of the provider, the principal, its policy and its access key.
-func (c *createCmd) create(ctx context.Context, s *session, r rights, t *trust) error {
+// prepare makes the checks that need no change. It returns the application if that exists, and the open env file.
+func (c *createCmd) prepare(ctx context.Context, s *session, r rights, t *trust) (*identity, *envFile, error) {
 	kind := user
 	if t != nil {
 		kind = role
 	}
 	file, err := s.openEnvFile(ctx, c.EnvFile, c.Name, kind)
 	if err != nil {
+		return nil, nil, err
+	}
+	a, err := s.find(ctx, c.Name)
+	err = referToAdministrator(err)
+	if err == nil {
+		_, err = c.compare(ctx, s, a, r, t)
+	}
+	if err != nil {
+		file.close()
+		return nil, nil, err
+	}
+	return a, file, nil
+}
+
+// preview fails in a dry run where create would.
+func (c *createCmd) preview(ctx context.Context, s *session, r rights, t *trust) error {
+	a, file, err := c.prepare(ctx, s, r, t)
+	if err != nil {
+		return err
+	}
+	file.close()
+	if a != nil && t == nil && c.team == nil {
+		return a.checkNoKey(ctx)
+	}
+	return c.checkProvider(ctx, s, t)
+}
+
+// create makes whatever is missing of the provider, the principal, its policy and its access key.
+func (c *createCmd) create(ctx context.Context, s *session, r rights, t *trust) error {
+	a, file, err := c.prepare(ctx, s, r, t)
+	if err != nil {
 		return err
 	}
 	defer file.close()
-	a, err := s.find(ctx, c.Name)
-	if err != nil {
-		return referToAdministrator(err)
-	}
-	if _, err := c.compare(ctx, s, a, r, t); err != nil {
-		return err
-	}
 	issuerWarnings, err := c.probeAndPrepareProvider(ctx, s, t)
 	if err != nil {
 		return err
@@ -119,7 +144,7 @@ func (c *createCmd) create(ctx context.Context, s *session, r rights, t *trust) 
 	o := output{json: c.JSON, file: file, warnings: a.check(ctx, r)} // this can take longer than a lock lasts
 	if t != nil {
 		c.describe(s, t)
-		o.warnings = slices.Concat(issuerWarnings, o.warnings, s.checkBranch(t))
+		o.warnings = slices.Concat(issuerWarnings, o.warnings)
 		return o.deliver(a, roleVariables(a.Arn, t))
 	}
 	if c.team != nil {
@@ -200,10 +225,23 @@ func (a *identity) firstKey(ctx context.Context, o output) error {
 func (a *identity) requireNoKey(ctx context.Context) error {
 	keys, err := a.deleteAbandonedKeys(ctx)
 	if len(keys) > 0 {
-		return fmt.Errorf("the %s %s is complete, and its access key cannot be shown again: %s prints a new one, "+
-			"and %s update changes its rights", a.session.noun, a.name(), a.command("rotate"), a.session.command)
+		return a.errHasKey()
 	}
 	return err
+}
+
+// checkNoKey is requireNoKey for a dry run.
+func (a *identity) checkNoKey(ctx context.Context) error {
+	keys, err := a.accessKeys(ctx)
+	if slices.ContainsFunc(keys, func(k accessKey) bool { return !k.Abandoned }) {
+		return a.errHasKey()
+	}
+	return err
+}
+
+func (a *identity) errHasKey() error {
+	return fmt.Errorf("the %s %s is complete, and its access key cannot be shown again: %s prints a new one, "+
+		"and %s update changes its rights", a.session.noun, a.name(), a.command("rotate"), a.session.command)
 }
 
 func (a *identity) issueFirstKey(ctx context.Context, o output) error {

@@ -31,6 +31,10 @@ type session struct {
 	changes     []string // the changes that the command has made
 	// removedKeys has the ARNs that --remove-key has named.
 	removedKeys []string
+	// stillUsableKeys are those among them to which access is known to remain.
+	stillUsableKeys []string
+	// missingSecrets has the entries of the rights for which a note has said that their secret does not exist yet.
+	missingSecrets []string
 	// hidden, if not nil, counts the identities that a list skips because the caller may not read them.
 	hidden *atomic.Int64
 	// nextReport is when the quota allows the next page of a report.

@@ -108,9 +108,11 @@ func explainTrustSize(err error) error {
 	if err == nil || !strings.Contains(err.Error(), "ACLSizePerRole") {
 		return err
 	}
-	return fmt.Errorf("%w\nThe team's groups and required claims do not fit in a trust policy, so they were not saved. "+
-		"Give it fewer groups, or divide them between teams", err)
+	return fmt.Errorf("%w\n%s", err, trustSizeAdvice)
 }
+
+const trustSizeAdvice = "The team's groups and required claims do not fit in a trust policy, so they were not saved. " +
+	"Give it fewer groups, or divide them between teams"
 
 // checkAccessKeys warns that a team's required claims cover neither its local users nor the applications that it runs.
 func (c *checker) checkAccessKeys(claims, applications []string) {

@@ -44,7 +44,7 @@ func (c *teamCreate) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	c.reportGains(ctx, s, c.DryRun)
 	if c.DryRun {
-		return s.printPlan(ctx, plan)
+		return cmp.Or(s.printPlan(ctx, plan), c.preview(ctx, s, plan))
 	}
 	a, err := c.ensureRole(ctx, s, plan)
 	if err != nil {
@@ -109,9 +109,25 @@ func (c *teamCreate) plan(ctx context.Context, s *session) (plan teamPlan, err e
 	return plan, err
 }
 
-// ensureRole returns the team's role, and creates it if necessary. The role is created first and deleted last, so a
-// group without it is someone else's.
-func (c *teamCreate) ensureRole(ctx context.Context, s *session, plan teamPlan) (*identity, error) {
+// preview fails in a dry run where the creation would.
+func (c *teamCreate) preview(ctx context.Context, s *session, plan teamPlan) error {
+	a, err := c.findRole(ctx, s)
+	if err != nil {
+		return err
+	}
+	if a == nil {
+		return c.checkSignOn(ctx, s, plan.signOn)
+	}
+	p, _, err := a.loadTeam(ctx)
+	if err != nil {
+		return err
+	}
+	return a.compareTeam(p, &plan)
+}
+
+// findRole returns the team's role, or nil if the name is free. The role is created first and deleted last, so a group
+// without it is someone else's.
+func (c *teamCreate) findRole(ctx context.Context, s *session) (*identity, error) {
 	a, err := s.find(ctx, c.Name)
 	if a != nil || err != nil {
 		return a, err
@@ -123,8 +139,15 @@ func (c *teamCreate) ensureRole(ctx context.Context, s *session, plan teamPlan) 
 	if taken != nil {
 		return nil, s.errNotManaged(taken.Arn)
 	}
-	if _, err := s.loadUnsharedPolicy(ctx, c.Name, nil); err != nil {
-		return nil, err
+	_, err = s.loadUnsharedPolicy(ctx, c.Name, nil)
+	return nil, err
+}
+
+// ensureRole returns the team's role, and creates it if necessary.
+func (c *teamCreate) ensureRole(ctx context.Context, s *session, plan teamPlan) (*identity, error) {
+	a, err := c.findRole(ctx, s)
+	if a != nil || err != nil {
+		return a, err
 	}
 	if err := c.prepareIssuer(ctx, s); err != nil {
 		return nil, err
@@ -135,14 +158,10 @@ func (c *teamCreate) ensureRole(ctx context.Context, s *session, plan teamPlan) 
 	return a, explainTrustSize(err)
 }
 
-// completeTeam makes whatever is missing of the group and the policies. It attaches the team's own policy
-// last, so a team that has it is complete.
-func (a *identity) completeTeam(ctx context.Context, plan teamPlan) error {
-	p, _, err := a.loadTeam(ctx)
-	if err != nil {
-		return a.session.errIncomplete(a.name(), err)
-	}
-	if stored, generated := rightsOf(p.text); generated { // a stored team gains no right
+// compareTeam fails if the team exists with other settings. It takes ListsKeys over into the plan, so that a stored team
+// gains no right.
+func (a *identity) compareTeam(p *storedPolicy, plan *teamPlan) error {
+	if stored, generated := rightsOf(p.text); generated {
 		plan.rights.ListsKeys = stored.ListsKeys
 	}
 	sameTrust := plan.signOn.generates(unescape(a.AssumeRolePolicyDocument), a.session.account)
@@ -150,6 +169,19 @@ func (a *identity) completeTeam(ctx context.Context, plan teamPlan) error {
 	hasMore := len(without(p.otherPolicies(), plan.managed)) > 0
 	if !sameTrust || hasMore || (p.attached && !sameRights) {
 		return a.session.errOtherSettings(a.name())
+	}
+	return nil
+}
+
+// completeTeam makes whatever is missing of the group and the policies. It attaches the team's own policy
+// last, so a team that has it is complete.
+func (a *identity) completeTeam(ctx context.Context, plan teamPlan) error {
+	p, _, err := a.loadTeam(ctx)
+	if err != nil {
+		return a.session.errIncomplete(a.name(), err)
+	}
+	if err := a.compareTeam(p, &plan); err != nil {
+		return err
 	}
 	if a.group == nil {
 		a.group, err = a.session.callForIdentity(ctx, "Create", group, a.name(), input{"Path": a.session.path})

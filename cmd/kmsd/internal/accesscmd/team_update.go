@@ -83,7 +83,8 @@ func (c *teamUpdate) changeRequirements(ctx context.Context, a *identity) error 
 		return err
 	}
 	if c.DryRun {
-		return a.session.std.JSON(map[string]any{"trustPolicy": next.policy(a.session.account)})
+		printErr := a.session.std.JSON(map[string]any{"trustPolicy": next.policy(a.session.account)})
+		return cmp.Or(printErr, c.checkSignOn(ctx, a.session, next))
 	}
 	return c.putSignOn(ctx, a, *next)
 }
@@ -108,14 +109,14 @@ func (c *teamUpdate) update(ctx context.Context, a *identity, owned *prefixChang
 		a.session.note("Warning: members can still use all rights of the applications that the team runs.")
 		a.session.note("Check each with kmsd app show.")
 	}
-	if c.DryRun {
-		c.reportGains(ctx, a.session, true)
-		c.reportLosses(ctx, a.session, *owned)
-		return a.session.printPlan(ctx, plan)
-	}
 	detached := withoutPrefixes(without(p.otherPolicies(), plan.managed))
 	if slices.Contains(detached, adminPolicy) && a.includesCaller(members) {
 		return errOwnTeam(c.Name)
+	}
+	if c.DryRun {
+		c.reportGains(ctx, a.session, true)
+		c.reportLosses(ctx, a.session, *owned)
+		return cmp.Or(a.session.printPlan(ctx, plan), c.checkSignOn(ctx, a.session, plan.signOn))
 	}
 	if err := a.requireClaimsFirst(ctx, plan.signOn); err != nil {
 		return err

@@ -65,25 +65,58 @@ func whyNotProbed(err error) string {
 	return err.Error()
 }
 
+// A storedProvider is a registered OIDC provider.
+type storedProvider struct {
+	Audiences   []string `xml:"ClientIDList>member"`
+	Thumbprints []string `xml:"ThumbprintList>member"`
+}
+
+// findProvider returns the provider of t, or nil if it is not registered. It refuses one that lacks the audience,
+// unless --add-audience is set.
+func (f *TrustFlags) findProvider(ctx context.Context, s *session, t *trust) (*storedProvider, error) {
+	provider := new(storedProvider)
+	switch err := s.Call(ctx, "iam:GetOpenIDConnectProvider", input{"OpenIDConnectProviderArn": t.providerARN(s.account)}, provider); {
+	case missing(err):
+		return nil, nil
+	case err != nil:
+		return nil, err
+	case !f.AddAudience && !slices.Contains(provider.Audiences, t.Audience):
+		return nil, fmt.Errorf("the OIDC provider %s accepts the audiences %q, but not %q: choose one with --audience, or pass --add-audience",
+			t.Issuer, provider.Audiences, t.Audience)
+	}
+	return provider, nil
+}
+
+// checkProvider fails in a dry run where probeAndPrepareProvider would. t may be nil.
+func (f *TrustFlags) checkProvider(ctx context.Context, s *session, t *trust) error {
+	if t == nil {
+		return nil
+	}
+	if _, err := cli.ReadIssuerCA(f.IssuerCA); err != nil {
+		return err
+	}
+	_, err := f.findProvider(ctx, s, t)
+	return err
+}
+
 // prepareProvider makes the account accept the tokens of t. If a registered provider lacks one of the
 // thumbprints, they replace its own.
 func (f *TrustFlags) prepareProvider(ctx context.Context, s *session, t *trust, thumbprints ...string) error {
-	var provider struct {
-		Audiences   []string `xml:"ClientIDList>member"`
-		Thumbprints []string `xml:"ThumbprintList>member"`
+	provider, err := f.findProvider(ctx, s, t)
+	if err != nil {
+		return err
 	}
-	arn := t.providerARN(s.account)
-	err := s.Call(ctx, "iam:GetOpenIDConnectProvider", input{"OpenIDConnectProviderArn": arn}, &provider)
-	if missing(err) {
+	if provider == nil {
 		s.note("Registering the OIDC provider %s.", t.Issuer)
 		in := input{"Url": t.Issuer, "ClientIDList": []string{t.Audience}, "ThumbprintList": thumbprints}
 		return s.Call(ctx, "iam:CreateOpenIDConnectProvider", in, nil)
 	}
-	if err != nil {
-		return err
-	}
-	if err := f.ensureAudience(ctx, s, t, provider.Audiences); err != nil {
-		return err
+	arn := t.providerARN(s.account)
+	if !slices.Contains(provider.Audiences, t.Audience) {
+		s.note("Adding the audience %s to the OIDC provider %s.", t.Audience, t.Issuer)
+		if err := s.Call(ctx, "iam:AddClientIDToOpenIDConnectProvider", input{"OpenIDConnectProviderArn": arn, "ClientID": t.Audience}, nil); err != nil {
+			return err
+		}
 	}
 	isNew := func(thumbprint string) bool { return !slices.Contains(provider.Thumbprints, thumbprint) }
 	if !slices.ContainsFunc(thumbprints, isNew) {
@@ -91,17 +124,4 @@ func (f *TrustFlags) prepareProvider(ctx context.Context, s *session, t *trust, 
 	}
 	s.note("Replacing the thumbprints of the OIDC provider %s, for all its roles.", t.Issuer)
 	return s.Call(ctx, "iam:UpdateOpenIDConnectProviderThumbprint", input{"OpenIDConnectProviderArn": arn, "ThumbprintList": thumbprints}, nil)
-}
-
-func (f *TrustFlags) ensureAudience(ctx context.Context, s *session, t *trust, registered []string) error {
-	if slices.Contains(registered, t.Audience) {
-		return nil
-	}
-	if !f.AddAudience {
-		return fmt.Errorf("the OIDC provider %s accepts the audiences %q, but not %q: choose one with --audience, or pass --add-audience",
-			t.Issuer, registered, t.Audience)
-	}
-	s.note("Adding the audience %s to the OIDC provider %s.", t.Audience, t.Issuer)
-	in := input{"OpenIDConnectProviderArn": t.providerARN(s.account), "ClientID": t.Audience}
-	return s.Call(ctx, "iam:AddClientIDToOpenIDConnectProvider", in, nil)
 }

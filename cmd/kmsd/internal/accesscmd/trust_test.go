@@ -12,6 +12,8 @@ func TestTrustFlags(t *testing.T) {
 	fresh := trust{Audience: "kms"}
 	pod := trust{testIssuer, "kms", "system:serviceaccount:shop:web", ""}
 	job := trust{"https://github.test", "kms", "repo:o/r:ref:refs/heads/main", ""}
+	anyJob := trust{job.Issuer, "kms", "repo:o/r:environment:e", ""}
+	mainJob := trust{job.Issuer, "kms", anyJob.Subject, "refs/heads/main"}
 	longest := strings.Repeat("s", 255)
 	for _, tt := range []struct {
 		flags     TrustFlags
@@ -21,7 +23,10 @@ func TestTrustFlags(t *testing.T) {
 		{TrustFlags{Kubernetes: "shop/db"}, pod, trust{testIssuer, "kms", "system:serviceaccount:shop:db", ""}},
 		{TrustFlags{GitHub: "o/r", Branch: "main"}, pod, trust{gitHubIssuer, "kms", job.Subject, ""}},
 		{TrustFlags{GitHub: "o/r", Branch: "refs/tags/v1"}, job, trust{job.Issuer, "kms", "repo:o/r:ref:refs/tags/v1", ""}},
-		{TrustFlags{GitHub: "o@1/r@2", Environment: "a:b"}, fresh, trust{gitHubIssuer, "kms", "repo:o@1/r@2:environment:a%3Ab", ""}},
+		{TrustFlags{GitHub: "o@1/r@2", Environment: "a:b", AnyBranch: true}, fresh, trust{gitHubIssuer, "kms", "repo:o@1/r@2:environment:a%3Ab", ""}},
+		{TrustFlags{AnyBranch: true}, mainJob, anyJob},
+		{TrustFlags{GitHub: "o/r", Environment: "e"}, anyJob, anyJob},
+		{TrustFlags{Audience: "kms"}, anyJob, anyJob},
 		{TrustFlags{Subject: longest}, pod, trust{testIssuer, "kms", longest, ""}},
 		{TrustFlags{Audience: "other"}, job, trust{job.Issuer, "other", job.Subject, ""}},
 	} {
@@ -42,6 +47,11 @@ func TestTrustFlags(t *testing.T) {
 		{TrustFlags{GitHub: "o", Branch: "main"}, job, "OWNER/REPO"},
 		{TrustFlags{GitHub: "o/r", Branch: "*"}, job, "one exact value"},
 		{TrustFlags{GitHub: "o/r", Environment: "e", Branch: "${aws:userid}"}, job, "one exact value"},
+		{TrustFlags{GitHub: "o/r", Environment: "e"}, fresh, "with --any-branch"},
+		{TrustFlags{GitHub: "o/r", Environment: "e"}, mainJob, "with --any-branch"},
+		{TrustFlags{GitHub: "o/r", Environment: "other"}, anyJob, "with --any-branch"},
+		{TrustFlags{Subject: anyJob.Subject}, job, "with --any-branch"},
+		{TrustFlags{AnyBranch: true}, job, "--any-branch needs"},
 		{TrustFlags{Subject: "s"}, fresh, "--issuer must be"},
 		{TrustFlags{Subject: longest + "s"}, pod, "one exact value"},
 	} {

@@ -1,6 +1,7 @@
 package accesscmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -15,10 +16,11 @@ type updateCmd struct {
 	NoRightsFlag
 	RemovalFlags
 	TrustFlags
-	RemoveBranch bool   `help:"Stop requiring the branch that was given with --environment."`
-	Team         string `xor:"team" placeholder:"NAME" help:"Hand the application to a team, or move it to another. The members can then rotate and revoke its access keys, and so gain its rights."`
-	RemoveTeam   string `xor:"team" placeholder:"NAME" help:"Take the application back from its team. Its access keys keep working."`
-	DryRun       bool   `help:"Print the new policy, and change nothing."`
+	RemoveBranch      bool   `help:"Stop requiring a branch of the role's jobs."`
+	RemoveEnvironment bool   `help:"Stop requiring an environment, and with it the environment's protection rules. It needs the role's new subject, such as --github with --branch."`
+	Team              string `xor:"team" placeholder:"NAME" help:"Hand the application to a team, or move it to another. The members can then rotate and revoke its access keys, and so gain its rights."`
+	RemoveTeam        string `xor:"team" placeholder:"NAME" help:"Take the application back from its team. Its access keys keep working."`
+	DryRun            bool   `help:"Print the new policy, and change nothing."`
 	cli.Confirmation
 	cli.Format
 	target.KmsdOnly
@@ -48,40 +50,23 @@ func (c *updateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if c.DryRun {
 		return c.update(ctx, a)
 	}
-	if err := c.confirmTrust(a); err != nil {
-		return err
-	}
 	return a.updateAndShow(ctx, func(ctx context.Context) error { return c.update(ctx, a) }, func() error { return a.show(ctx, c.JSON) })
 }
 
-// confirmTrust asks on a terminal before the role stops requiring an environment or a branch. It runs before
-// the lock, which would expire while it waits.
-func (c *updateCmd) confirmTrust(a *identity) error {
-	t, _ := c.newTrust(a) // update reports the error
-	if dropped := c.dropped(a, t); dropped != "" && a.session.std.Attended() {
-		return c.Ask(a.session.std, "This drops "+dropped+". To keep it, pass "+allGitHubFlags+".")
-	}
-	return nil
-}
-
-const allGitHubFlags = "--github, --environment and --branch"
-
-// dropped returns the environment or branch that a new trust policy stops requiring, unless --remove-branch asks for
-// that.
-func (c *updateCmd) dropped(a *identity, t *trust) string {
-	old := a.trust()
-	if old != nil && c.RemoveBranch {
-		old.Ref = ""
-	}
-	return old.drops(t)
-}
-
-// updateAndShow runs an update under the lock, and then shows the result.
+// updateAndShow runs an update under the lock, and then shows the result. It fails if that shows access to a
+// removed key.
 func (a *identity) updateAndShow(ctx context.Context, update change, show func() error) error {
 	if err := a.withLock(ctx, update); err != nil {
 		return a.session.withProgress(err)
 	}
-	return a.showUpdated(ctx, show)
+	if err := a.showUpdated(ctx, show); err != nil {
+		return err
+	}
+	if keys := sortedSet(a.session.stillUsableKeys); len(keys) > 0 {
+		return fmt.Errorf("the %s is updated, but access to %s remains by other means: end it as the warnings say, unless it should stay",
+			a.session.noun, cell(keys))
+	}
+	return nil
 }
 
 func (a *identity) showUpdated(ctx context.Context, show func() error) error {
@@ -111,11 +96,8 @@ func (c *updateCmd) update(ctx context.Context, a *identity) error {
 	if r.empty() && !r.generates(p.text) && !c.NoRights {
 		return cli.Usagef("no rights would remain: pass --no-rights, or use %s", safetext.NewCommand("kmsd app delete", c.Name))
 	}
-	if dropped := c.dropped(a, t); dropped != "" { // earlier releases accept this change, so scripts may rely on it
-		a.session.note("Warning: this drops %s. To keep it, repeat the command with %s.", dropped, allGitHubFlags)
-	}
 	if c.DryRun {
-		return a.session.printPolicies(r, t, c.JSON)
+		return cmp.Or(a.session.printPolicies(r, t, c.JSON), c.checkProvider(ctx, a.session, t))
 	}
 	if t != nil {
 		if err := c.putTrust(ctx, a, t); err != nil {
@@ -129,7 +111,9 @@ func (c *updateCmd) update(ctx context.Context, a *identity) error {
 	return err
 }
 
-func (c *updateCmd) keepsTrust() bool { return c.TrustFlags == (TrustFlags{}) && !c.RemoveBranch }
+func (c *updateCmd) keepsTrust() bool {
+	return c.TrustFlags == (TrustFlags{}) && !c.RemoveBranch && !c.RemoveEnvironment
+}
 
 // newTrust returns the tokens that the role admits after the update, or nil if no flag changes them.
 func (c *updateCmd) newTrust(a *identity) (*trust, error) {
@@ -161,13 +145,24 @@ func (c *updateCmd) changeTrust(old trust) (*trust, error) {
 	if t == nil {
 		t = &old
 	}
+	return t, c.checkDropped(old, *t)
+}
+
+// checkDropped refuses a change that stops requiring a branch or an environment, unless a flag asks for that.
+func (c *updateCmd) checkDropped(old, next trust) error {
 	switch {
-	case c.RemoveBranch && t.branch() != "":
-		return nil, cli.Usagef("the role would still require %s: --remove-branch needs an environment, and no --branch", t.branch())
-	case old.Ref != "" && t.branch() == "":
-		return nil, cli.Usagef("the role would no longer require the branch %s: keep it with %s, or pass --remove-branch", old.Ref, allGitHubFlags)
+	case c.RemoveBranch && next.branch() != "":
+		return cli.Usagef("the role would still require %s: --remove-branch needs an environment, and no --branch", next.branch())
+	case c.RemoveEnvironment && next.environment() != "":
+		return cli.Usagef("the role would still require the environment %s: --remove-environment needs --github with --branch, and no --environment",
+			next.environment())
+	case old.branch() != "" && next.branch() == "" && !c.RemoveBranch && !c.AnyBranch:
+		return cli.Usagef("the role would no longer require the branch %s: keep it with --github and --branch, or pass --remove-branch", old.branch())
+	case old.environment() != "" && next.environment() == "" && !c.RemoveEnvironment:
+		return cli.Usagef("the role would no longer require the environment %s with its protection rules: keep it with %s, or pass --remove-environment",
+			old.environment(), allGitHubFlags)
 	}
-	return t, nil
+	return nil
 }
 
 func (c *updateCmd) putTrust(ctx context.Context, a *identity, t *trust) error {

@@ -1,6 +1,7 @@
 package accesscmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -38,7 +39,7 @@ func (c *userBlock) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	if c.DryRun {
 		cli.ListMatches(std, "This would block, in the account "+s.account+" only:", who, func(match) string { return "" })
-		return c.departure(ctx, s, who).preview(ctx, c.JSON)
+		return cmp.Or(c.departure(ctx, s, who).preview(ctx, c.JSON), c.checkIssuer(ctx, s, who[0].Issuer))
 	}
 	if err := c.Ask(std, c.question(who)); err != nil {
 		return err
@@ -55,6 +56,25 @@ func (c *userBlock) Run(ctx context.Context, std *cli.Streams) error {
 		return fmt.Errorf("the block is stored, but %s also means a user or subject that still has access", c.Person)
 	}
 	return nil
+}
+
+// checkIssuer fails in a dry run if the server would refuse to block at an OIDC issuer that is no provider of the
+// account. It passes if the caller may not list the providers, which a block does not need.
+func (c *userBlock) checkIssuer(ctx context.Context, s *session, issuer string) error {
+	if c.Force || !strings.HasPrefix(issuer, "https://") || !s.isAllowed(ctx, "iam:ListOpenIDConnectProviders", "*") {
+		return nil
+	}
+	var out struct {
+		ARNs []string `xml:"OpenIDConnectProviderList>member>Arn"`
+	}
+	isIssuer := func(arn string) bool {
+		_, name, _ := strings.Cut(arn, "/")
+		return sameIssuer("https://"+name, issuer)
+	}
+	if err := s.Call(ctx, "iam:ListOpenIDConnectProviders", input{}, &out); err != nil || slices.ContainsFunc(out.ARNs, isIssuer) {
+		return err
+	}
+	return &cli.ExitError{Code: cli.ExitRefused, Err: fmt.Errorf("the account has no identity provider %s: if it was deleted, pass --force", issuer)}
 }
 
 // subjects returns the subjects that the argument means. It searches the audit log only for an address or a dry run.

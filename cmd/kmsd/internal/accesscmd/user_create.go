@@ -1,6 +1,7 @@
 package accesscmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -34,16 +35,19 @@ func (c *userCreate) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
+	if err := checkTeamCount(wanted); err != nil {
+		return err
+	}
 	s.warnOfAdministrator(ctx, c.Name, wanted)
 	c.warnOfRequiredClaims(ctx, s, c.Name)
 	if c.Invite && c.Admin {
 		s.note("Warning: whoever intercepts the invitation is an administrator, and accepting it ends nothing that they have created.")
 	}
 	if c.DryRun {
-		return s.printUserPolicies(ctx, wanted)
+		return cmp.Or(s.printUserPolicies(ctx, wanted), c.preview(ctx, a, wanted))
 	}
 	if a == nil {
-		a, err = c.create(ctx, s, wanted)
+		a, err = s.callForIdentity(ctx, "Create", user, c.Name, s.pathAndTag(c.Name))
 	}
 	if err == nil {
 		err = a.withLock(ctx, func(ctx context.Context) error { return c.complete(ctx, a, wanted) })
@@ -54,8 +58,8 @@ func (c *userCreate) Run(ctx context.Context, std *cli.Streams) error {
 // maxTeams is IAM's limit on the groups of a user.
 const maxTeams = 10
 
-// create creates the IAM user, unless IAM would later refuse one of the teams.
-func (c *userCreate) create(ctx context.Context, s *session, wanted []string) (*identity, error) {
+// checkTeamCount refuses rights among which IAM would later refuse a team.
+func checkTeamCount(wanted []string) error {
 	count := 0
 	for _, arn := range wanted {
 		if isGroup(arn) {
@@ -64,23 +68,43 @@ func (c *userCreate) create(ctx context.Context, s *session, wanted []string) (*
 	}
 	if count > maxTeams {
 		err := fmt.Errorf("a user can be in at most %d teams, not %d: name fewer, or create a team with the rights of several", maxTeams, count)
-		return nil, &cli.ExitError{Code: cli.ExitRefused, Err: err}
+		return &cli.ExitError{Code: cli.ExitRefused, Err: err}
 	}
-	return s.callForIdentity(ctx, "Create", user, c.Name, s.pathAndTag(c.Name))
+	return nil
 }
 
-// complete gives a new user their rights, and an access key or invitation. It refuses a user who already has an access
-// key, because that may be another person of the same name.
-func (c *userCreate) complete(ctx context.Context, a *identity, wanted []string) error {
-	held, err := a.additions(ctx)
+// preview fails in a dry run where complete would. a is nil if the user does not exist.
+func (c *userCreate) preview(ctx context.Context, a *identity, wanted []string) error {
+	if a == nil {
+		return nil
+	}
+	if _, err := c.compare(ctx, a, wanted); err != nil {
+		return err
+	}
+	return a.checkNoKey(ctx)
+}
+
+// compare returns the rights that the user has, and fails if they exist with other settings.
+func (c *userCreate) compare(ctx context.Context, a *identity, wanted []string) (held []string, err error) {
+	held, err = a.additions(ctx)
 	if err != nil {
-		return a.session.errIncomplete(c.Name, err)
+		return nil, a.session.errIncomplete(c.Name, err)
 	}
 	if c.Invite {
 		held = without(held, []string{inlinePolicy + personPolicyName})
 	}
 	if len(without(held, wanted)) > 0 || (!c.Invite && a.invitationState() != "") {
-		return a.session.errOtherSettings(c.Name)
+		return nil, a.session.errOtherSettings(c.Name)
+	}
+	return held, nil
+}
+
+// complete gives a new user their rights, and an access key or invitation. It refuses a user who already has an access
+// key, because that may be another person of the same name.
+func (c *userCreate) complete(ctx context.Context, a *identity, wanted []string) error {
+	held, err := c.compare(ctx, a, wanted)
+	if err != nil {
+		return err
 	}
 	if err := a.requireNoKey(ctx); err != nil {
 		return err

@@ -37,11 +37,11 @@ func (c *userDelete) Run(ctx context.Context, std *cli.Streams) error {
 		found, _ := s.findPerson(ctx, admin.FindPersonRequest{Name: c.Name}) // it is only a hint
 		s.listCandidates(c.Name, found, s.endCommand)
 		return fmt.Errorf("there is no user %s: see kmsd user list, or for single sign-on, kmsd user block", c.Name)
+	case a.Arn == s.callerARN:
+		return cli.Usagef("you cannot delete your own user: ask another administrator")
 	case c.DryRun:
 		s.note("This would delete the user %s.", a.name())
 		return a.departure(ctx).preview(ctx, c.JSON)
-	case a.Arn == s.callerARN:
-		return cli.Usagef("you cannot delete your own user: ask another administrator")
 	}
 	if !c.Yes { // otherwise the report is soon enough
 		a.warnOfDependents(ctx)

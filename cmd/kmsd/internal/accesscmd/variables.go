@@ -119,7 +119,6 @@ func (s *session) printPolicies(r rights, t *trust, asJSON bool) error {
 	documents := map[string]document{"policy": r.policy()}
 	if t != nil {
 		documents["trustPolicy"] = t.policy(s.account)
-		s.checkBranch(t)
 	}
 	if t != nil || asJSON {
 		return s.std.JSON(documents)

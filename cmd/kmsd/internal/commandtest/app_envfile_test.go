@@ -51,7 +51,7 @@ func TestAppEnvFile(t *testing.T) {
 		s.app(0, "rotate shop --finish --yes")
 		s.app(1, "create shop --key shop --env-file "+path, "is complete")
 		s.app(2, "create other --key shop --env-file "+path, "someone else's access key")
-		s.app(0, "create shop --key shop --dry-run --env-file "+path)
+		s.app(1, "create shop --key shop --dry-run --env-file "+path, "is complete")
 		if files, _ := os.ReadDir(dir); len(files) != 1 || savedIn(path) != rotated || !s.works(rotated) {
 			t.Errorf("the new access key is lost, or files are left: %v", files)
 		}

@@ -90,19 +90,22 @@ func TestAppUpdateKeepsTheBranch(t *testing.T) {
 		const create = "create ci --key shop" + inProduction
 		const whole = " --audience a --issuer " + gitHubIssuer
 		const hasBranch = `"ref": "refs/heads/main"`
-		s.app(0, create+" --dry-run", everyBranch)
-		s.app(0, create+" --json", everyBranch, `"warnings"`)
+		s.app(2, create, everyBranch, "--any-branch")
+		s.all(2, "app "+create+" --dry-run", "app "+create+" --any-branch --branch main")
+		s.wantNoIdentities()
+		s.wantAbsent(s.app(0, create+" --any-branch", "from any branch"), "Warning")
 		s.app(0, "show ci --json", everyBranch, `"warnings"`)
+		s.all(0, "app update ci --read-secrets a/", "app update ci"+inProduction)
 		s.app(1, create+" --branch main", "other settings")
 		s.wantAbsent(s.app(0, "update ci --branch main"+inProduction, "\nBranch "), everyBranch)
-		s.app(1, create, "other settings")
+		s.app(1, create+" --any-branch", "other settings")
 		for _, flags := range []string{"--parameter-path /a", "--audience a --add-audience", "--issuer https://a.invalid"} {
 			s.app(0, "update ci --json "+flags, hasBranch)
 		}
 		refusesToDrop := func() {
-			for _, subject := range []string{inProduction, " --subject " + productionSubject, " --kubernetes a/b"} {
-				s.app(2, "update ci"+subject+whole, "pass --remove-branch")
-			}
+			s.app(2, "update ci"+inProduction+whole, "--any-branch")
+			s.app(2, "update ci --subject "+productionSubject+whole, "--any-branch")
+			s.app(2, "update ci --kubernetes a/b"+whole, "pass --remove-branch")
 		}
 		refusesToDrop()
 		s.asUserDenied(`["iam:UntagRole"]`, func() {
@@ -112,34 +115,39 @@ func TestAppUpdateKeepsTheBranch(t *testing.T) {
 		s.app(2, "update ci --remove-branch --branch main"+inProduction, "would still require")
 		s.app(0, "show ci --json", hasBranch)
 
-		s.wantAbsent(s.app(0, "update ci --github o/r --branch next", "\nBranch "), "refs/heads/main")
+		s.wantAbsent(s.app(0, "update ci --github o/r --branch next --remove-environment", "\nBranch "), "refs/heads/main")
 		s.app(2, "update ci --remove-branch", "would still require")
-		s.app(0, "update ci"+inProduction, everyBranch, "drops the branch refs/heads/next")
+		s.app(2, "update ci --subject repo:o/r:pull_request", "branch refs/heads/next", "pass --remove-branch")
+		s.app(2, "update ci"+inProduction, "--any-branch")
+		s.app(0, "update ci --any-branch"+inProduction, "from any branch")
 	})
 }
 
-func TestAppUpdateNamesADroppedEnvironment(t *testing.T) {
+func TestAppUpdateKeepsTheEnvironment(t *testing.T) {
 	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
-		const warning = "drops the environment production with its protection rules"
+		const refusal = "no longer require the environment production"
 		made := s.app(0, "create ci --key shop --branch main"+inProduction)
 		admitsPlainJob := func() (admitted bool) {
 			s.asJob(made, gitHubIssuer, "repo:o/r:ref:refs/heads/release", "refs/heads/release", func() { admitted = s.run("whoami").code == 0 })
 			return admitted
 		}
 		for _, flags := range []string{"--branch release" + inProduction, "--branch release --github o/r --environment staging", "--remove-branch", "--key shop"} {
-			s.wantAbsent(s.app(0, "update ci "+flags), "drops")
+			s.app(0, "update ci "+flags)
 		}
 		s.app(0, "update ci --subject "+productionSubject+":workflow:deploy")
-		s.app(0, "update ci --dry-run --subject repo:o/r:pull_request", warning)
+		s.app(2, "update ci --dry-run --subject repo:o/r:pull_request", refusal)
 		s.app(0, "update ci --branch main"+inProduction)
-		s.app(0, "update ci --github o/r --branch release --dry-run", warning)
+		s.app(2, "update ci --github o/r --branch release --yes", refusal, "pass --remove-environment")
+		s.app(2, "update ci --remove-environment", "would still require the environment production")
 		if admitsPlainJob() {
-			t.Error("a job without an environment was admitted without a warning")
+			t.Error("a refused update has admitted a job without an environment")
 		}
-		s.app(0, "update ci --github o/r --branch release", warning, "--github, --environment and --branch")
+		for range 2 {
+			s.app(0, "update ci --github o/r --branch release --remove-environment")
+		}
 		if !admitsPlainJob() {
-			t.Error("the warning was wrong")
+			t.Error("the role still requires the environment")
 		}
 	})
 }

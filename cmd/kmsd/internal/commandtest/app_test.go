@@ -82,13 +82,24 @@ func TestAppRefusesBadInput(t *testing.T) {
 		s.app(2, "create shop")
 		s.app(2, "create a* --key shop")
 		s.app(3, "create shop --key typo", "kmsd key create")
-		s.app(3, "create shop --secret typo", "kmsd secret put")
+		s.app(3, "create shop --read-secrets typo", "with --secret")
 		s.app(0, "create shop --key shop --dry-run", s.key)
-		s.app(0, "create shop --key shop --dry-run --github a/b --environment x:y", "repo:a/b:environment:x%3Ay")
+		s.app(0, "create shop --key shop --dry-run --github a/b --environment x:y --any-branch", "repo:a/b:environment:x%3Ay")
 		for branch, ref := range map[string]string{"a/b": "refs/heads/a/b", "refs/heads/a": "refs/heads/a", "refs/tags/v1": "refs/tags/v1"} {
 			s.app(0, "create shop --key shop --dry-run --github a/b --branch "+branch, `"repo:a/b:ref:`+ref+`"`)
 		}
 		s.wantNoIdentities()
+	})
+}
+
+func TestAppReadsASecretThatIsCreatedLater(t *testing.T) {
+	withAppSite(t, func(_ *testing.T, s *appSite) {
+		made := s.app(0, "create shop --secret db", "There is no secret db yet")
+		s.wantAbsent(made, "Warning")
+		s.app(0, "show shop", "Warning: there is no secret db")
+		s.newSecret("db", s.key)
+		s.as(made, func() { s.kmsd(0, "secret get db") })
+		s.wantAbsent(s.app(0, "update shop --secret db"), "no secret")
 	})
 }
 

@@ -44,11 +44,32 @@ func TestShareWithAnApplication(t *testing.T) {
 		s.app(0, "update job --key shop")
 		s.kmsd(1, "key share shop --app job --only encrypt", "Decrypt, ReEncryptFrom")
 		s.app(2, "update job --remove-key shop", "--no-rights")
-		s.app(0, "update job --remove-key shop --no-rights --json", `"warnings"`, "kmsd key unshare "+s.key+" --app job")
+		s.app(1, "update job --remove-key shop --no-rights --json", `"warnings"`, "kmsd key unshare "+s.key+" --app job")
 		s.wantWorking(true, job)
 		s.kmsd(0, "key unshare shop --app job", "Removed the share of shop with app job.")
 		s.kmsd(0, "key unshare shop --app job", "shop was not shared with app job.")
 		s.wantWorking(false, job)
+	})
+}
+
+func TestRemoveKeyFailsWhileAccessRemains(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(_ *testing.T, s *appSite) {
+		job := s.app(0, "create job --key shop --read-secrets a/")
+		s.kmsd(0, "team create pay --key shop --read-secrets a/")
+		bob := s.kmsd(0, "user create bob --team pay")
+		for _, c := range []struct {
+			update, holder string
+			credential     result
+		}{{"app update job", "--app job", job}, {"team update pay", "--team pay", bob}} {
+			s.all(0, "key share shop "+c.holder, c.update+" --remove-key shop --key shop", c.update+" --remove-secret a/ --read-secrets b/")
+			for range 2 {
+				s.kmsd(1, c.update+" --remove-key shop", "access to "+s.key+" remains", "kmsd key unshare "+s.key+" "+c.holder)
+			}
+			s.wantWorking(true, c.credential)
+			s.all(0, "key unshare shop "+c.holder, c.update+" --remove-key shop")
+			s.wantWorking(false, c.credential)
+		}
 	})
 }
 

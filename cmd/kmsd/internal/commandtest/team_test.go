@@ -21,14 +21,14 @@ func TestSecretPrefixesAndWriteRights(t *testing.T) {
 			name := fmt.Sprint("staging/db", i)
 			s.as(writer, func() {
 				for _, line := range []string{
-					"put " + name + first, "put " + name + " --key shop" + second, "put " + name + first, "history " + name, "rollback " + name,
+					"put " + name + first, "put " + name + " --key shop" + second, "put " + name + " --replace" + first, "history " + name, "rollback " + name,
 					"put " + name + " --field B --generate", "put " + name + "/new --key shop" + first, "put one" + first, "get shared/mail",
 				} {
 					s.wantAbsent(s.kmsd(0, "secret "+line), "arning")
 				}
 				s.kmsd(0, "secret get "+name, `"A":"2"`, `"B":`)
 				s.kmsd(0, "console", "#signin=")
-				s.all(3, "secret get staging2/db", "secret get staging", "secret get one-abcdef", "secret put shared/mail"+first,
+				s.all(3, "secret get staging2/db", "secret get staging", "secret get one-abcdef", "secret put shared/mail --replace"+first,
 					"secret put staging2/new"+first, "secret put one-123456"+first, "secret delete --yes "+name)
 				forged := map[string]string{"SecretARN": "arn:aws:secretsmanager:" + testRegion + ":" + s.account + ":secret:staging/db-abcdef"}
 				s.wantDenied("kms:Encrypt", appInput{"KeyId": s.key, "Plaintext": "eA==", "EncryptionContext": forged})
