@@ -102,6 +102,10 @@ func (p *faultProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	p.turn <- struct{}{}
 	defer func() { <-p.turn }()
 	c := readCall(r)
+	if p.isPoll(c) {
+		p.forward(w, r)
+		return
+	}
 	defer func() { p.calls = append(p.calls, c) }()
 	isRetry := len(p.calls) > p.at && c.repeats(p.calls[p.at])
 	c.faulty = p.fault != "" && (len(p.calls) == p.at || (isRetry && p.fault != loseResponse))
@@ -118,6 +122,16 @@ func (p *faultProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		p.forward(httptest.NewRecorder(), r)
 		panic(http.ErrAbortHandler)
 	}
+}
+
+// isPoll reports whether a call repeats the read that has just succeeded. Such a call gets no number, because a
+// command that waits for something makes more or fewer of them in each run.
+func (p *faultProxy) isPoll(c proxiedCall) bool {
+	if len(p.calls) == 0 || c.writes() {
+		return false
+	}
+	last := p.calls[len(p.calls)-1]
+	return last.succeeded && c.repeats(last)
 }
 
 func (p *faultProxy) forward(w http.ResponseWriter, r *http.Request) (succeeded bool) {
