@@ -1,7 +1,7 @@
 // Command wiregen generates the request and response types of the AWS services below wire
 // from their descriptions, wire/NAME/api.txt. It is run by go generate, and its output is committed
 // and never edited. With -models, it first refreshes the description from AWS's API model.
-// wire/README.md explains both. With -response-members, it generates a table for "kmsd api" instead.
+// wire/README.md explains both.
 //
 // If an API uses an unsupported feature, wiregen fails: it never drops a constraint silently.
 //
@@ -27,27 +27,19 @@ func run(args []string) error {
 	flags := flag.NewFlagSet("wiregen", flag.ContinueOnError)
 	service := flags.String("service", "", "service: the package wire/<service>")
 	models := flags.String("models", "", "refresh the description from <service>-service-2.json in this folder")
-	members := flags.Bool("response-members", false, "generate the table of response members in "+clientPackage)
 	check := flags.Bool("check", false, "write nothing; fail when the output differs from what is there")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
-	hasOneJob := (*service != "") != *members
-	if !hasOneJob || flags.NArg() > 0 || (*models != "" && (*check || *members)) {
-		return fmt.Errorf("usage: wiregen -service NAME [-check | -models FOLDER], or wiregen -response-members [-check]")
+	if *service == "" || flags.NArg() > 0 || (*models != "" && *check) {
+		return fmt.Errorf("usage: wiregen -service NAME [-check | -models FOLDER]")
 	}
 	root, err := repository()
 	if err != nil {
 		return err
 	}
 	dir := filepath.Join(root, "wire", *service)
-	var files map[string][]byte
-	if *members {
-		dir = filepath.Join(root, clientPackage)
-		files, err = buildResponseMembers(root)
-	} else {
-		files, err = build(dir, *models, os.Stderr)
-	}
+	files, err := build(dir, *models, os.Stderr)
 	if err != nil {
 		return err
 	}

@@ -235,12 +235,6 @@ func TestCommittedOutput(t *testing.T) {
 	}
 }
 
-func TestCommittedResponseMembers(t *testing.T) {
-	if err := run([]string{"-response-members", "-check"}); err != nil {
-		t.Errorf("%v\nRun make generate", err)
-	}
-}
-
 func TestUsage(t *testing.T) {
 	t.Parallel()
 	for _, args := range [][]string{nil, {"-service", "kms", "extra"}, {"-service", "kms", "-models", t.TempDir()}} {

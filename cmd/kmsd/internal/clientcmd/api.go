@@ -46,7 +46,7 @@ func (c *API) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	in, err := op.parseRequest(text, std)
+	in, err := op.parseRequest(text)
 	if err != nil {
 		return err
 	}
@@ -134,7 +134,7 @@ func (c *API) readRequest(ctx context.Context, std *cli.Streams) (string, error)
 }
 
 // parseRequest decodes and checks a request. Its messages quote no value, which may be a secret.
-func (op apiOperation) parseRequest(text string, std *cli.Streams) (kmsclient.Input, error) {
+func (op apiOperation) parseRequest(text string) (kmsclient.Input, error) {
 	if !utf8.ValidString(text) {
 		return nil, cli.Usagef("the request is neither UTF-8 nor UTF-16: write binary members in base64")
 	}
@@ -151,12 +151,5 @@ func (op apiOperation) parseRequest(text string, std *cli.Streams) (kmsclient.In
 	if decoder.Decode(&in) != nil || in == nil {
 		return nil, cli.Usagef(`the request must be a JSON object, such as {"NumberOfBytes":16}`)
 	}
-	ignored, err := op.checkMembers(text)
-	if err != nil {
-		return nil, err
-	}
-	if len(ignored) > 0 {
-		fmt.Fprintf(std.Err, "kmsd: warning: %s ignores %s\n", op.Name, strings.Join(ignored, ", "))
-	}
-	return in, nil
+	return in, op.checkMembers(text)
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
-	"slices"
 	"strings"
 	"time"
 
@@ -13,39 +12,11 @@ import (
 	"github.com/kmsd/kmsd/internal/text/jsonobject"
 )
 
-//go:generate go run ../../../../wire/internal/wiregen -response-members
-
 // checkMembers refuses a request of which the server would ignore a part, or in which a member has the wrong
-// type. So that a response can be piped into a request, it accepts the names of responseMembers at the top
-// level, and returns those that the operation lacks. text must be a JSON object. Errors quote no value.
-func (op apiOperation) checkMembers(text string) (ignored []string, err error) {
-	shape := reflect.TypeOf(op.New()).Elem()
+// type. text must be a JSON object. Errors quote no value.
+func (op apiOperation) checkMembers(text string) error {
 	request, _ := jsonobject.Parse(text)
-	var used []jsonobject.Member
-	for _, member := range request.Members {
-		_, isKnown := shape.FieldByName(member.Name)
-		if !isKnown && slices.Contains(responseMembers[op.service], member.Name) {
-			ignored = append(ignored, member.Name)
-		} else {
-			used = append(used, member)
-		}
-	}
-	if strings.HasPrefix(op.Name, "Delete") && selectsAPart(ignored) {
-		return nil, unknownMember(op.Name, ignored[0], shape)
-	}
-	return ignored, checkObject(op.Name, used, shape)
-}
-
-// partMembers name a version or a replica of a value.
-var partMembers = []string{
-	"Labels", "ParameterVersion", "Region", "Selector", "Version", "VersionId", "VersionIdsToStages", "Versions", "VersionStages",
-}
-
-// selectsAPart reports whether ignored members were typed to limit a deletion, which would remove the whole value.
-// A piped response has other members too.
-func selectsAPart(ignored []string) bool {
-	isOther := func(name string) bool { return !slices.Contains(partMembers, name) }
-	return len(ignored) > 0 && !slices.ContainsFunc(ignored, isOther)
+	return checkObject(op.Name, request.Members, reflect.TypeOf(op.New()).Elem())
 }
 
 // checkObject checks the members of a structure or a map. path names it in errors.

@@ -54,11 +54,14 @@ func TestAPIRefusesWhatTheServerWouldIgnore(t *testing.T) {
 			{"ScheduleKeyDeletion", key + `"DryRun":true`, `no member "DryRun"`},
 			{"CreateGrant", grant + `"Constraint":{}`, `no member "Constraint"`},
 			{"CreateGrant", grant + `"Constraints":{"EncryptionContext":{"a":"b"}}`, `Grant.Constraints has no .*\n.*EncryptionContextSubset`},
-			{"CreateGrant", grant + `"EncryptionContextSubset":{"a":"b"}`, "no member"}, // deeper in a response
-			{"CreateGrant", grant + `"Constraints":{"KeyId":"a"}`, "no member"},         // not at the top level
+			{"CreateGrant", grant + `"EncryptionContextSubset":{"a":"b"}`, "no member"},
+			{"CreateGrant", grant + `"Constraints":{"KeyId":"a"}`, "no member"},
 			{"CreateGrant", grant + `"dryRun":true`, "write it as DryRun"},
 			{"CreateGrant", grant + `"DryRun":true,"Dry\u0052un":null`, `"DryRun" twice`},
 			{"CreateGrant", grant + `"Constraints":{"EncryptionContextSubset":{"a":"b","a":"c"}}`, `"a" twice`},
+			{"GetParameter", `"Name":"/p","Version":1`, `no member "Version"`},
+			{"PutSecretValue", `"SecretId":"db","SecretString":"hunter2","KmsKeyId":"alias/shop"`, `no member "KmsKeyId"`},
+			{"Decrypt", `"CiphertextBlob":"eA==","Plaintext":"hunter2"`, `no member "Plaintext"`},
 			{"CreateKey", `"Spec":"RSA_2048"`, `no member "Spec"`},
 			{"CreateKey", `"Enabled":false`, `no member "Enabled"`},
 			{"CreateKey", `"\u001b[2J":null`, `no member "\\x1b\[2J"`},
@@ -86,22 +89,6 @@ func TestAPIRefusesWhatTheServerWouldIgnore(t *testing.T) {
 	})
 }
 
-func TestAPITakesAResponseAsItsRequest(t *testing.T) {
-	withAppSite(t, func(t *testing.T, s *appSite) {
-		var key struct{ Plaintext string }
-		generated := s.line(0, `{"KeyId":"alias/shop","KeySpec":"AES_256"}`, "api GenerateDataKey").out
-		mustWork(t, json.Unmarshal([]byte(generated), &key))
-		got := s.line(0, generated, "api Decrypt", "warning: Decrypt ignores .*Plaintext")
-		if !strings.Contains(got.out, key.Plaintext) || strings.Contains(got.err, key.Plaintext) || !json.Valid([]byte(got.out)) {
-			t.Errorf("got %+v, want the plaintext only in the JSON", got)
-		}
-
-		var list struct{ Keys []json.RawMessage }
-		mustWork(t, json.Unmarshal([]byte(s.line(0, "", "api ListKeys").out), &list))
-		s.line(0, string(list.Keys[0]), "api DescribeKey", s.key, "warning: DescribeKey ignores KeyArn")
-	})
-}
-
 func TestAPIDeletesNoValueForOneOfItsVersions(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.line(0, `{"Name":"/p","Type":"String","Value":"v"}`, "api PutParameter")
@@ -110,13 +97,6 @@ func TestAPIDeletesNoValueForOneOfItsVersions(t *testing.T) {
 		s.line(0, `{"Name":"db","SecretString":"kept"}`, "api CreateSecret")
 		s.line(2, `{"SecretId":"db","Region":"eu-west-1"}`, "api DeleteSecret", `no member "Region"`)
 		s.line(0, `{"SecretId":"db"}`, "api GetSecretValue", "kept")
-
-		var list struct{ Parameters []json.RawMessage }
-		mustWork(t, json.Unmarshal([]byte(s.line(0, `{"Names":["/p"]}`, "api GetParameters").out), &list))
-		if len(list.Parameters) != 1 {
-			t.Fatal("the parameter was deleted")
-		}
-		s.line(0, string(list.Parameters[0]), "api DeleteParameter", "warning: DeleteParameter ignores .*Version")
-		s.line(0, `{"Names":["/p"]}`, "api GetParameters", `"InvalidParameters": \[\s*"/p"`)
+		s.line(0, "", "parameter get /p", "^v$")
 	})
 }
