@@ -7,7 +7,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"io"
-	"slices"
 )
 
 // batchSize is how much of a body a worker takes at a time, unless one frame is larger.
@@ -31,7 +30,7 @@ type Message struct {
 func Open(src io.Reader) (*Message, error) {
 	m := &Message{src: bufio.NewReaderSize(src, readBufferSize)}
 	magic, err := m.src.Peek(magicSize)
-	if m.Base64 = slices.Contains(base64Magic, string(magic)); m.Base64 {
+	if m.Base64 = err == nil && beginsInBase64(m.src); m.Base64 {
 		m.src = bufio.NewReaderSize(base64.NewDecoder(base64.StdEncoding, &standardBase64{src: m.src}), readBufferSize)
 		magic, err = m.src.Peek(magicSize)
 	}

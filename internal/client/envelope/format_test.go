@@ -187,7 +187,7 @@ func TestEveryBase64IsRead(t *testing.T) {
 		must(t, err)
 		for _, encoding := range []*base64.Encoding{base64.StdEncoding, base64.RawStdEncoding, base64.URLEncoding, base64.RawURLEncoding} {
 			text := encoding.EncodeToString(message)
-			if got, err := decrypt([]byte(text[:77] + "\r\n" + text[77:] + "\n")); err != nil || !bytes.Equal(got, want) {
+			if got, err := decrypt([]byte(" \r\n  " + text[:77] + " \t\r\n  \n  " + text[77:] + " \n")); err != nil || !bytes.Equal(got, want) {
 				t.Errorf("%d bytes: got %d and %v", size, len(got), err)
 			}
 			if _, err := decrypt([]byte(text[:len(text)-3])); err == nil {
