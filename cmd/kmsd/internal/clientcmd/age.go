@@ -83,7 +83,12 @@ type AgePlugin struct {
 // Run answers age on standard input and output.
 func (c *AgePlugin) Run(ctx context.Context, std *cli.Streams, parsed *kong.Context) error {
 	std.ReserveInput()
-	connect := func() (envelope.KMS, error) { return c.ConnectAsUser(ctx, std) }
+	connect := func() (envelope.KMS, error) {
+		if c.Phase == "recipient-v1" {
+			return c.ConnectToEncrypt(ctx, std)
+		}
+		return c.ConnectAsUser(ctx, std)
+	}
 	explain := func(err error) error { return c.ExplainForPlugin(ctx, std, parsed, err) }
 	code, err := cli.Interruptible(ctx, func() (int, error) {
 		return ageplugin.Serve(ctx, c.Phase, connect, explain, std.In, std.Raw, std.Err)

@@ -47,9 +47,14 @@ func (c *Encrypt) Run(ctx context.Context, std *cli.Streams) error {
 		return &cli.ExitError{Code: cli.ExitUsage, Err: errors.New("encrypted output is binary, so it is not written to a terminal: use -o FILE, or redirect it")}
 	}
 	if c.Raw {
-		return convertRaw(ctx, std, &c.KmsdOrAWS, in, out, c.encryptRaw)
+		return convertRaw(ctx, std, &c.KmsdOrAWS, in, out, func(ctx context.Context, client *kmsclient.Client, plaintext []byte) ([]byte, error) {
+			if err := c.checkSecondLayer(std, in, plaintext); err != nil {
+				return nil, err
+			}
+			return c.encryptRaw(ctx, client, plaintext)
+		})
 	}
-	client, err := c.ConnectAsUser(ctx, std)
+	client, err := c.ConnectToEncrypt(ctx, std)
 	if err != nil {
 		return err
 	}
@@ -61,8 +66,18 @@ func (c *Encrypt) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	in.promptOnTerminal(std)
-	if err := c.transfer(ctx, std, in, func() error { return encrypter.Encrypt(out, in) }); err != nil {
-		return err
+	err = c.transfer(ctx, std, in, func() error {
+		plaintext, err := c.checkedInput(std, in)
+		if err != nil {
+			return err
+		}
+		return encrypter.Encrypt(out, plaintext)
+	})
+	if err == nil {
+		err = out.commit(ctx)
 	}
-	return out.commit(ctx)
+	if err == nil && in.isEmptyStream() {
+		fmt.Fprintf(std.Err, "kmsd: warning: %s was empty, so the output contains no data\n", in.name)
+	}
+	return err
 }

@@ -45,7 +45,6 @@ func TestEmptyStreamReplacesNoFile(t *testing.T) {
 		f.fail("was not replaced", "", "encrypt", "--key", "alias/app", "-o", f.path(name))
 	}
 	f.want(f.read("data"), "precious")
-	f.encrypt("", "-o", f.path("new"))
 	f.encrypt("", "-o", f.path("data"), os.DevNull)
 	f.want(f.run(f.read("data"), "decrypt"), "")
 }

@@ -12,6 +12,7 @@ import (
 	"testing/fstest"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/text/lazyre"
 )
 
 // TestReplacementWithoutUnnamedFiles covers macOS, and file systems such as NFS.
@@ -103,7 +104,7 @@ func TestSameDisk(t *testing.T) {
 func TestDescriptorPathNeedNotBeALink(t *testing.T) {
 	dir := t.TempDir()
 	original := descriptorPath
-	descriptorPath = regexp.MustCompile("^" + regexp.QuoteMeta(dir) + `/(\d+)$`)
+	descriptorPath = lazyre.New("^" + regexp.QuoteMeta(dir) + `/(\d+)$`)
 	defer func() { descriptorPath = original }()
 	log, err := os.Create(filepath.Join(dir, "log"))
 	if err != nil {

@@ -187,3 +187,37 @@ func TestArgumentsOfTheAgePlugin(t *testing.T) {
 		}
 	}
 }
+
+func TestMessageIsNotEncryptedInPlaceAgain(t *testing.T) {
+	f := newFileFixture(t)
+	for _, plaintext := range []string{"hello", severalFrames} {
+		message := f.encrypt(plaintext)
+		path := f.write("file", message)
+		f.fail("already encrypted", "", "encrypt", "--key", "alias/app", "-o", path, path)
+		f.fail("already encrypted", message, "encrypt", "--key", "alias/app", "-o", path)
+		f.wantFiles("file")
+		f.want(f.read("file"), message)
+
+		f.encrypt(plaintext+"newer", "-o", path)
+		f.want(f.run("", "decrypt", path), plaintext+"newer")
+	}
+}
+
+func TestEncryptWarnsOfASecondLayerAndOfNoData(t *testing.T) {
+	f := newFileFixture(t)
+	path := f.write("file", f.encrypt("older"))
+	for input, want := range map[string]string{
+		f.encrypt("hello"): "kmsd: warning: standard input is already encrypted, so decrypting the output will also need its key\n",
+		"":                 "kmsd: warning: standard input was empty, so the output contains no data\n",
+		"AgR4 is a text":   "",
+	} {
+		var stderr strings.Builder
+		out := path
+		if input == "" {
+			out = f.path("new")
+		}
+		f.must(f.runIn(t.Context(), cli.Process{Stdin: strings.NewReader(input), Stderr: &stderr}, "encrypt", "--key", "alias/app", "-o", out))
+		f.want(stderr.String(), want)
+		f.want(f.run("", "decrypt", out), input)
+	}
+}

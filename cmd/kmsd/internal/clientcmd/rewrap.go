@@ -93,7 +93,7 @@ func (c *Rewrap) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	ctx, stop := cancelOnHangup(ctx)
 	defer stop()
-	client, err := c.ConnectAsUser(ctx, std)
+	client, err := c.ConnectToEncrypt(ctx, std)
 	if err != nil {
 		return err
 	}

@@ -79,7 +79,7 @@ func (c *Rewrap) runRows(ctx context.Context, std *cli.Streams) error {
 		runtime.GOMAXPROCS(1)
 		defer runtime.SetDefaultGOMAXPROCS()
 	}
-	client, err := c.ConnectAsUser(ctx, std)
+	client, err := c.ConnectToEncrypt(ctx, std)
 	if err != nil {
 		return err
 	}

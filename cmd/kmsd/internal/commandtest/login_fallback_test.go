@@ -2,6 +2,7 @@ package commandtest
 
 import (
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -77,7 +78,16 @@ func TestLoginServesANewShell(t *testing.T) {
 		mustWork(t, os.WriteFile(secrets, []byte(forAWS), 0o600))
 		want(cli.ExitOK, "only with --profile kmsd", "login "+url)
 		want(cli.ExitUsage, "pass --profile kmsd", "whoami")
-		want(cli.ExitFailed, "warning: this calls AWS KMS.*--profile kmsd.*no Region", "encrypt --key a")
+		for _, line := range []string{"encrypt --key a", "rewrap --key a file", "rewrap --rows"} {
+			want(cli.ExitUsage, "would call AWS KMS.*--profile kmsd.*--profile default", line)
+			laptop.env["AWS_ENDPOINT_URL_SSM"] = url
+			want(cli.ExitUsage, "would call AWS KMS.*AWS_ENDPOINT_URL_KMS", line)
+			delete(laptop.env, "AWS_ENDPOINT_URL_SSM")
+		}
+		want(cli.ExitFailed, "no Region", "encrypt --key a --profile default") // so it does not reach AWS
+		message := filepath.Join(t.TempDir(), "message")
+		want(cli.ExitOK, "", "encrypt --key a --profile kmsd -o "+message)
+		want(cli.ExitFailed, "warning: this calls AWS KMS.*--profile kmsd.*not encrypted under an allowed key", "decrypt --account 999999999999 "+message)
 		want(cli.ExitOK, "", "encrypt --key a --profile kmsd")
 
 		want(cli.ExitUsage, "not from kmsd login", "logout --yes --profile default")

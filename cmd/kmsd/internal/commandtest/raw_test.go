@@ -10,6 +10,7 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"hash"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -104,4 +105,15 @@ func TestRawNeverDefaultsToAWS(t *testing.T) {
 			t.Errorf("%s: got exit code %d and %s", command, code, out.Bytes())
 		}
 	}
+}
+
+func TestRawCiphertextIsNotEncryptedInPlaceAgain(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		path := filepath.Join(t.TempDir(), "password")
+		s.line(0, "hello", "encrypt --raw --key shop -o "+path)
+		for _, flag := range []string{"--raw", ""} {
+			s.line(2, "", "encrypt --key shop "+flag+" -o "+path+" "+path, "already encrypted")
+		}
+		s.line(0, "", "decrypt --raw "+path, "^hello$")
+	})
 }

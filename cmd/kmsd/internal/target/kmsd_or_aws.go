@@ -1,6 +1,7 @@
 package target
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -21,28 +22,59 @@ func (*KmsdOrAWS) Reach() Reach { return Account }
 // login. It sends no request.
 func (k *KmsdOrAWS) ConnectAsMachine(ctx context.Context, std *cli.Streams) (*kmsclient.Client, error) {
 	k.servesMachine = true
-	return k.resolve(ctx, std, false)
+	return k.resolveAndWarn(ctx, std, false)
 }
 
 // ConnectAsUser returns the KMS client of a command that a person runs, and falls back to their login. It sends
 // no request.
 func (k *KmsdOrAWS) ConnectAsUser(ctx context.Context, std *cli.Streams) (*kmsclient.Client, error) {
-	return k.resolve(ctx, std, true)
+	return k.resolveAndWarn(ctx, std, true)
+}
+
+// ConnectToEncrypt is ConnectAsUser, but refuses where that warns. During a migration, kmsd and AWS have the same
+// aliases, so the data would get the key that is about to be retired.
+func (k *KmsdOrAWS) ConnectToEncrypt(ctx context.Context, std *cli.Streams) (*kmsclient.Client, error) {
+	client, err := k.resolve(ctx, std, true)
+	if err != nil {
+		return nil, err
+	}
+	if doubt := doubtAboutAWS(client); doubt != "" {
+		return nil, cli.Usagef("this would call AWS KMS%s", doubt)
+	}
+	return client, nil
+}
+
+func (k *KmsdOrAWS) resolveAndWarn(ctx context.Context, std *cli.Streams, useLogin bool) (*kmsclient.Client, error) {
+	client, err := k.resolve(ctx, std, useLogin)
+	if err != nil {
+		return nil, err
+	}
+	if doubt := doubtAboutAWS(client); doubt != "" {
+		fmt.Fprintf(std.Err, "kmsd: warning: this calls AWS KMS%s\n", doubt)
+	}
+	return client, nil
 }
 
 func (k *KmsdOrAWS) resolve(ctx context.Context, std *cli.Streams, useLogin bool) (*kmsclient.Client, error) {
 	options := k.Options(k.Region)
 	options.NoAWS = false
 	options.UseLogin = useLogin
-	client, err := Resolve(ctx, std, options)
-	if err == nil && len(client.Target().Endpoints) == 0 && len(client.Target().Services) > 0 {
-		fmt.Fprintln(std.Err, "kmsd: warning: only other services have an endpoint, so this calls AWS KMS: for kmsd, set AWS_ENDPOINT_URL_KMS")
+	return Resolve(ctx, std, options)
+}
+
+// doubtAboutAWS continues a sentence that ends in "AWS KMS", if the client calls that and the user may mean kmsd.
+// Otherwise it returns "".
+func doubtAboutAWS(client *kmsclient.Client) string {
+	switch target := client.Target(); {
+	case len(target.Endpoints) > 0:
+		return ""
+	case len(target.Services) > 0:
+		return ", because only other services have an endpoint: set AWS_ENDPOINT_URL_KMS to kmsd's URL, or for AWS to https://kms." +
+			cmp.Or(client.Region(), "REGION") + ".amazonaws.com"
+	case target.Login == kmsclient.LoginShadowed:
+		return " with your default profile: pass --profile kmsd for your login, or --profile default for AWS, or set AWS_PROFILE"
+	case target.Login == kmsclient.LoginUnused:
+		return ", because a command that serves the machine ignores your login: for your login, pass --profile kmsd"
 	}
-	if err == nil && len(client.Target().Endpoints) == 0 && client.Target().Login == kmsclient.LoginShadowed {
-		fmt.Fprintln(std.Err, "kmsd: warning: this calls AWS KMS with your default profile: pass --profile kmsd for your login, or --profile default for AWS")
-	}
-	if err == nil && len(client.Target().Endpoints) == 0 && client.Target().Login == kmsclient.LoginUnused {
-		fmt.Fprintln(std.Err, "kmsd: warning: this command serves the machine, so it ignores your login and calls AWS KMS: for your login, pass --profile kmsd")
-	}
-	return client, err
+	return ""
 }
