@@ -9,6 +9,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/transfer"
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/kms"
 )
 
 const onlyKeys = "keys"
@@ -25,6 +26,7 @@ type listedValue struct {
 	Name, ARN, KmsKeyId, KeyId string
 	Version                    int
 	DeletedDate                kmsclient.Time
+	Tags                       []tag // of a secret
 }
 
 func (s *awsSource) selects(name string) bool {
@@ -77,6 +79,26 @@ func (s *awsSource) list(ctx context.Context) (entries []*entry, err error) {
 		}
 	}
 	return entries, nil
+}
+
+func (s *awsSource) locator(ctx context.Context, listed []*entry) (func(kind, name string) string, error) {
+	known := transfer.Keys{}
+	if len(listed) > 0 && listed[0].SourceARN != "" {
+		known[listed[0].SourceARN] = transfer.Key{}
+	}
+	sample, err := s.anyARN(ctx, known)
+	arn, _ := kms.ParseARN(sample)
+	arn.Region = s.client.Region()
+	return func(kind, name string) string {
+		if !s.selects(name) {
+			return ""
+		}
+		arn.Service, arn.Resource = "secretsmanager", "secret:"+name+"-" // six random characters follow
+		if kind == kindParameter {
+			arn.Service, arn.Resource = "ssm", "parameter/"+strings.TrimPrefix(name, "/")
+		}
+		return s.locationOf(arn.String())
+	}, err
 }
 
 func (s *awsSource) read(ctx context.Context, e *entry) (*item, error) {

@@ -24,6 +24,11 @@ const (
 type source interface {
 	fmt.Stringer
 	list(ctx context.Context) ([]*entry, error)
+	// needsList reports whether list includes values of a kind.
+	needsList(kind string) bool
+	// locator returns a function that gives the beginning of an item's location, or "" if list would not show
+	// that the item exists. listed is the result of list.
+	locator(ctx context.Context, listed []*entry) (func(kind, name string) string, error)
 	// read returns nil if the item no longer exists.
 	read(ctx context.Context, e *entry) (*item, error)
 	// argumentsFor returns the end of a command line that selects one entry. Nothing may follow it.

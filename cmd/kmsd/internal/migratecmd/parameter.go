@@ -31,12 +31,12 @@ func (s *store) getParameter(ctx context.Context, name string) (*item, error) {
 		return nil, err
 	}
 	slices.SortFunc(history, func(a, b parameterVersion) int { return a.Version - b.Version })
-	var out struct{ TagList []tag }
-	if err := s.call(ctx, "ssm:ListTagsForResource", input{"ResourceType": "Parameter", "ResourceId": name}, &out); err != nil {
+	tags, err := s.parameterTags(ctx, name)
+	if err != nil {
 		return nil, err
 	}
 	last := history[len(history)-1]
-	it := &item{key: last.KeyId, tags: out.TagList}
+	it := &item{key: last.KeyId, tags: tags}
 	for _, p := range history {
 		if s.currentOnly && p.Version != last.Version {
 			it.omitLabels(p.Labels)
@@ -55,6 +55,12 @@ func (s *store) getParameter(ctx context.Context, name string) (*item, error) {
 		err = s.readPolicies(ctx, it, "ssm:GetResourcePolicies", input{"ResourceArn": it.arn})
 	}
 	return it, err
+}
+
+func (s *store) parameterTags(ctx context.Context, name string) ([]tag, error) {
+	var out struct{ TagList []tag }
+	err := s.call(ctx, "ssm:ListTagsForResource", input{"ResourceType": "Parameter", "ResourceId": name}, &out)
+	return out.TagList, err
 }
 
 func (s *store) listHistory(ctx context.Context, name string, decrypt bool) ([]parameterVersion, error) {

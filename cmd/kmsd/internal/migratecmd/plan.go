@@ -47,7 +47,11 @@ func (m *migration) planValues(ctx context.Context) ([]*entry, error) {
 		return err
 	})
 	refuseCollisions(entries)
-	return entries, err
+	if err != nil || !m.Update {
+		return entries, err
+	}
+	gone, err := m.planGone(ctx, entries)
+	return append(entries, gone...), err
 }
 
 func refuseCollisions(entries []*entry) {

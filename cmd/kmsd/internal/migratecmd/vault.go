@@ -133,9 +133,31 @@ func (s *kvSource) listFolder(ctx context.Context, folder string) (entries []*en
 	return entries, nil
 }
 
+func (*kvSource) needsList(kind string) bool { return kind == kindSecret }
+
+func (s *kvSource) locationOf(name string) string { return s.String() + name + " " + s.accessor }
+
+// locator takes names as the target spells them.
+func (s *kvSource) locator(_ context.Context, listed []*entry) (func(kind, name string) string, error) {
+	path := targetName(kindSecret, "", s.path)
+	var unlisted []string // folders
+	for _, e := range listed {
+		if folder := strings.TrimSuffix(e.Source, "*"); folder == "" || strings.HasSuffix(folder, "/") {
+			unlisted = append(unlisted, targetName(kindSecret, "", folder))
+		}
+	}
+	return func(_, name string) string {
+		isBelow := !s.exact && (path == "" || strings.HasPrefix(name, path+"/"))
+		if name == path || (isBelow && !hasPrefixIn(unlisted, name)) {
+			return s.locationOf(name)
+		}
+		return ""
+	}, nil
+}
+
 // read returns nil if the latest version is deleted. An older value must not become current.
 func (s *kvSource) read(ctx context.Context, e *entry) (it *item, err error) {
-	it = &item{location: s.String() + e.Source + " " + s.accessor, revision: unversioned}
+	it = &item{location: s.locationOf(e.Source), revision: unversioned}
 	if s.versioned {
 		err = s.readVersions(ctx, it, e.Source)
 	} else {
