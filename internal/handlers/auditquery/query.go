@@ -115,7 +115,7 @@ func isSet(flag *bool) bool { return flag != nil && *flag }
 
 // principalName returns the name under which a principal's records are indexed.
 func principalName(text string) string {
-	if strings.Contains(text, ":") {
+	if strings.Contains(text, ":") || strings.HasSuffix(text, "/") {
 		return text
 	}
 	return text[strings.LastIndexByte(text, '/')+1:]

@@ -47,6 +47,9 @@ func (c *auditSearchCmd) listInvalid(ctx context.Context, std *cli.Streams, in *
 	}
 	sum := InvalidSummary{Sources: []*invalidSource{}, accessKeyID: c.Principal, limit: c.Limit, byAttempt: map[invalidcred.Attempt]*invalidSource{}}
 	missing, err := sum.read(next)
+	if err == nil && len(sum.Sources) == 0 {
+		err = checkPeriodHasBegun(in)
+	}
 	if err == nil {
 		err = sum.print(std, c.JSON)
 	}
@@ -110,10 +113,14 @@ func (s *InvalidSummary) add(record string) error {
 }
 
 func (s *InvalidSummary) print(std *cli.Streams, asJSON bool) (err error) {
+	format := time.DateTime
+	if std.OnTerminal() {
+		format = timeWithZone
+	}
 	rows := [][]string{{"LAST RECORDED", "ADDRESS", "CREDENTIAL", "ATTEMPTS", "ANSWER"}}
 	for _, e := range s.Sources {
 		rows = append(rows, []string{
-			e.LastRecorded.Local().Format(time.DateTime), e.Address, cmp.Or(e.AccessKeyID, e.Credential),
+			e.LastRecorded.Local().Format(format), e.Address, cmp.Or(e.AccessKeyID, e.Credential),
 			strconv.FormatInt(e.Attempts, 10), cmp.Or(e.ErrorCode, "refused"),
 		})
 	}

@@ -83,7 +83,9 @@ func (c *auditSearchCmd) listValuesRead(ctx context.Context, std *cli.Streams) e
 		return err
 	}
 	if len(found.Values)+len(found.Changed) == 0 && c.chooseScope(ctx, std) == nil {
-		c.reportUnknown(ctx, std)
+		if err := c.reportUnknown(ctx, std); err != nil {
+			return err
+		}
 	}
 	c.reportOtherMatches(ctx, std)
 	if c.JSON {

@@ -22,8 +22,9 @@ type RecordPrinter struct {
 	// Aliases has the names under which the table shows key ARNs.
 	Aliases map[string]string
 	// warn, if set, sees each record first.
-	warn      func(*trail.Event)
-	hasHeader bool
+	warn func(*trail.Event)
+	// zone is the time zone that the last header has named. It is empty before the first.
+	zone string
 	// pending are the rows that flush has yet to print, and widths are those of the columns so far.
 	pending []row
 	widths  [5]int
@@ -109,7 +110,7 @@ func (p *RecordPrinter) event(e *trail.Event) error {
 		p.hidden++
 		return nil
 	}
-	if !p.hasHeader && len(p.pending) == 0 {
+	if p.zone == "" && len(p.pending) == 0 {
 		p.account = string(e.Account)
 	}
 	p.namesAccounts = p.namesAccounts || string(e.Account) != p.account
@@ -157,11 +158,11 @@ func (p *RecordPrinter) flush() error {
 		widths, limit = p.widths, p.width
 	}
 	var text strings.Builder
-	if !p.hasHeader {
-		p.hasHeader = true
-		text.WriteString(cli.FormatRow(header, widths[:], limit))
-	}
 	for _, r := range rows {
+		if r.zone() != p.zone { // also where summer time begins or ends
+			p.zone = r.zone()
+			text.WriteString(cli.FormatRow(p.layout.headerIn(p.zone), widths[:], limit))
+		}
 		if p.layout.omitsDates && r.date() != p.date {
 			p.date = r.date()
 			text.WriteString(p.date + "\n")
@@ -174,7 +175,7 @@ func (p *RecordPrinter) flush() error {
 
 // measure chooses the layout if these are the first rows, and widens the columns for them.
 func (p *RecordPrinter) measure(rows []row) {
-	if !p.hasHeader {
+	if p.zone == "" {
 		p.date = time.Now().Format(time.DateOnly)
 		p.layout = chooseLayout(rows, p.date, p.width)
 	}

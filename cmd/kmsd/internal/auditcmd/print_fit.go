@@ -20,11 +20,22 @@ type row struct {
 
 func (r row) date() string { return r.time.Format(time.DateOnly) }
 
+func (r row) zone() string { return r.time.Format("MST") }
+
 // A layout says what the rows leave out in order to fit a terminal.
 type layout struct {
 	// omitsDates puts each date on a line before its rows, unless the table begins with today's.
 	omitsDates    bool
 	shortensNames bool
+}
+
+// headerIn returns the header for times in a zone. It is no wider than such a time.
+func (l layout) headerIn(zone string) []string {
+	title := "TIME (" + zone + ")"
+	if l.omitsDates {
+		title = zone
+	}
+	return slices.Concat([]string{title}, header[1:])
 }
 
 func (l layout) cells(r row) []string {

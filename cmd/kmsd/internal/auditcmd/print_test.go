@@ -125,3 +125,22 @@ func TestOnlyARowsOwnLongCellMovesItsColumns(t *testing.T) {
 		}
 	}
 }
+
+func TestHeaderNamesTheZoneOfItsRows(t *testing.T) {
+	t.Parallel()
+	summer := time.Date(2026, 10, 25, 2, 59, 0, 0, time.FixedZone("CEST", 2*3600))
+	winter := summer.Add(time.Minute).In(time.FixedZone("CET", 3600))
+	for width, want := range map[int]string{
+		100: `^TIME \(CET\) +WHO.*\n2026-10-25 02:00:00 .*\n.* 02:00:00 .*\nTIME \(CEST\) +WHO.*\n2026-10-25 02:59:00 .*\n$`,
+		40:  `^CET +WHO.*\n(2026-10-25\n)?02:00:00 .*\n02:00:00 .*\nCEST +WHO.*\n02:59:00 .*\n$`,
+	} {
+		var out strings.Builder
+		p := RecordPrinter{Out: &out, Table: true, width: width}
+		for _, at := range []time.Time{winter, winter, summer} {
+			p.pending = append(p.pending, row{time: at, who: "bob", shortWho: "bob", operation: "Sign", answer: "ok"})
+		}
+		if err := p.flush(); err != nil || !regexp.MustCompile(want).MatchString(out.String()) {
+			t.Errorf("%d columns: got %v and:\n%s", width, err, &out)
+		}
+	}
+}

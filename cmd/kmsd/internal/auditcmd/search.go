@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"github.com/alecthomas/kong"
 
@@ -139,13 +138,9 @@ func (c *auditSearchCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return c.listValuesRead(ctx, std)
 	}
 	in := c.request()
-	var err error
-	now := time.Now()
-	if in.Since, err = bound(c.Since, now, false); err != nil {
-		return &cli.ExitError{Code: cli.ExitUsage, Err: fmt.Errorf("--since: %w", err)}
-	}
-	if in.Until, err = bound(c.Until, now, true); err != nil {
-		return &cli.ExitError{Code: cli.ExitUsage, Err: fmt.Errorf("--until: %w", err)}
+	err := c.setPeriod(in)
+	if err != nil {
+		return err
 	}
 	if c.InvalidCredentials {
 		return c.listInvalid(ctx, std, in)
@@ -167,9 +162,9 @@ func (c *auditSearchCmd) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	switch {
 	case refusalCode(err) == kms.CodeNotFound && kmsclient.KeyID(c.Key) != c.Key: // a bare name may also be a mistyped ID
-		_, err = fmt.Fprintf(std.Err, "No audit record mentions the key %q.\n", c.Key)
-	case err == nil && printed == 0 && (c.own == nil || !c.own.lacksRoute): // LookupEvents could take hours to read all records
-		c.reportUnknown(ctx, std)
+		err = reportUnknownName(std, "key", c.Key)
+	case err == nil && printed == 0:
+		err = cmp.Or(checkPeriodHasBegun(in), c.reportUnknown(ctx, std))
 	}
 	if err == nil {
 		c.reportOtherMatches(ctx, std)
@@ -211,34 +206,6 @@ func refusalCode(err error) string {
 	return kmsclient.Code(err)
 }
 
-// reportUnknown reports a resource, principal or account that appears in no record at all, so that a typo
-// is not mistaken for an absence of calls. It is only a hint, and prints nothing if its own search
-// fails.
-func (c *auditSearchCmd) reportUnknown(ctx context.Context, std *cli.Streams) {
-	for _, given := range []struct {
-		noun, name string
-		filter     auditFilter
-	}{
-		{"key", c.Key, auditFilter{Key: c.Key}},
-		{"secret", c.Secret, auditFilter{Secret: c.Secret}},
-		{"parameter", c.Parameter, auditFilter{Parameter: c.Parameter}},
-		{"principal", c.Principal, auditFilter{Principal: c.Principal}},
-		{"user", c.User, auditFilter{User: c.User}},
-		{"subject", c.Subject, auditFilter{Subject: c.Subject}},
-		{"verified email address", c.Email, auditFilter{Email: c.Email}},
-		{"issuer", c.Issuer, auditFilter{Issuer: c.Issuer}},
-		{"Region", c.Region, auditFilter{Region: c.Region}},
-		{"account", c.Account, auditFilter{Account: c.Account}},
-	} {
-		if given.name == "" {
-			continue
-		}
-		if next, err := c.pages(ctx, std, given.filter.request()); err == nil && next.isEmpty() {
-			fmt.Fprintf(std.Err, "No audit record mentions the %s %q.\n", given.noun, given.name)
-		}
-	}
-}
-
 // isEmpty reports whether the search ends without a record and without an error.
 func (next pager) isEmpty() bool {
 	for {
@@ -260,15 +227,6 @@ func (c *auditSearchCmd) pages(ctx context.Context, std *cli.Streams, in *admin.
 		return c.pagesOfNode(ctx, std, in)
 	}
 	return c.pagesOfDir(ctx, std, in)
-}
-
-// bound returns the time in the format of a request, or nil if it is not set.
-func bound(m cli.TimeArg, now time.Time, end bool) (*int64, error) {
-	seconds, err := m.Seconds(now, end)
-	if err != nil || m == "" {
-		return nil, err
-	}
-	return &seconds, nil
 }
 
 func (c *auditSearchCmd) pagesOfDir(ctx context.Context, std *cli.Streams, in *admin.SearchAuditRequest) (pager, error) {

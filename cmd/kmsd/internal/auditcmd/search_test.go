@@ -34,7 +34,8 @@ func TestAuditTable(t *testing.T) {
 	if err := p.Page(page.Records); err != nil {
 		t.Fatal(err)
 	}
-	want := `TIME                 WHO                           OPERATION                 ANSWER          ON
+	want := fmt.Sprintf("%-21s", time.Date(2026, 12, 1, 10, 0, 0, 0, time.Local).Format("TIME (MST)")) +
+		`WHO                           OPERATION                 ANSWER          ON
 2026-12-01 10:03:00  bob                           Decrypt                   ok              key/1234abcd-12ab-34cd-56ef-1234567890ab
 2026-12-01 10:02:00  ann\x1b[2J                    Encrypt                   AccessDenied    key/1234abcd-12ab-34cd-56ef-1234567890ab
 2026-12-01 10:01:00  ann                           CreateAlias               ok              alias/orders

@@ -141,3 +141,26 @@ func TestAuditorsSearchRunsOnTheNode(t *testing.T) {
 		})
 	})
 }
+
+func TestAuditSearchRefusesWhatCannotFindAnything(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.newSecret("prod/db", s.key)
+		s.newSecret("odd/", s.key)
+		s.inEachSearch(func(where string) {
+			search := "audit search " + where
+			for _, filter := range []string{"--secret prod/", "--secret prod/*", "--parameter /prod/", "--key prod/", "--principal team/"} {
+				s.line(2, "", search+" "+filter, "takes no prefix")
+			}
+			s.wantEvents(where+" --secret odd/ --operation CreateSecret", "CreateSecret ")
+			s.wantEvents(where+" --secret odd/ --operation DeleteSecret", "")
+			s.wantEvents(where+" --secret typo", "", "No audit record mentions")
+
+			s.line(2, "", search+" --since -1h --until -2h", "is after --until")
+			s.line(2, "", search+" --since 2999-01-01", "is in the future")
+			s.line(2, "", search+" --since 2999-01-01 --invalid-credentials", "is in the future")
+			s.wantEvents(where+" --secret prod/db --operation CreateSecret --since yesterday --until 2999-01-01", "CreateSecret ")
+			s.wantEvents(where+" --secret prod/db --since -2h --until -2h", "")
+			s.wantEvents(where+" --secret prod/db --since "+time.Now().Add(time.Minute).Format(time.RFC3339), "")
+		})
+	})
+}

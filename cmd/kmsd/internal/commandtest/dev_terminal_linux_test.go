@@ -47,7 +47,7 @@ func TestDevOnATerminal(t *testing.T) {
 		}
 		m.run(strings.Fields("key create shop" + target)...)
 		m.run(strings.Fields("key show shop" + target)...)
-		m.onScreen("audit search --key shop"+target, `^TIME +WHO +OPERATION +ANSWER +ON\n(.* (Create|Update)\w+ +ok .*\n)+$`)
+		m.onScreen("audit search --key shop"+target, `^(TIME \(\S+\)|\S+) +WHO +OPERATION +ANSWER +ON\n(.* (Create|Update)\w+ +ok .*\n)+$`)
 		stop()
 		if got := <-code; got != cli.ExitOK || strings.Contains(string(out.Bytes()), "level=") {
 			t.Errorf("exit code %d:\n%s", got, out.Bytes())
