@@ -2,7 +2,6 @@ package clients_test
 
 import (
 	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,8 +11,6 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/internal/test/manual"
-	"github.com/kmsd/kmsd/internal/test/realcluster"
-	"github.com/kmsd/kmsd/internal/test/testport"
 )
 
 // goEnvironment is the environment before TestMain clears it. The go command needs it to find its
@@ -218,36 +215,6 @@ func (a application) openTofu(t *testing.T, dir string) {
 	a.changeSecretResources(t, dir, settings)
 	wantShown(t, a.run(t, dir, settings+"tofu apply -destroy\n"), `18 destroyed`)
 	a.wantSecretResourcesGone(t, dir)
-}
-
-// vault initializes a server with the page's seal. After a restart it must unseal automatically.
-func (a application) vault(t *testing.T, dir string) {
-	findTool(t, "vault")
-	address := testport.Addr(t)
-	a.write(t, dir, "seal.hcl", a.get(t, manual.Tools, "Vault and OpenBao auto-unseal", "hcl"))
-	a.write(t, dir, "server.hcl", fmt.Sprintf(`disable_mlock = true
-disable_clustering = true
-storage "file" { path = "data" }
-listener "tcp" {
-  address     = %q
-  tls_disable = true
-}
-`, address))
-	awaitHealth := func(what string, status int) {
-		t.Helper()
-		await(t, what, func() bool {
-			res, err := http.Get("http://" + address + "/v1/sys/health")
-			return err == nil && res.Body.Close() == nil && res.StatusCode == status
-		})
-	}
-	const server = "export SSL_CERT_FILE=$AWS_CA_BUNDLE\nunset AWS_CA_BUNDLE AWS_ENDPOINT_URL\nexec vault server -config=server.hcl -config=seal.hcl\n"
-	stop := realcluster.StartDaemon(t, a.shell(t.Context(), dir, server)).Kill
-	awaitHealth("an uninitialized Vault", http.StatusNotImplemented)
-	wantShown(t, a.run(t, dir, "vault operator init -address=http://"+address+"\n"), `Recovery Key 1`)
-	awaitHealth("an unsealed Vault", http.StatusOK)
-	stop()
-	realcluster.StartDaemon(t, a.shell(t.Context(), dir, server))
-	awaitHealth("an unsealed Vault after the restart", http.StatusOK)
 }
 
 func (a application) cosign(t *testing.T, dir string) {

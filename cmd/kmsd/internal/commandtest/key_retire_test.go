@@ -40,7 +40,7 @@ func TestRetireMaterial(t *testing.T) {
 		s.line(0, "", "rewrap --key shop "+path)
 		s.wantAbsent(s.line(0, "", "inspect --json "+path, `"keyMaterialIdPrefix": "\w{32}"`), material[:32])
 
-		s.line(2, "no", retireShop, "Secrets +db", material+` \(encrypted until `, "A disk, and another cluster's seal, fail only at their next start", "XKS")
+		s.line(2, "no", retireShop, "Secrets +db", material+` \(encrypted until `, "Disks, Kubernetes.*Vault.* and another cluster's seal fail only at their next start", "XKS")
 		s.line(0, old, "decrypt", "^hello$")
 		s.wantAbsent(s.line(0, "", "key show shop"), "Retired")
 		s.line(0, "yes", retireShop, "has retired this material:\n  "+material)

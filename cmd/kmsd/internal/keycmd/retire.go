@@ -17,7 +17,8 @@ const minMaterialDigits = 32
 
 const retireEffect = `
 That includes files, rows, their backups, and AWS's data under an external key store (XKS).
-A disk, and another cluster's seal, fail only at their next start: move them to the current material first.
+Disks, Kubernetes' API server, Vault's auto-unseal and another cluster's seal fail only at their next start:
+move them to the current material first.
 Stored secrets, parameters and KMIP objects stay readable.`
 
 type retireCmd struct {
