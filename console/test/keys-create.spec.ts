@@ -1,6 +1,8 @@
-import type { Route } from '@playwright/test';
-import { expect, markup, review, signIn, skipTime, test, visit, type User } from './harness';
+import type { Page, Route } from '@playwright/test';
+import { expect, markup, policy, review, signIn, skipTime, test, visit, type User } from './harness';
 import {
+  allow,
+  allowAccount,
   button,
   createKey,
   createRole,
@@ -12,7 +14,9 @@ import {
   runInShell,
   shownCommand,
   storedPolicy,
+  submit,
 } from './keys';
+import { alertWith, beforeNext, hold, loseResponse } from './policy-faults';
 
 async function countKeys({ client }: User): Promise<number> {
   return (await client.kms<{ Keys: unknown[] }>('ListKeys', {})).Keys.length;
@@ -111,7 +115,7 @@ test('a CreateKey that gets no answer can be retried', async ({ page, account, b
   await button(page, 'Create key').click();
   await expect(page.getByText('It is not known whether the key was created')).toBeVisible();
   await button(page, 'Retry').click();
-  await expect(page.getByText('The key is created.')).toBeVisible();
+  await expect(page.getByText(/The key [\da-f-]+ is created\./)).toBeVisible();
   expect(await countKeys(account.admin)).toBe(1);
 });
 
@@ -146,4 +150,82 @@ test('a user with few rights creates a signing key', async ({ page, account }) =
   await account.admin.client.query('iam', 'DeleteUserPolicy', { UserName: creator.name, PolicyName: 'permissions' });
   await visit(page, '/keys/create');
   await expect(page.getByText('You do not have permission to create keys')).toBeVisible();
+});
+
+async function openReview(page: Page, user: User, alias: string): Promise<void> {
+  await signIn(page, user, '/keys');
+  await page.getByRole('link', { name: 'Create key' }).first().click();
+  await next(page, 'Name the key');
+  await page.getByLabel('Alias').fill(alias);
+  await next(page, 'Choose who has access');
+  await next(page, 'Review and create');
+}
+
+test('the wizard refuses a policy that hides the key or denies nothing', async ({ page, account }) => {
+  await openReview(page, account.admin, 'payments');
+  await button(page, 'Edit policy').click();
+  const refusal = alertWith(page, 'The key was not created');
+  await enterPolicy(page, policy(allow('Blind', account.id, 'kms:Put*')));
+  await button(page, 'Create key').click();
+  await expect(refusal).toContainText('You would lack kms:DescribeKey');
+  await enterPolicy(page, policy(allowAccount(account), { ...allow('Typo', '*', 'kms:Decrpt'), Effect: 'Deny' }));
+  await button(page, 'Create key').click();
+  await expect(refusal).toContainText('The new Deny has no effect');
+  expect(await countKeys(account.admin)).toBe(0);
+
+  await page.getByRole('checkbox', { name: 'Use this policy anyway' }).check();
+  await button(page, 'Create key').click();
+  await expect(page.getByRole('heading', { level: 1, name: 'payments' })).toBeVisible();
+});
+
+test('the wizard refuses a bad tag where it is typed, and asks before Back', async ({ page, account }) => {
+  await signIn(page, account.admin, '/keys');
+  await page.getByRole('link', { name: 'Create key' }).first().click();
+  await next(page, 'Name the key');
+  await button(page, 'Add tag').click();
+  await page.getByRole('textbox', { name: 'Tag name' }).fill('team');
+  await page.getByLabel('Tag value').fill('payments, web');
+  await button(page, 'Next').click();
+  await expect(page.getByLabel('Tag value')).toBeFocused();
+  await expect(page.getByLabel('Tag value')).toHaveAccessibleDescription(/Use only letters/);
+
+  await page.goBack();
+  await submit(page, 'Stay');
+  await page.getByLabel('Tag value').fill('payments');
+  await next(page, 'Choose who has access');
+  await page.goBack();
+  await submit(page, 'Leave');
+  await expect(page.getByRole('heading', { level: 1, name: /^Keys/ })).toBeVisible();
+});
+
+test('the wizard calls an unanswered step of the setup unknown', async ({ page, account, balancer }) => {
+  await openReview(page, account.admin, 'payments');
+  await loseResponse(page, balancer, 'CreateAlias');
+  await button(page, 'Create key').click();
+  await expect(alertWith(page, 'It is not known whether the key has its alias')).toBeVisible();
+  await button(page, 'Finish setup').click();
+  await expect(page.getByText('The key payments is created.')).toBeVisible();
+  expect(await countKeys(account.admin)).toBe(1);
+});
+
+test('the wizard reports an unfinished key to a user who has left', async ({ page, account }) => {
+  await openReview(page, account.admin, 'payments');
+  const creation = await hold(page, 'CreateKey');
+  await button(page, 'Create key').click();
+  await creation.reached;
+  await button(page, 'Cancel').click();
+  await expect(page.getByRole('heading', { level: 1, name: 'Review and create' })).toBeVisible();
+  await page.goBack();
+  await expect(page.getByRole('heading', { level: 1, name: /^Keys/ })).toBeVisible();
+  await createKey(account.admin, 'payments');
+  creation.release();
+  await expect(page.getByText(/CreateKey succeeded\. CreateAlias failed\..*Finish the setup/).first()).toBeVisible();
+});
+
+test('the wizard finishes although its node stops between two calls', async ({ page, account, cluster }) => {
+  await openReview(page, account.admin, 'payments');
+  await beforeNext(page, 'CreateAlias', () => cluster.killLeader());
+  await button(page, 'Create key').click();
+  await expect(page.getByRole('heading', { level: 1, name: 'payments' })).toBeVisible();
+  expect(await countKeys(account.admin)).toBe(1);
 });

@@ -123,7 +123,7 @@ test('the editor drops a deleted holder, and says who gains and loses access', a
   await expect(rows(page, 'Who gains')).toHaveText([new RegExp(`Gains.*${partner.id}Encrypt`), /Loses.*bobEncrypt/]);
   await review(page, 'policy-gains');
   await button(page, 'Save policy').click();
-  await expect(page.getByText('The key policy is saved.')).toBeVisible();
+  await expect(page.getByText(/The key policy of .* is saved/)).toBeVisible();
   await encrypt(partner.admin, Arn);
   await expect(encrypt(bob, Arn)).rejects.toMatchObject(denied);
 });

@@ -165,6 +165,7 @@ test('the replay shows whom a new policy would refuse or let in', async ({ page,
 
   // The draft survives a look at another page.
   await visit(page, '/keys');
+  await submit(page, 'Leave');
   await expect(rows(page, 'Keys').getByRole('link')).toHaveCount(1);
   await page.goBack();
   await button(page, 'Review changes').click();
@@ -199,6 +200,6 @@ test('the editor notices that someone else has changed the policy', async ({ pag
   await button(page, 'Keep both changes').click();
   await button(page, 'Review changes').click();
   await button(page, 'Save policy').click();
-  await expect(page.getByText('The key policy is saved.')).toBeVisible();
+  await expect(page.getByText('The key policy of payments is saved.')).toBeVisible();
   expect(await names()).toEqual(['Theirs', root.Sid, 'Mine']);
 });

@@ -10,12 +10,12 @@ import { LoadedKey } from './LoadedKey';
 import { PolicyForm } from './PolicyForm';
 import { useKey } from './useKey';
 
-function StoredPolicy({ metadata }: { metadata: KeyMetadata }) {
+function StoredPolicy({ metadata, name }: { metadata: KeyMetadata; name: string }) {
   const { client } = useSession();
   const policy = useLoad((signal) => getPolicy(client, metadata.Arn, signal), [client, metadata.Arn]);
   return (
     <Loaded state={policy} what="the key policy">
-      {(stored) => <PolicyForm metadata={metadata} stored={stored} />}
+      {(stored) => <PolicyForm metadata={metadata} name={name} stored={stored} />}
     </Loaded>
   );
 }
@@ -36,9 +36,9 @@ export default function EditPolicyPage({ params: { keyId = '' } }: PageProps) {
       parents={[keysCrumb, parent]}
     >
       <LoadedKey state={state}>
-        {({ metadata, offers, sharesOnlyWithApps }) =>
+        {({ metadata, name, offers, sharesOnlyWithApps }) =>
           offers('kms:GetKeyPolicy') && offers('kms:PutKeyPolicy') && !sharesOnlyWithApps ? (
-            <StoredPolicy metadata={metadata} />
+            <StoredPolicy metadata={metadata} name={name} />
           ) : (
             <Alert type="warning" header="You do not have permission to edit this policy">
               Ask an administrator of the key for kms:GetKeyPolicy and kms:PutKeyPolicy.

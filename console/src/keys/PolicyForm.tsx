@@ -7,19 +7,20 @@ import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useEffect, useRef, useState } from 'react';
 import { AccessChanges } from '../policy/AccessChanges';
 import { Conflict } from '../policy/Conflict';
-import { samePolicy, withinSizeLimit } from '../policy/document';
+import { comparable, withinSizeLimit } from '../policy/document';
 import { KeyPolicyEditor } from '../policy/KeyPolicyEditor';
 import { Lines } from '../policy/Lines';
 import { PolicyDiff } from '../policy/PolicyDiff';
 import { ReplayPanel } from '../policy/ReplayPanel';
 import { useDraft, type Draft } from '../policy/useDraft';
-import { checkKeyPolicy, hasErrors, type CheckedPolicy } from '../policy/usePolicyCheck';
+import { useOverride } from '../policy/useOverride';
+import { checkPolicy, hasErrors, type CheckedPolicy } from '../policy/usePolicyCheck';
 import { useSession } from '../session/context';
 import { navigate } from '../shell/router';
-import { FailureAlert } from '../ui/ErrorAlert';
 import { useNotify } from '../ui/notifications';
 import { Reveal } from '../ui/Reveal';
-import { useAction } from '../ui/useAction';
+import { useMounted } from '../ui/useMounted';
+import { useWrites, type Write } from '../ui/useWrites';
 import { getPolicy, type Call, type KeyMetadata } from './api';
 import { Commands } from './Commands';
 import { keyHref } from './links';
@@ -61,39 +62,49 @@ function useStageFocus(name: Stage['name']) {
 }
 
 /** Leads from editing through the review to saving. */
-export function PolicyForm({ metadata, stored }: { metadata: KeyMetadata; stored: string }) {
+export function PolicyForm({ metadata, name, stored }: { metadata: KeyMetadata; name: string; stored: string }) {
   const { client } = useSession();
   const notify = useNotify();
   const { draft, changed, update, discard } = useDraft(metadata.Arn, stored);
   const [stage, setStage] = useState<Stage>({ name: 'edit' });
   const [invalid, setInvalid] = useState<{ text: string }>();
+  /** The texts that were sent, and may be stored although no answer came. */
+  const [sent, setSent] = useState<string[]>([]);
+  const override = useOverride(draft.text);
   const top = useStageFocus(stage.name);
+  const isMounted = useMounted();
 
   const leave = () => {
     discard();
-    navigate(keyHref(metadata.KeyId, { tab: 'policy' }));
+    if (isMounted()) navigate(keyHref(metadata.KeyId, { tab: 'policy' }));
   };
   // PutKeyPolicy has no precondition, so the policy is read again before the review and before saving.
   const conflicts = async () => {
     const theirs = await getPolicy(client, metadata.Arn);
-    const conflict = !samePolicy(theirs, draft.base) && !samePolicy(theirs, draft.text);
+    const conflict = ![draft.base, draft.text, ...sent].map(comparable).includes(comparable(theirs));
     if (conflict) setStage({ name: 'conflict', theirs });
     return conflict;
   };
   const review = async () => {
-    const checked = await checkKeyPolicy(client, draft.text, metadata.Arn);
+    const checked = await checkPolicy(client, draft.text, { keyId: metadata.Arn });
     setInvalid(hasErrors(checked.problems) ? { text: draft.text } : undefined);
     if (hasErrors(checked.problems) || (await conflicts())) return;
+    override.refuseUnlessOverridden(checked.problems);
     setStage({ name: 'review', checked });
   };
-  const save = async () => {
+  const save = async (write: Write) => {
     if (await conflicts()) return;
     const { operation, input } = putPolicy(metadata.KeyId, draft.text);
-    await client.kms(operation, input);
-    notify('success', 'The key policy is saved.');
+    // With an earlier attempt's ID, the cluster would skip a save that is meant to replace someone's later change.
+    await write(operation, () => client.kms(operation, input));
+    notify('success', <span className="wrap">The key policy of {name} is saved.</span>);
     leave();
   };
-  const next = useAction(stage.name === 'edit' ? review : save);
+  const next = useWrites(stage.name === 'edit' ? review : save, {
+    title: `Edit the key policy of ${name}`,
+    refused: 'The policy was not saved',
+    onWritten: () => setSent([...sent, draft.text]),
+  });
   const edit = (resumed: Draft) => {
     update(resumed);
     next.reset();
@@ -102,11 +113,11 @@ export function PolicyForm({ metadata, stored }: { metadata: KeyMetadata; stored
 
   const actions = stage.name !== 'conflict' && (
     <SpaceBetween direction="horizontal" size="xs">
-      <Button key="cancel" variant="link" onClick={leave}>
+      <Button key="cancel" variant="link" disabled={next.writing} onClick={leave}>
         Cancel
       </Button>
       {stage.name === 'review' && (
-        <Button key="back" onClick={() => edit(draft)}>
+        <Button key="back" disabled={next.running} onClick={() => edit(draft)}>
           Back to the editor
         </Button>
       )}
@@ -114,7 +125,7 @@ export function PolicyForm({ metadata, stored }: { metadata: KeyMetadata; stored
         key={stage.name}
         variant="primary"
         loading={next.running}
-        disabled={!changed}
+        disabled={!changed && sent.length === 0}
         disabledReason="Nothing has changed."
         onClick={() => next.run()}
       >
@@ -146,7 +157,8 @@ export function PolicyForm({ metadata, stored }: { metadata: KeyMetadata; stored
               </div>
             </Reveal>
           )}
-          {next.error && <FailureAlert error={next.error} header="The policy was not saved" />}
+          {next.failure}
+          {stage.name === 'edit' && override.checkbox}
         </SpaceBetween>
       </Form>
     </div>

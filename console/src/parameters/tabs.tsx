@@ -50,6 +50,8 @@ export function PolicyTab({ parameter, reload }: Props & { reload: () => void })
   return (
     <PolicyPanel
       noun="parameter"
+      arn={parameter.arn}
+      name={nameOf(parameter)}
       read={usePolicyReader(parameter)}
       call={policyCall(parameter.arn)}
       remark={remark}

@@ -4,6 +4,7 @@ import StatusIndicator from '@cloudscape-design/components/status-indicator';
 import { Empty } from '../ui/Empty';
 import { Table, type TableProps } from '../ui/Table';
 import { useLongList } from '../ui/useLongList';
+import { Lines } from './Lines';
 import type { AccessChange, CheckedPolicy } from './usePolicyCheck';
 import { counted } from './words';
 
@@ -25,6 +26,15 @@ export function AccessChanges({ access }: Pick<CheckedPolicy, 'access'>) {
   const rows = access ? [...access.gains.map((change) => ({ ...change, gains: true })), ...access.losses] : [];
   const list = useLongList(rows, { noun: 'changes of access', pageSize: 25, textOf: ({ who }) => who });
   if (!access) return <Alert type="warning">It is not known who gains or loses access. Read the changes below.</Alert>;
+  const notes = [
+    ...(access.notes ?? []),
+    ...(access.omitted ? [`The list omits ${counted(access.omitted, 'change')}.`] : []),
+  ];
+  const footer = notes.length > 0 && (
+    <Alert type="warning">
+      <Lines items={notes} />
+    </Alert>
+  );
   return (
     <Table
       header={
@@ -32,7 +42,7 @@ export function AccessChanges({ access }: Pick<CheckedPolicy, 'access'>) {
           {title}
         </Header>
       }
-      footer={access.omitted && <Alert type="warning">The list omits {counted(access.omitted, 'change')}.</Alert>}
+      footer={footer}
       ariaLabels={{ tableLabel: title }}
       columnDefinitions={columns}
       empty={<Empty title="Nobody" />}

@@ -22,6 +22,8 @@ export type Principals = string | Record<string, OneOrMany<string>>;
 /** An error or warning. Offsets count UTF-16 units, and are absent if it concerns the whole policy. */
 export interface Problem {
   severity: 'error' | 'warning';
+  /** The server's name for the kind of problem. */
+  code?: string;
   message: string;
   from?: number;
   to?: number;
@@ -82,6 +84,11 @@ export function formatPolicy(text: string): string {
 
 export function samePolicy(first: string, second: string): boolean {
   return compact(first) === compact(second);
+}
+
+/** Returns a text that stays the same when the server stores a policy, which turns an account's ID into its ARN. */
+export function comparable(text: string): string {
+  return compact(text).replace(/"arn:aws:iam::(\d{12}):root"/g, '"$1"');
 }
 
 /** Returns the text to send. Indentation counts toward the size limit, so a long policy loses it. */

@@ -36,6 +36,14 @@ export function denyUse(principals: string[], kind: KeyKind): Statement {
   return statement('Deny use', 'Deny', principals, applicationActions(kind));
 }
 
+/** Returns a first policy for a secret or parameter. It leaves access to the account's IAM policies, as none does. */
+export function resourcePolicyTemplate(arn: string): string {
+  const [, , service, , account = ''] = arn.split(':');
+  const action = service === 'ssm' ? 'ssm:GetParameter' : 'secretsmanager:GetSecretValue';
+  const statements = [statement('Readers', 'Allow', [`arn:aws:iam::${account}:root`], [action])];
+  return JSON.stringify({ Version: '2012-10-17', Statement: statements });
+}
+
 export function defaultKeyPolicy(account: string): string {
   const statements = [statement('Enable IAM User Permissions', 'Allow', [`arn:aws:iam::${account}:root`], ['kms:*'])];
   return JSON.stringify({ Version: '2012-10-17', Statement: statements }, null, 2);

@@ -1,5 +1,6 @@
-import { useEffect, useState } from 'react';
+import { useState } from 'react';
 import { useSession, type Identity } from '../session/context';
+import { useLeaveGuard } from '../shell/router';
 import { formatPolicy, samePolicy } from './document';
 
 export interface Draft {
@@ -20,13 +21,7 @@ export function useDraft(resource: string, stored: string) {
   const kept = drafts.get(identity) ?? new Map<string, Draft>();
   const [draft, setDraft] = useState(() => kept.get(resource) ?? freshDraft(stored));
   const changed = !samePolicy(draft.base, draft.text);
-
-  useEffect(() => {
-    if (!changed) return;
-    const warn = (event: Event) => event.preventDefault();
-    window.addEventListener('beforeunload', warn);
-    return () => window.removeEventListener('beforeunload', warn);
-  }, [changed]);
+  useLeaveGuard(changed, 'The policy is not saved. Your draft stays in this tab until you reload it or sign out.');
 
   const update = (next: Draft) => {
     setDraft(next);

@@ -12,7 +12,7 @@ export interface AccessChange {
 export interface CheckedPolicy {
   problems: Problem[];
   /** Compares a valid policy with the key's. */
-  access?: { gains: AccessChange[]; losses: AccessChange[]; omitted?: number };
+  access?: { gains: AccessChange[]; losses: AccessChange[]; omitted?: number; notes?: string[] };
   deletedPrincipals?: string[];
   policyWithoutDeleted?: string;
 }
@@ -25,6 +25,7 @@ export interface PolicyCheck extends Partial<CheckedPolicy> {
 
 interface ReportedProblem {
   severity: Problem['severity'];
+  code: string;
   message: string;
   reason?: string;
   element?: string;
@@ -41,11 +42,14 @@ function messageOf({ message, reason, element, lockout }: ReportedProblem): stri
   return element ? `${element}: ${detail}` : detail;
 }
 
-/** Returns what PutKeyPolicy would object to, or without a key CreateKey. */
-export async function checkKeyPolicy(
+/** A key, a secret or parameter with its stored policy, or a key that does not exist yet. */
+type Target = { keyId?: string } | { resourceArn: string; storedPolicy: string };
+
+/** Returns what PutKeyPolicy or CreateKey would object to, and warnings. A secret or parameter gets only warnings. */
+export async function checkPolicy(
   client: Client,
   text: string,
-  keyId?: string,
+  target: Target,
   signal?: AbortSignal,
 ): Promise<CheckedPolicy> {
   const syntax = syntaxProblem(text);
@@ -53,10 +57,10 @@ export async function checkKeyPolicy(
   const policy = withinSizeLimit(text);
   const path = '/v1/access/policy-check';
   type Output = Omit<CheckedPolicy, 'problems'> & { problems?: ReportedProblem[] };
-  const output = await client.admin<Output>('POST', path, { keyId, policy }, { signal });
+  const output = await client.admin<Output>('POST', path, { ...target, policy }, { signal });
   const problems = (output.problems ?? []).map((problem): Problem => {
     const place = policy === text ? { from: problem.start?.offset, to: problem.end?.offset } : {};
-    return { severity: problem.severity, message: messageOf(problem), ...place };
+    return { severity: problem.severity, code: problem.code, message: messageOf(problem), ...place };
   });
   return { ...output, problems };
 }
@@ -72,7 +76,7 @@ export function usePolicyCheck(text: string, keyId?: string): PolicyCheck {
     async (signal) => {
       await new Promise((resolve) => setTimeout(resolve, typingPauseMs));
       signal.throwIfAborted();
-      return checkKeyPolicy(client, text, keyId, signal);
+      return checkPolicy(client, text, { keyId }, signal);
     },
     [client, text, keyId],
   );

@@ -39,7 +39,16 @@ function usePolicyReader(secret: Secret) {
 }
 
 export function PolicyTab({ secret, reload }: SecretProps) {
-  return <PolicyPanel noun="secret" read={usePolicyReader(secret)} call={policyCall(secret.arn)} reload={reload} />;
+  return (
+    <PolicyPanel
+      noun="secret"
+      arn={secret.arn}
+      name={secret.metadata?.Name ?? secret.arn}
+      read={usePolicyReader(secret)}
+      call={policyCall(secret.arn)}
+      reload={reload}
+    />
+  );
 }
 
 export function TagsTab({ secret, reload }: SecretProps) {

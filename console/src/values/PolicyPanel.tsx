@@ -8,13 +8,18 @@ import { useState } from 'react';
 import { ActionDialog } from '../keys/ActionDialog';
 import type { Call } from '../keys/api';
 import { Commands } from '../keys/Commands';
-import { formatPolicy, positionOf, syntaxProblem } from '../policy/document';
+import { comparable, formatPolicy, positionOf, syntaxProblem } from '../policy/document';
 import { Statements } from '../policy/Statements';
+import { resourcePolicyTemplate } from '../policy/templates';
+import { useOverride } from '../policy/useOverride';
+import { checkPolicy } from '../policy/usePolicyCheck';
+import { useSession } from '../session/context';
 import { Code } from '../ui/Code';
 import { Empty } from '../ui/Empty';
 import { Loaded } from '../ui/Loaded';
 import { useLoad } from '../ui/useLoad';
 import { useModal } from '../ui/useModal';
+import { useOverwrite } from '../ui/useOverwrite';
 
 export interface StoredPolicy {
   /** Is empty if there is none. */
@@ -26,27 +31,37 @@ export interface StoredPolicy {
 
 type ReadPolicy = (signal?: AbortSignal) => Promise<StoredPolicy>;
 
-const template = '{"Version":"2012-10-17","Statement":[]}';
+interface DialogProps extends Pick<Props, 'arn' | 'name' | 'read'> {
+  stored: StoredPolicy;
+  onClose: () => void;
+}
 
-function PolicyDialog({ stored, read, onClose }: { stored: StoredPolicy; read: ReadPolicy; onClose: () => void }) {
-  const [text, setText] = useState(() => formatPolicy(stored.text || template));
+function PolicyDialog({ arn, name, stored, read, onClose }: DialogProps) {
+  const { client } = useSession();
+  const [text, setText] = useState(() => formatPolicy(stored.text || resourcePolicyTemplate(arn)));
   const removes = text.trim() === '';
   const call = removes ? stored.remove : stored.put?.(text);
   const problem = removes ? undefined : syntaxProblem(text);
   const error = problem && `Line ${positionOf(text, problem.from ?? 0).line}: ${problem.message}`;
+  const override = useOverride(text);
+  const setting = (policy: string) => ({ 'the policy': comparable(policy.trim()) });
+  const overwrite = useOverwrite(setting(stored.text), async () => setting((await read()).text)).sets(setting(text));
   const before = async () => {
-    if ((await read()).text !== stored.text)
-      throw new Error('The policy has changed meanwhile. Copy your text, and open the policy again.');
+    await overwrite.before();
+    if (removes) return;
+    const { problems } = await checkPolicy(client, text, { resourceArn: arn, storedPolicy: stored.text });
+    override.refuseUnlessOverridden(problems);
   };
   return (
     <ActionDialog
-      title="Edit resource policy"
+      title={`Edit the resource policy of ${name}`}
       size="large"
       submit={removes ? 'Delete policy' : 'Save'}
-      done={`The policy is ${removes ? 'deleted' : 'saved'}.`}
+      done={`The policy of ${name} is ${removes ? 'deleted' : 'saved'}.`}
       calls={call ? [call] : []}
       blocked={error ?? (call ? undefined : 'You cannot make this change.')}
       before={before}
+      onWritten={overwrite.onWritten}
       onClose={onClose}
     >
       <FormField
@@ -59,12 +74,15 @@ function PolicyDialog({ stored, read, onClose }: { stored: StoredPolicy; read: R
           <Textarea value={text} rows={14} spellcheck={false} onChange={({ detail }) => setText(detail.value)} />
         </div>
       </FormField>
+      {override.checkbox}
     </ActionDialog>
   );
 }
 
 interface Props {
   noun: string;
+  arn: string;
+  name: string;
   read: ReadPolicy;
   /** The call that `read` makes. */
   call: Call;
@@ -72,12 +90,16 @@ interface Props {
   reload: () => void;
 }
 
-export function PolicyPanel({ noun, read, call, remark, reload }: Props) {
+export function PolicyPanel({ noun, arn, name, read, call, remark, reload }: Props) {
   const policy = useLoad((signal) => read(signal), [read]);
   const [dialog, open] = useModal(reload);
   const stored = policy.data;
   const edit = stored && (stored.put ?? stored.remove) && (
-    <Button onClick={() => open((onClose) => <PolicyDialog stored={stored} read={read} onClose={onClose} />)}>
+    <Button
+      onClick={() =>
+        open((onClose) => <PolicyDialog arn={arn} name={name} stored={stored} read={read} onClose={onClose} />)
+      }
+    >
       Edit policy
     </Button>
   );

@@ -3,7 +3,7 @@ import Button from '@cloudscape-design/components/button';
 import { useState } from 'react';
 import { useMay } from '../../session/useMay';
 import { useOwnsPrefix } from '../../session/useOwnsPrefix';
-import { FailureAlert } from '../../ui/ErrorAlert';
+import { useLeaveGuard } from '../../shell/router';
 import { Loading } from '../../ui/Loaded';
 import { Page } from '../../ui/Page';
 import { Reveal } from '../../ui/Reveal';
@@ -18,10 +18,11 @@ export default function CreateKeyPage() {
   const asMember = useOwnsPrefix();
   const [chosen, setPlan] = useState(defaultPlan);
   const plan = { ...chosen, asMember };
-  const { run, reset, running, error, unfinished, unanswered } = useCreation();
+  const { run, reset, running, writing, error, failure, override, unfinished, unanswered } = useCreation(plan);
+  useLeaveGuard(chosen !== defaultPlan && !writing && !unfinished && !unanswered, 'The key is not created yet.');
   const change = (changes: Partial<Plan>) => setPlan((previous) => ({ ...previous, ...changes }));
   const props = { plan, change, running };
-  const submit = () => run(plan);
+  const submit = () => run();
 
   function instead() {
     if (may.loading || asMember === undefined) return <Loading what="your permissions" />;
@@ -53,10 +54,18 @@ export default function CreateKeyPage() {
     );
   }
   const other = instead();
-  const failure = error && <FailureAlert error={error} header="The key was not created" />;
   return (
     <Page title="Create key" parents={[keysCrumb]} bare={!other}>
-      {other ?? <CreateWizard {...props} failure={failure} onMove={reset} onSubmit={submit} />}
+      {other ?? (
+        <CreateWizard
+          {...props}
+          writing={writing}
+          failure={failure}
+          override={override}
+          onMove={reset}
+          onSubmit={submit}
+        />
+      )}
     </Page>
   );
 }

@@ -18,8 +18,12 @@ const nameStep = 1;
 
 interface Props extends StepProps {
   running: boolean;
+  /** Is set once it is too late to cancel. */
+  writing: boolean;
   /** Why the last attempt failed. */
   failure: ReactNode;
+  /** Lets the user insist on a policy that was refused. */
+  override: ReactNode;
   /** Is called when the user asks for another step. */
   onMove: () => void;
   onSubmit: () => void;
@@ -42,7 +46,7 @@ async function aliasObstacle(
     : undefined;
 }
 
-export function CreateWizard({ plan, change, running, failure, onMove, onSubmit }: Props) {
+export function CreateWizard({ plan, change, running, writing, failure, override, onMove, onSubmit }: Props) {
   const session = useSession();
   const [step, setStep] = useState(0);
   const [obstacle, setObstacle] = useState<{ alias: string; message?: string }>();
@@ -78,6 +82,7 @@ export function CreateWizard({ plan, change, running, failure, onMove, onSubmit 
         <SpaceBetween size="l">
           <ReviewStep {...props} />
           {failure}
+          {override}
         </SpaceBetween>
       ),
     },
@@ -89,8 +94,12 @@ export function CreateWizard({ plan, change, running, failure, onMove, onSubmit 
         activeStepIndex={step}
         submitButtonText="Create key"
         isLoadingNextStep={running || move.running}
-        onNavigate={({ detail }) => move.run(detail.requestedStepIndex)}
-        onCancel={() => navigate(keysCrumb.href)}
+        onNavigate={({ detail }) => {
+          if (!running) move.run(detail.requestedStepIndex);
+        }}
+        onCancel={() => {
+          if (!writing) navigate(keysCrumb.href);
+        }}
         onSubmit={onSubmit}
       />
     </Reveal>

@@ -3,6 +3,7 @@ import Button from '@cloudscape-design/components/button';
 import Container from '@cloudscape-design/components/container';
 import Form from '@cloudscape-design/components/form';
 import SpaceBetween from '@cloudscape-design/components/space-between';
+import { mayHaveApplied } from '../../api/errors';
 import { ErrorAlert } from '../../ui/ErrorAlert';
 import { Reveal } from '../../ui/Reveal';
 import { aliasError, AliasField } from '../fields';
@@ -17,12 +18,23 @@ interface Props extends StepProps {
   onRetry: () => void;
 }
 
+const goals: Record<string, string> = {
+  admin: 'is shared with its administrators',
+  use: 'is shared with its users',
+  CreateAlias: 'has its alias',
+  EnableKeyRotation: 'rotates automatically',
+};
+
 const failures: Record<string, string> = {
   admin: 'The key is not shared with its administrators yet',
   use: 'The key is not shared with its users yet',
   CreateAlias: 'The key has no alias yet',
   EnableKeyRotation: 'Automatic rotation is not on yet',
 };
+
+function headerOf(step: string, error: Error): string | undefined {
+  return mayHaveApplied(error) ? `It is not known whether the key ${goals[step] ?? ''}` : failures[step];
+}
 
 /** Replaces the wizard once the key exists, so that nothing on the page can create a second one. */
 export function FinishSetup({ plan, change, unfinished: { keyId, failed }, running, onRetry }: Props) {
@@ -46,7 +58,7 @@ export function FinishSetup({ plan, change, unfinished: { keyId, failed }, runni
         <Reveal cause={failed}>
           <SpaceBetween size="m">
             {failed.map(({ step, error }) => (
-              <ErrorAlert key={step} error={error} header={failures[step]} />
+              <ErrorAlert key={step} error={error} header={headerOf(step, error)} />
             ))}
           </SpaceBetween>
         </Reveal>

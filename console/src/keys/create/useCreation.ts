@@ -1,9 +1,12 @@
 import { useRef, useState } from 'react';
-import { isDenied, isUnavailable, toError } from '../../api/errors';
+import { isDenied, mayHaveApplied, toError } from '../../api/errors';
+import { useOverride } from '../../policy/useOverride';
+import { checkPolicy } from '../../policy/usePolicyCheck';
 import { useSession } from '../../session/context';
 import { navigate } from '../../shell/router';
 import { useNotify } from '../../ui/notifications';
-import { useAction } from '../../ui/useAction';
+import { useMounted } from '../../ui/useMounted';
+import { useWrites, type Write } from '../../ui/useWrites';
 import type { Call, KeyMetadata } from '../api';
 import { keyHref } from '../links';
 import { changeShares, checkShares, type ShareChange } from '../shares/api';
@@ -20,16 +23,21 @@ export interface Unfinished {
 const retryWindowMs = 14 * 60_000;
 
 /** Creates one key at most, however often it is run. */
-export function useCreation() {
+export function useCreation(plan: Plan) {
   const { client, identity } = useSession();
   const notify = useNotify();
-  const [invocationId] = useState(() => crypto.randomUUID());
+  const isMounted = useMounted();
+  const override = useOverride(plan.editedPolicy ?? '');
   const [unfinished, setUnfinished] = useState<Unfinished>();
   /** A CreateKey that got no answer. Only the very same request counts as its retry. */
   const [unanswered, setUnanswered] = useState<Call>();
   const firstSent = useRef(0);
 
-  async function create(plan: Plan): Promise<string> {
+  async function create(write: Write): Promise<string> {
+    if (!unanswered && plan.editedPolicy !== undefined) {
+      // Errors are left to CreateKey, which knows the key's tags and type.
+      override.refuseUnlessOverridden((await checkPolicy(client, plan.editedPolicy, {})).problems);
+    }
     if (!unanswered) firstSent.current = Date.now();
     if (Date.now() - firstSent.current > retryWindowMs) {
       throw new Error(
@@ -37,27 +45,30 @@ export function useCreation() {
       );
     }
     try {
-      return await send(unanswered ?? createCall(plan));
+      return await send(write, unanswered ?? createCall(plan));
     } catch (error) {
-      if (unanswered || !isDenied(error) || ownerTags(plan).length === 0) throw error;
-      const keyId = await send(createCall(plan, []));
+      const refused = !unanswered && !mayHaveApplied(error) && isDenied(error);
+      if (!refused || ownerTags(plan).length === 0) throw error;
+      const keyId = await send(write, createCall(plan, []));
       notify('warning', 'No team owns the key, because you may not tag it.');
       return keyId;
     }
   }
 
-  async function send(call: Call): Promise<string> {
+  async function send(write: Write, call: Call): Promise<string> {
     try {
-      const output = await client.kms<{ KeyMetadata: KeyMetadata }>(call.operation, call.input, { invocationId });
+      const output = await write(call.operation, (invocationId) =>
+        client.kms<{ KeyMetadata: KeyMetadata }>(call.operation, call.input, { invocationId }),
+      );
       return output.KeyMetadata.KeyId;
     } catch (error) {
-      if (isUnavailable(error)) setUnanswered(call);
+      if (mayHaveApplied(error)) setUnanswered(call);
       throw error;
     }
   }
 
-  async function share(change: ShareChange): Promise<void> {
-    await changeShares(client, change, invocationId);
+  async function share(write: Write, change: ShareChange): Promise<void> {
+    await write(`The ${change.level} share`, (invocationId) => changeShares(client, change, invocationId));
     const verdict = await checkShares(client, change).catch(() => undefined);
     const runners = verdict?.findings.filter(({ kind }) => kind === 'run-by').map(({ text }) => text);
     if (runners?.length) notify('info', runners.join(' '));
@@ -66,22 +77,28 @@ export function useCreation() {
     notify('warning', reasons?.join(' ') ?? 'The key is shared, but the shares are not checked.');
   }
 
-  const action = useAction(async (plan: Plan) => {
-    const keyId = unfinished?.keyId ?? (await create(plan));
+  const name = plan.alias.trim();
+  async function createAndSetUp(write: Write): Promise<void> {
+    const keyId = unfinished?.keyId ?? (await create(write));
     const failed: Unfinished['failed'] = [];
     const attempt = async (step: string, run: () => Promise<unknown>) => {
       const due = !unfinished || unfinished.failed.some((earlier) => earlier.step === step);
       if (due) await run().catch((error: unknown) => failed.push({ step, error: toError(error) }));
     };
-    for (const change of shareChanges(plan, keyId, identity.account)) await attempt(change.level, () => share(change));
+    for (const change of shareChanges(plan, keyId, identity.account))
+      await attempt(change.level, () => share(write, change));
     for (const { operation, input } of setupCalls(plan, keyId))
-      await attempt(operation, () => client.kms(operation, input, { invocationId }));
+      await attempt(operation, () =>
+        write(operation, (invocationId) => client.kms(operation, input, { invocationId })),
+      );
     if (failed.length > 0) {
       setUnfinished({ keyId, failed });
-      return;
+      throw new Error(`Finish the setup on the page of the key ${keyId}.`); // It is shown if the user has left.
     }
-    notify('success', 'The key is created.');
-    navigate(keyHref(keyId), { replace: true });
-  });
-  return { ...action, unfinished, unanswered: unanswered !== undefined };
+    notify('success', `The key ${name || keyId} is created.`);
+    if (isMounted()) navigate(keyHref(keyId), { replace: true });
+  }
+
+  const action = useWrites(createAndSetUp, { title: `Create key ${name}`.trim(), refused: 'The key was not created' });
+  return { ...action, unfinished, unanswered: unanswered !== undefined, override: override.checkbox };
 }
