@@ -136,7 +136,7 @@ test('the dialogs about people show their failures in view', async ({ page, acco
   await page.getByLabel('Issuer').fill('https://login.example.com');
   await page.keyboard.press('Enter');
   await expectInView(page.getByText('The audit log: It is refused.'));
-  await expectRevealedTwice(page, 'Block', alertWith(page, 'The change was not completed'));
+  await expectRevealedTwice(page, 'Block', alertWith(page, 'The change failed'));
 });
 
 test('the comparison of versions shows its failure in view', async ({ page, account }) => {

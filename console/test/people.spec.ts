@@ -64,6 +64,8 @@ test('a team and a person are created as the commands do, listed apart, and remo
     keysIn(await page.getByRole('group', { name: 'Variables' }).locator('pre').innerText()),
   );
 
+  await button(page, 'Done').click();
+
   // The commands find exactly what they would have made.
   const everything = async () => (await admin.client.query('iam', 'GetAccountAuthorizationDetails', {})).text();
   const before = await everything();
@@ -225,7 +227,10 @@ test("a team's removal names the key and the rotation that need the team", async
   await expect(dialog).not.toContainText(/depend on the team|Not checked/);
   await submit(page, 'Cancel');
   await button(page, 'Remove pay').click();
-  await expect(dialog.getByRole('listitem')).toContainText([/^key\/.*Nobody else can change/, /^secret:db.*rotation/]);
+  await expect(dialog.getByRole('listitem')).toContainText([
+    /^alias\/vault.*Nobody else can change/,
+    /^secret:db.*rotation/,
+  ]);
   await review(page, 'team-remove');
 
   await signIn(page, await account.createUser('manager', ['iam:*']), '/teams');

@@ -151,7 +151,9 @@ test('an address means its verified subjects, and the other matches are ended on
 
   await admin.route('**/v1/blocked-subjects', (route) => route.fulfill({ status: 409 }), { times: 1 });
   await button(admin, 'Block').click();
-  await expect(admin.getByRole('dialog').getByRole('alert')).toContainText(/Blocked only (first|-second)\./);
+  await expect(admin.getByRole('dialog').getByRole('alert')).toContainText(
+    /only in part.*Blocking (first|-second) succeeded\./,
+  );
   await submit(admin, 'Block');
   expect(new URL(admin.url()).hash).toBe(preview);
   const remaining = admin.getByRole('alert').getByRole('listitem');

@@ -160,7 +160,8 @@ test("a member keeps the developer's console, and sees what a share reaches", as
 });
 
 test("a person's report names their addresses and their teams' applications", async ({ page, account, cluster }) => {
-  await handOver(cluster, account.admin);
+  const kmsd = await handOver(cluster, account.admin);
+  await kmsd('app rotate checkout');
   const bob = await member(cluster, account, 'bob', 'pay');
   await bob.client.json('secretsmanager', 'CreateSecret', { Name: 'pay/db', SecretString: 'x' });
   await signIn(page, account.admin, '/users');
@@ -174,6 +175,13 @@ test("a person's report names their addresses and their teams' applications", as
   await expect(page.getByRole('main')).not.toContainText('finish any open rotation');
   await review(page, 'person-applications');
   await expect(page.getByRole('main')).not.toContainText('Addresses are missing');
+
+  // The report does not ask for a revocation twice.
+  await kmsd('app revoke checkout --yes');
+  await kmsd('app rotate checkout');
+  await page.reload();
+  await expect(page.getByRole('main')).toContainText(/no access key that they can have seen.*user report checkout/);
+  await expect(page.getByRole('main')).not.toContainText('kmsd app revoke checkout');
 
   // A subject's teams are unknown.
   const report = '/users/-/departure?issuer=https://id.test&subject=carol';

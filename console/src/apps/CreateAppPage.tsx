@@ -1,3 +1,4 @@
+import Checkbox from '@cloudscape-design/components/checkbox';
 import ColumnLayout from '@cloudscape-design/components/column-layout';
 import { useState } from 'react';
 import { useSession } from '../session/context';
@@ -9,7 +10,7 @@ import { FieldGrid } from './FieldGrid';
 import { createCommand, fieldError, nameField, rightsError, rightsFields, type FormTexts } from './fields';
 import { planApp } from './plan';
 import { PlanForm } from './PlanForm';
-import { workloadError, workloadFields, workloads } from './workloads';
+import { lacksBranch, workloadError, workloadFields, workloads } from './workloads';
 
 const common = [nameField(), ...rightsFields];
 
@@ -18,6 +19,7 @@ export default function CreateAppPage() {
   const [form, setForm] = useState<FormTexts>({ audience: location.hostname });
   const fields = [...common, ...workloadFields(form)];
   const { region } = session;
+  const anyBranch = lacksBranch(form) && Boolean(form['any-branch']);
   const forTeam = {
     title: 'Or let a team run it',
     description: 'The members then issue and revoke its access keys themselves, and so gain its rights.',
@@ -31,7 +33,7 @@ export default function CreateAppPage() {
     >
       <PlanForm
         noun="application"
-        command={createCommand('app', fields, form, { region })}
+        command={createCommand('app', fields, form, { 'any-branch': anyBranch, region })}
         alternative={form.workload ? undefined : forTeam}
         blocked={fieldError(fields, form) ?? workloadError(form) ?? rightsError(form)}
         prepare={() => planApp(session, form)}
@@ -47,6 +49,15 @@ export default function CreateAppPage() {
           />
         </ColumnLayout>
         {Boolean(form.workload) && <FieldGrid fields={workloadFields(form)} form={form} onChange={setForm} />}
+        {lacksBranch(form) && (
+          <Checkbox
+            checked={anyBranch}
+            description="That includes pull requests, unless the environment's protection rules at GitHub refuse them."
+            onChange={({ detail }) => setForm({ ...form, 'any-branch': detail.checked ? 'yes' : '' })}
+          >
+            Admit every branch
+          </Checkbox>
+        )}
       </PlanForm>
     </Page>
   );

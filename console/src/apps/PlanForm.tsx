@@ -10,6 +10,7 @@ import type { Xml } from '../api/xml';
 import { LabeledLists } from '../iam/LabeledLists';
 import { Commands } from '../keys/Commands';
 import { formatPolicy } from '../policy/document';
+import { useLeaveGuard } from '../shell/router';
 import { CliCommand } from '../ui/CliCommand';
 import { Code } from '../ui/Code';
 import { FailureAlert } from '../ui/ErrorAlert';
@@ -50,11 +51,14 @@ function Summary({ plan: { summary, documents, warning } }: { plan: Plan }) {
 }
 
 function Review({ noun, command, created, plan, onBack }: Props & { plan: Plan; onBack: () => void }) {
-  const creation = useCreation(plan.calls);
+  const creation = useCreation(`Create the ${noun} ${plan.name}`, plan.calls);
+  const showsKey = Boolean(creation.output?.child('AccessKey').text('SecretAccessKey'));
+  useLeaveGuard(showsKey, `The secret access key of ${plan.name} is shown only this once.`);
+  useLeaveGuard(!creation.output, `The ${noun} ${plan.name} is not ${creation.changed ? 'complete' : 'created yet'}.`);
   if (creation.output) return created(plan, creation.output);
   const actions = (
     <SpaceBetween direction="horizontal" size="xs">
-      <Button variant="link" disabled={creation.running || creation.begun} onClick={onBack}>
+      <Button variant="link" disabled={creation.running || creation.changed} onClick={onBack}>
         Back
       </Button>
       <Button variant="primary" loading={creation.running} onClick={() => creation.run()}>
@@ -76,12 +80,7 @@ function Review({ noun, command, created, plan, onBack }: Props & { plan: Plan; 
         <SpaceBetween size="m">
           <Summary plan={plan} />
           {creation.running && creation.status && <Alert>{creation.status}</Alert>}
-          {creation.error && (
-            <FailureAlert
-              error={creation.error}
-              header={`The ${noun} is not complete. Try again, or run the kmsd command`}
-            />
-          )}
+          {creation.failure}
         </SpaceBetween>
       </Container>
     </Form>
@@ -93,6 +92,8 @@ export function PlanForm(props: Props) {
   const { command, alternative, blocked, prepare, children } = props;
   const [prepared, setPrepared] = useState<{ plan: Plan; command: string }>();
   const review = useAction(async () => setPrepared({ plan: await prepare(), command }));
+  const [blankCommand] = useState(command);
+  useLeaveGuard(!prepared && command !== blankCommand);
   if (prepared) return <Review {...props} {...prepared} onBack={() => setPrepared(undefined)} />;
   const next = (
     <Button

@@ -37,7 +37,7 @@ const fields: (Field & { only: string[] })[] = [
   {
     flag: 'environment',
     label: 'Environment',
-    hint: 'Such as production. An environment alone admits every branch.',
+    hint: 'Such as production.',
     pattern: optionalClaim,
     only: ['github'],
   },
@@ -62,9 +62,15 @@ export function workloadFields({ workload = '' }: FormTexts): Field[] {
   return fields.filter(({ only }) => only.includes(workload));
 }
 
-export function workloadError({ workload, branch, environment }: FormTexts): string | undefined {
-  const hasNeither = !branch?.trim() && !environment?.trim();
-  return workload === 'github' && hasNeither ? 'Enter a branch or an environment.' : undefined;
+/** Reports whether the jobs of a GitHub environment would be admitted from every branch. */
+export function lacksBranch({ workload, branch, environment }: FormTexts): boolean {
+  return workload === 'github' && !branch?.trim() && Boolean(environment?.trim());
+}
+
+export function workloadError(form: FormTexts): string | undefined {
+  if (form.workload !== 'github' || form.branch?.trim()) return undefined;
+  if (!lacksBranch(form)) return 'Enter a branch or an environment.';
+  return form['any-branch'] ? undefined : 'Enter a branch, or select “Admit every branch”.';
 }
 
 export function trustOf(form: FormTexts): Trust | undefined {

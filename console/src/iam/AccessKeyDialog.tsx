@@ -1,18 +1,16 @@
+import Alert from '@cloudscape-design/components/alert';
 import { ActionDialog } from '../keys/ActionDialog';
+import { useSession } from '../session/context';
 import { Time } from '../ui/Time';
-import type { Entity } from './api';
+import { listAll, type Entity } from './api';
 import { CredentialCommands } from './CredentialCommands';
+
+const stops = 'The key and its console sessions stop working at once.';
 
 const changes = {
   Activate: { Status: 'Active', effect: 'Whoever has the key can use it again.' },
-  Deactivate: {
-    Status: 'Inactive',
-    effect: 'The key and its console sessions stop working at once. You can activate it again.',
-  },
-  Delete: {
-    Status: undefined,
-    effect: 'The key and its console sessions stop working at once. This cannot be undone.',
-  },
+  Deactivate: { Status: 'Inactive', effect: `${stops} It can be activated again.` },
+  Delete: { Status: undefined, effect: `${stops} This cannot be undone.` },
 };
 
 export type KeyChange = keyof typeof changes;
@@ -27,21 +25,36 @@ interface Props {
   user: Entity;
   id: string;
   lastUsed?: string;
+  /** Is set if the user has no other active access key. */
+  isOnlyActive: boolean;
   change: KeyChange;
   onClose: () => void;
 }
 
-export function AccessKeyDialog({ user, id, lastUsed, change, onClose }: Props) {
+export function AccessKeyDialog({ user, id, lastUsed, isOnlyActive, change, onClose }: Props) {
+  const { client, identity } = useSession();
   const { Status, effect } = changes[change];
   const input = { UserName: user.name, AccessKeyId: id, Status };
+  const endsOwn = change !== 'Activate' && user.id === identity.userId;
+  const requireAnotherKey = async () => {
+    const keys = await listAll(client, 'ListAccessKeys', 'AccessKeyMetadata', { UserName: user.name });
+    if (!keys.some((key) => key.text('Status') === 'Active' && key.text('AccessKeyId') !== id))
+      throw new Error('This has become your only active access key. Close this dialog to see that, and start again.');
+  };
   return (
     <ActionDialog
       title={`${change} ${id}?`}
       submit={`${change} access key`}
-      done={`The access key is ${change.toLowerCase()}d.`}
+      done={`The access key ${id} is ${change.toLowerCase()}d.`}
       calls={[{ service: 'iam', operation: Status ? 'UpdateAccessKey' : 'DeleteAccessKey', input }]}
+      before={endsOwn && !isOnlyActive ? requireAnotherKey : undefined}
       onClose={onClose}
     >
+      {endsOwn && isOnlyActive && (
+        <Alert type="warning" header="This locks you out">
+          It is your only active access key. Only another administrator can let you in again. Issue a new one first.
+        </Alert>
+      )}
       <div>
         {effect} {change !== 'Activate' && 'Role sessions that it has started stay valid until they expire.'}
       </div>

@@ -5,13 +5,13 @@ import { href } from '../shell/router';
 import { CliCommand } from '../ui/CliCommand';
 import { Empty } from '../ui/Empty';
 import { formatCount } from '../ui/format';
-import { ListTable } from '../ui/ListTable';
 import { Loaded } from '../ui/Loaded';
 import { Page } from '../ui/Page';
 import { RefreshButton } from '../ui/RefreshButton';
 import type { Load } from '../ui/useLoad';
 import type { Entity } from './api';
 import type { Column } from './columns';
+import { EntityTable } from './EntityTable';
 
 interface Props {
   title: string;
@@ -47,12 +47,10 @@ export function EntityList({ title, description, entities, columns, advice, crea
     >
       <Loaded state={entities} what={`the ${noun}`}>
         {(items) => (
-          <ListTable
+          <EntityTable
             noun={noun}
             items={items}
             columns={columns}
-            searched={['name', 'description']}
-            sortedBy="name"
             empty={<Empty title={`This account has no ${noun}`}>{advice}</Empty>}
           />
         )}

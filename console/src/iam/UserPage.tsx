@@ -65,15 +65,17 @@ function KeyTable({ user, may }: { user: Entity; may: May }) {
     [client, user.name],
   );
   const [dialog, open] = useModal(keys.reload);
-  const action = (key: AccessKey, change: KeyChange) => (
-    <Button
-      variant="inline-link"
-      ariaLabel={`${change} ${key.id}`}
-      onClick={() => open((onClose) => <AccessKeyDialog user={user} {...key} change={change} onClose={onClose} />)}
-    >
-      {change}
-    </Button>
-  );
+  const action = (key: AccessKey, change: KeyChange) => {
+    const isOnlyActive = !keys.data?.some((other) => other.active && other !== key);
+    const confirm = (onClose: () => void) => (
+      <AccessKeyDialog user={user} {...key} isOnlyActive={isOnlyActive} change={change} onClose={onClose} />
+    );
+    return (
+      <Button variant="inline-link" ariaLabel={`${change} ${key.id}`} onClick={() => open(confirm)}>
+        {change}
+      </Button>
+    );
+  };
   const cell = (key: AccessKey) => (
     <span className="inline-row">
       {may('iam:UpdateAccessKey') && action(key, key.active ? 'Deactivate' : 'Activate')}

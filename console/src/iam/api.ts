@@ -17,6 +17,9 @@ export interface Entity {
   trust: string;
 }
 
+/** Limits the users or roles that are read at the same time. */
+export const callsAtOnce = 8;
+
 export function entityOf(kind: Kind, xml: Xml): Entity {
   return {
     kind,

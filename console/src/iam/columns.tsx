@@ -10,7 +10,11 @@ import { LastUse } from './AccessKeyDialog';
 import type { Entity } from './api';
 import { detailsOf, type Details } from './details';
 
-export type Column = TableProps.ColumnDefinition<Entity>;
+/** The search looks in `text`, or in `detail` if the cell must be loaded. */
+export type Column = TableProps.ColumnDefinition<Entity> & {
+  text?: (entity: Entity) => string;
+  detail?: (details: Details) => string | undefined;
+};
 
 export function nameColumn(isLinked: (arn: string) => boolean, shown = (name: string) => name): Column {
   return {
@@ -18,13 +22,14 @@ export function nameColumn(isLinked: (arn: string) => boolean, shown = (name: st
     sortingField: 'name',
     isRowHeader: true,
     minWidth: 160,
+    text: ({ name }) => shown(name),
     cell: ({ arn, name }) =>
       isLinked(arn) ? <ResourceLink arn={arn} text={shown(name)} /> : <span className="wrap">{shown(name)}</span>,
   };
 }
 
-export function textColumn(header: string, textOf: (entity: Entity) => string): Column {
-  return { header, minWidth: 220, cell: (entity) => <span className="wrap">{textOf(entity) || '–'}</span> };
+export function textColumn(header: string, text: (entity: Entity) => string): Column {
+  return { header, minWidth: 220, text, cell: (entity) => <span className="wrap">{text(entity) || '–'}</span> };
 }
 
 /** Shows the content of a cell once it is loaded. Without content, the viewer may not know it. */
@@ -40,8 +45,12 @@ function Detail({ entity, show }: { entity: Entity; show: (details: Details) => 
   return <LoadedCell state={details}>{details.data && show(details.data)}</LoadedCell>;
 }
 
-export function detailColumn(header: string, show: (details: Details) => ReactNode): Column {
-  return { header, minWidth: 150, cell: (entity) => <Detail entity={entity} show={show} /> };
+export function detailColumn(
+  header: string,
+  detail: Column['detail'],
+  show: (details: Details) => ReactNode = (details) => detail?.(details),
+): Column {
+  return { header, minWidth: 150, detail, cell: (entity) => <Detail entity={entity} show={show} /> };
 }
 
 const indicators = {
@@ -55,9 +64,12 @@ const indicators = {
 
 export const stateColumn = detailColumn(
   'State',
+  ({ state }) => state,
   ({ state }) => state && <StatusIndicator type={indicators[state]}>{state}</StatusIndicator>,
 );
-export const lastUseColumn = detailColumn('Last use', ({ lastUsed }) => <LastUse time={lastUsed} />);
+export const lastUseColumn = detailColumn('Last use', undefined, ({ state, lastUsed }) =>
+  lastUsed === '' && state !== 'Uses tokens' ? 'No use of the current key' : <LastUse time={lastUsed} />,
+);
 export const createdColumn: Column = {
   header: 'Created',
   sortingField: 'created',

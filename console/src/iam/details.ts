@@ -1,16 +1,20 @@
 import type { Client } from '../api/client';
 import { serverNow } from '../api/clock';
 import type { Xml } from '../api/xml';
-import { permitted } from '../session/permitted';
-import { listAll, tagsOf, type Entity } from './api';
+import { isPermitted, permitted } from '../session/permitted';
+import { listAll, tagsOf, unlessMissing, type Entity } from './api';
 import { pathOf } from './layout';
+import { prefixOf, type Prefix } from './ownership';
 
 /** What a list shows about a user or role. A member is absent if the viewer may not know it. */
 export interface Details {
   groups?: { name: string; path: string }[];
   policies?: string[];
   state?: 'Active' | 'Deactivated' | 'No access key' | 'Uses tokens' | 'Invited' | 'Invitation expired';
-  /** Is empty if no use is recorded. */
+  /** A team's local members, and the prefixes that it owns. */
+  members?: string;
+  prefixes?: Prefix[];
+  /** Is empty if no use is recorded. IAM forgets the use of a deleted access key. */
   lastUsed?: string;
 }
 
@@ -55,7 +59,7 @@ async function userDetails(client: Client, user: Entity): Promise<Details> {
   if (!keys) return details;
   if (keys.length === 0) details.state ??= 'No access key';
   else details.state ??= keys.some((key) => key.text('Status') === 'Active') ? 'Active' : 'Deactivated';
-  if (!allowed.includes('GetAccessKeyLastUsed')) return details;
+  if (keys.length === 0 || !allowed.includes('GetAccessKeyLastUsed')) return details;
   const times = await Promise.all(keys.map((key) => lastUse(client, key.text('AccessKeyId'))));
   return { ...details, lastUsed: times.sort().at(-1) ?? '' };
 }
@@ -66,11 +70,33 @@ async function roleDetails(client: Client, role: Entity): Promise<Details> {
   return { state: 'Uses tokens', lastUsed: output?.child('Role').child('RoleLastUsed').text('LastUsedDate') };
 }
 
+/** Names the users in a team's group. */
+export async function teamMembers(client: Client, role: Entity, signal?: AbortSignal) {
+  const check = { action: 'iam:GetGroup', resource: role.arn.replace(':role/', ':group/') };
+  if (!(await isPermitted(client, check, signal))) return undefined;
+  const users = await unlessMissing(listAll(client, 'GetGroup', 'Users', { GroupName: role.name }, signal));
+  return (users ?? []).map((user) => user.text('UserName')).join(', ');
+}
+
+export async function teamPrefixes(client: Client, role: Pick<Entity, 'arn' | 'name'>, signal?: AbortSignal) {
+  if (!(await isPermitted(client, { action: 'iam:ListAttachedRolePolicies', resource: role.arn }, signal)))
+    return undefined;
+  const named = { RoleName: role.name };
+  const policies = await listAll(client, 'ListAttachedRolePolicies', 'AttachedPolicies', named, signal);
+  return policies.flatMap((policy) => prefixOf(policy.text('PolicyArn')) ?? []);
+}
+
+async function teamDetails(client: Client, role: Entity): Promise<Details> {
+  const [members, prefixes] = await Promise.all([teamMembers(client, role), teamPrefixes(client, role)]);
+  return { members, prefixes };
+}
+
 const loaded = new WeakMap<Entity, Promise<Details>>();
 
 /** Loads a row's details once for all of its cells. Reloading a list yields new entities, and so new details. */
 export function detailsOf(client: Client, entity: Entity): Promise<Details> {
-  const load = entity.kind === 'User' ? userDetails : roleDetails;
+  const ofRole = entity.path === pathOf('team') ? teamDetails : roleDetails;
+  const load = entity.kind === 'User' ? userDetails : ofRole;
   const details = loaded.get(entity) ?? load(client, entity);
   loaded.set(entity, details);
   return details;

@@ -1,9 +1,9 @@
 import { useSession } from '../session/context';
-import { isPermitted } from '../session/permitted';
 import { useLoad } from '../ui/useLoad';
-import { listAll, type Entity } from './api';
+import type { Entity } from './api';
 import { LoadedCell } from './columns';
-import { prefixOf } from './ownership';
+import { teamMembers, teamPrefixes } from './details';
+import type { Prefix } from './ownership';
 import { admitsUnverified, requiredClaims, trustedClaims } from './trust';
 
 /** Names the groups at the identity provider that a team's role admits. */
@@ -14,35 +14,20 @@ export function providerGroups(role: Entity): string {
   return admitsUnverified(role.trust) ? `${groups} (admits unverified addresses: see kmsd team show)` : groups;
 }
 
-/** Names the users in a team's group. */
-export function Members({ role }: { role: Entity }) {
-  const { client } = useSession();
-  const members = useLoad(
-    async (signal) => {
-      const check = { action: 'iam:GetGroup', resource: role.arn.replace(':role/', ':group/') };
-      const allowed = await isPermitted(client, check, signal);
-      return allowed ? listAll(client, 'GetGroup', 'Users', { GroupName: role.name }, signal) : undefined;
-    },
-    [client, role],
-  );
-  return <LoadedCell state={members}>{members.data?.map((user) => user.text('UserName')).join(', ')}</LoadedCell>;
+export function prefixNames(prefixes: Prefix[] | undefined, ownRegion: string): string | undefined {
+  return prefixes?.map(({ name, region }) => (region === ownRegion ? name : `${name} in ${region}`)).join(', ');
 }
 
-/** Names the prefixes that a team owns. */
-export function Prefixes({ role }: { role: Entity }) {
+function Members({ role }: { role: Entity }) {
+  const { client } = useSession();
+  const members = useLoad((signal) => teamMembers(client, role, signal), [client, role]);
+  return <LoadedCell state={members}>{members.data}</LoadedCell>;
+}
+
+function Prefixes({ role: { arn, name } }: { role: Entity }) {
   const { client, region } = useSession();
-  const policies = useLoad(
-    async (signal) => {
-      const check = { action: 'iam:ListAttachedRolePolicies', resource: role.arn };
-      if (!(await isPermitted(client, check, signal))) return undefined;
-      return listAll(client, 'ListAttachedRolePolicies', 'AttachedPolicies', { RoleName: role.name }, signal);
-    },
-    [client, role.arn, role.name],
-  );
-  const names = policies.data
-    ?.flatMap((policy) => prefixOf(policy.text('PolicyArn')) ?? [])
-    .map((prefix) => (prefix.region === region ? prefix.name : `${prefix.name} in ${prefix.region}`));
-  return <LoadedCell state={policies}>{names?.join(', ')}</LoadedCell>;
+  const prefixes = useLoad((signal) => teamPrefixes(client, { arn, name }, signal), [client, arn, name]);
+  return <LoadedCell state={prefixes}>{prefixNames(prefixes.data, region)}</LoadedCell>;
 }
 
 export function memberFacts(role: Entity) {

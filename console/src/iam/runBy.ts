@@ -2,7 +2,7 @@
 import type { Client } from '../api/client';
 import type { Xml } from '../api/xml';
 import { isPermitted, permitted } from '../session/permitted';
-import { listEntities, tagsOf, unlessMissing, type Entity } from './api';
+import { callsAtOnce, listEntities, tagsOf, unlessMissing, type Entity } from './api';
 import { pathOf, teamEntity } from './layout';
 
 /** The unique ID of its role keeps a later team of the same name from inheriting an application. */
@@ -12,8 +12,6 @@ export interface Runner {
 }
 
 export type TeamApp = Runner & { name: string; arn: string };
-
-const callsAtOnce = 8;
 
 export function runPolicyArn(team: string, account: string): string {
   return `arn:aws:iam::${account}:policy/kmsd-run/kmsd-run-${team.toLowerCase()}`;

@@ -120,7 +120,7 @@ export function BlockPersonDialog({ onClose }: { onClose: () => void }) {
       command={commands.join('\n') || kmsdCli(['user', 'block', lookup.name || 'PERSON'], { issuer: lookup.issuer })}
       blocked={selected.length > 0 ? undefined : 'Find their sign-ins, and select a subject.'}
       report={hasReport ? departureHref(departure, selected) : undefined}
-      change={() => block(selected)}
+      change={(write) => block(write, selected)}
       onClose={onClose}
     >
       <div>

@@ -62,7 +62,7 @@ export function BlockedSubjects({ may }: { may: May }) {
             }
             items={items}
             columns={may('kmsd:UnblockSubject') ? [...columns, { header: 'Actions', cell: lift }] : columns}
-            searched={['subject', 'email']}
+            searched={['subject', 'email', 'issuer']}
             sortedBy="blocked"
             descending
             empty={<Empty title="Nobody is blocked">When someone leaves, a block ends their access at once.</Empty>}

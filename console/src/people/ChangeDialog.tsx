@@ -5,8 +5,7 @@ import Modal from '@cloudscape-design/components/modal';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import type { ReactNode } from 'react';
 import { CliCommand } from '../ui/CliCommand';
-import { FailureAlert } from '../ui/ErrorAlert';
-import { useAction } from '../ui/useAction';
+import { useWrites, type Write } from '../ui/useWrites';
 
 interface Props {
   title: string;
@@ -15,18 +14,18 @@ interface Props {
   blocked?: string;
   /** The address of the report on the person whose access the change ends. */
   report?: string;
-  change: () => Promise<void>;
+  change: (write: Write) => Promise<void>;
   onClose: () => void;
   children: ReactNode;
 }
 
-/** Confirms a change whose calls are not known in advance. It stays open while the change runs. */
+/** Confirms a change whose calls are not known in advance. It stays open once a write is sent. */
 export function ChangeDialog({ title, submit, command, blocked, report, change, onClose, children }: Props) {
-  const action = useAction(change);
+  const action = useWrites(change, { title });
   const footer = (
     <Box float="right">
       <SpaceBetween direction="horizontal" size="xs">
-        <Button variant="link" disabled={action.running} onClick={onClose}>
+        <Button variant="link" disabled={action.writing} onClick={onClose}>
           Cancel
         </Button>
         <Button
@@ -46,10 +45,10 @@ export function ChangeDialog({ title, submit, command, blocked, report, change, 
       visible
       header={<span className="wrap">{title}</span>}
       footer={footer}
-      onDismiss={action.running ? undefined : onClose}
+      onDismiss={action.writing ? undefined : onClose}
     >
       <SpaceBetween size="m">
-        {action.error && <FailureAlert key="error" error={action.error} header="The change was not completed" />}
+        {action.failure}
         {children}
         {report && report !== location.hash && (
           <Link key="report" href={report}>

@@ -14,7 +14,7 @@ import type { Source } from '../apps/suggestions';
 import { listEntities } from '../iam/api';
 import { pathOf, teamName } from '../iam/layout';
 import { useSession } from '../session/context';
-import { href, useQuery } from '../shell/router';
+import { href, navigate, useQuery } from '../shell/router';
 import { Page } from '../ui/Page';
 import { AccountRights } from './AccountRights';
 import { adminPolicy, auditorPolicy, planPerson } from './plans';
@@ -43,7 +43,7 @@ function created(plan: Plan, output: Xml) {
       <SpaceBetween size="m">
         <Alert>The secret access key is shown only this once. To get another, run kmsd user rotate.</Alert>
         <Variables plan={plan} output={output} />
-        <Button href={href('/users')}>Done</Button>
+        <Button onClick={() => navigate(href('/users'))}>Done</Button>
       </SpaceBetween>
     </Container>
   );

@@ -11,9 +11,9 @@ import { userCommand } from './lookup';
 import { RemainingAccess } from './RemainingAccess';
 import { StaleMembers } from './StaleMembers';
 
-function Applications({ departure: { who, formerTeams } }: { departure: Departure }) {
+function Applications({ departure: { who, formerTeams }, ended }: { departure: Departure; ended?: string }) {
   const teams = useTeams(who.length === 1 ? who[0] : undefined);
-  return !teams.loading && <KnownKeysOfTeams teams={teams.data ?? formerTeams} />;
+  return !teams.loading && <KnownKeysOfTeams teams={teams.data ?? formerTeams} ended={ended} />;
 }
 
 /** Shows what remains to be done when a person leaves, before or after their access has ended. */
@@ -33,8 +33,11 @@ export default function DeparturePage() {
     >
       {name && <RemainingAccess key={`access ${key}`} departure={departure} reload={reload} />}
       <StaleMembers />
-      <Applications key={`applications ${key}`} departure={departure} />
-      <DepartureReport key={`report ${key}`} who={who} />
+      <DepartureReport
+        key={`report ${key}`}
+        who={who}
+        applications={(ended) => <Applications departure={departure} ended={ended} />}
+      />
       {who.length > 0 && <CliCommand command={who.map((each) => userCommand('report', each)).join('\n')} expanded />}
     </Page>
   );

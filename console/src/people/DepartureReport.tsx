@@ -4,7 +4,7 @@ import Header from '@cloudscape-design/components/header';
 import Link from '@cloudscape-design/components/link';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import type { TableProps } from '@cloudscape-design/components/table';
-import { useState } from 'react';
+import { useState, type ReactNode } from 'react';
 import { Lines } from '../policy/Lines';
 import { useSession } from '../session/context';
 import { href } from '../shell/router';
@@ -18,7 +18,7 @@ import { Time } from '../ui/Time';
 import { useLoad } from '../ui/useLoad';
 import type { Who } from './lookup';
 import { Caveats } from './matches';
-import { mergeAddresses, mergePages, readReport } from './report';
+import { accessEnded, mergeAddresses, mergePages, readReport } from './report';
 import type { AddressUsed, Dependent, KeyUsed, Leftover, ReportPage, Value } from './report';
 
 interface Part<Item> {
@@ -38,7 +38,7 @@ const values: Part<Value> = {
   description: 'They read or stored these values.',
   noun: 'values',
   none: 'The searched records show no read or write of a current value',
-  searched: ['name'],
+  searched: ['name', 'type', 'region'],
   sortedBy: 'name',
   columns: [
     {
@@ -60,7 +60,7 @@ const notEnded: Part<Leftover> = {
   description: 'What they set up stays, unless it has expired or been undone since.',
   noun: 'calls',
   none: 'The searched records show no credential or right that they gave to others',
-  searched: ['operation', 'what', 'remedy'],
+  searched: ['operation', 'what', 'alias', 'region', 'remedy'],
   sortedBy: 'time',
   descending: true,
   columns: [
@@ -69,7 +69,11 @@ const notEnded: Part<Leftover> = {
       isRowHeader: true,
       cell: ({ operation, eventId, region }) => <Link href={href('/audit', { eventId, region })}>{operation}</Link>,
     },
-    { header: 'Resource', minWidth: 180, cell: ({ what }) => <span className="wrap">{visible(what)}</span> },
+    {
+      header: 'Resource',
+      minWidth: 180,
+      cell: ({ what, alias }) => <span className="wrap">{visible(alias ? `${alias}: ${what}` : what)}</span>,
+    },
     { header: 'Region', minWidth: 120, cell: ({ region }) => region },
     { header: 'Time', cell: ({ time }) => <Time value={time} relative /> },
     { header: 'To do', minWidth: 200, cell: ({ remedy }) => remedy },
@@ -81,10 +85,15 @@ const dependents: Part<Dependent> = {
   description: 'This stops working or stops applying without them.',
   noun: 'dependents',
   none: 'None of the checked resources depends on them',
-  searched: ['arn', 'effect'],
+  searched: ['arn', 'alias', 'effect'],
   sortedBy: 'arn',
   columns: [
-    { header: 'Resource', isRowHeader: true, minWidth: 200, cell: ({ arn }) => <ResourceLink arn={arn} /> },
+    {
+      header: 'Resource',
+      isRowHeader: true,
+      minWidth: 200,
+      cell: ({ arn, alias }) => <ResourceLink arn={arn} text={alias} />,
+    },
     { header: 'Effect', minWidth: 200, cell: ({ effect }) => visible(effect) },
   ],
 };
@@ -94,7 +103,7 @@ const keys: Part<KeyUsed> = {
   description: 'They may have kept the data and its data keys. Rotating a key does not change that.',
   noun: 'keys',
   none: 'The searched records show no direct use of a key',
-  searched: ['arn', 'alias'],
+  searched: ['arn', 'alias', 'operations'],
   sortedBy: 'arn',
   columns: [
     {
@@ -134,8 +143,14 @@ function PartTable<Item>({ part, items, complete }: { part: Part<Item>; items: I
   return <ListTable {...table} header={header} items={items} empty={<Empty title={none} />} />;
 }
 
+interface Props {
+  who: Who[];
+  /** Shows their teams' applications. It gets the time at which their access has ended, if that is known. */
+  applications: (ended?: string) => ReactNode;
+}
+
 /** Shows the report's pages as they arrive. It keeps all of them, so a new report needs a new key. */
-export function DepartureReport({ who }: { who: Who[] }) {
+export function DepartureReport({ who, applications }: Props) {
   const { client } = useSession();
   const [pages, setPages] = useState<ReportPage[]>([]);
   const { loading, error, reload } = useLoad(
@@ -148,6 +163,7 @@ export function DepartureReport({ who }: { who: Who[] }) {
   const changed = report.values.filter(({ state }) => state === 'changed');
   return (
     <SpaceBetween size="l">
+      {(pages.length > 0 || !loading) && applications(accessEnded(pages, who))}
       {error && (
         <ErrorAlert error={error} header="The report is incomplete" onRetry={reload}>
           <div>

@@ -1,13 +1,16 @@
 import Alert from '@cloudscape-design/components/alert';
-import { listAll, unlessMissing } from '../iam/api';
+import SpaceBetween from '@cloudscape-design/components/space-between';
+import type { Client } from '../api/client';
+import { callsAtOnce, listAll, unlessMissing } from '../iam/api';
 import { revokeCommand } from '../iam/CredentialCommands';
 import { pathOf, teamName } from '../iam/layout';
-import { handedOver, type Runner } from '../iam/runBy';
+import { handedOver, type Runner, type TeamApp } from '../iam/runBy';
 import { NotChecked } from '../keys/NotChecked';
 import { failed, forbidden } from '../keys/unchecked';
 import { Lines } from '../policy/Lines';
 import { useSession } from '../session/context';
 import { permitted } from '../session/permitted';
+import { kmsdCli } from '../ui/cli';
 import { Code } from '../ui/Code';
 import { Loading } from '../ui/Loaded';
 import { ResourceLink } from '../ui/ResourceLink';
@@ -16,35 +19,73 @@ import type { Who } from './lookup';
 
 const checked = 'applications whose access keys they may have seen';
 
-/** Warns of the applications of some teams, because their access keys outlast a membership. */
-export function KnownKeys({ wanted }: { wanted: (runner: Runner) => boolean }) {
-  const { client, identity } = useSession();
-  const { data, error, loading } = useLoad(
-    (signal) => handedOver(client, identity.account, signal),
-    [client, identity.account],
+/** `created` has the times of its access keys, unless they could not be listed. */
+type App = TeamApp & { created?: number[] };
+
+async function loadApps(client: Client, account: string, signal: AbortSignal): Promise<App[] | undefined> {
+  const apps: App[] | undefined = await handedOver(client, account, signal);
+  const listable = await permitted(
+    client,
+    apps ?? [],
+    ({ arn }) => ({ action: 'iam:ListAccessKeys', resource: arn }),
+    signal,
   );
-  if (loading) return <Loading what="the applications" />;
-  if (!data) return <NotChecked unchecked={[error ? failed(checked, error) : forbidden(checked)]} />;
-  const apps = data.filter(wanted);
+  const addKeys = async (app: App) => {
+    const keys = await listAll(client, 'ListAccessKeys', 'AccessKeyMetadata', { UserName: app.name }, signal);
+    app.created = keys.map((key) => Date.parse(key.text('CreateDate')));
+  };
+  for (let start = 0; start < listable.length; start += callsAtOnce)
+    await Promise.allSettled(listable.slice(start, start + callsAtOnce).map(addKeys));
+  return apps;
+}
+
+function AppLines({ apps }: { apps: App[] }) {
   const lines = apps.map(({ arn, name, team }) => (
     <>
       <ResourceLink arn={arn} text={name} />, run by team {team}
     </>
   ));
-  if (lines.length === 0) return null;
+  return <Lines items={lines} />;
+}
+
+/** Warns of the applications of some teams, whose access keys outlast a membership. Keys after `ended` do not count. */
+export function KnownKeys({ wanted, ended }: { wanted: (runner: Runner) => boolean; ended?: string }) {
+  const { client, identity } = useSession();
+  const { data, error, loading } = useLoad(
+    (signal) => loadApps(client, identity.account, signal),
+    [client, identity.account],
+  );
+  if (loading) return <Loading what="the applications" />;
+  if (!data) return <NotChecked unchecked={[error ? failed(checked, error) : forbidden(checked)]} />;
+  const apps = data.filter(wanted);
+  const revoked = apps.filter(({ created }) => created?.every((time) => ended && time > Date.parse(ended)));
+  const known = apps.filter((app) => !revoked.includes(app));
+  if (apps.length === 0) return null;
   return (
-    <Alert type="warning" header="They may have seen the access keys of these applications">
-      <Lines items={lines} />
-      The keys keep working. Run each command, and restart the application with that file:
-      <Code text={apps.map(({ name }) => revokeCommand(name)).join('\n')} label="Commands that replace the keys" />
-    </Alert>
+    <SpaceBetween size="m">
+      {known.length > 0 && (
+        <Alert type="warning" header="They may have seen the access keys of these applications">
+          <AppLines apps={known} />
+          The keys keep working. Run each command, and restart the application with that file:
+          <Code text={known.map(({ name }) => revokeCommand(name)).join('\n')} label="Commands that replace the keys" />
+        </Alert>
+      )}
+      {revoked.length > 0 && (
+        <Alert header="These applications have no access key that they can have seen">
+          <AppLines apps={revoked} />
+          Check what any earlier key has set up:
+          <Code text={revoked.map(({ name }) => kmsdCli(['user', 'report', name])).join('\n')} label="Reports" />
+        </Alert>
+      )}
+    </SpaceBetween>
   );
 }
 
 /** Is KnownKeys for a person. If their teams are unknown, it covers all. */
-export function KnownKeysOfTeams({ teams }: { teams?: string[] }) {
+export function KnownKeysOfTeams({ teams, ended }: { teams?: string[]; ended?: string }) {
   if (teams?.length === 0) return null;
-  return <KnownKeys wanted={({ team }) => teams?.some((name) => name.toLowerCase() === team.toLowerCase()) ?? true} />;
+  const wanted = ({ team }: Runner) => teams?.some((name) => name.toLowerCase() === team.toLowerCase()) ?? true;
+  return <KnownKeys wanted={wanted} ended={ended} />;
 }
 
 /** Loads the teams of a local user. They are unknown for a subject or a deleted user, and without permission. */

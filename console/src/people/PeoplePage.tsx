@@ -1,14 +1,15 @@
 import Header from '@cloudscape-design/components/header';
+import { useMemo } from 'react';
 import { listUsers } from '../iam/api';
 import { detailColumn, lastUseColumn, nameColumn, removeColumn, stateColumn } from '../iam/columns';
 import type { Details } from '../iam/details';
 import { EntityList } from '../iam/EntityList';
+import { EntityTable } from '../iam/EntityTable';
 import { pathOf, teamName } from '../iam/layout';
 import { useSession } from '../session/context';
 import { useMay } from '../session/useMay';
 import { kmsdCli } from '../ui/cli';
 import { formatCount } from '../ui/format';
-import { ListTable } from '../ui/ListTable';
 import { useLoad } from '../ui/useLoad';
 import { useModal } from '../ui/useModal';
 import { BlockedSubjects } from './BlockedSubjects';
@@ -32,8 +33,11 @@ export default function PeoplePage() {
   const users = useLoad((signal) => listUsers(client, signal), [client]);
   const may = useMay(actions);
   const [dialog, open] = useModal(users.reload);
-  const people = users.data?.filter(({ path }) => path === pathOf('user'));
-  const others = users.data?.filter(({ path }) => path !== pathOf('user') && path !== pathOf('app')) ?? [];
+  const people = useMemo(() => users.data?.filter(({ path }) => path === pathOf('user')), [users.data]);
+  const others = useMemo(
+    () => users.data?.filter(({ path }) => path !== pathOf('user') && path !== pathOf('app')) ?? [],
+    [users.data],
+  );
   const columns = [
     nameColumn(() => may('iam:GetUser')),
     detailColumn('Teams', memberships),
@@ -62,16 +66,7 @@ export default function PeoplePage() {
         command={kmsdCli(['user', 'list'])}
       >
         {others.length > 0 && (
-          <ListTable
-            key="others"
-            noun="users"
-            header={otherHeader}
-            items={others}
-            columns={columns}
-            searched={['arn']}
-            sortedBy="name"
-            empty={null}
-          />
+          <EntityTable key="others" noun="users" header={otherHeader} items={others} columns={columns} empty={null} />
         )}
         {may('kmsd:ListBlockedSubjects') && <BlockedSubjects key="blocked" may={may} />}
       </EntityList>

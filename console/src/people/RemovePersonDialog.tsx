@@ -2,8 +2,10 @@ import { useSession } from '../session/context';
 import { navigate } from '../shell/router';
 import { kmsdCli } from '../ui/cli';
 import { useNotify } from '../ui/notifications';
+import type { Write } from '../ui/useWrites';
 import { ChangeDialog } from './ChangeDialog';
 import { departureHref, type Departure } from './departure';
+import { Dependents } from './Dependents';
 import { KnownKeysOfTeams, useTeams } from './KnownKeys';
 import { removePerson, type Person } from './removal';
 
@@ -20,8 +22,8 @@ export function RemovePersonDialog({ person, departure = { name: person.name, wh
   const who = { user: person.id, arn: person.arn };
   const teams = useTeams(who);
   const report = departureHref(departure, [who]);
-  const change = async () => {
-    await removePerson(session, person);
+  const change = async (write: Write) => {
+    await removePerson(session, write, person);
     notify('info', `The local user ${person.name} is removed. Check below for access that remains.`);
     navigate(departureHref({ ...departure, formerTeams: teams.data }, [who]));
     onClose();
@@ -39,6 +41,7 @@ export function RemovePersonDialog({ person, departure = { name: person.name, wh
         This deletes their user with its access keys, memberships and inline policies, and ends their sessions. It
         cannot be undone.
       </div>
+      <Dependents id={person.id} noun="person" />
       {!teams.loading && <KnownKeysOfTeams teams={teams.data} />}
     </ChangeDialog>
   );

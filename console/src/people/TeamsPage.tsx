@@ -1,8 +1,8 @@
 import { listEntities } from '../iam/api';
-import { createdColumn, nameColumn, removeColumn, textColumn, type Column } from '../iam/columns';
+import { createdColumn, detailColumn, nameColumn, removeColumn, textColumn, type Column } from '../iam/columns';
 import { EntityList } from '../iam/EntityList';
 import { pathOf, teamName } from '../iam/layout';
-import { Members, Prefixes, providerGroups } from '../iam/members';
+import { prefixNames, providerGroups } from '../iam/members';
 import { requiredClaims } from '../iam/trust';
 import { useSession } from '../session/context';
 import { useMay } from '../session/useMay';
@@ -12,14 +12,14 @@ import { useModal } from '../ui/useModal';
 import { RemoveTeamDialog } from './RemoveTeamDialog';
 
 export default function TeamsPage() {
-  const { client } = useSession();
+  const { client, region } = useSession();
   const teams = useLoad((signal) => listEntities(client, 'Role', signal, pathOf('team')), [client]);
   const may = useMay(['iam:GetRole', 'iam:CreateRole', 'iam:DeleteRole']);
   const [dialog, open] = useModal(teams.reload);
   const columns: Column[] = [
     nameColumn(() => may('iam:GetRole'), teamName),
-    { header: 'People', minWidth: 200, cell: (role) => <Members role={role} /> },
-    { header: 'Owns', minWidth: 160, cell: (role) => <Prefixes role={role} /> },
+    { ...detailColumn('People', ({ members }) => members), minWidth: 200 },
+    detailColumn('Owns', ({ prefixes }) => prefixNames(prefixes, region)),
     textColumn('Groups at the identity provider', providerGroups),
     ...(teams.data?.some(requiredClaims) ? [textColumn('Required claims', requiredClaims)] : []),
     createdColumn,

@@ -1,10 +1,10 @@
 import { useSession } from '../session/context';
 import { visible } from '../ui/format';
-import { blockScope, blocksRoute, useBlock, type Block } from './blocks';
+import { blockScope, unblock, useBlock, type Block } from './blocks';
 import { ChangeDialog } from './ChangeDialog';
 import { departureHref, type Departure } from './departure';
 import { userCommand, type Match } from './lookup';
-import { MatchText } from './matches';
+import { MatchText, nameOf } from './matches';
 
 interface Props {
   match: Match;
@@ -18,11 +18,11 @@ export function BlockMatchDialog({ match, departure, onClose }: Props) {
   const block = useBlock(departure);
   return (
     <ChangeDialog
-      title="Block this subject?"
+      title={`Block ${visible(nameOf(match))}?`}
       submit="Block"
       command={userCommand('block', match)}
       report={departureHref(departure, [match])}
-      change={() => block([match]).then(onClose)}
+      change={(write) => block(write, [match]).then(onClose)}
       onClose={onClose}
     >
       <MatchText match={match} />
@@ -31,15 +31,15 @@ export function BlockMatchDialog({ match, departure, onClose }: Props) {
   );
 }
 
-export function UnblockDialog({ block: { issuer, subject, email }, onClose }: { block: Block; onClose: () => void }) {
+export function UnblockDialog({ block, onClose }: { block: Block; onClose: () => void }) {
   const { client } = useSession();
-  const change = () => client.admin('POST', `${blocksRoute}/removal`, { issuer, subject }).then(onClose);
+  const { issuer, subject, email } = block;
   return (
     <ChangeDialog
       title={`Unblock ${visible(email || subject)}?`}
       submit="Unblock"
       command={userCommand('unblock', { issuer, subject })}
-      change={change}
+      change={(write) => unblock(client, write, block).then(onClose)}
       onClose={onClose}
     >
       <div>They can sign in again. Their earlier sessions stay invalid.</div>

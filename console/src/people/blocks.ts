@@ -1,9 +1,10 @@
 import type { Client } from '../api/client';
-import { toError } from '../api/errors';
 import { allPages } from '../api/pages';
 import { useSession } from '../session/context';
 import { navigate } from '../shell/router';
+import { visible } from '../ui/format';
 import { useNotify } from '../ui/notifications';
+import type { Write } from '../ui/useWrites';
 import { departureHref, type Departure } from './departure';
 import type { Match } from './lookup';
 import { nameOf } from './matches';
@@ -15,9 +16,9 @@ export interface Block {
   blocked: string;
 }
 
-export const blocksRoute = '/v1/blocked-subjects';
+const blocksRoute = '/v1/blocked-subjects';
 
-export function listBlocks(client: Client, signal: AbortSignal): Promise<Block[]> {
+export function listBlocks(client: Client, signal?: AbortSignal): Promise<Block[]> {
   return allPages(async (marker) => {
     const page = await client.admin<{ subjects: Block[]; nextMarker?: string }>(
       'GET',
@@ -30,16 +31,24 @@ export function listBlocks(client: Client, signal: AbortSignal): Promise<Block[]
 }
 
 /** Tries every subject, even if one fails. */
-async function blockAll(client: Client, subjects: Match[]): Promise<Block[]> {
-  const results = await Promise.allSettled(
-    subjects.map(({ issuer, subject, email }) => client.admin<Block>('POST', blocksRoute, { issuer, subject, email })),
+async function blockAll(client: Client, write: Write, subjects: Match[]): Promise<Block[]> {
+  const block = ({ issuer, subject, email }: Match) =>
+    write(`Blocking ${visible(subject ?? '')}`, () =>
+      client.admin<Block>('POST', blocksRoute, { issuer, subject, email }),
+    );
+  const writes = subjects.map(block);
+  await Promise.allSettled(writes);
+  return Promise.all(writes);
+}
+
+/** Lifts a block, unless it was lifted and stored again since it was listed. */
+export async function unblock(client: Client, write: Write, { issuer, subject, blocked }: Block): Promise<void> {
+  const current = (await listBlocks(client)).find((block) => block.issuer === issuer && block.subject === subject);
+  if (current && current.blocked !== blocked)
+    throw new Error('Somebody else has blocked them again meanwhile. Close this dialog to see that, and start again.');
+  await write('Unblocking', (invocationId) =>
+    client.admin('POST', `${blocksRoute}/removal`, { issuer, subject }, { invocationId }),
   );
-  const blocks = results.filter((result) => result.status === 'fulfilled').map(({ value }) => value);
-  const failure = results.find((result) => result.status === 'rejected');
-  if (!failure) return blocks;
-  const error = toError(failure.reason);
-  if (blocks.length === 0) throw error;
-  throw new Error(`Blocked only ${blocks.map(nameOf).join(', ')}. ${error.message}`);
 }
 
 export function blockScope(account: string): string {
@@ -50,8 +59,8 @@ export function blockScope(account: string): string {
 export function useBlock(departure: Departure) {
   const { client, identity } = useSession();
   const notify = useNotify();
-  return async (subjects: Match[]) => {
-    const blocks = await blockAll(client, subjects);
+  return async (write: Write, subjects: Match[]) => {
+    const blocks = await blockAll(client, write, subjects);
     const noun = blocks.length === 1 ? 'subject' : 'subjects';
     const done = `Blocked the ${noun} ${blocks.map(nameOf).join(', ')}.`;
     notify('info', `${done} ${blockScope(identity.account)} Check below for access that remains.`);

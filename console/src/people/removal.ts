@@ -6,8 +6,10 @@ import { ownPolicy, pathOf, teamName, type Owner } from '../iam/layout';
 import { Lock } from '../iam/lock';
 import { prefixOf } from '../iam/ownership';
 import { runPolicyArn } from '../iam/runBy';
+import { callName, sendWrite } from '../iam/writes';
 import type { Call } from '../keys/api';
 import type { Session } from '../session/context';
+import type { Write } from '../ui/useWrites';
 
 // These do what kmsd user delete and kmsd team delete do. The user or role goes last, so either can finish a removal.
 
@@ -23,8 +25,18 @@ function notOurs(arn: string): Error {
   return new Error(`${arn} was not made by kmsd or the console. Remove it with the tool that made it.`);
 }
 
-async function deleteAll(client: Client, calls: Call[], signal?: AbortSignal): Promise<void> {
-  for (const { operation, input } of calls) await unlessMissing(client.query('iam', operation, input, { signal }));
+/** These calls have no lasting invocation ID, so that a later attempt removes what was added again. */
+async function deleteAll(client: Client, write: Write, calls: Call[], signal?: AbortSignal): Promise<void> {
+  for (const call of calls) await write(callName(call), () => unlessMissing(sendWrite(client, call, { signal })));
+}
+
+/**
+ * Makes the last call of a removal. It fails for a missing user or role, which may have been renamed, unless the
+ * server recognizes the call as that of an earlier attempt.
+ */
+async function deleteEntity(client: Client, write: Write, kind: Kind, name: string, signal?: AbortSignal) {
+  const call = iamCall(`Delete${kind}`, { [`${kind}Name`]: name });
+  await write(callName(call), (invocationId) => sendWrite(client, call, { invocationId, signal }));
 }
 
 async function policiesOf(client: Client, kind: Kind, name: string, signal?: AbortSignal) {
@@ -39,32 +51,34 @@ async function policiesOf(client: Client, kind: Kind, name: string, signal?: Abo
   };
 }
 
-async function deleteUser(client: Client, UserName: string): Promise<void> {
+async function deleteUser(client: Client, write: Write, UserName: string): Promise<void> {
   const keys = await listAll(client, 'ListAccessKeys', 'AccessKeyMetadata', { UserName });
   await deleteAll(
     client,
+    write,
     keys.map((key) => iamCall('DeleteAccessKey', { UserName, AccessKeyId: key.text('AccessKeyId') })),
   );
   const groups = await listAll(client, 'ListGroupsForUser', 'Groups', { UserName });
   const { inline, detach } = await policiesOf(client, 'User', UserName);
-  await deleteAll(client, [
+  await deleteAll(client, write, [
     ...groups.map((group) => iamCall('RemoveUserFromGroup', { UserName, GroupName: group.text('GroupName') })),
     ...inline.map((PolicyName) => iamCall('DeleteUserPolicy', { UserName, PolicyName })),
     ...detach,
   ]);
-  await client.query('iam', 'DeleteUser', { UserName }); // A missing user may have been renamed, so that is an error.
+  await deleteEntity(client, write, 'User', UserName);
 }
 
 /** Deletes a person's user. Like the command it takes no lock, because the person who leaves could hold it. */
-export async function removePerson({ client, identity }: Session, person: Person): Promise<void> {
+export async function removePerson({ client, identity }: Session, write: Write, person: Person): Promise<void> {
   if (person.arn === identity.arn) throw new Error('You cannot remove your own user. Ask another administrator.');
-  const current = (await client.query('iam', 'GetUser', { UserName: person.name })).child('User');
+  const current = (await unlessMissing(client.query('iam', 'GetUser', { UserName: person.name })))?.child('User');
+  if (!current) return deleteEntity(client, write, 'User', person.name);
   if (current.text('UserId') !== person.id || current.text('Arn') !== person.arn)
     throw new Error(`The user ${person.name} was replaced or moved meanwhile. Check the list again.`);
   requireOwned('user', person.name, person.arn, tagsOf(current));
   for (let attempt = 1; ; attempt++) {
     try {
-      await deleteUser(client, person.name);
+      await deleteUser(client, write, person.name);
       return;
     } catch (error) {
       // The user may just have got another key or right.
@@ -108,17 +122,17 @@ async function policyDeletion(client: Client, PolicyArn: string, signal: AbortSi
   ];
 }
 
-async function deleteIfUnused(client: Client, PolicyArn: string, signal: AbortSignal): Promise<void> {
+async function deleteIfUnused(client: Client, write: Write, PolicyArn: string, signal: AbortSignal): Promise<void> {
   try {
     const policy = (await client.query('iam', 'GetPolicy', { PolicyArn }, { signal })).child('Policy');
-    if (usesOf(policy) === 0) await deleteAll(client, await policyDeletion(client, PolicyArn, signal), signal);
+    if (usesOf(policy) === 0) await deleteAll(client, write, await policyDeletion(client, PolicyArn, signal), signal);
   } catch {
     // A policy that nobody has gives no right, so it may stay.
   }
 }
 
 /** Deletes a team. It fails before any change if that would affect anything else. */
-async function deleteTeam({ client, identity }: Session, { name }: Entity, signal: AbortSignal): Promise<void> {
+async function deleteTeam({ client, identity }: Session, write: Write, { name }: Entity, signal: AbortSignal) {
   const group = await membersOf(client, name, signal);
   const members = group ?? [];
   const holders: Kind[] = group ? ['Role', 'Group'] : ['Role'];
@@ -143,16 +157,18 @@ async function deleteTeam({ client, identity }: Session, { name }: Entity, signa
     ...(await ownPolicyDeletion(client, teamName(name), PolicyArn, ownUses, signal)),
     ...members.map((member) => iamCall('RemoveUserFromGroup', { GroupName: name, UserName: member.name })),
     ...(group ? [iamCall('DeleteGroup', { GroupName: name })] : []),
-    iamCall('DeleteRole', { RoleName: name }),
   ];
-  await deleteAll(client, detachments, signal);
+  await deleteAll(client, write, detachments, signal);
   // The policies of prefixes stay, because the console cannot tell whether they were edited.
-  await deleteIfUnused(client, runPolicy, signal);
-  await deleteAll(client, deletions, signal);
+  await deleteIfUnused(client, write, runPolicy, signal);
+  await deleteAll(client, write, deletions, signal);
+  await deleteEntity(client, write, 'Role', name, signal);
 }
 
-export async function removeTeam(session: Session, role: Entity, report: (status: string) => void): Promise<void> {
+export async function removeTeam(session: Session, write: Write, role: Entity, report: (status: string) => void) {
   const { client } = session;
-  requireOwned('team', teamName(role.name), role.arn, await currentTags(client, role));
-  await new Lock(client, role, report).hold((signal) => deleteTeam(session, role, signal));
+  const tags = await unlessMissing(currentTags(client, role));
+  if (!tags) return deleteEntity(client, write, 'Role', role.name);
+  requireOwned('team', teamName(role.name), role.arn, tags);
+  await new Lock(client, role, report).hold((signal) => deleteTeam(session, write, role, signal));
 }

@@ -9,8 +9,10 @@ import { awaitCopies, type Who } from './lookup';
 // The server computes the report on a person who leaves. wire/admin/departure.go describes its members.
 
 export type Value = Record<'type' | 'name' | 'region' | 'arn' | 'lastRead' | 'state', string> & { stored?: boolean };
-export type Leftover = Record<'time' | 'region' | 'operation' | 'what' | 'remedy' | 'eventId', string>;
-export type Dependent = Record<'arn' | 'effect', string>;
+export type Leftover = Record<'time' | 'region' | 'operation' | 'what' | 'remedy' | 'eventId', string> & {
+  alias?: string;
+};
+export type Dependent = Record<'arn' | 'effect', string> & { alias?: string };
 export type AddressUsed = Record<'address' | 'firstUse' | 'lastUse', string>;
 
 export interface KeyUsed {
@@ -27,6 +29,9 @@ export interface HeldShare {
 }
 
 export interface ReportPage {
+  /** Whom the page is about. The console adds this. */
+  of?: Who;
+  ended?: string;
   values?: Value[];
   since?: string;
   notSearched?: string[];
@@ -42,13 +47,14 @@ export interface ReportPage {
 
 /** Passes on each page as it arrives. If one subject's report fails, it finishes the others before it throws. */
 export async function readReport(client: Client, who: Who[], add: (page: ReportPage) => void, signal: AbortSignal) {
-  const read = async ({ user, arn: userArn, issuer, subject }: Who) => {
+  const read = async (of: Who) => {
+    const { user, arn: userArn, issuer, subject } = of;
     let page: ReportPage = {};
     do {
       await takeTurn();
       const input = { user, userArn, issuer, subject, marker: page.nextMarker };
       page = await client.admin('POST', '/v1/people/report', input, { signal });
-      add(page);
+      add({ ...page, of });
     } while (page.nextMarker);
   };
   if (who.length === 0) throw new Error("The page's address names no user or subject.");
@@ -58,7 +64,7 @@ export async function readReport(client: Client, who: Who[], add: (page: ReportP
   if (failures.length > 0) throw failures[0];
 }
 
-/** Returns what depends on a role, given by its unique ID, or on the local members of its team. */
+/** Returns what depends on a user or role, given by its unique ID, or on the local members of its team. */
 export async function readDependents(client: Client, identity: string, signal: AbortSignal) {
   const pages = await allPages(async (marker) => {
     await takeTurn();
@@ -98,6 +104,12 @@ const states = ['unchanged', 'unknown', 'changed'];
 
 const earlier = (a: string, b: string) => (Date.parse(b) < Date.parse(a) ? b : a);
 const later = (a: string, b: string) => (Date.parse(b) > Date.parse(a) ? b : a);
+
+/** Returns when the last of them lost their access, if all have. */
+export function accessEnded(pages: ReportPage[], who: Who[]): string | undefined {
+  const times = who.flatMap((each) => pages.find(({ of, ended }) => of === each && ended)?.ended ?? []);
+  return times.length > 0 && times.length === who.length ? times.reduce(later) : undefined;
+}
 
 function mergeValue(a: Value, b: Value): Value {
   const state = states.find((each) => each === a.state || each === b.state) ?? a.state;

@@ -12,8 +12,12 @@ interface Props<Item> {
   noun: string;
   items: Item[];
   columns: TableProps.ColumnDefinition<Item>[];
-  /** The fields that the search looks in. */
-  searched: string[];
+  /** The fields that the search looks in, or a function that returns an item's text. */
+  searched: string[] | ((item: Item) => string);
+  /** Is called when the user types a search. */
+  onSearch?: () => void;
+  /** Says why the search may miss items. */
+  caveat?: string;
   sortedBy: string;
   descending?: boolean;
   header?: ReactNode;
@@ -23,9 +27,12 @@ interface Props<Item> {
 const pageSize = 25;
 
 /** A table of items that are all in memory, with search, sorting and pages. */
-export function ListTable<Item>({ noun, items, columns, searched, sortedBy, descending, header, empty }: Props<Item>) {
+export function ListTable<Item>(props: Props<Item>) {
+  const { noun, items, columns, searched, onSearch, caveat, sortedBy, descending, header, empty } = props;
   const list = useCollection(items, {
-    filtering: { fields: searched },
+    filtering: Array.isArray(searched)
+      ? { fields: searched }
+      : { filteringFunction: (item, text) => searched(item).toLowerCase().includes(text.toLowerCase()) },
     sorting: { defaultState: { sortingColumn: { sortingField: sortedBy }, isDescending: descending } },
     pagination: { pageSize },
   });
@@ -38,7 +45,7 @@ export function ListTable<Item>({ noun, items, columns, searched, sortedBy, desc
       header={header}
       items={list.items}
       columnDefinitions={columns}
-      empty={items.length === 0 ? empty : <Empty title={`No ${noun} match`} action={clear} />}
+      empty={items.length === 0 ? empty : <Empty title={caveat ?? `No ${noun} match`} action={clear} />}
       pagination={items.length > pageSize && <Pagination {...list.paginationProps} />}
       filter={
         items.length > 0 && (
@@ -46,7 +53,8 @@ export function ListTable<Item>({ noun, items, columns, searched, sortedBy, desc
             {...list.filterProps}
             filteringAriaLabel={`Search ${noun}`}
             filteringPlaceholder={`Search ${noun}`}
-            countText={`${formatCount(matches)} ${matches === 1 ? 'match' : 'matches'}`}
+            countText={caveat ?? `${formatCount(matches)} ${matches === 1 ? 'match' : 'matches'}`}
+            onDelayedChange={onSearch}
           />
         )
       }

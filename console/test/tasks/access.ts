@@ -35,6 +35,9 @@ export async function giveAccess({ page, cluster }: Shop, user: User): Promise<v
     await reviewed('app-created');
     const variables = await page.getByRole('group', { name: 'Variables' }).locator('pre').innerText();
 
+    await visit(page, '/applications');
+    if (fields.Name === 'shop') await button(page, 'Leave').click(); // It would lose the access key.
+
     // The command accepts an existing application only if its policies are exactly those that it would write.
     if (fields.Name !== 'shop') {
       expect(await cluster.kmsd(user, ...command)).toBe(variables);
