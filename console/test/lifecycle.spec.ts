@@ -148,7 +148,7 @@ test('a key in a disconnected key store says why it does not work', async ({
   await signIn(page, admin, '/keys');
   await expect(rows(page, 'Keys').filter({ hasText: 'archive' })).toContainText('Unavailable');
   await page.getByRole('link', { name: 'archive', exact: true }).click();
-  await expect(page.getByText('its key store is disconnected')).toBeVisible();
+  await expect(page.getByText('its key store is disconnected')).toContainText("This account's administrator");
   await expect(page.getByText('This type does not rotate')).toBeVisible();
   await review(page, 'key-unavailable');
 

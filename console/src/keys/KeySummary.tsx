@@ -39,7 +39,8 @@ function StateNotice({ metadata: { KeyState, DeletionDate, PendingDeletionWindow
   }
   return (
     <Alert type="warning">
-      This key does not work because its key store is disconnected. Ask an operator to connect it.
+      This key does not work because its key store is disconnected. This account&apos;s administrator can connect it
+      with the AWS CLI.
     </Alert>
   );
 }
