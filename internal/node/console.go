@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"net/http"
 
 	"github.com/kmsd/kmsd/internal/handlers/signon"
@@ -17,13 +16,9 @@ func (n *Node) newConsole() (http.Handler, error) {
 	return console.New(console.Config{SignOn: n.signOn, Regions: n.servedRegions})
 }
 
-// servedRegions returns the Regions in the cluster's settings. None means all.
-func (n *Node) servedRegions(ctx context.Context) ([]string, error) {
-	view, err := n.cluster.View(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return view.Config().Regions.Names(), nil
+// servedRegions returns the Regions in the cluster's settings. None means all. Like signOn, it needs no quorum.
+func (n *Node) servedRegions() []string {
+	return n.cluster.State().View().Config().Regions.Names()
 }
 
 // signOn returns the active sign-on settings. It does not wait for fresh state, so that the console

@@ -7,7 +7,6 @@
 package console
 
 import (
-	"context"
 	"embed"
 	"encoding/json"
 	"io/fs"
@@ -28,7 +27,7 @@ type Config struct {
 	// SignOn returns the OpenID Connect provider that users can sign in with, or nil. Required.
 	SignOn func() *admin.SignOn
 	// Regions returns the served Regions, or none if all are served. Required.
-	Regions func(context.Context) ([]string, error)
+	Regions func() []string
 }
 
 type handler struct {
@@ -64,7 +63,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case name == "":
 		h.serveFile(w, r, "index.html")
 	case name == "config.json":
-		h.serveConfig(w, r)
+		h.serveConfig(w)
 	default:
 		h.serveFile(w, r, name)
 	}
@@ -84,13 +83,8 @@ type publicConfig struct {
 	OIDC    *provider `json:"oidc,omitempty"`
 }
 
-func (h *handler) serveConfig(w http.ResponseWriter, r *http.Request) {
-	regions, err := h.cfg.Regions(r.Context())
-	if err != nil {
-		http.Error(w, "This node cannot serve requests now.", http.StatusServiceUnavailable)
-		return
-	}
+func (h *handler) serveConfig(w http.ResponseWriter) {
 	w.Header().Set("Content-Type", contentTypes[".json"])
-	config := publicConfig{Regions: append([]string{}, regions...), OIDC: newProvider(h.cfg.SignOn())}
+	config := publicConfig{Regions: append([]string{}, h.cfg.Regions()...), OIDC: newProvider(h.cfg.SignOn())}
 	_ = json.NewEncoder(w).Encode(config) // an error means that the client has disconnected
 }

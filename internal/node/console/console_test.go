@@ -1,8 +1,6 @@
 package console
 
 import (
-	"context"
-	"errors"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -67,14 +65,13 @@ func TestFilesInBothEncodings(t *testing.T) {
 func TestEveryResponseHasThePolicy(t *testing.T) {
 	t.Parallel()
 	provider := &admin.SignOn{Issuer: "https://login.example.com/realms/a", Origins: []string{"https://tokens.example.com:8443/"}}
-	unavailable := func(context.Context) ([]string, error) { return nil, errors.New("no leader") }
-	h := newTestHandler(t, Config{SignOn: func() *admin.SignOn { return provider }, Regions: unavailable})
+	h := newTestHandler(t, Config{SignOn: func() *admin.SignOn { return provider }, Regions: func() []string { return nil }})
 	const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; font-src 'self'; " +
 		"connect-src 'self' https://login.example.com https://tokens.example.com:8443; base-uri 'none'; form-action 'none'; " +
 		"frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
 	for path, status := range map[string]int{
 		"/console/": 200, "/console": 302, "/console/keys": 404, "/console/assets/": 404, "/console/../go.mod": 404,
-		"/console/assets/main-A1.js.gz": 404, "/console/config.json": 503,
+		"/console/assets/main-A1.js.gz": 404, "/console/config.json": 200,
 	} {
 		w := get(h, path)
 		got := w.Header()
@@ -87,9 +84,7 @@ func TestEveryResponseHasThePolicy(t *testing.T) {
 
 func TestPublicConfig(t *testing.T) {
 	t.Parallel()
-	regions := func(names ...string) func(context.Context) ([]string, error) {
-		return func(context.Context) ([]string, error) { return names, nil }
-	}
+	regions := func(names ...string) func() []string { return func() []string { return names } }
 	provider := &admin.SignOn{Issuer: "https://a.example", ClientID: "c", Scopes: []string{"openid"}, Roles: []string{"r"}}
 	for want, cfg := range map[string]Config{
 		`{"regions":[]}`: {Regions: regions()},
