@@ -25,6 +25,8 @@ import (
 type Config struct {
 	// Search finds events, as trail.Index.Search does.
 	Search func(context.Context, *trail.Query) (trail.Page, error)
+	// Spell returns the spelling that the records have for an event's name. It may be nil.
+	Spell func(string) (name string, known bool)
 	// Missing lists the parts of logs that this node lacks in a period, given in Unix seconds. It may be nil.
 	Missing func(view *fsm.View, from, to int64) []admin.MissingRecords
 	// Scan is like trail.Index.Scan, and Beginning like trail.Beginning. Only searches for what a person did need them.

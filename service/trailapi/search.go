@@ -75,7 +75,13 @@ func (a api) searchEvents(ctx context.Context, r *service.Request, in *admin.Sea
 	if err != nil {
 		return nil, err
 	}
-	auditquery.Narrow(q, in, keys)
+	filters := *in
+	if in.Operation != nil && a.Spell != nil {
+		if name, known := a.Spell(*in.Operation); known {
+			filters.Operation = &name
+		}
+	}
+	auditquery.Narrow(q, &filters, keys)
 	if q.To != 0 && q.To < q.From {
 		return nil, refusal(kms.CodeValidation, "The period must begin before it ends, and include a part of the last 90 days.")
 	}

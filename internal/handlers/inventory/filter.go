@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -12,9 +14,13 @@ import (
 type filter func(*reader) bool
 
 // filtersOf returns the filters of a request.
-func filtersOf(in *admin.ListKeyInventoryRequest) (filters []filter) {
+func filtersOf(r *service.Request, in *admin.ListKeyInventoryRequest) (filters []filter) {
 	if in.Search != nil {
-		filters = append(filters, containing(strings.ToLower(*in.Search)))
+		text := strings.ToLower(*in.Search)
+		if alias, ok := strings.CutPrefix(text, kms.AliasARN(r.Region, r.Principal.Account, aliasPrefix)); ok {
+			text = aliasPrefix + alias
+		}
+		filters = append(filters, containing(text))
 	}
 	if len(in.States)+len(in.KeySpecs)+len(in.KeyUsages)+len(in.Origins) > 0 || in.KeyManager != nil || in.MultiRegion != nil {
 		filters = append(filters, withMetadata(in))

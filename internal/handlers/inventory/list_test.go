@@ -73,6 +73,8 @@ func TestFiltersAndOrder(t *testing.T) {
 		{obj{"search": "überw"}, []int{4}},
 		{obj{"search": "lias"}, nil},
 		{obj{"search": "alias/b"}, []int{2}},
+		{obj{"search": "arn:aws:kms:us-east-1:" + testkit.Account + ":alias/b"}, []int{2}},
+		{obj{"search": "arn:aws:kms:eu-west-1:" + testkit.Account + ":alias/b"}, nil},
 		{obj{"search": "00003-"}, []int{3}},
 		{obj{"search": testkit.ARN(keyID(3))}, []int{3}},
 		{obj{"search": keyID(3), "states": []string{"Disabled"}}, nil},

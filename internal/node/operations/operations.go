@@ -45,6 +45,8 @@ type Backends struct {
 	SignOn *admin.SignOn
 	// LookupEvents searches the audit records for CloudTrail's operation of that name.
 	LookupEvents func(context.Context, *trail.Query) (trail.Page, error)
+	// SpellOperation returns the API's spelling of an event's name. It may be nil.
+	SpellOperation func(string) (name string, known bool)
 	// Records are the audit records from which a key's activity is counted.
 	Records inventory.Records
 	// Refusals collects the calls that fail because of a deletion. It may be nil.
@@ -75,7 +77,9 @@ func Config(b Backends) service.Config {
 			ssmapi.Rows(),
 			secretsapi.Rows(),
 			kmipapi.Rows(b.KMS.GenerateKey),
-			trailapi.Rows(trailapi.Config{Search: b.LookupEvents, Missing: b.Records.Missing, Scan: b.Records.Scan, Beginning: b.Records.Beginning}),
+			trailapi.Rows(trailapi.Config{
+				Search: b.LookupEvents, Spell: b.SpellOperation, Missing: b.Records.Missing, Scan: b.Records.Scan, Beginning: b.Records.Beginning,
+			}),
 			valuerestore.Rows(keyring),
 			inventory.Rows(b.Records),
 			inventory.DeadlineRows(refusals),
