@@ -56,7 +56,7 @@ test('the key list is searched, filtered and sorted through its URL', async ({ p
   await expectAliases(page, 'release-signing', 'firmware-signing');
   await choose(page, /^Used/, 'Not in 30 days');
   await expectAliases(page, 'firmware-signing');
-  await expect(page).toHaveURL(/#\/keys\?search=SIGN&sort=alias&order=descending&unused=30d$/);
+  await expect(page).toHaveURL(/#\/keys\?region=us-east-1&search=SIGN&sort=alias&order=descending&unused=30d$/);
 
   await choose(page, /^State Any/, 'Disabled');
   await button(page, 'Clear filters').click();

@@ -60,6 +60,8 @@ test('a link signs in once, and leaves the URL and the history', async ({ page, 
   expect(JSON.stringify(balancer.exchanges)).not.toContain(token); // neither in a URL nor in a header
 
   balancer.prefer('kms3');
+  await accountMenu(page).click();
+  await page.getByRole('menuitem', { name: 'Sign out' }).click();
   await page.goto(link);
   await expect(page.getByRole('alert')).toContainText('You are not signed in');
   await expect(accountMenu(page)).toBeHidden();

@@ -8,8 +8,8 @@ import { CliCommand } from '../ui/CliCommand';
 import { Page } from '../ui/Page';
 import { EventTable } from './EventTable';
 import { Export } from './Export';
-import { Filters, personFields, textsOf } from './Filters';
-import { hidesLookups, Lookups } from './Lookups';
+import { callerTerm, Filters, personFields, textsOf } from './Filters';
+import { hidesLookups } from './Lookups';
 import { OtherMatches } from './OtherMatches';
 import { boundsOf, isoTime, parsePeriod } from './period';
 import { searchEvents } from './search';
@@ -55,7 +55,7 @@ function inputOf(query: URLSearchParams) {
     source,
     resources: resource ? [resource] : undefined,
     resourceType: type,
-    principal: user?.replace(/^root user$/i, 'root') ?? accessKey,
+    principal: callerTerm(user) ?? accessKey,
     operation: event,
     refused: show === 'refused' || (show === 'succeeded' ? false : undefined),
     denied: show === 'denied' || undefined,
@@ -123,12 +123,11 @@ export default function AuditPage() {
   }, [client, query]);
   const search = useEvents(start);
 
+  const input = inputOf(query);
+  // Unlike the search, the AWS CLI needs the event's exact spelling.
+  const operation = input.operation && (search.data?.events[0]?.eventName ?? input.operation);
   const elsewhere = region === defaultRegion ? 'another Region' : `${defaultRegion}, which has the events of IAM`;
-  const form = (
-    <Filters fields={fields} shown={shown} anyTime="Last 90 days" onSearch={search.reload}>
-      <Lookups {...inputOf(query)} />
-    </Filters>
-  );
+  const form = <Filters fields={fields} shown={shown} anyTime="Last 90 days" onSearch={search.reload} hidden={input} />;
   return (
     <Page
       title="Audit events"
@@ -141,7 +140,7 @@ export default function AuditPage() {
         filters={form}
         advice={`Values must match exactly. Check the spelling, choose a longer time, or look in ${elsewhere}.`}
       />
-      <SearchCommands input={inputOf(query)} />
+      <SearchCommands input={{ ...input, operation }} />
     </Page>
   );
 }

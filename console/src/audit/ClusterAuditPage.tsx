@@ -9,8 +9,8 @@ import type { MissingRecords } from '../ui/MissingAlert';
 import { Page } from '../ui/Page';
 import { EventTable } from './EventTable';
 import { Export } from './Export';
-import { Filters, personFields, textsOf } from './Filters';
-import { hidesLookups, Lookups } from './Lookups';
+import { callerTerm, Filters, personFields, textsOf } from './Filters';
+import { hidesLookups } from './Lookups';
 import { boundsOf, isoTime, parsePeriod } from './period';
 import { parseEvent } from './record';
 import { postSearch } from './search';
@@ -41,6 +41,7 @@ function inputOf(query: URLSearchParams) {
   return {
     ...texts,
     user: userId,
+    principal: callerTerm(texts.principal),
     key: texts.key && keyReference(texts.key),
     refused,
     denied: query.get('show') === 'denied' || undefined,
@@ -78,9 +79,7 @@ export default function ClusterAuditPage() {
       <EventTable
         search={search}
         filters={
-          <Filters fields={fields} shown={shown} anyTime="Any time" onSearch={search.reload}>
-            <Lookups hideLookups={hideLookups} />
-          </Filters>
+          <Filters fields={fields} shown={shown} anyTime="Any time" onSearch={search.reload} hidden={{ hideLookups }} />
         }
         advice="An event must match every field exactly. Clear a field, or choose a longer time."
         showAccounts

@@ -1,9 +1,10 @@
 import Button from '@cloudscape-design/components/button';
 import FormField from '@cloudscape-design/components/form-field';
 import Input from '@cloudscape-design/components/input';
-import { useEffect, useState, type ReactNode, type SubmitEvent } from 'react';
+import { useEffect, useState, type SubmitEvent } from 'react';
 import { useQuery } from '../shell/router';
 import { Choice } from '../ui/Choice';
+import { Lookups, type Hidden } from './Lookups';
 import { PeriodField } from './PeriodField';
 
 export interface SearchField {
@@ -27,16 +28,22 @@ export function textsOf(fields: SearchField[], query: URLSearchParams): Record<s
   return Object.fromEntries(fields.map(({ name }) => [name, query.get(name)?.trim() || undefined]));
 }
 
+/** Translates what the column Caller shows for a root user or an account into what the server searches by. */
+export function callerTerm(text?: string): string | undefined {
+  return text?.replace(/^root user$/i, 'root').replace(/^account (?=\d{12}$)/i, '');
+}
+
 interface Props {
   /** Those without a hint appear only if a link has set them. */
   fields: SearchField[];
   shown: Record<string, string>;
   anyTime: string;
   onSearch: () => void;
-  children?: ReactNode;
+  /** Which lookups the search hides. */
+  hidden: Hidden;
 }
 
-export function Filters({ fields, shown, anyTime, onSearch, children }: Props) {
+export function Filters({ fields, shown, anyTime, onSearch, hidden }: Props) {
   const [query, setQuery] = useQuery();
   const [texts, setTexts] = useState(() => textsOf(fields, query));
   const [expanded, setExpanded] = useState(false);
@@ -87,7 +94,7 @@ export function Filters({ fields, shown, anyTime, onSearch, children }: Props) {
           {others.map(input)}
         </div>
       )}
-      {children}
+      <Lookups {...hidden} pending={texts} />
     </form>
   );
 }

@@ -6,8 +6,18 @@ export function hidesLookups(query: URLSearchParams, names: (string | undefined)
   return !query.has('lookups') && !names.some(Boolean);
 }
 
+export interface Hidden {
+  hideLookups: boolean;
+  hideOwnReads?: boolean;
+}
+
+interface Props extends Hidden {
+  /** What the user has typed into other fields, which is applied too. */
+  pending: Record<string, string | undefined>;
+}
+
 /** Says which lookups a search hides, and lets the reader include them. */
-export function Lookups({ hideLookups, hideOwnReads }: { hideLookups: boolean; hideOwnReads?: boolean }) {
+export function Lookups({ hideLookups, hideOwnReads, pending }: Props) {
   const [query, setQuery] = useQuery();
   const included = query.has('lookups');
   if (!included && !hideLookups && !hideOwnReads) return null;
@@ -16,7 +26,7 @@ export function Lookups({ hideLookups, hideOwnReads }: { hideLookups: boolean; h
     <Checkbox
       checked={included}
       description={!included && `${hidden} are hidden here and in exports.`}
-      onChange={({ detail }) => setQuery({ lookups: detail.checked ? 'shown' : undefined })}
+      onChange={({ detail }) => setQuery({ ...pending, lookups: detail.checked ? 'shown' : undefined })}
     >
       Include lookups
     </Checkbox>

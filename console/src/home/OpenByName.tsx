@@ -4,25 +4,29 @@ import FormField from '@cloudscape-design/components/form-field';
 import Header from '@cloudscape-design/components/header';
 import Input from '@cloudscape-design/components/input';
 import { useState, type SubmitEvent } from 'react';
-import { keyReference } from '../keys/links';
+import { keyHref, keyReference } from '../keys/links';
 import { parameterHref } from '../parameters/api';
 import { secretHref } from '../secrets/api';
-import { href, navigate } from '../shell/router';
+import { useSession } from '../session/context';
+import { navigate } from '../shell/router';
 import { Choice } from '../ui/Choice';
+import { arnHref } from '../ui/ResourceLink';
 
 const kinds = { secret: 'Secret', parameter: 'Parameter', key: 'Key' };
 
 function targetOf(kind: string, name: string): string {
-  if (kind === 'key') return href(`/keys/${encodeURIComponent(keyReference(name))}`);
-  return kind === 'secret' ? secretHref(name) : parameterHref(name);
+  const region = name.startsWith('arn:') ? name.split(':')[3] : undefined;
+  if (kind === 'key') return keyHref(keyReference(name), { region });
+  return kind === 'secret' ? secretHref(name, { region }) : parameterHref(name);
 }
 
 export function OpenByName() {
+  const { identity } = useSession();
   const [kind, setKind] = useState('secret');
   const [name, setName] = useState('');
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
-    if (name.trim()) navigate(targetOf(kind, name.trim()));
+    if (name.trim()) navigate(arnHref(name.trim(), identity.account) ?? targetOf(kind, name.trim()));
   };
   return (
     <Container

@@ -76,7 +76,12 @@ const rootUse: Check['run'] = (session, signal) => {
 
 /** The checks, in the order of how much their findings put at risk. */
 export const checks: Check[] = [
-  { title: 'Cluster and its certificates', needs: 'kmsd:GetStatus', fine: 'This node has no warnings', run: cluster },
+  {
+    title: 'Cluster and its certificates',
+    needs: 'kmsd:GetStatus',
+    fine: 'This node has no warnings of its own',
+    run: cluster,
+  },
   {
     title: 'Keys that will be deleted',
     needs: 'kms:ListKeys',

@@ -64,7 +64,7 @@ function describe(deadline: Deadline): Finding {
       return {
         text: `The rotation of ${name} has failed or is overdue.`,
         fix: 'See why',
-        href: `${secretHref(name)}?tab=rotation`,
+        href: secretHref(name, { tab: 'rotation' }),
       };
     case 'parameter_expiry':
       return { text: `${name} expires ${when}.`, fix: 'Open the parameter', href: parameterHref(name) };
@@ -88,6 +88,9 @@ export function deadlines(resources: 'keys' | 'secrets' | 'parameters', ...kinds
       answer.partial && `There are too many ${resources} to check all.`,
       total > found.length && `These are the most urgent of ${formatCount(total)}.`,
     ];
-    return { findings: shown.map(describe), partial: reasons.filter(Boolean).join(' ') };
+    return {
+      findings: shown.map((deadline) => ({ ...describe(deadline), arn: deadline.arn })),
+      partial: reasons.filter(Boolean).join(' '),
+    };
   };
 }

@@ -1,7 +1,7 @@
 import { useEffect, useState } from 'react';
 import { toError } from '../api/errors';
 import { useSession } from '../session/context';
-import type { Check, CheckResult } from './check';
+import type { Check, CheckResult, Finding } from './check';
 
 /** A check that is still running has neither a result nor an error. */
 export interface Outcome {
@@ -15,6 +15,16 @@ function rank({ data, error }: Outcome): number {
   if (error) return 1;
   if (data?.partial) return 2;
   return data ? 4 : 3;
+}
+
+/** The cluster also warns of deadlines. This drops its warning if another check shows the resource. */
+function withoutRepeats(outcomes: Outcome[]): Outcome[] {
+  const shown = outcomes.flatMap(({ data }) => data?.findings ?? []).flatMap(({ arn }) => arn ?? []);
+  const isNew = ({ arn, text }: Finding) => arn !== undefined || !shown.some((other) => text.includes(other));
+  return outcomes.map(({ data, ...outcome }) => ({
+    ...outcome,
+    data: data && { ...data, findings: data.findings.filter(isNew) },
+  }));
 }
 
 /** Runs the checks, again in each round, and returns the warnings first. A slow check delays no other. */
@@ -36,5 +46,5 @@ export function useOutcomes(checks: Check[], round: number, ownOnly: boolean): O
     return () => controller.abort();
   }, [session, checks, round, ownOnly]);
   const outcomes = checks.map((check) => finished.find((outcome) => outcome.check === check) ?? { check });
-  return outcomes.sort((a, b) => rank(a) - rank(b));
+  return withoutRepeats(outcomes).sort((a, b) => rank(a) - rank(b));
 }

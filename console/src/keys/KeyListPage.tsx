@@ -35,8 +35,10 @@ function useInventory(parameters: URLSearchParams, limit: number) {
   // A marker is valid only for the same query, so a query that depends on the time must not be rebuilt.
   const query = useMemo(() => inventoryQuery(new URLSearchParams(selection)), [selection]);
   const read = useCallback(
-    (marker: string | undefined, signal: AbortSignal) =>
-      listKeys(client, { states: allStates, ...query, limit, marker }, signal),
+    async (marker: string | undefined, signal: AbortSignal) => {
+      const inventory = await listKeys(client, { states: allStates, ...query, limit, marker }, signal);
+      return { ...inventory, items: inventory.keys };
+    },
     [client, query, limit],
   );
   const page = Math.max(Number.parseInt(parameters.get('page') ?? '', 10) || 1, 1);
@@ -112,6 +114,7 @@ export default function KeyListPage() {
     return (
       <Empty title="No matches" action={<Button onClick={clear}>Clear filters</Button>}>
         No key in {region} matches the search and the filters.
+        {query.search && ' The search covers only aliases, descriptions and key IDs.'}
       </Empty>
     );
   }

@@ -6,6 +6,10 @@ export function keyHref(keyId: string, query?: { tab?: string; region?: string }
   return href(`/keys/${encodeURIComponent(keyId)}`, query);
 }
 
+export function editPolicyHref(keyId: string): string {
+  return href(`/keys/${encodeURIComponent(keyId)}/policy`);
+}
+
 /** Returns an alias without its prefix, which all aliases share. */
 export function aliasName(alias: string): string {
   return alias.replace(/^alias\//, '');

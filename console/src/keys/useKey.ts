@@ -3,6 +3,7 @@ import type { Client } from '../api/client';
 import { isDenied } from '../api/errors';
 import { prefixesOf } from '../iam/ownership';
 import { useSession } from '../session/context';
+import { href, navigate, shownLocation } from '../shell/router';
 import { useLoad, type Load } from '../ui/useLoad';
 import { allowedActions, describeKey, listAliases, listAll } from './api';
 import type { KeyMetadata, LastUsage, Rotation, RotationStatus, Tag } from './api';
@@ -116,16 +117,31 @@ export async function loadKey(client: Client, keyId: string, signal: AbortSignal
 
 const pollMs = 1000;
 
-/** Loads a key, and keeps reloading it during a change that the cluster finishes in the background. */
+/** Returns the name for a key that cannot come to mean another one. */
+function permanentName({ KeyId, Arn }: KeyMetadata, account: string): string {
+  return Arn.split(':')[4] === account ? KeyId : Arn;
+}
+
+/**
+ * Loads the key that the address names, and replaces an alias there with the key's ID. It keeps reloading the key
+ * during a change that the cluster finishes in the background.
+ */
 export function useKey(keyId: string): Load<Key> {
-  const { client } = useSession();
+  const { client, identity } = useSession();
   const state = useLoad((signal) => loadKey(client, keyId, signal), [client, keyId]);
   const { data, reload } = state;
+  const permanent = data ? permanentName(data.metadata, identity.account) : keyId;
+  useEffect(() => {
+    if (permanent === keyId) return;
+    const { path, query } = shownLocation();
+    const target = path.replace(/^\/keys\/[^/]+/, `/keys/${encodeURIComponent(permanent)}`);
+    navigate(href(target, Object.fromEntries(query)), { replace: true });
+  }, [permanent, keyId]);
   useEffect(() => {
     const rotating = data?.metadata.KeyState === 'Enabled' && data.rotation?.OnDemandRotationStartDate;
     if (!rotating && data?.metadata.KeyState !== 'Creating' && data?.metadata.KeyState !== 'Updating') return;
     const timer = setTimeout(reload, pollMs);
     return () => clearTimeout(timer);
   }, [data, reload]);
-  return state;
+  return permanent === keyId ? state : { loading: true, reload };
 }

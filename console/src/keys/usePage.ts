@@ -3,19 +3,25 @@ import { useLoad } from '../ui/useLoad';
 
 /**
  * Loads one page, counted from 1, of a list that can only be read forward. It remembers the markers
- * until `read` changes, and reads the pages in between if it lacks one. Past the end it returns the last page.
+ * until `read` changes, and reads the pages in between if it lacks one. Past the end it returns the last
+ * page that has items.
  */
-export function usePage<Page extends { nextMarker?: string }>(
+export function usePage<Page extends { items: unknown[]; nextMarker?: string }>(
   read: (marker: string | undefined, signal: AbortSignal) => Promise<Page>,
   wanted: number,
 ) {
   const list = useMemo(() => ({ read, markers: [undefined] as (string | undefined)[] }), [read]);
   return useLoad(
     async (signal) => {
-      for (let number = Math.min(wanted, list.markers.length); ; number++) {
+      let number = Math.min(wanted, list.markers.length);
+      let end = Infinity;
+      for (;;) {
         const page = await list.read(list.markers[number - 1], signal);
-        list.markers.splice(number, Infinity, ...(page.nextMarker ? [page.nextMarker] : []));
-        if (number === wanted || !page.nextMarker) return { ...page, number };
+        const nextMarker = number < end ? page.nextMarker : undefined;
+        list.markers.splice(number, Infinity, ...(nextMarker ? [nextMarker] : []));
+        if (nextMarker && number < wanted) number++;
+        else if (!nextMarker && page.items.length === 0 && number > 1) end = --number;
+        else return { ...page, nextMarker, number };
       }
     },
     [list, wanted],

@@ -39,7 +39,7 @@ function folderOf(path: string): string {
 function listCall(path: string, search: string, type: string) {
   const filters = [
     { Key: 'Path', Option: 'Recursive', Values: [folderOf(path).slice(0, -1)] },
-    { Key: 'Name', Option: 'Contains', Values: [search.trim()] },
+    { Key: 'Name', Option: 'Contains', Values: [search.trim().replace(/^arn:.*?:parameter\//, '')] },
     { Key: 'Type', Option: 'Equals', Values: [type] },
   ];
   return describeCall(filters.filter(({ Values }) => Values[0] !== ''));
@@ -60,6 +60,7 @@ export default function ParameterListPage() {
       create={{ action: 'ssm:PutParameter', href: '#/parameters/-/create' }}
       columns={columns}
       filters={['path', 'search', 'type']}
+      searchLimits="The API searches only names, and not descriptions or keys."
     >
       <div className="wide">
         <FormField label="Search parameters" stretch>

@@ -10,7 +10,7 @@ import { NameCell } from '../values/cells';
 import { shortKeyName } from '../values/KeyName';
 import { ListPage } from '../values/ListPage';
 import { useFilterChange } from '../values/PagedTable';
-import { formatLastRead, isReplica, listCall, secretHref, type SecretMetadata } from './api';
+import { formatLastRead, isReplica, isSearchable, listCall, secretHref, type SecretMetadata } from './api';
 import { RotationState } from './Rotation';
 
 function Name({ secret }: { secret: SecretMetadata }) {
@@ -55,6 +55,8 @@ export default function SecretListPage() {
       create={{ action: 'secretsmanager:CreateSecret', href: '#/secrets/-/create' }}
       columns={columns}
       filters={['path', 'search']}
+      searchLimits={`A search covers only the beginnings of words in names, descriptions and tags.${deleted ? '' : ' Secrets that are scheduled for deletion are hidden.'}`}
+      unsearchable={!isSearchable(search) || !isSearchable(path)}
     >
       <div className="wide">
         <FormField label="Search secrets" stretch>

@@ -14,7 +14,16 @@ import { DetailTabs, EventsButton, NotFound } from '../values/details';
 import { foldersOf } from '../values/folders';
 import { ValuePanel } from '../values/Value';
 import { AccessTab, PolicyTab, TagsTab } from './accessTabs';
-import { isReplica, loadSecret, mayChange, secretCall, secretsCrumb, type Secret, type SecretProps } from './api';
+import {
+  isReplica,
+  loadSecret,
+  mayChange,
+  secretCall,
+  secretName,
+  secretsCrumb,
+  type Secret,
+  type SecretProps,
+} from './api';
 import { DeleteDialog, EditDialog, NewValueDialog, RestoreDialog, type SecretDialogProps } from './dialogs';
 import { ReplicasTab } from './ReplicasTab';
 import { RotationTab } from './Rotation';
@@ -114,10 +123,11 @@ export default function SecretPage({ params: { name = '' } }: PageProps) {
       <DetailTabs key={changes} noun="secret" tabs={tabsOf(secret, reload)} />
     </SpaceBetween>
   );
+  const title = data?.metadata?.Name ?? secretName(name);
   return (
     <Page
-      title={data?.metadata?.Name ?? name}
-      parents={[secretsCrumb, ...foldersOf(name).map(folderCrumb)]}
+      title={title}
+      parents={[secretsCrumb, ...foldersOf(title).map(folderCrumb)]}
       description={data?.metadata?.Description && <span className="wrap">{data.metadata.Description}</span>}
       actions={data && <Actions secret={data} reload={changed} />}
     >

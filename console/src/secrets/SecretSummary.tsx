@@ -6,6 +6,7 @@ import { Time } from '../ui/Time';
 import { Summary } from '../values/details';
 import { KeyName } from '../values/KeyName';
 import { defaultKey, formatLastRead, isReplica, secretHref, type SecretMetadata } from './api';
+import { DeletionNotice } from './DeletionNotice';
 import { isRotationLate, RotationNotice, RotationState } from './Rotation';
 
 function ReplicaNotice({ metadata: { Name, PrimaryRegion = '' } }: { metadata: SecretMetadata }) {
@@ -33,9 +34,7 @@ export function SecretSummary({ metadata, audited }: { metadata: SecretMetadata;
   return (
     <SpaceBetween size="l">
       {metadata.DeletedDate !== undefined && (
-        <Alert type="warning" header="This secret is scheduled for deletion">
-          Nobody can read or change it. It can be restored until its recovery window ends.
-        </Alert>
+        <DeletionNotice arn={metadata.ARN} deleted={metadata.DeletedDate} audited={audited} />
       )}
       {isReplica(metadata) && <ReplicaNotice metadata={metadata} />}
       {isRotationLate(metadata) && <RotationNotice metadata={metadata} audited={audited} />}

@@ -1,4 +1,5 @@
 import type { Client } from '../api/client';
+import { hasCode, isDenied } from '../api/errors';
 import { href } from '../shell/router';
 import { formatDay } from '../ui/format';
 import type { Tag } from '../values/api';
@@ -42,7 +43,7 @@ export const maxValueBytes = 65_536;
 export const maxDescriptionLength = 2048;
 export const secretsCrumb = { text: 'Secrets', href: '#/secrets' };
 
-export function secretHref(name: string, query?: { region: string }): string {
+export function secretHref(name: string, query?: { region?: string; tab?: string }): string {
   return href(`/secrets/${encodeURIComponent(name)}`, query);
 }
 
@@ -50,12 +51,25 @@ export function secretCall(operation: string, input: object) {
   return { service: 'secretsmanager', operation, input } as const;
 }
 
+/** Returns the name in a secret's ARN. Other text is returned unchanged. */
+export function secretName(text: string): string {
+  return /^arn:.*:secret:(.+?)(-[A-Za-z\d]{6})?$/.exec(text)?.[1] ?? text;
+}
+
+/** A filter allows only these characters. Other punctuation would only separate words. */
+function clean(text: string): string {
+  return text.replace(/[^\w :@/+=.-]/g, ' ').trim();
+}
+
+/** Reports whether a filter can express a text. */
+export function isSearchable(text: string): boolean {
+  return !/(?!\w)[\p{L}\p{M}\p{N}]/u.test(text) && (clean(text) !== '' || text.trim() === '');
+}
+
 export function listCall({ search = '', prefix = '', deleted = false } = {}) {
-  // A filter allows only these characters. The others would only separate words.
-  const clean = (text: string) => text.replace(/[^\w :@/+=.-]/g, ' ').trim();
   const filters = [
     { Key: 'name', Values: [clean(prefix)] },
-    { Key: 'all', Values: [clean(search)] },
+    { Key: 'all', Values: [clean(secretName(search.trim()))] },
   ].filter(({ Values }) => Values[0]);
   const input = { Filters: filters.length > 0 ? filters : undefined, IncludePlannedDeletion: deleted || undefined };
   return { ...secretCall('ListSecrets', input), member: 'SecretList', order: { SortBy: 'name' } };
@@ -102,10 +116,17 @@ const operations = [
   'CancelRotateSecret',
 ];
 
-/** The name may end in the suffix of the secret's ARN, as it does in links from audit events. */
+/** Takes a name or an ARN. If no secret has the name, it may end in the suffix of an ARN, as in older links. */
 export function loadSecret(client: Client, account: string, name: string, signal: AbortSignal): Promise<Secret> {
-  const arn = `arn:aws:secretsmanager:${client.region}:${account}:secret:${name}`;
-  const describe = () => client.json<SecretMetadata>('secretsmanager', 'DescribeSecret', { SecretId: arn }, { signal });
+  const arn = name.startsWith('arn:') ? name : `arn:aws:secretsmanager:${client.region}:${account}:secret:${name}`;
+  const describeAs = (SecretId: string) =>
+    client.json<SecretMetadata>('secretsmanager', 'DescribeSecret', { SecretId }, { signal });
+  const describe = () =>
+    describeAs(name).catch((error: unknown) => {
+      const missing = isDenied(error) || hasCode(error, 'ResourceNotFoundException');
+      if (missing && name !== arn && secretName(arn) !== name) return describeAs(arn);
+      throw error;
+    });
   const actions = operations.map((operation) => `secretsmanager:${operation}`);
   return loadSubject(client, { arn, describe, actions }, signal);
 }

@@ -1,6 +1,6 @@
-import { useEffect, useState } from 'react';
+import { useLayoutEffect, useState } from 'react';
 import { readPreference, writePreference } from '../shell/preferences';
-import { useLocation } from '../shell/router';
+import { changeQuery, regionalPath, useLocation } from '../shell/router';
 
 /** What the selector offers if the cluster serves every Region. A link can name any other. */
 const awsRegions = `us-east-1 us-east-2 us-west-1 us-west-2 af-south-1 ap-east-1 ap-east-2 ap-northeast-1 ap-northeast-2
@@ -15,17 +15,28 @@ function accepted(region: string | null, served: string[]): string | undefined {
   return (served.length > 0 ? served.includes(region) : /^[a-z][a-z\d-]{1,31}$/.test(region)) ? region : undefined;
 }
 
-/** Returns the selected Region: the one in the route's query, or else the last one that was used. */
-export function useRegion(served: string[]) {
-  const linked = accepted(useLocation().query.get('region'), served);
+/**
+ * Returns the selected Region: the address's, or else the last one that was used, which it writes into the address.
+ * `unserved` is set if the address names a Region that the cluster lacks.
+ */
+export function useRegion(served: string[]): { region: string; unserved?: string } {
+  const { path, query } = useLocation();
+  const named = query.get('region');
+  const linked = accepted(named, served);
   const [last, select] = useState(() => accepted(readPreference('region'), served) ?? served[0] ?? defaultRegion);
   const region = linked ?? last;
 
-  useEffect(() => {
+  useLayoutEffect(() => {
     select(region);
     writePreference('region', region);
   }, [region]);
-  return region;
+  useLayoutEffect(() => {
+    if (!named && regionalPath.test(path)) changeQuery({ region });
+  }, [named, path, region]);
+
+  if (!named || linked) return { region };
+  // The events of IAM are in the default Region, even if it is not served.
+  return path === '/audit' && named === defaultRegion ? { region: named } : { region, unserved: named };
 }
 
 export function offeredRegions(served: string[], selected: string): string[] {

@@ -59,7 +59,9 @@ export async function resumeSession(): Promise<void> {
   post({ type: 'ask' });
 }
 
+/** Also ends the sign-in that it replaces. */
 export function beginSession(signIn: SignIn): void {
+  signOut('');
   set({ signIn });
 }
 

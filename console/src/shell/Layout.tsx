@@ -4,7 +4,9 @@ import Flashbar from '@cloudscape-design/components/flashbar';
 import SideNavigation from '@cloudscape-design/components/side-navigation';
 import { useEffect, useState } from 'react';
 import { useSession } from '../session/context';
+import { clearArrival, useArrival } from '../signin/arrival';
 import { NotifyContext, useNotifications } from '../ui/notifications';
+import { OutdatedContext, useOutdated } from '../ui/outdated';
 import { BreadcrumbContext, type Crumb } from '../ui/Page';
 import { useNarrow } from '../ui/useNarrow';
 import { CurrentPage } from './CurrentPage';
@@ -34,13 +36,23 @@ export function Layout({ endsAt }: { endsAt: number }) {
   const { offered } = useOffered();
   const [navigationOpen, setNavigationOpen] = useNavigationOpen();
   const [crumbs, setCrumbs] = useState<Crumb[]>([]);
-  const [notifications, notify] = useNotifications(path);
+  const [notifications, notify] = useNotifications();
+  const [outdated, markOutdated] = useOutdated();
+  const { error: failedSignIn } = useArrival();
 
   useEffect(() => {
-    const warn = () => notify('warning', 'Your session ends within five minutes. Save your changes before then.');
+    const warn = () =>
+      notify('warning', 'Your session ends within five minutes. Save your changes before then.', { lasting: true });
     const timer = setTimeout(warn, endsAt - warningMs - Date.now());
     return () => clearTimeout(timer);
   }, [endsAt, notify]);
+
+  useEffect(() => {
+    if (!failedSignIn) return;
+    const text = `The new sign-in failed. You are still signed in as ${identity.arn}. ${failedSignIn.message}`;
+    notify('error', <span className="wrap">{text}</span>, { lasting: true });
+    clearArrival();
+  }, [failedSignIn, identity, notify]);
 
   const account = { text: `Account ${identity.account}`, href: href('/') };
   return (
@@ -53,7 +65,7 @@ export function Layout({ endsAt }: { endsAt: number }) {
       navigationWidth={240}
       maxContentWidth={1600}
       stickyNotifications
-      notifications={<Flashbar items={notifications} />}
+      notifications={<Flashbar items={[...outdated, ...notifications]} />}
       breadcrumbs={<BreadcrumbGroup ariaLabel="Breadcrumbs" items={[account, ...crumbs]} />}
       navigation={
         <SideNavigation
@@ -65,7 +77,9 @@ export function Layout({ endsAt }: { endsAt: number }) {
       content={
         <NotifyContext value={notify}>
           <BreadcrumbContext value={setCrumbs}>
-            <CurrentPage key={`${region} ${path}`} path={path} />
+            <OutdatedContext value={markOutdated}>
+              <CurrentPage key={`${region} ${path}`} path={path} />
+            </OutdatedContext>
           </BreadcrumbContext>
         </NotifyContext>
       }

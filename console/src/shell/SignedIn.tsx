@@ -10,6 +10,7 @@ import { LeaveDialog } from './LeaveDialog';
 import { sectionOf } from './navigation';
 import { href, navigate, useLocation } from './router';
 import { choices, TopBar, type Menu } from './TopBar';
+import { UnservedRegion } from './UnservedRegion';
 
 const rejected = 'Your credentials have expired or were revoked. Sign in again to continue.';
 
@@ -40,7 +41,7 @@ function accountMenu({ identity, endsAt }: SignIn): Menu {
 
 export function SignedIn({ signIn, served }: { signIn: SignIn; served: string[] }) {
   const { path } = useLocation();
-  const region = useRegion(served);
+  const { region, unserved } = useRegion(served);
   const session = useMemo(() => {
     const onCredentialRejected = () => signOut(rejected, signIn.id);
     const client = new Client(region, signIn.credential, { onCredentialRejected });
@@ -60,7 +61,7 @@ export function SignedIn({ signIn, served }: { signIn: SignIn; served: string[] 
   return (
     <SessionContext value={session}>
       <TopBar menus={[regionMenu, accountMenu(signIn)]} />
-      <Layout endsAt={signIn.endsAt} />
+      {unserved ? <UnservedRegion name={unserved} /> : <Layout endsAt={signIn.endsAt} />}
       <LeaveDialog />
     </SessionContext>
   );

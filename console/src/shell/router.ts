@@ -8,9 +8,21 @@ export interface PageProps {
 
 type Query = Record<string, string | undefined>;
 
+/** The pages whose content depends on the Region. Their addresses name it. */
+export const regionalPath = /^\/($|keys|secrets|parameters|audit|applications\/create|teams\/-\/create)/;
+
+/** Returns an address. Unless the query says otherwise, it is in the Region of the page that is shown. */
 export function href(path: string, query: Query = {}): string {
-  const present = Object.entries(query).filter((entry): entry is [string, string] => Boolean(entry[1]));
-  return present.length > 0 ? `#${path}?${new URLSearchParams(present).toString()}` : `#${path}`;
+  const inherited = regionalPath.test(path) ? shownLocation().query.get('region') : undefined;
+  return withQuery(path, new URLSearchParams(), { ...query, region: query.region ?? inherited ?? undefined });
+}
+
+function withQuery(path: string, query: URLSearchParams, changes: Query): string {
+  for (const [name, value] of Object.entries(changes)) {
+    if (value) query.set(name, value);
+    else query.delete(name);
+  }
+  return query.size > 0 ? `#${path}?${query.toString()}` : `#${path}`;
 }
 
 const listeners = new Set<() => void>();
@@ -18,6 +30,7 @@ const listeners = new Set<() => void>();
 const guards = new Set<{ loss: string }>();
 /** The address of the page that is shown. With a loss, the browser has another one, and the user must decide. */
 let shown: { hash: string; loss?: string } = { hash: '' };
+let visits = 0;
 
 function show(next: typeof shown): void {
   shown = next;
@@ -35,10 +48,25 @@ export function navigate(target: string, { replace = false } = {}): void {
   show({ hash: location.hash });
 }
 
+function leave(): void {
+  visits++;
+  show({ hash: location.hash });
+}
+
 /** Follows a change of the browser's address, unless a guard holds the page. */
 export function followAddress(): void {
   const [guard] = guards;
-  show(guard && location.hash !== shown.hash ? { hash: shown.hash, loss: guard.loss } : { hash: location.hash });
+  if (guard && location.hash !== shown.hash) show({ hash: shown.hash, loss: guard.loss });
+  else leave();
+}
+
+/** Counts how often the user has gone elsewhere. The page with which an action ends belongs to the same visit. */
+export function currentVisit(): number {
+  return visits;
+}
+
+export function useVisit(): number {
+  return useSyncExternalStore(subscribe, currentVisit);
 }
 
 /** While `active`, the user must confirm Back, a link, another Region and closing the tab. */
@@ -60,7 +88,7 @@ export function useLeaveGuard(active: boolean, loss = 'Your changes are not save
 export function useLeaving() {
   const { hash, loss } = useSyncExternalStore(subscribe, () => shown);
   if (loss === undefined) return undefined;
-  return { loss, stay: () => navigate(hash), leave: () => show({ hash: location.hash }) };
+  return { loss, stay: () => navigate(hash), leave };
 }
 
 function parse(hash: string): { path: string; query: URLSearchParams } {
@@ -68,14 +96,18 @@ function parse(hash: string): { path: string; query: URLSearchParams } {
   return { path: path || '/', query: new URLSearchParams(query) };
 }
 
+export function shownLocation() {
+  return parse(shown.hash);
+}
+
 export function useLocation() {
   const hash = useSyncExternalStore(subscribe, () => shown.hash);
   return useMemo(() => parse(hash), [hash]);
 }
 
-function changeQuery(changes: Query): void {
-  const { path, query } = parse(shown.hash);
-  navigate(href(path, { ...Object.fromEntries(query), ...changes }), { replace: true });
+export function changeQuery(changes: Query): void {
+  const { path, query } = shownLocation();
+  navigate(withQuery(path, query, changes), { replace: true });
 }
 
 /** Returns the route's query, and a function that changes it without adding to the history. */

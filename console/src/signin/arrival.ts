@@ -2,9 +2,9 @@ import { useSyncExternalStore } from 'react';
 import { Client } from '../api/client';
 import { toError } from '../api/errors';
 import { defaultRegion } from '../session/regions';
-import { storeSignIn, type Secrets } from '../session/storage';
-import { resumeSession, signOut } from '../session/store';
-import { followAddress, href, navigate } from '../shell/router';
+import type { Secrets } from '../session/storage';
+import { resumeSession } from '../session/store';
+import { changeQuery, followAddress, shownLocation } from '../shell/router';
 import { finishOidc } from './oidc';
 import { startSession } from './start';
 import { findOffer, type Offer } from './teams';
@@ -43,19 +43,24 @@ async function arriveFromProvider(response: URLSearchParams): Promise<void> {
   else report({ running: false, offer });
 }
 
+/** An earlier sign-in continues until the new one has succeeded. */
 function track(arrive: () => Promise<void>): void {
   if (!isSecureContext) return; // The page cannot sign, so it must not use up the link.
-  storeSignIn(); // If this sign-in fails, a reload must not continue an earlier one.
   report({ running: true });
-  arrive().catch((error: unknown) => report({ running: false, error: toError(error) }));
+  arrive().catch((error: unknown) => {
+    report({ running: false, error: toError(error) });
+    void resumeSession();
+  });
 }
 
 function takeLink(url: string): boolean {
   const fragment = new URLSearchParams(new URL(url).hash.slice(1));
   const token = fragment.get('signin');
   if (token === null) return false;
-  navigate(href('/', { region: fragment.get('region') ?? undefined }), { replace: true });
-  signOut('');
+  // This restores the address that the tab had. That of an object keeps its Region.
+  const { path, query } = shownLocation();
+  const region = fragment.get('region');
+  changeQuery(region && (path === '/' || !query.has('region')) ? { region } : {});
   track(() => arriveWith(new Client(defaultRegion).admin<Secrets>('POST', '/v1/console/login', { token })));
   return true;
 }
@@ -70,8 +75,8 @@ function takeOidcResponse(): boolean {
 
 /** Removes a link's token or an authorization code from the URL and the history, and signs in with it. */
 export function watchArrivals(): void {
-  followAddress();
   if (!takeLink(location.href) && !takeOidcResponse()) void resumeSession();
+  followAddress();
   // The event comes later than the change, and a page may have navigated on in between.
   window.addEventListener('hashchange', ({ newURL }) => {
     if (!takeLink(newURL)) followAddress();

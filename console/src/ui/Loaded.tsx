@@ -23,13 +23,15 @@ interface Props<Data> {
 }
 
 /** Shows a spinner, an error or the data. After a failed reload it shows the error above the old data. */
-export function Loaded<Data>({ state: { data, error, loading, reload }, what, children }: Props<Data>) {
+export function Loaded<Data>({ state: { data, error, outdated, loading, reload }, what, children }: Props<Data>) {
   const alert = error && <ErrorAlert error={error} what={what} onRetry={reload} />;
   if (data === undefined) return loading ? <Loading what={what} /> : alert;
   return (
     <SpaceBetween size="l">
       {alert && <div key="error">{alert}</div>}
-      <div key="data">{children(data)}</div>
+      <div key="data" className={outdated ? 'outdated' : undefined}>
+        {children(data)}
+      </div>
     </SpaceBetween>
   );
 }

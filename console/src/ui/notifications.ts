@@ -1,14 +1,20 @@
 import type { FlashbarProps } from '@cloudscape-design/components/flashbar';
-import { createContext, useCallback, useContext, useEffect, useRef, useState, type ReactNode } from 'react';
+import { createContext, useCallback, useContext, useState, type ReactNode } from 'react';
+import { currentVisit, useVisit } from '../shell/router';
 
-export type Notify = (type: 'success' | 'info' | 'warning' | 'error', content: ReactNode) => void;
+/** A lasting notification is about the session, and is shown on every page until it is dismissed. */
+export type Notify = (
+  type: 'success' | 'info' | 'warning' | 'error',
+  content: ReactNode,
+  options?: { lasting: boolean },
+) => void;
 
 interface Notification {
   id: string;
   type: Parameters<Notify>[0];
   content: ReactNode;
-  /** The number of navigations before it appeared. */
-  visit: number;
+  /** Is absent if it is lasting. */
+  visit?: number;
 }
 
 const shown = 3;
@@ -21,30 +27,32 @@ export function useNotify(): Notify {
   return useContext(NotifyContext);
 }
 
-/** Keeps the layout's notifications. Each survives one navigation, because actions often end with one. */
-export function useNotifications(path: string): [FlashbarProps.MessageDefinition[], Notify] {
+function belongsTo(now: number, { visit = now }: Notification): boolean {
+  return visit === now;
+}
+
+/** Keeps the layout's notifications. Each stays with the page on which it appeared, or to which its action led. */
+export function useNotifications(): [FlashbarProps.MessageDefinition[], Notify] {
   const [all, setAll] = useState<Notification[]>([]);
-  const visits = useRef(0);
+  const now = useVisit();
 
-  useEffect(() => {
-    const previous = visits.current++;
-    setAll((list) => list.filter(({ visit }) => visit >= previous));
-  }, [path]);
-
-  const notify = useCallback<Notify>((type, content) => {
-    const added = { id: crypto.randomUUID(), type, content, visit: visits.current };
+  const notify = useCallback<Notify>((type, content, options) => {
+    const added = { id: crypto.randomUUID(), type, content, visit: options?.lasting ? undefined : currentVisit() };
     // An earlier success may no longer be true, such as that of disabling a key that is now enabled.
-    setAll((list) => [added, ...list.filter((other) => other.type !== 'success')].slice(0, shown));
+    const stays = (other: Notification) => other.type !== 'success' && belongsTo(currentVisit(), other);
+    setAll((list) => [added, ...list.filter(stays)].slice(0, shown));
   }, []);
 
-  const items = all.map<FlashbarProps.MessageDefinition>(({ id, type, content }) => ({
-    id,
-    type,
-    content,
-    ariaRole: type === 'error' ? 'alert' : 'status',
-    dismissible: true,
-    dismissLabel: 'Dismiss',
-    onDismiss: () => setAll((list) => list.filter((other) => other.id !== id)),
-  }));
+  const items = all
+    .filter((each) => belongsTo(now, each))
+    .map<FlashbarProps.MessageDefinition>(({ id, type, content }) => ({
+      id,
+      type,
+      content,
+      ariaRole: type === 'error' ? 'alert' : 'status',
+      dismissible: true,
+      dismissLabel: 'Dismiss',
+      onDismiss: () => setAll((list) => list.filter((other) => other.id !== id)),
+    }));
   return [items, notify];
 }

@@ -1,10 +1,15 @@
-import { useCallback, useEffect, useState, type DependencyList } from 'react';
-import { toError } from '../api/errors';
+import { useCallback, useContext, useEffect, useState, type DependencyList } from 'react';
+import { serverNow } from '../api/clock';
+import { ApiError, toError } from '../api/errors';
+import { OutdatedContext } from './outdated';
 
 export interface Load<Data> {
-  /** Stays during a reload, and if the reload fails. It is cleared when a dependency changes. */
+  /** Stays during a reload, and if the reload fails. It is cleared when a dependency changes, or the object is gone. */
   data?: Data;
+  /** Beside old data, it stays until a reload succeeds. */
   error?: Error;
+  /** Is set from when a reload fails or is overdue, until one succeeds. The layout then warns of it. */
+  outdated?: boolean;
   loading: boolean;
   reload: () => void;
 }
@@ -13,7 +18,17 @@ interface Result<Data> {
   source: unknown;
   round: number;
   data?: Data;
+  /** When the data arrived, in milliseconds. */
+  time?: number;
   error?: Error;
+  overdue?: boolean;
+}
+
+/** A call that no node answers is repeated for much longer before it fails. */
+const overdueMs = 5000;
+
+function isGone(error: Error): boolean {
+  return error instanceof ApiError && /NotFound|NoSuchEntity/.test(error.code);
 }
 
 /** Loads data, and loads it again when a dependency changes. Calls that are no longer needed are aborted. */
@@ -30,27 +45,46 @@ export function useLoad<Data>(
 
   useEffect(() => {
     const controller = new AbortController();
-    const finish = (outcome: { data: Data } | { error: Error }) => {
-      if (controller.signal.aborted) return;
-      setResult((last) => ({ source, round, data: last?.source === source ? last.data : undefined, ...outcome }));
+    const update = (next: (last?: Result<Data>) => Result<Data> | undefined) => {
+      if (!controller.signal.aborted) setResult((last) => next(last?.source === source ? last : undefined));
     };
-    source(controller.signal).then(
-      (data) => finish({ data }),
-      (error: unknown) => finish({ error: toError(error) }),
+    const timer = setTimeout(
+      () => update((last) => (last && last.round !== round ? { ...last, overdue: true } : last)),
+      overdueMs,
     );
-    return () => controller.abort();
+    source(controller.signal).then(
+      (data) => update(() => ({ source, round, data, time: serverNow() })),
+      (thrown: unknown) => {
+        const error = toError(thrown);
+        update((last) => ({ ...(isGone(error) ? {} : last), source, round, error }));
+      },
+    );
+    return () => {
+      controller.abort();
+      clearTimeout(timer);
+    };
   }, [source, round]);
 
   const current = result?.source === source ? result : undefined;
   const loading = current?.round !== round;
 
+  const oldTime = current?.error || current?.overdue ? current.time : undefined;
+  const outdated = oldTime !== undefined;
+  const markOutdated = useContext(OutdatedContext);
+  useEffect(() => (oldTime === undefined ? undefined : markOutdated?.(oldTime)), [oldTime, markOutdated]);
+
   useEffect(() => {
     if (loading || !refreshMs) return;
-    const timer = setInterval(() => {
+    const refresh = () => {
       if (!document.hidden) reload();
-    }, refreshMs);
-    return () => clearInterval(timer);
+    };
+    const timer = setInterval(refresh, refreshMs);
+    document.addEventListener('visibilitychange', refresh);
+    return () => {
+      clearInterval(timer);
+      document.removeEventListener('visibilitychange', refresh);
+    };
   }, [loading, refreshMs, reload]);
 
-  return { data: current?.data, error: loading ? undefined : current.error, loading, reload };
+  return { data: current?.data, error: loading && !outdated ? undefined : current?.error, outdated, loading, reload };
 }

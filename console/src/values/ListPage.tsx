@@ -27,6 +27,10 @@ interface Props<Item> extends PagedTableProps<Item> {
   /** The action that reads a value. */
   read: string;
   create: { action: string; href: string };
+  /** Says what a search without a match has left out. */
+  searchLimits: string;
+  /** Is set if the call cannot express the search. */
+  unsearchable?: boolean;
 }
 
 const scopes = { readable: 'Those I can read', all: 'All' };
@@ -61,14 +65,22 @@ function Actions({ noun, create, reload }: Pick<Props<Named>, 'noun' | 'create'>
   );
 }
 
-function NoRows({ noun, filters, readable }: Pick<Props<Named>, 'noun' | 'filters'> & { readable: boolean }) {
+function NoRows<Item>({ noun, filters, searchLimits, unsearchable, readable }: Props<Item> & { readable: boolean }) {
   const { region } = useSession();
   const [query] = useQuery();
+  if (unsearchable) {
+    return (
+      <Empty title="The API cannot search for this term">
+        It accepts only the letters A to Z, digits and some punctuation. Search for another word, or for the part before
+        the first other character.
+      </Empty>
+    );
+  }
   if (!readable && !filters.some((name) => query.has(name)))
     return <Empty title={`No ${noun}s in ${region}`}>You can choose another Region at the top of the page.</Empty>;
   return (
     <Empty title="No matches" action={<Button href={href(`/${noun}s`, { access: 'all' })}>Clear filters</Button>}>
-      No {noun} {readable && 'that you can read'} in {region} matches.
+      No {noun} {readable && 'that you can read'} in {region} matches. {query.has('search') && searchLimits}
     </Empty>
   );
 }
@@ -80,7 +92,7 @@ function List<Item extends Named>({ scope, ...props }: Props<Item> & { scope: st
   const readable = scope === 'readable';
   const wanted = Math.max(Number.parseInt(query.get('part') ?? '', 10) || 1, 1);
   const { data, error, loading, reload } = useCatalog<Item>(call, readable ? props.read : undefined, wanted);
-  const items = error ? [] : (data?.items ?? []);
+  const items = error || props.unsearchable ? [] : (data?.items ?? []);
   const more = Boolean(data?.nextMarker);
   const partial = more || (data?.number ?? 1) > 1;
   const folderHref = (path: string) =>
@@ -90,10 +102,12 @@ function List<Item extends Named>({ scope, ...props }: Props<Item> & { scope: st
     <Page
       title={folder || title}
       parents={above.map((prefix) => ({ text: prefix.split('/').at(-2) ?? title, href: folderHref(prefix) }))}
-      counter={data && `(${formatCount(items.length)}${partial ? '+' : ''})`}
+      counter={
+        data && !error && !props.unsearchable ? `(${formatCount(items.length)}${partial ? '+' : ''})` : undefined
+      }
       actions={<Actions noun={noun} create={props.create} reload={reload} />}
     >
-      {data && partial && <Parts key="parts" part={data.number} more={more} />}
+      {data && partial && !props.unsearchable && <Parts key="parts" part={data.number} more={more} />}
       <FolderTable
         key="table"
         title={title}
@@ -106,7 +120,7 @@ function List<Item extends Named>({ scope, ...props }: Props<Item> & { scope: st
           error ? (
             <ErrorAlert error={error} what={`the ${noun}s`} onRetry={reload} />
           ) : (
-            <NoRows noun={noun} filters={props.filters} readable={readable} />
+            <NoRows {...props} readable={readable} />
           )
         }
         header={
@@ -116,7 +130,7 @@ function List<Item extends Named>({ scope, ...props }: Props<Item> & { scope: st
           </div>
         }
       />
-      <Commands key="commands" calls={[call]} />
+      {!props.unsearchable && <Commands key="commands" calls={[call]} />}
     </Page>
   );
 }

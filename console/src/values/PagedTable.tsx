@@ -57,7 +57,6 @@ export function PagedTable<Item>({ title, noun, columns, filters, children, list
   function empty() {
     if (error) return <ErrorAlert error={error} what={`the ${noun}s`} onRetry={reload} />;
     if (more) return <Empty title="No matches so far">Go to the next page to search more {noun}s.</Empty>;
-    if (page > 1) return <Empty title={`No more ${noun}s`}>The list ends on the previous page.</Empty>;
     if (!filters.some((name) => query.has(name))) return <Empty title={`No ${noun}s in ${scope}`}>{advice}</Empty>;
     const clear = () => setQuery(Object.fromEntries([...filters, 'page'].map((name) => [name, undefined])));
     return (

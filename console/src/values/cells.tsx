@@ -24,7 +24,7 @@ export function Labels({ labels = [] }: { labels?: string[] }) {
     <SpaceBetween direction="horizontal" size="xxs">
       {labels.map((label) => (
         <Badge key={label} color={label === 'AWSCURRENT' ? 'green' : 'grey'}>
-          <span className="wrap">{label}</span>
+          <span className={/^AWS[A-Z]{1,8}$/.test(label) ? 'nowrap' : 'wrap'}>{label}</span>
         </Badge>
       ))}
     </SpaceBetween>

@@ -117,13 +117,24 @@ export class Cluster {
   async killLeader(): Promise<string> {
     const leader = await this.healthy();
     this.balancer.prefer(leader);
-    this.killed.push(leader);
-    await this.control('kill', leader);
+    await this.kill(leader);
     return leader;
   }
 
+  /** Kills nodes, which restart after the test. */
+  async kill(...names: string[]): Promise<void> {
+    this.killed.push(...names);
+    for (const name of names) await this.control('kill', name);
+  }
+
+  /** Runs a kmsd command on a node, as its local operator. */
+  async runOn(name: string, ...args: string[]): Promise<void> {
+    await this.control('run', [name, ...args].join('/'));
+  }
+
   async restartKilled(): Promise<void> {
-    for (const name of this.killed.splice(0)) await this.control('start', name);
+    // A node is not ready without a quorum, so they start together.
+    await Promise.all(this.killed.splice(0).map((name) => this.control('start', name)));
   }
 
   private async control(verb: string, name: string): Promise<void> {

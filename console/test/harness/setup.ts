@@ -9,12 +9,13 @@ import { goBuild } from './programs';
 import { startProvider } from './provider';
 import { operatorAccount, type Shared } from './shared';
 
-/** Lets the tests, which run in another process, kill and restart the nodes. */
+/** Lets the tests, which run in another process, kill and restart the nodes, and run commands on them. */
 async function serveControl(nodes: ClusterNode[]) {
   const server = createServer((request, response) => {
-    const [, verb, name] = request.url?.split('/') ?? [];
+    const [, verb, name, ...args] = request.url?.split('/') ?? [];
     const node = nodes.find((each) => each.name === name);
-    Promise.resolve(verb === 'kill' ? node?.kill() : node?.start()).then(
+    const act = () => (verb === 'kill' ? node?.kill() : verb === 'run' ? node?.command(args) : node?.start());
+    Promise.resolve(act()).then(
       () => response.writeHead(node ? 200 : 404).end(),
       (error: unknown) => response.writeHead(500).end(String(error)),
     );

@@ -89,17 +89,18 @@ function RevokeDialog({ subject, grant, onClose }: DialogProps & { grant: Grant 
 export function GrantsTab({ subject }: KeyProps) {
   const { client } = useSession();
   const { KeyId, Arn } = subject.metadata;
-  const [page, setPage] = useState(1);
+  const [wantedPage, setPage] = useState(1);
   const [wanted, setWanted] = useState<string>();
   const read = useCallback(
     async (Marker: string | undefined, signal: AbortSignal) => {
       const input = { KeyId: Arn, Limit: 25, Marker, ...grantFilter(wanted ?? '') };
       const output = await client.kms<{ Grants?: Grant[]; NextMarker?: string }>('ListGrants', input, { signal });
-      return { grants: output.Grants ?? [], nextMarker: output.NextMarker };
+      return { items: output.Grants ?? [], nextMarker: output.NextMarker };
     },
     [client, Arn, wanted],
   );
-  const { data, error, loading, reload } = usePage(read, page);
+  const { data, error, loading, reload } = usePage(read, wantedPage);
+  const page = data?.number ?? wantedPage;
   const [dialog, open] = useDialog({ subject, reload });
   const revoke = (grant: Grant) => (
     <Button
@@ -136,7 +137,7 @@ export function GrantsTab({ subject }: KeyProps) {
         columnDefinitions={
           subject.offers('kms:RevokeGrant') ? [...columns, { header: 'Actions', cell: revoke }] : columns
         }
-        items={error ? [] : (data?.grants ?? [])}
+        items={error ? [] : (data?.items ?? [])}
         trackBy="GrantId"
         loading={loading && !data}
         loadingText="Loading grants"

@@ -12,7 +12,7 @@ import { Loaded } from '../../ui/Loaded';
 import { useLoad } from '../../ui/useLoad';
 import { getPolicy } from '../api';
 import { Commands } from '../Commands';
-import { keyHref } from '../links';
+import { editPolicyHref } from '../links';
 import { listShares } from '../shares/api';
 import type { KeyProps } from '../useKey';
 
@@ -40,7 +40,7 @@ export function PolicyTab({ subject: { metadata, offers, sharesOnlyWithApps } }:
         onChange={({ detail }) => setView(detail.selectedId)}
       />
       {offers('kms:PutKeyPolicy') && !sharesOnlyWithApps && (
-        <Button href={`${keyHref(metadata.KeyId)}/policy`}>Edit policy</Button>
+        <Button href={editPolicyHref(metadata.KeyId)}>Edit policy</Button>
       )}
     </SpaceBetween>
   );
