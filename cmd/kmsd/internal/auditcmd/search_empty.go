@@ -97,4 +97,4 @@ func reportUnknownName(std *cli.Streams, noun, name string) error {
 }
 
 // isPattern reports whether a name would select several in other commands or in a policy.
-func isPattern(name string) bool { return strings.HasSuffix(name, "/") || strings.HasSuffix(name, "*") }
+func isPattern(name string) bool { return strings.HasSuffix(name, "/") || strings.Contains(name, "*") }

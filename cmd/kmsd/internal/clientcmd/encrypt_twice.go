@@ -27,21 +27,20 @@ func (c *Encrypt) checkedInput(std *cli.Streams, in *fileInput) (io.Reader, erro
 
 // checkSecondLayer refuses an encrypted input that would be replaced, and warns of any other. head is its beginning.
 func (c *Encrypt) checkSecondLayer(std *cli.Streams, in *fileInput, head []byte) error {
-	switch {
-	case !isEncrypted(head):
-	case c.Output != standardStream && fileBeginsWith(c.Output, head): // the input may come through a pipe
-		return cli.Usagef("the file is already encrypted, so it was not replaced: kmsd rewrap changes its key. For a second layer, give -o another file")
-	default:
-		fmt.Fprintf(std.Err, "kmsd: warning: %s is already encrypted, so decrypting the output will also need its key\n", in.name)
+	_, notMessage := envelope.Open(bytes.NewReader(head))
+	_, notCiphertext := crypto.ParseBlob(head) // as --raw writes it under a symmetric key
+	if notMessage != nil && notCiphertext != nil {
+		return nil
 	}
-	return nil
-}
-
-// isEncrypted recognizes what kmsd encrypt writes under a symmetric key, with or without --raw.
-func isEncrypted(head []byte) bool {
-	_, asMessage := envelope.Open(bytes.NewReader(head))
-	_, asCiphertext := crypto.ParseBlob(head)
-	return asMessage == nil || asCiphertext == nil
+	if c.Output == standardStream || !fileBeginsWith(c.Output, head) { // the input may come through a pipe
+		fmt.Fprintf(std.Err, "kmsd: warning: %s is already encrypted, so decrypting the output will also need its key\n", in.name)
+		return nil
+	}
+	advice := "To change its key, use kmsd rewrap"
+	if notMessage != nil {
+		advice = "To change its key, first run kmsd decrypt --raw"
+	}
+	return cli.Usagef("the file is already encrypted, so it was not replaced.\n%s. For a second layer, give -o another file", advice)
 }
 
 // fileBeginsWith reads only a regular file.

@@ -148,7 +148,7 @@ func TestAuditSearchRefusesWhatCannotFindAnything(t *testing.T) {
 		s.newSecret("odd/", s.key)
 		s.inEachSearch(func(where string) {
 			search := "audit search " + where
-			for _, filter := range []string{"--secret prod/", "--secret prod/*", "--parameter /prod/", "--key prod/", "--principal team/"} {
+			for _, filter := range []string{"--secret prod/", "--secret prod/*/db", "--parameter /prod/", "--key prod/", "--principal team/"} {
 				s.line(2, "", search+" "+filter, "takes no prefix")
 			}
 			s.wantEvents(where+" --secret odd/ --operation CreateSecret", "CreateSecret ")
@@ -161,6 +161,11 @@ func TestAuditSearchRefusesWhatCannotFindAnything(t *testing.T) {
 			s.wantEvents(where+" --secret prod/db --operation CreateSecret --since yesterday --until 2999-01-01", "CreateSecret ")
 			s.wantEvents(where+" --secret prod/db --since -2h --until -2h", "")
 			s.wantEvents(where+" --secret prod/db --since "+time.Now().Add(time.Minute).Format(time.RFC3339), "")
+		})
+		s.asUserWith("reader", []string{"cloudtrail:LookupEvents"}, func() {
+			s.behindOlderRelease("/v1/events/search")
+			s.line(2, "", "audit search --secret prod/", "takes no prefix")
+			s.wantEvents("--secret odd/ --operation CreateSecret", "CreateSecret ")
 		})
 	})
 }

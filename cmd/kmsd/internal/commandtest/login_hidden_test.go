@@ -158,21 +158,27 @@ func TestMovesNameTheVariableThatHidesALogin(t *testing.T) {
 	})
 }
 
-func TestAgeShowsTheVariableThatHidesALogin(t *testing.T) {
+func TestAgeSaysWhyItDoesNotUseALogin(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		laptop := s.loggedInLaptop()
-		laptop.env["AWS_PROFILE"] = "work"
 		recipient := laptop.runWithInput("", "age", "recipient", "--key", "shop").out
 		input := "-> add-recipient " + recipient + "\n-> wrap-file-key\n" + strings.Repeat("A", 22) + "\n-> done\n\n"
-		var out stoppingWriter
-		process := laptop.process(&out, io.Discard)
-		process.Stdin = io.MultiReader(strings.NewReader(input), ageReplies{&out})
-		run(t.Context(), []string{"age", "plugin", "recipient-v1"}, process)
+		for _, c := range []struct{ variable, value, want string }{
+			{"AWS_PROFILE", "work", "To use the login, run: unset AWS_PROFILE"},
+			{"AWS_ENDPOINT_URL_SSM", s.env["AWS_ENDPOINT_URL"], "this would call AWS KMS"},
+		} {
+			laptop.env[c.variable] = c.value
+			var out stoppingWriter
+			process := laptop.process(&out, io.Discard)
+			process.Stdin = io.MultiReader(strings.NewReader(input), ageReplies{&out})
+			run(t.Context(), []string{"age", "plugin", "recipient-v1"}, process)
+			delete(laptop.env, c.variable)
 
-		_, body, _ := strings.Cut(string(out.Bytes()), "-> error recipient 0\n")
-		message, err := base64.RawStdEncoding.DecodeString(body)
-		if err != nil || !strings.HasSuffix(string(message), "To use the login, run: unset AWS_PROFILE") {
-			t.Errorf("got %q in %q", message, out.Bytes())
+			_, body, _ := strings.Cut(string(out.Bytes()), "-> error recipient 0\n")
+			message, err := base64.RawStdEncoding.DecodeString(body)
+			if err != nil || !strings.Contains(string(message), c.want) {
+				t.Errorf("%s: got %q in %q", c.variable, message, out.Bytes())
+			}
 		}
 	})
 }

@@ -112,7 +112,7 @@ func TestRawCiphertextIsNotEncryptedInPlaceAgain(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "password")
 		s.line(0, "hello", "encrypt --raw --key shop -o "+path)
 		for _, flag := range []string{"--raw", ""} {
-			s.line(2, "", "encrypt --key shop "+flag+" -o "+path+" "+path, "already encrypted")
+			s.line(2, "", "encrypt --key shop "+flag+" -o "+path+" "+path, "already encrypted", "kmsd decrypt --raw")
 		}
 		s.line(0, "", "decrypt --raw "+path, "^hello$")
 	})

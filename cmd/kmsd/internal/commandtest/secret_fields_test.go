@@ -265,6 +265,7 @@ func TestSecretPutWarnsOfAFieldThatRunRefuses(t *testing.T) {
 		s.line(0, `{"TOKEN":"1","TOKEN ":"2","B":"3"}`, "secret put db", `^Stored .*\nAdded fields: "B"\n$`)
 		s.line(0, `{"TOKEN":"1","TOKEN ":"2","B":"3","DOCKER_HOST":"x"}`, "secret put db", warning+"--env DOCKER_HOST=secret:db#DOCKER_HOST")
 		s.line(0, `{"first name":"1","path":"/"}`, "secret put other", storedSilently)
+		s.wantAbsent(s.line(0, `{"first name":"1","path":"/","Abc+def/GhiJklMnoPqrStu":""}`, "secret put other", warning+"base64"), "GhiJkl")
 	})
 }
 

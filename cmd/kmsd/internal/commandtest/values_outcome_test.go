@@ -48,6 +48,13 @@ func TestParameterPutAllowsAMoveBetweenOwnKeys(t *testing.T) {
 		s.putParameter("/p", "alias/next")
 		s.line(0, "v", "parameter put /p", "Stored", "warning: .* to a SecureString under alias/next.* --key "+s.key)
 		s.asUserDenied(`["kms:DescribeKey"]`, func() { s.line(0, "v", "parameter put /p", parameterStoredSilently) })
+
+		s.line(0, "v", "parameter put /p --type String")
+		s.putParameter("/p", s.key)
+		s.line(0, "v", "parameter put /p", "Stored", "warning: .* from a String .* --key alias/next")
+		s.line(0, "v", "parameter put /p --type String")
+		s.putParameter("/p", s.key)
+		s.line(0, "v", "parameter put /p", parameterStoredSilently)
 	})
 }
 

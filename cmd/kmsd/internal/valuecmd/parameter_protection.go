@@ -79,7 +79,7 @@ func (p protection) strength(ctx context.Context, client *kmsclient.Client) int 
 }
 
 // checkProtection refuses a version that is less protected than an earlier one, unless the flags choose that. A move
-// between two customer managed keys is ordinary, and gets one warning.
+// to a customer managed key is ordinary, and gets one warning.
 func (c *parameterPut) checkProtection(ctx context.Context, std *cli.Streams, client *kmsclient.Client, current listedParameter, next protection) error {
 	chosen := c.Key != nil || (c.Type != nil && *c.Type != secureString)
 	if chosen || current.Version < 2 {
@@ -95,10 +95,7 @@ func (c *parameterPut) checkProtection(ctx context.Context, std *cli.Streams, cl
 	}
 	strength := next.strength(ctx, client)
 	if strength == underOwnKey {
-		if before := earlier[0]; !before.equals(ctx, client, next) && before.strength(ctx, client) == underOwnKey {
-			warnf(std, "version %d changed %s from %s to %s. If that was not intended, others may read this value: store a new one with %s",
-				current.Version, current.Name, before.describe(), next.describe(), before.flag())
-		}
+		warnOfNewKey(ctx, std, client, current, earlier, next)
 		return nil
 	}
 	strongest := next
@@ -115,6 +112,19 @@ func (c *parameterPut) checkProtection(ctx context.Context, std *cli.Streams, cl
 	}
 	return cli.Usagef("nothing was stored, because %s was once %s, and would now be %s.\nPass %s to protect it as before, or %s if you mean that",
 		current.Name, strongest.describe(), next.describe(), strongest.flag(), next.flag())
+}
+
+// warnOfNewKey warns if the current version has moved to another customer managed key than the last one. Its
+// users can read the next version.
+func warnOfNewKey(ctx context.Context, std *cli.Streams, client *kmsclient.Client, current listedParameter, earlier []protection, next protection) {
+	lastKey := protection{secureString, defaultParameterKey}
+	if i := slices.IndexFunc(earlier, func(p protection) bool { return p.strength(ctx, client) == underOwnKey }); i >= 0 {
+		lastKey = earlier[i]
+	}
+	if !lastKey.equals(ctx, client, next) {
+		warnf(std, "version %d changed %s from %s to %s. If that was not intended, others may read this value: store a new one with %s",
+			current.Version, current.Name, earlier[0].describe(), next.describe(), lastKey.flag())
+	}
 }
 
 // protectionsBefore returns the different protections of the versions before the current one, newest first.

@@ -2,6 +2,7 @@ package valuecmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -53,7 +54,11 @@ func warnf(std *cli.Streams, format string, args ...any) {
 // warnIfRunRefuses warns of a field with which a service would not start again. Other programs accept any field.
 func (c *secretPut) warnIfRunRefuses(std *cli.Streams, field, value string) {
 	v := variable{name: field, value: value, source: "secret:" + c.Name}
-	if err := v.check(systemRules); err != nil {
+	err := v.check(systemRules)
+	if err != nil && looksLikeBase64(field, value) {
+		err = errors.New("a field's name looks like the last line of a base64 value")
+	}
+	if err != nil {
 		warnf(std, "kmsd run --secret will refuse this secret, because %w", err)
 	}
 }

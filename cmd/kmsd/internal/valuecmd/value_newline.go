@@ -48,6 +48,6 @@ func (s *valueSource) checkEnd(std *cli.Streams, value []byte, current func() ([
 func warnOfFinalSpace(std *cli.Streams, value []byte) {
 	visible := bytes.TrimRightFunc(value, func(r rune) bool { return unicode.In(r, unicode.White_Space, unicode.Cf) })
 	if len(visible) < len(value) && isOneLine(visible) && !isObject(stored{data: value}) {
-		warnf(std, "the value ends with white space, which programs will read as part of it. If that is not intended, store it again without the space")
+		warnf(std, "the value ends with white space, which programs will read as part of it. If that is not intended, store it again without that")
 	}
 }
