@@ -146,6 +146,9 @@ test('descriptions, aliases and tags are edited, and stay text', async ({ page, 
     await runInShell(cluster, admin, await shownCommand(dialog));
     expect((await describeKey(admin, KeyId)).Description).toBe(text);
   }
+  await submit(page, 'Cancel');
+  await expect(page.getByText('file://missing')).toBeVisible();
+  await openAction(page, 'Edit description');
   await dialog.getByLabel('Description').fill('Card data');
   await review(page, 'key-description');
   await submit(page, 'Save');

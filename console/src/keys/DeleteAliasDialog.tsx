@@ -9,6 +9,7 @@ import type { Dependent } from './dependents';
 import { mayServeOtherAccounts } from './DependentTable';
 import { lossesOfRemoval } from './losses';
 import { NotChecked } from './NotChecked';
+import { useAliasTarget } from './useAliasTarget';
 import { useImpact } from './useImpact';
 
 /** Returns a command for each kind of value, which stores one again under another name of its key. */
@@ -31,6 +32,7 @@ export function DeleteAliasDialog({ subject, alias, onClose }: DialogProps & { a
   const otherName = aliases?.find((name) => name !== alias) ?? metadata.Arn;
   return (
     <ActionDialog
+      {...useAliasTarget(alias, metadata.Arn)}
       title={`Delete ${alias}?`}
       submit="Delete alias"
       done={`${alias} is deleted.`}

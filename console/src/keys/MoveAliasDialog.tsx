@@ -17,6 +17,7 @@ import { specName, symmetric, typeOf } from './kinds';
 import { keyReference } from './links';
 import { lossesOfMove, type Losses } from './losses';
 import { NotChecked } from './NotChecked';
+import { useAliasTarget } from './useAliasTarget';
 import { useImpact, type Impact } from './useImpact';
 import { pendingDeletion } from './useKey';
 
@@ -25,6 +26,7 @@ type Props = DialogProps & { alias: string };
 async function loadTarget(client: Client, from: KeyMetadata, name: string, signal?: AbortSignal) {
   const key = await describeKey(client, keyReference(name), { signal });
   if (key.Arn === from.Arn) throw new Error('The alias already refers to this key.');
+  if (typeOf(key) !== typeOf(from)) throw new Error(`Choose a key of the same type: ${typeOf(from).label}.`);
   if (key.KeyState !== 'Enabled') throw new Error('That key is not enabled, so every use of the alias would fail.');
   return key;
 }
@@ -109,18 +111,19 @@ function MoveDialog({ subject, alias, onClose }: Props) {
     [client, subject, from, alias, name, rights],
   );
   const target = name === typed.trim() ? data : undefined;
-  // UpdateAlias has no precondition, and accepts a disabled key.
+  const overwrite = useAliasTarget(alias, from.Arn, target?.key.Arn);
   const before = async () => {
-    const { Arn } = await describeKey(client, alias);
-    if (Arn !== from.Arn && Arn !== target?.key.Arn) throw new Error('Somebody else has moved the alias meanwhile.');
+    await overwrite.before();
+    // UpdateAlias accepts a disabled key.
     if (target) await loadTarget(client, from, target.key.Arn);
   };
   return (
     <ActionDialog
       {...titled(alias)}
+      {...overwrite}
       onClose={onClose}
       size="large"
-      done={`${alias} now refers to ${name}. Keep this key for old data and signatures.`}
+      done={`${alias} now refers to ${name}. Keep the key ${from.KeyId} for old data and signatures.`}
       before={before}
       calls={target ? [{ operation: 'UpdateAlias', input: { AliasName: alias, TargetKeyId: target.key.Arn } }] : []}
       blocked={target ? undefined : 'Choose the new key, and wait for its comparison with this one.'}

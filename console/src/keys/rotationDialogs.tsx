@@ -1,7 +1,10 @@
 import { useState } from 'react';
+import { useSession } from '../session/context';
+import { useOverwrite } from '../ui/useOverwrite';
 import { ActionDialog, type DialogProps } from './ActionDialog';
 import { DaysField, daysError, rotationPeriods } from './fields';
-import type { Call } from './api';
+import type { Call, RotationStatus } from './api';
+import type { Key } from './useKey';
 
 export const defaultRotationDays = '365';
 
@@ -14,16 +17,27 @@ export function enableRotation(KeyId: string, days: string, current?: number): C
   };
 }
 
-export function ScheduleDialog({ subject: { metadata, rotation }, onClose }: DialogProps) {
+/** Returns the props for a dialog that sets the period, or without one turns rotation off. */
+function usePeriod({ metadata, rotation }: Key, days?: number) {
+  const { client } = useSession();
+  const settings = (period?: number) => ({ 'the automatic rotation': period });
+  const read = async () =>
+    settings((await client.kms<RotationStatus>('GetKeyRotationStatus', { KeyId: metadata.Arn })).RotationPeriodInDays);
+  return useOverwrite(settings(rotation?.RotationPeriodInDays), rotation && read).sets(settings(days));
+}
+
+export function ScheduleDialog({ subject, onClose }: DialogProps) {
+  const { name, metadata, rotation } = subject;
   const [days, setDays] = useState(String(rotation?.RotationPeriodInDays ?? defaultRotationDays));
   const error = daysError(days, rotationPeriods);
   // A user who may not read the schedule cannot know that there is none.
   const current = rotation ? rotation.RotationPeriodInDays : 0;
   return (
     <ActionDialog
-      title="Automatic rotation"
+      {...usePeriod(subject, Number(days))}
+      title={`Automatic rotation of ${name}`}
       submit="Save"
-      done={`The key rotates every ${days} days.`}
+      done={`The key ${name} rotates every ${days} days.`}
       calls={error ? [] : [enableRotation(metadata.KeyId, days, current)]}
       blocked={error}
       onClose={onClose}
@@ -37,9 +51,10 @@ export function ScheduleDialog({ subject: { metadata, rotation }, onClose }: Dia
 export function StopRotationDialog({ subject, onClose }: DialogProps) {
   return (
     <ActionDialog
-      title="Turn off automatic rotation?"
+      {...usePeriod(subject)}
+      title={`Turn off automatic rotation of ${subject.name}?`}
       submit="Turn off"
-      done="Automatic rotation is off."
+      done={`Automatic rotation of ${subject.name} is off.`}
       calls={[{ operation: 'DisableKeyRotation', input: { KeyId: subject.metadata.KeyId } }]}
       onClose={onClose}
     >
@@ -53,7 +68,7 @@ export function RotateDialog({ subject: { name, metadata }, onClose }: DialogPro
     <ActionDialog
       title={`Rotate ${name} now?`}
       submit="Rotate"
-      done="The rotation has started."
+      done={`The rotation of ${name} has started.`}
       calls={[{ operation: 'RotateKeyOnDemand', input: { KeyId: metadata.KeyId } }]}
       onClose={onClose}
     >

@@ -1,8 +1,11 @@
 import Checkbox from '@cloudscape-design/components/checkbox';
 import { useState } from 'react';
 import { serverNow } from '../api/clock';
+import { useSession } from '../session/context';
 import { formatDate } from '../ui/format';
+import { useOverwrite } from '../ui/useOverwrite';
 import { ActionDialog, type DialogProps } from './ActionDialog';
+import { describeKey } from './api';
 import { daysError, DaysField, descriptionError, DescriptionField, waitingPeriods } from './fields';
 import { KeyDescription } from './KeyDescription';
 import { useImpact } from './useImpact';
@@ -17,7 +20,7 @@ export function DisableDialog({ subject, onClose }: DialogProps) {
     <ActionDialog
       title={`Disable ${subject.name}?`}
       submit="Disable key"
-      done="The key is disabled."
+      done={`The key ${subject.name} is disabled.`}
       blocked={impact.loading ? checking : undefined}
       size="large"
       calls={calls}
@@ -36,7 +39,7 @@ export function EnableDialog({ subject, onClose }: DialogProps) {
     <ActionDialog
       title={`Enable ${subject.name}?`}
       submit="Enable key"
-      done="The key is enabled."
+      done={`The key ${subject.name} is enabled.`}
       calls={calls}
       onClose={onClose}
     >
@@ -58,7 +61,7 @@ export function DeleteDialog({ subject, onClose }: DialogProps) {
     <ActionDialog
       title={`Schedule deletion of ${subject.name}?`}
       submit="Schedule deletion"
-      done="The key is scheduled for deletion."
+      done={`The key ${subject.name} is scheduled for deletion.`}
       size="large"
       calls={error ? [] : [{ operation: 'ScheduleKeyDeletion', input: { KeyId, PendingWindowInDays: Number(days) } }]}
       blocked={
@@ -86,7 +89,7 @@ export function CancelDeletionDialog({ subject, onClose }: DialogProps) {
       title={`Cancel the deletion of ${subject.name}?`}
       submit="Keep key"
       dismiss="Leave it scheduled"
-      done="The deletion is canceled. The key does not work until it is enabled."
+      done={`The deletion of ${subject.name} is canceled. The key does not work until it is enabled.`}
       calls={[{ operation: 'CancelKeyDeletion', input: { KeyId: subject.metadata.KeyId } }]}
       onClose={onClose}
     >
@@ -95,13 +98,19 @@ export function CancelDeletionDialog({ subject, onClose }: DialogProps) {
   );
 }
 
-export function DescriptionDialog({ subject: { metadata }, onClose }: DialogProps) {
+export function DescriptionDialog({ subject: { name, metadata }, onClose }: DialogProps) {
+  const { client } = useSession();
   const [text, setText] = useState(metadata.Description ?? '');
+  const settings = (description = '') => ({ 'the description': description });
+  const overwrite = useOverwrite(settings(metadata.Description), async () =>
+    settings((await describeKey(client, metadata.Arn)).Description),
+  );
   return (
     <ActionDialog
-      title="Edit description"
+      {...overwrite.sets(settings(text))}
+      title={`Edit description of ${name}`}
       submit="Save"
-      done="The description is saved."
+      done={`The description of ${name} is saved.`}
       calls={[{ operation: 'UpdateKeyDescription', input: { KeyId: metadata.KeyId, Description: text } }]}
       blocked={descriptionError(text)}
       onClose={onClose}

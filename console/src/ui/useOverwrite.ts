@@ -4,6 +4,11 @@ import { isDenied } from '../api/errors';
 /** Settings by the names that messages give them, such as "the description". One that is not set is undefined. */
 export type Settings = Record<string, string | number | boolean | undefined>;
 
+export function changedMeanwhile(settings: string[]): Error {
+  const names = new Intl.ListFormat('en').format(settings);
+  return new Error(`Somebody else has changed ${names} meanwhile. Close this dialog to see that, and start again.`);
+}
+
 /**
  * Keeps a dialog from undoing a change that was made since its page was loaded. The APIs have no conditional
  * writes, so it reads the settings again just before sending. Without `read`, or the permission, nothing is compared.
@@ -21,9 +26,7 @@ export function useOverwrite(shown: Settings, read?: () => Promise<Settings>) {
     const isExpected = (name: string) =>
       [seen, wanted, ...attempts.filter((attempt) => name in attempt)].some((own) => own[name] === now[name]);
     const changed = Object.keys(wanted).filter((name) => !isExpected(name));
-    if (changed.length === 0) return;
-    const names = new Intl.ListFormat('en').format(changed);
-    throw new Error(`Somebody else has changed ${names} meanwhile. Close this dialog to see that, and start again.`);
+    if (changed.length > 0) throw changedMeanwhile(changed);
   }
 
   return {

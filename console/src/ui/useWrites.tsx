@@ -1,8 +1,9 @@
-import { useEffect, useRef, useState } from 'react';
+import { useState } from 'react';
 import { mayHaveApplied, toError } from '../api/errors';
 import { FailureAlert } from './ErrorAlert';
 import { useNotify } from './notifications';
 import { useAction } from './useAction';
+import { useMounted } from './useMounted';
 
 /** Sends one write. Its name, such as the operation, tells the user how far a failed change has come. */
 export type Write = <Output>(name: string, send: (invocationId: string) => Promise<Output>) => Promise<Output>;
@@ -40,7 +41,7 @@ interface Options {
  * After that it runs to its end, and a failure becomes a notification. Nothing is undone.
  */
 export function useWrites(
-  change: (write: Write) => Promise<void>,
+  change: (write: Write, isShown: () => boolean) => Promise<void>,
   { title, refused = 'The change failed', onWritten }: Options,
 ) {
   const notify = useNotify();
@@ -49,19 +50,13 @@ export function useWrites(
   /** Covers all attempts, because a refused one does not undo an earlier one. */
   const [outcomes, setOutcomes] = useState<Outcomes>(new Map());
   const [sent, setSent] = useState(false);
-  const mounted = useRef(false);
-  useEffect(() => {
-    mounted.current = true;
-    return () => {
-      mounted.current = false;
-    };
-  }, []);
+  const isMounted = useMounted();
 
   const action = useAction(async () => {
     const known = new Map(outcomes);
     let writes = 0;
     const write: Write = async (name, send) => {
-      if (writes === 0 && !mounted.current) throw new Error('The change is canceled.');
+      if (writes === 0 && !isMounted()) throw new Error('The change is canceled.');
       writes++;
       setSent(true);
       try {
@@ -76,11 +71,11 @@ export function useWrites(
       }
     };
     try {
-      await change(write);
+      await change(write, isMounted);
     } catch (error) {
       const { type, header, details } = reportOf(known, refused);
       const message = `${title.replace(/\?$/, '')}: ${header}. ${details} ${toError(error).message}`;
-      if (writes > 0 && !mounted.current) notify(type, <span className="wrap">{message}</span>);
+      if (writes > 0 && !isMounted()) notify(type, <span className="wrap">{message}</span>);
       throw error;
     } finally {
       setOutcomes(known);
@@ -91,7 +86,7 @@ export function useWrites(
   const { type, header, details } = reportOf(outcomes, refused);
   const failure = action.error && (
     <FailureAlert key="failure" error={action.error} type={type} header={header}>
-      {details && <div>{details} Nothing is undone. Try again, or check the result on its page.</div>}
+      {details && <div>{details} Nothing was undone.</div>}
     </FailureAlert>
   );
   /** `writing` is set once it is too late to cancel, and `changed` once an attempt may have changed something. */

@@ -15,17 +15,22 @@ function option({ aliases, keyArn, description }: KeyRow) {
   return { value: aliases?.[0] ?? keyArn, description: description?.slice(0, 120) };
 }
 
-/** Searches the enabled keys with one of the specs. Without the permissions for that, it finds none. */
-function useSuggestions(typed: string, keySpecs: string[]) {
+/** Searches the enabled keys of a type. Without the permissions for that, it finds none. */
+function useSuggestions(typed: string, { specs, usage }: KeyType) {
   const { client } = useSession();
   const listable = useMay(['kms:ListKeys'])('kms:ListKeys');
   const search = usePaused(typed);
   return useLoad(
     async (signal) => {
-      const query = { ...usable, keySpecs, search: search.trim().slice(0, maxSearchLength) || undefined };
+      const query = {
+        ...usable,
+        keySpecs: specs,
+        keyUsages: [usage],
+        search: search.trim().slice(0, maxSearchLength) || undefined,
+      };
       return listable ? (await listKeys(client, query, signal)).keys.map(option) : [];
     },
-    [client, listable, search, keySpecs],
+    [client, listable, search, specs, usage],
   );
 }
 
@@ -40,7 +45,7 @@ interface InputProps {
 }
 
 export function KeyInput({ label, hint, type, error, value, onChange }: InputProps) {
-  const { data, loading } = useSuggestions(value, type.specs);
+  const { data, loading } = useSuggestions(value, type);
   return (
     <FormField label={label} constraintText={hint} errorText={error}>
       <Autosuggest

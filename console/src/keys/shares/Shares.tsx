@@ -10,6 +10,7 @@ import { Table, type TableProps } from '../../ui/Table';
 import { useLoad } from '../../ui/useLoad';
 import { useLongList } from '../../ui/useLongList';
 import { useModal } from '../../ui/useModal';
+import { useNarrow } from '../../ui/useNarrow';
 import type { KeyProps } from '../useKey';
 import { holderKinds, levelNames, listShares, type Holder, type Level, type ShareChange, type ShareList } from './api';
 import { RemoveDialog, ShareDialog } from './dialogs';
@@ -31,24 +32,40 @@ function byHolder(shares: ShareList['shares'] = []): Row[] {
   return [...rows.values()];
 }
 
-const columns: TableProps.ColumnDefinition<Row>[] = [
+const kindOf = ({ holder, runBy }: Row) => (runBy ? `Application, run by team ${runBy}` : holderKinds[holder.kind]);
+const levelsOf = ({ levels }: Row) => levels.map((level) => levelNames[level]).join(', ');
+
+const wideColumns: TableProps.ColumnDefinition<Row>[] = [
   {
     header: 'Shared with',
     isRowHeader: true,
     minWidth: 160,
     cell: ({ holder }) => <span className="wrap">{holder.name}</span>,
   },
-  {
-    header: 'Kind',
-    cell: ({ holder, runBy }) =>
-      runBy ? <span className="wrap">Application, run by team {runBy}</span> : holderKinds[holder.kind],
-  },
-  { header: 'May', cell: ({ levels }) => levels.map((level) => levelNames[level]).join(', ') },
+  { header: 'Kind', cell: (row) => <span className="wrap">{kindOf(row)}</span> },
+  { header: 'May', cell: levelsOf },
 ];
 
-export function Shares({ subject: { metadata, offers, sharesOnlyWithApps: onlyApps }, reload }: KeyProps) {
+/** One column leaves room for Remove on a phone. */
+const narrowColumns: TableProps.ColumnDefinition<Row>[] = [
+  {
+    header: 'Shared with',
+    isRowHeader: true,
+    cell: (row) => (
+      <span className="wrap">
+        {row.holder.name}
+        <Box variant="small" display="block">
+          {kindOf(row)}: {levelsOf(row)}
+        </Box>
+      </span>
+    ),
+  },
+];
+
+export function Shares({ subject: { name, metadata, offers, sharesOnlyWithApps: onlyApps }, reload }: KeyProps) {
   const { client } = useSession();
   const state = useLoad((signal) => listShares(client, metadata.Arn, signal), [client, metadata.Arn]);
+  const columns = useNarrow() ? narrowColumns : wideColumns;
   const [change, setChange] = useState<ShareChange>();
   const outcome = useRef<HTMLDivElement>(null);
   // In a long list, a warning above the table would go unseen.
@@ -70,7 +87,7 @@ export function Shares({ subject: { metadata, offers, sharesOnlyWithApps: onlyAp
   const editable = offers('kms:PutKeyPolicy');
   const usable = (levels: Level[]) => levels.filter((level) => !onlyApps || level !== 'admin');
   const mayRemove = ({ kind, name }: Holder) => !onlyApps || (kind === 'app' && !name.includes(':'));
-  const props = { keyId: metadata.KeyId, onChanged: setChange };
+  const props = { keyId: metadata.KeyId, keyName: name, shares: data?.shares ?? [], onChanged: setChange };
 
   const share = editable && data && (
     <Button

@@ -53,7 +53,7 @@ function adviseUpgrade(error: unknown): never {
   throw new Error('The node runs an earlier release, which has no shares. Ask an operator to finish the upgrade.');
 }
 
-export function listShares(client: Client, keyId: string, signal: AbortSignal): Promise<ShareList> {
+export function listShares(client: Client, keyId: string, signal?: AbortSignal): Promise<ShareList> {
   return client.admin<ShareList>('POST', '/v1/key-shares', { keyId }, { signal }).catch(adviseUpgrade);
 }
 

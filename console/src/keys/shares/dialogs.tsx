@@ -7,13 +7,17 @@ import { maxSuggestions } from '../../policy/PrincipalInput';
 import { usePrincipals } from '../../policy/usePrincipals';
 import { useSession } from '../../session/context';
 import { Choice } from '../../ui/Choice';
+import { useOverwrite, type Settings } from '../../ui/useOverwrite';
 import type { Write } from '../../ui/useWrites';
 import { ActionDialog } from '../ActionDialog';
-import { changeShares, holderKinds, holderOf, levelNames, shareCommand } from './api';
-import type { Holder, Level, ShareChange } from './api';
+import { changeShares, holderKinds, holderOf, levelNames, listShares, shareCommand } from './api';
+import type { Holder, Level, ShareChange, ShareList } from './api';
 
 interface Props {
   keyId: string;
+  keyName: string;
+  /** The shares that the page shows. */
+  shares: ShareList['shares'];
   /** The levels that the key offers, or for a removal those that the holder has. */
   levels: Level[];
   onChanged: (change: ShareChange) => void;
@@ -30,31 +34,48 @@ const applicationField = {
   description: 'To share with a person or a team, ask an administrator.',
 };
 
-/** Returns the props with which an ActionDialog makes a change. */
-function useChange(change: ShareChange, onChanged: Props['onChanged']) {
-  const { client, region } = useSession();
-  const before = async (write: Write) => {
-    await write('Changing the shares', (invocationId) => changeShares(client, change, invocationId));
-    onChanged(change);
-  };
-  return { before, calls: [], command: change.who.length > 0 ? shareCommand(change, region) : undefined };
+/** A holder has at most one level of use, and may also administer the key. */
+function settingName({ kind, name }: Holder, level?: Level): string {
+  return level === 'admin' ? `the administration by ${kind} ${name}` : `the share of ${kind} ${name}`;
 }
 
-export function ShareDialog({ keyId, levels, onlyApps, onChanged, onClose }: Props & { onlyApps: boolean }) {
+function settingsOf(shares: ShareList['shares']): Settings {
+  return Object.fromEntries(shares.map((share) => [settingName(share, share.level), share.level]));
+}
+
+/** Returns the props with which an ActionDialog makes a change. */
+function useChange(change: ShareChange, { shares, onChanged }: Props) {
+  const { client, region, identity } = useSession();
+  const { keyId, who, level, remove } = change;
+  const overwrite = useOverwrite(settingsOf(shares), async () => settingsOf((await listShares(client, keyId)).shares));
+  const holders = who.map((each) => (each.name.startsWith('arn:') ? holderOf(each.name, identity.account) : each));
+  const levels: Level[] = level ? [level] : ['use', 'admin'];
+  const names = holders.flatMap((holder) => levels.map((each) => settingName(holder, each)));
+  const wanted = overwrite.sets(Object.fromEntries(names.map((name) => [name, remove ? undefined : level])));
+  const before = async (write: Write) => {
+    await wanted.before();
+    await write('ChangeKeyShares', (invocationId) => changeShares(client, change, invocationId));
+    onChanged(change);
+  };
+  return { ...wanted, before, calls: [], command: who.length > 0 ? shareCommand(change, region) : undefined };
+}
+
+export function ShareDialog({ onlyApps, ...props }: Props & { onlyApps: boolean }) {
+  const { keyId, keyName, levels, onClose } = props;
   const { account } = useSession().identity;
   const principals = usePrincipals();
   const [kind, setKind] = useState<Holder['kind']>('app');
   const [typed, setTyped] = useState('');
   const [level, setLevel] = useState<Level>('use');
   const name = typed.trim();
-  const action = useChange({ keyId, who: name ? [{ kind, name }] : [], level }, onChanged);
+  const action = useChange({ keyId, who: name ? [{ kind, name }] : [], level }, props);
   const suggestions = principals.options
     .map(({ value }) => holderOf(value, account))
     .filter((holder) => holder.kind === kind && holder.name.toLowerCase().includes(name.toLowerCase()));
   return (
     <ActionDialog
       {...action}
-      title="Share the key"
+      title={`Share the key ${keyName}`}
       submit="Share"
       blocked={name ? undefined : 'Enter whom to share it with.'}
       onClose={onClose}
@@ -94,11 +115,17 @@ export function ShareDialog({ keyId, levels, onlyApps, onChanged, onClose }: Pro
   );
 }
 
-export function RemoveDialog({ keyId, holder, levels, onChanged, onClose }: Props & { holder: Holder }) {
+export function RemoveDialog({ holder, ...props }: Props & { holder: Holder }) {
+  const { keyId, keyName, levels, onClose } = props;
   const [keepsUse, setKeepsUse] = useState(false);
-  const action = useChange({ keyId, who: [holder], level: keepsUse ? 'admin' : undefined, remove: true }, onChanged);
+  const action = useChange({ keyId, who: [holder], level: keepsUse ? 'admin' : undefined, remove: true }, props);
   return (
-    <ActionDialog {...action} title={`Remove the share of ${holder.name}?`} submit="Remove" onClose={onClose}>
+    <ActionDialog
+      {...action}
+      title={`Remove the share of ${holder.name} in ${keyName}?`}
+      submit="Remove"
+      onClose={onClose}
+    >
       <div>The share ends at once. The console then checks whether anything else still gives them access.</div>
       {levels.length > 1 && levels.includes('admin') && (
         <Checkbox checked={keepsUse} onChange={({ detail }) => setKeepsUse(detail.checked)}>

@@ -17,9 +17,9 @@ function AddDialog({ subject, onClose }: DialogProps) {
   const input = { AliasName: fullAlias(typed), TargetKeyId: subject.metadata.KeyId };
   return (
     <ActionDialog
-      title="Add an alias"
+      title={`Add an alias to ${subject.name}`}
       submit="Add"
-      done={`${input.AliasName} now refers to this key.`}
+      done={`${input.AliasName} now refers to the key ${subject.metadata.KeyId}.`}
       calls={error ? [] : [{ operation: 'CreateAlias', input }]}
       blocked={error}
       onClose={onClose}

@@ -76,7 +76,7 @@ function RevokeDialog({ subject, grant, onClose }: DialogProps & { grant: Grant 
     <ActionDialog
       title={`Revoke grant ${grantName(grant)}?`}
       submit="Revoke"
-      done="The grant is revoked."
+      done={`The grant ${grantName(grant)} of ${subject.name} is revoked.`}
       calls={calls}
       onClose={onClose}
     >

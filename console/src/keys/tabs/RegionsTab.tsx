@@ -1,10 +1,13 @@
+import Alert from '@cloudscape-design/components/alert';
 import Button from '@cloudscape-design/components/button';
 import FormField from '@cloudscape-design/components/form-field';
 import Header from '@cloudscape-design/components/header';
 import Link from '@cloudscape-design/components/link';
 import Select from '@cloudscape-design/components/select';
 import { useState } from 'react';
-import { compact } from '../../policy/document';
+import type { Client } from '../../api/client';
+import { compact, statementsOf } from '../../policy/document';
+import { checkPolicy } from '../../policy/usePolicyCheck';
 import { useSession } from '../../session/context';
 import { Loaded } from '../../ui/Loaded';
 import { Table, type TableProps } from '../../ui/Table';
@@ -19,23 +22,49 @@ function freeRegions(metadata: KeyMetadata, regions: string[]): string[] {
   return regions.filter((region) => !relatedKeys(metadata).some(({ Region }) => Region === region));
 }
 
-function ReplicateDialog({ subject: { metadata }, onClose }: DialogProps) {
+/** A policy keeps only the ID of a deleted principal, so the names of its statements help to tell who it was. */
+function withStatements(id: string, policy: string): string {
+  const names = statementsOf(policy).flatMap((each) => (each.Sid && JSON.stringify(each).includes(id) ? each.Sid : []));
+  return names.length > 0 ? `${id} (in ${names.join(', ')})` : id;
+}
+
+/** Returns the key's policy, and the replica's. A new policy cannot name a deleted user or role. */
+async function loadPolicy(client: Client, arn: string, signal: AbortSignal) {
+  const stored = await getPolicy(client, arn, signal);
+  const checked = await checkPolicy(client, stored, { keyId: arn }, signal).catch(() => undefined);
+  const deleted = checked?.deletedPrincipals?.map((id) => withStatements(id, stored));
+  return { stored, copy: checked?.policyWithoutDeleted ?? stored, deleted };
+}
+
+function ReplicateDialog({ subject: { name, metadata }, onClose }: DialogProps) {
   const { client, regions } = useSession();
   const { KeyId, Arn, Description } = metadata;
   const [region, setRegion] = useState<string>();
   // Without a policy the replica would get the default one, which may allow more than the primary's.
-  const policy = useLoad((signal) => getPolicy(client, Arn, signal), [client, Arn]);
-  const input = region && policy.data && { KeyId, ReplicaRegion: region, Description, Policy: compact(policy.data) };
+  const policy = useLoad((signal) => loadPolicy(client, Arn, signal), [client, Arn]);
+  const input = region &&
+    policy.data && { KeyId, ReplicaRegion: region, Description, Policy: compact(policy.data.copy) };
+  const before = async () => {
+    if ((await getPolicy(client, Arn)) === policy.data?.stored) return;
+    policy.reload();
+    throw new Error('Somebody else has changed the key policy meanwhile. Choose Add again to copy the new one.');
+  };
   return (
     <ActionDialog
-      title="Add a replica"
+      title={`Add a replica of ${name}`}
+      before={before}
       submit="Add"
-      done={`The key has a replica in ${region ?? ''}.`}
+      done={`The key ${name} has a replica in ${region ?? ''}.`}
       calls={input ? [{ operation: 'ReplicateKey', input }] : []}
       blocked={input ? undefined : 'Choose a Region.'}
       onClose={onClose}
     >
       <div>The replica starts with this key's policy and description. Aliases, tags and grants are not copied.</div>
+      {policy.data?.deleted && (
+        <Alert type="warning" header="The policy names deleted users or roles">
+          <span className="wrap">The replica's policy leaves them out: {policy.data.deleted.join(', ')}.</span>
+        </Alert>
+      )}
       <Loaded state={policy} what="the key policy">
         {() => (
           <FormField label="Region of the replica">
