@@ -66,6 +66,7 @@ export default function CreateParameterPage() {
   return (
     <CreatePage
       noun="parameter"
+      name={fullName(name)}
       list={parametersCrumb}
       call={{ ...call, confidential: 'Value' }}
       created={parameterHref(name)}

@@ -59,7 +59,7 @@ function Actions({ parameter, reload }: { parameter: Parameter; reload: () => vo
     metadata &&
     (() =>
       open((onClose) => <UpdateDialog metadata={metadata} readable={offers('ssm:GetParameter')} onClose={onClose} />));
-  const remove = () => open((onClose) => <DeleteDialog name={nameOf(parameter)} onClose={onClose} />);
+  const remove = () => open((onClose) => <DeleteDialog parameter={parameter} onClose={onClose} />);
   return (
     <>
       <SpaceBetween direction="horizontal" size="xs">

@@ -83,6 +83,11 @@ export async function describeParameter(client: Client, name: string, signal?: A
   return found;
 }
 
+/** Identifies a version. Its number alone does not, because a parameter that is created again starts with 1. */
+export function revisionOf({ Version, LastModifiedDate }: ParameterMetadata): string {
+  return `${Version} ${LastModifiedDate}`;
+}
+
 export function readCall(name: string, version?: number) {
   return parameterCall('GetParameter', { Name: version ? `${name}:${version}` : name, WithDecryption: true });
 }

@@ -42,6 +42,7 @@ export default function CreateSecretPage() {
   return (
     <CreatePage
       noun="secret"
+      name={name}
       list={secretsCrumb}
       call={{ ...call, confidential: 'SecretString' }}
       created={secretHref(name)}

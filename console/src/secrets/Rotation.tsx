@@ -21,10 +21,13 @@ interface Props {
 }
 
 /** Returns the version of a rotation that is running or has failed. The API does not tell the two apart. */
-function unfinishedVersion(metadata: SecretMetadata): string | undefined {
-  if (!metadata.RotationEnabled) return undefined;
+export function pendingVersion(metadata: SecretMetadata): string | undefined {
   const versions = Object.entries(metadata.VersionIdsToStages ?? metadata.SecretVersionsToStages ?? {});
   return versions.find(([, stages]) => stages.includes('AWSPENDING') && !stages.includes('AWSCURRENT'))?.[0];
+}
+
+function unfinishedVersion(metadata: SecretMetadata): string | undefined {
+  return metadata.RotationEnabled ? pendingVersion(metadata) : undefined;
 }
 
 function isOverdue({ NextRotationDate, DeletedDate }: SecretMetadata): boolean {

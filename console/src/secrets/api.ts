@@ -66,6 +66,10 @@ export function isSearchable(text: string): boolean {
   return !/(?!\w)[\p{L}\p{M}\p{N}]/u.test(text) && (clean(text) !== '' || text.trim() === '');
 }
 
+export function describeSecret(client: Client, SecretId: string): Promise<SecretMetadata> {
+  return client.json('secretsmanager', 'DescribeSecret', { SecretId });
+}
+
 export function listCall({ search = '', prefix = '', deleted = false } = {}) {
   const filters = [
     { Key: 'name', Values: [clean(prefix)] },

@@ -3,12 +3,15 @@ import { useState } from 'react';
 import { ActionDialog } from '../keys/ActionDialog';
 import { daysError, DaysField, waitingPeriods } from '../keys/fields';
 import { useSession } from '../session/context';
-import { send } from '../values/api';
+import { changedMeanwhile, useOverwrite } from '../ui/useOverwrite';
+import { readAll } from '../values/api';
 import { descriptionError, DescriptionField } from '../values/fields';
 import { keyError, KeyField } from '../values/KeyField';
+import { nameOfSubject } from '../values/subject';
 import { overtaken, useDraftValue } from '../values/useDraftValue';
 import {
   defaultKey,
+  describeSecret,
   formatLastRead,
   labeledVersion,
   maxDescriptionLength,
@@ -24,15 +27,22 @@ export interface SecretDialogProps {
   onClose: () => void;
 }
 
-export function NewValueDialog({ secret: { arn: SecretId, metadata, offers }, onClose }: SecretDialogProps) {
+export function NewValueDialog({ secret, onClose }: SecretDialogProps) {
+  const { arn: SecretId, metadata, offers } = secret;
+  const name = nameOfSubject(secret);
   const { client } = useSession();
-  const labeled = async (label: string) =>
-    labeledVersion(await send(client, secretCall('DescribeSecret', { SecretId })), label);
+  /** The versions that earlier attempts may have stored. */
+  const [tokens, setTokens] = useState<string[]>([]);
+  const labeled = async (label: string) => labeledVersion(await describeSecret(client, SecretId), label);
+  const currentVersion = async () => {
+    const version = await labeled('AWSCURRENT');
+    return { version, own: tokens.includes(version) };
+  };
   const opened = metadata && labeledVersion(metadata, 'AWSCURRENT');
   const draft = useDraftValue({
     maxBytes: maxValueBytes,
     opened,
-    currentVersion: metadata && (() => labeled('AWSCURRENT')),
+    currentVersion: metadata && currentVersion,
     read:
       offers('secretsmanager:GetSecretValue') && opened !== '' ? secretCall('GetSecretValue', { SecretId }) : undefined,
   });
@@ -40,18 +50,19 @@ export function NewValueDialog({ secret: { arn: SecretId, metadata, offers }, on
   const call = secretCall('PutSecretValue', { SecretId, SecretString: draft.value, ClientRequestToken });
   const after = () =>
     labeled('AWSPREVIOUS').then(
-      (previous) => (previous === draft.replaced ? undefined : overtaken),
-      () => 'The new value is stored. It is not known whether somebody else stored one at the same moment.',
+      (previous) => (previous === draft.replaced || tokens.includes(previous) ? undefined : overtaken(name)),
+      () => `The new value of ${name} is stored. It is not known whether somebody else stored one at the same moment.`,
     );
   return (
     <ActionDialog
-      title="Store a new value"
+      title={`Store a new value of ${name}`}
       submit="Store value"
-      done="The new value is stored."
+      done={`The new value of ${name} is stored.`}
       size="large"
       calls={[{ ...call, confidential: 'SecretString' }]}
       blocked={draft.blocked}
-      before={() => draft.check(ClientRequestToken)}
+      before={draft.check}
+      onWritten={() => setTokens([...tokens, ClientRequestToken])}
       after={metadata && after}
       onClose={onClose}
     >
@@ -76,11 +87,22 @@ export function RollbackDialog({
     MoveToVersionId: version,
     RemoveFromVersionId: current,
   };
+  const { client } = useSession();
+  const [attempted, setAttempted] = useState(false);
+  const before = async () => {
+    const call = { ...secretCall('ListSecretVersionIds', { SecretId: secret.arn }), member: 'Versions' };
+    const versions = await readAll<{ VersionId: string; VersionStages?: string[] }>(client, call);
+    const now = versions.find(({ VersionStages }) => VersionStages?.includes('AWSCURRENT'))?.VersionId;
+    if (now === current || (attempted && now === version)) return;
+    throw changedMeanwhile(['the current version']);
+  };
   return (
     <ActionDialog
-      title="Make this version current?"
+      title={`Make this version of ${nameOfSubject(secret)} current?`}
+      before={before}
+      onWritten={() => setAttempted(true)}
       submit="Make current"
-      done="The version is current."
+      done={`Version ${version} of ${nameOfSubject(secret)} is current.`}
       calls={[secretCall('UpdateSecretVersionStage', input)]}
       onClose={onClose}
     >
@@ -92,14 +114,26 @@ export function RollbackDialog({
   );
 }
 
-export function DeleteDialog({ secret: { arn, metadata }, onClose }: SecretDialogProps) {
+export function DeleteDialog({ secret, onClose }: SecretDialogProps) {
+  const { arn, metadata } = secret;
   const [days, setDays] = useState(String(waitingPeriods.max));
   const error = daysError(days, waitingPeriods);
+  const texts = { title: `Delete ${nameOfSubject(secret)}?`, submit: 'Delete secret' };
+  const regions = metadata?.ReplicationStatus?.map(({ Region }) => Region) ?? [];
+  if (regions.length > 0) {
+    const removal = secretCall('RemoveRegionsFromReplication', { SecretId: arn, RemoveReplicaRegions: regions });
+    return (
+      <ActionDialog {...texts} calls={[removal]} blocked="Remove its replicas first." onClose={onClose}>
+        <Alert type="warning" header="A secret with replicas cannot be deleted">
+          First remove those in {regions.join(', ')}. The command below deletes them at once.
+        </Alert>
+      </ActionDialog>
+    );
+  }
   return (
     <ActionDialog
-      title={`Delete ${metadata?.Name ?? 'this secret'}?`}
-      submit="Delete secret"
-      done="The secret is scheduled for deletion."
+      {...texts}
+      done={`The secret ${nameOfSubject(secret)} is scheduled for deletion.`}
       calls={error ? [] : [secretCall('DeleteSecret', { SecretId: arn, RecoveryWindowInDays: Number(days) })]}
       blocked={error}
       onClose={onClose}
@@ -114,9 +148,9 @@ export function DeleteDialog({ secret: { arn, metadata }, onClose }: SecretDialo
 export function RestoreDialog({ secret, onClose }: SecretDialogProps) {
   return (
     <ActionDialog
-      title="Restore this secret?"
+      title={`Restore ${nameOfSubject(secret)}?`}
       submit="Restore secret"
-      done="The secret is restored."
+      done={`The secret ${nameOfSubject(secret)} is restored.`}
       calls={[secretCall('RestoreSecret', { SecretId: secret.arn })]}
       onClose={onClose}
     >
@@ -125,21 +159,26 @@ export function RestoreDialog({ secret, onClose }: SecretDialogProps) {
   );
 }
 
+function settingsOf({ Description = '', KmsKeyId = defaultKey }: Partial<SecretMetadata>) {
+  return { 'the description': Description, 'the key': KmsKeyId };
+}
+
 export function EditDialog({ metadata, onClose }: { metadata: SecretMetadata; onClose: () => void }) {
-  const { ARN, Description = '', KmsKeyId = defaultKey } = metadata;
+  const { client } = useSession();
+  const { ARN, Name, Description = '', KmsKeyId = defaultKey } = metadata;
   const [description, setDescription] = useState(Description);
   const [key, setKey] = useState(KmsKeyId === defaultKey ? undefined : KmsKeyId);
   const chosen = key?.trim() ?? defaultKey;
-  const changes = {
-    ...(description !== Description && { Description: description }),
-    ...(chosen !== KmsKeyId && { KmsKeyId: chosen }),
-  };
-  const unchanged = Object.keys(changes).length === 0 ? 'Nothing has changed.' : undefined;
+  const overwrite = useOverwrite(settingsOf(metadata), async () => settingsOf(await describeSecret(client, ARN)));
+  const edited = overwrite.edited(settingsOf({ Description: description, KmsKeyId: chosen }));
+  const changes = { Description: edited['the description'], KmsKeyId: edited['the key'] };
+  const unchanged = Object.keys(edited).length === 0 ? 'Nothing has changed.' : undefined;
   return (
     <ActionDialog
-      title="Edit description and key"
+      {...overwrite.sets(edited)}
+      title={`Edit description and key of ${Name}`}
       submit="Save"
-      done="The secret is saved."
+      done={`The secret ${Name} is saved.`}
       calls={[secretCall('UpdateSecret', { SecretId: ARN, ...changes })]}
       blocked={descriptionError(description, maxDescriptionLength) ?? keyError(key) ?? unchanged}
       onClose={onClose}

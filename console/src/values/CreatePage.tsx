@@ -3,26 +3,25 @@ import Button from '@cloudscape-design/components/button';
 import Container from '@cloudscape-design/components/container';
 import Form from '@cloudscape-design/components/form';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import type { ReactNode } from 'react';
+import { useState, type ReactNode } from 'react';
 import { hasCode, isDenied } from '../api/errors';
 import type { Call } from '../keys/api';
 import { Commands } from '../keys/Commands';
 import { useSession } from '../session/context';
 import { useMayOnNew } from '../session/useMay';
-import { navigate } from '../shell/router';
+import { navigate, useLeaveGuard } from '../shell/router';
 import { Empty } from '../ui/Empty';
-import { FailureAlert } from '../ui/ErrorAlert';
 import { Loading } from '../ui/Loaded';
 import { useNotify } from '../ui/notifications';
 import { Page, type Crumb } from '../ui/Page';
 import { Reveal } from '../ui/Reveal';
-import { useAction } from '../ui/useAction';
-import { send } from './api';
+import { useWrites, type Write } from '../ui/useWrites';
 
 interface Props {
   noun: string;
+  name: string;
   list: Crumb;
-  call: Call & Required<Pick<Call, 'service'>>;
+  call: Call & { service: 'secretsmanager' | 'ssm' };
   /** The page of what the call creates. */
   created: string;
   /** Says why the form cannot be submitted yet. */
@@ -32,38 +31,53 @@ interface Props {
   children: ReactNode;
 }
 
-/** PutParameter has no request token, so its retry after a lost response finds the name taken. */
-function Failure({ noun, error, existing }: { noun: string; error: Error; existing: string }) {
-  if (!hasCode(error, 'ResourceExistsException', 'ParameterAlreadyExists')) {
-    return <FailureAlert error={error} header={`Creating the ${noun} failed`} />;
-  }
+interface TakenProps {
+  noun: string;
+  error: Error;
+  existing: string;
+  /** Is set if an earlier attempt with other input got no answer. */
+  maybeOwn: boolean;
+}
+
+function Taken({ noun, error, existing, maybeOwn }: TakenProps) {
   return (
     <Reveal cause={error}>
       <div role="alert">
-        <Alert type="error" header="The name is taken" action={<Button href={existing}>Open the {noun}</Button>}>
-          Choose another name, or store a new value in the existing {noun}.
+        <Alert
+          type={maybeOwn ? 'warning' : 'error'}
+          header={maybeOwn ? `It is not known whether your ${noun} was created` : 'The name is taken'}
+          action={<Button href={existing}>Open the {noun}</Button>}
+        >
+          {maybeOwn
+            ? `A ${noun} has this name now. An attempt that got no answer may have created it.`
+            : `Choose another name, or store a new value in the existing ${noun}.`}
         </Alert>
       </div>
     </Reveal>
   );
 }
 
-function CreateForm({ noun, list, call, created, blocked, checkName, children }: Props) {
+function CreateForm({ noun, name, list, call, created, blocked, checkName, children }: Props) {
   const { client } = useSession();
   const notify = useNotify();
-  const action = useAction(async () => {
+  const [edited, setEdited] = useState(false);
+  useLeaveGuard(edited);
+  const create = async (write: Write, isShown: () => boolean) => {
+    const { service, operation, input } = call;
     try {
-      await send(client, call);
+      await write(operation, (invocationId) => client.json(service, operation, input, { invocationId }));
     } catch (error) {
-      if (isDenied(error) && !(await checkName())) return;
+      if (isDenied(error) && isShown() && !(await checkName())) return;
       throw error;
     }
-    notify('success', `The ${noun} is created.`);
-    navigate(created, { replace: true });
-  });
+    notify('success', <span className="wrap">{`The ${noun} ${name} is created.`}</span>);
+    if (isShown()) navigate(created, { replace: true });
+  };
+  const action = useWrites(create, { title: `Create ${name}`, refused: `Creating the ${noun} failed` });
+  const taken = hasCode(action.error, 'ResourceExistsException', 'ParameterAlreadyExists') && action.error;
   const actions = (
     <SpaceBetween direction="horizontal" size="xs">
-      <Button variant="link" href={list.href}>
+      <Button variant="link" disabled={action.writing} onClick={() => navigate(list.href)}>
         Cancel
       </Button>
       <Button
@@ -81,9 +95,15 @@ function CreateForm({ noun, list, call, created, blocked, checkName, children }:
     <Form actions={actions}>
       <SpaceBetween size="l">
         <Container key="fields" footer={<Commands calls={[call]} />}>
-          <SpaceBetween size="l">{children}</SpaceBetween>
+          <div onInput={() => setEdited(true)}>
+            <SpaceBetween size="l">{children}</SpaceBetween>
+          </div>
         </Container>
-        {action.error && <Failure key="error" noun={noun} error={action.error} existing={created} />}
+        {taken ? (
+          <Taken key="taken" noun={noun} error={taken} existing={created} maybeOwn={action.changed} />
+        ) : (
+          action.failure
+        )}
       </SpaceBetween>
     </Form>
   );

@@ -55,7 +55,12 @@ export interface Difference {
 export function compareValues(before: string, after: string): Difference[] {
   const [a, b] = [before, after]
     .map(parseFields)
-    .map((fields) => fields && new Map(fields.map((field) => [field.name, encoded(field)])));
+    .map((fields) => fields && new Map(fields.map((field) => [field.name, field])));
   if (!a || !b) return [{ name: 'The whole value', before, after }];
-  return [...new Set([...a.keys(), ...b.keys()])].map((name) => ({ name, before: a.get(name), after: b.get(name) }));
+  return [...new Set([...a.keys(), ...b.keys()])].map((name) => {
+    const [old, now] = [a.get(name), b.get(name)];
+    // Only JSON shows how the string "1" differs from the number.
+    if (old && now && old.json !== now.json) return { name, before: encoded(old), after: encoded(now) };
+    return { name, before: old?.value, after: now?.value };
+  });
 }

@@ -10,6 +10,10 @@ export interface Subject<Metadata> {
   offers: (action: string) => boolean;
 }
 
+export function nameOfSubject({ arn, metadata }: Subject<{ Name: string }>): string {
+  return metadata?.Name ?? arn.replace(/^.*?:(secret:|parameter)/, '');
+}
+
 interface Source<Metadata> {
   /** Names the resource if it cannot be described. */
   arn: string;

@@ -3,9 +3,10 @@ import Box from '@cloudscape-design/components/box';
 import Button from '@cloudscape-design/components/button';
 import Checkbox from '@cloudscape-design/components/checkbox';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import { useRef, useState } from 'react';
+import { useState } from 'react';
 import type { Call } from '../keys/api';
 import { useSession } from '../session/context';
+import { useLeaveGuard } from '../shell/router';
 import { FailureAlert } from '../ui/ErrorAlert';
 import { useAction } from '../ui/useAction';
 import { valueError } from './fields';
@@ -17,16 +18,17 @@ interface Options {
   maxBytes: number;
   /** The version that was current when the dialog opened, if that is known. */
   opened?: string;
-  /** Returns the current version without reading a value. It is absent if the user may not. */
-  currentVersion?: () => Promise<string>;
+  /** Returns the current version without reading a value, and whether this dialog has stored it. It is absent if the user may not. */
+  currentVersion?: () => Promise<{ version: string; own: boolean }>;
   /** Reads the value to start from. It is absent if the user may not. */
   read?: Call;
   /** Is set if `read` returns this earlier version. */
   earlier?: string;
 }
 
-export const overtaken =
-  'Your value is stored, but somebody else stored one at the same moment. Compare the latest versions.';
+export function overtaken(name: string): string {
+  return `Your value of ${name} is stored, but somebody else stored one at the same moment. Compare the latest versions.`;
+}
 
 /** Holds a new value, and notices if somebody else stores one meanwhile. Neither service has a conditional write. */
 export function useDraftValue({ maxBytes, opened, currentVersion, read, earlier }: Options) {
@@ -35,30 +37,29 @@ export function useDraftValue({ maxBytes, opened, currentVersion, read, earlier 
   const [base, setBase] = useState(opened);
   const [loads, setLoads] = useState(0);
   const [conflict, setConflict] = useState<{ version: string; accepted: boolean }>();
-  const attempted = useRef(false);
   const [carriageReturns, setCarriageReturns] = useState(false);
   const load = useAction(async (call: Call) => {
-    const { text, version, binary } = await readValue(client, call);
+    // In this order, a value that is stored between the two calls counts as somebody else's change.
+    const current = earlier ? undefined : await currentVersion?.();
+    const { text, binary } = await readValue(client, call);
     if (binary) throw new Error('It is binary, and cannot be edited here.');
     setValue(text);
-    setCarriageReturns(/\r|\\r/.test(text));
+    setCarriageReturns(
+      [text, ...(parseFields(text) ?? []).map((field) => field.value)].some((each) => each.includes('\r')),
+    );
     setLoads(loads + 1);
-    if (earlier) return;
-    setBase(version);
+    if (!current) return;
+    setBase(current.version);
     setConflict(undefined);
   });
+  useLeaveGuard(value !== '');
   const replaced = conflict?.accepted ? conflict.version : base;
 
-  /** Fails if the current version is neither the expected one nor `own`, which an earlier attempt has stored. */
-  async function check(own?: string): Promise<void> {
-    if (replaced === undefined) return;
-    const version = currentVersion ? await currentVersion() : read && (await readValue(client, read)).version;
-    if (version === undefined || version === replaced || version === own) {
-      attempted.current = true;
-      return;
-    }
-    setConflict({ version, accepted: false });
-    if (attempted.current) throw new Error('The value has changed meanwhile. That may have been your earlier attempt.');
+  /** Fails if the current version is neither the expected one nor that of an earlier attempt. */
+  async function check(): Promise<void> {
+    const current = await currentVersion?.();
+    if (!current || current.own || current.version === replaced) return;
+    setConflict({ version: current.version, accepted: false });
     throw new Error('Somebody else has changed the value meanwhile. Nothing was stored.');
   }
 
@@ -83,8 +84,7 @@ export function useDraftValue({ maxBytes, opened, currentVersion, read, earlier 
             {value
               ? 'This replaces what you have entered.'
               : !earlier && 'Do this to change single fields and keep the others.'}{' '}
-            It is recorded as a read by you
-            {currentVersion ? '.' : ', and so is the check for other changes when you store it.'}
+            It is recorded as a read by you.
           </Box>
         </div>
       )}

@@ -35,7 +35,7 @@ export async function editSecret({ page, cluster, balancer }: Shop, user: User):
   expect(await stored()).toBe('theirs');
   await dialog.getByLabel('Replace their value with mine').check();
   await submit(page, 'Store value');
-  await expect(page.getByText('The new value is stored.').first()).toBeVisible();
+  await expect(page.getByText('The new value of shop/db is stored.').first()).toBeVisible();
   expect(await stored()).toBe('{"user":"shop","password":"swordfish","id":12345678901234567890,"PORT":"5432"}');
 
   await openTab(page, 'Versions');
