@@ -1,6 +1,17 @@
 import type { Page } from '@playwright/test';
 import { expect, policy, review, signIn, test, type Account, type User } from './harness';
-import { allow, allowAccount, button, createKey, createRole, enterPolicy, rows, storedPolicy, submit } from './keys';
+import {
+  allow,
+  allowAccount,
+  button,
+  createKey,
+  createRole,
+  enterPolicy,
+  rows,
+  shownCommand,
+  storedPolicy,
+  submit,
+} from './keys';
 import { alertWith, hold, loseResponse } from './policy-faults';
 import { openTab } from './values';
 
@@ -31,10 +42,12 @@ test('a new Deny without effect needs an override, and a stored one does not', a
   await reviewPolicy(page, root, typo);
   await override(page).check();
   await button(page, 'Review changes').click();
+  expect(await shownCommand(page, 'kmsd command')).toContain(' --allow-no-effect ');
   await button(page, 'Save policy').click();
 
   await page.getByRole('link', { name: 'Edit policy' }).click();
   await reviewPolicy(page, root, typo, deny('Urgent', 'kms:Decrypt'));
+  expect(await shownCommand(page, 'kmsd command')).not.toContain('--allow-no-effect');
   await button(page, 'Save policy').click();
   await expect(rows(page, 'Statements')).toHaveCount(3);
   expect(await sids(admin, KeyId)).toEqual([root.Sid, 'Typo', 'Urgent']);

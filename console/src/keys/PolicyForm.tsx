@@ -32,6 +32,7 @@ function putPolicy(KeyId: string, text: string): Call {
 }
 
 function Review({ metadata, draft, checked }: { metadata: KeyMetadata; draft: Draft; checked: CheckedPolicy }) {
+  const kmsdFlags = { 'allow-no-effect': checked.problems.some(({ code }) => code === 'IneffectiveDeny') || undefined };
   return (
     <SpaceBetween size="l">
       <AccessChanges access={checked.access} />
@@ -43,7 +44,7 @@ function Review({ metadata, draft, checked }: { metadata: KeyMetadata; draft: Dr
       <ReplayPanel keyArn={metadata.Arn} policy={withinSizeLimit(draft.text)} />
       <Container
         header={<Header>What changes?</Header>}
-        footer={<Commands calls={[putPolicy(metadata.KeyId, draft.text)]} />}
+        footer={<Commands calls={[{ ...putPolicy(metadata.KeyId, draft.text), kmsdFlags }]} />}
       >
         <PolicyDiff before={draft.base} after={draft.text} label="Your changes" />
       </Container>

@@ -58,6 +58,8 @@ export interface Call {
   input: object;
   /** The member of the input that must not be shown. The command reads it from a file. */
   confidential?: string;
+  /** Flags that the kmsd command needs, and that have no member in the API. */
+  kmsdFlags?: object;
 }
 
 /** Reads all pages of a list operation, whose items are in the given member of its output. */

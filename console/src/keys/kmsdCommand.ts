@@ -62,12 +62,12 @@ const translations: Record<string, Translation | undefined> = {
 };
 
 /** Returns the kmsd command that does the same as a call, if there is one. */
-export function kmsdCommand({ operation, input }: Call, region: string): string | undefined {
+export function kmsdCommand({ operation, input, kmsdFlags }: Call, region: string): string | undefined {
   const [members = '', translate] = translations[operation] ?? [];
   const known = [...members.split(' '), 'ClientRequestToken'];
   if (Object.entries(input).some(([name, value]) => value !== undefined && !known.includes(name))) return undefined;
   const [words, given, flags] = translate?.(input as Input) ?? [];
   if (!words) return undefined;
   const args = [given].flat().filter((argument) => argument !== undefined);
-  return kmsdCli([...words.split(' '), ...args], { ...flags, region });
+  return kmsdCli([...words.split(' '), ...args], { ...flags, ...kmsdFlags, region });
 }
