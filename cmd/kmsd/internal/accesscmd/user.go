@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/kms"
 )
 
@@ -86,7 +85,6 @@ func (a *identity) give(ctx context.Context, arns []string) (err error) {
 	for _, arn := range arns {
 		if isGroup(arn) {
 			err = a.callWithName(ctx, "iam:AddUserToGroup", input{"GroupName": path.Base(arn)}, nil)
-			err = explainTeamLimit(err)
 		} else {
 			err = a.callWithName(ctx, "iam:AttachUserPolicy", input{"PolicyArn": arn}, nil)
 		}
@@ -95,13 +93,6 @@ func (a *identity) give(ctx context.Context, arns []string) (err error) {
 		}
 	}
 	return nil
-}
-
-func explainTeamLimit(err error) error {
-	if kmsclient.Code(err) != kms.CodeEntityLimitExceeded {
-		return err
-	}
-	return fmt.Errorf("%w\nA user can be in at most %d teams: add --remove-team, or create a team with the rights of several", err, maxTeams)
 }
 
 // takeAway removes some of a user's additions.

@@ -35,7 +35,7 @@ func (c *userCreate) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	if err := checkTeamCount(wanted); err != nil {
+	if err := checkTeamCount(wanted, "name fewer"); err != nil {
 		return err
 	}
 	s.warnOfAdministrator(ctx, c.Name, wanted)
@@ -59,7 +59,7 @@ func (c *userCreate) Run(ctx context.Context, std *cli.Streams) error {
 const maxTeams = 10
 
 // checkTeamCount refuses rights among which IAM would later refuse a team.
-func checkTeamCount(wanted []string) error {
+func checkTeamCount(wanted []string, advice string) error {
 	count := 0
 	for _, arn := range wanted {
 		if isGroup(arn) {
@@ -67,7 +67,7 @@ func checkTeamCount(wanted []string) error {
 		}
 	}
 	if count > maxTeams {
-		err := fmt.Errorf("a user can be in at most %d teams, not %d: name fewer, or create a team with the rights of several", maxTeams, count)
+		err := fmt.Errorf("a user can be in at most %d teams, not %d: %s, or create a team with the rights of several", maxTeams, count, advice)
 		return &cli.ExitError{Code: cli.ExitRefused, Err: err}
 	}
 	return nil

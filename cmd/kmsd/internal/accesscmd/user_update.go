@@ -51,7 +51,7 @@ func (c *userUpdate) Run(ctx context.Context, std *cli.Streams) error {
 	case c.RemoveAdmin && a.Arn == a.session.callerARN:
 		return cli.Usagef("you cannot remove your own --admin: ask another administrator")
 	}
-	if err := checkTeamCount(next); err != nil {
+	if err := checkTeamCount(next, "add --remove-team"); err != nil {
 		return err
 	}
 	for _, arn := range without(removed, held) {
