@@ -14,6 +14,10 @@ test('the forms show the commands for what they cannot create', async ({ page, a
   const run = async (purpose: string, values?: Record<string, string>) =>
     runInShell(cluster, admin, await filledIn(page, purpose, values));
   const name = page.getByLabel('Name', { exact: true });
+  const leaveFor = async (route: string) => {
+    await visit(page, route);
+    await page.getByRole('button', { name: 'Leave', exact: true }).click();
+  };
   await signIn(page, admin, '/teams/-/create');
   await expect(shown(page, 'own a prefix')).toContainText('kmsd team create NAME --own PREFIX/');
   await name.fill('pay');
@@ -21,7 +25,7 @@ test('the forms show the commands for what they cannot create', async ({ page, a
   await run('own a prefix', { PREFIX: 'prod/pay' });
   expect(await cluster.kmsd(admin, 'team', 'show', 'pay')).toContain('prod/pay/');
 
-  await visit(page, '/users/-/create');
+  await leaveFor('/users/-/create');
   await expect(shown(page, 'invite')).toContainText('kmsd user create NAME --team TEAM --invite');
   await name.fill('a $b');
   await expect(shown(page, 'invite')).toContainText("kmsd user create 'a $b' --team");
@@ -29,14 +33,14 @@ test('the forms show the commands for what they cannot create', async ({ page, a
   await review(page, 'person-form');
   expect(await run('invite', { TEAM: 'pay' })).toMatch(/^kmsd-invite-/);
 
-  await visit(page, '/applications/create');
+  await leaveFor('/applications/create');
   await expect(shown(page, 'team run it')).toBeVisible();
   await name.fill('checkout');
   await review(page, 'app-form');
   await run('team run it', { TEAM: 'pay' });
   await choose(page, /^It runs as/, 'A GitHub Actions job');
   await expect(shown(page, 'team run it')).toHaveCount(0); // A role has no team.
-  await visit(page, '/applications/users/checkout');
+  await leaveFor('/applications/users/checkout');
   await expect(page.getByRole('main')).toContainText('Run byteam pay');
 });
 
