@@ -82,6 +82,7 @@ func TestLoginServesANewShell(t *testing.T) {
 			want(cli.ExitUsage, "would call AWS KMS.*--profile kmsd.*--profile default", line)
 			laptop.env["AWS_ENDPOINT_URL_SSM"] = url
 			want(cli.ExitUsage, "would call AWS KMS.*AWS_ENDPOINT_URL_KMS", line)
+			want(cli.ExitOK, "", "encrypt --key a --profile kmsd")
 			delete(laptop.env, "AWS_ENDPOINT_URL_SSM")
 		}
 		want(cli.ExitFailed, "no Region", "encrypt --key a --profile default") // so it does not reach AWS

@@ -151,6 +151,7 @@ func (m *migration) examineDeleted(ctx context.Context, e *entry) error {
 	case affectsAll(err):
 		return err
 	case to != nil && !to.deleted:
+		e.advise("Delete the copies of what is deleted in the source, or restore it there", m.deleteCommand(e))
 		return errDeletedInSource
 	}
 	return nil

@@ -65,9 +65,12 @@ func (m *migration) goneOfKind(ctx context.Context, kind string, listed []*entry
 func (m *migration) goneEntry(kind, name string, found listedValue) *entry {
 	e := &entry{Kind: kind, Source: name, Target: found.Name, TargetARN: found.ARN}
 	e.fail(statusRefused, errGoneFromSource)
-	e.advise("Delete the copies of what is gone from the source. To keep one, remove its tag "+originKey+" instead",
-		safetext.NewCommand("kmsd "+kind+" delete", found.Name).Trusted(m.std.Target).String())
+	e.advise("Delete the copies of what is gone from the source. To keep one, remove its tag "+originKey+" instead", m.deleteCommand(e))
 	return e
+}
+
+func (m *migration) deleteCommand(e *entry) string {
+	return safetext.NewCommand("kmsd "+e.Kind+" delete", e.Target).Trusted(m.std.Target).String()
 }
 
 // listCopies lists the values that have the tag originKey.

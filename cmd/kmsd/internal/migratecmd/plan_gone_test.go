@@ -35,6 +35,9 @@ func TestUpdateNamesWhatIsGoneFromAWS(t *testing.T) {
 		r.call(targetRegion, "secretsmanager:UntagResource", obj{"SecretId": long, "TagKeys": []string{"kmsd:source"}})
 		r.call(targetRegion, "ssm:DeleteParameter", obj{"Name": "/shop/token"})
 		r.migrate(0, from+"--update shop/", "Plan: 1 unchanged")
+
+		r.call(source, "secretsmanager:DeleteSecret", obj{"SecretId": "shop/db"})
+		r.migrate(1, from+"--update shop/", "or restore it there.\n +kmsd secret delete shop/db\n")
 	})
 }
 

@@ -69,8 +69,8 @@ func doubtAboutAWS(client *kmsclient.Client) string {
 	case len(target.Endpoints) > 0:
 		return ""
 	case len(target.Services) > 0:
-		return ", because only other services have an endpoint: set AWS_ENDPOINT_URL_KMS to kmsd's URL, or for AWS to https://kms." +
-			cmp.Or(client.Region(), "REGION") + ".amazonaws.com"
+		return ", because only other services have an endpoint: pass --profile kmsd for your login, " +
+			"or set AWS_ENDPOINT_URL_KMS to kmsd's URL, or for AWS to https://kms." + cmp.Or(client.Region(), "REGION") + ".amazonaws.com"
 	case target.Login == kmsclient.LoginShadowed:
 		return " with your default profile: pass --profile kmsd for your login, or --profile default for AWS, or set AWS_PROFILE"
 	case target.Login == kmsclient.LoginUnused:
