@@ -79,7 +79,7 @@ test('the key list has pages', async ({ page, account }) => {
   await expectAliases(page, ...names.slice(0, 25));
   await button(page, 'Next page').click();
   await expectAliases(page, ...names.slice(25));
-  await expect(page).toHaveURL(/page=2$/);
+  await expect(page).toHaveURL(/#\/keys\?page=2&region=us-east-1$/);
 });
 
 test('the key list says what a user may not read', async ({ page, account }) => {
