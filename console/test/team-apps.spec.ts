@@ -180,7 +180,9 @@ test("a person's report names their addresses and their teams' applications", as
   await kmsd('app revoke checkout --yes');
   await kmsd('app rotate checkout');
   await page.reload();
-  await expect(page.getByRole('main')).toContainText(/no access key that they can have seen.*user report checkout/);
+  await expect(page.getByRole('main')).toContainText(
+    /no access key from the time of their access.*user report checkout/,
+  );
   await expect(page.getByRole('main')).not.toContainText('kmsd app revoke checkout');
 
   // A subject's teams are unknown.

@@ -55,6 +55,8 @@ type reportPosition struct {
 	// To is the latest second that remains in a part that searches the log. Pages counts that part's pages.
 	To    int64
 	Pages int
+	// MayReturn is set once the leftovers show that the person may have another way into the account.
+	MayReturn bool
 	// These name the last resource that was examined for dependents.
 	Kind          int
 	Region, After string
@@ -89,9 +91,6 @@ func (a api) departureReport(ctx context.Context, r *service.Request, in *admin.
 		return nil, errMarker
 	}
 	d.out.Addresses = []admin.AddressUsed{}
-	if in.Marker == nil {
-		d.out.Ended = d.accessEnded(ctx)
-	}
 	done, err := reportParts[d.at.Part](d, ctx)
 	if err != nil {
 		return nil, fmt.Errorf("%w: searching for events: %w", kms.ErrUnavailable, err)

@@ -3,10 +3,31 @@ package trailapi
 import (
 	"context"
 	"encoding/json"
+	"slices"
+	"strings"
 	"time"
 
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/trail"
 )
+
+// admittingOperations can leave someone a session, a root credential, or a way to get a session.
+var admittingOperations = strings.Fields(`AssumeRole GetWebIdentityToken ResetRootCredential CreateRole UpdateAssumeRolePolicy SetSignOn
+	UnblockSubject AddClientIDToOpenIDConnectProvider UpdateOpenIDConnectProviderThumbprint UpdateSAMLProvider`)
+
+// letsThemReturn reports whether a call may have left the person a way to get access keys after their own access has
+// ended. Somebody else's access key counts even if it is deleted by now, unless it is an application's.
+func (d *departure) letsThemReturn(c *call, remedy string) bool {
+	if remedy == "" && d.deletedKeyOwner(c) == "" {
+		return false
+	}
+	if !c.enablesAccessKey() {
+		return slices.Contains(admittingOperations, string(c.Name))
+	}
+	owner, exists := d.r.View.IdentityNamed(d.r.Principal.Account, fsm.KindUser, c.text("userName"))
+	return !exists || owner.Path != kms.AppPath
+}
 
 // accessEnded returns when the subject was blocked or the user was deleted. In doubt it returns the zero time, and the
 // person counts as knowing every access key of their teams' applications.

@@ -57,6 +57,7 @@ func (d *departure) leftovers(ctx context.Context) (done bool, err error) {
 			}
 			d.r.View.ForgetReads()
 		}
+		d.at.MayReturn = d.at.MayReturn || d.letsThemReturn(c, l.Remedy)
 		if l.Remedy == "" {
 			return
 		}
@@ -77,6 +78,11 @@ func (d *departure) leftovers(ctx context.Context) (done bool, err error) {
 	d.at.To = max(next, omittedUntil)
 	if d.at.To == 0 && d.who.User == nil && len(d.at.Names.Sessions) == 0 {
 		d.notChecked("The searched records show no sign-in by this subject. If there was one, check the spelling and the issuer.")
+	}
+	d.at.MayReturn = d.at.MayReturn || len(olderRoles) > 0 || slices.Contains(d.out.NotChecked, missedRecords) ||
+		slices.Contains(d.out.NotChecked, missedRegions)
+	if d.at.To == 0 && !d.at.MayReturn {
+		d.out.Ended = d.accessEnded(ctx)
 	}
 	return d.at.To == 0, err
 }

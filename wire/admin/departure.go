@@ -27,7 +27,8 @@ type GetDepartureReportRequest struct {
 // GetDepartureReportResponse is a page of the report. An item can appear on several pages, and a page may
 // be empty even if more follow.
 type GetDepartureReportResponse struct {
-	// Ended is when the user was deleted or the subject was blocked, if the caller can know. It is on the first page.
+	// Ended is when the user was deleted or the subject was blocked, if the caller can know. It is on the page that
+	// completes NotEnded, and absent if they may have kept another way into the account.
 	Ended time.Time `json:"ended,omitzero"`
 	// Values are the secrets and parameters that the person read or stored. See ValueRead.Merge.
 	Values []ValueRead `json:"values,omitempty"`

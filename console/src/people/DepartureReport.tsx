@@ -159,11 +159,12 @@ export function DepartureReport({ who, applications }: Props) {
   );
   const report = mergePages(pages);
   const used = mergeAddresses(pages);
+  const ended = accessEnded(pages, who);
   const complete = !loading && !error;
   const changed = report.values.filter(({ state }) => state === 'changed');
   return (
     <SpaceBetween size="l">
-      {(pages.length > 0 || !loading) && applications(accessEnded(pages, who))}
+      {(ended !== undefined || !loading) && applications(ended)}
       {error && (
         <ErrorAlert error={error} header="The report is incomplete" onRetry={reload}>
           <div>

@@ -71,7 +71,7 @@ export function KnownKeys({ wanted, ended }: { wanted: (runner: Runner) => boole
         </Alert>
       )}
       {revoked.length > 0 && (
-        <Alert header="These applications have no access key that they can have seen">
+        <Alert header="These applications have no access key from the time of their access">
           <AppLines apps={revoked} />
           Check what any earlier key has set up:
           <Code text={revoked.map(({ name }) => kmsdCli(['user', 'report', name])).join('\n')} label="Reports" />

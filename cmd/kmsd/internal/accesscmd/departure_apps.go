@@ -103,7 +103,7 @@ func (s *session) noteKnownKeys(known ...teamApp) {
 	}
 }
 
-const revokedTitle = "These applications have no access key that they can have seen. Check what any earlier key has set up:"
+const revokedTitle = "These applications have no access key from the time of their access. Check what any earlier key has set up:"
 
 // splitRevoked separates the applications that have no access key to revoke, and returns a row with the command that
 // reports on each: role sessions and grants outlive a deleted key.

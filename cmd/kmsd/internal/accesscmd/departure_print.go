@@ -59,6 +59,8 @@ func (d *departure) printLeftovers(ctx context.Context) error {
 	for _, l := range d.NotEnded {
 		if key := policyKey(l); names[key] != key {
 			l.What = strings.Replace(strings.TrimPrefix(l.What, "default, "), key, names[key], 1)
+		} else if l.Alias != "" && d.session.std.OnTerminal() {
+			l.What += " (" + l.Alias + ")"
 		}
 		owner, _, _ := strings.Cut(l.What, ", ")
 		isOwner := func(app teamApp) bool { return app.Name == owner && !app.Revoked }

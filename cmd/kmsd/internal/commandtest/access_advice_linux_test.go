@@ -61,6 +61,16 @@ func TestReportsNameTheirResourcesOnATerminal(t *testing.T) {
 	})
 }
 
+func TestLeaversReportNamesAKeyThatOnlyTheyManage(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(_ *testing.T, s *appSite) {
+		s.as(s.kmsd(0, "user create bob --admin"), func() { s.all(0, "key disable shop --yes", "key enable shop") })
+		only := `{"Statement":{"Effect":"Allow","Action":"kms:*","Resource":"*","Principal":{"AWS":"arn:aws:iam::` + s.account + `:user/kmsd-user/bob"}}}`
+		s.do("kms:PutKeyPolicy", appInput{"KeyId": s.key, "Policy": only, "BypassPolicyLockoutSafetyCheck": true}, nil)
+		s.onTerminal("user report bob", `(?s)EnableKey\s.*\(alias/shop\)\n.*Nobody else can change.*\n  key shop\n`)
+	})
+}
+
 func TestLeaversReportLeadsWithWorkingKeys(t *testing.T) {
 	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {

@@ -292,6 +292,29 @@ func TestReportDoesNotAskForARevocationThatWasDone(t *testing.T) {
 	})
 }
 
+func TestReportKeepsAskingIfTheLeaverKnowsAnotherCredential(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(_ *testing.T, s *appSite) {
+		s.all(0, "team create shop --no-rights", "app create job --no-rights --team shop")
+		reports := map[string]string{}
+		for name, line := range map[string]string{"ada": "app rotate job", "bob": "user create bob2 --team shop"} {
+			s.as(s.kmsd(0, "user create "+name+" --admin"), func() { s.kmsd(0, line) })
+			var user struct {
+				ID string `xml:"User>UserId"`
+			}
+			s.do("iam:GetUser", appInput{"UserName": name}, &user)
+			reports[name] = "user report " + user.ID
+			s.kmsd(0, "user delete "+name+" --yes")
+		}
+		const revoke = "kmsd app revoke job"
+		s.all(0, "app revoke job --yes", "app rotate job")
+		s.wantAbsent(s.kmsd(0, reports["ada"]), revoke)
+		s.kmsd(0, reports["bob"], revoke)
+		s.kmsd(0, "user delete bob2 --yes") // bob may have used it until now
+		s.kmsd(0, reports["bob"], revoke)
+	})
+}
+
 func TestAnApplicationIsTakenBackDespiteItsLock(t *testing.T) {
 	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
