@@ -5,6 +5,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/text/policytext"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/iam"
@@ -151,7 +152,7 @@ func getAccountSummary(_ context.Context, r *service.Request, _ *wire.GetAccount
 		"Providers":              len(r.View.OpenIDProviders(account)) + len(r.View.SAMLProviders(account)),
 		"AccessKeysPerUserQuota": 2, "GroupsPerUserQuota": 10, "VersionsPerPolicyQuota": 5,
 		"AttachedPoliciesPerUserQuota": 10, "AttachedPoliciesPerGroupQuota": 10, "AttachedPoliciesPerRoleQuota": 10,
-		"AssumeRolePolicySizeQuota": maxTrustPolicy, "PolicySizeQuota": maxManagedPolicy,
+		"AssumeRolePolicySizeQuota": policytext.MaxTrustSize, "PolicySizeQuota": maxManagedPolicy,
 		"UserPolicySizeQuota": inlineSizes[fsm.KindUser], "GroupPolicySizeQuota": inlineSizes[fsm.KindGroup], "RolePolicySizeQuota": inlineSizes[fsm.KindRole],
 		"AccountMFAEnabled": 0, "MFADevices": 0, "MFADevicesInUse": 0, "ServerCertificates": 0,
 		"AccountPasswordPresent": 0, "AccountSigningCertificatesPresent": 0,

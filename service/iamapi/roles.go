@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"unicode"
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
+	"github.com/kmsd/kmsd/internal/text/policytext"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/iam"
@@ -150,10 +150,6 @@ func createRoleParams(in *wire.CreateRoleRequest, p *audit.Params) {
 // defaultMaxSession is a new role's longest session, in seconds (AWS IAM: CreateRole).
 const defaultMaxSession = 3600
 
-// maxTrustPolicy is how long a trust policy may be, in characters without white space
-// (AWS IAM: "IAM and AWS STS quotas").
-const maxTrustPolicy = 2048
-
 // trust checks a trust policy and returns it as it is stored. Errors:
 // MalformedPolicyDocument, LimitExceeded.
 func trust(r *service.Request, document string) (string, error) {
@@ -164,13 +160,7 @@ func trust(r *service.Request, document string) (string, error) {
 	if p.HasEmptyPrincipal() {
 		return "", &kms.Error{Code: kms.CodeMalformedPolicy, Message: "Missing required field Principal cannot be empty!"}
 	}
-	size := 0
-	for _, c := range document {
-		if !unicode.IsSpace(c) {
-			size++
-		}
-	}
-	if size > maxTrustPolicy {
+	if policytext.Size(document) > policytext.MaxTrustSize {
 		return "", &kms.Error{Code: kms.CodeEntityLimitExceeded, Message: "Cannot exceed quota for ACLSizePerRole: 2048"}
 	}
 	for _, principal := range p.Principals() {

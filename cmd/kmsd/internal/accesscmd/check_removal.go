@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -28,14 +27,24 @@ func (c *checker) checkRemovedKeys(ctx context.Context, kept rights) {
 		if slices.ContainsFunc(findings, func(f admin.ShareFinding) bool { return !f.Note && f.Kind != "unchecked" }) {
 			c.session.stillUsableKeys = append(c.session.stillUsableKeys, key)
 		}
-		unshare := safetext.NewCommand("kmsd key unshare", key).Flag("--"+who.Kind, who.Name)
 		for _, f := range findings[:min(len(findings), maxWarnings)] {
-			if !f.Note {
-				c.warn("%s See: %s", f.Text, unshare)
+			switch {
+			case f.Note:
+			case strings.HasPrefix(f.Remedy, "kmsd "):
+				c.warn("%s To end that: %s", f.Text, f.Remedy)
+			default:
+				c.warn("%s %s", f.Text, f.Remedy)
 			}
 		}
 		if err != nil && kmsclient.Code(err) != kms.CodeNotFound { // a deleted key gives no access
 			c.warn("could not check whether access to %s remains (%s). Its administrator can, with kmsd key unshare", key, firstLine(err))
 		}
+	}
+}
+
+// noteUnchecked says in a dry run that remaining access is not known before the removal.
+func (f *RemovalFlags) noteUnchecked(s *session) {
+	if len(f.RemoveKey) > 0 {
+		s.note("A dry run does not check whether access to a removed key remains by other means. If it does, the command exits with 1.")
 	}
 }

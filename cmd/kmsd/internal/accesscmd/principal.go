@@ -56,6 +56,8 @@ type identity struct {
 	deleted bool
 	// lockRefused is set if the command continues without the lock, so that other commands may be changing the identity.
 	lockRefused bool
+	// acceptsAnyBranch is set by --any-branch, which makes the warning of that needless.
+	acceptsAnyBranch bool
 	// deletedKeys has the access keys that endAllKeys has deleted.
 	deletedKeys []string
 	// lostRights has the additions that deleteUser has taken away.

@@ -54,7 +54,8 @@ func (a *identity) show(ctx context.Context, asJSON bool) error {
 	if a.kind == role && d.Trust == nil {
 		c.warn("the trust policy is not shown, because it was edited by other means")
 	}
-	d.Warnings = slices.Concat(c.warnings, a.session.checkBranch(d.Trust))
+	c.checkBranch(d.Trust)
+	d.Warnings = c.warnings
 	d.heldShares = <-search
 	if asJSON {
 		return a.session.std.JSON(d)

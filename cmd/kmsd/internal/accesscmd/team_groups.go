@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/apis/teamclaims"
+	"github.com/kmsd/kmsd/internal/text/policytext"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -179,17 +179,13 @@ func (f *GroupFlags) prepareIssuer(ctx context.Context, s *session) error {
 	return flags.prepareProvider(ctx, s, &trust{Issuer: f.Issuer, Audience: f.Audience})
 }
 
-// maxTrustPolicy is IAM's limit on the characters of a trust policy, without white space.
-const maxTrustPolicy = 2048
-
 // checkSignOn fails in a dry run where registering the provider or storing the trust policy would. next may be nil.
 func (f *GroupFlags) checkSignOn(ctx context.Context, s *session, next *signOn) error {
 	if next == nil {
 		return nil
 	}
-	text := strings.Join(strings.Fields(next.policy(s.account).String()), "")
-	if size := utf8.RuneCountInString(text); size > maxTrustPolicy {
-		err := fmt.Errorf("the trust policy would have %d characters, and IAM allows %d\n%s", size, maxTrustPolicy, trustSizeAdvice)
+	if size := policytext.Size(next.policy(s.account).String()); size > policytext.MaxTrustSize {
+		err := fmt.Errorf("the trust policy would have %d characters, and IAM allows %d\n%s", size, policytext.MaxTrustSize, trustSizeAdvice)
 		return &cli.ExitError{Code: cli.ExitRefused, Err: err}
 	}
 	if f.Issuer == "" {

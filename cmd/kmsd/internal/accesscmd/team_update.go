@@ -116,6 +116,7 @@ func (c *teamUpdate) update(ctx context.Context, a *identity, owned *prefixChang
 	if c.DryRun {
 		c.reportGains(ctx, a.session, true)
 		c.reportLosses(ctx, a.session, *owned)
+		c.noteUnchecked(a.session)
 		return cmp.Or(a.session.printPlan(ctx, plan), c.checkSignOn(ctx, a.session, plan.signOn))
 	}
 	if err := a.requireClaimsFirst(ctx, plan.signOn); err != nil {

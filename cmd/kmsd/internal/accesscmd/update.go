@@ -16,7 +16,7 @@ type updateCmd struct {
 	NoRightsFlag
 	RemovalFlags
 	TrustFlags
-	RemoveBranch      bool   `help:"Stop requiring a branch of the role's jobs."`
+	RemoveBranch      bool   `help:"Stop requiring a branch, when the role gets a subject without one. For an environment, use --any-branch."`
 	RemoveEnvironment bool   `help:"Stop requiring an environment, and with it the environment's protection rules. It needs the role's new subject, such as --github with --branch."`
 	Team              string `xor:"team" placeholder:"NAME" help:"Hand the application to a team, or move it to another. The members can then rotate and revoke its access keys, and so gain its rights."`
 	RemoveTeam        string `xor:"team" placeholder:"NAME" help:"Take the application back from its team. Its access keys keep working."`
@@ -50,6 +50,7 @@ func (c *updateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if c.DryRun {
 		return c.update(ctx, a)
 	}
+	a.acceptsAnyBranch = c.AnyBranch
 	return a.updateAndShow(ctx, func(ctx context.Context) error { return c.update(ctx, a) }, func() error { return a.show(ctx, c.JSON) })
 }
 
@@ -97,6 +98,7 @@ func (c *updateCmd) update(ctx context.Context, a *identity) error {
 		return cli.Usagef("no rights would remain: pass --no-rights, or use %s", safetext.NewCommand("kmsd app delete", c.Name))
 	}
 	if c.DryRun {
+		c.noteUnchecked(a.session)
 		return cmp.Or(a.session.printPolicies(r, t, c.JSON), c.checkProvider(ctx, a.session, t))
 	}
 	if t != nil {
@@ -135,9 +137,6 @@ func (c *updateCmd) newTrust(a *identity) (*trust, error) {
 // changeTrust applies the flags to the tokens that a role admits. A new subject does not inherit the old branch, which
 // may be stale without the lock.
 func (c *updateCmd) changeTrust(old trust) (*trust, error) {
-	if c.RemoveBranch {
-		old.Ref = ""
-	}
 	t, err := c.trust(old)
 	if err != nil {
 		return nil, err
@@ -152,7 +151,7 @@ func (c *updateCmd) changeTrust(old trust) (*trust, error) {
 func (c *updateCmd) checkDropped(old, next trust) error {
 	switch {
 	case c.RemoveBranch && next.branch() != "":
-		return cli.Usagef("the role would still require %s: --remove-branch needs an environment, and no --branch", next.branch())
+		return cli.Usagef("the role would still require %s: --remove-branch needs a subject without a branch. To admit every branch of an environment, pass --any-branch", next.branch())
 	case c.RemoveEnvironment && next.environment() != "":
 		return cli.Usagef("the role would still require the environment %s: --remove-environment needs --github with --branch, and no --environment",
 			next.environment())

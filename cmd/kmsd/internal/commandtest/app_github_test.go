@@ -63,7 +63,9 @@ func TestAppEnvironmentAdmitsOnlyItsBranch(t *testing.T) {
 				s.asJob(made, issuer, productionSubject, ref, isRefused)
 			}
 			s.asJob(made, issuer, "repo:o/r:ref:refs/heads/main", "refs/heads/main", isRefused)
-			s.app(0, "update "+name+" --remove-branch", everyBranch)
+			s.app(2, "update "+name+" --remove-branch", "pass --any-branch")
+			s.asJob(made, issuer, productionSubject, "refs/pull/1/merge", isRefused)
+			s.wantAbsent(s.app(0, "update "+name+" --any-branch", "from any branch"), everyBranch)
 			s.asJob(made, issuer, productionSubject, "refs/pull/1/merge", reads)
 		}
 	})
@@ -110,7 +112,7 @@ func TestAppUpdateKeepsTheBranch(t *testing.T) {
 		refusesToDrop()
 		s.asUserDenied(`["iam:UntagRole"]`, func() {
 			refusesToDrop()
-			s.app(1, "update ci --remove-branch", "Nothing was changed")
+			s.app(1, "update ci --any-branch", "Nothing was changed")
 		})
 		s.app(2, "update ci --remove-branch --branch main"+inProduction, "would still require")
 		s.app(0, "show ci --json", hasBranch)
@@ -118,7 +120,8 @@ func TestAppUpdateKeepsTheBranch(t *testing.T) {
 		s.wantAbsent(s.app(0, "update ci --github o/r --branch next --remove-environment", "\nBranch "), "refs/heads/main")
 		s.app(2, "update ci --remove-branch", "would still require")
 		s.app(2, "update ci --subject repo:o/r:pull_request", "branch refs/heads/next", "pass --remove-branch")
-		s.app(2, "update ci"+inProduction, "--any-branch")
+		s.app(0, "update ci --subject repo:o/r:pull_request --remove-branch --dry-run")
+		s.app(2, "update ci --remove-branch"+inProduction, "--any-branch")
 		s.app(0, "update ci --any-branch"+inProduction, "from any branch")
 	})
 }
@@ -132,7 +135,7 @@ func TestAppUpdateKeepsTheEnvironment(t *testing.T) {
 			s.asJob(made, gitHubIssuer, "repo:o/r:ref:refs/heads/release", "refs/heads/release", func() { admitted = s.run("whoami").code == 0 })
 			return admitted
 		}
-		for _, flags := range []string{"--branch release" + inProduction, "--branch release --github o/r --environment staging", "--remove-branch", "--key shop"} {
+		for _, flags := range []string{"--branch release" + inProduction, "--branch release --github o/r --environment staging", "--any-branch", "--key shop"} {
 			s.app(0, "update ci "+flags)
 		}
 		s.app(0, "update ci --subject "+productionSubject+":workflow:deploy")

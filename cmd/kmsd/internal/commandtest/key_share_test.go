@@ -63,6 +63,7 @@ func TestRemoveKeyFailsWhileAccessRemains(t *testing.T) {
 			credential     result
 		}{{"app update job", "--app job", job}, {"team update pay", "--team pay", bob}} {
 			s.all(0, "key share shop "+c.holder, c.update+" --remove-key shop --key shop", c.update+" --remove-secret a/ --read-secrets b/")
+			s.kmsd(0, c.update+" --remove-key shop --dry-run", "does not check whether access")
 			for range 2 {
 				s.kmsd(1, c.update+" --remove-key shop", "access to "+s.key+" remains", "kmsd key unshare "+s.key+" "+c.holder)
 			}
@@ -70,6 +71,9 @@ func TestRemoveKeyFailsWhileAccessRemains(t *testing.T) {
 			s.all(0, "key unshare shop "+c.holder, c.update+" --remove-key shop")
 			s.wantWorking(false, c.credential)
 		}
+		grantee := "arn:aws:iam::" + s.account + ":user/kmsd-app/job"
+		s.do("kms:CreateGrant", appInput{"KeyId": s.key, "GranteePrincipal": grantee, "Operations": []string{"Decrypt"}}, nil)
+		s.wantAbsent(s.app(1, "update job --remove-key shop", "RevokeGrant"), "unshare")
 	})
 }
 
