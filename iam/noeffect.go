@@ -1,11 +1,14 @@
 package iam
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/kmsd/kmsd/internal/apis"
+	"github.com/kmsd/kmsd/internal/apis/policynames"
 	"github.com/kmsd/kmsd/internal/text/policytext"
 	"github.com/kmsd/kmsd/kms"
 )
@@ -25,10 +28,14 @@ var policyHolders = map[string]policyHolder{
 	"ssm":            {ResourcePolicy, "ssm:", "Parameter Store", "parameter", false},
 }
 
-var servedActions = sync.OnceValue(func() []string { return apis.Served.Actions() })
+var (
+	servedActions = sync.OnceValue(func() []string { return apis.Served.Actions() })
+	knownActions  = sync.OnceValue(func() *policynames.Catalog { return policynames.Actions(nil) })
+	knownKeys     = sync.OnceValue(policynames.ConditionKeys)
+)
 
 // IneffectiveDenies lists the new Deny statements without effect in a policy for the key, secret or parameter arn.
-// Their code is no-effect.
+// That includes those with an action that does not exist. Their code is no-effect.
 //
 // stored is the resource's policy as the API shows it, or "". Its statements are not new, even with fewer
 // principals or actions, so that they never block an edit.
@@ -42,13 +49,49 @@ func IneffectiveDenies(text, stored, arn string) (found []Finding) {
 	doc, _ := parseDocument(text) // Parse has read it
 	old := policytext.Statements(stored)
 	for i, written := range statementValues(text) {
-		s := &p.statements[i]
-		reason := s.whyNoEffect(&doc.statements[i], holder, arn)
-		if s.deny && reason != "" && !slices.ContainsFunc(old, policytext.Parse(written.text).Within) {
+		s, c := &p.statements[i], &doc.statements[i]
+		if !s.deny || slices.ContainsFunc(old, policytext.Parse(written.text).Within) {
+			continue
+		}
+		if reason := cmp.Or(s.whyNoEffect(c, holder, arn), s.whyNeverHolds(c)); reason != "" {
 			found = append(found, Finding{i + 1, s.sid, "no-effect", "The new Deny has no effect, because " + reason + "."})
+		} else if action := c.newUnknownAction(old); action != "" {
+			found = append(found, Finding{i + 1, s.sid, "no-effect", fmt.Sprintf("The new Deny of %.80q has no effect, because there is no such action.", action)})
 		}
 	}
 	return found
+}
+
+// whyNeverHolds names a condition that needs the value of a key which no call has, or returns "".
+func (s *statement) whyNeverHolds(c *clause) string {
+	for i := range s.conditions {
+		key := c.conditions[i].key
+		neverSet := knownKeys().Unknown(key) || policynames.NeverSet(key)
+		if neverSet && !s.conditions[i].holdsAbsent() {
+			return fmt.Sprintf("no call has the condition key %.80q", key)
+		}
+	}
+	return ""
+}
+
+// newUnknownAction returns an action of the statement that does not exist and that no stored Deny has, or "".
+func (c *clause) newUnknownAction(stored []policytext.Statement) string {
+	if c.notAction { // a mistake denies more
+		return ""
+	}
+	for _, action := range c.actions {
+		unknown := knownActions().Unknown
+		if strings.ContainsAny(action, "*?") {
+			unknown = knownActions().MatchesNothing
+		}
+		hasIt := func(s policytext.Statement) bool {
+			return s.Denies() && slices.Contains(s.Sets[policytext.Actions], strings.ToLower(action))
+		}
+		if unknown(action) && !slices.ContainsFunc(stored, hasIt) {
+			return action
+		}
+	}
+	return ""
 }
 
 // whyNoEffect returns "" if the statement can apply to the resource. An empty arn stands for any key.

@@ -21,6 +21,11 @@ func TestIneffectiveDenies(t *testing.T) {
 	on := func(action, resource string) string {
 		return deny(`"Action":"` + action + `","Resource":"` + resource + `"`)
 	}
+	when := func(operator, name, value string) string {
+		return deny(`"Action":"kms:Decrypt","Resource":"*","Condition":{"` + operator + `":{"` + name + `":"` + value + `"}}`)
+	}
+	besideSign := func(action string) string { return deny(`"Action":["kms:Sign","` + action + `"],"Resource":"*"`) }
+	const mistyped = "kms:EncryptionContxt:a"
 	inEurope := strings.NewReplacer("us-east-1", "eu-west-1").Replace
 	for _, c := range []struct{ arn, stored, text, want string }{
 		{key, "", on("kms:Decrypt", "*"), ""},
@@ -34,6 +39,26 @@ func TestIneffectiveDenies(t *testing.T) {
 		{key, deny(typos), on("kms:Decrpt", "*"), ""},
 		{key, deny(typos), on("kms:Sing", "*"), "no action of KMS"},
 		{key, strings.Replace(deny(typos), "Deny", "Allow", 1), deny(typos), "no action of KMS"},
+		{key, "", besideSign("kms:Decrpt"), `Deny of "kms:Decrpt"`},
+		{key, "", besideSign("kms:Decrpt*"), "no such action"},
+		{key, "", besideSign("ksm:Decrypt"), "no such action"},
+		{key, "", besideSign("kms:decry*"), ""},
+		{key, "", besideSign("s3:GetObject"), ""},
+		{key, "", besideSign("kmsd:ExplainAccess"), ""},
+		{key, "", deny(`"NotAction":"kms:Decrpt","Resource":"*"`), ""},
+		{key, deny(typos), besideSign("kms:Decrpt"), ""},
+		{key, "", when("StringEquals", mistyped, "b"), "no call has the condition key"},
+		{key, "", when("ForAnyValue:StringNotEquals", mistyped, "b"), "no call has"},
+		{key, "", when("Null", mistyped, "false"), "no call has"},
+		{key, "", when("StringEquals", "aws:SourceVpce", "b"), "no call has"},
+		{key, when("StringEquals", mistyped, "b"), when("StringEquals", mistyped, "b"), ""},
+		{key, "", when("StringEquals", "kms:EncryptionContext:a", "b"), ""},
+		{key, "", when("StringEquals", "aws:PrincipalTag/team", "b"), ""},
+		{key, "", when("StringEquals", "login.example.com:sub", "b"), ""},
+		{key, "", when("StringNotEquals", mistyped, "b"), ""},
+		{key, "", when("StringEqualsIfExists", mistyped, "b"), ""},
+		{key, "", when("ForAllValues:StringEquals", mistyped, "b"), ""},
+		{key, "", when("Null", mistyped, "true"), ""},
 		{secret, "", on("secretsmanager:GetSecretValue", secret), ""},
 		{secret, "", on("secretsmanager:GetSecretValue", inEurope(secret)), ""},
 		{secret, "", on("secretsmanager:GetSecretValue", strings.TrimSuffix(secret, "-AbCdEf")), "does not cover the secret"},

@@ -1,12 +1,14 @@
 package keyshare_test
 
 import (
+	"fmt"
 	"path"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -64,6 +66,28 @@ func TestPreviewNamesWhomTheAccountsStatementAffects(t *testing.T) {
 	access := s.preview(editor, policyOf(notDecrypt)).Access
 	wantSame(t, changesText("-", access.Losses), "-"+account)
 	wantSame(t, access.Notes, []string{"You need kmsd:ExplainAccess to see which users and roles of this account are affected."})
+}
+
+// However far the comparison gets in its time, nobody is left out silently.
+func TestPreviewSaysIfItHasNotComparedEveryone(t *testing.T) {
+	sweep.Long(t)
+	s := newSite(t)
+	const note = "Not all users and roles of this account were compared, so more of them may be affected."
+	addUsers := func(from, to int) {
+		for i := from; i < to; i++ {
+			s.NewIdentity(t, fsm.KindUser, testkit.Account, fmt.Sprint("/user", i), allowing("kms:*", ""))
+		}
+	}
+	narrowed := policyOf(statement("Allow", iamARN+"root", "kms:PutKeyPolicy", ""))
+	addUsers(0, 990)
+	access := s.preview(testkit.Root, narrowed).Access
+	complete := len(access.Losses)+access.Omitted == 990+1 // the account has its own entry
+	if !complete && !slices.Contains(access.Notes, note) {
+		t.Errorf("got %d losses and %d omitted ones, without a note", len(access.Losses), access.Omitted)
+	}
+	addUsers(990, 1001)
+	withoutGrants := strings.Replace(statement("Allow", iamARN+"root", "kms:CreateGrant", ""), "Action", "NotAction", 1)
+	wantSame(t, s.preview(testkit.Root, policyOf(withoutGrants)).Access.Notes, []string{note})
 }
 
 func TestPreviewLimitsAChangeToItsRegion(t *testing.T) {

@@ -91,6 +91,8 @@ func TestKeyPolicyRefusesANewDenyWithoutEffect(t *testing.T) {
 		for _, deny := range []string{typo, `"Action":"kms:Decrypt"`, `"Action":"kms:Decrypt","Resource":"arn:aws:kms:*:*:alias/shop"`} {
 			s.line(3, "", with(deny), `line \d+, column \d+: The new Deny has no effect`, "--allow-no-effect")
 		}
+		s.line(3, "", with(`"Action":["kms:Decrpt","kms:Sign"],"Resource":"*"`), "no such action")
+		s.line(3, "", with(`"Action":"kms:Decrypt","Resource":"*","Condition":{"StringEquals":{"kms:EncryptionContxt:a":"b"}}`), "no call has")
 		if after := s.line(0, "", "key policy shop").out; after != before {
 			t.Errorf("a refused policy was saved: %s", after)
 		}

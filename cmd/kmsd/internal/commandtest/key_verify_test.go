@@ -1,7 +1,10 @@
 package commandtest
 
 import (
+	"crypto/tls"
 	"encoding/base64"
+	"net/http"
+	"net/http/httputil"
 	"regexp"
 	"testing"
 
@@ -27,6 +30,36 @@ func TestVerifyRefusesADisabledKey(t *testing.T) {
 		s.do("iam:PutUserPolicy", appInput{"UserName": "job", "PolicyName": "public", "PolicyDocument": policy}, nil)
 		s.as(app, func() { s.line(0, "", "verify --key release"+files, `^The signature is valid.\n$`) })
 	})
+}
+
+func TestVerifyDoesNotTakeAnotherKeysState(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		signing := appInput{"KeySpec": "ECC_NIST_P256", "KeyUsage": "SIGN_VERIFY"}
+		stolen, replacement := s.newKey("release", signing), s.newKey("next", signing)
+		signature := testtext.WriteFile(t, s.line(0, "hello", "sign --key release").out)
+		s.do("kms:DisableKey", appInput{"KeyId": stolen}, nil)
+		s.beforeEach("DescribeKey", func() {
+			s.do("kms:UpdateAlias", appInput{"AliasName": "alias/release", "TargetKeyId": replacement}, nil)
+		})
+		s.line(1, "", "verify --key release --signature "+signature+" "+testtext.WriteFile(t, "hello"), "has just moved")
+	})
+}
+
+// beforeEach calls act before each call of a KMS operation that a later command makes.
+func (s *appSite) beforeEach(operation string, act func()) {
+	transport := s.transport()
+	transport.TLSClientConfig = &tls.Config{InsecureSkipVerify: true}
+	server := &http.Server{Handler: &httputil.ReverseProxy{Transport: transport, Rewrite: func(r *httputil.ProxyRequest) {
+		r.Out.URL.Scheme, r.Out.URL.Host = "https", s.testNode.api
+		if r.In.Header.Get("X-Amz-Target") == "TrentService."+operation {
+			act()
+		}
+	}}}
+	listener := s.listen()
+	go server.Serve(listener)
+	s.t.Cleanup(func() { server.Close() })
+	s.env["AWS_ENDPOINT_URL"] = "http://" + listener.Addr().String()
 }
 
 func TestVerifyReadsTransitSignatures(t *testing.T) {

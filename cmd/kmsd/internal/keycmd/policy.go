@@ -115,7 +115,7 @@ func (c *policyChange) print(std *cli.Streams, current, proposed string) error {
 	} else if c.Changed {
 		rows = append(accessRows("Gains access", c.Access.Gains), accessRows("Loses access", c.Access.Losses)...)
 		if len(c.Access.Losses) > 0 {
-			rows = append(rows, []string{"Not compared", "IAM policies and grants, which can still give access"})
+			rows = append(rows, []string{"Note", "Someone whose own statement is removed can keep access through an IAM policy or a grant."})
 		}
 		if c.Access.Omitted > 0 {
 			rows = append(rows, []string{"Not listed", fmt.Sprintf("%d more changes of access", c.Access.Omitted)})
