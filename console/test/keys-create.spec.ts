@@ -16,7 +16,7 @@ import {
   storedPolicy,
   submit,
 } from './keys';
-import { alertWith, beforeNext, hold, loseResponse } from './policy-faults';
+import { alertWith, beforeNext, failChecks, hold, loseResponse } from './policy-faults';
 
 async function countKeys({ client }: User): Promise<number> {
   return (await client.kms<{ Keys: unknown[] }>('ListKeys', {})).Keys.length;
@@ -115,7 +115,7 @@ test('a CreateKey that gets no answer can be retried', async ({ page, account, b
   await button(page, 'Create key').click();
   await expect(page.getByText('It is not known whether the key was created')).toBeVisible();
   await button(page, 'Retry').click();
-  await expect(page.getByText(/The key [\da-f-]+ is created\./)).toBeVisible();
+  await expect(page.getByText(/The key [\da-f-]+ is created\./).first()).toBeVisible();
   expect(await countKeys(account.admin)).toBe(1);
 });
 
@@ -204,7 +204,7 @@ test('the wizard calls an unanswered step of the setup unknown', async ({ page, 
   await button(page, 'Create key').click();
   await expect(alertWith(page, 'It is not known whether the key has its alias')).toBeVisible();
   await button(page, 'Finish setup').click();
-  await expect(page.getByText('The key payments is created.')).toBeVisible();
+  await expect(page.getByText('The key payments is created.').first()).toBeVisible();
   expect(await countKeys(account.admin)).toBe(1);
 });
 
@@ -228,4 +228,13 @@ test('the wizard finishes although its node stops between two calls', async ({ p
   await button(page, 'Create key').click();
   await expect(page.getByRole('heading', { level: 1, name: 'payments' })).toBeVisible();
   expect(await countKeys(account.admin)).toBe(1);
+});
+
+test('a failed check does not block the wizard', async ({ page, account }) => {
+  await openReview(page, account.admin, 'payments');
+  await failChecks(page);
+  await button(page, 'Edit policy').click();
+  await button(page, 'Create key').click();
+  await expect(page.getByRole('heading', { level: 1, name: 'payments' })).toBeVisible();
+  await expect(page.getByText('The policy could not be checked for mistakes').first()).toBeVisible();
 });

@@ -39,3 +39,9 @@ export async function hold(page: Page, operation: string) {
   });
   return { reached, release: () => events.emit('released') };
 }
+
+/** Refuses every check of a policy, as a node does that does not know a member of the request. */
+export async function failChecks(page: Page): Promise<void> {
+  const json = { __type: 'SerializationException', message: 'Payload contains an unknown member' };
+  await page.route('**/v1/access/policy-check', (route) => route.fulfill({ status: 400, json }));
+}

@@ -12,7 +12,7 @@ import {
   storedPolicy,
   submit,
 } from './keys';
-import { alertWith, hold, loseResponse } from './policy-faults';
+import { alertWith, failChecks, hold, loseResponse } from './policy-faults';
 import { openTab } from './values';
 
 const deny = (Sid: string, Action: string) => ({ ...allow(Sid, '*', Action), Effect: 'Deny' });
@@ -98,7 +98,7 @@ test('the editor reports a refusal, and accepts its own attempt after a lost res
   await button(page, 'Back to the editor').click();
   await reviewPolicy(page, root, allow('Second', account.id, 'kms:Encrypt'));
   await button(page, 'Save policy').click();
-  await expect(page.getByText('The key policy of payments is saved.')).toBeVisible();
+  await expect(page.getByText('The key policy of payments is saved.').first()).toBeVisible();
   expect(await sids(admin, KeyId)).toEqual([root.Sid, 'Second']);
 });
 
@@ -140,8 +140,20 @@ test('a policy is saved although its node stops after the review', async ({ page
   await expect(button(page, 'Save policy')).toBeVisible();
   await cluster.killLeader();
   await button(page, 'Save policy').click();
-  await expect(page.getByText('The key policy of payments is saved.')).toBeVisible();
+  await expect(page.getByText('The key policy of payments is saved.').first()).toBeVisible();
   expect(await sids(admin, KeyId)).toEqual([root.Sid, 'Mine']);
+});
+
+test('a failed check does not block a key policy', async ({ page, account }) => {
+  const root = allowAccount(account);
+  const { KeyId } = await createKey(account.admin, 'payments');
+  await signIn(page, account.admin, `/keys/${KeyId}/policy`);
+  await failChecks(page);
+  await reviewPolicy(page, root, deny('Urgent', 'kms:Decrypt'));
+  await expect(page.getByText('The policy could not be checked for mistakes').first()).toBeVisible();
+  await button(page, 'Save policy').click();
+  await expect(rows(page, 'Statements')).toHaveCount(2);
+  expect(await sids(account.admin, KeyId)).toEqual([root.Sid, 'Urgent']);
 });
 
 const values = [
@@ -191,6 +203,16 @@ for (const { noun, name, read, create } of values) {
     await expect(rows(page, 'Statements')).toHaveText([/Typo/, /Urgent/]);
   });
 
+  test(`a failed check does not block a ${noun}'s policy`, async ({ page, account }) => {
+    await create(account.admin);
+    await openEditor(page, account);
+    await failChecks(page);
+    await enter(page, deny('Urgent', read));
+    await submit(page, 'Save');
+    await expect(page.getByText('is saved. The policy could not be checked for mistakes').first()).toBeVisible();
+    await expect(rows(page, 'Statements')).toHaveText([/Urgent/]);
+  });
+
   test(`a ${noun}'s policy survives Back, a lost response and a second tab`, async ({ page, account, balancer }) => {
     await create(account.admin);
     const second = await page.context().newPage();
@@ -205,7 +227,7 @@ for (const { noun, name, read, create } of values) {
     await button(page, 'Save').click();
     await expect(alertWith(page, 'It is not known whether the change was made')).toBeVisible();
     await submit(page, 'Save');
-    await expect(page.getByText(`The policy of ${name} is saved.`)).toBeVisible();
+    await expect(page.getByText(`The policy of ${name} is saved.`).first()).toBeVisible();
 
     await enter(second, allow('Second', account.id, read));
     await button(second, 'Save').click();

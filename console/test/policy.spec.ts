@@ -200,6 +200,6 @@ test('the editor notices that someone else has changed the policy', async ({ pag
   await button(page, 'Keep both changes').click();
   await button(page, 'Review changes').click();
   await button(page, 'Save policy').click();
-  await expect(page.getByText(`The key policy of ${KeyId} is saved.`)).toBeVisible();
+  await expect(page.getByText(`The key policy of ${KeyId} is saved.`).first()).toBeVisible();
   expect(await names()).toEqual(['Theirs', root.Sid, 'Mine']);
 });

@@ -14,7 +14,7 @@ import { PolicyDiff } from '../policy/PolicyDiff';
 import { ReplayPanel } from '../policy/ReplayPanel';
 import { useDraft, type Draft } from '../policy/useDraft';
 import { useOverride } from '../policy/useOverride';
-import { checkPolicy, hasErrors, type CheckedPolicy } from '../policy/usePolicyCheck';
+import { checkBeforeSaving, hasErrors, type CheckedPolicy } from '../policy/usePolicyCheck';
 import { useSession } from '../session/context';
 import { navigate } from '../shell/router';
 import { useNotify } from '../ui/notifications';
@@ -35,6 +35,7 @@ function Review({ metadata, draft, checked }: { metadata: KeyMetadata; draft: Dr
   const kmsdFlags = { 'allow-no-effect': checked.problems.some(({ code }) => code === 'IneffectiveDeny') || undefined };
   return (
     <SpaceBetween size="l">
+      {checked.unchecked && <Alert type="warning">{checked.unchecked}</Alert>}
       <AccessChanges access={checked.access} />
       {checked.problems.length > 0 && (
         <Alert type="warning" header="The policy is valid, but may not do what you mean">
@@ -87,7 +88,7 @@ export function PolicyForm({ metadata, name, stored }: { metadata: KeyMetadata; 
     return conflict;
   };
   const review = async () => {
-    const checked = await checkPolicy(client, draft.text, { keyId: metadata.Arn });
+    const checked = await checkBeforeSaving(client, draft.text, { keyId: metadata.Arn });
     setInvalid(hasErrors(checked.problems) ? { text: draft.text } : undefined);
     if (hasErrors(checked.problems) || (await conflicts())) return;
     override.refuseUnlessOverridden(checked.problems);

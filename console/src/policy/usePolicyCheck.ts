@@ -1,4 +1,5 @@
 import type { Client } from '../api/client';
+import { toError } from '../api/errors';
 import { useSession } from '../session/context';
 import { useLoad } from '../ui/useLoad';
 import { syntaxProblem, withinSizeLimit, type Problem } from './document';
@@ -11,6 +12,8 @@ export interface AccessChange {
 
 export interface CheckedPolicy {
   problems: Problem[];
+  /** Is the warning if the check itself has failed. */
+  unchecked?: string;
   /** Compares a valid policy with the key's. */
   access?: { gains: AccessChange[]; losses: AccessChange[]; omitted?: number; notes?: string[] };
   deletedPrincipals?: string[];
@@ -46,12 +49,7 @@ function messageOf({ message, reason, element, lockout }: ReportedProblem): stri
 type Target = { keyId?: string } | { resourceArn: string; storedPolicy: string };
 
 /** Returns what PutKeyPolicy or CreateKey would object to, and warnings. A secret or parameter gets only warnings. */
-export async function checkPolicy(
-  client: Client,
-  text: string,
-  target: Target,
-  signal?: AbortSignal,
-): Promise<CheckedPolicy> {
+export async function checkPolicy(client: Client, text: string, target: Target, signal?: AbortSignal): Promise<CheckedPolicy> {
   const syntax = syntaxProblem(text);
   if (syntax) return { problems: [syntax] };
   const policy = withinSizeLimit(text);
@@ -63,6 +61,15 @@ export async function checkPolicy(
     return { severity: problem.severity, code: problem.code, message: messageOf(problem), ...place };
   });
   return { ...output, problems };
+}
+
+/** Is like checkPolicy, but its own failure is only a warning, because that must not stop an urgent change. */
+export async function checkBeforeSaving(client: Client, text: string, target: Target): Promise<CheckedPolicy> {
+  try {
+    return await checkPolicy(client, text, target);
+  } catch (error) {
+    return { problems: [], unchecked: `The policy could not be checked for mistakes: ${toError(error).message}` };
+  }
 }
 
 export function hasErrors(problems: Problem[] = []): boolean {

@@ -4,7 +4,7 @@ import FormField from '@cloudscape-design/components/form-field';
 import Header from '@cloudscape-design/components/header';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import Textarea from '@cloudscape-design/components/textarea';
-import { useState } from 'react';
+import { useRef, useState } from 'react';
 import { ActionDialog } from '../keys/ActionDialog';
 import type { Call } from '../keys/api';
 import { Commands } from '../keys/Commands';
@@ -12,7 +12,7 @@ import { comparable, formatPolicy, positionOf, syntaxProblem } from '../policy/d
 import { Statements } from '../policy/Statements';
 import { resourcePolicyTemplate } from '../policy/templates';
 import { useOverride } from '../policy/useOverride';
-import { checkPolicy } from '../policy/usePolicyCheck';
+import { checkBeforeSaving } from '../policy/usePolicyCheck';
 import { useSession } from '../session/context';
 import { Code } from '../ui/Code';
 import { Empty } from '../ui/Empty';
@@ -46,21 +46,26 @@ function PolicyDialog({ arn, name, stored, read, onClose }: DialogProps) {
   const override = useOverride(text);
   const setting = (policy: string) => ({ 'the policy': comparable(policy.trim()) });
   const overwrite = useOverwrite(setting(stored.text), async () => setting((await read()).text)).sets(setting(text));
+  const unchecked = useRef<string>(undefined);
   const before = async () => {
+    unchecked.current = undefined;
     await overwrite.before();
     if (removes) return;
-    const { problems } = await checkPolicy(client, text, { resourceArn: arn, storedPolicy: stored.text });
-    override.refuseUnlessOverridden(problems);
+    const checked = await checkBeforeSaving(client, text, { resourceArn: arn, storedPolicy: stored.text });
+    override.refuseUnlessOverridden(checked.problems);
+    unchecked.current = checked.unchecked;
   };
+  const done = `The policy of ${name} is ${removes ? 'deleted' : 'saved'}.`;
   return (
     <ActionDialog
       title={`Edit the resource policy of ${name}`}
       size="large"
       submit={removes ? 'Delete policy' : 'Save'}
-      done={`The policy of ${name} is ${removes ? 'deleted' : 'saved'}.`}
+      done={done}
       calls={call ? [call] : []}
       blocked={error ?? (call ? undefined : 'You cannot make this change.')}
       before={before}
+      after={() => Promise.resolve(unchecked.current && `${done} ${unchecked.current}`)}
       onWritten={overwrite.onWritten}
       onClose={onClose}
     >

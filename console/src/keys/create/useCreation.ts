@@ -1,7 +1,7 @@
 import { useRef, useState } from 'react';
 import { isDenied, mayHaveApplied, toError } from '../../api/errors';
 import { useOverride } from '../../policy/useOverride';
-import { checkPolicy } from '../../policy/usePolicyCheck';
+import { checkBeforeSaving } from '../../policy/usePolicyCheck';
 import { useSession } from '../../session/context';
 import { navigate } from '../../shell/router';
 import { useNotify } from '../../ui/notifications';
@@ -36,7 +36,9 @@ export function useCreation(plan: Plan) {
   async function create(write: Write): Promise<string> {
     if (!unanswered && plan.editedPolicy !== undefined) {
       // Errors are left to CreateKey, which knows the key's tags and type.
-      override.refuseUnlessOverridden((await checkPolicy(client, plan.editedPolicy, {})).problems);
+      const { problems, unchecked } = await checkBeforeSaving(client, plan.editedPolicy, {});
+      override.refuseUnlessOverridden(problems);
+      if (unchecked) notify('warning', unchecked);
     }
     if (!unanswered) firstSent.current = Date.now();
     if (Date.now() - firstSent.current > retryWindowMs) {
