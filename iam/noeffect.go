@@ -53,10 +53,16 @@ func IneffectiveDenies(text, stored, arn string) (found []Finding) {
 		if !s.deny || slices.ContainsFunc(old, policytext.Parse(written.text).Within) {
 			continue
 		}
+		// A position in the text does not help with a policy that was compacted.
+		where := fmt.Sprintf("It is statement %d.", i+1)
+		if s.sid != "" {
+			where = fmt.Sprintf("It is statement %d, %.80q.", i+1, s.sid)
+		}
 		if reason := cmp.Or(s.whyNoEffect(c, holder, arn), s.whyNeverHolds(c)); reason != "" {
-			found = append(found, Finding{i + 1, s.sid, "no-effect", "The new Deny has no effect, because " + reason + "."})
+			found = append(found, Finding{i + 1, s.sid, "no-effect", "The new Deny has no effect, because " + reason + ". " + where})
 		} else if action := c.newUnknownAction(old); action != "" {
-			found = append(found, Finding{i + 1, s.sid, "no-effect", fmt.Sprintf("The new Deny of %.80q has no effect, because there is no such action.", action)})
+			detail := fmt.Sprintf("The new Deny of %.80q has no effect, because there is no such action. %s", action, where)
+			found = append(found, Finding{i + 1, s.sid, "no-effect", detail})
 		}
 	}
 	return found

@@ -63,7 +63,7 @@ func TestCheckKeyPolicyWarnsAboutUnknownNames(t *testing.T) {
 		Severity: "warning", Code: "UnknownName", Message: "There is no action kms:Decrpt. Did you mean kms:Decrypt?",
 		Start: &admin.TextPosition{Offset: at, Line: 2, Column: column}, End: &admin.TextPosition{Offset: at + 12, Line: 2, Column: column + 12},
 	}, {
-		Severity: "warning", Code: "IneffectiveDeny", Message: "The new Deny has no effect, because it covers no action of KMS.",
+		Severity: "warning", Code: "IneffectiveDeny", Message: "The new Deny has no effect, because it covers no action of KMS. It is statement 2.",
 		Start: &admin.TextPosition{Offset: 124, Line: 2, Column: 1}, End: &admin.TextPosition{Offset: 202, Line: 2, Column: 79},
 	}}})
 }
