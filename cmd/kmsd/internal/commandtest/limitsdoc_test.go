@@ -29,7 +29,7 @@ var limits = []struct{ what, file, constant, whenExceeded string }{
 	{"managed policies attached to a user, group or role", "fsm/iam_identities.go", "maxAttachedPolicies", "LimitExceeded"},
 	{"versions per managed policy", "fsm/iam_identities.go", "maxPolicyVersions", "LimitExceeded"},
 	{"characters per managed policy, excluding whitespace", "service/iamapi/managedpolicies.go", "maxManagedPolicy", "LimitExceeded"},
-	{"characters per trust policy, excluding whitespace", "service/iamapi/roles.go", "maxTrustPolicy", "LimitExceeded"},
+	{"characters per trust policy, excluding whitespace", "internal/text/policytext/size.go", "MaxTrustSize", "LimitExceeded"},
 }
 
 // TestLimitsDocument compares docs/reference/limits.md with the constants.
