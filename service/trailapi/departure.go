@@ -55,8 +55,9 @@ type reportPosition struct {
 	// To is the latest second that remains in a part that searches the log. Pages counts that part's pages.
 	To    int64
 	Pages int
-	// MayReturn is set once the leftovers show that the person may have another way into the account.
-	MayReturn bool
+	// NoWayBack is set while all pages of leftovers show that the person has no other way into the account.
+	// A node of an earlier release does not check that, and drops the field.
+	NoWayBack bool
 	// These name the last resource that was examined for dependents.
 	Kind          int
 	Region, After string

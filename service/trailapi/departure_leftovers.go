@@ -30,6 +30,9 @@ var signInOperations = []string{"AssumeRoleWithWebIdentity", "AssumeRoleWithSAML
 
 // leftovers lists the person's calls whose effects outlast their access.
 func (d *departure) leftovers(ctx context.Context) (done bool, err error) {
+	if d.at.To == 0 { // the first page
+		d.at.NoWayBack = true
+	}
 	found := map[string]admin.Leftover{}
 	keyOwners := map[string]bool{}
 	olderRoles := map[string]bool{} // where untraceable chains of sessions could have begun
@@ -57,7 +60,7 @@ func (d *departure) leftovers(ctx context.Context) (done bool, err error) {
 			}
 			d.r.View.ForgetReads()
 		}
-		d.at.MayReturn = d.at.MayReturn || d.letsThemReturn(c, l.Remedy)
+		d.at.NoWayBack = d.at.NoWayBack && !d.letsThemReturn(c, l.Remedy)
 		if l.Remedy == "" {
 			return
 		}
@@ -79,9 +82,9 @@ func (d *departure) leftovers(ctx context.Context) (done bool, err error) {
 	if d.at.To == 0 && d.who.User == nil && len(d.at.Names.Sessions) == 0 {
 		d.notChecked("The searched records show no sign-in by this subject. If there was one, check the spelling and the issuer.")
 	}
-	d.at.MayReturn = d.at.MayReturn || len(olderRoles) > 0 || slices.Contains(d.out.NotChecked, missedRecords) ||
-		slices.Contains(d.out.NotChecked, missedRegions)
-	if d.at.To == 0 && !d.at.MayReturn {
+	d.at.NoWayBack = d.at.NoWayBack && len(olderRoles) == 0 && !slices.Contains(d.out.NotChecked, missedRecords) &&
+		!slices.Contains(d.out.NotChecked, missedRegions)
+	if d.at.To == 0 && d.at.NoWayBack {
 		d.out.Ended = d.accessEnded(ctx)
 	}
 	return d.at.To == 0, err
