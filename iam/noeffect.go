@@ -85,13 +85,19 @@ func (c *clause) newUnknownAction(stored []policytext.Statement) string {
 	if c.notAction { // a mistake denies more
 		return ""
 	}
+	seen := map[string]bool{}
 	for _, action := range c.actions {
+		folded := strings.ToLower(action)
+		if seen[folded] {
+			continue
+		}
+		seen[folded] = true
 		unknown := knownActions().Unknown
 		if strings.ContainsAny(action, "*?") {
 			unknown = knownActions().MatchesNothing
 		}
 		hasIt := func(s policytext.Statement) bool {
-			return s.Denies() && slices.Contains(s.Sets[policytext.Actions], strings.ToLower(action))
+			return s.Denies() && slices.Contains(s.Sets[policytext.Actions], folded)
 		}
 		if unknown(action) && !slices.ContainsFunc(stored, hasIt) {
 			return action

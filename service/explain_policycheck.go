@@ -74,8 +74,9 @@ func (r *Request) CheckResourcePolicy(ctx context.Context, arn, text, stored str
 }
 
 // requirePossible returns the denial if no call by the caller would be allowed, whatever its parameters.
+// For another account's resource it examines only the caller's own policies.
 func (r *Request) requirePossible(action, resource string) error {
-	decision, _, err := r.checkOwn(admin.AccessCheck{Action: action, Resource: &resource})
+	decision, _, err := r.checkOwn(admin.AccessCheck{Action: action, Resource: &resource, New: new(isForeign(resource, r.Principal.Account))})
 	if err == nil && decision == admin.DecisionDenied {
 		return &kms.Error{Code: kms.CodeAccessDenied, Message: "You are not authorized to perform: " + action + " on resource: " + resource}
 	}

@@ -161,5 +161,9 @@ func TestCheckKeyPolicyOfASecret(t *testing.T) {
 	wantSame(t, len(codes(obj{"resourceArn": arn, "policy": strings.Replace(policy, "GetSecret", "GetSecretValue", 1)})), 0)
 	reader, _ := s.NewUser(t, tenant, "/reader", allow("secretsmanager:Get*", "*", ""))
 	wantErrorCode(t, callAccess(t, s, reader, "CheckKeyPolicy", obj{"resourceArn": arn, "policy": policy}), "AccessDeniedException")
+	foreign := obj{"resourceArn": strings.Replace(arn, tenant, "999988887777", 1), "policy": policy}
+	wantErrorCode(t, callAccess(t, s, reader, "CheckKeyPolicy", foreign), "AccessDeniedException")
+	writer, _ := s.NewUser(t, tenant, "/writer", allow("secretsmanager:PutResourcePolicy", "*", ""))
+	wantSame(t, problemCodes(mustAccess[admin.CheckKeyPolicyResponse](t, s, writer, "CheckKeyPolicy", foreign)), []string{"IneffectiveDeny"})
 	wantErrorCode(t, callAccess(t, s, testkit.Other, "CheckKeyPolicy", obj{"resourceArn": "db", "policy": policy}), "ValidationException")
 }

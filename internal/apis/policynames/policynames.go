@@ -94,6 +94,9 @@ func (c *Catalog) MatchesNothing(pattern string) bool {
 	service, _ := split(pattern)
 	pattern = onlyWildcards.Replace(pattern)
 	return c.services[service] && !slices.ContainsFunc(c.folded, func(known string) bool {
+		if !strings.HasPrefix(known, service) { // much cheaper than matching
+			return false
+		}
 		matches, _ := path.Match(pattern, known) // it is well-formed
 		return matches
 	})
