@@ -1,6 +1,7 @@
 import type { Page } from '@playwright/test';
 import { expect, signIn, skipTime, test, visit, type User } from './harness';
 import { button, choose, rows, submit } from './keys';
+import { hold } from './policy-faults';
 
 const alert = (page: Page) => page.getByRole('alert').filter({ visible: true });
 const iam = ({ client }: User, operation: string, input: object) => client.query('iam', operation, input);
@@ -71,6 +72,34 @@ test('Back discards neither a form nor a new access key', async ({ page, account
   await stays('shown only this once');
   await button(page, 'Done').click();
   await expect(rows(page, 'people')).toHaveText([/^eve/]);
+});
+
+test('an outcome is reported after Back, and opens no page', async ({ page, cluster, account: { admin } }) => {
+  await reviewAuditor(page, admin, 'eve');
+  const creation = await hold(page, 'Action=CreateAccessKey');
+  await button(page, 'Create user').click();
+  await creation.reached;
+  await page.evaluate(() => history.back());
+  await submit(page, 'Leave');
+  creation.release();
+  const warning = page.getByText('you left before its secret access key was shown').first();
+  const command = (await warning.innerText()).replace(/.*run kmsd /, '');
+  expect(await cluster.kmsd(admin, ...command.split(' '))).toContain('AWS_SECRET_ACCESS_KEY');
+
+  await visit(page, '/teams');
+  await expect(page.getByRole('heading', { level: 1, name: 'Teams' })).toBeVisible();
+  await visit(page, '/users');
+  await button(page, 'Remove eve').click();
+  const removal = await hold(page, 'Action=DeleteUser');
+  await button(page, 'Remove person').click();
+  await removal.reached;
+  await page.evaluate(() => history.back());
+  await expect(page.getByRole('dialog')).toHaveCount(0);
+  removal.release();
+  await expect(page.getByText('The local user eve is removed').first()).toBeVisible();
+  await expect(page).toHaveURL(/#\/teams$/);
+  await page.getByRole('link', { name: 'Check for access that remains' }).click();
+  await expect(page.getByRole('heading', { name: 'What eve leaves behind' })).toBeVisible();
 });
 
 test('a removal says how far it has come, and can be finished', async ({ page, cluster, account: { admin } }) => {

@@ -33,6 +33,16 @@ test('a search finds what the columns show, on all pages', async ({ page, cluste
   await expectFound(page, 'people', { pay: [/Some rows could not be searched/] });
 });
 
+test('a search loads the details of 200 rows at most, and says so', async ({ page, account: { admin } }) => {
+  const create = (UserName: string) => admin.client.query('iam', 'CreateUser', { UserName, Path: '/kmsd-user/' });
+  for (let index = 100; index < 301; index++) await create(`ann${index}`);
+  await signIn(page, admin, '/users');
+  await expectFound(page, 'people', {
+    'no such team': [/Not searched in 1 of the rows: .*Teams/],
+    ann300: [/^ann300/],
+  });
+});
+
 test('the list does not call someone unused whose access key is deleted', async ({ page, account }) => {
   const { client } = account.admin;
   const bob = await account.createUser('bob', ['kms:ListKeys']);

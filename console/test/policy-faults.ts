@@ -7,12 +7,12 @@ export function alertWith(page: Page, text: string | RegExp) {
   return page.getByRole('alert').filter({ hasText: text });
 }
 
-/** Calls `act` before the page's next call of an operation is sent. */
+/** Calls `act` before the page's next call of an operation is sent. One of IAM is written as Action=NAME. */
 export async function beforeNext(page: Page, operation: string, act: () => Promise<unknown>): Promise<void> {
   let due = true;
   await page.route('**', async (route, request) => {
     const called = request.headers()['x-amz-target'] ?? request.url();
-    if (due && called.endsWith(operation)) {
+    if (due && (called.endsWith(operation) || request.postData()?.split('&').includes(operation))) {
       due = false;
       await act();
     }

@@ -44,3 +44,9 @@ export function isCredentialRejected(error: unknown): boolean {
 export function toError(thrown: unknown): Error {
   return thrown instanceof Error ? thrown : new Error(String(thrown));
 }
+
+/** Handles the failure of a read that the user need not be allowed. */
+export function unlessDenied(error: unknown): undefined {
+  if (!isDenied(error)) throw error;
+  return undefined;
+}

@@ -16,7 +16,7 @@ import { Code } from '../ui/Code';
 import { FailureAlert } from '../ui/ErrorAlert';
 import { useAction } from '../ui/useAction';
 import type { Plan } from './plan';
-import { useCreation } from './useCreation';
+import { hasSecret, useCreation } from './useCreation';
 
 interface Props {
   noun: string;
@@ -51,9 +51,8 @@ function Summary({ plan: { summary, documents, warning } }: { plan: Plan }) {
 }
 
 function Review({ noun, command, created, plan, onBack }: Props & { plan: Plan; onBack: () => void }) {
-  const creation = useCreation(`Create the ${noun} ${plan.name}`, plan.calls);
-  const showsKey = Boolean(creation.output?.child('AccessKey').text('SecretAccessKey'));
-  useLeaveGuard(showsKey, `The secret access key of ${plan.name} is shown only this once.`);
+  const creation = useCreation(noun, plan);
+  useLeaveGuard(hasSecret(creation.output), `The secret access key of ${plan.name} is shown only this once.`);
   useLeaveGuard(!creation.output, `The ${noun} ${plan.name} is not ${creation.changed ? 'complete' : 'created yet'}.`);
   if (creation.output) return created(plan, creation.output);
   const actions = (

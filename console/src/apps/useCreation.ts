@@ -6,7 +6,10 @@ import { Lock } from '../iam/lock';
 import { callName, sendWrite } from '../iam/writes';
 import type { Call } from '../keys/api';
 import { useSession } from '../session/context';
+import { kmsdCli } from '../ui/cli';
+import { useNotify } from '../ui/notifications';
 import { useWrites, type Write } from '../ui/useWrites';
+import type { Plan } from './plan';
 
 /** Makes the calls that create a user or role, and then, under its lock, those that complete it. It can be run again. */
 class Creation {
@@ -45,12 +48,29 @@ class Creation {
   }
 }
 
+export function hasSecret(output?: Xml): boolean {
+  return Boolean(output?.child('AccessKey').text('SecretAccessKey'));
+}
+
 /** The output is that of the last call. */
-export function useCreation(title: string, calls: Call[]) {
+export function useCreation(noun: string, { name, calls }: Plan) {
   const { client } = useSession();
+  const notify = useNotify();
   const [creation] = useState(() => new Creation(client, calls));
   const [status, setStatus] = useState<string>();
   const [output, setOutput] = useState<Xml>();
-  const create = async (write: Write) => setOutput(await creation.run(write, setStatus));
+  const create = async (write: Write, isShown: () => boolean) => {
+    const last = await creation.run(write, setStatus);
+    const done = `The ${noun} ${name} is created`;
+    const rotate = kmsdCli([noun === 'user' ? 'user' : 'app', 'rotate', name]);
+    if (isShown()) setOutput(last);
+    else if (!hasSecret(last)) notify('success', `${done}.`);
+    else
+      notify(
+        'warning',
+        `${done}, but you left before its secret access key was shown. To replace the key, run ${rotate}`,
+      );
+  };
+  const title = `Create the ${noun} ${name}`;
   return { ...useWrites(create, { title, refused: 'Nothing was created' }), status, output };
 }

@@ -2,7 +2,7 @@ import Button from '@cloudscape-design/components/button';
 import Header from '@cloudscape-design/components/header';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
 import type { Client } from '../api/client';
-import { isDenied } from '../api/errors';
+import { unlessDenied } from '../api/errors';
 import type { Xml } from '../api/xml';
 import { useSession } from '../session/context';
 import { useMay, type May } from '../session/useMay';
@@ -31,11 +31,7 @@ interface AccessKey {
 
 async function describe(client: Client, key: Xml, signal: AbortSignal): Promise<AccessKey> {
   const id = key.text('AccessKeyId');
-  const use = await client
-    .query('iam', 'GetAccessKeyLastUsed', { AccessKeyId: id }, { signal })
-    .catch((error: unknown) => {
-      if (!isDenied(error)) throw error;
-    });
+  const use = await client.query('iam', 'GetAccessKeyLastUsed', { AccessKeyId: id }, { signal }).catch(unlessDenied);
   const lastUsed = use?.child('AccessKeyLastUsed').text('LastUsedDate');
   return { id, active: key.text('Status') === 'Active', created: key.text('CreateDate'), lastUsed };
 }

@@ -12,6 +12,7 @@ import { detailsOf, type Details } from './details';
 
 /** The search looks in `text`, or in `detail` if the cell must be loaded. */
 export type Column = TableProps.ColumnDefinition<Entity> & {
+  header: string;
   text?: (entity: Entity) => string;
   detail?: (details: Details) => string | undefined;
 };

@@ -7,6 +7,7 @@ import { useSession } from '../session/context';
 import { useLeaveGuard } from '../shell/router';
 import { CliCommand } from '../ui/CliCommand';
 import { useNotify } from '../ui/notifications';
+import { useRepeats, type Applied } from '../ui/useRepeats';
 import { useWrites, type Write } from '../ui/useWrites';
 import type { Call } from './api';
 import { Commands } from './Commands';
@@ -33,6 +34,10 @@ interface Props {
   blocked?: string;
   /** Runs before the calls, and prevents them by failing. It must pass any write of its own to `write`. */
   before?: (write: Write) => Promise<void>;
+  /** Replaces `calls` with ones that depend on what `before` has read. */
+  currentCalls?: () => Call[];
+  /** Decides whether an unanswered call is sent again. A change that somebody else can reverse needs it. */
+  applied?: Applied;
   /** Is called after each write that has, or may have, taken effect. */
   onWritten?: () => void;
   /** Gets the last call's output, and returns a warning that replaces `done`. */
@@ -52,6 +57,8 @@ export function ActionDialog({
   done,
   blocked,
   before,
+  currentCalls,
+  applied,
   onWritten,
   after,
   size,
@@ -68,11 +75,12 @@ export function ActionDialog({
     setEdited(true);
     if (target instanceof HTMLTextAreaElement) setTyped(true);
   };
+  const send = useRepeats(applied);
   const change = async (write: Write) => {
     await before?.(write);
     let output: unknown;
-    for (const { service = 'kms', operation, input } of calls) {
-      output = await write<unknown>(operation, (invocationId) =>
+    for (const { service = 'kms', operation, input } of currentCalls?.() ?? calls) {
+      output = await send(write, operation, input, (invocationId) =>
         service === 'iam'
           ? client.query(service, operation, input, { invocationId })
           : client.json(service, operation, input, { invocationId }),

@@ -33,7 +33,7 @@ export default function EditPolicyPage({ params: { keyId = '' } }: PageProps) {
           </span>
         )
       }
-      parents={[keysCrumb, parent]}
+      parents={[keysCrumb(), parent]}
     >
       <LoadedKey state={state}>
         {({ metadata, name, offers, sharesOnlyWithApps }) =>

@@ -7,7 +7,7 @@ import { useCallback, useMemo } from 'react';
 import { counted } from '../policy/words';
 import { useSession } from '../session/context';
 import { useMay } from '../session/useMay';
-import { useQuery } from '../shell/router';
+import { href, useQuery } from '../shell/router';
 import { CliCommand } from '../ui/CliCommand';
 import { Empty } from '../ui/Empty';
 import { ErrorAlert } from '../ui/ErrorAlert';
@@ -122,7 +122,7 @@ export default function KeyListPage() {
     <SpaceBetween direction="horizontal" size="xs">
       <RefreshButton onClick={reload} />
       {may('kms:CreateKey') && (
-        <Button variant="primary" href="#/keys/create">
+        <Button variant="primary" href={href('/keys/create')}>
           Create key
         </Button>
       )}

@@ -78,7 +78,7 @@ export default function KeyPage({ params: { keyId = '' } }: PageProps) {
   return (
     <Page
       title={data?.name ?? 'Key'}
-      parents={[keysCrumb]}
+      parents={[keysCrumb()]}
       description={data?.metadata.Description && <span className="wrap">{data.metadata.Description}</span>}
       actions={data && <KeyActions subject={data} reload={reload} />}
     >

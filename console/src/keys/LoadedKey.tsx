@@ -13,7 +13,7 @@ export function LoadedKey({ state, children }: { state: Load<Key>; children: (ke
   const { region } = useSession();
   if (hasCode(state.error, 'NotFoundException')) {
     return (
-      <Empty title="Key not found" action={<Button href={keysCrumb.href}>Show all keys</Button>}>
+      <Empty title="Key not found" action={<Button href={keysCrumb().href}>Show all keys</Button>}>
         There is no such key in {region}. It may be in another Region, or it may have been deleted.
       </Empty>
     );

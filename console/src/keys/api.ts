@@ -70,7 +70,7 @@ export function listAll<Item>(client: Client, { operation, input }: Call, member
   });
 }
 
-export async function listAliases(client: Client, KeyId: string, signal: AbortSignal): Promise<string[]> {
+export async function listAliases(client: Client, KeyId: string, signal?: AbortSignal): Promise<string[]> {
   const entries = await listAll<{ AliasName: string }>(
     client,
     { operation: 'ListAliases', input: { KeyId } },

@@ -1,6 +1,6 @@
 import { href } from '../shell/router';
 
-export const keysCrumb = { text: 'Keys', href: '#/keys' };
+export const keysCrumb = () => ({ text: 'Keys', href: href('/keys') });
 
 export function keyHref(keyId: string, query?: { tab?: string; region?: string }): string {
   return href(`/keys/${encodeURIComponent(keyId)}`, query);

@@ -48,7 +48,15 @@ export function EnableDialog({ subject, onClose }: DialogProps) {
   );
 }
 
+/** Returns a function that reads whether the key's deletion is scheduled. */
+function useScheduled({ metadata }: DialogProps['subject']) {
+  const { client } = useSession();
+  return async () =>
+    ['PendingDeletion', 'PendingReplicaDeletion'].includes((await describeKey(client, metadata.Arn)).KeyState);
+}
+
 export function DeleteDialog({ subject, onClose }: DialogProps) {
+  const isScheduled = useScheduled(subject);
   const impact = useImpact(subject);
   const { KeyId, MultiRegionConfiguration: related } = subject.metadata;
   const [days, setDays] = useState(String(waitingPeriods.max));
@@ -64,6 +72,7 @@ export function DeleteDialog({ subject, onClose }: DialogProps) {
       done={`The key ${subject.name} is scheduled for deletion.`}
       size="large"
       calls={error ? [] : [{ operation: 'ScheduleKeyDeletion', input: { KeyId, PendingWindowInDays: Number(days) } }]}
+      applied={isScheduled}
       blocked={
         (impact.loading ? checking : error) ?? (confirmed ? undefined : 'Confirm that you understand the consequence.')
       }
@@ -84,12 +93,14 @@ export function DeleteDialog({ subject, onClose }: DialogProps) {
 }
 
 export function CancelDeletionDialog({ subject, onClose }: DialogProps) {
+  const isScheduled = useScheduled(subject);
   return (
     <ActionDialog
       title={`Cancel the deletion of ${subject.name}?`}
       submit="Keep key"
       dismiss="Leave it scheduled"
       done={`The deletion of ${subject.name} is canceled. The key does not work until it is enabled.`}
+      applied={async () => !(await isScheduled())}
       calls={[{ operation: 'CancelKeyDeletion', input: { KeyId: subject.metadata.KeyId } }]}
       onClose={onClose}
     >

@@ -1,7 +1,7 @@
 import { hasCode, isDenied } from '../api/errors';
 import { useSession } from '../session/context';
 import { useOverwrite } from '../ui/useOverwrite';
-import { describeKey } from './api';
+import { describeKey, listAliases } from './api';
 
 /** Returns the props for a dialog that moves an alias between two keys' ARNs, or without `to` deletes it. */
 export function useAliasTarget(alias: string, from: string, to?: string) {
@@ -12,10 +12,12 @@ export function useAliasTarget(alias: string, from: string, to?: string) {
       return settings((await describeKey(client, alias)).Arn);
     } catch (error) {
       if (hasCode(error, 'NotFoundException')) return settings();
-      // The user may describe the key that the page shows.
-      if (isDenied(error)) return settings('another key');
-      throw error;
+      if (!isDenied(error)) throw error;
     }
+    // A policy can deny the use of the alias, although the user may describe its key.
+    for (const arn of to ? [from, to] : [from])
+      if ((await listAliases(client, arn)).includes(alias)) return settings(arn);
+    return settings('another key');
   }
   return useOverwrite(settings(from), read).sets(settings(to));
 }

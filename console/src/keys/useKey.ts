@@ -1,6 +1,6 @@
 import { useEffect } from 'react';
 import type { Client } from '../api/client';
-import { isDenied } from '../api/errors';
+import { unlessDenied } from '../api/errors';
 import { prefixesOf } from '../iam/ownership';
 import { useSession } from '../session/context';
 import { href, navigate, shownLocation } from '../shell/router';
@@ -84,18 +84,13 @@ function offeredActions(client: Client, key: KeyMetadata, signal: AbortSignal): 
   return allowedActions(client, checks, signal);
 }
 
-function absentIfDenied(error: unknown): undefined {
-  if (!isDenied(error)) throw error;
-  return undefined;
-}
-
 export async function loadKey(client: Client, keyId: string, signal: AbortSignal): Promise<Key> {
   const metadata = await describeKey(client, keyId, { signal });
   // Asking first keeps AccessDenied events, which nobody meant to cause, out of the audit log.
   const offered = await offeredActions(client, metadata, signal);
   const input = { KeyId: metadata.Arn };
   const read = <Output>(operation: string, call = () => client.kms<Output>(operation, input, { signal })) =>
-    offered.has(`kms:${operation}`) ? call().catch(absentIfDenied) : undefined;
+    offered.has(`kms:${operation}`) ? call().catch(unlessDenied) : undefined;
   const [aliases, rotation, usage, tags] = await Promise.all([
     read('ListAliases', () => listAliases(client, metadata.Arn, signal)),
     read<RotationStatus>('GetKeyRotationStatus'),

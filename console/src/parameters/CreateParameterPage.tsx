@@ -67,7 +67,7 @@ export default function CreateParameterPage() {
     <CreatePage
       noun="parameter"
       name={fullName(name)}
-      list={parametersCrumb}
+      list={parametersCrumb()}
       call={{ ...call, confidential: 'Value' }}
       created={parameterHref(name)}
       checkName={nameCheck.passes}

@@ -2,7 +2,7 @@ import FormField from '@cloudscape-design/components/form-field';
 import type { TableProps } from '@cloudscape-design/components/table';
 import { useMemo } from 'react';
 import { DelayedInput } from '../keys/KeyFilters';
-import { useQuery } from '../shell/router';
+import { href, useQuery } from '../shell/router';
 import { Choice } from '../ui/Choice';
 import { Time } from '../ui/Time';
 import { NameCell } from '../values/cells';
@@ -57,7 +57,7 @@ export default function ParameterListPage() {
       call={call}
       folder={folderOf(path)}
       read="ssm:GetParameter"
-      create={{ action: 'ssm:PutParameter', href: '#/parameters/-/create' }}
+      create={{ action: 'ssm:PutParameter', href: href('/parameters/-/create') }}
       columns={columns}
       filters={['path', 'search', 'type']}
       searchLimits="The API searches only names, and not descriptions or keys."

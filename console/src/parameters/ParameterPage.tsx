@@ -124,12 +124,12 @@ export default function ParameterPage({ params: { name = '' } }: PageProps) {
   return (
     <Page
       title={data?.metadata?.Name ?? fullName(name)}
-      parents={[parametersCrumb, ...pathsOf(name).map(pathCrumb)]}
+      parents={[parametersCrumb(), ...pathsOf(name).map(pathCrumb)]}
       description={data?.metadata?.Description && <span className="wrap">{data.metadata.Description}</span>}
       actions={data && !state.error && <Actions parameter={data} reload={reload} />}
     >
       {hasCode(state.error, 'ParameterNotFound') ? (
-        <NotFound noun="parameter" list={parametersCrumb} />
+        <NotFound noun="parameter" list={parametersCrumb()} />
       ) : (
         <Loaded state={state} what="the parameter">
           {details}

@@ -39,7 +39,8 @@ export function UpdateDialog({ metadata, readable, earlier, onClose }: Props) {
   const { Name, Tier, DataType, Description = '', Version } = metadata;
   // An earlier value must not lose its encryption, nor the parameter its key.
   const { Type, KeyId } = earlier && metadata.Type !== 'SecureString' ? earlier : metadata;
-  const [attemptedAt, setAttemptedAt] = useState(0);
+  /** When the last attempt ended, and the version that it followed. */
+  const [attempt, setAttempt] = useState({ time: 0, after: 0 });
   const latest = useRef(Version);
   const draft = useDraftValue({
     maxBytes: maxValueBytes(Tier),
@@ -47,8 +48,11 @@ export function UpdateDialog({ metadata, readable, earlier, onClose }: Props) {
     currentVersion: async () => {
       const now = await describeParameter(client, Name);
       latest.current = now.Version;
-      // PutParameter has no request token, so only the author and the time tell whose a version is.
-      const own = now.LastModifiedUser === identity.arn && now.LastModifiedDate * 1000 < attemptedAt + clockMarginMs;
+      // PutParameter has no request token, so only its author, time and number tell whose a version is.
+      const own =
+        now.LastModifiedUser === identity.arn &&
+        now.LastModifiedDate * 1000 < attempt.time + clockMarginMs &&
+        now.Version <= attempt.after + 1;
       return { version: revisionOf(now), own };
     },
     read: readable ? readCall(Name, earlier?.Version) : undefined,
@@ -80,7 +84,7 @@ export function UpdateDialog({ metadata, readable, earlier, onClose }: Props) {
       before={() => wanted.before().then(draft.check)}
       onWritten={() => {
         wanted.onWritten();
-        setAttemptedAt(serverNow());
+        setAttempt({ time: serverNow(), after: latest.current });
       }}
       after={(output) => Promise.resolve(follows(output) ? undefined : overtaken(Name))}
       submit="Store value"

@@ -24,7 +24,7 @@ export type Parameter = Subject<ParameterMetadata>;
 
 export const defaultKey = 'alias/aws/ssm';
 export const maxDescriptionLength = 1024;
-export const parametersCrumb = { text: 'Parameters', href: '#/parameters' };
+export const parametersCrumb = () => ({ text: 'Parameters', href: href('/parameters') });
 
 export function maxValueBytes(tier: string): number {
   return tier === 'Advanced' ? 8192 : 4096;

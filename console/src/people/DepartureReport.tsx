@@ -16,6 +16,7 @@ import { Loading } from '../ui/Loaded';
 import { ResourceLink } from '../ui/ResourceLink';
 import { Time } from '../ui/Time';
 import { useLoad } from '../ui/useLoad';
+import type { AccessEnd } from './KnownKeys';
 import type { Who } from './lookup';
 import { Caveats } from './matches';
 import { accessEnded, mergeAddresses, mergePages, readReport } from './report';
@@ -145,8 +146,8 @@ function PartTable<Item>({ part, items, complete }: { part: Part<Item>; items: I
 
 interface Props {
   who: Who[];
-  /** Shows their teams' applications. It gets the time at which their access has ended, if that is known. */
-  applications: (ended?: string) => ReactNode;
+  /** Shows their teams' applications. */
+  applications: (access: AccessEnd) => ReactNode;
 }
 
 /** Shows the report's pages as they arrive. It keeps all of them, so a new report needs a new key. */
@@ -164,7 +165,7 @@ export function DepartureReport({ who, applications }: Props) {
   const changed = report.values.filter(({ state }) => state === 'changed');
   return (
     <SpaceBetween size="l">
-      {(ended !== undefined || !loading) && applications(ended)}
+      {applications({ ended, searching: loading && ended === undefined })}
       {error && (
         <ErrorAlert error={error} header="The report is incomplete" onRetry={reload}>
           <div>

@@ -1,5 +1,7 @@
 import Alert from '@cloudscape-design/components/alert';
+import Box from '@cloudscape-design/components/box';
 import SpaceBetween from '@cloudscape-design/components/space-between';
+import { useCallback } from 'react';
 import type { Client } from '../api/client';
 import { callsAtOnce, listAll, unlessMissing } from '../iam/api';
 import { revokeCommand } from '../iam/CredentialCommands';
@@ -22,8 +24,22 @@ const checked = 'applications whose access keys they may have seen';
 /** `created` has the times of its access keys, unless they could not be listed. */
 type App = TeamApp & { created?: number[] };
 
-async function loadApps(client: Client, account: string, signal: AbortSignal): Promise<App[] | undefined> {
-  const apps: App[] | undefined = await handedOver(client, account, signal);
+type Wanted = (runner: Runner) => boolean;
+
+export interface AccessEnd {
+  /** When their access has ended. Later keys do not count. */
+  ended?: string;
+  /** Is set while the report may still find that time. */
+  searching?: boolean;
+}
+
+async function loadApps(
+  client: Client,
+  account: string,
+  wanted: Wanted,
+  signal: AbortSignal,
+): Promise<App[] | undefined> {
+  const apps: App[] | undefined = (await handedOver(client, account, signal))?.filter(wanted);
   const listable = await permitted(
     client,
     apps ?? [],
@@ -48,16 +64,16 @@ function AppLines({ apps }: { apps: App[] }) {
   return <Lines items={lines} />;
 }
 
-/** Warns of the applications of some teams, whose access keys outlast a membership. Keys after `ended` do not count. */
-export function KnownKeys({ wanted, ended }: { wanted: (runner: Runner) => boolean; ended?: string }) {
+/** Warns of the applications of some teams, whose access keys outlast a membership. */
+export function KnownKeys({ wanted, ended, searching }: { wanted: Wanted } & AccessEnd) {
   const { client, identity } = useSession();
-  const { data, error, loading } = useLoad(
-    (signal) => loadApps(client, identity.account, signal),
-    [client, identity.account],
-  );
+  const {
+    data: apps,
+    error,
+    loading,
+  } = useLoad((signal) => loadApps(client, identity.account, wanted, signal), [client, identity.account, wanted]);
   if (loading) return <Loading what="the applications" />;
-  if (!data) return <NotChecked unchecked={[error ? failed(checked, error) : forbidden(checked)]} />;
-  const apps = data.filter(wanted);
+  if (!apps) return <NotChecked unchecked={[error ? failed(checked, error) : forbidden(checked)]} />;
   const revoked = apps.filter(({ created }) => created?.every((time) => ended && time > Date.parse(ended)));
   const known = apps.filter((app) => !revoked.includes(app));
   if (apps.length === 0) return null;
@@ -68,6 +84,9 @@ export function KnownKeys({ wanted, ended }: { wanted: (runner: Runner) => boole
           <AppLines apps={known} />
           The keys keep working. Run each command, and restart the application with that file:
           <Code text={known.map(({ name }) => revokeCommand(name)).join('\n')} label="Commands that replace the keys" />
+          {searching && (
+            <Box variant="small">The report is still loading, and may find that some are already replaced.</Box>
+          )}
         </Alert>
       )}
       {revoked.length > 0 && (
@@ -82,10 +101,12 @@ export function KnownKeys({ wanted, ended }: { wanted: (runner: Runner) => boole
 }
 
 /** Is KnownKeys for a person. If their teams are unknown, it covers all. */
-export function KnownKeysOfTeams({ teams, ended }: { teams?: string[]; ended?: string }) {
-  if (teams?.length === 0) return null;
-  const wanted = ({ team }: Runner) => teams?.some((name) => name.toLowerCase() === team.toLowerCase()) ?? true;
-  return <KnownKeys wanted={wanted} ended={ended} />;
+export function KnownKeysOfTeams({ teams, ...access }: { teams?: string[] } & AccessEnd) {
+  const wanted = useCallback(
+    ({ team }: Runner) => teams?.some((name) => name.toLowerCase() === team.toLowerCase()) ?? true,
+    [teams],
+  );
+  return teams?.length !== 0 && <KnownKeys wanted={wanted} {...access} />;
 }
 
 /** Loads the teams of a local user. They are unknown for a subject or a deleted user, and without permission. */

@@ -1,13 +1,12 @@
 import { useSession } from '../session/context';
-import { navigate } from '../shell/router';
 import { kmsdCli } from '../ui/cli';
-import { useNotify } from '../ui/notifications';
 import type { Write } from '../ui/useWrites';
 import { ChangeDialog } from './ChangeDialog';
 import { departureHref, type Departure } from './departure';
 import { Dependents } from './Dependents';
 import { KnownKeysOfTeams, useTeams } from './KnownKeys';
 import { removePerson, type Person } from './removal';
+import { useOpenReport } from './useOpenReport';
 
 interface Props {
   person: Person;
@@ -18,14 +17,16 @@ interface Props {
 
 export function RemovePersonDialog({ person, departure = { name: person.name, who: [] }, onClose }: Props) {
   const session = useSession();
-  const notify = useNotify();
+  const openReport = useOpenReport();
   const who = { user: person.id, arn: person.arn };
   const teams = useTeams(who);
   const report = departureHref(departure, [who]);
   const change = async (write: Write) => {
     await removePerson(session, write, person);
-    notify('info', `The local user ${person.name} is removed. Check below for access that remains.`);
-    navigate(departureHref({ ...departure, formerTeams: teams.data }, [who]));
+    openReport(
+      `The local user ${person.name} is removed.`,
+      departureHref({ ...departure, formerTeams: teams.data }, [who]),
+    );
     onClose();
   };
   return (

@@ -1,9 +1,10 @@
 import Alert from '@cloudscape-design/components/alert';
 import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
-import { useState } from 'react';
+import { useCallback, useState } from 'react';
 import type { Entity } from '../iam/api';
 import { teamName } from '../iam/layout';
 import { memberFacts } from '../iam/members';
+import type { Runner } from '../iam/runBy';
 import { useSession } from '../session/context';
 import { kmsdCli } from '../ui/cli';
 import { useNotify } from '../ui/notifications';
@@ -18,6 +19,7 @@ export function RemoveTeamDialog({ role, onClose }: { role: Entity; onClose: () 
   const notify = useNotify();
   const [status, setStatus] = useState<string>();
   const name = teamName(role.name);
+  const runsIt = useCallback(({ roleId }: Runner) => roleId === role.id, [role.id]);
   const change = async (write: Write) => {
     await removeTeam(session, write, role, setStatus).finally(() => setStatus(undefined));
     notify('success', `The team ${name} is removed.`);
@@ -36,7 +38,7 @@ export function RemoveTeamDialog({ role, onClose }: { role: Entity; onClose: () 
         that they created, and their sessions of other roles.
       </div>
       <KeyValuePairs columns={2} items={memberFacts(role)} />
-      <KnownKeys wanted={({ roleId }) => roleId === role.id} />
+      <KnownKeys wanted={runsIt} />
       <Dependents id={role.id} noun="team" />
       {status && <Alert>{status}</Alert>}
     </ChangeDialog>

@@ -1,5 +1,7 @@
 import { useSession } from '../session/context';
 import { visible } from '../ui/format';
+import { useNotify } from '../ui/notifications';
+import type { Write } from '../ui/useWrites';
 import { blockScope, unblock, useBlock, type Block } from './blocks';
 import { ChangeDialog } from './ChangeDialog';
 import { departureHref, type Departure } from './departure';
@@ -33,13 +35,20 @@ export function BlockMatchDialog({ match, departure, onClose }: Props) {
 
 export function UnblockDialog({ block, onClose }: { block: Block; onClose: () => void }) {
   const { client } = useSession();
+  const notify = useNotify();
   const { issuer, subject, email } = block;
+  const name = visible(email || subject);
+  const change = async (write: Write) => {
+    await unblock(client, write, block);
+    notify('success', <span className="wrap">{name} is unblocked.</span>);
+    onClose();
+  };
   return (
     <ChangeDialog
-      title={`Unblock ${visible(email || subject)}?`}
+      title={`Unblock ${name}?`}
       submit="Unblock"
       command={userCommand('unblock', { issuer, subject })}
-      change={(write) => unblock(client, write, block).then(onClose)}
+      change={change}
       onClose={onClose}
     >
       <div>They can sign in again. Their earlier sessions stay invalid.</div>

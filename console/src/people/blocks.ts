@@ -1,13 +1,12 @@
 import type { Client } from '../api/client';
 import { allPages } from '../api/pages';
 import { useSession } from '../session/context';
-import { navigate } from '../shell/router';
 import { visible } from '../ui/format';
-import { useNotify } from '../ui/notifications';
 import type { Write } from '../ui/useWrites';
 import { departureHref, type Departure } from './departure';
 import type { Match } from './lookup';
 import { nameOf } from './matches';
+import { useOpenReport } from './useOpenReport';
 
 export interface Block {
   issuer: string;
@@ -44,11 +43,10 @@ async function blockAll(client: Client, write: Write, subjects: Match[]): Promis
 /** Lifts a block, unless it was lifted and stored again since it was listed. */
 export async function unblock(client: Client, write: Write, { issuer, subject, blocked }: Block): Promise<void> {
   const current = (await listBlocks(client)).find((block) => block.issuer === issuer && block.subject === subject);
-  if (current && current.blocked !== blocked)
+  if (!current) return;
+  if (current.blocked !== blocked)
     throw new Error('Somebody else has blocked them again meanwhile. Close this dialog to see that, and start again.');
-  await write('Unblocking', (invocationId) =>
-    client.admin('POST', `${blocksRoute}/removal`, { issuer, subject }, { invocationId }),
-  );
+  await write('Unblocking', () => client.admin('POST', `${blocksRoute}/removal`, { issuer, subject }));
 }
 
 export function blockScope(account: string): string {
@@ -58,12 +56,11 @@ export function blockScope(account: string): string {
 /** Returns a function that blocks subjects, adds them to a report and opens it. */
 export function useBlock(departure: Departure) {
   const { client, identity } = useSession();
-  const notify = useNotify();
+  const openReport = useOpenReport();
   return async (write: Write, subjects: Match[]) => {
     const blocks = await blockAll(client, write, subjects);
     const noun = blocks.length === 1 ? 'subject' : 'subjects';
     const done = `Blocked the ${noun} ${blocks.map(nameOf).join(', ')}.`;
-    notify('info', `${done} ${blockScope(identity.account)} Check below for access that remains.`);
-    navigate(departureHref(departure, blocks));
+    openReport(`${done} ${blockScope(identity.account)}`, departureHref(departure, blocks));
   };
 }

@@ -49,7 +49,12 @@ function messageOf({ message, reason, element, lockout }: ReportedProblem): stri
 type Target = { keyId?: string } | { resourceArn: string; storedPolicy: string };
 
 /** Returns what PutKeyPolicy or CreateKey would object to, and warnings. A secret or parameter gets only warnings. */
-export async function checkPolicy(client: Client, text: string, target: Target, signal?: AbortSignal): Promise<CheckedPolicy> {
+export async function checkPolicy(
+  client: Client,
+  text: string,
+  target: Target,
+  signal?: AbortSignal,
+): Promise<CheckedPolicy> {
   const syntax = syntaxProblem(text);
   if (syntax) return { problems: [syntax] };
   const policy = withinSizeLimit(text);

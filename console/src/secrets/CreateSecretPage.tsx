@@ -43,7 +43,7 @@ export default function CreateSecretPage() {
     <CreatePage
       noun="secret"
       name={name}
-      list={secretsCrumb}
+      list={secretsCrumb()}
       call={{ ...call, confidential: 'SecretString' }}
       created={secretHref(name)}
       checkName={nameCheck.passes}

@@ -35,7 +35,10 @@ function useRotation({ arn, metadata }: Secret, changes: Partial<SecretMetadata>
   const draft = settingsOf({ ...metadata, ...changes, RotationEnabled: true });
   const setsSchedule = 'the schedule' in overwrite.edited(draft);
   const wanted = Object.entries(draft).filter(([name]) => setsSchedule || name !== 'the schedule');
-  return { setsSchedule, props: overwrite.sets(Object.fromEntries(wanted)) };
+  const props = overwrite.sets(Object.fromEntries(wanted));
+  // Matching settings do not show that the function has run.
+  const applied = async () => ((await props.applied()) === false ? false : undefined);
+  return { setsSchedule, props: { ...props, applied } };
 }
 
 function ScheduleDialog({ secret, onClose }: SecretDialogProps) {
@@ -110,12 +113,14 @@ function RotateDialog({ secret, onClose }: SecretDialogProps) {
 }
 
 function TurnOffDialog({ secret, onClose }: SecretDialogProps) {
+  const { client } = useSession();
   return (
     <ActionDialog
       title={`Turn off rotation of ${nameOfSubject(secret)}?`}
       submit="Turn off rotation"
       done={`The rotation of ${nameOfSubject(secret)} is off.`}
       calls={[secretCall('CancelRotateSecret', { SecretId: secret.arn })]}
+      applied={async () => !(await describeSecret(client, secret.arn)).RotationEnabled}
       onClose={onClose}
     >
       <div>The value no longer changes automatically. A rotation that is running may stay unfinished.</div>

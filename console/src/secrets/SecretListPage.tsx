@@ -3,7 +3,7 @@ import StatusIndicator from '@cloudscape-design/components/status-indicator';
 import type { TableProps } from '@cloudscape-design/components/table';
 import { useMemo } from 'react';
 import { DelayedInput } from '../keys/KeyFilters';
-import { useQuery } from '../shell/router';
+import { href, useQuery } from '../shell/router';
 import { Choice } from '../ui/Choice';
 import { Time } from '../ui/Time';
 import { NameCell } from '../values/cells';
@@ -52,7 +52,7 @@ export default function SecretListPage() {
       call={call}
       folder={prefix}
       read="secretsmanager:GetSecretValue"
-      create={{ action: 'secretsmanager:CreateSecret', href: '#/secrets/-/create' }}
+      create={{ action: 'secretsmanager:CreateSecret', href: href('/secrets/-/create') }}
       columns={columns}
       filters={['path', 'search']}
       searchLimits={`A search covers only the beginnings of words in names, descriptions and tags.${deleted ? '' : ' Secrets that are scheduled for deletion are hidden.'}`}

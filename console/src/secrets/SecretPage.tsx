@@ -127,12 +127,12 @@ export default function SecretPage({ params: { name = '' } }: PageProps) {
   return (
     <Page
       title={title}
-      parents={[secretsCrumb, ...foldersOf(title).map(folderCrumb)]}
+      parents={[secretsCrumb(), ...foldersOf(title).map(folderCrumb)]}
       description={data?.metadata?.Description && <span className="wrap">{data.metadata.Description}</span>}
       actions={data && <Actions secret={data} reload={changed} />}
     >
       {hasCode(state.error, 'ResourceNotFoundException') ? (
-        <NotFound noun="secret" list={secretsCrumb} />
+        <NotFound noun="secret" list={secretsCrumb()} />
       ) : (
         <Loaded state={state} what="the secret">
           {details}

@@ -41,7 +41,7 @@ export type Secret = Subject<SecretMetadata>;
 export const defaultKey = 'alias/aws/secretsmanager';
 export const maxValueBytes = 65_536;
 export const maxDescriptionLength = 2048;
-export const secretsCrumb = { text: 'Secrets', href: '#/secrets' };
+export const secretsCrumb = () => ({ text: 'Secrets', href: href('/secrets') });
 
 export function secretHref(name: string, query?: { region?: string; tab?: string }): string {
   return href(`/secrets/${encodeURIComponent(name)}`, query);

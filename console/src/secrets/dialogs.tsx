@@ -89,10 +89,13 @@ export function RollbackDialog({
   };
   const { client } = useSession();
   const [attempted, setAttempted] = useState(false);
-  const before = async () => {
+  const currentVersion = async () => {
     const call = { ...secretCall('ListSecretVersionIds', { SecretId: secret.arn }), member: 'Versions' };
     const versions = await readAll<{ VersionId: string; VersionStages?: string[] }>(client, call);
-    const now = versions.find(({ VersionStages }) => VersionStages?.includes('AWSCURRENT'))?.VersionId;
+    return versions.find(({ VersionStages }) => VersionStages?.includes('AWSCURRENT'))?.VersionId;
+  };
+  const before = async () => {
+    const now = await currentVersion();
     if (now === current || (attempted && now === version)) return;
     throw changedMeanwhile(['the current version']);
   };
@@ -100,6 +103,7 @@ export function RollbackDialog({
     <ActionDialog
       title={`Make this version of ${nameOfSubject(secret)} current?`}
       before={before}
+      applied={async () => (await currentVersion()) === version}
       onWritten={() => setAttempted(true)}
       submit="Make current"
       done={`Version ${version} of ${nameOfSubject(secret)} is current.`}
@@ -116,6 +120,7 @@ export function RollbackDialog({
 
 export function DeleteDialog({ secret, onClose }: SecretDialogProps) {
   const { arn, metadata } = secret;
+  const { client } = useSession();
   const [days, setDays] = useState(String(waitingPeriods.max));
   const error = daysError(days, waitingPeriods);
   const texts = { title: `Delete ${nameOfSubject(secret)}?`, submit: 'Delete secret' };
@@ -136,6 +141,7 @@ export function DeleteDialog({ secret, onClose }: SecretDialogProps) {
       done={`The secret ${nameOfSubject(secret)} is scheduled for deletion.`}
       calls={error ? [] : [secretCall('DeleteSecret', { SecretId: arn, RecoveryWindowInDays: Number(days) })]}
       blocked={error}
+      applied={async () => Boolean((await describeSecret(client, arn)).DeletedDate)}
       onClose={onClose}
     >
       <div>Reading it fails at once. You can restore it until the recovery window ends.</div>

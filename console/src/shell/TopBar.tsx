@@ -1,4 +1,5 @@
 import TopNavigation, { type TopNavigationProps } from '@cloudscape-design/components/top-navigation';
+import { href } from './router';
 import { themes, useTheme } from './theme';
 
 export type Menu = TopNavigationProps.MenuDropdownUtility;
@@ -24,7 +25,7 @@ export function TopBar({ menus = [] }: { menus?: Menu[] }) {
   return (
     <div id="top-bar">
       <TopNavigation
-        identity={{ href: '#/', title: 'kmsd', logo: { src: 'icon.svg', alt: 'Logo' } }}
+        identity={{ href: href('/'), title: 'kmsd', logo: { src: 'icon.svg', alt: 'Logo' } }}
         utilities={[appearance, ...menus]}
       />
     </div>

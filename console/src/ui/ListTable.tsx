@@ -14,8 +14,8 @@ interface Props<Item> {
   columns: TableProps.ColumnDefinition<Item>[];
   /** The fields that the search looks in, or a function that returns an item's text. */
   searched: string[] | ((item: Item) => string);
-  /** Is called when the user types a search. */
-  onSearch?: () => void;
+  /** Is called when the user changes the search. */
+  onSearch?: (text: string) => void;
   /** Says why the search may miss items. */
   caveat?: string;
   sortedBy: string;
@@ -37,7 +37,11 @@ export function ListTable<Item>(props: Props<Item>) {
     pagination: { pageSize },
   });
   const matches = list.filteredItemsCount ?? 0;
-  const clear = <Button onClick={() => list.actions.setFiltering('')}>Clear the search</Button>;
+  const clearSearch = () => {
+    list.actions.setFiltering('');
+    onSearch?.('');
+  };
+  const clear = <Button onClick={clearSearch}>Clear the search</Button>;
   return (
     <Table
       {...list.collectionProps}
@@ -54,7 +58,7 @@ export function ListTable<Item>(props: Props<Item>) {
             filteringAriaLabel={`Search ${noun}`}
             filteringPlaceholder={`Search ${noun}`}
             countText={caveat ?? `${formatCount(matches)} ${matches === 1 ? 'match' : 'matches'}`}
-            onDelayedChange={onSearch}
+            onDelayedChange={({ detail }) => onSearch?.(detail.filteringText)}
           />
         )
       }

@@ -1,5 +1,5 @@
 import { useState } from 'react';
-import { isDenied } from '../api/errors';
+import { unlessDenied } from '../api/errors';
 
 /** Settings by the names that messages give them, such as "the description". One that is not set is undefined. */
 export type Settings = Record<string, string | number | boolean | undefined>;
@@ -19,14 +19,17 @@ export function useOverwrite(shown: Settings, read?: () => Promise<Settings>) {
   const [attempts, setAttempts] = useState<Settings[]>([]);
 
   async function compare(wanted: Settings): Promise<void> {
-    const now = await read?.().catch((error: unknown) => {
-      if (!isDenied(error)) throw error;
-    });
+    const now = await read?.().catch(unlessDenied);
     if (!now) return;
     const isExpected = (name: string) =>
       [seen, wanted, ...attempts.filter((attempt) => name in attempt)].some((own) => own[name] === now[name]);
     const changed = Object.keys(wanted).filter((name) => !isExpected(name));
     if (changed.length > 0) throw changedMeanwhile(changed);
+  }
+
+  async function matches(wanted: Settings): Promise<boolean | undefined> {
+    const now = await read?.();
+    return now && Object.keys(wanted).every((name) => now[name] === wanted[name]);
   }
 
   return {
@@ -39,6 +42,7 @@ export function useOverwrite(shown: Settings, read?: () => Promise<Settings>) {
     /** Returns the props for an ActionDialog whose calls set these settings. */
     sets: (wanted: Settings) => ({
       before: () => compare(wanted),
+      applied: () => matches(wanted),
       onWritten: () => setAttempts((earlier) => [...earlier, wanted]),
     }),
   };

@@ -45,7 +45,7 @@ export function useWrites(
   { title, refused = 'The change failed', onWritten }: Options,
 ) {
   const notify = useNotify();
-  // With the same ID, submitting again after a lost response does not repeat the change.
+  // With the same ID, submitting again after a lost response does not repeat a creation. Dialogs use useRepeats.
   const [invocationId] = useState(() => crypto.randomUUID());
   /** Covers all attempts, because a refused one does not undo an earlier one. */
   const [outcomes, setOutcomes] = useState<Outcomes>(new Map());

@@ -40,12 +40,19 @@ function PolicyDialog({ arn, name, stored, read, onClose }: DialogProps) {
   const { client } = useSession();
   const [text, setText] = useState(() => formatPolicy(stored.text || resourcePolicyTemplate(arn)));
   const removes = text.trim() === '';
-  const call = removes ? stored.remove : stored.put?.(text);
+  const callsFor = ({ put, remove }: StoredPolicy) =>
+    [removes ? remove : put?.(text)].filter((call) => call !== undefined);
+  const calls = callsFor(stored);
   const problem = removes ? undefined : syntaxProblem(text);
   const error = problem && `Line ${positionOf(text, problem.from ?? 0).line}: ${problem.message}`;
   const override = useOverride(text);
   const setting = (policy: string) => ({ 'the policy': comparable(policy.trim()) });
-  const overwrite = useOverwrite(setting(stored.text), async () => setting((await read()).text)).sets(setting(text));
+  // A parameter's calls name the policy's revision, which an unanswered attempt may have changed.
+  const latest = useRef(stored);
+  const overwrite = useOverwrite(setting(stored.text), async () => {
+    latest.current = await read();
+    return setting(latest.current.text);
+  }).sets(setting(text));
   const unchecked = useRef<string>(undefined);
   const before = async () => {
     unchecked.current = undefined;
@@ -62,8 +69,10 @@ function PolicyDialog({ arn, name, stored, read, onClose }: DialogProps) {
       size="large"
       submit={removes ? 'Delete policy' : 'Save'}
       done={done}
-      calls={call ? [call] : []}
-      blocked={error ?? (call ? undefined : 'You cannot make this change.')}
+      calls={calls}
+      currentCalls={() => callsFor(latest.current)}
+      applied={overwrite.applied}
+      blocked={error ?? (calls.length > 0 ? undefined : 'You cannot make this change.')}
       before={before}
       after={() => Promise.resolve(unchecked.current && `${done} ${unchecked.current}`)}
       onWritten={overwrite.onWritten}

@@ -18,7 +18,7 @@ interface Options {
   maxBytes: number;
   /** The version that was current when the dialog opened, if that is known. */
   opened?: string;
-  /** Returns the current version without reading a value, and whether this dialog has stored it. It is absent if the user may not. */
+  /** Reads the current version, without a value, and whether this dialog has stored it. It is absent if not allowed. */
   currentVersion?: () => Promise<{ version: string; own: boolean }>;
   /** Reads the value to start from. It is absent if the user may not. */
   read?: Call;

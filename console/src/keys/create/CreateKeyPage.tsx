@@ -55,7 +55,7 @@ export default function CreateKeyPage() {
   }
   const other = instead();
   return (
-    <Page title="Create key" parents={[keysCrumb]} bare={!other}>
+    <Page title="Create key" parents={[keysCrumb()]} bare={!other}>
       {other ?? (
         <CreateWizard
           {...props}

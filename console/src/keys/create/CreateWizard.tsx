@@ -98,7 +98,7 @@ export function CreateWizard({ plan, change, running, writing, failure, override
           if (!running) move.run(detail.requestedStepIndex);
         }}
         onCancel={() => {
-          if (!writing) navigate(keysCrumb.href);
+          if (!writing) navigate(keysCrumb().href);
         }}
         onSubmit={onSubmit}
       />

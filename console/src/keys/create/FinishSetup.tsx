@@ -18,22 +18,17 @@ interface Props extends StepProps {
   onRetry: () => void;
 }
 
-const goals: Record<string, string> = {
-  admin: 'is shared with its administrators',
-  use: 'is shared with its users',
-  CreateAlias: 'has its alias',
-  EnableKeyRotation: 'rotates automatically',
-};
-
-const failures: Record<string, string> = {
-  admin: 'The key is not shared with its administrators yet',
-  use: 'The key is not shared with its users yet',
-  CreateAlias: 'The key has no alias yet',
-  EnableKeyRotation: 'Automatic rotation is not on yet',
+/** What is true of the key after each step, and what is true without it. */
+const steps: Record<string, { done: string; failed: string }> = {
+  admin: { done: 'is shared with its administrators', failed: 'The key is not shared with its administrators yet' },
+  use: { done: 'is shared with its users', failed: 'The key is not shared with its users yet' },
+  CreateAlias: { done: 'has its alias', failed: 'The key has no alias yet' },
+  EnableKeyRotation: { done: 'rotates automatically', failed: 'Automatic rotation is not on yet' },
 };
 
 function headerOf(step: string, error: Error): string | undefined {
-  return mayHaveApplied(error) ? `It is not known whether the key ${goals[step] ?? ''}` : failures[step];
+  const texts = steps[step];
+  return texts && (mayHaveApplied(error) ? `It is not known whether the key ${texts.done}` : texts.failed);
 }
 
 /** Replaces the wizard once the key exists, so that nothing on the page can create a second one. */

@@ -7,7 +7,9 @@ import { maxSuggestions } from '../../policy/PrincipalInput';
 import { usePrincipals } from '../../policy/usePrincipals';
 import { useSession } from '../../session/context';
 import { Choice } from '../../ui/Choice';
+import { useMounted } from '../../ui/useMounted';
 import { useOverwrite, type Settings } from '../../ui/useOverwrite';
+import { useRepeats } from '../../ui/useRepeats';
 import type { Write } from '../../ui/useWrites';
 import { ActionDialog } from '../ActionDialog';
 import { changeShares, holderKinds, holderOf, levelNames, listShares, shareCommand } from './api';
@@ -44,7 +46,7 @@ function settingsOf(shares: ShareList['shares']): Settings {
 }
 
 /** Returns the props with which an ActionDialog makes a change. */
-function useChange(change: ShareChange, { shares, onChanged }: Props) {
+function useChange(change: ShareChange, { keyName, shares, onChanged }: Props) {
   const { client, region, identity } = useSession();
   const { keyId, who, level, remove } = change;
   const overwrite = useOverwrite(settingsOf(shares), async () => settingsOf((await listShares(client, keyId)).shares));
@@ -52,12 +54,17 @@ function useChange(change: ShareChange, { shares, onChanged }: Props) {
   const levels: Level[] = level ? [level] : ['use', 'admin'];
   const names = holders.flatMap((holder) => levels.map((each) => settingName(holder, each)));
   const wanted = overwrite.sets(Object.fromEntries(names.map((name) => [name, remove ? undefined : level])));
+  const send = useRepeats(wanted.applied);
   const before = async (write: Write) => {
     await wanted.before();
-    await write('ChangeKeyShares', (invocationId) => changeShares(client, change, invocationId));
+    await send(write, 'ChangeKeyShares', change, (invocationId) => changeShares(client, change, invocationId));
     onChanged(change);
   };
-  return { ...wanted, before, calls: [], command: who.length > 0 ? shareCommand(change, region) : undefined };
+  // The page checks the effect, unless the user has left it.
+  const isShown = useMounted();
+  const done = `The share of ${who.map(({ name }) => name).join()} in ${keyName} is ${remove ? 'removed' : 'saved'}`;
+  const after = () => Promise.resolve(isShown() ? undefined : `${done}, but their access was not checked.`);
+  return { ...wanted, before, after, calls: [], command: who.length > 0 ? shareCommand(change, region) : undefined };
 }
 
 export function ShareDialog({ onlyApps, ...props }: Props & { onlyApps: boolean }) {

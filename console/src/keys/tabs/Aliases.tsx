@@ -2,9 +2,11 @@ import Button from '@cloudscape-design/components/button';
 import Header from '@cloudscape-design/components/header';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useState } from 'react';
+import { useSession } from '../../session/context';
 import { Empty } from '../../ui/Empty';
 import { Table, type TableProps } from '../../ui/Table';
 import { ActionDialog, type DialogProps } from '../ActionDialog';
+import { listAliases } from '../api';
 import { DeleteAliasDialog } from '../DeleteAliasDialog';
 import { aliasError, AliasField, fullAlias } from '../fields';
 import { MoveAliasDialog } from '../MoveAliasDialog';
@@ -14,6 +16,7 @@ import type { KeyProps } from '../useKey';
 function AddDialog({ subject, onClose }: DialogProps) {
   const [typed, setTyped] = useState('');
   const error = aliasError(typed);
+  const { client } = useSession();
   const input = { AliasName: fullAlias(typed), TargetKeyId: subject.metadata.KeyId };
   return (
     <ActionDialog
@@ -22,6 +25,7 @@ function AddDialog({ subject, onClose }: DialogProps) {
       done={`${input.AliasName} now refers to the key ${subject.metadata.KeyId}.`}
       calls={error ? [] : [{ operation: 'CreateAlias', input }]}
       blocked={error}
+      applied={async () => (await listAliases(client, subject.metadata.Arn)).includes(input.AliasName)}
       onClose={onClose}
     >
       <AliasField value={typed} onChange={setTyped} error={typed && error} />

@@ -1,0 +1,116 @@
+import type { Page } from '@playwright/test';
+import type { ShareList } from '../src/keys/shares/api';
+import { builtIn, expectFailure, onParameter, onSecret, rotationEnded } from './dialogs';
+import { expect, policy, signIn, test, type Account } from './harness';
+import type { Balancer } from './harness/balancer';
+import { allow, allowAccount, button, createKey, describeKey, submit } from './keys';
+import { loseResponse } from './policy-faults';
+import { openTab } from './values';
+
+/** Submits the open dialog. Its write takes effect, but gets no answer. */
+async function submitUnanswered(page: Page, balancer: Balancer, name: string, operation: string): Promise<void> {
+  await loseResponse(page, balancer, operation);
+  const sent = page.waitForRequest((r) => (r.headers()['x-amz-target'] ?? r.url()).endsWith(operation));
+  await button(page.getByRole('dialog'), name).click();
+  await sent;
+  await expect(page.getByRole('dialog').getByRole('alert')).toContainText('It is not known whether');
+}
+
+test('the last of several unanswered edits is saved', async ({ page, balancer, account }) => {
+  await onSecret(account, 'CreateSecret', { SecretString: 'first' });
+  await signIn(page, account.admin, '/secrets/shop?tab=rotation');
+  await button(page, 'Set up rotation').click();
+  await page.getByRole('dialog').getByLabel('Function').fill(builtIn(account));
+  for (const days of ['7', '90']) {
+    await page.getByRole('dialog').getByLabel('Schedule').fill(days);
+    await submitUnanswered(page, balancer, 'Save', 'RotateSecret');
+    await rotationEnded(account);
+  }
+  await page.getByRole('dialog').getByLabel('Schedule').fill('7');
+  await submit(page, 'Save');
+  expect(await onSecret(account, 'DescribeSecret')).toMatchObject({ RotationRules: { AutomaticallyAfterDays: 7 } });
+});
+
+test('a retry repeats a change that somebody else has reversed', async ({ page, balancer, account }) => {
+  const { client } = account.admin;
+  const { KeyId: keyId } = await createKey(account.admin, 'shop');
+  await account.createUser('reader');
+  const share = () =>
+    client.admin('POST', '/v1/key-shares/change', { keyId, who: [{ kind: 'user', name: 'reader' }], level: 'use' });
+  await share();
+  await signIn(page, account.admin, `/keys/${keyId}`);
+  await openTab(page, 'Who can use it');
+  await button(page, 'Remove user reader').click();
+  await submitUnanswered(page, balancer, 'Remove', '/v1/key-shares/change');
+  await share();
+  await submit(page, 'Remove');
+  expect((await client.admin<ShareList>('POST', '/v1/key-shares', { keyId })).shares).toEqual([]);
+
+  const schedule = () => client.kms('ScheduleKeyDeletion', { KeyId: keyId });
+  await schedule();
+  await page.reload();
+  await button(page, 'Cancel deletion').click();
+  await submitUnanswered(page, balancer, 'Keep key', 'CancelKeyDeletion');
+  await schedule();
+  await submit(page, 'Keep key');
+  expect(await describeKey(account.admin, keyId)).toMatchObject({ KeyState: 'Disabled' });
+
+  const store = async (operation: string, SecretString: string) =>
+    (await onSecret<{ VersionId: string }>(account, operation, { SecretString })).VersionId;
+  const first = await store('CreateSecret', 'first');
+  const second = await store('PutSecretValue', 'second');
+  await signIn(page, account.admin, '/secrets/shop?tab=versions');
+  await button(page, `Make current: version ${first}`).click();
+  await submitUnanswered(page, balancer, 'Make current', 'UpdateSecretVersionStage');
+  const back = { VersionStage: 'AWSCURRENT', MoveToVersionId: second, RemoveFromVersionId: first };
+  await onSecret(account, 'UpdateSecretVersionStage', back);
+  await submit(page, 'Make current');
+  expect(await onSecret(account, 'GetSecretValue')).toMatchObject({ SecretString: 'first' });
+});
+
+test("a parameter's policy can be corrected after a lost response", async ({ page, balancer, account }) => {
+  const ResourceArn = `arn:aws:ssm:us-east-1:${account.id}:parameter/shop`;
+  const text = (Sid: string) => policy({ ...allow(Sid, account.id, 'ssm:GetParameter'), Resource: ResourceArn });
+  await onParameter(account, 'PutParameter', { Value: 'first', Type: 'String', Tier: 'Advanced' });
+  await account.admin.client.json('ssm', 'PutResourcePolicy', { ResourceArn, Policy: text('First') });
+  await signIn(page, account.admin, '/parameters/shop');
+  await openTab(page, 'Policy');
+  await button(page, 'Edit policy').click();
+  await page.getByLabel('Policy document').fill(text('Second'));
+  await submitUnanswered(page, balancer, 'Save', 'PutResourcePolicy');
+  await page.getByLabel('Policy document').fill(text('Third'));
+  await submit(page, 'Save');
+  const stored = await account.admin.client.json('ssm', 'GetResourcePolicies', { ResourceArn });
+  expect(JSON.stringify(stored)).toContain('Third');
+});
+
+test("a retry does not take the same user's later version for its own", async ({ page, balancer, account }) => {
+  await onParameter(account, 'PutParameter', { Value: 'first', Type: 'String' });
+  await signIn(page, account.admin, '/parameters/shop');
+  await button(page, 'Store a new value').click();
+  await page.getByLabel('New value', { exact: true }).fill('mine');
+  await submitUnanswered(page, balancer, 'Store value', 'PutParameter');
+  await onParameter(account, 'PutParameter', { Value: 'theirs', Overwrite: true });
+  await expectFailure(page, 'Store value', 'Somebody else has changed the value');
+  expect(await onParameter(account, 'GetParameter')).toMatchObject({ Parameter: { Value: 'theirs' } });
+});
+
+function denyingAliases(account: Account): string {
+  const denial = allow('NoAlias', '*', 'kms:DescribeKey', { StringLike: { 'kms:RequestAlias': 'alias/*' } });
+  return policy(allowAccount(account), { ...denial, Effect: 'Deny' });
+}
+
+test('an alias that may not be used can be deleted, unless it was moved', async ({ page, account }) => {
+  const { client } = account.admin;
+  const { KeyId } = await createKey(account.admin, 'shop', { Policy: denyingAliases(account) });
+  const other = await createKey(account.admin, 'other', { Policy: denyingAliases(account) });
+  const move = (TargetKeyId: string) => client.kms('UpdateAlias', { AliasName: 'alias/shop', TargetKeyId });
+  await signIn(page, account.admin, `/keys/${KeyId}`);
+  await openTab(page, 'Aliases and tags');
+  await button(page, 'Delete alias/shop').click();
+  await move(other.KeyId);
+  await expectFailure(page, 'Delete alias', 'Somebody else has changed alias/shop');
+  await move(KeyId);
+  await submit(page, 'Delete alias');
+  expect(await client.kms('ListAliases', { KeyId })).toMatchObject({ Aliases: [] });
+});
