@@ -1,11 +1,10 @@
-import Box from '@cloudscape-design/components/box';
-import Button from '@cloudscape-design/components/button';
 import Modal, { type ModalProps } from '@cloudscape-design/components/modal';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useState, type ReactNode, type SubmitEvent, type SyntheticEvent } from 'react';
 import { useSession } from '../session/context';
 import { useLeaveGuard } from '../shell/router';
 import { CliCommand } from '../ui/CliCommand';
+import { DialogFooter } from '../ui/DialogFooter';
 import { useNotify } from '../ui/notifications';
 import { useRepeats, type Applied } from '../ui/useRepeats';
 import { useWrites, type Write } from '../ui/useWrites';
@@ -51,7 +50,7 @@ interface Props {
 export function ActionDialog({
   title,
   submit,
-  dismiss = 'Cancel',
+  dismiss,
   calls,
   command,
   done,
@@ -96,30 +95,12 @@ export function ActionDialog({
     event.preventDefault();
     if (!blocked) action.run();
   };
-  const footer = (
-    <Box float="right">
-      <SpaceBetween direction="horizontal" size="xs">
-        <Button variant="link" disabled={action.writing} onClick={onClose}>
-          {dismiss}
-        </Button>
-        <Button
-          variant="primary"
-          loading={action.running}
-          disabled={Boolean(blocked)}
-          disabledReason={blocked}
-          onClick={() => action.run()}
-        >
-          {submit}
-        </Button>
-      </SpaceBetween>
-    </Box>
-  );
   return (
     <Modal
       visible
       size={size}
       header={<span className="wrap">{title}</span>}
-      footer={footer}
+      footer={<DialogFooter action={action} submit={submit} dismiss={dismiss} blocked={blocked} onClose={onClose} />}
       onDismiss={({ detail }) => {
         if (action.writing) return;
         if (!typed || detail.reason === 'closeButton') onClose();

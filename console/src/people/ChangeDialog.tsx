@@ -1,10 +1,9 @@
-import Box from '@cloudscape-design/components/box';
-import Button from '@cloudscape-design/components/button';
 import Link from '@cloudscape-design/components/link';
 import Modal from '@cloudscape-design/components/modal';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import type { ReactNode } from 'react';
 import { CliCommand } from '../ui/CliCommand';
+import { DialogFooter } from '../ui/DialogFooter';
 import { useWrites, type Write } from '../ui/useWrites';
 
 interface Props {
@@ -22,29 +21,11 @@ interface Props {
 /** Confirms a change whose calls are not known in advance. It stays open once a write is sent. */
 export function ChangeDialog({ title, submit, command, blocked, report, change, onClose, children }: Props) {
   const action = useWrites(change, { title });
-  const footer = (
-    <Box float="right">
-      <SpaceBetween direction="horizontal" size="xs">
-        <Button variant="link" disabled={action.writing} onClick={onClose}>
-          Cancel
-        </Button>
-        <Button
-          variant="primary"
-          loading={action.running}
-          disabled={Boolean(blocked)}
-          disabledReason={blocked}
-          onClick={() => action.run()}
-        >
-          {submit}
-        </Button>
-      </SpaceBetween>
-    </Box>
-  );
   return (
     <Modal
       visible
       header={<span className="wrap">{title}</span>}
-      footer={footer}
+      footer={<DialogFooter action={action} submit={submit} blocked={blocked} onClose={onClose} />}
       onDismiss={action.writing ? undefined : onClose}
     >
       <SpaceBetween size="m">
