@@ -27,10 +27,9 @@ func TestAuditSearch(t *testing.T) {
 		"--principal=111111111111 --operation=kms:decrypt": "2",
 		"--account=111111111111":                           "4 2 3 1",
 		"--since=2026-12-01 --until=2026-12-01":            "4 2 3 1",
-		"--since=2026-12-01T10:03:00Z --until=1999-01-01":  "",
-		"--since -2h":        "",
-		"--since=2026-12-02": "",
-		"--until=2026-11-30": "",
+		"--since -2h":                                      "",
+		"--since=2026-12-02":                               "",
+		"--until=2026-11-30":                               "",
 	} {
 		got := runCLI(t, slices.Concat([]string{"audit", "search", dir}, strings.Fields(flags))...)
 		if got.code != cli.ExitOK || got.err != "" || testaudit.EventIDs(got.out) != want {

@@ -124,10 +124,10 @@ func (p *faultProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// isPoll reports whether a call repeats the read that has just succeeded. Such a call gets no number, because a
-// command that waits for something makes more or fewer of them in each run.
+// isPoll reports whether a call asks for the status that has just been answered. Such a call gets no number, because
+// a command that waits for the cluster makes more or fewer of them in each run.
 func (p *faultProxy) isPoll(c proxiedCall) bool {
-	if len(p.calls) == 0 || c.writes() {
+	if len(p.calls) == 0 || c.name != "GET /v1/status" {
 		return false
 	}
 	last := p.calls[len(p.calls)-1]

@@ -86,13 +86,13 @@ func (s *faultSite) testRows(rows []commandRow) {
 			if isOneOfMany && i%8 != 0 { // a key's description asks dozens of these, eight at a time
 				continue
 			}
-			s.testFault(row, denyCall, i)
-			s.testFault(row, loseResponses, i)
+			s.testFault(row, denyCall, i, call)
+			s.testFault(row, loseResponses, i, call)
 			if call.writes() {
-				s.testFault(row, failCall, i)
+				s.testFault(row, failCall, i, call)
 			}
 			if call.effect == transport.DeduplicatedWrite {
-				s.testFault(row, loseResponse, i)
+				s.testFault(row, loseResponse, i, call)
 			}
 		}
 	}
@@ -154,13 +154,16 @@ func (s *faultSite) attempt(row commandRow, endpoints string, f fault, at int) (
 
 // testFault spoils one call. The command must reach its result, or else say what it has done, and reach
 // the result when it is repeated.
-func (s *faultSite) testFault(row commandRow, f fault, at int) {
+func (s *faultSite) testFault(row commandRow, f fault, at int, planned proxiedCall) {
 	if !s.untouched {
 		s.prepare(row)
 	}
 	calls, succeeded := s.attempt(row, s.proxyURL, f, at)
-	if at >= len(calls) {
-		s.t.Errorf("%s has made no call %d:\n%s", row.line, at, s.vars["OUTPUT"])
+	if at >= len(calls) { // a command that waits may need fewer reads than in its first run
+		if planned.writes() || !succeeded || !row.result(s) {
+			s.t.Errorf("%s has made no call %d:\n%s", row.line, at, s.vars["OUTPUT"])
+		}
+		s.untouched = false
 		return
 	}
 	call, output := calls[at], s.vars["OUTPUT"]
@@ -202,8 +205,8 @@ func TestKMIPCreationResumesOnlyTheSameClient(t *testing.T) {
 		s.attempt(commandRow{line: stepKMIP}, s.proxyURL, loseResponses, createClient)
 		for _, c := range [][2]string{
 			{strings.Replace(stepKMIP, "$N", "other", 1), "name another directory"},
-			{stepKMIP + " --out $DIR/other", "EntityAlreadyExists"},
-			{stepKMIP + " --key $N", "exists with other settings"},
+			{strings.Replace(stepKMIP, "$DIR/client", "$DIR/other", 1), "EntityAlreadyExists"},
+			{strings.Replace(stepKMIP, "--key shop", "--key $N", 1), "exists with other settings"},
 			{stepKMIP + " --group other", "exists with other settings"},
 			{stepKMIP + " --role other", "exists with other settings"},
 			{stepKMIP + " --product ceph-rgw", "exists with other settings"},

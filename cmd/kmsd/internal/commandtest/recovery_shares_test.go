@@ -95,7 +95,7 @@ func TestRotateRecoveryToShares(t *testing.T) {
 		n.withoutCredentials()
 		unwritable := filepath.Join(filepath.Dir(h.dir), "link")
 		n.check(os.Symlink("missing/shares", unwritable))
-		if got := n.ask(append(slices.Clone(rotate), "--shares-dir", unwritable)...); got.code != cli.ExitFailed {
+		if got := n.ask(withValue(rotate, "--shares-dir", unwritable)...); got.code != cli.ExitFailed {
 			t.Errorf("without a place for the shares: %+v", got)
 		}
 		n.wantRecipients(n.created.RecoveryRecipient)
@@ -175,6 +175,13 @@ func TestFailedSetupDisownsItsShares(t *testing.T) {
 	host.setup(cli.ExitFailed, "belong to no cluster", host.fileSeal(append(h.flags, "--init")...)...)
 }
 
+// withValue returns a copy of args in which a flag has another value.
+func withValue(args []string, flag, value string) []string {
+	args = slices.Clone(args)
+	args[slices.Index(args, flag)+1] = value
+	return args
+}
+
 func TestRefusedSplits(t *testing.T) {
 	t.Parallel()
 	host, h := newMachine(t).newSetupHost(), newShareHolders(t)
@@ -195,8 +202,8 @@ func TestRefusedSplits(t *testing.T) {
 		}
 	}
 	for _, command := range commands {
-		refused("at least 2", with(with(command, all...), "--threshold", "1")...)
-		refused("--threshold from 2 to 3", with(with(command, all...), "--threshold", "4")...)
+		refused("at least 2", withValue(with(command, all...), "--threshold", "1")...)
+		refused("--threshold from 2 to 3", withValue(with(command, all...), "--threshold", "4")...)
 		refused("the same key", with(with(command, all...), holders[:2]...)...)
 		refused("require --holder", with(command, "--threshold", "2")...)
 	}
