@@ -1,5 +1,5 @@
 import type { Page } from '@playwright/test';
-import { expect, review, signIn, test, visit, type User } from './harness';
+import { accountMenu, expect, review, signIn, test, visit, type User } from './harness';
 import { button, choose, createKey, describeKey, rows } from './keys';
 import { openTab } from './values';
 
@@ -120,6 +120,39 @@ test('Open by name follows an ARN into its Region', async ({ page, account: { id
   await page.getByLabel('Name', { exact: true }).fill(`arn:aws:kms:eu-west-1:${id}:alias/far`);
   await button(page, 'Open').click();
   await expect(page).toHaveTitle('far | kmsd');
+});
+
+test("an address without a Region takes its ARN's", async ({ page, account: { id, admin } }) => {
+  const { Arn } = await createKey(admin, 'orders');
+  const { ARN } = await createSecret(admin, 'db');
+  await admin.client.json('ssm', 'PutParameter', { Name: 'url', Value: 'x', Type: 'String' });
+  await signIn(page, admin);
+  for (const [list, arn, name] of [
+    ['keys', Arn, 'orders'],
+    ['secrets', ARN, 'db'],
+    ['parameters', `arn:aws:ssm:us-east-1:${id}:parameter/url`, 'url'],
+  ] as const) {
+    await visit(page, '/keys?region=eu-west-1');
+    await expect(regionMenu(page, 'eu-west-1')).toBeVisible();
+    await visit(page, `/${list}/${encodeURIComponent(arn)}`);
+    await expect(page).toHaveTitle(`${name} | kmsd`);
+    await expect(page).toHaveURL(/region=us-east-1$/);
+  }
+});
+
+test('Sign out asks before it discards a draft', async ({ page, account: { admin } }) => {
+  await signIn(page, admin, '/secrets/-/create');
+  const value = page.getByLabel('Value', { exact: true });
+  await value.fill('my-draft');
+  const signOut = async (answer: string) => {
+    await accountMenu(page).click();
+    await page.getByRole('menuitem', { name: 'Sign out' }).click();
+    await button(page.getByRole('dialog', { name: 'Leave this page?' }), answer).click();
+  };
+  await signOut('Stay');
+  await expect(value).toHaveValue('my-draft');
+  await signOut('Leave');
+  await expect(page.getByText('You have signed out.')).toBeVisible();
 });
 
 test('Back, a link and another Region ask before they discard a draft', async ({ page, account: { admin } }) => {

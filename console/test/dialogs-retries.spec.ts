@@ -1,10 +1,10 @@
 import type { Page } from '@playwright/test';
 import type { ShareList } from '../src/keys/shares/api';
 import { builtIn, expectFailure, onParameter, onSecret, rotationEnded } from './dialogs';
-import { expect, policy, signIn, test, type Account } from './harness';
+import { expect, policy, signIn, test, visit, type Account } from './harness';
 import type { Balancer } from './harness/balancer';
-import { allow, allowAccount, button, createKey, describeKey, submit } from './keys';
-import { loseResponse } from './policy-faults';
+import { allow, allowAccount, button, createKey, describeKey, openAction, submit } from './keys';
+import { alertWith, loseResponse } from './policy-faults';
 import { openTab } from './values';
 
 /** Submits the open dialog. Its write takes effect, but gets no answer. */
@@ -93,6 +93,98 @@ test("a retry does not take the same user's later version for its own", async ({
   await onParameter(account, 'PutParameter', { Value: 'theirs', Overwrite: true });
   await expectFailure(page, 'Store value', 'Somebody else has changed the value');
   expect(await onParameter(account, 'GetParameter')).toMatchObject({ Parameter: { Value: 'theirs' } });
+});
+
+test("a value replaces a colleague's after a lost response", async ({ page, balancer, account }) => {
+  await onSecret(account, 'CreateSecret', { SecretString: 'first' });
+  await onParameter(account, 'PutParameter', { Value: 'first', Type: 'String' });
+  for (const [list, operation] of Object.entries({ secrets: 'PutSecretValue', parameters: 'PutParameter' })) {
+    await signIn(page, account.admin, `/${list}/shop`);
+    await button(page, 'Store a new value').click();
+    await page.getByLabel('New value', { exact: true }).fill('mine');
+    await submitUnanswered(page, balancer, 'Store value', operation);
+    if (list === 'secrets') await onSecret(account, operation, { SecretString: 'theirs' });
+    else await onParameter(account, operation, { Value: 'theirs', Overwrite: true });
+    const dialog = await expectFailure(page, 'Store value', 'Somebody else has changed the value');
+    await expect(dialog).not.toContainText('Nothing was stored');
+    await page.getByLabel('Replace their value with mine').check();
+    await submit(page, 'Store value');
+    await expect(page.getByText('The new value of shop is stored.').first()).toBeVisible();
+  }
+  expect(await onSecret(account, 'GetSecretValue')).toMatchObject({ SecretString: 'mine' });
+  expect(await onParameter(account, 'GetParameter')).toMatchObject({ Parameter: { Value: 'mine' } });
+});
+
+test('a retry disables or deletes again what somebody else has restored', async ({ page, balancer, account }) => {
+  const { admin } = account;
+  await onSecret(account, 'CreateSecret', { SecretString: 'first' });
+  await signIn(page, admin, '/secrets/shop');
+  await openAction(page, 'Delete');
+  await submitUnanswered(page, balancer, 'Delete secret', 'DeleteSecret');
+  await onSecret(account, 'RestoreSecret');
+  await submit(page, 'Delete secret');
+  expect(await onSecret(account, 'DescribeSecret')).toHaveProperty('DeletedDate');
+
+  const { KeyId } = await createKey(admin, 'shop');
+  await visit(page, `/keys/${KeyId}`);
+  await button(page, 'Disable').click();
+  await submitUnanswered(page, balancer, 'Disable key', 'DisableKey');
+  await admin.client.kms('EnableKey', { KeyId });
+  await submit(page, 'Disable key');
+  expect(await describeKey(admin, KeyId)).toMatchObject({ KeyState: 'Disabled' });
+
+  await (await openAction(page, 'Schedule deletion')).getByLabel('I understand').check();
+  await submitUnanswered(page, balancer, 'Schedule deletion', 'ScheduleKeyDeletion');
+  await admin.client.kms('CancelKeyDeletion', { KeyId });
+  await submit(page, 'Schedule deletion');
+  expect(await describeKey(admin, KeyId)).toMatchObject({ KeyState: 'PendingDeletion' });
+});
+
+/** Drops the next call of an operation before it reaches a node, and calls `act` before the page notices. */
+async function dropNext(page: Page, operation: string, act: () => Promise<unknown>): Promise<void> {
+  let due = true;
+  await page.route('/', async (route, request) => {
+    if (!due || !request.headers()['x-amz-target']?.endsWith(operation)) return route.fallback();
+    due = false;
+    await act();
+    return route.fulfill({ status: 502 });
+  });
+}
+
+test("an automatic retry does not undo a colleague's change", async ({ page, account }) => {
+  const { client } = account.admin;
+  const { KeyId } = await createKey(account.admin, 'shop');
+  const conflict = /It is not known whether.*Somebody else has changed/;
+  await signIn(page, account.admin, `/keys/${KeyId}`);
+  await (await openAction(page, 'Edit description')).getByLabel('Description').fill('mine');
+  const describe = () => client.kms('UpdateKeyDescription', { KeyId, Description: 'theirs' });
+  await dropNext(page, 'UpdateKeyDescription', describe);
+  await expectFailure(page, 'Save', conflict);
+  expect(await describeKey(account.admin, KeyId)).toMatchObject({ Description: 'theirs' });
+  await submit(page, 'Cancel');
+
+  const text = (Sid: string) => policy(allowAccount(account), allow(Sid, account.id, 'kms:Decrypt'));
+  await visit(page, `/keys/${KeyId}/policy`);
+  await page.locator('.cm-content').fill(text('Mine'));
+  await button(page, 'Review changes').click();
+  await dropNext(page, 'PutKeyPolicy', () => client.kms('PutKeyPolicy', { KeyId, Policy: text('Theirs') }));
+  await button(page, 'Save policy').click();
+  await expect(alertWith(page, conflict)).toBeVisible();
+  expect(JSON.stringify(await client.kms('GetKeyPolicy', { KeyId }))).toContain('Theirs');
+});
+
+test('an automatic retry accepts its own earlier attempt', async ({ page, balancer, account }) => {
+  await onSecret(account, 'CreateSecret', { SecretString: 'first' });
+  await onParameter(account, 'PutParameter', { Value: 'first', Type: 'String' });
+  for (const [list, operation] of Object.entries({ secrets: 'PutSecretValue', parameters: 'PutParameter' })) {
+    await signIn(page, account.admin, `/${list}/shop`);
+    await button(page, 'Store a new value').click();
+    await page.getByLabel('New value', { exact: true }).fill('mine');
+    balancer.loseNextResponse(operation);
+    await submit(page, 'Store value');
+    await expect(page.getByText('The new value of shop is stored.').first()).toBeVisible();
+  }
+  expect(await onParameter(account, 'GetParameter')).toMatchObject({ Parameter: { Value: 'mine', Version: 2 } });
 });
 
 function denyingAliases(account: Account): string {

@@ -72,7 +72,7 @@ for (const [device, viewport] of Object.entries({ laptop, phone })) {
     await clickAtEnd(page, 'Store value');
     const failure = alertWith(page, 'Somebody else has changed the value');
     await expectInView(failure);
-    await expect(page.locator(':focus').getByRole('alert')).toContainText('Nothing was stored');
+    await expect(page.locator(':focus').getByRole('alert')).toContainText('The change failed');
     await expectInView(page.getByText('Replace their value with mine'));
     if (viewport === laptop) await review(page, 'secret-conflict');
 

@@ -1,4 +1,4 @@
-import { accountMenu, enterKeys, expect, review, signIn, test } from './harness';
+import { accountMenu, enterKeys, expect, review, signIn, skipTime, test } from './harness';
 import { button } from './keys';
 
 const outOfDate = /This page is out of date\. It shows data from \w+ \d+, \d+, [\d:]+ UTC/;
@@ -43,6 +43,20 @@ test('without a quorum, the form appears, and stale reads let an access key in',
   } finally {
     await cluster.runOn('kms1', 'stale-reads', 'stop');
   }
+});
+
+test('permissions that could not be loaded are asked for again', async ({ page, account }) => {
+  const user = await account.createUser('reader', ['kms:ListKeys']);
+  await page.route('**/v1/access/check', async (route) => {
+    await skipTime(page, 60_000);
+    await route.fulfill({ status: 503 });
+  });
+  await signIn(page, user, '/keys');
+  const link = (name: string) => page.getByRole('navigation', { name: 'Pages' }).getByRole('link', { name });
+  await expect(link('Cluster')).toBeVisible();
+  await page.unrouteAll({ behavior: 'wait' });
+  await expect(link('Cluster')).toBeHidden();
+  await expect(link('Keys')).toBeVisible();
 });
 
 test('a refused refresh marks a list as old, and no other page', async ({ page, account }) => {

@@ -144,6 +144,23 @@ test("Cancel ends a removal that waits for a command's lock", async ({ page, clu
   expect(await everything(admin)).toBe(before);
 });
 
+test('a team that has gained a member is not removed', async ({ page, cluster, account: { admin } }) => {
+  await cluster.kmsd(admin, 'team', 'create', 'shop', '--read-secrets=shared/');
+  await cluster.kmsd(admin, 'user', 'create', 'ann', '--team=shop');
+  await signIn(page, admin, '/teams');
+  await button(page, 'Remove shop').click();
+  await expect(page.getByRole('dialog').getByText('ann', { exact: true })).toBeVisible();
+  await cluster.kmsd(admin, 'user', 'create', 'bob', '--team=shop');
+  const before = await everything(admin);
+  await button(page, 'Remove team').click();
+  await expect(alert(page)).toContainText('Somebody else has changed the members or prefixes');
+  expect(await everything(admin)).toBe(before);
+  await submit(page, 'Cancel');
+  await button(page, 'Remove shop').click();
+  await submit(page, 'Remove team');
+  expect(await everything(admin)).not.toContain('kmsd-team');
+});
+
 test('a stale tab does not lift a newer block', async ({ page, account: { admin } }) => {
   const who = { issuer: 'https://id.test', subject: 'carol' };
   const block = () => admin.client.admin('POST', '/v1/blocked-subjects', { ...who, force: true });

@@ -1,6 +1,6 @@
 import { isCredentialRejected } from './errors';
 import { canonicalQuery, type Credential, type HttpRequest } from './sigv4';
-import { send } from './transport';
+import { send, type BeforeRetry } from './transport';
 import { Xml } from './xml';
 
 const targetPrefixes = {
@@ -18,6 +18,8 @@ export interface CallOptions {
   region?: string;
   /** Makes a call that the user repeats a retry of the first one. The default is a new ID. */
   invocationId?: string;
+  /** Repeats the comparison that preceded a write, because its retries can come much later. */
+  beforeRetry?: BeforeRetry;
 }
 
 /** Flattens lists and structures as the Query protocol does. */
@@ -83,10 +85,10 @@ export class Client {
   }
 
   private async send(service: string, request: HttpRequest, options: CallOptions = {}): Promise<string> {
-    const { region = this.region, signal, invocationId } = options;
+    const { region = this.region, ...rest } = options;
     const signer = this.credential && { credential: this.credential, scope: { region, service } };
     try {
-      return await send({ ...request, signer, signal, invocationId });
+      return await send({ ...request, ...rest, signer });
     } catch (error) {
       if (isCredentialRejected(error)) this.options.onCredentialRejected?.();
       throw error;

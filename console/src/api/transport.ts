@@ -1,5 +1,5 @@
 import { observeDate, serverNow, wasSkewed } from './clock';
-import { ApiError, isThrottled, isUnavailable } from './errors';
+import { ApiError, isThrottled, isUnavailable, toError } from './errors';
 import { sign, type Credential, type HttpRequest, type Scope } from './sigv4';
 import { Xml } from './xml';
 
@@ -10,11 +10,15 @@ const longestPauseMs = 2_000;
 
 const fetchOptions: RequestInit = { cache: 'no-store', credentials: 'omit', redirect: 'error' };
 
+/** Prevents a retry by failing. It is told whether an earlier attempt may have taken effect. */
+export type BeforeRetry = (unanswered: boolean) => Promise<void>;
+
 export interface Call extends HttpRequest {
   /** Absent for calls that need no signature. */
   signer?: { credential: Credential; scope: Scope };
   signal?: AbortSignal;
   invocationId?: string;
+  beforeRetry?: BeforeRetry;
 }
 
 function errorFields(body: string): { code?: string; message?: string } {
@@ -80,5 +84,12 @@ export async function send(call: Call): Promise<string> {
       if (!retryable || performance.now() > deadline) throw error;
     }
     await pause(attempts);
+    try {
+      await call.beforeRetry?.(unanswered);
+    } catch (thrown) {
+      const error = thrown instanceof ApiError ? thrown : new ApiError('Conflict', toError(thrown).message, 409);
+      error.followsUnanswered = unanswered;
+      throw error;
+    }
   }
 }

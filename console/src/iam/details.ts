@@ -86,7 +86,7 @@ export async function teamPrefixes(client: Client, role: Pick<Entity, 'arn' | 'n
   return policies.flatMap((policy) => prefixOf(policy.text('PolicyArn')) ?? []);
 }
 
-async function teamDetails(client: Client, role: Entity): Promise<Details> {
+export async function teamDetails(client: Client, role: Entity): Promise<Details> {
   const [members, prefixes] = await Promise.all([teamMembers(client, role), teamPrefixes(client, role)]);
   return { members, prefixes };
 }

@@ -31,7 +31,7 @@ interface Props {
   done?: string;
   /** Says why the action cannot be submitted yet. */
   blocked?: string;
-  /** Runs before the calls, and prevents them by failing. It must pass any write of its own to `write`. */
+  /** Runs before the calls and their retries, and prevents them by failing. Its own writes must go through `write`. */
   before?: (write: Write) => Promise<void>;
   /** Replaces `calls` with ones that depend on what `before` has read. */
   currentCalls?: () => Call[];
@@ -77,12 +77,16 @@ export function ActionDialog({
   const send = useRepeats(applied);
   const change = async (write: Write) => {
     await before?.(write);
+    const beforeRetry = async (unanswered: boolean) => {
+      if (unanswered) onWritten?.();
+      await before?.(write);
+    };
     let output: unknown;
     for (const { service = 'kms', operation, input } of currentCalls?.() ?? calls) {
       output = await send(write, operation, input, (invocationId) =>
         service === 'iam'
-          ? client.query(service, operation, input, { invocationId })
-          : client.json(service, operation, input, { invocationId }),
+          ? client.query(service, operation, input, { invocationId, beforeRetry })
+          : client.json(service, operation, input, { invocationId, beforeRetry }),
       );
     }
     const warning = await after?.(output);

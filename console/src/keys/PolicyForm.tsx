@@ -97,8 +97,11 @@ export function PolicyForm({ metadata, name, stored }: { metadata: KeyMetadata; 
   const save = async (write: Write) => {
     if (await conflicts()) return;
     const { operation, input } = putPolicy(metadata.KeyId, draft.text);
+    const beforeRetry = async () => {
+      if (await conflicts()) throw new Error('Somebody else has changed the policy meanwhile.');
+    };
     // With an earlier attempt's ID, the cluster would skip a save that is meant to replace someone's later change.
-    await write(operation, () => client.kms(operation, input));
+    await write(operation, () => client.kms(operation, input, { beforeRetry }));
     notify('success', <span className="wrap">The key policy of {name} is saved.</span>);
     leave();
   };

@@ -106,8 +106,9 @@ function pathCrumb(path: string) {
   return { text: path.slice(path.lastIndexOf('/') + 1), href: href('/parameters', { path }) };
 }
 
-export default function ParameterPage({ params: { name = '' } }: PageProps) {
-  const { client, identity } = useSession();
+export default function ParameterPage({ params: { name: nameOrArn = '' } }: PageProps) {
+  const { client, identity, region } = useSession();
+  const name = nameOrArn.replace(`arn:aws:ssm:${region}:${identity.account}:parameter/`, '');
   const state = useLoad((signal) => loadParameter(client, identity.account, name, signal), [client, identity, name]);
   const { data, reload } = state;
   // A new version remounts the tabs, so that they do not go on showing what is no longer current.

@@ -40,7 +40,7 @@ export function UpdateDialog({ metadata, readable, earlier, onClose }: Props) {
   // An earlier value must not lose its encryption, nor the parameter its key.
   const { Type, KeyId } = earlier && metadata.Type !== 'SecureString' ? earlier : metadata;
   /** When the last attempt ended, and the version that it followed. */
-  const [attempt, setAttempt] = useState({ time: 0, after: 0 });
+  const attempt = useRef({ time: 0, after: 0 });
   const latest = useRef(Version);
   const draft = useDraftValue({
     maxBytes: maxValueBytes(Tier),
@@ -51,8 +51,8 @@ export function UpdateDialog({ metadata, readable, earlier, onClose }: Props) {
       // PutParameter has no request token, so only its author, time and number tell whose a version is.
       const own =
         now.LastModifiedUser === identity.arn &&
-        now.LastModifiedDate * 1000 < attempt.time + clockMarginMs &&
-        now.Version <= attempt.after + 1;
+        now.LastModifiedDate * 1000 < attempt.current.time + clockMarginMs &&
+        now.Version <= attempt.current.after + 1;
       return { version: revisionOf(now), own };
     },
     read: readable ? readCall(Name, earlier?.Version) : undefined,
@@ -82,9 +82,10 @@ export function UpdateDialog({ metadata, readable, earlier, onClose }: Props) {
       title={earlier ? `Store version ${earlier.Version} of ${Name} again` : `Store a new value of ${Name}`}
       size="large"
       before={() => wanted.before().then(draft.check)}
+      applied={draft.applied}
       onWritten={() => {
         wanted.onWritten();
-        setAttempt({ time: serverNow(), after: latest.current });
+        attempt.current = { time: serverNow(), after: latest.current };
       }}
       after={(output) => Promise.resolve(follows(output) ? undefined : overtaken(Name))}
       submit="Store value"

@@ -34,7 +34,7 @@ export function Conflict({ draft, theirs, onResolve }: Props) {
       <SpaceBetween size="l">
         <div role="alert">
           <Alert type="warning" header="Someone else has changed this policy">
-            Your draft has not been saved. Choose how to continue in the editor.
+            Their version is in effect, not your draft. Choose how to continue in the editor.
             {!merged && ' Their changes are too close to yours to be combined automatically.'}
           </Alert>
         </div>

@@ -1,5 +1,5 @@
 import Alert from '@cloudscape-design/components/alert';
-import { useState } from 'react';
+import { useRef, useState } from 'react';
 import { ActionDialog } from '../keys/ActionDialog';
 import { daysError, DaysField, waitingPeriods } from '../keys/fields';
 import { useSession } from '../session/context';
@@ -31,12 +31,14 @@ export function NewValueDialog({ secret, onClose }: SecretDialogProps) {
   const { arn: SecretId, metadata, offers } = secret;
   const name = nameOfSubject(secret);
   const { client } = useSession();
-  /** The versions that earlier attempts may have stored. */
-  const [tokens, setTokens] = useState<string[]>([]);
+  /** The values that attempts may have stored, by version. */
+  const sent = useRef(new Map<string, string>());
+  const latest = useRef('');
   const labeled = async (label: string) => labeledVersion(await describeSecret(client, SecretId), label);
   const currentVersion = async () => {
     const version = await labeled('AWSCURRENT');
-    return { version, own: tokens.includes(version) };
+    latest.current = version;
+    return { version, own: sent.current.has(version) };
   };
   const opened = metadata && labeledVersion(metadata, 'AWSCURRENT');
   const draft = useDraftValue({
@@ -46,11 +48,19 @@ export function NewValueDialog({ secret, onClose }: SecretDialogProps) {
     read:
       offers('secretsmanager:GetSecretValue') && opened !== '' ? secretCall('GetSecretValue', { SecretId }) : undefined,
   });
-  const ClientRequestToken = useRequestToken(draft.value);
-  const call = secretCall('PutSecretValue', { SecretId, SecretString: draft.value, ClientRequestToken });
+  const firstToken = useRequestToken(draft.value);
+  const put = (ClientRequestToken: string) =>
+    secretCall('PutSecretValue', { SecretId, SecretString: draft.value, ClientRequestToken });
+  // A token that was used stores nothing, even if its version is no longer current.
+  const currentCalls = () => {
+    const unused = metadata && sent.current.has(firstToken) ? crypto.randomUUID() : firstToken;
+    const token = sent.current.get(latest.current) === draft.value ? latest.current : unused;
+    sent.current.set(token, draft.value);
+    return [put(token)];
+  };
   const after = () =>
     labeled('AWSPREVIOUS').then(
-      (previous) => (previous === draft.replaced || tokens.includes(previous) ? undefined : overtaken(name)),
+      (previous) => (previous === draft.replaced || sent.current.has(previous) ? undefined : overtaken(name)),
       () => `The new value of ${name} is stored. It is not known whether somebody else stored one at the same moment.`,
     );
   return (
@@ -59,10 +69,10 @@ export function NewValueDialog({ secret, onClose }: SecretDialogProps) {
       submit="Store value"
       done={`The new value of ${name} is stored.`}
       size="large"
-      calls={[{ ...call, confidential: 'SecretString' }]}
+      calls={[{ ...put(firstToken), confidential: 'SecretString' }]}
+      currentCalls={currentCalls}
       blocked={draft.blocked}
       before={draft.check}
-      onWritten={() => setTokens([...tokens, ClientRequestToken])}
       after={metadata && after}
       onClose={onClose}
     >
@@ -88,7 +98,7 @@ export function RollbackDialog({
     RemoveFromVersionId: current,
   };
   const { client } = useSession();
-  const [attempted, setAttempted] = useState(false);
+  const attempted = useRef(false);
   const currentVersion = async () => {
     const call = { ...secretCall('ListSecretVersionIds', { SecretId: secret.arn }), member: 'Versions' };
     const versions = await readAll<{ VersionId: string; VersionStages?: string[] }>(client, call);
@@ -96,7 +106,7 @@ export function RollbackDialog({
   };
   const before = async () => {
     const now = await currentVersion();
-    if (now === current || (attempted && now === version)) return;
+    if (now === current || (attempted.current && now === version)) return;
     throw changedMeanwhile(['the current version']);
   };
   return (
@@ -104,7 +114,7 @@ export function RollbackDialog({
       title={`Make this version of ${nameOfSubject(secret)} current?`}
       before={before}
       applied={async () => (await currentVersion()) === version}
-      onWritten={() => setAttempted(true)}
+      onWritten={() => (attempted.current = true)}
       submit="Make current"
       done={`Version ${version} of ${nameOfSubject(secret)} is current.`}
       calls={[secretCall('UpdateSecretVersionStage', input)]}
@@ -152,12 +162,14 @@ export function DeleteDialog({ secret, onClose }: SecretDialogProps) {
 }
 
 export function RestoreDialog({ secret, onClose }: SecretDialogProps) {
+  const { client } = useSession();
   return (
     <ActionDialog
       title={`Restore ${nameOfSubject(secret)}?`}
       submit="Restore secret"
       done={`The secret ${nameOfSubject(secret)} is restored.`}
       calls={[secretCall('RestoreSecret', { SecretId: secret.arn })]}
+      applied={async () => !(await describeSecret(client, secret.arn)).DeletedDate}
       onClose={onClose}
     >
       <div>Its deletion is canceled, and all its versions can be read again.</div>

@@ -15,13 +15,18 @@ function accepted(region: string | null, served: string[]): string | undefined {
   return (served.length > 0 ? served.includes(region) : /^[a-z][a-z\d-]{1,31}$/.test(region)) ? region : undefined;
 }
 
+function regionOfArn(path: string): string | undefined {
+  return /^\/(?:keys|secrets|parameters)\/arn:[^:]+:[^:]+:([a-z\d-]+):/.exec(path.replace(/%3A/gi, ':'))?.[1];
+}
+
 /**
- * Returns the selected Region: the address's, or else the last one that was used, which it writes into the address.
+ * Returns the selected Region: the address's, its ARN's, or else the last one used. It writes that into the address.
  * `unserved` is set if the address names a Region that the cluster lacks.
  */
 export function useRegion(served: string[]): { region: string; unserved?: string } {
   const { path, query } = useLocation();
-  const named = query.get('region');
+  const stated = query.get('region');
+  const named = stated || (regionOfArn(path) ?? null);
   const linked = accepted(named, served);
   const [last, select] = useState(() => accepted(readPreference('region'), served) ?? served[0] ?? defaultRegion);
   const region = linked ?? last;
@@ -31,8 +36,8 @@ export function useRegion(served: string[]): { region: string; unserved?: string
     writePreference('region', region);
   }, [region]);
   useLayoutEffect(() => {
-    if (!named && regionalPath.test(path)) changeQuery({ region });
-  }, [named, path, region]);
+    if (!stated && regionalPath.test(path)) changeQuery({ region: named ?? region });
+  }, [stated, named, path, region]);
 
   if (!named || linked) return { region };
   // The events of IAM are in the default Region, even if it is not served.

@@ -15,7 +15,7 @@ interface Answer {
 
 /**
  * Asks which of up to 100 actions the user may perform. This only decides what is offered: the
- * cluster authorizes every call. So everything is offered if the question fails.
+ * cluster authorizes every call. So everything is offered while the question fails.
  *
  * An action of IAM can name its own resource in the account, as in iam:ListUsers@user/.
  */
@@ -43,6 +43,7 @@ function useChecks(actions: readonly string[], resource: string | undefined, isN
       return new Set(questions.filter((_, index) => results[index]?.decision !== 'denied'));
     },
     [client, identity.account, asked, resource, isNew],
+    { retries: true },
   );
   return useMemo(() => {
     const may = (action: string) => data?.has(action) ?? error !== undefined;

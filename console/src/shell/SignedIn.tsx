@@ -8,7 +8,7 @@ import { formatTime } from '../ui/format';
 import { Layout } from './Layout';
 import { LeaveDialog } from './LeaveDialog';
 import { sectionOf } from './navigation';
-import { href, navigate, useLocation } from './router';
+import { confirmLeaving, href, navigate, useLocation } from './router';
 import { choices, TopBar, type Menu } from './TopBar';
 import { UnservedRegion } from './UnservedRegion';
 
@@ -33,8 +33,10 @@ function accountMenu({ identity, endsAt }: SignIn): Menu {
     ],
     onItemClick: ({ detail }) => {
       if (detail.id !== 'sign-out') return;
-      signOut('You have signed out.');
-      navigate(href('/'));
+      confirmLeaving(() => {
+        signOut('You have signed out.');
+        navigate(href('/'));
+      });
     },
   };
 }

@@ -34,6 +34,7 @@ function useShowsKmip(may: May): boolean {
       return mayList && ((await hasAny('clients')) || hasAny('objects'));
     },
     [client, mayList],
+    { retries: true },
   );
   return isOpen || !mayList || error !== undefined || isUsed === true;
 }

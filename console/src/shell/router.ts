@@ -28,8 +28,8 @@ function withQuery(path: string, query: URLSearchParams, changes: Query): string
 const listeners = new Set<() => void>();
 /** What leaving the page would lose. */
 const guards = new Set<{ loss: string }>();
-/** The address of the page that is shown. With a loss, the browser has another one, and the user must decide. */
-let shown: { hash: string; loss?: string } = { hash: '' };
+/** The address of the page that is shown. With a loss, the user must confirm `proceed`, or else a new address. */
+let shown: { hash: string; loss?: string; proceed?: () => void } = { hash: '' };
 let visits = 0;
 
 function show(next: typeof shown): void {
@@ -60,6 +60,13 @@ export function followAddress(): void {
   else leave();
 }
 
+/** Does something that ends the page, once the user has accepted what a guard would lose. */
+export function confirmLeaving(proceed: () => void): void {
+  const [guard] = guards;
+  if (guard) show({ hash: shown.hash, loss: guard.loss, proceed });
+  else proceed();
+}
+
 /** Counts how often the user has gone elsewhere. The page with which an action ends belongs to the same visit. */
 export function currentVisit(): number {
   return visits;
@@ -69,7 +76,7 @@ export function useVisit(): number {
   return useSyncExternalStore(subscribe, currentVisit);
 }
 
-/** While `active`, the user must confirm Back, a link, another Region and closing the tab. */
+/** While `active`, the user must confirm Back, a link, another Region, Sign out and closing the tab. */
 export function useLeaveGuard(active: boolean, loss = 'Your changes are not saved.'): void {
   useEffect(() => {
     if (!active) return undefined;
@@ -86,9 +93,9 @@ export function useLeaveGuard(active: boolean, loss = 'Your changes are not save
 
 /** Returns the question that a guard has raised, if any. */
 export function useLeaving() {
-  const { hash, loss } = useSyncExternalStore(subscribe, () => shown);
+  const { hash, loss, proceed } = useSyncExternalStore(subscribe, () => shown);
   if (loss === undefined) return undefined;
-  return { loss, stay: () => navigate(hash), leave };
+  return { loss, stay: () => navigate(hash, { replace: Boolean(proceed) }), leave: proceed ?? leave };
 }
 
 function parse(hash: string): { path: string; query: URLSearchParams } {

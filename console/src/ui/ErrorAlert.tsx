@@ -21,7 +21,7 @@ function advice(error: Error, isRoot: boolean): string | undefined {
   if (isDenied(error)) return "Ask your account's administrator for the permission, or sign in as another principal.";
   if (isThrottled(error)) return 'The account has exceeded its request quota. Wait a moment and try again.';
   if (isUnavailable(error))
-    return 'Check your connection and try again. If it keeps failing, ask an operator to run kmsd status.';
+    return 'The cluster may have lost its quorum, or your connection may be down. If trying again fails, ask an operator to run kmsd status.';
   return undefined;
 }
 

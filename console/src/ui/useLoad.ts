@@ -1,6 +1,6 @@
 import { useCallback, useContext, useEffect, useState, type DependencyList } from 'react';
 import { serverNow } from '../api/clock';
-import { ApiError, toError } from '../api/errors';
+import { ApiError, isThrottled, isUnavailable, toError } from '../api/errors';
 import { OutdatedContext } from './outdated';
 
 export interface Load<Data> {
@@ -26,6 +26,13 @@ interface Result<Data> {
 
 /** A call that no node answers is repeated for much longer before it fails. */
 const overdueMs = 5000;
+const retryMs = 2000;
+
+interface Options {
+  refreshMs?: number;
+  /** For a load that has no Retry button: repeats it until the cluster answers, and keeps the error meanwhile. */
+  retries?: boolean;
+}
 
 function isGone(error: Error): boolean {
   return error instanceof ApiError && /NotFound|NoSuchEntity/.test(error.code);
@@ -35,7 +42,7 @@ function isGone(error: Error): boolean {
 export function useLoad<Data>(
   load: (signal: AbortSignal) => Promise<Data>,
   dependencies: DependencyList,
-  { refreshMs }: { refreshMs?: number } = {},
+  { refreshMs, retries }: Options = {},
 ): Load<Data> {
   // eslint-disable-next-line react-hooks/exhaustive-deps -- the rule checks the callers of useLoad
   const source = useCallback(load, dependencies);
@@ -73,18 +80,21 @@ export function useLoad<Data>(
   const markOutdated = useContext(OutdatedContext);
   useEffect(() => (oldTime === undefined ? undefined : markOutdated?.(oldTime)), [oldTime, markOutdated]);
 
+  const retrying = retries && (isUnavailable(current?.error) || isThrottled(current?.error));
+  const intervalMs = retrying ? retryMs : refreshMs;
   useEffect(() => {
-    if (loading || !refreshMs) return;
+    if (loading || !intervalMs) return;
     const refresh = () => {
       if (!document.hidden) reload();
     };
-    const timer = setInterval(refresh, refreshMs);
+    const timer = setInterval(refresh, intervalMs);
     document.addEventListener('visibilitychange', refresh);
     return () => {
       clearInterval(timer);
       document.removeEventListener('visibilitychange', refresh);
     };
-  }, [loading, refreshMs, reload]);
+  }, [loading, intervalMs, reload]);
 
-  return { data: current?.data, error: loading && !outdated ? undefined : current?.error, outdated, loading, reload };
+  const error = loading && !outdated && !retrying ? undefined : current?.error;
+  return { data: current?.data, error, outdated, loading, reload };
 }

@@ -70,7 +70,7 @@ export function useCreation(plan: Plan) {
   }
 
   async function share(write: Write, change: ShareChange): Promise<void> {
-    await write(`The ${change.level} share`, (invocationId) => changeShares(client, change, invocationId));
+    await write(`The ${change.level} share`, (invocationId) => changeShares(client, change, { invocationId }));
     const verdict = await checkShares(client, change).catch(() => undefined);
     const runners = verdict?.findings.filter(({ kind }) => kind === 'run-by').map(({ text }) => text);
     if (runners?.length) notify('info', runners.join(' '));

@@ -1,4 +1,4 @@
-import type { Client } from '../../api/client';
+import type { CallOptions, Client } from '../../api/client';
 import { ApiError, hasCode, isUnavailable } from '../../api/errors';
 import { allPages } from '../../api/pages';
 import { teamName } from '../../iam/layout';
@@ -57,9 +57,9 @@ export function listShares(client: Client, keyId: string, signal?: AbortSignal):
   return client.admin<ShareList>('POST', '/v1/key-shares', { keyId }, { signal }).catch(adviseUpgrade);
 }
 
-export async function changeShares(client: Client, change: ShareChange, invocationId: string): Promise<void> {
+export async function changeShares(client: Client, change: ShareChange, options: CallOptions): Promise<void> {
   try {
-    await client.admin('POST', '/v1/key-shares/change', change, { invocationId });
+    await client.admin('POST', '/v1/key-shares/change', change, options);
   } catch (error) {
     if (!(error instanceof ApiError) || !isUnavailable(error)) adviseUpgrade(error);
     const advice = 'If the leader runs an earlier release, finish the upgrade first.';

@@ -57,7 +57,9 @@ function useChange(change: ShareChange, { keyName, shares, onChanged }: Props) {
   const send = useRepeats(wanted.applied);
   const before = async (write: Write) => {
     await wanted.before();
-    await send(write, 'ChangeKeyShares', change, (invocationId) => changeShares(client, change, invocationId));
+    await send(write, 'ChangeKeyShares', change, (invocationId) =>
+      changeShares(client, change, { invocationId, beforeRetry: wanted.before }),
+    );
     onChanged(change);
   };
   // The page checks the effect, unless the user has left it.
