@@ -36,11 +36,8 @@ export function AccessKeyDialog({ user, id, lastUsed, isOnlyActive, change, onCl
   const { Status, effect } = changes[change];
   const input = { UserName: user.name, AccessKeyId: id, Status };
   const endsOwn = change !== 'Activate' && user.id === identity.userId;
-  const listKeys = () => listAll(client, 'ListAccessKeys', 'AccessKeyMetadata', { UserName: user.name });
-  const applied = async () =>
-    (await listKeys()).find((key) => key.text('AccessKeyId') === id)?.text('Status') === Status;
   const requireAnotherKey = async () => {
-    const keys = await listKeys();
+    const keys = await listAll(client, 'ListAccessKeys', 'AccessKeyMetadata', { UserName: user.name });
     if (!keys.some((key) => key.text('Status') === 'Active' && key.text('AccessKeyId') !== id))
       throw new Error('This has become your only active access key. Close this dialog to see that, and start again.');
   };
@@ -51,7 +48,6 @@ export function AccessKeyDialog({ user, id, lastUsed, isOnlyActive, change, onCl
       done={`The access key ${id} is ${change.toLowerCase()}d.`}
       calls={[{ service: 'iam', operation: Status ? 'UpdateAccessKey' : 'DeleteAccessKey', input }]}
       before={endsOwn && !isOnlyActive ? requireAnotherKey : undefined}
-      applied={applied}
       onClose={onClose}
     >
       {endsOwn && isOnlyActive && (

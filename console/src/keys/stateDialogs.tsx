@@ -13,16 +13,7 @@ import { WorkingReplicas } from './WorkingReplicas';
 
 const checking = 'The console is still checking what depends on the key.';
 
-const scheduled = ['PendingDeletion', 'PendingReplicaDeletion'];
-
-/** Returns a function that reads whether the key is in one of the states. */
-function useIsIn({ metadata }: DialogProps['subject'], states: string[]) {
-  const { client } = useSession();
-  return async () => states.includes((await describeKey(client, metadata.Arn)).KeyState);
-}
-
 export function DisableDialog({ subject, onClose }: DialogProps) {
-  const isDisabled = useIsIn(subject, ['Disabled']);
   const impact = useImpact(subject);
   const calls = [{ operation: 'DisableKey', input: { KeyId: subject.metadata.KeyId } }];
   return (
@@ -33,7 +24,6 @@ export function DisableDialog({ subject, onClose }: DialogProps) {
       blocked={impact.loading ? checking : undefined}
       size="large"
       calls={calls}
-      applied={isDisabled}
       onClose={onClose}
     >
       <div>The key stops working on every node at once. You can enable it again at any time.</div>
@@ -44,7 +34,6 @@ export function DisableDialog({ subject, onClose }: DialogProps) {
 }
 
 export function EnableDialog({ subject, onClose }: DialogProps) {
-  const isEnabled = useIsIn(subject, ['Enabled']);
   const calls = [{ operation: 'EnableKey', input: { KeyId: subject.metadata.KeyId } }];
   return (
     <ActionDialog
@@ -52,7 +41,6 @@ export function EnableDialog({ subject, onClose }: DialogProps) {
       submit="Enable key"
       done={`The key ${subject.name} is enabled.`}
       calls={calls}
-      applied={isEnabled}
       onClose={onClose}
     >
       <div>Everyone whom its policies and grants allow can use the key again.</div>
@@ -60,8 +48,15 @@ export function EnableDialog({ subject, onClose }: DialogProps) {
   );
 }
 
+/** Returns a function that reads whether the key's deletion is scheduled. */
+function useScheduled({ metadata }: DialogProps['subject']) {
+  const { client } = useSession();
+  return async () =>
+    ['PendingDeletion', 'PendingReplicaDeletion'].includes((await describeKey(client, metadata.Arn)).KeyState);
+}
+
 export function DeleteDialog({ subject, onClose }: DialogProps) {
-  const isScheduled = useIsIn(subject, scheduled);
+  const isScheduled = useScheduled(subject);
   const impact = useImpact(subject);
   const { KeyId, MultiRegionConfiguration: related } = subject.metadata;
   const [days, setDays] = useState(String(waitingPeriods.max));
@@ -98,7 +93,7 @@ export function DeleteDialog({ subject, onClose }: DialogProps) {
 }
 
 export function CancelDeletionDialog({ subject, onClose }: DialogProps) {
-  const isScheduled = useIsIn(subject, scheduled);
+  const isScheduled = useScheduled(subject);
   return (
     <ActionDialog
       title={`Cancel the deletion of ${subject.name}?`}

@@ -82,7 +82,6 @@ export function UpdateDialog({ metadata, readable, earlier, onClose }: Props) {
       title={earlier ? `Store version ${earlier.Version} of ${Name} again` : `Store a new value of ${Name}`}
       size="large"
       before={() => wanted.before().then(draft.check)}
-      applied={draft.applied}
       onWritten={() => {
         wanted.onWritten();
         attempt.current = { time: serverNow(), after: latest.current };

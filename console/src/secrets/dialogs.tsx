@@ -162,14 +162,12 @@ export function DeleteDialog({ secret, onClose }: SecretDialogProps) {
 }
 
 export function RestoreDialog({ secret, onClose }: SecretDialogProps) {
-  const { client } = useSession();
   return (
     <ActionDialog
       title={`Restore ${nameOfSubject(secret)}?`}
       submit="Restore secret"
       done={`The secret ${nameOfSubject(secret)} is restored.`}
       calls={[secretCall('RestoreSecret', { SecretId: secret.arn })]}
-      applied={async () => !(await describeSecret(client, secret.arn)).DeletedDate}
       onClose={onClose}
     >
       <div>Its deletion is canceled, and all its versions can be read again.</div>

@@ -63,9 +63,6 @@ export function useDraftValue({ maxBytes, opened, currentVersion, read, earlier 
     throw new Error('Somebody else has changed the value meanwhile.');
   }
 
-  /** No attempt has an effect while the version to replace is current. Otherwise only the value could tell. */
-  const applied = async () => (currentVersion && (await currentVersion()).version === replaced ? false : undefined);
-
   const editor = (
     <SpaceBetween size="m">
       {conflict && (
@@ -111,5 +108,5 @@ export function useDraftValue({ maxBytes, opened, currentVersion, read, earlier 
     </SpaceBetween>
   );
   const undecided = conflict?.accepted === false ? 'Somebody else has changed the value.' : undefined;
-  return { value, editor, check, applied, replaced, blocked: valueError(value, maxBytes) ?? undecided };
+  return { value, editor, check, replaced, blocked: valueError(value, maxBytes) ?? undecided };
 }
