@@ -1,1 +1,0 @@
-import{Md as n,Qd as e}from"./chunk-AXP36AY5.js";import{b as o}from"./chunk-SQE76S5B.js";var r=o(n(),1);function f({onClick:i}){return(0,r.jsx)(e,{iconName:"refresh",ariaLabel:"Refresh",formAction:"none",onClick:i})}export{f as a};

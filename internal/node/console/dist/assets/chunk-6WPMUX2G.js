@@ -1,1 +1,0 @@
-import{a as e}from"./chunk-TEKTJFX3.js";var s={text:"Keys",href:"#/keys"};function i(r,t){return e(`/keys/${encodeURIComponent(r)}`,t)}function o(r){return r.replace(/^alias\//,"")}function a(r){return/^(arn:|alias\/|mrk-[\da-f]{32}$|[\da-f-]{36}$)/.test(r)?r:`alias/${r}`}export{s as a,i as b,o as c,a as d};
