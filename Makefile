@@ -42,7 +42,7 @@ check: # formatting, vet and the quick tests
 test: # the quick and the long tests
 	KMSD_TEST_ALL=1 $(GO) test -vet=off -timeout 30m ./...
 
-lint: # formatting, vet, staticcheck, apidiff, go.mod, generated code
+lint: # formatting, vet, staticcheck, go.mod, generated code
 	bash .ci/lint
 
 generate: # wire types from wire/*/api.txt, and the generated parts of the manual

@@ -27,6 +27,4 @@
 // were recomputed, but it cannot reveal that the newest lines were truncated or the very last one
 // was changed. VerifyAfter can, given a value of Log.Head or Summary that was stored elsewhere,
 // such as in a Mirror on another node.
-//
-// This package is meant for import by other programs, to read and verify audit logs.
 package audit

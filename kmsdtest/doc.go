@@ -7,6 +7,4 @@
 //	}
 //
 // Trust: the node serves plain HTTP on loopback, with a random credential. Do not give it real secrets.
-//
-// This package is meant for import by other programs, in tests.
 package kmsdtest

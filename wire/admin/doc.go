@@ -8,8 +8,6 @@
 //
 // Requests come from authenticated but otherwise arbitrary clients. A request that decodes
 // satisfies the limits that its type documents.
-//
-// This package is meant for import by other programs, to call the admin API.
 package admin
 
 // ServiceName is the service's name in a request's credential scope.

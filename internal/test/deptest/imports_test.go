@@ -174,27 +174,6 @@ func TestRules(t *testing.T) {
 	}
 }
 
-func TestPackageCommentsSayWhetherToImport(t *testing.T) {
-	t.Parallel()
-	comments := map[string]string{}
-	for _, file := range goFiles(t) {
-		pkg := filepath.Dir(file)
-		if strings.Contains("/"+file, "/internal/") || matches(top, pkg) {
-			continue
-		}
-		f, err := parser.ParseFile(token.NewFileSet(), filepath.Join(root, file), nil, parser.PackageClauseOnly|parser.ParseComments)
-		if err != nil {
-			t.Fatal(err)
-		}
-		comments[pkg] += f.Doc.Text()
-	}
-	for pkg, comment := range comments {
-		if !strings.Contains(comment, "meant for import") {
-			t.Errorf("the package comment of %s does not say whether it is meant for import", pkg)
-		}
-	}
-}
-
 func TestInternalHasFewFolders(t *testing.T) {
 	t.Parallel()
 	if folders, err := os.ReadDir(filepath.Join(root, "internal")); err != nil || len(folders) > 12 {

@@ -290,28 +290,3 @@ func TestResourceIsPreconditionOfWrite(t *testing.T) {
 	record, _ := s.Machine.View().Identity(widget)
 	wantSame(t, record.Tags, []fsm.Tag{{Key: "team", Value: "red"}})
 }
-
-// TestResourceFunctionWithTarget covers Op.Resource, which no built-in operation uses.
-func TestResourceFunctionWithTarget(t *testing.T) {
-	t.Parallel()
-	s, _ := startWidgets(t)
-	op := widgetOp{
-		Traits: service.Traits{Service: "widgets", Name: "Get", Identity: "widgets:Get"},
-		Resource: func(r *service.Request, in *widgetRequest) (arn, shown string) {
-			if role, ok := r.View.IdentityNamed(r.Principal.Account, fsm.KindRole, in.ID); ok {
-				//lint:ignore SA1019 The method must keep working.
-				r.SetTarget(role)
-			} else {
-				//lint:ignore SA1019 The method must keep working.
-				r.NotThere()
-			}
-			return widgetARN(r.Principal.Account, in.ID), "widget " + in.ID
-		},
-		Read: func(context.Context, *service.Request, *widgetRequest) (*service.None, error) { return nil, nil },
-	}
-	s.Service = s.NewServiceWith(func(c *service.Config) { c.Rows = append(c.Rows, op.Row()) })
-	who, _ := s.NewUser(t, testkit.Account, "ann", widgetPolicy(onWidgets("Allow", ifEquals("iam:ResourceTag/team", "red"))))
-	wantCode(t, callWidget(t, s, who, "Get", widgetRequest{ID: "w"}), "")
-	wantAnswer(t, callWidget(t, s, who, "Get", widgetRequest{ID: "x"}), kms.CodeAccessDenied, "User: arn:aws:iam::"+testkit.Account+
-		":user/ann is not authorized to perform: widgets:Get on resource: widget x because no identity-based policy allows the widgets:Get action")
-}

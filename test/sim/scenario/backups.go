@@ -81,7 +81,7 @@ func (o *operator) tryRollback(c *adminclient.Client) error {
 	if err != nil {
 		return err
 	}
-	o.forgetAnnounced(backup.Compare(live.state.Snapshot(), old.state.Snapshot()))
+	o.forgetAnnounced(live.state.Snapshot(), old.state.Snapshot())
 	o.did("rollback", "to the backup of %.4f", o.backup.began.Seconds())
 	began := o.now()
 	err = c.RestoreBackup(background, &admin.RestoreBackupRequest{Restore: id, Parts: &parts, Seen: new(int(live.header.Index))})
@@ -107,8 +107,12 @@ func stage(c *adminclient.Client, b openedBackup, id string) (parts int, err err
 }
 
 // forgetAnnounced drops the ledger's entries for the keys that lose material in a rollback.
-func (o *operator) forgetAnnounced(changes []backup.Difference) {
+func (o *operator) forgetAnnounced(live, old *fsm.Snapshot) {
+	changes, _ := live.PlanRestore(old, false) // can fail only when asked to keep keys
 	o.clients.ledger.forgetAfter(o.backup.began, func(key string) bool {
-		return slices.ContainsFunc(changes, func(d backup.Difference) bool { return d.Material() && strings.Contains(d.Name, key) })
+		return slices.ContainsFunc(changes, func(c fsm.Change) bool {
+			return c.Fate == fsm.FateRemoved &&
+				(c.Kind == fsm.ChangeOfKey && strings.Contains(c.Name, key) || c.Kind == fsm.ChangeOfMaterial && strings.Contains(c.Of, key))
+		})
 	})
 }

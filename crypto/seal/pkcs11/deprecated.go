@@ -1,4 +1,0 @@
-package pkcs11
-
-// Deprecated: Use ErrOverloaded.
-var ErrCrowded = ErrOverloaded

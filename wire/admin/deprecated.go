@@ -1,4 +1,0 @@
-package admin
-
-// Deprecated: Use PolicyResult.
-type PolicySay = PolicyResult
