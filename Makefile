@@ -47,12 +47,12 @@ lint: # formatting, vet, staticcheck, go.mod, generated code
 
 generate: # wire types from wire/*/api.txt, and the generated parts of the manual
 	$(GO) generate ./...
-	$(GO) test ./cmd/kmsd/internal/commandtest ./internal/test/deptest ./internal/test/manual -run '^Test(CompatibilityTable|.*Document)$$' -update
+	$(GO) test ./cmd/kmsd/internal/commandtest ./test/deptest ./test/kit/manual -run '^Test(CompatibilityTable|.*Document)$$' -update
 
 clients: # real clients, and the commands in the manual: needs root and micromamba to install them
 	bash .ci/run clients
 
-console: console/node_modules # the web console's bundle, internal/node/console/dist: needs Node.js 26
+console: console/node_modules # the web console's bundle, server/console/dist: needs Node.js 26
 	npm --prefix console run build
 
 console-test: console # the console's types, ESLint and browser tests: needs the packages chromium-headless-shell and awscli
@@ -71,19 +71,19 @@ console/node_modules: console/package-lock.json
 	touch $@
 
 bench: # every benchmark, side by side: two-level state against a flat one, and so on
-	$(GO) test -tags bench -run '^$$' -bench '$(BENCH)' -benchtime $(BENCHTIME) -benchmem ./... | awk -f bench/table.awk
+	$(GO) test -tags bench -run '^$$' -bench '$(BENCH)' -benchtime $(BENCHTIME) -benchmem ./... | awk -f test/bench/table.awk
 
 bench-server: # what a call costs beside a bare HTTP server; BENCHFLAGS=-help tells more
-	$(GO) run ./bench/server $(BENCHFLAGS)
+	$(GO) run ./test/bench/server $(BENCHFLAGS)
 
 bench-report: # the main figures of docs/design/performance.md, and its chart: needs Vault
-	$(GO) run ./bench/server -report $(PARTS) -chart docs/design/vault.svg $(BENCHFLAGS)
+	$(GO) run ./test/bench/server -report $(PARTS) -chart docs/design/vault.svg $(BENCHFLAGS)
 
 bench-scale: build # how memory, start, rates and joins grow with the number of keys
-	$(GO) run ./bench/scale $(BENCHFLAGS)
+	$(GO) run ./test/bench/scale $(BENCHFLAGS)
 
 bench-aged: build # what a synthetic year of use costs a node; BENCHFLAGS=-help tells more
-	$(GO) run ./bench/aged $(BENCHFLAGS)
+	$(GO) run ./test/bench/aged $(BENCHFLAGS)
 
 bench-failover: # ten kills of the leader; then clients behind load balancers while a node is ill, which needs root
 	cd test/integration && $(GO) test -count=1 -timeout 15m -tags failover -run '^TestFailover$$'

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/audit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // trip sends a record through its replicated form.

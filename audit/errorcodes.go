@@ -1,6 +1,6 @@
 package audit
 
-import "github.com/kmsd/kmsd/kms"
+import "github.com/kmsd/kmsd/internal/awstypes"
 
 // recordedCodes maps the errors that CloudTrail records under a different name than the client
 // gets. For IAM and STS that is the exception's name in the API model instead of its query protocol

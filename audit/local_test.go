@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/audit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 func localRecord(account string) *audit.Record {

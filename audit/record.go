@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // The event sources.

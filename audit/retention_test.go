@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
-	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/volume"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 // These are the delays after which a log checks its closed files, and compresses them if there is

@@ -1,6 +1,6 @@
 package audit
 
-import "github.com/kmsd/kmsd/kms"
+import "github.com/kmsd/kmsd/internal/awstypes"
 
 // subcallV1 is the replicated form of one of Record.Subcalls. It omits what the subcall shares with
 // its parent. Its numbers are never reused.

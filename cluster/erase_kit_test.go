@@ -21,7 +21,7 @@ import (
 	"github.com/kmsd/kmsd/cluster"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 const day = 24 * int64(time.Hour/time.Millisecond)

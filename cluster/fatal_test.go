@@ -16,7 +16,7 @@ import (
 	"github.com/kmsd/kmsd/cluster"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // wantFatal waits for a node's fatal condition and checks that it serves nothing.

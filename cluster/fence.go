@@ -17,8 +17,8 @@ import (
 	"github.com/kmsd/kmsd/cluster/lease"
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
-	"github.com/kmsd/kmsd/kms"
 )
 
 // A member of a cluster that was taken over is fenced: it serves no client and runs no scheduled task. The

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster"
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 func TestNonVotersClocksDoNotOutvoteTheVoters(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"github.com/kmsd/kmsd/cluster/internal/history"
 	"github.com/kmsd/kmsd/cluster/peernet"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
-	"github.com/kmsd/kmsd/kms"
 )
 
 // This file connects package history to a node: its Raft, its connections and its directory.

@@ -17,7 +17,7 @@ import (
 	"github.com/kmsd/kmsd/cluster/internal/history"
 	"github.com/kmsd/kmsd/cluster/peernet"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // markedState has containedPosition, and lacks forkedPosition.

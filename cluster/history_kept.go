@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
-	"github.com/kmsd/kmsd/kms"
 )
 
 // fileRecovered holds the position of the state in before-recovery, if the recovery took all of it.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/cluster"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 func TestOnlyTheLeaderJudgesAndMarksHistory(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"github.com/kmsd/kmsd/cluster"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // kindOf returns the type of the command in a log entry (crypto.EntryHeader).

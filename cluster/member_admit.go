@@ -7,7 +7,7 @@ import (
 	"github.com/kmsd/kmsd/cluster/internal/clocks"
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // admitRequest is a member's request to the leader to admit a node whose proof the member

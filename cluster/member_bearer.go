@@ -6,7 +6,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // A Bearer is a token from another issuer, such as Kubernetes, with which a node asks to join.

@@ -16,8 +16,8 @@ import (
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cluster/gossip"
-	"github.com/kmsd/kmsd/internal/test/memnet"
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/test/kit/memnet"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 // A silentSocket loses all packets, so that gossip has only its streams.

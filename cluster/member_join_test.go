@@ -12,9 +12,9 @@ import (
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/sys/durable"
-	"github.com/kmsd/kmsd/internal/test/memnet"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/test/kit/memnet"
 )
 
 // shortIntervals shortens a node's slow background intervals.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"github.com/kmsd/kmsd/cluster/internal/consensus"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
-	"github.com/kmsd/kmsd/kms"
 )
 
 // ErrLeft is returned by FatalError, with exit code 0, when this node has left its cluster.

@@ -15,8 +15,8 @@ import (
 	"github.com/kmsd/kmsd/cluster/lease"
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/sweep"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 // wantStopped waits until a node has stopped for the given reason, closes it and checks its files.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // NewJoinToken creates a token with which nodes can join the cluster, pinned to the CA in v. It

@@ -6,7 +6,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/lease"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // versions are the cluster versions that a build supports, and the version that each

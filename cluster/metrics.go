@@ -8,7 +8,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/lease"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // metrics are the metrics of a node. The collectors always exist, even without a

@@ -18,7 +18,7 @@ import (
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/sys/durable"
-	"github.com/kmsd/kmsd/internal/test/memnet"
+	"github.com/kmsd/kmsd/test/kit/memnet"
 )
 
 func flipByte(t *testing.T, path string) {

@@ -2,7 +2,7 @@
 
 package cluster_test
 
-import "github.com/kmsd/kmsd/internal/test/sweep"
+import "github.com/kmsd/kmsd/test/kit/sweep"
 
 var (
 	// failovers is the default number of leader changes in TestFailovers.

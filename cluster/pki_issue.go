@@ -6,8 +6,8 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
-	"github.com/kmsd/kmsd/kms"
 )
 
 // This file is the leader's side of a certificate renewal. The member's side is in pki_renew.go.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // TestLateRequestForACertificate checks that a delayed request does not replace the key from a

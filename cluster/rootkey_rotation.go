@@ -10,8 +10,8 @@ import (
 
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
-	"github.com/kmsd/kmsd/kms"
 )
 
 // The root key is rotated in the steps that package fsm defines. The leader generates the new key

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster/peernet"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // ErrNoRecords is returned by AskRecords when the member's release does not support the request.

@@ -10,8 +10,8 @@ import (
 	"github.com/kmsd/kmsd/cluster/internal/history"
 	"github.com/kmsd/kmsd/cluster/peernet"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
-	"github.com/kmsd/kmsd/kms"
 )
 
 // errRequest is returned for a malformed request.

@@ -10,7 +10,7 @@ import (
 	"github.com/kmsd/kmsd/cluster/lease"
 	"github.com/kmsd/kmsd/cluster/peernet"
 	"github.com/kmsd/kmsd/cluster/trust"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // replyTimeout bounds the writing of a reply to a peer that reads slowly.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/internal/outage"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // A staleState is what a stale node serves.

@@ -17,9 +17,9 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/peernet"
 	"github.com/kmsd/kmsd/cluster/trust"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/internal/sys/writeguard"
-	"github.com/kmsd/kmsd/kms"
 )
 
 // A clone is a process that starts from a copy of a member's disk while that member is running. If the

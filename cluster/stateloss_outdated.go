@@ -13,8 +13,8 @@ import (
 	"github.com/kmsd/kmsd/cluster/peernet"
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
-	"github.com/kmsd/kmsd/kms"
 )
 
 // A node is outdated if its disk was restored from an image so old that the other members cannot tell it

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster/internal/clocks"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
-	"github.com/kmsd/kmsd/kms"
 )
 
 // votersPoll is how often a leader looks at the voters' replies while a command waits for its timestamp.

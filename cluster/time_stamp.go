@@ -9,8 +9,8 @@ import (
 	"github.com/kmsd/kmsd/cluster/internal/clocks"
 	"github.com/kmsd/kmsd/cluster/lease"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
-	"github.com/kmsd/kmsd/kms"
 )
 
 // keepTimeEvery is how often a leader compares the state's time with its clock.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster/peernet"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
-	"github.com/kmsd/kmsd/kms"
 )
 
 const (

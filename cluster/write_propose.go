@@ -11,7 +11,7 @@ import (
 	"github.com/kmsd/kmsd/cluster/internal/clocks"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 const (

@@ -1,6 +1,6 @@
 package crypto
 
-import "github.com/kmsd/kmsd/kms"
+import "github.com/kmsd/kmsd/internal/awstypes"
 
 // The memory use of opened keys, in multiples of a symmetric key's material. ML-DSA keeps the
 // expanded matrix, and so uses about 100 KB.

@@ -3,7 +3,7 @@ package crypto
 import (
 	"slices"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // MaxContext is how many bytes the keys and values of an encryption context may

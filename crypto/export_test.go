@@ -8,7 +8,7 @@ import (
 	"math/big"
 	"runtime"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // The primitives, so that published vectors run through the very functions that

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // A key from GenerateKey is imported unchanged.

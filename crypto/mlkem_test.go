@@ -10,7 +10,7 @@ import (
 	"github.com/cloudflare/circl/kem/mlkem/mlkem768"
 
 	"github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // mlkemCiphertexts are the sizes of ciphertexts in bytes (FIPS 203 §8, table 3).

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // opensslOptions are OpenSSL 3.0's options for generating each kind of key. It lacks ML-DSA and

@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // opensslOutputs were made once by OpenSSL 3.0 (pkeyutl -sign -rawin, -encrypt and

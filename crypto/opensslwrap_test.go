@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // opensslCommands are the commands that make a private key of a spec; those of the others

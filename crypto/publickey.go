@@ -3,7 +3,7 @@ package crypto
 import (
 	"slices"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // The operations that a public key may support.

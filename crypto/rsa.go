@@ -11,7 +11,7 @@ import (
 	"hash"
 	"math/big"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // minRSAExponent is the smallest public exponent that FIPS 186-5 §5.1 allows, and the

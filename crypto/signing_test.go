@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 func unhex(t testing.TB, s string) []byte {

@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/internal/test/sweep"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 // ran counts vectors by what was expected of them, so that a changed file does not

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // MACs that are truncated must not verify, and shorter keys than the hash not open.

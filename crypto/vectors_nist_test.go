@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // The vectors of NIST's CAVP (FIPS 186-3 ECDSA, SigVer.rsp, CAVS 11.0) for the curves and

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 func TestWipedKeysPanic(t *testing.T) {

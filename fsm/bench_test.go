@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // The benchmarks run on a state of 1,000,000 keys in one account and Region.

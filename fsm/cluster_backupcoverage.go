@@ -6,7 +6,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // BackupCoverage is the first cluster version in which the state records the log index that backups

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // CheckedBackups is the first cluster version in which a backup can stop counting, and in which a

@@ -3,7 +3,7 @@ package fsm
 import (
 	"slices"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // ChangedSince reports whether a client or an operator may have changed the state after a log index.

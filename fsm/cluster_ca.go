@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // The IDs of the records in single-record tables.

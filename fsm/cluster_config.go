@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // The defaults of resource quotas, which are those of AWS (AWS: "Resource quotas"), and the

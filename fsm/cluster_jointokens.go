@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // JoinToken authorizes nodes to join the cluster. The state never holds the token's secret, only a

@@ -1,6 +1,6 @@
 package fsm
 
-import "github.com/kmsd/kmsd/kms"
+import "github.com/kmsd/kmsd/internal/awstypes"
 
 // PendingAudit is the audit record of an applied or refused command that is not yet known to be
 // durable in the audit log. If the leader crashes before it has written the record, the next leader

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // RepairTime sets the state's time back, and corrects the dates that wrong clocks have put into the

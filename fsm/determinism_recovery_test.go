@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // recoveryArgs generates the commands of cluster version 10, except those of restoreArgs.

@@ -10,8 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/sweep"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 // TestDeterminism feeds random commands to one machine singly, to a second in

@@ -1,6 +1,6 @@
 package fsm
 
-import "github.com/kmsd/kmsd/kms"
+import "github.com/kmsd/kmsd/internal/awstypes"
 
 // A step of a purge deletes at most purgeItems secrets, parameters or KMIP objects, and starts on no
 // further one after purgeRecords records.

@@ -3,7 +3,7 @@ package fsm
 import (
 	"errors"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // PasswordPolicy is an account's password policy (AWS IAM: UpdateAccountPasswordPolicy). kmsd has

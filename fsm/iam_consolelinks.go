@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // ConsoleLink records a sign-in link of the web console that has not been used. The state holds

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // IdentityKind distinguishes users, groups and roles (AWS IAM: "IAM identities").

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // InstanceProfile is the container that passes a role to an EC2 instance. kmsd has no instances,

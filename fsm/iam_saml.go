@@ -4,7 +4,7 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // SAMLProvider is a SAML identity provider whose assertions an account trusts (AWS IAM: "SAML 2.0

@@ -3,7 +3,7 @@ package fsm
 import (
 	"errors"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // KMIPAuthority holds the CA that KMIP clients trust. It is the only record of its table, and is

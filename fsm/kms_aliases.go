@@ -4,7 +4,7 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // Alias is a name of a key.

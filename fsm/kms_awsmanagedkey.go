@@ -3,7 +3,7 @@ package fsm
 import (
 	"errors"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // ManagedRotation is how often AWS managed keys rotate, in days (AWS: "Rotating AWS

@@ -6,7 +6,7 @@ import (
 	"iter"
 	"strings"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // CustomStore is a custom key store: an XKS proxy or an HSM that adds a second layer of encryption

@@ -3,7 +3,7 @@ package fsm
 import (
 	"errors"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // day and hour are in milliseconds, as all times of the state are.

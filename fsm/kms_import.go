@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // The material of a key with origin EXTERNAL can be deleted, expire and be reimported (AWS:

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // Key is a KMS key: the metadata that DescribeKey returns, and the state that governs its use.

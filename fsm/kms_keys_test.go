@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/sweep"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 func TestGenesisOnce(t *testing.T) {

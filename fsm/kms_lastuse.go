@@ -4,7 +4,7 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // Usage is the last known successful cryptographic use of a key (AWS: GetKeyLastUsage). A

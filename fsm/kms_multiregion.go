@@ -5,7 +5,7 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // Related multi-Region keys are the keys with one ID in several Regions: one primary and its

@@ -1,6 +1,6 @@
 package fsm
 
-import "github.com/kmsd/kmsd/kms"
+import "github.com/kmsd/kmsd/internal/awstypes"
 
 // Multi-Region keys of origin EXTERNAL share no material: each of them has its own records of the
 // set's materials, and imports the same bytes (AWS: "Importing key material", multi-Region keys).

@@ -3,7 +3,7 @@ package fsm
 import (
 	"strconv"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // KeyRecovery is the first cluster version in which operators can reset key policies, rotate AWS

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/sweep"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 var retirementGoldens = []fsm.Args{retire(1, materialID(keyID(1)), generation(1, 1)), restoredRetiredKey(), lostRetiredRotation()}

@@ -3,7 +3,7 @@ package fsm
 import (
 	"encoding/binary"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // dueIndexEntries returns the key's entries in the indexes of the leader's scheduled tasks. They

@@ -3,7 +3,7 @@ package fsm
 import (
 	"slices"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // maxTags limits the tags of one key; no setting changes it (AWS: "Resource quotas", tags per key).

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // KeyStore configures kmsd as an XKS proxy: it lets AWS KMS use an account's keys as an external

@@ -3,7 +3,7 @@ package fsm
 import (
 	"errors"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // ParameterSetting is a service setting of Parameter Store that an account has changed in a Region.

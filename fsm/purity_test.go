@@ -17,7 +17,7 @@ import (
 var pureImports = []string{
 	"bufio", "bytes", "cmp", "crypto/sha256", "encoding/binary", "encoding/hex", "errors", "fmt", "hash", "hash/crc32",
 	"io", "iter", "slices", "strconv", "strings", "sync/atomic", "unicode/utf8",
-	"github.com/fxamacker/cbor/v2", "github.com/tidwall/btree", "github.com/kmsd/kmsd/kms",
+	"github.com/fxamacker/cbor/v2", "github.com/tidwall/btree", "github.com/kmsd/kmsd/internal/awstypes",
 }
 
 // pureMaps are the names of the maps of the package. They may be looked up but

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 // A version of 64 KiB is larger than a part. With KMSD_TEST_FULL the values nearly fill the cluster's

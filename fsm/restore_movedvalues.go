@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // changeOfEncryption names a secret, parameter or KMIP object with a value that the two states have

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // withoutSettings returns what is restored of a secret: no policy, rotation, replication or deletion.

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // A Fate is the effect of a restore on a resource: removed, revived, reverted, kept or superseded.

@@ -1,6 +1,6 @@
 package fsm
 
-import "github.com/kmsd/kmsd/kms"
+import "github.com/kmsd/kmsd/internal/awstypes"
 
 // DestroySecret permanently deletes a secret with all its versions. It conflicts if the secret is
 // a replica or has replicas. Its idempotency record has the suffix.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // SecretReplica is a Region to which a primary secret is replicated.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 const (

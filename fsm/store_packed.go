@@ -3,7 +3,7 @@ package fsm
 import (
 	"encoding/hex"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // Keys and materials make up most of a large state, so the tables store them packed: identifiers

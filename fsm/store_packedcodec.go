@@ -6,7 +6,7 @@ import (
 	"encoding/hex"
 	"unicode/utf8"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // decodeFast is the fast path for decoding keys, materials and aliases, which make up most of a

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/wire/admin"
 )

@@ -3,7 +3,7 @@ package httpapi
 import (
 	"strings"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // These add a message for the requests that people get wrong by hand. No SDK sends them.

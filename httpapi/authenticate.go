@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/iam/sigv4"
-	"github.com/kmsd/kmsd/internal/apis"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/wire/apis"
 )
 
 // caller is the authenticated sender of a request, and the session that the check used.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/httpapi"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/sys/invalidcred"
-	"github.com/kmsd/kmsd/kms"
 )
 
 const (

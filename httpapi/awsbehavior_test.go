@@ -15,10 +15,10 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/httpapi"
-	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/internal/test/testsign"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/test/kit/testkit"
+	"github.com/kmsd/kmsd/test/kit/testsign"
 )
 
 // details are the numbered details of AWS's behavior that are only visible on the wire. Package

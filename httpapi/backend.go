@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/kmsd/kmsd/iam/sigv4"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
 )
 

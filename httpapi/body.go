@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // firstBuffer bounds how many bytes are allocated on the strength of Content-Length. The buffer for

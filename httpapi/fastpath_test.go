@@ -16,7 +16,7 @@ import (
 
 	"github.com/kmsd/kmsd/httpapi"
 	"github.com/kmsd/kmsd/httpapi/internal/fastpath"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
 )
 

@@ -4,9 +4,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/kmsd/kmsd/internal/apis"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/wire"
+	"github.com/kmsd/kmsd/wire/apis"
 )
 
 // foreignForms holds the XML before and after an error's code and message, for unsupported services

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/apis"
+	"github.com/kmsd/kmsd/wire/apis"
 )
 
 // TestServicesThatAreNotServed sends the requests of other services' clients that AWS_ENDPOINT_URL

@@ -6,8 +6,8 @@ import (
 	"net"
 	"net/http"
 
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/sys/invalidcred"
-	"github.com/kmsd/kmsd/kms"
 )
 
 // countInvalid counts a refused signature. Unsigned requests and the node's own failures do not count.

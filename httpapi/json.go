@@ -1,9 +1,9 @@
 package httpapi
 
 import (
-	"github.com/kmsd/kmsd/internal/apis"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/wire"
+	"github.com/kmsd/kmsd/wire/apis"
 )
 
 // typeJSON is the Content-Type of every awsJson response, whichever JSON type the request used.

@@ -6,9 +6,9 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/kmsd/kmsd/internal/apis"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/wire"
+	"github.com/kmsd/kmsd/wire/apis"
 )
 
 // maxEcho bounds how many bytes of a client-supplied name an error message echoes.

@@ -17,8 +17,8 @@ import (
 
 	"github.com/kmsd/kmsd/httpapi"
 	"github.com/kmsd/kmsd/iam/sigv4"
-	"github.com/kmsd/kmsd/internal/apis"
-	"github.com/kmsd/kmsd/internal/test/testsign"
+	"github.com/kmsd/kmsd/test/kit/testsign"
+	"github.com/kmsd/kmsd/wire/apis"
 )
 
 // TestMain raises the default number of parallel tests. Many of them only wait for net/http, which

@@ -12,11 +12,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/kmsd/kmsd/httpapi"
-	"github.com/kmsd/kmsd/internal/apis"
-	"github.com/kmsd/kmsd/internal/apis/policynames"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/wire"
+	"github.com/kmsd/kmsd/wire/apis"
+	"github.com/kmsd/kmsd/wire/apis/policynames"
 )
 
 // notes is a made-up service. The tests in this file show what its description alone provides.

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/httpapi"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
 )
 

@@ -5,7 +5,7 @@ import (
 	"net/netip"
 
 	"github.com/kmsd/kmsd/internal/apitls"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // maxInvocationID bounds amz-sdk-invocation-id, in bytes. SDKs send 36.

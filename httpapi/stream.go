@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // streamTimeout is how long a client may take to read each chunk of a streamed response.

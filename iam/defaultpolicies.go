@@ -1,6 +1,6 @@
 package iam
 
-import "github.com/kmsd/kmsd/kms"
+import "github.com/kmsd/kmsd/internal/awstypes"
 
 // DefaultKeyPolicy is the policy of a key that was created without one, in the
 // form in which AWS KMS returns it.

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/text/textfile"
-	"github.com/kmsd/kmsd/kms"
 )
 
 // A Fault describes why a policy is rejected, and where in its text the problem is.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/iam"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // heldGrants gives the evaluator under test the grants of a naiveSubject. A grant's id is its grantee.

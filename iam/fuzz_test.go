@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/iam"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // seedPolicies adds policies of all kinds.

@@ -3,7 +3,7 @@ package iam
 import (
 	"cmp"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // The effect of a grant depends on the account that created it and on the principal that it names:

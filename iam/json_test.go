@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/iam"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // FuzzDecode checks that the decoder agrees with encoding/json, and that the offsets of each string

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/text/policytext"
-	"github.com/kmsd/kmsd/kms"
 )
 
 // errIAMOnlyKey has AWS's message (awsdocs/aws-kms-developer-guide#47).

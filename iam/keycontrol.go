@@ -3,7 +3,7 @@ package iam
 import (
 	"slices"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // The actions that repair a key's policy.

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/apis"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/wire/apis"
 )
 
 // AWSManagedPrefix starts the ARNs of the policies that AWS manages.

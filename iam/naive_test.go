@@ -9,7 +9,7 @@ import (
 	"sync"
 	"unicode/utf16"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // The naive evaluator is an independent implementation of the policy language (AWS: "IAM JSON

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/kmsd/kmsd/internal/apis"
-	"github.com/kmsd/kmsd/internal/apis/policynames"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/text/policytext"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/wire/apis"
+	"github.com/kmsd/kmsd/wire/apis/policynames"
 )
 
 // A policyHolder is a type of resource that has a policy.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/iam"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // accountO is the operator's, whose role the service is.

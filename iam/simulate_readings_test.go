@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/iam"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // A reading is a known way in which the simulator interprets a question differently. read rewrites

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // recordedRegion returns the Region for a call's audit record. Only KMS rejects Regions that are

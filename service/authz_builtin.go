@@ -1,6 +1,6 @@
 package service
 
-import "github.com/kmsd/kmsd/kms"
+import "github.com/kmsd/kmsd/internal/awstypes"
 
 // A service role may be named like a built-in service. Its calls then have the same kms:ViaService,
 // so key policies cannot tell the two apart. The ciphertexts can (crypto.Blob.BuiltIn), and these rules

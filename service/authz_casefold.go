@@ -7,7 +7,7 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // ValuesIgnoringCase returns the values of the tags or pairs whose name matches name, which is in lower case.

@@ -2,7 +2,7 @@ package service
 
 import (
 	"github.com/kmsd/kmsd/iam"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 const putKeyPolicy = "kms:PutKeyPolicy"

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/iam"
-	"github.com/kmsd/kmsd/internal/apis/ownership"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
 // The owner of a prefix cannot read its policy, and tools such as Terraform show only the server's message. A

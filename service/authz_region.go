@@ -1,6 +1,6 @@
 package service
 
-import "github.com/kmsd/kmsd/kms"
+import "github.com/kmsd/kmsd/internal/awstypes"
 
 // LocatedIn is for Op.On of a call that reaches its resource whichever Region it is signed for. The call
 // is then authorized and recorded in the resource's Region.

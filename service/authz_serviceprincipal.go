@@ -2,7 +2,7 @@ package service
 
 import (
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // A service that uses keys on behalf of its users is a role of the operator account with the tag

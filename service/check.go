@@ -2,7 +2,7 @@ package service
 
 import (
 	"github.com/kmsd/kmsd/audit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // check runs steps 5 and 6 (see do).

@@ -3,7 +3,7 @@ package service
 import (
 	"encoding/base64"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // A sign-in link of the web console carries the token of its session, sealed under its own purpose,

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // Outside runs wait, a short request to a server outside the cluster, and releases the call's

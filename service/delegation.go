@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // A delegation lets a Job make calls later with the permissions that a caller then has. It outlives

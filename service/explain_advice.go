@@ -1,6 +1,6 @@
 package service
 
-import "github.com/kmsd/kmsd/kms"
+import "github.com/kmsd/kmsd/internal/awstypes"
 
 // MayShare reports whether the caller may share a key of its own account. withApp is set if the share is for an
 // application. Like CheckAccess, it does not look at other accounts' keys.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // The sections of the list, in order. A marker is a principal's position in the list:

@@ -4,9 +4,9 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/iam"
-	"github.com/kmsd/kmsd/internal/apis"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/wire/admin"
+	"github.com/kmsd/kmsd/wire/apis"
 )
 
 // maxAliasesCompared bounds the aliases of a key that are looked for in policies.

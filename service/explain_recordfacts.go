@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/iam"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // recordedFacts supplies the condition keys that differ between a real call and its record.

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/apis"
-	"github.com/kmsd/kmsd/internal/apis/policynames"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/wire/apis"
+	"github.com/kmsd/kmsd/wire/apis/policynames"
 	wireiam "github.com/kmsd/kmsd/wire/iam"
 	wirekms "github.com/kmsd/kmsd/wire/kms"
 	wirests "github.com/kmsd/kmsd/wire/sts"

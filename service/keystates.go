@@ -1,6 +1,6 @@
 package service
 
-import "github.com/kmsd/kmsd/kms"
+import "github.com/kmsd/kmsd/internal/awstypes"
 
 // States is a set of key states in which an operation works (AWS: "Key states of AWS KMS keys"). In
 // other states, the error depends only on the state.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // kmipCredential precedes the fingerprint in the access key ID of a KMIP client. No access key has a

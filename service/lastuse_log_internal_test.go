@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 func useAt(time int64, event string) *use {

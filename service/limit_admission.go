@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/iam"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // pool is an admission pool. It limits how many calls of one kind run concurrently and how many

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 func TestPoolBoundsWhatRuns(t *testing.T) {

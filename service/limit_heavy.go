@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // heavyRetention is how long the result of a write's heavy work is kept, which is as long as the

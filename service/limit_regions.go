@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/kmsd/kmsd/audit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // maxInventedRegions limits the Regions of an account that neither AWS nor the operator has named.

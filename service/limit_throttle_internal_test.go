@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 var testStart = time.Date(2026, 11, 24, 12, 0, 0, 0, time.UTC)

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // refuseUnresolved returns the error for a key that could not be resolved. That is err, except in

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/kmsd/kmsd/internal/apis"
+	"github.com/kmsd/kmsd/wire/apis"
 )
 
 // A Namespace is an API service that kmsd serves.

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // key resolves key rule i in the View. It caches the result, because the quota check may already

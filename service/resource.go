@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // Resource is what an action is authorized on: a key, an IAM entity, the cluster, "*", or a

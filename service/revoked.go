@@ -6,8 +6,8 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam/sigv4"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/sys/invalidcred"
-	"github.com/kmsd/kmsd/kms"
 )
 
 // A revokedCredential is an inactive access key or an ended session, whose signatures can still be verified.

@@ -17,8 +17,8 @@ import (
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/crypto/attestation"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/sys/invalidcred"
-	"github.com/kmsd/kmsd/kms"
 )
 
 // Cluster is the interface to the node that the service runs on. Expected errors are the sentinels

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	wire "github.com/kmsd/kmsd/wire/kms"
 )
 

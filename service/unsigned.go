@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"github.com/kmsd/kmsd/iam"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/sys/invalidcred"
-	"github.com/kmsd/kmsd/kms"
 )
 
 // unidentified reports whether the call is unsigned and its caller has not been authenticated yet.

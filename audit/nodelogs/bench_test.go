@@ -9,7 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/audit/nodelogs"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // BenchmarkCopying measures what it costs the node that answered a call to replicate its record to

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster/gossip"
-	"github.com/kmsd/kmsd/internal/test/testport"
+	"github.com/kmsd/kmsd/test/kit/testport"
 )
 
 func TestMembersFindEachOther(t *testing.T) {

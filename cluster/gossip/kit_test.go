@@ -18,7 +18,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/kmsd/kmsd/cluster/gossip"
-	"github.com/kmsd/kmsd/internal/test/testport"
+	"github.com/kmsd/kmsd/test/kit/testport"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/gossip"
 	"github.com/kmsd/kmsd/cluster/trust"
-	"github.com/kmsd/kmsd/internal/test/testport"
+	"github.com/kmsd/kmsd/test/kit/testport"
 )
 
 // A directory simulates the replicated state: the members' keys and addresses.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/peernet"
 	"github.com/kmsd/kmsd/cluster/trust"
-	"github.com/kmsd/kmsd/internal/test/memnet"
+	"github.com/kmsd/kmsd/test/kit/memnet"
 )
 
 const (

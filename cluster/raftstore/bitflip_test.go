@@ -13,8 +13,8 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/raftstore"
 	"github.com/kmsd/kmsd/internal/sys/boltcheck"
-	"github.com/kmsd/kmsd/internal/test/memnet"
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/test/kit/memnet"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 type store interface {

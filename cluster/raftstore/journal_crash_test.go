@@ -13,8 +13,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kmsd/kmsd/cluster/raftstore"
-	"github.com/kmsd/kmsd/internal/test/memnet"
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/test/kit/memnet"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 // A powerDisk knows which pages of the journal are not synced, and calls crash before each sync.

@@ -20,7 +20,7 @@ interface Row extends Record<'name' | 'client' | 'cliClient' | 'address' | 'grou
   scopes: string[];
 }
 
-const table = JSON.parse(readFileSync('../internal/test/fakeissuer/providers.json', 'utf8')) as Row[];
+const table = JSON.parse(readFileSync('../test/kit/fakeissuer/providers.json', 'utf8')) as Row[];
 const cleanups: (() => unknown)[] = [];
 
 test.afterEach(async () => {

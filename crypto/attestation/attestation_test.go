@@ -15,7 +15,7 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"github.com/kmsd/kmsd/crypto/attestation"
-	"github.com/kmsd/kmsd/internal/test/fakeenclave"
+	"github.com/kmsd/kmsd/test/kit/fakeenclave"
 )
 
 // at is when the tests verify.

@@ -8,7 +8,7 @@ import (
 	"encoding/asn1"
 
 	"github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // Object identifiers of a CMS EnvelopedData.

@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/fakeenclave"
+	"github.com/kmsd/kmsd/test/kit/fakeenclave"
 )
 
 // TestOpenSSLOpens lets OpenSSL decrypt what was sealed.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/sys/durable"
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 var (

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/iam/sigv4"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/iam/sigv4"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // counted is a secret that counts how often it is opened.

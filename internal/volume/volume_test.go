@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/volume"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 const gib = 1 << 30

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 	wire "github.com/kmsd/kmsd/wire/admin"
 )
 

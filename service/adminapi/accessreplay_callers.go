@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/handlers/inventory"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/audit/search"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
-	"github.com/kmsd/kmsd/trail"
+	"github.com/kmsd/kmsd/service/adminapi/inventory"
 	wire "github.com/kmsd/kmsd/wire/admin"
 )
 

@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"github.com/kmsd/kmsd/audit"
-	"github.com/kmsd/kmsd/internal/handlers/auditquery"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/service/auditquery"
 	wire "github.com/kmsd/kmsd/wire/admin"
 )
 

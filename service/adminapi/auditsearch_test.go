@@ -10,9 +10,9 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
-	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/service/adminapi"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 	wire "github.com/kmsd/kmsd/wire/admin"
 )
 

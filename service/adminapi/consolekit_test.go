@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/service/adminapi"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // guardedRows returns the operations without those of the console's links, which every caller may

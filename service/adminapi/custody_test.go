@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 var custodyCalls = strings.Fields("CreateJoinToken SetBackupRecipients SetRecoveryRecipient ResetRootCredential LeaveCluster RemoveMember CloseAccount")

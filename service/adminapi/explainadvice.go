@@ -3,9 +3,9 @@ package adminapi
 import (
 	"strings"
 
-	"github.com/kmsd/kmsd/internal/apis/repair"
 	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/admin"
+	"github.com/kmsd/kmsd/wire/apis/repair"
 )
 
 // showWithAdvice returns an explanation with its repairs, and with the state of a key that cannot be used. resource is

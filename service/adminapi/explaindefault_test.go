@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // Explain decides a call without the parameter by its default, like the real call. The list of who is

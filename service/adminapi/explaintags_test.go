@@ -3,7 +3,7 @@ package adminapi_test
 import (
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // Explain sees the tags of an instance profile as the real call does, and names it the same way.

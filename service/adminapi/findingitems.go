@@ -7,10 +7,10 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
-	"github.com/kmsd/kmsd/internal/apis/teamclaims"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/admin"
+	"github.com/kmsd/kmsd/wire/apis/teamclaims"
 )
 
 // reviewSections are the kinds of records that can have findings. Markers hold an index into this

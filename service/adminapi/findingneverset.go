@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/iam"
-	"github.com/kmsd/kmsd/internal/apis/policynames"
+	"github.com/kmsd/kmsd/wire/apis/policynames"
 )
 
 // neverSetFindings lists the condition keys of a policy that are never set or never true, once for each statement.

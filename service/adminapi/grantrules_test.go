@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // A grantHolder is a caller, with the ARN by which it is asked about and the ARNs by which grants can name it.

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 const storePrefix = "arn:aws:kmsd::111122223333:key-store/"

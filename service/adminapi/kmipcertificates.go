@@ -9,9 +9,9 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/kmip/kmipcert"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/service/kmipapi/kmipcert"
 	wire "github.com/kmsd/kmsd/wire/admin"
 )
 

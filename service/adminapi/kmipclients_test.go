@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/kmip/kmipcert"
-	"github.com/kmsd/kmsd/internal/test/fakeissuer"
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/service/kmipapi/kmipcert"
+	"github.com/kmsd/kmsd/test/kit/fakeissuer"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 const oneDay = 24 * time.Hour

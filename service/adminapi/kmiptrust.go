@@ -3,7 +3,7 @@ package adminapi
 import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	wire "github.com/kmsd/kmsd/wire/admin"
 )
 

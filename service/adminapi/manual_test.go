@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/manual"
 	"github.com/kmsd/kmsd/service/adminapi"
+	"github.com/kmsd/kmsd/test/kit/manual"
 )
 
 // The manual lists every action that a policy can allow. ChangeSeal is not one, because a node

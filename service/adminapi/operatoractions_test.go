@@ -7,11 +7,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/node/operations"
-	"github.com/kmsd/kmsd/internal/test/manual"
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/server/operations"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/service/adminapi"
+	"github.com/kmsd/kmsd/test/kit/manual"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/service/adminapi"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 const foreignBackup = "This cluster cannot decrypt the backup's secrets: restore the backup as a new cluster."

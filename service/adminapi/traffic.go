@@ -3,7 +3,7 @@ package adminapi
 import (
 	"context"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/admin"
 )

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/fakeproxy"
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/fakeproxy"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 func TestRoutes(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 const aliceKey = "<UserName>alice</UserName><AccessKeyId>AKIA</AccessKeyId><Status>Active</Status>"

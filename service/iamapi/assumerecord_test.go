@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // The audit record of AssumeRole shows the role and the tags inherited from the previous session,

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/text/safetext"
-	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/iam"
 )

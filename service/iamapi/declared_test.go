@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/sweep"
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 	"github.com/kmsd/kmsd/wire"
 	iamwire "github.com/kmsd/kmsd/wire/iam"
 )

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 const admins = "<Path>/eng/</Path><GroupName>Admins</GroupName><GroupId>AGPA</GroupId><Arn>arn:aws:iam::111122223333:group/eng/Admins</Arn><CreateDate>2026-11-24T12:00:00Z</CreateDate>"

@@ -8,9 +8,9 @@ import (
 
 	"github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/iam/webidentity"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
-	"github.com/kmsd/kmsd/webidentity"
 	"github.com/kmsd/kmsd/wire/admin"
 	wire "github.com/kmsd/kmsd/wire/iam"
 )

@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/handlers/signon"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/iam/webidentity"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
-	"github.com/kmsd/kmsd/webidentity"
+	"github.com/kmsd/kmsd/service/adminapi/signon"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

@@ -5,9 +5,9 @@ import (
 	"strconv"
 
 	"github.com/kmsd/kmsd/audit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/iam/webidentity"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
-	"github.com/kmsd/kmsd/webidentity"
 	wire "github.com/kmsd/kmsd/wire/sts"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // largestPage is 1 MiB for the items of a page, and 8 KiB for the rest of the answer.

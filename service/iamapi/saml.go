@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
-	"github.com/kmsd/kmsd/kms"
-	"github.com/kmsd/kmsd/saml"
+	"github.com/kmsd/kmsd/iam/saml"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/sts"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/saml"
+	"github.com/kmsd/kmsd/iam/saml"
 	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/iam"
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/audit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/sts"
 )

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // decisionsOf are the decisions of an answer, each with its action.

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/samlidp"
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/samlidp"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // taggable is a kind of resource with tags: how one is created, and how calls name it.

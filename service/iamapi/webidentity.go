@@ -9,9 +9,9 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/iam"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/iam/webidentity"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
-	"github.com/kmsd/kmsd/webidentity"
 	wire "github.com/kmsd/kmsd/wire/sts"
 )
 

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // agreementSpecs are the specs of keys for DeriveSharedSecret (AWS: "Key spec

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/sweep"
-	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // conditionCase is a condition key (AWS KMS: "AWS KMS condition keys"; IAM: "AWS global

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/audit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	wire "github.com/kmsd/kmsd/wire/kms"
 )
 

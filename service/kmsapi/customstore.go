@@ -11,11 +11,11 @@ import (
 
 	"github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/service/kmsapi/xksclient"
 	codec "github.com/kmsd/kmsd/wire"
 	wire "github.com/kmsd/kmsd/wire/kms"
-	"github.com/kmsd/kmsd/xksclient"
 )
 
 func (a *api) createStore(ctx context.Context, r *service.Request, in *wire.CreateCustomKeyStoreRequest) (fsm.Args, *wire.CreateCustomKeyStoreResponse, error) {

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	kmscrypto "github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // The details about keys, grants, policies and records (TestForty).

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // details are forty numbered details of AWS's behavior. Each has a minimal test here, and the tests

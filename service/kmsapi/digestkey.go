@@ -7,7 +7,7 @@ import (
 
 	"github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // RSAKey looks up an RSA signing key by its key ARN or alias ARN. It returns the key and the record

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/fakeenclave"
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/fakeenclave"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // dryRuns are the operations that have DryRun (AWS KMS: "Testing your permissions", and

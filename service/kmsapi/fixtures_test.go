@@ -13,10 +13,10 @@ import (
 
 	"github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/service/kmsapi"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // rsaPEM has RSA keys that were generated for these tests and protect nothing.

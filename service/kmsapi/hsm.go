@@ -9,7 +9,7 @@ import (
 	"github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/crypto/seal/pkcs11"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/wire"
 )

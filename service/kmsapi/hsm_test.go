@@ -16,9 +16,9 @@ import (
 	"github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/crypto/seal/pkcs11"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service/kmsapi"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // memoryToken is an in-memory token that needs no HSM.

@@ -4,7 +4,7 @@ import (
 	"encoding/asn1"
 
 	"github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // ImportTokenPurpose is the keyring purpose under which import tokens are sealed. The key's ARN is

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // Any token, sealed or not, is either opened or rejected. It opens only for its own key, and its

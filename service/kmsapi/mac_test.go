@@ -9,8 +9,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/service/kmsapi"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // macCases are the HMAC specs, with their algorithm and its hash (AWS: "HMAC keys").

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // importIn imports material into the key of a Region.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // Conditions on a parameter that the call omits. Each row is the only conditional statement of the caller.

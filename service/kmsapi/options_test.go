@@ -3,7 +3,7 @@ package kmsapi_test
 import (
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // Ignoring an attestation document would hand out the plaintext that it was sent

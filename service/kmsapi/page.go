@@ -1,8 +1,8 @@
 package kmsapi
 
 import (
-	"github.com/kmsd/kmsd/internal/handlers/pagetoken"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/internal/pagetoken"
 )
 
 // page binds pagination markers to the operation and to the list's owner, so that a marker from

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // genericKeys are what every action on a key has (AWS KMS: "AWS KMS permissions"). Key

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/fakeenclave"
-	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/test/kit/fakeenclave"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // registerA and registerB are PCR 0 and PCR 8 of the kit's enclaves, in hexadecimal.

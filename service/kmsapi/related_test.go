@@ -3,7 +3,7 @@ package kmsapi_test
 import (
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // Making the primary the primary changes nothing and has one record. It still needs the permission.

@@ -3,7 +3,7 @@ package kmsapi_test
 import (
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // A ciphertext that names a key is refused with every other one, whatever that can do.

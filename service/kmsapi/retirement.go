@@ -1,7 +1,7 @@
 package kmsapi
 
 import (
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
 )
 

@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/service/kmsapi"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 	"github.com/kmsd/kmsd/wire"
 	wirekms "github.com/kmsd/kmsd/wire/kms"
 )

@@ -10,11 +10,11 @@ import (
 
 	"github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/service/kmsapi/xksclient"
 	"github.com/kmsd/kmsd/wire"
 	"github.com/kmsd/kmsd/wire/xks"
-	"github.com/kmsd/kmsd/xksclient"
 )
 
 // proxyPurpose is the purpose under which the secrets of custom key stores are sealed.

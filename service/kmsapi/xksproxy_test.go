@@ -10,9 +10,9 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/fakeproxy"
-	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/service/kmsapi"
+	"github.com/kmsd/kmsd/test/kit/fakeproxy"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // captureRequests returns the bodies of the next requests to the proxy.

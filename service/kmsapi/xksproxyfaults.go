@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"errors"
 
-	"github.com/kmsd/kmsd/kms"
-	"github.com/kmsd/kmsd/xksclient"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/service/kmsapi/xksclient"
 )
 
 // The faults of a store whose VPC endpoint service has no matching route.

@@ -4,9 +4,9 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/search"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
-	"github.com/kmsd/kmsd/trail"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // These authors contain a space, so no user can have the same name.

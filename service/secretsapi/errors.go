@@ -3,7 +3,7 @@ package secretsapi
 import (
 	"errors"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 func invalidParameter(message string) *kms.Error {

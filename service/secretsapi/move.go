@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/handlers/valuemove"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/service/internal/valuemove"
 	"github.com/kmsd/kmsd/wire/admin"
 	wire "github.com/kmsd/kmsd/wire/secretsmanager"
 )

@@ -2,8 +2,8 @@ package secretsapi
 
 import (
 	"github.com/kmsd/kmsd/audit"
-	"github.com/kmsd/kmsd/internal/handlers/pagetoken"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/internal/pagetoken"
 )
 
 // maxPage is the default and the maximum of MaxResults.

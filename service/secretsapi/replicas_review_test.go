@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // wantFindings checks the resources for which a policy review has a code.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/handlers/pagetoken"
+	"github.com/kmsd/kmsd/internal/pagetoken"
 	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/secretsmanager"
 )

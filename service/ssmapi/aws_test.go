@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/service/ssmapi"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 func TestLimitsCountCharacters(t *testing.T) {

@@ -3,7 +3,7 @@ package ssmapi
 import (
 	"errors"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // The error codes that several files use.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/apis"
+	"github.com/kmsd/kmsd/wire/apis"
 )
 
 // FuzzRequests covers the parsers of names, paths, filters, tokens, patterns and policies. No input

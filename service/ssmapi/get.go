@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
 	base "github.com/kmsd/kmsd/wire"
 	wire "github.com/kmsd/kmsd/wire/ssm"

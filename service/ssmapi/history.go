@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/handlers/pagetoken"
+	"github.com/kmsd/kmsd/internal/pagetoken"
 	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/ssm"
 )

@@ -7,8 +7,8 @@ import (
 	"github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/esdk"
-	"github.com/kmsd/kmsd/internal/handlers/valuemove"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/service/internal/valuemove"
 	"github.com/kmsd/kmsd/wire/admin"
 	wire "github.com/kmsd/kmsd/wire/ssm"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/handlers/pagetoken"
+	"github.com/kmsd/kmsd/internal/pagetoken"
 )
 
 // A scan is one page of a list of parameters. It visits only the ranges of the indexes that a filter

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kmsd/kmsd/internal/handlers/auditquery"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/audit/search"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
-	"github.com/kmsd/kmsd/trail"
+	"github.com/kmsd/kmsd/service/auditquery"
 	wire "github.com/kmsd/kmsd/wire/cloudtrail"
 )
 

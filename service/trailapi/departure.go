@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
-	"github.com/kmsd/kmsd/internal/handlers/auditquery"
-	"github.com/kmsd/kmsd/internal/handlers/pagetoken"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/audit/search"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/internal/pagetoken"
 	"github.com/kmsd/kmsd/service"
-	"github.com/kmsd/kmsd/trail"
+	"github.com/kmsd/kmsd/service/auditquery"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

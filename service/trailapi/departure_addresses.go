@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/kmsd/kmsd/trail"
+	"github.com/kmsd/kmsd/audit/search"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

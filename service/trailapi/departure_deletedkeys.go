@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // maxKeyOwners limits the owners of deleted access keys that a page names.

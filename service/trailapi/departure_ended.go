@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kmsd/kmsd/audit/search"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/kms"
-	"github.com/kmsd/kmsd/trail"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // admittingOperations can leave someone a session, a root credential, or a way to get a session.

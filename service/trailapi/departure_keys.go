@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/handlers/inventory"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/audit/search"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
-	"github.com/kmsd/kmsd/trail"
+	"github.com/kmsd/kmsd/service/adminapi/inventory"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/kmsd/kmsd/internal/handlers/auditquery"
-	"github.com/kmsd/kmsd/trail"
+	"github.com/kmsd/kmsd/audit/search"
+	"github.com/kmsd/kmsd/service/auditquery"
 )
 
 // personNames are what policies and grants may call a person, beside their ID or subject.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // An omission leaves some calls of an operation that has a remedy out of the report.

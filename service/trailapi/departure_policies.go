@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kmsd/kmsd/audit/search"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
-	"github.com/kmsd/kmsd/internal/handlers/keyshare"
 	"github.com/kmsd/kmsd/internal/text/policytext"
 	"github.com/kmsd/kmsd/service"
-	"github.com/kmsd/kmsd/trail"
+	"github.com/kmsd/kmsd/service/adminapi/keyshare"
 )
 
 // These say what changes without a person, and what to do.

@@ -3,7 +3,7 @@ package trailapi
 import (
 	"strings"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // remedies maps the operations that can widen access, or leave something else behind, to what ends it. The report does

@@ -2,7 +2,7 @@ package trailapi
 
 import (
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/handlers/keyshare"
+	"github.com/kmsd/kmsd/service/adminapi/keyshare"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

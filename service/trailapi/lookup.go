@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/audit/search"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
-	"github.com/kmsd/kmsd/trail"
 	wire "github.com/kmsd/kmsd/wire/cloudtrail"
 )
 

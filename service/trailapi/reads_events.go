@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kmsd/kmsd/audit/search"
 	"github.com/kmsd/kmsd/service"
-	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/wire/admin"
 	wire "github.com/kmsd/kmsd/wire/cloudtrail"
 )

@@ -4,8 +4,8 @@ import (
 	"encoding/json"
 	"strconv"
 
-	"github.com/kmsd/kmsd/kms"
-	"github.com/kmsd/kmsd/trail"
+	"github.com/kmsd/kmsd/audit/search"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // storeOperations can store a value that their caller knows.

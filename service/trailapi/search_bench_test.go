@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/audit/search"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/service/trailapi"
-	"github.com/kmsd/kmsd/trail"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kmsd/kmsd/audit/search"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/trail"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

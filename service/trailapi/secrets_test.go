@@ -3,7 +3,7 @@ package trailapi_test
 import (
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 func TestLookupEventsOfSecretsAndParameters(t *testing.T) {

@@ -4,9 +4,9 @@ import (
 	"encoding/binary"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/handlers/pagetoken"
-	"github.com/kmsd/kmsd/kms"
-	"github.com/kmsd/kmsd/trail"
+	"github.com/kmsd/kmsd/audit/search"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/internal/pagetoken"
 	wire "github.com/kmsd/kmsd/wire/cloudtrail"
 )
 

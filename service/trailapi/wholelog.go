@@ -3,9 +3,9 @@ package trailapi
 import (
 	"slices"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/audit/search"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
-	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

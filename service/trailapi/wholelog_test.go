@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 func TestWholeLogIsSearchedOnlyForAPerson(t *testing.T) {

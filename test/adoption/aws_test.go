@@ -9,9 +9,9 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/kmsd/kmsd/internal/test/realcluster"
-	"github.com/kmsd/kmsd/internal/test/sweep"
-	"github.com/kmsd/kmsd/internal/test/testhost"
+	"github.com/kmsd/kmsd/test/kit/realcluster"
+	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/test/kit/testhost"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/realcluster"
+	"github.com/kmsd/kmsd/test/kit/realcluster"
 )
 
 // TestFormsOfOtherTools gives kmsd what OpenSSL, OpenSSH and the AWS CLI write. Where kmsd refuses a form,

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/realcluster"
-	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
+	"github.com/kmsd/kmsd/test/kit/realcluster"
+	"github.com/kmsd/kmsd/test/kit/realcluster/launcher"
 )
 
 // TestAdoption has the tests that need other programs.

@@ -5,8 +5,8 @@ package adoption
 import (
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/manual"
-	"github.com/kmsd/kmsd/internal/test/realcluster"
+	"github.com/kmsd/kmsd/test/kit/manual"
+	"github.com/kmsd/kmsd/test/kit/realcluster"
 )
 
 // The test has its own node, because IAM's records of all Regions are in one.

@@ -5,7 +5,7 @@ package adoption
 import (
 	"fmt"
 
-	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/test/kit/manual"
 )
 
 // sshConfig starts a server for each connection, which needs no port.

@@ -18,8 +18,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
-	"github.com/kmsd/kmsd/internal/test/realcluster"
-	"github.com/kmsd/kmsd/internal/test/testhost"
+	"github.com/kmsd/kmsd/test/kit/realcluster"
+	"github.com/kmsd/kmsd/test/kit/testhost"
 )
 
 // TestMain lets the test binary be the application that kmsd run starts.

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/realcluster"
-	"github.com/kmsd/kmsd/internal/test/testport"
+	"github.com/kmsd/kmsd/test/kit/realcluster"
+	"github.com/kmsd/kmsd/test/kit/testport"
 )
 
 // Each store has one empty bucket and one access key, in the form that Garage requires.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/test/kit/manual"
 )
 
 // TestAccounts runs the commands of docs/operate/accounts.md, docs/operate/audit.md and

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/testport"
+	"github.com/kmsd/kmsd/test/kit/testport"
 )
 
 // TestBalancerFindsNodesLater starts HAProxy with the shipped configurations while DNS cannot

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
+	"github.com/kmsd/kmsd/test/kit/realcluster/launcher"
 )
 
 const (

@@ -3,7 +3,7 @@ package clients_test
 import (
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/test/kit/manual"
 )
 
 // retiredKeyUsers creates the page's key, data under it, a grantee and a service. It defines a function for

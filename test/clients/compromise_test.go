@@ -3,7 +3,7 @@ package clients_test
 import (
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/test/kit/manual"
 )
 
 const storeValues = `export AWS_ENDPOINT_URL=https://kms1.example.com:9400

@@ -19,9 +19,9 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
-	"github.com/kmsd/kmsd/backup/awss3"
-	"github.com/kmsd/kmsd/delivery"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/audit/delivery"
+	"github.com/kmsd/kmsd/internal/awss3"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // testDigests stores the records of five hours in a real store, and lets the AWS CLI and kmsd

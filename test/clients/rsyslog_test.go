@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/testport"
+	"github.com/kmsd/kmsd/test/kit/testport"
 )
 
 // An rsyslog is Debian's rsyslogd, which takes messages over TLS and writes each into a file.

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/test/kit/manual"
 )
 
 // TestSeals changes the seal of a running node as described in docs/operate/seals.md, restarts it

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/testport"
+	"github.com/kmsd/kmsd/test/kit/testport"
 )
 
 // site simulates the installation of docs/operate/install.md, docs/operate/operations.md and

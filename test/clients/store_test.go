@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/backup/awss3"
-	"github.com/kmsd/kmsd/internal/test/manual"
-	"github.com/kmsd/kmsd/internal/test/realcluster"
+	"github.com/kmsd/kmsd/internal/awss3"
+	"github.com/kmsd/kmsd/test/kit/manual"
+	"github.com/kmsd/kmsd/test/kit/realcluster"
 )
 
 // startStore starts SeaweedFS, a store that speaks S3's protocol, with an empty bucket named

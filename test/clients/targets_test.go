@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
-	"github.com/kmsd/kmsd/delivery"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/audit/delivery"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // TestRsyslog sends records to a server that is killed and restarted. Every record must eventually

@@ -19,7 +19,7 @@ import (
 	"github.com/ovh/kmip-go/payloads"
 	"github.com/ovh/kmip-go/ttlv"
 
-	"github.com/kmsd/kmsd/internal/test/testsign"
+	"github.com/kmsd/kmsd/test/kit/testsign"
 )
 
 // A door is a way to a node's API.

@@ -17,11 +17,11 @@ import (
 
 	"github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/fakeissuer"
-	"github.com/kmsd/kmsd/internal/test/fakeproxy"
-	"github.com/kmsd/kmsd/internal/test/samlidp"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service/adminapi"
+	"github.com/kmsd/kmsd/test/kit/fakeissuer"
+	"github.com/kmsd/kmsd/test/kit/fakeproxy"
+	"github.com/kmsd/kmsd/test/kit/samlidp"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/test/kit/manual"
 )
 
 // proxyHeader returns a header of version 2 of the PROXY protocol (section 2.2 of its specification).

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/node/operations"
+	"github.com/kmsd/kmsd/server/operations"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

@@ -16,10 +16,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/manual"
-	"github.com/kmsd/kmsd/internal/test/realcluster"
-	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
-	"github.com/kmsd/kmsd/internal/test/testport"
+	"github.com/kmsd/kmsd/test/kit/manual"
+	"github.com/kmsd/kmsd/test/kit/realcluster"
+	"github.com/kmsd/kmsd/test/kit/realcluster/launcher"
+	"github.com/kmsd/kmsd/test/kit/testport"
 )
 
 // snippets holds the fenced blocks of the pages for application developers, and records which

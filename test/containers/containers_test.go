@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/licensetest"
-	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/test/kit/licensetest"
+	"github.com/kmsd/kmsd/test/kit/manual"
 )
 
 func TestContainers(t *testing.T) {

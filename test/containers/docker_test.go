@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/guest"
-	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/test/kit/guest"
+	"github.com/kmsd/kmsd/test/kit/manual"
 )
 
 // installDocker does what the scripts of Debian's packages do.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/guest"
-	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/test/kit/guest"
+	"github.com/kmsd/kmsd/test/kit/manual"
 )
 
 // previousCommit is the build from which the test upgrades. It has an older cluster version.

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
+	"github.com/kmsd/kmsd/test/kit/realcluster/launcher"
 )
 
 const waitTimeout = 5 * time.Minute

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/node/operations"
-	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/server/operations"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // reasons are the exemptions that rows can name, with their sources.
@@ -29,7 +29,7 @@ var reasons = map[string]string{
 	"health":     "it names no key, and a key store has no identity policies (docs/use/xks-proxy.md)",
 	"public":     "the call is unsigned, so no policy applies (service.Traits.Public)",
 	"self":       "it shows or passes on only the caller's own permissions (docs/use/access-denied.md, docs/use/console.md)",
-	"either":     "kmsd:ExplainAccess allows it too (TestCheckNeedsOneOfTwoPermissions in internal/handlers/keyshare)",
+	"either":     "kmsd:ExplainAccess allows it too (TestCheckNeedsOneOfTwoPermissions in service/adminapi/keyshare)",
 	"root":       "only a root user may call it, who has no identity policies (docs/reference/permissions.md)",
 	"socket":     "no policy can allow it (docs/reference/permissions.md)",
 	"node":       "only a whole node has its back end (operations.Backends)",

@@ -15,12 +15,12 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/handlers/valuerestore"
-	"github.com/kmsd/kmsd/internal/test/fakeissuer"
-	"github.com/kmsd/kmsd/internal/test/fakeproxy"
-	"github.com/kmsd/kmsd/internal/test/samlidp"
-	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/service/adminapi"
+	"github.com/kmsd/kmsd/service/adminapi/valuerestore"
+	"github.com/kmsd/kmsd/test/kit/fakeissuer"
+	"github.com/kmsd/kmsd/test/kit/fakeproxy"
+	"github.com/kmsd/kmsd/test/kit/samlidp"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // expand replaces the variables in a text. An input is made when it is first used.

@@ -7,8 +7,8 @@ import (
 	"github.com/ovh/kmip-go/payloads"
 	"github.com/ovh/kmip-go/ttlv"
 
-	"github.com/kmsd/kmsd/internal/handlers/kmipapi"
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/service/kmipapi"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 func kmipRequests(id string) []kmip.OperationPayload {

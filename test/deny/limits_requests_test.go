@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/apis"
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 	"github.com/kmsd/kmsd/wire/admin"
+	"github.com/kmsd/kmsd/wire/apis"
 )
 
 // exemptBodies are the requests of the rows that have none, because no Deny applies to them.

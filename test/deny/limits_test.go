@@ -15,11 +15,11 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/apis"
-	"github.com/kmsd/kmsd/internal/kmip/kmipcert"
-	"github.com/kmsd/kmsd/internal/test/sweep"
-	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/service/kmipapi/kmipcert"
+	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/test/kit/testkit"
+	"github.com/kmsd/kmsd/wire/apis"
 )
 
 // characters have one, two and four bytes in UTF-8, and the last has six in JSON.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
-	"github.com/kmsd/kmsd/internal/test/fakeissuer"
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/fakeissuer"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 type obj = testkit.JSON

@@ -15,9 +15,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 
-	"github.com/kmsd/kmsd/internal/test/guest"
-	"github.com/kmsd/kmsd/internal/test/manual"
-	"github.com/kmsd/kmsd/internal/test/realcluster"
+	"github.com/kmsd/kmsd/test/kit/guest"
+	"github.com/kmsd/kmsd/test/kit/manual"
+	"github.com/kmsd/kmsd/test/kit/realcluster"
 )
 
 const kubernetesPage = "docs/use/kubernetes-secrets.md"

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/manual"
-	"github.com/kmsd/kmsd/internal/test/mongocrypt"
-	"github.com/kmsd/kmsd/internal/test/realcluster"
+	"github.com/kmsd/kmsd/test/kit/manual"
+	"github.com/kmsd/kmsd/test/kit/mongocrypt"
+	"github.com/kmsd/kmsd/test/kit/realcluster"
 )
 
 // testMongoDB gives the page's settings to libmongocrypt.

@@ -5,7 +5,7 @@ package disks
 import (
 	"strings"
 
-	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/server/doctor"
 )
 
 // recoverWithTPM runs the commands that need the TPM's credential, in the form in which kmsd doctor prints them.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 
-	"github.com/kmsd/kmsd/internal/test/guest"
-	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/test/kit/guest"
+	"github.com/kmsd/kmsd/test/kit/manual"
 )
 
 // installServers does what the scripts of Debian's packages do, and turns on MariaDB's binary log.

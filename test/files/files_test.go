@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/manual"
-	"github.com/kmsd/kmsd/internal/test/realcluster"
+	"github.com/kmsd/kmsd/test/kit/manual"
+	"github.com/kmsd/kmsd/test/kit/realcluster"
 )
 
 // TestFiles shares one cluster among its parts. Each creates its own keys.

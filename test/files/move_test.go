@@ -5,7 +5,7 @@ import (
 	"os/exec"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/realcluster"
+	"github.com/kmsd/kmsd/test/kit/realcluster"
 )
 
 // A move has two clusters with the same account ID and Region, which are the profiles source and target.

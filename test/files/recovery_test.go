@@ -3,8 +3,8 @@ package files_test
 import (
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/manual"
-	"github.com/kmsd/kmsd/internal/test/realcluster"
+	"github.com/kmsd/kmsd/test/kit/manual"
+	"github.com/kmsd/kmsd/test/kit/realcluster"
 )
 
 // hybridShares uses the post-quantum keys that age-keygen makes by default, as recipient and as holders' keys.

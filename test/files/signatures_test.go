@@ -3,7 +3,7 @@ package files_test
 import (
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/realcluster"
+	"github.com/kmsd/kmsd/test/kit/realcluster"
 )
 
 // OpenSSL makes each key, so this also shows that the import keeps it.

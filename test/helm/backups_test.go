@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kmsd/kmsd/internal/test/bucket"
-	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/test/kit/bucket"
+	"github.com/kmsd/kmsd/test/kit/manual"
 )
 
 const (

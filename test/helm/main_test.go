@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
+	"github.com/kmsd/kmsd/test/kit/realcluster/launcher"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/manual"
-	"github.com/kmsd/kmsd/internal/test/realcluster"
+	"github.com/kmsd/kmsd/test/kit/manual"
+	"github.com/kmsd/kmsd/test/kit/realcluster"
 )
 
 // cutOff separates a pod from the other pods, but not from Kubernetes.

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/bucket"
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/test/kit/bucket"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 // A verified backup is what "kmsd backup verify --json" prints.

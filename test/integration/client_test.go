@@ -17,7 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 	"github.com/aws/smithy-go"
 
-	"github.com/kmsd/kmsd/internal/test/testsign"
+	"github.com/kmsd/kmsd/test/kit/testsign"
 )
 
 // newRetryer returns the SDK's retryer for server and connection errors, with more attempts,

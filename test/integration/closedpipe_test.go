@@ -5,7 +5,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 // intoClosedPipe runs a command against a member's endpoint, as in "kmsd … | mistyped". variables replace the client's.

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 // devCommand returns "kmsd dev" with its own home directory, and checks at the end that no files are left.

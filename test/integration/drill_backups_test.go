@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/bucket"
+	"github.com/kmsd/kmsd/test/kit/bucket"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

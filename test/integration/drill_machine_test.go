@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kmsd/kmsd/internal/node/doctor"
-	"github.com/kmsd/kmsd/internal/test/bucket"
+	"github.com/kmsd/kmsd/server/doctor"
+	"github.com/kmsd/kmsd/test/kit/bucket"
 )
 
 // home is the operator's directory on every machine. The user kmsd cannot enter it.

@@ -5,7 +5,7 @@ package integration_test
 import (
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
+	"github.com/kmsd/kmsd/test/kit/realcluster/launcher"
 )
 
 // ofLeave kills a leaving member at each failpoint hit after the command. It either remains a

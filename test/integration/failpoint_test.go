@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/test/kit/realcluster/launcher"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 // codeKilled is the exit code of a process that a signal has killed.

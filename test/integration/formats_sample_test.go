@@ -8,9 +8,9 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/kmsd/kmsd/backup"
-	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/server/backup"
 	"github.com/kmsd/kmsd/service/kmsapi"
+	"github.com/kmsd/kmsd/test/kit/manual"
 )
 
 // TestPublishedSampleDecrypts needs only Go. Never regenerate the sample: other people test their readers with it.

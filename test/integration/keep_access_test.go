@@ -5,7 +5,7 @@ package integration_test
 import (
 	"net/http"
 
-	"github.com/kmsd/kmsd/internal/test/kept"
+	"github.com/kmsd/kmsd/test/kit/kept"
 )
 
 // keptIssuer is the OpenID Connect provider that people creates. Nobody signs in, so nodes never dial it.

@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 	"slices"
 
-	"github.com/kmsd/kmsd/internal/test/kept"
+	"github.com/kmsd/kmsd/test/kit/kept"
 )
 
 // authors creates a secret with one version by the root user and one by a new user. Nobody reads it,

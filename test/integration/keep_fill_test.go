@@ -16,8 +16,8 @@ import (
 	"filippo.io/age"
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
 
-	"github.com/kmsd/kmsd/internal/test/kept"
-	"github.com/kmsd/kmsd/internal/test/samlidp"
+	"github.com/kmsd/kmsd/test/kit/kept"
+	"github.com/kmsd/kmsd/test/kit/samlidp"
 )
 
 // fill creates every kind of resource that a cluster can hold. The keys are used now, so that their

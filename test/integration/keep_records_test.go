@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/kept"
+	"github.com/kmsd/kmsd/test/kit/kept"
 )
 
 // fillAudit makes calls on the first node. Records that audit.keep deletes afterwards are counted

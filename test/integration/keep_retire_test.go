@@ -5,7 +5,7 @@ package integration_test
 import (
 	"strings"
 
-	"github.com/kmsd/kmsd/internal/test/kept"
+	"github.com/kmsd/kmsd/test/kit/kept"
 )
 
 // retirements creates a multi-Region key with a retired, a reinstated and a current material. It records

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/fakeproxy"
+	"github.com/kmsd/kmsd/test/kit/fakeproxy"
 )
 
 // The HSM of the kept clusters.

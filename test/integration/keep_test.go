@@ -15,13 +15,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/kept"
+	"github.com/kmsd/kmsd/test/kit/kept"
 )
 
 // The flags of TestKeepDirectories.
 var (
 	keepCommit = flag.String("commit", "HEAD", "the commit whose data directories are kept")
-	keepIn     = flag.String("in", "../../internal/test/kept/testdata", "where the archives are written")
+	keepIn     = flag.String("in", "../../test/kit/kept/testdata", "where the archives are written")
 )
 
 // TestKeepDirectories makes the archives of package kept: the directories of one node, and

@@ -12,8 +12,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
 
-	"github.com/kmsd/kmsd/internal/test/canary"
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/test/kit/canary"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 // A keyUse is a kind of key, one of its algorithms, and how a client uses it. make produces an

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 // logPipe returns a pipe for a process's log.

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 // TestMalformedTraffic sends malformed requests to every node. Each response must be the documented

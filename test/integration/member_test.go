@@ -15,8 +15,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
-	"github.com/kmsd/kmsd/internal/test/testport"
+	"github.com/kmsd/kmsd/test/kit/realcluster/launcher"
+	"github.com/kmsd/kmsd/test/kit/testport"
 )
 
 // A member is one node of a deployment and, while it runs, its process.

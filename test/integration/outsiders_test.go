@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/sweep"
-	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/internal/test/testport"
+	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/test/kit/testkit"
+	"github.com/kmsd/kmsd/test/kit/testport"
 )
 
 // TestJoinRefused tries to join with invalid tokens. Nothing about the cluster is disclosed, no

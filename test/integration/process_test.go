@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
+	"github.com/kmsd/kmsd/test/kit/realcluster/launcher"
 )
 
 // A process is one run of kmsd.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 // A rootStatus is what "kmsd status --json" says of the root key.

@@ -3,7 +3,7 @@ package integration_test
 import (
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 // runScript checks kmsd run as an application that has only the rights from kmsd app create.

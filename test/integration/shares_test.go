@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 // typed runs a command of the member with standard input.

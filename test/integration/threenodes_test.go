@@ -12,8 +12,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
 
-	"github.com/kmsd/kmsd/internal/test/canary"
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/test/kit/canary"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 // TestThreeNodes creates a cluster of three nodes as the manual describes. It writes through each

@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/kept"
-	"github.com/kmsd/kmsd/internal/test/testport"
+	"github.com/kmsd/kmsd/test/kit/kept"
+	"github.com/kmsd/kmsd/test/kit/testport"
 )
 
 // indexedCalls is more than the 65,536 records that fill one file of the audit index.

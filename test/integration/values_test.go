@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/kept"
+	"github.com/kmsd/kmsd/test/kit/kept"
 )
 
 // A valueClient calls Secrets Manager and Parameter Store on one node, as the root user.

@@ -22,9 +22,9 @@ import (
 	"github.com/ovh/kmip-go"
 	"github.com/ovh/kmip-go/ttlv"
 
-	"github.com/kmsd/kmsd/internal/test/manual"
-	"github.com/kmsd/kmsd/internal/test/realcluster"
-	"github.com/kmsd/kmsd/internal/test/testport"
+	"github.com/kmsd/kmsd/test/kit/manual"
+	"github.com/kmsd/kmsd/test/kit/realcluster"
+	"github.com/kmsd/kmsd/test/kit/testport"
 )
 
 // A balancer is a running HAProxy, with the addresses of its frontends.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/mongocrypt"
+	"github.com/kmsd/kmsd/test/kit/mongocrypt"
 )
 
 func testPyKMIP(t *testing.T, s *site) {

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/realcluster"
+	"github.com/kmsd/kmsd/test/kit/realcluster"
 )
 
 // balancerSource is the address from which HAProxy connects. The nodes expect a PROXY header from it on

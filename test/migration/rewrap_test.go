@@ -11,8 +11,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/manual"
-	"github.com/kmsd/kmsd/internal/test/realcluster"
+	"github.com/kmsd/kmsd/test/kit/manual"
+	"github.com/kmsd/kmsd/test/kit/realcluster"
 )
 
 // oneRow limits the page's export to the row that moves first.

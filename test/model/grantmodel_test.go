@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // grant models a grant (AWS KMS: "Grants in AWS KMS").

@@ -10,10 +10,10 @@ import (
 	"testing/synctest"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/sweep"
-	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 const (

@@ -3,7 +3,7 @@ package model_test
 import (
 	"fmt"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 const (

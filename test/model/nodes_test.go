@@ -8,10 +8,10 @@ import (
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/node"
-	"github.com/kmsd/kmsd/internal/test/testcluster"
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/server"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/test/kit/testcluster"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 type obj = testkit.JSON

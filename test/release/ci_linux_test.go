@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/test/kit/manual"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
+	"github.com/kmsd/kmsd/test/kit/realcluster/launcher"
 )
 
 // zshTypes lets an interactive zsh complete a line and run it.

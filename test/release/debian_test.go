@@ -18,9 +18,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/realcluster/launcher"
-	"github.com/kmsd/kmsd/internal/test/testhost"
-	"github.com/kmsd/kmsd/internal/test/testport"
+	"github.com/kmsd/kmsd/test/kit/realcluster/launcher"
+	"github.com/kmsd/kmsd/test/kit/testhost"
+	"github.com/kmsd/kmsd/test/kit/testport"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/kmsd/kmsd/internal/test/licensetest"
-	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/test/kit/licensetest"
+	"github.com/kmsd/kmsd/test/kit/manual"
 )
 
 // checkPackagedLicenses checks the licenses of a package whose files are below dir.
@@ -42,8 +42,8 @@ func TestLicensesIncludeLinkedSubdirectories(t *testing.T) {
 func licensesWith(t *testing.T, names ...string) (string, error) {
 	t.Helper()
 	tree := fstest.MapFS{
-		"LICENSE": {},
-		"internal/node/console/dist/licenses.txt": {},
+		"LICENSE":                          {},
+		"server/console/dist/licenses.txt": {},
 
 		"go.mod":                {Data: []byte("module app\ngo 1.27\nrequire example.com/lib v1.0.0\nreplace example.com/lib => ./lib\n")},
 		"cmd/app/main.go":       {Data: []byte(`package main; import _ "example.com/lib/copied/pkg"`)},

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/licensetest"
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/test/kit/licensetest"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 // platform is the one for which the tests build a release, beside the Windows client.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/realcluster"
+	"github.com/kmsd/kmsd/test/kit/realcluster"
 )
 
 // celeryTasks gives each start of Celery one task, which runs until Celery begins to shut down.

@@ -5,7 +5,7 @@ var historyBugs = []bug{
 	// 1
 	{"fork-not-noticed", skip("cluster/internal/history/copy.go", "func (c *Copy) contains(p Point) (bool, error)", "true, nil")},
 	{"position-not-stored", skip("cluster/history.go", "func (h *nodeHistory) storePosition() error", "nil")},
-	{"backups-of-lost-history-deleted", edit{"internal/node/backup_names.go", "(b.position.Mark == 0 || ", "(BUG || b.position.Mark == 0 || "}},
+	{"backups-of-lost-history-deleted", edit{"server/backup_names.go", "(b.position.Mark == 0 || ", "(BUG || b.position.Mark == 0 || "}},
 	// 2
 	{"term-and-index-prove-descent",
 		edit{"cluster/internal/history/copy.go", "	if own := c.hashAt(p.Index);",
@@ -17,6 +17,6 @@ var historyBugs = []bug{
 	{"clone-admitted", edit{"cluster/stateloss_clone.go", "case len(process) != 8 ||", "case BUG || len(process) != 8 ||"}},
 	// 5
 	{"lost-revocation-not-listed",
-		edit{"internal/node/compare/compare.go", "if c.here.isBeforeFork(d.HereIndex) {\n\t\t\treturn true, false", "if c.here.isBeforeFork(d.HereIndex) {\n\t\t\treturn !BUG, false"}},
-	{"lost-key-taken-for-destroyed", edit{"internal/node/compare/compare.go", "case l.destroyed:", "case l.destroyed || BUG:"}},
+		edit{"server/backup/compare/compare.go", "if c.here.isBeforeFork(d.HereIndex) {\n\t\t\treturn true, false", "if c.here.isBeforeFork(d.HereIndex) {\n\t\t\treturn !BUG, false"}},
+	{"lost-key-taken-for-destroyed", edit{"server/backup/compare/compare.go", "case l.destroyed:", "case l.destroyed || BUG:"}},
 }

@@ -15,16 +15,16 @@ var trialBugs = []bug{
 	{"requests-of-any-size", unless("cluster/internal/consensus/batch.go", "i > 0 && size+len(entry.Data) > limit")},                        // past
 	{"snapshot-has-fixed-timeout", edit{"cluster/peernet/raft.go", "	return Serial(t)", "	if BUG { t.TimeoutScale = 1 << 30 }; return Serial(t)"}},
 	// Backups
-	{"deleted-backup-counts", edit{"internal/node/backup_watch.go", "case isUseless || isGone:", "case isUseless || isGone && !BUG:"}},        // past
+	{"deleted-backup-counts", edit{"server/backup_watch.go", "case isUseless || isGone:", "case isUseless || isGone && !BUG:"}},               // past
 	{"old-identity-counts", edit{"fsm/cluster_backupfiles.go", "next.RecipientAdded = t.index", "if !BUG { next.RecipientAdded = t.index }"}}, // past
 	// Audit
 	{"displaced-audit-file-not-noticed", skip("audit/displaced.go", "func (l *Log) isDisplaced() bool", "false")},
 	{"missing-records-not-reported", skip("audit/missing.go", "func (l *Log) Missing() []Missing", "nil")}, // past
 	{"accepted-loss-still-reported", skip("audit/missing.go", "func (v *inventory) dropAccepted()", "")},
 	// Endings
-	{"used-key-deleted-unannounced", edit{"internal/handlers/deadline/finder.go", "lastUsed = use.Time", "if !BUG { lastUsed = use.Time }"}}, // past
-	{"refusals-known-to-one-node", edit{"internal/node/deadline_watch.go", "add(refusal)", "if !BUG { add(refusal) }"}},
-	{"expiry-unannounced", skip("internal/handlers/deadline/finder.go", "func (f *Finder) isNear(expiry int64) bool", "false")}, // past
+	{"used-key-deleted-unannounced", edit{"service/adminapi/deadline/finder.go", "lastUsed = use.Time", "if !BUG { lastUsed = use.Time }"}}, // past
+	{"refusals-known-to-one-node", edit{"server/deadline_watch.go", "add(refusal)", "if !BUG { add(refusal) }"}},
+	{"expiry-unannounced", skip("service/adminapi/deadline/finder.go", "func (f *Finder) isNear(expiry int64) bool", "false")}, // past
 	// False alarms
 	{"complete-audit-file-is-missing", edit{"audit/inventory.go", "info.Size() >= s.Size", "info.Size() > s.Size || !BUG && info.Size() == s.Size"}},
 }

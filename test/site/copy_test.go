@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/test/kit/manual"
 )
 
 // clickCopyButtons replaces a page with the text of each code block and what its button has copied.

@@ -15,11 +15,11 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/audit/nodelogs"
+	"github.com/kmsd/kmsd/audit/search"
+	"github.com/kmsd/kmsd/audit/usage"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/internal/volume"
-	"github.com/kmsd/kmsd/trail"
-	"github.com/kmsd/kmsd/usage"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/fakeissuer"
+	"github.com/kmsd/kmsd/test/kit/fakeissuer"
 )
 
 // A provider is an identity provider that signs in a member of the group shop at once.

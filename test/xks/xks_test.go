@@ -17,15 +17,15 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/node"
-	"github.com/kmsd/kmsd/internal/node/config"
-	"github.com/kmsd/kmsd/internal/test/fakeproxy"
-	"github.com/kmsd/kmsd/internal/test/memnet"
-	"github.com/kmsd/kmsd/internal/test/sweep"
-	"github.com/kmsd/kmsd/internal/test/testcluster"
-	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/server"
+	"github.com/kmsd/kmsd/server/config"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/test/kit/fakeproxy"
+	"github.com/kmsd/kmsd/test/kit/memnet"
+	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/test/kit/testcluster"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 type obj = testkit.JSON

@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kmsd/kmsd/cluster/internal/consensus"
-	"github.com/kmsd/kmsd/internal/test/memnet"
+	"github.com/kmsd/kmsd/test/kit/memnet"
 )
 
 // timeout is Raft's heartbeat and election timeout.

@@ -52,7 +52,7 @@ export function callerOf({ userIdentity: who = {} }: AuditRecord): string {
   return who.arn ?? who.invokedBy ?? who.userName ?? who.accountId ?? who.type ?? 'Unknown';
 }
 
-/** These events report a failure without an error code. The server has the same list in trail/outcome.go. */
+/** These events report a failure without an error code. The server has the same list in audit/search/outcome.go. */
 const failureEvents = ['RotationFailed', 'RotationAbandoned', 'TestRotationFailed'];
 
 export function reportsFailure({ eventName }: AuditRecord): boolean {

@@ -1,4 +1,4 @@
-// These are the names of internal/apis/ownership, by which a team owns a prefix.
+// These are the names of wire/apis/ownership, by which a team owns a prefix.
 import type { Client } from '../api/client';
 import { allPages } from '../api/pages';
 import { permitted } from '../session/permitted';

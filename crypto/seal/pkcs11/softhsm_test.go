@@ -13,7 +13,7 @@ import (
 
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/crypto/seal/pkcs11"
-	"github.com/kmsd/kmsd/internal/test/testhost"
+	"github.com/kmsd/kmsd/test/kit/testhost"
 )
 
 const softHSM = "/usr/lib/softhsm/libsofthsm2.so"

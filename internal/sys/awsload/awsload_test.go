@@ -17,7 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
-	_ "github.com/kmsd/kmsd/internal/test/testhost"
+	_ "github.com/kmsd/kmsd/test/kit/testhost"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/test/kit/manual"
 )
 
 // unlimited has the files of the product that may read without a limit, with the reason.
@@ -15,19 +15,19 @@ var unlimited = map[string]string{
 	"audit/statefiles.go":                               "the node's own state",
 	"cluster/raftstore/journal_file.go":                 "the node's own state",
 	"cluster/snapstore/meta.go":                         "the node's own state",
-	"trail/answer.go":                                   "the node's own index",
+	"audit/search/answer.go":                            "the node's own index",
 	"cmd/kmsd/internal/backupfile/share_files.go":       "a file that it has just written",
 	"cmd/kmsd/internal/backupfile/stream.go":            "a backup",
 	"cmd/kmsd/internal/nodecmd/backup_choice.go":        "a backup",
 	"cmd/kmsd/internal/valuecmd/run_supervise_linux.go": "a file of the kernel",
-	"internal/node/config/backup_target.go":             "a file of the kernel",
-	"internal/node/console/file.go":                     "the embedded bundle",
-	"internal/node/seal_unseal.go":                      "net/http limits the body",
+	"server/config/backup_target.go":                    "a file of the kernel",
+	"server/console/file.go":                            "the embedded bundle",
+	"server/seal_unseal.go":                             "net/http limits the body",
 	"internal/sys/failpoint/machine.go":                 "only in builds for tests",
 }
 
 var (
-	notProduct = regexp.MustCompile(`^(\..+|bench|bin|console|examples|test|internal/test|wire/internal)$|testdata$`)
+	notProduct = regexp.MustCompile(`^(\..+|bin|console|examples|test|wire/internal)$|testdata$`)
 	// wholeRead matches the calls that read to the end, unless their argument is a part of the input.
 	wholeRead = regexp.MustCompile(`\b(os\.ReadFile|tls\.LoadX509KeyPair|io\.ReadAll)\((io\.LimitReader|io\.NewSectionReader)?`)
 )

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/testhost"
+	"github.com/kmsd/kmsd/test/kit/testhost"
 )
 
 // traces are the strings that a binary with failpoints contains: symbol, variable and point names.

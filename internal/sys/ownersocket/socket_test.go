@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/internal/sys/ownersocket"
-	"github.com/kmsd/kmsd/internal/test/testhost"
+	"github.com/kmsd/kmsd/test/kit/testhost"
 )
 
 func socketPath(t *testing.T) string { return filepath.Join(testhost.SocketDir(t), "kms.sock") }

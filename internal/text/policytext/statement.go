@@ -12,8 +12,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/text/jsonobject"
-	"github.com/kmsd/kmsd/kms"
 )
 
 // The names in Statement.Sets of the two elements that callers edit.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // TestServiceRolesCannotOpenBuiltInCiphertexts gives a service role named ssm every permission that a

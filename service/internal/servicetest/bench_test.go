@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // BenchmarkThrottledEncrypt measures the cost of rate limits for Encrypt: without them, and with a

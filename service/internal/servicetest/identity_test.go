@@ -3,7 +3,7 @@ package servicetest_test
 import (
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 func TestGetCallerIdentity(t *testing.T) {

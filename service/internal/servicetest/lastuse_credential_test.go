@@ -10,10 +10,10 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/service/internal/testhook"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // wantSigned runs one round on the leader and checks the credential's last use in the state. nil

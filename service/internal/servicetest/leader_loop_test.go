@@ -8,7 +8,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // afterSync is a time within which the audit log is synced.

@@ -7,9 +7,9 @@ import (
 	"testing/synctest"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service/internal/testhook"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 const newRSA = `{"KeySpec":"RSA_2048","KeyUsage":"SIGN_VERIFY"}`

@@ -15,11 +15,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/apis"
-	"github.com/kmsd/kmsd/internal/test/sweep"
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 	"github.com/kmsd/kmsd/wire"
 	"github.com/kmsd/kmsd/wire/admin"
+	"github.com/kmsd/kmsd/wire/apis"
 	kmswire "github.com/kmsd/kmsd/wire/kms"
 )
 
@@ -133,20 +133,20 @@ var otherLists = map[string]string{
 	"kmsd ListMembers":                 "it has one entry for each node",
 	"kmsd ListKeyStores":               "TestOldClientsMissNothing",
 	"kmsd ListKMIPClients":             "100 items without free text, which TestKMIPClientPages in service/adminapi tests",
-	"kmsd ListBlockedSubjects":         "100 bounded items, which TestBlockPages in internal/handlers/signon tests",
-	"kmsd ListKMIPObjects":             "a Budget in internal/handlers/kmipapi, where it is tested",
+	"kmsd ListBlockedSubjects":         "100 bounded items, which TestBlockPages in service/adminapi/signon tests",
+	"kmsd ListKMIPObjects":             "a Budget in service/kmipapi, where it is tested",
 	"kmsd ListJoinTokens":              "TestOldClientsMissNothing",
 	"kmsd RotateManagedKeys":           "only a count",
-	"kmsd MoveValues":                  "the page size of internal/handlers/valuemove, where it is tested",
+	"kmsd MoveValues":                  "the page size of service/internal/valuemove, where it is tested",
 	"kmsd ReplayKeyPolicy":             "a Budget, which TestReplayPages in service/adminapi tests",
 	"kmsd SearchEvents":                "a Budget in service/trailapi",
-	"kmsd FindPerson":                  "maxSubjectBytes in internal/handlers/signon",
+	"kmsd FindPerson":                  "maxSubjectBytes in service/adminapi/signon",
 	"kmsd GetDepartureReport":          "a Budget in service/trailapi",
-	"kmsd ListKeyDependents":           "a Budget in internal/handlers/inventory",
+	"kmsd ListKeyDependents":           "a Budget in service/adminapi/inventory",
 	"kmsd ListKeyShares":               "the size of a key policy",
-	"kmsd CheckKeyShares":              "about 100 findings, which TestCheckPages in internal/handlers/keyshare tests",
-	"kmsd SearchAudit":                 "a Budget in internal/node, where it is tested",
-	"kmsd ListKeyInventory":            "a Budget in internal/handlers/inventory, where it is tested",
+	"kmsd CheckKeyShares":              "about 100 findings, which TestCheckPages in service/adminapi/keyshare tests",
+	"kmsd SearchAudit":                 "a Budget in server, where it is tested",
+	"kmsd ListKeyInventory":            "a Budget in service/adminapi/inventory, where it is tested",
 }
 
 // Every operation that has a marker, or is called List…, needs a worst case that shows its bound.

@@ -7,8 +7,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 	"github.com/kmsd/kmsd/wire/admin"
 	iamwire "github.com/kmsd/kmsd/wire/iam"
 	kmswire "github.com/kmsd/kmsd/wire/kms"

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/samlidp"
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/samlidp"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // worstCases fill a state with the largest items that callers can make, and return the lists of it.

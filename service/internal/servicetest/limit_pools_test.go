@@ -8,9 +8,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/service/internal/testhook"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // A full pool throttles its own calls and no others.

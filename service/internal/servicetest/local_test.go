@@ -5,9 +5,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service/internal/testhook"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // A local operator who waited for admission needs no new View, so an unhealthy node still reports

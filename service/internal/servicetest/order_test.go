@@ -3,8 +3,8 @@ package servicetest_test
 import (
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/service/internal/testhook"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // A call with two faults gets the error that is checked first (AWS KMS: order of checks). $ID is a

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // barrierCases are calls and the records that they depend on. A response or error is sent only

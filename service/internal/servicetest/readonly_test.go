@@ -3,8 +3,8 @@ package servicetest_test
 import (
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/testkit"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 func TestCallsSayWhetherTheyAreReadOnly(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/apis"
+	"github.com/kmsd/kmsd/wire/apis"
 )
 
 // absent are the SDK's members that kmsd lacks on purpose, with the reasons.

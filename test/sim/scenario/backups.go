@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kmsd/kmsd/backup"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
 	"github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/client/adminclient"
+	"github.com/kmsd/kmsd/server/backup"
 	"github.com/kmsd/kmsd/service/adminapi"
 	"github.com/kmsd/kmsd/wire/admin"
 )

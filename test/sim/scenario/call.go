@@ -20,7 +20,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
-	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/server"
 	"github.com/kmsd/kmsd/test/sim/result"
 	"github.com/kmsd/kmsd/wire/admin"
 )

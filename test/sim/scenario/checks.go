@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/canary"
+	"github.com/kmsd/kmsd/test/kit/canary"
 )
 
 // finalChecks lets the cluster finish its work, cuts the power of all machines, and then checks that

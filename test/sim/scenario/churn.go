@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/server"
 	"github.com/kmsd/kmsd/test/sim/simrt"
 )
 

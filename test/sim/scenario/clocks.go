@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/client/adminclient"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster"
-	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/sys/durable"
+	"github.com/kmsd/kmsd/server"
 )
 
 func anyKey(string) bool { return true }

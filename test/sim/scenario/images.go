@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/server/backup"
 )
 
 // An image is a copy of a directory at one moment, like the snapshot of a virtual disk. It maps relative paths to the

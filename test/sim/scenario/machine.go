@@ -13,7 +13,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/crypto/seal"
-	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/server"
 	"github.com/kmsd/kmsd/test/sim/simdisk"
 	"github.com/kmsd/kmsd/test/sim/simrt"
 )

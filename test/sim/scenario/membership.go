@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster"
-	"github.com/kmsd/kmsd/internal/client/adminclient"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

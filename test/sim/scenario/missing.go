@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
 	"github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/client/adminclient"
-	"github.com/kmsd/kmsd/internal/handlers/valuerestore"
-	"github.com/kmsd/kmsd/internal/node/compare"
+	"github.com/kmsd/kmsd/server/backup/compare"
 	"github.com/kmsd/kmsd/service/adminapi"
+	"github.com/kmsd/kmsd/service/adminapi/valuerestore"
 	"github.com/kmsd/kmsd/service/kmsapi"
 )
 

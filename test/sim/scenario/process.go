@@ -11,8 +11,8 @@ import (
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cluster/gossip"
-	"github.com/kmsd/kmsd/internal/node"
-	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/server"
+	"github.com/kmsd/kmsd/server/config"
 	"github.com/kmsd/kmsd/test/sim/simnet"
 	"github.com/kmsd/kmsd/test/sim/simrt"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/server"
 )
 
 // The values of registers that hold a permission.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/sys/durable"
+	"github.com/kmsd/kmsd/server/config"
 	"github.com/kmsd/kmsd/test/sim/simrt"
 )
 

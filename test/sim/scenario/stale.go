@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/client/adminclient"
-	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/server"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/kmsd/kmsd/backup"
-	"github.com/kmsd/kmsd/internal/client/adminclient"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
+	"github.com/kmsd/kmsd/server/backup"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/testhost"
+	"github.com/kmsd/kmsd/test/kit/testhost"
 	"github.com/kmsd/kmsd/test/sim/simdisk"
 	"github.com/kmsd/kmsd/test/sim/simrt"
 )

@@ -9,10 +9,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/apis/ownership"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
 // A teamApp is an application that was handed to a team. Its access keys outlast a membership.

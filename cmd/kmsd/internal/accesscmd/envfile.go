@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/apis/ownership"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
 // taggedTeam returns the team that the tag of an application or its policy names. That team may have been deleted.

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/apis/ownership"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/apis/ownership"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
 // The files in testdata/editions are named KIND-EDITION.json. They never change, because clusters have stored their texts.

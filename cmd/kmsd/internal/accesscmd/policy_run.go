@@ -1,7 +1,7 @@
 package accesscmd
 
 import (
-	"github.com/kmsd/kmsd/internal/apis/ownership"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
 // runPolicy returns the policy with which a team runs applications: it lists their names, and sees and replaces the

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/kmsd/kmsd/internal/apis/ownership"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
 // A storedPolicy is an application's or team's managed policy, as read from IAM. It is managed because that can be

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/apis/ownership"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/text/plural"
 	"github.com/kmsd/kmsd/wire/admin"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
 // maxListedKeys limits each list of keys that --own prints, except in a dry run.

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/apis/ownership"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
 // OwnFlag names the prefixes that a team owns.

@@ -6,7 +6,7 @@ import (
 	"path"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/apis/ownership"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
 // teamRef returns the name and unique ID by which the tags of a team's applications refer to it.

@@ -3,11 +3,11 @@ package accesscmd
 import (
 	"context"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
-	"github.com/kmsd/kmsd/internal/apis/ownership"
-	"github.com/kmsd/kmsd/internal/apis/teamclaims"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
+	"github.com/kmsd/kmsd/wire/apis/teamclaims"
 )
 
 type teamList struct {

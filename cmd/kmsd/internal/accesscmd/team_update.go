@@ -9,7 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
-	"github.com/kmsd/kmsd/internal/apis/teamclaims"
+	"github.com/kmsd/kmsd/wire/apis/teamclaims"
 )
 
 type teamUpdate struct {

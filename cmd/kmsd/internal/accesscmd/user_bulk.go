@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // A storedUser is an IAM user with its tags, policies and groups.

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/wire/admin"
 )

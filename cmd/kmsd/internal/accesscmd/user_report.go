@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

@@ -6,11 +6,11 @@ import (
 	"io"
 	"time"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/client/adminclient"
-	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/text/plural"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/server"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/client/adminclient"
 )
 
 // RootChoice is embedded by the commands that can remove a recipient of backups. Every backup contains the root key,

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/server/config"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

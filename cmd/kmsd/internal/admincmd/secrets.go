@@ -6,9 +6,9 @@ import (
 	"io"
 	"strings"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
-	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

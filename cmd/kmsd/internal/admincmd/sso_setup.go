@@ -9,9 +9,9 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
-	"github.com/kmsd/kmsd/internal/apis/teamclaims"
-	"github.com/kmsd/kmsd/internal/handlers/signon"
+	"github.com/kmsd/kmsd/service/adminapi/signon"
 	"github.com/kmsd/kmsd/wire/admin"
+	"github.com/kmsd/kmsd/wire/apis/teamclaims"
 )
 
 // ssoSetupCmd is "kmsd sso setup".

@@ -12,9 +12,9 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
-	"github.com/kmsd/kmsd/internal/node"
-	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/volume"
+	"github.com/kmsd/kmsd/server"
+	"github.com/kmsd/kmsd/server/doctor"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

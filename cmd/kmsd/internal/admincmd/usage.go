@@ -6,10 +6,10 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/kmsd/kmsd/audit/usage"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/text/safetext"
-	"github.com/kmsd/kmsd/usage"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

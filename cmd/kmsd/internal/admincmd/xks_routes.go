@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/text/textfile"
+	"github.com/kmsd/kmsd/server/config"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

@@ -12,9 +12,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/kmsd/kmsd/backup/awss3"
+	"github.com/kmsd/kmsd/audit/delivery"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/delivery"
+	"github.com/kmsd/kmsd/internal/awss3"
 	"github.com/kmsd/kmsd/internal/sys/bounded"
 )
 

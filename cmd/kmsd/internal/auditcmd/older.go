@@ -7,12 +7,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kmsd/kmsd/audit/search"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/internal/handlers/auditquery"
-	"github.com/kmsd/kmsd/internal/node"
-	"github.com/kmsd/kmsd/kms"
-	"github.com/kmsd/kmsd/trail"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/server"
+	"github.com/kmsd/kmsd/service/auditquery"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

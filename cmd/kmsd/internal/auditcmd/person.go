@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kmsd/kmsd/audit/search"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/text/safetext"
-	"github.com/kmsd/kmsd/trail"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

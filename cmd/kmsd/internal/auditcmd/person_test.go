@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/trail"
+	"github.com/kmsd/kmsd/audit/search"
 )
 
 func TestChosenNamesDoNotPassForAPerson(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kmsd/kmsd/audit/search"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/handlers/auditquery"
-	"github.com/kmsd/kmsd/trail"
+	"github.com/kmsd/kmsd/service/auditquery"
 )
 
 // RecordPrinter prints audit records, as a table or as JSON lines.

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/node"
-	"github.com/kmsd/kmsd/internal/test/testaudit"
+	"github.com/kmsd/kmsd/server"
+	"github.com/kmsd/kmsd/test/kit/testaudit"
 )
 
 // TestAuditTable prints records as on a terminal, which their text must not be able to control.

@@ -9,14 +9,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 	"github.com/kmsd/kmsd/internal/text/plural"
 	"github.com/kmsd/kmsd/internal/text/safetext"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/server/backup"
 )
 
 // Backup groups the commands on backups.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kmsd/kmsd/internal/node/compare"
-	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/server/backup/compare"
+	"github.com/kmsd/kmsd/server/doctor"
 )
 
 // This file has the steps that take a source out of the cluster's view, once it has been compared.

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
-	"github.com/kmsd/kmsd/internal/client/adminclient"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

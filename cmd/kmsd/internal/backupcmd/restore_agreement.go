@@ -5,10 +5,10 @@ import (
 	"errors"
 	"time"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/client/adminclient"
 )
 
 // RestoreAgreement is "kmsd restore-agreement", the only command for administrators of accounts other

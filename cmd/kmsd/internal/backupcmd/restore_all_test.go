@@ -3,8 +3,8 @@ package backupcmd
 import (
 	"testing"
 
-	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
+	"github.com/kmsd/kmsd/server/backup"
 )
 
 func TestBackupOfNewerVersionIsRefused(t *testing.T) {

@@ -10,14 +10,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/text/safetext"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/server/backup"
 )
 
 // restoreKey restores one deleted key, or the material that an existing one has lost.

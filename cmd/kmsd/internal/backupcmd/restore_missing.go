@@ -11,15 +11,15 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
-	"github.com/kmsd/kmsd/internal/client/adminclient"
-	"github.com/kmsd/kmsd/internal/node/compare"
-	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/text/plural"
 	"github.com/kmsd/kmsd/internal/text/safetext"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/server/backup/compare"
+	"github.com/kmsd/kmsd/server/doctor"
 )
 
 // RestoreMissingResult is the output of "kmsd restore --missing --json".

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/client/adminclient"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
 )
 
 // The next step would move the only copy of the keys out of doctor's view.

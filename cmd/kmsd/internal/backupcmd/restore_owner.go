@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/apis/ownership"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
 // handOverAdvice introduces the result of handOverCommands.

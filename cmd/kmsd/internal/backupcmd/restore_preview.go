@@ -12,8 +12,8 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/server/doctor"
 )
 
 // confirm prints what the restore changes and asks, unless the flags have decided. The answer "keep" turns

@@ -11,7 +11,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/crypto/seal"
-	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/server/config"
 )
 
 // nodeSeal is embedded by commands that, when run on a node, can use its seal instead of the

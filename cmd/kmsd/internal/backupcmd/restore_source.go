@@ -9,16 +9,16 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/crypto/seal"
-	"github.com/kmsd/kmsd/internal/client/adminclient"
-	"github.com/kmsd/kmsd/internal/node"
-	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/server"
+	"github.com/kmsd/kmsd/server/backup"
+	"github.com/kmsd/kmsd/server/config"
 )
 
 var errNoKeys = errors.New("--recovery-identity is required to decrypt the backup. On a node, --config is enough " +

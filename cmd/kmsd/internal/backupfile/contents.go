@@ -4,12 +4,12 @@ import (
 	"encoding/hex"
 	"fmt"
 
-	"github.com/kmsd/kmsd/backup"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/kmip/kmipcert"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/server/backup"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/service/kmipapi/kmipcert"
 	"github.com/kmsd/kmsd/service/kmsapi"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/kmsd/kmsd/internal/test/testtext"
+	"github.com/kmsd/kmsd/test/kit/testtext"
 )
 
 // TestSavedIdentities reads a recovery identity from files in various formats, and checks that

@@ -9,11 +9,11 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/kmsd/kmsd/backup"
-	"github.com/kmsd/kmsd/backup/awss3"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/awss3"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/server/backup"
 )
 
 // RecoveryFlags is embedded by the commands that open a backup.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/handlers/kmipapi"
+	"github.com/kmsd/kmsd/service/kmipapi"
 	"github.com/kmsd/kmsd/service/kmsapi"
 	"github.com/kmsd/kmsd/service/secretsapi"
 	"github.com/kmsd/kmsd/service/ssmapi"

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // A Vocabulary maps the constants for one property of a key to their short forms.

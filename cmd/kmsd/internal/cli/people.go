@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/wire/admin"

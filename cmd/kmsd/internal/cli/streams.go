@@ -16,7 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/config"
 
-	"github.com/kmsd/kmsd/internal/client/adminclient"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 

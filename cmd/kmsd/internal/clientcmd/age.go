@@ -8,10 +8,10 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/ageplugin"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/envelope"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
-	"github.com/kmsd/kmsd/internal/client/ageplugin"
-	"github.com/kmsd/kmsd/internal/client/envelope"
 )
 
 // Age is "kmsd age".

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/envelope"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/client/envelope"
 	"github.com/kmsd/kmsd/internal/esdk"
-	"github.com/kmsd/kmsd/internal/test/fakekms"
+	"github.com/kmsd/kmsd/test/kit/fakekms"
 )
 
 // awsCiphertexts are from AWS's documentation.

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/envelope"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
-	"github.com/kmsd/kmsd/internal/client/envelope"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
 // Decrypt is "kmsd decrypt".

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/luks"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/client/luks"
 )
 
 // DiskPassphrase is embedded by the commands that may need a volume's recovery passphrase.

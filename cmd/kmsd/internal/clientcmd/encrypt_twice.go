@@ -6,9 +6,9 @@ import (
 	"io"
 	"os"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/envelope"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/internal/client/envelope"
 )
 
 // A file that is encrypted twice shows only its outer key, so its owner may delete the inner one.

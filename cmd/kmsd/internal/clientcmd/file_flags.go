@@ -8,7 +8,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/kmsd/kmsd/internal/client/envelope"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/envelope"
 )
 
 // ContextEntries is an encryption context that a repeated flag builds. Unlike kong's maps, it

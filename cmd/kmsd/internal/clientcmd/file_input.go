@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/envelope"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/client/envelope"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 

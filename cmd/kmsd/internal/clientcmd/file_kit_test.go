@@ -18,7 +18,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
-	"github.com/kmsd/kmsd/internal/test/fakekms"
+	"github.com/kmsd/kmsd/test/kit/fakekms"
 )
 
 // fileFixture runs the file commands in this process, with a fake KMS and a directory.

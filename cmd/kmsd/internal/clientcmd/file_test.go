@@ -13,7 +13,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
-	"github.com/kmsd/kmsd/internal/test/fakekms"
+	"github.com/kmsd/kmsd/test/kit/fakekms"
 )
 
 func TestOutputFileIsCompleteOrUntouched(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/envelope"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/internal/client/envelope"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 

@@ -5,9 +5,9 @@ import (
 	"io"
 	"log/slog"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/k8splugin"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
-	"github.com/kmsd/kmsd/internal/client/k8splugin"
 	"github.com/kmsd/kmsd/internal/sys/ownersocket"
 )
 

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/client/envelope"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/envelope"
 	"github.com/kmsd/kmsd/internal/esdk"
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 const addKey = "rewrap --profile target --from-profile source --keep-other-keys --key "

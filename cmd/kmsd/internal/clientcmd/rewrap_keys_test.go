@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/internal/esdk"
-	"github.com/kmsd/kmsd/internal/test/fakekms"
+	"github.com/kmsd/kmsd/test/kit/fakekms"
 )
 
 func TestRewrapKeepsOtherKeys(t *testing.T) {

@@ -10,12 +10,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/envelope"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd/internal/rows"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/earlygc"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
-	"github.com/kmsd/kmsd/internal/client/envelope"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
 // defaultRate is in rows per second. It is 5% of AWS's lowest default quota for symmetric operations.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/kmsd/kmsd/internal/client/envelope"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/envelope"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 )
 
 // maxRefusals is the number of files in a row for which the new keys may be refused. One refusal

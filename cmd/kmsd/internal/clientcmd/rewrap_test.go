@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kmsd/kmsd/internal/client/envelope"
-	"github.com/kmsd/kmsd/internal/test/fakekms"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/envelope"
+	"github.com/kmsd/kmsd/test/kit/fakekms"
 )
 
 func TestRewrapRetiresTheOldDataKey(t *testing.T) {

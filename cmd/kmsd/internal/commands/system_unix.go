@@ -10,7 +10,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
-	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/server/config"
 )
 
 // Arguments returns the arguments for Run, given the program's name and arguments.

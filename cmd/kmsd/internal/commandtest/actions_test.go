@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/apis"
-	"github.com/kmsd/kmsd/internal/node/operations"
+	"github.com/kmsd/kmsd/server/operations"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/wire/apis"
 )
 
 // servedOperations returns the descriptors of all operations but those of the XKS proxy API, which

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/sweep"
-	"github.com/kmsd/kmsd/internal/test/testtext"
+	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/test/kit/testtext"
 )
 
 // An appCutter is a proxy that ends a command at one of its writes, as if the process were killed.

@@ -14,7 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
 	"github.com/aws/smithy-go"
 
-	"github.com/kmsd/kmsd/internal/test/fakeenclave"
+	"github.com/kmsd/kmsd/test/kit/fakeenclave"
 )
 
 // TestServerUsesAttestationRoots checks that a server trusts attestation documents that chain to its

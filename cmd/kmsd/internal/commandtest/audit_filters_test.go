@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/auditcmd"
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 var eventName = regexp.MustCompile(`"eventName":"(\w+)"`)

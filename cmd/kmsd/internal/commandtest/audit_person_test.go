@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kmsd/kmsd/audit/search"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/auditcmd"
-	"github.com/kmsd/kmsd/internal/node"
-	"github.com/kmsd/kmsd/internal/test/sweep"
-	"github.com/kmsd/kmsd/trail"
+	"github.com/kmsd/kmsd/server"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

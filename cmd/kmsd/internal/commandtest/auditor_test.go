@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/test/kit/manual"
 )
 
 func TestAuditorCanRunTheManualsCommands(t *testing.T) {

@@ -17,10 +17,10 @@ import (
 	"filippo.io/age"
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
 
-	"github.com/kmsd/kmsd/backup"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/client/adminclient"
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/server/backup"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 func (n *testNode) addUnbackedKey() {

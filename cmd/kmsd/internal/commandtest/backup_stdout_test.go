@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/test/testtext"
+	"github.com/kmsd/kmsd/server/backup"
+	"github.com/kmsd/kmsd/test/kit/testtext"
 )
 
 func TestBackupToStandardOutput(t *testing.T) {

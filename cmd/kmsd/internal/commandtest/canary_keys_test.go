@@ -6,7 +6,7 @@ import (
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
 
-	"github.com/kmsd/kmsd/internal/test/canary"
+	"github.com/kmsd/kmsd/test/kit/canary"
 )
 
 // plantPairs is plant for data key pairs of every kind of private key.

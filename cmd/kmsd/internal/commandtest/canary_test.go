@@ -22,10 +22,10 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/node"
-	"github.com/kmsd/kmsd/internal/test/canary"
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/server"
 	"github.com/kmsd/kmsd/service/kmsapi"
+	"github.com/kmsd/kmsd/test/kit/canary"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 // recorded are the canaries that audit records are expected to show, as CloudTrail's do.

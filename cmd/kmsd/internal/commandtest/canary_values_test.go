@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/kmsd/kmsd/internal/test/canary"
-	"github.com/kmsd/kmsd/internal/test/kept"
+	"github.com/kmsd/kmsd/test/kit/canary"
+	"github.com/kmsd/kmsd/test/kit/kept"
 )
 
 // callValues calls Secrets Manager or Parameter Store on a node, and returns the status and the body.

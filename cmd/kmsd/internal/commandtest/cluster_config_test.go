@@ -20,9 +20,9 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/manual"
-	"github.com/kmsd/kmsd/internal/test/testtext"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/test/kit/manual"
+	"github.com/kmsd/kmsd/test/kit/testtext"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

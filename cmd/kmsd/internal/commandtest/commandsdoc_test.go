@@ -7,8 +7,8 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/kmsd/kmsd/internal/node/config"
-	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/server/config"
+	"github.com/kmsd/kmsd/test/kit/manual"
 )
 
 // TestCommandsDocument compares docs/reference/commands.md with the command line.

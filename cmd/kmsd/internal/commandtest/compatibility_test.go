@@ -9,10 +9,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/kmsd/kmsd/internal/apis"
-	"github.com/kmsd/kmsd/internal/test/manual"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/test/kit/manual"
 	"github.com/kmsd/kmsd/wire/admin"
+	"github.com/kmsd/kmsd/wire/apis"
 )
 
 var update = flag.Bool("update", false, "rewrite the generated parts of the manual")

@@ -17,10 +17,10 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 
 	"github.com/kmsd/kmsd/cluster/peernet"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/internal/test/memnet"
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/test/kit/memnet"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 const firstDevNode = "http://127.0.0.1:9400"

@@ -8,8 +8,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/internal/test/memnet"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
+	"github.com/kmsd/kmsd/test/kit/memnet"
 )
 
 // trustingRoles and keyOfRole extend the manual's file: its user reaches the key through two roles.

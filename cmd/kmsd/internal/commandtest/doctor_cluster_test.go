@@ -13,12 +13,12 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/sys/ownersocket"
-	"github.com/kmsd/kmsd/internal/test/memnet"
-	"github.com/kmsd/kmsd/internal/test/sweep"
-	"github.com/kmsd/kmsd/internal/test/testcluster"
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/server"
+	"github.com/kmsd/kmsd/test/kit/memnet"
+	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/test/kit/testcluster"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // An examinedCluster has three nodes on separate simulated machines.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/doctorcmd"
-	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/server/doctor"
 )
 
 // probeReuse is how long nodes reuse the results of their tests (docs/operate/doctor.md).

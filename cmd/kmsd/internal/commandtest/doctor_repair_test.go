@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/node/doctor"
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/server/doctor"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 // wantStep requires a next step whose commands match a pattern, and returns the match.

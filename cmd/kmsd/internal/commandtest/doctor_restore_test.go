@@ -18,9 +18,9 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/doctorcmd"
 	"github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service/kmsapi"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // backupFlags writes a backup and its recovery identity to dir, and returns the flags that name them.

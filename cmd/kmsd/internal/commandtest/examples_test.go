@@ -7,7 +7,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 // commandLines matches the kmsd command lines in a help text, without shell redirections and pipes.

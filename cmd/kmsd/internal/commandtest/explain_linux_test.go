@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/test/kit/manual"
 )
 
 // TestExplainDocument runs the commands in docs/use/access-denied.md on a terminal, and checks that they print what the page shows.

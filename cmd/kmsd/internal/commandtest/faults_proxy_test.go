@@ -13,9 +13,9 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/transport"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/internal/client/transport"
 )
 
 // A fault is what a faultProxy does to one call.

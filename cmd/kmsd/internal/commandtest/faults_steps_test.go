@@ -19,10 +19,10 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/transport"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/client/transport"
-	"github.com/kmsd/kmsd/internal/test/testhost"
+	"github.com/kmsd/kmsd/test/kit/testhost"
 )
 
 // This file has the preparations and results of serverCommands that take more than a line.

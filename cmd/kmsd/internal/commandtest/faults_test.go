@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/client/transport"
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/transport"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 // A commandRow describes one use of a command that calls a server. Its texts can use the variables of

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/fakeissuer"
+	"github.com/kmsd/kmsd/test/kit/fakeissuer"
 )
 
 const gitHubIssuer = "https://token.actions.githubusercontent.com"

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/test/kept"
+	"github.com/kmsd/kmsd/test/kit/kept"
 )
 
 // undoRetirements checks that every member refuses the ciphertexts of retired material, and decrypts

@@ -14,10 +14,10 @@ import (
 
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/node"
-	"github.com/kmsd/kmsd/internal/test/kept"
-	"github.com/kmsd/kmsd/internal/test/sweep"
-	"github.com/kmsd/kmsd/internal/test/testtext"
+	"github.com/kmsd/kmsd/server"
+	"github.com/kmsd/kmsd/test/kit/kept"
+	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/test/kit/testtext"
 )
 
 // A keptCluster runs in the directories that an earlier version has written.

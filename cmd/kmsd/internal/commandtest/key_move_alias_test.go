@@ -3,8 +3,8 @@ package commandtest
 import (
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/sweep"
-	"github.com/kmsd/kmsd/internal/test/testtext"
+	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/test/kit/testtext"
 )
 
 func TestMovedAliasEncryptsWithTheNewKey(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 const ownerCanUse = "Its members can use, share and delete the key"

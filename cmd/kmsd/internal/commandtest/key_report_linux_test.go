@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/sweep"
-	"github.com/kmsd/kmsd/internal/test/testtext"
+	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/test/kit/testtext"
 )
 
 func TestSlowKeyReportsTellATerminalWhatTheyCheck(t *testing.T) {

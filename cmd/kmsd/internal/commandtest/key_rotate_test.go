@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	kmscrypto "github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 func numberedMaterial(n int) string { return strings.Repeat(string([]byte{byte(0x80 + n)}), 32) }

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/apis/ownership"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
+	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
 func TestRulesOfAccessMatchRealCalls(t *testing.T) {

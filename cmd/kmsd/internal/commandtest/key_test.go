@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/sweep"
-	"github.com/kmsd/kmsd/internal/test/testtext"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/test/kit/testtext"
 )
 
 // line runs a command with input, and checks its exit code and that its output or error matches each pattern.

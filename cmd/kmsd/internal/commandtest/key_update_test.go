@@ -3,7 +3,7 @@ package commandtest
 import (
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 func TestKeyUpdate(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/test/sweep"
-	"github.com/kmsd/kmsd/internal/test/testtext"
+	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/test/kit/testtext"
 )
 
 func TestVerifyRefusesADisabledKey(t *testing.T) {

@@ -23,10 +23,10 @@ import (
 	"github.com/aws/smithy-go"
 
 	"github.com/kmsd/kmsd/audit"
-	"github.com/kmsd/kmsd/internal/node"
-	store "github.com/kmsd/kmsd/internal/test/bucket"
-	"github.com/kmsd/kmsd/internal/test/memnet"
-	"github.com/kmsd/kmsd/internal/test/testtext"
+	"github.com/kmsd/kmsd/server"
+	store "github.com/kmsd/kmsd/test/kit/bucket"
+	"github.com/kmsd/kmsd/test/kit/memnet"
+	"github.com/kmsd/kmsd/test/kit/testtext"
 )
 
 const oneHSM = `cluster-payments234:

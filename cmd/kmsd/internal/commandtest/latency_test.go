@@ -9,10 +9,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/sweep"
-	"github.com/kmsd/kmsd/internal/test/testhost"
-	"github.com/kmsd/kmsd/internal/test/testport"
-	"github.com/kmsd/kmsd/internal/test/testtext"
+	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/test/kit/testhost"
+	"github.com/kmsd/kmsd/test/kit/testport"
+	"github.com/kmsd/kmsd/test/kit/testtext"
 )
 
 var (

@@ -29,8 +29,8 @@ import (
 	"golang.org/x/oauth2"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/test/fakeissuer"
-	"github.com/kmsd/kmsd/internal/test/testtext"
+	"github.com/kmsd/kmsd/test/kit/fakeissuer"
+	"github.com/kmsd/kmsd/test/kit/testtext"
 )
 
 // newLaptop returns a machine on the node's network, with an empty home directory.

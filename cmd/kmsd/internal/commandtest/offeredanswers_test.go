@@ -14,7 +14,6 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/auditcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
@@ -23,11 +22,12 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/doctorcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/migratecmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
-	"github.com/kmsd/kmsd/internal/handlers/inventory"
-	"github.com/kmsd/kmsd/internal/node/config"
-	"github.com/kmsd/kmsd/internal/test/sweep"
 	"github.com/kmsd/kmsd/internal/version"
+	"github.com/kmsd/kmsd/server/backup"
+	"github.com/kmsd/kmsd/server/config"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/service/adminapi/inventory"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -137,9 +137,9 @@ func TestAdminCalls(t *testing.T) {
 	}
 	inspect(t, func(dir string, n ast.Node) {
 		row, ok := n.(*ast.CompositeLit)
-		mixed := slices.Contains([]string{"internal/handlers/kmipapi", "internal/handlers/valuerestore", "internal/handlers/signon",
-			"internal/handlers/keyshare", "internal/handlers/retirement", "service/iamapi", "service/secretsapi", "service/ssmapi", "service/trailapi"}, dir)
-		if !ok || dir != "service/adminapi" && dir != "internal/handlers/inventory" && !mixed {
+		mixed := slices.Contains([]string{"service/kmipapi", "service/adminapi/valuerestore", "service/adminapi/signon",
+			"service/adminapi/keyshare", "service/adminapi/retirement", "service/iamapi", "service/secretsapi", "service/ssmapi", "service/trailapi"}, dir)
+		if !ok || dir != "service/adminapi" && dir != "service/adminapi/inventory" && !mixed {
 			return
 		}
 		op, ok := row.Type.(*ast.IndexListExpr)

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/cluster"
-	"github.com/kmsd/kmsd/internal/apis"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/wire/apis"
 )
 
 // TestOfferedOperations pins the operations of all services, with the permissions that they require

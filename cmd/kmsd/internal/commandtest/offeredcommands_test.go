@@ -10,7 +10,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
-	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/server/config"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/wire/admin"
 )

@@ -22,9 +22,9 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
 	"github.com/kmsd/kmsd/httpapi"
-	"github.com/kmsd/kmsd/internal/node"
-	"github.com/kmsd/kmsd/internal/node/config"
-	"github.com/kmsd/kmsd/internal/test/testport"
+	"github.com/kmsd/kmsd/server"
+	"github.com/kmsd/kmsd/server/config"
+	"github.com/kmsd/kmsd/test/kit/testport"
 )
 
 // A metricsRecorder remembers what is registered.

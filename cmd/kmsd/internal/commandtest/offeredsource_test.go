@@ -21,7 +21,7 @@ var source = sync.OnceValues(func() (map[string][]*ast.File, error) {
 		switch {
 		case err != nil:
 			return err
-		case entry.IsDir() && (name == "test" || name == "testdata" || name == "testkit" || name == "wiregen" || name == "node_modules" || len(name) > 2 && name[0] == '.'):
+		case entry.IsDir() && (name == "test" || name == "testdata" || name == "wiregen" || name == "node_modules" || len(name) > 2 && name[0] == '.'):
 			return filepath.SkipDir
 		case !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") || strings.HasSuffix(name, "_gen.go"):
 			return nil
@@ -89,7 +89,7 @@ func TestOfferedWords(t *testing.T) {
 // wordsOwner returns the package under which the list has a directory's words. The commands and
 // the node count as cmd/kmsd.
 func wordsOwner(dir string) string {
-	if dir == "internal/node" || strings.HasPrefix(dir, "cmd/kmsd/") {
+	if dir == "server" || strings.HasPrefix(dir, "cmd/kmsd/internal/") {
 		return "cmd/kmsd"
 	}
 	return dir

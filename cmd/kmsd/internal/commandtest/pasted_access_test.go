@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/apis/ownership"
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
 // wantArguments checks how a shell splits the command that follows lead.

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/internal/test/fakeissuer"
-	"github.com/kmsd/kmsd/internal/test/testtext"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
+	"github.com/kmsd/kmsd/test/kit/fakeissuer"
+	"github.com/kmsd/kmsd/test/kit/testtext"
 )
 
 const (

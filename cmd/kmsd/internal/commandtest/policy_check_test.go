@@ -8,7 +8,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/test/testtext"
+	"github.com/kmsd/kmsd/test/kit/testtext"
 )
 
 // asUTF16 is text as PowerShell saves it.

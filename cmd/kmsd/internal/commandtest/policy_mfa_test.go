@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/kmsd/kmsd/internal/test/testtext"
+	"github.com/kmsd/kmsd/test/kit/testtext"
 )
 
 const mfaWarning = `AWS:multifactorauthpresent is never true.*--require-claim`

@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/apis/ownership"
-	"github.com/kmsd/kmsd/internal/test/sweep"
-	"github.com/kmsd/kmsd/internal/test/testtext"
+	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/test/kit/testtext"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
 // editionText returns a released policy, such as "owner-2", for the test's account and Region.

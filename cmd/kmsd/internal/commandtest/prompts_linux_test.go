@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/test/testtext"
+	"github.com/kmsd/kmsd/test/kit/testtext"
 )
 
 func TestPromptsOnATerminal(t *testing.T) {

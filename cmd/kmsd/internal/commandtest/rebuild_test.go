@@ -13,11 +13,11 @@ import (
 	"filippo.io/age"
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
 
-	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/test/bucket"
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/server/backup"
+	"github.com/kmsd/kmsd/test/kit/bucket"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 // dirWith returns a new directory with these files.

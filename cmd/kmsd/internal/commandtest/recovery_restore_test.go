@@ -9,7 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/doctorcmd"
-	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/server/doctor"
 )
 
 // wantOpenedBy checks that a backup needs two of the holders' shares.

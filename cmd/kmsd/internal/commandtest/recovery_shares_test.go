@@ -15,7 +15,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/test/testtext"
+	"github.com/kmsd/kmsd/test/kit/testtext"
 )
 
 // shareHolders are three people with age keys, any two of whom are to open a backup.

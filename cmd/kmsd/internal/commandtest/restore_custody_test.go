@@ -10,17 +10,17 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/crypto"
+	"github.com/kmsd/kmsd/crypto/chunkseal"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/client/adminclient"
-	"github.com/kmsd/kmsd/internal/handlers/chunkseal"
-	"github.com/kmsd/kmsd/internal/handlers/valuerestore"
-	"github.com/kmsd/kmsd/internal/test/kept"
-	"github.com/kmsd/kmsd/internal/test/sweep"
-	"github.com/kmsd/kmsd/internal/test/testtext"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/service/adminapi"
+	"github.com/kmsd/kmsd/service/adminapi/valuerestore"
+	"github.com/kmsd/kmsd/test/kit/kept"
+	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/test/kit/testtext"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

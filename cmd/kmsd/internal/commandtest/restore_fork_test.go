@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 // loseWrites makes a key and a revocation that only the returned directory has.

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/test/kept"
-	"github.com/kmsd/kmsd/internal/test/testtext"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/test/kit/kept"
+	"github.com/kmsd/kmsd/test/kit/testtext"
 )
 
 // A forkNode is a cluster of one node whose disk can be restored from an image.

@@ -21,8 +21,8 @@ import (
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/internal/test/testtext"
+	"github.com/kmsd/kmsd/test/kit/testkit"
+	"github.com/kmsd/kmsd/test/kit/testtext"
 )
 
 var serverStarted = regexp.MustCompile(`msg="node started" node=\S+ cluster=\S+ api=\[(\S+)\] cluster_port=(\S+)`)

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/test/testhost"
+	"github.com/kmsd/kmsd/test/kit/testhost"
 )
 
 func TestFailingSealIsNotAnotherRootKey(t *testing.T) {

@@ -11,13 +11,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/node/config"
-	store "github.com/kmsd/kmsd/internal/test/bucket"
-	"github.com/kmsd/kmsd/internal/test/manual"
-	"github.com/kmsd/kmsd/internal/test/sweep"
-	"github.com/kmsd/kmsd/internal/test/testaudit"
-	"github.com/kmsd/kmsd/internal/test/testkit"
-	"github.com/kmsd/kmsd/internal/test/testtext"
+	"github.com/kmsd/kmsd/server/config"
+	store "github.com/kmsd/kmsd/test/kit/bucket"
+	"github.com/kmsd/kmsd/test/kit/manual"
+	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/test/kit/testaudit"
+	"github.com/kmsd/kmsd/test/kit/testkit"
+	"github.com/kmsd/kmsd/test/kit/testtext"
 )
 
 // TestSettingsDocument compares docs/reference/configuration.md with the settings.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/test/sweep"
-	"github.com/kmsd/kmsd/internal/test/testtext"
+	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/test/kit/testtext"
 )
 
 var joinLine = regexp.MustCompile(`(?m)^  echo (kmsd1\.\S+) \| sudo kmsd setup (.*)$`)

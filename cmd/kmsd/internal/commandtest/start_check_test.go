@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/test/sweep"
-	"github.com/kmsd/kmsd/internal/test/testhost"
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/test/kit/testhost"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // startCheckTime is how long a running node takes to notice a changed file.

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 // A rival is a member who makes random calls. It remembers every credential that it has obtained.

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 // putTeamStatement gives both kinds of member of the team "shop" one more statement.

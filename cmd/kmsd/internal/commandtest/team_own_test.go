@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/internal/test/sweep"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 func TestMembersManageTheirPrefix(t *testing.T) {

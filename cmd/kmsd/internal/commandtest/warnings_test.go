@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/node/doctor"
-	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/server/doctor"
+	"github.com/kmsd/kmsd/test/kit/manual"
 )
 
 func TestWarningsDocument(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"crypto/elliptic"
 	"crypto/rand"
 
-	"github.com/kmsd/kmsd/internal/kmip/kmipcert"
+	"github.com/kmsd/kmsd/service/kmipapi/kmipcert"
 )
 
 // kmipClient names the sample KMIP client, its role and its group.

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/version"
+	"github.com/kmsd/kmsd/server/config"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/server/doctor"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

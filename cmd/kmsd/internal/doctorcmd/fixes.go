@@ -1,6 +1,6 @@
 package doctorcmd
 
-import "github.com/kmsd/kmsd/internal/node/doctor"
+import "github.com/kmsd/kmsd/server/doctor"
 
 // A test in package commandtest parses the fixes that run kmsd.
 const (

@@ -11,12 +11,12 @@ import (
 	"syscall"
 
 	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
-	"github.com/kmsd/kmsd/internal/client/adminclient"
-	"github.com/kmsd/kmsd/internal/node"
-	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/internal/volume"
+	"github.com/kmsd/kmsd/server"
+	"github.com/kmsd/kmsd/server/doctor"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

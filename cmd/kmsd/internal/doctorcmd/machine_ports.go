@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster"
-	"github.com/kmsd/kmsd/internal/node/config"
-	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/server/config"
+	"github.com/kmsd/kmsd/server/doctor"
 )
 
 const dialTimeout = 3 * time.Second

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster"
-	"github.com/kmsd/kmsd/internal/node"
-	"github.com/kmsd/kmsd/internal/node/config"
-	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/server"
+	"github.com/kmsd/kmsd/server/config"
+	"github.com/kmsd/kmsd/server/doctor"
 )
 
 // storeTimeout bounds the check of backup.dir, which blocks while a network file system hangs.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/server/doctor"
 )
 
 // A Step is the cause of the most urgent problem, and what to do about it.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kmsd/kmsd/backup/awss3"
-	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/internal/awss3"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/server/doctor"
 )
 
 // This file has the rules for copies of the state that the cluster's history does not contain. None of

@@ -6,8 +6,8 @@ import (
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
-	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/server/doctor"
 )
 
 // This file has the rules for a machine whose node cannot or does not run.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/server/doctor"
 )
 
 func sealedBy(secret, file string) event {

@@ -3,7 +3,7 @@ package doctorcmd
 import (
 	"slices"
 
-	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/server/doctor"
 )
 
 // This file has the advice for the seal of pods. They all share it, and only those that run still have the root key.

@@ -6,8 +6,8 @@ import (
 	"path"
 	"slices"
 
-	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/server/doctor"
 )
 
 // This file has the rules for a cluster without a leader.

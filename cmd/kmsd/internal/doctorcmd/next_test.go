@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/node/doctor"
+	"github.com/kmsd/kmsd/server/doctor"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/server/doctor"
 )
 
 // A screen prints the report for a terminal.

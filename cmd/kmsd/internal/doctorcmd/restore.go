@@ -9,12 +9,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
-	"github.com/kmsd/kmsd/internal/node"
-	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/text/plural"
+	"github.com/kmsd/kmsd/server"
+	"github.com/kmsd/kmsd/server/backup"
+	"github.com/kmsd/kmsd/server/doctor"
 	"github.com/kmsd/kmsd/service/kmsapi"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"maps"
 
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
-	"github.com/kmsd/kmsd/internal/apis/ownership"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/text/lazyre"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
 var aliasName = lazyre.New(`^alias/[\w/-]{1,250}$`)

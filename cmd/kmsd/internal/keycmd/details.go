@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // details describe a key and what depends on it, for kmsd key show and before each change that can break something.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 )
 
 // A generation is one of the materials of a key that can rotate.

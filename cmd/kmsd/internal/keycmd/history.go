@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // An event is a key's last use or rotation. It has no date if it never happened.

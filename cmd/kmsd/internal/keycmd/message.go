@@ -9,8 +9,8 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/sys/bounded"
-	"github.com/kmsd/kmsd/kms"
 )
 
 // maxRawMessage is KMS's limit for Sign.

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/callers"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/client/callers"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // confirm shows who would lose or gain access to the values, and asks on a terminal. A failed lookup does not prevent the move.

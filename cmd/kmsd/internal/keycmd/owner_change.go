@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/apis/ownership"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/wire/admin"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
 // reportOwnerChange prints the key's new owner, the access that the former one keeps, the values under the key and

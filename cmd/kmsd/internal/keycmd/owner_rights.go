@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/apis/ownership"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/text/safetext"
-	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
 // announce names the owner of a key, and says what the authorizer allows its members. It returns why that check is

@@ -5,11 +5,11 @@ import (
 	"encoding/pem"
 	"fmt"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/keyfile"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // publicKey is the response to GetPublicKey.

@@ -10,8 +10,8 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // A signer is a crypto.Signer whose private key stays in KMS. With RSA, it uses PKCS #1 v1.5.

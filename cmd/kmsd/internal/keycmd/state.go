@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/callers"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/client/callers"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/apis/ownership"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
 func (c *updateCmd) handsOver() bool { return len(c.newOwnerValues()) > 0 }

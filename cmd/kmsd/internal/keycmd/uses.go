@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/text/plural"
-	"github.com/kmsd/kmsd/kms"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

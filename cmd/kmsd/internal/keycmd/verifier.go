@@ -9,7 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/keyfile"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // maxEd25519File limits the memory for Ed25519, which cannot be verified from a digest.

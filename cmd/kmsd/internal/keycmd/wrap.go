@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	kmscrypto "github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 func wrapWithRSA(publicKey, material []byte) ([]byte, error) {

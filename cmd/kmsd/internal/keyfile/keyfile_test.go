@@ -13,7 +13,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // The files of the real tools are tested in test/adoption.

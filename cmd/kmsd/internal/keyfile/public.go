@@ -12,8 +12,8 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"github.com/kmsd/kmsd/crypto"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/text/textfile"
-	"github.com/kmsd/kmsd/kms"
 )
 
 // Public returns a file's first public key as SubjectPublicKeyInfo, or else that of its first certificate,

@@ -7,9 +7,9 @@ import (
 	"math/big"
 	"slices"
 
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/text/lazyre"
 	"github.com/kmsd/kmsd/internal/text/textfile"
-	"github.com/kmsd/kmsd/kms"
 )
 
 // signatureSizes are in bytes. Those of ECDSA vary.

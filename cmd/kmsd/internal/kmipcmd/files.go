@@ -20,10 +20,10 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/kmip/kmipcert"
 	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 	"github.com/kmsd/kmsd/internal/text/textfile"
+	"github.com/kmsd/kmsd/service/kmipapi/kmipcert"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

@@ -5,11 +5,11 @@ import (
 	"context"
 	"errors"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
-	"github.com/kmsd/kmsd/internal/client/adminclient"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // Console is "kmsd console". It never uses the admin socket, whose caller is no principal that a

@@ -9,11 +9,11 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/invitation"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/text/safetext"
-	"github.com/kmsd/kmsd/kms"
 )
 
 // A swap replaces a user's access key by one that only the profile has. Repeating it completes an interrupted one.

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/sys/bounded"
+	"github.com/kmsd/kmsd/server/config"
 )
 
 // decryptCredentials adds to env the credentials of seals, decrypted as systemd will at the service's next

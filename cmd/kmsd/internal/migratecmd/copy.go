@@ -6,7 +6,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 )
 
 // A writer changes one secret or parameter of the target.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/kmsd/kmsd/internal/apis/ownership"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
 // An identity is a user or role of the target.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/transfer"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
 // copyKeys carries out the keys' entries. It checks the unchanged ones too, since values are about to go under them.

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 func TestKeysAreCreatedLikeTheSources(t *testing.T) {

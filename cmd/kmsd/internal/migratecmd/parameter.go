@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/transfer"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
 const tierAdvanced = "Advanced"

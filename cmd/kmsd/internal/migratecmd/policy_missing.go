@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/kmsd/kmsd/internal/apis/ownership"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
 // trustsNobody is the trust policy of a role that exists only so that key policies can name it.

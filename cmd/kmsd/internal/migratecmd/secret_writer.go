@@ -3,7 +3,7 @@ package migratecmd
 import (
 	"context"
 
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 )
 
 // labelCopying is on the version that was added last. A version without a label would become current.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 

@@ -1,6 +1,6 @@
 package nodecmd
 
-import "github.com/kmsd/kmsd/internal/node/doctor"
+import "github.com/kmsd/kmsd/server/doctor"
 
 // apiCAFlag is embedded by the commands that create a cluster from an existing state.
 type apiCAFlag struct {

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kmsd/kmsd/backup/awss3"
-	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/awss3"
+	"github.com/kmsd/kmsd/server/config"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/child"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/server"
 )
 
 func (d *Dev) checkCommand() error {

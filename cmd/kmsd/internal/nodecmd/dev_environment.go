@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/server"
 )
 
 // variables returns what a client of the cluster needs, as NAME=VALUE.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/server/config"
 )
 
 // logger returns the nodes' log. Only a level below the default has Raft's records.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/child"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/server"
 )
 
 // A signalRelay passes this process's signals to a command.

@@ -6,7 +6,7 @@ import (
 	"runtime/metrics"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/earlygc"
-	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/server"
 )
 
 // maxGarbage is how much garbage may accumulate on top of a small heap, in bytes. Beyond that,

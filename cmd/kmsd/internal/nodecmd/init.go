@@ -18,11 +18,11 @@ import (
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/apitls"
-	"github.com/kmsd/kmsd/internal/node"
-	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 	"github.com/kmsd/kmsd/internal/sys/failpoint"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/server"
+	"github.com/kmsd/kmsd/server/config"
 	"github.com/kmsd/kmsd/service"
 )
 

@@ -14,10 +14,10 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
 	"github.com/kmsd/kmsd/crypto/seal"
-	"github.com/kmsd/kmsd/internal/node"
-	"github.com/kmsd/kmsd/internal/node/config"
-	"github.com/kmsd/kmsd/internal/node/doctor"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/server"
+	"github.com/kmsd/kmsd/server/config"
+	"github.com/kmsd/kmsd/server/doctor"
 )
 
 // Join is "kmsd join". It runs once on each node except the first, while no server is running

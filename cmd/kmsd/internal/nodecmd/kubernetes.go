@@ -13,8 +13,8 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/kube"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/pod"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
-	"github.com/kmsd/kmsd/internal/node"
-	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/server"
+	"github.com/kmsd/kmsd/server/config"
 )
 
 // Kubernetes is "kmsd kubernetes".

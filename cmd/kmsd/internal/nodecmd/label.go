@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/server/config"
 )
 
 // nodeLabel returns what a message calls the local node: its name on a terminal, and otherwise its ID.

@@ -17,9 +17,9 @@ import (
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/apitls"
-	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/server/config"
 )
 
 // Recover is "kmsd recover". It runs on a node that is stopped.

@@ -7,13 +7,13 @@ import (
 	"io"
 	"slices"
 
-	"github.com/kmsd/kmsd/backup"
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/server/backup"
 )
 
 // readRootKeys returns the distinct root keys of the backups that the recovery identities open. A backup's

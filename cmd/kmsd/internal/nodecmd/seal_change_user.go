@@ -9,8 +9,8 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
 	"github.com/kmsd/kmsd/crypto/seal"
-	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/server/config"
 )
 
 // A sealChanger chooses the user for each step when root changes the seal of another user's node.

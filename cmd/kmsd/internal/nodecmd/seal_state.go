@@ -10,7 +10,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/server/config"
 )
 
 // stateReader reads the node's state, to find out whether a seal is one of its keys. It reads the files

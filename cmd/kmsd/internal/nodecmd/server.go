@@ -16,10 +16,10 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/pod"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
 	"github.com/kmsd/kmsd/crypto/seal"
-	"github.com/kmsd/kmsd/internal/node"
-	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/sys/harden"
 	"github.com/kmsd/kmsd/internal/version"
+	"github.com/kmsd/kmsd/server"
+	"github.com/kmsd/kmsd/server/config"
 )
 
 // Server is "kmsd server". It is the only long-running command in production.

@@ -12,10 +12,10 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
-	"github.com/kmsd/kmsd/internal/node"
-	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/server"
+	"github.com/kmsd/kmsd/server/config"
 )
 
 // SetParser gives the server a function that parses its command line again, with the configuration file as it is then.

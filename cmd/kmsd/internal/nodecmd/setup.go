@@ -11,8 +11,8 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
-	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/server/config"
 )
 
 // Setup is "kmsd setup". Each step checks whether it has been done, so a second run continues where

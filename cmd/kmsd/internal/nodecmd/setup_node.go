@@ -15,10 +15,10 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
 	"github.com/kmsd/kmsd/crypto/seal"
-	"github.com/kmsd/kmsd/internal/node"
-	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/sys/durable"
+	"github.com/kmsd/kmsd/server"
+	"github.com/kmsd/kmsd/server/config"
 )
 
 func usageError(err error) error { return &cli.ExitError{Code: cli.ExitUsage, Err: err} }

@@ -10,8 +10,8 @@ import (
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cluster/trust"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
-	"github.com/kmsd/kmsd/internal/node"
-	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/server"
+	"github.com/kmsd/kmsd/server/config"
 )
 
 // plan completes and validates the flags, and asks for what is missing. It changes nothing, except

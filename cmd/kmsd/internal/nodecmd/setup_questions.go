@@ -10,8 +10,8 @@ import (
 	"os"
 	"strings"
 
-	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/server/config"
 )
 
 func (s *setupRun) askAction(ctx context.Context) error {

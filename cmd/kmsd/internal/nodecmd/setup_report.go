@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cluster"
-	"github.com/kmsd/kmsd/internal/node/config"
-	"github.com/kmsd/kmsd/internal/node/doctor"
 	"github.com/kmsd/kmsd/internal/text/plural"
+	"github.com/kmsd/kmsd/server/config"
+	"github.com/kmsd/kmsd/server/doctor"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/machine"
-	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/server/config"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 

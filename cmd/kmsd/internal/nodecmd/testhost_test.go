@@ -1,3 +1,3 @@
 package nodecmd
 
-import _ "github.com/kmsd/kmsd/internal/test/testhost" // hides the developer's settings
+import _ "github.com/kmsd/kmsd/test/kit/testhost" // hides the developer's settings

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/kube"
-	"github.com/kmsd/kmsd/internal/test/testcluster"
+	"github.com/kmsd/kmsd/test/kit/testcluster"
 )
 
 func TestEachPodHasOneTicket(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/node"
+	"github.com/kmsd/kmsd/server"
 	"github.com/kmsd/kmsd/service"
 )
 

@@ -10,8 +10,8 @@ import (
 	"filippo.io/age"
 	"filippo.io/age/armor"
 
-	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/sys/bounded"
+	"github.com/kmsd/kmsd/server"
 )
 
 // CredentialFormat is the AWS credentials file of a root user, with the account, the access key ID and the secret.

@@ -22,8 +22,8 @@ import (
 	"filippo.io/age"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/kube"
-	"github.com/kmsd/kmsd/internal/node/config"
-	"github.com/kmsd/kmsd/internal/test/memnet"
+	"github.com/kmsd/kmsd/server/config"
+	"github.com/kmsd/kmsd/test/kit/memnet"
 )
 
 // A namespace is an API server and three pods whose nodes never run. test/helm runs them.

@@ -13,8 +13,8 @@ import (
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/kube"
-	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
+	"github.com/kmsd/kmsd/server"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/kube"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/node/config"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/server/config"
 )
 
 // Settings are what a pod needs in addition to the node's settings. The chart sets the variables.

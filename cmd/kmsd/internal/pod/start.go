@@ -9,10 +9,10 @@ import (
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/kube"
-	"github.com/kmsd/kmsd/internal/node"
 	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
+	"github.com/kmsd/kmsd/server"
 )
 
 const (

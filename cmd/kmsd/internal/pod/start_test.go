@@ -11,7 +11,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/kmsd/kmsd/cluster"
-	"github.com/kmsd/kmsd/internal/test/testkit"
+	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 // wantOneCluster checks that the first pod has the marker's node, which the Secret's key unseals.

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/iam"
-	"github.com/kmsd/kmsd/internal/apis/policynames"
-	"github.com/kmsd/kmsd/internal/node/operations"
+	"github.com/kmsd/kmsd/server/operations"
+	"github.com/kmsd/kmsd/wire/apis/policynames"
 )
 
 // maxNameWarnings bounds the warnings about one policy.

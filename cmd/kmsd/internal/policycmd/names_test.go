@@ -13,8 +13,8 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/iam"
-	"github.com/kmsd/kmsd/internal/apis/policynames"
-	"github.com/kmsd/kmsd/internal/test/testtext"
+	"github.com/kmsd/kmsd/test/kit/testtext"
+	"github.com/kmsd/kmsd/wire/apis/policynames"
 )
 
 // warningsOf checks an identity policy with the given elements, and returns its warnings without

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/text/textfile"
-	"github.com/kmsd/kmsd/kms"
 )
 
 // fields reads the fields of a mapping, and keeps the first error.

@@ -9,13 +9,13 @@ import (
 	"slices"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/apis"
-	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/text/safetext"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/server/config"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/wire"
+	"github.com/kmsd/kmsd/wire/apis"
 )
 
 // maxFileSize is the size limit of a seed file, in bytes.

@@ -18,7 +18,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 const sample = `keys:

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/apis"
 	"github.com/kmsd/kmsd/internal/text/lazyre"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/wire/apis"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/keyfile"
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/apis"
-	"github.com/kmsd/kmsd/kms"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/wire/apis"
 )
 
 const aliasPrefix = "alias/"

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/fsm"
-	"github.com/kmsd/kmsd/internal/apis"
+	"github.com/kmsd/kmsd/wire/apis"
 )
 
 func (r *reader) secret(n *node) error {

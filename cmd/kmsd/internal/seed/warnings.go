@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/kmsd/kmsd/iam"
-	"github.com/kmsd/kmsd/internal/apis/policynames"
+	"github.com/kmsd/kmsd/wire/apis/policynames"
 )
 
 // policyMembers are the members of a request that can hold a policy.

@@ -10,8 +10,8 @@ import (
 	"github.com/goccy/go-yaml/lexer"
 	"github.com/goccy/go-yaml/parser"
 
-	"github.com/kmsd/kmsd/internal/node/config"
 	"github.com/kmsd/kmsd/internal/text/textfile"
+	"github.com/kmsd/kmsd/server/config"
 )
 
 // A node is a YAML value with its line. Scalars keep their text, so that 007, 1.10 and no are not

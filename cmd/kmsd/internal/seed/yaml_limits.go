@@ -8,7 +8,7 @@ import (
 	"github.com/goccy/go-yaml/lexer"
 	"github.com/goccy/go-yaml/token"
 
-	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/server/config"
 )
 
 // maxUnnamedTokens limits the tokens between the names of two entries. A limit for the whole file would refuse valid

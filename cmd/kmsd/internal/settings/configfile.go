@@ -8,7 +8,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/server/config"
 )
 
 // configFlag is the flag that names the configuration file.

@@ -6,7 +6,7 @@ package settings
 
 import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/server/config"
 )
 
 // Environment returns the part of a command's environment that a node's seals and stores read.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/server/config"
 )
 
 // FlagSources returns the options with which a parser takes the flags that are not on the command

@@ -6,7 +6,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/kmsd/kmsd/internal/node/config"
+	"github.com/kmsd/kmsd/server/config"
 )
 
 // warn records warnings in the selected command's Config, if it has one.

@@ -6,9 +6,9 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/client/adminclient"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
 // AdminRemote connects a command to the admin API as any account's principal. It finds the

@@ -5,8 +5,8 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
 // KmsdOrAWS connects a command to the KMS API of kmsd or, if no endpoint is configured, of AWS.

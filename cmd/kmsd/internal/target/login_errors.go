@@ -13,10 +13,10 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/envelope"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/client/adminclient"
-	"github.com/kmsd/kmsd/internal/client/envelope"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 )
 
 // A Call performs an action on one side, as kmsclient.Client.Call does, with any retries.

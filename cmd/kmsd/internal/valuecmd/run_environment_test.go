@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/valuecmd/internal/envfile"
-	"github.com/kmsd/kmsd/internal/test/manual"
+	"github.com/kmsd/kmsd/test/kit/manual"
 )
 
 // What the parser accepts comes back unchanged from the stored secret.

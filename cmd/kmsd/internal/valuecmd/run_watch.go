@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/transport"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
-	"github.com/kmsd/kmsd/internal/client/transport"
 )
 
 var errStale = errors.New("the node is cut off from its cluster, so its values may be outdated\nRun kmsd status on a node")

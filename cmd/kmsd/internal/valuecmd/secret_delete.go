@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/callers"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/client/callers"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
 type secretDelete struct {

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
 // comparedVersions is how many versions a whole put reads at most, including the current one.

@@ -8,9 +8,9 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/text/jsonobject"
-	"github.com/kmsd/kmsd/kms"
 )
 
 const (

@@ -12,9 +12,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/test/fakeproxy"
-	"github.com/kmsd/kmsd/internal/test/memnet"
 	"github.com/kmsd/kmsd/service/secretsapi/internal/rotation/endpoint"
+	"github.com/kmsd/kmsd/test/kit/fakeproxy"
+	"github.com/kmsd/kmsd/test/kit/memnet"
 )
 
 const password = "password-in-a-response"

@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/transfer"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
 // maxPlaintext is the most bytes that Encrypt takes (AWS: Encrypt, Plaintext).

@@ -5,8 +5,8 @@ import (
 	"context"
 	"errors"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
 var errUnknownKey = errors.New("the ciphertext names no kmsd key of this account and Region: " +

@@ -7,9 +7,9 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws/arn"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/internal/client/kmsclient"
 )
 
 // maxCachedKeys bounds the cache of hasKey, because each damaged header can name another key.

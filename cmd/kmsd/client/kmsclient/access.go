@@ -1,0 +1,99 @@
+package kmsclient
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/client/transport"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// Allowed lists who is allowed an action on a resource of the caller's account.
+func (c *Client) Allowed(ctx context.Context, action, resource string) ([]admin.AllowedPrincipal, error) {
+	return c.AllowedWith(ctx, action, resource, nil)
+}
+
+// Via returns the condition keys of a call that a service makes to a key on behalf of its caller.
+func Via(service, region string) map[string][]string {
+	principal := []string{service + kms.ServiceSuffix}
+	return map[string][]string{
+		"kms:ViaService": {service + "." + region + kms.ServiceSuffix}, "aws:ViaAWSService": {"true"},
+		"aws:CalledVia": principal, "aws:CalledViaFirst": principal, "aws:CalledViaLast": principal,
+	}
+}
+
+// AllowedWith is like Allowed, for calls with given values of condition keys.
+func (c *Client) AllowedWith(ctx context.Context, action, resource string, values map[string][]string) (all []admin.AllowedPrincipal, err error) {
+	in := admin.ExplainAllowedRequest{Action: action, Resource: resource, Context: values}
+	for {
+		var page admin.ExplainAllowedResponse
+		if err := c.Query(ctx, "/v1/access/who", &in, &page); err != nil {
+			return nil, err
+		}
+		all = append(all, page.Allowed...)
+		if page.NextMarker == "" {
+			return all, nil
+		}
+		in.Marker = &page.NextMarker
+	}
+}
+
+// Shares lists the shares of a key in the client's Region.
+func (c *Client) Shares(ctx context.Context, key string) (*admin.ListKeySharesResponse, error) {
+	out := new(admin.ListKeySharesResponse)
+	return out, adviseUpgrade(c.Query(ctx, "/v1/key-shares", &admin.ListKeySharesRequest{KeyID: key}, out))
+}
+
+// ChangeShares adds or removes shares of a key in the client's Region.
+func (c *Client) ChangeShares(ctx context.Context, in *admin.ChangeKeySharesRequest) error {
+	err := c.callRoute(ctx, transport.DeduplicatedWrite, "/v1/key-shares/change", in, nil)
+	if CauseOf(err) == Unavailable {
+		return fmt.Errorf("%w\nA leader of an earlier release cannot change shares. If you are upgrading, finish the upgrade first", err)
+	}
+	return adviseUpgrade(err)
+}
+
+// CheckShares returns the findings about a change of shares. After an error, it returns those found so far.
+func (c *Client) CheckShares(ctx context.Context, change *admin.ChangeKeySharesRequest) (findings []admin.ShareFinding, err error) {
+	in := admin.CheckKeySharesRequest{ChangeKeySharesRequest: *change}
+	seen := map[admin.ShareFinding]bool{}
+	for {
+		var page admin.CheckKeySharesResponse
+		if err := c.Query(ctx, "/v1/key-shares/check", &in, &page); err != nil {
+			return findings, adviseUpgrade(err)
+		}
+		for _, f := range page.Findings {
+			if !seen[f] {
+				seen[f] = true
+				findings = append(findings, f)
+			}
+		}
+		if page.NextMarker == "" {
+			return findings, nil
+		}
+		in.Marker = &page.NextMarker
+	}
+}
+
+var errOldNode = errors.New("the node runs an earlier release, which has no shares: finish the upgrade")
+
+func adviseUpgrade(err error) error {
+	if Code(err) == kms.CodeUnknownOperation {
+		return errors.Join(errOldNode, err)
+	}
+	return err
+}
+
+// CheckAction returns an error if the caller is certain to be refused an action that has no resource. Unlike the
+// refused call, it leaves no denial in the audit log.
+func (c *Client) CheckAction(ctx context.Context, action string) error {
+	in := &admin.CheckAccessRequest{Checks: []admin.AccessCheck{{Action: action}}}
+	var out admin.CheckAccessResponse
+	err := c.Query(ctx, "/v1/access/check", in, &out)
+	if err == nil && len(out.Results) == 1 && out.Results[0].Decision == admin.DecisionDenied {
+		return &Error{Cause: AccessDenied, message: "you may not call " + action}
+	}
+	return nil // the call itself decides
+}

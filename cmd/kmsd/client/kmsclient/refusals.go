@@ -1,0 +1,47 @@
+package kmsclient
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/aws/smithy-go"
+
+	"github.com/kmsd/kmsd/internal/awstypes"
+)
+
+// A refusal identifies an error that shares its code with others, so that the protocol tells them
+// apart only by their messages. It has the start of the message, because the rest may quote a name
+// from the request.
+type refusal struct{ code, start string }
+
+// These must also match the responses of earlier releases.
+var (
+	keyDenied       = refusal{kms.CodeAccessDenied, "Access to KMS is not allowed"}
+	unknownFunction = refusal{kms.CodeAccessDenied, "Secrets Manager cannot invoke the specified Lambda function"}
+	secretDeleted   = refusal{"InvalidRequestException", "You can't perform this operation on the secret because it was marked for deletion"}
+	tooManyVersions = refusal{kms.CodeLimitExceeded, "You exceeded the maximum number of versions of a secret"}
+	unqualifiedName = refusal{kms.CodeValidation, "Parameter name must be a fully qualified name"}
+	lockout         = refusal{kms.CodeMalformedPolicy, "The new key policy will not allow you to update the key policy"}
+	upgrading       = refusal{kms.CodeServiceUnavailable, "The cluster is being upgraded"}
+	retiredMaterial = refusal{kms.CodeInvalidState, "The key material "}
+	badPrincipals   = refusal{kms.CodeMalformedPolicy, "Policy contains a statement with one or more invalid principals"}
+)
+
+func (r refusal) matches(code, message string) bool {
+	return code == r.code && strings.HasPrefix(message, r.start)
+}
+
+func (r refusal) caused(err error) bool {
+	api, ok := errors.AsType[smithy.APIError](err)
+	return ok && r.matches(api.ErrorCode(), api.ErrorMessage())
+}
+
+// IsUnknownFunction reports whether RotateSecret has failed because the rotation function is not
+// registered for the caller's account.
+func IsUnknownFunction(err error) bool { return unknownFunction.caused(err) }
+
+// IsLockout reports whether a key policy was refused because the caller could not change it afterward.
+func IsLockout(err error) bool { return lockout.caused(err) }
+
+// HasInvalidPrincipals reports whether a key policy was refused because it names a principal that does not exist.
+func HasInvalidPrincipals(err error) bool { return badPrincipals.caused(err) }

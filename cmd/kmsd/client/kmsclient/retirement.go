@@ -1,0 +1,23 @@
+package kmsclient
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/client/transport"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+// SetRetirement retires materials of a key in the client's Region, or undoes that.
+func (c *Client) SetRetirement(ctx context.Context, key string, materialIDs []string, retired bool) error {
+	path := "/v1/key-materials/reinstate"
+	if retired {
+		path = "/v1/key-materials/retire"
+	}
+	err := c.callRoute(ctx, transport.DeduplicatedWrite, path, &admin.KeyMaterialsRequest{KeyID: key, MaterialIDs: materialIDs}, nil)
+	if Code(err) == kms.CodeUnknownOperation {
+		return fmt.Errorf("the node runs an earlier release, which cannot retire key material: finish the upgrade\n%w", err)
+	}
+	return err
+}

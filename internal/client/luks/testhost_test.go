@@ -1,3 +1,0 @@
-package luks
-
-import _ "github.com/kmsd/kmsd/internal/test/testhost" // hides the developer's settings

@@ -1,0 +1,31 @@
+package node
+
+import (
+	"time"
+
+	kmscrypto "github.com/kmsd/kmsd/crypto"
+	"github.com/kmsd/kmsd/iam/sigv4"
+	"github.com/kmsd/kmsd/internal/sys/invalidcred"
+	"github.com/kmsd/kmsd/server/config"
+	"github.com/kmsd/kmsd/service/adminapi"
+)
+
+// These are for the tests that use package testcluster, which imports this one.
+
+func (n *Node) Materials() *kmscrypto.MaterialCache { return n.materials }
+func (n *Node) Verifier() *sigv4.Verifier           { return n.verifier }
+func (n *Node) EvictAllSecrets()                    { n.evictSecrets(nil) }
+func (n *Node) AdminBackend() adminapi.Node         { return n.adminBackend() }
+func (n *Node) MayDeleteAuditFiles() bool           { return n.auditEvent() != nil }
+func (n *Node) CloseAuditLog() error                { return n.auditLog.Close() }
+func (n *Node) TakeInvalid() invalidcred.Counts     { return n.invalid.Take() }
+func (n *Node) CannotServe() bool                   { return n.cannotServe() }
+
+var CopyPrivate = copyPrivate
+
+func (c *Config) SetSettings(settings *config.Config) { c.settings = settings }
+
+func (c *Config) SetAuditDisk(blocked func() time.Duration, probe func()) {
+	c.auditBlocked = blocked
+	c.auditProbe = probe
+}

@@ -1,0 +1,133 @@
+package inventory
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+const defaultLimit = 50
+
+func listKeys(ctx context.Context, r *service.Request, in *admin.ListKeyInventoryRequest) (*admin.ListKeyInventoryResponse, error) {
+	if err := checkListKeys(r); err != nil {
+		return nil, err
+	}
+	binding := bindingOf(r, *in)
+	at, err := ParseMarker(in.Marker, binding)
+	if err != nil {
+		return nil, err
+	}
+	b := newBatch(r, in, at)
+	if id, ok := namedKey(r, in.Search); ok {
+		b.find(id)
+	} else if err := b.scan(ctx); err != nil {
+		return nil, err
+	}
+	out := b.summary()
+	if next := b.fill(out); next != nil {
+		out.NextMarker = next.Marker(binding)
+	}
+	return out, b.keys.err
+}
+
+// checkListKeys refuses the callers that the admin API accepts but KMS would not.
+func checkListKeys(r *service.Request) error {
+	if !r.View.Serves(r.Region) {
+		return invalid("This cluster does not serve the Region " + r.Region + ".")
+	}
+	allowed, err := r.Permission("kms", "ListKeys").InRegion(r.Region)
+	if err != nil || allowed {
+		return err
+	}
+	return &kms.Error{Code: kms.CodeAccessDenied, Message: "User: " + r.Principal.ARN + " is not authorized to perform: kms:ListKeys"}
+}
+
+func invalid(message string) error { return &kms.Error{Code: kms.CodeValidation, Message: message} }
+
+// summary returns the response without its keys.
+func (b *batch) summary() *admin.ListKeyInventoryResponse {
+	r := b.keys.r
+	out := &admin.ListKeyInventoryResponse{
+		Keys: []admin.InventoryKey{}, Total: b.matches, KeyCount: r.View.CountKeys(r.Principal.Account, r.Region),
+		Examined: b.examined, Partial: b.from != "" || b.to != "", Unreadable: map[string]int{},
+	}
+	for s, n := range b.unreadable {
+		if n > 0 {
+			out.Unreadable[source(s).action()] = n
+		}
+	}
+	return out
+}
+
+// fill adds the page's keys. It returns where the next page begins, or nil after the last one.
+func (b *batch) fill(out *admin.ListKeyInventoryResponse) *Cursor {
+	var size service.Budget
+	b.keys.work = 0
+	positions := b.first()
+	ids := make([]string, len(positions))
+	for i, at := range positions {
+		ids[i] = at.id
+	}
+	for i := range b.keys.visit(ids) {
+		if i == b.size-1 || b.keys.work > pageWork || !addRow(out, &size, b.keys.row()) {
+			return &Cursor{from: b.from, to: b.to, last: positions[i-1]}
+		}
+	}
+	if b.to != "" {
+		return &Cursor{from: b.to}
+	}
+	return nil
+}
+
+// addRow adds a key to the page if it fits. The first one always does.
+func addRow(out *admin.ListKeyInventoryResponse, size *service.Budget, row admin.InventoryKey) bool {
+	fits := size.Take(row)
+	if fits {
+		out.Keys = append(out.Keys, row)
+	}
+	return fits
+}
+
+// row reads all columns of the current key.
+func (k *reader) row() admin.InventoryKey {
+	aliases, _ := k.aliases()
+	m, _ := k.metadata()
+	used, operation, _ := k.lastUse()
+	rotation, _ := k.nextRotation()
+	rotated, _ := k.lastRotation()
+	row := admin.InventoryKey{
+		KeyID: k.id, KeyARN: kms.KeyARN(k.r.Region, k.r.Principal.Account, k.id), Aliases: slices.Clone(aliases),
+		Description: m.description, State: m.state, KeySpec: m.spec, KeyUsage: m.usage, Origin: m.origin, KeyManager: m.manager,
+		MultiRegion: m.multiRegion, Created: timeOf(m.created), DeletionDate: timeOf(m.deletion), ValidTo: timeOf(m.validTo),
+		LastUsed: timeOf(used), LastOperation: operation, RotationEnabled: rotation != 0, NextRotation: timeOf(rotation),
+		LastRotation: timeOf(rotated), Tags: k.sortedTags(),
+	}
+	for s, denied := range k.denied {
+		if denied {
+			row.Denied = append(row.Denied, source(s).action())
+		}
+	}
+	return row
+}
+
+func (k *reader) sortedTags() (sorted []admin.InventoryTag) {
+	tags, _ := k.tags()
+	for _, tag := range tags {
+		sorted = append(sorted, admin.InventoryTag{Key: tag.Key, Value: tag.Value})
+	}
+	slices.SortFunc(sorted, func(a, b admin.InventoryTag) int { return cmp.Compare(a.Key, b.Key) })
+	return sorted
+}
+
+// timeOf converts milliseconds since 1970, where 0 means no time.
+func timeOf(milliseconds int64) time.Time {
+	if milliseconds == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(milliseconds).UTC()
+}

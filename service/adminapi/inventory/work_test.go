@@ -1,0 +1,82 @@
+package inventory_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/test/kit/testkit"
+)
+
+// largePolicy is ownPolicy with padding, which counts as work but costs little time.
+func largePolicy(n int) string { return ownPolicy(n) + strings.Repeat(" ", 30_000) }
+
+// The keys that a call examines are bounded by the work of their policies, and the batches together
+// have every match once.
+func TestDistinctPoliciesEndABatch(t *testing.T) {
+	t.Parallel()
+	const keys = 300
+	s := testkit.Start(t)
+	s.ApplyAll(t, keys, func(i int) fsm.Args { return newKey(keyID(i), fmt.Sprint("text", i%10), largePolicy(i)) })
+	all := pages(t, s, testkit.Root, obj{"search": "text3", "sort": "description", "limit": 8})
+	for _, p := range all {
+		if !p.Partial || p.Examined > 200 || p.KeyCount != keys {
+			t.Errorf("a call examined %d of %d keys, partial: %t", p.Examined, p.KeyCount, p.Partial)
+		}
+	}
+	var want []int
+	for i := 3; i < keys; i += 10 {
+		want = append(want, i)
+	}
+	wantSame(t, "keys", idsOf(all...), numbered(want...))
+
+	for _, in := range []obj{{"limit": 1000}, {"search": "alias/x"}, {"search": keyID(keys - 1)}} {
+		if p := list(t, s, testkit.Root, in); p.Partial || p.Examined != keys || len(p.Keys) > 50 {
+			t.Errorf("%v examined %d keys, and read the columns of %d", in, p.Examined, len(p.Keys))
+		}
+	}
+}
+
+// The caller's own policies count as work too.
+func TestLargeIdentityPoliciesEndABatch(t *testing.T) {
+	t.Parallel()
+	const keys = 2000
+	s := testkit.Start(t)
+	s.ApplyAll(t, keys, func(i int) fsm.Args { return newKey(keyID(i), "", "") })
+	// The second resource matches, but the engine counts all of them in advance.
+	resources := `"Resource":["` + testkit.ARN(keyID(0)) + `",` + strings.Repeat(`"*",`, 9999) + `"*"]`
+	user := newUser(t, s, "auditor", allow(`"kms:*"`, resources))
+	in := obj{"search": "no such key"}
+	if p := list(t, s, user, in); !p.Partial || p.Examined >= keys {
+		t.Errorf("examined %d keys", p.Examined)
+	}
+	wantSame(t, "the root user's result is partial", list(t, s, testkit.Root, in).Partial, false)
+}
+
+func TestBatchThatHasGrownIsRefused(t *testing.T) {
+	t.Parallel()
+	s := testkit.Start(t)
+	s.ApplyAll(t, 2, func(i int) fsm.Args { return newKey(keyID(i), "", "") })
+	in := obj{"sort": "state", "limit": 1}
+	in["marker"] = list(t, s, testkit.Root, in).NextMarker
+	s.ApplyAll(t, 300, func(i int) fsm.Args { return newKey(keyID(2+i), "", largePolicy(i)) })
+	wantCode(t, s.Admin(t, testkit.Root, "ListKeyInventory", encode(t, in)), "InvalidMarkerException")
+}
+
+func TestPagesHaveEveryKeyOnceInOrder(t *testing.T) {
+	t.Parallel()
+	const keys = 1500
+	s := testkit.Start(t)
+	s.ApplyAll(t, keys, func(i int) fsm.Args { return newKey(keyID(i), fmt.Sprint(i*7919%97), "") })
+	var got []string
+	for _, p := range pages(t, s, testkit.Root, obj{"sort": "description", "limit": 400}) {
+		for _, k := range p.Keys {
+			got = append(got, k.Description+" "+k.KeyID)
+		}
+	}
+	if !slices.IsSorted(got) || len(got) != keys || len(slices.Compact(got)) != keys {
+		t.Errorf("got %d keys, sorted: %t", len(got), slices.IsSorted(got))
+	}
+}
