@@ -52,13 +52,13 @@ func (r *Record) operatorView() *Record {
 		return r
 	}
 	own, s := *r, r.Principal.Service
-	own.Principal.Type, own.Principal.Account, own.Principal.ARN = kms.PrincipalAssumedRole, s.Operator, s.Session
+	own.Principal.Type, own.Principal.Account, own.Principal.ARN = awstypes.PrincipalAssumedRole, s.Operator, s.Session
 	own.copied, own.invokedBy = false, s.Principal()
 	return &own
 }
 
 // denied reports whether the record is of a denied call, which only the caller's account sees.
-func (r *Record) denied() bool { return r.Err != nil && r.Err.Code == kms.CodeAccessDenied }
+func (r *Record) denied() bool { return r.Err != nil && r.Err.Code == awstypes.CodeAccessDenied }
 
 // appendCopy appends a copy of the record, as AppendJSON does.
 func (r *Record) appendCopy(dst []byte, c Copy) []byte {
@@ -76,7 +76,7 @@ func (r *Record) keepParametersOf(account string) {
 	var batch struct{ Names []string }
 	_ = r.RequestParameters.Unmarshal(&batch) // on failure, the copy names nothing
 	own := slices.DeleteFunc(batch.Names, func(name string) bool {
-		arn, _ := kms.ParseARN(strings.TrimSpace(name))
+		arn, _ := awstypes.ParseARN(strings.TrimSpace(name))
 		return arn.Account != account
 	})
 	var params Params
@@ -86,12 +86,12 @@ func (r *Record) keepParametersOf(account string) {
 	r.Additional = Params{} // it lists the versions of all accounts' parameters
 	r.Resources = slices.DeleteFunc(slices.Clone(r.Resources), func(res Resource) bool { return res.Account != account })
 	if r.Err != nil && len(own) < len(batch.Names) {
-		r.Err = &kms.Error{Code: r.Err.Code}
+		r.Err = &awstypes.Error{Code: r.Err.Code}
 	}
 }
 
 // IdentityIn returns the userIdentity that an account's trail has for a principal's calls.
-func IdentityIn(account string, p kms.Principal) []byte {
+func IdentityIn(account string, p awstypes.Principal) []byte {
 	r := Record{Principal: p, RecipientAccount: account, copied: p.Account != account}
 	return r.appendIdentity(nil)
 }

@@ -17,9 +17,9 @@ import (
 // shared is a call by a role's session on keys of two other accounts.
 func shared() *audit.Record {
 	r := newRecord("ReEncrypt")
-	r.Principal = kms.Principal{
-		Type: kms.PrincipalAssumedRole, Account: "111111111111", UniqueID: "AROAEXAMPLE:s", ARN: "arn:aws:sts::111111111111:assumed-role/App/s",
-		AccessKeyID: "ASIAEXAMPLE", RoleID: "AROAEXAMPLE", RoleARN: "arn:aws:iam::111111111111:role/App", Session: &kms.Session{Issued: 1714564800000},
+	r.Principal = awstypes.Principal{
+		Type: awstypes.PrincipalAssumedRole, Account: "111111111111", UniqueID: "AROAEXAMPLE:s", ARN: "arn:aws:sts::111111111111:assumed-role/App/s",
+		AccessKeyID: "ASIAEXAMPLE", RoleID: "AROAEXAMPLE", RoleARN: "arn:aws:iam::111111111111:role/App", Session: &awstypes.Session{Issued: 1714564800000},
 	}
 	r.RequestParameters.String("destinationKeyId", otherARN)
 	r.Resources = []audit.Resource{{Account: "222222222222", ARN: keyARN}, {Account: "333333333333", ARN: otherARN}}
@@ -83,9 +83,9 @@ func TestCopies(t *testing.T) {
 // Key owners see calls that fail after authorization, but not denied calls.
 func TestCopiesOfFailures(t *testing.T) {
 	t.Parallel()
-	for code, want := range map[string]int{kms.CodeAccessDenied: 1, kms.CodeDisabled: 3, kms.CodeInvalidCiphertext: 3, kms.CodeDryRun: 3} {
+	for code, want := range map[string]int{awstypes.CodeAccessDenied: 1, awstypes.CodeDisabled: 3, awstypes.CodeInvalidCiphertext: 3, awstypes.CodeDryRun: 3} {
 		r := trip(t, shared())
-		r.Err = &kms.Error{Code: code}
+		r.Err = &awstypes.Error{Code: code}
 		lines := written(t, r)
 		if len(lines) != want {
 			t.Errorf("%s: %d records, want %d", code, len(lines), want)

@@ -49,7 +49,7 @@ func TestElsewhere(t *testing.T) {
 		t.Errorf("after a trip, -want +got:\n%s", diff)
 	}
 	refused := trip(t, moved())
-	refused.Err = &kms.Error{Code: kms.CodeDisabled}
+	refused.Err = &awstypes.Error{Code: awstypes.CodeDisabled}
 	if lines := written(t, refused); len(lines) != 1 || !strings.Contains(lines[0], "DisabledException") {
 		t.Errorf("of a refusal: %q", lines)
 	}

@@ -52,7 +52,7 @@ type recordV1 struct {
 	// Console is set for a session from a sign-in link. It needs cluster version 7.
 	Console bool `cbor:"29,keyasint,omitempty"`
 	// Person needs cluster version 13.
-	Person *kms.Person `cbor:"48,keyasint,omitempty"`
+	Person *awstypes.Person `cbor:"48,keyasint,omitempty"`
 
 	IP         string `cbor:"20,keyasint,omitempty"`
 	UserAgent  string `cbor:"21,keyasint,omitempty"`
@@ -237,11 +237,11 @@ func (v *recordV1) record() (*Record, bool) {
 	r := &Record{
 		EventID: v.EventID, RequestID: v.RequestID, EventName: v.EventName, EventSource: v.EventSource,
 		Region: v.Region, Time: v.Time, ReadOnly: v.ReadOnly, ServiceEvent: v.Service,
-		Principal: kms.Principal{
-			Type: kms.PrincipalType(v.Type), Account: v.Account, UniqueID: v.UniqueID,
+		Principal: awstypes.Principal{
+			Type: awstypes.PrincipalType(v.Type), Account: v.Account, UniqueID: v.UniqueID,
 			ARN: v.ARN, AccessKeyID: v.AccessKeyID, RoleID: v.RoleID, RoleARN: v.RoleARN, Person: v.Person,
 		},
-		Source: kms.Source{
+		Source: awstypes.Source{
 			IP: v.IP, UserAgent: v.UserAgent, Host: v.Host, TLSVersion: v.TLSVersion, TLSCipher: v.TLSCipher,
 		},
 		RecipientAccount: v.Recipient, SharedEventID: v.Shared,
@@ -250,17 +250,17 @@ func (v *recordV1) record() (*Record, bool) {
 		r.Copies = append(r.Copies, Copy{EventID: c.EventID, Account: c.Account})
 	}
 	if v.Issued != 0 || v.SourceIdentity != "" {
-		r.Principal.Session = &kms.Session{Issued: v.Issued, SourceIdentity: v.SourceIdentity, Console: v.Console}
+		r.Principal.Session = &awstypes.Session{Issued: v.Issued, SourceIdentity: v.SourceIdentity, Console: v.Console}
 	}
-	if s := r.Principal.Session; s != nil && r.Principal.Type == kms.PrincipalFederated {
+	if s := r.Principal.Session; s != nil && r.Principal.Type == awstypes.PrincipalFederated {
 		s.IssuerID, s.IssuerARN = v.RoleID, v.RoleARN
 		r.Principal.RoleID, r.Principal.RoleARN = "", ""
 	}
 	if v.Provider != "" {
-		r.Principal.Web = &kms.WebIdentity{Provider: v.Provider}
+		r.Principal.Web = &awstypes.WebIdentity{Provider: v.Provider}
 	}
 	if r.Principal.IsService() {
-		r.Principal.Service = &kms.Service{Name: v.Name, Operator: v.Operator, Session: v.Session}
+		r.Principal.Service = &awstypes.Service{Name: v.Name, Operator: v.Operator, Session: v.Session}
 	}
 	ok := r.RequestParameters.parse(v.Request) && r.ResponseElements.parse(v.Response) && r.Additional.parse(v.Additional) &&
 		r.Details.parse(v.Details)
@@ -275,7 +275,7 @@ func (v *recordV1) record() (*Record, bool) {
 		r.Subcalls, ok = append(r.Subcalls, sub), ok && valid
 	}
 	if v.Err != nil {
-		r.Err = &kms.Error{Code: v.Err.Code, Message: v.Err.Message}
+		r.Err = &awstypes.Error{Code: v.Err.Code, Message: v.Err.Message}
 	}
 	return r, ok
 }

@@ -34,7 +34,7 @@ func TestEncodedRecordRendersTheSame(t *testing.T) {
 		if got := string(trip(t, r).AppendJSON(nil)); got != want {
 			t.Errorf("%s:\n got %s\nwant %s", op.name, got, want)
 		}
-		r.Err = &kms.Error{Code: kms.CodeLimitExceeded, Message: "text"}
+		r.Err = &awstypes.Error{Code: awstypes.CodeLimitExceeded, Message: "text"}
 		want = string(r.AppendJSON(nil))
 		if got := string(trip(t, r).AppendJSON(nil)); got != want {
 			t.Errorf("refused %s:\n got %s\nwant %s", op.name, got, want)
@@ -51,8 +51,8 @@ func TestEncodedFederatedUser(t *testing.T) {
 		if strings.HasSuffix(issuer, ":root") {
 			id = r.Principal.Account
 		}
-		r.Principal = kms.Principal{Type: "FederatedUser", Account: "111111111111", UniqueID: "111111111111:bob", ARN: "arn:aws:sts::111111111111:federated-user/bob",
-			AccessKeyID: "ASIAEXAMPLE", Session: &kms.Session{Issued: 1714564800000, IssuerID: id, IssuerARN: issuer}}
+		r.Principal = awstypes.Principal{Type: "FederatedUser", Account: "111111111111", UniqueID: "111111111111:bob", ARN: "arn:aws:sts::111111111111:federated-user/bob",
+			AccessKeyID: "ASIAEXAMPLE", Session: &awstypes.Session{Issued: 1714564800000, IssuerID: id, IssuerARN: issuer}}
 		want := string(r.AppendJSON(nil))
 		if got := string(trip(t, r).AppendJSON(nil)); got != want || !strings.Contains(got, issuer) {
 			t.Errorf("\n got %s\nwant %s", got, want)
@@ -67,7 +67,7 @@ func TestRecordOfSuccessBecomesRefusal(t *testing.T) {
 	aliasWrite(r)
 	r.Additional.String("customKeyStoreId", "cks-1")
 	got := trip(t, r)
-	got.Err = &kms.Error{Code: kms.CodeAlreadyExists, Message: "An alias with the name " + aliasARN + " already exists"}
+	got.Err = &awstypes.Error{Code: awstypes.CodeAlreadyExists, Message: "An alias with the name " + aliasARN + " already exists"}
 	want := newRecord("CreateAlias")
 	want.RequestParameters.String("aliasName", "alias/app")
 	want.RequestParameters.String("targetKeyId", keyID)

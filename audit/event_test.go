@@ -64,7 +64,7 @@ func TestRecordOfServiceEvent(t *testing.T) {
 func TestRefusedServiceEvent(t *testing.T) {
 	t.Parallel()
 	r := trip(t, rotation())
-	r.Err = &kms.Error{Code: kms.CodeConflict, Message: "nothing is due"}
+	r.Err = &awstypes.Error{Code: awstypes.CodeConflict, Message: "nothing is due"}
 	check(t, r, strings.Replace(rotationRecord, `"requestParameters":null`,
 		`"errorCode":"ConflictException","errorMessage":"nothing is due","requestParameters":null`, 1))
 }

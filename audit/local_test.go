@@ -10,9 +10,9 @@ import (
 func localRecord(account string) *audit.Record {
 	r := newRecord("LeaveCluster")
 	r.EventSource = audit.SourceAdmin
-	r.Principal = kms.LocalOperator(1000)
+	r.Principal = awstypes.LocalOperator(1000)
 	r.Principal.Account = account
-	r.Source = kms.Source{IP: "admin.sock", UserAgent: "kmsd"}
+	r.Source = awstypes.Source{IP: "admin.sock", UserAgent: "kmsd"}
 	r.ReadOnly = false
 	return r
 }

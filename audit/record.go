@@ -44,8 +44,8 @@ type Record struct {
 	EventSource string
 	Region      string
 	Time        int64 // milliseconds since 1970; recorded in whole seconds
-	Principal   kms.Principal
-	Source      kms.Source
+	Principal   awstypes.Principal
+	Source      awstypes.Source
 	ReadOnly    bool
 
 	// RequestParameters is null in the record when nothing was added. Like the other
@@ -67,7 +67,7 @@ type Record struct {
 
 	// Err is the refusal, nil for success. Setting it on a record of success is all
 	// it takes to make the record of a refusal.
-	Err *kms.Error
+	Err *awstypes.Error
 
 	// RecipientAccount is the account whose trail receives the record. Empty means the caller's. It
 	// is absent from the record if neither is known, as for a local operator's call to a node that
@@ -197,14 +197,14 @@ func (r *Record) appendIdentity(dst []byte) []byte {
 		return r.appendOtherAccount(dst)
 	}
 	dst = appendMember(append(dst, '{'), "type", string(r.Principal.Type))
-	if r.Principal.Type == kms.PrincipalLocalOperator {
+	if r.Principal.Type == awstypes.PrincipalLocalOperator {
 		return append(appendMember(dst, "uid", r.Principal.UniqueID), '}')
 	}
 	dst = appendBounded(appendName(dst, "principalId"), r.Principal.UniqueID, maxText)
 	if r.Principal.IsExternalIdentity() { // the provider chooses the subject
 		dst = appendBounded(appendName(dst, "userName"), r.Principal.Web.Subject, maxText)
 		provider := r.Principal.Web.Provider
-		if r.Principal.Type == kms.PrincipalSAML {
+		if r.Principal.Type == awstypes.PrincipalSAML {
 			provider = r.Principal.Web.Qualifier
 		}
 		return append(r.appendPerson(appendMember(dst, "identityProvider", provider)), '}')
@@ -212,7 +212,7 @@ func (r *Record) appendIdentity(dst []byte) []byte {
 	dst = appendMember(dst, "arn", r.Principal.ARN)
 	dst = appendMember(dst, "accountId", r.Principal.Account)
 	dst = appendMember(dst, "accessKeyId", r.Principal.AccessKeyID)
-	if r.Principal.Type == kms.PrincipalUser {
+	if r.Principal.Type == awstypes.PrincipalUser {
 		dst = appendMember(dst, "userName", r.Principal.Name())
 	}
 	if r.Principal.Session != nil {
@@ -237,9 +237,9 @@ func (r *Record) appendSession(dst []byte) []byte {
 		dst = r.appendIssuer(dst, "Role", p.RoleID, p.RoleARN)
 		dst = appendFederation(appendName(dst, "webIdFederationData"), p)
 	case p.Session.IssuerID == p.Account:
-		dst = r.appendIssuer(dst, string(kms.PrincipalRoot), p.Account, p.Session.IssuerARN)
+		dst = r.appendIssuer(dst, string(awstypes.PrincipalRoot), p.Account, p.Session.IssuerARN)
 	case p.Session.IssuerID != "":
-		dst = r.appendIssuer(dst, string(kms.PrincipalUser), p.Session.IssuerID, p.Session.IssuerARN)
+		dst = r.appendIssuer(dst, string(awstypes.PrincipalUser), p.Session.IssuerID, p.Session.IssuerARN)
 	}
 	dst = append(appendName(dst, "attributes"), '{')
 	dst = appendMember(dst, "creationDate", time.UnixMilli(p.Session.Issued).UTC().Format(time.RFC3339))
@@ -252,7 +252,7 @@ func (r *Record) appendSession(dst []byte) []byte {
 
 // appendFederation appends webIdFederationData: the OpenID Connect provider that authenticated the
 // session's holder, if any, and the subject under the name of its condition key.
-func appendFederation(dst []byte, p *kms.Principal) []byte {
+func appendFederation(dst []byte, p *awstypes.Principal) []byte {
 	dst = append(dst, '{')
 	if p.Web == nil || p.Web.IsSAML() {
 		return append(dst, '}')
@@ -310,7 +310,7 @@ func (r *Record) appendObjects(dst []byte) []byte {
 
 // additionalOfRefusal returns how a provider's user signed in, which can be the reason for the refusal.
 func (r *Record) additionalOfRefusal() (kept Params) {
-	if r.Principal.Type != kms.PrincipalWebIdentity {
+	if r.Principal.Type != awstypes.PrincipalWebIdentity {
 		return kept
 	}
 	var signIn struct {
@@ -384,7 +384,7 @@ func (r *Record) appendResources(dst []byte) []byte {
 
 // kind returns CloudTrail's name of the resource's type.
 func (r *Resource) kind() string {
-	service, rest, _ := strings.Cut(strings.TrimPrefix(r.ARN, "arn:"+kms.Partition+":"), ":")
+	service, rest, _ := strings.Cut(strings.TrimPrefix(r.ARN, "arn:"+awstypes.Partition+":"), ":")
 	switch service {
 	case "iam":
 		return "AWS::IAM::Role"

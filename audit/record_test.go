@@ -30,8 +30,8 @@ func newRecord(name string) *audit.Record {
 		EventSource: audit.SourceKMS,
 		Region:      "us-east-1",
 		Time:        1714564800999,
-		Principal:   kms.RootPrincipal("111111111111", "AKIAIOSFODNN7EXAMPLE"),
-		Source: kms.Source{
+		Principal:   awstypes.RootPrincipal("111111111111", "AKIAIOSFODNN7EXAMPLE"),
+		Source: awstypes.Source{
 			IP: "192.0.2.7", UserAgent: "aws-sdk-go-v2/1.26.1", Host: "kms.us-east-1.amazonaws.com",
 			TLSVersion: "TLSv1.3", TLSCipher: "TLS_AES_128_GCM_SHA256",
 		},
@@ -104,7 +104,7 @@ func TestRecordOfKeyExchange(t *testing.T) {
 func TestRecordOfDeniedDecrypt(t *testing.T) {
 	t.Parallel()
 	r := decrypt()
-	r.Err = &kms.Error{Code: kms.CodeAccessDenied, Message: "User: arn:aws:iam::111111111111:root is not authorized to perform: kms:Decrypt on resource: " +
+	r.Err = &awstypes.Error{Code: awstypes.CodeAccessDenied, Message: "User: arn:aws:iam::111111111111:root is not authorized to perform: kms:Decrypt on resource: " +
 		keyARN + " because no identity-based policy allows the kms:Decrypt action"}
 	check(t, r, `
 		{"eventVersion":"1.11",
@@ -126,8 +126,8 @@ func TestRecordOfDeniedDecrypt(t *testing.T) {
 func TestRecordWithoutOptionalMembers(t *testing.T) {
 	t.Parallel()
 	r := newRecord("Encrypt")
-	r.Source = kms.Source{IP: "192.0.2.7", Host: "127.0.0.1:9400"}
-	r.Err = &kms.Error{Code: kms.CodeInvalidCiphertext}
+	r.Source = awstypes.Source{IP: "192.0.2.7", Host: "127.0.0.1:9400"}
+	r.Err = &awstypes.Error{Code: awstypes.CodeInvalidCiphertext}
 	r.RecipientAccount = "222222222222"
 	check(t, r, `
 		{"eventVersion":"1.11",
@@ -143,15 +143,15 @@ func TestRecordWithoutOptionalMembers(t *testing.T) {
 func TestErrorCodes(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct{ code, want string }{
-		{kms.CodeAccessDenied, "AccessDenied"},
-		{kms.CodeNotFound, "NotFoundException"},
-		{kms.CodeInvalidKeyUsage, "InvalidKeyUsageException"},
-		{kms.CodeDisabled, "DisabledException"},
-		{kms.CodeDryRun, "DryRunOperationException"},
-		{kms.CodeInternal, "KMSInternalException"},
+		{awstypes.CodeAccessDenied, "AccessDenied"},
+		{awstypes.CodeNotFound, "NotFoundException"},
+		{awstypes.CodeInvalidKeyUsage, "InvalidKeyUsageException"},
+		{awstypes.CodeDisabled, "DisabledException"},
+		{awstypes.CodeDryRun, "DryRunOperationException"},
+		{awstypes.CodeInternal, "KMSInternalException"},
 	} {
 		r := newRecord("Encrypt")
-		r.Err = &kms.Error{Code: tt.code, Message: "text"}
+		r.Err = &awstypes.Error{Code: tt.code, Message: "text"}
 		want := `,"errorCode":"` + tt.want + `","errorMessage":"text","requestParameters":`
 		if got := string(r.AppendJSON(nil)); !strings.Contains(got, want) {
 			t.Errorf("%s: %s lacks %s", tt.code, got, want)
@@ -191,7 +191,7 @@ func TestTextIsCutBetweenRunes(t *testing.T) {
 	} {
 		r := newRecord("Encrypt")
 		r.Source.UserAgent, r.Source.Host = tt.in, tt.in
-		r.Err = &kms.Error{Code: kms.CodeValidation, Message: tt.in}
+		r.Err = &awstypes.Error{Code: awstypes.CodeValidation, Message: tt.in}
 		for _, path := range [][]string{{"userAgent"}, {"errorMessage"}, {"tlsDetails", "clientProvidedHostHeader"}} {
 			if got := text(t, r, path...); got != tt.want {
 				t.Errorf("%v of %.12q…: got %d bytes %.12q…, want %d", path, tt.in, len(got), got, len(tt.want))
@@ -284,7 +284,7 @@ func FuzzRecord(f *testing.F) {
 		r.RequestParameters.String("keyId", a)
 		r.RequestParameters.Map("encryptionContext", map[string]string{a: b, b: a})
 		r.Resources = []audit.Resource{key(a)}
-		r.Err = &kms.Error{Code: kms.CodeNotFound, Message: b}
+		r.Err = &awstypes.Error{Code: awstypes.CodeNotFound, Message: b}
 		line := r.AppendJSON(nil)
 		if !json.Valid(line) || !utf8.Valid(line) {
 			t.Fatalf("not valid JSON: %q", line)

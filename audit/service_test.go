@@ -13,10 +13,10 @@ import (
 // one's. The operator account is 999999999999.
 func byService(caller string, owner string) *audit.Record {
 	r := newRecord("Decrypt")
-	session := kms.Principal{
-		Type: kms.PrincipalAssumedRole, Account: "999999999999", UniqueID: "AROAEXAMPLE:node", ARN: "arn:aws:sts::999999999999:assumed-role/S3/node",
-		AccessKeyID: "ASIAEXAMPLE", RoleID: "AROAEXAMPLE", RoleARN: "arn:aws:iam::999999999999:role/S3", Session: &kms.Session{Issued: 1714564800000},
-		Service: &kms.Service{Name: "s3", Caller: caller, Operator: "999999999999", Session: "arn:aws:sts::999999999999:assumed-role/S3/node"},
+	session := awstypes.Principal{
+		Type: awstypes.PrincipalAssumedRole, Account: "999999999999", UniqueID: "AROAEXAMPLE:node", ARN: "arn:aws:sts::999999999999:assumed-role/S3/node",
+		AccessKeyID: "ASIAEXAMPLE", RoleID: "AROAEXAMPLE", RoleARN: "arn:aws:iam::999999999999:role/S3", Session: &awstypes.Session{Issued: 1714564800000},
+		Service: &awstypes.Service{Name: "s3", Caller: caller, Operator: "999999999999", Session: "arn:aws:sts::999999999999:assumed-role/S3/node"},
 	}
 	r.Principal = session.AsService("us-east-1")
 	r.Resources = []audit.Resource{{Account: owner, ARN: keyARN}}
@@ -44,10 +44,10 @@ const (
 // see only the service.
 func TestService(t *testing.T) {
 	t.Parallel()
-	denial := &kms.Error{Code: kms.CodeAccessDenied, Message: "no"}
+	denial := &awstypes.Error{Code: awstypes.CodeAccessDenied, Message: "no"}
 	for _, c := range []struct {
 		name, caller, owner string
-		err                 *kms.Error
+		err                 *awstypes.Error
 		// want are the lines: who, from where, TLS, the event's last digit, the recipient.
 		want   [][5]string
 		shared bool

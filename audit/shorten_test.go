@@ -60,10 +60,10 @@ func TestPaddingHidesNoNames(t *testing.T) {
 
 func TestObjectBounds(t *testing.T) {
 	t.Parallel()
-	denied := &kms.Error{Code: kms.CodeAccessDenied}
+	denied := &awstypes.Error{Code: awstypes.CodeAccessDenied}
 	for _, c := range []struct {
 		size    int // of the object: {"policy":"…"} has 13 bytes besides the policy
-		refusal *kms.Error
+		refusal *awstypes.Error
 		kept    bool
 	}{{102400, nil, true}, {102401, nil, false}, {4096, denied, true}, {4097, denied, false}} {
 		policy := strings.Repeat("x", c.size-13)

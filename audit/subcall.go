@@ -42,7 +42,7 @@ func (v *subcallV1) record(parent *Record) (*Record, bool) {
 		r.Copies = append(r.Copies, Copy{EventID: c.EventID, Account: c.Account})
 	}
 	if v.Err != nil {
-		r.Err = &kms.Error{Code: v.Err.Code, Message: v.Err.Message}
+		r.Err = &awstypes.Error{Code: v.Err.Code, Message: v.Err.Message}
 	}
 	return r, r.RequestParameters.parse(v.Request) && r.ResponseElements.parse(v.Response) && r.Additional.parse(v.Additional)
 }

@@ -62,7 +62,7 @@ type Config struct {
 	Peers []string
 	// Vouch decides whether a node that presents a bearer token may join, and returns the ID of a
 	// valid join token under which it is admitted. It is called concurrently, and only on the
-	// leader. A *kms.Error is passed to the node, and any other error tells it to retry. If Vouch
+	// leader. A *awstypes.Error is passed to the node, and any other error tells it to retry. If Vouch
 	// is nil, bearer tokens are refused.
 	Vouch func(ctx context.Context, a Applicant) (tokenID string, err error)
 	// Invalid, if set, counts the nodes whose join token or bearer token was refused.

@@ -66,8 +66,8 @@ func (c *testCluster) createTracedKey() *tracedSecret {
 	const policy = "{}"
 	c.apply(1, &fsm.CreateKey{
 		Key: fsm.Key{
-			Account: account, Region: region, ID: d.keyID, Spec: kms.SymmetricDefault, Usage: kms.EncryptDecrypt,
-			Origin: kms.OriginKMS, Manager: kms.ManagerCustomer, State: kms.Enabled,
+			Account: account, Region: region, ID: d.keyID, Spec: awstypes.SymmetricDefault, Usage: awstypes.EncryptDecrypt,
+			Origin: awstypes.OriginKMS, Manager: awstypes.ManagerCustomer, State: awstypes.Enabled,
 			PolicyHash: sha256.Sum256([]byte(policy)), CurrentMaterial: material,
 		},
 		Material: &fsm.Material{KeyID: d.keyID, ID: material, Sealed: d.sealed},
@@ -124,7 +124,7 @@ func (c *testCluster) resetRoot() uint64 {
 		c.t.Fatal(err)
 	}
 	return c.apply(1, &fsm.ResetRootCredential{Account: account, AccessKey: fsm.AccessKey{
-		ID: id, Account: account, Type: kms.PrincipalRoot, UniqueID: account, Status: fsm.StatusActive, SecretTerm: 1, Secret: secret,
+		ID: id, Account: account, Type: awstypes.PrincipalRoot, UniqueID: account, Status: fsm.StatusActive, SecretTerm: 1, Secret: secret,
 	}})
 }
 

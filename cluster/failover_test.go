@@ -165,11 +165,11 @@ func TestIsolatedLeader(t *testing.T) {
 
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
-		if _, err := old.Forward(ctx, []byte(newKeyID())); !errors.Is(err, kms.ErrOutcomeUnknown) && !errors.Is(err, kms.ErrUnavailable) {
+		if _, err := old.Forward(ctx, []byte(newKeyID())); !errors.Is(err, awstypes.ErrOutcomeUnknown) && !errors.Is(err, awstypes.ErrUnavailable) {
 			t.Errorf("a write on the isolated leader: %v", err)
 		}
 		until(t, "the isolated leader to stop serving", func() bool { return old.Ready() != nil })
-		if _, err := old.View(t.Context()); !errors.Is(err, kms.ErrUnavailable) {
+		if _, err := old.View(t.Context()); !errors.Is(err, awstypes.ErrUnavailable) {
 			t.Errorf("View on the isolated leader: %v, want ErrUnavailable", err)
 		}
 		after := c.forward(others[0])
@@ -194,7 +194,7 @@ func TestIsolatedFollowerStopsServing(t *testing.T) {
 			t.Errorf("View while the lease is still valid: %v", err)
 		}
 		until(t, "the isolated node to stop serving", func() bool { return n.Ready() != nil })
-		if _, err := n.View(t.Context()); !errors.Is(err, kms.ErrUnavailable) {
+		if _, err := n.View(t.Context()); !errors.Is(err, awstypes.ErrUnavailable) {
 			t.Errorf("View on the isolated node: %v, want ErrUnavailable", err)
 		}
 		if took := n.Now() - start; took > 5*time.Second {
@@ -203,7 +203,7 @@ func TestIsolatedFollowerStopsServing(t *testing.T) {
 		id := c.forward(lead)
 		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 		defer cancel()
-		if _, err := n.Forward(ctx, []byte(newKeyID())); !errors.Is(err, kms.ErrUnavailable) {
+		if _, err := n.Forward(ctx, []byte(newKeyID())); !errors.Is(err, awstypes.ErrUnavailable) {
 			t.Errorf("Forward from the isolated node: %v, want ErrUnavailable: nothing was delivered", err)
 		}
 		c.isolate(f, false)
@@ -399,7 +399,7 @@ func TestHeartbeatsOfATermThatRaftDoesNotKnow(t *testing.T) {
 		until(t, "the leader that Raft cannot reach to stop serving", func() bool { return c.nodes[lead].Ready() != nil })
 		after := c.forward((lead + 1) % 3)
 		for range 3 {
-			if v, err := c.nodes[lead].View(t.Context()); !errors.Is(err, kms.ErrUnavailable) {
+			if v, err := c.nodes[lead].View(t.Context()); !errors.Is(err, awstypes.ErrUnavailable) {
 				_, ok := v.Key(region, after)
 				t.Errorf("View: %v, want ErrUnavailable (it has the key: %v)", err, ok)
 			}

@@ -31,10 +31,10 @@ func wantFatal(t testing.TB, n *cluster.Node, code int) error {
 	if got != code || err == nil {
 		t.Errorf("FatalError = %d, %v; want %d", got, err, code)
 	}
-	if _, err := n.View(t.Context()); !errors.Is(err, kms.ErrUnavailable) {
+	if _, err := n.View(t.Context()); !errors.Is(err, awstypes.ErrUnavailable) {
 		t.Errorf("View after the failure: %v, want ErrUnavailable", err)
 	}
-	if _, _, err := n.Propose(t.Context(), createKey(newKeyID())); !errors.Is(err, kms.ErrUnavailable) {
+	if _, _, err := n.Propose(t.Context(), createKey(newKeyID())); !errors.Is(err, awstypes.ErrUnavailable) {
 		t.Errorf("Propose after the failure: %v, want ErrUnavailable", err)
 	}
 	if n.Ready() == nil || n.Settle(t.Context(), 1) == nil {
@@ -156,9 +156,9 @@ func TestStoreErrorsOnTheLeader(t *testing.T) {
 				until(t, "Propose takes the command", func() bool {
 					_, _, err = n.Propose(t.Context(), createKey(newKeyID()))
 					code, _ := n.FatalError()
-					return code != 0 || !errors.Is(err, kms.ErrNotLeader) // it may lose the term just then
+					return code != 0 || !errors.Is(err, awstypes.ErrNotLeader) // it may lose the term just then
 				})
-				if !errors.Is(err, kms.ErrOutcomeUnknown) && !errors.Is(err, kms.ErrNotLeader) {
+				if !errors.Is(err, awstypes.ErrOutcomeUnknown) && !errors.Is(err, awstypes.ErrNotLeader) {
 					t.Errorf("Propose: %v, want ErrOutcomeUnknown", err)
 				}
 				if err := wantFatal(t, n, cluster.ExitRestart); fault == faultError && !errors.Is(err, errDisk) {

@@ -94,10 +94,10 @@ func (n *Node) Unfence() error {
 	case outage.Unchanged:
 		return nil
 	case outage.NeverFenced:
-		return &kms.Error{Code: kms.CodeConflict, Message: "This node is not fenced."}
+		return &awstypes.Error{Code: awstypes.CodeConflict, Message: "This node is not fenced."}
 	}
 	if err := n.dir.writeChecked(fileFence, lifted); err != nil {
-		return fmt.Errorf("%w: %w", kms.ErrOutcomeUnknown, err)
+		return fmt.Errorf("%w: %w", awstypes.ErrOutcomeUnknown, err)
 	}
 	n.fence.stored = &lifted
 	n.fence.set(&lifted)

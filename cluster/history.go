@@ -226,7 +226,7 @@ func (h *nodeHistory) admitRequest(ctx context.Context, from string, term uint64
 		return h.recheck(ctx, from, term)
 	case kindReadIndex:
 		if _, err := h.Admit(ctx, from, term); err != nil {
-			return fmt.Errorf("%w: %w", kms.ErrUnavailable, err)
+			return fmt.Errorf("%w: %w", awstypes.ErrUnavailable, err)
 		}
 	}
 	if h.IsForked(from) {
@@ -243,13 +243,13 @@ func (h *nodeHistory) recheck(ctx context.Context, member string, term uint64) e
 		return errForkedRequest
 	}
 	if err != nil {
-		return fmt.Errorf("%w: %w", kms.ErrUnavailable, err)
+		return fmt.Errorf("%w: %w", awstypes.ErrUnavailable, err)
 	}
 	return nil
 }
 
-var errForkedRequest = &kms.Error{
-	Code: kms.CodeConflict,
+var errForkedRequest = &awstypes.Error{
+	Code: awstypes.CodeConflict,
 	Message: "This node's history has forked from the cluster's, so its disk may have the only copy of some keys. " +
 		"Stop it, and run kmsd backup compare with its data directory. Nothing was changed.",
 }

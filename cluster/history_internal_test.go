@@ -128,8 +128,8 @@ func TestPositionIsStoredOnceTheDiskWorks(t *testing.T) {
 func TestRequestsThatNeedTheGate(t *testing.T) {
 	t.Parallel()
 	for kind, want := range map[peernet.Kind]struct{ unreachable, forked error }{
-		kindReadIndex: {kms.ErrUnavailable, history.ErrForked},
-		kindStateLoss: {kms.ErrUnavailable, errForkedRequest},
+		kindReadIndex: {awstypes.ErrUnavailable, history.ErrForked},
+		kindStateLoss: {awstypes.ErrUnavailable, errForkedRequest},
 		kindHello:     {nil, errForkedRequest},
 		kindMembers:   {nil, nil},
 	} {

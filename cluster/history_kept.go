@@ -136,7 +136,7 @@ func (c *keptCopies) list(state *fsm.Snapshot) []KeptCopy {
 // checkErasable returns an error if erasing a data directory could destroy the only copy of a key.
 func (d dataDir) checkErasable(state *fsm.Snapshot) error {
 	if d.hasDiverged() {
-		return &kms.Error{Code: kms.CodeConflict, Message: "This node's state has differed from the majority's, so it may have keys " +
+		return &awstypes.Error{Code: awstypes.CodeConflict, Message: "This node's state has differed from the majority's, so it may have keys " +
 			"that the cluster lacks. Wait until it has rebuilt its state, or erase it with --force. Nothing was changed."}
 	}
 	kept, err := d.keptDirs()
@@ -145,7 +145,7 @@ func (d dataDir) checkErasable(state *fsm.Snapshot) error {
 	}
 	for _, k := range kept {
 		if !k.containedIn(state) {
-			return &kms.Error{Code: kms.CodeConflict, Message: fmt.Sprintf(
+			return &awstypes.Error{Code: awstypes.CodeConflict, Message: fmt.Sprintf(
 				"Leaving would erase %s, which may have keys that the cluster lacks. Run kmsd backup compare %[1]s and delete it, "+
 					"or erase it with --force. Nothing was changed.", k.path)}
 		}

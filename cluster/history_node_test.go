@@ -21,10 +21,10 @@ func TestOnlyTheLeaderJudgesAndMarksHistory(t *testing.T) {
 		if err := leader.CheckHistory(t.Context(), follower.ID(), term); err != nil {
 			t.Errorf("the leader's verdict: %v", err)
 		}
-		if err := leader.CheckHistory(t.Context(), follower.ID(), term+1); !errors.Is(err, kms.ErrUnavailable) {
+		if err := leader.CheckHistory(t.Context(), follower.ID(), term+1); !errors.Is(err, awstypes.ErrUnavailable) {
 			t.Errorf("a verdict for another term: %v", err)
 		}
-		if err := follower.CheckHistory(t.Context(), leader.ID(), term); !errors.Is(err, kms.ErrUnavailable) {
+		if err := follower.CheckHistory(t.Context(), leader.ID(), term); !errors.Is(err, awstypes.ErrUnavailable) {
 			t.Errorf("a follower's verdict: %v", err)
 		}
 		if _, err := leader.ReplayHistory(); err == nil {

@@ -89,7 +89,7 @@ func TestNothingIsSealedWithAnEmptyKeyring(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := cluster.SealEntry(k, 1, cmd); !errors.Is(err, kms.ErrUnavailable) {
+	if _, err := cluster.SealEntry(k, 1, cmd); !errors.Is(err, awstypes.ErrUnavailable) {
 		t.Errorf("sealing with an empty keyring: %v, want ErrUnavailable", err)
 	}
 	wrapped, err := k.NewTerm(1)

@@ -38,7 +38,7 @@ func (l *leadership) handleAdmit(ctx context.Context, body []byte) ([]byte, uint
 	l.members.Lock() // so that the CA and the cluster version do not change meanwhile
 	defer l.members.Unlock()
 	if current := l.n.clusterVersion(); r.Oldest > current {
-		return nil, 0, &kms.Error{Code: kms.CodeConflict, Message: fmt.Sprintf(
+		return nil, 0, &awstypes.Error{Code: awstypes.CodeConflict, Message: fmt.Sprintf(
 			"The node requires cluster version %d or later, but the cluster has version %d. Install an older release on the node, or a newer one on every member.",
 			r.Oldest, current)}
 	}
@@ -55,7 +55,7 @@ func (l *leadership) handleAdmit(ctx context.Context, body []byte) ([]byte, uint
 	}
 	cert, err := ca.Issue(r.NodeID, public, now)
 	if err != nil {
-		return nil, 0, &kms.Error{Code: kms.CodeTokenInvalid, Message: "The node's ID is malformed."}
+		return nil, 0, &awstypes.Error{Code: awstypes.CodeTokenInvalid, Message: "The node's ID is malformed."}
 	}
 	index, err := l.n.proposeInternal(ctx, &fsm.NodeAdmit{TokenID: r.TokenID, Node: fsm.NodeRecord{
 		ID: r.NodeID, SPKI: spki, Address: r.Address, APIAddress: r.APIAddress, Version: r.Version, CertIssuer: ca.SPKI(),
@@ -80,5 +80,5 @@ func (l *leadership) checkTokenDates(tokenID, nodeID string, now int64) error {
 	if clocks.IsTokenCurrent(token.Created, token.Expires, now) {
 		return nil
 	}
-	return &kms.Error{Code: kms.CodeTokenInvalid, Message: "The join token " + token.ID + " has expired. Create another one with: kmsd token create"}
+	return &awstypes.Error{Code: awstypes.CodeTokenInvalid, Message: "The join token " + token.ID + " has expired. Create another one with: kmsd token create"}
 }

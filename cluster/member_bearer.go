@@ -44,7 +44,7 @@ func (s *joinServer) authorizeJoin(ctx context.Context, view *fsm.View, c *tls.C
 	case s.vouch == nil:
 		return refused("This member admits nodes only with a join token. Create one with: kmsd token create")
 	case !s.isLeader():
-		return kms.ErrNotLeader
+		return awstypes.ErrNotLeader
 	}
 	id, err := s.vouch(ctx, Applicant{Token: r.Bearer, NodeID: r.NodeID, Address: r.Address, Remote: c.RemoteAddr().String()})
 	if err == nil {

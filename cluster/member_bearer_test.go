@@ -20,8 +20,8 @@ func (c *testCluster) joinWithBearer(token string, pin [32]byte) error {
 
 func wantInvalidToken(t *testing.T, err error) {
 	t.Helper()
-	if refusal, ok := errors.AsType[*kms.Error](err); !ok || refusal.Code != kms.CodeTokenInvalid {
-		t.Errorf("got %v, want %s", err, kms.CodeTokenInvalid)
+	if refusal, ok := errors.AsType[*awstypes.Error](err); !ok || refusal.Code != awstypes.CodeTokenInvalid {
+		t.Errorf("got %v, want %s", err, awstypes.CodeTokenInvalid)
 	}
 }
 
@@ -41,7 +41,7 @@ func TestJoinWithBearerToken(t *testing.T) {
 			cfg.Vouch = func(_ context.Context, a cluster.Applicant) (string, error) {
 				calls.Add(1)
 				if a.Token != "good" || a.Address != "joining.example:7777" {
-					return "", &kms.Error{Code: kms.CodeTokenInvalid}
+					return "", &awstypes.Error{Code: awstypes.CodeTokenInvalid}
 				}
 				return ticket.Load().(string), nil
 			}

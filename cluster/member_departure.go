@@ -51,12 +51,12 @@ func (d *departure) hasLeft() bool { return d.left.Load() }
 func (d *departure) leave(ctx context.Context, force bool, retire func(context.Context) error) error {
 	locked := d.mu.TryLock()
 	if !locked {
-		return &kms.Error{Code: kms.CodeConflict, Message: "The node is already leaving."}
+		return &awstypes.Error{Code: awstypes.CodeConflict, Message: "The node is already leaving."}
 	}
 	defer d.mu.Unlock()
 	statement, err := d.withdraw(ctx, force, retire)
 	if err != nil {
-		if errors.Is(err, kms.ErrOutcomeUnknown) {
+		if errors.Is(err, awstypes.ErrOutcomeUnknown) {
 			d.unknownAt.Store(int64(d.clock.Boot()))
 		}
 		d.leaving.Store(false)
@@ -72,7 +72,7 @@ func (d *departure) withdraw(ctx context.Context, force bool, retire func(contex
 	alone := len(d.machine.View().Nodes()) == 1
 	switch {
 	case alone && !force:
-		return nil, &kms.Error{Code: kms.CodeQuorum, Message: "The node is the last member of its cluster and cannot leave. Nothing was changed."}
+		return nil, &awstypes.Error{Code: awstypes.CodeQuorum, Message: "The node is the last member of its cluster and cannot leave. Nothing was changed."}
 	case alone:
 		return nil, nil
 	}
@@ -110,7 +110,7 @@ func (d *departure) requestOwnRemoval(ctx context.Context, force bool) ([]byte, 
 		if err == nil {
 			_, _, err = d.askLeaderOnce(ctx, attempt, kindRemove, request, attempt > 0)
 		}
-		var known *kms.Error
+		var known *awstypes.Error
 		if errors.As(err, &known) {
 			return nil, known
 		}
@@ -127,7 +127,7 @@ func (d *departure) requestOwnRemoval(ctx context.Context, force bool) ([]byte, 
 		if removed {
 			return nil, nil
 		}
-		return nil, fmt.Errorf("%w: %v", kms.ErrOutcomeUnknown, err)
+		return nil, fmt.Errorf("%w: %v", awstypes.ErrOutcomeUnknown, err)
 	}
 }
 

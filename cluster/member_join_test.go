@@ -298,16 +298,16 @@ func TestRefusedJoins(t *testing.T) {
 			{"truncated", good[:len(good)-1], trust.ErrToken, ""},
 			{"wrong pin", strings.Join([]string{parts[0], strings.Repeat("a", 52), parts[2], parts[3]}, "."), trust.ErrRefused, ""},
 			{"another cluster's token", other.token(nil), trust.ErrRefused, ""},
-			{"unknown", trust.NewToken(pinOf(t, good)).Text(), nil, kms.CodeTokenInvalid},
-			{"forged secret", strings.Join([]string{parts[0], parts[1], parts[2], another[3]}, "."), nil, kms.CodeTokenInvalid},
-			{"expired", expired, nil, kms.CodeTokenInvalid},
-			{"from a clock that was ahead", ahead, nil, kms.CodeTokenInvalid},
-			{"used up", used, nil, kms.CodeTokenInvalid},
-			{"from another network", elsewhere, nil, kms.CodeTokenInvalid},
+			{"unknown", trust.NewToken(pinOf(t, good)).Text(), nil, awstypes.CodeTokenInvalid},
+			{"forged secret", strings.Join([]string{parts[0], parts[1], parts[2], another[3]}, "."), nil, awstypes.CodeTokenInvalid},
+			{"expired", expired, nil, awstypes.CodeTokenInvalid},
+			{"from a clock that was ahead", ahead, nil, awstypes.CodeTokenInvalid},
+			{"used up", used, nil, awstypes.CodeTokenInvalid},
+			{"from another network", elsewhere, nil, awstypes.CodeTokenInvalid},
 		} {
 			cfg := c.joinConfig(tt.token, 0)
 			err := cluster.JoinCluster(t.Context(), cfg)
-			var known *kms.Error
+			var known *awstypes.Error
 			switch {
 			case tt.target != nil && !errors.Is(err, tt.target):
 				t.Errorf("%s: %v, want %v", tt.name, err, tt.target)

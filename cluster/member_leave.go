@@ -21,7 +21,7 @@ var ErrLeft = errors.New("this node has left its cluster")
 // Unless force is set, Leave fails with QuorumAtRiskException if the remaining members could not
 // form a quorum or if this is the last member, and with ConflictException if the cluster's history does
 // not contain this node's, or one of its kept copies. After an error the node remains a member, except
-// that after kms.ErrOutcomeUnknown it may have been removed. In that case it soon finds out, and
+// that after awstypes.ErrOutcomeUnknown it may have been removed. In that case it soon finds out, and
 // stops as if Leave had succeeded.
 func (n *Node) Leave(ctx context.Context, force bool, retire func(context.Context) error) error {
 	return n.departure.leave(ctx, force, retire)
@@ -60,7 +60,7 @@ func (l *leadership) mayLeave(ctx context.Context) error {
 		}
 	}
 	if 2*healthy <= voters {
-		return &kms.Error{Code: kms.CodeQuorum, Message: fmt.Sprintf(
+		return &awstypes.Error{Code: awstypes.CodeQuorum, Message: fmt.Sprintf(
 			"Without this node only %d of %d voters would be reachable, which is not a quorum. Nothing was changed.", healthy, voters)}
 	}
 	return nil
@@ -84,7 +84,7 @@ func (n *Node) resign(ctx context.Context) error {
 			}
 		}
 		if !sleep.For(ctx, forwardRetryDelay) {
-			return fmt.Errorf("%w: transferring leadership: %v", kms.ErrUnavailable, err)
+			return fmt.Errorf("%w: transferring leadership: %v", awstypes.ErrUnavailable, err)
 		}
 	}
 }

@@ -47,7 +47,7 @@ func (c *testCluster) wantStopped(i int, why error, erased bool) {
 
 func wantCode(t *testing.T, err error, code string) {
 	t.Helper()
-	var known *kms.Error
+	var known *awstypes.Error
 	if !errors.As(err, &known) || known.Code != code {
 		t.Errorf("%v, want %s", err, code)
 	}
@@ -247,7 +247,7 @@ func TestLeavingOfUnknownOutcome(t *testing.T) {
 			return removed
 		})
 		cancel()
-		if err := <-done; !errors.Is(err, kms.ErrOutcomeUnknown) {
+		if err := <-done; !errors.Is(err, awstypes.ErrOutcomeUnknown) {
 			t.Errorf("leaving without an answer: %v, want ErrOutcomeUnknown", err)
 		}
 		c.isolate(leaves, false)
@@ -270,7 +270,7 @@ func TestFounderLeavesTheSecondNode(t *testing.T) {
 		c.serving()
 		c.wantKeys([]string{id})
 		c.forward(second)
-		wantCode(t, c.nodes[second].Leave(t.Context(), false, mustNotRetire(t)), kms.CodeQuorum)
+		wantCode(t, c.nodes[second].Leave(t.Context(), false, mustNotRetire(t)), awstypes.CodeQuorum)
 		if err := c.nodes[second].Leave(t.Context(), true, mustNotRetire(t)); err != nil {
 			t.Errorf("forced to leave, the last node: %v", err)
 		}
@@ -294,11 +294,11 @@ func TestQuorumIsNotLost(t *testing.T) {
 			code string
 			try  func() error
 		}{
-			"the leader removes the follower": {kms.CodeQuorum, remove(lead, c.founded.NodeIDs[alive])},
-			"the leader leaves":               {kms.CodeQuorum, leave(lead)},
-			"the follower leaves":             {kms.CodeQuorum, leave(alive)},
-			"the follower removes the leader": {kms.CodeConflict, remove(alive, c.founded.NodeIDs[lead])},
-			"a stranger is removed":           {kms.CodeNotFound, remove(lead, newKeyID())},
+			"the leader removes the follower": {awstypes.CodeQuorum, remove(lead, c.founded.NodeIDs[alive])},
+			"the leader leaves":               {awstypes.CodeQuorum, leave(lead)},
+			"the follower leaves":             {awstypes.CodeQuorum, leave(alive)},
+			"the follower removes the leader": {awstypes.CodeConflict, remove(alive, c.founded.NodeIDs[lead])},
+			"a stranger is removed":           {awstypes.CodeNotFound, remove(lead, newKeyID())},
 		} {
 			wantCode(t, retry(t, what, refused.try), refused.code)
 		}

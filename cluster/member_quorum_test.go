@@ -177,7 +177,7 @@ func (c *testCluster) wantNoQuorum(i int, key string) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	_, err := n.Forward(ctx, []byte(newKeyID()))
 	cancel()
-	if !errors.Is(err, kms.ErrUnavailable) && !errors.Is(err, kms.ErrOutcomeUnknown) {
+	if !errors.Is(err, awstypes.ErrUnavailable) && !errors.Is(err, awstypes.ErrOutcomeUnknown) {
 		t.Errorf("a write through one of two voters: %v", err)
 	}
 	if _, ok := n.Machine().View().Key(region, key); !ok {

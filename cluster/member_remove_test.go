@@ -97,9 +97,9 @@ func testNewLeaderPollsMembers(t *testing.T, act func(context.Context, *cluster.
 	go func() {
 		for {
 			err := act(t.Context(), n, third)
-			var known *kms.Error
+			var known *awstypes.Error
 			// Once time passes again, the members' replies may come too late for this attempt.
-			late := errors.As(err, &known) && known.Code == kms.CodeQuorum && !held.closed.Load()
+			late := errors.As(err, &known) && known.Code == awstypes.CodeQuorum && !held.closed.Load()
 			if !retryable(err) && !late {
 				done <- err
 				return

@@ -14,19 +14,19 @@ import (
 // the command that makes the token valid, which does not contain the secret. spec supplies the
 // expiration, the number of uses, the networks and the creator.
 //
-// It works only on the leader, and returns kms.ErrNotLeader elsewhere. During a CA rotation it
-// returns kms.ErrUnavailable, because the token would pin a CA that members do not present yet or
+// It works only on the leader, and returns awstypes.ErrNotLeader elsewhere. During a CA rotation it
+// returns awstypes.ErrUnavailable, because the token would pin a CA that members do not present yet or
 // will soon stop presenting. Forward retries after both errors.
 func (n *Node) NewJoinToken(v *fsm.View, spec fsm.JoinToken) (text string, create fsm.TokenCreate, err error) {
 	l := n.lead.Load()
 	a := v.Authority()
 	switch {
 	case l == nil:
-		return "", fsm.TokenCreate{}, kms.ErrNotLeader
+		return "", fsm.TokenCreate{}, awstypes.ErrNotLeader
 	case a == nil:
 		return "", fsm.TokenCreate{}, errNoCA
 	case l.caRotation.isRotating(a):
-		return "", fsm.TokenCreate{}, fmt.Errorf("%w: the cluster is rotating its CA", kms.ErrUnavailable)
+		return "", fsm.TokenCreate{}, fmt.Errorf("%w: the cluster is rotating its CA", awstypes.ErrUnavailable)
 	}
 	pin, err := trust.CertificateSPKI(a.Current.Cert)
 	if err != nil {

@@ -42,8 +42,8 @@ func (n *Node) acceptedVersion() uint32 {
 // errUpgrading is returned for a command that some member does not support. Nothing was proposed.
 // The command cannot succeed until all members run the new release, so the forwarding node does not
 // retry.
-var errUpgrading = &kms.Error{
-	Code:    kms.CodeServiceUnavailable,
+var errUpgrading = &awstypes.Error{
+	Code:    awstypes.CodeServiceUnavailable,
 	Message: "The cluster is being upgraded. The request can be served when every node runs the new release. Nothing was done.",
 }
 

@@ -32,7 +32,7 @@ func (c *testCluster) proposeInternal(args fsm.Args) (uint64, error) {
 	c.t.Helper()
 	for {
 		index, err := c.nodes[c.leader()].ProposeInternal(c.t.Context(), args)
-		if !errors.Is(err, kms.ErrNotLeader) && !errors.Is(err, kms.ErrUnavailable) {
+		if !errors.Is(err, awstypes.ErrNotLeader) && !errors.Is(err, awstypes.ErrUnavailable) {
 			return index, err
 		}
 		time.Sleep(pollInterval)
@@ -93,7 +93,7 @@ func alias(name, key string) *fsm.CreateAlias {
 func (c *testCluster) wantGated(key string) {
 	c.t.Helper()
 	_, err := c.proposeInternal(alias("gated", key))
-	var refusal *kms.Error
+	var refusal *awstypes.Error
 	if !errors.As(err, &refusal) || refusal.Code != "ServiceUnavailableException" || !strings.Contains(refusal.Message, "Nothing was done.") {
 		c.t.Errorf("a command of a later version: %v, want ServiceUnavailableException", err)
 	}
@@ -307,7 +307,7 @@ func TestJoinersMustSupportTheVersion(t *testing.T) {
 			cfg := c.joinConfig(token, 0)
 			cfg.SetVersions(tt.oldest, tt.newest)
 			err := cluster.JoinCluster(t.Context(), cfg)
-			var refusal *kms.Error
+			var refusal *awstypes.Error
 			if !errors.As(err, &refusal) || refusal.Code != "ConflictException" || refusal.Message != tt.want {
 				t.Errorf("a node that supports %d to %d: %v, want %q", tt.oldest, tt.newest, err, tt.want)
 			}

@@ -144,11 +144,11 @@ func (m *metrics) unregister() {
 func (m *metrics) proposed(err error, r fsm.Result, took time.Duration) {
 	result := "applied"
 	switch {
-	case errors.Is(err, kms.ErrNotLeader):
+	case errors.Is(err, awstypes.ErrNotLeader):
 		result = "not_leader"
-	case errors.Is(err, kms.ErrUnavailable), errors.Is(err, errUpgrading):
+	case errors.Is(err, awstypes.ErrUnavailable), errors.Is(err, errUpgrading):
 		result = "unavailable"
-	case errors.Is(err, kms.ErrOutcomeUnknown):
+	case errors.Is(err, awstypes.ErrOutcomeUnknown):
 		result = "unknown"
 	case err != nil:
 		result = "invalid"

@@ -40,7 +40,7 @@ func (l *leadership) handleRenew(ctx context.Context, from string, body []byte) 
 		return nil, 0, err
 	}
 	if !r.Urgent && !l.allVotersHealthy() {
-		return nil, 0, fmt.Errorf("%w: a voter is unreachable and would not recognize the new key", kms.ErrUnavailable)
+		return nil, 0, fmt.Errorf("%w: a voter is unreachable and would not recognize the new key", awstypes.ErrUnavailable)
 	}
 	l.members.Lock() // so that the CA does not change meanwhile
 	defer l.members.Unlock()
@@ -49,7 +49,7 @@ func (l *leadership) handleRenew(ctx context.Context, from string, body []byte) 
 		return nil, 0, err
 	}
 	if rec, ok := l.n.machine.View().Node(r.NodeID); ok && rec.ModIndex != r.Seen && rec.NextSPKI != spki {
-		return nil, 0, &kms.Error{Code: kms.CodeConflict, Message: "The node " + r.NodeID + " has changed since it asked for a certificate."}
+		return nil, 0, &awstypes.Error{Code: awstypes.CodeConflict, Message: "The node " + r.NodeID + " has changed since it asked for a certificate."}
 	}
 	index, err := l.n.proposeInternal(ctx, &fsm.NodeRenew{ID: r.NodeID, NextSPKI: spki}, nil)
 	if err != nil {
@@ -84,7 +84,7 @@ func (l *leadership) allVotersHealthy() bool {
 func (l *leadership) awaitPeersStored(ctx context.Context, index uint64, urgent bool) error {
 	for !l.arePeersStored(index, urgent) {
 		if !sleep.For(ctx, statePollDelay) {
-			return kms.ErrUnavailable
+			return awstypes.ErrUnavailable
 		}
 	}
 	return nil

@@ -22,9 +22,9 @@ func TestLateRequestForACertificate(t *testing.T) {
 		if next.NextSPKI == [32]byte{} {
 			t.Error("no key was announced")
 		}
-		var refusal *kms.Error
+		var refusal *awstypes.Error
 		err := retry(t, "a late request", func() error { return n.RequestCertificate(t.Context(), before.ModIndex) })
-		if !errors.As(err, &refusal) || refusal.Code != kms.CodeConflict {
+		if !errors.As(err, &refusal) || refusal.Code != awstypes.CodeConflict {
 			t.Errorf("a late request: got %v, want a conflict", err)
 		}
 		if after, _ := n.Machine().View().Node(n.ID()); after.NextSPKI != next.NextSPKI {

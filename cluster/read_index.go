@@ -109,7 +109,7 @@ func (l *leadership) handleReadIndex(ctx context.Context) ([]byte, uint64, error
 		defer context.AfterFunc(l.ctx, cancel)()
 		l.kickAll()
 		if err := l.quorum.Wait(ctx, uint64(asked.Boot)); err != nil {
-			return nil, 0, fmt.Errorf("%w: no quorum confirms the leader's term: %w", kms.ErrUnavailable, err)
+			return nil, 0, fmt.Errorf("%w: no quorum confirms the leader's term: %w", awstypes.ErrUnavailable, err)
 		}
 	}
 	return binary.BigEndian.AppendUint64(nil, n.stable.Load()), index, nil

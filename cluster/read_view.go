@@ -31,7 +31,7 @@ const (
 // The proof is this node's lease, which is free, or else the leader's index (ReadIndex). If neither
 // is available, View waits for up to one second, or for up to five while the node has contact with
 // a majority of the voters, because they will elect a leader. After that, or when ctx is done, it
-// returns kms.ErrUnavailable.
+// returns awstypes.ErrUnavailable.
 func (n *Node) View(ctx context.Context) (*fsm.View, error) {
 	if n.mayServe() == nil {
 		n.metrics.byLease.Inc()
@@ -56,7 +56,7 @@ func (n *Node) View(ctx context.Context) (*fsm.View, error) {
 		}
 		if ctx.Err() != nil || !isTransient(why) || n.clock.Boot()-began >= minorityTimeout && !n.stall.hearsMajority() {
 			n.metrics.unproved.Inc()
-			return nil, fmt.Errorf("%w: %w", kms.ErrUnavailable, why)
+			return nil, fmt.Errorf("%w: %w", awstypes.ErrUnavailable, why)
 		}
 		n.awaitLease(ctx, seen)
 	}
@@ -152,7 +152,7 @@ func (n *Node) CannotServe() bool {
 }
 
 // Settle is the read barrier. It waits until index is stable, which means that no node can still
-// serve an older state. It returns kms.ErrUnavailable if that takes longer than a failover should,
+// serve an older state. It returns awstypes.ErrUnavailable if that takes longer than a failover should,
 // if ctx is done, or if the node stops.
 func (n *Node) Settle(ctx context.Context, index uint64) error {
 	if n.stable.Load() >= index && !n.fatal.failed.Load() {
@@ -163,7 +163,7 @@ func (n *Node) Settle(ctx context.Context, index uint64) error {
 	began := n.clock.Boot()
 	defer func() { n.metrics.barrierWait.Observe((n.clock.Boot() - began).Seconds()) }()
 	if err := n.stable.Wait(ctx, index); err != nil || n.fatal.failed.Load() {
-		return fmt.Errorf("%w: index %d is not acknowledged", kms.ErrUnavailable, index)
+		return fmt.Errorf("%w: index %d is not acknowledged", awstypes.ErrUnavailable, index)
 	}
 	return nil
 }

@@ -206,7 +206,7 @@ func (r *rootRotation) handleRootKey(from string, body []byte) ([]byte, uint64, 
 	}
 	root := r.offeredRoot(state.Next)
 	if root == nil {
-		return nil, 0, kms.ErrUnavailable // another one is about to be offered
+		return nil, 0, awstypes.ErrUnavailable // another one is about to be offered
 	}
 	return slices.Clone(root.Bytes()), 0, nil
 }

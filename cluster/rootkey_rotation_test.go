@@ -265,7 +265,7 @@ func TestRootKeyWaitsForTheUpgrade(t *testing.T) {
 			t.Errorf("cluster version %d, want 3", got)
 		}
 		old := currentRoot(t, c.dirs[0])
-		var refusal *kms.Error
+		var refusal *awstypes.Error
 		if _, err := c.proposeInternal(fsm.RotateRoot{}); !errors.As(err, &refusal) || refusal.Code != "ServiceUnavailableException" || !strings.Contains(refusal.Message, "Nothing was done.") {
 			t.Errorf("with a member of the previous release: %v", err)
 		}

@@ -32,7 +32,7 @@ func (n *Node) AskRecords(ctx context.Context, member string, request []byte) ([
 	case status == statusOK:
 		return answer, nil
 	case status == statusUnavailable:
-		return nil, kms.ErrUnavailable
+		return nil, awstypes.ErrUnavailable
 	}
 	return nil, ErrNoRecords
 }

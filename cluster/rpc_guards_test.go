@@ -60,7 +60,7 @@ func TestJoinServerNeedsProofOfTheKey(t *testing.T) {
 		member := c.nodes[c.join(0)]
 		c.ready()
 		other, _ := c.issueKey(1, nil)
-		for refresh, refusal := range map[bool]string{false: kms.CodeTokenInvalid, true: kms.CodeAccessDenied} {
+		for refresh, refusal := range map[bool]string{false: awstypes.CodeTokenInvalid, true: awstypes.CodeAccessDenied} {
 			for prover, want := range map[*trust.Credentials]string{member.Credentials(): "", other: refusal} {
 				code, learned, err := member.AskJoinServer(t.Context(), c.nodes[0].Addr().String(), prover, refresh)
 				if err != nil || code != want || learned != (want == "") {

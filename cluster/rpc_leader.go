@@ -61,9 +61,9 @@ func (n *Node) askLeader(ctx context.Context, kind peernet.Kind, body []byte) ([
 		case err == nil:
 			_ = n.applied.Wait(ctx, index)
 			return reply, nil
-		case errors.Is(err, kms.ErrOutcomeUnknown):
+		case errors.Is(err, awstypes.ErrOutcomeUnknown):
 			ambiguous = true
-		case !errors.Is(err, kms.ErrNotLeader) && !errors.Is(err, kms.ErrUnavailable):
+		case !errors.Is(err, awstypes.ErrNotLeader) && !errors.Is(err, awstypes.ErrUnavailable):
 			return nil, err
 		}
 		fresh = errors.Is(err, errNoReply)
@@ -87,7 +87,7 @@ func (n *Node) askLeaderOnce(ctx context.Context, attempt int, kind peernet.Kind
 	}
 	for range 2 { // the first answer may name the leader
 		if target == "" || target == n.id {
-			return nil, 0, kms.ErrNotLeader
+			return nil, 0, awstypes.ErrNotLeader
 		}
 		if err := n.clones.confirm(ctx, target); err != nil {
 			return nil, 0, err
@@ -97,13 +97,13 @@ func (n *Node) askLeaderOnce(ctx context.Context, attempt int, kind peernet.Kind
 		case err != nil:
 			return nil, 0, err
 		case status == statusOK && needsGate(kind) && !n.history.Trusts(target, n.raft.CurrentTerm()):
-			return nil, 0, fmt.Errorf("%w: %w", kms.ErrUnavailable, history.ErrUnchecked)
+			return nil, 0, fmt.Errorf("%w: %w", awstypes.ErrUnavailable, history.ErrUnchecked)
 		case status != statusNotLeader:
 			return decodeOutcome(status, reply)
 		}
 		target = string(reply)
 	}
-	return nil, 0, kms.ErrNotLeader
+	return nil, 0, awstypes.ErrNotLeader
 }
 
 // knownLeader returns the ID of the leader according to Raft, or "" if there is none.
@@ -162,8 +162,8 @@ func (n *Node) handleLeaderRequest(ctx context.Context, from string, kind peerne
 }
 
 // proposeInternal proposes a command that originates on the leader rather than from a client. If
-// the state machine rejects the command, the error is a *kms.Error. If a precondition did not hold,
-// it is kms.ErrUnavailable: nothing has changed, and the caller may retry with the new state.
+// the state machine rejects the command, the error is a *awstypes.Error. If a precondition did not hold,
+// it is awstypes.ErrUnavailable: nothing has changed, and the caller may retry with the new state.
 func (n *Node) proposeInternal(ctx context.Context, args fsm.Args, reads []fsm.Read) (uint64, error) {
 	meta := n.meta()
 	meta.Reads = reads
@@ -176,7 +176,7 @@ func (n *Node) proposeInternal(ctx context.Context, args fsm.Args, reads []fsm.R
 	case err != nil:
 		return 0, err
 	case result.Conflict:
-		return 0, fmt.Errorf("%w: the state changed after the request read it", kms.ErrUnavailable)
+		return 0, fmt.Errorf("%w: the state changed after the request read it", awstypes.ErrUnavailable)
 	case result.Err != nil:
 		return 0, result.Err
 	}

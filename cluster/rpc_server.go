@@ -67,7 +67,7 @@ const (
 	statusNotLeader   peernet.Status = 1 // the body is the leader's ID, if it is known
 	statusUnavailable peernet.Status = 2
 	statusUnknown     peernet.Status = 3
-	statusError       peernet.Status = 4 // a kms.Error: length of code 1 ‖ code ‖ message
+	statusError       peernet.Status = 4 // a awstypes.Error: length of code 1 ‖ code ‖ message
 	statusFailed      peernet.Status = 5 // any other error, without its text
 )
 
@@ -154,15 +154,15 @@ func (n *Node) answer(peer trust.Identity, from net.Addr, kind peernet.Kind, lef
 // encodeOutcome encodes the reply to a forwarded call. An error that clients must not see is logged
 // here and sent without its text.
 func (n *Node) encodeOutcome(reply []byte, index uint64, err error) (peernet.Status, []byte) {
-	var known *kms.Error
+	var known *awstypes.Error
 	switch {
 	case err == nil:
 		return statusOK, append(binary.BigEndian.AppendUint64(make([]byte, 0, 8+len(reply)), index), reply...)
-	case errors.Is(err, kms.ErrOutcomeUnknown): // checked first, because it is always a safe answer
+	case errors.Is(err, awstypes.ErrOutcomeUnknown): // checked first, because it is always a safe answer
 		return statusUnknown, nil
-	case errors.Is(err, kms.ErrNotLeader):
+	case errors.Is(err, awstypes.ErrNotLeader):
 		return statusNotLeader, nil
-	case errors.Is(err, kms.ErrUnavailable):
+	case errors.Is(err, awstypes.ErrUnavailable):
 		return statusUnavailable, nil
 	case errors.As(err, &known) && len(known.Code) < 256:
 		out := append([]byte{byte(len(known.Code))}, known.Code...)
@@ -180,14 +180,14 @@ func decodeOutcome(status peernet.Status, body []byte) (reply []byte, index uint
 	case status == statusOK && len(body) >= 8:
 		return body[8:], binary.BigEndian.Uint64(body), nil
 	case status == statusNotLeader:
-		return nil, 0, kms.ErrNotLeader
+		return nil, 0, awstypes.ErrNotLeader
 	case status == statusUnavailable:
-		return nil, 0, kms.ErrUnavailable
+		return nil, 0, awstypes.ErrUnavailable
 	case status == statusUnknown:
-		return nil, 0, kms.ErrOutcomeUnknown
+		return nil, 0, awstypes.ErrOutcomeUnknown
 	case status == statusError && len(body) > 0 && len(body) > int(body[0]):
 		code := 1 + int(body[0])
-		return nil, 0, &kms.Error{Code: string(body[1:code]), Message: string(body[code:])}
+		return nil, 0, &awstypes.Error{Code: string(body[1:code]), Message: string(body[code:])}
 	default:
 		return nil, 0, errRemote
 	}

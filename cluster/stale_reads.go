@@ -67,7 +67,7 @@ func (n *Node) staleError() error {
 }
 
 // StartStaleReads lets this node serve stale reads during the next d, whenever it is cut off, regardless of the
-// cluster's setting. It survives a restart. After a *kms.Error, nothing has changed.
+// cluster's setting. It survives a restart. After a *awstypes.Error, nothing has changed.
 func (n *Node) StartStaleReads(ctx context.Context, d time.Duration) error {
 	s := &n.stale
 	s.Lock()
@@ -93,7 +93,7 @@ func (n *Node) StartStaleReads(ctx context.Context, d time.Duration) error {
 }
 
 func cannotServeStale(why error) error {
-	return &kms.Error{Code: kms.CodeConflict, Message: fmt.Sprintf("This node cannot serve stale reads: %v.", why)}
+	return &awstypes.Error{Code: awstypes.CodeConflict, Message: fmt.Sprintf("This node cannot serve stale reads: %v.", why)}
 }
 
 // StopStaleReads undoes StartStaleReads, and overrides the cluster's setting until this node has proved
@@ -108,7 +108,7 @@ func (n *Node) StopStaleReads(ctx context.Context) error {
 	stopped := s.record.Load().Stop()
 	s.record.Store(&stopped)
 	if err := errors.Join(s.store(), n.reviewStale(ctx)); err != nil {
-		return fmt.Errorf("%w: %w", kms.ErrOutcomeUnknown, err)
+		return fmt.Errorf("%w: %w", awstypes.ErrOutcomeUnknown, err)
 	}
 	return nil
 }

@@ -123,7 +123,7 @@ func (c *cloneCheck) confirm(ctx context.Context, member string) error {
 	}
 	v := c.announce(ctx, member, askTimeout)
 	if v == nil {
-		return fmt.Errorf("%w: %w", kms.ErrUnavailable, errNoReply)
+		return fmt.Errorf("%w: %w", awstypes.ErrUnavailable, errNoReply)
 	}
 	if err := c.obey(v); err != nil {
 		return err

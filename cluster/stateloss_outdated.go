@@ -261,7 +261,7 @@ func (b *receiptBook) noteAhead(r receipt) {
 
 // noteStranger records a holder that is no member, and reports whether it is new.
 func (b *receiptBook) noteStranger(holder string) (first bool) {
-	if !kms.ValidKeyID(holder) { // a node's ID is a UUID too, and other text must not reach the warning
+	if !awstypes.ValidKeyID(holder) { // a node's ID is a UUID too, and other text must not reach the warning
 		return false
 	}
 	now, stranger := b.n.clock.Boot(), SplitNode{ID: holder}

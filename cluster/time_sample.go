@@ -40,7 +40,7 @@ func (l *leadership) pollClocks(ctx context.Context, every time.Duration, done f
 			return s, nil
 		}
 		if l.ctx.Err() != nil || !sleep.For(ctx, every) {
-			return s, kms.ErrUnavailable
+			return s, awstypes.ErrUnavailable
 		}
 	}
 }
@@ -87,7 +87,7 @@ func (l *leadership) agreedTime(ctx context.Context) (time.Time, error) {
 	}
 	elapsed := l.n.clock.Boot() - began
 	if clocks.IsSkewed(second.Sub(first) - elapsed) {
-		return second, fmt.Errorf("%w: a member's clock has just been adjusted", kms.ErrUnavailable)
+		return second, fmt.Errorf("%w: a member's clock has just been adjusted", awstypes.ErrUnavailable)
 	}
 	return second, nil
 }
@@ -96,7 +96,7 @@ func (l *leadership) agreedTime(ctx context.Context) (time.Time, error) {
 func (l *leadership) certificateTime() (time.Time, error) {
 	t, ok := l.sampleClocks().CertificateTime(l.n.clock.Wall())
 	if !ok {
-		return time.Time{}, fmt.Errorf("%w: no other clock confirms the time for a certificate", kms.ErrUnavailable)
+		return time.Time{}, fmt.Errorf("%w: no other clock confirms the time for a certificate", awstypes.ErrUnavailable)
 	}
 	return t, nil
 }

@@ -16,8 +16,8 @@ import (
 // keepTimeEvery is how often a leader compares the state's time with its clock.
 const keepTimeEvery = 10 * time.Second
 
-var errClocksDiffer = &kms.Error{
-	Code: kms.CodeConflict, Message: "Too few voters' clocks agree with the leader's. Correct the clocks first. Nothing was done.",
+var errClocksDiffer = &awstypes.Error{
+	Code: awstypes.CodeConflict, Message: "Too few voters' clocks agree with the leader's. Correct the clocks first. Nothing was done.",
 }
 
 // A runningClock continues the state's time by the leader's boot clock, which never jumps.
@@ -55,7 +55,7 @@ func (l *leadership) stamp(ctx context.Context, cmd fsm.Command) (fsm.Command, e
 	}
 	if stamp.RecordJump {
 		if err := l.followJump(ctx, running, stamp.Time); err != nil {
-			return cmd, fmt.Errorf("%w: recording a jump of the clocks: %v", kms.ErrUnavailable, err)
+			return cmd, fmt.Errorf("%w: recording a jump of the clocks: %v", awstypes.ErrUnavailable, err)
 		}
 	}
 	if stamp.Time == asked && stamp.StateTime == 0 {

@@ -32,14 +32,14 @@ const (
 //
 // While the outcome is unknown, Forward resends the same bytes, so Handlers.Execute must detect
 // retries. It gives up after ten seconds, or after four on a node that hears neither a leader nor a majority,
-// so that the client can try another. It then returns kms.ErrUnavailable if no leader can have proposed
-// anything, and kms.ErrOutcomeUnknown otherwise. All other errors come from Execute.
+// so that the client can try another. It then returns awstypes.ErrUnavailable if no leader can have proposed
+// anything, and awstypes.ErrOutcomeUnknown otherwise. All other errors come from Execute.
 func (n *Node) Forward(ctx context.Context, call []byte) ([]byte, error) {
 	ctx, cancel := n.withTimeout(ctx, forwardTimeout)
 	defer cancel()
 	leave, ok := n.largeWrites.Enter(ctx, len(call), writeSyncs*n.raft.SyncTime(), forwardTimeout-attemptTimeout)
 	if !ok {
-		return nil, fmt.Errorf("%w: too many large writes are waiting", kms.ErrUnavailable)
+		return nil, fmt.Errorf("%w: too many large writes are waiting", awstypes.ErrUnavailable)
 	}
 	defer leave()
 	began := n.clock.Boot()
@@ -51,9 +51,9 @@ func (n *Node) Forward(ctx context.Context, call []byte) ([]byte, error) {
 			// Giving up is safe: the call has succeeded, and this node rejects reads while its state is behind.
 			n.stall.awaitApplied(ctx, index)
 			return reply, nil
-		case errors.Is(err, kms.ErrOutcomeUnknown):
+		case errors.Is(err, awstypes.ErrOutcomeUnknown):
 			ambiguous = true
-		case !errors.Is(err, kms.ErrNotLeader) && !errors.Is(err, kms.ErrUnavailable):
+		case !errors.Is(err, awstypes.ErrNotLeader) && !errors.Is(err, awstypes.ErrUnavailable):
 			return nil, err
 		}
 		n.metrics.retries.Inc()
@@ -70,9 +70,9 @@ func (n *Node) Forward(ctx context.Context, call []byte) ([]byte, error) {
 
 func outcomeError(ambiguous bool) error {
 	if ambiguous {
-		return kms.ErrOutcomeUnknown
+		return awstypes.ErrOutcomeUnknown
 	}
-	return kms.ErrUnavailable
+	return awstypes.ErrUnavailable
 }
 
 // errNoReply is returned when a connection delivered no reply.
@@ -85,11 +85,11 @@ func (n *Node) attempt(ctx context.Context, call []byte, fresh bool) ([]byte, ui
 	_, leader := n.raft.LeaderWithID()
 	switch {
 	case ctx.Err() != nil || n.closing.Load():
-		return nil, 0, kms.ErrUnavailable
+		return nil, 0, awstypes.ErrUnavailable
 	case n.lead.Load() != nil:
 		return n.execute(ctx, call)
 	case leader == "" || string(leader) == n.id:
-		return nil, 0, kms.ErrNotLeader
+		return nil, 0, awstypes.ErrNotLeader
 	}
 	status, body, err := n.callLeader(ctx, string(leader), kindForward, call, fresh)
 	if err != nil {
@@ -116,7 +116,7 @@ func (n *Node) callLeader(ctx context.Context, member string, kind peernet.Kind,
 func (n *Node) execute(ctx context.Context, call []byte) (reply []byte, index uint64, err error) {
 	defer n.recoverCall(&err)
 	if n.closing.Load() || n.fatal.failed.Load() {
-		return nil, 0, kms.ErrUnavailable
+		return nil, 0, awstypes.ErrUnavailable
 	}
 	select {
 	case <-n.handlersSet:
@@ -124,7 +124,7 @@ func (n *Node) execute(ctx context.Context, call []byte) (reply []byte, index ui
 		defer func() { n.stall.writes.end(index, err) }()
 		return n.handlers.Execute(ctx, call)
 	default:
-		return nil, 0, kms.ErrUnavailable
+		return nil, 0, awstypes.ErrUnavailable
 	}
 }
 

@@ -57,8 +57,8 @@ func TestErrorsTravelBack(t *testing.T) {
 			})
 		}
 		err := forward("refuse me")
-		var known *kms.Error
-		if !errors.As(err, &known) || known.Code != kms.CodeNotFound || known.Message != "refuse me" {
+		var known *awstypes.Error
+		if !errors.As(err, &known) || known.Code != awstypes.CodeNotFound || known.Message != "refuse me" {
 			t.Errorf("a refusal came back as %v", err)
 		}
 		err = forward("fail")
@@ -80,7 +80,7 @@ func TestPanicInAForwardedCall(t *testing.T) {
 				panic("a bug")
 			})
 			_, err := n.Forward(t.Context(), []byte(newKeyID()))
-			if err == nil || errors.Is(err, kms.ErrUnavailable) || strings.Contains(err.Error(), "a bug") || calls.Load() != 1 {
+			if err == nil || errors.Is(err, awstypes.ErrUnavailable) || strings.Contains(err.Error(), "a bug") || calls.Load() != 1 {
 				t.Errorf("through node %d: %v after %d calls, want an internal error after one", i, err, calls.Load())
 			}
 			c.afterExecute(nil)
@@ -105,10 +105,10 @@ func TestForwardWithoutAMajority(t *testing.T) {
 		until(t, "the leader to be forgotten", func() bool { return n.Status().LeaderID == "" })
 		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 		defer cancel()
-		if _, err := n.Forward(ctx, []byte(newKeyID())); !errors.Is(err, kms.ErrUnavailable) {
+		if _, err := n.Forward(ctx, []byte(newKeyID())); !errors.Is(err, awstypes.ErrUnavailable) {
 			t.Errorf("Forward: %v, want ErrUnavailable", err)
 		}
-		if _, _, err := n.Propose(t.Context(), createKey(newKeyID())); !errors.Is(err, kms.ErrNotLeader) {
+		if _, _, err := n.Propose(t.Context(), createKey(newKeyID())); !errors.Is(err, awstypes.ErrNotLeader) {
 			t.Errorf("Propose on a follower: %v, want ErrNotLeader", err)
 		}
 	})
@@ -125,9 +125,9 @@ func TestUnknownOutcome(t *testing.T) {
 		var err error
 		until(t, "Propose takes the command, or the leader knows that it is none", func() bool {
 			_, _, err = n.Propose(t.Context(), createKey(newKeyID()))
-			return !errors.Is(err, kms.ErrUnavailable)
+			return !errors.Is(err, awstypes.ErrUnavailable)
 		})
-		if !errors.Is(err, kms.ErrOutcomeUnknown) && !errors.Is(err, kms.ErrNotLeader) {
+		if !errors.Is(err, awstypes.ErrOutcomeUnknown) && !errors.Is(err, awstypes.ErrNotLeader) {
 			t.Errorf("Propose on an isolated leader: %v, want ErrOutcomeUnknown, or ErrNotLeader if it knew", err)
 		}
 	})
@@ -148,7 +148,7 @@ func TestLostRepliesLeaveTheOutcomeUnknown(t *testing.T) {
 			}
 		})
 		_, err := c.nodes[1].Forward(ctx, []byte("refuse me"))
-		if !errors.Is(err, kms.ErrOutcomeUnknown) || errors.Is(err, kms.ErrUnavailable) || errors.Is(err, kms.ErrNotLeader) {
+		if !errors.Is(err, awstypes.ErrOutcomeUnknown) || errors.Is(err, awstypes.ErrUnavailable) || errors.Is(err, awstypes.ErrNotLeader) {
 			t.Errorf("Forward whose replies are lost: %v, want ErrOutcomeUnknown alone", err)
 		}
 	})
@@ -158,14 +158,14 @@ func TestClassify(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := newCluster(t, 1, nil)
 		for _, tt := range []struct{ raft, want error }{
-			{raft.ErrNotLeader, kms.ErrNotLeader},
-			{raft.ErrEnqueueTimeout, kms.ErrUnavailable},
-			{raft.ErrLeadershipTransferInProgress, kms.ErrUnavailable},
-			{raft.ErrLeadershipLost, kms.ErrOutcomeUnknown},
-			{raft.ErrRaftShutdown, kms.ErrOutcomeUnknown},
-			{raft.ErrAbortedByRestore, kms.ErrOutcomeUnknown},
-			{errors.New("unable to store logs within log store, err: disk"), kms.ErrOutcomeUnknown},
-			{context.DeadlineExceeded, kms.ErrOutcomeUnknown},
+			{raft.ErrNotLeader, awstypes.ErrNotLeader},
+			{raft.ErrEnqueueTimeout, awstypes.ErrUnavailable},
+			{raft.ErrLeadershipTransferInProgress, awstypes.ErrUnavailable},
+			{raft.ErrLeadershipLost, awstypes.ErrOutcomeUnknown},
+			{raft.ErrRaftShutdown, awstypes.ErrOutcomeUnknown},
+			{raft.ErrAbortedByRestore, awstypes.ErrOutcomeUnknown},
+			{errors.New("unable to store logs within log store, err: disk"), awstypes.ErrOutcomeUnknown},
+			{context.DeadlineExceeded, awstypes.ErrOutcomeUnknown},
 		} {
 			if got := c.nodes[0].Classify(fmt.Errorf("committing: %w", tt.raft)); !errors.Is(got, tt.want) {
 				t.Errorf("%v: %v, want %v", tt.raft, got, tt.want)
@@ -227,7 +227,7 @@ func TestSettle(t *testing.T) {
 				t.Errorf("node %d: Settle: %v", i, err)
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-			if err := n.Settle(ctx, 1<<40); !errors.Is(err, kms.ErrUnavailable) {
+			if err := n.Settle(ctx, 1<<40); !errors.Is(err, awstypes.ErrUnavailable) {
 				t.Errorf("node %d: Settle on an index of the future: %v, want ErrUnavailable", i, err)
 			}
 			cancel()

@@ -27,13 +27,13 @@ const (
 // index once the command is applied on this node and stable (see the package comment). A conflict
 // is returned immediately, because nothing has changed.
 //
-// kms.ErrNotLeader and kms.ErrUnavailable mean that nothing was proposed, and kms.ErrOutcomeUnknown
+// awstypes.ErrNotLeader and awstypes.ErrUnavailable mean that nothing was proposed, and awstypes.ErrOutcomeUnknown
 // means that the command may have been committed. A command that some member does not support is
-// not proposed, and fails with the *kms.Error ServiceUnavailableException. Any other error means
-// that the command could not be sealed. A leader with a wrong clock returns kms.ErrUnavailable.
+// not proposed, and fails with the *awstypes.Error ServiceUnavailableException. Any other error means
+// that the command could not be sealed. A leader with a wrong clock returns awstypes.ErrUnavailable.
 func (n *Node) Propose(ctx context.Context, cmd fsm.Command) (fsm.Result, uint64, error) {
 	if l, err := n.leading(ctx); err == nil && l.refusesDate(ctx, cmd.Time()) {
-		err = fmt.Errorf("%w: %w", kms.ErrUnavailable, errSkew)
+		err = fmt.Errorf("%w: %w", awstypes.ErrUnavailable, errSkew)
 		n.metrics.proposed(err, fsm.Result{}, 0)
 		return fsm.Result{}, 0, err
 	}
@@ -44,7 +44,7 @@ func (n *Node) Propose(ctx context.Context, cmd fsm.Command) (fsm.Result, uint64
 func (n *Node) proposeOwn(ctx context.Context, cmd fsm.Command) (fsm.Result, uint64, error) {
 	leave, ok := n.proposals.enter()
 	if !ok {
-		return fsm.Result{}, 0, kms.ErrUnavailable
+		return fsm.Result{}, 0, awstypes.ErrUnavailable
 	}
 	defer leave()
 	start := n.clock.Boot()
@@ -59,7 +59,7 @@ func (n *Node) propose(ctx context.Context, cmd fsm.Command) (fsm.Result, uint64
 		return fsm.Result{}, 0, err
 	}
 	if n.isDiskFull() {
-		return fsm.Result{}, 0, fmt.Errorf("%w: the disk is full", kms.ErrUnavailable)
+		return fsm.Result{}, 0, fmt.Errorf("%w: the disk is full", awstypes.ErrUnavailable)
 	}
 	if err := n.mayPropose(cmd); err != nil {
 		return fsm.Result{}, 0, err
@@ -89,17 +89,17 @@ func (n *Node) leading(ctx context.Context) (*leadership, error) {
 	l := n.lead.Load()
 	switch {
 	case n.fatal.failed.Load() || ctx.Err() != nil:
-		return nil, kms.ErrUnavailable
+		return nil, awstypes.ErrUnavailable
 	case l == nil:
-		return nil, kms.ErrNotLeader
+		return nil, awstypes.ErrNotLeader
 	}
 	select {
 	case <-l.open:
 		return l, nil
 	case <-l.ctx.Done():
-		return nil, kms.ErrNotLeader
+		return nil, awstypes.ErrNotLeader
 	case <-ctx.Done():
-		return nil, kms.ErrUnavailable
+		return nil, awstypes.ErrUnavailable
 	}
 }
 
@@ -113,7 +113,7 @@ func (n *Node) awaitStable(ctx context.Context, l *leadership, index uint64) err
 	defer cancel()
 	defer context.AfterFunc(l.ctx, cancel)()
 	if err := n.stable.Wait(ctx, index); err != nil {
-		return fmt.Errorf("%w: committed at %d, not acknowledged: %w", kms.ErrOutcomeUnknown, index, err)
+		return fmt.Errorf("%w: committed at %d, not acknowledged: %w", awstypes.ErrOutcomeUnknown, index, err)
 	}
 	return nil
 }
@@ -129,19 +129,19 @@ func (n *Node) sealCommand(cmd fsm.Command) ([]byte, error) {
 	entry, err := sealEntry(n.keyring, n.clusterVersion(), cmd)
 	if errors.Is(err, kmscrypto.ErrDamaged) {
 		n.fatal.fail(ExitRestart, err)
-		return nil, fmt.Errorf("%w: %w", kms.ErrUnavailable, err)
+		return nil, fmt.Errorf("%w: %w", awstypes.ErrUnavailable, err)
 	}
 	return entry, err
 }
 
 // sealEntry encrypts a command. The envelope carries the cluster version in the clear, so that
 // members that do not support the version can still read it. While the keyring is empty, every
-// command except the genesis fails with kms.ErrUnavailable. This can happen because the applied
+// command except the genesis fails with awstypes.ErrUnavailable. This can happen because the applied
 // state is published just before the keyring loads its terms. An entry sealed under term 0 would
 // permanently stop every node.
 func sealEntry(k *kmscrypto.Keyring, version uint32, cmd fsm.Command) ([]byte, error) {
 	if k.Current() == 0 && cmd.Type != fsm.TypeGenesis {
-		return nil, fmt.Errorf("%w: the keyring is not loaded yet", kms.ErrUnavailable)
+		return nil, fmt.Errorf("%w: the keyring is not loaded yet", awstypes.ErrUnavailable)
 	}
 	return k.SealEntry(kmscrypto.EntryHeader{
 		ClusterVersion: version, Type: uint16(cmd.Type), Version: cmd.Version, ReqKey: cmd.ReqKey,
@@ -208,18 +208,18 @@ func wait(ctx context.Context, f raft.Future, done func()) error {
 	}
 }
 
-// classify maps an error of Raft to kms.ErrNotLeader or kms.ErrUnavailable if the entry is
-// in no log, and to kms.ErrOutcomeUnknown if it may be.
+// classify maps an error of Raft to awstypes.ErrNotLeader or awstypes.ErrUnavailable if the entry is
+// in no log, and to awstypes.ErrOutcomeUnknown if it may be.
 func (n *Node) classify(err error) error {
 	switch {
 	case errors.Is(err, raft.ErrNotLeader):
-		return kms.ErrNotLeader
+		return awstypes.ErrNotLeader
 	case errors.Is(err, raft.ErrLeadershipTransferInProgress):
 		n.raft.TransferPending()
-		return kms.ErrUnavailable
+		return awstypes.ErrUnavailable
 	case errors.Is(err, raft.ErrEnqueueTimeout), errors.Is(err, errDropped):
-		return kms.ErrUnavailable
+		return awstypes.ErrUnavailable
 	default: // ErrLeadershipLost, ErrRaftShutdown, ErrAbortedByRestore, storage errors, timeouts
-		return fmt.Errorf("%w: %w", kms.ErrOutcomeUnknown, err)
+		return fmt.Errorf("%w: %w", awstypes.ErrOutcomeUnknown, err)
 	}
 }

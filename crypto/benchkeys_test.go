@@ -23,11 +23,11 @@ func loop(b *testing.B, name string, f func() error) {
 var benchMessage = make([]byte, 4096)
 
 // eachSigning calls f with each signing algorithm of each spec.
-func eachSigning(b *testing.B, f func(name string, key *crypto.PrivateKey, alg kms.SigningAlgorithm, mt kms.MessageType, m []byte)) {
+func eachSigning(b *testing.B, f func(name string, key *crypto.PrivateKey, alg awstypes.SigningAlgorithm, mt awstypes.MessageType, m []byte)) {
 	for _, spec := range asymmetricSpecs {
 		key := openFixture(b, spec)
 		for _, alg := range spec.SigningAlgorithms() {
-			name, mt, m := string(spec)+"/"+string(alg), kms.MessageType("RAW"), benchMessage
+			name, mt, m := string(spec)+"/"+string(alg), awstypes.MessageType("RAW"), benchMessage
 			if alg == "ED25519_PH_SHA_512" {
 				mt, m = "DIGEST", hashOf(alg, m)
 			}
@@ -44,13 +44,13 @@ func eachSigning(b *testing.B, f func(name string, key *crypto.PrivateKey, alg k
 // crypto/rsa's numbers do not fit their buffers; ECDSA takes about 60 for the generator of
 // its nonce; ML-DSA 2 for a message, 1 for μ.
 func BenchmarkSign(b *testing.B) {
-	eachSigning(b, func(name string, key *crypto.PrivateKey, alg kms.SigningAlgorithm, mt kms.MessageType, m []byte) {
+	eachSigning(b, func(name string, key *crypto.PrivateKey, alg awstypes.SigningAlgorithm, mt awstypes.MessageType, m []byte) {
 		loop(b, name, func() error { _, err := key.Sign(alg, mt, m); return err })
 	})
 }
 
 func BenchmarkVerify(b *testing.B) {
-	eachSigning(b, func(name string, key *crypto.PrivateKey, alg kms.SigningAlgorithm, mt kms.MessageType, m []byte) {
+	eachSigning(b, func(name string, key *crypto.PrivateKey, alg awstypes.SigningAlgorithm, mt awstypes.MessageType, m []byte) {
 		public, signature := key.Public(), signWith(b, key, alg, mt, m)
 		loop(b, name, func() error { return public.Verify(alg, mt, m, signature) })
 	})
@@ -71,14 +71,14 @@ func BenchmarkOAEP(b *testing.B) {
 }
 
 func BenchmarkDeriveSharedSecret(b *testing.B) {
-	for _, spec := range []kms.KeySpec{"ECC_NIST_P256", "ECC_NIST_P384", "ECC_NIST_P521"} {
+	for _, spec := range []awstypes.KeySpec{"ECC_NIST_P256", "ECC_NIST_P384", "ECC_NIST_P521"} {
 		key, peer := openFixture(b, spec), generate(b, spec).Public
 		loop(b, string(spec), func() error { _, err := key.DeriveSharedSecret(peer); return err })
 	}
 }
 
 func BenchmarkMLKEM(b *testing.B) {
-	for _, spec := range []kms.KeySpec{"ML_KEM_512", "ML_KEM_768", "ML_KEM_1024"} {
+	for _, spec := range []awstypes.KeySpec{"ML_KEM_512", "ML_KEM_768", "ML_KEM_1024"} {
 		key := openFixture(b, spec)
 		_, ciphertext := encapsulate(b, key.Public())
 		loop(b, "Encapsulate/"+string(spec), func() error { _, _, err := key.Public().Encapsulate(); return err })
@@ -87,7 +87,7 @@ func BenchmarkMLKEM(b *testing.B) {
 }
 
 func BenchmarkMAC(b *testing.B) {
-	for _, spec := range []kms.KeySpec{"HMAC_224", "HMAC_256", "HMAC_384", "HMAC_512"} {
+	for _, spec := range []awstypes.KeySpec{"HMAC_224", "HMAC_256", "HMAC_384", "HMAC_512"} {
 		key, alg := openMAC(b, spec, generate(b, spec).Secret), spec.MacAlgorithms()[0]
 		mac, err := key.MAC(alg, benchMessage)
 		if err != nil {

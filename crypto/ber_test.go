@@ -75,7 +75,7 @@ func loosen(t testing.TB, der []byte) (ber []byte) {
 // refuses Ed25519 keys in BER.
 func TestImportKeyBER(t *testing.T) {
 	t.Parallel()
-	for _, spec := range []kms.KeySpec{kms.RSA2048, kms.ECCNistP256, kms.ECCNistP384, kms.ECCNistP521, kms.ECCSecgP256K1, kms.ECCNistEdwards25519} {
+	for _, spec := range []awstypes.KeySpec{awstypes.RSA2048, awstypes.ECCNistP256, awstypes.ECCNistP384, awstypes.ECCNistP521, awstypes.ECCSecgP256K1, awstypes.ECCNistEdwards25519} {
 		secret, public, err := crypto.GenerateKey(spec)
 		if err != nil {
 			t.Fatal(err)
@@ -95,7 +95,7 @@ func TestImportKeyBER(t *testing.T) {
 		}
 		for name, ber := range map[string][]byte{"outside": loosen(t, secret), "inside": again, "both": loosen(t, again)} {
 			got, pub, err := crypto.ImportKey(spec, ber)
-			if spec == kms.ECCNistEdwards25519 {
+			if spec == awstypes.ECCNistEdwards25519 {
 				if !errors.Is(err, crypto.ErrPrivateKey) {
 					t.Errorf("%s, BER %s: error %v, want ErrPrivateKey", spec, name, err)
 				}

@@ -91,7 +91,7 @@ func (b *Blob) BuiltIn() bool { return len(b.raw) > 0 && b.raw[0] == builtInVers
 
 // appendKeyID appends the blob's form of a key id: its kind, then 16 bytes.
 func appendKeyID(dst []byte, keyID string) ([]byte, error) {
-	if !kms.ValidKeyID(keyID) {
+	if !awstypes.ValidKeyID(keyID) {
 		return nil, errors.New("kmsd: not a key id: " + keyID)
 	}
 	if len(keyID) == len("mrk-")+2*keyIDSize && keyID[:4] == "mrk-" {

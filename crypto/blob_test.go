@@ -63,7 +63,7 @@ func FuzzParseBlob(f *testing.F) {
 		if d, ok := strings.CutPrefix(blob.KeyID, "mrk-"); ok {
 			form, digits = 2, d
 		}
-		if !kms.ValidKeyID(blob.KeyID) || raw[2] != form || hex.EncodeToString(raw[3:19]) != digits || hex.EncodeToString(raw[19:35]) != blob.MaterialID {
+		if !awstypes.ValidKeyID(blob.KeyID) || raw[2] != form || hex.EncodeToString(raw[3:19]) != digits || hex.EncodeToString(raw[19:35]) != blob.MaterialID {
 			t.Fatalf("%x parses as key %s, material %s", raw, blob.KeyID, blob.MaterialID)
 		}
 		// No blob was made under this context.

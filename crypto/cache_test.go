@@ -295,24 +295,24 @@ func TestCacheUnderContention(t *testing.T) {
 func TestCacheOfAllKinds(t *testing.T) {
 	t.Parallel()
 	c := crypto.NewMaterialCache(1000)
-	secret, public, err := crypto.GenerateKey(kms.ECCNistEdwards25519)
+	secret, public, err := crypto.GenerateKey(awstypes.ECCNistEdwards25519)
 	if err != nil {
 		t.Fatal(err)
 	}
 	private, err := crypto.Cached(c, crypto.MaterialKey{KeyID: uuidKey, MaterialID: "m"}, func() (*crypto.PrivateKey, error) {
-		return crypto.OpenPrivateKey(kms.ECCNistEdwards25519, secret, public)
+		return crypto.OpenPrivateKey(awstypes.ECCNistEdwards25519, secret, public)
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	half, err := crypto.Cached(c, crypto.MaterialKey{KeyID: uuidKey, MaterialID: "m", Public: true}, func() (*crypto.PublicKey, error) {
-		return crypto.ParsePublicKey(kms.ECCNistEdwards25519, public)
+		return crypto.ParsePublicKey(awstypes.ECCNistEdwards25519, public)
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	mac, err := crypto.Cached(c, crypto.MaterialKey{KeyID: mrkKey}, func() (*crypto.MACKey, error) {
-		return crypto.OpenMACKey(kms.HMAC256, crypto.Random(32))
+		return crypto.OpenMACKey(awstypes.HMAC256, crypto.Random(32))
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -321,18 +321,18 @@ func TestCacheOfAllKinds(t *testing.T) {
 		t.Errorf("%d are in the cache, want 3", c.Len())
 	}
 	signer, keyed, verifier := private.Opened(), mac.Opened(), half.Opened()
-	signature, err := signer.Sign(kms.Ed25519SHA512, kms.MessageRaw, planted)
-	if err != nil || verifier.Verify(kms.Ed25519SHA512, kms.MessageRaw, planted, signature) != nil {
+	signature, err := signer.Sign(awstypes.Ed25519SHA512, awstypes.MessageRaw, planted)
+	if err != nil || verifier.Verify(awstypes.Ed25519SHA512, awstypes.MessageRaw, planted, signature) != nil {
 		t.Errorf("the public half does not verify: %v", err)
 	}
 	c.PurgeAll()
-	if _, err := signer.Sign(kms.Ed25519SHA512, kms.MessageRaw, planted); err != nil {
+	if _, err := signer.Sign(awstypes.Ed25519SHA512, awstypes.MessageRaw, planted); err != nil {
 		t.Errorf("wiped while it is held: %v", err)
 	}
 	private.Release()
 	half.Release()
 	mac.Release()
-	if !panics(func() { _, _ = signer.Sign(kms.Ed25519SHA512, kms.MessageRaw, planted) }) || !panics(func() { _, _ = keyed.MAC(kms.HMACSHA256, planted) }) {
+	if !panics(func() { _, _ = signer.Sign(awstypes.Ed25519SHA512, awstypes.MessageRaw, planted) }) || !panics(func() { _, _ = keyed.MAC(awstypes.HMACSHA256, planted) }) {
 		t.Error("not wiped after the last release")
 	}
 }
@@ -340,7 +340,7 @@ func TestCacheOfAllKinds(t *testing.T) {
 // Larger keys use more of the capacity, and a single entry is kept however large it is.
 func TestCacheWeighs(t *testing.T) {
 	t.Parallel()
-	secret, public, err := crypto.GenerateKey(kms.MLDSA44)
+	secret, public, err := crypto.GenerateKey(awstypes.MLDSA44)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -350,7 +350,7 @@ func TestCacheWeighs(t *testing.T) {
 		get(t, c, o, crypto.MaterialKey{KeyID: uuidKey}).Release()
 		for n := range uint64(4) {
 			h, err := crypto.Cached(c, crypto.MaterialKey{KeyID: uuidKey, MaterialID: "m", ModIndex: n}, func() (*crypto.PrivateKey, error) {
-				return crypto.OpenPrivateKey(kms.MLDSA44, bytes.Clone(secret), public)
+				return crypto.OpenPrivateKey(awstypes.MLDSA44, bytes.Clone(secret), public)
 			})
 			if err != nil {
 				t.Fatal(err)

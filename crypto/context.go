@@ -12,8 +12,8 @@ const MaxContext = 8192
 
 // ErrContextTooLarge is returned for an encryption context of more than MaxContext bytes. It can be
 // sent to the client unchanged.
-var ErrContextTooLarge = &kms.Error{
-	Code:    kms.CodeValidation,
+var ErrContextTooLarge = &awstypes.Error{
+	Code:    awstypes.CodeValidation,
 	Message: "The encryption context is too large: its keys and values may have at most 8192 bytes together.",
 }
 

@@ -43,7 +43,7 @@ func TestCanonicalContextLimit(t *testing.T) {
 	if !errors.Is(err, crypto.ErrContextTooLarge) {
 		t.Fatalf("got %v", err)
 	}
-	if e, ok := kms.AsError(err); !ok || e.Code != "ValidationException" {
+	if e, ok := awstypes.AsError(err); !ok || e.Code != "ValidationException" {
 		t.Errorf("the client would see %v", e)
 	}
 }

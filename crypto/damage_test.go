@@ -39,12 +39,12 @@ func TestDamagedMaterialFailsAndIsOpenedAgain(t *testing.T) {
 
 func TestDamagedMACKeyFails(t *testing.T) {
 	t.Parallel()
-	key, err := crypto.OpenMACKey(kms.HMAC256, bytes.Clone(planted))
+	key, err := crypto.OpenMACKey(awstypes.HMAC256, bytes.Clone(planted))
 	if err != nil {
 		t.Fatal(err)
 	}
 	key.Damage(bytes.Clone(planted))
-	out, err := key.MAC(kms.HMAC256.MacAlgorithms()[0], planted)
+	out, err := key.MAC(awstypes.HMAC256.MacAlgorithms()[0], planted)
 	wantDamaged(t, "MAC", out, err)
 }
 
@@ -60,7 +60,7 @@ func TestDamagedPrivateKeysFail(t *testing.T) {
 			_, notECDH := key.DeriveSharedSecret(key.Public().DER())
 			key.Damage()
 			if algorithms := spec.SigningAlgorithms(); len(algorithms) > 0 {
-				out, err := key.Sign(algorithms[0], kms.MessageRaw, planted)
+				out, err := key.Sign(algorithms[0], awstypes.MessageRaw, planted)
 				wantDamaged(t, "Sign", out, err)
 			}
 			if notECDH == nil {
@@ -77,11 +77,11 @@ func TestDamagedPrivateKeysFail(t *testing.T) {
 
 func TestDamagedPublicKeysFail(t *testing.T) {
 	t.Parallel()
-	key := parsePublic(t, kms.RSA2048, fixture(t, kms.RSA2048).Public)
+	key := parsePublic(t, awstypes.RSA2048, fixture(t, awstypes.RSA2048).Public)
 	key.Damage()
-	out, err := key.Encrypt(kms.RSAESOAEPSHA256, planted)
+	out, err := key.Encrypt(awstypes.RSAESOAEPSHA256, planted)
 	wantDamaged(t, "Encrypt", out, err)
-	key = parsePublic(t, kms.MLKEM768, fixture(t, kms.MLKEM768).Public)
+	key = parsePublic(t, awstypes.MLKEM768, fixture(t, awstypes.MLKEM768).Public)
 	key.Damage()
 	_, out, err = key.Encapsulate()
 	wantDamaged(t, "Encapsulate", out, err)

@@ -11,7 +11,7 @@ import (
 
 func TestDeriveSharedSecret(t *testing.T) {
 	t.Parallel()
-	for spec, size := range map[kms.KeySpec]int{"ECC_NIST_P256": 32, "ECC_NIST_P384": 48, "ECC_NIST_P521": 66} {
+	for spec, size := range map[awstypes.KeySpec]int{"ECC_NIST_P256": 32, "ECC_NIST_P384": 48, "ECC_NIST_P521": 66} {
 		f, g := fixture(t, spec), generate(t, spec)
 		ours, err := f.open(t, spec).DeriveSharedSecret(g.Public)
 		if err != nil {

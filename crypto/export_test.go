@@ -34,7 +34,7 @@ const (
 func (m *Material) Wiped() bool { return m.wiped.Load() }
 
 // Weights returns what the halves of a spec's keys weigh in a cache.
-func Weights(spec kms.KeySpec) (private, public int) {
+func Weights(spec awstypes.KeySpec) (private, public int) {
 	return privateWeights[spec], publicWeights[spec]
 }
 
@@ -128,7 +128,7 @@ func wordsOf(n *big.Int) (b []byte) {
 // SignEd25519ph signs what PH has made of a message, for vectors whose message is not a
 // digest.
 func SignEd25519ph(k *PrivateKey, prehashed []byte) ([]byte, error) {
-	return k.opened().(signer).sign(signingInput{signing: signings[kms.Ed25519PHSHA512], bytes: prehashed})
+	return k.opened().(signer).sign(signingInput{signing: signings[awstypes.Ed25519PHSHA512], bytes: prehashed})
 }
 
 // Encapsulate512 is Encapsulate with the randomness m.

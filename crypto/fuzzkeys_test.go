@@ -22,9 +22,9 @@ import (
 func pick[T any](from []T, n uint8) T { return from[int(n)%len(from)] }
 
 // openAll opens a key of each spec. The fuzzed function runs often and cannot make them.
-func openAll(f *testing.F) map[kms.KeySpec]*crypto.PrivateKey {
+func openAll(f *testing.F) map[awstypes.KeySpec]*crypto.PrivateKey {
 	f.Helper()
-	keys := map[kms.KeySpec]*crypto.PrivateKey{}
+	keys := map[awstypes.KeySpec]*crypto.PrivateKey{}
 	for _, spec := range asymmetricSpecs {
 		keys[spec] = openFixture(f, spec)
 	}
@@ -86,7 +86,7 @@ func FuzzOpenPrivateKey(f *testing.F) {
 // ML-DSA compares two implementations.
 func FuzzVerify(f *testing.F) {
 	keys, message := openAll(f), []byte("a message of a client")
-	specs := slices.DeleteFunc(slices.Clone(asymmetricSpecs), func(s kms.KeySpec) bool { return signatureSizes[s] == 0 })
+	specs := slices.DeleteFunc(slices.Clone(asymmetricSpecs), func(s awstypes.KeySpec) bool { return signatureSizes[s] == 0 })
 	for i, spec := range specs {
 		for j, alg := range spec.SigningAlgorithms() {
 			if alg == "ED25519_PH_SHA_512" {
@@ -99,7 +99,7 @@ func FuzzVerify(f *testing.F) {
 	f.Fuzz(func(t *testing.T, n, m uint8, message, signature []byte) {
 		spec := pick(specs, n)
 		alg, public := pick(spec.SigningAlgorithms(), m), keys[spec].Public()
-		mt, place := kms.MessageType("DIGEST"), hashOf(alg, message)
+		mt, place := awstypes.MessageType("DIGEST"), hashOf(alg, message)
 		if alg == "ML_DSA_SHAKE_256" {
 			mt, place = "EXTERNAL_MU", mu(public.DER()[22:], message)
 		}
@@ -137,7 +137,7 @@ func checkDER(t *testing.T, signature []byte) {
 // FuzzDecryptOAEP checks that every failure gives the same error.
 func FuzzDecryptOAEP(f *testing.F) {
 	key := openFixture(f, "RSA_2048")
-	algorithms := kms.KeySpec("RSA_2048").EncryptionAlgorithms()
+	algorithms := awstypes.KeySpec("RSA_2048").EncryptionAlgorithms()
 	for i, alg := range algorithms {
 		ciphertext, err := key.Public().Encrypt(alg, []byte("plaintext"))
 		if err != nil {
@@ -160,8 +160,8 @@ func FuzzDecryptOAEP(f *testing.F) {
 // FuzzDeriveSharedSecret: a peer's key reaches the private one only if it is the encoding
 // of a point on the same curve.
 func FuzzDeriveSharedSecret(f *testing.F) {
-	sizes := map[kms.KeySpec]int{"ECC_NIST_P256": 32, "ECC_NIST_P384": 48, "ECC_NIST_P521": 66}
-	specs := []kms.KeySpec{"ECC_NIST_P256", "ECC_NIST_P384", "ECC_NIST_P521"}
+	sizes := map[awstypes.KeySpec]int{"ECC_NIST_P256": 32, "ECC_NIST_P384": 48, "ECC_NIST_P521": 66}
+	specs := []awstypes.KeySpec{"ECC_NIST_P256", "ECC_NIST_P384", "ECC_NIST_P521"}
 	keys := openAll(f)
 	for i := range specs {
 		for _, other := range asymmetricSpecs {
@@ -184,7 +184,7 @@ func FuzzDeriveSharedSecret(f *testing.F) {
 // FuzzDecapsulate checks that ciphertexts of the right length, authentic or not, give the same
 // result as in circl, and that others fail.
 func FuzzDecapsulate(f *testing.F) {
-	specs := []kms.KeySpec{"ML_KEM_512", "ML_KEM_768", "ML_KEM_1024"}
+	specs := []awstypes.KeySpec{"ML_KEM_512", "ML_KEM_768", "ML_KEM_1024"}
 	peers := []kem.Scheme{mlkem512.Scheme(), mlkem768.Scheme(), mlkem1024.Scheme()}
 	ours, theirs := make([]*crypto.PrivateKey, len(specs)), make([]kem.PrivateKey, len(specs))
 	for i, spec := range specs {

@@ -17,7 +17,7 @@ import (
 // RSA_AES_KEY_WRAP is PKCS #11's CKM_RSA_AES_KEY_WRAP with an AES-256 key. UnwrapMaterial returns
 // ErrKeySpec, ErrPrivateKey or ErrAlgorithm for an invalid spec, wrappingKey or alg, and
 // ErrCiphertext for any problem with wrapped.
-func UnwrapMaterial(spec kms.KeySpec, wrappingKey []byte, alg kms.WrappingAlgorithm, wrapped []byte) ([]byte, error) {
+func UnwrapMaterial(spec awstypes.KeySpec, wrappingKey []byte, alg awstypes.WrappingAlgorithm, wrapped []byte) ([]byte, error) {
 	s, ok := schemes[spec].(rsaScheme)
 	if !ok {
 		return nil, ErrKeySpec
@@ -29,19 +29,19 @@ func UnwrapMaterial(spec kms.KeySpec, wrappingKey []byte, alg kms.WrappingAlgori
 	defer opened.wipe()
 	key := opened.(rsaPrivate)
 	switch alg {
-	case kms.WrapOAEPSHA1:
-		return key.decrypt(kms.RSAESOAEPSHA1, wrapped)
-	case kms.WrapOAEPSHA256:
-		return key.decrypt(kms.RSAESOAEPSHA256, wrapped)
-	case kms.WrapAESSHA1:
-		return key.unwrapAES(kms.RSAESOAEPSHA1, wrapped)
-	case kms.WrapAESSHA256:
-		return key.unwrapAES(kms.RSAESOAEPSHA256, wrapped)
+	case awstypes.WrapOAEPSHA1:
+		return key.decrypt(awstypes.RSAESOAEPSHA1, wrapped)
+	case awstypes.WrapOAEPSHA256:
+		return key.decrypt(awstypes.RSAESOAEPSHA256, wrapped)
+	case awstypes.WrapAESSHA1:
+		return key.unwrapAES(awstypes.RSAESOAEPSHA1, wrapped)
+	case awstypes.WrapAESSHA256:
+		return key.unwrapAES(awstypes.RSAESOAEPSHA256, wrapped)
 	}
 	return nil, ErrAlgorithm
 }
 
-func (k rsaPrivate) unwrapAES(alg kms.EncryptionAlgorithm, wrapped []byte) ([]byte, error) {
+func (k rsaPrivate) unwrapAES(alg awstypes.EncryptionAlgorithm, wrapped []byte) ([]byte, error) {
 	size := k.key.Size()
 	if len(wrapped) < size {
 		return nil, ErrCiphertext
@@ -63,8 +63,8 @@ func (k rsaPrivate) unwrapAES(alg kms.EncryptionAlgorithm, wrapped []byte) ([]by
 // their public point may be omitted or compressed (RFC 5915), but must match the key. Ed25519 keys
 // must be in DER, as on AWS. ImportKey returns ErrPrivateKey if the material is not a key of the
 // spec, and ErrKeySpec if the spec does not support import.
-func ImportKey(spec kms.KeySpec, material []byte) (secret, public []byte, err error) {
-	if hash, ok := macs[spec]; ok || spec == kms.SymmetricDefault {
+func ImportKey(spec awstypes.KeySpec, material []byte) (secret, public []byte, err error) {
+	if hash, ok := macs[spec]; ok || spec == awstypes.SymmetricDefault {
 		least, most := MaterialSize, MaterialSize
 		if ok {
 			least, most = hash.Size(), maxMACKeySize

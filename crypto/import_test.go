@@ -18,9 +18,9 @@ import (
 // A key from GenerateKey is imported unchanged.
 func TestImportKeyOwn(t *testing.T) {
 	t.Parallel()
-	for _, spec := range []kms.KeySpec{
-		kms.RSA2048, kms.ECCNistP256, kms.ECCNistP384, kms.ECCNistP521, kms.ECCSecgP256K1, kms.ECCNistEdwards25519,
-		kms.HMAC224, kms.HMAC512,
+	for _, spec := range []awstypes.KeySpec{
+		awstypes.RSA2048, awstypes.ECCNistP256, awstypes.ECCNistP384, awstypes.ECCNistP521, awstypes.ECCSecgP256K1, awstypes.ECCNistEdwards25519,
+		awstypes.HMAC224, awstypes.HMAC512,
 	} {
 		secret, public, err := crypto.GenerateKey(spec)
 		if err != nil {
@@ -33,7 +33,7 @@ func TestImportKeyOwn(t *testing.T) {
 		if _, _, err := crypto.ImportKey(spec, append(bytes.Clone(secret), make([]byte, 128)...)); !errors.Is(err, crypto.ErrPrivateKey) {
 			t.Errorf("%s with bytes behind it: error %v", spec, err)
 		}
-		other := kms.RSA3072
+		other := awstypes.RSA3072
 		if _, _, err := crypto.ImportKey(other, secret); !errors.Is(err, crypto.ErrPrivateKey) {
 			t.Errorf("%s as %s: error %v", spec, other, err)
 		}
@@ -43,8 +43,8 @@ func TestImportKeyOwn(t *testing.T) {
 // AWS's limits: 32 bytes for AES; for HMAC from the hash's length to 1,024 bits.
 func TestImportKeyLengths(t *testing.T) {
 	t.Parallel()
-	for spec, sizes := range map[kms.KeySpec][2]int{
-		kms.SymmetricDefault: {32, 32}, kms.HMAC224: {28, 128}, kms.HMAC256: {32, 128}, kms.HMAC384: {48, 128}, kms.HMAC512: {64, 128},
+	for spec, sizes := range map[awstypes.KeySpec][2]int{
+		awstypes.SymmetricDefault: {32, 32}, awstypes.HMAC224: {28, 128}, awstypes.HMAC256: {32, 128}, awstypes.HMAC384: {48, 128}, awstypes.HMAC512: {64, 128},
 	} {
 		for size := range 140 {
 			_, _, err := crypto.ImportKey(spec, make([]byte, size))
@@ -53,7 +53,7 @@ func TestImportKeyLengths(t *testing.T) {
 			}
 		}
 	}
-	for _, spec := range []kms.KeySpec{kms.MLDSA44, kms.MLDSA87, kms.MLKEM512, kms.MLKEM1024} {
+	for _, spec := range []awstypes.KeySpec{awstypes.MLDSA44, awstypes.MLDSA87, awstypes.MLKEM512, awstypes.MLKEM1024} {
 		secret, _, err := crypto.GenerateKey(spec)
 		if err != nil {
 			t.Fatal(err)
@@ -105,7 +105,7 @@ func TestImportKeyForms(t *testing.T) {
 		"zero":            {ecDER(t, 1, make([]byte, 32), nil, nil), false},
 		"short":           {ecDER(t, 1, scalar[:31], nil, nil), false},
 	} {
-		got, _, err := crypto.ImportKey(kms.ECCNistP256, tt.der)
+		got, _, err := crypto.ImportKey(awstypes.ECCNistP256, tt.der)
 		if tt.ok && (err != nil || !bytes.Equal(got, want)) || !tt.ok && !errors.Is(err, crypto.ErrPrivateKey) {
 			t.Errorf("%s: error %v, or another encoding", name, err)
 		}
@@ -138,7 +138,7 @@ func ecDER(t *testing.T, version int, scalar []byte, curve asn1.ObjectIdentifier
 
 // The scheme can parse an imported key, and importing it again changes nothing.
 func FuzzImportKey(f *testing.F) {
-	specs := []kms.KeySpec{kms.RSA2048, kms.ECCNistP256, kms.ECCNistP521, kms.ECCSecgP256K1, kms.ECCNistEdwards25519}
+	specs := []awstypes.KeySpec{awstypes.RSA2048, awstypes.ECCNistP256, awstypes.ECCNistP521, awstypes.ECCSecgP256K1, awstypes.ECCNistEdwards25519}
 	for i, spec := range specs {
 		secret, _, err := crypto.GenerateKey(spec)
 		if err != nil {

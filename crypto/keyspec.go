@@ -65,21 +65,21 @@ type publicKey interface {
 	spki() []byte
 }
 
-var schemes = map[kms.KeySpec]scheme{
-	kms.RSA2048:             rsaScheme{2048},
-	kms.RSA3072:             rsaScheme{3072},
-	kms.RSA4096:             rsaScheme{4096},
-	kms.ECCNistP256:         p256,
-	kms.ECCNistP384:         p384,
-	kms.ECCNistP521:         p521,
-	kms.ECCSecgP256K1:       secp256k1Scheme{},
-	kms.ECCNistEdwards25519: ed25519Scheme{},
-	kms.MLDSA44:             mldsa44,
-	kms.MLDSA65:             mldsa65,
-	kms.MLDSA87:             mldsa87,
-	kms.MLKEM512:            mlkem512Scheme,
-	kms.MLKEM768:            mlkem768Scheme,
-	kms.MLKEM1024:           mlkem1024Scheme,
+var schemes = map[awstypes.KeySpec]scheme{
+	awstypes.RSA2048:             rsaScheme{2048},
+	awstypes.RSA3072:             rsaScheme{3072},
+	awstypes.RSA4096:             rsaScheme{4096},
+	awstypes.ECCNistP256:         p256,
+	awstypes.ECCNistP384:         p384,
+	awstypes.ECCNistP521:         p521,
+	awstypes.ECCSecgP256K1:       secp256k1Scheme{},
+	awstypes.ECCNistEdwards25519: ed25519Scheme{},
+	awstypes.MLDSA44:             mldsa44,
+	awstypes.MLDSA65:             mldsa65,
+	awstypes.MLDSA87:             mldsa87,
+	awstypes.MLKEM512:            mlkem512Scheme,
+	awstypes.MLKEM768:            mlkem768Scheme,
+	awstypes.MLKEM1024:           mlkem1024Scheme,
 }
 
 // GenerateKey generates a key. It returns the secret, which the caller seals (Keyring.Seal) and
@@ -87,7 +87,7 @@ var schemes = map[kms.KeySpec]scheme{
 // take from a tenth of a second to several seconds of CPU time, and have the public exponent
 // 65,537. It returns ErrKeySpec unless the spec is asymmetric or HMAC. For symmetric encryption
 // keys, see NewMaterial.
-func GenerateKey(spec kms.KeySpec) (secret, public []byte, err error) {
+func GenerateKey(spec awstypes.KeySpec) (secret, public []byte, err error) {
 	if hash, ok := macs[spec]; ok {
 		return Random(hash.Size()), nil, nil
 	}
@@ -106,7 +106,7 @@ func GenerateKey(spec kms.KeySpec) (secret, public []byte, err error) {
 // ML-KEM keys use the seed-only format (RFC 9881 §6, RFC 9935 §6). It returns ErrKeySpec for
 // specs without a private key and ErrPrivateKey for a seed of the wrong length, and checks nothing
 // else.
-func MarshalPKCS8(spec kms.KeySpec, secret []byte) ([]byte, error) {
+func MarshalPKCS8(spec awstypes.KeySpec, secret []byte) ([]byte, error) {
 	s, ok := schemes[spec]
 	if !ok {
 		return nil, ErrKeySpec
@@ -116,7 +116,7 @@ func MarshalPKCS8(spec kms.KeySpec, secret []byte) ([]byte, error) {
 
 // PublicKeyOf returns the public key for a secret in the form that GenerateKey returns. It fails with
 // ErrKeySpec for a spec without key pairs.
-func PublicKeyOf(spec kms.KeySpec, secret []byte) ([]byte, error) {
+func PublicKeyOf(spec awstypes.KeySpec, secret []byte) ([]byte, error) {
 	s, ok := schemes[spec]
 	if !ok {
 		return nil, ErrKeySpec

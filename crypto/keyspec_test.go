@@ -18,7 +18,7 @@ import (
 )
 
 // asymmetricSpecs are the specs that have a public key.
-var asymmetricSpecs = []kms.KeySpec{
+var asymmetricSpecs = []awstypes.KeySpec{
 	"RSA_2048", "RSA_3072", "RSA_4096",
 	"ECC_NIST_P256", "ECC_NIST_P384", "ECC_NIST_P521", "ECC_SECG_P256K1", "ECC_NIST_EDWARDS25519",
 	"ML_DSA_44", "ML_DSA_65", "ML_DSA_87", "ML_KEM_512", "ML_KEM_768", "ML_KEM_1024",
@@ -29,17 +29,17 @@ type keyFixture struct{ Secret, Public hexBytes }
 
 // opensslKeys were made once by OpenSSL 3.0 (genpkey; pkcs8 -topk8 -nocrypt; pkey
 // -pubout). kmsd's encodings are the same, and must stay so: records keep them.
-var opensslKeys = sync.OnceValues(func() (map[kms.KeySpec]keyFixture, error) {
+var opensslKeys = sync.OnceValues(func() (map[awstypes.KeySpec]keyFixture, error) {
 	data, err := os.ReadFile("testdata/openssl_keys.json")
 	if err != nil {
 		return nil, err
 	}
-	keys := map[kms.KeySpec]keyFixture{}
+	keys := map[awstypes.KeySpec]keyFixture{}
 	return keys, json.Unmarshal(data, &keys)
 })
 
 // fixture returns a key of the spec, made quickly.
-func fixture(t testing.TB, spec kms.KeySpec) keyFixture {
+func fixture(t testing.TB, spec awstypes.KeySpec) keyFixture {
 	t.Helper()
 	keys, err := opensslKeys()
 	if err != nil {
@@ -51,7 +51,7 @@ func fixture(t testing.TB, spec kms.KeySpec) keyFixture {
 	return generate(t, spec)
 }
 
-func generate(t testing.TB, spec kms.KeySpec) keyFixture {
+func generate(t testing.TB, spec awstypes.KeySpec) keyFixture {
 	t.Helper()
 	secret, public, err := crypto.GenerateKey(spec)
 	if err != nil {
@@ -60,7 +60,7 @@ func generate(t testing.TB, spec kms.KeySpec) keyFixture {
 	return keyFixture{secret, public}
 }
 
-func (f keyFixture) open(t testing.TB, spec kms.KeySpec) *crypto.PrivateKey {
+func (f keyFixture) open(t testing.TB, spec awstypes.KeySpec) *crypto.PrivateKey {
 	t.Helper()
 	key, err := crypto.OpenPrivateKey(spec, bytes.Clone(f.Secret), f.Public)
 	if err != nil {
@@ -69,12 +69,12 @@ func (f keyFixture) open(t testing.TB, spec kms.KeySpec) *crypto.PrivateKey {
 	return key
 }
 
-func openFixture(t testing.TB, spec kms.KeySpec) *crypto.PrivateKey {
+func openFixture(t testing.TB, spec awstypes.KeySpec) *crypto.PrivateKey {
 	t.Helper()
 	return fixture(t, spec).open(t, spec)
 }
 
-func parsePublic(t testing.TB, spec kms.KeySpec, der []byte) *crypto.PublicKey {
+func parsePublic(t testing.TB, spec awstypes.KeySpec, der []byte) *crypto.PublicKey {
 	t.Helper()
 	key, err := crypto.ParsePublicKey(spec, der)
 	if err != nil {
@@ -86,7 +86,7 @@ func parsePublic(t testing.TB, spec kms.KeySpec, der []byte) *crypto.PublicKey {
 func TestGeneratedKeys(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
-		spec kms.KeySpec
+		spec awstypes.KeySpec
 		// prefix is the hexadecimal beginning of the public key; the sizes are in bytes.
 		prefix         string
 		secret, public int
@@ -171,7 +171,7 @@ func TestEncodingsAreX509s(t *testing.T) {
 func TestMarshalPKCS8(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
-		spec   kms.KeySpec
+		spec   awstypes.KeySpec
 		prefix string // of forms that hold a seed: version 0, the algorithm, [0]
 	}{
 		{"RSA_2048", ""}, {"ECC_NIST_P256", ""}, {"ECC_NIST_P384", ""}, {"ECC_NIST_P521", ""},
@@ -204,7 +204,7 @@ func TestMarshalPKCS8(t *testing.T) {
 
 func TestSpecsWithoutAsymmetricKeys(t *testing.T) {
 	t.Parallel()
-	for _, spec := range []kms.KeySpec{"SYMMETRIC_DEFAULT", "SM2", "", "RSA_1024", "HMAC_256"} {
+	for _, spec := range []awstypes.KeySpec{"SYMMETRIC_DEFAULT", "SM2", "", "RSA_1024", "HMAC_256"} {
 		if _, err := crypto.OpenPrivateKey(spec, nil, nil); !errors.Is(err, crypto.ErrKeySpec) {
 			t.Errorf("%q: OpenPrivateKey: %v", spec, err)
 		}
@@ -247,7 +247,7 @@ func TestKeysOpenUnderTheirSpecOnly(t *testing.T) {
 
 // generateOther generates a key that differs from the fixture. RSA generation is slow, so test keys
 // have 2,048 bits unless generation itself is being tested.
-func generateOther(t testing.TB, spec kms.KeySpec) keyFixture {
+func generateOther(t testing.TB, spec awstypes.KeySpec) keyFixture {
 	t.Helper()
 	if spec == "RSA_3072" || spec == "RSA_4096" {
 		spec = "RSA_2048"
@@ -283,7 +283,7 @@ func TestPrivateKeysHaveOneEncoding(t *testing.T) {
 
 func TestOpenPrivateKeyWipesTheSecret(t *testing.T) {
 	t.Parallel()
-	for _, spec := range append([]kms.KeySpec{"SM2"}, asymmetricSpecs...) {
+	for _, spec := range append([]awstypes.KeySpec{"SM2"}, asymmetricSpecs...) {
 		secret := []byte("not a key")
 		if spec != "SM2" {
 			secret = bytes.Clone(fixture(t, spec).Secret)
@@ -353,7 +353,7 @@ func TestBadRSAPublicKeys(t *testing.T) {
 
 func TestBadPoints(t *testing.T) {
 	t.Parallel()
-	for spec, points := range map[kms.KeySpec]map[string]string{
+	for spec, points := range map[awstypes.KeySpec]map[string]string{
 		"ECC_NIST_EDWARDS25519": {
 			// RFC 8032 §5.1.3, little-endian y with the sign of x on top.
 			"y = p":                   "edffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f",

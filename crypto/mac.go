@@ -12,11 +12,11 @@ import (
 )
 
 // macs are the hash functions of the HMAC specs. A generated key is as long as the hash.
-var macs = map[kms.KeySpec]stdcrypto.Hash{
-	kms.HMAC224: stdcrypto.SHA224,
-	kms.HMAC256: stdcrypto.SHA256,
-	kms.HMAC384: stdcrypto.SHA384,
-	kms.HMAC512: stdcrypto.SHA512,
+var macs = map[awstypes.KeySpec]stdcrypto.Hash{
+	awstypes.HMAC224: stdcrypto.SHA224,
+	awstypes.HMAC256: stdcrypto.SHA256,
+	awstypes.HMAC384: stdcrypto.SHA384,
+	awstypes.HMAC512: stdcrypto.SHA512,
 }
 
 // maxMACKeySize is the longest HMAC key in bytes: imported ones may be longer than the
@@ -29,7 +29,7 @@ const maxMACKeySize = 128
 // Wipe, once it is no longer in use.
 type MACKey struct {
 	redacted
-	spec kms.KeySpec
+	spec awstypes.KeySpec
 	// keyed returns a new HMAC. It is nil once the key was wiped.
 	keyed atomic.Pointer[func() hash.Hash]
 	// probe is the MAC of an empty message. The state of an HMAC cannot be read for a checksum.
@@ -41,7 +41,7 @@ type MACKey struct {
 // and wipes it. It returns ErrKeySpec unless the spec is an HMAC spec, and ErrPrivateKey if the
 // secret is shorter than the spec's hash or longer than 128 bytes. Any bytes are a valid key, so
 // they are stored raw.
-func OpenMACKey(spec kms.KeySpec, secret []byte) (*MACKey, error) {
+func OpenMACKey(spec awstypes.KeySpec, secret []byte) (*MACKey, error) {
 	defer Wipe(secret)
 	h, ok := macs[spec]
 	if !ok {
@@ -74,7 +74,7 @@ func hmacsOf(h stdcrypto.Hash, secret []byte) func() hash.Hash {
 }
 
 // Spec returns the key's spec.
-func (k *MACKey) Spec() kms.KeySpec { return k.spec }
+func (k *MACKey) Spec() awstypes.KeySpec { return k.spec }
 
 // Wipe releases the key to the garbage collector, because crypto/hmac offers no way to overwrite
 // it. Using the key afterward panics.
@@ -82,7 +82,7 @@ func (k *MACKey) Wipe() { k.keyed.Store(nil) }
 
 // MAC returns the untruncated MAC of message: 28, 32, 48 or 64 bytes. The message may have any
 // length. It returns ErrAlgorithm if alg does not match the key spec, or ErrDamaged.
-func (k *MACKey) MAC(alg kms.MacAlgorithm, message []byte) ([]byte, error) {
+func (k *MACKey) MAC(alg awstypes.MacAlgorithm, message []byte) ([]byte, error) {
 	if !slices.Contains(k.spec.MacAlgorithms(), alg) {
 		return nil, ErrAlgorithm
 	}
@@ -103,7 +103,7 @@ func (k *MACKey) MAC(alg kms.MacAlgorithm, message []byte) ([]byte, error) {
 // VerifyMAC returns nil if mac is the MAC of message, and otherwise ErrMAC, even for a wrong
 // length. The comparison is constant-time. It returns ErrAlgorithm if alg does not match the key
 // spec.
-func (k *MACKey) VerifyMAC(alg kms.MacAlgorithm, message, mac []byte) error {
+func (k *MACKey) VerifyMAC(alg awstypes.MacAlgorithm, message, mac []byte) error {
 	want, err := k.MAC(alg, message)
 	if err != nil {
 		return err

@@ -11,9 +11,9 @@ import (
 )
 
 // macSizes are the sizes of keys and MACs in bytes.
-var macSizes = map[kms.KeySpec]int{"HMAC_224": 28, "HMAC_256": 32, "HMAC_384": 48, "HMAC_512": 64}
+var macSizes = map[awstypes.KeySpec]int{"HMAC_224": 28, "HMAC_256": 32, "HMAC_384": 48, "HMAC_512": 64}
 
-func openMAC(t testing.TB, spec kms.KeySpec, secret []byte) *crypto.MACKey {
+func openMAC(t testing.TB, spec awstypes.KeySpec, secret []byte) *crypto.MACKey {
 	t.Helper()
 	key, err := crypto.OpenMACKey(spec, bytes.Clone(secret))
 	if err != nil {
@@ -29,7 +29,7 @@ func TestHMACVectors(t *testing.T) {
 	// Case 1, whose key 0b… of 20 bytes HMAC pads with zeros: the same key with the zeros
 	// (RFC 2104 §2).
 	key := append(bytes.Repeat([]byte{0x0b}, 20), make([]byte, 44)...)
-	for spec, want := range map[kms.KeySpec]string{
+	for spec, want := range map[awstypes.KeySpec]string{
 		"HMAC_224": "896fb1128abbdf196832107cd49df33f47b4b1169912ba4f53684b22",
 		"HMAC_256": "b0344c61d8db38535ca8afceaf0bf12b881dc200c9833da726e9376c2e32cff7",
 		"HMAC_384": "afd03944d84895626b0825f4ab46907f15f9dadbe4101ec682aa034c7cebc59cfaea9ea9076ede7f4af152e8b2fa9cb6",
@@ -66,7 +66,7 @@ func TestMAC(t *testing.T) {
 		verify(message, append(bytes.Clone(mac), 0), crypto.ErrMAC)
 		everyPrefix(mac, func(cut []byte) { verify(message, cut, crypto.ErrMAC) })
 		everyFlip(mac, func(_ int, changed []byte) { verify(message, changed, crypto.ErrMAC) })
-		for _, other := range []kms.MacAlgorithm{"HMAC_SHA_224", "HMAC_SHA_256", "HMAC_SHA_384", "HMAC_SHA_512", "HMAC_SHA_1", ""} {
+		for _, other := range []awstypes.MacAlgorithm{"HMAC_SHA_224", "HMAC_SHA_256", "HMAC_SHA_384", "HMAC_SHA_512", "HMAC_SHA_1", ""} {
 			if other == alg {
 				continue
 			}
@@ -99,7 +99,7 @@ func TestMACKeySizes(t *testing.T) {
 			}
 		}
 	}
-	for _, spec := range []kms.KeySpec{"RSA_2048", "SYMMETRIC_DEFAULT", "HMAC_1", ""} {
+	for _, spec := range []awstypes.KeySpec{"RSA_2048", "SYMMETRIC_DEFAULT", "HMAC_1", ""} {
 		if _, err := crypto.OpenMACKey(spec, make([]byte, 64)); !errors.Is(err, crypto.ErrKeySpec) {
 			t.Errorf("%q: %v", spec, err)
 		}

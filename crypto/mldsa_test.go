@@ -29,7 +29,7 @@ func internalMu(public, message []byte) []byte {
 }
 
 // mldsaPeers are circl's independent implementations.
-var mldsaPeers = map[kms.KeySpec]sign.Scheme{
+var mldsaPeers = map[awstypes.KeySpec]sign.Scheme{
 	"ML_DSA_44": mldsa44.Scheme(), "ML_DSA_65": mldsa65.Scheme(), "ML_DSA_87": mldsa87.Scheme(),
 }
 
@@ -114,7 +114,7 @@ func TestMLDSAVerificationsAgree(t *testing.T) {
 	}
 }
 
-func signMLDSA(t *testing.T, key *crypto.PrivateKey, mt kms.MessageType, message []byte) []byte {
+func signMLDSA(t *testing.T, key *crypto.PrivateKey, mt awstypes.MessageType, message []byte) []byte {
 	t.Helper()
 	return signWith(t, key, "ML_DSA_SHAKE_256", mt, message)
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // mlkemCiphertexts are the sizes of ciphertexts in bytes (FIPS 203 §8, table 3).
-var mlkemCiphertexts = map[kms.KeySpec]int{"ML_KEM_512": 768, "ML_KEM_768": 1088, "ML_KEM_1024": 1568}
+var mlkemCiphertexts = map[awstypes.KeySpec]int{"ML_KEM_512": 768, "ML_KEM_768": 1088, "ML_KEM_1024": 1568}
 
 func encapsulate(t testing.TB, k *crypto.PublicKey) (secret, ciphertext []byte) {
 	t.Helper()
@@ -73,7 +73,7 @@ func TestMLKEM(t *testing.T) {
 // circl's ML-KEM-768 and 1024 are independent of crypto/mlkem.
 func TestMLKEMAgreesWithAnother(t *testing.T) {
 	t.Parallel()
-	for spec, scheme := range map[kms.KeySpec]kem.Scheme{"ML_KEM_768": mlkem768.Scheme(), "ML_KEM_1024": mlkem1024.Scheme()} {
+	for spec, scheme := range map[awstypes.KeySpec]kem.Scheme{"ML_KEM_768": mlkem768.Scheme(), "ML_KEM_1024": mlkem1024.Scheme()} {
 		f := fixture(t, spec)
 		key := f.open(t, spec)
 		public, private := scheme.DeriveKeyPair(f.Secret)

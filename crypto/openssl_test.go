@@ -18,7 +18,7 @@ import (
 
 // opensslOptions are OpenSSL 3.0's options for generating each kind of key. It lacks ML-DSA and
 // ML-KEM, which are compared with circl instead.
-var opensslOptions = map[kms.KeySpec][]string{
+var opensslOptions = map[awstypes.KeySpec][]string{
 	"RSA_2048":              {"-algorithm", "RSA", "-pkeyopt", "rsa_keygen_bits:2048"},
 	"RSA_3072":              {"-algorithm", "RSA", "-pkeyopt", "rsa_keygen_bits:3072"},
 	"RSA_4096":              {"-algorithm", "RSA", "-pkeyopt", "rsa_keygen_bits:4096"},
@@ -68,7 +68,7 @@ func (w workshop) run(in []byte, args ...string) []byte {
 }
 
 // opensslKey lets OpenSSL make a key, in PKCS #8 and SubjectPublicKeyInfo.
-func (w workshop) opensslKey(spec kms.KeySpec) keyFixture {
+func (w workshop) opensslKey(spec awstypes.KeySpec) keyFixture {
 	w.t.Helper()
 	pem := w.run(nil, append([]string{"genpkey"}, opensslOptions[spec]...)...)
 	return keyFixture{
@@ -84,7 +84,7 @@ func (w workshop) putKey(name string, key keyFixture) (private, public string) {
 }
 
 // eachKey runs a test with a key that OpenSSL made and with one of kmsd.
-func eachKey(t *testing.T, test func(t *testing.T, w workshop, spec kms.KeySpec, key keyFixture)) {
+func eachKey(t *testing.T, test func(t *testing.T, w workshop, spec awstypes.KeySpec, key keyFixture)) {
 	for spec := range opensslOptions {
 		t.Run(string(spec), func(t *testing.T) {
 			t.Parallel()
@@ -97,7 +97,7 @@ func eachKey(t *testing.T, test func(t *testing.T, w workshop, spec kms.KeySpec,
 
 func TestOpenSSLKeys(t *testing.T) {
 	t.Parallel()
-	eachKey(t, func(t *testing.T, w workshop, spec kms.KeySpec, key keyFixture) {
+	eachKey(t, func(t *testing.T, w workshop, spec awstypes.KeySpec, key keyFixture) {
 		if got := w.run(key.Secret, "pkcs8", "-inform", "DER", "-topk8", "-nocrypt", "-outform", "DER"); !bytes.Equal(got, key.Secret) {
 			t.Errorf("OpenSSL writes PKCS #8 of %d bytes, want the %d of the key", len(got), len(key.Secret))
 		}
@@ -119,7 +119,7 @@ func TestOpenSSLKeys(t *testing.T) {
 
 // opensslSignature are the options of OpenSSL's pkeyutl for an algorithm. With -rawin it
 // hashes the message itself.
-func opensslSignature(alg kms.SigningAlgorithm) []string {
+func opensslSignature(alg awstypes.SigningAlgorithm) []string {
 	name := string(alg)
 	if strings.HasPrefix(name, "ED25519") {
 		return []string{"-rawin"}
@@ -133,7 +133,7 @@ func opensslSignature(alg kms.SigningAlgorithm) []string {
 
 func TestOpenSSLSignatures(t *testing.T) {
 	t.Parallel()
-	eachKey(t, func(t *testing.T, w workshop, spec kms.KeySpec, key keyFixture) {
+	eachKey(t, func(t *testing.T, w workshop, spec awstypes.KeySpec, key keyFixture) {
 		opened := key.open(t, spec)
 		private, public := w.putKey("signer", key)
 		message := []byte("a message of a client")
@@ -188,7 +188,7 @@ func opensslOAEP(digest, mgf string) []string {
 
 func TestOpenSSLOAEP(t *testing.T) {
 	t.Parallel()
-	hashes := map[kms.EncryptionAlgorithm]string{"RSAES_OAEP_SHA_1": "sha1", "RSAES_OAEP_SHA_256": "sha256"}
+	hashes := map[awstypes.EncryptionAlgorithm]string{"RSAES_OAEP_SHA_1": "sha1", "RSAES_OAEP_SHA_256": "sha256"}
 	for spec, limits := range oaepLimits {
 		t.Run(string(spec), func(t *testing.T) {
 			t.Parallel()
@@ -232,7 +232,7 @@ func TestOpenSSLOAEP(t *testing.T) {
 
 func TestOpenSSLAgreement(t *testing.T) {
 	t.Parallel()
-	for _, spec := range []kms.KeySpec{"ECC_NIST_P256", "ECC_NIST_P384", "ECC_NIST_P521"} {
+	for _, spec := range []awstypes.KeySpec{"ECC_NIST_P256", "ECC_NIST_P384", "ECC_NIST_P521"} {
 		t.Run(string(spec), func(t *testing.T) {
 			t.Parallel()
 			w := newWorkshop(t)

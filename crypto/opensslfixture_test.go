@@ -14,9 +14,9 @@ import (
 // run OpenSSL itself, and in both directions.
 type opensslOutputs struct {
 	Message     hexBytes // what was signed, and what was encrypted
-	Signatures  map[kms.KeySpec]map[kms.SigningAlgorithm]hexBytes
-	Ciphertexts map[kms.KeySpec]map[kms.EncryptionAlgorithm]hexBytes
-	Agreements  map[kms.KeySpec]struct{ Peer, Secret hexBytes }
+	Signatures  map[awstypes.KeySpec]map[awstypes.SigningAlgorithm]hexBytes
+	Ciphertexts map[awstypes.KeySpec]map[awstypes.EncryptionAlgorithm]hexBytes
+	Agreements  map[awstypes.KeySpec]struct{ Peer, Secret hexBytes }
 }
 
 func TestOpenSSLOutputs(t *testing.T) {

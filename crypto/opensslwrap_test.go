@@ -17,27 +17,27 @@ import (
 
 // opensslCommands are the commands that make a private key of a spec; those of the others
 // are random bytes.
-var opensslCommands = map[kms.KeySpec]string{
-	kms.RSA2048:             "genpkey -algorithm RSA -pkeyopt rsa_keygen_bits:2048",
-	kms.RSA3072:             "genpkey -algorithm RSA -pkeyopt rsa_keygen_bits:3072",
-	kms.RSA4096:             "genpkey -algorithm RSA -pkeyopt rsa_keygen_bits:4096",
-	kms.ECCNistP256:         "genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256",
-	kms.ECCNistP384:         "genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-384",
-	kms.ECCNistP521:         "genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-521",
-	kms.ECCSecgP256K1:       "genpkey -algorithm EC -pkeyopt ec_paramgen_curve:secp256k1",
-	kms.ECCNistEdwards25519: "genpkey -algorithm ED25519",
-	kms.SymmetricDefault:    "rand 32",
-	kms.HMAC224:             "rand 28",
-	kms.HMAC256:             "rand 32",
-	kms.HMAC384:             "rand 48",
-	kms.HMAC512:             "rand 128",
+var opensslCommands = map[awstypes.KeySpec]string{
+	awstypes.RSA2048:             "genpkey -algorithm RSA -pkeyopt rsa_keygen_bits:2048",
+	awstypes.RSA3072:             "genpkey -algorithm RSA -pkeyopt rsa_keygen_bits:3072",
+	awstypes.RSA4096:             "genpkey -algorithm RSA -pkeyopt rsa_keygen_bits:4096",
+	awstypes.ECCNistP256:         "genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256",
+	awstypes.ECCNistP384:         "genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-384",
+	awstypes.ECCNistP521:         "genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-521",
+	awstypes.ECCSecgP256K1:       "genpkey -algorithm EC -pkeyopt ec_paramgen_curve:secp256k1",
+	awstypes.ECCNistEdwards25519: "genpkey -algorithm ED25519",
+	awstypes.SymmetricDefault:    "rand 32",
+	awstypes.HMAC224:             "rand 28",
+	awstypes.HMAC256:             "rand 32",
+	awstypes.HMAC384:             "rand 48",
+	awstypes.HMAC512:             "rand 128",
 }
 
 // TestOpenSSLWraps lets OpenSSL make and wrap material of every spec with every wrapping
 // algorithm and key (AWS: "Encrypting key material").
 func TestOpenSSLWraps(t *testing.T) {
 	t.Parallel()
-	for _, wrapping := range []kms.KeySpec{kms.RSA2048, kms.RSA3072, kms.RSA4096} {
+	for _, wrapping := range []awstypes.KeySpec{awstypes.RSA2048, awstypes.RSA3072, awstypes.RSA4096} {
 		private, public, err := crypto.GenerateKey(wrapping)
 		if err != nil {
 			t.Fatal(err)
@@ -47,9 +47,9 @@ func TestOpenSSLWraps(t *testing.T) {
 			if strings.HasPrefix(command, "genpkey") {
 				material = openssl(t, material, "pkcs8", "-topk8", "-outform", "DER", "-nocrypt")
 			}
-			for _, alg := range []kms.WrappingAlgorithm{kms.WrapOAEPSHA1, kms.WrapOAEPSHA256, kms.WrapAESSHA1, kms.WrapAESSHA256} {
-				if direct := alg == kms.WrapOAEPSHA1 || alg == kms.WrapOAEPSHA256; direct &&
-					(strings.HasPrefix(string(spec), "RSA_") || spec == kms.ECCNistP521 && wrapping == kms.RSA2048) {
+			for _, alg := range []awstypes.WrappingAlgorithm{awstypes.WrapOAEPSHA1, awstypes.WrapOAEPSHA256, awstypes.WrapAESSHA1, awstypes.WrapAESSHA256} {
+				if direct := alg == awstypes.WrapOAEPSHA1 || alg == awstypes.WrapOAEPSHA256; direct &&
+					(strings.HasPrefix(string(spec), "RSA_") || spec == awstypes.ECCNistP521 && wrapping == awstypes.RSA2048) {
 					continue // too long, which AWS's table says, too
 				}
 				got, err := crypto.UnwrapMaterial(wrapping, private, alg, opensslWrap(t, public, alg, material))
@@ -66,7 +66,7 @@ func TestOpenSSLWraps(t *testing.T) {
 }
 
 // opensslWrap encrypts as AWS's guide shows.
-func opensslWrap(t *testing.T, public []byte, alg kms.WrappingAlgorithm, material []byte) []byte {
+func opensslWrap(t *testing.T, public []byte, alg awstypes.WrappingAlgorithm, material []byte) []byte {
 	t.Helper()
 	digest := "sha256"
 	if strings.HasSuffix(string(alg), "_SHA_1") {

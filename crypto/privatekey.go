@@ -15,7 +15,7 @@ type (
 		sign(in signingInput) ([]byte, error)
 	}
 	decrypter interface {
-		decrypt(alg kms.EncryptionAlgorithm, ciphertext []byte) ([]byte, error)
+		decrypt(alg awstypes.EncryptionAlgorithm, ciphertext []byte) ([]byte, error)
 	}
 	agreer interface {
 		agree(peer []byte) ([]byte, error)
@@ -42,7 +42,7 @@ type PrivateKey struct {
 // returned it, and wipes it. public is the key's SubjectPublicKeyInfo. It returns
 // ErrKeySpec unless the spec is an asymmetric one, and ErrPrivateKey unless the secret is
 // the strict encoding of a key of that spec to which exactly that public key belongs.
-func OpenPrivateKey(spec kms.KeySpec, secret, public []byte) (*PrivateKey, error) {
+func OpenPrivateKey(spec awstypes.KeySpec, secret, public []byte) (*PrivateKey, error) {
 	defer Wipe(secret)
 	s, ok := schemes[spec]
 	if !ok {
@@ -63,7 +63,7 @@ func OpenPrivateKey(spec kms.KeySpec, secret, public []byte) (*PrivateKey, error
 }
 
 // Spec returns the key's spec.
-func (k *PrivateKey) Spec() kms.KeySpec { return k.public.spec }
+func (k *PrivateKey) Spec() awstypes.KeySpec { return k.public.spec }
 
 // Public returns the key's public half, which stays valid after Wipe.
 func (k *PrivateKey) Public() *PublicKey { return k.public }
@@ -94,7 +94,7 @@ func (k *PrivateKey) opened() privateKey {
 // definition. ECDSA signatures are in DER, with either of the two values of s. Timing does not
 // depend on the private key. Each algorithm's source file documents the guarantees of its
 // implementation.
-func (k *PrivateKey) Sign(alg kms.SigningAlgorithm, messageType kms.MessageType, message []byte) ([]byte, error) {
+func (k *PrivateKey) Sign(alg awstypes.SigningAlgorithm, messageType awstypes.MessageType, message []byte) ([]byte, error) {
 	if !slices.Contains(k.public.signing, alg) {
 		return nil, ErrAlgorithm
 	}
@@ -114,7 +114,7 @@ func (k *PrivateKey) Sign(alg kms.SigningAlgorithm, messageType kms.MessageType,
 // ciphertext. Timing does not reveal the cause, except that a ciphertext is rejected immediately if
 // public values show it to be invalid: its length differs from that of the modulus, or it is not
 // less than the modulus.
-func (k *PrivateKey) Decrypt(alg kms.EncryptionAlgorithm, ciphertext []byte) ([]byte, error) {
+func (k *PrivateKey) Decrypt(alg awstypes.EncryptionAlgorithm, ciphertext []byte) ([]byte, error) {
 	if !slices.Contains(k.public.encryption, alg) {
 		return nil, ErrAlgorithm
 	}

@@ -12,8 +12,8 @@ type (
 		verify(in signingInput, signature []byte) bool
 	}
 	encrypter interface {
-		encrypt(alg kms.EncryptionAlgorithm, plaintext []byte) ([]byte, error)
-		maxPlaintext(alg kms.EncryptionAlgorithm) int
+		encrypt(alg awstypes.EncryptionAlgorithm, plaintext []byte) ([]byte, error)
+		maxPlaintext(alg awstypes.EncryptionAlgorithm) int
 	}
 	encapsulator interface {
 		encapsulate() (secret, ciphertext []byte, err error)
@@ -23,14 +23,14 @@ type (
 // PublicKey is the public key of an asymmetric KMS key. It is safe for concurrent use. Encrypt and
 // Encapsulate return ErrDamaged instead of a ciphertext that nobody can decrypt.
 type PublicKey struct {
-	spec       kms.KeySpec
+	spec       awstypes.KeySpec
 	key        publicKey
-	signing    []kms.SigningAlgorithm
-	encryption []kms.EncryptionAlgorithm
+	signing    []awstypes.SigningAlgorithm
+	encryption []awstypes.EncryptionAlgorithm
 	damage
 }
 
-func newPublicKey(spec kms.KeySpec, key publicKey) *PublicKey {
+func newPublicKey(spec awstypes.KeySpec, key publicKey) *PublicKey {
 	return &PublicKey{spec: spec, key: key, signing: spec.SigningAlgorithms(), encryption: spec.EncryptionAlgorithms()}
 }
 
@@ -39,7 +39,7 @@ func newPublicKey(spec kms.KeySpec, key publicKey) *PublicKey {
 // trailing data. An RSA key needs a modulus of the spec's length and an odd exponent of at least
 // 65,537 (FIPS 186-5 §5.1). A point must be uncompressed and on the spec's named curve. ML-KEM
 // coefficients must be reduced.
-func ParsePublicKey(spec kms.KeySpec, der []byte) (*PublicKey, error) {
+func ParsePublicKey(spec awstypes.KeySpec, der []byte) (*PublicKey, error) {
 	s, ok := schemes[spec]
 	if !ok {
 		return nil, ErrKeySpec
@@ -52,7 +52,7 @@ func ParsePublicKey(spec kms.KeySpec, der []byte) (*PublicKey, error) {
 }
 
 // Spec returns the key's spec.
-func (k *PublicKey) Spec() kms.KeySpec { return k.spec }
+func (k *PublicKey) Spec() awstypes.KeySpec { return k.spec }
 
 // DER returns a copy of the key's DER SubjectPublicKeyInfo, as GetPublicKey returns it.
 func (k *PublicKey) DER() []byte { return slices.Clone(k.key.spki()) }
@@ -61,7 +61,7 @@ func (k *PublicKey) DER() []byte { return slices.Clone(k.key.spki()) }
 // arguments cause the same errors as in PrivateKey.Sign. The message type may differ from the one
 // used to sign, because a message and its digest have the same signature. Verify handles only
 // public values, and is not constant-time.
-func (k *PublicKey) Verify(alg kms.SigningAlgorithm, messageType kms.MessageType, message, signature []byte) error {
+func (k *PublicKey) Verify(alg awstypes.SigningAlgorithm, messageType awstypes.MessageType, message, signature []byte) error {
 	if !slices.Contains(k.signing, alg) {
 		return ErrAlgorithm
 	}
@@ -78,7 +78,7 @@ func (k *PublicKey) Verify(alg kms.SigningAlgorithm, messageType kms.MessageType
 // Encrypt encrypts plaintext with RSAES-OAEP (RFC 8017 §7.1): MGF1 with the same hash, and
 // an empty label. The ciphertext is as long as the modulus. It returns ErrAlgorithm, or
 // ErrPlaintextTooLarge above MaxPlaintext.
-func (k *PublicKey) Encrypt(alg kms.EncryptionAlgorithm, plaintext []byte) ([]byte, error) {
+func (k *PublicKey) Encrypt(alg awstypes.EncryptionAlgorithm, plaintext []byte) ([]byte, error) {
 	if !slices.Contains(k.encryption, alg) {
 		return nil, ErrAlgorithm
 	}
@@ -87,7 +87,7 @@ func (k *PublicKey) Encrypt(alg kms.EncryptionAlgorithm, plaintext []byte) ([]by
 
 // MaxPlaintext returns the most bytes that Encrypt accepts: the size of the modulus, minus twice
 // the size of the hash, minus 2. It returns 0 for an algorithm that the key does not support.
-func (k *PublicKey) MaxPlaintext(alg kms.EncryptionAlgorithm) int {
+func (k *PublicKey) MaxPlaintext(alg awstypes.EncryptionAlgorithm) int {
 	if !slices.Contains(k.encryption, alg) {
 		return 0
 	}

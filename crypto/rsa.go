@@ -145,18 +145,18 @@ func (p rsaPublic) verify(in signingInput, signature []byte) bool {
 
 // oaepHash returns the hash of an OAEP algorithm. SHA-1 is supported because AWS supports it. Its
 // collisions do not affect OAEP, but FIPS 140-3 does not approve it.
-func oaepHash(alg kms.EncryptionAlgorithm) hash.Hash {
-	if alg == kms.RSAESOAEPSHA1 {
+func oaepHash(alg awstypes.EncryptionAlgorithm) hash.Hash {
+	if alg == awstypes.RSAESOAEPSHA1 {
 		return sha1.New()
 	}
 	return sha256.New()
 }
 
-func (p rsaPublic) maxPlaintext(alg kms.EncryptionAlgorithm) int {
+func (p rsaPublic) maxPlaintext(alg awstypes.EncryptionAlgorithm) int {
 	return p.key.Size() - 2*oaepHash(alg).Size() - 2
 }
 
-func (p rsaPublic) encrypt(alg kms.EncryptionAlgorithm, plaintext []byte) ([]byte, error) {
+func (p rsaPublic) encrypt(alg awstypes.EncryptionAlgorithm, plaintext []byte) ([]byte, error) {
 	if len(plaintext) > p.maxPlaintext(alg) {
 		return nil, ErrPlaintextTooLarge
 	}
@@ -167,7 +167,7 @@ func (p rsaPublic) encrypt(alg kms.EncryptionAlgorithm, plaintext []byte) ([]byt
 	return ciphertext, err
 }
 
-func (k rsaPrivate) decrypt(alg kms.EncryptionAlgorithm, ciphertext []byte) ([]byte, error) {
+func (k rsaPrivate) decrypt(alg awstypes.EncryptionAlgorithm, ciphertext []byte) ([]byte, error) {
 	if len(ciphertext) != k.key.Size() {
 		return nil, ErrCiphertext // crypto/rsa would accept shorter ones
 	}

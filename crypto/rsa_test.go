@@ -11,7 +11,7 @@ import (
 )
 
 // The largest plaintexts in bytes (AWS: Encrypt, Plaintext).
-var oaepLimits = map[kms.KeySpec]map[kms.EncryptionAlgorithm]int{
+var oaepLimits = map[awstypes.KeySpec]map[awstypes.EncryptionAlgorithm]int{
 	"RSA_2048": {"RSAES_OAEP_SHA_1": 214, "RSAES_OAEP_SHA_256": 190},
 	"RSA_3072": {"RSAES_OAEP_SHA_1": 342, "RSAES_OAEP_SHA_256": 318},
 	"RSA_4096": {"RSAES_OAEP_SHA_1": 470, "RSAES_OAEP_SHA_256": 446},
@@ -49,14 +49,14 @@ func TestOAEPRefusesEverythingElse(t *testing.T) {
 	sweep.Long(t)
 	t.Parallel()
 	key, other := openFixture(t, "RSA_2048"), generate(t, "RSA_2048").open(t, "RSA_2048")
-	for alg, otherAlg := range map[kms.EncryptionAlgorithm]kms.EncryptionAlgorithm{
+	for alg, otherAlg := range map[awstypes.EncryptionAlgorithm]awstypes.EncryptionAlgorithm{
 		"RSAES_OAEP_SHA_1": "RSAES_OAEP_SHA_256", "RSAES_OAEP_SHA_256": "RSAES_OAEP_SHA_1",
 	} {
 		ciphertext, err := key.Public().Encrypt(alg, []byte("plaintext"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		refuse := func(name string, key *crypto.PrivateKey, alg kms.EncryptionAlgorithm, ciphertext []byte) {
+		refuse := func(name string, key *crypto.PrivateKey, alg awstypes.EncryptionAlgorithm, ciphertext []byte) {
 			t.Helper()
 			if got, err := key.Decrypt(alg, ciphertext); err != crypto.ErrCiphertext || got != nil {
 				t.Errorf("%s: %s: %x, %v", alg, name, got, err)

@@ -21,19 +21,19 @@ type signing struct {
 	externalMu bool // takes EXTERNAL_MU
 }
 
-var signings = map[kms.SigningAlgorithm]signing{
-	kms.RSASSAPKCS1SHA256: {hash: stdcrypto.SHA256},
-	kms.RSASSAPKCS1SHA384: {hash: stdcrypto.SHA384},
-	kms.RSASSAPKCS1SHA512: {hash: stdcrypto.SHA512},
-	kms.RSASSAPSSSHA256:   {hash: stdcrypto.SHA256, pss: true},
-	kms.RSASSAPSSSHA384:   {hash: stdcrypto.SHA384, pss: true},
-	kms.RSASSAPSSSHA512:   {hash: stdcrypto.SHA512, pss: true},
-	kms.ECDSASHA256:       {hash: stdcrypto.SHA256},
-	kms.ECDSASHA384:       {hash: stdcrypto.SHA384},
-	kms.ECDSASHA512:       {hash: stdcrypto.SHA512},
-	kms.Ed25519SHA512:     {},
-	kms.Ed25519PHSHA512:   {hash: stdcrypto.SHA512, digestOnly: true},
-	kms.MLDSAShake256:     {externalMu: true},
+var signings = map[awstypes.SigningAlgorithm]signing{
+	awstypes.RSASSAPKCS1SHA256: {hash: stdcrypto.SHA256},
+	awstypes.RSASSAPKCS1SHA384: {hash: stdcrypto.SHA384},
+	awstypes.RSASSAPKCS1SHA512: {hash: stdcrypto.SHA512},
+	awstypes.RSASSAPSSSHA256:   {hash: stdcrypto.SHA256, pss: true},
+	awstypes.RSASSAPSSSHA384:   {hash: stdcrypto.SHA384, pss: true},
+	awstypes.RSASSAPSSSHA512:   {hash: stdcrypto.SHA512, pss: true},
+	awstypes.ECDSASHA256:       {hash: stdcrypto.SHA256},
+	awstypes.ECDSASHA384:       {hash: stdcrypto.SHA384},
+	awstypes.ECDSASHA512:       {hash: stdcrypto.SHA512},
+	awstypes.Ed25519SHA512:     {},
+	awstypes.Ed25519PHSHA512:   {hash: stdcrypto.SHA512, digestOnly: true},
+	awstypes.MLDSAShake256:     {externalMu: true},
 }
 
 // signingInput is a message prepared for signing: its digest, the message itself, or μ.
@@ -45,15 +45,15 @@ type signingInput struct {
 
 // prepareSigning checks the message's type and length and hashes what has to be hashed.
 // It returns ErrMessageType and ErrMessageLength (AWS: Sign, MessageType).
-func prepareSigning(alg kms.SigningAlgorithm, messageType kms.MessageType, message []byte) (signingInput, error) {
+func prepareSigning(alg awstypes.SigningAlgorithm, messageType awstypes.MessageType, message []byte) (signingInput, error) {
 	s := signings[alg]
 	switch {
-	case messageType == kms.MessageRaw && !s.digestOnly:
+	case messageType == awstypes.MessageRaw && !s.digestOnly:
 		if s.hash == 0 {
 			return signingInput{signing: s, bytes: message}, nil
 		}
 		return signingInput{signing: s, bytes: digest(s.hash, message)}, nil
-	case messageType == kms.MessageDigest && s.hash != 0:
+	case messageType == awstypes.MessageDigest && s.hash != 0:
 		if len(message) != s.hash.Size() {
 			return signingInput{}, ErrMessageLength
 		}
@@ -61,7 +61,7 @@ func prepareSigning(alg kms.SigningAlgorithm, messageType kms.MessageType, messa
 			message = digest(s.hash, message)
 		}
 		return signingInput{signing: s, bytes: message}, nil
-	case messageType == kms.MessageExternalMu && s.externalMu:
+	case messageType == awstypes.MessageExternalMu && s.externalMu:
 		if len(message) != externalMuSize {
 			return signingInput{}, ErrMessageLength
 		}

@@ -26,7 +26,7 @@ func unhex(t testing.TB, s string) []byte {
 	return b
 }
 
-func signWith(t testing.TB, k *crypto.PrivateKey, alg kms.SigningAlgorithm, mt kms.MessageType, message []byte) []byte {
+func signWith(t testing.TB, k *crypto.PrivateKey, alg awstypes.SigningAlgorithm, mt awstypes.MessageType, message []byte) []byte {
 	t.Helper()
 	signature, err := k.Sign(alg, mt, message)
 	if err != nil {
@@ -36,7 +36,7 @@ func signWith(t testing.TB, k *crypto.PrivateKey, alg kms.SigningAlgorithm, mt k
 }
 
 // hashOf is the hash that an algorithm's name ends in.
-func hashOf(alg kms.SigningAlgorithm, message []byte) []byte {
+func hashOf(alg awstypes.SigningAlgorithm, message []byte) []byte {
 	switch {
 	case strings.HasSuffix(string(alg), "SHA_256"):
 		sum := sha256.Sum256(message)
@@ -52,7 +52,7 @@ func hashOf(alg kms.SigningAlgorithm, message []byte) []byte {
 }
 
 // signatureSizes are sizes in bytes, of ECDSA the largest (AWS: Sign, Signature).
-var signatureSizes = map[kms.KeySpec]int{
+var signatureSizes = map[awstypes.KeySpec]int{
 	"RSA_2048": 256, "RSA_3072": 384, "RSA_4096": 512,
 	"ECC_NIST_P256": 72, "ECC_NIST_P384": 104, "ECC_NIST_P521": 139, "ECC_SECG_P256K1": 72,
 	"ECC_NIST_EDWARDS25519": 64, "ML_DSA_44": 2420, "ML_DSA_65": 3309, "ML_DSA_87": 4627,
@@ -69,7 +69,7 @@ func TestSignatures(t *testing.T) {
 			for _, alg := range spec.SigningAlgorithms() {
 				raw, digest := message, hashOf(alg, message)
 				type way struct {
-					mt kms.MessageType
+					mt awstypes.MessageType
 					m  []byte
 				}
 				ways := []way{{"RAW", raw}, {"DIGEST", digest}}
@@ -99,7 +99,7 @@ func TestSignatures(t *testing.T) {
 }
 
 // checkRefusals checks that every invalid signature gives the same error.
-func checkRefusals(t *testing.T, k *crypto.PublicKey, alg kms.SigningAlgorithm, mt kms.MessageType, m, signature []byte) {
+func checkRefusals(t *testing.T, k *crypto.PublicKey, alg awstypes.SigningAlgorithm, mt awstypes.MessageType, m, signature []byte) {
 	t.Helper()
 	refuse := func(name string, m, signature []byte) {
 		t.Helper()
@@ -124,7 +124,7 @@ func checkRefusals(t *testing.T, k *crypto.PublicKey, alg kms.SigningAlgorithm, 
 // Every algorithm that is not the spec's own is refused, with either half of the key.
 func TestForeignAlgorithms(t *testing.T) {
 	t.Parallel()
-	var all []kms.SigningAlgorithm
+	var all []awstypes.SigningAlgorithm
 	for _, spec := range asymmetricSpecs {
 		all = append(all, spec.SigningAlgorithms()...)
 	}
@@ -142,7 +142,7 @@ func TestForeignAlgorithms(t *testing.T) {
 				t.Errorf("%s verified with %q: %v", spec, alg, err)
 			}
 		}
-		for _, alg := range []kms.EncryptionAlgorithm{"RSAES_OAEP_SHA_1", "RSAES_OAEP_SHA_256", "SYMMETRIC_DEFAULT", ""} {
+		for _, alg := range []awstypes.EncryptionAlgorithm{"RSAES_OAEP_SHA_1", "RSAES_OAEP_SHA_256", "SYMMETRIC_DEFAULT", ""} {
 			if slices.Contains(spec.EncryptionAlgorithms(), alg) {
 				continue
 			}
@@ -170,29 +170,29 @@ func TestMessageTypes(t *testing.T) {
 	t.Parallel()
 	const any = -1
 	for _, tc := range []struct {
-		spec kms.KeySpec
-		alg  kms.SigningAlgorithm
+		spec awstypes.KeySpec
+		alg  awstypes.SigningAlgorithm
 		// sizes of the message in bytes by type; a type that is not here is refused.
-		sizes map[kms.MessageType]int
+		sizes map[awstypes.MessageType]int
 	}{
-		{"RSA_2048", "RSASSA_PKCS1_V1_5_SHA_256", map[kms.MessageType]int{"RAW": any, "DIGEST": 32}},
-		{"RSA_2048", "RSASSA_PKCS1_V1_5_SHA_384", map[kms.MessageType]int{"RAW": any, "DIGEST": 48}},
-		{"RSA_2048", "RSASSA_PKCS1_V1_5_SHA_512", map[kms.MessageType]int{"RAW": any, "DIGEST": 64}},
-		{"RSA_2048", "RSASSA_PSS_SHA_256", map[kms.MessageType]int{"RAW": any, "DIGEST": 32}},
-		{"RSA_2048", "RSASSA_PSS_SHA_384", map[kms.MessageType]int{"RAW": any, "DIGEST": 48}},
-		{"RSA_2048", "RSASSA_PSS_SHA_512", map[kms.MessageType]int{"RAW": any, "DIGEST": 64}},
-		{"ECC_NIST_P256", "ECDSA_SHA_256", map[kms.MessageType]int{"RAW": any, "DIGEST": 32}},
-		{"ECC_SECG_P256K1", "ECDSA_SHA_256", map[kms.MessageType]int{"RAW": any, "DIGEST": 32}},
-		{"ECC_NIST_P384", "ECDSA_SHA_384", map[kms.MessageType]int{"RAW": any, "DIGEST": 48}},
-		{"ECC_NIST_P521", "ECDSA_SHA_512", map[kms.MessageType]int{"RAW": any, "DIGEST": 64}},
-		{"ECC_NIST_EDWARDS25519", "ED25519_SHA_512", map[kms.MessageType]int{"RAW": any}},
-		{"ECC_NIST_EDWARDS25519", "ED25519_PH_SHA_512", map[kms.MessageType]int{"DIGEST": 64}},
-		{"ML_DSA_44", "ML_DSA_SHAKE_256", map[kms.MessageType]int{"RAW": any, "EXTERNAL_MU": 64}},
-		{"ML_DSA_65", "ML_DSA_SHAKE_256", map[kms.MessageType]int{"RAW": any, "EXTERNAL_MU": 64}},
-		{"ML_DSA_87", "ML_DSA_SHAKE_256", map[kms.MessageType]int{"RAW": any, "EXTERNAL_MU": 64}},
+		{"RSA_2048", "RSASSA_PKCS1_V1_5_SHA_256", map[awstypes.MessageType]int{"RAW": any, "DIGEST": 32}},
+		{"RSA_2048", "RSASSA_PKCS1_V1_5_SHA_384", map[awstypes.MessageType]int{"RAW": any, "DIGEST": 48}},
+		{"RSA_2048", "RSASSA_PKCS1_V1_5_SHA_512", map[awstypes.MessageType]int{"RAW": any, "DIGEST": 64}},
+		{"RSA_2048", "RSASSA_PSS_SHA_256", map[awstypes.MessageType]int{"RAW": any, "DIGEST": 32}},
+		{"RSA_2048", "RSASSA_PSS_SHA_384", map[awstypes.MessageType]int{"RAW": any, "DIGEST": 48}},
+		{"RSA_2048", "RSASSA_PSS_SHA_512", map[awstypes.MessageType]int{"RAW": any, "DIGEST": 64}},
+		{"ECC_NIST_P256", "ECDSA_SHA_256", map[awstypes.MessageType]int{"RAW": any, "DIGEST": 32}},
+		{"ECC_SECG_P256K1", "ECDSA_SHA_256", map[awstypes.MessageType]int{"RAW": any, "DIGEST": 32}},
+		{"ECC_NIST_P384", "ECDSA_SHA_384", map[awstypes.MessageType]int{"RAW": any, "DIGEST": 48}},
+		{"ECC_NIST_P521", "ECDSA_SHA_512", map[awstypes.MessageType]int{"RAW": any, "DIGEST": 64}},
+		{"ECC_NIST_EDWARDS25519", "ED25519_SHA_512", map[awstypes.MessageType]int{"RAW": any}},
+		{"ECC_NIST_EDWARDS25519", "ED25519_PH_SHA_512", map[awstypes.MessageType]int{"DIGEST": 64}},
+		{"ML_DSA_44", "ML_DSA_SHAKE_256", map[awstypes.MessageType]int{"RAW": any, "EXTERNAL_MU": 64}},
+		{"ML_DSA_65", "ML_DSA_SHAKE_256", map[awstypes.MessageType]int{"RAW": any, "EXTERNAL_MU": 64}},
+		{"ML_DSA_87", "ML_DSA_SHAKE_256", map[awstypes.MessageType]int{"RAW": any, "EXTERNAL_MU": 64}},
 	} {
 		key := openFixture(t, tc.spec)
-		for _, mt := range []kms.MessageType{"RAW", "DIGEST", "EXTERNAL_MU", "", "raw"} {
+		for _, mt := range []awstypes.MessageType{"RAW", "DIGEST", "EXTERNAL_MU", "", "raw"} {
 			for _, size := range []int{0, 1, 31, 32, 33, 47, 48, 49, 63, 64, 65, 4096} {
 				want, taken := tc.sizes[mt]
 				var wantErr error
@@ -228,7 +228,7 @@ func TestRandomisation(t *testing.T) {
 			if m == nil {
 				m = make([]byte, 64) // as long as μ
 			}
-			for _, mt := range []kms.MessageType{"RAW", "DIGEST", "EXTERNAL_MU"} {
+			for _, mt := range []awstypes.MessageType{"RAW", "DIGEST", "EXTERNAL_MU"} {
 				first, err := key.Sign(alg, mt, m)
 				if errors.Is(err, crypto.ErrMessageType) {
 					continue

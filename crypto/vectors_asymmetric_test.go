@@ -61,8 +61,8 @@ func TestWycheproofSignatures(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
 		file string
-		spec kms.KeySpec
-		alg  kms.SigningAlgorithm
+		spec awstypes.KeySpec
+		alg  awstypes.SigningAlgorithm
 		want ran
 	}{
 		{"rsa_signature_2048_sha256", "RSA_2048", "RSASSA_PKCS1_V1_5_SHA_256", ran{"valid": 7, "acceptable": 1, "invalid": 249, "exponent 3": 2}},
@@ -122,13 +122,13 @@ func TestWycheproofSignatures(t *testing.T) {
 }
 
 // checkSignature verifies a message and what may be submitted in its place.
-func checkSignature(t *testing.T, key *crypto.PublicKey, alg kms.SigningAlgorithm, id int, msg, sig []byte, valid bool) {
+func checkSignature(t *testing.T, key *crypto.PublicKey, alg awstypes.SigningAlgorithm, id int, msg, sig []byte, valid bool) {
 	t.Helper()
 	var want error
 	if !valid {
 		want = crypto.ErrSignature
 	}
-	verify := func(mt kms.MessageType, m []byte) {
+	verify := func(mt awstypes.MessageType, m []byte) {
 		t.Helper()
 		if err := key.Verify(alg, mt, m, sig); err != want {
 			t.Errorf("vector %d: %s: %v, want %v", id, mt, err, want)
@@ -174,8 +174,8 @@ func TestWycheproofOtherPSS(t *testing.T) {
 				counts["other hash"] += len(group.Tests)
 				continue
 			}
-			key := parsePublic(t, kms.KeySpec(fmt.Sprintf("RSA_%d", group.KeySize)), group.PublicKeyDER)
-			alg := kms.SigningAlgorithm(fmt.Sprintf("RSASSA_PSS_SHA_%d", 8*size))
+			key := parsePublic(t, awstypes.KeySpec(fmt.Sprintf("RSA_%d", group.KeySize)), group.PublicKeyDER)
+			alg := awstypes.SigningAlgorithm(fmt.Sprintf("RSASSA_PSS_SHA_%d", 8*size))
 			for _, v := range group.Tests {
 				// One vector is wrong for its group because it is right for KMS.
 				kind, salt := "refused", fmt.Sprintf("s_len changed to %d", size)
@@ -194,8 +194,8 @@ func TestWycheproofOtherPSS(t *testing.T) {
 func TestWycheproofP1363(t *testing.T) {
 	t.Parallel()
 	for file, tc := range map[string]struct {
-		spec kms.KeySpec
-		alg  kms.SigningAlgorithm
+		spec awstypes.KeySpec
+		alg  awstypes.SigningAlgorithm
 		want int
 	}{
 		"ecdsa_secp256r1_sha256_p1363": {"ECC_NIST_P256", "ECDSA_SHA_256", 262},
@@ -221,7 +221,7 @@ func TestWycheproofP1363(t *testing.T) {
 // than valid use SHA-1, which KMS does not have, or the exponent 3.
 func TestWycheproofPKCS1Sign(t *testing.T) {
 	t.Parallel()
-	algorithms := map[string]kms.SigningAlgorithm{
+	algorithms := map[string]awstypes.SigningAlgorithm{
 		"SHA-256": "RSASSA_PKCS1_V1_5_SHA_256", "SHA-384": "RSASSA_PKCS1_V1_5_SHA_384", "SHA-512": "RSASSA_PKCS1_V1_5_SHA_512",
 	}
 	for size, want := range map[int]ran{
@@ -229,7 +229,7 @@ func TestWycheproofPKCS1Sign(t *testing.T) {
 		3072: {"valid": 24, "exponent 3": 2},
 		4096: {"valid": 24},
 	} {
-		spec := kms.KeySpec(fmt.Sprintf("RSA_%d", size))
+		spec := awstypes.KeySpec(fmt.Sprintf("RSA_%d", size))
 		var file struct {
 			TestGroups []struct {
 				SHA             string
@@ -310,8 +310,8 @@ func TestWycheproofOAEP(t *testing.T) {
 		readVectors(t, file+"_test.json", &vectors)
 		counts := ran{}
 		for _, group := range vectors.TestGroups {
-			alg := map[string]kms.EncryptionAlgorithm{"SHA-1": "RSAES_OAEP_SHA_1", "SHA-256": "RSAES_OAEP_SHA_256"}[group.SHA]
-			spec := kms.KeySpec(fmt.Sprintf("RSA_%d", group.KeySize))
+			alg := map[string]awstypes.EncryptionAlgorithm{"SHA-1": "RSAES_OAEP_SHA_1", "SHA-256": "RSAES_OAEP_SHA_256"}[group.SHA]
+			spec := awstypes.KeySpec(fmt.Sprintf("RSA_%d", group.KeySize))
 			if alg == "" || group.SHA != group.MGFSHA || len(spec.EncryptionAlgorithms()) == 0 {
 				counts["other parameters"] += len(group.Tests)
 				continue
@@ -352,7 +352,7 @@ func TestWycheproofECDH(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
 		file  string
-		spec  kms.KeySpec
+		spec  awstypes.KeySpec
 		curve elliptic.Curve
 		want  ran
 	}{
@@ -396,7 +396,7 @@ func TestWycheproofECDH(t *testing.T) {
 
 // openScalar opens the key of a big endian number, which may be shorter or longer than
 // the curve's.
-func openScalar(t *testing.T, spec kms.KeySpec, curve elliptic.Curve, scalar []byte) *crypto.PrivateKey {
+func openScalar(t *testing.T, spec awstypes.KeySpec, curve elliptic.Curve, scalar []byte) *crypto.PrivateKey {
 	t.Helper()
 	raw := make([]byte, (curve.Params().BitSize+7)/8)
 	scalar = bytes.TrimLeft(scalar, "\x00")

@@ -16,7 +16,7 @@ func TestWycheproofHMAC(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
 		file string
-		spec kms.KeySpec
+		spec awstypes.KeySpec
 		want ran
 	}{
 		{"hmac_sha224", "HMAC_224", ran{"valid": 30, "invalid": 54, "truncated": 82, "short key": 6}},
@@ -69,7 +69,7 @@ func TestWycheproofHMAC(t *testing.T) {
 }
 
 // withHeader puts the beginning of the SubjectPublicKeyInfo of an ML key in front.
-func withHeader(t *testing.T, spec kms.KeySpec, raw []byte) []byte {
+func withHeader(t *testing.T, spec awstypes.KeySpec, raw []byte) []byte {
 	t.Helper()
 	return append(bytes.Clone(fixture(t, spec).Public[:22]), raw...)
 }
@@ -79,7 +79,7 @@ func withHeader(t *testing.T, spec kms.KeySpec, raw []byte) []byte {
 func TestWycheproofMLDSASeeds(t *testing.T) {
 	t.Parallel()
 	for file, tc := range map[string]struct {
-		spec kms.KeySpec
+		spec awstypes.KeySpec
 		want ran
 	}{
 		"mldsa_44_sign_seed": {"ML_DSA_44", ran{"message": 70, "mu": 82, "seed": 3, "invalid": 1}},
@@ -135,7 +135,7 @@ func TestWycheproofMLDSASeeds(t *testing.T) {
 }
 
 // mlkemVectors are the specs and the names of their files.
-var mlkemVectors = map[string]kms.KeySpec{"mlkem_512": "ML_KEM_512", "mlkem_768": "ML_KEM_768", "mlkem_1024": "ML_KEM_1024"}
+var mlkemVectors = map[string]awstypes.KeySpec{"mlkem_512": "ML_KEM_512", "mlkem_768": "ML_KEM_768", "mlkem_1024": "ML_KEM_1024"}
 
 type mlkemVector struct {
 	ID                int `json:"tcId"`

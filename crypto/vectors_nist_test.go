@@ -24,8 +24,8 @@ func TestNISTECDSA(t *testing.T) {
 		t.Fatal(err)
 	}
 	var vectors []struct {
-		Spec            kms.KeySpec
-		Algorithm       kms.SigningAlgorithm
+		Spec            awstypes.KeySpec
+		Algorithm       awstypes.SigningAlgorithm
 		Msg, X, Y, R, S hexBytes
 		Result          string // P or F, and why
 	}
@@ -61,9 +61,9 @@ var acvpDir = sync.OnceValues(func() (string, error) { return moduleDir("github.
 
 // readACVP joins the prompts of a file with their results, by the spec that the parameter
 // set is. circl has the files as they stand in usnistgov/ACVP-Server.
-func readACVP(t *testing.T, name string) map[kms.KeySpec][]acvpVector {
+func readACVP(t *testing.T, name string) map[awstypes.KeySpec][]acvpVector {
 	t.Helper()
-	specs := map[string]kms.KeySpec{
+	specs := map[string]awstypes.KeySpec{
 		"ML-DSA-44": "ML_DSA_44", "ML-DSA-65": "ML_DSA_65", "ML-DSA-87": "ML_DSA_87",
 		"ML-KEM-512": "ML_KEM_512", "ML-KEM-768": "ML_KEM_768", "ML-KEM-1024": "ML_KEM_1024",
 	}
@@ -76,7 +76,7 @@ func readACVP(t *testing.T, name string) map[kms.KeySpec][]acvpVector {
 	}
 	readGzip(t, filepath.Join(name, "prompt.json.gz"), &prompts)
 	readGzip(t, filepath.Join(name, "expectedResults.json.gz"), &results)
-	all := map[kms.KeySpec][]acvpVector{}
+	all := map[awstypes.KeySpec][]acvpVector{}
 	for i, group := range prompts.TestGroups {
 		if group.Function == "decapsulation" {
 			continue // with expanded keys, which KMS never takes

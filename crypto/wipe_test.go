@@ -20,8 +20,8 @@ func TestWipedKeysPanic(t *testing.T) {
 		for name, use := range map[string]func(){
 			"Sign": func() {
 				for _, alg := range spec.SigningAlgorithms() {
-					_, _ = key.Sign(alg, kms.MessageRaw, nil)
-					_, _ = key.Sign(alg, kms.MessageDigest, make([]byte, 64))
+					_, _ = key.Sign(alg, awstypes.MessageRaw, nil)
+					_, _ = key.Sign(alg, awstypes.MessageDigest, make([]byte, 64))
 				}
 				for _, alg := range spec.EncryptionAlgorithms() {
 					_, _ = key.Decrypt(alg, nil)
@@ -45,7 +45,7 @@ func TestWipedKeysPanic(t *testing.T) {
 // Wiping a key leaves no number of it that this package can reach.
 func TestWipeOverwrites(t *testing.T) {
 	t.Parallel()
-	for _, spec := range []kms.KeySpec{"RSA_2048", "ECC_NIST_P256", "ECC_SECG_P256K1", "ECC_NIST_EDWARDS25519"} {
+	for _, spec := range []awstypes.KeySpec{"RSA_2048", "ECC_NIST_P256", "ECC_SECG_P256K1", "ECC_NIST_EDWARDS25519"} {
 		key := openFixture(t, spec)
 		numbers := crypto.PrivateNumbers(key)
 		if len(numbers()) == 0 || allZero(numbers()) {

@@ -196,7 +196,7 @@ func BenchmarkDue(b *testing.B) {
 					b.Fatalf("%d rotations", len(due))
 				}
 				for i, k := range due {
-					c := rotate(i*(n/10), round, kms.RotationAutomatic, k.NextRotation)
+					c := rotate(i*(n/10), round, awstypes.RotationAutomatic, k.NextRotation)
 					c.KeyID, c.Material.KeyID = k.ID, k.ID
 					apply(now, c)
 				}

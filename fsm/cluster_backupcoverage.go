@@ -117,7 +117,7 @@ func (c RecordCoverage) check() error {
 	return nil
 }
 
-func recordCoverage(t *txn, c *RecordCoverage) (*kms.Error, error) {
+func recordCoverage(t *txn, c *RecordCoverage) (*awstypes.Error, error) {
 	existing, ok := t.state.get(tableMeta, "cluster").(*Cluster)
 	if !ok {
 		return notFound("There is no cluster yet."), nil
@@ -171,7 +171,7 @@ func (c BeginBackupSeries) check() error {
 	return nil
 }
 
-func beginBackupSeries(t *txn, c *BeginBackupSeries) (*kms.Error, error) {
+func beginBackupSeries(t *txn, c *BeginBackupSeries) (*awstypes.Error, error) {
 	existing, ok := t.state.get(tableMeta, "cluster").(*Cluster)
 	if !ok {
 		return notFound("There is no cluster yet."), nil

@@ -111,7 +111,7 @@ func TestUnbacked(t *testing.T) {
 	d.ok(setState(1, true))
 	want("after a change to a key", 0, 0)
 	d.ok(onDemand(1))
-	d.ok(rotate(1, 1, kms.RotationOnDemand, d.key(1).OnDemandStart))
+	d.ok(rotate(1, 1, awstypes.RotationOnDemand, d.key(1).OnDemandStart))
 	want("after a rotation", 0, 1)
 	replica := replicate(region, "eu-west-1")
 	replica.Created = d.time

@@ -94,7 +94,7 @@ func (c DiscountBackup) check() error {
 	return nil
 }
 
-func discountBackup(t *txn, c *DiscountBackup) (*kms.Error, error) {
+func discountBackup(t *txn, c *DiscountBackup) (*awstypes.Error, error) {
 	existing, ok := t.state.get(tableMeta, "cluster").(*Cluster)
 	if !ok {
 		return notFound("There is no cluster yet."), nil

@@ -95,7 +95,7 @@ func (r *root) keyIsNewer(rec record, backup BackupMark) bool {
 		return true
 	}
 	materials, _ := r.owned(materialsByKey, k.MaterialOwner())
-	if materials == nil || k.Origin == kms.OriginExternal {
+	if materials == nil || k.Origin == awstypes.OriginExternal {
 		return false
 	}
 	_, first, ok := materials.tree.Min()

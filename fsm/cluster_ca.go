@@ -113,7 +113,7 @@ func (c SetAuthority) check() error {
 	return c.Authority.check()
 }
 
-func setAuthority(t *txn, c *SetAuthority) (*kms.Error, error) {
+func setAuthority(t *txn, c *SetAuthority) (*awstypes.Error, error) {
 	t.put(tableAuthority, &c.Authority)
 	return nil, nil
 }
@@ -132,7 +132,7 @@ func (c SetGossipKeys) check() error {
 	return c.GossipKeys.check()
 }
 
-func setGossipKeys(t *txn, c *SetGossipKeys) (*kms.Error, error) {
+func setGossipKeys(t *txn, c *SetGossipKeys) (*awstypes.Error, error) {
 	t.put(tableGossipKeys, &c.GossipKeys)
 	return nil, nil
 }

@@ -115,7 +115,7 @@ func TestResetRootCredential(t *testing.T) {
 	r := d.with(fsm.ReqKey{1}, fsm.Meta{}, resetRoot(third))
 	d.checkAccessKeys(map[string]bool{first: false, second: false, third: true, foreign: true})
 	k, _ := d.View().AccessKey(third)
-	if k == nil || k.ModIndex != r.Index || string(k.Secret) != "another sealed secret" || k.Type != kms.PrincipalRoot {
+	if k == nil || k.ModIndex != r.Index || string(k.Secret) != "another sealed secret" || k.Type != awstypes.PrincipalRoot {
 		t.Errorf("the new access key: got %+v", k)
 	}
 	if once, ok := d.View().Once(fsm.ReqKey{1}); !ok || !cmp.Equal(once.IDs, []string{third}) {

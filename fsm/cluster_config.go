@@ -224,7 +224,7 @@ func outOfRange[N uint32 | uint64](quota *N, most N) bool {
 	return quota != nil && (*quota == 0 || *quota > most)
 }
 
-func setConfig(t *txn, c *SetConfig) (*kms.Error, error) {
+func setConfig(t *txn, c *SetConfig) (*awstypes.Error, error) {
 	existing := new(Config)
 	if t.state.settings != nil {
 		existing = t.state.settings
@@ -276,9 +276,9 @@ func setConfig(t *txn, c *SetConfig) (*kms.Error, error) {
 }
 
 // checkExcludedRegions refuses Regions that leave out one which is in use.
-func (t *txn) checkExcludedRegions(regions Regions) *kms.Error {
+func (t *txn) checkExcludedRegions(regions Regions) *awstypes.Error {
 	if region := t.excludedRegionWithKeys(regions); region != "" {
-		return &kms.Error{Code: kms.CodeConflict,
+		return &awstypes.Error{Code: awstypes.CodeConflict,
 			Message: "There are keys in the Region " + region + ", which is not among those named. Nothing was changed."}
 	}
 	if region := t.excludedRegionWithParameters(regions); region != "" {

@@ -33,7 +33,7 @@ func TestErasure(t *testing.T) {
 	erased("a root credential", d.do(resetRoot("AKIAI44QH8DHBEXAMPLE")), "AKIAIOSFODNN7EXAMPLE")
 
 	d.ok(onDemand(1))
-	d.ok(rotate(1, 1, kms.RotationOnDemand, d.time))
+	d.ok(rotate(1, 1, awstypes.RotationOnDemand, d.time))
 	date := d.time + 1 + 7*day
 	d.ok(scheduleDeletion(1, date))
 	d.atTime(date + hour)
@@ -59,7 +59,7 @@ func TestNothingErased(t *testing.T) {
 	first.Account, first.AccessKey.Account = "444455556666", "444455556666"
 	d.ok(first) // the account's root user had no credential
 	empty := createKey(1)
-	empty.Key.Origin, empty.Key.State, empty.Key.CurrentMaterial, empty.Material = kms.OriginExternal, kms.PendingImport, "", nil
+	empty.Key.Origin, empty.Key.State, empty.Key.CurrentMaterial, empty.Material = awstypes.OriginExternal, awstypes.PendingImport, "", nil
 	d.ok(empty)
 	date := d.time + 1 + 7*day
 	d.ok(scheduleDeletion(1, date))

@@ -25,7 +25,7 @@ func (c HashCheck) check() error {
 	return nil
 }
 
-func hashCheck(t *txn, _ *HashCheck) (*kms.Error, error) {
+func hashCheck(t *txn, _ *HashCheck) (*awstypes.Error, error) {
 	t.checkpoint = true
 	return nil, nil
 }

@@ -80,7 +80,7 @@ func (s *state) firstToken() *JoinToken {
 func (v *View) predatesRollback(j *JoinToken) bool { return j.ModIndex < v.root.restored }
 
 // usableToken returns the token if another node can join with it, or the refusal.
-func (t *txn) usableToken(id string) (*JoinToken, *kms.Error) {
+func (t *txn) usableToken(id string) (*JoinToken, *awstypes.Error) {
 	j, ok := t.state.get(tableJoinTokens, id).(*JoinToken)
 	switch {
 	case !ok:
@@ -93,8 +93,8 @@ func (t *txn) usableToken(id string) (*JoinToken, *kms.Error) {
 	return j, nil
 }
 
-func tokenInvalid(id, why string) *kms.Error {
-	return &kms.Error{Code: kms.CodeTokenInvalid, Message: "The join token " + id + " " + why + ". Create another one with: kmsd token create"}
+func tokenInvalid(id, why string) *awstypes.Error {
+	return &awstypes.Error{Code: awstypes.CodeTokenInvalid, Message: "The join token " + id + " " + why + ". Create another one with: kmsd token create"}
 }
 
 // TokenCreate creates a join token. The leader generated the ID; if it is taken, the command
@@ -124,7 +124,7 @@ func (c TokenCreate) check() error {
 	return checkMemberID(j.ID)
 }
 
-func tokenCreate(t *txn, c *TokenCreate) (*kms.Error, error) {
+func tokenCreate(t *txn, c *TokenCreate) (*awstypes.Error, error) {
 	if t.state.get(tableJoinTokens, c.Token.ID) != nil {
 		t.conflict = true
 		return nil, nil
@@ -146,7 +146,7 @@ func (TokenDelete) command() (Type, uint8) { return TypeTokenDelete, 1 }
 
 func (c TokenDelete) check() error { return checkMemberID(c.ID) }
 
-func tokenDelete(t *txn, c *TokenDelete) (*kms.Error, error) {
+func tokenDelete(t *txn, c *TokenDelete) (*awstypes.Error, error) {
 	j, ok := t.state.get(tableJoinTokens, c.ID).(*JoinToken)
 	if !ok {
 		return notFound("The join token " + c.ID + " does not exist."), nil

@@ -122,7 +122,7 @@ func (d *driver) at(time int64, args fsm.Args) fsm.Result {
 func TestTokenUses(t *testing.T) {
 	t.Parallel()
 	d := started(t, nil)
-	d.refused(nodeAdmit("token", "node-c", 3), kms.CodeTokenInvalid, unknownToken)
+	d.refused(nodeAdmit("token", "node-c", 3), awstypes.CodeTokenInvalid, unknownToken)
 	d.ok(tokenCreate("token", 2))
 	d.ok(nodeAdmit("token", "node-c", 3))
 	d.refused(nodeAdmit("token", "node-c", 4), "ConflictException", "The node node-c is a member with another key.")
@@ -150,7 +150,7 @@ func TestTokenExpiry(t *testing.T) {
 	}{{start + hour - 1, true}, {start + hour, false}, {start + 2*hour, false}, {start + hour - 1, true}}
 	for i, tt := range tests {
 		r := d.at(tt.time, nodeAdmit("token", fmt.Sprintf("node-%d", i), byte(10+i)))
-		if tt.admit && r.Err != nil || !tt.admit && (r.Err == nil || r.Err.Code != kms.CodeTokenInvalid || r.Err.Message != expiredToken) {
+		if tt.admit && r.Err != nil || !tt.admit && (r.Err == nil || r.Err.Code != awstypes.CodeTokenInvalid || r.Err.Message != expiredToken) {
 			t.Errorf("%d ms after its making: got %+v, want success %v", tt.time-start, r.Err, tt.admit)
 		}
 	}
@@ -182,5 +182,5 @@ func TestTokensAreForgotten(t *testing.T) {
 		}
 	}
 	d.time = start
-	d.refused(nodeAdmit("token", "node-c", 3), kms.CodeTokenInvalid, unknownToken)
+	d.refused(nodeAdmit("token", "node-c", 3), awstypes.CodeTokenInvalid, unknownToken)
 }

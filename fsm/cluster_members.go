@@ -94,7 +94,7 @@ func (c NodeAdmit) check() error {
 	return errors.Join(checkMemberID(c.TokenID), checkMemberID(n.ID), checkAddresses(n.Address, n.APIAddress), checkSite(n.Site))
 }
 
-func nodeAdmit(t *txn, c *NodeAdmit) (*kms.Error, error) {
+func nodeAdmit(t *txn, c *NodeAdmit) (*awstypes.Error, error) {
 	existing, ok := t.state.get(tableNodes, c.Node.ID).(*NodeRecord)
 	if ok && existing.SPKI == c.Node.SPKI {
 		if existing.NonVoter != c.Node.NonVoter {
@@ -123,7 +123,7 @@ func nodeAdmit(t *txn, c *NodeAdmit) (*kms.Error, error) {
 
 // checkNewNode refuses an ID or a key that is taken, and a node that does not know all commands of
 // the cluster version.
-func (t *txn) checkNewNode(n *NodeRecord) *kms.Error {
+func (t *txn) checkNewNode(n *NodeRecord) *awstypes.Error {
 	if c, ok := t.state.get(tableMeta, "cluster").(*Cluster); ok && n.Version < c.ClusterVersion {
 		return conflictError(fmt.Sprintf("The node supports cluster versions up to %d, the cluster has version %d. Install a newer release on the node.",
 			n.Version, c.ClusterVersion))
@@ -162,7 +162,7 @@ func (t *txn) putNode(existing *NodeRecord, n NodeRecord) {
 }
 
 // node returns a member, or the refusal if there is none.
-func (t *txn) node(id string) (*NodeRecord, *kms.Error) {
+func (t *txn) node(id string) (*NodeRecord, *awstypes.Error) {
 	n, ok := t.state.get(tableNodes, id).(*NodeRecord)
 	if !ok {
 		return nil, notFound("The node " + id + " is not a member of this cluster.")
@@ -183,7 +183,7 @@ func (NodeRenew) command() (Type, uint8) { return TypeNodeRenew, 1 }
 
 func (c NodeRenew) check() error { return checkMemberKey(c.ID, c.NextSPKI) }
 
-func nodeRenew(t *txn, c *NodeRenew) (*kms.Error, error) {
+func nodeRenew(t *txn, c *NodeRenew) (*awstypes.Error, error) {
 	existing, refusal := t.node(c.ID)
 	if refusal != nil {
 		return refusal, nil
@@ -214,7 +214,7 @@ func (NodeRenewed) command() (Type, uint8) { return TypeNodeRenewed, 1 }
 
 func (c NodeRenewed) check() error { return checkMemberKey(c.ID, c.SPKI) }
 
-func nodeRenewed(t *txn, c *NodeRenewed) (*kms.Error, error) {
+func nodeRenewed(t *txn, c *NodeRenewed) (*awstypes.Error, error) {
 	existing, refusal := t.node(c.ID)
 	if refusal != nil {
 		return refusal, nil
@@ -276,7 +276,7 @@ func ValidNodeName(name string) bool {
 
 const nameCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._"
 
-func nodeHello(t *txn, c *NodeHello) (*kms.Error, error) {
+func nodeHello(t *txn, c *NodeHello) (*awstypes.Error, error) {
 	existing, refusal := t.node(c.ID)
 	if refusal != nil {
 		return refusal, nil
@@ -308,7 +308,7 @@ func (c NodeRemove) check() error {
 	return checkMemberID(c.ID)
 }
 
-func nodeRemove(t *txn, c *NodeRemove) (*kms.Error, error) {
+func nodeRemove(t *txn, c *NodeRemove) (*awstypes.Error, error) {
 	n, refusal := t.node(c.ID)
 	if refusal != nil {
 		return refusal, nil

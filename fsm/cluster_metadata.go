@@ -153,11 +153,11 @@ func (g Genesis) check() error {
 	hasAccount := func(id string) bool {
 		return slices.ContainsFunc(g.Accounts, func(a Account) bool { return a.ID == id })
 	}
-	if !kms.ValidAccount(g.OperatorAccount) || !hasAccount(g.OperatorAccount) {
+	if !awstypes.ValidAccount(g.OperatorAccount) || !hasAccount(g.OperatorAccount) {
 		return errors.New("genesis without its operator account")
 	}
 	for _, a := range g.Accounts {
-		if !kms.ValidAccount(a.ID) {
+		if !awstypes.ValidAccount(a.ID) {
 			return errors.New("genesis with a malformed account id")
 		}
 	}
@@ -248,9 +248,9 @@ func (g Genesis) seed() *[seedSize]byte {
 	return &seed
 }
 
-func genesis(t *txn, g *Genesis) (*kms.Error, error) {
+func genesis(t *txn, g *Genesis) (*awstypes.Error, error) {
 	if t.state.get(tableMeta, "cluster") != nil {
-		return &kms.Error{Code: kms.CodeInvalidState, Message: "The cluster already exists."}, nil
+		return &awstypes.Error{Code: awstypes.CodeInvalidState, Message: "The cluster already exists."}, nil
 	}
 	t.seed = g.seed()
 	t.changes = g.changes()
@@ -281,7 +281,7 @@ func (c LeaderOpen) check() error {
 	return nil
 }
 
-func leaderOpen(t *txn, c *LeaderOpen) (*kms.Error, error) {
+func leaderOpen(t *txn, c *LeaderOpen) (*awstypes.Error, error) {
 	if c.Mark != 0 {
 		t.addMark(c.Mark)
 	}
@@ -304,7 +304,7 @@ func (c VersionBump) check() error {
 	return nil
 }
 
-func versionBump(t *txn, c *VersionBump) (*kms.Error, error) {
+func versionBump(t *txn, c *VersionBump) (*awstypes.Error, error) {
 	existing, ok := t.state.get(tableMeta, "cluster").(*Cluster)
 	if !ok {
 		return notFound("There is no cluster yet."), nil
@@ -320,12 +320,12 @@ func versionBump(t *txn, c *VersionBump) (*kms.Error, error) {
 	return nil, nil
 }
 
-func notFound(message string) *kms.Error {
-	return &kms.Error{Code: kms.CodeNotFound, Message: message}
+func notFound(message string) *awstypes.Error {
+	return &awstypes.Error{Code: awstypes.CodeNotFound, Message: message}
 }
 
 // conflictError returns the refusal for a command that contradicts the current state, such as the
 // cluster's members or version.
-func conflictError(message string) *kms.Error {
-	return &kms.Error{Code: kms.CodeConflict, Message: message}
+func conflictError(message string) *awstypes.Error {
+	return &awstypes.Error{Code: awstypes.CodeConflict, Message: message}
 }

@@ -9,7 +9,7 @@ type PendingAudit struct {
 	Index  uint64 // log index of the command
 	Record []byte // the CloudTrail record of success, as the command carried it
 	// Err is the refusal that the record has to show instead of success; nil for success.
-	Err *kms.Error
+	Err *awstypes.Error
 }
 
 // pendingAudit is the stored form of PendingAudit.
@@ -21,7 +21,7 @@ type pendingAudit struct {
 	Message string `cbor:"4,keyasint,omitempty"`
 }
 
-func newPendingAudit(index uint64, rec []byte, refusal *kms.Error) *pendingAudit {
+func newPendingAudit(index uint64, rec []byte, refusal *awstypes.Error) *pendingAudit {
 	p := &pendingAudit{Index: index, Record: rec}
 	if refusal != nil {
 		p.Code, p.Message = refusal.Code, refusal.Message
@@ -38,7 +38,7 @@ func auditIndexEntries(rec record) []indexEntry {
 func (p *pendingAudit) export() PendingAudit {
 	out := PendingAudit{Index: p.Index, Record: p.Record}
 	if p.Code != "" {
-		out.Err = &kms.Error{Code: p.Code, Message: p.Message}
+		out.Err = &awstypes.Error{Code: p.Code, Message: p.Message}
 	}
 	return out
 }
@@ -60,4 +60,4 @@ func (PruneAudit) command() (Type, uint8) { return TypePruneAudit, 1 }
 
 func (PruneAudit) check() error { return nil }
 
-func pruneAudit(*txn, *PruneAudit) (*kms.Error, error) { return nil, nil }
+func pruneAudit(*txn, *PruneAudit) (*awstypes.Error, error) { return nil, nil }

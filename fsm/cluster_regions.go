@@ -43,7 +43,7 @@ func (r Regions) check() error {
 		return errors.New("too many Regions")
 	case NewRegions(names) != r:
 		return errors.New("Regions that are not sorted")
-	case slices.ContainsFunc(names, func(name string) bool { return !kms.ValidRegion(name) }):
+	case slices.ContainsFunc(names, func(name string) bool { return !awstypes.ValidRegion(name) }):
 		return errors.New("a malformed Region")
 	}
 	return nil

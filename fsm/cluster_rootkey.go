@@ -55,7 +55,7 @@ func (v *View) RootRotation() (r *RootRotation, missing []string) {
 
 // changeRoot updates the RootRotation whose new root key is next. change modifies a copy of it, and
 // returns a refusal or nil.
-func (t *txn) changeRoot(next string, change func(*RootRotation) *kms.Error) (*kms.Error, error) {
+func (t *txn) changeRoot(next string, change func(*RootRotation) *awstypes.Error) (*awstypes.Error, error) {
 	existing, ok := t.state.get(tableMeta, "cluster").(*Cluster)
 	switch {
 	case !ok:
@@ -97,7 +97,7 @@ func (RotateRoot) command() (Type, uint8) { return TypeRotateRoot, 1 }
 
 func (RotateRoot) check() error { return nil }
 
-func rotateRoot(t *txn, _ *RotateRoot) (*kms.Error, error) {
+func rotateRoot(t *txn, _ *RotateRoot) (*awstypes.Error, error) {
 	existing, ok := t.state.get(tableMeta, "cluster").(*Cluster)
 	switch {
 	case !ok:
@@ -132,8 +132,8 @@ func checkRootID(id string) error {
 	return nil
 }
 
-func offerRoot(t *txn, c *OfferRoot) (*kms.Error, error) {
-	return t.changeRoot(c.Before, func(r *RootRotation) *kms.Error {
+func offerRoot(t *txn, c *OfferRoot) (*awstypes.Error, error) {
+	return t.changeRoot(c.Before, func(r *RootRotation) *awstypes.Error {
 		if r.InUse {
 			return conflictError("The new root key is in use already.")
 		}
@@ -155,11 +155,11 @@ func (NodeRoot) command() (Type, uint8) { return TypeNodeRoot, 1 }
 
 func (c NodeRoot) check() error { return errors.Join(checkMemberID(c.NodeID), checkRootID(c.ID)) }
 
-func nodeRoot(t *txn, c *NodeRoot) (*kms.Error, error) {
+func nodeRoot(t *txn, c *NodeRoot) (*awstypes.Error, error) {
 	if t.state.get(tableNodes, c.NodeID) == nil {
 		return notFound("The node " + c.NodeID + " is not a member."), nil
 	}
-	return t.changeRoot(c.ID, func(r *RootRotation) *kms.Error {
+	return t.changeRoot(c.ID, func(r *RootRotation) *awstypes.Error {
 		list := &r.Sealed
 		if c.Clear {
 			list = &r.Clear
@@ -192,8 +192,8 @@ func (c UseRoot) check() error {
 	return checkRootID(c.ID)
 }
 
-func useRoot(t *txn, c *UseRoot) (*kms.Error, error) {
-	return t.changeRoot(c.ID, func(r *RootRotation) *kms.Error {
+func useRoot(t *txn, c *UseRoot) (*awstypes.Error, error) {
+	return t.changeRoot(c.ID, func(r *RootRotation) *awstypes.Error {
 		existing := t.owned(keyringByTerm, "")
 		switch {
 		case r.InUse:
@@ -227,8 +227,8 @@ func (EndRoot) command() (Type, uint8) { return TypeEndRoot, 1 }
 
 func (c EndRoot) check() error { return checkRootID(c.ID) }
 
-func endRoot(t *txn, c *EndRoot) (*kms.Error, error) {
-	return t.changeRoot(c.ID, func(r *RootRotation) *kms.Error {
+func endRoot(t *txn, c *EndRoot) (*awstypes.Error, error) {
+	return t.changeRoot(c.ID, func(r *RootRotation) *awstypes.Error {
 		if !r.InUse || !t.everyNode(r.Clear) {
 			return conflictError("A member's disk still needs the old root key.")
 		}

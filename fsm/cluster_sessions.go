@@ -35,7 +35,7 @@ func (c RevokeSessions) check() error {
 	return nil
 }
 
-func revokeSessions(t *txn, c *RevokeSessions) (*kms.Error, error) {
+func revokeSessions(t *txn, c *RevokeSessions) (*awstypes.Error, error) {
 	existing, ok := t.state.get(tableMeta, "cluster").(*Cluster)
 	if !ok {
 		return notFound("There is no cluster yet."), nil

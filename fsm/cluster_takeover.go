@@ -60,7 +60,7 @@ func (ForgetFormerMember) command() (Type, uint8) { return TypeForgetFormerMembe
 
 func (c ForgetFormerMember) check() error { return checkMemberID(c.ID) }
 
-func forgetFormerMember(t *txn, c *ForgetFormerMember) (*kms.Error, error) {
+func forgetFormerMember(t *txn, c *ForgetFormerMember) (*awstypes.Error, error) {
 	existing, ok := t.state.get(tableMeta, "cluster").(*Cluster)
 	if !ok {
 		return notFound("There is no cluster yet."), nil
@@ -91,7 +91,7 @@ func (IgnoreTakeOver) command() (Type, uint8) { return TypeIgnoreTakeOver, 1 }
 
 func (c IgnoreTakeOver) check() error { return checkMemberID(c.Successor) }
 
-func ignoreTakeOver(t *txn, c *IgnoreTakeOver) (*kms.Error, error) {
+func ignoreTakeOver(t *txn, c *IgnoreTakeOver) (*awstypes.Error, error) {
 	existing, ok := t.state.get(tableMeta, "cluster").(*Cluster)
 	if !ok {
 		return notFound("There is no cluster yet."), nil

@@ -34,7 +34,7 @@ func (c RepairTime) check() error {
 	return nil
 }
 
-func repairTime(t *txn, c *RepairTime) (*kms.Error, error) {
+func repairTime(t *txn, c *RepairTime) (*awstypes.Error, error) {
 	if t.meta.Time != c.To || t.meta.StateTime != 0 {
 		return conflictError("The clocks have jumped ahead of the cluster's time. Correct them, or run kmsd resume if they are right."), nil
 	}

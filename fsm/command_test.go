@@ -56,7 +56,7 @@ var goldens = append(slices.Concat(timeGoldens, kmipObjectGoldens, kmipClientGol
 	fsm.UntagKey{Account: account, Region: region, KeyID: keyID(1), Keys: []string{"env", "absent"}},
 	rotateEvery(1, 90),
 	onDemand(1),
-	rotate(1, 1, kms.RotationAutomatic, start+90*day),
+	rotate(1, 1, awstypes.RotationAutomatic, start+90*day),
 	recordUsage(used(1, "Encrypt", start+1234, "16bb9d62-9a5d-4a1b-8e1f-0123456789ab"), used(2, "ReEncrypt", start, "event")),
 	fsm.SetConfig{KeysPerRegion: ptr[uint32](1000), AliasesPerKey: ptr[uint32](20), Throttle: throttle()},
 	recordCredentials(signed("AKIAUSER", "kms", region, start+1234), signed("AROAEXAMPLE0000000001", "sts", "eu-west-1", start)),
@@ -79,7 +79,7 @@ var goldens = append(slices.Concat(timeGoldens, kmipObjectGoldens, kmipClientGol
 	fsm.SetSecretPolicyV2(secretPolicy(newSecret("guarded"), policy1)),
 	fsm.AgreeToResetKeyPolicy{Account: account, Region: region, KeyID: keyID(1), Until: start + day},
 	fsm.ResetKeyPolicy{Account: account, Region: region, KeyID: keyID(1), Policy: "{}"},
-	fsm.RotateManagedKeys{Account: account, Next: "next", Keys: []fsm.RotatedKey{{Region: region, Material: rotate(1, 1, kms.RotationOnDemand, start).Material}}},
+	fsm.RotateManagedKeys{Account: account, Next: "next", Keys: []fsm.RotatedKey{{Region: region, Material: rotate(1, 1, awstypes.RotationOnDemand, start).Material}}},
 	fsm.MoveValues{
 		Account: account, Region: region,
 		SecretVersions: []fsm.MovedDataKey{{Name: "db", ID: "version", Keys: []fsm.WrappedKey{{KeyARN: "key", Default: true, Blob: []byte{1}}}}},
@@ -441,11 +441,11 @@ func TestNewCommandRefuses(t *testing.T) {
 		{"foreign material", fsm.Meta{}, change(func(c *fsm.CreateKey) { c.Material.KeyID = keyID(2) })},
 		{"no material", fsm.Meta{}, change(func(c *fsm.CreateKey) { c.Material = nil })},
 		{"empty material", fsm.Meta{}, change(func(c *fsm.CreateKey) { c.Material.Sealed = nil })},
-		{"disabled from the start", fsm.Meta{}, change(func(c *fsm.CreateKey) { c.Key.State = kms.Disabled })},
+		{"disabled from the start", fsm.Meta{}, change(func(c *fsm.CreateKey) { c.Key.State = awstypes.Disabled })},
 		{"a symmetric key's public key", fsm.Meta{}, change(func(c *fsm.CreateKey) { c.Material.Public = []byte("public") })},
-		{"an HMAC key's public key", fsm.Meta{}, change(func(c *fsm.CreateKey) { c.Key.Spec, c.Material.Public = kms.HMAC256, []byte("public") })},
-		{"no public key, RSA", fsm.Meta{}, change(func(c *fsm.CreateKey) { c.Key.Spec = kms.RSA2048 })},
-		{"no public key, ML-KEM", fsm.Meta{}, change(func(c *fsm.CreateKey) { c.Key.Spec, c.Material.Public = kms.MLKEM768, []byte{} })},
+		{"an HMAC key's public key", fsm.Meta{}, change(func(c *fsm.CreateKey) { c.Key.Spec, c.Material.Public = awstypes.HMAC256, []byte("public") })},
+		{"no public key, RSA", fsm.Meta{}, change(func(c *fsm.CreateKey) { c.Key.Spec = awstypes.RSA2048 })},
+		{"no public key, ML-KEM", fsm.Meta{}, change(func(c *fsm.CreateKey) { c.Key.Spec, c.Material.Public = awstypes.MLKEM768, []byte{} })},
 		{"rotation to a public key", fsm.Meta{}, rotateToPublic()},
 		{"alias name", fsm.Meta{}, createAlias("", 1)},
 		{"alias name too long", fsm.Meta{}, createAlias(strings.Repeat("x", 251), 1)},
@@ -468,7 +468,7 @@ func TestNewCommandRefuses(t *testing.T) {
 		}
 	}
 	waiting := createKey(1)
-	waiting.Key.Origin, waiting.Key.State, waiting.Key.CurrentMaterial, waiting.Material = kms.OriginExternal, kms.PendingImport, "", nil
+	waiting.Key.Origin, waiting.Key.State, waiting.Key.CurrentMaterial, waiting.Material = awstypes.OriginExternal, awstypes.PendingImport, "", nil
 	if _, err := fsm.NewCommand(fsm.ReqKey{}, fsm.Meta{}, waiting); err != nil {
 		t.Errorf("a key that waits for import: %v", err)
 	}

@@ -25,7 +25,7 @@ func (g *generator) recoveryArgs(m *fsm.Machine) fsm.Args {
 	case 3:
 		return g.keptValueArgs()
 	case 4:
-		material := rotate(key, g.rng.IntN(1000), kms.RotationOnDemand, g.time).Material
+		material := rotate(key, g.rng.IntN(1000), awstypes.RotationOnDemand, g.time).Material
 		return fsm.RotateManagedKeys{Account: account, Keys: []fsm.RotatedKey{{Region: region, Material: material}}}
 	case 5, 6:
 		id := keyID(1 + key%3)

@@ -229,7 +229,7 @@ func (g *generator) args(m *fsm.Machine) fsm.Args {
 		}
 		c := createKey(i)
 		if g.rng.IntN(4) == 0 {
-			c.Key.Manager = kms.ManagerAWS
+			c.Key.Manager = awstypes.ManagerAWS
 		}
 		if g.rng.IntN(2) == 0 {
 			c.Tags = nil
@@ -407,7 +407,7 @@ func (g *generator) lifeArgs() fsm.Args {
 		c.KeyID, c.Material.KeyID = k.ID, k.ID
 		return c
 	}
-	return rotate(i, g.rng.IntN(1000), kms.RotationAutomatic, g.time)
+	return rotate(i, g.rng.IntN(1000), awstypes.RotationAutomatic, g.time)
 }
 
 // configArgs generates settings that keep the quotas small.

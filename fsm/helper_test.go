@@ -41,7 +41,7 @@ func genesis() fsm.Genesis {
 			{ID: account, Created: start, Status: fsm.StatusActive},
 			{ID: "444455556666", Created: start, Status: fsm.StatusActive},
 		},
-		AccessKeys: []fsm.AccessKey{{ID: "AKIAIOSFODNN7EXAMPLE", Account: account, Type: kms.PrincipalRoot, UniqueID: account,
+		AccessKeys: []fsm.AccessKey{{ID: "AKIAIOSFODNN7EXAMPLE", Account: account, Type: awstypes.PrincipalRoot, UniqueID: account,
 			Status: fsm.StatusActive, Created: start, SecretTerm: 1, Secret: []byte("sealed secret")}},
 		Nodes: []fsm.NodeRecord{
 			{ID: "node-b", SPKI: [32]byte{2}, Address: "127.0.0.1:2", Added: start},
@@ -56,8 +56,8 @@ func createKey(i int) fsm.CreateKey {
 	id := keyID(i)
 	return fsm.CreateKey{
 		Key: fsm.Key{Account: account, Region: region, ID: id, Created: start, Description: fmt.Sprintf("key %d", i),
-			Spec: kms.SymmetricDefault, Usage: kms.EncryptDecrypt, Origin: kms.OriginKMS, Manager: kms.ManagerCustomer,
-			State: kms.Enabled, PolicyHash: sha256.Sum256([]byte(policy1)), CurrentMaterial: materialID(id)},
+			Spec: awstypes.SymmetricDefault, Usage: awstypes.EncryptDecrypt, Origin: awstypes.OriginKMS, Manager: awstypes.ManagerCustomer,
+			State: awstypes.Enabled, PolicyHash: sha256.Sum256([]byte(policy1)), CurrentMaterial: materialID(id)},
 		Material: &fsm.Material{KeyID: id, ID: materialID(id), Created: start, Sealed: []byte("sealed material")},
 		Policy:   policy1,
 		Tags:     []fsm.Tag{{Key: "team", Value: "payments"}, {Key: "env", Value: ""}},
@@ -67,14 +67,14 @@ func createKey(i int) fsm.CreateKey {
 // createSigningKey returns the arguments of the i-th key as an asymmetric one.
 func createSigningKey(i int) fsm.CreateKey {
 	c := createKey(i)
-	c.Key.Spec, c.Key.Usage = kms.ECCNistP256, kms.SignVerify
+	c.Key.Spec, c.Key.Usage = awstypes.ECCNistP256, awstypes.SignVerify
 	c.Material.Public = []byte("public key")
 	return c
 }
 
 // rotateToPublic returns a rotation that no key has.
 func rotateToPublic() fsm.RotateKey {
-	r := rotate(1, 1, kms.RotationAutomatic, start+90*day)
+	r := rotate(1, 1, awstypes.RotationAutomatic, start+90*day)
 	r.Material.Public = []byte("public key")
 	return r
 }
@@ -132,7 +132,7 @@ func gossipKeys() fsm.GossipKeys {
 
 // resetRoot returns a new root credential of the operator account.
 func resetRoot(id string) fsm.ResetRootCredential {
-	return fsm.ResetRootCredential{Account: account, AccessKey: fsm.AccessKey{ID: id, Account: account, Type: kms.PrincipalRoot,
+	return fsm.ResetRootCredential{Account: account, AccessKey: fsm.AccessKey{ID: id, Account: account, Type: awstypes.PrincipalRoot,
 		UniqueID: account, Status: fsm.StatusActive, Created: start, SecretTerm: 1, Secret: []byte("another sealed secret")}}
 }
 

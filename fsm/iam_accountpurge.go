@@ -21,7 +21,7 @@ func (PurgeAccount) command() (Type, uint8) { return TypePurgeAccount, 1 }
 
 func (c PurgeAccount) check() error { return CloseAccount{ID: c.ID}.check() }
 
-func purgeAccount(t *txn, c *PurgeAccount) (*kms.Error, error) {
+func purgeAccount(t *txn, c *PurgeAccount) (*awstypes.Error, error) {
 	if a, ok := t.state.get(tableAccounts, c.ID).(*Account); !ok || a.Status != StatusClosed {
 		return conflictError("The account " + c.ID + " is not closed."), nil
 	}

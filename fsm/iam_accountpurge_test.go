@@ -55,6 +55,6 @@ func TestPurgeAccount(t *testing.T) {
 	wantEqual(t, "bytes", d.View().StoredBytes(), others)
 
 	d.rollBack(backup, true)
-	d.refused(fsm.PurgeAccount{ID: tenant, Region: region}, kms.CodeConflict, "The account "+tenant+" is not closed.")
+	d.refused(fsm.PurgeAccount{ID: tenant, Region: region}, awstypes.CodeConflict, "The account "+tenant+" is not closed.")
 	wantEqual(t, "after a rollback", d.View().AccountValues(tenant), all)
 }

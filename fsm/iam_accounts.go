@@ -49,14 +49,14 @@ func accountIndexEntries(rec record) []indexEntry {
 // keyring.
 type AccessKey struct {
 	Versioned
-	ID         string            `cbor:"1,keyasint"`
-	Account    string            `cbor:"2,keyasint"`
-	Type       kms.PrincipalType `cbor:"3,keyasint"`
-	UniqueID   string            `cbor:"4,keyasint"`
-	Status     string            `cbor:"5,keyasint"`
-	Created    int64             `cbor:"6,keyasint"` // milliseconds since 1970
-	SecretTerm uint32            `cbor:"7,keyasint"`
-	Secret     []byte            `cbor:"8,keyasint"`
+	ID         string                 `cbor:"1,keyasint"`
+	Account    string                 `cbor:"2,keyasint"`
+	Type       awstypes.PrincipalType `cbor:"3,keyasint"`
+	UniqueID   string                 `cbor:"4,keyasint"`
+	Status     string                 `cbor:"5,keyasint"`
+	Created    int64                  `cbor:"6,keyasint"` // milliseconds since 1970
+	SecretTerm uint32                 `cbor:"7,keyasint"`
+	Secret     []byte                 `cbor:"8,keyasint"`
 }
 
 func (k *AccessKey) appendID(dst []byte) []byte { return append(dst, k.ID...) }
@@ -68,7 +68,7 @@ func accessKeyIndexEntries(rec record) []indexEntry {
 
 // owner returns the key's owner in the accessKeysByOwner index. Root users have no unique ID.
 func (k *AccessKey) owner() string {
-	if k.Type == kms.PrincipalRoot {
+	if k.Type == awstypes.PrincipalRoot {
 		return k.Account + "/" + string(k.Type)
 	}
 	return k.Account + "/" + string(k.Type) + "/" + k.UniqueID
@@ -87,9 +87,9 @@ func (ResetRootCredential) command() (Type, uint8) { return TypeResetRootCredent
 func (c ResetRootCredential) check() error {
 	k := &c.AccessKey
 	switch {
-	case !kms.ValidAccount(c.Account):
+	case !awstypes.ValidAccount(c.Account):
 		return errors.New("not an account id")
-	case k.Account != c.Account || k.Type != kms.PrincipalRoot:
+	case k.Account != c.Account || k.Type != awstypes.PrincipalRoot:
 		return errors.New("not an access key of the account's root user")
 	case k.ID == "" || k.Status != StatusActive || len(k.Secret) == 0:
 		return errors.New("not a usable access key")
@@ -99,7 +99,7 @@ func (c ResetRootCredential) check() error {
 	return nil
 }
 
-func resetRootCredential(t *txn, c *ResetRootCredential) (*kms.Error, error) {
+func resetRootCredential(t *txn, c *ResetRootCredential) (*awstypes.Error, error) {
 	switch a, ok := t.state.get(tableAccounts, c.Account).(*Account); {
 	case !ok:
 		return notFound("The account " + c.Account + " does not exist."), nil
@@ -110,7 +110,7 @@ func resetRootCredential(t *txn, c *ResetRootCredential) (*kms.Error, error) {
 		t.conflict = true
 		return nil, nil
 	}
-	old, _ := t.state.owned(accessKeysByOwner, c.Account, string(kms.PrincipalRoot))
+	old, _ := t.state.owned(accessKeysByOwner, c.Account, string(awstypes.PrincipalRoot))
 	keys, _ := old.page("", maxListed)
 	for _, e := range keys {
 		t.dropAccessKey(e.rec.(*AccessKey))
@@ -131,7 +131,7 @@ func (CreateAccessKey) command() (Type, uint8) { return TypeCreateAccessKey, 1 }
 func (c CreateAccessKey) check() error {
 	k := &c.AccessKey
 	switch {
-	case !kms.ValidAccount(k.Account) || k.UniqueID == "" || k.Type != kms.PrincipalUser && k.Type != kms.PrincipalRoot:
+	case !awstypes.ValidAccount(k.Account) || k.UniqueID == "" || k.Type != awstypes.PrincipalUser && k.Type != awstypes.PrincipalRoot:
 		return errors.New("an access key of nobody")
 	case k.ID == "" || k.Status != StatusActive || len(k.Secret) == 0 || k.ModIndex != 0:
 		return errors.New("not a usable access key")
@@ -139,14 +139,14 @@ func (c CreateAccessKey) check() error {
 	return nil
 }
 
-func createAccessKey(t *txn, c *CreateAccessKey) (*kms.Error, error) {
+func createAccessKey(t *txn, c *CreateAccessKey) (*awstypes.Error, error) {
 	k := &c.AccessKey
 	if refusal := t.checkAccount(k.Account); refusal != nil {
 		return refusal, nil
 	}
-	if k.Type == kms.PrincipalUser {
+	if k.Type == awstypes.PrincipalUser {
 		if i, ok := t.state.get(tableIdentities, k.UniqueID).(*Identity); !ok || i.Kind != KindUser || i.Account != k.Account {
-			return &kms.Error{Code: kms.CodeNoSuchEntity, Message: "The user cannot be found."}, nil
+			return &awstypes.Error{Code: awstypes.CodeNoSuchEntity, Message: "The user cannot be found."}, nil
 		}
 	}
 	if o, _ := t.state.owned(accessKeysByOwner, k.owner()); o != nil && o.tree.Len() >= maxAccessKeys {
@@ -177,7 +177,7 @@ func (c SetAccessKeyStatus) check() error {
 	return nil
 }
 
-func setAccessKeyStatus(t *txn, c *SetAccessKeyStatus) (*kms.Error, error) {
+func setAccessKeyStatus(t *txn, c *SetAccessKeyStatus) (*awstypes.Error, error) {
 	k, refusal := t.accessKey(c.Account, c.ID)
 	if refusal != nil || k.Status == c.Status {
 		return refusal, nil
@@ -203,7 +203,7 @@ func (c DeleteAccessKey) check() error {
 	return nil
 }
 
-func deleteAccessKey(t *txn, c *DeleteAccessKey) (*kms.Error, error) {
+func deleteAccessKey(t *txn, c *DeleteAccessKey) (*awstypes.Error, error) {
 	k, refusal := t.accessKey(c.Account, c.ID)
 	if refusal != nil {
 		return refusal, nil
@@ -220,10 +220,10 @@ func (t *txn) dropAccessKey(k *AccessKey) {
 }
 
 // accessKey returns the account's access key, or the refusal when it has no such key.
-func (t *txn) accessKey(account, id string) (*AccessKey, *kms.Error) {
+func (t *txn) accessKey(account, id string) (*AccessKey, *awstypes.Error) {
 	k, ok := t.state.get(tableAccessKeys, id).(*AccessKey)
 	if !ok || k.Account != account {
-		return nil, &kms.Error{Code: kms.CodeNoSuchEntity, Message: "The Access Key with id " + id + " cannot be found."}
+		return nil, &awstypes.Error{Code: awstypes.CodeNoSuchEntity, Message: "The Access Key with id " + id + " cannot be found."}
 	}
 	return k, nil
 }
@@ -244,9 +244,9 @@ func (c CreateAccount) check() error {
 	return ResetRootCredential{Account: c.Account.ID, AccessKey: c.AccessKey}.check()
 }
 
-func createAccount(t *txn, c *CreateAccount) (*kms.Error, error) {
+func createAccount(t *txn, c *CreateAccount) (*awstypes.Error, error) {
 	if t.state.get(tableAccounts, c.Account.ID) != nil {
-		return &kms.Error{Code: kms.CodeAlreadyExists, Message: "The account " + c.Account.ID + " already exists."}, nil
+		return &awstypes.Error{Code: awstypes.CodeAlreadyExists, Message: "The account " + c.Account.ID + " already exists."}, nil
 	}
 	if t.state.get(tableAccessKeys, c.AccessKey.ID) != nil {
 		t.conflict = true
@@ -270,13 +270,13 @@ type CloseAccount struct {
 func (CloseAccount) command() (Type, uint8) { return TypeCloseAccount, 1 }
 
 func (c CloseAccount) check() error {
-	if !kms.ValidAccount(c.ID) {
+	if !awstypes.ValidAccount(c.ID) {
 		return errors.New("not an account id")
 	}
 	return nil
 }
 
-func closeAccount(t *txn, c *CloseAccount) (*kms.Error, error) {
+func closeAccount(t *txn, c *CloseAccount) (*awstypes.Error, error) {
 	a, ok := t.state.get(tableAccounts, c.ID).(*Account)
 	if !ok {
 		return notFound("The account " + c.ID + " does not exist."), nil

@@ -34,13 +34,13 @@ type SetAccount struct {
 func (SetAccount) command() (Type, uint8) { return TypeSetAccount, 1 }
 
 func (c SetAccount) check() error {
-	if !kms.ValidAccount(c.ID) {
+	if !awstypes.ValidAccount(c.ID) {
 		return errors.New("not an account id")
 	}
 	return nil
 }
 
-func setAccount(t *txn, c *SetAccount) (*kms.Error, error) {
+func setAccount(t *txn, c *SetAccount) (*awstypes.Error, error) {
 	if refusal := t.checkAccount(c.ID); refusal != nil {
 		return refusal, nil
 	}

@@ -39,7 +39,7 @@ func TestBlockQuotaKeepsRecentlyLiftedBlocks(t *testing.T) {
 	d.ok(unblockOf("0"))
 	wantFull := func(subject string) {
 		t.Helper()
-		if refusal := d.do(blockOf(subject)).Err; refusal == nil || refusal.Code != kms.CodeLimitExceeded {
+		if refusal := d.do(blockOf(subject)).Err; refusal == nil || refusal.Code != awstypes.CodeLimitExceeded {
 			t.Errorf("blocking %s: got %v, want a refusal", subject, refusal)
 		}
 	}

@@ -60,7 +60,7 @@ func (c CreateConsoleLink) check() error {
 	return nil
 }
 
-func createConsoleLink(t *txn, c *CreateConsoleLink) (*kms.Error, error) {
+func createConsoleLink(t *txn, c *CreateConsoleLink) (*awstypes.Error, error) {
 	if t.state.get(tableConsoleLinks, linkID(c.Link.Hash)) != nil {
 		t.conflict = true
 		return nil, nil
@@ -99,10 +99,10 @@ func (UseConsoleLink) command() (Type, uint8) { return TypeUseConsoleLink, 1 }
 
 func (UseConsoleLink) check() error { return nil }
 
-func useConsoleLink(t *txn, c *UseConsoleLink) (*kms.Error, error) {
+func useConsoleLink(t *txn, c *UseConsoleLink) (*awstypes.Error, error) {
 	l, ok := t.state.get(tableConsoleLinks, linkID(c.Hash)).(*ConsoleLink)
 	if !ok || t.meta.Time >= l.Expires {
-		return &kms.Error{Code: kms.CodeInvalidIdentityToken, Message: "The sign-in link was used or has expired."}, nil
+		return &awstypes.Error{Code: awstypes.CodeInvalidIdentityToken, Message: "The sign-in link was used or has expired."}, nil
 	}
 	t.drop(tableConsoleLinks, l)
 	return nil, nil

@@ -45,9 +45,9 @@ func TestConsoleLinkWorksOnce(t *testing.T) {
 	if r := d.do(createLink(1, "AIDAOTHER", start+linkLife)); !r.Conflict {
 		t.Errorf("a taken hash: got %+v, want a conflict", r)
 	}
-	d.refused(useLink(2), kms.CodeInvalidIdentityToken, linkGone)
+	d.refused(useLink(2), awstypes.CodeInvalidIdentityToken, linkGone)
 	d.ok(useLink(1))
-	d.refused(useLink(1), kms.CodeInvalidIdentityToken, linkGone)
+	d.refused(useLink(1), awstypes.CodeInvalidIdentityToken, linkGone)
 }
 
 func TestConsoleLinksExpire(t *testing.T) {
@@ -57,7 +57,7 @@ func TestConsoleLinksExpire(t *testing.T) {
 		d.ok(createLink(n, account, start+linkLife))
 	}
 	d.time = start + linkLife - 1 // the next command has the time of the expiry
-	d.refused(useLink(0), kms.CodeInvalidIdentityToken, linkGone)
+	d.refused(useLink(0), awstypes.CodeInvalidIdentityToken, linkGone)
 	d.ok(createLink(100, account, d.time+linkLife))
 	d.ok(createLink(101, "AIDAOTHER", d.time+linkLife))
 	if n := d.TableSizes()["consoleLinks"]; n != 2 {
@@ -75,7 +75,7 @@ func TestConsoleLinksOfAnOwnerAreBounded(t *testing.T) {
 	if n := d.TableSizes()["consoleLinks"]; n != 33 {
 		t.Errorf("there are %d links, want 32 and the other owner's", n)
 	}
-	d.refused(useLink(7), kms.CodeInvalidIdentityToken, linkGone)
+	d.refused(useLink(7), awstypes.CodeInvalidIdentityToken, linkGone)
 	d.ok(useLink(8))
 	d.ok(useLink(200))
 }

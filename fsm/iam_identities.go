@@ -78,7 +78,7 @@ func (i *Identity) appendID(dst []byte) []byte { return append(dst, i.ID...) }
 
 // ARN is the identity's ARN.
 func (i *Identity) ARN() string {
-	return "arn:" + kms.Partition + ":iam::" + i.Account + ":" + strings.ToLower(i.Kind.noun()) + i.Path + i.Name
+	return "arn:" + awstypes.Partition + ":iam::" + i.Account + ":" + strings.ToLower(i.Kind.noun()) + i.Path + i.Name
 }
 
 // owner returns the owner of an account's identities of this kind in the identitiesByName index.
@@ -111,7 +111,7 @@ func (i *Identity) Service() string {
 		return ""
 	}
 	for _, tag := range i.Tags {
-		if tag.Key == kms.ServiceTag && kms.ValidServiceName(tag.Value) {
+		if tag.Key == awstypes.ServiceTag && awstypes.ValidServiceName(tag.Value) {
 			return tag.Value
 		}
 	}
@@ -144,7 +144,7 @@ func (i *Identity) check() error {
 	switch {
 	case !strings.HasPrefix(i.ID, i.Kind.prefix()) || i.ModIndex != 0:
 		return errors.New("an identity without an id of its kind, or with an index")
-	case !kms.ValidAccount(i.Account) || i.Name == "" || !strings.HasPrefix(i.Path, "/") || !strings.HasSuffix(i.Path, "/"):
+	case !awstypes.ValidAccount(i.Account) || i.Name == "" || !strings.HasPrefix(i.Path, "/") || !strings.HasSuffix(i.Path, "/"):
 		return errors.New("an identity without account, name or path")
 	case i.Kind != KindUser && len(i.Groups) > 0, i.Kind != KindRole && (i.Trust != [32]byte{} || i.MaxSession != 0):
 		return errors.New("an identity with members that its kind has not")
@@ -166,7 +166,7 @@ func (CreateIdentity) command() (Type, uint8) { return TypeCreateIdentity, 1 }
 
 func (c CreateIdentity) check() error { return c.Identity.check() }
 
-func createIdentity(t *txn, c *CreateIdentity) (*kms.Error, error) {
+func createIdentity(t *txn, c *CreateIdentity) (*awstypes.Error, error) {
 	i := &c.Identity
 	if refusal := t.checkAccount(i.Account); refusal != nil {
 		return refusal, nil
@@ -198,7 +198,7 @@ func (SetIdentity) command() (Type, uint8) { return TypeSetIdentity, 1 }
 
 func (c SetIdentity) check() error { return c.Identity.check() }
 
-func setIdentity(t *txn, c *SetIdentity) (*kms.Error, error) {
+func setIdentity(t *txn, c *SetIdentity) (*awstypes.Error, error) {
 	i := &c.Identity
 	existing, ok := t.state.get(tableIdentities, i.ID).(*Identity)
 	if !ok || existing.Account != i.Account || existing.Kind != i.Kind {
@@ -229,10 +229,10 @@ func (c DeleteIdentity) check() error {
 	return nil
 }
 
-func deleteIdentity(t *txn, c *DeleteIdentity) (*kms.Error, error) {
+func deleteIdentity(t *txn, c *DeleteIdentity) (*awstypes.Error, error) {
 	i, ok := t.state.get(tableIdentities, c.ID).(*Identity)
 	if !ok {
-		return &kms.Error{Code: kms.CodeNoSuchEntity, Message: "The entity cannot be found."}, nil
+		return &awstypes.Error{Code: awstypes.CodeNoSuchEntity, Message: "The entity cannot be found."}, nil
 	}
 	if refusal := t.checkUnused(i); refusal != nil {
 		return refusal, nil
@@ -245,8 +245,8 @@ func deleteIdentity(t *txn, c *DeleteIdentity) (*kms.Error, error) {
 
 // checkUnused refuses to delete an identity that still has policies, access keys, groups or
 // members (AWS IAM: DeleteConflict).
-func (t *txn) checkUnused(i *Identity) *kms.Error {
-	keys, _ := t.state.owned(accessKeysByOwner, i.Account, string(kms.PrincipalUser), i.ID)
+func (t *txn) checkUnused(i *Identity) *awstypes.Error {
+	keys, _ := t.state.owned(accessKeysByOwner, i.Account, string(awstypes.PrincipalUser), i.ID)
 	members, _ := t.state.owned(membersByGroup, i.ID)
 	profiles, _ := t.state.owned(profilesByRole, i.ID)
 	switch {
@@ -266,7 +266,7 @@ func (t *txn) checkUnused(i *Identity) *kms.Error {
 
 // checkLinks checks the groups and managed policies that a changed identity names,
 // and its quotas.
-func (t *txn) checkLinks(existing, i *Identity) *kms.Error {
+func (t *txn) checkLinks(existing, i *Identity) *awstypes.Error {
 	switch {
 	case len(i.Attached) > maxAttachedPolicies && len(i.Attached) > len(existing.Attached):
 		return quotaExceeded("PoliciesPer"+i.Kind.noun(), maxAttachedPolicies)
@@ -277,12 +277,12 @@ func (t *txn) checkLinks(existing, i *Identity) *kms.Error {
 	}
 	for _, id := range i.Groups {
 		if g, ok := t.state.get(tableIdentities, id).(*Identity); !ok || g.Kind != KindGroup || g.Account != i.Account {
-			return &kms.Error{Code: kms.CodeNoSuchEntity, Message: "The group cannot be found."}
+			return &awstypes.Error{Code: awstypes.CodeNoSuchEntity, Message: "The group cannot be found."}
 		}
 	}
 	for _, arn := range i.managed() {
 		if !t.attachable(i.Account, arn) {
-			return &kms.Error{Code: kms.CodeNoSuchEntity, Message: "Policy " + arn + " does not exist or is not attachable."}
+			return &awstypes.Error{Code: awstypes.CodeNoSuchEntity, Message: "Policy " + arn + " does not exist or is not attachable."}
 		}
 	}
 	return nil
@@ -298,7 +298,7 @@ func (i *Identity) managed() []string {
 
 // awsPolicies is the ARN prefix of AWS managed policies. They are built into the program and are
 // not part of the state.
-const awsPolicies = "arn:" + kms.Partition + ":iam::aws:policy/"
+const awsPolicies = "arn:" + awstypes.Partition + ":iam::aws:policy/"
 
 func (t *txn) attachable(account, arn string) bool {
 	if strings.HasPrefix(arn, awsPolicies) {
@@ -319,21 +319,21 @@ func (t *txn) identityNamed(account string, kind IdentityKind, name string) *Ide
 	return i
 }
 
-func (t *txn) checkAccount(id string) *kms.Error {
+func (t *txn) checkAccount(id string) *awstypes.Error {
 	if a, ok := t.state.get(tableAccounts, id).(*Account); !ok || a.Status != StatusActive {
-		return &kms.Error{Code: kms.CodeNoSuchEntity, Message: "The account " + id + " does not exist."}
+		return &awstypes.Error{Code: awstypes.CodeNoSuchEntity, Message: "The account " + id + " does not exist."}
 	}
 	return nil
 }
 
-func noSuchIdentity(i *Identity) *kms.Error {
-	return &kms.Error{Code: kms.CodeNoSuchEntity, Message: "The " + strings.ToLower(i.Kind.noun()) + " with name " + i.Name + " cannot be found."}
+func noSuchIdentity(i *Identity) *awstypes.Error {
+	return &awstypes.Error{Code: awstypes.CodeNoSuchEntity, Message: "The " + strings.ToLower(i.Kind.noun()) + " with name " + i.Name + " cannot be found."}
 }
 
-func alreadyExists(message string) *kms.Error {
-	return &kms.Error{Code: kms.CodeEntityAlreadyExists, Message: message}
+func alreadyExists(message string) *awstypes.Error {
+	return &awstypes.Error{Code: awstypes.CodeEntityAlreadyExists, Message: message}
 }
 
-func deleteConflict(message string) *kms.Error {
-	return &kms.Error{Code: kms.CodeDeleteConflict, Message: "Cannot delete entity, " + message}
+func deleteConflict(message string) *awstypes.Error {
+	return &awstypes.Error{Code: awstypes.CodeDeleteConflict, Message: "Cannot delete entity, " + message}
 }

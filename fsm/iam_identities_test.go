@@ -59,13 +59,13 @@ func setPolicy(p fsm.ManagedPolicy) fsm.SetManagedPolicy {
 }
 
 func accessKey(id, user string) fsm.CreateAccessKey {
-	return fsm.CreateAccessKey{AccessKey: fsm.AccessKey{ID: id, Account: account, Type: kms.PrincipalUser, UniqueID: user, Status: fsm.StatusActive,
+	return fsm.CreateAccessKey{AccessKey: fsm.AccessKey{ID: id, Account: account, Type: awstypes.PrincipalUser, UniqueID: user, Status: fsm.StatusActive,
 		Created: start, SecretTerm: 1, Secret: []byte("a user's sealed secret")}}
 }
 
 func createAccount(id string) fsm.CreateAccount {
 	return fsm.CreateAccount{Account: fsm.Account{ID: id, Created: start, Status: fsm.StatusActive},
-		AccessKey: fsm.AccessKey{ID: "AKIA" + id, Account: id, Type: kms.PrincipalRoot, UniqueID: id,
+		AccessKey: fsm.AccessKey{ID: "AKIA" + id, Account: id, Type: awstypes.PrincipalRoot, UniqueID: id,
 			Status: fsm.StatusActive, Created: start, SecretTerm: 1, Secret: []byte("a root user's sealed secret")}}
 }
 
@@ -109,7 +109,7 @@ func TestIdentities(t *testing.T) {
 		d.ok(create(two))
 		same := identity(kind, 3)
 		same.Name = "nAME1"
-		d.refused(create(same), kms.CodeEntityAlreadyExists, noun+" with name nAME1 already exists.")
+		d.refused(create(same), awstypes.CodeEntityAlreadyExists, noun+" with name nAME1 already exists.")
 		got, ok := d.View().IdentityNamed(account, kind, "NAME1")
 		if !ok || got.ID != one.ID || got.Name != "Name1" {
 			t.Errorf("%s by name: got %+v", noun, got)
@@ -119,7 +119,7 @@ func TestIdentities(t *testing.T) {
 		}
 		renamed := one
 		renamed.Name, renamed.Path = "name2", "/"
-		d.refused(set(renamed), kms.CodeEntityAlreadyExists, noun+" with name name2 already exists.")
+		d.refused(set(renamed), awstypes.CodeEntityAlreadyExists, noun+" with name name2 already exists.")
 		renamed.Name = "nAmE1"
 		d.ok(set(renamed))
 		if got, _ := d.View().Identity(one.ID); got.Name != "nAmE1" ||
@@ -131,9 +131,9 @@ func TestIdentities(t *testing.T) {
 			t.Errorf("%ss: got %v", noun, list)
 		}
 		d.ok(fsm.DeleteIdentity{ID: two.ID})
-		d.refused(set(two), kms.CodeNoSuchEntity,
+		d.refused(set(two), awstypes.CodeNoSuchEntity,
 			map[string]string{"User": "The user", "Group": "The group", "Role": "The role"}[noun]+" with name Name2 cannot be found.")
-		d.refused(fsm.DeleteIdentity{ID: two.ID}, kms.CodeNoSuchEntity, "The entity cannot be found.")
+		d.refused(fsm.DeleteIdentity{ID: two.ID}, awstypes.CodeNoSuchEntity, "The entity cannot be found.")
 		if r := d.do(create(one)); !r.Conflict && r.Err == nil {
 			t.Errorf("a taken id: got %+v", r)
 		}
@@ -145,7 +145,7 @@ func TestIdentities(t *testing.T) {
 	}
 	gone := identity(fsm.KindUser, 9)
 	gone.Account = "999999999999"
-	d.refused(create(gone), kms.CodeNoSuchEntity, "The account 999999999999 does not exist.")
+	d.refused(create(gone), awstypes.CodeNoSuchEntity, "The account 999999999999 does not exist.")
 }
 
 // An entity cannot be deleted while others depend on it (AWS IAM: DeleteConflict).
@@ -159,7 +159,7 @@ func TestDeleteConflicts(t *testing.T) {
 	left.ModIndex = 0
 	conflict := func(args fsm.Args, text string) {
 		t.Helper()
-		d.refused(args, kms.CodeDeleteConflict, text)
+		d.refused(args, awstypes.CodeDeleteConflict, text)
 	}
 	conflict(fsm.DeleteManagedPolicy{ARN: policyARN(1)}, "Cannot delete a policy attached to entities.")
 	conflict(fsm.DeleteIdentity{ID: identity(fsm.KindGroup, 1).ID}, "Cannot delete entity, must remove users from group first.")
@@ -204,14 +204,14 @@ func TestLinksAndQuotas(t *testing.T) {
 		f(&c)
 		return set(c)
 	}
-	d.refused(change(func(i *fsm.Identity) { i.Attached = []string{policyARN(1)} }), kms.CodeNoSuchEntity,
+	d.refused(change(func(i *fsm.Identity) { i.Attached = []string{policyARN(1)} }), awstypes.CodeNoSuchEntity,
 		"Policy "+policyARN(1)+" does not exist or is not attachable.")
-	d.refused(change(func(i *fsm.Identity) { i.Boundary = policyARN(1) }), kms.CodeNoSuchEntity, "Policy "+policyARN(1)+" does not exist or is not attachable.")
-	d.refused(change(func(i *fsm.Identity) { i.Groups = []string{u.ID} }), kms.CodeNoSuchEntity, "The group cannot be found.")
+	d.refused(change(func(i *fsm.Identity) { i.Boundary = policyARN(1) }), awstypes.CodeNoSuchEntity, "Policy "+policyARN(1)+" does not exist or is not attachable.")
+	d.refused(change(func(i *fsm.Identity) { i.Groups = []string{u.ID} }), awstypes.CodeNoSuchEntity, "The group cannot be found.")
 	theirs := managed(7, 1)
 	theirs.Account = "444455556666"
 	d.ok(createPolicy(theirs))
-	d.refused(change(func(i *fsm.Identity) { i.Attached = []string{theirs.ARN()} }), kms.CodeNoSuchEntity,
+	d.refused(change(func(i *fsm.Identity) { i.Attached = []string{theirs.ARN()} }), awstypes.CodeNoSuchEntity,
 		"Policy arn:aws:iam::444455556666:policy/Policy7 does not exist or is not attachable.")
 	var arns, groups []string
 	var tags []fsm.Tag
@@ -224,9 +224,9 @@ func TestLinksAndQuotas(t *testing.T) {
 	for i := range 51 {
 		tags = append(tags, fsm.Tag{Key: fmt.Sprint(i)})
 	}
-	d.refused(change(func(i *fsm.Identity) { i.Attached = arns }), kms.CodeEntityLimitExceeded, "Cannot exceed quota for PoliciesPerUser: 10")
-	d.refused(change(func(i *fsm.Identity) { i.Groups = groups }), kms.CodeEntityLimitExceeded, "Cannot exceed quota for GroupsPerUser: 10")
-	d.refused(change(func(i *fsm.Identity) { i.Tags = tags }), kms.CodeEntityLimitExceeded, "Cannot exceed quota for TagsPerUser: 50")
+	d.refused(change(func(i *fsm.Identity) { i.Attached = arns }), awstypes.CodeEntityLimitExceeded, "Cannot exceed quota for PoliciesPerUser: 10")
+	d.refused(change(func(i *fsm.Identity) { i.Groups = groups }), awstypes.CodeEntityLimitExceeded, "Cannot exceed quota for GroupsPerUser: 10")
+	d.refused(change(func(i *fsm.Identity) { i.Tags = tags }), awstypes.CodeEntityLimitExceeded, "Cannot exceed quota for TagsPerUser: 50")
 	d.ok(change(func(i *fsm.Identity) { i.Attached, i.Groups, i.Tags = arns[:10], groups[:10], tags[:50] }))
 	members, more := d.View().GroupMembers(groups[3], "", 10)
 	if len(members) != 1 || members[0].ID != u.ID || more {
@@ -236,13 +236,13 @@ func TestLinksAndQuotas(t *testing.T) {
 	if len(entities) != 1 || entities[0].ID != u.ID {
 		t.Errorf("entities: got %v", entities)
 	}
-	d.refused(setPolicy(managed(8, 1)), kms.CodeNoSuchEntity, "Policy "+policyARN(8)+" was not found.")
+	d.refused(setPolicy(managed(8, 1)), awstypes.CodeNoSuchEntity, "Policy "+policyARN(8)+" was not found.")
 	d.ok(createPolicy(managed(8, 1)))
 	again := managed(9, 1)
 	again.Name, again.Path = "pOLICY8", "/x/"
-	d.refused(createPolicy(again), kms.CodeEntityAlreadyExists, "A policy called pOLICY8 already exists. Duplicate names are not allowed.")
+	d.refused(createPolicy(again), awstypes.CodeEntityAlreadyExists, "A policy called pOLICY8 already exists. Duplicate names are not allowed.")
 	d.ok(setPolicy(managed(8, 1, 2, 3, 4, 5)))
-	d.refused(setPolicy(managed(8, 1, 2, 3, 4, 5, 6)), kms.CodeEntityLimitExceeded,
+	d.refused(setPolicy(managed(8, 1, 2, 3, 4, 5, 6)), awstypes.CodeEntityLimitExceeded,
 		"A managed policy can have up to 5 versions. Before you create a new version, you must delete an existing version.")
 }
 
@@ -319,30 +319,30 @@ func TestAccessKeys(t *testing.T) {
 	t.Parallel()
 	d := started(t, nil)
 	u := identity(fsm.KindUser, 1)
-	d.refused(accessKey("AKIA1", u.ID), kms.CodeNoSuchEntity, "The user cannot be found.")
+	d.refused(accessKey("AKIA1", u.ID), awstypes.CodeNoSuchEntity, "The user cannot be found.")
 	d.ok(create(u))
 	d.ok(create(identity(fsm.KindRole, 1)))
-	d.refused(accessKey("AKIA1", identity(fsm.KindRole, 1).ID), kms.CodeNoSuchEntity, "The user cannot be found.")
+	d.refused(accessKey("AKIA1", identity(fsm.KindRole, 1).ID), awstypes.CodeNoSuchEntity, "The user cannot be found.")
 	d.ok(accessKey("AKIA1", u.ID))
 	if r := d.do(accessKey("AKIA1", u.ID)); !r.Conflict {
 		t.Errorf("a taken id: got %+v, want a conflict", r)
 	}
 	d.ok(accessKey("AKIA2", u.ID))
-	d.refused(accessKey("AKIA3", u.ID), kms.CodeEntityLimitExceeded, "Cannot exceed quota for AccessKeysPerUser: 2")
+	d.refused(accessKey("AKIA3", u.ID), awstypes.CodeEntityLimitExceeded, "Cannot exceed quota for AccessKeysPerUser: 2")
 	d.ok(fsm.SetAccessKeyStatus{Account: account, ID: "AKIA1", Status: fsm.StatusInactive})
 	if k, _ := d.View().AccessKey("AKIA1"); k.Status != fsm.StatusInactive {
 		t.Errorf("the key is %s", k.Status)
 	}
 	d.refused(fsm.SetAccessKeyStatus{Account: "444455556666", ID: "AKIA1", Status: fsm.StatusActive},
-		kms.CodeNoSuchEntity, "The Access Key with id AKIA1 cannot be found.")
-	d.refused(fsm.DeleteAccessKey{Account: "444455556666", ID: "AKIA1"}, kms.CodeNoSuchEntity, "The Access Key with id AKIA1 cannot be found.")
+		awstypes.CodeNoSuchEntity, "The Access Key with id AKIA1 cannot be found.")
+	d.refused(fsm.DeleteAccessKey{Account: "444455556666", ID: "AKIA1"}, awstypes.CodeNoSuchEntity, "The Access Key with id AKIA1 cannot be found.")
 	if r := d.do(fsm.DeleteAccessKey{Account: account, ID: "AKIA1"}); !slices.Equal(r.Erased, []string{"AKIA1"}) {
 		t.Errorf("deleted: got %+v, want AKIA1 erased", r)
 	}
-	if keys := d.View().AccessKeys(account, kms.PrincipalUser, u.ID); len(keys) != 1 || keys[0].ID != "AKIA2" {
+	if keys := d.View().AccessKeys(account, awstypes.PrincipalUser, u.ID); len(keys) != 1 || keys[0].ID != "AKIA2" {
 		t.Errorf("keys: got %v", keys)
 	}
-	if keys := d.View().AccessKeys(account, kms.PrincipalRoot, account); len(keys) != 1 || keys[0].ID != "AKIAIOSFODNN7EXAMPLE" {
+	if keys := d.View().AccessKeys(account, awstypes.PrincipalRoot, account); len(keys) != 1 || keys[0].ID != "AKIAIOSFODNN7EXAMPLE" {
 		t.Errorf("the root user's keys: got %v", keys)
 	}
 }
@@ -351,7 +351,7 @@ func TestAccounts(t *testing.T) {
 	t.Parallel()
 	d := started(t, nil)
 	d.ok(createAccount("777788889999"))
-	d.refused(createAccount("777788889999"), kms.CodeAlreadyExists, "The account 777788889999 already exists.")
+	d.refused(createAccount("777788889999"), awstypes.CodeAlreadyExists, "The account 777788889999 already exists.")
 	taken := createAccount("777788880000")
 	taken.AccessKey.ID = "AKIAIOSFODNN7EXAMPLE"
 	if r := d.do(taken); !r.Conflict {
@@ -368,8 +368,8 @@ func TestAccounts(t *testing.T) {
 	if want := []string{"111122223333 Active", "444455556666 Active", "777788889999 Active"}; !slices.Equal(ids, want) {
 		t.Errorf("accounts: got %v, want %v", ids, want)
 	}
-	d.refused(fsm.CloseAccount{ID: account}, kms.CodeConflict, "The operator's account cannot be closed.")
-	d.refused(fsm.CloseAccount{ID: "777788880000"}, kms.CodeNotFound, "The account 777788880000 does not exist.")
+	d.refused(fsm.CloseAccount{ID: account}, awstypes.CodeConflict, "The operator's account cannot be closed.")
+	d.refused(fsm.CloseAccount{ID: "777788880000"}, awstypes.CodeNotFound, "The account 777788880000 does not exist.")
 	d.ok(fsm.CloseAccount{ID: "777788889999"})
 	d.ok(fsm.CloseAccount{ID: "777788889999"})
 	if a, _ := d.View().Account("777788889999"); a.Status != fsm.StatusClosed {
@@ -377,11 +377,11 @@ func TestAccounts(t *testing.T) {
 	}
 	reset := fsm.ResetRootCredential{Account: "777788889999", AccessKey: createAccount("777788889999").AccessKey}
 	reset.AccessKey.ID = "AKIANEW"
-	d.refused(reset, kms.CodeConflict, "The account 777788889999 is closed.")
-	d.refused(createAccount("777788889999"), kms.CodeAlreadyExists, "The account 777788889999 already exists.")
+	d.refused(reset, awstypes.CodeConflict, "The account 777788889999 is closed.")
+	d.refused(createAccount("777788889999"), awstypes.CodeAlreadyExists, "The account 777788889999 already exists.")
 	u := identity(fsm.KindUser, 1)
 	u.Account = "777788889999"
-	d.refused(create(u), kms.CodeNoSuchEntity, "The account 777788889999 does not exist.")
+	d.refused(create(u), awstypes.CodeNoSuchEntity, "The account 777788889999 does not exist.")
 }
 
 // Texts are kept as long as anything refers to them, and no longer.
@@ -423,7 +423,7 @@ func TestPolicyTexts(t *testing.T) {
 		t.Errorf("a text that nobody gave: got %+v, want a conflict", r)
 	}
 	has(0, true)
-	d.refused(putPolicy(9, textOf(1)), kms.CodeNotFound, "Key '"+keyARN(9)+"' does not exist")
+	d.refused(putPolicy(9, textOf(1)), awstypes.CodeNotFound, "Key '"+keyARN(9)+"' does not exist")
 }
 
 func TestIAMCommandsCheck(t *testing.T) {

@@ -28,7 +28,7 @@ func (p *InstanceProfile) appendID(dst []byte) []byte {
 
 // ARN is the profile's ARN.
 func (p *InstanceProfile) ARN() string {
-	return "arn:" + kms.Partition + ":iam::" + p.Account + ":instance-profile" + p.Path + p.Name
+	return "arn:" + awstypes.Partition + ":iam::" + p.Account + ":instance-profile" + p.Path + p.Name
 }
 
 func instanceProfileIndexEntries(rec record) []indexEntry {
@@ -64,7 +64,7 @@ func (p *InstanceProfile) check() error {
 	switch {
 	case !strings.HasPrefix(p.ID, "AIPA") || p.ModIndex != 0:
 		return errors.New("an instance profile without an id of its kind, or with an index")
-	case !kms.ValidAccount(p.Account) || p.Name == "" || !strings.HasPrefix(p.Path, "/") || !strings.HasSuffix(p.Path, "/"):
+	case !awstypes.ValidAccount(p.Account) || p.Name == "" || !strings.HasPrefix(p.Path, "/") || !strings.HasSuffix(p.Path, "/"):
 		return errors.New("an instance profile without account, name or path")
 	}
 	return nil
@@ -79,7 +79,7 @@ func (CreateInstanceProfile) command() (Type, uint8) { return TypeCreateInstance
 
 func (c CreateInstanceProfile) check() error { return c.Profile.check() }
 
-func createInstanceProfile(t *txn, c *CreateInstanceProfile) (*kms.Error, error) {
+func createInstanceProfile(t *txn, c *CreateInstanceProfile) (*awstypes.Error, error) {
 	p := &c.Profile
 	if refusal := t.checkAccount(p.Account); refusal != nil {
 		return refusal, nil
@@ -105,7 +105,7 @@ func (SetInstanceProfile) command() (Type, uint8) { return TypeSetInstanceProfil
 
 func (c SetInstanceProfile) check() error { return c.Profile.check() }
 
-func setInstanceProfile(t *txn, c *SetInstanceProfile) (*kms.Error, error) {
+func setInstanceProfile(t *txn, c *SetInstanceProfile) (*awstypes.Error, error) {
 	p := &c.Profile
 	if existing := t.instanceProfile(p.Account, p.Name); existing == nil || existing.ID != p.ID {
 		return noSuchInstanceProfile(p.Name), nil
@@ -126,13 +126,13 @@ type DeleteInstanceProfile struct {
 func (DeleteInstanceProfile) command() (Type, uint8) { return TypeDeleteInstanceProfile, 1 }
 
 func (c DeleteInstanceProfile) check() error {
-	if !kms.ValidAccount(c.Account) || c.Name == "" {
+	if !awstypes.ValidAccount(c.Account) || c.Name == "" {
 		return errors.New("no instance profile's account and name")
 	}
 	return nil
 }
 
-func deleteInstanceProfile(t *txn, c *DeleteInstanceProfile) (*kms.Error, error) {
+func deleteInstanceProfile(t *txn, c *DeleteInstanceProfile) (*awstypes.Error, error) {
 	p := t.instanceProfile(c.Account, c.Name)
 	switch {
 	case p == nil:
@@ -149,7 +149,7 @@ func deleteInstanceProfile(t *txn, c *DeleteInstanceProfile) (*kms.Error, error)
 const inProfile = "must remove roles from instance profile first."
 
 // checkProfile checks a profile's role and its tag quota.
-func (t *txn) checkProfile(p *InstanceProfile) *kms.Error {
+func (t *txn) checkProfile(p *InstanceProfile) *awstypes.Error {
 	if len(p.Tags) > maxTags {
 		return quotaExceeded("TagsPerInstanceProfile", maxTags)
 	}
@@ -157,7 +157,7 @@ func (t *txn) checkProfile(p *InstanceProfile) *kms.Error {
 		return nil
 	}
 	if role, ok := t.state.get(tableIdentities, p.Role).(*Identity); !ok || role.Kind != KindRole || role.Account != p.Account {
-		return &kms.Error{Code: kms.CodeNoSuchEntity, Message: "The role cannot be found."}
+		return &awstypes.Error{Code: awstypes.CodeNoSuchEntity, Message: "The role cannot be found."}
 	}
 	return nil
 }
@@ -167,6 +167,6 @@ func (t *txn) instanceProfile(account, name string) *InstanceProfile {
 	return p
 }
 
-func noSuchInstanceProfile(name string) *kms.Error {
-	return &kms.Error{Code: kms.CodeNoSuchEntity, Message: "Instance Profile " + name + " cannot be found."}
+func noSuchInstanceProfile(name string) *awstypes.Error {
+	return &awstypes.Error{Code: awstypes.CodeNoSuchEntity, Message: "Instance Profile " + name + " cannot be found."}
 }

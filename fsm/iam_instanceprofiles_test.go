@@ -60,22 +60,22 @@ func TestInstanceProfiles(t *testing.T) {
 	theirs.Account, lost.Account = other, "999999999999"
 	d.ok(fsm.CreateInstanceProfile{Profile: one})
 	d.ok(fsm.CreateInstanceProfile{Profile: theirs})
-	d.refused(fsm.CreateInstanceProfile{Profile: lost}, kms.CodeNoSuchEntity, "The account 999999999999 does not exist.")
+	d.refused(fsm.CreateInstanceProfile{Profile: lost}, awstypes.CodeNoSuchEntity, "The account 999999999999 does not exist.")
 	again := instanceProfile(4)
 	again.Name = "pROFILE1"
-	d.refused(fsm.CreateInstanceProfile{Profile: again}, kms.CodeEntityAlreadyExists, "Instance Profile pROFILE1 already exists.")
+	d.refused(fsm.CreateInstanceProfile{Profile: again}, awstypes.CodeEntityAlreadyExists, "Instance Profile pROFILE1 already exists.")
 	const gone = "Instance Profile Profile2 cannot be found."
-	d.refused(fsm.SetInstanceProfile{Profile: instanceProfile(2)}, kms.CodeNoSuchEntity, gone)
-	d.refused(fsm.DeleteInstanceProfile{Account: account, Name: "Profile2"}, kms.CodeNoSuchEntity, gone)
+	d.refused(fsm.SetInstanceProfile{Profile: instanceProfile(2)}, awstypes.CodeNoSuchEntity, gone)
+	d.refused(fsm.DeleteInstanceProfile{Account: account, Name: "Profile2"}, awstypes.CodeNoSuchEntity, gone)
 	reborn := one
 	reborn.ID = "AIPAANOTHER"
-	d.refused(fsm.SetInstanceProfile{Profile: reborn}, kms.CodeNoSuchEntity, "Instance Profile Profile1 cannot be found.")
+	d.refused(fsm.SetInstanceProfile{Profile: reborn}, awstypes.CodeNoSuchEntity, "Instance Profile Profile1 cannot be found.")
 
 	role := identity(fsm.KindRole, 1).ID
 	for _, id := range []string{identity(fsm.KindUser, 1).ID, "AROANOBODY"} {
 		bad := one
 		bad.Role = id
-		d.refused(fsm.SetInstanceProfile{Profile: bad}, kms.CodeNoSuchEntity, "The role cannot be found.")
+		d.refused(fsm.SetInstanceProfile{Profile: bad}, awstypes.CodeNoSuchEntity, "The role cannot be found.")
 	}
 	one = withRole(one, 1)
 	index := d.ok(fsm.SetInstanceProfile{Profile: one})
@@ -96,8 +96,8 @@ func TestInstanceProfiles(t *testing.T) {
 		t.Errorf("the account's profiles: got %v", all)
 	}
 	const inUse = "Cannot delete entity, must remove roles from instance profile first."
-	d.refused(fsm.DeleteIdentity{ID: role}, kms.CodeDeleteConflict, inUse)
-	d.refused(fsm.DeleteInstanceProfile{Account: account, Name: "Profile1"}, kms.CodeDeleteConflict, inUse)
+	d.refused(fsm.DeleteIdentity{ID: role}, awstypes.CodeDeleteConflict, inUse)
+	d.refused(fsm.DeleteInstanceProfile{Account: account, Name: "Profile1"}, awstypes.CodeDeleteConflict, inUse)
 	one.Role, one.ModIndex = "", 0
 	d.ok(fsm.SetInstanceProfile{Profile: one})
 	d.ok(fsm.DeleteIdentity{ID: role})
@@ -125,7 +125,7 @@ func TestInstanceProfileCommandsCheck(t *testing.T) {
 	}
 	tagged := instanceProfile(1)
 	tagged.Tags = make([]fsm.Tag, 51)
-	started(t, nil).refused(fsm.CreateInstanceProfile{Profile: tagged}, kms.CodeEntityLimitExceeded, "Cannot exceed quota for TagsPerInstanceProfile: 50")
+	started(t, nil).refused(fsm.CreateInstanceProfile{Profile: tagged}, awstypes.CodeEntityLimitExceeded, "Cannot exceed quota for TagsPerInstanceProfile: 50")
 }
 
 // An alias belongs to at most one account of the cluster. Closing the account releases it.
@@ -136,9 +136,9 @@ func TestAccountSettings(t *testing.T) {
 	d.ok(createAccount(other))
 	d.ok(fsm.SetAccount{ID: other, Alias: "dev", Passwords: passwordPolicy()})
 	const taken = "The account alias dev already exists."
-	d.refused(fsm.SetAccount{ID: account, Alias: "dev"}, kms.CodeEntityAlreadyExists, taken)
+	d.refused(fsm.SetAccount{ID: account, Alias: "dev"}, awstypes.CodeEntityAlreadyExists, taken)
 	d.ok(fsm.SetAccount{ID: account, Alias: "prod"})
-	d.refused(fsm.SetAccount{ID: "999999999999", Alias: "lost"}, kms.CodeNoSuchEntity, "The account 999999999999 does not exist.")
+	d.refused(fsm.SetAccount{ID: "999999999999", Alias: "lost"}, awstypes.CodeNoSuchEntity, "The account 999999999999 does not exist.")
 	a, _ := d.View().Account(other)
 	if diff := cmp.Diff(a.Passwords, passwordPolicy()); a.Alias != "dev" || diff != "" || a.Status != fsm.StatusActive || a.Created != start {
 		t.Errorf("got %+v, -got+want:\n%s", a, diff)
@@ -148,7 +148,7 @@ func TestAccountSettings(t *testing.T) {
 		t.Errorf("without a password policy: got %+v", a)
 	}
 	d.ok(fsm.CloseAccount{ID: other})
-	d.refused(fsm.SetAccount{ID: other, Alias: "late"}, kms.CodeNoSuchEntity, "The account 777788889999 does not exist.")
+	d.refused(fsm.SetAccount{ID: other, Alias: "late"}, awstypes.CodeNoSuchEntity, "The account 777788889999 does not exist.")
 	d.ok(fsm.SetAccount{ID: account, Alias: "dev"})
 	if a, _ := d.View().Account(account); a.Alias != "dev" {
 		t.Errorf("the alias of a closed account: got %+v", a)

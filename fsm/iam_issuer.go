@@ -61,13 +61,13 @@ func (c SetIssuer) check() error {
 	unusable := func(k IssuerKey) bool {
 		return k.ID == "" || len(k.Public) == 0 || len(k.Sealed) == 0 || k.Retired != 0
 	}
-	if !kms.ValidAccount(c.Account) || c.URL == "" || len(c.Keys) > maxIssuerKeys || slices.ContainsFunc(c.Keys, unusable) {
+	if !awstypes.ValidAccount(c.Account) || c.URL == "" || len(c.Keys) > maxIssuerKeys || slices.ContainsFunc(c.Keys, unusable) {
 		return errors.New("an issuer without account or URL, or with keys that cannot be used")
 	}
 	return nil
 }
 
-func setIssuer(t *txn, c *SetIssuer) (*kms.Error, error) {
+func setIssuer(t *txn, c *SetIssuer) (*awstypes.Error, error) {
 	if refusal := t.checkAccount(c.Account); refusal != nil {
 		return refusal, nil
 	}

@@ -95,7 +95,7 @@ func (u *CredentialUse) Check() error {
 		return errors.New("a use of no credential")
 	case u.Service == "" || len(u.Service) > maxServiceName:
 		return errors.New("a use with no service")
-	case !kms.ValidRegion(u.Region):
+	case !awstypes.ValidRegion(u.Region):
 		return errors.New("a use in no Region")
 	case u.Time < 0 || u.ModIndex != 0 || len(u.Others) > 0:
 		return errors.New("a use that has a negative time, an index or others beside it")
@@ -121,7 +121,7 @@ func (RecordCredentials) command() (Type, uint8) { return TypeRecordCredentials,
 
 func (c RecordCredentials) check() error { return checkUses(c.Entries, (*CredentialUse).Compare) }
 
-func recordCredentials(t *txn, c *RecordCredentials) (*kms.Error, error) {
+func recordCredentials(t *txn, c *RecordCredentials) (*awstypes.Error, error) {
 	for i := range c.Entries {
 		u := c.Entries[i] // a copy: the state must not keep the whole command alive
 		if known, exists := t.state.credentialUse(u.ID); exists && (known == nil || u.After(known)) {
@@ -143,7 +143,7 @@ func (c RecordServiceUses) check() error {
 	return checkUses(c.Entries, (*CredentialUse).CompareByService)
 }
 
-func recordServiceUses(t *txn, c *RecordServiceUses) (*kms.Error, error) {
+func recordServiceUses(t *txn, c *RecordServiceUses) (*awstypes.Error, error) {
 	for rest := c.Entries; len(rest) > 0; {
 		known, exists := t.state.credentialUse(rest[0].ID)
 		next, id := known, rest[0].ID

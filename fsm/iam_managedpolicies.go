@@ -39,7 +39,7 @@ func (p *ManagedPolicy) appendID(dst []byte) []byte { return append(dst, p.ARN()
 
 // ARN is the policy's ARN. Path and name never change.
 func (p *ManagedPolicy) ARN() string {
-	return "arn:" + kms.Partition + ":iam::" + p.Account + ":policy" + p.Path + p.Name
+	return "arn:" + awstypes.Partition + ":iam::" + p.Account + ":policy" + p.Path + p.Name
 }
 
 // Version returns a version by its ID.
@@ -80,7 +80,7 @@ func (p *ManagedPolicy) check() error {
 	switch {
 	case !strings.HasPrefix(p.ID, "ANPA") || p.ModIndex != 0:
 		return errors.New("a managed policy without an id of its own, or with an index")
-	case !kms.ValidAccount(p.Account) || p.Name == "" || !strings.HasPrefix(p.Path, "/") || !strings.HasSuffix(p.Path, "/"):
+	case !awstypes.ValidAccount(p.Account) || p.Name == "" || !strings.HasPrefix(p.Path, "/") || !strings.HasSuffix(p.Path, "/"):
 		return errors.New("a managed policy without account, name or path")
 	case !hasDefault:
 		return errors.New("a managed policy without a default version")
@@ -99,7 +99,7 @@ func (CreateManagedPolicy) command() (Type, uint8) { return TypeCreateManagedPol
 
 func (c CreateManagedPolicy) check() error { return c.Policy.check() }
 
-func createManagedPolicy(t *txn, c *CreateManagedPolicy) (*kms.Error, error) {
+func createManagedPolicy(t *txn, c *CreateManagedPolicy) (*awstypes.Error, error) {
 	p := &c.Policy
 	if refusal := t.checkAccount(p.Account); refusal != nil {
 		return refusal, nil
@@ -128,14 +128,14 @@ func (SetManagedPolicy) command() (Type, uint8) { return TypeSetManagedPolicy, 1
 
 func (c SetManagedPolicy) check() error { return c.Policy.check() }
 
-func setManagedPolicy(t *txn, c *SetManagedPolicy) (*kms.Error, error) {
+func setManagedPolicy(t *txn, c *SetManagedPolicy) (*awstypes.Error, error) {
 	p := &c.Policy
 	existing, ok := t.state.get(tableManagedPolicies, p.ARN()).(*ManagedPolicy)
 	switch {
 	case !ok || existing.ID != p.ID:
 		return noSuchPolicy(p.ARN()), nil
 	case len(p.Versions) > maxPolicyVersions && len(p.Versions) > len(existing.Versions):
-		return &kms.Error{Code: kms.CodeEntityLimitExceeded,
+		return &awstypes.Error{Code: awstypes.CodeEntityLimitExceeded,
 			Message: "A managed policy can have up to 5 versions. Before you create a new version, you must delete an existing version."}, nil
 	case len(p.Tags) > maxTags && len(p.Tags) > len(existing.Tags):
 		return quotaExceeded("TagsPerPolicy", maxTags), nil
@@ -163,7 +163,7 @@ func (c DeleteManagedPolicy) check() error {
 	return nil
 }
 
-func deleteManagedPolicy(t *txn, c *DeleteManagedPolicy) (*kms.Error, error) {
+func deleteManagedPolicy(t *txn, c *DeleteManagedPolicy) (*awstypes.Error, error) {
 	p, ok := t.state.get(tableManagedPolicies, c.ARN).(*ManagedPolicy)
 	if !ok {
 		return noSuchPolicy(c.ARN), nil
@@ -172,9 +172,9 @@ func deleteManagedPolicy(t *txn, c *DeleteManagedPolicy) (*kms.Error, error) {
 	bounding, _ := t.state.owned(entitiesByBoundary, c.ARN, p.Account)
 	switch {
 	case attached != nil || bounding != nil:
-		return &kms.Error{Code: kms.CodeDeleteConflict, Message: "Cannot delete a policy attached to entities."}, nil
+		return &awstypes.Error{Code: awstypes.CodeDeleteConflict, Message: "Cannot delete a policy attached to entities."}, nil
 	case len(p.Versions) > 1:
-		return &kms.Error{Code: kms.CodeDeleteConflict,
+		return &awstypes.Error{Code: awstypes.CodeDeleteConflict,
 			Message: "This policy has more than one version. Before you delete a policy, you must delete the policy's versions. " +
 				"The default version is deleted with the policy."}, nil
 	}
@@ -183,10 +183,10 @@ func deleteManagedPolicy(t *txn, c *DeleteManagedPolicy) (*kms.Error, error) {
 	return nil, nil
 }
 
-func noSuchPolicy(arn string) *kms.Error {
-	return &kms.Error{Code: kms.CodeNoSuchEntity, Message: "Policy " + arn + " was not found."}
+func noSuchPolicy(arn string) *awstypes.Error {
+	return &awstypes.Error{Code: awstypes.CodeNoSuchEntity, Message: "Policy " + arn + " was not found."}
 }
 
-func quotaExceeded(name string, limit int) *kms.Error {
-	return &kms.Error{Code: kms.CodeEntityLimitExceeded, Message: "Cannot exceed quota for " + name + ": " + strconv.Itoa(limit)}
+func quotaExceeded(name string, limit int) *awstypes.Error {
+	return &awstypes.Error{Code: awstypes.CodeEntityLimitExceeded, Message: "Cannot exceed quota for " + name + ": " + strconv.Itoa(limit)}
 }

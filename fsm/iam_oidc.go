@@ -26,7 +26,7 @@ func (p *OpenIDProvider) appendID(dst []byte) []byte { return appendJoined(dst, 
 
 // ARN is the provider's ARN.
 func (p *OpenIDProvider) ARN() string {
-	return "arn:" + kms.Partition + ":iam::" + p.Account + ":oidc-provider/" + p.URL
+	return "arn:" + awstypes.Partition + ":iam::" + p.Account + ":oidc-provider/" + p.URL
 }
 
 func openIDIndexEntries(rec record) []indexEntry {
@@ -59,19 +59,19 @@ const (
 )
 
 func (p *OpenIDProvider) check() error {
-	if !kms.ValidAccount(p.Account) || p.URL == "" || p.ModIndex != 0 {
+	if !awstypes.ValidAccount(p.Account) || p.URL == "" || p.ModIndex != 0 {
 		return errors.New("an OpenID Connect provider without account or URL, or with an index")
 	}
 	return nil
 }
 
 // checkQuotas refuses a provider with too many client IDs, thumbprints or tags.
-func (p *OpenIDProvider) checkQuotas() *kms.Error {
+func (p *OpenIDProvider) checkQuotas() *awstypes.Error {
 	switch {
 	case len(p.ClientIDs) > maxClientIDs:
 		return quotaExceeded("ClientIdsPerOpenIdConnectProvider", maxClientIDs)
 	case len(p.Thumbprints) > maxThumbprints:
-		return &kms.Error{Code: kms.CodeInvalidInput, Message: "Thumbprint list must contain fewer than 5 entries."}
+		return &awstypes.Error{Code: awstypes.CodeInvalidInput, Message: "Thumbprint list must contain fewer than 5 entries."}
 	case len(p.Tags) > maxTags:
 		return quotaExceeded("TagsPerOpenIdConnectProvider", maxTags)
 	}
@@ -87,7 +87,7 @@ func (CreateOpenIDProvider) command() (Type, uint8) { return TypeCreateOpenIDPro
 
 func (c CreateOpenIDProvider) check() error { return c.Provider.check() }
 
-func createOpenIDProvider(t *txn, c *CreateOpenIDProvider) (*kms.Error, error) {
+func createOpenIDProvider(t *txn, c *CreateOpenIDProvider) (*awstypes.Error, error) {
 	p := &c.Provider
 	if refusal := t.checkAccount(p.Account); refusal != nil {
 		return refusal, nil
@@ -115,10 +115,10 @@ func (SetOpenIDProvider) command() (Type, uint8) { return TypeSetOpenIDProvider,
 
 func (c SetOpenIDProvider) check() error { return c.Provider.check() }
 
-func setOpenIDProvider(t *txn, c *SetOpenIDProvider) (*kms.Error, error) {
+func setOpenIDProvider(t *txn, c *SetOpenIDProvider) (*awstypes.Error, error) {
 	p := &c.Provider
 	if t.state.get(tableOpenIDProviders, p.Account, p.URL) == nil {
-		return &kms.Error{Code: kms.CodeNoSuchEntity, Message: "OpenIDConnect Provider not found for arn " + p.ARN()}, nil
+		return &awstypes.Error{Code: awstypes.CodeNoSuchEntity, Message: "OpenIDConnect Provider not found for arn " + p.ARN()}, nil
 	}
 	if refusal := p.checkQuotas(); refusal != nil {
 		return refusal, nil
@@ -140,7 +140,7 @@ func (c DeleteOpenIDProvider) check() error {
 	return (&OpenIDProvider{Account: c.Account, URL: c.URL}).check()
 }
 
-func deleteOpenIDProvider(t *txn, c *DeleteOpenIDProvider) (*kms.Error, error) {
+func deleteOpenIDProvider(t *txn, c *DeleteOpenIDProvider) (*awstypes.Error, error) {
 	if p := t.state.get(tableOpenIDProviders, c.Account, c.URL); p != nil {
 		t.drop(tableOpenIDProviders, p)
 	}

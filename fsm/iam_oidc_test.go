@@ -40,10 +40,10 @@ func TestOpenIDProviders(t *testing.T) {
 	for _, p := range []fsm.OpenIDProvider{two, one, theirs} {
 		d.ok(fsm.CreateOpenIDProvider{Provider: p})
 	}
-	d.refused(fsm.CreateOpenIDProvider{Provider: one}, kms.CodeEntityAlreadyExists, "Provider with url https://idp1.example/realms/x already exists.")
+	d.refused(fsm.CreateOpenIDProvider{Provider: one}, awstypes.CodeEntityAlreadyExists, "Provider with url https://idp1.example/realms/x already exists.")
 	lost := one
 	lost.Account = "999999999999"
-	d.refused(fsm.CreateOpenIDProvider{Provider: lost}, kms.CodeNoSuchEntity, "The account 999999999999 does not exist.")
+	d.refused(fsm.CreateOpenIDProvider{Provider: lost}, awstypes.CodeNoSuchEntity, "The account 999999999999 does not exist.")
 
 	one.ClientIDs = []string{"another"}
 	index := d.ok(fsm.SetOpenIDProvider{Provider: one})
@@ -73,7 +73,7 @@ func TestOpenIDProviders(t *testing.T) {
 		t.Error("the second deletion changed the state")
 	}
 	one.ModIndex = 0
-	d.refused(fsm.SetOpenIDProvider{Provider: one}, kms.CodeNoSuchEntity,
+	d.refused(fsm.SetOpenIDProvider{Provider: one}, awstypes.CodeNoSuchEntity,
 		"OpenIDConnect Provider not found for arn arn:aws:iam::111122223333:oidc-provider/idp1.example/realms/x")
 	if _, ok := d.View().OpenIDProvider(other, one.URL); !ok {
 		t.Error("the provider of another account is gone as well")
@@ -95,11 +95,11 @@ func TestOpenIDQuotas(t *testing.T) {
 		code, message string
 		fill          func(p *fsm.OpenIDProvider, over int)
 	}{
-		{kms.CodeEntityLimitExceeded, "Cannot exceed quota for ClientIdsPerOpenIdConnectProvider: 100",
+		{awstypes.CodeEntityLimitExceeded, "Cannot exceed quota for ClientIdsPerOpenIdConnectProvider: 100",
 			func(p *fsm.OpenIDProvider, over int) { p.ClientIDs = repeated("app", 100+over) }},
-		{kms.CodeInvalidInput, "Thumbprint list must contain fewer than 5 entries.",
+		{awstypes.CodeInvalidInput, "Thumbprint list must contain fewer than 5 entries.",
 			func(p *fsm.OpenIDProvider, over int) { p.Thumbprints = repeated("a1", 5+over) }},
-		{kms.CodeEntityLimitExceeded, "Cannot exceed quota for TagsPerOpenIdConnectProvider: 50",
+		{awstypes.CodeEntityLimitExceeded, "Cannot exceed quota for TagsPerOpenIdConnectProvider: 50",
 			func(p *fsm.OpenIDProvider, over int) { p.Tags = make([]fsm.Tag, 50+over) }},
 	} {
 		made, changed := openIDProvider(1), openIDProvider(0)
@@ -113,7 +113,7 @@ func TestOpenIDQuotas(t *testing.T) {
 	for i := 1; i < 100; i++ {
 		d.ok(fsm.CreateOpenIDProvider{Provider: openIDProvider(i)})
 	}
-	d.refused(fsm.CreateOpenIDProvider{Provider: openIDProvider(100)}, kms.CodeEntityLimitExceeded,
+	d.refused(fsm.CreateOpenIDProvider{Provider: openIDProvider(100)}, awstypes.CodeEntityLimitExceeded,
 		"Cannot exceed quota for OpenIdConnectProvidersPerAccount: 100")
 	if n := len(d.View().OpenIDProviders(account)); n != 100 {
 		t.Errorf("%d providers are listed, want 100", n)

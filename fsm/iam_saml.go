@@ -36,7 +36,7 @@ func (p *SAMLProvider) appendID(dst []byte) []byte { return appendJoined(dst, p.
 
 // ARN is the provider's ARN.
 func (p *SAMLProvider) ARN() string {
-	return "arn:" + kms.Partition + ":iam::" + p.Account + ":saml-provider/" + p.Name
+	return "arn:" + awstypes.Partition + ":iam::" + p.Account + ":saml-provider/" + p.Name
 }
 
 func samlIndexEntries(rec record) []indexEntry {
@@ -60,17 +60,17 @@ func (v *View) SAMLProviders(account string) []*SAMLProvider {
 const maxSAMLProviders = 100
 
 func (p *SAMLProvider) check() error {
-	if !kms.ValidAccount(p.Account) || p.Name == "" || strings.Contains(p.Name, "/") || p.ModIndex != 0 {
+	if !awstypes.ValidAccount(p.Account) || p.Name == "" || strings.Contains(p.Name, "/") || p.ModIndex != 0 {
 		return errors.New("a SAML provider without account or name, or with an index")
 	}
 	return nil
 }
 
-func (p *SAMLProvider) notFound() *kms.Error {
-	return &kms.Error{Code: kms.CodeNoSuchEntity, Message: "Manifest not found for arn " + p.ARN()}
+func (p *SAMLProvider) notFound() *awstypes.Error {
+	return &awstypes.Error{Code: awstypes.CodeNoSuchEntity, Message: "Manifest not found for arn " + p.ARN()}
 }
 
-func (t *txn) putSAMLProvider(p *SAMLProvider) *kms.Error {
+func (t *txn) putSAMLProvider(p *SAMLProvider) *awstypes.Error {
 	if len(p.Tags) > maxTags {
 		return quotaExceeded("TagsPerSAMLProvider", maxTags)
 	}
@@ -87,7 +87,7 @@ func (CreateSAMLProvider) command() (Type, uint8) { return TypeCreateSAMLProvide
 
 func (c CreateSAMLProvider) check() error { return c.Provider.check() }
 
-func createSAMLProvider(t *txn, c *CreateSAMLProvider) (*kms.Error, error) {
+func createSAMLProvider(t *txn, c *CreateSAMLProvider) (*awstypes.Error, error) {
 	p := &c.Provider
 	if refusal := t.checkAccount(p.Account); refusal != nil {
 		return refusal, nil
@@ -114,7 +114,7 @@ func (SetSAMLProvider) command() (Type, uint8) { return TypeSetSAMLProvider, 1 }
 
 func (c SetSAMLProvider) check() error { return c.Provider.check() }
 
-func setSAMLProvider(t *txn, c *SetSAMLProvider) (*kms.Error, error) {
+func setSAMLProvider(t *txn, c *SetSAMLProvider) (*awstypes.Error, error) {
 	p := &c.Provider
 	if t.state.get(tableSAMLProviders, p.Account, p.Name) == nil {
 		return p.notFound(), nil
@@ -134,7 +134,7 @@ func (c DeleteSAMLProvider) check() error {
 	return (&SAMLProvider{Account: c.Account, Name: c.Name}).check()
 }
 
-func deleteSAMLProvider(t *txn, c *DeleteSAMLProvider) (*kms.Error, error) {
+func deleteSAMLProvider(t *txn, c *DeleteSAMLProvider) (*awstypes.Error, error) {
 	p := t.state.get(tableSAMLProviders, c.Account, c.Name)
 	if p == nil {
 		return (&SAMLProvider{Account: c.Account, Name: c.Name}).notFound(), nil

@@ -50,7 +50,7 @@ func (c SetKMIPAuthority) check() error {
 	return nil
 }
 
-func setKMIPAuthority(t *txn, c *SetKMIPAuthority) (*kms.Error, error) {
+func setKMIPAuthority(t *txn, c *SetKMIPAuthority) (*awstypes.Error, error) {
 	t.put(tableKMIPAuthority, &c.Authority)
 	return nil, nil
 }

@@ -65,7 +65,7 @@ func ValidKMIPName(name string) bool {
 func (c *KMIPClient) appendID(dst []byte) []byte { return appendJoined(dst, c.Account, c.Name) }
 
 // ARN is the client's ARN.
-func (c *KMIPClient) ARN() string { return kms.KMIPClientARN(c.Account, c.Name) }
+func (c *KMIPClient) ARN() string { return awstypes.KMIPClientARN(c.Account, c.Name) }
 
 // FirstExpiry returns when the first of the client's certificates expires.
 func (c *KMIPClient) FirstExpiry() int64 {
@@ -153,7 +153,7 @@ func (CreateKMIPClient) command() (Type, uint8) { return TypeCreateKMIPClient, 1
 func (c CreateKMIPClient) check() error {
 	k := &c.Client
 	switch {
-	case !kms.ValidAccount(k.Account) || !ValidKMIPName(k.Name) || !ValidKMIPName(k.Group) || !kms.ValidRegion(k.Region):
+	case !awstypes.ValidAccount(k.Account) || !ValidKMIPName(k.Name) || !ValidKMIPName(k.Group) || !awstypes.ValidRegion(k.Region):
 		return errors.New("a KMIP client without account, name, group or Region")
 	case k.Key == "" || k.RoleID == "" || len(k.Product) > maxKMIPName || k.ModIndex != 0:
 		return errors.New("a malformed KMIP client")
@@ -176,7 +176,7 @@ func checkKMIPCertificates(list []KMIPCertificate) error {
 	return nil
 }
 
-func createKMIPClient(t *txn, c *CreateKMIPClient) (*kms.Error, error) {
+func createKMIPClient(t *txn, c *CreateKMIPClient) (*awstypes.Error, error) {
 	k := &c.Client
 	if refusal := t.checkAccount(k.Account); refusal != nil {
 		return refusal, nil
@@ -184,7 +184,7 @@ func createKMIPClient(t *txn, c *CreateKMIPClient) (*kms.Error, error) {
 	role, _ := t.state.get(tableIdentities, k.RoleID).(*Identity)
 	switch o, _ := t.state.owned(kmipClientsByName, k.Account); {
 	case t.state.get(tableKMIPClients, k.Account, k.Name) != nil:
-		return &kms.Error{Code: kms.CodeAlreadyExists, Message: "The KMIP client " + k.Name + " already exists."}, nil
+		return &awstypes.Error{Code: awstypes.CodeAlreadyExists, Message: "The KMIP client " + k.Name + " already exists."}, nil
 	case role == nil || role.Kind != KindRole || role.Account != k.Account:
 		return notFound("The account has no role with the ID " + k.RoleID + "."), nil
 	case o != nil && o.tree.Len() >= MaxKMIPClients:
@@ -202,7 +202,7 @@ func createKMIPClient(t *txn, c *CreateKMIPClient) (*kms.Error, error) {
 	return nil, nil
 }
 
-var errKMIPKeyTaken = &kms.Error{Code: kms.CodeAlreadyExists, Message: "Another KMIP client has this public key. Generate a new key pair."}
+var errKMIPKeyTaken = &awstypes.Error{Code: awstypes.CodeAlreadyExists, Message: "Another KMIP client has this public key. Generate a new key pair."}
 
 // hasForeignKey reports whether another client has one of a client's public keys.
 func (t *txn) hasForeignKey(c *KMIPClient) bool {
@@ -227,7 +227,7 @@ func (c SetKMIPCertificates) check() error {
 	return errors.Join(DeleteKMIPClient{c.Account, c.Name}.check(), checkKMIPCertificates(c.Certificates))
 }
 
-func setKMIPCertificates(t *txn, c *SetKMIPCertificates) (*kms.Error, error) {
+func setKMIPCertificates(t *txn, c *SetKMIPCertificates) (*awstypes.Error, error) {
 	existing, ok := t.state.get(tableKMIPClients, c.Account, c.Name).(*KMIPClient)
 	if !ok {
 		return noSuchKMIPClient(c.Name), nil
@@ -250,13 +250,13 @@ type DeleteKMIPClient struct {
 func (DeleteKMIPClient) command() (Type, uint8) { return TypeDeleteKMIPClient, 1 }
 
 func (c DeleteKMIPClient) check() error {
-	if !kms.ValidAccount(c.Account) || !ValidKMIPName(c.Name) {
+	if !awstypes.ValidAccount(c.Account) || !ValidKMIPName(c.Name) {
 		return errors.New("no KMIP client's account and name")
 	}
 	return nil
 }
 
-func deleteKMIPClient(t *txn, c *DeleteKMIPClient) (*kms.Error, error) {
+func deleteKMIPClient(t *txn, c *DeleteKMIPClient) (*awstypes.Error, error) {
 	existing := t.state.get(tableKMIPClients, c.Account, c.Name)
 	if existing == nil {
 		return noSuchKMIPClient(c.Name), nil
@@ -265,6 +265,6 @@ func deleteKMIPClient(t *txn, c *DeleteKMIPClient) (*kms.Error, error) {
 	return nil, nil
 }
 
-func noSuchKMIPClient(name string) *kms.Error {
+func noSuchKMIPClient(name string) *awstypes.Error {
 	return notFound("The KMIP client " + name + " does not exist.")
 }

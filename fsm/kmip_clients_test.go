@@ -80,10 +80,10 @@ func TestKMIPPublicKeyHasOneClient(t *testing.T) {
 	t.Parallel()
 	d := started(t, nil)
 	d.addKMIPClient()
-	d.refused(kmipClient("db", 2), kms.CodeAlreadyExists, "The KMIP client db already exists.")
-	d.refused(kmipClient("nas", 1), kms.CodeAlreadyExists, kmipKeyTaken)
+	d.refused(kmipClient("db", 2), awstypes.CodeAlreadyExists, "The KMIP client db already exists.")
+	d.refused(kmipClient("nas", 1), awstypes.CodeAlreadyExists, kmipKeyTaken)
 	d.ok(kmipClient("nas", 3))
-	d.refused(kmipCertificates("nas", 3, 1), kms.CodeAlreadyExists, kmipKeyTaken)
+	d.refused(kmipCertificates("nas", 3, 1), awstypes.CodeAlreadyExists, kmipKeyTaken)
 	holders := func() []string {
 		return []string{kmipHolder(t, d.View(), 1), kmipHolder(t, d.View(), 2), kmipHolder(t, d.View(), 3)}
 	}
@@ -93,14 +93,14 @@ func TestKMIPPublicKeyHasOneClient(t *testing.T) {
 	wantEqual(t, "without the old key", holders(), []string{"", "db", "nas"})
 	d.ok(fsm.DeleteKMIPClient{Account: account, Name: "db"})
 	wantEqual(t, "without the client", holders(), []string{"", "", "nas"})
-	d.refused(fsm.DeleteKMIPClient{Account: account, Name: "db"}, kms.CodeNotFound, "The KMIP client db does not exist.")
-	d.refused(kmipCertificates("db", 1), kms.CodeNotFound, "The KMIP client db does not exist.")
+	d.refused(fsm.DeleteKMIPClient{Account: account, Name: "db"}, awstypes.CodeNotFound, "The KMIP client db does not exist.")
+	d.refused(kmipCertificates("db", 1), awstypes.CodeNotFound, "The KMIP client db does not exist.")
 }
 
 func TestKMIPClientNeedsItsRoleAndRoom(t *testing.T) {
 	t.Parallel()
 	d := started(t, nil)
-	d.refused(kmipClient("db", 1), kms.CodeNotFound, "The account has no role with the ID "+kmipRole.ID+".")
+	d.refused(kmipClient("db", 1), awstypes.CodeNotFound, "The account has no role with the ID "+kmipRole.ID+".")
 	d.addKMIPClient()
 	if r := d.do(fsm.CreateKMIPClient{Client: kmipClient("nas", 2).Client, Authority: kmipCA(2)}); !r.Conflict {
 		t.Errorf("a second CA: got %+v, want a conflict", r)
@@ -108,7 +108,7 @@ func TestKMIPClientNeedsItsRoleAndRoom(t *testing.T) {
 	for n := 2; n <= 1000; n++ {
 		d.ok(kmipClient(fmt.Sprint("client", n), n))
 	}
-	d.refused(kmipClient("last", 1001), kms.CodeLimitExceeded, "The account has 1000 KMIP clients, which is the limit.")
+	d.refused(kmipClient("last", 1001), awstypes.CodeLimitExceeded, "The account has 1000 KMIP clients, which is the limit.")
 	d.ok(kmipCertificates("db", 2000))
 	order := slices.Collect(d.Snapshot().KMIPClientsByExpiry())
 	wantEqual(t, "first and last to expire", []string{order[0].Name, order[999].Name}, []string{"client2", "db"})

@@ -32,7 +32,7 @@ func (c CreateKMIPObjects) check() error {
 	return nil
 }
 
-func createKMIPObjects(t *txn, c *CreateKMIPObjects) (*kms.Error, error) {
+func createKMIPObjects(t *txn, c *CreateKMIPObjects) (*awstypes.Error, error) {
 	g := c.Objects[0].Group
 	if refusal := t.checkAccount(g.Account); refusal != nil {
 		return refusal, nil
@@ -58,7 +58,7 @@ func createKMIPObjects(t *txn, c *CreateKMIPObjects) (*kms.Error, error) {
 	return t.checkStoredBytes(), nil
 }
 
-func (t *txn) checkKMIPCount(account string, added int) *kms.Error {
+func (t *txn) checkKMIPCount(account string, added int) *awstypes.Error {
 	if o, _ := t.state.owned(kmipObjectsInOrder, account); o != nil && o.tree.Len()+added > MaxKMIPObjects {
 		return limitExceeded("An account can have at most " + strconv.Itoa(MaxKMIPObjects) + " KMIP objects.")
 	}
@@ -66,13 +66,13 @@ func (t *txn) checkKMIPCount(account string, added int) *kms.Error {
 }
 
 // checkKMIPNames refuses new names that other objects have. old is nil for a new object.
-func (t *txn) checkKMIPNames(old, next *KMIPObject) *kms.Error {
+func (t *txn) checkKMIPNames(old, next *KMIPObject) *awstypes.Error {
 	for _, a := range next.Metadata.Attributes {
 		if a.Lookup == "" || a.Shared || old.hasName(a.Lookup) {
 			continue
 		}
 		for range t.state.kmipObjectsNamed(next.Group, a.Lookup) {
-			return &kms.Error{Code: kms.CodeAlreadyExists, Message: "Another object of the group has the name " + a.Lookup + "."}
+			return &awstypes.Error{Code: awstypes.CodeAlreadyExists, Message: "Another object of the group has the name " + a.Lookup + "."}
 		}
 	}
 	return nil
@@ -93,7 +93,7 @@ func (SetKMIPMetadata) command() (Type, uint8) { return TypeSetKMIPMetadata, 1 }
 
 func (c SetKMIPMetadata) check() error { return checkKMIPObjectID(c.Group, c.ID) }
 
-func setKMIPMetadata(t *txn, c *SetKMIPMetadata) (*kms.Error, error) {
+func setKMIPMetadata(t *txn, c *SetKMIPMetadata) (*awstypes.Error, error) {
 	t.createdIDs = []string{c.ID}
 	old := t.state.kmipObject(c.Group, c.ID)
 	if old == nil {
@@ -149,7 +149,7 @@ func (DestroyKMIPObject) command() (Type, uint8) { return TypeDestroyKMIPObject,
 
 func (c DestroyKMIPObject) check() error { return checkKMIPObjectID(c.Group, c.ID) }
 
-func destroyKMIPObject(t *txn, c *DestroyKMIPObject) (*kms.Error, error) {
+func destroyKMIPObject(t *txn, c *DestroyKMIPObject) (*awstypes.Error, error) {
 	old := t.state.kmipObject(c.Group, c.ID)
 	if old == nil {
 		t.conflict = true

@@ -26,7 +26,7 @@ type KMIPGroup struct {
 
 // ObjectARN returns the ARN of the group's object with an ID.
 func (g KMIPGroup) ObjectARN(id string) string {
-	return "arn:" + kms.Partition + ":kmip:" + g.Region + ":" + g.Account + ":object/" + g.Name + "/" + id
+	return "arn:" + awstypes.Partition + ":kmip:" + g.Region + ":" + g.Account + ":object/" + g.Name + "/" + id
 }
 
 // KMIPObject is a managed object of KMIP. Its numbers are values of KMIP's enumerations, which the
@@ -105,7 +105,7 @@ func (o *KMIPObject) storedBytes() (account string, n int) {
 }
 
 func checkKMIPObjectID(g KMIPGroup, id string) error {
-	if !kms.ValidAccount(g.Account) || !kms.ValidRegion(g.Region) || !ValidKMIPName(g.Name) ||
+	if !awstypes.ValidAccount(g.Account) || !awstypes.ValidRegion(g.Region) || !ValidKMIPName(g.Name) ||
 		len(id) != kmipIDSize || !ValidKMIPName(id) {
 		return errors.New("not a KMIP object's account, Region, group and ID")
 	}

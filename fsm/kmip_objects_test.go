@@ -92,9 +92,9 @@ func TestKMIPNamesAreUnique(t *testing.T) {
 	d := started(t, nil)
 	d.addKMIPObjects()
 	const taken = "Another object of the group has the name one."
-	d.refused(createKMIPObject(3, "one"), kms.CodeAlreadyExists, taken)
+	d.refused(createKMIPObject(3, "one"), awstypes.CodeAlreadyExists, taken)
 	d.ok(createKMIPObject(3, "two")) // the name of a destroyed object
-	d.refused(renameKMIPObject(3, "one"), kms.CodeAlreadyExists, taken)
+	d.refused(renameKMIPObject(3, "one"), awstypes.CodeAlreadyExists, taken)
 	d.ok(renameKMIPObject(3, "three", "two"))
 }
 
@@ -122,7 +122,7 @@ func TestKMIPObjectsCountTowardTheByteQuota(t *testing.T) {
 	d.ok(fsm.SetConfig{BytesPerAccount: ptr(uint64(d.View().StoredBytes()))})
 	grow := renameKMIPObject(1, "one")
 	for _, args := range []fsm.Args{createKMIPObject(2), grow} {
-		if r := d.do(args); r.Err == nil || r.Err.Code != kms.CodeLimitExceeded {
+		if r := d.do(args); r.Err == nil || r.Err.Code != awstypes.CodeLimitExceeded {
 			t.Errorf("%T: got %+v, want LimitExceededException", args, r)
 		}
 	}
@@ -136,7 +136,7 @@ func TestRegionsWithKMIPObjectsStayServed(t *testing.T) {
 	t.Parallel()
 	d := started(t, nil)
 	d.ok(createKMIPObject(1))
-	d.refused(fsm.SetConfig{Regions: ptr(fsm.NewRegions([]string{"eu-west-1"}))}, kms.CodeConflict,
+	d.refused(fsm.SetConfig{Regions: ptr(fsm.NewRegions([]string{"eu-west-1"}))}, awstypes.CodeConflict,
 		"There are KMIP objects in the Region "+region+", which is not among those named. Nothing was changed.")
 }
 

@@ -21,7 +21,7 @@ type Alias struct {
 func (a *Alias) appendID(dst []byte) []byte { return appendJoined(dst, a.Account, a.Region, a.Name) }
 
 // ARN is the alias's ARN.
-func (a *Alias) ARN() string { return kms.AliasARN(a.Region, a.Account, a.Name) }
+func (a *Alias) ARN() string { return awstypes.AliasARN(a.Region, a.Account, a.Name) }
 
 func aliasIndexEntries(rec record) []indexEntry {
 	a := rec.(*Alias)
@@ -46,14 +46,14 @@ func (c CreateAlias) check() error {
 	return errors.Join(checkKeyRef(c.Account, c.Region, c.KeyID), checkAliasName(c.Name))
 }
 
-func createAlias(t *txn, c *CreateAlias) (*kms.Error, error) {
+func createAlias(t *txn, c *CreateAlias) (*awstypes.Error, error) {
 	k, refusal := t.keyNotPendingDeletion(c.Account, c.Region, c.KeyID)
 	if refusal != nil {
 		return refusal, nil
 	}
 	if t.state.get(tableAliases, c.Account, c.Region, c.Name) != nil {
-		arn := kms.AliasARN(c.Region, c.Account, c.Name)
-		return &kms.Error{Code: kms.CodeAlreadyExists, Message: "An alias with the name " + arn + " already exists"}, nil
+		arn := awstypes.AliasARN(c.Region, c.Account, c.Name)
+		return &awstypes.Error{Code: awstypes.CodeAlreadyExists, Message: "An alias with the name " + arn + " already exists"}, nil
 	}
 	if refusal := t.checkAliasQuota(k); refusal != nil {
 		return refusal, nil
@@ -63,7 +63,7 @@ func createAlias(t *txn, c *CreateAlias) (*kms.Error, error) {
 }
 
 // checkAliasQuota refuses another alias for a key that has reached its alias quota.
-func (t *txn) checkAliasQuota(k *Key) *kms.Error {
+func (t *txn) checkAliasQuota(k *Key) *awstypes.Error {
 	o, _ := t.state.owned(aliasesByKey, k.Account, k.Region, k.ID)
 	if o != nil && o.weight >= int(t.state.config().AliasesPerKey) {
 		return limitExceeded("You have exceeded the number of aliases allowed for this KMS key.")
@@ -84,7 +84,7 @@ func (UpdateAlias) command() (Type, uint8) { return TypeUpdateAlias, 1 }
 
 func (c UpdateAlias) check() error { return CreateAlias(c).check() }
 
-func updateAlias(t *txn, c *UpdateAlias) (*kms.Error, error) {
+func updateAlias(t *txn, c *UpdateAlias) (*awstypes.Error, error) {
 	a, refusal := t.alias(c.Account, c.Region, c.Name)
 	if refusal != nil {
 		return refusal, nil
@@ -103,10 +103,10 @@ func updateAlias(t *txn, c *UpdateAlias) (*kms.Error, error) {
 }
 
 // checkMove checks that the alias may be moved to another key.
-func (t *txn) checkMove(a *Alias, to *Key) *kms.Error {
+func (t *txn) checkMove(a *Alias, to *Key) *awstypes.Error {
 	from, ok := t.state.get(tableKeys, a.Region, a.KeyID).(*Key)
 	if ok && (from.class() != to.class() || from.Usage != to.Usage) {
-		return &kms.Error{Code: kms.CodeValidation, Message: "Alias " + a.ARN() + " cannot be changed from " + from.ARN() + " to " + to.ARN() +
+		return &awstypes.Error{Code: awstypes.CodeValidation, Message: "Alias " + a.ARN() + " cannot be changed from " + from.ARN() + " to " + to.ARN() +
 			". The current and new key must be the same type and have the same key usage."}
 	}
 	return t.checkAliasQuota(to)
@@ -116,7 +116,7 @@ func (t *txn) checkMove(a *Alias, to *Key) *kms.Error {
 // between keys of the same type (AWS: UpdateAlias).
 func (k *Key) class() string {
 	switch {
-	case k.Spec == kms.SymmetricDefault:
+	case k.Spec == awstypes.SymmetricDefault:
 		return "symmetric"
 	case strings.HasPrefix(string(k.Spec), "HMAC_"):
 		return "hmac"
@@ -134,13 +134,13 @@ type DeleteAlias struct {
 func (DeleteAlias) command() (Type, uint8) { return TypeDeleteAlias, 1 }
 
 func (c DeleteAlias) check() error {
-	if !kms.ValidAccount(c.Account) || !kms.ValidRegion(c.Region) {
+	if !awstypes.ValidAccount(c.Account) || !awstypes.ValidRegion(c.Region) {
 		return errors.New("not an alias's account and Region")
 	}
 	return checkAliasName(c.Name)
 }
 
-func deleteAlias(t *txn, c *DeleteAlias) (*kms.Error, error) {
+func deleteAlias(t *txn, c *DeleteAlias) (*awstypes.Error, error) {
 	a, refusal := t.alias(c.Account, c.Region, c.Name)
 	if refusal != nil {
 		return refusal, nil
@@ -150,10 +150,10 @@ func deleteAlias(t *txn, c *DeleteAlias) (*kms.Error, error) {
 }
 
 // alias returns the account's alias, or the refusal when it has no such alias.
-func (t *txn) alias(account, region, name string) (*Alias, *kms.Error) {
+func (t *txn) alias(account, region, name string) (*Alias, *awstypes.Error) {
 	a, ok := t.state.get(tableAliases, account, region, name).(*Alias)
 	if !ok {
-		return nil, &kms.Error{Code: kms.CodeNotFound, Message: "Alias " + kms.AliasARN(region, account, name) + " is not found."}
+		return nil, &awstypes.Error{Code: awstypes.CodeNotFound, Message: "Alias " + awstypes.AliasARN(region, account, name) + " is not found."}
 	}
 	return a, nil
 }
@@ -162,7 +162,7 @@ func (t *txn) alias(account, region, name string) (*Alias, *kms.Error) {
 const maxAliasName = 256
 
 func checkAliasName(name string) error {
-	if !strings.HasPrefix(name, kms.AliasPrefix) || len(name) == len(kms.AliasPrefix) || len(name) > maxAliasName {
+	if !strings.HasPrefix(name, awstypes.AliasPrefix) || len(name) == len(awstypes.AliasPrefix) || len(name) > maxAliasName {
 		return errors.New("not an alias's name")
 	}
 	return nil

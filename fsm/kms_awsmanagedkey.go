@@ -27,11 +27,11 @@ func (CreateManagedKey) command() (Type, uint8) { return TypeCreateManagedKey, 1
 func (c CreateManagedKey) check() error {
 	k := &c.Key
 	switch {
-	case k.Manager != kms.ManagerAWS || k.Spec != kms.SymmetricDefault || k.MultiRegion:
+	case k.Manager != awstypes.ManagerAWS || k.Spec != awstypes.SymmetricDefault || k.MultiRegion:
 		return errors.New("an AWS managed key is a symmetric encryption key of one Region")
 	case k.RotationPeriod != ManagedRotation || k.NextRotation != k.Created+ManagedRotation*day:
 		return errors.New("an AWS managed key rotates every year")
-	case !kms.ValidServiceName(c.Service):
+	case !awstypes.ValidServiceName(c.Service):
 		return errors.New("an AWS managed key without a service")
 	}
 	plain := *k
@@ -39,8 +39,8 @@ func (c CreateManagedKey) check() error {
 	return CreateKey{Key: plain, Material: &c.Material, Policy: c.Policy}.check()
 }
 
-func createManagedKey(t *txn, c *CreateManagedKey) (*kms.Error, error) {
-	k, name := &c.Key, kms.ManagedAliasPrefix+c.Service
+func createManagedKey(t *txn, c *CreateManagedKey) (*awstypes.Error, error) {
+	k, name := &c.Key, awstypes.ManagedAliasPrefix+c.Service
 	if t.checkAccount(k.Account) != nil || t.state.get(tableAliases, k.Account, k.Region, name) != nil || t.state.get(tableKeys, k.Region, k.ID) != nil ||
 		t.state.get(tableMaterials, k.ID, c.Material.ID[:materialPrefix]) != nil {
 		t.conflict = true

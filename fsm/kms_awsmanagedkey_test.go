@@ -13,7 +13,7 @@ import (
 // managedKey returns the arguments of the i-th key as the AWS managed key of a service.
 func managedKey(i int, service string) fsm.CreateManagedKey {
 	c := createKey(i)
-	c.Key.Manager, c.Key.RotationPeriod, c.Key.NextRotation = kms.ManagerAWS, 365, start+365*day
+	c.Key.Manager, c.Key.RotationPeriod, c.Key.NextRotation = awstypes.ManagerAWS, 365, start+365*day
 	return fsm.CreateManagedKey{Key: c.Key, Material: *c.Material, Policy: c.Policy, Service: service}
 }
 
@@ -39,7 +39,7 @@ func TestManagedKey(t *testing.T) {
 	if diff := cmp.Diff(ids, []string{keyID(1), keyID(2), keyID(3)}); diff != "" {
 		t.Errorf("keys: -got +want:\n%s", diff)
 	}
-	if key, _ := v.Key(region, keyID(1)); key.Manager != kms.ManagerAWS || key.State != kms.Enabled {
+	if key, _ := v.Key(region, keyID(1)); key.Manager != awstypes.ManagerAWS || key.State != awstypes.Enabled {
 		t.Errorf("the key is %+v", key)
 	}
 	if due := v.DueRotations(start+365*day, 10); len(due) != 2 || due[0].ID != keyID(1) {
@@ -73,14 +73,14 @@ func TestManagedKeyTwice(t *testing.T) {
 func TestManagedKeyRefused(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(*fsm.CreateManagedKey){
-		"a customer's":           func(c *fsm.CreateManagedKey) { c.Key.Manager = kms.ManagerCustomer },
+		"a customer's":           func(c *fsm.CreateManagedKey) { c.Key.Manager = awstypes.ManagerCustomer },
 		"of several Regions":     func(c *fsm.CreateManagedKey) { c.Key.MultiRegion = true },
-		"asymmetric":             func(c *fsm.CreateManagedKey) { c.Key.Spec = kms.ECCNistP256 },
+		"asymmetric":             func(c *fsm.CreateManagedKey) { c.Key.Spec = awstypes.ECCNistP256 },
 		"without rotation":       func(c *fsm.CreateManagedKey) { c.Key.RotationPeriod, c.Key.NextRotation = 0, 0 },
 		"rotating early":         func(c *fsm.CreateManagedKey) { c.Key.NextRotation-- },
 		"without a service":      func(c *fsm.CreateManagedKey) { c.Service = "" },
 		"with no service's name": func(c *fsm.CreateManagedKey) { c.Service = "S3" },
-		"disabled":               func(c *fsm.CreateManagedKey) { c.Key.State = kms.Disabled },
+		"disabled":               func(c *fsm.CreateManagedKey) { c.Key.State = awstypes.Disabled },
 		"with another material":  func(c *fsm.CreateManagedKey) { c.Material.KeyID = keyID(2) },
 		"with another policy":    func(c *fsm.CreateManagedKey) { c.Policy = "{}" },
 	} {

@@ -27,10 +27,10 @@ type CustomStore struct {
 	Service      string `cbor:"8,keyasint,omitempty"`
 	ServiceOwner string `cbor:"9,keyasint,omitempty"`
 	// AccessKeyID and Secret sign the requests. Secret is sealed under the keyring.
-	AccessKeyID string              `cbor:"10,keyasint"`
-	Secret      []byte              `cbor:"11,keyasint"`
-	State       kms.ConnectionState `cbor:"12,keyasint"`
-	// Failure is the ConnectionErrorCode while State is kms.ConnectionFailed.
+	AccessKeyID string                   `cbor:"10,keyasint"`
+	Secret      []byte                   `cbor:"11,keyasint"`
+	State       awstypes.ConnectionState `cbor:"12,keyasint"`
+	// Failure is the ConnectionErrorCode while State is awstypes.ConnectionFailed.
 	Failure string `cbor:"13,keyasint,omitempty"`
 	// Cluster is the CloudHsmClusterId of an HSM-backed store, and Anchor is its
 	// TrustAnchorCertificate. Such a store has no proxy, and Secret is its KeyStorePassword.
@@ -66,16 +66,16 @@ func (s *CustomStore) check() error {
 		return errors.New("a custom key store with both a module and a proxy")
 	case !s.InModule() && (!strings.HasPrefix(s.Endpoint, "https://") || !strings.HasPrefix(s.Path, "/") || s.AccessKeyID == "") || len(s.Secret) == 0:
 		return errors.New("a custom key store without proxy or credential")
-	case s.State != kms.Connected && s.State != kms.Disconnected && s.State != kms.ConnectionFailed:
+	case s.State != awstypes.Connected && s.State != awstypes.Disconnected && s.State != awstypes.ConnectionFailed:
 		return errors.New("a custom key store in an unknown state")
-	case (s.State == kms.ConnectionFailed) != (s.Failure != ""):
+	case (s.State == awstypes.ConnectionFailed) != (s.Failure != ""):
 		return errors.New("a connection that has failed has a reason, and no other has one")
 	}
 	return checkStoreRef(s.Account, s.Region, s.ID)
 }
 
 func checkStoreRef(account, region, id string) error {
-	if !kms.ValidAccount(account) || !kms.ValidRegion(region) || !strings.HasPrefix(id, "cks-") || strings.Contains(id, "/") {
+	if !awstypes.ValidAccount(account) || !awstypes.ValidRegion(region) || !strings.HasPrefix(id, "cks-") || strings.Contains(id, "/") {
 		return errors.New("not a custom key store's account, Region and id")
 	}
 	return nil
@@ -83,11 +83,11 @@ func checkStoreRef(account, region, id string) error {
 
 // ErrNoCustomStore is the error for a custom key store that does not exist in the account and
 // Region.
-var ErrNoCustomStore = &kms.Error{Code: kms.CodeCustomKeyStoreNotFound, Message: "The custom key store does not exist."}
+var ErrNoCustomStore = &awstypes.Error{Code: awstypes.CodeCustomKeyStoreNotFound, Message: "The custom key store does not exist."}
 
 // WrongState returns the error for an operation that the store's connection state does not allow.
-func (s *CustomStore) WrongState() *kms.Error {
-	return &kms.Error{Code: kms.CodeCustomKeyStoreInvalidState,
+func (s *CustomStore) WrongState() *awstypes.Error {
+	return &awstypes.Error{Code: awstypes.CodeCustomKeyStoreInvalidState,
 		Message: "The connection state of the custom key store " + s.ID + " is " + string(s.State) + ", which is not valid for this operation."}
 }
 
@@ -111,26 +111,26 @@ func (s *Snapshot) EachCustomStore() iter.Seq[*CustomStore] {
 // CheckConflicts checks the store's uniqueness requirements and quota against the stores of its account
 // and Region, and returns the refusal or nil. The list may include the store's previous version
 // (AWS: CreateCustomKeyStore, "Uniqueness requirements").
-func (s *CustomStore) CheckConflicts(stores []*CustomStore) *kms.Error {
+func (s *CustomStore) CheckConflicts(stores []*CustomStore) *awstypes.Error {
 	others := 0
 	for _, o := range stores {
-		taken := func(code, what string) *kms.Error {
-			return &kms.Error{Code: code, Message: what + " is already associated with the custom key store " + o.ID + "."}
+		taken := func(code, what string) *awstypes.Error {
+			return &awstypes.Error{Code: code, Message: what + " is already associated with the custom key store " + o.ID + "."}
 		}
 		switch {
 		case o.ID == s.ID:
 			continue
 		case o.Name == s.Name:
-			return taken(kms.CodeCustomKeyStoreNameInUse, "The name")
+			return taken(awstypes.CodeCustomKeyStoreNameInUse, "The name")
 		case s.InModule() && o.Cluster == s.Cluster:
-			return taken(kms.CodeCloudHSMInUse, "The CloudHSM cluster")
+			return taken(awstypes.CodeCloudHSMInUse, "The CloudHSM cluster")
 		case s.InModule() || o.InModule():
 		case o.Host() == s.Host() && o.Path == s.Path:
-			return taken(kms.CodeXksURIInUse, "The combination of XksProxyUriEndpoint and XksProxyUriPath")
+			return taken(awstypes.CodeXksURIInUse, "The combination of XksProxyUriEndpoint and XksProxyUriPath")
 		case s.Service != "" && o.Service == s.Service:
-			return taken(kms.CodeXksServiceInUse, "The VPC endpoint service")
+			return taken(awstypes.CodeXksServiceInUse, "The VPC endpoint service")
 		case o.Host() == s.Host() && (o.Service != "" || s.Service != ""):
-			return taken(kms.CodeXksEndpointInUse, "The XksProxyUriEndpoint")
+			return taken(awstypes.CodeXksEndpointInUse, "The XksProxyUriEndpoint")
 		}
 		others++
 	}
@@ -141,7 +141,7 @@ func (s *CustomStore) CheckConflicts(stores []*CustomStore) *kms.Error {
 }
 
 // putCustomStore writes a store, unless CheckConflicts refuses it.
-func (t *txn) putCustomStore(s *CustomStore) *kms.Error {
+func (t *txn) putCustomStore(s *CustomStore) *awstypes.Error {
 	o, _ := t.state.owned(customStoresByOwner, s.Account, s.Region)
 	found, _ := o.page("", MaxCustomStores)
 	if refusal := s.CheckConflicts(cast[*CustomStore](found)); refusal != nil {
@@ -161,7 +161,7 @@ func (CreateCustomStore) command() (Type, uint8) { return TypeCreateCustomStore,
 
 func (c CreateCustomStore) check() error { return c.Store.check() }
 
-func createCustomStore(t *txn, c *CreateCustomStore) (*kms.Error, error) {
+func createCustomStore(t *txn, c *CreateCustomStore) (*awstypes.Error, error) {
 	s := &c.Store
 	if t.state.get(tableCustomStores, s.Account, s.Region, s.ID) != nil {
 		t.conflict = true
@@ -180,7 +180,7 @@ func (SetCustomStore) command() (Type, uint8) { return TypeSetCustomStore, 1 }
 
 func (c SetCustomStore) check() error { return c.Store.check() }
 
-func setCustomStore(t *txn, c *SetCustomStore) (*kms.Error, error) {
+func setCustomStore(t *txn, c *SetCustomStore) (*awstypes.Error, error) {
 	s := &c.Store
 	existing, ok := t.state.get(tableCustomStores, s.Account, s.Region, s.ID).(*CustomStore)
 	if !ok {
@@ -206,15 +206,15 @@ func (DeleteCustomStore) command() (Type, uint8) { return TypeDeleteCustomStore,
 
 func (c DeleteCustomStore) check() error { return checkStoreRef(c.Account, c.Region, c.ID) }
 
-func deleteCustomStore(t *txn, c *DeleteCustomStore) (*kms.Error, error) {
+func deleteCustomStore(t *txn, c *DeleteCustomStore) (*awstypes.Error, error) {
 	s, ok := t.state.get(tableCustomStores, c.Account, c.Region, c.ID).(*CustomStore)
 	keys, _ := t.state.owned(keysByStore, c.Account, c.Region, c.ID)
 	switch {
 	case !ok:
 		return ErrNoCustomStore, nil
 	case keys != nil:
-		return &kms.Error{Code: kms.CodeCustomKeyStoreHasKeys, Message: "The custom key store " + s.ID + " contains KMS keys."}, nil
-	case s.State != kms.Disconnected:
+		return &awstypes.Error{Code: awstypes.CodeCustomKeyStoreHasKeys, Message: "The custom key store " + s.ID + " contains KMS keys."}, nil
+	case s.State != awstypes.Disconnected:
 		return s.WrongState(), nil
 	}
 	t.drop(tableCustomStores, s)
@@ -233,12 +233,12 @@ type ExternalKey struct {
 
 // StateOf returns the state of a key as callers see it. While its custom key store is not
 // connected, a key is Unavailable, unless it is pending deletion.
-func (v *View) StateOf(k *Key) kms.KeyState {
-	if k.External == nil || k.State == kms.PendingDeletion {
+func (v *View) StateOf(k *Key) awstypes.KeyState {
+	if k.External == nil || k.State == awstypes.PendingDeletion {
 		return k.State
 	}
-	if s, ok := v.CustomStore(k.Account, k.Region, k.External.Store); !ok || s.State != kms.Connected {
-		return kms.Unavailable
+	if s, ok := v.CustomStore(k.Account, k.Region, k.External.Store); !ok || s.State != awstypes.Connected {
+		return awstypes.Unavailable
 	}
 	return k.State
 }
@@ -246,26 +246,26 @@ func (v *View) StateOf(k *Key) kms.KeyState {
 // fitsOrigin reports whether the key has an external key exactly when its origin requires one, and
 // is then of a type that custom key stores support.
 func (k *Key) fitsOrigin() bool {
-	inStore := k.Origin == kms.OriginKeyStore || k.Origin == kms.OriginCloudHSM
+	inStore := k.Origin == awstypes.OriginKeyStore || k.Origin == awstypes.OriginCloudHSM
 	if k.External == nil {
 		return !inStore
 	}
-	return inStore && k.Spec == kms.SymmetricDefault && !k.MultiRegion && k.Manager == kms.ManagerCustomer && k.External.ID != ""
+	return inStore && k.Spec == awstypes.SymmetricDefault && !k.MultiRegion && k.Manager == awstypes.ManagerCustomer && k.External.ID != ""
 }
 
 // checkExternal refuses a new key whose store no longer exists, or whose external key is used by
 // another key.
-func (t *txn) checkExternal(k *Key) *kms.Error {
+func (t *txn) checkExternal(k *Key) *awstypes.Error {
 	if k.External == nil {
 		return nil
 	}
 	s, ok := t.state.get(tableCustomStores, k.Account, k.Region, k.External.Store).(*CustomStore)
-	if !ok || s.InModule() != (k.Origin == kms.OriginCloudHSM) {
+	if !ok || s.InModule() != (k.Origin == awstypes.OriginCloudHSM) {
 		return ErrNoCustomStore
 	}
 	if o, _ := t.state.owned(keysByStore, k.Account, k.Region, k.External.Store); o != nil {
 		if _, taken := o.tree.Get(k.External.ID); taken {
-			return &kms.Error{Code: kms.CodeXksKeyInUse,
+			return &awstypes.Error{Code: awstypes.CodeXksKeyInUse,
 				Message: "The external key " + k.External.ID + " is already associated with a KMS key in this external key store."}
 		}
 	}

@@ -38,21 +38,21 @@ func (c ScheduleKeyDeletion) check() error {
 	return checkKeyRef(c.Account, c.Region, c.KeyID)
 }
 
-func scheduleKeyDeletion(t *txn, c *ScheduleKeyDeletion) (*kms.Error, error) {
+func scheduleKeyDeletion(t *txn, c *ScheduleKeyDeletion) (*awstypes.Error, error) {
 	k, refusal := t.keyNotPendingDeletion(c.Account, c.Region, c.KeyID)
 	if refusal == nil {
-		refusal = refuseState(k, kms.Updating)
+		refusal = refuseState(k, awstypes.Updating)
 	}
 	if refusal == nil && c.DeletionDate < t.meta.Time+int64(c.Window)*day {
-		refusal = &kms.Error{Code: kms.CodeValidation, Message: "The deletion date lies within the waiting period."}
+		refusal = &awstypes.Error{Code: awstypes.CodeValidation, Message: "The deletion date lies within the waiting period."}
 	}
 	if refusal != nil {
 		return refusal, nil
 	}
 	waiting := *k
-	waiting.State, waiting.DeletionDate, waiting.PendingWindow = kms.PendingDeletion, c.DeletionDate, c.Window
+	waiting.State, waiting.DeletionDate, waiting.PendingWindow = awstypes.PendingDeletion, c.DeletionDate, c.Window
 	if !k.Replica && len(t.related(k)) > 1 {
-		waiting.State, waiting.DeletionDate = kms.PendingReplicaDeletion, 0
+		waiting.State, waiting.DeletionDate = awstypes.PendingReplicaDeletion, 0
 	}
 	t.put(tableKeys, &waiting)
 	t.createdIDs = []string{k.ID}
@@ -71,7 +71,7 @@ func (CancelKeyDeletion) command() (Type, uint8) { return TypeCancelKeyDeletion,
 
 func (c CancelKeyDeletion) check() error { return checkKeyRef(c.Account, c.Region, c.KeyID) }
 
-func cancelKeyDeletion(t *txn, c *CancelKeyDeletion) (*kms.Error, error) {
+func cancelKeyDeletion(t *txn, c *CancelKeyDeletion) (*awstypes.Error, error) {
 	k, refusal := t.key(c.Account, c.Region, c.KeyID)
 	if refusal == nil {
 		refusal = refuseUndeleted(k)
@@ -80,9 +80,9 @@ func cancelKeyDeletion(t *txn, c *CancelKeyDeletion) (*kms.Error, error) {
 		return refusal, nil
 	}
 	kept := *k
-	kept.State, kept.DeletionDate, kept.PendingWindow = kms.Disabled, 0, 0
+	kept.State, kept.DeletionDate, kept.PendingWindow = awstypes.Disabled, 0, 0
 	if kept.CurrentMaterial == "" || kept.Incomplete {
-		kept.State = kms.PendingImport
+		kept.State = awstypes.PendingImport
 	}
 	t.put(tableKeys, &kept)
 	t.createdIDs = []string{k.ID}
@@ -90,11 +90,11 @@ func cancelKeyDeletion(t *txn, c *CancelKeyDeletion) (*kms.Error, error) {
 }
 
 // refuseUndeleted refuses a key that is not pending deletion.
-func refuseUndeleted(k *Key) *kms.Error {
-	if k.State == kms.PendingDeletion || k.State == kms.PendingReplicaDeletion {
+func refuseUndeleted(k *Key) *awstypes.Error {
+	if k.State == awstypes.PendingDeletion || k.State == awstypes.PendingReplicaDeletion {
 		return nil
 	}
-	return &kms.Error{Code: kms.CodeInvalidState, Message: k.ARN() + " is not pending deletion."}
+	return &awstypes.Error{Code: awstypes.CodeInvalidState, Message: k.ARN() + " is not pending deletion."}
 }
 
 // deletionGrace is the minimum time between a key's deletion date and its destruction. No key is
@@ -116,16 +116,16 @@ func (DeleteKey) command() (Type, uint8) { return TypeDeleteKey, 1 }
 
 func (c DeleteKey) check() error { return checkKeyRef(c.Account, c.Region, c.KeyID) }
 
-func deleteKey(t *txn, c *DeleteKey) (*kms.Error, error) {
+func deleteKey(t *txn, c *DeleteKey) (*awstypes.Error, error) {
 	k, refusal := t.key(c.Account, c.Region, c.KeyID)
 	if refusal == nil {
 		refusal = refuseUndeleted(k)
 	}
 	if refusal == nil {
-		refusal = refuseState(k, kms.PendingReplicaDeletion)
+		refusal = refuseState(k, awstypes.PendingReplicaDeletion)
 	}
 	if refusal == nil && (k.DeletionDate != c.DeletionDate || t.meta.Time < c.DeletionDate+deletionGrace) {
-		refusal = &kms.Error{Code: kms.CodeInvalidState, Message: k.ARN() + " is pending deletion."}
+		refusal = &awstypes.Error{Code: awstypes.CodeInvalidState, Message: k.ARN() + " is pending deletion."}
 	}
 	if refusal != nil {
 		return refusal, nil

@@ -34,8 +34,8 @@ type Grant struct {
 	Retiring        string `cbor:"9,keyasint,omitempty"`
 	RetiringService string `cbor:"10,keyasint,omitempty"`
 	// Issuer is the account of the principal that created the grant.
-	Issuer     string              `cbor:"11,keyasint"`
-	Operations kms.GrantOperations `cbor:"12,keyasint"`
+	Issuer     string                   `cbor:"11,keyasint"`
+	Operations awstypes.GrantOperations `cbor:"12,keyasint"`
 	// Constraint says how the call's encryption context is compared with Context, which is
 	// sorted by name.
 	Constraint GrantConstraint `cbor:"13,keyasint,omitempty"`
@@ -109,9 +109,9 @@ func (g *Grant) fingerprint() string {
 // check refuses an invalid grant.
 func (g *Grant) check() error {
 	switch {
-	case !kms.ValidAccount(g.Issuer) || !validGrantID(g.ID) || g.ModIndex != 0:
+	case !awstypes.ValidAccount(g.Issuer) || !validGrantID(g.ID) || g.ModIndex != 0:
 		return errors.New("a grant without a valid id and issuer, or that has an index")
-	case g.Operations == 0 || !kms.AllGrantOperations.Has(g.Operations):
+	case g.Operations == 0 || !awstypes.AllGrantOperations.Has(g.Operations):
 		return errors.New("a grant of no operation, or of one that there is not")
 	case (g.Grantee == "") == (g.GranteeService == "") || g.Retiring != "" && g.RetiringService != "":
 		return errors.New("a grant with several grantees or retiring principals, or none to have it")
@@ -146,7 +146,7 @@ func (CreateGrant) command() (Type, uint8) { return TypeCreateGrant, 1 }
 
 func (c CreateGrant) check() error { return c.Grant.check() }
 
-func createGrant(t *txn, c *CreateGrant) (*kms.Error, error) {
+func createGrant(t *txn, c *CreateGrant) (*awstypes.Error, error) {
 	g := &c.Grant
 	k, refusal := t.key(g.Account, g.Region, g.KeyID)
 	if refusal == nil {
@@ -172,14 +172,14 @@ func createGrant(t *txn, c *CreateGrant) (*kms.Error, error) {
 }
 
 // refuseGrant refuses a key whose state or type allows no new grants.
-func refuseGrant(k *Key) *kms.Error {
-	if k.State == kms.Disabled {
-		return &kms.Error{Code: kms.CodeDisabled, Message: k.ARN() + " is disabled."}
+func refuseGrant(k *Key) *awstypes.Error {
+	if k.State == awstypes.Disabled {
+		return &awstypes.Error{Code: awstypes.CodeDisabled, Message: k.ARN() + " is disabled."}
 	}
-	return refuseState(k, kms.PendingDeletion, kms.PendingReplicaDeletion, kms.PendingImport, kms.Creating)
+	return refuseState(k, awstypes.PendingDeletion, awstypes.PendingReplicaDeletion, awstypes.PendingImport, awstypes.Creating)
 }
 
-func errGrantQuota() *kms.Error {
+func errGrantQuota() *awstypes.Error {
 	return limitExceeded("You have exceeded the number of grants allowed for this KMS key.")
 }
 
@@ -223,14 +223,14 @@ func (c DeleteGrant) check() error {
 	return checkKeyRef(c.Account, c.Region, c.KeyID)
 }
 
-func deleteGrant(t *txn, c *DeleteGrant) (*kms.Error, error) {
+func deleteGrant(t *txn, c *DeleteGrant) (*awstypes.Error, error) {
 	k, refusal := t.key(c.Account, c.Region, c.KeyID)
 	if refusal != nil {
 		return refusal, nil
 	}
 	g, ok := t.state.get(tableGrants, k.Region, k.ID, c.GrantID).(*Grant)
 	if !ok {
-		return &kms.Error{Code: kms.CodeNotFound, Message: "Grant ID " + c.GrantID + " not found"}, nil
+		return &awstypes.Error{Code: awstypes.CodeNotFound, Message: "Grant ID " + c.GrantID + " not found"}, nil
 	}
 	t.drop(tableGrants, g)
 	return nil, nil

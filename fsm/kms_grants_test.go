@@ -22,7 +22,7 @@ const grantee = "AIDAEXAMPLE0000000001"
 // grant returns the i-th grant of the tests, on a key.
 func grant(i, key int) fsm.Grant {
 	return fsm.Grant{Account: account, Region: region, KeyID: keyID(key), ID: grantID(i), Created: start, Grantee: grantee, Issuer: account,
-		Operations: kms.GrantDecrypt | kms.GrantDescribeKey}
+		Operations: awstypes.GrantDecrypt | awstypes.GrantDescribeKey}
 }
 
 // fullGrant has every field of a grant to a principal.
@@ -108,13 +108,13 @@ func TestCreateGrant(t *testing.T) {
 // The states of the row CreateGrant in "Key states of AWS KMS keys".
 func TestCreateGrantStates(t *testing.T) {
 	t.Parallel()
-	for state, want := range map[kms.KeyState]string{
-		kms.Enabled: "", kms.Updating: "",
-		kms.Disabled:               "DisabledException " + keyARN(1) + " is disabled.",
-		kms.PendingDeletion:        "KMSInvalidStateException " + keyARN(1) + " is pending deletion.",
-		kms.PendingReplicaDeletion: "KMSInvalidStateException " + keyARN(1) + " is pending replica deletion.",
-		kms.PendingImport:          "KMSInvalidStateException " + keyARN(1) + " is pending import.",
-		kms.Creating:               "KMSInvalidStateException " + keyARN(1) + " is creating.",
+	for state, want := range map[awstypes.KeyState]string{
+		awstypes.Enabled: "", awstypes.Updating: "",
+		awstypes.Disabled:               "DisabledException " + keyARN(1) + " is disabled.",
+		awstypes.PendingDeletion:        "KMSInvalidStateException " + keyARN(1) + " is pending deletion.",
+		awstypes.PendingReplicaDeletion: "KMSInvalidStateException " + keyARN(1) + " is pending replica deletion.",
+		awstypes.PendingImport:          "KMSInvalidStateException " + keyARN(1) + " is pending import.",
+		awstypes.Creating:               "KMSInvalidStateException " + keyARN(1) + " is creating.",
 	} {
 		d := started(t, nil)
 		d.ok(createKey(1))
@@ -158,7 +158,7 @@ func TestNamedGrants(t *testing.T) {
 	}
 	for i, change := range []func(*fsm.Grant){
 		func(g *fsm.Grant) { g.Name = "another" }, func(g *fsm.Grant) { g.Grantee = account }, func(g *fsm.Grant) { g.Retiring = "" },
-		func(g *fsm.Grant) { g.Operations = kms.GrantDecrypt }, func(g *fsm.Grant) { g.Context = pairs("a", "2", "b", "") },
+		func(g *fsm.Grant) { g.Operations = awstypes.GrantDecrypt }, func(g *fsm.Grant) { g.Context = pairs("a", "2", "b", "") },
 		func(g *fsm.Grant) { g.Constraint = fsm.ContextSubset }, func(g *fsm.Grant) { g.SourceARN = "" }, func(g *fsm.Grant) { g.Issuer = "444455556666" },
 		func(g *fsm.Grant) { g.KeyID = keyID(2) },
 		func(g *fsm.Grant) { g.Grantee, g.GranteeService = "", "s3.amazonaws.com" }, func(g *fsm.Grant) {
@@ -274,7 +274,7 @@ func TestGrantsRaiseMaxIndex(t *testing.T) {
 	before := d.ok(createGrant(other))
 	d.ok(createGrant(grant(2, 1)))
 	gone := d.ok(deleteGrant(2, 1))
-	q := &fsm.GrantQuery{Operations: kms.GrantDecrypt}
+	q := &fsm.GrantQuery{Operations: awstypes.GrantDecrypt}
 	v := d.View()
 	if _, ok := v.FindGrant(region, keyID(1), grantee, q); ok || v.MaxIndex() != gone {
 		t.Errorf("a deleted grant: found %t, depends on %d, want %d", ok, v.MaxIndex(), gone)
@@ -382,7 +382,7 @@ func TestFindGrant(t *testing.T) {
 		var all []fsm.Grant
 		for i := range rng.IntN([]int{12, 60}[rng.IntN(2)]) {
 			g := grant(i, 1)
-			g.Operations, g.SourceARN = kms.GrantOperations(1+rng.IntN(7)), sources[rng.IntN(3)]
+			g.Operations, g.SourceARN = awstypes.GrantOperations(1+rng.IntN(7)), sources[rng.IntN(3)]
 			g.Constraint = fsm.GrantConstraint(rng.IntN(3))
 			if g.Constraint != fsm.ContextUnconstrained {
 				g.Context = randomPairs(rng)
@@ -394,7 +394,7 @@ func TestFindGrant(t *testing.T) {
 			all = append(all, g)
 		}
 		for range 60 {
-			q := &fsm.GrantQuery{Operations: kms.GrantOperations(1 + rng.IntN(7)), Source: sources[rng.IntN(3)],
+			q := &fsm.GrantQuery{Operations: awstypes.GrantOperations(1 + rng.IntN(7)), Source: sources[rng.IntN(3)],
 				Context: randomPairs(rng), Whole: rng.IntN(2) == 0, AnyContext: rng.IntN(4) == 0, AnySource: rng.IntN(8) == 0}
 			got, ok := d.View().FindGrant(region, keyID(1), grantee, q)
 			if want := slices.ContainsFunc(all, func(g fsm.Grant) bool { return meets(g, q) }); ok != want || ok && !meets(*got, q) {
@@ -435,7 +435,7 @@ func TestFindGrantAmongSimilarOnes(t *testing.T) {
 		d := started(t, nil)
 		d.BulkGrants(len(all), func(i int) fsm.Grant { return all[i] })
 		for range 100 {
-			q := &fsm.GrantQuery{Operations: kms.GrantDecrypt, Source: sources[rng.IntN(3)], Context: context(2 + rng.IntN(5)),
+			q := &fsm.GrantQuery{Operations: awstypes.GrantDecrypt, Source: sources[rng.IntN(3)], Context: context(2 + rng.IntN(5)),
 				Whole: rng.IntN(2) == 0, AnySource: rng.IntN(8) == 0, Issuer: []string{"", account}[rng.IntN(2)]}
 			allows := func(g fsm.Grant) bool { return meets(g, q) && (q.Issuer == "" || g.Issuer == q.Issuer) }
 			got, ok := d.View().FindGrant(region, keyID(1), grantee, q)
@@ -469,7 +469,7 @@ func TestFindGrantReadsFewGrants(t *testing.T) {
 			return g
 		})
 		for i := 0; i < 2*grants; i += 97 {
-			q := &fsm.GrantQuery{Operations: kms.GrantDecrypt, Context: context(fmt.Sprintf("%04d", i)), Whole: true}
+			q := &fsm.GrantQuery{Operations: awstypes.GrantDecrypt, Context: context(fmt.Sprintf("%04d", i)), Whole: true}
 			visited, found := d.View().GrantsVisited(region, keyID(1), grantee, q)
 			if most := 50 * len(q.Context); found != (i < grants) || visited > most {
 				t.Fatalf("%s, context %d: read %d grants, want at most %d; found: %t", name, i, visited, most, found)
@@ -481,7 +481,7 @@ func TestFindGrantReadsFewGrants(t *testing.T) {
 // manyKinds are grants that each permit decryption and another set of operations.
 func manyKinds(i int) fsm.Grant {
 	g := grant(i, 1)
-	g.Operations = kms.GrantOperations(i)<<1 | kms.GrantDecrypt
+	g.Operations = awstypes.GrantOperations(i)<<1 | awstypes.GrantDecrypt
 	g.Constraint, g.Context = fsm.ContextEquals, pairs("app", "none")
 	return g
 }
@@ -501,7 +501,7 @@ func (g *generator) grantArgs() fsm.Args {
 	}
 	made := []func(i, key int) fsm.Grant{grant, fullGrant, serviceGrant}[g.rng.IntN(3)](i, key)
 	if g.rng.IntN(2) == 0 {
-		made.Operations = kms.GrantCreateGrant
+		made.Operations = awstypes.GrantCreateGrant
 	}
 	g.old.Grant(region, keyID(key), grantID(i))
 	return createGrant(made)
@@ -521,24 +521,24 @@ func BenchmarkFindGrant(b *testing.B) {
 				g := grant(i, 1)
 				g.Constraint, g.Context = fsm.ContextEquals, pairs("volume", fmt.Sprint(i))
 				return g
-			}, fsm.GrantQuery{Operations: kms.GrantDecrypt, Context: pairs("volume", fmt.Sprint(n-1)), Whole: true}, true},
+			}, fsm.GrantQuery{Operations: awstypes.GrantDecrypt, Context: pairs("volume", fmt.Sprint(n-1)), Whole: true}, true},
 			{"other grantees", func(i int) fsm.Grant {
 				g := grant(i, 1)
 				g.Grantee = fmt.Sprintf("AIDAEXAMPLE%010d", i+1)
 				return g
-			}, fsm.GrantQuery{Operations: kms.GrantDecrypt}, true},
-			{"many kinds and pairs", manyKinds, fsm.GrantQuery{Operations: kms.GrantDecrypt, Context: manyPairs(2000), Whole: true}, false},
+			}, fsm.GrantQuery{Operations: awstypes.GrantDecrypt}, true},
+			{"many kinds and pairs", manyKinds, fsm.GrantQuery{Operations: awstypes.GrantDecrypt, Context: manyPairs(2000), Whole: true}, false},
 			{"a shared pair", func(i int) fsm.Grant {
 				g := grant(i, 1)
 				g.Constraint, g.Context = fsm.ContextSubset, pairs("cluster", "prod", "volume", fmt.Sprint(i))
 				return g
-			}, fsm.GrantQuery{Operations: kms.GrantDecrypt, Context: pairs("cluster", "prod", "volume", fmt.Sprint(n-1)), Whole: true}, true},
+			}, fsm.GrantQuery{Operations: awstypes.GrantDecrypt, Context: pairs("cluster", "prod", "volume", fmt.Sprint(n-1)), Whole: true}, true},
 			{"nothing to skip", func(i int) fsm.Grant {
 				g := grant(i, 1)
 				g.Constraint, g.Context = fsm.ContextSubset, pairs(fmt.Sprintf("%04d", i%1000), "", fmt.Sprint(1000+i/1000), "", "x", fmt.Sprint(i))
 				return g
-			}, fsm.GrantQuery{Operations: kms.GrantDecrypt, Context: manyPairs(2000), Whole: true}, false},
-			{"other operations", func(i int) fsm.Grant { return grant(i, 1) }, fsm.GrantQuery{Operations: kms.GrantEncrypt, Whole: true}, false},
+			}, fsm.GrantQuery{Operations: awstypes.GrantDecrypt, Context: manyPairs(2000), Whole: true}, false},
+			{"other operations", func(i int) fsm.Grant { return grant(i, 1) }, fsm.GrantQuery{Operations: awstypes.GrantEncrypt, Whole: true}, false},
 		} {
 			b.Run(fmt.Sprintf("%s/%d", row.name, n), func(b *testing.B) {
 				d := started(b, nil)

@@ -13,7 +13,7 @@ import (
 // GrantQuery describes the conditions that a grant must meet to authorize a call.
 type GrantQuery struct {
 	// Operations must all be permitted.
-	Operations kms.GrantOperations
+	Operations awstypes.GrantOperations
 	// Source is the call's aws:SourceArn; empty without one.
 	Source string
 	// Context holds pairs of the encryption context, sorted by SortContext. Whole is set if the
@@ -134,7 +134,7 @@ func (g *Grant) GranteeKey() string {
 	return string(key) + endOfContext + g.ID
 }
 
-func granteePrefix(ops kms.GrantOperations, source []byte) string {
+func granteePrefix(ops awstypes.GrantOperations, source []byte) string {
 	b := binary.BigEndian.AppendUint32(make([]byte, 0, 4+len(shortHash{})), uint32(ops))
 	return string(append(b, source...))
 }
@@ -176,7 +176,7 @@ func newGrantSearch(q *GrantQuery, ascend func(string, func(string, record) bool
 // instead. No step returns to an earlier grant, so the cost is never the number of grants, or of
 // operation sets, multiplied by the number of context pairs.
 func (s grantSearch) find() *Grant {
-	var from kms.GrantOperations
+	var from awstypes.GrantOperations
 	for {
 		g, many := s.findFrom(from)
 		if g != nil || many == 0 {
@@ -193,8 +193,8 @@ func (s grantSearch) find() *Grant {
 
 // findFrom scans the grants, starting at a set of operations, until one meets the query. If so
 // many have the same operations that seeking costs less, it stops and returns those operations.
-func (s grantSearch) findFrom(from kms.GrantOperations) (found *Grant, many kms.GrantOperations) {
-	ops, seen := kms.GrantOperations(0), 0
+func (s grantSearch) findFrom(from awstypes.GrantOperations) (found *Grant, many awstypes.GrantOperations) {
+	ops, seen := awstypes.GrantOperations(0), 0
 	s.ascend(granteePrefix(from, nil), func(_ string, rec record) bool {
 		g := rec.(*Grant)
 		if g.Operations != ops {
@@ -213,7 +213,7 @@ func (s grantSearch) findFrom(from kms.GrantOperations) (found *Grant, many kms.
 }
 
 // findWith searches the grants that have exactly the operations ops.
-func (s grantSearch) findWith(ops kms.GrantOperations) *Grant {
+func (s grantSearch) findWith(ops awstypes.GrantOperations) *Grant {
 	if s.q.AnySource {
 		return s.findAt(granteePrefix(ops, nil))
 	}

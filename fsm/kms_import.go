@@ -59,20 +59,20 @@ func (c ImportKeyMaterial) check() error {
 	return checkKeyRef(c.Account, c.Region, c.KeyID)
 }
 
-func importKeyMaterial(t *txn, c *ImportKeyMaterial) (*kms.Error, error) {
+func importKeyMaterial(t *txn, c *ImportKeyMaterial) (*awstypes.Error, error) {
 	k, refusal := t.importingKey(c.Account, c.Region, c.KeyID)
 	if refusal == nil {
-		refusal = refuseState(k, kms.PendingDeletion, kms.PendingReplicaDeletion, kms.Creating)
+		refusal = refuseState(k, awstypes.PendingDeletion, awstypes.PendingReplicaDeletion, awstypes.Creating)
 	}
 	if refusal != nil {
 		return refusal, nil
 	}
 	if (len(c.Material.Public) != 0) != k.Spec.Asymmetric() {
-		return &kms.Error{Code: kms.CodeIncorrectKeyMaterial}, nil
+		return &awstypes.Error{Code: awstypes.CodeIncorrectKeyMaterial}, nil
 	}
 	changed := *k
-	if c.Enable && k.State == kms.Disabled {
-		changed.State = kms.Enabled
+	if c.Enable && k.State == awstypes.Disabled {
+		changed.State = awstypes.Enabled
 	}
 	m, refusal := c.resolveMaterial(t, &changed)
 	if refusal != nil {
@@ -103,7 +103,7 @@ func indexOf(materials []*Material, id string) int {
 
 // resolveMaterial returns the material record to store for the key, or the refusal. For a first
 // import it also sets k.CurrentMaterial.
-func (c *ImportKeyMaterial) resolveMaterial(t *txn, k *Key) (*Material, *kms.Error) {
+func (c *ImportKeyMaterial) resolveMaterial(t *txn, k *Key) (*Material, *awstypes.Error) {
 	m := c.Material
 	m.Region = k.materialRegion()
 	if c.Description != nil {
@@ -112,9 +112,9 @@ func (c *ImportKeyMaterial) resolveMaterial(t *txn, k *Key) (*Material, *kms.Err
 	have := t.state.get(tableMaterials, k.MaterialOwner(), m.ID[:materialPrefix])
 	switch {
 	case c.New && k.Replica:
-		return nil, &kms.Error{Code: kms.CodeUnsupportedOperation, Message: k.ARN() + " is a multi-region replica key."}
+		return nil, &awstypes.Error{Code: awstypes.CodeUnsupportedOperation, Message: k.ARN() + " is a multi-region replica key."}
 	case have != nil && (c.New || have.(*Material).ID != m.ID):
-		return nil, &kms.Error{Code: kms.CodeIncorrectKeyMaterial}
+		return nil, &awstypes.Error{Code: awstypes.CodeIncorrectKeyMaterial}
 	case have != nil:
 		old := have.(*Material)
 		m.Seq, m.Rotated, m.RotationType, m.Pending, m.Created = old.Seq, old.Rotated, old.RotationType, old.Pending, old.Created
@@ -123,24 +123,24 @@ func (c *ImportKeyMaterial) resolveMaterial(t *txn, k *Key) (*Material, *kms.Err
 		}
 		return &m, nil
 	case k.Replica:
-		return nil, &kms.Error{Code: kms.CodeIncorrectKeyMaterial}
+		return nil, &awstypes.Error{Code: awstypes.CodeIncorrectKeyMaterial}
 	case k.CurrentMaterial == "":
 		k.CurrentMaterial = m.ID
 		return &m, nil
-	case !c.New || k.Spec != kms.SymmetricDefault:
-		return nil, &kms.Error{Code: kms.CodeIncorrectKeyMaterial}
+	case !c.New || k.Spec != awstypes.SymmetricDefault:
+		return nil, &awstypes.Error{Code: awstypes.CodeIncorrectKeyMaterial}
 	case k.PendingMaterial != "":
-		return nil, &kms.Error{Code: kms.CodeInvalidState, Message: k.ARN() + " already has key material pending rotation."}
+		return nil, &awstypes.Error{Code: awstypes.CodeInvalidState, Message: k.ARN() + " already has key material pending rotation."}
 	}
 	m.Seq, m.Pending = t.nextSeq(k.MaterialOwner()), true
 	return &m, nil
 }
 
 // importingKey returns the account's key if its material is imported.
-func (t *txn) importingKey(account, region, id string) (*Key, *kms.Error) {
+func (t *txn) importingKey(account, region, id string) (*Key, *awstypes.Error) {
 	k, refusal := t.key(account, region, id)
-	if refusal == nil && k.Origin != kms.OriginExternal {
-		refusal = &kms.Error{Code: kms.CodeUnsupportedOperation,
+	if refusal == nil && k.Origin != awstypes.OriginExternal {
+		refusal = &awstypes.Error{Code: awstypes.CodeUnsupportedOperation,
 			Message: k.ARN() + " origin is " + string(k.Origin) + " which is not valid for this operation."}
 	}
 	return k, refusal
@@ -175,10 +175,10 @@ func (k *Key) deriveFromMaterials(materials []*Material) {
 		k.OnDemandStart = 0
 	}
 	switch {
-	case k.State == kms.PendingImport && !k.Incomplete && k.CurrentMaterial != "":
-		k.State = kms.Enabled
-	case k.Incomplete && (k.State == kms.Enabled || k.State == kms.Disabled):
-		k.State = kms.PendingImport
+	case k.State == awstypes.PendingImport && !k.Incomplete && k.CurrentMaterial != "":
+		k.State = awstypes.Enabled
+	case k.Incomplete && (k.State == awstypes.Enabled || k.State == awstypes.Disabled):
+		k.State = awstypes.PendingImport
 	}
 }
 
@@ -208,10 +208,10 @@ func (c DeleteImportedKeyMaterial) check() error {
 	return checkKeyRef(c.Account, c.Region, c.KeyID)
 }
 
-func deleteImportedKeyMaterial(t *txn, c *DeleteImportedKeyMaterial) (*kms.Error, error) {
+func deleteImportedKeyMaterial(t *txn, c *DeleteImportedKeyMaterial) (*awstypes.Error, error) {
 	k, refusal := t.importingKey(c.Account, c.Region, c.KeyID)
 	if refusal == nil {
-		refusal = refuseState(k, kms.Creating, kms.Updating)
+		refusal = refuseState(k, awstypes.Creating, awstypes.Updating)
 	}
 	if refusal != nil {
 		return refusal, nil
@@ -275,14 +275,14 @@ func (c DeleteExpiredKeyMaterial) check() error {
 	return checkKeyRef(c.Account, c.Region, c.KeyID)
 }
 
-func deleteExpiredKeyMaterial(t *txn, c *DeleteExpiredKeyMaterial) (*kms.Error, error) {
+func deleteExpiredKeyMaterial(t *txn, c *DeleteExpiredKeyMaterial) (*awstypes.Error, error) {
 	k, refusal := t.importingKey(c.Account, c.Region, c.KeyID)
 	if refusal != nil {
 		return refusal, nil
 	}
 	m, ok := t.state.get(tableMaterials, k.MaterialOwner(), c.MaterialID[:materialPrefix]).(*Material)
 	if !ok || m.ID != c.MaterialID || m.ValidTo != c.ValidTo || t.meta.Time < c.ValidTo {
-		return &kms.Error{Code: kms.CodeConflict, Message: "No such key material of " + k.ARN() + " has expired."}, nil
+		return &awstypes.Error{Code: awstypes.CodeConflict, Message: "No such key material of " + k.ARN() + " has expired."}, nil
 	}
 	t.deleteMaterial(k, m.ID)
 	return nil, nil
@@ -307,14 +307,14 @@ func (c RotateImportedKey) check() error {
 	return checkKeyRef(c.Account, c.Region, c.KeyID)
 }
 
-func rotateImportedKey(t *txn, c *RotateImportedKey) (*kms.Error, error) {
+func rotateImportedKey(t *txn, c *RotateImportedKey) (*awstypes.Error, error) {
 	k, refusal := t.importingKey(c.Account, c.Region, c.KeyID)
 	if refusal != nil {
 		return refusal, nil
 	}
 	at, kind, ok := k.DueRotation()
-	if !ok || at != c.Due || kind != kms.RotationOnDemand || k.PendingMaterial != c.MaterialID || !t.pendingEverywhere(k) {
-		return &kms.Error{Code: kms.CodeConflict, Message: "No such rotation of " + k.ARN() + " is due."}, nil
+	if !ok || at != c.Due || kind != awstypes.RotationOnDemand || k.PendingMaterial != c.MaterialID || !t.pendingEverywhere(k) {
+		return &awstypes.Error{Code: awstypes.CodeConflict, Message: "No such rotation of " + k.ARN() + " is due."}, nil
 	}
 	for _, each := range t.relatedOrSelf(k) {
 		materials, rotated := t.materials(each), *each

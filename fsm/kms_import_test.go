@@ -12,7 +12,7 @@ import (
 // createImported returns the arguments of the i-th key in state PendingImport.
 func createImported(i int) fsm.CreateKey {
 	c := createKey(i)
-	c.Key.Origin, c.Key.State, c.Key.CurrentMaterial, c.Material = kms.OriginExternal, kms.PendingImport, "", nil
+	c.Key.Origin, c.Key.State, c.Key.CurrentMaterial, c.Material = awstypes.OriginExternal, awstypes.PendingImport, "", nil
 	return c
 }
 
@@ -52,12 +52,12 @@ func TestImportIntoDisabledKey(t *testing.T) {
 	d.ok(importMaterial(1, 1, true, 0, ""))
 	d.ok(setState(1, false))
 	d.ok(importMaterial(1, 1, false, 0, ""))
-	d.refused(enabling(importMaterial(1, 2, false, 0, "")), kms.CodeIncorrectKeyMaterial, "")
-	if k := d.key(1); k.State != kms.Disabled {
+	d.refused(enabling(importMaterial(1, 2, false, 0, "")), awstypes.CodeIncorrectKeyMaterial, "")
+	if k := d.key(1); k.State != awstypes.Disabled {
 		t.Errorf("the key is %s, want Disabled", k.State)
 	}
 	d.ok(enabling(importMaterial(1, 1, false, 0, "")))
-	if k := d.key(1); k.State != kms.Enabled {
+	if k := d.key(1); k.State != awstypes.Enabled {
 		t.Errorf("the key is %s, want Enabled", k.State)
 	}
 }
@@ -68,19 +68,19 @@ func TestImportLife(t *testing.T) {
 	t.Parallel()
 	d := started(t, nil)
 	d.ok(createImported(1))
-	state := func(want kms.KeyState) {
+	state := func(want awstypes.KeyState) {
 		t.Helper()
 		if k := d.key(1); k.State != want {
 			t.Errorf("the key is %s, want %s", k.State, want)
 		}
 	}
 	d.ok(importMaterial(1, 1, true, start+day, ""))
-	state(kms.Enabled)
-	d.refused(importMaterial(1, 1, true, 0, ""), kms.CodeIncorrectKeyMaterial, "")
-	d.refused(importMaterial(1, 2, false, 0, ""), kms.CodeIncorrectKeyMaterial, "")
-	d.refused(onDemand(1), kms.CodeInvalidState, "No available key material pending rotation for the key: "+keyARN(1)+".")
+	state(awstypes.Enabled)
+	d.refused(importMaterial(1, 1, true, 0, ""), awstypes.CodeIncorrectKeyMaterial, "")
+	d.refused(importMaterial(1, 2, false, 0, ""), awstypes.CodeIncorrectKeyMaterial, "")
+	d.refused(onDemand(1), awstypes.CodeInvalidState, "No available key material pending rotation for the key: "+keyARN(1)+".")
 	late := "No such key material of " + keyARN(1) + " has expired."
-	d.refused(expireMaterial(1, 1, start+day), kms.CodeConflict, late)
+	d.refused(expireMaterial(1, 1, start+day), awstypes.CodeConflict, late)
 	if due := d.View().DueExpiries(start+day-1, 9); len(due) != 0 {
 		t.Errorf("%d keys expire early", len(due))
 	}
@@ -88,39 +88,39 @@ func TestImportLife(t *testing.T) {
 		t.Errorf("%d keys expire, want 1", len(due))
 	}
 	d.atTime(start + day).ok(expireMaterial(1, 1, start+day))
-	state(kms.PendingImport)
+	state(awstypes.PendingImport)
 	if e := d.View().Erasure(); e == nil || e.ModIndex != d.Index() {
 		t.Errorf("the expiry is no erasure: %+v", e)
 	}
-	d.refused(expireMaterial(1, 1, start+day), kms.CodeConflict, late)
+	d.refused(expireMaterial(1, 1, start+day), awstypes.CodeConflict, late)
 	d.ok(importMaterial(1, 1, false, 0, ""))
-	state(kms.Enabled)
+	state(awstypes.Enabled)
 
 	d.ok(importMaterial(1, 2, true, 0, ""))
-	d.refused(importMaterial(1, 3, true, 0, ""), kms.CodeInvalidState, keyARN(1)+" already has key material pending rotation.")
+	d.refused(importMaterial(1, 3, true, 0, ""), awstypes.CodeInvalidState, keyARN(1)+" already has key material pending rotation.")
 	d.ok(onDemand(1))
 	asked := d.time
-	d.refused(rotateImported(1, 2, asked-1), kms.CodeConflict, "No such rotation of "+keyARN(1)+" is due.")
+	d.refused(rotateImported(1, 2, asked-1), awstypes.CodeConflict, "No such rotation of "+keyARN(1)+" is due.")
 	d.ok(rotateImported(1, 2, asked))
 	if k := d.key(1); k.CurrentMaterial != generation(1, 2) || k.OnDemandStart != 0 || k.PendingMaterial != "" {
 		t.Errorf("rotated: %+v", k)
 	}
 	d.ok(deleteMaterial(1, 1))
-	state(kms.PendingImport) // also without its earlier material
+	state(awstypes.PendingImport) // also without its earlier material
 	d.ok(deleteMaterial(1, 1))
 	d.ok(scheduleDeletion(1, d.time+1+7*day))
-	d.refused(importMaterial(1, 1, false, 0, ""), kms.CodeInvalidState, keyARN(1)+" is pending deletion.")
+	d.refused(importMaterial(1, 1, false, 0, ""), awstypes.CodeInvalidState, keyARN(1)+" is pending deletion.")
 	d.ok(deleteMaterial(1, 2))
-	state(kms.PendingDeletion)
+	state(awstypes.PendingDeletion)
 	d.ok(cancelDeletion(1))
-	state(kms.PendingImport)
+	state(awstypes.PendingImport)
 	d.ok(importMaterial(1, 1, false, 0, ""))
-	state(kms.PendingImport)
+	state(awstypes.PendingImport)
 	d.ok(importMaterial(1, 2, false, 0, ""))
-	state(kms.Enabled)
+	state(awstypes.Enabled)
 	d.ok(setState(1, false))
 	d.ok(importMaterial(1, 2, false, 0, ""))
-	state(kms.Disabled)
+	state(awstypes.Disabled)
 }
 
 func TestImportOther(t *testing.T) {
@@ -129,17 +129,17 @@ func TestImportOther(t *testing.T) {
 	d.ok(createKey(1))
 	origin := keyARN(1) + " origin is AWS_KMS which is not valid for this operation."
 	for _, args := range []fsm.Args{importMaterial(1, 1, true, 0, ""), deleteMaterial(1, 1), expireMaterial(1, 1, 1), rotateImported(1, 1, 1)} {
-		d.refused(args, kms.CodeUnsupportedOperation, origin)
+		d.refused(args, awstypes.CodeUnsupportedOperation, origin)
 	}
 	hmac := createImported(2)
-	hmac.Key.Spec, hmac.Key.Usage = kms.HMAC256, kms.GenerateVerifyMac
+	hmac.Key.Spec, hmac.Key.Usage = awstypes.HMAC256, awstypes.GenerateVerifyMac
 	d.ok(hmac)
 	d.ok(importMaterial(2, 1, true, 0, ""))
-	d.refused(importMaterial(2, 2, true, 0, ""), kms.CodeIncorrectKeyMaterial, "")
+	d.refused(importMaterial(2, 2, true, 0, ""), awstypes.CodeIncorrectKeyMaterial, "")
 	signing := createImported(3)
-	signing.Key.Spec, signing.Key.Usage = kms.ECCNistP256, kms.SignVerify
+	signing.Key.Spec, signing.Key.Usage = awstypes.ECCNistP256, awstypes.SignVerify
 	d.ok(signing)
-	d.refused(importMaterial(3, 1, true, 0, ""), kms.CodeIncorrectKeyMaterial, "")
+	d.refused(importMaterial(3, 1, true, 0, ""), awstypes.CodeIncorrectKeyMaterial, "")
 	public := importMaterial(3, 1, true, 0, "")
 	public.Material.Public = []byte("public key")
 	d.ok(public)
@@ -178,7 +178,7 @@ func TestImportRandom(t *testing.T) {
 		for step := range 120 {
 			m.step(d, r)
 			k := d.key(1)
-			if (k.State == kms.Enabled) != m.enabled() || (k.PendingMaterial != "") != (m.pending != 0) ||
+			if (k.State == awstypes.Enabled) != m.enabled() || (k.PendingMaterial != "") != (m.pending != 0) ||
 				m.current != 0 && k.CurrentMaterial != generation(1, m.current) {
 				t.Fatalf("seed %d, step %d: the key is %+v, the model %+v", seed, step, k, m)
 			}

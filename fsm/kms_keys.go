@@ -11,19 +11,19 @@ import (
 // Key is a KMS key: the metadata that DescribeKey returns, and the state that governs its use.
 type Key struct {
 	Versioned
-	Account     string         `cbor:"1,keyasint"`
-	Region      string         `cbor:"2,keyasint"`
-	ID          string         `cbor:"3,keyasint"`
-	Created     int64          `cbor:"4,keyasint"` // milliseconds since 1970
-	Description string         `cbor:"5,keyasint,omitempty"`
-	Spec        kms.KeySpec    `cbor:"6,keyasint"`
-	Usage       kms.KeyUsage   `cbor:"7,keyasint"`
-	Origin      kms.Origin     `cbor:"8,keyasint"`
-	Manager     kms.KeyManager `cbor:"9,keyasint"`
+	Account     string              `cbor:"1,keyasint"`
+	Region      string              `cbor:"2,keyasint"`
+	ID          string              `cbor:"3,keyasint"`
+	Created     int64               `cbor:"4,keyasint"` // milliseconds since 1970
+	Description string              `cbor:"5,keyasint,omitempty"`
+	Spec        awstypes.KeySpec    `cbor:"6,keyasint"`
+	Usage       awstypes.KeyUsage   `cbor:"7,keyasint"`
+	Origin      awstypes.Origin     `cbor:"8,keyasint"`
+	Manager     awstypes.KeyManager `cbor:"9,keyasint"`
 	// State is never Unavailable: that is derived from the state of a key's
 	// custom key store (View.StateOf).
-	State       kms.KeyState `cbor:"10,keyasint"`
-	MultiRegion bool         `cbor:"11,keyasint,omitempty"`
+	State       awstypes.KeyState `cbor:"10,keyasint"`
+	MultiRegion bool              `cbor:"11,keyasint,omitempty"`
 	// PolicyHash is the SHA-256 hash of the key policy's text.
 	PolicyHash [32]byte `cbor:"12,keyasint"`
 	// CurrentMaterial is the ID of the material that encrypts, 64 hexadecimal digits; empty when
@@ -64,17 +64,17 @@ type Key struct {
 func (k *Key) appendID(dst []byte) []byte { return appendJoined(dst, k.Region, k.ID) }
 
 // ARN is the key's ARN.
-func (k *Key) ARN() string { return kms.KeyARN(k.Region, k.Account, k.ID) }
+func (k *Key) ARN() string { return awstypes.KeyARN(k.Region, k.Account, k.ID) }
 
 func keyIndexEntries(rec record) []indexEntry {
 	k := rec.(*Key)
 	p := indexEntry{index: keysByOwner, owner: k.Account + "/" + k.Region, key: k.ID, keyOnly: true}
-	if k.Manager == kms.ManagerCustomer {
+	if k.Manager == awstypes.ManagerCustomer {
 		p.weight = 1
 	}
 	indexEntries := append([]indexEntry{p}, k.relatedIndexEntries()...)
 	indexEntries = append(indexEntries, k.dueIndexEntries()...)
-	if k.Manager == kms.ManagerAWS {
+	if k.Manager == awstypes.ManagerAWS {
 		indexEntries = append(indexEntries, indexEntry{index: managedKeys, owner: k.Account, key: k.Region + "/" + k.ID, keyOnly: true})
 	}
 	if x := k.External; x != nil {
@@ -102,7 +102,7 @@ type Material struct {
 	// for the first.
 	Rotated int64 `cbor:"6,keyasint,omitempty"`
 	// RotationType is the type of that rotation; empty for the first.
-	RotationType kms.RotationType `cbor:"7,keyasint,omitempty"`
+	RotationType awstypes.RotationType `cbor:"7,keyasint,omitempty"`
 	// Public is the public key of an asymmetric key, DER SubjectPublicKeyInfo; empty
 	// for all others.
 	Public []byte `cbor:"8,keyasint,omitempty"`
@@ -140,7 +140,7 @@ func (k *Key) MaterialOwner() string { return materialOwner(k.materialRegion(), 
 
 // materialRegion returns the value of Material.Region for the key's materials.
 func (k *Key) materialRegion() string {
-	if k.MultiRegion && k.Origin == kms.OriginExternal {
+	if k.MultiRegion && k.Origin == awstypes.OriginExternal {
 		return k.Region
 	}
 	return ""
@@ -182,7 +182,7 @@ func (c CreateKey) command() (Type, uint8) {
 func (c CreateKey) check() error {
 	k := &c.Key
 	switch {
-	case !kms.ValidKeyID(k.ID) || !kms.ValidAccount(k.Account) || !kms.ValidRegion(k.Region):
+	case !awstypes.ValidKeyID(k.ID) || !awstypes.ValidAccount(k.Account) || !awstypes.ValidRegion(k.Region):
 		return errors.New("a key without a valid id, account and Region")
 	case k.MultiRegion != strings.HasPrefix(k.ID, "mrk-"):
 		return errors.New("a multi-Region key's id starts with mrk-, and no other's does")
@@ -213,7 +213,7 @@ func (k *Key) scheduled() bool {
 
 // checkEmpty checks a new key that has no material yet.
 func (k *Key) checkEmpty() error {
-	if k.CurrentMaterial != "" || k.Origin != kms.OriginExternal || k.State != kms.PendingImport {
+	if k.CurrentMaterial != "" || k.Origin != awstypes.OriginExternal || k.State != awstypes.PendingImport {
 		return errors.New("only a key that waits for import has no material")
 	}
 	return nil
@@ -232,13 +232,13 @@ func (m *Material) checkFirst(k *Key) error {
 		return errors.New("a first material that was imported")
 	case (len(m.Public) != 0) != k.Spec.Asymmetric():
 		return errors.New("an asymmetric key has a public key, and no other has one")
-	case k.State != kms.Enabled || k.Origin != kms.OriginKMS && k.Origin != kms.OriginKeyStore && k.Origin != kms.OriginCloudHSM:
+	case k.State != awstypes.Enabled || k.Origin != awstypes.OriginKMS && k.Origin != awstypes.OriginKeyStore && k.Origin != awstypes.OriginCloudHSM:
 		return errors.New("a new key with material is enabled, and of origin AWS_KMS or in a custom key store")
 	}
 	return nil
 }
 
-func createKey(t *txn, c *CreateKey) (*kms.Error, error) {
+func createKey(t *txn, c *CreateKey) (*awstypes.Error, error) {
 	k := &c.Key
 	if refusal := t.checkNewKey(c); refusal != nil {
 		return refusal, nil
@@ -269,13 +269,13 @@ func (t *txn) putNewKey(k *Key, policy string, tags []Tag) {
 }
 
 // checkNewKey checks the quotas for a new key.
-func (t *txn) checkNewKey(c *CreateKey) *kms.Error {
+func (t *txn) checkNewKey(c *CreateKey) *awstypes.Error {
 	switch {
 	case len(c.Policy) > maxPolicy:
 		return limitExceeded("The key policy exceeds the maximum size allowed.")
 	case len(c.Tags) > maxTags:
-		return &kms.Error{Code: kms.CodeTag, Message: "Too many tags"}
-	case c.Key.Manager == kms.ManagerCustomer && t.customerKeys(c.Key.Account, c.Key.Region) >= t.keyQuota():
+		return &awstypes.Error{Code: awstypes.CodeTag, Message: "Too many tags"}
+	case c.Key.Manager == awstypes.ManagerCustomer && t.customerKeys(c.Key.Account, c.Key.Region) >= t.keyQuota():
 		return errKeyQuota()
 	}
 	return nil
@@ -293,7 +293,7 @@ func (t *txn) customerKeys(account, region string) int {
 
 // CheckKeyQuota returns the quota error that creating another customer managed key would cause, or nil
 // if the quota allows one.
-func (v *View) CheckKeyQuota(account, region string) *kms.Error {
+func (v *View) CheckKeyQuota(account, region string) *awstypes.Error {
 	o, mod := v.root.owned(keysByOwner, account, region)
 	if o == nil || o.weight < int(v.Config().KeysPerRegion) {
 		return nil
@@ -302,12 +302,12 @@ func (v *View) CheckKeyQuota(account, region string) *kms.Error {
 	return errKeyQuota()
 }
 
-func errKeyQuota() *kms.Error {
+func errKeyQuota() *awstypes.Error {
 	return limitExceeded("You have exceeded the number of KMS keys allowed for this account and Region.")
 }
 
-func limitExceeded(message string) *kms.Error {
-	return &kms.Error{Code: kms.CodeLimitExceeded, Message: message}
+func limitExceeded(message string) *awstypes.Error {
+	return &awstypes.Error{Code: awstypes.CodeLimitExceeded, Message: message}
 }
 
 // SetKeyState implements EnableKey and DisableKey. Account is the key's account, which the error
@@ -323,22 +323,22 @@ func (SetKeyState) command() (Type, uint8) { return TypeSetKeyState, 1 }
 
 func (c SetKeyState) check() error { return checkKeyRef(c.Account, c.Region, c.KeyID) }
 
-func setKeyState(t *txn, c *SetKeyState) (*kms.Error, error) {
+func setKeyState(t *txn, c *SetKeyState) (*awstypes.Error, error) {
 	k, refusal := t.key(c.Account, c.Region, c.KeyID)
 	if refusal == nil {
-		refusal = refuseState(k, kms.PendingDeletion, kms.PendingReplicaDeletion, kms.PendingImport, kms.Creating, kms.Updating)
+		refusal = refuseState(k, awstypes.PendingDeletion, awstypes.PendingReplicaDeletion, awstypes.PendingImport, awstypes.Creating, awstypes.Updating)
 	}
 	if refusal != nil {
 		return refusal, nil
 	}
-	to := kms.Disabled
+	to := awstypes.Disabled
 	if c.Enabled {
-		to = kms.Enabled
+		to = awstypes.Enabled
 	}
 	if k.State == to {
 		return nil, nil
 	}
-	if c.Enabled && k.Manager == kms.ManagerCustomer && t.customerKeys(k.Account, k.Region) > t.keyQuota() {
+	if c.Enabled && k.Manager == awstypes.ManagerCustomer && t.customerKeys(k.Account, k.Region) > t.keyQuota() {
 		return errKeyQuota(), nil
 	}
 	changed := *k
@@ -359,7 +359,7 @@ func (SetKeyDescription) command() (Type, uint8) { return TypeSetKeyDescription,
 
 func (c SetKeyDescription) check() error { return checkKeyRef(c.Account, c.Region, c.KeyID) }
 
-func setKeyDescription(t *txn, c *SetKeyDescription) (*kms.Error, error) {
+func setKeyDescription(t *txn, c *SetKeyDescription) (*awstypes.Error, error) {
 	k, refusal := t.keyNotPendingDeletion(c.Account, c.Region, c.KeyID)
 	if refusal != nil || k.Description == c.Description {
 		return refusal, nil
@@ -372,25 +372,25 @@ func setKeyDescription(t *txn, c *SetKeyDescription) (*kms.Error, error) {
 
 // keyNotPendingDeletion returns the account's key, or the refusal if it does not exist or is
 // pending deletion.
-func (t *txn) keyNotPendingDeletion(account, region, id string) (*Key, *kms.Error) {
+func (t *txn) keyNotPendingDeletion(account, region, id string) (*Key, *awstypes.Error) {
 	k, refusal := t.key(account, region, id)
 	if refusal == nil {
-		refusal = refuseState(k, kms.PendingDeletion, kms.PendingReplicaDeletion)
+		refusal = refuseState(k, awstypes.PendingDeletion, awstypes.PendingReplicaDeletion)
 	}
 	return k, refusal
 }
 
 // key returns the account's key, or the refusal when it has no such key.
-func (t *txn) key(account, region, id string) (*Key, *kms.Error) {
+func (t *txn) key(account, region, id string) (*Key, *awstypes.Error) {
 	k, ok := t.state.get(tableKeys, region, id).(*Key)
 	if !ok || k.Account != account {
-		return nil, &kms.Error{Code: kms.CodeNotFound, Message: "Key '" + kms.KeyARN(region, account, id) + "' does not exist"}
+		return nil, &awstypes.Error{Code: awstypes.CodeNotFound, Message: "Key '" + awstypes.KeyARN(region, account, id) + "' does not exist"}
 	}
 	return k, nil
 }
 
 func checkKeyRef(account, region, id string) error {
-	if !kms.ValidAccount(account) || !kms.ValidRegion(region) || !kms.ValidKeyID(id) {
+	if !awstypes.ValidAccount(account) || !awstypes.ValidRegion(region) || !awstypes.ValidKeyID(id) {
 		return errors.New("not a key's account, Region and id")
 	}
 	return nil
@@ -398,19 +398,19 @@ func checkKeyRef(account, region, id string) error {
 
 // stateTexts are the suffixes of the messages of KMSInvalidStateException (AWS: "Key states of AWS
 // KMS keys", notes 3, 5, 14 and 15).
-var stateTexts = map[kms.KeyState]string{
-	kms.PendingDeletion:        "is pending deletion.",
-	kms.PendingReplicaDeletion: "is pending replica deletion.",
-	kms.PendingImport:          "is pending import.",
-	kms.Creating:               "is creating.",
-	kms.Updating:               "is updating.",
+var stateTexts = map[awstypes.KeyState]string{
+	awstypes.PendingDeletion:        "is pending deletion.",
+	awstypes.PendingReplicaDeletion: "is pending replica deletion.",
+	awstypes.PendingImport:          "is pending import.",
+	awstypes.Creating:               "is creating.",
+	awstypes.Updating:               "is updating.",
 }
 
 // refuseState refuses a key that is in one of the states.
-func refuseState(k *Key, states ...kms.KeyState) *kms.Error {
+func refuseState(k *Key, states ...awstypes.KeyState) *awstypes.Error {
 	for _, s := range states {
 		if k.State == s {
-			return &kms.Error{Code: kms.CodeInvalidState, Message: k.ARN() + " " + stateTexts[s]}
+			return &awstypes.Error{Code: awstypes.CodeInvalidState, Message: k.ARN() + " " + stateTexts[s]}
 		}
 	}
 	return nil

@@ -27,7 +27,7 @@ func TestGenesisOnce(t *testing.T) {
 	if k := v.Keyring(); len(k) != 1 || k[0].Term != 1 {
 		t.Errorf("Keyring: got %v, want term 1", k)
 	}
-	d.refused(genesis(), kms.CodeInvalidState, "The cluster already exists.")
+	d.refused(genesis(), awstypes.CodeInvalidState, "The cluster already exists.")
 }
 
 // TestGenesisAfterOthers applies commands before the genesis, whose records must
@@ -54,7 +54,7 @@ func TestCreateKey(t *testing.T) {
 	index := d.ok(createKey(1))
 	v := d.View()
 	k, ok := v.Key(region, keyID(1))
-	if !ok || k.State != kms.Enabled || k.Description != "key 1" || k.ModIndex != index || k.ARN() != keyARN(1) {
+	if !ok || k.State != awstypes.Enabled || k.Description != "key 1" || k.ModIndex != index || k.ARN() != keyARN(1) {
 		t.Fatalf("Key: got %+v", k)
 	}
 	for _, id := range []string{k.CurrentMaterial, k.CurrentMaterial[:32]} {
@@ -96,11 +96,11 @@ func TestCreateKeyLimits(t *testing.T) {
 	for i := range 51 {
 		many.Tags = append(many.Tags, fsm.Tag{Key: fmt.Sprint(i)})
 	}
-	d.refused(many, kms.CodeTag, "Too many tags")
+	d.refused(many, awstypes.CodeTag, "Too many tags")
 	long := createKey(1)
 	long.Policy = strings.Repeat(" ", 32769)
 	long.Key.PolicyHash = sha256.Sum256([]byte(long.Policy))
-	d.refused(long, kms.CodeLimitExceeded, "The key policy exceeds the maximum size allowed.")
+	d.refused(long, awstypes.CodeLimitExceeded, "The key policy exceeds the maximum size allowed.")
 	many.Tags, long.Policy = many.Tags[:50], long.Policy[:32768]
 	long.Key = createKey(2).Key
 	long.Material = createKey(2).Material
@@ -109,9 +109,9 @@ func TestCreateKeyLimits(t *testing.T) {
 	d.ok(long)
 
 	const quota = "You have exceeded the number of KMS keys allowed for this account and Region."
-	d.refused(createKey(3), kms.CodeLimitExceeded, quota)
+	d.refused(createKey(3), awstypes.CodeLimitExceeded, quota)
 	managed := createKey(4)
-	managed.Key.Manager = kms.ManagerAWS
+	managed.Key.Manager = awstypes.ManagerAWS
 	d.ok(managed) // AWS managed keys do not count
 	elsewhere := createKey(5)
 	elsewhere.Key.Region = "eu-west-1"
@@ -128,7 +128,7 @@ func TestDefaultKeyQuota(t *testing.T) {
 	d := started(t, nil)
 	d.BulkKeys(createKey(1).Key, 99_999, keyID)
 	d.ok(createKey(99_999))
-	d.refused(createKey(100_000), kms.CodeLimitExceeded, "You have exceeded the number of KMS keys allowed for this account and Region.")
+	d.refused(createKey(100_000), awstypes.CodeLimitExceeded, "You have exceeded the number of KMS keys allowed for this account and Region.")
 }
 
 // fill creates keys 1 to n in batches.
@@ -157,16 +157,16 @@ func fill(t testing.TB, d *driver, n int) {
 func TestSetKeyState(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
-		state kms.KeyState
+		state awstypes.KeyState
 		text  string // empty: success
 	}{
-		{kms.Enabled, ""},
-		{kms.Disabled, ""},
-		{kms.PendingDeletion, keyARN(1) + " is pending deletion."},
-		{kms.PendingReplicaDeletion, keyARN(1) + " is pending replica deletion."},
-		{kms.PendingImport, keyARN(1) + " is pending import."},
-		{kms.Creating, keyARN(1) + " is creating."},
-		{kms.Updating, keyARN(1) + " is updating."},
+		{awstypes.Enabled, ""},
+		{awstypes.Disabled, ""},
+		{awstypes.PendingDeletion, keyARN(1) + " is pending deletion."},
+		{awstypes.PendingReplicaDeletion, keyARN(1) + " is pending replica deletion."},
+		{awstypes.PendingImport, keyARN(1) + " is pending import."},
+		{awstypes.Creating, keyARN(1) + " is creating."},
+		{awstypes.Updating, keyARN(1) + " is updating."},
 	}
 	for _, tt := range tests {
 		for _, enable := range []bool{true, false} {
@@ -179,9 +179,9 @@ func TestSetKeyState(t *testing.T) {
 				continue
 			}
 			d.ok(setState(1, enable))
-			want := kms.Disabled
+			want := awstypes.Disabled
 			if enable {
-				want = kms.Enabled
+				want = awstypes.Enabled
 			}
 			if k, _ := d.View().Key(region, keyID(1)); k.State != want {
 				t.Errorf("%s, enable %v: got %s, want %s", tt.state, enable, k.State, want)
@@ -202,7 +202,7 @@ func TestSetKeyStateRefusals(t *testing.T) {
 	d.refused(foreign, "NotFoundException", "Key 'arn:aws:kms:us-east-1:444455556666:key/"+keyID(1)+"' does not exist")
 
 	second := createKey(2).Key
-	second.State = kms.Disabled
+	second.State = awstypes.Disabled
 	d.OverwriteKey(second)
 	d.refused(setState(2, true), "LimitExceededException", "You have exceeded the number of KMS keys allowed for this account and Region.")
 	d.ok(setState(1, true)) // is enabled already
@@ -244,10 +244,10 @@ func TestCreateAlias(t *testing.T) {
 // TestAliasKeyStates are the rows of CreateAlias and UpdateAlias in the matrix.
 func TestAliasKeyStates(t *testing.T) {
 	t.Parallel()
-	for state, text := range map[kms.KeyState]string{
-		kms.Enabled: "", kms.Disabled: "", kms.PendingImport: "", kms.Creating: "", kms.Updating: "",
-		kms.PendingDeletion:        keyARN(2) + " is pending deletion.",
-		kms.PendingReplicaDeletion: keyARN(2) + " is pending replica deletion.",
+	for state, text := range map[awstypes.KeyState]string{
+		awstypes.Enabled: "", awstypes.Disabled: "", awstypes.PendingImport: "", awstypes.Creating: "", awstypes.Updating: "",
+		awstypes.PendingDeletion:        keyARN(2) + " is pending deletion.",
+		awstypes.PendingReplicaDeletion: keyARN(2) + " is pending replica deletion.",
 	} {
 		d := started(t, nil)
 		d.ok(createKey(1))
@@ -317,13 +317,13 @@ func TestUpdateAlias(t *testing.T) {
 func TestUpdateAliasClass(t *testing.T) {
 	t.Parallel()
 	type kind struct {
-		spec  kms.KeySpec
-		usage kms.KeyUsage
+		spec  awstypes.KeySpec
+		usage awstypes.KeyUsage
 	}
-	symmetric := kind{kms.SymmetricDefault, kms.EncryptDecrypt}
-	hmac256, hmac512 := kind{"HMAC_256", kms.GenerateVerifyMac}, kind{"HMAC_512", kms.GenerateVerifyMac}
-	rsaEncrypt, rsaSign := kind{"RSA_2048", kms.EncryptDecrypt}, kind{"RSA_4096", kms.SignVerify}
-	eccSign, eccAgree := kind{"ECC_NIST_P256", kms.SignVerify}, kind{"ECC_NIST_P256", kms.KeyAgreement}
+	symmetric := kind{awstypes.SymmetricDefault, awstypes.EncryptDecrypt}
+	hmac256, hmac512 := kind{"HMAC_256", awstypes.GenerateVerifyMac}, kind{"HMAC_512", awstypes.GenerateVerifyMac}
+	rsaEncrypt, rsaSign := kind{"RSA_2048", awstypes.EncryptDecrypt}, kind{"RSA_4096", awstypes.SignVerify}
+	eccSign, eccAgree := kind{"ECC_NIST_P256", awstypes.SignVerify}, kind{"ECC_NIST_P256", awstypes.KeyAgreement}
 	tests := []struct {
 		from, to kind
 		ok       bool
@@ -354,8 +354,8 @@ func TestUpdateAliasClass(t *testing.T) {
 func TestDeleteAlias(t *testing.T) {
 	t.Parallel()
 	del := fsm.DeleteAlias{Account: account, Region: region, Name: "alias/a"}
-	for _, state := range []kms.KeyState{kms.Enabled, kms.Disabled, kms.PendingDeletion, kms.PendingReplicaDeletion,
-		kms.PendingImport, kms.Creating, kms.Updating} {
+	for _, state := range []awstypes.KeyState{awstypes.Enabled, awstypes.Disabled, awstypes.PendingDeletion, awstypes.PendingReplicaDeletion,
+		awstypes.PendingImport, awstypes.Creating, awstypes.Updating} {
 		d := started(t, nil)
 		d.refused(del, "NotFoundException", "Alias "+aliasARN+"a is not found.")
 		d.ok(createKey(1))

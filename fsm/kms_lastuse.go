@@ -43,7 +43,7 @@ const (
 // Check refuses an invalid use.
 func (u *Usage) Check() error {
 	switch {
-	case !kms.ValidRegion(u.Region) || !kms.ValidKeyID(u.KeyID):
+	case !awstypes.ValidRegion(u.Region) || !awstypes.ValidKeyID(u.KeyID):
 		return errors.New("a use of no key")
 	case u.Operation == "" || len(u.Operation) > maxOperation:
 		return errors.New("a use by no operation")
@@ -94,7 +94,7 @@ func checkUses[U any, P interface {
 	return nil
 }
 
-func recordUsage(t *txn, c *RecordUsage) (*kms.Error, error) {
+func recordUsage(t *txn, c *RecordUsage) (*awstypes.Error, error) {
 	for i := range c.Entries {
 		u := c.Entries[i] // a copy: the state must not keep the whole command alive
 		if known, exists := t.state.usage(u.Region, u.KeyID); exists && (known == nil || u.After(known)) {

@@ -48,7 +48,7 @@ func onDemand(key int) fsm.RotateKeyOnDemand {
 }
 
 // rotate returns the n-th rotation of a key.
-func rotate(key, n int, kind kms.RotationType, due int64) fsm.RotateKey {
+func rotate(key, n int, kind awstypes.RotationType, due int64) fsm.RotateKey {
 	return fsm.RotateKey{Account: account, Region: region, KeyID: keyID(key), Type: kind, Due: due,
 		Material: fsm.Material{KeyID: keyID(key), ID: generation(key, n), Created: start, Sealed: fmt.Appendf(nil, "sealed %d", n)}}
 }
@@ -86,10 +86,10 @@ func TestDeletion(t *testing.T) {
 		d.ok(createAlias(fmt.Sprint("of", i), i))
 	}
 	date := d.time + 1 + 7*day
-	d.refused(scheduleDeletion(1, date-1), kms.CodeValidation, "The deletion date lies within the waiting period.")
+	d.refused(scheduleDeletion(1, date-1), awstypes.CodeValidation, "The deletion date lies within the waiting period.")
 	date = d.time + 1 + 7*day
 	d.ok(scheduleDeletion(1, date))
-	if k := d.key(1); k.State != kms.PendingDeletion || k.DeletionDate != date || k.PendingWindow != 7 {
+	if k := d.key(1); k.State != awstypes.PendingDeletion || k.DeletionDate != date || k.PendingWindow != 7 {
 		t.Errorf("scheduled: got %+v", k)
 	}
 
@@ -100,10 +100,10 @@ func TestDeletion(t *testing.T) {
 		fsm.SetKeyDescription{Account: account, Region: region, KeyID: keyID(1), Description: "x"},
 		deleteKey(1, date), deleteKey(1, date-1),
 	} {
-		d.refused(args, kms.CodeInvalidState, pending)
+		d.refused(args, awstypes.CodeInvalidState, pending)
 	}
-	d.atTime(date+hour-1).refused(deleteKey(1, date), kms.CodeInvalidState, pending)
-	d.refused(deleteKey(1, date-day), kms.CodeInvalidState, pending)
+	d.atTime(date+hour-1).refused(deleteKey(1, date), awstypes.CodeInvalidState, pending)
+	d.refused(deleteKey(1, date-day), awstypes.CodeInvalidState, pending)
 	d.ok(deleteKey(1, date))
 
 	v := d.View()
@@ -122,7 +122,7 @@ func TestDeletion(t *testing.T) {
 	if _, ok := v.PolicyText(sha256.Sum256([]byte(policy1))); !ok {
 		t.Error("the policy that another key has is gone")
 	}
-	d.refused(deleteKey(1, date), kms.CodeNotFound, "Key '"+keyARN(1)+"' does not exist")
+	d.refused(deleteKey(1, date), awstypes.CodeNotFound, "Key '"+keyARN(1)+"' does not exist")
 	if ids, _ := v.ListKeys(account, region, "", 10); !slices.Equal(ids, []string{keyID(2)}) {
 		t.Errorf("keys: %v", ids)
 	}
@@ -140,33 +140,33 @@ func TestCancelDeletion(t *testing.T) {
 	t.Parallel()
 	d := started(t, nil)
 	d.ok(createKey(1))
-	d.refused(cancelDeletion(1), kms.CodeInvalidState, keyARN(1)+" is not pending deletion.")
+	d.refused(cancelDeletion(1), awstypes.CodeInvalidState, keyARN(1)+" is not pending deletion.")
 	d.ok(rotateEvery(1, 90))
 	next := d.key(1).NextRotation
 	date := d.time + 1 + 7*day
 	d.ok(scheduleDeletion(1, date))
 	d.ok(cancelDeletion(1))
-	if k := d.key(1); k.State != kms.Disabled || k.DeletionDate != 0 || k.PendingWindow != 0 || k.RotationPeriod != 90 || k.NextRotation != next {
+	if k := d.key(1); k.State != awstypes.Disabled || k.DeletionDate != 0 || k.PendingWindow != 0 || k.RotationPeriod != 90 || k.NextRotation != next {
 		t.Errorf("cancelled: got %+v", k)
 	}
-	d.refused(cancelDeletion(1), kms.CodeInvalidState, keyARN(1)+" is not pending deletion.")
+	d.refused(cancelDeletion(1), awstypes.CodeInvalidState, keyARN(1)+" is not pending deletion.")
 	// A deletion that the leader decided on before the cancellation comes too late.
-	d.atTime(date+hour).refused(deleteKey(1, date), kms.CodeInvalidState, keyARN(1)+" is not pending deletion.")
+	d.atTime(date+hour).refused(deleteKey(1, date), awstypes.CodeInvalidState, keyARN(1)+" is not pending deletion.")
 	// Scheduling the deletion again does not make the old date valid.
 	later := d.time + 1 + 7*day
 	d.ok(scheduleDeletion(1, later))
-	d.atTime(later+hour-10).refused(deleteKey(1, date), kms.CodeInvalidState, keyARN(1)+" is pending deletion.")
+	d.atTime(later+hour-10).refused(deleteKey(1, date), awstypes.CodeInvalidState, keyARN(1)+" is pending deletion.")
 }
 
 func TestCancelDeletionWithoutMaterial(t *testing.T) {
 	t.Parallel()
 	d := started(t, nil)
 	c := createKey(1)
-	c.Key.Origin, c.Key.State, c.Key.CurrentMaterial, c.Material = kms.OriginExternal, kms.PendingImport, "", nil
+	c.Key.Origin, c.Key.State, c.Key.CurrentMaterial, c.Material = awstypes.OriginExternal, awstypes.PendingImport, "", nil
 	d.ok(c)
 	d.ok(scheduleDeletion(1, d.time+1+7*day))
 	d.ok(cancelDeletion(1))
-	if k := d.key(1); k.State != kms.PendingImport {
+	if k := d.key(1); k.State != awstypes.PendingImport {
 		t.Errorf("cancelled without material: %s, want PendingImport", k.State)
 	}
 }
@@ -186,7 +186,7 @@ func TestDescription(t *testing.T) {
 		t.Error("the same description again changed the key")
 	}
 	set.KeyID = keyID(9)
-	d.refused(set, kms.CodeNotFound, "Key '"+keyARN(9)+"' does not exist")
+	d.refused(set, awstypes.CodeNotFound, "Key '"+keyARN(9)+"' does not exist")
 }
 
 func TestTags(t *testing.T) {
@@ -210,7 +210,7 @@ func TestTags(t *testing.T) {
 		many = append(many, fmt.Sprint(i), "")
 	}
 	d.ok(tagKey(1, many...)) // 50 in all
-	d.refused(tagKey(1, "one", "more"), kms.CodeTag, "Too many tags")
+	d.refused(tagKey(1, "one", "more"), awstypes.CodeTag, "Too many tags")
 	d.ok(tagKey(1, "team", "another value"))
 	d.ok(untagKey(1, "team", "Team"))
 	want(many...)
@@ -221,8 +221,8 @@ func TestTags(t *testing.T) {
 	if n := d.TableSizes()["tags"]; n != 0 {
 		t.Errorf("%d records of tags, want none", n)
 	}
-	d.refused(tagKey(9, "a", "b"), kms.CodeNotFound, "Key '"+keyARN(9)+"' does not exist")
-	d.refused(untagKey(9, "a"), kms.CodeNotFound, "Key '"+keyARN(9)+"' does not exist")
+	d.refused(tagKey(9, "a", "b"), awstypes.CodeNotFound, "Key '"+keyARN(9)+"' does not exist")
+	d.refused(untagKey(9, "a"), awstypes.CodeNotFound, "Key '"+keyARN(9)+"' does not exist")
 }
 
 // TestAutomaticRotation rotates on the day for years, from a leader that is a
@@ -239,10 +239,10 @@ func TestAutomaticRotation(t *testing.T) {
 			t.Fatalf("rotation %d is due at %d, want %d", n, k.NextRotation, due)
 		}
 		const notDue = "No such rotation of arn:aws:kms:us-east-1:111122223333:key/1234abcd-12ab-34cd-56ef-000000000001 is due."
-		d.atTime(due-1).refused(rotate(1, n, kms.RotationAutomatic, due), kms.CodeConflict, notDue)
-		d.atTime(due + int64(n)*1000).ok(rotate(1, n, kms.RotationAutomatic, due))
-		d.refused(rotate(1, n, kms.RotationAutomatic, due), kms.CodeConflict, notDue)
-		d.refused(rotate(1, n+1000, kms.RotationAutomatic, due), kms.CodeConflict, notDue)
+		d.atTime(due-1).refused(rotate(1, n, awstypes.RotationAutomatic, due), awstypes.CodeConflict, notDue)
+		d.atTime(due + int64(n)*1000).ok(rotate(1, n, awstypes.RotationAutomatic, due))
+		d.refused(rotate(1, n, awstypes.RotationAutomatic, due), awstypes.CodeConflict, notDue)
+		d.refused(rotate(1, n+1000, awstypes.RotationAutomatic, due), awstypes.CodeConflict, notDue)
 		if k := d.key(1); k.CurrentMaterial != generation(1, n) {
 			t.Fatalf("after rotation %d the current material is %s", n, k.CurrentMaterial)
 		}
@@ -289,13 +289,13 @@ func TestRotationSchedule(t *testing.T) {
 	}
 	due := d.key(1).NextRotation
 	d.ok(setState(1, false))
-	d.refused(rotateEvery(1, 90), kms.CodeDisabled, keyARN(1)+" is disabled.")
-	d.refused(rotateEvery(1, 0), kms.CodeDisabled, keyARN(1)+" is disabled.")
+	d.refused(rotateEvery(1, 90), awstypes.CodeDisabled, keyARN(1)+" is disabled.")
+	d.refused(rotateEvery(1, 0), awstypes.CodeDisabled, keyARN(1)+" is disabled.")
 	d.atTime(due + 200*day)
 	if got := d.View().DueRotations(d.time, 10); len(got) != 0 {
 		t.Errorf("a disabled key is due: %v", got)
 	}
-	d.do(rotate(1, 1, kms.RotationAutomatic, due))
+	d.do(rotate(1, 1, awstypes.RotationAutomatic, due))
 	if k := d.key(1); k.CurrentMaterial != materialID(keyID(1)) {
 		t.Error("a disabled key was rotated")
 	}
@@ -304,7 +304,7 @@ func TestRotationSchedule(t *testing.T) {
 	if got := d.View().DueRotations(d.time, 10); len(got) != 1 || got[0].NextRotation != due {
 		t.Errorf("overdue: got %v", got)
 	}
-	d.ok(rotate(1, 1, kms.RotationAutomatic, due))
+	d.ok(rotate(1, 1, awstypes.RotationAutomatic, due))
 	if k := d.key(1); k.NextRotation != d.time+90*day {
 		t.Errorf("after an overdue rotation: got %+v, want the next at %d", k, d.time+90*day)
 	}
@@ -327,7 +327,7 @@ func TestOnDemandRotation(t *testing.T) {
 	if k := d.key(1); k.OnDemandStart != asked || k.OnDemandCount != 1 || k.CurrentMaterial != materialID(keyID(1)) {
 		t.Errorf("asked for: got %+v", k)
 	}
-	d.refused(onDemand(1), kms.CodeConflict, "An on-demand rotation of "+keyARN(1)+" is in progress.")
+	d.refused(onDemand(1), awstypes.CodeConflict, "An on-demand rotation of "+keyARN(1)+" is in progress.")
 	d.ok(rotateEvery(1, 0)) // the requested rotation is still due
 	d.ok(rotateEvery(1, 90))
 	next := d.key(1).NextRotation
@@ -339,26 +339,26 @@ func TestOnDemandRotation(t *testing.T) {
 	if got := numbers(d.View().DueRotations(math.MaxInt64, 10)); !slices.Equal(got, []int{1, 9}) {
 		t.Fatalf("due: got %v, want 1, 9", got)
 	}
-	d.ok(rotate(1, 1, kms.RotationOnDemand, asked))
+	d.ok(rotate(1, 1, awstypes.RotationOnDemand, asked))
 	if k := d.key(1); k.OnDemandStart != 0 || k.NextRotation != next || k.CurrentMaterial != generation(1, 1) {
 		t.Errorf("rotated: got %+v", k)
 	}
 	for n := 2; n <= 25; n++ {
 		d.ok(onDemand(1))
 		asked := d.time
-		d.atTime(asked - 1).ok(rotate(1, n, kms.RotationOnDemand, asked)) // the next leader's clock is behind
+		d.atTime(asked - 1).ok(rotate(1, n, awstypes.RotationOnDemand, asked)) // the next leader's clock is behind
 		d.atTime(asked + 1)
 	}
-	d.refused(onDemand(1), kms.CodeLimitExceeded, "You have exceeded the number of on-demand rotations allowed for this KMS key.")
+	d.refused(onDemand(1), awstypes.CodeLimitExceeded, "You have exceeded the number of on-demand rotations allowed for this KMS key.")
 	checkMaterials(t, d, 1, 26)
 
 	d.ok(createKey(2))
 	d.ok(rotateEvery(2, 90))
 	next = d.key(2).NextRotation
-	d.atTime(next-20*60_000).refused(onDemand(2), kms.CodeConflict, "An automatic rotation of "+keyARN(2)+" is in progress or due within 20 minutes.")
+	d.atTime(next-20*60_000).refused(onDemand(2), awstypes.CodeConflict, "An automatic rotation of "+keyARN(2)+" is in progress or due within 20 minutes.")
 	d.ok(createKey(3))
 	d.ok(setState(3, false))
-	d.refused(onDemand(3), kms.CodeDisabled, keyARN(3)+" is disabled.")
+	d.refused(onDemand(3), awstypes.CodeDisabled, keyARN(3)+" is disabled.")
 }
 
 func TestOnDemandRotationNearTheAutomaticOne(t *testing.T) {
@@ -388,8 +388,8 @@ func TestRotationAfterAWrongClock(t *testing.T) {
 	if k := d.key(2); k.OnDemandStart != now+2 {
 		t.Errorf("asked for at %d, want %d", k.OnDemandStart, now+2)
 	}
-	d.atTime(due-1).refused(rotate(1, 1, kms.RotationAutomatic, due), kms.CodeConflict, "No such rotation of "+keyARN(1)+" is due.")
-	d.atTime(due + 5).ok(rotate(1, 1, kms.RotationAutomatic, due))
+	d.atTime(due-1).refused(rotate(1, 1, awstypes.RotationAutomatic, due), awstypes.CodeConflict, "No such rotation of "+keyARN(1)+" is due.")
+	d.atTime(due + 5).ok(rotate(1, 1, awstypes.RotationAutomatic, due))
 	if k := d.key(1); k.NextRotation != due+90*day {
 		t.Errorf("next rotation at %d, want %d", k.NextRotation, due+90*day)
 	}
@@ -455,7 +455,7 @@ func numbers(keys []*fsm.Key) (out []int) {
 func TestLifeCommandsCheck(t *testing.T) {
 	t.Parallel()
 	with := func(change func(*fsm.RotateKey)) fsm.RotateKey {
-		c := rotate(1, 1, kms.RotationOnDemand, start)
+		c := rotate(1, 1, awstypes.RotationOnDemand, start)
 		change(&c)
 		return c
 	}
@@ -485,7 +485,7 @@ func TestRotationTakenMaterial(t *testing.T) {
 	d := started(t, nil)
 	d.ok(createKey(1))
 	d.ok(onDemand(1))
-	c := rotate(1, 1, kms.RotationOnDemand, d.time)
+	c := rotate(1, 1, awstypes.RotationOnDemand, d.time)
 	c.Material.ID = materialID(keyID(1))
 	if r := d.do(c); !r.Conflict {
 		t.Errorf("got %+v, want a conflict", r)

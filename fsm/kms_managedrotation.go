@@ -48,7 +48,7 @@ func (c RotateManagedKeys) check() error {
 		if slices.ContainsFunc(c.Keys[:i], func(other RotatedKey) bool { return other.Material.KeyID == id }) {
 			return errors.New("two rotations of one key")
 		}
-		one := RotateKey{Account: c.Account, Region: k.Region, KeyID: id, Type: kms.RotationOnDemand, Material: k.Material}
+		one := RotateKey{Account: c.Account, Region: k.Region, KeyID: id, Type: awstypes.RotationOnDemand, Material: k.Material}
 		if err := one.check(); err != nil {
 			return err
 		}
@@ -56,15 +56,15 @@ func (c RotateManagedKeys) check() error {
 	return nil
 }
 
-func rotateManagedKeys(t *txn, c *RotateManagedKeys) (*kms.Error, error) {
+func rotateManagedKeys(t *txn, c *RotateManagedKeys) (*awstypes.Error, error) {
 	for _, rotated := range c.Keys {
 		m := rotated.Material
 		k, ok := t.state.get(tableKeys, rotated.Region, m.KeyID).(*Key)
-		if !ok || k.Account != c.Account || k.Manager != kms.ManagerAWS || t.state.material(k, m.ID) != nil {
+		if !ok || k.Account != c.Account || k.Manager != awstypes.ManagerAWS || t.state.material(k, m.ID) != nil {
 			t.conflict = true
 			return nil, nil
 		}
-		m.Seq, m.Rotated, m.RotationType = t.nextSeq(k.ID), t.meta.Time, kms.RotationOnDemand
+		m.Seq, m.Rotated, m.RotationType = t.nextSeq(k.ID), t.meta.Time, awstypes.RotationOnDemand
 		next := *k
 		next.CurrentMaterial = m.ID
 		t.put(tableMaterials, &m)

@@ -61,7 +61,7 @@ func (c MoveValues) check() error {
 		}
 	}
 	switch {
-	case !kms.ValidAccount(c.Account) || !kms.ValidRegion(c.Region):
+	case !awstypes.ValidAccount(c.Account) || !awstypes.ValidRegion(c.Region):
 		return errors.New("values of no account or Region")
 	case slices.ContainsFunc(c.Parameters, func(m MovedParameter) bool { return len(m.Value) == 0 || m.KeyARN == "" }),
 		slices.ContainsFunc(slices.Concat(c.Secrets, c.KMIPClients), func(s KeySetting) bool { return s.Key == "" }):
@@ -70,7 +70,7 @@ func (c MoveValues) check() error {
 	return nil
 }
 
-func moveValues(t *txn, c *MoveValues) (*kms.Error, error) {
+func moveValues(t *txn, c *MoveValues) (*awstypes.Error, error) {
 	// The versions come before the secrets' keys, because both rewrite the secret's record.
 	t.conflict = !c.moveSecretVersions(t) || !c.setSecretKeys(t) || !c.moveParameters(t) || !c.moveKMIP(t)
 	if c.Len() > 0 {

@@ -99,22 +99,22 @@ func checkMove(account, region, id, other string) error {
 	switch {
 	case !strings.HasPrefix(id, "mrk-"):
 		return errors.New("not a multi-Region key")
-	case !kms.ValidRegion(other) || other == region:
+	case !awstypes.ValidRegion(other) || other == region:
 		return errors.New("not another Region")
 	}
 	return checkKeyRef(account, region, id)
 }
 
-func replicateKey(t *txn, c *ReplicateKey) (*kms.Error, error) {
+func replicateKey(t *txn, c *ReplicateKey) (*awstypes.Error, error) {
 	k, refusal := t.primaryKey(c.Account, c.Region, c.KeyID)
 	if refusal == nil {
-		refusal = refuseState(k, kms.Updating)
+		refusal = refuseState(k, awstypes.Updating)
 	}
 	if refusal != nil {
 		return refusal, nil
 	}
 	if t.state.get(tableKeys, c.ReplicaRegion, c.KeyID) != nil {
-		return &kms.Error{Code: kms.CodeAlreadyExists,
+		return &awstypes.Error{Code: awstypes.CodeAlreadyExists,
 			Message: "Unable to replicate key " + k.ARN() + " to region " + c.ReplicaRegion + ", as it already exist."}, nil
 	}
 	if len(t.related(k)) >= maxRelated {
@@ -122,7 +122,7 @@ func replicateKey(t *txn, c *ReplicateKey) (*kms.Error, error) {
 	}
 	replica := &Key{
 		Account: k.Account, Region: c.ReplicaRegion, ID: k.ID, Created: c.Created, Description: c.Description,
-		Spec: k.Spec, Usage: k.Usage, Origin: k.Origin, Manager: k.Manager, State: kms.Enabled, MultiRegion: true, Replica: true,
+		Spec: k.Spec, Usage: k.Usage, Origin: k.Origin, Manager: k.Manager, State: awstypes.Enabled, MultiRegion: true, Replica: true,
 		PolicyHash: sha256.Sum256([]byte(c.Policy)), CurrentMaterial: k.CurrentMaterial,
 	}
 	if refusal := t.checkNewKey(&CreateKey{Key: *replica, Policy: c.Policy, Tags: c.Tags}); refusal != nil {
@@ -136,23 +136,23 @@ func replicateKey(t *txn, c *ReplicateKey) (*kms.Error, error) {
 }
 
 // primaryKey returns the account's key if it is a usable multi-Region primary.
-func (t *txn) primaryKey(account, region, id string) (*Key, *kms.Error) {
+func (t *txn) primaryKey(account, region, id string) (*Key, *awstypes.Error) {
 	k, refusal := t.key(account, region, id)
 	if refusal == nil {
 		refusal = refuseUnusable(k)
 	}
 	if refusal == nil && (!k.MultiRegion || k.Replica) {
-		refusal = &kms.Error{Code: kms.CodeUnsupportedOperation, Message: k.ARN() + " is not a multi-region primary key."}
+		refusal = &awstypes.Error{Code: awstypes.CodeUnsupportedOperation, Message: k.ARN() + " is not a multi-region primary key."}
 	}
 	return k, refusal
 }
 
 // refuseUnusable refuses a key that cryptographic operations would refuse.
-func refuseUnusable(k *Key) *kms.Error {
-	if k.State == kms.Disabled {
-		return &kms.Error{Code: kms.CodeDisabled, Message: k.ARN() + " is disabled."}
+func refuseUnusable(k *Key) *awstypes.Error {
+	if k.State == awstypes.Disabled {
+		return &awstypes.Error{Code: awstypes.CodeDisabled, Message: k.ARN() + " is disabled."}
 	}
-	return refuseState(k, kms.PendingDeletion, kms.PendingReplicaDeletion, kms.PendingImport, kms.Creating)
+	return refuseState(k, awstypes.PendingDeletion, awstypes.PendingReplicaDeletion, awstypes.PendingImport, awstypes.Creating)
 }
 
 // UpdatePrimaryRegion makes a replica the primary of its set, and the primary a replica. The
@@ -170,7 +170,7 @@ func (c UpdatePrimaryRegion) check() error {
 	return checkMove(c.Account, c.Region, c.KeyID, c.PrimaryRegion)
 }
 
-func updatePrimaryRegion(t *txn, c *UpdatePrimaryRegion) (*kms.Error, error) {
+func updatePrimaryRegion(t *txn, c *UpdatePrimaryRegion) (*awstypes.Error, error) {
 	k, refusal := t.primaryKey(c.Account, c.Region, c.KeyID)
 	if refusal != nil {
 		return refusal, nil
@@ -203,8 +203,8 @@ func (t *txn) removeFromSet(k *Key) (shared bool) {
 			continue
 		}
 		left := *other
-		if left.State == kms.PendingReplicaDeletion && len(related) == 2 {
-			left.State, left.DeletionDate = kms.PendingDeletion, t.meta.Time+int64(left.PendingWindow)*day
+		if left.State == awstypes.PendingReplicaDeletion && len(related) == 2 {
+			left.State, left.DeletionDate = awstypes.PendingDeletion, t.meta.Time+int64(left.PendingWindow)*day
 		}
 		t.put(tableKeys, &left)
 	}

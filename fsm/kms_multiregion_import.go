@@ -48,7 +48,7 @@ func (t *txn) propagateMaterial(k *Key, m *Material) {
 // addMaterialPlaceholders gives a new replica a placeholder for each of its primary's materials,
 // which the replica has to import.
 func (t *txn) addMaterialPlaceholders(replica, primary *Key) {
-	if primary.Origin != kms.OriginExternal {
+	if primary.Origin != awstypes.OriginExternal {
 		return
 	}
 	materials := t.materials(primary)
@@ -56,7 +56,7 @@ func (t *txn) addMaterialPlaceholders(replica, primary *Key) {
 		materials[i] = m.placeholder(replica.Region)
 		t.put(tableMaterials, materials[i])
 	}
-	replica.State = kms.PendingImport
+	replica.State = awstypes.PendingImport
 	replica.deriveFromMaterials(materials)
 	t.cancelOnDemandRotation(primary)
 }

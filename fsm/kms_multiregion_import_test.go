@@ -14,7 +14,7 @@ import (
 // waits for its import.
 func createImportedMRK() fsm.CreateKey {
 	c := createMRK()
-	c.Key.Origin, c.Key.State, c.Key.CurrentMaterial, c.Material = kms.OriginExternal, kms.PendingImport, "", nil
+	c.Key.Origin, c.Key.State, c.Key.CurrentMaterial, c.Material = awstypes.OriginExternal, awstypes.PendingImport, "", nil
 	return c
 }
 
@@ -56,10 +56,10 @@ func TestImportedSet(t *testing.T) {
 	const us, eu = "us-east-1", "eu-west-1"
 	d := started(t, nil)
 	d.ok(createImportedMRK())
-	d.refused(replicate(us, eu), kms.CodeInvalidState, mrkARN(us)+" is pending import.")
+	d.refused(replicate(us, eu), awstypes.CodeInvalidState, mrkARN(us)+" is pending import.")
 	d.ok(importMRK(us, 1, true, "the first"))
 	d.ok(replicate(us, eu))
-	if k := d.mrk(eu); k.State != kms.PendingImport || k.CurrentMaterial != mrkMaterial(1) || !k.Incomplete {
+	if k := d.mrk(eu); k.State != awstypes.PendingImport || k.CurrentMaterial != mrkMaterial(1) || !k.Incomplete {
 		t.Errorf("the new replica: %+v", k)
 	}
 	material := func(region string, n int) *fsm.Material {
@@ -74,8 +74,8 @@ func TestImportedSet(t *testing.T) {
 	if m := material(eu, 1); m.Present() || m.Description != "the first" {
 		t.Errorf("the replica waits for %+v", m)
 	}
-	d.refused(importMRK(eu, 1, true, ""), kms.CodeUnsupportedOperation, mrkARN(eu)+" is a multi-region replica key.")
-	d.refused(importMRK(eu, 2, false, ""), kms.CodeIncorrectKeyMaterial, "")
+	d.refused(importMRK(eu, 1, true, ""), awstypes.CodeUnsupportedOperation, mrkARN(eu)+" is a multi-region replica key.")
+	d.refused(importMRK(eu, 2, false, ""), awstypes.CodeIncorrectKeyMaterial, "")
 	expiring := importMRK(eu, 1, false, "renamed")
 	expiring.Material.ValidTo = start + day
 	d.ok(expiring)
@@ -83,32 +83,32 @@ func TestImportedSet(t *testing.T) {
 		there.ValidTo != start+day || string(there.Sealed) != "eu-west-1 1" || string(here.Sealed) != "us-east-1 1" {
 		t.Errorf("imported: %+v and %+v", here, there)
 	}
-	if k := d.mrk(eu); k.State != kms.Enabled || k.ValidTo != start+day || d.mrk(us).ValidTo != 0 {
+	if k := d.mrk(eu); k.State != awstypes.Enabled || k.ValidTo != start+day || d.mrk(us).ValidTo != 0 {
 		t.Errorf("after the replica's import: %+v", k)
 	}
 
 	noneReady := "No available key material pending rotation for the key: " + mrkARN(us) + "."
 	d.ok(importMRK(us, 2, true, ""))
-	d.refused(onDemandMRK(us), kms.CodeInvalidState, noneReady)
+	d.refused(onDemandMRK(us), awstypes.CodeInvalidState, noneReady)
 	d.ok(importMRK(eu, 2, false, ""))
 	d.ok(onDemandMRK(us))
 	d.ok(deleteMRKMaterial(eu, 2)) // only from the replica, which also cancels the requested rotation
-	if k := d.mrk(us); k.OnDemandStart != 0 || k.State != kms.Enabled || k.PendingMaterial != mrkMaterial(2) || d.mrk(eu).State != kms.Enabled {
+	if k := d.mrk(us); k.OnDemandStart != 0 || k.State != awstypes.Enabled || k.PendingMaterial != mrkMaterial(2) || d.mrk(eu).State != awstypes.Enabled {
 		t.Errorf("after the replica has lost the pending material: %+v", k)
 	}
-	d.refused(onDemandMRK(us), kms.CodeInvalidState, noneReady)
+	d.refused(onDemandMRK(us), awstypes.CodeInvalidState, noneReady)
 	d.ok(importMRK(eu, 2, false, ""))
 	d.ok(onDemandMRK(us))
 	asked := d.time
 	d.ok(replicate(us, "ap-south-1")) // it waits for both materials
-	d.refused(rotateImportedMRK(us, 2, asked), kms.CodeConflict, "No such rotation of "+mrkARN(us)+" is due.")
+	d.refused(rotateImportedMRK(us, 2, asked), awstypes.CodeConflict, "No such rotation of "+mrkARN(us)+" is due.")
 	d.ok(importMRK("ap-south-1", 2, false, ""))
 	d.ok(importMRK("ap-south-1", 1, false, ""))
 	d.ok(onDemandMRK(us))
 	d.ok(rotateImportedMRK(us, 2, d.time))
 	for _, region := range mrkRegions {
-		if k := d.mrk(region); k.CurrentMaterial != mrkMaterial(2) || k.PendingMaterial != "" || k.State != kms.Enabled ||
-			material(region, 2).RotationType != kms.RotationOnDemand {
+		if k := d.mrk(region); k.CurrentMaterial != mrkMaterial(2) || k.PendingMaterial != "" || k.State != awstypes.Enabled ||
+			material(region, 2).RotationType != awstypes.RotationOnDemand {
 			t.Errorf("%s has rotated to %+v", region, k)
 		}
 	}
@@ -121,7 +121,7 @@ func TestImportedSet(t *testing.T) {
 		t.Error("the primary's pending material has stayed in the replica")
 	}
 	d.ok(deleteMRKMaterial(us, 1))
-	if d.mrk(us).State != kms.PendingImport || d.mrk(eu).State != kms.Enabled || !material("ap-south-1", 1).Present() {
+	if d.mrk(us).State != awstypes.PendingImport || d.mrk(eu).State != awstypes.Enabled || !material("ap-south-1", 1).Present() {
 		t.Error("a loss of the primary's material reached its replicas")
 	}
 }
@@ -246,7 +246,7 @@ func (m *importedSet) check(t *testing.T, d *driver) {
 		if !ok {
 			continue
 		}
-		if (k.State == kms.Enabled) != m.enabled(region) || k.Replica != (region != m.primary) || (k.PendingMaterial != "") != (m.pending != 0) ||
+		if (k.State == awstypes.Enabled) != m.enabled(region) || k.Replica != (region != m.primary) || (k.PendingMaterial != "") != (m.pending != 0) ||
 			m.current != 0 && k.CurrentMaterial != mrkMaterial(m.current) || k.OnDemandStart != 0 != (m.asked && region == m.primary) ||
 			v.PendingEverywhere(k) != m.ready() {
 			t.Fatalf("%s: the key is %+v, the model %+v", region, k, m)

@@ -58,7 +58,7 @@ func onDemandMRK(region string) fsm.RotateKeyOnDemand {
 
 func rotateMRK(region string, n int, due int64) fsm.RotateKey {
 	id := materialID(fmt.Sprint(mrkID, n))
-	return fsm.RotateKey{Account: account, Region: region, KeyID: mrkID, Type: kms.RotationOnDemand, Due: due,
+	return fsm.RotateKey{Account: account, Region: region, KeyID: mrkID, Type: awstypes.RotationOnDemand, Due: due,
 		Material: fsm.Material{KeyID: mrkID, ID: id, Created: start, Sealed: []byte("sealed")}}
 }
 
@@ -76,30 +76,30 @@ func TestMultiRegionRefusals(t *testing.T) {
 	t.Parallel()
 	const us, eu, ap = "us-east-1", "eu-west-1", "ap-south-1"
 	d := started(t, nil)
-	d.refused(replicate(us, eu), kms.CodeNotFound, "Key '"+mrkARN(us)+"' does not exist")
+	d.refused(replicate(us, eu), awstypes.CodeNotFound, "Key '"+mrkARN(us)+"' does not exist")
 	d.ok(createMRK())
-	d.refused(promote(us, eu), kms.CodeNotFound, "Key '"+mrkARN(eu)+"' does not exist")
+	d.refused(promote(us, eu), awstypes.CodeNotFound, "Key '"+mrkARN(eu)+"' does not exist")
 	d.ok(replicate(us, eu))
-	d.refused(replicate(us, eu), kms.CodeAlreadyExists, "Unable to replicate key "+mrkARN(us)+" to region eu-west-1, as it already exist.")
-	d.refused(replicate(eu, ap), kms.CodeUnsupportedOperation, mrkARN(eu)+" is not a multi-region primary key.")
-	d.refused(promote(eu, us), kms.CodeUnsupportedOperation, mrkARN(eu)+" is not a multi-region primary key.")
-	d.refused(onDemandMRK(eu), kms.CodeUnsupportedOperation, mrkARN(eu)+" is a multi-region replica key.")
-	d.refused(fsm.SetKeyRotation{Account: account, Region: eu, KeyID: mrkID}, kms.CodeUnsupportedOperation, mrkARN(eu)+" is a multi-region replica key.")
+	d.refused(replicate(us, eu), awstypes.CodeAlreadyExists, "Unable to replicate key "+mrkARN(us)+" to region eu-west-1, as it already exist.")
+	d.refused(replicate(eu, ap), awstypes.CodeUnsupportedOperation, mrkARN(eu)+" is not a multi-region primary key.")
+	d.refused(promote(eu, us), awstypes.CodeUnsupportedOperation, mrkARN(eu)+" is not a multi-region primary key.")
+	d.refused(onDemandMRK(eu), awstypes.CodeUnsupportedOperation, mrkARN(eu)+" is a multi-region replica key.")
+	d.refused(fsm.SetKeyRotation{Account: account, Region: eu, KeyID: mrkID}, awstypes.CodeUnsupportedOperation, mrkARN(eu)+" is a multi-region replica key.")
 
 	d.ok(switchMRK(eu, false))
-	d.refused(promote(us, eu), kms.CodeDisabled, mrkARN(eu)+" is disabled.")
+	d.refused(promote(us, eu), awstypes.CodeDisabled, mrkARN(eu)+" is disabled.")
 	d.ok(switchMRK(us, false))
-	d.refused(replicate(us, ap), kms.CodeDisabled, mrkARN(us)+" is disabled.")
+	d.refused(replicate(us, ap), awstypes.CodeDisabled, mrkARN(us)+" is disabled.")
 	d.ok(scheduleMRK(eu, d.time+1+7*day))
 	d.ok(switchMRK(us, true))
-	d.refused(promote(us, eu), kms.CodeInvalidState, mrkARN(eu)+" is pending deletion.")
-	d.refused(replicate(us, eu), kms.CodeAlreadyExists, "Unable to replicate key "+mrkARN(us)+" to region eu-west-1, as it already exist.")
+	d.refused(promote(us, eu), awstypes.CodeInvalidState, mrkARN(eu)+" is pending deletion.")
+	d.refused(replicate(us, eu), awstypes.CodeAlreadyExists, "Unable to replicate key "+mrkARN(us)+" to region eu-west-1, as it already exist.")
 	d.ok(scheduleMRK(us, d.time+1+7*day))
-	d.refused(replicate(us, ap), kms.CodeInvalidState, mrkARN(us)+" is pending replica deletion.")
-	d.refused(deleteMRK(us, 0), kms.CodeInvalidState, mrkARN(us)+" is pending replica deletion.")
-	d.refused(scheduleMRK(us, d.time+1+7*day), kms.CodeInvalidState, mrkARN(us)+" is pending replica deletion.")
+	d.refused(replicate(us, ap), awstypes.CodeInvalidState, mrkARN(us)+" is pending replica deletion.")
+	d.refused(deleteMRK(us, 0), awstypes.CodeInvalidState, mrkARN(us)+" is pending replica deletion.")
+	d.refused(scheduleMRK(us, d.time+1+7*day), awstypes.CodeInvalidState, mrkARN(us)+" is pending replica deletion.")
 	d.ok(cancelMRK(us))
-	if k := d.mrk(us); k.State != kms.Disabled || k.PendingWindow != 0 {
+	if k := d.mrk(us); k.State != awstypes.Disabled || k.PendingWindow != 0 {
 		t.Errorf("cancelled: %+v", k)
 	}
 }
@@ -115,7 +115,7 @@ func TestReplica(t *testing.T) {
 	d.ok(replicate(us, eu))
 	p, r := d.mrk(us), d.mrk(eu)
 	if !r.Replica || p.Replica || r.Spec != p.Spec || r.Usage != p.Usage || r.Origin != p.Origin ||
-		r.CurrentMaterial != p.CurrentMaterial || r.State != kms.Enabled {
+		r.CurrentMaterial != p.CurrentMaterial || r.State != awstypes.Enabled {
 		t.Errorf("shared: primary %+v, replica %+v", p, r)
 	}
 	if r.Description != "replica" || r.Created != start+5 || r.RotationPeriod != 0 || r.OnDemandStart != 0 {
@@ -150,7 +150,7 @@ func TestRelatedKeysAreBounded(t *testing.T) {
 	for i := range 99 {
 		d.ok(replicate("us-east-1", fmt.Sprintf("eu-north-%d", i)))
 	}
-	d.refused(replicate("us-east-1", "eu-west-1"), kms.CodeLimitExceeded, "You have exceeded the number of related multi-Region keys allowed for this KMS key.")
+	d.refused(replicate("us-east-1", "eu-west-1"), awstypes.CodeLimitExceeded, "You have exceeded the number of related multi-Region keys allowed for this KMS key.")
 	k := d.mrk("eu-north-7")
 	if related := d.View().Related(&k); len(related) != 100 || d.View().Primary(&k).Region != "us-east-1" {
 		t.Errorf("there are %d related keys", len(related))
@@ -160,7 +160,7 @@ func TestRelatedKeysAreBounded(t *testing.T) {
 // mrkModel models a set, by Region, with the rules in AWS's documentation.
 type mrkModel struct {
 	primary string
-	states  map[string]kms.KeyState
+	states  map[string]awstypes.KeyState
 	dates   map[string]int64
 	current string
 }
@@ -203,35 +203,35 @@ func (m *mrkModel) try(t *testing.T, d *driver, allowed bool, args fsm.Args) boo
 func (m *mrkModel) step(t *testing.T, d *driver, r *rand.Rand, n int) {
 	at, to := mrkRegions[r.IntN(3)], mrkRegions[r.IntN(3)]
 	state, other := m.states[at], m.states[to]
-	primary := at == m.primary && state == kms.Enabled
-	waits := state == kms.PendingDeletion || state == kms.PendingReplicaDeletion
+	primary := at == m.primary && state == awstypes.Enabled
+	waits := state == awstypes.PendingDeletion || state == awstypes.PendingReplicaDeletion
 	switch r.IntN(7) {
 	case 0:
 		if at != to && m.try(t, d, primary && other == "", replicate(at, to)) {
-			m.states[to] = kms.Enabled
+			m.states[to] = awstypes.Enabled
 		}
 	case 1:
-		if at != to && m.try(t, d, primary && other == kms.Enabled, promote(at, to)) {
+		if at != to && m.try(t, d, primary && other == awstypes.Enabled, promote(at, to)) {
 			m.primary = to
 		}
 	case 2:
 		enable := r.IntN(3) > 0
 		if m.try(t, d, state != "" && !waits, switchMRK(at, enable)) {
-			m.states[at] = map[bool]kms.KeyState{true: kms.Enabled, false: kms.Disabled}[enable]
+			m.states[at] = map[bool]awstypes.KeyState{true: awstypes.Enabled, false: awstypes.Disabled}[enable]
 		}
 	case 3:
 		date := d.time + 1 + 7*day
 		if !m.try(t, d, state != "" && !waits, scheduleMRK(at, date)) {
 			return
 		}
-		m.states[at], m.dates[at] = kms.PendingDeletion, date
+		m.states[at], m.dates[at] = awstypes.PendingDeletion, date
 		if at == m.primary && len(m.states) > 1 {
-			m.states[at] = kms.PendingReplicaDeletion
+			m.states[at] = awstypes.PendingReplicaDeletion
 			delete(m.dates, at)
 		}
 	case 4:
 		if m.try(t, d, waits, cancelMRK(at)) {
-			m.states[at] = kms.Disabled
+			m.states[at] = awstypes.Disabled
 			delete(m.dates, at)
 		}
 	case 5:
@@ -254,13 +254,13 @@ func (d *driver) mayRotate(m *mrkModel, at string) bool {
 func (m *mrkModel) destroy(t *testing.T, d *driver, at string) {
 	date := m.dates[at]
 	d.atTime(max(d.time+1, date+hour))
-	if !m.try(t, d, m.states[at] == kms.PendingDeletion, deleteMRK(at, date)) {
+	if !m.try(t, d, m.states[at] == awstypes.PendingDeletion, deleteMRK(at, date)) {
 		return
 	}
 	delete(m.states, at)
 	delete(m.dates, at)
-	if m.states[m.primary] == kms.PendingReplicaDeletion && len(m.states) == 1 {
-		m.states[m.primary], m.dates[m.primary] = kms.PendingDeletion, d.time+7*day
+	if m.states[m.primary] == awstypes.PendingReplicaDeletion && len(m.states) == 1 {
+		m.states[m.primary], m.dates[m.primary] = awstypes.PendingDeletion, d.time+7*day
 	}
 }
 
@@ -273,7 +273,7 @@ func TestMultiRegionModel(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 7))
 		d := started(t, nil)
 		d.ok(createMRK())
-		m := &mrkModel{primary: "us-east-1", states: map[string]kms.KeyState{"us-east-1": kms.Enabled}, dates: map[string]int64{}, current: materialID(mrkID)}
+		m := &mrkModel{primary: "us-east-1", states: map[string]awstypes.KeyState{"us-east-1": awstypes.Enabled}, dates: map[string]int64{}, current: materialID(mrkID)}
 		for n := range 250 {
 			m.step(t, d, r, n)
 			m.check(t, d)

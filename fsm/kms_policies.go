@@ -77,7 +77,7 @@ func (PutKeyPolicy) command() (Type, uint8) { return TypePutKeyPolicy, 1 }
 
 func (c PutKeyPolicy) check() error { return checkKeyRef(c.Account, c.Region, c.KeyID) }
 
-func putKeyPolicy(t *txn, c *PutKeyPolicy) (*kms.Error, error) {
+func putKeyPolicy(t *txn, c *PutKeyPolicy) (*awstypes.Error, error) {
 	k, refusal := t.key(c.Account, c.Region, c.KeyID)
 	switch {
 	case refusal != nil:

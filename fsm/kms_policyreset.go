@@ -44,13 +44,13 @@ func (t *txn) takePolicyReset(account, keyARN string) (next *Account, agreed boo
 }
 
 // resettableKey returns a customer managed key of an active account, in any state.
-func (t *txn) resettableKey(account, region, id string) (*Key, *kms.Error) {
+func (t *txn) resettableKey(account, region, id string) (*Key, *awstypes.Error) {
 	if refusal := t.checkAccount(account); refusal != nil {
 		return nil, refusal
 	}
 	k, refusal := t.key(account, region, id)
-	if refusal == nil && k.Manager != kms.ManagerCustomer {
-		refusal = &kms.Error{Code: kms.CodeUnsupportedOperation, Message: k.ARN() + " is an AWS managed key, whose policy cannot change."}
+	if refusal == nil && k.Manager != awstypes.ManagerCustomer {
+		refusal = &awstypes.Error{Code: awstypes.CodeUnsupportedOperation, Message: k.ARN() + " is an AWS managed key, whose policy cannot change."}
 	}
 	return k, refusal
 }
@@ -68,7 +68,7 @@ func (AgreeToResetKeyPolicy) command() (Type, uint8) { return TypeAgreeToResetKe
 
 func (c AgreeToResetKeyPolicy) check() error { return checkKeyRef(c.Account, c.Region, c.KeyID) }
 
-func agreeToResetKeyPolicy(t *txn, c *AgreeToResetKeyPolicy) (*kms.Error, error) {
+func agreeToResetKeyPolicy(t *txn, c *AgreeToResetKeyPolicy) (*awstypes.Error, error) {
 	k, refusal := t.resettableKey(c.Account, c.Region, c.KeyID)
 	if refusal != nil {
 		return refusal, nil
@@ -93,7 +93,7 @@ func (ResetKeyPolicy) command() (Type, uint8) { return TypeResetKeyPolicy, 1 }
 
 func (c ResetKeyPolicy) check() error { return PutKeyPolicy(c).check() }
 
-func resetKeyPolicy(t *txn, c *ResetKeyPolicy) (*kms.Error, error) {
+func resetKeyPolicy(t *txn, c *ResetKeyPolicy) (*awstypes.Error, error) {
 	k, refusal := t.resettableKey(c.Account, c.Region, c.KeyID)
 	if refusal != nil {
 		return refusal, nil

@@ -26,7 +26,7 @@ type Retirement struct {
 }
 
 // KeyARN returns the ARN of the key for which the material was retired.
-func (r *Retirement) KeyARN() string { return kms.KeyARN(r.Region, r.Account, r.KeyID) }
+func (r *Retirement) KeyARN() string { return awstypes.KeyARN(r.Region, r.Account, r.KeyID) }
 
 func (r *Retirement) appendID(dst []byte) []byte { return appendJoined(dst, r.KeyID, r.MaterialID) }
 
@@ -70,7 +70,7 @@ func (c SetRetirement) check() error {
 	return checkKeyRef(c.Account, c.Region, c.KeyID)
 }
 
-func setRetirement(t *txn, c *SetRetirement) (*kms.Error, error) {
+func setRetirement(t *txn, c *SetRetirement) (*awstypes.Error, error) {
 	k, refusal := t.keyNotPendingDeletion(c.Account, c.Region, c.KeyID)
 	if refusal != nil {
 		return refusal, nil
@@ -80,7 +80,7 @@ func setRetirement(t *txn, c *SetRetirement) (*kms.Error, error) {
 		existing := t.state.get(tableRetirements, k.ID, id)
 		switch {
 		case !found || m.ID != id:
-			return &kms.Error{Code: kms.CodeNotFound, Message: k.ARN() + " has no key material " + id + "."}, nil
+			return &awstypes.Error{Code: awstypes.CodeNotFound, Message: k.ARN() + " has no key material " + id + "."}, nil
 		case c.Retired && (id == k.CurrentMaterial || m.Pending):
 			return conflictError("The key material " + id + " of " + k.ARN() + " is current or pending. Only earlier material can be retired."), nil
 		case c.Retired && existing == nil:

@@ -74,9 +74,9 @@ func TestRetirementChangesAllMaterialsOrNone(t *testing.T) {
 	d, first, second := withRotatedKey(t)
 	current := generation(1, 2)
 	sameStart := first[:32] + strings.Repeat("0", 32)
-	d.refused(retire(1, first, second, current), kms.CodeConflict,
+	d.refused(retire(1, first, second, current), awstypes.CodeConflict,
 		"The key material "+current+" of "+keyARN(1)+" is current or pending. Only earlier material can be retired.")
-	d.refused(retire(1, second, sameStart), kms.CodeNotFound, keyARN(1)+" has no key material "+sameStart+".")
+	d.refused(retire(1, second, sameStart), awstypes.CodeNotFound, keyARN(1)+" has no key material "+sameStart+".")
 	d.wantRetired()
 
 	d.ok(retire(1, first))
@@ -111,7 +111,7 @@ func TestRetirementOutlivesItsKey(t *testing.T) {
 	d.ok(retire(1, first))
 	date := d.time + 8*day
 	d.ok(scheduleDeletion(1, date))
-	d.refused(reinstate(1, first), kms.CodeInvalidState, keyARN(1)+" is pending deletion.")
+	d.refused(reinstate(1, first), awstypes.CodeInvalidState, keyARN(1)+" is pending deletion.")
 	d.atTime(date + day).ok(deleteKey(1, date))
 	d.restoreKeyFrom(backup)
 	d.wantRetired(first)
@@ -174,7 +174,7 @@ func TestHeldVersionHasNoRetirements(t *testing.T) {
 		t.Errorf("the read set is %v", reads)
 	}
 	newer, first, _ := withRotatedKey(t)
-	stage := func() *kms.Error {
+	stage := func() *awstypes.Error {
 		return d.do(fsm.StageState{Restore: restoreID, Records: slices.Collect(newer.Snapshot().Parts())[0]}).Err
 	}
 	if refusal := stage(); refusal != nil {
@@ -209,9 +209,9 @@ func TestRetirementQuota(t *testing.T) {
 	d, first, second := withRotatedKey(t)
 	d.BulkRetirements(account, 500_000-1)
 	const message = "The account has too many retired key materials, including those of deleted keys. Replace the key instead."
-	d.refused(retire(1, first, second), kms.CodeLimitExceeded, message)
+	d.refused(retire(1, first, second), awstypes.CodeLimitExceeded, message)
 	d.ok(retire(1, first))
-	d.refused(retire(1, second), kms.CodeLimitExceeded, message)
+	d.refused(retire(1, second), awstypes.CodeLimitExceeded, message)
 	d.ok(reinstate(1, first))
 	d.ok(retire(1, second))
 }

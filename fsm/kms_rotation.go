@@ -42,7 +42,7 @@ func (c SetKeyRotation) check() error {
 	return checkKeyRef(c.Account, c.Region, c.KeyID)
 }
 
-func setKeyRotation(t *txn, c *SetKeyRotation) (*kms.Error, error) {
+func setKeyRotation(t *txn, c *SetKeyRotation) (*awstypes.Error, error) {
 	k, refusal := t.rotatingKey(c.Account, c.Region, c.KeyID)
 	if refusal != nil {
 		return refusal, nil
@@ -59,19 +59,19 @@ func setKeyRotation(t *txn, c *SetKeyRotation) (*kms.Error, error) {
 // rotatingKey returns the account's key if it is of a kind that rotates and in a state in
 // which its rotation can be managed. The leader checks whether the kind of key rotates
 // automatically, because a key never changes its kind.
-func (t *txn) rotatingKey(account, region, id string) (*Key, *kms.Error) {
+func (t *txn) rotatingKey(account, region, id string) (*Key, *awstypes.Error) {
 	k, refusal := t.key(account, region, id)
 	if refusal == nil {
-		refusal = refuseState(k, kms.PendingDeletion, kms.PendingReplicaDeletion, kms.PendingImport, kms.Creating)
+		refusal = refuseState(k, awstypes.PendingDeletion, awstypes.PendingReplicaDeletion, awstypes.PendingImport, awstypes.Creating)
 	}
 	switch {
 	case refusal != nil:
-	case k.State == kms.Disabled:
-		refusal = &kms.Error{Code: kms.CodeDisabled, Message: k.ARN() + " is disabled."}
-	case k.Spec != kms.SymmetricDefault:
-		refusal = &kms.Error{Code: kms.CodeUnsupportedOperation}
+	case k.State == awstypes.Disabled:
+		refusal = &awstypes.Error{Code: awstypes.CodeDisabled, Message: k.ARN() + " is disabled."}
+	case k.Spec != awstypes.SymmetricDefault:
+		refusal = &awstypes.Error{Code: awstypes.CodeUnsupportedOperation}
 	case k.Replica:
-		refusal = &kms.Error{Code: kms.CodeUnsupportedOperation, Message: k.ARN() + " is a multi-region replica key."}
+		refusal = &awstypes.Error{Code: awstypes.CodeUnsupportedOperation, Message: k.ARN() + " is a multi-region replica key."}
 	}
 	return k, refusal
 }
@@ -87,14 +87,14 @@ func (RotateKeyOnDemand) command() (Type, uint8) { return TypeRotateKeyOnDemand,
 
 func (c RotateKeyOnDemand) check() error { return checkKeyRef(c.Account, c.Region, c.KeyID) }
 
-func rotateKeyOnDemand(t *txn, c *RotateKeyOnDemand) (*kms.Error, error) {
+func rotateKeyOnDemand(t *txn, c *RotateKeyOnDemand) (*awstypes.Error, error) {
 	k, refusal := t.rotatingKey(c.Account, c.Region, c.KeyID)
 	switch {
 	case refusal != nil:
 	case k.OnDemandCount >= MaxOnDemandRotations:
 		refusal = limitExceeded("You have exceeded the number of on-demand rotations allowed for this KMS key.")
-	case k.Origin == kms.OriginExternal && !t.pendingEverywhere(k):
-		refusal = &kms.Error{Code: kms.CodeInvalidState, Message: "No available key material pending rotation for the key: " + k.ARN() + "."}
+	case k.Origin == awstypes.OriginExternal && !t.pendingEverywhere(k):
+		refusal = &awstypes.Error{Code: awstypes.CodeInvalidState, Message: "No available key material pending rotation for the key: " + k.ARN() + "."}
 	case k.OnDemandStart != 0:
 		refusal = conflictError("An on-demand rotation of " + k.ARN() + " is in progress.")
 	case k.RotationPeriod != 0 && k.NextRotation-t.meta.Time <= minRotationGap:
@@ -116,12 +116,12 @@ func rotateKeyOnDemand(t *txn, c *RotateKeyOnDemand) (*kms.Error, error) {
 // refused if the key no longer has this rotation, so that none is carried out twice. An
 // automatic rotation is also refused before its date.
 type RotateKey struct {
-	Account  string           `cbor:"1,keyasint"`
-	Region   string           `cbor:"2,keyasint"`
-	KeyID    string           `cbor:"3,keyasint"`
-	Type     kms.RotationType `cbor:"4,keyasint"`
-	Due      int64            `cbor:"5,keyasint"` // milliseconds since 1970
-	Material Material         `cbor:"6,keyasint"`
+	Account  string                `cbor:"1,keyasint"`
+	Region   string                `cbor:"2,keyasint"`
+	KeyID    string                `cbor:"3,keyasint"`
+	Type     awstypes.RotationType `cbor:"4,keyasint"`
+	Due      int64                 `cbor:"5,keyasint"` // milliseconds since 1970
+	Material Material              `cbor:"6,keyasint"`
 }
 
 func (RotateKey) command() (Type, uint8) { return TypeRotateKey, 1 }
@@ -137,21 +137,21 @@ func (c RotateKey) check() error {
 		return errors.New("a rotation to material that was imported")
 	case len(m.Public) != 0:
 		return errors.New("a rotation of an asymmetric key")
-	case c.Type != kms.RotationAutomatic && c.Type != kms.RotationOnDemand:
+	case c.Type != awstypes.RotationAutomatic && c.Type != awstypes.RotationOnDemand:
 		return errors.New("an unknown type of rotation")
 	}
 	return checkKeyRef(c.Account, c.Region, c.KeyID)
 }
 
-func rotateKey(t *txn, c *RotateKey) (*kms.Error, error) {
+func rotateKey(t *txn, c *RotateKey) (*awstypes.Error, error) {
 	k, refusal := t.key(c.Account, c.Region, c.KeyID)
 	if refusal != nil {
 		return refusal, nil
 	}
 	at, kind, ok := k.DueRotation()
-	early := c.Type == kms.RotationAutomatic && t.meta.Time < c.Due
-	if !ok || k.Origin != kms.OriginKMS || at != c.Due || kind != c.Type || early {
-		return &kms.Error{Code: kms.CodeConflict, Message: "No such rotation of " + k.ARN() + " is due."}, nil
+	early := c.Type == awstypes.RotationAutomatic && t.meta.Time < c.Due
+	if !ok || k.Origin != awstypes.OriginKMS || at != c.Due || kind != c.Type || early {
+		return &awstypes.Error{Code: awstypes.CodeConflict, Message: "No such rotation of " + k.ARN() + " is due."}, nil
 	}
 	if t.state.get(tableMaterials, k.ID, c.Material.ID[:materialPrefix]) != nil {
 		t.conflict = true
@@ -178,8 +178,8 @@ func rotateKey(t *txn, c *RotateKey) (*kms.Error, error) {
 // not change the automatic schedule. After an automatic rotation, the next one is due one period
 // after its due date. If that is in the past, because the key was not enabled for a long time, the
 // period starts at now.
-func (k *Key) advance(kind kms.RotationType, now int64) {
-	if kind == kms.RotationOnDemand {
+func (k *Key) advance(kind awstypes.RotationType, now int64) {
+	if kind == awstypes.RotationOnDemand {
 		k.OnDemandStart = 0
 		return
 	}

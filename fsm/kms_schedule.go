@@ -10,11 +10,11 @@ import (
 // depend on the key's dates and state.
 func (k *Key) dueIndexEntries() []indexEntry {
 	var out []indexEntry
-	if k.State == kms.PendingDeletion {
+	if k.State == awstypes.PendingDeletion {
 		out = append(out, indexEntry{index: deletionsByDate, key: k.dueKey(k.DeletionDate)})
 	}
 	if at, kind, ok := k.DueRotation(); ok {
-		if kind == kms.RotationOnDemand {
+		if kind == awstypes.RotationOnDemand {
 			at = 0 // due immediately
 		}
 		out = append(out, indexEntry{index: rotationsByDate, key: k.dueKey(at)})
@@ -28,14 +28,14 @@ func (k *Key) dueIndexEntries() []indexEntry {
 // DueRotation returns when the key's next rotation is due, in milliseconds since 1970, and its
 // type. An on-demand rotation takes precedence: its date is that of the request, and it is due
 // immediately. ok is false if no rotation is scheduled or the key is not enabled.
-func (k *Key) DueRotation() (at int64, kind kms.RotationType, ok bool) {
+func (k *Key) DueRotation() (at int64, kind awstypes.RotationType, ok bool) {
 	switch {
-	case k.State != kms.Enabled:
+	case k.State != awstypes.Enabled:
 		return 0, "", false
 	case k.OnDemandStart != 0:
-		return k.OnDemandStart, kms.RotationOnDemand, true
+		return k.OnDemandStart, awstypes.RotationOnDemand, true
 	case k.RotationPeriod != 0:
-		return k.NextRotation, kms.RotationAutomatic, true
+		return k.NextRotation, awstypes.RotationAutomatic, true
 	}
 	return 0, "", false
 }

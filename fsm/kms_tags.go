@@ -38,7 +38,7 @@ func (TagKey) command() (Type, uint8) { return TypeTagKey, 1 }
 
 func (c TagKey) check() error { return checkKeyRef(c.Account, c.Region, c.KeyID) }
 
-func tagKey(t *txn, c *TagKey) (*kms.Error, error) {
+func tagKey(t *txn, c *TagKey) (*awstypes.Error, error) {
 	if _, refusal := t.keyNotPendingDeletion(c.Account, c.Region, c.KeyID); refusal != nil {
 		return refusal, nil
 	}
@@ -52,7 +52,7 @@ func tagKey(t *txn, c *TagKey) (*kms.Error, error) {
 		}
 	}
 	if len(tags) > maxTags {
-		return &kms.Error{Code: kms.CodeTag, Message: "Too many tags"}, nil
+		return &awstypes.Error{Code: awstypes.CodeTag, Message: "Too many tags"}, nil
 	}
 	t.putTags(c.Region, c.KeyID, existing, tags)
 	return nil, nil
@@ -70,7 +70,7 @@ func (UntagKey) command() (Type, uint8) { return TypeUntagKey, 1 }
 
 func (c UntagKey) check() error { return checkKeyRef(c.Account, c.Region, c.KeyID) }
 
-func untagKey(t *txn, c *UntagKey) (*kms.Error, error) {
+func untagKey(t *txn, c *UntagKey) (*awstypes.Error, error) {
 	if _, refusal := t.keyNotPendingDeletion(c.Account, c.Region, c.KeyID); refusal != nil {
 		return refusal, nil
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // KeyStore configures kmsd as an XKS proxy: it lets AWS KMS use an account's keys as an external
-// key store. Its credentials are access keys of type kms.PrincipalKeyStore, whose UniqueID is the
+// key store. Its credentials are access keys of type awstypes.PrincipalKeyStore, whose UniqueID is the
 // store's name.
 type KeyStore struct {
 	Versioned
@@ -63,23 +63,23 @@ func ValidKeyStoreName(name string) bool {
 // Key returns the ARN of the store's key with the ID.
 func (s *KeyStore) Key(id string) (arn string, ok bool) {
 	i := slices.IndexFunc(s.Keys, func(arn string) bool { return strings.HasSuffix(arn, "/"+id) })
-	if i < 0 || !kms.ValidKeyID(id) {
+	if i < 0 || !awstypes.ValidKeyID(id) {
 		return "", false
 	}
 	return s.Keys[i], true
 }
 
 func (s *KeyStore) check() error {
-	if !kms.ValidAccount(s.Account) || !ValidKeyStoreName(s.Name) || s.ModIndex != 0 {
+	if !awstypes.ValidAccount(s.Account) || !ValidKeyStoreName(s.Name) || s.ModIndex != 0 {
 		return errors.New("a key store without account or name, or with an index")
 	}
 	if len(s.Keys) == 0 || len(s.Keys) > MaxStoreKeys || s.Rate > MaxStoreRate {
 		return errors.New("a key store with no keys, or with too many or too high a rate")
 	}
 	for _, arn := range s.Keys {
-		key, _ := kms.ParseARN(arn)
+		key, _ := awstypes.ParseARN(arn)
 		id := strings.TrimPrefix(key.Resource, "key/")
-		if first, ok := s.Key(id); !ok || first != arn || arn != kms.KeyARN(key.Region, s.Account, id) {
+		if first, ok := s.Key(id); !ok || first != arn || arn != awstypes.KeyARN(key.Region, s.Account, id) {
 			return errors.New("a key store with a key of another account, or with two keys of one id")
 		}
 	}
@@ -93,7 +93,7 @@ func (s *KeyStore) check() error {
 
 // checkCredential checks a new access key of the key store.
 func (s *KeyStore) checkCredential(k *AccessKey) error {
-	if k.Account != s.Account || k.Type != kms.PrincipalKeyStore || k.UniqueID != s.Name ||
+	if k.Account != s.Account || k.Type != awstypes.PrincipalKeyStore || k.UniqueID != s.Name ||
 		k.ID == "" || k.Status != StatusActive || len(k.Secret) == 0 || k.ModIndex != 0 {
 		return errors.New("not a usable access key of the key store")
 	}
@@ -128,14 +128,14 @@ func (c CreateKeyStore) check() error {
 	return errors.Join(c.Store.check(), c.Store.checkCredential(&c.AccessKey))
 }
 
-func createKeyStore(t *txn, c *CreateKeyStore) (*kms.Error, error) {
+func createKeyStore(t *txn, c *CreateKeyStore) (*awstypes.Error, error) {
 	s := &c.Store
 	if refusal := t.checkAccount(s.Account); refusal != nil {
 		return refusal, nil
 	}
 	switch o, _ := t.state.owned(keyStoresByName, s.Account); {
 	case t.state.get(tableKeyStores, s.Account, s.Name) != nil:
-		return &kms.Error{Code: kms.CodeAlreadyExists, Message: "The key store " + s.Name + " already exists."}, nil
+		return &awstypes.Error{Code: awstypes.CodeAlreadyExists, Message: "The key store " + s.Name + " already exists."}, nil
 	case o != nil && o.tree.Len() >= MaxKeyStores:
 		return limitExceeded("The account has too many key stores."), nil
 	case t.state.get(tableAccessKeys, c.AccessKey.ID) != nil:
@@ -167,7 +167,7 @@ func (c SetKeyStore) check() error {
 	return errors.Join(c.Store.check(), c.Store.checkCredential(c.AccessKey))
 }
 
-func setKeyStore(t *txn, c *SetKeyStore) (*kms.Error, error) {
+func setKeyStore(t *txn, c *SetKeyStore) (*awstypes.Error, error) {
 	s := &c.Store
 	if t.state.get(tableKeyStores, s.Account, s.Name) == nil {
 		return noSuchKeyStore(s.Name), nil
@@ -205,13 +205,13 @@ type DeleteKeyStore struct {
 func (DeleteKeyStore) command() (Type, uint8) { return TypeDeleteKeyStore, 1 }
 
 func (c DeleteKeyStore) check() error {
-	if !kms.ValidAccount(c.Account) || !ValidKeyStoreName(c.Name) {
+	if !awstypes.ValidAccount(c.Account) || !ValidKeyStoreName(c.Name) {
 		return errors.New("no key store's account and name")
 	}
 	return nil
 }
 
-func deleteKeyStore(t *txn, c *DeleteKeyStore) (*kms.Error, error) {
+func deleteKeyStore(t *txn, c *DeleteKeyStore) (*awstypes.Error, error) {
 	s, ok := t.state.get(tableKeyStores, c.Account, c.Name).(*KeyStore)
 	if !ok {
 		return noSuchKeyStore(c.Name), nil
@@ -224,12 +224,12 @@ func deleteKeyStore(t *txn, c *DeleteKeyStore) (*kms.Error, error) {
 }
 
 func (t *txn) storeCredentials(account, name string) []*AccessKey {
-	k := AccessKey{Account: account, Type: kms.PrincipalKeyStore, UniqueID: name}
+	k := AccessKey{Account: account, Type: awstypes.PrincipalKeyStore, UniqueID: name}
 	o, _ := t.state.owned(accessKeysByOwner, k.owner())
 	found, _ := o.page("", maxListed)
 	return cast[*AccessKey](found)
 }
 
-func noSuchKeyStore(name string) *kms.Error {
+func noSuchKeyStore(name string) *awstypes.Error {
 	return notFound("The key store " + name + " does not exist.")
 }

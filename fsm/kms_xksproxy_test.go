@@ -17,7 +17,7 @@ func keyStore(name string) fsm.KeyStore {
 }
 
 func storeKey(store, id string) fsm.AccessKey {
-	return fsm.AccessKey{ID: id, Account: account, Type: kms.PrincipalKeyStore, UniqueID: store,
+	return fsm.AccessKey{ID: id, Account: account, Type: awstypes.PrincipalKeyStore, UniqueID: store,
 		Status: fsm.StatusActive, Created: start, SecretTerm: 1, Secret: []byte("sealed " + id)}
 }
 
@@ -37,7 +37,7 @@ func TestKeyStores(t *testing.T) {
 	t.Parallel()
 	d := started(t, nil)
 	credentials := func(name string) (ids []string) {
-		for _, k := range d.View().AccessKeys(account, kms.PrincipalKeyStore, name) {
+		for _, k := range d.View().AccessKeys(account, awstypes.PrincipalKeyStore, name) {
 			ids = append(ids, k.ID)
 		}
 		return ids
@@ -123,7 +123,7 @@ func TestKeyStoresAreChecked(t *testing.T) {
 		"an empty rule":        func(c *fsm.CreateKeyStore) { c.Store.Services = []string{""} },
 		"a rate":               func(c *fsm.CreateKeyStore) { c.Store.Rate = fsm.MaxStoreRate + 1 },
 		"another's credential": func(c *fsm.CreateKeyStore) { c.AccessKey.UniqueID = "other" },
-		"a user's credential":  func(c *fsm.CreateKeyStore) { c.AccessKey.Type = kms.PrincipalUser },
+		"a user's credential":  func(c *fsm.CreateKeyStore) { c.AccessKey.Type = awstypes.PrincipalUser },
 	} {
 		c := createStore("archive", "A1")
 		change(&c)

@@ -26,7 +26,7 @@ type Result struct {
 	Index uint64
 	// Err is a refusal by the rules of KMS or IAM. Nothing has changed, except that the
 	// audit record of the command is pending.
-	Err *kms.Error
+	Err *awstypes.Error
 	// Conflict is set if a precondition did not hold, or if an identifier that the leader generated
 	// is taken. Nothing has changed.
 	Conflict bool
@@ -152,7 +152,7 @@ func (m *Machine) decide(index uint64, cmd Command) (Result, error) {
 }
 
 // finish commits or drops the changes that an apply function collected.
-func (t *txn) finish(key ReqKey, refusal *kms.Error) Result {
+func (t *txn) finish(key ReqKey, refusal *awstypes.Error) Result {
 	s := t.state
 	r := Result{Index: t.index, Err: refusal, Conflict: t.conflict}
 	if refusal == nil && !t.conflict {

@@ -24,7 +24,7 @@ func (c SetParameterTags) check() error {
 	return c.ParameterID.check()
 }
 
-func setParameterTags(t *txn, c *SetParameterTags) (*kms.Error, error) {
+func setParameterTags(t *txn, c *SetParameterTags) (*awstypes.Error, error) {
 	if p, ok := t.editParameter(c.ParameterID); ok {
 		p.Tags = c.Tags
 		t.put(tableParameters, p)
@@ -57,7 +57,7 @@ func (c ShareParameter) Share() ParameterShare {
 	return ParameterShare{ID: c.PolicyID, Hash: sha256.Sum256([]byte(c.Policy))}
 }
 
-func shareParameter(t *txn, c *ShareParameter) (*kms.Error, error) {
+func shareParameter(t *txn, c *ShareParameter) (*awstypes.Error, error) {
 	p, ok := t.editParameter(c.ParameterID)
 	if !ok {
 		return nil, nil

@@ -31,7 +31,7 @@ func (c DeleteParameters) check() error {
 	return nil
 }
 
-func deleteParameters(t *txn, c *DeleteParameters) (*kms.Error, error) {
+func deleteParameters(t *txn, c *DeleteParameters) (*awstypes.Error, error) {
 	var found []*Parameter
 	for i, id := range c.IDs {
 		if p := t.parameter(id); p != nil {

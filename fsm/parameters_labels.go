@@ -28,7 +28,7 @@ func (c LabelParameter) check() error {
 	return c.ParameterID.check()
 }
 
-func labelParameter(t *txn, c *LabelParameter) (*kms.Error, error) {
+func labelParameter(t *txn, c *LabelParameter) (*awstypes.Error, error) {
 	p, ok := t.editParameter(c.ParameterID)
 	if !ok || !p.HasVersion(c.Version) {
 		t.conflict = true
@@ -41,7 +41,7 @@ func labelParameter(t *txn, c *LabelParameter) (*kms.Error, error) {
 		}
 	}
 	if len(p.LabelsOf(c.Version)) > maxVersionLabels {
-		return &kms.Error{Code: "ParameterVersionLabelLimitExceeded",
+		return &awstypes.Error{Code: "ParameterVersionLabelLimitExceeded",
 			Message: "A parameter version can have maximum 10 labels.Move one or more labels to another version and try again."}, nil
 	}
 	t.put(tableParameters, p)
@@ -57,7 +57,7 @@ func (UnlabelParameter) command() (Type, uint8) { return TypeUnlabelParameter, 1
 
 func (c UnlabelParameter) check() error { return LabelParameter(c).check() }
 
-func unlabelParameter(t *txn, c *UnlabelParameter) (*kms.Error, error) {
+func unlabelParameter(t *txn, c *UnlabelParameter) (*awstypes.Error, error) {
 	p, ok := t.editParameter(c.ParameterID)
 	if !ok {
 		return nil, nil

@@ -62,7 +62,7 @@ func (RunParameterPolicy) command() (Type, uint8) { return TypeRunParameterPolic
 
 func (c RunParameterPolicy) check() error { return c.ParameterID.check() }
 
-func runParameterPolicy(t *txn, c *RunParameterPolicy) (*kms.Error, error) {
+func runParameterPolicy(t *txn, c *RunParameterPolicy) (*awstypes.Error, error) {
 	p, ok := t.editParameter(c.ParameterID)
 	if !ok {
 		return nil, nil

@@ -40,7 +40,7 @@ func (c PutParameter) check() error {
 	return errors.Join(v.ParameterID.check(), checkParameterPolicies(v.Policies))
 }
 
-func putParameter(t *txn, c *PutParameter) (*kms.Error, error) {
+func putParameter(t *txn, c *PutParameter) (*awstypes.Error, error) {
 	v := &c.Version
 	if refusal := t.checkAccount(v.Account); refusal != nil {
 		return refusal, nil
@@ -73,7 +73,7 @@ func (t *txn) parameter(id ParameterID) *Parameter {
 }
 
 // checkParameterQuota refuses a command that would add a parameter to a tier that is full.
-func (t *txn) checkParameterQuota(p *Parameter, c *PutParameter) *kms.Error {
+func (t *txn) checkParameterQuota(p *Parameter, c *PutParameter) *awstypes.Error {
 	standard, advanced := t.state.countParameters(p.Account, p.Region)
 	switch {
 	case p.Latest > 0 && p.Advanced == c.Version.Advanced:
@@ -88,19 +88,19 @@ func (t *txn) checkParameterQuota(p *Parameter, c *PutParameter) *kms.Error {
 	return nil
 }
 
-func tooManyParameters(tier string, limit int) *kms.Error {
-	return &kms.Error{Code: "ParameterLimitExceeded", Message: fmt.Sprintf(
+func tooManyParameters(tier string, limit int) *awstypes.Error {
+	return &awstypes.Error{Code: "ParameterLimitExceeded", Message: fmt.Sprintf(
 		"You have reached the maximum number of %s parameters for this AWS account and Region (%d). "+
 			"Delete one or more parameters and try again.", tier, limit)}
 }
 
 // evictParameterVersion makes room for another version. A version with a label is never evicted.
-func (t *txn) evictParameterVersion(p *Parameter) *kms.Error {
+func (t *txn) evictParameterVersion(p *Parameter) *awstypes.Error {
 	if p.Latest-p.Oldest+1 < maxParameterVersions {
 		return nil
 	}
 	if len(p.LabelsOf(p.Oldest)) > 0 {
-		return &kms.Error{Code: "ParameterMaxVersionLimitExceeded", Message: fmt.Sprintf(
+		return &awstypes.Error{Code: "ParameterMaxVersionLimitExceeded", Message: fmt.Sprintf(
 			"You attempted to create a new version of %s by calling the PutParameter API with the overwrite flag. "+
 				"Version %d, the oldest version, can't be deleted because it has a label associated with it. "+
 				"Move the label to another version of the parameter, and try again.", p.Name, p.Oldest)}

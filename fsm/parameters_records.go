@@ -18,11 +18,11 @@ type ParameterID struct {
 
 // ARN returns the parameter's ARN.
 func (id ParameterID) ARN() string {
-	return "arn:" + kms.Partition + ":ssm:" + id.Region + ":" + id.Account + ":parameter/" + id.Path
+	return "arn:" + awstypes.Partition + ":ssm:" + id.Region + ":" + id.Account + ":parameter/" + id.Path
 }
 
 func (id ParameterID) check() error {
-	if !kms.ValidAccount(id.Account) || !kms.ValidRegion(id.Region) || id.Path == "" || strings.ContainsAny(id.Path, " :") {
+	if !awstypes.ValidAccount(id.Account) || !awstypes.ValidRegion(id.Region) || id.Path == "" || strings.ContainsAny(id.Path, " :") {
 		return errors.New("not the ID of a parameter")
 	}
 	return nil

@@ -36,13 +36,13 @@ type SetParameterSetting struct {
 func (SetParameterSetting) command() (Type, uint8) { return TypeSetParameterSetting, 1 }
 
 func (c SetParameterSetting) check() error {
-	if s := &c.Setting; !kms.ValidAccount(s.Account) || !kms.ValidRegion(s.Region) || s.ID == "" || s.ModIndex != 0 {
+	if s := &c.Setting; !awstypes.ValidAccount(s.Account) || !awstypes.ValidRegion(s.Region) || s.ID == "" || s.ModIndex != 0 {
 		return errors.New("a service setting without account, Region or ID, or with an index")
 	}
 	return nil
 }
 
-func setParameterSetting(t *txn, c *SetParameterSetting) (*kms.Error, error) {
+func setParameterSetting(t *txn, c *SetParameterSetting) (*awstypes.Error, error) {
 	s := &c.Setting
 	if refusal := t.checkAccount(s.Account); refusal != nil {
 		return refusal, nil

@@ -48,7 +48,7 @@ const maxValueARN = 1100
 
 // IsValueARN reports whether text has the form of the full ARN of a secret, parameter or KMIP object.
 func IsValueARN(text string) bool {
-	arn, ok := kms.ParseARN(text)
+	arn, ok := awstypes.ParseARN(text)
 	if !ok || len(text) > maxValueARN {
 		return false
 	}
@@ -68,18 +68,18 @@ func IsValueARN(text string) bool {
 }
 
 func (c AgreeToRestoreKey) check() error {
-	key, ok := kms.ParseARN(c.Agreement.Key)
+	key, ok := awstypes.ParseARN(c.Agreement.Key)
 	if IsValueARN(c.Agreement.Key) && key.Account == c.Account && c.Agreement.Until > 0 {
 		return nil
 	}
 	id, isKey := strings.CutPrefix(key.Resource, "key/")
-	if !ok || !isKey || key.Account != c.Account || c.Agreement.Key != kms.KeyARN(key.Region, c.Account, id) || c.Agreement.Until <= 0 {
+	if !ok || !isKey || key.Account != c.Account || c.Agreement.Key != awstypes.KeyARN(key.Region, c.Account, id) || c.Agreement.Until <= 0 {
 		return errors.New("an agreement without an end, or about no key of the account")
 	}
 	return checkKeyRef(c.Account, key.Region, id)
 }
 
-func agreeToRestoreKey(t *txn, c *AgreeToRestoreKey) (*kms.Error, error) {
+func agreeToRestoreKey(t *txn, c *AgreeToRestoreKey) (*awstypes.Error, error) {
 	if refusal := t.checkAccount(c.Account); refusal != nil {
 		return refusal, nil
 	}

@@ -9,7 +9,7 @@ import (
 
 // agree returns the account's agreement to restoring the nth key.
 func agree(n int, until int64) fsm.AgreeToRestoreKey {
-	return fsm.AgreeToRestoreKey{Account: account, Agreement: fsm.Agreement{Key: kms.KeyARN(region, account, keyID(n)), Until: until}}
+	return fsm.AgreeToRestoreKey{Account: account, Agreement: fsm.Agreement{Key: awstypes.KeyARN(region, account, keyID(n)), Until: until}}
 }
 
 func TestAgreements(t *testing.T) {
@@ -18,7 +18,7 @@ func TestAgreements(t *testing.T) {
 	now := d.View().Time()
 	agreed := func(n int, now int64) int64 {
 		a, _ := d.View().Account(account)
-		return a.Agreed(kms.KeyARN(region, account, keyID(n)), now)
+		return a.Agreed(awstypes.KeyARN(region, account, keyID(n)), now)
 	}
 	d.ok(agree(1, now+day))
 	if got := agreed(1, now); got != now+day {

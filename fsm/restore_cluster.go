@@ -54,13 +54,13 @@ func (c RestoreCluster) check() error {
 		checkTakeOvers(c.TakeOvers))
 }
 
-func restoreCluster(t *txn, c *RestoreCluster) (*kms.Error, error) {
+func restoreCluster(t *txn, c *RestoreCluster) (*awstypes.Error, error) {
 	return c.apply(t, func(*Cluster) {})
 }
 
 // restoreClusterWithSeries also separates the new cluster's automatic backups from those of the old
 // one, which may still run. Backups on the disks of former members no longer count.
-func restoreClusterWithSeries(t *txn, c *RestoreCluster) (*kms.Error, error) {
+func restoreClusterWithSeries(t *txn, c *RestoreCluster) (*awstypes.Error, error) {
 	return c.apply(t, func(next *Cluster) {
 		next.BackupSeries = &BackupSeries{ID: seriesID(c.Node.ID)}
 		next.KeptBackup, next.RegularBackups, next.BackedUp = nil, nil, next.BackedUpOffNodes
@@ -69,7 +69,7 @@ func restoreClusterWithSeries(t *txn, c *RestoreCluster) (*kms.Error, error) {
 }
 
 // apply makes the new cluster. adjust changes its record before that is written.
-func (c *RestoreCluster) apply(t *txn, adjust func(next *Cluster)) (*kms.Error, error) {
+func (c *RestoreCluster) apply(t *txn, adjust func(next *Cluster)) (*awstypes.Error, error) {
 	existing, ok := t.state.get(tableMeta, "cluster").(*Cluster)
 	switch {
 	case !ok:
@@ -127,7 +127,7 @@ func (ResumeDue) command() (Type, uint8) { return TypeResumeDue, 1 }
 
 func (ResumeDue) check() error { return nil }
 
-func resumeDue(t *txn, _ *ResumeDue) (*kms.Error, error) {
+func resumeDue(t *txn, _ *ResumeDue) (*awstypes.Error, error) {
 	existing, ok := t.state.get(tableMeta, "cluster").(*Cluster)
 	if !ok {
 		return notFound("There is no cluster yet."), nil
@@ -164,7 +164,7 @@ func (c RecordBackup) check() error {
 	return nil
 }
 
-func recordBackup(t *txn, c *RecordBackup) (*kms.Error, error) {
+func recordBackup(t *txn, c *RecordBackup) (*awstypes.Error, error) {
 	existing, ok := t.state.get(tableMeta, "cluster").(*Cluster)
 	if !ok {
 		return notFound("There is no cluster yet."), nil
@@ -212,7 +212,7 @@ func (c SetRecipients) check() error {
 	return nil
 }
 
-func setRecipients(t *txn, c *SetRecipients) (*kms.Error, error) {
+func setRecipients(t *txn, c *SetRecipients) (*awstypes.Error, error) {
 	existing, ok := t.state.get(tableMeta, "cluster").(*Cluster)
 	if !ok {
 		return notFound("There is no cluster yet."), nil
@@ -234,7 +234,7 @@ func (SetRecovery) command() (Type, uint8) { return TypeSetRecovery, 1 }
 
 func (c SetRecovery) check() error { return SetRecipients{Recipients: []string{c.Recipient}}.check() }
 
-func setRecovery(t *txn, c *SetRecovery) (*kms.Error, error) {
+func setRecovery(t *txn, c *SetRecovery) (*awstypes.Error, error) {
 	existing, ok := t.state.get(tableMeta, "cluster").(*Cluster)
 	if !ok {
 		return notFound("There is no cluster yet."), nil

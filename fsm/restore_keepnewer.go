@@ -10,7 +10,7 @@ import (
 // keepNewer carries the keys and key materials that the backup lacks over into it, so that
 // nothing that they encrypted is lost. It works on whole multi-Region sets, because their keys
 // must agree on one primary and on their materials.
-func (p *restorePlan) keepNewer() *kms.Error {
+func (p *restorePlan) keepNewer() *awstypes.Error {
 	p.overlay = map[string]record{}
 	var keys []*Key
 	for _, d := range p.keys {
@@ -60,12 +60,12 @@ func indexed[R record](r *root, index uint8, owner ...string) (out []R) {
 }
 
 // cannotKeep returns the refusal for a live key that conflicts with the backup.
-func cannotKeep(k *Key, why string) *kms.Error {
+func cannotKeep(k *Key, why string) *awstypes.Error {
 	return conflictError("The key " + k.ARN() + " cannot be kept: " + why)
 }
 
 // mergeSet writes the keys of one ID, and their materials. live is not empty; old may be.
-func (p *restorePlan) mergeSet(live, old []*Key) *kms.Error {
+func (p *restorePlan) mergeSet(live, old []*Key) *awstypes.Error {
 	newer := slices.DeleteFunc(slices.Clone(live), func(k *Key) bool {
 		return slices.ContainsFunc(old, func(o *Key) bool { return o.Region == k.Region })
 	})
@@ -73,7 +73,7 @@ func (p *restorePlan) mergeSet(live, old []*Key) *kms.Error {
 	switch {
 	case len(old) > 0 && (old[0].Account != live[0].Account || old[0].Spec != live[0].Spec || old[0].Origin != live[0].Origin):
 		return cannotKeep(live[0], "the backup has another key with its id.")
-	case len(list.materials) > 1 && live[0].Spec != kms.SymmetricDefault:
+	case len(list.materials) > 1 && live[0].Spec != awstypes.SymmetricDefault:
 		return cannotKeep(live[0], "the backup has it with other key material.")
 	case len(old)+len(newer) > maxRelated:
 		return cannotKeep(live[0], "together with the backup it has too many replicas.")
@@ -85,8 +85,8 @@ func (p *restorePlan) mergeSet(live, old []*Key) *kms.Error {
 		if !next.Replica {
 			next.followRotations(live, list.current)
 		}
-		if !next.Replica && next.State == kms.PendingDeletion && len(newer) > 0 {
-			next.State, next.DeletionDate = kms.PendingReplicaDeletion, 0
+		if !next.Replica && next.State == awstypes.PendingDeletion && len(newer) > 0 {
+			next.State, next.DeletionDate = awstypes.PendingReplicaDeletion, 0
 		}
 		p.writeKey(&next, list, true)
 	}
@@ -109,12 +109,12 @@ func (p *restorePlan) mergeSet(live, old []*Key) *kms.Error {
 // managed key stays enabled, because nobody could enable it again.
 func (k *Key) disabled() *Key {
 	out := *k
-	if k.Manager == kms.ManagerAWS {
+	if k.Manager == awstypes.ManagerAWS {
 		return &out
 	}
-	out.State, out.DeletionDate, out.PendingWindow = kms.Disabled, 0, 0
+	out.State, out.DeletionDate, out.PendingWindow = awstypes.Disabled, 0, 0
 	if k.CurrentMaterial == "" || k.Incomplete {
-		out.State = kms.PendingImport
+		out.State = awstypes.PendingImport
 	}
 	return &out
 }
@@ -206,11 +206,11 @@ func (p *restorePlan) writeKey(k *Key, list materialList, inBackup bool) {
 		p.write(tableMaterials, own[i])
 	}
 	k.CurrentMaterial = list.current
-	if k.Origin == kms.OriginExternal {
-		wasPendingImport := k.State == kms.PendingImport
+	if k.Origin == awstypes.OriginExternal {
+		wasPendingImport := k.State == awstypes.PendingImport
 		k.deriveFromMaterials(own)
-		if wasPendingImport && k.State == kms.Enabled {
-			k.State = kms.Disabled
+		if wasPendingImport && k.State == awstypes.Enabled {
+			k.State = awstypes.Disabled
 		}
 	}
 	p.write(tableKeys, k)
@@ -307,7 +307,7 @@ func (p *restorePlan) releasePolicy(hash [32]byte) {
 }
 
 // keepStore keeps the custom key store of a kept key, if it has one.
-func (p *restorePlan) keepStore(k *Key) *kms.Error {
+func (p *restorePlan) keepStore(k *Key) *awstypes.Error {
 	if k.External == nil {
 		return nil
 	}

@@ -33,8 +33,8 @@ var restoreGoldens = []fsm.Args{
 
 // lostRotation adds the material of a key's n-th rotation.
 func lostRotation(key, n int) fsm.RestoreMaterials {
-	m := rotate(key, n, kms.RotationOnDemand, 0).Material
-	m.Seq, m.Rotated, m.RotationType = uint32(n), start, kms.RotationOnDemand
+	m := rotate(key, n, awstypes.RotationOnDemand, 0).Material
+	m.Seq, m.Rotated, m.RotationType = uint32(n), start, awstypes.RotationOnDemand
 	return fsm.RestoreMaterials{Account: account, Region: region, KeyID: keyID(key), Materials: []fsm.Material{m}}
 }
 
@@ -58,7 +58,7 @@ func (d *driver) rotateNow(key, n int) {
 	d.t.Helper()
 	d.ok(onDemand(key))
 	k, _ := d.View().Key(region, keyID(key))
-	d.ok(rotate(key, n, kms.RotationOnDemand, k.OnDemandStart))
+	d.ok(rotate(key, n, awstypes.RotationOnDemand, k.OnDemandStart))
 }
 
 func lines(changes []fsm.Change) []string {
@@ -93,7 +93,7 @@ func TestStalePreview(t *testing.T) {
 				d.ok(createGrant(grant(1, 1)))
 				restore, _ := d.preview(d.Snapshot(), keepNewer)
 				d.ok(meanwhile)
-				d.refused(restore, kms.CodeConflict, "The cluster has changed since the list of changes was made. Nothing was restored.")
+				d.refused(restore, awstypes.CodeConflict, "The cluster has changed since the list of changes was made. Nothing was restored.")
 			})
 		}
 	}
@@ -107,7 +107,7 @@ func TestRestoreRemovesNoUnseenMaterial(t *testing.T) {
 	d.ok(createKey(1))
 	restore, _ := d.preview(backup, false)
 	d.rotateNow(1, 1)
-	d.refused(restore, kms.CodeConflict, "Key material was made since you have seen what would be lost. Look again.")
+	d.refused(restore, awstypes.CodeConflict, "Key material was made since you have seen what would be lost. Look again.")
 }
 
 // Newer keys stay with all that belongs to them, disabled, also those that are created or rotated
@@ -128,7 +128,7 @@ func TestKeepNewer(t *testing.T) {
 	restore, changes := d.preview(backup, true)
 	if diff := cmp.Diff(lines(changes), []string{
 		"kept key " + keyARN(2), "kept key " + keyARN(3), "kept key material " + generation(1, 1) + " " + keyARN(1),
-		"reverted alias " + kms.AliasARN(region, account, "alias/app"), "reverted key " + keyARN(1),
+		"reverted alias " + awstypes.AliasARN(region, account, "alias/app"), "reverted key " + keyARN(1),
 	}); diff != "" {
 		t.Errorf("-got+want:\n%s", diff)
 	}
@@ -141,7 +141,7 @@ func TestKeepNewer(t *testing.T) {
 	d.ok(restore)
 
 	v := d.View()
-	for i, want := range map[int]kms.KeyState{1: kms.Enabled, 2: kms.Disabled, 3: kms.Enabled, 4: kms.Disabled} {
+	for i, want := range map[int]awstypes.KeyState{1: awstypes.Enabled, 2: awstypes.Disabled, 3: awstypes.Enabled, 4: awstypes.Disabled} {
 		if k, ok := v.Key(region, keyID(i)); !ok || k.State != want || k.DeletionDate != 0 {
 			t.Errorf("key %d is %+v, want it %s", i, k, want)
 		}
@@ -179,7 +179,7 @@ func TestKeepNewerKeepsOwners(t *testing.T) {
 	theirs := createKey(1)
 	theirs.Key.Account = tenant
 	d.ok(theirs)
-	d.ok(fsm.CreateCustomStore{Store: customStore(1, kms.Connected)})
+	d.ok(fsm.CreateCustomStore{Store: customStore(1, awstypes.Connected)})
 	d.ok(createInStore(2, "a"))
 	restore, changes := d.preview(backup, true)
 	d.ok(restore)
@@ -203,7 +203,7 @@ func TestKeepNewerKeepsOwners(t *testing.T) {
 	d.atTime(date + day).ok(deleteKey(2, date))
 	d.ok(createInStore(3, "a"))
 	d.refused(fsm.RestoreState{Restore: restoreID, Parts: d.stage(backup, restoreID), Options: &fsm.RestoreOptions{KeepNewer: true}},
-		kms.CodeConflict, "The key "+keyARN(3)+" cannot be kept: a key of the backup has the same external key.")
+		awstypes.CodeConflict, "The key "+keyARN(3)+" cannot be kept: a key of the backup has the same external key.")
 }
 
 // This test runs random lifecycles of a multi-Region set, with restores to any earlier state. A
@@ -262,7 +262,7 @@ func (d *driver) setArgs(rng *rand.Rand, imported bool, step int) fsm.Args {
 		return fsm.RotateImportedKey{Account: account, Region: here, KeyID: mrkID, MaterialID: k.PendingMaterial, Due: k.OnDemandStart}
 	case k.OnDemandStart != 0:
 		return rotateMRK(here, step, k.OnDemandStart)
-	case k.State == kms.PendingDeletion && rng.IntN(2) == 0:
+	case k.State == awstypes.PendingDeletion && rng.IntN(2) == 0:
 		d.time = max(d.time, k.DeletionDate+day)
 		return deleteMRK(here, k.DeletionDate)
 	}
@@ -308,9 +308,9 @@ func (d *driver) checkKeys() {
 			"other materials than its primary": !same || k.CurrentMaterial != primary.CurrentMaterial,
 			"no current material":              current < 0 && len(materials) > 0,
 			"a pending material not last":      pending >= 0 && (pending != len(materials)-1 || k.PendingMaterial != materials[pending].ID),
-			"usable without a material":        incomplete != k.Incomplete || incomplete && k.State == kms.Enabled,
+			"usable without a material":        incomplete != k.Incomplete || incomplete && k.State == awstypes.Enabled,
 			"a second primary":                 !k.Replica && slices.ContainsFunc(related, func(o *fsm.Key) bool { return !o.Replica && o.Region != k.Region }),
-			"a deletion date despite replicas": !k.Replica && len(related) > 1 && k.State == kms.PendingDeletion,
+			"a deletion date despite replicas": !k.Replica && len(related) > 1 && k.State == awstypes.PendingDeletion,
 			"no policy":                        !hasPolicy,
 		} {
 			if found {
@@ -380,7 +380,7 @@ func TestLargestRecordIsRestored(t *testing.T) {
 		d.ok(part) // sent again
 		parts++
 		if records[0].Table == 254 {
-			d.refused(fsm.RestoreState{Restore: restoreID, Parts: parts}, kms.CodeConflict, incomplete)
+			d.refused(fsm.RestoreState{Restore: restoreID, Parts: parts}, awstypes.CodeConflict, incomplete)
 			d.Machine = restore(t, persist(t, d.Machine))
 		}
 	}
@@ -403,10 +403,10 @@ func TestRestoreMaterials(t *testing.T) {
 	if len(materials) != 3 || materials[2].ID != generation(1, 1) || k.CurrentMaterial != generation(1, 2) {
 		t.Errorf("the key encrypts with %s and has %+v", k.CurrentMaterial, materials)
 	}
-	d.refused(lostRotation(1, 1), kms.CodeAlreadyExists, "The key "+keyARN(1)+" exists.")
+	d.refused(lostRotation(1, 1), awstypes.CodeAlreadyExists, "The key "+keyARN(1)+" exists.")
 	foreign := lostRotation(1, 3)
 	foreign.Account = "444455556666"
-	d.refused(foreign, kms.CodeNotFound, "Key '"+kms.KeyARN(region, foreign.Account, keyID(1))+"' does not exist")
+	d.refused(foreign, awstypes.CodeNotFound, "Key '"+awstypes.KeyARN(region, foreign.Account, keyID(1))+"' does not exist")
 	d.ok(createImported(2))
-	d.refused(lostRotation(2, 1), kms.CodeConflict, "The key "+keyARN(2)+" exists, and only symmetric keys of origin AWS_KMS get material back.")
+	d.refused(lostRotation(2, 1), awstypes.CodeConflict, "The key "+keyARN(2)+" exists, and only symmetric keys of origin AWS_KMS get material back.")
 }

@@ -36,12 +36,12 @@ func (v *View) KeptKey(region, id string) (kept *KeptKey, ok bool) {
 	out.Key.Replica, out.Key.OnDemandCount = false, v.Primary(k).OnDemandCount
 	out.Key.ModIndex, out.Key.PolicyHash = 0, [32]byte{}
 	out.Key.DeletionDate, out.Key.PendingWindow, out.Key.RotationPeriod, out.Key.NextRotation, out.Key.OnDemandStart = 0, 0, 0, 0, 0
-	out.Key.State = kms.Disabled
+	out.Key.State = awstypes.Disabled
 	if k.CurrentMaterial == "" || k.Incomplete {
-		out.Key.State = kms.PendingImport
+		out.Key.State = awstypes.PendingImport
 	}
-	if k.Manager == kms.ManagerAWS {
-		out.Key.State, out.Key.RotationPeriod, out.Key.NextRotation = kms.Enabled, k.RotationPeriod, k.NextRotation
+	if k.Manager == awstypes.ManagerAWS {
+		out.Key.State, out.Key.RotationPeriod, out.Key.NextRotation = awstypes.Enabled, k.RotationPeriod, k.NextRotation
 		out.Service = v.serviceOf(k)
 	}
 	materials, _ := v.Materials(k.MaterialOwner(), 0, maxListed)
@@ -60,7 +60,7 @@ func (v *View) KeptKey(region, id string) (kept *KeptKey, ok bool) {
 // service only in its description.
 func (v *View) serviceOf(k *Key) string {
 	for _, alias := range indexed[*Alias](v.root, aliasesByKey, k.Account, k.Region, k.ID) {
-		if service, ok := strings.CutPrefix(alias.Name, kms.ManagedAliasPrefix); ok {
+		if service, ok := strings.CutPrefix(alias.Name, awstypes.ManagedAliasPrefix); ok {
 			return service
 		}
 	}
@@ -94,13 +94,13 @@ func (k *KeptKey) check() error {
 		return k.checkCustomerKey()
 	}
 	key := &k.Key
-	plain := key.Spec == kms.SymmetricDefault && key.Origin == kms.OriginKMS && !key.MultiRegion && len(k.Tags) == 0
+	plain := key.Spec == awstypes.SymmetricDefault && key.Origin == awstypes.OriginKMS && !key.MultiRegion && len(k.Tags) == 0
 	rotates := key.RotationPeriod == ManagedRotation && key.NextRotation > 0
-	if key.Manager != kms.ManagerAWS || key.State != kms.Enabled || !plain || !rotates || !kms.ValidServiceName(k.Service) {
+	if key.Manager != awstypes.ManagerAWS || key.State != awstypes.Enabled || !plain || !rotates || !awstypes.ValidServiceName(k.Service) {
 		return errors.New("not an AWS managed key")
 	}
 	rest := *k
-	rest.Key.Manager, rest.Key.State = kms.ManagerCustomer, kms.Disabled
+	rest.Key.Manager, rest.Key.State = awstypes.ManagerCustomer, awstypes.Disabled
 	rest.Key.RotationPeriod, rest.Key.NextRotation = 0, 0
 	return rest.checkCustomerKey()
 }
@@ -108,15 +108,15 @@ func (k *KeptKey) check() error {
 func (k *KeptKey) checkCustomerKey() error {
 	key := &k.Key
 	switch {
-	case !kms.ValidKeyID(key.ID) || !kms.ValidAccount(key.Account) || !kms.ValidRegion(key.Region):
+	case !awstypes.ValidKeyID(key.ID) || !awstypes.ValidAccount(key.Account) || !awstypes.ValidRegion(key.Region):
 		return errors.New("a key without a valid id, account and Region")
-	case key.Spec == "" || key.Usage == "" || key.Manager != kms.ManagerCustomer || key.Replica || key.ModIndex != 0 || !key.fitsOrigin():
+	case key.Spec == "" || key.Usage == "" || key.Manager != awstypes.ManagerCustomer || key.Replica || key.ModIndex != 0 || !key.fitsOrigin():
 		return errors.New("not a key that can be restored")
 	case key.MultiRegion && !strings.HasPrefix(key.ID, "mrk-"):
 		return errors.New("a multi-Region key without the id of one")
 	case key.DeletionDate != 0 || key.PendingWindow != 0 || key.RotationPeriod != 0 || key.NextRotation != 0 || key.OnDemandStart != 0:
 		return errors.New("a restored key with a deletion or a rotation")
-	case key.State != kms.Disabled && (key.State != kms.PendingImport || key.Origin != kms.OriginExternal):
+	case key.State != awstypes.Disabled && (key.State != awstypes.PendingImport || key.Origin != awstypes.OriginExternal):
 		return errors.New("a restored key is disabled")
 	}
 	current := key.CurrentMaterial == ""
@@ -168,7 +168,7 @@ func (c RestoreKey) check() error {
 	return c.Kept.check()
 }
 
-func restoreKey(t *txn, c *RestoreKey) (*kms.Error, error) {
+func restoreKey(t *txn, c *RestoreKey) (*awstypes.Error, error) {
 	k := &c.Kept.Key
 	if refusal := t.checkNewKey(&CreateKey{Key: *k, Policy: c.Policy, Tags: c.Kept.Tags}); refusal != nil {
 		return refusal, nil
@@ -178,7 +178,7 @@ func restoreKey(t *txn, c *RestoreKey) (*kms.Error, error) {
 		return conflictError("The related key " + related[0].ARN() + " exists. Replicate its primary key to " + k.Region + " instead."), nil
 	}
 	if exists || len(t.owned(materialsByKey, k.MaterialOwner())) > 0 {
-		return &kms.Error{Code: kms.CodeAlreadyExists, Message: "The key " + k.ARN() + " exists."}, nil
+		return &awstypes.Error{Code: awstypes.CodeAlreadyExists, Message: "The key " + k.ARN() + " exists."}, nil
 	}
 	if refusal := t.checkExternal(k); refusal != nil {
 		return refusal, nil
@@ -189,7 +189,7 @@ func restoreKey(t *txn, c *RestoreKey) (*kms.Error, error) {
 	t.restoreRetirements(k, c.Kept.Materials, c.Kept.Retired)
 	t.putNewKey(k, c.Policy, c.Kept.Tags)
 	t.traceRestore(RestoreHash(k.ID, ""))
-	alias := kms.ManagedAliasPrefix + c.Kept.Service
+	alias := awstypes.ManagedAliasPrefix + c.Kept.Service
 	if c.Kept.Service != "" && t.state.get(tableAliases, k.Account, k.Region, alias) == nil {
 		t.put(tableAliases, &Alias{Account: k.Account, Region: k.Region, Name: alias, KeyID: k.ID, Created: t.now, Updated: t.now})
 	}
@@ -250,12 +250,12 @@ func (c RestoreMaterials) check() error {
 	return checkKeyRef(c.Account, c.Region, c.KeyID)
 }
 
-func restoreMaterials(t *txn, c *RestoreMaterials) (*kms.Error, error) {
+func restoreMaterials(t *txn, c *RestoreMaterials) (*awstypes.Error, error) {
 	k, refusal := t.key(c.Account, c.Region, c.KeyID)
 	if refusal != nil {
 		return refusal, nil
 	}
-	if k.Origin != kms.OriginKMS || k.Spec != kms.SymmetricDefault {
+	if k.Origin != awstypes.OriginKMS || k.Spec != awstypes.SymmetricDefault {
 		return conflictError("The key " + k.ARN() + " exists, and only symmetric keys of origin AWS_KMS get material back."), nil
 	}
 	seq := t.nextSeq(k.ID)
@@ -266,7 +266,7 @@ func restoreMaterials(t *txn, c *RestoreMaterials) (*kms.Error, error) {
 		}
 	}
 	if len(t.changes) == 0 {
-		return &kms.Error{Code: kms.CodeAlreadyExists, Message: "The key " + k.ARN() + " exists."}, nil
+		return &awstypes.Error{Code: awstypes.CodeAlreadyExists, Message: "The key " + k.ARN() + " exists."}, nil
 	}
 	t.createdIDs = []string{k.ID, strconv.Itoa(len(t.changes))}
 	t.restoreRetirements(k, c.Materials, c.Retired)

@@ -14,7 +14,7 @@ import (
 // restoredKey returns the command that restores the key of createKey.
 func restoredKey(i int) fsm.RestoreKey {
 	c := createKey(i)
-	c.Key.State, c.Key.PolicyHash = kms.Disabled, sha256.Sum256([]byte("{}"))
+	c.Key.State, c.Key.PolicyHash = awstypes.Disabled, sha256.Sum256([]byte("{}"))
 	return fsm.RestoreKey{Kept: fsm.KeptKey{Key: c.Key, Materials: []fsm.Material{*c.Material}, Tags: c.Tags}, Policy: "{}"}
 }
 
@@ -27,7 +27,7 @@ func TestRestoreKey(t *testing.T) {
 	d.ok(tagKey(1, "env", "prod"))
 	d.ok(rotateEvery(1, 90))
 	due := d.View().DueRotations(1<<62, 1)[0].NextRotation
-	d.atTime(due + 1).ok(rotate(1, 1, kms.RotationAutomatic, due))
+	d.atTime(due + 1).ok(rotate(1, 1, awstypes.RotationAutomatic, due))
 	before := d.View()
 	kept, ok := before.KeptKey(region, keyID(1))
 	if !ok {
@@ -49,7 +49,7 @@ func TestRestoreKey(t *testing.T) {
 
 	was, _ := before.Key(region, keyID(1))
 	want := *was
-	want.State, want.PolicyHash, want.RotationPeriod, want.NextRotation = kms.Disabled, sha256.Sum256([]byte("{}")), 0, 0
+	want.State, want.PolicyHash, want.RotationPeriod, want.NextRotation = awstypes.Disabled, sha256.Sum256([]byte("{}")), 0, 0
 	after := d.View()
 	got, _ := after.Key(region, keyID(1))
 	same := cmp.Options{cmpopts.IgnoreFields(fsm.Versioned{}, "ModIndex"), cmpopts.IgnoreUnexported(fsm.Tag{})}
@@ -72,7 +72,7 @@ func TestRestoreKey(t *testing.T) {
 // restoredMRK returns the command that restores the key of createMRK.
 func restoredMRK() fsm.RestoreKey {
 	c := createMRK()
-	c.Key.State, c.Key.PolicyHash = kms.Disabled, sha256.Sum256([]byte("{}"))
+	c.Key.State, c.Key.PolicyHash = awstypes.Disabled, sha256.Sum256([]byte("{}"))
 	return fsm.RestoreKey{Kept: fsm.KeptKey{Key: c.Key, Materials: []fsm.Material{*c.Material}}, Policy: "{}"}
 }
 
@@ -117,7 +117,7 @@ func TestRestoreMultiRegionKey(t *testing.T) {
 		d.refused(kept[from], "AlreadyExistsException", "The key "+mrkARN(from)+" exists.")
 		destroyMRKSet(d)
 		d.ok(kept[from])
-		if k := d.mrk(from); k.Replica || !k.MultiRegion || k.State != kms.Disabled || k.OnDemandCount != 1 {
+		if k := d.mrk(from); k.Replica || !k.MultiRegion || k.State != awstypes.Disabled || k.OnDemandCount != 1 {
 			t.Errorf("from %s: got %+v", from, k)
 		}
 		old, _ := before.Materials(mrkID, 0, 10)
@@ -149,7 +149,7 @@ func TestRestoreImportedMultiRegionKey(t *testing.T) {
 	d.ok(switchMRK("eu-west-1", true))
 	got := d.mrk("eu-west-1")
 	m, ok := d.View().Material(got.MaterialOwner(), mrkMaterial(1))
-	if !ok || string(m.Sealed) != "eu-west-1 1" || got.State != kms.Enabled || got.Replica {
+	if !ok || string(m.Sealed) != "eu-west-1 1" || got.State != awstypes.Enabled || got.Replica {
 		t.Errorf("got %+v with %+v", got, m)
 	}
 	// The second material never reached this Region, so it has to be imported.
@@ -173,13 +173,13 @@ func TestRestoreManagedKey(t *testing.T) {
 		d.ok(fsm.RestoreKey{Kept: *kept, Policy: "{}"})
 		key, _ := d.View().Key(region, keyID(1))
 		alias, _ := d.View().Alias(account, region, "alias/aws/s3")
-		if key.State != kms.Enabled || key.RotationPeriod != fsm.ManagedRotation || alias.KeyID != keyID(wantAliasOf) {
+		if key.State != awstypes.Enabled || key.RotationPeriod != fsm.ManagedRotation || alias.KeyID != keyID(wantAliasOf) {
 			t.Errorf("beside the key of %s: got %+v and %+v", service, key, alias)
 		}
 	}
 	for name, change := range map[string]func(*fsm.KeptKey){
-		"of a customer":     func(k *fsm.KeptKey) { k.Key.Manager = kms.ManagerCustomer },
-		"that is disabled":  func(k *fsm.KeptKey) { k.Key.State = kms.Disabled },
+		"of a customer":     func(k *fsm.KeptKey) { k.Key.Manager = awstypes.ManagerCustomer },
+		"that is disabled":  func(k *fsm.KeptKey) { k.Key.State = awstypes.Disabled },
 		"without rotation":  func(k *fsm.KeptKey) { k.Key.RotationPeriod = 0 },
 		"without a service": func(k *fsm.KeptKey) { k.Service = "" },
 		"of a bad service":  func(k *fsm.KeptKey) { k.Service = `"` },
@@ -201,14 +201,14 @@ func TestKeptKeyRefusals(t *testing.T) {
 		t.Error("a key that is not there was kept")
 	}
 	for name, change := range map[string]func(*fsm.KeptKey){
-		"enabled":                 func(k *fsm.KeptKey) { k.Key.State = kms.Enabled },
+		"enabled":                 func(k *fsm.KeptKey) { k.Key.State = awstypes.Enabled },
 		"rotating":                func(k *fsm.KeptKey) { k.Key.RotationPeriod = 90 },
 		"without material":        func(k *fsm.KeptKey) { k.Materials = nil },
 		"with another's material": func(k *fsm.KeptKey) { k.Materials[0].KeyID = keyID(2) },
 		"with one material twice": func(k *fsm.KeptKey) { k.Materials = append(k.Materials, k.Materials[0]) },
 		"of several Regions":      func(k *fsm.KeptKey) { k.Key.MultiRegion = true },
 		"that is a replica":       func(k *fsm.KeptKey) { k.Key.Replica = true },
-		"AWS managed":             func(k *fsm.KeptKey) { k.Key.Manager = kms.ManagerAWS },
+		"AWS managed":             func(k *fsm.KeptKey) { k.Key.Manager = awstypes.ManagerAWS },
 	} {
 		k := restoredKey(1).Kept
 		change(&k)

@@ -78,16 +78,16 @@ func (p *restorePlan) encryptionFate(d pair, keepNewer bool) Fate {
 // An imported key does not count: it becomes unusable when any of its materials expires, even a kept one.
 func (r *root) hasLastingKey(w WrappedKey) bool {
 	k, ok := r.wrappingKey(w)
-	return ok && k.External == nil && k.Origin != kms.OriginExternal && k.State != kms.PendingDeletion && k.State != kms.PendingReplicaDeletion
+	return ok && k.External == nil && k.Origin != awstypes.OriginExternal && k.State != awstypes.PendingDeletion && k.State != awstypes.PendingReplicaDeletion
 }
 
 func (r *root) hasCompleteKey(w WrappedKey) bool {
 	k, ok := r.wrappingKey(w)
-	return ok && !k.Incomplete && k.State != kms.PendingImport
+	return ok && !k.Incomplete && k.State != awstypes.PendingImport
 }
 
 func (r *root) wrappingKey(w WrappedKey) (*Key, bool) {
-	arn, _ := kms.ParseARN(w.KeyARN)
+	arn, _ := awstypes.ParseARN(w.KeyARN)
 	k, ok := r.get(tableKeys, arn.Region, strings.TrimPrefix(arn.Resource, "key/")).(*Key)
 	return k, ok
 }

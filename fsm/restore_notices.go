@@ -34,9 +34,9 @@ type RestoreNotice struct {
 // Operator identifies the caller of an operator action, with only the details that other accounts
 // may see.
 type Operator struct {
-	Type     kms.PrincipalType `cbor:"1,keyasint"`
-	UniqueID string            `cbor:"2,keyasint"`
-	Account  string            `cbor:"3,keyasint,omitempty"`
+	Type     awstypes.PrincipalType `cbor:"1,keyasint"`
+	UniqueID string                 `cbor:"2,keyasint"`
+	Account  string                 `cbor:"3,keyasint,omitempty"`
 }
 
 func (n *RestoreNotice) key() string { return indexKey(n.Index) + indexKey(uint64(n.Seq)) }
@@ -130,7 +130,7 @@ func (NoteOrigin) command() (Type, uint8) { return TypeNoteOrigin, 1 }
 
 func (NoteOrigin) check() error { return nil }
 
-func noteOrigin(t *txn, c *NoteOrigin) (*kms.Error, error) {
+func noteOrigin(t *txn, c *NoteOrigin) (*awstypes.Error, error) {
 	existing, ok := t.state.get(tableMeta, "cluster").(*Cluster)
 	if !ok {
 		return notFound("There is no cluster yet."), nil
@@ -171,7 +171,7 @@ func (c PruneNotices) check() error {
 	return nil
 }
 
-func pruneNotices(t *txn, c *PruneNotices) (*kms.Error, error) {
+func pruneNotices(t *txn, c *PruneNotices) (*awstypes.Error, error) {
 	last := (&RestoreNotice{Index: c.Index, Seq: c.Seq}).key()
 	if o, _ := t.state.owned(noticesInOrder, ""); o != nil {
 		o.tree.Scan(func(key string, rec record) bool {

@@ -20,7 +20,7 @@ var errOtherHistory = conflictError("The parameter's versions differ from the ba
 
 // fitsParameter compares the histories, because nothing else tells two parameters with one name apart. A
 // version becomes the latest only if it descends from the one that is the latest now.
-func (v *View) fitsParameter(k *KeptValue, live *Parameter) *kms.Error {
+func (v *View) fitsParameter(k *KeptValue, live *Parameter) *awstypes.Error {
 	descends := false
 	for _, kept := range k.History {
 		if has, ok := v.ParameterVersion(live, kept.Number); ok && has.Created != kept.Created {
@@ -40,7 +40,7 @@ func (v *View) fitsParameter(k *KeptValue, live *Parameter) *kms.Error {
 }
 
 // restoreParameter activates none of the version's policies, which could delete the parameter again.
-func (t *txn) restoreParameter(k *KeptValue) *kms.Error {
+func (t *txn) restoreParameter(k *KeptValue) *awstypes.Error {
 	v := k.ParameterVersion
 	p := Parameter{ParameterID: v.ParameterID, Name: k.Parameter.Name, Tags: k.Parameter.Tags, Oldest: 1, Restoring: k.fingerprint()}
 	if live := t.parameter(v.ParameterID); live != nil {

@@ -25,7 +25,7 @@ func (k *KeptValue) checkSecret() error {
 	return SetSecret{Secret: *s, Version: v}.check()
 }
 
-func (v *View) fitsSecret(k *KeptValue, live *Secret) *kms.Error {
+func (v *View) fitsSecret(k *KeptValue, live *Secret) *awstypes.Error {
 	switch {
 	case live.Suffix != k.Secret.Suffix:
 		return conflictError("Another secret has this name now. Its owner must delete it without a recovery window first, which destroys its values: save them.")
@@ -39,7 +39,7 @@ func (v *View) fitsSecret(k *KeptValue, live *Secret) *kms.Error {
 	return nil
 }
 
-func (t *txn) restoreSecret(k *KeptValue) *kms.Error {
+func (t *txn) restoreSecret(k *KeptValue) *awstypes.Error {
 	old, next := t.state.secret(k.Secret.Ref()), k.Secret.withoutSettings()
 	next.Stages, next.Restoring = nil, k.fingerprint()
 	if old != nil {

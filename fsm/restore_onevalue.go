@@ -36,12 +36,12 @@ func (c RestoreValue) check() error {
 var (
 	errCurrentFirst = conflictError("The current version must be restored first. Run the restore again.")
 	errRestoredMany = limitExceeded(fmt.Sprintf("A restore adds no versions beyond a total of %d.", maxRestoredVersions))
-	errNotLost      = &kms.Error{Code: kms.CodeAlreadyExists, Message: "The cluster already has this value."}
+	errNotLost      = &awstypes.Error{Code: awstypes.CodeAlreadyExists, Message: "The cluster already has this value."}
 )
 
-func restoreValue(t *txn, c *RestoreValue) (*kms.Error, error) {
+func restoreValue(t *txn, c *RestoreValue) (*awstypes.Error, error) {
 	k := &c.Kept
-	arn, _ := kms.ParseARN(k.ARN())
+	arn, _ := awstypes.ParseARN(k.ARN())
 	if regions := t.state.config().Regions; !regions.Has(arn.Region) {
 		return conflictError("The Region " + arn.Region + " is not served."), nil
 	}
@@ -70,7 +70,7 @@ func restoreValue(t *txn, c *RestoreValue) (*kms.Error, error) {
 
 // CheckKeptValue returns why a step does not fit the live resource, if it does not. existing is set if
 // there is one, unless an earlier step of the same unfinished restore has created it.
-func (v *View) CheckKeptValue(k *KeptValue) (existing bool, refusal *kms.Error) {
+func (v *View) CheckKeptValue(k *KeptValue) (existing bool, refusal *awstypes.Error) {
 	switch {
 	case k.Secret != nil:
 		if live, ok := v.Secret(k.Secret.Account, k.Secret.Region, k.Secret.Name); ok {
@@ -93,7 +93,7 @@ func (v *View) CheckKeptValue(k *KeptValue) (existing bool, refusal *kms.Error) 
 
 // restoreKMIPObject replaces what is left of a destroyed object, which is among the command's
 // preconditions. It conflicts if a name was taken after the leader looked.
-func (t *txn) restoreKMIPObject(o KMIPObject) *kms.Error {
+func (t *txn) restoreKMIPObject(o KMIPObject) *awstypes.Error {
 	g := o.Group
 	t.conflict = len(newView(&t.state.root).TakenKMIPNames(&o)) > 0
 	if t.conflict {

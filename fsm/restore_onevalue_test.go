@@ -112,9 +112,9 @@ func TestRestoredValuesAfterARollback(t *testing.T) {
 	d.ok(rollback)
 	d.ok(putVersion(d.secret(region, "db"), "new", d.time)) // takes the place of v2 in the order
 
-	d.refused(fsm.RestoreValue{Kept: parameter[1]}, kms.CodeConflict, "The current version must be restored first. Run the restore again.")
+	d.refused(fsm.RestoreValue{Kept: parameter[1]}, awstypes.CodeConflict, "The current version must be restored first. Run the restore again.")
 	d.restoreSteps(slices.Concat(secret[:2], parameter[:2])...)
-	d.refused(fsm.RestoreValue{Kept: parameter[2]}, kms.CodeAlreadyExists, "The cluster already has this value.")
+	d.refused(fsm.RestoreValue{Kept: parameter[2]}, awstypes.CodeAlreadyExists, "The cluster already has this value.")
 	p := d.parameter("db")
 	d.wantPrinted("the parameter", "1 3 [taken] [free]", p.Oldest, p.Latest, p.LabelsOf(1), p.LabelsOf(2))
 	d.wantPrinted("the secret", "4 [{AWSCURRENT new} {AWSPREVIOUS v1}]", len(d.versionIDs(region, "db")), d.secret(region, "db").Stages)
@@ -148,7 +148,7 @@ func TestRestoredVersionsOfAReplicatedSecret(t *testing.T) {
 	d.rollBack(backup, false)
 	d.ok(putVersion(d.secret(region, "db"), "v3", d.time)) // takes the place of v2 in the order
 
-	d.refused(replica, kms.CodeConflict, "The secret is a replica. Restore the versions of its primary in "+region+".")
+	d.refused(replica, awstypes.CodeConflict, "The secret is a replica. Restore the versions of its primary in "+region+".")
 	d.ok(primary)
 	d.wantPrinted("labels", "[{AWSCURRENT v3} {AWSPREVIOUS v1}]", d.secret(region, "db").Stages)
 	d.ok(putVersion(d.secret(region, "db"), "v4", d.time))

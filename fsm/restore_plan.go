@@ -67,7 +67,7 @@ func DigestChanges(changes []Change) [32]byte {
 }
 
 // PlanRestore returns the changes that RestoreState would make if it replaced s with backup. It
-// ignores the last use of keys and credentials. With keepNewer, the error is the *kms.Error with
+// ignores the last use of keys and credentials. With keepNewer, the error is the *awstypes.Error with
 // which that command would be refused. Without it, there is never an error. The plan is that of
 // the command's newest version that the cluster version of s allows.
 func (s *Snapshot) PlanRestore(backup *Snapshot, keepNewer bool) ([]Change, error) {
@@ -109,7 +109,7 @@ type restorePlan struct {
 	changes []Change
 }
 
-func planRestore(live, backup *root, keepNewer bool) (*restorePlan, *kms.Error) {
+func planRestore(live, backup *root, keepNewer bool) (*restorePlan, *awstypes.Error) {
 	p := &restorePlan{live: live, backup: backup}
 	p.keys, p.materials = differing(tableKeys, live, backup), differing(tableMaterials, live, backup)
 	p.findOwners()
@@ -284,7 +284,7 @@ func (p *restorePlan) name(rec record) (c Change) {
 	case *Alias:
 		c = Change{Kind: "alias", Name: r.ARN(), Account: r.Account, Region: r.Region}
 	case *Grant:
-		c = Change{Kind: "grant", Name: r.ID, Of: kms.KeyARN(r.Region, r.Account, r.KeyID), Account: r.Account, Region: r.Region}
+		c = Change{Kind: "grant", Name: r.ID, Of: awstypes.KeyARN(r.Region, r.Account, r.KeyID), Account: r.Account, Region: r.Region}
 	case *ParameterSetting:
 		c = Change{Kind: "service setting", Name: r.ID, Account: r.Account, Region: r.Region}
 	case *Key:
@@ -295,11 +295,11 @@ func (p *restorePlan) name(rec record) (c Change) {
 
 // holder returns the ARN of an access key's user; empty for the credential of a key store.
 func (p *restorePlan) holder(k *AccessKey) string {
-	if k.Type == kms.PrincipalRoot {
-		return "arn:" + kms.Partition + ":iam::" + k.Account + ":root"
+	if k.Type == awstypes.PrincipalRoot {
+		return "arn:" + awstypes.Partition + ":iam::" + k.Account + ":root"
 	}
 	user := cmp.Or(p.backup.get(tableIdentities, k.UniqueID), p.live.get(tableIdentities, k.UniqueID))
-	if user, ok := user.(*Identity); ok && k.Type == kms.PrincipalUser {
+	if user, ok := user.(*Identity); ok && k.Type == awstypes.PrincipalUser {
 		return user.ARN()
 	}
 	return ""

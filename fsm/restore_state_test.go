@@ -89,8 +89,8 @@ func TestRestoreState(t *testing.T) {
 	if _, ok := d.View().Key(region, keyID(5000)); !ok {
 		t.Error("staged records are seen")
 	}
-	d.refused(fsm.RestoreState{Restore: restoreID, Parts: parts + 1}, kms.CodeConflict, incomplete)
-	d.refused(fsm.RestoreState{Restore: [16]byte{6}, Parts: parts}, kms.CodeConflict, incomplete)
+	d.refused(fsm.RestoreState{Restore: restoreID, Parts: parts + 1}, awstypes.CodeConflict, incomplete)
+	d.refused(fsm.RestoreState{Restore: [16]byte{6}, Parts: parts}, awstypes.CodeConflict, incomplete)
 
 	d.Machine = restore(t, persist(t, d.Machine)) // a node may get the parts in a snapshot
 	r := d.with(fsm.ReqKey{201}, fsm.Meta{Reads: old.Reads()}, fsm.RestoreState{Restore: restoreID, Parts: parts})
@@ -128,7 +128,7 @@ func TestRestoreState(t *testing.T) {
 	if diff := cmp.Diff(d.DumpIndexes(), rebuilt.DumpIndexes()); diff != "" {
 		t.Errorf("ordered indexes: -got+want:\n%s", diff)
 	}
-	d.refused(fsm.RestoreState{Restore: restoreID, Parts: parts}, kms.CodeConflict, incomplete)
+	d.refused(fsm.RestoreState{Restore: restoreID, Parts: parts}, awstypes.CodeConflict, incomplete)
 }
 
 // contents are the keys of a state without the indexes at which they were written.
@@ -176,11 +176,11 @@ func TestStageState(t *testing.T) {
 	first := staged(t)
 	later := first
 	later.Part = 1
-	d.refused(later, kms.CodeConflict, incomplete)
+	d.refused(later, awstypes.CodeConflict, incomplete)
 	d.ok(first)
 	other := later
 	other.Restore = [16]byte{9}
-	d.refused(other, kms.CodeConflict, incomplete)
+	d.refused(other, awstypes.CodeConflict, incomplete)
 	d.ok(later)
 	d.ok(later) // sent again
 	if got := d.TableSizes()["staged"]; got != 2 || d.View().Erasure() != nil {
@@ -202,7 +202,7 @@ func TestStageState(t *testing.T) {
 	if d.TableSizes()["staged"] != 0 || d.View().Erasure().ModIndex != index {
 		t.Error("the parts are there after an hour")
 	}
-	d.refused(fsm.RestoreState{Restore: [16]byte{9}, Parts: 1}, kms.CodeConflict, incomplete)
+	d.refused(fsm.RestoreState{Restore: [16]byte{9}, Parts: 1}, awstypes.CodeConflict, incomplete)
 }
 
 // Only records of accounts can be staged, and only those that can be read.
@@ -213,12 +213,12 @@ func TestStageStateRefusals(t *testing.T) {
 	for _, table := range []uint8{0, 1, 3, 4, 12, 13, 14, 15, 16, 17, 19, 24, 25, 30, 255} {
 		c := good
 		c.Records = []fsm.StagedRecord{{Table: table, Record: []byte{0xa0}}}
-		d.refused(c, kms.CodeConflict, "A part of the backup cannot be read.")
+		d.refused(c, awstypes.CodeConflict, "A part of the backup cannot be read.")
 	}
 	for _, record := range [][]byte{nil, {0xff}, append([]byte{0}, good.Records[0].Record...)} {
 		c := good
 		c.Records = []fsm.StagedRecord{{Table: good.Records[0].Table, Record: record}}
-		d.refused(c, kms.CodeConflict, "A part of the backup cannot be read.")
+		d.refused(c, awstypes.CodeConflict, "A part of the backup cannot be read.")
 	}
 }
 
@@ -249,5 +249,5 @@ func TestStagingExpiresAfterItsLastPart(t *testing.T) {
 	}
 	d.time += hour / 2
 	d.ok(fsm.PruneAudit{})
-	d.refused(part, kms.CodeConflict, incomplete)
+	d.refused(part, awstypes.CodeConflict, incomplete)
 }

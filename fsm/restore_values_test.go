@@ -161,7 +161,7 @@ func TestValuesWrittenDuringRestore(t *testing.T) {
 		d.ok(putParameter("b", 1))
 		d.ok(putVersion(d.secret(region, "a"), "v2", start))
 		if !keepNewer {
-			d.refused(restore, kms.CodeConflict, fsm.ErrValueWritten.Message)
+			d.refused(restore, awstypes.CodeConflict, fsm.ErrValueWritten.Message)
 			continue
 		}
 		before := d.Snapshot()
@@ -298,7 +298,7 @@ func TestValuesAreNotStagedBelowVersion7(t *testing.T) {
 	d := started(t, nil)
 	d.ok(putParameter("a", 1))
 	for records := range d.Snapshot().Parts() {
-		d.refused(fsm.StageState{Restore: restoreID, Records: records}, kms.CodeConflict, "A part of the backup cannot be read.")
+		d.refused(fsm.StageState{Restore: restoreID, Records: records}, awstypes.CodeConflict, "A part of the backup cannot be read.")
 	}
 }
 

@@ -99,7 +99,7 @@ func (r *root) hasVersion(s *Secret, id string) bool {
 	return r.get(tableSecretVersions, s.Account, s.Region, s.Name, versionSeparator, id) != nil
 }
 
-func recordSecretReads(t *txn, c *RecordSecretReads) (*kms.Error, error) {
+func recordSecretReads(t *txn, c *RecordSecretReads) (*awstypes.Error, error) {
 	var changed []*SecretAccess
 	for _, read := range c.Entries {
 		if !t.state.isNews(&read) {

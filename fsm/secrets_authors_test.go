@@ -62,7 +62,7 @@ func TestBackupWithAuthorsIsNotStagedBeforeTheUpgrade(t *testing.T) {
 	source.ok(writtenBy(ada, fullSecret("db")))
 	part := fsm.StageState{Restore: restoreID, Records: slices.Collect(source.Snapshot().Parts())[0]}
 	d.ok(fsm.VersionBump{Version: fsm.SecretAuthors - 1})
-	d.refused(part, kms.CodeConflict, "A part of the backup cannot be read.")
+	d.refused(part, awstypes.CodeConflict, "A part of the backup cannot be read.")
 	d.ok(fsm.VersionBump{Version: fsm.SecretAuthors})
 	d.ok(part)
 }

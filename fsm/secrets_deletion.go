@@ -15,7 +15,7 @@ func (DestroySecret) command() (Type, uint8) { return TypeDestroySecret, 1 }
 
 func (c DestroySecret) check() error { return c.Secret.check() }
 
-func destroySecret(t *txn, c *DestroySecret) (*kms.Error, error) {
+func destroySecret(t *txn, c *DestroySecret) (*awstypes.Error, error) {
 	t.createdIDs = []string{c.Secret.Suffix, ""}
 	s := t.state.secret(c.Secret)
 	if s == nil {

@@ -37,7 +37,7 @@ func (s *Secret) checkReplicas() error {
 		return errors.New("too many replicas")
 	}
 	for i, r := range s.Replicas {
-		if !kms.ValidRegion(r.Region) || r.Region == s.Region || s.Replica(r.Region) != &s.Replicas[i] {
+		if !awstypes.ValidRegion(r.Region) || r.Region == s.Region || s.Replica(r.Region) != &s.Replicas[i] {
 			return errors.New("a replica in no Region, or in one that has the secret")
 		}
 	}
@@ -46,7 +46,7 @@ func (s *Secret) checkReplicas() error {
 
 // updateReplicas creates, updates and deletes replicas to match the primary, whose previous record
 // is old.
-func (t *secretTxn) updateReplicas(primary, old *Secret, versions []*SecretVersion, keys []VersionKeys) *kms.Error {
+func (t *secretTxn) updateReplicas(primary, old *Secret, versions []*SecretVersion, keys []VersionKeys) *awstypes.Error {
 	for _, r := range primary.Replicas {
 		if !r.Linked {
 			continue
@@ -119,7 +119,7 @@ func (PromoteSecret) command() (Type, uint8) { return TypePromoteSecret, 1 }
 
 func (c PromoteSecret) check() error { return c.Secret.check() }
 
-func promoteSecret(t *txn, c *PromoteSecret) (*kms.Error, error) {
+func promoteSecret(t *txn, c *PromoteSecret) (*awstypes.Error, error) {
 	return t.promoteReplica(t.state.secret(c.Secret))
 }
 
@@ -130,7 +130,7 @@ func (PromoteSecretWithOrigin) command() (Type, uint8) { return TypePromoteSecre
 
 func (c PromoteSecretWithOrigin) check() error { return c.Secret.check() }
 
-func promoteSecretWithOrigin(t *txn, c *PromoteSecretWithOrigin) (*kms.Error, error) {
+func promoteSecretWithOrigin(t *txn, c *PromoteSecretWithOrigin) (*awstypes.Error, error) {
 	replica := t.state.secret(c.Secret)
 	if replica != nil {
 		replica = new(*replica)
@@ -139,7 +139,7 @@ func promoteSecretWithOrigin(t *txn, c *PromoteSecretWithOrigin) (*kms.Error, er
 	return t.promoteReplica(replica)
 }
 
-func (t *txn) promoteReplica(replica *Secret) (*kms.Error, error) {
+func (t *txn) promoteReplica(replica *Secret) (*awstypes.Error, error) {
 	if replica == nil || replica.Primary == "" {
 		t.conflict = true
 		return nil, nil

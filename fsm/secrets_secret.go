@@ -144,7 +144,7 @@ func (s *Secret) Ref() SecretRef {
 }
 
 func (r SecretRef) check() error {
-	if !kms.ValidAccount(r.Account) || !kms.ValidRegion(r.Region) || !ValidSecretName(r.Name) ||
+	if !awstypes.ValidAccount(r.Account) || !awstypes.ValidRegion(r.Region) || !ValidSecretName(r.Name) ||
 		len(r.Suffix) != SecretSuffixSize {
 		return errors.New("not a secret's account, Region, name and suffix")
 	}

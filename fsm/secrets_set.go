@@ -10,7 +10,7 @@ import (
 )
 
 // ErrSecretNotFound is the refusal for a secret that does not exist.
-var ErrSecretNotFound = &kms.Error{
+var ErrSecretNotFound = &awstypes.Error{
 	Code: "ResourceNotFoundException", Message: "Secrets Manager can't find the specified secret.",
 }
 
@@ -74,7 +74,7 @@ type secretTxn struct {
 	removed, added [][32]byte
 }
 
-func setSecret(t *txn, c *SetSecret) (*kms.Error, error) {
+func setSecret(t *txn, c *SetSecret) (*awstypes.Error, error) {
 	next := c.Secret
 	old := t.state.secretNamed(next.Account, next.Region, next.Name)
 	if !replaces(&next, old) {
@@ -115,8 +115,8 @@ func replaces(next, old *Secret) bool {
 
 // checkSecretLimits checks a secret that will have the given number of versions. old is nil for a
 // new secret.
-func (t *txn) checkSecretLimits(next, old *Secret, versions int) *kms.Error {
-	exceeded := func(what string, limit int) *kms.Error {
+func (t *txn) checkSecretLimits(next, old *Secret, versions int) *awstypes.Error {
+	exceeded := func(what string, limit int) *awstypes.Error {
 		return limitExceeded(fmt.Sprintf("You exceeded the maximum number of %s: %d.", what, limit))
 	}
 	switch {

@@ -167,7 +167,7 @@ func TestDestroySecretLeavesNothing(t *testing.T) {
 	d := started(t, nil)
 	want, indexes := d.TableSizes(), d.DumpIndexes()
 	d.addSecrets()
-	d.refused(fsm.SetConfig{Regions: new(fsm.NewRegions([]string{region}))}, kms.CodeConflict,
+	d.refused(fsm.SetConfig{Regions: new(fsm.NewRegions([]string{region}))}, awstypes.CodeConflict,
 		"There are secrets in the Region eu-west-1, which is not among those named. Nothing was changed.")
 
 	s := d.secret(region, "app/db")
@@ -195,7 +195,7 @@ func TestCollectSecretVersions(t *testing.T) {
 	for i := 2; i <= fsm.MaxSecretVersions; i++ {
 		d.ok(putVersion(d.secret(region, "app/db"), fmt.Sprint("v", i), start+int64(i)))
 	}
-	d.refused(putVersion(d.secret(region, "app/db"), "more", start), kms.CodeLimitExceeded,
+	d.refused(putVersion(d.secret(region, "app/db"), "more", start), awstypes.CodeLimitExceeded,
 		"You exceeded the maximum number of versions of a secret: 150.")
 	if due := d.View().DueSecretCollections(start+2*day, 9); len(due) != 1 || due[0].At != start+day+2 {
 		t.Errorf("due: %+v, want the primary when its second version is a day old", due)

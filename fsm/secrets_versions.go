@@ -166,7 +166,7 @@ func (CollectSecretVersions) command() (Type, uint8) { return TypeCollectSecretV
 
 func (c CollectSecretVersions) check() error { return c.Secret.check() }
 
-func collectSecretVersions(t *txn, c *CollectSecretVersions) (*kms.Error, error) {
+func collectSecretVersions(t *txn, c *CollectSecretVersions) (*awstypes.Error, error) {
 	s := t.state.secret(c.Secret)
 	if s == nil {
 		return ErrSecretNotFound, nil

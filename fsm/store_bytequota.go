@@ -81,18 +81,18 @@ func (s *state) meter(rec record, sign int64, index uint64) {
 
 // checkStoredBytes refuses a command whose changes so far would raise the usage of an account or of
 // the cluster above its quota. A command that does not raise the usage always passes.
-func (t *txn) checkStoredBytes() *kms.Error {
+func (t *txn) checkStoredBytes() *awstypes.Error {
 	config := t.state.config()
 	var total int64
 	for _, growth := range t.byteGrowth() {
 		if growth.n > 0 && t.state.bytesOf(growth.account)+growth.n > t.byteLimit(config.BytesPerAccount) {
-			return &kms.Error{Code: kms.CodeLimitExceeded, Message: "The account's secrets and parameters would exceed its quota of " +
+			return &awstypes.Error{Code: awstypes.CodeLimitExceeded, Message: "The account's secrets and parameters would exceed its quota of " +
 				strconv.FormatUint(config.BytesPerAccount, 10) + " bytes."}
 		}
 		total += growth.n
 	}
 	if total > 0 && !t.ignoresClusterQuota && t.state.stored.total+total > t.byteLimit(config.BytesPerCluster) {
-		return &kms.Error{Code: kms.CodeLimitExceeded, Message: "The cluster has no room for more secrets and parameters."}
+		return &awstypes.Error{Code: awstypes.CodeLimitExceeded, Message: "The cluster has no room for more secrets and parameters."}
 	}
 	return nil
 }

@@ -25,12 +25,12 @@ func TestByteQuotas(t *testing.T) {
 		t.Fatalf("a parameter of 1,000 bytes counts as %d", one)
 	}
 	d.ok(fsm.SetConfig{BytesPerAccount: new(2 * one)})
-	d.refused(putSized("b", 1, 1001), kms.CodeLimitExceeded,
+	d.refused(putSized("b", 1, 1001), awstypes.CodeLimitExceeded,
 		fmt.Sprintf("The account's secrets and parameters would exceed its quota of %d bytes.", 2*one))
 	d.ok(putSized("b", 1, 1000))
 
 	d.ok(fsm.SetConfig{BytesPerAccount: new(10 * one), BytesPerCluster: new(2 * one)})
-	d.refused(putSized("c", 1, 1), kms.CodeLimitExceeded, "The cluster has no room for more secrets and parameters.")
+	d.refused(putSized("c", 1, 1), awstypes.CodeLimitExceeded, "The cluster has no room for more secrets and parameters.")
 	d.ok(createKey(1))
 	d.ok(fsm.DeleteParameters{IDs: []fsm.ParameterID{parameterID("a")}})
 	d.ok(putSized("c", 1, 1000))

@@ -173,7 +173,7 @@ func TestPendingAudit(t *testing.T) {
 	v := d.View()
 	want := []fsm.PendingAudit{
 		{Index: 2, Record: []byte("created")},
-		{Index: 3, Record: []byte("refused"), Err: &kms.Error{Code: kms.CodeNotFound, Message: "Key '" + keyARN(9) + "' does not exist"}},
+		{Index: 3, Record: []byte("refused"), Err: &awstypes.Error{Code: awstypes.CodeNotFound, Message: "Key '" + keyARN(9) + "' does not exist"}},
 		{Index: 7, Record: []byte("enabled")},
 	}
 	if diff := cmp.Diff(v.PendingAudit(0, 10), want); diff != "" {

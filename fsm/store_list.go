@@ -112,7 +112,7 @@ func (v *View) GroupMembers(groupID, after string, limit int) ([]*Identity, bool
 func (v *View) ServiceRole(account, name string) (*Identity, bool) {
 	o, mod := v.root.owned(servicesByName, account)
 	v.raiseMaxIndex(mod)
-	if o == nil || !kms.ValidServiceName(name) {
+	if o == nil || !awstypes.ValidServiceName(name) {
 		return nil, false
 	}
 	var found *Identity
@@ -199,7 +199,7 @@ func (v *View) PolicyUses(account, arn string) (attached, bounding int) {
 
 // AccessKeys returns the access keys of a user, or of an account's root user, in the order of their
 // IDs.
-func (v *View) AccessKeys(account string, owner kms.PrincipalType, uniqueID string) []*AccessKey {
+func (v *View) AccessKeys(account string, owner awstypes.PrincipalType, uniqueID string) []*AccessKey {
 	k := AccessKey{Account: account, Type: owner, UniqueID: uniqueID}
 	found, _ := v.page(accessKeysByOwner, "", maxListed, k.owner())
 	return cast[*AccessKey](found)

@@ -135,11 +135,11 @@ func packMaterialID[T string | []byte](id T) (p [32]byte, ok bool) {
 type keyKind struct {
 	account, region string
 	multiRegion     bool
-	spec            kms.KeySpec
-	usage           kms.KeyUsage
-	origin          kms.Origin
-	manager         kms.KeyManager
-	state           kms.KeyState
+	spec            awstypes.KeySpec
+	usage           awstypes.KeyUsage
+	origin          awstypes.Origin
+	manager         awstypes.KeyManager
+	state           awstypes.KeyState
 }
 
 // keyExtra holds the fields that are zero for most keys.
@@ -246,7 +246,7 @@ func (m *Material) pack() *packedMaterial {
 	id, materialIDOK := packMaterialID(m.ID)
 	p := &packedMaterial{
 		Versioned: m.Versioned, created: m.Created, rotated: m.Rotated, sealed: m.Sealed, seq: m.Seq, key: key, id: id,
-		onDemand: m.RotationType == kms.RotationOnDemand,
+		onDemand: m.RotationType == awstypes.RotationOnDemand,
 	}
 	same := m.RotationType == p.rotationType() && len(m.Sealed) > 0 && len(m.Public) == 0 &&
 		m.ValidTo == 0 && m.Description == "" && !m.Pending && m.Region == ""
@@ -256,14 +256,14 @@ func (m *Material) pack() *packedMaterial {
 	return p
 }
 
-func (p *packedMaterial) rotationType() kms.RotationType {
+func (p *packedMaterial) rotationType() awstypes.RotationType {
 	switch {
 	case p.rotated == 0:
 		return ""
 	case p.onDemand:
-		return kms.RotationOnDemand
+		return awstypes.RotationOnDemand
 	}
-	return kms.RotationAutomatic
+	return awstypes.RotationAutomatic
 }
 
 func (p *packedMaterial) appendID(dst []byte) []byte {

@@ -67,7 +67,7 @@ func TestPackedMaterials(t *testing.T) {
 	t.Parallel()
 	first := *createKey(1).Material
 	rotated := first
-	rotated.Seq, rotated.Rotated, rotated.RotationType = 1, 2, kms.RotationAutomatic
+	rotated.Seq, rotated.Rotated, rotated.RotationType = 1, 2, awstypes.RotationAutomatic
 	for _, m := range []fsm.Material{first, rotated} {
 		for name, want := range eachField(m) {
 			if name == "ID" {
@@ -95,7 +95,7 @@ func TestUsualRecords(t *testing.T) {
 	d.ok(createAlias("a", 1))
 	d.ok(rotateEvery(1, 90))
 	d.ok(onDemand(1))
-	d.ok(rotate(1, 1, kms.RotationOnDemand, d.time))
+	d.ok(rotate(1, 1, awstypes.RotationOnDemand, d.time))
 	if n := d.PackedRecords(); n != 3 {
 		t.Errorf("%d of 3 records are packed", n)
 	}

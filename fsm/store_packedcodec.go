@@ -190,8 +190,8 @@ func (r *recordReader) bytes(kind byte) []byte {
 
 // commonStrings are values that most keys have. Decoding them allocates no memory.
 var commonStrings = [...]string{
-	string(kms.SymmetricDefault), string(kms.EncryptDecrypt), string(kms.OriginKMS), string(kms.ManagerCustomer), string(kms.Enabled),
-	string(kms.RotationOnDemand), string(kms.RotationAutomatic), string(kms.Disabled), "us-east-1",
+	string(awstypes.SymmetricDefault), string(awstypes.EncryptDecrypt), string(awstypes.OriginKMS), string(awstypes.ManagerCustomer), string(awstypes.Enabled),
+	string(awstypes.RotationOnDemand), string(awstypes.RotationAutomatic), string(awstypes.Disabled), "us-east-1",
 }
 
 func (r *recordReader) internedString() string {
@@ -246,15 +246,15 @@ func readKey(r *recordReader) *packedKey {
 		case 5:
 			extra.description = string(r.bytes(cborText))
 		case 6:
-			p.kind.spec = kms.KeySpec(r.internedString())
+			p.kind.spec = awstypes.KeySpec(r.internedString())
 		case 7:
-			p.kind.usage = kms.KeyUsage(r.internedString())
+			p.kind.usage = awstypes.KeyUsage(r.internedString())
 		case 8:
-			p.kind.origin = kms.Origin(r.internedString())
+			p.kind.origin = awstypes.Origin(r.internedString())
 		case 9:
-			p.kind.manager = kms.KeyManager(r.internedString())
+			p.kind.manager = awstypes.KeyManager(r.internedString())
 		case 10:
-			p.kind.state = kms.KeyState(r.internedString())
+			p.kind.state = awstypes.KeyState(r.internedString())
 		case 12:
 			p.policy = r.hash()
 		case 13:
@@ -323,7 +323,7 @@ func readMaterial(r *recordReader) *packedMaterial {
 		case 6:
 			p.rotated = int64(r.number())
 		case 7:
-			p.onDemand = r.internedString() == string(kms.RotationOnDemand)
+			p.onDemand = r.internedString() == string(awstypes.RotationOnDemand)
 		default:
 			r.failed = true
 		}

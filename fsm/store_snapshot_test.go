@@ -48,7 +48,7 @@ func populatedLife(t testing.TB) *driver {
 	d := populatedMembers(t)
 	d.ok(rotateEvery(1, 90))
 	d.ok(onDemand(1))
-	d.ok(rotate(1, 1, kms.RotationOnDemand, d.time))
+	d.ok(rotate(1, 1, awstypes.RotationOnDemand, d.time))
 	d.ok(scheduleDeletion(4, d.time+1+7*day))
 	return d
 }

@@ -225,7 +225,7 @@ func (x *exchange) admit(ctx context.Context, a adminRoute) (*caller, error) {
 		return &caller{session: x.server.cfg.Admin.OpenLocal(ctx), region: globalRegion}, nil
 	}
 	if uid, local := peerOf(x.r.Context()); local && !claimsSignature(x.r) {
-		return &caller{session: x.server.cfg.Admin.OpenLocal(ctx), principal: kms.LocalOperator(uid), region: globalRegion}, nil
+		return &caller{session: x.server.cfg.Admin.OpenLocal(ctx), principal: awstypes.LocalOperator(uid), region: globalRegion}, nil
 	}
 	return x.authenticate(ctx)
 }

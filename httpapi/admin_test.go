@@ -57,7 +57,7 @@ func startAdmin(t *testing.T) *adminNode {
 	}
 	n.endpoint = "http://" + public.Addr().String()
 	n.Apply(t, fsm.CreateAccount{Account: fsm.Account{ID: closable, Status: fsm.StatusActive}, AccessKey: fsm.AccessKey{
-		ID: "AKIACLOSABLE", Account: closable, Type: kms.PrincipalRoot, UniqueID: closable, Status: fsm.StatusActive, Secret: []byte("sealed"),
+		ID: "AKIACLOSABLE", Account: closable, Type: awstypes.PrincipalRoot, UniqueID: closable, Status: fsm.StatusActive, Secret: []byte("sealed"),
 	}})
 	served := make(chan error, 2)
 	go func() { served <- s.ServeAdmin(local) }()

@@ -69,9 +69,9 @@ func (x *exchange) do(ctx context.Context, session Session, call *service.Call) 
 	case reserved:
 		return out, err
 	case call.ReadOnly:
-		return nil, kms.ErrUnavailable
+		return nil, awstypes.ErrUnavailable
 	}
-	return nil, kms.ErrOutcomeUnknown
+	return nil, awstypes.ErrOutcomeUnknown
 }
 
 // reserveResponse releases the request's body and reserves size bytes for the response, regardless
@@ -103,7 +103,7 @@ func (x *exchange) refuse() {
 	if _, ok := x.r.Header["X-Amz-Target"]; !ok && x.route.protocol != protocolStore {
 		x.route.protocol, x.route.service = x.formProtocol()
 	}
-	e, _ := kms.AsError(kms.ErrUnavailable)
+	e, _ := awstypes.AsError(awstypes.ErrUnavailable)
 	x.fail(e)
 }
 

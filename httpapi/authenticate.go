@@ -14,8 +14,8 @@ import (
 // caller is the authenticated sender of a request, and the session that the check used.
 type caller struct {
 	session   Session
-	principal kms.Principal
-	token     kms.SessionToken
+	principal awstypes.Principal
+	token     awstypes.SessionToken
 	region    string
 }
 
@@ -58,7 +58,7 @@ func (x *exchange) authenticate(ctx context.Context) (*caller, error) {
 	if scope == apis.Global {
 		region = globalRegion
 	}
-	return &caller{session: session, principal: principal, token: kms.SessionToken(sig.SessionToken), region: region}, nil
+	return &caller{session: session, principal: principal, token: awstypes.SessionToken(sig.SessionToken), region: region}, nil
 }
 
 // acceptUnsigned opens a session for a call that needs no signature. As at AWS, a signature on such
@@ -73,19 +73,19 @@ func (x *exchange) acceptUnsigned(ctx context.Context) (*caller, error) {
 
 // verify checks the signature against the access key's secret in the session. An unknown access key
 // takes as long as a wrong signature.
-func (x *exchange) verify(session Session, sig *sigv4.Signature, req *sigv4.Request) (kms.Principal, error) {
+func (x *exchange) verify(session Session, sig *sigv4.Signature, req *sigv4.Request) (awstypes.Principal, error) {
 	if x.api().Scope == apis.ServedRegions && !session.Serves(sig.Region) {
-		return kms.Principal{}, sig.CheckScope(x.route.service, func(string) bool { return false })
+		return awstypes.Principal{}, sig.CheckScope(x.route.service, func(string) bool { return false })
 	}
 	now := x.server.cfg.Now()
-	secret, principal, ok := session.Secret(sig.AccessKeyID, kms.SessionToken(sig.SessionToken))
+	secret, principal, ok := session.Secret(sig.AccessKeyID, awstypes.SessionToken(sig.SessionToken))
 	if !ok {
 		secret, principal, ok = session.Ended()
 		if !ok {
-			return kms.Principal{}, x.server.cfg.Verifier.Dummy(sig, req, now)
+			return awstypes.Principal{}, x.server.cfg.Verifier.Dummy(sig, req, now)
 		}
 		if x.server.cfg.Verifier.Verify(sig, req, secret, now) != nil {
-			return kms.Principal{}, sig.Unrecognized()
+			return awstypes.Principal{}, sig.Unrecognized()
 		}
 		return principal, nil
 	}
@@ -94,9 +94,9 @@ func (x *exchange) verify(session Session, sig *sigv4.Signature, req *sigv4.Requ
 
 // settledRefusal returns verify's error after the read barrier, at which a stale node responds with an error of its own.
 // For an active credential, the reason does not depend on the state, and SDKs need it to correct their clock or renew a token.
-func settledRefusal(ctx context.Context, session Session, active kms.Principal, reason error) error {
+func settledRefusal(ctx context.Context, session Session, active awstypes.Principal, reason error) error {
 	err := session.Settle(ctx)
-	if _, stale := errors.AsType[*kms.Error](err); err == nil || stale && active.Type != "" {
+	if _, stale := errors.AsType[*awstypes.Error](err); err == nil || stale && active.Type != "" {
 		return reason
 	}
 	return notStarted(err)
@@ -110,7 +110,7 @@ const globalRegion = "us-east-1"
 // call to service at host.
 func (s *Server) regionsFor(scope apis.Scope, service, host string) func(string) bool {
 	if scope == apis.AnyRegion || scope == apis.Global {
-		return kms.ValidRegion
+		return awstypes.ValidRegion
 	}
 	bound := hostRegion(service, host)
 	if bound == "" {
@@ -124,7 +124,7 @@ func (s *Server) regionsFor(scope apis.Scope, service, host string) func(string)
 func hostRegion(service, host string) string {
 	first, rest, _ := strings.Cut(strings.ToLower(host), ".")
 	region, domain, _ := strings.Cut(rest, ".")
-	if (first != service && first != service+"-fips") || domain == "" || !kms.ValidRegion(region) {
+	if (first != service && first != service+"-fips") || domain == "" || !awstypes.ValidRegion(region) {
 		return ""
 	}
 	return region

@@ -171,9 +171,9 @@ func TestSessionFailures(t *testing.T) {
 		otherKey       bool
 		status, answer string
 	}{
-		{"cannot open", kms.ErrUnavailable, nil, nil, false, "503 Service Unavailable", unavailable},
-		{"cannot open, unknown key", kms.ErrUnavailable, nil, nil, true, "503 Service Unavailable", unavailable},
-		{"cannot settle, unknown key", nil, kms.ErrUnavailable, nil, true, "503 Service Unavailable", unavailable},
+		{"cannot open", awstypes.ErrUnavailable, nil, nil, false, "503 Service Unavailable", unavailable},
+		{"cannot open, unknown key", awstypes.ErrUnavailable, nil, nil, true, "503 Service Unavailable", unavailable},
+		{"cannot settle, unknown key", nil, awstypes.ErrUnavailable, nil, true, "503 Service Unavailable", unavailable},
 		{"secret does not open", nil, nil, errors.New("wrong term"), false, "500 Internal Server Error",
 			failure("KMSInternalException", "The request was rejected because an internal exception occurred. The request can be retried.")},
 	} {
@@ -197,7 +197,7 @@ func TestSessionFailures(t *testing.T) {
 func TestStaleNodeReportsAWrongSignature(t *testing.T) {
 	t.Parallel()
 	f := newFakeService(t)
-	f.settleErr = &kms.Error{Code: kms.CodeServiceUnavailable, Message: "cut off"}
+	f.settleErr = &awstypes.Error{Code: awstypes.CodeServiceUnavailable, Message: "cut off"}
 	var invalid invalidcred.Counter
 	addr := start(t, f, func(c *httpapi.Config) { c.Invalid = &invalid })
 	for _, c := range [][3]string{{accessKey, "AKIAOTHERKEYEXAMPLE2", "cut off"}, {"{}", "[]", "InvalidSignatureException"}} {

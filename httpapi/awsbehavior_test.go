@@ -209,7 +209,7 @@ func testNullAndUnknown(t *testing.T, n *node) {
 }
 
 func testSessionTokens(t *testing.T, n *node) {
-	token := service.Token{Type: kms.PrincipalRoot, Account: account, Subject: account, By: accessKey, Issued: n.Now().UnixMilli(), Expires: n.Now().Add(time.Hour).UnixMilli()}
+	token := service.Token{Type: awstypes.PrincipalRoot, Account: account, Subject: account, By: accessKey, Issued: n.Now().UnixMilli(), Expires: n.Now().Add(time.Hour).UnixMilli()}
 	token.AccessKeyID, token.Secret = service.NewAccessKey("ASIA")
 	sealed, err := token.Seal(n.Keyring)
 	if err != nil {

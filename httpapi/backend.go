@@ -12,7 +12,7 @@ import (
 // service.Service to it. It must be safe for concurrent use.
 type Backend interface {
 	// Open returns the view of replicated state that decides one request. It
-	// returns kms.ErrUnavailable when the node cannot prove that its state is
+	// returns awstypes.ErrUnavailable when the node cannot prove that its state is
 	// fresh.
 	Open(ctx context.Context) (Session, error)
 	// Knows reports whether the operation of the AWS service ("kms", "sts") is
@@ -32,11 +32,11 @@ type Session interface {
 	// Secret looks up an access key, using the session token for a temporary one. It returns a
 	// handle that unseals the key's secret, and the key's owner. It reports false if the key is
 	// unknown or inactive, or if the token does not belong to the key.
-	Secret(accessKeyID string, token kms.SessionToken) (sigv4.Secret, kms.Principal, bool)
+	Secret(accessKeyID string, token awstypes.SessionToken) (sigv4.Secret, awstypes.Principal, bool)
 	// Ended is called after Secret has reported false. It returns the same values for a revoked
 	// credential. Do then accepts only a retry of the call that revoked it, and refuses any other
 	// call as coming from an unknown access key.
-	Ended() (sigv4.Secret, kms.Principal, bool)
+	Ended() (sigv4.Secret, awstypes.Principal, bool)
 	// Serves reports whether KMS is served in a Region. The name must be well-formed.
 	Serves(region string) bool
 	// Settle is the read barrier: it waits until every node serves the state that the session has
@@ -44,7 +44,7 @@ type Session interface {
 	Settle(ctx context.Context) error
 	// Do runs an authenticated call. It returns the JSON response body, or the XML result element
 	// for the query protocol, or nothing for an operation without output. Do waits for the read
-	// barrier itself. An error that is neither a *kms.Error nor a sentinel error of package kms is
+	// barrier itself. An error that is neither a *awstypes.Error nor a sentinel error of package awstypes is
 	// returned to the client as an internal error. Do may retain call. If it sets Call.Stream, that
 	// function writes the response.
 	Do(ctx context.Context, call *service.Call) ([]byte, error)

@@ -14,14 +14,14 @@ import (
 // staleCluster is a node that cannot prove its freshness.
 type staleCluster struct{ service.Cluster }
 
-func (staleCluster) View(context.Context) (*fsm.View, error) { return nil, kms.ErrUnavailable }
+func (staleCluster) View(context.Context) (*fsm.View, error) { return nil, awstypes.ErrUnavailable }
 
 // TestWrapWithoutView checks that no Session is returned with the error.
 func TestWrapWithoutView(t *testing.T) {
 	t.Parallel()
 	b := httpapi.Wrap(service.New(service.Config{Cluster: staleCluster{}}))
 	session, err := b.Open(t.Context())
-	if session != nil || !errors.Is(err, kms.ErrUnavailable) {
+	if session != nil || !errors.Is(err, awstypes.ErrUnavailable) {
 		t.Errorf("got %v, %v", session, err)
 	}
 	if b.Knows("kms", "Encrypt") {

@@ -52,7 +52,7 @@ func (x *exchange) readBody() bool {
 		x.refuse() // the connection failed, not the request, so SDKs should retry
 	default:
 		x.skipBody()
-		x.fail(&kms.Error{Code: kms.CodeSerialization})
+		x.fail(&awstypes.Error{Code: awstypes.CodeSerialization})
 	}
 	return false
 }
@@ -108,12 +108,12 @@ func (x *exchange) readAll(r io.Reader, announced int64) ([]byte, error) {
 func (x *exchange) refuseSize() {
 	if x.route.protocol == protocolStore {
 		x.skipBody()
-		x.fail(&kms.Error{Code: kms.CodeUnsupportedOperation, Message: "The request exceeds this proxy's size limit."})
+		x.fail(&awstypes.Error{Code: awstypes.CodeUnsupportedOperation, Message: "The request exceeds this proxy's size limit."})
 		return
 	}
-	x.observe(kms.CodeRequestTooLarge)
+	x.observe(awstypes.CodeRequestTooLarge)
 	x.skipBody()
 	h := x.w.Header()
-	h["x-amzn-ErrorType"] = []string{kms.CodeRequestTooLarge}
+	h["x-amzn-ErrorType"] = []string{awstypes.CodeRequestTooLarge}
 	x.write(http.StatusRequestEntityTooLarge, typeJSON, nil)
 }

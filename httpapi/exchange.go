@@ -81,7 +81,7 @@ func (x *exchange) recover() {
 	if x.sent {
 		panic(http.ErrAbortHandler)
 	}
-	e, _ := kms.AsError(errors.New("panic"))
+	e, _ := awstypes.AsError(errors.New("panic"))
 	x.fail(e)
 }
 
@@ -156,12 +156,12 @@ func (x *exchange) succeed(out []byte) {
 }
 
 // fail sends an error in the protocol of the request.
-func (x *exchange) fail(e *kms.Error) {
-	if x.route.protocol == protocolStore || e.Code == kms.CodeUnknownOperation && signedForStore(x.r) {
+func (x *exchange) fail(e *awstypes.Error) {
+	if x.route.protocol == protocolStore || e.Code == awstypes.CodeUnknownOperation && signedForStore(x.r) {
 		x.failStore(e)
 		return
 	}
-	if e.Code == kms.CodeUnknownOperation {
+	if e.Code == awstypes.CodeUnknownOperation {
 		if service := x.foreignService(); service != "" {
 			x.refuseForeign(service)
 			return
@@ -183,7 +183,7 @@ func (x *exchange) fail(e *kms.Error) {
 }
 
 // notAnOperation returns the body for a request outside all protocols.
-func notAnOperation(e *kms.Error) []byte {
+func notAnOperation(e *awstypes.Error) []byte {
 	if e.Message == "" {
 		return []byte("<UnknownOperationException/>")
 	}

@@ -87,28 +87,28 @@ type fakeSession struct {
 	known, used bool
 }
 
-func (x *fakeSession) Secret(id string, _ kms.SessionToken) (sigv4.Secret, kms.Principal, bool) {
+func (x *fakeSession) Secret(id string, _ awstypes.SessionToken) (sigv4.Secret, awstypes.Principal, bool) {
 	x.known = id == accessKey
 	if !x.known || x.f.ended {
-		return sigv4.Secret{}, kms.Principal{}, false
+		return sigv4.Secret{}, awstypes.Principal{}, false
 	}
 	secret, principal, ok := x.secret()
 	secret.Temporary, secret.Expires = x.f.temporary.Load(), now.AddDate(0, 0, 1)
 	return secret, principal, ok
 }
 
-func (x *fakeSession) Ended() (sigv4.Secret, kms.Principal, bool) {
+func (x *fakeSession) Ended() (sigv4.Secret, awstypes.Principal, bool) {
 	if !x.known || !x.f.ended {
-		return sigv4.Secret{}, kms.Principal{}, false
+		return sigv4.Secret{}, awstypes.Principal{}, false
 	}
 	return x.secret()
 }
 
-func (x *fakeSession) secret() (sigv4.Secret, kms.Principal, bool) {
+func (x *fakeSession) secret() (sigv4.Secret, awstypes.Principal, bool) {
 	open := func() ([]byte, error) { return []byte(secretKey), x.f.secretErr }
-	principal := kms.RootPrincipal(account, accessKey)
+	principal := awstypes.RootPrincipal(account, accessKey)
 	if x.f.store != "" {
-		principal = kms.Principal{Type: kms.PrincipalKeyStore, Account: account, UniqueID: x.f.store, AccessKeyID: accessKey}
+		principal = awstypes.Principal{Type: awstypes.PrincipalKeyStore, Account: account, UniqueID: x.f.store, AccessKeyID: accessKey}
 	}
 	return sigv4.Secret{AccessKeyID: accessKey, ModIndex: 7, Open: open}, principal, true
 }

@@ -36,7 +36,7 @@ func withFastPathClient(t *testing.T, secure bool, test func(c *fastPathClient),
 		f.do = func(ctx context.Context, c *service.Call) ([]byte, error) {
 			switch string(c.Body) {
 			case "fail":
-				return nil, &kms.Error{Code: kms.CodeAccessDenied, Message: "No."}
+				return nil, &awstypes.Error{Code: awstypes.CodeAccessDenied, Message: "No."}
 			case "panic":
 				panic("as asked")
 			case "wait":

@@ -64,14 +64,14 @@ func spellCount(n int) string {
 // service's clients understand. Such calls arrive when AWS_ENDPOINT_URL is set, because it applies
 // to all services.
 func (x *exchange) refuseForeign(service string) {
-	e := &kms.Error{Code: kms.CodeUnknownOperation, Message: foreignMessage(x.server.apis, service)}
+	e := &awstypes.Error{Code: awstypes.CodeUnknownOperation, Message: foreignMessage(x.server.apis, service)}
 	form, ok := foreignForms[strings.ToLower(service)]
 	if !ok && mediaType(x.r.Header["Content-Type"]) == formType {
 		form, ok = queryForm, true
 	}
 	x.observe(e.Code)
 	x.w.Header()["x-amzn-ErrorType"] = []string{e.Code}
-	status := kms.Info(e.Code).Status
+	status := awstypes.Info(e.Code).Status
 	if !ok {
 		x.write(status, typeJSON, jsonFailure(x.api(), e))
 		return

@@ -12,7 +12,7 @@ import (
 
 // countInvalid counts a refused signature. Unsigned requests and the node's own failures do not count.
 func (x *exchange) countInvalid(accessKeyID string, err error) {
-	refusal, ok := errors.AsType[*kms.Error](err)
+	refusal, ok := errors.AsType[*awstypes.Error](err)
 	if ok && claimsSignature(x.r) {
 		x.server.cfg.Invalid.Add(invalidcred.Attempt{
 			Address: x.r.RemoteAddr, Credential: invalidcred.AccessKey, AccessKeyID: accessKeyID, ErrorCode: refusal.Code,

@@ -11,7 +11,7 @@ var typeJSON = []string{"application/x-amz-json-1.1"}
 
 // jsonFailure returns the body of an error response. The error table says how the message field is
 // capitalized for each code. An empty message is omitted.
-func jsonFailure(api *apis.Service, e *kms.Error) []byte {
+func jsonFailure(api *apis.Service, e *awstypes.Error) []byte {
 	b := wire.AppendString([]byte(`{"__type":`), e.Code)
 	if e.Message != "" {
 		name := `,"message":`

@@ -78,27 +78,27 @@ func TestJSONErrors(t *testing.T) {
 		status string
 		body   string
 	}{
-		{"an unknown alias", &kms.Error{Code: "NotFoundException", Message: "Alias arn:aws:kms:us-east-1:111111111111:alias/nope is not found."}, "400 Bad Request",
+		{"an unknown alias", &awstypes.Error{Code: "NotFoundException", Message: "Alias arn:aws:kms:us-east-1:111111111111:alias/nope is not found."}, "400 Bad Request",
 			`{"__type":"NotFoundException","message":"Alias arn:aws:kms:us-east-1:111111111111:alias/nope is not found."}`},
-		{"modelled", &kms.Error{Code: "DisabledException", Message: "arn is disabled."}, "400 Bad Request", `{"__type":"DisabledException","message":"arn is disabled."}`},
-		{"constraint", &kms.Error{Code: "ValidationException", Message: "1 validation error detected: Value '\"<&>' at 'keyId'"}, "400 Bad Request",
+		{"modelled", &awstypes.Error{Code: "DisabledException", Message: "arn is disabled."}, "400 Bad Request", `{"__type":"DisabledException","message":"arn is disabled."}`},
+		{"constraint", &awstypes.Error{Code: "ValidationException", Message: "1 validation error detected: Value '\"<&>' at 'keyId'"}, "400 Bad Request",
 			`{"__type":"ValidationException","message":"1 validation error detected: Value '\"<&>' at 'keyId'"}`},
-		{"throttled", &kms.Error{Code: "ThrottlingException", Message: "Rate exceeded"}, "400 Bad Request", `{"__type":"ThrottlingException","message":"Rate exceeded"}`},
-		{"capital: denied", &kms.Error{Code: "AccessDeniedException", Message: "no"}, "400 Bad Request", `{"__type":"AccessDeniedException","Message":"no"}`},
-		{"capital: serialization", &kms.Error{Code: "SerializationException", Message: "NUMBER_VALUE cannot be converted to String"}, "400 Bad Request",
+		{"throttled", &awstypes.Error{Code: "ThrottlingException", Message: "Rate exceeded"}, "400 Bad Request", `{"__type":"ThrottlingException","message":"Rate exceeded"}`},
+		{"capital: denied", &awstypes.Error{Code: "AccessDeniedException", Message: "no"}, "400 Bad Request", `{"__type":"AccessDeniedException","Message":"no"}`},
+		{"capital: serialization", &awstypes.Error{Code: "SerializationException", Message: "NUMBER_VALUE cannot be converted to String"}, "400 Bad Request",
 			`{"__type":"SerializationException","Message":"NUMBER_VALUE cannot be converted to String"}`},
-		{"no message: ciphertext", &kms.Error{Code: "InvalidCiphertextException"}, "400 Bad Request", `{"__type":"InvalidCiphertextException"}`},
-		{"no message: serialization", &kms.Error{Code: "SerializationException"}, "400 Bad Request", `{"__type":"SerializationException"}`},
-		{"dry run", &kms.Error{Code: "DryRunOperationException", Message: "The request would have succeeded, but the DryRun option is set."}, "400 Bad Request",
+		{"no message: ciphertext", &awstypes.Error{Code: "InvalidCiphertextException"}, "400 Bad Request", `{"__type":"InvalidCiphertextException"}`},
+		{"no message: serialization", &awstypes.Error{Code: "SerializationException"}, "400 Bad Request", `{"__type":"SerializationException"}`},
+		{"dry run", &awstypes.Error{Code: "DryRunOperationException", Message: "The request would have succeeded, but the DryRun option is set."}, "400 Bad Request",
 			`{"__type":"DryRunOperationException","message":"The request would have succeeded, but the DryRun option is set."}`},
-		{"fault: timeout", &kms.Error{Code: "DependencyTimeoutException", Message: "x"}, "500 Internal Server Error", `{"__type":"DependencyTimeoutException","message":"x"}`},
-		{"fault: key unavailable", &kms.Error{Code: "KeyUnavailableException", Message: "x"}, "500 Internal Server Error", `{"__type":"KeyUnavailableException","message":"x"}`},
-		{"wrapped", fmt.Errorf("doing: %w", &kms.Error{Code: "TagException", Message: "x"}), "400 Bad Request", `{"__type":"TagException","message":"x"}`},
+		{"fault: timeout", &awstypes.Error{Code: "DependencyTimeoutException", Message: "x"}, "500 Internal Server Error", `{"__type":"DependencyTimeoutException","message":"x"}`},
+		{"fault: key unavailable", &awstypes.Error{Code: "KeyUnavailableException", Message: "x"}, "500 Internal Server Error", `{"__type":"KeyUnavailableException","message":"x"}`},
+		{"wrapped", fmt.Errorf("doing: %w", &awstypes.Error{Code: "TagException", Message: "x"}), "400 Bad Request", `{"__type":"TagException","message":"x"}`},
 		{"internal hides its cause", errors.New("disk /dev/sda1 is on fire"), "500 Internal Server Error", `{"__type":"KMSInternalException","message":"` + internal + `"}`},
-		{"cannot serve", fmt.Errorf("lost: %w", kms.ErrUnavailable), "503 Service Unavailable",
+		{"cannot serve", fmt.Errorf("lost: %w", awstypes.ErrUnavailable), "503 Service Unavailable",
 			`{"__type":"ServiceUnavailableException","message":"The service cannot serve the request now. Nothing was done."}`},
-		{"no leader", kms.ErrNotLeader, "503 Service Unavailable", `{"__type":"ServiceUnavailableException","message":"The service cannot serve the request now. Nothing was done."}`},
-		{"outcome unknown", kms.ErrOutcomeUnknown, "500 Internal Server Error", `{"__type":"KMSInternalException","message":"The outcome of this request is unknown."}`},
+		{"no leader", awstypes.ErrNotLeader, "503 Service Unavailable", `{"__type":"ServiceUnavailableException","message":"The service cannot serve the request now. Nothing was done."}`},
+		{"outcome unknown", awstypes.ErrOutcomeUnknown, "500 Internal Server Error", `{"__type":"KMSInternalException","message":"The outcome of this request is unknown."}`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -311,8 +311,8 @@ func TestCallAsReceived(t *testing.T) {
 	}
 	want := []*service.Call{{
 		Service: "kms", Operation: "Encrypt", Body: []byte(body), Region: "us-east-1",
-		Principal: kms.RootPrincipal(account, accessKey),
-		Source:    kms.Source{IP: "127.0.0.1", UserAgent: "aws-cli/1.45.11", Referer: "https://app.example.com/", Host: "kms.us-east-1.amazonaws.com:9400"},
+		Principal: awstypes.RootPrincipal(account, accessKey),
+		Source:    awstypes.Source{IP: "127.0.0.1", UserAgent: "aws-cli/1.45.11", Referer: "https://app.example.com/", Host: "kms.us-east-1.amazonaws.com:9400"},
 		RequestID: got.header["x-amzn-RequestId"], InvocationID: "0d3c9b1e-2f5a-4c8e-9f37-6d1f5f0f0001",
 	}}
 	if d := cmp.Diff(want, f.seen(), cmpopts.IgnoreUnexported(service.Call{})); d != "" {

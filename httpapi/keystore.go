@@ -39,18 +39,18 @@ var (
 
 	// storeErrors maps all errors other than the node's own failures.
 	storeErrors = map[string]storeError{
-		kms.CodeMissingAuthentication: storeUnauthenticated, kms.CodeIncompleteSignature: storeUnauthenticated,
-		kms.CodeInvalidSignature: storeUnauthenticated, kms.CodeUnrecognizedClient: storeUnauthenticated, kms.CodeExpiredToken: storeUnauthenticated,
-		kms.CodeValidation: storeInvalid, kms.CodeSerialization: storeInvalid,
-		kms.CodeDisabled: storeNotUsable, kms.CodeInvalidState: storeNotUsable, kms.CodeKeyUnavailable: storeNotUsable,
-		kms.CodeServiceUnavailable: storeUnavailable, kms.CodeDependencyTimeout: storeUnavailable,
-		kms.CodeInvalidCiphertext:    {http.StatusBadRequest, "InvalidCiphertextException"},
-		kms.CodeInvalidKeyUsage:      {http.StatusBadRequest, "InvalidKeyUsageException"},
-		kms.CodeAccessDenied:         {http.StatusForbidden, "AccessDeniedException"},
-		kms.CodeNotFound:             {http.StatusNotFound, "KeyNotFoundException"},
-		kms.CodeUnknownOperation:     {http.StatusNotFound, "InvalidUriPathException"},
-		kms.CodeThrottling:           {http.StatusTooManyRequests, "ThrottlingException"},
-		kms.CodeUnsupportedOperation: {http.StatusNotImplemented, "UnsupportedOperationException"},
+		awstypes.CodeMissingAuthentication: storeUnauthenticated, awstypes.CodeIncompleteSignature: storeUnauthenticated,
+		awstypes.CodeInvalidSignature: storeUnauthenticated, awstypes.CodeUnrecognizedClient: storeUnauthenticated, awstypes.CodeExpiredToken: storeUnauthenticated,
+		awstypes.CodeValidation: storeInvalid, awstypes.CodeSerialization: storeInvalid,
+		awstypes.CodeDisabled: storeNotUsable, awstypes.CodeInvalidState: storeNotUsable, awstypes.CodeKeyUnavailable: storeNotUsable,
+		awstypes.CodeServiceUnavailable: storeUnavailable, awstypes.CodeDependencyTimeout: storeUnavailable,
+		awstypes.CodeInvalidCiphertext:    {http.StatusBadRequest, "InvalidCiphertextException"},
+		awstypes.CodeInvalidKeyUsage:      {http.StatusBadRequest, "InvalidKeyUsageException"},
+		awstypes.CodeAccessDenied:         {http.StatusForbidden, "AccessDeniedException"},
+		awstypes.CodeNotFound:             {http.StatusNotFound, "KeyNotFoundException"},
+		awstypes.CodeUnknownOperation:     {http.StatusNotFound, "InvalidUriPathException"},
+		awstypes.CodeThrottling:           {http.StatusTooManyRequests, "ThrottlingException"},
+		awstypes.CodeUnsupportedOperation: {http.StatusNotImplemented, "UnsupportedOperationException"},
 	}
 )
 
@@ -131,7 +131,7 @@ func (x *exchange) runStore(ctx context.Context, key string) ([]byte, error) {
 		return nil, err
 	}
 	named, p := mux.Vars(x.r), &caller.principal
-	if p.Type == kms.PrincipalKeyStore && (named["account"] != p.Account || named["store"] != p.UniqueID) {
+	if p.Type == awstypes.PrincipalKeyStore && (named["account"] != p.Account || named["store"] != p.UniqueID) {
 		if err := caller.session.Settle(ctx); err != nil {
 			return nil, notStarted(err)
 		}
@@ -144,7 +144,7 @@ func (x *exchange) runStore(ctx context.Context, key string) ([]byte, error) {
 }
 
 // failStore sends an error in the format of the XKS proxy API.
-func (x *exchange) failStore(e *kms.Error) {
+func (x *exchange) failStore(e *awstypes.Error) {
 	x.observe(e.Code)
 	as, ok := storeErrors[e.Code]
 	if !ok {

@@ -149,12 +149,12 @@ func TestStoreErrors(t *testing.T) {
 		status int
 		name   string
 	}{
-		{&kms.Error{Code: kms.CodeValidation, Message: "ä" + strings.Repeat("x", 600)}, 400, "ValidationException"}, {&kms.Error{Code: kms.CodeSerialization}, 400, "ValidationException"},
-		{&kms.Error{Code: kms.CodeDisabled}, 400, "InvalidStateException"}, {&kms.Error{Code: kms.CodeInvalidState}, 400, "InvalidStateException"},
-		{&kms.Error{Code: kms.CodeInvalidCiphertext}, 400, "InvalidCiphertextException"}, {&kms.Error{Code: kms.CodeInvalidKeyUsage}, 400, "InvalidKeyUsageException"},
-		{&kms.Error{Code: kms.CodeUnrecognizedClient}, 401, "AuthenticationFailedException"}, {&kms.Error{Code: kms.CodeAccessDenied}, 403, "AccessDeniedException"},
-		{&kms.Error{Code: kms.CodeNotFound}, 404, "KeyNotFoundException"}, {&kms.Error{Code: kms.CodeThrottling}, 429, "ThrottlingException"},
-		{&kms.Error{Code: kms.CodeUnsupportedOperation}, 501, "UnsupportedOperationException"}, {kms.ErrUnavailable, 503, "DependencyTimeoutException"},
+		{&awstypes.Error{Code: awstypes.CodeValidation, Message: "ä" + strings.Repeat("x", 600)}, 400, "ValidationException"}, {&awstypes.Error{Code: awstypes.CodeSerialization}, 400, "ValidationException"},
+		{&awstypes.Error{Code: awstypes.CodeDisabled}, 400, "InvalidStateException"}, {&awstypes.Error{Code: awstypes.CodeInvalidState}, 400, "InvalidStateException"},
+		{&awstypes.Error{Code: awstypes.CodeInvalidCiphertext}, 400, "InvalidCiphertextException"}, {&awstypes.Error{Code: awstypes.CodeInvalidKeyUsage}, 400, "InvalidKeyUsageException"},
+		{&awstypes.Error{Code: awstypes.CodeUnrecognizedClient}, 401, "AuthenticationFailedException"}, {&awstypes.Error{Code: awstypes.CodeAccessDenied}, 403, "AccessDeniedException"},
+		{&awstypes.Error{Code: awstypes.CodeNotFound}, 404, "KeyNotFoundException"}, {&awstypes.Error{Code: awstypes.CodeThrottling}, 429, "ThrottlingException"},
+		{&awstypes.Error{Code: awstypes.CodeUnsupportedOperation}, 501, "UnsupportedOperationException"}, {awstypes.ErrUnavailable, 503, "DependencyTimeoutException"},
 		{errors.New("a disk is broken"), 500, "InternalException"},
 	} {
 		f := newStoreService(t)
@@ -162,7 +162,7 @@ func TestStoreErrors(t *testing.T) {
 		wantError(t, callStore(t, newServer(t, f).Handler(), storePath+"/keys/1/encrypt", `{}`, nil), tt.status, tt.name)
 	}
 	f := newStoreService(t)
-	f.openErr = kms.ErrUnavailable
+	f.openErr = awstypes.ErrUnavailable
 	h := newServer(t, f).Handler()
 	wantError(t, callStore(t, h, storePath+"/health", `{}`, nil), 503, "DependencyTimeoutException")
 	wantError(t, callStore(t, h, storePath+"/health", `{"a":"`+strings.Repeat("x", 64<<10)+`"}`, nil), 501, "UnsupportedOperationException")
@@ -178,7 +178,7 @@ func testStoreTimeout(t *testing.T) {
 	f := newStoreService(t)
 	f.do = func(ctx context.Context, _ *service.Call) ([]byte, error) {
 		<-ctx.Done()
-		return nil, kms.ErrUnavailable
+		return nil, awstypes.ErrUnavailable
 	}
 	wantError(t, callStore(t, newServer(t, f).Handler(), storePath+"/keys/1/decrypt", `{}`, nil), 503, "DependencyTimeoutException")
 }

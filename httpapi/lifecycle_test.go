@@ -327,10 +327,10 @@ func TestMetrics(t *testing.T) {
 	f := newFakeService(t)
 	f.do = func(_ context.Context, c *service.Call) ([]byte, error) {
 		if c.Operation == "DescribeKey" {
-			return nil, &kms.Error{Code: "NotFoundException", Message: "x"}
+			return nil, &awstypes.Error{Code: "NotFoundException", Message: "x"}
 		}
 		if c.Operation == "EnableKey" {
-			return nil, &kms.Error{Code: "SurpriseException", Message: "x"}
+			return nil, &awstypes.Error{Code: "SurpriseException", Message: "x"}
 		}
 		return nil, nil
 	}

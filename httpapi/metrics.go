@@ -66,7 +66,7 @@ func newMetrics(reg prometheus.Registerer, connections *connections, served *api
 		codes: make(map[string]struct{}),
 	}
 	m.successes.Store(&map[string]series{})
-	for _, code := range kms.Codes() {
+	for _, code := range awstypes.Codes() {
 		m.codes[code] = struct{}{}
 	}
 	for _, s := range served.Services() {

@@ -89,15 +89,15 @@ func (p *parameters) query() bool { return p.service != nil }
 func (p *parameters) check(b Backend) error {
 	switch {
 	case p.broken:
-		return &kms.Error{Code: kms.CodeQueryMalformedInput, Message: wire.MessageEncoding}
+		return &awstypes.Error{Code: awstypes.CodeQueryMalformedInput, Message: wire.MessageEncoding}
 	case p.action == "":
-		return &kms.Error{Code: kms.CodeQueryMissingAction, Message: "The request is missing an action or a required parameter."}
+		return &awstypes.Error{Code: awstypes.CodeQueryMissingAction, Message: "The request is missing an action or a required parameter."}
 	case len(p.values["Action"]) > 1 || p.version != p.service.Version || !b.Knows(p.service.Name, p.action):
 		version := p.version
 		if version == "" {
 			version = "NO_VERSION_SPECIFIED"
 		}
-		return &kms.Error{Code: kms.CodeQueryInvalidAction, Message: "Could not find operation " + clip(p.action) + " for version " + clip(version)}
+		return &awstypes.Error{Code: awstypes.CodeQueryInvalidAction, Message: "Could not find operation " + clip(p.action) + " for version " + clip(version)}
 	}
 	return nil
 }
@@ -143,9 +143,9 @@ func queryResult(api *apis.Service, operation, id string, result []byte) []byte 
 }
 
 // queryFailure is the body of an error.
-func queryFailure(api *apis.Service, id string, e *kms.Error) []byte {
+func queryFailure(api *apis.Service, id string, e *awstypes.Error) []byte {
 	fault := "Sender"
-	if api.ErrorInfo(e.Code).Fault == kms.FaultServer {
+	if api.ErrorInfo(e.Code).Fault == awstypes.FaultServer {
 		fault = "Receiver"
 	}
 	b := []byte(`<ErrorResponse xmlns="` + api.XMLNamespace + `"><Error>`)

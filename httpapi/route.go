@@ -30,7 +30,7 @@ type route struct {
 	label     string // the operation for metrics: from a closed set
 }
 
-var errUnknownOperation = &kms.Error{Code: kms.CodeUnknownOperation}
+var errUnknownOperation = &awstypes.Error{Code: awstypes.CodeUnknownOperation}
 
 // api returns the description of the request's service. It is empty until the service is known, and
 // for the XKS proxy API.

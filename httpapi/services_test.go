@@ -24,11 +24,11 @@ var notes = &apis.Service{
 	Name: "notes", ID: "Sticky Notes", Title: "Sticky Notes", Scope: apis.ServedRegions,
 	Protocol: apis.JSON, TargetPrefixes: []string{"StickyNotes"},
 	Operations: []wire.Operation{{Name: "GetNote", MaxBody: 100 << 10}},
-	Errors: map[string]kms.CodeInfo{
+	Errors: map[string]awstypes.CodeInfo{
 		"NoteNotFound":        {Status: http.StatusNotFound, CapitalMessage: true},
-		"InternalServerError": {Status: http.StatusInternalServerError, Fault: kms.FaultServer},
+		"InternalServerError": {Status: http.StatusInternalServerError, Fault: awstypes.FaultServer},
 	},
-	RenamedErrors: map[string]string{kms.CodeInternal: "InternalServerError"},
+	RenamedErrors: map[string]string{awstypes.CodeInternal: "InternalServerError"},
 	OtherActions:  []string{"ShareNote"},
 	ConditionKeys: []string{"Color"},
 }
@@ -45,9 +45,9 @@ func notesHandler(t *testing.T, served *apis.Catalog, metrics prometheus.Registe
 	f.do = func(_ context.Context, c *service.Call) ([]byte, error) {
 		switch string(c.Body) {
 		case "missing":
-			return nil, &kms.Error{Code: "NoteNotFound", Message: "No such note."}
+			return nil, &awstypes.Error{Code: "NoteNotFound", Message: "No such note."}
 		case "broken":
-			return nil, &kms.Error{Code: kms.CodeInternal}
+			return nil, &awstypes.Error{Code: awstypes.CodeInternal}
 		}
 		return []byte(c.Service + " " + c.Operation), nil
 	}

@@ -26,14 +26,14 @@ func (n *illNode) configure(c *httpapi.Config) { c.CannotServe = n.cannotServe.L
 func (n *illNode) do(ctx context.Context, c *service.Call) ([]byte, error) {
 	switch string(c.Body) {
 	case "refuse":
-		return nil, kms.ErrUnavailable
+		return nil, awstypes.ErrUnavailable
 	case "deny":
-		return nil, &kms.Error{Code: kms.CodeAccessDenied, Message: "No."}
+		return nil, &awstypes.Error{Code: awstypes.CodeAccessDenied, Message: "No."}
 	case "wait":
 		select {
 		case <-time.After(10 * time.Second):
 		case <-ctx.Done():
-			return nil, kms.ErrOutcomeUnknown
+			return nil, awstypes.ErrOutcomeUnknown
 		}
 	}
 	return []byte("{}"), nil

@@ -13,8 +13,8 @@ const maxInvocationID = 128
 
 // sourceOf returns where the request came from: the peer of the connection, or the client in the
 // PROXY header of a trusted proxy. HTTP headers are never trusted for this.
-func sourceOf(r *http.Request) kms.Source {
-	s := kms.Source{UserAgent: r.UserAgent(), Referer: r.Referer(), Host: r.Host, IP: r.RemoteAddr}
+func sourceOf(r *http.Request) awstypes.Source {
+	s := awstypes.Source{UserAgent: r.UserAgent(), Referer: r.Referer(), Host: r.Host, IP: r.RemoteAddr}
 	if peer, err := netip.ParseAddrPort(r.RemoteAddr); err == nil {
 		s.IP = peer.Addr().Unmap().WithZone("").String()
 	}

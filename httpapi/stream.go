@@ -26,7 +26,7 @@ func (x *exchange) sendStream(write func(io.Writer) error) {
 		x.fail(x.clientError(err))
 	default:
 		x.log(slog.LevelWarn, "a streamed response was interrupted", err)
-		x.observe(kms.CodeInternal)
+		x.observe(awstypes.CodeInternal)
 		panic(http.ErrAbortHandler)
 	}
 }

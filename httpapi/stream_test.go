@@ -46,7 +46,7 @@ func TestInterruptedStream(t *testing.T) {
 		if method != "Backup" {
 			return nil
 		}
-		return &kms.Error{Code: kms.CodeThrottling, Message: "Busy."}
+		return &awstypes.Error{Code: awstypes.CodeThrottling, Message: "Busy."}
 	}
 	var refused *adminclient.Error
 	if err := client.Backup(t.Context(), &got); !errors.As(err, &refused) || refused.Code != "ThrottlingException" || refused.Message != "Busy." {

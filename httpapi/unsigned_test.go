@@ -18,7 +18,7 @@ func TestUnsignedCalls(t *testing.T) {
 	f.known["sts.AssumeRoleWithWebIdentity"] = true
 	f.unsigned = map[string]bool{"sts.AssumeRoleWithWebIdentity": true}
 	f.do = func(context.Context, *service.Call) ([]byte, error) {
-		return nil, &kms.Error{Code: kms.CodeExpiredToken, Message: "Token expired"}
+		return nil, &awstypes.Error{Code: awstypes.CodeExpiredToken, Message: "Token expired"}
 	}
 	addr := start(t, f)
 	form := map[string]string{"Content-Type": "application/x-www-form-urlencoded; charset=utf-8"}

@@ -219,9 +219,9 @@ func TestConditionsOfNewPolicies(t *testing.T) {
 		for _, kind := range []iam.Kind{iam.KeyPolicy, iam.IdentityPolicy, iam.TrustPolicy, iam.SessionPolicy} {
 			text := strings.Replace(ofKind(conditional("Deny", condition), kind), `"Action":"*"`, `"Action":"kms:Decrypt"`, 1)
 			_, err := iam.ParseNew(text, kind)
-			refusal, _ := kms.AsError(err)
+			refusal, _ := awstypes.AsError(err)
 			if want := class == good || class == inSession && kind == iam.SessionPolicy; want != (err == nil) ||
-				!want && refusal.Code != kms.CodeMalformedPolicy {
+				!want && refusal.Code != awstypes.CodeMalformedPolicy {
 				t.Errorf("ParseNew, kind %d: got %v: %s", kind, err, condition)
 			}
 			if _, err := iam.Parse(text, kind); (err == nil) != (class != never) {

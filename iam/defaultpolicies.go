@@ -12,7 +12,7 @@ func DefaultKeyPolicy(account string) string {
     "Sid" : "Enable IAM User Permissions",
     "Effect" : "Allow",
     "Principal" : {
-      "AWS" : "` + kms.RootARN(account) + `"
+      "AWS" : "` + awstypes.RootARN(account) + `"
     },
     "Action" : "kms:*",
     "Resource" : "*"
@@ -24,7 +24,7 @@ func DefaultKeyPolicy(account string) string {
 // can use the key through the service, and the account can read its metadata (AWS KMS: "Key
 // policies of AWS managed keys").
 func ManagedKeyPolicy(account, region, service string) string {
-	via := kms.Service{Name: service, Region: region}
+	via := awstypes.Service{Name: service, Region: region}
 	return `{
   "Version" : "2012-10-17",
   "Id" : "auto-` + service + `-2",
@@ -46,7 +46,7 @@ func ManagedKeyPolicy(account, region, service string) string {
     "Sid" : "Reading by the account",
     "Effect" : "Allow",
     "Principal" : {
-      "AWS" : "` + kms.RootARN(account) + `"
+      "AWS" : "` + awstypes.RootARN(account) + `"
     },
     "Action" : [ "kms:Describe*", "kms:Get*", "kms:List*", "kms:RevokeGrant" ],
     "Resource" : "*"

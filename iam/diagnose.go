@@ -13,7 +13,7 @@ import (
 // A Fault describes why a policy is rejected, and where in its text the problem is.
 type Fault struct {
 	// Refusal is the error that clients receive.
-	Refusal *kms.Error
+	Refusal *awstypes.Error
 	// Offset is where the fault begins, in bytes.
 	Offset int
 	// Element is the path to the fault, such as Statement[1].Condition.StringEquals, with
@@ -42,12 +42,12 @@ func Diagnose(text string, kind Kind) *Fault {
 }
 
 // refused returns the error for a policy, or nil if it is valid.
-func refused(text string, kind Kind) *kms.Error {
+func refused(text string, kind Kind) *awstypes.Error {
 	_, err := ParseNew(text, kind)
 	if err == nil {
 		return nil
 	}
-	e, _ := kms.AsError(err)
+	e, _ := awstypes.AsError(err)
 	return e
 }
 
@@ -95,7 +95,7 @@ func (v value) parts() (out []part, isList bool) {
 
 type diagnosis struct {
 	kind    Kind
-	refusal *kms.Error
+	refusal *awstypes.Error
 	version string // as JSON
 	// left is how many more bytes may be parsed. Each trial repeats the names around its part, so
 	// without a limit, long names and many parts would multiply.
@@ -105,7 +105,7 @@ type diagnosis struct {
 // maxFaultDepth is how far a fault can lie inside an element: an operator, a condition key and a value.
 const maxFaultDepth = 3
 
-func newDiagnosis(text string, kind Kind, refusal *kms.Error) *diagnosis {
+func newDiagnosis(text string, kind Kind, refusal *awstypes.Error) *diagnosis {
 	return &diagnosis{kind: kind, refusal: refusal, version: strconv.Quote(version2012), left: 64<<10 + 32*len(text)}
 }
 

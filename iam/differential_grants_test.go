@@ -22,7 +22,7 @@ func (h heldGrants) Find(toAccount bool) string {
 	switch {
 	case toAccount:
 		return h.find(h.who.Account, "")
-	case h.who.Type == kms.PrincipalRoot:
+	case h.who.Type == awstypes.PrincipalRoot:
 		return ""
 	}
 	return h.find(h.who.BoundName(), "") + h.find(h.who.RoleID, "")
@@ -32,7 +32,7 @@ func (h heldGrants) FindOwn(toRole bool) string {
 	switch {
 	case toRole:
 		return h.find(h.who.RoleID, h.who.Account)
-	case h.who.Type == kms.PrincipalRoot:
+	case h.who.Type == awstypes.PrincipalRoot:
 		return ""
 	}
 	return h.find(h.who.BoundName(), h.who.Account)
@@ -42,22 +42,22 @@ func (h heldGrants) FindOwn(toRole bool) string {
 func (h heldGrants) retirer() iam.Retirer {
 	g, p := h.grants[0], h.who
 	return iam.Retirer{
-		Named: h.Find(false) != "", Itself: g.to == p.BoundName() && p.Type != kms.PrincipalRoot, Issuer: g.issuer,
+		Named: h.Find(false) != "", Itself: g.to == p.BoundName() && p.Type != awstypes.PrincipalRoot, Issuer: g.issuer,
 		Account: p.Account == accountA || p.Account == g.issuer || p.Account == g.to,
 	}
 }
 
 // grantCaller returns a caller of any kind, of the key's account or of another.
-func (g *generator) grantCaller(t *testing.T) *kms.Principal {
+func (g *generator) grantCaller(t *testing.T) *awstypes.Principal {
 	account := g.pick(accountA, accountB)
-	var p *kms.Principal
+	var p *awstypes.Principal
 	switch g.IntN(7) {
 	case 0:
 		return root(account).Principal
 	case 1, 2:
 		p = user(t).Principal
 	case 3:
-		p = &kms.Principal{Type: kms.PrincipalFederated, UniqueID: account + ":bob", ARN: kms.FederatedARN(account, "bob")}
+		p = &awstypes.Principal{Type: awstypes.PrincipalFederated, UniqueID: account + ":bob", ARN: awstypes.FederatedARN(account, "bob")}
 	default:
 		p = session(t).Principal
 	}

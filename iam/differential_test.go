@@ -146,7 +146,7 @@ func (g *generator) policies(most int) (out []string) {
 	return out
 }
 
-func (g *generator) caller(t *testing.T) *kms.Principal {
+func (g *generator) caller(t *testing.T) *awstypes.Principal {
 	s := []*iam.Subject{user(t), victor(t), xaver(t), session(t), root(accountA), root(accountB)}[g.IntN(6)]
 	return s.Principal
 }

@@ -119,11 +119,11 @@ func FuzzRewrite(f *testing.F) {
 
 // otherForm writes an account's principal in the other of its two ways.
 func otherForm(p string) string {
-	if kms.ValidAccount(p) {
-		return kms.RootARN(p)
+	if awstypes.ValidAccount(p) {
+		return awstypes.RootARN(p)
 	}
 	account, ok := strings.CutSuffix(strings.TrimPrefix(p, "arn:aws:iam::"), ":root")
-	if ok && kms.ValidAccount(account) && p == kms.RootARN(account) {
+	if ok && awstypes.ValidAccount(account) && p == awstypes.RootARN(account) {
 		return account
 	}
 	return p
@@ -131,7 +131,7 @@ func otherForm(p string) string {
 
 func wantAnswer(t *testing.T, text string, err error) {
 	t.Helper()
-	if !errors.As(err, new(*kms.Error)) {
+	if !errors.As(err, new(*awstypes.Error)) {
 		t.Fatalf("%q: %v is no answer", text, err)
 	}
 }

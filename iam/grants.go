@@ -81,7 +81,7 @@ func (s *Subject) ownGrant(r *Request, o *callerResult) (id string) {
 // isSession reports whether the caller's own name is that of a role session or a federated user.
 // Temporary credentials of an IAM user have the user's name.
 func (s *Subject) isSession() bool {
-	return s.Principal.Type == kms.PrincipalAssumedRole || s.Principal.Type == kms.PrincipalFederated
+	return s.Principal.Type == awstypes.PrincipalAssumedRole || s.Principal.Type == awstypes.PrincipalFederated
 }
 
 // Retirer describes a caller's relationship to a grant that it asks to retire.

@@ -13,7 +13,7 @@ import (
 const maxDepth = 8
 
 func malformed(text string) error {
-	return &kms.Error{Code: kms.CodeMalformedPolicy, Message: text}
+	return &awstypes.Error{Code: awstypes.CodeMalformedPolicy, Message: text}
 }
 
 var (

@@ -28,7 +28,7 @@ func FuzzDecode(f *testing.F) {
 		dec.UseNumber()
 		switch invalid := !json.Valid([]byte(source)); {
 		case err != nil:
-			var refused *kms.Error
+			var refused *awstypes.Error
 			if !errors.As(err, &refused) || invalid != strings.Contains(refused.Message, "invalid json") {
 				t.Fatalf("%q: %v; JSON: %t", source, err, !invalid)
 			}

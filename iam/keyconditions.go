@@ -10,8 +10,8 @@ import (
 )
 
 // errIAMOnlyKey has AWS's message (awsdocs/aws-kms-developer-guide#47).
-var errIAMOnlyKey = &kms.Error{
-	Code:    kms.CodeMalformedPolicy,
+var errIAMOnlyKey = &awstypes.Error{
+	Code:    awstypes.CodeMalformedPolicy,
 	Message: "These condition keys are not permitted in a key policy: aws:ResourceTag, kms:ResourceTag, kms:ResourceAliases",
 }
 

@@ -31,7 +31,7 @@ func (s *Subject) authorizeRepair(r *Request, policy *Policy, crossAccount bool)
 // kms:PutKeyPolicy. Otherwise a caller could take over a key with the tag "ſales" where "sales" is
 // withheld. The decision for ordinary values is unchanged, and so is that for a root user, who has no tags.
 func (c *condition) needsBothRules(e *evaluation, deny bool) bool {
-	return (e.caller == nil || e.caller.Type != kms.PrincipalRoot) && c.isRegular(deny)
+	return (e.caller == nil || e.caller.Type != awstypes.PrincipalRoot) && c.isRegular(deny)
 }
 
 // isRegular reports whether the two sets of rules agree on the condition for the ordinary values of a

@@ -12,8 +12,8 @@ import (
 func TestLookAlikeClaimDoesNotGainPutKeyPolicy(t *testing.T) {
 	t.Parallel()
 	s := session(t, conditional("Allow", `{"StringEqualsIgnoreCase":{"idp.example:sub":"sam"}}`))
-	s.Principal.Session = new(kms.Session)
-	s.Principal.Web = &kms.WebIdentity{Provider: "arn:aws:iam::" + accountA + ":oidc-provider/idp.example"}
+	s.Principal.Session = new(awstypes.Session)
+	s.Principal.Web = &awstypes.WebIdentity{Provider: "arn:aws:iam::" + accountA + ":oidc-provider/idp.example"}
 	policy := parse(t, iam.DefaultKeyPolicy(accountA), iam.KeyPolicy)
 	for subject, want := range map[string]bool{"SAM": true, "ſam": false} {
 		r := fixed{"idp.example:sub": {subject}}.request("kms:PutKeyPolicy")
@@ -65,7 +65,7 @@ func TestNewPoliciesHaveNoLenientConditions(t *testing.T) {
 
 func TestRootUserKeepsPutKeyPolicy(t *testing.T) {
 	t.Parallel()
-	s := &iam.Subject{Principal: &kms.Principal{Type: kms.PrincipalRoot, Account: accountA}}
+	s := &iam.Subject{Principal: &awstypes.Principal{Type: awstypes.PrincipalRoot, Account: accountA}}
 	policy := parse(t, ofKind(conditional("Allow", `{"NumericNotEquals":{"aws:UserAgent":1}}`), iam.KeyPolicy), iam.KeyPolicy)
 	if got := iam.AuthorizeKey(s, fixed{"aws:useragent": {"cli"}}.request("kms:PutKeyPolicy"), policy, false); !got.Allowed {
 		t.Errorf("got %+v", got)

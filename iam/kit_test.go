@@ -44,7 +44,7 @@ func identity(t testing.TB, texts ...string) (out []iam.Attached) {
 
 // user is the user U of the key's account.
 func user(t testing.TB, policies ...string) *iam.Subject {
-	return &iam.Subject{Identity: identity(t, policies...), Principal: &kms.Principal{Type: kms.PrincipalUser, Account: accountA, UniqueID: userID,
+	return &iam.Subject{Identity: identity(t, policies...), Principal: &awstypes.Principal{Type: awstypes.PrincipalUser, Account: accountA, UniqueID: userID,
 		ARN: "arn:aws:iam::111111111111:user/alice"}}
 }
 
@@ -65,13 +65,13 @@ func xaver(t testing.TB, policies ...string) *iam.Subject {
 // session is the session s of the role R of the key's account.
 func session(t testing.TB, policies ...string) *iam.Subject {
 	s := user(t, policies...)
-	s.Principal.Type, s.Principal.UniqueID, s.Principal.RoleID = kms.PrincipalAssumedRole, roleID+":s", roleID
+	s.Principal.Type, s.Principal.UniqueID, s.Principal.RoleID = awstypes.PrincipalAssumedRole, roleID+":s", roleID
 	s.Principal.ARN = "arn:aws:sts::111111111111:assumed-role/App/s"
 	return s
 }
 
 func root(account string) *iam.Subject {
-	p := kms.RootPrincipal(account, "AKIAIOSFODNN7EXAMPLE")
+	p := awstypes.RootPrincipal(account, "AKIAIOSFODNN7EXAMPLE")
 	return &iam.Subject{Principal: &p}
 }
 

@@ -12,7 +12,7 @@ import (
 )
 
 // AWSManagedPrefix starts the ARNs of the policies that AWS manages.
-const AWSManagedPrefix = "arn:" + kms.Partition + ":iam::aws:policy/"
+const AWSManagedPrefix = "arn:" + awstypes.Partition + ":iam::aws:policy/"
 
 // A ManagedPolicy is an AWS managed policy that kmsd also provides. Its ID and creation time are
 // AWS's, and its text is limited to the actions that kmsd knows.

@@ -23,9 +23,9 @@ func (c naiveCall) verdict(texts []string) (allow, deny bool) {
 }
 
 // identities are the principals that a caller is.
-func identities(p *kms.Principal) (out []string) {
+func identities(p *awstypes.Principal) (out []string) {
 	out = append(out, p.Account)
-	if p.Type != kms.PrincipalRoot {
+	if p.Type != awstypes.PrincipalRoot {
 		out = append(out, ownName(p))
 	}
 	if p.RoleID != "" {
@@ -35,8 +35,8 @@ func identities(p *kms.Principal) (out []string) {
 }
 
 // ownName is how policies and grants name the caller itself.
-func ownName(p *kms.Principal) string {
-	if p.Type == kms.PrincipalFederated {
+func ownName(p *awstypes.Principal) string {
+	if p.Type == awstypes.PrincipalFederated {
 		return p.ARN
 	}
 	return p.UniqueID
@@ -44,7 +44,7 @@ func ownName(p *kms.Principal) string {
 
 // listed returns which of the caller's identities an element lists; "*" is one that
 // everybody has.
-func listed(element any, who *kms.Principal) map[string]bool {
+func listed(element any, who *awstypes.Principal) map[string]bool {
 	out := map[string]bool{}
 	var list []string
 	if m, ok := element.(map[string]any); ok {
@@ -67,7 +67,7 @@ func listed(element any, who *kms.Principal) map[string]bool {
 }
 
 type naiveSubject struct {
-	who                *kms.Principal
+	who                *awstypes.Principal
 	identity, sessions []string
 	boundary           string
 	scopes             []string
@@ -80,7 +80,7 @@ type naiveGrant struct{ to, issuer string }
 // usable reports whether a grant allows the caller to act, if nothing denies. It follows the
 // behavior observed in AWS. identity is true if an identity policy allows the action, and within if
 // the boundary and the session policies do.
-func (g naiveGrant) usable(who *kms.Principal, identity, within bool) bool {
+func (g naiveGrant) usable(who *awstypes.Principal, identity, within bool) bool {
 	if !slices.Contains(identities(who), g.to) {
 		return false
 	}
@@ -116,7 +116,7 @@ func (n naiveSubject) decide(action, keyPolicy, account string, ctx fixed, cross
 		}
 	}
 	limited := (n.boundary == "" || bAllow) && (len(n.sessions) == 0 || sAllow)
-	root := n.who.Type == kms.PrincipalRoot
+	root := n.who.Type == awstypes.PrincipalRoot
 	var name, role, acct, anyone bool
 	kc := c
 	kc.inKey = true

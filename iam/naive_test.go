@@ -59,7 +59,7 @@ func listOf(v any) (out []string) {
 }
 
 type naiveCall struct {
-	who      *kms.Principal
+	who      *awstypes.Principal
 	action   string
 	resource string
 	ctx      fixed
@@ -241,7 +241,7 @@ func (c naiveCall) applies(version string, s map[string]any) bool {
 	deny := s["Effect"] == "Deny"
 	// The legacy rules count for kms:PutKeyPolicy, and a Deny holds under either set of rules.
 	current := c
-	both := c.action == "kms:PutKeyPolicy" && (c.who == nil || c.who.Type != kms.PrincipalRoot)
+	both := c.action == "kms:PutKeyPolicy" && (c.who == nil || c.who.Type != awstypes.PrincipalRoot)
 	c.legacy = c.legacy || c.action == "kms:PutKeyPolicy"
 	old := c
 	old.legacy = true

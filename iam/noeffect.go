@@ -40,7 +40,7 @@ var (
 // stored is the resource's policy as the API shows it, or "". Its statements are not new, even with fewer
 // principals or actions, so that they never block an edit.
 func IneffectiveDenies(text, stored, arn string) (found []Finding) {
-	parts, _ := kms.ParseARN(arn)
+	parts, _ := awstypes.ParseARN(arn)
 	holder, known := policyHolders[parts.Service]
 	p, err := Parse(text, holder.kind)
 	if !known || err != nil {

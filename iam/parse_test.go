@@ -97,7 +97,7 @@ func check(t *testing.T, kind iam.Kind, cases []struct{ text, want string }) {
 		_, err := iam.Parse(tt.text, kind)
 		got := ""
 		if err != nil {
-			var e *kms.Error
+			var e *awstypes.Error
 			if !errors.As(err, &e) {
 				t.Fatalf("%s: %v is no answer", tt.text, err)
 			}

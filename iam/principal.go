@@ -41,7 +41,7 @@ func readPrincipal(text string) (form principalForm, value string) {
 	switch {
 	case text == "*":
 		return formAnyone, ""
-	case kms.ValidAccount(text):
+	case awstypes.ValidAccount(text):
 		return formAccount, text
 	case strings.HasPrefix(text, "arn:"):
 		return readPrincipalARN(text)
@@ -52,14 +52,14 @@ func readPrincipal(text string) (form principalForm, value string) {
 }
 
 func readPrincipalARN(text string) (form principalForm, value string) {
-	arn, ok := kms.ParseARN(text)
+	arn, ok := awstypes.ParseARN(text)
 	kind, name, _ := strings.Cut(arn.Resource, "/")
 	switch {
 	case strings.ContainsAny(text, "*?"):
 		return formInvalid, ""
-	case !ok || arn.Region != "" || !kms.ValidAccount(arn.Account):
+	case !ok || arn.Region != "" || !awstypes.ValidAccount(arn.Account):
 		return formBrokenARN, ""
-	case arn.Partition != kms.Partition:
+	case arn.Partition != awstypes.Partition:
 		return formInvalid, ""
 	case arn.Service == "iam" && arn.Resource == "root":
 		return formAccount, arn.Account
@@ -141,7 +141,7 @@ const (
 // of returns all ways in which the element names the caller. A service matches its service
 // principal, and also its role and session, the account of that role, and the account for which it
 // calls.
-func (p *principals) of(caller *kms.Principal) (m match) {
+func (p *principals) of(caller *awstypes.Principal) (m match) {
 	if p.anyone {
 		m |= byAnyone
 	}
@@ -159,7 +159,7 @@ func (p *principals) of(caller *kms.Principal) (m match) {
 			m |= byAccount
 		}
 	}
-	if caller.Type == kms.PrincipalKeyStore { // its creator chooses its name, which may look like a unique id
+	if caller.Type == awstypes.PrincipalKeyStore { // its creator chooses its name, which may look like a unique id
 		return m
 	}
 	for _, id := range p.ids {
@@ -173,7 +173,7 @@ func (p *principals) of(caller *kms.Principal) (m match) {
 	return m
 }
 
-func (p *principals) ofService(caller *kms.Service) (m match) {
+func (p *principals) ofService(caller *awstypes.Service) (m match) {
 	if slices.ContainsFunc(p.services, caller.Is) {
 		m |= byService
 	}
@@ -186,7 +186,7 @@ func (p *principals) ofService(caller *kms.Service) (m match) {
 // exempts reports whether a NotPrincipal element exempts a caller from a Deny. The element must
 // list every principal that identifies the caller (AWS: "NotPrincipal with Deny"). For a service,
 // that is its service principal.
-func (p *principals) exempts(caller *kms.Principal) bool {
+func (p *principals) exempts(caller *awstypes.Principal) bool {
 	m := p.of(caller)
 	if caller.IsService() {
 		return m&(byAnyone|byService) != 0
@@ -195,7 +195,7 @@ func (p *principals) exempts(caller *kms.Principal) bool {
 		return m&(byAnyone|byName) != 0
 	}
 	need := byAccount
-	if caller.Type != kms.PrincipalRoot {
+	if caller.Type != awstypes.PrincipalRoot {
 		need |= byName
 	}
 	if caller.RoleID != "" {

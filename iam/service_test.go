@@ -18,10 +18,10 @@ const (
 
 // store is the service store in us-east-1, which calls for an account.
 func store(t testing.TB, account string, policies ...string) *iam.Subject {
-	p := kms.Principal{
-		Type: kms.PrincipalAssumedRole, Account: accountO, UniqueID: serviceRole + ":node", ARN: "arn:aws:sts::333333333333:assumed-role/store/node",
+	p := awstypes.Principal{
+		Type: awstypes.PrincipalAssumedRole, Account: accountO, UniqueID: serviceRole + ":node", ARN: "arn:aws:sts::333333333333:assumed-role/store/node",
 		RoleID: serviceRole, RoleARN: "arn:aws:iam::333333333333:role/store",
-		Service: &kms.Service{Name: "store", Caller: account, Operator: accountO},
+		Service: &awstypes.Service{Name: "store", Caller: account, Operator: accountO},
 	}.AsService("us-east-1")
 	return &iam.Subject{Identity: identity(t, policies...), Principal: &p}
 }

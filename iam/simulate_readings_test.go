@@ -57,7 +57,7 @@ func (q *question) read(by []reading) *question {
 }
 
 // because returns the fewest readings that make kmsd decide as the simulator does.
-func (q *question) because(t testing.TB, who map[string]*kms.Principal, want string) []reading {
+func (q *question) because(t testing.TB, who map[string]*awstypes.Principal, want string) []reading {
 	var changing []reading
 	as := q.clone()
 	for _, r := range readings {
@@ -75,7 +75,7 @@ func (q *question) because(t testing.TB, who map[string]*kms.Principal, want str
 }
 
 // fewest tries the choices of so many readings, in their order.
-func (q *question) fewest(t testing.TB, who map[string]*kms.Principal, from []reading, most int, want string, chosen []reading) []reading {
+func (q *question) fewest(t testing.TB, who map[string]*awstypes.Principal, from []reading, most int, want string, chosen []reading) []reading {
 	if most == 0 {
 		if verdict(q.read(chosen).decide(t, who)) == want {
 			return slices.Clone(chosen)
@@ -410,7 +410,7 @@ func (q *question) typeWildcards() {
 
 // listedAs reports whether a list of principals has one that the caller is.
 func (q *question) listedAs(element any) bool {
-	arn, _ := kms.ParseARN(q.Caller)
+	arn, _ := awstypes.ParseARN(q.Caller)
 	am := []string{"*", arn.Account, "arn:aws:iam::" + arn.Account + ":root", q.Caller, q.Context["aws:PrincipalArn"][0]}
 	return slices.ContainsFunc(principalsOf(element), func(p string) bool { return slices.Contains(am, p) })
 }
@@ -435,7 +435,7 @@ func (q *question) crossAccount() { q.Foreign = true }
 
 // own reports whether the question is about a key of the caller's account.
 func (q *question) own() bool {
-	arn, _ := kms.ParseARN(q.Caller)
+	arn, _ := awstypes.ParseARN(q.Caller)
 	return q.Key != nil && arn.Account == q.Account
 }
 
@@ -469,7 +469,7 @@ func (q *question) saidBy(d *document) iam.Decision {
 	if err != nil {
 		panic(err)
 	}
-	s := &iam.Subject{Principal: &kms.Principal{Type: kms.PrincipalUser}, Identity: []iam.Attached{{Policy: policy}}}
+	s := &iam.Subject{Principal: &awstypes.Principal{Type: awstypes.PrincipalUser}, Identity: []iam.Attached{{Policy: policy}}}
 	return iam.AuthorizeIdentity(s, &iam.Request{Action: q.Action, Resource: q.Resource, Account: q.Account, Context: q.fixed()})
 }
 

@@ -92,18 +92,18 @@ var uniqueIDs = map[string]string{
 }
 
 // callers are who may ask.
-func callers(t testing.TB) map[string]*kms.Principal {
+func callers(t testing.TB) map[string]*awstypes.Principal {
 	guest := session(t).Principal
 	guest.Account, guest.UniqueID, guest.RoleID, guest.ARN = accountB, guestID+":g", guestID, "arn:aws:sts::222222222222:assumed-role/Guest/g"
-	out := map[string]*kms.Principal{}
-	for _, p := range []*kms.Principal{user(t).Principal, victor(t).Principal, xaver(t).Principal, session(t).Principal, guest, root(accountA).Principal, root(accountB).Principal} {
+	out := map[string]*awstypes.Principal{}
+	for _, p := range []*awstypes.Principal{user(t).Principal, victor(t).Principal, xaver(t).Principal, session(t).Principal, guest, root(accountA).Principal, root(accountB).Principal} {
 		out[p.ARN] = p
 	}
 	return out
 }
 
 // decide is kmsd's decision.
-func (q *question) decide(t testing.TB, callers map[string]*kms.Principal) iam.Decision {
+func (q *question) decide(t testing.TB, callers map[string]*awstypes.Principal) iam.Decision {
 	s := &iam.Subject{Principal: callers[q.Caller]}
 	for i := range q.Identity {
 		s.Identity = append(s.Identity, identity(t, q.Identity[i].text())...)
@@ -142,7 +142,7 @@ func verdict(d iam.Decision) string {
 }
 
 // kind says what a decision is about, to count by.
-func (q *question) kind(d iam.Decision, callers map[string]*kms.Principal) string {
+func (q *question) kind(d iam.Decision, callers map[string]*awstypes.Principal) string {
 	where := "own key"
 	switch {
 	case q.Key == nil:

@@ -137,7 +137,7 @@ func (g *generator) question() *question {
 		a := keyActions[g.IntN(len(keyActions))]
 		q.Action, q.Foreign = a.name, a.foreign
 		key := g.document(g.principal)
-		arn, _ := kms.ParseARN(q.Caller)
+		arn, _ := awstypes.ParseARN(q.Caller)
 		g.open(&key, map[string]any{"AWS": g.pick("*", arn.Account, "arn:aws:iam::"+arn.Account+":root", q.Caller)})
 		q.Key = &key
 		if a.context {
@@ -187,7 +187,7 @@ func (q *question) fill(g *generator, without []string) {
 			q.Context[key.name] = append(q.Context[key.name], key.value(g))
 		}
 	}
-	arn, _ := kms.ParseARN(q.Caller)
+	arn, _ := awstypes.ParseARN(q.Caller)
 	q.Context["aws:PrincipalAccount"], q.Context["aws:PrincipalArn"] = []string{arn.Account}, []string{q.Caller}
 	if name, ok := strings.CutPrefix(arn.Resource, "user/"); ok {
 		q.Context["aws:username"] = []string{name}

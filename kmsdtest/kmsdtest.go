@@ -28,7 +28,7 @@ func Start(t testing.TB) aws.Config {
 	t.Helper()
 	// The node must outlive t.Context, because the test's own cleanup functions may call it.
 	ctx := context.Background()
-	c, err := node.StartDev(ctx, &node.DevConfig{Nodes: 1, Listen: "127.0.0.1:0", Account: "123456789012"}, slog.New(slog.DiscardHandler))
+	c, err := server.StartDev(ctx, &server.DevConfig{Nodes: 1, Listen: "127.0.0.1:0", Account: "123456789012"}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatalf("kmsdtest: %v", err)
 	}
@@ -37,7 +37,7 @@ func Start(t testing.TB) aws.Config {
 	t.Cleanup(func() {
 		stopWatching()
 		transport.CloseIdleConnections()
-		stopping, cancel := context.WithTimeout(ctx, node.DevStopTimeout)
+		stopping, cancel := context.WithTimeout(ctx, server.DevStopTimeout)
 		defer cancel()
 		if err := c.Stop(stopping); err != nil {
 			t.Errorf("kmsdtest: stopping the node: %v", err)

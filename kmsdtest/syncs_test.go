@@ -102,8 +102,8 @@ func traceSyncs(t *testing.T, env ...string) map[string]int {
 
 func writeToBoth(t *testing.T, data string) {
 	temporary := kmsdtest.Start(t)
-	settings := &node.DevConfig{Nodes: 1, Listen: "127.0.0.1:0", Account: "123456789012", Data: data}
-	c, err := node.StartDev(t.Context(), settings, slog.New(slog.DiscardHandler))
+	settings := &server.DevConfig{Nodes: 1, Listen: "127.0.0.1:0", Account: "123456789012", Data: data}
+	c, err := server.StartDev(t.Context(), settings, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

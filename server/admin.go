@@ -1,4 +1,4 @@
-package node
+package server
 
 import (
 	"cmp"
@@ -310,14 +310,14 @@ func (n adminNode) NewToken(v *fsm.View, spec adminapi.TokenSpec) (adminapi.Toke
 // nodes run in one process, which exits when any of them stops.
 type devNode struct{ adminNode }
 
-var errDevMembership = &kms.Error{Code: kms.CodeUnsupportedOperation, Message: "The nodes of kmsd dev cannot leave the cluster or be removed."}
+var errDevMembership = &awstypes.Error{Code: awstypes.CodeUnsupportedOperation, Message: "The nodes of kmsd dev cannot leave the cluster or be removed."}
 
 // Leave implements adminapi.Node.
 func (devNode) Leave(context.Context, bool) error { return errDevMembership }
 
 // ChangeSeal implements adminapi.Node.
 func (devNode) ChangeSeal(context.Context, []string) (string, []string, error) {
-	return "", nil, &kms.Error{Code: kms.CodeUnsupportedOperation, Message: "The seal of kmsd dev cannot be changed."}
+	return "", nil, &awstypes.Error{Code: awstypes.CodeUnsupportedOperation, Message: "The seal of kmsd dev cannot be changed."}
 }
 
 // RemovePeer implements adminapi.Node.

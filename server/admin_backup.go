@@ -1,4 +1,4 @@
-package node
+package server
 
 import (
 	"context"
@@ -52,7 +52,7 @@ func (n adminNode) Export(w io.Writer, state *fsm.Snapshot) error { return n.exp
 // the other is slow.
 func (n adminNode) export(w io.Writer, state *fsm.Snapshot, receipt string) error {
 	if !n.backupMu.TryLock() {
-		return &kms.Error{Code: kms.CodeThrottling, Message: "This node is writing another backup."}
+		return &awstypes.Error{Code: awstypes.CodeThrottling, Message: "This node is writing another backup."}
 	}
 	defer n.backupMu.Unlock()
 	return n.encodeWithReceipt(w, state, receipt)
@@ -66,7 +66,7 @@ func (n adminNode) encodeBackup(w io.Writer, state *fsm.Snapshot) error {
 func (n adminNode) encodeWithReceipt(w io.Writer, state *fsm.Snapshot, receipt string) error {
 	meta := state.View().Meta()
 	if meta == nil {
-		return kms.ErrUnavailable
+		return awstypes.ErrUnavailable
 	}
 	h := backup.Header{Created: n.cfg.now().UTC(), Release: version.Current().Version, Recipients: meta.BackupRecipients(), Receipt: receipt}
 	if s := n.cluster.StaleStatus(); s.Serving { // it must not pass for newer than the other side's backups
@@ -74,7 +74,7 @@ func (n adminNode) encodeWithReceipt(w io.Writer, state *fsm.Snapshot, receipt s
 	}
 	err := backup.Write(w, state, n.cluster.Keyring(), h)
 	if errors.Is(err, backup.ErrNoRecipient) {
-		err = &kms.Error{Code: kms.CodeConflict, Message: "The cluster has no backup recipients: set them with kmsd backup recipients."}
+		err = &awstypes.Error{Code: awstypes.CodeConflict, Message: "The cluster has no backup recipients: set them with kmsd backup recipients."}
 	}
 	return err
 }

@@ -1,4 +1,4 @@
-package node
+package server
 
 import (
 	"context"
@@ -59,7 +59,7 @@ func (n *Node) recordFence(ctx context.Context) {
 func (n *Node) appendFenceEvent(ctx context.Context, state, successor string) error {
 	r := n.nodeEvent("Fence")
 	if r.RecipientAccount == "" {
-		return kms.ErrUnavailable
+		return awstypes.ErrUnavailable
 	}
 	r.Details.String("state", state)
 	r.Details.String("successorNodeId", successor)
@@ -117,7 +117,7 @@ func (n adminNode) RemovePeer(ctx context.Context, id string, force bool) error 
 	members, _ := n.cluster.Members(ctx) // without them, the member counts as just seen
 	_, wasMember := n.cluster.State().View().Node(id)
 	err := n.cluster.RemovePeer(ctx, id, force)
-	if err != nil && !errors.Is(err, kms.ErrOutcomeUnknown) {
+	if err != nil && !errors.Is(err, awstypes.ErrOutcomeUnknown) {
 		return err
 	}
 	lastContact := n.cfg.now()

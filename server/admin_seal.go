@@ -1,4 +1,4 @@
-package node
+package server
 
 import (
 	"context"
@@ -47,7 +47,7 @@ func (n adminNode) ChangeSeal(ctx context.Context, names []string) (nodeID strin
 		err = n.cluster.ChangeSeal(ctx, to)
 	}
 	if err != nil {
-		return "", nil, &kms.Error{Code: kms.CodeConflict, Message: "The node's seal was not changed: " + err.Error() + "."}
+		return "", nil, &awstypes.Error{Code: awstypes.CodeConflict, Message: "The node's seal was not changed: " + err.Error() + "."}
 	}
 	n.cfg.Log.Info("the root key was resealed: put the new seal in the node's configuration", "kind", to.Kind())
 	return n.cluster.ID(), config.TakeShares(to), nil

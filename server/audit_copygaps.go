@@ -1,4 +1,4 @@
-package node
+package server
 
 import (
 	"cmp"
@@ -92,7 +92,7 @@ func (n *Node) findOwnDamage() (warnings []warning) {
 }
 
 // acceptanceOf returns the file with which the operator accepts a gap, and whether it exists.
-func (n *Node) acceptanceOf(gap trail.Gap) (file string, exists bool) {
+func (n *Node) acceptanceOf(gap search.Gap) (file string, exists bool) {
 	file = filepath.Join(n.auditStateDir(), fmt.Sprintf("accepted-%s-%d-%d", gap.Node, gap.First, gap.First+gap.Records-1))
 	_, err := os.Stat(file)
 	return file, err == nil

@@ -1,4 +1,4 @@
-package node
+package server
 
 import (
 	"context"
@@ -39,7 +39,7 @@ func (n *Node) digestKey(ctx context.Context) (*delivery.DigestKey, error) {
 		return nil, err
 	}
 	return &delivery.DigestKey{Fingerprint: fingerprint, Done: private.Wipe, Sign: func(message []byte) ([]byte, error) {
-		return private.Sign(kms.RSASSAPKCS1SHA256, kms.MessageRaw, message)
+		return private.Sign(awstypes.RSASSAPKCS1SHA256, awstypes.MessageRaw, message)
 	}}, nil
 }
 
@@ -50,7 +50,7 @@ func (n *Node) rsaKey(name string) (*fsm.Key, *fsm.Material, error) {
 	if meta == nil {
 		return nil, nil, errors.New("the node does not know the operator account yet")
 	}
-	if arn, _ := kms.ParseARN(name); arn.Account != meta.OperatorAccount {
+	if arn, _ := awstypes.ParseARN(name); arn.Account != meta.OperatorAccount {
 		return nil, nil, fmt.Errorf("%s is not a key of the operator account", name)
 	}
 	return kmsapi.RSAKey(v, name)

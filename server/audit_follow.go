@@ -1,4 +1,4 @@
-package node
+package server
 
 import (
 	"context"
@@ -15,13 +15,13 @@ const copyScanInterval = 250 * time.Millisecond
 // followRecords feeds the records of this node's log and of its copies of other logs to the search
 // index and the usage counter, until ctx is canceled.
 func (n *Node) followRecords(ctx context.Context) {
-	consumers := []trail.Consumer{n.index}
+	consumers := []search.Consumer{n.index}
 	n.background.Go(func() { n.index.Run(ctx) })
 	if n.usage != nil {
 		consumers = append(consumers, n.usage)
 		n.background.Go(func() { n.usage.Run(ctx) })
 	}
-	f := trail.NewFollower(n.cfg.Log, consumers...)
+	f := search.NewFollower(n.cfg.Log, consumers...)
 	var followed sync.Map // the names of the logs
 	follow := func() {
 		for _, log := range n.searchableLogs() {
@@ -51,7 +51,7 @@ func (n *Node) followRecords(ctx context.Context) {
 }
 
 // followCopy follows a copy of another node's log until it ends.
-func (n *Node) followCopy(ctx context.Context, log trail.Log) {
+func (n *Node) followCopy(ctx context.Context, log search.Log) {
 	var counting sync.WaitGroup
 	if n.usage != nil {
 		counting.Go(func() { n.usage.FollowCopy(ctx, log) })
@@ -64,8 +64,8 @@ func (n *Node) followCopy(ctx context.Context, log trail.Log) {
 const indexTopic = "index"
 
 // ownerOf gives the index access to the member that writes a log.
-func (n *Node) ownerOf(log string) trail.Owner {
-	return trail.Owner{
+func (n *Node) ownerOf(log string) search.Owner {
+	return search.Owner{
 		Busy: func() bool { return n.logCopies.Busy(log) },
 		Ask: func(ctx context.Context, request []byte) ([]byte, error) {
 			return n.logCopies.Call(ctx, log, indexTopic, request)
@@ -79,11 +79,11 @@ func (n *Node) answerIndex(_ context.Context, request []byte) ([]byte, error) {
 }
 
 // searchableLogs returns the node's own audit log and the copies of the others'.
-func (n *Node) searchableLogs() []trail.Log {
+func (n *Node) searchableLogs() []search.Log {
 	own := func() uint64 { seq, _ := n.auditLog.Head(); return seq }
-	list := []trail.Log{{Name: n.cluster.ID(), Dir: n.cfg.AuditDir, Wait: n.auditLog.Wait, Head: own}}
+	list := []search.Log{{Name: n.cluster.ID(), Dir: n.cfg.AuditDir, Wait: n.auditLog.Wait, Head: own}}
 	for _, c := range n.logCopies.Copies() {
-		list = append(list, trail.Log{Name: c.Name, Dir: c.Dir, Wait: c.Wait, Head: func() uint64 { return c.Head().Seq }})
+		list = append(list, search.Log{Name: c.Name, Dir: c.Dir, Wait: c.Wait, Head: func() uint64 { return c.Head().Seq }})
 	}
 	return list
 }

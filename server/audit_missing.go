@@ -1,4 +1,4 @@
-package node
+package server
 
 import (
 	"fmt"
@@ -19,7 +19,7 @@ func (n *Node) auditStateDir() string { return filepath.Join(n.cfg.DataDir, "aud
 
 // discardSearchIndex has the index rebuilt, because it may lack the records of restored files.
 func (n *Node) discardSearchIndex() error {
-	return os.RemoveAll(filepath.Join(n.cfg.AuditDir, trail.IndexDir))
+	return os.RemoveAll(filepath.Join(n.cfg.AuditDir, search.IndexDir))
 }
 
 // auditWarnings warns of the records that this node's searches or audit targets lack.

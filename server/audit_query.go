@@ -1,4 +1,4 @@
-package node
+package server
 
 import (
 	"context"
@@ -22,39 +22,39 @@ import (
 )
 
 // SearchFunc searches audit records, either in a directory or in a node's index.
-type SearchFunc func(context.Context, *trail.Query) (trail.Page, error)
+type SearchFunc func(context.Context, *search.Query) (search.Page, error)
 
 // AuditQuery converts a SearchAudit request to a query. view is nil if no replicated state is
-// available. For an unknown operation or alias it returns both the query and a *kms.Error.
-func AuditQuery(ctx context.Context, search SearchFunc, view *fsm.View, in *admin.SearchAuditRequest) (*trail.Query, error) {
-	q := &trail.Query{Limit: admin.MaxSearchAuditLimit}
+// available. For an unknown operation or alias it returns both the query and a *awstypes.Error.
+func AuditQuery(ctx context.Context, find SearchFunc, view *fsm.View, in *admin.SearchAuditRequest) (*search.Query, error) {
+	q := &search.Query{Limit: admin.MaxSearchAuditLimit}
 	if in.Account != nil {
-		auditquery.Require(q, trail.Account, *in.Account)
+		auditquery.Require(q, search.Account, *in.Account)
 	}
 	if in.Region != nil {
-		auditquery.Require(q, trail.Region, *in.Region)
+		auditquery.Require(q, search.Region, *in.Region)
 	}
 	filters := auditquery.Filters(in)
 	var keys []string
 	var unknown error
 	if in.Key != nil {
-		names, known, err := resolveKey(ctx, search, view, *in.Key, in.Account)
+		names, known, err := resolveKey(ctx, find, view, *in.Key, in.Account)
 		if err != nil {
 			return nil, err
 		}
 		if !known {
-			unknown = &kms.Error{Code: kms.CodeNotFound, Message: fmt.Sprintf(
+			unknown = &awstypes.Error{Code: awstypes.CodeNotFound, Message: fmt.Sprintf(
 				"No audit record shows which key %q refers to. Check the alias, or search by key ID.", *in.Key)}
 		}
 		keys = names
 	}
 	if in.Operation != nil {
-		name, known, err := resolveOperation(ctx, search, *in.Operation)
+		name, known, err := resolveOperation(ctx, find, *in.Operation)
 		if err != nil {
 			return nil, err
 		}
 		if !known {
-			unknown = &kms.Error{Code: kms.CodeValidation, Message: fmt.Sprintf("There is no operation %q.", name)}
+			unknown = &awstypes.Error{Code: awstypes.CodeValidation, Message: fmt.Sprintf("There is no operation %q.", name)}
 		}
 		filters.Operation = &name
 	}
@@ -99,13 +99,13 @@ func SpellOperation(text string) (name string, known bool) {
 
 // resolveOperation is like SpellOperation. It also searches the records, because
 // another release may have recorded an operation that this one does not know.
-func resolveOperation(ctx context.Context, search SearchFunc, text string) (name string, known bool, err error) {
+func resolveOperation(ctx context.Context, find SearchFunc, text string) (name string, known bool, err error) {
 	name, known = SpellOperation(text)
 	if known {
 		return name, true, nil
 	}
-	q := &trail.Query{Limit: 1, Conditions: []trail.Condition{{Attribute: trail.EventName, Values: []string{name}}}}
-	err = eachRecord(ctx, search, q, func(*trail.Event) bool {
+	q := &search.Query{Limit: 1, Conditions: []search.Condition{{Attribute: search.EventName, Values: []string{name}}}}
+	err = eachRecord(ctx, find, q, func(*search.Event) bool {
 		known = true
 		return false
 	})
@@ -114,17 +114,17 @@ func resolveOperation(ctx context.Context, search SearchFunc, text string) (name
 
 // resolveKey returns the resource names to search for a key. For an alias, these include the keys
 // that records mention together with the alias, and the key that it currently points to.
-func resolveKey(ctx context.Context, search SearchFunc, view *fsm.View, name string, account *string) (names []string, known bool, err error) {
+func resolveKey(ctx context.Context, find SearchFunc, view *fsm.View, name string, account *string) (names []string, known bool, err error) {
 	names = []string{name}
 	if !auditquery.IsAlias(name) {
 		return names, true, nil
 	}
-	q := &trail.Query{Limit: admin.MaxSearchAuditLimit, Conditions: []trail.Condition{{Attribute: trail.ResourceName, Values: []string{name}}}}
+	q := &search.Query{Limit: admin.MaxSearchAuditLimit, Conditions: []search.Condition{{Attribute: search.ResourceName, Values: []string{name}}}}
 	auditquery.RequireAliasChange(q)
 	if account != nil && !strings.HasPrefix(name, "arn:") {
-		q.Conditions = append(q.Conditions, trail.Condition{Attribute: trail.Account, Values: []string{*account}})
+		q.Conditions = append(q.Conditions, search.Condition{Attribute: search.Account, Values: []string{*account}})
 	}
-	err = eachRecord(ctx, search, q, func(e *trail.Event) bool {
+	err = eachRecord(ctx, find, q, func(e *search.Event) bool {
 		known = true
 		for _, r := range e.Resources {
 			if key := string(r.ARN); e.ErrorCode == nil && !strings.Contains(key, ":alias/") {
@@ -143,11 +143,11 @@ func resolveKey(ctx context.Context, search SearchFunc, view *fsm.View, name str
 // keysOfAlias returns the ARNs of the keys that an alias, given by name or ARN, currently points
 // to.
 func keysOfAlias(view *fsm.View, name string, account *string) (arns []string) {
-	arn, isARN := kms.ParseARN(name)
+	arn, isARN := awstypes.ParseARN(name)
 	for a := range view.Snapshot().EachAlias() {
 		byName := a.Name == name && (account == nil || *account == a.Account)
 		if byName || isARN && a.Name == arn.Resource && a.Account == arn.Account && a.Region == arn.Region {
-			arns = append(arns, kms.KeyARN(a.Region, a.Account, a.KeyID))
+			arns = append(arns, awstypes.KeyARN(a.Region, a.Account, a.KeyID))
 		}
 	}
 	return arns
@@ -155,13 +155,13 @@ func keysOfAlias(view *fsm.View, name string, account *string) (arns []string) {
 
 // RecordedAliases returns an alias for each key ARN that has one according to the records, for a
 // search without the replicated state.
-func RecordedAliases(ctx context.Context, search SearchFunc) (map[string]string, error) {
-	q := &trail.Query{Limit: admin.MaxSearchAuditLimit}
-	auditquery.Require(q, trail.EventName, "CreateAlias", "UpdateAlias", "DeleteAlias")
-	auditquery.Require(q, trail.Refused, "false")
+func RecordedAliases(ctx context.Context, find SearchFunc) (map[string]string, error) {
+	q := &search.Query{Limit: admin.MaxSearchAuditLimit}
+	auditquery.Require(q, search.EventName, "CreateAlias", "UpdateAlias", "DeleteAlias")
+	auditquery.Require(q, search.Refused, "false")
 	aliases := map[string]string{}
 	changedLater := map[string]bool{}
-	err := eachRecord(ctx, search, q, func(e *trail.Event) bool {
+	err := eachRecord(ctx, find, q, func(e *search.Event) bool {
 		var alias, key string
 		for _, r := range e.Resources {
 			if auditquery.IsAlias(string(r.ARN)) {
@@ -183,10 +183,10 @@ func RecordedAliases(ctx context.Context, search SearchFunc) (map[string]string,
 const maxRecordedAliases = 2000
 
 // eachRecord calls visit for the records of a query, as long as it returns true.
-func eachRecord(ctx context.Context, search SearchFunc, q *trail.Query, visit func(*trail.Event) bool) error {
-	var e trail.Event
+func eachRecord(ctx context.Context, find SearchFunc, q *search.Query, visit func(*search.Event) bool) error {
+	var e search.Event
 	for {
-		page, err := search(ctx, q)
+		page, err := find(ctx, q)
 		if err != nil {
 			return err
 		}
@@ -203,8 +203,8 @@ func eachRecord(ctx context.Context, search SearchFunc, q *trail.Query, visit fu
 }
 
 // NextRecords returns the next page of a query's results and advances the query past it.
-func NextRecords(ctx context.Context, search SearchFunc, q *trail.Query) (*admin.SearchAuditResponse, error) {
-	page, err := search(ctx, q)
+func NextRecords(ctx context.Context, find SearchFunc, q *search.Query) (*admin.SearchAuditResponse, error) {
+	page, err := find(ctx, q)
 	if err != nil {
 		return nil, err
 	}
@@ -226,12 +226,12 @@ func NextRecords(ctx context.Context, search SearchFunc, q *trail.Query) (*admin
 }
 
 // ParseSearchMarker returns the log position that a NextMarker encodes.
-func ParseSearchMarker(marker string) (*trail.Place, error) {
+func ParseSearchMarker(marker string) (*search.Place, error) {
 	text, ok := pagetoken.Decode(marker)
 	parts := strings.SplitN(text, "/", 3)
-	p := &trail.Place{Log: parts[len(parts)-1]}
+	p := &search.Place{Log: parts[len(parts)-1]}
 	if _, err := fmt.Sscanf(text, "%d/%d/", &p.Time, &p.Seq); !ok || err != nil {
-		return nil, &kms.Error{Code: kms.CodeValidation, Message: "The marker is invalid. Use the NextMarker of a previous search."}
+		return nil, &awstypes.Error{Code: awstypes.CodeValidation, Message: "The marker is invalid. Use the NextMarker of a previous search."}
 	}
 	return p, nil
 }

@@ -1,4 +1,4 @@
-package node_test
+package server_test
 
 import (
 	"fmt"
@@ -22,15 +22,15 @@ func TestSearchByAliasFindsEveryKeyThatItHasNamed(t *testing.T) {
 	}
 	dir := t.TempDir()
 	testaudit.WriteLog(t, dir, append(records, testaudit.Record("9", "Decrypt", "bob", 9, false, testaudit.Key))...)
-	folder, err := trail.OpenFolder(t.Context(), dir, slog.New(slog.DiscardHandler))
+	folder, err := search.OpenFolder(t.Context(), dir, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
-	q, err := node.AuditQuery(t.Context(), folder.Search, nil, &admin.SearchAuditRequest{Key: new("alias/orders"), Operation: new("Decrypt")})
+	q, err := server.AuditQuery(t.Context(), folder.Search, nil, &admin.SearchAuditRequest{Key: new("alias/orders"), Operation: new("Decrypt")})
 	if err != nil {
 		t.Fatal(err)
 	}
-	out, err := node.NextRecords(t.Context(), folder.Search, q)
+	out, err := server.NextRecords(t.Context(), folder.Search, q)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package node
+package server
 
 import (
 	"context"
@@ -24,7 +24,7 @@ func (n *Node) searchAudit(ctx context.Context, view *fsm.View, in *admin.Search
 	defer cancel()
 	out, err := n.searchPage(ctx, view, in)
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
-		err = &kms.Error{Code: kms.CodeServiceUnavailable, Message: "The search timed out. The node may still be indexing its records: try again later."}
+		err = &awstypes.Error{Code: awstypes.CodeServiceUnavailable, Message: "The search timed out. The node may still be indexing its records: try again later."}
 	}
 	return out, err
 }
@@ -57,11 +57,11 @@ func (n *Node) searchPage(ctx context.Context, view *fsm.View, in *admin.SearchA
 // currentAliases returns an alias for each of the records' keys that has one.
 func currentAliases(view *fsm.View, records []string) map[string]string {
 	aliases := map[string]string{}
-	var e trail.Event
+	var e search.Event
 	for _, record := range records {
 		_ = e.Parse([]byte(record)) // the search has parsed it too
 		for _, r := range e.Resources {
-			arn, _ := kms.ParseARN(string(r.ARN))
+			arn, _ := awstypes.ParseARN(string(r.ARN))
 			id, isKey := strings.CutPrefix(arn.Resource, "key/")
 			if !isKey {
 				continue
@@ -74,7 +74,7 @@ func currentAliases(view *fsm.View, records []string) map[string]string {
 	return aliases
 }
 
-func (n *Node) auditBeginning() int64 { return trail.Beginning(n.searchableLogs()) }
+func (n *Node) auditBeginning() int64 { return search.Beginning(n.searchableLogs()) }
 
 // maxVerifiedRecords limits the work of one call with VerifyBefore.
 const maxVerifiedRecords = 1 << 15
@@ -83,7 +83,7 @@ const maxVerifiedRecords = 1 << 15
 func (n *Node) verifyBefore(ctx context.Context, text string) (*admin.SearchAuditResponse, error) {
 	end, ok := audit.ParseMark(text)
 	if !ok {
-		return nil, &kms.Error{Code: kms.CodeValidation, Message: "verifyBefore must have the form RECORD:HASH."}
+		return nil, &awstypes.Error{Code: awstypes.CodeValidation, Message: "verifyBefore must have the form RECORD:HASH."}
 	}
 	start := end
 	for _, log := range n.searchableLogs() {

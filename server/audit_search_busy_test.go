@@ -1,4 +1,4 @@
-package node_test
+package server_test
 
 import (
 	"bytes"
@@ -30,7 +30,7 @@ func (m *indexMessages) Write(line []byte) (int, error) {
 func TestBusyLogIsSearchedEverywhere(t *testing.T) {
 	t.Parallel()
 	var messages indexMessages
-	options := testcluster.Options{AdjustNode: func(cfg *node.Config) {
+	options := testcluster.Options{AdjustNode: func(cfg *server.Config) {
 		cfg.Log = slog.New(slog.NewTextHandler(&messages, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}}
 	testcluster.Run(t, options, func(t *testing.T, c *testcluster.Cluster) {

@@ -1,4 +1,4 @@
-package node
+package server
 
 import (
 	"bytes"
@@ -98,7 +98,7 @@ func TestAuditTargets(t *testing.T) {
 	n.cfg.Stdout = &stdout
 	settings := &config.Config{Audit: config.Audit{
 		Syslog: testaudit.ServeSyslog(t, certFile, keyFile, func(text string) { _, _ = syslog.Write([]byte(text)) }), SyslogRoots: caFile,
-		Bucket: "s3://" + store.Name + "/trail", Stdout: true, DigestKey: kms.KeyARN(testkit.Region, testkit.Account, key),
+		Bucket: "s3://" + store.Name + "/trail", Stdout: true, DigestKey: awstypes.KeyARN(testkit.Region, testkit.Account, key),
 		Await: []string{config.TargetSyslog, config.TargetStdout}, AwaitLimit: testkit.Timeout,
 	}}
 	bucket := serveStore(t, settings)
@@ -150,10 +150,10 @@ func TestAuditTargets(t *testing.T) {
 	}
 
 	for name, want := range map[string]string{
-		kms.KeyARN(testkit.Region, testkit.Account, newKey("", "")): "is not an RSA signing key",
-		kms.KeyARN(testkit.Region, "999999999999", key):             "is not a key of the operator account",
-		kms.AliasARN(testkit.Region, testkit.Account, "alias/none"): "there is no key",
-		kms.KeyARN("eu-west-1", testkit.Account, key):               "there is no key",
+		awstypes.KeyARN(testkit.Region, testkit.Account, newKey("", "")): "is not an RSA signing key",
+		awstypes.KeyARN(testkit.Region, "999999999999", key):             "is not a key of the operator account",
+		awstypes.AliasARN(testkit.Region, testkit.Account, "alias/none"): "there is no key",
+		awstypes.KeyARN("eu-west-1", testkit.Account, key):               "there is no key",
 	} {
 		n.cfg.AuditTargets.DigestKey = name
 		if _, err := n.digestKey(t.Context()); err == nil || !strings.Contains(err.Error(), want) {

@@ -1,4 +1,4 @@
-package node
+package server
 
 import (
 	"context"
@@ -69,8 +69,8 @@ func (n adminNode) Usage(ctx context.Context, in *admin.GetUsageRequest) (*admin
 // the causes of errors, and what other accounts have done.
 func (n *Node) accountUsage(ctx context.Context, account string, in *admin.GetUsageRequest) (*admin.GetUsageResponse, error) {
 	page, err := n.usagePage(ctx, account, in)
-	if errors.Is(err, &kms.Error{Code: kms.CodeServiceUnavailable}) {
-		return nil, kms.ErrUnavailable
+	if errors.Is(err, &awstypes.Error{Code: awstypes.CodeServiceUnavailable}) {
+		return nil, awstypes.ErrUnavailable
 	}
 	if err != nil {
 		return nil, err
@@ -88,7 +88,7 @@ func (n *Node) accountUsage(ctx context.Context, account string, in *admin.GetUs
 func (n *Node) usagePage(ctx context.Context, account string, in *admin.GetUsageRequest) (*admin.GetUsageResponse, error) {
 	month, err := usage.ParseMonth(in.Month)
 	if err != nil {
-		return nil, &kms.Error{Code: kms.CodeValidation, Message: err.Error()}
+		return nil, &awstypes.Error{Code: awstypes.CodeValidation, Message: err.Error()}
 	}
 	if n.usage == nil {
 		return nil, usageUnavailable(n.usageErr)
@@ -109,5 +109,5 @@ func (n *Node) usagePage(ctx context.Context, account string, in *admin.GetUsage
 
 // usageUnavailable returns the error that explains why this node cannot report usage.
 func usageUnavailable(err error) error {
-	return &kms.Error{Code: kms.CodeServiceUnavailable, Message: "This node cannot report usage; ask another one. " + err.Error()}
+	return &awstypes.Error{Code: awstypes.CodeServiceUnavailable, Message: "This node cannot report usage; ask another one. " + err.Error()}
 }

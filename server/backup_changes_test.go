@@ -1,4 +1,4 @@
-package node_test
+package server_test
 
 import (
 	"os"
@@ -28,7 +28,7 @@ type backedUpNode struct {
 func runBackedUp(t *testing.T, test func(*testing.T, *backedUpNode)) {
 	t.Parallel()
 	dir := t.TempDir()
-	adjust := func(cfg *node.Config) {
+	adjust := func(cfg *server.Config) {
 		cfg.Backups = config.Backup{Dir: dir, Every: 24 * time.Hour, Keep: 720 * time.Hour, Within: backupWithin}
 		cfg.LastUseInterval = time.Second
 	}

@@ -1,4 +1,4 @@
-package node
+package server
 
 import (
 	"context"
@@ -40,13 +40,13 @@ func (n adminNode) ConfirmBackup(ctx context.Context, state *fsm.Snapshot, recei
 	meta := state.View().Meta()
 	switch {
 	case !ok:
-		return &kms.Error{Code: kms.CodeValidation, Message: "The value at 'receipt' must be the receipt in a backup's header."}
+		return &awstypes.Error{Code: awstypes.CodeValidation, Message: "The value at 'receipt' must be the receipt in a backup's header."}
 	case meta == nil:
-		return kms.ErrUnavailable
+		return awstypes.ErrUnavailable
 	case r.clusterID != meta.ClusterID || !state.Contains(r.position):
-		return &kms.Error{Code: kms.CodeConflict, Message: "The backup is not from this cluster's history."}
+		return &awstypes.Error{Code: awstypes.CodeConflict, Message: "The backup is not from this cluster's history."}
 	case r.position.Index < max(meta.Restored, meta.RecipientAdded):
-		return &kms.Error{Code: kms.CodeConflict, Message: "The backup is from before a rollback or a new recipient."}
+		return &awstypes.Error{Code: awstypes.CodeConflict, Message: "The backup is from before a rollback or a new recipient."}
 	}
 	mark := fsm.BackupMark{Made: r.made, Index: r.position.Index}
 	return n.service.ReportCoverage(ctx, fsm.RecordCoverage{Backup: mark, OffNodes: offNodes})

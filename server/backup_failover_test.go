@@ -1,4 +1,4 @@
-package node_test
+package server_test
 
 import (
 	"os"
@@ -18,7 +18,7 @@ import (
 // Each node has its own backup.dir.
 func TestBackupsAreCheckedAfterFailoverAndRestart(t *testing.T) {
 	sweep.Long(t)
-	adjust := func(cfg *node.Config) {
+	adjust := func(cfg *server.Config) {
 		cfg.Backups = config.Backup{Dir: cfg.DataDir + "-backups", Every: 24 * time.Hour, Keep: 720 * time.Hour, Within: time.Minute}
 		if err := os.MkdirAll(cfg.Backups.Dir, 0o700); err != nil {
 			t.Error(err)

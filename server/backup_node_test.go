@@ -1,4 +1,4 @@
-package node
+package server
 
 import (
 	"bytes"
@@ -187,8 +187,8 @@ func (n *backupNode) createKey() {
 	material := strings.Repeat("ab", 32)
 	cmd, err := fsm.NewCommand(fsm.ReqKey{}, fsm.Meta{Time: now}, fsm.CreateKey{
 		Key: fsm.Key{
-			Account: n.cluster.Status().OperatorAccount, Region: testkit.Region, ID: id, Created: now, Spec: kms.SymmetricDefault,
-			Usage: kms.EncryptDecrypt, Origin: kms.OriginKMS, Manager: kms.ManagerCustomer, State: kms.Enabled,
+			Account: n.cluster.Status().OperatorAccount, Region: testkit.Region, ID: id, Created: now, Spec: awstypes.SymmetricDefault,
+			Usage: awstypes.EncryptDecrypt, Origin: awstypes.OriginKMS, Manager: awstypes.ManagerCustomer, State: awstypes.Enabled,
 			PolicyHash: sha256.Sum256([]byte("{}")), CurrentMaterial: material,
 		},
 		Material: &fsm.Material{KeyID: id, ID: material, Created: now, Sealed: []byte("sealed")}, Policy: "{}",

@@ -1,4 +1,4 @@
-package node
+package server
 
 import (
 	"slices"
@@ -18,7 +18,7 @@ func ownKey(state *fsm.Snapshot, keyID string) string {
 		return ""
 	}
 	id := keyID
-	if arn, ok := kms.ParseARN(keyID); ok {
+	if arn, ok := awstypes.ParseARN(keyID); ok {
 		id = strings.TrimPrefix(arn.Resource, "key/")
 	}
 	if state.HasKeyID(id) {
@@ -40,7 +40,7 @@ func ownKey(state *fsm.Snapshot, keyID string) string {
 
 // withoutBarePrefix turns arn:aws:kms:NAME, which is not an ARN, into NAME.
 func withoutBarePrefix(keyID string) string {
-	if _, ok := kms.ParseARN(keyID); ok {
+	if _, ok := awstypes.ParseARN(keyID); ok {
 		return keyID
 	}
 	return strings.TrimPrefix(keyID, "arn:aws:kms:")

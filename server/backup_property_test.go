@@ -1,4 +1,4 @@
-package node_test
+package server_test
 
 import (
 	"bytes"
@@ -52,7 +52,7 @@ func TestEveryChangeCanBeUndoneForADay(t *testing.T) {
 				busy:   test.busy,
 				opened: map[string]openedBackup{},
 			}
-			adjust := func(cfg *node.Config) {
+			adjust := func(cfg *server.Config) {
 				cfg.Backups = trial.place.settings(cfg.DataDir)
 				cfg.Backups.Every = test.every
 				cfg.Backups.Keep = test.keep
@@ -75,7 +75,7 @@ func writeOnlyBucket(t *testing.T) backupPlace {
 	store.Break("GetObject", bucket.Refused)
 	store.Break("HeadObject", bucket.Refused)
 	c := &config.Config{Backup: config.Backup{Dir: "s3://" + bucket.Name + "/kmsd"}}
-	node.UseStore(c, store.URL, store)
+	server.UseStore(c, store.URL, store)
 	return backupPlace{settings: func(string) config.Backup { return c.Backup }, list: store.Keys, read: store.Object}
 }
 

@@ -1,4 +1,4 @@
-package node_test
+package server_test
 
 import (
 	"testing"
@@ -16,7 +16,7 @@ import (
 func TestRecipientMetricChangesOnlyWithANewRecipient(t *testing.T) {
 	t.Parallel()
 	registries := map[string]*prometheus.Registry{}
-	adjust := func(cfg *node.Config) {
+	adjust := func(cfg *server.Config) {
 		registries[cfg.DataDir] = prometheus.NewRegistry()
 		cfg.Registry = registries[cfg.DataDir]
 		cfg.Host.AdjustRaft = func(c *raft.Config) { // nodes start from a snapshot, and catch up with another
@@ -39,7 +39,7 @@ func TestRecipientMetricChangesOnlyWithANewRecipient(t *testing.T) {
 
 		time.Sleep(5 * time.Second)
 		c.Stop(2)
-		recipients := []string{node.NewRecipient(t), node.NewRecipient(t)}
+		recipients := []string{server.NewRecipient(t), server.NewRecipient(t)}
 		c.Apply(fsm.SetRecipients{Recipients: recipients})
 		leader := c.Leader()
 		added := c.View(leader).Meta().RecipientAdded

@@ -1,4 +1,4 @@
-package node_test
+package server_test
 
 import (
 	"fmt"
@@ -30,14 +30,14 @@ func TestRegularBackupsStayUntilTheyExpire(t *testing.T) {
 			u := &undoTrial{random: rand.New(rand.NewPCG(sweep.Seed(t), 0)), place: newPlace(t)}
 			var free atomic.Uint64
 			free.Store(testVolume)
-			adjust := func(cfg *node.Config) {
+			adjust := func(cfg *server.Config) {
 				cfg.Backups = u.place.settings(cfg.DataDir)
 				cfg.Backups.Every, cfg.Backups.Keep, cfg.Backups.Within = 30*time.Minute, keep, time.Minute
 				cfg.Host.DiskSpace = func() (uint64, uint64) { return free.Load(), testVolume }
 			}
 			testcluster.Run(t, testcluster.Options{AdjustNode: adjust}, func(t *testing.T, c *testcluster.Cluster) {
 				u.t, u.Cluster = t, c
-				c.Apply(fsm.SetRecovery{Recipient: node.NewRecipient(t)})
+				c.Apply(fsm.SetRecovery{Recipient: server.NewRecipient(t)})
 				u.keyID = c.NewKey(c.Leader())
 				events := u.disruptions(&free)
 				expires, expired := map[string]time.Time{}, 0
@@ -82,11 +82,11 @@ func besideTheData(t *testing.T) backupPlace {
 
 // disruptions returns the events that bear on backups. free is the room on the nodes' volumes.
 func (u *undoTrial) disruptions(free *atomic.Uint64) []func() {
-	both := []string{node.NewRecipient(u.t), node.NewRecipient(u.t)}
+	both := []string{server.NewRecipient(u.t), server.NewRecipient(u.t)}
 	call := func(op string, body obj) { mustIn(u.t, u.Cluster, "kmsd", op, body) }
 	return []func(){
 		u.change,
-		func() { call("SetBackupRecipients", obj{"recipients": []string{node.NewRecipient(u.t)}}) },
+		func() { call("SetBackupRecipients", obj{"recipients": []string{server.NewRecipient(u.t)}}) },
 		func() { // a recipient is removed, and none is added
 			call("SetBackupRecipients", obj{"recipients": both})
 			time.Sleep(40 * time.Second)

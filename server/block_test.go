@@ -1,4 +1,4 @@
-package node_test
+package server_test
 
 import (
 	"crypto/sha256"
@@ -21,9 +21,9 @@ func (o *outage) sessionOf(subject string) func(node int) bool {
 	}
 	o.Apply(fsm.CreateIdentity{Identity: role, Texts: []string{"{}"}})
 	token := service.Token{
-		Type: kms.PrincipalAssumedRole, Account: role.Account, Subject: role.ID, Name: "desk",
+		Type: awstypes.PrincipalAssumedRole, Account: role.Account, Subject: role.ID, Name: "desk",
 		Issued: time.Now().UnixMilli(), Expires: time.Now().Add(time.Hour).UnixMilli(),
-		Person: &kms.Person{Account: role.Account, Issuer: blockedIssuer, Subject: subject},
+		Person: &awstypes.Person{Account: role.Account, Issuer: blockedIssuer, Subject: subject},
 	}
 	token.AccessKeyID, token.Secret = service.NewAccessKey("ASIA")
 	sealed, err := token.Seal(o.node().Keyring())

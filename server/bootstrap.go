@@ -1,4 +1,4 @@
-package node
+package server
 
 import (
 	"fmt"
@@ -30,7 +30,7 @@ func AddOperator(g *fsm.Genesis, keyring *kmscrypto.Keyring, account string, roo
 	g.OperatorAccount = account
 	g.Accounts = []fsm.Account{{ID: account, Created: now.UnixMilli(), Status: fsm.StatusActive}}
 	g.AccessKeys = []fsm.AccessKey{{
-		ID: root.ID, Account: account, Type: kms.PrincipalRoot, UniqueID: account,
+		ID: root.ID, Account: account, Type: awstypes.PrincipalRoot, UniqueID: account,
 		Status: fsm.StatusActive, Created: now.UnixMilli(), SecretTerm: 1, Secret: sealed,
 	}}
 	return nil

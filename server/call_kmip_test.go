@@ -1,4 +1,4 @@
-package node
+package server
 
 import (
 	"bytes"
@@ -57,7 +57,7 @@ func BenchmarkKMIPGet(b *testing.B) {
 
 func (n *benchNode) addKMIPClient() kmipapi.Peer {
 	const account = "123456789012"
-	now, key, public := time.Now().UnixMilli(), kms.KeyARN(testkit.Region, account, n.key), []byte("public key")
+	now, key, public := time.Now().UnixMilli(), awstypes.KeyARN(testkit.Region, account, n.key), []byte("public key")
 	policy := `{"Version":"2012-10-17","Statement":[
 		{"Effect":"Allow","Action":"kmip:*","Resource":"arn:aws:kmip:us-east-1:123456789012:object/db/*"},
 		{"Effect":"Allow","Action":["kms:GenerateDataKey","kms:Decrypt"],"Resource":"` + key + `",
@@ -80,5 +80,5 @@ func (n *benchNode) addKMIPClient() kmipapi.Peer {
 			n.b.Fatalf("%T: %v, %v", args, err, result.Err)
 		}
 	}
-	return kmipapi.Peer{Fingerprint: sha256.Sum256(public), Source: kms.Source{IP: "192.0.2.1"}}
+	return kmipapi.Peer{Fingerprint: sha256.Sum256(public), Source: awstypes.Source{IP: "192.0.2.1"}}
 }

@@ -1,4 +1,4 @@
-package node_test
+package server_test
 
 import (
 	"encoding/json"
@@ -39,7 +39,7 @@ func run(t *testing.T, test func(*testing.T, *testCluster)) {
 // runReporting is like run, and sets the interval at which the nodes report the last uses of keys.
 func runReporting(t *testing.T, interval time.Duration, test func(*testing.T, *testCluster)) {
 	t.Helper()
-	options := testcluster.Options{AdjustNode: func(cfg *node.Config) { cfg.LastUseInterval = interval }}
+	options := testcluster.Options{AdjustNode: func(cfg *server.Config) { cfg.LastUseInterval = interval }}
 	testcluster.Run(t, options, func(t *testing.T, c *testcluster.Cluster) { test(t, &testCluster{c, t}) })
 }
 
@@ -63,7 +63,7 @@ func (c *testCluster) admin(i int, op, body string, out any) {
 	check(c.t, err)
 	response, err := session.Do(c.t.Context(), &service.Call{
 		Service: admin.ServiceName, Operation: op, Body: []byte(body), Region: testkit.Region, RequestID: service.NewUUID(),
-		Principal: kms.RootPrincipal(testkit.Account, testkit.AccessKey),
+		Principal: awstypes.RootPrincipal(testkit.Account, testkit.AccessKey),
 	})
 	check(c.t, err)
 	check(c.t, json.Unmarshal(response, out))

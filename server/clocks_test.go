@@ -1,4 +1,4 @@
-package node_test
+package server_test
 
 import (
 	"crypto/rand"
@@ -114,7 +114,7 @@ func (c *datedCluster) want(left int, usable bool, fix string) {
 	lead := c.Leader()
 	state := c.View(lead).Snapshot()
 	got := state.Secrets() + state.Parameters()
-	for id, intact := range map[string]kms.KeyState{c.deleted: kms.PendingDeletion, c.imported: kms.Enabled} {
+	for id, intact := range map[string]awstypes.KeyState{c.deleted: awstypes.PendingDeletion, c.imported: awstypes.Enabled} {
 		if stateOf(c.Cluster, lead, id) == intact {
 			got++
 		}
@@ -311,7 +311,7 @@ func TestRepairByASlowClockShortensNoWindow(t *testing.T) {
 func TestRepairOfATimeThatIsAhead(t *testing.T) {
 	sweep.Long(t)
 	unchecked := true
-	o := testcluster.Options{AdjustNode: func(cfg *node.Config) { cfg.Host.TrustDates = unchecked }}
+	o := testcluster.Options{AdjustNode: func(cfg *server.Config) { cfg.Host.TrustDates = unchecked }}
 	runDated(t, o, func(t *testing.T, c *datedCluster) {
 		ahead, err := fsm.NewCommand(fsm.ReqKey{}, fsm.Meta{Time: time.Now().Add(threeYears).UnixMilli()}, fsm.PruneAudit{})
 		if err == nil {

@@ -1,4 +1,4 @@
-package node
+package server
 
 import (
 	"context"
@@ -141,7 +141,7 @@ type Config struct {
 	// AdjustPipeline, if set, lets a test change the request pipeline before it is created.
 	AdjustPipeline func(*service.Config)
 	// GenerateKey, if set, replaces the generation of key pairs, which is slow for RSA.
-	GenerateKey func(kms.KeySpec) (secret, public []byte, err error)
+	GenerateKey func(awstypes.KeySpec) (secret, public []byte, err error)
 
 	// Stdout receives the audit records if AuditTargets.Stdout is set.
 	Stdout io.Writer

@@ -1,4 +1,4 @@
-package node
+package server
 
 import (
 	"fmt"
@@ -67,8 +67,8 @@ func checkDevOrigin(dataDir string) ([]warning, error) {
 // testOnlyNode adapts a node with a testOnlyFile to the admin API.
 type testOnlyNode struct{ devNode }
 
-var errTestOnly = &kms.Error{
-	Code:    kms.CodeUnsupportedOperation,
+var errTestOnly = &awstypes.Error{
+	Code:    awstypes.CodeUnsupportedOperation,
 	Message: "This development cluster has public keys or credentials, so it makes no backups and admits no nodes.",
 }
 

@@ -1,4 +1,4 @@
-package node_test
+package server_test
 
 import (
 	"io"
@@ -24,7 +24,7 @@ func TestDevClusterInVirtualTime(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		machine := memnet.New(1).Machine(0)
-		c, err := node.StartDev(t.Context(), &node.DevConfig{
+		c, err := server.StartDev(t.Context(), &server.DevConfig{
 			Nodes: 3, Listen: "127.0.0.1:9400", Data: memnet.TempDir(t), Account: "123456789012", Clock: memnet.NewClock(),
 			Host: cluster.Host{Network: machine, DiskSpace: func() (free, total uint64) { return 123e9, 456e9 }},
 		}, slog.New(slog.DiscardHandler))

@@ -1,4 +1,4 @@
-package node_test
+package server_test
 
 import (
 	"net/http"
@@ -17,7 +17,7 @@ import (
 )
 
 // apply proposes a command with ms as the leader's time.
-func (c *testCluster) apply(ms int64, args fsm.Args) *kms.Error {
+func (c *testCluster) apply(ms int64, args fsm.Args) *awstypes.Error {
 	c.t.Helper()
 	cmd, err := fsm.NewCommand(fsm.ReqKey{}, fsm.Meta{Time: ms}, args)
 	check(c.t, err)
@@ -85,7 +85,7 @@ func (c *testCluster) destroy(keys ...string) {
 	for _, key := range keys {
 		// The leader may already have deleted the key automatically.
 		refusal := c.apply(date+day, &fsm.DeleteKey{Account: testkit.Account, Region: testkit.Region, KeyID: key, DeletionDate: date})
-		if refusal != nil && refusal.Code != kms.CodeNotFound {
+		if refusal != nil && refusal.Code != awstypes.CodeNotFound {
 			c.t.Fatal(refusal)
 		}
 	}
@@ -128,7 +128,7 @@ func TestDestroyedSecretsLeaveMemory(t *testing.T) {
 		sealed, err := leader.Keyring().Seal(service.SecretPurpose, id, []byte("another secret"))
 		check(t, err)
 		if refusal := c.apply(1, &fsm.ResetRootCredential{Account: testkit.Account, AccessKey: fsm.AccessKey{
-			ID: id, Account: testkit.Account, Type: kms.PrincipalRoot, UniqueID: testkit.Account, Status: fsm.StatusActive, SecretTerm: 1, Secret: sealed,
+			ID: id, Account: testkit.Account, Type: awstypes.PrincipalRoot, UniqueID: testkit.Account, Status: fsm.StatusActive, SecretTerm: 1, Secret: sealed,
 		}}); refusal != nil {
 			t.Fatal(refusal)
 		}

@@ -1,4 +1,4 @@
-package node_test
+package server_test
 
 import (
 	"context"
@@ -73,7 +73,7 @@ func hang() { time.Sleep(hangTime) }
 
 func awaitDeadline(ctx context.Context) error {
 	<-ctx.Done()
-	return kms.ErrUnavailable
+	return awstypes.ErrUnavailable
 }
 
 func TestLeaderWhoseWritesHangStepsDown(t *testing.T) {
@@ -114,20 +114,20 @@ func TestSlowCallsCauseNoElection(t *testing.T) {
 		"a dead key store": func(ctx context.Context, r *service.Request) error {
 			return r.Outside(ctx, func() error {
 				hang()
-				return kms.ErrUnavailable
+				return awstypes.ErrUnavailable
 			})
 		},
 		"heavy work": func(ctx context.Context, r *service.Request) error {
 			_, err := service.Heavy(ctx, r, func() (int, error) {
 				hang()
-				return 0, kms.ErrUnavailable
+				return 0, awstypes.ErrUnavailable
 			})
 			return err
 		},
 		"timeouts": func(ctx context.Context, _ *service.Request) error { return awaitDeadline(ctx) },
 		"overload": func(context.Context, *service.Request) error {
 			time.Sleep(8 * time.Second)
-			return kms.ErrUnavailable
+			return awstypes.ErrUnavailable
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -160,6 +160,8 @@ func replaceCreateKey(cfg *service.Config, handler func(context.Context, *servic
 		Write: func(ctx context.Context, r *service.Request, _ *wire.CreateKeyRequest) (fsm.Args, *wire.CreateKeyResponse, error) {
 			return nil, nil, handler(ctx, r)
 		},
-		Repeat: func(*service.Request, *fsm.Once) (*wire.CreateKeyResponse, error) { return nil, kms.ErrUnavailable },
+		Repeat: func(*service.Request, *fsm.Once) (*wire.CreateKeyResponse, error) {
+			return nil, awstypes.ErrUnavailable
+		},
 	}.Row()
 }

@@ -1,4 +1,4 @@
-package node
+package server
 
 import (
 	"context"
@@ -73,18 +73,18 @@ type kmipBackend struct {
 func (b kmipBackend) Identify(ctx context.Context, fingerprint [32]byte) (account, name string, err error) {
 	session, err := b.node.service.Open(ctx)
 	if err != nil {
-		return "", "", fmt.Errorf("%w: %w", kms.ErrUnavailable, err)
+		return "", "", fmt.Errorf("%w: %w", awstypes.ErrUnavailable, err)
 	}
 	if _, client, ok := session.KMIPCaller(fingerprint); ok {
 		return client.Account, client.Name, nil
 	}
 	if err := session.Settle(ctx); err != nil {
-		return "", "", fmt.Errorf("%w: %w", kms.ErrUnavailable, err)
+		return "", "", fmt.Errorf("%w: %w", awstypes.ErrUnavailable, err)
 	}
 	return "", "", fmt.Errorf("%w: %s", kmipserver.ErrUnknownClient, b.node.explainKMIPRefusal(fingerprint))
 }
 
-func (b kmipBackend) Handle(ctx context.Context, fingerprint [32]byte, source kms.Source, request []byte) ([]byte, bool) {
+func (b kmipBackend) Handle(ctx context.Context, fingerprint [32]byte, source awstypes.Source, request []byte) ([]byte, bool) {
 	return b.handler.Handle(ctx, kmipapi.Peer{Fingerprint: fingerprint, Source: source}, request)
 }
 

@@ -1,4 +1,4 @@
-package node_test
+package server_test
 
 import (
 	"testing"
@@ -13,7 +13,7 @@ import (
 func TestCustodyMetricHasEachNodesSetting(t *testing.T) {
 	t.Parallel()
 	want := map[*prometheus.Registry]string{}
-	adjust := func(cfg *node.Config) {
+	adjust := func(cfg *server.Config) {
 		registry := prometheus.NewRegistry()
 		cfg.Registry = registry
 		cfg.SocketCustody = len(want) > 0

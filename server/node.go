@@ -1,4 +1,4 @@
-package node
+package server
 
 import (
 	"context"
@@ -56,7 +56,7 @@ type Node struct {
 	logCopies *nodelogs.Logs // copies of the other members' audit logs
 	copyGaps  copyGaps
 	senders   []*delivery.Sender // send audit records to the audit targets
-	index     *trail.Index       // search index over the records of all nodes
+	index     *search.Index      // search index over the records of all nodes
 	usage     *usage.Counter     // nil if the usage database could not be opened
 	usageErr  error              // why the usage database could not be opened
 

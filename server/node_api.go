@@ -1,4 +1,4 @@
-package node
+package server
 
 import (
 	"context"
@@ -20,7 +20,7 @@ func (n *Node) openPipeline(registry Registry) {
 	cfg := &n.cfg
 	n.xksClient = n.newXKSClient(registry)
 	n.deadlines = newDeadlineWatch(n.cluster, cfg.now, registry)
-	n.index = trail.NewIndex(filepath.Join(cfg.AuditDir, trail.IndexDir), cfg.Log)
+	n.index = search.NewIndex(filepath.Join(cfg.AuditDir, search.IndexDir), cfg.Log)
 	verifier, providerKeys := n.newOIDCVerifier()
 	pipeline := operations.Config(operations.Backends{
 		KMS: kmsapi.Config{

@@ -1,4 +1,4 @@
-package node_test
+package server_test
 
 import (
 	"encoding/json"
@@ -69,8 +69,8 @@ func TestAccountSeesOnlyItsOwnUsage(t *testing.T) {
 	run(t, func(t *testing.T, c *testCluster) {
 		var created struct{ AccessKeyID string }
 		c.admin(0, "CreateAccount", `{"accountId":"`+testkit.OtherAccount+`"}`, &created)
-		other := kms.RootPrincipal(testkit.OtherAccount, created.AccessKeyID)
-		callers := []kms.Principal{kms.RootPrincipal(testkit.Account, testkit.AccessKey), other}
+		other := awstypes.RootPrincipal(testkit.OtherAccount, created.AccessKeyID)
+		callers := []awstypes.Principal{awstypes.RootPrincipal(testkit.Account, testkit.AccessKey), other}
 		for _, who := range callers {
 			check(t, c.callAs(who, "kms", "CreateKey", `{}`, new(obj)))
 		}
@@ -84,13 +84,13 @@ func TestAccountSeesOnlyItsOwnUsage(t *testing.T) {
 			}
 		}
 		err := c.callAs(other, "kmsd", "GetAccountUsage", month+`,"marker":"`+testkit.Account+`"}`, new(obj))
-		if !errors.Is(err, &kms.Error{Code: kms.CodeValidation}) {
+		if !errors.Is(err, &awstypes.Error{Code: awstypes.CodeValidation}) {
 			t.Errorf("another account's marker gave %v", err)
 		}
 	})
 }
 
-func (c *testCluster) callAs(who kms.Principal, serviceName, op, body string, out any) error {
+func (c *testCluster) callAs(who awstypes.Principal, serviceName, op, body string, out any) error {
 	session, err := c.Nodes[0].Service.Open(c.t.Context())
 	check(c.t, err)
 	response, err := session.Do(c.t.Context(), &service.Call{

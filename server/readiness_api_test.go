@@ -1,4 +1,4 @@
-package node_test
+package server_test
 
 import (
 	"errors"
@@ -58,12 +58,12 @@ func (f failingTrail) Healthy() error {
 	return f.Trail.Healthy()
 }
 
-func startIllCluster(t *testing.T, size int, staleReads time.Duration, adjust ...func(*node.Config)) *illCluster {
+func startIllCluster(t *testing.T, size int, staleReads time.Duration, adjust ...func(*server.Config)) *illCluster {
 	c := &illCluster{t: t, network: memnet.New(1)}
 	started := 0
 	c.Cluster = testcluster.Start(t, testcluster.Options{
 		Size: size, Network: c.network,
-		AdjustNode: func(cfg *node.Config) {
+		AdjustNode: func(cfg *server.Config) {
 			cfg.SetAuditDisk(c.disks[started].blocked, c.disks[started].touch)
 			stalls := &c.logStalls[started]
 			started++

@@ -1,4 +1,4 @@
-package node
+package server
 
 import (
 	"context"
@@ -159,7 +159,7 @@ func (w *auditDiskWatch) poll(ctx context.Context, i int, member string) {
 		w.mu.Lock()
 		w.members[i].note(asked, theirs, w.blocked())
 		w.mu.Unlock()
-		if errors.Is(err, kms.ErrUnavailable) { // earlier releases refuse the topic, and log each request
+		if errors.Is(err, awstypes.ErrUnavailable) { // earlier releases refuse the topic, and log each request
 			return
 		}
 		sleep.For(ctx, auditDiskPoll)

@@ -1,4 +1,4 @@
-package node
+package server
 
 import (
 	"context"
@@ -66,7 +66,7 @@ func (n *modelNode) blocked() time.Duration {
 
 func (n *modelNode) answer(ctx context.Context) ([]byte, error) {
 	if n.old {
-		return nil, kms.ErrUnavailable
+		return nil, awstypes.ErrUnavailable
 	}
 	if n.silentFrom > 0 && time.Since(n.start) >= n.silentFrom {
 		<-ctx.Done()

@@ -1,4 +1,4 @@
-package node_test
+package server_test
 
 import (
 	"context"
@@ -111,7 +111,7 @@ func TestPauseOfAllAuditDisksOnlyDelaysCalls(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				const length = 8500 * time.Millisecond
-				c := startIllCluster(t, tt.nodes, 0, func(cfg *node.Config) { cfg.AuditSync = tt.sync })
+				c := startIllCluster(t, tt.nodes, 0, func(cfg *server.Config) { cfg.AuditSync = tt.sync })
 				var calls sync.WaitGroup
 				defer calls.Wait()
 				for i := range c.Nodes {
@@ -226,7 +226,7 @@ func TestBlockedAuditDiskEndsReadiness(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := startIllCluster(t, tt.nodes, 0, func(cfg *node.Config) { cfg.AuditSync = tt.sync })
+				c := startIllCluster(t, tt.nodes, 0, func(cfg *server.Config) { cfg.AuditSync = tt.sync })
 				ill := c.Leader()
 				if tt.other != nil {
 					tt.other(c, (ill+1)%3)

@@ -1,4 +1,4 @@
-package node_test
+package server_test
 
 import (
 	"errors"
@@ -51,7 +51,7 @@ func eventIDs(c *testcluster.Cluster, name string) map[string]map[string]bool {
 	return out
 }
 
-func stateOf(c *testcluster.Cluster, i int, id string) kms.KeyState {
+func stateOf(c *testcluster.Cluster, i int, id string) awstypes.KeyState {
 	k, ok := c.View(i).Key(testkit.Region, id)
 	if !ok {
 		return ""
@@ -71,7 +71,7 @@ func TestClocksAndDeletion(t *testing.T) {
 			for range 3 {
 				awaitScheduler(c)
 			}
-			if got := stateOf(c, c.Leader(), id); got != kms.PendingDeletion {
+			if got := stateOf(c, c.Leader(), id); got != awstypes.PendingDeletion {
 				t.Fatalf("%s the key is %q", when, got)
 			}
 		}
@@ -116,7 +116,7 @@ func TestCancelledAtTheDate(t *testing.T) {
 		elapse(t, c, 365*day)
 		awaitScheduler(c)
 		for i := range c.Nodes {
-			if got := stateOf(c, i, id); got != kms.Disabled {
+			if got := stateOf(c, i, id); got != awstypes.Disabled {
 				t.Errorf("node %d: the key is %q", i, got)
 			}
 		}

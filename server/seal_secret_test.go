@@ -1,4 +1,4 @@
-package node_test
+package server_test
 
 import (
 	"context"
@@ -18,7 +18,7 @@ import (
 )
 
 // sealWithFile gives a node the settings of a key file.
-func sealWithFile(t *testing.T, cfg *node.Config) {
+func sealWithFile(t *testing.T, cfg *server.Config) {
 	path := t.TempDir() + "/seal.key"
 	file, err := seal.CreateFile(path)
 	check(t, err)
@@ -34,7 +34,7 @@ func sealWithFile(t *testing.T, cfg *node.Config) {
 func TestPodWarnsWhileItsSecretIsLost(t *testing.T) {
 	t.Parallel()
 	var isLost atomic.Bool
-	inPod := func(cfg *node.Config) {
+	inPod := func(cfg *server.Config) {
 		sealWithFile(t, cfg)
 		cfg.RemovedDirs = cfg.DataDir + "/removed-*"
 		cfg.SealSecret = "own-seal"

@@ -1,4 +1,4 @@
-package node
+package server
 
 import (
 	"context"
@@ -68,12 +68,12 @@ func (n *Node) prepareSeals() {
 func (s *unsealServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	if s.shares == nil || r.Method != http.MethodPost || r.URL.Path != admin.UnsealPath {
-		writeError(w, http.StatusServiceUnavailable, kms.CodeServiceUnavailable, *s.reason.Load())
+		writeError(w, http.StatusServiceUnavailable, awstypes.CodeServiceUnavailable, *s.reason.Load())
 		return
 	}
 	changed, err := s.applyUnsealRequest(r)
 	if err != nil {
-		writeError(w, http.StatusBadRequest, kms.CodeValidation, err.Error())
+		writeError(w, http.StatusBadRequest, awstypes.CodeValidation, err.Error())
 		return
 	}
 	out := &admin.UnsealResponse{Sets: []admin.ShareSet{}}

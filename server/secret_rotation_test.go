@@ -1,4 +1,4 @@
-package node_test
+package server_test
 
 import (
 	"encoding/json"
@@ -64,12 +64,12 @@ func withRotator(t *testing.T, test func(*testing.T, *rotator)) {
 			t.Fatal(err, logErr)
 		}
 		t.Cleanup(func() { _ = log.Close() })
-		server := fakeproxy.StartOn(t, l)
-		server.Set(r.serve)
-		r.Cluster = testcluster.Start(t, testcluster.Options{Network: r.network, AdjustNode: func(cfg *node.Config) {
+		endpoint := fakeproxy.StartOn(t, l)
+		endpoint.Set(r.serve)
+		r.Cluster = testcluster.Start(t, testcluster.Options{Network: r.network, AdjustNode: func(cfg *server.Config) {
 			cfg.Log = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 		}})
-		r.roots = server.Route().Roots
+		r.roots = endpoint.Route().Roots
 		r.allow(testkit.Account)
 		test(t, r)
 		r.CheckDigests()

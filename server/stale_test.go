@@ -1,4 +1,4 @@
-package node_test
+package server_test
 
 import (
 	"encoding/json"
@@ -87,7 +87,7 @@ func (o *outage) status() (out admin.GetStatusResponse) {
 	o.t.Helper()
 	response, err := o.node().Service.OpenLocal(o.t.Context()).Do(o.t.Context(), &service.Call{
 		Service: admin.ServiceName, Operation: "GetStatus", Region: testkit.Region, RequestID: service.NewUUID(),
-		Principal: kms.Principal{Type: kms.PrincipalLocalOperator, Account: testkit.Account},
+		Principal: awstypes.Principal{Type: awstypes.PrincipalLocalOperator, Account: testkit.Account},
 	})
 	check(o.t, err)
 	check(o.t, json.Unmarshal(response, &out))
@@ -314,7 +314,7 @@ func TestUncommittedSettingAllowsNothing(t *testing.T) {
 	runOutage(t, 0, func(o *outage) {
 		cmd, _ := fsm.NewCommand(fsm.ReqKey{}, fsm.Meta{}, fsm.SetConfig{StaleReads: new(time.Hour.Milliseconds())})
 		o.cut()
-		if _, _, err := o.node().Propose(o.t.Context(), cmd); !errors.Is(err, kms.ErrOutcomeUnknown) {
+		if _, _, err := o.node().Propose(o.t.Context(), cmd); !errors.Is(err, awstypes.ErrOutcomeUnknown) {
 			o.t.Fatal(err)
 		}
 		o.restart()

@@ -1,4 +1,4 @@
-package node
+package server
 
 import (
 	"maps"
@@ -49,10 +49,10 @@ func isServerFault(code string) bool {
 	}
 	for _, s := range apis.Served.Services() {
 		if info, ok := s.Errors[code]; ok {
-			return info.Fault == kms.FaultServer
+			return info.Fault == awstypes.FaultServer
 		}
 	}
-	return kms.Info(code).Fault == kms.FaultServer
+	return awstypes.Info(code).Fault == awstypes.FaultServer
 }
 
 // since describes the requests after earlier totals.

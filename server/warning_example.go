@@ -1,4 +1,4 @@
-package node
+package server
 
 import (
 	"bytes"
@@ -25,7 +25,7 @@ func (n *Node) exampleSecretWarnings() (out []warning) {
 	if meta == nil {
 		return nil
 	}
-	for _, key := range view.AccessKeys(meta.OperatorAccount, kms.PrincipalRoot, "") {
+	for _, key := range view.AccessKeys(meta.OperatorAccount, awstypes.PrincipalRoot, "") {
 		if n.hasExampleSecret(key) {
 			w := doctor.WarnExampleSecret.New(doctor.WarnExampleSecret.Title + ": anyone who can connect has full access with " + key.ID)
 			out = append(out, withFix(w, n.cfg.exampleSecretFix()))

@@ -1,4 +1,4 @@
-package node_test
+package server_test
 
 import (
 	"slices"
@@ -30,8 +30,8 @@ func (c *testCluster) startAndRenew(nodes ...int) {
 // Two nodes return from images that are older than their last renewal, and renew again before the third starts.
 func TestForkIsReportedAfterRestoredNodesRenew(t *testing.T) {
 	t.Parallel()
-	var configs []*node.Config // in the order of the starts
-	adjust := func(cfg *node.Config) {
+	var configs []*server.Config // in the order of the starts
+	adjust := func(cfg *server.Config) {
 		cfg.Registry = prometheus.NewRegistry()
 		configs = append(configs, cfg)
 	}
@@ -45,13 +45,13 @@ func TestForkIsReportedAfterRestoredNodesRenew(t *testing.T) {
 		stopAll()
 		images := []string{memnet.TempDir(t), memnet.TempDir(t)}
 		for i, image := range images {
-			node.CopyPrivate(t, configs[i].DataDir, image)
+			server.CopyPrivate(t, configs[i].DataDir, image)
 		}
 		c.Advance(trust.NodeLife * 9 / 10)
 		c.startAndRenew(0, 1, 2)
 		stopAll()
 		for i, image := range images {
-			node.CopyPrivate(t, image, configs[i].DataDir)
+			server.CopyPrivate(t, image, configs[i].DataDir)
 		}
 		c.startAndRenew(1, 0)
 		registry := configs[len(configs)-1].Registry.(*prometheus.Registry)

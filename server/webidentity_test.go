@@ -1,4 +1,4 @@
-package node_test
+package server_test
 
 import (
 	"crypto/sha256"
@@ -39,7 +39,7 @@ func TestNodesAskProviderOnce(t *testing.T) {
 					Body: []byte(url.Values{"RoleArn": {"arn:aws:iam::111122223333:role/App"}, "RoleSessionName": {"pod"}, "WebIdentityToken": {token}}.Encode()),
 				})
 			}
-			if e, ok := kms.AsError(err); err != nil && ok && kms.Info(e.Code).Fault == kms.FaultClient {
+			if e, ok := awstypes.AsError(err); err != nil && ok && awstypes.Info(e.Code).Fault == awstypes.FaultClient {
 				t.Fatalf("node %d: %v", i, err)
 			}
 			return err == nil

@@ -28,7 +28,7 @@ func (s *Service) runAct(ctx context.Context, r *Request, in any) (output, error
 		r.Record.ResponseElements, r.Record.Additional = audit.Params{}, audit.Params{}
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		return nil, fmt.Errorf("%w: %w", kms.ErrOutcomeUnknown, err)
+		return nil, fmt.Errorf("%w: %w", awstypes.ErrOutcomeUnknown, err)
 	}
 	return out, err
 }
@@ -52,7 +52,7 @@ func (s *Service) recordAct(ctx context.Context, r *Request, err error) error {
 	case appendErr == nil:
 		return r.Record.Err
 	case err == nil:
-		err = kms.ErrOutcomeUnknown
+		err = awstypes.ErrOutcomeUnknown
 	}
 	return s.auditFailure(ctx, r, err, appendErr)
 }

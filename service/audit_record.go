@@ -30,7 +30,7 @@ func (r *Row) readOnly() bool {
 // so that a node that cannot write records still reports its status. It also applies to
 // unauthenticated callers, who could otherwise fill the audit log.
 func (r *Request) skipsAudit() bool {
-	return r.op.Quiet && r.Principal.Type == kms.PrincipalLocalOperator || r.unidentified()
+	return r.op.Quiet && r.Principal.Type == awstypes.PrincipalLocalOperator || r.unidentified()
 }
 
 // recordRead writes the audit record of a read. A local operator is served even if that fails,
@@ -40,7 +40,7 @@ func (s *Service) recordRead(ctx context.Context, r *Request) error {
 		return nil
 	}
 	r.addAuditCopies()
-	if !r.op.Local || r.Principal.Type != kms.PrincipalLocalOperator {
+	if !r.op.Local || r.Principal.Type != awstypes.PrincipalLocalOperator {
 		if err := s.auditLog.Append(ctx, &r.Record); err != nil {
 			return s.auditFailure(ctx, r, nil, err)
 		}
@@ -118,10 +118,10 @@ func (s *Service) auditFailure(ctx context.Context, r *Request, err, appendErr e
 	if ctx.Err() == nil {
 		s.log.Error("audit record not written", "requestID", r.RequestID, "error", appendErr)
 	}
-	if errors.Is(err, kms.ErrOutcomeUnknown) {
+	if errors.Is(err, awstypes.ErrOutcomeUnknown) {
 		return err
 	}
-	return kms.ErrUnavailable
+	return awstypes.ErrUnavailable
 }
 
 // recordWrite writes the notices and the record of a call whose command was applied. After an error
@@ -129,7 +129,7 @@ func (s *Service) auditFailure(ctx context.Context, r *Request, err, appendErr e
 func (s *Service) recordWrite(ctx context.Context, r *Request, index uint64) error {
 	if err := s.notify(ctx, r.View, &r.Record); err != nil {
 		s.log.Error("audit record not written", "event", r.Operation, "requestID", r.RequestID, "index", index, "error", err)
-		return kms.ErrOutcomeUnknown
+		return awstypes.ErrOutcomeUnknown
 	}
 	return s.record(ctx, &r.Record, index)
 }

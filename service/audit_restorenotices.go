@@ -108,6 +108,6 @@ func noticeRecord(n *fsm.RestoreNotice) *audit.Record {
 }
 
 func isSearchable(name string) bool {
-	arn, ok := kms.ParseARN(name)
+	arn, ok := awstypes.ParseARN(name)
 	return ok && slices.Contains([]string{"kms", "secretsmanager", "ssm"}, arn.Service)
 }

@@ -66,7 +66,7 @@ func (l limit) bucket() *rate.Limiter { return rate.NewLimiter(l.rate, l.burst) 
 
 // refusedCaller returns whom a refusal counts against. The source is the ARN of the caller's provider, or the
 // account of a revoked credential.
-func refusedCaller(who *kms.Principal) (source, subject string) {
+func refusedCaller(who *awstypes.Principal) (source, subject string) {
 	switch {
 	case who.IsExternalIdentity():
 		return who.Web.Provider, who.Web.Subject
@@ -78,7 +78,7 @@ func refusedCaller(who *kms.Principal) (source, subject string) {
 
 // admit reports whether a refusal of the caller gets a record. If not, it counts the refusal. A
 // suppressed refusal takes no token, so one noisy caller leaves the provider's tokens to the others.
-func (l *refusalLimiter) admit(who *kms.Principal, now time.Time) bool {
+func (l *refusalLimiter) admit(who *awstypes.Principal, now time.Time) bool {
 	source, subject := refusedCaller(who)
 	id := sha256.Sum256([]byte(subject))
 	l.mu.Lock()

@@ -12,7 +12,7 @@ import (
 func flood(l *refusalLimiter, now time.Time, n int, caller func(i int) (provider, subject string)) (recorded int) {
 	for i := range n {
 		provider, subject := caller(i)
-		who := (&kms.WebIdentity{Provider: provider, Subject: subject}).Principal("111122223333")
+		who := (&awstypes.WebIdentity{Provider: provider, Subject: subject}).Principal("111122223333")
 		if l.admit(&who, now) {
 			recorded++
 		}

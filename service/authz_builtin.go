@@ -46,7 +46,7 @@ func (r *Request) serviceRoleName() string {
 // all come from a service role, so they do not count for subcalls either.
 func (r *Request) mayUseGrants(key *Key) bool {
 	if r.parent != nil {
-		return key.Manager != kms.ManagerAWS
+		return key.Manager != awstypes.ManagerAWS
 	}
 	return !key.hasBuiltInBlob()
 }

@@ -71,5 +71,5 @@ func tagNamed(tags []fsm.Tag, name string) []string {
 }
 
 func (r *Request) sessionTagNamed(name string) []string {
-	return ValuesIgnoringCase(r.Principal.Session.Tags, name, func(t *kms.SessionTag) (string, string) { return t.Key, t.Value })
+	return ValuesIgnoringCase(r.Principal.Session.Tags, name, func(t *awstypes.SessionTag) (string, string) { return t.Key, t.Value })
 }

@@ -329,11 +329,11 @@ func (r *Request) global(name string) []string {
 	case "principaltype":
 		return principalTypes[p.Type]
 	case "userid":
-		if p.Type != kms.PrincipalKeyStore { // a key store could be named like a user's ID
+		if p.Type != awstypes.PrincipalKeyStore { // a key store could be named like a user's ID
 			return []string{p.UniqueID}
 		}
 	case "username":
-		if p.Type == kms.PrincipalUser {
+		if p.Type == awstypes.PrincipalUser {
 			return []string{p.Name()}
 		}
 	case "principalisawsservice":
@@ -374,9 +374,9 @@ func (r *Request) principalTag(name string) []string {
 	return tagNamed(r.tags, name)
 }
 
-var principalTypes = map[kms.PrincipalType][]string{
-	kms.PrincipalRoot: {"Account"}, kms.PrincipalUser: {"User"}, kms.PrincipalAssumedRole: {"AssumedRole"},
-	kms.PrincipalFederated: {"FederatedUser"},
+var principalTypes = map[awstypes.PrincipalType][]string{
+	awstypes.PrincipalRoot: {"Account"}, awstypes.PrincipalUser: {"User"}, awstypes.PrincipalAssumedRole: {"AssumedRole"},
+	awstypes.PrincipalFederated: {"FederatedUser"},
 }
 
 func optionalValue(s string) []string {

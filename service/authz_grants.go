@@ -29,7 +29,7 @@ func (g *grantFinder) Find(toAccount bool) string {
 		return g.heldByService(p.Service, toAccount)
 	case toAccount:
 		return g.held(p.Account, "")
-	case p.Type == kms.PrincipalRoot:
+	case p.Type == awstypes.PrincipalRoot:
 		return ""
 	}
 	id := g.held(p.BoundName(), "")
@@ -43,7 +43,7 @@ func (g *grantFinder) Find(toAccount bool) string {
 func (g *grantFinder) FindOwn(toRole bool) string {
 	p := &g.c.r.Principal
 	switch {
-	case p.IsService(), p.Type == kms.PrincipalRoot:
+	case p.IsService(), p.Type == awstypes.PrincipalRoot:
 		return ""
 	case toRole:
 		return g.held(p.RoleID, p.Account)
@@ -53,7 +53,7 @@ func (g *grantFinder) FindOwn(toRole bool) string {
 
 // heldByService is like Find, for a service. A service holds the grants that name it, but not those
 // to its role or to an account.
-func (g *grantFinder) heldByService(s *kms.Service, toAccount bool) string {
+func (g *grantFinder) heldByService(s *awstypes.Service, toAccount bool) string {
 	if toAccount {
 		return ""
 	}
@@ -72,7 +72,7 @@ func (g *grantFinder) held(grantee, issuer string) string {
 	if !g.hasQuery {
 		g.query, g.hasQuery = *g.c.query(), true
 		source := g.c.source()
-		if g.query.Operations.Has(kms.GrantCreateGrant) && g.query.Source != source {
+		if g.query.Operations.Has(awstypes.GrantCreateGrant) && g.query.Source != source {
 			source = "" // a delegated grant must keep its source
 		}
 		g.query.Source = source
@@ -141,7 +141,7 @@ func errOr(err, other error) error {
 
 // GrantNotFound returns the error for a grant ID that the key does not have.
 func GrantNotFound(id string) error {
-	return &kms.Error{Code: kms.CodeNotFound, Message: "Grant ID " + id + " not found"}
+	return &awstypes.Error{Code: awstypes.CodeNotFound, Message: "Grant ID " + id + " not found"}
 }
 
 // Active reports whether the account exists and is not closed.
@@ -178,14 +178,14 @@ func (r *Request) retirer(key *Key) iam.Retirer {
 		return is
 	}
 	named := []string{g.Retiring}
-	if g.Operations.Has(kms.GrantRetireGrant) {
+	if g.Operations.Has(awstypes.GrantRetireGrant) {
 		named = append(named, g.Grantee)
 	}
 	is.Account = is.Account || p.Account == g.Issuer
 	is.Issuer = g.Issuer
 	for _, name := range named {
 		is.Account = is.Account || name == p.Account
-		is.Itself = is.Itself || name == p.BoundName() && p.Type != kms.PrincipalRoot
+		is.Itself = is.Itself || name == p.BoundName() && p.Type != awstypes.PrincipalRoot
 		is.Named = is.Named || is.Itself || p.RoleID != "" && name == p.RoleID
 	}
 	return is
@@ -193,9 +193,9 @@ func (r *Request) retirer(key *Key) iam.Retirer {
 
 // retiringService is like retirer, for a service. A grant can name a service, but a service belongs
 // to no account.
-func retiringService(s *kms.Service, g *fsm.Grant) iam.Retirer {
+func retiringService(s *awstypes.Service, g *fsm.Grant) iam.Retirer {
 	if g == nil {
 		return iam.Retirer{}
 	}
-	return iam.Retirer{Named: s.Is(g.RetiringService) || g.Operations.Has(kms.GrantRetireGrant) && s.Is(g.GranteeService)}
+	return iam.Retirer{Named: s.Is(g.RetiringService) || g.Operations.Has(awstypes.GrantRetireGrant) && s.Is(g.GranteeService)}
 }

@@ -8,7 +8,7 @@ import (
 const putKeyPolicy = "kms:PutKeyPolicy"
 
 // errLockedOut is the error for a policy that would prevent the caller from changing it again.
-var errLockedOut = &kms.Error{Code: kms.CodeMalformedPolicy, Message: "The new key policy will not allow you to update the key policy in the future."}
+var errLockedOut = &awstypes.Error{Code: awstypes.CodeMalformedPolicy, Message: "The new key policy will not allow you to update the key policy in the future."}
 
 // NewKeyPolicy validates a policy for a key (AWS: PutKeyPolicy) and returns it in the form in which
 // it is stored: users and roles by their unique IDs. bypass skips the lockout check.

@@ -17,11 +17,11 @@ const requestedPrefixKey = "aws:requesttag/" + ownership.Tag
 
 // withLimit adds a sentence to a refusal, unless it is empty.
 func withLimit(err error, limit string) error {
-	e, ok := kms.AsError(err)
+	e, ok := awstypes.AsError(err)
 	if !ok || limit == "" {
 		return err
 	}
-	return &kms.Error{Code: e.Code, Message: strings.TrimSuffix(e.Message, ".") + ". " + limit}
+	return &awstypes.Error{Code: e.Code, Message: strings.TrimSuffix(e.Message, ".") + ". " + limit}
 }
 
 // ownerLimit returns the limit that explains a denial under one of the caller's prefixes, or "".

@@ -27,14 +27,14 @@ func BindPolicy(view *fsm.View, text string) (string, error) {
 
 // bind returns the stored form of a principal. ok is false if the principal does not exist.
 func bind(view *fsm.View, principal string) (bound string, ok bool) {
-	if kms.ValidAccount(principal) {
-		return kms.RootARN(principal), true
+	if awstypes.ValidAccount(principal) {
+		return awstypes.RootARN(principal), true
 	}
 	if id, session, _ := strings.Cut(principal, ":"); strings.HasPrefix(id, "AIDA") || strings.HasPrefix(id, "AROA") {
 		i, found := view.Identity(id)
 		return principal, found && (session == "" || i.Kind == fsm.KindRole)
 	}
-	arn, ok := kms.ParseARN(principal)
+	arn, ok := awstypes.ParseARN(principal)
 	if !ok || arn.Resource == "root" {
 		return principal, true
 	}
@@ -83,7 +83,7 @@ func displayPrincipal(view *fsm.View, principal string) string {
 	case !ok:
 		return principal
 	case isSession:
-		return kms.SessionARN(i.Account, i.Name, session)
+		return awstypes.SessionARN(i.Account, i.Name, session)
 	default:
 		return i.ARN()
 	}
@@ -110,7 +110,7 @@ func BindPrincipal(view *fsm.View, principal string) (string, error) {
 
 // NoPrincipal returns the error for a principal that a grant cannot name.
 func NoPrincipal(principal string) error {
-	return &kms.Error{Code: kms.CodeInvalidArn, Message: "ARN does not refer to a valid principal: " + principal}
+	return &awstypes.Error{Code: awstypes.CodeInvalidArn, Message: "ARN does not refer to a valid principal: " + principal}
 }
 
 // BindListed is like BindPrincipal, for the filter of a grant listing. It also accepts the unique
@@ -125,8 +125,8 @@ func BindListed(view *fsm.View, principal string) (string, error) {
 // ShowPrincipal returns the display form of a grant's principal, in which account IDs and the
 // unique IDs of existing users and roles are replaced by ARNs.
 func ShowPrincipal(view *fsm.View, bound string) string {
-	if kms.ValidAccount(bound) {
-		return kms.RootARN(bound)
+	if awstypes.ValidAccount(bound) {
+		return awstypes.RootARN(bound)
 	}
 	return displayPrincipal(view, bound)
 }

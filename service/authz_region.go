@@ -6,7 +6,7 @@ import "github.com/kmsd/kmsd/internal/awstypes"
 // is then authorized and recorded in the resource's Region.
 func (r *Request) LocatedIn(region string, res Resource) Resource {
 	res.region = region
-	if kms.ValidRegion(region) && r.View.Serves(region) {
+	if awstypes.ValidRegion(region) && r.View.Serves(region) {
 		r.Record.Region = region
 	}
 	return res

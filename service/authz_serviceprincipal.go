@@ -19,35 +19,35 @@ import (
 // resolveService sets p.Service if the session belongs to a service role. It reports false if the
 // session's tags name an inactive account or an invalid source. Such a call must be rejected, not
 // treated as a call by the operator account.
-func resolveService(view *fsm.View, role *fsm.Identity, p *kms.Principal) bool {
+func resolveService(view *fsm.View, role *fsm.Identity, p *awstypes.Principal) bool {
 	name := role.Service()
 	if name == "" || role.Account != view.Meta().OperatorAccount {
 		return true
 	}
-	s, tagged := kms.Service{Name: name, Operator: role.Account, Session: p.ARN}, map[string]bool{}
+	s, tagged := awstypes.Service{Name: name, Operator: role.Account, Session: p.ARN}, map[string]bool{}
 	for _, tag := range p.Session.Tags {
 		tagged[tag.Key] = true
 		switch tag.Key {
-		case kms.CallerTag:
+		case awstypes.CallerTag:
 			s.Caller = tag.Value
-		case kms.SourceARNTag:
+		case awstypes.SourceARNTag:
 			s.SourceARN = tag.Value
-		case kms.SourceAccountTag:
+		case awstypes.SourceAccountTag:
 			s.SourceAccount = tag.Value
 		}
 	}
-	if !tagged[kms.CallerTag] {
-		return !tagged[kms.SourceARNTag] && !tagged[kms.SourceAccountTag]
+	if !tagged[awstypes.CallerTag] {
+		return !tagged[awstypes.SourceARNTag] && !tagged[awstypes.SourceAccountTag]
 	}
-	_, isARN := kms.ParseARN(s.SourceARN)
+	_, isARN := awstypes.ParseARN(s.SourceARN)
 	p.Service = &s
-	return accountActive(view, s.Caller) && isARN == tagged[kms.SourceARNTag] && kms.ValidAccount(s.SourceAccount) == tagged[kms.SourceAccountTag]
+	return accountActive(view, s.Caller) && isARN == tagged[awstypes.SourceARNTag] && awstypes.ValidAccount(s.SourceAccount) == tagged[awstypes.SourceAccountTag]
 }
 
 // CheckServiceTags rejects session tags with which no call would succeed: tags on a service role's
 // session that name an inactive account or an invalid source.
-func (r *Request) CheckServiceTags(role *fsm.Identity, tags []kms.SessionTag) error {
-	if !resolveService(r.View, role, &kms.Principal{Session: &kms.Session{Tags: tags}}) {
+func (r *Request) CheckServiceTags(role *fsm.Identity, tags []awstypes.SessionTag) error {
+	if !resolveService(r.View, role, &awstypes.Principal{Session: &awstypes.Session{Tags: tags}}) {
 		return invalid("The session tag kmsd:account must name an active account, kmsd:source-arn an ARN and kmsd:source-account an account; the latter two need the first.")
 	}
 	return nil
@@ -55,7 +55,7 @@ func (r *Request) CheckServiceTags(role *fsm.Identity, tags []kms.SessionTag) er
 
 // caller returns the principal to authorize for a call that p signed. For KMS calls, a session of a
 // service role is the service principal.
-func (c *Call) caller(p kms.Principal) kms.Principal {
+func (c *Call) caller(p awstypes.Principal) awstypes.Principal {
 	if p.Service == nil || c.Service != kmsService {
 		return p
 	}
@@ -67,7 +67,7 @@ func (c *Call) caller(p kms.Principal) kms.Principal {
 // no ARN, ID, tags or address. Otherwise the operator could satisfy conditions meant for an
 // account's principals by giving the service role matching attributes (AWS IAM: "AWS global
 // condition context keys", properties of the principal).
-func serviceKey(s *kms.Service, name string) (values []string, decided bool) {
+func serviceKey(s *awstypes.Service, name string) (values []string, decided bool) {
 	switch name {
 	case "principalisawsservice":
 		return []string{"true"}, true

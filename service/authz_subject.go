@@ -33,7 +33,7 @@ func (s *Service) subject(r *Request) (*iam.Subject, error) {
 			return nil, err
 		}
 	}
-	if r.Principal.Type == kms.PrincipalFederated {
+	if r.Principal.Type == awstypes.PrincipalFederated {
 		attachFederated(&subject)
 	}
 	r.subject = subject
@@ -43,13 +43,13 @@ func (s *Service) subject(r *Request) (*iam.Subject, error) {
 // policyHolder returns the unique ID of the user or role whose identity policies apply to a
 // principal. It is empty for root users, and for federated users whose issuer is unknown or a root
 // user.
-func policyHolder(p *kms.Principal) string {
+func policyHolder(p *awstypes.Principal) string {
 	switch p.Type {
-	case kms.PrincipalUser:
+	case awstypes.PrincipalUser:
 		return p.UniqueID
-	case kms.PrincipalAssumedRole, kms.PrincipalService:
+	case awstypes.PrincipalAssumedRole, awstypes.PrincipalService:
 		return p.RoleID
-	case kms.PrincipalFederated:
+	case awstypes.PrincipalFederated:
 		if p.Session.IssuerID != p.Account {
 			return p.Session.IssuerID
 		}
@@ -64,7 +64,7 @@ const accessKeyFlag = "kmsd:signedbyaccesskey"
 // or for a call that a service makes on a user's behalf.
 func (r *Request) signedByAccessKey(resource string) []string {
 	p := &r.Principal
-	hasAccessKeys := p.Type == kms.PrincipalUser || p.Type == kms.PrincipalRoot
+	hasAccessKeys := p.Type == awstypes.PrincipalUser || p.Type == awstypes.PrincipalRoot
 	if !hasAccessKeys || p.Session != nil || p.AccessKeyID == "" || r.parent != nil {
 		return nil
 	}
@@ -75,10 +75,10 @@ func (r *Request) signedByAccessKey(resource string) []string {
 	return []string{"true"}
 }
 
-// isPersonARN reports whether a resource is a user below kms.PeoplePath.
+// isPersonARN reports whether a resource is a user below awstypes.PeoplePath.
 func isPersonARN(resource string) bool {
-	arn, _ := kms.ParseARN(resource)
-	name, isBelow := strings.CutPrefix(arn.Resource, "user"+kms.PeoplePath)
+	arn, _ := awstypes.ParseARN(resource)
+	name, isBelow := strings.CutPrefix(arn.Resource, "user"+awstypes.PeoplePath)
 	return arn.Service == iamService && isBelow && name != ""
 }
 
@@ -88,7 +88,7 @@ const groupIDsKey = "kmsd:principalgroupids"
 // groupIDs returns the groups of an IAM user. A federated user must not get those of its issuer: a statement
 // for the principal "*" would bypass its session policies.
 func (r *Request) groupIDs() []string {
-	if r.Principal.Type != kms.PrincipalUser {
+	if r.Principal.Type != awstypes.PrincipalUser {
 		return nil
 	}
 	user, ok := r.View.Identity(r.Principal.UniqueID)
@@ -138,7 +138,7 @@ func (s *Service) attach(view *fsm.View, subject *iam.Subject, identity *fsm.Ide
 
 // attachSession adds the session's policies. Their texts are in the token. If a policy that
 // the session names by its ARN was deleted, the session has no rights.
-func (s *Service) attachSession(view *fsm.View, subject *iam.Subject, session *kms.Session) error {
+func (s *Service) attachSession(view *fsm.View, subject *iam.Subject, session *awstypes.Session) error {
 	for _, text := range session.Policies {
 		p, err := s.policyFromText(view, text, policyKey{sha256.Sum256([]byte(text)), iam.SessionPolicy})
 		if err != nil {

@@ -13,20 +13,20 @@ import (
 // STS: AssumeRole, GetFederationToken).
 func (r *Request) CheckAssumes() error {
 	switch r.Principal.Type {
-	case kms.PrincipalRoot:
-		return &kms.Error{Code: kms.CodeAccessDenied, Message: "Roles may not be assumed by root accounts."}
-	case kms.PrincipalFederated:
-		return &kms.Error{Code: kms.CodeAccessDenied, Message: "Roles may not be assumed by federated users."}
+	case awstypes.PrincipalRoot:
+		return &awstypes.Error{Code: awstypes.CodeAccessDenied, Message: "Roles may not be assumed by root accounts."}
+	case awstypes.PrincipalFederated:
+		return &awstypes.Error{Code: awstypes.CodeAccessDenied, Message: "Roles may not be assumed by federated users."}
 	}
 	return nil
 }
 
 // CheckIdentityToken rejects federated users, because no policy can allow them GetWebIdentityToken.
 func (r *Request) CheckIdentityToken() error {
-	if r.Principal.Type != kms.PrincipalFederated {
+	if r.Principal.Type != awstypes.PrincipalFederated {
 		return nil
 	}
-	return &kms.Error{Code: kms.CodeAccessDenied, Message: "Cannot call GetWebIdentityToken with the credentials of a federated user"}
+	return &awstypes.Error{Code: awstypes.CodeAccessDenied, Message: "Cannot call GetWebIdentityToken with the credentials of a federated user"}
 }
 
 // AccountActive reports whether an account exists and is not closed.
@@ -34,7 +34,7 @@ func (r *Request) AccountActive(id string) bool { return accountActive(r.View, i
 
 // Role returns the role of an active account by its ARN.
 func (r *Request) Role(text string) (*fsm.Identity, bool) {
-	arn, ok := kms.ParseARN(text)
+	arn, ok := awstypes.ParseARN(text)
 	if !ok || arn.Service != "iam" || !strings.HasPrefix(arn.Resource, "role/") {
 		return nil, false
 	}
@@ -76,7 +76,7 @@ func (s *Service) decideRole(r *Request, action string, role *fsm.Identity, own 
 
 // withoutForeignKeys keeps a token's claims from passing for those of another provider that the trust policy names,
 // even if the account does not have that provider any more.
-func withoutForeignKeys(own func(key string) []string, web *kms.WebIdentity, trust *iam.Policy) func(key string) []string {
+func withoutForeignKeys(own func(key string) []string, web *awstypes.WebIdentity, trust *iam.Policy) func(key string) []string {
 	longer := slices.DeleteFunc(trust.OpenIDProviders(), func(url string) bool { return len(url) <= len(web.URL()) })
 	if len(longer) == 0 {
 		return own
@@ -94,7 +94,7 @@ func withoutForeignKeys(own func(key string) []string, web *kms.WebIdentity, tru
 // role exists.
 func (r *Request) RoleDenied(action, arn string) error {
 	if r.Principal.IsExternalIdentity() {
-		return &kms.Error{Code: kms.CodeAccessDenied, Message: "Not authorized to perform " + action}
+		return &awstypes.Error{Code: awstypes.CodeAccessDenied, Message: "Not authorized to perform " + action}
 	}
 	return r.notAuthorized(action, " on resource: "+arn)
 }

@@ -7,10 +7,10 @@ import (
 
 // check runs steps 5 and 6 (see do).
 func (s *Service) check(r *Request, in any) error {
-	if r.Principal.Type == kms.PrincipalLocalOperator && !r.op.Local {
+	if r.Principal.Type == awstypes.PrincipalLocalOperator && !r.op.Local {
 		return errNoCredentials
 	}
-	if (r.Principal.Type == kms.PrincipalKeyStore) != r.op.Store {
+	if (r.Principal.Type == awstypes.PrincipalKeyStore) != r.op.Store {
 		return errUnrecognized
 	}
 	if r.op.rejectsSession(&r.Principal) {
@@ -33,7 +33,7 @@ func (s *Service) check(r *Request, in any) error {
 // rejectsSession reports whether the caller has temporary credentials from GetSessionToken or
 // GetFederationToken that the operation does not accept. Such credentials cannot call IAM without
 // MFA, nor most of STS (AWS STS: GetSessionToken, GetFederationToken).
-func (op *Row) rejectsSession(p *kms.Principal) bool {
+func (op *Row) rejectsSession(p *awstypes.Principal) bool {
 	return isTemporary(p) && p.RoleID == "" && !op.Open && !op.Temporary && (op.Service == "iam" || op.Service == "sts")
 }
 
@@ -75,11 +75,11 @@ func (s *Service) checkKey(r *Request, i int, in any) error {
 		return ErrIncorrectKey
 	}
 	if rule.Origin != "" && key.Origin != rule.Origin {
-		return &kms.Error{Code: kms.CodeUnsupportedOperation,
+		return &awstypes.Error{Code: awstypes.CodeUnsupportedOperation,
 			Message: key.ARN + " origin is " + string(key.Origin) + " which is not valid for this operation."}
 	}
 	if rule.Usage != "" && key.Usage != rule.Usage {
-		return &kms.Error{Code: kms.CodeInvalidKeyUsage,
+		return &awstypes.Error{Code: awstypes.CodeInvalidKeyUsage,
 			Message: key.ARN + " key usage is " + string(key.Usage) + " which is not valid for " + r.Operation + "."}
 	}
 	if err := rule.States.check(r.state(key), key.ARN); err != nil {
@@ -96,14 +96,14 @@ func (s *Service) checkKey(r *Request, i int, in any) error {
 
 // state returns the key's effective state. A key whose imported material has expired is in
 // PendingImport immediately, even if the leader has not committed that yet.
-func (r *Request) state(key *Key) kms.KeyState {
+func (r *Request) state(key *Key) awstypes.KeyState {
 	if key.External != nil {
 		return r.View.StateOf(key.Key)
 	}
 	switch key.State {
-	case kms.Enabled, kms.Updating:
+	case awstypes.Enabled, awstypes.Updating:
 		if key.ImportExpired(max(r.Now, r.View.Time())) {
-			return kms.PendingImport
+			return awstypes.PendingImport
 		}
 	}
 	return key.State
@@ -126,7 +126,7 @@ func (r *Request) recordKey(key *Key) {
 	r.Record.Resources = append(r.Record.Resources, audit.Resource{Account: key.Account, ARN: key.ARN})
 	if key.External != nil && r.Record.Additional.Empty() { // if there are two such keys, the first is shown
 		r.Record.Additional.String("customKeyStoreId", key.External.Store)
-		if key.Origin == kms.OriginCloudHSM {
+		if key.Origin == awstypes.OriginCloudHSM {
 			r.Record.Additional.String("backingKeyId", key.External.ID)
 		} else {
 			r.Record.Additional.String("xksKeyId", key.External.ID)

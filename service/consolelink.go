@@ -22,16 +22,16 @@ func (t *Token) SealLink(keyring Sealer) (string, error) {
 // OpenLink returns the token that SealLink has sealed, and the principal of its session. It reports
 // false if the text is no such token, or if the session has been revoked. It checks neither the
 // expiry nor whether the link was used.
-func (r *Request) OpenLink(text string) (*Token, kms.Principal, bool) {
+func (r *Request) OpenLink(text string) (*Token, awstypes.Principal, bool) {
 	sealed, err := base64.RawURLEncoding.DecodeString(text)
 	if err != nil {
-		return nil, kms.Principal{}, false
+		return nil, awstypes.Principal{}, false
 	}
 	plain, err := r.service.keys.Open(linkPurpose, linkName, sealed)
 	defer clear(plain)
 	t := new(Token)
 	if err != nil || forwardDecoder.Unmarshal(plain, t) != nil {
-		return nil, kms.Principal{}, false
+		return nil, awstypes.Principal{}, false
 	}
 	principal, active := t.principal(r.View)
 	return t, r.caller(principal), active
@@ -39,4 +39,4 @@ func (r *Request) OpenLink(text string) (*Token, kms.Principal, bool) {
 
 // isTemporary reports whether the rules for temporary credentials apply to a principal. They do not
 // apply to a console session that stands in for an access key, which has exactly that key's rights.
-func isTemporary(p *kms.Principal) bool { return p.Session != nil && p.Session.StandsFor == "" }
+func isTemporary(p *awstypes.Principal) bool { return p.Session != nil && p.Session.StandsFor == "" }

@@ -12,13 +12,13 @@ import (
 // a write's read set becomes its command's preconditions.
 //
 // It returns the error of wait, ThrottlingException if it cannot get a slot again, or
-// kms.ErrUnavailable if ctx is done.
+// awstypes.ErrUnavailable if ctx is done.
 func (r *Request) Outside(ctx context.Context, wait func() error) error {
 	pool := r.pool
 	r.release()
 	err := wait()
 	if ctx.Err() != nil {
-		return kms.ErrUnavailable
+		return awstypes.ErrUnavailable
 	}
 	if err := r.returnTo(ctx, pool); err != nil {
 		return err

@@ -19,7 +19,7 @@ type delegation struct {
 	TLSVersion string `cbor:"3,keyasint,omitempty"`
 }
 
-var errDelegationEnded = &kms.Error{Code: kms.CodeAccessDenied, Message: "The principal that scheduled this call no longer exists."}
+var errDelegationEnded = &awstypes.Error{Code: awstypes.CodeAccessDenied, Message: "The principal that scheduled this call no longer exists."}
 
 // Delegate describes the caller for Leader.CallAs.
 func (r *Request) Delegate() ([]byte, error) {
@@ -48,7 +48,7 @@ func DelegatedBy(caller []byte) string {
 }
 
 // principal returns the caller, and reports whether it still exists in an active account.
-func (d *delegation) principal(view *fsm.View) (kms.Principal, bool) {
+func (d *delegation) principal(view *fsm.View) (awstypes.Principal, bool) {
 	t := d.Caller
 	t.Epoch, t.TimeRepaired = view.Meta().SessionEpoch(), view.Meta().TimeRepaired
 	p, active := t.holder(view) // a team's rotations continue after the member who scheduled them has left
@@ -56,9 +56,9 @@ func (d *delegation) principal(view *fsm.View) (kms.Principal, bool) {
 		p.Session = nil
 	}
 	switch t.Type {
-	case kms.PrincipalRoot:
-		p.ARN, active = kms.RootARN(t.Account), accountActive(view, t.Account)
-	case kms.PrincipalUser:
+	case awstypes.PrincipalRoot:
+		p.ARN, active = awstypes.RootARN(t.Account), accountActive(view, t.Account)
+	case awstypes.PrincipalUser:
 		user, ok := view.Identity(t.Subject)
 		if active = ok && accountActive(view, t.Account); active {
 			p.ARN = user.ARN()
@@ -84,7 +84,7 @@ func (l Leader) CallAs(ctx context.Context, caller []byte, call Subcall, body []
 	}
 	c := &Call{
 		Service: call.Service, Operation: call.Operation, Region: call.Region, Body: body, RequestID: NewUUID(),
-		Principal: principal, Source: kms.Source{IP: d.IP, TLSVersion: d.TLSVersion}, delegation: d,
+		Principal: principal, Source: awstypes.Source{IP: d.IP, TLSVersion: d.TLSVersion}, delegation: d,
 	}
 	if op := l.s.ops[opKey{c.Service, c.Operation}]; op == nil || !op.Write {
 		return l.s.do(ctx, c, view)

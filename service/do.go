@@ -42,13 +42,13 @@ import (
 func (s *Service) do(ctx context.Context, c *Call, view *fsm.View) ([]byte, error) {
 	op := s.ops[opKey{c.Service, c.Operation}]
 	if op == nil {
-		return nil, &kms.Error{Code: kms.CodeUnknownOperation}
+		return nil, &awstypes.Error{Code: awstypes.CodeUnknownOperation}
 	}
-	if view.Stale() != nil && !op.Stale && (op.Public || c.Principal.Type == kms.PrincipalLocalOperator) {
+	if view.Stale() != nil && !op.Stale && (op.Public || c.Principal.Type == awstypes.PrincipalLocalOperator) {
 		view = nil
 	}
-	if view == nil && c.Principal.Type != kms.PrincipalLocalOperator && !op.Public {
-		return nil, kms.ErrUnavailable
+	if view == nil && c.Principal.Type != awstypes.PrincipalLocalOperator && !op.Public {
+		return nil, awstypes.ErrUnavailable
 	}
 	c.ReadOnly, c.Stale = !op.Write && !op.isAct, view.Stale() != nil
 	r := s.newRequest(c, op, view)
@@ -83,11 +83,11 @@ func (s *Service) do(ctx context.Context, c *Call, view *fsm.View) ([]byte, erro
 	return s.read(ctx, r, in)
 }
 
-var errDryRun = &kms.Error{Code: kms.CodeDryRun, Message: "The request would have succeeded, but the DryRun option is set."}
+var errDryRun = &awstypes.Error{Code: awstypes.CodeDryRun, Message: "The request would have succeeded, but the DryRun option is set."}
 
 // errUpgrading is the cluster's response to a command that not all of its members know.
-var errUpgrading = &kms.Error{
-	Code:    kms.CodeServiceUnavailable,
+var errUpgrading = &awstypes.Error{
+	Code:    awstypes.CodeServiceUnavailable,
 	Message: "The cluster is being upgraded. The request can be served when every node runs the new release. Nothing was done.",
 }
 
@@ -104,7 +104,7 @@ func (s *Service) checkCustody(ctx context.Context, r *Request, in any) error {
 			return nil
 		}
 	}
-	return &kms.Error{Code: kms.CodeAccessDenied, Message: "This cluster " + r.op.Custody + admin.OnlyAtSocket}
+	return &awstypes.Error{Code: awstypes.CodeAccessDenied, Message: "This cluster " + r.op.Custody + admin.OnlyAtSocket}
 }
 
 // read serves a call from the View.
@@ -173,7 +173,7 @@ func (s *Service) readPublic(ctx context.Context, r *Request, in any) ([]byte, e
 func (s *Service) act(ctx context.Context, r *Request, in any) ([]byte, error) {
 	r.op.params(in, &r.Record.RequestParameters)
 	if s.auditLog.Healthy() != nil {
-		return nil, s.refuse(ctx, r, kms.ErrUnavailable)
+		return nil, s.refuse(ctx, r, awstypes.ErrUnavailable)
 	}
 	defer r.release()
 	if err := s.admit(ctx, r, in); err != nil { // 4
@@ -206,7 +206,7 @@ func (s *Service) forwardWrite(ctx context.Context, r *Request, in any) ([]byte,
 	if err == nil && r.op.Operator != "" && reply.Message != noticesWritten {
 		s.notifyForOldLeader(ctx, r, in, reply.Body)
 	}
-	var answered *kms.Error
+	var answered *awstypes.Error
 	if err == nil || errors.As(err, &answered) {
 		return reply.Body, err
 	}
@@ -220,11 +220,11 @@ func (s *Service) forwardWrite(ctx context.Context, r *Request, in any) ([]byte,
 func (s *Service) executeWrite(ctx context.Context, c *Call) ([]byte, uint64, error) {
 	op := s.ops[opKey{c.Service, c.Operation}]
 	if op == nil || !op.Write {
-		return nil, 0, kms.ErrNotLeader // a node of another version may know the operation
+		return nil, 0, awstypes.ErrNotLeader // a node of another version may know the operation
 	}
 	in, err := op.decode(c.Body)
 	if err != nil {
-		return nil, 0, kms.ErrNotLeader
+		return nil, 0, awstypes.ErrNotLeader
 	}
 	var r *Request
 	place := &turn{lines: &s.writeLines}
@@ -258,7 +258,7 @@ func (s *Service) write(ctx context.Context, r *Request, in any, place *turn) ([
 		return s.answerRetry(ctx, r, in, once)
 	}
 	if s.auditLog.Healthy() != nil {
-		return nil, 0, kms.ErrUnavailable
+		return nil, 0, awstypes.ErrUnavailable
 	}
 	if err := r.identify(ctx, in); err != nil {
 		return nil, 0, s.refuseWrite(ctx, r, err)

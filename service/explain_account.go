@@ -30,16 +30,16 @@ func (r *Request) Confine(q *Question) Resource {
 	if err == nil {
 		res.ARN, res.Tags = x.out.Resource, x.resourceTags()
 	}
-	arn, _ := kms.ParseARN(res.ARN)
+	arn, _ := awstypes.ParseARN(res.ARN)
 	res.region = arn.Region
 	return res
 }
 
 // asker returns a principal of the account who can request the action, and has no policies. A decision for it finds
 // the resource as others see it. The root user's would not, because some resource policies do not apply to it.
-func (a *action) asker(account string) kms.Principal {
+func (a *action) asker(account string) awstypes.Principal {
 	if caller, ok := federationCallers[a.name]; ok {
-		return kms.Principal{Type: caller, Account: account, Web: new(kms.WebIdentity)}
+		return awstypes.Principal{Type: caller, Account: account, Web: new(awstypes.WebIdentity)}
 	}
 	return simulatedFederatedUser(account, anySession)
 }
@@ -60,10 +60,10 @@ func (q *Question) checkConfined(view *fsm.View) error {
 	if account == "" {
 		return nil
 	}
-	isOtherAccount := kms.ValidAccount(q.Principal) && q.Principal != account
-	isService := !strings.HasPrefix(q.Principal, "arn:") && strings.HasSuffix(q.Principal, kms.ServiceSuffix)
+	isOtherAccount := awstypes.ValidAccount(q.Principal) && q.Principal != account
+	isService := !strings.HasPrefix(q.Principal, "arn:") && strings.HasSuffix(q.Principal, awstypes.ServiceSuffix)
 	if q.Account != account || isForeign(q.Resource, account) || isForeign(q.Principal, account) || isOtherAccount || isService {
-		return &kms.Error{Code: kms.CodeAccessDenied,
+		return &awstypes.Error{Code: awstypes.CodeAccessDenied,
 			Message: explainAccessAction + " covers only the principals and resources of the account " + account + "."}
 	}
 	id, _, _ := strings.Cut(q.Principal, ":")
@@ -101,5 +101,5 @@ func (r *Request) require(action, resource string) error {
 	if err != nil || e.Decision.Allowed {
 		return err
 	}
-	return &kms.Error{Code: kms.CodeAccessDenied, Message: e.Message}
+	return &awstypes.Error{Code: awstypes.CodeAccessDenied, Message: e.Message}
 }

@@ -18,7 +18,7 @@ func (r *Request) MayShare(keyARN string, withApp bool) bool {
 
 // BlockingKeyState returns the state of a key if an action fails in that state, and otherwise "". It also returns ""
 // unless the key belongs to the caller's account and the caller may describe it.
-func (r *Request) BlockingKeyState(action, keyARN string) kms.KeyState {
+func (r *Request) BlockingKeyState(action, keyARN string) awstypes.KeyState {
 	rule := r.service.actionNamed(action).rule
 	stored, exists := storedKey(r.View, keyARN)
 	if rule == nil || !exists || stored.Account != r.Principal.Account {

@@ -43,7 +43,7 @@ func checkWhoMarker(after string) error {
 	section, position, _ := strings.Cut(after, "/")
 	amongGrants := section == inGrants || section == inGrantees
 	if amongGrants && !strings.HasPrefix(position, beforeGrantID) {
-		return &kms.Error{Code: kms.CodeInvalidMarker, Message: "The marker is damaged, or from an earlier release. Start again without a marker."}
+		return &awstypes.Error{Code: awstypes.CodeInvalidMarker, Message: "The marker is damaged, or from an earlier release. Start again without a marker."}
 	}
 	return nil
 }
@@ -51,7 +51,7 @@ func checkWhoMarker(after string) error {
 // candidates iterates over the principals that could be allowed, starting after a marker. For a
 // position that has no such principal it yields the zero Principal, so that the position counts
 // toward the page's limits.
-func (w *whoQuery) candidates(after string) iter.Seq2[string, kms.Principal] {
+func (w *whoQuery) candidates(after string) iter.Seq2[string, awstypes.Principal] {
 	if _, ok := federationCallers[w.action.name]; ok {
 		return w.providers(after)
 	}
@@ -60,10 +60,10 @@ func (w *whoQuery) candidates(after string) iter.Seq2[string, kms.Principal] {
 	if w.q.confinedTo != "" {
 		names, parts = append(names, inNamed, inGrantees), append(parts, w.named, w.grantees)
 	}
-	return func(yield func(string, kms.Principal) bool) {
+	return func(yield func(string, awstypes.Principal) bool) {
 		part, rest, _ := strings.Cut(after, "/")
 		for i := max(0, slices.Index(names, part)); i < len(parts); i++ {
-			if !parts[i](rest, func(marker string, p kms.Principal) bool { return yield(names[i]+"/"+marker, p) }) {
+			if !parts[i](rest, func(marker string, p awstypes.Principal) bool { return yield(names[i]+"/"+marker, p) }) {
 				return
 			}
 			rest = ""
@@ -74,10 +74,10 @@ func (w *whoQuery) candidates(after string) iter.Seq2[string, kms.Principal] {
 // providers iterates over the identity providers of the role's account, each representing the
 // callers that it authenticates. Their markers are numbers, because a URL may be too long for a
 // marker.
-func (w *whoQuery) providers(after string) iter.Seq2[string, kms.Principal] {
-	arn, _ := kms.ParseARN(w.q.Resource)
+func (w *whoQuery) providers(after string) iter.Seq2[string, awstypes.Principal] {
+	arn, _ := awstypes.ParseARN(w.q.Resource)
 	done, _ := strconv.Atoi(after)
-	return func(yield func(string, kms.Principal) bool) {
+	return func(yield func(string, awstypes.Principal) bool) {
 		var all []string
 		for _, p := range w.r.View.OpenIDProviders(arn.Account) {
 			all = append(all, p.ARN())
@@ -94,7 +94,7 @@ func (w *whoQuery) providers(after string) iter.Seq2[string, kms.Principal] {
 }
 
 // yield receives a principal and its marker within a section, and reports whether to continue.
-type yield func(marker string, p kms.Principal) bool
+type yield func(marker string, p awstypes.Principal) bool
 
 // whoBatchSize is how many records are read at a time.
 const whoBatchSize = 100
@@ -121,7 +121,7 @@ func (w *whoQuery) accounts(after string, yield yield) bool {
 }
 
 func (w *whoQuery) account(id, after string, yield yield) bool {
-	if after == "" && !yield(id+"/root", kms.RootPrincipal(id, "")) {
+	if after == "" && !yield(id+"/root", awstypes.RootPrincipal(id, "")) {
 		return false
 	}
 	from, name, _ := strings.Cut(after, "/")
@@ -188,9 +188,9 @@ func (w *whoQuery) sessions(after string, yield yield) bool {
 // grants yields the sessions that the keys' grants name, and the policies do not.
 func (w *whoQuery) grants(after string, yield yield) bool {
 	named := w.policyPrincipals()
-	return w.eachGrantee(after, yield, func(g *fsm.Grant) kms.Principal {
+	return w.eachGrantee(after, yield, func(g *fsm.Grant) awstypes.Principal {
 		if _, isNamed := slices.BinarySearch(named, g.Grantee); isNamed {
-			return kms.Principal{}
+			return awstypes.Principal{}
 		}
 		return w.session(g.Grantee)
 	})
@@ -198,7 +198,7 @@ func (w *whoQuery) grants(after string, yield yield) bool {
 
 // key returns the Region and the ID of the resource, if that is a key.
 func (w *whoQuery) key() (region, id string) {
-	arn, _ := kms.ParseARN(w.q.Resource)
+	arn, _ := awstypes.ParseARN(w.q.Resource)
 	return arn.Region, strings.TrimPrefix(arn.Resource, "key/")
 }
 
@@ -207,7 +207,7 @@ func (w *whoQuery) stores(after string, yield yield) bool {
 	if w.resourcePolicy == nil || w.resourcePolicy.Kind != KindKey {
 		return true
 	}
-	arn, _ := kms.ParseARN(w.q.Resource)
+	arn, _ := awstypes.ParseARN(w.q.Resource)
 	for _, s := range w.r.View.KeyStores(arn.Account) {
 		if s.Name > after && slices.Contains(s.Keys, w.q.Resource) && !yield(s.Name, storePrincipal(s)) {
 			return false
@@ -218,13 +218,13 @@ func (w *whoQuery) stores(after string, yield yield) bool {
 
 // session returns the role session or federated user that a policy or grant refers to by name. It
 // returns the zero Principal for other names and for principals that no longer exist.
-func (w *whoQuery) session(name string) kms.Principal {
+func (w *whoQuery) session(name string) awstypes.Principal {
 	if !strings.Contains(name, ":") {
-		return kms.Principal{}
+		return awstypes.Principal{}
 	}
 	p, ok, err := lookupPrincipal(w.r.View, name)
 	if !ok || err != nil || p.BoundName() != name || !accountActive(w.r.View, p.Account) || w.isExternal(&p) {
-		return kms.Principal{}
+		return awstypes.Principal{}
 	}
 	return p
 }

@@ -41,11 +41,11 @@ const grantOperationsKey = "kms:grantoperations"
 // grantQuery describes the grant that would allow the simulated call. For CreateGrant, the
 // question's condition keys describe the new grant.
 func (h *simulatedContext) grantQuery(operation string) fsm.GrantQuery {
-	q := fsm.GrantQuery{Operations: kms.GrantOperation(operation), Context: ContextPairs(h.context), Whole: true}
+	q := fsm.GrantQuery{Operations: awstypes.GrantOperation(operation), Context: ContextPairs(h.context), Whole: true}
 	kind := q.Operations
-	if kind == kms.GrantCreateGrant {
+	if kind == awstypes.GrantCreateGrant {
 		for _, name := range h.given[grantOperationsKey] {
-			q.Operations |= kms.GrantOperation(name)
+			q.Operations |= awstypes.GrantOperation(name)
 		}
 	}
 	if h.hopeful && len(h.context) == 0 {
@@ -53,9 +53,9 @@ func (h *simulatedContext) grantQuery(operation string) fsm.GrantQuery {
 		return q
 	}
 	switch kind {
-	case kms.GrantDescribeKey:
+	case awstypes.GrantDescribeKey:
 		q.AnyContext = true
-	case kms.GrantCreateGrant:
+	case awstypes.GrantCreateGrant:
 		q.Whole = slices.Equal(h.given["kms:grantconstrainttype"], []string{"EncryptionContextEquals"})
 		if source := h.given["kms:grantconstraintsourcearn"]; len(source) == 1 {
 			q.Source = source[0]
@@ -70,7 +70,7 @@ var realCallKeys = map[string]bool{"aws:securetransport": true, "aws:tokenissuet
 
 // claims returns the given condition keys that represent a token's claims. They take the same path
 // as real claims, so keys that belong to another provider fail closed.
-func (h *simulatedContext) claims(web *kms.WebIdentity) func(key string) []string {
+func (h *simulatedContext) claims(web *awstypes.WebIdentity) func(key string) []string {
 	return func(key string) []string {
 		if !isClaim(web, key) {
 			return nil
@@ -81,8 +81,8 @@ func (h *simulatedContext) claims(web *kms.WebIdentity) func(key string) []strin
 
 // isClaim reports whether a condition key belongs to the caller's OpenID Connect provider. web may
 // be nil.
-func isClaim(web *kms.WebIdentity, key string) bool {
-	if web == nil || web.IsSAML() || kms.IsServicePrefix(web.URL()) {
+func isClaim(web *awstypes.WebIdentity, key string) bool {
+	if web == nil || web.IsSAML() || awstypes.IsServicePrefix(web.URL()) {
 		return false
 	}
 	_, ok := web.Key(key)
@@ -146,7 +146,7 @@ func (c *conditions) possibleInRealCall(name string) bool {
 			return true
 		}
 	}
-	if c.r.Principal.Type == kms.PrincipalKeyStore {
+	if c.r.Principal.Type == awstypes.PrincipalKeyStore {
 		return slices.Contains([]string{"aws:sourceip", "aws:useragent", "aws:referer", "aws:securetransport"}, name)
 	}
 	if name == appShareFlag {

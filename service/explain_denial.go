@@ -145,12 +145,12 @@ func (d *denialQuery) rebuild(s *scenario) error {
 	if d.out.External {
 		decide = (*explainer).onOwnSide
 	}
-	if s.call.Principal.Type == kms.PrincipalFederated { // its session policy is unknown, not absent
+	if s.call.Principal.Type == awstypes.PrincipalFederated { // its session policy is unknown, not absent
 		s.session = &noSessionPolicy
 	}
 	b, err := s.bound(d.r, decide)
 	if isRefusal(err) {
-		e, _ := kms.AsError(err)
+		e, _ := awstypes.AsError(err)
 		d.note("The call cannot be decided again. " + e.Message)
 		return nil
 	}

@@ -55,7 +55,7 @@ func (c CompiledPolicies) managed(view *fsm.View, arn string) *iam.Policy {
 
 // subject returns a principal with its stored policies. ok is false if they are not all known, as for
 // a federated user, whose policies depend on who created the session.
-func (c CompiledPolicies) subject(view *fsm.View, p *kms.Principal) (_ *iam.Subject, ok bool) {
+func (c CompiledPolicies) subject(view *fsm.View, p *awstypes.Principal) (_ *iam.Subject, ok bool) {
 	identity, ok := view.Identity(policyHolder(p))
 	if !ok {
 		return nil, false
@@ -106,7 +106,7 @@ func GrantFinding(view *fsm.View, g *fsm.Grant, policies CompiledPolicies) (Find
 // holderFinding is like GrantFinding, for one principal of the grant. It returns the zero Finding
 // for accounts and services, whose rules have not changed, and for principals that do not exist.
 func holderFinding(view *fsm.View, g *fsm.Grant, policies CompiledPolicies, part, name string, actions []string) Finding {
-	if name == "" || kms.ValidAccount(name) {
+	if name == "" || awstypes.ValidAccount(name) {
 		return Finding{}
 	}
 	p, ok, err := lookupPrincipal(view, name)
@@ -125,7 +125,7 @@ func holderFinding(view *fsm.View, g *fsm.Grant, policies CompiledPolicies, part
 		return Finding{FindingGrantCrossAccount, who + " is not in the account that created the grant (" + g.Issuer +
 			"), so its own policies must now allow " + strings.Join(actions, ", ") + " on the key."}
 	}
-	if !isRole && p.Type != kms.PrincipalUser {
+	if !isRole && p.Type != awstypes.PrincipalUser {
 		return Finding{}
 	}
 	identity, _ := view.Identity(name)
@@ -141,7 +141,7 @@ func holderFinding(view *fsm.View, g *fsm.Grant, policies CompiledPolicies, part
 }
 
 // outsideBoundary returns the actions that a boundary does not allow unconditionally on a grant's key.
-func outsideBoundary(boundary *iam.Policy, p *kms.Principal, g *fsm.Grant, actions []string) []string {
+func outsideBoundary(boundary *iam.Policy, p *awstypes.Principal, g *fsm.Grant, actions []string) []string {
 	if boundary == nil {
 		return actions
 	}
@@ -166,7 +166,7 @@ func outsidePolicies(subject *iam.Subject, g *fsm.Grant, actions []string) []str
 // anyRequestOn stands for all requests on a grant's key: a conditional Allow does not apply to it, and
 // a conditional Deny does.
 func anyRequestOn(g *fsm.Grant) iam.Request {
-	return iam.Request{Resource: kms.KeyARN(g.Region, g.Account, g.KeyID), Account: g.Account, Context: unknownContext{}}
+	return iam.Request{Resource: awstypes.KeyARN(g.Region, g.Account, g.KeyID), Account: g.Account, Context: unknownContext{}}
 }
 
 // unknownContext reports the value of every condition key as unknown.

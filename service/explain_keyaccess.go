@@ -43,7 +43,7 @@ var viaKeys = []string{"kms:viaservice", "aws:viaawsservice", "aws:calledvia", "
 
 // isUnknown reports whether a condition key could have any value. Calls through a service count only for
 // other accounts: in the key's own, the rights to a secret or a parameter decide them.
-func (a *KeyAccess) isUnknown(p *kms.Principal, name string) bool {
+func (a *KeyAccess) isUnknown(p *awstypes.Principal, name string) bool {
 	switch {
 	case a.query.isExternal(p):
 		return slices.Contains(viaKeys, name)
@@ -89,7 +89,7 @@ func (a *KeyAccess) Denial(principal, action string) (iam.Decision, error) {
 }
 
 // ask sets the query's action, and returns the principal or its stand-in.
-func (a *KeyAccess) ask(principal, action string) (p kms.Principal, exists bool) {
+func (a *KeyAccess) ask(principal, action string) (p awstypes.Principal, exists bool) {
 	w := &a.query
 	w.action = w.r.service.actionNamed(action)
 	if standIn := w.standIn(principal); standIn.Type != "" {

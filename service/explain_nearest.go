@@ -46,7 +46,7 @@ func (x *explainer) wrongNames() (arns []string, mistake string) {
 	if key := x.call.conditions.key; key != nil {
 		aliases, _ := x.call.View.ListKeyAliases(key.Account, key.Region, key.ID, "", maxAliasesCompared)
 		for _, alias := range aliases {
-			arns = append(arns, kms.AliasARN(key.Region, key.Account, alias.Name))
+			arns = append(arns, awstypes.AliasARN(key.Region, key.Account, alias.Name))
 		}
 		return arns, admin.MistakeAlias
 	}

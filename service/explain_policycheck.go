@@ -56,7 +56,7 @@ func (r *Request) CheckKeyPolicy(ctx context.Context, text string, bypass bool) 
 // CheckResourcePolicy finds the new Deny statements without effect in the policy of a secret or a parameter. It
 // compares only the two texts, and leaves validation to PutResourcePolicy. It moves the call to the pool for slow work.
 func (r *Request) CheckResourcePolicy(ctx context.Context, arn, text, stored string) (*admin.CheckKeyPolicyResponse, error) {
-	parts, _ := kms.ParseARN(arn)
+	parts, _ := awstypes.ParseARN(arn)
 	if parts.Service != "secretsmanager" && parts.Service != "ssm" {
 		return nil, invalid("The value at 'resourceArn' is not the ARN of a secret or a parameter.")
 	}
@@ -78,7 +78,7 @@ func (r *Request) CheckResourcePolicy(ctx context.Context, arn, text, stored str
 func (r *Request) requirePossible(action, resource string) error {
 	decision, _, err := r.checkOwn(admin.AccessCheck{Action: action, Resource: &resource, New: new(isForeign(resource, r.Principal.Account))})
 	if err == nil && decision == admin.DecisionDenied {
-		return &kms.Error{Code: kms.CodeAccessDenied, Message: "You are not authorized to perform: " + action + " on resource: " + resource}
+		return &awstypes.Error{Code: awstypes.CodeAccessDenied, Message: "You are not authorized to perform: " + action + " on resource: " + resource}
 	}
 	return err
 }
@@ -87,7 +87,7 @@ func (r *Request) requirePossible(action, resource string) error {
 // it by default, if the caller may be allowed that.
 func (r *Request) checkedKey() (*Key, error) {
 	if r.Principal.Service != nil { // in KMS, the session does not have its role's permissions
-		return nil, &kms.Error{Code: kms.CodeAccessDenied, Message: "Services cannot check key policies."}
+		return nil, &awstypes.Error{Code: awstypes.CodeAccessDenied, Message: "Services cannot check key policies."}
 	}
 	if key := &r.Keys[0]; key.Key != nil {
 		return key, nil
@@ -97,8 +97,8 @@ func (r *Request) checkedKey() (*Key, error) {
 		return nil, errOr(err, r.require(createKey, "*"))
 	}
 	key := &fsm.Key{
-		Account: r.Principal.Account, Region: r.Region, ID: NewUUID(), Created: r.Now, Spec: kms.SymmetricDefault,
-		Usage: kms.EncryptDecrypt, Origin: kms.OriginKMS, Manager: kms.ManagerCustomer, State: kms.Enabled,
+		Account: r.Principal.Account, Region: r.Region, ID: NewUUID(), Created: r.Now, Spec: awstypes.SymmetricDefault,
+		Usage: awstypes.EncryptDecrypt, Origin: awstypes.OriginKMS, Manager: awstypes.ManagerCustomer, State: awstypes.Enabled,
 	}
 	return &Key{Key: key, ARN: key.ARN(), NewTags: []fsm.Tag{}}, nil
 }
@@ -122,15 +122,15 @@ type policyCheck struct {
 
 // locate adds the error for which the policy is refused, with its position.
 func (c *policyCheck) locate(err error) {
-	e, _ := kms.AsError(err)
+	e, _ := awstypes.AsError(err)
 	problem := admin.PolicyProblem{Severity: admin.SeverityError, Code: e.Code, Message: e.Message}
 	switch {
 	case err == errLockedOut: // errors.Is compares only codes
 		problem.Lockout = true
 		c.problems = append(c.problems, problem)
-	case e.Code == kms.CodeLimitExceeded, c.text == "":
+	case e.Code == awstypes.CodeLimitExceeded, c.text == "":
 		c.problems = append(c.problems, problem)
-	case e.Code == kms.CodeValidation:
+	case e.Code == awstypes.CodeValidation:
 		at := max(0, strings.IndexFunc(c.text, func(r rune) bool { return r > 0xff || r < ' ' && !strings.ContainsRune("\t\n\r", r) }))
 		problem.Message = "A key policy can contain only printable Latin-1 characters, tabs and line breaks."
 		c.add(problem, at, c.characterEnd(at))

@@ -18,7 +18,7 @@ const anySession = "*"
 // resolvePrincipal returns the caller that a question names. It returns NotFoundException if the
 // caller does not exist, and ValidationException if the text cannot name a caller or the account is
 // closed.
-func resolvePrincipal(view *fsm.View, text string) (kms.Principal, error) {
+func resolvePrincipal(view *fsm.View, text string) (awstypes.Principal, error) {
 	p, ok, err := lookupPrincipal(view, text)
 	switch {
 	case err != nil:
@@ -32,23 +32,23 @@ func resolvePrincipal(view *fsm.View, text string) (kms.Principal, error) {
 }
 
 func notFound(what, name string) error {
-	return &kms.Error{Code: kms.CodeNotFound, Message: "The " + what + " " + name + " does not exist."}
+	return &awstypes.Error{Code: awstypes.CodeNotFound, Message: "The " + what + " " + name + " does not exist."}
 }
 
-func lookupPrincipal(view *fsm.View, text string) (p kms.Principal, ok bool, err error) {
+func lookupPrincipal(view *fsm.View, text string) (p awstypes.Principal, ok bool, err error) {
 	id, session, _ := strings.Cut(text, ":")
-	arn, isARN := kms.ParseARN(text)
+	arn, isARN := awstypes.ParseARN(text)
 	kind, name, _ := strings.Cut(arn.Resource, "/")
 	account := arn.Account
 	switch {
-	case kms.ValidAccount(text):
+	case awstypes.ValidAccount(text):
 		return simulatedRoot(view, text)
-	case !isARN && strings.HasSuffix(text, kms.ServiceSuffix):
-		return simulatedService(view, strings.TrimSuffix(text, kms.ServiceSuffix))
+	case !isARN && strings.HasSuffix(text, awstypes.ServiceSuffix):
+		return simulatedService(view, strings.TrimSuffix(text, awstypes.ServiceSuffix))
 	case isPrincipalID(text):
 		i, found := view.Identity(id)
 		return callerOf(i, session), found, nil
-	case !isARN || arn.Partition != kms.Partition || arn.Region != "" || !kms.ValidAccount(account):
+	case !isARN || arn.Partition != awstypes.Partition || arn.Region != "" || !awstypes.ValidAccount(account):
 	case arn.Service == "iam" && arn.Resource == "root":
 		return simulatedRoot(view, account)
 	case arn.Service == "iam" && (kind == "user" || kind == "role"):
@@ -93,14 +93,14 @@ func invalidPrincipal(text string) error {
 
 // simulatedProviderUser represents any caller whom the identity provider with the ARN
 // authenticates.
-func simulatedProviderUser(account, provider string) kms.Principal {
-	p := (&kms.WebIdentity{Provider: provider}).Principal(account)
+func simulatedProviderUser(account, provider string) awstypes.Principal {
+	p := (&awstypes.WebIdentity{Provider: provider}).Principal(account)
 	p.ARN, p.UniqueID = provider, ""
 	return p
 }
 
 // isFederated reports whether the ARN is that of a federated user.
-func isFederated(arn kms.ARN) bool {
+func isFederated(arn awstypes.ARN) bool {
 	name, ok := strings.CutPrefix(arn.Resource, "federated-user/")
 	return ok && arn.Service == "sts" && name != "" && !strings.Contains(name, "/")
 }
@@ -108,10 +108,10 @@ func isFederated(arn kms.ARN) bool {
 // simulatedFederatedUser returns a federated user of whom only the name is known, because the
 // issuer and the session policies exist only in a real token. It has the permissions that resource
 // policies and grants give to that name.
-func simulatedFederatedUser(account, name string) kms.Principal {
-	return kms.Principal{
-		Type: kms.PrincipalFederated, Account: account, UniqueID: account + ":" + name,
-		ARN: kms.FederatedARN(account, name), Session: new(kms.Session),
+func simulatedFederatedUser(account, name string) awstypes.Principal {
+	return awstypes.Principal{
+		Type: awstypes.PrincipalFederated, Account: account, UniqueID: account + ":" + name,
+		ARN: awstypes.FederatedARN(account, name), Session: new(awstypes.Session),
 	}
 }
 
@@ -121,43 +121,43 @@ const sessionPolicy = "session policy"
 // withSessionPolicy adds an inline policy to a simulated session, or returns ValidationException. A
 // federated user's session is assumed to come from the root user, which gives it the most that this
 // policy can allow.
-func withSessionPolicy(p kms.Principal, text string) (kms.Principal, error) {
+func withSessionPolicy(p awstypes.Principal, text string) (awstypes.Principal, error) {
 	if p.Session == nil {
 		return p, invalid("Only roles, their sessions, federated users and services have session policies.")
 	}
 	if _, err := iam.Parse(text, iam.IdentityPolicy); err != nil {
-		e, _ := kms.AsError(err)
+		e, _ := awstypes.AsError(err)
 		return p, invalid("The session policy is malformed: " + e.Message)
 	}
-	p.Session = &kms.Session{Policies: []string{text}}
-	if p.Type == kms.PrincipalFederated {
+	p.Session = &awstypes.Session{Policies: []string{text}}
+	if p.Type == awstypes.PrincipalFederated {
 		p.Session.IssuerID = p.Account
 	}
 	return p, nil
 }
 
-func simulatedRoot(view *fsm.View, account string) (kms.Principal, bool, error) {
+func simulatedRoot(view *fsm.View, account string) (awstypes.Principal, bool, error) {
 	if _, ok := view.Account(account); !ok {
-		return kms.Principal{}, false, notFound("account", account)
+		return awstypes.Principal{}, false, notFound("account", account)
 	}
-	return kms.RootPrincipal(account, ""), true, nil
+	return awstypes.RootPrincipal(account, ""), true, nil
 }
 
 // simulatedService returns a session of the service's role.
-func simulatedService(view *fsm.View, name string) (kms.Principal, bool, error) {
+func simulatedService(view *fsm.View, name string) (awstypes.Principal, bool, error) {
 	operator := view.Meta().OperatorAccount
 	role, ok := view.ServiceRole(operator, name)
 	p := callerOf(role, "")
 	if ok {
-		p.Service = &kms.Service{Name: name, Operator: operator, Session: p.ARN}
+		p.Service = &awstypes.Service{Name: name, Operator: operator, Session: p.ARN}
 	}
 	return p, ok, nil
 }
 
 // serviceCaller returns the service principal as it would call: in the resource's Region, on behalf
 // of the account that the question gives as kms:CallerAccount, or else of the resource's account.
-func (q *Question) serviceCaller(view *fsm.View, p kms.Principal) (kms.Principal, error) {
-	arn, _ := kms.ParseARN(q.Resource)
+func (q *Question) serviceCaller(view *fsm.View, p awstypes.Principal) (awstypes.Principal, error) {
+	arn, _ := awstypes.ParseARN(q.Resource)
 	s := *p.Service
 	s.Caller = arn.Account
 	if given := q.Context["kms:calleraccount"]; len(given) == 1 {
@@ -171,18 +171,18 @@ func (q *Question) serviceCaller(view *fsm.View, p kms.Principal) (kms.Principal
 }
 
 // callerOf returns the user, or a session of the role.
-func callerOf(i *fsm.Identity, session string) kms.Principal {
+func callerOf(i *fsm.Identity, session string) awstypes.Principal {
 	switch {
 	case i == nil:
-		return kms.Principal{}
+		return awstypes.Principal{}
 	case i.Kind == fsm.KindUser:
-		return kms.Principal{Type: kms.PrincipalUser, Account: i.Account, UniqueID: i.ID, ARN: i.ARN()}
+		return awstypes.Principal{Type: awstypes.PrincipalUser, Account: i.Account, UniqueID: i.ID, ARN: i.ARN()}
 	case session == "":
 		session = anySession
 	}
-	return kms.Principal{
-		Type: kms.PrincipalAssumedRole, Account: i.Account, UniqueID: i.ID + ":" + session, ARN: kms.SessionARN(i.Account, i.Name, session),
-		RoleID: i.ID, RoleARN: i.ARN(), Session: new(kms.Session),
+	return awstypes.Principal{
+		Type: awstypes.PrincipalAssumedRole, Account: i.Account, UniqueID: i.ID + ":" + session, ARN: awstypes.SessionARN(i.Account, i.Name, session),
+		RoleID: i.ID, RoleARN: i.ARN(), Session: new(awstypes.Session),
 	}
 }
 
@@ -284,7 +284,7 @@ func (x *explainer) consultOwn() error {
 	r := x.call
 	id, _, _ := strings.Cut(r.Principal.UniqueID, ":")
 	identity, ok := r.View.Identity(id)
-	if !ok || x.standIn || r.Principal.Type == kms.PrincipalKeyStore {
+	if !ok || x.standIn || r.Principal.Type == awstypes.PrincipalKeyStore {
 		return nil // a root user, a federated user or a key store
 	}
 	holders := []*fsm.Identity{identity}

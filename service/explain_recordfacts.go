@@ -43,12 +43,12 @@ func (f *recordedFacts) reencrypts() bool { return len(f.op.keys) == 2 && f.op.k
 
 // lacksOfCaller reports whether the record lacks a condition key that describes the caller. A session's
 // tags, and its claims other than the subject, are only in its token.
-func (f *recordedFacts) lacksOfCaller(p *kms.Principal, name string) bool {
+func (f *recordedFacts) lacksOfCaller(p *awstypes.Principal, name string) bool {
 	switch {
 	case p.IsService():
 		return name == "aws:sourcearn" || name == "aws:sourceaccount" || name == "kms:calleraccount" && !f.rec.denied()
 	case f.external:
-		isRecorded := name == "aws:userid" || name == "aws:principaltype" || name == "aws:principalarn" && p.Type == kms.PrincipalRoot
+		isRecorded := name == "aws:userid" || name == "aws:principaltype" || name == "aws:principalarn" && p.Type == awstypes.PrincipalRoot
 		return isPrincipalKey(name) && !isRecorded
 	case p.IsExternalIdentity():
 		return isClaimKey(name)
@@ -57,15 +57,15 @@ func (f *recordedFacts) lacksOfCaller(p *kms.Principal, name string) bool {
 }
 
 // hasSessionPolicies reports whether the principal's kind of session can have policies and tags.
-func hasSessionPolicies(p *kms.Principal) bool {
-	return p.Type == kms.PrincipalAssumedRole || p.Type == kms.PrincipalFederated
+func hasSessionPolicies(p *awstypes.Principal) bool {
+	return p.Type == awstypes.PrincipalAssumedRole || p.Type == awstypes.PrincipalFederated
 }
 
 // maxRecordedText is the length from which a recorded user agent or subject may have been cut, in bytes.
 const maxRecordedText = 1000
 
 // lacksOfSource reports whether the record lacks a condition key that says where the call came from.
-func (f *recordedFacts) lacksOfSource(p *kms.Principal, name string) bool {
+func (f *recordedFacts) lacksOfSource(p *awstypes.Principal, name string) bool {
 	via := f.rec.via() != ""
 	switch name {
 	case "aws:referer":

@@ -92,7 +92,7 @@ func (p *Replay) Add(line []byte, at time.Time) (bool, error) {
 	return decided > 0, err
 }
 
-// AddGroup is like Add, for the last record of a trail.CallGroup with so many calls. It returns how many
+// AddGroup is like Add, for the last record of a search.CallGroup with so many calls. It returns how many
 // of them it has decided: all, only this one, or none if the response is full.
 func (p *Replay) AddGroup(line []byte, at time.Time, calls int) (decided int, err error) {
 	id := fingerprint(line)

@@ -22,12 +22,12 @@ type holderAccess struct {
 }
 
 // access returns what the caller may read of the user or role whose policies apply to a principal.
-func (p *Replay) access(who *kms.Principal) holderAccess {
+func (p *Replay) access(who *awstypes.Principal) holderAccess {
 	id, arn, listTags := policyHolder(who), who.PolicyARN(), "iam:ListUserTags"
 	switch {
 	case id == "":
 		return holderAccess{tags: true}
-	case who.Type == kms.PrincipalFederated:
+	case who.Type == awstypes.PrincipalFederated:
 		arn = who.Session.IssuerARN
 	case who.RoleID != "":
 		listTags = "iam:ListRoleTags"

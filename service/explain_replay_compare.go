@@ -44,12 +44,12 @@ func (p *Replay) newComparison(rec *recorded, op *Row, rule *keyRule) *compariso
 	denied, resource, reason := rec.denial()
 	c.denied, c.reason = denied == rule.Action && (resource == "" || resource == p.key.ARN), reason
 	c.varies = rec.denied() // the reasons can differ
-	c.passed = !rec.denied() && rec.ErrorCode != kms.CodeInvalidGrantToken && rec.ErrorCode != kms.CodeNotFound
+	c.passed = !rec.denied() && rec.ErrorCode != awstypes.CodeInvalidGrantToken && rec.ErrorCode != awstypes.CodeNotFound
 	recordedValue := c.base.context.override
 	c.base.context.override = func(values *conditions, name string) ([]string, bool) {
 		c.timed = c.timed || name == "aws:currenttime" || name == "aws:epochtime"
 		c.varies = c.varies || !isConstantInGroup(values, name)
-		hidesGroups := c.holder.missing != "" && values.r.Principal.Type == kms.PrincipalUser
+		hidesGroups := c.holder.missing != "" && values.r.Principal.Type == awstypes.PrincipalUser
 		if p.hides(name, c.holder) || (name == groupIDsKey && hidesGroups) {
 			return iam.Unknowable, true
 		}
@@ -288,7 +288,7 @@ func (c *comparison) principal() admin.PrincipalSeen {
 	switch {
 	case p.IsService():
 	case c.external:
-		p.Type, p.ARN = externalType, kms.RootARN(p.Account)
+		p.Type, p.ARN = externalType, awstypes.RootARN(p.Account)
 	case p.RoleID != "":
 		p.ARN = p.ARN[:strings.LastIndexByte(p.ARN, '/')+1] + anySession
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
-// The calls of a trail.CallGroup have the same user or role, Region, operation and error code. One
+// The calls of a search.CallGroup have the same user or role, Region, operation and error code. One
 // record's verdict holds for all of them, unless it depends on something in which they can differ.
 
 // groupConstants are the condition keys, beside tags and the key's description, that have the same
@@ -30,7 +30,7 @@ func isConstantInGroup(c *conditions, name string) bool {
 // sessionMatters reports whether the caller's session name can affect the verdict.
 func (c *comparison) sessionMatters() bool {
 	p := &c.base.call.Principal
-	if p.Type == kms.PrincipalFederated { // a change names the federated user
+	if p.Type == awstypes.PrincipalFederated { // a change names the federated user
 		return true
 	}
 	isOwnSession := func(name string) bool { return strings.HasPrefix(name, p.RoleID+":") }

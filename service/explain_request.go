@@ -41,7 +41,7 @@ type Question struct {
 
 // Explanation is the decision on a Question, with its reasons.
 type Explanation struct {
-	Principal kms.Principal
+	Principal awstypes.Principal
 	// Action and Resource are the values that policies were evaluated for: the action in its
 	// canonical spelling, and the key instead of its alias.
 	Action, Resource string
@@ -119,7 +119,7 @@ func (x *explainer) finish() (err error) {
 
 // simulateCall decides the question for one principal and action. It stores the question's
 // condition keys in h.
-func (r *Request) simulateCall(q *Question, a action, principal kms.Principal, h *simulatedContext) (*explainer, error) {
+func (r *Request) simulateCall(q *Question, a action, principal awstypes.Principal, h *simulatedContext) (*explainer, error) {
 	if principal.Service != nil {
 		var err error
 		if principal, err = q.serviceCaller(r.View, principal); err != nil {
@@ -150,7 +150,7 @@ const (
 )
 
 // federationCallers maps these actions to the type of their callers.
-var federationCallers = map[string]kms.PrincipalType{webIdentityAction: kms.PrincipalWebIdentity, samlAction: kms.PrincipalSAML}
+var federationCallers = map[string]awstypes.PrincipalType{webIdentityAction: awstypes.PrincipalWebIdentity, samlAction: awstypes.PrincipalSAML}
 
 // tagSession is checked on a role, or on the federated user who gets the tags.
 const tagSession = "sts:TagSession"
@@ -188,9 +188,9 @@ func (a *action) onWildcard() bool {
 // explainer builds one Explanation.
 type explainer struct {
 	action  action
-	grantID string   // Question.GrantID
-	call    *Request // the simulated call
-	arn     kms.ARN  // the resource; zero for "*"
+	grantID string       // Question.GrantID
+	call    *Request     // the simulated call
+	arn     awstypes.ARN // the resource; zero for "*"
 	// resourcePolicy is nil if the resource has no policy.
 	resourcePolicy *Consulted
 	out            *Explanation
@@ -208,12 +208,12 @@ type explainer struct {
 // decide finds the kind of the resource, and decides by the policies that apply to it.
 func (x *explainer) decide() error {
 	var ok bool
-	x.arn, ok = kms.ParseARN(x.out.Resource)
+	x.arn, ok = awstypes.ParseARN(x.out.Resource)
 	if !ok && x.out.Resource != "*" {
 		return invalid("The value " + x.out.Resource + " at 'resource' is neither an ARN nor *.")
 	}
 	x.call.Region = cmp.Or(x.arn.Region, x.call.Region)
-	isAlias := strings.HasPrefix(x.arn.Resource, kms.AliasPrefix)
+	isAlias := strings.HasPrefix(x.arn.Resource, awstypes.AliasPrefix)
 	isKey := x.arn.Service == kmsService && (isAlias || strings.HasPrefix(x.arn.Resource, "key/"))
 	a := &x.action
 	onKey := isKey && (a.op == nil || a.rule != nil && !(isAlias && a.op.hasAlias))
@@ -223,7 +223,7 @@ func (x *explainer) decide() error {
 			" on a role: the principal must be the ARN of a provider of the matching type. To check what they can do after assuming the role, use the role as the principal.")
 	case x.call.Principal.IsService() && !onKey:
 		return invalid("A service has permissions only on keys: the resource must be the ARN of a key or of an alias.")
-	case x.call.Principal.Type == kms.PrincipalKeyStore && !onKey:
+	case x.call.Principal.Type == awstypes.PrincipalKeyStore && !onKey:
 		return invalid("A key store has permissions only on keys: the resource must be the ARN of a key or of an alias.")
 	case x.grantID != "" && (a.rule == nil || a.rule.retires == nil):
 		return invalid("A grant can be specified only with the action kms:RetireGrant.")
@@ -268,7 +268,7 @@ func (x *explainer) wrongResource(where string) error {
 func (x *explainer) conclude(decision iam.Decision, refusal func() error) {
 	x.out.Decision, x.resourcePolicy = decision, x.call.conditions.consulted()
 	if !decision.Allowed {
-		e, _ := kms.AsError(refusal())
+		e, _ := awstypes.AsError(refusal())
 		x.out.Message = e.Message
 	}
 }
@@ -300,7 +300,7 @@ func (x *explainer) onKey() error {
 		}
 	}
 	own := defaultConditions(rule.conditions)
-	if !slices.Contains(key.Key.Spec.EncryptionAlgorithms(), kms.EncryptSymmetricDefault) {
+	if !slices.Contains(key.Key.Spec.EncryptionAlgorithms(), awstypes.EncryptSymmetricDefault) {
 		own = withoutKey(own, "kms:encryptionalgorithm") // whose default does not work with the key
 	}
 	rule.conditions = func(any) func(string) []string { return own }
@@ -363,7 +363,7 @@ const iamRegion = "us-east-1"
 func (x *explainer) onIdentity() error {
 	r, res := x.call, Resource{ARN: x.out.Resource}
 	switch {
-	case kms.ValidAccount(x.arn.Account) && x.arn.Account != r.Principal.Account:
+	case awstypes.ValidAccount(x.arn.Account) && x.arn.Account != r.Principal.Account:
 		return invalid("The resource " + x.out.Resource + " is not in the principal's account, and the action " +
 			x.action.name + " does not support cross-account access.")
 	case x.action.name == tagKey:
@@ -440,4 +440,6 @@ func withoutKey(own func(string) []string, hidden string) func(key string) []str
 	}
 }
 
-func invalid(message string) error { return &kms.Error{Code: kms.CodeValidation, Message: message} }
+func invalid(message string) error {
+	return &awstypes.Error{Code: awstypes.CodeValidation, Message: message}
+}

@@ -61,7 +61,7 @@ func (s *scenario) prepare(r *Request, hopeful bool) *explainer {
 		call.Service, _, _ = strings.Cut(s.action.name, ":")
 		x.call.parent = &Request{Call: &Call{Service: s.via}, op: new(Row)}
 	}
-	if p := &call.Principal; p.Type == kms.PrincipalKeyStore { // it made the call, so it had the key
+	if p := &call.Principal; p.Type == awstypes.PrincipalKeyStore { // it made the call, so it had the key
 		x.call.store = &fsm.KeyStore{Account: p.Account, Name: p.UniqueID, Keys: []string{s.resource}}
 	}
 	return x
@@ -91,7 +91,7 @@ func (x *explainer) useParameters(rule *keyRule, key *Key) {
 		}
 	}
 	id := original.id(x.in)
-	if at := strings.Index(id, kms.AliasPrefix); at >= 0 && !x.action.op.hasAlias {
+	if at := strings.Index(id, awstypes.AliasPrefix); at >= 0 && !x.action.op.hasAlias {
 		key.Alias = id[at:]
 	}
 }
@@ -139,5 +139,5 @@ func (c *conditions) isParameterKey(name string) bool {
 	case service == iamService:
 		return !strings.HasPrefix(rest, "resourcetag/") && len(c.values(name)) == 0
 	}
-	return kms.IsServicePrefix(service) && len(c.values(name)) == 0 && c.possibleInRealCall(name)
+	return awstypes.IsServicePrefix(service) && len(c.values(name)) == 0 && c.possibleInRealCall(name)
 }

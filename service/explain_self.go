@@ -124,7 +124,7 @@ func (x *explainer) mayDifferByResource() bool {
 // isForeign reports whether an ARN names an account other than the given one.
 func isForeign(arn, account string) bool {
 	owner := ownerOf(arn)
-	return kms.ValidAccount(owner) && owner != account
+	return awstypes.ValidAccount(owner) && owner != account
 }
 
 // isRefusal reports whether an error is a response to a question, and not a fault.
@@ -132,6 +132,6 @@ func isRefusal(err error) bool {
 	if err == nil {
 		return false
 	}
-	_, ok := kms.AsError(err)
+	_, ok := awstypes.AsError(err)
 	return ok
 }

@@ -39,13 +39,13 @@ func (q *Question) resourceARN(view *fsm.View) string {
 	switch isName := q.Resource != "*" && !strings.HasPrefix(q.Resource, "arn:"); {
 	case isName && valuePrefixes[service] != "":
 		return q.valueARN(view, service)
-	case kms.ValidKeyID(strings.ToLower(q.Resource)):
-		return kms.KeyARN(q.Region, q.Account, q.Resource)
+	case awstypes.ValidKeyID(strings.ToLower(q.Resource)):
+		return awstypes.KeyARN(q.Region, q.Account, q.Resource)
 	case !qualified:
 	case kind == "key":
-		return kms.KeyARN(q.Region, q.Account, strings.TrimPrefix(q.Resource, "key/"))
-	case strings.HasPrefix(q.Resource, kms.AliasPrefix):
-		return kms.AliasARN(q.Region, q.Account, q.Resource)
+		return awstypes.KeyARN(q.Region, q.Account, strings.TrimPrefix(q.Resource, "key/"))
+	case strings.HasPrefix(q.Resource, awstypes.AliasPrefix):
+		return awstypes.AliasARN(q.Region, q.Account, q.Resource)
 	case kinds[kind] != 0:
 		return q.identityARN(view, q.Resource)
 	}
@@ -67,7 +67,7 @@ func (q *Question) valueARN(view *fsm.View, service string) string {
 			name += "-??????"
 		}
 	}
-	return strings.Join([]string{"arn", kms.Partition, service, q.Region, q.Account, valuePrefixes[service] + name}, ":")
+	return strings.Join([]string{"arn", awstypes.Partition, service, q.Region, q.Account, valuePrefixes[service] + name}, ":")
 }
 
 // identityARN returns the ARN of a user, group or role, which is named with its kind. The
@@ -77,7 +77,7 @@ func (q *Question) identityARN(view *fsm.View, text string) string {
 	if i, ok := identityNamed(view, q.Account, kinds[kind], name); ok && (i.Name == name || strings.HasSuffix(i.ARN(), ":"+text)) {
 		return i.ARN()
 	}
-	return "arn:" + kms.Partition + ":iam::" + q.Account + ":" + text
+	return "arn:" + awstypes.Partition + ":iam::" + q.Account + ":" + text
 }
 
 // principalARN expands the short name of a user or role to an ARN. It returns other text unchanged.
@@ -87,7 +87,7 @@ func (q *Question) principalARN(view *fsm.View) (string, error) {
 		return "", nil
 	}
 	switch kind, _, qualified := strings.Cut(text, "/"); {
-	case strings.Contains(text, ":"), kms.ValidAccount(text), strings.HasSuffix(text, kms.ServiceSuffix),
+	case strings.Contains(text, ":"), awstypes.ValidAccount(text), strings.HasSuffix(text, awstypes.ServiceSuffix),
 		strings.HasPrefix(text, "AIDA"), strings.HasPrefix(text, "AROA"):
 		return text, nil
 	case qualified && (kind == "user" || kind == "role"):
@@ -105,7 +105,7 @@ func (q *Question) principalARN(view *fsm.View) (string, error) {
 	case isRole:
 		return role.ARN(), nil
 	}
-	return "", &kms.Error{Code: kms.CodeNotFound, Message: "The account " + q.Account + " has no user or role named " + text + "."}
+	return "", &awstypes.Error{Code: awstypes.CodeNotFound, Message: "The account " + q.Account + " has no user or role named " + text + "."}
 }
 
 // uncheckedActions are AWS actions that kmsd never checks and that are not operations in its wire

@@ -77,7 +77,7 @@ func (r *Request) Simulator(ctx context.Context, sim *Simulation) (*Simulator, e
 	if caller == nil && sim.Source != nil && sim.Source.Kind != fsm.KindGroup {
 		caller = sim.Source
 	}
-	principal := kms.Principal{Type: kms.PrincipalUser, Account: r.Principal.Account}
+	principal := awstypes.Principal{Type: awstypes.PrincipalUser, Account: r.Principal.Account}
 	if caller != nil {
 		principal = callerOf(caller, "")
 	} else {
@@ -167,15 +167,15 @@ func badInput(err error) error {
 	if err == nil {
 		return nil
 	}
-	e, _ := kms.AsError(err)
-	return &kms.Error{Code: kms.CodeInvalidInput, Message: e.Message}
+	e, _ := awstypes.AsError(err)
+	return &awstypes.Error{Code: awstypes.CodeInvalidInput, Message: e.Message}
 }
 
 // Decide decides an action on a resource, which is an ARN or "*".
 func (s *Simulator) Decide(action, resource string) Simulated {
-	arn, _ := kms.ParseARN(resource)
+	arn, _ := awstypes.ParseARN(resource)
 	account := arn.Account
-	if !kms.ValidAccount(account) {
+	if !awstypes.ValidAccount(account) {
 		account = s.owner
 	}
 	c := s.call
@@ -215,7 +215,7 @@ func (s *Simulator) source(name string) PolicySource {
 
 // SameAccount returns the user, group or role with the ARN, if it exists in the caller's account.
 func (r *Request) SameAccount(text string) (*fsm.Identity, bool) {
-	arn, ok := kms.ParseARN(text)
+	arn, ok := awstypes.ParseARN(text)
 	kind, name, _ := strings.Cut(arn.Resource, "/")
 	if !ok || arn.Service != "iam" || arn.Account != r.Principal.Account || kinds[kind] == 0 {
 		return nil, false

@@ -15,7 +15,7 @@ import (
 
 // Allowed is a principal that is allowed the action in a Who query.
 type Allowed struct {
-	Principal kms.Principal
+	Principal awstypes.Principal
 	// If lists the condition keys that the result depends on, because only a real call has their
 	// values. It can also contain IfSessionPolicy or IfStoreRules. It is empty if every call is
 	// allowed.
@@ -158,7 +158,7 @@ type whoQuery struct {
 	// names caches namedInPolicy.
 	names []string
 	// unknown, if set, names further condition keys that count as unknown for a principal.
-	unknown func(p *kms.Principal, name string) bool
+	unknown func(p *awstypes.Principal, name string) bool
 	// keyPolicy, if set, replaces the key's policy for the users and roles of its account.
 	keyPolicy *iam.Policy
 	// last is the latest call that decide has simulated, which isRefused reuses.
@@ -168,9 +168,9 @@ type whoQuery struct {
 // begin evaluates the question for an asker of the resource's account. This rejects an invalid
 // question and determines the kind of the resource.
 func (w *whoQuery) begin() error {
-	arn, _ := kms.ParseARN(w.q.Resource)
+	arn, _ := awstypes.ParseARN(w.q.Resource)
 	owner := arn.Account
-	if !kms.ValidAccount(owner) {
+	if !awstypes.ValidAccount(owner) {
 		owner = w.q.Account
 	}
 	if !accountActive(w.r.View, owner) {
@@ -193,14 +193,14 @@ func (w *whoQuery) begin() error {
 }
 
 // evaluate evaluates the question for one principal. It returns nil if no call is allowed.
-func (w *whoQuery) evaluate(p kms.Principal) (*Allowed, error) {
+func (w *whoQuery) evaluate(p awstypes.Principal) (*Allowed, error) {
 	a, err := w.decide(p)
 	switch {
 	case err != nil:
 		return nil, err
-	case a == nil && p.Type == kms.PrincipalFederated:
+	case a == nil && p.Type == awstypes.PrincipalFederated:
 		return w.evaluateWithSessionPolicy(p)
-	case a != nil && p.Type == kms.PrincipalKeyStore && w.action.name != describeKey:
+	case a != nil && p.Type == awstypes.PrincipalKeyStore && w.action.name != describeKey:
 		if s, _ := w.r.View.KeyStore(p.Account, p.UniqueID); len(s.Principals)+len(s.Services)+len(s.Regions) > 0 {
 			a.If = append(a.If, IfStoreRules)
 		}
@@ -214,7 +214,7 @@ const allowAll = `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action"
 // evaluateWithSessionPolicy evaluates the question for a federated user who is not allowed by name
 // only, as with a grant from another account. Access that only identity policies give is listed
 // under the users who have those policies, unless a value's key names the federated user.
-func (w *whoQuery) evaluateWithSessionPolicy(bare kms.Principal) (*Allowed, error) {
+func (w *whoQuery) evaluateWithSessionPolicy(bare awstypes.Principal) (*Allowed, error) {
 	p, err := withSessionPolicy(bare, allowAll)
 	if err != nil {
 		return nil, err
@@ -228,7 +228,7 @@ func (w *whoQuery) evaluateWithSessionPolicy(bare kms.Principal) (*Allowed, erro
 }
 
 // mayUseKey reports whether the call uses a value's key, and that key can allow the principal to.
-func (w *whoQuery) mayUseKey(p kms.Principal) bool {
+func (w *whoQuery) mayUseKey(p awstypes.Principal) bool {
 	x, err := w.simulate(p, true)
 	if err != nil {
 		return false
@@ -243,10 +243,10 @@ func (w *whoQuery) mayUseKey(p kms.Principal) bool {
 
 // decide evaluates the question for one principal, first pessimistically about the values that only
 // a real call has, then optimistically. It returns nil if no call is allowed.
-func (w *whoQuery) decide(p kms.Principal) (*Allowed, error) {
+func (w *whoQuery) decide(p awstypes.Principal) (*Allowed, error) {
 	for _, hopeful := range []bool{false, true} {
 		x, err := w.simulate(p, hopeful)
-		if e, refused := kms.AsError(err); err != nil && refused && e.Code == kms.CodeValidation {
+		if e, refused := awstypes.AsError(err); err != nil && refused && e.Code == awstypes.CodeValidation {
 			return nil, nil // a call that this principal cannot make
 		}
 		if err != nil {
@@ -277,7 +277,7 @@ func (w *whoQuery) decide(p kms.Principal) (*Allowed, error) {
 	return nil, nil
 }
 
-func (w *whoQuery) simulate(p kms.Principal, hopeful bool) (*explainer, error) {
+func (w *whoQuery) simulate(p awstypes.Principal, hopeful bool) (*explainer, error) {
 	if w.isExternal(&p) {
 		return w.simulateExternal(p, hopeful)
 	}
@@ -298,7 +298,7 @@ func (w *whoQuery) override(c *conditions, name string) ([]string, bool) {
 }
 
 // trustsProvider reports whether a principal is a role whose sessions can come from an identity provider.
-func (w *whoQuery) trustsProvider(p *kms.Principal) bool {
+func (w *whoQuery) trustsProvider(p *awstypes.Principal) bool {
 	role, ok := w.r.View.Identity(p.RoleID)
 	if !ok || p.Service != nil {
 		return false

@@ -12,7 +12,7 @@ import (
 // isRefused reports whether decide would find no call that p is allowed. It repeats the last simulated call's
 // authorization with p as the caller, in both of decide's passes. It returns false if that call cannot be reused, as
 // for the first candidate on a page, and after an error.
-func (w *whoQuery) isRefused(p *kms.Principal) bool {
+func (w *whoQuery) isRefused(p *awstypes.Principal) bool {
 	x := w.last
 	if x == nil || x.authorize == nil || !w.seeSameResource(p, &x.call.Principal) {
 		return false
@@ -30,18 +30,18 @@ func (w *whoQuery) isRefused(p *kms.Principal) bool {
 
 // seeSameResource reports whether looking up the resource has the same result for two principals. That depends on the
 // caller's account, and a root user is exempt from some resource policies.
-func (w *whoQuery) seeSameResource(a, b *kms.Principal) bool {
+func (w *whoQuery) seeSameResource(a, b *awstypes.Principal) bool {
 	return a.Account == b.Account && w.isUserOrRole(a) && w.isUserOrRole(b)
 }
 
 // isUserOrRole reports whether a candidate calls as itself, with its stored policies.
-func (w *whoQuery) isUserOrRole(p *kms.Principal) bool {
-	hasPolicies := p.Type == kms.PrincipalUser || p.Type == kms.PrincipalAssumedRole
+func (w *whoQuery) isUserOrRole(p *awstypes.Principal) bool {
+	hasPolicies := p.Type == awstypes.PrincipalUser || p.Type == awstypes.PrincipalAssumedRole
 	return hasPolicies && p.Service == nil && !w.isExternal(p)
 }
 
 // replaceCaller gives a simulated call another caller, and drops what it has cached about the previous one.
-func (r *Request) replaceCaller(p *kms.Principal) {
+func (r *Request) replaceCaller(p *awstypes.Principal) {
 	r.Principal = *p
 	r.subject = iam.Subject{}
 	r.tags = nil

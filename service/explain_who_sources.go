@@ -64,7 +64,7 @@ func (w *whoQuery) policyPrincipals() (names []string) {
 }
 
 // eachGrantee yields the principal of each of the keys' grants, once for each grantee.
-func (w *whoQuery) eachGrantee(after string, yield yield, principal func(*fsm.Grant) kms.Principal) bool {
+func (w *whoQuery) eachGrantee(after string, yield yield, principal func(*fsm.Grant) awstypes.Principal) bool {
 	after = strings.TrimPrefix(after, beforeGrantID)
 	for {
 		list := w.grantsAfter(after)
@@ -75,7 +75,7 @@ func (w *whoQuery) eachGrantee(after string, yield yield, principal func(*fsm.Gr
 			after = g.ID
 			p := principal(g)
 			if p.Type != "" && w.firstGrantOf(g.GranteeName()) != g.ID {
-				p = kms.Principal{} // it is listed under another grant
+				p = awstypes.Principal{} // it is listed under another grant
 			}
 			if !yield(beforeGrantID+after, p) {
 				return false

@@ -41,7 +41,7 @@ func (r *Request) NewGrantToken(keyring Sealer, key *fsm.Key, grantID string) (s
 	return base64.StdEncoding.EncodeToString(sealed), err
 }
 
-var errGrantToken = &kms.Error{Code: kms.CodeInvalidGrantToken, Message: "The grant token is not valid."}
+var errGrantToken = &awstypes.Error{Code: awstypes.CodeInvalidGrantToken, Message: "The grant token is not valid."}
 
 // openGrantToken decrypts a token. ok is false if the text is not a valid token.
 func (s *Service) openGrantToken(text string) (t GrantToken, ok bool) {
@@ -57,7 +57,7 @@ func (s *Service) openGrantToken(text string) (t GrantToken, ok bool) {
 }
 
 // tokenGrant returns the grant that a token names. It returns InvalidGrantTokenException, or
-// kms.ErrUnavailable if this node's state is older than the token.
+// awstypes.ErrUnavailable if this node's state is older than the token.
 func (r *Request) tokenGrant(text string) (*fsm.Grant, error) {
 	t, ok := r.service.openGrantToken(text)
 	if !ok || !r.View.Meta().AcceptsEpoch(t.Epoch) {
@@ -68,7 +68,7 @@ func (r *Request) tokenGrant(text string) (*fsm.Grant, error) {
 	case ok:
 		return g, nil
 	case r.View.Index() <= t.Index && t.Epoch == r.View.Meta().Epoch():
-		return nil, kms.ErrUnavailable
+		return nil, awstypes.ErrUnavailable
 	}
 	return nil, errGrantToken
 }

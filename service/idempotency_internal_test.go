@@ -14,7 +14,7 @@ func TestRequestKeysOfAllReleases(t *testing.T) {
 	t.Parallel()
 	c := &Call{
 		Service: "kms", Operation: "CreateKey", Body: []byte(`{"Description":"x"}`), Region: "us-east-1", InvocationID: "0f4c", RequestID: "any",
-		Principal: kms.Principal{Account: "111122223333", UniqueID: "AIDAEXAMPLE", AccessKeyID: "AKIAIOSFODNN7EXAMPLE"},
+		Principal: awstypes.Principal{Account: "111122223333", UniqueID: "AIDAEXAMPLE", AccessKeyID: "AKIAIOSFODNN7EXAMPLE"},
 	}
 	if k := requestKey(c, true); hex.EncodeToString(k[:]) != "d0506436c6bff09380ccb8040bac8ace" {
 		t.Errorf("the key of a call that is done once is %x", k)

@@ -48,29 +48,29 @@ const (
 	Switchable = inEnabled | inDisabled | inUnavailable
 )
 
-var stateBits = map[kms.KeyState]States{
-	kms.Enabled: inEnabled, kms.Disabled: inDisabled,
-	kms.PendingDeletion: inPendingDeletion, kms.PendingReplicaDeletion: inPendingReplicaDeletion,
-	kms.PendingImport: inPendingImport, kms.Unavailable: inUnavailable,
-	kms.Creating: inCreating, kms.Updating: inUpdating,
+var stateBits = map[awstypes.KeyState]States{
+	awstypes.Enabled: inEnabled, awstypes.Disabled: inDisabled,
+	awstypes.PendingDeletion: inPendingDeletion, awstypes.PendingReplicaDeletion: inPendingReplicaDeletion,
+	awstypes.PendingImport: inPendingImport, awstypes.Unavailable: inUnavailable,
+	awstypes.Creating: inCreating, awstypes.Updating: inUpdating,
 }
 
-var stateTexts = map[kms.KeyState]string{
-	kms.PendingDeletion: "pending deletion", kms.PendingReplicaDeletion: "pending replica deletion",
-	kms.PendingImport: "pending import", kms.Unavailable: "unavailable",
-	kms.Creating: "creating", kms.Updating: "updating",
+var stateTexts = map[awstypes.KeyState]string{
+	awstypes.PendingDeletion: "pending deletion", awstypes.PendingReplicaDeletion: "pending replica deletion",
+	awstypes.PendingImport: "pending import", awstypes.Unavailable: "unavailable",
+	awstypes.Creating: "creating", awstypes.Updating: "updating",
 }
 
 // check returns nil if the set contains the state, and otherwise AWS's error: DisabledException or
 // KMSInvalidStateException.
-func (s States) check(state kms.KeyState, arn string) error {
+func (s States) check(state awstypes.KeyState, arn string) error {
 	switch bit, ok := stateBits[state]; {
 	case !ok:
 		panic("kmsd: unknown key state " + string(state))
 	case s&bit != 0:
 		return nil
-	case state == kms.Disabled:
-		return &kms.Error{Code: kms.CodeDisabled, Message: arn + " is disabled."}
+	case state == awstypes.Disabled:
+		return &awstypes.Error{Code: awstypes.CodeDisabled, Message: arn + " is disabled."}
 	}
-	return &kms.Error{Code: kms.CodeInvalidState, Message: arn + " is " + stateTexts[state] + "."}
+	return &awstypes.Error{Code: awstypes.CodeInvalidState, Message: arn + " is " + stateTexts[state] + "."}
 }

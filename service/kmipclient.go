@@ -16,23 +16,23 @@ const kmipCredential = "kmip:"
 // principal is a session of the client's role that has the client's name. It reports false if the
 // key is unknown or has expired, the role was deleted, or the account is closed; call Settle before
 // responding then.
-func (x *Session) KMIPCaller(fingerprint [32]byte) (kms.Principal, *fsm.KMIPClient, bool) {
+func (x *Session) KMIPCaller(fingerprint [32]byte) (awstypes.Principal, *fsm.KMIPClient, bool) {
 	return x.service.kmipCaller(x.view, fingerprint)
 }
 
-func (s *Service) kmipCaller(view *fsm.View, fingerprint [32]byte) (kms.Principal, *fsm.KMIPClient, bool) {
+func (s *Service) kmipCaller(view *fsm.View, fingerprint [32]byte) (awstypes.Principal, *fsm.KMIPClient, bool) {
 	client, cert, ok := view.KMIPClientByKey(fingerprint)
 	if !ok || s.now().UnixMilli() >= cert.Expires || !accountActive(view, client.Account) {
-		return kms.Principal{}, nil, false
+		return awstypes.Principal{}, nil, false
 	}
 	role, ok := view.Identity(client.RoleID)
 	if !ok {
-		return kms.Principal{}, nil, false
+		return awstypes.Principal{}, nil, false
 	}
-	return kms.Principal{
-		Type: kms.PrincipalAssumedRole, Account: client.Account, AccessKeyID: kmipCredential + hex.EncodeToString(fingerprint[:]),
-		UniqueID: role.ID + ":" + client.Name, ARN: kms.SessionARN(role.Account, role.Name, client.Name),
-		RoleID: role.ID, RoleARN: role.ARN(), Session: &kms.Session{Issued: cert.Issued},
+	return awstypes.Principal{
+		Type: awstypes.PrincipalAssumedRole, Account: client.Account, AccessKeyID: kmipCredential + hex.EncodeToString(fingerprint[:]),
+		UniqueID: role.ID + ":" + client.Name, ARN: awstypes.SessionARN(role.Account, role.Name, client.Name),
+		RoleID: role.ID, RoleARN: role.ARN(), Session: &awstypes.Session{Issued: cert.Issued},
 	}, client, true
 }
 

@@ -26,7 +26,7 @@ func credentialName(i int) string { return fmt.Sprintf("AKIA%016d", i) }
 // A request allocates nothing if an equivalent use is already noted, and otherwise at most once.
 func TestCountCallerAllocates(t *testing.T) {
 	s := &Service{lastUse: newLastUseLog()}
-	r := &Request{Call: &Call{Service: "kms", Region: "us-east-1", Principal: kms.Principal{AccessKeyID: credentialName(1)}}}
+	r := &Request{Call: &Call{Service: "kms", Region: "us-east-1", Principal: awstypes.Principal{AccessKeyID: credentialName(1)}}}
 	s.noteCredentialUse(r) // the credential's entry is created once per round
 	if got := testing.AllocsPerRun(500, func() { r.Now++; s.noteCredentialUse(r) }); got > 0 {
 		t.Errorf("requests of a second: got %v allocations, want none", got)
@@ -43,7 +43,7 @@ func TestCountCallerAllocates(t *testing.T) {
 // Nothing is noted for a call without a credential, or with one whose use is never shown.
 func TestCountCallerOfOthers(t *testing.T) {
 	s := &Service{lastUse: newLastUseLog()}
-	for _, p := range []kms.Principal{{}, kms.LocalOperator(0), {Type: kms.PrincipalUser, AccessKeyID: "ASIAEXAMPLE", Session: &kms.Session{}}} {
+	for _, p := range []awstypes.Principal{{}, awstypes.LocalOperator(0), {Type: awstypes.PrincipalUser, AccessKeyID: "ASIAEXAMPLE", Session: &awstypes.Session{}}} {
 		s.noteCredentialUse(&Request{Call: &Call{Service: "kms", Region: "us-east-1", Principal: p}})
 	}
 	if s.lastUse.collect() {
@@ -179,7 +179,7 @@ func TestUsesBeforeTheUpgrade(t *testing.T) {
 	apply(fsm.Genesis{
 		ClusterID: "6c2f4d0e-57a5-4c0b-9d1e-1a2b3c4d5e6f", ClusterVersion: fsm.ServiceUses - 1, OperatorAccount: account, Keyring: []fsm.KeyringTerm{{Term: 1, Wrapped: []byte("x")}},
 		Accounts:   []fsm.Account{{ID: account, Status: fsm.StatusActive}},
-		AccessKeys: []fsm.AccessKey{{ID: id, Account: account, Type: kms.PrincipalRoot, UniqueID: account, Status: fsm.StatusActive, Secret: []byte("x")}},
+		AccessKeys: []fsm.AccessKey{{ID: id, Account: account, Type: awstypes.PrincipalRoot, UniqueID: account, Status: fsm.StatusActive, Secret: []byte("x")}},
 	})
 	l := newLastUseLog()
 	use := func(service string, at int64) fsm.CredentialUse {

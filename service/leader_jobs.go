@@ -64,7 +64,7 @@ func (l Leader) Commit(ctx context.Context, due fsm.Due, plan func(v *fsm.View, 
 			return err
 		}
 		if l.s.auditLog.Healthy() != nil {
-			return kms.ErrUnavailable
+			return awstypes.ErrUnavailable
 		}
 		cutoff := l.s.jobCutoff(ctx, view)
 		now := cutoff // so that a wrong clock on this node cannot shift later dates
@@ -80,7 +80,7 @@ func (l Leader) Commit(ctx context.Context, due fsm.Due, plan func(v *fsm.View, 
 			return err
 		}
 	}
-	return kms.ErrUnavailable
+	return awstypes.ErrUnavailable
 }
 
 // jobCutoff returns the time up to which work is due.

@@ -191,7 +191,7 @@ func (d *scheduler) next(view *fsm.View, task *DueWork, cutoff int64) time.Durat
 }
 
 // finishTask runs the task that an applied write requested, unless the scheduler has already run
-// it. It returns the log index that the response depends on. It returns kms.ErrOutcomeUnknown if
+// it. It returns the log index that the response depends on. It returns awstypes.ErrOutcomeUnknown if
 // the task is left to the scheduler of this leader or the next.
 func (s *Service) finishTask(ctx context.Context, r *Request, id string) (index uint64, err error) {
 	task := s.tasks[slices.IndexFunc(s.tasks, func(w *DueWork) bool { return w.Event == r.op.Finishes })]
@@ -215,13 +215,13 @@ func (s *Service) finishTask(ctx context.Context, r *Request, id string) (index 
 			break
 		}
 	}
-	return 0, kms.ErrOutcomeUnknown
+	return 0, awstypes.ErrOutcomeUnknown
 }
 
 // runTask runs the task on one key, if it is still due.
 func (s *Service) runTask(ctx context.Context, task *DueWork, region, id string, cutoff int64) error {
 	if s.auditLog.Healthy() != nil {
-		return kms.ErrUnavailable
+		return awstypes.ErrUnavailable
 	}
 	view, err := s.cluster.View(ctx) // each command needs a new View, whose read set becomes its preconditions
 	if err != nil {

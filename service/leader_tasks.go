@@ -101,7 +101,7 @@ func (d *scheduler) runAll(ctx context.Context, task *Task, batch []fsm.Due, now
 
 func (s *Service) runResourceTask(ctx context.Context, task *Task, due fsm.Due, now int64) error {
 	if s.auditLog.Healthy() != nil {
-		return kms.ErrUnavailable
+		return awstypes.ErrUnavailable
 	}
 	view, err := s.cluster.View(ctx) // each command needs a new View, whose read set becomes its preconditions
 	if err != nil || view.Suspended() {

@@ -108,14 +108,14 @@ func (p *pools) forRequest(r *Request) *pool {
 
 // isOperator reports whether the caller is a local operator or belongs to the operator account.
 func (r *Request) isOperator() bool {
-	return r.Principal.Type == kms.PrincipalLocalOperator || r.Principal.Account == r.View.Meta().OperatorAccount
+	return r.Principal.Type == awstypes.PrincipalLocalOperator || r.Principal.Account == r.View.Meta().OperatorAccount
 }
 
 func newPool(limit, queue int64, timeout time.Duration) *pool {
 	return &pool{limit: limit, queue: queue, timeout: timeout, wake: make(chan struct{}, 1)}
 }
 
-var errThrottled = &kms.Error{Code: kms.CodeThrottling,
+var errThrottled = &awstypes.Error{Code: awstypes.CodeThrottling,
 	Message: "You have exceeded the rate at which you may call KMS. Reduce the frequency of your calls."}
 
 // acquire waits up to p.timeout for a slot. It returns ThrottlingException if the queue is full or
@@ -267,7 +267,7 @@ func (r *Request) release() {
 }
 
 func (s *Service) refreshView(ctx context.Context, r *Request) error {
-	if r.Principal.Type == kms.PrincipalLocalOperator && !r.op.Write {
+	if r.Principal.Type == awstypes.PrincipalLocalOperator && !r.op.Write {
 		return nil // neither the caller's permissions nor the response depend on the state
 	}
 	if r.View.Stale() != nil {
@@ -300,4 +300,4 @@ func (r *Request) resetLookups() {
 }
 
 // errUnrecognized is returned for a credential that is no longer active.
-var errUnrecognized = &kms.Error{Code: kms.CodeUnrecognizedClient, Message: "The security token included in the request is invalid."}
+var errUnrecognized = &awstypes.Error{Code: awstypes.CodeUnrecognizedClient, Message: "The security token included in the request is invalid."}

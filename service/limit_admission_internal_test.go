@@ -42,7 +42,7 @@ func TestPoolBoundsWhatRuns(t *testing.T) {
 
 func TestPoolRefuses(t *testing.T) {
 	t.Parallel()
-	throttled := &kms.Error{Code: kms.CodeThrottling}
+	throttled := &awstypes.Error{Code: awstypes.CodeThrottling}
 	full := newPool(1, 0, time.Minute)
 	if err := full.acquire(context.Background()); err != nil {
 		t.Fatal(err)

@@ -56,7 +56,7 @@ func (s *Service) heavy(ctx context.Context, key fsm.ReqKey, work func() (any, e
 		case <-w.done:
 			return w.result, w.err
 		case <-ctx.Done():
-			return nil, kms.ErrUnavailable
+			return nil, awstypes.ErrUnavailable
 		}
 	}
 	defer s.heavyWorks.finish(key, w)

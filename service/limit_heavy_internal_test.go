@@ -46,7 +46,7 @@ func TestHeavyWorkIsShared(t *testing.T) {
 		synctest.Wait()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if _, err := h.heavy(ctx, fsm.ReqKey{1}, h.work(0)); !errors.Is(err, kms.ErrUnavailable) {
+		if _, err := h.heavy(ctx, fsm.ReqKey{1}, h.work(0)); !errors.Is(err, awstypes.ErrUnavailable) {
 			t.Errorf("an attempt that does not wait longer: %v", err)
 		}
 		began := time.Now()

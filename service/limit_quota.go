@@ -97,17 +97,17 @@ func (q Quota) Known() bool {
 
 // isSlowSpec reports whether cryptography with a key of the spec is much slower than with others.
 // It takes from a third of a millisecond to several milliseconds.
-func isSlowSpec(spec kms.KeySpec) bool {
+func isSlowSpec(spec awstypes.KeySpec) bool {
 	switch QuotaOfKey(spec) {
 	case QuotaRSA, QuotaMLDSA:
 		return true
 	}
-	return spec == kms.ECCNistP384 || spec == kms.ECCNistP521
+	return spec == awstypes.ECCNistP384 || spec == awstypes.ECCNistP521
 }
 
 // QuotaOfKey returns the shared quota for cryptographic operations with a key of the spec. Specs
 // without their own quota, and keys that are not found, count as symmetric.
-func QuotaOfKey(spec kms.KeySpec) Quota {
+func QuotaOfKey(spec awstypes.KeySpec) Quota {
 	for _, entry := range []struct {
 		prefix string
 		quota  Quota
@@ -141,7 +141,7 @@ const maxCharges = 3
 // charges lists the call's charges, and sets r.slow. A local operator's calls have none, because
 // its calls to AWS services are rejected anyway.
 func (r *Request) charges(in any) []charge {
-	if r.Principal.Type == kms.PrincipalLocalOperator {
+	if r.Principal.Type == awstypes.PrincipalLocalOperator {
 		return nil
 	}
 	list := r.localCharges(in)
@@ -170,7 +170,7 @@ func (r *Request) localCharges(in any) []charge {
 		return nil
 	}
 	for i := range r.op.keys {
-		var spec kms.KeySpec
+		var spec awstypes.KeySpec
 		if key, err := r.key(i, in); err == nil && key.Key != nil {
 			spec = key.Spec
 		}

@@ -23,7 +23,7 @@ func (r *Request) CheckRegionQuota(region string) error {
 	if len(invented) < maxInventedRegions || slices.Contains(invented, region) {
 		return nil
 	}
-	return &kms.Error{Code: kms.CodeLimitExceeded, Message: fmt.Sprintf("The account has keys, custom key stores or service settings "+
+	return &awstypes.Error{Code: awstypes.CodeLimitExceeded, Message: fmt.Sprintf("The account has keys, custom key stores or service settings "+
 		"in %d Regions that AWS does not have, such as %s. Use or empty one of them.", len(invented), invented[0])}
 }
 

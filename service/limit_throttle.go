@@ -103,7 +103,7 @@ func (r *Request) rateBucket() bucketKey {
 const quotaStore Quota = "key-store"
 
 // errRate is the throttling error of services other than KMS.
-var errRate = &kms.Error{Code: kms.CodeThrottling, Message: "Rate exceeded"}
+var errRate = &awstypes.Error{Code: awstypes.CodeThrottling, Message: "Rate exceeded"}
 
 // inForce returns the rates for the given settings, or for later settings if another call has
 // already seen them.

@@ -25,7 +25,7 @@ func (s *searchers) start(account string) { s.startFor(account, 250*time.Millise
 
 func (s *searchers) startFor(account string, duration time.Duration) {
 	s.wg.Go(func() {
-		r := &Request{Call: &Call{Principal: kms.Principal{Account: account}}}
+		r := &Request{Call: &Call{Principal: awstypes.Principal{Account: account}}}
 		defer r.release()
 		if r.enter(context.Background(), s.pools.search) != nil {
 			s.note(&s.throttled, account)

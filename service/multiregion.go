@@ -49,9 +49,9 @@ func (r *Request) checkPrimary(key *Key) error {
 	if key.MultiRegion && !key.Replica {
 		return nil
 	}
-	code := kms.CodeUnsupportedOperation
+	code := awstypes.CodeUnsupportedOperation
 	if key.Replica && slices.ContainsFunc(r.op.keys, func(rule keyRule) bool { return rule.related != nil }) {
-		code = kms.CodeInvalidState
+		code = awstypes.CodeInvalidState
 	}
-	return &kms.Error{Code: code, Message: key.ARN + " is not a multi-region primary key."}
+	return &awstypes.Error{Code: code, Message: key.ARN + " is not a multi-region primary key."}
 }

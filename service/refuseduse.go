@@ -26,9 +26,9 @@ func (r *Request) NoteRefusedUse(use RefusedUse) {
 func (r *Request) noteRefusedKey(key *Key) {
 	hadMaterial := key.Incomplete || key.ValidTo != 0
 	switch state := r.state(key); {
-	case state == kms.PendingDeletion || state == kms.PendingReplicaDeletion:
+	case state == awstypes.PendingDeletion || state == awstypes.PendingReplicaDeletion:
 		r.NoteRefusedUse(RefusedUse{Kind: admin.DeadlineKeyDeletion, ARN: key.ARN, DeletionDate: key.DeletionDate})
-	case state == kms.PendingImport && hadMaterial:
+	case state == awstypes.PendingImport && hadMaterial:
 		r.NoteRefusedUse(RefusedUse{Kind: admin.DeadlineMaterialMissing, ARN: key.ARN})
 	}
 }

@@ -46,13 +46,13 @@ func (r *Request) resolveKey(rule *keyRule, in any) (Key, error) {
 	if strings.HasPrefix(id, "arn:") {
 		return key, r.resolveARN(&key, rule, id)
 	}
-	if strings.HasPrefix(id, kms.AliasPrefix) {
+	if strings.HasPrefix(id, awstypes.AliasPrefix) {
 		if !rule.Aliases {
 			return Key{}, errAlias
 		}
 		return key, r.resolveAlias(&key, rule, r.Principal.Account, id)
 	}
-	if !kms.ValidKeyID(strings.ToLower(id)) {
+	if !awstypes.ValidKeyID(strings.ToLower(id)) {
 		return Key{}, invalidKeyID("'" + id + "'")
 	}
 	return key, r.resolveID(&key, id)
@@ -65,7 +65,7 @@ func (r *Request) resolveRelated(rule *keyRule, in any) (Key, error) {
 	if err != nil || first.Key == nil {
 		return Key{}, err
 	}
-	arn := kms.KeyARN(rule.related(in), first.Account, first.ID)
+	arn := awstypes.KeyARN(rule.related(in), first.Account, first.ID)
 	rec, ok := r.View.Key(rule.related(in), first.ID)
 	if !ok {
 		return Key{}, keyNotFound(arn)
@@ -78,10 +78,10 @@ func (r *Request) resolveBlob(key Key, blob []byte) (Key, error) {
 	key.byBlob = true
 	if key.BlobErr != nil {
 		crypto.DummyDecrypt(nil, blob)
-		return Key{}, &kms.Error{Code: kms.CodeInvalidCiphertext}
+		return Key{}, &awstypes.Error{Code: awstypes.CodeInvalidCiphertext}
 	}
 	if rec, ok := r.View.Key(r.Region, key.Blob.KeyID); ok {
-		key.Key, key.ARN = rec, kms.KeyARN(rec.Region, rec.Account, rec.ID)
+		key.Key, key.ARN = rec, awstypes.KeyARN(rec.Region, rec.Account, rec.ID)
 	}
 	return key, nil
 }
@@ -93,26 +93,26 @@ func (r *Request) resolveID(key *Key, id string) error {
 	key.byID = true
 	rec, ok := r.View.Key(r.Region, id)
 	if !ok || (rec.Account != r.Principal.Account && (key.BlobErr != nil || key.Blob.KeyID != id)) {
-		return keyNotFound(kms.KeyARN(r.Region, r.Principal.Account, id))
+		return keyNotFound(awstypes.KeyARN(r.Region, r.Principal.Account, id))
 	}
-	key.Key, key.ARN = rec, kms.KeyARN(rec.Region, rec.Account, rec.ID)
+	key.Key, key.ARN = rec, awstypes.KeyARN(rec.Region, rec.Account, rec.ID)
 	return nil
 }
 
 func (r *Request) resolveARN(key *Key, rule *keyRule, id string) error {
-	arn, ok := kms.ParseARN(id)
+	arn, ok := awstypes.ParseARN(id)
 	keyID, isKey := strings.CutPrefix(arn.Resource, "key/")
-	isAlias := strings.HasPrefix(arn.Resource, kms.AliasPrefix)
+	isAlias := strings.HasPrefix(arn.Resource, awstypes.AliasPrefix)
 	switch {
-	case !ok || arn.Service != "kms" || !kms.ValidAccount(arn.Account) || !(isKey || isAlias):
-		return &kms.Error{Code: kms.CodeInvalidArn, Message: "Invalid arn " + id}
-	case arn.Region != r.Region || arn.Partition != kms.Partition:
-		return &kms.Error{Code: kms.CodeNotFound, Message: "Invalid arn " + arn.Region}
+	case !ok || arn.Service != "kms" || !awstypes.ValidAccount(arn.Account) || !(isKey || isAlias):
+		return &awstypes.Error{Code: awstypes.CodeInvalidArn, Message: "Invalid arn " + id}
+	case arn.Region != r.Region || arn.Partition != awstypes.Partition:
+		return &awstypes.Error{Code: awstypes.CodeNotFound, Message: "Invalid arn " + arn.Region}
 	case isAlias && !rule.Aliases:
 		return errAlias
 	case isAlias:
 		return r.resolveAlias(key, rule, arn.Account, arn.Resource)
-	case !kms.ValidKeyID(strings.ToLower(keyID)):
+	case !awstypes.ValidKeyID(strings.ToLower(keyID)):
 		return invalidKeyID(keyID)
 	}
 	rec, ok := r.View.Key(r.Region, keyID)
@@ -129,7 +129,7 @@ func (r *Request) resolveARN(key *Key, rule *keyRule, id string) error {
 
 func (r *Request) resolveAlias(key *Key, rule *keyRule, account, name string) error {
 	key.Alias = name
-	arn := kms.AliasARN(r.Region, account, name)
+	arn := awstypes.AliasARN(r.Region, account, name)
 	if account != r.Principal.Account {
 		key.aliasARN = arn
 	}
@@ -138,7 +138,7 @@ func (r *Request) resolveAlias(key *Key, rule *keyRule, account, name string) er
 		if !ok {
 			panic("kmsd: alias without a key")
 		}
-		key.Key, key.ARN = rec, kms.KeyARN(rec.Region, rec.Account, rec.ID)
+		key.Key, key.ARN = rec, awstypes.KeyARN(rec.Region, rec.Account, rec.ID)
 		return nil
 	}
 	switch {
@@ -152,11 +152,11 @@ func (r *Request) resolveAlias(key *Key, rule *keyRule, account, name string) er
 
 // ErrIncorrectKey is returned when the call's ciphertext was not encrypted under the key that the
 // call names.
-var ErrIncorrectKey = &kms.Error{Code: kms.CodeIncorrectKey,
+var ErrIncorrectKey = &awstypes.Error{Code: awstypes.CodeIncorrectKey,
 	Message: "The key ID in the request does not identify a CMK that can perform this operation."}
 
 // rsaSizes are the lengths of RSA ciphertexts, in bytes.
-var rsaSizes = map[kms.KeySpec]int{kms.RSA2048: 256, kms.RSA3072: 384, kms.RSA4096: 512}
+var rsaSizes = map[awstypes.KeySpec]int{awstypes.RSA2048: 256, awstypes.RSA3072: 384, awstypes.RSA4096: 512}
 
 // mismatchesBlob reports whether the call's ciphertext names a different key than the call does. It
 // is false if the call's key is an RSA key and the ciphertext has the length of that key's
@@ -165,21 +165,21 @@ func (k *Key) mismatchesBlob(rule *keyRule) bool {
 	if rule.blob == nil || k.byBlob || k.BlobErr != nil || k.Blob.KeyID == k.ID {
 		return false
 	}
-	return k.Usage != kms.EncryptDecrypt || rsaSizes[k.Spec] != k.Blob.Size()
+	return k.Usage != awstypes.EncryptDecrypt || rsaSizes[k.Spec] != k.Blob.Size()
 }
 
 // errAlias is returned for an alias in an operation that accepts only keys. It must differ from the
 // error for a missing key, or tools would conclude that the key was deleted.
-var errAlias = &kms.Error{Code: kms.CodeInvalidArn, Message: "Key Aliases are not supported for this operation."}
+var errAlias = &awstypes.Error{Code: awstypes.CodeInvalidArn, Message: "Key Aliases are not supported for this operation."}
 
 func invalidKeyID(id string) error {
-	return &kms.Error{Code: kms.CodeNotFound, Message: "Invalid keyId " + id}
+	return &awstypes.Error{Code: awstypes.CodeNotFound, Message: "Invalid keyId " + id}
 }
 
 func keyNotFound(arn string) error {
-	return &kms.Error{Code: kms.CodeNotFound, Message: "Key '" + arn + "' does not exist"}
+	return &awstypes.Error{Code: awstypes.CodeNotFound, Message: "Key '" + arn + "' does not exist"}
 }
 
 func aliasNotFound(arn string) error {
-	return &kms.Error{Code: kms.CodeNotFound, Message: "Alias " + arn + " is not found."}
+	return &awstypes.Error{Code: awstypes.CodeNotFound, Message: "Alias " + arn + " is not found."}
 }

@@ -56,7 +56,7 @@ type ResourceType struct {
 	// the account, because Who reuses the result for others.
 	Find func(r *Request, name string) Resource
 	// NotFound is the error for a missing resource. Only authorized callers of its account get it.
-	NotFound *kms.Error
+	NotFound *awstypes.Error
 	// KeyUse returns the KMS subcall that an action makes on the resource with the given
 	// Resource.Record, or nil if it makes none. Only explanations use it. It may be nil.
 	KeyUse func(r *Request, record any, action string) *KeyUse
@@ -129,7 +129,7 @@ func (t *ResourceTraits) apply(r *Request, res Resource) Resource {
 	if res.Missing {
 		res.Tags, res.Policy, res.Conditions = nil, [32]byte{}, nil
 	}
-	if t.Unlocks && r.Principal.Type == kms.PrincipalRoot && res.ownedBy(r.Principal.Account) {
+	if t.Unlocks && r.Principal.Type == awstypes.PrincipalRoot && res.ownedBy(r.Principal.Account) {
 		res.Policy = [32]byte{}
 	}
 	return res
@@ -142,7 +142,7 @@ func (t *ResourceTraits) requires(op *Row, res *Resource) bool {
 
 // ownerOf returns the account in an ARN, or "" if there is none.
 func ownerOf(arn string) string {
-	parts, _ := kms.ParseARN(arn)
+	parts, _ := awstypes.ParseARN(arn)
 	return parts.Account
 }
 

@@ -13,13 +13,13 @@ import (
 // A revokedCredential is an inactive access key or an ended session, whose signatures can still be verified.
 type revokedCredential struct {
 	secret    sigv4.Secret
-	principal kms.Principal
+	principal awstypes.Principal
 	// by is the call that made the latest relevant change, while it is in the idempotency table.
 	by *fsm.Once
 }
 
 // revocation describes a credential that is not active. It returns nil if the cluster does not know it.
-func (x *Session) revocation(secret sigv4.Secret, owner kms.Principal, token kms.SessionToken) *revokedCredential {
+func (x *Session) revocation(secret sigv4.Secret, owner awstypes.Principal, token awstypes.SessionToken) *revokedCredential {
 	if owner.Account != "" {
 		revoked := &revokedCredential{secret: secret, principal: owner}
 		if once, ok := x.view.OnceAt(x.view.MaxIndex()); ok {
@@ -39,31 +39,31 @@ func (x *Session) revocation(secret sigv4.Secret, owner kms.Principal, token kms
 
 // hasCurrentTerm guards the audit log against someone who has stolen an earlier term of the keyring. They can seal
 // any token, and only its epoch, which formerHolder ignores, gives them away.
-func (s *Service) hasCurrentTerm(token kms.SessionToken) bool {
+func (s *Service) hasCurrentTerm(token awstypes.SessionToken) bool {
 	keyring, ok := s.keys.(interface{ IsCurrent(sealed []byte) bool })
 	sealed, err := base64.StdEncoding.DecodeString(string(token))
 	return ok && err == nil && keyring.IsCurrent(sealed)
 }
 
 // formerHolder describes a session for its audit record, after its epoch has ended or its role was deleted.
-func (t Token) formerHolder(view *fsm.View) kms.Principal {
+func (t Token) formerHolder(view *fsm.View) awstypes.Principal {
 	t.Epoch = view.Meta().SessionEpoch()
 	t.TimeRepaired = view.Meta().TimeRepaired
 	if p, _ := t.holder(view); p.Account != "" {
 		return p
 	}
-	return kms.Principal{Type: t.Type, Account: t.Account, AccessKeyID: t.AccessKeyID, UniqueID: t.Subject + ":" + t.Name, Person: t.person()}
+	return awstypes.Principal{Type: t.Type, Account: t.Account, AccessKeyID: t.AccessKeyID, UniqueID: t.Subject + ":" + t.Name, Person: t.person()}
 }
 
 // formerKeyOwner names the owner of the deleted access key that requested a session, for its audit records.
-func (t *Token) formerKeyOwner(view *fsm.View) kms.Principal {
-	if root := kms.RootPrincipal(t.Account, ""); root.UniqueID == t.Subject {
+func (t *Token) formerKeyOwner(view *fsm.View) awstypes.Principal {
+	if root := awstypes.RootPrincipal(t.Account, ""); root.UniqueID == t.Subject {
 		return root
 	}
 	if user, ok := view.Identity(t.Subject); ok {
-		return kms.Principal{UniqueID: user.ID, ARN: user.ARN()}
+		return awstypes.Principal{UniqueID: user.ID, ARN: user.ARN()}
 	}
-	return kms.Principal{}
+	return awstypes.Principal{}
 }
 
 // refuseRevoked refuses a correctly signed call with a revoked credential, counts it, and records it at a limited rate.

@@ -22,12 +22,12 @@ import (
 )
 
 // Cluster is the interface to the node that the service runs on. Expected errors are the sentinels
-// of package kms. Anything else is a fault of this node.
+// of package awstypes. Anything else is a fault of this node.
 type Cluster interface {
 	// Propose replicates a command, on the leader only. It returns when the command has been
-	// applied here and by every member that could serve a read. kms.ErrNotLeader and
-	// kms.ErrUnavailable mean that nothing was proposed, and kms.ErrOutcomeUnknown that it may have
-	// been. A *kms.Error is the response to the call: nothing was proposed, and an immediate retry
+	// applied here and by every member that could serve a read. awstypes.ErrNotLeader and
+	// awstypes.ErrUnavailable mean that nothing was proposed, and awstypes.ErrOutcomeUnknown that it may have
+	// been. A *awstypes.Error is the response to the call: nothing was proposed, and an immediate retry
 	// would fail in the same way.
 	Propose(ctx context.Context, cmd fsm.Command) (fsm.Result, uint64, error)
 	// Forward sends the bytes to Execute on the leader, which may be this node. While the outcome
@@ -224,9 +224,9 @@ func (s *Service) Records() error {
 	return errors.New("the audit log cannot be written")
 }
 
-// clientError converts err with kms.AsError, and logs errors that clients must not see.
-func (s *Service) clientError(c *Call, err error) *kms.Error {
-	e, known := kms.AsError(err)
+// clientError converts err with awstypes.AsError, and logs errors that clients must not see.
+func (s *Service) clientError(c *Call, err error) *awstypes.Error {
+	e, known := awstypes.AsError(err)
 	if !known {
 		s.log.Error("request failed", "operation", c.Operation, "requestID", c.RequestID, "error", err)
 	}
@@ -236,5 +236,5 @@ func (s *Service) clientError(c *Call, err error) *kms.Error {
 // isTransient reports whether err is a temporary condition of the cluster rather than a response to
 // the call.
 func isTransient(err error) bool {
-	return errors.Is(err, kms.ErrNotLeader) || errors.Is(err, kms.ErrUnavailable) || errors.Is(err, kms.ErrOutcomeUnknown)
+	return errors.Is(err, awstypes.ErrNotLeader) || errors.Is(err, awstypes.ErrUnavailable) || errors.Is(err, awstypes.ErrOutcomeUnknown)
 }

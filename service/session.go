@@ -20,7 +20,7 @@ type Session struct {
 	revoked *revokedCredential
 }
 
-// Open returns the session of one request. It returns kms.ErrUnavailable when the
+// Open returns the session of one request. It returns awstypes.ErrUnavailable when the
 // node cannot prove that its state is fresh, and serves no stale reads.
 func (s *Service) Open(ctx context.Context) (*Session, error) {
 	view, err := s.clientView(ctx)
@@ -33,7 +33,7 @@ func (s *Service) Open(ctx context.Context) (*Session, error) {
 	return &Session{service: s, view: view}, nil
 }
 
-var errFenced = &kms.Error{Code: kms.CodeServiceUnavailable, Message: "This node is fenced, because a recovered node has taken over. Nothing was done."}
+var errFenced = &awstypes.Error{Code: awstypes.CodeServiceUnavailable, Message: "This node is fenced, because a recovered node has taken over. Nothing was done."}
 
 func (s *Service) isFenced() bool { return s.fenced != nil && s.fenced() != nil }
 
@@ -57,32 +57,32 @@ func (s *Service) OpenLocal(ctx context.Context) *Session {
 // Secret looks up a call's access key. It returns a handle that decrypts the secret, and the key's
 // owner. Temporary credentials are resolved from their token. It reports false if the key is
 // unknown or inactive, or if the token is missing or belongs to another key.
-func (x *Session) Secret(accessKeyID string, token kms.SessionToken) (sigv4.Secret, kms.Principal, bool) {
+func (x *Session) Secret(accessKeyID string, token awstypes.SessionToken) (sigv4.Secret, awstypes.Principal, bool) {
 	secret, principal, active := x.credential(accessKeyID, token)
 	if active {
 		return secret, principal, true
 	}
 	x.revoked = x.revocation(secret, principal, token)
-	return sigv4.Secret{}, kms.Principal{}, false
+	return sigv4.Secret{}, awstypes.Principal{}, false
 }
 
 // Ended is like Secret, for a revoked credential. Call it after Secret has reported false. Do then
 // refuses and records every call, except a retry of the one with which the credential revoked itself.
-func (x *Session) Ended() (sigv4.Secret, kms.Principal, bool) {
+func (x *Session) Ended() (sigv4.Secret, awstypes.Principal, bool) {
 	if x.revoked == nil {
-		return sigv4.Secret{}, kms.Principal{}, false
+		return sigv4.Secret{}, awstypes.Principal{}, false
 	}
 	return x.revoked.secret, x.revoked.principal, true
 }
 
 // credential implements Secret. It also returns the secret and owner of an inactive credential.
-func (x *Session) credential(accessKeyID string, token kms.SessionToken) (sigv4.Secret, kms.Principal, bool) {
+func (x *Session) credential(accessKeyID string, token awstypes.SessionToken) (sigv4.Secret, awstypes.Principal, bool) {
 	if token != "" {
 		return x.temporary(accessKeyID, token)
 	}
 	key, principal, active := accessKeyOwner(x.view, accessKeyID)
 	if key == nil {
-		return sigv4.Secret{}, kms.Principal{}, false
+		return sigv4.Secret{}, awstypes.Principal{}, false
 	}
 	return sigv4.Secret{
 		AccessKeyID: key.ID, ModIndex: key.ModIndex,
@@ -92,10 +92,10 @@ func (x *Session) credential(accessKeyID string, token kms.SessionToken) (sigv4.
 
 // temporary is like credential, for temporary credentials. Each access key ID has only one token,
 // so signing keys can be cached by ID.
-func (x *Session) temporary(accessKeyID string, token kms.SessionToken) (sigv4.Secret, kms.Principal, bool) {
+func (x *Session) temporary(accessKeyID string, token awstypes.SessionToken) (sigv4.Secret, awstypes.Principal, bool) {
 	t, err := x.service.openToken(accessKeyID, token)
 	if err != nil {
-		return sigv4.Secret{}, kms.Principal{}, false
+		return sigv4.Secret{}, awstypes.Principal{}, false
 	}
 	principal, active := t.principal(x.view)
 	expires := t.Expires
@@ -129,7 +129,7 @@ func (x *Session) Do(ctx context.Context, c *Call) ([]byte, error) {
 	if c.Principal.Type == "" && x.service.isFenced() { // a public call
 		return nil, errFenced
 	}
-	if x.view != nil && c.Principal.Type == kms.PrincipalLocalOperator {
+	if x.view != nil && c.Principal.Type == awstypes.PrincipalLocalOperator {
 		c.Principal, _ = x.service.identify(x.view, c)
 	}
 	c.Principal = c.caller(c.Principal)
@@ -142,11 +142,11 @@ func (x *Session) Do(ctx context.Context, c *Call) ([]byte, error) {
 // identify looks up the owner of the call's access key in the state, and reports whether the
 // credential is active. It also returns the owner of an inactive credential. A local operator
 // belongs to the operator account.
-func (s *Service) identify(view *fsm.View, c *Call) (kms.Principal, bool) {
+func (s *Service) identify(view *fsm.View, c *Call) (awstypes.Principal, bool) {
 	if c.delegation != nil {
 		return c.delegation.principal(view)
 	}
-	if c.Principal.Type == kms.PrincipalLocalOperator {
+	if c.Principal.Type == awstypes.PrincipalLocalOperator {
 		named := c.Principal
 		named.Account = view.Meta().OperatorAccount
 		return named, true
@@ -158,7 +158,7 @@ func (s *Service) identify(view *fsm.View, c *Call) (kms.Principal, bool) {
 	if c.SessionToken != "" {
 		t, err := s.openToken(c.Principal.AccessKeyID, c.SessionToken)
 		if err != nil {
-			return kms.Principal{}, false
+			return awstypes.Principal{}, false
 		}
 		found, active := t.principal(view)
 		return c.caller(found), active
@@ -169,26 +169,26 @@ func (s *Service) identify(view *fsm.View, c *Call) (kms.Principal, bool) {
 
 // accessKeyOwner returns an access key and the principal that it authenticates, and reports whether
 // both key and account are active. It returns nil if the key or its user does not exist.
-func accessKeyOwner(view *fsm.View, accessKeyID string) (key *fsm.AccessKey, p kms.Principal, active bool) {
+func accessKeyOwner(view *fsm.View, accessKeyID string) (key *fsm.AccessKey, p awstypes.Principal, active bool) {
 	key, ok := view.AccessKey(accessKeyID)
 	if !ok {
-		return nil, kms.Principal{}, false
+		return nil, awstypes.Principal{}, false
 	}
 	active = key.Status == fsm.StatusActive && accountActive(view, key.Account)
 	switch key.Type {
-	case kms.PrincipalRoot:
-		return key, kms.RootPrincipal(key.Account, key.ID), active
-	case kms.PrincipalUser:
+	case awstypes.PrincipalRoot:
+		return key, awstypes.RootPrincipal(key.Account, key.ID), active
+	case awstypes.PrincipalUser:
 		if user, ok := view.Identity(key.UniqueID); ok {
-			return key, kms.Principal{Type: key.Type, Account: key.Account, UniqueID: user.ID, ARN: user.ARN(), AccessKeyID: key.ID}, active
+			return key, awstypes.Principal{Type: key.Type, Account: key.Account, UniqueID: user.ID, ARN: user.ARN(), AccessKeyID: key.ID}, active
 		}
-	case kms.PrincipalKeyStore:
-		return key, kms.Principal{
+	case awstypes.PrincipalKeyStore:
+		return key, awstypes.Principal{
 			Type: key.Type, Account: key.Account, UniqueID: key.UniqueID,
-			ARN: kms.KeyStoreARN(key.Account, key.UniqueID), AccessKeyID: key.ID,
+			ARN: awstypes.KeyStoreARN(key.Account, key.UniqueID), AccessKeyID: key.ID,
 		}, active
 	}
-	return nil, kms.Principal{}, false
+	return nil, awstypes.Principal{}, false
 }
 
 func accountActive(view *fsm.View, id string) bool {

@@ -24,10 +24,10 @@ const scopedPurpose = "kmsd/scoped-session-token/v1"
 // "Temporary security credentials"). It is sealed under the keyring, so only the cluster's nodes
 // can open it.
 type Token struct {
-	AccessKeyID string            `cbor:"1,keyasint"` // ASIA…
-	Secret      string            `cbor:"2,keyasint"`
-	Type        kms.PrincipalType `cbor:"3,keyasint"`
-	Account     string            `cbor:"4,keyasint"`
+	AccessKeyID string                 `cbor:"1,keyasint"` // ASIA…
+	Secret      string                 `cbor:"2,keyasint"`
+	Type        awstypes.PrincipalType `cbor:"3,keyasint"`
+	Account     string                 `cbor:"4,keyasint"`
 	// Subject is the unique ID of the role or user, or the account ID of a root user. For a
 	// federated user it identifies the issuer of the session.
 	Subject string `cbor:"5,keyasint"`
@@ -37,11 +37,11 @@ type Token struct {
 	Expires int64  `cbor:"8,keyasint"` // milliseconds since 1970
 	// By is the long-term access key that requested the session. The session is valid only while
 	// that key is active. It is empty for role sessions.
-	By             string           `cbor:"9,keyasint,omitempty"`
-	Policies       []string         `cbor:"10,keyasint,omitempty"`
-	PolicyARNs     []string         `cbor:"11,keyasint,omitempty"`
-	Tags           []kms.SessionTag `cbor:"12,keyasint,omitempty"`
-	SourceIdentity string           `cbor:"13,keyasint,omitempty"`
+	By             string                `cbor:"9,keyasint,omitempty"`
+	Policies       []string              `cbor:"10,keyasint,omitempty"`
+	PolicyARNs     []string              `cbor:"11,keyasint,omitempty"`
+	Tags           []awstypes.SessionTag `cbor:"12,keyasint,omitempty"`
+	SourceIdentity string                `cbor:"13,keyasint,omitempty"`
 	// Epoch is fsm.Cluster.SessionEpoch. A restore or a revocation of all sessions changes it.
 	Epoch uint64 `cbor:"14,keyasint,omitempty"`
 	// TimeRepaired is fsm.Cluster.TimeRepaired when the token was issued.
@@ -49,19 +49,19 @@ type Token struct {
 	// From lists the other accounts whose principals assumed roles in the chain that led to this
 	// session. The session becomes invalid when any of them is closed.
 	From []string `cbor:"15,keyasint,omitempty"`
-	// Scopes is kms.Session.Scopes.
+	// Scopes is awstypes.Session.Scopes.
 	Scopes []string `cbor:"16,keyasint,omitempty"`
 	// Web is the OIDC or SAML identity that assumed the role, or nil for other sessions.
-	Web *kms.WebIdentity `cbor:"20,keyasint,omitempty"`
-	// Console is kms.Session.Console.
+	Web *awstypes.WebIdentity `cbor:"20,keyasint,omitempty"`
+	// Console is awstypes.Session.Console.
 	Console bool `cbor:"18,keyasint,omitempty"`
 	// StandsIn is set if the session has the rights of the access key By, instead of those of
 	// temporary credentials.
 	StandsIn bool `cbor:"19,keyasint,omitempty"`
-	// Stale is kms.Session.Stale.
+	// Stale is awstypes.Session.Stale.
 	Stale bool `cbor:"22,keyasint,omitempty"`
-	// Person is kms.Principal.Person, from cluster version fsm.People on.
-	Person *kms.Person `cbor:"23,keyasint,omitempty"`
+	// Person is awstypes.Principal.Person, from cluster version fsm.People on.
+	Person *awstypes.Person `cbor:"23,keyasint,omitempty"`
 	// LiftedBlock is the Serial of the person's last block before the sign-in, or 0.
 	LiftedBlock uint64 `cbor:"24,keyasint,omitempty"`
 	// Padding extends the token to the requested size.
@@ -78,13 +78,13 @@ type Sealer interface {
 }
 
 // Seal encrypts and encodes the token for the client.
-func (t *Token) Seal(keyring Sealer) (kms.SessionToken, error) {
+func (t *Token) Seal(keyring Sealer) (awstypes.SessionToken, error) {
 	purpose := TokenPurpose
 	if len(t.Scopes) > 0 {
 		purpose = scopedPurpose
 	}
 	sealed, err := t.sealAs(keyring, purpose, t.AccessKeyID)
-	return kms.SessionToken(base64.StdEncoding.EncodeToString(sealed)), err
+	return awstypes.SessionToken(base64.StdEncoding.EncodeToString(sealed)), err
 }
 
 func (t *Token) sealAs(keyring Sealer, purpose, name string) ([]byte, error) {
@@ -108,7 +108,7 @@ var (
 )
 
 // openToken opens the token of an access key.
-func (s *Service) openToken(accessKeyID string, token kms.SessionToken) (*Token, error) {
+func (s *Service) openToken(accessKeyID string, token awstypes.SessionToken) (*Token, error) {
 	if len(token) == 0 || len(token) > MaxToken {
 		return nil, errToken
 	}
@@ -143,19 +143,19 @@ func (t *Token) isFromRepairedTime(meta *fsm.Cluster) bool {
 }
 
 // principal returns the principal that the token authenticates, and reports whether the token is valid.
-func (t *Token) principal(view *fsm.View) (kms.Principal, bool) {
+func (t *Token) principal(view *fsm.View) (awstypes.Principal, bool) {
 	p, valid := t.holder(view)
 	return p, valid && !t.hasLeft(view, p.Person)
 }
 
 // holder is like principal, but ignores whether the person has left. It requires that the accounts, the role
 // or user, and the access key that requested the token still exist, and that the epoch has not changed since.
-func (t *Token) holder(view *fsm.View) (kms.Principal, bool) {
+func (t *Token) holder(view *fsm.View) (awstypes.Principal, bool) {
 	if meta := view.Meta(); meta == nil || !meta.AcceptsSession(t.Epoch, t.Issued) || t.isFromRepairedTime(meta) {
-		return kms.Principal{}, false
+		return awstypes.Principal{}, false
 	}
-	p := kms.Principal{Type: t.Type, Account: t.Account, AccessKeyID: t.AccessKeyID, UniqueID: t.Subject}
-	p.Session = &kms.Session{
+	p := awstypes.Principal{Type: t.Type, Account: t.Account, AccessKeyID: t.AccessKeyID, UniqueID: t.Subject}
+	p.Session = &awstypes.Session{
 		Issued: t.Issued, Policies: t.Policies, PolicyARNs: t.PolicyARNs, Tags: t.Tags,
 		SourceIdentity: t.SourceIdentity, From: t.From, Scopes: t.Scopes, Console: t.Console, Stale: t.Stale,
 	}
@@ -168,8 +168,8 @@ func (t *Token) holder(view *fsm.View) (kms.Principal, bool) {
 			by = t.formerKeyOwner(view)
 		}
 		ok = ok && by.UniqueID == t.Subject
-		if t.Type == kms.PrincipalFederated {
-			p.UniqueID, p.ARN = t.Account+":"+t.Name, kms.FederatedARN(t.Account, t.Name)
+		if t.Type == awstypes.PrincipalFederated {
+			p.UniqueID, p.ARN = t.Account+":"+t.Name, awstypes.FederatedARN(t.Account, t.Name)
 			p.Session.IssuerID, p.Session.IssuerARN = by.UniqueID, by.ARN
 			return p, ok
 		}
@@ -177,12 +177,12 @@ func (t *Token) holder(view *fsm.View) (kms.Principal, bool) {
 		return p, ok && by.Type == t.Type
 	}
 	role, ok := view.Identity(t.Subject)
-	if !ok || t.Type != kms.PrincipalAssumedRole {
-		return kms.Principal{}, false
+	if !ok || t.Type != awstypes.PrincipalAssumedRole {
+		return awstypes.Principal{}, false
 	}
 	p.RoleID, p.RoleARN, p.Web = role.ID, role.ARN(), t.Web
 	p.Person = t.person()
-	p.UniqueID, p.ARN = role.ID+":"+t.Name, kms.SessionARN(role.Account, role.Name, t.Name)
+	p.UniqueID, p.ARN = role.ID+":"+t.Name, awstypes.SessionARN(role.Account, role.Name, t.Name)
 	ended := !accountActive(view, t.Account) || slices.ContainsFunc(t.From, func(account string) bool { return !accountActive(view, account) })
 	return p, resolveService(view, role, &p) && !ended
 }

@@ -16,12 +16,12 @@ const maxStaleSession = 4 * time.Minute
 const cutOffText = "This node is cut off from its cluster"
 
 var (
-	errNeedsQuorum = &kms.Error{Code: kms.CodeServiceUnavailable, Message: cutOffText + ", and this call needs a quorum. Nothing was done."}
-	errUncommitted = &kms.Error{
-		Code: kms.CodeServiceUnavailable, Message: cutOffText + ", and does not know whether the last change of the key was committed.",
+	errNeedsQuorum = &awstypes.Error{Code: awstypes.CodeServiceUnavailable, Message: cutOffText + ", and this call needs a quorum. Nothing was done."}
+	errUncommitted = &awstypes.Error{
+		Code: awstypes.CodeServiceUnavailable, Message: cutOffText + ", and does not know whether the last change of the key was committed.",
 	}
-	errStaleSession = &kms.Error{
-		Code:    kms.CodeAccessDenied,
+	errStaleSession = &awstypes.Error{
+		Code:    awstypes.CodeAccessDenied,
 		Message: "The session was issued by a node that was cut off from its cluster, and cannot make this call. Assume the role again.",
 	}
 )
@@ -40,7 +40,7 @@ func (s *Service) ServesStale() bool { return s.staleView() != nil && s.Records(
 // checkStillStale replaces the read barrier. No response may outlast the permission for stale reads.
 func (s *Service) checkStillStale(view *fsm.View) error {
 	if now := s.staleView(); now == nil || now.Index() != view.Index() {
-		return kms.ErrUnavailable
+		return awstypes.ErrUnavailable
 	}
 	return nil
 }
@@ -51,7 +51,7 @@ func (r *Request) isStale() bool {
 }
 
 func (r *Request) allowsStale() bool {
-	return r.op.Stale && (!r.op.Local || r.Principal.Type == kms.PrincipalLocalOperator)
+	return r.op.Stale && (!r.op.Local || r.Principal.Type == awstypes.PrincipalLocalOperator)
 }
 
 // notStaleError refuses a call that stale state cannot authorize.
@@ -80,13 +80,13 @@ func (r *Request) CheckCommitted(modIndex uint64) error {
 
 // refusal returns the error for the client. Clients take most errors as final, but a stale node cannot know
 // that a key or permission is missing elsewhere too. Its audit record keeps the reason.
-func (r *Request) refusal() *kms.Error {
+func (r *Request) refusal() *awstypes.Error {
 	e := r.Record.Err
 	if r.View.Stale() == nil {
 		return e
 	}
 	switch e.Code {
-	case kms.CodeServiceUnavailable, kms.CodeThrottling, kms.CodeSerialization, kms.CodeDryRun,
+	case awstypes.CodeServiceUnavailable, awstypes.CodeThrottling, awstypes.CodeSerialization, awstypes.CodeDryRun,
 		"KMSInvalidSignatureException", "KMSInvalidMacException": // these two are results
 		return e
 	}
@@ -96,8 +96,8 @@ func (r *Request) refusal() *kms.Error {
 	return staleRefusal(e.Error())
 }
 
-func staleRefusal(reason string) *kms.Error {
-	return &kms.Error{Code: kms.CodeServiceUnavailable, Message: cutOffText + ". By its state, which may be outdated: " + reason}
+func staleRefusal(reason string) *awstypes.Error {
+	return &awstypes.Error{Code: awstypes.CodeServiceUnavailable, Message: cutOffText + ". By its state, which may be outdated: " + reason}
 }
 
 // LimitStale marks and shortens a new session if stale state has authorized it. Otherwise a revoked caller

@@ -55,7 +55,7 @@ func (r *Request) InOnePass(ctx context.Context, n int, step func(i int) error) 
 // and authorized like a client's call, but on r's View, so that everything it depends on is in r's
 // read set and under r's read barrier. Its audit record is written with r's.
 //
-// A *kms.Error is the operation's response. After any other error the pipeline fails or restarts
+// A *awstypes.Error is the operation's response. After any other error the pipeline fails or restarts
 // r, whatever its handler returns.
 func Invoke[Out any](ctx context.Context, r *Request, call Subcall, in any) (*Out, error) {
 	out, _, err := r.invoke(ctx, call, in)
@@ -75,11 +75,11 @@ func (r *Request) invoke(ctx context.Context, call Subcall, in any) (any, *Reque
 	sub.pool = held // the subcall may release the slot, or exchange it for another pool's
 	out, err := r.service.runSubcall(ctx, sub, in)
 	r.pool, sub.pool = sub.pool, nil
-	if _, answered := errors.AsType[*kms.Error](err); err != nil && (!answered || held != nil && r.pool == nil) {
+	if _, answered := errors.AsType[*awstypes.Error](err); err != nil && (!answered || held != nil && r.pool == nil) {
 		r.root().aborted = err
 	}
 	if err != nil {
-		sub.Record.Err, _ = kms.AsError(err)
+		sub.Record.Err, _ = awstypes.AsError(err)
 	}
 	sub.addAuditCopies()
 	return out, sub, err
@@ -158,7 +158,7 @@ func (r *Request) ViaService() string {
 	if r.parent == nil {
 		return ""
 	}
-	via := kms.Service{Name: cmp.Or(r.parent.op.Via, r.parent.Service), Region: r.Region}
+	via := awstypes.Service{Name: cmp.Or(r.parent.op.Via, r.parent.Service), Region: r.Region}
 	return via.Via()
 }
 
@@ -172,7 +172,7 @@ func (r *Request) calledVia() []string {
 	if r.parent.Service == r.Service {
 		return chain
 	}
-	return append(chain, r.parent.Service+kms.ServiceSuffix)
+	return append(chain, r.parent.Service+awstypes.ServiceSuffix)
 }
 
 // calledViaKey returns aws:CalledVia, aws:CalledViaFirst or aws:CalledViaLast, by its lowercase name

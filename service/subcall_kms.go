@@ -71,16 +71,16 @@ func (k KMS) CheckDecrypt(ctx context.Context, keyID string, context map[string]
 // CheckKeyChange refuses to let a resource leave a key that denies the caller, who could otherwise read
 // its later values. Anyone may leave a key that is gone, and the root user one that locks the account out.
 func (k KMS) CheckKeyChange(ctx context.Context, current string, context map[string]string) error {
-	if k.r.Principal.ARN == kms.RootARN(k.account) {
+	if k.r.Principal.ARN == awstypes.RootARN(k.account) {
 		return nil
 	}
 	err := k.CheckDecrypt(ctx, current, context)
-	refused, ok := errors.AsType[*kms.Error](err)
+	refused, ok := errors.AsType[*awstypes.Error](err)
 	if !ok {
 		return err
 	}
 	switch refused.Code {
-	case kms.CodeAccessDenied, kms.CodeThrottling, kms.CodeInternal, kms.CodeServiceUnavailable: // denied, or not decided
+	case awstypes.CodeAccessDenied, awstypes.CodeThrottling, awstypes.CodeInternal, awstypes.CodeServiceUnavailable: // denied, or not decided
 		return err
 	}
 	return nil
@@ -90,7 +90,7 @@ func (k KMS) CheckKeyChange(ctx context.Context, current string, context map[str
 // so it reveals nothing about other accounts: their key ARNs are returned unchecked, and their aliases
 // are not resolved.
 func (k KMS) KeyARN(keyID string) string {
-	lookup := Request{Call: &Call{Region: k.region, Principal: kms.Principal{Account: k.account}}, View: k.r.View}
+	lookup := Request{Call: &Call{Region: k.region, Principal: awstypes.Principal{Account: k.account}}, View: k.r.View}
 	id := k.orDefault(keyID)
 	key, err := lookup.resolveKey(&keyRule{KeyTraits: KeyTraits{Aliases: true}, id: func(any) string { return id }}, nil)
 	if err != nil || key.aliasARN != "" {
@@ -105,7 +105,7 @@ func (k KMS) invoke(ctx context.Context, operation string, in any) (any, *Reques
 
 func (k KMS) orDefault(keyID string) string {
 	if keyID == "" {
-		return kms.ManagedAliasPrefix + k.r.Service
+		return awstypes.ManagedAliasPrefix + k.r.Service
 	}
 	return keyID
 }
@@ -116,14 +116,14 @@ func (k KMS) qualify(keyID string) string {
 	switch {
 	case k.account == k.r.Principal.Account || strings.HasPrefix(keyID, "arn:"):
 		return keyID
-	case strings.HasPrefix(keyID, kms.AliasPrefix):
-		return kms.AliasARN(k.region, k.account, keyID)
+	case strings.HasPrefix(keyID, awstypes.AliasPrefix):
+		return awstypes.AliasARN(k.region, k.account, keyID)
 	}
-	return kms.KeyARN(k.region, k.account, keyID)
+	return awstypes.KeyARN(k.region, k.account, keyID)
 }
 
 // ciphertext describes a blob that the call's key encrypted.
 func (r *Request) ciphertext(blob []byte) Ciphertext {
 	key := &r.Keys[0]
-	return Ciphertext{Blob: blob, KeyARN: key.ARN, Managed: key.Manager == kms.ManagerAWS}
+	return Ciphertext{Blob: blob, KeyARN: key.ARN, Managed: key.Manager == awstypes.ManagerAWS}
 }

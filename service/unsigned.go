@@ -28,9 +28,9 @@ func (r *Request) identify(ctx context.Context, in any) error {
 
 // countInvalidToken counts the call if err rejects its token, and not a parameter or an unreachable provider.
 func (r *Request) countInvalidToken(err error) {
-	refusal, _ := kms.AsError(err)
+	refusal, _ := awstypes.AsError(err)
 	switch refusal.Code {
-	case kms.CodeInvalidIdentityToken, kms.CodeExpiredToken, kms.CodeIDPRejectedClaim:
+	case awstypes.CodeInvalidIdentityToken, awstypes.CodeExpiredToken, awstypes.CodeIDPRejectedClaim:
 		r.service.invalid.Add(invalidcred.Attempt{Address: r.Source.IP, Credential: invalidcred.Token, ErrorCode: refusal.Code})
 	}
 }
@@ -53,12 +53,12 @@ func (s *Service) screenUnsigned(ctx context.Context, r *Request, in any) error 
 // again.
 //
 // It returns the error of wait, ThrottlingException if it cannot get a slot again, or
-// kms.ErrUnavailable if ctx is done or the node cannot prove that its state is fresh.
+// awstypes.ErrUnavailable if ctx is done or the node cannot prove that its state is fresh.
 func (r *Request) WithoutSlot(ctx context.Context, wait func(context.Context) error) error {
 	r.release()
 	err := wait(ctx)
 	if ctx.Err() != nil {
-		return kms.ErrUnavailable
+		return awstypes.ErrUnavailable
 	}
 	if err != nil {
 		return err
@@ -72,11 +72,11 @@ func (r *Request) WithoutSlot(ctx context.Context, wait func(context.Context) er
 }
 
 // AskLeader sends a query to Config.Answer on the leader, which may be this node. It returns any
-// *kms.Error from Answer, or kms.ErrUnavailable if there is no reply.
+// *awstypes.Error from Answer, or awstypes.ErrUnavailable if there is no reply.
 func (s *Service) AskLeader(ctx context.Context, question []byte) ([]byte, error) {
 	reply, err := s.send(ctx, forwardedCall{Question: question})
-	if errors.Is(err, kms.ErrOutcomeUnknown) { // a query changes nothing, so it has no outcome
-		err = kms.ErrUnavailable
+	if errors.Is(err, awstypes.ErrOutcomeUnknown) { // a query changes nothing, so it has no outcome
+		err = awstypes.ErrUnavailable
 	}
 	return reply, err
 }
@@ -84,11 +84,11 @@ func (s *Service) AskLeader(ctx context.Context, question []byte) ([]byte, error
 // executeQuery serves another node's AskLeader.
 func (s *Service) executeQuery(ctx context.Context, question []byte) ([]byte, uint64, error) {
 	if s.queryHandler == nil {
-		return nil, 0, kms.ErrNotLeader
+		return nil, 0, awstypes.ErrNotLeader
 	}
 	reply, err := s.queryHandler(ctx, question)
 	if err != nil && ctx.Err() != nil {
-		err = kms.ErrUnavailable // a retry joins the work that is still running
+		err = awstypes.ErrUnavailable // a retry joins the work that is still running
 	}
 	return reply, 0, err
 }
@@ -107,12 +107,12 @@ var callerIndependentKeys = map[string]bool{
 
 // providerUserKey returns the values of a global condition key, named without "aws:", that describes
 // a caller who has only a provider's token or assertion.
-func providerUserKey(p *kms.Principal, name string) []string {
+func providerUserKey(p *awstypes.Principal, name string) []string {
 	switch name {
 	case "principalaccount":
 		return []string{p.Account}
 	case "principaltype":
-		return principalTypes[kms.PrincipalUser]
+		return principalTypes[awstypes.PrincipalUser]
 	case "userid":
 		return []string{p.Web.Provider}
 	}

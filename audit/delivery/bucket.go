@@ -63,7 +63,7 @@ type Bucket struct {
 	since time.Time // of the first line that is not stored; zero: none
 	text  []byte    // the lines that are not stored
 	files map[fileKey]*pending
-	event trail.Event
+	event search.Event
 	digests
 }
 
@@ -109,11 +109,11 @@ func (b *Bucket) Send(_ context.Context, lines [][]byte) (bool, error) {
 	for _, line := range lines {
 		if err := b.event.Parse(line); err != nil { // the line was tampered with
 			line, _ = json.Marshal(map[string]string{"damagedRecord": string(line)}) // cannot fail for strings
-			b.event = trail.Event{}
+			b.event = search.Event{}
 		}
 		at := b.event.Time
 		key := fileKey{trailKey{string(b.event.Account), string(b.event.Region)}, time.Unix(at, 0).UTC().Format("2006/01/02")}
-		if !kms.ValidAccount(key.account) {
+		if !awstypes.ValidAccount(key.account) {
 			key.account = home
 		}
 		key.trailKey = b.digests.admit(key.trailKey, usesRegion(&b.event))

@@ -51,7 +51,7 @@ func (p *fixture) open(t *testing.T) {
 func record(n int, account, region string) *audit.Record {
 	return &audit.Record{
 		EventID: fmt.Sprintf("event-%d", n), EventName: "Decrypt", EventSource: audit.SourceKMS, Region: region, Time: time.Now().UnixMilli(),
-		Principal: kms.Principal{Type: kms.PrincipalRoot, Account: account, ARN: kms.RootARN(account)},
+		Principal: awstypes.Principal{Type: awstypes.PrincipalRoot, Account: account, ARN: awstypes.RootARN(account)},
 	}
 }
 

@@ -17,12 +17,12 @@ const maxRegions = 32
 // usesRegion reports whether an event shows that its account really uses its Region. That requires
 // a successful KMS call, which needs a permission. In a Region that AWS does not have, the call
 // must also be on a key in that Region.
-func usesRegion(e *trail.Event) bool {
+func usesRegion(e *search.Event) bool {
 	if e.ErrorCode != nil || string(e.Source) != audit.SourceKMS {
 		return false
 	}
-	return audit.IsAWSRegion(string(e.Region)) || slices.ContainsFunc(e.Resources, func(r trail.Resource) bool {
-		arn, _ := kms.ParseARN(string(r.ARN))
+	return audit.IsAWSRegion(string(e.Region)) || slices.ContainsFunc(e.Resources, func(r search.Resource) bool {
+		arn, _ := awstypes.ParseARN(string(r.ARN))
 		return arn.Region == string(e.Region)
 	})
 }
@@ -39,7 +39,7 @@ func (d *digests) admit(key trailKey, used bool) trailKey {
 	case found && (used || !d.excessive(key)):
 	case key.region == globalRegion:
 		d.chains = slices.Insert(d.chains, i, &chain{Account: key.account, Region: key.region})
-	case used && kms.ValidRegion(key.region) && d.regions[key.account] < maxRegions:
+	case used && awstypes.ValidRegion(key.region) && d.regions[key.account] < maxRegions:
 		d.chains = slices.Insert(d.chains, i, &chain{Account: key.account, Region: key.region})
 		d.regions[key.account]++
 	default:
@@ -70,7 +70,7 @@ func (d *digests) resume(state []byte) error {
 		return fmt.Errorf("%w: %w", errDamagedState, err)
 	}
 	for i, c := range d.chains {
-		valid := c != nil && kms.ValidAccount(c.Account) && kms.ValidRegion(c.Region)
+		valid := c != nil && awstypes.ValidAccount(c.Account) && awstypes.ValidRegion(c.Region)
 		if !valid || i > 0 && d.chains[i-1].key().compare(c.key()) >= 0 {
 			return fmt.Errorf("%w: digest chain %d", errDamagedState, i+1)
 		}

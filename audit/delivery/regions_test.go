@@ -32,11 +32,11 @@ func newTrailTest(t *testing.T) *trailTest {
 }
 
 // call records a call of the tenant in a Region.
-func (x *trailTest) call(region, source string, refusal *kms.Error) {
+func (x *trailTest) call(region, source string, refusal *awstypes.Error) {
 	x.n++
 	r := record(x.n, tenant, region)
 	r.Time, r.EventSource, r.Err = x.clock.now().UnixMilli(), source, refusal
-	r.Resources = []audit.Resource{{Account: tenant, ARN: kms.KeyARN(region, tenant, "1234abcd-12ab-34cd-56ef-1234567890ab")}}
+	r.Resources = []audit.Resource{{Account: tenant, ARN: awstypes.KeyARN(region, tenant, "1234abcd-12ab-34cd-56ef-1234567890ab")}}
 	if err := x.log.Append(x.t.Context(), r); err != nil {
 		x.t.Fatal(err)
 	}
@@ -78,7 +78,7 @@ func (x *trailTest) wantRemovalFound(region string) {
 	}
 }
 
-var errDenied = &kms.Error{Code: kms.CodeAccessDenied}
+var errDenied = &awstypes.Error{Code: awstypes.CodeAccessDenied}
 
 // TestInventedRegions: calls that take no permission give an account no Region, and others at most 32.
 // No record is lost by that.

@@ -80,7 +80,7 @@ type Sender struct {
 	position position // owned by run
 	buf      []byte   // owned by run: the lines of one Send
 	lines    [][]byte // owned by run: the same, one by one
-	event    trail.Event
+	event    search.Event
 	unsaved  bool      // owned by run: the position could not be saved
 	settling *settling // owned by run; nil: the target settles nothing in the background
 	oldest   int64     // owned by run: eventTime of the first line read since settling last began; 0: none

@@ -59,7 +59,7 @@ type Syslog struct {
 	wrote   bool         // something was written since Resume
 	drops   atomic.Int32 // failures after a write, since records were last settled
 	buf     []byte
-	event   trail.Event
+	event   search.Event
 }
 
 var (
@@ -179,7 +179,7 @@ func (s *Syslog) Send(ctx context.Context, lines [][]byte) (bool, error) {
 	s.buf = s.buf[:0]
 	for _, line := range lines {
 		if err := s.event.Parse(line); err != nil { // the line is sent regardless
-			s.event = trail.Event{Line: line}
+			s.event = search.Event{Line: line}
 		}
 		s.buf = appendMessage(s.buf, s.cfg.Host, &s.event)
 	}

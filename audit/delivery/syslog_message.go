@@ -25,10 +25,10 @@ const maxCounted = 200_000
 // (RFC 5425, section 4.3). The message is the log line unchanged. It has no byte order mark, so
 // that it begins with JSON. A message longer than maxCounted ends with a line feed, which is
 // included in its length, so that both kinds of framing find the same end.
-func appendMessage(dst []byte, host string, e *trail.Event) []byte {
+func appendMessage(dst []byte, host string, e *search.Event) []byte {
 	var head [maxHost + 64]byte
 	h := append(head[:0], '<')
-	if e.Outcome() == trail.OutcomeSucceeded {
+	if e.Outcome() == search.OutcomeSucceeded {
 		h = strconv.AppendInt(h, priorityDone, 10)
 	} else {
 		h = strconv.AppendInt(h, priorityRefused, 10)

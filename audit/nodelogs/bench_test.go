@@ -60,9 +60,9 @@ func encrypt(i int) *audit.Record {
 	r := &audit.Record{
 		EventID: fmt.Sprintf("e158beb4-%04x-4000-8000-%012x", i%9973, i*7919), EventName: "Encrypt", EventSource: "kms.amazonaws.com",
 		Region: "us-east-1", Time: time.Now().UnixMilli(), RequestID: fmt.Sprintf("4e5d4b1c-%04x-4000-8000-%012x", i%9901, i*104729), ReadOnly: true,
-		Source: kms.Source{IP: "10.0.0.7", UserAgent: "aws-sdk-go-v2/1.48.0 os/linux lang/go#1.26.4 md/GOOS#linux md/GOARCH#amd64 api/kms#1.62.5 m/E,i"},
-		Principal: kms.Principal{
-			Type: kms.PrincipalUser, Account: "123456789012", ARN: "arn:aws:iam::123456789012:user/orders", UniqueID: "AIDA432SBN6N24H6XEL5A", AccessKeyID: "AKIA432SBN6N24H6XEL5",
+		Source: awstypes.Source{IP: "10.0.0.7", UserAgent: "aws-sdk-go-v2/1.48.0 os/linux lang/go#1.26.4 md/GOOS#linux md/GOARCH#amd64 api/kms#1.62.5 m/E,i"},
+		Principal: awstypes.Principal{
+			Type: awstypes.PrincipalUser, Account: "123456789012", ARN: "arn:aws:iam::123456789012:user/orders", UniqueID: "AIDA432SBN6N24H6XEL5A", AccessKeyID: "AKIA432SBN6N24H6XEL5",
 		},
 	}
 	r.RequestParameters.String("keyId", "alias/orders")

@@ -1,4 +1,4 @@
-package trail_test
+package search_test
 
 import (
 	"bytes"
@@ -22,7 +22,7 @@ func (g *gappyLog) nameFirstEvent(file uint64, name string) {
 	}
 }
 
-func (g *gappyLog) wantFound(q *trail.Query, want ...uint64) {
+func (g *gappyLog) wantFound(q *search.Query, want ...uint64) {
 	g.t.Helper()
 	page, err := g.index.Search(g.t.Context(), q)
 	var got []uint64
@@ -40,13 +40,13 @@ func TestSearchForAliasChangesSkipsOtherSegments(t *testing.T) {
 		g.nameFirstEvent(1, "Decrypt")
 		g.nameFirstEvent(81, "UpdateAlias")
 		g.start()
-		created, changes, mixed := &trail.Query{Limit: 9}, &trail.Query{Limit: 9}, &trail.Query{Limit: 9}
-		auditquery.Require(created, trail.EventName, "CreateAlias")
+		created, changes, mixed := &search.Query{Limit: 9}, &search.Query{Limit: 9}, &search.Query{Limit: 9}
+		auditquery.Require(created, search.EventName, "CreateAlias")
 		auditquery.RequireAliasChange(changes)
-		auditquery.Require(mixed, trail.EventName, "UpdateAlias", "Decrypt")
+		auditquery.Require(mixed, search.EventName, "UpdateAlias", "Decrypt")
 		g.wantFound(created)
 
-		files := filepath.Join(g.Dir, trail.IndexDir, "a")
+		files := filepath.Join(g.Dir, search.IndexDir, "a")
 		if err := os.RemoveAll(files); err != nil {
 			g.t.Fatal(err)
 		}

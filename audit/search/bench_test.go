@@ -1,4 +1,4 @@
-package trail_test
+package search_test
 
 import (
 	"fmt"
@@ -34,18 +34,18 @@ func BenchmarkRecord(b *testing.B) {
 			}
 		})
 	}
-	var e trail.Event
+	var e search.Event
 	run("parse", few, func(line []byte, _ uint64) { _ = e.Parse(line) })
-	parse := trail.NewParser()
+	parse := search.NewParser()
 	run("few layouts", few, func(line []byte, seq uint64) { parse(line, seq) })
 	run("many layouts", many, func(line []byte, seq uint64) { parse(line, seq) })
-	x := trail.NewIndex("", slog.New(slog.DiscardHandler))
-	x.After(trail.Log{Name: "a", Dir: b.TempDir()})
+	x := search.NewIndex("", slog.New(slog.DiscardHandler))
+	x.After(search.Log{Name: "a", Dir: b.TempDir()})
 	run("index", few, func(line []byte, seq uint64) { x.Add("a", parse(line, seq)) })
-	owner, request := indexOf(b, 1024, few...), trail.Request(0, 1)
+	owner, request := indexOf(b, 1024, few...), search.Request(0, 1)
 	run("receive", few, func(_ []byte, seq uint64) {
 		if seq%1024 == 0 {
-			trail.Reencode(request, owner.Answer("a", request))
+			search.Reencode(request, owner.Answer("a", request))
 		}
 	})
 }

@@ -1,4 +1,4 @@
-package trail
+package search
 
 import (
 	"cmp"
@@ -21,7 +21,7 @@ func (c *Caller) Name(withSession bool) string {
 		person = "<" + string(p.Email) + ">"
 	case p.Subject != nil:
 		person = "[" + string(p.Subject) + "]"
-	case p.UserID != nil && kms.PrincipalType(c.Type) == kms.PrincipalAssumedRole:
+	case p.UserID != nil && awstypes.PrincipalType(c.Type) == awstypes.PrincipalAssumedRole:
 		person = cmp.Or(string(p.UserName()), string(p.UserID))
 		if withSession {
 			role = session

@@ -1,6 +1,6 @@
 //go:build bench
 
-package trail_test
+package search_test
 
 import (
 	"bytes"
@@ -36,8 +36,8 @@ func BenchmarkCallersOfAMonth(b *testing.B) {
 
 // benchmarkTable fills and encodes the whole table of a segment. That is all the work that tables add to a call.
 func (m *month) benchmarkTable(b *testing.B) {
-	records := map[string]*trail.Event{}
-	events := make([]*trail.Event, trail.SegmentLines)
+	records := map[string]*search.Event{}
+	events := make([]*search.Event, search.SegmentLines)
 	for i := range events {
 		record := m.randomRecord()
 		if records[record] == nil {
@@ -45,10 +45,10 @@ func (m *month) benchmarkTable(b *testing.B) {
 		}
 		events[i] = records[record]
 	}
-	var table trail.Table
+	var table search.Table
 	var size int
 	cpu, _ := measure(b, func() {
-		table = trail.NewTable(0)
+		table = search.NewTable(0)
 		for i, e := range events {
 			e.Seq = uint64(i + 1)
 			e.Time = began + int64(i-len(events)/2)*3/100 // in two hours
@@ -58,10 +58,10 @@ func (m *month) benchmarkTable(b *testing.B) {
 	})
 	withTable := liveHeap()
 	runtime.KeepAlive(table)
-	table = trail.Table{}
+	table = search.Table{}
 	b.ReportMetric((withTable-liveHeap())/1e6, "heap-MB/log")
-	b.ReportMetric(float64(cpu)/trail.SegmentLines, "cpu-ns/record")
-	b.ReportMetric(float64(size)/trail.SegmentLines, "disk-B/record")
+	b.ReportMetric(float64(cpu)/search.SegmentLines, "cpu-ns/record")
+	b.ReportMetric(float64(size)/search.SegmentLines, "disk-B/record")
 }
 
 func (m *month) benchmarkCallers(b *testing.B) {
@@ -102,12 +102,12 @@ func (m *month) benchmarkReplay(b *testing.B, conditionKey string) {
 func (m *month) benchmarkScan(b *testing.B) {
 	m.write()
 	cpu, _ := measure(b, func() {
-		q := &trail.Query{
-			Conditions: []trail.Condition{{Attribute: trail.ResourceName, Values: []string{m.key}}},
-			From:       m.timeOf(sparseSegments*trail.SegmentLines) + 1, To: m.Now().Unix(),
+		q := &search.Query{
+			Conditions: []search.Condition{{Attribute: search.ResourceName, Values: []string{m.key}}},
+			From:       m.timeOf(sparseSegments*search.SegmentLines) + 1, To: m.Now().Unix(),
 		}
 		for q.To >= q.From {
-			since, err := m.Index.Scan(b.Context(), q, func(*trail.Event) {})
+			since, err := m.Index.Scan(b.Context(), q, func(*search.Event) {})
 			if err != nil {
 				b.Fatal(err)
 			}

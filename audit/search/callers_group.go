@@ -1,4 +1,4 @@
-package trail
+package search
 
 import (
 	"bytes"
@@ -70,14 +70,14 @@ func (e *Event) keyPositions(resource []byte) (positions uint64) {
 }
 
 func isKeyARN(arn []byte) bool {
-	rest, isKMS := bytes.CutPrefix(arn, []byte("arn:"+kms.Partition+":kms:"))
+	rest, isKMS := bytes.CutPrefix(arn, []byte("arn:"+awstypes.Partition+":kms:"))
 	_, rest, _ = bytes.Cut(rest, []byte(":")) // the Region
 	_, rest, _ = bytes.Cut(rest, []byte(":")) // the account
 	return isKMS && bytes.HasPrefix(rest, []byte("key/"))
 }
 
 func isSecretARN(arn []byte) bool {
-	return bytes.HasPrefix(arn, []byte("arn:"+kms.Partition+":secretsmanager:"))
+	return bytes.HasPrefix(arn, []byte("arn:"+awstypes.Partition+":secretsmanager:"))
 }
 
 // eachKeyOrSecret yields the ARN of each key and secret that the event is about, once.

@@ -1,6 +1,6 @@
 //go:build bench
 
-package trail_test
+package search_test
 
 import (
 	"context"
@@ -23,8 +23,8 @@ import (
 // A month has 30 days of 100 calls a second, in three logs.
 const (
 	monthRecords   = 30 * 24 * 3600 * 100
-	sparseSegments = monthRecords / 3 / trail.SegmentLines // in each log
-	newestLines    = 60_000                                // the records that each log has after those segments
+	sparseSegments = monthRecords / 3 / search.SegmentLines // in each log
+	newestLines    = 60_000                                 // the records that each log has after those segments
 	// busyPercent of the calls are on the key that is examined. Each other key has usualCallers.
 	busyPercent  = 30
 	usualCallers = 20
@@ -76,7 +76,7 @@ func (m *month) record(name string) string {
 }
 
 func (m *month) timeOf(seq uint64) int64 {
-	const lines = sparseSegments*trail.SegmentLines + newestLines
+	const lines = sparseSegments*search.SegmentLines + newestLines
 	return testkit.Began.Unix() - (lines-int64(seq))*3/100
 }
 
@@ -84,8 +84,8 @@ func (m *month) line(record string, seq uint64) string {
 	return fmt.Sprintf(record, at(m.timeOf(seq)), seq)
 }
 
-func (m *month) event(record string, seq uint64) *trail.Event {
-	return trail.NewParser()([]byte(m.line(record, seq)), seq)
+func (m *month) event(record string, seq uint64) *search.Event {
+	return search.NewParser()([]byte(m.line(record, seq)), seq)
 }
 
 func (m *month) randomRecord() string {
@@ -96,12 +96,12 @@ func (m *month) randomRecord() string {
 }
 
 // eventsOfFrame returns an event for each caller of the key, and of the keys that share its frame.
-func (m *month) eventsOfFrame() (events []*trail.Event) {
+func (m *month) eventsOfFrame() (events []*search.Event) {
 	for _, record := range m.calls {
 		events = append(events, m.event(record, 1))
 	}
 	for _, other := range m.otherKeys {
-		if trail.FrameOf(testkit.Account, other) == trail.FrameOf(testkit.Account, m.key) {
+		if search.FrameOf(testkit.Account, other) == search.FrameOf(testkit.Account, m.key) {
 			for _, record := range m.calls[:usualCallers] {
 				events = append(events, m.event(strings.ReplaceAll(record, m.key, other), 1))
 			}
@@ -117,35 +117,35 @@ func (m *month) write() {
 	}
 	logger := slog.New(slog.DiscardHandler)
 	files := m.b.TempDir()
-	m.Index = trail.NewIndex(files, logger)
+	m.Index = search.NewIndex(files, logger)
 	for _, name := range []string{"a", "b", "c"} {
-		log := trail.Log{Name: name, Dir: m.b.TempDir(), Wait: func(context.Context, uint64) error { return io.EOF }}
+		log := search.Log{Name: name, Dir: m.b.TempDir(), Wait: func(context.Context, uint64) error { return io.EOF }}
 		m.writeSegments(log, filepath.Join(files, name))
-		const first = sparseSegments*trail.SegmentLines + 1
+		const first = sparseSegments*search.SegmentLines + 1
 		lines := make([]string, newestLines)
 		for i := range lines {
 			lines[i] = m.line(m.randomRecord(), uint64(first+i))
 		}
 		writeLog(m.b, log.Dir, first, lines...)
-		trail.NewFollower(logger, m.Index).Follow(m.b.Context(), log)
+		search.NewFollower(logger, m.Index).Follow(m.b.Context(), log)
 	}
 }
 
-func (m *month) writeSegments(log trail.Log, files string) {
+func (m *month) writeSegments(log search.Log, files string) {
 	if err := os.Mkdir(files, 0o700); err != nil {
 		m.b.Fatal(err)
 	}
 	events := m.eventsOfFrame()
-	callsPerHalf := uint64(trail.SegmentLines / 2 * busyPercent / 100 / len(m.calls))
+	callsPerHalf := uint64(search.SegmentLines / 2 * busyPercent / 100 / len(m.calls))
 	for number := range uint64(sparseSegments) {
-		first := number*trail.SegmentLines + 1
-		last := first + trail.SegmentLines - 1
+		first := number*search.SegmentLines + 1
+		last := first + search.SegmentLines - 1
 		record := m.calls[0]
 		if log.Name == "a" && number == 0 {
 			record = m.job
 		}
 		writeLog(m.b, log.Dir, first, m.line(record, first))
-		table := trail.NewTable(number)
+		table := search.NewTable(number)
 		table.Add(m.event(record, first))
 		for _, e := range events {
 			for _, e.Seq = range []uint64{first + m.random.Uint64N(1000), last - m.random.Uint64N(1000)} { // often in two hours

@@ -1,4 +1,4 @@
-package trail
+package search
 
 const (
 	hour = 60 * 60 // in seconds

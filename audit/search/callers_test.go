@@ -1,4 +1,4 @@
-package trail_test
+package search_test
 
 import (
 	"fmt"
@@ -63,14 +63,14 @@ func (h hourlyCalls) add(calls int, last int64, description ...any) {
 	h[key] = [2]int64{h[key][0] + int64(calls), max(h[key][1], last)}
 }
 
-func (h hourlyCalls) addEvent(e *trail.Event) {
+func (h hourlyCalls) addEvent(e *search.Event) {
 	h.add(1, e.Time, e.RequestID, e.Region, e.Name, e.ErrorCode)
 }
 
 // rowsOf returns the rows of a query that must be answered in full.
-func rowsOf(t *testing.T, x *trail.Index, q trail.CallerQuery) (rows []trail.CallerRow, calls int) {
+func rowsOf(t *testing.T, x *search.Index, q search.CallerQuery) (rows []search.CallerRow, calls int) {
 	t.Helper()
-	since, err := x.Callers(t.Context(), q, func(r trail.CallerRow) {
+	since, err := x.Callers(t.Context(), q, func(r search.CallerRow) {
 		rows = append(rows, r)
 		calls += r.Calls
 	})
@@ -80,15 +80,15 @@ func rowsOf(t *testing.T, x *trail.Index, q trail.CallerQuery) (rows []trail.Cal
 	return rows, calls
 }
 
-func compareWithScan(t *testing.T, x *trail.Index, q trail.CallerQuery) {
+func compareWithScan(t *testing.T, x *search.Index, q search.CallerQuery) {
 	t.Helper()
 	scanned, counted, read := hourlyCalls{}, hourlyCalls{}, hourlyCalls{}
 	rows, _ := rowsOf(t, x, q)
-	groups := map[*trail.CallGroup]*trail.GroupRecords{}
+	groups := map[*search.CallGroup]*search.GroupRecords{}
 	for _, r := range rows {
 		counted.add(r.Calls, r.LastTime, r.Group.Principal(), r.Group.Region, r.Group.Name, r.Group.ErrorCode)
 		if groups[r.Group] == nil {
-			groups[r.Group] = trail.NewGroupRecords(q, r.Group)
+			groups[r.Group] = search.NewGroupRecords(q, r.Group)
 		}
 		groups[r.Group].Add(r)
 	}
@@ -98,8 +98,8 @@ func compareWithScan(t *testing.T, x *trail.Index, q trail.CallerQuery) {
 			read.addEvent(e)
 		}
 	}
-	scan := &trail.Query{From: q.From / 3600 * 3600, To: q.To/3600*3600 + 3599, Conditions: []trail.Condition{
-		{Attribute: trail.Account, Values: []string{q.Account}}, {Attribute: trail.ResourceName, Values: []string{q.ARN}},
+	scan := &search.Query{From: q.From / 3600 * 3600, To: q.To/3600*3600 + 3599, Conditions: []search.Condition{
+		{Attribute: search.Account, Values: []string{q.Account}}, {Attribute: search.ResourceName, Values: []string{q.ARN}},
 	}}
 	if since, err := x.Scan(t.Context(), scan, scanned.addEvent); err != nil || since != scan.From {
 		t.Fatalf("scanned since %d, %v", since, err)
@@ -116,7 +116,7 @@ func changeTables(t *testing.T, dir string, change func(table []byte) []byte) {
 	for _, name := range files {
 		b, err := os.ReadFile(name)
 		if err == nil {
-			err = os.WriteFile(name, append(b[:trail.TableOffset], change(b[trail.TableOffset:])...), 0o600)
+			err = os.WriteFile(name, append(b[:search.TableOffset], change(b[search.TableOffset:])...), 0o600)
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -150,13 +150,13 @@ func TestCallersAgreeWithScan(t *testing.T) {
 		}
 		for _, change := range []func([]byte) []byte{keep, keep, flip, removeTable} {
 			changeTables(t, files, change)
-			x := trail.NewIndex(files, slog.New(slog.DiscardHandler))
+			x := search.NewIndex(files, slog.New(slog.DiscardHandler))
 			x.SetBlockLines(2)
 			follow(t, x, w)
 			for range sweep.Size(6, 100) {
 				from := began + r.Int64N(4*3600)
 				arn := keyARN("a0", fmt.Sprint("k", r.IntN(3)))
-				compareWithScan(t, x, trail.CallerQuery{Account: fmt.Sprint("a", r.IntN(2)), ARN: arn, From: from, To: from + r.Int64N(5*3600)})
+				compareWithScan(t, x, search.CallerQuery{Account: fmt.Sprint("a", r.IntN(2)), ARN: arn, From: from, To: from + r.Int64N(5*3600)})
 			}
 			x.Tend()
 		}
@@ -164,7 +164,7 @@ func TestCallersAgreeWithScan(t *testing.T) {
 }
 
 // gappyCalls asks for all calls of a gappyLog.
-var gappyCalls = trail.CallerQuery{Account: "a", ARN: keyARN("a", ""), From: began, To: began + 200}
+var gappyCalls = search.CallerQuery{Account: "a", ARN: keyARN("a", ""), From: began, To: began + 200}
 
 // wantCalls checks the number of rows too: a table gives one for a segment, and a scan one for a block.
 func (g *gappyLog) wantCalls(calls, rows int) {
@@ -179,7 +179,7 @@ func TestDamagedTablesAreRebuilt(t *testing.T) {
 	t.Parallel()
 	withGappyLog(t, func(g *gappyLog) {
 		g.start()
-		files := filepath.Join(g.Dir, trail.IndexDir)
+		files := filepath.Join(g.Dir, search.IndexDir)
 		changeTables(g.t, files, func(table []byte) []byte {
 			table[len(table)-10]++
 			return table
@@ -235,7 +235,7 @@ func TestCallersCountRepeatedLinesOnce(t *testing.T) {
 		for _, first := range []uint64{196, 100} {
 			for seq := first; seq <= 200; seq++ {
 				e := entry{seq: seq, time: began + int64(seq), name: "n", account: "a"}
-				g.index.Add(g.Name, trail.NewParser()([]byte(e.line()), seq))
+				g.index.Add(g.Name, search.NewParser()([]byte(e.line()), seq))
 			}
 			g.wantCalls(200, 4)
 		}
@@ -247,12 +247,12 @@ func TestCallersTimeOut(t *testing.T) {
 	t.Parallel()
 	withGappyLog(t, func(g *gappyLog) {
 		g.start()
-		third, _ := filepath.Glob(filepath.Join(g.Dir, trail.IndexDir, "a", "2_*"))
-		if err := os.Truncate(third[0], trail.TableOffset); err != nil {
+		third, _ := filepath.Glob(filepath.Join(g.Dir, search.IndexDir, "a", "2_*"))
+		if err := os.Truncate(third[0], search.TableOffset); err != nil {
 			g.t.Fatal(err)
 		}
 		calls := 0
-		since, err := g.index.Callers(g.t.Context(), gappyCalls, func(r trail.CallerRow) {
+		since, err := g.index.Callers(g.t.Context(), gappyCalls, func(r search.CallerRow) {
 			calls += r.Calls
 			if r.LastTime == began+190 {
 				time.Sleep(time.Minute)
@@ -270,7 +270,7 @@ func TestGroupRecordsIgnoreReplacedRecords(t *testing.T) {
 		withGappyLog(t, func(g *gappyLog) {
 			g.start()
 			rows, _ := rowsOf(g.t, g.index, gappyCalls)
-			records := trail.NewGroupRecords(gappyCalls, rows[0].Group)
+			records := search.NewGroupRecords(gappyCalls, rows[0].Group)
 			records.Add(rows[0])
 			var lines []string
 			for e.seq, e.time = 161, began; e.seq <= 200; e.seq++ {
@@ -326,7 +326,7 @@ func TestBacklogOfOneLogDoesNotDelayAnother(t *testing.T) {
 			sleep.For(t.Context(), 15*time.Second)
 			return false
 		}
-		go p.other.FollowCopy(t.Context(), p.log(), trail.Owner{Busy: slowlyQuiet, Ask: p.ask})
+		go p.other.FollowCopy(t.Context(), p.log(), search.Owner{Busy: slowlyQuiet, Ask: p.ask})
 		synctest.Wait()
 		go p.other.Run(t.Context())
 		time.Sleep(time.Second)
@@ -334,7 +334,7 @@ func TestBacklogOfOneLogDoesNotDelayAnother(t *testing.T) {
 		p.logs = []string{"b"}
 		p.grow(200)
 		p.grow(1)
-		p.other.After(trail.Log{Name: "b", Dir: filepath.Join(p.dir, "b")})
+		p.other.After(search.Log{Name: "b", Dir: filepath.Join(p.dir, "b")})
 		time.Sleep(5 * time.Minute)
 		if built, _ := filepath.Glob(filepath.Join(p.files, "b", "0_*")); len(built) != 1 {
 			t.Errorf("the second log has the index files %v, want one", built)
@@ -350,11 +350,11 @@ func (p *pair) wantFirstTable(want bool) {
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	if hasTable := info.Size() > trail.TableOffset; hasTable != want {
+	if hasTable := info.Size() > search.TableOffset; hasTable != want {
 		p.t.Errorf("has a table: %t, want %t", hasTable, want)
 	}
 	e := p.entries[50]
-	q := trail.CallerQuery{Account: e.account, ARN: keyARN(e.account, e.keyName), From: began - 10, To: began + 100}
+	q := search.CallerQuery{Account: e.account, ARN: keyARN(e.account, e.keyName), From: began - 10, To: began + 100}
 	_, all := rowsOf(p.t, p.owner, q)
 	if _, got := rowsOf(p.t, p.other, q); got != all || got == 0 {
 		p.t.Errorf("got %d of %d calls", got, all)
@@ -373,7 +373,7 @@ func TestRowsOfAGroupAreBounded(t *testing.T) {
 		}
 		synctest.Test(t, func(t *testing.T) {
 			rows, calls := rowsOf(t, indexOf(t, 1024, lines...), gappyCalls)
-			if len(rows) != 257 || calls != 600 || rows[0].Name != "v0" || rows[0].Calls != 2 || rows[256].Detail != trail.DetailOthers {
+			if len(rows) != 257 || calls != 600 || rows[0].Name != "v0" || rows[0].Calls != 2 || rows[256].Detail != search.DetailOthers {
 				t.Errorf("%s: got %d calls in %d rows, beginning with %+v", caller.principal, calls, len(rows), rows[0])
 			}
 		})

@@ -1,4 +1,4 @@
-package trail_test
+package search_test
 
 import (
 	"bytes"
@@ -25,7 +25,7 @@ const testBlock = 3
 // A pair is a log with its owner's index, and a second index that treats the log as a copy.
 type pair struct {
 	*world
-	owner, other *trail.Index
+	owner, other *search.Index
 	files        string // of the second index
 	logged       bytes.Buffer
 	stop         func() // ends FollowCopy, as a shutdown does
@@ -44,15 +44,15 @@ func newPair(t *testing.T, seed uint64) *pair {
 	if err := os.Mkdir(p.log().Dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	p.owner = trail.NewIndex(t.TempDir(), slog.New(slog.DiscardHandler))
+	p.owner = search.NewIndex(t.TempDir(), slog.New(slog.DiscardHandler))
 	p.owner.SetBlockLines(testBlock)
-	go trail.NewFollower(slog.New(slog.DiscardHandler), p.owner).Follow(t.Context(), p.log())
+	go search.NewFollower(slog.New(slog.DiscardHandler), p.owner).Follow(t.Context(), p.log())
 	p.start()
 	return p
 }
 
 func (p *pair) start() {
-	p.other = trail.NewIndex(p.files, slog.New(slog.NewTextHandler(&p.logged, nil)))
+	p.other = search.NewIndex(p.files, slog.New(slog.NewTextHandler(&p.logged, nil)))
 	p.other.SetBlockLines(testBlock)
 	p.follow()
 }
@@ -64,12 +64,12 @@ func (p *pair) follow() {
 		cancel()
 		synctest.Wait()
 	}
-	go p.other.FollowCopy(ctx, p.log(), trail.Owner{Busy: p.isBusy, Ask: p.ask})
+	go p.other.FollowCopy(ctx, p.log(), search.Owner{Busy: p.isBusy, Ask: p.ask})
 	synctest.Wait()
 }
 
-func (p *pair) log() trail.Log {
-	return trail.Log{Name: "a", Dir: filepath.Join(p.dir, "a"), Wait: p.wait, Head: func() (head uint64) {
+func (p *pair) log() search.Log {
+	return search.Log{Name: "a", Dir: filepath.Join(p.dir, "a"), Wait: p.wait, Head: func() (head uint64) {
 		p.change(func() { head = p.head })
 		return head
 	}}
@@ -131,7 +131,7 @@ func (p *pair) publish(wait time.Duration) {
 }
 
 // check compares the second index's answer with a search that looks at everything.
-func (p *pair) check(q *trail.Query) {
+func (p *pair) check(q *search.Query) {
 	p.t.Helper()
 	up, start := int64(2*began), time.Now()
 	if q.To > 0 {
@@ -147,7 +147,7 @@ func (p *pair) check(q *trail.Query) {
 
 func (p *pair) checkAccount() {
 	p.t.Helper()
-	p.check(&trail.Query{Limit: 1000, Conditions: []trail.Condition{{Attribute: trail.Account, Values: []string{"a1"}}}})
+	p.check(&search.Query{Limit: 1000, Conditions: []search.Condition{{Attribute: search.Account, Values: []string{"a1"}}}})
 }
 
 func dead(context.Context, []byte) ([]byte, error) { return nil, errors.New("connection refused") }
@@ -253,7 +253,7 @@ func TestWrongIndexIsRebuilt(t *testing.T) {
 	}
 	for name, wrong := range map[string]func([]byte) []byte{
 		"truncated":         func(b []byte) []byte { return b[:len(b)-1] },
-		"other blocks":      func(b []byte) []byte { return slices.Concat(trail.Request(7, 1), b[head:]) },
+		"other blocks":      func(b []byte) []byte { return slices.Concat(search.Request(7, 1), b[head:]) },
 		"too many":          func(b []byte) []byte { return slices.Concat(b[:head], bytes.Repeat(b[head:head+filter], 65)) },
 		"hides everything":  eachFilter(func(f []byte) { clear(f[16:]) }),
 		"hides some events": eachFilter(func(f []byte) { clear(f[16 : filter/2]) }),
@@ -308,7 +308,7 @@ func TestLaterLieIsFound(t *testing.T) {
 		for len(p.entries) < 1500*testBlock && p.logged.Len() == 0 {
 			p.add(200, 2*time.Second)
 		}
-		p.check(&trail.Query{Limit: 1000, From: began - 10, Conditions: []trail.Condition{{Attribute: trail.EventName, Values: []string{"n1"}}}})
+		p.check(&search.Query{Limit: 1000, From: began - 10, Conditions: []search.Condition{{Attribute: search.EventName, Values: []string{"n1"}}}})
 	})
 }
 
@@ -387,7 +387,7 @@ func TestReplacedCopy(t *testing.T) {
 			p.start()
 			p.add(10, 2*time.Second)
 			for _, e := range p.entries[:10] {
-				p.check(&trail.Query{Limit: 1000, Conditions: []trail.Condition{{Attribute: trail.ResourceName, Values: []string{e.keyName}}}})
+				p.check(&search.Query{Limit: 1000, Conditions: []search.Condition{{Attribute: search.ResourceName, Values: []string{e.keyName}}}})
 			}
 		})
 	}

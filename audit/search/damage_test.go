@@ -1,4 +1,4 @@
-package trail_test
+package search_test
 
 import (
 	"errors"
@@ -32,9 +32,9 @@ func TestDamagedIndex(t *testing.T) {
 			t.Parallel()
 			w := &world{t: t, rand: rand.New(rand.NewPCG(1, 0)), dir: t.TempDir(), logs: []string{"a"}, last: map[string]uint64{}}
 			w.grow(100)
-			dir := filepath.Join(w.dir, "a", trail.IndexDir)
-			open := func() *trail.Index {
-				x := trail.NewIndex(dir, slog.New(slog.DiscardHandler))
+			dir := filepath.Join(w.dir, "a", search.IndexDir)
+			open := func() *search.Index {
+				x := search.NewIndex(dir, slog.New(slog.DiscardHandler))
 				x.SetBlockLines(1)
 				follow(t, x, w)
 				return x
@@ -47,10 +47,10 @@ func TestDamagedIndex(t *testing.T) {
 			if err := damage(files[0]); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := trail.OpenFolder(t.Context(), filepath.Dir(dir), slog.New(slog.DiscardHandler)); err != nil {
+			if _, err := search.OpenFolder(t.Context(), filepath.Dir(dir), slog.New(slog.DiscardHandler)); err != nil {
 				t.Error(err)
 			}
-			q := trail.Query{Limit: 200, Conditions: []trail.Condition{{Attribute: trail.Account, Values: []string{"a1"}}}}
+			q := search.Query{Limit: 200, Conditions: []search.Condition{{Attribute: search.Account, Values: []string{"a1"}}}}
 			if got, want := ask(t, open(), q, func() {}), w.want(&q, began+1000); !slices.Equal(got, want) {
 				t.Errorf("got %q, want %q", got, want)
 			}
@@ -63,7 +63,7 @@ func TestDamagedIndex(t *testing.T) {
 
 func TestHoles(t *testing.T) {
 	t.Parallel()
-	part := func(name string, first, last uint64) trail.Log {
+	part := func(name string, first, last uint64) search.Log {
 		dir, text := t.TempDir(), ""
 		for seq := first; seq <= last; seq++ {
 			text += (&entry{seq: seq, time: began + int64(seq)}).line() + "\n"
@@ -71,10 +71,10 @@ func TestHoles(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, fmt.Sprintf("audit-%020d-20261201T000000Z.jsonl", first)), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		return trail.Log{Name: name, Dir: dir, Head: func() uint64 { return last }}
+		return search.Log{Name: name, Dir: dir, Head: func() uint64 { return last }}
 	}
-	got := trail.Gaps([]trail.Log{part("a", 5, 6), part("a.past-5", 1, 4), part("b", 9, 9), part("b.past-9", 3, 5)})
-	want := []trail.Gap{{Node: "b", First: 1, Records: 2, To: began + 3}, {Node: "b", First: 6, Records: 3, From: began + 5, To: began + 9}}
+	got := search.Gaps([]search.Log{part("a", 5, 6), part("a.past-5", 1, 4), part("b", 9, 9), part("b.past-9", 3, 5)})
+	want := []search.Gap{{Node: "b", First: 1, Records: 2, To: began + 3}, {Node: "b", First: 6, Records: 3, From: began + 5, To: began + 9}}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
@@ -89,13 +89,13 @@ func TestSearchWarnsOfMissingLines(t *testing.T) {
 			w.grow(20)
 		}
 		var logged strings.Builder
-		x := trail.NewIndex("", slog.New(slog.NewTextHandler(&logged, nil)))
+		x := search.NewIndex("", slog.New(slog.NewTextHandler(&logged, nil)))
 		follow(t, x, w)
 		files, _ := filepath.Glob(filepath.Join(w.dir, "a", "audit-*"))
 		if err := os.Remove(files[file]); err != nil {
 			t.Fatal(err)
 		}
-		found := ask(t, x, trail.Query{Limit: 10}, func() {})
+		found := ask(t, x, search.Query{Limit: 10}, func() {})
 		if got := strings.Count(logged.String(), "missing or damaged"); got != want || len(found) != 40 {
 			t.Errorf("without file %d: %d events and %d warnings, want 40 and %d:\n%s", file, len(found), got, want, &logged)
 		}
@@ -109,7 +109,7 @@ func TestOpenFolderReportsUnreadableFile(t *testing.T) {
 	if err := os.Mkdir(path, 0o700); err != nil { // even root cannot read it
 		t.Fatal(err)
 	}
-	if _, err := trail.OpenFolder(t.Context(), dir, slog.New(slog.DiscardHandler)); err == nil || !strings.Contains(err.Error(), path) {
+	if _, err := search.OpenFolder(t.Context(), dir, slog.New(slog.DiscardHandler)); err == nil || !strings.Contains(err.Error(), path) {
 		t.Errorf("got %v, want an error that names the file", err)
 	}
 }

@@ -1,4 +1,4 @@
-// Package trail searches audit logs: who did what, with which key, and when.
+// Package search searches audit logs: who did what, with which key, and when.
 //
 // A Follower reads logs line by line as they grow, parses each line into an Event once, and passes
 // it to its consumers. An Index is the consumer that answers queries.
@@ -16,4 +16,4 @@
 // that sends a wrong index can hide events of its own log and slow searches down, until a sample
 // exposes it, but cannot make a search return an event that does not match. Tables of callers do
 // supply answers, so they are built only from records and never received from another node.
-package trail
+package search

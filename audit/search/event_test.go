@@ -1,4 +1,4 @@
-package trail_test
+package search_test
 
 import (
 	"bytes"
@@ -22,7 +22,7 @@ const decrypt = `{"eventVersion":"1.11","userIdentity":{"type":"IAMUser","princi
 	`"kmsdNode":"node-2","kmsd":{"seq":4711,"prev":"00"}}`
 
 // texts turns an event into what tests compare.
-func texts(e *trail.Event) map[string]any {
+func texts(e *search.Event) map[string]any {
 	out := map[string]any{
 		"seq": e.Seq, "time": e.Time, "id": string(e.ID), "shared": string(e.SharedID), "name": string(e.Name), "source": string(e.Source),
 		"region": string(e.Region), "ip": string(e.IP), "type": string(e.Type), "readOnly": e.ReadOnly, "account": string(e.Account), "error": string(e.ErrorCode),
@@ -42,7 +42,7 @@ func texts(e *trail.Event) map[string]any {
 
 func TestParse(t *testing.T) {
 	t.Parallel()
-	var e trail.Event
+	var e search.Event
 	for range 2 { // the second time into used memory
 		if err := e.Parse([]byte(decrypt)); err != nil {
 			t.Fatal(err)
@@ -73,7 +73,7 @@ func TestRecord(t *testing.T) {
 		`{"a":{"b":"","kmsdNode":"x"},"kmsd":{"seq":1,"prev":"00"}}`:       `{"a":{"b":"","kmsdNode":"x"}}`,
 		`{"a":{"b":"","kmsd":{"seq":2}},"c":1,"kmsd":{"seq":1,"prev":""}}`: `{"a":{"b":"","kmsd":{"seq":2}},"c":1}`,
 	} {
-		if got := string(trail.Record([]byte(line))); got != want {
+		if got := string(search.Record([]byte(line))); got != want {
 			t.Errorf("%s: got %s, want %s", line, got, want)
 		}
 	}
@@ -87,7 +87,7 @@ func FuzzParse(f *testing.F) {
 	f.Add([]byte(`{"eventName":"a","eventName":"b","eventID":"a","eventID":1,"resources":[{"ARN":"a"}],"resources":{},"userIdentity":{"arn":"x"},"userIdentity":{}}`))
 	f.Add([]byte("{\"eventName\":\"\xff\",\"kmsd\":{\"seq\":1e3},\"eventTime\":\"2026-12-01T10:20:30+01:00\",\"kmsd\":{\"seq\":18446744073709551615}}"))
 	f.Fuzz(func(t *testing.T, line []byte) {
-		var e trail.Event
+		var e search.Event
 		err := e.Parse(line)
 		var want map[string]json.RawMessage
 		if !json.Valid(line) || bytes.TrimSpace(line)[0] != '{' {

@@ -1,4 +1,4 @@
-package trail_test
+package search_test
 
 import (
 	"context"
@@ -36,9 +36,9 @@ type list struct {
 	full  func()
 }
 
-func (l *list) After(trail.Log) uint64 { return l.after }
+func (l *list) After(search.Log) uint64 { return l.after }
 
-func (l *list) Add(log string, e *trail.Event) {
+func (l *list) Add(log string, e *search.Event) {
 	l.got = append(l.got, fmt.Sprintf("%s %d %s", log, e.Seq, e.Name))
 	if len(l.got) == l.want {
 		l.full()
@@ -55,7 +55,7 @@ func TestFollower(t *testing.T) {
 		full := make(chan struct{}, 2)
 		done := func() { full <- struct{}{} }
 		all, some := &list{want: 4, full: done}, &list{after: 2, want: 2, full: done}
-		go trail.NewFollower(slog.New(slog.DiscardHandler), all, some).Follow(ctx, trail.Log{Name: "a", Dir: dir})
+		go search.NewFollower(slog.New(slog.DiscardHandler), all, some).Follow(ctx, search.Log{Name: "a", Dir: dir})
 		synctest.Wait()
 		write(t, dir, 7)
 		<-full
@@ -74,16 +74,16 @@ func TestFollower(t *testing.T) {
 func TestSearchDoesNotWaitForDamagedLastLine(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		log := trail.Log{Name: "a", Dir: t.TempDir(), Head: func() uint64 { return 3 }}
+		log := search.Log{Name: "a", Dir: t.TempDir(), Head: func() uint64 { return 3 }}
 		write(t, log.Dir, 1, 2, 0)
 		logger := slog.New(slog.DiscardHandler)
-		x := trail.NewIndex("", logger)
+		x := search.NewIndex("", logger)
 		x.After(log)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		go trail.NewFollower(logger, x).Follow(ctx, log)
+		go search.NewFollower(logger, x).Follow(ctx, log)
 		began := time.Now()
-		if _, err := x.Search(ctx, &trail.Query{Limit: 1}); err != nil || time.Since(began) > 0 {
+		if _, err := x.Search(ctx, &search.Query{Limit: 1}); err != nil || time.Since(began) > 0 {
 			t.Errorf("after %v: %v", time.Since(began), err)
 		}
 	})

@@ -1,4 +1,4 @@
-package trail
+package search
 
 import (
 	"math"
@@ -20,7 +20,7 @@ var (
 
 // impliedBlocks returns the blocks that have the other values of an event with this resource name.
 func impliedBlocks(name string, page func(number int) *page) uint64 {
-	arn, _ := kms.ParseARN(name)
+	arn, _ := awstypes.ParseARN(name)
 	id := shortName([]byte(name))
 	if arn.Service != "kms" || !strings.HasPrefix(arn.Resource, "key/") || len(id) == 0 {
 		return math.MaxUint64

@@ -1,4 +1,4 @@
-package trail_test
+package search_test
 
 import (
 	"fmt"
@@ -11,8 +11,8 @@ import (
 	"github.com/kmsd/kmsd/audit/search"
 )
 
-func byResource(name string) *trail.Query {
-	return &trail.Query{Limit: 9, Conditions: []trail.Condition{{Attribute: trail.ResourceName, Values: []string{name}}}}
+func byResource(name string) *search.Query {
+	return &search.Query{Limit: 9, Conditions: []search.Condition{{Attribute: search.ResourceName, Values: []string{name}}}}
 }
 
 func randomID(r *rand.Rand) string {
@@ -21,12 +21,12 @@ func randomID(r *rand.Rand) string {
 }
 
 // busyIndex returns the index of one segment of calls on 2,000 keys. In every hundredth record, it replaces a text.
-func busyIndex(t *testing.T, r *rand.Rand, text, replacement string) *trail.Index {
+func busyIndex(t *testing.T, r *rand.Rand, text, replacement string) *search.Index {
 	keys := make([]string, 2000)
 	for i := range keys {
 		keys[i] = randomID(r)
 	}
-	lines := make([][]byte, trail.SegmentLines)
+	lines := make([][]byte, search.SegmentLines)
 	for i := range lines {
 		e := entry{time: began, id: randomID(r), name: "Decrypt", account: "111122223333", keyName: keys[r.IntN(len(keys))]}
 		line := e.line()
@@ -40,10 +40,10 @@ func busyIndex(t *testing.T, r *rand.Rand, text, replacement string) *trail.Inde
 
 func TestSearchForQuietKeyReadsFewBlocks(t *testing.T) {
 	t.Parallel()
-	const searches, blocks, oneIn = 20_000, trail.SegmentLines / 1024, 3000
+	const searches, blocks, oneIn = 20_000, search.SegmentLines / 1024, 3000
 	for _, tt := range []struct{ name, text, replacement string }{
 		{"with refused calls", `"readOnly"`, `"errorCode":"AccessDenied","readOnly"`},
-		{"with reads of secrets", "kms.amazonaws.com", trail.SourceSecrets},
+		{"with reads of secrets", "kms.amazonaws.com", search.SourceSecrets},
 	} {
 		r := rand.New(rand.NewPCG(1, 0))
 		x := busyIndex(t, r, tt.text, tt.replacement)
@@ -83,9 +83,9 @@ func TestSearchFindsNamesThatLookLikeKeys(t *testing.T) {
 		line := fmt.Sprintf(`{"eventTime":"%s","eventSource":"%s.amazonaws.com","eventName":"%s","eventID":"e",%s,"kmsd":{"seq":1,"prev":"%064d"}}`,
 			at(began), tt.service, tt.operation, tt.members, 0)
 		writeLog(t, dir, 1, line)
-		x := trail.NewIndex("", slog.New(slog.DiscardHandler))
-		x.After(trail.Log{Name: "a", Dir: dir})
-		x.Add("a", trail.NewParser()([]byte(line), 1))
+		x := search.NewIndex("", slog.New(slog.DiscardHandler))
+		x.After(search.Log{Name: "a", Dir: dir})
+		x.Add("a", search.NewParser()([]byte(line), 1))
 		if got := ask(t, x, *byResource(tt.name), func() {}); !slices.Equal(got, []string{"e"}) {
 			t.Errorf("a search for %s found %v, want the call of %s", tt.name, got, tt.operation)
 		}

@@ -1,4 +1,4 @@
-package trail
+package search
 
 import (
 	"bytes"
@@ -23,7 +23,7 @@ var failureEvents = []string{"RotationFailed", "RotationAbandoned", "TestRotatio
 // Outcome returns OutcomeSucceeded, OutcomeProbe or OutcomeFailed.
 func (e *Event) Outcome() string {
 	switch {
-	case isNotFound(e.ErrorCode), string(e.ErrorCode) == kms.CodeDryRun:
+	case isNotFound(e.ErrorCode), string(e.ErrorCode) == awstypes.CodeDryRun:
 		return OutcomeProbe
 	case e.ErrorCode != nil, slices.Contains(failureEvents, string(e.Name)):
 		return OutcomeFailed

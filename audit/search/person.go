@@ -1,4 +1,4 @@
-package trail
+package search
 
 import (
 	"strings"
@@ -41,19 +41,19 @@ func (p *Person) parse(s *scanner) {
 
 // inferPerson sets the person of a record without kmsdPerson, if CloudTrail's own members name one.
 func (c *Caller) inferPerson(provider, issuerID []byte) {
-	switch kms.PrincipalType(c.Type) {
-	case kms.PrincipalUser:
+	switch awstypes.PrincipalType(c.Type) {
+	case awstypes.PrincipalUser:
 		c.Person = Person{Account: c.Account, UserID: c.ID, UserARN: c.ARN}
-	case kms.PrincipalFederated:
+	case awstypes.PrincipalFederated:
 		if isUserID(issuerID) {
 			c.Person = Person{Account: c.Account, UserID: issuerID, UserARN: c.RoleARN}
 		}
-	case kms.PrincipalWebIdentity, kms.PrincipalSAML:
+	case awstypes.PrincipalWebIdentity, awstypes.PrincipalSAML:
 		c.Person = Person{Issuer: provider, Subject: c.UserName}
 	}
 }
 
-func isUserID(text []byte) bool { return kms.IsUserID(string(text)) }
+func isUserID(text []byte) bool { return awstypes.IsUserID(string(text)) }
 
 // personTerms yields the values by which the caller's person is found.
 func (e *Event) personTerms(yield func(Attribute, []byte)) {
@@ -75,7 +75,7 @@ func (e *Event) personTerms(yield func(Attribute, []byte)) {
 
 // issuer returns the person's issuer. Earlier releases recorded a SAML provider's ARN only as a parameter.
 func (e *Event) issuer() []byte {
-	if c := &e.Caller; kms.PrincipalType(c.Type) != kms.PrincipalSAML || c.Person.Account != nil {
+	if c := &e.Caller; awstypes.PrincipalType(c.Type) != awstypes.PrincipalSAML || c.Person.Account != nil {
 		return c.Person.Issuer
 	}
 	s := scanner{rest: e.Parameters, text: &e.text}
@@ -97,7 +97,7 @@ func IssuerValue(issuer string) string {
 	if kind, url, _ := strings.Cut(issuer, "/"); strings.HasSuffix(kind, ":oidc-provider") {
 		issuer = url
 	}
-	return kms.IssuerKey(issuer)
+	return awstypes.IssuerKey(issuer)
 }
 
 // EmailValue returns the value of the attribute Email for an address. It folds only ASCII letters,

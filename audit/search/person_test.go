@@ -1,4 +1,4 @@
-package trail_test
+package search_test
 
 import (
 	"bytes"
@@ -20,8 +20,8 @@ func TestPersonInOlderSignIns(t *testing.T) {
 		"https://id.example.com": `{"userIdentity":{"type":"WebIdentityUser","userName":"id-1","identityProvider":"arn:aws:iam::111122223333:oidc-provider/id.example.com"}}`,
 		saml:                     `{"userIdentity":{"type":"SAMLUser","userName":"id-1","identityProvider":"AA=="},"requestParameters":{"principalArn":"` + saml + `"}}`,
 	} {
-		var e trail.Event
-		person := []trail.Condition{{Attribute: trail.Subject, Values: []string{"id-1"}}, {Attribute: trail.Issuer, Values: []string{trail.IssuerValue(issuer)}}}
+		var e search.Event
+		person := []search.Condition{{Attribute: search.Subject, Values: []string{"id-1"}}, {Attribute: search.Issuer, Values: []string{search.IssuerValue(issuer)}}}
 		if err := e.Parse([]byte(line)); err != nil || !e.Matches(person) {
 			t.Errorf("%s is not found: %v", line, err)
 		}
@@ -35,7 +35,7 @@ func TestOlderIndexIsRebuilt(t *testing.T) {
 	w.grow(100)
 	dir := t.TempDir()
 	maintain := func() (path string, content []byte) {
-		x := trail.NewIndex(dir, slog.New(slog.DiscardHandler))
+		x := search.NewIndex(dir, slog.New(slog.DiscardHandler))
 		x.SetBlockLines(1)
 		follow(t, x, w)
 		x.Tend()

@@ -1,4 +1,4 @@
-package trail_test
+package search_test
 
 import (
 	"log/slog"
@@ -15,16 +15,16 @@ func TestScanIsBounded(t *testing.T) {
 	for range 15 {
 		w.grow(100)
 	}
-	x := trail.NewIndex(t.TempDir(), slog.New(slog.DiscardHandler))
+	x := search.NewIndex(t.TempDir(), slog.New(slog.DiscardHandler))
 	x.SetBlockLines(3)
 	follow(t, x, w)
 	x.Tend()
 	visited := map[string]bool{}
-	since, err := x.Scan(t.Context(), &trail.Query{}, func(e *trail.Event) { visited[string(e.ID)] = true })
+	since, err := x.Scan(t.Context(), &search.Query{}, func(e *search.Event) { visited[string(e.ID)] = true })
 	if err != nil || since <= began || len(visited) > 3*350 {
 		t.Fatalf("visited %d events from %d: %v", len(visited), since, err)
 	}
-	for _, id := range w.want(&trail.Query{From: since}, 2*began) {
+	for _, id := range w.want(&search.Query{From: since}, 2*began) {
 		if !visited[id] {
 			t.Errorf("%s was not visited", id)
 		}

@@ -1,4 +1,4 @@
-package trail_test
+package search_test
 
 import (
 	"bytes"
@@ -36,11 +36,11 @@ func TestScrubPeriods(t *testing.T) {
 	} {
 		unread := make([]time.Duration, tt.segments)
 		unread[tt.number] = max(0, tt.period-time.Minute)
-		if due := trail.DueForScrub(unread); due != nil {
+		if due := search.DueForScrub(unread); due != nil {
 			t.Errorf("%s: %v are due too early", name, due)
 		}
 		unread[tt.number] = tt.period
-		if due := trail.DueForScrub(unread); !slices.Equal(due, []uint64{uint64(tt.number)}) {
+		if due := search.DueForScrub(unread); !slices.Equal(due, []uint64{uint64(tt.number)}) {
 			t.Errorf("%s: %v are due after %v, want %d", name, due, tt.period, tt.number)
 		}
 	}
@@ -57,7 +57,7 @@ func TestScrubReadsASegmentFiveTimesIn400Days(t *testing.T) {
 	for day := 1; day < 400; day++ {
 		number := segments - day*perDay
 		unread[number] = time.Duration(day-lastRead) * oneDay
-		if trail.DueForScrub(unread) != nil {
+		if search.DueForScrub(unread) != nil {
 			days = append(days, day)
 			lastRead = day
 		}
@@ -71,7 +71,7 @@ func TestScrubReadsASegmentFiveTimesIn400Days(t *testing.T) {
 func TestScrubCatchesUpAtAPaceThatFitsTheLog(t *testing.T) {
 	t.Parallel()
 	for segments, want := range map[int][]uint64{4000: {3999}, 40_000: {39_999, 39_998, 39_997}} {
-		if due := trail.DueForScrub(slices.Repeat([]time.Duration{400 * oneDay}, segments)); !slices.Equal(due, want) {
+		if due := search.DueForScrub(slices.Repeat([]time.Duration{400 * oneDay}, segments)); !slices.Equal(due, want) {
 			t.Errorf("%d segments: a round reads %v, want %v", segments, due, want)
 		}
 	}
@@ -90,7 +90,7 @@ func TestScrubContinuesAfterARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGappyLog(t, "a")
 		g.start()
-		files, _ := filepath.Glob(filepath.Join(g.Dir, trail.IndexDir, "a", "*.idx"))
+		files, _ := filepath.Glob(filepath.Join(g.Dir, search.IndexDir, "a", "*.idx"))
 		for _, path := range files { // files have the machine's time
 			if err := os.Chtimes(path, time.Time{}, time.Now()); err != nil {
 				t.Fatal(err)

@@ -1,4 +1,4 @@
-package trail_test
+package search_test
 
 import (
 	"cmp"
@@ -75,7 +75,7 @@ func (w *world) grow(n int) {
 }
 
 // want returns the IDs of the events that match a query, in order.
-func (w *world) want(q *trail.Query, up int64) (ids []string) {
+func (w *world) want(q *search.Query, up int64) (ids []string) {
 	all := slices.Clone(w.entries)
 	slices.SortFunc(all, func(a, b entry) int {
 		return -cmp.Or(cmp.Compare(a.time, b.time), cmp.Compare(a.log, b.log), cmp.Compare(a.seq, b.seq))
@@ -84,7 +84,7 @@ func (w *world) want(q *trail.Query, up int64) (ids []string) {
 	for _, e := range all {
 		good := e.time >= q.From && e.time <= up && !seen[e.id]
 		for _, c := range q.Conditions {
-			value := map[trail.Attribute]string{trail.EventID: e.id, trail.EventName: e.name, trail.Account: e.account, trail.ResourceName: e.keyName}[c.Attribute]
+			value := map[search.Attribute]string{search.EventID: e.id, search.EventName: e.name, search.Account: e.account, search.ResourceName: e.keyName}[c.Attribute]
 			good = good && slices.Contains(c.Values, value)
 		}
 		if good {
@@ -96,13 +96,13 @@ func (w *world) want(q *trail.Query, up int64) (ids []string) {
 }
 
 // query returns a random query.
-func (w *world) query() *trail.Query {
-	q := &trail.Query{Limit: 1 + w.rand.IntN(250)}
-	for _, c := range []trail.Condition{
-		{Attribute: trail.EventID, Values: []string{fmt.Sprint("id", w.rand.IntN(len(w.entries)))}},
-		{Attribute: trail.EventName, Values: []string{"n1", "n3"}},
-		{Attribute: trail.Account, Values: []string{"a1"}},
-		{Attribute: trail.ResourceName, Values: []string{fmt.Sprint("k", w.rand.IntN(200))}},
+func (w *world) query() *search.Query {
+	q := &search.Query{Limit: 1 + w.rand.IntN(250)}
+	for _, c := range []search.Condition{
+		{Attribute: search.EventID, Values: []string{fmt.Sprint("id", w.rand.IntN(len(w.entries)))}},
+		{Attribute: search.EventName, Values: []string{"n1", "n3"}},
+		{Attribute: search.Account, Values: []string{"a1"}},
+		{Attribute: search.ResourceName, Values: []string{fmt.Sprint("k", w.rand.IntN(200))}},
 	} {
 		if w.rand.IntN(3) == 0 {
 			q.Conditions = append(q.Conditions, c)
@@ -118,7 +118,7 @@ func (w *world) query() *trail.Query {
 }
 
 // ask returns the ids of all pages.
-func ask(t *testing.T, x *trail.Index, q trail.Query, between func()) (ids []string) {
+func ask(t *testing.T, x *search.Index, q search.Query, between func()) (ids []string) {
 	t.Helper()
 	for pages := 0; ; pages++ {
 		page, err := x.Search(t.Context(), &q)
@@ -128,7 +128,7 @@ func ask(t *testing.T, x *trail.Index, q trail.Query, between func()) (ids []str
 		if len(page.Events) > q.Limit || pages > 10_000 {
 			t.Fatalf("page %d has %d events, want at most %d", pages, len(page.Events), q.Limit)
 		}
-		var e trail.Event
+		var e search.Event
 		for _, found := range page.Events {
 			if err := e.Parse(found.Line); err != nil {
 				t.Fatal(err)
@@ -150,15 +150,15 @@ func TestSearch(t *testing.T) {
 	seed := sweep.Seed(t)
 	w := &world{t: t, rand: rand.New(rand.NewPCG(seed, 0)), dir: t.TempDir(), logs: []string{"a", "b", "c"}, last: map[string]uint64{}}
 	files := t.TempDir()
-	open := func(dir string) *trail.Index {
-		x := trail.NewIndex(dir, slog.New(slog.DiscardHandler))
+	open := func(dir string) *search.Index {
+		x := search.NewIndex(dir, slog.New(slog.DiscardHandler))
 		x.SetBlockLines(3)
 		follow(t, x, w)
 		return x
 	}
 	for range 3 {
 		w.grow(300)
-		indexes := map[string]*trail.Index{"without files": open(""), "with files": open(files)}
+		indexes := map[string]*search.Index{"without files": open(""), "with files": open(files)}
 		damage(t, w.rand, files)
 		for range 15 {
 			q := w.query()
@@ -184,13 +184,13 @@ func TestSearch(t *testing.T) {
 }
 
 // follow gives an index what the logs have.
-func follow(t *testing.T, x *trail.Index, w *world) {
+func follow(t *testing.T, x *search.Index, w *world) {
 	t.Helper()
 	ctx, end := context.WithCancel(t.Context())
 	defer end()
 	for _, log := range w.logs {
 		ctx, done := context.WithCancel(ctx)
-		trail.NewFollower(slog.New(slog.DiscardHandler), x).Follow(ctx, trail.Log{Name: log, Dir: filepath.Join(w.dir, log),
+		search.NewFollower(slog.New(slog.DiscardHandler), x).Follow(ctx, search.Log{Name: log, Dir: filepath.Join(w.dir, log),
 			Wait: func(context.Context, uint64) error { done(); return nil }})
 	}
 }
@@ -230,17 +230,17 @@ func TestSearchWaits(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		x := trail.NewIndex("", slog.New(slog.DiscardHandler))
+		x := search.NewIndex("", slog.New(slog.DiscardHandler))
 		x.SetBlockLines(1)
 		ctx, end := context.WithCancel(t.Context())
-		log := trail.Log{Name: "a", Dir: dir, Head: func() uint64 { return lines }, Wait: func(context.Context, uint64) error { end(); return nil }}
+		log := search.Log{Name: "a", Dir: dir, Head: func() uint64 { return lines }, Wait: func(context.Context, uint64) error { end(); return nil }}
 		x.After(log)
 		followed := make(chan struct{})
 		go func() {
 			defer close(followed)
-			trail.NewFollower(slog.New(slog.DiscardHandler), x).Follow(ctx, log)
+			search.NewFollower(slog.New(slog.DiscardHandler), x).Follow(ctx, log)
 		}()
-		n := len(ask(t, x, trail.Query{Limit: 2 * lines}, func() {})) // a slow search has several pages
+		n := len(ask(t, x, search.Query{Limit: 2 * lines}, func() {})) // a slow search has several pages
 		<-followed
 		if n != lines {
 			t.Errorf("files %d: got %d events, want %d", files, n, lines)

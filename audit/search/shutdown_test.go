@@ -1,4 +1,4 @@
-package trail_test
+package search_test
 
 import (
 	"context"
@@ -19,8 +19,8 @@ func TestShutdownKeepsTheIndex(t *testing.T) {
 		if err := os.Mkdir(files, 0o700); err != nil {
 			t.Fatal(err)
 		}
-		x := trail.NewIndex(dir, slog.New(slog.DiscardHandler))
-		x.After(trail.Log{Name: "own", Dir: t.TempDir()})
+		x := search.NewIndex(dir, slog.New(slog.DiscardHandler))
+		x.After(search.Log{Name: "own", Dir: t.TempDir()})
 		ctx, cancel := context.WithCancel(t.Context())
 		go x.Run(ctx)
 		synctest.Wait()

@@ -1,4 +1,4 @@
-package trail_test
+package search_test
 
 import (
 	"context"
@@ -21,9 +21,9 @@ import (
 
 // A gappyLog has 200 lines in files of 40, one line per second. Its index has segments of 64 lines.
 type gappyLog struct {
-	trail.Log
+	search.Log
 	t     *testing.T
-	index *trail.Index
+	index *search.Index
 }
 
 func withGappyLog(t *testing.T, test func(g *gappyLog)) {
@@ -31,7 +31,7 @@ func withGappyLog(t *testing.T, test func(g *gappyLog)) {
 }
 
 func newGappyLog(t *testing.T, name string) *gappyLog {
-	g := &gappyLog{t: t, Log: trail.Log{Name: name, Dir: t.TempDir()}}
+	g := &gappyLog{t: t, Log: search.Log{Name: name, Dir: t.TempDir()}}
 	g.Head = func() uint64 { return 200 }
 	g.Wait = func(context.Context, uint64) error { return io.EOF }
 	for first := uint64(1); first < 200; first += 40 {
@@ -70,9 +70,9 @@ func (g *gappyLog) remove(files ...uint64) {
 // start indexes the log, as a node does after a start.
 func (g *gappyLog) start() {
 	logger := slog.New(slog.DiscardHandler)
-	g.index = trail.NewIndex(filepath.Join(g.Dir, trail.IndexDir), logger)
+	g.index = search.NewIndex(filepath.Join(g.Dir, search.IndexDir), logger)
 	g.index.SetBlockLines(1)
-	trail.NewFollower(logger, g.index).Follow(g.t.Context(), g.Log)
+	search.NewFollower(logger, g.index).Follow(g.t.Context(), g.Log)
 	g.index.Tend()
 }
 
@@ -83,15 +83,15 @@ func (g *gappyLog) runIndex() {
 	g.t.Cleanup(running.Wait)
 }
 
-func (g *gappyLog) want(gaps ...trail.Gap) {
+func (g *gappyLog) want(gaps ...search.Gap) {
 	g.t.Helper()
-	if diff := cmp.Diff(gaps, g.index.Gaps([]trail.Log{g.Log})); diff != "" {
+	if diff := cmp.Diff(gaps, g.index.Gaps([]search.Log{g.Log})); diff != "" {
 		g.t.Errorf("-want +got:\n%s", diff)
 	}
 }
 
-func gapOf(first, last int64) trail.Gap {
-	return trail.Gap{Node: "a", First: uint64(first), Records: uint64(last - first + 1), From: began + first - 1, To: began + last + 1}
+func gapOf(first, last int64) search.Gap {
+	return search.Gap{Node: "a", First: uint64(first), Records: uint64(last - first + 1), From: began + first - 1, To: began + last + 1}
 }
 
 func TestGapsFoundWhileIndexingOutlastRestart(t *testing.T) {
@@ -114,7 +114,7 @@ func TestGapOfIndexedFile(t *testing.T) {
 		g.want()
 		g.remove(81)
 		g.want(gapOf(81, 120))
-		if gaps := g.index.Gaps([]trail.Log{g.Log, newGappyLog(g.t, "a.past-201").Log}); gaps != nil {
+		if gaps := g.index.Gaps([]search.Log{g.Log, newGappyLog(g.t, "a.past-201").Log}); gaps != nil {
 			g.t.Errorf("got %v, although another part has the lines", gaps)
 		}
 		g.write(81)
@@ -122,7 +122,7 @@ func TestGapOfIndexedFile(t *testing.T) {
 		g.remove(41)
 		g.want(gapOf(41, 80))
 		g.remove(1)
-		g.want(trail.Gap{Node: "a", First: 1, Records: 80, To: began + 81})
+		g.want(search.Gap{Node: "a", First: 1, Records: 80, To: began + 81})
 		g.start()
 		if g.index.HasSuspects() {
 			g.t.Error("restored or expired lines are still remembered")
@@ -137,8 +137,8 @@ func TestGapsFoundBySearch(t *testing.T) {
 		g.remove(41)
 		g.write(81, 90, 101)
 		g.start()
-		lost := trail.Condition{Attribute: trail.EventID, Values: []string{"50", "90", "101"}}
-		ask(g.t, g.index, trail.Query{Limit: 10, Conditions: []trail.Condition{lost}}, func() {})
+		lost := search.Condition{Attribute: search.EventID, Values: []string{"50", "90", "101"}}
+		ask(g.t, g.index, search.Query{Limit: 10, Conditions: []search.Condition{lost}}, func() {})
 		g.want(gapOf(41, 80), gapOf(90, 90), gapOf(101, 101))
 	})
 }
@@ -165,9 +165,9 @@ func TestGapAtEndOfLog(t *testing.T) {
 	withGappyLog(t, func(g *gappyLog) {
 		g.start()
 		g.write(161, 199, 200)
-		g.want(trail.Gap{Node: "a", First: 199, Records: 2, From: began + 198, To: time.Now().Unix()})
+		g.want(search.Gap{Node: "a", First: 199, Records: 2, From: began + 198, To: time.Now().Unix()})
 		g.remove(1, 41, 81, 121, 161)
-		g.want(trail.Gap{Node: "a", First: 1, Records: 200, To: time.Now().Unix()})
+		g.want(search.Gap{Node: "a", First: 1, Records: 200, To: time.Now().Unix()})
 	})
 }
 
@@ -175,7 +175,7 @@ func TestOldestOfManyGapsAreJoined(t *testing.T) {
 	t.Parallel()
 	withGappyLog(t, func(g *gappyLog) {
 		damaged := []uint64{43, 45, 47}
-		want := []trail.Gap{gapOf(2, 47)}
+		want := []search.Gap{gapOf(2, 47)}
 		for line := int64(49); line < 79; line += 2 {
 			damaged = append(damaged, uint64(line))
 			want = append(want, gapOf(line, line))
@@ -192,7 +192,7 @@ func TestFileDeletedWhileStoppedIsFound(t *testing.T) {
 		g.start()
 		g.remove(81)
 		g.start()
-		g.index.CheckFileEnds(g.t.Context(), []trail.Log{g.Log})
+		g.index.CheckFileEnds(g.t.Context(), []search.Log{g.Log})
 		g.want(gapOf(81, 120))
 	})
 }

@@ -18,9 +18,9 @@ func BenchmarkAdd(b *testing.B) {
 	s := testkit.Start(b)
 	c := openAs(b, s, "a")
 	const keys = 10_000
-	arns := make([][]trail.Resource, keys)
+	arns := make([][]search.Resource, keys)
 	for i := range arns {
-		arns[i] = []trail.Resource{{Account: []byte(testkit.Account), ARN: []byte(testkit.ARN(fmt.Sprintf("%08x-12ab-34cd-56ef-1234567890ab", i)))}}
+		arns[i] = []search.Resource{{Account: []byte(testkit.Account), ARN: []byte(testkit.ARN(fmt.Sprintf("%08x-12ab-34cd-56ef-1234567890ab", i)))}}
 	}
 	e, seq := call(1, 0), uint64(0)
 	e.Line = make([]byte, 1368)
@@ -57,7 +57,7 @@ func BenchmarkCopy(b *testing.B) {
 		s.NewBlob(b, s.NewKey(b))
 		lines := requestLines(b, s.AuditDir, requests, keys)
 		count := func(c *usage.Counter) {
-			var e trail.Event
+			var e search.Event
 			for i, text := range lines {
 				_ = e.Parse(text) // the log has written it
 				e.Seq = uint64(i + 2)
@@ -92,7 +92,7 @@ func BenchmarkCopy(b *testing.B) {
 func requestLines(b *testing.B, dir string, requests, keys int) (lines [][]byte) {
 	r := audit.NewReader(dir, 0)
 	defer r.Close()
-	var last trail.Event
+	var last search.Event
 	for text, _, err := r.Next(); err == nil; text, _, err = r.Next() {
 		if err := last.Parse(bytes.Clone(text)); err != nil {
 			b.Fatal(err)

@@ -37,9 +37,9 @@ const (
 )
 
 // classOfKey is the class of requests that use a KMS key of the spec.
-func classOfKey(spec kms.KeySpec) Class {
+func classOfKey(spec awstypes.KeySpec) Class {
 	switch {
-	case spec == kms.RSA2048:
+	case spec == awstypes.RSA2048:
 		return RSA2048
 	case spec.Asymmetric():
 		return Asymmetric
@@ -49,7 +49,7 @@ func classOfKey(spec kms.KeySpec) Class {
 
 // classOf returns the class of a request, given the class ofKey of its KMS key. Failed requests and
 // key management requests are in the class Requests.
-func classOf(e *trail.Event, ofKey Class) Class {
+func classOf(e *search.Event, ofKey Class) Class {
 	if e.ErrorCode != nil {
 		return Requests
 	}

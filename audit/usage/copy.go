@@ -28,7 +28,7 @@ var errDiverged = errors.New("the copy has other lines than before")
 // FollowCopy counts a copy of another node's log. It takes the totals of a busy log from the node
 // that writes it, and reads all other lines. log needs Wait and Head. It returns when ctx is done
 // or the copy has ended.
-func (c *Counter) FollowCopy(ctx context.Context, log trail.Log) {
+func (c *Counter) FollowCopy(ctx context.Context, log search.Log) {
 	ctx, cancel := context.WithCancel(ctx)
 	var watcher sync.WaitGroup
 	defer watcher.Wait()
@@ -51,15 +51,15 @@ func (c *Counter) FollowCopy(ctx context.Context, log trail.Log) {
 // A copyFollower counts one copy.
 type copyFollower struct {
 	c      *Counter
-	log    trail.Log
+	log    search.Log
 	source *source
 	after  uint64        // the last line that was counted or skipped
 	reader *audit.Reader // continues after that line; nil if none is open
-	event  trail.Event
+	event  search.Event
 	logged string // the last error
 }
 
-func (c *Counter) newCopyFollower(log trail.Log) *copyFollower {
+func (c *Counter) newCopyFollower(log search.Log) *copyFollower {
 	f := &copyFollower{c: c, log: log, after: c.After(log)}
 	c.mu.Lock()
 	defer c.mu.Unlock()

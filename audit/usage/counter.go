@@ -63,7 +63,7 @@ type Counter struct {
 	observing sync.Mutex // held while observe runs; taken before saves
 }
 
-var _ trail.Consumer = (*Counter)(nil)
+var _ search.Consumer = (*Counter)(nil)
 
 // accountSize is the length of an account's id.
 const accountSize = 12
@@ -167,8 +167,8 @@ func (c *Counter) saveOrWarn() {
 // Close closes the file. The Counter must not be used afterwards.
 func (c *Counter) Close() error { return c.close() }
 
-// Add implements trail.Consumer.
-func (c *Counter) Add(log string, e *trail.Event) {
+// Add implements search.Consumer.
+func (c *Counter) Add(log string, e *search.Event) {
 	if c.broken.Load() != nil { // the next start counts it
 		return
 	}
@@ -197,7 +197,7 @@ func (c *Counter) saveIfFull() {
 }
 
 // countEvent adds an event to the totals, the lifetimes and the history.
-func (c *Counter) countEvent(e *trail.Event) (charged charge) {
+func (c *Counter) countEvent(e *search.Event) (charged charge) {
 	c.history.see(e)
 	c.updateLifetimes(e)
 	if account, ok := c.payer(e); ok {
@@ -211,29 +211,29 @@ func (c *Counter) countEvent(e *trail.Event) (charged charge) {
 
 // dependsOnOthers reports whether countEvent needs more than the event to count it, or derives more
 // than a charge from it. Such an event cannot be part of another node's totals.
-func dependsOnOthers(e *trail.Event) bool {
+func dependsOnOthers(e *search.Event) bool {
 	return mayRepeat(e) || e.SharedID != nil && e.Caller.Account == nil || isRestore(e)
 }
 
 // mayRepeat reports whether an event belongs to a write, whose records can be in two logs.
-func mayRepeat(e *trail.Event) bool { return !e.ReadOnly || isSubcall(e) && isPartOfWrite(e) }
+func mayRepeat(e *search.Event) bool { return !e.ReadOnly || isSubcall(e) && isPartOfWrite(e) }
 
 // isSubcall reports whether Secrets Manager or Parameter Store made a call for its caller.
-func isSubcall(e *trail.Event) bool {
+func isSubcall(e *search.Event) bool {
 	return isValueService(e.Caller.InvokedBy) && bytes.Equal(e.IP, e.Caller.InvokedBy) && e.Caller.Account != nil
 }
 
 // payer returns the account that is charged for an event: the caller's, or the one on whose behalf
 // a service called. It reports false for all other records of the call, which are copies for other
 // accounts.
-func (c *Counter) payer(e *trail.Event) (account []byte, ok bool) {
+func (c *Counter) payer(e *search.Event) (account []byte, ok bool) {
 	if string(e.Source) != audit.SourceKMS && !isValueService(e.Source) || string(e.Type) != "AwsApiCall" || len(e.Account) != accountSize {
 		return nil, false
 	}
-	if e.Caller.InvokedBy != nil && !isSubcall(e) && string(e.Caller.Type) != string(kms.PrincipalService) {
+	if e.Caller.InvokedBy != nil && !isSubcall(e) && string(e.Caller.Type) != string(awstypes.PrincipalService) {
 		return nil, false // the operator account's view of a service's call, or KMS's own call in another Region
 	}
-	if string(e.ErrorCode) == kms.CodeUnrecognizedClient {
+	if string(e.ErrorCode) == awstypes.CodeUnrecognizedClient {
 		return nil, false // the account has revoked the credential
 	}
 	if e.Caller.Account != nil && string(e.Caller.Account) != string(e.Account) {
@@ -250,7 +250,7 @@ func (c *Counter) payer(e *trail.Event) (account []byte, ok bool) {
 
 // isOriginal reports whether the record of a service's call is the one for the account that it
 // acted for, and not the copy for the key's owner, which follows it.
-func (c *Counter) isOriginal(e *trail.Event) bool {
+func (c *Counter) isOriginal(e *search.Event) bool {
 	if e.SharedID == nil {
 		return true
 	}
@@ -291,7 +291,7 @@ func hashID(id []byte) uint64 {
 }
 
 // chargeFor returns what an account is charged for a request.
-func (c *Counter) chargeFor(account []byte, e *trail.Event) charge {
+func (c *Counter) chargeFor(account []byte, e *search.Event) charge {
 	if isValueService(e.Source) {
 		return c.chargeForValueCall(account, e)
 	}
@@ -317,7 +317,7 @@ func (c *Counter) tally(month Month, account, key []byte) *tally {
 
 // usedKey returns the ARN of the KMS key that a request is counted with; nil for none. Of the two
 // keys of ReEncrypt it is the first.
-func usedKey(e *trail.Event) []byte {
+func usedKey(e *search.Event) []byte {
 	for _, r := range e.Resources {
 		if bytes.Contains(r.ARN, []byte(":key/")) {
 			return r.ARN
@@ -327,7 +327,7 @@ func usedKey(e *trail.Event) []byte {
 }
 
 // spec returns the spec of a key by its ARN; "" when there is no such key.
-func (c *Counter) spec(arn []byte) kms.KeySpec {
+func (c *Counter) spec(arn []byte) awstypes.KeySpec {
 	if k, ok := keyAt(c.cfg.View(), string(arn)); ok {
 		return k.Spec
 	}
@@ -336,7 +336,7 @@ func (c *Counter) spec(arn []byte) kms.KeySpec {
 
 // keyAt returns a key by its ARN.
 func keyAt(view *fsm.View, arn string) (*fsm.Key, bool) {
-	a, ok := kms.ParseARN(arn)
+	a, ok := awstypes.ParseARN(arn)
 	if id, isKey := strings.CutPrefix(a.Resource, "key/"); ok && isKey {
 		return view.Key(a.Region, id)
 	}

@@ -76,7 +76,7 @@ func TestEarlierFile(t *testing.T) {
 	for range 2 {
 		c := testusage.OpenWith(t, usage.Config{Path: path, View: s.Machine.View, Now: s.Now, Self: "recovered"})
 		list, missing := testusage.All(t, c, s.Machine.View(), "2026-12")
-		if after := c.After(trail.Log{Name: "recovered"}); len(list) != 60 || plain(list) != 66 || missing != nil || after != 67 {
+		if after := c.After(search.Log{Name: "recovered"}); len(list) != 60 || plain(list) != 66 || missing != nil || after != 67 {
 			t.Errorf("got %d requests with %d keys up to line %d, missing %+v", plain(list), len(list), after, missing)
 		}
 		must(t, c.Close())

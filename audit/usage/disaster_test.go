@@ -21,7 +21,7 @@ import (
 
 // addLines gives a Counter the lines of a log that it asks for, one request a second.
 func addLines(c *usage.Counter, log string, from, to uint64) {
-	for seq := max(from, c.After(trail.Log{Name: log})+1); seq <= to; seq++ {
+	for seq := max(from, c.After(search.Log{Name: log})+1); seq <= to; seq++ {
 		c.Add(log, call(seq, int64(seq)))
 	}
 }
@@ -131,7 +131,7 @@ func TestLaggingMember(t *testing.T) {
 	wantCounted(t, c, s, 2, "another")
 	lags = false
 	wantCounted(t, c, s, 2)
-	c.After(trail.Log{Name: "a", Head: func() uint64 { return 5 }})
+	c.After(search.Log{Name: "a", Head: func() uint64 { return 5 }})
 	wantCounted(t, c, s, 2, "a")
 }
 
@@ -194,8 +194,8 @@ func addKeys(t testing.TB, s *testkit.Solo, n int) {
 	s.ApplyAll(t, n, func(i int) fsm.Args {
 		return fsm.CreateKey{Policy: "{}", Key: fsm.Key{
 			Account: testkit.OtherAccount, Region: testkit.Region, ID: fmt.Sprintf("%08x-12ab-44cd-86ef-1234567890ab", i),
-			Created: s.Now().UnixMilli(), Spec: kms.SymmetricDefault, Usage: kms.EncryptDecrypt, Origin: kms.OriginExternal,
-			Manager: kms.ManagerCustomer, State: kms.PendingImport, PolicyHash: sha256.Sum256([]byte("{}")),
+			Created: s.Now().UnixMilli(), Spec: awstypes.SymmetricDefault, Usage: awstypes.EncryptDecrypt, Origin: awstypes.OriginExternal,
+			Manager: awstypes.ManagerCustomer, State: awstypes.PendingImport, PolicyHash: sha256.Sum256([]byte("{}")),
 		}}
 	})
 	s.Advance(time.Hour)

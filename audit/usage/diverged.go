@@ -93,7 +93,7 @@ func (c *Counter) moveLost(s *source) bool {
 
 // awaitsSplit reports whether log is a copy of lost lines that must not be counted yet, because the
 // main copy or its position still includes them.
-func (c *Counter) awaitsSplit(log trail.Log) bool {
+func (c *Counter) awaitsSplit(log search.Log) bool {
 	node, first := lostLines(log.Name)
 	if first == 0 {
 		return false

@@ -37,7 +37,7 @@ type history struct {
 
 // see updates the history from an event. Only reads show how far back the logs reach, because a
 // backup includes the records of its last writes.
-func (h *history) see(e *trail.Event) {
+func (h *history) see(e *search.Event) {
 	if e.ReadOnly {
 		h.seeRead(e.Time)
 	}
@@ -53,7 +53,7 @@ func (h *history) seeRead(at int64) {
 	}
 }
 
-func isRestore(e *trail.Event) bool {
+func isRestore(e *search.Event) bool {
 	return string(e.Name) == "RestoreBackup" && string(e.Source) == audit.SourceAdmin && e.ErrorCode == nil
 }
 
@@ -156,7 +156,7 @@ func (c *Counter) syncLifetimes(state *fsm.Snapshot, restored int64) error {
 		}
 	}
 	for k := range state.EachKey() {
-		if k.Manager != kms.ManagerCustomer {
+		if k.Manager != awstypes.ManagerCustomer {
 			continue
 		}
 		err := c.changeLifetime(keyPath(k.ARN()), func(l *lifetime) {

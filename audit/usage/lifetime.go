@@ -20,7 +20,7 @@ type lifetime struct {
 	// Rotated are the first two rotations. AWS charges another key-month for each, and nothing
 	// for those that follow.
 	Rotated [2]int64
-	Spec    kms.KeySpec
+	Spec    awstypes.KeySpec
 	// Absent holds the alternating times at which the key left the state and came back, through a
 	// deletion or a restore. The slice is copied on write.
 	Absent []int64 `cbor:",omitempty"`
@@ -89,7 +89,7 @@ func lifetimeOf(view *fsm.View, k *fsm.Key, noted lifetime) lifetime {
 	if pending(k) && noted.Ended != 0 {
 		l.Ended = noted.Ended
 	}
-	if k.Spec == kms.SymmetricDefault {
+	if k.Spec == awstypes.SymmetricDefault {
 		materials, _ := view.Materials(k.MaterialOwner(), 1, len(l.Rotated))
 		for i, m := range materials {
 			if m.Rotated != 0 {
@@ -101,7 +101,7 @@ func lifetimeOf(view *fsm.View, k *fsm.Key, noted lifetime) lifetime {
 }
 
 func pending(k *fsm.Key) bool {
-	return k.State == kms.PendingDeletion || k.State == kms.PendingReplicaDeletion
+	return k.State == awstypes.PendingDeletion || k.State == awstypes.PendingReplicaDeletion
 }
 
 // hours counts the chargeable hours in a time range, including partial hours. An hour counts twice
@@ -142,7 +142,7 @@ func hoursUp(ms int64) int64 { return (ms + hour - 1) / hour }
 
 // updateLifetimes stores what an event says about a key's lifetime, for use once the key is no
 // longer in the state.
-func (c *Counter) updateLifetimes(e *trail.Event) {
+func (c *Counter) updateLifetimes(e *search.Event) {
 	if e.ReadOnly || e.ErrorCode != nil {
 		return
 	}
@@ -158,7 +158,7 @@ func (c *Counter) updateLifetimes(e *trail.Event) {
 		}
 		view := c.cfg.View()
 		k, known := keyAt(view, string(r.ARN))
-		if known && k.Manager != kms.ManagerCustomer {
+		if known && k.Manager != awstypes.ManagerCustomer {
 			continue
 		}
 		l := c.lifetime(path)
@@ -197,7 +197,7 @@ func (c *Counter) putLifetime(path string, l lifetime) {
 }
 
 // reconstruct derives from an event what the state would say if it still had the key.
-func (l *lifetime) reconstruct(e *trail.Event) {
+func (l *lifetime) reconstruct(e *search.Event) {
 	at := e.Time * 1000
 	switch {
 	case string(e.Name) == "CreateKey":
@@ -206,7 +206,7 @@ func (l *lifetime) reconstruct(e *trail.Event) {
 		}
 		_ = json.Unmarshal(e.Response, &out) // on failure, assume a customer managed key of unknown spec
 		if l.Created == 0 && out.KeyMetadata.KeyManager != "AWS" {
-			l.Created, l.Spec = at, kms.KeySpec(out.KeyMetadata.KeySpec)
+			l.Created, l.Spec = at, awstypes.KeySpec(out.KeyMetadata.KeySpec)
 		}
 	case string(e.Name) != "RotateKey", l.Rotated[0]/1000 == e.Time:
 	case l.Rotated[0] == 0:
@@ -218,7 +218,7 @@ func (l *lifetime) reconstruct(e *trail.Event) {
 
 // apply records an event about the key's deletion. Events from different logs arrive in any order.
 // active is set if the key is in the state and is not pending deletion.
-func (l *lifetime) apply(e *trail.Event, active bool) {
+func (l *lifetime) apply(e *search.Event, active bool) {
 	at := e.Time * 1000
 	switch string(e.Name) {
 	case "ScheduleKeyDeletion":
@@ -237,7 +237,7 @@ func (l *lifetime) apply(e *trail.Event, active bool) {
 // keyPath converts a key ARN to account/Region/ID, which sorts like the state's lists. It returns
 // "" for any other ARN.
 func keyPath(arn string) string {
-	a, ok := kms.ParseARN(arn)
+	a, ok := awstypes.ParseARN(arn)
 	id, isKey := strings.CutPrefix(a.Resource, "key/")
 	if !ok || !isKey {
 		return ""
@@ -252,5 +252,5 @@ func arnAt(path string) string {
 	if !ok {
 		return ""
 	}
-	return kms.KeyARN(region, account, id)
+	return awstypes.KeyARN(region, account, id)
 }

@@ -17,11 +17,11 @@ import (
 )
 
 // call is the record of a request without a key, so many seconds after the Solo began.
-func call(seq uint64, second int64) *trail.Event {
-	return &trail.Event{
+func call(seq uint64, second int64) *search.Event {
+	return &search.Event{
 		Seq: seq, Time: testkit.Began.Unix() + second, ID: fmt.Appendf(nil, "%d-%d", seq, second), Source: []byte(audit.SourceKMS), Type: []byte("AwsApiCall"),
 		ReadOnly: true, Name: []byte("GenerateRandom"), Account: []byte(testkit.Account), Node: []byte("kms2"),
-		Caller: trail.Caller{Type: []byte("Root"), Account: []byte(testkit.Account)},
+		Caller: search.Caller{Type: []byte("Root"), Account: []byte(testkit.Account)},
 	}
 }
 
@@ -49,13 +49,13 @@ func TestLostRecords(t *testing.T) {
 	// and the lost lines arrive in a separate copy.
 	add("a", 1, 7, 0)
 	add("a", 8, 12, 60)
-	if after := c.After(trail.Log{Name: "a.8-01020304"}); after != 10 {
+	if after := c.After(search.Log{Name: "a.8-01020304"}); after != 10 {
 		t.Errorf("the lines that the log has lost are counted up to %d, want 10", after)
 	}
 	want(15)
 	// Another node's lost lines were never here.
 	add("b", 1, 12, 0)
-	if after := c.After(trail.Log{Name: "b.8-01020304"}); after != 7 {
+	if after := c.After(search.Log{Name: "b.8-01020304"}); after != 7 {
 		t.Errorf("lost lines that were never seen are counted up to %d, want 7", after)
 	}
 	add("b.8-01020304", 8, 9, 7)
@@ -74,15 +74,15 @@ func TestServiceCalls(t *testing.T) {
 	c := testusage.Open(t, filepath.Join(t.TempDir(), "usage.db"), s.Machine.View, s.Now)
 	own, others := testkit.OtherARN("1234abcd-12ab-34cd-56ef-1234567890ab"), testkit.ARN("1234abcd-12ab-34cd-56ef-1234567890ab")
 	n := uint64(0)
-	add := func(recipient, id, owner, key string, caller trail.Caller) {
+	add := func(recipient, id, owner, key string, caller search.Caller) {
 		n++
 		e := call(n, int64(n))
 		e.ID, e.SharedID, e.Account, e.Caller = []byte(id), []byte("shared by "+key), []byte(recipient), caller
-		e.Resources = []trail.Resource{{Account: []byte(owner), ARN: []byte(key)}}
+		e.Resources = []search.Resource{{Account: []byte(owner), ARN: []byte(key)}}
 		c.Add("a", e)
 	}
-	service := trail.Caller{Type: []byte("AWSService"), InvokedBy: []byte("vault.amazonaws.com")}
-	session := trail.Caller{Type: []byte("AssumedRole"), Account: []byte(testkit.Account), InvokedBy: []byte("vault.amazonaws.com")}
+	service := search.Caller{Type: []byte("AWSService"), InvokedBy: []byte("vault.amazonaws.com")}
+	session := search.Caller{Type: []byte("AssumedRole"), Account: []byte(testkit.Account), InvokedBy: []byte("vault.amazonaws.com")}
 	add(testkit.OtherAccount, "1", testkit.OtherAccount, own, service)
 	add(testkit.Account, "2", testkit.OtherAccount, own, session)
 	add(testkit.OtherAccount, "3", testkit.Account, others, service)

@@ -70,7 +70,7 @@ func (ps positions) of(name string) *position {
 // copies <node>, <node>.past-<line> and <node>.until-<line>, and <node>.<first line>-<hash> for
 // lines that the node has lost.
 type source struct {
-	trail.Log
+	search.Log
 	node, part string
 	key        string        // the name of its position
 	begun      bool          // an event has come
@@ -83,7 +83,7 @@ func (c *Counter) source(name string) *source {
 	if s := c.sources[name]; s != nil {
 		return s
 	}
-	s := &source{Log: trail.Log{Name: name}, wake: make(chan struct{}, 1)}
+	s := &source{Log: search.Log{Name: name}, wake: make(chan struct{}, 1)}
 	s.node, s.part, _ = strings.Cut(name, ".")
 	s.key = c.logs.resolve(s.node)
 	_, first := lostLines(name)
@@ -106,8 +106,8 @@ func (c *Counter) source(name string) *source {
 // first onward.
 func branch(log string, first uint64) string { return log + "." + strconv.FormatUint(first, 10) }
 
-// After implements trail.Consumer.
-func (c *Counter) After(log trail.Log) uint64 {
+// After implements search.Consumer.
+func (c *Counter) After(log search.Log) uint64 {
 	oldest, _, _ := audit.Extent(log.Dir) // 0 where the log is not there yet
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -127,7 +127,7 @@ func (c *Counter) After(log trail.Log) uint64 {
 // follow advances the log's position past an event, and reports whether the event is new. A log
 // that lost its newest lines and grew again repeats some sequence numbers; the new lines are
 // recognized by being newer than all others.
-func (c *Counter) follow(s *source, e *trail.Event, sum uint32) bool {
+func (c *Counter) follow(s *source, e *search.Event, sum uint32) bool {
 	if !s.begun {
 		s.begun = true
 		c.identify(s, e)
@@ -155,7 +155,7 @@ func (c *Counter) follow(s *source, e *trail.Event, sum uint32) bool {
 
 // noteBackfill saves a backfill's progress under its own name too. Earlier releases look for it
 // there, and would count its lines again after a rollback.
-func (c *Counter) noteBackfill(s *source, e *trail.Event) {
+func (c *Counter) noteBackfill(s *source, e *search.Event) {
 	if s.key == s.Name || !strings.HasPrefix(s.part, "past-") {
 		return
 	}
@@ -164,7 +164,7 @@ func (c *Counter) noteBackfill(s *source, e *trail.Event) {
 }
 
 // fill takes an event's line out of the holes, and reports whether it was in one.
-func (p *position) fill(e *trail.Event) bool {
+func (p *position) fill(e *search.Event) bool {
 	i := slices.IndexFunc(p.Holes, func(h hole) bool { return h.First <= e.Seq && e.Seq <= h.Last })
 	if i < 0 {
 		return false
@@ -220,7 +220,7 @@ func (c *Counter) guessOwn() (own string) {
 
 // identify checks whether the first event of an unknown node is a line of a known log. A node that
 // rejoins has a new ID, and may have kept its log.
-func (c *Counter) identify(s *source, e *trail.Event) {
+func (c *Counter) identify(s *source, e *search.Event) {
 	p := c.logs[s.key]
 	if s.key != s.node || p.Seq > 0 || len(e.Line) == 0 {
 		return
@@ -245,7 +245,7 @@ func (c *Counter) identify(s *source, e *trail.Event) {
 }
 
 // hasLine reports whether the log in dir has the event's line. Each line has the hash of the one before.
-func hasLine(dir string, e *trail.Event) bool {
+func hasLine(dir string, e *search.Event) bool {
 	r := audit.NewReader(dir, e.Seq-1)
 	defer r.Close()
 	line, _, err := r.Next()

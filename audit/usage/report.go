@@ -209,7 +209,7 @@ func (m *monthly) next(account, after string, limit int) ([]row, bool, error) {
 
 // lifetimeOf returns the lifetime of a key that is in the state.
 func (m *monthly) lifetimeOf(k *fsm.Key, noted lifetime) lifetime {
-	if k.Manager != kms.ManagerCustomer {
+	if k.Manager != awstypes.ManagerCustomer {
 		return lifetime{Created: k.Created, Ended: k.Created} // it is free
 	}
 	l := lifetimeOf(m.state.View(), k, noted)

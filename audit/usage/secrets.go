@@ -24,18 +24,18 @@ const catchUpTime = time.Minute
 const highThroughput = "/ssm/parameter-store/high-throughput-enabled"
 
 func isValueService(source []byte) bool {
-	return string(source) == trail.SourceSecrets || string(source) == trail.SourceParameters
+	return string(source) == search.SourceSecrets || string(source) == search.SourceParameters
 }
 
 // isPartOfWrite reports whether only writes make such a subcall. Its record can then appear twice.
-func isPartOfWrite(e *trail.Event) bool {
+func isPartOfWrite(e *search.Event) bool {
 	return string(e.Name) == "Encrypt" || string(e.Name) == "GenerateDataKey"
 }
 
 // chargeForValueCall is chargeFor for a call of Secrets Manager or Parameter Store.
-func (c *Counter) chargeForValueCall(account []byte, e *trail.Event) charge {
+func (c *Counter) chargeForValueCall(account []byte, e *search.Event) charge {
 	class, n := secretCalls, uint64(1)
-	if string(e.Source) == trail.SourceParameters {
+	if string(e.Source) == search.SourceParameters {
 		class, n = parameterCalls, chargedInteractions(c.cfg.View(), e)
 	}
 	if n == 0 {
@@ -47,11 +47,11 @@ func (c *Counter) chargeForValueCall(account []byte, e *trail.Event) charge {
 
 // chargedInteractions counts the parameters of a call that AWS charges for: advanced ones, and with
 // higher throughput all.
-func chargedInteractions(view *fsm.View, e *trail.Event) (n uint64) {
+func chargedInteractions(view *fsm.View, e *search.Event) (n uint64) {
 	setting, ok := view.ParameterSetting(string(e.Account), string(e.Region), highThroughput)
 	all := ok && setting.Value == "true"
 	for _, r := range e.Resources {
-		arn, _ := kms.ParseARN(string(r.ARN))
+		arn, _ := awstypes.ParseARN(string(r.ARN))
 		path, ok := strings.CutPrefix(arn.Resource, "parameter/")
 		if ok && (all || isAdvanced(view, fsm.ParameterID{Account: arn.Account, Region: arn.Region, Path: path})) {
 			n++

@@ -51,7 +51,7 @@ type spanRow struct {
 	Counts []byte   // from counts.encode
 }
 
-// A spanEvent has the fields of a trail.Event that counting reads.
+// A spanEvent has the fields of a search.Event that counting reads.
 type spanEvent struct {
 	_                                    struct{} `cbor:",toarray"`
 	Time                                 int64
@@ -64,7 +64,7 @@ type spanEvent struct {
 }
 
 // newSpanEvent returns fields that point into e.
-func newSpanEvent(e *trail.Event) *spanEvent {
+func newSpanEvent(e *search.Event) *spanEvent {
 	out := &spanEvent{
 		Time: e.Time, ReadOnly: e.ReadOnly, ID: e.ID, SharedID: e.SharedID, Name: e.Name, Source: e.Source, Region: e.Region,
 		IP: e.IP, Type: e.Type, Account: e.Account, ErrorCode: e.ErrorCode,
@@ -82,14 +82,14 @@ func newSpanEvent(e *trail.Event) *spanEvent {
 	return out
 }
 
-func (e *spanEvent) event() *trail.Event {
-	out := &trail.Event{
+func (e *spanEvent) event() *search.Event {
+	out := &search.Event{
 		Time: e.Time, ReadOnly: e.ReadOnly, ID: e.ID, SharedID: e.SharedID, Name: e.Name, Source: e.Source, Region: e.Region,
 		IP: e.IP, Type: e.Type, Account: e.Account, ErrorCode: e.ErrorCode, Parameters: e.Parameters, Response: e.Response,
-		Caller: trail.Caller{Type: e.CallerType, Account: e.CallerAccount, InvokedBy: e.InvokedBy},
+		Caller: search.Caller{Type: e.CallerType, Account: e.CallerAccount, InvokedBy: e.InvokedBy},
 	}
 	for _, r := range e.Resources {
-		out.Resources = append(out.Resources, trail.Resource{Account: r[0], ARN: r[1]})
+		out.Resources = append(out.Resources, search.Resource{Account: r[0], ARN: r[1]})
 	}
 	return out
 }

@@ -24,7 +24,7 @@ import (
 )
 
 // line is like call, with a text that the checksum covers.
-func line(seq uint64) *trail.Event {
+func line(seq uint64) *search.Event {
 	e := call(seq, 0)
 	e.Line = fmt.Append(nil, "line ", seq)
 	return e
@@ -49,31 +49,31 @@ func openPair(t testing.TB, s *testkit.Solo) (owner, other *usage.Counter) {
 const someKey = "1234abcd-12ab-34cd-56ef-1234567890ab"
 
 // everyKind returns lines 2 and up, with each kind of event that counting distinguishes.
-func everyKind() (list []*trail.Event) {
-	add := func(name string, change func(*trail.Event)) {
+func everyKind() (list []*search.Event) {
+	add := func(name string, change func(*search.Event)) {
 		e := line(uint64(len(list) + 2))
-		e.Name, e.Resources = []byte(name), []trail.Resource{{Account: []byte(testkit.Account), ARN: []byte(testkit.ARN(someKey))}}
+		e.Name, e.Resources = []byte(name), []search.Resource{{Account: []byte(testkit.Account), ARN: []byte(testkit.ARN(someKey))}}
 		change(e)
 		list = append(list, e)
 	}
-	add("CreateKey", func(e *trail.Event) {
+	add("CreateKey", func(e *search.Event) {
 		e.ReadOnly, e.Time, e.Response = false, e.Time-3*3600, []byte(`{"keyMetadata":{"keySpec":"RSA_2048"}}`)
 	})
-	add("ScheduleKeyDeletion", func(e *trail.Event) { e.ReadOnly = false })
-	add("CancelKeyDeletion", func(e *trail.Event) { e.ReadOnly, e.ErrorCode = false, []byte("AccessDenied") })
-	add("Sign", func(*trail.Event) {})
-	add("Sign", func(e *trail.Event) { e.Time -= 31 * 24 * 3600 })
-	add("GetSecretValue", func(e *trail.Event) { e.Source = []byte(trail.SourceSecrets) })
-	add("GenerateDataKey", func(e *trail.Event) {
-		e.IP, e.Caller.InvokedBy = []byte(trail.SourceSecrets), []byte(trail.SourceSecrets)
+	add("ScheduleKeyDeletion", func(e *search.Event) { e.ReadOnly = false })
+	add("CancelKeyDeletion", func(e *search.Event) { e.ReadOnly, e.ErrorCode = false, []byte("AccessDenied") })
+	add("Sign", func(*search.Event) {})
+	add("Sign", func(e *search.Event) { e.Time -= 31 * 24 * 3600 })
+	add("GetSecretValue", func(e *search.Event) { e.Source = []byte(search.SourceSecrets) })
+	add("GenerateDataKey", func(e *search.Event) {
+		e.IP, e.Caller.InvokedBy = []byte(search.SourceSecrets), []byte(search.SourceSecrets)
 	})
 	for _, recipient := range []string{testkit.OtherAccount, testkit.Account} { // a service's call, and the key owner's copy
-		add("GenerateDataKeyPair", func(e *trail.Event) {
+		add("GenerateDataKeyPair", func(e *search.Event) {
 			e.Account, e.SharedID, e.Parameters = []byte(recipient), []byte("shared"), []byte(`{"keyPairSpec":"RSA_3072"}`)
-			e.Caller = trail.Caller{Type: []byte("AWSService"), InvokedBy: []byte("vault.amazonaws.com")}
+			e.Caller = search.Caller{Type: []byte("AWSService"), InvokedBy: []byte("vault.amazonaws.com")}
 		})
 	}
-	add("RestoreBackup", func(e *trail.Event) { e.Source = []byte(audit.SourceAdmin) })
+	add("RestoreBackup", func(e *search.Event) { e.Source = []byte(audit.SourceAdmin) })
 	return list
 }
 
@@ -141,7 +141,7 @@ func TestSpansOfManyKeys(t *testing.T) {
 func addKeyUses(c *usage.Counter, keys uint64) {
 	for i := range keys {
 		e := line(i + 2)
-		e.Resources = []trail.Resource{{ARN: []byte(testkit.ARN(fmt.Sprintf("%08x%s", i, someKey[8:])))}}
+		e.Resources = []search.Resource{{ARN: []byte(testkit.ARN(fmt.Sprintf("%08x%s", i, someKey[8:])))}}
 		c.Add("a", e)
 	}
 }

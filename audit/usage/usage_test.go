@@ -53,9 +53,9 @@ func TestClasses(t *testing.T) {
 	s.Must(t, "GetPublicKey", testkit.JSON{"KeyId": signer})
 	testusage.All(t, c, s.Machine.View(), "2026-11") // saves, so that the key is looked up again
 	testusage.Feed(t, c, "n", s.AuditDir)
-	c.Add("m", &trail.Event{Seq: 1, Time: s.Now().Unix(), ID: []byte("pair"), Source: []byte(audit.SourceKMS), Type: []byte("AwsApiCall"), ReadOnly: true,
+	c.Add("m", &search.Event{Seq: 1, Time: s.Now().Unix(), ID: []byte("pair"), Source: []byte(audit.SourceKMS), Type: []byte("AwsApiCall"), ReadOnly: true,
 		Name: []byte("GenerateDataKeyPairWithoutPlaintext"), Parameters: []byte(`{"keyPairSpec":"RSA_3072"}`), Account: []byte(testkit.Account),
-		Caller: trail.Caller{Type: []byte("Root"), Account: []byte(testkit.Account)}, Resources: []trail.Resource{{ARN: []byte(testkit.ARN(id))}}})
+		Caller: search.Caller{Type: []byte("Root"), Account: []byte(testkit.Account)}, Resources: []search.Resource{{ARN: []byte(testkit.ARN(id))}}})
 	list, missing := testusage.All(t, c, s.Machine.View(), "2026-11")
 	for _, tt := range []struct {
 		account, key string

@@ -76,7 +76,7 @@ func marshal(value any) []byte {
 func (d *Document) Seal(plaintext []byte) ([]byte, error) {
 	key, iv := crypto.Random(contentKeySize), crypto.Random(aes.BlockSize)
 	defer crypto.Wipe(key)
-	wrapped, err := d.key.Encrypt(kms.RSAESOAEPSHA256, key)
+	wrapped, err := d.key.Encrypt(awstypes.RSAESOAEPSHA256, key)
 	if err != nil {
 		return nil, err
 	}

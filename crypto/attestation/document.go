@@ -158,7 +158,7 @@ func (s *statement) registers() (Platform, map[uint64]cbor.ByteString) {
 
 // publicKey reads the key to encrypt with. Errors: ErrPublicKey.
 func (s *statement) publicKey() (*crypto.PublicKey, error) {
-	key, err := crypto.ParsePublicKey(kms.RSA2048, s.PublicKey.Bytes())
+	key, err := crypto.ParsePublicKey(awstypes.RSA2048, s.PublicKey.Bytes())
 	if err != nil {
 		return nil, ErrPublicKey
 	}

@@ -71,7 +71,7 @@ func ParseMetadata(text string) (*Metadata, error) {
 }
 
 func unparsable(why string) error {
-	return &kms.Error{Code: kms.CodeInvalidInput, Message: "Could not parse metadata" + why}
+	return &awstypes.Error{Code: awstypes.CodeInvalidInput, Message: "Could not parse metadata" + why}
 }
 
 // addKeys adds the entity's identity provider signing keys. It returns false if a certificate

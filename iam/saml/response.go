@@ -42,7 +42,7 @@ const (
 )
 
 func invalid(message string) error {
-	return &kms.Error{Code: kms.CodeInvalidIdentityToken, Message: message}
+	return &awstypes.Error{Code: awstypes.CodeInvalidIdentityToken, Message: message}
 }
 
 func malformed(why string) error { return invalid("Invalid SAML response: " + why) }
@@ -51,7 +51,7 @@ var (
 	errSignature = invalid("Response signature invalid")
 	errAudience  = invalid("Response does not contain the required audience.")
 	errTime      = malformed("a time is missing or malformed")
-	errExpired   = &kms.Error{Code: kms.CodeExpiredToken, Message: "Response has expired"}
+	errExpired   = &awstypes.Error{Code: awstypes.CodeExpiredToken, Message: "Response has expired"}
 )
 
 // Check returns the assertion in a base64 response if it is signed by the provider, addressed to
@@ -67,7 +67,7 @@ func (p *Provider) Check(encoded string, now time.Time) (*Assertion, error) {
 		return nil, malformed("it is no Response of SAML 2.0, or too complex")
 	}
 	if attribute(one(response, nsProtocol, "Status", "StatusCode"), "Value") != "urn:oasis:names:tc:SAML:2.0:status:Success" {
-		return nil, &kms.Error{Code: kms.CodeIDPRejectedClaim, Message: "The identity provider reported that authentication failed."}
+		return nil, &awstypes.Error{Code: awstypes.CodeIDPRejectedClaim, Message: "The identity provider reported that authentication failed."}
 	}
 	signed, err := signedAssertion(response, p.Keys)
 	if err != nil {
@@ -162,7 +162,7 @@ func checkAge(signed *etree.Element, now time.Time) error {
 	case issued.After(now.Add(leeway)):
 		return errEarly
 	case now.Sub(issued) > redeemWithin:
-		return &kms.Error{Code: kms.CodeExpiredToken, Message: "Token must be redeemed within 5 minutes of issuance"}
+		return &awstypes.Error{Code: awstypes.CodeExpiredToken, Message: "Token must be redeemed within 5 minutes of issuance"}
 	}
 	return nil
 }

@@ -32,57 +32,57 @@ type dialectSpec struct {
 
 var dialects = [...]dialectSpec{
 	JSON: {
-		missing:      kms.CodeMissingAuthentication,
-		incomplete:   kms.CodeIncompleteSignature,
-		invalid:      kms.CodeInvalidSignature,
-		unrecognized: kms.CodeUnrecognizedClient,
-		expiredToken: kms.CodeExpiredToken,
+		missing:      awstypes.CodeMissingAuthentication,
+		incomplete:   awstypes.CodeIncompleteSignature,
+		invalid:      awstypes.CodeInvalidSignature,
+		unrecognized: awstypes.CodeUnrecognizedClient,
+		expiredToken: awstypes.CodeExpiredToken,
 		missingText:  "Missing Authentication Token",
 		window:       5 * time.Minute,
 	},
 	Query: {
-		missing:      kms.CodeQueryMissingAuthentication,
-		incomplete:   kms.CodeQueryIncompleteSignature,
-		invalid:      kms.CodeQuerySignatureDoesNotMatch,
-		unrecognized: kms.CodeQueryInvalidClientTokenID,
-		expiredToken: kms.CodeQueryExpiredToken,
+		missing:      awstypes.CodeQueryMissingAuthentication,
+		incomplete:   awstypes.CodeQueryIncompleteSignature,
+		invalid:      awstypes.CodeQuerySignatureDoesNotMatch,
+		unrecognized: awstypes.CodeQueryInvalidClientTokenID,
+		expiredToken: awstypes.CodeQueryExpiredToken,
 		missingText:  "Request is missing Authentication Token",
 		window:       15 * time.Minute,
 	},
 }
 
-func (d Dialect) missing() *kms.Error {
-	return &kms.Error{Code: dialects[d].missing, Message: dialects[d].missingText}
+func (d Dialect) missing() *awstypes.Error {
+	return &awstypes.Error{Code: dialects[d].missing, Message: dialects[d].missingText}
 }
 
-func (d Dialect) incomplete(format string, args ...any) *kms.Error {
-	return &kms.Error{Code: dialects[d].incomplete, Message: fmt.Sprintf(format, args...)}
+func (d Dialect) incomplete(format string, args ...any) *awstypes.Error {
+	return &awstypes.Error{Code: dialects[d].incomplete, Message: fmt.Sprintf(format, args...)}
 }
 
-func (d Dialect) invalid(format string, args ...any) *kms.Error {
-	return &kms.Error{Code: dialects[d].invalid, Message: fmt.Sprintf(format, args...)}
+func (d Dialect) invalid(format string, args ...any) *awstypes.Error {
+	return &awstypes.Error{Code: dialects[d].invalid, Message: fmt.Sprintf(format, args...)}
 }
 
 // mismatch is the error for every incorrect signature. AWS can append the canonical request, but
 // kmsd omits it because it contains the session token.
-func (d Dialect) mismatch() *kms.Error {
+func (d Dialect) mismatch() *awstypes.Error {
 	return d.invalid("The request signature we calculated does not match the signature you provided. " +
 		"Check your AWS Secret Access Key and signing method. Consult the service documentation for details.")
 }
 
-func (d Dialect) unsigned(header string) *kms.Error {
+func (d Dialect) unsigned(header string) *awstypes.Error {
 	return d.invalid("%s must be a 'SignedHeader' in the AWS Authorization.", header)
 }
 
 // Unrecognized returns the error for an access key that does not exist, is inactive or was deleted,
 // and for a session token that is missing or belongs to another key.
-func (s *Signature) Unrecognized() *kms.Error {
-	return &kms.Error{Code: dialects[s.dialect].unrecognized, Message: "The security token included in the request is invalid."}
+func (s *Signature) Unrecognized() *awstypes.Error {
+	return &awstypes.Error{Code: dialects[s.dialect].unrecognized, Message: "The security token included in the request is invalid."}
 }
 
 // ExpiredToken returns the error for expired temporary credentials.
-func (s *Signature) ExpiredToken() *kms.Error {
-	return &kms.Error{Code: dialects[s.dialect].expiredToken, Message: "The security token included in the request is expired"}
+func (s *Signature) ExpiredToken() *awstypes.Error {
+	return &awstypes.Error{Code: dialects[s.dialect].expiredToken, Message: "The security token included in the request is expired"}
 }
 
 // echo sanitizes a client's value for an error message: the result is printable ASCII of bounded

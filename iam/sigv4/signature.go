@@ -46,7 +46,7 @@ type Signature struct {
 // Parse reads the signature of r, in the header form or the presigned form. It checks everything
 // that does not depend on the caller: the syntax, that the required headers are signed, the
 // credential's format, the date, and that the credential has the same date. Every error is a
-// *kms.Error with the dialect's code and message.
+// *awstypes.Error with the dialect's code and message.
 func Parse(r *Request, d Dialect) (*Signature, error) {
 	query, ok := parseQuery(r.RawQuery)
 	if !ok {

@@ -132,7 +132,7 @@ func check(r *sigv4.Request, d sigv4.Dialect) error {
 // wantError compares an error with a code and a text.
 func wantError(t *testing.T, got error, code, message string) {
 	t.Helper()
-	var e *kms.Error
+	var e *awstypes.Error
 	if !errors.As(got, &e) {
 		t.Errorf("got %v, want %s", got, code)
 		return

@@ -42,7 +42,7 @@ func NewVerifier(cacheSize int) *Verifier {
 }
 
 // Verify checks that s is the signature of r with the secret, at the time now. An authentication
-// failure is a *kms.Error, and any other error comes from secret.Open. As in AWS, temporary
+// failure is a *awstypes.Error, and any other error comes from secret.Open. As in AWS, temporary
 // credentials require their session token, and long-term credentials must not have one. s must have
 // passed CheckScope.
 func (v *Verifier) Verify(s *Signature, r *Request, secret Secret, now time.Time) error {

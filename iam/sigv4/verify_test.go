@@ -162,7 +162,7 @@ func TestOpenFails(t *testing.T) {
 	secret := sigv4.Secret{AccessKeyID: testKeyID, Open: func() ([]byte, error) { return nil, broken }}
 	r := signed()
 	err := sigv4.NewVerifier(1).Verify(parsed(t, r), r, secret, testTime)
-	var e *kms.Error
+	var e *awstypes.Error
 	if !errors.Is(err, broken) || errors.As(err, &e) {
 		t.Errorf("got %v, want %v and no answer for the client", err, broken)
 	}

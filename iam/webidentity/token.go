@@ -72,7 +72,7 @@ func Parse(text string) (*Token, error) {
 }
 
 func invalid(message string) error {
-	return &kms.Error{Code: kms.CodeInvalidIdentityToken, Message: message}
+	return &awstypes.Error{Code: awstypes.CodeInvalidIdentityToken, Message: message}
 }
 
 func missing(claim string) error { return invalid("Missing a required claim: " + claim) }
@@ -128,7 +128,7 @@ func (t *Token) checkTimes(now time.Time) error {
 	}
 	if now.Add(-leeway).Unix() >= expires {
 		message := fmt.Sprintf("Token expired: current date/time %d must be before the expiration date/time %d", now.Unix(), expires)
-		return &kms.Error{Code: kms.CodeExpiredToken, Message: message}
+		return &awstypes.Error{Code: awstypes.CodeExpiredToken, Message: message}
 	}
 	for _, claim := range []string{"iat", "nbf"} {
 		since, err := t.seconds(claim)

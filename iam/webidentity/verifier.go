@@ -71,7 +71,7 @@ type keySet struct {
 	confirmed time.Time
 	trust     Trust
 	// failure is why the leader has no newer ones; nil if its last attempt has succeeded.
-	failure *kms.Error
+	failure *awstypes.Error
 }
 
 // needsRenewal reports whether the keys are stale, or whether the leader should be asked for newer

@@ -2,7 +2,7 @@ package apitls
 
 import "crypto/tls"
 
-// Describe returns a connection's TLS version and cipher suite, as kms.Source holds them.
+// Describe returns a connection's TLS version and cipher suite, as awstypes.Source holds them.
 func Describe(state *tls.ConnectionState) (version, cipher string) {
 	version, cipher = tlsVersion(state.Version), tlsCipher(state.CipherSuite)
 	if group := tlsGroups[state.CurveID]; group != "" {

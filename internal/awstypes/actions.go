@@ -1,4 +1,4 @@
-package kms
+package awstypes
 
 // UseActions returns the sorted actions that use a type of key, or nil for an unknown usage. Stored
 // policies are recognized by these lists, so they must never change.

@@ -1,4 +1,4 @@
-package kms
+package awstypes
 
 // EncryptionAlgorithm names how a key encrypts (AWS: EncryptionAlgorithmSpec).
 type EncryptionAlgorithm string

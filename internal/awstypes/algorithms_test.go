@@ -1,4 +1,4 @@
-package kms_test
+package awstypes_test
 
 import (
 	"strings"
@@ -20,7 +20,7 @@ const (
 
 func TestAlgorithmsOfSpecs(t *testing.T) {
 	t.Parallel()
-	for spec, want := range map[kms.KeySpec]algorithms{
+	for spec, want := range map[awstypes.KeySpec]algorithms{
 		"SYMMETRIC_DEFAULT":     {encrypt: "SYMMETRIC_DEFAULT"},
 		"RSA_2048":              {encrypt: oaep, sign: rsassa},
 		"RSA_3072":              {encrypt: oaep, sign: rsassa},

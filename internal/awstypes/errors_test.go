@@ -1,4 +1,4 @@
-package kms_test
+package awstypes_test
 
 import (
 	"errors"
@@ -24,20 +24,20 @@ func TestStatuses(t *testing.T) {
 		"IDPRejectedClaim": 403, "OutboundWebIdentityFederationDisabledException": 403, "SessionDurationEscalationException": 403, "FeatureDisabled": 404, "FeatureEnabled": 409,
 		"NoSuchEntity": 404, "EntityAlreadyExists": 409, "DeleteConflict": 409, "LimitExceeded": 409, "ReportNotPresent": 410,
 	}
-	for _, code := range kms.Codes() {
+	for _, code := range awstypes.Codes() {
 		status, ok := want[code]
 		if !ok {
 			status = http.StatusBadRequest
 		}
-		if got := kms.Info(code).Status; got != status {
+		if got := awstypes.Info(code).Status; got != status {
 			t.Errorf("%s: status %d, want %d", code, got, status)
 		}
-		if got := kms.Info(code).Fault == kms.FaultServer; got != (status >= 500) {
+		if got := awstypes.Info(code).Fault == awstypes.FaultServer; got != (status >= 500) {
 			t.Errorf("%s: server fault %v with status %d", code, got, status)
 		}
 	}
 	for code := range want {
-		if kms.Info(code).Status != want[code] {
+		if awstypes.Info(code).Status != want[code] {
 			t.Errorf("%s is missing", code)
 		}
 	}
@@ -47,10 +47,10 @@ func TestStatuses(t *testing.T) {
 func TestOwnCodes(t *testing.T) {
 	t.Parallel()
 	for _, code := range []string{"ConflictException", "InvalidJoinTokenException", "QuorumAtRiskException"} {
-		if !slices.Contains(kms.Codes(), code) {
+		if !slices.Contains(awstypes.Codes(), code) {
 			t.Errorf("%s is missing", code)
 		}
-		if got := kms.Info(code); got.Status != 400 || got.Fault != kms.FaultClient {
+		if got := awstypes.Info(code); got.Status != 400 || got.Fault != awstypes.FaultClient {
 			t.Errorf("%s: got %+v, want a client's error with status 400", code, got)
 		}
 	}
@@ -61,7 +61,7 @@ func TestOwnCodes(t *testing.T) {
 func TestInvalidSignatures(t *testing.T) {
 	t.Parallel()
 	for _, code := range []string{"InvalidSignatureException", "KMSInvalidSignatureException", "KMSInvalidMacException"} {
-		if !slices.Contains(kms.Codes(), code) {
+		if !slices.Contains(awstypes.Codes(), code) {
 			t.Errorf("%s is missing", code)
 		}
 	}
@@ -72,7 +72,7 @@ func TestInvalidSignatures(t *testing.T) {
 func TestQueryCodes(t *testing.T) {
 	t.Parallel()
 	for _, code := range []string{"InvalidAuthorizationMessageException", "InvalidInput", "InvalidParameterValue", "PackedPolicyTooLarge", "InsufficientSessionLifetime", "PolicyNotAttachable", "UnmodifiableEntity", "MalformedPolicyDocument", "MalformedInput"} {
-		if !slices.Contains(kms.Codes(), code) {
+		if !slices.Contains(awstypes.Codes(), code) {
 			t.Errorf("%s is missing", code)
 		}
 	}
@@ -80,9 +80,9 @@ func TestQueryCodes(t *testing.T) {
 
 func TestCapitalMessage(t *testing.T) {
 	t.Parallel()
-	for _, code := range kms.Codes() {
+	for _, code := range awstypes.Codes() {
 		want := code == "AccessDeniedException" || code == "SerializationException"
-		if got := kms.Info(code).CapitalMessage; got != want {
+		if got := awstypes.Info(code).CapitalMessage; got != want {
 			t.Errorf("%s: CapitalMessage %v, want %v", code, got, want)
 		}
 	}
@@ -90,23 +90,23 @@ func TestCapitalMessage(t *testing.T) {
 
 func TestUnknownCodeIsAnInternalFault(t *testing.T) {
 	t.Parallel()
-	if got := kms.Info("NoSuchCode"); got.Status != 500 || got.Fault != kms.FaultServer {
+	if got := awstypes.Info("NoSuchCode"); got.Status != 500 || got.Fault != awstypes.FaultServer {
 		t.Errorf("got %+v", got)
 	}
 }
 
 func TestAsErrorHidesWhatIsNotForClients(t *testing.T) {
 	t.Parallel()
-	e, ok := kms.AsError(errors.New("open /var/lib/kmsd: secret detail"))
-	if ok || e.Code != kms.CodeInternal || strings.Contains(e.Message, "secret") {
+	e, ok := awstypes.AsError(errors.New("open /var/lib/kmsd: secret detail"))
+	if ok || e.Code != awstypes.CodeInternal || strings.Contains(e.Message, "secret") {
 		t.Errorf("got %+v, %v", e, ok)
 	}
-	wrapped := fmt.Errorf("resolving: %w", &kms.Error{Code: kms.CodeNotFound, Message: "x"})
-	e, ok = kms.AsError(wrapped)
-	if !ok || e.Code != kms.CodeNotFound {
+	wrapped := fmt.Errorf("resolving: %w", &awstypes.Error{Code: awstypes.CodeNotFound, Message: "x"})
+	e, ok = awstypes.AsError(wrapped)
+	if !ok || e.Code != awstypes.CodeNotFound {
 		t.Errorf("got %+v, %v", e, ok)
 	}
-	if !errors.Is(wrapped, &kms.Error{Code: kms.CodeNotFound}) || errors.Is(wrapped, &kms.Error{Code: kms.CodeDisabled}) {
+	if !errors.Is(wrapped, &awstypes.Error{Code: awstypes.CodeNotFound}) || errors.Is(wrapped, &awstypes.Error{Code: awstypes.CodeDisabled}) {
 		t.Error("errors.Is does not match on the code alone")
 	}
 }
@@ -114,12 +114,12 @@ func TestAsErrorHidesWhatIsNotForClients(t *testing.T) {
 // The client of a write must be told whether it may have taken effect.
 func TestAsErrorTellsWhatWasDone(t *testing.T) {
 	t.Parallel()
-	for condition, want := range map[error]kms.Error{
-		kms.ErrNotLeader:      {Code: "ServiceUnavailableException", Message: "The service cannot serve the request now. Nothing was done."},
-		kms.ErrUnavailable:    {Code: "ServiceUnavailableException", Message: "The service cannot serve the request now. Nothing was done."},
-		kms.ErrOutcomeUnknown: {Code: "KMSInternalException", Message: "The outcome of this request is unknown."},
+	for condition, want := range map[error]awstypes.Error{
+		awstypes.ErrNotLeader:      {Code: "ServiceUnavailableException", Message: "The service cannot serve the request now. Nothing was done."},
+		awstypes.ErrUnavailable:    {Code: "ServiceUnavailableException", Message: "The service cannot serve the request now. Nothing was done."},
+		awstypes.ErrOutcomeUnknown: {Code: "KMSInternalException", Message: "The outcome of this request is unknown."},
 	} {
-		e, known := kms.AsError(fmt.Errorf("forwarding: %w", condition))
+		e, known := awstypes.AsError(fmt.Errorf("forwarding: %w", condition))
 		if !known || *e != want {
 			t.Errorf("%v: got %+v, %v", condition, e, known)
 		}

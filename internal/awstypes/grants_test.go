@@ -1,4 +1,4 @@
-package kms_test
+package awstypes_test
 
 import (
 	"slices"
@@ -15,22 +15,22 @@ const grantOperations = "Decrypt Encrypt GenerateDataKey GenerateDataKeyWithoutP
 func TestGrantOperations(t *testing.T) {
 	t.Parallel()
 	names := strings.Fields(grantOperations)
-	if got := kms.AllGrantOperations.Names(); !slices.Equal(got, names) {
+	if got := awstypes.AllGrantOperations.Names(); !slices.Equal(got, names) {
 		t.Errorf("got %v, want %v", got, names)
 	}
 	for i, name := range names {
-		op := kms.GrantOperation(name)
-		if op != 1<<i || !slices.Equal(op.Names(), []string{name}) || !kms.AllGrantOperations.Has(op) {
+		op := awstypes.GrantOperation(name)
+		if op != 1<<i || !slices.Equal(op.Names(), []string{name}) || !awstypes.AllGrantOperations.Has(op) {
 			t.Errorf("%s is %b, want bit %d", name, op, i)
 		}
 	}
 	for _, name := range []string{"", "decrypt", "RevokeGrant", "ReEncrypt", "ListGrants"} {
-		if got := kms.GrantOperation(name); got != 0 {
+		if got := awstypes.GrantOperation(name); got != 0 {
 			t.Errorf("%q is %b", name, got)
 		}
 	}
-	two := kms.GrantSign | kms.GrantVerify
-	if !two.Has(0) || !two.Has(two) || !two.Has(kms.GrantSign) || kms.GrantSign.Has(two) || two.Has(kms.GrantSign|kms.GrantDecrypt) {
+	two := awstypes.GrantSign | awstypes.GrantVerify
+	if !two.Has(0) || !two.Has(two) || !two.Has(awstypes.GrantSign) || awstypes.GrantSign.Has(two) || two.Has(awstypes.GrantSign|awstypes.GrantDecrypt) {
 		t.Error("Has is no superset")
 	}
 }
@@ -50,7 +50,7 @@ func TestGrantOperationsOfKeys(t *testing.T) {
 		want := strings.Fields(c.want + all)
 		slices.Sort(want)
 		for _, spec := range strings.Fields(c.specs) {
-			got := kms.KeySpec(spec).GrantOperations(kms.KeyUsage(c.usage)).Names()
+			got := awstypes.KeySpec(spec).GrantOperations(awstypes.KeyUsage(c.usage)).Names()
 			slices.Sort(got)
 			if !slices.Equal(got, want) {
 				t.Errorf("%s %s: got %v, want %v", spec, c.usage, got, want)

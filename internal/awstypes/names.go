@@ -1,4 +1,4 @@
-package kms
+package awstypes
 
 // Partition is the only ARN partition that kmsd serves.
 const Partition = "aws"

@@ -1,4 +1,4 @@
-package kms_test
+package awstypes_test
 
 import (
 	"strings"
@@ -16,7 +16,7 @@ func TestAsymmetric(t *testing.T) {
 		"ML_DSA_44 ML_DSA_65 ML_DSA_87 ML_KEM_512 ML_KEM_768 ML_KEM_1024":                 true,
 	} {
 		for spec := range strings.FieldsSeq(specs) {
-			if kms.KeySpec(spec).Asymmetric() != want {
+			if awstypes.KeySpec(spec).Asymmetric() != want {
 				t.Errorf("%s is asymmetric: %v, want %v", spec, !want, want)
 			}
 		}

@@ -1,4 +1,4 @@
-package kms_test
+package awstypes_test
 
 import (
 	"testing"
@@ -17,7 +17,7 @@ func TestAmbiguousProviderKeys(t *testing.T) {
 		{"h", "h:8443:sub", true}, {"h/x", "h/x:sub", true}, {"h/X", "h/x:sub", true},
 		{"aws", "aws:sourceip", true}, {"STS", "sts:externalid", true}, {"saml", "saml:sub", true},
 	} {
-		w := kms.WebIdentity{Provider: "arn:aws:iam::111122223333:oidc-provider/" + tt.url}
+		w := awstypes.WebIdentity{Provider: "arn:aws:iam::111122223333:oidc-provider/" + tt.url}
 		if got := w.Ambiguous(tt.key, others); got != tt.want {
 			t.Errorf("%s for %s: got %t, want %t", tt.key, tt.url, got, tt.want)
 		}

@@ -1,4 +1,4 @@
-package kms_test
+package awstypes_test
 
 import (
 	"strings"
@@ -13,7 +13,7 @@ func TestValidServiceName(t *testing.T) {
 		"s3": true, "dynamodb": true, "object-store-2": true, "7": true, strings.Repeat("a", 63): true,
 		"": false, "S3": false, "a.b": false, "a/b": false, "-a": false, "a-": false, "a b": false, "é": false, strings.Repeat("a", 64): false,
 	} {
-		if got := kms.ValidServiceName(name); got != want {
+		if got := awstypes.ValidServiceName(name); got != want {
 			t.Errorf("%q: %v", name, got)
 		}
 	}
@@ -21,9 +21,9 @@ func TestValidServiceName(t *testing.T) {
 
 func TestAsService(t *testing.T) {
 	t.Parallel()
-	session := kms.Principal{
-		Type: kms.PrincipalAssumedRole, Account: "111122223333", UniqueID: "AROAEXAMPLE:node-1", ARN: "arn:aws:sts::111122223333:assumed-role/s3/node-1",
-		RoleID: "AROAEXAMPLE", Service: &kms.Service{Name: "s3", Caller: "444455556666", Operator: "111122223333"},
+	session := awstypes.Principal{
+		Type: awstypes.PrincipalAssumedRole, Account: "111122223333", UniqueID: "AROAEXAMPLE:node-1", ARN: "arn:aws:sts::111122223333:assumed-role/s3/node-1",
+		RoleID: "AROAEXAMPLE", Service: &awstypes.Service{Name: "s3", Caller: "444455556666", Operator: "111122223333"},
 	}
 	p := session.AsService("eu-west-1")
 	if p.Type != "AWSService" || p.Account != "444455556666" || p.ARN != "s3.amazonaws.com" || !p.IsService() || session.IsService() || session.Service.Region != "" {

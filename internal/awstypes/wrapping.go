@@ -1,4 +1,4 @@
-package kms
+package awstypes
 
 // WrappingAlgorithm names how imported key material is encrypted in transit (AWS:
 // GetParametersForImport, WrappingAlgorithm).

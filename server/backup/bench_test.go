@@ -59,8 +59,8 @@ func fill(b *testing.B) *large {
 		}
 		l.solo.Apply(b, fsm.CreateKey{
 			Key: fsm.Key{
-				Account: testkit.Account, Region: testkit.Region, ID: id, Spec: kms.SymmetricDefault, Usage: kms.EncryptDecrypt, Created: int64(i),
-				Origin: kms.OriginKMS, Manager: kms.ManagerCustomer, State: kms.Enabled, PolicyHash: sha256.Sum256([]byte(policy)), CurrentMaterial: material,
+				Account: testkit.Account, Region: testkit.Region, ID: id, Spec: awstypes.SymmetricDefault, Usage: awstypes.EncryptDecrypt, Created: int64(i),
+				Origin: awstypes.OriginKMS, Manager: awstypes.ManagerCustomer, State: awstypes.Enabled, PolicyHash: sha256.Sum256([]byte(policy)), CurrentMaterial: material,
 			},
 			Material: &fsm.Material{KeyID: id, ID: material, Sealed: sealed}, Policy: policy, Tags: []fsm.Tag{{Key: "team", Value: "orders"}},
 		})

@@ -66,7 +66,7 @@ func (c *Audit) validateTargets() error {
 			return fmt.Errorf("--audit-bucket: %w", err)
 		}
 	}
-	if arn, ok := kms.ParseARN(c.DigestKey); c.DigestKey != "" && (!ok || arn.Service != "kms" || !kms.ValidRegion(arn.Region)) {
+	if arn, ok := awstypes.ParseARN(c.DigestKey); c.DigestKey != "" && (!ok || arn.Service != "kms" || !awstypes.ValidRegion(arn.Region)) {
 		return errors.New("--audit-digest-key must be a key ARN or an alias ARN")
 	}
 	configured := map[string]bool{TargetSyslog: c.Syslog != "", TargetStdout: c.Stdout}

@@ -26,7 +26,7 @@ func (c *Console) SignOn() *admin.SignOn {
 	if c.Issuer == "" || len(c.Roles) == 0 {
 		return nil
 	}
-	role, _ := kms.ParseARN(c.Roles[0])
+	role, _ := awstypes.ParseARN(c.Roles[0])
 	return &admin.SignOn{AccountID: role.Account, Issuer: c.Issuer, ClientID: c.Client, Scopes: c.Scopes, Roles: c.Roles, Origins: c.Origins}
 }
 
@@ -54,7 +54,7 @@ func (c *Console) Check() error {
 }
 
 func isRoleARN(text string) bool {
-	arn, ok := kms.ParseARN(text)
+	arn, ok := awstypes.ParseARN(text)
 	name, isRole := strings.CutPrefix(arn.Resource, "role/")
-	return ok && arn.Service == "iam" && arn.Region == "" && kms.ValidAccount(arn.Account) && isRole && name != ""
+	return ok && arn.Service == "iam" && arn.Region == "" && awstypes.ValidAccount(arn.Account) && isRole && name != ""
 }

@@ -63,7 +63,7 @@ func (all *HSMs) add(ctx context.Context, id string, members map[string]any, log
 	switch length := utf8.RuneCountInString(password); {
 	case len(members) != 3 || !isURI:
 		return errors.New("a cluster must have exactly the fields token (pkcs11:…), account and password")
-	case !kms.ValidAccount(account):
+	case !awstypes.ValidAccount(account):
 		return errors.New("account must be 12 digits, in quotes")
 	case length < 7 || length > 32: // AWS: KeyStorePasswordType
 		return errors.New("password must be 7 to 32 characters, in quotes")

@@ -89,7 +89,7 @@ func (c *Config) LostAtReboot(s *Seal) bool {
 // noteKey records the key that a KMS has used for the seal, if its ciphertext is that of a kmsd cluster.
 // The setting would not do, because an alias or an endpoint can stand for any cluster.
 func (s *Seal) noteKey(keyARN string, wrapped []byte) {
-	arn, ok := kms.ParseARN(keyARN)
+	arn, ok := awstypes.ParseARN(keyARN)
 	if _, err := kmscrypto.ParseBlob(wrapped); ok && err == nil {
 		s.clusterKey.Store(&arn)
 	}

@@ -48,7 +48,7 @@ type Seal struct {
 	data        string // the node's data directory; empty for the target of a seal change
 	env         *Environment
 	// clusterKey is the key of a kmsd cluster that the seal has last used, if any.
-	clusterKey atomic.Pointer[kms.ARN]
+	clusterKey atomic.Pointer[awstypes.ARN]
 }
 
 // parseSeal parses a seal setting. The text after an unknown kind may be a secret, so errors never

@@ -40,7 +40,7 @@ type conn struct {
 	share       *share
 	tls         *tls.Conn
 	fingerprint [32]byte
-	source      kms.Source
+	source      awstypes.Source
 }
 
 func (c *conn) touch() { c.used.Store(time.Now().UnixNano()) }

@@ -49,7 +49,7 @@ func (c *conn) handshake(ctx context.Context) bool {
 		return false
 	}
 	state := c.tls.ConnectionState()
-	c.source = kms.Source{IP: ipOf(c.raw.RemoteAddr()).String()}
+	c.source = awstypes.Source{IP: ipOf(c.raw.RemoteAddr()).String()}
 	c.source.TLSVersion, c.source.TLSCipher = apitls.Describe(&state)
 	s.metrics.handshake(handshakeOK)
 	s.handshakes.remove(c)
@@ -92,7 +92,7 @@ func (c *conn) refused(err error, a *attempt) {
 	case errors.Is(err, ErrUnknownClient):
 		result = handshakeUnknown
 		c.server.cfg.Invalid.Add(invalidcred.Attempt{Address: c.raw.RemoteAddr().String(), Credential: invalidcred.Certificate})
-	case errors.Is(err, kms.ErrUnavailable):
+	case errors.Is(err, awstypes.ErrUnavailable):
 		result = handshakeUnavailable
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		result = handshakeTimedOut

@@ -41,7 +41,7 @@ type rig struct {
 	memory  int64                  // guarded by mu: reserved bytes
 	limit   int64                  // guarded by mu: of memory, or 0
 	blocked int                    // guarded by mu
-	source  kms.Source             // guarded by mu: of the last request
+	source  awstypes.Source        // guarded by mu: of the last request
 	log     bytes.Buffer           // guarded by mu
 }
 
@@ -82,7 +82,7 @@ func (r *rig) Identify(_ context.Context, fingerprint [32]byte) (account, name s
 	return id[0], id[1], nil
 }
 
-func (r *rig) Handle(_ context.Context, fingerprint [32]byte, source kms.Source, request []byte) ([]byte, bool) {
+func (r *rig) Handle(_ context.Context, fingerprint [32]byte, source awstypes.Source, request []byte) ([]byte, bool) {
 	body := string(request[8:])
 	r.mu.Lock()
 	_, keep := r.clients[fingerprint]

@@ -60,7 +60,7 @@ type Backend interface {
 	Identify(ctx context.Context, fingerprint [32]byte) (account, name string, err error)
 	// Handle returns the response to one whole message, and whether the connection stays open. It
 	// must not keep either slice, because both are wiped.
-	Handle(ctx context.Context, fingerprint [32]byte, source kms.Source, request []byte) (response []byte, keep bool)
+	Handle(ctx context.Context, fingerprint [32]byte, source awstypes.Source, request []byte) (response []byte, keep bool)
 	// TooLarge returns the response to a request of more than MaxMessage bytes.
 	TooLarge() []byte
 	// Reserve charges size bytes to the node's memory limit, until release is called.

@@ -44,7 +44,7 @@ type Backends struct {
 	// SignOn is from the node's console.* settings, or nil.
 	SignOn *admin.SignOn
 	// LookupEvents searches the audit records for CloudTrail's operation of that name.
-	LookupEvents func(context.Context, *trail.Query) (trail.Page, error)
+	LookupEvents func(context.Context, *search.Query) (search.Page, error)
 	// SpellOperation returns the API's spelling of an event's name. It may be nil.
 	SpellOperation func(string) (name string, known bool)
 	// Records are the audit records from which a key's activity is counted.

@@ -226,7 +226,7 @@ func TestLocalOperatorElsewhere(t *testing.T) {
 		{"kms", "ListKeys", `{}`},
 		{"sts", "GetCallerIdentity", ``},
 	} {
-		a := s.In(s.Service.OpenLocal(t.Context()), kms.LocalOperator(0), testkit.Root, call.service, call.op, call.body)
+		a := s.In(s.Service.OpenLocal(t.Context()), awstypes.LocalOperator(0), testkit.Root, call.service, call.op, call.body)
 		wantRefusal(t, a, "MissingAuthenticationTokenException", "Missing Authentication Token")
 	}
 }

@@ -47,7 +47,7 @@ func (cfg Config) explainDenial(ctx context.Context, r *service.Request, in *wir
 const maxEventPages = 4
 
 func (cfg Config) findEvent(ctx context.Context, r *service.Request, id string) ([]byte, error) {
-	q := ownEvents(r, time.UnixMilli(r.Now).Add(-lookBack), trail.Condition{Attribute: trail.EventID, Values: []string{id}})
+	q := ownEvents(r, time.UnixMilli(r.Now).Add(-lookBack), search.Condition{Attribute: search.EventID, Values: []string{id}})
 	q.Limit = 1
 	for range maxEventPages {
 		page, err := cfg.search(ctx, q)
@@ -57,29 +57,29 @@ func (cfg Config) findEvent(ctx context.Context, r *service.Request, id string) 
 		case len(page.Events) > 0:
 			return page.Events[0].Line, nil
 		case page.Next == nil:
-			return nil, &kms.Error{Code: kms.CodeNotFound, Message: "The account has no event " + id + " in " + r.Region + "."}
+			return nil, &awstypes.Error{Code: awstypes.CodeNotFound, Message: "The account has no event " + id + " in " + r.Region + "."}
 		}
 		q.Before = page.Next
 	}
-	return nil, fmt.Errorf("%w: the audit records are still being indexed", kms.ErrUnavailable)
+	return nil, fmt.Errorf("%w: the audit records are still being indexed", awstypes.ErrUnavailable)
 }
 
 // ownEvents returns a query for events that LookupEvents would show the caller.
-func ownEvents(r *service.Request, since time.Time, also trail.Condition) *trail.Query {
-	return &trail.Query{From: since.Unix(), Conditions: []trail.Condition{
-		{Attribute: trail.Account, Values: []string{r.Principal.Account}}, {Attribute: trail.Region, Values: []string{r.Region}}, also,
+func ownEvents(r *service.Request, since time.Time, also search.Condition) *search.Query {
+	return &search.Query{From: since.Unix(), Conditions: []search.Condition{
+		{Attribute: search.Account, Values: []string{r.Principal.Account}}, {Attribute: search.Region, Values: []string{r.Region}}, also,
 	}}
 }
 
-var errNoSearch = &kms.Error{Code: kms.CodeUnsupportedOperation, Message: "Audit log search is not available on this node."}
+var errNoSearch = &awstypes.Error{Code: awstypes.CodeUnsupportedOperation, Message: "Audit log search is not available on this node."}
 
-func (cfg Config) search(ctx context.Context, q *trail.Query) (trail.Page, error) {
+func (cfg Config) search(ctx context.Context, q *search.Query) (search.Page, error) {
 	if cfg.LookupEvents == nil {
-		return trail.Page{}, errNoSearch
+		return search.Page{}, errNoSearch
 	}
 	page, err := cfg.LookupEvents(ctx, q)
 	if err != nil {
-		return page, fmt.Errorf("%w: searching for events: %w", kms.ErrUnavailable, err)
+		return page, fmt.Errorf("%w: searching for events: %w", awstypes.ErrUnavailable, err)
 	}
 	return page, nil
 }

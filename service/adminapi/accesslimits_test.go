@@ -33,7 +33,7 @@ func wantRate(t *testing.T, s *testkit.Solo, op, body string, rate int) {
 	s.Advance(time.Second)
 	for i := range rate + 1 {
 		a := s.Admin(t, testkit.Other.In(fmt.Sprintf("xx-any-%d", i+1)), op, body)
-		if throttled := a.Refusal != nil && a.Refusal.Code == kms.CodeThrottling; throttled != (i == rate) {
+		if throttled := a.Refusal != nil && a.Refusal.Code == awstypes.CodeThrottling; throttled != (i == rate) {
 			t.Errorf("%s, call %d with a rate of %d: %v", op, i+1, rate, a.Refusal)
 		}
 	}
@@ -55,7 +55,7 @@ func TestExplainAccessIsDecidedInTheResourcesRegion(t *testing.T) {
 		"ExplainAccess":        {"principal": tenant, "action": "kms:Decrypt", "resource": key},
 		"ExplainAccessAllowed": {"action": "kms:Decrypt", "resource": id, "region": testkit.Region},
 	} {
-		wantErrorCode(t, callAccess(t, s, elsewhere, op, in), kms.CodeAccessDenied)
+		wantErrorCode(t, callAccess(t, s, elsewhere, op, in), awstypes.CodeAccessDenied)
 		wantOK(t, callAccess(t, s, here, op, in))
 	}
 }

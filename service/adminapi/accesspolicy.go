@@ -105,7 +105,7 @@ func (cfg Config) replayKeyPolicy(ctx context.Context, r *service.Request, in *w
 	}
 	days := *cmp.Or(in.Days, new(defaultReplayDays))
 	since := time.UnixMilli(r.Now).UTC().AddDate(0, 0, -days).Truncate(time.Second)
-	q := ownEvents(r, since, trail.Condition{Attribute: trail.ResourceName, Values: []string{r.Keys[0].ARN}})
+	q := ownEvents(r, since, search.Condition{Attribute: search.ResourceName, Values: []string{r.Keys[0].ARN}})
 	q.Limit = replayBatch
 	var err error
 	if q.Before, err = parseReplayMarker(in.Marker); err != nil {
@@ -141,7 +141,7 @@ func (cfg Config) describePeriod(out *wire.ReplayKeyPolicyResponse, r *service.R
 
 // replayPage replays events until the page is full. It returns where the next page begins, or nil after
 // the last event.
-func (cfg Config) replayPage(ctx context.Context, replay *service.Replay, q *trail.Query) (*trail.Place, error) {
+func (cfg Config) replayPage(ctx context.Context, replay *service.Replay, q *search.Query) (*search.Place, error) {
 	began := time.Now()
 	for n := 0; ; n += replayBatch {
 		page, err := cfg.search(ctx, q)
@@ -174,7 +174,7 @@ type replayPosition struct {
 	Seq  uint64 `json:"s"`
 }
 
-func replayMarker(p *trail.Place) string {
+func replayMarker(p *search.Place) string {
 	if p == nil {
 		return ""
 	}
@@ -182,14 +182,14 @@ func replayMarker(p *trail.Place) string {
 	return pagetoken.Encode(string(text))
 }
 
-func parseReplayMarker(marker *string) (*trail.Place, error) {
+func parseReplayMarker(marker *string) (*search.Place, error) {
 	if marker == nil {
 		return nil, nil
 	}
 	var p replayPosition
 	text, ok := pagetoken.Decode(*marker)
 	if !ok || json.Unmarshal([]byte(text), &p) != nil || p.Time <= 0 {
-		return nil, &kms.Error{Code: kms.CodeInvalidMarker, Message: "The marker is not valid."}
+		return nil, &awstypes.Error{Code: awstypes.CodeInvalidMarker, Message: "The marker is not valid."}
 	}
-	return &trail.Place{Time: p.Time, Log: string(p.Log), Seq: p.Seq}, nil
+	return &search.Place{Time: p.Time, Log: string(p.Log), Seq: p.Seq}, nil
 }

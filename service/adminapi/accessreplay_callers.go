@@ -27,7 +27,7 @@ const (
 
 // A replayGroup is a group of calls, and the progress of its replay.
 type replayGroup struct {
-	*trail.GroupRecords
+	*search.GroupRecords
 	checked int
 	// rank is the number of its caller's groups that come first.
 	rank int
@@ -35,7 +35,7 @@ type replayGroup struct {
 
 func (cfg Config) replayByCaller(ctx context.Context, r *service.Request, in *wire.ReplayKeyPolicyRequest) (*wire.ReplayKeyPolicyResponse, error) {
 	if in.Marker != nil {
-		return nil, &kms.Error{Code: kms.CodeInvalidMarker, Message: "A replay by caller has only one page, and takes no marker."}
+		return nil, &awstypes.Error{Code: awstypes.CodeInvalidMarker, Message: "A replay by caller has only one page, and takes no marker."}
 	}
 	replay, err := r.Replay(in.Policy)
 	if err != nil {
@@ -67,22 +67,22 @@ func (cfg Config) findGroups(ctx context.Context, r *service.Request, from int64
 	if cfg.Callers == nil {
 		return nil, 0, errNoSearch
 	}
-	q := trail.CallerQuery{Account: r.Principal.Account, ARN: r.Keys[0].ARN, From: from, To: r.Now / 1000}
-	known := map[*trail.CallGroup]*replayGroup{}
-	since, err = cfg.Callers(ctx, q, func(row trail.CallerRow) {
+	q := search.CallerQuery{Account: r.Principal.Account, ARN: r.Keys[0].ARN, From: from, To: r.Now / 1000}
+	known := map[*search.CallGroup]*replayGroup{}
+	since, err = cfg.Callers(ctx, q, func(row search.CallerRow) {
 		if row.Group.Region != r.Region {
 			return
 		}
 		g := known[row.Group]
 		if g == nil {
-			g = &replayGroup{GroupRecords: trail.NewGroupRecords(q, row.Group)}
+			g = &replayGroup{GroupRecords: search.NewGroupRecords(q, row.Group)}
 			known[row.Group] = g
 			groups = append(groups, g)
 		}
 		g.Add(row)
 	})
 	if err != nil {
-		return nil, 0, fmt.Errorf("%w: searching for callers: %w", kms.ErrUnavailable, err)
+		return nil, 0, fmt.Errorf("%w: searching for callers: %w", awstypes.ErrUnavailable, err)
 	}
 	return groups, since, nil
 }
@@ -131,11 +131,11 @@ func replayGroups(ctx context.Context, replay *service.Replay, groups []*replayG
 }
 
 func replayLast(ctx context.Context, replay *service.Replay, groups []*replayGroup) (err error) {
-	var records []*trail.GroupRecords
+	var records []*search.GroupRecords
 	for _, g := range groups {
 		records = append(records, g.GroupRecords)
 	}
-	last := trail.LastRecords(ctx, records)
+	last := search.LastRecords(ctx, records)
 	for _, g := range groups {
 		if e := last[g.GroupRecords]; e != nil && err == nil && ctx.Err() == nil {
 			g.checked, err = replay.AddGroup(e.Line, time.Unix(e.Time, 0).UTC(), g.Calls)

@@ -96,7 +96,7 @@ func (w *replayWorld) callRandomly(t *testing.T, callers [][]testkit.Caller, key
 		op := pick(w.random, "Encrypt", "Encrypt", "DescribeKey", "ReEncrypt")
 		for range 4 {
 			who := pick(w.random, sessions...)
-			who.Source = kms.Source{IP: pick(w.random, "198.51.100.7", "192.0.2.7"), TLSVersion: pick(w.random, "", "TLSv1.3")}
+			who.Source = awstypes.Source{IP: pick(w.random, "198.51.100.7", "192.0.2.7"), TLSVersion: pick(w.random, "", "TLSv1.3")}
 			id := pick(w.random, key, "arn:aws:kms:us-east-1:"+tenant+":"+alias)
 			pairs := pick(w.random, obj{}, obj{"app": "orders"})
 			w.Advance(time.Second)
@@ -179,9 +179,9 @@ func TestReplayByCallerTellsSimilarCallsApart(t *testing.T) {
 // indexAndDamage indexes the audit log, and then makes the records that contain a text unreadable.
 func indexAndDamage(t *testing.T, s *testkit.Solo, text string) {
 	logger := slog.New(slog.DiscardHandler)
-	s.Index = trail.NewIndex("", logger)
+	s.Index = search.NewIndex("", logger)
 	ended := func(context.Context, uint64) error { return io.EOF }
-	trail.NewFollower(logger, s.Index).Follow(t.Context(), trail.Log{Name: "solo", Dir: s.AuditDir, Wait: ended})
+	search.NewFollower(logger, s.Index).Follow(t.Context(), search.Log{Name: "solo", Dir: s.AuditDir, Wait: ended})
 	var content []byte
 	for _, e := range loggedEvents(t, s).Events {
 		if strings.Contains(string(e.Line), text) {
@@ -224,9 +224,9 @@ func TestReplayByCallerStaysInItsAccountRegionAndPeriod(t *testing.T) {
 	s := start(t)
 	key := tenantKey(t, s, delegation)
 	since := s.Now().Truncate(time.Hour)
-	callers := func(_ context.Context, q trail.CallerQuery, visit func(trail.CallerRow)) (int64, error) {
+	callers := func(_ context.Context, q search.CallerQuery, visit func(search.CallerRow)) (int64, error) {
 		wantSame(t, []string{q.Account, q.ARN}, []string{tenant, key})
-		visit(trail.CallerRow{Group: &trail.CallGroup{Region: "eu-west-1"}, Calls: 1})
+		visit(search.CallerRow{Group: &search.CallGroup{Region: "eu-west-1"}, Calls: 1})
 		return since.Unix(), nil
 	}
 	s.Service = s.NewServiceWith(func(cfg *service.Config) { cfg.Rows = adminapi.Rows(adminapi.Config{Callers: callers}) })
@@ -251,7 +251,7 @@ func slowEncrypt(delay time.Duration) *service.Row {
 			},
 		}},
 		Read: func(context.Context, *service.Request, *kmswire.EncryptRequest) (*kmswire.EncryptResponse, error) {
-			return nil, kms.ErrUnavailable
+			return nil, awstypes.ErrUnavailable
 		},
 	}.Row()
 }

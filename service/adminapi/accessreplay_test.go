@@ -242,7 +242,7 @@ func BenchmarkReplay(b *testing.B) {
 }
 
 // loggedEvents returns the lines of the audit log as one page.
-func loggedEvents(t testing.TB, s *testkit.Solo) (page trail.Page) {
+func loggedEvents(t testing.TB, s *testkit.Solo) (page search.Page) {
 	files, _ := filepath.Glob(filepath.Join(s.AuditDir, "*.jsonl"))
 	for _, name := range files {
 		text, err := os.ReadFile(name)
@@ -250,15 +250,15 @@ func loggedEvents(t testing.TB, s *testkit.Solo) (page trail.Page) {
 			t.Fatal(err)
 		}
 		for line := range bytes.Lines(text) {
-			page.Events = append(page.Events, trail.Found{Line: line})
+			page.Events = append(page.Events, search.Found{Line: line})
 		}
 	}
 	return page
 }
 
 // withEvents replaces the admin API's operations by ones whose searches find the page.
-func withEvents(rows []*service.Row, page trail.Page) []*service.Row {
-	search := func(context.Context, *trail.Query) (trail.Page, error) { return page, nil }
+func withEvents(rows []*service.Row, page search.Page) []*service.Row {
+	search := func(context.Context, *search.Query) (search.Page, error) { return page, nil }
 	rows = slices.DeleteFunc(rows, func(r *service.Row) bool { return r.Service == admin.ServiceName })
 	return append(rows, adminapi.Rows(adminapi.Config{LookupEvents: search})...)
 }

@@ -50,7 +50,7 @@ func closedAccountValues(view *fsm.View, id string) (fsm.AccountValues, error) {
 	case !ok:
 		return fsm.AccountValues{}, noSuchAccount(id)
 	case account.Status != fsm.StatusClosed:
-		return fsm.AccountValues{}, &kms.Error{Code: kms.CodeConflict, Message: "The account " + id + " is not closed."}
+		return fsm.AccountValues{}, &awstypes.Error{Code: awstypes.CodeConflict, Message: "The account " + id + " is not closed."}
 	}
 	return view.AccountValues(id), nil
 }

@@ -52,7 +52,7 @@ func (a *api) createAccount(_ context.Context, r *service.Request, in *wire.Crea
 		account = *in.AccountID
 	}
 	if _, taken := r.View.Account(account); taken {
-		return nil, nil, &kms.Error{Code: kms.CodeAlreadyExists, Message: "The account " + account + " already exists."}
+		return nil, nil, &awstypes.Error{Code: awstypes.CodeAlreadyExists, Message: "The account " + account + " already exists."}
 	}
 	key, out, err := a.newRootKey(account, r.Now)
 	if err != nil {
@@ -92,7 +92,7 @@ func (a *api) newRootKey(account string, now int64) (fsm.AccessKey, *wire.RootCr
 		return fsm.AccessKey{}, nil, fmt.Errorf("sealing a new credential: %w", err)
 	}
 	key := fsm.AccessKey{
-		ID: id, Account: account, Type: kms.PrincipalRoot, UniqueID: account,
+		ID: id, Account: account, Type: awstypes.PrincipalRoot, UniqueID: account,
 		Status: fsm.StatusActive, Created: now, SecretTerm: term, Secret: sealed,
 	}
 	return key, &wire.RootCredential{AccountID: account, AccessKeyID: id, SecretAccessKey: runtime.SensitiveString(secret)}, nil
@@ -126,11 +126,11 @@ func closeAccount(_ context.Context, r *service.Request, in *wire.CloseAccountRe
 	case !ok:
 		return nil, nil, noSuchAccount(in.AccountID)
 	case in.AccountID == r.View.Meta().OperatorAccount:
-		return nil, nil, &kms.Error{Code: kms.CodeConflict, Message: "The operator's account cannot be closed."}
+		return nil, nil, &awstypes.Error{Code: awstypes.CodeConflict, Message: "The operator's account cannot be closed."}
 	}
 	return fsm.CloseAccount{ID: in.AccountID}, &wire.CloseAccountResponse{}, nil
 }
 
 func noSuchAccount(id string) error {
-	return &kms.Error{Code: kms.CodeNotFound, Message: "The account " + id + " does not exist."}
+	return &awstypes.Error{Code: awstypes.CodeNotFound, Message: "The account " + id + " does not exist."}
 }

@@ -78,7 +78,7 @@ func TestCreateAccountOnce(t *testing.T) {
 			return nil
 		}
 		lost = true
-		return kms.ErrOutcomeUnknown
+		return awstypes.ErrOutcomeUnknown
 	}
 	a := s.Admin(t, testkit.Root, "CreateAccount", `{}`)
 	wantOK(t, a)
@@ -110,7 +110,7 @@ func TestListAccountsByPages(t *testing.T) {
 	for i := range 999 {
 		id := fmt.Sprintf("9%011d", i)
 		s.Apply(t, fsm.CreateAccount{Account: fsm.Account{ID: id, Status: fsm.StatusActive},
-			AccessKey: fsm.AccessKey{ID: "AKIA" + id, Account: id, Type: kms.PrincipalRoot, UniqueID: id, Status: fsm.StatusActive, Secret: []byte("sealed")}})
+			AccessKey: fsm.AccessKey{ID: "AKIA" + id, Account: id, Type: awstypes.PrincipalRoot, UniqueID: id, Status: fsm.StatusActive, Secret: []byte("sealed")}})
 	}
 	first := s.Admin(t, testkit.Root, "ListAccounts", `{}`)
 	wantOK(t, first)

@@ -105,8 +105,8 @@ func (w *whoWorld) compareWithExplain(t *testing.T, q obj, listed, confined allo
 
 // covers reports whether a principal is listed, or represented by its role or by a stand-in.
 func (l allowedByARN) covers(arn string) bool {
-	parts, _ := kms.ParseARN(arn)
-	standIns := []string{"*", kms.RootARN(parts.Account)}
+	parts, _ := awstypes.ParseARN(arn)
+	standIns := []string{"*", awstypes.RootARN(parts.Account)}
 	if session, ok := strings.CutPrefix(parts.Resource, "assumed-role/"); ok {
 		standIns = append(standIns, "arn:aws:iam::"+parts.Account+":role/"+path.Dir(session))
 	}

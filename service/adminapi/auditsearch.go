@@ -18,7 +18,7 @@ func searchAuditOp(cfg Config) *service.Row {
 		Params: searchAuditParams,
 		Read: func(ctx context.Context, r *service.Request, in *wire.SearchAuditRequest) (*wire.SearchAuditResponse, error) {
 			if cfg.SearchAudit == nil {
-				return nil, &kms.Error{Code: kms.CodeUnsupportedOperation, Message: "Audit log search is not available on this node."}
+				return nil, &awstypes.Error{Code: awstypes.CodeUnsupportedOperation, Message: "Audit log search is not available on this node."}
 			}
 			return cfg.SearchAudit(ctx, r.View, in)
 		},

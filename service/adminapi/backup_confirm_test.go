@@ -27,7 +27,7 @@ func TestConfirmationNeedsClusterVersion(t *testing.T) {
 	for version, want := range map[uint32]string{fsm.CheckedBackups - 1: "backup", fsm.CheckedBackups: "receipt"} {
 		s := testkit.StartInVersion(t, version)
 		s.Service = s.NewServiceWith(func(c *service.Config) { c.Rows = adminapi.Rows(adminapi.Config{Node: confirmingMember{s.Member}}) })
-		call := &service.Call{Service: "kmsd", Operation: "GetBackup", Body: []byte(`{"confirm":true}`), Region: "us-east-1", Principal: kms.LocalOperator(uid), RequestID: service.NewUUID()}
+		call := &service.Call{Service: "kmsd", Operation: "GetBackup", Body: []byte(`{"confirm":true}`), Region: "us-east-1", Principal: awstypes.LocalOperator(uid), RequestID: service.NewUUID()}
 		if _, err := s.Service.OpenLocal(t.Context()).Do(t.Context(), call); err != nil {
 			t.Fatal(err)
 		}

@@ -17,8 +17,8 @@ import (
 
 // emptyKey is a well-formed key that no backup has sealed.
 var emptyKey = base64.StdEncoding.EncodeToString((&fsm.KeptKey{Key: fsm.Key{
-	Account: testkit.Account, Region: testkit.Region, ID: "1234abcd-12ab-34cd-56ef-1234567890ab", Spec: kms.SymmetricDefault, Usage: kms.EncryptDecrypt,
-	Origin: kms.OriginExternal, Manager: kms.ManagerCustomer, State: kms.PendingImport,
+	Account: testkit.Account, Region: testkit.Region, ID: "1234abcd-12ab-34cd-56ef-1234567890ab", Spec: awstypes.SymmetricDefault, Usage: awstypes.EncryptDecrypt,
+	Origin: awstypes.OriginExternal, Manager: awstypes.ManagerCustomer, State: awstypes.PendingImport,
 }}).Encode())
 
 // deleted creates a key in an account and destroys it. It returns the key from an earlier backup,
@@ -84,7 +84,7 @@ func TestRestoreKeyMakesNoTwin(t *testing.T) {
 	wantRefusal(t, restore(`{"key":"`+record+`"}`), "ValidationException", unsealed)
 	wantRefusal(t, restore(`{"key":"`+record+`",`+genuine[strings.Index(genuine, `"seal"`):]), "ValidationException", unsealed)
 	wantRefusal(t, restore(sealedKey(t, s, twin)), "AlreadyExistsException", "Another account or Region has a key with the ID "+id+".")
-	twin.Key.ID, twin.Key.State = "1234abcd-12ab-34cd-56ef-1234567890ab", kms.Disabled
+	twin.Key.ID, twin.Key.State = "1234abcd-12ab-34cd-56ef-1234567890ab", awstypes.Disabled
 	wantRefusal(t, restore(sealedKey(t, s, twin)), "ValidationException", "The value at 'key' is not a key of a backup.")
 	if s.Machine.Digest() != before {
 		t.Error("a refused call changed the state")
@@ -158,7 +158,7 @@ func TestRestoreKey(t *testing.T) {
 	if a.Body["keyArn"] != testkit.ARN(id) {
 		t.Errorf("got %v", a.Body)
 	}
-	if state := s.MustAs(t, testkit.Root, "DescribeKey", obj{"KeyId": id})["KeyMetadata"].(obj)["KeyState"]; state != string(kms.Disabled) {
+	if state := s.MustAs(t, testkit.Root, "DescribeKey", obj{"KeyId": id})["KeyMetadata"].(obj)["KeyState"]; state != string(awstypes.Disabled) {
 		t.Errorf("the key is %v", state)
 	}
 	s.MustAs(t, testkit.Root, "EnableKey", obj{"KeyId": id})

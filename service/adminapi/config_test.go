@@ -163,7 +163,7 @@ func TestConfigReplyLost(t *testing.T) {
 	lost := 0
 	s.Lost = func(fsm.Command) error {
 		if lost++; lost == 1 {
-			return kms.ErrOutcomeUnknown
+			return awstypes.ErrOutcomeUnknown
 		}
 		return nil
 	}

@@ -24,8 +24,8 @@ const (
 const linkRate = 10
 
 // errLink is the only refusal of a link, so that it reveals nothing about the link's creator.
-var errLink = &kms.Error{
-	Code:    kms.CodeInvalidIdentityToken,
+var errLink = &awstypes.Error{
+	Code:    awstypes.CodeInvalidIdentityToken,
 	Message: "This sign-in link was already used, has expired or is not valid. Create another one with: kmsd console",
 }
 
@@ -104,22 +104,22 @@ func recordCredentials(r *service.Request, session *service.Token) {
 // repeatConsoleLink handles a forwarded call that is retried because the first response was lost
 // between nodes. The link's token was lost with it.
 func repeatConsoleLink(*service.Request, *fsm.Once) (*wire.CreateConsoleLinkResponse, error) {
-	return nil, &kms.Error{
-		Code:    kms.CodeInternal,
+	return nil, &awstypes.Error{
+		Code:    awstypes.CodeInternal,
 		Message: "The sign-in link was created, but the response that contained it was lost. Create another one.",
 	}
 }
 
 // identifyByLink returns the principal of an unused link. Refusing any other text costs one hash
 // and one lookup.
-func identifyByLink(_ context.Context, r *service.Request, in *wire.ConsoleLoginRequest) (kms.Principal, any, error) {
+func identifyByLink(_ context.Context, r *service.Request, in *wire.ConsoleLoginRequest) (awstypes.Principal, any, error) {
 	link, ok := r.View.ConsoleLink(sha256.Sum256([]byte(in.Token)))
 	if !ok || r.Now >= link.Expires || link.Expires > r.Now+sessionLifetime.Milliseconds() { // or its clock was ahead
-		return kms.Principal{}, nil, errLink
+		return awstypes.Principal{}, nil, errLink
 	}
 	_, principal, ok := r.OpenLink(string(in.Token))
 	if !ok {
-		return kms.Principal{}, nil, errLink
+		return awstypes.Principal{}, nil, errLink
 	}
 	return principal, nil, nil
 }

@@ -22,7 +22,7 @@ func TestConsoleLinkWorksOnce(t *testing.T) {
 	wantSame(t, a.Body["arn"], "arn:aws:iam::444455556666:user/no-rights")
 	wantBadLink(t, s, token)
 	wantBadLink(t, s, a.Body["sessionToken"].(string))
-	if s.Known(t, testkit.Caller{AccessKey: a.Body["accessKeyId"].(string), Token: kms.SessionToken(token)}) {
+	if s.Known(t, testkit.Caller{AccessKey: a.Body["accessKeyId"].(string), Token: awstypes.SessionToken(token)}) {
 		t.Error("the link's token works as a session token")
 	}
 }
@@ -69,7 +69,7 @@ func TestConsoleLinksCannotExtendASession(t *testing.T) {
 	_, again := signIn(t, s, session)
 	wantSame(t, again, expires)
 	for op, body := range map[string]string{"GetSessionToken": "", "GetFederationToken": form("Name", "guest")} {
-		if a := s.Raw(t, session, "sts", op, body); a.Refusal == nil || a.Refusal.Code != kms.CodeAccessDenied {
+		if a := s.Raw(t, session, "sts", op, body); a.Refusal == nil || a.Refusal.Code != awstypes.CodeAccessDenied {
 			t.Errorf("%s: got %v, want a denial", op, a.Refusal)
 		}
 	}
@@ -114,7 +114,7 @@ func TestConsoleLoginSurvivesALostResponse(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	token := newLink(t, s, testkit.Root)
-	s.Lost = func(fsm.Command) error { return kms.ErrOutcomeUnknown }
+	s.Lost = func(fsm.Command) error { return awstypes.ErrOutcomeUnknown }
 	a := login(t, s, token)
 	wantOK(t, a)
 	wantSame(t, s.Record(t, a)["eventName"], "ConsoleLogin")
@@ -127,7 +127,7 @@ func TestConsoleRecords(t *testing.T) {
 	created := s.Admin(t, testkit.Other, "CreateConsoleLink", `{}`)
 	used := login(t, s, created.Body["token"].(string))
 	id, token := used.Body["accessKeyId"].(string), used.Body["sessionToken"].(string)
-	called := s.Call(t, testkit.Caller{AccessKey: id, Region: testkit.Region, Token: kms.SessionToken(token)}, "CreateKey", `{}`)
+	called := s.Call(t, testkit.Caller{AccessKey: id, Region: testkit.Region, Token: awstypes.SessionToken(token)}, "CreateKey", `{}`)
 
 	record := s.Record(t, created)
 	wantSame(t, record["userIdentity"].(obj)["accessKeyId"], testkit.OtherKey)

@@ -43,7 +43,7 @@ func signIn(t *testing.T, s *testkit.Solo, who testkit.Caller) (testkit.Caller, 
 		t.Fatalf("ConsoleLogin: %v, %v", a.Refusal, a.Err)
 	}
 	expires, _ := time.Parse(time.RFC3339, a.Body["expiration"].(string))
-	who.AccessKey, who.Token = a.Body["accessKeyId"].(string), kms.SessionToken(a.Body["sessionToken"].(string))
+	who.AccessKey, who.Token = a.Body["accessKeyId"].(string), awstypes.SessionToken(a.Body["sessionToken"].(string))
 	return who, expires
 }
 
@@ -70,5 +70,5 @@ func temporaryFrom(t *testing.T, s *testkit.Solo, by testkit.Caller, op string, 
 	if a.Refusal != nil || xml.Unmarshal(a.Raw, &out) != nil {
 		t.Fatalf("%s: %v %v", op, a.Refusal, a.Err)
 	}
-	return testkit.Caller{AccessKey: out.ID, Region: testkit.Region, Token: kms.SessionToken(out.Token)}
+	return testkit.Caller{AccessKey: out.ID, Region: testkit.Region, Token: awstypes.SessionToken(out.Token)}
 }

@@ -18,7 +18,7 @@ func (a *api) resetRootCredential(_ context.Context, r *service.Request, in *wir
 	case !ok:
 		return nil, nil, noSuchAccount(in.AccountID)
 	case account.Status == fsm.StatusClosed:
-		return nil, nil, &kms.Error{Code: kms.CodeConflict, Message: "The account " + in.AccountID + " is closed."}
+		return nil, nil, &awstypes.Error{Code: awstypes.CodeConflict, Message: "The account " + in.AccountID + " is closed."}
 	}
 	key, out, err := a.newRootKey(in.AccountID, r.Now)
 	if err != nil {
@@ -45,7 +45,7 @@ func (a *api) seal(id, secret string) (sealed []byte, term uint32, err error) {
 func (a *api) repeatRootCredential(r *service.Request, once *fsm.Once) (*wire.RootCredential, error) {
 	key, ok := r.View.AccessKey(createdID(once))
 	if !ok {
-		return nil, &kms.Error{Code: kms.CodeConflict, Message: "The credential was replaced by a later reset."}
+		return nil, &awstypes.Error{Code: awstypes.CodeConflict, Message: "The credential was replaced by a later reset."}
 	}
 	secret, err := a.keyring.Open(service.SecretPurpose, key.ID, key.Secret)
 	if err != nil {

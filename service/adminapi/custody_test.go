@@ -127,7 +127,7 @@ func TestAccountThatIsAlreadyNamedNeedsTheSocket(t *testing.T) {
 		},
 		"grant": func(t *testing.T, s *testkit.Solo) testkit.Answer {
 			key := s.Call(t, testkit.Other, "CreateKey", `{}`).Body["KeyMetadata"].(obj)["KeyId"]
-			return s.Call(t, testkit.Other, "CreateGrant", obj{"KeyId": key, "GranteePrincipal": kms.RootARN(named), "Operations": []string{"Decrypt"}})
+			return s.Call(t, testkit.Other, "CreateGrant", obj{"KeyId": key, "GranteePrincipal": awstypes.RootARN(named), "Operations": []string{"Decrypt"}})
 		},
 		"trust policy": func(t *testing.T, s *testkit.Solo) testkit.Answer {
 			form := url.Values{"RoleName": {"r"}, "AssumeRolePolicyDocument": {fmt.Sprintf(policy, "sts:AssumeRole", "")}}

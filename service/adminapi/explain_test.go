@@ -75,7 +75,7 @@ func sessionOf(t *testing.T, a testkit.Answer) testkit.Caller {
 	if a.Refusal != nil || xml.Unmarshal(a.Raw, &out) != nil {
 		t.Fatalf("no credentials: %v %v", a.Refusal, a.Err)
 	}
-	return testkit.Caller{AccessKey: out.ID, Region: testkit.Region, Token: kms.SessionToken(out.Token)}
+	return testkit.Caller{AccessKey: out.ID, Region: testkit.Region, Token: awstypes.SessionToken(out.Token)}
 }
 
 // ask is the body of a question.

@@ -23,7 +23,7 @@ func TestExplainFederatedUsers(t *testing.T) {
 	if made.Refusal != nil || xml.Unmarshal(made.Raw, &out) != nil {
 		t.Fatalf("GetFederationToken: %v %v", made.Refusal, made.Err)
 	}
-	bob := testkit.Caller{AccessKey: out.ID, Region: testkit.Region, Token: kms.SessionToken(out.Token)}
+	bob := testkit.Caller{AccessKey: out.ID, Region: testkit.Region, Token: awstypes.SessionToken(out.Token)}
 	granted := newKey(t, s)
 	s.Must(t, "CreateGrant", obj{"KeyId": granted, "GranteePrincipal": bobARN, "Operations": []string{"DescribeKey"}})
 	for name, tt := range map[string]struct {

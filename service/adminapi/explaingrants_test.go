@@ -50,7 +50,7 @@ func (g *grantFixture) drawCallers() {
 		g.holders = append(g.holders, newGrantHolder(g.t, g.s, kind, g.pick(rootLets, otherLets), fmt.Sprint("holder", i), p))
 	}
 	for _, account := range []string{rootLets, otherLets} {
-		g.holders = append(g.holders, grantHolder{who: accountRoots[account], arn: kms.RootARN(account), own: account})
+		g.holders = append(g.holders, grantHolder{who: accountRoots[account], arn: awstypes.RootARN(account), own: account})
 	}
 	role := g.s.NewServiceRole(g.t, "s3", oneOrNone(g.policy())...)
 	g.holders = append(g.holders, grantHolder{who: g.s.Session(g.t, role, "kmsd:account="+rootLets, "kmsd:source-arn="+sceneSource), arn: sceneService})
@@ -121,7 +121,7 @@ func (g *grantFixture) check(h *grantHolder, question obj, got string, list []st
 	listed := slices.ContainsFunc(list, func(entry string) bool { return slices.Contains(names, strings.Fields(entry)[0]) })
 	// What a federated user may do without being named is listed with the user who gave the session.
 	if strings.Contains(h.arn, ":federated-user/") && (h.sessionPolicy != "" || g.public) {
-		listed = listed || slices.Contains(list, kms.RootARN(strings.Split(h.arn, ":")[4]))
+		listed = listed || slices.Contains(list, awstypes.RootARN(strings.Split(h.arn, ":")[4]))
 	}
 	if got == "" && !listed || got != "" && always && h.sessionPolicy == "" {
 		g.t.Errorf("%v: the call got %q, the list is\n%s", question, got, strings.Join(list, "\n"))
@@ -174,7 +174,7 @@ func TestExplainAgreesOnGrants(t *testing.T) {
 func TestAllowedFederatedGrantee(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	key, bob := testkit.ARN(newKey(t, s)), kms.FederatedARN(otherLets, "bob")
+	key, bob := testkit.ARN(newKey(t, s)), awstypes.FederatedARN(otherLets, "bob")
 	s.Must(t, "CreateGrant", obj{"KeyId": key, "GranteePrincipal": bob, "Operations": []string{"Decrypt"}})
 	wantSame(t, allowed(t, s, "kms:Decrypt", key, nil), []string{rootARN, bob + " if its session policy"})
 	wantSame(t, allowed(t, s, "kms:Encrypt", key, nil), []string{rootARN})

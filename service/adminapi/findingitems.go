@@ -37,8 +37,8 @@ type reviewItem struct {
 func (p *findingsPage) trustPolicy(role *fsm.Identity) func() []iam.Finding {
 	return func() []iam.Finding {
 		found := p.policies.of(p.view, policyID{hash: role.Trust, kind: iam.TrustPolicy})
-		team, hasPrefix := strings.CutPrefix(role.Name, kms.TeamPrefix)
-		if !hasPrefix || role.Path != kms.TeamPath {
+		team, hasPrefix := strings.CutPrefix(role.Name, awstypes.TeamPrefix)
+		if !hasPrefix || role.Path != awstypes.TeamPath {
 			return found
 		}
 		found = slices.Clone(found) // roles with the same policy share the cached findings
@@ -115,12 +115,12 @@ func managedPolicyItems(p *findingsPage, m *fsm.ManagedPolicy) (items []reviewIt
 
 func grantItems(p *findingsPage, g *fsm.Grant) []reviewItem {
 	find := func() []iam.Finding { return optionalFinding(service.GrantFinding(p.lookup(), g, p.compiled)) }
-	return []reviewItem{{kms.KeyARN(g.Region, g.Account, g.KeyID), wire.FindingGrant, g.ID, find}}
+	return []reviewItem{{awstypes.KeyARN(g.Region, g.Account, g.KeyID), wire.FindingGrant, g.ID, find}}
 }
 
 func keyStoreItems(p *findingsPage, s *fsm.KeyStore) []reviewItem {
 	find := func() []iam.Finding { return optionalFinding(service.KeyStoreFinding(p.lookup(), s)) }
-	return []reviewItem{{kms.KeyStoreARN(s.Account, s.Name), wire.FindingKeyStore, "", find}}
+	return []reviewItem{{awstypes.KeyStoreARN(s.Account, s.Name), wire.FindingKeyStore, "", find}}
 }
 
 func secretItems(p *findingsPage, s *fsm.Secret) []reviewItem {
@@ -191,7 +191,7 @@ func providerItems(p *findingsPage, o *fsm.OpenIDProvider) []reviewItem {
 // there are none.
 func sharedConditionKeys(url string, urls []string) string {
 	own := strings.ToLower(url)
-	if kms.IsServicePrefix(own) {
+	if awstypes.IsServicePrefix(own) {
 		return "Its claims have the condition keys of the service " + own + "."
 	}
 	if slices.Contains(iam.AmbiguousProviders(urls), url) {

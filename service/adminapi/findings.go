@@ -35,7 +35,7 @@ func findingsOp() *service.Row {
 		},
 		Read: func(_ context.Context, r *service.Request, in *wire.ListAccessFindingsRequest) (*wire.ListAccessFindingsResponse, error) {
 			if r.View == nil {
-				return nil, kms.ErrUnavailable
+				return nil, awstypes.ErrUnavailable
 			}
 			return reviewer.Page(r.View, in)
 		},
@@ -54,7 +54,7 @@ func (r *Reviewer) Page(view *fsm.View, in *wire.ListAccessFindingsRequest) (*wi
 	if in.Account != nil {
 		p.account = *in.Account
 		if _, ok := view.Account(p.account); !ok {
-			return nil, &kms.Error{Code: kms.CodeNotFound, Message: "The account " + p.account + " does not exist."}
+			return nil, &awstypes.Error{Code: awstypes.CodeNotFound, Message: "The account " + p.account + " does not exist."}
 		}
 	}
 	if in.Marker != nil {

@@ -54,8 +54,8 @@ func findingLines(findings []admin.AccessFinding) (lines []string) {
 func affectedKey(n int) fsm.CreateKey {
 	return fsm.CreateKey{Policy: testkit.RotationKeyPolicy, Key: fsm.Key{
 		Account: testkit.Account, Region: testkit.Region, ID: fmt.Sprintf("00000000-0000-4000-8000-%012d", n),
-		Spec: kms.SymmetricDefault, Usage: kms.EncryptDecrypt, Origin: kms.OriginExternal, Manager: kms.ManagerCustomer,
-		State: kms.PendingImport, PolicyHash: sha256.Sum256([]byte(testkit.RotationKeyPolicy)),
+		Spec: awstypes.SymmetricDefault, Usage: awstypes.EncryptDecrypt, Origin: awstypes.OriginExternal, Manager: awstypes.ManagerCustomer,
+		State: awstypes.PendingImport, PolicyHash: sha256.Sum256([]byte(testkit.RotationKeyPolicy)),
 	}}
 }
 
@@ -109,8 +109,8 @@ func TestFindingsRefusals(t *testing.T) {
 		wantRefusal(t, s.Admin(t, testkit.Root, "ListAccessFindings", `{"marker":"`+marker+`"}`),
 			"ValidationException", "The marker is not from a page of this list.")
 	}
-	s.Down = kms.ErrUnavailable
-	if a := s.Local(t, uid, "ListAccessFindings", ``); a.Raw != nil || a.Refusal == nil && !errors.Is(a.Err, kms.ErrUnavailable) {
+	s.Down = awstypes.ErrUnavailable
+	if a := s.Local(t, uid, "ListAccessFindings", ``); a.Raw != nil || a.Refusal == nil && !errors.Is(a.Err, awstypes.ErrUnavailable) {
 		t.Errorf("a node without current state answered %s, %v", a.Raw, a.Err)
 	}
 }

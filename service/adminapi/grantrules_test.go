@@ -49,8 +49,8 @@ func newGrantHolder(t *testing.T, s *testkit.Solo, kind, account, name string, p
 	t.Helper()
 	token := service.Token{Account: account, Name: "ci", Policies: oneOrNone(p.session)}
 	if kind == "federated" {
-		token.Type, token.Subject, token.Name, token.By = kms.PrincipalFederated, account, name, accountRoots[account].AccessKey
-		arn := kms.FederatedARN(account, name)
+		token.Type, token.Subject, token.Name, token.By = awstypes.PrincipalFederated, account, name, accountRoots[account].AccessKey
+		arn := awstypes.FederatedARN(account, name)
 		return grantHolder{who: sealSession(t, s, token), arn: arn, own: arn, sessionPolicy: p.session}
 	}
 	identityKind := fsm.KindRole
@@ -62,19 +62,19 @@ func newGrantHolder(t *testing.T, s *testkit.Solo, kind, account, name string, p
 		boundary := s.NewManagedPolicy(t, account, name, p.boundary)
 		s.Change(t, i.ID, func(i *fsm.Identity) { i.Boundary = boundary })
 	}
-	token.Type, token.Subject = kms.PrincipalAssumedRole, i.ID
+	token.Type, token.Subject = awstypes.PrincipalAssumedRole, i.ID
 	switch kind {
 	case "user":
 		return grantHolder{who: s.NewUserKey(t, i), arn: i.ARN(), own: i.ARN()}
 	case "temporary user":
-		token = service.Token{Type: kms.PrincipalUser, Account: account, Subject: i.ID, By: s.NewUserKey(t, i).AccessKey}
+		token = service.Token{Type: awstypes.PrincipalUser, Account: account, Subject: i.ID, By: s.NewUserKey(t, i).AccessKey}
 		return grantHolder{who: sealSession(t, s, token), arn: i.ARN(), own: i.ARN()}
 	case "oidc session":
-		token.Web = &kms.WebIdentity{Provider: "arn:aws:iam::" + account + ":oidc-provider/idp.example.com"}
+		token.Web = &awstypes.WebIdentity{Provider: "arn:aws:iam::" + account + ":oidc-provider/idp.example.com"}
 	case "saml session":
-		token.Web = &kms.WebIdentity{Provider: "arn:aws:iam::" + account + ":saml-provider/idp"}
+		token.Web = &awstypes.WebIdentity{Provider: "arn:aws:iam::" + account + ":saml-provider/idp"}
 	}
-	arn := kms.SessionARN(account, name, "ci")
+	arn := awstypes.SessionARN(account, name, "ci")
 	return grantHolder{who: sealSession(t, s, token), arn: arn, own: arn, role: i.ARN(), sessionPolicy: p.session}
 }
 
@@ -219,7 +219,7 @@ func TestGrantToSessionID(t *testing.T) {
 	key := testkit.ARN(newKey(t, s))
 	s.Must(t, "CreateGrant", obj{"KeyId": key, "GranteePrincipal": id, "RetiringPrincipal": id, "Operations": []string{"DescribeKey"}})
 	wantOK(t, s.Call(t, s.Session(t, role), "DescribeKey", obj{"KeyId": key}))
-	another := sealSession(t, s, service.Token{Type: kms.PrincipalAssumedRole, Account: role.Account, Subject: role.ID, Name: "node-2"})
+	another := sealSession(t, s, service.Token{Type: awstypes.PrincipalAssumedRole, Account: role.Account, Subject: role.ID, Name: "node-2"})
 	if a := s.Call(t, another, "DescribeKey", obj{"KeyId": key}); a.Refusal == nil {
 		t.Error("another session could use the grant")
 	}
@@ -289,7 +289,7 @@ func TestGrantFindings(t *testing.T) {
 		{a, "arn:aws:iam::999999999999:role/unknown", "", "", ""},
 		{a, foreign.role, "", "grant-cross-account", "The grantee " + foreign.role + " is not in the account that created the grant (" + a + ")"},
 		{a, foreign.own, "", "grant-cross-account", foreign.own},
-		{a, kms.FederatedARN(b, "bob"), "", "grant-cross-account", "federated-user/bob"},
+		{a, awstypes.FederatedARN(b, "bob"), "", "grant-cross-account", "federated-user/bob"},
 		{b, plain.role, "", "grant-cross-account", "must now allow kms:Decrypt, kms:Encrypt on"},
 		{a, plain.role, foreign.role, "grant-cross-account", "The retiring principal " + foreign.role},
 		{a, narrow.role, "", "grant-boundary", "does not always allow kms:Decrypt on"},

@@ -77,7 +77,7 @@ func (a *api) storeOps() []*service.Row {
 }
 
 func storeResource(r *service.Request, name string) service.Resource {
-	return service.Resource{ARN: kms.KeyStoreARN(r.Principal.Account, name)}
+	return service.Resource{ARN: awstypes.KeyStoreARN(r.Principal.Account, name)}
 }
 
 func recordRules(p *audit.Params, in *wire.KeyStoreRules) {
@@ -96,7 +96,7 @@ func checkStoreRules(in *wire.KeyStoreRules) error {
 		}
 	}
 	for _, name := range in.Regions {
-		if !strings.HasSuffix(name, "*") && !kms.ValidRegion(name) {
+		if !strings.HasSuffix(name, "*") && !awstypes.ValidRegion(name) {
 			return invalid("The value '" + name + "' at 'regions' is not the name of a Region.")
 		}
 	}
@@ -107,20 +107,20 @@ func checkStoreRules(in *wire.KeyStoreRules) error {
 func checkStoreKeys(r *service.Request, s *fsm.KeyStore) error {
 	ids := map[string]bool{}
 	for _, text := range s.Keys {
-		arn, _ := kms.ParseARN(text)
+		arn, _ := awstypes.ParseARN(text)
 		id := strings.TrimPrefix(arn.Resource, "key/")
 		key, ok := r.View.Key(arn.Region, id)
 		switch {
 		case !ok || key.ARN() != text || key.Account != r.Principal.Account:
-			return &kms.Error{Code: kms.CodeNotFound, Message: "The account " + r.Principal.Account + " has no key '" + text + "'."}
-		case key.Spec != kms.SymmetricDefault:
-			return &kms.Error{
-				Code: kms.CodeUnsupportedOperation, Message: text + " is not a symmetric encryption key. AWS KMS supports only those in an external key store.",
+			return &awstypes.Error{Code: awstypes.CodeNotFound, Message: "The account " + r.Principal.Account + " has no key '" + text + "'."}
+		case key.Spec != awstypes.SymmetricDefault:
+			return &awstypes.Error{
+				Code: awstypes.CodeUnsupportedOperation, Message: text + " is not a symmetric encryption key. AWS KMS supports only those in an external key store.",
 			}
-		case key.Manager != kms.ManagerCustomer:
-			return &kms.Error{Code: kms.CodeUnsupportedOperation, Message: text + " is an AWS managed key."}
+		case key.Manager != awstypes.ManagerCustomer:
+			return &awstypes.Error{Code: awstypes.CodeUnsupportedOperation, Message: text + " is an AWS managed key."}
 		case key.External != nil: // its material must never encrypt without the external key
-			return &kms.Error{Code: kms.CodeUnsupportedOperation, Message: text + " is in a custom key store."}
+			return &awstypes.Error{Code: awstypes.CodeUnsupportedOperation, Message: text + " is in a custom key store."}
 		case ids[id]:
 			return invalid("Key IDs must be unique in a key store, but two keys have the ID " + id + ".")
 		}
@@ -149,7 +149,7 @@ func changeRules(s *fsm.KeyStore, in *wire.KeyStoreRules) {
 
 func (a *api) createKeyStore(_ context.Context, r *service.Request, in *wire.CreateKeyStoreRequest) (fsm.Args, *wire.KeyStoreCredential, error) {
 	if _, taken := r.View.KeyStore(r.Principal.Account, in.Name); taken {
-		return nil, nil, &kms.Error{Code: kms.CodeAlreadyExists, Message: "The key store " + in.Name + " already exists."}
+		return nil, nil, &awstypes.Error{Code: awstypes.CodeAlreadyExists, Message: "The key store " + in.Name + " already exists."}
 	}
 	store := fsm.KeyStore{Account: r.Principal.Account, Name: in.Name, Created: r.Now}
 	changeRules(&store, (*wire.KeyStoreRules)(in))
@@ -172,7 +172,7 @@ func (a *api) newStoreCredential(r *service.Request, s *fsm.KeyStore) (*fsm.Acce
 	}
 	r.Record.ResponseElements.String("accessKeyId", id)
 	return &fsm.AccessKey{
-		ID: id, Account: s.Account, Type: kms.PrincipalKeyStore, UniqueID: s.Name, Status: fsm.StatusActive, Created: r.Now, SecretTerm: term, Secret: sealed,
+		ID: id, Account: s.Account, Type: awstypes.PrincipalKeyStore, UniqueID: s.Name, Status: fsm.StatusActive, Created: r.Now, SecretTerm: term, Secret: sealed,
 	}, &wire.KeyStoreCredential{URIPathPrefix: pathPrefix(s), AccessKeyID: id, SecretAccessKey: runtime.SensitiveString(secret)}, nil
 }
 
@@ -182,8 +182,8 @@ func pathPrefix(s *fsm.KeyStore) string { return "/" + s.Account + "/" + s.Name 
 func (a *api) repeatStoreCredential(r *service.Request, once *fsm.Once) (*wire.KeyStoreCredential, error) {
 	key, ok := r.View.AccessKey(createdID(once))
 	if !ok {
-		return nil, &kms.Error{
-			Code: kms.CodeConflict, Message: "The credential that this request created no longer exists. Run kmsd xks list to see the current ones.",
+		return nil, &awstypes.Error{
+			Code: awstypes.CodeConflict, Message: "The credential that this request created no longer exists. Run kmsd xks list to see the current ones.",
 		}
 	}
 	secret, err := a.keyring.Open(service.SecretPurpose, key.ID, key.Secret)
@@ -219,7 +219,7 @@ func listKeyStores(_ context.Context, r *service.Request, in *wire.ListKeyStores
 
 // storeCredentials returns the credentials of a key store, the oldest first.
 func storeCredentials(r *service.Request, s *fsm.KeyStore) []*fsm.AccessKey {
-	keys := r.View.AccessKeys(s.Account, kms.PrincipalKeyStore, s.Name)
+	keys := r.View.AccessKeys(s.Account, awstypes.PrincipalKeyStore, s.Name)
 	slices.SortStableFunc(keys, func(a, b *fsm.AccessKey) int { return cmp.Compare(a.Created, b.Created) })
 	return keys
 }
@@ -227,7 +227,7 @@ func storeCredentials(r *service.Request, s *fsm.KeyStore) []*fsm.AccessKey {
 func namedStore(r *service.Request, name string) (*fsm.KeyStore, error) {
 	s, ok := r.View.KeyStore(r.Principal.Account, name)
 	if !ok {
-		return nil, &kms.Error{Code: kms.CodeNotFound, Message: "The key store " + name + " does not exist."}
+		return nil, &awstypes.Error{Code: awstypes.CodeNotFound, Message: "The key store " + name + " does not exist."}
 	}
 	next := *s
 	next.ModIndex = 0
@@ -268,14 +268,14 @@ func (a *api) rotateKeyStore(_ context.Context, r *service.Request, in *wire.Rot
 	isNewUsed := r.LastSignedTo(kept.ID, xks.ServiceName) != nil
 	switch {
 	case len(keys) == 1:
-		return nil, nil, &kms.Error{Code: kms.CodeConflict, Message: "The key store " + s.Name + " has only one credential."}
+		return nil, nil, &awstypes.Error{Code: awstypes.CodeConflict, Message: "The key store " + s.Name + " has only one credential."}
 	case given(in.Cancel) && isNewUsed:
-		return nil, nil, &kms.Error{Code: kms.CodeConflict, Message: "The new credential " + kept.ID +
+		return nil, nil, &awstypes.Error{Code: awstypes.CodeConflict, Message: "The new credential " + kept.ID +
 			" has been used, so AWS KMS could be locked out. Finish this rotation, and then start another."}
 	case given(in.Cancel):
 		kept = keys[0]
 	case !isNewUsed:
-		return nil, nil, &kms.Error{Code: kms.CodeConflict, Message: "AWS KMS has not used the new credential " + kept.ID +
+		return nil, nil, &awstypes.Error{Code: awstypes.CodeConflict, Message: "AWS KMS has not used the new credential " + kept.ID +
 			" yet, so it would be locked out. Configure that credential in AWS KMS first. Its first use can take two minutes to register."}
 	}
 	return fsm.SetKeyStore{Store: *s, Only: kept.ID}, &wire.KeyStoreCredential{URIPathPrefix: pathPrefix(s), AccessKeyID: kept.ID}, nil

@@ -27,7 +27,7 @@ func createStore(t *testing.T, s *testkit.Solo, who testkit.Caller, name, key st
 		t.Errorf("AWS KMS does not take %s, %s, %s", id, secret, path)
 	}
 	found, principal, ok := session(t, s).Secret(id, "")
-	if !ok || principal.Type != kms.PrincipalKeyStore || principal.UniqueID != name {
+	if !ok || principal.Type != awstypes.PrincipalKeyStore || principal.UniqueID != name {
 		t.Fatalf("the credential is that of %+v, %t", principal, ok)
 	}
 	if opened, err := found.Open(); err != nil || string(opened) != secret {
@@ -149,10 +149,10 @@ func TestLostKeyStore(t *testing.T) {
 			return nil
 		}
 		lost = true
-		return kms.ErrOutcomeUnknown
+		return awstypes.ErrOutcomeUnknown
 	}
 	createStore(t, s, testkit.Root, "archive", key)
-	if got := s.Machine.View().AccessKeys(testkit.Account, kms.PrincipalKeyStore, "archive"); len(got) != 1 {
+	if got := s.Machine.View().AccessKeys(testkit.Account, awstypes.PrincipalKeyStore, "archive"); len(got) != 1 {
 		t.Errorf("there are %d credentials", len(got))
 	}
 }

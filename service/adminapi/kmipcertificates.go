@@ -37,7 +37,7 @@ func newKMIPCertificate(r *service.Request, public []byte, days *int) fsm.KMIPCe
 func findKMIPCertificate(c *fsm.KMIPClient, fingerprint string) (int, error) {
 	i := slices.IndexFunc(c.Certificates, func(cert fsm.KMIPCertificate) bool { return fingerprintOf(cert) == fingerprint })
 	if i < 0 {
-		return 0, &kms.Error{Code: kms.CodeNotFound, Message: "The KMIP client " + c.Name + " has no key pair with the fingerprint " + fingerprint + "."}
+		return 0, &awstypes.Error{Code: awstypes.CodeNotFound, Message: "The KMIP client " + c.Name + " has no key pair with the fingerprint " + fingerprint + "."}
 	}
 	return i, nil
 }
@@ -71,7 +71,7 @@ func (a *api) repeatKMIPCredential(r *service.Request, _ *fsm.Once) (*wire.KMIPC
 	case err != nil:
 		return nil, err
 	case i < 0:
-		return nil, &kms.Error{Code: kms.CodeConflict, Message: "The key pair that this request added has been revoked."}
+		return nil, &awstypes.Error{Code: awstypes.CodeConflict, Message: "The key pair that this request added has been revoked."}
 	}
 	return a.kmipCredential(r, r.View.KMIPAuthority(), c, i)
 }
@@ -106,7 +106,7 @@ func (a *api) renewKMIPClient(_ context.Context, r *service.Request, in *wire.Re
 	}
 	role, ok := r.View.Identity(c.RoleID)
 	if !ok {
-		return nil, nil, &kms.Error{Code: kms.CodeConflict, Message: "The role of the KMIP client " + c.Name + " was deleted. Revoke the client and create it again."}
+		return nil, nil, &awstypes.Error{Code: awstypes.CodeConflict, Message: "The role of the KMIP client " + c.Name + " was deleted. Revoke the client and create it again."}
 	}
 	if err := authorizeKMIPCertificate(r, c, role); err != nil {
 		return nil, nil, err
@@ -135,7 +135,7 @@ func putKMIPCertificate(c *fsm.KMIPClient, i int, next fsm.KMIPCertificate) (int
 	}
 	c.Certificates = slices.DeleteFunc(c.Certificates, func(o fsm.KMIPCertificate) bool { return o.Expires <= next.Issued })
 	if len(c.Certificates) == fsm.MaxKMIPCertificates {
-		return 0, &kms.Error{Code: kms.CodeLimitExceeded, Message: "The KMIP client " + c.Name + " has two key pairs. Revoke the one that it does not use first."}
+		return 0, &awstypes.Error{Code: awstypes.CodeLimitExceeded, Message: "The KMIP client " + c.Name + " has two key pairs. Revoke the one that it does not use first."}
 	}
 	c.Certificates = append(c.Certificates, next)
 	return len(c.Certificates) - 1, nil
@@ -157,14 +157,14 @@ func (a *api) kmipAuthorityOps() []*service.Row {
 	}
 }
 
-var errNoKMIPAuthority = &kms.Error{Code: kms.CodeNotFound, Message: "This cluster has no KMIP CA yet. It is created with the first KMIP client."}
+var errNoKMIPAuthority = &awstypes.Error{Code: awstypes.CodeNotFound, Message: "This cluster has no KMIP CA yet. It is created with the first KMIP client."}
 
 // kmipNode is a Node that can have a KMIP listener.
 type kmipNode interface{ KMIPListener() *wire.KMIPListener }
 
 func (a *api) getKMIPAuthority(_ context.Context, r *service.Request, _ *wire.GetKMIPAuthorityRequest) (*wire.GetKMIPAuthorityResponse, error) {
 	if r.View == nil {
-		return nil, kms.ErrUnavailable
+		return nil, awstypes.ErrUnavailable
 	}
 	authority := r.View.KMIPAuthority()
 	if authority == nil {
@@ -192,11 +192,11 @@ func (a *api) rotateKMIPAuthority(ctx context.Context, r *service.Request, in *w
 	case had == nil:
 		return nil, nil, errNoKMIPAuthority
 	case given(in.Finish) && had.Next == nil:
-		return nil, nil, &kms.Error{Code: kms.CodeConflict, Message: "There is no next KMIP CA: create one first."}
+		return nil, nil, &awstypes.Error{Code: awstypes.CodeConflict, Message: "There is no next KMIP CA: create one first."}
 	case given(in.Finish):
 		return fsm.SetKMIPAuthority{Authority: fsm.KMIPAuthority{Current: *had.Next}}, &wire.RotateAuthorityResponse{}, nil
 	case had.Next != nil:
-		return nil, nil, &kms.Error{Code: kms.CodeConflict, Message: "A next KMIP CA already exists. Finish the rotation to activate it."}
+		return nil, nil, &awstypes.Error{Code: awstypes.CodeConflict, Message: "A next KMIP CA already exists. Finish the rotation to activate it."}
 	}
 	next, err := a.newKMIPAuthority(ctx, r)
 	return fsm.SetKMIPAuthority{Authority: fsm.KMIPAuthority{Current: had.Current, Next: next}}, &wire.RotateAuthorityResponse{}, err

@@ -72,13 +72,13 @@ func onKMIPClient[In any](name func(*In) string) func(*service.Request, *In) ser
 		if c, ok := r.View.KMIPClient(r.Principal.Account, name(in)); ok {
 			return r.LocatedIn(c.Region, service.Resource{ARN: c.ARN()})
 		}
-		return service.Resource{ARN: kms.KMIPClientARN(r.Principal.Account, name(in)), Missing: true}
+		return service.Resource{ARN: awstypes.KMIPClientARN(r.Principal.Account, name(in)), Missing: true}
 	}
 }
 
 func onNewKMIPClient(r *service.Request, in *wire.CreateKMIPClientRequest) service.Resource {
-	res := service.Resource{ARN: kms.KMIPClientARN(r.Principal.Account, in.Name)}
-	if key, _ := kms.ParseARN(in.Key); kms.ValidRegion(key.Region) {
+	res := service.Resource{ARN: awstypes.KMIPClientARN(r.Principal.Account, in.Name)}
+	if key, _ := awstypes.ParseARN(in.Key); awstypes.ValidRegion(key.Region) {
 		return r.LocatedIn(key.Region, res)
 	}
 	return res
@@ -107,7 +107,7 @@ func (a *api) createKMIPClient(ctx context.Context, r *service.Request, in *wire
 
 // newKMIPClient authorizes and checks a request, and returns the client without a certificate.
 func newKMIPClient(r *service.Request, in *wire.CreateKMIPClientRequest) (*fsm.KMIPClient, error) {
-	arn, _ := kms.ParseARN(in.Key)
+	arn, _ := awstypes.ParseARN(in.Key)
 	c := &fsm.KMIPClient{Account: r.Principal.Account, Name: in.Name, Region: arn.Region, Group: in.Name, Key: in.Key, Created: r.Now}
 	if in.Group != nil {
 		c.Group = *in.Group
@@ -127,10 +127,10 @@ func newKMIPClient(r *service.Request, in *wire.CreateKMIPClientRequest) (*fsm.K
 		return nil, err
 	}
 	if _, taken := r.View.KMIPClient(c.Account, c.Name); taken {
-		return nil, &kms.Error{Code: kms.CodeAlreadyExists, Message: "The KMIP client " + c.Name + " already exists."}
+		return nil, &awstypes.Error{Code: awstypes.CodeAlreadyExists, Message: "The KMIP client " + c.Name + " already exists."}
 	}
 	if in.Group == nil && kmipGroupExists(r.View, c) {
-		return nil, &kms.Error{Code: kms.CodeConflict, Message: "The group " + c.Group +
+		return nil, &awstypes.Error{Code: awstypes.CodeConflict, Message: "The group " + c.Group +
 			" already has clients or objects. To give this client access to its objects, name the group explicitly."}
 	}
 	return c, checkKMIPKey(r, arn)
@@ -147,7 +147,7 @@ func namedRole(r *service.Request, nameOrARN string) (*fsm.Identity, error) {
 	if err := r.AuthorizePass(&fsm.Identity{Kind: fsm.KindRole, Account: account, Path: "/", Name: name}, kmipService); err != nil {
 		return nil, err
 	}
-	return nil, &kms.Error{Code: kms.CodeNotFound, Message: "The account " + account + " has no role '" + nameOrARN + "'."}
+	return nil, &awstypes.Error{Code: awstypes.CodeNotFound, Message: "The account " + account + " has no role '" + nameOrARN + "'."}
 }
 
 // authorizeKMIPCertificate checks that the caller may hand out what a certificate gives: the role's
@@ -156,7 +156,7 @@ func authorizeKMIPCertificate(r *service.Request, c *fsm.KMIPClient, role *fsm.I
 	if err := r.AuthorizePass(role, kmipService); err != nil {
 		return err
 	}
-	return r.AuthorizeAlso("kmsd:JoinKMIPGroup", "arn:"+kms.Partition+":kmsd:"+c.Region+":"+c.Account+":kmip-group/"+c.Group, nil)
+	return r.AuthorizeAlso("kmsd:JoinKMIPGroup", "arn:"+awstypes.Partition+":kmsd:"+c.Region+":"+c.Account+":kmip-group/"+c.Group, nil)
 }
 
 func kmipGroupExists(v *fsm.View, c *fsm.KMIPClient) bool {
@@ -167,13 +167,13 @@ func kmipGroupExists(v *fsm.View, c *fsm.KMIPClient) bool {
 
 // checkKMIPKey checks that a key can encrypt objects. Whether the role may use it is decided for each
 // of the client's calls.
-func checkKMIPKey(r *service.Request, arn kms.ARN) error {
+func checkKMIPKey(r *service.Request, arn awstypes.ARN) error {
 	key, ok := r.View.Key(arn.Region, strings.TrimPrefix(arn.Resource, "key/"))
 	switch {
 	case !ok || key.Account != arn.Account || key.Account != r.Principal.Account:
-		return &kms.Error{Code: kms.CodeNotFound, Message: "The account " + r.Principal.Account + " has no such key."}
-	case key.Spec != kms.SymmetricDefault || key.Manager != kms.ManagerCustomer:
-		return &kms.Error{Code: kms.CodeUnsupportedOperation, Message: key.ARN() + " is not a customer managed symmetric encryption key."}
+		return &awstypes.Error{Code: awstypes.CodeNotFound, Message: "The account " + r.Principal.Account + " has no such key."}
+	case key.Spec != awstypes.SymmetricDefault || key.Manager != awstypes.ManagerCustomer:
+		return &awstypes.Error{Code: awstypes.CodeUnsupportedOperation, Message: key.ARN() + " is not a customer managed symmetric encryption key."}
 	}
 	return nil
 }
@@ -182,7 +182,7 @@ func checkKMIPKey(r *service.Request, arn kms.ARN) error {
 func namedKMIPClient(r *service.Request, name string) (*fsm.KMIPClient, error) {
 	stored, ok := r.View.KMIPClient(r.Principal.Account, name)
 	if !ok {
-		return nil, &kms.Error{Code: kms.CodeNotFound, Message: "The KMIP client " + name + " does not exist."}
+		return nil, &awstypes.Error{Code: awstypes.CodeNotFound, Message: "The KMIP client " + name + " does not exist."}
 	}
 	c := *stored
 	c.Certificates = slices.Clone(c.Certificates)
@@ -202,7 +202,7 @@ func revokeKMIPClient(_ context.Context, r *service.Request, in *wire.RevokeKMIP
 	case err != nil:
 		return nil, nil, err
 	case len(c.Certificates) == 1:
-		return nil, nil, &kms.Error{Code: kms.CodeConflict, Message: "This is the client's only key pair. Add another one first, or revoke the whole client."}
+		return nil, nil, &awstypes.Error{Code: awstypes.CodeConflict, Message: "This is the client's only key pair. Add another one first, or revoke the whole client."}
 	}
 	remaining := slices.Delete(c.Certificates, i, i+1)
 	return fsm.SetKMIPCertificates{Account: c.Account, Name: c.Name, Certificates: remaining}, &wire.RevokeKMIPClientResponse{}, nil
@@ -214,7 +214,7 @@ func listKMIPClients(_ context.Context, r *service.Request, in *wire.ListKMIPCli
 	account, after := r.Principal.Account, ""
 	if in.Marker != nil {
 		var ok bool
-		if after, ok = strings.CutPrefix(*in.Marker, kms.KMIPClientARN(account, "")); !ok {
+		if after, ok = strings.CutPrefix(*in.Marker, awstypes.KMIPClientARN(account, "")); !ok {
 			return nil, invalid("The value at 'marker' is not from this list.")
 		}
 	}

@@ -25,7 +25,7 @@ func trustsKMIP(v *fsm.View, c *fsm.KMIPClient, role *fsm.Identity) bool {
 	if err != nil {
 		return false
 	}
-	caller := &kms.Principal{Type: kms.PrincipalService, Account: c.Account, Service: &kms.Service{Name: "kmip", Region: c.Region}}
+	caller := &awstypes.Principal{Type: awstypes.PrincipalService, Account: c.Account, Service: &awstypes.Service{Name: "kmip", Region: c.Region}}
 	request := &iam.Request{Action: "sts:AssumeRole", Resource: role.ARN(), Account: role.Account, Context: trustContext{
 		"aws:sourceaccount": c.Account, "aws:sourcearn": c.ARN(), "aws:requestedregion": c.Region, "sts:rolesessionname": c.Name,
 		"aws:principalservicename": kmipService, "aws:principalisawsservice": "true",
@@ -41,7 +41,7 @@ func checkKMIPTrust(v *fsm.View, c *fsm.KMIPClient, role *fsm.Identity) error {
 	if trustsKMIP(v, c, role) {
 		return nil
 	}
-	return &kms.Error{Code: kms.CodeAccessDenied, Message: describeDistrust(role)}
+	return &awstypes.Error{Code: awstypes.CodeAccessDenied, Message: describeDistrust(role)}
 }
 
 func kmipClientItems(p *findingsPage, c *fsm.KMIPClient) []reviewItem {

@@ -48,7 +48,7 @@ func (a *api) leaveCluster(ctx context.Context, _ *service.Request, in *wire.Lea
 
 func (a *api) removeMember(ctx context.Context, r *service.Request, in *wire.RemoveMemberRequest) (*wire.RemoveMemberResponse, error) {
 	if r.View == nil { // the audit record would belong to no account
-		return nil, kms.ErrUnavailable
+		return nil, awstypes.ErrUnavailable
 	}
 	if err := a.node.RemovePeer(ctx, in.MemberID, given(in.Force)); err != nil {
 		return nil, err
@@ -61,11 +61,11 @@ func given(b *bool) bool { return b != nil && *b }
 // getAuthority returns the certificate of the CA that issues API certificates.
 func getAuthority(_ context.Context, r *service.Request, _ *wire.GetAuthorityRequest) (*wire.GetAuthorityResponse, error) {
 	if r.View == nil {
-		return nil, kms.ErrUnavailable
+		return nil, awstypes.ErrUnavailable
 	}
 	authority := r.View.Authority()
 	if authority == nil {
-		return nil, &kms.Error{Code: kms.CodeNotFound, Message: "This cluster has no certificate authority."}
+		return nil, &awstypes.Error{Code: awstypes.CodeNotFound, Message: "This cluster has no certificate authority."}
 	}
 	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: authority.API.Cert})
 	if authority.NextAPI != nil {
@@ -79,11 +79,11 @@ func (a *api) rotateAuthority(_ context.Context, r *service.Request, in *wire.Ro
 	had := r.View.Authority()
 	switch {
 	case had == nil:
-		return nil, nil, &kms.Error{Code: kms.CodeNotFound, Message: "This cluster has no certificate authority."}
+		return nil, nil, &awstypes.Error{Code: awstypes.CodeNotFound, Message: "This cluster has no certificate authority."}
 	case given(in.Finish) && had.NextAPI == nil:
-		return nil, nil, &kms.Error{Code: kms.CodeConflict, Message: "There is no next API CA: create one first."}
+		return nil, nil, &awstypes.Error{Code: awstypes.CodeConflict, Message: "There is no next API CA: create one first."}
 	case !given(in.Finish) && had.NextAPI != nil:
-		return nil, nil, &kms.Error{Code: kms.CodeConflict, Message: "A next API CA already exists. Finish the rotation to activate it."}
+		return nil, nil, &awstypes.Error{Code: awstypes.CodeConflict, Message: "A next API CA already exists. Finish the rotation to activate it."}
 	}
 	next := *had
 	next.ModIndex = 0
@@ -99,6 +99,6 @@ func (a *api) rotateAuthority(_ context.Context, r *service.Request, in *wire.Ro
 	return fsm.SetAuthority{Authority: next}, &wire.RotateAuthorityResponse{}, nil
 }
 
-func invalid(message string) *kms.Error {
-	return &kms.Error{Code: kms.CodeValidation, Message: message}
+func invalid(message string) *awstypes.Error {
+	return &awstypes.Error{Code: awstypes.CodeValidation, Message: message}
 }

@@ -41,7 +41,7 @@ func TestNoCA(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	wantRefusal(t, s.AdminAnonymous(t, "GetAuthority", ``), "NotFoundException", "This cluster has no certificate authority.")
-	s.Down = kms.ErrUnavailable
+	s.Down = awstypes.ErrUnavailable
 	wantRefusal(t, s.AdminAnonymous(t, "GetAuthority", ``), "ServiceUnavailableException", nothingDone)
 }
 
@@ -54,15 +54,15 @@ const (
 // The node's error reaches the client and the audit record.
 func TestNodeFails(t *testing.T) {
 	t.Parallel()
-	quorum := &kms.Error{Code: kms.CodeQuorum, Message: "The rest could not form a quorum."}
+	quorum := &awstypes.Error{Code: awstypes.CodeQuorum, Message: "The rest could not form a quorum."}
 	for _, c := range []struct {
 		err           error
 		code, message string
 	}{
 		{quorum, "QuorumAtRiskException", "The rest could not form a quorum."},
-		{kms.ErrUnavailable, "ServiceUnavailableException", nothingDone},
-		{kms.ErrNotLeader, "ServiceUnavailableException", nothingDone},
-		{kms.ErrOutcomeUnknown, "KMSInternalException", nobodyKnows},
+		{awstypes.ErrUnavailable, "ServiceUnavailableException", nothingDone},
+		{awstypes.ErrNotLeader, "ServiceUnavailableException", nothingDone},
+		{awstypes.ErrOutcomeUnknown, "KMSInternalException", nobodyKnows},
 		{context.DeadlineExceeded, "KMSInternalException", nobodyKnows},
 		{errors.New("broken"), "KMSInternalException", internal},
 	} {
@@ -109,11 +109,11 @@ func TestActsAndTheAuditLog(t *testing.T) {
 
 	s.Trail.HealthErr = nil
 	s.Trail.Fault = func(*audit.Record) error { return audit.ErrUnhealthy }
-	if a := s.Local(t, uid, "LeaveCluster", `{}`); !errors.Is(a.Err, kms.ErrOutcomeUnknown) {
+	if a := s.Local(t, uid, "LeaveCluster", `{}`); !errors.Is(a.Err, awstypes.ErrOutcomeUnknown) {
 		t.Errorf("done and not recorded: got %v, %v", a.Refusal, a.Err)
 	}
-	s.Member.Fault = func(context.Context, string) error { return &kms.Error{Code: kms.CodeQuorum} }
-	if a := s.Local(t, uid, "LeaveCluster", `{}`); !errors.Is(a.Err, kms.ErrUnavailable) {
+	s.Member.Fault = func(context.Context, string) error { return &awstypes.Error{Code: awstypes.CodeQuorum} }
+	if a := s.Local(t, uid, "LeaveCluster", `{}`); !errors.Is(a.Err, awstypes.ErrUnavailable) {
 		t.Errorf("refused and not recorded: got %v, %v", a.Refusal, a.Err)
 	}
 }
@@ -125,7 +125,7 @@ func TestDiagnosisWithoutARecord(t *testing.T) {
 	s.Trail.Fault = func(*audit.Record) error { return audit.ErrUnhealthy }
 	for _, op := range []string{"GetStatus", "ListMembers"} {
 		wantOK(t, s.Local(t, uid, op, ``))
-		if a := s.Admin(t, testkit.Root, op, ``); !errors.Is(a.Err, kms.ErrUnavailable) || a.Raw != nil {
+		if a := s.Admin(t, testkit.Root, op, ``); !errors.Is(a.Err, awstypes.ErrUnavailable) || a.Raw != nil {
 			t.Errorf("%s, signed and not recorded: got %v, %s", op, a.Err, a.Raw)
 		}
 	}
@@ -135,12 +135,12 @@ func TestDiagnosisWithoutARecord(t *testing.T) {
 func TestActsAndTheReadBarrier(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	s.ReadBarrier = func(uint64) error { return kms.ErrUnavailable }
+	s.ReadBarrier = func(uint64) error { return awstypes.ErrUnavailable }
 	wantRefusal(t, s.Admin(t, testkit.Root, "LeaveCluster", `{}`), "ServiceUnavailableException", nothingDone)
 	wantSame(t, len(s.Member.Done()), 0)
 	s.ReadBarrier = nil
 	s.Member.Fault = func(context.Context, string) error {
-		s.ReadBarrier = func(uint64) error { return kms.ErrUnavailable }
+		s.ReadBarrier = func(uint64) error { return awstypes.ErrUnavailable }
 		return nil
 	}
 	wantOK(t, s.Admin(t, testkit.Root, "LeaveCluster", `{}`))
@@ -151,7 +151,7 @@ func TestActsAndTheReadBarrier(t *testing.T) {
 func TestWithoutState(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	s.Down = kms.ErrUnavailable
+	s.Down = awstypes.ErrUnavailable
 	for _, op := range []string{"GetStatus", "ListMembers", "LeaveCluster"} {
 		a := s.Local(t, uid, op, `{}`)
 		wantOK(t, a)
@@ -166,7 +166,7 @@ func TestWithoutState(t *testing.T) {
 	}
 	wantRefusal(t, s.Local(t, uid, "ResetRootCredential", `{"accountId":"111122223333"}`), "ServiceUnavailableException", nothingDone)
 	wantRefusal(t, s.Local(t, uid, "RemoveMember", `{"memberId":"`+testkit.OtherMemberID+`"}`), "ServiceUnavailableException", nothingDone)
-	if a := s.Admin(t, testkit.Root, "GetStatus", ``); !errors.Is(a.Err, kms.ErrUnavailable) {
+	if a := s.Admin(t, testkit.Root, "GetStatus", ``); !errors.Is(a.Err, awstypes.ErrUnavailable) {
 		t.Errorf("signed: got %v, %v", a.Body, a.Err)
 	}
 }

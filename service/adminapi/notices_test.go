@@ -31,7 +31,7 @@ func newAccounts(t *testing.T, s *testkit.Solo, n int) {
 	s.ApplyAll(t, n, func(i int) fsm.Args {
 		id := fmt.Sprintf("9%011d", i)
 		return fsm.CreateAccount{Account: fsm.Account{ID: id, Status: fsm.StatusActive}, AccessKey: fsm.AccessKey{
-			ID: "AKIA0000" + id, Account: id, Type: kms.PrincipalRoot, UniqueID: id, Status: fsm.StatusActive, Secret: []byte("sealed"),
+			ID: "AKIA0000" + id, Account: id, Type: awstypes.PrincipalRoot, UniqueID: id, Status: fsm.StatusActive, Secret: []byte("sealed"),
 		}}
 	})
 }
@@ -96,7 +96,7 @@ func TestNoticesSurviveALeaderChange(t *testing.T) {
 			}
 			return nil
 		}
-		if a := s.Admin(t, testkit.Root, "SetRecoveryRecipient", bodyOf(t, "SetRecoveryRecipient")); !errors.Is(a.Err, kms.ErrOutcomeUnknown) && !errors.Is(a.Err, kms.ErrUnavailable) {
+		if a := s.Admin(t, testkit.Root, "SetRecoveryRecipient", bodyOf(t, "SetRecoveryRecipient")); !errors.Is(a.Err, awstypes.ErrOutcomeUnknown) && !errors.Is(a.Err, awstypes.ErrUnavailable) {
 			t.Fatalf("got %v, %v without the records", a.Refusal, a.Err)
 		}
 		s.Trail.Fault = nil

@@ -46,10 +46,10 @@ func onSocket[In, Out any](a *api, act func(context.Context, outageNode, *In) (*
 	return func(ctx context.Context, r *service.Request, in *In) (*Out, error) {
 		node, ok := a.node.(outageNode)
 		switch {
-		case r.Principal.Type != kms.PrincipalLocalOperator:
-			return nil, &kms.Error{Code: kms.CodeAccessDenied, Message: r.Operation + " can be called only through a node's admin socket, without credentials."}
+		case r.Principal.Type != awstypes.PrincipalLocalOperator:
+			return nil, &awstypes.Error{Code: awstypes.CodeAccessDenied, Message: r.Operation + " can be called only through a node's admin socket, without credentials."}
 		case !ok:
-			return nil, &kms.Error{Code: kms.CodeUnsupportedOperation, Message: "This node does not support " + r.Operation + "."}
+			return nil, &awstypes.Error{Code: awstypes.CodeUnsupportedOperation, Message: "This node does not support " + r.Operation + "."}
 		}
 		return act(ctx, node, in)
 	}

@@ -38,18 +38,18 @@ func policyResetOps() []*service.Row {
 // keyToReset finds a key and adds it to the audit record, so that its owner finds the call in the
 // key's Region.
 func keyToReset(r *service.Request, account, keyARN string) (*fsm.Key, error) {
-	arn, _ := kms.ParseARN(keyARN)
+	arn, _ := awstypes.ParseARN(keyARN)
 	key, ok := r.View.Key(arn.Region, strings.TrimPrefix(arn.Resource, "key/"))
 	if !ok || key.Account != account || key.ARN() != keyARN {
-		return nil, &kms.Error{Code: kms.CodeNotFound, Message: "The account " + account + " has no key '" + keyARN + "'."}
+		return nil, &awstypes.Error{Code: awstypes.CodeNotFound, Message: "The account " + account + " has no key '" + keyARN + "'."}
 	}
 	r.Record.Region, r.Record.Resources = key.Region, []audit.Resource{{Account: account, ARN: keyARN}}
 	return key, nil
 }
 
 func agreeToResetKeyPolicy(_ context.Context, r *service.Request, in *wire.ResetKeyPolicyRequest) (fsm.Args, *wire.AgreeToResetKeyPolicyResponse, error) {
-	if r.Principal.Type != kms.PrincipalRoot {
-		return nil, nil, &kms.Error{Code: kms.CodeAccessDenied, Message: "Only the account's root user can agree to a key policy reset."}
+	if r.Principal.Type != awstypes.PrincipalRoot {
+		return nil, nil, &awstypes.Error{Code: awstypes.CodeAccessDenied, Message: "Only the account's root user can agree to a key policy reset."}
 	}
 	key, err := keyToReset(r, r.Principal.Account, in.KeyARN)
 	if err != nil {
@@ -66,7 +66,7 @@ func repeatResetAgreement(_ *service.Request, once *fsm.Once) (*wire.AgreeToRese
 }
 
 func resetKeyPolicy(_ context.Context, r *service.Request, in *wire.ResetKeyPolicyRequest) (fsm.Args, *wire.ResetKeyPolicyResponse, error) {
-	arn, _ := kms.ParseARN(in.KeyARN)
+	arn, _ := awstypes.ParseARN(in.KeyARN)
 	if account, ok := r.View.Account(arn.Account); !ok || account.Status == fsm.StatusClosed {
 		return nil, nil, noSuchAccount(arn.Account)
 	}

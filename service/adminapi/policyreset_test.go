@@ -40,22 +40,22 @@ func TestResetKeyPolicy(t *testing.T) {
 	reset := func(who testkit.Caller) testkit.Answer { return s.Admin(t, who, "ResetKeyPolicy", keyBody(key)) }
 
 	administrator, _ := s.NewUser(t, testkit.OtherAccount, "administrator", everything)
-	wantRefusalCode(t, agree(administrator), kms.CodeAccessDenied)
-	wantRefusalCode(t, agree(testkit.Root), kms.CodeNotFound)
-	wantRefusalCode(t, reset(testkit.Root), kms.CodeConflict)
-	wantRefusalCode(t, s.Admin(t, testkit.Root, "ResetKeyPolicy", `{"keyArn":"`+key+`","withoutOwner":true}`), kms.CodeSerialization)
+	wantRefusalCode(t, agree(administrator), awstypes.CodeAccessDenied)
+	wantRefusalCode(t, agree(testkit.Root), awstypes.CodeNotFound)
+	wantRefusalCode(t, reset(testkit.Root), awstypes.CodeConflict)
+	wantRefusalCode(t, s.Admin(t, testkit.Root, "ResetKeyPolicy", `{"keyArn":"`+key+`","withoutOwner":true}`), awstypes.CodeSerialization)
 
 	wantOK(t, agree(owner.As("agreement")))
 	if account, _ := s.Machine.View().Account(testkit.OtherAccount); account.Agreed(key, 0) != 0 {
 		t.Error("the agreement also allows a restore")
 	}
 	restorer, _ := s.NewUser(t, testkit.Account, "restorer", `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":["kmsd:Restore*","kms:*"],"Resource":"*"}}`)
-	wantRefusalCode(t, reset(restorer), kms.CodeAccessDenied)
-	wantRefusalCode(t, s.Call(t, owner, "DescribeKey", obj{"KeyId": key}), kms.CodeAccessDenied)
+	wantRefusalCode(t, reset(restorer), awstypes.CodeAccessDenied)
+	wantRefusalCode(t, s.Call(t, owner, "DescribeKey", obj{"KeyId": key}), awstypes.CodeAccessDenied)
 
 	wantOK(t, reset(testkit.Root.As("reset")))
 	s.MustAs(t, owner, "DescribeKey", obj{"KeyId": key})
-	wantRefusalCode(t, s.Call(t, testkit.Root.In("eu-west-1"), "DescribeKey", obj{"KeyId": key}), kms.CodeAccessDenied)
+	wantRefusalCode(t, s.Call(t, testkit.Root.In("eu-west-1"), "DescribeKey", obj{"KeyId": key}), awstypes.CodeAccessDenied)
 	if !slices.ContainsFunc(recordsFor(t, s, testkit.OtherAccount), func(r obj) bool {
 		return r["eventName"] == "ResetKeyPolicy" && r["errorCode"] == nil && r["awsRegion"] == "eu-west-1"
 	}) {
@@ -64,7 +64,7 @@ func TestResetKeyPolicy(t *testing.T) {
 
 	wantOK(t, reset(testkit.Root.As("reset"))) // retries change nothing
 	wantOK(t, agree(owner.As("agreement")))
-	wantRefusalCode(t, reset(testkit.Root), kms.CodeConflict)
+	wantRefusalCode(t, reset(testkit.Root), awstypes.CodeConflict)
 }
 
 // The operator account's own keys need an agreement too.
@@ -92,9 +92,9 @@ func TestResetNeedsAValidAgreement(t *testing.T) {
 				call("AgreeToResetKeyPolicy", body)
 				s.RestoreFromBackup(t)
 			}
-			wantRefusalCode(t, s.Admin(t, testkit.Root, "ResetKeyPolicy", body), kms.CodeConflict)
+			wantRefusalCode(t, s.Admin(t, testkit.Root, "ResetKeyPolicy", body), awstypes.CodeConflict)
 			call("AgreeToResetKeyPolicy", another)
-			wantRefusalCode(t, s.Admin(t, testkit.Root, "ResetKeyPolicy", body), kms.CodeConflict)
+			wantRefusalCode(t, s.Admin(t, testkit.Root, "ResetKeyPolicy", body), awstypes.CodeConflict)
 			call("AgreeToResetKeyPolicy", body)
 			call("ResetKeyPolicy", body)
 		})
@@ -106,7 +106,7 @@ func TestResetOfManagedKey(t *testing.T) {
 	s := start(t)
 	key := s.Must(t, "DescribeKey", obj{"KeyId": "alias/aws/ssm"})["KeyMetadata"].(obj)["Arn"].(string)
 	for _, op := range []string{"AgreeToResetKeyPolicy", "ResetKeyPolicy"} {
-		wantRefusalCode(t, s.Admin(t, testkit.Root, op, keyBody(key)), kms.CodeUnsupportedOperation)
+		wantRefusalCode(t, s.Admin(t, testkit.Root, op, keyBody(key)), awstypes.CodeUnsupportedOperation)
 	}
 }
 
@@ -115,8 +115,8 @@ func TestResetWaitsForTheUpgrade(t *testing.T) {
 	t.Parallel()
 	s, old := start(t), testkit.StartInVersion(t, fsm.KeyRecovery-1)
 	body := keyBody(testkit.ARN(s.NewKey(t)))
-	wantRefusalCode(t, old.Admin(t, testkit.Root, "AgreeToResetKeyPolicy", body), kms.CodeServiceUnavailable)
+	wantRefusalCode(t, old.Admin(t, testkit.Root, "AgreeToResetKeyPolicy", body), awstypes.CodeServiceUnavailable)
 	wantOK(t, s.Admin(t, testkit.Root, "AgreeToResetKeyPolicy", body))
 	_, a := stage(t, old, s.Machine.Snapshot(), old.Keyring)
-	wantRefusal(t, a, kms.CodeConflict, "A part of the backup cannot be read.")
+	wantRefusal(t, a, awstypes.CodeConflict, "A part of the backup cannot be read.")
 }

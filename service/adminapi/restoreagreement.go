@@ -22,7 +22,7 @@ func agreementOp() *service.Row {
 	return service.Op[wire.AgreeToRestoreKeyRequest, wire.AgreeToRestoreKeyResponse]{
 		Traits: service.Traits{Service: wire.ServiceName, Name: "AgreeToRestoreKey", Identity: "kmsd:AgreeToRestoreKey"},
 		On: func(r *service.Request, in *wire.AgreeToRestoreKeyRequest) service.Resource {
-			arn, _ := kms.ParseARN(in.KeyARN)
+			arn, _ := awstypes.ParseARN(in.KeyARN)
 			return r.LocatedIn(arn.Region, service.Resource{ARN: in.KeyARN})
 		},
 		Params: func(in *wire.AgreeToRestoreKeyRequest, p *audit.Params) { p.String("keyArn", in.KeyARN) },
@@ -32,12 +32,12 @@ func agreementOp() *service.Row {
 
 func agreeToRestoreKey(_ context.Context, r *service.Request, in *wire.AgreeToRestoreKeyRequest) (fsm.Args, *wire.AgreeToRestoreKeyResponse, error) {
 	account := r.Principal.Account
-	key, _ := kms.ParseARN(in.KeyARN)
+	key, _ := awstypes.ParseARN(in.KeyARN)
 	id, isKey := strings.CutPrefix(key.Resource, "key/")
 	switch {
 	case key.Service != "kms" && (key.Account != account || !fsm.IsValueARN(in.KeyARN)):
 		return nil, nil, invalid("The value at 'keyArn' is not the full ARN of a secret, parameter or KMIP object of the account " + account + ".")
-	case key.Service == "kms" && (key.Account != account || !kms.ValidRegion(key.Region) || !isKey || !kms.ValidKeyID(id)):
+	case key.Service == "kms" && (key.Account != account || !awstypes.ValidRegion(key.Region) || !isKey || !awstypes.ValidKeyID(id)):
 		return nil, nil, invalid("The value at 'keyArn' is not the ARN of a key of the account " + account + ".")
 	}
 	r.Record.Resources = []audit.Resource{{Account: account, ARN: in.KeyARN}}

@@ -53,7 +53,7 @@ func functionProblem(f wire.RotationFunction) string {
 		return "has a name that begins with kmsd-, which is reserved for built-in functions"
 	case !validFunctionURL(f.URL):
 		return "needs a URL of the form https://HOST[:PORT][/PATH]"
-	case len(f.Accounts) == 0 || slices.ContainsFunc(f.Accounts, func(id string) bool { return !kms.ValidAccount(id) }):
+	case len(f.Accounts) == 0 || slices.ContainsFunc(f.Accounts, func(id string) bool { return !awstypes.ValidAccount(id) }):
 		return "needs a list of account IDs, each of 12 digits"
 	case !functionKey.MatchString(f.Key):
 		return "needs a key of 32 to 256 printable ASCII characters without spaces"

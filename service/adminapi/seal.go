@@ -44,8 +44,8 @@ func (a *api) sealOps() []*service.Row {
 // changeSeal accepts calls only through the admin socket, whatever the caller's permissions. Seals
 // refer to files on the machine, and anyone who can change them can decrypt its disk.
 func (a *api) changeSeal(ctx context.Context, r *service.Request, in *wire.ChangeSealRequest) (*wire.ChangeSealResponse, error) {
-	if r.Principal.Type != kms.PrincipalLocalOperator {
-		return nil, &kms.Error{Code: kms.CodeAccessDenied, Message: "A node's seal can be changed only through its admin socket, without credentials."}
+	if r.Principal.Type != awstypes.PrincipalLocalOperator {
+		return nil, &awstypes.Error{Code: awstypes.CodeAccessDenied, Message: "A node's seal can be changed only through its admin socket, without credentials."}
 	}
 	id, shares, err := a.node.ChangeSeal(ctx, in.Seals)
 	return &wire.ChangeSealResponse{NodeID: id, SealShares: shares}, err

@@ -24,7 +24,7 @@ func TestChangeSeal(t *testing.T) {
 	}
 	for _, body := range []string{`{}`, `{"seals":[]}`, `{"seals":["horse","horse","horse"]}`, `{"seals":["` + strings.Repeat("horse", 1000) + `"]}`} {
 		a := s.Local(t, uid, "ChangeSeal", body)
-		if a.Refusal == nil || a.Refusal.Code != kms.CodeValidation || strings.Contains(a.Refusal.Message, "horse") {
+		if a.Refusal == nil || a.Refusal.Code != awstypes.CodeValidation || strings.Contains(a.Refusal.Message, "horse") {
 			t.Errorf("%.40s: got %v", body, a.Refusal)
 		}
 	}

@@ -85,7 +85,7 @@ func TestLostReplies(t *testing.T) {
 				return nil
 			}
 			lost = true
-			return kms.ErrOutcomeUnknown
+			return awstypes.ErrOutcomeUnknown
 		}
 	}
 	s := start(t)
@@ -134,7 +134,7 @@ func wantSecret(t *testing.T, s *testkit.Solo, a testkit.Answer) {
 		t.Errorf("got the credential %s with a secret of %d characters", id, len(text))
 	}
 	secret, principal, ok := session(t, s).Secret(id, "")
-	if !ok || principal != kms.RootPrincipal(a.Body["accountId"].(string), id) {
+	if !ok || principal != awstypes.RootPrincipal(a.Body["accountId"].(string), id) {
 		t.Fatalf("the new credential is that of %+v, %t", principal, ok)
 	}
 	if opened, err := secret.Open(); err != nil || string(opened) != text {
@@ -176,7 +176,7 @@ func TestOvertakenReset(t *testing.T) {
 		}
 		lost = true
 		wantOK(t, s.Local(t, uid, "ResetRootCredential", `{"accountId":"444455556666"}`))
-		return kms.ErrOutcomeUnknown
+		return awstypes.ErrOutcomeUnknown
 	}
 	a := s.Admin(t, testkit.Root, "ResetRootCredential", `{"accountId":"444455556666"}`)
 	wantRefusal(t, a, "ConflictException", "The credential was replaced by a later reset.")
@@ -208,7 +208,7 @@ func TestSecretsStayInReplies(t *testing.T) {
 		if tries++; tries%2 == 0 {
 			return nil
 		}
-		return errors.Join(kms.ErrOutcomeUnknown, errors.New("lost"))
+		return errors.Join(awstypes.ErrOutcomeUnknown, errors.New("lost"))
 	}
 	var canaries []canary.Canary
 	for range 4 {

@@ -40,7 +40,7 @@ func checkNetworks(in *wire.CreateJoinTokenRequest) error {
 func (a *api) createJoinToken(_ context.Context, r *service.Request, in *wire.CreateJoinTokenRequest) (fsm.Args, *wire.CreateJoinTokenResponse, error) {
 	uses, ttl := value(in.Uses, wire.DefaultTokenUses), value(in.TTLSeconds, wire.DefaultTokenTTL)
 	spec := TokenSpec{Created: r.Now, Expires: r.Now + int64(ttl)*1000, Uses: uint32(uses), CreatedBy: r.Principal.ARN}
-	if r.Principal.Type == kms.PrincipalLocalOperator {
+	if r.Principal.Type == awstypes.PrincipalLocalOperator {
 		spec.CreatedBy = "uid " + r.Principal.UniqueID + " at an admin socket"
 	}
 	for _, text := range in.CIDRs {
@@ -68,7 +68,7 @@ func value(given *int, otherwise int) int {
 // repeatJoinToken handles a forwarded call that is retried because the first response was lost
 // between nodes. The token's text was lost with it.
 func repeatJoinToken(_ *service.Request, once *fsm.Once) (*wire.CreateJoinTokenResponse, error) {
-	return nil, &kms.Error{Code: kms.CodeInternal,
+	return nil, &awstypes.Error{Code: awstypes.CodeInternal,
 		Message: "The join token " + cmp.Or(createdID(once), "of this request") +
 			" was created, but the response that contained it was lost. Create another one."}
 }
@@ -117,7 +117,7 @@ func listJoinTokens(_ context.Context, r *service.Request, in *wire.ListJoinToke
 // revokeJoinToken deletes a token, even if it is expired or used up.
 func revokeJoinToken(_ context.Context, r *service.Request, in *wire.RevokeJoinTokenRequest) (fsm.Args, *wire.RevokeJoinTokenResponse, error) {
 	if _, ok := r.View.JoinToken(in.TokenID); !ok {
-		return nil, nil, &kms.Error{Code: kms.CodeNotFound, Message: "The join token " + in.TokenID + " does not exist."}
+		return nil, nil, &awstypes.Error{Code: awstypes.CodeNotFound, Message: "The join token " + in.TokenID + " does not exist."}
 	}
 	return fsm.TokenDelete{ID: in.TokenID}, &wire.RevokeJoinTokenResponse{}, nil
 }

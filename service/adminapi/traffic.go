@@ -20,4 +20,4 @@ func trafficOp(cfg Config) *service.Row {
 	}.Row()
 }
 
-var errNotOnThisNode = &kms.Error{Code: kms.CodeUnsupportedOperation, Message: "The operation is not available on this node."}
+var errNotOnThisNode = &awstypes.Error{Code: awstypes.CodeUnsupportedOperation, Message: "The operation is not available on this node."}

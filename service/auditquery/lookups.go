@@ -19,8 +19,8 @@ var (
 
 // IsLookup reports whether an event is a successful read of settings, which neither uses a key nor returns a value.
 // The console and commands such as kmsd key show make these by the dozen, so lists of events can leave them out.
-func IsLookup(e *trail.Event) bool {
-	if !e.ReadOnly || e.Outcome() != trail.OutcomeSucceeded {
+func IsLookup(e *search.Event) bool {
+	if !e.ReadOnly || e.Outcome() != search.OutcomeSucceeded {
 		return false
 	}
 	name := string(e.Name)

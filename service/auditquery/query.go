@@ -31,21 +31,21 @@ func Filters(in *admin.SearchAuditRequest) *admin.SearchEventsRequest {
 
 // Narrow adds the filters to a query. keys are the resource names that in.Key stands for, which depend on the
 // aliases that the caller may see.
-func Narrow(q *trail.Query, in *admin.SearchEventsRequest, keys []string) {
+func Narrow(q *search.Query, in *admin.SearchEventsRequest, keys []string) {
 	if in.Since != nil {
 		q.From = max(q.From, *in.Since)
 	}
 	if in.Until != nil {
 		q.To = max(1, *in.Until)
 	}
-	secret := trail.Secret
+	secret := search.Secret
 	if in.Key != nil {
-		Require(q, trail.ResourceName, keys...)
-		secret = trail.ForSecret
+		Require(q, search.ResourceName, keys...)
+		secret = search.ForSecret
 	}
-	for attribute, text := range map[trail.Attribute]*string{
-		secret: in.Secret, trail.EventName: in.Operation, trail.EventID: in.EventID, trail.EventSource: in.Source, trail.ResourceType: in.ResourceType,
-		trail.Subject: in.Subject,
+	for attribute, text := range map[search.Attribute]*string{
+		secret: in.Secret, search.EventName: in.Operation, search.EventID: in.EventID, search.EventSource: in.Source, search.ResourceType: in.ResourceType,
+		search.Subject: in.Subject,
 	} {
 		if text != nil {
 			Require(q, attribute, *text)
@@ -53,37 +53,37 @@ func Narrow(q *trail.Query, in *admin.SearchEventsRequest, keys []string) {
 	}
 	if in.Parameter != nil {
 		path := strings.TrimPrefix(*in.Parameter, "/")
-		Require(q, trail.Parameter, path, "/"+path)
+		Require(q, search.Parameter, path, "/"+path)
 	}
 	if in.Resources != nil {
-		Require(q, trail.ResourceName, in.Resources...)
+		Require(q, search.ResourceName, in.Resources...)
 	}
 	if in.Principal != nil {
-		Require(q, trail.Principal, principalName(*in.Principal))
+		Require(q, search.Principal, principalName(*in.Principal))
 	}
 	if in.User != nil {
-		Require(q, trail.User, principalName(*in.User))
+		Require(q, search.User, principalName(*in.User))
 	}
 	if in.Issuer != nil {
-		Require(q, trail.Issuer, trail.IssuerValue(*in.Issuer))
+		Require(q, search.Issuer, search.IssuerValue(*in.Issuer))
 	}
 	if in.Email != nil {
-		Require(q, trail.Email, trail.EmailValue(*in.Email))
+		Require(q, search.Email, search.EmailValue(*in.Email))
 	}
 	if in.ReadOnly != nil {
-		Require(q, trail.ReadOnly, strconv.FormatBool(*in.ReadOnly))
+		Require(q, search.ReadOnly, strconv.FormatBool(*in.ReadOnly))
 	}
 	if isSet(in.Refused) {
-		Require(q, trail.Outcome, trail.OutcomeFailed, trail.OutcomeProbe)
+		Require(q, search.Outcome, search.OutcomeFailed, search.OutcomeProbe)
 	} else if in.Refused != nil {
-		Require(q, trail.Outcome, trail.OutcomeSucceeded)
+		Require(q, search.Outcome, search.OutcomeSucceeded)
 	}
 	if isSet(in.Denied) {
-		Require(q, trail.Outcome, trail.OutcomeFailed)
+		Require(q, search.Outcome, search.OutcomeFailed)
 	}
 	if isSet(in.HideLookups) {
 		except := q.Except
-		q.Except = func(e *trail.Event) bool { return (except != nil && except(e)) || IsLookup(e) }
+		q.Except = func(e *search.Event) bool { return (except != nil && except(e)) || IsLookup(e) }
 	}
 }
 
@@ -96,19 +96,19 @@ func RecordPerson(in *admin.PersonFilter, p *audit.Params) {
 }
 
 // Require limits a query to the events in which an attribute has one of the values.
-func Require(q *trail.Query, a trail.Attribute, values ...string) {
-	q.Conditions = append(q.Conditions, trail.Condition{Attribute: a, Values: values})
+func Require(q *search.Query, a search.Attribute, values ...string) {
+	q.Conditions = append(q.Conditions, search.Condition{Attribute: a, Values: values})
 }
 
 // RequireAliasChange limits a query to the events that can have an alias as a resource. The index skips
 // most of its files for these. For an alias alone it would open them all, and select hundreds of blocks by chance.
-func RequireAliasChange(q *trail.Query) {
-	Require(q, trail.EventName, "CreateAlias", "UpdateAlias", "DeleteAlias", "RestoreBackup")
+func RequireAliasChange(q *search.Query) {
+	Require(q, search.EventName, "CreateAlias", "UpdateAlias", "DeleteAlias", "RestoreBackup")
 }
 
 // IsAlias reports whether a key is given as an alias name with its prefix, or as an alias ARN.
 func IsAlias(key string) bool {
-	return strings.HasPrefix(key[strings.LastIndexByte(key, ':')+1:], kms.AliasPrefix)
+	return strings.HasPrefix(key[strings.LastIndexByte(key, ':')+1:], awstypes.AliasPrefix)
 }
 
 func isSet(flag *bool) bool { return flag != nil && *flag }

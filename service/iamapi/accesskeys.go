@@ -53,7 +53,7 @@ func (a *api) accessKeyOps() []*service.Row {
 
 // owner is the owner of an access key: a user, or the account's root user.
 type owner struct {
-	kind     kms.PrincipalType
+	kind     awstypes.PrincipalType
 	uniqueID string
 	name     *string // nil for a root user
 }
@@ -64,9 +64,9 @@ func ownerOf(r *service.Request, name *string) (owner, error) {
 	case err != nil:
 		return owner{}, err
 	case i == nil:
-		return owner{kind: kms.PrincipalRoot, uniqueID: r.Principal.Account}, nil
+		return owner{kind: awstypes.PrincipalRoot, uniqueID: r.Principal.Account}, nil
 	}
-	return owner{kind: kms.PrincipalUser, uniqueID: i.ID, name: &i.Name}, nil
+	return owner{kind: awstypes.PrincipalUser, uniqueID: i.ID, name: &i.Name}, nil
 }
 
 // key returns one of the owner's access keys. It never returns another owner's key, so permission

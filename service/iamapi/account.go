@@ -68,7 +68,7 @@ func accountOf(r *service.Request) *fsm.Account {
 func createAccountAlias(_ context.Context, r *service.Request, in *wire.CreateAccountAliasRequest) (fsm.Args, *service.None, error) {
 	a := accountOf(r)
 	if a.Alias == in.AccountAlias {
-		return nil, nil, &kms.Error{Code: kms.CodeEntityAlreadyExists, Message: "The account alias " + in.AccountAlias + " already exists."}
+		return nil, nil, &awstypes.Error{Code: awstypes.CodeEntityAlreadyExists, Message: "The account alias " + in.AccountAlias + " already exists."}
 	}
 	return fsm.SetAccount{ID: a.ID, Alias: in.AccountAlias, Passwords: a.Passwords}, nil, nil
 }
@@ -156,7 +156,7 @@ func getAccountSummary(_ context.Context, r *service.Request, _ *wire.GetAccount
 		"UserPolicySizeQuota": inlineSizes[fsm.KindUser], "GroupPolicySizeQuota": inlineSizes[fsm.KindGroup], "RolePolicySizeQuota": inlineSizes[fsm.KindRole],
 		"AccountMFAEnabled": 0, "MFADevices": 0, "MFADevicesInUse": 0, "ServerCertificates": 0,
 		"AccountPasswordPresent": 0, "AccountSigningCertificatesPresent": 0,
-		"AccountAccessKeysPresent": min(1, len(r.View.AccessKeys(account, kms.PrincipalRoot, account))),
+		"AccountAccessKeysPresent": min(1, len(r.View.AccessKeys(account, awstypes.PrincipalRoot, account))),
 	}}, nil
 }
 

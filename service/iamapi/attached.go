@@ -157,7 +157,7 @@ func pathAndName(arn string) (path, name string) {
 // unique among the account's policies and among the AWS managed policies.
 func policyCursor(arn string) string {
 	_, name := pathAndName(arn)
-	parsed, _ := kms.ParseARN(arn)
+	parsed, _ := awstypes.ParseARN(arn)
 	return strings.ToLower(name) + "/" + parsed.Account
 }
 

@@ -21,8 +21,8 @@ func credentialReportOps() []*service.Row {
 		iamOp("GenerateCredentialReport", service.Op[wire.GenerateCredentialReportRequest, wire.GenerateCredentialReportResponse]{
 			Read: func(_ context.Context, r *service.Request, _ *wire.GenerateCredentialReportRequest) (*wire.GenerateCredentialReportResponse, error) {
 				if _, more := r.View.Identities(r.Principal.Account, fsm.KindUser, "", maxReported); more {
-					return nil, &kms.Error{
-						Code: kms.CodeEntityLimitExceeded, Message: fmt.Sprint("Cannot exceed quota for UsersPerCredentialReport: ", maxReported),
+					return nil, &awstypes.Error{
+						Code: awstypes.CodeEntityLimitExceeded, Message: fmt.Sprint("Cannot exceed quota for UsersPerCredentialReport: ", maxReported),
 					}
 				}
 				return &wire.GenerateCredentialReportResponse{State: "COMPLETE"}, nil
@@ -48,13 +48,13 @@ func getCredentialReport(ctx context.Context, r *service.Request, _ *wire.GetCre
 	}
 	users, more := r.View.Identities(r.Principal.Account, fsm.KindUser, "", maxReported)
 	if more {
-		return nil, &kms.Error{Code: kms.CodeReportNotPresent, Message: "No report is present."}
+		return nil, &awstypes.Error{Code: awstypes.CodeReportNotPresent, Message: "No report is present."}
 	}
 	var text bytes.Buffer
 	rows := [][]string{strings.Split(reportColumns, ","), rootReported(r)}
 	for _, i := range users {
 		rows = append(rows,
-			reported(r, i.Name, i.ARN(), i.Created, [3]string{notUsed, notUsed, notUsed}, r.View.AccessKeys(i.Account, kms.PrincipalUser, i.ID)))
+			reported(r, i.Name, i.ARN(), i.Created, [3]string{notUsed, notUsed, notUsed}, r.View.AccessKeys(i.Account, awstypes.PrincipalUser, i.ID)))
 	}
 	if err := safetext.CSV(&text, rows...); err != nil {
 		return nil, fmt.Errorf("writing a credential report: %w", err)
@@ -74,8 +74,8 @@ func rootReported(r *service.Request) []string {
 		created = a.Created
 	}
 	const never = "not_supported"
-	keys := r.View.AccessKeys(account, kms.PrincipalRoot, account)
-	return reported(r, "<root_account>", kms.RootPrincipal(account, "").ARN, created, [3]string{"no_information", notUsed, never}, keys)
+	keys := r.View.AccessKeys(account, awstypes.PrincipalRoot, account)
+	return reported(r, "<root_account>", awstypes.RootPrincipal(account, "").ARN, created, [3]string{"no_information", notUsed, never}, keys)
 }
 
 // reported returns the report row of a user, who has no password, MFA device or certificate.

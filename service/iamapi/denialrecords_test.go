@@ -121,7 +121,7 @@ func TestUnsignedCallForUnservedRegion(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		a := f.In(session, kms.Principal{}, testkit.Caller{Region: region}, "sts", "AssumeRoleWithWebIdentity", body)
+		a := f.In(session, awstypes.Principal{}, testkit.Caller{Region: region}, "sts", "AssumeRoleWithWebIdentity", body)
 		if got := f.Record(t, a)["awsRegion"]; got != want {
 			t.Errorf("%s is recorded under %v", region, got)
 		}

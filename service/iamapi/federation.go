@@ -15,7 +15,7 @@ func (a *api) federationOp() *service.Row {
 	return service.Op[wire.GetFederationTokenRequest, wire.GetFederationTokenResponse]{
 		Traits: service.Traits{Service: "sts", Name: "GetFederationToken", Identity: "sts:GetFederationToken", Temporary: true},
 		On: func(r *service.Request, in *wire.GetFederationTokenRequest) service.Resource {
-			return service.Resource{ARN: kms.FederatedARN(r.Principal.Account, in.Name)}
+			return service.Resource{ARN: awstypes.FederatedARN(r.Principal.Account, in.Name)}
 		},
 		Also: func(in *wire.GetFederationTokenRequest) []string {
 			if len(in.Tags) == 0 {
@@ -40,9 +40,9 @@ func (a *api) getFederationToken(_ context.Context, r *service.Request, in *wire
 		return nil, denied("Cannot call GetFederationToken with session credentials")
 	}
 	token := a.newToken(r, userSeconds(p, in.DurationSeconds))
-	token.Type, token.Account, token.Subject, token.Name, token.By = kms.PrincipalFederated, p.Account, p.UniqueID, in.Name, p.AccessKeyID
+	token.Type, token.Account, token.Subject, token.Name, token.By = awstypes.PrincipalFederated, p.Account, p.UniqueID, in.Name, p.AccessKeyID
 	for _, t := range in.Tags {
-		token.Tags = append(token.Tags, kms.SessionTag{Key: t.Key, Value: t.Value})
+		token.Tags = append(token.Tags, awstypes.SessionTag{Key: t.Key, Value: t.Value})
 	}
 	packed, err := sessionPolicies(r, in.Policy, in.PolicyArns, token)
 	if err != nil {
@@ -55,7 +55,7 @@ func (a *api) getFederationToken(_ context.Context, r *service.Request, in *wire
 	if err != nil {
 		return nil, err
 	}
-	user := &wire.FederatedUser{FederatedUserId: p.Account + ":" + in.Name, Arn: kms.FederatedARN(p.Account, in.Name)}
+	user := &wire.FederatedUser{FederatedUserId: p.Account + ":" + in.Name, Arn: awstypes.FederatedARN(p.Account, in.Name)}
 	recordSession(r, token.AccessKeyID, token.Expires)
 	r.Record.ResponseElements.Object("federatedUser", func(p *audit.Params) {
 		p.String("federatedUserId", user.FederatedUserId)
@@ -73,7 +73,7 @@ func decodeOp() *service.Row {
 	return service.Op[wire.DecodeAuthorizationMessageRequest, wire.DecodeAuthorizationMessageResponse]{
 		Traits: service.Traits{Service: "sts", Name: "DecodeAuthorizationMessage", Identity: "sts:DecodeAuthorizationMessage"},
 		Read: func(context.Context, *service.Request, *wire.DecodeAuthorizationMessageRequest) (*wire.DecodeAuthorizationMessageResponse, error) {
-			return nil, &kms.Error{Code: kms.CodeInvalidEncodedMessage, Message: "Message is not valid"}
+			return nil, &awstypes.Error{Code: awstypes.CodeInvalidEncodedMessage, Message: "Message is not valid"}
 		},
 	}.Row()
 }

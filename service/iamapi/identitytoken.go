@@ -33,7 +33,7 @@ func (a *api) identityTokenOp() *service.Row {
 	return service.Op[wire.GetWebIdentityTokenRequest, wire.GetWebIdentityTokenResponse]{
 		Traits: service.Traits{Service: "sts", Name: "GetWebIdentityToken", Identity: "sts:GetWebIdentityToken", Temporary: true},
 		On: func(r *service.Request, _ *wire.GetWebIdentityTokenRequest) service.Resource {
-			return service.Resource{ARN: "arn:" + kms.Partition + ":sts::" + r.Principal.Account + ":self"}
+			return service.Resource{ARN: "arn:" + awstypes.Partition + ":sts::" + r.Principal.Account + ":self"}
 		},
 		Also: func(in *wire.GetWebIdentityTokenRequest) []string {
 			if len(in.Tags) == 0 {
@@ -118,7 +118,7 @@ func (a *api) getWebIdentityToken(ctx context.Context, r *service.Request, in *w
 	}
 	account := accountOf(r)
 	if !account.Issuer.Enabled() {
-		return nil, &kms.Error{Code: kms.CodeOutboundDisabled, Message: "OutboundWebIdentityFederation is disabled."}
+		return nil, &awstypes.Error{Code: awstypes.CodeOutboundDisabled, Message: "OutboundWebIdentityFederation is disabled."}
 	}
 	claims.Issuer = account.Issuer.URL
 	payload, err := json.Marshal(claims)
@@ -126,7 +126,7 @@ func (a *api) getWebIdentityToken(ctx context.Context, r *service.Request, in *w
 		return nil, err
 	}
 	if len(payload) > maxTokenPayload {
-		return nil, &kms.Error{Code: kms.CodePayloadTooLarge, Message: "The requested token payload size exceeds the maximum allowed size."}
+		return nil, &awstypes.Error{Code: awstypes.CodePayloadTooLarge, Message: "The requested token payload size exceeds the maximum allowed size."}
 	}
 	if err := r.UseSlowPool(ctx); err != nil {
 		return nil, err
@@ -185,8 +185,8 @@ func (c *tokenClaims) addSession(r *service.Request) error {
 		return err
 	}
 	if c.Expires*1000 > session.Expires {
-		return &kms.Error{
-			Code: kms.CodeDurationEscalation, Message: "The requested token duration would extend the session beyond its original expiration time.",
+		return &awstypes.Error{
+			Code: awstypes.CodeDurationEscalation, Message: "The requested token duration would extend the session beyond its original expiration time.",
 		}
 	}
 	c.Caller.SessionEnds, c.Caller.SourceIdentity = at(session.Expires).Format(time.RFC3339), session.SourceIdentity
@@ -212,5 +212,5 @@ func (a *api) signToken(account *fsm.Account, algorithm string, payload []byte) 
 		return "", err
 	}
 	defer private.Wipe()
-	return webidentity.Issue(key.ID, algorithm, payload, func(message []byte) ([]byte, error) { return private.Sign(kind.signing, kms.MessageRaw, message) })
+	return webidentity.Issue(key.ID, algorithm, payload, func(message []byte) ([]byte, error) { return private.Sign(kind.signing, awstypes.MessageRaw, message) })
 }

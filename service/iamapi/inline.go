@@ -200,7 +200,7 @@ func checkInlineSize(r *service.Request, i *fsm.Identity, call inlineCall) error
 		}
 	}
 	if limit := inlineSizes[i.Kind]; size > limit {
-		return &kms.Error{Code: kms.CodeEntityLimitExceeded,
+		return &awstypes.Error{Code: awstypes.CodeEntityLimitExceeded,
 			Message: fmt.Sprintf("Maximum policy size of %d bytes exceeded for %s %s", limit, nouns[i.Kind], i.Name)}
 	}
 	return nil

@@ -278,8 +278,8 @@ func addRole(_ context.Context, r *service.Request, in *wire.AddRoleToInstancePr
 		err = r.AuthorizePass(role, "ec2.amazonaws.com")
 	}
 	if err == nil && p.Role != "" {
-		err = &kms.Error{
-			Code: kms.CodeEntityLimitExceeded, Message: fmt.Sprint("Cannot exceed quota for InstanceSessionsPerInstanceProfile: ", rolesPerProfile),
+		err = &awstypes.Error{
+			Code: awstypes.CodeEntityLimitExceeded, Message: fmt.Sprint("Cannot exceed quota for InstanceSessionsPerInstanceProfile: ", rolesPerProfile),
 		}
 	}
 	if err != nil {

@@ -51,14 +51,14 @@ const issuerKeyPurpose = "kmsd/issuer-key/v1"
 var (
 	tokenAlgorithms = []string{"RS256", "ES384"}
 	tokenKeys       = map[string]struct {
-		spec    kms.KeySpec
-		signing kms.SigningAlgorithm
-	}{"RS256": {kms.RSA2048, kms.RSASSAPKCS1SHA256}, "ES384": {kms.ECCNistP384, kms.ECDSASHA384}}
+		spec    awstypes.KeySpec
+		signing awstypes.SigningAlgorithm
+	}{"RS256": {awstypes.RSA2048, awstypes.RSASSAPKCS1SHA256}, "ES384": {awstypes.ECCNistP384, awstypes.ECDSASHA384}}
 )
 
 // issuerStateError returns an error that reports the state of the account's issuer.
 func issuerStateError(code, state string, r *service.Request) error {
-	return &kms.Error{Code: code, Message: "Outbound identity federation is " + state + " for account " + r.Principal.Account}
+	return &awstypes.Error{Code: code, Message: "Outbound identity federation is " + state + " for account " + r.Principal.Account}
 }
 
 // enableIssuer generates new keys each time, so that an account can replace its keys.
@@ -67,7 +67,7 @@ func (a *api) enableIssuer(
 ) (fsm.Args, *wire.EnableOutboundWebIdentityFederationResponse, error) {
 	account := accountOf(r)
 	if account.Issuer.Enabled() {
-		return nil, nil, issuerStateError(kms.CodeFeatureEnabled, "already enabled", r)
+		return nil, nil, issuerStateError(awstypes.CodeFeatureEnabled, "already enabled", r)
 	}
 	address, err := issuerURL(&r.Source, account.ID)
 	if err != nil {
@@ -88,7 +88,7 @@ const maxHost = 253 + len(":65535")
 // false host harms no other account, because the path and the keys are the account's own. Requests
 // arrive as plain HTTP if a load balancer terminates TLS, so the scheme is http only for a loopback
 // host.
-func issuerURL(from *kms.Source, account string) (string, error) {
+func issuerURL(from *awstypes.Source, account string) (string, error) {
 	host := strings.ToLower(from.Host)
 	u, err := url.Parse("https://" + host)
 	if err != nil || u.Host != host || u.Hostname() == "" || len(host) > maxHost {
@@ -121,7 +121,7 @@ func (a *api) newIssuerKeys(account string) (keys []fsm.IssuerKey, err error) {
 func disableIssuer(_ context.Context, r *service.Request, _ *wire.DisableOutboundWebIdentityFederationRequest) (fsm.Args, *service.None, error) {
 	account := accountOf(r)
 	if !account.Issuer.Enabled() {
-		return nil, nil, issuerStateError(kms.CodeFeatureDisabled, "already disabled", r)
+		return nil, nil, issuerStateError(awstypes.CodeFeatureDisabled, "already disabled", r)
 	}
 	return fsm.SetIssuer{Account: account.ID, URL: account.Issuer.URL}, nil, nil
 }
@@ -131,7 +131,7 @@ func getIssuerInfo(
 ) (*wire.GetOutboundWebIdentityFederationInfoResponse, error) {
 	issuer := accountOf(r).Issuer
 	if !issuer.Enabled() {
-		return nil, issuerStateError(kms.CodeFeatureDisabled, "disabled", r)
+		return nil, issuerStateError(awstypes.CodeFeatureDisabled, "disabled", r)
 	}
 	return &wire.GetOutboundWebIdentityFederationInfoResponse{IssuerIdentifier: &issuer.URL, JwtVendingEnabled: new(true)}, nil
 }
@@ -141,11 +141,11 @@ func getIssuerInfo(
 // an empty key set makes relying parties drop their cached keys, and an error might not.
 func publicIssuer(r *service.Request, id string) (*fsm.Issuer, error) {
 	if r.View == nil {
-		return nil, kms.ErrUnavailable
+		return nil, awstypes.ErrUnavailable
 	}
 	switch account, ok := r.View.Account(id); {
 	case !ok || account.Issuer == nil:
-		return nil, &kms.Error{Code: kms.CodeNotFound, Message: "There is no such issuer."}
+		return nil, &awstypes.Error{Code: awstypes.CodeNotFound, Message: "There is no such issuer."}
 	case account.Status != fsm.StatusActive:
 		return &fsm.Issuer{URL: account.Issuer.URL}, nil
 	default:

@@ -69,7 +69,7 @@ func lastAccessedOps() []*service.Row {
 // detailOf finds a user, group, role or managed policy by its ARN. Errors: InvalidInput,
 // NoSuchEntity, AccessDenied.
 func detailOf(r *service.Request, arn string) (detail, error) {
-	if parsed, _ := kms.ParseARN(arn); strings.HasPrefix(parsed.Resource, "policy/") {
+	if parsed, _ := awstypes.ParseARN(arn); strings.HasPrefix(parsed.Resource, "policy/") {
 		p, err := managedPolicy(r, arn)
 		return detail{policy: p}, err
 	}
@@ -148,7 +148,7 @@ func lastAccess(r *service.Request, i *fsm.Identity, namespace string) (last *fs
 	credentials := []string{i.ID}
 	if i.Kind == fsm.KindUser {
 		credentials = nil
-		for _, k := range r.View.AccessKeys(i.Account, kms.PrincipalUser, i.ID) {
+		for _, k := range r.View.AccessKeys(i.Account, awstypes.PrincipalUser, i.ID) {
 			credentials = append(credentials, k.ID)
 		}
 	}

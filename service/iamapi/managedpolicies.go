@@ -111,8 +111,8 @@ func awsPolicy(p *iam.ManagedPolicy) *fsm.ManagedPolicy {
 // reveal whether another account has a policy. Errors: InvalidInput, NoSuchEntity,
 // AccessDenied.
 func managedPolicy(r *service.Request, arn string) (*fsm.ManagedPolicy, error) {
-	parsed, ok := kms.ParseARN(arn)
-	if !ok || parsed.Partition != kms.Partition || parsed.Service != "iam" || parsed.Region != "" || !strings.HasPrefix(parsed.Resource, "policy/") {
+	parsed, ok := awstypes.ParseARN(arn)
+	if !ok || parsed.Partition != awstypes.Partition || parsed.Service != "iam" || parsed.Region != "" || !strings.HasPrefix(parsed.Resource, "policy/") {
 		return nil, invalidInput("ARN " + arn + " is not valid.")
 	}
 	switch parsed.Account {
@@ -175,7 +175,7 @@ func checkDocument(document string) error {
 		return err
 	}
 	if policySize(document) > maxManagedPolicy {
-		return &kms.Error{Code: kms.CodeEntityLimitExceeded, Message: fmt.Sprintf("Cannot exceed quota for PolicySize: %d", maxManagedPolicy)}
+		return &awstypes.Error{Code: awstypes.CodeEntityLimitExceeded, Message: fmt.Sprintf("Cannot exceed quota for PolicySize: %d", maxManagedPolicy)}
 	}
 	return nil
 }

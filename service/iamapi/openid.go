@@ -161,10 +161,10 @@ func providerUpdate[In any](name string, arn func(*In) string, o service.Op[In, 
 // providerName returns what follows the kind in the ARN of a provider of the caller's account, which need not
 // exist. Errors: InvalidInput, AccessDenied.
 func providerName(r *service.Request, kind, arn string) (string, error) {
-	parsed, ok := kms.ParseARN(arn)
+	parsed, ok := awstypes.ParseARN(arn)
 	name, isProvider := strings.CutPrefix(parsed.Resource, kind)
 	switch {
-	case !ok || !isProvider || name == "" || parsed.Partition != kms.Partition || parsed.Service != "iam" || parsed.Region != "":
+	case !ok || !isProvider || name == "" || parsed.Partition != awstypes.Partition || parsed.Service != "iam" || parsed.Region != "":
 		return "", invalidInput("ARN " + arn + " is not valid.")
 	case parsed.Account != r.Principal.Account:
 		return "", foreignResourceError(r, arn)
@@ -252,7 +252,7 @@ func lowercase(values []string) (out []string) {
 func checkCaseConflict(r *service.Request, p *fsm.OpenIDProvider) error {
 	for _, other := range r.View.OpenIDProviders(p.Account) {
 		if other.URL != p.URL && strings.EqualFold(other.URL, p.URL) {
-			return &kms.Error{Code: kms.CodeEntityAlreadyExists, Message: "Provider with url " + httpsScheme + other.URL + " already exists."}
+			return &awstypes.Error{Code: awstypes.CodeEntityAlreadyExists, Message: "Provider with url " + httpsScheme + other.URL + " already exists."}
 		}
 	}
 	return nil

@@ -52,7 +52,7 @@ func onNew[In any](kind fsm.IdentityKind, named func(*In) (path *string, name st
 // onAll is the resource of a call that lists a kind: "user", "group", "role", "mfa".
 func onAll[In any](kind string, prefix func(*In) *string) resource[In] {
 	return func(r *service.Request, in *In) service.Resource {
-		return service.Resource{ARN: "arn:" + kms.Partition + ":iam::" + r.Principal.Account + ":" + kind + pathOr(prefix(in))}
+		return service.Resource{ARN: "arn:" + awstypes.Partition + ":iam::" + r.Principal.Account + ":" + kind + pathOr(prefix(in))}
 	}
 }
 
@@ -95,10 +95,12 @@ func created(r *service.Request, once *fsm.Once) (*fsm.Identity, error) {
 	return nil, noSuch("The entity that the request created cannot be found.")
 }
 
-func noSuch(message string) error { return &kms.Error{Code: kms.CodeNoSuchEntity, Message: message} }
+func noSuch(message string) error {
+	return &awstypes.Error{Code: awstypes.CodeNoSuchEntity, Message: message}
+}
 
 func invalidInput(message string) error {
-	return &kms.Error{Code: kms.CodeInvalidInput, Message: message}
+	return &awstypes.Error{Code: awstypes.CodeInvalidInput, Message: message}
 }
 
 // rename sets an identity's new path and name, where they are given. The action must also be allowed
@@ -141,7 +143,7 @@ func boundary(i *fsm.Identity) *wire.AttachedPermissionsBoundary {
 // checkBoundary rejects a boundary that is neither one of the account's policies nor an AWS managed
 // policy.
 func checkBoundary(r *service.Request, arn string) error {
-	if _, ok := kms.ParseARN(arn); !ok {
+	if _, ok := awstypes.ParseARN(arn); !ok {
 		return invalidInput("ARN " + arn + " is not valid.")
 	}
 	if !r.AttachablePolicy(r.Principal.Account, arn) {

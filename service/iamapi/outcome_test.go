@@ -58,7 +58,7 @@ func TestPolicyUnknownOutcomes(t *testing.T) {
 			t.Parallel()
 			s := twoPolicies(t)
 			before := shownPolicies(t, s)
-			s.Fault = func(fsm.Command) error { return kms.ErrOutcomeUnknown }
+			s.Fault = func(fsm.Command) error { return awstypes.ErrOutcomeUnknown }
 			if got := ask(t, s, testkit.Root.As("lost"), c.op, c.params...); got != unknownOutcome {
 				t.Errorf("writes lost: got %s", got)
 			}
@@ -67,8 +67,8 @@ func TestPolicyUnknownOutcomes(t *testing.T) {
 				t.Error("the policies changed")
 			}
 			applied := 0
-			s.Lost = func(fsm.Command) error { applied++; return kms.ErrOutcomeUnknown }
-			s.ReadBarrier = func(uint64) error { return kms.ErrUnavailable }
+			s.Lost = func(fsm.Command) error { applied++; return awstypes.ErrOutcomeUnknown }
+			s.ReadBarrier = func(uint64) error { return awstypes.ErrUnavailable }
 			if got := ask(t, s, testkit.Root.As("kept"), c.op, c.params...); got != unknownOutcome {
 				t.Errorf("replies lost: got %s", got)
 			}

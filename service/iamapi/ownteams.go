@@ -30,9 +30,9 @@ func (a *api) ownTeamsOp() *service.Row {
 	}.Row()
 }
 
-func (a *api) identifyMember(ctx context.Context, r *service.Request, in *admin.ListOwnTeamsRequest) (kms.Principal, any, error) {
+func (a *api) identifyMember(ctx context.Context, r *service.Request, in *admin.ListOwnTeamsRequest) (awstypes.Principal, any, error) {
 	if len(in.Token) > maxIDToken {
-		return kms.Principal{}, nil, invalid("The token is longer than 20,000 characters. Make the provider send fewer groups.")
+		return awstypes.Principal{}, nil, invalid("The token is longer than 20,000 characters. Make the provider send fewer groups.")
 	}
 	account := r.View.Meta().OperatorAccount
 	if in.AccountID != nil {
@@ -76,11 +76,11 @@ func admittingTeams(r *service.Request, who *webidentity.Identity) ([]admin.OwnT
 	teams := []admin.OwnTeam{}
 	roles, _ := r.View.Identities(r.Principal.Account, fsm.KindRole, "", math.MaxInt32)
 	for _, role := range roles {
-		if role.Path != kms.TeamPath || (namesRoles && !slices.Contains(claims.Roles, role.ARN())) {
+		if role.Path != awstypes.TeamPath || (namesRoles && !slices.Contains(claims.Roles, role.ARN())) {
 			continue
 		}
 		err := r.AuthorizeRole(webIdentityAction, role, conditions)
-		if refusal, ok := errors.AsType[*kms.Error](err); ok && refusal.Code == kms.CodeAccessDenied {
+		if refusal, ok := errors.AsType[*awstypes.Error](err); ok && refusal.Code == awstypes.CodeAccessDenied {
 			continue
 		}
 		if err != nil {

@@ -24,7 +24,7 @@ func mustAdmin(t *testing.T, s *testkit.Solo, who testkit.Caller, op, body strin
 	return a
 }
 
-func personOf(t *testing.T, s *testkit.Solo, who testkit.Caller) *kms.Person {
+func personOf(t *testing.T, s *testkit.Solo, who testkit.Caller) *awstypes.Person {
 	t.Helper()
 	session, err := s.Service.Open(t.Context())
 	if err != nil {
@@ -116,7 +116,7 @@ func TestSessionsCarryTheVerifiedPerson(t *testing.T) {
 	f := withPeople(t)
 	for verified, email := range map[any]string{true: "ada@example.com", "true": "ada@example.com", false: "", "false": "", nil: ""} {
 		ada := f.signIn(t, testkit.JSON{"sub": "ada", "email": "ada@example.com", "email_verified": verified})
-		want := &kms.Person{Account: testkit.Account, Issuer: f.issuer.URL, Subject: "ada", Email: email}
+		want := &awstypes.Person{Account: testkit.Account, Issuer: f.issuer.URL, Subject: "ada", Email: email}
 		for i, who := range append(descendants(t, f.Solo, ada), ada) {
 			if diff := cmp.Diff(want, personOf(t, f.Solo, who)); diff != "" {
 				t.Errorf("email_verified=%v, session %d: -want +got:\n%s", verified, i, diff)
@@ -185,7 +185,7 @@ func TestBlockIsPerAccountAndIssuer(t *testing.T) {
 	ada := f.signIn(t, adaClaims)
 	mustAdmin(t, f.Solo, testkit.Other, "BlockSubject", `{"subject":"ada","force":true,"issuer":"`+f.issuer.URL+`"}`)
 	mustAdmin(t, f.Solo, testkit.Root, "BlockSubject", `{"subject":"ada","force":true,"issuer":"`+f.issuer.URL+`/other"}`)
-	if a := f.Admin(t, ada, "BlockSubject", adaBody); a.Refusal == nil || a.Refusal.Code != kms.CodeConflict {
+	if a := f.Admin(t, ada, "BlockSubject", adaBody); a.Refusal == nil || a.Refusal.Code != awstypes.CodeConflict {
 		t.Errorf("blocking oneself: got %v", a.Refusal)
 	}
 	wantValid(t, f.Solo, true, ada)
@@ -198,7 +198,7 @@ func TestBlockByTheProvidersARN(t *testing.T) {
 	f := withPeople(t)
 	ada := f.signIn(t, adaClaims)
 	body := `{"subject":"ada","force":true,"issuer":"arn:aws:iam::` + testkit.Account + `:oidc-provider/` + f.issuer.Name + `"}`
-	if a := f.Admin(t, testkit.Other, "BlockSubject", body); a.Refusal == nil || a.Refusal.Code != kms.CodeValidation {
+	if a := f.Admin(t, testkit.Other, "BlockSubject", body); a.Refusal == nil || a.Refusal.Code != awstypes.CodeValidation {
 		t.Errorf("another account's provider: got %v", a.Refusal)
 	}
 	mustAdmin(t, f.Solo, testkit.Root, "BlockSubject", body)
@@ -226,7 +226,7 @@ func TestBlockOfASAMLSubject(t *testing.T) {
 	farRole(t, s)
 	alice := sessionOf(t, logIn(t, s, forApp(s))).caller()
 	chained := chainToFar(t, s, alice)
-	if got := *personOf(t, s, chained); got != (kms.Person{Account: testkit.Account, Issuer: corpARN, Subject: "alice"}) {
+	if got := *personOf(t, s, chained); got != (awstypes.Person{Account: testkit.Account, Issuer: corpARN, Subject: "alice"}) {
 		t.Errorf("got %+v", got)
 	}
 	mustAdmin(t, s, testkit.Root, "BlockSubject", `{"subject":"alice"}`)
@@ -246,7 +246,7 @@ func TestRoleSessionsEndOnlyWithPeople(t *testing.T) {
 		sessions := append(descendants(t, s, key), chainToFar(t, s, mustSTS(t, s, key, "GetSessionToken")))
 		must(t, s, testkit.Root, "DeleteAccessKey", "UserName", "ada", "AccessKeyId", key.AccessKey)
 		for _, who := range sessions {
-			if got := *personOf(t, s, who); got != (kms.Person{Account: testkit.Account, Subject: user.ID, UserARN: user.ARN()}) {
+			if got := *personOf(t, s, who); got != (awstypes.Person{Account: testkit.Account, Subject: user.ID, UserARN: user.ARN()}) {
 				t.Errorf("got %+v", got)
 			}
 		}
@@ -305,11 +305,11 @@ func TestListOwnTeams(t *testing.T) {
 	}
 	mustAdmin(t, f.Solo, testkit.Root, "BlockSubject", adaBody)
 	for text, code := range map[string]string{
-		token:                                  kms.CodeAccessDenied,
-		token + `","accountId":"444455556666`:  kms.CodeInvalidIdentityToken,
-		token[:len(token)-8]:                   kms.CodeInvalidIdentityToken,
-		f.token(t, testkit.JSON{"aud": "app"}): kms.CodeInvalidIdentityToken,
-		strings.Repeat("a", 20_001):            kms.CodeValidation,
+		token:                                  awstypes.CodeAccessDenied,
+		token + `","accountId":"444455556666`:  awstypes.CodeInvalidIdentityToken,
+		token[:len(token)-8]:                   awstypes.CodeInvalidIdentityToken,
+		f.token(t, testkit.JSON{"aud": "app"}): awstypes.CodeInvalidIdentityToken,
+		strings.Repeat("a", 20_001):            awstypes.CodeValidation,
 	} {
 		if a := f.AdminAnonymous(t, "ListOwnTeams", `{"token":"`+text+`"}`); a.Refusal == nil || a.Refusal.Code != code {
 			t.Errorf("got %v, want %s", a.Refusal, code)

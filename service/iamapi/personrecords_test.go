@@ -66,7 +66,7 @@ func TestSearchesFindOnlyTheVerifiedPerson(t *testing.T) {
 	chained := sessionFrom(t, s, ada, "AssumeRole", "RoleArn", next, "RoleSessionName", "bob")
 	link := adminResult[struct{ Token string }](t, s.Admin(t, chained, "CreateConsoleLink", "{}"))
 	console := adminResult[admin.ConsoleLoginResponse](t, s.AdminAnonymous(t, "ConsoleLogin", `{"token":"`+link.Token+`"}`))
-	s.NewKeyOf(t, testkit.Caller{AccessKey: console.AccessKeyID, Token: kms.SessionToken(console.SessionToken), Region: testkit.Region})
+	s.NewKeyOf(t, testkit.Caller{AccessKey: console.AccessKeyID, Token: awstypes.SessionToken(console.SessionToken), Region: testkit.Region})
 
 	for _, name := range []string{"id-1", "ada@example.com"} {
 		other := f.sessionWith(t, testkit.JSON{"sub": "id-2", "email": "ada@example.com"}, "RoleSessionName", name)

@@ -67,7 +67,7 @@ func withActualPath(r *service.Request, arn string) string {
 
 // principal returns the user, group or role of an ARN. Errors: InvalidInput, NoSuchEntity.
 func principal(r *service.Request, arn string) (*fsm.Identity, error) {
-	if _, ok := kms.ParseARN(arn); !ok {
+	if _, ok := awstypes.ParseARN(arn); !ok {
 		return nil, invalidInput("ARN " + arn + " is not valid.")
 	}
 	i, ok := r.SameAccount(arn)
@@ -183,7 +183,7 @@ func listContextKeys(policies []string, perPolicy bool) ([]string, error) {
 		if _, ok := parsed[text]; !ok {
 			o, err := iam.ReadOutline(text)
 			if err != nil {
-				e, _ := kms.AsError(err)
+				e, _ := awstypes.AsError(err)
 				return nil, invalidInput(e.Message)
 			}
 			parsed[text] = o.ContextKeys()

@@ -20,7 +20,7 @@ func policyListOps() []*service.Row {
 		iamOp("ListPolicies", service.Op[wire.ListPoliciesRequest, wire.ListPoliciesResponse]{
 			On: func(r *service.Request, in *wire.ListPoliciesRequest) service.Resource {
 				path := pathOr(in.PathPrefix)
-				arn := "arn:" + kms.Partition + ":iam::" + r.Principal.Account + ":policy" + path
+				arn := "arn:" + awstypes.Partition + ":iam::" + r.Principal.Account + ":policy" + path
 				return service.Resource{ARN: arn, Shown: "policy path " + path}
 			},
 			Params: func(in *wire.ListPoliciesRequest, p *audit.Params) {

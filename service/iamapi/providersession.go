@@ -39,7 +39,7 @@ func newProviderSession(claims *webidentity.Session, in *wire.AssumeRoleRequest)
 		err = checkAssumeRole(out)
 	}
 	if err != nil {
-		return nil, &kms.Error{Code: kms.CodeInvalidIdentityToken, Message: "The claims about the session are invalid: " + err.Error()}
+		return nil, &awstypes.Error{Code: awstypes.CodeInvalidIdentityToken, Message: "The claims about the session are invalid: " + err.Error()}
 	}
 	out.Policy, out.PolicyArns, out.MinimumSessionTokenSize, out.DurationSeconds = in.Policy, in.PolicyArns, in.MinimumSessionTokenSize, in.DurationSeconds
 	return &providerSession{out, claims.Seconds}, nil

@@ -72,7 +72,7 @@ func TestAnswersToRepeatedForwards(t *testing.T) {
 		applied := 0
 		s.Lost = func(fsm.Command) error {
 			applied++
-			return kms.ErrOutcomeUnknown
+			return awstypes.ErrOutcomeUnknown
 		}
 		if got := masked(ask(t, s, testkit.Root, c.op, c.params...)); got != c.want || applied != 1 {
 			t.Errorf("%s, applied %d times:\ngot  %s\nwant %s", c.op, applied, got, c.want)

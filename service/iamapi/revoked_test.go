@@ -30,7 +30,7 @@ func TestCallsWithARevokedSessionAreRecordedAtALimitedRate(t *testing.T) {
 			attempt := func(times int) {
 				for i := range times {
 					a := f.Raw(t, sessions[i%2], "secretsmanager", "CreateSecret", `{"Name":"wanted","SecretString":"swordfish"}`)
-					if a.Refusal == nil || a.Refusal.Code != kms.CodeUnrecognizedClient {
+					if a.Refusal == nil || a.Refusal.Code != awstypes.CodeUnrecognizedClient {
 						t.Fatalf("got %+v", a)
 					}
 				}
@@ -71,7 +71,7 @@ func TestSessionOfADeletedAccessKeyKeepsItsCaller(t *testing.T) {
 	bob, _ := s.NewUser(t, testkit.Account, "bob")
 	session := mustSTS(t, s, bob, "GetSessionToken")
 	must(t, s, testkit.Root, "DeleteAccessKey", "UserName", "bob", "AccessKeyId", bob.AccessKey)
-	if a := s.Raw(t, session, "kms", "ListKeys", "{}"); a.Refusal == nil || a.Refusal.Code != kms.CodeUnrecognizedClient {
+	if a := s.Raw(t, session, "kms", "ListKeys", "{}"); a.Refusal == nil || a.Refusal.Code != awstypes.CodeUnrecognizedClient {
 		t.Fatalf("got %+v", a)
 	}
 	if records := wantSearch(t, s, testkit.Root, `"user":"bob","refused":true`, "ListKeys"); !strings.Contains(records, ":user/bob") {

@@ -158,14 +158,14 @@ func trust(r *service.Request, document string) (string, error) {
 		return "", err
 	}
 	if p.HasEmptyPrincipal() {
-		return "", &kms.Error{Code: kms.CodeMalformedPolicy, Message: "Missing required field Principal cannot be empty!"}
+		return "", &awstypes.Error{Code: awstypes.CodeMalformedPolicy, Message: "Missing required field Principal cannot be empty!"}
 	}
 	if policytext.Size(document) > policytext.MaxTrustSize {
-		return "", &kms.Error{Code: kms.CodeEntityLimitExceeded, Message: "Cannot exceed quota for ACLSizePerRole: 2048"}
+		return "", &awstypes.Error{Code: awstypes.CodeEntityLimitExceeded, Message: "Cannot exceed quota for ACLSizePerRole: 2048"}
 	}
 	for _, principal := range p.Principals() {
 		if !service.KnownPrincipal(r.View, principal) {
-			return "", &kms.Error{Code: kms.CodeMalformedPolicy, Message: `Invalid principal in policy: "AWS":"` + principal + `"`}
+			return "", &awstypes.Error{Code: awstypes.CodeMalformedPolicy, Message: `Invalid principal in policy: "AWS":"` + principal + `"`}
 		}
 	}
 	for _, provider := range p.Unbounded() {

@@ -39,19 +39,19 @@ type samlProof struct {
 
 // identifyBySAML authenticates the caller with the assertion, which must be signed by a provider of
 // the role's account. No XML is parsed unless that provider exists.
-func identifyBySAML(_ context.Context, r *service.Request, in *wire.AssumeRoleWithSAMLRequest) (caller kms.Principal, proof any, err error) {
+func identifyBySAML(_ context.Context, r *service.Request, in *wire.AssumeRoleWithSAMLRequest) (caller awstypes.Principal, proof any, err error) {
 	account, err := roleAccount(in.RoleArn)
 	if err != nil {
 		return caller, nil, err
 	}
-	arn, _ := kms.ParseARN(in.PrincipalArn)
+	arn, _ := awstypes.ParseARN(in.PrincipalArn)
 	name, isProvider := strings.CutPrefix(arn.Resource, samlKind)
-	if !isProvider || arn.Service != "iam" || !kms.ValidAccount(arn.Account) {
+	if !isProvider || arn.Service != "iam" || !awstypes.ValidAccount(arn.Account) {
 		return caller, nil, invalid("Principal ARN is invalid")
 	}
 	record, ok := r.View.SAMLProvider(account, name)
 	if !ok || record.ARN() != in.PrincipalArn || !r.AccountActive(account) {
-		return caller, nil, &kms.Error{Code: kms.CodeInvalidIdentityToken, Message: "Specified provider doesn't exist"}
+		return caller, nil, &awstypes.Error{Code: awstypes.CodeInvalidIdentityToken, Message: "Specified provider doesn't exist"}
 	}
 	provider := &saml.Provider{ARN: record.ARN()}
 	for _, key := range record.Keys {
@@ -63,7 +63,7 @@ func identifyBySAML(_ context.Context, r *service.Request, in *wire.AssumeRoleWi
 	}
 	doc := account + "/" + name
 	qualifier := sha1.Sum([]byte(claims.Issuer + doc)) // AWS STS: AssumeRoleWithSAML, NameQualifier
-	web := &kms.WebIdentity{
+	web := &awstypes.WebIdentity{
 		Provider: provider.ARN, Subject: claims.Subject, SubjectType: claims.SubjectType, Qualifier: base64.StdEncoding.EncodeToString(qualifier[:]),
 	}
 	caller = web.Principal(account)
@@ -81,7 +81,7 @@ func (a *api) assumeRoleWithSAML(_ context.Context, r *service.Request, in *wire
 	r.Record.RequestParameters.String("roleSessionName", requested.RoleSessionName)
 	recordClaims(r, requested.AssumeRoleRequest)
 	if !who.ListsRole(in.RoleArn, in.PrincipalArn) {
-		return nil, &kms.Error{Code: kms.CodeInvalidIdentityToken, Message: "The SAML assertion is not for the role " + in.RoleArn}
+		return nil, &awstypes.Error{Code: awstypes.CodeInvalidIdentityToken, Message: "The SAML assertion is not for the role " + in.RoleArn}
 	}
 	if who.Subject == "" {
 		return nil, r.RoleDenied(samlAction, in.RoleArn)
@@ -120,7 +120,7 @@ func (p *samlProof) session(in *wire.AssumeRoleWithSAMLRequest, now int64) (*pro
 
 // values resolves the SAML condition keys of trust policies (AWS IAM: "IAM and AWS STS condition
 // context keys").
-func (p *samlProof) values(web *kms.WebIdentity, key string) []string {
+func (p *samlProof) values(web *awstypes.WebIdentity, key string) []string {
 	name, ok := web.Key(key)
 	if !ok {
 		return nil

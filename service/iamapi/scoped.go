@@ -52,8 +52,8 @@ func (a *api) getScopedCredentials(_ context.Context, r *service.Request, in *wi
 	if in.DurationSeconds != nil {
 		expires := r.Now + int64(*in.DurationSeconds)*1000
 		if expires > token.Expires {
-			return nil, &kms.Error{
-				Code: kms.CodeInsufficientLifetime, Message: "The requested DurationSeconds is greater than the remaining lifetime of the calling session.",
+			return nil, &awstypes.Error{
+				Code: awstypes.CodeInsufficientLifetime, Message: "The requested DurationSeconds is greater than the remaining lifetime of the calling session.",
 			}
 		}
 		token.Expires = expires

@@ -40,7 +40,7 @@ func tagConditions(tags []wire.Tag, key string) []string {
 // incomingTags returns the transitive tags of the caller's session, which the new session inherits.
 // Tags that mark a session as a service's are never inherited, because the trust policy of the
 // service's role must decide who may set them.
-func incomingTags(r *service.Request) (tags []kms.SessionTag) {
+func incomingTags(r *service.Request) (tags []awstypes.SessionTag) {
 	if s := r.Principal.Session; s != nil {
 		for _, t := range s.Tags {
 			if t.Transitive && !isServiceTag(t.Key) {
@@ -77,15 +77,15 @@ func checkIncomingTags(r *service.Request, in *wire.AssumeRoleRequest) error {
 }
 
 // sessionTags returns the tags of a new session: the inherited ones and those in the request.
-func sessionTags(r *service.Request, in *wire.AssumeRoleRequest) []kms.SessionTag {
+func sessionTags(r *service.Request, in *wire.AssumeRoleRequest) []awstypes.SessionTag {
 	tags := incomingTags(r)
 	for _, t := range in.Tags {
 		transitive := slices.ContainsFunc(in.TransitiveTagKeys, func(key string) bool { return strings.EqualFold(key, t.Key) })
-		tags = append(tags, kms.SessionTag{Key: t.Key, Value: t.Value, Transitive: transitive})
+		tags = append(tags, awstypes.SessionTag{Key: t.Key, Value: t.Value, Transitive: transitive})
 	}
 	return tags
 }
 
 func isServiceTag(key string) bool {
-	return strings.HasPrefix(strings.ToLower(key), kms.ServiceTagPrefix)
+	return strings.HasPrefix(strings.ToLower(key), awstypes.ServiceTagPrefix)
 }

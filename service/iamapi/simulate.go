@@ -140,7 +140,7 @@ func (s *simulation) complete(r *service.Request) error {
 		s.resources = []string{"*"}
 	}
 	for _, resource := range s.resources {
-		if _, ok := kms.ParseARN(resource); !ok && resource != "*" {
+		if _, ok := awstypes.ParseARN(resource); !ok && resource != "*" {
 			return invalidInput("Resource " + resource + " must be in ARN format or \"*\".")
 		}
 	}
@@ -168,7 +168,7 @@ func (s *simulation) completeCaller(r *service.Request) error {
 	s.Owner = r.Principal.Account
 	if s.owner != nil {
 		s.Owner = strings.TrimSuffix(strings.TrimPrefix(*s.owner, "arn:aws:iam::"), ":root")
-		if !kms.ValidAccount(s.Owner) {
+		if !awstypes.ValidAccount(s.Owner) {
 			return invalidInput("ResourceOwner " + *s.owner + " is not an account.")
 		}
 	}

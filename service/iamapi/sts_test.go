@@ -56,7 +56,7 @@ func call(t *testing.T, s *testkit.Solo, who testkit.Caller, op string, params .
 }
 
 func (a answer) caller() testkit.Caller {
-	return testkit.Caller{AccessKey: a.AccessKeyID, Region: testkit.Region, Token: kms.SessionToken(a.SessionToken)}
+	return testkit.Caller{AccessKey: a.AccessKeyID, Region: testkit.Region, Token: awstypes.SessionToken(a.SessionToken)}
 }
 
 // role makes a role with a trust policy, as IAM stores it, and an identity policy.

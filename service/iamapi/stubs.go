@@ -52,7 +52,7 @@ func stubOps() []*service.Row {
 		}),
 		iamOp("GetServerCertificate", service.Op[wire.GetServerCertificateRequest, wire.GetServerCertificateResponse]{
 			On: func(r *service.Request, in *wire.GetServerCertificateRequest) service.Resource {
-				arn := "arn:" + kms.Partition + ":iam::" + r.Principal.Account + ":server-certificate/" + in.ServerCertificateName
+				arn := "arn:" + awstypes.Partition + ":iam::" + r.Principal.Account + ":server-certificate/" + in.ServerCertificateName
 				return service.Resource{ARN: arn, Missing: true}
 			},
 			Params: named("serverCertificateName", func(in *wire.GetServerCertificateRequest) string { return in.ServerCertificateName }),

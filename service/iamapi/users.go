@@ -210,7 +210,7 @@ func onUserOrCaller[In any](name func(*In) *string) resource[In] {
 		switch sent := name(in); {
 		case sent != nil:
 			return onNamed(r, fsm.KindUser, *sent)
-		case r.Principal.Type == kms.PrincipalUser:
+		case r.Principal.Type == awstypes.PrincipalUser:
 			return onNamed(r, fsm.KindUser, r.Principal.Name())
 		}
 		return service.Resource{ARN: r.Principal.ARN}
@@ -223,9 +223,9 @@ func userOrCaller(r *service.Request, name *string) (*fsm.Identity, error) {
 	switch {
 	case name != nil:
 		return find(r, fsm.KindUser, *name)
-	case r.Principal.Type == kms.PrincipalRoot:
+	case r.Principal.Type == awstypes.PrincipalRoot:
 		return nil, nil
-	case r.Principal.Type != kms.PrincipalUser:
+	case r.Principal.Type != awstypes.PrincipalUser:
 		return nil, invalid("Must specify userName when calling with non-User credentials")
 	}
 	i, ok := r.View.Identity(r.Principal.UniqueID)

@@ -202,7 +202,7 @@ func deletePolicyVersion(_ context.Context, r *service.Request, in *wire.DeleteP
 		return nil, nil, err
 	}
 	if in.VersionId == p.Default {
-		return nil, nil, &kms.Error{Code: kms.CodeDeleteConflict, Message: "Cannot delete the default version of a policy."}
+		return nil, nil, &awstypes.Error{Code: awstypes.CodeDeleteConflict, Message: "Cannot delete the default version of a policy."}
 	}
 	return changedPolicy(p, func(p *fsm.ManagedPolicy) {
 		p.Versions = slices.DeleteFunc(slices.Clone(p.Versions), func(v fsm.PolicyVersion) bool { return v.ID == in.VersionId })

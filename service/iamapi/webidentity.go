@@ -35,7 +35,7 @@ func (a *api) webIdentityOp() *service.Row {
 
 // identify authenticates the caller with the token, which must be signed by a provider of the
 // role's account.
-func (a *api) identify(ctx context.Context, r *service.Request, in *wire.AssumeRoleWithWebIdentityRequest) (caller kms.Principal, proof any, err error) {
+func (a *api) identify(ctx context.Context, r *service.Request, in *wire.AssumeRoleWithWebIdentityRequest) (caller awstypes.Principal, proof any, err error) {
 	account, err := roleAccount(in.RoleArn)
 	if err != nil {
 		return caller, nil, err
@@ -47,7 +47,7 @@ func (a *api) identify(ctx context.Context, r *service.Request, in *wire.AssumeR
 }
 
 // identifyByToken authenticates the caller with a token of one of the account's providers.
-func (a *api) identifyByToken(ctx context.Context, r *service.Request, account, text string) (caller kms.Principal, proof any, err error) {
+func (a *api) identifyByToken(ctx context.Context, r *service.Request, account, text string) (caller awstypes.Principal, proof any, err error) {
 	token, err := webidentity.Parse(text)
 	if err != nil {
 		return caller, nil, err
@@ -62,7 +62,7 @@ func (a *api) identifyByToken(ctx context.Context, r *service.Request, account, 
 			record, ok = r.View.OpenIDProvider(account, withoutDefaultPort(name))
 		}
 		if !ok || !r.AccountActive(account) {
-			return caller, nil, &kms.Error{Code: kms.CodeInvalidIdentityToken, Message: "No OpenIDConnect provider found in your account for " + token.Issuer}
+			return caller, nil, &awstypes.Error{Code: awstypes.CodeInvalidIdentityToken, Message: "No OpenIDConnect provider found in your account for " + token.Issuer}
 		}
 		provider := &webidentity.Provider{Account: account, URL: record.URL, ClientIDs: record.ClientIDs, Thumbprints: record.Thumbprints}
 		who, err := a.tokens.Check(token, provider)
@@ -74,9 +74,9 @@ func (a *api) identifyByToken(ctx context.Context, r *service.Request, account, 
 		if err != nil {
 			return caller, nil, err
 		}
-		web := &kms.WebIdentity{Provider: record.ARN(), Audience: who.Audience, Subject: who.Subject, Methods: who.Methods}
+		web := &awstypes.WebIdentity{Provider: record.ARN(), Audience: who.Audience, Subject: who.Subject, Methods: who.Methods}
 		caller = web.Principal(account)
-		caller.Person = &kms.Person{Account: account, Issuer: token.Issuer, Subject: who.Subject, Email: who.VerifiedEmail()}
+		caller.Person = &awstypes.Person{Account: account, Issuer: token.Issuer, Subject: who.Subject, Email: who.VerifiedEmail()}
 		return caller, who, nil
 	}
 }
@@ -97,7 +97,7 @@ func (a *api) assumeRoleWithWebIdentity(
 	}
 	recordClaims(r, requested.AssumeRoleRequest)
 	if claims.Roles != nil && !slices.Contains(claims.Roles, in.RoleArn) {
-		return nil, &kms.Error{Code: kms.CodeInvalidIdentityToken, Message: "The identity token is not for the role " + in.RoleArn}
+		return nil, &awstypes.Error{Code: awstypes.CodeInvalidIdentityToken, Message: "The identity token is not for the role " + in.RoleArn}
 	}
 	if claims.Roles != nil {
 		r.Record.Additional.Bool("RoleAuthorizedByIdp", true)
@@ -175,7 +175,7 @@ func sessionName(requested *string, claims string) (string, error) {
 
 // tokenConditions resolves the condition keys that come from the token. named is true if the token
 // names the role.
-func tokenConditions(web *kms.WebIdentity, who *webidentity.Identity, named bool, key string) []string {
+func tokenConditions(web *awstypes.WebIdentity, who *webidentity.Identity, named bool, key string) []string {
 	if key == "sts:roleauthorizedbyidp" {
 		return []string{strconv.FormatBool(named)}
 	}

@@ -137,7 +137,7 @@ func TestKeyPoliciesSeeTheServiceAndTheObject(t *testing.T) {
 	c.get(get(c.create()))
 	k.clientWith("other", "other", policy).want(kmip.ResultReasonPermissionDenied, createAES())
 	admin, _ := k.NewUser(t, testkit.Account, "storage-admin", policy)
-	k.same("the admin API", k.Admin(t, admin, "CreateKMIPObject", `{"client":"db","name":"bucket"}`).Refusal, (*kms.Error)(nil))
+	k.same("the admin API", k.Admin(t, admin, "CreateKMIPObject", `{"client":"db","name":"bucket"}`).Refusal, (*awstypes.Error)(nil))
 }
 
 func TestLocateShowsOnlyWhatTheCallerMayGet(t *testing.T) {
@@ -204,11 +204,11 @@ func TestNoKeyWithoutARecordOrAStableState(t *testing.T) {
 	k := start(t)
 	c := k.client("db")
 	id := c.create()
-	k.Trail.Fault = func(*audit.Record) error { return kms.ErrUnavailable }
+	k.Trail.Fault = func(*audit.Record) error { return awstypes.ErrUnavailable }
 	c.want(kmip.ResultReasonGeneralFailure, get(id))
-	k.Trail.Fault, k.ReadBarrier = nil, func(uint64) error { return kms.ErrUnavailable }
+	k.Trail.Fault, k.ReadBarrier = nil, func(uint64) error { return awstypes.ErrUnavailable }
 	c.want(kmip.ResultReasonGeneralFailure, get(id))
-	k.ReadBarrier, k.Down = nil, kms.ErrUnavailable
+	k.ReadBarrier, k.Down = nil, awstypes.ErrUnavailable
 	c.want(kmip.ResultReasonGeneralFailure, get(id))
 }
 
@@ -217,7 +217,7 @@ func TestOnlyALastingOutageEndsConnections(t *testing.T) {
 	c := start(t).client("db")
 	id := c.create()
 	for _, request := range []kmip.OperationPayload{get(id), createAES(), handmade(kmip.OperationPoll)} {
-		c.Down = kms.ErrUnavailable
+		c.Down = awstypes.ErrUnavailable
 		for _, want := range []bool{true, true, false} {
 			_, keep := c.exchange(ttlv.MarshalTTLV(c.message(request)))
 			c.same("the connection stays open", keep, want)

@@ -48,7 +48,7 @@ func adminRows() []*service.Row {
 }
 
 func validationError(message string) error {
-	return &kms.Error{Code: kms.CodeValidation, Message: message}
+	return &awstypes.Error{Code: awstypes.CodeValidation, Message: message}
 }
 
 func checkAdminCreate(in *admin.CreateKMIPObjectRequest) error {
@@ -74,7 +74,7 @@ func onClientsNewObject(r *service.Request, in *admin.CreateKMIPObjectRequest) s
 func adminCreate(ctx context.Context, r *service.Request, in *admin.CreateKMIPObjectRequest) (fsm.Args, *admin.CreateKMIPObjectResponse, error) {
 	client, ok := r.View.KMIPClient(r.Principal.Account, in.Client)
 	if !ok {
-		return nil, nil, &kms.Error{Code: kms.CodeNotFound, Message: "The KMIP client " + in.Client + " does not exist."}
+		return nil, nil, &awstypes.Error{Code: awstypes.CodeNotFound, Message: "The KMIP client " + in.Client + " does not exist."}
 	}
 	length := 256
 	if in.Bits != nil {
@@ -102,7 +102,7 @@ func adminList(_ context.Context, r *service.Request, in *admin.ListKMIPObjectsR
 	after, ok := listing.Position(in.Marker)
 	switch {
 	case !ok:
-		return nil, &kms.Error{Code: kms.CodeInvalidMarker, Message: "The marker is damaged, or belongs to another list."}
+		return nil, &awstypes.Error{Code: awstypes.CodeInvalidMarker, Message: "The marker is damaged, or belongs to another list."}
 	case selection.Name != "" && selection.Group == "":
 		return nil, validationError("A name can only be looked up in a group.")
 	}

@@ -53,16 +53,16 @@ func TestAdminRefusals(t *testing.T) {
 		who            testkit.Caller
 		op, body, code string
 	}{
-		{nobody, "CreateKMIPObject", `{"client":"ceph","name":"a"}`, kms.CodeAccessDenied},
-		{nobody, "CreateKMIPObject", `{"client":"absent","name":"a"}`, kms.CodeAccessDenied},
-		{noKey, "CreateKMIPObject", `{"client":"ceph","name":"a"}`, kms.CodeAccessDenied},
-		{testkit.Other, "CreateKMIPObject", `{"client":"ceph","name":"a"}`, kms.CodeNotFound},
-		{testkit.Root, "CreateKMIPObject", `{"client":"ceph","name":"taken"}`, kms.CodeAlreadyExists},
-		{testkit.Root, "CreateKMIPObject", `{"client":"ceph","name":"a","bits":200}`, kms.CodeValidation},
-		{testkit.Root, "CreateKMIPObject", `{"client":"ceph","name":""}`, kms.CodeValidation},
-		{nobody, "ListKMIPObjects", `{}`, kms.CodeAccessDenied},
-		{testkit.Root, "ListKMIPObjects", `{"name":"taken"}`, kms.CodeValidation},
-		{testkit.Root, "ListKMIPObjects", `{"marker":"x"}`, kms.CodeInvalidMarker},
+		{nobody, "CreateKMIPObject", `{"client":"ceph","name":"a"}`, awstypes.CodeAccessDenied},
+		{nobody, "CreateKMIPObject", `{"client":"absent","name":"a"}`, awstypes.CodeAccessDenied},
+		{noKey, "CreateKMIPObject", `{"client":"ceph","name":"a"}`, awstypes.CodeAccessDenied},
+		{testkit.Other, "CreateKMIPObject", `{"client":"ceph","name":"a"}`, awstypes.CodeNotFound},
+		{testkit.Root, "CreateKMIPObject", `{"client":"ceph","name":"taken"}`, awstypes.CodeAlreadyExists},
+		{testkit.Root, "CreateKMIPObject", `{"client":"ceph","name":"a","bits":200}`, awstypes.CodeValidation},
+		{testkit.Root, "CreateKMIPObject", `{"client":"ceph","name":""}`, awstypes.CodeValidation},
+		{nobody, "ListKMIPObjects", `{}`, awstypes.CodeAccessDenied},
+		{testkit.Root, "ListKMIPObjects", `{"name":"taken"}`, awstypes.CodeValidation},
+		{testkit.Root, "ListKMIPObjects", `{"marker":"x"}`, awstypes.CodeInvalidMarker},
 	} {
 		if a := k.Admin(t, test.who, test.op, test.body); a.Refusal == nil || a.Refusal.Code != test.code {
 			t.Errorf("%s %s: got %v, want %s", test.op, test.body, a.Refusal, test.code)
@@ -70,7 +70,7 @@ func TestAdminRefusals(t *testing.T) {
 	}
 	k.same("objects", k.Machine.Snapshot().KMIPObjects(), 1)
 	old := testkit.StartInVersion(t, fsm.KMIPVersion-1)
-	k.same("during an upgrade", old.Admin(t, testkit.Root, "ListKMIPObjects", `{}`).Refusal.Code, kms.CodeServiceUnavailable)
+	k.same("during an upgrade", old.Admin(t, testkit.Root, "ListKMIPObjects", `{}`).Refusal.Code, awstypes.CodeServiceUnavailable)
 }
 
 func TestAdminListsPages(t *testing.T) {

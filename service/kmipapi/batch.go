@@ -36,8 +36,8 @@ func (b *batch) run(ctx context.Context, request item, room int) (result item, o
 	code, id := request.field(kmip.TagOperation), request.field(kmip.TagUniqueBatchItemID)
 	payload, err := b.perform(ctx, code, request)
 	if err != nil {
-		e, _ := kms.AsError(err)
-		b.unknown, b.unavailable = e.Code == kms.CodeUnrecognizedClient, e.Code == kms.CodeServiceUnavailable
+		e, _ := awstypes.AsError(err)
+		b.unknown, b.unavailable = e.Code == awstypes.CodeUnrecognizedClient, e.Code == awstypes.CodeServiceUnavailable
 		return failedItem(code, id, e), false
 	}
 	defer clear(payload)
@@ -131,7 +131,7 @@ func onlyID(payload item, tag int) (id item) {
 // revocation takes effect within a batch, and an item sees what the previous one wrote.
 func (b *batch) call(ctx context.Context, name string, payload item) ([]byte, error) {
 	if ctx.Err() != nil { // the pipeline would still run a write
-		return nil, kms.ErrUnavailable
+		return nil, awstypes.ErrUnavailable
 	}
 	session, err := b.service.Open(ctx)
 	if err != nil {

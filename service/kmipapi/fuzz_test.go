@@ -47,7 +47,7 @@ func (c *client) survives(t *testing.T, request []byte) {
 	id, _ := find(tree(response), kmip.TagUniqueIdentifier).(string)
 	reads := c.message(&payloads.GetAttributesRequestPayload{UniqueIdentifier: id}, get(id))
 	again, _ := c.handler.Handle(t.Context(), c.peer, ttlv.MarshalTTLV(reads))
-	if internal := []byte(kms.CodeInternal); bytes.Contains(slices.Concat(response, again), internal) && !bytes.Contains(request, internal) {
+	if internal := []byte(awstypes.CodeInternal); bytes.Contains(slices.Concat(response, again), internal) && !bytes.Contains(request, internal) {
 		t.Errorf("got %s and %s", compact(tree(response)), compact(tree(again)))
 	}
 }

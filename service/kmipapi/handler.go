@@ -18,7 +18,7 @@ import (
 type Peer struct {
 	// Fingerprint is the SHA-256 hash of the SubjectPublicKeyInfo that the TLS handshake proved.
 	Fingerprint [32]byte
-	Source      kms.Source
+	Source      awstypes.Source
 }
 
 // Handler answers KMIP requests. It is safe for concurrent use.
@@ -134,7 +134,7 @@ func (h *Handler) NoMemory(request []byte) []byte {
 }
 
 // refuse returns the response to a request that fails as a whole (§11.1).
-func (h *Handler) refuse(v version, err *kms.Error) []byte {
+func (h *Handler) refuse(v version, err *awstypes.Error) []byte {
 	return structure(kmip.TagResponseMessage, h.header(v, 1), failedItem(nil, nil, err))
 }
 
@@ -156,7 +156,7 @@ func (h *Handler) header(v version, count int) item {
 var statusSuccess = encode(kmip.TagResultStatus, kmip.ResultStatusSuccess)
 
 // failedItem returns the batch item for an error. operation and id are the request's items, and may be nil.
-func failedItem(operation, id item, err *kms.Error) item {
+func failedItem(operation, id item, err *awstypes.Error) item {
 	reason, message := reasonFor(err)
 	result := slices.Concat(encode(kmip.TagResultStatus, kmip.ResultStatusOperationFailed),
 		encode(kmip.TagResultReason, reason), encode(kmip.TagResultMessage, message))

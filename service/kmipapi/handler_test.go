@@ -113,7 +113,7 @@ func TestResentWrites(t *testing.T) {
 	t.Parallel()
 	k := start(t)
 	c := k.client("db")
-	k.Lost = func(fsm.Command) error { return kms.ErrOutcomeUnknown }
+	k.Lost = func(fsm.Command) error { return awstypes.ErrOutcomeUnknown }
 	id, secret := c.create(name("first")), c.register(registerSecret([]byte("x")))
 	pair := c.want(success, createPair(kmip.CryptographicAlgorithmEC, 256)).(*payloads.CreateKeyPairResponsePayload)
 	added := c.want(success, add(id, name("second"))).(*payloads.AddAttributeResponsePayload)

@@ -15,7 +15,7 @@ import (
 
 // keyPairs creates key pairs.
 type keyPairs struct {
-	generate func(kms.KeySpec) (secret, public []byte, err error) // nil means crypto.GenerateKey
+	generate func(awstypes.KeySpec) (secret, public []byte, err error) // nil means crypto.GenerateKey
 }
 
 // A pairKind is an algorithm with a length.
@@ -25,8 +25,8 @@ type pairKind struct {
 }
 
 var (
-	rsaSpecs     = map[int32]kms.KeySpec{2048: kms.RSA2048, 3072: kms.RSA3072, 4096: kms.RSA4096}
-	eccSpecs     = map[int32]kms.KeySpec{256: kms.ECCNistP256, 384: kms.ECCNistP384, 521: kms.ECCNistP521}
+	rsaSpecs     = map[int32]awstypes.KeySpec{2048: awstypes.RSA2048, 3072: awstypes.RSA3072, 4096: awstypes.RSA4096}
+	eccSpecs     = map[int32]awstypes.KeySpec{256: awstypes.ECCNistP256, 384: awstypes.ECCNistP384, 521: awstypes.ECCNistP521}
 	curveLengths = map[kmip.RecommendedCurve]int32{
 		kmip.RecommendedCurveP_256: 256, kmip.RecommendedCurveP_384: 384, kmip.RecommendedCurveP_521: 521,
 	}
@@ -45,7 +45,7 @@ func kindOf(attributes []kmip.Attribute) pairKind {
 }
 
 // spec returns "" for a kind that cannot be generated.
-func (k pairKind) spec() kms.KeySpec {
+func (k pairKind) spec() awstypes.KeySpec {
 	switch k.algorithm {
 	case kmip.CryptographicAlgorithmRSA:
 		return rsaSpecs[k.length]

@@ -66,7 +66,7 @@ func (k *kit) client(name string, changes ...func(*fsm.KMIPClient)) *client {
 		change(&record)
 	}
 	k.Apply(k.t, fsm.CreateKMIPClient{Client: record})
-	return &client{k, kmipapi.Peer{Fingerprint: sha256.Sum256([]byte(name)), Source: kms.Source{IP: "192.0.2.7"}}, kmip.V1_4}
+	return &client{k, kmipapi.Peer{Fingerprint: sha256.Sum256([]byte(name)), Source: awstypes.Source{IP: "192.0.2.7"}}, kmip.V1_4}
 }
 
 func (c *client) in(version kmip.ProtocolVersion) *client { return &client{c.kit, c.peer, version} }

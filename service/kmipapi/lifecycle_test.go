@@ -180,7 +180,7 @@ func TestReadsWhileWritesFail(t *testing.T) {
 	t.Parallel()
 	c := start(t).client("db")
 	id := c.create(active, attribute(kmip.AttributeNameUsageLimits, kmip.UsageLimits{UsageLimitsTotal: 1, UsageLimitsUnit: kmip.UsageLimitsUnitObject}))
-	c.Fault = func(fsm.Command) error { return kms.ErrUnavailable }
+	c.Fault = func(fsm.Command) error { return awstypes.ErrUnavailable }
 	c.get(get(id))
 	c.want(kmip.ResultReasonGeneralFailure, encryptBlock(id))
 	c.Fault = nil

@@ -170,7 +170,7 @@ func (s *search) mayGet(o *fsm.KMIPObject, steps *int) (bool, error) {
 		Action: "kmip:Get", ResourceTraits: objectTraits, Resource: service.Resource{ARN: o.ARN()}, Effort: &s.effort,
 	})
 	*steps -= max(authorizationSteps, s.effort.Steps/policyStepsPerStep)
-	if refusal, ok := errors.AsType[*kms.Error](err); ok && refusal.Code == kms.CodeAccessDenied {
+	if refusal, ok := errors.AsType[*awstypes.Error](err); ok && refusal.Code == awstypes.CodeAccessDenied {
 		return false, nil
 	}
 	return err == nil, err

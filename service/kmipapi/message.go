@@ -63,7 +63,7 @@ func (m *message) readHeader(header item) {
 }
 
 // check returns the version of the response, and the error if nothing can be run.
-func (m *message) check() (version, *kms.Error) {
+func (m *message) check() (version, *awstypes.Error) {
 	v, served := versionOf(m.protocol)
 	switch items := len(m.items); {
 	case !served:

@@ -42,8 +42,8 @@ func moveObjects(ctx context.Context, p *valuemove.Page) {
 
 // checkTarget applies the rule for the key of a new client.
 func checkTarget(p *valuemove.Page) error {
-	if k := p.Target; k == nil || k.Account != p.Command.Account || k.Manager != kms.ManagerCustomer {
-		return &kms.Error{Code: kms.CodeUnsupportedOperation, Message: "KMIP needs a customer managed key of the same account."}
+	if k := p.Target; k == nil || k.Account != p.Command.Account || k.Manager != awstypes.ManagerCustomer {
+		return &awstypes.Error{Code: awstypes.CodeUnsupportedOperation, Message: "KMIP needs a customer managed key of the same account."}
 	}
 	return nil
 }
@@ -130,7 +130,7 @@ func checkClient(p *valuemove.Page, c *fsm.KMIPClient, action string, bound map[
 	if len(role.Inline) == 1 {
 		policy = "the policy " + role.Inline[0].Name
 	}
-	return &kms.Error{Code: kms.CodeAccessDenied, Message: fmt.Sprintf(
+	return &awstypes.Error{Code: awstypes.CodeAccessDenied, Message: fmt.Sprintf(
 		"The KMIP client %s would be locked out. First allow it %s on %s, in %s of the role %s or in the key policy.",
 		c.Name, action, p.To, policy, role.Name)}
 }

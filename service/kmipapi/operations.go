@@ -78,7 +78,7 @@ const (
 
 // Rows returns the operations of KMIP, and those of the admin API on objects. generate makes key pairs;
 // nil means crypto.GenerateKey.
-func Rows(generate func(kms.KeySpec) (secret, public []byte, err error)) []*service.Row {
+func Rows(generate func(awstypes.KeySpec) (secret, public []byte, err error)) []*service.Row {
 	return append(adminRows(),
 		open("DiscoverVersions", discoverVersions),
 		open("Query", query),

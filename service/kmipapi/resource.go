@@ -40,7 +40,7 @@ func find(r *service.Request, g fsm.KMIPGroup, id string) service.Resource {
 
 // findByARN serves explanations. Clients name objects only by ID.
 func findByARN(r *service.Request, arn string) service.Resource {
-	parsed, _ := kms.ParseARN(arn)
+	parsed, _ := awstypes.ParseARN(arn)
 	path, isObject := strings.CutPrefix(parsed.Resource, "object/")
 	group, id, _ := strings.Cut(path, "/")
 	res := find(r, fsm.KMIPGroup{Account: parsed.Account, Region: parsed.Region, Name: group}, id)

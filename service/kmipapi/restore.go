@@ -11,7 +11,7 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-var errForgotten = &kms.Error{Code: kms.CodeConflict, Message: "The cluster has no record of whether the object was compromised " +
+var errForgotten = &awstypes.Error{Code: awstypes.CodeConflict, Message: "The cluster has no record of whether the object was compromised " +
 	"after the backup. Look for a Revoke in the audit log, and add --compromised=yes, or --compromised=no with the owner's agreement."}
 
 // PrepareRestore changes an object of a backup to what it must be when it returns. compromised is what

@@ -48,7 +48,7 @@ func TestRestoreOfAnObject(t *testing.T) {
 	id := c.create(name("key"))
 	c.want(success, activate(id))
 	restore, value := c.backUp(id), c.get(get(id))
-	c.same("while it exists", restore(nil), kms.CodeAlreadyExists)
+	c.same("while it exists", restore(nil), awstypes.CodeAlreadyExists)
 
 	c.want(success, deactivate(id))
 	c.want(success, destroy(id))
@@ -72,7 +72,7 @@ func TestRestoreOfAForgottenObject(t *testing.T) {
 		id := c.create()
 		restore := c.backUp(id)
 		c.rollBackTo(backup)
-		c.same("the state", []any{restore(nil), restore(&compromised), c.value(id, kmip.AttributeNameState)}, []any{kms.CodeConflict, "", want})
+		c.same("the state", []any{restore(nil), restore(&compromised), c.value(id, kmip.AttributeNameState)}, []any{awstypes.CodeConflict, "", want})
 	}
 }
 
@@ -86,7 +86,7 @@ func TestRestoreAfterARollbackErasedACompromise(t *testing.T) {
 	c.want(success, compromise(id))
 	c.rollBackTo(backup)
 	c.same("the state", []any{restore(nil), restore(new(true)), c.value(id, kmip.AttributeNameState)},
-		[]any{kms.CodeConflict, "", kmip.StateCompromised})
+		[]any{awstypes.CodeConflict, "", kmip.StateCompromised})
 }
 
 func TestRestoreAsUncompromisedNeedsTheOwner(t *testing.T) {
@@ -102,6 +102,6 @@ func TestRestoreAsUncompromisedNeedsTheOwner(t *testing.T) {
 	c.rollBackTo(backup)
 	c.Admin(t, testkit.Other, "AgreeToRestoreKey", `{"keyArn":"`+group.ObjectARN(agreed)+`"}`)
 	c.same("without the owner", []any{restoreAlone(new(false)), restoreAlone(new(true)), c.value(alone, kmip.AttributeNameState)},
-		[]any{kms.CodeConflict, "", kmip.StateCompromised})
+		[]any{awstypes.CodeConflict, "", kmip.StateCompromised})
 	c.same("with the owner", []any{restoreAgreed(new(false)), c.value(agreed, kmip.AttributeNameState)}, []any{"", kmip.StatePreActive})
 }

@@ -23,7 +23,7 @@ func (b *batch) callPatiently(ctx context.Context, name string, payload item) ([
 		if err == nil || b.paused >= maxRetryWait {
 			return body, err
 		}
-		if e, _ := kms.AsError(err); e.Code != kms.CodeThrottling {
+		if e, _ := awstypes.AsError(err); e.Code != awstypes.CodeThrottling {
 			return nil, err
 		}
 		pause := min(limit/2+rand.N(limit/2), maxRetryWait-b.paused)

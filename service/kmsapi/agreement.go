@@ -14,8 +14,8 @@ import (
 func (a *api) agreementOps() []*service.Row {
 	return []*service.Row{
 		service.Op[wire.DeriveSharedSecretRequest, wire.DeriveSharedSecretResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "DeriveSharedSecret", QuotaOf: func(kms.KeySpec) service.Quota { return service.QuotaECC }},
-			Keys: []service.KeyRule[wire.DeriveSharedSecretRequest]{use(kms.KeyAgreement, func(in *wire.DeriveSharedSecretRequest) string { return in.KeyId },
+			Traits: service.Traits{Service: serviceName, Name: "DeriveSharedSecret", QuotaOf: func(awstypes.KeySpec) service.Quota { return service.QuotaECC }},
+			Keys: []service.KeyRule[wire.DeriveSharedSecretRequest]{use(awstypes.KeyAgreement, func(in *wire.DeriveSharedSecretRequest) string { return in.KeyId },
 				"kms:DeriveSharedSecret", func(in *wire.DeriveSharedSecretRequest, key string) []string {
 					return parameter(key, "kms:keyagreementalgorithm", in.KeyAgreementAlgorithm)
 				})},
@@ -35,7 +35,7 @@ func (a *api) agreementOps() []*service.Row {
 // Every public key that is not on the key's curve gets the same error.
 func (a *api) deriveSharedSecret(_ context.Context, r *service.Request, in *wire.DeriveSharedSecretRequest) (*wire.DeriveSharedSecretResponse, error) {
 	key := &r.Keys[0]
-	if err := checkSpec(kms.KeyAgreementAlgorithm(in.KeyAgreementAlgorithm), key, key.Spec.KeyAgreementAlgorithms()); err != nil {
+	if err := checkSpec(awstypes.KeyAgreementAlgorithm(in.KeyAgreementAlgorithm), key, key.Spec.KeyAgreementAlgorithms()); err != nil {
 		return nil, err
 	}
 	recipient, err := recipientOf(r, in.Recipient)

@@ -20,15 +20,15 @@ type algorithms struct {
 
 func algorithmsOf(k *fsm.Key) (a algorithms) {
 	switch k.Usage {
-	case kms.EncryptDecrypt:
+	case awstypes.EncryptDecrypt:
 		a.encryption = texts(k.Spec.EncryptionAlgorithms())
-	case kms.SignVerify:
+	case awstypes.SignVerify:
 		a.signing = texts(k.Spec.SigningAlgorithms())
-	case kms.KeyAgreement:
+	case awstypes.KeyAgreement:
 		a.keyAgreement = texts(k.Spec.KeyAgreementAlgorithms())
-	case kms.GenerateVerifyMac:
+	case awstypes.GenerateVerifyMac:
 		a.mac = texts(k.Spec.MacAlgorithms())
-	case kms.EncapsulateDecapsulate:
+	case awstypes.EncapsulateDecapsulate:
 		a.encapsulation = texts(k.Spec.EncapsulationAlgorithms())
 	}
 	return a
@@ -48,6 +48,6 @@ func checkSpec[T ~string](algorithm T, key *service.Key, have []T) error {
 	if slices.Contains(have, algorithm) {
 		return nil
 	}
-	return &kms.Error{Code: kms.CodeInvalidKeyUsage,
+	return &awstypes.Error{Code: awstypes.CodeInvalidKeyUsage,
 		Message: "Algorithm " + string(algorithm) + " is incompatible with key spec " + string(key.Spec) + "."}
 }

@@ -16,12 +16,12 @@ import (
 // checkAliasName applies the rules for alias names that the API model does not express (AWS:
 // CreateAlias).
 func checkAliasName(name string) error {
-	rest, ok := strings.CutPrefix(name, kms.AliasPrefix)
+	rest, ok := strings.CutPrefix(name, awstypes.AliasPrefix)
 	switch {
 	case !ok:
 		return invalid(`Alias must start with the prefix "alias/". Please see https://docs.aws.amazon.com/kms/latest/developerguide/kms-alias.html`)
 	case strings.HasPrefix(rest, "aws/"):
-		return &kms.Error{Code: kms.CodeNotAuthorized}
+		return &awstypes.Error{Code: awstypes.CodeNotAuthorized}
 	case rest == "" || strings.Contains(rest, ":"):
 		return invalid(name + " contains invalid characters for an alias")
 	}
@@ -33,8 +33,8 @@ func checkAlias(name, target string) error {
 	if err := checkAliasName(name); err != nil {
 		return err
 	}
-	arn, _ := kms.ParseARN(target)
-	if strings.HasPrefix(target, kms.AliasPrefix) || strings.HasPrefix(arn.Resource, kms.AliasPrefix) {
+	arn, _ := awstypes.ParseARN(target)
+	if strings.HasPrefix(target, awstypes.AliasPrefix) || strings.HasPrefix(arn.Resource, awstypes.AliasPrefix) {
 		return invalid("Aliases must refer to keys. Not aliases")
 	}
 	return nil
@@ -43,7 +43,7 @@ func checkAlias(name, target string) error {
 // recordAlias adds the alias and its key to the audit record.
 func recordAlias(r *service.Request, name string, key *service.Key) {
 	r.Record.Resources = []audit.Resource{
-		{Account: key.Account, ARN: kms.AliasARN(r.Region, key.Account, name)},
+		{Account: key.Account, ARN: awstypes.AliasARN(r.Region, key.Account, name)},
 		{Account: key.Account, ARN: key.ARN},
 	}
 }
@@ -101,7 +101,7 @@ func listAliases(_ context.Context, r *service.Request, in *wire.ListAliasesRequ
 // aliases. more reports whether further aliases follow the page.
 func withPredefined(r *service.Request, list []wire.AliasListEntry, more bool, after string, most int) ([]wire.AliasListEntry, bool) {
 	for _, name := range r.PredefinedAliases(after, most+1) {
-		list = append(list, wire.AliasListEntry{AliasName: &name, AliasArn: new(kms.AliasARN(r.Region, r.Principal.Account, name))})
+		list = append(list, wire.AliasListEntry{AliasName: &name, AliasArn: new(awstypes.AliasARN(r.Region, r.Principal.Account, name))})
 	}
 	slices.SortFunc(list, func(a, b wire.AliasListEntry) int { return strings.Compare(*a.AliasName, *b.AliasName) })
 	if len(list) > most {

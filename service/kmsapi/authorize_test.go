@@ -171,7 +171,7 @@ func TestRolesAreBoundToIDs(t *testing.T) {
 	app := s.NewIdentity(t, fsm.KindRole, testkit.Account, "/svc/App")
 	setPolicy(t, s, key, keyStatement("Allow", role, "kms:DescribeKey", ""), keyStatement("Allow", session, "kms:Encrypt", ""),
 		strings.Replace(keyStatement("Deny", role, "kms:Sign", ""), "Principal", "NotPrincipal", 1))
-	token := service.Token{Type: kms.PrincipalAssumedRole, Subject: app.ID, Name: "ci"}
+	token := service.Token{Type: awstypes.PrincipalAssumedRole, Subject: app.ID, Name: "ci"}
 	wantOutcome(t, s.Call(t, sessionOf(t, s, token), "DescribeKey", obj{"KeyId": key}), success)
 	wantOutcome(t, s.Call(t, sessionOf(t, s, token), "Encrypt", obj{"KeyId": key, "Plaintext": "AA=="}), success)
 	shown := func() string { return s.Must(t, "GetKeyPolicy", obj{"KeyId": key})["Policy"].(string) }

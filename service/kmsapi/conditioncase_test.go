@@ -86,7 +86,7 @@ func TestVariablesOfSeveralSpellings(t *testing.T) {
 		let, _ := s.NewUser(t, testkit.Account, fmt.Sprint("let", i), allowing("kms:*", "*", owner))
 		kept, _ := s.NewUser(t, testkit.Account, fmt.Sprint("kept", i), denying("kms:*", owner)...)
 		for _, who := range []testkit.Caller{let, kept} {
-			if a := s.Call(t, who, "DescribeKey", obj{"KeyId": key}); a.Refusal == nil || a.Refusal.Code != kms.CodeAccessDenied {
+			if a := s.Call(t, who, "DescribeKey", obj{"KeyId": key}); a.Refusal == nil || a.Refusal.Code != awstypes.CodeAccessDenied {
 				t.Errorf("%s, deny %t: got %v %v", operator, who == kept, a.Refusal, a.Err)
 			}
 		}
@@ -108,7 +108,7 @@ func TestLongHeadersInConditions(t *testing.T) {
 	} {
 		who, _ := s.NewUser(t, testkit.Account, name, tt.policies...)
 		for length, want := range map[int]bool{1024: tt.short, 1025: tt.long} {
-			who.Source = kms.Source{IP: "192.0.2.7", UserAgent: "aws-cli/" + strings.Repeat("x", length-len("aws-cli/"))}
+			who.Source = awstypes.Source{IP: "192.0.2.7", UserAgent: "aws-cli/" + strings.Repeat("x", length-len("aws-cli/"))}
 			if a := s.Call(t, who, "DescribeKey", obj{"KeyId": key}); a.Err != nil || (a.Refusal == nil) != want {
 				t.Errorf("%s with %d bytes: got %v %v, want success %t", name, length, a.Refusal, a.Err, want)
 			}

@@ -419,20 +419,20 @@ func TestConditionsOnTheSource(t *testing.T) {
 	key := s.NewKey(t)
 	for name, c := range map[string]struct {
 		condition string
-		source    kms.Source
+		source    awstypes.Source
 		want      bool
 	}{
-		"address":            {condition("IpAddress", "aws:SourceIp", "203.0.113.0/24"), kms.Source{IP: "203.0.113.7"}, true},
-		"another address":    {condition("IpAddress", "aws:SourceIp", "203.0.113.0/24"), kms.Source{IP: "192.0.2.7"}, false},
-		"IPv6":               {condition("IpAddress", "aws:SourceIp", "2001:db8::/32"), kms.Source{IP: "2001:db8::7"}, true},
-		"no address":         {condition("Null", "aws:SourceIp", "true"), kms.Source{UserAgent: "x"}, true},
-		"plain HTTP":         {condition("Bool", "aws:SecureTransport", "false"), kms.Source{IP: "192.0.2.7"}, true},
-		"TLS":                {condition("Bool", "aws:SecureTransport", "false"), kms.Source{TLSVersion: "TLSv1.3"}, false},
-		"user agent":         {condition("StringLike", "aws:UserAgent", "aws-cli/*"), kms.Source{UserAgent: "aws-cli/1.45.11"}, true},
-		"another user agent": {condition("StringLike", "aws:UserAgent", "aws-cli/*"), kms.Source{UserAgent: "Boto3/1"}, false},
-		"no user agent":      {condition("Null", "aws:UserAgent", "true"), kms.Source{IP: "192.0.2.7"}, true},
-		"referer":            {condition("StringLike", "aws:Referer", "https://app.example.com/*"), kms.Source{Referer: "https://app.example.com/x"}, true},
-		"no referer":         {condition("Null", "aws:Referer", "true"), kms.Source{IP: "192.0.2.7"}, true},
+		"address":            {condition("IpAddress", "aws:SourceIp", "203.0.113.0/24"), awstypes.Source{IP: "203.0.113.7"}, true},
+		"another address":    {condition("IpAddress", "aws:SourceIp", "203.0.113.0/24"), awstypes.Source{IP: "192.0.2.7"}, false},
+		"IPv6":               {condition("IpAddress", "aws:SourceIp", "2001:db8::/32"), awstypes.Source{IP: "2001:db8::7"}, true},
+		"no address":         {condition("Null", "aws:SourceIp", "true"), awstypes.Source{UserAgent: "x"}, true},
+		"plain HTTP":         {condition("Bool", "aws:SecureTransport", "false"), awstypes.Source{IP: "192.0.2.7"}, true},
+		"TLS":                {condition("Bool", "aws:SecureTransport", "false"), awstypes.Source{TLSVersion: "TLSv1.3"}, false},
+		"user agent":         {condition("StringLike", "aws:UserAgent", "aws-cli/*"), awstypes.Source{UserAgent: "aws-cli/1.45.11"}, true},
+		"another user agent": {condition("StringLike", "aws:UserAgent", "aws-cli/*"), awstypes.Source{UserAgent: "Boto3/1"}, false},
+		"no user agent":      {condition("Null", "aws:UserAgent", "true"), awstypes.Source{IP: "192.0.2.7"}, true},
+		"referer":            {condition("StringLike", "aws:Referer", "https://app.example.com/*"), awstypes.Source{Referer: "https://app.example.com/x"}, true},
+		"no referer":         {condition("Null", "aws:Referer", "true"), awstypes.Source{IP: "192.0.2.7"}, true},
 	} {
 		who, _ := s.NewUser(t, testkit.Account, strings.ReplaceAll(name, " ", "-"), allowing("kms:*", "*", c.condition))
 		who.Source = c.source

@@ -91,7 +91,7 @@ func createKeyConditions(in *wire.CreateKeyRequest, key string) []string {
 		return []string{keySpec(in)}
 	case "kms:keyusage", "kms:customermasterkeyusage":
 		if in.KeyUsage == "" {
-			return []string{string(kms.EncryptDecrypt)}
+			return []string{string(awstypes.EncryptDecrypt)}
 		}
 		return []string{in.KeyUsage}
 	case "kms:keyorigin":

@@ -9,18 +9,18 @@ import (
 )
 
 // usages are the key usages that each key spec allows (AWS: CreateKey, KeyUsage).
-var usages = func() map[string][]kms.KeyUsage {
-	m := map[string][]kms.KeyUsage{string(kms.SymmetricDefault): {kms.EncryptDecrypt}}
+var usages = func() map[string][]awstypes.KeyUsage {
+	m := map[string][]awstypes.KeyUsage{string(awstypes.SymmetricDefault): {awstypes.EncryptDecrypt}}
 	for _, row := range []struct {
 		specs  string
-		usages []kms.KeyUsage
+		usages []awstypes.KeyUsage
 	}{
-		{"RSA_2048 RSA_3072 RSA_4096", []kms.KeyUsage{kms.EncryptDecrypt, kms.SignVerify}},
-		{"ECC_NIST_P256 ECC_NIST_P384 ECC_NIST_P521", []kms.KeyUsage{kms.SignVerify, kms.KeyAgreement}},
-		{"ECC_SECG_P256K1 ECC_NIST_EDWARDS25519 ML_DSA_44 ML_DSA_65 ML_DSA_87", []kms.KeyUsage{kms.SignVerify}},
-		{"HMAC_224 HMAC_256 HMAC_384 HMAC_512", []kms.KeyUsage{kms.GenerateVerifyMac}},
-		{"SM2", []kms.KeyUsage{kms.EncryptDecrypt, kms.SignVerify, kms.KeyAgreement}},
-		{"ML_KEM_512 ML_KEM_768 ML_KEM_1024", []kms.KeyUsage{kms.EncapsulateDecapsulate}},
+		{"RSA_2048 RSA_3072 RSA_4096", []awstypes.KeyUsage{awstypes.EncryptDecrypt, awstypes.SignVerify}},
+		{"ECC_NIST_P256 ECC_NIST_P384 ECC_NIST_P521", []awstypes.KeyUsage{awstypes.SignVerify, awstypes.KeyAgreement}},
+		{"ECC_SECG_P256K1 ECC_NIST_EDWARDS25519 ML_DSA_44 ML_DSA_65 ML_DSA_87", []awstypes.KeyUsage{awstypes.SignVerify}},
+		{"HMAC_224 HMAC_256 HMAC_384 HMAC_512", []awstypes.KeyUsage{awstypes.GenerateVerifyMac}},
+		{"SM2", []awstypes.KeyUsage{awstypes.EncryptDecrypt, awstypes.SignVerify, awstypes.KeyAgreement}},
+		{"ML_KEM_512 ML_KEM_768 ML_KEM_1024", []awstypes.KeyUsage{awstypes.EncapsulateDecapsulate}},
 	} {
 		for spec := range strings.FieldsSeq(row.specs) {
 			m[spec] = row.usages
@@ -37,16 +37,16 @@ func keySpec(in *wire.CreateKeyRequest) string {
 	case in.CustomerMasterKeySpec != "":
 		return in.CustomerMasterKeySpec
 	}
-	return string(kms.SymmetricDefault)
+	return string(awstypes.SymmetricDefault)
 }
 
 // keyUsage is the usage that the request asks for. It is empty if the spec has no default
 // and the request names none.
-func keyUsage(in *wire.CreateKeyRequest) kms.KeyUsage {
-	if in.KeyUsage == "" && keySpec(in) == string(kms.SymmetricDefault) {
-		return kms.EncryptDecrypt
+func keyUsage(in *wire.CreateKeyRequest) awstypes.KeyUsage {
+	if in.KeyUsage == "" && keySpec(in) == string(awstypes.SymmetricDefault) {
+		return awstypes.EncryptDecrypt
 	}
-	return kms.KeyUsage(in.KeyUsage)
+	return awstypes.KeyUsage(in.KeyUsage)
 }
 
 // checkCreateKey runs the parameter checks that need no state, in the same order as AWS. It then
@@ -61,8 +61,8 @@ func checkCreateKey(in *wire.CreateKeyRequest) error {
 }
 
 func checkUsage(in *wire.CreateKeyRequest) error {
-	spec, usage := keySpec(in), kms.KeyUsage(in.KeyUsage)
-	symmetric := spec == string(kms.SymmetricDefault)
+	spec, usage := keySpec(in), awstypes.KeyUsage(in.KeyUsage)
+	symmetric := spec == string(awstypes.SymmetricDefault)
 	switch {
 	case in.KeySpec != "" && in.CustomerMasterKeySpec != "":
 		return invalid("You cannot specify KeySpec and CustomerMasterKeySpec in the same request. CustomerMasterKeySpec is deprecated.")
@@ -86,7 +86,7 @@ func checkUsage(in *wire.CreateKeyRequest) error {
 // origin is the origin that the request asks for.
 func origin(in *wire.CreateKeyRequest) string {
 	if in.Origin == "" {
-		return string(kms.OriginKMS)
+		return string(awstypes.OriginKMS)
 	}
 	return in.Origin
 }
@@ -103,7 +103,7 @@ func checkOrigin(in *wire.CreateKeyRequest) error {
 		return invalid("You must specify an XksKeyId for a KMS key with an Origin of EXTERNAL_KEY_STORE.")
 	case origin != "EXTERNAL_KEY_STORE" && in.XksKeyId != nil:
 		return invalid("XksKeyId can be specified only with an Origin of EXTERNAL_KEY_STORE.")
-	case inStore && (keySpec(in) != string(kms.SymmetricDefault) || isTrue(in.MultiRegion)):
+	case inStore && (keySpec(in) != string(awstypes.SymmetricDefault) || isTrue(in.MultiRegion)):
 		return unsupported("Custom key stores support only symmetric encryption KMS keys in a single Region.")
 	}
 	return nil
@@ -114,7 +114,7 @@ func checkSupported(in *wire.CreateKeyRequest) error {
 	switch {
 	case keySpec(in) == "SM2":
 		return unsupported("KeySpec SM2 is not supported in this region")
-	case origin(in) == string(kms.OriginExternal) && !kms.KeySpec(keySpec(in)).Imports():
+	case origin(in) == string(awstypes.OriginExternal) && !awstypes.KeySpec(keySpec(in)).Imports():
 		return invalid("KeySpec " + keySpec(in) + " is not supported for keys of Origin EXTERNAL.")
 	}
 	return nil

@@ -27,7 +27,7 @@ func newAccount(t *testing.T, s *testkit.Solo) testkit.Caller {
 		t.Fatal(err)
 	}
 	s.Apply(t, fsm.CreateAccount{Account: fsm.Account{ID: thirdAccount, Created: s.Now().UnixMilli(), Status: fsm.StatusActive},
-		AccessKey: fsm.AccessKey{ID: id, Account: thirdAccount, Type: kms.PrincipalRoot, UniqueID: thirdAccount,
+		AccessKey: fsm.AccessKey{ID: id, Account: thirdAccount, Type: awstypes.PrincipalRoot, UniqueID: thirdAccount,
 			Status: fsm.StatusActive, Created: s.Now().UnixMilli(), SecretTerm: 1, Secret: secret}})
 	return testkit.Caller{AccessKey: id, Region: testkit.Region}
 }
@@ -171,7 +171,7 @@ func TestSharedRecordsBeforeReplies(t *testing.T) {
 		return audit.ErrUnhealthy
 	}
 	a := s.Call(t, testkit.Root, "Encrypt", obj{"KeyId": testkit.OtherARN(theirs), "Plaintext": "AA=="})
-	if a.Raw != nil || a.Refusal != nil || !errors.Is(a.Err, kms.ErrUnavailable) {
+	if a.Raw != nil || a.Refusal != nil || !errors.Is(a.Err, awstypes.ErrUnavailable) {
 		t.Errorf("got %v %v %v", a.Body, a.Refusal, a.Err)
 	}
 }

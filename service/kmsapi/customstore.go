@@ -24,7 +24,7 @@ func (a *api) createStore(ctx context.Context, r *service.Request, in *wire.Crea
 	}
 	store := fsm.CustomStore{
 		Account: r.Principal.Account, Region: r.Region, ID: "cks-" + hex.EncodeToString(crypto.Random(9))[:17],
-		Name: in.CustomKeyStoreName, Created: r.Now, State: kms.Disconnected,
+		Name: in.CustomKeyStoreName, Created: r.Now, State: awstypes.Disconnected,
 	}
 	setUp := a.setUpHSMStore
 	if in.CustomKeyStoreType == externalStore {
@@ -134,7 +134,7 @@ func (a *api) updateStore(ctx context.Context, r *service.Request, in *wire.Upda
 	}
 	ofProxy := settings != proxySettings{}
 	moves := store.Endpoint != had.Endpoint || store.Service != had.Service || store.ServiceOwner != had.ServiceOwner
-	if moves && had.State == kms.Connected || ofProxy && had.State == kms.ConnectionFailed {
+	if moves && had.State == awstypes.Connected || ofProxy && had.State == awstypes.ConnectionFailed {
 		return nil, nil, had.WrongState()
 	}
 	if refusal := store.CheckConflicts(r.View.CustomStores(store.Account, store.Region)); refusal != nil {
@@ -158,19 +158,19 @@ func (a *api) connectStore(
 	switch {
 	case err != nil:
 		return nil, nil, err
-	case store.State == kms.ConnectionFailed:
+	case store.State == awstypes.ConnectionFailed:
 		return nil, nil, store.WrongState()
-	case store.State == kms.Disconnected && store.InModule():
+	case store.State == awstypes.Disconnected && store.InModule():
 		store.Failure, err = a.connectHSM(ctx, r, &store)
-	case store.State == kms.Disconnected:
+	case store.State == awstypes.Disconnected:
 		store.Failure, err = a.connectProxy(ctx, r, &store)
 	}
 	if err != nil {
 		return nil, nil, err
 	}
-	store.State = kms.Connected
+	store.State = awstypes.Connected
 	if store.Failure != "" {
-		store.State = kms.ConnectionFailed
+		store.State = awstypes.ConnectionFailed
 	}
 	return fsm.SetCustomStore{Store: store}, &wire.ConnectCustomKeyStoreResponse{}, nil
 }
@@ -191,10 +191,10 @@ func disconnectStore(
 	if err != nil {
 		return nil, nil, err
 	}
-	if store.State == kms.Disconnected {
+	if store.State == awstypes.Disconnected {
 		return nil, nil, store.WrongState()
 	}
-	store.State, store.Failure = kms.Disconnected, ""
+	store.State, store.Failure = awstypes.Disconnected, ""
 	return fsm.SetCustomStore{Store: store}, &wire.DisconnectCustomKeyStoreResponse{}, nil
 }
 

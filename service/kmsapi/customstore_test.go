@@ -206,7 +206,7 @@ func TestCustomStoreQuotasAndPages(t *testing.T) {
 func TestCustomStoreRetries(t *testing.T) {
 	t.Parallel()
 	c := newCustom(t, testkit.Start(t))
-	c.Lost = func(fsm.Command) error { return kms.ErrOutcomeUnknown }
+	c.Lost = func(fsm.Command) error { return awstypes.ErrOutcomeUnknown }
 	c.newKey(t, "k")
 	ref := c.Must(t, "CreateCustomKeyStore", toCreateStore)
 	for verb := range strings.FieldsSeq("Connect Update Disconnect Delete") {

@@ -14,7 +14,7 @@ import (
 // DataKeySpec).
 var dataKeySizes = map[string]int{"AES_128": 16, "AES_256": 32}
 
-var errNoLength = &kms.Error{Code: kms.CodeValidation, Message: "Please specify either number of bytes or key spec."}
+var errNoLength = &awstypes.Error{Code: awstypes.CodeValidation, Message: "Please specify either number of bytes or key spec."}
 
 func checkDataKey(spec string, bytes *int, context map[string]string) error {
 	if (spec == "") == (bytes == nil) {
@@ -35,7 +35,7 @@ func dataKeyParams(p *audit.Params, keyID, spec string, bytes *int, context map[
 // checkDataKeySource rejects asymmetric encryption keys, which cannot generate data keys.
 func checkDataKeySource(key *service.Key) error {
 	if key.Spec.Asymmetric() {
-		return &kms.Error{Code: kms.CodeInvalidKeyUsage, Message: "You cannot generate a data key with an asymmetric CMK"}
+		return &awstypes.Error{Code: awstypes.CodeInvalidKeyUsage, Message: "You cannot generate a data key with an asymmetric CMK"}
 	}
 	return nil
 }

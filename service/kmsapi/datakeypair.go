@@ -61,7 +61,7 @@ func (a *api) dataKeyPairOps() []*service.Row {
 // usePair is use for keys that must not be in a custom key store. That error takes precedence over
 // an error about the store's connection state.
 func usePair[In any](id func(*In) string, action string, conditions func(*In, string) []string) service.KeyRule[In] {
-	rule := use(kms.EncryptDecrypt, id, action, conditions)
+	rule := use(awstypes.EncryptDecrypt, id, action, conditions)
 	rule.States = service.Rotatable
 	return rule
 }
@@ -90,7 +90,7 @@ type dataKeyPair struct {
 // dataKeyPair generates a key pair and the ciphertext of its private key. The caller must wipe the
 // private key unless it returns it. A dry run generates no pair, because every possible error is
 // detected before that step.
-func (a *api) dataKeyPair(ctx context.Context, r *service.Request, spec kms.KeySpec, context map[string]string, dryRun bool) (pair dataKeyPair, err error) {
+func (a *api) dataKeyPair(ctx context.Context, r *service.Request, spec awstypes.KeySpec, context map[string]string, dryRun bool) (pair dataKeyPair, err error) {
 	key := &r.Keys[0]
 	if key.Origin.InCustomStore() {
 		return pair, unsupported(key.ARN + " is in a custom key store, which is not valid for this operation.")
@@ -119,7 +119,7 @@ func (a *api) dataKeyPair(ctx context.Context, r *service.Request, spec kms.KeyS
 }
 
 // newPair generates a key pair of the given spec. The private key is returned in PKCS #8 format.
-func (a *api) newPair(ctx context.Context, r *service.Request, spec kms.KeySpec) (private, public []byte, err error) {
+func (a *api) newPair(ctx context.Context, r *service.Request, spec awstypes.KeySpec) (private, public []byte, err error) {
 	var secret []byte
 	defer func() { crypto.Wipe(secret) }() // even if the call cannot get its pool slot back after the work
 	public, err = runKeyGeneration(ctx, r, spec, func() (public []byte, err error) {
@@ -138,7 +138,7 @@ func (a *api) generateDataKeyPair(ctx context.Context, r *service.Request, in *w
 	if err != nil {
 		return nil, err
 	}
-	pair, err := a.dataKeyPair(ctx, r, kms.KeySpec(in.KeyPairSpec), in.EncryptionContext, isTrue(in.DryRun))
+	pair, err := a.dataKeyPair(ctx, r, awstypes.KeySpec(in.KeyPairSpec), in.EncryptionContext, isTrue(in.DryRun))
 	if err != nil {
 		return nil, err
 	}
@@ -153,7 +153,7 @@ func (a *api) generateDataKeyPair(ctx context.Context, r *service.Request, in *w
 func (a *api) generateDataKeyPairWithoutPlaintext(
 	ctx context.Context, r *service.Request, in *wire.GenerateDataKeyPairWithoutPlaintextRequest,
 ) (*wire.GenerateDataKeyPairWithoutPlaintextResponse, error) {
-	pair, err := a.dataKeyPair(ctx, r, kms.KeySpec(in.KeyPairSpec), in.EncryptionContext, isTrue(in.DryRun))
+	pair, err := a.dataKeyPair(ctx, r, awstypes.KeySpec(in.KeyPairSpec), in.EncryptionContext, isTrue(in.DryRun))
 	if err != nil {
 		return nil, err
 	}

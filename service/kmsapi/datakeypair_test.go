@@ -122,7 +122,7 @@ func wantMLKEM(t *testing.T, spec string, private, public []byte) {
 		}
 	default:
 		// The standard library has no ML-KEM-512: the opener compares the halves.
-		if _, err := kmscrypto.OpenPrivateKey(kms.MLKEM512, bytes.Clone(seed), public); err != nil {
+		if _, err := kmscrypto.OpenPrivateKey(awstypes.MLKEM512, bytes.Clone(seed), public); err != nil {
 			t.Error(err)
 		}
 	}

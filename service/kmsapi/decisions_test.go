@@ -192,7 +192,7 @@ func newDecisionFixture(t *testing.T, d *decision) *decisionFixture {
 		s.callers[name], s.arns[name] = who, "arn:aws:iam::"+account+":user/"+name
 	}
 	role := s.NewIdentity(t, fsm.KindRole, testkit.Account, "R", s.identityOf(d, "S")...)
-	session := service.Token{Type: kms.PrincipalAssumedRole, Subject: role.ID, Name: "s"}
+	session := service.Token{Type: awstypes.PrincipalAssumedRole, Subject: role.ID, Name: "s"}
 	if d.session != "" {
 		session.Policies = []string{d.session}
 	}

@@ -142,7 +142,7 @@ func TestUnknownOutcomes(t *testing.T) {
 				_, body = exampleOf(t, s, row.name)
 			}
 			before := s.Prune(t)
-			s.Fault = func(fsm.Command) error { return kms.ErrOutcomeUnknown }
+			s.Fault = func(fsm.Command) error { return awstypes.ErrOutcomeUnknown }
 			wantOutcome(t, s.Call(t, testkit.Root, row.name, body), outcome{"KMSInternalException", "The outcome of this request is unknown."})
 			s.Fault = nil
 			if s.Prune(t) != before {

@@ -66,13 +66,13 @@ const dayMillis = 24 * 60 * 60 * 1000
 
 func scheduleKeyDeletion(_ context.Context, r *service.Request, in *wire.ScheduleKeyDeletionRequest) (fsm.Args, *wire.ScheduleKeyDeletionResponse, error) {
 	waiting := *r.Keys[0].Key
-	waiting.State, waiting.PendingWindow = kms.PendingDeletion, uint16(window(in))
+	waiting.State, waiting.PendingWindow = awstypes.PendingDeletion, uint16(window(in))
 	waiting.DeletionDate = max(r.Now, r.View.Time()) + int64(waiting.PendingWindow)*dayMillis
 	args := fsm.ScheduleKeyDeletion{
 		Account: waiting.Account, Region: waiting.Region, KeyID: waiting.ID, Window: waiting.PendingWindow, DeletionDate: waiting.DeletionDate,
 	}
 	if !waiting.Replica && len(r.View.Related(&waiting)) > 1 {
-		waiting.State, waiting.DeletionDate = kms.PendingReplicaDeletion, 0
+		waiting.State, waiting.DeletionDate = awstypes.PendingReplicaDeletion, 0
 	}
 	return args, scheduleResponse(r, &waiting), nil
 }
@@ -107,8 +107,8 @@ func scheduledDeletion(r *service.Request, once *fsm.Once) (*wire.ScheduleKeyDel
 
 func cancelKeyDeletion(_ context.Context, r *service.Request, _ *wire.CancelKeyDeletionRequest) (fsm.Args, *wire.CancelKeyDeletionResponse, error) {
 	key := &r.Keys[0]
-	if key.State != kms.PendingDeletion && key.State != kms.PendingReplicaDeletion {
-		return nil, nil, &kms.Error{Code: kms.CodeInvalidState, Message: key.ARN + " is not pending deletion."}
+	if key.State != awstypes.PendingDeletion && key.State != awstypes.PendingReplicaDeletion {
+		return nil, nil, &awstypes.Error{Code: awstypes.CodeInvalidState, Message: key.ARN + " is not pending deletion."}
 	}
 	r.Record.ResponseElements.String("keyId", key.ARN)
 	return fsm.CancelKeyDeletion{Account: key.Account, Region: key.Region, KeyID: key.ID}, &wire.CancelKeyDeletionResponse{KeyId: &key.ARN}, nil
@@ -134,7 +134,7 @@ func repeatedKey(r *service.Request, once *fsm.Once) (*fsm.Key, error) {
 	}
 	k, ok := r.View.Key(r.Region, once.IDs[0])
 	if !ok {
-		return nil, kms.ErrOutcomeUnknown
+		return nil, awstypes.ErrOutcomeUnknown
 	}
 	r.Record.Resources = []audit.Resource{{Account: k.Account, ARN: k.ARN()}}
 	return k, nil

@@ -13,7 +13,7 @@ import (
 // RSAKey looks up an RSA signing key by its key ARN or alias ARN. It returns the key and the record
 // of its current material, which can be passed to OpenRSAKey.
 func RSAKey(v *fsm.View, name string) (*fsm.Key, *fsm.Material, error) {
-	arn, _ := kms.ParseARN(name)
+	arn, _ := awstypes.ParseARN(name)
 	id, isKey := strings.CutPrefix(arn.Resource, "key/")
 	if alias, ok := v.Alias(arn.Account, arn.Region, arn.Resource); ok && !isKey {
 		id = alias.KeyID
@@ -22,7 +22,7 @@ func RSAKey(v *fsm.View, name string) (*fsm.Key, *fsm.Material, error) {
 	if !ok || key.Account != arn.Account {
 		return nil, nil, fmt.Errorf("there is no key %s", name)
 	}
-	if !slices.Contains([]kms.KeySpec{kms.RSA2048, kms.RSA3072, kms.RSA4096}, key.Spec) || key.Usage != kms.SignVerify {
+	if !slices.Contains([]awstypes.KeySpec{awstypes.RSA2048, awstypes.RSA3072, awstypes.RSA4096}, key.Spec) || key.Usage != awstypes.SignVerify {
 		return nil, nil, fmt.Errorf("the key %s is not an RSA signing key", name)
 	}
 	rec, ok := v.Material(key.MaterialOwner(), key.CurrentMaterial)
@@ -35,7 +35,7 @@ func RSAKey(v *fsm.View, name string) (*fsm.Key, *fsm.Material, error) {
 // OpenRSAKey unseals the private key of a key that RSAKey returned, provided that the key is
 // enabled. The caller must wipe the result.
 func OpenRSAKey(keyring *crypto.Keyring, key *fsm.Key, rec *fsm.Material) (*crypto.PrivateKey, error) {
-	if key.State != kms.Enabled || !rec.Present() {
+	if key.State != awstypes.Enabled || !rec.Present() {
 		return nil, fmt.Errorf("the key %s is not enabled", key.ARN())
 	}
 	secret, err := keyring.Open(MaterialPurpose, materialName(rec.KeyID, rec.ID), rec.Sealed)

@@ -17,7 +17,7 @@ func (a *api) encapsulationOps() []*service.Row {
 	return []*service.Row{
 		service.Op[wire.EncapsulateRequest, wire.EncapsulateResponse]{
 			Traits: service.Traits{Service: serviceName, Name: "Encapsulate"},
-			Keys: []service.KeyRule[wire.EncapsulateRequest]{use(kms.EncapsulateDecapsulate, func(in *wire.EncapsulateRequest) string { return in.KeyId },
+			Keys: []service.KeyRule[wire.EncapsulateRequest]{use(awstypes.EncapsulateDecapsulate, func(in *wire.EncapsulateRequest) string { return in.KeyId },
 				"kms:Encapsulate", func(in *wire.EncapsulateRequest, key string) []string {
 					return parameter(key, "kms:encapsulationalgorithm", in.EncapsulationAlgorithm)
 				})},
@@ -30,7 +30,7 @@ func (a *api) encapsulationOps() []*service.Row {
 		}.Row(),
 		service.Op[wire.DecapsulateRequest, wire.DecapsulateResponse]{
 			Traits: service.Traits{Service: serviceName, Name: "Decapsulate"},
-			Keys: []service.KeyRule[wire.DecapsulateRequest]{use(kms.EncapsulateDecapsulate, func(in *wire.DecapsulateRequest) string { return in.KeyId },
+			Keys: []service.KeyRule[wire.DecapsulateRequest]{use(awstypes.EncapsulateDecapsulate, func(in *wire.DecapsulateRequest) string { return in.KeyId },
 				"kms:Decapsulate", func(in *wire.DecapsulateRequest, key string) []string {
 					return parameter(key, "kms:encapsulationalgorithm", in.EncapsulationAlgorithm)
 				})},
@@ -50,7 +50,7 @@ func encapsulationParams(p *audit.Params, keyID, algorithm string) {
 }
 
 func checkEncapsulation(algorithm string, key *service.Key) error {
-	return checkSpec(kms.EncapsulationAlgorithm(algorithm), key, key.Spec.EncapsulationAlgorithms())
+	return checkSpec(awstypes.EncapsulationAlgorithm(algorithm), key, key.Spec.EncapsulationAlgorithms())
 }
 
 func (a *api) encapsulate(_ context.Context, r *service.Request, in *wire.EncapsulateRequest) (*wire.EncapsulateResponse, error) {

@@ -28,7 +28,7 @@ func algorithmOr(sent string) string {
 // refuses an encryption context for asymmetric keys, whose algorithms cannot authenticate
 // it.
 func checkAlgorithm(sent string, key *service.Key, context map[string]string) error {
-	if err := checkSpec(kms.EncryptionAlgorithm(algorithmOr(sent)), key, key.Spec.EncryptionAlgorithms()); err != nil {
+	if err := checkSpec(awstypes.EncryptionAlgorithm(algorithmOr(sent)), key, key.Spec.EncryptionAlgorithms()); err != nil {
 		return err
 	}
 	if len(context) > 0 && key.Spec.Asymmetric() {
@@ -53,7 +53,7 @@ func checkContext(context map[string]string) error {
 // algorithm.
 func (a *api) seal(ctx context.Context, r *service.Request, key *service.Key, algorithm string, context map[string]string, plaintext []byte) ([]byte, error) {
 	if key.Spec.Asymmetric() {
-		return a.sealPublic(r, key, kms.EncryptionAlgorithm(algorithm), plaintext)
+		return a.sealPublic(r, key, awstypes.EncryptionAlgorithm(algorithm), plaintext)
 	}
 	h, err := a.currentMaterial(r, key)
 	if err != nil {
@@ -84,7 +84,7 @@ func (a *api) sealWith(
 
 // sealPublic encrypts with the public key. The maximum plaintext size depends on the key and the
 // algorithm.
-func (a *api) sealPublic(r *service.Request, key *service.Key, algorithm kms.EncryptionAlgorithm, plaintext []byte) ([]byte, error) {
+func (a *api) sealPublic(r *service.Request, key *service.Key, algorithm awstypes.EncryptionAlgorithm, plaintext []byte) ([]byte, error) {
 	h, err := a.publicKey(r, key)
 	if err != nil {
 		return nil, err
@@ -104,7 +104,7 @@ func (a *api) open(
 	ctx context.Context, r *service.Request, key *service.Key, algorithm string, context map[string]string, ciphertext []byte,
 ) (plaintext []byte, materialID *string, err error) {
 	if key.Spec.Asymmetric() {
-		plaintext, err = a.openPrivate(r, key, kms.EncryptionAlgorithm(algorithm), ciphertext)
+		plaintext, err = a.openPrivate(r, key, awstypes.EncryptionAlgorithm(algorithm), ciphertext)
 		return plaintext, nil, err
 	}
 	canonical, err := crypto.CanonicalContext(context)
@@ -137,7 +137,7 @@ func (a *api) open(
 }
 
 // openPrivate decrypts with the private key. Asymmetric ciphertexts do not identify their key.
-func (a *api) openPrivate(r *service.Request, key *service.Key, algorithm kms.EncryptionAlgorithm, ciphertext []byte) ([]byte, error) {
+func (a *api) openPrivate(r *service.Request, key *service.Key, algorithm awstypes.EncryptionAlgorithm, ciphertext []byte) ([]byte, error) {
 	h, err := a.privateKey(r, key)
 	if err != nil {
 		return nil, err
@@ -155,7 +155,7 @@ func invalidCiphertext(cause error) error {
 	if errors.Is(cause, crypto.ErrDamaged) { // the node is at fault, and a retry succeeds
 		return cause
 	}
-	return &kms.Error{Code: kms.CodeInvalidCiphertext}
+	return &awstypes.Error{Code: awstypes.CodeInvalidCiphertext}
 }
 
 // checkSource is checkAlgorithm for ciphertexts. A request for an asymmetric key without an

@@ -26,8 +26,8 @@ var rsaPEM []byte
 
 type keyPair struct{ secret, public []byte }
 
-var rsaFixtures = sync.OnceValue(func() map[kms.KeySpec][]keyPair {
-	pairs := map[kms.KeySpec][]keyPair{}
+var rsaFixtures = sync.OnceValue(func() map[awstypes.KeySpec][]keyPair {
+	pairs := map[awstypes.KeySpec][]keyPair{}
 	for block, rest := pem.Decode(rsaPEM); block != nil; block, rest = pem.Decode(rest) {
 		parsed, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 		if err != nil {
@@ -38,7 +38,7 @@ var rsaFixtures = sync.OnceValue(func() map[kms.KeySpec][]keyPair {
 		if err != nil {
 			panic(err)
 		}
-		spec := kms.KeySpec(fmt.Sprint("RSA_", key.N.BitLen()))
+		spec := awstypes.KeySpec(fmt.Sprint("RSA_", key.N.BitLen()))
 		pairs[spec] = append(pairs[spec], keyPair{block.Bytes, public})
 	}
 	return pairs
@@ -47,12 +47,12 @@ var rsaFixtures = sync.OnceValue(func() map[kms.KeySpec][]keyPair {
 // fixtureKeys hands out each RSA fixture once, and generates all other keys.
 type fixtureKeys struct {
 	mu   sync.Mutex
-	used map[kms.KeySpec]int // guarded by mu
+	used map[awstypes.KeySpec]int // guarded by mu
 }
 
-func newFixtureKeys() *fixtureKeys { return &fixtureKeys{used: map[kms.KeySpec]int{}} }
+func newFixtureKeys() *fixtureKeys { return &fixtureKeys{used: map[awstypes.KeySpec]int{}} }
 
-func (f *fixtureKeys) generate(spec kms.KeySpec) (secret, public []byte, err error) {
+func (f *fixtureKeys) generate(spec awstypes.KeySpec) (secret, public []byte, err error) {
 	f.mu.Lock()
 	next := f.used[spec]
 	f.used[spec]++

@@ -47,7 +47,7 @@ func (a *api) grantOps() []*service.Row {
 		service.Op[wire.ListRetirableGrantsRequest, wire.ListGrantsResponse]{
 			Traits: service.Traits{Service: serviceName, Name: "ListRetirableGrants", Identity: "kms:ListRetirableGrants"},
 			Check:  checkListRetirable,
-			Own: func(in *wire.ListRetirableGrantsRequest, s *kms.Service) bool {
+			Own: func(in *wire.ListRetirableGrantsRequest, s *awstypes.Service) bool {
 				return s.Is(text(in.RetiringServicePrincipal))
 			},
 			Params: func(in *wire.ListRetirableGrantsRequest, p *audit.Params) {
@@ -139,7 +139,7 @@ const grantIDSize = 64
 
 func checkGrantID(id string) error {
 	if len(id) != grantIDSize || strings.Trim(id, "0123456789abcdef") != "" {
-		return &kms.Error{Code: kms.CodeInvalidGrantID, Message: "The grant ID is not valid."}
+		return &awstypes.Error{Code: awstypes.CodeInvalidGrantID, Message: "The grant ID is not valid."}
 	}
 	return nil
 }
@@ -202,7 +202,7 @@ func createGrantParams(in *wire.CreateGrantRequest, p *audit.Params) {
 func grantedOn(in *wire.CreateGrantRequest) fsm.GrantQuery {
 	constraint, pairs := contextConstraint(in.Constraints)
 	return fsm.GrantQuery{
-		Operations: kms.GrantCreateGrant | operationsOf(in), Source: sourceConstraint(in.Constraints),
+		Operations: awstypes.GrantCreateGrant | operationsOf(in), Source: sourceConstraint(in.Constraints),
 		Context: service.ContextPairs(pairs), Whole: constraint == fsm.ContextEquals,
 	}
 }

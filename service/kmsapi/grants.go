@@ -33,7 +33,7 @@ func (a *api) createGrant(_ context.Context, r *service.Request, in *wire.Create
 
 // errGrantQuota is the error for a dry run of CreateGrant on a key that has reached its grant
 // quota. For real calls, the state machine enforces the quota.
-var errGrantQuota = &kms.Error{Code: kms.CodeLimitExceeded, Message: "You have exceeded the number of grants allowed for this KMS key."}
+var errGrantQuota = &awstypes.Error{Code: awstypes.CodeLimitExceeded, Message: "You have exceeded the number of grants allowed for this KMS key."}
 
 // newGrant builds the requested grant, with a new ID.
 func newGrant(r *service.Request, key *service.Key, in *wire.CreateGrantRequest) (*fsm.Grant, error) {
@@ -43,13 +43,13 @@ func newGrant(r *service.Request, key *service.Key, in *wire.CreateGrantRequest)
 	}
 	can := key.Spec.GrantOperations(key.Usage)
 	for _, name := range in.Operations {
-		if !can.Has(kms.GrantOperation(name)) {
+		if !can.Has(awstypes.GrantOperation(name)) {
 			return nil, invalid(name + " is not supported for this key")
 		}
 	}
 	var pairs map[string]string
 	g.Constraint, pairs = contextConstraint(in.Constraints)
-	if g.Constraint != fsm.ContextUnconstrained && key.Spec != kms.SymmetricDefault {
+	if g.Constraint != fsm.ContextUnconstrained && key.Spec != awstypes.SymmetricDefault {
 		return nil, invalid("Encryption context constraints are valid for symmetric encryption KMS keys only.")
 	}
 	g.Context, g.SourceARN = service.ContextPairs(pairs), sourceConstraint(in.Constraints)
@@ -75,9 +75,9 @@ func newGrantID() string {
 	return hex.EncodeToString(b[:])
 }
 
-func operationsOf(in *wire.CreateGrantRequest) (ops kms.GrantOperations) {
+func operationsOf(in *wire.CreateGrantRequest) (ops awstypes.GrantOperations) {
 	for _, name := range in.Operations {
-		ops |= kms.GrantOperation(name)
+		ops |= awstypes.GrantOperation(name)
 	}
 	return ops
 }
@@ -120,7 +120,7 @@ func (a *api) createdGrant(r *service.Request, once *fsm.Once) (*wire.CreateGran
 	}
 	key, ok := r.View.Key(r.Region, once.IDs[0])
 	if !ok {
-		return nil, kms.ErrOutcomeUnknown
+		return nil, awstypes.ErrOutcomeUnknown
 	}
 	r.Record.Resources = []audit.Resource{{Account: key.Account, ARN: key.ARN()}}
 	return a.grantResponse(r, key, once.IDs[1])
@@ -190,12 +190,12 @@ func retiringPrincipal(r *service.Request, in *wire.ListRetirableGrantsRequest) 
 		return text(in.RetiringServicePrincipal), forServices(r, "RetiringServicePrincipal", in.RetiringServicePrincipal)
 	}
 	retiring, err := service.BindPrincipal(r.View, *in.RetiringPrincipal)
-	if arn, _ := kms.ParseARN(service.ShowPrincipal(r.View, retiring)); err == nil && arn.Account != r.Principal.Account {
+	if arn, _ := awstypes.ParseARN(service.ShowPrincipal(r.View, retiring)); err == nil && arn.Account != r.Principal.Account {
 		err = service.NoPrincipal(*in.RetiringPrincipal)
 	}
 	isSessionID := iam.IsUniqueID(*in.RetiringPrincipal) && strings.Contains(*in.RetiringPrincipal, ":")
 	if err != nil && isSessionID { // another account's role must look like a deleted one
-		err = &kms.Error{Code: kms.CodeNotFound, Message: "The principal " + *in.RetiringPrincipal + " does not exist."}
+		err = &awstypes.Error{Code: awstypes.CodeNotFound, Message: "The principal " + *in.RetiringPrincipal + " does not exist."}
 	}
 	return retiring, err
 }
@@ -226,8 +226,8 @@ func grantList(r *service.Request, page page, grants []*fsm.Grant, more bool, cu
 
 func grantEntry(r *service.Request, g *fsm.Grant) wire.GrantListEntry {
 	entry := wire.GrantListEntry{
-		KeyId: new(kms.KeyARN(g.Region, g.Account, g.KeyID)), GrantId: &g.ID, Name: &g.Name, CreationDate: new(time.UnixMilli(g.Created).UTC()),
-		IssuingAccount: new(kms.RootARN(g.Issuer)), Operations: g.Operations.Names(), Constraints: constraintsOf(g),
+		KeyId: new(awstypes.KeyARN(g.Region, g.Account, g.KeyID)), GrantId: &g.ID, Name: &g.Name, CreationDate: new(time.UnixMilli(g.Created).UTC()),
+		IssuingAccount: new(awstypes.RootARN(g.Issuer)), Operations: g.Operations.Names(), Constraints: constraintsOf(g),
 	}
 	for _, p := range []struct {
 		of string

@@ -129,15 +129,15 @@ func TestGrantableOperations(t *testing.T) {
 // A grant lets a user without policies call each operation that it permits, and no other operation.
 func TestGrantsAllowTheirOperations(t *testing.T) {
 	t.Parallel()
-	covered := kms.GrantOperations(0)
+	covered := awstypes.GrantOperations(0)
 	for _, row := range permissionCases {
-		grantable := !slices.ContainsFunc(row.needs, func(n string) bool { return kms.GrantOperation(operationOf(n)) == 0 })
+		grantable := !slices.ContainsFunc(row.needs, func(n string) bool { return awstypes.GrantOperation(operationOf(n)) == 0 })
 		if row.op == "RetireGrant" {
-			covered |= kms.GrantRetireGrant // TestWhoMayRetire
+			covered |= awstypes.GrantRetireGrant // TestWhoMayRetire
 			continue
 		}
 		for _, n := range row.needs {
-			covered |= kms.GrantOperation(operationOf(n))
+			covered |= awstypes.GrantOperation(operationOf(n))
 		}
 		t.Run(row.op+" "+row.body, func(t *testing.T) {
 			t.Parallel()
@@ -149,7 +149,7 @@ func TestGrantsAllowTheirOperations(t *testing.T) {
 				}
 			}
 			spec := r.Must(t, "DescribeKey", obj{"KeyId": r.keys[0]})["KeyMetadata"].(obj)
-			everything := kms.KeySpec(spec["KeySpec"].(string)).GrantOperations(kms.KeyUsage(spec["KeyUsage"].(string))).Names()
+			everything := awstypes.KeySpec(spec["KeySpec"].(string)).GrantOperations(awstypes.KeyUsage(spec["KeyUsage"].(string))).Names()
 			call := func(want outcome) {
 				t.Helper()
 				wantOutcome(t, r.Call(t, who, row.op, fill(row.body, r.names...)), want)
@@ -176,7 +176,7 @@ func TestGrantsAllowTheirOperations(t *testing.T) {
 			call(success)
 		})
 	}
-	if covered != kms.AllGrantOperations {
+	if covered != awstypes.AllGrantOperations {
 		t.Errorf("tried are %v", covered.Names())
 	}
 }
@@ -248,7 +248,7 @@ func TestGrantsToRoles(t *testing.T) {
 	toRole, toSession := s.NewKey(t), s.NewKey(t)
 	role := s.NewIdentity(t, fsm.KindRole, testkit.Account, "/svc/App")
 	session := func(name string, policies ...string) testkit.Caller {
-		return sessionOf(t, s, service.Token{Type: kms.PrincipalAssumedRole, Subject: role.ID, Name: name, Policies: policies})
+		return sessionOf(t, s, service.Token{Type: awstypes.PrincipalAssumedRole, Subject: role.ID, Name: name, Policies: policies})
 	}
 	newGrant(t, s, toRole, "arn:aws:iam::111122223333:role/svc/App", "DescribeKey")
 	newGrant(t, s, toSession, "arn:aws:sts::111122223333:assumed-role/App/one", "DescribeKey")

@@ -39,18 +39,18 @@ func (a *api) hsm(account, cluster string) (Module, bool) {
 // noContact is AWS's text ("Troubleshooting a custom key store").
 const noContact = "KMS cannot communicate with your CloudHSM cluster"
 
-var errHSMOverloaded = &kms.Error{Code: kms.CodeThrottling,
+var errHSMOverloaded = &awstypes.Error{Code: awstypes.CodeThrottling,
 	Message: "Too many requests are waiting for the CloudHSM cluster. Reduce the frequency of your calls using this custom key store."}
 
 // errHSMDevice is a server error, which SDKs retry.
-var errHSMDevice = &kms.Error{Code: kms.CodeKeyUnavailable,
+var errHSMDevice = &awstypes.Error{Code: awstypes.CodeKeyUnavailable,
 	Message: "The CloudHSM cluster reported a device error. You can retry the request."}
 
 // callHSM runs a task on a store's HSM. If the HSM fails, the error has the given code.
 func (a *api) callHSM(ctx context.Context, r *service.Request, s *fsm.CustomStore, code string, task pkcs11.Task) (result []byte, err error) {
 	m, ok := a.hsm(s.Account, s.Cluster)
 	if !ok {
-		return nil, &kms.Error{Code: code, Message: noContact}
+		return nil, &awstypes.Error{Code: code, Message: noContact}
 	}
 	err = r.Outside(ctx, func() (err error) {
 		result, err = m.Token.Do(ctx, task)
@@ -64,9 +64,9 @@ func (a *api) callHSM(ctx context.Context, r *service.Request, s *fsm.CustomStor
 		case errors.Is(err, pkcs11.DeviceError) && (task.Op == pkcs11.Encrypt || task.Op == pkcs11.Decrypt):
 			return errHSMDevice
 		case errors.Is(err, pkcs11.NoKey):
-			return &kms.Error{Code: code, Message: "KMS cannot find the key material in your CloudHSM cluster"}
+			return &awstypes.Error{Code: code, Message: "KMS cannot find the key material in your CloudHSM cluster"}
 		}
-		return &kms.Error{Code: code, Message: noContact}
+		return &awstypes.Error{Code: code, Message: noContact}
 	})
 	return result, err
 }
@@ -75,9 +75,9 @@ func (a *api) callHSM(ctx context.Context, r *service.Request, s *fsm.CustomStor
 // command is not applied, so the quota is checked first.
 func (a *api) createHSMKey(ctx context.Context, r *service.Request, store *fsm.CustomStore, key *fsm.Key) (*fsm.ExternalKey, error) {
 	switch {
-	case key.Origin != kms.OriginCloudHSM:
+	case key.Origin != awstypes.OriginCloudHSM:
 		return nil, invalid("The Origin of a KMS key in a CloudHSM key store must be AWS_CLOUDHSM.")
-	case store.State != kms.Connected:
+	case store.State != awstypes.Connected:
 		return nil, store.WrongState()
 	case r.View.Rehearsal():
 		return nil, unsupported("This cluster is a rehearsal, which creates no keys in an HSM.")
@@ -85,7 +85,7 @@ func (a *api) createHSMKey(ctx context.Context, r *service.Request, store *fsm.C
 	if refusal := r.View.CheckKeyQuota(key.Account, key.Region); refusal != nil {
 		return nil, refusal
 	}
-	_, err := a.callHSM(ctx, r, store, kms.CodeCloudHSMInvalid, pkcs11.Task{Op: pkcs11.Make, Label: key.ID})
+	_, err := a.callHSM(ctx, r, store, awstypes.CodeCloudHSMInvalid, pkcs11.Task{Op: pkcs11.Make, Label: key.ID})
 	return &fsm.ExternalKey{Store: store.ID, ID: key.ID, Epoch: r.View.Meta().Epoch()}, err
 }
 
@@ -96,7 +96,7 @@ func (a *api) useHSM(ctx context.Context, r *service.Request, key *service.Key, 
 		return nil, err
 	}
 	task.Label = key.External.ID
-	return a.callHSM(ctx, r, store, kms.CodeInvalidState, task)
+	return a.callHSM(ctx, r, store, awstypes.CodeInvalidState, task)
 }
 
 // sealInHSM is sealDouble for a key in an HSM.
@@ -148,20 +148,20 @@ func (a *api) random(ctx context.Context, r *service.Request, storeID *string, s
 		return nil, fsm.ErrNoCustomStore
 	case !store.InModule():
 		return nil, unsupported("GenerateRandom is not supported for external key stores.")
-	case store.State != kms.Connected:
+	case store.State != awstypes.Connected:
 		return nil, store.WrongState()
 	}
 	if err := r.CountStore(store); err != nil {
 		return nil, err
 	}
-	return a.callHSM(ctx, r, store, kms.CodeCustomKeyStoreInvalidState, pkcs11.Task{Op: pkcs11.Random, Size: size})
+	return a.callHSM(ctx, r, store, awstypes.CodeCustomKeyStoreInvalidState, pkcs11.Task{Op: pkcs11.Random, Size: size})
 }
 
 // discardHSMKey destroys the HSM key of a deleted KMS key. As in AWS, it makes one attempt, and
 // only while the store is connected. It keeps the HSM key of a key that was restored from a backup:
 // this cluster may be a test copy, and the original may still use that key.
 func (a *api) discardHSMKey(v *fsm.View, k *fsm.Key) error {
-	if _, exists := v.Key(k.Region, k.ID); exists || k.Origin != kms.OriginCloudHSM {
+	if _, exists := v.Key(k.Region, k.ID); exists || k.Origin != awstypes.OriginCloudHSM {
 		return nil
 	}
 	if v.Rehearsal() {
@@ -173,7 +173,7 @@ func (a *api) discardHSMKey(v *fsm.View, k *fsm.Key) error {
 	if a.MayBeTakenOver != nil && a.MayBeTakenOver() {
 		return errors.New("the key is left in its HSM: a member in another site is unreachable, and may have taken over")
 	}
-	if store, ok := v.CustomStore(k.Account, k.Region, k.External.Store); ok && store.State == kms.Connected {
+	if store, ok := v.CustomStore(k.Account, k.Region, k.External.Store); ok && store.State == awstypes.Connected {
 		if m, ok := a.hsm(store.Account, store.Cluster); ok {
 			m.Token.Discard(k.External.ID)
 			return nil

@@ -239,7 +239,7 @@ func TestHSMKeyDeletion(t *testing.T) {
 		}
 		var lost atomic.Bool
 		if name == "lost" {
-			h.Fault = func(fsm.Command) error { lost.Store(true); return kms.ErrOutcomeUnknown }
+			h.Fault = func(fsm.Command) error { lost.Store(true); return awstypes.ErrOutcomeUnknown }
 		}
 		h.Advance(32 * 24 * time.Hour)
 		ctx, cancel := context.WithCancel(t.Context())
@@ -262,7 +262,7 @@ func TestRehearsalChangesNothingInHSM(t *testing.T) {
 	inherited := h.makeKey(t)
 	h.RestoreAsRehearsal(t)
 	h.Apply(t, fsm.ResumeDue{})
-	if _, refusal := h.Do(t, testkit.Root, "CreateKey", h.toMake); refusal == nil || refusal.Code != kms.CodeUnsupportedOperation {
+	if _, refusal := h.Do(t, testkit.Root, "CreateKey", h.toMake); refusal == nil || refusal.Code != awstypes.CodeUnsupportedOperation {
 		t.Errorf("CreateKey: %v", refusal)
 	}
 	h.NewBlob(t, inherited)

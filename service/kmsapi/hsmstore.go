@@ -16,7 +16,7 @@ import (
 // checkCluster returns the same error for another account's HSM as for an HSM that does not exist.
 func (a *api) checkCluster(account, cluster string) error {
 	if _, ok := a.hsm(account, cluster); !ok {
-		return &kms.Error{Code: kms.CodeCloudHSMNotFound, Message: "AWS KMS cannot find the CloudHSM cluster " + cluster + "."}
+		return &awstypes.Error{Code: awstypes.CodeCloudHSMNotFound, Message: "AWS KMS cannot find the CloudHSM cluster " + cluster + "."}
 	}
 	return nil
 }
@@ -31,7 +31,7 @@ func (a *api) setUpHSMStore(ctx context.Context, r *service.Request, store *fsm.
 	if refusal := store.CheckConflicts(r.View.CustomStores(store.Account, store.Region)); refusal != nil {
 		return refusal
 	}
-	if _, err := a.callHSM(ctx, r, store, kms.CodeCloudHSMNotActive, pkcs11.Task{Op: pkcs11.Check}); err != nil {
+	if _, err := a.callHSM(ctx, r, store, awstypes.CodeCloudHSMNotActive, pkcs11.Task{Op: pkcs11.Check}); err != nil {
 		return err
 	}
 	return a.setSecret(store, *in.KeyStorePassword)
@@ -44,14 +44,14 @@ func (a *api) updateHSMStore(store *fsm.CustomStore, in *wire.UpdateCustomKeySto
 	switch cluster := in.CloudHsmClusterId; {
 	case updateSettings(in) != proxySettings{}:
 		return errNotExternal
-	case (cluster != nil || in.KeyStorePassword != nil) && store.State != kms.Disconnected:
+	case (cluster != nil || in.KeyStorePassword != nil) && store.State != awstypes.Disconnected:
 		return store.WrongState()
 	case cluster != nil && *cluster != store.Cluster:
 		if err := a.checkCluster(store.Account, *cluster); err != nil {
 			return err
 		}
-		return &kms.Error{
-			Code: kms.CodeCloudHSMNotRelated, Message: "The CloudHSM cluster " + *cluster + " is not related to the cluster of the custom key store.",
+		return &awstypes.Error{
+			Code: awstypes.CodeCloudHSMNotRelated, Message: "The CloudHSM cluster " + *cluster + " is not related to the cluster of the custom key store.",
 		}
 	}
 	store.Name = cmp.Or(text(in.NewCustomKeyStoreName), store.Name)

@@ -97,9 +97,9 @@ func TestImportEverySpec(t *testing.T) {
 			var public []byte
 			if tt.spec != "SYMMETRIC_DEFAULT" {
 				keys := newFixtureKeys()
-				keys.used[kms.RSA2048] = 4 // the service uses the first ones as wrapping keys
+				keys.used[awstypes.RSA2048] = 4 // the service uses the first ones as wrapping keys
 				var err error
-				if material, public, err = keys.generate(kms.KeySpec(tt.spec)); err != nil {
+				if material, public, err = keys.generate(awstypes.KeySpec(tt.spec)); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -210,7 +210,7 @@ func TestRepeatedDeletionOfMaterial(t *testing.T) {
 	s := testkit.Start(t)
 	key := newImportKey(t, s, "SYMMETRIC_DEFAULT", "ENCRYPT_DECRYPT")
 	id := s.Must(t, "ImportKeyMaterial", wrapped(t, s, key, "RSAES_OAEP_SHA_256", "RSA_2048", make([]byte, 32)))["KeyMaterialId"]
-	s.Lost = once(kms.ErrOutcomeUnknown)
+	s.Lost = once(awstypes.ErrOutcomeUnknown)
 	a := s.Call(t, testkit.Root, "DeleteImportedKeyMaterial", obj{"KeyId": key})
 	wantOutcome(t, a, success)
 	want := obj{"KeyId": testkit.ARN(key), "KeyMaterialId": id}

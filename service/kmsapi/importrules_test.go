@@ -91,7 +91,7 @@ func TestMaterialIDOfHMACKey(t *testing.T) {
 	named := obj{"KeyId": key, "KeyMaterialId": crypto.MaterialID(key, generation(1))}
 	wantOutcome(t, s.Call(t, testkit.Root, "DeleteImportedKeyMaterial", named),
 		validation("KeyMaterialId is valid only for symmetric encryption keys."))
-	s.Lost = once(kms.ErrOutcomeUnknown)
+	s.Lost = once(awstypes.ErrOutcomeUnknown)
 	wantJSON(t, s.Must(t, "DeleteImportedKeyMaterial", obj{"KeyId": key}), `{"KeyId":"`+testkit.ARN(key)+`"}`)
 }
 
@@ -100,7 +100,7 @@ func TestImportEd25519(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	key := newImportKey(t, s, "ECC_NIST_EDWARDS25519", "SIGN_VERIFY")
-	der, _, err := crypto.GenerateKey(kms.ECCNistEdwards25519)
+	der, _, err := crypto.GenerateKey(awstypes.ECCNistEdwards25519)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -36,7 +36,7 @@ func (t *importToken) seal(keyring *crypto.Keyring, arn string) ([]byte, error) 
 // openImportToken opens a key's token. The caller must wipe Private. Errors:
 // InvalidImportTokenException.
 func openImportToken(keyring *crypto.Keyring, arn string, sealed []byte) (*importToken, error) {
-	invalid := &kms.Error{Code: kms.CodeInvalidImportToken}
+	invalid := &awstypes.Error{Code: awstypes.CodeInvalidImportToken}
 	if len(sealed) > maxImportToken {
 		return nil, invalid
 	}

@@ -20,7 +20,7 @@ func FuzzOpenImportToken(f *testing.F) {
 	if err := keyring.Load(map[uint32][]byte{1: term}); err != nil {
 		f.Fatal(err)
 	}
-	arn := kms.KeyARN("us-east-1", "111122223333", "1234abcd-12ab-34cd-56ef-1234567890ab")
+	arn := awstypes.KeyARN("us-east-1", "111122223333", "1234abcd-12ab-34cd-56ef-1234567890ab")
 	plain, err := asn1.Marshal(importToken{Spec: "RSA_2048", Algorithm: "RSAES_OAEP_SHA_256", Expires: 1, Private: []byte("private")})
 	if err != nil {
 		f.Fatal(err)

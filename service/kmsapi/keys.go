@@ -21,8 +21,8 @@ func (a *api) createKey(ctx context.Context, r *service.Request, in *wire.Create
 	}
 	key := fsm.Key{
 		Account: r.Principal.Account, Region: r.Region, ID: newKeyID(r, in), Created: r.Now, Description: text(in.Description),
-		Spec: kms.KeySpec(keySpec(in)), Usage: keyUsage(in), Origin: kms.OriginKMS, Manager: kms.ManagerCustomer,
-		State: kms.Enabled, MultiRegion: isTrue(in.MultiRegion),
+		Spec: awstypes.KeySpec(keySpec(in)), Usage: keyUsage(in), Origin: awstypes.OriginKMS, Manager: awstypes.ManagerCustomer,
+		State: awstypes.Enabled, MultiRegion: isTrue(in.MultiRegion),
 	}
 	policy, err := firstPolicy(r, &key, in)
 	if err != nil {
@@ -30,12 +30,12 @@ func (a *api) createKey(ctx context.Context, r *service.Request, in *wire.Create
 	}
 	key.PolicyHash = sha256.Sum256([]byte(policy))
 	if in.CustomKeyStoreId != nil {
-		key.Origin = kms.Origin(origin(in))
+		key.Origin = awstypes.Origin(origin(in))
 		if key.External, err = a.externalKey(ctx, r, &key, *in.CustomKeyStoreId, text(in.XksKeyId)); err != nil {
 			return nil, nil, err
 		}
 	}
-	material, err := a.firstMaterial(ctx, r, &key, kms.Origin(origin(in)))
+	material, err := a.firstMaterial(ctx, r, &key, awstypes.Origin(origin(in)))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -56,9 +56,9 @@ func newKeyID(r *service.Request, in *wire.CreateKeyRequest) string {
 }
 
 // firstMaterial generates a new key's material, unless it will be imported later.
-func (a *api) firstMaterial(ctx context.Context, r *service.Request, key *fsm.Key, origin kms.Origin) (*fsm.Material, error) {
-	if origin == kms.OriginExternal {
-		key.Origin, key.State = origin, kms.PendingImport
+func (a *api) firstMaterial(ctx context.Context, r *service.Request, key *fsm.Key, origin awstypes.Origin) (*fsm.Material, error) {
+	if origin == awstypes.OriginExternal {
+		key.Origin, key.State = origin, awstypes.PendingImport
 		return nil, nil
 	}
 	id, spec, now := key.ID, key.Spec, r.Now
@@ -91,7 +91,7 @@ func createdKey(r *service.Request, once *fsm.Once) (*wire.CreateKeyResponse, er
 	}
 	key, ok := r.View.Key(r.Region, once.IDs[0])
 	if !ok {
-		return nil, kms.ErrOutcomeUnknown
+		return nil, awstypes.ErrOutcomeUnknown
 	}
 	metadata := keyMetadata(r.View, key)
 	r.Record.ResponseElements.Object("keyMetadata", func(p *audit.Params) { recordMetadata(p, metadata) })
@@ -109,29 +109,29 @@ func keyMetadata(v *fsm.View, k *fsm.Key) *wire.KeyMetadata {
 	can, state := algorithmsOf(k), v.StateOf(k)
 	m := &wire.KeyMetadata{
 		AWSAccountId: &k.Account, KeyId: k.ID, Arn: new(k.ARN()), CreationDate: new(time.UnixMilli(k.Created).UTC()),
-		Enabled: new(state == kms.Enabled), Description: &k.Description, KeyUsage: string(k.Usage), KeyState: string(state),
+		Enabled: new(state == awstypes.Enabled), Description: &k.Description, KeyUsage: string(k.Usage), KeyState: string(state),
 		Origin: string(k.Origin), KeyManager: string(k.Manager), CustomerMasterKeySpec: string(k.Spec), KeySpec: string(k.Spec),
 		EncryptionAlgorithms: can.encryption, SigningAlgorithms: can.signing, KeyAgreementAlgorithms: can.keyAgreement,
 		MacAlgorithms: can.mac, EncapsulationAlgorithms: can.encapsulation, MultiRegion: &k.MultiRegion,
 		MultiRegionConfiguration: multiRegion(v, k),
 	}
-	if x := k.External; k.Origin == kms.OriginCloudHSM {
+	if x := k.External; k.Origin == awstypes.OriginCloudHSM {
 		m.CustomKeyStoreId = &x.Store
 		if store, ok := v.CustomStore(k.Account, k.Region, x.Store); ok {
 			m.CloudHsmClusterId = &store.Cluster
 		}
 	} else if x != nil {
 		m.CustomKeyStoreId, m.XksKeyConfiguration = &x.Store, &wire.XksKeyConfigurationType{Id: &x.ID}
-	} else if k.Spec == kms.SymmetricDefault && k.CurrentMaterial != "" {
+	} else if k.Spec == awstypes.SymmetricDefault && k.CurrentMaterial != "" {
 		m.CurrentKeyMaterialId = &k.CurrentMaterial
 	}
-	if k.Origin == kms.OriginExternal && k.CurrentMaterial != "" && !k.Incomplete {
+	if k.Origin == awstypes.OriginExternal && k.CurrentMaterial != "" && !k.Incomplete {
 		m.ExpirationModel, m.ValidTo = expiration(k.ValidTo)
 	}
 	switch k.State {
-	case kms.PendingDeletion:
+	case awstypes.PendingDeletion:
 		m.DeletionDate = new(time.UnixMilli(k.DeletionDate).UTC())
-	case kms.PendingReplicaDeletion:
+	case awstypes.PendingReplicaDeletion:
 		m.PendingDeletionWindowInDays = new(int(k.PendingWindow))
 	}
 	return m
@@ -191,7 +191,7 @@ func listKeys(_ context.Context, r *service.Request, in *wire.ListKeysRequest) (
 	ids, more := r.View.ListKeys(r.Principal.Account, r.Region, after, limit(in.Limit, 100, 1000))
 	out := &wire.ListKeysResponse{Keys: make([]wire.KeyListEntry, len(ids)), Truncated: &more}
 	for i, id := range ids {
-		out.Keys[i] = wire.KeyListEntry{KeyId: &ids[i], KeyArn: new(kms.KeyARN(r.Region, r.Principal.Account, id))}
+		out.Keys[i] = wire.KeyListEntry{KeyId: &ids[i], KeyArn: new(awstypes.KeyARN(r.Region, r.Principal.Account, id))}
 	}
 	if more {
 		out.NextMarker = page.marker(ids[len(ids)-1])

@@ -317,7 +317,7 @@ func TestRotationOnDemandInProgress(t *testing.T) {
 	first := materialOf(t, s, key)
 	s.Fault = func(cmd fsm.Command) error {
 		if cmd.Type == fsm.TypeRotateKey {
-			return kms.ErrUnavailable
+			return awstypes.ErrUnavailable
 		}
 		return nil
 	}
@@ -493,7 +493,7 @@ func TestRetriedLifecycleCalls(t *testing.T) {
 	for range 3 {
 		wantJSON(t, s.MustAs(t, who, "RotateKeyOnDemand", obj{"KeyId": key}), `{"KeyId":"`+testkit.ARN(key)+`"}`)
 	}
-	if k, _ := s.Machine.View().Key(testkit.Region, key); k.OnDemandCount != 1 || k.State != kms.Enabled {
+	if k, _ := s.Machine.View().Key(testkit.Region, key); k.OnDemandCount != 1 || k.State != awstypes.Enabled {
 		t.Errorf("%d rotations were asked for", k.OnDemandCount)
 	}
 }

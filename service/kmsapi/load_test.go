@@ -20,8 +20,8 @@ func TestSharedKeys(t *testing.T) {
 	s := testkit.Start(t)
 	steady, switched := s.NewKey(t), s.NewKey(t)
 	blobs := map[string]string{steady: s.NewBlob(t, steady), switched: s.NewBlob(t, switched)}
-	off := &kms.Error{Code: kms.CodeDisabled}
-	busy, full := &kms.Error{Code: kms.CodeThrottling}, &kms.Error{Code: kms.CodeLimitExceeded}
+	off := &awstypes.Error{Code: awstypes.CodeDisabled}
+	busy, full := &awstypes.Error{Code: awstypes.CodeThrottling}, &awstypes.Error{Code: awstypes.CodeLimitExceeded}
 	var wg sync.WaitGroup
 	for i := range 8 {
 		wg.Go(func() {

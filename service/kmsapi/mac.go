@@ -15,7 +15,7 @@ func (a *api) macOps() []*service.Row {
 	return []*service.Row{
 		service.Op[wire.GenerateMacRequest, wire.GenerateMacResponse]{
 			Traits: service.Traits{Service: serviceName, Name: "GenerateMac", Quota: service.QuotaSymmetric},
-			Keys: []service.KeyRule[wire.GenerateMacRequest]{use(kms.GenerateVerifyMac, func(in *wire.GenerateMacRequest) string { return in.KeyId },
+			Keys: []service.KeyRule[wire.GenerateMacRequest]{use(awstypes.GenerateVerifyMac, func(in *wire.GenerateMacRequest) string { return in.KeyId },
 				"kms:GenerateMac", func(in *wire.GenerateMacRequest, key string) []string {
 					return parameter(key, "kms:macalgorithm", in.MacAlgorithm)
 				})},
@@ -26,7 +26,7 @@ func (a *api) macOps() []*service.Row {
 		}.Row(),
 		service.Op[wire.VerifyMacRequest, wire.VerifyMacResponse]{
 			Traits: service.Traits{Service: serviceName, Name: "VerifyMac", Quota: service.QuotaSymmetric, Stale: true},
-			Keys: []service.KeyRule[wire.VerifyMacRequest]{use(kms.GenerateVerifyMac, func(in *wire.VerifyMacRequest) string { return in.KeyId },
+			Keys: []service.KeyRule[wire.VerifyMacRequest]{use(awstypes.GenerateVerifyMac, func(in *wire.VerifyMacRequest) string { return in.KeyId },
 				"kms:VerifyMac", func(in *wire.VerifyMacRequest, key string) []string {
 					return parameter(key, "kms:macalgorithm", in.MacAlgorithm)
 				})},
@@ -44,7 +44,7 @@ func macParams(p *audit.Params, keyID, algorithm string) {
 }
 
 func (a *api) generateMac(_ context.Context, r *service.Request, in *wire.GenerateMacRequest) (*wire.GenerateMacResponse, error) {
-	key, algorithm := &r.Keys[0], kms.MacAlgorithm(in.MacAlgorithm)
+	key, algorithm := &r.Keys[0], awstypes.MacAlgorithm(in.MacAlgorithm)
 	if err := checkSpec(algorithm, key, key.Spec.MacAlgorithms()); err != nil {
 		return nil, err
 	}
@@ -63,7 +63,7 @@ func (a *api) generateMac(_ context.Context, r *service.Request, in *wire.Genera
 // verifyMac succeeds only for the correct MAC of the message. Every other MAC gets the same error
 // (AWS: VerifyMac).
 func (a *api) verifyMac(_ context.Context, r *service.Request, in *wire.VerifyMacRequest) (*wire.VerifyMacResponse, error) {
-	key, algorithm := &r.Keys[0], kms.MacAlgorithm(in.MacAlgorithm)
+	key, algorithm := &r.Keys[0], awstypes.MacAlgorithm(in.MacAlgorithm)
 	if err := checkSpec(algorithm, key, key.Spec.MacAlgorithms()); err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func (a *api) verifyMac(_ context.Context, r *service.Request, in *wire.VerifyMa
 	defer h.Release()
 	switch err := h.Opened().VerifyMAC(algorithm, in.Message, in.Mac); {
 	case errors.Is(err, crypto.ErrMAC):
-		return nil, &kms.Error{Code: kms.CodeKMSInvalidMac}
+		return nil, &awstypes.Error{Code: awstypes.CodeKMSInvalidMac}
 	case err != nil:
 		return nil, err
 	}

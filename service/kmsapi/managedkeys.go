@@ -24,6 +24,6 @@ func Managed(cfg Config) service.MakeManaged {
 func ManagedMaterial(cfg Config) func(keyID string, now int64) (*fsm.Material, error) {
 	a := newAPI(cfg)
 	return func(keyID string, now int64) (*fsm.Material, error) {
-		return a.newMaterial(keyID, kms.SymmetricDefault, now)
+		return a.newMaterial(keyID, awstypes.SymmetricDefault, now)
 	}
 }

@@ -285,9 +285,9 @@ func TestManagedKeyUnderFaults(t *testing.T) {
 		code    string
 		created int
 	}{
-		"proposed in vain, then again": {func(s *testkit.Solo) { s.Fault = once(kms.ErrUnavailable) }, "", 1},
-		"never proposed":               {func(s *testkit.Solo) { s.Fault = func(fsm.Command) error { return kms.ErrUnavailable } }, "ServiceUnavailableException", 0},
-		"applied, outcome unknown":     {func(s *testkit.Solo) { s.Lost = once(kms.ErrOutcomeUnknown) }, "", 1},
+		"proposed in vain, then again": {func(s *testkit.Solo) { s.Fault = once(awstypes.ErrUnavailable) }, "", 1},
+		"never proposed":               {func(s *testkit.Solo) { s.Fault = func(fsm.Command) error { return awstypes.ErrUnavailable } }, "ServiceUnavailableException", 0},
+		"applied, outcome unknown":     {func(s *testkit.Solo) { s.Lost = once(awstypes.ErrOutcomeUnknown) }, "", 1},
 		"audit log is sick":            {func(s *testkit.Solo) { s.Trail.HealthErr = errors.New("full") }, "ServiceUnavailableException", 0},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -17,7 +17,7 @@ const MaterialPurpose = "kmsd/material/v1"
 func materialName(keyID, materialID string) string { return keyID + "/" + materialID }
 
 // newMaterial generates random material for a key and seals it.
-func (a *api) newMaterial(keyID string, spec kms.KeySpec, now int64) (*fsm.Material, error) {
+func (a *api) newMaterial(keyID string, spec awstypes.KeySpec, now int64) (*fsm.Material, error) {
 	secret, public, err := a.newSecret(spec)
 	if err != nil {
 		return nil, err
@@ -54,8 +54,8 @@ func CheckMaterial(keyring *crypto.Keyring, m *fsm.Material) error {
 }
 
 // newSecret generates a key of any spec. Only asymmetric specs have a public key.
-func (a *api) newSecret(spec kms.KeySpec) (secret, public []byte, err error) {
-	if spec == kms.SymmetricDefault {
+func (a *api) newSecret(spec awstypes.KeySpec) (secret, public []byte, err error) {
+	if spec == awstypes.SymmetricDefault {
 		return crypto.NewMaterial(), nil, nil
 	}
 	return a.GenerateKey(spec)
@@ -64,9 +64,9 @@ func (a *api) newSecret(spec kms.KeySpec) (secret, public []byte, err error) {
 // runKeyGeneration runs work, which generates a key of the given spec. Slow specs run through
 // service.Heavy. A call that also uses another key must acquire its handle first, because that key
 // may be destroyed in the meantime.
-func runKeyGeneration[T any](ctx context.Context, r *service.Request, spec kms.KeySpec, work func() (T, error)) (T, error) {
+func runKeyGeneration[T any](ctx context.Context, r *service.Request, spec awstypes.KeySpec, work func() (T, error)) (T, error) {
 	switch spec {
-	case kms.RSA2048, kms.RSA3072, kms.RSA4096:
+	case awstypes.RSA2048, awstypes.RSA3072, awstypes.RSA4096:
 		return service.Heavy(ctx, r, work)
 	}
 	return work()

@@ -140,7 +140,7 @@ func TestImportOtherKindsAcrossRegions(t *testing.T) {
 		material := generation(5)
 		if kind.spec != "HMAC_256" {
 			var err error
-			if material, _, err = crypto.GenerateKey(kms.KeySpec(kind.spec)); err != nil {
+			if material, _, err = crypto.GenerateKey(awstypes.KeySpec(kind.spec)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -150,7 +150,7 @@ func TestImportOtherKindsAcrossRegions(t *testing.T) {
 		wantOutcome(t, s.Call(t, inOtherRegion, "GetPublicKey", obj{"KeyId": key}), pendingImport(there))
 		other := generation(6)
 		if kind.spec != "HMAC_256" {
-			other, _, _ = crypto.GenerateKey(kms.KeySpec(kind.spec))
+			other, _, _ = crypto.GenerateKey(awstypes.KeySpec(kind.spec))
 		}
 		wantOutcome(t, importIn(t, s, "eu-west-1", key, other, nil), otherMaterial(there))
 		wantOutcome(t, importIn(t, s, "eu-west-1", key, material, nil), success)

@@ -78,5 +78,5 @@ func refuseReplica(k *fsm.Key) error {
 	if !k.Replica {
 		return nil
 	}
-	return &kms.Error{Code: kms.CodeUnsupportedOperation, Message: k.ARN() + " is a multi-region replica key."}
+	return &awstypes.Error{Code: awstypes.CodeUnsupportedOperation, Message: k.ARN() + " is a multi-region replica key."}
 }

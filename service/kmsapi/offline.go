@@ -15,7 +15,7 @@ var ErrNoMaterial = errors.New("the key material is not in the state")
 
 // DecryptOffline decrypts a blob with the material in a backup, whatever the key's policy and state.
 func DecryptOffline(keyring *crypto.Keyring, v *fsm.View, keyARN string, context map[string]string, ciphertext []byte) ([]byte, error) {
-	arn, _ := kms.ParseARN(keyARN)
+	arn, _ := awstypes.ParseARN(keyARN)
 	key, ok := v.Key(arn.Region, strings.TrimPrefix(arn.Resource, "key/"))
 	if !ok || key.External != nil {
 		return nil, ErrNoMaterial

@@ -37,7 +37,7 @@ func TryOffline(keyring *crypto.Keyring, v *fsm.View, key *fsm.Key) error {
 			}
 		}
 	}
-	if result != nil && key.Origin != kms.OriginExternal { // only imported material can be deleted
+	if result != nil && key.Origin != awstypes.OriginExternal { // only imported material can be deleted
 		return fmt.Errorf("%s has lost its material", key.ARN())
 	}
 	return result
@@ -51,7 +51,7 @@ func tryMaterial(keyring *crypto.Keyring, key *fsm.Key, m *fsm.Material) error {
 	switch {
 	case key.Spec.Asymmetric():
 		return tryKeyPair(key, secret, m.Public)
-	case key.Usage == kms.GenerateVerifyMac:
+	case key.Usage == awstypes.GenerateVerifyMac:
 		return tryMAC(key.Spec, secret)
 	}
 	return trySymmetric(m.KeyID, secret)
@@ -79,7 +79,7 @@ func trySymmetric(keyID string, secret []byte) error {
 	return wantEqual(plaintext, trialMessage, err)
 }
 
-func tryMAC(spec kms.KeySpec, secret []byte) error {
+func tryMAC(spec awstypes.KeySpec, secret []byte) error {
 	key, err := crypto.OpenMACKey(spec, secret)
 	if err != nil {
 		return err
@@ -105,11 +105,11 @@ func tryKeyPair(key *fsm.Key, secret, der []byte) error {
 		return err
 	}
 	switch key.Usage {
-	case kms.SignVerify:
+	case awstypes.SignVerify:
 		return trySigning(private, public)
-	case kms.KeyAgreement:
+	case awstypes.KeyAgreement:
 		return tryAgreement(private, der)
-	case kms.EncapsulateDecapsulate:
+	case awstypes.EncapsulateDecapsulate:
 		return tryEncapsulation(private, public)
 	}
 	return tryEncryption(private, public)
@@ -117,11 +117,11 @@ func tryKeyPair(key *fsm.Key, secret, der []byte) error {
 
 func trySigning(private *crypto.PrivateKey, public *crypto.PublicKey) error {
 	algorithm := private.Spec().SigningAlgorithms()[0]
-	signature, err := private.Sign(algorithm, kms.MessageRaw, trialMessage)
+	signature, err := private.Sign(algorithm, awstypes.MessageRaw, trialMessage)
 	if err != nil {
 		return err
 	}
-	return public.Verify(algorithm, kms.MessageRaw, trialMessage, signature)
+	return public.Verify(algorithm, awstypes.MessageRaw, trialMessage, signature)
 }
 
 func tryEncryption(private *crypto.PrivateKey, public *crypto.PublicKey) error {

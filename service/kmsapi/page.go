@@ -28,7 +28,7 @@ func (p page) after(marker *string) (string, error) {
 }
 
 func badMarker(marker string) error {
-	return &kms.Error{Code: kms.CodeInvalidMarker, Message: "Could not deserialize marker '" + marker + "'"}
+	return &awstypes.Error{Code: awstypes.CodeInvalidMarker, Message: "Could not deserialize marker '" + marker + "'"}
 }
 
 // limit returns the page size: the requested size, capped at the service's maximum, or the default.

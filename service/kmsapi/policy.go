@@ -18,7 +18,7 @@ const (
 
 func checkPolicyName(name *string) error {
 	if name != nil && *name != policyName {
-		return &kms.Error{Code: kms.CodeNotFound, Message: "No such policy exists"}
+		return &awstypes.Error{Code: awstypes.CodeNotFound, Message: "No such policy exists"}
 	}
 	return nil
 }

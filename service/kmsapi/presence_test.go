@@ -284,8 +284,8 @@ func TestGlobalConditionKeys(t *testing.T) {
 			role := s.NewIdentity(t, fsm.KindRole, testkit.Account, "/svc/App")
 			s.Change(t, role.ID, func(i *fsm.Identity) { i.Tags = []fsm.Tag{{Key: "team", Value: "red"}, {Key: "stage", Value: "prod"}} })
 			callers := []testkit.Caller{testkit.Root, alice,
-				sessionOf(t, s, service.Token{Type: kms.PrincipalUser, Subject: userID, By: alice.AccessKey}),
-				sessionOf(t, s, service.Token{Type: kms.PrincipalAssumedRole, Subject: role.ID, Name: "ci", SourceIdentity: "alice", Tags: []kms.SessionTag{{Key: "team", Value: "blue"}}}),
+				sessionOf(t, s, service.Token{Type: awstypes.PrincipalUser, Subject: userID, By: alice.AccessKey}),
+				sessionOf(t, s, service.Token{Type: awstypes.PrincipalAssumedRole, Subject: role.ID, Name: "ci", SourceIdentity: "alice", Tags: []awstypes.SessionTag{{Key: "team", Value: "blue"}}}),
 			}
 			for i, who := range callers {
 				right, wrong := condition("StringEquals", key, fill(values[i], "$USER", userID, "$ROLE", role.ID)), condition("StringEquals", key, "another")

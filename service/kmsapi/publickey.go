@@ -16,7 +16,7 @@ func publicKeyOps() []*service.Row {
 			Keys: []service.KeyRule[wire.GetPublicKeyRequest]{{
 				ID:        func(in *wire.GetPublicKeyRequest) string { return in.KeyId },
 				KeyTraits: service.KeyTraits{Aliases: true, Action: "kms:GetPublicKey", CrossAccount: true, States: service.Complete},
-				Granted:   granted[wire.GetPublicKeyRequest](kms.GrantGetPublicKey, nil),
+				Granted:   granted[wire.GetPublicKeyRequest](awstypes.GrantGetPublicKey, nil),
 			}},
 			GrantTokens: func(in *wire.GetPublicKeyRequest) []string { return in.GrantTokens },
 			Params:      func(in *wire.GetPublicKeyRequest, p *audit.Params) { p.String("keyId", in.KeyId) },
@@ -29,11 +29,11 @@ func publicKeyOps() []*service.Row {
 // material was not imported yet, was deleted or has expired.
 func getPublicKey(_ context.Context, r *service.Request, _ *wire.GetPublicKeyRequest) (*wire.GetPublicKeyResponse, error) {
 	key := &r.Keys[0]
-	if key.State == kms.PendingImport || key.ImportExpired(max(r.Now, r.View.Time())) {
-		return nil, &kms.Error{Code: kms.CodeInvalidState, Message: key.ARN + " is pending import."}
+	if key.State == awstypes.PendingImport || key.ImportExpired(max(r.Now, r.View.Time())) {
+		return nil, &awstypes.Error{Code: awstypes.CodeInvalidState, Message: key.ARN + " is pending import."}
 	}
 	if !key.Spec.Asymmetric() {
-		return nil, &kms.Error{Code: kms.CodeUnsupportedOperation}
+		return nil, &awstypes.Error{Code: awstypes.CodeUnsupportedOperation}
 	}
 	can := algorithmsOf(key.Key)
 	return &wire.GetPublicKeyResponse{

@@ -154,8 +154,8 @@ func TestPublicKeyBeforeTheImport(t *testing.T) {
 	s := testkit.Start(t)
 	const id = "1234abcd-12ab-34cd-56ef-1234567890ab"
 	s.Apply(t, fsm.CreateKey{Policy: rootPolicy, Key: fsm.Key{
-		Account: testkit.Account, Region: testkit.Region, ID: id, Spec: kms.RSA2048, Usage: kms.SignVerify, Origin: kms.OriginExternal, Manager: kms.ManagerCustomer,
-		State: kms.PendingImport, PolicyHash: sha256.Sum256([]byte(rootPolicy)),
+		Account: testkit.Account, Region: testkit.Region, ID: id, Spec: awstypes.RSA2048, Usage: awstypes.SignVerify, Origin: awstypes.OriginExternal, Manager: awstypes.ManagerCustomer,
+		State: awstypes.PendingImport, PolicyHash: sha256.Sum256([]byte(rootPolicy)),
 	}})
 	wantOutcome(t, s.Call(t, testkit.Root, "GetPublicKey", obj{"KeyId": id}), outcome{"KMSInvalidStateException", testkit.ARN(id) + " is pending import."})
 	metadata := s.Must(t, "DescribeKey", obj{"KeyId": id})["KeyMetadata"].(obj)

@@ -101,7 +101,7 @@ func replicateKey(_ context.Context, r *service.Request, in *wire.ReplicateKeyRe
 	replica := fsm.Key{
 		Account: primary.Account, Region: in.ReplicaRegion, ID: primary.ID, Created: r.Now, Description: text(in.Description),
 		Spec: primary.Spec, Usage: primary.Usage, Origin: primary.Origin, Manager: primary.Manager,
-		MultiRegion: true, Replica: true, CurrentMaterial: primary.CurrentMaterial, Incomplete: primary.Origin == kms.OriginExternal,
+		MultiRegion: true, Replica: true, CurrentMaterial: primary.CurrentMaterial, Incomplete: primary.Origin == awstypes.OriginExternal,
 	}
 	create := asCreateKey(primary, in)
 	policy, err := firstPolicy(r, &replica, create)
@@ -131,7 +131,7 @@ func replicaResponse(r *service.Request, replica fsm.Key, policy string, tags []
 	if err != nil {
 		return nil, err
 	}
-	replica.State = kms.Creating
+	replica.State = awstypes.Creating
 	out := &wire.ReplicateKeyResponse{ReplicaKeyMetadata: keyMetadata(r.View, &replica), ReplicaPolicy: &shown}
 	out.ReplicaKeyMetadata.CurrentKeyMaterialId = nil // because it is still being created
 	if len(tags) > 0 {
@@ -149,13 +149,13 @@ func replicatedKey(r *service.Request, once *fsm.Once) (*wire.ReplicateKeyRespon
 	}
 	replica, ok := r.View.Key(once.IDs[1], once.IDs[0])
 	if !ok {
-		return nil, kms.ErrOutcomeUnknown
+		return nil, awstypes.ErrOutcomeUnknown
 	}
 	policy, ok := r.View.PolicyText(replica.PolicyHash)
 	if !ok {
 		panic("kmsd: key without a policy")
 	}
-	r.Record.Resources = []audit.Resource{{Account: replica.Account, ARN: kms.KeyARN(r.Region, replica.Account, replica.ID)}}
+	r.Record.Resources = []audit.Resource{{Account: replica.Account, ARN: awstypes.KeyARN(r.Region, replica.Account, replica.ID)}}
 	return replicaResponse(r, *replica, policy, r.View.Tags(replica.Region, replica.ID))
 }
 

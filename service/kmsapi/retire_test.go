@@ -40,7 +40,7 @@ func newRetiring(t *testing.T) *retiring {
 		r.arns[name] = "arn:aws:iam::" + account + ":user/" + user
 	}
 	role := s.NewIdentity(t, fsm.KindRole, testkit.Account, "App")
-	r.callers["session"] = sessionOf(t, s, service.Token{Type: kms.PrincipalAssumedRole, Subject: role.ID, Name: "s"})
+	r.callers["session"] = sessionOf(t, s, service.Token{Type: awstypes.PrincipalAssumedRole, Subject: role.ID, Name: "s"})
 	r.arns["session"] = "arn:aws:sts::111122223333:assumed-role/App/s"
 	return r
 }
@@ -395,7 +395,7 @@ func fillGrantsTo(t testing.TB, s *testkit.Solo, key, grantee string, n int) {
 	t.Helper()
 	s.ApplyAll(t, n, func(i int) fsm.Args {
 		return fsm.CreateGrant{Grant: fsm.Grant{Account: testkit.Account, Region: testkit.Region, KeyID: key, ID: fmt.Sprintf("%064x", i), Created: s.Now().UnixMilli(),
-			Grantee: grantee, Issuer: testkit.Account, Operations: kms.GrantDecrypt | kms.GrantDescribeKey,
+			Grantee: grantee, Issuer: testkit.Account, Operations: awstypes.GrantDecrypt | awstypes.GrantDescribeKey,
 			Constraint: fsm.ContextEquals, Context: []fsm.ContextPair{{Name: "volume", Value: fmt.Sprint(i)}}}}
 	})
 }

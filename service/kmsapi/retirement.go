@@ -25,8 +25,8 @@ func checkNotRetired(r *service.Request, key *service.Key, materialID, use strin
 		return nil
 	}
 	undo := "kmsd key retire-material " + r.View.Primary(key.Key).ARN() + " --material " + materialID + " --undo"
-	return &kms.Error{
-		Code:    kms.CodeInvalidState,
+	return &awstypes.Error{
+		Code:    awstypes.CodeInvalidState,
 		Message: "The key material " + materialID + " of " + key.ARN + " is retired, and " + use + ". Its administrator can undo that: " + undo,
 	}
 }

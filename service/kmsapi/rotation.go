@@ -74,10 +74,10 @@ const defaultPeriod = 365
 
 // checkRotates refuses a key whose kind never rotates (AWS: "Rotating AWS KMS keys"). Keys
 // with imported material rotate only on demand, and those of custom key stores never.
-func checkRotates(key *service.Key, origins ...kms.Origin) error {
+func checkRotates(key *service.Key, origins ...awstypes.Origin) error {
 	switch {
-	case key.Spec != kms.SymmetricDefault:
-		return &kms.Error{Code: kms.CodeUnsupportedOperation}
+	case key.Spec != awstypes.SymmetricDefault:
+		return &awstypes.Error{Code: awstypes.CodeUnsupportedOperation}
 	case key.Origin.InCustomStore():
 		return unsupported(key.ARN + " is in a custom key store, which is not valid for this operation.")
 	}
@@ -102,7 +102,7 @@ func enableKeyRotation(_ context.Context, r *service.Request, in *wire.EnableKey
 // disableKeyRotation has nothing to do for keys whose spec never rotates.
 func disableKeyRotation(_ context.Context, r *service.Request, _ *wire.DisableKeyRotationRequest) (fsm.Args, *service.None, error) {
 	key := &r.Keys[0]
-	if key.Spec == kms.SymmetricDefault {
+	if key.Spec == awstypes.SymmetricDefault {
 		return setRotation(r, 0)
 	}
 	r.Record.ResponseElements.String("keyId", key.ARN)
@@ -112,7 +112,7 @@ func disableKeyRotation(_ context.Context, r *service.Request, _ *wire.DisableKe
 // setRotation sets the period of automatic rotation; 0 disables it.
 func setRotation(r *service.Request, days uint16) (fsm.Args, *service.None, error) {
 	key := &r.Keys[0]
-	if err := cmp.Or(checkRotates(key, kms.OriginKMS), refuseReplica(key.Key)); err != nil {
+	if err := cmp.Or(checkRotates(key, awstypes.OriginKMS), refuseReplica(key.Key)); err != nil {
 		return nil, nil, err
 	}
 	r.Record.ResponseElements.String("keyId", key.ARN)
@@ -129,7 +129,7 @@ func getKeyRotationStatus(_ context.Context, r *service.Request, _ *wire.GetKeyR
 		return nil, checkRotates(key, key.Origin)
 	}
 	out := &wire.GetKeyRotationStatusResponse{KeyId: &key.ARN, KeyRotationEnabled: new(false)}
-	if key.State == kms.PendingDeletion {
+	if key.State == awstypes.PendingDeletion {
 		return out, nil
 	}
 	primary := r.View.Primary(key.Key)
@@ -147,15 +147,15 @@ func getKeyRotationStatus(_ context.Context, r *service.Request, _ *wire.GetKeyR
 // rotateKeyOnDemand requests the rotation. The leader then generates the material.
 func rotateKeyOnDemand(_ context.Context, r *service.Request, _ *wire.RotateKeyOnDemandRequest) (fsm.Args, *wire.RotateKeyOnDemandResponse, error) {
 	key := &r.Keys[0]
-	if err := cmp.Or(checkRotates(key, kms.OriginKMS, kms.OriginExternal), refuseReplica(key.Key)); err != nil {
+	if err := cmp.Or(checkRotates(key, awstypes.OriginKMS, awstypes.OriginExternal), refuseReplica(key.Key)); err != nil {
 		return nil, nil, err
 	}
 	if key.OnDemandCount >= fsm.MaxOnDemandRotations {
-		return nil, nil, &kms.Error{Code: kms.CodeLimitExceeded, Message: "The on-demand rotations limit has been reached for the given keyId. " +
+		return nil, nil, &awstypes.Error{Code: awstypes.CodeLimitExceeded, Message: "The on-demand rotations limit has been reached for the given keyId. " +
 			"No more on-demand rotations can be performed for this key: " + key.ARN}
 	}
-	if key.Origin == kms.OriginExternal && !r.View.PendingEverywhere(key.Key) {
-		return nil, nil, &kms.Error{Code: kms.CodeInvalidState, Message: "No available key material pending rotation for the key: " + key.ARN + "."}
+	if key.Origin == awstypes.OriginExternal && !r.View.PendingEverywhere(key.Key) {
+		return nil, nil, &awstypes.Error{Code: awstypes.CodeInvalidState, Message: "No available key material pending rotation for the key: " + key.ARN + "."}
 	}
 	if err := checkMaterialToUse(r, key, key.PendingMaterial); err != nil {
 		return nil, nil, err
@@ -193,7 +193,7 @@ func listKeyRotations(_ context.Context, r *service.Request, in *wire.ListKeyRot
 	switch {
 	case key.Origin.InCustomStore():
 		return nil, checkRotates(key)
-	case key.Spec != kms.SymmetricDefault && in.IncludeKeyMaterial != "":
+	case key.Spec != awstypes.SymmetricDefault && in.IncludeKeyMaterial != "":
 		return nil, onlySymmetric("IncludeKeyMaterial")
 	}
 	page := page{operation: "ListKeyRotations", owner: key.Account + "/" + r.Region + "/" + key.ID + "/" + in.IncludeKeyMaterial}
@@ -247,7 +247,7 @@ func rotationEntry(key *service.Key, m *fsm.Material) wire.RotationsListEntry {
 	case m.Pending:
 		e.KeyMaterialState = pendingMaterial
 	}
-	if key.Origin == kms.OriginExternal {
+	if key.Origin == awstypes.OriginExternal {
 		e.ImportState = "PENDING_IMPORT"
 		if m.Present() {
 			e.ImportState = "IMPORTED"

@@ -32,7 +32,7 @@ func TestEnablingRotationAgain(t *testing.T) {
 		next := s.Now().Add(90 * oneDay)
 		for _, body := range []obj{ninety, none} {
 			s.Advance(oneDay)
-			s.Lost = once(kms.ErrOutcomeUnknown)
+			s.Lost = once(awstypes.ErrOutcomeUnknown)
 			wantOutcome(t, s.Call(t, testkit.Root, "EnableKeyRotation", body), success)
 			a := s.Call(t, testkit.Root, "EnableKeyRotation", body)
 			wantOutcome(t, a, success)

@@ -30,7 +30,7 @@ func dueDeletions(v *fsm.View, at int64, limit int) []*fsm.Key {
 }
 
 func deletionDue(k *fsm.Key) (at int64, ok bool) {
-	return k.DeletionDate + deletionGrace, k.State == kms.PendingDeletion
+	return k.DeletionDate + deletionGrace, k.State == awstypes.PendingDeletion
 }
 
 // deleteKey destroys a key whose waiting period is over (CloudTrail: DeleteKey).
@@ -43,7 +43,7 @@ func deleteKey(_ *fsm.View, k *fsm.Key, _ int64, details *audit.Params) (fsm.Arg
 // immediately.
 func rotationDue(k *fsm.Key) (at int64, ok bool) {
 	at, kind, ok := k.DueRotation()
-	if kind == kms.RotationOnDemand {
+	if kind == awstypes.RotationOnDemand {
 		at = 0
 	}
 	return at, ok
@@ -52,7 +52,7 @@ func rotationDue(k *fsm.Key) (at int64, ok bool) {
 // rotateKey gives a key new material (CloudTrail: RotateKey).
 func (a *api) rotateKey(_ *fsm.View, k *fsm.Key, now int64, details *audit.Params) (fsm.Args, error) {
 	due, kind, _ := k.DueRotation()
-	if k.Origin == kms.OriginExternal {
+	if k.Origin == awstypes.OriginExternal {
 		rotationDetails(k, kind, k.PendingMaterial, details)
 		return fsm.RotateImportedKey{Account: k.Account, Region: k.Region, KeyID: k.ID, MaterialID: k.PendingMaterial, Due: due}, nil
 	}
@@ -64,7 +64,7 @@ func (a *api) rotateKey(_ *fsm.View, k *fsm.Key, now int64, details *audit.Param
 	return fsm.RotateKey{Account: k.Account, Region: k.Region, KeyID: k.ID, Type: kind, Due: due, Material: *material}, nil
 }
 
-func rotationDetails(k *fsm.Key, kind kms.RotationType, next string, details *audit.Params) {
+func rotationDetails(k *fsm.Key, kind awstypes.RotationType, next string, details *audit.Params) {
 	details.String("rotationType", string(kind))
 	details.String("keyOrigin", string(k.Origin))
 	details.String("previousKeyMaterialId", k.CurrentMaterial)

@@ -118,8 +118,8 @@ func TestUserIsNoService(t *testing.T) {
 	s.Change(t, id, func(i *fsm.Identity) {
 		i.Tags = []fsm.Tag{{Key: "kmsd:service", Value: "s3"}, {Key: "kmsd:account", Value: testkit.OtherAccount}}
 	})
-	session := sessionOf(t, s, service.Token{Type: kms.PrincipalUser, Subject: id, By: alice.AccessKey,
-		Tags: []kms.SessionTag{{Key: "kmsd:service", Value: "s3"}, {Key: "kmsd:account", Value: testkit.OtherAccount}}})
+	session := sessionOf(t, s, service.Token{Type: awstypes.PrincipalUser, Subject: id, By: alice.AccessKey,
+		Tags: []awstypes.SessionTag{{Key: "kmsd:service", Value: "s3"}, {Key: "kmsd:account", Value: testkit.OtherAccount}}})
 	for _, who := range []testkit.Caller{alice, session} {
 		wantOutcome(t, s.Call(t, who, "Encrypt", obj{"KeyId": testkit.OtherARN(key), "Plaintext": "AA=="}),
 			deniedUser("alice", "kms:Encrypt", testkit.OtherARN(key), strings.TrimPrefix(threeReasons, " ")))
@@ -294,7 +294,7 @@ func TestServiceBounds(t *testing.T) {
 				arn := s.NewManagedPolicy(t, testkit.Account, "Boundary", c.boundary)
 				s.Change(t, role.ID, func(i *fsm.Identity) { i.Boundary = arn })
 			}
-			token := service.Token{Type: kms.PrincipalAssumedRole, Subject: role.ID, Name: "node-1", Tags: []kms.SessionTag{{Key: "kmsd:account", Value: testkit.OtherAccount}}}
+			token := service.Token{Type: awstypes.PrincipalAssumedRole, Subject: role.ID, Name: "node-1", Tags: []awstypes.SessionTag{{Key: "kmsd:account", Value: testkit.OtherAccount}}}
 			if c.session != "" {
 				token.Policies = []string{c.session}
 			}

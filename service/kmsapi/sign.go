@@ -16,7 +16,7 @@ func (a *api) signOps() []*service.Row {
 	return []*service.Row{
 		service.Op[wire.SignRequest, wire.SignResponse]{
 			Traits: service.Traits{Service: serviceName, Name: "Sign", QuotaOf: service.QuotaOfKey},
-			Keys: []service.KeyRule[wire.SignRequest]{use(kms.SignVerify, func(in *wire.SignRequest) string { return in.KeyId }, "kms:Sign",
+			Keys: []service.KeyRule[wire.SignRequest]{use(awstypes.SignVerify, func(in *wire.SignRequest) string { return in.KeyId }, "kms:Sign",
 				func(in *wire.SignRequest, key string) []string {
 					return signing(key, in.SigningAlgorithm, in.MessageType)
 				})},
@@ -29,7 +29,7 @@ func (a *api) signOps() []*service.Row {
 		}.Row(),
 		service.Op[wire.VerifyRequest, wire.VerifyResponse]{
 			Traits: service.Traits{Service: serviceName, Name: "Verify", QuotaOf: service.QuotaOfKey, Stale: true},
-			Keys: []service.KeyRule[wire.VerifyRequest]{use(kms.SignVerify, func(in *wire.VerifyRequest) string { return in.KeyId }, "kms:Verify",
+			Keys: []service.KeyRule[wire.VerifyRequest]{use(awstypes.SignVerify, func(in *wire.VerifyRequest) string { return in.KeyId }, "kms:Verify",
 				func(in *wire.VerifyRequest, key string) []string {
 					return signing(key, in.SigningAlgorithm, in.MessageType)
 				})},
@@ -44,8 +44,8 @@ func (a *api) signOps() []*service.Row {
 }
 
 // messageType is the message type of a request, by default RAW.
-func messageType(sent string) kms.MessageType {
-	return cmp.Or(kms.MessageType(sent), kms.MessageRaw)
+func messageType(sent string) awstypes.MessageType {
+	return cmp.Or(awstypes.MessageType(sent), awstypes.MessageRaw)
 }
 
 func signingParams(p *audit.Params, keyID, sent, algorithm string) {
@@ -55,7 +55,7 @@ func signingParams(p *audit.Params, keyID, sent, algorithm string) {
 }
 
 func (a *api) sign(_ context.Context, r *service.Request, in *wire.SignRequest) (*wire.SignResponse, error) {
-	key, algorithm := &r.Keys[0], kms.SigningAlgorithm(in.SigningAlgorithm)
+	key, algorithm := &r.Keys[0], awstypes.SigningAlgorithm(in.SigningAlgorithm)
 	if err := checkSpec(algorithm, key, key.Spec.SigningAlgorithms()); err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func (a *api) sign(_ context.Context, r *service.Request, in *wire.SignRequest) 
 
 // verify succeeds only for valid signatures. All others give the same error (AWS: Verify).
 func (a *api) verify(_ context.Context, r *service.Request, in *wire.VerifyRequest) (*wire.VerifyResponse, error) {
-	key, algorithm := &r.Keys[0], kms.SigningAlgorithm(in.SigningAlgorithm)
+	key, algorithm := &r.Keys[0], awstypes.SigningAlgorithm(in.SigningAlgorithm)
 	if err := checkSpec(algorithm, key, key.Spec.SigningAlgorithms()); err != nil {
 		return nil, err
 	}
@@ -91,18 +91,18 @@ func (a *api) verify(_ context.Context, r *service.Request, in *wire.VerifyReque
 }
 
 // signingError converts an error from package crypto into the error for the client.
-func signingError(err error, key *service.Key, algorithm kms.SigningAlgorithm, kind kms.MessageType) error {
+func signingError(err error, key *service.Key, algorithm awstypes.SigningAlgorithm, kind awstypes.MessageType) error {
 	switch {
 	case errors.Is(err, crypto.ErrMessageType):
 		with := "algorithm " + string(algorithm)
-		if algorithm == kms.MLDSAShake256 {
+		if algorithm == awstypes.MLDSAShake256 {
 			with = "key spec " + string(key.Spec)
 		}
 		return invalid("Message type " + string(kind) + " is incompatible with " + with + ".")
 	case errors.Is(err, crypto.ErrMessageLength):
 		return invalid("Digest is invalid length for algorithm " + string(algorithm) + ".")
 	case errors.Is(err, crypto.ErrSignature):
-		return &kms.Error{Code: kms.CodeKMSInvalidSignature}
+		return &awstypes.Error{Code: awstypes.CodeKMSInvalidSignature}
 	}
 	return err
 }

@@ -111,7 +111,7 @@ func checkTagKey(key string) error {
 
 var errTagText = tagError("Tag keys and values can contain only letters, digits, white space and the characters _ . / = + - @ :")
 
-func tagError(message string) error { return &kms.Error{Code: kms.CodeTag, Message: message} }
+func tagError(message string) error { return &awstypes.Error{Code: awstypes.CodeTag, Message: message} }
 
 // tagText reports whether all characters are allowed in a tag.
 func tagText(s string) bool {

@@ -212,7 +212,7 @@ func insertKey(t *testing.T, s *testkit.Solo, kind string, secret, public []byte
 	}
 	key := *made
 	spec, usage, _ := strings.Cut(kind, " ")
-	key.ID, key.ModIndex, key.Spec, key.Usage = "1234abcd-12ab-34cd-56ef-1234567890ab", 0, kms.KeySpec(spec), kms.KeyUsage(usage)
+	key.ID, key.ModIndex, key.Spec, key.Usage = "1234abcd-12ab-34cd-56ef-1234567890ab", 0, awstypes.KeySpec(spec), awstypes.KeyUsage(usage)
 	key.CurrentMaterial = crypto.MaterialID(key.ID, secret)
 	sealed, err := s.Keyring.Seal(kmsapi.MaterialPurpose, key.ID+"/"+key.CurrentMaterial, secret)
 	if err != nil {

@@ -72,7 +72,7 @@ func ConnectedProxies(keyring *crypto.Keyring, current func() *fsm.Snapshot) ite
 		for s := range state.EachCustomStore() {
 			v := state.View()
 			account, ok := v.Account(s.Account)
-			if s.State == kms.Connected && !s.InModule() && ok && account.Status == fsm.StatusActive && !yield(proxyOf(keyring, v, s)) {
+			if s.State == awstypes.Connected && !s.InModule() && ok && account.Status == fsm.StatusActive && !yield(proxyOf(keyring, v, s)) {
 				return
 			}
 		}
@@ -120,10 +120,10 @@ func (a *api) externalKey(ctx context.Context, r *service.Request, key *fsm.Key,
 		return nil, fsm.ErrNoCustomStore
 	case store.InModule():
 		return a.createHSMKey(ctx, r, store, key)
-	case key.Origin != kms.OriginKeyStore:
+	case key.Origin != awstypes.OriginKeyStore:
 		return nil, invalid("The Origin of a KMS key in an external key store must be EXTERNAL_KEY_STORE.")
-	case store.State != kms.Connected:
-		return nil, &kms.Error{Code: kms.CodeCustomKeyStoreInvalidState,
+	case store.State != awstypes.Connected:
+		return nil, &awstypes.Error{Code: awstypes.CodeCustomKeyStoreInvalidState,
 			Message: "This KMS key is in a custom key store that is not connected to its external key store proxy. Connect the external key store and try the request again."}
 	}
 	err := a.callProxy(ctx, r, store, func(p *xksclient.Proxy) error {
@@ -138,7 +138,9 @@ func (a *api) externalKey(ctx context.Context, r *service.Request, key *fsm.Key,
 }
 
 func checkExternalKey(k *xks.GetKeyMetadataResponse) error {
-	unfit := func(message string) error { return &kms.Error{Code: kms.CodeXksKeyInvalid, Message: message + "."} }
+	unfit := func(message string) error {
+		return &awstypes.Error{Code: awstypes.CodeXksKeyInvalid, Message: message + "."}
+	}
 	switch {
 	case k.Spec != xks.SpecAES256:
 		return unfit("The key spec of the external key must be AES_256. The key spec of specified external key is " + k.Spec)
@@ -171,7 +173,7 @@ func (a *api) useExternal(ctx context.Context, r *service.Request, key *service.
 
 // sealDouble encrypts a blob again with the key's external key (AWS: "Double encryption").
 func (a *api) sealDouble(ctx context.Context, r *service.Request, key *service.Key, canonical, blob []byte) (double []byte, err error) {
-	if key.Origin == kms.OriginCloudHSM {
+	if key.Origin == awstypes.OriginCloudHSM {
 		return a.sealInHSM(ctx, r, key, canonical, blob)
 	}
 	err = a.useExternal(ctx, r, key, func(p *xksclient.Proxy) (err error) {
@@ -184,7 +186,7 @@ func (a *api) sealDouble(ctx context.Context, r *service.Request, key *service.K
 // openDouble decrypts the request's blob, first with the external key. It rejects a singly
 // encrypted blob, which would bypass the external key.
 func (a *api) openDouble(ctx context.Context, r *service.Request, key *service.Key, m *crypto.Material, canonical []byte) ([]byte, error) {
-	if key.Origin == kms.OriginCloudHSM {
+	if key.Origin == awstypes.OriginCloudHSM {
 		return a.openInHSM(ctx, r, key, m, canonical)
 	}
 	outer, data, ok := key.Blob.Outer(canonical)
@@ -204,7 +206,7 @@ func (a *api) openDouble(ctx context.Context, r *service.Request, key *service.K
 		return nil, err
 	}
 	if err != nil {
-		return nil, &kms.Error{Code: kms.CodeInvalidState,
+		return nil, &awstypes.Error{Code: awstypes.CodeInvalidState,
 			Message: "The ciphertext that the external key store proxy submitted for decryption, or the encryption context, is corrupted, missing, or otherwise invalid."}
 	}
 	return plaintext, nil

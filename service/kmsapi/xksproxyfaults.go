@@ -36,47 +36,47 @@ const (
 // failures follows AWS's "Troubleshooting external key stores" and, for cases that it does not
 // cover, "External Key Store Proxy API", Error codes.
 var failures = map[xksclient.Fault]failure{
-	xksclient.Unreachable: {store: kms.CodeXksUnreachable, connection: notReachable,
+	xksclient.Unreachable: {store: awstypes.CodeXksUnreachable, connection: notReachable,
 		text: "AWS KMS cannot communicate with the external key store proxy. This might be a transient network issue. If you see this error repeatedly, " +
 			"verify that your external key store proxy is active and is connected to the network, and that its endpoint URI is correct in your external key store."},
-	xksclient.BadTLS: {store: kms.CodeXksInvalidConfiguration, connection: "XKS_PROXY_INVALID_TLS_CONFIGURATION",
+	xksclient.BadTLS: {store: awstypes.CodeXksInvalidConfiguration, connection: "XKS_PROXY_INVALID_TLS_CONFIGURATION",
 		text: "AWS KMS cannot establish a TLS connection to the external key store proxy. Verify the TLS configuration, including its certificate."},
-	xksclient.TimedOut: {store: kms.CodeXksUnreachable, connection: timedOut,
+	xksclient.TimedOut: {store: awstypes.CodeXksUnreachable, connection: timedOut,
 		text: "AWS KMS rejected the request because the external key store proxy did not respond in time." + retryOrReport},
-	xksclient.DependencyTimeout: {store: kms.CodeXksUnreachable, connection: timedOut,
+	xksclient.DependencyTimeout: {store: awstypes.CodeXksUnreachable, connection: timedOut,
 		text: "The external key store proxy did not respond to the request in the time allotted." + retryOrReport},
-	xksclient.Malformed: {store: kms.CodeXksInvalidResponse, connection: invalidResponse,
+	xksclient.Malformed: {store: awstypes.CodeXksInvalidResponse, connection: invalidResponse,
 		text: "AWS KMS cannot interpret the response from the external key store proxy. If you see this error repeatedly, consult your external key store proxy administrator."},
-	xksclient.Unhealthy: {store: kms.CodeXksUnreachable, connection: notReachable,
+	xksclient.Unhealthy: {store: awstypes.CodeXksUnreachable, connection: notReachable,
 		text: "The external key store proxy is in an unhealthy state. If you see this message repeatedly, notify your external key store proxy administrator."},
-	xksclient.Unauthenticated: {store: kms.CodeXksIncorrectCredential, connection: "INVALID_CREDENTIALS",
+	xksclient.Unauthenticated: {store: awstypes.CodeXksIncorrectCredential, connection: "INVALID_CREDENTIALS",
 		text: proxyRejected + "because it could not authenticate AWS KMS. Verify the credentials for your external key store and update if necessary."},
-	xksclient.AccessDenied: {store: kms.CodeXksInvalidConfiguration, connection: "XKS_PROXY_ACCESS_DENIED",
+	xksclient.AccessDenied: {store: awstypes.CodeXksInvalidConfiguration, connection: "XKS_PROXY_ACCESS_DENIED",
 		text: "The external key store proxy denied access to the operation. Verify that the user and the external key are both authorized for this operation, and try the request again."},
-	xksclient.InvalidPath: {store: kms.CodeXksInvalidConfiguration, connection: "XKS_PROXY_INVALID_CONFIGURATION",
+	xksclient.InvalidPath: {store: awstypes.CodeXksInvalidConfiguration, connection: "XKS_PROXY_INVALID_CONFIGURATION",
 		text: proxyRejected + "because of an invalid URI path. Verify the URI path for your external key store and update if necessary."},
-	xksclient.Throttled: {store: kms.CodeXksUnreachable, connection: notReachable,
+	xksclient.Throttled: {store: awstypes.CodeXksUnreachable, connection: notReachable,
 		text: proxyRejected + "due to a very high request rate. Reduce the frequency of your calls using KMS keys in this external key store."},
-	xksclient.Internal: {store: kms.CodeXksInvalidResponse, connection: invalidResponse,
+	xksclient.Internal: {store: awstypes.CodeXksInvalidResponse, connection: invalidResponse,
 		text: proxyRejected + "because it cannot communicate with the external key manager. " +
 			"Verify that the external key store proxy configuration is correct and that the external key manager is available."},
-	xksclient.Unsupported: {store: kms.CodeXksInvalidResponse, connection: invalidResponse,
+	xksclient.Unsupported: {store: awstypes.CodeXksInvalidResponse, connection: invalidResponse,
 		text: proxyRejected + "because it does not support the requested cryptographic operation."},
-	xksclient.KeyNotFound: {store: kms.CodeXksInvalidResponse, connection: invalidResponse, newKey: kms.CodeXksKeyNotFound,
+	xksclient.KeyNotFound: {store: awstypes.CodeXksInvalidResponse, connection: invalidResponse, newKey: awstypes.CodeXksKeyNotFound,
 		text: proxyRejected + "because it could not find the external key."},
-	xksclient.InvalidState: {store: kms.CodeXksInvalidResponse, connection: invalidResponse, newKey: kms.CodeXksKeyInvalid,
+	xksclient.InvalidState: {store: awstypes.CodeXksInvalidResponse, connection: invalidResponse, newKey: awstypes.CodeXksKeyInvalid,
 		text: proxyRejected + "because the external key is not enabled in the external key manager."},
-	xksclient.InvalidKeyUsage: {store: kms.CodeXksInvalidResponse, connection: invalidResponse, newKey: kms.CodeXksKeyInvalid,
+	xksclient.InvalidKeyUsage: {store: awstypes.CodeXksInvalidResponse, connection: invalidResponse, newKey: awstypes.CodeXksKeyInvalid,
 		text: proxyRejected + "because the external key does not support the requested operation."},
-	xksclient.InvalidCiphertext: {store: kms.CodeXksInvalidResponse, connection: invalidResponse,
+	xksclient.InvalidCiphertext: {store: awstypes.CodeXksInvalidResponse, connection: invalidResponse,
 		text: proxyRejected + "because the specified ciphertext or additional authenticated data is corrupted, missing, or otherwise invalid."},
 
 	// AWS publishes no texts for these.
-	xksclient.Overloaded: {store: kms.CodeThrottling, newKey: kms.CodeThrottling, use: kms.CodeThrottling,
+	xksclient.Overloaded: {store: awstypes.CodeThrottling, newKey: awstypes.CodeThrottling, use: awstypes.CodeThrottling,
 		text: "Too many requests are waiting for the external key store proxy. Reduce the frequency of your calls using KMS keys in this external key store."},
-	noService: {store: kms.CodeXksServiceNotFound, connection: "XKS_VPC_ENDPOINT_SERVICE_NOT_FOUND",
+	noService: {store: awstypes.CodeXksServiceNotFound, connection: "XKS_VPC_ENDPOINT_SERVICE_NOT_FOUND",
 		text: "AWS KMS cannot find the VPC endpoint service. The operator of this cluster names such services in the setting xks.routes."},
-	otherService: {store: kms.CodeXksServiceInvalid, connection: "XKS_VPC_ENDPOINT_SERVICE_INVALID_CONFIGURATION",
+	otherService: {store: awstypes.CodeXksServiceInvalid, connection: "XKS_VPC_ENDPOINT_SERVICE_INVALID_CONFIGURATION",
 		text: "The private DNS name of the VPC endpoint service does not match the XksProxyUriEndpoint."},
 }
 
@@ -90,7 +90,7 @@ func failureOf(err error) (failure, bool) {
 // errors, and nil, unchanged.
 func storeFailure(err error) error {
 	if f, ok := failureOf(err); ok {
-		return &kms.Error{Code: f.store, Message: f.text}
+		return &awstypes.Error{Code: f.store, Message: f.text}
 	}
 	return err
 }
@@ -98,7 +98,7 @@ func storeFailure(err error) error {
 // newKeyFailure is storeFailure for CreateKey.
 func newKeyFailure(err error) error {
 	if f, ok := failureOf(err); ok {
-		return &kms.Error{Code: cmp.Or(f.newKey, kms.CodeCustomKeyStoreInvalidState), Message: f.text}
+		return &awstypes.Error{Code: cmp.Or(f.newKey, awstypes.CodeCustomKeyStoreInvalidState), Message: f.text}
 	}
 	return err
 }
@@ -106,7 +106,7 @@ func newKeyFailure(err error) error {
 // useFailure is storeFailure for cryptographic operations.
 func useFailure(err error) error {
 	if f, ok := failureOf(err); ok {
-		return &kms.Error{Code: cmp.Or(f.use, kms.CodeInvalidState), Message: f.text}
+		return &awstypes.Error{Code: cmp.Or(f.use, awstypes.CodeInvalidState), Message: f.text}
 	}
 	return err
 }

@@ -44,7 +44,7 @@ func StoreRows(cfg Config, fleet Fleet) []*service.Row {
 		}.Row(),
 		service.Op[xks.EncryptRequest, xks.EncryptResponse]{
 			Traits: service.Traits{Service: xks.ServiceName, Name: "Encrypt", Store: true, Stale: true, Encrypts: true},
-			Keys: keyStoreRule("kms:Encrypt", kms.EncryptDecrypt, service.Usable, func(s *fsm.KeyStore, in *xks.EncryptRequest) error {
+			Keys: keyStoreRule("kms:Encrypt", awstypes.EncryptDecrypt, service.Usable, func(s *fsm.KeyStore, in *xks.EncryptRequest) error {
 				return checkStoreRules(s, &in.Metadata)
 			}),
 			Check:  func(in *xks.EncryptRequest) error { return checkSizes(in.Data, len(in.Plaintext)) },
@@ -53,7 +53,7 @@ func StoreRows(cfg Config, fleet Fleet) []*service.Row {
 		}.Row(),
 		service.Op[xks.DecryptRequest, xks.DecryptResponse]{
 			Traits: service.Traits{Service: xks.ServiceName, Name: "Decrypt", Store: true, Stale: true},
-			Keys: keyStoreRule("kms:Decrypt", kms.EncryptDecrypt, service.Usable, func(s *fsm.KeyStore, in *xks.DecryptRequest) error {
+			Keys: keyStoreRule("kms:Decrypt", awstypes.EncryptDecrypt, service.Usable, func(s *fsm.KeyStore, in *xks.DecryptRequest) error {
 				return checkStoreRules(s, &in.Metadata)
 			}),
 			Check:  func(in *xks.DecryptRequest) error { return checkSizes(in.Data, len(in.Ciphertext)) },
@@ -65,7 +65,7 @@ func StoreRows(cfg Config, fleet Fleet) []*service.Row {
 
 // keyStoreRule is the key rule for a request from a key store. A Deny of the action in the key
 // policy rejects the request.
-func keyStoreRule[In any](action string, usage kms.KeyUsage, states service.States, allow func(*fsm.KeyStore, *In) error) []service.KeyRule[In] {
+func keyStoreRule[In any](action string, usage awstypes.KeyUsage, states service.States, allow func(*fsm.KeyStore, *In) error) []service.KeyRule[In] {
 	return []service.KeyRule[In]{{KeyTraits: service.KeyTraits{Action: action, Usage: usage, States: states}, Stored: allow}}
 }
 
@@ -90,7 +90,7 @@ func recordCause(p *audit.Params, m *xks.Metadata) {
 // checkSizes rejects inputs that are larger than AWS KMS needs.
 func checkSizes(data []byte, size int) error {
 	if size > crypto.MaxPlaintext || len(data) > crypto.MaxExternalData {
-		return &kms.Error{Code: kms.CodeUnsupportedOperation, Message: "The text or the additional authenticated data exceeds this proxy's size limit."}
+		return &awstypes.Error{Code: awstypes.CodeUnsupportedOperation, Message: "The text or the additional authenticated data exceeds this proxy's size limit."}
 	}
 	return nil
 }
@@ -98,7 +98,7 @@ func checkSizes(data []byte, size int) error {
 // checkStoreRules checks a request against the key store's lists of allowed principals, services
 // and Regions.
 func checkStoreRules(s *fsm.KeyStore, m *xks.Metadata) error {
-	arn, _ := kms.ParseARN(m.KeyARN)
+	arn, _ := awstypes.ParseARN(m.KeyARN)
 	via := text(m.ViaService)
 	for _, rule := range []struct {
 		list               []string
@@ -109,7 +109,7 @@ func checkStoreRules(s *fsm.KeyStore, m *xks.Metadata) error {
 		{s.Regions, arn.Region, "in the Region '" + arn.Region + "'"},
 	} {
 		if len(rule.list) > 0 && !listed(rule.list, rule.value) {
-			return &kms.Error{Code: kms.CodeAccessDenied, Message: "The key store " + s.Name + " does not allow the use of its keys " + rule.description + "."}
+			return &awstypes.Error{Code: awstypes.CodeAccessDenied, Message: "The key store " + s.Name + " does not allow the use of its keys " + rule.description + "."}
 		}
 	}
 	return nil
@@ -129,7 +129,7 @@ func listed(list []string, value string) bool {
 // health tests encryption and decryption with a temporary key. The response itself proves that the
 // state is current and that audit records can be written.
 func (a *api) health(fleet []xks.Manager) (*xks.GetHealthStatusResponse, error) {
-	key, err := a.newMaterial(service.NewUUID(), kms.SymmetricDefault, 0)
+	key, err := a.newMaterial(service.NewUUID(), awstypes.SymmetricDefault, 0)
 	if err != nil {
 		return nil, err
 	}

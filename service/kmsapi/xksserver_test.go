@@ -309,7 +309,7 @@ func TestExternalCredentials(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, p, ok := session.Secret(k.who.AccessKey, ""); ok || p.Type == kms.PrincipalKeyStore {
+	if _, p, ok := session.Secret(k.who.AccessKey, ""); ok || p.Type == awstypes.PrincipalKeyStore {
 		t.Errorf("the credential outlives its key store: %+v", p)
 	}
 }

@@ -43,9 +43,9 @@ func shortened(name string) string {
 
 // callerName names a principal to an account. It reads the identity that the account's audit log gets,
 // so it cannot reveal more than that log.
-func callerName(p kms.Principal, account string) string {
-	caller := trail.ParseCaller(audit.IdentityIn(account, p))
-	if string(caller.Type) == string(kms.PrincipalRoot) {
+func callerName(p awstypes.Principal, account string) string {
+	caller := search.ParseCaller(audit.IdentityIn(account, p))
+	if string(caller.Type) == string(awstypes.PrincipalRoot) {
 		return authorRoot
 	}
 	if p.Account == account {

@@ -37,18 +37,18 @@ func TestAuthorIsTheVerifiedCaller(t *testing.T) {
 	all, key := policy(allow("*")), k.NewKey(t)
 	k.Must(t, "PutKeyPolicy", obj{"KeyId": key, "Policy": policy(allow("kms:*", to(own)), allow("kms:*", to(foreign)))})
 	team, far := k.NewIdentity(t, fsm.KindRole, own, "team-pay", all), k.NewIdentity(t, fsm.KindRole, foreign, "far", all)
-	session := func(role *fsm.Identity, person *kms.Person) testkit.Caller {
-		return k.impostor(service.Token{Type: kms.PrincipalAssumedRole, Account: role.Account, Subject: role.ID, Person: person})
+	session := func(role *fsm.Identity, person *awstypes.Person) testkit.Caller {
+		return k.impostor(service.Token{Type: awstypes.PrincipalAssumedRole, Account: role.Account, Subject: role.ID, Person: person})
 	}
-	subject := func(account, subject, email string) *kms.Person {
-		return &kms.Person{Account: account, Issuer: issuer, Subject: subject, Email: email}
+	subject := func(account, subject, email string) *awstypes.Person {
+		return &awstypes.Person{Account: account, Issuer: issuer, Subject: subject, Email: email}
 	}
 	bob, bobID := k.NewUser(t, own, "bob", all)
 	eve, eveID := k.NewUser(t, foreign, "eve", all)
-	user := func(account, id, name string) *kms.Person {
-		return &kms.Person{Account: account, Subject: id, UserARN: "arn:aws:iam::" + account + ":user/" + name}
+	user := func(account, id, name string) *awstypes.Person {
+		return &awstypes.Person{Account: account, Subject: id, UserARN: "arn:aws:iam::" + account + ":user/" + name}
 	}
-	federated := k.impostor(service.Token{Type: kms.PrincipalFederated, Account: own, Subject: bobID, By: bob.AccessKey, Policies: []string{all}})
+	federated := k.impostor(service.Token{Type: awstypes.PrincipalFederated, Account: own, Subject: bobID, By: bob.AccessKey, Policies: []string{all}})
 
 	for i, tt := range []struct {
 		who  testkit.Caller

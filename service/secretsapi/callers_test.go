@@ -58,9 +58,9 @@ func TestSessionPoliciesAndTagsReachKMS(t *testing.T) {
 // session returns a session of a role with the tag "team" and a session policy.
 func (k *kit) session(role *fsm.Identity, team, policy string) testkit.Caller {
 	token := service.Token{
-		Type: kms.PrincipalAssumedRole, Account: role.Account, Subject: role.ID, Name: "session",
+		Type: awstypes.PrincipalAssumedRole, Account: role.Account, Subject: role.ID, Name: "session",
 		Issued: k.Now().UnixMilli(), Expires: k.Now().Add(time.Hour).UnixMilli(),
-		Policies: []string{policy}, Tags: []kms.SessionTag{{Key: "team", Value: team}},
+		Policies: []string{policy}, Tags: []awstypes.SessionTag{{Key: "team", Value: team}},
 	}
 	token.AccessKeyID, token.Secret = service.NewAccessKey("ASIA")
 	sealed, err := token.Seal(k.Keyring)

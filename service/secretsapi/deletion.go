@@ -95,7 +95,7 @@ func deleteSecret(_ context.Context, r *service.Request, in *wire.DeleteSecretRe
 // missingSecret returns the secret that a forced deletion reports although it does not exist. It
 // returns nil if no secret of the call's Region can have the ARN.
 func missingSecret(r *service.Request) *fsm.Secret {
-	arn, _ := kms.ParseARN(r.Resource.ARN)
+	arn, _ := awstypes.ParseARN(r.Resource.ARN)
 	name, suffix, _ := cutSuffix(strings.TrimPrefix(arn.Resource, "secret:"))
 	if arn.Region != r.Region || !fsm.ValidSecretName(name) {
 		return nil

@@ -170,7 +170,7 @@ func TestLostResponses(t *testing.T) {
 		t.Helper()
 		k.Lost = func(fsm.Command) error {
 			k.Lost = nil
-			return kms.ErrOutcomeUnknown
+			return awstypes.ErrOutcomeUnknown
 		}
 		return k.want(success, who, op, body).Body
 	}
@@ -219,7 +219,7 @@ func TestFollowerReportsItsReads(t *testing.T) {
 	k.reads(root, id("s"), "value 1")
 	follower := k.Service
 	k.Service = k.NewService()
-	k.Fault = func(fsm.Command) error { return kms.ErrNotLeader }
+	k.Fault = func(fsm.Command) error { return awstypes.ErrNotLeader }
 	follower.Flush(t.Context())
 	k.Fault = nil
 	k.Service.Flush(t.Context())
@@ -247,7 +247,7 @@ func TestServiceEventSurvivesTheLeader(t *testing.T) {
 		k.Prune(t)
 		k.Lost = func(fsm.Command) error {
 			k.Lost = nil
-			return kms.ErrOutcomeUnknown
+			return awstypes.ErrOutcomeUnknown
 		}
 		k.must("DeleteSecret", id("s"))
 		k.hasEvents("StartSecretVersionDelete")

@@ -9,7 +9,7 @@ import (
 // maxPage is the default and the maximum of MaxResults.
 const maxPage = 100
 
-var errInvalidToken = &kms.Error{Code: kms.CodeInvalidNextToken, Message: "The NextToken value is invalid."}
+var errInvalidToken = &awstypes.Error{Code: awstypes.CodeInvalidNextToken, Message: "The NextToken value is invalid."}
 
 // pageStart returns where a page starts, which is "" for the first.
 func pageStart(pages pagetoken.Query, token *string) (string, error) {

@@ -36,7 +36,7 @@ type newPolicy struct {
 
 func parsePolicy(view *fsm.View, text string) (p newPolicy, err error) {
 	malformed := func(what string) (newPolicy, error) {
-		return newPolicy{}, &kms.Error{Code: kms.CodeMalformedPolicy, Message: "This resource policy contains " + what + "."}
+		return newPolicy{}, &awstypes.Error{Code: awstypes.CodeMalformedPolicy, Message: "This resource policy contains " + what + "."}
 	}
 	if !json.Valid([]byte(text)) {
 		return malformed("invalid JSON text")
@@ -95,7 +95,7 @@ func putResourcePolicy(_ context.Context, r *service.Request, in *wire.PutResour
 		return nil, nil, err
 	}
 	if policy.public && value(in.BlockPublicPolicy) {
-		return nil, nil, &kms.Error{Code: "PublicPolicyException", Message: publicMessage}
+		return nil, nil, &awstypes.Error{Code: "PublicPolicyException", Message: publicMessage}
 	}
 	c.Policy = policy.stored
 	c.Secret.PolicyHash, c.Secret.PolicySize = sha256.Sum256([]byte(c.Policy)), len(c.Policy)

@@ -51,8 +51,8 @@ const (
 	longName  = 64
 )
 
-var errTooManyCopies = &kms.Error{
-	Code: kms.CodeLimitExceeded,
+var errTooManyCopies = &awstypes.Error{
+	Code: awstypes.CodeLimitExceeded,
 	Message: "The labeled versions times the new replica regions can't exceed 200 in one call, " +
 		"or 100 if the name has more than 64 characters. Add fewer regions at a time.",
 }

@@ -16,14 +16,14 @@ const unknownSuffix = "??????"
 
 // parseID splits a SecretId. The ARN is the zero value for a bare name. For an ARN, name includes
 // the suffix if there is one.
-func parseID(id string) (arn kms.ARN, name string, ok bool) {
-	arn, isARN := kms.ParseARN(id)
+func parseID(id string) (arn awstypes.ARN, name string, ok bool) {
+	arn, isARN := awstypes.ParseARN(id)
 	if !isARN {
 		return arn, id, validName(id)
 	}
 	name, ok = strings.CutPrefix(arn.Resource, "secret:")
-	ok = ok && arn.Partition == kms.Partition && arn.Service == wire.ServiceName
-	return arn, name, ok && kms.ValidAccount(arn.Account) && kms.ValidRegion(arn.Region) && validName(name)
+	ok = ok && arn.Partition == awstypes.Partition && arn.Service == wire.ServiceName
+	return arn, name, ok && awstypes.ValidAccount(arn.Account) && awstypes.ValidRegion(arn.Region) && validName(name)
 }
 
 // validName reports whether a name has valid characters. It may be too long for any secret.
@@ -75,7 +75,7 @@ func find(r *service.Request, id string) service.Resource {
 	return missing
 }
 
-func findByARN(v *fsm.View, arn kms.ARN, name string) *fsm.Secret {
+func findByARN(v *fsm.View, arn awstypes.ARN, name string) *fsm.Secret {
 	if bare, suffix, ok := cutSuffix(name); ok {
 		if s, ok := v.Secret(arn.Account, arn.Region, bare); ok && s.Suffix == suffix {
 			return s
@@ -130,7 +130,7 @@ func primaryRegion(s *fsm.Secret) string {
 // applied returns the ARN and name of the secret that an earlier attempt of the call changed, and
 // the version in its response. The secret may have been deleted since.
 func applied(r *service.Request, once *fsm.Once) (arn, name, versionID *string) {
-	parts, _ := kms.ParseARN(r.Resource.ARN)
+	parts, _ := awstypes.ParseARN(r.Resource.ARN)
 	s := fsm.Secret{Account: parts.Account, Region: parts.Region, Suffix: once.IDs[0]}
 	s.Name, _, _ = cutSuffix(strings.TrimPrefix(parts.Resource, "secret:"))
 	r.Record.ResponseElements.String("arn", s.ARN())

@@ -18,8 +18,8 @@ var (
 	errNoFunction      = invalidRequest("No Lambda rotation function ARN is associated with this secret.")
 	errRotationPending = invalidRequest("A previous rotation isn't complete. That rotation will be reattempted.")
 	// errCannotInvoke does not reveal whether the function exists for other accounts.
-	errCannotInvoke = &kms.Error{
-		Code: kms.CodeAccessDenied,
+	errCannotInvoke = &awstypes.Error{
+		Code: awstypes.CodeAccessDenied,
 		Message: "Secrets Manager cannot invoke the specified Lambda function. " +
 			"Ensure that the operator's setting rotation.functions lists the function for this account.",
 	}
@@ -76,7 +76,7 @@ func checkRotate(in *wire.RotateSecretRequest) error {
 		return invalidParameter("Managed external secrets are not supported.")
 	}
 	if text := value(in.RotationLambdaARN); text != "" {
-		if arn, ok := kms.ParseARN(text); !ok || arn.Service != "lambda" {
+		if arn, ok := awstypes.ParseARN(text); !ok || arn.Service != "lambda" {
 			return invalidParameter("RotationLambdaARN must be the ARN of a Lambda function.")
 		}
 	}

@@ -58,7 +58,7 @@ func changeTags(r *service.Request, conditions func(string) []string, edit func(
 		Resource: resourceOf(&c.Secret, r.Resource.Shown), Conditions: conditions,
 	})
 	if isDenial(err) {
-		err = &kms.Error{Code: kms.CodeAccessDenied, Message: "You can't change these tags because you would lose your permissions for the secret."}
+		err = &awstypes.Error{Code: awstypes.CodeAccessDenied, Message: "You can't change these tags because you would lose your permissions for the secret."}
 	}
 	return c.SetSecret, nil, err
 }

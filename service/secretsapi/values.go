@@ -37,7 +37,7 @@ func checkValue(text *base.SensitiveString, binary base.Sensitive) error {
 	case text != nil && binary != nil:
 		return invalidParameter("You can't specify both a binary secret value and a string secret value in the same secret.")
 	case len(value(text)) > maxValue:
-		return &kms.Error{Code: kms.CodeValidation, Message: "1 validation error detected: Value at 'secretString' " +
+		return &awstypes.Error{Code: awstypes.CodeValidation, Message: "1 validation error detected: Value at 'secretString' " +
 			"failed to satisfy constraint: Member must have length less than or equal to 65536"}
 	}
 	return nil
@@ -151,7 +151,7 @@ var putSecretValueOp = onSecret("PutSecretValue", writeQuota,
 
 func putSecretValue(ctx context.Context, r *service.Request, in *wire.PutSecretValueRequest) (fsm.Args, *wire.PutSecretValueResponse, error) {
 	if in.VersionStages != nil && len(in.VersionStages) == 0 {
-		return nil, nil, &kms.Error{Code: kms.CodeValidation, Message: "1 validation error detected: Value '[]' at 'versionStages' " +
+		return nil, nil, &awstypes.Error{Code: awstypes.CodeValidation, Message: "1 validation error detected: Value '[]' at 'versionStages' " +
 			"failed to satisfy constraint: Member must have length greater than or equal to 1"}
 	}
 	c, err := changeOf(r)

@@ -147,7 +147,7 @@ func readIfValid(ctx context.Context, r *service.Request, n name, res *service.R
 	if r.View.Stale() != nil { // the parameter may exist elsewhere
 		return i, err
 	}
-	if refused, ok := errors.AsType[*kms.Error](err); ok && (refused.Code == codeNotFound || refused.Code == codeVersionNotFound) {
+	if refused, ok := errors.AsType[*awstypes.Error](err); ok && (refused.Code == codeNotFound || refused.Code == codeVersionNotFound) {
 		return nil, nil
 	}
 	return i, err

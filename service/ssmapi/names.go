@@ -45,7 +45,7 @@ type name struct {
 func splitName(text string) name {
 	text = strings.Trim(text, " ")
 	n := name{path: strings.TrimPrefix(text, "/")}
-	arn, _ := kms.ParseARN(text)
+	arn, _ := awstypes.ParseARN(text)
 	if path, ok := resourceIn(arn, "parameter/"); ok {
 		n = name{account: arn.Account, region: arn.Region, path: path}
 	}
@@ -57,10 +57,10 @@ func splitName(text string) name {
 }
 
 // resourceIn returns what follows a prefix in the resource of a well-formed ARN of Systems Manager.
-func resourceIn(arn kms.ARN, prefix string) (string, bool) {
+func resourceIn(arn awstypes.ARN, prefix string) (string, bool) {
 	rest, ok := strings.CutPrefix(arn.Resource, prefix)
-	return rest, ok && arn.Partition == kms.Partition && arn.Service == wire.ServiceName &&
-		kms.ValidAccount(arn.Account) && kms.ValidRegion(arn.Region)
+	return rest, ok && arn.Partition == awstypes.Partition && arn.Service == wire.ServiceName &&
+		awstypes.ValidAccount(arn.Account) && awstypes.ValidRegion(arn.Region)
 }
 
 // selectorStart returns the position of the selector's colon, or -1. A reference to a secret can
@@ -134,7 +134,7 @@ func (n name) checkNew() error {
 	}
 	switch {
 	case hasPrefixFold(n.path, "aws/"):
-		return refusal(kms.CodeAccessDenied, "No access to reserved parameter name: "+n.path+".")
+		return refusal(awstypes.CodeAccessDenied, "No access to reserved parameter name: "+n.path+".")
 	case hasPrefixFold(n.path, "aws"), hasPrefixFold(n.path, "ssm"):
 		return errName
 	case strings.Count(n.path, "/") > maxLevels:

@@ -206,7 +206,7 @@ func TestResentWritesApplyOnce(t *testing.T) {
 	resent := func(op string, in obj) obj {
 		c.Lost = func(fsm.Command) error {
 			c.Lost = nil
-			return kms.ErrOutcomeUnknown
+			return awstypes.ErrOutcomeUnknown
 		}
 		return c.must(op, in)
 	}

@@ -25,11 +25,11 @@ var errNoSetting = refusal("ServiceSettingNotFound", "The specified service sett
 
 // findSetting finds a setting by its ID or its ARN. The Record is the ID.
 func findSetting(r *service.Request, text string) service.Resource {
-	arn, _ := kms.ParseARN(text)
+	arn, _ := awstypes.ParseARN(text)
 	id, isARN := resourceIn(arn, "servicesetting")
 	if !isARN {
 		id = text
-		arn = kms.ARN{Partition: kms.Partition, Service: wire.ServiceName, Region: r.Region, Account: r.Principal.Account,
+		arn = awstypes.ARN{Partition: awstypes.Partition, Service: wire.ServiceName, Region: r.Region, Account: r.Principal.Account,
 			Resource: "servicesetting/" + strings.TrimPrefix(id, "/")}
 	}
 	return service.Resource{ARN: arn.String(), Missing: settingValues[id] == nil || arn.Region != r.Region, Record: id}

@@ -29,15 +29,17 @@ func (a api) newAliases(r *service.Request) (*aliases, error) {
 	return &aliases{a, r, listable}, err
 }
 
-func (a *aliases) keyARN(id string) string { return kms.KeyARN(a.r.Region, a.r.Principal.Account, id) }
+func (a *aliases) keyARN(id string) string {
+	return awstypes.KeyARN(a.r.Region, a.r.Principal.Account, id)
+}
 
 // resolve returns the resource names to search for a key, or for the keys that an alias has had since a time.
 // It reports whether it may have missed one.
 func (a *aliases) resolve(ctx context.Context, key string, since int64) (names []string, incomplete bool, err error) {
-	if kms.ValidKeyID(key) || strings.Contains(key, ":key/") {
+	if awstypes.ValidKeyID(key) || strings.Contains(key, ":key/") {
 		return []string{key}, false, nil
 	}
-	name := kms.AliasPrefix + strings.TrimPrefix(strings.TrimPrefix(key, strings.TrimSuffix(a.keyARN(""), "key/")), kms.AliasPrefix)
+	name := awstypes.AliasPrefix + strings.TrimPrefix(strings.TrimPrefix(key, strings.TrimSuffix(a.keyARN(""), "key/")), awstypes.AliasPrefix)
 	keys, more, err := a.formerKeys(ctx, name, since)
 	if err != nil {
 		return nil, false, err
@@ -46,7 +48,7 @@ func (a *aliases) resolve(ctx context.Context, key string, since int64) (names [
 		keys = append(keys, a.keyARN(alias.KeyID))
 	}
 	if len(keys) == 0 {
-		return nil, false, refusal(kms.CodeNotFound, fmt.Sprintf("It is not known which key %q refers to in %s. Check the alias, or search by key ID.", key, a.r.Region))
+		return nil, false, refusal(awstypes.CodeNotFound, fmt.Sprintf("It is not known which key %q refers to in %s. Check the alias, or search by key ID.", key, a.r.Region))
 	}
 	slices.Sort(keys)
 	return append(slices.Compact(keys), name), more || !a.listable, nil
@@ -58,11 +60,11 @@ func (a *aliases) formerKeys(ctx context.Context, name string, since int64) (key
 	if a.listable { // an alias that was moved lately may be much older
 		q.From = 0
 	}
-	auditquery.Require(q, trail.ResourceName, name)
+	auditquery.Require(q, search.ResourceName, name)
 	auditquery.RequireAliasChange(q)
-	auditquery.Require(q, trail.Refused, "false")
+	auditquery.Require(q, search.Refused, "false")
 	page, err := a.search(ctx, q)
-	var e trail.Event
+	var e search.Event
 	for _, found := range page.Events {
 		_ = e.Parse(found.Line) // the search has parsed it too
 		for _, r := range e.Resources {
@@ -76,7 +78,7 @@ func (a *aliases) formerKeys(ctx context.Context, name string, since int64) (key
 }
 
 // of returns an alias for each of an event's keys that has one.
-func (a *aliases) of(e *trail.Event) map[string]string {
+func (a *aliases) of(e *search.Event) map[string]string {
 	found := map[string]string{}
 	for _, r := range e.Resources {
 		if id, own := strings.CutPrefix(string(r.ARN), a.keyARN("")); own && a.listable {

@@ -72,16 +72,16 @@ func (a api) departureReport(ctx context.Context, r *service.Request, in *admin.
 	if in.Identity != nil {
 		return identityReport(ctx, r, in)
 	}
-	namesUser := isRoot(r, personOf(in)) || (in.User != nil && kms.IsUserID(*in.User))
+	namesUser := isRoot(r, personOf(in)) || (in.User != nil && awstypes.IsUserID(*in.User))
 	isUser := namesUser && in.Issuer == nil && in.Subject == nil
 	isSubject := in.User == nil && in.UserARN == nil && in.Issuer != nil && in.Subject != nil
 	switch {
 	case in.Shares != nil:
-		return nil, refusal(kms.CodeValidation, "Shares are listed only for an identity.")
+		return nil, refusal(awstypes.CodeValidation, "Shares are listed only for an identity.")
 	case !a.scans():
 		return nil, errNoScan
 	case !isUser && !isSubject:
-		return nil, refusal(kms.CodeValidation, "A report needs a user's unique ID, the ARN of your account's root user, or an issuer and a subject.")
+		return nil, refusal(awstypes.CodeValidation, "A report needs a user's unique ID, the ARN of your account's root user, or an issuer and a subject.")
 	}
 	d := &departure{api: a, r: r, who: personOf(in), maySearch: searchableRegions(r)}
 	if in.UserARN != nil {
@@ -94,7 +94,7 @@ func (a api) departureReport(ctx context.Context, r *service.Request, in *admin.
 	d.out.Addresses = []admin.AddressUsed{}
 	done, err := reportParts[d.at.Part](d, ctx)
 	if err != nil {
-		return nil, fmt.Errorf("%w: searching for events: %w", kms.ErrUnavailable, err)
+		return nil, fmt.Errorf("%w: searching for events: %w", awstypes.ErrUnavailable, err)
 	}
 	if done {
 		d.at = reportPosition{Part: d.at.Part + 1, Names: d.at.Names}
@@ -125,11 +125,11 @@ const (
 
 // scan visits one page of the person's successful calls, and returns the latest second that remains, or 0.
 // visit must take each new row from the budget.
-func (d *departure) scan(ctx context.Context, operations []string, rows *service.Budget, visit func(*trail.Event)) (next int64, err error) {
+func (d *departure) scan(ctx context.Context, operations []string, rows *service.Budget, visit func(*search.Event)) (next int64, err error) {
 	q := successfulCalls(d.r, operations)
 	q.To = d.at.To
 	q.Enough = rows.Full
-	since, err := d.scanPerson(ctx, d.r, q, d.who, func(e *trail.Event) {
+	since, err := d.scanPerson(ctx, d.r, q, d.who, func(e *search.Event) {
 		if d.maySearch(string(e.Region)) {
 			d.noteAddress(e)
 			visit(e)
@@ -146,4 +146,4 @@ func (d *departure) notChecked(sentence string) {
 	}
 }
 
-func timeOf(e *trail.Event) time.Time { return time.Unix(e.Time, 0).UTC() }
+func timeOf(e *search.Event) time.Time { return time.Unix(e.Time, 0).UTC() }

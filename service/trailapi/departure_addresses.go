@@ -9,7 +9,7 @@ import (
 )
 
 // noteAddress adds the source of one of the person's calls to the page.
-func (d *departure) noteAddress(e *trail.Event) {
+func (d *departure) noteAddress(e *search.Event) {
 	i := slices.IndexFunc(d.out.Addresses, func(a admin.AddressUsed) bool { return a.Address == string(e.IP) })
 	use := admin.AddressUsed{Address: string(e.IP), FirstUse: timeOf(e), LastUse: timeOf(e)}
 	if i >= 0 {

@@ -19,10 +19,10 @@ type reportCost struct{ scans, records int }
 // measureReport runs in virtual time, so that no scan ends at its time limit.
 func (s *readSite) measureReport(t *testing.T) (report admin.GetDepartureReportResponse, cost reportCost) {
 	index := s.index()
-	s.searchWith(func(_ context.Context, q *trail.Query, visit func(*trail.Event)) (since int64, err error) {
+	s.searchWith(func(_ context.Context, q *search.Query, visit func(*search.Event)) (since int64, err error) {
 		cost.scans++
 		synctest.Test(t, func(t *testing.T) {
-			since, err = index.Scan(t.Context(), q, func(e *trail.Event) {
+			since, err = index.Scan(t.Context(), q, func(e *search.Event) {
 				cost.records++
 				visit(e)
 			})

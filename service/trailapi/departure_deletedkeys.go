@@ -21,7 +21,7 @@ func (d *departure) deletedKeyOwner(c *call) string {
 		return ""
 	}
 	owner := c.text("userName")
-	person, _ := kms.ParseARN(string(c.Caller.Person.UserARN))
+	person, _ := awstypes.ParseARN(string(c.Caller.Person.UserARN))
 	isOwn := person.Account == d.r.Principal.Account && strings.EqualFold(path.Base(person.Resource), owner)
 	if _, exists := d.r.View.AccessKey(c.text("accessKeyId")); exists || isOwn {
 		return ""

@@ -108,7 +108,7 @@ func (x *examiner) mayList(serviceName, operation string) func(region string) bo
 		return x.r.Permission(serviceName, operation).ByRegion()
 	}
 	return func(region string) bool {
-		allRoles := service.Resource{ARN: "arn:" + kms.Partition + ":iam::" + x.account + ":role/"}
+		allRoles := service.Resource{ARN: "arn:" + awstypes.Partition + ":iam::" + x.account + ":role/"}
 		_, err := x.r.Authorize(service.Permission{Action: "iam:" + operation, Region: region, Resource: allRoles})
 		return err == nil
 	}

@@ -26,7 +26,7 @@ func (d *departure) letsThemReturn(c *call, remedy string) bool {
 		return slices.Contains(admittingOperations, string(c.Name))
 	}
 	owner, exists := d.r.View.IdentityNamed(d.r.Principal.Account, fsm.KindUser, c.text("userName"))
-	return !exists || owner.Path != kms.AppPath
+	return !exists || owner.Path != awstypes.AppPath
 }
 
 // accessEnded returns when the subject was blocked or the user was deleted. In doubt it returns the zero time, and the
@@ -48,7 +48,7 @@ func (d *departure) userDeleted(ctx context.Context, id string) time.Time {
 	}
 	q := successfulCalls(d.r, []string{"DeleteUser"})
 	q.Limit = 1
-	q.Except = func(e *trail.Event) bool {
+	q.Except = func(e *search.Event) bool {
 		var deleted struct{ UserID string }
 		return json.Unmarshal(e.Additional, &deleted) != nil || deleted.UserID != id || !d.maySearch(string(e.Region))
 	}

@@ -23,11 +23,11 @@ type identity struct {
 // act with its rights, and of the policies that deny it, or else a page of its shares. It searches no log.
 func identityReport(ctx context.Context, r *service.Request, in *admin.GetDepartureReportRequest) (*admin.GetDepartureReportResponse, error) {
 	if personOf(in) != (admin.PersonFilter{}) || in.UserARN != nil {
-		return nil, refusal(kms.CodeValidation, "A report is either on a person or on an identity.")
+		return nil, refusal(awstypes.CodeValidation, "A report is either on a person or on an identity.")
 	}
 	d := &departure{r: r, maySearch: searchableRegions(r), onlyShares: in.Shares != nil && *in.Shares}
 	if !d.findIdentity(*in.Identity) {
-		return nil, refusal(kms.CodeNotFound, "The account has no user or role with that unique ID that you may read.")
+		return nil, refusal(awstypes.CodeNotFound, "The account has no user or role with that unique ID that you may read.")
 	}
 	markers := pagetoken.For("GetDepartureReport", r.Principal.Account, *in.Identity)
 	if d.onlyShares {
@@ -55,7 +55,7 @@ func (d *departure) findIdentity(id string) bool {
 	}
 	d.identity.owns = d.prefixesOf(found)
 	group, hasGroup := d.r.View.IdentityNamed(found.Account, fsm.KindGroup, found.Name)
-	if hasGroup && found.Path == kms.TeamPath && group.Path == kms.TeamPath {
+	if hasGroup && found.Path == awstypes.TeamPath && group.Path == awstypes.TeamPath {
 		d.identity.group = group.ID
 		return d.r.May("iam:GetRole", found.ARN()) && d.r.May("iam:GetGroup", group.ARN())
 	}

@@ -32,8 +32,8 @@ func TestReportOnAnIdentityHasOnlyWhatNeedsARepair(t *testing.T) {
 func TestReportOnAnIdentityNeedsTheRightToReadIt(t *testing.T) {
 	t.Parallel()
 	s := newReadSite(t)
-	role := s.NewIdentity(t, fsm.KindRole, testkit.Account, kms.TeamPath+"team-a")
-	group := s.NewIdentity(t, fsm.KindGroup, testkit.Account, kms.TeamPath+"team-a")
+	role := s.NewIdentity(t, fsm.KindRole, testkit.Account, awstypes.TeamPath+"team-a")
+	group := s.NewIdentity(t, fsm.KindGroup, testkit.Account, awstypes.TeamPath+"team-a")
 	callers := 0
 	with := func(actions string) testkit.Caller {
 		callers++
@@ -45,14 +45,14 @@ func TestReportOnAnIdentityNeedsTheRightToReadIt(t *testing.T) {
 		id, more, want string
 	}{
 		{with(`"iam:GetRole","iam:GetGroup"`), role.ID, "", ""},
-		{with(`"iam:GetRole"`), role.ID, "", kms.CodeNotFound},
-		{with(`"iam:GetGroup"`), role.ID, "", kms.CodeNotFound},
-		{with(`"iam:GetRole"`), s.bobID(), "", kms.CodeNotFound},
-		{testkit.Other, role.ID, "", kms.CodeNotFound},
-		{testkit.Root, group.ID, "", kms.CodeNotFound},
-		{testkit.Root, "team-a", "", kms.CodeNotFound},
-		{testkit.Root, role.ID, `,"subject":"a"`, kms.CodeValidation},
-		{testkit.Root, role.ID, `,"marker":"x"`, kms.CodeInvalidMarker},
+		{with(`"iam:GetRole"`), role.ID, "", awstypes.CodeNotFound},
+		{with(`"iam:GetGroup"`), role.ID, "", awstypes.CodeNotFound},
+		{with(`"iam:GetRole"`), s.bobID(), "", awstypes.CodeNotFound},
+		{testkit.Other, role.ID, "", awstypes.CodeNotFound},
+		{testkit.Root, group.ID, "", awstypes.CodeNotFound},
+		{testkit.Root, "team-a", "", awstypes.CodeNotFound},
+		{testkit.Root, role.ID, `,"subject":"a"`, awstypes.CodeValidation},
+		{testkit.Root, role.ID, `,"marker":"x"`, awstypes.CodeInvalidMarker},
 	} {
 		got := ""
 		if refusal := s.Admin(t, c.who, "GetDepartureReport", `{"identity":"`+c.id+`"`+c.more+`}`).Refusal; refusal != nil {

@@ -20,7 +20,7 @@ const maxKeyPages = 20
 func (d *departure) keysUsed(ctx context.Context) (done bool, err error) {
 	found := map[string]admin.KeyUsed{}
 	var rows service.Budget
-	next, err := d.scan(ctx, inventory.Cryptographic, &rows, func(e *trail.Event) {
+	next, err := d.scan(ctx, inventory.Cryptographic, &rows, func(e *search.Event) {
 		if e.Caller.InvokedBy != nil {
 			return // the values cover it
 		}
@@ -58,7 +58,7 @@ func (d *departure) withAliases(keys []admin.KeyUsed) []admin.KeyUsed {
 func (d *departure) aliasFinder() func(keyARN string) string {
 	mayList := d.r.Permission("kms", "ListAliases").ByRegion()
 	return func(keyARN string) string {
-		arn, _ := kms.ParseARN(keyARN)
+		arn, _ := awstypes.ParseARN(keyARN)
 		isKey := arn.Service == "kms" && strings.HasPrefix(arn.Resource, "key/")
 		if !isKey || arn.Account != d.r.Principal.Account || !mayList(arn.Region) {
 			return ""

@@ -39,7 +39,7 @@ func (d *departure) leftovers(ctx context.Context) (done bool, err error) {
 	var rows service.Budget
 	aliasOf := d.aliasFinder()
 	operations := slices.AppendSeq(slices.Clone(signInOperations), maps.Keys(remedies))
-	next, err := d.scan(ctx, operations, &rows, func(e *trail.Event) {
+	next, err := d.scan(ctx, operations, &rows, func(e *search.Event) {
 		c := parseCall(e)
 		d.at.Names.learn(c)
 		if c.opensOlderSession() && len(olderRoles) < maxOlderRoles {
@@ -147,11 +147,11 @@ func (d *departure) accessKeyRemedy(c *call) string {
 	}
 	owner, isUser := d.r.View.Identity(key.UniqueID)
 	switch {
-	case key.Type == kms.PrincipalRoot:
+	case key.Type == awstypes.PrincipalRoot:
 		return remedyRootKey
-	case isUser && owner.Path == kms.PeoplePath:
+	case isUser && owner.Path == awstypes.PeoplePath:
 		return remedyPersonKey
-	case !isUser || owner.Path != kms.AppPath:
+	case !isUser || owner.Path != awstypes.AppPath:
 		return ""
 	case len(d.r.View.AccessKeys(key.Account, key.Type, key.UniqueID)) == 1:
 		return remedyApplicationKey + ". " + ownership.RotateInstead
@@ -160,9 +160,9 @@ func (d *departure) accessKeyRemedy(c *call) string {
 }
 
 // ownResource returns the first resource of a call, if it belongs to the caller's account.
-func (d *departure) ownResource(c *call) (arn kms.ARN, ok bool) {
+func (d *departure) ownResource(c *call) (arn awstypes.ARN, ok bool) {
 	if len(c.Resources) > 0 {
-		arn, _ = kms.ParseARN(string(c.Resources[0].ARN))
+		arn, _ = awstypes.ParseARN(string(c.Resources[0].ARN))
 	}
 	return arn, arn.Account == d.r.Principal.Account
 }

@@ -27,7 +27,7 @@ func (n *personNames) learn(c *call) {
 			*names = append(*names, name)
 		}
 	}
-	add(&n.Emails, trail.EmailValue(string(c.Caller.Person.Email)))
+	add(&n.Emails, search.EmailValue(string(c.Caller.Person.Email)))
 	add(&n.Sessions, findText(c.response, "assumedRoleId"))
 }
 
@@ -40,11 +40,11 @@ func (d *departure) findUserARN(ctx context.Context) error {
 		d.at.Names.UserARN = user.ARN()
 		return nil
 	}
-	q := &trail.Query{Limit: 1, Except: func(e *trail.Event) bool { return len(e.Caller.Person.UserARN) == 0 || !d.maySearch(string(e.Region)) }}
-	auditquery.Require(q, trail.Account, d.r.Principal.Account)
-	auditquery.Require(q, trail.User, *d.who.User)
+	q := &search.Query{Limit: 1, Except: func(e *search.Event) bool { return len(e.Caller.Person.UserARN) == 0 || !d.maySearch(string(e.Region)) }}
+	auditquery.Require(q, search.Account, d.r.Principal.Account)
+	auditquery.Require(q, search.User, *d.who.User)
 	page, err := d.Search(ctx, q)
-	var e trail.Event
+	var e search.Event
 	if len(page.Events) > 0 && e.Parse(page.Events[0].Line) == nil {
 		d.at.Names.UserARN = string(e.Caller.Person.UserARN)
 	} else {

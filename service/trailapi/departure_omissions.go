@@ -46,9 +46,9 @@ func (d *departure) sessionEnds(c *call) bool {
 	if err != nil || expires.UnixMilli() <= d.r.Now {
 		return true
 	}
-	user, _ := kms.ParseARN(string(c.Caller.Person.UserARN))
+	user, _ := awstypes.ParseARN(string(c.Caller.Person.UserARN))
 	userPath, isUser := strings.CutPrefix(user.Resource, "user")
-	outlivesUser := isUser && !strings.HasPrefix(userPath, kms.PeoplePath)
+	outlivesUser := isUser && !strings.HasPrefix(userPath, awstypes.PeoplePath)
 	return !outlivesUser && !c.opensOlderSession()
 }
 
@@ -79,7 +79,7 @@ func (d *departure) keyDeletionHasEnded(c *call) bool {
 		return false
 	}
 	key, exists := d.r.View.Key(arn.Region, path.Base(arn.Resource))
-	return !exists || (key.State != kms.PendingDeletion && key.State != kms.PendingReplicaDeletion)
+	return !exists || (key.State != awstypes.PendingDeletion && key.State != awstypes.PendingReplicaDeletion)
 }
 
 func (d *departure) secretIsRestored(c *call) bool {

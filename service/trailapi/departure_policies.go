@@ -85,7 +85,7 @@ func isException(element string) bool {
 func (x *examiner) isSession(value string) bool { return slices.Contains(x.at.Names.Sessions, value) }
 
 func (x *examiner) isAddress(value string) bool {
-	return slices.Contains(x.at.Names.Emails, trail.EmailValue(value))
+	return slices.Contains(x.at.Names.Emails, search.EmailValue(value))
 }
 
 // testsClaim reports whether an element of a statement is a condition on a claim of the person's issuer.
@@ -95,7 +95,7 @@ func (x *examiner) testsClaim(element, claim string) bool {
 	if !isClaim || x.who.Issuer == nil {
 		return false
 	}
-	return provider == "saml" || strings.EqualFold(trail.IssuerValue(provider), trail.IssuerValue(*x.who.Issuer))
+	return provider == "saml" || strings.EqualFold(search.IssuerValue(provider), search.IssuerValue(*x.who.Issuer))
 }
 
 // isPerson returns a test for the values of one element of a statement. Wildcards name nobody.

@@ -93,7 +93,7 @@ const (
 	remedyPersonKey      = "They know these people's access keys. After a theft, run kmsd user delete NAME for each. " +
 		"Otherwise kmsd user rotate NAME --invite is enough"
 	remedyOlderSession = "An operator runs kmsd account revoke-sessions"
-	remedyOtherPath    = "These sessions outlive the user, who was not under the path " + kms.PeoplePath + " when they began. " +
+	remedyOtherPath    = "These sessions outlive the user, who was not under the path " + awstypes.PeoplePath + " when they began. " +
 		"Give each role the Deny that kmsd user report prints. An operator's kmsd account revoke-sessions would end those of all accounts"
 	remedyHandOver = "They handed these applications to a team. Check each with kmsd app show. To take one back, run " +
 		"kmsd app update NAME --remove-team TEAM, and then kmsd app revoke NAME --env-file FILE"

@@ -72,7 +72,7 @@ func TestSharesNeedAnIdentityThatTheCallerMayRead(t *testing.T) {
 	t.Parallel()
 	s := newReadSite(t)
 	stranger, _ := s.NewUser(t, testkit.Account, "stranger", allowing(`"cloudtrail:LookupEvents","kms:*"`))
-	for member, want := range map[string]string{"identity": kms.CodeNotFound, "user": kms.CodeValidation} {
+	for member, want := range map[string]string{"identity": awstypes.CodeNotFound, "user": awstypes.CodeValidation} {
 		got := s.Admin(t, stranger, "GetDepartureReport", fmt.Sprintf(`{%q:%q,"shares":true}`, member, s.bobID())).Refusal
 		if got == nil || got.Code != want {
 			t.Errorf("with %s, got %v, want %s", member, got, want)

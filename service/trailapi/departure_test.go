@@ -199,7 +199,7 @@ func TestRevokedGrantsAreNoLeftovers(t *testing.T) {
 	t.Parallel()
 	s := newReadSite(t)
 	key := s.NewKeyOf(t, s.bob)
-	grant := s.MustAs(t, s.bob, "CreateGrant", testkit.JSON{"KeyId": key, "GranteePrincipal": kms.RootARN(testkit.OtherAccount), "Operations": []string{"Decrypt"}})
+	grant := s.MustAs(t, s.bob, "CreateGrant", testkit.JSON{"KeyId": key, "GranteePrincipal": awstypes.RootARN(testkit.OtherAccount), "Operations": []string{"Decrypt"}})
 	if got := s.report(testkit.Root).NotEnded; len(got) != 1 || !strings.Contains(got[0].What, grant["GrantId"].(string)) {
 		t.Errorf("got %+v", got)
 	}
@@ -237,9 +237,9 @@ func TestReportNamesTheOtherOwnersOfDeletedKeys(t *testing.T) {
 func TestReportNamesSessionsFromBeforeTheUpgrade(t *testing.T) {
 	t.Parallel()
 	s := &readSite{Solo: testkit.StartInVersion(t, fsm.People-1), t: t}
-	s.bob, _ = s.NewUser(t, testkit.Account, kms.PeoplePath+"bob", allowing(`"*"`))
+	s.bob, _ = s.NewUser(t, testkit.Account, awstypes.PeoplePath+"bob", allowing(`"*"`))
 	role := s.NewIdentity(t, fsm.KindRole, testkit.Account, "chained")
-	s.SetTrust(t, role.ID, policyOf(`{"Effect":"Allow","Action":"sts:AssumeRole","Principal":{"AWS":"`+kms.RootARN(testkit.Account)+`"}}`))
+	s.SetTrust(t, role.ID, policyOf(`{"Effect":"Allow","Action":"sts:AssumeRole","Principal":{"AWS":"`+awstypes.RootARN(testkit.Account)+`"}}`))
 	a := s.Raw(t, s.bob, "sts", "AssumeRole", url.Values{"RoleArn": {role.ARN()}, "RoleSessionName": {"any"}}.Encode())
 	accessKey := s.Record(t, a)["responseElements"].(testkit.JSON)["credentials"].(testkit.JSON)["accessKeyId"].(string)
 	got := fmt.Sprint(s.report(testkit.Root).NotEnded)
@@ -273,10 +273,10 @@ func TestReportRejectsMalformedRequests(t *testing.T) {
 	s := newReadSite(t)
 	user := `"user":"` + s.bobID() + `"`
 	for members, want := range map[string]string{
-		``: kms.CodeValidation, `"user":"bob"`: kms.CodeValidation, `"subject":"bob"`: kms.CodeValidation,
-		user + `,"subject":"a"`: kms.CodeValidation, user + `,"marker":"x"`: kms.CodeInvalidMarker,
-		`"user":"` + kms.RootARN(testkit.OtherAccount) + `"`:          kms.CodeValidation,
-		`"user":"` + kms.RootARN(testkit.Account) + `","subject":"a"`: kms.CodeValidation,
+		``: awstypes.CodeValidation, `"user":"bob"`: awstypes.CodeValidation, `"subject":"bob"`: awstypes.CodeValidation,
+		user + `,"subject":"a"`: awstypes.CodeValidation, user + `,"marker":"x"`: awstypes.CodeInvalidMarker,
+		`"user":"` + awstypes.RootARN(testkit.OtherAccount) + `"`:          awstypes.CodeValidation,
+		`"user":"` + awstypes.RootARN(testkit.Account) + `","subject":"a"`: awstypes.CodeValidation,
 	} {
 		if got := s.Admin(t, testkit.Root, "GetDepartureReport", "{"+members+"}").Refusal; got == nil || got.Code != want {
 			t.Errorf("%s: got %v, want %s", members, got, want)

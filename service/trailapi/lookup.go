@@ -25,35 +25,35 @@ const (
 	insight = "insight"
 )
 
-// attributes maps the names of lookup attributes to those of package trail.
-var attributes = map[string]trail.Attribute{
-	"EventId": trail.EventID, "EventName": trail.EventName, "ReadOnly": trail.ReadOnly, "Username": trail.Username,
-	"ResourceType": trail.ResourceType, "ResourceName": trail.ResourceName, "EventSource": trail.EventSource, "AccessKeyId": trail.AccessKeyID,
+// attributes maps the names of lookup attributes to those of package search.
+var attributes = map[string]search.Attribute{
+	"EventId": search.EventID, "EventName": search.EventName, "ReadOnly": search.ReadOnly, "Username": search.Username,
+	"ResourceType": search.ResourceType, "ResourceName": search.ResourceName, "EventSource": search.EventSource, "AccessKeyId": search.AccessKeyID,
 }
 
 // checkLookup rejects the same requests as AWS, with CloudTrail's own error codes.
 func checkLookup(in *wire.LookupEventsRequest, now int64) error {
 	for _, a := range firstAttribute(in) {
 		if attributes[a.AttributeKey] == 0 {
-			return refusal(kms.CodeInvalidLookupAttributes,
+			return refusal(awstypes.CodeInvalidLookupAttributes,
 				"The attribute key is not one of EventId, EventName, ReadOnly, Username, ResourceType, ResourceName, EventSource and AccessKeyId.")
 		}
 		if n := length(a.AttributeValue); n == 0 || n > maxValue {
-			return refusal(kms.CodeInvalidLookupAttributes, "The attribute value must have 1 to 2000 characters.")
+			return refusal(awstypes.CodeInvalidLookupAttributes, "The attribute value must have 1 to 2000 characters.")
 		}
 		if a.AttributeKey == "ReadOnly" && a.AttributeValue != "true" && a.AttributeValue != "false" {
-			return refusal(kms.CodeInvalidLookupAttributes, "The value of the attribute ReadOnly must be true or false.")
+			return refusal(awstypes.CodeInvalidLookupAttributes, "The value of the attribute ReadOnly must be true or false.")
 		}
 	}
 	switch {
 	case in.StartTime != nil && in.EndTime != nil && in.StartTime.After(*in.EndTime):
-		return refusal(kms.CodeInvalidTimeRange, "The start time is after the end time.")
+		return refusal(awstypes.CodeInvalidTimeRange, "The start time is after the end time.")
 	case in.StartTime != nil && in.StartTime.Unix() > now/1000:
-		return refusal(kms.CodeInvalidTimeRange, "The start time is in the future.")
+		return refusal(awstypes.CodeInvalidTimeRange, "The start time is in the future.")
 	case in.MaxResults != nil && (*in.MaxResults < 1 || *in.MaxResults > maxResults):
-		return refusal(kms.CodeInvalidMaxResults, "The maximum number of results must be between 1 and 50.")
+		return refusal(awstypes.CodeInvalidMaxResults, "The maximum number of results must be between 1 and 50.")
 	case in.EventCategory != nil && *in.EventCategory != insight:
-		return refusal(kms.CodeInvalidEventCategory, "The event category must be insight, or absent for management events.")
+		return refusal(awstypes.CodeInvalidEventCategory, "The event category must be insight, or absent for management events.")
 	}
 	return nil
 }
@@ -63,7 +63,7 @@ func firstAttribute(in *wire.LookupEventsRequest) []wire.LookupAttribute {
 	return in.LookupAttributes[:min(1, len(in.LookupAttributes))]
 }
 
-func refusal(code, message string) error { return &kms.Error{Code: code, Message: message} }
+func refusal(code, message string) error { return &awstypes.Error{Code: code, Message: message} }
 
 // length counts characters as AWS does: some count twice.
 func length(value string) (n int) {
@@ -92,7 +92,7 @@ func (a api) lookupEvents(ctx context.Context, r *service.Request, in *wire.Look
 	if err != nil {
 		return nil, err
 	}
-	var e trail.Event
+	var e search.Event
 	var budget service.Budget
 	for i, found := range page.Events {
 		if err := e.Parse(found.Line); err != nil {
@@ -110,17 +110,17 @@ func (a api) lookupEvents(ctx context.Context, r *service.Request, in *wire.Look
 	return out, nil
 }
 
-func query(r *service.Request, in *wire.LookupEventsRequest, before *trail.Place) *trail.Query {
+func query(r *service.Request, in *wire.LookupEventsRequest, before *search.Place) *search.Query {
 	now := time.UnixMilli(r.Now)
-	q := &trail.Query{
-		Conditions: []trail.Condition{
-			{Attribute: trail.Account, Values: []string{r.Principal.Account}},
-			{Attribute: trail.Region, Values: regions(r)},
+	q := &search.Query{
+		Conditions: []search.Condition{
+			{Attribute: search.Account, Values: []string{r.Principal.Account}},
+			{Attribute: search.Region, Values: regions(r)},
 		},
 		From: now.Add(-lookBack).Unix(), Limit: maxResults, Before: before,
 	}
 	for _, a := range firstAttribute(in) {
-		q.Conditions = append(q.Conditions, trail.Condition{Attribute: attributes[a.AttributeKey], Values: []string{a.AttributeValue}})
+		q.Conditions = append(q.Conditions, search.Condition{Attribute: attributes[a.AttributeKey], Values: []string{a.AttributeValue}})
 	}
 	if in.StartTime != nil { // event times have a resolution of one second
 		q.From = max(q.From, in.StartTime.Unix())
@@ -141,17 +141,17 @@ func query(r *service.Request, in *wire.LookupEventsRequest, before *trail.Place
 func regions(r *service.Request) []string {
 	isCustom := func(name string) bool { return !audit.IsAWSRegion(name) }
 	if r.Region == audit.GlobalRegion && !slices.ContainsFunc(r.View.Config().Regions.Names(), isCustom) {
-		return []string{r.Region, trail.CustomRegion}
+		return []string{r.Region, search.CustomRegion}
 	}
 	return []string{r.Region}
 }
 
 // show renders an event for the response.
-func show(e *trail.Event) wire.Event {
+func show(e *search.Event) wire.Event {
 	out := wire.Event{
 		EventId: text(e.ID), EventName: text(e.Name), ReadOnly: new(strconv.FormatBool(e.ReadOnly)), AccessKeyId: text(e.Caller.AccessKeyID),
 		EventTime: new(time.Unix(e.Time, 0)), EventSource: text(e.Source), Username: text(e.Caller.Username()),
-		Resources: []wire.Resource{}, CloudTrailEvent: text(trail.Record(e.Line)),
+		Resources: []wire.Resource{}, CloudTrailEvent: text(search.Record(e.Line)),
 	}
 	for _, t := range e.ResourceRefs() {
 		out.Resources = append(out.Resources, wire.Resource{ResourceType: text(t.Type), ResourceName: text(t.Name)})

@@ -65,7 +65,7 @@ func TestLookupEvents(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	key := s.NewKey(t)
-	arn := kms.KeyARN(testkit.Region, testkit.Account, key)
+	arn := awstypes.KeyARN(testkit.Region, testkit.Account, key)
 	alice, _ := s.NewUser(t, testkit.Account, "alice", `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":["kms:*","cloudtrail:LookupEvents"],"Resource":"*"}}`)
 	s.MustAs(t, alice, "CreateAlias", `{"AliasName":"alias/a/b","TargetKeyId":"`+key+`"}`)
 	s.Must(t, "Encrypt", `{"KeyId":"alias/a/b","Plaintext":"AA=="}`)

@@ -33,7 +33,7 @@ func (a api) valuesRead(ctx context.Context, r *service.Request, in *admin.Searc
 	}
 	page, err := a.knownValues(ctx, newReads(r), in.PersonFilter, readOperations, top)
 	if err != nil {
-		return nil, fmt.Errorf("%w: searching for events: %w", kms.ErrUnavailable, err)
+		return nil, fmt.Errorf("%w: searching for events: %w", awstypes.ErrUnavailable, err)
 	}
 	out := &admin.SearchEventsResponse{
 		Events: []admin.FoundEvent{}, SearchedTo: page.beginning, Incomplete: len(page.NotSearched) > 0, ValuesRead: &page.ValuesRead,
@@ -79,26 +79,26 @@ func (a api) knownValues(ctx context.Context, found *reads, who admin.PersonFilt
 func isRoot(r *service.Request, who admin.PersonFilter) bool {
 	user := who.User
 	who.User = nil
-	return user != nil && *user == kms.RootARN(r.Principal.Account) && who == admin.PersonFilter{}
+	return user != nil && *user == awstypes.RootARN(r.Principal.Account) && who == admin.PersonFilter{}
 }
 
 // scanPerson is Scan, limited to one person's calls. The records of a root user name no person, so they are found by
 // its ARN. It cannot assume roles, but it can issue a federated user's session.
-func (a api) scanPerson(ctx context.Context, r *service.Request, q *trail.Query, who admin.PersonFilter, visit func(*trail.Event)) (int64, error) {
+func (a api) scanPerson(ctx context.Context, r *service.Request, q *search.Query, who admin.PersonFilter, visit func(*search.Event)) (int64, error) {
 	if !isRoot(r, who) {
 		auditquery.Narrow(q, &admin.SearchEventsRequest{PersonFilter: who}, nil)
 		return a.Scan(ctx, q, visit)
 	}
 	root := *who.User
-	auditquery.Require(q, trail.Principal, root)
-	return a.Scan(ctx, q, func(e *trail.Event) {
+	auditquery.Require(q, search.Principal, root)
+	return a.Scan(ctx, q, func(e *search.Event) {
 		if string(e.Caller.ARN) == root || string(e.Caller.RoleARN) == root { // the index also matches a provider's subject
 			visit(e)
 		}
 	})
 }
 
-var errNoScan = refusal(kms.CodeUnsupportedOperation, "This search is not available on this node.")
+var errNoScan = refusal(awstypes.CodeUnsupportedOperation, "This search is not available on this node.")
 
 func (a api) scans() bool { return a.Scan != nil && a.Beginning != nil && a.Missing != nil }
 
@@ -108,17 +108,17 @@ func (a api) checkValuesRead(in *admin.SearchEventsRequest) error {
 	case !a.scans():
 		return errNoScan
 	case in.User == nil && in.Subject == nil && in.Email == nil, !reflect.DeepEqual(*in, allowed):
-		return refusal(kms.CodeValidation, "A search for the values read needs a user, a subject or an email address, and takes no other filter except the issuer.")
+		return refusal(awstypes.CodeValidation, "A search for the values read needs a user, a subject or an email address, and takes no other filter except the issuer.")
 	}
 	return nil
 }
 
 // successfulCalls selects the account's calls of the operations that succeeded.
-func successfulCalls(r *service.Request, operations []string) *trail.Query {
-	q := new(trail.Query)
-	auditquery.Require(q, trail.Account, r.Principal.Account)
-	auditquery.Require(q, trail.EventName, operations...)
-	auditquery.Require(q, trail.Refused, "false")
+func successfulCalls(r *service.Request, operations []string) *search.Query {
+	q := new(search.Query)
+	auditquery.Require(q, search.Account, r.Principal.Account)
+	auditquery.Require(q, search.EventName, operations...)
+	auditquery.Require(q, search.Refused, "false")
 	return q
 }
 
@@ -132,12 +132,12 @@ func (a api) addOlderSessions(ctx context.Context, found *reads, operations []st
 		return nil
 	}
 	q := successfulCalls(found.r, operations)
-	auditquery.Require(q, trail.NoPerson, "true")
+	auditquery.Require(q, search.NoPerson, "true")
 	if len(found.sessions) <= maxIndexedSessions {
-		auditquery.Require(q, trail.AccessKeyID, slices.Collect(maps.Keys(found.sessions))...)
+		auditquery.Require(q, search.AccessKeyID, slices.Collect(maps.Keys(found.sessions))...)
 	}
 	chained := false
-	since, err := a.Scan(ctx, q, func(e *trail.Event) {
+	since, err := a.Scan(ctx, q, func(e *search.Event) {
 		if found.sessions[string(e.Caller.AccessKeyID)] {
 			chained = chained || slices.Contains(sessionOperations, string(e.Name))
 			found.add(e)

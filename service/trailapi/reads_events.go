@@ -29,7 +29,7 @@ type reads struct {
 	maySearch   func(region string) bool
 	notSearched map[string]bool
 	// observe, if not nil, also gets each record that the caller may see.
-	observe func(*trail.Event)
+	observe func(*search.Event)
 }
 
 // valueReads are the reads of one secret or parameter. Times are in Unix seconds.
@@ -52,7 +52,7 @@ func newReads(r *service.Request) *reads {
 
 func (f *reads) skip(what string) { f.notSearched[what] = true }
 
-func (f *reads) add(e *trail.Event) {
+func (f *reads) add(e *search.Event) {
 	if !f.maySearch(string(e.Region)) {
 		f.skip("Regions in which you lack cloudtrail:LookupEvents. Search again with that permission.")
 		return
@@ -63,9 +63,9 @@ func (f *reads) add(e *trail.Event) {
 	switch {
 	case slices.Contains(storeOperations, string(e.Name)):
 		f.addStored(e)
-	case string(e.Source) == trail.SourceSecrets:
+	case string(e.Source) == search.SourceSecrets:
 		f.addSecret(e)
-	case string(e.Source) == trail.SourceParameters:
+	case string(e.Source) == search.SourceParameters:
 		f.addParameters(e)
 	default:
 		f.addSession(e)
@@ -88,9 +88,9 @@ func (f *reads) note(arn, version string, at int64) *valueReads {
 	return v
 }
 
-func (f *reads) addSecret(e *trail.Event) {
+func (f *reads) addSecret(e *search.Event) {
 	inBatch := bytes.ContainsRune(e.RequestID, ':')
-	if string(e.Caller.InvokedBy) == trail.SourceSecrets && !inBatch {
+	if string(e.Caller.InvokedBy) == search.SourceSecrets && !inBatch {
 		return // a rotation read it with the person's permissions, and showed it to nobody
 	}
 	var read struct{ VersionID, PrimaryRegion string }
@@ -101,7 +101,7 @@ func (f *reads) addSecret(e *trail.Event) {
 	}
 }
 
-func (f *reads) addParameters(e *trail.Event) {
+func (f *reads) addParameters(e *search.Event) {
 	var read struct{ VersionsRead []string }
 	complete := json.Unmarshal(e.Additional, &read) == nil && read.VersionsRead != nil
 	for _, text := range read.VersionsRead {
@@ -119,7 +119,7 @@ func (f *reads) addParameters(e *trail.Event) {
 	}
 }
 
-func (f *reads) addSession(e *trail.Event) {
+func (f *reads) addSession(e *search.Event) {
 	for _, role := range e.Resources {
 		if account := string(role.Account); account != f.r.Principal.Account {
 			f.skip("Account " + account + ", in which they assumed a role. Repeat the search there, by subject or by the user's unique ID.")

@@ -25,7 +25,7 @@ func (f *reads) values() []admin.ValueRead {
 	list := []admin.ValueRead{}
 	for _, text := range slices.Sorted(maps.Keys(f.byARN)) {
 		read := f.byARN[text]
-		arn, _ := kms.ParseARN(text)
+		arn, _ := awstypes.ParseARN(text)
 		v := admin.ValueRead{Type: "parameter", Region: arn.Region, ARN: text, LastRead: time.Unix(read.last, 0).UTC(), State: admin.ReadUnknown}
 		v.Stored = read.stored
 		f.r.View.ForgetReads()

@@ -12,7 +12,7 @@ import (
 var storeOperations = []string{"CreateSecret", "PutSecretValue", "UpdateSecret", "PutParameter"}
 
 // addStored counts a version that the person stored as one that they read.
-func (f *reads) addStored(e *trail.Event) {
+func (f *reads) addStored(e *search.Event) {
 	if e.Caller.InvokedBy != nil {
 		return // a rotation generated it
 	}
@@ -25,18 +25,18 @@ func (f *reads) addStored(e *trail.Event) {
 }
 
 // storedVersions returns the versions that a call may have created.
-func (f *reads) storedVersions(e *trail.Event, text string) (ids []string) {
+func (f *reads) storedVersions(e *search.Event, text string) (ids []string) {
 	var named struct {
 		ClientRequestToken string
 		Version            int64
 	}
 	_ = json.Unmarshal(e.Parameters, &named) // either may be absent
 	_ = json.Unmarshal(e.Response, &named)
-	arn, _ := kms.ParseARN(text)
+	arn, _ := awstypes.ParseARN(text)
 	switch {
 	case named.Version != 0:
 		return []string{strconv.FormatInt(named.Version, 10)}
-	case string(e.Source) == trail.SourceParameters, arn.Account != f.r.Principal.Account:
+	case string(e.Source) == search.SourceParameters, arn.Account != f.r.Principal.Account:
 		return []string{anyVersion}
 	case string(e.Name) == "PutSecretValue" && named.ClientRequestToken != "":
 		return []string{named.ClientRequestToken}
@@ -57,5 +57,5 @@ func (f *reads) storedVersions(e *trail.Event, text string) (ids []string) {
 }
 
 func secretName(arn string) string {
-	return string(trail.ResourceRef{Type: []byte("AWS::SecretsManager::Secret"), Name: []byte(arn)}.ValueName())
+	return string(search.ResourceRef{Type: []byte("AWS::SecretsManager::Secret"), Name: []byte(arn)}.ValueName())
 }

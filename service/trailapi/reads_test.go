@@ -83,7 +83,7 @@ func (s *readSite) want(who testkit.Caller, unchanged, unknown, changed string) 
 	return pages[len(pages)-1]
 }
 
-type scanFunc = func(context.Context, *trail.Query, func(*trail.Event)) (int64, error)
+type scanFunc = func(context.Context, *search.Query, func(*search.Event)) (int64, error)
 
 // searchWith replaces the audit log that is searched.
 func (s *readSite) searchWith(scan scanFunc, missing ...admin.MissingRecords) {
@@ -97,10 +97,10 @@ func (s *readSite) searchWith(scan scanFunc, missing ...admin.MissingRecords) {
 	})
 }
 
-func (s *readSite) index() *trail.Index {
+func (s *readSite) index() *search.Index {
 	logger := slog.New(slog.DiscardHandler)
-	index := trail.NewIndex(s.t.TempDir(), logger)
-	trail.NewFollower(logger, index).Follow(s.t.Context(), trail.Log{Name: "solo", Dir: s.AuditDir, Wait: func(context.Context, uint64) error { return io.EOF }})
+	index := search.NewIndex(s.t.TempDir(), logger)
+	search.NewFollower(logger, index).Follow(s.t.Context(), search.Log{Name: "solo", Dir: s.AuditDir, Wait: func(context.Context, uint64) error { return io.EOF }})
 	return index
 }
 
@@ -139,9 +139,9 @@ func TestSecretsRead(t *testing.T) {
 	if !s.want(regional, "batch reference described back", "", "rotated previous").Incomplete {
 		t.Error("the forbidden Region is not reported")
 	}
-	wantFound(t, s.Solo, root, `"valuesRead":true`, kms.CodeValidation)
-	wantFound(t, s.Solo, root, `"valuesRead":true,"user":"bob","secret":"replica"`, kms.CodeValidation)
-	wantFound(t, s.Solo, root, `"valuesRead":true,"user":"bob","marker":"x"`, kms.CodeInvalidMarker)
+	wantFound(t, s.Solo, root, `"valuesRead":true`, awstypes.CodeValidation)
+	wantFound(t, s.Solo, root, `"valuesRead":true,"user":"bob","secret":"replica"`, awstypes.CodeValidation)
+	wantFound(t, s.Solo, root, `"valuesRead":true,"user":"bob","marker":"x"`, awstypes.CodeInvalidMarker)
 }
 
 func TestValuesReadRevealNothingOfAnotherAccount(t *testing.T) {
@@ -204,8 +204,8 @@ func TestValuesReadInOlderAndMissingRecords(t *testing.T) {
 	s.Advance(time.Hour)
 	s.put("/rotated", "String", "b")
 	s.do(testkit.Root, "PutSecretValue", `"SecretId":"rotated","SecretString":"b"`)
-	withoutVersions := func(ctx context.Context, q *trail.Query, visit func(*trail.Event)) (int64, error) {
-		return s.index().Scan(ctx, q, func(e *trail.Event) {
+	withoutVersions := func(ctx context.Context, q *search.Query, visit func(*search.Event)) (int64, error) {
+		return s.index().Scan(ctx, q, func(e *search.Event) {
 			e.Additional = nil
 			visit(e)
 		})

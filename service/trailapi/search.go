@@ -48,7 +48,7 @@ func searchParams(in *admin.SearchEventsRequest, p *audit.Params) {
 	audit.OptInt(p, "until", in.Until)
 }
 
-// searchEvents does the work of at most two pages of package trail.
+// searchEvents does the work of at most two pages of package search.
 func (a api) searchEvents(ctx context.Context, r *service.Request, in *admin.SearchEventsRequest) (*admin.SearchEventsResponse, error) {
 	if in.ValuesRead != nil && *in.ValuesRead {
 		return a.valuesRead(ctx, r, in)
@@ -57,7 +57,7 @@ func (a api) searchEvents(ctx context.Context, r *service.Request, in *admin.Sea
 	q := visibleEvents(r, in)
 	if in.Marker != nil {
 		position, _ := markers.Position(in.Marker)
-		q.Before = new(trail.Place)
+		q.Before = new(search.Place)
 		if _, err := fmt.Sscanf(position, placeFormat, &q.Before.Time, &q.Before.Seq, &q.Before.Log); err != nil {
 			return nil, errMarker
 		}
@@ -83,7 +83,7 @@ func (a api) searchEvents(ctx context.Context, r *service.Request, in *admin.Sea
 	}
 	auditquery.Narrow(q, &filters, keys)
 	if q.To != 0 && q.To < q.From {
-		return nil, refusal(kms.CodeValidation, "The period must begin before it ends, and include a part of the last 90 days.")
+		return nil, refusal(awstypes.CodeValidation, "The period must begin before it ends, and include a part of the last 90 days.")
 	}
 	page, err := a.search(ctx, q)
 	if err != nil {
@@ -99,26 +99,26 @@ func (a api) searchEvents(ctx context.Context, r *service.Request, in *admin.Sea
 	return out, nil
 }
 
-var errMarker = refusal(kms.CodeInvalidMarker, "The marker is damaged, or belongs to another search.")
+var errMarker = refusal(awstypes.CodeInvalidMarker, "The marker is damaged, or belongs to another search.")
 
 const placeFormat = "%d %d %q"
 
-func (a api) search(ctx context.Context, q *trail.Query) (trail.Page, error) {
+func (a api) search(ctx context.Context, q *search.Query) (search.Page, error) {
 	page, err := a.Search(ctx, q)
 	if err != nil {
-		err = fmt.Errorf("%w: searching for events: %w", kms.ErrUnavailable, err)
+		err = fmt.Errorf("%w: searching for events: %w", awstypes.ErrUnavailable, err)
 	}
 	return page, err
 }
 
 // takeEvents returns the events that fit into a response, and ends the page after them.
-func takeEvents(page *trail.Page, names *aliases) []admin.FoundEvent {
-	var e trail.Event
+func takeEvents(page *search.Page, names *aliases) []admin.FoundEvent {
+	var e search.Event
 	var budget service.Budget
 	events := []admin.FoundEvent{}
 	for i, found := range page.Events {
 		_ = e.Parse(found.Line) // the search has parsed it too
-		event := admin.FoundEvent{Record: string(trail.Record(e.Line)), Aliases: names.of(&e)}
+		event := admin.FoundEvent{Record: string(search.Record(e.Line)), Aliases: names.of(&e)}
 		if refs := e.ResourceRefs(); len(refs) > 0 {
 			event.Resource = string(refs[0].Name)
 		}
@@ -132,11 +132,11 @@ func takeEvents(page *trail.Page, names *aliases) []admin.FoundEvent {
 }
 
 // visibleEvents returns the query for the caller's events, before the filters.
-func visibleEvents(r *service.Request, in *admin.SearchEventsRequest) *trail.Query {
+func visibleEvents(r *service.Request, in *admin.SearchEventsRequest) *search.Query {
 	q := query(r, &wire.LookupEventsRequest{MaxResults: in.Limit}, nil)
 	// Anyone can get a console session or send its User-Agent, but nobody else has this session's access key.
 	if own := r.Principal.AccessKeyID; in.HideOwnReads != nil && *in.HideOwnReads && r.Principal.Session != nil {
-		q.Except = func(e *trail.Event) bool { return string(e.Caller.AccessKeyID) == own && auditquery.IsLookup(e) }
+		q.Except = func(e *search.Event) bool { return string(e.Caller.AccessKeyID) == own && auditquery.IsLookup(e) }
 	}
 	return q
 }

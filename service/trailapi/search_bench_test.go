@@ -22,8 +22,8 @@ func BenchmarkFirstPageOfRefusals(b *testing.B) {
 	const calls, refusals = 1_000_000, 50
 	s := testkit.Start(b)
 	logger := slog.New(slog.DiscardHandler)
-	index := trail.NewIndex(b.TempDir(), logger)
-	log := trail.Log{Name: "solo", Dir: s.AuditDir, Wait: func(context.Context, uint64) error { return io.EOF }}
+	index := search.NewIndex(b.TempDir(), logger)
+	log := search.Log{Name: "solo", Dir: s.AuditDir, Wait: func(context.Context, uint64) error { return io.EOF }}
 	index.After(log) // from its first line, as on a running node
 	denied, _ := s.NewUser(b, testkit.Account, "denied")
 	body := `{"KeyId":"` + s.NewKey(b) + `","Plaintext":"AA=="}`
@@ -35,7 +35,7 @@ func BenchmarkFirstPageOfRefusals(b *testing.B) {
 		s.Raw(b, who, "kms", "Encrypt", body)
 		s.Advance(time.Millisecond)
 	}
-	trail.NewFollower(logger, index).Follow(b.Context(), log)
+	search.NewFollower(logger, index).Follow(b.Context(), log)
 	s.Service = s.NewServiceWith(func(cfg *service.Config) {
 		cfg.Rows = slices.DeleteFunc(cfg.Rows, func(r *service.Row) bool { return r.Service != "kms" })
 		cfg.Rows = append(cfg.Rows, trailapi.Rows(trailapi.Config{Search: index.Search})...)

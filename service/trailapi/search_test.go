@@ -28,7 +28,7 @@ func wantFound(t testing.TB, s *testkit.Solo, who testkit.Caller, members, want 
 		t.Fatal(err)
 	}
 	for _, found := range page.Events {
-		var e trail.Event
+		var e search.Event
 		if err := e.Parse([]byte(found.Record)); err != nil {
 			t.Fatal(err)
 		}

@@ -38,7 +38,7 @@ func (t token) binding() pagetoken.Binding {
 }
 
 // make returns the token for a position, or nil if p is nil.
-func (t token) make(p *trail.Place) *string {
+func (t token) make(p *search.Place) *string {
 	if p == nil {
 		return nil
 	}
@@ -48,7 +48,7 @@ func (t token) make(p *trail.Place) *string {
 
 // open returns the position in a token, or nil if no token was sent. Errors:
 // InvalidNextTokenException.
-func (t token) open(sent *string) (*trail.Place, error) {
+func (t token) open(sent *string) (*search.Place, error) {
 	if sent == nil {
 		return nil, nil
 	}
@@ -61,7 +61,7 @@ func (t token) open(sent *string) (*trail.Place, error) {
 	if m <= 0 {
 		return nil, errToken
 	}
-	return &trail.Place{Time: seconds, Seq: seq, Log: position[n+m:]}, nil
+	return &search.Place{Time: seconds, Seq: seq, Log: position[n+m:]}, nil
 }
 
-var errToken = &kms.Error{Code: kms.CodeInvalidNextToken, Message: "The token is not valid, or belongs to a request with other parameters."}
+var errToken = &awstypes.Error{Code: awstypes.CodeInvalidNextToken, Message: "The token is not valid, or belongs to a request with other parameters."}

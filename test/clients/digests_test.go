@@ -49,7 +49,7 @@ func testDigests(t *testing.T, store *awss3.Store, env []string, endpoint string
 	for range 6 {
 		r := &audit.Record{
 			EventID: now.String(), EventName: "Decrypt", EventSource: audit.SourceKMS, Region: region, Time: now.UnixMilli(),
-			Principal: kms.Principal{Type: kms.PrincipalRoot, Account: account, ARN: kms.RootARN(account)},
+			Principal: awstypes.Principal{Type: awstypes.PrincipalRoot, Account: account, ARN: awstypes.RootARN(account)},
 		}
 		if err := l.Append(t.Context(), r); err != nil {
 			t.Fatal(err)

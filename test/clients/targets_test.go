@@ -39,7 +39,7 @@ func TestRsyslog(t *testing.T) {
 	for i := range records {
 		r := &audit.Record{
 			EventID: "event-" + strconv.Itoa(i), EventName: "Decrypt", EventSource: audit.SourceKMS, Region: "us-east-1", Time: time.Now().UnixMilli(),
-			Principal: kms.Principal{Type: kms.PrincipalRoot, Account: "111122223333", ARN: kms.RootARN("111122223333")},
+			Principal: awstypes.Principal{Type: awstypes.PrincipalRoot, Account: "111122223333", ARN: awstypes.RootARN("111122223333")},
 		}
 		if i == records-5 {
 			lengthen(r)

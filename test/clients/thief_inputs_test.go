@@ -92,8 +92,8 @@ var theftInputs = map[string]func(*theft) string{
 	},
 	"ownKey": func(x *theft) string {
 		return withoutBraces(valueOf(adminapi.SealKey(x.ownKeyring(), &fsm.KeptKey{Key: fsm.Key{
-			Account: account, Region: "us-east-1", ID: x.vars["kms3"], Spec: kms.SymmetricDefault, Usage: kms.EncryptDecrypt,
-			Origin: kms.OriginExternal, Manager: kms.ManagerCustomer, State: kms.PendingImport,
+			Account: account, Region: "us-east-1", ID: x.vars["kms3"], Spec: awstypes.SymmetricDefault, Usage: awstypes.EncryptDecrypt,
+			Origin: awstypes.OriginExternal, Manager: awstypes.ManagerCustomer, State: awstypes.PendingImport,
 		}})))
 	},
 }

@@ -184,7 +184,7 @@ func (w *world) denies(r row, n need) []obj {
 		return obj{"Action": n.action, "Condition": obj{"StringEquals": obj{key: value}}}
 	}
 	resource := w.expand(n.resource)
-	arn, _ := kms.ParseARN(resource)
+	arn, _ := awstypes.ParseARN(resource)
 	statements := []obj{{"Action": n.action}, when("aws:RequestedRegion", cmp.Or(n.region, arn.Region, r.region))}
 	if resource != "*" {
 		statements = append(statements, obj{"Action": n.action, "Resource": resource})

@@ -134,7 +134,7 @@ func (p *prober) try(what string, request any) string {
 
 func (p *prober) outcome(what string, r row) string {
 	a := p.send(r, p.who)
-	if a.Refusal != nil && a.Refusal.Code == kms.CodeThrottling {
+	if a.Refusal != nil && a.Refusal.Code == awstypes.CodeThrottling {
 		p.Advance(time.Second)
 		a = p.send(r, p.who)
 	}

@@ -43,7 +43,7 @@ func (s *site) join(token, name string) error {
 
 func (s *site) wantRefused(token, name, why string) {
 	s.t.Helper()
-	var refusal *kms.Error
+	var refusal *awstypes.Error
 	realcluster.Until(s.t, "the leader's refusal", func() bool {
 		err := s.join(token, name)
 		if err == nil {

@@ -41,7 +41,9 @@ func TestGrantsOfOneNode(t *testing.T) {
 	s := testkit.Start(t)
 	runGrants(t, 3000, &target{
 		nodes: 1, apply: func(args fsm.Args) { s.Apply(t, args) }, seal: s.Keyring.Seal, now: s.Now,
-		do: func(_ int, who testkit.Caller, op string, body obj) (obj, *kms.Error) { return s.Do(t, who, op, body) },
+		do: func(_ int, who testkit.Caller, op string, body obj) (obj, *awstypes.Error) {
+			return s.Do(t, who, op, body)
+		},
 	})
 }
 
@@ -60,7 +62,7 @@ func testGrantsOfNodes(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Apply(fsm.CreateAccount{Account: fsm.Account{ID: otherAccount, Created: 1, Status: fsm.StatusActive},
-		AccessKey: fsm.AccessKey{ID: testkit.OtherKey, Account: otherAccount, Type: kms.PrincipalRoot, UniqueID: otherAccount, Status: fsm.StatusActive, Created: 1, SecretTerm: 1, Secret: secret}})
+		AccessKey: fsm.AccessKey{ID: testkit.OtherKey, Account: otherAccount, Type: awstypes.PrincipalRoot, UniqueID: otherAccount, Status: fsm.StatusActive, Created: 1, SecretTerm: 1, Secret: secret}})
 	runGrants(t, defaultSteps, &target{nodes: 3, apply: c.Apply, seal: c.Nodes[0].Keyring().Seal, now: c.now, do: c.DoAs})
 	c.CheckDigests()
 }

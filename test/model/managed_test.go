@@ -22,8 +22,8 @@ func (c *nodes) newService() testkit.Caller {
 	role := fsm.Identity{ID: "AROA00000000000000009", Kind: fsm.KindRole, Account: testkit.Account, Name: "s3", Path: "/", Created: 1,
 		Trust: sha256.Sum256([]byte(trust)), MaxSession: 3600, Tags: []fsm.Tag{{Key: "kmsd:service", Value: "s3"}}}
 	c.Apply(fsm.CreateIdentity{Identity: role, Texts: []string{trust}})
-	token := service.Token{AccessKeyID: "ASIASERVICE", Secret: "secret", Type: kms.PrincipalAssumedRole, Account: testkit.Account, Subject: role.ID, Name: "node",
-		Issued: c.now().UnixMilli(), Expires: c.now().Add(time.Hour).UnixMilli(), Tags: []kms.SessionTag{{Key: "kmsd:account", Value: testkit.Account}}}
+	token := service.Token{AccessKeyID: "ASIASERVICE", Secret: "secret", Type: awstypes.PrincipalAssumedRole, Account: testkit.Account, Subject: role.ID, Name: "node",
+		Issued: c.now().UnixMilli(), Expires: c.now().Add(time.Hour).UnixMilli(), Tags: []awstypes.SessionTag{{Key: "kmsd:account", Value: testkit.Account}}}
 	c.Until("the keyring is there", func() bool { return c.Nodes[0].Keyring().Current() != 0 })
 	sealed, err := token.Seal(c.Nodes[0].Keyring())
 	if err != nil {

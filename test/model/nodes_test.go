@@ -35,7 +35,7 @@ func startNodes(t *testing.T) *nodes {
 	c.clock.Store(time.Now().AddDate(1, 0, 0).UnixMilli())
 	generateKey := testkit.CycleRSAKeys(3)
 	c.Cluster = testcluster.Start(t, testcluster.Options{
-		AdjustNode:     func(cfg *node.Config) { cfg.GenerateKey, cfg.Host.TrustDates = generateKey, true },
+		AdjustNode:     func(cfg *server.Config) { cfg.GenerateKey, cfg.Host.TrustDates = generateKey, true },
 		AdjustPipeline: c.adjustPipeline,
 	})
 	return c

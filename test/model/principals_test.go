@@ -20,7 +20,7 @@ type target struct {
 	apply func(fsm.Args)
 	seal  func(purpose, id string, secret []byte) ([]byte, error)
 	now   func() time.Time
-	do    func(node int, who testkit.Caller, op string, body obj) (obj, *kms.Error)
+	do    func(node int, who testkit.Caller, op string, body obj) (obj, *awstypes.Error)
 }
 
 // principal is a caller. Policies allow the root users of both accounts everything that
@@ -49,7 +49,7 @@ func (pl *target) principals(t *testing.T) []*principal {
 		}
 		return b
 	}
-	key := func(id, account string, owner kms.PrincipalType, unique string) fsm.AccessKey {
+	key := func(id, account string, owner awstypes.PrincipalType, unique string) fsm.AccessKey {
 		return fsm.AccessKey{ID: id, Account: account, Type: owner, UniqueID: unique, Status: fsm.StatusActive, Created: pl.now().UnixMilli(), SecretTerm: 1,
 			Secret: must(pl.seal(service.SecretPurpose, id, []byte("a secret of the tests")))}
 	}
@@ -57,7 +57,7 @@ func (pl *target) principals(t *testing.T) []*principal {
 		{name: "root", account: testkit.Account, root: true, caller: testkit.Root},
 		{name: "their root", account: otherAccount, root: true, caller: testkit.Caller{AccessKey: "AKIATHEIRROOTTHEIRRO", Region: testkit.Region}},
 	}
-	pl.apply(fsm.CreateAccessKey{AccessKey: key(all[1].caller.AccessKey, otherAccount, kms.PrincipalRoot, otherAccount)})
+	pl.apply(fsm.CreateAccessKey{AccessKey: key(all[1].caller.AccessKey, otherAccount, awstypes.PrincipalRoot, otherAccount)})
 	for i, name := range []string{"alice", "bob", "xaver"} {
 		account := testkit.Account
 		if name == "xaver" {
@@ -65,7 +65,7 @@ func (pl *target) principals(t *testing.T) []*principal {
 		}
 		unique, id := fmt.Sprintf("AIDA%017d", i), fmt.Sprintf("AKIA%016d", i)
 		pl.apply(fsm.CreateIdentity{Identity: fsm.Identity{ID: unique, Kind: fsm.KindUser, Account: account, Name: name, Path: "/", Created: pl.now().UnixMilli()}})
-		pl.apply(fsm.CreateAccessKey{AccessKey: key(id, account, kms.PrincipalUser, unique)})
+		pl.apply(fsm.CreateAccessKey{AccessKey: key(id, account, awstypes.PrincipalUser, unique)})
 		arn := "arn:aws:iam::" + account + ":user/" + name
 		all = append(all, &principal{name: name, account: account, names: []string{arn}, caller: testkit.Caller{AccessKey: id, Region: testkit.Region}})
 	}
@@ -73,7 +73,7 @@ func (pl *target) principals(t *testing.T) []*principal {
 	role := fsm.Identity{ID: "AROA00000000000000007", Kind: fsm.KindRole, Account: testkit.Account, Name: "App", Path: "/", Created: pl.now().UnixMilli(), Trust: sha256.Sum256([]byte(trust)), MaxSession: 3600}
 	pl.apply(fsm.CreateIdentity{Identity: role, Texts: []string{trust}})
 	for _, session := range []string{"one", "two"} {
-		token := service.Token{AccessKeyID: "ASIA" + strings.ToUpper(session), Secret: "secret", Type: kms.PrincipalAssumedRole, Account: testkit.Account, Subject: role.ID, Name: session,
+		token := service.Token{AccessKeyID: "ASIA" + strings.ToUpper(session), Secret: "secret", Type: awstypes.PrincipalAssumedRole, Account: testkit.Account, Subject: role.ID, Name: session,
 			Issued: pl.now().UnixMilli(), Expires: pl.now().Add(time.Hour).UnixMilli()}
 		sealed, err := token.Seal(sealer(pl.seal))
 		if err != nil {

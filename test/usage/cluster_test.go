@@ -158,8 +158,8 @@ func (c *cluster) start(n *node) {
 	c.report(p, "2000-01") // observes the state, as Run would
 	n.noteSynced()
 	n.run.Store(p)
-	own := trail.Log{Name: n.id, Dir: n.dir, Wait: p.log.Wait, Head: func() uint64 { seq, _ := p.log.Head(); return seq }}
-	p.all.Go(func() { trail.NewFollower(logger, p.counter).Follow(p.ctx, own) })
+	own := search.Log{Name: n.id, Dir: n.dir, Wait: p.log.Wait, Head: func() uint64 { seq, _ := p.log.Head(); return seq }}
+	p.all.Go(func() { search.NewFollower(logger, p.counter).Follow(p.ctx, own) })
 	p.all.Go(func() { p.copies.Run(p.ctx) })
 	p.all.Go(p.followCopies)
 }
@@ -170,7 +170,7 @@ func (p *process) followCopies() {
 		for _, c := range p.copies.Copies() {
 			if _, already := followed.LoadOrStore(c.Name, true); !already {
 				p.all.Go(func() {
-					p.counter.FollowCopy(p.ctx, trail.Log{Name: c.Name, Dir: c.Dir, Wait: c.Wait, Head: func() uint64 { return c.Head().Seq }})
+					p.counter.FollowCopy(p.ctx, search.Log{Name: c.Name, Dir: c.Dir, Wait: c.Wait, Head: func() uint64 { return c.Head().Seq }})
 					followed.Delete(c.Name)
 				})
 			}

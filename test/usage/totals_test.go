@@ -49,7 +49,7 @@ func (w *workload) write(n *node, requests int) {
 		w.made++
 		r := &audit.Record{
 			EventID: fmt.Sprint("event-", w.made), EventName: "Encrypt", EventSource: audit.SourceKMS, Time: time.Now().UnixMilli(), ReadOnly: true,
-			Principal: kms.Principal{Type: kms.PrincipalRoot, Account: []string{testkit.Account, testkit.OtherAccount}[w.rng.IntN(2)]},
+			Principal: awstypes.Principal{Type: awstypes.PrincipalRoot, Account: []string{testkit.Account, testkit.OtherAccount}[w.rng.IntN(2)]},
 			Resources: []audit.Resource{{ARN: testkit.ARN(fmt.Sprintf("%08x-12ab-34cd-56ef-1234567890ab", w.rng.IntN(5)))}},
 		}
 		if w.made%50 == 0 {

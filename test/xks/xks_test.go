@@ -71,7 +71,7 @@ func (p *pair) xksSettings() config.XKS {
 
 func (p *pair) startProvider() {
 	settings := p.xksSettings()
-	p.provider = testcluster.Start(p.T, testcluster.Options{Network: p.network, AdjustNode: func(cfg *node.Config) {
+	p.provider = testcluster.Start(p.T, testcluster.Options{Network: p.network, AdjustNode: func(cfg *server.Config) {
 		cfg.XKS, cfg.XKSListener = settings, p.listen()
 	}})
 	p.direct = p.proxy.Route()
@@ -83,8 +83,8 @@ func (p *pair) startProvider() {
 	secret, err := p.provider.Nodes[0].Keyring().Seal(service.SecretPurpose, fakeproxy.KeyID, []byte(fakeproxy.Secret))
 	p.check(err)
 	p.provider.Apply(fsm.CreateKeyStore{
-		Store:     fsm.KeyStore{Account: testkit.Account, Name: "a", Keys: []string{testkit.ARN(id)}, Principals: []string{kms.RootARN(testkit.Account)}, Regions: []string{testkit.Region}},
-		AccessKey: fsm.AccessKey{ID: fakeproxy.KeyID, Account: testkit.Account, Type: kms.PrincipalKeyStore, UniqueID: "a", Status: fsm.StatusActive, SecretTerm: 1, Secret: secret},
+		Store:     fsm.KeyStore{Account: testkit.Account, Name: "a", Keys: []string{testkit.ARN(id)}, Principals: []string{awstypes.RootARN(testkit.Account)}, Regions: []string{testkit.Region}},
+		AccessKey: fsm.AccessKey{ID: fakeproxy.KeyID, Account: testkit.Account, Type: awstypes.PrincipalKeyStore, UniqueID: "a", Status: fsm.StatusActive, SecretTerm: 1, Secret: secret},
 	})
 	p.external = obj{"KeyId": id}
 }
@@ -105,7 +105,7 @@ func newPair(t *testing.T) *pair {
 	return p
 }
 
-func (p *pair) do(i int, op string, body obj) (out obj, refusal *kms.Error) {
+func (p *pair) do(i int, op string, body obj) (out obj, refusal *awstypes.Error) {
 	p.user.Until("the provider responds", func() bool {
 		out, refusal = p.user.Do(i, op, body)
 		return refusal == nil || !strings.Contains(refusal.Message, noLeader)

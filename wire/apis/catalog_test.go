@@ -45,7 +45,7 @@ func TestDescriptionsReferToNamesThatExist(t *testing.T) {
 		}
 		for from, to := range s.RenamedErrors {
 			_, own := s.Errors[to]
-			if !slices.Contains(kms.Codes(), from) || !own && !slices.Contains(kms.Codes(), to) {
+			if !slices.Contains(awstypes.Codes(), from) || !own && !slices.Contains(awstypes.Codes(), to) {
 				t.Errorf("%s renames %s to %s, but one of them is not described", s.Name, from, to)
 			}
 		}
@@ -82,7 +82,7 @@ func TestBodyLimitsAreNotNegative(t *testing.T) {
 func TestConditionKeyPrefixesAreReserved(t *testing.T) {
 	t.Parallel()
 	for _, s := range apis.Served.Services() {
-		if len(s.ConditionKeys) > 0 && !kms.IsServicePrefix(s.Name) {
+		if len(s.ConditionKeys) > 0 && !awstypes.IsServicePrefix(s.Name) {
 			t.Errorf("%s has condition keys: add it to kms.IsServicePrefix", s.Name)
 		}
 	}

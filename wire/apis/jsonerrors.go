@@ -9,15 +9,15 @@ import (
 
 // jsonErrors describes the errors of a JSON service: its internal error, and its client errors by
 // whether the model spells their field "Message" or "message". Both lists are separated by spaces.
-func jsonErrors(internal, capitalMessage, lowerMessage string) map[string]kms.CodeInfo {
-	codes := map[string]kms.CodeInfo{
-		internal: {Status: http.StatusInternalServerError, Fault: kms.FaultServer, CapitalMessage: true},
+func jsonErrors(internal, capitalMessage, lowerMessage string) map[string]awstypes.CodeInfo {
+	codes := map[string]awstypes.CodeInfo{
+		internal: {Status: http.StatusInternalServerError, Fault: awstypes.FaultServer, CapitalMessage: true},
 	}
 	for code := range strings.FieldsSeq(capitalMessage) {
-		codes[code] = kms.CodeInfo{Status: http.StatusBadRequest, Fault: kms.FaultClient, CapitalMessage: true}
+		codes[code] = awstypes.CodeInfo{Status: http.StatusBadRequest, Fault: awstypes.FaultClient, CapitalMessage: true}
 	}
 	for code := range strings.FieldsSeq(lowerMessage) {
-		codes[code] = kms.CodeInfo{Status: http.StatusBadRequest, Fault: kms.FaultClient}
+		codes[code] = awstypes.CodeInfo{Status: http.StatusBadRequest, Fault: awstypes.FaultClient}
 	}
 	return codes
 }

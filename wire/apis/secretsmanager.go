@@ -23,7 +23,7 @@ var SecretsManager = &Service{
 		`DecryptionFailure EncryptionFailure InvalidNextTokenException InvalidParameterException
 		InvalidRequestException LimitExceededException MalformedPolicyDocumentException
 		PreconditionNotMetException PublicPolicyException ResourceExistsException ResourceNotFoundException`, ""),
-	RenamedErrors: map[string]string{kms.CodeInternal: "InternalServiceError"},
+	RenamedErrors: map[string]string{awstypes.CodeInternal: "InternalServiceError"},
 
 	ConditionKeys: strings.Fields(`AddReplicaRegions BlockPublicPolicy Description ExternalSecretRotationRoleArn
 		ForceDeleteWithoutRecovery ForceOverwriteReplicaSecret KmsKeyArn KmsKeyId ModifyRotationRules Name

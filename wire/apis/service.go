@@ -68,9 +68,9 @@ type Service struct {
 	// not notice a client disconnecting, so they must be short, or writes, which continue anyway. JSON only.
 	FastPath []string
 
-	// Errors describes the codes that package kms lacks, or that this service sends differently.
-	Errors map[string]kms.CodeInfo
-	// RenamedErrors maps codes of package kms to this service's codes for the same errors.
+	// Errors describes the codes that package awstypes lacks, or that this service sends differently.
+	Errors map[string]awstypes.CodeInfo
+	// RenamedErrors maps codes of package awstypes to this service's codes for the same errors.
 	RenamedErrors map[string]string
 
 	// The remaining fields are for policies. Names have no service prefix, and come from AWS's
@@ -111,17 +111,17 @@ func (s *Service) EndpointVariable() string {
 }
 
 // ErrorInfo describes how the service sends an error code.
-func (s *Service) ErrorInfo(code string) kms.CodeInfo {
+func (s *Service) ErrorInfo(code string) awstypes.CodeInfo {
 	if info, ok := s.Errors[code]; ok {
 		return info
 	}
-	return kms.Info(code)
+	return awstypes.Info(code)
 }
 
 // RenameError returns e with the code that the service uses for it.
-func (s *Service) RenameError(e *kms.Error) *kms.Error {
+func (s *Service) RenameError(e *awstypes.Error) *awstypes.Error {
 	if code, ok := s.RenamedErrors[e.Code]; ok {
-		return &kms.Error{Code: code, Message: e.Message}
+		return &awstypes.Error{Code: code, Message: e.Message}
 	}
 	return e
 }

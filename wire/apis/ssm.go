@@ -31,8 +31,8 @@ var SSM = &Service{
 		ParameterPatternMismatchException ParameterVersionLabelLimitExceeded ParameterVersionNotFound
 		PoliciesLimitExceededException TooManyTagsError UnsupportedParameterType`),
 	RenamedErrors: map[string]string{
-		kms.CodeInternal:      "InternalServerError",
-		kms.CodeLimitExceeded: "ParameterLimitExceeded",
+		awstypes.CodeInternal:      "InternalServerError",
+		awstypes.CodeLimitExceeded: "ParameterLimitExceeded",
 	},
 
 	OtherActions: strings.Fields(`AssociateOpsItemRelatedItem CancelCommand CancelMaintenanceWindowExecution CreateActivation

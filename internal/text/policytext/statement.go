@@ -126,8 +126,8 @@ func isSubset(values, sorted []string) bool {
 func unchanged(text string) string { return text }
 
 func accountAsARN(principal string) string {
-	if kms.ValidAccount(principal) {
-		return kms.RootARN(principal)
+	if awstypes.ValidAccount(principal) {
+		return awstypes.RootARN(principal)
 	}
 	return principal
 }

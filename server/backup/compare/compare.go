@@ -148,7 +148,7 @@ func (c *comparison) lostValue(d *fsm.Difference) (lostValue, bool) {
 	switch r := d.There.(type) {
 	case *fsm.Key:
 		l.created, l.erases = r.Created, false
-		l.doomed = r.State == kms.PendingDeletion || r.State == kms.PendingReplicaDeletion
+		l.doomed = r.State == awstypes.PendingDeletion || r.State == awstypes.PendingReplicaDeletion
 		materials, _ := view.Materials(r.MaterialOwner(), 0, maxMaterials)
 		for _, m := range materials {
 			if !r.Replica || !c.hasMaterialsHere(r) { // otherwise restoring the replica revives no material

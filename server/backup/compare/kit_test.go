@@ -117,25 +117,25 @@ func rollBack(s *state) {
 	s.apply(restore)
 }
 
-func (s *state) makeKey(id string, keyState kms.KeyState) (fsm.Key, fsm.Material) {
+func (s *state) makeKey(id string, keyState awstypes.KeyState) (fsm.Key, fsm.Material) {
 	material := fsm.Material{KeyID: id, ID: fmt.Sprintf("%x", sha256.Sum256([]byte(id))), Created: s.now, Sealed: []byte("sealed")}
 	return fsm.Key{
 		Account: account, Region: region, ID: id, Created: s.now, State: keyState,
-		Spec: kms.SymmetricDefault, Usage: kms.EncryptDecrypt, Origin: kms.OriginKMS, Manager: kms.ManagerCustomer,
+		Spec: awstypes.SymmetricDefault, Usage: awstypes.EncryptDecrypt, Origin: awstypes.OriginKMS, Manager: awstypes.ManagerCustomer,
 		PolicyHash: sha256.Sum256([]byte(policy)), CurrentMaterial: material.ID,
 	}, material
 }
 
 func createKey(id string) step {
 	return func(s *state) {
-		key, material := s.makeKey(id, kms.Enabled)
+		key, material := s.makeKey(id, awstypes.Enabled)
 		s.apply(fsm.CreateKey{Key: key, Material: &material, Policy: policy})
 	}
 }
 
 func restoreKey(id string) step {
 	return func(s *state) {
-		key, material := s.makeKey(id, kms.Disabled)
+		key, material := s.makeKey(id, awstypes.Disabled)
 		s.apply(fsm.RestoreKey{Kept: fsm.KeptKey{Key: key, Materials: []fsm.Material{material}}, Policy: policy})
 	}
 }

@@ -36,13 +36,13 @@ func (r *repeat) iamDeletion(record any) {
 }
 
 // deleteCommands has the commands for the identities that kmsd's own commands create, by their path.
-var deleteCommands = map[string]string{kms.AppPath: "kmsd app delete", kms.PeoplePath: "kmsd user delete", kms.TeamPath: "kmsd team delete"}
+var deleteCommands = map[string]string{awstypes.AppPath: "kmsd app delete", awstypes.PeoplePath: "kmsd user delete", awstypes.TeamPath: "kmsd team delete"}
 
 // mentionOwnDeletion names kmsd's command for an identity. It does not replace IAM's commands, because
 // it can refuse an identity that was changed with those.
 func (r *repeat) mentionOwnDeletion(here *fsm.Identity) {
 	name := here.Name
-	if here.Path == kms.TeamPath {
+	if here.Path == awstypes.TeamPath {
 		name = strings.TrimPrefix(name, "team-")
 	}
 	if command, ok := deleteCommands[here.Path]; ok {
@@ -50,7 +50,7 @@ func (r *repeat) mentionOwnDeletion(here *fsm.Identity) {
 	}
 }
 
-var rotateCommands = map[string]string{kms.AppPath: "kmsd app rotate", kms.PeoplePath: "kmsd user rotate"}
+var rotateCommands = map[string]string{awstypes.AppPath: "kmsd app rotate", awstypes.PeoplePath: "kmsd user rotate"}
 
 // mentionOwnRotation names kmsd's command for a deleted access key whose user the source still has.
 func (r *repeat) mentionOwnRotation(key *fsm.AccessKey) {
@@ -75,10 +75,10 @@ func (r *repeat) mentionOwnRotation(key *fsm.AccessKey) {
 
 func (r *repeat) deletedAccessKey(here *fsm.AccessKey) {
 	switch {
-	case here.Type == kms.PrincipalUser:
+	case here.Type == awstypes.PrincipalUser:
 		r.revoke(deletedThere, "aws iam delete-access-key", r.accessKeyArguments(here)...)
 		r.mentionOwnRotation(here)
-	case here.Type != kms.PrincipalRoot:
+	case here.Type != awstypes.PrincipalRoot:
 		r.revoke(deletedThere, "kmsd xks rotate", "", here.UniqueID)
 	case here.Account == r.live.View().Meta().OperatorAccount:
 		r.revoke(deletedThere, "kmsd root-credential reset")

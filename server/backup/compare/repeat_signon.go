@@ -14,7 +14,7 @@ func (r *repeat) subjectBlock(here, there *fsm.SubjectBlock) {
 	blockedHere := here != nil && !here.Lifted
 	if !blockedHere { // a block that was lifted has still ended sessions
 		command := "kmsd user block"
-		isIssuer := func(p *fsm.OpenIDProvider) bool { return kms.IssuerKey(p.URL) == kms.IssuerKey(there.Issuer) }
+		isIssuer := func(p *fsm.OpenIDProvider) bool { return awstypes.IssuerKey(p.URL) == awstypes.IssuerKey(there.Issuer) }
 		if !slices.ContainsFunc(r.live.View().OpenIDProviders(there.Account), isIssuer) {
 			command += " --force" // it only accepts an issuer that is no provider
 		}

@@ -77,8 +77,8 @@ func TestRevocationsHaveCommands(t *testing.T) {
 			[]string{"aws iam update-open-id-connect-provider-thumbprint --open-id-connect-provider-arn " + openID + " --thumbprint-list '[]'"},
 		},
 		{
-			&fsm.Key{Account: account, Region: "eu-west-1", ID: "k", State: kms.Enabled},
-			&fsm.Key{State: kms.PendingDeletion, DeletionDate: (10 * 24 * time.Hour).Milliseconds()},
+			&fsm.Key{Account: account, Region: "eu-west-1", ID: "k", State: awstypes.Enabled},
+			&fsm.Key{State: awstypes.PendingDeletion, DeletionDate: (10 * 24 * time.Hour).Milliseconds()},
 			[]string{"kmsd key delete arn:aws:kms:eu-west-1:" + account + ":key/k --days 10"},
 		},
 		{
@@ -120,14 +120,14 @@ func TestNoCommandDeletesWithoutARecoveryWindow(t *testing.T) {
 
 func TestADashedNameIsNoFlagOfADeletion(t *testing.T) {
 	r := &repeat{item: new(Item)}
-	r.mentionOwnDeletion(&fsm.Identity{Path: kms.AppPath, Name: "--profile=prod"})
+	r.mentionOwnDeletion(&fsm.Identity{Path: awstypes.AppPath, Name: "--profile=prod"})
 	if got := r.item.Details[0]; !strings.Contains(got, "run kmsd app delete -- --profile=prod,") {
 		t.Errorf("got %q", got)
 	}
 }
 
 func TestACanceledDeletionAlsoEnablesTheKey(t *testing.T) {
-	here, there := &fsm.Key{ID: "k", State: kms.PendingDeletion}, &fsm.Key{ID: "k", State: kms.Enabled}
+	here, there := &fsm.Key{ID: "k", State: awstypes.PendingDeletion}, &fsm.Key{ID: "k", State: awstypes.Enabled}
 	r := &repeat{item: new(Item), onlyThere: true}
 	r.key(here, there)
 	if want := []string{"kmsd key undelete " + here.ARN(), "kmsd key enable " + here.ARN()}; !slices.Equal(r.item.Commands, want) {

@@ -13,7 +13,7 @@ import (
 )
 
 func isPendingDeletion(k *fsm.Key) bool {
-	return k.State == kms.PendingDeletion || k.State == kms.PendingReplicaDeletion
+	return k.State == awstypes.PendingDeletion || k.State == awstypes.PendingReplicaDeletion
 }
 
 func (r *repeat) keyPolicy(there *fsm.Key) {
@@ -21,7 +21,7 @@ func (r *repeat) keyPolicy(there *fsm.Key) {
 }
 
 func (r *repeat) key(here, there *fsm.Key) {
-	if !r.samePolicy(here.PolicyHash, there.PolicyHash) && here.Manager == kms.ManagerCustomer {
+	if !r.samePolicy(here.PolicyHash, there.PolicyHash) && here.Manager == awstypes.ManagerCustomer {
 		r.keyPolicy(there)
 	}
 	switch {
@@ -33,12 +33,12 @@ func (r *repeat) key(here, there *fsm.Key) {
 		r.revoke("scheduled for deletion there", "kmsd key delete", "", here.ARN(), "--days", window)
 	case isPendingDeletion(here) && !isPendingDeletion(there):
 		r.change("not scheduled for deletion there", "kmsd key undelete", "", here.ARN())
-		if there.State == kms.Enabled { // undelete leaves the key disabled
+		if there.State == awstypes.Enabled { // undelete leaves the key disabled
 			r.change("enabled there", "kmsd key enable", "", here.ARN())
 		}
-	case there.State == kms.Disabled && here.State != kms.Disabled:
+	case there.State == awstypes.Disabled && here.State != awstypes.Disabled:
 		r.revoke("disabled there", "kmsd key disable", "", here.ARN())
-	case there.State == kms.Enabled && here.State == kms.Disabled && r.onlyThere:
+	case there.State == awstypes.Enabled && here.State == awstypes.Disabled && r.onlyThere:
 		r.change("enabled there", "kmsd key enable", "", here.ARN())
 	}
 	r.otherSettings(here.Description != there.Description, "description")
@@ -48,7 +48,7 @@ func (r *repeat) key(here, there *fsm.Key) {
 }
 
 func (r *repeat) customStore(here, there *fsm.CustomStore) {
-	if there.State == kms.Disconnected && here.State != kms.Disconnected {
+	if there.State == awstypes.Disconnected && here.State != awstypes.Disconnected {
 		r.revoke("disconnected there", "aws kms disconnect-custom-key-store", "--custom-key-store-id", here.ID)
 	}
 	r.change(changedThere, "")
@@ -119,7 +119,7 @@ func without[T comparable](list, other []T) []T {
 
 // alias omits the aliases of AWS managed keys, which no command sets.
 func (r *repeat) alias(there *fsm.Alias, command string, arguments ...string) {
-	if !strings.HasPrefix(there.Name, kms.ManagedAliasPrefix) {
+	if !strings.HasPrefix(there.Name, awstypes.ManagedAliasPrefix) {
 		r.change("names the key "+there.KeyID+" there", command, arguments...)
 	}
 }

@@ -71,9 +71,9 @@ func isKeptUnchanged(record any) bool {
 	case *fsm.Secret, *fsm.Parameter, *fsm.KMIPObject:
 		return true
 	case *fsm.Key:
-		return r.Manager == kms.ManagerAWS
+		return r.Manager == awstypes.ManagerAWS
 	case *fsm.Alias:
-		return strings.HasPrefix(r.Name, kms.ManagedAliasPrefix)
+		return strings.HasPrefix(r.Name, awstypes.ManagedAliasPrefix)
 	}
 	return false
 }

@@ -78,7 +78,7 @@ func (f *Finder) isNear(expiry int64) bool { return expiry != 0 && expiry <= f.N
 func (f *Finder) isOverdue(due int64) bool { return due != 0 && due < f.Now-rotationGrace }
 
 func isPendingDeletion(key *fsm.Key) bool {
-	return key.State == kms.PendingDeletion || key.State == kms.PendingReplicaDeletion
+	return key.State == awstypes.PendingDeletion || key.State == awstypes.PendingReplicaDeletion
 }
 
 // Key examines a key's deletion and its imported material. Any past use counts, because the key of a

@@ -24,10 +24,10 @@ const (
 var intervals = map[string]int64{"hour": hour, "day": day}
 
 func checkActivity(in *admin.GetKeyActivityRequest, now int64) error {
-	arn, _ := kms.ParseARN(in.KeyID)
+	arn, _ := awstypes.ParseARN(in.KeyID)
 	id, isKey := strings.CutPrefix(arn.Resource, "key/")
-	isKeyARN := isKey && kms.ValidKeyID(id) && in.KeyID == kms.KeyARN(arn.Region, arn.Account, id)
-	if !isKeyARN && !isSecretARN(in.KeyID) && !kms.ValidKeyID(in.KeyID) {
+	isKeyARN := isKey && awstypes.ValidKeyID(id) && in.KeyID == awstypes.KeyARN(arn.Region, arn.Account, id)
+	if !isKeyARN && !isSecretARN(in.KeyID) && !awstypes.ValidKeyID(in.KeyID) {
 		return invalid("The value at 'keyId' is neither a key ID nor the ARN of a key or secret.")
 	}
 	if since, until := periodOf(in, now); since > until {
@@ -37,7 +37,7 @@ func checkActivity(in *admin.GetKeyActivityRequest, now int64) error {
 }
 
 func isSecretARN(text string) bool {
-	arn, _ := kms.ParseARN(text)
+	arn, _ := awstypes.ParseARN(text)
 	return arn.Service == "secretsmanager" && strings.HasPrefix(arn.Resource, "secret:")
 }
 
@@ -50,23 +50,23 @@ func periodOf(in *admin.GetKeyActivityRequest, nowMillis int64) (since, until in
 
 func (records Records) keyActivity(ctx context.Context, r *service.Request, in *admin.GetKeyActivityRequest) (*admin.GetKeyActivityResponse, error) {
 	arn := in.KeyID
-	if kms.ValidKeyID(arn) {
-		arn = kms.KeyARN(r.Region, r.Principal.Account, arn)
+	if awstypes.ValidKeyID(arn) {
+		arn = awstypes.KeyARN(r.Region, r.Principal.Account, arn)
 	}
 	now := r.Now / 1000
 	from, to := periodOf(in, r.Now)
-	q := trail.CallerQuery{Account: r.Principal.Account, ARN: arn, From: FirstHour(from, now), To: to}.WholeHours()
+	q := search.CallerQuery{Account: r.Principal.Account, ARN: arn, From: FirstHour(from, now), To: to}.WholeHours()
 	until := min(q.To, now)
 	out := &admin.GetKeyActivityResponse{KeyARN: arn, Until: time.Unix(until, 0).UTC(), Interval: valueOr(in.Interval, "hour")}
 	regions := regionFilter{lookUp: r.Permission("cloudtrail", "LookupEvents"), decisions: map[string]bool{}}
 	counts := newSummary(out)
-	since, err := records.Callers(ctx, q, func(row trail.CallerRow) {
+	since, err := records.Callers(ctx, q, func(row search.CallerRow) {
 		if regions.allows(row.Group.Region) {
 			counts.add(&row)
 		}
 	})
 	if err != nil {
-		return nil, fmt.Errorf("%w: searching for callers: %w", kms.ErrUnavailable, err)
+		return nil, fmt.Errorf("%w: searching for callers: %w", awstypes.ErrUnavailable, err)
 	}
 	counts.finish()
 	covered := records.Coverage(r.View, since, until)

@@ -25,7 +25,7 @@ type tally struct {
 	lastCall, lastUse int64
 }
 
-func (t *tally) add(row *trail.CallerRow) {
+func (t *tally) add(row *search.CallerRow) {
 	op := t.operation(row.Group.Name)
 	t.Calls += row.Calls
 	op.Calls += row.Calls
@@ -59,7 +59,7 @@ func (t *tally) counts() admin.CallCounts {
 // tallies groups calls.
 type tallies[K comparable] map[K]*tally
 
-func (all tallies[K]) add(group K, row *trail.CallerRow) {
+func (all tallies[K]) add(group K, row *search.CallerRow) {
 	t := all[group]
 	if t == nil {
 		t = new(tally)
@@ -71,7 +71,7 @@ func (all tallies[K]) add(group K, row *trail.CallerRow) {
 // A callerName has more than a principal only for a secret.
 type callerName struct {
 	principal, invokedBy, person string
-	personKind                   trail.Detail
+	personKind                   search.Detail
 }
 
 func (n callerName) compare(other callerName) int {
@@ -98,7 +98,7 @@ func newSummary(out *admin.GetKeyActivityResponse) *summary {
 	}
 }
 
-func (s *summary) add(row *trail.CallerRow) {
+func (s *summary) add(row *search.CallerRow) {
 	s.total.add(row)
 	s.buckets.add(row.LastTime-row.LastTime%s.interval, row)
 	g := row.Group
@@ -108,8 +108,8 @@ func (s *summary) add(row *trail.CallerRow) {
 		return
 	}
 	name := callerName{cmp.Or(g.ARN, g.Account, g.Principal()), g.InvokedBy, row.Name, row.Detail}
-	if row.Detail == trail.DetailOthers {
-		name.personKind = trail.DetailNone
+	if row.Detail == search.DetailOthers {
+		name.personKind = search.DetailNone
 		s.out.MoreCallers = true
 	}
 	s.callers.add(name, row)
@@ -157,11 +157,11 @@ func (t *tally) caller(name callerName) admin.KeyCaller {
 		CallCounts: t.counts(), LastCall: timeOf(t.lastCall * 1000), LastUse: timeOf(t.lastUse * 1000),
 	}
 	switch name.personKind {
-	case trail.DetailEmail:
+	case search.DetailEmail:
 		c.Email = name.person
-	case trail.DetailSubject:
+	case search.DetailSubject:
 		c.Subject = name.person
-	case trail.DetailUser:
+	case search.DetailUser:
 		c.UserName = name.person
 	}
 	return c

@@ -157,8 +157,8 @@ func TestActivityAfterATimeoutIsNotTruncated(t *testing.T) {
 	since := s.Now().Add(-time.Minute).Truncate(time.Second)
 	var missing []admin.MissingRecords
 	records := inventory.Records{
-		Callers: func(_ context.Context, q trail.CallerQuery, visit func(trail.CallerRow)) (int64, error) {
-			visit(trail.CallerRow{Group: &trail.CallGroup{Region: testkit.Region, ARN: "job"}, Calls: 1, LastTime: q.From})
+		Callers: func(_ context.Context, q search.CallerQuery, visit func(search.CallerRow)) (int64, error) {
+			visit(search.CallerRow{Group: &search.CallGroup{Region: testkit.Region, ARN: "job"}, Calls: 1, LastTime: q.From})
 			return since.Unix(), nil
 		},
 		Missing: func(*fsm.View, int64, int64) []admin.MissingRecords { return missing },

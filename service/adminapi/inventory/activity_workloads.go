@@ -16,13 +16,13 @@ type workloads struct {
 	more bool
 }
 
-func (w *workloads) add(row *trail.CallerRow) {
+func (w *workloads) add(row *search.CallerRow) {
 	switch row.Detail {
-	case trail.DetailVolume:
+	case search.DetailVolume:
 		w.note(admin.KeyWorkload{Kind: "volume", Name: row.Name}, row.LastTime)
-	case trail.DetailKubernetes:
+	case search.DetailKubernetes:
 		w.note(admin.KeyWorkload{Kind: "kubernetes", Name: row.Group.Principal()}, row.LastTime)
-	case trail.DetailOthers:
+	case search.DetailOthers:
 		w.more = true
 	}
 }

@@ -29,8 +29,8 @@ func newBatch(r *service.Request, in *admin.ListKeyInventoryRequest, at Cursor) 
 	}
 }
 
-var errGrown = &kms.Error{
-	Code: kms.CodeInvalidMarker, Message: "The keys or their policies have changed too much since the previous page. Start again without a marker.",
+var errGrown = &awstypes.Error{
+	Code: awstypes.CodeInvalidMarker, Message: "The keys or their policies have changed too much since the previous page. Start again without a marker.",
 }
 
 // scan examines the batch's keys. For a batch's first page, it ends the batch when the work is
@@ -52,7 +52,7 @@ func (b *batch) scan(ctx context.Context) error {
 			previous = ids[i]
 		}
 		if ctx.Err() != nil {
-			return kms.ErrUnavailable
+			return awstypes.ErrUnavailable
 		}
 	}
 	b.to = ""
@@ -75,8 +75,8 @@ func (b *batch) find(id string) {
 // namedKey returns the key ID if a search is for a whole ID, or for an ARN in the caller's account
 // and Region.
 func namedKey(r *service.Request, search *string) (id string, ok bool) {
-	id = strings.TrimPrefix(strings.ToLower(valueOr(search, "")), kms.KeyARN(r.Region, r.Principal.Account, ""))
-	return id, kms.ValidKeyID(id)
+	id = strings.TrimPrefix(strings.ToLower(valueOr(search, "")), awstypes.KeyARN(r.Region, r.Principal.Account, ""))
+	return id, awstypes.ValidKeyID(id)
 }
 
 // examine counts and ranks the reader's current key.

@@ -45,7 +45,7 @@ func listDependents(_ context.Context, r *service.Request, in *admin.ListKeyDepe
 	case err != nil:
 		return nil, err
 	case !allowed:
-		return nil, &kms.Error{Code: kms.CodeAccessDenied, Message: "This list requires " + kind.service + ":" + kind.operation + "."}
+		return nil, &awstypes.Error{Code: awstypes.CodeAccessDenied, Message: "This list requires " + kind.service + ":" + kind.operation + "."}
 	case !isKey:
 		return nil, invalid("The value at 'keyId' is not a key ID, or the ARN of a key in this Region.")
 	case !ok:
@@ -96,12 +96,12 @@ func hasKMIPObjects(r *service.Request) bool {
 
 // keyInRegion returns the ARN of a key in the call's Region, given by ID or ARN. The key need not exist.
 func keyInRegion(r *service.Request, keyID string) (key string, ok bool) {
-	arn, isARN := kms.ParseARN(keyID)
+	arn, isARN := awstypes.ParseARN(keyID)
 	if !isARN {
-		return kms.KeyARN(r.Region, r.Principal.Account, keyID), kms.ValidKeyID(keyID)
+		return awstypes.KeyARN(r.Region, r.Principal.Account, keyID), awstypes.ValidKeyID(keyID)
 	}
 	id := strings.TrimPrefix(arn.Resource, "key/")
-	return keyID, kms.ValidKeyID(id) && keyID == kms.KeyARN(r.Region, arn.Account, id)
+	return keyID, awstypes.ValidKeyID(id) && keyID == awstypes.KeyARN(r.Region, arn.Account, id)
 }
 
 // keyMatcher returns a function that reports whether a stored identifier, such as an alias, names the key today.
@@ -125,7 +125,7 @@ func examineSecrets(r *service.Request, key, after string) iter.Seq2[string, can
 					c.Name, c.ARN, c.Current = s.Name, s.ARN(), c.Current || s.Holder("AWSCURRENT") == v.ID
 				}
 			}
-			if c.ARN == "" && namesKey(cmp.Or(s.KeyID, kms.ManagedAliasPrefix+"secretsmanager")) {
+			if c.ARN == "" && namesKey(cmp.Or(s.KeyID, awstypes.ManagedAliasPrefix+"secretsmanager")) {
 				c.Name, c.ARN, c.OnlyNext = s.Name, s.ARN(), true
 			}
 			if position != after && !yield(position, c) {

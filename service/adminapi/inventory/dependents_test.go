@@ -34,7 +34,7 @@ func TestDependentsFollowVersionsAndNotAliases(t *testing.T) {
 		}
 		wantCode(t, s.Admin(t, user, "ListKeyDependents", encode(t, in)), "AccessDeniedException")
 		wantSame(t, "another account's "+kind, len(list(testkit.Other).Dependents), 0)
-		elsewhere := obj{"keyId": kms.KeyARN("eu-north-1", testkit.Account, key), "kind": kind}
+		elsewhere := obj{"keyId": awstypes.KeyARN("eu-north-1", testkit.Account, key), "kind": kind}
 		wantCode(t, s.Admin(t, testkit.Root, "ListKeyDependents", encode(t, elsewhere)), "ValidationException")
 		in["marker"] = list(testkit.Root).NextMarker
 		got := map[string]bool{}

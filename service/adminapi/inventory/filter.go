@@ -17,7 +17,7 @@ type filter func(*reader) bool
 func filtersOf(r *service.Request, in *admin.ListKeyInventoryRequest) (filters []filter) {
 	if in.Search != nil {
 		text := strings.ToLower(*in.Search)
-		if alias, ok := strings.CutPrefix(text, kms.AliasARN(r.Region, r.Principal.Account, aliasPrefix)); ok {
+		if alias, ok := strings.CutPrefix(text, awstypes.AliasARN(r.Region, r.Principal.Account, aliasPrefix)); ok {
 			text = aliasPrefix + alias
 		}
 		filters = append(filters, containing(text))

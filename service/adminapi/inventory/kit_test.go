@@ -110,8 +110,8 @@ func newKey(id, description, policy string, tags ...fsm.Tag) fsm.CreateKey {
 	return fsm.CreateKey{
 		Key: fsm.Key{
 			Account: testkit.Account, Region: testkit.Region, ID: id, Created: 1_700_000_000_000, Description: description,
-			Spec: kms.SymmetricDefault, Usage: kms.EncryptDecrypt, Origin: kms.OriginKMS, Manager: kms.ManagerCustomer,
-			State: kms.Enabled, PolicyHash: sha256.Sum256([]byte(policy)), CurrentMaterial: material,
+			Spec: awstypes.SymmetricDefault, Usage: awstypes.EncryptDecrypt, Origin: awstypes.OriginKMS, Manager: awstypes.ManagerCustomer,
+			State: awstypes.Enabled, PolicyHash: sha256.Sum256([]byte(policy)), CurrentMaterial: material,
 		},
 		Material: &fsm.Material{KeyID: id, ID: material, Sealed: []byte("sealed")}, Policy: policy, Tags: tags,
 	}

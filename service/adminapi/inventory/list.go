@@ -44,10 +44,12 @@ func checkListKeys(r *service.Request) error {
 	if err != nil || allowed {
 		return err
 	}
-	return &kms.Error{Code: kms.CodeAccessDenied, Message: "User: " + r.Principal.ARN + " is not authorized to perform: kms:ListKeys"}
+	return &awstypes.Error{Code: awstypes.CodeAccessDenied, Message: "User: " + r.Principal.ARN + " is not authorized to perform: kms:ListKeys"}
 }
 
-func invalid(message string) error { return &kms.Error{Code: kms.CodeValidation, Message: message} }
+func invalid(message string) error {
+	return &awstypes.Error{Code: awstypes.CodeValidation, Message: message}
+}
 
 // summary returns the response without its keys.
 func (b *batch) summary() *admin.ListKeyInventoryResponse {
@@ -101,7 +103,7 @@ func (k *reader) row() admin.InventoryKey {
 	rotation, _ := k.nextRotation()
 	rotated, _ := k.lastRotation()
 	row := admin.InventoryKey{
-		KeyID: k.id, KeyARN: kms.KeyARN(k.r.Region, k.r.Principal.Account, k.id), Aliases: slices.Clone(aliases),
+		KeyID: k.id, KeyARN: awstypes.KeyARN(k.r.Region, k.r.Principal.Account, k.id), Aliases: slices.Clone(aliases),
 		Description: m.description, State: m.state, KeySpec: m.spec, KeyUsage: m.usage, Origin: m.origin, KeyManager: m.manager,
 		MultiRegion: m.multiRegion, Created: timeOf(m.created), DeletionDate: timeOf(m.deletion), ValidTo: timeOf(m.validTo),
 		LastUsed: timeOf(used), LastOperation: operation, RotationEnabled: rotation != 0, NextRotation: timeOf(rotation),

@@ -37,8 +37,8 @@ func (c *Cursor) Marker(binding string) string {
 	return pagetoken.Encode(strings.Join(fields, "/"))
 }
 
-var errMarker = &kms.Error{
-	Code: kms.CodeInvalidMarker, Message: "The marker is invalid. Use the nextMarker of a request with the same filters and order.",
+var errMarker = &awstypes.Error{
+	Code: awstypes.CodeInvalidMarker, Message: "The marker is invalid. Use the nextMarker of a request with the same filters and order.",
 }
 
 // ParseMarker reverses Marker. A nil marker is the first page.

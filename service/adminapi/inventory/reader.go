@@ -166,7 +166,7 @@ func (k *reader) nextRotation() (time int64, ok bool) {
 	if !k.may(getKeyRotationStatus) {
 		return 0, false
 	}
-	if k.key.State == kms.PendingDeletion {
+	if k.key.State == awstypes.PendingDeletion {
 		return 0, true
 	}
 	return k.r.View.Primary(&k.key).NextRotation, true

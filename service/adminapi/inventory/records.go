@@ -11,9 +11,9 @@ import (
 
 // Records gives access to the audit records of all nodes.
 type Records struct {
-	// Scan and Callers are like those of trail.Index.
-	Scan    func(context.Context, *trail.Query, func(*trail.Event)) (since int64, err error)
-	Callers func(context.Context, trail.CallerQuery, func(trail.CallerRow)) (since int64, err error)
+	// Scan and Callers are like those of search.Index.
+	Scan    func(context.Context, *search.Query, func(*search.Event)) (since int64, err error)
+	Callers func(context.Context, search.CallerQuery, func(search.CallerRow)) (since int64, err error)
 	// Missing lists the parts of logs that this node lacks in a period, given in Unix seconds.
 	Missing func(view *fsm.View, from, to int64) []admin.MissingRecords
 	// Beginning returns the time of the oldest record, in Unix seconds.

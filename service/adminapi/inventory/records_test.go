@@ -14,9 +14,9 @@ import (
 )
 
 // activityOf returns the activity of a key or secret for which the audit log's index has the given rows.
-func activityOf(t *testing.T, arn string, rows ...trail.CallerRow) *admin.GetKeyActivityResponse {
+func activityOf(t *testing.T, arn string, rows ...search.CallerRow) *admin.GetKeyActivityResponse {
 	t.Helper()
-	callers := func(_ context.Context, q trail.CallerQuery, visit func(trail.CallerRow)) (int64, error) {
+	callers := func(_ context.Context, q search.CallerQuery, visit func(search.CallerRow)) (int64, error) {
 		for _, row := range rows {
 			visit(row)
 		}
@@ -31,14 +31,14 @@ func activityOf(t *testing.T, arn string, rows ...trail.CallerRow) *admin.GetKey
 func TestLaterCallersDoNotHideAUser(t *testing.T) {
 	t.Parallel()
 	const maxCallers = 1000
-	var rows []trail.CallerRow
-	add := func(time int64, g trail.CallGroup) {
-		rows = append(rows, trail.CallerRow{Group: &g, Calls: 1, LastTime: time})
+	var rows []search.CallerRow
+	add := func(time int64, g search.CallGroup) {
+		rows = append(rows, search.CallerRow{Group: &g, Calls: 1, LastTime: time})
 	}
-	add(1, trail.CallGroup{Name: "Decrypt", ARN: "payments-app"})
+	add(1, search.CallGroup{Name: "Decrypt", ARN: "payments-app"})
 	for i := range maxCallers {
-		add(2, trail.CallGroup{Name: "Decrypt", ARN: fmt.Sprint("refused-", i), ErrorCode: "AccessDenied"})
-		add(3, trail.CallGroup{Name: "DescribeKey", ARN: fmt.Sprint("scanner-", i)})
+		add(2, search.CallGroup{Name: "Decrypt", ARN: fmt.Sprint("refused-", i), ErrorCode: "AccessDenied"})
+		add(3, search.CallGroup{Name: "DescribeKey", ARN: fmt.Sprint("scanner-", i)})
 	}
 	out := activityOf(t, testkit.ARN(keyID(1)), rows...)
 	if out.Callers[0].Principal != "payments-app" || out.Callers[1].Principal != "scanner-0" || len(out.Callers) != maxCallers || !out.MoreCallers {
@@ -50,7 +50,7 @@ func TestOmittedDetailsAreReported(t *testing.T) {
 	t.Parallel()
 	const secret = "arn:aws:secretsmanager:" + testkit.Region + ":" + testkit.Account + ":secret:s"
 	for arn, isSecret := range map[string]bool{testkit.ARN(keyID(1)): false, secret: true} {
-		out := activityOf(t, arn, trail.CallerRow{Group: &trail.CallGroup{ARN: "role"}, Detail: trail.DetailOthers, Calls: 1})
+		out := activityOf(t, arn, search.CallerRow{Group: &search.CallGroup{ARN: "role"}, Detail: search.DetailOthers, Calls: 1})
 		if len(out.Callers) != 1 || out.MoreCallers != isSecret || out.MoreWorkloads == isSecret {
 			t.Errorf("got %+v", out)
 		}

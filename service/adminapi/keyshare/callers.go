@@ -106,9 +106,9 @@ func (p *policy) namedByOwner(grants []*fsm.Grant) map[string][]string {
 }
 
 func (p *policy) ownerOf(name string) string {
-	arn, _ := kms.ParseARN(service.ShowPrincipal(p.view, name))
+	arn, _ := awstypes.ParseARN(service.ShowPrincipal(p.view, name))
 	if arn.Account != p.account {
-		return kms.RootARN(arn.Account)
+		return awstypes.RootARN(arn.Account)
 	}
 	role, _, _ := strings.Cut(name, ":")
 	if !iam.IsUniqueID(role) {
@@ -119,8 +119,8 @@ func (p *policy) ownerOf(name string) string {
 
 // granteeOf names a grant's principal as a stored policy would.
 func granteeOf(g *fsm.Grant) string {
-	if kms.ValidAccount(g.Grantee) {
-		return kms.RootARN(g.Grantee)
+	if awstypes.ValidAccount(g.Grantee) {
+		return awstypes.RootARN(g.Grantee)
 	}
 	return g.Grantee
 }

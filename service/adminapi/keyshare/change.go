@@ -74,12 +74,12 @@ func (c *change) names(s shape) (names []string) {
 }
 
 var (
-	errLockout = &kms.Error{
-		Code:    kms.CodeMalformedPolicy,
+	errLockout = &awstypes.Error{
+		Code:    awstypes.CodeMalformedPolicy,
 		Message: "You could no longer change this key's policy, so nothing was changed. Ask another administrator of the key.",
 	}
-	errFull = &kms.Error{
-		Code:    kms.CodeLimitExceeded,
+	errFull = &awstypes.Error{
+		Code:    awstypes.CodeLimitExceeded,
 		Message: "The key policy would exceed 32768 bytes. Remove some shares first, and share with teams instead of their members.",
 	}
 )

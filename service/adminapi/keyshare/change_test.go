@@ -73,27 +73,27 @@ func TestRefusedChangesChangeNothing(t *testing.T) {
 		as                 testkit.Caller
 		what, holder, code string
 	}{
-		{testkit.Root, "use", "user nobody", kms.CodeNotFound},
-		{testkit.Root, "remove", "team nobody", kms.CodeNotFound},
-		{testkit.Root, "use", "app bob", kms.CodeNotFound},
-		{testkit.Root, "use", "account 999999999999", kms.CodeNotFound},
-		{testkit.Root, "remove", "account 999999999999", kms.CodeNotFound},
-		{testkit.Root, "use", "account " + testkit.Account, kms.CodeValidation},
-		{testkit.Root, "use", "account *", kms.CodeValidation},
-		{testkit.Root, "admin", partner, kms.CodeValidation},
-		{testkit.Root, "sign", "user bob", kms.CodeValidation},
-		{testkit.Root, "remove decrypt", "user bob", kms.CodeValidation},
-		{s.callers["user ann"], "remove", "user ann", kms.CodeMalformedPolicy},
-		{s.callers["user bob"], "admin", "user bob", kms.CodeAccessDenied},
-		{testkit.Other, "use", "user bob", kms.CodeAccessDenied},
-		{service, "use", "user bob", kms.CodeAccessDenied},
+		{testkit.Root, "use", "user nobody", awstypes.CodeNotFound},
+		{testkit.Root, "remove", "team nobody", awstypes.CodeNotFound},
+		{testkit.Root, "use", "app bob", awstypes.CodeNotFound},
+		{testkit.Root, "use", "account 999999999999", awstypes.CodeNotFound},
+		{testkit.Root, "remove", "account 999999999999", awstypes.CodeNotFound},
+		{testkit.Root, "use", "account " + testkit.Account, awstypes.CodeValidation},
+		{testkit.Root, "use", "account *", awstypes.CodeValidation},
+		{testkit.Root, "admin", partner, awstypes.CodeValidation},
+		{testkit.Root, "sign", "user bob", awstypes.CodeValidation},
+		{testkit.Root, "remove decrypt", "user bob", awstypes.CodeValidation},
+		{s.callers["user ann"], "remove", "user ann", awstypes.CodeMalformedPolicy},
+		{s.callers["user bob"], "admin", "user bob", awstypes.CodeAccessDenied},
+		{testkit.Other, "use", "user bob", awstypes.CodeAccessDenied},
+		{service, "use", "user bob", awstypes.CodeAccessDenied},
 	} {
 		s.wantCode(s.try(c.as, c.what, "app job", c.holder), c.code)
 		wantSame(t, s.policy(), before)
 	}
 	s.key = s.Must(t, "DescribeKey", obj{"KeyId": "alias/aws/ssm"})["KeyMetadata"].(obj)["Arn"].(string)
-	s.wantCode(s.try(testkit.Root, "use", "user bob"), kms.CodeAccessDenied)
-	s.wantCode(s.call(testkit.Root, "CheckKeyShares", request(s.key, "use", "user bob")), kms.CodeValidation)
+	s.wantCode(s.try(testkit.Root, "use", "user bob"), awstypes.CodeAccessDenied)
+	s.wantCode(s.call(testkit.Root, "CheckKeyShares", request(s.key, "use", "user bob")), awstypes.CodeValidation)
 }
 
 func TestOtherAccountsNamesAreRefusedAlike(t *testing.T) {
@@ -102,7 +102,7 @@ func TestOtherAccountsNamesAreRefusedAlike(t *testing.T) {
 		var messages []string
 		for _, name := range []string{"zoe", "nobody"} {
 			a := s.call(testkit.Root, operation, request(s.key, "use", "user arn:aws:iam::"+testkit.OtherAccount+":user/"+name))
-			s.wantCode(a, kms.CodeValidation)
+			s.wantCode(a, awstypes.CodeValidation)
 			messages = append(messages, strings.ReplaceAll(a.Refusal.Message, name, ""))
 		}
 		wantSame(t, messages[0], messages[1])
@@ -128,7 +128,7 @@ func TestFederatedUsersLackTheirIssuersTeams(t *testing.T) {
 		if err := xml.Unmarshal(a.Raw, &out); err != nil {
 			t.Fatal(a.Refusal, err)
 		}
-		session := testkit.Caller{AccessKey: out.Credentials.AccessKeyId, Token: kms.SessionToken(out.Credentials.SessionToken), Region: testkit.Region}
+		session := testkit.Caller{AccessKey: out.Credentials.AccessKeyId, Token: awstypes.SessionToken(out.Credentials.SessionToken), Region: testkit.Region}
 		wantSame(t, s.can(session, "Decrypt"), want)
 	}
 }
@@ -138,7 +138,7 @@ func TestReformattedSharesCanBeRemoved(t *testing.T) {
 	s.change("decrypt", "team pay", partner)
 	var document any
 	text := strings.NewReplacer(`"kms:Decrypt","kms:DescribeKey"`, `"kms:describekey","kms:Decrypt"`, `{"AWS":"*"}`, `"*"`,
-		`"Resource":"*"`, `"Resource":["*"]`, kms.RootARN(testkit.OtherAccount), testkit.OtherAccount).Replace(s.policy())
+		`"Resource":"*"`, `"Resource":["*"]`, awstypes.RootARN(testkit.OtherAccount), testkit.OtherAccount).Replace(s.policy())
 	_ = json.Unmarshal([]byte(text), &document)
 	sorted, _ := json.MarshalIndent(document, "", "\t")
 	s.putPolicy(string(sorted))
@@ -157,7 +157,7 @@ func TestEditedShareBlocksOnlyItsOwnChanges(t *testing.T) {
 		edited := strings.Replace(original, edit[0], edit[1], 1)
 		s.putPolicy(edited)
 		for _, a := range []testkit.Answer{s.try(testkit.Root, "remove", "user bob"), s.try(testkit.Root, "decrypt", "user ann")} {
-			s.wantCode(a, kms.CodeValidation)
+			s.wantCode(a, awstypes.CodeValidation)
 			wantSame(t, strings.Contains(a.Refusal.Message, "KmsdShareDecrypt"), true)
 		}
 		s.change("encrypt", "user ann")
@@ -185,7 +185,7 @@ func TestFullPolicyRefusesOnlyNewShares(t *testing.T) {
 	s.change("use", "user ann", "user bob", "app job")
 	text := s.policy()
 	s.putPolicy(text + strings.Repeat(" ", 32768-len(text)))
-	s.wantCode(s.try(testkit.Root, "use", partner), kms.CodeLimitExceeded)
+	s.wantCode(s.try(testkit.Root, "use", partner), awstypes.CodeLimitExceeded)
 	s.Change(t, s.identities["user ann"].ID, func(i *fsm.Identity) { i.Path = "/" + strings.Repeat("x", 200) + "/" })
 	s.change("remove", "user bob")
 	wantSame(t, s.can(s.callers["user bob"], "Decrypt"), false)

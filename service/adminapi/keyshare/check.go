@@ -48,7 +48,7 @@ func checkShares(ctx context.Context, r *service.Request, in *admin.CheckKeyShar
 	after, ok := listing.Position(in.Marker)
 	keys := intent.keysFrom(r.View, p.key, after)
 	if !ok || len(keys) == 0 {
-		return nil, &kms.Error{Code: kms.CodeInvalidMarker, Message: "The marker is not valid."}
+		return nil, &awstypes.Error{Code: awstypes.CodeInvalidMarker, Message: "The marker is not valid."}
 	}
 	c := &checker{policy: p, change: intent, access: r.KeyAccess(keys[0]), findings: []admin.ShareFinding{}}
 	if keys[0].Region != p.key.Region {

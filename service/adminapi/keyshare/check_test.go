@@ -16,7 +16,7 @@ func TestCheckNamesWhatRemains(t *testing.T) {
 	s.setTeams("user bob", "team pay")
 	s.Change(t, s.identities["team pay"].ID, func(i *fsm.Identity) { i.Tags = []fsm.Tag{{Key: "t", Value: "a"}} })
 	bob := s.identities["user bob"].ARN()
-	session := kms.SessionARN(testkit.Account, "team-pay", "node-1")
+	session := awstypes.SessionARN(testkit.Account, "team-pay", "node-1")
 	zoe := s.identities[partner].ARN()
 	allow := func(principal, action, rest string) func() {
 		return func() { s.putPolicy(s.withStatement(statement("Allow", principal, action, `,"Sid":"Mine"`+rest))) }
@@ -104,8 +104,8 @@ func TestCheckNeedsOneOfTwoPermissions(t *testing.T) {
 		s.wantVerdict(caller, "remove", "user bob", false, "the share of user bob")
 	}
 	for _, caller := range []testkit.Caller{s.callers["user bob"], s.callers[partner], testkit.Other} {
-		s.wantCode(s.call(caller, "CheckKeyShares", request(s.key, "remove", "user bob")), kms.CodeAccessDenied)
-		s.wantCode(s.call(caller, "ListKeyShares", obj{"keyId": s.key}), kms.CodeAccessDenied)
+		s.wantCode(s.call(caller, "CheckKeyShares", request(s.key, "remove", "user bob")), awstypes.CodeAccessDenied)
+		s.wantCode(s.call(caller, "ListKeyShares", obj{"keyId": s.key}), awstypes.CodeAccessDenied)
 	}
 }
 
@@ -144,5 +144,5 @@ func TestCheckPages(t *testing.T) {
 	}
 	in := request(s.key, "remove", "team ops")
 	in["marker"] = s.call(testkit.Root, "CheckKeyShares", request(s.key, "remove", "team pay")).Body["nextMarker"]
-	s.wantCode(s.call(testkit.Root, "CheckKeyShares", in), kms.CodeInvalidMarker)
+	s.wantCode(s.call(testkit.Root, "CheckKeyShares", in), awstypes.CodeInvalidMarker)
 }

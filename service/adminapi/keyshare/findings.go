@@ -95,7 +95,7 @@ func (c *checker) addNotes(ctx context.Context, r *service.Request, callers []ca
 	if c.related {
 		return
 	}
-	endsDecryption := c.key.Spec == kms.SymmetricDefault && slices.Contains(c.ended(c.key), "kms:Decrypt")
+	endsDecryption := c.key.Spec == awstypes.SymmetricDefault && slices.Contains(c.ended(c.key), "kms:Decrypt")
 	if endsDecryption {
 		c.noteValues(ctx, r, callers)
 	}

@@ -39,7 +39,7 @@ type directory struct {
 }
 
 func (d directory) resolve(who admin.ShareHolder) (holder, error) {
-	arn, isARN := kms.ParseARN(who.Name)
+	arn, isARN := awstypes.ParseARN(who.Name)
 	var found *fsm.Identity
 	switch {
 	case who.Kind == admin.HolderAccount:
@@ -51,9 +51,9 @@ func (d directory) resolve(who admin.ShareHolder) (holder, error) {
 	case who.Kind == admin.HolderUser:
 		found, _ = d.view.IdentityNamed(d.account, fsm.KindUser, who.Name)
 	case who.Kind == admin.HolderTeam:
-		found = d.named(kms.TeamPath, kms.TeamPrefix+who.Name, fsm.KindRole)
+		found = d.named(awstypes.TeamPath, awstypes.TeamPrefix+who.Name, fsm.KindRole)
 	default:
-		found = d.named(kms.AppPath, who.Name, fsm.KindUser, fsm.KindRole)
+		found = d.named(awstypes.AppPath, who.Name, fsm.KindUser, fsm.KindRole)
 	}
 	if found == nil || (found.Kind == fsm.KindGroup && who.Kind != admin.HolderTeam) {
 		return holder{}, notFound(who)
@@ -63,16 +63,16 @@ func (d directory) resolve(who admin.ShareHolder) (holder, error) {
 
 func (d directory) resolveAccount(who admin.ShareHolder) (holder, error) {
 	switch {
-	case !kms.ValidAccount(who.Name):
+	case !awstypes.ValidAccount(who.Name):
 		return holder{}, invalid("%s is not an account's ID, which has 12 digits.", who.Name)
 	case who.Name == d.account:
 		return holder{}, invalid("The account %s owns the key. Name its users, teams or applications instead.", who.Name)
 	}
-	return holder{ShareHolder: who, principal: kms.RootARN(who.Name)}, nil
+	return holder{ShareHolder: who, principal: awstypes.RootARN(who.Name)}, nil
 }
 
 func notFound(who admin.ShareHolder) error {
-	return &kms.Error{Code: kms.CodeNotFound, Message: fmt.Sprintf("There is no %s %s.", who.Kind, who.Name)}
+	return &awstypes.Error{Code: awstypes.CodeNotFound, Message: fmt.Sprintf("There is no %s %s.", who.Kind, who.Name)}
 }
 
 // named returns the first identity of the kinds that has a path and a name, or nil.
@@ -118,7 +118,7 @@ func (d directory) describe(i *fsm.Identity) holder {
 	switch {
 	case i.Kind == fsm.KindGroup:
 		return holder{ShareHolder: admin.ShareHolder{Kind: admin.HolderTeam, Name: i.ARN()}, group: i.ID}
-	case i == d.named(kms.AppPath, i.Name, fsm.KindUser, fsm.KindRole):
+	case i == d.named(awstypes.AppPath, i.Name, fsm.KindUser, fsm.KindRole):
 		h.Name = i.Name
 	case i.Kind == fsm.KindUser:
 		h.ShareHolder = admin.ShareHolder{Kind: admin.HolderUser, Name: i.Name}
@@ -128,16 +128,16 @@ func (d directory) describe(i *fsm.Identity) holder {
 
 // teamOf returns the team of which an identity is the role or the group.
 func (d directory) teamOf(i *fsm.Identity) (holder, bool) {
-	if i.Kind == fsm.KindUser || i.Path != kms.TeamPath {
+	if i.Kind == fsm.KindUser || i.Path != awstypes.TeamPath {
 		return holder{}, false
 	}
-	role := d.named(kms.TeamPath, i.Name, fsm.KindRole)
+	role := d.named(awstypes.TeamPath, i.Name, fsm.KindRole)
 	if role == nil {
 		return holder{}, false
 	}
-	name, ok := strings.CutPrefix(role.Name, kms.TeamPrefix)
+	name, ok := strings.CutPrefix(role.Name, awstypes.TeamPrefix)
 	team := holder{ShareHolder: admin.ShareHolder{Kind: admin.HolderTeam, Name: name}, principal: role.ID}
-	if group := d.named(kms.TeamPath, i.Name, fsm.KindGroup); group != nil {
+	if group := d.named(awstypes.TeamPath, i.Name, fsm.KindGroup); group != nil {
 		team.group = group.ID
 	}
 	return team, ok

@@ -202,10 +202,10 @@ func (s *site) can(as testkit.Caller, operation string) bool {
 		"CreateGrant":     {"KeyId": s.key, "GranteePrincipal": iamARN + "root", "Operations": []string{"Encrypt"}},
 	}[operation]
 	_, refusal := s.Do(s.t, as, operation, in)
-	if refusal == nil || refusal.Code == kms.CodeMalformedPolicy {
+	if refusal == nil || refusal.Code == awstypes.CodeMalformedPolicy {
 		return true
 	}
-	if refusal.Code != kms.CodeAccessDenied {
+	if refusal.Code != awstypes.CodeAccessDenied {
 		s.t.Fatal(operation, refusal)
 	}
 	return false

@@ -38,7 +38,7 @@ func kmsActions(names string) (actions []string) {
 
 // ownActions returns the actions of a level without the lookups. There are none if the key lacks the level.
 func ownActions(key *fsm.Key, level string) []string {
-	use := without(kms.UseActions(key.Usage, key.Spec.Asymmetric()), lookups)
+	use := without(awstypes.UseActions(key.Usage, key.Spec.Asymmetric()), lookups)
 	switch level {
 	case admin.LevelUse:
 		return use
@@ -50,7 +50,7 @@ func ownActions(key *fsm.Key, level string) []string {
 
 // levelActions returns the sorted actions of a share's statement.
 func levelActions(key *fsm.Key, level string) []string {
-	keyLookups := common(kms.UseActions(key.Usage, key.Spec.Asymmetric()), lookups)
+	keyLookups := common(awstypes.UseActions(key.Usage, key.Spec.Asymmetric()), lookups)
 	return sortedSet(append(ownActions(key, level), keyLookups...))
 }
 
@@ -60,7 +60,7 @@ func unsharedActions(key *fsm.Key) []string {
 	if key.MultiRegion {
 		names += " ReplicateKey UpdatePrimaryRegion"
 	}
-	if key.Origin == kms.OriginExternal {
+	if key.Origin == awstypes.OriginExternal {
 		names += " ImportKeyMaterial DeleteImportedKeyMaterial"
 	}
 	return kmsActions(names)
@@ -68,7 +68,7 @@ func unsharedActions(key *fsm.Key) []string {
 
 func levelsOf(key *fsm.Key) []string {
 	return slices.DeleteFunc(slices.Clone(allLevels), func(level string) bool {
-		return key.Manager != kms.ManagerCustomer || len(ownActions(key, level)) == 0
+		return key.Manager != awstypes.ManagerCustomer || len(ownActions(key, level)) == 0
 	})
 }
 

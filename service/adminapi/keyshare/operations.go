@@ -102,7 +102,7 @@ func changeParams(in *admin.ChangeKeySharesRequest, p *audit.Params) {
 // openPolicy returns the policy of the call's key.
 func openPolicy(r *service.Request) (*policy, error) {
 	if r.Principal.Service != nil { // in KMS, the session does not have its role's permissions
-		return nil, &kms.Error{Code: kms.CodeAccessDenied, Message: "Services cannot read or change shares."}
+		return nil, &awstypes.Error{Code: awstypes.CodeAccessDenied, Message: "Services cannot read or change shares."}
 	}
 	return readPolicy(r.View, r.Keys[0].Key), nil
 }
@@ -132,5 +132,5 @@ func listShares(_ context.Context, r *service.Request, _ *admin.ListKeySharesReq
 }
 
 func invalid(format string, args ...any) error {
-	return &kms.Error{Code: kms.CodeValidation, Message: fmt.Sprintf(format, args...)}
+	return &awstypes.Error{Code: awstypes.CodeValidation, Message: fmt.Sprintf(format, args...)}
 }

@@ -136,8 +136,8 @@ func TestStoredTagConditionBlocksNoChange(t *testing.T) {
 	onTag := statement("Deny", "*", "kms:Decrypt", `,"Condition":{"StringEquals":{"aws:ResourceTag/stage":"live"}}`)
 	policy := policyOf(delegation, onTag)
 	s.useNewKey(obj{"MultiRegion": true, "Tags": []obj{{"TagKey": "stage", "TagValue": "live"}}})
-	s.wantCode(s.Call(t, testkit.Root, "CreateKey", obj{"Policy": policy}), kms.CodeMalformedPolicy)
-	s.wantCode(s.Call(t, testkit.Root, "PutKeyPolicy", obj{"KeyId": s.key, "Policy": policy, "BypassPolicyLockoutSafetyCheck": true}), kms.CodeMalformedPolicy)
+	s.wantCode(s.Call(t, testkit.Root, "CreateKey", obj{"Policy": policy}), awstypes.CodeMalformedPolicy)
+	s.wantCode(s.Call(t, testkit.Root, "PutKeyPolicy", obj{"KeyId": s.key, "Policy": policy, "BypassPolicyLockoutSafetyCheck": true}), awstypes.CodeMalformedPolicy)
 	wantSame(t, s.preview(testkit.Root, policy).Problems[0].Element, "Statement[1]")
 
 	s.Apply(t, fsm.PutKeyPolicy{Account: testkit.Account, Region: testkit.Region, KeyID: path.Base(s.key), Policy: policy})
@@ -148,5 +148,5 @@ func TestStoredTagConditionBlocksNoChange(t *testing.T) {
 	wantSame(t, s.can(s.callers["user ann"], "Decrypt"), false)
 	wantSame(t, s.preview(testkit.Root, policy).Problems[0].Code, "NoEffect")
 	wantSame(t, slices.Contains(s.FindingCodes(t), "iam-only-condition"), true)
-	s.wantCode(s.Call(t, testkit.Root, "ReplicateKey", obj{"KeyId": s.key, "ReplicaRegion": "us-west-2", "Policy": policy}), kms.CodeMalformedPolicy)
+	s.wantCode(s.Call(t, testkit.Root, "ReplicateKey", obj{"KeyId": s.key, "ReplicaRegion": "us-west-2", "Policy": policy}), awstypes.CodeMalformedPolicy)
 }

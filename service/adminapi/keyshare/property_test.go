@@ -67,7 +67,7 @@ func (h *history) pickHolder() string { return h.pick(slices.Sorted(maps.Keys(h.
 
 func (h *history) pickPrincipal() string {
 	own := h.identities[h.pickHolder()].ARN()
-	return h.pick(own, own, own, kms.RootARN(testkit.OtherAccount), kms.SessionARN(testkit.Account, "team-ops", "node-1"))
+	return h.pick(own, own, own, awstypes.RootARN(testkit.OtherAccount), awstypes.SessionARN(testkit.Account, "team-ops", "node-1"))
 }
 
 func (h *history) changeTeams() {
@@ -82,7 +82,7 @@ func (h *history) addStatement() {
 	text := h.pick(
 		statement("Allow", h.pickPrincipal(), action, ""),
 		statement("Allow", h.pick(h.pickPrincipal(), "*"), action, inShop),
-		statement("Deny", h.pick(whole, whole, kms.RootARN(testkit.OtherAccount)), action, ""),
+		statement("Deny", h.pick(whole, whole, awstypes.RootARN(testkit.OtherAccount)), action, ""),
 	)
 	h.putPolicy(h.withStatement(text))
 	h.handwritten = append(h.handwritten, text)

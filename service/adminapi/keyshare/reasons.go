@@ -99,7 +99,7 @@ func (c *checker) byIAMPolicy(who caller, a *service.Allowed) reason {
 	why := reason{kind: "iam-policy", source: "the IAM policy " + path.Base(name) + " of " + owner.String(), owner: owner}
 	update := safetext.NewCommand("kmsd "+owner.Kind+" update", owner.Name)
 	isTeam := owner.Kind == admin.HolderTeam && owner.principal != ""
-	isGenerated := (isTeam || identity.Path == kms.AppPath) && strings.Contains(name, ":policy"+identity.Path)
+	isGenerated := (isTeam || identity.Path == awstypes.AppPath) && strings.Contains(name, ":policy"+identity.Path)
 	prefix, isOwned := ownership.OfPolicy(name)
 	if isOwned {
 		why.source = "the prefix " + prefix.Name + ", which " + owner.String() + " owns"
@@ -117,7 +117,7 @@ func (c *checker) byIAMPolicy(who caller, a *service.Allowed) reason {
 		why.remedy = update.Flag("--remove-key", c.key.ARN()).String()
 	case isTeam && strings.HasPrefix(name, "arn:"):
 		why.remedy = update.Flag("--remove-policy", path.Base(name)).String()
-	case identity.Path == kms.PeoplePath && name == iam.AWSManagedPrefix+"AdministratorAccess":
+	case identity.Path == awstypes.PeoplePath && name == iam.AWSManagedPrefix+"AdministratorAccess":
 		why.remedy = update.Trusted("--remove-admin").String()
 	default:
 		why.remedy = "Change or detach that policy."

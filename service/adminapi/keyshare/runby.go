@@ -13,15 +13,15 @@ import (
 // teamOfApp returns the name of the team that runs an application, or "". The tag counts only where the team's
 // policy can match it.
 func (d directory) teamOfApp(i *fsm.Identity) string {
-	if i.Kind != fsm.KindUser || !strings.HasPrefix(i.Path, kms.AppPath) {
+	if i.Kind != fsm.KindUser || !strings.HasPrefix(i.Path, awstypes.AppPath) {
 		return ""
 	}
 	owner := ownership.TeamOf(i.Tags, func(t fsm.Tag) (string, string) { return t.Key, t.Value })
 	if owner.Team == "" {
 		return ""
 	}
-	name := kms.TeamPrefix + owner.Team
-	role := d.named(kms.TeamPath, name, fsm.KindRole)
+	name := awstypes.TeamPrefix + owner.Team
+	role := d.named(awstypes.TeamPath, name, fsm.KindRole)
 	if role == nil || role.ID != owner.RoleID || role.Name != name {
 		return ""
 	}
@@ -62,7 +62,7 @@ func (c *checker) noteTeamsApplications() {
 }
 
 func (d directory) runsApplications(team string) bool {
-	role := d.named(kms.TeamPath, kms.TeamPrefix+team, fsm.KindRole)
+	role := d.named(awstypes.TeamPath, awstypes.TeamPrefix+team, fsm.KindRole)
 	return role != nil && slices.Contains(role.Attached, ownership.RunPolicyARN(d.account, team))
 }
 

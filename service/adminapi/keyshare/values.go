@@ -144,7 +144,7 @@ func (v *valueCheck) noteReads(h holder, predicate string, names []string) {
 	if h.Kind == admin.HolderTeam {
 		subject = "A member of " + h.String()
 	}
-	if v.key.State != kms.Enabled {
+	if v.key.State != awstypes.Enabled {
 		predicate += ", once the key is enabled"
 	}
 	text := subject + " " + predicate + ": " + strings.Join(names, ", ") + "."

@@ -59,11 +59,11 @@ func setRetirement(r *service.Request, materialIDs []string, retired bool) (fsm.
 	key := &r.Keys[0]
 	switch {
 	case r.Principal.Service != nil: // in KMS, the session does not have its role's permissions
-		return nil, nil, &kms.Error{Code: kms.CodeAccessDenied, Message: "Services cannot retire or reinstate key material."}
-	case key.Spec != kms.SymmetricDefault || key.Origin.InCustomStore():
-		return nil, nil, &kms.Error{Code: kms.CodeUnsupportedOperation, Message: key.ARN + " cannot rotate, so it has no earlier key material."}
+		return nil, nil, &awstypes.Error{Code: awstypes.CodeAccessDenied, Message: "Services cannot retire or reinstate key material."}
+	case key.Spec != awstypes.SymmetricDefault || key.Origin.InCustomStore():
+		return nil, nil, &awstypes.Error{Code: awstypes.CodeUnsupportedOperation, Message: key.ARN + " cannot rotate, so it has no earlier key material."}
 	case key.Replica:
-		return nil, nil, &kms.Error{Code: kms.CodeUnsupportedOperation, Message: key.ARN + " is a multi-region replica key."}
+		return nil, nil, &awstypes.Error{Code: awstypes.CodeUnsupportedOperation, Message: key.ARN + " is a multi-region replica key."}
 	}
 	for _, related := range r.View.Related(key.Key) {
 		if related.Replica {

@@ -47,7 +47,7 @@ func subjectParams(issuer, subject string, p *audit.Params) {
 	p.String("subject", subject)
 }
 
-// issuersOf returns the issuers of the caller's account, as kms.Person names them.
+// issuersOf returns the issuers of the caller's account, as awstypes.Person names them.
 func issuersOf(r *service.Request) (issuers []string) {
 	for _, p := range r.View.OpenIDProviders(r.Principal.Account) {
 		issuers = append(issuers, "https://"+p.URL)
@@ -60,7 +60,7 @@ func issuersOf(r *service.Request) (issuers []string) {
 
 // issuerOrDefault returns the issuer that a call means.
 func (a *api) issuerOrDefault(r *service.Request, issuer string) (string, error) {
-	arn, _ := kms.ParseARN(issuer)
+	arn, _ := awstypes.ParseARN(issuer)
 	if name, ok := strings.CutPrefix(arn.Resource, "oidc-provider/"); ok { // sessions name such a provider by its URL
 		if arn.Account != r.Principal.Account {
 			return "", invalid("Only the provider's own account can block its subjects.")
@@ -87,12 +87,12 @@ func (a *api) blockSubject(_ context.Context, r *service.Request, in *admin.Bloc
 	account := r.Principal.Account
 	isIssuer := func(other string) bool { return sameIssuer(other, issuer) }
 	if !in.Force && !slices.ContainsFunc(issuersOf(r), isIssuer) {
-		return nil, nil, &kms.Error{
-			Code: kms.CodeNotFound, Message: "The account has no identity provider " + issuer + ". If it was deleted, force the block.",
+		return nil, nil, &awstypes.Error{
+			Code: awstypes.CodeNotFound, Message: "The account has no identity provider " + issuer + ". If it was deleted, force the block.",
 		}
 	}
 	if own := r.Principal.Person; own != nil && own.Account == account && isIssuer(own.Issuer) && own.Subject == in.Subject {
-		return nil, nil, &kms.Error{Code: kms.CodeConflict, Message: "You cannot block your own subject. Ask another administrator."}
+		return nil, nil, &awstypes.Error{Code: awstypes.CodeConflict, Message: "You cannot block your own subject. Ask another administrator."}
 	}
 	block, ok := r.View.SubjectBlock(account, issuer, in.Subject)
 	if !ok || block.Lifted {

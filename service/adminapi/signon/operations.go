@@ -27,4 +27,6 @@ func Rows(fixed *admin.SignOn, tokens *webidentity.Verifier, records inventory.R
 	return append(slices.Concat(a.settingsOps(), a.blockOps()), a.findPersonOp())
 }
 
-func invalid(message string) error { return &kms.Error{Code: kms.CodeValidation, Message: message} }
+func invalid(message string) error {
+	return &awstypes.Error{Code: awstypes.CodeValidation, Message: message}
+}

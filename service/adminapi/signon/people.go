@@ -35,11 +35,11 @@ func (a *api) findPerson(ctx context.Context, r *service.Request, in *admin.Find
 	markers := pagetoken.For("FindPerson", r.Principal.Account, in.Name)
 	search := newSignIns(r, in.Name, a.records)
 	if !markers.Unmarshal(in.Marker, search) || len(search.Found) > maxSubjects {
-		return nil, &kms.Error{Code: kms.CodeInvalidMarker, Message: "The marker is damaged, or belongs to another search."}
+		return nil, &awstypes.Error{Code: awstypes.CodeInvalidMarker, Message: "The marker is damaged, or belongs to another search."}
 	}
 	done, err := search.advance(ctx, in.VerifiedOnly)
 	if err != nil {
-		return nil, fmt.Errorf("%w: searching for sign-ins: %w", kms.ErrUnavailable, err)
+		return nil, fmt.Errorf("%w: searching for sign-ins: %w", awstypes.ErrUnavailable, err)
 	}
 	out := &admin.FindPersonResponse{NotSearched: search.notSearched()}
 	if !done {
@@ -118,7 +118,7 @@ func (a *api) choose(r *service.Request, in *admin.FindPersonRequest, subjects [
 	return issuer
 }
 
-func sameIssuer(a, b string) bool { return kms.IssuerKey(a) == kms.IssuerKey(b) }
+func sameIssuer(a, b string) bool { return awstypes.IssuerKey(a) == awstypes.IssuerKey(b) }
 
 // otherClients warns if the person may have a subject for another client, which no block covers.
 func otherClients(clients []string, issuer string, subjects []admin.PersonMatch) []string {
@@ -170,7 +170,7 @@ func addClientsOfRoles(clients []string, view *fsm.View, p *fsm.OpenIDProvider) 
 	roles, _ := view.Identities(p.Account, fsm.KindRole, "", math.MaxInt32)
 	for _, role := range roles {
 		trust, _ := view.PolicyText(role.Trust)
-		if role.Path == kms.AppPath || !strings.Contains(trust, p.ARN()) {
+		if role.Path == awstypes.AppPath || !strings.Contains(trust, p.ARN()) {
 			continue
 		}
 		isNamed := func(client string) bool { return strings.Contains(trust, strconv.Quote(client)) }

@@ -80,33 +80,33 @@ func (s *signIns) advance(ctx context.Context, verifiedOnly bool) (done bool, er
 }
 
 func (s *signIns) learnSessionNames() {
-	s.sessionNames = []string{kms.SessionNameFor(s.name)}
+	s.sessionNames = []string{awstypes.SessionNameFor(s.name)}
 	for _, found := range s.Found {
 		if found.Match == admin.MatchSubject {
-			s.sessionNames = append(s.sessionNames, kms.SessionNameFor(knownAs(found)))
+			s.sessionNames = append(s.sessionNames, awstypes.SessionNameFor(knownAs(found)))
 		}
 	}
 }
 
-func (s *signIns) query() *trail.Query {
-	q := &trail.Query{To: s.To}
-	auditquery.Require(q, trail.Account, s.r.Principal.Account)
-	auditquery.Require(q, trail.EventName, "AssumeRoleWithWebIdentity", "AssumeRoleWithSAML")
+func (s *signIns) query() *search.Query {
+	q := &search.Query{To: s.To}
+	auditquery.Require(q, search.Account, s.r.Principal.Account)
+	auditquery.Require(q, search.EventName, "AssumeRoleWithWebIdentity", "AssumeRoleWithSAML")
 	switch s.Step {
 	case stepVerified:
-		auditquery.Require(q, trail.Principal, s.name, trail.EmailValue(s.name), strings.ToUpper(s.name))
+		auditquery.Require(q, search.Principal, s.name, search.EmailValue(s.name), strings.ToUpper(s.name))
 	case stepSpelled:
 		spellings := append([]string{strings.ToLower(s.sessionNames[0])}, s.sessionNames...)
 		for _, found := range s.Found {
 			spellings = append(spellings, found.SessionName)
 		}
 		slices.Sort(spellings)
-		auditquery.Require(q, trail.ResourceName, slices.Compact(spellings)...)
+		auditquery.Require(q, search.ResourceName, slices.Compact(spellings)...)
 	}
 	return q
 }
 
-func (s *signIns) add(e *trail.Event) {
+func (s *signIns) add(e *search.Event) {
 	p := &e.Caller.Person
 	if p.Subject == nil {
 		return
@@ -133,7 +133,7 @@ func (s *signIns) add(e *trail.Event) {
 // match returns how a sign-in matches the name, or "".
 func (s *signIns) match(seen *admin.PersonMatch) string {
 	named := func(name string) bool { return strings.EqualFold(seen.SessionName, name) }
-	hasAddress := func(name string) bool { return trail.EmailValue(seen.Email) == trail.EmailValue(name) }
+	hasAddress := func(name string) bool { return search.EmailValue(seen.Email) == search.EmailValue(name) }
 	sharesLocalPart := strings.EqualFold(localPart(knownAs(*seen)), localPart(s.name))
 	switch {
 	case seen.Subject == s.name:

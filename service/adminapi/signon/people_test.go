@@ -46,10 +46,10 @@ func withSignIns(t *testing.T, perPage int, log ...signIn) *testkit.Solo {
 
 func withSignOn(t *testing.T, signOn *admin.SignOn, perPage int, log ...signIn) *testkit.Solo {
 	records := inventory.Records{Missing: func(*fsm.View, int64, int64) []admin.MissingRecords { return nil }}
-	records.Scan = func(_ context.Context, q *trail.Query, visit func(*trail.Event)) (int64, error) {
+	records.Scan = func(_ context.Context, q *search.Query, visit func(*search.Event)) (int64, error) {
 		visited := 0
 		for i, s := range log {
-			var e trail.Event
+			var e search.Event
 			if err := e.Parse([]byte(strings.ReplaceAll(string(s.record(int64(1000-i))), "\n", ""))); err != nil {
 				return 0, err
 			}
@@ -177,7 +177,7 @@ func TestFindPersonWarnsOfTheClientsOfTeams(t *testing.T) {
 	const trust = `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"sts:AssumeRoleWithWebIdentity",` +
 		`"Principal":{"Federated":"arn:aws:iam::` + testkit.Account + `:oidc-provider/id.example.com"},` +
 		`"Condition":{"StringEquals":{"id.example.com:aud":"terminal"}}}}`
-	for path, warns := range map[string]bool{kms.TeamPath: true, "/": true, kms.AppPath: false} {
+	for path, warns := range map[string]bool{awstypes.TeamPath: true, "/": true, awstypes.AppPath: false} {
 		s := withSignOn(t, &admin.SignOn{AccountID: testkit.Account, Issuer: ownIssuer, ClientID: "web"}, 100, signIn{subject: "l1", session: "lee"})
 		role := url.Values{"RoleName": {"second"}, "Path": {path}, "AssumeRolePolicyDocument": {trust}}
 		if path == "/" { // without an audience, it admits every client

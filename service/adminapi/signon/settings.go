@@ -52,7 +52,7 @@ func emptyResponse[Out any](*service.Request, *fsm.Once) (*Out, error) { return 
 
 func (a *api) getSignOn(_ context.Context, r *service.Request, _ *admin.GetSignOnRequest) (*admin.GetSignOnResponse, error) {
 	if r.View == nil {
-		return nil, kms.ErrUnavailable
+		return nil, awstypes.ErrUnavailable
 	}
 	return &admin.GetSignOnResponse{Active: Active(r.View, a.fixed), Stored: storedIn(r.View), FromSettings: a.fixed != nil}, nil
 }
@@ -66,8 +66,8 @@ func providerOf(r *service.Request, issuer string) (*fsm.OpenIDProvider, bool) {
 func setSignOn(_ context.Context, r *service.Request, in *admin.SetSignOnRequest) (fsm.Args, *admin.ChangeSignOnResponse, error) {
 	provider, ok := providerOf(r, in.Issuer)
 	if !ok || !slices.Contains(provider.ClientIDs, in.ClientID) || !slices.Contains(provider.ClientIDs, in.CLIClientID) {
-		return nil, nil, &kms.Error{
-			Code: kms.CodeConflict, Message: "The account has no OpenID Connect provider with this issuer and these clients. kmsd sso setup creates it.",
+		return nil, nil, &awstypes.Error{
+			Code: awstypes.CodeConflict, Message: "The account has no OpenID Connect provider with this issuer and these clients. kmsd sso setup creates it.",
 		}
 	}
 	return fsm.SetSignOn{Settings: &fsm.SignOn{

@@ -39,20 +39,20 @@ func TestRefusalsChangeNothing(t *testing.T) {
 		who            testkit.Caller
 		op, body, code string
 	}{
-		{testkit.Other, "SetSignOn", settings, kms.CodeAccessDenied},
-		{testkit.Other, "DeleteSignOn", "", kms.CodeAccessDenied},
-		{testkit.Other, "CheckSignOn", `{"issuer":"a"}`, kms.CodeAccessDenied},
-		{testkit.Root, "CheckSignOn", `{"issuer":"a"}`, kms.CodeValidation},
-		{testkit.Root, "SetSignOn", with("a.invalid", "c.invalid"), kms.CodeConflict},
-		{testkit.Root, "SetSignOn", with(`"cli"`, `"other"`), kms.CodeConflict},
-		{testkit.Root, "SetSignOn", with("https", "http"), kms.CodeValidation},
-		{testkit.Root, "SetSignOn", with("web", "*"), kms.CodeValidation},
-		{testkit.Root, "SetSignOn", with("[]", `["https://*.invalid"]`), kms.CodeValidation},
-		{testkit.Root, "SetSignOn", with(`"openid"`, strings.Repeat(`"a",`, 16)+`"openid"`), kms.CodeValidation},
-		{testkit.Root, "BlockSubject", `{"subject":"ada"}`, kms.CodeValidation},
-		{testkit.Root, "BlockSubject", `{"issuer":"https://a.invalid"}`, kms.CodeValidation},
-		{testkit.Root, "BlockSubject", `{"subject":"ada","issuer":"https://c.invalid"}`, kms.CodeNotFound},
-		{testkit.Root, "UnblockSubject", `{"subject":"ada","issuer":"https://a.invalid"}`, kms.CodeNotFound},
+		{testkit.Other, "SetSignOn", settings, awstypes.CodeAccessDenied},
+		{testkit.Other, "DeleteSignOn", "", awstypes.CodeAccessDenied},
+		{testkit.Other, "CheckSignOn", `{"issuer":"a"}`, awstypes.CodeAccessDenied},
+		{testkit.Root, "CheckSignOn", `{"issuer":"a"}`, awstypes.CodeValidation},
+		{testkit.Root, "SetSignOn", with("a.invalid", "c.invalid"), awstypes.CodeConflict},
+		{testkit.Root, "SetSignOn", with(`"cli"`, `"other"`), awstypes.CodeConflict},
+		{testkit.Root, "SetSignOn", with("https", "http"), awstypes.CodeValidation},
+		{testkit.Root, "SetSignOn", with("web", "*"), awstypes.CodeValidation},
+		{testkit.Root, "SetSignOn", with("[]", `["https://*.invalid"]`), awstypes.CodeValidation},
+		{testkit.Root, "SetSignOn", with(`"openid"`, strings.Repeat(`"a",`, 16)+`"openid"`), awstypes.CodeValidation},
+		{testkit.Root, "BlockSubject", `{"subject":"ada"}`, awstypes.CodeValidation},
+		{testkit.Root, "BlockSubject", `{"issuer":"https://a.invalid"}`, awstypes.CodeValidation},
+		{testkit.Root, "BlockSubject", `{"subject":"ada","issuer":"https://c.invalid"}`, awstypes.CodeNotFound},
+		{testkit.Root, "UnblockSubject", `{"subject":"ada","issuer":"https://a.invalid"}`, awstypes.CodeNotFound},
 	} {
 		if a := s.Admin(t, c.who, c.op, c.body); a.Refusal == nil || a.Refusal.Code != c.code {
 			t.Errorf("%s %s: got %v, want %s", c.op, c.body, a.Refusal, c.code)

@@ -82,7 +82,7 @@ func preparePolicy(view *fsm.View, kept *fsm.KeptValue) error {
 	case err != nil, len(text) > maxPolicy:
 		return errNotOfBackup
 	case text != "" && view.ClusterVersion() < fsm.History:
-		return &kms.Error{Code: kms.CodeConflict, Message: "The resource policy has Deny statements, and restoring them needs " +
+		return &awstypes.Error{Code: awstypes.CodeConflict, Message: "The resource policy has Deny statements, and restoring them needs " +
 			"cluster version 12: finish the upgrade first."}
 	case text != "" && kept.Parameter != nil:
 		kept.PolicyID = service.NewUUID()

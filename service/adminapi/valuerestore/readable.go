@@ -23,10 +23,10 @@ func (a api) checkReadable(view *fsm.View, kept *fsm.KeptValue) error {
 	var needed string
 	err := decryptValue(kept, func(keyARN string, context map[string]string, blob []byte) ([]byte, error) {
 		needed = keyARN
-		arn, _ := kms.ParseARN(keyARN)
+		arn, _ := awstypes.ParseARN(keyARN)
 		switch key, ok := view.Key(arn.Region, strings.TrimPrefix(arn.Resource, "key/")); {
 		case !ok:
-		case key.State == kms.PendingDeletion || key.State == kms.PendingReplicaDeletion:
+		case key.State == awstypes.PendingDeletion || key.State == awstypes.PendingReplicaDeletion:
 			return nil, errPendingDeletion
 		case key.External != nil:
 			return nil, errExternal
@@ -37,10 +37,10 @@ func (a api) checkReadable(view *fsm.View, kept *fsm.KeptValue) error {
 	case err == nil || errors.Is(err, errExternal):
 		return nil
 	case errors.Is(err, errPendingDeletion):
-		return &kms.Error{Code: kms.CodeInvalidState, Message: "The value needs " + needed +
+		return &awstypes.Error{Code: awstypes.CodeInvalidState, Message: "The value needs " + needed +
 			", which is pending deletion. Its owner must run kmsd key undelete first."}
 	case errors.Is(err, kmsapi.ErrNoMaterial):
-		return &kms.Error{Code: kms.CodeInvalidState, Message: "The value needs key material of " + needed +
+		return &awstypes.Error{Code: awstypes.CodeInvalidState, Message: "The value needs key material of " + needed +
 			" that the cluster lacks. Restore it first with kmsd restore --key, or import it again."}
 	}
 	return errNotOfBackup

@@ -48,7 +48,7 @@ func Rows(keyring *crypto.Keyring) []*service.Row {
 	}.Row()}
 }
 
-var errNotOfBackup = &kms.Error{Code: kms.CodeValidation, Message: "The value is not from a backup of this cluster."}
+var errNotOfBackup = &awstypes.Error{Code: awstypes.CodeValidation, Message: "The value is not from a backup of this cluster."}
 
 func (a api) open(in *admin.RestoreValueRequest) (*fsm.KeptValue, error) {
 	text, err := chunkseal.Open(a.keyring, purpose, in.ARN, in.Value)
@@ -96,7 +96,7 @@ func (a api) restore(_ context.Context, r *service.Request, in *admin.RestoreVal
 
 // describe gives the owner a copy of the audit record, in the Region of the resource.
 func describe(r *service.Request, kept *fsm.KeptValue) {
-	arn, _ := kms.ParseARN(kept.ARN())
+	arn, _ := awstypes.ParseARN(kept.ARN())
 	r.Record.Resources = []audit.Resource{{Account: arn.Account, ARN: kept.ARN()}}
 	if r.View.Serves(arn.Region) {
 		r.Record.Region = arn.Region
@@ -112,22 +112,22 @@ func describe(r *service.Request, kept *fsm.KeptValue) {
 // checkConsent applies the rules of RestoreKey: withoutOwner replaces the account's agreement only if the
 // resource is gone. It also refuses a value that does not fit the live resource.
 func checkConsent(r *service.Request, in *admin.RestoreValueRequest, kept *fsm.KeptValue) (agreed bool, err error) {
-	arn, _ := kms.ParseARN(in.ARN)
+	arn, _ := awstypes.ParseARN(in.ARN)
 	account, ok := r.View.Account(arn.Account)
 	if !ok || account.Status == fsm.StatusClosed {
-		return false, &kms.Error{Code: kms.CodeNotFound, Message: "The account " + arn.Account + " does not exist."}
+		return false, &awstypes.Error{Code: awstypes.CodeNotFound, Message: "The account " + arn.Account + " does not exist."}
 	}
 	agreed = account.ID == r.View.Meta().OperatorAccount || account.Agreed(in.ARN, max(r.Now, r.View.Time())) != 0
 	missing := "The account " + account.ID + " has not agreed: its administrator must run " + safetext.NewCommand("kmsd restore-agreement", in.ARN).String()
 	switch existing, refusal := r.View.CheckKeptValue(kept); {
-	case refusal != nil && refusal.Code == kms.CodeAlreadyExists: // a finished restore has ended the agreement
+	case refusal != nil && refusal.Code == awstypes.CodeAlreadyExists: // a finished restore has ended the agreement
 		return false, refusal
 	case !agreed && !isSet(in.WithoutOwner):
-		return false, &kms.Error{Code: kms.CodeConflict, Message: missing}
+		return false, &awstypes.Error{Code: awstypes.CodeConflict, Message: missing}
 	case refusal != nil:
 		return false, refusal
 	case !agreed && existing:
-		return false, &kms.Error{Code: kms.CodeConflict, Message: "Adding versions always requires the owner's agreement. " + missing}
+		return false, &awstypes.Error{Code: awstypes.CodeConflict, Message: "Adding versions always requires the owner's agreement. " + missing}
 	}
 	return agreed, nil
 }

@@ -22,7 +22,7 @@ func TestRestoreIsRecordedForEachAccount(t *testing.T) {
 		user, _ := s.NewUser(t, testkit.Account, "ann")
 		backup := s.Machine.Snapshot()
 		s.Apply(t, fsm.DeleteAccessKey{Account: testkit.Account, ID: user.AccessKey})
-		lost := kms.KeyARN(testkit.Region, testkit.OtherAccount, s.NewKeyOf(t, testkit.Other))
+		lost := awstypes.KeyARN(testkit.Region, testkit.OtherAccount, s.NewKeyOf(t, testkit.Other))
 		restore := fsm.RestoreState{Restore: [16]byte{1}, Options: &fsm.RestoreOptions{Seen: s.Machine.Index(), BackupTime: 1_700_000_000_000}}
 		for records := range backup.Parts() {
 			s.Apply(t, fsm.StageState{Restore: restore.Restore, Part: restore.Parts, Records: records})

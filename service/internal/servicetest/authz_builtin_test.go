@@ -40,10 +40,10 @@ func TestServiceRolesCannotOpenBuiltInCiphertexts(t *testing.T) {
 			for _, who := range []testkit.Caller{asService, s.Session(t, role), grantee} {
 				s.wantClosed(who, builtIn, arn)
 			}
-			wantCode(t, s.decrypt(asService, slices.Concat(own[:1], builtIn[1:])), kms.CodeInvalidCiphertext)
+			wantCode(t, s.decrypt(asService, slices.Concat(own[:1], builtIn[1:])), awstypes.CodeInvalidCiphertext)
 
-			s.wantOpen(testkit.Root, own, kms.CodeInvalidCiphertext)
-			s.wantOpen(testkit.Root, slices.Concat(builtIn[:1], own[1:]), kms.CodeInvalidCiphertext)
+			s.wantOpen(testkit.Root, own, awstypes.CodeInvalidCiphertext)
+			s.wantOpen(testkit.Root, slices.Concat(builtIn[:1], own[1:]), awstypes.CodeInvalidCiphertext)
 		})
 	}
 }
@@ -51,11 +51,11 @@ func TestServiceRolesCannotOpenBuiltInCiphertexts(t *testing.T) {
 // wantClosed checks that the caller can neither decrypt nor re-encrypt a blob.
 func (s *sealer) wantClosed(who testkit.Caller, blob []byte, key string) {
 	s.t.Helper()
-	wantCode(s.t, s.decrypt(who, blob), kms.CodeAccessDenied)
+	wantCode(s.t, s.decrypt(who, blob), awstypes.CodeAccessDenied)
 	named := testkit.JSON{"CiphertextBlob": blob, "EncryptionContext": sealContext, "KeyId": key}
-	wantCode(s.t, s.Call(s.t, who, "Decrypt", named), kms.CodeAccessDenied)
+	wantCode(s.t, s.Call(s.t, who, "Decrypt", named), awstypes.CodeAccessDenied)
 	moved := testkit.JSON{"CiphertextBlob": blob, "SourceEncryptionContext": sealContext, "DestinationKeyId": key}
-	wantCode(s.t, s.Call(s.t, who, "ReEncrypt", moved), kms.CodeAccessDenied)
+	wantCode(s.t, s.Call(s.t, who, "ReEncrypt", moved), awstypes.CodeAccessDenied)
 }
 
 func TestGrantsAllowSubcallsOnlyOnCustomerKeys(t *testing.T) {
@@ -71,6 +71,6 @@ func TestGrantsAllowSubcallsOnlyOnCustomerKeys(t *testing.T) {
 	s.wantOpen(grantee, blob, "")
 
 	blob, key = s.seal(testkit.Root, "")
-	grant(asService, key, kms.RootARN(testkit.OtherAccount))
-	s.wantOpen(testkit.Other, blob, kms.CodeAccessDenied)
+	grant(asService, key, awstypes.RootARN(testkit.OtherAccount))
+	s.wantOpen(testkit.Other, blob, awstypes.CodeAccessDenied)
 }

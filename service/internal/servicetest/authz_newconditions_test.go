@@ -34,8 +34,8 @@ func TestEveryWritePathChecksConditions(t *testing.T) {
 				t.Errorf("%s with %.30s: got %v", op, condition, a.Refusal)
 			}
 		}
-		wantCode(t, s.Call(t, testkit.Root, "CreateKey", obj{"Policy": key}), kms.CodeMalformedPolicy)
-		wantCode(t, s.Call(t, testkit.Root, "ReplicateKey", obj{"KeyId": multi, "ReplicaRegion": "eu-west-1", "Policy": key}), kms.CodeMalformedPolicy)
+		wantCode(t, s.Call(t, testkit.Root, "CreateKey", obj{"Policy": key}), awstypes.CodeMalformedPolicy)
+		wantCode(t, s.Call(t, testkit.Root, "ReplicateKey", obj{"KeyId": multi, "ReplicaRegion": "eu-west-1", "Policy": key}), awstypes.CodeMalformedPolicy)
 		a := s.Raw(t, testkit.Root, "sts", "GetFederationToken", form("Name", "guest", "Policy", policy))
 		if accepted := a.Refusal == nil && a.Err == nil; accepted != (condition == likeNoARN) {
 			t.Errorf("a session policy with %.30s: got %v, %v", condition, a.Refusal, a.Err)
@@ -50,7 +50,7 @@ func TestMalformedSessionPolicyStopsPutKeyPolicy(t *testing.T) {
 	role, key := s.NewIdentity(t, fsm.KindRole, testkit.Account, "app", allowAny), s.NewKey(t)
 	for policy, want := range map[string]string{allowAny: "", allowUnless(likeNoARN): accessDenied, allowIf(notLikeNoARN): accessDenied} {
 		for _, token := range []service.Token{{Policies: []string{policy}}, {Scopes: []string{policy}}} {
-			token.Type, token.Account, token.Subject, token.Name = kms.PrincipalAssumedRole, role.Account, role.ID, "ci"
+			token.Type, token.Account, token.Subject, token.Name = awstypes.PrincipalAssumedRole, role.Account, role.ID, "ci"
 			token.Issued, token.Expires = s.Now().UnixMilli(), s.Now().UnixMilli()+3_600_000
 			token.AccessKeyID, token.Secret = service.NewAccessKey("ASIA")
 			sealed, err := token.Seal(s.Keyring)

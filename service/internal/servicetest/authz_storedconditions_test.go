@@ -39,9 +39,9 @@ func TestKeyWithMalformedDenyCanBeRepaired(t *testing.T) {
 		return s.Call(t, who, "PutKeyPolicy", obj{"KeyId": key, "Policy": policy})
 	}
 	wantCode(t, s.Call(t, testkit.Root, "DescribeKey", obj{"KeyId": key}), accessDenied)
-	wantCode(t, put(testkit.Root, broken), kms.CodeMalformedPolicy)
+	wantCode(t, put(testkit.Root, broken), awstypes.CodeMalformedPolicy)
 	wantAnswer(t, put(testkit.Root, rootAndAnybody("Deny", `{"ArnLike":{"aws:PrincipalArn":"arn:aws:iam::*:root"}}`)),
-		kms.CodeMalformedPolicy, "The new key policy will not allow you to update the key policy in the future.")
+		awstypes.CodeMalformedPolicy, "The new key policy will not allow you to update the key policy in the future.")
 	wantCode(t, put(admin, rootOnly), "") // its own stored Deny does not fail the lockout check
 	wantCode(t, s.Call(t, testkit.Root, "DescribeKey", obj{"KeyId": key}), "")
 	wantCode(t, s.Call(t, admin, "DescribeKey", obj{"KeyId": key}), accessDenied)

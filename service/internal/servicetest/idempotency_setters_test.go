@@ -261,7 +261,7 @@ func TestRepeatedForwardsOfRevokedCredentials(t *testing.T) {
 			applied := 0
 			s.Lost = func(fsm.Command) error {
 				applied++
-				return kms.ErrOutcomeUnknown
+				return awstypes.ErrOutcomeUnknown
 			}
 			a := call(who, op, params)
 			wantCode(t, a, "")
@@ -281,10 +281,10 @@ func TestRetryOfASessionThatClosedItsAccount(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	role := s.NewIdentity(t, fsm.KindRole, testkit.Account, "operator", allowAny)
-	token := service.Token{Type: kms.PrincipalAssumedRole, Account: role.Account, Subject: role.ID, Name: "x", From: []string{testkit.OtherAccount},
+	token := service.Token{Type: awstypes.PrincipalAssumedRole, Account: role.Account, Subject: role.ID, Name: "x", From: []string{testkit.OtherAccount},
 		Issued: s.Now().UnixMilli(), Expires: s.Now().Add(time.Hour).UnixMilli()}
 	token.AccessKeyID, token.Secret = service.NewAccessKey("ASIA")
-	who := testkit.Caller{AccessKey: token.AccessKeyID, Region: testkit.Region, Token: must[kms.SessionToken](t)(token.Seal(s.Keyring))}
+	who := testkit.Caller{AccessKey: token.AccessKeyID, Region: testkit.Region, Token: must[awstypes.SessionToken](t)(token.Seal(s.Keyring))}
 	const body = `{"accountId":"` + testkit.OtherAccount + `"}`
 	for range 2 {
 		wantCode(t, s.Admin(t, who.As("one"), "CloseAccount", body), "")

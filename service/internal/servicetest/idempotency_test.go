@@ -100,7 +100,7 @@ func TestSettersAreNoRepeats(t *testing.T) {
 			t.Errorf("%s was recorded as a repeat", op)
 		}
 	}
-	if got := stateOf(t, s, key); got != kms.Disabled {
+	if got := stateOf(t, s, key); got != awstypes.Disabled {
 		t.Errorf("the key is %s", got)
 	}
 	s.NewAlias(t, "alias/x", key)
@@ -173,7 +173,7 @@ func TestRequestKeys(t *testing.T) {
 	var seen []fsm.ReqKey
 	s.Fault = func(cmd fsm.Command) error {
 		seen = append(seen, cmd.ReqKey)
-		return kms.ErrUnavailable
+		return awstypes.ErrUnavailable
 	}
 	s.Call(t, testkit.Root, "DisableKey", obj{"KeyId": key})
 	s.Call(t, testkit.Root.As("id"), "DisableKey", obj{"KeyId": key})
@@ -195,7 +195,7 @@ func TestSourceThatIsNotUTF8(t *testing.T) {
 	session, principal := open(t, s)
 	_, err := session.Do(context.Background(), &service.Call{
 		Service: "kms", Operation: "CreateKey", Region: testkit.Region, Principal: principal,
-		Source: kms.Source{IP: "192.0.2.7", UserAgent: "caf\xe9"}, RequestID: service.NewUUID(),
+		Source: awstypes.Source{IP: "192.0.2.7", UserAgent: "caf\xe9"}, RequestID: service.NewUUID(),
 	})
 	if err != nil {
 		t.Error(err)

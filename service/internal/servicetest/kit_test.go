@@ -54,7 +54,7 @@ func must[T any](t testing.TB) func(v T, err error) T {
 }
 
 // open opens a session for a call that is made later.
-func open(t testing.TB, s *testkit.Solo) (*service.Session, kms.Principal) {
+func open(t testing.TB, s *testkit.Solo) (*service.Session, awstypes.Principal) {
 	t.Helper()
 	session := must[*service.Session](t)(s.Service.Open(context.Background()))
 	_, principal, ok := session.Secret(testkit.AccessKey, "")
@@ -78,7 +78,7 @@ func keyID(a testkit.Answer) string {
 }
 
 // stateOf returns the key's state in the state machine.
-func stateOf(t testing.TB, s *testkit.Solo, id string) kms.KeyState {
+func stateOf(t testing.TB, s *testkit.Solo, id string) awstypes.KeyState {
 	t.Helper()
 	key, ok := s.Machine.View().Key(testkit.Region, id)
 	if !ok {

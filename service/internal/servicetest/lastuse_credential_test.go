@@ -121,7 +121,7 @@ func TestRequestsOfSessions(t *testing.T) {
 		wantSigned(t, s, idle.ID, nil)
 
 		alice, id := s.NewUser(t, testkit.Account, "alice", allowAll)
-		session := issue(t, s, service.Token{AccessKeyID: "ASIAUSER", Secret: "x", Type: kms.PrincipalUser, Account: testkit.Account, Subject: id, By: alice.AccessKey})
+		session := issue(t, s, service.Token{AccessKeyID: "ASIAUSER", Secret: "x", Type: awstypes.PrincipalUser, Account: testkit.Account, Subject: id, By: alice.AccessKey})
 		wantCode(t, s.Call(t, session, "ListKeys", "{}"), "")
 		wantSigned(t, s, alice.AccessKey, nil)
 		if u, exists := s.Machine.View().CredentialUse("ASIAUSER"); u != nil || exists {
@@ -164,8 +164,8 @@ func TestRequestsReachTheState(t *testing.T) {
 			callOn(t, s, follower, "ListKeys", obj{}) // by the root user
 			wantCode(t, s.Call(t, alice, "ListKeys", "{}"), "")
 		}
-		c.fate = kms.ErrNotLeader
-		s.Down = kms.ErrUnavailable
+		c.fate = awstypes.ErrNotLeader
+		s.Down = awstypes.ErrUnavailable
 		gather(follower, 3*time.Minute)
 		s.Down = nil
 		gather(follower, 61*time.Second)

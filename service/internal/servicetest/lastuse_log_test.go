@@ -132,7 +132,7 @@ func TestUsageOfFollowers(t *testing.T) {
 		uses := []testkit.Answer{encryptOn(t, s, followers[0], keys[0]), encryptOn(t, s, followers[0], keys[1]), encryptOn(t, s, followers[1], keys[2])}
 		wantLast(t, s, s.Service, keys[0], early)
 		round := func() {
-			u.fate = kms.ErrNotLeader
+			u.fate = awstypes.ErrNotLeader
 			for _, f := range followers {
 				gather(f, 61*time.Second)
 			}
@@ -168,7 +168,7 @@ func TestUsageSurvivesLeaders(t *testing.T) {
 			key := s.NewKey(t)
 			u := watchUsages(t, s)
 			used := encryptOn(t, s, follower, key)
-			u.fate = kms.ErrNotLeader
+			u.fate = awstypes.ErrNotLeader
 			gather(follower, 61*time.Second)
 			wantLast(t, s, first, key, used)
 			s.Service = second
@@ -195,13 +195,13 @@ func TestUsageIsSentAgain(t *testing.T) {
 		key := s.NewKey(t)
 		u := watchUsages(t, s)
 		used := encryptOn(t, s, s.Service, key)
-		u.fate = kms.ErrUnavailable
+		u.fate = awstypes.ErrUnavailable
 		gather(s.Service, 3*time.Minute)
-		s.Down = kms.ErrUnavailable
+		s.Down = awstypes.ErrUnavailable
 		gather(s.Service, 3*time.Minute)
 		s.Down, u.fate = nil, nil
 		wantSame(t, len(u.pieces), 0)
-		s.Lost = func(fsm.Command) error { return kms.ErrOutcomeUnknown }
+		s.Lost = func(fsm.Command) error { return awstypes.ErrOutcomeUnknown }
 		gather(s.Service, 5*time.Minute)
 		wantSame(t, u.pieces, []int{1})
 		wantLast(t, s, s.NewService(), key, used)
@@ -270,7 +270,7 @@ func TestHandOver(t *testing.T) {
 		keys := []string{s.NewKey(t), s.NewKey(t)}
 		u := watchUsages(t, s)
 		uses := []testkit.Answer{encryptOn(t, s, follower, keys[0]), encryptOn(t, s, s.Service, keys[1])}
-		u.fate = kms.ErrNotLeader
+		u.fate = awstypes.ErrNotLeader
 		follower.Flush(context.Background())
 		u.fate = nil
 		s.Service.Flush(context.Background())
@@ -288,12 +288,12 @@ func TestHandOver(t *testing.T) {
 type unanswered struct{ *testkit.Solo }
 
 func (unanswered) Propose(context.Context, fsm.Command) (fsm.Result, uint64, error) {
-	return fsm.Result{}, 0, kms.ErrNotLeader
+	return fsm.Result{}, 0, awstypes.ErrNotLeader
 }
 
 func (unanswered) Forward(ctx context.Context, _ []byte) ([]byte, error) {
 	<-ctx.Done()
-	return nil, kms.ErrUnavailable
+	return nil, awstypes.ErrUnavailable
 }
 
 // A stopping node waits only briefly for an unresponsive cluster, and not at all if it has nothing
@@ -336,7 +336,7 @@ func TestExecuteUses(t *testing.T) {
 	wantSame(t, testhook.Of(s.Service).HeldUses(), 1)
 	wantLast(t, s, s.Service, key, testkit.Answer{RequestID: "request"})
 	torn := append(testhook.ForwardedUses([]fsm.Usage{good}), 0)
-	if _, _, err := s.Service.Execute(context.Background(), torn); !errors.Is(err, kms.ErrNotLeader) {
+	if _, _, err := s.Service.Execute(context.Background(), torn); !errors.Is(err, awstypes.ErrNotLeader) {
 		t.Errorf("trailing bytes: %v", err)
 	}
 }

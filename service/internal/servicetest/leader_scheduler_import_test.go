@@ -56,8 +56,8 @@ func TestImportedMaterialExpires(t *testing.T) {
 		advanceAndScan(s, 0)
 		advanceAndScan(s, day)
 		wantEvents(1)
-		wantSame(t, stateOf(t, s, id), kms.PendingImport)
-		wantSame(t, stateOf(t, s, other), kms.Enabled)
+		wantSame(t, stateOf(t, s, id), awstypes.PendingImport)
+		wantSame(t, stateOf(t, s, other), awstypes.Enabled)
 		m, ok := s.Machine.View().Material(id, material)
 		if !ok || m.Present() {
 			t.Error("the secret of the expired material is still there")
@@ -77,9 +77,9 @@ func TestRenewedMaterialStays(t *testing.T) {
 		advanceAndScan(s, day-time.Hour)
 		importMaterial(t, s, id, "a", false, s.Now().Add(10*day))
 		advanceAndScan(s, 5*day)
-		wantSame(t, stateOf(t, s, id), kms.Enabled)
+		wantSame(t, stateOf(t, s, id), awstypes.Enabled)
 		advanceAndScan(s, 6*day)
-		wantSame(t, stateOf(t, s, id), kms.PendingImport)
+		wantSame(t, stateOf(t, s, id), awstypes.PendingImport)
 	})
 }
 

@@ -73,8 +73,8 @@ func plainKeys(t testing.TB, s *testkit.Solo, n int) []string {
 		material := fmt.Sprintf("%064x", i)
 		s.Apply(t, fsm.CreateKey{
 			Key: fsm.Key{
-				Account: testkit.Account, Region: testkit.Region, ID: ids[i], Spec: kms.SymmetricDefault, Usage: kms.EncryptDecrypt,
-				Origin: kms.OriginKMS, Manager: kms.ManagerCustomer, State: kms.Enabled,
+				Account: testkit.Account, Region: testkit.Region, ID: ids[i], Spec: awstypes.SymmetricDefault, Usage: awstypes.EncryptDecrypt,
+				Origin: awstypes.OriginKMS, Manager: awstypes.ManagerCustomer, State: awstypes.Enabled,
 				PolicyHash: sha256.Sum256([]byte(policy)), CurrentMaterial: material,
 			},
 			Material: &fsm.Material{KeyID: ids[i], ID: material, Sealed: []byte{1}},
@@ -290,7 +290,7 @@ func TestClocksNotKnown(t *testing.T) {
 		synctest.Wait()
 		wantRotations(t, s, asked, 1, "ON_DEMAND")
 		wantRotations(t, s, scheduled, 0, "")
-		wantSame(t, stateOf(t, s, ending), kms.PendingDeletion)
+		wantSame(t, stateOf(t, s, ending), awstypes.PendingDeletion)
 		stop()
 		known = true
 		defer runLeader(t, s, s.Service)()
@@ -357,7 +357,7 @@ func TestDeletionIsNotEarly(t *testing.T) {
 		end := date.Add(time.Hour)
 		majority.Store(end.UnixMilli() - 1)
 		advanceAndScan(s, end.Sub(s.Now())-time.Millisecond)
-		wantSame(t, stateOf(t, s, id), kms.PendingDeletion)
+		wantSame(t, stateOf(t, s, id), awstypes.PendingDeletion)
 		if n := proposed.Load(); n != 0 {
 			t.Errorf("%d deletions were proposed early", n)
 		}

@@ -22,14 +22,14 @@ func TestKeyChangesUnderTheDecision(t *testing.T) {
 	for name, row := range map[string]struct {
 		decided fsm.Type
 		change  func(t *testing.T, s *testkit.Solo, id string)
-		state   kms.KeyState
+		state   awstypes.KeyState
 	}{
-		"cancelled":                 {fsm.TypeDeleteKey, func(t *testing.T, s *testkit.Solo, id string) { s.Apply(t, cancelDeletion(id)) }, kms.Disabled},
-		"cancelled and scheduled":   {fsm.TypeDeleteKey, cancelAndSchedule, kms.PendingDeletion},
-		"disabled":                  {fsm.TypeRotateKey, disable, kms.Disabled},
-		"rotation rescheduled":      {fsm.TypeRotateKey, func(t *testing.T, s *testkit.Solo, id string) { rotateEvery(t, s, id, 90) }, kms.Enabled},
-		"rotation ended":            {fsm.TypeRotateKey, func(t *testing.T, s *testkit.Solo, id string) { rotateEvery(t, s, id, 0) }, kms.Enabled},
-		"scheduled to be deleted":   {fsm.TypeRotateKey, func(t *testing.T, s *testkit.Solo, id string) { scheduleDeletion(t, s, id) }, kms.PendingDeletion},
+		"cancelled":                 {fsm.TypeDeleteKey, func(t *testing.T, s *testkit.Solo, id string) { s.Apply(t, cancelDeletion(id)) }, awstypes.Disabled},
+		"cancelled and scheduled":   {fsm.TypeDeleteKey, cancelAndSchedule, awstypes.PendingDeletion},
+		"disabled":                  {fsm.TypeRotateKey, disable, awstypes.Disabled},
+		"rotation rescheduled":      {fsm.TypeRotateKey, func(t *testing.T, s *testkit.Solo, id string) { rotateEvery(t, s, id, 90) }, awstypes.Enabled},
+		"rotation ended":            {fsm.TypeRotateKey, func(t *testing.T, s *testkit.Solo, id string) { rotateEvery(t, s, id, 0) }, awstypes.Enabled},
+		"scheduled to be deleted":   {fsm.TypeRotateKey, func(t *testing.T, s *testkit.Solo, id string) { scheduleDeletion(t, s, id) }, awstypes.PendingDeletion},
 		"deleted by another leader": {fsm.TypeDeleteKey, deleteNow, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -128,12 +128,12 @@ func TestDueWorkFails(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct{ before, after []error }{
 		"all is well":           {nil, nil},
-		"no leader any more":    {[]error{kms.ErrNotLeader, kms.ErrNotLeader}, nil},
-		"queue full":            {[]error{kms.ErrUnavailable, kms.ErrUnavailable, kms.ErrUnavailable}, nil},
-		"command lost":          {[]error{kms.ErrOutcomeUnknown, kms.ErrOutcomeUnknown}, nil},
-		"reply lost":            {nil, []error{kms.ErrOutcomeUnknown}},
+		"no leader any more":    {[]error{awstypes.ErrNotLeader, awstypes.ErrNotLeader}, nil},
+		"queue full":            {[]error{awstypes.ErrUnavailable, awstypes.ErrUnavailable, awstypes.ErrUnavailable}, nil},
+		"command lost":          {[]error{awstypes.ErrOutcomeUnknown, awstypes.ErrOutcomeUnknown}, nil},
+		"reply lost":            {nil, []error{awstypes.ErrOutcomeUnknown}},
 		"cannot be sealed":      {[]error{errBroken}, nil},
-		"lost, then reply lost": {[]error{kms.ErrOutcomeUnknown}, []error{kms.ErrOutcomeUnknown}},
+		"lost, then reply lost": {[]error{awstypes.ErrOutcomeUnknown}, []error{awstypes.ErrOutcomeUnknown}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -302,7 +302,7 @@ func TestDueWaitsAfterRestore(t *testing.T) {
 		defer stop()
 		rotateOnDemand(t, s, asked)
 		advanceAndScan(s, 100*day)
-		if key(t, s, dying).State != kms.PendingDeletion || len(generations(t, s, turning)) != 1 {
+		if key(t, s, dying).State != awstypes.PendingDeletion || len(generations(t, s, turning)) != 1 {
 			t.Error("a key was destroyed or rotated by its date")
 		}
 		if n := len(generations(t, s, asked)); n != 2 {

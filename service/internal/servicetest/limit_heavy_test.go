@@ -70,7 +70,7 @@ func TestHeavyWorkOfRepeatedWrites(t *testing.T) {
 	s.Fault = func(cmd fsm.Command) error {
 		ids = append(ids, string(newARN.FindSubmatch(cmd.Body)[1]))
 		if len(ids) < testkit.ForwardAttempts {
-			return kms.ErrNotLeader
+			return awstypes.ErrNotLeader
 		}
 		return nil
 	}

@@ -58,7 +58,7 @@ func TestRate(t *testing.T) {
 	passes(t, 1, call)
 	s.Advance(time.Hour)
 	passes(t, 2, call)
-	if status := kms.Info("ThrottlingException").Status; status != 400 {
+	if status := awstypes.Info("ThrottlingException").Status; status != 400 {
 		t.Errorf("the HTTP status is %d", status)
 	}
 }
@@ -162,11 +162,11 @@ func TestForwardsCountOnce(t *testing.T) {
 	t.Parallel()
 	s := limited(t, "CreateKey", 3000, "DisableKey", 1000)
 	key := s.NewKey(t) // the first of three
-	fail := func(fsm.Command) error { return kms.ErrUnavailable }
+	fail := func(fsm.Command) error { return awstypes.ErrUnavailable }
 	var refused, changed *int
 	s.Fault, refused = times(testkit.ForwardAttempts-1, fail)
 	wantCode(t, s.Call(t, testkit.Root, "CreateKey", `{}`), "")
-	s.Lost, _ = times(1, func(fsm.Command) error { return kms.ErrOutcomeUnknown })
+	s.Lost, _ = times(1, func(fsm.Command) error { return awstypes.ErrOutcomeUnknown })
 	wantCode(t, s.Call(t, testkit.Root, "CreateKey", `{}`), "")
 	s.Fault, s.Lost = nil, nil
 	passes(t, 0, func() testkit.Answer { return s.Call(t, testkit.Root, "CreateKey", `{}`) })
@@ -317,11 +317,11 @@ func TestLocalOperatorIsNotCounted(t *testing.T) {
 	s := limited(t, "symmetric", 1000)
 	key := s.NewKey(t)
 	for range 3 {
-		a := s.In(s.Service.OpenLocal(t.Context()), kms.LocalOperator(0), testkit.Root, "kms", "Encrypt", `{"KeyId":"`+key+`","Plaintext":"AA=="}`)
+		a := s.In(s.Service.OpenLocal(t.Context()), awstypes.LocalOperator(0), testkit.Root, "kms", "Encrypt", `{"KeyId":"`+key+`","Plaintext":"AA=="}`)
 		wantCode(t, a, "MissingAuthenticationTokenException")
 	}
-	s.Down = kms.ErrUnavailable
-	a := s.In(s.Service.OpenLocal(t.Context()), kms.LocalOperator(0), testkit.Root, "kms", "Encrypt", `{"KeyId":"`+key+`","Plaintext":"AA=="}`)
+	s.Down = awstypes.ErrUnavailable
+	a := s.In(s.Service.OpenLocal(t.Context()), awstypes.LocalOperator(0), testkit.Root, "kms", "Encrypt", `{"KeyId":"`+key+`","Plaintext":"AA=="}`)
 	wantCode(t, a, "MissingAuthenticationTokenException")
 }
 

@@ -22,7 +22,7 @@ func TestLocalOperatorWaits(t *testing.T) {
 		go func() { local = s.Local(t, 1000, "GetStatus", ``); done <- true }()
 		go func() { signed = s.Admin(t, testkit.Root, "GetStatus", ``); done <- true }()
 		synctest.Wait()
-		s.Down = kms.ErrUnavailable
+		s.Down = awstypes.ErrUnavailable
 		time.AfterFunc(200*time.Millisecond, leave)
 		<-done
 		<-done

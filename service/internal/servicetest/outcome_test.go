@@ -28,15 +28,15 @@ func TestFailingProposals(t *testing.T) {
 		records       int // of the call
 	}{
 		"all is well":             {nil, nil, "", "", 1, 1},
-		"leader moves once":       {[]error{kms.ErrNotLeader}, nil, "", "", 1, 1},
-		"queue full twice":        {[]error{kms.ErrUnavailable, kms.ErrUnavailable}, nil, "", "", 1, 1},
-		"no leader":               {[]error{kms.ErrNotLeader, kms.ErrNotLeader, kms.ErrNotLeader}, nil, "ServiceUnavailableException", nothingDone, 0, 1},
-		"write lost, then well":   {[]error{kms.ErrOutcomeUnknown}, nil, "", "", 1, 1},
-		"reply lost, then well":   {nil, []error{kms.ErrOutcomeUnknown}, "", "", 1, 1},
-		"writes lost":             {[]error{kms.ErrOutcomeUnknown, kms.ErrOutcomeUnknown, kms.ErrOutcomeUnknown}, nil, "KMSInternalException", unknownOutcome, 0, 1},
-		"write lost, then nobody": {[]error{kms.ErrOutcomeUnknown, kms.ErrNotLeader, kms.ErrUnavailable}, nil, "KMSInternalException", unknownOutcome, 0, 1},
+		"leader moves once":       {[]error{awstypes.ErrNotLeader}, nil, "", "", 1, 1},
+		"queue full twice":        {[]error{awstypes.ErrUnavailable, awstypes.ErrUnavailable}, nil, "", "", 1, 1},
+		"no leader":               {[]error{awstypes.ErrNotLeader, awstypes.ErrNotLeader, awstypes.ErrNotLeader}, nil, "ServiceUnavailableException", nothingDone, 0, 1},
+		"write lost, then well":   {[]error{awstypes.ErrOutcomeUnknown}, nil, "", "", 1, 1},
+		"reply lost, then well":   {nil, []error{awstypes.ErrOutcomeUnknown}, "", "", 1, 1},
+		"writes lost":             {[]error{awstypes.ErrOutcomeUnknown, awstypes.ErrOutcomeUnknown, awstypes.ErrOutcomeUnknown}, nil, "KMSInternalException", unknownOutcome, 0, 1},
+		"write lost, then nobody": {[]error{awstypes.ErrOutcomeUnknown, awstypes.ErrNotLeader, awstypes.ErrUnavailable}, nil, "KMSInternalException", unknownOutcome, 0, 1},
 		// Once, although the next proposal would be accepted: an upgrade takes its time.
-		"not every node knows the command": {[]error{&kms.Error{Code: "ServiceUnavailableException", Message: "Later."}}, nil, "ServiceUnavailableException", "Later.", 0, 1},
+		"not every node knows the command": {[]error{&awstypes.Error{Code: "ServiceUnavailableException", Message: "Later."}}, nil, "ServiceUnavailableException", "Later.", 0, 1},
 		"cannot be sealed":                 {[]error{errBroken}, nil, "KMSInternalException", "The request was rejected because an internal exception occurred. The request can be retried.", 0, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -82,8 +82,8 @@ func failInSequence(errs []error) func(fsm.Command) error {
 func TestEveryReplyIsLost(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
-	s.Lost = func(fsm.Command) error { return kms.ErrOutcomeUnknown }
-	s.ReadBarrier = func(uint64) error { return kms.ErrUnavailable } // no reply to repeats either
+	s.Lost = func(fsm.Command) error { return awstypes.ErrOutcomeUnknown }
+	s.ReadBarrier = func(uint64) error { return awstypes.ErrUnavailable } // no reply to repeats either
 	a := s.Call(t, testkit.Root.As("id"), "CreateKey", obj{})
 	wantAnswer(t, a, "KMSInternalException", unknownOutcome)
 	s.Lost, s.ReadBarrier = nil, nil
@@ -144,9 +144,9 @@ func TestDecisionIsRepeated(t *testing.T) {
 func TestNoFreshState(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
-	s.Down = kms.ErrUnavailable
+	s.Down = awstypes.ErrUnavailable
 	for _, op := range []string{"ListKeys", "CreateKey"} {
-		if a := s.Call(t, testkit.Root, op, obj{}); !errors.Is(a.Err, kms.ErrUnavailable) {
+		if a := s.Call(t, testkit.Root, op, obj{}); !errors.Is(a.Err, awstypes.ErrUnavailable) {
 			t.Errorf("%s: %v, %v", op, a.Refusal, a.Err)
 		}
 	}
@@ -157,7 +157,7 @@ func TestNoFreshState(t *testing.T) {
 	s.Down = nil
 	session, principal := open(t, s)
 	before := s.Machine.Digest()
-	s.Down = kms.ErrUnavailable
+	s.Down = awstypes.ErrUnavailable
 	a := s.In(session, principal, testkit.Root, "kms", "CreateKey", `{}`)
 	wantAnswer(t, a, "ServiceUnavailableException", nothingDone)
 	if s.Record(t, a)["errorCode"] != "ServiceUnavailableException" || s.Machine.Digest() != before {
@@ -218,11 +218,11 @@ func TestNoRecordNoReply(t *testing.T) {
 		body any
 		want error
 	}{
-		{"Encrypt", obj{"KeyId": key, "Plaintext": "AA=="}, kms.ErrUnavailable},
-		{"Encrypt", obj{"KeyId": "alias/nope", "Plaintext": "AA=="}, kms.ErrUnavailable},
-		{"Encrypt", `{`, kms.ErrUnavailable},
-		{"CreateAlias", obj{"AliasName": "alias/x", "TargetKeyId": "alias/nope"}, kms.ErrUnavailable},
-		{"CreateAlias", obj{"AliasName": "alias/x", "TargetKeyId": key}, kms.ErrOutcomeUnknown},
+		{"Encrypt", obj{"KeyId": key, "Plaintext": "AA=="}, awstypes.ErrUnavailable},
+		{"Encrypt", obj{"KeyId": "alias/nope", "Plaintext": "AA=="}, awstypes.ErrUnavailable},
+		{"Encrypt", `{`, awstypes.ErrUnavailable},
+		{"CreateAlias", obj{"AliasName": "alias/x", "TargetKeyId": "alias/nope"}, awstypes.ErrUnavailable},
+		{"CreateAlias", obj{"AliasName": "alias/x", "TargetKeyId": key}, awstypes.ErrOutcomeUnknown},
 	} {
 		if a := s.Call(t, testkit.Root, row.op, row.body); !errors.Is(a.Err, row.want) || a.Raw != nil {
 			t.Errorf("%s %v: %v, %v", row.op, row.body, a.Refusal, a.Err)

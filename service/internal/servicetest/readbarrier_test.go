@@ -50,7 +50,7 @@ func TestReadBarrier(t *testing.T) {
 			if settled < index[row.restsOn] {
 				t.Errorf("waited for index %d, want at least %d", settled, index[row.restsOn])
 			}
-			s.ReadBarrier = func(uint64) error { return kms.ErrUnavailable }
+			s.ReadBarrier = func(uint64) error { return awstypes.ErrUnavailable }
 			a = s.Call(t, testkit.Root.As("id"), row.op, fill(row.body, names))
 			want := "ServiceUnavailableException"
 			if row.restsOn == "repeat" {
@@ -98,8 +98,8 @@ func TestSessionSettles(t *testing.T) {
 		t.Error("an unknown access key authenticates")
 	}
 	var settled uint64
-	s.ReadBarrier = func(i uint64) error { settled = i; return kms.ErrUnavailable }
-	if err := session.Settle(context.Background()); !errors.Is(err, kms.ErrUnavailable) || settled < changed {
+	s.ReadBarrier = func(i uint64) error { settled = i; return awstypes.ErrUnavailable }
+	if err := session.Settle(context.Background()); !errors.Is(err, awstypes.ErrUnavailable) || settled < changed {
 		t.Errorf("got %v at index %d, want %d", err, settled, changed)
 	}
 }
@@ -113,5 +113,5 @@ func TestSecret(t *testing.T) {
 	if string(got) != "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY" || secret.AccessKeyID != testkit.AccessKey || secret.ModIndex != 1 {
 		t.Errorf("got %q, %s at %d", got, secret.AccessKeyID, secret.ModIndex)
 	}
-	wantSame(t, principal, kms.Principal{Type: "Root", Account: "111122223333", UniqueID: "111122223333", ARN: "arn:aws:iam::111122223333:root", AccessKeyID: testkit.AccessKey})
+	wantSame(t, principal, awstypes.Principal{Type: "Root", Account: "111122223333", UniqueID: "111122223333", ARN: "arn:aws:iam::111122223333:root", AccessKeyID: testkit.AccessKey})
 }

@@ -17,7 +17,7 @@ import (
 // policy holds the resource policy. Like a secret's, its ARN has a suffix that callers may omit.
 var widgets = &service.ResourceType{
 	Service: "widgets", Find: findWidget,
-	NotFound: &kms.Error{Code: kms.CodeNotFound, Message: "The widget does not exist."},
+	NotFound: &awstypes.Error{Code: awstypes.CodeNotFound, Message: "The widget does not exist."},
 }
 
 const widgetSuffix = "-AbCdEf"
@@ -28,7 +28,7 @@ func widgetARN(account, name string) string {
 
 func findWidget(r *service.Request, name string) service.Resource {
 	account := r.Principal.Account
-	if arn, ok := kms.ParseARN(name); ok {
+	if arn, ok := awstypes.ParseARN(name); ok {
 		account, name = arn.Account, strings.TrimSuffix(strings.TrimPrefix(arn.Resource, "widget/"), widgetSuffix)
 	}
 	record, ok := r.View.IdentityNamed(account, fsm.KindRole, name)
@@ -182,7 +182,7 @@ func TestResourceDecisions(t *testing.T) {
 			user, arn := "arn:aws:iam::"+c.account+":user/ann", widgetARN(testkit.Account, "w"+widgetSuffix)
 			code, message := "", ""
 			if c.reason != "" {
-				code = kms.CodeAccessDenied
+				code = awstypes.CodeAccessDenied
 				message = fill("User: "+user+" is not authorized to perform: widgets:$OP on resource: "+arn+" "+c.reason, []string{"$OP", c.op})
 			}
 			wantAnswer(t, callWidget(t, s, who, c.op, widgetRequest{ID: arn}), code, message)
@@ -208,7 +208,7 @@ func TestResourcePolicyIsExplained(t *testing.T) {
 
 func testResourcePolicyIsExplained(t *testing.T) {
 	s, _ := startWidgets(t, allowOther)
-	arn, other := widgetARN(testkit.Account, "w"+widgetSuffix), kms.RootARN(testkit.OtherAccount)
+	arn, other := widgetARN(testkit.Account, "w"+widgetSuffix), awstypes.RootARN(testkit.OtherAccount)
 	explained := askAboutWidget(t, s, "Explain", obj{"principal": other, "action": "widgets:Get", "resource": arn})
 	wantSame(t, explained["policies"], []any{obj{"kind": "resource", "policy": "resource policy", "attachedTo": arn, "allows": true, "denies": false}})
 
@@ -216,7 +216,7 @@ func testResourcePolicyIsExplained(t *testing.T) {
 	for _, a := range askAboutWidget(t, s, "ExplainAllowed", obj{"action": "widgets:Get", "resource": arn})["allowed"].([]any) {
 		allowed = append(allowed, a.(obj)["principal"].(obj)["arn"])
 	}
-	wantSame(t, allowed, []any{kms.RootARN(testkit.Account), other})
+	wantSame(t, allowed, []any{awstypes.RootARN(testkit.Account), other})
 }
 
 func TestResourceRequestConditions(t *testing.T) {
@@ -225,30 +225,30 @@ func TestResourceRequestConditions(t *testing.T) {
 	red, blue := []fsm.Tag{{Key: "team", Value: "red"}}, []fsm.Tag{{Key: "team", Value: "blue"}}
 	tagger, _ := s.NewUser(t, testkit.Account, "tagger", widgetPolicy(onWidgets("Allow", ifEquals("aws:RequestTag/team", "red"))))
 	wantCode(t, callWidget(t, s, tagger, "Create", widgetRequest{ID: "new", Tags: red}), "")
-	wantCode(t, callWidget(t, s, tagger, "Create", widgetRequest{ID: "new", Tags: blue}), kms.CodeAccessDenied)
+	wantCode(t, callWidget(t, s, tagger, "Create", widgetRequest{ID: "new", Tags: blue}), awstypes.CodeAccessDenied)
 
 	painter, _ := s.NewUser(t, testkit.Account, "painter", widgetPolicy(onWidgets("Allow", ifEquals("widgets:Color", "green"))))
 	wantCode(t, callWidget(t, s, painter, "Get", widgetRequest{ID: "w", Color: "green"}), "")
-	wantCode(t, callWidget(t, s, painter, "Get", widgetRequest{ID: "w"}), kms.CodeAccessDenied)
+	wantCode(t, callWidget(t, s, painter, "Get", widgetRequest{ID: "w"}), awstypes.CodeAccessDenied)
 
 	creator, _ := s.NewUser(t, testkit.Account, "creator", widgetPolicy(`{"Effect":"Allow","Action":"widgets:Create","Resource":"*"}`))
 	wantCode(t, callWidget(t, s, creator, "Create", widgetRequest{ID: "new"}), "")
-	wantCode(t, callWidget(t, s, creator, "Create", widgetRequest{ID: "new", Tags: red}), kms.CodeAccessDenied)
+	wantCode(t, callWidget(t, s, creator, "Create", widgetRequest{ID: "new", Tags: red}), awstypes.CodeAccessDenied)
 }
 
 func TestMissingResourceLeaksNothing(t *testing.T) {
 	t.Parallel()
 	s, _ := startWidgets(t)
 	nobody, _ := s.NewUser(t, testkit.Account, "nobody")
-	wantAnswer(t, callWidget(t, s, testkit.Root, "Get", widgetRequest{ID: "x"}), kms.CodeNotFound, "The widget does not exist.")
+	wantAnswer(t, callWidget(t, s, testkit.Root, "Get", widgetRequest{ID: "x"}), awstypes.CodeNotFound, "The widget does not exist.")
 	wantCode(t, callWidget(t, s, testkit.Root, "Probe", widgetRequest{ID: "x"}), "")
-	wantCode(t, callWidget(t, s, nobody, "Get", widgetRequest{ID: "x"}), kms.CodeAccessDenied)
+	wantCode(t, callWidget(t, s, nobody, "Get", widgetRequest{ID: "x"}), awstypes.CodeAccessDenied)
 
 	wantHidden := func(who testkit.Caller, account, arn string) {
 		t.Helper()
 		a := callWidget(t, s, who, "Get", widgetRequest{ID: arn})
-		wantAnswer(t, a, kms.CodeAccessDenied,
-			"User: "+kms.RootARN(account)+" is not authorized to perform: widgets:Get on resource: "+arn+" "+hiddenReason)
+		wantAnswer(t, a, awstypes.CodeAccessDenied,
+			"User: "+awstypes.RootARN(account)+" is not authorized to perform: widgets:Get on resource: "+arn+" "+hiddenReason)
 		wantSame(t, s.Record(t, a)["resources"], []any{})
 	}
 	wantHidden(testkit.Other, testkit.OtherAccount, widgetARN(testkit.Account, "w"))
@@ -286,7 +286,7 @@ func TestResourceIsPreconditionOfWrite(t *testing.T) {
 		s.SetTrust(t, widget, widgetPolicy())
 		return nil
 	})
-	wantCode(t, callWidget(t, s, testkit.Other, "Tag", widgetRequest{ID: widgetARN(testkit.Account, "w")}), kms.CodeAccessDenied)
+	wantCode(t, callWidget(t, s, testkit.Other, "Tag", widgetRequest{ID: widgetARN(testkit.Account, "w")}), awstypes.CodeAccessDenied)
 	record, _ := s.Machine.View().Identity(widget)
 	wantSame(t, record.Tags, []fsm.Tag{{Key: "team", Value: "red"}})
 }

@@ -26,7 +26,7 @@ func issue(t *testing.T, s *testkit.Solo, token service.Token) testkit.Caller {
 }
 
 func roleToken(role *fsm.Identity) service.Token {
-	return service.Token{AccessKeyID: "ASIAROLEROLEROLEROLE", Secret: "secret", Type: kms.PrincipalAssumedRole, Account: role.Account, Subject: role.ID, Name: "s"}
+	return service.Token{AccessKeyID: "ASIAROLEROLEROLEROLE", Secret: "secret", Type: awstypes.PrincipalAssumedRole, Account: role.Account, Subject: role.ID, Name: "s"}
 }
 
 const allowAll = `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"kms:*","Resource":"*"}}`
@@ -39,7 +39,7 @@ func TestRoleSession(t *testing.T) {
 	role := s.NewIdentity(t, fsm.KindRole, testkit.Account, "/svc/App", strings.Replace(allowAll, `"*"}`, `"*","Condition":{"StringEquals":{"aws:PrincipalTag/team":"red"},"ArnEquals":{"aws:PrincipalArn":"arn:aws:iam::111122223333:role/svc/App"},"Null":{"aws:username":"true","aws:TokenIssueTime":"false"}}}`, 1))
 	token := roleToken(role)
 	wantCode(t, s.Call(t, issue(t, s, token), "CreateKey", `{}`), "AccessDeniedException")
-	token.Tags = []kms.SessionTag{{Key: "Team", Value: "red"}}
+	token.Tags = []awstypes.SessionTag{{Key: "Team", Value: "red"}}
 	who := issue(t, s, token)
 	a := s.Call(t, who, "CreateKey", `{}`)
 	wantCode(t, a, "")
@@ -86,7 +86,7 @@ func TestSessionsEnd(t *testing.T) {
 	}
 
 	user, id := s.NewUser(t, testkit.Account, "alice", allowAll)
-	who = issue(t, s, service.Token{AccessKeyID: "ASIAUSER", Secret: "x", Type: kms.PrincipalUser, Account: testkit.Account, Subject: id, By: user.AccessKey})
+	who = issue(t, s, service.Token{AccessKeyID: "ASIAUSER", Secret: "x", Type: awstypes.PrincipalUser, Account: testkit.Account, Subject: id, By: user.AccessKey})
 	wantCode(t, s.Call(t, who, "ListKeys", `{}`), "")
 	s.Apply(t, fsm.SetAccessKeyStatus{Account: testkit.Account, ID: user.AccessKey, Status: fsm.StatusInactive})
 	if s.Known(t, who) {
@@ -108,7 +108,7 @@ func TestForgedTokens(t *testing.T) {
 	other.AccessKey = "ASIAOTHER"
 	for name, c := range map[string]testkit.Caller{
 		"another access key": other, "none": {AccessKey: who.AccessKey}, "a long-term key with a token": {AccessKey: testkit.AccessKey, Token: who.Token},
-		"no base64": {AccessKey: who.AccessKey, Token: "*"}, "too long": {AccessKey: who.AccessKey, Token: kms.SessionToken(strings.Repeat("A", 64<<10+4))}, "empty": {AccessKey: who.AccessKey, Token: "AAAA"},
+		"no base64": {AccessKey: who.AccessKey, Token: "*"}, "too long": {AccessKey: who.AccessKey, Token: awstypes.SessionToken(strings.Repeat("A", 64<<10+4))}, "empty": {AccessKey: who.AccessKey, Token: "AAAA"},
 	} {
 		if s.Known(t, c) {
 			t.Errorf("%s: known", name)
@@ -116,7 +116,7 @@ func TestForgedTokens(t *testing.T) {
 	}
 	for i := range raw {
 		raw[i] ^= 1
-		if s.Known(t, testkit.Caller{AccessKey: who.AccessKey, Token: kms.SessionToken(base64.StdEncoding.EncodeToString(raw))}) {
+		if s.Known(t, testkit.Caller{AccessKey: who.AccessKey, Token: awstypes.SessionToken(base64.StdEncoding.EncodeToString(raw))}) {
 			t.Fatalf("with byte %d flipped: known", i)
 		}
 		raw[i] ^= 1
@@ -125,7 +125,7 @@ func TestForgedTokens(t *testing.T) {
 
 func TestSessionTokensAreNotPrinted(t *testing.T) {
 	t.Parallel()
-	const token = kms.SessionToken("c2VjcmV0")
+	const token = awstypes.SessionToken("c2VjcmV0")
 	var b strings.Builder
 	slog.New(slog.NewTextHandler(&b, nil)).Info("x", "token", token, "call", service.Call{SessionToken: token})
 	text, _ := token.MarshalText()

@@ -73,7 +73,7 @@ func TestStaleResponsesAndRecords(t *testing.T) {
 		name, op, _ := strings.Cut(tt.action, ":")
 		a := s.Raw(t, testkit.Root, name, op, tt.body)
 		recorded, _ := s.Record(t, a)["errorCode"].(string)
-		if cmp.Or(a.Refusal, &kms.Error{}).Code != tt.code || recorded != tt.recorded {
+		if cmp.Or(a.Refusal, &awstypes.Error{}).Code != tt.code || recorded != tt.recorded {
 			t.Errorf("%+v: got %v, recorded as %q", tt, a.Refusal, recorded)
 		}
 	}
@@ -99,8 +99,8 @@ func TestResponseDoesNotOutlastStaleReads(t *testing.T) {
 		want  string
 	}{
 		{"the permission lasts", first, ""},
-		{"the permission ends", nil, kms.CodeServiceUnavailable},
-		{"another state is served", s.Machine.Snapshot(), kms.CodeServiceUnavailable},
+		{"the permission ends", nil, awstypes.CodeServiceUnavailable},
+		{"another state is served", s.Machine.Snapshot(), awstypes.CodeServiceUnavailable},
 	} {
 		next := first
 		s.Service = s.NewServiceWith(func(cfg *service.Config) {
@@ -114,7 +114,7 @@ func TestResponseDoesNotOutlastStaleReads(t *testing.T) {
 			}
 		})
 		answer := s.Raw(t, testkit.Root, "kms", "Encrypt", `{"KeyId":"`+key+`","Plaintext":"AA=="}`)
-		if got := cmp.Or(answer.Refusal, &kms.Error{}).Code; got != tt.want {
+		if got := cmp.Or(answer.Refusal, &awstypes.Error{}).Code; got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
 		}
 	}
@@ -141,7 +141,7 @@ func TestStaleSessionsStayLimited(t *testing.T) {
 		if got := element("Expiration"); !strings.HasPrefix(got, expires) {
 			t.Errorf("the session expires at %s, want %s", got, expires)
 		}
-		who.AccessKey, who.Token = element("AccessKeyId"), kms.SessionToken(element("SessionToken"))
+		who.AccessKey, who.Token = element("AccessKeyId"), awstypes.SessionToken(element("SessionToken"))
 		s.Service = s.NewService()
 		s.Advance(90 * time.Second)
 		s.MustAs(t, who, "DescribeKey", testkit.JSON{"KeyId": key})

@@ -16,7 +16,7 @@ func TestSubcallConditions(t *testing.T) {
 	t.Parallel()
 	s := newSealer(t, testkit.Start(t))
 	blob, _ := s.seal(testkit.Root, s.keyAllowing())
-	const denied = kms.CodeAccessDenied
+	const denied = awstypes.CodeAccessDenied
 	for i, tt := range []struct{ condition, direct, open, relayed string }{
 		{`{"StringEquals":{"kms:ViaService":"ssm.us-east-1.amazonaws.com"}}`, denied, "", ""},
 		{`{"StringEquals":{"kms:ViaService":"secretsmanager.us-east-1.amazonaws.com"}}`, denied, denied, denied},
@@ -43,18 +43,18 @@ func TestSubcallsFollowTheKeyAndTheSession(t *testing.T) {
 	s := newSealer(t, testkit.Start(t))
 	key := s.keyAllowing()
 	blob, _ := s.seal(testkit.Root, key)
-	s.wantOpen(s.user("without-kms"), blob, kms.CodeAccessDenied)
+	s.wantOpen(s.user("without-kms"), blob, awstypes.CodeAccessDenied)
 
 	who, id := s.NewUser(t, testkit.Account, "bounded", widgetPolicy(`{"Effect":"Allow","Action":"*","Resource":"*"}`))
 	s.wantOpen(who, blob, "")
 	boundary := s.NewManagedPolicy(t, testkit.Account, "no-kms", widgetPolicy(`{"Effect":"Allow","Action":"ssm:*","Resource":"*"}`))
 	s.Change(t, id, func(i *fsm.Identity) { i.Boundary = boundary })
-	s.wantOpen(who, blob, kms.CodeAccessDenied)
+	s.wantOpen(who, blob, awstypes.CodeAccessDenied)
 
 	s.Must(t, "DisableKey", testkit.JSON{"KeyId": key})
 	var awaited uint64
 	s.ReadBarrier = func(index uint64) error { awaited = index; return nil }
-	s.wantOpen(testkit.Root, blob, kms.CodeDisabled)
+	s.wantOpen(testkit.Root, blob, awstypes.CodeDisabled)
 	if awaited != s.Machine.Index() {
 		t.Errorf("the read barrier waited for index %d, but the key changed at %d", awaited, s.Machine.Index())
 	}
@@ -69,8 +69,8 @@ func TestWriteIsDecidedAgainIfItsKeyChanges(t *testing.T) {
 		s.Must(t, "DisableKey", testkit.JSON{"KeyId": key})
 		return nil
 	}
-	wantCode(t, s.call(testkit.Root, "ssm", "Seal", sealRequest{Key: key}), kms.CodeDisabled)
-	if events := s.recorded("Encrypt"); len(events) != 1 || events[0]["errorCode"] != kms.CodeDisabled {
+	wantCode(t, s.call(testkit.Root, "ssm", "Seal", sealRequest{Key: key}), awstypes.CodeDisabled)
+	if events := s.recorded("Encrypt"); len(events) != 1 || events[0]["errorCode"] != awstypes.CodeDisabled {
 		t.Errorf("want only the record of the last attempt, got %v", events)
 	}
 }
@@ -83,7 +83,7 @@ func TestSubcallRecords(t *testing.T) {
 	key := shared["KeyMetadata"].(testkit.JSON)["Arn"].(string)
 	blob, _ := s.seal(testkit.Root, key)
 	s.wantOpen(testkit.Root, blob, "")
-	s.wantOpen(s.user("without-kms"), blob, kms.CodeAccessDenied)
+	s.wantOpen(s.user("without-kms"), blob, awstypes.CodeAccessDenied)
 
 	events := s.recorded("Decrypt")
 	if len(events) != 3 {
@@ -120,7 +120,7 @@ func TestSubcallRecordsOfAWriteSurviveTheLeader(t *testing.T) {
 		t.Fatal(err)
 	}
 	events := s.recorded("Encrypt")
-	if len(events) != 1 || events[0]["userIdentity"].(testkit.JSON)["arn"] != kms.RootARN(testkit.Account) || events[0]["userAgent"] != "ssm.amazonaws.com" {
+	if len(events) != 1 || events[0]["userIdentity"].(testkit.JSON)["arn"] != awstypes.RootARN(testkit.Account) || events[0]["userAgent"] != "ssm.amazonaws.com" {
 		t.Errorf("got %v", events)
 	}
 }
@@ -130,13 +130,13 @@ func TestResentWriteCallsKMSOnce(t *testing.T) {
 	s := newSealer(t, testkit.Start(t))
 	key := s.NewKey(t)
 	s.Apply(t, fsm.SetConfig{Throttle: fsm.NewThrottle([]fsm.Rate{{Quota: "symmetric", Milli: 2000}})})
-	s.Fault = func(fsm.Command) error { s.Fault = nil; return kms.ErrNotLeader }
+	s.Fault = func(fsm.Command) error { s.Fault = nil; return awstypes.ErrNotLeader }
 	blob, _ := s.seal(testkit.Root, key)
 	if events := s.recorded("Encrypt"); len(events) != 1 {
 		t.Errorf("got %d records", len(events))
 	}
 	s.wantOpen(testkit.Root, blob, "") // the second of two requests a second
-	s.wantOpen(testkit.Root, blob, kms.CodeThrottling)
+	s.wantOpen(testkit.Root, blob, awstypes.CodeThrottling)
 }
 
 func TestFirstUseByABuiltInService(t *testing.T) {
@@ -150,24 +150,24 @@ func TestFirstUseByABuiltInService(t *testing.T) {
 	}
 	blob, key := s.seal(who, "")
 	s.wantOpen(who, blob, "")
-	wantCode(t, s.decrypt(testkit.Root, blob), kms.CodeAccessDenied)
-	s.wantOpen(testkit.Other, blob, kms.CodeAccessDenied)
+	wantCode(t, s.decrypt(testkit.Root, blob), awstypes.CodeAccessDenied)
+	s.wantOpen(testkit.Other, blob, awstypes.CodeAccessDenied)
 	described := s.Must(t, "DescribeKey", testkit.JSON{"KeyId": "alias/aws/ssm"})["KeyMetadata"].(testkit.JSON)
 	wantSame(t, []any{described["Arn"], described["KeyManager"]}, []any{key, "AWS"})
-	wantCode(t, s.call(who, "ssm", "Seal", sealRequest{Key: "alias/aws/secretsmanager"}), kms.CodeNotFound)
-	wantCode(t, s.call(testkit.Other.In("eu-north-1"), "ssm", "Seal", sealRequest{}), kms.CodeAccessDenied)
+	wantCode(t, s.call(who, "ssm", "Seal", sealRequest{Key: "alias/aws/secretsmanager"}), awstypes.CodeNotFound)
+	wantCode(t, s.call(testkit.Other.In("eu-north-1"), "ssm", "Seal", sealRequest{}), awstypes.CodeAccessDenied)
 }
 
 func TestBuiltInServicesWaitForTheUpgrade(t *testing.T) {
 	t.Parallel()
 	s := newSealer(t, testkit.StartInVersion(t, fsm.SecretStorage-1))
-	wantCode(t, s.call(testkit.Root, "ssm", "Seal", sealRequest{}), kms.CodeServiceUnavailable)
-	s.wantOpen(testkit.Root, nil, kms.CodeServiceUnavailable)
-	wantCode(t, s.Call(t, testkit.Root, "DescribeKey", testkit.JSON{"KeyId": "alias/aws/ssm"}), kms.CodeNotFound)
+	wantCode(t, s.call(testkit.Root, "ssm", "Seal", sealRequest{}), awstypes.CodeServiceUnavailable)
+	s.wantOpen(testkit.Root, nil, awstypes.CodeServiceUnavailable)
+	wantCode(t, s.Call(t, testkit.Root, "DescribeKey", testkit.JSON{"KeyId": "alias/aws/ssm"}), awstypes.CodeNotFound)
 
 	s.NewUser(t, testkit.Account, "reader")
 	attach := "UserName=reader&PolicyArn=arn:aws:iam::aws:policy/SecretsManagerReadWrite"
-	wantCode(t, s.Raw(t, testkit.Root, "iam", "AttachUserPolicy", attach), kms.CodeNoSuchEntity)
+	wantCode(t, s.Raw(t, testkit.Root, "iam", "AttachUserPolicy", attach), awstypes.CodeNoSuchEntity)
 	s.Apply(t, fsm.VersionBump{Version: fsm.SecretStorage})
 	wantCode(t, s.Raw(t, testkit.Root, "iam", "AttachUserPolicy", attach), "")
 	s.seal(testkit.Root, "")
@@ -188,5 +188,5 @@ func TestSubcallsWithAnExternalKey(t *testing.T) {
 	s.wantOpen(testkit.Root, blob, "")
 	wantCode(t, s.decrypt(testkit.Root, blob), "")
 	blob[0] = 1 // the version of ordinary ciphertexts
-	wantCode(t, s.decrypt(testkit.Root, blob), kms.CodeInvalidState)
+	wantCode(t, s.decrypt(testkit.Root, blob), awstypes.CodeInvalidState)
 }

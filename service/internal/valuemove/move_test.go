@@ -276,13 +276,13 @@ func TestBadMoves(t *testing.T) {
 			in   obj
 			code string
 		}{
-			{nobody, obj{"from": k.old}, kms.CodeAccessDenied},
-			{testkit.Root, obj{"from": "alias/missing"}, kms.CodeNotFound},
-			{testkit.Root, obj{"from": k.old, "to": "alias/missing"}, kms.CodeNotFound},
-			{testkit.Root.In("eu-west-1"), obj{"from": k.old}, kms.CodeNotFound},
-			{testkit.Root, obj{"from": k.old, "to": ""}, kms.CodeValidation},
-			{testkit.Root, obj{"from": k.old, "to": k.NewAlias(k.t, "alias/same", k.old)}, kms.CodeValidation},
-			{testkit.Root, obj{"from": k.old, "marker": "x"}, kms.CodeInvalidMarker},
+			{nobody, obj{"from": k.old}, awstypes.CodeAccessDenied},
+			{testkit.Root, obj{"from": "alias/missing"}, awstypes.CodeNotFound},
+			{testkit.Root, obj{"from": k.old, "to": "alias/missing"}, awstypes.CodeNotFound},
+			{testkit.Root.In("eu-west-1"), obj{"from": k.old}, awstypes.CodeNotFound},
+			{testkit.Root, obj{"from": k.old, "to": ""}, awstypes.CodeValidation},
+			{testkit.Root, obj{"from": k.old, "to": k.NewAlias(k.t, "alias/same", k.old)}, awstypes.CodeValidation},
+			{testkit.Root, obj{"from": k.old, "marker": "x"}, awstypes.CodeInvalidMarker},
 		} {
 			k.who = tt.who
 			if a := k.try("kmsd", "MoveSecrets", tt.in); a.Refusal == nil || a.Refusal.Code != tt.code {
@@ -299,7 +299,7 @@ func TestMoveNamesNothingThatTheCallerMayNotList(t *testing.T) {
 		k.who, _ = k.NewUser(k.t, testkit.Account, "mover", `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"kmsd:Move*","Resource":"*"}}`)
 		for op, list := range map[string]string{"MoveSecrets": "ListSecrets", "MoveParameters": "DescribeParameters", "MoveKMIPObjects": "ListKMIPClients"} {
 			a := k.try("kmsd", op, obj{"from": k.old, "to": k.next})
-			if a.Refusal == nil || a.Refusal.Code != kms.CodeAccessDenied || k.CountInAuditLog(k.t, list) == 0 {
+			if a.Refusal == nil || a.Refusal.Code != awstypes.CodeAccessDenied || k.CountInAuditLog(k.t, list) == 0 {
 				k.t.Errorf("%s: got %s, %v; want an audited denial of %s", op, a.Raw, a.Refusal, list)
 			}
 		}

@@ -66,17 +66,17 @@ func newPage(r *service.Request, in *admin.MoveValuesRequest) (*Page, error) {
 	}
 	var ok bool
 	if p.position, ok = queryOf(r, in).Position(in.Marker); !ok {
-		return nil, &kms.Error{Code: kms.CodeInvalidMarker, Message: "The marker is damaged, or belongs to another move."}
+		return nil, &awstypes.Error{Code: awstypes.CodeInvalidMarker, Message: "The marker is damaged, or belongs to another move."}
 	}
 	for _, id := range []string{in.From, p.ToID} {
-		if !kms.ValidRegion(r.Region) || p.Resolve(id) == "" {
-			return nil, &kms.Error{Code: kms.CodeNotFound,
+		if !awstypes.ValidRegion(r.Region) || p.Resolve(id) == "" {
+			return nil, &awstypes.Error{Code: awstypes.CodeNotFound,
 				Message: "The key '" + id + "' does not exist in " + r.Region + ". Name another account's key by its key ARN."}
 		}
 	}
 	p.From, p.To = p.Resolve(in.From), p.Resolve(p.ToID)
 	if in.To != nil && p.From == p.To { // success would tell the caller that the key can be deleted
-		return nil, &kms.Error{Code: kms.CodeValidation,
+		return nil, &awstypes.Error{Code: awstypes.CodeValidation,
 			Message: "The source and the target are both " + p.To + ". To move the values to its current material, name no target."}
 	}
 	if key, ok := r.View.Key(r.Region, p.To[strings.LastIndexByte(p.To, '/')+1:]); ok {

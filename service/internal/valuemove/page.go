@@ -28,7 +28,7 @@ const (
 )
 
 // retryable are the errors of KMS that say nothing about the value.
-var retryable = []string{kms.CodeThrottling, kms.CodeInternal, kms.CodeServiceUnavailable, kms.CodeKeyUnavailable, kms.CodeDependencyTimeout}
+var retryable = []string{awstypes.CodeThrottling, awstypes.CodeInternal, awstypes.CodeServiceUnavailable, awstypes.CodeKeyUnavailable, awstypes.CodeDependencyTimeout}
 
 // A Page collects the changes of one call.
 type Page struct {
@@ -107,7 +107,7 @@ func (p *Page) Try(arn string, move func() (size int, err error)) {
 		}
 	}
 	p.late = time.Now().After(p.deadline)
-	switch refused, ok := errors.AsType[*kms.Error](err); {
+	switch refused, ok := errors.AsType[*awstypes.Error](err); {
 	case err == nil:
 	case !ok || slices.Contains(retryable, refused.Code):
 		p.err, p.position = err, p.previous

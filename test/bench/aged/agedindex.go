@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// The layout of an index file, as in package trail. If that changes, the node rebuilds the index from
+// The layout of an index file, as in package search. If that changes, the node rebuilds the index from
 // the sparse records, and the rows fail because it reports them as missing.
 const (
 	segmentMagic, tableMagic    = "kmsdtrl3", "kmsdcal1"

@@ -70,8 +70,8 @@ func timeToRead(read func() int) (float64, error) {
 
 func parseLines(ctx context.Context, dir string) int {
 	var events eventCount
-	log := trail.Log{Dir: dir, Wait: func(context.Context, uint64) error { return io.EOF }}
-	trail.NewFollower(slog.Default(), &events).Follow(ctx, log)
+	log := search.Log{Dir: dir, Wait: func(context.Context, uint64) error { return io.EOF }}
+	search.NewFollower(slog.Default(), &events).Follow(ctx, log)
 	return int(events)
 }
 
@@ -89,8 +89,8 @@ func checkLines(dir string) (count int) {
 
 type eventCount int
 
-func (*eventCount) After(trail.Log) uint64     { return 0 }
-func (c *eventCount) Add(string, *trail.Event) { *c++ }
+func (*eventCount) After(search.Log) uint64     { return 0 }
+func (c *eventCount) Add(string, *search.Event) { *c++ }
 
 func ownCPUTime() time.Duration {
 	var usage syscall.Rusage

@@ -39,13 +39,13 @@ func WriteLog(t *testing.T, dir string, records ...*audit.Record) {
 func Record(id, name, user string, minute int, refused bool, on ...string) *audit.Record {
 	r := &audit.Record{
 		EventID: id, EventName: name, EventSource: audit.SourceKMS, Region: "us-east-1", Time: time.Date(2026, 12, 1, 10, minute, 0, 0, time.Local).UnixMilli(),
-		Principal: kms.Principal{Type: kms.PrincipalUser, Account: "111111111111", ARN: "arn:aws:iam::111111111111:user/" + user, AccessKeyID: "AKIA" + user},
+		Principal: awstypes.Principal{Type: awstypes.PrincipalUser, Account: "111111111111", ARN: "arn:aws:iam::111111111111:user/" + user, AccessKeyID: "AKIA" + user},
 	}
 	for _, arn := range on {
 		r.Resources = append(r.Resources, audit.Resource{Account: "111111111111", ARN: arn})
 	}
 	if refused {
-		r.Err = &kms.Error{Code: kms.CodeAccessDenied}
+		r.Err = &awstypes.Error{Code: awstypes.CodeAccessDenied}
 	}
 	return r
 }

@@ -34,17 +34,17 @@ func (c *Cluster) Must(i int, op string, body testkit.JSON) testkit.JSON {
 // Do makes a KMS call as the operator account's root user through node i. Like the SDKs, it retries with the
 // same invocation ID if the call had no effect or its outcome is unknown. It returns the response
 // object (nil for an empty body) or the error. It is safe for concurrent use.
-func (c *Cluster) Do(i int, op string, body testkit.JSON) (out testkit.JSON, refusal *kms.Error) {
+func (c *Cluster) Do(i int, op string, body testkit.JSON) (out testkit.JSON, refusal *awstypes.Error) {
 	return c.DoAs(i, testkit.Root, op, body)
 }
 
 // DoAs is like Do, but makes the call as who.
-func (c *Cluster) DoAs(i int, who testkit.Caller, op string, body testkit.JSON) (out testkit.JSON, refusal *kms.Error) {
+func (c *Cluster) DoAs(i int, who testkit.Caller, op string, body testkit.JSON) (out testkit.JSON, refusal *awstypes.Error) {
 	return c.DoIn(i, who, "kms", op, body)
 }
 
 // DoIn is like DoAs, for an operation of any service.
-func (c *Cluster) DoIn(i int, who testkit.Caller, serviceName, op string, body testkit.JSON) (out testkit.JSON, refusal *kms.Error) {
+func (c *Cluster) DoIn(i int, who testkit.Caller, serviceName, op string, body testkit.JSON) (out testkit.JSON, refusal *awstypes.Error) {
 	text, err := json.Marshal(body)
 	if err != nil {
 		panic(err)
@@ -53,8 +53,8 @@ func (c *Cluster) DoIn(i int, who testkit.Caller, serviceName, op string, body t
 	invocation := service.NewUUID()
 	answered := testkit.Eventually(func() bool {
 		raw, err = c.call(c.Nodes[i], who, serviceName, op, text, invocation)
-		refusal, _ = kms.AsError(err)
-		return err == nil || apis.Served.Describe(serviceName).ErrorInfo(refusal.Code).Fault == kms.FaultClient
+		refusal, _ = awstypes.AsError(err)
+		return err == nil || apis.Served.Describe(serviceName).ErrorInfo(refusal.Code).Fault == awstypes.FaultClient
 	})
 	switch {
 	case err != nil:
@@ -84,7 +84,7 @@ func (c *Cluster) call(n *Node, who testkit.Caller, serviceName, op string, body
 	}
 	_, principal, ok := session.Secret(who.AccessKey, who.Token)
 	if !ok {
-		return nil, kms.ErrUnavailable
+		return nil, awstypes.ErrUnavailable
 	}
 	return session.Do(c.t.Context(), &service.Call{
 		Service: serviceName, Operation: op, Body: body, Region: who.Region, Principal: principal, SessionToken: who.Token,

@@ -1,4 +1,4 @@
-// Package testcluster runs a cluster of whole nodes in a test, assembled by node.Open like those of
+// Package testcluster runs a cluster of whole nodes in a test, assembled by server.Open like those of
 // the product. By default the nodes run in virtual time (testing/synctest) on a simulated network,
 // so elections take no real time and nothing depends on the machine's speed.
 //
@@ -39,7 +39,7 @@ type Options struct {
 	// a real socket.
 	RealSockets bool
 	// AdjustNode and AdjustPipeline, if set, change a node's configuration each time it starts.
-	AdjustNode     func(*node.Config)
+	AdjustNode     func(*server.Config)
 	AdjustPipeline func(*service.Config)
 }
 
@@ -88,7 +88,7 @@ func (c *Cluster) initialize(size int) {
 	c.t.Helper()
 	now := time.Now()
 	cfg := cluster.InitConfig{Now: now, Genesis: func(g *fsm.Genesis, keyring *crypto.Keyring) error {
-		return node.AddOperator(g, keyring, testkit.Account, node.Credential{ID: testkit.AccessKey, Secret: testkit.RootSecret}, now)
+		return server.AddOperator(g, keyring, testkit.Account, server.Credential{ID: testkit.AccessKey, Secret: testkit.RootSecret}, now)
 	}}
 	for range size {
 		base := memnet.TempDir(c.t)

@@ -29,7 +29,7 @@ const anyPort = "127.0.0.1:0"
 // Node is a member of a Cluster.
 type Node struct {
 	*cluster.Node // the Raft member; nil while the node is stopped
-	Server        *node.Node
+	Server        *server.Node
 	Service       *service.Service
 	Clock         *Clock
 	AuditDir      string
@@ -43,7 +43,7 @@ type Node struct {
 // Start starts a stopped node. It does not wait until the node is ready.
 func (c *Cluster) Start(i int) {
 	c.t.Helper()
-	server, err := node.Open(c.t.Context(), c.nodeConfig(i))
+	server, err := server.Open(c.t.Context(), c.nodeConfig(i))
 	check(c.t, err)
 	n := c.Nodes[i]
 	n.Server, n.Node, n.Service = server, server.Cluster(), server.Service()
@@ -63,14 +63,14 @@ func (c *Cluster) Start(i int) {
 	}
 }
 
-func (c *Cluster) nodeConfig(i int) node.Config {
+func (c *Cluster) nodeConfig(i int) server.Config {
 	c.t.Helper()
 	n, network := c.Nodes[i], c.network(i)
 	api, err := network.Listen(anyPort)
 	check(c.t, err)
 	metrics, err := network.Listen(anyPort)
 	check(c.t, err)
-	cfg := node.Config{
+	cfg := server.Config{
 		DataDir:         n.dataDir,
 		Seal:            n.seal,
 		APIListeners:    []net.Listener{api},

@@ -26,11 +26,11 @@ type JSON = map[string]any
 type Caller struct {
 	AccessKey, Region, Invocation string
 	// Token is the session token of temporary credentials.
-	Token kms.SessionToken
+	Token awstypes.SessionToken
 	// ExternalKey is the key ID in the path of an XKS request.
 	ExternalKey string
 	// Source is where the calls come from: the variable Source if it is the zero value.
-	Source kms.Source
+	Source awstypes.Source
 	// AtSocket is set if they arrive at the admin socket.
 	AtSocket bool
 }
@@ -58,13 +58,13 @@ type Answer struct {
 	RequestID string
 	Raw       []byte // the undecoded body of a successful response
 	Body      JSON   // nil for an empty body
-	Refusal   *kms.Error
-	// Err is an error that is not an API response: one of package kms's sentinel errors.
+	Refusal   *awstypes.Error
+	// Err is an error that is not an API response: one of package awstypes's sentinel errors.
 	Err error
 }
 
 // Source is where the calls of a Solo come from.
-var Source = kms.Source{
+var Source = awstypes.Source{
 	IP: "192.0.2.7", UserAgent: "test/1", Host: "kms.us-east-1.amazonaws.com",
 	TLSVersion: "TLSv1.3", TLSCipher: "TLS_AES_128_GCM_SHA256",
 }
@@ -104,7 +104,7 @@ func (s *Solo) Local(t testing.TB, uid uint32, op, body string) Answer {
 // LocalIn is Local with a context.
 func (s *Solo) LocalIn(ctx context.Context, t testing.TB, uid uint32, op, body string) Answer {
 	t.Helper()
-	a := s.with(ctx, s.Service.OpenLocal(ctx), kms.LocalOperator(uid), Caller{Region: Region, AtSocket: true}, "kmsd", op, body)
+	a := s.with(ctx, s.Service.OpenLocal(ctx), awstypes.LocalOperator(uid), Caller{Region: Region, AtSocket: true}, "kmsd", op, body)
 	a.decode(t)
 	return a
 }
@@ -112,7 +112,7 @@ func (s *Solo) LocalIn(ctx context.Context, t testing.TB, uid uint32, op, body s
 // AdminAnonymous runs one call of the admin API without a caller.
 func (s *Solo) AdminAnonymous(t testing.TB, op, body string) Answer {
 	t.Helper()
-	a := s.In(s.Service.OpenLocal(context.Background()), kms.Principal{}, Root, "kmsd", op, body)
+	a := s.In(s.Service.OpenLocal(context.Background()), awstypes.Principal{}, Root, "kmsd", op, body)
 	a.decode(t)
 	return a
 }
@@ -142,13 +142,13 @@ func (s *Solo) Raw(t testing.TB, who Caller, serviceName, op, body string) Answe
 }
 
 // In runs one call in a session that was opened before.
-func (s *Solo) In(session *service.Session, principal kms.Principal, who Caller, serviceName, op, body string) Answer {
+func (s *Solo) In(session *service.Session, principal awstypes.Principal, who Caller, serviceName, op, body string) Answer {
 	return s.with(context.Background(), session, principal, who, serviceName, op, body)
 }
 
-func (s *Solo) with(ctx context.Context, session *service.Session, principal kms.Principal, who Caller, serviceName, op, body string) Answer {
+func (s *Solo) with(ctx context.Context, session *service.Session, principal awstypes.Principal, who Caller, serviceName, op, body string) Answer {
 	a, source := Answer{RequestID: service.NewUUID()}, who.Source
-	if source == (kms.Source{}) {
+	if source == (awstypes.Source{}) {
 		source = Source
 	}
 	raw, err := session.Do(ctx, &service.Call{
@@ -159,7 +159,7 @@ func (s *Solo) with(ctx context.Context, session *service.Session, principal kms
 		a.Raw = raw
 		return a
 	}
-	if refusal, ok := errors.AsType[*kms.Error](err); ok {
+	if refusal, ok := errors.AsType[*awstypes.Error](err); ok {
 		a.Refusal = refusal
 	} else {
 		a.Err = err
@@ -172,7 +172,7 @@ func (s *Solo) with(ctx context.Context, session *service.Session, principal kms
 
 // Do runs one KMS call and returns the answer's object, nil for an empty body, or
 // the refusal. An error that is not an API response fails the test.
-func (s *Solo) Do(t testing.TB, who Caller, op string, body any) (JSON, *kms.Error) {
+func (s *Solo) Do(t testing.TB, who Caller, op string, body any) (JSON, *awstypes.Error) {
 	t.Helper()
 	a := s.Call(t, who, op, body)
 	if a.Err != nil {
@@ -320,7 +320,7 @@ func (s *Solo) Prune(t testing.TB) [32]byte {
 
 // Rotate gives a key new material, as the leader's scheduled task does, and returns the material's
 // ID.
-func Rotate(t testing.TB, s *Solo, k *fsm.Key, due int64, kind kms.RotationType) string {
+func Rotate(t testing.TB, s *Solo, k *fsm.Key, due int64, kind awstypes.RotationType) string {
 	t.Helper()
 	secret := crypto.NewMaterial()
 	id := crypto.MaterialID(k.ID, secret)
@@ -336,5 +336,5 @@ func (s *Solo) CallUnsigned(t testing.TB, op, body string) Answer {
 	t.Helper()
 	session, err := s.Service.Open(t.Context())
 	check(t, err)
-	return s.In(session, kms.Principal{}, Caller{Region: Region}, "sts", op, body)
+	return s.In(session, awstypes.Principal{}, Caller{Region: Region}, "sts", op, body)
 }

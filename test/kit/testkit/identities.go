@@ -25,7 +25,7 @@ func (s *Solo) NewUserKey(t testing.TB, user *fsm.Identity) Caller {
 	id := fmt.Sprintf("AKIA%016d", s.Machine.Index())
 	secret, err := s.Keyring.Seal(service.SecretPurpose, id, []byte("a secret of the tests"))
 	check(t, err)
-	s.Apply(t, fsm.CreateAccessKey{AccessKey: fsm.AccessKey{ID: id, Account: user.Account, Type: kms.PrincipalUser, UniqueID: user.ID,
+	s.Apply(t, fsm.CreateAccessKey{AccessKey: fsm.AccessKey{ID: id, Account: user.Account, Type: awstypes.PrincipalUser, UniqueID: user.ID,
 		Status: fsm.StatusActive, Created: s.Now().UnixMilli(), SecretTerm: 1, Secret: secret}})
 	return Caller{AccessKey: id, Region: Region}
 }
@@ -106,10 +106,10 @@ func (s *Solo) NewServiceRole(t testing.TB, name string, policies ...string) *fs
 // a key and its value after an equals sign.
 func (s *Solo) Session(t testing.TB, role *fsm.Identity, tags ...string) Caller {
 	t.Helper()
-	token := service.Token{Type: kms.PrincipalAssumedRole, Account: role.Account, Subject: role.ID, Name: "node-1", Issued: s.Now().UnixMilli()}
+	token := service.Token{Type: awstypes.PrincipalAssumedRole, Account: role.Account, Subject: role.ID, Name: "node-1", Issued: s.Now().UnixMilli()}
 	for _, tag := range tags {
 		key, value, _ := strings.Cut(tag, "=")
-		token.Tags = append(token.Tags, kms.SessionTag{Key: key, Value: value})
+		token.Tags = append(token.Tags, awstypes.SessionTag{Key: key, Value: value})
 	}
 	token.AccessKeyID, token.Secret = service.NewAccessKey("ASIA")
 	token.Expires = token.Issued + 3_600_000

@@ -13,8 +13,8 @@ import (
 // share one sequence of them. No key repeats within a Solo.
 type keyGenerator struct{ made [3]atomic.Int32 }
 
-func (m *keyGenerator) generate(spec kms.KeySpec) (secret, public []byte, err error) {
-	for i, s := range []kms.KeySpec{kms.RSA2048, kms.RSA3072, kms.RSA4096} {
+func (m *keyGenerator) generate(spec awstypes.KeySpec) (secret, public []byte, err error) {
+	for i, s := range []awstypes.KeySpec{awstypes.RSA2048, awstypes.RSA3072, awstypes.RSA4096} {
 		if s == spec {
 			return sharedKeys[i].at(int(m.made[i].Add(1))-1, spec)
 		}
@@ -24,10 +24,10 @@ func (m *keyGenerator) generate(spec kms.KeySpec) (secret, public []byte, err er
 
 // CycleRSAKeys returns a key generator that repeats after n RSA_2048 keys. It is for tests that
 // need many wrapping keys, and do not depend on their being unique.
-func CycleRSAKeys(n int) func(kms.KeySpec) (secret, public []byte, err error) {
+func CycleRSAKeys(n int) func(awstypes.KeySpec) (secret, public []byte, err error) {
 	var calls atomic.Int32
-	return func(spec kms.KeySpec) (secret, public []byte, err error) {
-		if spec != kms.RSA2048 {
+	return func(spec awstypes.KeySpec) (secret, public []byte, err error) {
+		if spec != awstypes.RSA2048 {
 			return crypto.GenerateKey(spec)
 		}
 		return sharedKeys[0].at(int(calls.Add(1))%n, spec)
@@ -45,7 +45,7 @@ type sharedList struct {
 type sharedKey struct{ secret, public []byte }
 
 // at returns the key with a number. The caller owns it.
-func (l *sharedList) at(i int, spec kms.KeySpec) (secret, public []byte, err error) {
+func (l *sharedList) at(i int, spec awstypes.KeySpec) (secret, public []byte, err error) {
 	l.mu.Lock()
 	for len(l.keys) <= i {
 		l.keys = append(l.keys, sync.OnceValues(func() (key sharedKey, err error) {

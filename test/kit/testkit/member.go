@@ -114,7 +114,7 @@ func (m *Member) Leave(ctx context.Context, force bool) error {
 // RemovePeer records that a member was removed. It knows only the other one.
 func (m *Member) RemovePeer(ctx context.Context, id string, force bool) error {
 	if id != OtherMemberID {
-		return &kms.Error{Code: kms.CodeNotFound, Message: "The member " + id + " does not exist."}
+		return &awstypes.Error{Code: awstypes.CodeNotFound, Message: "The member " + id + " does not exist."}
 	}
 	return m.begin(ctx, "RemovePeer", " "+id+forced(force))
 }

@@ -79,7 +79,7 @@ func (s *Solo) storeOutdatedKeys(t testing.TB, foreign *fsm.Identity) string {
 	for n, grantee := range []string{Account, foreign.ID} {
 		s.Apply(t, fsm.CreateGrant{Grant: fsm.Grant{
 			Account: Account, Region: region, KeyID: key, ID: fmt.Sprintf("%064d", n),
-			Grantee: grantee, Issuer: Account, Operations: kms.AllGrantOperations,
+			Grantee: grantee, Issuer: Account, Operations: awstypes.AllGrantOperations,
 		}})
 	}
 	denied := s.NewKey(t)
@@ -90,5 +90,5 @@ func (s *Solo) storeOutdatedKeys(t testing.TB, foreign *fsm.Identity) string {
 	}
 	s.Apply(t, fsm.PutKeyPolicy{Account: Account, Region: Region, KeyID: denied,
 		Policy: `{"Version":"2012-10-17","Statement":{"Effect":"Deny","Principal":"*","Action":"kms:Decrypt","Resource":"*"}}`})
-	return kms.KeyARN(region, Account, key)
+	return awstypes.KeyARN(region, Account, key)
 }

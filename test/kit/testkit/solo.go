@@ -62,7 +62,7 @@ type Solo struct {
 	// AuditDir is the audit log's directory.
 	AuditDir string
 	// Index, if set, is searched instead of the audit log.
-	Index *trail.Index
+	Index *search.Index
 	// Registry has the metrics of Service.
 	Registry *prometheus.Registry
 
@@ -176,7 +176,7 @@ func (s *Solo) NewServiceWith(change func(*service.Config)) *service.Service {
 		LookupEvents: s.search,
 		Records: inventory.Records{
 			Scan: s.scan, Callers: s.callers, Missing: func(*fsm.View, int64, int64) []admin.MissingRecords { return nil },
-			Beginning: func() int64 { return trail.Beginning([]trail.Log{{Dir: s.AuditDir}}) },
+			Beginning: func() int64 { return search.Beginning([]search.Log{{Dir: s.AuditDir}}) },
 		},
 		Admin: s.Member,
 	})
@@ -193,26 +193,26 @@ func proxyTimeout(ctx context.Context, _ time.Duration) (context.Context, contex
 }
 
 // search finds events in the audit log, like a node that has indexed all of it.
-func (s *Solo) search(ctx context.Context, q *trail.Query) (trail.Page, error) {
+func (s *Solo) search(ctx context.Context, q *search.Query) (search.Page, error) {
 	return s.indexAuditLog(ctx).Search(ctx, q)
 }
 
-func (s *Solo) scan(ctx context.Context, q *trail.Query, visit func(*trail.Event)) (int64, error) {
+func (s *Solo) scan(ctx context.Context, q *search.Query, visit func(*search.Event)) (int64, error) {
 	return s.indexAuditLog(ctx).Scan(ctx, q, visit)
 }
 
-func (s *Solo) callers(ctx context.Context, q trail.CallerQuery, visit func(trail.CallerRow)) (int64, error) {
+func (s *Solo) callers(ctx context.Context, q search.CallerQuery, visit func(search.CallerRow)) (int64, error) {
 	return s.indexAuditLog(ctx).Callers(ctx, q, visit)
 }
 
-func (s *Solo) indexAuditLog(ctx context.Context) *trail.Index {
+func (s *Solo) indexAuditLog(ctx context.Context) *search.Index {
 	if s.Index != nil {
 		return s.Index
 	}
-	index := trail.NewIndex("", slog.New(slog.DiscardHandler))
+	index := search.NewIndex("", slog.New(slog.DiscardHandler))
 	following, end := context.WithCancel(ctx)
 	defer end()
-	trail.NewFollower(slog.New(slog.DiscardHandler), index).Follow(following, trail.Log{
+	search.NewFollower(slog.New(slog.DiscardHandler), index).Follow(following, search.Log{
 		Name: "solo", Dir: s.AuditDir, Wait: func(context.Context, uint64) error { end(); return nil },
 	})
 	return index
@@ -238,7 +238,7 @@ func (s *Solo) genesis(t testing.TB, wrapped []byte, config *fsm.Config, version
 		secret, err := s.Keyring.Seal(service.SecretPurpose, id, []byte(RootSecret))
 		check(t, err)
 		g.Accounts = append(g.Accounts, fsm.Account{ID: account, Status: fsm.StatusActive})
-		g.AccessKeys = append(g.AccessKeys, fsm.AccessKey{ID: id, Account: account, Type: kms.PrincipalRoot, UniqueID: account,
+		g.AccessKeys = append(g.AccessKeys, fsm.AccessKey{ID: id, Account: account, Type: awstypes.PrincipalRoot, UniqueID: account,
 			Status: fsm.StatusActive, Secret: secret})
 	}
 	s.Apply(t, g)
@@ -328,7 +328,7 @@ func (s *Solo) Propose(_ context.Context, cmd fsm.Command) (fsm.Result, uint64, 
 		}
 	}
 	if result.Fatal != nil {
-		return fsm.Result{}, 0, errors.Join(kms.ErrOutcomeUnknown, result.Fatal)
+		return fsm.Result{}, 0, errors.Join(awstypes.ErrOutcomeUnknown, result.Fatal)
 	}
 	return result, index, nil
 }
@@ -344,16 +344,16 @@ func (s *Solo) Forward(ctx context.Context, call []byte) (reply []byte, err erro
 		switch {
 		case err == nil:
 			return reply, nil
-		case errors.Is(err, kms.ErrOutcomeUnknown):
+		case errors.Is(err, awstypes.ErrOutcomeUnknown):
 			unknown = true
-		case !errors.Is(err, kms.ErrNotLeader) && !errors.Is(err, kms.ErrUnavailable):
+		case !errors.Is(err, awstypes.ErrNotLeader) && !errors.Is(err, awstypes.ErrUnavailable):
 			return nil, err
 		}
 	}
 	if unknown {
-		return nil, kms.ErrOutcomeUnknown
+		return nil, awstypes.ErrOutcomeUnknown
 	}
-	return nil, kms.ErrUnavailable
+	return nil, awstypes.ErrUnavailable
 }
 
 // View returns the state, unless the Solo is down.
@@ -362,7 +362,7 @@ func (s *Solo) View(context.Context) (*fsm.View, error) {
 		return nil, s.Down
 	}
 	if !s.DownUntil.IsZero() && time.Now().Before(s.DownUntil) {
-		return nil, kms.ErrUnavailable
+		return nil, awstypes.ErrUnavailable
 	}
 	return s.Machine.View(), nil
 }

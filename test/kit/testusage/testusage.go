@@ -38,14 +38,14 @@ func OpenWith(t testing.TB, cfg usage.Config) *usage.Counter {
 // Feed gives a Counter what it has not had of a log.
 func Feed(t *testing.T, c *usage.Counter, name, dir string) {
 	t.Helper()
-	r := audit.NewReader(dir, c.After(trail.Log{Name: name, Dir: dir}))
+	r := audit.NewReader(dir, c.After(search.Log{Name: name, Dir: dir}))
 	defer r.Close()
 	for {
 		line, seq, err := r.Next()
 		if err == io.EOF {
 			return
 		}
-		var e trail.Event
+		var e search.Event
 		if err != nil || e.Parse(line) != nil {
 			t.Fatal(err, string(line))
 		}

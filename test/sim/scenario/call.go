@@ -34,9 +34,9 @@ type object = map[string]any
 type request struct {
 	service, operation string
 	input              object
-	as                 node.Credential // the root user if empty
-	token              string          // of a session
-	about              string          // for the timeline
+	as                 server.Credential // the root user if empty
+	token              string            // of a session
+	about              string            // for the timeline
 	// value, if set, returns what a response says about a register, for the timeline.
 	value func(*response) (string, bool)
 }

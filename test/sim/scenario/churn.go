@@ -77,7 +77,7 @@ func (c *clients) churnUser(name, key string) {
 	policy := fmt.Sprintf(`{"Version":"2012-10-17","Statement":[{"Sid":%q,"Effect":"Allow","Action":"kms:*","Resource":"*"}]}`, name[:8])
 	c.require("iam", "PutUserPolicy", object{"UserName": name, "PolicyName": "keys", "PolicyDocument": policy})
 	r := c.insist(request{service: "sts", operation: "GetSessionToken", input: object{"Version": "2011-06-15"}, as: user})
-	session := useKey(key, node.Credential{ID: r.element("AccessKeyId"), Secret: r.element("SecretAccessKey")})
+	session := useKey(key, server.Credential{ID: r.element("AccessKeyId"), Secret: r.element("SecretAccessKey")})
 	session.token = r.element("SessionToken")
 	for _, m := range c.members {
 		for _, req := range []request{useKey(key, user), session} {

@@ -50,7 +50,7 @@ func restoreNewCluster(o *operator) func() {
 	m, b := o.newMachine(), o.open(o.backup.data)
 	m.mountDisk()
 	o.did("new cluster from a backup", "on %v, from the backup of %.4f", m, o.backup.began.Seconds())
-	check(node.NoteOrigin(b.state, b.header.Created, time.Now()))
+	check(server.NoteOrigin(b.state, b.header.Created, time.Now()))
 	err := m.execute(func(p *process) error {
 		cfg := cluster.RestoredConfig{Node: m.initNode(), State: b.state, Keyring: b.keyring, Now: time.Now()}
 		_, err := cluster.InitRestored(p.ctx, cfg)

@@ -70,7 +70,7 @@ func (o *operator) leave(m *machine) {
 func (o *operator) remove(m *machine) {
 	o.did("removal", "%v", m)
 	o.retry("removing a member", func(c *adminclient.Client) error {
-		return unless(kms.CodeNotFound, c.RemoveMember(background, m.id, false))
+		return unless(awstypes.CodeNotFound, c.RemoveMember(background, m.id, false))
 	})
 }
 

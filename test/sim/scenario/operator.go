@@ -99,7 +99,7 @@ func rotateRootKey(o *operator) func() {
 	o.did("root key rotation", "begins")
 	return func() {
 		o.retry("rotating the root key", func(c *adminclient.Client) error {
-			return unless(kms.CodeConflict, c.RotateRootKey(background))
+			return unless(awstypes.CodeConflict, c.RotateRootKey(background))
 		})
 	}
 }

@@ -29,7 +29,7 @@ type process struct {
 	err       error // why it has ended
 	suspended bool
 
-	node   *node.Node // set while a server is open
+	node   *server.Node // set while a server is open
 	opened time.Time
 	idle   []*apiConn // the clients' connections to it
 }
@@ -82,7 +82,7 @@ func (p *process) adjustRaft(c *raft.Config) {
 
 // server does what "kmsd server" does.
 func (p *process) server() error {
-	n, err := node.Open(background, p.nodeConfig())
+	n, err := server.Open(background, p.nodeConfig())
 	if err != nil {
 		return err
 	}
@@ -105,9 +105,9 @@ func (p *process) server() error {
 	return err
 }
 
-func (p *process) nodeConfig() node.Config {
+func (p *process) nodeConfig() server.Config {
 	m := p.machine
-	return node.Config{
+	return server.Config{
 		DataDir:     m.dataDir(),
 		Name:        m.String(),
 		Seal:        m.seal,
@@ -118,7 +118,7 @@ func (p *process) nodeConfig() node.Config {
 		APIAddress:  m.advertised(apiPort),
 		AuditDir:    m.auditDir(),
 		AuditSync:   m.world.auditSync,
-		Limits:      node.APILimits{Connections: 1000, Memory: 256},
+		Limits:      server.APILimits{Connections: 1000, Memory: 256},
 		Clock:       m,
 		Host:        p.host(),
 		Log:         m.log(),

@@ -74,10 +74,10 @@ func (c *clients) newKey(description string) (arn string) {
 	return c.require("kms", "CreateKey", object{"Description": description}).text("KeyMetadata", "Arn")
 }
 
-func (c *clients) newUser(name string) node.Credential {
+func (c *clients) newUser(name string) server.Credential {
 	c.require("iam", "CreateUser", object{"UserName": name})
 	r := c.require("iam", "CreateAccessKey", object{"UserName": name})
-	credential := node.Credential{ID: r.element("AccessKeyId"), Secret: r.element("SecretAccessKey")}
+	credential := server.Credential{ID: r.element("AccessKeyId"), Secret: r.element("SecretAccessKey")}
 	c.keepSecret("the secret access key of "+name, credential.Secret)
 	return credential
 }
@@ -121,7 +121,7 @@ func kmsRequest(operation string, input object) request {
 }
 
 // useKey is a call that shows whether a caller may use a key.
-func useKey(key string, as node.Credential) request {
+func useKey(key string, as server.Credential) request {
 	return request{service: "kms", operation: "GenerateDataKey", input: object{"KeyId": key, "KeySpec": "AES_256"}, as: as}
 }
 

@@ -170,7 +170,7 @@ func (c *clients) writeAs(session *response) *response {
 	}
 	return c.insist(request{
 		service: "ssm", operation: "PutParameter", input: object{"Name": "session", "Type": "String", "Value": "1", "Overwrite": true},
-		as: node.Credential{ID: session.element("AccessKeyId"), Secret: session.element("SecretAccessKey")}, token: session.element("SessionToken"),
+		as: server.Credential{ID: session.element("AccessKeyId"), Secret: session.element("SecretAccessKey")}, token: session.element("SessionToken"),
 	})
 }
 

@@ -90,7 +90,7 @@ type world struct {
 
 	elections int // that a node has won, also if it led before or never begins to serve
 
-	root     node.Credential
+	root     server.Credential
 	recovery *age.X25519Identity
 	canaries []canary.Canary // secrets that no file may contain
 
@@ -115,7 +115,7 @@ func newWorld(finished chan<- *world) *world {
 	w := &world{
 		settings: chooseSettings(), finished: finished, net: simnet.New(),
 		//lint:ignore SA1019 Recovery identities are X25519 keys.
-		root: node.NewCredential(), recovery: must(age.GenerateX25519Identity()),
+		root: server.NewCredential(), recovery: must(age.GenerateX25519Identity()),
 		result:  result.Result{Faults: map[string]int{}, Actions: map[string]int{}, Calls: map[string]int{}, Destroyed: map[string]int{}},
 		created: map[string]time.Time{}, records: &records{requestIDs: map[string]bool{}, stale: map[string]bool{}},
 		backups: backupCache{},
@@ -163,7 +163,7 @@ func (w *world) createCluster() {
 	now := time.Now()
 	cfg := cluster.InitConfig{Now: now, Genesis: func(g *fsm.Genesis, keyring *crypto.Keyring) error {
 		g.RecoveryRecipient = w.recovery.Recipient().String()
-		return node.AddOperator(g, keyring, account, w.root, now)
+		return server.AddOperator(g, keyring, account, w.root, now)
 	}}
 	for range w.size {
 		cfg.Nodes = append(cfg.Nodes, w.newMachine().initNode())

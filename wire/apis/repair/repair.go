@@ -31,8 +31,8 @@ var valueFlags = map[string]string{
 
 // keyUses are the actions that kmsd key share allows, as far as the key's type has them.
 var keyUses = slices.Concat(
-	kms.UseActions(kms.EncryptDecrypt, false), kms.UseActions(kms.GenerateVerifyMac, false),
-	kms.UseActions(kms.SignVerify, true), kms.UseActions(kms.KeyAgreement, true), kms.UseActions(kms.EncapsulateDecapsulate, true),
+	awstypes.UseActions(awstypes.EncryptDecrypt, false), awstypes.UseActions(awstypes.GenerateVerifyMac, false),
+	awstypes.UseActions(awstypes.SignVerify, true), awstypes.UseActions(awstypes.KeyAgreement, true), awstypes.UseActions(awstypes.EncapsulateDecapsulate, true),
 )
 
 // keyLookups are part of a share, but no reason for one.
@@ -123,7 +123,7 @@ func (f Finder) updateCommand(e *admin.ExplainResponse) admin.Repair {
 
 // valueName returns the name or ARN of the secret or parameter, and the plural for its kind.
 func (f Finder) valueName(e *admin.ExplainResponse) (name, noun string) {
-	arn, _ := kms.ParseARN(e.Resource)
+	arn, _ := awstypes.ParseARN(e.Resource)
 	switch {
 	case arn.Service == "ssm":
 		return strings.TrimPrefix(arn.Resource, "parameter"), "parameters"
@@ -138,15 +138,15 @@ func (f Finder) valueName(e *admin.ExplainResponse) (name, noun string) {
 
 // inRegionOf adds the resource's Region to the arguments of a command.
 func inRegionOf(e *admin.ExplainResponse, arguments ...string) []string {
-	arn, _ := kms.ParseARN(e.Resource)
+	arn, _ := awstypes.ParseARN(e.Resource)
 	return append(arguments, "--region", arn.Region)
 }
 
 // lacksOnlyAllow reports whether one more Allow in the resource's account is the remedy. It is not after a Deny, beyond a
 // boundary or a session policy, or if it would bypass a condition that someone has written.
 func lacksOnlyAllow(e *admin.ExplainResponse) bool {
-	principal, _ := kms.ParseARN(e.Principal.ARN)
-	resource, isARN := kms.ParseARN(e.Resource)
+	principal, _ := awstypes.ParseARN(e.Principal.ARN)
+	resource, isARN := awstypes.ParseARN(e.Resource)
 	if e.Allowed || e.Explicit || e.Ground == "" || !isARN || principal.Account != resource.Account {
 		return false
 	}
@@ -187,14 +187,14 @@ func findHolder(e *admin.ExplainResponse, isSuitable func(admin.ShareHolder) boo
 
 // holderOf returns how commands name a user, role or group, or the zero value if they cannot.
 func holderOf(text string) admin.ShareHolder {
-	arn, _ := kms.ParseARN(text)
+	arn, _ := awstypes.ParseARN(text)
 	kind, rest, _ := strings.Cut(arn.Resource, "/")
 	folder, name := path.Split("/" + rest)
-	team, hasTeamPrefix := strings.CutPrefix(name, kms.TeamPrefix)
+	team, hasTeamPrefix := strings.CutPrefix(name, awstypes.TeamPrefix)
 	switch {
-	case folder == kms.AppPath && (kind == "user" || kind == "role"):
+	case folder == awstypes.AppPath && (kind == "user" || kind == "role"):
 		return admin.ShareHolder{Kind: admin.HolderApp, Name: name}
-	case folder == kms.TeamPath && hasTeamPrefix && (kind == "role" || kind == "group"):
+	case folder == awstypes.TeamPath && hasTeamPrefix && (kind == "role" || kind == "group"):
 		return admin.ShareHolder{Kind: admin.HolderTeam, Name: team}
 	case kind == "user":
 		return admin.ShareHolder{Kind: admin.HolderUser, Name: name}

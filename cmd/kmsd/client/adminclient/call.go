@@ -86,7 +86,7 @@ func (e *Error) Error() string {
 
 // NeedsSocket reports whether the node has refused a custody call because it came over the network.
 func (e *Error) NeedsSocket() bool {
-	return e.Code == kms.CodeAccessDenied && strings.HasSuffix(e.Message, admin.OnlyAtSocket)
+	return e.Code == awstypes.CodeAccessDenied && strings.HasSuffix(e.Message, admin.OnlyAtSocket)
 }
 
 // Unwrap returns Err.
@@ -107,7 +107,7 @@ func (c *Client) do(ctx context.Context, k call, out any) error {
 // sendUnsigned sends a call that earlier releases accept only with a signature.
 func (c *Client) sendUnsigned(ctx context.Context, r *transport.Request, out any) error {
 	err := c.send(ctx, r, out)
-	if e, ok := errors.AsType[*Error](err); ok && e.Code == kms.CodeMissingAuthentication {
+	if e, ok := errors.AsType[*Error](err); ok && e.Code == awstypes.CodeMissingAuthentication {
 		return fmt.Errorf("%w\nThis node or the leader runs an older release, which needs them even at the admin socket", ErrNoCredentials)
 	}
 	return err
@@ -171,7 +171,7 @@ func (c *Client) send(ctx context.Context, r *transport.Request, out any) error 
 // advise explains a denial, a wrong signature, or a call that got no response.
 func (c *Client) advise(e *Error, cause error) {
 	e.Advice = kmsclient.DenialAdvice(e.Message, "")
-	badSignature := e.Code == kms.CodeInvalidSignature || e.Code == kms.CodeQuerySignatureDoesNotMatch
+	badSignature := e.Code == awstypes.CodeInvalidSignature || e.Code == awstypes.CodeQuerySignatureDoesNotMatch
 	e.wrongSignature = badSignature && !transport.ClocksDiffer(cause)
 	all, unavailable := errors.AsType[*transport.UnavailableError](cause)
 	_, noResponse := errors.AsType[*url.Error](cause)
@@ -222,7 +222,7 @@ func fromResponse(r *transport.Request, response *transport.ResponseError) *Erro
 		e.Err = ErrUnknownOperation
 	case e.Code == "":
 		e.Err = response
-	case response.Status < http.StatusInternalServerError && e.Code != kms.CodeThrottling:
+	case response.Status < http.StatusInternalServerError && e.Code != awstypes.CodeThrottling:
 		e.Outcome = Refused
 	}
 	return e

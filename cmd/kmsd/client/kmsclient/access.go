@@ -17,9 +17,9 @@ func (c *Client) Allowed(ctx context.Context, action, resource string) ([]admin.
 
 // Via returns the condition keys of a call that a service makes to a key on behalf of its caller.
 func Via(service, region string) map[string][]string {
-	principal := []string{service + kms.ServiceSuffix}
+	principal := []string{service + awstypes.ServiceSuffix}
 	return map[string][]string{
-		"kms:ViaService": {service + "." + region + kms.ServiceSuffix}, "aws:ViaAWSService": {"true"},
+		"kms:ViaService": {service + "." + region + awstypes.ServiceSuffix}, "aws:ViaAWSService": {"true"},
 		"aws:CalledVia": principal, "aws:CalledViaFirst": principal, "aws:CalledViaLast": principal,
 	}
 }
@@ -80,7 +80,7 @@ func (c *Client) CheckShares(ctx context.Context, change *admin.ChangeKeySharesR
 var errOldNode = errors.New("the node runs an earlier release, which has no shares: finish the upgrade")
 
 func adviseUpgrade(err error) error {
-	if Code(err) == kms.CodeUnknownOperation {
+	if Code(err) == awstypes.CodeUnknownOperation {
 		return errors.Join(errOldNode, err)
 	}
 	return err

@@ -47,7 +47,7 @@ func (r request) parseDenial(message string) *Denial {
 	}
 	d.ByKey = match == nil
 	d.limit = ownership.LimitIn(message)
-	if strings.HasPrefix(r.key, kms.AliasPrefix) && d.Action == "kms:"+r.action && keyARN.MatchString(d.Resource) {
+	if strings.HasPrefix(r.key, awstypes.AliasPrefix) && d.Action == "kms:"+r.action && keyARN.MatchString(d.Resource) {
 		d.Alias = r.key
 	}
 	switch {
@@ -85,7 +85,7 @@ func (d *Denial) isOfExplain() bool { return strings.HasPrefix(d.Action, "kmsd:E
 
 // Remedy says what to ask an administrator, or is "" if only ExplainCommand can tell.
 func (d *Denial) Remedy() string {
-	isPerson := strings.Contains(d.Principal, ":user"+kms.PeoplePath) || strings.Contains(d.Principal, ":assumed-role/"+kms.TeamPrefix)
+	isPerson := strings.Contains(d.Principal, ":user"+awstypes.PeoplePath) || strings.Contains(d.Principal, ":assumed-role/"+awstypes.TeamPrefix)
 	switch {
 	case d.isOfExplain():
 		return "Ask an administrator of your account to run this command."

@@ -16,15 +16,15 @@ type refusal struct{ code, start string }
 
 // These must also match the responses of earlier releases.
 var (
-	keyDenied       = refusal{kms.CodeAccessDenied, "Access to KMS is not allowed"}
-	unknownFunction = refusal{kms.CodeAccessDenied, "Secrets Manager cannot invoke the specified Lambda function"}
+	keyDenied       = refusal{awstypes.CodeAccessDenied, "Access to KMS is not allowed"}
+	unknownFunction = refusal{awstypes.CodeAccessDenied, "Secrets Manager cannot invoke the specified Lambda function"}
 	secretDeleted   = refusal{"InvalidRequestException", "You can't perform this operation on the secret because it was marked for deletion"}
-	tooManyVersions = refusal{kms.CodeLimitExceeded, "You exceeded the maximum number of versions of a secret"}
-	unqualifiedName = refusal{kms.CodeValidation, "Parameter name must be a fully qualified name"}
-	lockout         = refusal{kms.CodeMalformedPolicy, "The new key policy will not allow you to update the key policy"}
-	upgrading       = refusal{kms.CodeServiceUnavailable, "The cluster is being upgraded"}
-	retiredMaterial = refusal{kms.CodeInvalidState, "The key material "}
-	badPrincipals   = refusal{kms.CodeMalformedPolicy, "Policy contains a statement with one or more invalid principals"}
+	tooManyVersions = refusal{awstypes.CodeLimitExceeded, "You exceeded the maximum number of versions of a secret"}
+	unqualifiedName = refusal{awstypes.CodeValidation, "Parameter name must be a fully qualified name"}
+	lockout         = refusal{awstypes.CodeMalformedPolicy, "The new key policy will not allow you to update the key policy"}
+	upgrading       = refusal{awstypes.CodeServiceUnavailable, "The cluster is being upgraded"}
+	retiredMaterial = refusal{awstypes.CodeInvalidState, "The key material "}
+	badPrincipals   = refusal{awstypes.CodeMalformedPolicy, "Policy contains a statement with one or more invalid principals"}
 )
 
 func (r refusal) matches(code, message string) bool {

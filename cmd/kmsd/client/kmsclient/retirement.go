@@ -16,7 +16,7 @@ func (c *Client) SetRetirement(ctx context.Context, key string, materialIDs []st
 		path = "/v1/key-materials/retire"
 	}
 	err := c.callRoute(ctx, transport.DeduplicatedWrite, path, &admin.KeyMaterialsRequest{KeyID: key, MaterialIDs: materialIDs}, nil)
-	if Code(err) == kms.CodeUnknownOperation {
+	if Code(err) == awstypes.CodeUnknownOperation {
 		return fmt.Errorf("the node runs an earlier release, which cannot retire key material: finish the upgrade\n%w", err)
 	}
 	return err

@@ -37,22 +37,22 @@ var errOtherAccount = errors.New("it or its key belongs to another account, whos
 func (a *identity) check(ctx context.Context, r rights) []string {
 	c := checker{identity: a, limit: maxChecks, versionsTurn: make(chan struct{}, 1)}
 	c.each(slices.Sorted(maps.Keys(r.Keys)), func(c *checker, key string) error {
-		return c.ifInAccount(key, func(kms.ARN) error { return c.checkKey(ctx, key, keyActions[r.Keys[key]]) })
+		return c.ifInAccount(key, func(awstypes.ARN) error { return c.checkKey(ctx, key, keyActions[r.Keys[key]]) })
 	})
 	c.each(sortedSet(r.allSecrets()), func(c *checker, entry string) error {
-		return c.ifInAccount(entry, func(arn kms.ARN) error {
+		return c.ifInAccount(entry, func(arn awstypes.ARN) error {
 			return c.checkSecrets(ctx, entry, arn, slices.Contains(r.WriteSecrets, entry))
 		})
 	})
 	for _, entry := range sortedSet(slices.Concat(r.Paths, r.ReadParameters, r.WriteParameters)) { // they share parameterKeys
-		c.warnUnchecked(entry, c.ifInAccount(entry, func(arn kms.ARN) error { return c.checkParameters(ctx, entry, arn, r) }))
+		c.warnUnchecked(entry, c.ifInAccount(entry, func(arn awstypes.ARN) error { return c.checkParameters(ctx, entry, arn, r) }))
 	}
 	return c.warnings
 }
 
 // ifInAccount runs a check if the resource is in the caller's account.
-func (c *checker) ifInAccount(resource string, check func(kms.ARN) error) error {
-	arn, _ := kms.ParseARN(resource)
+func (c *checker) ifInAccount(resource string, check func(awstypes.ARN) error) error {
+	arn, _ := awstypes.ParseARN(resource)
 	if arn.Account != c.session.account {
 		return errOtherAccount
 	}
@@ -154,7 +154,7 @@ const (
 
 // checkSecrets checks the secret or the prefix in an entry of the rights. Below a prefix, it checks one secret for each
 // key, and for a writer also each replicated secret.
-func (c *checker) checkSecrets(ctx context.Context, entry string, arn kms.ARN, writable bool) error {
+func (c *checker) checkSecrets(ctx context.Context, entry string, arn awstypes.ARN, writable bool) error {
 	if !strings.HasSuffix(entry, anyBelow) {
 		return c.checkSecret(ctx, entry, arn, writable)
 	}
@@ -188,7 +188,7 @@ func (c *checker) checkSecrets(ctx context.Context, entry string, arn kms.ARN, w
 }
 
 // checkSecret checks a secret and the keys of its labeled versions.
-func (c *checker) checkSecret(ctx context.Context, id string, arn kms.ARN, writable bool) error {
+func (c *checker) checkSecret(ctx context.Context, id string, arn awstypes.ARN, writable bool) error {
 	isNoted := slices.Contains(c.session.missingSecrets, id)
 	if name, ok := strings.CutSuffix(arn.Resource, anySuffix); ok {
 		id = strings.TrimPrefix(name, "secret:")
@@ -248,7 +248,7 @@ func (c *checker) checkReplicas(ctx context.Context, secret, region string) erro
 
 // checkVersion checks a version of a secret, which any one of its keys can decrypt.
 func (c *checker) checkVersion(ctx context.Context, secret, id string, keys []string) error {
-	arn, _ := kms.ParseARN(secret)
+	arn, _ := awstypes.ParseARN(secret)
 	values := kmsclient.Via(arn.Service, arn.Region)
 	values["kms:EncryptionContext:SecretARN"] = []string{secret}
 	values["kms:EncryptionContext:SecretVersionId"] = []string{id}
@@ -265,7 +265,7 @@ func (c *checker) checkVersion(ctx context.Context, secret, id string, keys []st
 }
 
 // checkParameters checks the SecureStrings of an entry of the rights.
-func (c *checker) checkParameters(ctx context.Context, entry string, arn kms.ARN, r rights) error {
+func (c *checker) checkParameters(ctx context.Context, entry string, arn awstypes.ARN, r rights) error {
 	path, isPrefix := strings.CutSuffix(strings.TrimPrefix(arn.Resource, "parameter"), anyBelow)
 	isPath := slices.Contains(r.Paths, entry)
 	var filters []input

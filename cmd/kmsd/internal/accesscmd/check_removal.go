@@ -21,7 +21,7 @@ func (c *checker) checkRemovedKeys(ctx context.Context, kept rights) {
 		if kept.Keys[key] != "" { // --key has added it again
 			continue
 		}
-		arn, _ := kms.ParseARN(key)
+		arn, _ := awstypes.ParseARN(key)
 		in := &admin.ChangeKeySharesRequest{KeyID: key, Who: []admin.ShareHolder{who}, Remove: new(true)}
 		findings, err := c.session.InRegion(arn.Region).CheckShares(ctx, in)
 		if slices.ContainsFunc(findings, func(f admin.ShareFinding) bool { return !f.Note && f.Kind != "unchecked" }) {
@@ -36,7 +36,7 @@ func (c *checker) checkRemovedKeys(ctx context.Context, kept rights) {
 				c.warn("%s %s", f.Text, f.Remedy)
 			}
 		}
-		if err != nil && kmsclient.Code(err) != kms.CodeNotFound { // a deleted key gives no access
+		if err != nil && kmsclient.Code(err) != awstypes.CodeNotFound { // a deleted key gives no access
 			c.warn("could not check whether access to %s remains (%s). Its administrator can, with kmsd key unshare", key, firstLine(err))
 		}
 	}

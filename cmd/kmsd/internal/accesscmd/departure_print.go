@@ -115,7 +115,7 @@ func (s *session) terminalNames(ctx context.Context, arns []string) map[string]s
 	names := map[string]string{}
 	for i, arn := range arns {
 		names[arn] = rows[i][1]
-		if parsed, _ := kms.ParseARN(arn); names[arn] != arn {
+		if parsed, _ := awstypes.ParseARN(arn); names[arn] != arn {
 			names[arn] = kinds[parsed.Service] + names[arn]
 		}
 	}

@@ -63,12 +63,12 @@ const (
 // keyActions has the actions that use each type of key.
 var keyActions = func() map[string][]string {
 	actions := map[string][]string{
-		symmetricKeys:  kms.UseActions(kms.EncryptDecrypt, false),
-		asymmetricKeys: kms.UseActions(kms.EncryptDecrypt, true),
-		signingKeys:    kms.UseActions(kms.SignVerify, true),
-		hmacKeys:       kms.UseActions(kms.GenerateVerifyMac, false),
-		kemKeys:        kms.UseActions(kms.EncapsulateDecapsulate, true),
-		agreementKeys:  kms.UseActions(kms.KeyAgreement, true),
+		symmetricKeys:  awstypes.UseActions(awstypes.EncryptDecrypt, false),
+		asymmetricKeys: awstypes.UseActions(awstypes.EncryptDecrypt, true),
+		signingKeys:    awstypes.UseActions(awstypes.SignVerify, true),
+		hmacKeys:       awstypes.UseActions(awstypes.GenerateVerifyMac, false),
+		kemKeys:        awstypes.UseActions(awstypes.EncapsulateDecapsulate, true),
+		agreementKeys:  awstypes.UseActions(awstypes.KeyAgreement, true),
 	}
 	// A key's type never changes, and KMS refuses the actions of other types.
 	actions[unknownKeys] = sortedSet(slices.Concat(slices.Collect(maps.Values(actions))...))
@@ -181,7 +181,7 @@ func allow(sid string, resources []string, actions ...string) statement {
 
 // viaService returns kms:ViaService for the service that stores a value.
 func viaService(value string) string {
-	arn, _ := kms.ParseARN(value)
+	arn, _ := awstypes.ParseARN(value)
 	return arn.Service + "." + arn.Region + ".amazonaws.com"
 }
 

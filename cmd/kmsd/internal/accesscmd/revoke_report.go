@@ -147,7 +147,7 @@ const maxListedValues = 20
 // valuesUnder returns the ARNs of the secrets or parameters that a prefix or a path covers. It reports false if they
 // are too many or cannot be listed, or if the output goes to a script.
 func (s *session) valuesUnder(ctx context.Context, entry string) (arns []string, isListed bool) {
-	arn, _ := kms.ParseARN(entry)
+	arn, _ := awstypes.ParseARN(entry)
 	action := "ssm:DescribeParameters"
 	in := input{"MaxResults": 50}
 	if arn.Service == "secretsmanager" {

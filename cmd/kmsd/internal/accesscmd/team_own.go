@@ -192,7 +192,7 @@ func (s *session) warnOfOwned(owned []ownership.Prefix, f *RemovalFlags) {
 	}
 	for _, p := range owned {
 		overlaps := func(arn string) bool {
-			parsed, _ := kms.ParseARN(arn)
+			parsed, _ := awstypes.ParseARN(arn)
 			name := strings.TrimPrefix(strings.TrimPrefix(parsed.Resource, "secret:"), "parameter/")
 			isPrefix := strings.HasSuffix(name, "/")
 			return p.Covers(parsed.Region, name) || (isPrefix && p.Overlaps(ownership.Prefix{Name: name, Region: parsed.Region}))

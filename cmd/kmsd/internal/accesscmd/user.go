@@ -76,7 +76,7 @@ func (f MemberFlags) resolve(ctx context.Context, s *session) (arns []string, er
 }
 
 func isGroup(addition string) bool {
-	arn, _ := kms.ParseARN(addition)
+	arn, _ := awstypes.ParseARN(addition)
 	return strings.HasPrefix(arn.Resource, "group/")
 }
 

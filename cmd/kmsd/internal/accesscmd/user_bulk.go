@@ -106,6 +106,6 @@ func lowerName(arn string) string { return strings.ToLower(path.Base(arn)) }
 
 // policyOrder is the key by which IAM sorts attached policies.
 func policyOrder(arn string) string {
-	parsed, _ := kms.ParseARN(arn)
+	parsed, _ := awstypes.ParseARN(arn)
 	return lowerName(arn) + "/" + parsed.Account
 }

@@ -51,13 +51,13 @@ func (s *session) currentARN(ctx context.Context, userID string) string {
 // find returns whom the argument means: a user, the root user, or subjects of one issuer. It prints the other matches.
 func (c *userReport) find(ctx context.Context, s *session) ([]match, error) {
 	namesSubject := c.IssuerFlags != IssuerFlags{}
-	root := match{User: kms.RootARN(s.account)}
+	root := match{User: awstypes.RootARN(s.account)}
 	switch {
 	case c.Exact && c.Issuer != "":
 		return []match{{Issuer: c.Issuer, Subject: c.Person}}, nil
 	case !namesSubject && c.Person == root.User:
 		return []match{root}, nil
-	case !namesSubject && kms.IsUserID(c.Person):
+	case !namesSubject && awstypes.IsUserID(c.Person):
 		return []match{{User: c.Person, ARN: s.currentARN(ctx, c.Person)}}, nil
 	}
 	found, err := s.findPerson(ctx, admin.FindPersonRequest{Name: c.Person, Issuer: c.Issuer, Exact: c.Exact})

@@ -33,7 +33,7 @@ func (*accountCreateCmd) Reach() target.Reach { return target.Cluster | target.C
 
 // Validate checks the format of the account ID.
 func (c *accountCreateCmd) Validate() error {
-	if c.AccountID != "" && !kms.ValidAccount(c.AccountID) {
+	if c.AccountID != "" && !awstypes.ValidAccount(c.AccountID) {
 		return errors.New("--account-id must be 12 digits")
 	}
 	return nil
@@ -99,7 +99,7 @@ type namedAccount struct {
 
 // Validate checks the format of the account ID.
 func (n *namedAccount) Validate() error {
-	if !kms.ValidAccount(n.ID) {
+	if !awstypes.ValidAccount(n.ID) {
 		return errors.New("the account ID must be 12 digits")
 	}
 	return nil

@@ -117,7 +117,7 @@ func (c *Leave) leave(ctx context.Context, client *adminclient.Client, id, node 
 	for range leaveAttempts {
 		err = client.Leave(ctx, &admin.LeaveClusterRequest{MemberID: &id, Force: &c.Force})
 		refusal, ok := errors.AsType[*adminclient.Error](err)
-		if !ok || refusal.Code != kms.CodeValidation || !c.HasEndpoint() {
+		if !ok || refusal.Code != awstypes.CodeValidation || !c.HasEndpoint() {
 			return err
 		}
 	}

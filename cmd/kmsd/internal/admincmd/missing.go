@@ -35,7 +35,7 @@ func describeMissing(m *admin.MissingRecords) string {
 	case m.Reason == admin.MissingBeforeBackup:
 		return "requests and deleted keys" + span + ", when this cluster was created from a backup"
 	case m.Reason == admin.MissingDamagedTotals:
-		return "totals" + span + ", if their records have been deleted: this node's " + node.UsageFile + " was damaged. Compare with another node"
+		return "totals" + span + ", if their records have been deleted: this node's " + server.UsageFile + " was damaged. Compare with another node"
 	case m.Records != 0:
 		return formatNumber(m.Records) + " records of " + memberLabel(m.Name, m.NodeID) + span
 	}

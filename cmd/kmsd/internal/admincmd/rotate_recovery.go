@@ -162,7 +162,7 @@ func (c *RotateRecovery) announce(std *cli.Streams, out *backupfile.Recovery) er
 func (c *RotateRecovery) adviseAfter(err error) string {
 	failure, ok := errors.AsType[*adminclient.Error](err)
 	switch {
-	case ok && failure.Code == kms.CodeValidation:
+	case ok && failure.Code == awstypes.CodeValidation:
 		return c.discardAdvice() + "\nThis command makes a post-quantum identity only if it can read the recipients, as on a node or with kmsd:GetStatus"
 	case ok && failure.Outcome == adminclient.Refused:
 		return c.discardAdvice()
@@ -204,7 +204,7 @@ const ProbeRecipient = "permission-check"
 func (c *RotateRecovery) checkPermission(ctx context.Context, client *adminclient.Client) error {
 	err := client.SetRecoveryRecipient(ctx, ProbeRecipient)
 	if e, ok := errors.AsType[*adminclient.Error](err); ok {
-		if e.Code == kms.CodeValidation {
+		if e.Code == awstypes.CodeValidation {
 			return nil
 		}
 		if e.Outcome == adminclient.Unknown {

@@ -83,7 +83,7 @@ func (c *signOnChange) report(ctx context.Context) error {
 // noteOutdatedTeams names the teams that trust another issuer, claim or set of clients, or unverified addresses.
 func (c *signOnChange) noteOutdatedTeams(ctx context.Context, s *admin.SignOn) {
 	expected := append(s.Audiences(), s.ProviderName()+":"+s.GroupsClaim)
-	in := kmsclient.Input{"PathPrefix": kms.TeamPath}
+	in := kmsclient.Input{"PathPrefix": awstypes.TeamPath}
 	for {
 		var page struct {
 			Roles  []struct{ RoleName, Arn, AssumeRolePolicyDocument string } `xml:"ListRolesResult>Roles>member"`
@@ -95,9 +95,9 @@ func (c *signOnChange) noteOutdatedTeams(ctx context.Context, s *admin.SignOn) {
 		}
 		for _, role := range page.Roles {
 			trust, _ := url.PathUnescape(role.AssumeRolePolicyDocument)
-			name := strings.TrimPrefix(role.RoleName, kms.TeamPrefix)
+			name := strings.TrimPrefix(role.RoleName, awstypes.TeamPrefix)
 			if len(iam.EmailFindings(trust)) > 0 {
-				arn, _ := kms.ParseARN(role.Arn)
+				arn, _ := awstypes.ParseARN(role.Arn)
 				c.note("Warning: the team %s admits unverified email addresses. %s", name, teamclaims.Repair(arn.Account, name))
 			}
 			lacks := func(text string) bool {

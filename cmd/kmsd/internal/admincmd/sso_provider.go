@@ -25,7 +25,7 @@ func (c *signOnChange) changeIAM(ctx context.Context, step, action string, in km
 
 func isNoSuchEntity(err error) bool {
 	e, ok := errors.AsType[*adminclient.Error](err)
-	return ok && e.Code == kms.CodeNoSuchEntity
+	return ok && e.Code == awstypes.CodeNoSuchEntity
 }
 
 // registerProvider creates the IAM provider, or gives the existing one the clients and thumbprints.

@@ -211,9 +211,9 @@ func backupRows(s *admin.GetStatusResponse) (rows [][]string) {
 	if s.Unbacked == nil {
 		return rows
 	}
-	rows = append(rows, []string{"In no backup", node.DescribeKeyCount(*s.Unbacked)})
+	rows = append(rows, []string{"In no backup", server.DescribeKeyCount(*s.Unbacked)})
 	if s.OnlyOnNodes != nil && *s.OnlyOnNodes != *s.Unbacked {
-		rows = append(rows, []string{"Only on the nodes", node.DescribeKeyCount(*s.OnlyOnNodes)})
+		rows = append(rows, []string{"Only on the nodes", server.DescribeKeyCount(*s.OnlyOnNodes)})
 	}
 	return rows
 }

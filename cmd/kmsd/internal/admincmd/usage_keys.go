@@ -20,7 +20,7 @@ func keyRows(list []admin.Usage, aliases map[string]string) [][]string {
 	for _, u := range list {
 		r := u.Requests
 		calls := r.Plain + r.RSA2048 + r.Asymmetric + r.DataKeyPairECC + r.DataKeyPairRSA + r.Secrets + r.Parameters
-		key, _ := kms.ParseARN(u.KeyARN) // empty for the usage without a key
+		key, _ := awstypes.ParseARN(u.KeyARN) // empty for the usage without a key
 		name := cmp.Or(cli.KeyName(aliases[u.KeyARN]), strings.TrimPrefix(key.Resource, "key/"), "(no key)")
 		if key.Account != "" && key.Account != u.AccountID {
 			name += " of " + key.Account
@@ -45,7 +45,7 @@ func keyRows(list []admin.Usage, aliases map[string]string) [][]string {
 func regionsOf(list []admin.Usage) []string {
 	regions := map[string]bool{}
 	for _, u := range list {
-		if key, ok := kms.ParseARN(u.KeyARN); ok {
+		if key, ok := awstypes.ParseARN(u.KeyARN); ok {
 			regions[key.Region] = true
 		}
 	}

@@ -11,7 +11,7 @@ import (
 func TestKeyRowsNameOnlyWhatDiffers(t *testing.T) {
 	t.Parallel()
 	const own, other = "111122223333", "444455556666"
-	east, west := kms.KeyARN("us-east-1", own, "e"), kms.KeyARN("us-west-2", own, "w")
+	east, west := awstypes.KeyARN("us-east-1", own, "e"), awstypes.KeyARN("us-west-2", own, "w")
 	shop := admin.Usage{AccountID: own, KeyARN: east, Cost: 1.5, Requests: admin.Requests{Plain: 1, RSA2048: 2, Asymmetric: 4, DataKeyPairECC: 8, DataKeyPairRSA: 16}}
 	keyless := admin.Usage{AccountID: own, Requests: admin.Requests{Secrets: 1, Parameters: 2}}
 	for want, list := range map[string][]admin.Usage{

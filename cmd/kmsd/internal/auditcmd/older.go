@@ -20,10 +20,10 @@ import (
 
 // pagesOfOlderNode applies the filters that a node rejects to the records that it returns without them.
 func (c *auditSearchCmd) pagesOfOlderNode(ctx context.Context, std *cli.Streams, in admin.SearchAuditRequest) (pager, error) {
-	var local trail.Query
+	var local search.Query
 	auditquery.Narrow(&local, &admin.SearchEventsRequest{PersonFilter: in.PersonFilter, Denied: in.Denied}, nil)
 	if in.Region != nil && c.own == nil {
-		auditquery.Require(&local, trail.Region, *in.Region)
+		auditquery.Require(&local, search.Region, *in.Region)
 		in.Region = nil
 	}
 	if in.PersonFilter != (admin.PersonFilter{}) {
@@ -41,7 +41,7 @@ func (c *auditSearchCmd) pagesOfOlderNode(ctx context.Context, std *cli.Streams,
 			return nil, err
 		}
 		page.Records = slices.DeleteFunc(page.Records, func(record string) bool {
-			var e trail.Event
+			var e search.Event
 			return e.Parse([]byte(record)) == nil && !e.Matches(local.Conditions)
 		})
 		return page, nil
@@ -53,8 +53,8 @@ const lookupInterval = time.Second / 2
 
 // pagesOfLookup reads all events of the period, on a node that lacks the search route.
 func (s *accountSearch) pagesOfLookup(ctx context.Context, in *admin.SearchAuditRequest) (pager, error) {
-	q, err := node.AuditQuery(ctx, s.lookup, nil, in)
-	if unknown, ok := errors.AsType[*kms.Error](err); ok {
+	q, err := server.AuditQuery(ctx, s.lookup, nil, in)
+	if unknown, ok := errors.AsType[*awstypes.Error](err); ok {
 		err = &cli.ExitError{Code: cli.ExitRefused, Err: unknown}
 	}
 	return func(int) (*admin.SearchAuditResponse, error) {
@@ -71,8 +71,8 @@ func (s *accountSearch) pagesOfLookup(ctx context.Context, in *admin.SearchAudit
 	}, err
 }
 
-// lookup is a node.SearchFunc that ignores the limit. A Place holds the token of LookupEvents as its Log.
-func (s *accountSearch) lookup(ctx context.Context, q *trail.Query) (page trail.Page, err error) {
+// lookup is a server.SearchFunc that ignores the limit. A Place holds the token of LookupEvents as its Log.
+func (s *accountSearch) lookup(ctx context.Context, q *search.Query) (page search.Page, err error) {
 	in := kmsclient.Input{"StartTime": q.From}
 	if q.To != 0 {
 		in["EndTime"] = q.To
@@ -87,13 +87,13 @@ func (s *accountSearch) lookup(ctx context.Context, q *trail.Query) (page trail.
 	s.pace(ctx, lookupInterval)
 	err = s.client.Call(ctx, "cloudtrail:LookupEvents", in, &out)
 	for _, found := range out.Events {
-		var e trail.Event
+		var e search.Event
 		if e.Parse([]byte(found.CloudTrailEvent)) == nil && e.Matches(q.Conditions) {
-			page.Events = append(page.Events, trail.Found{Line: e.Line})
+			page.Events = append(page.Events, search.Found{Line: e.Line})
 		}
 	}
 	if out.NextToken != "" {
-		page.Next = &trail.Place{Log: out.NextToken}
+		page.Next = &search.Place{Log: out.NextToken}
 	}
 	return page, err
 }

@@ -15,15 +15,15 @@ import (
 )
 
 // sessionNameWarning returns a function that warns once if --principal has matched a name that could be mistaken for a person.
-func (f *auditFilter) sessionNameWarning(w io.Writer) func(*trail.Event) {
+func (f *auditFilter) sessionNameWarning(w io.Writer) func(*search.Event) {
 	name := f.Principal
 	var sawChosen, sawVerified, warned bool
-	return func(e *trail.Event) {
+	return func(e *search.Event) {
 		if name == "" || warned {
 			return
 		}
 		p := &e.Caller.Person
-		verified := string(p.Subject) == name || trail.EmailValue(string(p.Email)) == trail.EmailValue(name)
+		verified := string(p.Subject) == name || search.EmailValue(string(p.Email)) == search.EmailValue(name)
 		chosen := !verified && string(e.Caller.Username()) == name
 		sawVerified = sawVerified || verified
 		sawChosen = sawChosen || chosen

@@ -22,7 +22,7 @@ func TestChosenNamesDoNotPassForAPerson(t *testing.T) {
 		{`"type":"IAMUser","userName":"ada@example.com"`, "ada@example.com", false},
 		{`"type":"WebIdentityUser","userName":"root"`, "[root]", false},
 	} {
-		var e trail.Event
+		var e search.Event
 		if err := e.Parse([]byte(`{"userIdentity":{` + tt.identity + `}}`)); err != nil {
 			t.Fatal(err)
 		}

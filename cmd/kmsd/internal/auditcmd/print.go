@@ -22,7 +22,7 @@ type RecordPrinter struct {
 	// Aliases has the names under which the table shows key ARNs.
 	Aliases map[string]string
 	// warn, if set, sees each record first.
-	warn func(*trail.Event)
+	warn func(*search.Event)
 	// zone is the time zone that the last header has named. It is empty before the first.
 	zone string
 	// pending are the rows that flush has yet to print, and widths are those of the columns so far.
@@ -52,7 +52,7 @@ const measuredRows = 100
 
 // Page prints one page of records. If hidden lookups have left few rows, these wait for the next page or for flush.
 func (p *RecordPrinter) Page(records []string) error {
-	var e trail.Event
+	var e search.Event
 	accounts := map[string]bool{}
 	for _, record := range records {
 		if p.Table && e.Parse([]byte(record)) == nil {
@@ -80,7 +80,7 @@ func (p *RecordPrinter) upTo(n int, records []string) []string {
 	if len(records) <= n {
 		return records
 	}
-	var e trail.Event
+	var e search.Event
 	for i, record := range records {
 		if e.Parse([]byte(record)) == nil && p.hides(&e) {
 			continue
@@ -93,12 +93,12 @@ func (p *RecordPrinter) upTo(n int, records []string) []string {
 	return records
 }
 
-func (p *RecordPrinter) hides(e *trail.Event) bool {
+func (p *RecordPrinter) hides(e *search.Event) bool {
 	return p.Table && p.hidesLookups && auditquery.IsLookup(e)
 }
 
 // event prints a record as JSON, or adds it to the pending rows.
-func (p *RecordPrinter) event(e *trail.Event) error {
+func (p *RecordPrinter) event(e *search.Event) error {
 	if p.warn != nil {
 		p.warn(e)
 	}
@@ -118,9 +118,9 @@ func (p *RecordPrinter) event(e *trail.Event) error {
 	return nil
 }
 
-func (p *RecordPrinter) rowOf(e *trail.Event) row {
+func (p *RecordPrinter) rowOf(e *search.Event) row {
 	r := row{time: time.Unix(e.Time, 0), operation: string(e.Name), answer: "ok"}
-	if e.Outcome() != trail.OutcomeSucceeded {
+	if e.Outcome() != search.OutcomeSucceeded {
 		r.answer = cmp.Or(string(e.ErrorCode), "failed")
 	}
 	r.who = callerName(&e.Caller, e.Caller.Name(true))
@@ -183,7 +183,7 @@ func (p *RecordPrinter) measure(rows []row) {
 }
 
 // callerName returns a short, readable name for a caller, given that of its identity.
-func callerName(c *trail.Caller, name string) string {
+func callerName(c *search.Caller, name string) string {
 	if string(c.Type) == "AWSAccount" {
 		name = string(c.Account)
 	}
@@ -197,4 +197,4 @@ func callerName(c *trail.Caller, name string) string {
 	return cmp.Or(name, service, string(c.Account), string(c.UID))
 }
 
-var serviceTitles = map[string]string{trail.SourceSecrets: "Secrets Manager", trail.SourceParameters: "Parameter Store"}
+var serviceTitles = map[string]string{search.SourceSecrets: "Secrets Manager", search.SourceParameters: "Parameter Store"}

@@ -26,7 +26,7 @@ func TestAuditTable(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, err := node.NextRecords(t.Context(), folder.Search, q)
+	page, err := server.NextRecords(t.Context(), folder.Search, q)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -120,12 +120,12 @@ func TestAuditSearchPages(t *testing.T) {
 	}
 	var pages []string
 	for more := true; more; {
-		page, err := node.NextRecords(t.Context(), folder.Search, q)
+		page, err := server.NextRecords(t.Context(), folder.Search, q)
 		if err != nil {
 			t.Fatal(err)
 		}
 		pages, more = append(pages, testaudit.EventIDs(strings.Join(page.Records, "\n"))), page.NextMarker != ""
-		q.Before, _ = node.ParseSearchMarker(page.NextMarker)
+		q.Before, _ = server.ParseSearchMarker(page.NextMarker)
 	}
 	if !slices.Equal(pages, []string{"3 2", "1"}) {
 		t.Errorf("got the pages %q", pages)

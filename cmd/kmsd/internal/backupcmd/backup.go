@@ -202,7 +202,7 @@ func (c *backupVerifyCmd) Run(_ context.Context, std *cli.Streams) error {
 		{"Cluster", found.ClusterID}, {"Created", found.Created.Format(time.RFC3339)}, {"Release", found.Release},
 		{"Accounts", fmt.Sprint(found.Accounts)}, {"Keys", fmt.Sprint(found.Keys)},
 	}
-	for _, state := range []kms.KeyState{kms.Enabled, kms.Disabled, kms.PendingDeletion, kms.PendingImport} {
+	for _, state := range []awstypes.KeyState{awstypes.Enabled, awstypes.Disabled, awstypes.PendingDeletion, awstypes.PendingImport} {
 		if n := found.KeysByState[state]; n > 0 {
 			rows = append(rows, []string{"  " + string(state), fmt.Sprint(n)})
 		}

@@ -203,7 +203,7 @@ func (a *adviser) isNewestInView(status *admin.GetStatusResponse) bool {
 // containsBackup reports whether the source is an automatic backup, or descends from it.
 func (a *adviser) containsBackup(location string) bool {
 	name := filepath.Base(location)
-	return name == filepath.Base(a.source.path) || node.ContainsBackup(a.source.Machine.Snapshot(), name)
+	return name == filepath.Base(a.source.path) || server.ContainsBackup(a.source.Machine.Snapshot(), name)
 }
 
 // undoFlag names a directory in which the node's user can write, which the one above its data rarely is.

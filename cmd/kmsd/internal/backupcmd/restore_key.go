@@ -30,7 +30,7 @@ func (c *Restore) restoreKey(ctx context.Context, std *cli.Streams, o *opener) e
 		}
 		wanted = "arn:aws:kms:" + c.ResolveRegion(std, "") + ":" + account + ":" + alias
 	}
-	if _, isARN := kms.ParseARN(wanted); !isARN && !kms.ValidKeyID(wanted) && !strings.HasPrefix(wanted, "alias/") {
+	if _, isARN := awstypes.ParseARN(wanted); !isARN && !awstypes.ValidKeyID(wanted) && !strings.HasPrefix(wanted, "alias/") {
 		return cli.Usagef("--key must be the ARN or id of a key, or an alias such as alias/orders")
 	}
 	t, key, err := c.openKey(ctx, std, o, wanted)

@@ -96,7 +96,7 @@ func stopsRestore(err error) bool {
 	if !ok {
 		return errors.Is(err, context.Canceled)
 	}
-	return failure.Outcome != adminclient.Refused || failure.Code == kms.CodeServiceUnavailable
+	return failure.Outcome != adminclient.Refused || failure.Code == awstypes.CodeServiceUnavailable
 }
 
 // confirmMissing prints what will be restored, and asks. It reports whether undecided items are included.
@@ -211,7 +211,7 @@ func (t *transfer) sendParts(ctx context.Context, parts []*compare.Item) error {
 	case *fsm.Material:
 		kept, _ := view.KeptKey(parts[0].Region, r.KeyID)
 		kept.Materials = slices.DeleteFunc(kept.Materials, func(m fsm.Material) bool { return unwanted(m.ID) })
-		if kept.Key.Origin == kms.OriginKMS { // the request must name one of its materials, but the live key keeps its own
+		if kept.Key.Origin == awstypes.OriginKMS { // the request must name one of its materials, but the live key keeps its own
 			kept.Key.CurrentMaterial = r.ID
 			_, err := t.sendKey(ctx, kept)
 			return err
@@ -295,12 +295,12 @@ func isParameterConflict(refused RefusedResource) bool {
 
 func hasConflictCode(err error) bool {
 	refusal, ok := errors.AsType[*adminclient.Error](err)
-	return ok && refusal.Code == kms.CodeConflict
+	return ok && refusal.Code == awstypes.CodeConflict
 }
 
 // noteRestoredKey enables a key only once it has its own policy again, because the default one may allow more.
 func (r *RestoreMissingResult) noteRestoredKey(source *fsm.Snapshot, key *fsm.Key) {
-	if key.State != kms.Enabled || key.Manager != kms.ManagerCustomer {
+	if key.State != awstypes.Enabled || key.Manager != awstypes.ManagerCustomer {
 		return
 	}
 	var commands []string

@@ -90,7 +90,7 @@ func (c *Restore) findResource(state *fsm.Snapshot) ([]fsm.KeptValue, error) {
 		return steps, nil
 	}
 	arns := slices.Sorted(maps.Keys(found))
-	switch _, isARN := kms.ParseARN(wanted); {
+	switch _, isARN := awstypes.ParseARN(wanted); {
 	case len(arns) == 0 || isARN:
 		return nil, fmt.Errorf("%s has no secret, parameter or KMIP object %s: kmsd backup verify --list shows them", c.File, wanted)
 	case len(arns) == 1:

@@ -151,8 +151,8 @@ func (o *opener) chooseBackup(dir string) (string, error) {
 
 // backupsAhead returns the automatic backups in a directory that a state does not contain, newest first.
 func backupsAhead(of *backupfile.Backup, dir string) []string {
-	names, _ := node.ListBackups(context.Background(), &config.Backup{Dir: dir}) // then none is known to be ahead
-	return node.BackupsAhead(of.Machine.Snapshot(), dir, names)
+	names, _ := server.ListBackups(context.Background(), &config.Backup{Dir: dir}) // then none is known to be ahead
+	return server.BackupsAhead(of.Machine.Snapshot(), dir, names)
 }
 
 // checkOrigin refuses a source that shares no keyring term with the live state. The cluster's

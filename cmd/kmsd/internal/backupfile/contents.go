@@ -17,10 +17,10 @@ import (
 type Contents struct {
 	backup.Header
 	// StateDigest is the digest that status shows for nodes at the header's index.
-	StateDigest string               `json:"stateDigest"`
-	KeysByState map[kms.KeyState]int `json:"keysByState"`
-	Materials   int                  `json:"materials"`
-	AccessKeys  int                  `json:"accessKeys"`
+	StateDigest string                    `json:"stateDigest"`
+	KeysByState map[awstypes.KeyState]int `json:"keysByState"`
+	Materials   int                       `json:"materials"`
+	AccessKeys  int                       `json:"accessKeys"`
 	// Values and Shares are set only by kmsd backup verify. Shares omits those that do not open this backup.
 	Shares []string `json:"sharesChecked,omitempty"`
 	Values *Values  `json:"values,omitempty"`
@@ -30,7 +30,7 @@ type Contents struct {
 // Check decrypts the backup's key materials and credentials to verify it, and returns a summary.
 func (b *Backup) Check() (*Contents, error) {
 	digest := b.Machine.Digest()
-	found := &Contents{Header: b.Header, StateDigest: hex.EncodeToString(digest[:]), KeysByState: map[kms.KeyState]int{}}
+	found := &Contents{Header: b.Header, StateDigest: hex.EncodeToString(digest[:]), KeysByState: map[awstypes.KeyState]int{}}
 	state := b.Machine.Snapshot()
 	for k := range state.EachKey() {
 		found.KeysByState[k.State]++

@@ -33,12 +33,12 @@ type listedAccount struct {
 }
 
 type listedKey struct {
-	ARN         string       `json:"keyArn"`
-	State       kms.KeyState `json:"keyState"`
-	Created     time.Time    `json:"created"`
-	Materials   int          `json:"materials"` // materials whose secret is in the backup
-	Aliases     []string     `json:"aliases,omitempty"`
-	Description string       `json:"description,omitempty"`
+	ARN         string            `json:"keyArn"`
+	State       awstypes.KeyState `json:"keyState"`
+	Created     time.Time         `json:"created"`
+	Materials   int               `json:"materials"` // materials whose secret is in the backup
+	Aliases     []string          `json:"aliases,omitempty"`
+	Description string            `json:"description,omitempty"`
 }
 
 // List returns the accounts, sorted by ID, and the other resources, sorted by ARN.
@@ -50,7 +50,7 @@ func List(state *fsm.Snapshot) *Listing {
 		}
 	}
 	for a := range state.EachAlias() {
-		arn := kms.KeyARN(a.Region, a.Account, a.KeyID)
+		arn := awstypes.KeyARN(a.Region, a.Account, a.KeyID)
 		aliases[arn] = append(aliases[arn], a.Name)
 	}
 	out := &Listing{Keys: make([]listedKey, 0, state.Keys())}

@@ -61,8 +61,8 @@ func (s *Streams) shortenDenial(err error) (text string, isDenial bool) {
 }
 
 func (s *Streams) describeDenial(d *kmsclient.Denial) string {
-	caller, _ := kms.ParseARN(d.Principal)
-	resource, isARN := kms.ParseARN(d.Resource)
+	caller, _ := awstypes.ParseARN(d.Principal)
+	resource, isARN := awstypes.ParseARN(d.Resource)
 	names := Names{Account: caller.Account, Region: cmp.Or(resource.Region, d.Region)}
 	name := d.Resource
 	service, _, _ := strings.Cut(d.Action, ":")

@@ -69,7 +69,7 @@ func MatchingSpecs(words ...string) (specs []string) {
 		}
 		family := strings.TrimRight(named, "0123456789")
 		for spec := range KeySpecs {
-			signs := foldWord(word) == "signing" && kms.KeySpec(spec).SigningAlgorithms() != nil
+			signs := foldWord(word) == "signing" && awstypes.KeySpec(spec).SigningAlgorithms() != nil
 			if signs || strings.HasPrefix(spec, family) {
 				specs = append(specs, spec)
 			}

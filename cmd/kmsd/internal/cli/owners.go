@@ -53,7 +53,7 @@ func policyHolders(ctx context.Context, client *kmsclient.Client, arn string) (n
 	}
 	add := func(kind string, found []string) {
 		for _, name := range found {
-			if team, isTeam := strings.CutPrefix(name, kms.TeamPrefix); isTeam && kind != "user" {
+			if team, isTeam := strings.CutPrefix(name, awstypes.TeamPrefix); isTeam && kind != "user" {
 				names = append(names, "team "+team)
 			} else {
 				names = append(names, kind+" "+name)

@@ -59,7 +59,7 @@ func (c *Encrypt) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	encrypter, err := envelope.NewEncrypter(ctx, client, c.Key, c.Context)
-	if kmsclient.Code(err) == kms.CodeInvalidKeyUsage {
+	if kmsclient.Code(err) == awstypes.CodeInvalidKeyUsage {
 		return fmt.Errorf("%w\nTo encrypt a short message with an RSA key, pass --raw", err)
 	}
 	if err != nil {

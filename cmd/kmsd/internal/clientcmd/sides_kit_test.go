@@ -155,11 +155,11 @@ func (s *side) newKey(alias string) string {
 // awsHeaders begin with AQICAH, AQIDAH and AQECAH in base64. The last passes for kmsd's.
 var awsHeaders = [][41]byte{{1, 2, 2, 0, 0x78}, {1, 2, 3, 0, 0x78}, {1, 1, 2, 0, 0x78}}
 
-func (s *side) do(op string, in obj) (obj, *kms.Error) {
+func (s *side) do(op string, in obj) (obj, *awstypes.Error) {
 	if text, ok := in["CiphertextBlob"].(string); ok && s.likeAWS {
 		blob, _ := base64.StdEncoding.DecodeString(text)
 		if len(blob) <= 41 || !slices.Contains(awsHeaders, [41]byte(blob)) {
-			return nil, &kms.Error{Code: kms.CodeInvalidCiphertext}
+			return nil, &awstypes.Error{Code: awstypes.CodeInvalidCiphertext}
 		}
 		in["CiphertextBlob"] = blob[41:]
 	}
@@ -201,7 +201,7 @@ func (s *side) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	out, refusal := s.do(op, in)
 	if after != nil {
 		if code := after(op, in, out); code != "" {
-			refusal = &kms.Error{Code: code}
+			refusal = &awstypes.Error{Code: code}
 		}
 	}
 	if refusal != nil {

@@ -74,11 +74,11 @@ func TestAuditTableShowsAliases(t *testing.T) {
 		if err := s.root.Query(t.Context(), "/v1/audit/search", appInput{"operation": "CreateKey"}, &page); err != nil {
 			t.Fatal(err)
 		}
-		folder, err := trail.OpenFolder(t.Context(), filepath.Join(s.data, "audit"), slog.New(slog.DiscardHandler))
+		folder, err := search.OpenFolder(t.Context(), filepath.Join(s.data, "audit"), slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)
 		}
-		recorded, err := node.RecordedAliases(t.Context(), folder.Search)
+		recorded, err := server.RecordedAliases(t.Context(), folder.Search)
 		if err != nil {
 			t.Fatal(err)
 		}

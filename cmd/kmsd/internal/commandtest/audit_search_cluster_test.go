@@ -123,7 +123,7 @@ func TestAuditCommandsCoverAllNodes(t *testing.T) {
 		}, "audit", "search")
 		ask("a partial list of reads", func(r result) bool { return strings.Contains(r.out, "Search again when all nodes run") }, reads...)
 		c.stop()
-		restarted, err := node.StartDev(t.Context(), c.cmd, slog.New(slog.DiscardHandler))
+		restarted, err := server.StartDev(t.Context(), c.cmd, slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -141,7 +141,7 @@ func (c *testCluster) wantRecorded(inAudit func(string) bool) {
 		}
 	}
 	for i := range c.cmd.Nodes {
-		if sum, err := audit.Verify(filepath.Join(node.DevNodeDir(c.cmd.Data, i), "audit")); err != nil || sum.Records == 0 {
+		if sum, err := audit.Verify(filepath.Join(server.DevNodeDir(c.cmd.Data, i), "audit")); err != nil || sum.Records == 0 {
 			c.t.Errorf("the audit log of node %d: %d records, %v", i, sum.Records, err)
 		}
 	}
@@ -151,11 +151,11 @@ func (c *testCluster) wantRecorded(inAudit func(string) bool) {
 func (c *testCluster) wantSnapshots() {
 	c.t.Helper()
 	for i := range c.cmd.Nodes {
-		states, err := filepath.Glob(filepath.Join(node.DevNodeDir(c.cmd.Data, i), "raft", "snapshots", "*", "state.bin"))
+		states, err := filepath.Glob(filepath.Join(server.DevNodeDir(c.cmd.Data, i), "raft", "snapshots", "*", "state.bin"))
 		if err != nil || len(states) == 0 {
 			c.t.Errorf("node %d has no snapshot: %v", i, err)
 		}
-		if log, err := os.Stat(filepath.Join(node.DevNodeDir(c.cmd.Data, i), "raft", "raft.db")); err != nil || log.Size() < 16<<10 {
+		if log, err := os.Stat(filepath.Join(server.DevNodeDir(c.cmd.Data, i), "raft", "raft.db")); err != nil || log.Size() < 16<<10 {
 			c.t.Errorf("node %d has no log: %v", i, err)
 		}
 	}

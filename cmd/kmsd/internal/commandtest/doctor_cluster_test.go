@@ -37,7 +37,7 @@ func runExamined(t *testing.T, test func(*testing.T, *examinedCluster)) {
 		e.t, e.network = t, memnet.New(1)
 		e.freeGiB.Store(100)
 		names := map[string]string{}
-		e.Cluster = testcluster.Start(t, testcluster.Options{Network: e.network, AdjustNode: func(c *node.Config) {
+		e.Cluster = testcluster.Start(t, testcluster.Options{Network: e.network, AdjustNode: func(c *server.Config) {
 			if names[c.DataDir] == "" {
 				names[c.DataDir] = fmt.Sprint("kms", len(names))
 			}

@@ -36,7 +36,7 @@ func backupFlags(t testing.TB, s *testkit.Solo, dir string) []string {
 }
 
 // keyWith returns the command that creates key number i with the given material.
-func keyWith(t testing.TB, s *testkit.Solo, i int, spec kms.KeySpec, usage kms.KeyUsage, secret, public []byte) fsm.CreateKey {
+func keyWith(t testing.TB, s *testkit.Solo, i int, spec awstypes.KeySpec, usage awstypes.KeyUsage, secret, public []byte) fsm.CreateKey {
 	const policy = `{"Statement":[]}`
 	id := fmt.Sprintf("00000000-0000-4000-8000-%012d", i)
 	material := &fsm.Material{KeyID: id, ID: crypto.MaterialID(id, secret), Public: public}
@@ -44,8 +44,8 @@ func keyWith(t testing.TB, s *testkit.Solo, i int, spec kms.KeySpec, usage kms.K
 	material.Sealed, err = s.Keyring.Seal(kmsapi.MaterialPurpose, id+"/"+material.ID, secret)
 	mustWork(t, err)
 	return fsm.CreateKey{Material: material, Policy: policy, Key: fsm.Key{
-		Account: testkit.Account, Region: testkit.Region, ID: id, Created: s.Now().UnixMilli(), Spec: spec, Usage: usage, Origin: kms.OriginKMS,
-		Manager: kms.ManagerCustomer, State: kms.Enabled, PolicyHash: sha256.Sum256([]byte(policy)), CurrentMaterial: material.ID,
+		Account: testkit.Account, Region: testkit.Region, ID: id, Created: s.Now().UnixMilli(), Spec: spec, Usage: usage, Origin: awstypes.OriginKMS,
+		Manager: awstypes.ManagerCustomer, State: awstypes.Enabled, PolicyHash: sha256.Sum256([]byte(policy)), CurrentMaterial: material.ID,
 	}}
 }
 
@@ -54,7 +54,7 @@ func TestDoctorUsesRestoredContents(t *testing.T) {
 	s := testkit.Start(t)
 	for _, k := range [][2]string{
 		{"HMAC_256", "GENERATE_VERIFY_MAC"}, {"RSA_2048", "ENCRYPT_DECRYPT"}, {"ECC_NIST_P256", "SIGN_VERIFY"}, {"ECC_NIST_P256", "KEY_AGREEMENT"},
-		{"ECC_NIST_EDWARDS25519", "SIGN_VERIFY"}, {"ML_DSA_44", "SIGN_VERIFY"}, {"ML_KEM_768", string(kms.EncapsulateDecapsulate)},
+		{"ECC_NIST_EDWARDS25519", "SIGN_VERIFY"}, {"ML_DSA_44", "SIGN_VERIFY"}, {"ML_KEM_768", string(awstypes.EncapsulateDecapsulate)},
 	} {
 		s.Must(t, "CreateKey", testkit.JSON{"KeySpec": k[0], "KeyUsage": k[1]})
 	}
@@ -72,8 +72,8 @@ func TestDoctorUsesRestoredContents(t *testing.T) {
 		}
 	}
 	s.Apply(t, fsm.CreateCustomStore{Store: connectedStore(t, s)})
-	inStore := keyWith(t, s, 1, kms.SymmetricDefault, kms.EncryptDecrypt, crypto.NewMaterial(), nil)
-	inStore.Key.Origin, inStore.Key.External = kms.OriginKeyStore, &fsm.ExternalKey{Store: "cks-1", ID: "outer"}
+	inStore := keyWith(t, s, 1, awstypes.SymmetricDefault, awstypes.EncryptDecrypt, crypto.NewMaterial(), nil)
+	inStore.Key.Origin, inStore.Key.External = awstypes.OriginKeyStore, &fsm.ExternalKey{Store: "cks-1", ID: "outer"}
 	s.Apply(t, inStore)
 	dir := t.TempDir()
 	flags := backupFlags(t, s, dir)
@@ -95,7 +95,7 @@ func connectedStore(t *testing.T, s *testkit.Solo) fsm.CustomStore {
 	secret, err := s.Keyring.Seal("kmsd/xks-proxy/v1", testkit.Account+"/cks-1/PROXY", []byte("the proxy's secret"))
 	mustWork(t, err)
 	return fsm.CustomStore{
-		Account: testkit.Account, Region: testkit.Region, ID: "cks-1", Name: "store", Created: s.Now().UnixMilli(), State: kms.Connected,
+		Account: testkit.Account, Region: testkit.Region, ID: "cks-1", Name: "store", Created: s.Now().UnixMilli(), State: awstypes.Connected,
 		Endpoint: "https://xks.invalid", Path: "/kms/xks/v1", AccessKeyID: "PROXY", Secret: secret,
 	}
 }
@@ -119,11 +119,11 @@ func TestDoctorFindsBadBackups(t *testing.T) {
 	good := backupFlags(t, s, t.TempDir())
 
 	// This key's material decrypts and matches its ID, which is all that kmsd backup verify checks.
-	secret, _, err := crypto.GenerateKey(kms.ECCNistP256)
+	secret, _, err := crypto.GenerateKey(awstypes.ECCNistP256)
 	mustWork(t, err)
-	_, otherPublic, err := crypto.GenerateKey(kms.ECCNistP256)
+	_, otherPublic, err := crypto.GenerateKey(awstypes.ECCNistP256)
 	mustWork(t, err)
-	s.Apply(t, keyWith(t, s, 1, kms.ECCNistP256, kms.SignVerify, secret, otherPublic))
+	s.Apply(t, keyWith(t, s, 1, awstypes.ECCNistP256, awstypes.SignVerify, secret, otherPublic))
 	bad := backupFlags(t, s, t.TempDir())
 	m.doctor(bad...).want("failed restore : the backup does not restore: the material .*key/00000000-").wantNone("ok restore")
 
@@ -161,7 +161,7 @@ func BenchmarkRestoreProof(b *testing.B) {
 		b.Run(fmt.Sprint(keys, "-keys"), func(b *testing.B) {
 			s := testkit.Start(b)
 			s.ApplyAll(b, keys, func(i int) fsm.Args {
-				return keyWith(b, s, i, kms.SymmetricDefault, kms.EncryptDecrypt, crypto.NewMaterial(), nil)
+				return keyWith(b, s, i, awstypes.SymmetricDefault, awstypes.EncryptDecrypt, crypto.NewMaterial(), nil)
 			})
 			args := append([]string{"doctor"}, backupFlags(b, s, b.TempDir())...)
 			b.ReportAllocs()

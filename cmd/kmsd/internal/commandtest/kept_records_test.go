@@ -151,7 +151,7 @@ func (k *keptCluster) wantUsage() {
 	want := k.kept.Usage
 	for key := range k.Nodes[0].Cluster().State().EachKey() { // 6085827 charged for AWS managed keys, which are free
 		i := slices.IndexFunc(want.Usage, func(u kept.UsageLine) bool { return u.KeyARN == key.ARN() })
-		if i >= 0 && key.Manager == kms.ManagerAWS {
+		if i >= 0 && key.Manager == awstypes.ManagerAWS {
 			want.Usage[i].KeyMonths = 0
 		}
 	}

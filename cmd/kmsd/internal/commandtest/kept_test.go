@@ -44,11 +44,11 @@ func startKept(t *testing.T, c *kept.Cluster) *keptCluster {
 	k := &keptCluster{kept: c, client: &http.Client{Transport: m.transport()}}
 	out := &testtext.Buffer{}
 	log := slog.New(slog.NewTextHandler(out, nil))
-	k.testCluster = &testCluster{machine: m, out: out, cmd: &node.DevConfig{Listen: "127.0.0.1:0", Host: m.host, Clock: m.clock}}
+	k.testCluster = &testCluster{machine: m, out: out, cmd: &server.DevConfig{Listen: "127.0.0.1:0", Host: m.host, Clock: m.clock}}
 	if c.KMIP != nil {
 		k.cmd.KMIPListen = keptKMIPAddr(0)
 	}
-	k.DevCluster = node.NewDevCluster(log)
+	k.DevCluster = server.NewDevCluster(log)
 	t.Cleanup(k.stop)
 	for i, n := range k.kept.Nodes {
 		sealer, err := seal.OpenFile(n.Seal)

@@ -37,7 +37,7 @@ func policyOf(statements ...appInput) string {
 
 // policyOnlyForRoot returns a key policy under which IAM policies give no access.
 func (s *appSite) policyOnlyForRoot() string {
-	statement := allowStatement("kms:*", "*", "StringEquals", "aws:PrincipalArn", kms.RootARN(s.account))
+	statement := allowStatement("kms:*", "*", "StringEquals", "aws:PrincipalArn", awstypes.RootARN(s.account))
 	statement["Principal"] = appInput{"AWS": s.account}
 	return policyOf(statement)
 }

@@ -60,7 +60,7 @@ func TestDependentsOfAnotherAccountsKey(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		tenant := s.ask("account", "create", "--account=444455556666", "--json").out
 		policy := fmt.Sprintf(`{"Statement":{"Effect":"Allow","Principal":{"AWS":[%q,%q]},"Action":"kms:*","Resource":"*"}}`,
-			kms.RootARN(s.account), kms.RootARN("444455556666"))
+			awstypes.RootARN(s.account), awstypes.RootARN("444455556666"))
 		key := s.newKey("shared", appInput{"Policy": policy})
 		s.newSecret("owners", key)
 		s.useKey(firstValue(tenant, "accessKeyId"), firstValue(tenant, "secretAccessKey"))

@@ -67,7 +67,7 @@ func TestKeyPolicyAcceptsItsOwnOutputNearTheLimit(t *testing.T) {
 	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		const format = `{"Statement":[{"Sid":"Old","Effect":"Allow","Principal":{"AWS":%q},"Action":[%s"kms:*"],"Resource":"*"}]}`
-		policy := fmt.Sprintf(format, kms.RootARN(s.account), strings.Repeat(`"kms:Decrypt",`, 2330))
+		policy := fmt.Sprintf(format, awstypes.RootARN(s.account), strings.Repeat(`"kms:Decrypt",`, 2330))
 		s.do("kms:PutKeyPolicy", appInput{"KeyId": s.key, "Policy": policy}, nil)
 		printed := s.line(0, "", "key policy shop").out
 		s.line(3, "yes", s.setPolicyLine(strings.Replace(printed, `"Old"`, "Old", 1)), "line 4, column 14")

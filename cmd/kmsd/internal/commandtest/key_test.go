@@ -122,7 +122,7 @@ func TestPlantedKeysAreNotAdopted(t *testing.T) {
 			planted = append(planted, s.newKey("planted", in))
 			s.do("kms:DeleteAlias", appInput{"AliasName": "alias/planted"}, nil)
 		}
-		s.do("kms:CreateGrant", appInput{"KeyId": planted[4], "GranteePrincipal": kms.RootARN(s.account), "Operations": []string{"Decrypt"}}, nil)
+		s.do("kms:CreateGrant", appInput{"KeyId": planted[4], "GranteePrincipal": awstypes.RootARN(s.account), "Operations": []string{"Decrypt"}}, nil)
 		if got := s.line(0, "", "key create new").out; slices.ContainsFunc(planted, func(arn string) bool { return strings.Contains(got, arn) }) {
 			t.Errorf("a planted key was adopted: %s", got)
 		}

@@ -43,9 +43,9 @@ const testRegion = "eu-test-1"
 
 // testCluster is a cluster that runs in the test.
 type testCluster struct {
-	*node.DevCluster
+	*server.DevCluster
 	*machine
-	cmd *node.DevConfig
+	cmd *server.DevConfig
 	out *testtext.Buffer // the log
 }
 
@@ -55,7 +55,7 @@ type testCluster struct {
 func startCluster(t *testing.T) *testCluster {
 	t.Helper()
 	c := &testCluster{machine: newSimulatedMachine(t), out: &testtext.Buffer{}}
-	c.cmd = &node.DevConfig{
+	c.cmd = &server.DevConfig{
 		Nodes: 3, Listen: "127.0.0.1:0", Data: filepath.Join(memnet.TempDir(t), "data"), Account: "123456789012",
 		Host: c.host, Clock: c.clock,
 	}
@@ -64,7 +64,7 @@ func startCluster(t *testing.T) *testCluster {
 		log = io.MultiWriter(c.out, t.Output())
 	}
 	var err error
-	if c.DevCluster, err = node.StartDev(t.Context(), c.cmd, slog.New(slog.NewTextHandler(log, nil))); err != nil {
+	if c.DevCluster, err = server.StartDev(t.Context(), c.cmd, slog.New(slog.NewTextHandler(log, nil))); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.stop)
@@ -97,14 +97,14 @@ func persistentRetryer() aws.Retryer {
 }
 
 // client returns a client of a member that never retries.
-func (c *testCluster) client(m *node.Node) *awskms.Client { return c.clientOf(m, aws.NopRetryer{}) }
+func (c *testCluster) client(m *server.Node) *awskms.Client { return c.clientOf(m, aws.NopRetryer{}) }
 
 // retryingClient returns a client of a member that retries.
-func (c *testCluster) retryingClient(m *node.Node) *awskms.Client {
+func (c *testCluster) retryingClient(m *server.Node) *awskms.Client {
 	return c.clientOf(m, persistentRetryer())
 }
 
-func (c *testCluster) clientOf(m *node.Node, retryer aws.Retryer) *awskms.Client {
+func (c *testCluster) clientOf(m *server.Node, retryer aws.Retryer) *awskms.Client {
 	endpoint := "http://" + m.Config().APIListeners[0].Addr().String()
 	return awskms.New(awskms.Options{
 		BaseEndpoint: &endpoint, Region: testRegion, Retryer: retryer,
@@ -193,7 +193,7 @@ const onOwnDisks = "exist only on the nodes' own disks"
 
 // encrypt calls Encrypt through a member, retrying while the member is unavailable, and returns the
 // ID of the request that succeeded.
-func (c *testCluster) encrypt(m *node.Node, key string) string {
+func (c *testCluster) encrypt(m *server.Node, key string) string {
 	c.t.Helper()
 	var request string
 	until(c.t, "an Encrypt", func() bool {
@@ -206,10 +206,10 @@ func (c *testCluster) encrypt(m *node.Node, key string) string {
 	return request
 }
 
-func (c *testCluster) newKey(m *node.Node) string { return c.newKeyOf(m, "", "") }
+func (c *testCluster) newKey(m *server.Node) string { return c.newKeyOf(m, "", "") }
 
 // newKeyOf creates a key with the given spec and usage, or with the defaults if they are empty.
-func (c *testCluster) newKeyOf(m *node.Node, spec types.KeySpec, usage types.KeyUsageType) string {
+func (c *testCluster) newKeyOf(m *server.Node, spec types.KeySpec, usage types.KeyUsageType) string {
 	c.t.Helper()
 	var key string
 	until(c.t, "a CreateKey", func() bool {
@@ -223,8 +223,8 @@ func (c *testCluster) newKeyOf(m *node.Node, spec types.KeySpec, usage types.Key
 }
 
 // except returns all members except member i.
-func (c *testCluster) except(i int) []*node.Node {
-	var out []*node.Node
+func (c *testCluster) except(i int) []*server.Node {
+	var out []*server.Node
 	for j, m := range c.Nodes {
 		if j != i {
 			out = append(out, m)

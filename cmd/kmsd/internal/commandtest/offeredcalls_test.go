@@ -33,8 +33,8 @@ func TestOfferedOperations(t *testing.T) {
 func TestOfferedErrors(t *testing.T) {
 	t.Parallel()
 	today := facts{}
-	for _, code := range kms.Codes() {
-		today.add(code, "HTTP "+strconv.Itoa(kms.Info(code).Status))
+	for _, code := range awstypes.Codes() {
+		today.add(code, "HTTP "+strconv.Itoa(awstypes.Info(code).Status))
 	}
 	for _, s := range apis.Served.Services() {
 		for code, info := range s.Errors {

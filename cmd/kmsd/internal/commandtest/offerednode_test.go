@@ -50,7 +50,7 @@ func (r *metricsRecorder) MustRegister(all ...prometheus.Collector) {
 }
 
 // openOffered opens a node as "kmsd server" does, with a metricsRecorder as its registry.
-func openOffered(t *testing.T) (*node.Node, *metricsRecorder) {
+func openOffered(t *testing.T) (*server.Node, *metricsRecorder) {
 	t.Helper()
 	n := newTestNode(t, "")
 	n.init()
@@ -63,7 +63,7 @@ func openOffered(t *testing.T) (*node.Node, *metricsRecorder) {
 	if err := c.Validate(); err != nil {
 		t.Fatal(err)
 	}
-	cfg, err := node.NewConfig(t.Context(), &c.Config, slog.New(slog.DiscardHandler))
+	cfg, err := server.NewConfig(t.Context(), &c.Config, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,7 +72,7 @@ func openOffered(t *testing.T) (*node.Node, *metricsRecorder) {
 	}
 	registry := &metricsRecorder{Registry: prometheus.NewRegistry()}
 	cfg.Registry, cfg.DroppedLogLines, cfg.Stdout = registry, func() uint64 { return 0 }, io.Discard
-	m, err := node.Open(t.Context(), cfg)
+	m, err := server.Open(t.Context(), cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -109,7 +109,7 @@ func TestOfferedByANode(t *testing.T) {
 	wantOffered(t, "files", files)
 }
 
-func routesOf(t *testing.T, m *node.Node) facts {
+func routesOf(t *testing.T, m *server.Node) facts {
 	t.Helper()
 	routes := facts{}
 	err := m.APIHandler().(interface{ Walk(mux.WalkFunc) error }).Walk(func(route *mux.Route, _ *mux.Router, _ []*mux.Route) error {

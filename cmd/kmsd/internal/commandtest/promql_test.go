@@ -58,7 +58,7 @@ func wantExposed(t *testing.T, where, query string, exposed map[string]string) s
 	for _, match := range labelMatch.FindAllStringSubmatch(query, -1) {
 		named = append(named, match[1])
 		for value := range strings.SplitSeq(match[2], "|") {
-			if !strings.HasPrefix(value, "$") && !slices.Contains(kms.Codes(), value) && !strings.Contains(values, value) {
+			if !strings.HasPrefix(value, "$") && !slices.Contains(awstypes.Codes(), value) && !strings.Contains(values, value) {
 				t.Errorf("%s uses %s=%q, which is nowhere in the manual", where, match[1], value)
 			}
 		}

@@ -38,7 +38,7 @@ func TestReportOnRootUserAfterAReset(t *testing.T) {
 				if isTenant {
 					s.wantAbsent(got, "earlier", "reset-root")
 				}
-				s.kmsd(0, s.printedCommand(got, "user report "+kms.RootARN(s.account)), want...)
+				s.kmsd(0, s.printedCommand(got, "user report "+awstypes.RootARN(s.account)), want...)
 			})
 		})
 	}
@@ -56,7 +56,7 @@ func TestUserNamedRootDoesNotHideTheRootUser(t *testing.T) {
 
 func TestSubjectCannotPassForTheRootUser(t *testing.T) {
 	withPeople(t, func(t *testing.T, s *appSite) {
-		root := kms.RootARN(s.account)
+		root := awstypes.RootARN(s.account)
 		s.as(s.signInAs(root, "a@example.com", true), func() { s.line(0, "text", "encrypt --raw --key shop") })
 		s.kmsd(0, "user report --exact --issuer "+firstIssuer+" "+root, "alias/shop")
 		s.wantAbsent(s.kmsd(0, "user report root"), "They used these keys")
@@ -85,7 +85,7 @@ func TestOlderNodeHasNoReportOnRootUser(t *testing.T) {
 				return
 			}
 			w.Header().Set("X-Amzn-Requestid", "1")
-			w.Header().Set("X-Amzn-Errortype", kms.CodeValidation)
+			w.Header().Set("X-Amzn-Errortype", awstypes.CodeValidation)
 			w.WriteHeader(http.StatusBadRequest)
 			io.WriteString(w, `{"__type":"ValidationException","message":"A report needs either a user's unique ID, or an issuer and a subject."}`)
 		})

@@ -108,7 +108,7 @@ type examination struct {
 	keys   *backupfile.Keys
 	report Report
 	// start is set once the node's settings have passed validation.
-	start *node.StartCheck
+	start *server.StartCheck
 	// hasEnvironment is set if the service's environment file was loaded.
 	hasEnvironment bool
 	// environmentErr is set if the service's environment file exists but could not be loaded.

@@ -139,7 +139,7 @@ func (e *examination) readStored() *cluster.Stored {
 	}
 	stored, err := cluster.ReadStored(e.Config.Data)
 	if err != nil {
-		e.add(dataDirFailure(node.UnusableFiles, err, node.RepairFiles(e.Config.Data, err)))
+		e.add(dataDirFailure(server.UnusableFiles, err, server.RepairFiles(e.Config.Data, err)))
 		return nil
 	}
 	return stored

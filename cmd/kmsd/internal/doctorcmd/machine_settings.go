@@ -28,7 +28,7 @@ func (e *examination) checkSettings(ctx context.Context) {
 		e.add(doctor.Labeled(result, doctor.WarnStartFails.ID, ""))
 		return
 	}
-	e.start = node.CheckStart(ctx, &e.Config, e.now())
+	e.start = server.CheckStart(ctx, &e.Config, e.now())
 	running := e.cluster.status != nil
 	for _, problem := range e.start.Problems {
 		// Only the service may have the certificates and the AWS variables, and a running one checks them itself.
@@ -133,12 +133,12 @@ func (e *examination) checkSeals(ctx context.Context, hasNode bool) {
 }
 
 func (e *examination) checkOwnKey(ctx context.Context) {
-	own, err := node.IsSealedUnderOwnKey(ctx, &e.Config, e.Config.ReadStoppedState)
+	own, err := server.IsSealedUnderOwnKey(ctx, &e.Config, e.Config.ReadStoppedState)
 	if err != nil {
 		e.add(doctor.Seal.Skip("only the running node can tell whether its own cluster seals it", err, doctor.FixStart))
 	}
 	if own {
-		e.add(node.SealUnderOwnKey.Result())
+		e.add(server.SealUnderOwnKey.Result())
 	}
 }
 
@@ -171,7 +171,7 @@ func (e *examination) checkBackups(ctx context.Context) {
 	done := make(chan []doctor.Result, 1)
 	var files []string
 	go func() {
-		files, _ = node.ListBackups(ctx, &e.Config.Backup) // storeResults reports a store that fails
+		files, _ = server.ListBackups(ctx, &e.Config.Backup) // storeResults reports a store that fails
 		done <- e.storeResults(ctx)
 	}()
 	select {
@@ -188,7 +188,7 @@ func (e *examination) checkBackups(ctx context.Context) {
 
 func (e *examination) storeResults(ctx context.Context) []doctor.Result {
 	c := &e.Config.Backup
-	results := []doctor.Result{node.CheckBackupStore(ctx, c, e.Config.Data)}
+	results := []doctor.Result{server.CheckBackupStore(ctx, c, e.Config.Data)}
 	target := c.Inspect(e.Config.Data)
 	for _, text := range target.Warnings {
 		results = append(results, doctor.FromStatus(doctor.WarnBackupDir.New(text)))

@@ -100,7 +100,7 @@ func (e *examination) openBackup(ctx context.Context) (b *backupfile.Backup, pro
 
 // rehearse takes the steps of kmsd init --from-backup, and then uses the state that the node would serve.
 func rehearse(ctx context.Context, b *backupfile.Backup, now time.Time) (*Restored, error) {
-	err := node.NoteOrigin(b.Machine, b.Header.Created, now)
+	err := server.NoteOrigin(b.Machine, b.Header.Created, now)
 	if err != nil {
 		return nil, err
 	}

@@ -38,7 +38,7 @@ func (c *aliasCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return c.move(ctx, std, k, alias)
 	}
 	err = k.client.Call(ctx, "kms:CreateAlias", input{"AliasName": alias, "TargetKeyId": k.ARN}, nil)
-	if kmsclient.Code(err) == kms.CodeAlreadyExists {
+	if kmsclient.Code(err) == awstypes.CodeAlreadyExists {
 		err = k.checkHasAlias(ctx, alias)
 	}
 	if err != nil {

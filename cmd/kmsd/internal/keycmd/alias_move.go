@@ -130,9 +130,9 @@ func (m *aliasMove) rows(std *cli.Streams, alias string) [][]string {
 func (m *aliasMove) addOlderData(t *table, alias, target string) {
 	old := m.Old
 	switch {
-	case old.Usage == kms.SignVerify || old.Usage == kms.GenerateVerifyMac:
+	case old.Usage == awstypes.SignVerify || old.Usage == awstypes.GenerateVerifyMac:
 		t.add("Older signatures", "verify only with the old key, and are invalid with "+alias)
-	case old.Spec != kms.SymmetricDefault:
+	case old.Spec != awstypes.SymmetricDefault:
 		t.add("Older data", "still needs the old key, as does everyone who has its public key")
 	case old.mayProtectData():
 		t.add("Older data", "still needs the old key; decrypting it fails if the call names "+alias)

@@ -39,7 +39,7 @@ func (c *newKey) Validate() error {
 	case c.Name == "": // kong reports it
 	case !validAlias(c.alias()):
 		return errInvalidName
-	case !spec.Asymmetric() && spec.MacAlgorithms() == nil && spec != kms.SymmetricDefault:
+	case !spec.Asymmetric() && spec.MacAlgorithms() == nil && spec != awstypes.SymmetricDefault:
 		return errors.New("--type must be encryption, signing, hmac, rsa, ed25519, or a key spec such as RSA_4096, ECC_NIST_P384 or ML_DSA_65")
 	case len(c.Description) > maxDescription:
 		return fmt.Errorf("--description is longer than %d bytes", maxDescription)
@@ -47,22 +47,22 @@ func (c *newKey) Validate() error {
 	return nil
 }
 
-func (c *newKey) spec() kms.KeySpec {
-	return cmp.Or(kms.KeySpec(strings.ToUpper(cli.KeySpecs.Parse(c.Type))), kms.SymmetricDefault)
+func (c *newKey) spec() awstypes.KeySpec {
+	return cmp.Or(awstypes.KeySpec(strings.ToUpper(cli.KeySpecs.Parse(c.Type))), awstypes.SymmetricDefault)
 }
 
-func (c *newKey) usage() kms.KeyUsage {
+func (c *newKey) usage() awstypes.KeyUsage {
 	switch spec := c.spec(); {
 	case c.Usage != "":
-		return kms.KeyUsage(cli.KeyUsages.Parse(c.Usage))
+		return awstypes.KeyUsage(cli.KeyUsages.Parse(c.Usage))
 	case spec.SigningAlgorithms() != nil:
-		return kms.SignVerify
+		return awstypes.SignVerify
 	case spec.MacAlgorithms() != nil:
-		return kms.GenerateVerifyMac
+		return awstypes.GenerateVerifyMac
 	case spec.EncapsulationAlgorithms() != nil:
-		return kms.EncapsulateDecapsulate
+		return awstypes.EncapsulateDecapsulate
 	}
-	return kms.EncryptDecrypt
+	return awstypes.EncryptDecrypt
 }
 
 type createCmd struct{ newKey }
@@ -170,7 +170,7 @@ func (c *newKey) create(ctx context.Context, client *kmsclient.Client, origin st
 	if err == nil && k == nil {
 		k, err = c.createKey(ctx, client, origin)
 	}
-	if kmsclient.Code(err) == kms.CodeValidation && c.Usage != "" {
+	if kmsclient.Code(err) == awstypes.CodeValidation && c.Usage != "" {
 		return nil, false, refusef("--usage %q does not apply to a key of type %s\n"+
 			"It takes sign or encrypt with --type rsa, and sign or agreement with --type ecc. For other types, leave it out", c.Usage, cli.KeyWord(c.spec()))
 	}
@@ -178,7 +178,7 @@ func (c *newKey) create(ctx context.Context, client *kmsclient.Client, origin st
 		return nil, false, err
 	}
 	err = client.Call(ctx, "kms:CreateAlias", input{"AliasName": c.alias(), "TargetKeyId": k.ARN}, nil)
-	if kmsclient.Code(err) == kms.CodeAlreadyExists {
+	if kmsclient.Code(err) == awstypes.CodeAlreadyExists {
 		return c.yield(ctx, k)
 	} else if err != nil {
 		return nil, false, fmt.Errorf("the key %s has no name yet; run the same command again to finish it: %w", k.ID, err)

@@ -125,10 +125,10 @@ func (d *details) countGrants(ctx context.Context) {
 // mayProtectData reports whether data outside the cluster can depend on the key. That takes a use of the key,
 // unless its material or its public key is also somewhere else.
 func (d *details) mayProtectData() bool {
-	if d.Usage == kms.SignVerify || d.Usage == kms.GenerateVerifyMac {
+	if d.Usage == awstypes.SignVerify || d.Usage == awstypes.GenerateVerifyMac {
 		return false
 	}
-	onlyHere := d.Spec == kms.SymmetricDefault && d.Origin == string(kms.OriginKMS) && d.regions.PrimaryKey.ARN == ""
+	onlyHere := d.Spec == awstypes.SymmetricDefault && d.Origin == string(awstypes.OriginKMS) && d.regions.PrimaryKey.ARN == ""
 	successful, _ := d.Callers.split()
 	neverUsed := d.LastUse.Date.IsZero() && d.LastUse.Incomplete == "" && len(successful) == 0
 	return !onlyHere || !neverUsed

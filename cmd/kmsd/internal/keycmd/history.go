@@ -50,7 +50,7 @@ func (r *rotation) String() string {
 }
 
 func (k *key) canRotate() bool {
-	return k.Spec == kms.SymmetricDefault && !kms.Origin(k.Origin).InCustomStore()
+	return k.Spec == awstypes.SymmetricDefault && !awstypes.Origin(k.Origin).InCustomStore()
 }
 
 func (d *details) findRotations(ctx context.Context) {

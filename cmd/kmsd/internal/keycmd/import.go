@@ -60,7 +60,7 @@ func (c *importCmd) Run(ctx context.Context, std *cli.Streams) error {
 	switch {
 	case err != nil && isNew:
 		return fmt.Errorf("%s exists, but its import is not finished; run the same command again: %w", c.alias(), err)
-	case kmsclient.Code(err) == kms.CodeIncorrectKeyMaterial:
+	case kmsclient.Code(err) == awstypes.CodeIncorrectKeyMaterial:
 		return fmt.Errorf("%w\n%s", err, k.rotationAdvice(c.Name))
 	case err != nil:
 		return err
@@ -128,8 +128,8 @@ type importParameters struct{ PublicKey, ImportToken []byte }
 func (k *key) getImportParameters(ctx context.Context, algorithm string) (out importParameters, err error) {
 	deadline := time.Now().Add(transport.CallTimeout)
 	for {
-		err = k.call(ctx, "GetParametersForImport", input{"WrappingAlgorithm": algorithm, "WrappingKeySpec": kms.RSA3072}, &out)
-		if transport.Code(err) != kms.CodeThrottling || time.Now().After(deadline) {
+		err = k.call(ctx, "GetParametersForImport", input{"WrappingAlgorithm": algorithm, "WrappingKeySpec": awstypes.RSA3072}, &out)
+		if transport.Code(err) != awstypes.CodeThrottling || time.Now().After(deadline) {
 			return out, err
 		}
 	}

@@ -46,16 +46,16 @@ type input = kmsclient.Input
 
 // metadata is the part of KeyMetadata that the commands use and print.
 type metadata struct {
-	ARN         string         `json:"arn"`
-	ID          string         `json:"keyId"`
-	State       string         `json:"keyState"`
-	Spec        kms.KeySpec    `json:"keySpec"`
-	Usage       kms.KeyUsage   `json:"keyUsage"`
-	Origin      string         `json:"origin"`
-	Description string         `json:"description"`
-	Created     kmsclient.Time `json:"creationDate"`
-	Deletion    kmsclient.Time `json:"deletionDate,omitzero"`
-	ValidTo     kmsclient.Time `json:"validTo,omitzero"`
+	ARN         string            `json:"arn"`
+	ID          string            `json:"keyId"`
+	State       string            `json:"keyState"`
+	Spec        awstypes.KeySpec  `json:"keySpec"`
+	Usage       awstypes.KeyUsage `json:"keyUsage"`
+	Origin      string            `json:"origin"`
+	Description string            `json:"description"`
+	Created     kmsclient.Time    `json:"creationDate"`
+	Deletion    kmsclient.Time    `json:"deletionDate,omitzero"`
+	ValidTo     kmsclient.Time    `json:"validTo,omitzero"`
 }
 
 // A key is a KMS key's metadata, with a client for its Region.
@@ -78,7 +78,7 @@ func fetchKey(ctx context.Context, client *kmsclient.Client, operation string, i
 	if err := client.Call(ctx, "kms:"+operation, in, &out); err != nil {
 		return nil, err
 	}
-	arn, _ := kms.ParseARN(out.KeyMetadata.ARN)
+	arn, _ := awstypes.ParseARN(out.KeyMetadata.ARN)
 	return &key{out.KeyMetadata.metadata, client.InRegion(arn.Region), out.KeyMetadata.MultiRegionConfiguration, out.KeyMetadata.KeyManager == "AWS"}, nil
 }
 

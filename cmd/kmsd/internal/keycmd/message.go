@@ -18,20 +18,22 @@ const maxRawMessage = 4096
 
 // A message is what KMS signs for a file.
 type message struct {
-	algorithm kms.SigningAlgorithm
-	kind      kms.MessageType
+	algorithm awstypes.SigningAlgorithm
+	kind      awstypes.MessageType
 	data      []byte
 }
 
-var digests = map[kms.SigningAlgorithm]crypto.Hash{
-	kms.RSASSAPKCS1SHA256: crypto.SHA256, kms.ECDSASHA256: crypto.SHA256, kms.ECDSASHA384: crypto.SHA384, kms.ECDSASHA512: crypto.SHA512,
+var digests = map[awstypes.SigningAlgorithm]crypto.Hash{
+	awstypes.RSASSAPKCS1SHA256: crypto.SHA256, awstypes.ECDSASHA256: crypto.SHA256, awstypes.ECDSASHA384: crypto.SHA384, awstypes.ECDSASHA512: crypto.SHA512,
 }
 
 // algorithm returns the signing algorithm that kmsd sign uses with the key.
-func (k publicKey) algorithm() kms.SigningAlgorithm { return cmp.Or(k.KeySpec.SigningAlgorithms()...) }
+func (k publicKey) algorithm() awstypes.SigningAlgorithm {
+	return cmp.Or(k.KeySpec.SigningAlgorithms()...)
+}
 
 func (k publicKey) checkUsage() error {
-	if k.KeyUsage != kms.SignVerify || k.algorithm() == "" {
+	if k.KeyUsage != awstypes.SignVerify || k.algorithm() == "" {
 		return fmt.Errorf("the key is for %s, not for signatures\nCreate one: kmsd key create NAME --type signing", k.KeyUsage)
 	}
 	return nil
@@ -48,7 +50,7 @@ func (k publicKey) messageOf(file io.Reader) (message, error) {
 		digest := digests[algorithm].New()
 		_, err := io.Copy(digest, file)
 		return message{algorithm, "DIGEST", digest.Sum(nil)}, err
-	case algorithm == kms.MLDSAShake256:
+	case algorithm == awstypes.MLDSAShake256:
 		mu, err := k.muOf(file)
 		return message{algorithm, "EXTERNAL_MU", mu}, err
 	}

@@ -40,7 +40,7 @@ func (c *keyMoveValuesCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if c.Key = kmsclient.KeyID(c.Key); c.To != nil {
 		*c.To = kmsclient.KeyID(*c.To)
 	}
-	if arn, ok := kms.ParseARN(c.Key); ok {
+	if arn, ok := awstypes.ParseARN(c.Key); ok {
 		region = arn.Region
 	}
 	client, err := c.ClientIn(std, region)
@@ -87,7 +87,7 @@ func (c *keyMoveValuesCmd) pass(ctx context.Context, client *adminclient.Client,
 func movePage(ctx context.Context, client *adminclient.Client, kind string, in *admin.MoveValuesRequest) (*admin.MoveValuesResponse, error) {
 	for attempt := 1; ; attempt++ {
 		page, err := client.MoveValues(ctx, kind, in)
-		if e, ok := errors.AsType[*adminclient.Error](err); !ok || e.Code != kms.CodeThrottling || attempt == moveAttempts {
+		if e, ok := errors.AsType[*adminclient.Error](err); !ok || e.Code != awstypes.CodeThrottling || attempt == moveAttempts {
 			return page, err
 		}
 		select {

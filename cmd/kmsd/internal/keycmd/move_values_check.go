@@ -17,7 +17,7 @@ func (c *keyMoveValuesCmd) confirm(ctx context.Context, std *cli.Streams, region
 	from, to, err := c.describeKeys(ctx, std, region)
 	var lookup gap
 	switch {
-	case kmsclient.Code(err) == kms.CodeNotFound, err == nil && from.ARN == to.ARN:
+	case kmsclient.Code(err) == awstypes.CodeNotFound, err == nil && from.ARN == to.ARN:
 		return nil // the move says what is wrong
 	case lookup.failed(err):
 		t := new(table)

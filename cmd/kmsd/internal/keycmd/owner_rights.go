@@ -83,13 +83,13 @@ func (k *key) teamPrincipals(ctx context.Context, team string) (arns []string, e
 	type group struct {
 		Members []string `xml:"Users>member>Arn"`
 	}
-	name := kms.TeamPrefix + team
+	name := awstypes.TeamPrefix + team
 	for page, err := range kmsclient.Pages[group](ctx, k.client, "iam:GetGroup", input{"GroupName": name}) {
 		if err != nil {
 			return nil, err
 		}
 		arns = append(arns, page.Members...)
 	}
-	arn, _ := kms.ParseARN(k.ARN)
+	arn, _ := awstypes.ParseARN(k.ARN)
 	return append(arns, "arn:aws:sts::"+arn.Account+":assumed-role/"+name+"/*"), nil
 }

@@ -15,8 +15,8 @@ import (
 // publicKey is the response to GetPublicKey.
 type publicKey struct {
 	KeyId     string
-	KeySpec   kms.KeySpec
-	KeyUsage  kms.KeyUsage
+	KeySpec   awstypes.KeySpec
+	KeyUsage  awstypes.KeyUsage
 	PublicKey []byte
 }
 
@@ -37,7 +37,7 @@ func readPublicKey(ctx context.Context, std *cli.Streams, path string) (publicKe
 	if err != nil {
 		return publicKey{}, cli.Usagef("%s: %w", path, err)
 	}
-	return publicKey{path, spec, kms.SignVerify, der}, nil
+	return publicKey{path, spec, awstypes.SignVerify, der}, nil
 }
 
 type publicCmd struct {

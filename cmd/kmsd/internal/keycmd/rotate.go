@@ -38,7 +38,7 @@ func (c *rotateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	if k.Spec != kms.SymmetricDefault {
+	if k.Spec != awstypes.SymmetricDefault {
 		return refusef("a key of type %s cannot be rotated\n%s", k.Spec, k.rotationAdvice(c.Key))
 	}
 	if c.Material != nil {
@@ -66,26 +66,26 @@ func rotationDays(period string) (int, error) {
 func (c *rotateCmd) explain(k *key, err error) error {
 	code := kmsclient.Code(err)
 	switch {
-	case code == kms.CodeInvalidState && k.isImported() && k.State == "Enabled":
+	case code == awstypes.CodeInvalidState && k.isImported() && k.State == "Enabled":
 		return refusef("%q is an imported key, and has no new material to rotate to\n%s", c.Key, k.rotationAdvice(c.Key))
-	case code == kms.CodeUnsupportedOperation && k.Origin != string(kms.OriginKMS):
+	case code == awstypes.CodeUnsupportedOperation && k.Origin != string(awstypes.OriginKMS):
 		return fmt.Errorf("%w\n%s", err, k.rotationAdvice(c.Key))
-	case code == kms.CodeLimitExceeded && k.isImported():
+	case code == awstypes.CodeLimitExceeded && k.isImported():
 		return fmt.Errorf("%w\n%s", err, replacementAdvice)
-	case code == kms.CodeLimitExceeded:
+	case code == awstypes.CodeLimitExceeded:
 		schedule := safetext.NewCommand("kmsd key rotate", c.Key).Trusted("--every 90d")
 		return fmt.Errorf("%w\nTo rotate it on a schedule, which has no limit: %s\n%s", err, schedule, replacementAdvice)
 	}
 	return err
 }
 
-func (k *key) isImported() bool { return k.Origin == string(kms.OriginExternal) }
+func (k *key) isImported() bool { return k.Origin == string(awstypes.OriginExternal) }
 
 const replacementAdvice = "To replace it, create or import a new key, and move the name: kmsd key alias NEWKEY NAME --move"
 
 // rotationAdvice says how to rotate a key for which kmsd generates no new material.
 func (k *key) rotationAdvice(name string) string {
-	if k.isImported() && k.Spec == kms.SymmetricDefault && len(k.replicas()) == 0 {
+	if k.isImported() && k.Spec == awstypes.SymmetricDefault && len(k.replicas()) == 0 {
 		return "To give it new material: " + safetext.NewCommand("kmsd key rotate", name).Trusted("--material FILE").String()
 	}
 	return replacementAdvice

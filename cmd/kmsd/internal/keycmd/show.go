@@ -113,7 +113,7 @@ func (d *details) addValues(t *table) {
 	switch {
 	case !t.terminal:
 		add = func(label string, list partialList[string]) { t.addList(label, list.Items, list.gap) }
-	case d.Spec == kms.SymmetricDefault && !d.mayHaveValues():
+	case d.Spec == awstypes.SymmetricDefault && !d.mayHaveValues():
 		t.add("Stored values", "none")
 	}
 	add("Secrets", d.Secrets.partialList)

@@ -70,7 +70,7 @@ func (c *Verify) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return clientcmd.SuggestMovedAlias(fmt.Errorf("%s: %w", c.Signature, err), c.Key)
 	}
-	algorithm, err := cli.Interruptible(ctx, func() (kms.SigningAlgorithm, error) {
+	algorithm, err := cli.Interruptible(ctx, func() (awstypes.SigningAlgorithm, error) {
 		file, err := std.Open(c.File)
 		if err != nil {
 			return "", err

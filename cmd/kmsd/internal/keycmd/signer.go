@@ -30,7 +30,7 @@ func newSigner(ctx context.Context, client *kmsclient.Client, name string) (*sig
 	public, _ := x509.ParsePKIXPublicKey(key.PublicKey) // it fails for secp256k1
 	switch public.(type) {
 	case *rsa.PublicKey, *ecdsa.PublicKey, ed25519.PublicKey:
-		if key.KeyUsage == kms.SignVerify {
+		if key.KeyUsage == awstypes.SignVerify {
 			return &signer{ctx, client, key.KeyId, public}, nil
 		}
 	}
@@ -46,9 +46,9 @@ func (s *signer) Sign(_ io.Reader, data []byte, _ crypto.SignerOpts) ([]byte, er
 	m := message{"ED25519_SHA_512", "RAW", data}
 	switch s.public.(type) {
 	case *rsa.PublicKey:
-		m.algorithm, m.kind = kms.SigningAlgorithm(fmt.Sprint("RSASSA_PKCS1_V1_5_SHA_", 8*len(data))), "DIGEST"
+		m.algorithm, m.kind = awstypes.SigningAlgorithm(fmt.Sprint("RSASSA_PKCS1_V1_5_SHA_", 8*len(data))), "DIGEST"
 	case *ecdsa.PublicKey:
-		m.algorithm, m.kind = kms.SigningAlgorithm(fmt.Sprint("ECDSA_SHA_", 8*len(data))), "DIGEST"
+		m.algorithm, m.kind = awstypes.SigningAlgorithm(fmt.Sprint("ECDSA_SHA_", 8*len(data))), "DIGEST"
 	}
 	if len(data) > maxRawMessage {
 		return nil, fmt.Errorf("an Ed25519 key signs at most 4,096 bytes, and this has %d: use a P-256 key", len(data))

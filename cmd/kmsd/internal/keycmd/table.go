@@ -30,7 +30,7 @@ type table struct {
 }
 
 func (k *key) newTable(terminal bool) *table {
-	arn, _ := kms.ParseARN(k.ARN)
+	arn, _ := awstypes.ParseARN(k.ARN)
 	return &table{terminal: terminal, names: cli.Names{Account: arn.Account, Region: arn.Region}}
 }
 

@@ -64,9 +64,9 @@ func (k *key) hasDefaultAccess(ctx context.Context, newTags []tag) (bool, error)
 }
 
 func (k *key) isDefault(policy string) bool {
-	arn, _ := kms.ParseARN(k.ARN)
+	arn, _ := awstypes.ParseARN(k.ARN)
 	want := []any{input{
-		"Sid": "Enable IAM User Permissions", "Effect": "Allow", "Principal": input{"AWS": kms.RootARN(arn.Account)}, "Action": "kms:*", "Resource": "*",
+		"Sid": "Enable IAM User Permissions", "Effect": "Allow", "Principal": input{"AWS": awstypes.RootARN(arn.Account)}, "Action": "kms:*", "Resource": "*",
 	}}
 	var got input
 	return json.Unmarshal([]byte(policy), &got) == nil && reflect.DeepEqual(got["Statement"], want)

@@ -59,7 +59,7 @@ func (d *details) findUsers(ctx context.Context) {
 	}
 	mayOmit := slices.ContainsFunc(list.all, func(u use) bool { return u.unconfirmed && found.lacks(u) })
 	d.Users = partialList[user]{Items: []user{}, gap: list.gapIf(mayOmit)}
-	everyUse := slices.DeleteFunc(kms.UseActions(d.Usage, d.Spec.Asymmetric()), isLookup)
+	everyUse := slices.DeleteFunc(awstypes.UseActions(d.Usage, d.Spec.Asymmetric()), isLookup)
 	for _, r := range found.sorted() {
 		d.Users.Items = append(d.Users.Items, user{
 			Principal: r.Principal, Actions: append([]string{}, r.direct...), Through: r.Through, If: r.conditions,

@@ -76,10 +76,10 @@ func questionsOf(uses []use) (questions []question) {
 // findGeneralUses asks who may call the key directly, and who may through each service for any value.
 func (d *details) findGeneralUses(ctx context.Context) useList {
 	var uses []use
-	for _, action := range kms.UseActions(d.Usage, d.Spec.Asymmetric()) {
+	for _, action := range awstypes.UseActions(d.Usage, d.Spec.Asymmetric()) {
 		uses = append(uses, use{question: question{action: action, resource: d.ARN}})
 	}
-	if d.Spec == kms.SymmetricDefault {
+	if d.Spec == awstypes.SymmetricDefault {
 		for _, r := range routes {
 			via := kmsclient.Via(r.service, d.client.Region())
 			uses = append(uses, use{question: question{r.keyAction, d.ARN, via}, route: r})
@@ -104,5 +104,5 @@ func (a *access) answerUses(ctx context.Context, uses []use) (list useList) {
 func (d *details) mayHaveForeignValues() bool {
 	reachesOthers := func(u use) bool { return u.route != nil && slices.ContainsFunc(u.allowed, isOtherAccount) }
 	mayBeShared := d.generalUses.gap.failure != "" || slices.ContainsFunc(d.generalUses.all, reachesOthers)
-	return d.Spec == kms.SymmetricDefault && !d.managedByAWS && mayBeShared
+	return d.Spec == awstypes.SymmetricDefault && !d.managedByAWS && mayBeShared
 }

@@ -37,11 +37,11 @@ func newVerifier(key publicKey, signatureFile []byte) (*verifier, error) {
 }
 
 // verify returns the algorithm with which the file was signed.
-func (v *verifier) verify(file io.Reader) (kms.SigningAlgorithm, error) {
+func (v *verifier) verify(file io.Reader) (awstypes.SigningAlgorithm, error) {
 	switch v.algorithm() {
-	case kms.Ed25519SHA512:
+	case awstypes.Ed25519SHA512:
 		return v.verifyEd25519(file)
-	case kms.MLDSAShake256:
+	case awstypes.MLDSAShake256:
 		m, err := v.messageOf(file)
 		if err == nil && !v.accepts(m) {
 			err = errMismatch
@@ -55,23 +55,23 @@ func (v *verifier) accepts(m message) bool {
 	return v.parsed.Verify(m.algorithm, m.kind, m.data, v.signature) == nil
 }
 
-func (v *verifier) verifyEd25519(file io.Reader) (kms.SigningAlgorithm, error) {
+func (v *verifier) verifyEd25519(file io.Reader) (awstypes.SigningAlgorithm, error) {
 	data, err := io.ReadAll(io.LimitReader(file, maxEd25519File+1))
 	if err != nil {
 		return "", err
 	}
 	complete := len(data) <= maxEd25519File
-	if complete && v.accepts(message{kms.Ed25519SHA512, kms.MessageRaw, data}) {
-		return kms.Ed25519SHA512, nil
+	if complete && v.accepts(message{awstypes.Ed25519SHA512, awstypes.MessageRaw, data}) {
+		return awstypes.Ed25519SHA512, nil
 	}
 	digest := sha512.New()
 	if _, err := io.Copy(digest, io.MultiReader(bytes.NewReader(data), file)); err != nil {
 		return "", err
 	}
 	switch {
-	case v.accepts(message{kms.Ed25519PHSHA512, kms.MessageDigest, digest.Sum(nil)}):
-		return kms.Ed25519PHSHA512, nil
-	case v.accepts(message{kms.Ed25519PHSHA512, kms.MessageDigest, data}):
+	case v.accepts(message{awstypes.Ed25519PHSHA512, awstypes.MessageDigest, digest.Sum(nil)}):
+		return awstypes.Ed25519PHSHA512, nil
+	case v.accepts(message{awstypes.Ed25519PHSHA512, awstypes.MessageDigest, data}):
 		return "", errUnhashed
 	case !complete:
 		return "", errors.New("kmsd checks Ed25519 signatures only for files of up to 256 MiB")

@@ -32,7 +32,7 @@ var errUnhashed = errors.New("the signature treats the file as a digest: if it i
 
 // verifyDigests checks RSA and ECDSA. It computes the less common digests only if it must, and if it can
 // read the file again.
-func (v *verifier) verifyDigests(file io.Reader) (kms.SigningAlgorithm, error) {
+func (v *verifier) verifyDigests(file io.Reader) (awstypes.SigningAlgorithm, error) {
 	rewind := rewinder(file)
 	if rewind == nil {
 		algorithm, err := v.tryHashes(file, kmsHashes)
@@ -69,7 +69,7 @@ func rewinder(file io.Reader) func() error {
 	}
 }
 
-func (v *verifier) tryHashes(file io.Reader, hashes []crypto.Hash) (kms.SigningAlgorithm, error) {
+func (v *verifier) tryHashes(file io.Reader, hashes []crypto.Hash) (awstypes.SigningAlgorithm, error) {
 	states := map[crypto.Hash]hash.Hash{}
 	var writers []io.Writer
 	for _, h := range hashes {
@@ -92,7 +92,7 @@ func (v *verifier) tryHashes(file io.Reader, hashes []crypto.Hash) (kms.SigningA
 		case scheme != "" && slices.Contains(weakHashes, h):
 			return "", fmt.Errorf("the signature matches, but uses %s, with which two files can have the same signature"+signAgain, h)
 		case scheme != "":
-			return kms.SigningAlgorithm(scheme + "_" + strings.NewReplacer("-", "_", "/", "_").Replace(h.String())), nil
+			return awstypes.SigningAlgorithm(scheme + "_" + strings.NewReplacer("-", "_", "/", "_").Replace(h.String())), nil
 		case v.schemeOf(h, head) != "":
 			return "", errUnhashed
 		}
@@ -110,7 +110,7 @@ func (v *verifier) schemeOf(h crypto.Hash, digest []byte) string {
 		// ECDSA takes the digest's leftmost bits as a number (FIPS 186-5 §6.4.2).
 		fitted := make([]byte, digests[v.algorithm()].Size())
 		copy(fitted[max(0, len(fitted)-len(digest)):], digest)
-		if v.accepts(message{v.algorithm(), kms.MessageDigest, fitted}) {
+		if v.accepts(message{v.algorithm(), awstypes.MessageDigest, fitted}) {
 			return "ECDSA"
 		}
 	case rsa.VerifyPKCS1v15(key, h, digest, v.signature) == nil:

@@ -8,7 +8,7 @@ import (
 )
 
 func wrapWithRSA(publicKey, material []byte) ([]byte, error) {
-	key, err := kmscrypto.ParsePublicKey(kms.RSA3072, publicKey)
+	key, err := kmscrypto.ParsePublicKey(awstypes.RSA3072, publicKey)
 	if err != nil {
 		return nil, err
 	}

@@ -22,7 +22,7 @@ func FuzzFiles(f *testing.F) {
 	private, _ := x509.MarshalPKCS8PrivateKey(key)
 	openSSH, _ := ssh.MarshalPrivateKey(key, "")
 	authorized, _ := ssh.NewPublicKey(key.Public())
-	secret, public, _ := crypto.GenerateKey(kms.ECCSecgP256K1)
+	secret, public, _ := crypto.GenerateKey(awstypes.ECCSecgP256K1)
 	info, _ := parse[pkcs8](secret)
 	for _, seed := range [][]byte{private, secret, public, info.Key, pem.EncodeToMemory(openSSH), ssh.MarshalAuthorizedKey(authorized), ed25519.Sign(key, nil)} {
 		f.Add(seed)
@@ -38,7 +38,7 @@ func FuzzFiles(f *testing.F) {
 				t.Errorf("the public key is not %s: %v", spec, err)
 			}
 		}
-		if signature, err := Signature(data, kms.ECCNistEdwards25519); err == nil && len(signature) != ed25519.SignatureSize {
+		if signature, err := Signature(data, awstypes.ECCNistEdwards25519); err == nil && len(signature) != ed25519.SignatureSize {
 			t.Errorf("the signature has %d bytes", len(signature))
 		}
 	})

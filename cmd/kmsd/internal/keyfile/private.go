@@ -19,13 +19,13 @@ import (
 // ErrNoKey means that a file is in no known form of an asymmetric key.
 var ErrNoKey = errors.New("it has no key as PEM, DER or base64, or in OpenSSH's format")
 
-var specs = []kms.KeySpec{
-	kms.ECCNistP256, kms.ECCNistP384, kms.ECCNistP521, kms.ECCSecgP256K1, kms.ECCNistEdwards25519,
-	kms.RSA2048, kms.RSA3072, kms.RSA4096, kms.MLDSA44, kms.MLDSA65, kms.MLDSA87,
+var specs = []awstypes.KeySpec{
+	awstypes.ECCNistP256, awstypes.ECCNistP384, awstypes.ECCNistP521, awstypes.ECCSecgP256K1, awstypes.ECCNistEdwards25519,
+	awstypes.RSA2048, awstypes.RSA3072, awstypes.RSA4096, awstypes.MLDSA44, awstypes.MLDSA65, awstypes.MLDSA87,
 }
 
 // Private returns a file's first private key as PKCS #8. The caller wipes it.
-func Private(data []byte) (kms.KeySpec, []byte, error) {
+func Private(data []byte) (awstypes.KeySpec, []byte, error) {
 	spec, der, err := findPrivate(data)
 	if !errors.Is(err, ErrNoKey) {
 		return spec, der, err
@@ -36,7 +36,7 @@ func Private(data []byte) (kms.KeySpec, []byte, error) {
 	return "", nil, whyNoKey(data)
 }
 
-func findPrivate(data []byte) (kms.KeySpec, []byte, error) {
+func findPrivate(data []byte) (awstypes.KeySpec, []byte, error) {
 	for _, block := range blocksOf(data, "PrivateKeyPlaintext") {
 		der, err := toPKCS8(block)
 		if err != nil {

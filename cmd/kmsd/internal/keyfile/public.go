@@ -18,7 +18,7 @@ import (
 
 // Public returns a file's first public key as SubjectPublicKeyInfo, or else that of its first certificate,
 // signing request or private key.
-func Public(data []byte) (kms.KeySpec, []byte, error) {
+func Public(data []byte) (awstypes.KeySpec, []byte, error) {
 	spec, der, err := findPublic(data)
 	if !errors.Is(err, ErrNoKey) {
 		return spec, der, err
@@ -33,7 +33,7 @@ func Public(data []byte) (kms.KeySpec, []byte, error) {
 	return spec, der, err
 }
 
-func findPublic(data []byte) (kms.KeySpec, []byte, error) {
+func findPublic(data []byte) (awstypes.KeySpec, []byte, error) {
 	const bare = "openssl pkey -pubin -in FILE"
 	blocks := blocksOf(data, "PublicKey")
 	for _, block := range blocks {
@@ -67,7 +67,7 @@ func formOf(block *pem.Block) string {
 	return "PEM"
 }
 
-func findOpenSSHPublic(text []byte) (kms.KeySpec, []byte, error) {
+func findOpenSSHPublic(text []byte) (awstypes.KeySpec, []byte, error) {
 	if bytes.Contains(text, []byte("---- BEGIN SSH2 PUBLIC KEY")) {
 		return "", nil, needsConversion("an SSH public key in the format of RFC 4716", "ssh-keygen -i -f FILE >NEWFILE")
 	}
@@ -87,7 +87,7 @@ func findOpenSSHPublic(text []byte) (kms.KeySpec, []byte, error) {
 }
 
 // check finds the key's spec. pkey is an "openssl pkey" command that reads this key from FILE.
-func (info publicKeyInfo) check(pkey string) (kms.KeySpec, []byte, error) {
+func (info publicKeyInfo) check(pkey string) (awstypes.KeySpec, []byte, error) {
 	if info.Algorithm.Algorithm.Equal(oidRSAPSS) {
 		info.Algorithm = rsaAlgorithm
 	}

@@ -13,19 +13,19 @@ import (
 )
 
 // signatureSizes are in bytes. Those of ECDSA vary.
-var signatureSizes = map[kms.KeySpec]int{
-	kms.RSA2048: 256, kms.RSA3072: 384, kms.RSA4096: 512, kms.ECCNistEdwards25519: 64,
-	kms.MLDSA44: 2420, kms.MLDSA65: 3309, kms.MLDSA87: 4627,
+var signatureSizes = map[awstypes.KeySpec]int{
+	awstypes.RSA2048: 256, awstypes.RSA3072: 384, awstypes.RSA4096: 512, awstypes.ECCNistEdwards25519: 64,
+	awstypes.MLDSA44: 2420, awstypes.MLDSA65: 3309, awstypes.MLDSA87: 4627,
 }
 
 // scalarSizes are those of the two numbers of an ECDSA signature, which WebCrypto and JWS concatenate.
-var scalarSizes = map[kms.KeySpec]int{kms.ECCNistP256: 32, kms.ECCSecgP256K1: 32, kms.ECCNistP384: 48, kms.ECCNistP521: 66}
+var scalarSizes = map[awstypes.KeySpec]int{awstypes.ECCNistP256: 32, awstypes.ECCSecgP256K1: 32, awstypes.ECCNistP384: 48, awstypes.ECCNistP521: 66}
 
 // transitSignature matches a signature of Vault's transit engine, alone or in the output of vault write.
 var transitSignature = lazyre.New(`\bvault:v\d+:([\w+/=-]+)`)
 
 // Signature returns the signature in a file, in the form that keys of the spec produce.
-func Signature(data []byte, spec kms.KeySpec) ([]byte, error) {
+func Signature(data []byte, spec awstypes.KeySpec) ([]byte, error) {
 	if found := transitSignature.FindAllStringSubmatch(textfile.Decode(data), 2); len(found) == 1 {
 		data = []byte(found[0][1])
 	}
@@ -54,7 +54,7 @@ func Signature(data []byte, spec kms.KeySpec) ([]byte, error) {
 	return nil, fmt.Errorf("its %d bytes are not valid as a signature of a key of type %s, in binary, hex, base64 or the AWS CLI's output", len(data), spec)
 }
 
-func isSignature(data []byte, spec kms.KeySpec) bool {
+func isSignature(data []byte, spec awstypes.KeySpec) bool {
 	if size, fixed := signatureSizes[spec]; fixed {
 		return len(data) == size
 	}

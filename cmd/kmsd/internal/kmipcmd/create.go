@@ -44,7 +44,7 @@ func (c *kmipCreateCmd) Validate() error {
 		return fmt.Errorf("--server: %w", err)
 	case c.Group != "" && !fsm.ValidKMIPName(c.Group):
 		return errors.New("--group must be " + kmipNameRule)
-	case c.Region != "" && !kms.ValidRegion(c.Region):
+	case c.Region != "" && !awstypes.ValidRegion(c.Region):
 		return errors.New("--region is not a valid Region name")
 	case c.Role == "" && len(kmipRolePrefix+c.Name) > maxRoleName:
 		return errors.New("the name is too long for the role " + kmipRolePrefix + "NAME: use at most " +
@@ -56,7 +56,7 @@ func (c *kmipCreateCmd) Validate() error {
 // Run creates the key pair, the role and the client. If the cluster refuses the client, it removes the
 // other two again. After any other failure they stay, and the same command continues with them.
 func (c *kmipCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
-	named, _ := kms.ParseARN(c.Key)
+	named, _ := awstypes.ParseARN(c.Key)
 	client, err := c.ClientIn(std, cmp.Or(named.Region, c.Region))
 	if err != nil {
 		return err
@@ -65,7 +65,7 @@ func (c *kmipCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	key, _ := kms.ParseARN(keyARN)
+	key, _ := awstypes.ParseARN(keyARN)
 	in := &admin.CreateKMIPClientRequest{Name: c.Name, Key: keyARN, Role: c.Role, Product: &c.Product, Days: &c.Days}
 	if c.Group != "" {
 		in.Group = &c.Group
@@ -88,7 +88,7 @@ func (c *kmipCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 }
 
 func (c *kmipCreateCmd) create(ctx context.Context, client *adminclient.Client, iam *kmsclient.Client, in *admin.CreateKMIPClientRequest) (*admin.KMIPCredential, error) {
-	key, _ := kms.ParseARN(in.Key)
+	key, _ := awstypes.ParseARN(in.Key)
 	public, _ := kmipcert.ParseRequest(in.CSR, key.Account, c.Name) // the cluster reports an invalid request
 	fingerprint := fmt.Sprintf("%x", sha256.Sum256(public))
 	role := kmipRole{client: client, iam: iam, name: kmipRolePrefix + c.Name, fingerprint: fingerprint}

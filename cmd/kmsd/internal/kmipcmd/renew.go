@@ -81,6 +81,6 @@ func (c *kmipRenewCmd) account(ctx context.Context, client *adminclient.Client) 
 	if i < 0 {
 		return "", &cli.ExitError{Code: cli.ExitRefused, Err: errors.New("the account has no KMIP client " + c.Name)}
 	}
-	arn, _ := kms.ParseARN(list.Clients[i].ARN)
+	arn, _ := awstypes.ParseARN(list.Clients[i].ARN)
 	return arn.Account, nil
 }

@@ -26,7 +26,7 @@ var kmipReaders = map[string][]string{
 }
 
 // kmipPolicy allows a product's operations on the objects of a group, and the key only through KMIP.
-func kmipPolicy(product, group, keyARN string, key kms.ARN) string {
+func kmipPolicy(product, group, keyARN string, key awstypes.ARN) string {
 	onObjects, onKey := []string{"kmip:*"}, []string{"kms:Decrypt", "kms:GenerateDataKey"}
 	if actions, ok := kmipReaders[product]; ok {
 		onObjects, onKey = actions, []string{"kms:Decrypt"}

@@ -22,7 +22,7 @@ type Console struct {
 
 // Validate checks the Region.
 func (c *Console) Validate() error {
-	if c.Region != "" && !kms.ValidRegion(c.Region) {
+	if c.Region != "" && !awstypes.ValidRegion(c.Region) {
 		return errors.New("--region is not a valid Region name")
 	}
 	return nil
@@ -48,7 +48,7 @@ func (c *Console) Run(ctx context.Context, std *cli.Streams) error {
 // linkFailure returns the command's error for a link that was not created.
 func linkFailure(err error) error {
 	refusal, answered := errors.AsType[*adminclient.Error](err)
-	if answered && refusal.Code == kms.CodeUnknownOperation {
+	if answered && refusal.Code == awstypes.CodeUnknownOperation {
 		err = errors.New("this node has no console: it runs with --console-enabled=false, or an older release")
 		return &cli.ExitError{Code: cli.ExitRefused, Err: err}
 	}

@@ -70,5 +70,5 @@ func stringList(claim any) (texts []string) {
 
 // sessionName returns the name that the console would give the session.
 func (t *idToken) sessionName() string {
-	return kms.SessionNameFor(cmp.Or(t.claim("email"), t.claim("preferred_username"), t.claim("sub")))
+	return awstypes.SessionNameFor(cmp.Or(t.claim("email"), t.claim("preferred_username"), t.claim("sub")))
 }

@@ -46,7 +46,7 @@ func (f ssoFlags) check(urls []string) error {
 		return errors.New("pass either --team or --role")
 	case f.Issuer != "" && f.Client == "":
 		return errors.New("--issuer requires --client")
-	case f.Account != "" && !kms.ValidAccount(f.Account):
+	case f.Account != "" && !awstypes.ValidAccount(f.Account):
 		return errors.New("--account takes 12 digits")
 	}
 	return nil

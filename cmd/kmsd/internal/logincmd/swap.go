@@ -61,11 +61,11 @@ func (c *Login) withNewKey(ctx context.Context, std *cli.Streams, ca []byte) (pr
 	if err != nil {
 		return "", err
 	}
-	arn, _ := kms.ParseARN(caller.Arn)
+	arn, _ := awstypes.ParseARN(caller.Arn)
 	switch userPath, isUser := strings.CutPrefix(arn.Resource, "user"); {
 	case !isUser || c.saved.SessionToken != "":
 		return "", cli.Usagef("--rotate replaces only a person's own access key, and the profile is that of %s", caller.Arn)
-	case strings.HasPrefix(userPath, kms.AppPath):
+	case strings.HasPrefix(userPath, awstypes.AppPath):
 		return "", cli.Usagef("the profile is that of an application: use %s", safetext.NewCommand("kmsd app rotate", path.Base(caller.Arn)))
 	}
 	s := &swap{c, std, ca, caller.Arn, c.saved}

@@ -96,11 +96,11 @@ func (c *Whoami) addAdminRows(std *cli.Streams, endpoint string, forPerson bool,
 
 // teamsOf returns the team of a session, or those of a local user who may read them.
 func teamsOf(ctx context.Context, client *kmsclient.Client, principal string) (teams []string) {
-	if _, session, isTeam := strings.Cut(principal, ":assumed-role/"+kms.TeamPrefix); isTeam {
+	if _, session, isTeam := strings.Cut(principal, ":assumed-role/"+awstypes.TeamPrefix); isTeam {
 		team, _, _ := strings.Cut(session, "/")
 		return []string{team}
 	}
-	_, name, isPerson := strings.Cut(principal, ":user"+kms.PeoplePath)
+	_, name, isPerson := strings.Cut(principal, ":user"+awstypes.PeoplePath)
 	if !isPerson {
 		return nil
 	}
@@ -109,7 +109,7 @@ func teamsOf(ctx context.Context, client *kmsclient.Client, principal string) (t
 	}
 	_ = client.Call(ctx, "iam:ListGroupsForUser", kmsclient.Input{"UserName": name}, &out) // only invited users, owners and administrators may
 	for _, arn := range out.ARNs {
-		if _, team, isTeam := strings.Cut(arn, ":group"+kms.TeamPath+kms.TeamPrefix); isTeam {
+		if _, team, isTeam := strings.Cut(arn, ":group"+awstypes.TeamPath+awstypes.TeamPrefix); isTeam {
 			teams = append(teams, team)
 		}
 	}
@@ -123,7 +123,7 @@ func prefixesOf(ctx context.Context, client *kmsclient.Client, teams []string) (
 	}
 	var attached []string
 	for _, team := range teams {
-		in := kmsclient.Input{"RoleName": kms.TeamPrefix + team}
+		in := kmsclient.Input{"RoleName": awstypes.TeamPrefix + team}
 		for page, err := range kmsclient.Pages[policies](ctx, client, "iam:ListAttachedRolePolicies", in) {
 			if err != nil {
 				return nil

@@ -87,7 +87,7 @@ func (s *awsSource) locator(ctx context.Context, listed []*entry) (func(kind, na
 		known[listed[0].SourceARN] = transfer.Key{}
 	}
 	sample, err := s.anyARN(ctx, known)
-	arn, _ := kms.ParseARN(sample)
+	arn, _ := awstypes.ParseARN(sample)
 	arn.Region = s.client.Region()
 	return func(kind, name string) string {
 		if !s.selects(name) {

@@ -24,9 +24,9 @@ func (p policy) doubtsAboutConditions() (doubts []string) {
 		}
 	}
 	all := strings.Join(patterns, ", ")
-	isAdapted := strings.Contains(all, kms.AppPath) || strings.Contains(all, kms.PeoplePath)
+	isAdapted := strings.Contains(all, awstypes.AppPath) || strings.Contains(all, awstypes.PeoplePath)
 	if all != "" && !isAdapted {
-		doubts = append(doubts, "its Deny of the wildcard "+all+" may not match applications or people, such as user"+kms.AppPath+"NAME")
+		doubts = append(doubts, "its Deny of the wildcard "+all+" may not match applications or people, such as user"+awstypes.AppPath+"NAME")
 	}
 	denies := policy{statements: slices.DeleteFunc(slices.Clone(p.statements), statement.allows)}
 	if key := denies.findAny("aws:PrincipalTag/", "aws:PrincipalType"); key != "" {

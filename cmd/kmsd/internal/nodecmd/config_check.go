@@ -48,9 +48,9 @@ func (c *ConfigCheck) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.becomeNodeUser(std); err != nil {
 		return err
 	}
-	check := node.CheckStart(ctx, &c.Config, wallTime(std))
+	check := server.CheckStart(ctx, &c.Config, wallTime(std))
 	defer check.HSMs.Close()
-	if err := check.Err(node.StartInvalid); err != nil {
+	if err := check.Err(server.StartInvalid); err != nil {
 		return &cli.ExitError{Code: cli.ExitUsage, Err: err}
 	}
 	tree := effectiveSettings(&c.Config)
@@ -72,11 +72,11 @@ func (c *ConfigCheck) Run(ctx context.Context, std *cli.Streams) error {
 		fmt.Fprintf(std.Err, "Warning: the data directory's volume is not mounted\n  fix: sudo mount %s\n", safetext.ShellWord(missing))
 	}
 	for _, problem := range check.Problems {
-		if problem.Severity < node.StartFails {
+		if problem.Severity < server.StartFails {
 			printProblem(std, problem)
 		}
 	}
-	if err := errors.Join(check.Err(node.StartFails), serviceErr, c.Config.CheckSeals(ctx, check.HSMs, std.Err)); err != nil {
+	if err := errors.Join(check.Err(server.StartFails), serviceErr, c.Config.CheckSeals(ctx, check.HSMs, std.Err)); err != nil {
 		return withPermissionAdvice(&c.Config, err)
 	}
 	c.checkOwnKey(ctx, std)
@@ -98,19 +98,19 @@ func (c *ConfigCheck) becomeNodeUser(std *cli.Streams) error {
 	return owner.Become()
 }
 
-func printProblem(std *cli.Streams, problem node.StartProblem) {
+func printProblem(std *cli.Streams, problem server.StartProblem) {
 	fmt.Fprintf(std.Err, "Warning: %s\n", safetext.Line(problem.String()))
 	_ = doctor.PrintFix(std.Err, 2, problem.Result().Fix)
 }
 
 // checkOwnKey only warns, because such a node starts while other members serve.
 func (c *ConfigCheck) checkOwnKey(ctx context.Context, std *cli.Streams) {
-	own, err := node.IsSealedUnderOwnKey(ctx, &c.Config, stateReader(std, &c.Config))
+	own, err := server.IsSealedUnderOwnKey(ctx, &c.Config, stateReader(std, &c.Config))
 	if err != nil {
 		fmt.Fprintln(std.Err, "kmsd: only the running node can tell whether its own cluster seals it:", safetext.Line(err.Error()))
 	}
 	if own {
-		printProblem(std, node.SealUnderOwnKey)
+		printProblem(std, server.SealUnderOwnKey)
 	}
 }
 

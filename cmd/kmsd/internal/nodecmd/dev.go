@@ -63,9 +63,9 @@ func (d *Dev) Validate() error {
 		return errors.New("--test-credentials cannot be used with KMSD_ROOT_ACCESS_KEY_ID or KMSD_ROOT_SECRET_ACCESS_KEY")
 	case d.Socket != "" && isNodeDir(filepath.Dir(d.Socket)):
 		return fmt.Errorf("--socket: %s is a server's data directory, which kmsd dev must not use", filepath.Dir(d.Socket))
-	case !kms.ValidAccount(d.Account):
+	case !awstypes.ValidAccount(d.Account):
 		return errors.New("--account must be 12 digits")
-	case !kms.ValidRegion(d.Region):
+	case !awstypes.ValidRegion(d.Region):
 		return errors.New("--region is not a valid Region name")
 	case (d.AccessKeyID == "") != (d.SecretAccessKey == ""):
 		return errors.New("KMSD_ROOT_ACCESS_KEY_ID and KMSD_ROOT_SECRET_ACCESS_KEY must be set together")
@@ -103,7 +103,7 @@ func isNodeDir(dir string) bool {
 }
 
 // warnIfExposed prints a warning if other machines may reach a listener.
-func (d *Dev) warnIfExposed(std *cli.Streams, root node.Credential) {
+func (d *Dev) warnIfExposed(std *cli.Streams, root server.Credential) {
 	if host, _, err := net.SplitHostPort(d.KMIPListen); err == nil && !isLoopback(host) {
 		fmt.Fprintf(std.Err, "WARNING: kmsd dev serves KMIP on %s. Never use it for real keys or secrets.\n", d.KMIPListen)
 	}
@@ -129,24 +129,24 @@ func (d *Dev) Run(ctx context.Context, std *cli.Streams) error {
 	if len(d.Command) > 0 {
 		return d.runCommand(ctx, std)
 	}
-	return d.withCluster(ctx, std, func(c *node.DevCluster) error { return d.serve(ctx, c, std) })
+	return d.withCluster(ctx, std, func(c *server.DevCluster) error { return d.serve(ctx, c, std) })
 }
 
 // withCluster starts and fills the cluster, calls use unless ctx is canceled by then, and stops the cluster.
-func (d *Dev) withCluster(ctx context.Context, std *cli.Streams, use func(*node.DevCluster) error) error {
-	cfg := &node.DevConfig{
+func (d *Dev) withCluster(ctx context.Context, std *cli.Streams, use func(*server.DevCluster) error) error {
+	cfg := &server.DevConfig{
 		Nodes: d.Nodes, Listen: d.Listen, Data: d.Data, Account: d.Account, KMIPListen: d.KMIPListen, KMIPNames: d.KMIPName,
 		AccessKeyID: d.AccessKeyID, SecretAccessKey: d.SecretAccessKey, DroppedLogLines: std.Queue.Dropped,
 		Host: clusterHost(std), Clock: std.Clock, Console: d.Console, Socket: d.Socket,
 	}
 	if d.TestCredentials {
-		cfg.AccessKeyID, cfg.SecretAccessKey = node.TestAccessKeyID, node.TestSecretAccessKey
+		cfg.AccessKeyID, cfg.SecretAccessKey = server.TestAccessKeyID, server.TestSecretAccessKey
 	}
 	seeding, err := d.readSeed(cfg)
 	if err != nil {
 		return err
 	}
-	c, err := node.StartDev(ctx, cfg, d.logger(std))
+	c, err := server.StartDev(ctx, cfg, d.logger(std))
 	if err != nil && ctx.Err() != nil {
 		return nil // interrupted before it was ready; StartDev has stopped the nodes
 	}
@@ -158,13 +158,13 @@ func (d *Dev) withCluster(ctx context.Context, std *cli.Streams, use func(*node.
 	if err == nil && ctx.Err() == nil {
 		err = use(c)
 	}
-	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), node.DevStopTimeout)
+	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), server.DevStopTimeout)
 	defer cancel()
 	return errors.Join(withExitCode(err), c.Stop(stopping))
 }
 
 // prepare fills the cluster.
-func (d *Dev) prepare(ctx context.Context, c *node.DevCluster, s *seeding, std *cli.Streams) error {
+func (d *Dev) prepare(ctx context.Context, c *server.DevCluster, s *seeding, std *cli.Streams) error {
 	if err := s.apply(ctx, c, std); err != nil && ctx.Err() == nil {
 		return err
 	}
@@ -177,7 +177,7 @@ func (d *Dev) prepare(ctx context.Context, c *node.DevCluster, s *seeding, std *
 
 // serve announces the cluster and waits. The hints go to standard error, because a shell
 // may evaluate standard output.
-func (d *Dev) serve(ctx context.Context, c *node.DevCluster, std *cli.Streams) error {
+func (d *Dev) serve(ctx context.Context, c *server.DevCluster, std *cli.Streams) error {
 	hint := signalHint(c) + d.consoleHint(ctx, c, std)
 	if ctx.Err() != nil {
 		return nil // stopped before it was ready
@@ -192,8 +192,8 @@ func (d *Dev) serve(ctx context.Context, c *node.DevCluster, std *cli.Streams) e
 // Announce waits until every node is ready and prints how to reach the cluster. The
 // environment file is renamed into place: once the new one exists, it is complete and the
 // cluster is ready.
-func (d *Dev) Announce(ctx context.Context, c *node.DevCluster, std *cli.Streams) error {
-	starting, cancel := context.WithTimeout(ctx, node.DevStartTimeout)
+func (d *Dev) Announce(ctx context.Context, c *server.DevCluster, std *cli.Streams) error {
+	starting, cancel := context.WithTimeout(ctx, server.DevStartTimeout)
 	defer cancel()
 	if err := c.WaitReady(starting); err != nil {
 		if ctx.Err() != nil {

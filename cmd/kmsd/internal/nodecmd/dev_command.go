@@ -55,7 +55,7 @@ func (d *Dev) runCommand(ctx context.Context, std *cli.Streams) error {
 		return context.Cause(ctx)
 	}
 	var outcome error
-	err := d.withCluster(starting, std, func(c *node.DevCluster) error {
+	err := d.withCluster(starting, std, func(c *server.DevCluster) error {
 		defer c.Watch(starting, std.PrintError)()
 		outcome = d.execute(c, std, signals)
 		return nil
@@ -66,7 +66,7 @@ func (d *Dev) runCommand(ctx context.Context, std *cli.Streams) error {
 	return cmp.Or(outcome, err)
 }
 
-func (d *Dev) execute(c *node.DevCluster, std *cli.Streams, signals *signalRelay) error {
+func (d *Dev) execute(c *server.DevCluster, std *cli.Streams, signals *signalRelay) error {
 	empty, err := os.MkdirTemp("", "kmsd-dev-")
 	if err != nil {
 		return err

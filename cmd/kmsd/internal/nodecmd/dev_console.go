@@ -12,7 +12,7 @@ import (
 )
 
 // fill adds the sample data, if it was asked for.
-func (d *Dev) fill(ctx context.Context, c *node.DevCluster, std *cli.Streams) error {
+func (d *Dev) fill(ctx context.Context, c *server.DevCluster, std *cli.Streams) error {
 	if !d.Demo {
 		return nil
 	}
@@ -28,7 +28,7 @@ func (d *Dev) fill(ctx context.Context, c *node.DevCluster, std *cli.Streams) er
 
 // consoleHint returns the lines that say how to open the console, or "" if it is turned off. The
 // cluster is useful without a link, so a failure only changes the text.
-func (d *Dev) consoleHint(ctx context.Context, c *node.DevCluster, std *cli.Streams) string {
+func (d *Dev) consoleHint(ctx context.Context, c *server.DevCluster, std *cli.Streams) string {
 	if !d.Console.Enabled {
 		return ""
 	}
@@ -40,7 +40,7 @@ func (d *Dev) consoleHint(ctx context.Context, c *node.DevCluster, std *cli.Stre
 		"This link works once, for five minutes. For another, export the variables and run: kmsd console\n"
 }
 
-func (d *Dev) consoleLink(ctx context.Context, c *node.DevCluster, std *cli.Streams) (string, error) {
+func (d *Dev) consoleLink(ctx context.Context, c *server.DevCluster, std *cli.Streams) (string, error) {
 	client, err := adminclient.New(adminclient.Config{
 		Endpoint: c.Endpoint(0), Dial: std.Dial, UserAgent: "kmsd/" + version.Current().Version,
 		Credentials: &adminclient.Credentials{AccessKeyID: c.Root.ID, SecretAccessKey: c.Root.Secret},

@@ -12,7 +12,7 @@ import (
 )
 
 // variables returns what a client of the cluster needs, as NAME=VALUE.
-func (d *Dev) variables(c *node.DevCluster) []string {
+func (d *Dev) variables(c *server.DevCluster) []string {
 	return []string{
 		"AWS_ENDPOINT_URL=" + c.Endpoint(0), "AWS_ACCESS_KEY_ID=" + c.Root.ID, "AWS_SECRET_ACCESS_KEY=" + c.Root.Secret,
 		"AWS_REGION=" + d.Region, "AWS_DEFAULT_REGION=" + d.Region,
@@ -20,7 +20,7 @@ func (d *Dev) variables(c *node.DevCluster) []string {
 }
 
 // quotedVariables returns the variables for a shell.
-func (d *Dev) quotedVariables(c *node.DevCluster) (quoted []string) {
+func (d *Dev) quotedVariables(c *server.DevCluster) (quoted []string) {
 	for _, variable := range d.variables(c) {
 		name, value, _ := strings.Cut(variable, "=")
 		quoted = append(quoted, name+"="+safetext.ShellWord(value))
@@ -30,7 +30,7 @@ func (d *Dev) quotedVariables(c *node.DevCluster) (quoted []string) {
 
 // commandEnvironment returns an environment that leads only to the cluster. The empty directory takes
 // the place of ~/.aws, and of the data directory with a real node's admin socket.
-func (d *Dev) commandEnvironment(c *node.DevCluster, std *cli.Streams, empty string) []string {
+func (d *Dev) commandEnvironment(c *server.DevCluster, std *cli.Streams, empty string) []string {
 	inherited := slices.DeleteFunc(std.Environ(), func(variable string) bool {
 		return strings.HasPrefix(variable, "AWS_") || strings.HasPrefix(variable, "KMSD_")
 	})

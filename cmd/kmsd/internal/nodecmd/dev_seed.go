@@ -21,7 +21,7 @@ type seeding struct {
 var errSeeding = errors.New("the development cluster is being filled")
 
 // readSeed reads the seed file, if there is one, and prepares the cluster's configuration for it.
-func (d *Dev) readSeed(cfg *node.DevConfig) (s *seeding, err error) {
+func (d *Dev) readSeed(cfg *server.DevConfig) (s *seeding, err error) {
 	s = new(seeding)
 	if d.Seed != "" || d.Demo {
 		cfg.Starting = s.pending
@@ -50,7 +50,7 @@ func (s *seeding) pending() error {
 	return errSeeding
 }
 
-func (s *seeding) apply(ctx context.Context, c *node.DevCluster, std *cli.Streams) error {
+func (s *seeding) apply(ctx context.Context, c *server.DevCluster, std *cli.Streams) error {
 	if s.file == nil {
 		return nil
 	}

@@ -66,7 +66,7 @@ func (r *signalRelay) stop() {
 }
 
 // signalHint says how to stop a node, if the cluster has one to spare.
-func signalHint(c *node.DevCluster) string {
+func signalHint(c *server.DevCluster) string {
 	if len(c.Nodes) == 1 {
 		return ""
 	}
@@ -74,7 +74,7 @@ func signalHint(c *node.DevCluster) string {
 }
 
 // stopNodesOnSignal waits for the cluster. Each SIGUSR1 stops a node, except for the last one.
-func stopNodesOnSignal(ctx context.Context, c *node.DevCluster, std *cli.Streams) error {
+func stopNodesOnSignal(ctx context.Context, c *server.DevCluster, std *cli.Streams) error {
 	for std.NotifyContext != nil && len(c.Nodes) > 1 {
 		untilSignal, stop := std.NotifyContext(ctx, syscall.SIGUSR1)
 		err := c.Wait(untilSignal)

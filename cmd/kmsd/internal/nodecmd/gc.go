@@ -21,7 +21,7 @@ const maxGarbage = 256 << 20
 // The limit is soft, so a state that needs more slows the node down instead of terminating it.
 func tuneGC(getenv func(string) string) {
 	earlygc.Restore()
-	memory := node.AvailableMemory()
+	memory := server.AvailableMemory()
 	if getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(memory / 4 * 3)
 	}

@@ -39,14 +39,14 @@ type Init struct {
 
 // Validate checks the rules that need more than one flag.
 func (c *Init) Validate() error {
-	if c.Account != "" && !kms.ValidAccount(c.Account) {
+	if c.Account != "" && !awstypes.ValidAccount(c.Account) {
 		return errors.New("--account must be 12 digits")
 	}
 	if slices.Equal(c.Regions, []string{cli.AllRegions}) {
 		c.Regions = nil
 	}
 	for _, region := range c.Regions {
-		if !kms.ValidRegion(region) {
+		if !awstypes.ValidRegion(region) {
 			return fmt.Errorf("--regions: %q is not a valid Region name", region)
 		}
 	}
@@ -77,7 +77,7 @@ type InitResult struct {
 
 // Run creates a single-node cluster.
 func (c *Init) Run(ctx context.Context, std *cli.Streams) error {
-	if err := node.CheckFIPSMode(); err != nil {
+	if err := server.CheckFIPSMode(); err != nil {
 		return err
 	}
 	if err := c.createOrRestore(ctx, std); err != nil {
@@ -133,7 +133,7 @@ func (c *Init) withUnusedShares(err error) error {
 
 // createWith creates the cluster under an open seal. No node can start unless announce succeeds.
 func (c *Init) createWith(ctx context.Context, sealer seal.Sealer, recovery *backupfile.Recovery, announce func(*InitResult) error) error {
-	root, now := node.NewCredential(), time.Now()
+	root, now := server.NewCredential(), time.Now()
 	out := &InitResult{
 		Account: c.Account, AccessKeyID: root.ID, SecretAccessKey: root.Secret,
 		RecoveryIdentity: recovery.RecoveryIdentity, RecoveryRecipient: recovery.RecoveryRecipient, RecoveryShares: recovery.RecoveryShares,
@@ -154,7 +154,7 @@ func (c *Init) createWith(ctx context.Context, sealer seal.Sealer, recovery *bac
 				g.Config = &fsm.Config{Regions: fsm.NewRegions(c.Regions)}
 			}
 			ca = apitls.EncodePEM(g.Authority.API.Cert)
-			return node.AddOperator(g, keyring, out.Account, root, now)
+			return server.AddOperator(g, keyring, out.Account, root, now)
 		},
 		Announce: func(f *cluster.InitResult) error {
 			out.ClusterID, out.NodeID, out.SealShares = f.ClusterID, f.NodeIDs[0], config.TakeShares(sealer)

@@ -58,7 +58,7 @@ type JoinResult struct {
 
 // Run makes this node a member.
 func (c *Join) Run(ctx context.Context, std *cli.Streams) error {
-	if err := node.CheckFIPSMode(); err != nil {
+	if err := server.CheckFIPSMode(); err != nil {
 		return err
 	}
 	if err := machine.RemoveLostAndFound(c.Config.Data); err != nil {
@@ -85,7 +85,7 @@ func (c *Join) joinWith(ctx context.Context, std *cli.Streams, sealer seal.Seale
 		Advertise: c.Config.Cluster.Advertise, APIAddress: c.Config.API.Advertise, Logger: c.Config.Log.Logger(std.Err),
 		Host: clusterHost(std), Clock: std.Clock, Site: c.Config.Site, NonVoter: c.NonVoter,
 		SealKeys:    func() []string { return config.ClusterKeysOf(sealer) },
-		UnderOwnKey: func() { printProblem(std, node.SealUnderOwnKey) },
+		UnderOwnKey: func() { printProblem(std, server.SealUnderOwnKey) },
 	})
 	out := JoinResult{c.Config.Data, config.TakeShares(sealer)}
 	if out.SealShares != nil {
@@ -95,7 +95,7 @@ func (c *Join) joinWith(ctx context.Context, std *cli.Streams, sealer seal.Seale
 	} else if err == nil {
 		err = c.show(std, out)
 	}
-	var refusal *kms.Error
+	var refusal *awstypes.Error
 	if errors.As(err, &refusal) {
 		return &cli.ExitError{Code: cli.ExitRefused, Err: fmt.Errorf("joining the cluster: %w", err)}
 	}

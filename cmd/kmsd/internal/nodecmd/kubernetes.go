@@ -100,7 +100,7 @@ type kubernetesRestore struct {
 
 // Run prepares the first node from the backup on standard input.
 func (c *kubernetesRestore) Run(ctx context.Context, std *cli.Streams) error {
-	if err := node.CheckFIPSMode(); err != nil {
+	if err := server.CheckFIPSMode(); err != nil {
 		return err
 	}
 	p, err := c.open(std)

@@ -29,7 +29,7 @@ func warnOfNewerCopies(ctx context.Context, std *cli.Streams, backups *config.Ba
 	if err != nil {
 		warn("backup.dir may have a backup that is ahead of this node, but cannot be read: %v.", safetext.Redact(err.Error()))
 	}
-	switch ahead := node.BackupsAhead(s.State, backups.Dir, files); {
+	switch ahead := server.BackupsAhead(s.State, backups.Dir, files); {
 	case len(ahead) == 0:
 	case s.Dropped != nil:
 		warn("the backup %s has writes that are dropped. kmsd doctor fails until you move it out of backup.dir.", ahead[0])
@@ -47,7 +47,7 @@ func listWithTimeout(ctx context.Context, backups *config.Backup) ([]string, err
 	done := make(chan error, 1)
 	go func() {
 		var err error
-		files, err = node.ListBackups(ctx, backups)
+		files, err = server.ListBackups(ctx, backups)
 		done <- err
 	}()
 	select {

@@ -92,10 +92,10 @@ func (c *Server) whyOnlyRoot(ctx context.Context, std *cli.Streams, owner *machi
 		return err
 	}
 	checkFiles := func() error {
-		return errors.Join(cluster.CheckFiles(cfg.Data), node.CheckStart(ctx, cfg, wallTime(std)).Err(node.StartFails))
+		return errors.Join(cluster.CheckFiles(cfg.Data), server.CheckStart(ctx, cfg, wallTime(std)).Err(server.StartFails))
 	}
 	checkSeals := func() error {
-		stores := node.CheckStart(ctx, cfg, wallTime(std)).HSMs
+		stores := server.CheckStart(ctx, cfg, wallTime(std)).HSMs
 		defer stores.Close()
 		return cfg.CheckSeals(ctx, stores, io.Discard)
 	}

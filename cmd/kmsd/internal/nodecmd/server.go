@@ -51,7 +51,7 @@ func (c *Server) Run(ctx context.Context, std *cli.Streams) error {
 	for _, warning := range c.Config.FileWarnings() {
 		log.Warn("check the configuration file", "why", warning)
 	}
-	if err := node.CheckFIPSMode(); err != nil {
+	if err := server.CheckFIPSMode(); err != nil {
 		log.Warn("some operations will fail", "why", err)
 	}
 	if err := c.dropRoot(ctx, log, std); err != nil {
@@ -92,11 +92,11 @@ func (c *Server) Run(ctx context.Context, std *cli.Streams) error {
 }
 
 // open opens the node and its listeners.
-func (c *Server) open(ctx context.Context, log *slog.Logger, std *cli.Streams) (_ *node.Node, err error) {
+func (c *Server) open(ctx context.Context, log *slog.Logger, std *cli.Streams) (_ *server.Node, err error) {
 	if config.CheckEmptyDir(c.Config.Data) == nil {
 		return nil, noNodeError(c.Config.Data, fmt.Errorf("%s contains no node: run kmsd join to join an existing cluster, or kmsd init to create a new one", c.Config.Data))
 	}
-	cfg, err := node.NewConfig(ctx, &c.Config, log)
+	cfg, err := server.NewConfig(ctx, &c.Config, log)
 	if err != nil {
 		return nil, err
 	}
@@ -112,7 +112,7 @@ func (c *Server) open(ctx context.Context, log *slog.Logger, std *cli.Streams) (
 		cfg.SealSecret, cfg.CheckSealSecret = c.member.SealSecret(), c.member.CheckSealSecret
 	}
 	var listeners []net.Listener
-	cfg.Listen = func(cfg *node.Config) (err error) {
+	cfg.Listen = func(cfg *server.Config) (err error) {
 		listen := func(addr string) (l net.Listener) {
 			if addr == "" || err != nil {
 				return nil
@@ -129,7 +129,7 @@ func (c *Server) open(ctx context.Context, log *slog.Logger, std *cli.Streams) (
 		cfg.XKSListener, cfg.KMIPListener = listen(c.Config.XKS.Listen), listen(c.Config.KMIP.Listen)
 		return err
 	}
-	m, err := node.Open(ctx, cfg)
+	m, err := server.Open(ctx, cfg)
 	if err == nil {
 		return m, nil
 	}
@@ -161,7 +161,7 @@ func addresses(listeners []net.Listener) []string {
 }
 
 // reloadOnHangup reloads the TLS certificates on each SIGHUP.
-func reloadOnHangup(ctx context.Context, std *cli.Streams, m *node.Node) {
+func reloadOnHangup(ctx context.Context, std *cli.Streams, m *server.Node) {
 	hangups := make(chan os.Signal, 1)
 	stop := std.NotifyHangup(hangups)
 	defer stop()

@@ -21,7 +21,7 @@ import (
 // SetParser gives the server a function that parses its command line again, with the configuration file as it is then.
 func (c *Server) SetParser(parse func() (*Server, error)) { c.parse = parse }
 
-// settingsReader returns node.Config.ReadSettings, which is nil unless the settings come from a regular file.
+// settingsReader returns server.Config.ReadSettings, which is nil unless the settings come from a regular file.
 func (c *Server) settingsReader(std *cli.Streams) func() (*config.Config, error) {
 	if !canReadAgain(c.ConfigFile.Config) || c.parse == nil {
 		return nil
@@ -57,7 +57,7 @@ func noNodeError(dataDir string, err error) error {
 // withPermissionAdvice adds the remedy to an error that the owner or mode of the node's files has caused.
 func withPermissionAdvice(cfg *config.Config, err error) error {
 	if errors.Is(err, durable.ErrNotPrivate) && errors.Is(cluster.CheckFiles(cfg.Data), durable.ErrNotPrivate) {
-		return fmt.Errorf("%w. To repair the permissions, run: %s", err, node.RepairFiles(cfg.Data, err))
+		return fmt.Errorf("%w. To repair the permissions, run: %s", err, server.RepairFiles(cfg.Data, err))
 	}
 	file, ok := errors.AsType[*fs.PathError](err)
 	if !ok || !errors.Is(file, fs.ErrPermission) {
@@ -65,7 +65,7 @@ func withPermissionAdvice(cfg *config.Config, err error) error {
 	}
 	for _, dir := range []string{cfg.Data, cfg.Audit.Dir} {
 		if strings.HasPrefix(file.Path+"/", strings.TrimSuffix(dir, "/")+"/") {
-			return fmt.Errorf("%w. If root has left files there, run: %s", err, node.RepairFiles(dir, err))
+			return fmt.Errorf("%w. If root has left files there, run: %s", err, server.RepairFiles(dir, err))
 		}
 	}
 	if seals, _ := cfg.Seals(); slices.Contains(seals.Files(), file.Path) {

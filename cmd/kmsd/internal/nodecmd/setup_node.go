@@ -55,7 +55,7 @@ func (s *setupRun) checkSettings(ctx context.Context) error {
 		return nil
 	}
 	return s.user.Do(func() error {
-		err := node.CheckStart(ctx, &s.Config, wallTime(s.std)).Err(node.StartInvalid)
+		err := server.CheckStart(ctx, &s.Config, wallTime(s.std)).Err(server.StartInvalid)
 		if err == nil && s.clusterID != "" {
 			err = s.Config.CheckSeals(ctx, config.HSMs{}, io.Discard)
 		} else if err == nil {

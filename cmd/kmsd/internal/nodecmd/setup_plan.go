@@ -45,7 +45,7 @@ func (s *setupRun) chooseAction(ctx context.Context) (err error) {
 	case s.Reseal:
 		return fmt.Errorf("--reseal: %s contains no node", s.Config.Data)
 	}
-	if err := node.CheckFIPSMode(); err != nil {
+	if err := server.CheckFIPSMode(); err != nil {
 		return err
 	}
 	if !s.Init && len(s.Join) == 0 {

@@ -24,7 +24,7 @@ const (
 // place of a member at the same address that no longer answers.
 func (m *Member) Vouch(ctx context.Context, a cluster.Applicant) (tokenID string, err error) {
 	if m.node.Load() == nil {
-		return "", kms.ErrUnavailable
+		return "", awstypes.ErrUnavailable
 	}
 	id, err := m.verifier.Verify(ctx, a.Token, time.Now())
 	ordinal, ours := m.pod.ordinalOf(id.Pod)
@@ -94,7 +94,7 @@ func propose(ctx context.Context, c *cluster.Node, args fsm.Args) error {
 	case result.Err != nil:
 		return result.Err
 	case result.Conflict:
-		return kms.ErrUnavailable
+		return awstypes.ErrUnavailable
 	}
 	return nil
 }
@@ -102,7 +102,7 @@ func propose(ctx context.Context, c *cluster.Node, args fsm.Args) error {
 // refuse records a refusal and returns it. Anyone who reaches the cluster port can cause refusals,
 // so they are recorded at a limited rate. The node's log has all of them.
 func (m *Member) refuse(ctx context.Context, a cluster.Applicant, id kube.Identity, why string) error {
-	refusal := &kms.Error{Code: kms.CodeTokenInvalid, Message: "The pod is not admitted: " + why + "."}
+	refusal := &awstypes.Error{Code: awstypes.CodeTokenInvalid, Message: "The pod is not admitted: " + why + "."}
 	if !m.refusals.Allow() {
 		return refusal
 	}

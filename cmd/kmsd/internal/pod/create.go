@@ -16,7 +16,7 @@ import (
 
 // create builds the first node of a new cluster, with its claim.
 func (p *Pod) create(ctx context.Context) error {
-	account, root, now := cmp.Or(p.settings.Account, service.NewAccountID()), node.NewCredential(), time.Now()
+	account, root, now := cmp.Or(p.settings.Account, service.NewAccountID()), server.NewCredential(), time.Now()
 	credential, err := encryptCredential(p.settings.Recipient, account, root)
 	if err != nil {
 		return err
@@ -31,7 +31,7 @@ func (p *Pod) create(ctx context.Context) error {
 			Now:   now,
 			Genesis: func(g *fsm.Genesis, keyring *kmscrypto.Keyring) error {
 				g.RecoveryRecipient, authority = p.settings.Recipient, g.Authority
-				return node.AddOperator(g, keyring, account, root, now)
+				return server.AddOperator(g, keyring, account, root, now)
 			},
 			Announce: func(f *cluster.InitResult) error {
 				c, err := newClaim("", f, authority)

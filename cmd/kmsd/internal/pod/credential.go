@@ -22,7 +22,7 @@ const maxCredential = 64 << 10
 
 // encryptCredential returns an armored age file that holds the root credential as a profile of the
 // AWS credentials file.
-func encryptCredential(recipient, account string, root node.Credential) (string, error) {
+func encryptCredential(recipient, account string, root server.Credential) (string, error) {
 	//lint:ignore SA1019 Recovery identities are X25519 keys.
 	recipients, err := age.ParseRecipients(strings.NewReader(recipient))
 	if err != nil { // its text may quote an identity that was given by mistake

@@ -80,7 +80,7 @@ func (s *Settings) validate(seal string) error {
 	switch {
 	case s.ServiceAccount == "" || s.TokenFile == "":
 		return errors.New("--service-account and --token-file are required")
-	case s.Account != "" && !kms.ValidAccount(s.Account):
+	case s.Account != "" && !awstypes.ValidAccount(s.Account):
 		return errors.New("--account must be 12 digits")
 	case slices.ContainsFunc(s.Sites, func(site string) bool { return !fsm.ValidNodeName(site) }):
 		return errors.New("--sites may contain letters, digits, hyphens, dots and underscores")

@@ -130,10 +130,10 @@ func (p *Pod) openSeal(ctx context.Context) (seal.Sealer, error) {
 	return p.node.OpenSeal(ctx, false)
 }
 
-// SealSecret returns node.Config.SealSecret.
+// SealSecret returns server.Config.SealSecret.
 func (m *Member) SealSecret() string { return m.pod.settings.SealSecret }
 
-// CheckSealSecret implements node.Config.CheckSealSecret. While the API server does not answer, it
+// CheckSealSecret implements server.Config.CheckSealSecret. While the API server does not answer, it
 // repeats the last outcome.
 func (m *Member) CheckSealSecret(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, secretCheckTimeout)

@@ -76,7 +76,7 @@ func (p *Pod) prepare(ctx context.Context) error {
 }
 
 func (p *Pod) createOrJoin(ctx context.Context) error {
-	if err := node.CheckFIPSMode(); err != nil {
+	if err := server.CheckFIPSMode(); err != nil {
 		return err
 	}
 	marker, err := p.readMarker(ctx)

@@ -21,7 +21,7 @@ func (c *Explain) printRepairs(ctx context.Context, std *cli.Streams, e *admin.E
 	if !c.HasEndpoint() { // the admin socket has answered, and the variables or the login may name another cluster
 		flags += " --endpoint URL"
 	}
-	resource, _ := kms.ParseARN(e.Resource)
+	resource, _ := awstypes.ParseARN(e.Resource)
 	previous := ""
 	for _, r := range e.Repairs {
 		heading := "To allow it, an administrator of account " + resource.Account + " can run:"
@@ -64,7 +64,7 @@ func (c *Explain) isFirstShare(ctx context.Context, std *cli.Streams, e *admin.E
 	if err != nil {
 		return false
 	}
-	key, _ := kms.ParseARN(e.Resource)
+	key, _ := awstypes.ParseARN(e.Resource)
 	list, err := client.InRegion(key.Region).Shares(ctx, e.Resource)
 	isInRepair := func(s admin.KeyShare) bool {
 		return slices.ContainsFunc(r.Arguments, func(word string) bool { return strings.EqualFold(path.Base(word), path.Base(s.Name)) })

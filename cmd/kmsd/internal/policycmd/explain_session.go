@@ -35,15 +35,15 @@ func (c *Explain) addSessionAndGrant(ctx context.Context, std *cli.Streams, in *
 // into account. It returns "" if there are none.
 func omittedInputs(e *admin.ExplainResponse) string {
 	given := slices.ContainsFunc(e.Policies, func(p admin.PolicyResult) bool { return p.Kind == admin.PolicySession })
-	switch kms.PrincipalType(e.Principal.Type) {
-	case kms.PrincipalAssumedRole, kms.PrincipalService:
+	switch awstypes.PrincipalType(e.Principal.Type) {
+	case awstypes.PrincipalAssumedRole, awstypes.PrincipalService:
 		if given {
 			return "session tags, which the cluster does not store"
 		}
 		return "session policies and tags, which the cluster does not store"
-	case kms.PrincipalFederated:
+	case awstypes.PrincipalFederated:
 		return "permissions of the user who created the session, which the cluster does not store"
-	case kms.PrincipalKeyStore:
+	case awstypes.PrincipalKeyStore:
 		return "the key store's rules about principals, services and Regions"
 	}
 	return ""

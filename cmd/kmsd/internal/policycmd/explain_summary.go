@@ -129,7 +129,7 @@ func statementName(st *admin.Statement) string {
 
 // policy names a policy. It adds the user, group or role that has it, unless that is the principal.
 func (s summary) policy(name, holder string) string {
-	arn, _ := kms.ParseARN(holder)
+	arn, _ := awstypes.ParseARN(holder)
 	switch {
 	case arn.Service == "kms":
 		return "the key policy"

@@ -64,7 +64,9 @@ func pointToValues(std *cli.Streams, out *admin.ExplainAllowedResponse) {
 
 // pointToTeams notes that the list omits those who can act as one of its applications.
 func pointToTeams(std *cli.Streams, out *admin.ExplainAllowedResponse) {
-	isApplication := func(a admin.AllowedPrincipal) bool { return strings.Contains(a.Principal.ARN, ":user"+kms.AppPath) }
+	isApplication := func(a admin.AllowedPrincipal) bool {
+		return strings.Contains(a.Principal.ARN, ":user"+awstypes.AppPath)
+	}
 	if slices.ContainsFunc(out.Allowed, isApplication) {
 		_ = safetext.Fprintf(std.Err, "\nNot listed: the members of a team that runs one of these applications. kmsd app show names the team.\n")
 	}
@@ -72,7 +74,7 @@ func pointToTeams(std *cli.Streams, out *admin.ExplainAllowedResponse) {
 
 // pointToReplicas notes that the list for a multi-Region key covers only one Region.
 func pointToReplicas(std *cli.Streams, out *admin.ExplainAllowedResponse) {
-	arn, _ := kms.ParseARN(out.Resource)
+	arn, _ := awstypes.ParseARN(out.Resource)
 	if arn.Service == "kms" && strings.HasPrefix(arn.Resource, "key/mrk-") {
 		_ = safetext.Fprintf(std.Err, "\nNot listed: those who have access to the same key in other Regions, if it has replicas.\n"+
 			"  To list the replicas: kmsd key show %s%s\n", out.Resource, std.Target)
@@ -84,7 +86,7 @@ func by(a *admin.AllowedPrincipal) string {
 	switch s := a.Statement; {
 	case a.GrantID != "":
 		return "grant " + a.GrantID
-	case a.Principal.Type == string(kms.PrincipalKeyStore):
+	case a.Principal.Type == string(awstypes.PrincipalKeyStore):
 		return "being a key store that has the key"
 	case s == nil:
 		return "being an account's root user"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	server "github.com/kmsd/kmsd/server"
+	"github.com/kmsd/kmsd/server"
 )
 
 // BenchmarkSeed reads and applies files of two sizes. The time per entry should be the same.

@@ -53,30 +53,30 @@ func (s stream) suffix() string {
 }
 
 // derivations make key material in the form in which it is imported, or else the seed of a key pair.
-var derivations = map[kms.KeySpec]func(stream) ([]byte, error){
-	kms.SymmetricDefault:    raw(32),
-	"HMAC_224":              raw(28),
-	"HMAC_256":              raw(32),
-	"HMAC_384":              raw(48),
-	"HMAC_512":              raw(64),
-	kms.RSA2048:             rsaKey(2048),
-	kms.RSA3072:             rsaKey(3072),
-	kms.RSA4096:             rsaKey(4096),
-	kms.ECCNistP256:         nistKey(elliptic.P256()),
-	kms.ECCNistP384:         nistKey(elliptic.P384()),
-	kms.ECCNistP521:         nistKey(elliptic.P521()),
-	kms.ECCSecgP256K1:       secp256k1Key,
-	kms.ECCNistEdwards25519: ed25519Key,
-	kms.MLDSA44:             raw(32),
-	kms.MLDSA65:             raw(32),
-	kms.MLDSA87:             raw(32),
-	kms.MLKEM512:            raw(64),
-	kms.MLKEM768:            raw(64),
-	kms.MLKEM1024:           raw(64),
+var derivations = map[awstypes.KeySpec]func(stream) ([]byte, error){
+	awstypes.SymmetricDefault:    raw(32),
+	"HMAC_224":                   raw(28),
+	"HMAC_256":                   raw(32),
+	"HMAC_384":                   raw(48),
+	"HMAC_512":                   raw(64),
+	awstypes.RSA2048:             rsaKey(2048),
+	awstypes.RSA3072:             rsaKey(3072),
+	awstypes.RSA4096:             rsaKey(4096),
+	awstypes.ECCNistP256:         nistKey(elliptic.P256()),
+	awstypes.ECCNistP384:         nistKey(elliptic.P384()),
+	awstypes.ECCNistP521:         nistKey(elliptic.P521()),
+	awstypes.ECCSecgP256K1:       secp256k1Key,
+	awstypes.ECCNistEdwards25519: ed25519Key,
+	awstypes.MLDSA44:             raw(32),
+	awstypes.MLDSA65:             raw(32),
+	awstypes.MLDSA87:             raw(32),
+	awstypes.MLKEM512:            raw(64),
+	awstypes.MLKEM768:            raw(64),
+	awstypes.MLKEM1024:           raw(64),
 }
 
 // derive returns the material of the key with an ID.
-func derive(spec kms.KeySpec, id string) (secret, public []byte, err error) {
+func derive(spec awstypes.KeySpec, id string) (secret, public []byte, err error) {
 	material, err := derivations[spec](newStream("material", string(spec), id))
 	if err != nil {
 		return nil, nil, err
@@ -85,7 +85,7 @@ func derive(spec kms.KeySpec, id string) (secret, public []byte, err error) {
 }
 
 // openMaterial checks key material and converts it to the form in which it is stored.
-func openMaterial(spec kms.KeySpec, material []byte) (secret, public []byte, err error) {
+func openMaterial(spec awstypes.KeySpec, material []byte) (secret, public []byte, err error) {
 	if spec.Imports() {
 		return crypto.ImportKey(spec, material)
 	}

@@ -107,7 +107,7 @@ func (f *fields) region(fallback string) string {
 		return fallback
 	}
 	region := f.text("region")
-	if !kms.ValidRegion(region) {
+	if !awstypes.ValidRegion(region) {
 		f.failAt("region", "region is not a valid Region name")
 	}
 	return region

@@ -47,7 +47,7 @@ type call struct {
 	in                object
 	// preset is the new resource's ID and material. A key's material is nil until it is derived.
 	preset service.Preset
-	spec   kms.KeySpec // set for a key
+	spec   awstypes.KeySpec // set for a key
 	// prepare, if set, runs before any call is made.
 	prepare func(*fsm.View) error
 	// exists is set if the API would replace the resource, or refuse with an error that has other causes too.

@@ -158,7 +158,7 @@ func FuzzParse(f *testing.F) {
 
 func TestOwnPrivateKey(t *testing.T) {
 	t.Parallel()
-	secret, public, err := derive(kms.ECCNistP256, "any")
+	secret, public, err := derive(awstypes.ECCNistP256, "any")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -181,7 +181,7 @@ func TestOwnSecp256k1Key(t *testing.T) {
 		Curve   asn1.ObjectIdentifier `asn1:"explicit,tag:0"`
 	}{1, bytes.Repeat([]byte{7}, 32), asn1.ObjectIdentifier{1, 3, 132, 0, 10}})
 	material := pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: sec1})
-	for spec, valid := range map[kms.KeySpec]bool{kms.ECCSecgP256K1: true, kms.ECCNistP256: false} {
+	for spec, valid := range map[awstypes.KeySpec]bool{awstypes.ECCSecgP256K1: true, awstypes.ECCNistP256: false} {
 		_, err := parse(fmt.Appendf(nil, "keys:\n- alias: a\n  spec: %s\n  material: %q", spec, material), "123456789012", "us-east-1")
 		if valid != (err == nil) {
 			t.Errorf("as %s: %v", spec, err)
@@ -195,7 +195,7 @@ func TestDerivedKeysNeverChange(t *testing.T) {
 	t.Parallel()
 	all := sha256.New()
 	for _, spec := range slices.Sorted(maps.Keys(derivations)) {
-		if spec == kms.RSA3072 || spec == kms.RSA4096 {
+		if spec == awstypes.RSA3072 || spec == awstypes.RSA4096 {
 			continue
 		}
 		secret, public, err := derive(spec, "1234abcd-12ab-34cd-56ef-1234567890ab")

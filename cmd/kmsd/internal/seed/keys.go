@@ -46,34 +46,34 @@ func keyID(f *fields, region string) string {
 		f.fail(f.node, "a key needs an alias or an id")
 	case !f.has("id"):
 		return newStream("key", region, aliasName(f.text("alias"))).uuid()
-	case !kms.ValidKeyID(id):
+	case !awstypes.ValidKeyID(id):
 		f.failAt("id", "id must be a UUID in lowercase, or mrk- and 32 hexadecimal digits")
 	}
 	return id
 }
 
-func specOf(f *fields) kms.KeySpec {
-	spec := cmp.Or(kms.KeySpec(f.text("spec")), kms.SymmetricDefault)
+func specOf(f *fields) awstypes.KeySpec {
+	spec := cmp.Or(awstypes.KeySpec(f.text("spec")), awstypes.SymmetricDefault)
 	if derivations[spec] == nil {
 		f.failAt("spec", "spec must be one of %s", slices.Sorted(maps.Keys(derivations)))
 	}
 	return spec
 }
 
-func defaultUsage(spec kms.KeySpec) string {
+func defaultUsage(spec awstypes.KeySpec) string {
 	switch {
-	case spec == kms.SymmetricDefault:
-		return string(kms.EncryptDecrypt)
+	case spec == awstypes.SymmetricDefault:
+		return string(awstypes.EncryptDecrypt)
 	case strings.HasPrefix(string(spec), "HMAC_"):
-		return string(kms.GenerateVerifyMac)
+		return string(awstypes.GenerateVerifyMac)
 	case strings.HasPrefix(string(spec), "ML_KEM_"):
-		return string(kms.EncapsulateDecapsulate)
+		return string(awstypes.EncapsulateDecapsulate)
 	}
-	return string(kms.SignVerify)
+	return string(awstypes.SignVerify)
 }
 
 // materialOf reads key material that the file provides.
-func materialOf(f *fields, spec kms.KeySpec) (secret, public []byte) {
+func materialOf(f *fields, spec awstypes.KeySpec) (secret, public []byte) {
 	var material []byte
 	needsPrivateKey := spec.Asymmetric() && spec.Imports()
 	if needsPrivateKey || strings.Contains(f.text("material"), "-----BEGIN") {
@@ -88,9 +88,9 @@ func materialOf(f *fields, spec kms.KeySpec) (secret, public []byte) {
 	return secret, public
 }
 
-func materialForm(spec kms.KeySpec) string {
+func materialForm(spec awstypes.KeySpec) string {
 	switch {
-	case spec == kms.SymmetricDefault:
+	case spec == awstypes.SymmetricDefault:
 		return "32 bytes in base64"
 	case !spec.Asymmetric():
 		return "at least as many bytes as its hash has, in base64"

@@ -73,7 +73,7 @@ func (a *Admin) explain(err error) error {
 	case failure.Outcome == adminclient.Unknown:
 		return &cli.ExitError{Code: cli.ExitUnknown, Err: err}
 	}
-	if failure.Code == kms.CodeServiceUnavailable {
+	if failure.Code == awstypes.CodeServiceUnavailable {
 		return fmt.Errorf("%w\nIf this lasts, run kmsd doctor on a node", err)
 	}
 	isStopped := errors.Is(failure, fs.ErrNotExist) || errors.Is(failure, syscall.ECONNREFUSED)

@@ -58,7 +58,7 @@ func secretEvents(ctx context.Context, client *kmsclient.Client, in admin.Search
 
 // inRegionOfSecret returns a client for the Region that has a secret's audit records.
 func inRegionOfSecret(client *kmsclient.Client, secret string) *kmsclient.Client {
-	if arn, ok := kms.ParseARN(secret); ok && kms.ValidRegion(arn.Region) {
+	if arn, ok := awstypes.ParseARN(secret); ok && awstypes.ValidRegion(arn.Region) {
 		return client.InRegion(arn.Region)
 	}
 	return client

@@ -50,7 +50,7 @@ func findReaders(ctx context.Context, client *kmsclient.Client, name string, tim
 
 func (r *recentReaders) find(ctx context.Context, client *kmsclient.Client, arn string, timeout time.Duration) error {
 	out, err := callers.Find(ctx, inRegionOfSecret(client, arn), arn, timeout)
-	if kmsclient.Code(err) == kms.CodeValidation {
+	if kmsclient.Code(err) == awstypes.CodeValidation {
 		return errors.New("the node's release cannot list them")
 	}
 	if err != nil {
@@ -67,7 +67,7 @@ func (r *recentReaders) find(ctx context.Context, client *kmsclient.Client, arn 
 
 func readerName(c admin.KeyCaller) string {
 	name := c.Principal
-	if kms.ValidAccount(name) {
+	if awstypes.ValidAccount(name) {
 		name = "account " + name
 	}
 	switch { // the brackets keep a user's name from passing for an address or a subject

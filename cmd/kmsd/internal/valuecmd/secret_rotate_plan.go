@@ -78,7 +78,7 @@ func (c *secretRotate) functionARN(secret *secretMetadata) string {
 	if strings.HasPrefix(name, "arn:") {
 		return name
 	}
-	arn, _ := kms.ParseARN(secret.ARN)
+	arn, _ := awstypes.ParseARN(secret.ARN)
 	return "arn:aws:lambda:" + arn.Region + ":" + arn.Account + ":function:" + name
 }
 

@@ -119,7 +119,7 @@ func (b *builder) begin() error {
 	if err != nil {
 		return err
 	}
-	root.Type, root.UniqueID = kms.PrincipalRoot, root.Account
+	root.Type, root.UniqueID = awstypes.PrincipalRoot, root.Account
 	g := &fsm.Genesis{
 		ClusterID: b.keyring.ClusterID(), ClusterVersion: fsm.NewestVersion, OperatorAccount: root.Account,
 		Keyring: []fsm.KeyringTerm{{Term: 1, Wrapped: wrapped, Created: b.now}}, AccessKeys: []fsm.AccessKey{root},
@@ -132,7 +132,7 @@ func (b *builder) begin() error {
 	if err != nil {
 		return err
 	}
-	user.Type, user.UniqueID = kms.PrincipalUser, "AIDASCALEBENCHMARK000"
+	user.Type, user.UniqueID = awstypes.PrincipalUser, "AIDASCALEBENCHMARK000"
 	for _, args := range []fsm.Args{
 		g,
 		fsm.CreateIdentity{
@@ -168,8 +168,8 @@ func (b *builder) addKey(i int) error {
 	cmds := []fsm.Args{
 		fsm.CreateKey{
 			Key: fsm.Key{
-				Account: account, Region: Region, ID: id, Created: b.now, Spec: kms.SymmetricDefault, Usage: kms.EncryptDecrypt, Origin: kms.OriginKMS,
-				Manager: kms.ManagerCustomer, State: kms.Enabled, PolicyHash: sha256.Sum256([]byte(policy)), CurrentMaterial: material.ID,
+				Account: account, Region: Region, ID: id, Created: b.now, Spec: awstypes.SymmetricDefault, Usage: awstypes.EncryptDecrypt, Origin: awstypes.OriginKMS,
+				Manager: awstypes.ManagerCustomer, State: awstypes.Enabled, PolicyHash: sha256.Sum256([]byte(policy)), CurrentMaterial: material.ID,
 			},
 			Material: material, Policy: policy,
 		},
@@ -183,13 +183,13 @@ func (b *builder) addKey(i int) error {
 			return err
 		}
 		cmds = append(cmds, fsm.RotateKeyOnDemand{Account: account, Region: Region, KeyID: id},
-			fsm.RotateKey{Account: account, Region: Region, KeyID: id, Type: kms.RotationOnDemand, Due: b.now, Material: *material})
+			fsm.RotateKey{Account: account, Region: Region, KeyID: id, Type: awstypes.RotationOnDemand, Due: b.now, Material: *material})
 	}
 	if i%grantedEvery == 1 {
 		sum := sha256.Sum256([]byte(id))
 		cmds = append(cmds, fsm.CreateGrant{Grant: fsm.Grant{
 			Account: account, Region: Region, KeyID: id, ID: hex.EncodeToString(sum[:]), Created: b.now, Issuer: account,
-			Grantee: fmt.Sprintf("AIDA%017d", i%users), Operations: kms.GrantDecrypt,
+			Grantee: fmt.Sprintf("AIDA%017d", i%users), Operations: awstypes.GrantDecrypt,
 		}})
 	}
 	for _, args := range cmds {

@@ -60,9 +60,9 @@ func (s *service) decrypt(ctx context.Context, key string, r *row) (plaintext []
 // explain gives a text to the refusals of a ciphertext, for which KMS has none that helps.
 func (s *service) explain(err error, r *row) error {
 	switch kmsclient.Code(err) {
-	case kms.CodeIncorrectKey:
+	case awstypes.CodeIncorrectKey:
 		return errors.New(s.name + ": the ciphertext is under another key")
-	case kms.CodeInvalidCiphertext:
+	case awstypes.CodeInvalidCiphertext:
 		cause := "the context is wrong"
 		if r.context == nil {
 			cause = `the field "context" is missing`
@@ -75,5 +75,5 @@ func (s *service) explain(err error, r *row) error {
 // keyIsUnusable reports whether a service has found a ciphertext's key, but the key's state forbids its use.
 func keyIsUnusable(err error) bool {
 	code := kmsclient.Code(err)
-	return code == kms.CodeDisabled || code == kms.CodeInvalidState
+	return code == awstypes.CodeDisabled || code == awstypes.CodeInvalidState
 }
