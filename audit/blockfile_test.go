@@ -194,7 +194,7 @@ func TestRetentionOfBlocks(t *testing.T) {
 	dir := blockCopy(t, 1, lines(t, newLog(t, 10, 0))...)
 	torn := blockFiles(t, dir)[0] + ".torn"
 	write(t, torn, []byte{1})
-	tendMirror(t, audit.Config{Dir: dir, Keep: audit.Keep{Bytes: 1}})
+	tendMirror(t, audit.Config{Dir: dir, Retention: audit.Retention{Bytes: 1}})
 	if sum := verify(t, dir, 10); sum.First != 7 {
 		t.Errorf("the copy starts at %d, want 7", sum.First)
 	}
@@ -246,7 +246,7 @@ func TestForecastOfBlocks(t *testing.T) {
 	t.Parallel()
 	dir := blockCopy(t, 0, lines(t, newLog(t, 4, 0))...)
 	size := float64(len(read(t, blockFiles(t, dir)[0])))
-	f, err := audit.ForecastSize(dir, audit.Keep{}, time.Date(2024, 5, 2, 12, 0, 0, 0, time.UTC)) // a day later
+	f, err := audit.ForecastSize(dir, audit.Retention{}, time.Date(2024, 5, 2, 12, 0, 0, 0, time.UTC)) // a day later
 	if err != nil || f.Size != size || f.PerDay < size-1 || f.PerDay > size+1 {
 		t.Errorf("%v bytes in a day give %+v, %v", size, f, err)
 	}

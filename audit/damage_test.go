@@ -91,11 +91,11 @@ func TestBreakIsRecordedOnce(t *testing.T) {
 	flipLine(t, files(t, dir)[0], 1, flips["text"])
 	synctest.Test(t, func(t *testing.T) {
 		for _, runs := range []time.Duration{0, oneLook, oneLook} {
-			l := open(t, keeping(dir, audit.Keep{}))
+			l := open(t, keeping(dir, audit.Retention{}))
 			time.Sleep(runs)
 			closeLog(t, l)
 		}
-		l := open(t, keeping(dir, audit.Keep{}))
+		l := open(t, keeping(dir, audit.Retention{}))
 		if n := bytes.Count(content(t, dir), []byte("FindDamagedAuditFile")); n != 1 || len(l.Breaks()) != 1 {
 			t.Errorf("%d records for the breaks %q", n, l.Breaks())
 		}
@@ -127,7 +127,7 @@ func TestRetentionPassesDamage(t *testing.T) {
 	dir := newLog(t, 8, twoAFile)
 	flipLine(t, files(t, dir)[2], 0, flips["link"])
 	synctest.Test(t, func(t *testing.T) {
-		open(t, keeping(dir, audit.Keep{Bytes: 1}))
+		open(t, keeping(dir, audit.Retention{Bytes: 1}))
 		time.Sleep(oneLook)
 		if oldest, _, err := audit.Extent(dir); oldest < 5 {
 			t.Errorf("the log begins with record %d: %v", oldest, err)

@@ -22,9 +22,9 @@ func ownEvent() *audit.Record {
 }
 
 // keeping is like quiet, with retention limits.
-func keeping(dir string, keep audit.Keep) audit.Config {
+func keeping(dir string, keep audit.Retention) audit.Config {
 	cfg := quiet(dir, false)
-	cfg.Keep, cfg.OwnEvent = keep, ownEvent
+	cfg.Retention, cfg.OwnEvent = keep, ownEvent
 	return cfg
 }
 
@@ -36,7 +36,7 @@ func shrunk(t *testing.T) (dir string, all map[string][]byte) {
 	for _, path := range files(t, dir) {
 		all[path] = read(t, path)
 	}
-	tended(t, keeping(dir, audit.Keep{Bytes: 1}))
+	tended(t, keeping(dir, audit.Retention{Bytes: 1}))
 	return dir, all
 }
 
@@ -50,17 +50,17 @@ func TestOldestFilesAreDeleted(t *testing.T) {
 		return sum
 	}
 	for name, tt := range map[string]struct {
-		keep  audit.Keep
+		keep  audit.Retention
 		after time.Duration
 		first uint64
 	}{
-		"no bound":           {audit.Keep{}, 0, 1},
-		"young enough":       {audit.Keep{Age: time.Hour}, 0, 1},
-		"too old":            {audit.Keep{Age: time.Hour}, time.Hour, 9},
-		"small enough":       {audit.Keep{Bytes: size(6)}, 0, 1},
-		"too much":           {audit.Keep{Bytes: size(2)}, 0, 9},
-		"the newest remain":  {audit.Keep{Bytes: 1}, 0, 9},
-		"one of both bounds": {audit.Keep{Age: time.Hour, Bytes: size(6)}, time.Hour, 9},
+		"no bound":           {audit.Retention{}, 0, 1},
+		"young enough":       {audit.Retention{Age: time.Hour}, 0, 1},
+		"too old":            {audit.Retention{Age: time.Hour}, time.Hour, 9},
+		"small enough":       {audit.Retention{Bytes: size(6)}, 0, 1},
+		"too much":           {audit.Retention{Bytes: size(2)}, 0, 9},
+		"the newest remain":  {audit.Retention{Bytes: 1}, 0, 9},
+		"one of both bounds": {audit.Retention{Age: time.Hour, Bytes: size(6)}, time.Hour, 9},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -79,7 +79,7 @@ func TestOldestFilesAreDeleted(t *testing.T) {
 			if sum := verify(t, dir, 12+told); sum.First != tt.first {
 				t.Errorf("the log begins with record %d, want %d", sum.First, tt.first)
 			}
-			l := open(t, keeping(dir, audit.Keep{})) // the log still accepts records
+			l := open(t, keeping(dir, audit.Retention{})) // the log still accepts records
 			appendRecords(t, l, 12, 14)
 			closeLog(t, l)
 			verify(t, dir, 14+told)
@@ -95,7 +95,7 @@ func TestCompressedBeforeDeleted(t *testing.T) {
 	for _, path := range files(t, dir) {
 		sum += int64(len(read(t, path)))
 	}
-	tended(t, keeping(dir, audit.Keep{Bytes: sum - 1}))
+	tended(t, keeping(dir, audit.Retention{Bytes: sum - 1}))
 	if sum := verify(t, dir, 12); sum.First != 1 {
 		t.Errorf("the log begins with record %d although there is room for all", sum.First)
 	}
@@ -209,7 +209,7 @@ func TestNothingIsDeletedUntold(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			dir, disk := newLog(t, 12, twoAFile), newDisk()
-			cfg := keeping(dir, audit.Keep{Bytes: 1})
+			cfg := keeping(dir, audit.Retention{Bytes: 1})
 			cfg.SetOpen(disk.open)
 			synctest.Test(t, func(t *testing.T) {
 				l := open(t, cfg)
@@ -245,7 +245,7 @@ func TestBeginningIsToldOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	synctest.Test(t, func(t *testing.T) {
-		l := open(t, keeping(dir, audit.Keep{Bytes: 1}))
+		l := open(t, keeping(dir, audit.Retention{Bytes: 1}))
 		<-time.After(time.Hour)
 		synctest.Wait()
 		closeLog(t, l)
@@ -262,7 +262,7 @@ func TestTornLinesAreDeletedWithTheirFile(t *testing.T) {
 	t.Parallel()
 	dir := newLog(t, 12, twoAFile)
 	write(t, filepath.Join(dir, filepath.Base(files(t, dir)[0])+".torn"), []byte("half a line"))
-	tended(t, keeping(dir, audit.Keep{Bytes: 1}))
+	tended(t, keeping(dir, audit.Retention{Bytes: 1}))
 	if plain, packed, others := names(t, dir); len(plain) != 3 || len(packed)+len(others) != 0 {
 		t.Errorf("the directory holds %v, %v and %v", plain, packed, others)
 	}

@@ -49,7 +49,7 @@ func TestLogLeavesRoom(t *testing.T) {
 func TestFullVolumeIsCleared(t *testing.T) {
 	t.Parallel()
 	dir := newLog(t, 12, twoAFile)
-	cfg := keeping(dir, audit.Keep{Bytes: 1})
+	cfg := keeping(dir, audit.Retention{Bytes: 1})
 	cfg.SetRoom(func() volume.Room {
 		free := uint64(10 << 20)
 		if plain, packed, _ := names(t, dir); len(plain)+len(packed) < 6 {
@@ -96,7 +96,7 @@ func TestFilesAreDeletedAlthoughCompressionFails(t *testing.T) {
 	t.Parallel()
 	dir := newLog(t, 12, twoAFile)
 	noError(t, os.Mkdir(files(t, dir)[0]+".gz", 0o700))
-	tended(t, keeping(dir, audit.Keep{Bytes: 1}))
+	tended(t, keeping(dir, audit.Retention{Bytes: 1}))
 	if sum := verify(t, dir, 13); sum.First != 9 {
 		t.Errorf("the log begins with record %d, want 9", sum.First)
 	}

@@ -2,8 +2,8 @@ package audit
 
 import "time"
 
-// An Eviction warns that the size limit (Keep.Bytes) is deleting records that the retention period
-// (Keep.Age) would keep, or soon will.
+// An Eviction warns that the size limit (Retention.Bytes) is deleting records that the retention period
+// (Retention.Age) would keep, or soon will.
 type Eviction struct {
 	// Begun is set if that has happened within the last day.
 	Begun bool
@@ -23,7 +23,7 @@ const (
 	usualRatio = 1.0 / 12
 )
 
-// Eviction reports whether Keep.Bytes deletes records that Keep.Age would keep, or will within 30 days
+// Eviction reports whether Retention.Bytes deletes records that Retention.Age would keep, or will within 30 days
 // if the log grows as in the last week. It reports false unless both bounds are set. It costs no I/O:
 // the log updates the forecast every ten seconds, or with each new listing if it has many files.
 func (l *Log) Eviction() (Eviction, bool) {
@@ -35,7 +35,7 @@ func (l *Log) Eviction() (Eviction, bool) {
 
 // forecastEviction updates what Eviction returns.
 func (l *Log) forecastEviction() {
-	if l.cfg.Keep.Age <= 0 || l.cfg.Keep.Bytes <= 0 || l.cfg.mirror {
+	if l.cfg.Retention.Age <= 0 || l.cfg.Retention.Bytes <= 0 || l.cfg.mirror {
 		return
 	}
 	s, err := l.settledListing()
@@ -48,7 +48,7 @@ func (l *Log) forecastEviction() {
 	l.forecasted = s
 	now := l.cfg.Now()
 	e := &Eviction{Begun: now.Sub(l.evicted) < day, At: now, Oldest: s.files[0].created}
-	in, expected := measure(s, l.cfg.MaxFileBytes, now).exceeds(l.cfg.Keep, l.cfg.MaxFileBytes)
+	in, expected := measure(s, l.cfg.MaxFileBytes, now).exceeds(l.cfg.Retention, l.cfg.MaxFileBytes)
 	if !expected && !e.Begun {
 		l.eviction.Store(nil)
 		return
@@ -121,7 +121,7 @@ func (g growth) rate() float64 {
 
 // exceeds returns how soon, in whole days, the records that keep.Age retains will exceed
 // keep.Bytes, even with all but the newest files compressed.
-func (g growth) exceeds(keep Keep, fileBytes int64) (time.Duration, bool) {
+func (g growth) exceeds(keep Retention, fileBytes int64) (time.Duration, bool) {
 	rate := g.rate()
 	for in := time.Duration(0); in <= evictionNotice; in += day {
 		retained := rate * min(in, keep.Age).Seconds()

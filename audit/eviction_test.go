@@ -15,13 +15,13 @@ func TestEviction(t *testing.T) {
 	t.Parallel()
 	const day = 24 * time.Hour
 	for name, tt := range map[string]struct {
-		keep  audit.Keep
+		keep  audit.Retention
 		warns bool
 	}{
-		"the size comes first": {audit.Keep{Age: 400 * day, Bytes: 20_000}, true},
-		"the age comes first":  {audit.Keep{Age: 20 * day, Bytes: 20_000}, false},
-		"only a size":          {audit.Keep{Bytes: 20_000}, false},
-		"only an age":          {audit.Keep{Age: 400 * day}, false},
+		"the size comes first": {audit.Retention{Age: 400 * day, Bytes: 20_000}, true},
+		"the age comes first":  {audit.Retention{Age: 20 * day, Bytes: 20_000}, false},
+		"only a size":          {audit.Retention{Bytes: 20_000}, false},
+		"only an age":          {audit.Retention{Age: 400 * day}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -29,7 +29,7 @@ func TestEviction(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var today atomic.Int64
 				cfg, start := quiet(dir, true), time.Now()
-				cfg.Keep, cfg.OwnEvent = tt.keep, ownEvent
+				cfg.Retention, cfg.OwnEvent = tt.keep, ownEvent
 				cfg.Now = func() time.Time { return start.Add(time.Duration(today.Load()) * day) }
 				l := open(t, cfg)
 				defer closeLog(t, l)

@@ -17,7 +17,7 @@ type Forecast struct {
 }
 
 // ForecastSize estimates the growth of the log in dir from the names and sizes of its files.
-func ForecastSize(dir string, keep Keep, now time.Time) (Forecast, error) {
+func ForecastSize(dir string, keep Retention, now time.Time) (Forecast, error) {
 	s, err := currentListing(dir)
 	if err != nil {
 		return Forecast{}, err

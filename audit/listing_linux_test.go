@@ -38,7 +38,7 @@ func TestIdleLogListsItsFilesEveryHour(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cfg := tracked(t)
-		cfg.Keep = audit.Keep{Age: 400 * 24 * time.Hour, Bytes: 1 << 30}
+		cfg.Retention = audit.Retention{Age: 400 * 24 * time.Hour, Bytes: 1 << 30}
 		compressedLog(t, cfg)
 		if listings, opens := countOpens(t, cfg.Dir, func() { look(3 * time.Hour) }); listings != 3 || opens != 0 {
 			t.Errorf("got %d listings and %d opened files, want 3 and 0", listings, opens)

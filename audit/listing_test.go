@@ -22,7 +22,7 @@ var longAgo = time.Date(1999, 1, 1, 0, 0, 0, 0, time.UTC)
 func cache(t *testing.T, dir string) {
 	t.Helper()
 	noError(t, os.Chtimes(dir, longAgo, longAgo))
-	_, err := audit.ForecastSize(dir, audit.Keep{}, time.Now())
+	_, err := audit.ForecastSize(dir, audit.Retention{}, time.Now())
 	noError(t, err)
 	if !audit.HasCachedListing(dir) {
 		t.Fatal("the listing is not cached")
@@ -176,11 +176,11 @@ func TestCachedListingHidesNoMissingFile(t *testing.T) {
 func limitedCopy(t *testing.T, all [][]byte) (*audit.Mirror, string) {
 	t.Helper()
 	dir := blockCopy(t, 1, all[:12]...)
-	stored, err := audit.ForecastSize(dir, audit.Keep{}, time.Now())
+	stored, err := audit.ForecastSize(dir, audit.Retention{}, time.Now())
 	noError(t, err)
 	cfg := quiet(dir, false)
 	cfg.MaxFileBytes = 1
-	cfg.Keep.Bytes = int64(stored.Size) + 100
+	cfg.Retention.Bytes = int64(stored.Size) + 100
 	m := openMirror(t, cfg)
 	cache(t, dir)
 	look(oneLook)
@@ -271,7 +271,7 @@ func TestLargeDirectorysSizesAreReadOnceAnHour(t *testing.T) {
 			t.Helper()
 			noError(t, os.Remove(path), os.Chtimes(dir, time.Now(), time.Now()))
 			time.Sleep(25 * time.Minute)
-			if got, err := audit.ForecastSize(dir, audit.Keep{}, time.Now()); got.Size != want || err != nil {
+			if got, err := audit.ForecastSize(dir, audit.Retention{}, time.Now()); got.Size != want || err != nil {
 				t.Errorf("the size is %v, %v, want %v", got.Size, err, want)
 			}
 		}

@@ -48,15 +48,15 @@ type Config struct {
 	Logger *slog.Logger
 	// Registerer, if set, receives the log's metrics while it is open.
 	Registerer prometheus.Registerer
-	// Keep sets the retention limits. By default everything is kept.
-	Keep Keep
-	// RetentionTime returns the time by which files exceed Keep.Age. Default Now.
+	// Retention sets the retention limits. By default everything is kept.
+	Retention Retention
+	// RetentionTime returns the time by which files exceed Retention.Age. Default Now.
 	RetentionTime func() time.Time
 	// LatestTime, if set, returns the time by other sources than Now. If that is much later, new files are
 	// named by it, because a name that is too old would make the previous file expire early.
 	LatestTime func() time.Time
 	// OwnEvent returns a new service event for a retention record, with EventID, Region, Time and
-	// RecipientAccount set. While it returns nil, nothing is deleted. Required with Keep.
+	// RecipientAccount set. While it returns nil, nothing is deleted. Required with Retention.
 	OwnEvent func() *Record
 	// Room reports the disk space of a directory's volume. Default volume.Measure.
 	Room func(dir string) volume.Room
@@ -139,7 +139,7 @@ type Log struct {
 	dated          uint64                   // owned by maintainFiles: the first line of the last file that expired has read
 	datedUntil     time.Time                // owned by maintainFiles: the time of its newest record
 	merged         uint64                   // owned by maintainFiles: the first line of the last file that mergeFiles has handled
-	evicted        time.Time                // owned by maintainFiles: when Keep.Bytes last deleted files
+	evicted        time.Time                // owned by maintainFiles: when Retention.Bytes last deleted files
 	forecasted     *listing                 // owned by maintainFiles: what eviction is based on
 	eviction       atomic.Pointer[Eviction] // nil: none is expected
 	breaks         atomic.Pointer[[]string] // see Breaks

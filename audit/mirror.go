@@ -50,7 +50,7 @@ type linked struct {
 // MaxFileBytes, Logger and Room are also used. The errors are those of Open, and a *BreakError if
 // the newest file is damaged.
 func OpenMirror(cfg Config) (*Mirror, error) {
-	cfg = Config{Dir: cfg.Dir, Keep: cfg.Keep, Now: cfg.Now, RetentionTime: cfg.RetentionTime, MaxFileBytes: cfg.MaxFileBytes,
+	cfg = Config{Dir: cfg.Dir, Retention: cfg.Retention, Now: cfg.Now, RetentionTime: cfg.RetentionTime, MaxFileBytes: cfg.MaxFileBytes,
 		Logger: cfg.Logger, Room: cfg.Room,
 		SyncInterval: mirrorSync, mirror: true}
 	if err := prepareMirror(cfg.Dir); err != nil {

@@ -237,11 +237,11 @@ func TestPowerFailureMayLoseOnlyUnsyncedRecords(t *testing.T) {
 // An old state comes from a restored disk, or from before a rollback to a release that does not update it.
 func TestRetentionIsNoLoss(t *testing.T) {
 	t.Parallel()
-	for _, keep := range []audit.Keep{{}, {Bytes: 1}, {Bytes: 9000}} {
+	for _, keep := range []audit.Retention{{}, {Bytes: 1}, {Bytes: 9000}} {
 		synctest.Test(t, func(t *testing.T) {
 			cfg := quiet(t.TempDir(), true)
 			cfg.StateDir = t.TempDir()
-			cfg.Keep, cfg.OwnEvent = keep, ownEvent
+			cfg.Retention, cfg.OwnEvent = keep, ownEvent
 			runLog(t, cfg, "", 0, 5)
 			old := cfg
 			old.StateDir = copyOf(t, cfg.StateDir)
@@ -262,12 +262,12 @@ func TestRetentionIsNoLoss(t *testing.T) {
 // A release without the state appends, compresses and deletes files.
 func TestRollbackIsNoLoss(t *testing.T) {
 	t.Parallel()
-	for _, keep := range []audit.Keep{{}, {Bytes: 1}, {Bytes: 6000}} {
+	for _, keep := range []audit.Retention{{}, {Bytes: 1}, {Bytes: 6000}} {
 		for _, appended := range []int{0, 1, 4, 12} {
 			synctest.Test(t, func(t *testing.T) {
 				cfg := quiet(t.TempDir(), true)
 				older := cfg
-				older.Keep = keep
+				older.Retention = keep
 				older.OwnEvent = ownEvent
 				cfg.StateDir = t.TempDir()
 				runLog(t, cfg, "", 0, 11)

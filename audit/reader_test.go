@@ -211,7 +211,7 @@ func testHold(t *testing.T, room func(free uint64) volume.Room) {
 	synctest.Test(t, func(t *testing.T) {
 		var free atomic.Uint64
 		free.Store(11)
-		cfg := keeping(dir, audit.Keep{Bytes: 1})
+		cfg := keeping(dir, audit.Retention{Bytes: 1})
 		cfg.SetRoom(func() volume.Room { return room(free.Load()) })
 		l := open(t, cfg)
 		slow, quick := l.Hold("slow"), l.Hold("quick")

@@ -12,9 +12,9 @@ import (
 	"github.com/kmsd/kmsd/internal/sys/durable"
 )
 
-// A Keep sets a log's retention limits. The oldest files are deleted while either limit is
+// A Retention sets a log's retention limits. The oldest files are deleted while either limit is
 // exceeded. Zero means no limit.
-type Keep struct {
+type Retention struct {
 	Age   time.Duration // maximum age of a file's last record
 	Bytes int64         // maximum total size of the files on disk
 }
@@ -92,7 +92,7 @@ func (l *Log) removeTemporary() error {
 	return durable.RemoveTemporary(l.cfg.Dir)
 }
 
-// expired returns how many of the oldest files contain only records older than Keep.Age. It reads them,
+// expired returns how many of the oldest files contain only records older than Retention.Age. It reads them,
 // because a clock that was behind may have given the next file too early a name.
 func (l *Log) expired(s *listing) int {
 	n := min(l.outdated(s.files), expireAtOnce)
@@ -100,7 +100,7 @@ func (l *Log) expired(s *listing) int {
 		if f.first > l.dated {
 			l.dated, l.datedUntil = f.first, l.newestRecord(f)
 		}
-		if f.first == l.dated && l.cfg.RetentionTime().Sub(l.datedUntil) <= l.cfg.Keep.Age {
+		if f.first == l.dated && l.cfg.RetentionTime().Sub(l.datedUntil) <= l.cfg.Retention.Age {
 			return i
 		}
 	}
@@ -128,17 +128,17 @@ func (l *Log) inFuture(t time.Time) bool {
 	return t.Sub(l.cfg.RetentionTime()) > 2*day && t.After(l.cfg.Now())
 }
 
-// outdated returns how many of the oldest files are older than Keep.Age by their names. A file ends
+// outdated returns how many of the oldest files are older than Retention.Age by their names. A file ends
 // when a later one begins. Dates in the future or out of order come from a wrong clock, and are skipped.
 func (l *Log) outdated(files []logFile) (n int) {
-	if l.cfg.Keep.Age <= 0 {
+	if l.cfg.Retention.Age <= 0 {
 		return 0
 	}
 	now, latest := l.cfg.RetentionTime(), time.Time{}
 	for i, f := range files[:max(0, len(files)-untouched+1)] {
 		switch {
 		case l.inFuture(f.created) || f.created.Before(latest):
-		case now.Sub(f.created) <= l.cfg.Keep.Age:
+		case now.Sub(f.created) <= l.cfg.Retention.Age:
 			return n
 		default:
 			n, latest = i, f.created
@@ -147,9 +147,9 @@ func (l *Log) outdated(files []logFile) (n int) {
 	return n
 }
 
-// excess returns how many of the oldest files must be deleted to satisfy Keep.Bytes.
+// excess returns how many of the oldest files must be deleted to satisfy Retention.Bytes.
 func (l *Log) excess(s *listing) (n int) {
-	if l.cfg.Keep.Bytes <= 0 {
+	if l.cfg.Retention.Bytes <= 0 {
 		return 0
 	}
 	var sum int64
@@ -157,7 +157,7 @@ func (l *Log) excess(s *listing) (n int) {
 	for _, size := range sizes {
 		sum += max(0, size)
 	}
-	for n+untouched < len(sizes) && sum > l.cfg.Keep.Bytes {
+	for n+untouched < len(sizes) && sum > l.cfg.Retention.Bytes {
 		sum -= max(0, sizes[n])
 		n++
 	}

@@ -23,7 +23,7 @@ func TestRetentionWithWrongClocks(t *testing.T) {
 		"named while the clock was ahead":  {0, []int{60, -1000, 40, 10, 0}, 2},
 	} {
 		l := &Log{cfg: Config{
-			Keep: Keep{Age: 30 * day}, RetentionTime: func() time.Time { return now },
+			Retention: Retention{Age: 30 * day}, RetentionTime: func() time.Time { return now },
 			Now: func() time.Time { return now.AddDate(0, 0, c.jump) },
 		}}
 		var files []logFile
@@ -51,7 +51,7 @@ func TestRecordsOutliveAnEarlyNameOfTheNextFile(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	clock := func() time.Time { return now }
-	l := &Log{cfg: Config{Dir: t.TempDir(), Keep: Keep{Age: 30 * day}, RetentionTime: clock, Now: clock}}
+	l := &Log{cfg: Config{Dir: t.TempDir(), Retention: Retention{Age: 30 * day}, RetentionTime: clock, Now: clock}}
 	var files []logFile
 	for i, ages := range [][]int{{70, -1000}, {60, 10, 45}, {45}, {0}} {
 		text := ""

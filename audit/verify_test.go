@@ -173,7 +173,7 @@ func TestVerifyAfter(t *testing.T) {
 		want(uint64(seq), hashes[seq-1], "differs from the one that the log had")
 	}
 	want(13, hashes[12], "the newest records are missing")
-	tended(t, keeping(dir, audit.Keep{Bytes: 1})) // begins with record 9
+	tended(t, keeping(dir, audit.Retention{Bytes: 1})) // begins with record 9
 	want(7, hashes[7], "cannot be verified")
 	want(8, hashes[8], "")
 	want(8, hashes[7], "differs from the one that the log had")

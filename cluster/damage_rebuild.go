@@ -97,7 +97,7 @@ func (w *damageWatch) run() {
 // others returns the other members whose releases compare states.
 func (w *damageWatch) others() (ids []string) {
 	for _, r := range w.n.machine.View().Nodes() {
-		if r.ID != w.n.id && r.Version >= fsm.History {
+		if r.ID != w.n.id && r.Version >= fsm.VersionHistory {
 			ids = append(ids, r.ID)
 		}
 	}

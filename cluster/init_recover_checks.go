@@ -161,8 +161,8 @@ func membersAhead(n *Node, s *Survivor) (ahead []string) {
 
 // checkTakeOver fails if the old cluster can continue, or if another member is the better survivor.
 func (n *Node) checkTakeOver(ctx context.Context, pool *peernet.Pool, s *Survivor) error {
-	if n.clusterVersion() < fsm.Sites {
-		return fmt.Errorf("%w: it requires cluster version %d. Use kmsd recover --keep-api-ca", ErrTakeOver, fsm.Sites)
+	if n.clusterVersion() < fsm.VersionSites {
+		return fmt.Errorf("%w: it requires cluster version %d. Use kmsd recover --keep-api-ca", ErrTakeOver, fsm.VersionSites)
 	}
 	if err := n.Fenced(); err != nil {
 		return fmt.Errorf("%w: %w", ErrTakeOver, err)

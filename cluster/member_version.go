@@ -88,7 +88,7 @@ func (l *leadership) raiseVersion(ctx context.Context, config map[string]bool) (
 
 // makeFirstMark makes a mark as soon as the cluster's version has them, without waiting for the next term.
 func (l *leadership) makeFirstMark(ctx context.Context) error {
-	if l.n.clusterVersion() < fsm.History || l.n.machine.Snapshot().Position().Mark != 0 {
+	if l.n.clusterVersion() < fsm.VersionHistory || l.n.machine.Snapshot().Position().Mark != 0 {
 		return nil
 	}
 	_, err := l.n.proposeInternal(ctx, l.marking(), nil)

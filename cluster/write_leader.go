@@ -280,7 +280,7 @@ func (l *leadership) tryOpen() (index uint64, err error) {
 // marking returns a LeaderOpen that makes a new mark, if the cluster's version has marks.
 func (l *leadership) marking() *fsm.LeaderOpen {
 	open := &fsm.LeaderOpen{Term: l.term, NodeID: l.n.id}
-	if l.n.clusterVersion() >= fsm.History {
+	if l.n.clusterVersion() >= fsm.VersionHistory {
 		open.Mark = rand.Uint64() | 1
 	}
 	return open
@@ -291,7 +291,7 @@ func (l *leadership) marking() *fsm.LeaderOpen {
 func (l *leadership) learnVersion() error {
 	n := l.n
 	onlyNoOpIsPending := n.applied.Load()+1 >= n.raft.LastIndex()
-	if n.clusterVersion() >= fsm.History || onlyNoOpIsPending {
+	if n.clusterVersion() >= fsm.VersionHistory || onlyNoOpIsPending {
 		return nil
 	}
 	return l.applyEarlierTerms()

@@ -9,9 +9,9 @@ import (
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
-// BackupCoverage is the first cluster version in which the state records the log index that backups
+// VersionBackupCoverage is the first cluster version in which the state records the log index that backups
 // cover, and has a BackupSeries.
-const BackupCoverage uint32 = 6
+const VersionBackupCoverage uint32 = 6
 
 // A BackupMark is the recovery point of a backup. The zero value means that there is no backup.
 type BackupMark struct {
@@ -78,7 +78,7 @@ func furthest(a, b BackupMark) BackupMark {
 	return a
 }
 
-// RecordCoverage replaces RecordBackup from cluster version BackupCoverage on. It also records the
+// RecordCoverage replaces RecordBackup from cluster version VersionBackupCoverage on. It also records the
 // log index of a downloaded backup, and where a backup is stored.
 type RecordCoverage struct {
 	Backup BackupMark `cbor:"1,keyasint"`
@@ -87,10 +87,10 @@ type RecordCoverage struct {
 	Keep int64 `cbor:"2,keyasint,omitempty"`
 	// OffNodes is set if the backup is not stored on a node's own disk.
 	OffNodes bool `cbor:"3,keyasint,omitempty"`
-	// RegularBy is the ID of the node that made a regular backup. It needs cluster version ClockJumps.
+	// RegularBy is the ID of the node that made a regular backup. It needs cluster version VersionClockJumps.
 	RegularBy string `cbor:"4,keyasint,omitempty"`
 
-	// File is set for an automatic backup from cluster version CheckedBackups on, and the fields below need it.
+	// File is set for an automatic backup from cluster version VersionCheckedBackups on, and the fields below need it.
 	// Its Backup and OffNodes are taken from this command.
 	File BackupFile `cbor:"5,keyasint,omitzero"`
 	// OwnKey names the key of this cluster under which the store has encrypted the file, if any. Such a

@@ -23,7 +23,7 @@ var coverageGoldens = []fsm.Args{
 
 func restoredWithSeries(id string) fsm.RestoreCluster {
 	c := restored(id)
-	c.ClusterVersion = fsm.BackupCoverage
+	c.ClusterVersion = fsm.VersionBackupCoverage
 	return c
 }
 

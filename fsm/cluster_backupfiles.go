@@ -7,9 +7,9 @@ import (
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
-// CheckedBackups is the first cluster version in which a backup can stop counting, and in which a
+// VersionCheckedBackups is the first cluster version in which a backup can stop counting, and in which a
 // cluster can be a rehearsal.
-const CheckedBackups uint32 = 13
+const VersionCheckedBackups uint32 = 13
 
 // maxRetainedBackups limits BackupFiles.Retained.
 const maxRetainedBackups = 1024
@@ -37,7 +37,7 @@ type BackupFile struct {
 	Added int    `cbor:"7,keyasint,omitempty"`
 }
 
-// BackupFiles returns the zero value before the first automatic backup of cluster version CheckedBackups.
+// BackupFiles returns the zero value before the first automatic backup of cluster version VersionCheckedBackups.
 func (c *Cluster) BackupFiles() BackupFiles {
 	if c.Files == nil {
 		return BackupFiles{}
@@ -111,7 +111,7 @@ func discountBackup(t *txn, c *DiscountBackup) (*awstypes.Error, error) {
 // noteNewRecipients ends the coverage of all backups if next has a recipient that cannot decrypt them.
 func (t *txn) noteNewRecipients(existing, next *Cluster) {
 	isNew := func(recipient string) bool { return !slices.Contains(existing.BackupRecipients(), recipient) }
-	if existing.ClusterVersion >= CheckedBackups && slices.ContainsFunc(next.BackupRecipients(), isNew) {
+	if existing.ClusterVersion >= VersionCheckedBackups && slices.ContainsFunc(next.BackupRecipients(), isNew) {
 		next.RecipientAdded = t.index
 	}
 }

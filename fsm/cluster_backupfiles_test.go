@@ -8,7 +8,7 @@ import (
 
 func rehearsed(id string) fsm.RestoreCluster {
 	c := restored(id)
-	c.ClusterVersion = fsm.CheckedBackups
+	c.ClusterVersion = fsm.VersionCheckedBackups
 	c.Rehearsal = true
 	return c
 }
@@ -31,7 +31,7 @@ func TestCoverageOfFiles(t *testing.T) {
 	t.Parallel()
 	d := withToken(t)
 	d.backUp(day, true)
-	d.ok(fsm.VersionBump{Version: fsm.CheckedBackups})
+	d.ok(fsm.VersionBump{Version: fsm.VersionCheckedBackups})
 	d.backUpTo("first", "key")
 	d.wantCoverage("after an upgrade with a bucket under an own key", fsm.Coverage{})
 	fetched := d.backUp(0, true)
@@ -50,7 +50,7 @@ func TestCoverageEndsWithNewRecipient(t *testing.T) {
 	fetched := d.backUp(0, true)
 	d.ok(fsm.SetRecipients{Recipients: []string{"age1one", "age1two"}})
 	d.wantCoverage("in an earlier cluster version", fsm.Coverage{Any: fetched, OffNodes: fetched})
-	d.ok(fsm.VersionBump{Version: fsm.CheckedBackups})
+	d.ok(fsm.VersionBump{Version: fsm.VersionCheckedBackups})
 	d.ok(fsm.SetRecipients{Recipients: []string{"age1one"}})
 	d.wantCoverage("with fewer recipients", fsm.Coverage{Any: fetched, OffNodes: fetched})
 	for _, change := range []fsm.Args{fsm.SetRecovery{Recipient: "age1new"}, fsm.SetRecipients{Recipients: []string{"age1two"}}} {
@@ -66,7 +66,7 @@ func TestMayBeCopy(t *testing.T) {
 	t.Parallel()
 	recovered := func(id string) fsm.RestoreCluster {
 		c := restored(id)
-		c.ClusterVersion = fsm.CheckedBackups
+		c.ClusterVersion = fsm.VersionCheckedBackups
 		c.InPlace = true
 		return c
 	}

@@ -118,7 +118,7 @@ func TestResetRootCredential(t *testing.T) {
 	if k == nil || k.ModIndex != r.Index || string(k.Secret) != "another sealed secret" || k.Type != awstypes.PrincipalRoot {
 		t.Errorf("the new access key: got %+v", k)
 	}
-	if once, ok := d.View().Once(fsm.ReqKey{1}); !ok || !cmp.Equal(once.IDs, []string{third}) {
+	if once, ok := d.View().IdempotencyRecord(fsm.ReqKey{1}); !ok || !cmp.Equal(once.IDs, []string{third}) {
 		t.Errorf("Once: got %+v, want the access key's id", once)
 	}
 	// A call with the old credential that was evaluated before the reset is not applied after it.

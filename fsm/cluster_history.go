@@ -6,8 +6,8 @@ import (
 	"strconv"
 )
 
-// History is the first cluster version in which the state records its own history with marks.
-const History uint32 = 12
+// VersionHistory is the first cluster version in which the state records its own history with marks.
+const VersionHistory uint32 = 12
 
 const (
 	// keptMarks is how many of the newest marks are kept regardless of their age.
@@ -28,7 +28,7 @@ type Mark struct {
 	Time  int64  `cbor:"3,keyasint,omitempty"`
 	// End is the state's index when the next mark was made. It is 0 in the newest mark.
 	End uint64 `cbor:"4,keyasint,omitempty"`
-	// Restores is nil in the marks from before cluster version CheckedBackups.
+	// Restores is nil in the marks from before cluster version VersionCheckedBackups.
 	Restores *RestoreTrace `cbor:"5,keyasint,omitempty"`
 }
 

@@ -63,7 +63,7 @@ func TestRestoredClusterBeginsItsOwnHistory(t *testing.T) {
 	old.ok(mark(1))
 	before, recovered := old.position(), old.fork()
 	cmd := restored("node-z")
-	cmd.ClusterVersion = fsm.History
+	cmd.ClusterVersion = fsm.VersionHistory
 	recovered.ok(cmd)
 	old.ok(createKey(1))
 	if s := recovered.Snapshot(); !s.Contains(before) || s.Contains(old.position()) {

@@ -31,7 +31,7 @@ func TestTokenCreate(t *testing.T) {
 	if got, ok := v.JoinToken("token"); !ok || !cmp.Equal(*got, want) {
 		t.Errorf("JoinToken: got %+v, want %+v", got, want)
 	}
-	if once, ok := v.Once(fsm.ReqKey{1}); !ok || !cmp.Equal(once.IDs, []string{"token"}) {
+	if once, ok := v.IdempotencyRecord(fsm.ReqKey{1}); !ok || !cmp.Equal(once.IDs, []string{"token"}) {
 		t.Errorf("Once: got %+v, want the token's id", once)
 	}
 	if r := d.do(tokenCreate("token", 9)); !r.Conflict {

@@ -238,9 +238,9 @@ type NodeHello struct {
 	Address    string `cbor:"2,keyasint"`
 	APIAddress string `cbor:"3,keyasint,omitempty"`
 	Version    uint32 `cbor:"4,keyasint,omitempty"`
-	// Name may be set from cluster version Names on.
+	// Name may be set from VersionNames on.
 	Name string `cbor:"5,keyasint,omitempty"`
-	// Site may be set from cluster version Sites on. If it is empty, the member keeps its site.
+	// Site may be set from VersionSites on. If it is empty, the member keeps its site.
 	Site string `cbor:"6,keyasint,omitempty"`
 }
 

@@ -35,7 +35,7 @@ type Cluster struct {
 	Restored uint64 `cbor:"9,keyasint,omitempty"`
 	// SessionOffset is that of the last RevokeSessions. It is secret.
 	SessionOffset uint64 `cbor:"30,keyasint,omitempty"`
-	// SessionsRevoked is the time of that command, from cluster version History on.
+	// SessionsRevoked is the time of that command, from VersionHistory on.
 	SessionsRevoked int64 `cbor:"34,keyasint,omitempty"`
 	// RootRotation is nil unless the root key is being replaced.
 	RootRotation *RootRotation `cbor:"10,keyasint,omitempty"`
@@ -81,7 +81,7 @@ type Cluster struct {
 	// Rehearsal is that of RestoreCluster.
 	Rehearsal bool `cbor:"46,keyasint,omitempty"`
 	// SuspendedInPlace is set if only rollbacks and recoveries have caused Suspended, from cluster version
-	// CheckedBackups on. Read it through View.MayBeCopy.
+	// VersionCheckedBackups on. Read it through View.MayBeCopy.
 	SuspendedInPlace bool `cbor:"47,keyasint,omitempty"`
 }
 

@@ -42,7 +42,7 @@ func revokeSessions(t *txn, c *RevokeSessions) (*awstypes.Error, error) {
 	}
 	next := *existing
 	next.SessionOffset = c.Offset
-	if next.ClusterVersion >= History {
+	if next.ClusterVersion >= VersionHistory {
 		next.SessionsRevoked = t.now
 	}
 	t.put(tableMeta, &next)

@@ -96,7 +96,7 @@ func (r timeRepair) records() {
 	rewrite(r.txn, tableKMIPDestroyed, func(o *destroyedKMIPObject) bool { return r.past(&o.Created, &o.Metadata.Changed) })
 	rewrite(r.txn, tableNodes, func(n *NodeRecord) bool { return r.past(&n.Added) })
 	rewrite(r.txn, tableErasures, func(e *Erasure) bool { return r.past(&e.Time) })
-	rewrite(r.txn, tableOnce, func(o *Once) bool { return r.past(&o.Time) })
+	rewrite(r.txn, tableOnce, func(o *IdempotencyRecord) bool { return r.past(&o.Time) })
 	for _, table := range []uint8{tableJoinTokens, tableConsoleLinks} {
 		r.state.tables[table].each(func(rec record) bool {
 			if j, ok := rec.(*JoinToken); ok {

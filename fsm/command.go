@@ -214,7 +214,7 @@ type Meta struct {
 	// the table of pending audit records, even if the command itself is refused.
 	Recorded []uint64 `cbor:"5,keyasint,omitempty"`
 	// StateTime, unless it is 0, advances the machine's time instead of Time, which still dates the
-	// records. The leader sets it after a large jump of the clocks, from cluster version ClockJumps on.
+	// records. The leader sets it after a large jump of the clocks, from cluster version VersionClockJumps on.
 	StateTime int64 `cbor:"6,keyasint,omitempty"`
 }
 

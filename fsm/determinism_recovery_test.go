@@ -35,7 +35,7 @@ func (g *generator) recoveryArgs(m *fsm.Machine) fsm.Args {
 		}[g.rng.IntN(2)]
 	}
 	return []fsm.Args{
-		fsm.VersionBump{Version: fsm.ValueRestores},
+		fsm.VersionBump{Version: fsm.VersionValueRestores},
 		fsm.RevokeSessions{Offset: g.rng.Uint64() | 1},
 		fsm.RecordCoverage{Backup: fsm.BackupMark{Made: g.time, Index: m.Index()}, Keep: day, RegularBy: "node-a"},
 		fsm.AgreeToRestoreKey{Account: account, Agreement: fsm.Agreement{Key: parameterID("a").ARN(), Until: g.time + day}},

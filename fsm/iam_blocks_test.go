@@ -51,7 +51,7 @@ func TestBlockQuotaKeepsRecentlyLiftedBlocks(t *testing.T) {
 func TestRollbackListsBlocksAndSignOn(t *testing.T) {
 	t.Parallel()
 	d := started(t, nil)
-	d.ok(fsm.VersionBump{Version: fsm.People})
+	d.ok(fsm.VersionBump{Version: fsm.VersionPeople})
 	d.ok(blockOf("ada"))
 	d.ok(signOnWith("old"))
 	backup := d.Snapshot()
@@ -71,7 +71,7 @@ func TestRollbackListsBlocksAndSignOn(t *testing.T) {
 func TestHeldVersionNamesNoNewTable(t *testing.T) {
 	t.Parallel()
 	d := started(t, nil)
-	d.ok(fsm.VersionBump{Version: fsm.People - 1})
+	d.ok(fsm.VersionBump{Version: fsm.VersionPeople - 1})
 	v := d.View()
 	v.SubjectBlock(account, blockIssuer, "ada")
 	v.SignOn()

@@ -269,7 +269,7 @@ func TestManagedPolicyOnce(t *testing.T) {
 		if r := d.with(key, fsm.Meta{}, c.args); r.Err != nil || r.Conflict {
 			t.Fatalf("%T: got %+v", c.args, r)
 		}
-		if once, ok := d.View().Once(key); !ok || !slices.Equal(once.IDs, c.ids) {
+		if once, ok := d.View().IdempotencyRecord(key); !ok || !slices.Equal(once.IDs, c.ids) {
 			t.Errorf("%T: got %+v, want %v", c.args, once, c.ids)
 		}
 	}

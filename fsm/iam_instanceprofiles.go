@@ -70,7 +70,7 @@ func (p *InstanceProfile) check() error {
 	return nil
 }
 
-// CreateInstanceProfile creates an instance profile. Its Once entry has the profile's ID and name.
+// CreateInstanceProfile creates an instance profile. Its IdempotencyRecord has the profile's ID and name.
 type CreateInstanceProfile struct {
 	Profile InstanceProfile `cbor:"1,keyasint"`
 }

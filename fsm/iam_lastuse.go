@@ -21,7 +21,7 @@ type CredentialUse struct {
 	// node that served it.
 	Time int64 `cbor:"4,keyasint"`
 	// Others are the last requests to the other services, sorted by service name. They are recorded
-	// from cluster version ServiceUses on.
+	// from cluster version VersionServiceUses on.
 	Others []ServiceUse `cbor:"5,keyasint,omitempty"`
 }
 

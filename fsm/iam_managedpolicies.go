@@ -88,7 +88,7 @@ func (p *ManagedPolicy) check() error {
 	return nil
 }
 
-// CreateManagedPolicy implements IAM's CreatePolicy. Its Once entry has the policy's ID and name.
+// CreateManagedPolicy implements IAM's CreatePolicy. Its IdempotencyRecord has the policy's ID and name.
 type CreateManagedPolicy struct {
 	Policy ManagedPolicy `cbor:"1,keyasint"`
 	// Texts are the texts of versions that the state may not have yet.
@@ -117,8 +117,8 @@ func createManagedPolicy(t *txn, c *CreateManagedPolicy) (*awstypes.Error, error
 }
 
 // SetManagedPolicy replaces a managed policy, including its versions, default version and tags. The
-// leader derived the new record from the one that it read. If the command adds a version, its Once
-// entry has the policy's ID and name, the new version's ID and the default version's ID.
+// leader derived the new record from the one that it read. If the command adds a version, its idempotency
+// record has the policy's ID and name, the new version's ID and the default version's ID.
 type SetManagedPolicy struct {
 	Policy ManagedPolicy `cbor:"1,keyasint"`
 	Texts  []string      `cbor:"2,keyasint,omitempty"`

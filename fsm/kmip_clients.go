@@ -11,8 +11,8 @@ import (
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
-// KMIPVersion is the first cluster version that serves KMIP.
-const KMIPVersion uint32 = 8
+// VersionKMIP is the first cluster version that serves KMIP.
+const VersionKMIP uint32 = 8
 
 const (
 	// MaxKMIPClients limits the KMIP clients of an account.
@@ -93,7 +93,7 @@ func kmipClientIndexEntries(rec record) []indexEntry {
 	return out
 }
 
-// needsKMIP reports whether only members of KMIPVersion can decode a record.
+// needsKMIP reports whether only members of VersionKMIP can decode a record.
 func needsKMIP(rec record) bool {
 	switch rec.(type) {
 	case *KMIPClient, *KMIPAuthority, *KMIPObject, *destroyedKMIPObject:

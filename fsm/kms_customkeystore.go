@@ -9,10 +9,10 @@ import (
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
-// CustomStore is a custom key store: an XKS proxy or an HSM that adds a second layer of encryption
-// to the ciphertexts of the store's keys. KeyStore is the opposite role, in which kmsd is the XKS
+// CustomKeyStore is a custom key store: an XKS proxy or an HSM that adds a second layer of encryption
+// to the ciphertexts of the store's keys. XKSProxyStore is the opposite role, in which kmsd is the XKS
 // proxy.
-type CustomStore struct {
+type CustomKeyStore struct {
 	Versioned
 	Account string `cbor:"1,keyasint"`
 	Region  string `cbor:"2,keyasint"`
@@ -39,26 +39,26 @@ type CustomStore struct {
 }
 
 // InModule reports whether the store is backed by an HSM, that is, has the type AWS_CLOUDHSM.
-func (s *CustomStore) InModule() bool { return s.Cluster != "" }
+func (s *CustomKeyStore) InModule() bool { return s.Cluster != "" }
 
 // MaxCustomStores limits the custom key stores of an account in a Region (AWS: "Resource quotas").
 const MaxCustomStores = 10
 
-func (s *CustomStore) appendID(dst []byte) []byte {
+func (s *CustomKeyStore) appendID(dst []byte) []byte {
 	return appendJoined(dst, s.Account, s.Region, s.ID)
 }
 
 func customStoreIndexEntries(rec record) []indexEntry {
-	s := rec.(*CustomStore)
+	s := rec.(*CustomKeyStore)
 	return []indexEntry{{index: customStoresByOwner, owner: s.Account + "/" + s.Region, key: s.ID}}
 }
 
 // Host returns the proxy's host name in canonical form: lowercase and without a trailing dot.
-func (s *CustomStore) Host() string {
+func (s *CustomKeyStore) Host() string {
 	return strings.TrimSuffix(strings.ToLower(strings.TrimPrefix(s.Endpoint, "https://")), ".")
 }
 
-func (s *CustomStore) check() error {
+func (s *CustomKeyStore) check() error {
 	switch {
 	case s.Name == "" || s.ModIndex != 0:
 		return errors.New("a custom key store without a name, or with an index")
@@ -86,32 +86,32 @@ func checkStoreRef(account, region, id string) error {
 var ErrNoCustomStore = &awstypes.Error{Code: awstypes.CodeCustomKeyStoreNotFound, Message: "The custom key store does not exist."}
 
 // WrongState returns the error for an operation that the store's connection state does not allow.
-func (s *CustomStore) WrongState() *awstypes.Error {
+func (s *CustomKeyStore) WrongState() *awstypes.Error {
 	return &awstypes.Error{Code: awstypes.CodeCustomKeyStoreInvalidState,
 		Message: "The connection state of the custom key store " + s.ID + " is " + string(s.State) + ", which is not valid for this operation."}
 }
 
-// CustomStore returns a custom key store.
-func (v *View) CustomStore(account, region, id string) (*CustomStore, bool) {
-	s, ok := v.get(tableCustomStores, account, region, id).(*CustomStore)
+// CustomKeyStore returns a custom key store.
+func (v *View) CustomKeyStore(account, region, id string) (*CustomKeyStore, bool) {
+	s, ok := v.get(tableCustomStores, account, region, id).(*CustomKeyStore)
 	return s, ok
 }
 
-// CustomStores returns the custom key stores of an account in a Region, in the order of their IDs.
-func (v *View) CustomStores(account, region string) []*CustomStore {
+// CustomKeyStores returns the custom key stores of an account in a Region, in the order of their IDs.
+func (v *View) CustomKeyStores(account, region string) []*CustomKeyStore {
 	found, _ := v.page(customStoresByOwner, "", MaxCustomStores, account, region)
-	return cast[*CustomStore](found)
+	return cast[*CustomKeyStore](found)
 }
 
-// EachCustomStore yields every custom key store, as EachKey does.
-func (s *Snapshot) EachCustomStore() iter.Seq[*CustomStore] {
-	return each[*CustomStore](s, tableCustomStores)
+// EachCustomKeyStore yields every custom key store, as EachKey does.
+func (s *Snapshot) EachCustomKeyStore() iter.Seq[*CustomKeyStore] {
+	return each[*CustomKeyStore](s, tableCustomStores)
 }
 
 // CheckConflicts checks the store's uniqueness requirements and quota against the stores of its account
 // and Region, and returns the refusal or nil. The list may include the store's previous version
 // (AWS: CreateCustomKeyStore, "Uniqueness requirements").
-func (s *CustomStore) CheckConflicts(stores []*CustomStore) *awstypes.Error {
+func (s *CustomKeyStore) CheckConflicts(stores []*CustomKeyStore) *awstypes.Error {
 	others := 0
 	for _, o := range stores {
 		taken := func(code, what string) *awstypes.Error {
@@ -140,11 +140,11 @@ func (s *CustomStore) CheckConflicts(stores []*CustomStore) *awstypes.Error {
 	return nil
 }
 
-// putCustomStore writes a store, unless CheckConflicts refuses it.
-func (t *txn) putCustomStore(s *CustomStore) *awstypes.Error {
+// putCustomKeyStore writes a store, unless CheckConflicts refuses it.
+func (t *txn) putCustomKeyStore(s *CustomKeyStore) *awstypes.Error {
 	o, _ := t.state.owned(customStoresByOwner, s.Account, s.Region)
 	found, _ := o.page("", MaxCustomStores)
-	if refusal := s.CheckConflicts(cast[*CustomStore](found)); refusal != nil {
+	if refusal := s.CheckConflicts(cast[*CustomKeyStore](found)); refusal != nil {
 		return refusal
 	}
 	t.put(tableCustomStores, s)
@@ -154,7 +154,7 @@ func (t *txn) putCustomStore(s *CustomStore) *awstypes.Error {
 
 // CreateCustomStore creates a custom key store. If its ID is taken, the command conflicts.
 type CreateCustomStore struct {
-	Store CustomStore `cbor:"1,keyasint"`
+	Store CustomKeyStore `cbor:"1,keyasint"`
 }
 
 func (CreateCustomStore) command() (Type, uint8) { return TypeCreateCustomStore, 1 }
@@ -167,13 +167,13 @@ func createCustomStore(t *txn, c *CreateCustomStore) (*awstypes.Error, error) {
 		t.conflict = true
 		return nil, nil
 	}
-	return t.putCustomStore(s), nil
+	return t.putCustomKeyStore(s), nil
 }
 
 // SetCustomStore replaces a custom key store's record. The leader derived the new record from the
 // one that it read, which is among the command's preconditions.
 type SetCustomStore struct {
-	Store CustomStore `cbor:"1,keyasint"`
+	Store CustomKeyStore `cbor:"1,keyasint"`
 }
 
 func (SetCustomStore) command() (Type, uint8) { return TypeSetCustomStore, 1 }
@@ -182,11 +182,11 @@ func (c SetCustomStore) check() error { return c.Store.check() }
 
 func setCustomStore(t *txn, c *SetCustomStore) (*awstypes.Error, error) {
 	s := &c.Store
-	existing, ok := t.state.get(tableCustomStores, s.Account, s.Region, s.ID).(*CustomStore)
+	existing, ok := t.state.get(tableCustomStores, s.Account, s.Region, s.ID).(*CustomKeyStore)
 	if !ok {
 		return ErrNoCustomStore, nil
 	}
-	if refusal := t.putCustomStore(s); refusal != nil {
+	if refusal := t.putCustomKeyStore(s); refusal != nil {
 		return refusal, nil
 	}
 	if !bytes.Equal(existing.Secret, s.Secret) {
@@ -207,7 +207,7 @@ func (DeleteCustomStore) command() (Type, uint8) { return TypeDeleteCustomStore,
 func (c DeleteCustomStore) check() error { return checkStoreRef(c.Account, c.Region, c.ID) }
 
 func deleteCustomStore(t *txn, c *DeleteCustomStore) (*awstypes.Error, error) {
-	s, ok := t.state.get(tableCustomStores, c.Account, c.Region, c.ID).(*CustomStore)
+	s, ok := t.state.get(tableCustomStores, c.Account, c.Region, c.ID).(*CustomKeyStore)
 	keys, _ := t.state.owned(keysByStore, c.Account, c.Region, c.ID)
 	switch {
 	case !ok:
@@ -225,7 +225,7 @@ func deleteCustomStore(t *txn, c *DeleteCustomStore) (*awstypes.Error, error) {
 // ExternalKey identifies the key in an XKS proxy or HSM that backs a KMS key in a custom key store.
 // It never changes.
 type ExternalKey struct {
-	Store string `cbor:"1,keyasint"` // the ID of a CustomStore of the key's account and Region
+	Store string `cbor:"1,keyasint"` // the ID of a CustomKeyStore of the key's account and Region
 	ID    string `cbor:"2,keyasint"` // the key's ID at the proxy, or its label in the HSM
 	// Epoch is the value of Cluster.Epoch when the cluster created the key in an HSM.
 	Epoch uint64 `cbor:"3,keyasint,omitempty"`
@@ -237,7 +237,7 @@ func (v *View) StateOf(k *Key) awstypes.KeyState {
 	if k.External == nil || k.State == awstypes.PendingDeletion {
 		return k.State
 	}
-	if s, ok := v.CustomStore(k.Account, k.Region, k.External.Store); !ok || s.State != awstypes.Connected {
+	if s, ok := v.CustomKeyStore(k.Account, k.Region, k.External.Store); !ok || s.State != awstypes.Connected {
 		return awstypes.Unavailable
 	}
 	return k.State
@@ -259,7 +259,7 @@ func (t *txn) checkExternal(k *Key) *awstypes.Error {
 	if k.External == nil {
 		return nil
 	}
-	s, ok := t.state.get(tableCustomStores, k.Account, k.Region, k.External.Store).(*CustomStore)
+	s, ok := t.state.get(tableCustomStores, k.Account, k.Region, k.External.Store).(*CustomKeyStore)
 	if !ok || s.InModule() != (k.Origin == awstypes.OriginCloudHSM) {
 		return ErrNoCustomStore
 	}

@@ -9,12 +9,12 @@ import (
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
-func customStore(i int, state awstypes.ConnectionState) fsm.CustomStore {
-	return fsm.CustomStore{Account: account, Region: region, ID: fmt.Sprint("cks-", i), Name: fmt.Sprint("store ", i), Created: start,
+func customStore(i int, state awstypes.ConnectionState) fsm.CustomKeyStore {
+	return fsm.CustomKeyStore{Account: account, Region: region, ID: fmt.Sprint("cks-", i), Name: fmt.Sprint("store ", i), Created: start,
 		Endpoint: "https://xks.example.com", Path: fmt.Sprintf("/%d/kms/xks/v1", i), AccessKeyID: "PROXY", Secret: []byte("sealed"), State: state}
 }
 
-func failedStore() fsm.CustomStore {
+func failedStore() fsm.CustomKeyStore {
 	s := customStore(1, awstypes.ConnectionFailed)
 	s.Failure, s.Service, s.ServiceOwner = "INVALID_CREDENTIALS", "com.amazonaws.vpce.us-east-1.vpce-svc-a", account
 	return s
@@ -90,7 +90,7 @@ func TestCustomStores(t *testing.T) {
 	if err := d.Restore(&snapshot); err != nil {
 		t.Fatal(err)
 	}
-	if kept, _ := d.View().KeptKey(region, keyID(1)); *kept.Key.External != (fsm.ExternalKey{Store: "cks-1", ID: "a"}) {
+	if kept, _ := d.View().BackupKey(region, keyID(1)); *kept.Key.External != (fsm.ExternalKey{Store: "cks-1", ID: "a"}) {
 		t.Errorf("got %+v", kept.Key)
 	}
 	d.refused(createInStore(2, "a"), "XksKeyAlreadyInUseException", taken)
@@ -101,7 +101,7 @@ func TestCustomStores(t *testing.T) {
 func TestCustomStoreInModule(t *testing.T) {
 	t.Parallel()
 	d, key := started(t, nil), createInStore(1, keyID(1))
-	s := fsm.CustomStore{Account: account, Region: region, ID: "cks-1", Name: "a", Cluster: "cluster-a",
+	s := fsm.CustomKeyStore{Account: account, Region: region, ID: "cks-1", Name: "a", Cluster: "cluster-a",
 		Anchor: "PEM", Secret: []byte("sealed"), State: awstypes.Connected}
 	d.ok(fsm.CreateCustomStore{Store: s})
 	d.refused(key, "CustomKeyStoreNotFoundException", "The custom key store does not exist.")

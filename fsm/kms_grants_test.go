@@ -143,7 +143,7 @@ func TestNamedGrants(t *testing.T) {
 	if r := d.with(fsm.ReqKey{1}, fsm.Meta{}, createGrant(later)); r.Err != nil || r.Conflict {
 		t.Fatalf("the same again: got %+v", r)
 	}
-	if once, ok := d.View().Once(fsm.ReqKey{1}); !ok || !slices.Equal(once.IDs, []string{keyID(1), grantID(1)}) {
+	if once, ok := d.View().IdempotencyRecord(fsm.ReqKey{1}); !ok || !slices.Equal(once.IDs, []string{keyID(1), grantID(1)}) {
 		t.Errorf("remembered %+v", once)
 	}
 	if g, _ := d.View().Grant(region, keyID(1), grantID(1)); g.ModIndex != index || g.Created != start {

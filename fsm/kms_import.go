@@ -37,7 +37,7 @@ type ImportKeyMaterial struct {
 	Material    Material `cbor:"4,keyasint"`
 	Description *string  `cbor:"5,keyasint,omitempty"`
 	New         bool     `cbor:"6,keyasint,omitempty"`
-	// Enable also enables the key if it is disabled. It needs the cluster version EnablingImports.
+	// Enable also enables the key if it is disabled. It needs the cluster version VersionEnablingImports.
 	Enable bool `cbor:"7,keyasint,omitempty"`
 }
 

@@ -6,11 +6,11 @@ import (
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
-// KeyRecovery is the first cluster version in which operators can reset key policies, rotate AWS
+// VersionKeyRecovery is the first cluster version in which operators can reset key policies, rotate AWS
 // managed keys and revoke sessions, and in which stored values can move to other key material.
-const KeyRecovery uint32 = 10
+const VersionKeyRecovery uint32 = 10
 
-// needsKeyRecovery reports whether only members of KeyRecovery can decode a record.
+// needsKeyRecovery reports whether only members of VersionKeyRecovery can decode a record.
 func needsKeyRecovery(rec record) bool {
 	switch r := rec.(type) {
 	case *Account:

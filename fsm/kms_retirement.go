@@ -7,8 +7,8 @@ import (
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
-// Retirements is the first cluster version in which a key's earlier material can be retired.
-const Retirements uint32 = 14
+// VersionRetirements is the first cluster version in which a key's earlier material can be retired.
+const VersionRetirements uint32 = 14
 
 // maxRetirements limits the retirements of an account. No other quota does, because they outlive their keys.
 const maxRetirements = 500_000
@@ -42,7 +42,7 @@ func isRetirement(rec record) bool {
 
 // Retirement returns the retirement of a key's material.
 func (v *View) Retirement(keyID, materialID string) (*Retirement, bool) {
-	if v.ClusterVersion() < Retirements { // older members could not check a precondition on this table
+	if v.ClusterVersion() < VersionRetirements { // older members could not check a precondition on this table
 		return nil, false
 	}
 	r, ok := v.get(tableRetirements, keyID, materialID).(*Retirement)
@@ -96,7 +96,7 @@ func setRetirement(t *txn, c *SetRetirement) (*awstypes.Error, error) {
 	return nil, nil
 }
 
-// A KeptRetirement is a Retirement in a KeptKey.
+// A KeptRetirement is a Retirement in a BackupKey.
 type KeptRetirement struct {
 	MaterialID string `cbor:"1,keyasint"`
 	Created    int64  `cbor:"2,keyasint"`

@@ -48,7 +48,7 @@ func (g *generator) retirementArgs(v *fsm.View, key int) fsm.Args {
 // withRotatedKey returns a state whose key 1 has two earlier materials, and their IDs.
 func withRotatedKey(t *testing.T) (d *driver, first, second string) {
 	d = started(t, nil)
-	d.ok(fsm.VersionBump{Version: fsm.Retirements})
+	d.ok(fsm.VersionBump{Version: fsm.VersionRetirements})
 	d.ok(createKey(1))
 	d.rotateNow(1, 1)
 	d.rotateNow(1, 2)
@@ -95,8 +95,8 @@ func TestRetirementChangesAllMaterialsOrNone(t *testing.T) {
 
 func (d *driver) restoreKeyFrom(backup *fsm.View) {
 	d.t.Helper()
-	kept, _ := backup.KeptKey(region, keyID(1))
-	kept, err := fsm.DecodeKeptKey(kept.Encode())
+	kept, _ := backup.BackupKey(region, keyID(1))
+	kept, err := fsm.DecodeBackupKey(kept.Encode())
 	if err != nil {
 		d.t.Fatal(err)
 	}
@@ -123,12 +123,12 @@ func TestRestoredKeysAndMaterialsBringTheirRetirements(t *testing.T) {
 	source, first, second := withRotatedKey(t)
 	source.ok(retire(1, first))
 	d := started(t, nil)
-	d.ok(fsm.VersionBump{Version: fsm.Retirements})
+	d.ok(fsm.VersionBump{Version: fsm.VersionRetirements})
 	d.restoreKeyFrom(source.View())
 	d.wantRetired(first)
 
 	d = started(t, nil)
-	d.ok(fsm.VersionBump{Version: fsm.Retirements})
+	d.ok(fsm.VersionBump{Version: fsm.VersionRetirements})
 	d.ok(createKey(1))
 	lost := lostRetiredRotation()
 	lost.Retired = append(lost.Retired, fsm.KeptRetirement{MaterialID: first}) // it is the current material here
@@ -167,7 +167,7 @@ func TestKeptKeyKeepsItsRetirements(t *testing.T) {
 func TestHeldVersionHasNoRetirements(t *testing.T) {
 	t.Parallel()
 	d := started(t, nil)
-	d.ok(fsm.VersionBump{Version: fsm.Retirements - 1})
+	d.ok(fsm.VersionBump{Version: fsm.VersionRetirements - 1})
 	v := d.View()
 	v.Retirement(keyID(1), generation(1, 1))
 	if reads := v.Reads(); len(reads) > 0 {

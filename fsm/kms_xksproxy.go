@@ -8,10 +8,10 @@ import (
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
-// KeyStore configures kmsd as an XKS proxy: it lets AWS KMS use an account's keys as an external
+// XKSProxyStore configures kmsd as an XKS proxy: it lets AWS KMS use an account's keys as an external
 // key store. Its credentials are access keys of type awstypes.PrincipalKeyStore, whose UniqueID is the
 // store's name.
-type KeyStore struct {
+type XKSProxyStore struct {
 	Versioned
 	Account string `cbor:"1,keyasint"`
 	Name    string `cbor:"2,keyasint"` // unique in the account
@@ -28,10 +28,10 @@ type KeyStore struct {
 	Rate uint32 `cbor:"8,keyasint,omitempty"`
 }
 
-func (s *KeyStore) appendID(dst []byte) []byte { return appendJoined(dst, s.Account, s.Name) }
+func (s *XKSProxyStore) appendID(dst []byte) []byte { return appendJoined(dst, s.Account, s.Name) }
 
 func keyStoreIndexEntries(rec record) []indexEntry {
-	s := rec.(*KeyStore)
+	s := rec.(*XKSProxyStore)
 	return []indexEntry{{index: keyStoresByName, owner: s.Account, key: s.Name}}
 }
 
@@ -61,7 +61,7 @@ func ValidKeyStoreName(name string) bool {
 }
 
 // Key returns the ARN of the store's key with the ID.
-func (s *KeyStore) Key(id string) (arn string, ok bool) {
+func (s *XKSProxyStore) Key(id string) (arn string, ok bool) {
 	i := slices.IndexFunc(s.Keys, func(arn string) bool { return strings.HasSuffix(arn, "/"+id) })
 	if i < 0 || !awstypes.ValidKeyID(id) {
 		return "", false
@@ -69,7 +69,7 @@ func (s *KeyStore) Key(id string) (arn string, ok bool) {
 	return s.Keys[i], true
 }
 
-func (s *KeyStore) check() error {
+func (s *XKSProxyStore) check() error {
 	if !awstypes.ValidAccount(s.Account) || !ValidKeyStoreName(s.Name) || s.ModIndex != 0 {
 		return errors.New("a key store without account or name, or with an index")
 	}
@@ -92,7 +92,7 @@ func (s *KeyStore) check() error {
 }
 
 // checkCredential checks a new access key of the key store.
-func (s *KeyStore) checkCredential(k *AccessKey) error {
+func (s *XKSProxyStore) checkCredential(k *AccessKey) error {
 	if k.Account != s.Account || k.Type != awstypes.PrincipalKeyStore || k.UniqueID != s.Name ||
 		k.ID == "" || k.Status != StatusActive || len(k.Secret) == 0 || k.ModIndex != 0 {
 		return errors.New("not a usable access key of the key store")
@@ -100,26 +100,26 @@ func (s *KeyStore) checkCredential(k *AccessKey) error {
 	return nil
 }
 
-// KeyStore returns a key store.
-func (v *View) KeyStore(account, name string) (*KeyStore, bool) {
-	s, ok := v.get(tableKeyStores, account, name).(*KeyStore)
+// XKSProxyStore returns a key store.
+func (v *View) XKSProxyStore(account, name string) (*XKSProxyStore, bool) {
+	s, ok := v.get(tableKeyStores, account, name).(*XKSProxyStore)
 	if !ok || s.Account != account { // a slash in an argument must not lead to another account
 		return nil, false
 	}
 	return s, true
 }
 
-// KeyStores returns the key stores of an account in the order of their names.
-func (v *View) KeyStores(account string) []*KeyStore {
+// XKSProxyStores returns the key stores of an account in the order of their names.
+func (v *View) XKSProxyStores(account string) []*XKSProxyStore {
 	found, _ := v.page(keyStoresByName, "", MaxKeyStores, account)
-	return cast[*KeyStore](found)
+	return cast[*XKSProxyStore](found)
 }
 
 // CreateKeyStore creates a key store with its first credential. If the credential's ID is taken,
 // the command conflicts.
 type CreateKeyStore struct {
-	Store     KeyStore  `cbor:"1,keyasint"`
-	AccessKey AccessKey `cbor:"2,keyasint"`
+	Store     XKSProxyStore `cbor:"1,keyasint"`
+	AccessKey AccessKey     `cbor:"2,keyasint"`
 }
 
 func (CreateKeyStore) command() (Type, uint8) { return TypeCreateKeyStore, 1 }
@@ -151,7 +151,7 @@ func createKeyStore(t *txn, c *CreateKeyStore) (*awstypes.Error, error) {
 // SetKeyStore replaces a key store's record. The leader derived the new record from the one that it
 // read, which is among the command's preconditions.
 type SetKeyStore struct {
-	Store KeyStore `cbor:"1,keyasint"`
+	Store XKSProxyStore `cbor:"1,keyasint"`
 	// AccessKey, if set, is a credential to add to the store's existing one.
 	AccessKey *AccessKey `cbor:"2,keyasint,omitempty"`
 	// Only, if not empty, is the ID of the credential to keep. The others are deleted.
@@ -212,7 +212,7 @@ func (c DeleteKeyStore) check() error {
 }
 
 func deleteKeyStore(t *txn, c *DeleteKeyStore) (*awstypes.Error, error) {
-	s, ok := t.state.get(tableKeyStores, c.Account, c.Name).(*KeyStore)
+	s, ok := t.state.get(tableKeyStores, c.Account, c.Name).(*XKSProxyStore)
 	if !ok {
 		return noSuchKeyStore(c.Name), nil
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
-func keyStore(name string) fsm.KeyStore {
-	return fsm.KeyStore{Account: account, Name: name, Created: start, Keys: []string{keyARN(1), keyARN(2)},
+func keyStore(name string) fsm.XKSProxyStore {
+	return fsm.XKSProxyStore{Account: account, Name: name, Created: start, Keys: []string{keyARN(1), keyARN(2)},
 		Principals: []string{"arn:aws:iam::111122223333:*"}, Services: []string{"s3.*"}, Regions: []string{"eu-west-1"}, Rate: 1800}
 }
 
@@ -50,7 +50,7 @@ func TestKeyStores(t *testing.T) {
 	}
 	index := d.ok(createStore("archive", "A1"))
 	d.ok(createStore("Archive", "B1"))
-	s, ok := d.View().KeyStore(account, "archive")
+	s, ok := d.View().XKSProxyStore(account, "archive")
 	wanted := keyStore("archive")
 	wanted.ModIndex = index
 	if diff := cmp.Diff(&wanted, s); !ok || diff != "" {
@@ -73,7 +73,7 @@ func TestKeyStores(t *testing.T) {
 	changed.Rate, changed.Principals = 0, nil
 	d.ok(fsm.SetKeyStore{Store: changed, AccessKey: ptr(storeKey("archive", "A2"))})
 	want("archive", "A1", "A2")
-	if s, _ := d.View().KeyStore(account, "archive"); s.Rate != 0 || s.Principals != nil {
+	if s, _ := d.View().XKSProxyStore(account, "archive"); s.Rate != 0 || s.Principals != nil {
 		t.Errorf("got %+v", s)
 	}
 	d.refused(fsm.SetKeyStore{Store: changed, AccessKey: ptr(storeKey("archive", "A3"))}, "LimitExceededException",
@@ -99,7 +99,7 @@ func TestKeyStores(t *testing.T) {
 		d.ok(createStore(fmt.Sprintf("s%d", i), fmt.Sprintf("S%d", i)))
 	}
 	d.refused(createStore("one-more", "C"), "LimitExceededException", "The account has too many key stores.")
-	if got := d.View().KeyStores(account); len(got) != fsm.MaxKeyStores || got[0].Name != "Archive" {
+	if got := d.View().XKSProxyStores(account); len(got) != fsm.MaxKeyStores || got[0].Name != "Archive" {
 		t.Errorf("got %d key stores", len(got))
 	}
 	d.ok(fsm.CloseAccount{ID: "444455556666"})

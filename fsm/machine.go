@@ -37,7 +37,7 @@ type Result struct {
 	Replaced bool
 	// Repeat is set if the command is a retry. It is the idempotency record of the first
 	// application of the same ReqKey. Nothing has changed.
-	Repeat *Once
+	Repeat *IdempotencyRecord
 	// Fatal is set if the command could not be interpreted or applied. The node must stop.
 	// Nothing has changed, and later commands change nothing either. The error never quotes the
 	// entry. It wraps ErrUnknownCommand, ErrUndecodable, ErrInconsistent or ErrPanic.
@@ -136,7 +136,7 @@ func (m *Machine) decide(index uint64, cmd Command) (Result, error) {
 		return Result{}, err
 	}
 	t := &txn{state: s, index: index, meta: meta, now: max(s.time, meta.Time), time: max(s.time, cmp.Or(meta.StateTime, meta.Time))}
-	if once, ok := s.once(cmd.ReqKey, t.time); ok {
+	if once, ok := s.idempotencyRecord(cmd.ReqKey, t.time); ok {
 		s.prunePendingAudit(meta.Recorded, index)
 		return Result{Index: once.Index, Repeat: once}, nil
 	}

@@ -39,7 +39,7 @@ func (c RestoreCluster) command() (Type, uint8) {
 	if c.TakeOver {
 		return TypeRestoreCluster, 3
 	}
-	if c.ClusterVersion >= BackupCoverage {
+	if c.ClusterVersion >= VersionBackupCoverage {
 		return TypeRestoreCluster, 2
 	}
 	return TypeRestoreCluster, 1
@@ -91,7 +91,7 @@ func (c *RestoreCluster) apply(t *txn, adjust func(next *Cluster)) (*awstypes.Er
 		next.TakenOver, next.TakeOverEpoch = t.meta.Time, next.Epoch()
 		t.noticeNewCluster(0)
 	}
-	if c.ClusterVersion >= History {
+	if c.ClusterVersion >= VersionHistory {
 		t.addMark(markOfNode(c.Node.ID))
 	}
 	t.put(tableMeta, &next)
@@ -108,7 +108,7 @@ func (v *View) Rehearsal() bool {
 }
 
 // MayBeCopy reports whether the cluster was created from a backup and has not resumed since, so that its original
-// may still run. Before cluster version CheckedBackups, a recovery looks the same. The read set and MaxIndex
+// may still run. Before cluster version VersionCheckedBackups, a recovery looks the same. The read set and MaxIndex
 // do not change.
 func (v *View) MayBeCopy() bool {
 	c, ok := v.root.get(tableMeta, "cluster").(*Cluster)

@@ -124,7 +124,7 @@ func takenOver(id string) fsm.RestoreCluster {
 }
 
 func withFence(c fsm.RestoreCluster) fsm.RestoreCluster {
-	c.ClusterVersion = fsm.History
+	c.ClusterVersion = fsm.VersionHistory
 	c.TakeOvers = []fsm.TakeOver{{
 		Statement: [][]byte{[]byte("link"), []byte("member")}, CAs: [][32]byte{{1}},
 		Members: []fsm.FormerMember{{ID: "node-a", Name: "a", Address: "a:9500", Keys: [][32]byte{{2}}}, {ID: "node-b"}},
@@ -149,7 +149,7 @@ func TestFenceIsNotTakenFromABackup(t *testing.T) {
 		t.Errorf("after a rollback: %+v", d.View().Meta())
 	}
 	fromBackup := restored("node-z")
-	fromBackup.ClusterVersion = fsm.History
+	fromBackup.ClusterVersion = fsm.VersionHistory
 	d.ok(fromBackup)
 	if got := d.View().TakeOvers(); len(got) > 0 {
 		t.Errorf("a new cluster delivers %+v", got)

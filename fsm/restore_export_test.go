@@ -49,10 +49,10 @@ func (r *root) isIntact(s *Secret) bool {
 
 // UpgradeFor raises the cluster version if a backup needs that.
 func (m *Machine) UpgradeFor(backup *Snapshot) {
-	version := SecretStorage
+	version := VersionSecretStorage
 	if backup.root.tables[tableKMIPClients].size()+backup.root.tables[tableKMIPAuthority].size()+backup.KMIPObjects()+
 		backup.root.tables[tableKMIPDestroyed].size() > 0 {
-		version = KMIPVersion
+		version = VersionKMIP
 	} else if config := backup.root.settings; backup.Secrets()+backup.Parameters() == 0 && (config == nil || !needsSecretStorage(config)) {
 		return
 	}

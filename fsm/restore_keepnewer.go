@@ -316,12 +316,12 @@ func (p *restorePlan) keepStore(k *Key) *awstypes.Error {
 			return cannotKeep(k, "a key of the backup has the same external key.")
 		}
 	}
-	store, ok := p.liveOnly(tableCustomStores, k.Account, k.Region, k.External.Store).(*CustomStore)
+	store, ok := p.liveOnly(tableCustomStores, k.Account, k.Region, k.External.Store).(*CustomKeyStore)
 	if !ok {
 		return nil
 	}
-	others := indexed[*CustomStore](p.backup, customStoresByOwner, k.Account, k.Region)
-	for _, s := range indexed[*CustomStore](p.live, customStoresByOwner, k.Account, k.Region) {
+	others := indexed[*CustomKeyStore](p.backup, customStoresByOwner, k.Account, k.Region)
+	for _, s := range indexed[*CustomKeyStore](p.live, customStoresByOwner, k.Account, k.Region) {
 		if _, kept := p.written(tableCustomStores, s); kept {
 			others = append(others, s)
 		}

@@ -47,10 +47,10 @@ func (d *driver) preview(backup *fsm.Snapshot, keepNewer bool) (fsm.RestoreState
 		d.t.Fatal(err)
 	}
 	options := &fsm.RestoreOptions{Seen: d.Index(), Changes: fsm.DigestChanges(changes), KeepNewer: keepNewer, BackupTime: start}
-	newest := d.View().ClusterVersion() >= fsm.ValueRestores
+	newest := d.View().ClusterVersion() >= fsm.VersionValueRestores
 	return fsm.RestoreState{
 		Restore: restoreID, Parts: d.stage(backup, restoreID), Options: options,
-		DropTokens: newest, KeepCompromises: d.View().ClusterVersion() >= fsm.History,
+		DropTokens: newest, KeepCompromises: d.View().ClusterVersion() >= fsm.VersionHistory,
 	}, changes
 }
 
@@ -190,7 +190,7 @@ func TestKeepNewerKeepsOwners(t *testing.T) {
 		t.Errorf("-got+want:\n%s", diff)
 	}
 	_, hasAccount := d.View().Account(tenant)
-	_, hasStore := d.View().CustomStore(account, region, "cks-1")
+	_, hasStore := d.View().CustomKeyStore(account, region, "cks-1")
 	_, hasCredential := d.View().AccessKey("AKIATENANT")
 	if !hasAccount || !hasStore || hasCredential {
 		t.Errorf("account %t, store %t, credential %t", hasAccount, hasStore, hasCredential)

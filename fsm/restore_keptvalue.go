@@ -31,7 +31,7 @@ type KeptValue struct {
 // A KeptVersion identifies a version in a backup.
 type KeptVersion struct {
 	// Hash is the SHA-256 hash of the version's record without its author, so that a restore can
-	// continue across the upgrade to SecretAuthors.
+	// continue across the upgrade to VersionSecretAuthors.
 	Hash [32]byte `cbor:"1,keyasint"`
 	// Number and Created are set for the version of a parameter.
 	Number  int64 `cbor:"2,keyasint,omitempty"`

@@ -11,9 +11,9 @@ import (
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
-// A KeptKey is a key extracted from a backup: its metadata, materials and tags, but not its policy
+// A BackupKey is a key extracted from a backup: its metadata, materials and tags, but not its policy
 // or grants. Its secrets are sealed under the keyring, as in the state.
-type KeptKey struct {
+type BackupKey struct {
 	Key       Key        `cbor:"1,keyasint"`
 	Materials []Material `cbor:"2,keyasint"`
 	Tags      []Tag      `cbor:"3,keyasint,omitempty"`
@@ -23,16 +23,16 @@ type KeptKey struct {
 	Retired []KeptRetirement `cbor:"5,keyasint,omitempty"`
 }
 
-// KeptKey returns a key in the form in which it is restored: disabled, and without a scheduled
+// BackupKey returns a key in the form in which it is restored: disabled, and without a scheduled
 // deletion or rotation. A multi-Region key becomes the primary of a set without replicas. An AWS
 // managed key stays enabled and keeps its rotation, because no caller could set them. ok is false if
 // there is no such key.
-func (v *View) KeptKey(region, id string) (kept *KeptKey, ok bool) {
+func (v *View) BackupKey(region, id string) (kept *BackupKey, ok bool) {
 	k, found := v.Key(region, id)
 	if !found {
 		return nil, false
 	}
-	out := &KeptKey{Key: *k, Tags: v.Tags(region, id)}
+	out := &BackupKey{Key: *k, Tags: v.Tags(region, id)}
 	out.Key.Replica, out.Key.OnDemandCount = false, v.Primary(k).OnDemandCount
 	out.Key.ModIndex, out.Key.PolicyHash = 0, [32]byte{}
 	out.Key.DeletionDate, out.Key.PendingWindow, out.Key.RotationPeriod, out.Key.NextRotation, out.Key.OnDemandStart = 0, 0, 0, 0, 0
@@ -69,17 +69,17 @@ func (v *View) serviceOf(k *Key) string {
 	return service
 }
 
-// Encode returns the encoding of the key that DecodeKeptKey reads.
-func (k *KeptKey) Encode() []byte {
+// Encode returns the encoding of the key that DecodeBackupKey reads.
+func (k *BackupKey) Encode() []byte {
 	var b bytes.Buffer
 	encode(&b, k)
 	return b.Bytes()
 }
 
-// DecodeKeptKey returns the key that Encode has written. Errors wrap ErrUndecodable or
+// DecodeBackupKey returns the key that Encode has written. Errors wrap ErrUndecodable or
 // ErrInconsistent.
-func DecodeKeptKey(text []byte) (*KeptKey, error) {
-	k := new(KeptKey)
+func DecodeBackupKey(text []byte) (*BackupKey, error) {
+	k := new(BackupKey)
 	if err := decode(text, k); err != nil {
 		return nil, err
 	}
@@ -89,7 +89,7 @@ func DecodeKeptKey(text []byte) (*KeptKey, error) {
 	return k, nil
 }
 
-func (k *KeptKey) check() error {
+func (k *BackupKey) check() error {
 	if k.Service == "" {
 		return k.checkCustomerKey()
 	}
@@ -105,7 +105,7 @@ func (k *KeptKey) check() error {
 	return rest.checkCustomerKey()
 }
 
-func (k *KeptKey) checkCustomerKey() error {
+func (k *BackupKey) checkCustomerKey() error {
 	key := &k.Key
 	switch {
 	case !awstypes.ValidKeyID(key.ID) || !awstypes.ValidAccount(key.Account) || !awstypes.ValidRegion(key.Region):
@@ -139,8 +139,8 @@ func (k *KeptKey) checkCustomerKey() error {
 // key in a custom key store, the store must exist and no other key may use the external key. An AWS
 // managed key gets its alias only if that is free.
 type RestoreKey struct {
-	Kept   KeptKey `cbor:"1,keyasint"`
-	Policy string  `cbor:"2,keyasint"`
+	Kept   BackupKey `cbor:"1,keyasint"`
+	Policy string    `cbor:"2,keyasint"`
 	// EndsAgreement removes the account's agreement to the restore.
 	EndsAgreement bool `cbor:"3,keyasint,omitempty"`
 }
@@ -220,7 +220,7 @@ type RestoreMaterials struct {
 	Region    string     `cbor:"2,keyasint"`
 	KeyID     string     `cbor:"3,keyasint"`
 	Materials []Material `cbor:"4,keyasint"`
-	// EndsAgreement is as in RestoreKey, and Retired as in KeptKey.
+	// EndsAgreement is as in RestoreKey, and Retired as in BackupKey.
 	EndsAgreement bool             `cbor:"5,keyasint,omitempty"`
 	Retired       []KeptRetirement `cbor:"6,keyasint,omitempty"`
 }

@@ -15,7 +15,7 @@ import (
 func restoredKey(i int) fsm.RestoreKey {
 	c := createKey(i)
 	c.Key.State, c.Key.PolicyHash = awstypes.Disabled, sha256.Sum256([]byte("{}"))
-	return fsm.RestoreKey{Kept: fsm.KeptKey{Key: c.Key, Materials: []fsm.Material{*c.Material}, Tags: c.Tags}, Policy: "{}"}
+	return fsm.RestoreKey{Kept: fsm.BackupKey{Key: c.Key, Materials: []fsm.Material{*c.Material}, Tags: c.Tags}, Policy: "{}"}
 }
 
 // A deleted key is restored with its materials and tags, disabled, with another policy, and without
@@ -29,11 +29,11 @@ func TestRestoreKey(t *testing.T) {
 	due := d.View().DueRotations(1<<62, 1)[0].NextRotation
 	d.atTime(due + 1).ok(rotate(1, 1, awstypes.RotationAutomatic, due))
 	before := d.View()
-	kept, ok := before.KeptKey(region, keyID(1))
+	kept, ok := before.BackupKey(region, keyID(1))
 	if !ok {
 		t.Fatal("the key cannot be kept")
 	}
-	copied, err := fsm.DecodeKeptKey(kept.Encode())
+	copied, err := fsm.DecodeBackupKey(kept.Encode())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,7 +73,7 @@ func TestRestoreKey(t *testing.T) {
 func restoredMRK() fsm.RestoreKey {
 	c := createMRK()
 	c.Key.State, c.Key.PolicyHash = awstypes.Disabled, sha256.Sum256([]byte("{}"))
-	return fsm.RestoreKey{Kept: fsm.KeptKey{Key: c.Key, Materials: []fsm.Material{*c.Material}}, Policy: "{}"}
+	return fsm.RestoreKey{Kept: fsm.BackupKey{Key: c.Key, Materials: []fsm.Material{*c.Material}}, Policy: "{}"}
 }
 
 // destroyMRKSet destroys all keys of a set that has a replica in eu-west-1.
@@ -103,11 +103,11 @@ func TestRestoreMultiRegionKey(t *testing.T) {
 		before := d.View()
 		kept := map[string]fsm.RestoreKey{}
 		for _, r := range []string{region, "eu-west-1"} {
-			k, ok := before.KeptKey(r, mrkID)
+			k, ok := before.BackupKey(r, mrkID)
 			if !ok {
 				t.Fatal("the key cannot be kept")
 			}
-			k, err := fsm.DecodeKeptKey(k.Encode())
+			k, err := fsm.DecodeBackupKey(k.Encode())
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -139,7 +139,7 @@ func TestRestoreMultiRegionKey(t *testing.T) {
 func TestRestoreImportedMultiRegionKey(t *testing.T) {
 	t.Parallel()
 	d := populatedImports(t)
-	k, ok := d.View().KeptKey("eu-west-1", mrkID)
+	k, ok := d.View().BackupKey("eu-west-1", mrkID)
 	if !ok {
 		t.Fatal("the key cannot be kept")
 	}
@@ -165,7 +165,7 @@ func TestRestoreManagedKey(t *testing.T) {
 	t.Parallel()
 	source := withToken(t)
 	source.ok(managedKey(1, "s3"))
-	kept, _ := source.View().KeptKey(region, keyID(1))
+	kept, _ := source.View().BackupKey(region, keyID(1))
 	kept.Key.PolicyHash = sha256.Sum256([]byte("{}"))
 	for wantAliasOf, service := range map[int]string{1: "ssm", 2: "s3"} {
 		d := withToken(t)
@@ -177,42 +177,42 @@ func TestRestoreManagedKey(t *testing.T) {
 			t.Errorf("beside the key of %s: got %+v and %+v", service, key, alias)
 		}
 	}
-	for name, change := range map[string]func(*fsm.KeptKey){
-		"of a customer":     func(k *fsm.KeptKey) { k.Key.Manager = awstypes.ManagerCustomer },
-		"that is disabled":  func(k *fsm.KeptKey) { k.Key.State = awstypes.Disabled },
-		"without rotation":  func(k *fsm.KeptKey) { k.Key.RotationPeriod = 0 },
-		"without a service": func(k *fsm.KeptKey) { k.Service = "" },
-		"of a bad service":  func(k *fsm.KeptKey) { k.Service = `"` },
-		"without material":  func(k *fsm.KeptKey) { k.Materials = nil },
+	for name, change := range map[string]func(*fsm.BackupKey){
+		"of a customer":     func(k *fsm.BackupKey) { k.Key.Manager = awstypes.ManagerCustomer },
+		"that is disabled":  func(k *fsm.BackupKey) { k.Key.State = awstypes.Disabled },
+		"without rotation":  func(k *fsm.BackupKey) { k.Key.RotationPeriod = 0 },
+		"without a service": func(k *fsm.BackupKey) { k.Service = "" },
+		"of a bad service":  func(k *fsm.BackupKey) { k.Service = `"` },
+		"without material":  func(k *fsm.BackupKey) { k.Materials = nil },
 	} {
 		k := *kept
 		change(&k)
-		if _, err := fsm.DecodeKeptKey(k.Encode()); err == nil {
+		if _, err := fsm.DecodeBackupKey(k.Encode()); err == nil {
 			t.Errorf("a key %s was taken", name)
 		}
 	}
 }
 
-// A key is not restored in any form other than the one that KeptKey returns.
+// A key is not restored in any form other than the one that BackupKey returns.
 func TestKeptKeyRefusals(t *testing.T) {
 	t.Parallel()
 	d := withToken(t)
-	if _, ok := d.View().KeptKey(region, keyID(2)); ok {
+	if _, ok := d.View().BackupKey(region, keyID(2)); ok {
 		t.Error("a key that is not there was kept")
 	}
-	for name, change := range map[string]func(*fsm.KeptKey){
-		"enabled":                 func(k *fsm.KeptKey) { k.Key.State = awstypes.Enabled },
-		"rotating":                func(k *fsm.KeptKey) { k.Key.RotationPeriod = 90 },
-		"without material":        func(k *fsm.KeptKey) { k.Materials = nil },
-		"with another's material": func(k *fsm.KeptKey) { k.Materials[0].KeyID = keyID(2) },
-		"with one material twice": func(k *fsm.KeptKey) { k.Materials = append(k.Materials, k.Materials[0]) },
-		"of several Regions":      func(k *fsm.KeptKey) { k.Key.MultiRegion = true },
-		"that is a replica":       func(k *fsm.KeptKey) { k.Key.Replica = true },
-		"AWS managed":             func(k *fsm.KeptKey) { k.Key.Manager = awstypes.ManagerAWS },
+	for name, change := range map[string]func(*fsm.BackupKey){
+		"enabled":                 func(k *fsm.BackupKey) { k.Key.State = awstypes.Enabled },
+		"rotating":                func(k *fsm.BackupKey) { k.Key.RotationPeriod = 90 },
+		"without material":        func(k *fsm.BackupKey) { k.Materials = nil },
+		"with another's material": func(k *fsm.BackupKey) { k.Materials[0].KeyID = keyID(2) },
+		"with one material twice": func(k *fsm.BackupKey) { k.Materials = append(k.Materials, k.Materials[0]) },
+		"of several Regions":      func(k *fsm.BackupKey) { k.Key.MultiRegion = true },
+		"that is a replica":       func(k *fsm.BackupKey) { k.Key.Replica = true },
+		"AWS managed":             func(k *fsm.BackupKey) { k.Key.Manager = awstypes.ManagerAWS },
 	} {
 		k := restoredKey(1).Kept
 		change(&k)
-		if _, err := fsm.DecodeKeptKey(k.Encode()); err == nil {
+		if _, err := fsm.DecodeBackupKey(k.Encode()); err == nil {
 			t.Errorf("a key %s was taken", name)
 		}
 	}

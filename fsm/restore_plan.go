@@ -79,10 +79,10 @@ func (s *Snapshot) PlanRestore(backup *Snapshot, keepNewer bool) ([]Change, erro
 	if refusal != nil {
 		return nil, refusal
 	}
-	if s.View().ClusterVersion() >= ValueRestores {
+	if s.View().ClusterVersion() >= VersionValueRestores {
 		plan.planMovedValues(keepNewer)
 	}
-	if s.View().ClusterVersion() >= History {
+	if s.View().ClusterVersion() >= VersionHistory {
 		plan.keepCompromises()
 	}
 	return plan.changes, nil
@@ -275,11 +275,11 @@ func (p *restorePlan) name(rec record) (c Change) {
 		c = Change{Kind: ChangeOfRetirement, Name: r.MaterialID, Of: r.KeyARN(), Account: r.Account, Region: r.Region}
 	case *SignOn:
 		c = Change{Kind: "single sign-on", Name: r.Issuer, Account: r.Account}
-	case *KeyStore:
+	case *XKSProxyStore:
 		c = Change{Kind: "key store", Name: r.Name, Account: r.Account}
 	case *KMIPClient:
 		c = Change{Kind: "KMIP client", Name: r.ARN(), Account: r.Account, Region: r.Region}
-	case *CustomStore:
+	case *CustomKeyStore:
 		c = Change{Kind: "custom key store", Name: r.ID, Account: r.Account, Region: r.Region}
 	case *Alias:
 		c = Change{Kind: "alias", Name: r.ARN(), Account: r.Account, Region: r.Region}

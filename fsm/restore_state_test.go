@@ -110,10 +110,10 @@ func TestRestoreState(t *testing.T) {
 	if diff := cmp.Diff(v.Nodes(), nodes); diff != "" {
 		t.Errorf("members: -got+want:\n%s", diff)
 	}
-	if _, ok := v.Once(fsm.ReqKey{200}); ok {
+	if _, ok := v.IdempotencyRecord(fsm.ReqKey{200}); ok {
 		t.Error("a request of before counts as done")
 	}
-	if _, ok := v.Once(fsm.ReqKey{201}); !ok {
+	if _, ok := v.IdempotencyRecord(fsm.ReqKey{201}); !ok {
 		t.Error("the restore itself is not remembered")
 	}
 	if m := v.Meta(); m.Suspended <= suspendedAt || m.Restored != r.Index || m.Epoch() != r.Index || v.Erasure().ModIndex != r.Index {

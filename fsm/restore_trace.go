@@ -39,7 +39,7 @@ func (k *KeptValue) versionName() string {
 
 // newRestoreTrace returns the trace of a new mark, or nil if the cluster version has none.
 func (t *txn) newRestoreTrace() *RestoreTrace {
-	if c, ok := t.state.get(tableMeta, "cluster").(*Cluster); ok && c.ClusterVersion >= CheckedBackups {
+	if c, ok := t.state.get(tableMeta, "cluster").(*Cluster); ok && c.ClusterVersion >= VersionCheckedBackups {
 		return new(RestoreTrace)
 	}
 	return nil

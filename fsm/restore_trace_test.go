@@ -11,10 +11,10 @@ func TestRestoresAreTraced(t *testing.T) {
 	sweep.Long(t)
 	t.Parallel()
 	d := withToken(t)
-	d.ok(fsm.VersionBump{Version: fsm.History})
+	d.ok(fsm.VersionBump{Version: fsm.VersionHistory})
 	d.ok(fsm.LeaderOpen{Term: 1, NodeID: "node", Mark: 1})
 	d.ok(restoredKey(1))
-	d.ok(fsm.VersionBump{Version: fsm.CheckedBackups})
+	d.ok(fsm.VersionBump{Version: fsm.VersionCheckedBackups})
 	d.ok(fsm.LeaderOpen{Term: 1, NodeID: "node", Mark: 2})
 	const limit = 8192
 	for i := range limit + 2 {

@@ -37,7 +37,7 @@ func (d *driver) wantAuthors(what, region string, want ...string) {
 func TestAuthorsOutlastMovesAndRestores(t *testing.T) {
 	t.Parallel()
 	d := started(t, nil)
-	d.ok(fsm.VersionBump{Version: fsm.SecretAuthors})
+	d.ok(fsm.VersionBump{Version: fsm.VersionSecretAuthors})
 	d.ok(writtenBy(ada, fullSecret("db")))
 	backup := d.Snapshot()
 	d.ok(writtenBy("bob", putVersion(d.secret(region, "db"), "v2", start)))
@@ -61,9 +61,9 @@ func TestBackupWithAuthorsIsNotStagedBeforeTheUpgrade(t *testing.T) {
 	d, source := started(t, nil), started(t, nil)
 	source.ok(writtenBy(ada, fullSecret("db")))
 	part := fsm.StageState{Restore: restoreID, Records: slices.Collect(source.Snapshot().Parts())[0]}
-	d.ok(fsm.VersionBump{Version: fsm.SecretAuthors - 1})
+	d.ok(fsm.VersionBump{Version: fsm.VersionSecretAuthors - 1})
 	d.refused(part, awstypes.CodeConflict, "A part of the backup cannot be read.")
-	d.ok(fsm.VersionBump{Version: fsm.SecretAuthors})
+	d.ok(fsm.VersionBump{Version: fsm.VersionSecretAuthors})
 	d.ok(part)
 }
 

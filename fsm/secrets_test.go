@@ -112,7 +112,7 @@ func (g *generator) secretArgs(m *fsm.Machine) fsm.Args {
 	case 0:
 		return fsm.DestroySecret{Secret: secretRef([]string{region, replicaRegion}[g.rng.IntN(2)], name)}
 	case 1:
-		if name == "secret1" && m.View().ClusterVersion() >= fsm.ValueRestores {
+		if name == "secret1" && m.View().ClusterVersion() >= fsm.VersionValueRestores {
 			return fsm.PromoteSecretWithOrigin{Secret: secretRef(replicaRegion, name)}
 		}
 		return fsm.PromoteSecret{Secret: secretRef(replicaRegion, name)}

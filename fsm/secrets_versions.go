@@ -39,7 +39,7 @@ type SecretVersion struct {
 	// Restored is when RestoreValue added the version, or 0.
 	Restored int64 `cbor:"10,keyasint,omitempty"`
 	// Author names who wrote the version, for display in the secret's account. It is empty if the version
-	// was stored below cluster version SecretAuthors.
+	// was stored below cluster version VersionSecretAuthors.
 	Author string `cbor:"11,keyasint,omitempty"`
 }
 

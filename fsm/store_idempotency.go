@@ -13,9 +13,9 @@ const (
 	onceSweep = 64
 )
 
-// Once is the idempotency record of an applied command. It prevents a retried request from being
+// IdempotencyRecord is the idempotency record of an applied command. It prevents a retried request from being
 // applied twice. It takes at most 256 bytes and holds neither a response nor a secret.
-type Once struct {
+type IdempotencyRecord struct {
 	Versioned
 	Key ReqKey `cbor:"1,keyasint"`
 	// Index is the log index of the application.
@@ -28,10 +28,10 @@ type Once struct {
 	IDs []string `cbor:"5,keyasint,omitempty"`
 }
 
-func (o *Once) appendID(dst []byte) []byte { return append(dst, o.Key[:]...) }
+func (o *IdempotencyRecord) appendID(dst []byte) []byte { return append(dst, o.Key[:]...) }
 
 func onceIndexEntries(rec record) []indexEntry {
-	return []indexEntry{{index: onceByIndex, key: indexKey(rec.(*Once).Index)}}
+	return []indexEntry{{index: onceByIndex, key: indexKey(rec.(*IdempotencyRecord).Index)}}
 }
 
 // indexKey encodes a number so that keys sort by number.
@@ -39,12 +39,12 @@ func indexKey(n uint64) string {
 	return string(binary.BigEndian.AppendUint64(nil, n))
 }
 
-// once returns the idempotency record of a request that was applied at most onceRetention ago.
-func (r *root) once(key ReqKey, now int64) (*Once, bool) {
+// idempotencyRecord returns the idempotency record of a request that was applied at most onceRetention ago.
+func (r *root) idempotencyRecord(key ReqKey, now int64) (*IdempotencyRecord, bool) {
 	if key == (ReqKey{}) {
 		return nil, false
 	}
-	o, ok := r.get(tableOnce, string(key[:])).(*Once)
+	o, ok := r.get(tableOnce, string(key[:])).(*IdempotencyRecord)
 	if !ok || now-o.Time > onceRetention {
 		return nil, false
 	}
@@ -54,13 +54,13 @@ func (r *root) once(key ReqKey, now int64) (*Once, bool) {
 // recordOnce adds the idempotency record of an applied command. It replaces an expired record of
 // the same request.
 func (s *state) recordOnce(key ReqKey, t *txn) {
-	s.put(tableOnce, t.index, &Once{Key: key, Index: t.index, Time: t.time, RequestID: t.meta.RequestID, IDs: t.createdIDs})
+	s.put(tableOnce, t.index, &IdempotencyRecord{Key: key, Index: t.index, Time: t.time, RequestID: t.meta.RequestID, IDs: t.createdIDs})
 }
 
 // expireOnce removes the oldest idempotency records: those in excess of onceMax, and expired ones.
 func (s *state) expireOnce(index uint64) {
 	for swept := 0; swept < onceSweep; swept++ {
-		o := s.oldestOnce()
+		o := s.oldestIdempotencyRecord()
 		if o == nil || s.tables[tableOnce].size() <= onceMax && s.time-o.Time <= onceRetention {
 			return
 		}
@@ -68,12 +68,12 @@ func (s *state) expireOnce(index uint64) {
 	}
 }
 
-func (s *state) oldestOnce() *Once {
+func (s *state) oldestIdempotencyRecord() *IdempotencyRecord {
 	o, _ := s.owned(onceByIndex, "")
 	if o == nil {
 		return nil
 	}
 	_, rec, _ := o.tree.Min()
-	once, _ := rec.(*Once)
+	once, _ := rec.(*IdempotencyRecord)
 	return once
 }

@@ -31,14 +31,14 @@ func TestOnce(t *testing.T) {
 		t.Error("a repeat changed the state")
 	}
 	v := d.View()
-	if o, ok := v.Once(key); !ok || o.Index != 2 || v.MaxIndex() != 2 || len(v.Reads()) != 0 {
+	if o, ok := v.IdempotencyRecord(key); !ok || o.Index != 2 || v.MaxIndex() != 2 || len(v.Reads()) != 0 {
 		t.Errorf("Once: got %+v, MaxIndex %d, reads %v", o, v.MaxIndex(), v.Reads())
 	}
-	if _, ok := v.Once(fsm.ReqKey{2}); ok {
+	if _, ok := v.IdempotencyRecord(fsm.ReqKey{2}); ok {
 		t.Error("Once finds a request that never was")
 	}
 	for index, want := range []bool{false, false, true, false} { // the genesis had no key
-		if o, ok := d.View().OnceAt(uint64(index)); ok != want || ok && o.Key != key {
+		if o, ok := d.View().IdempotencyRecordAt(uint64(index)); ok != want || ok && o.Key != key {
 			t.Errorf("OnceAt(%d): got %+v, %t", index, o, ok)
 		}
 	}
@@ -107,13 +107,13 @@ func TestOnceAge(t *testing.T) {
 	if n := d.TableSizes()["once"]; n != 1 {
 		t.Errorf("entries after a quiet time: got %d, want 1", n)
 	}
-	if _, ok := d.View().Once(fsm.ReqKey{1}); ok {
+	if _, ok := d.View().IdempotencyRecord(fsm.ReqKey{1}); ok {
 		t.Error("View.Once finds an expired entry")
 	}
 	d.time += 2 * fsm.OnceAge
 	last := d.Index()
 	d.ok(fsm.PruneAudit{})
-	if _, ok := d.View().OnceAt(last); ok {
+	if _, ok := d.View().IdempotencyRecordAt(last); ok {
 		t.Error("View.OnceAt finds an expired entry")
 	}
 }
@@ -154,7 +154,7 @@ func TestOnceCount(t *testing.T) {
 	}
 	v := d.View()
 	for i, want := range map[int]bool{0: false, 19: false, 20: true, 200_019: true} {
-		if _, ok := v.Once(keyOf(i)); ok != want {
+		if _, ok := v.IdempotencyRecord(keyOf(i)); ok != want {
 			t.Errorf("entry %d: found %v, want %v", i, ok, want)
 		}
 	}

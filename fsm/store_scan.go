@@ -4,7 +4,7 @@ import "iter"
 
 // Scannable lists the records that Scan can read.
 type Scannable interface {
-	*Key | *Grant | *Identity | *ManagedPolicy | *KeyStore | *OpenIDProvider | *KMIPClient | *Secret | *Parameter
+	*Key | *Grant | *Identity | *ManagedPolicy | *XKSProxyStore | *OpenIDProvider | *KMIPClient | *Secret | *Parameter
 }
 
 // Scan yields the records of one type, of all accounts and Regions, with their IDs. It starts at
@@ -53,7 +53,7 @@ func tableOf[R Scannable]() uint8 {
 		return tableSecrets
 	case *Parameter:
 		return tableParameters
-	case *KeyStore:
+	case *XKSProxyStore:
 		return tableKeyStores
 	}
 	return tableOpenIDProviders

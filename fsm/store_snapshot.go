@@ -93,8 +93,10 @@ func (s *Snapshot) EachRemoved() iter.Seq[*RemovedNode] { return each[*RemovedNo
 // EachAlias yields every alias, as EachKey does.
 func (s *Snapshot) EachAlias() iter.Seq[*Alias] { return each[*Alias](s, tableAliases) }
 
-// EachKeyStore yields every key store, as EachKey does.
-func (s *Snapshot) EachKeyStore() iter.Seq[*KeyStore] { return each[*KeyStore](s, tableKeyStores) }
+// EachXKSProxyStore yields every key store, as EachKey does.
+func (s *Snapshot) EachXKSProxyStore() iter.Seq[*XKSProxyStore] {
+	return each[*XKSProxyStore](s, tableKeyStores)
+}
 
 // EachGrant yields every grant, as EachKey does.
 func (s *Snapshot) EachGrant() iter.Seq[*Grant] { return each[*Grant](s, tableGrants) }

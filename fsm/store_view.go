@@ -175,29 +175,29 @@ func (v *View) PolicyText(hash [32]byte) (string, bool) {
 	return p.Text, true
 }
 
-// Once returns the idempotency record of an applied request, which is kept for 15 minutes of the
+// IdempotencyRecord returns the idempotency record of an applied request, which is kept for 15 minutes of the
 // machine's time. If there is one, MaxIndex is raised to its index, because the response depends on
 // it. The read set does not change, because Apply looks for the record again.
-func (v *View) Once(key ReqKey) (*Once, bool) {
-	o, ok := v.root.once(key, v.root.time)
+func (v *View) IdempotencyRecord(key ReqKey) (*IdempotencyRecord, bool) {
+	o, ok := v.root.idempotencyRecord(key, v.root.time)
 	if ok {
 		v.raiseMaxIndex(o.Index)
 	}
 	return o, ok
 }
 
-// OnceAt is like Once, but finds the request by the log index at which it was applied.
-func (v *View) OnceAt(index uint64) (*Once, bool) {
+// IdempotencyRecordAt is like IdempotencyRecord, but finds the request by the log index at which it was applied.
+func (v *View) IdempotencyRecordAt(index uint64) (*IdempotencyRecord, bool) {
 	all, _ := v.root.owned(onceByIndex, "")
 	if all == nil {
 		return nil, false
 	}
 	rec, _ := all.tree.Get(indexKey(index))
-	o, ok := rec.(*Once)
+	o, ok := rec.(*IdempotencyRecord)
 	if !ok {
 		return nil, false
 	}
-	return v.Once(o.Key)
+	return v.IdempotencyRecord(o.Key)
 }
 
 // get reads a record of a table, nil when absent.

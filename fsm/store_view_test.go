@@ -233,7 +233,7 @@ func TestLookupsHardlyAllocate(t *testing.T) {
 		k, _ := v.Key(region, id)
 		v.Material(id, material)
 		v.PolicyText(k.PolicyHash)
-		v.Once(fsm.ReqKey{1})
+		v.IdempotencyRecord(fsm.ReqKey{1})
 	})
 	if got > 5 {
 		t.Errorf("got %v allocations, want 5", got)

@@ -23,7 +23,7 @@ import (
 // It must be safe for concurrent use.
 type Admin interface {
 	// OpenLocal returns a session even when the node cannot prove that its state is fresh.
-	OpenLocal(ctx context.Context) Session
+	OpenLocal(ctx context.Context) Scope
 }
 
 // WrapAdmin adapts s to the Admin interface.
@@ -31,7 +31,7 @@ func WrapAdmin(s *service.Service) Admin { return wrappedAdmin{s} }
 
 type wrappedAdmin struct{ *service.Service }
 
-func (w wrappedAdmin) OpenLocal(ctx context.Context) Session { return w.Service.OpenLocal(ctx) }
+func (w wrappedAdmin) OpenLocal(ctx context.Context) Scope { return w.Service.OpenLocal(ctx) }
 
 const (
 	// adminSocketName replaces the client address for requests over the admin socket.

@@ -56,7 +56,7 @@ func (x *exchange) take(n int64) bool {
 // memory limit. Otherwise clients that do not read could hold megabytes on each connection. Only
 // ordinaryResponse bytes need to be free, so that a response larger than the whole limit can still
 // be sent. The limit can thus be exceeded by about one response.
-func (x *exchange) do(ctx context.Context, session Session, call *service.Call) ([]byte, error) {
+func (x *exchange) do(ctx context.Context, session Scope, call *service.Call) ([]byte, error) {
 	out, err := session.Do(ctx, call)
 	if call.Stale {
 		x.w.Header()[admin.StaleHeader] = []string{"true"}

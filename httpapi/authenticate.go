@@ -13,14 +13,14 @@ import (
 
 // caller is the authenticated sender of a request, and the session that the check used.
 type caller struct {
-	session   Session
+	session   Scope
 	principal awstypes.Principal
 	token     awstypes.SessionToken
 	region    string
 }
 
 // authenticate verifies the signature. Its format and scope depend on no state, so they are checked
-// before a Session is opened. Every later check reads state, so its refusal waits for the Session's
+// before a Scope is opened. Every later check reads state, so its refusal waits for the Scope's
 // read barrier: no client learns of a credential before every node knows it.
 func (x *exchange) authenticate(ctx context.Context) (*caller, error) {
 	dialect := sigv4.JSON
@@ -73,7 +73,7 @@ func (x *exchange) acceptUnsigned(ctx context.Context) (*caller, error) {
 
 // verify checks the signature against the access key's secret in the session. An unknown access key
 // takes as long as a wrong signature.
-func (x *exchange) verify(session Session, sig *sigv4.Signature, req *sigv4.Request) (awstypes.Principal, error) {
+func (x *exchange) verify(session Scope, sig *sigv4.Signature, req *sigv4.Request) (awstypes.Principal, error) {
 	if x.api().Scope == apis.ServedRegions && !session.Serves(sig.Region) {
 		return awstypes.Principal{}, sig.CheckScope(x.route.service, func(string) bool { return false })
 	}
@@ -94,7 +94,7 @@ func (x *exchange) verify(session Session, sig *sigv4.Signature, req *sigv4.Requ
 
 // settledRefusal returns verify's error after the read barrier, at which a stale node responds with an error of its own.
 // For an active credential, the reason does not depend on the state, and SDKs need it to correct their clock or renew a token.
-func settledRefusal(ctx context.Context, session Session, active awstypes.Principal, reason error) error {
+func settledRefusal(ctx context.Context, session Scope, active awstypes.Principal, reason error) error {
 	err := session.Settle(ctx)
 	if _, stale := errors.AsType[*awstypes.Error](err); err == nil || stale && active.Type != "" {
 		return reason

@@ -14,12 +14,12 @@ type Backend interface {
 	// Open returns the view of replicated state that decides one request. It
 	// returns awstypes.ErrUnavailable when the node cannot prove that its state is
 	// fresh.
-	Open(ctx context.Context) (Session, error)
+	Open(ctx context.Context) (Scope, error)
 	// Knows reports whether the operation of the AWS service ("kms", "sts") is
 	// served. It must be cheap: unauthenticated clients reach it, with names of
 	// any length.
 	Knows(service, operation string) bool
-	// Unsigned reports whether a served operation is called without a signature. Session.Do then
+	// Unsigned reports whether a served operation is called without a signature. Scope.Do then
 	// identifies the caller.
 	Unsigned(service, operation string) bool
 	// Ready returns nil if this node can serve requests. Otherwise the error gives the reason,
@@ -27,8 +27,8 @@ type Backend interface {
 	Ready(ctx context.Context) error
 }
 
-// Session is one request's view of replicated state. It is not safe for concurrent use.
-type Session interface {
+// Scope is one request's view of replicated state. It is not safe for concurrent use.
+type Scope interface {
 	// Secret looks up an access key, using the session token for a temporary one. It returns a
 	// handle that unseals the key's secret, and the key's owner. It reports false if the key is
 	// unknown or inactive, or if the token does not belong to the key.
@@ -55,10 +55,10 @@ func Wrap(s *service.Service) Backend { return wrapped{s} }
 
 type wrapped struct{ *service.Service }
 
-func (w wrapped) Open(ctx context.Context) (Session, error) {
+func (w wrapped) Open(ctx context.Context) (Scope, error) {
 	x, err := w.Service.Open(ctx)
 	if err != nil {
-		return nil, err // avoid a non-nil Session that holds a nil pointer
+		return nil, err // avoid a non-nil Scope that holds a nil pointer
 	}
 	return x, nil
 }

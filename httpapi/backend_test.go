@@ -16,7 +16,7 @@ type staleCluster struct{ service.Cluster }
 
 func (staleCluster) View(context.Context) (*fsm.View, error) { return nil, awstypes.ErrUnavailable }
 
-// TestWrapWithoutView checks that no Session is returned with the error.
+// TestWrapWithoutView checks that no Scope is returned with the error.
 func TestWrapWithoutView(t *testing.T) {
 	t.Parallel()
 	b := httpapi.Wrap(service.New(service.Config{Cluster: staleCluster{}}))

@@ -19,7 +19,7 @@ const (
 	account   = "111122223333"
 )
 
-// fakeService replaces package service and enforces its contract: a Session runs at most one call,
+// fakeService replaces package service and enforces its contract: a Scope runs at most one call,
 // which is authenticated, named and identified.
 type fakeService struct {
 	unserved string // a Region in which KMS is not served
@@ -50,14 +50,14 @@ func newFakeService(t testing.TB) *fakeService {
 	}}
 }
 
-func (f *fakeService) Open(context.Context) (httpapi.Session, error) {
+func (f *fakeService) Open(context.Context) (httpapi.Scope, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.openErr != nil {
 		return nil, f.openErr
 	}
 	f.opened++
-	return &fakeSession{f: f}, nil
+	return &fakeScope{f: f}, nil
 }
 
 func (f *fakeService) Knows(service, operation string) bool { return f.known[service+"."+operation] }
@@ -82,12 +82,12 @@ func (f *fakeService) counts() (opened, settled int) {
 	return f.opened, f.settle
 }
 
-type fakeSession struct {
+type fakeScope struct {
 	f           *fakeService
 	known, used bool
 }
 
-func (x *fakeSession) Secret(id string, _ awstypes.SessionToken) (sigv4.Secret, awstypes.Principal, bool) {
+func (x *fakeScope) Secret(id string, _ awstypes.SessionToken) (sigv4.Secret, awstypes.Principal, bool) {
 	x.known = id == accessKey
 	if !x.known || x.f.ended {
 		return sigv4.Secret{}, awstypes.Principal{}, false
@@ -97,14 +97,14 @@ func (x *fakeSession) Secret(id string, _ awstypes.SessionToken) (sigv4.Secret, 
 	return secret, principal, ok
 }
 
-func (x *fakeSession) Ended() (sigv4.Secret, awstypes.Principal, bool) {
+func (x *fakeScope) Ended() (sigv4.Secret, awstypes.Principal, bool) {
 	if !x.known || !x.f.ended {
 		return sigv4.Secret{}, awstypes.Principal{}, false
 	}
 	return x.secret()
 }
 
-func (x *fakeSession) secret() (sigv4.Secret, awstypes.Principal, bool) {
+func (x *fakeScope) secret() (sigv4.Secret, awstypes.Principal, bool) {
 	open := func() ([]byte, error) { return []byte(secretKey), x.f.secretErr }
 	principal := awstypes.RootPrincipal(account, accessKey)
 	if x.f.store != "" {
@@ -113,16 +113,16 @@ func (x *fakeSession) secret() (sigv4.Secret, awstypes.Principal, bool) {
 	return sigv4.Secret{AccessKeyID: accessKey, ModIndex: 7, Open: open}, principal, true
 }
 
-func (x *fakeSession) Serves(region string) bool { return region != x.f.unserved }
+func (x *fakeScope) Serves(region string) bool { return region != x.f.unserved }
 
-func (x *fakeSession) Settle(context.Context) error {
+func (x *fakeScope) Settle(context.Context) error {
 	x.f.mu.Lock()
 	defer x.f.mu.Unlock()
 	x.f.settle++
 	return x.f.settleErr
 }
 
-func (x *fakeSession) Do(ctx context.Context, c *service.Call) ([]byte, error) {
+func (x *fakeScope) Do(ctx context.Context, c *service.Call) ([]byte, error) {
 	if x.used {
 		x.f.t.Error("a session ran two calls")
 	}
@@ -148,16 +148,16 @@ type benchService struct {
 	answer []byte
 }
 
-func (s benchService) Open(context.Context) (httpapi.Session, error) {
-	return &benchSession{fakeSession{f: s.fake}, s.answer}, nil
+func (s benchService) Open(context.Context) (httpapi.Scope, error) {
+	return &benchScope{fakeScope{f: s.fake}, s.answer}, nil
 }
 func (s benchService) Knows(service, operation string) bool { return s.fake.Knows(service, operation) }
 func (s benchService) Unsigned(string, string) bool         { return false }
 func (s benchService) Ready(context.Context) error          { return nil }
 
-type benchSession struct {
-	fakeSession
+type benchScope struct {
+	fakeScope
 	answer []byte
 }
 
-func (x *benchSession) Do(context.Context, *service.Call) ([]byte, error) { return x.answer, nil }
+func (x *benchScope) Do(context.Context, *service.Call) ([]byte, error) { return x.answer, nil }

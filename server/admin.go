@@ -17,8 +17,8 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// adminNode adapts a Node to the admin API.
-type adminNode struct{ *Node }
+// adminNode adapts a Server to the admin API.
+type adminNode struct{ *Server }
 
 const (
 	// roleTimeout is the timeout for asking the leader about this node's role.

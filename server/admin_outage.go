@@ -40,7 +40,7 @@ func (n adminNode) Unfence() error { return n.cluster.Unfence() }
 
 // recordFence writes an event for the operator account, once this node has a state that names it. ctx ends when
 // the node stops or the fence is lifted. The latter gets an event too, because it can happen without a call.
-func (n *Node) recordFence(ctx context.Context) {
+func (n *Server) recordFence(ctx context.Context) {
 	successor := n.cluster.Successor()
 	for n.appendFenceEvent(ctx, "fenced", successor) != nil {
 		if !sleep.For(ctx, time.Second) {
@@ -56,7 +56,7 @@ func (n *Node) recordFence(ctx context.Context) {
 	}
 }
 
-func (n *Node) appendFenceEvent(ctx context.Context, state, successor string) error {
+func (n *Server) appendFenceEvent(ctx context.Context, state, successor string) error {
 	r := n.nodeEvent("Fence")
 	if r.RecipientAccount == "" {
 		return awstypes.ErrUnavailable
@@ -67,7 +67,7 @@ func (n *Node) appendFenceEvent(ctx context.Context, state, successor string) er
 }
 
 // recordStale is cluster.Handlers.Stale.
-func (n *Node) recordStale(ctx context.Context, to cluster.StaleState, view *fsm.View) error {
+func (n *Server) recordStale(ctx context.Context, to cluster.StaleState, view *fsm.View) error {
 	var details audit.Params
 	details.String("state", string(to))
 	details.String("nodeId", n.cluster.ID())

@@ -73,7 +73,7 @@ func addDetails(member *admin.Member, report *cluster.Report) {
 }
 
 // clusterTraffic is adminapi.Config.Traffic.
-func (n *Node) clusterTraffic(ctx context.Context) *admin.GetTrafficResponse {
+func (n *Server) clusterTraffic(ctx context.Context) *admin.GetTrafficResponse {
 	out := &admin.GetTrafficResponse{Nodes: []admin.NodeTraffic{}}
 	reports := n.cluster.Reports(ctx)
 	for _, id := range slices.Sorted(maps.Keys(reports)) {

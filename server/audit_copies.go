@@ -14,7 +14,7 @@ import (
 )
 
 // openCopies opens the copies of the other members' audit logs.
-func (n *Node) openCopies(registry prometheus.Registerer) (err error) {
+func (n *Server) openCopies(registry prometheus.Registerer) (err error) {
 	n.logCopies, err = nodelogs.Open(nodelogs.Config{
 		Own:    n.auditLog,
 		Dir:    n.cfg.AuditDir,
@@ -27,7 +27,7 @@ func (n *Node) openCopies(registry prometheus.Registerer) (err error) {
 			usageTopic:     n.answerUsage,
 			auditDiskTopic: n.answerAuditDisk,
 		},
-		Keep:          n.cfg.AuditRetention,
+		Retention:     n.cfg.AuditRetention,
 		RetentionTime: n.retentionTime,
 		OwnEvent:      n.auditEvent,
 		Room:          n.cfg.diskSpace,
@@ -41,13 +41,13 @@ func (n *Node) openCopies(registry prometheus.Registerer) (err error) {
 // blocksSince is the first cluster version in which audit logs are copied as compressed blocks.
 const blocksSince = 9
 
-func (n *Node) copiesUseBlocks() bool {
+func (n *Server) copiesUseBlocks() bool {
 	return n.cluster.State().View().ClusterVersion() >= blocksSince
 }
 
 // auditCopies reports how far the other members' logs have been copied. It omits the copies of
 // records that the original log has lost.
-func (n *Node) auditCopies() (out []cluster.LogCopy) {
+func (n *Server) auditCopies() (out []cluster.LogCopy) {
 	heads := n.logCopies.Heads()
 	for _, name := range slices.Sorted(maps.Keys(heads)) {
 		if !strings.Contains(name, ".") {
@@ -58,7 +58,7 @@ func (n *Node) auditCopies() (out []cluster.LogCopy) {
 }
 
 // fetchRecords sends a request for audit records to another member.
-func (n *Node) fetchRecords(ctx context.Context, member string, request []byte) ([]byte, error) {
+func (n *Server) fetchRecords(ctx context.Context, member string, request []byte) ([]byte, error) {
 	response, err := n.cluster.AskRecords(ctx, member, request)
 	if errors.Is(err, cluster.ErrNoRecords) {
 		err = nodelogs.ErrUnknown

@@ -31,7 +31,7 @@ type copyGaps struct {
 
 // watchCopies checks the copies and the node's own log until ctx is done. A gap counts once two checks have found it, because it
 // may be about to be filled.
-func (n *Node) watchCopies(ctx context.Context) {
+func (n *Server) watchCopies(ctx context.Context) {
 	var previous []warning
 	var lagged map[string]int
 	for sleep.For(ctx, copyCheckInterval) {
@@ -52,7 +52,7 @@ func (n *Node) watchCopies(ctx context.Context) {
 }
 
 // findCopyGaps returns a warning for each gap that neither retention nor the operator has accepted.
-func (n *Node) findCopyGaps(ctx context.Context) (warnings []warning) {
+func (n *Server) findCopyGaps(ctx context.Context) (warnings []warning) {
 	copies := n.searchableLogs()[1:]
 	n.index.CheckFileEnds(ctx, copies)
 	for _, gap := range n.index.Gaps(copies) {
@@ -74,7 +74,7 @@ func (n *Node) findCopyGaps(ctx context.Context) (warnings []warning) {
 }
 
 // findOwnDamage returns a warning for each damaged range of the node's own log that the operator has not accepted.
-func (n *Node) findOwnDamage() (warnings []warning) {
+func (n *Server) findOwnDamage() (warnings []warning) {
 	if !n.index.HasSuspects() {
 		return nil
 	}
@@ -92,7 +92,7 @@ func (n *Node) findOwnDamage() (warnings []warning) {
 }
 
 // acceptanceOf returns the file with which the operator accepts a gap, and whether it exists.
-func (n *Node) acceptanceOf(gap search.Gap) (file string, exists bool) {
+func (n *Server) acceptanceOf(gap search.Gap) (file string, exists bool) {
 	file = filepath.Join(n.auditStateDir(), fmt.Sprintf("accepted-%s-%d-%d", gap.Node, gap.First, gap.First+gap.Records-1))
 	_, err := os.Stat(file)
 	return file, err == nil
@@ -106,7 +106,7 @@ func (c *copyGaps) lastWarnings() []warning {
 }
 
 // copyLagWarnings warns of the healthy members whose new records do not reach this node.
-func (n *Node) copyLagWarnings(members []admin.Member) (warnings []warning) {
+func (n *Server) copyLagWarnings(members []admin.Member) (warnings []warning) {
 	lagging := n.copyGaps.lagging.Load()
 	if lagging == nil {
 		return nil

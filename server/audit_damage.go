@@ -8,7 +8,7 @@ import (
 )
 
 // auditBreakWarnings warns of the damaged files that the audit log has continued after.
-func (n *Node) auditBreakWarnings() []warning {
+func (n *Server) auditBreakWarnings() []warning {
 	files := n.auditLog.Breaks()
 	if len(files) == 0 {
 		return nil

@@ -16,7 +16,7 @@ import (
 const eventSignDigests = "SignAuditDigests"
 
 // digestKey returns the key that signs the digests of audit files, once its use is recorded.
-func (n *Node) digestKey(ctx context.Context) (*delivery.DigestKey, error) {
+func (n *Server) digestKey(ctx context.Context) (*delivery.DigestKey, error) {
 	key, rec, err := n.rsaKey(n.cfg.AuditTargets.DigestKey)
 	if err != nil {
 		return nil, err
@@ -44,7 +44,7 @@ func (n *Node) digestKey(ctx context.Context) (*delivery.DigestKey, error) {
 }
 
 // rsaKey returns a key of the operator account.
-func (n *Node) rsaKey(name string) (*fsm.Key, *fsm.Material, error) {
+func (n *Server) rsaKey(name string) (*fsm.Key, *fsm.Material, error) {
 	v := n.cluster.State().View()
 	meta := v.Meta()
 	if meta == nil {

@@ -10,7 +10,7 @@ import (
 
 // RecordEvent writes a service event to the operator account's audit log. refusal is nil for
 // success.
-func (n *Node) RecordEvent(ctx context.Context, name string, details audit.Params, refusal *awstypes.Error) error {
+func (n *Server) RecordEvent(ctx context.Context, name string, details audit.Params, refusal *awstypes.Error) error {
 	r := n.auditEvent()
 	if r == nil {
 		return errors.New("the node has not yet verified its clock against the cluster")

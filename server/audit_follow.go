@@ -14,7 +14,7 @@ const copyScanInterval = 250 * time.Millisecond
 
 // followRecords feeds the records of this node's log and of its copies of other logs to the search
 // index and the usage counter, until ctx is canceled.
-func (n *Node) followRecords(ctx context.Context) {
+func (n *Server) followRecords(ctx context.Context) {
 	consumers := []search.Consumer{n.index}
 	n.background.Go(func() { n.index.Run(ctx) })
 	if n.usage != nil {
@@ -51,7 +51,7 @@ func (n *Node) followRecords(ctx context.Context) {
 }
 
 // followCopy follows a copy of another node's log until it ends.
-func (n *Node) followCopy(ctx context.Context, log search.Log) {
+func (n *Server) followCopy(ctx context.Context, log search.Log) {
 	var counting sync.WaitGroup
 	if n.usage != nil {
 		counting.Go(func() { n.usage.FollowCopy(ctx, log) })
@@ -64,7 +64,7 @@ func (n *Node) followCopy(ctx context.Context, log search.Log) {
 const indexTopic = "index"
 
 // ownerOf gives the index access to the member that writes a log.
-func (n *Node) ownerOf(log string) search.Owner {
+func (n *Server) ownerOf(log string) search.Owner {
 	return search.Owner{
 		Busy: func() bool { return n.logCopies.Busy(log) },
 		Ask: func(ctx context.Context, request []byte) ([]byte, error) {
@@ -74,12 +74,12 @@ func (n *Node) ownerOf(log string) search.Owner {
 }
 
 // answerIndex answers another member's request for the index of this node's log.
-func (n *Node) answerIndex(_ context.Context, request []byte) ([]byte, error) {
+func (n *Server) answerIndex(_ context.Context, request []byte) ([]byte, error) {
 	return n.index.Answer(n.cluster.ID(), request), nil
 }
 
 // searchableLogs returns the node's own audit log and the copies of the others'.
-func (n *Node) searchableLogs() []search.Log {
+func (n *Server) searchableLogs() []search.Log {
 	own := func() uint64 { seq, _ := n.auditLog.Head(); return seq }
 	list := []search.Log{{Name: n.cluster.ID(), Dir: n.cfg.AuditDir, Wait: n.auditLog.Wait, Head: own}}
 	for _, c := range n.logCopies.Copies() {

@@ -21,7 +21,7 @@ const (
 	stopRecordTimeout = time.Second
 )
 
-func (n *Node) startRecording(ctx context.Context) {
+func (n *Server) startRecording(ctx context.Context) {
 	ctx, n.stopRecording = context.WithCancel(ctx)
 	n.recordingEnded = make(chan struct{})
 	n.background.Go(func() {
@@ -32,7 +32,7 @@ func (n *Node) startRecording(ctx context.Context) {
 
 // recordWhileServing records the node's start, and then the invalid credentials of each minute, until ctx is
 // canceled. The node serves meanwhile, even if it does not know the operator account or cannot write its log.
-func (n *Node) recordWhileServing(ctx context.Context) {
+func (n *Server) recordWhileServing(ctx context.Context) {
 	writing := context.WithoutCancel(ctx) // a canceled append may still be written, and would then be repeated
 	for n.cluster.Status().OperatorAccount == "" || n.recordStart(writing) != nil {
 		if !sleep.For(ctx, startRetryInterval) {
@@ -45,7 +45,7 @@ func (n *Node) recordWhileServing(ctx context.Context) {
 }
 
 // recordStop records what is still pending, and then the stop. A failure does not keep the node from stopping.
-func (n *Node) recordStop(ctx context.Context) {
+func (n *Server) recordStop(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopRecordTimeout)
 	defer cancel()
 	if err := n.appendLastRecords(ctx); err != nil {
@@ -55,7 +55,7 @@ func (n *Node) recordStop(ctx context.Context) {
 	n.logCopies.AwaitCopy(ctx)
 }
 
-func (n *Node) appendLastRecords(ctx context.Context) error {
+func (n *Server) appendLastRecords(ctx context.Context) error {
 	n.stopRecording()
 	select {
 	case <-n.recordingEnded:
@@ -68,7 +68,7 @@ func (n *Node) appendLastRecords(ctx context.Context) error {
 }
 
 // recordStart records the start with its original time, unless that has been done.
-func (n *Node) recordStart(ctx context.Context) error {
+func (n *Server) recordStart(ctx context.Context) error {
 	if n.startRecorded {
 		return nil
 	}
@@ -81,7 +81,7 @@ func (n *Node) recordStart(ctx context.Context) error {
 }
 
 // recordInvalid records the invalid credentials since the last such event, if there were any.
-func (n *Node) recordInvalid(ctx context.Context) error {
+func (n *Server) recordInvalid(ctx context.Context) error {
 	counts := n.invalid.Take()
 	if len(counts.Listed) == 0 {
 		return nil
@@ -109,7 +109,7 @@ func (n *Node) recordInvalid(ctx context.Context) error {
 
 // nodeEvent returns a service event about this node. Unlike auditEvent, it needs no leader. It has no
 // account if the node has not learned the operator account.
-func (n *Node) nodeEvent(name string) *audit.Record {
+func (n *Server) nodeEvent(name string) *audit.Record {
 	r := &audit.Record{
 		EventID: service.NewUUID(), EventName: name, EventSource: audit.SourceAdmin, Region: audit.GlobalRegion,
 		Time: n.cfg.now().UnixMilli(), RecipientAccount: n.cluster.Status().OperatorAccount, ServiceEvent: true,

@@ -15,15 +15,15 @@ import (
 const maxMissingRanges = 5
 
 // auditStateDir is in the data directory, so that it outlasts the audit log's directory or volume.
-func (n *Node) auditStateDir() string { return filepath.Join(n.cfg.DataDir, "audit-state") }
+func (n *Server) auditStateDir() string { return filepath.Join(n.cfg.DataDir, "audit-state") }
 
 // discardSearchIndex has the index rebuilt, because it may lack the records of restored files.
-func (n *Node) discardSearchIndex() error {
+func (n *Server) discardSearchIndex() error {
 	return os.RemoveAll(filepath.Join(n.cfg.AuditDir, search.IndexDir))
 }
 
 // auditWarnings warns of the records that this node's searches or audit targets lack.
-func (n *Node) auditWarnings() []warning {
+func (n *Server) auditWarnings() []warning {
 	warnings := append(n.auditBreakWarnings(), n.copyGaps.lastWarnings()...)
 	file := filepath.Join(n.auditStateDir(), audit.MissingFile)
 	var ranges []string

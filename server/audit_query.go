@@ -74,7 +74,7 @@ var eventNames = sync.OnceValue(func() []string {
 		}
 	}
 	pipeline := operations.Config(operations.Backends{})
-	for _, op := range pipeline.Rows { // these include the admin and XKS proxy APIs
+	for _, op := range pipeline.Operations { // these include the admin and XKS proxy APIs
 		names = append(names, op.Name)
 	}
 	for _, task := range pipeline.Due {
@@ -208,7 +208,7 @@ func NextRecords(ctx context.Context, find SearchFunc, q *search.Query) (*admin.
 	if err != nil {
 		return nil, err
 	}
-	out, budget := &admin.SearchAuditResponse{}, service.Budget{}
+	out, budget := &admin.SearchAuditResponse{}, service.PageLimit{}
 	for i, event := range page.Events {
 		fits := budget.Take([]string{string(event.Line)})
 		if !fits {

@@ -15,7 +15,7 @@ const globalEventRegion = "us-east-1"
 // returns nil until the node knows the operator account and that its clock is correct. Nothing is
 // deleted until then, because the clock determines which records are old. A stale node cannot wait
 // for that, because its disk would fill; retentionTime keeps its clock from doing harm.
-func (n *Node) auditEvent() *audit.Record {
+func (n *Server) auditEvent() *audit.Record {
 	s := n.cluster.Status()
 	if s.OperatorAccount == "" || s.LeaderID == "" && n.cluster.StaleView() == nil || s.ClockAhead.Abs() > maxClockSkew {
 		return nil
@@ -30,7 +30,7 @@ func (n *Node) auditEvent() *audit.Record {
 
 // evictionWarning warns that the size limit in audit.keep is deleting, or will soon delete, records
 // that its age limit would retain.
-func evictionWarning(e audit.Eviction, keep audit.Keep) string {
+func evictionWarning(e audit.Eviction, keep audit.Retention) string {
 	const advice = ": raise the size limit if there is enough disk space, or lower the age limit"
 	days := int(keep.Age / (24 * time.Hour))
 	if e.Begun {

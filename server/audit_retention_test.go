@@ -14,11 +14,11 @@ import (
 func TestEvictionWarning(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		m := &Node{}
-		m.cfg.AuditRetention = audit.Keep{Age: 400 * 24 * time.Hour, Bytes: 1}
+		m := &Server{}
+		m.cfg.AuditRetention = audit.Retention{Age: 400 * 24 * time.Hour, Bytes: 1}
 		event := func() *audit.Record { return &audit.Record{ServiceEvent: true, RecipientAccount: "111122223333"} }
 		var err error
-		if m.auditLog, err = audit.Open(audit.Config{Dir: t.TempDir(), MaxFileBytes: 1, Keep: m.cfg.AuditRetention, OwnEvent: event}); err != nil {
+		if m.auditLog, err = audit.Open(audit.Config{Dir: t.TempDir(), MaxFileBytes: 1, Retention: m.cfg.AuditRetention, OwnEvent: event}); err != nil {
 			t.Fatal(err)
 		}
 		defer m.auditLog.Close()

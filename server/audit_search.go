@@ -19,7 +19,7 @@ import (
 const searchTimeout = 10 * time.Second
 
 // searchAudit is adminapi.Config.SearchAudit.
-func (n *Node) searchAudit(ctx context.Context, view *fsm.View, in *admin.SearchAuditRequest) (*admin.SearchAuditResponse, error) {
+func (n *Server) searchAudit(ctx context.Context, view *fsm.View, in *admin.SearchAuditRequest) (*admin.SearchAuditResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()
 	out, err := n.searchPage(ctx, view, in)
@@ -29,7 +29,7 @@ func (n *Node) searchAudit(ctx context.Context, view *fsm.View, in *admin.Search
 	return out, err
 }
 
-func (n *Node) searchPage(ctx context.Context, view *fsm.View, in *admin.SearchAuditRequest) (*admin.SearchAuditResponse, error) {
+func (n *Server) searchPage(ctx context.Context, view *fsm.View, in *admin.SearchAuditRequest) (*admin.SearchAuditResponse, error) {
 	if in.VerifyBefore != nil {
 		return n.verifyBefore(ctx, *in.VerifyBefore)
 	}
@@ -74,13 +74,13 @@ func currentAliases(view *fsm.View, records []string) map[string]string {
 	return aliases
 }
 
-func (n *Node) auditBeginning() int64 { return search.Beginning(n.searchableLogs()) }
+func (n *Server) auditBeginning() int64 { return search.Beginning(n.searchableLogs()) }
 
 // maxVerifiedRecords limits the work of one call with VerifyBefore.
 const maxVerifiedRecords = 1 << 15
 
 // verifyBefore checks the chain that ends with a record, in the first log or copy that has that record.
-func (n *Node) verifyBefore(ctx context.Context, text string) (*admin.SearchAuditResponse, error) {
+func (n *Server) verifyBefore(ctx context.Context, text string) (*admin.SearchAuditResponse, error) {
 	end, ok := audit.ParseMark(text)
 	if !ok {
 		return nil, &awstypes.Error{Code: awstypes.CodeValidation, Message: "verifyBefore must have the form RECORD:HASH."}
@@ -96,14 +96,14 @@ func (n *Node) verifyBefore(ctx context.Context, text string) (*admin.SearchAudi
 
 // missingBetween is like missingRecords, for a period in Unix seconds. A to of 0 means no upper
 // bound.
-func (n *Node) missingBetween(view *fsm.View, from, to int64) []admin.MissingRecords {
+func (n *Server) missingBetween(view *fsm.View, from, to int64) []admin.MissingRecords {
 	return slices.DeleteFunc(n.missingRecords(view), func(r admin.MissingRecords) bool {
 		return r.To != nil && r.To.Unix() < from || r.From != nil && to != 0 && r.From.Unix() > to
 	})
 }
 
 // missingRecords lists the parts of logs that this node does not have.
-func (n *Node) missingRecords(view *fsm.View) (out []admin.MissingRecords) {
+func (n *Server) missingRecords(view *fsm.View) (out []admin.MissingRecords) {
 	for _, member := range view.Nodes() {
 		if member.ID == n.cluster.ID() || !n.logCopies.Lags(member.ID) {
 			continue
@@ -131,7 +131,7 @@ func (n *Node) missingRecords(view *fsm.View) (out []admin.MissingRecords) {
 }
 
 // unfetchedLogs lists the logs of former members that this node is still copying from the others.
-func (n *Node) unfetchedLogs() (out []admin.MissingRecords) {
+func (n *Server) unfetchedLogs() (out []admin.MissingRecords) {
 	for _, id := range n.logCopies.Unfetched() {
 		out = append(out, admin.MissingRecords{NodeID: id})
 	}

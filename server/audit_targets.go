@@ -25,7 +25,7 @@ const (
 )
 
 // startAuditSenders starts sending audit records to the configured targets.
-func (n *Node) startAuditSenders(ctx context.Context, registry prometheus.Registerer) error {
+func (n *Server) startAuditSenders(ctx context.Context, registry prometheus.Registerer) error {
 	cfg, now := &n.cfg.AuditTargets, n.cfg.now
 	targets := map[string]delivery.Target{}
 	if cfg.Syslog != "" {
@@ -73,7 +73,7 @@ func (n *Node) startAuditSenders(ctx context.Context, registry prometheus.Regist
 
 // auditDestination returns the destination of the calls' audit records: the audit log, plus the targets
 // that must receive a record before the response is sent.
-func (n *Node) auditDestination() syncedTrail {
+func (n *Server) auditDestination() syncedTrail {
 	var awaited []*delivery.Sender
 	for _, s := range n.senders {
 		if slices.Contains(n.cfg.AuditTargets.Await, s.Status().Name) {
@@ -93,7 +93,7 @@ func (n *Node) auditDestination() syncedTrail {
 
 // stopAuditSenders stops the senders, giving the targets up to finalSendTimeout to accept the
 // remaining records.
-func (n *Node) stopAuditSenders(ctx context.Context) {
+func (n *Server) stopAuditSenders(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, finalSendTimeout)
 	defer cancel()
 	var stopping sync.WaitGroup
@@ -104,7 +104,7 @@ func (n *Node) stopAuditSenders(ctx context.Context) {
 }
 
 // auditTargetWarnings returns warnings about targets that are failing or lagging.
-func (n *Node) auditTargetWarnings() (out []string) {
+func (n *Server) auditTargetWarnings() (out []string) {
 	for _, sender := range n.senders {
 		s := sender.Status()
 		if s.Failed < targetFailureThreshold && s.Age < targetLagThreshold {

@@ -58,7 +58,7 @@ func UseStore(settings *config.Config, url string, transport http.RoundTripper) 
 }
 
 // startSingleNode starts a cluster of one node on real sockets, and returns it with a client.
-func startSingleNode(t testing.TB) (*Node, *awskms.Client) {
+func startSingleNode(t testing.TB) (*Server, *awskms.Client) {
 	t.Helper()
 	c, err := StartDev(t.Context(), &DevConfig{
 		Nodes: 1, Listen: "127.0.0.1:0", Data: memnet.TempDir(t), Account: testkit.Account,
@@ -94,7 +94,7 @@ func TestAuditTargets(t *testing.T) {
 		return *out.KeyMetadata.KeyId
 	}
 	key := newKey(types.KeySpecRsa2048, types.KeyUsageTypeSignVerify)
-	n := &Node{cfg: running.cfg, cluster: running.cluster, auditLog: running.auditLog}
+	n := &Server{cfg: running.cfg, cluster: running.cluster, auditLog: running.auditLog}
 	n.cfg.Stdout = &stdout
 	settings := &config.Config{Audit: config.Audit{
 		Syslog: testaudit.ServeSyslog(t, certFile, keyFile, func(text string) { _, _ = syslog.Write([]byte(text)) }), SyslogRoots: caFile,

@@ -16,7 +16,7 @@ import (
 const UsageFile = "usage.db"
 
 // openUsageCounter opens the database of usage totals. If that fails, the node still serves requests.
-func (n *Node) openUsageCounter() {
+func (n *Server) openUsageCounter() {
 	hold := n.auditLog.Hold("usage")
 	counter, err := usage.Open(usage.Config{
 		Path:   filepath.Join(n.cfg.AuditDir, UsageFile),
@@ -53,7 +53,7 @@ func (n *Node) openUsageCounter() {
 const usageTopic = "usage"
 
 // answerUsage answers another member's request for the totals of this node's log.
-func (n *Node) answerUsage(ctx context.Context, request []byte) ([]byte, error) {
+func (n *Server) answerUsage(ctx context.Context, request []byte) ([]byte, error) {
 	if n.usage == nil {
 		return nil, nil
 	}
@@ -67,7 +67,7 @@ func (n adminNode) Usage(ctx context.Context, in *admin.GetUsageRequest) (*admin
 
 // accountUsage is adminapi.Config.AccountUsage. It removes what concerns only operators: the nodes,
 // the causes of errors, and what other accounts have done.
-func (n *Node) accountUsage(ctx context.Context, account string, in *admin.GetUsageRequest) (*admin.GetUsageResponse, error) {
+func (n *Server) accountUsage(ctx context.Context, account string, in *admin.GetUsageRequest) (*admin.GetUsageResponse, error) {
 	page, err := n.usagePage(ctx, account, in)
 	if errors.Is(err, &awstypes.Error{Code: awstypes.CodeServiceUnavailable}) {
 		return nil, awstypes.ErrUnavailable
@@ -85,7 +85,7 @@ func (n *Node) accountUsage(ctx context.Context, account string, in *admin.GetUs
 }
 
 // usagePage reports on one account, or on all if account is empty.
-func (n *Node) usagePage(ctx context.Context, account string, in *admin.GetUsageRequest) (*admin.GetUsageResponse, error) {
+func (n *Server) usagePage(ctx context.Context, account string, in *admin.GetUsageRequest) (*admin.GetUsageResponse, error) {
 	month, err := usage.ParseMonth(in.Month)
 	if err != nil {
 		return nil, &awstypes.Error{Code: awstypes.CodeValidation, Message: err.Error()}

@@ -25,7 +25,7 @@ func ListBackups(ctx context.Context, c *config.Backup) ([]string, error) {
 }
 
 // relistBackups updates the list from which the node warns of backups that are ahead. It needs no state.
-func (n *Node) relistBackups(ctx context.Context) error {
+func (n *Server) relistBackups(ctx context.Context) error {
 	files, err := ListBackups(ctx, &n.cfg.Backups)
 	if err == nil {
 		n.coverage.listed.Store(&files)

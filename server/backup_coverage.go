@@ -70,7 +70,7 @@ func (s *unbackedTracker) update(state *fsm.Snapshot, backup fsm.BackupMark, now
 
 // unbacked returns the keys that are in no backup at all, and those in no backup stored off the
 // nodes.
-func (n *Node) unbacked() (anywhere, offNodes unbacked) {
+func (n *Server) unbacked() (anywhere, offNodes unbacked) {
 	c := &n.coverage
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -84,7 +84,7 @@ func (n *Node) unbacked() (anywhere, offNodes unbacked) {
 }
 
 // watchUnbacked records when keys start to be missing from backups, even while a backup hangs.
-func (n *Node) watchUnbacked(ctx context.Context) {
+func (n *Server) watchUnbacked(ctx context.Context) {
 	for ctx.Err() == nil {
 		n.unbacked()
 		sleep.For(ctx, unbackedCheckInterval)
@@ -93,10 +93,10 @@ func (n *Node) watchUnbacked(ctx context.Context) {
 
 // targetLacksChanges reports whether an extra backup is needed. Manual backups do not replace it,
 // because the cluster does not know what happens to them.
-func (n *Node) targetLacksChanges() bool {
+func (n *Server) targetLacksChanges() bool {
 	state := n.cluster.State()
 	meta := state.View().Meta()
-	if meta == nil || meta.ClusterVersion < fsm.BackupCoverage {
+	if meta == nil || meta.ClusterVersion < fsm.VersionBackupCoverage {
 		return false
 	}
 	marks := meta.Coverage()
@@ -119,7 +119,7 @@ func lacksRootKey(state *fsm.Snapshot, backup fsm.BackupMark) bool {
 
 // reportUnbacked adds the counts of keys missing from backups, and the related warnings, to a
 // status.
-func (n *Node) reportUnbacked(meta *fsm.Cluster, out *admin.GetStatusResponse) {
+func (n *Server) reportUnbacked(meta *fsm.Cluster, out *admin.GetStatusResponse) {
 	anywhere, offNodes := n.unbacked()
 	out.Unbacked = &anywhere.KeyCount
 	target := n.coverage.target.Load()
@@ -132,7 +132,7 @@ func (n *Node) reportUnbacked(meta *fsm.Cluster, out *admin.GetStatusResponse) {
 			warn(out, w)
 		}
 	}
-	if meta.ClusterVersion >= fsm.BackupCoverage {
+	if meta.ClusterVersion >= fsm.VersionBackupCoverage {
 		if lastBackupIsUncounted(meta) && anywhere.nonEmpty() {
 			out.Unbacked = nil
 			warn(out, uncountedWarnings(&n.cfg.Backups, target, anywhere, offNodes, n.cfg.now())...)

@@ -38,7 +38,7 @@ var recipientAddedDesc = prometheus.NewDesc("kmsd_cluster_backup_recipient_added
 // recipientMetric exports fsm.Cluster.RecipientAdded. It waits until the node has been ready, because a node that
 // starts or joins passes through earlier values, which would look like changes.
 type recipientMetric struct {
-	n        *Node
+	n        *Server
 	wasReady atomic.Bool
 }
 

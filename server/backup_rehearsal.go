@@ -12,7 +12,7 @@ const RehearsalNotice = "this cluster is a rehearsal: it makes no automatic back
 
 // checkRehearsalMarked refuses a rehearsal whose directory has lost the file by which config.Config.Finalize
 // isolates it.
-func (n *Node) checkRehearsalMarked() error {
+func (n *Server) checkRehearsalMarked() error {
 	if n.cluster.State().View().Rehearsal() && !cluster.IsRehearsal(n.cfg.DataDir) {
 		return fmt.Errorf("this cluster is a rehearsal, but %s/REHEARSAL is missing: create that file again or, "+
 			"for real use, restore a backup without --rehearsal", n.cfg.DataDir)

@@ -152,7 +152,7 @@ func (n adminNode) removeEarly(ctx context.Context, r *backupRound, b backupEntr
 }
 
 // backupRoomWarnings warns for as long as a backup that was deleted early could be missed.
-func (n *Node) backupRoomWarnings() []warning {
+func (n *Server) backupRoomWarnings() []warning {
 	at := n.coverage.madeRoom.Load()
 	if at == nil || n.cfg.now().Sub(*at) >= undoWindow {
 		return nil

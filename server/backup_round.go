@@ -143,10 +143,10 @@ func (n adminNode) writeBackup(ctx context.Context, r *backupRound, b backupEntr
 	}
 	mark := fsm.BackupMark{Made: r.now.UnixMilli(), Index: r.state.Index()}
 	made := fsm.RecordCoverage{Backup: mark, Keep: r.cfg.Keep.Milliseconds(), OffNodes: offNodes}
-	if b.isRegular() && r.state.View().ClusterVersion() >= fsm.ClockJumps {
+	if b.isRegular() && r.state.View().ClusterVersion() >= fsm.VersionClockJumps {
 		made.RegularBy = r.node
 	}
-	if r.state.View().ClusterVersion() >= fsm.CheckedBackups {
+	if r.state.View().ClusterVersion() >= fsm.VersionCheckedBackups {
 		made.File = fsm.BackupFile{Node: r.node, Name: r.names.name(b), Size: int64(written.size)}
 		keyID := f.KeyID()
 		if keyID == "" { // a store may name a bucket's default key only to readers

@@ -29,7 +29,7 @@ const (
 
 // runBackupSchedule makes automatic backups while this node is the leader. Followers only remove old
 // backups, because each node may have its own directory.
-func (n *Node) runBackupSchedule(ctx context.Context) {
+func (n *Server) runBackupSchedule(ctx context.Context) {
 	if n.cfg.Backups.Dir == "" {
 		return
 	}
@@ -66,7 +66,7 @@ type backupSchedule struct {
 // backup.within apart, which leaves the other half for writing one, for a retry or for an election.
 func (s *backupSchedule) check(ctx context.Context) {
 	n, cfg := s.n, &s.n.cfg.Backups
-	s.watch.check(ctx, n.Node, n.cluster.Status().Leads)
+	s.watch.check(ctx, n.Server, n.cluster.Status().Leads)
 	now, leads := n.cfg.now(), n.cluster.Status().Leads
 	if now.Add(backupListInterval).Before(s.next) || now.Add(max(cfg.Within, maxBackupRetry)).Before(s.nextExtra) {
 		s.next, s.nextExtra = now, now // the clock jumped backward
@@ -117,7 +117,7 @@ func (s *backupSchedule) needsExtra() bool {
 
 // lastRegularBackup returns the cluster's latest regular backup or, before the state records those, its
 // latest automatic one.
-func (n *Node) lastRegularBackup() fsm.BackupMark {
+func (n *Server) lastRegularBackup() fsm.BackupMark {
 	switch meta := n.cluster.State().View().Meta(); {
 	case meta == nil:
 		return fsm.BackupMark{}
@@ -137,7 +137,7 @@ type backupFailure struct {
 
 // recordBackupAttempt records the outcome of an attempt, and returns the time of the first of the
 // consecutive failures.
-func (n *Node) recordBackupAttempt(at time.Time, err error) time.Time {
+func (n *Server) recordBackupAttempt(at time.Time, err error) time.Time {
 	if err == nil {
 		n.backupFailure.Store(nil)
 		return at
@@ -150,7 +150,7 @@ func (n *Node) recordBackupAttempt(at time.Time, err error) time.Time {
 }
 
 // lastBackup returns the Unix time, in seconds, of the last backup by any node.
-func (n *Node) lastBackup() float64 {
+func (n *Server) lastBackup() float64 {
 	meta := n.cluster.State().View().Meta()
 	if meta == nil {
 		return 0
@@ -159,6 +159,6 @@ func (n *Node) lastBackup() float64 {
 }
 
 // lastBackupTime ignores backups that are dated in the future, which would hide the lack of newer ones.
-func (n *Node) lastBackupTime(meta *fsm.Cluster) int64 {
+func (n *Server) lastBackupTime(meta *fsm.Cluster) int64 {
 	return meta.LastBackupBy(n.cluster.Clocks().Wall.Add(maxBackupClockSkew).UnixMilli())
 }

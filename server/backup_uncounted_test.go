@@ -30,7 +30,7 @@ func TestUnbackedAfterUpgrade(t *testing.T) {
 			"fetched after the upgrade":  {fsm.Cluster{LastBackup: 2, BackedUp: fsm.BackupMark{Made: 2, Index: 1}}, lacking},
 		} {
 			var s admin.GetStatusResponse
-			c.meta.ClusterVersion = fsm.BackupCoverage
+			c.meta.ClusterVersion = fsm.VersionBackupCoverage
 			n.reportUnbacked(&c.meta, &s)
 			if len(s.Warnings) != 1 || !strings.Contains(s.Warnings[0], c.want) || (s.Unbacked == nil) != (c.want == unknown) {
 				t.Errorf("%s: %+v with the warnings %q", name, s.Unbacked, s.Warnings)

@@ -40,7 +40,7 @@ type backupWatch struct {
 }
 
 // check discounts the backup if it is lost or damaged, or has been unreadable for backup.within.
-func (w *backupWatch) check(ctx context.Context, n *Node, leads bool) {
+func (w *backupWatch) check(ctx context.Context, n *Server, leads bool) {
 	now := n.cfg.now()
 	file := n.countedBackup()
 	if !leads && file.Node != n.cluster.ID() {
@@ -70,13 +70,13 @@ func (w *backupWatch) check(ctx context.Context, n *Node, leads bool) {
 	}
 }
 
-func (w *backupWatch) forgetFailures(n *Node) {
+func (w *backupWatch) forgetFailures(n *Server) {
 	w.failing, w.lost = "", ""
 	n.coverage.repeatedLoss.Store(nil)
 }
 
 // examine returns an error unless the file is in this node's store as it was written.
-func (w *backupWatch) examine(ctx context.Context, n *Node, file fsm.BackupFile) (err error) {
+func (w *backupWatch) examine(ctx context.Context, n *Server, file fsm.BackupFile) (err error) {
 	if w.store == nil {
 		store, err := n.cfg.Backups.Store(ctx)
 		if err != nil {
@@ -130,7 +130,7 @@ func statOrTimeout(ctx context.Context, store config.BackupStore, name string) (
 }
 
 // countedBackup returns the automatic backup on which the cluster relies, or the zero value.
-func (n *Node) countedBackup() fsm.BackupFile {
+func (n *Server) countedBackup() fsm.BackupFile {
 	meta := n.cluster.State().View().Meta()
 	if meta == nil {
 		return fsm.BackupFile{}
@@ -139,13 +139,13 @@ func (n *Node) countedBackup() fsm.BackupFile {
 }
 
 // mayBeElsewhere reports whether another member has written the file to its own disk.
-func (n *Node) mayBeElsewhere(file fsm.BackupFile) bool {
+func (n *Server) mayBeElsewhere(file fsm.BackupFile) bool {
 	_, isMember := n.cluster.State().View().Node(file.Node)
 	return isMember && file.Node != n.cluster.ID() && !file.OffNodes
 }
 
 // discount reports the loss of a file. One loss needs no warning, because the leader replaces the file.
-func (w *backupWatch) discount(ctx context.Context, n *Node, name string, cause error) {
+func (w *backupWatch) discount(ctx context.Context, n *Server, name string, cause error) {
 	if n.countedBackup().Name != name {
 		return // a successor has replaced it during the check
 	}
@@ -165,7 +165,7 @@ func (w *backupWatch) discount(ctx context.Context, n *Node, name string, cause 
 
 // needsReplacement reports whether the leader must make a backup even if nothing has changed.
 func (w *backupWatch) needsReplacement(meta *fsm.Cluster) bool {
-	if meta == nil || meta.ClusterVersion < fsm.CheckedBackups {
+	if meta == nil || meta.ClusterVersion < fsm.VersionCheckedBackups {
 		return false
 	}
 	if meta.Files == nil {

@@ -141,7 +141,7 @@ func TestBackupInHungStoreStopsCounting(t *testing.T) {
 				t.Fatal("the backup still counts")
 			}
 			watch.store = store
-			watch.check(t.Context(), n.Node, true)
+			watch.check(t.Context(), n.Server, true)
 		}
 		n.pass(3 * time.Minute)
 		n.wantRestorable(recovery)

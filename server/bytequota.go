@@ -13,7 +13,7 @@ const byteQuotaWarning = 80
 
 // registerByteQuotaMetrics registers the use of the byte quotas. There is no series for each account,
 // because their number has no limit.
-func (n *Node) registerByteQuotaMetrics(registry prometheus.Registerer) {
+func (n *Server) registerByteQuotaMetrics(registry prometheus.Registerer) {
 	const (
 		used  = "Bytes of secrets and parameters that count toward a quota: those of all accounts (cluster), or of the account with the most (account)."
 		limit = "The settings quota.cluster-bytes (cluster) and quota.account-bytes (account)."

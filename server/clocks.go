@@ -14,7 +14,7 @@ import (
 const maxTimeAhead = 5 * time.Minute
 
 // retentionTime returns the time by which audit files and usage totals expire, or zero while none may.
-func (n *Node) retentionTime() time.Time {
+func (n *Server) retentionTime() time.Time {
 	clocks := n.cluster.Clocks()
 	if clocks.KeepsAuditFiles {
 		return time.Time{}
@@ -32,12 +32,12 @@ func latestTime(c cluster.Clocks) time.Time {
 
 // clocksJumped reports whether a jump of the clocks has paused scheduled tasks. A node that is cut off
 // cannot tell.
-func (n *Node) clocksJumped() bool {
+func (n *Server) clocksJumped() bool {
 	return n.cluster.Clocks().Jumped && n.cluster.Status().LeaderID != ""
 }
 
 // timeAhead returns how far the latest date that the clocks gave to the state is ahead of them now.
-func (n *Node) timeAhead() time.Duration {
+func (n *Server) timeAhead() time.Duration {
 	view := n.cluster.State().View()
 	meta := view.Meta()
 	if meta == nil {
@@ -46,7 +46,7 @@ func (n *Node) timeAhead() time.Duration {
 	return max(0, time.UnixMilli(max(view.Time(), meta.DatedAhead)).Sub(n.cluster.Clocks().Wall))
 }
 
-func (n *Node) registerClockMetrics(registry prometheus.Registerer) {
+func (n *Server) registerClockMetrics(registry prometheus.Registerer) {
 	registry.MustRegister(
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "kmsd_cluster_clock_jump_seconds", Help: "Size of the jump of the clocks that has paused scheduled tasks until kmsd resume, or 0.",
@@ -63,7 +63,7 @@ func (n *Node) registerClockMetrics(registry prometheus.Registerer) {
 }
 
 // clockWarnings compares the cluster's time with the clocks.
-func (n *Node) clockWarnings() (out []warning) {
+func (n *Server) clockWarnings() (out []warning) {
 	c := n.cluster.Clocks()
 	if n.clocksJumped() {
 		out = append(out, doctor.WarnClockJump.New(doctor.WarnClockJump.Title+": the cluster's time is "+c.State.Format(time.RFC3339)+

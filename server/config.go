@@ -120,7 +120,7 @@ type Config struct {
 
 	AuditDir       string
 	AuditSync      bool // sync each record before the response
-	AuditRetention audit.Keep
+	AuditRetention audit.Retention
 	// AuditTargets says where else audit records are sent.
 	AuditTargets config.Audit
 	Backups      config.Backup

@@ -9,7 +9,7 @@ import (
 )
 
 // newConsole returns the handler of the web console, or nil if it is turned off.
-func (n *Node) newConsole() (http.Handler, error) {
+func (n *Server) newConsole() (http.Handler, error) {
 	if !n.cfg.Console.Enabled {
 		return nil, nil
 	}
@@ -17,12 +17,12 @@ func (n *Node) newConsole() (http.Handler, error) {
 }
 
 // servedRegions returns the Regions in the cluster's settings. None means all. Like signOn, it needs no quorum.
-func (n *Node) servedRegions() []string {
+func (n *Server) servedRegions() []string {
 	return n.cluster.State().View().Config().Regions.Names()
 }
 
 // signOn returns the active sign-on settings. It does not wait for fresh state, so that the console
 // still loads without a quorum.
-func (n *Node) signOn() *admin.SignOn {
+func (n *Server) signOn() *admin.SignOn {
 	return signon.Active(n.cluster.State().View(), n.cfg.Console.SignOn())
 }

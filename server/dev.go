@@ -66,7 +66,7 @@ type DevConfig struct {
 
 // DevCluster is a whole cluster in this process. It serves plain HTTP.
 type DevCluster struct {
-	Nodes  []*Node
+	Nodes  []*Server
 	Root   Credential
 	log    *slog.Logger
 	remove func() error // removes temporary data
@@ -369,7 +369,7 @@ func (c *DevCluster) readRoot(ctx context.Context, d *DevConfig, file devFile) e
 	return nil
 }
 
-// Wait blocks until ctx is done or a node fails, like Node.Wait.
+// Wait blocks until ctx is done or a node fails, like Server.Wait.
 func (c *DevCluster) Wait(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -403,8 +403,8 @@ func (c *DevCluster) Watch(ctx context.Context, failed func(error)) (stop func()
 // Stop stops all nodes and removes temporary data. The leader stops last, so that it spends no time
 // transferring leadership.
 func (c *DevCluster) Stop(ctx context.Context) error {
-	followers, leaders := c.Nodes, []*Node(nil)
-	if i := slices.IndexFunc(c.Nodes, func(n *Node) bool { return n.cluster.Status().Leads }); i >= 0 {
+	followers, leaders := c.Nodes, []*Server(nil)
+	if i := slices.IndexFunc(c.Nodes, func(n *Server) bool { return n.cluster.Status().Leads }); i >= 0 {
 		followers, leaders = slices.Delete(slices.Clone(c.Nodes), i, i+1), c.Nodes[i:i+1]
 	}
 	return errors.Join(stopAll(ctx, followers), stopAll(ctx, leaders), c.remove())
@@ -420,7 +420,7 @@ func (c *DevCluster) StopFirst(ctx context.Context) error {
 }
 
 // stopAll stops the nodes concurrently.
-func stopAll(ctx context.Context, nodes []*Node) error {
+func stopAll(ctx context.Context, nodes []*Server) error {
 	errs := make([]error, len(nodes))
 	var wg sync.WaitGroup
 	for i, n := range nodes {

@@ -7,7 +7,7 @@ import (
 )
 
 // openWithKMIP opens node i with a KMIP listener, if the cluster has them.
-func (d *DevConfig) openWithKMIP(ctx context.Context, cfg Config, i int) (_ *Node, err error) {
+func (d *DevConfig) openWithKMIP(ctx context.Context, cfg Config, i int) (_ *Server, err error) {
 	if d.KMIPListen == "" {
 		return Open(ctx, cfg)
 	}

@@ -1,5 +1,5 @@
 // Package server is the kmsd server. It assembles the Raft member, the request pipeline, the audit
-// log and the listeners into one Node, implements the back end of the admin API, and runs the
+// log and the listeners into one Server, implements the back end of the admin API, and runs the
 // background tasks: backups, audit delivery, and the monitoring of disks and seals.
 //
 // A node's life is Open, Serve, Wait, Drain, Stop. The package returns errors and never exits,

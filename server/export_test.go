@@ -12,14 +12,14 @@ import (
 
 // These are for the tests that use package testcluster, which imports this one.
 
-func (n *Node) Materials() *kmscrypto.MaterialCache { return n.materials }
-func (n *Node) Verifier() *sigv4.Verifier           { return n.verifier }
-func (n *Node) EvictAllSecrets()                    { n.evictSecrets(nil) }
-func (n *Node) AdminBackend() adminapi.Node         { return n.adminBackend() }
-func (n *Node) MayDeleteAuditFiles() bool           { return n.auditEvent() != nil }
-func (n *Node) CloseAuditLog() error                { return n.auditLog.Close() }
-func (n *Node) TakeInvalid() invalidcred.Counts     { return n.invalid.Take() }
-func (n *Node) CannotServe() bool                   { return n.cannotServe() }
+func (n *Server) Materials() *kmscrypto.MaterialCache { return n.materials }
+func (n *Server) Verifier() *sigv4.Verifier           { return n.verifier }
+func (n *Server) EvictAllSecrets()                    { n.evictSecrets(nil) }
+func (n *Server) AdminBackend() adminapi.Node         { return n.adminBackend() }
+func (n *Server) MayDeleteAuditFiles() bool           { return n.auditEvent() != nil }
+func (n *Server) CloseAuditLog() error                { return n.auditLog.Close() }
+func (n *Server) TakeInvalid() invalidcred.Counts     { return n.invalid.Take() }
+func (n *Server) CannotServe() bool                   { return n.cannotServe() }
 
 var CopyPrivate = copyPrivate
 

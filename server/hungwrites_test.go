@@ -26,7 +26,7 @@ type writeFault struct {
 
 type faultyPipeline struct {
 	service.Cluster
-	service.Trail
+	service.AuditLog
 	fault atomic.Pointer[writeFault]
 }
 
@@ -41,18 +41,18 @@ func (p *faultyPipeline) Append(ctx context.Context, r *audit.Record) error {
 	if hang := p.fault.Load().audit; hang != nil {
 		return hang(ctx)
 	}
-	return p.Trail.Append(ctx, r)
+	return p.AuditLog.Append(ctx, r)
 }
 
 func runWithFaultyLeader(t *testing.T, fault *writeFault, test func(t *testing.T, c *testcluster.Cluster, lead int)) {
 	t.Parallel()
 	var pipelines []*faultyPipeline
 	adjust := func(cfg *service.Config) {
-		p := &faultyPipeline{Cluster: cfg.Cluster, Trail: cfg.Trail}
+		p := &faultyPipeline{Cluster: cfg.Cluster, AuditLog: cfg.AuditLog}
 		p.fault.Store(new(writeFault))
 		pipelines = append(pipelines, p)
 		cfg.Cluster = p
-		cfg.Trail = p
+		cfg.AuditLog = p
 		cfg.DuePoll = time.Second
 		if fault.handler != nil {
 			replaceCreateKey(cfg, fault.handler)
@@ -153,15 +153,15 @@ func TestSlowCallsCauseNoElection(t *testing.T) {
 }
 
 func replaceCreateKey(cfg *service.Config, handler func(context.Context, *service.Request) error) {
-	i := slices.IndexFunc(cfg.Rows, func(row *service.Row) bool { return row.Name == "CreateKey" })
-	cfg.Rows[i] = service.Op[wire.CreateKeyRequest, wire.CreateKeyResponse]{
-		Traits: cfg.Rows[i].Traits,
+	i := slices.IndexFunc(cfg.Operations, func(row *service.Operation) bool { return row.Name == "CreateKey" })
+	cfg.Operations[i] = service.Op[wire.CreateKeyRequest, wire.CreateKeyResponse]{
+		Traits: cfg.Operations[i].Traits,
 		Params: func(*wire.CreateKeyRequest, *audit.Params) {},
 		Write: func(ctx context.Context, r *service.Request, _ *wire.CreateKeyRequest) (fsm.Args, *wire.CreateKeyResponse, error) {
 			return nil, nil, handler(ctx, r)
 		},
-		Repeat: func(*service.Request, *fsm.Once) (*wire.CreateKeyResponse, error) {
+		Repeat: func(*service.Request, *fsm.IdempotencyRecord) (*wire.CreateKeyResponse, error) {
 			return nil, awstypes.ErrUnavailable
 		},
-	}.Row()
+	}.Operation()
 }

@@ -16,7 +16,7 @@ import (
 
 // openKMIP creates the KMIP server. A node without the listener has one too, so that all nodes have
 // the same metrics.
-func (n *Node) openKMIP(registry Registry) error {
+func (n *Server) openKMIP(registry Registry) error {
 	certificate, err := n.kmipCertificate()
 	if err != nil {
 		return err
@@ -33,7 +33,7 @@ func (n *Node) openKMIP(registry Registry) error {
 
 // kmipCertificate returns the source of the listener's certificate: the operator's files, or else the
 // KMIP CA in the applied state.
-func (n *Node) kmipCertificate() (func(*tls.ClientHelloInfo) (*tls.Certificate, error), error) {
+func (n *Server) kmipCertificate() (func(*tls.ClientHelloInfo) (*tls.Certificate, error), error) {
 	cfg := &n.cfg
 	if cfg.KMIP.Cert != "" {
 		var err error
@@ -54,7 +54,7 @@ func (n *Node) kmipCertificate() (func(*tls.ClientHelloInfo) (*tls.Certificate, 
 	return issuer.Certificate, err
 }
 
-func (n *Node) serveKMIP(ctx context.Context) {
+func (n *Server) serveKMIP(ctx context.Context) {
 	if n.cfg.KMIPListener != nil {
 		n.cfg.Log.Info("serving KMIP", "address", n.cfg.KMIPListener.Addr().String())
 		n.background.Go(func() { n.kmip.Serve(ctx) })
@@ -66,7 +66,7 @@ func (n *Node) serveKMIP(ctx context.Context) {
 
 // kmipBackend implements kmipserver.Backend.
 type kmipBackend struct {
-	node    *Node
+	node    *Server
 	handler *kmipapi.Handler
 }
 
@@ -97,7 +97,7 @@ func (b kmipBackend) Reserve(account string, size int64) (release func(), ok boo
 func (b kmipBackend) NoMemory(request []byte) []byte { return b.handler.NoMemory(request) }
 
 // explainKMIPRefusal says, for the operator's log, why a public key is not accepted.
-func (n *Node) explainKMIPRefusal(fingerprint [32]byte) string {
+func (n *Server) explainKMIPRefusal(fingerprint [32]byte) string {
 	client, cert, ok := n.cluster.State().View().KMIPClientByKey(fingerprint)
 	switch {
 	case !ok:

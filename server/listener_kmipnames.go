@@ -12,7 +12,7 @@ import (
 )
 
 // hostsForKMIP returns the names for the listener's certificate from the KMIP CA.
-func (n *Node) hostsForKMIP() (apitls.Hosts, error) {
+func (n *Server) hostsForKMIP() (apitls.Hosts, error) {
 	cfg := &n.cfg
 	hosts, err := apitls.ParseHosts(slices.Concat(cfg.KMIP.Name, hostList(cfg.CertificateHosts), []string{cfg.KMIP.Listen})...)
 	if cfg.TLS.Cert != "" && n.apiCerts != nil {

@@ -8,7 +8,7 @@ import (
 
 // certificates returns the source of the API's certificate: the operator's files,
 // or else the API CA in the applied state.
-func (n *Node) certificates(registry prometheus.Registerer) (*apitls.Source, error) {
+func (n *Server) certificates(registry prometheus.Registerer) (*apitls.Source, error) {
 	cfg := apitls.Config{Logger: n.cfg.Log, Registerer: registry, Now: n.cfg.now}
 	if n.cfg.TLS.Cert != "" {
 		return apitls.FromFiles(cfg, n.cfg.TLS.Cert, n.cfg.TLS.Key)
@@ -20,7 +20,7 @@ func (n *Node) certificates(registry prometheus.Registerer) (*apitls.Source, err
 }
 
 // apiKey decrypts the private key of the API CA.
-func (n *Node) apiKey() ([]byte, error) {
+func (n *Server) apiKey() ([]byte, error) {
 	authority, err := n.cluster.APIAuthority()
 	if err != nil {
 		return nil, err
@@ -29,7 +29,7 @@ func (n *Node) apiKey() ([]byte, error) {
 }
 
 // ReloadCertificates reloads the TLS certificates of the API, XKS and KMIP listeners, and logs failures.
-func (n *Node) ReloadCertificates() {
+func (n *Server) ReloadCertificates() {
 	for _, source := range []*apitls.Source{n.apiCerts, n.xksCerts, n.kmipCerts} {
 		if source == nil {
 			continue

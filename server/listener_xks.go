@@ -15,7 +15,7 @@ import (
 
 // xksTLSConfig returns the TLS configuration of the XKS listener, or nil if there is no such
 // listener.
-func (n *Node) xksTLSConfig() (*tls.Config, error) {
+func (n *Server) xksTLSConfig() (*tls.Config, error) {
 	cfg := &n.cfg.XKS
 	if n.cfg.XKSListener == nil {
 		return nil, nil
@@ -38,7 +38,7 @@ const healthQueryTimeout = 80 * time.Millisecond
 
 // xksFleet describes the members for AWS KMS, this node first. A member that does not respond in time,
 // or reports that it is not ready, is listed as unavailable.
-func (n *Node) xksFleet(ctx context.Context) []xks.Manager {
+func (n *Server) xksFleet(ctx context.Context) []xks.Manager {
 	ctx, cancel := context.WithTimeout(ctx, healthQueryTimeout)
 	defer cancel()
 	reports := n.cluster.Reports(ctx)

@@ -8,7 +8,7 @@ import (
 )
 
 // registerProcessMetrics registers the metrics of the Go runtime, the process and its log.
-func (n *Node) registerProcessMetrics(registry prometheus.Registerer) {
+func (n *Server) registerProcessMetrics(registry prometheus.Registerer) {
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	if dropped := n.cfg.DroppedLogLines; dropped != nil {
 		registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
@@ -18,7 +18,7 @@ func (n *Node) registerProcessMetrics(registry prometheus.Registerer) {
 }
 
 // registerNodeMetrics registers the metrics that describe the node as a whole.
-func (n *Node) registerNodeMetrics(registry prometheus.Registerer) {
+func (n *Server) registerNodeMetrics(registry prometheus.Registerer) {
 	build := prometheus.NewGaugeVec(prometheus.GaugeOpts{
 		Name: "kmsd_build_info", Help: "Always 1. The labels give the release, the source revision, the Go version, the FIPS mode and module, and the node's ID and name.",
 	}, []string{"version", "revision", "go", "fips_mode", "fips_module", "node", "name"})

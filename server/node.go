@@ -38,8 +38,8 @@ const (
 	cachedSigningKeys = 10_000
 )
 
-// Node is a running kmsd node: a Raft member, the request pipeline, the audit log and the listeners.
-type Node struct {
+// Server is a running kmsd node: a Raft member, the request pipeline, the audit log and the listeners.
+type Server struct {
 	cfg     Config
 	cluster *cluster.Node
 
@@ -100,8 +100,8 @@ type Node struct {
 
 // Open opens the node in a data directory, and blocks until it is unsealed. The caller then calls
 // Serve, and finally Stop. An error that calls for a particular exit code wraps a *cluster.ExitError.
-func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
-	n := &Node{
+func Open(ctx context.Context, cfg Config) (_ *Server, err error) {
+	n := &Server{
 		cfg:       cfg,
 		failed:    make(chan error, 1),
 		materials: kmscrypto.NewMaterialCache(cachedMaterials),
@@ -148,7 +148,7 @@ func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
 }
 
 // openCluster opens the Raft member, and blocks until it is unsealed.
-func (n *Node) openCluster(ctx context.Context, registry Registry) (err error) {
+func (n *Server) openCluster(ctx context.Context, registry Registry) (err error) {
 	cfg := &n.cfg
 	n.prepareSeals()
 	if cfg.DisableFastPath {
@@ -182,7 +182,7 @@ func (n *Node) openCluster(ctx context.Context, registry Registry) (err error) {
 	return errors.Join(err, n.unseal.close())
 }
 
-func (n *Node) openAuditLog(registry Registry) (err error) {
+func (n *Server) openAuditLog(registry Registry) (err error) {
 	cfg := &n.cfg
 	n.auditLog, err = audit.Open(audit.Config{
 		Dir:           cfg.AuditDir,
@@ -190,7 +190,7 @@ func (n *Node) openAuditLog(registry Registry) (err error) {
 		OnRestore:     n.discardSearchIndex,
 		Node:          cfg.Name,
 		Sync:          cfg.AuditSync,
-		Keep:          cfg.AuditRetention,
+		Retention:     cfg.AuditRetention,
 		RetentionTime: n.retentionTime,
 		LatestTime:    func() time.Time { return latestTime(n.cluster.Clocks()) },
 		OwnEvent:      n.auditEvent,
@@ -210,7 +210,7 @@ func (n *Node) openAuditLog(registry Registry) (err error) {
 }
 
 // listen creates the listeners, unless the caller has provided them.
-func (n *Node) listen() (err error) {
+func (n *Server) listen() (err error) {
 	if n.cfg.Listen != nil {
 		err = n.cfg.Listen(&n.cfg)
 	}
@@ -218,16 +218,16 @@ func (n *Node) listen() (err error) {
 }
 
 // Config returns the node's configuration, with the listeners that it has opened.
-func (n *Node) Config() Config { return n.cfg }
+func (n *Server) Config() Config { return n.cfg }
 
 // Cluster returns the node's Raft member.
-func (n *Node) Cluster() *cluster.Node { return n.cluster }
+func (n *Server) Cluster() *cluster.Node { return n.cluster }
 
 // Service returns the node's request pipeline.
-func (n *Node) Service() *service.Service { return n.service }
+func (n *Server) Service() *service.Service { return n.service }
 
 // APIHandler returns the handler that serves the API listeners.
-func (n *Node) APIHandler() http.Handler { return n.api.Handler() }
+func (n *Server) APIHandler() http.Handler { return n.api.Handler() }
 
 // MetricsHandler returns the handler that serves the metrics listener.
-func (n *Node) MetricsHandler() http.Handler { return n.metrics.Handler }
+func (n *Server) MetricsHandler() http.Handler { return n.metrics.Handler }

@@ -16,7 +16,7 @@ import (
 )
 
 // openPipeline creates the request pipeline with the operations of all services.
-func (n *Node) openPipeline(registry Registry) {
+func (n *Server) openPipeline(registry Registry) {
 	cfg := &n.cfg
 	n.xksClient = n.newXKSClient(registry)
 	n.deadlines = newDeadlineWatch(n.cluster, cfg.now, registry)
@@ -51,7 +51,7 @@ func (n *Node) openPipeline(registry Registry) {
 	pipeline.RefusesExpired = cluster.RefusesExpired
 	pipeline.SocketCustody = cfg.SocketCustody
 	pipeline.Keys = fullKeys(n.cluster.Keyring())
-	pipeline.Trail = n.auditDestination()
+	pipeline.AuditLog = n.auditDestination()
 	pipeline.Invalid = &n.invalid
 	pipeline.Answer = providerKeys.Answer
 	pipeline.Roots = cfg.AttestationRoots
@@ -67,21 +67,21 @@ func (n *Node) openPipeline(registry Registry) {
 	n.service = service.New(pipeline)
 }
 
-func (n *Node) newXKSClient(registry Registry) *xksclient.Client {
+func (n *Server) newXKSClient(registry Registry) *xksclient.Client {
 	cfg := xksclient.Config{Members: n.memberAddresses, Now: n.cfg.now, Logger: n.cfg.Log, Registerer: registry}
 	cfg.DialRoute = n.injectedDial()
 	return xksclient.New(cfg)
 }
 
 // injectedDial returns the dialer of the injected network, or nil for the host's.
-func (n *Node) injectedDial() func(context.Context, string) (net.Conn, error) {
+func (n *Server) injectedDial() func(context.Context, string) (net.Conn, error) {
 	if network := n.cfg.Host.Network; network != nil {
 		return network.Dial
 	}
 	return nil
 }
 
-func (n *Node) adminBackend() fullAdminNode {
+func (n *Server) adminBackend() fullAdminNode {
 	if isTestOnly(n.cfg.DataDir) {
 		return testOnlyNode{devNode{adminNode{n}}}
 	}
@@ -92,7 +92,7 @@ func (n *Node) adminBackend() fullAdminNode {
 }
 
 // openServers creates the HTTP servers in front of the pipeline, and the one for metrics.
-func (n *Node) openServers(registry Registry) (err error) {
+func (n *Server) openServers(registry Registry) (err error) {
 	cfg := &n.cfg
 	limits := cfg.Limits.forThisProcess()
 	api := httpapi.Config{
@@ -146,7 +146,7 @@ func (n *Node) openServers(registry Registry) (err error) {
 }
 
 // listenAdmin creates the admin socket.
-func (n *Node) listenAdmin() (net.Listener, error) {
+func (n *Server) listenAdmin() (net.Listener, error) {
 	if network := n.cfg.Host.Network; network != nil {
 		return network.Listen(n.cfg.AdminSocket)
 	}

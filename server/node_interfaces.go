@@ -22,7 +22,7 @@ type fullKeys interface {
 
 // syncedTrail also tells which records are on the disk. Until then, the state must keep its copies of them.
 type syncedTrail interface {
-	service.Trail
+	service.AuditLog
 	Synced() (synced, written uint64)
 }
 

@@ -15,7 +15,7 @@ import (
 
 // Serve starts the listeners and the background tasks, and returns. They run until Stop is called,
 // even if ctx is canceled.
-func (n *Node) Serve(ctx context.Context) {
+func (n *Server) Serve(ctx context.Context) {
 	n.started = n.cfg.now()
 	n.cluster.Serve(cluster.Handlers{
 		Execute:  n.service.Execute,
@@ -33,7 +33,7 @@ func (n *Node) Serve(ctx context.Context) {
 	n.serveKMIP(ctx)
 }
 
-func (n *Node) startBackgroundTasks(ctx context.Context) {
+func (n *Server) startBackgroundTasks(ctx context.Context) {
 	n.startRecording(ctx)
 	n.runVolumes(ctx)
 	if len(n.cfg.Seals) > 0 {
@@ -58,7 +58,7 @@ func (n *Node) startBackgroundTasks(ctx context.Context) {
 	}
 }
 
-func (n *Node) serveListeners() {
+func (n *Server) serveListeners() {
 	if n.cfg.XKSListener != nil {
 		n.background.Go(func() { n.reportFailure(n.api.ServeStores(n.cfg.XKSListener)) })
 	}
@@ -78,7 +78,7 @@ func (n *Node) serveListeners() {
 
 // evictSecrets drops the cached secrets of destroyed keys and access keys. If ids is nil, it is not known
 // which keys were destroyed, so it drops all cached secrets.
-func (n *Node) evictSecrets(ids []string) {
+func (n *Server) evictSecrets(ids []string) {
 	if ids == nil {
 		n.materials.PurgeAll()
 		n.verifier.ForgetAll()
@@ -90,7 +90,7 @@ func (n *Node) evictSecrets(ids []string) {
 }
 
 // reportFailure passes the first non-nil error to Wait.
-func (n *Node) reportFailure(err error) {
+func (n *Server) reportFailure(err error) {
 	if err == nil {
 		return
 	}
@@ -110,7 +110,7 @@ const (
 // Wait blocks until ctx is done and returns nil, or until the node fails and returns the cause. A
 // fatal error of the Raft member is a *cluster.ExitError. While it waits, it reopens an audit log that
 // has failed.
-func (n *Node) Wait(ctx context.Context) error {
+func (n *Server) Wait(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	var watcher sync.WaitGroup
 	watcher.Go(func() { n.watchAuditLog(ctx) })
@@ -133,7 +133,7 @@ func (n *Node) Wait(ctx context.Context) error {
 // that cannot write its audit log can neither serve requests nor be the leader. The process keeps
 // running, so that the operator can query the cause, and the node resumes serving once there is
 // disk space.
-func (n *Node) watchAuditLog(ctx context.Context) {
+func (n *Server) watchAuditLog(ctx context.Context) {
 	tick := time.NewTicker(auditCheckInterval)
 	defer tick.Stop()
 	var lastAttempt time.Time
@@ -155,7 +155,7 @@ func (n *Node) watchAuditLog(ctx context.Context) {
 
 // Drain makes /readyz return 503 and keeps serving for Config.DrainTime, so that load balancers stop
 // sending requests before the node refuses them.
-func (n *Node) Drain(ctx context.Context) {
+func (n *Server) Drain(ctx context.Context) {
 	n.draining.Store(true)
 	n.cfg.Log.Info("node draining", "duration", n.cfg.DrainTime)
 	ctx, cancel := context.WithCancel(ctx)
@@ -171,7 +171,7 @@ func (n *Node) Drain(ctx context.Context) {
 }
 
 // quiesce drains the node and returns when no call is in flight. Call resume to serve again.
-func (n *Node) quiesce(ctx context.Context) error {
+func (n *Server) quiesce(ctx context.Context) error {
 	n.Drain(ctx)
 	if err := n.kmip.Quiesce(ctx); err != nil {
 		return err
@@ -180,7 +180,7 @@ func (n *Node) quiesce(ctx context.Context) error {
 }
 
 // resume undoes quiesce.
-func (n *Node) resume() {
+func (n *Server) resume() {
 	n.api.Resume()
 	n.kmip.Resume()
 	n.draining.Store(false)
@@ -191,7 +191,7 @@ func (n *Node) resume() {
 // reports the last uses that only this node knows, records the stop while the other members can still
 // copy that, and transfers leadership. It then closes the Raft member, and the audit log last, because
 // everything else writes to it.
-func (n *Node) Stop(ctx context.Context) error {
+func (n *Server) Stop(ctx context.Context) error {
 	var errs []error
 	if n.kmip != nil {
 		errs = append(errs, n.kmip.Shutdown(ctx))

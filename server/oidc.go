@@ -10,7 +10,7 @@ import (
 
 // newOIDCVerifier returns the verifier of OIDC tokens, and the source that fetches the providers'
 // keys while this node is the leader or serves stale reads.
-func (n *Node) newOIDCVerifier() (*webidentity.Verifier, *webidentity.Source) {
+func (n *Server) newOIDCVerifier() (*webidentity.Verifier, *webidentity.Source) {
 	s := &n.cfg.OIDC
 	source := webidentity.NewSource(webidentity.SourceConfig{
 		Networks: s.Networks,
@@ -34,7 +34,7 @@ func (n *Node) newOIDCVerifier() (*webidentity.Verifier, *webidentity.Source) {
 }
 
 // memberAddresses returns the IP addresses of the cluster's members.
-func (n *Node) memberAddresses(ctx context.Context) (all []netip.Addr) {
+func (n *Server) memberAddresses(ctx context.Context) (all []netip.Addr) {
 	for _, member := range n.cluster.KnownMembers() {
 		for _, address := range []string{member.Address, member.APIAddress} {
 			host, _, err := net.SplitHostPort(address)

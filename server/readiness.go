@@ -22,7 +22,7 @@ const (
 
 // awaitReady notifies the service manager when the node is ready. Until then it reports what the node
 // is waiting for, so that the service manager does not consider it hung.
-func (n *Node) awaitReady(ctx context.Context) {
+func (n *Server) awaitReady(ctx context.Context) {
 	tick := time.NewTicker(startupPollInterval)
 	defer tick.Stop()
 	var lastStatus string
@@ -57,7 +57,7 @@ const readyCheckInterval = 500 * time.Millisecond
 
 // watchReady logs when and why the node stops being ready, and when it is ready again. It also
 // notifies the service manager.
-func (n *Node) watchReady(ctx context.Context) {
+func (n *Server) watchReady(ctx context.Context) {
 	tick := time.NewTicker(readyCheckInterval)
 	defer tick.Stop()
 	var since time.Time // zero while the node is ready
@@ -84,7 +84,7 @@ func (n *Node) watchReady(ctx context.Context) {
 }
 
 // ready returns nil if the node can serve requests and has an API certificate.
-func (n *Node) ready(ctx context.Context) error {
+func (n *Server) ready(ctx context.Context) error {
 	if err := cmp.Or(n.service.Ready(ctx), n.auditDisk.check()); err != nil {
 		if n.servesStale() {
 			return fmt.Errorf("serving only stale reads: %w", err)
@@ -111,7 +111,7 @@ func withReadiness(metrics, api http.Handler) http.Handler {
 
 // Notify sends a state to the service manager (sd_notify(3)), if there is one. Errors are only logged,
 // because the node can run without it.
-func (n *Node) Notify(state string) {
+func (n *Server) Notify(state string) {
 	path := n.cfg.NotifySocket
 	if path == "" {
 		return
@@ -129,7 +129,7 @@ func (n *Node) Notify(state string) {
 }
 
 // ReportReadiness reports the node's readiness to the log and the service manager until ctx is done.
-func (n *Node) ReportReadiness(ctx context.Context) {
+func (n *Server) ReportReadiness(ctx context.Context) {
 	n.awaitReady(ctx)
 	n.watchReady(ctx)
 }

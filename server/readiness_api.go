@@ -7,17 +7,17 @@ import (
 	"github.com/kmsd/kmsd/httpapi"
 )
 
-func (n *Node) servesStale() bool { return n.service.ServesStale() && n.auditDisk.check() == nil }
+func (n *Server) servesStale() bool { return n.service.ServesStale() && n.auditDisk.check() == nil }
 
 // cannotServe implements httpapi.Config.CannotServe.
-func (n *Node) cannotServe() bool {
+func (n *Server) cannotServe() bool {
 	return n.service.Records() != nil || n.auditDisk.check() != nil || n.cluster.CannotServe()
 }
 
 // apiBackend adds to /readyz what the pipeline does not know.
 type apiBackend struct {
 	httpapi.Backend
-	n *Node
+	n *Server
 }
 
 func (b apiBackend) Ready(ctx context.Context) error {

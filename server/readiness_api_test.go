@@ -47,7 +47,7 @@ func (l stallingLog) StoreLogs(logs []*raft.Log) error {
 }
 
 type failingTrail struct {
-	service.Trail
+	service.AuditLog
 	fails *atomic.Bool
 }
 
@@ -55,7 +55,7 @@ func (f failingTrail) Healthy() error {
 	if f.fails.Load() {
 		return errors.New("as asked")
 	}
-	return f.Trail.Healthy()
+	return f.AuditLog.Healthy()
 }
 
 func startIllCluster(t *testing.T, size int, staleReads time.Duration, adjust ...func(*server.Config)) *illCluster {
@@ -73,7 +73,7 @@ func startIllCluster(t *testing.T, size int, staleReads time.Duration, adjust ..
 			}
 		},
 		AdjustPipeline: func(cfg *service.Config) {
-			cfg.Trail = failingTrail{pausingTrail{cfg.Trail, &c.disks[started-1]}, &c.auditFails}
+			cfg.AuditLog = failingTrail{pausingTrail{cfg.AuditLog, &c.disks[started-1]}, &c.auditFails}
 		},
 	})
 	c.Apply(fsm.SetConfig{StaleReads: new(staleReads.Milliseconds())})

@@ -51,7 +51,7 @@ type auditDiskWatch struct {
 	members []diskHistory // guarded by mu; empty unless the members are being polled
 }
 
-func (n *Node) newAuditDiskWatch() *auditDiskWatch {
+func (n *Server) newAuditDiskWatch() *auditDiskWatch {
 	w := &auditDiskWatch{
 		limit:   auditBlockedLimit,
 		blocked: n.cfg.auditBlocked,
@@ -67,7 +67,7 @@ func (n *Node) newAuditDiskWatch() *auditDiskWatch {
 
 // answerAuditDisk handles auditDiskTopic. An idle node would not notice a pause, so it probes its disk for the
 // next answer. A node that is not ready can take no clients, so it reports a quick disk as failed.
-func (n *Node) answerAuditDisk(ctx context.Context, _ []byte) ([]byte, error) {
+func (n *Server) answerAuditDisk(ctx context.Context, _ []byte) ([]byte, error) {
 	n.cfg.auditProbe()
 	blocked := n.cfg.auditBlocked()
 	takesClients := n.service.Ready(ctx) == nil && !n.draining.Load()

@@ -52,7 +52,7 @@ func (d *pausingDisk) blocked() time.Duration {
 }
 
 type pausingTrail struct {
-	service.Trail
+	service.AuditLog
 	disk *pausingDisk
 }
 
@@ -60,7 +60,7 @@ func (p pausingTrail) Healthy() error {
 	if p.disk.full.Load() {
 		return audit.ErrUnhealthy
 	}
-	return p.Trail.Healthy()
+	return p.AuditLog.Healthy()
 }
 
 func (p pausingTrail) Append(ctx context.Context, r *audit.Record) error {
@@ -72,7 +72,7 @@ func (p pausingTrail) Append(ctx context.Context, r *audit.Record) error {
 		case <-time.After(10 * time.Millisecond):
 		}
 	}
-	return p.Trail.Append(ctx, r)
+	return p.AuditLog.Append(ctx, r)
 }
 
 // expectReady checks both forms of /readyz, and whether the node would send its clients away.

@@ -9,7 +9,7 @@ import (
 )
 
 // recordSealChanges audits the changes of the seal that commands have made in the node's files, until ctx is canceled.
-func (n *Node) recordSealChanges(ctx context.Context) {
+func (n *Server) recordSealChanges(ctx context.Context) {
 	record := func(change cluster.SealChange) error {
 		var details audit.Params
 		if !change.Time.IsZero() {

@@ -27,7 +27,7 @@ type unsealServer struct {
 }
 
 // waitForSeal reports to operators and to the service manager why the node is still sealed.
-func (n *Node) waitForSeal(cause error) {
+func (n *Server) waitForSeal(cause error) {
 	text := "the node waits for its seal: " + strings.ReplaceAll(cause.Error(), "\n", "; ")
 	n.unseal.reason.Store(&text)
 	n.Notify("EXTEND_TIMEOUT_USEC=60000000\nSTATUS=" + text)
@@ -46,7 +46,7 @@ func (n *Node) waitForSeal(cause error) {
 // prepareSeals arranges a warning for a seal that fails while another one unseals the node. The
 // warning is logged, and stays in the status for as long as the node runs. It also makes a Shamir
 // seal take its shares from the admin socket.
-func (n *Node) prepareSeals() {
+func (n *Server) prepareSeals() {
 	n.cfg.warnings = append(n.cfg.warnings, doctor.WarnWeakSeal.Each(n.cfg.Seals.CommentWarnings())...)
 	seals, ok := n.cfg.Seal.(*seal.Any)
 	if !ok {

@@ -38,7 +38,7 @@ func waitingFeatures(s *cluster.Status) (features []string) {
 }
 
 // holdsVersion reports whether this node keeps the cluster from a version that it supports.
-func (n *Node) holdsVersion(s *cluster.Status) bool {
+func (n *Server) holdsVersion(s *cluster.Status) bool {
 	return n.cfg.HoldVersion && s.ClusterVersion > 0 && s.ClusterVersion < s.Supports
 }
 

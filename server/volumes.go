@@ -33,7 +33,7 @@ type monitoredVolume struct {
 
 // watchVolumes sets up the monitoring of the volumes of the data directory and the audit log, which
 // may be the same.
-func (n *Node) watchVolumes(registry prometheus.Registerer) error {
+func (n *Server) watchVolumes(registry prometheus.Registerer) error {
 	cfg := &n.cfg
 	if cfg.ReserveDisk {
 		n.holdReserve()
@@ -93,7 +93,7 @@ func (v monitoredVolume) register(registry prometheus.Registerer, holds string) 
 
 // runVolumes monitors the volumes until ctx is canceled. Stop does not wait for these goroutines,
 // because a hanging disk could block it forever.
-func (n *Node) runVolumes(ctx context.Context) {
+func (n *Server) runVolumes(ctx context.Context) {
 	for _, v := range n.volumes {
 		go v.Run(ctx)
 	}
@@ -115,12 +115,12 @@ func (n *Node) runVolumes(ctx context.Context) {
 }
 
 // reserve returns the disk space reserve of the data directory.
-func (n *Node) reserve() volume.Reserve {
+func (n *Server) reserve() volume.Reserve {
 	return volume.Reserve{Dir: n.cfg.DataDir, File: filepath.Join(n.cfg.DataDir, "reserve"), Measure: n.cfg.diskSpace}
 }
 
 // releaseReserve frees the reserve if the disk is full, so that the node can start.
-func (n *Node) releaseReserve() {
+func (n *Server) releaseReserve() {
 	released, err := n.reserve().GiveBack()
 	if err != nil {
 		n.cfg.Log.Warn("releasing the reserved disk space", "err", err)
@@ -131,14 +131,14 @@ func (n *Node) releaseReserve() {
 }
 
 // holdReserve reserves disk space, if enough is free, so that the node can start on a full disk.
-func (n *Node) holdReserve() {
+func (n *Server) holdReserve() {
 	if err := n.reserve().Hold(); err != nil {
 		n.cfg.Log.Warn("reserving disk space", "err", err)
 	}
 }
 
 // volumeStatus returns the state of the volumes, and warnings for the operator.
-func (n *Node) volumeStatus() (list []admin.Volume, warnings []warning) {
+func (n *Server) volumeStatus() (list []admin.Volume, warnings []warning) {
 	for _, v := range n.volumes {
 		space := v.Room()
 		status := admin.Volume{Holds: v.holds, Free: space.Free, Size: space.Size}

@@ -65,7 +65,7 @@ func quorumWarning(q *admin.Quorum) warning {
 
 // addMembersWarnings repeats the warnings that concern the whole cluster, which only some members can
 // detect. It also notes copies that postpone the erasure of destroyed secrets.
-func (n *Node) addMembersWarnings(out *admin.GetStatusResponse, members []admin.Member) {
+func (n *Server) addMembersWarnings(out *admin.GetStatusResponse, members []admin.Member) {
 	hasDestroyed := n.cluster.State().View().Erasure() != nil
 	for _, m := range members {
 		for _, w := range doctor.WarningsOf(m.Warnings, m.Fixes) {

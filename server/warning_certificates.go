@@ -18,7 +18,7 @@ type judgedListener struct {
 }
 
 // judgeListeners omits a certificate from the KMIP CA, which a handshake renews.
-func (n *Node) judgeListeners(now time.Time) (out []judgedListener) {
+func (n *Server) judgeListeners(now time.Time) (out []judgedListener) {
 	add := func(l doctor.Listener, source *apitls.Source) {
 		if source != nil {
 			out = append(out, judgedListener{l, source.Judge(now, l.Notice)})
@@ -35,7 +35,7 @@ func (n *Node) judgeListeners(now time.Time) (out []judgedListener) {
 }
 
 // certificateWarnings covers the listeners, and the cluster port's certificate, which ends at nodeEnds.
-func (n *Node) certificateWarnings(nodeEnds time.Time) (out []warning) {
+func (n *Server) certificateWarnings(nodeEnds time.Time) (out []warning) {
 	now := n.cfg.now()
 	if !nodeEnds.IsZero() && nodeEnds.Sub(now) < nodeCertWarningPeriod {
 		text := "the node's certificate expires at " + nodeEnds.UTC().Format(time.RFC3339) + " and has not been renewed"
@@ -48,7 +48,7 @@ func (n *Node) certificateWarnings(nodeEnds time.Time) (out []warning) {
 }
 
 // certificateResults is certificateWarnings for kmsd doctor.
-func (n *Node) certificateResults(nodeEnds time.Time) []doctor.Result {
+func (n *Server) certificateResults(nodeEnds time.Time) []doctor.Result {
 	now := n.cfg.now()
 	results := []doctor.Result{nodeCertificateResult(nodeEnds, now)}
 	for _, l := range n.judgeListeners(now) {

@@ -19,7 +19,7 @@ func isExampleSecret(secret []byte) bool { return bytes.HasSuffix(secret, []byte
 // exampleSecretWarnings reports the root access keys that have AWS's example secret. Only kmsd dev lets anyone
 // choose such a secret, and only for the operator account, but backups and joins carry it to other nodes.
 // An inactive key counts, because it can be activated again.
-func (n *Node) exampleSecretWarnings() (out []warning) {
+func (n *Server) exampleSecretWarnings() (out []warning) {
 	view := n.cluster.State().View()
 	meta := view.Meta()
 	if meta == nil {
@@ -34,7 +34,7 @@ func (n *Node) exampleSecretWarnings() (out []warning) {
 	return out
 }
 
-func (n *Node) hasExampleSecret(key *fsm.AccessKey) bool {
+func (n *Server) hasExampleSecret(key *fsm.AccessKey) bool {
 	secret, err := n.cluster.Keyring().Open(service.SecretPurpose, key.ID, key.Secret)
 	defer kmscrypto.Wipe(secret)
 	return err == nil && isExampleSecret(secret)

@@ -21,7 +21,7 @@ import (
 const afterCompare = "The comparison prints the next step"
 
 // historyWarnings returns the warnings about this node's forks and kept copies.
-func (n *Node) historyWarnings(s *cluster.Status) []warning {
+func (n *Server) historyWarnings(s *cluster.Status) []warning {
 	var out []warning
 	for _, id := range s.Forked {
 		out = append(out, n.forkWarning(id, s.Isolated))
@@ -32,7 +32,7 @@ func (n *Node) historyWarnings(s *cluster.Status) []warning {
 	return out
 }
 
-func (n *Node) forkWarning(id string, isolated bool) warning {
+func (n *Server) forkWarning(id string, isolated bool) warning {
 	member := id
 	if record, ok := n.cluster.State().View().Node(id); ok {
 		member = cmp.Or(record.Name, id)
@@ -63,7 +63,7 @@ func keptCopyWarning(kept cluster.KeptCopy, removedDirs string) warning {
 }
 
 // backupsAhead returns the locations of the listed backups that a state does not contain, newest first.
-func (n *Node) backupsAhead(state *fsm.Snapshot) []string {
+func (n *Server) backupsAhead(state *fsm.Snapshot) []string {
 	listed := n.coverage.listed.Load()
 	if listed == nil {
 		return nil
@@ -72,14 +72,14 @@ func (n *Node) backupsAhead(state *fsm.Snapshot) []string {
 }
 
 // strayBackups is backupsAhead for the cluster's state. Only a current node can tell.
-func (n *Node) strayBackups() []string {
+func (n *Server) strayBackups() []string {
 	if n.cluster.Ready() != nil {
 		return nil
 	}
 	return n.backupsAhead(n.cluster.State())
 }
 
-func (n *Node) strayBackupWarnings() []warning {
+func (n *Server) strayBackupWarnings() []warning {
 	stray := n.strayBackups()
 	if len(stray) == 0 {
 		return nil
@@ -99,12 +99,12 @@ func (n *Node) strayBackupWarnings() []warning {
 }
 
 // keepsCopies reports whether a copy of the state stays until an operator deletes it.
-func (n *Node) keepsCopies() bool {
+func (n *Server) keepsCopies() bool {
 	s := n.cluster.Status()
 	return len(s.Forked)+len(s.KeptCopies)+len(n.strayBackups()) > 0 || n.coverage.hasForeign.Load()
 }
 
-func (n *Node) registerHistoryMetric(registry prometheus.Registerer) {
+func (n *Server) registerHistoryMetric(registry prometheus.Registerer) {
 	registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "kmsd_cluster_foreign_copies",
 		Help: "Number of members, nodes of a second cluster, kept directories and backups that this node's history does not contain, and that may have the only copy of a key.",

@@ -30,7 +30,7 @@ func activeKMIPClients(state *fsm.Snapshot) iter.Seq[*fsm.KMIPClient] {
 }
 
 // kmipWarnings reports the certificates of clients that expire soon.
-func (n *Node) kmipWarnings() (out []warning) {
+func (n *Server) kmipWarnings() (out []warning) {
 	now := n.cfg.now()
 	soon := now.Add(doctor.KMIPNotice)
 	for c := range activeKMIPClients(n.cluster.State()) {
@@ -57,7 +57,7 @@ func kmipClientWarning(c *fsm.KMIPClient, now time.Time) warning {
 	return doctor.WarnKMIPClient.New("the certificate of the KMIP client " + c.ARN() + " " + expiry + ": the client gets no keys without a valid one")
 }
 
-func (n *Node) registerKMIPExpiryMetric(registry prometheus.Registerer) {
+func (n *Server) registerKMIPExpiryMetric(registry prometheus.Registerer) {
 	registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "kmsd_kmip_client_certificate_expiry_timestamp_seconds",
 		Help: "Unix time at which the first certificate of any KMIP client expires, or 0 if there are no clients.",

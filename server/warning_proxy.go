@@ -9,7 +9,7 @@ import (
 // hiddenClientsWindow is how long the warning outlasts the last call that showed its cause.
 const hiddenClientsWindow = time.Hour
 
-func (n *Node) proxyWarnings() []warning {
+func (n *Server) proxyWarnings() []warning {
 	proxy, ok := n.api.HidingProxy(hiddenClientsWindow)
 	if !ok {
 		return nil

@@ -36,7 +36,7 @@ func splitWarnings(former, recovered []cluster.SplitNode, isFenced func(id strin
 }
 
 // addFenceStatus reports a fence, also if the node that took over is gone.
-func (n *Node) addFenceStatus(out *admin.GetStatusResponse) {
+func (n *Server) addFenceStatus(out *admin.GetStatusResponse) {
 	out.Fenced = n.cluster.Fenced() != nil
 	if out.Fenced {
 		text := cluster.ErrFenced.Error() + ". If that was a mistake, run kmsd unfence. Otherwise stop this node," + splitAdvice

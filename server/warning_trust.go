@@ -34,7 +34,7 @@ func (o *outdatedTrust) count(state func() *fsm.Snapshot) int64 {
 }
 
 // watchTrust keeps the count current, so that status and metrics have little left to examine.
-func (n *Node) watchTrust(ctx context.Context) {
+func (n *Server) watchTrust(ctx context.Context) {
 	for ctx.Err() == nil {
 		n.trust.count(n.cluster.State)
 		sleep.For(ctx, trustInterval)
@@ -42,7 +42,7 @@ func (n *Node) watchTrust(ctx context.Context) {
 }
 
 // trustWarnings returns the warning about outdated trust policies, if there are any.
-func (n *Node) trustWarnings() []string {
+func (n *Server) trustWarnings() []string {
 	count := n.trust.count(n.cluster.State)
 	switch count {
 	case 0:

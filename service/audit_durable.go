@@ -10,7 +10,7 @@ import (
 // removes the pending copy. Each index is carried by one command at a time. Otherwise every node's
 // work per command would grow with the number of commands in flight.
 type durableIndexes struct {
-	trail Trail
+	trail AuditLog
 
 	mu       sync.Mutex
 	indexes  map[uint64]bool // guarded by mu

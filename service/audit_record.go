@@ -22,7 +22,7 @@ func recordedRegion(c *Call, view *fsm.View) string {
 
 // readOnly returns the readOnly field of the operation's audit records. CloudTrail counts two STS
 // operations as writes although they store nothing.
-func (r *Row) readOnly() bool {
+func (r *Operation) readOnly() bool {
 	return !r.Write && !r.isAct && r.Name != "GetSessionToken" && r.Name != "GetFederationToken"
 }
 

@@ -11,7 +11,7 @@ import (
 // record.
 type OperationPermission struct {
 	r  *Request
-	op *Row
+	op *Operation
 	in any
 	// Effort is that of the last call of OnKey. It has no steps if a general decision was reused.
 	Effort iam.Effort

@@ -33,7 +33,7 @@ func (s *Service) check(r *Request, in any) error {
 // rejectsSession reports whether the caller has temporary credentials from GetSessionToken or
 // GetFederationToken that the operation does not accept. Such credentials cannot call IAM without
 // MFA, nor most of STS (AWS STS: GetSessionToken, GetFederationToken).
-func (op *Row) rejectsSession(p *awstypes.Principal) bool {
+func (op *Operation) rejectsSession(p *awstypes.Principal) bool {
 	return isTemporary(p) && p.RoleID == "" && !op.Open && !op.Temporary && (op.Service == "iam" || op.Service == "sts")
 }
 

@@ -28,7 +28,7 @@ func (r *Request) Outside(ctx context.Context, wait func() error) error {
 
 // CountStore charges an encryption or decryption to the request quota of a custom key store, which
 // all its callers share. It returns ThrottlingException if the quota is exceeded.
-func (r *Request) CountStore(store *fsm.CustomStore) error {
+func (r *Request) CountStore(store *fsm.CustomKeyStore) error {
 	t := r.service.throttle
 	rates := t.inForce(r.View.Throttle())
 	limit, limited := rates.limits[quotaCustomStore]

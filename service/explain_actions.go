@@ -25,7 +25,9 @@ func (s *Service) indexActions() map[string]action {
 			index[key] = a
 		}
 	}
-	byName := func(a, b *Row) int { return cmp.Or(cmp.Compare(a.Service, b.Service), cmp.Compare(a.Name, b.Name)) }
+	byName := func(a, b *Operation) int {
+		return cmp.Or(cmp.Compare(a.Service, b.Service), cmp.Compare(a.Name, b.Name))
+	}
 	for _, op := range slices.SortedFunc(maps.Values(s.ops), byName) {
 		if op.Open || op.Public {
 			add(action{name: op.Service + ":" + op.Name, op: op, open: true})

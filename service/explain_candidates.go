@@ -208,7 +208,7 @@ func (w *whoQuery) stores(after string, yield yield) bool {
 		return true
 	}
 	arn, _ := awstypes.ParseARN(w.q.Resource)
-	for _, s := range w.r.View.KeyStores(arn.Account) {
+	for _, s := range w.r.View.XKSProxyStores(arn.Account) {
 		if s.Name > after && slices.Contains(s.Keys, w.q.Resource) && !yield(s.Name, storePrincipal(s)) {
 			return false
 		}

@@ -29,7 +29,7 @@ const (
 type denialQuery struct {
 	r   *Request
 	rec *recorded
-	op  *Row
+	op  *Operation
 	out *admin.ExplainDenialResponse
 	// shown and reason are the resource and the reason in the recorded message.
 	shown, reason string

@@ -183,7 +183,7 @@ func parseStored(view *fsm.View, hash [32]byte, kind iam.Kind) *iam.Policy {
 
 // KeyStoreFinding reports whether a Deny in the policy of one of its keys can stop a key store.
 // Conditions on the time or on the request's source count as if they could hold.
-func KeyStoreFinding(view *fsm.View, store *fsm.KeyStore) (Finding, bool) {
+func KeyStoreFinding(view *fsm.View, store *fsm.XKSProxyStore) (Finding, bool) {
 	var details []string
 	policies := map[[32]byte]*iam.Policy{}
 	for _, arn := range store.Keys {
@@ -206,11 +206,11 @@ func KeyStoreFinding(view *fsm.View, store *fsm.KeyStore) (Finding, bool) {
 }
 
 // deniedToStore returns the actions of a key store that a key's policy denies in some request.
-func deniedToStore(view *fsm.View, store *fsm.KeyStore, key *fsm.Key, policy *iam.Policy) (denied []string) {
+func deniedToStore(view *fsm.View, store *fsm.XKSProxyStore, key *fsm.Key, policy *iam.Policy) (denied []string) {
 	if policy == nil {
 		return storeActions
 	}
-	r := &Request{Call: &Call{Principal: storePrincipal(store)}, View: view, op: new(Row)}
+	r := &Request{Call: &Call{Principal: storePrincipal(store)}, View: view, op: new(Operation)}
 	r.simulated = &simulatedContext{
 		anyCall: true, absent: map[string]bool{}, unknown: map[string]bool{},
 		given: map[string][]string{"aws:currenttime": iam.Unknowable, "aws:epochtime": iam.Unknowable},

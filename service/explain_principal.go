@@ -68,7 +68,7 @@ func lookupPrincipal(view *fsm.View, text string) (p awstypes.Principal, ok bool
 		i, found := identityNamed(view, account, fsm.KindRole, role)
 		return callerOf(i, session), found && i.Name == role, nil
 	case arn.Service == "kmsd" && kind == "key-store":
-		store, found := view.KeyStore(account, name)
+		store, found := view.XKSProxyStore(account, name)
 		if found {
 			p = storePrincipal(store)
 		}

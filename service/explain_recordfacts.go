@@ -12,7 +12,7 @@ import (
 // recordedFacts supplies the condition keys that differ between a real call and its record.
 type recordedFacts struct {
 	rec      *recorded
-	op       *Row
+	op       *Operation
 	in       any // nil if the parameters are unknown
 	external bool
 }

@@ -32,7 +32,7 @@ type Replay struct {
 	// verdicts caches the changes of calls whose records differ only in their time and IDs.
 	verdicts map[[sha256.Size]byte]verdict
 	groups   map[string]int // indexes of out.Changes
-	budget   Budget
+	budget   PageLimit
 	out      admin.ReplayKeyPolicyResponse
 }
 

@@ -32,7 +32,7 @@ type comparison struct {
 	varies bool
 }
 
-func (p *Replay) newComparison(rec *recorded, op *Row, rule *keyRule) *comparison {
+func (p *Replay) newComparison(rec *recorded, op *Operation, rule *keyRule) *comparison {
 	a := action{name: rule.Action, op: op, rule: rule}
 	if op.Store {
 		a = p.r.service.actionNamed(rule.Action)

@@ -72,7 +72,7 @@ type Explanation struct {
 	Key *Explanation
 }
 
-// Explain decides the question as Session.Do would decide a call, using the current call's View and
+// Explain decides the question as Scope.Do would decide a call, using the current call's View and
 // time. It evaluates only policies and grants; a real call can also fail because of its key's state
 // or its parameters.
 //
@@ -135,8 +135,8 @@ func (r *Request) simulateCall(q *Question, a action, principal awstypes.Princip
 // An action is a permission, with the operation and the key rule that check it.
 type action struct {
 	name string
-	op   *Row     // nil if no operation needs the action
-	rule *keyRule // nil if the action is not checked on a key
+	op   *Operation // nil if no operation needs the action
+	rule *keyRule   // nil if the action is not checked on a key
 	open bool
 }
 
@@ -159,7 +159,7 @@ const tagSession = "sts:TagSession"
 const operatorPrefix = "kmsd:"
 
 // rule returns the first key rule with the action, or nil.
-func (r *Row) rule(action string) *keyRule {
+func (r *Operation) rule(action string) *keyRule {
 	for i := range r.keys {
 		if r.keys[i].Action == action {
 			return &r.keys[i]
@@ -169,8 +169,8 @@ func (r *Row) rule(action string) *keyRule {
 }
 
 // simulatedOp returns the descriptor for a simulated call, which has no parameters.
-func (a *action) simulatedOp() *Row {
-	op := new(Row)
+func (a *action) simulatedOp() *Operation {
+	op := new(Operation)
 	if a.op != nil {
 		op.Makes, op.Bounded, op.CallerAccount = a.op.Makes, a.op.Bounded, a.op.CallerAccount
 	}

@@ -59,10 +59,10 @@ func (s *scenario) prepare(r *Request, hopeful bool) *explainer {
 	}
 	if s.via != "" {
 		call.Service, _, _ = strings.Cut(s.action.name, ":")
-		x.call.parent = &Request{Call: &Call{Service: s.via}, op: new(Row)}
+		x.call.parent = &Request{Call: &Call{Service: s.via}, op: new(Operation)}
 	}
 	if p := &call.Principal; p.Type == awstypes.PrincipalKeyStore { // it made the call, so it had the key
-		x.call.store = &fsm.KeyStore{Account: p.Account, Name: p.UniqueID, Keys: []string{s.resource}}
+		x.call.store = &fsm.XKSProxyStore{Account: p.Account, Name: p.UniqueID, Keys: []string{s.resource}}
 	}
 	return x
 }

@@ -88,7 +88,7 @@ func (r *Request) Simulator(ctx context.Context, sim *Simulation) (*Simulator, e
 		}
 	}
 	s.call = &Request{
-		Call: &Call{Principal: principal}, View: r.View, Now: r.Now, service: r.service, op: new(Row),
+		Call: &Call{Principal: principal}, View: r.View, Now: r.Now, service: r.service, op: new(Operation),
 		simulated: &simulatedContext{given: given},
 	}
 	if caller != nil {

@@ -82,7 +82,7 @@ func (r *Request) Who(ctx context.Context, q *Question, after string) (*AllowedP
 		return nil, err
 	}
 	page := &AllowedPage{Action: w.action.name, Resource: w.q.Resource}
-	began, evaluated, budget := time.Now(), 0, Budget{}
+	began, evaluated, budget := time.Now(), 0, PageLimit{}
 	for marker, p := range w.candidates(after) {
 		if evaluated > 0 && (evaluated == WhoPrincipals || time.Since(began) > whoTimeLimit) {
 			return page, nil
@@ -201,7 +201,7 @@ func (w *whoQuery) evaluate(p awstypes.Principal) (*Allowed, error) {
 	case a == nil && p.Type == awstypes.PrincipalFederated:
 		return w.evaluateWithSessionPolicy(p)
 	case a != nil && p.Type == awstypes.PrincipalKeyStore && w.action.name != describeKey:
-		if s, _ := w.r.View.KeyStore(p.Account, p.UniqueID); len(s.Principals)+len(s.Services)+len(s.Regions) > 0 {
+		if s, _ := w.r.View.XKSProxyStore(p.Account, p.UniqueID); len(s.Principals)+len(s.Services)+len(s.Regions) > 0 {
 			a.If = append(a.If, IfStoreRules)
 		}
 	}

@@ -16,7 +16,7 @@ const kmipCredential = "kmip:"
 // principal is a session of the client's role that has the client's name. It reports false if the
 // key is unknown or has expired, the role was deleted, or the account is closed; call Settle before
 // responding then.
-func (x *Session) KMIPCaller(fingerprint [32]byte) (awstypes.Principal, *fsm.KMIPClient, bool) {
+func (x *Scope) KMIPCaller(fingerprint [32]byte) (awstypes.Principal, *fsm.KMIPClient, bool) {
 	return x.service.kmipCaller(x.view, fingerprint)
 }
 

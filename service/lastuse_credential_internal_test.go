@@ -177,7 +177,7 @@ func TestUsesBeforeTheUpgrade(t *testing.T) {
 		}
 	}
 	apply(fsm.Genesis{
-		ClusterID: "6c2f4d0e-57a5-4c0b-9d1e-1a2b3c4d5e6f", ClusterVersion: fsm.ServiceUses - 1, OperatorAccount: account, Keyring: []fsm.KeyringTerm{{Term: 1, Wrapped: []byte("x")}},
+		ClusterID: "6c2f4d0e-57a5-4c0b-9d1e-1a2b3c4d5e6f", ClusterVersion: fsm.VersionServiceUses - 1, OperatorAccount: account, Keyring: []fsm.KeyringTerm{{Term: 1, Wrapped: []byte("x")}},
 		Accounts:   []fsm.Account{{ID: account, Status: fsm.StatusActive}},
 		AccessKeys: []fsm.AccessKey{{ID: id, Account: account, Type: awstypes.PrincipalRoot, UniqueID: account, Status: fsm.StatusActive, Secret: []byte("x")}},
 	})

@@ -10,9 +10,9 @@ import (
 // PageBytes is the maximum encoded size of the items on one page, in bytes.
 const PageBytes = 1 << 20
 
-// A Budget limits a page of results by size. A limit on the number of items is not enough, because
+// A PageLimit limits a page of results by size. A limit on the number of items is not enough, because
 // callers choose how long names, policies and constraints are. The zero value is an empty page.
-type Budget struct {
+type PageLimit struct {
 	used int
 	full bool
 }
@@ -21,7 +21,7 @@ type Budget struct {
 // fits, so that every page makes progress. Once an item is rejected all later ones are, so that a
 // marker after the last accepted item skips none. The parts are values of the wire packages, or
 // strings.
-func (b *Budget) Take(parts ...any) bool {
+func (b *PageLimit) Take(parts ...any) bool {
 	size := 0
 	for _, part := range parts {
 		size += encodedSize(reflect.ValueOf(part))
@@ -34,7 +34,7 @@ func (b *Budget) Take(parts ...any) bool {
 }
 
 // Full reports whether Take has rejected an item.
-func (b *Budget) Full() bool { return b.full }
+func (b *PageLimit) Full() bool { return b.full }
 
 // Upper bounds of the XML and JSON encoding overhead, in bytes.
 const (

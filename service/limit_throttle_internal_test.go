@@ -116,7 +116,7 @@ func TestRecentCalls(t *testing.T) {
 // all CPUs, and with ten thousand accounts.
 func BenchmarkThrottle(b *testing.B) {
 	const accounts = 10_000
-	op := &Row{Traits: Traits{Quota: QuotaSymmetric}}
+	op := &Operation{Traits: Traits{Quota: QuotaSymmetric}}
 	op.otherRegion = func(any) (string, []Quota) { return "", nil }
 	for _, part := range []struct {
 		name     string
@@ -192,27 +192,27 @@ func TestPoolOfACall(t *testing.T) {
 	operator, stranger := awstypes.Principal{Account: "111122223333"}, awstypes.Principal{Account: "444455556666"}
 	for _, op := range []struct {
 		name string
-		row  Row
+		row  Operation
 		who  awstypes.Principal
 		keys []awstypes.KeySpec
 		want *pool
 	}{
-		{"a read", Row{}, stranger, nil, p.read},
-		{"symmetric work", Row{}, stranger, []awstypes.KeySpec{"SYMMETRIC_DEFAULT"}, p.read},
-		{"RSA", Row{}, stranger, []awstypes.KeySpec{"RSA_2048"}, p.rsa},
-		{"both", Row{}, stranger, []awstypes.KeySpec{"SYMMETRIC_DEFAULT", "RSA_4096"}, p.rsa},
-		{"ML-DSA", Row{}, stranger, []awstypes.KeySpec{"ML_DSA_44"}, p.rsa},
-		{"ML-KEM", Row{}, stranger, []awstypes.KeySpec{"ML_KEM_1024"}, p.read},
-		{"HMAC", Row{}, stranger, []awstypes.KeySpec{"HMAC_512"}, p.read},
-		{"short curves", Row{}, stranger, []awstypes.KeySpec{"ECC_NIST_P256", "ECC_SECG_P256K1", "ECC_NIST_EDWARDS25519"}, p.read},
-		{"P-384", Row{}, stranger, []awstypes.KeySpec{"ECC_NIST_P384"}, p.rsa},
-		{"P-521", Row{}, stranger, []awstypes.KeySpec{"ECC_NIST_P521"}, p.rsa},
-		{"a write", Row{Write: true}, operator, nil, p.write},
-		{"the operator", Row{Traits: Traits{Operator: "kmsd:SetConfig"}, Write: true}, operator, nil, p.operator},
-		{"the local operator", Row{Traits: Traits{Operator: "kmsd:GetStatus"}}, awstypes.LocalOperator(0), nil, p.operator},
-		{"who would be operator", Row{Traits: Traits{Operator: "kmsd:GetStatus"}}, stranger, nil, p.read},
-		{"who would change it", Row{Traits: Traits{Operator: "kmsd:SetConfig"}, Write: true}, stranger, nil, p.write},
-		{"anybody", Row{Traits: Traits{Public: true}}, awstypes.Principal{}, nil, p.read},
+		{"a read", Operation{}, stranger, nil, p.read},
+		{"symmetric work", Operation{}, stranger, []awstypes.KeySpec{"SYMMETRIC_DEFAULT"}, p.read},
+		{"RSA", Operation{}, stranger, []awstypes.KeySpec{"RSA_2048"}, p.rsa},
+		{"both", Operation{}, stranger, []awstypes.KeySpec{"SYMMETRIC_DEFAULT", "RSA_4096"}, p.rsa},
+		{"ML-DSA", Operation{}, stranger, []awstypes.KeySpec{"ML_DSA_44"}, p.rsa},
+		{"ML-KEM", Operation{}, stranger, []awstypes.KeySpec{"ML_KEM_1024"}, p.read},
+		{"HMAC", Operation{}, stranger, []awstypes.KeySpec{"HMAC_512"}, p.read},
+		{"short curves", Operation{}, stranger, []awstypes.KeySpec{"ECC_NIST_P256", "ECC_SECG_P256K1", "ECC_NIST_EDWARDS25519"}, p.read},
+		{"P-384", Operation{}, stranger, []awstypes.KeySpec{"ECC_NIST_P384"}, p.rsa},
+		{"P-521", Operation{}, stranger, []awstypes.KeySpec{"ECC_NIST_P521"}, p.rsa},
+		{"a write", Operation{Write: true}, operator, nil, p.write},
+		{"the operator", Operation{Traits: Traits{Operator: "kmsd:SetConfig"}, Write: true}, operator, nil, p.operator},
+		{"the local operator", Operation{Traits: Traits{Operator: "kmsd:GetStatus"}}, awstypes.LocalOperator(0), nil, p.operator},
+		{"who would be operator", Operation{Traits: Traits{Operator: "kmsd:GetStatus"}}, stranger, nil, p.read},
+		{"who would change it", Operation{Traits: Traits{Operator: "kmsd:SetConfig"}, Write: true}, stranger, nil, p.write},
+		{"anybody", Operation{Traits: Traits{Public: true}}, awstypes.Principal{}, nil, p.read},
 	} {
 		r := &Request{Call: &Call{Principal: op.who}, View: machine.View(), op: &op.row, slow: slices.ContainsFunc(op.keys, isSlowSpec)}
 		if p.forRequest(r) != op.want {

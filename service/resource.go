@@ -136,7 +136,7 @@ func (t *ResourceTraits) apply(r *Request, res Resource) Resource {
 }
 
 // requires reports whether a call of the operation fails because the resource is missing.
-func (t *ResourceTraits) requires(op *Row, res *Resource) bool {
+func (t *ResourceTraits) requires(op *Operation, res *Resource) bool {
 	return res.Missing && t.Type != nil && !t.Optional && !op.Makes
 }
 

@@ -15,14 +15,14 @@ type revokedCredential struct {
 	secret    sigv4.Secret
 	principal awstypes.Principal
 	// by is the call that made the latest relevant change, while it is in the idempotency table.
-	by *fsm.Once
+	by *fsm.IdempotencyRecord
 }
 
 // revocation describes a credential that is not active. It returns nil if the cluster does not know it.
-func (x *Session) revocation(secret sigv4.Secret, owner awstypes.Principal, token awstypes.SessionToken) *revokedCredential {
+func (x *Scope) revocation(secret sigv4.Secret, owner awstypes.Principal, token awstypes.SessionToken) *revokedCredential {
 	if owner.Account != "" {
 		revoked := &revokedCredential{secret: secret, principal: owner}
-		if once, ok := x.view.OnceAt(x.view.MaxIndex()); ok {
+		if once, ok := x.view.IdempotencyRecordAt(x.view.MaxIndex()); ok {
 			revoked.by = once
 		}
 		return revoked
@@ -68,7 +68,7 @@ func (t *Token) formerKeyOwner(view *fsm.View) awstypes.Principal {
 
 // refuseRevoked refuses a correctly signed call with a revoked credential, counts it, and records it at a limited rate.
 // The response is that to an unknown access key, even if the record cannot be written.
-func (x *Session) refuseRevoked(ctx context.Context, c *Call) error {
+func (x *Scope) refuseRevoked(ctx context.Context, c *Call) error {
 	s := x.service
 	s.invalid.Add(invalidcred.Attempt{
 		Address: c.Source.IP, Credential: invalidcred.AccessKey, AccessKeyID: c.Principal.AccessKeyID, ErrorCode: errUnrecognized.Code,

@@ -50,22 +50,22 @@ type Keys interface {
 	Open(purpose, id string, sealed []byte) ([]byte, error)
 }
 
-// Trail is the durable audit log. If it syncs records after Append returns, it must also have the
+// AuditLog is the durable audit log. If it syncs records after Append returns, it must also have the
 // method Synced of audit.Log.
-type Trail interface {
+type AuditLog interface {
 	// Append returns when the record has been written.
 	Append(ctx context.Context, r *audit.Record) error
 	// Healthy returns nil while records can be written.
 	Healthy() error
 }
 
-// Config configures a Service. Cluster, Keys, Trail, Logger and Now are required, and so is Managed
+// Config configures a Service. Cluster, Keys, AuditLog, Logger and Now are required, and so is Managed
 // if one of Rows uses AWS managed keys. The other fields are optional.
 type Config struct {
-	Cluster Cluster
-	Keys    Keys
-	Trail   Trail
-	Rows    []*Row
+	Cluster    Cluster
+	Keys       Keys
+	AuditLog   AuditLog
+	Operations []*Operation
 	// StaleView returns a stale View while the node serves one, and otherwise nil. It may be nil.
 	StaleView func() *fsm.View
 	// RefusesExpired reports whether wrong clocks have paused the deletion of expired values, which must
@@ -117,9 +117,9 @@ type Service struct {
 	staleView func() *fsm.View
 	fenced    func() error
 	unfenced  func(context.Context, func(context.Context))
-	auditLog  Trail
+	auditLog  AuditLog
 	roots     *attestation.Roots
-	ops       map[opKey]*Row
+	ops       map[opKey]*Operation
 	// knownActions returns the result of actions, which is computed once and must not be modified.
 	knownActions func() []string
 	// actionIndex returns the result of indexActions, in the same way.
@@ -163,13 +163,13 @@ type opKey struct{ service, name string }
 // are already registered.
 func New(cfg Config) *Service {
 	s := &Service{
-		cluster: cfg.Cluster, keys: cfg.Keys, auditLog: cfg.Trail, log: cfg.Logger, now: cfg.Now, roots: cfg.Roots,
-		ops:   make(map[opKey]*Row, len(cfg.Rows)),
+		cluster: cfg.Cluster, keys: cfg.Keys, auditLog: cfg.AuditLog, log: cfg.Logger, now: cfg.Now, roots: cfg.Roots,
+		ops:   make(map[opKey]*Operation, len(cfg.Operations)),
 		tasks: cfg.Due, resourceTasks: cfg.Tasks, makeManaged: cfg.Managed, preset: cfg.Preset, queryHandler: cfg.Answer,
 		taskPoll: cmp.Or(cfg.DuePoll, defaultTaskPoll), drain: cfg.Drain, commandApplied: make(chan struct{}, 1),
 		fenced: cfg.Fenced, unfenced: cfg.WhileUnfenced, job: cfg.Job, jobsChanged: make(chan struct{}, 1),
 		refused: cfg.Refused, lastUse: newLastUseLog(), lastUseInterval: cmp.Or(cfg.UsageEvery, defaultLastUseInterval),
-		policies: policyCache{maxBytes: maxCompiled}, recorded: durableIndexes{trail: cfg.Trail},
+		policies: policyCache{maxBytes: maxCompiled}, recorded: durableIndexes{trail: cfg.AuditLog},
 		throttle: newThrottle(cfg.Now), pools: newPools(int64(runtime.GOMAXPROCS(0))),
 	}
 	if s.staleView = cfg.StaleView; s.staleView == nil {
@@ -181,7 +181,7 @@ func New(cfg Config) *Service {
 	s.knownActions = sync.OnceValue(s.actions)
 	s.actionIndex = sync.OnceValue(s.indexActions)
 	s.metrics = newMetrics(cfg.Registerer, &s.pools, s.throttle)
-	for _, op := range cfg.Rows {
+	for _, op := range cfg.Operations {
 		k := opKey{op.Service, op.Name}
 		if s.ops[k] != nil {
 			panic("kmsd: operation " + op.Name + " described twice")

@@ -31,7 +31,7 @@ func (s *Service) selfTest(ctx context.Context) error {
 }
 
 // retryRecord appends the last audit record that a write gave up on, to see whether the log responds. Errors are
-// responses too: the record stays pending, and Trail.Healthy reports a broken log.
+// responses too: the record stays pending, and AuditLog.Healthy reports a broken log.
 func (s *Service) retryRecord(ctx context.Context) {
 	index := s.unrecorded.Swap(0)
 	if index == 0 {
@@ -55,7 +55,7 @@ type overdueWrites struct {
 }
 
 // watch observes a write until stop is called.
-func (o *overdueWrites) watch(ctx context.Context, c *Call, op *Row) (stop func()) {
+func (o *overdueWrites) watch(ctx context.Context, c *Call, op *Operation) (stop func()) {
 	deadline, ok := ctx.Deadline()
 	if !ok || op.Operator != "" { // an operator's change, such as a restore, may take long
 		return func() {}

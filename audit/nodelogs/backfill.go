@@ -104,7 +104,7 @@ func (l *Logs) copyBetween(ctx context.Context, member, log, name string, after,
 		if at.Seq+1 >= end {
 			return true, nil
 		}
-		r, err := l.askLines(ctx, member, &request{Log: log, After: at.Seq, Hash: at.Hash[:], Since: l.ago(l.cfg.Keep.Age)})
+		r, err := l.askLines(ctx, member, &request{Log: log, After: at.Seq, Hash: at.Hash[:], Since: l.ago(l.cfg.Retention.Age)})
 		if err != nil || r.empty() {
 			return err == nil, err
 		}

@@ -124,7 +124,7 @@ func (l *Logs) fetch(ctx context.Context, member, name string) error {
 func (l *Logs) fetchAll(ctx context.Context, member, name string) error {
 	for {
 		at := l.head(name)
-		r, err := l.askLines(ctx, member, &request{Log: name, After: at.Seq, Hash: at.Hash[:], Since: l.ago(l.cfg.Keep.Age)})
+		r, err := l.askLines(ctx, member, &request{Log: name, After: at.Seq, Hash: at.Hash[:], Since: l.ago(l.cfg.Retention.Age)})
 		if err != nil || r.empty() {
 			return err
 		}
@@ -156,7 +156,7 @@ func (l *Logs) clean() {
 	for _, name := range l.names() {
 		_, isMember := l.contact(name)
 		switch {
-		case isMember && l.diskNearlyFull(), !isMember && l.cfg.RetentionTime().Sub(l.written(name)) >= l.cfg.Keep.Age:
+		case isMember && l.diskNearlyFull(), !isMember && l.cfg.RetentionTime().Sub(l.written(name)) >= l.cfg.Retention.Age:
 			l.remove(name)
 		case !isMember:
 			others = append(others, name)

@@ -15,7 +15,7 @@ const largestFile = 64 << 20
 // log. ended is the time of the next line. A gap before the first line that the node has ever sent is expected
 // too: unless those lines have expired, that node reports them.
 func (l *Logs) IsExpectedGap(node string, first, last uint64, ended time.Time) bool {
-	if l.cfg.RetentionTime().Sub(ended) >= l.cfg.Keep.Age {
+	if l.cfg.RetentionTime().Sub(ended) >= l.cfg.Retention.Age {
 		return true
 	}
 	var size float64
@@ -24,7 +24,7 @@ func (l *Logs) IsExpectedGap(node string, first, last uint64, ended time.Time) b
 		if !strings.HasPrefix(name, node) {
 			continue
 		}
-		stored, _ := audit.ForecastSize(l.path(name), l.cfg.Keep, l.cfg.Now()) // the copy's maintenance reports the error
+		stored, _ := audit.ForecastSize(l.path(name), l.cfg.Retention, l.cfg.Now()) // the copy's maintenance reports the error
 		size += stored.Size
 		if oldest, _, _ := audit.Extent(l.path(name)); oldest != last+1 {
 			continue
@@ -35,6 +35,6 @@ func (l *Logs) IsExpectedGap(node string, first, last uint64, ended time.Time) b
 		precedesCopy = true
 	}
 	// Files can shrink after a deletion, when they are compressed or merged.
-	nearLimit := l.cfg.Keep.Bytes > 0 && 2*size+largestFile > float64(l.cfg.Keep.Bytes)
+	nearLimit := l.cfg.Retention.Bytes > 0 && 2*size+largestFile > float64(l.cfg.Retention.Bytes)
 	return precedesCopy && nearLimit
 }

@@ -35,10 +35,10 @@ type cluster struct {
 	used  atomic.Uint64    // GiB, of the 100 that are free at first
 	// fileBytes is where the nodes' logs begin the next file; 0 for the default.
 	fileBytes int64
-	keep      audit.Keep  // of the copies
-	version8  atomic.Bool // the cluster does not use blocks yet
-	frozen    atomic.Bool // all records get the same time
-	alone     atomic.Bool // every node has removed the others
+	keep      audit.Retention // of the copies
+	version8  atomic.Bool     // the cluster does not use blocks yet
+	frozen    atomic.Bool     // all records get the same time
+	alone     atomic.Bool     // every node has removed the others
 	// intercept, if set, sees every response and may replace it.
 	intercept func(question, answer []byte) []byte
 	logger    *slog.Logger // of the copies; may be nil
@@ -107,7 +107,7 @@ func (c *cluster) start(name, dir string, members ...string) *node {
 	}
 	room := func(string) volume.Room { return volume.Room{Free: (100 - c.used.Load()) << 30, Size: 4 << 40} }
 	n.copies, err = nodelogs.Open(nodelogs.Config{
-		Own: n.log, Dir: dir, Self: n.id, Others: current, Ask: c.ask, OwnEvent: event, Keep: c.keep,
+		Own: n.log, Dir: dir, Self: n.id, Others: current, Ask: c.ask, OwnEvent: event, Retention: c.keep,
 		Now: c.now, Logger: cmp.Or(c.logger, slog.New(slog.DiscardHandler)), Room: room, Blocks: func() bool { return !c.version8.Load() },
 		Topics: map[string]func(context.Context, []byte) ([]byte, error){"echo": echo},
 	})

@@ -65,7 +65,7 @@ func (m *month) record(name string) string {
 	role := m.NewIdentity(m.b, fsm.KindRole, testkit.Account, name, policy)
 	in := testkit.JSON{"KeyId": m.key, "Plaintext": "eA==", "EncryptionContext": testkit.JSON{"app": name}}
 	m.MustAs(m.b, m.Session(m.b, role), "Encrypt", in)
-	head, _ := m.Trail.Head()
+	head, _ := m.AuditLog.Head()
 	log := audit.NewReader(m.AuditDir, head-1)
 	defer log.Close()
 	line, _, err := log.Next()

@@ -19,7 +19,7 @@ import (
 var retentionPattern = lazyre.New(`^([1-9][0-9]{0,4})(d|MiB|GiB|TiB)$`)
 
 // Retention parses the retention limits of the audit log.
-func (c *Audit) Retention() (out audit.Keep, err error) {
+func (c *Audit) Retention() (out audit.Retention, err error) {
 	for _, text := range c.Keep {
 		m := retentionPattern.FindStringSubmatch(text)
 		if m == nil {

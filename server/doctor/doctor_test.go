@@ -122,16 +122,16 @@ func TestAuditSpace(t *testing.T) {
 	writeDay(t, dir, now)
 	writeDay(t, filepath.Join(dir, "nodes", "other"), now)
 	for _, c := range []struct {
-		keep   audit.Keep
+		keep   audit.Retention
 		usable uint64 // GiB above the 2 GiB that a node needs
 		want   [][2]string
 	}{
-		{audit.Keep{}, 9, [][2]string{{Warning, "no size limit"}, {Failed, "grow by 2048 MiB a day, which fills the volume within 5 days"}}},
-		{audit.Keep{Age: 400 * day}, 59, [][2]string{{Warning, "no size limit"}, {Warning, "within 30 days"}}},
-		{audit.Keep{Age: 30 * day}, 59, [][2]string{{Warning, "no size limit"}, {OK, "more than a year"}}},
-		{audit.Keep{}, 500, [][2]string{{Warning, "no size limit"}, {OK, "more than a year"}}}, // the copy is kept for 90 days
-		{audit.Keep{Bytes: 20 * gib}, 59, [][2]string{{OK, "more than a year"}}},
-		{audit.Keep{Bytes: 20 * gib}, 20, [][2]string{{Warning, "grow to 60 GiB, but only 44 GiB"}, {OK, "more than a year"}}},
+		{audit.Retention{}, 9, [][2]string{{Warning, "no size limit"}, {Failed, "grow by 2048 MiB a day, which fills the volume within 5 days"}}},
+		{audit.Retention{Age: 400 * day}, 59, [][2]string{{Warning, "no size limit"}, {Warning, "within 30 days"}}},
+		{audit.Retention{Age: 30 * day}, 59, [][2]string{{Warning, "no size limit"}, {OK, "more than a year"}}},
+		{audit.Retention{}, 500, [][2]string{{Warning, "no size limit"}, {OK, "more than a year"}}}, // the copy is kept for 90 days
+		{audit.Retention{Bytes: 20 * gib}, 59, [][2]string{{OK, "more than a year"}}},
+		{audit.Retention{Bytes: 20 * gib}, 20, [][2]string{{Warning, "grow to 60 GiB, but only 44 GiB"}, {OK, "more than a year"}}},
 	} {
 		got := AuditSpace(dir, c.keep, volume.Room{Free: (c.usable + 2) * gib, Size: 1000 * gib}, now)
 		if len(got) != len(c.want) {

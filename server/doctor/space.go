@@ -52,7 +52,7 @@ func ShowInodeUse(dir string) string {
 
 // AuditSpace compares the free space with the growth and the size limit of the audit log in dir, and
 // of its copies of the other nodes' logs.
-func AuditSpace(dir string, keep audit.Keep, room volume.Room, now time.Time) []Result {
+func AuditSpace(dir string, keep audit.Retention, room volume.Room, now time.Time) []Result {
 	logs, err := forecasts(dir, keep, now)
 	switch {
 	case room.Size == 0:
@@ -76,7 +76,7 @@ func Usable(room volume.Room) float64 {
 }
 
 // forecasts returns the forecasts of a node's own log and of its copies.
-func forecasts(dir string, keep audit.Keep, now time.Time) ([]audit.Forecast, error) {
+func forecasts(dir string, keep audit.Retention, now time.Time) ([]audit.Forecast, error) {
 	own, err := audit.ForecastSize(dir, keep, now)
 	if err != nil {
 		return nil, err
@@ -95,7 +95,7 @@ func forecasts(dir string, keep audit.Keep, now time.Time) ([]audit.Forecast, er
 }
 
 // judgeLimit warns if a burst of calls can fill the volume. The search index counts as one more log.
-func judgeLimit(keep audit.Keep, logs int, available float64) []Result {
+func judgeLimit(keep audit.Retention, logs int, available float64) []Result {
 	needed := float64(keep.Bytes) * float64(logs+1)
 	share := int(available*3/4) / (max(logs, usualMembers) + 1) // with a margin, so that the warning does not return
 	fits := fmt.Sprintf("%s  # audit.keep: [400d, %dMiB]", FixSettings, min(99_999, max(1, share>>20)))

@@ -12,7 +12,7 @@ import (
 func TestSuggestedAuditLimitLasts(t *testing.T) {
 	t.Parallel()
 	const available = 24 << 30
-	var keep audit.Keep
+	var keep audit.Retention
 	_, suggestion, _ := strings.Cut(judgeLimit(keep, 3, available)[0].Fix, "400d, ")
 	if _, err := fmt.Sscanf(suggestion, "%dMiB]", &keep.Bytes); err != nil {
 		t.Fatal(err)

@@ -69,23 +69,23 @@ func Config(b Backends) service.Config {
 	keyring := b.KMS.Keyring
 	refusals := cmp.Or(b.Refusals, new(deadline.Refusals))
 	return service.Config{
-		Rows: slices.Concat(
-			kmsapi.Rows(b.KMS),
-			kmsapi.StoreRows(b.KMS, b.Fleet),
-			iamapi.Rows(iamapi.Config{Keyring: keyring, WebIdentity: b.WebIdentity, SignOn: b.SignOn}),
-			signon.Rows(b.SignOn, b.WebIdentity, b.Records),
-			ssmapi.Rows(),
-			secretsapi.Rows(),
-			kmipapi.Rows(b.KMS.GenerateKey),
-			trailapi.Rows(trailapi.Config{
+		Operations: slices.Concat(
+			kmsapi.Operations(b.KMS),
+			kmsapi.StoreOperations(b.KMS, b.Fleet),
+			iamapi.Operations(iamapi.Config{Keyring: keyring, WebIdentity: b.WebIdentity, SignOn: b.SignOn}),
+			signon.Operations(b.SignOn, b.WebIdentity, b.Records),
+			ssmapi.Operations(),
+			secretsapi.Operations(),
+			kmipapi.Operations(b.KMS.GenerateKey),
+			trailapi.Operations(trailapi.Config{
 				Search: b.LookupEvents, Spell: b.SpellOperation, Missing: b.Records.Missing, Scan: b.Records.Scan, Beginning: b.Records.Beginning,
 			}),
-			valuerestore.Rows(keyring),
-			inventory.Rows(b.Records),
-			inventory.DeadlineRows(refusals),
-			keyshare.Rows(),
-			retirement.Rows(),
-			adminapi.Rows(adminapi.Config{
+			valuerestore.Operations(keyring),
+			inventory.Operations(b.Records),
+			inventory.DeadlineOperations(refusals),
+			keyshare.Operations(),
+			retirement.Operations(),
+			adminapi.Operations(adminapi.Config{
 				Node:            b.Admin,
 				Keyring:         keyring,
 				CheckMaterial:   func(m *fsm.Material) error { return kmsapi.CheckMaterial(keyring, m) },

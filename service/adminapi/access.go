@@ -14,14 +14,14 @@ import (
 const explainAccessAction = "kmsd:ExplainAccess"
 
 // accessOps returns the operations with which every account examines access to its own resources.
-func accessOps(cfg Config) []*service.Row {
-	return []*service.Row{
+func accessOps(cfg Config) []*service.Operation {
+	return []*service.Operation{
 		checkAccessOp(), explainAccessOp(), explainAccessAllowedOp(), explainDenialOp(cfg), checkKeyPolicyOp(), replayKeyPolicyOp(cfg),
 	}
 }
 
 // explainAccessOp describes ExplainAccess, which is Explain within the caller's account.
-func explainAccessOp() *service.Row {
+func explainAccessOp() *service.Operation {
 	return service.Op[wire.ExplainRequest, wire.ExplainResponse]{
 		Traits: service.Traits{Service: wire.ServiceName, Name: "ExplainAccess", Identity: explainAccessAction},
 		On: func(r *service.Request, in *wire.ExplainRequest) service.Resource {
@@ -36,12 +36,12 @@ func explainAccessOp() *service.Row {
 			r.Confine(q)
 			return explainResponse(r, q)
 		},
-	}.Row()
+	}.Operation()
 }
 
 // explainAccessAllowedOp describes ExplainAccessAllowed, which is ExplainAllowed within the caller's
 // account.
-func explainAccessAllowedOp() *service.Row {
+func explainAccessAllowedOp() *service.Operation {
 	return service.Op[wire.ExplainAllowedRequest, wire.ExplainAllowedResponse]{
 		Traits: service.Traits{Service: wire.ServiceName, Name: "ExplainAccessAllowed", Identity: explainAccessAction},
 		On: func(r *service.Request, in *wire.ExplainAllowedRequest) service.Resource {
@@ -53,7 +53,7 @@ func explainAccessAllowedOp() *service.Row {
 			r.Confine(q)
 			return allowedResponse(r.Who(ctx, q, orEmpty(in.Marker)))
 		},
-	}.Row()
+	}.Operation()
 }
 
 func explainParams(in *wire.ExplainRequest, p *audit.Params) {

@@ -10,7 +10,7 @@ import (
 
 // checkAccessOp describes CheckAccess. It needs no permission, because callers could find out the
 // same by making the calls.
-func checkAccessOp() *service.Row {
+func checkAccessOp() *service.Operation {
 	return service.Op[wire.CheckAccessRequest, wire.CheckAccessResponse]{
 		Traits: service.Traits{Service: wire.ServiceName, Name: "CheckAccess", Open: true},
 		Params: func(in *wire.CheckAccessRequest, p *audit.Params) {
@@ -22,5 +22,5 @@ func checkAccessOp() *service.Row {
 		Read: func(ctx context.Context, r *service.Request, in *wire.CheckAccessRequest) (*wire.CheckAccessResponse, error) {
 			return r.CheckAccess(ctx, in)
 		},
-	}.Row()
+	}.Operation()
 }

@@ -22,12 +22,12 @@ const (
 
 // explainDenialOp describes ExplainDenial. The permission on the event's resource is checked once the
 // event is found.
-func explainDenialOp(cfg Config) *service.Row {
+func explainDenialOp(cfg Config) *service.Operation {
 	return service.Op[wire.ExplainDenialRequest, wire.ExplainDenialResponse]{
 		Traits: service.Traits{Service: wire.ServiceName, Name: "ExplainDenial", Identity: lookupEventsAction, Searches: true, Rate: searchesPerSecond},
 		Params: func(in *wire.ExplainDenialRequest, p *audit.Params) { p.String("eventId", in.EventID) },
 		Read:   cfg.explainDenial,
-	}.Row()
+	}.Operation()
 }
 
 func (cfg Config) explainDenial(ctx context.Context, r *service.Request, in *wire.ExplainDenialRequest) (*wire.ExplainDenialResponse, error) {

@@ -23,7 +23,7 @@ const checksPerSecond = 10
 // checkKeyPolicyOp describes CheckKeyPolicy. It needs the permission to store the policy, because
 // validation shows which principals exist. The audit records of this operation and of ReplayKeyPolicy
 // leave the policy out, since an editor sends many drafts.
-func checkKeyPolicyOp() *service.Row {
+func checkKeyPolicyOp() *service.Operation {
 	return service.Op[wire.CheckKeyPolicyRequest, wire.CheckKeyPolicyResponse]{
 		Traits: service.Traits{Service: wire.ServiceName, Name: "CheckKeyPolicy", Rate: checksPerSecond},
 		Keys: []service.KeyRule[wire.CheckKeyPolicyRequest]{{
@@ -51,7 +51,7 @@ func checkKeyPolicyOp() *service.Row {
 			}
 			return out, keyshare.Preview(r, in.Policy, out)
 		},
-	}.Row()
+	}.Operation()
 }
 
 // defaultPolicyName resolves kms:PolicyName.
@@ -62,7 +62,7 @@ func defaultPolicyName(key string) []string {
 	return []string{"default"}
 }
 
-func replayKeyPolicyOp(cfg Config) *service.Row {
+func replayKeyPolicyOp(cfg Config) *service.Operation {
 	return service.Op[wire.ReplayKeyPolicyRequest, wire.ReplayKeyPolicyResponse]{
 		Traits: service.Traits{Service: wire.ServiceName, Name: "ReplayKeyPolicy", Identity: lookupEventsAction, Searches: true, Rate: searchesPerSecond},
 		Keys: []service.KeyRule[wire.ReplayKeyPolicyRequest]{{
@@ -77,7 +77,7 @@ func replayKeyPolicyOp(cfg Config) *service.Row {
 			p.OptBool("byCaller", in.ByCaller)
 		},
 		Read: cfg.replayKeyPolicy,
-	}.Row()
+	}.Operation()
 }
 
 const (

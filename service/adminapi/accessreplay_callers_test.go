@@ -229,13 +229,13 @@ func TestReplayByCallerStaysInItsAccountRegionAndPeriod(t *testing.T) {
 		visit(search.CallerRow{Group: &search.CallGroup{Region: "eu-west-1"}, Calls: 1})
 		return since.Unix(), nil
 	}
-	s.Service = s.NewServiceWith(func(cfg *service.Config) { cfg.Rows = adminapi.Rows(adminapi.Config{Callers: callers}) })
+	s.Service = s.NewServiceWith(func(cfg *service.Config) { cfg.Operations = adminapi.Operations(adminapi.Config{Callers: callers}) })
 	got := replayByCaller(t, s, testkit.Other, key, delegation)
 	wantSame(t, []any{got.Calls + got.UncheckedCalls, got.Since, got.Incomplete}, []any{0, since, true})
 }
 
 // slowEncrypt stands in for Encrypt in a replay, and delays the decision once for each encryption context.
-func slowEncrypt(delay time.Duration) *service.Row {
+func slowEncrypt(delay time.Duration) *service.Operation {
 	seen := map[string]bool{}
 	return service.Op[kmswire.EncryptRequest, kmswire.EncryptResponse]{
 		Traits: service.Traits{Service: "kms", Name: "Encrypt"},
@@ -253,7 +253,7 @@ func slowEncrypt(delay time.Duration) *service.Row {
 		Read: func(context.Context, *service.Request, *kmswire.EncryptRequest) (*kmswire.EncryptResponse, error) {
 			return nil, awstypes.ErrUnavailable
 		},
-	}.Row()
+	}.Operation()
 }
 
 // The time suffices for four records after each caller's last one: the rest of the rare caller's, and three more.
@@ -295,7 +295,7 @@ func TestReplayByCallerHasFiveSecondsForLastCalls(t *testing.T) {
 
 func slowDownReplays(s *testkit.Solo) {
 	s.Service = s.NewServiceWith(func(cfg *service.Config) {
-		at := slices.IndexFunc(cfg.Rows, func(op *service.Row) bool { return op.Service == "kms" && op.Name == "Encrypt" })
-		cfg.Rows[at] = slowEncrypt(300 * time.Millisecond)
+		at := slices.IndexFunc(cfg.Operations, func(op *service.Operation) bool { return op.Service == "kms" && op.Name == "Encrypt" })
+		cfg.Operations[at] = slowEncrypt(300 * time.Millisecond)
 	})
 }

@@ -230,7 +230,7 @@ func BenchmarkReplay(b *testing.B) {
 			for i := range 1000 {
 				s.MustAs(b, testkit.Other, "Encrypt", encryptWith(key, obj{"row": fmt.Sprint(i % distinct)}))
 			}
-			s.Service = s.NewServiceWith(func(cfg *service.Config) { cfg.Rows = withEvents(cfg.Rows, loggedEvents(b, s)) })
+			s.Service = s.NewServiceWith(func(cfg *service.Config) { cfg.Operations = withEvents(cfg.Operations, loggedEvents(b, s)) })
 			in := obj{"keyId": key, "policy": policyOf(delegation, keyStatement("Deny", "*", "kms:Encrypt", ""))}
 			for b.Loop() {
 				if got := mustAccess[admin.ReplayKeyPolicyResponse](b, s, testkit.Other, "ReplayKeyPolicy", in); got.Calls == 0 {
@@ -257,8 +257,8 @@ func loggedEvents(t testing.TB, s *testkit.Solo) (page search.Page) {
 }
 
 // withEvents replaces the admin API's operations by ones whose searches find the page.
-func withEvents(rows []*service.Row, page search.Page) []*service.Row {
+func withEvents(rows []*service.Operation, page search.Page) []*service.Operation {
 	search := func(context.Context, *search.Query) (search.Page, error) { return page, nil }
-	rows = slices.DeleteFunc(rows, func(r *service.Row) bool { return r.Service == admin.ServiceName })
-	return append(rows, adminapi.Rows(adminapi.Config{LookupEvents: search})...)
+	rows = slices.DeleteFunc(rows, func(r *service.Operation) bool { return r.Service == admin.ServiceName })
+	return append(rows, adminapi.Operations(adminapi.Config{LookupEvents: search})...)
 }

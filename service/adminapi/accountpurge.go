@@ -10,7 +10,7 @@ import (
 	wire "github.com/kmsd/kmsd/wire/admin"
 )
 
-func previewAccountPurgeOp() *service.Row {
+func previewAccountPurgeOp() *service.Operation {
 	return service.Op[wire.PurgeAccountRequest, wire.PreviewAccountPurgeResponse]{
 		Traits: service.Traits{Service: wire.ServiceName, Name: "PreviewAccountPurge", Operator: "kmsd:PreviewAccountPurge", Since: fsm.QuotaRelief},
 		Params: purgeParams,
@@ -18,15 +18,15 @@ func previewAccountPurgeOp() *service.Row {
 			v, err := closedAccountValues(r.View, in.AccountID)
 			return &wire.PreviewAccountPurgeResponse{Secrets: v.Secrets, Parameters: v.Parameters, KMIPObjects: v.KMIPObjects, Bytes: v.Bytes}, err
 		},
-	}.Row()
+	}.Operation()
 }
 
-func purgeAccountOp() *service.Row {
+func purgeAccountOp() *service.Operation {
 	return service.Op[wire.PurgeAccountRequest, wire.PurgeAccountResponse]{
 		Traits: service.Traits{Service: wire.ServiceName, Name: "PurgeAccount", Operator: "kmsd:PurgeAccount", Since: fsm.QuotaRelief},
 		Params: purgeParams,
 		Write:  purgeAccount,
-	}.Row()
+	}.Operation()
 }
 
 func purgeParams(in *wire.PurgeAccountRequest, p *audit.Params) { p.String("accountId", in.AccountID) }

@@ -16,8 +16,8 @@ import (
 // accountOps returns the operations on accounts. CreateAccount has the Once trait (idempotency),
 // unlike the other writes whose responses contain a secret. Otherwise a retry could create a second
 // account that the operator does not know about.
-func (a *api) accountOps() []*service.Row {
-	return []*service.Row{
+func (a *api) accountOps() []*service.Operation {
+	return []*service.Operation{
 		service.Op[wire.CreateAccountRequest, wire.RootCredential]{
 			Traits: service.Traits{
 				Service: wire.ServiceName, Name: "CreateAccount", Operator: "kmsd:CreateAccount", Once: true,
@@ -25,12 +25,12 @@ func (a *api) accountOps() []*service.Row {
 			},
 			Params: func(in *wire.CreateAccountRequest, p *audit.Params) { p.OptString("accountId", in.AccountID) },
 			Write:  a.createAccount, Repeat: a.repeatRootCredential,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.ListAccountsRequest, wire.ListAccountsResponse]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "ListAccounts", Operator: "kmsd:ListAccounts"},
 			Params: func(in *wire.ListAccountsRequest, p *audit.Params) { p.OptString("marker", in.Marker) },
 			Read:   listAccounts,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.CloseAccountRequest, wire.CloseAccountResponse]{
 			Traits: service.Traits{
 				Service: wire.ServiceName, Name: "CloseAccount", Operator: "kmsd:CloseAccount",
@@ -39,7 +39,7 @@ func (a *api) accountOps() []*service.Row {
 			Params: func(in *wire.CloseAccountRequest, p *audit.Params) { p.String("accountId", in.AccountID) },
 			Write:  closeAccount,
 			Repeat: emptyResponse[wire.CloseAccountResponse],
-		}.Row(),
+		}.Operation(),
 		previewAccountPurgeOp(),
 		purgeAccountOp(),
 	}

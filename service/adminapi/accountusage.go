@@ -13,7 +13,7 @@ import (
 const accountUsagePerSecond = 12
 
 // accountUsageOp describes GetAccountUsage, which is GetUsage for the caller's own account.
-func accountUsageOp(cfg Config) *service.Row {
+func accountUsageOp(cfg Config) *service.Operation {
 	return service.Op[wire.GetUsageRequest, wire.GetUsageResponse]{
 		Traits: service.Traits{
 			Service: wire.ServiceName, Name: "GetAccountUsage", Identity: "kmsd:GetAccountUsage",
@@ -29,5 +29,5 @@ func accountUsageOp(cfg Config) *service.Row {
 			}
 			return cfg.AccountUsage(ctx, r.Principal.Account, in)
 		},
-	}.Row()
+	}.Operation()
 }

@@ -12,7 +12,7 @@ import (
 
 // searchAuditOp describes SearchAudit, which reveals the activity of every account. Its name begins
 // with neither Get nor List, so that read-only policies for the cluster do not allow it.
-func searchAuditOp(cfg Config) *service.Row {
+func searchAuditOp(cfg Config) *service.Operation {
 	return service.Op[wire.SearchAuditRequest, wire.SearchAuditResponse]{
 		Traits: service.Traits{Service: wire.ServiceName, Name: "SearchAudit", Operator: "kmsd:SearchAudit", Searches: true},
 		Params: searchAuditParams,
@@ -22,7 +22,7 @@ func searchAuditOp(cfg Config) *service.Row {
 			}
 			return cfg.SearchAudit(ctx, r.View, in)
 		},
-	}.Row()
+	}.Operation()
 }
 
 func searchAuditParams(in *wire.SearchAuditRequest, p *audit.Params) {

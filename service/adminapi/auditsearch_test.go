@@ -20,7 +20,7 @@ import (
 func searching(t *testing.T, do func()) *testkit.Solo {
 	s := start(t)
 	s.Service = s.NewServiceWith(func(cfg *service.Config) {
-		cfg.Rows = adminapi.Rows(adminapi.Config{Node: s.Member,
+		cfg.Operations = adminapi.Operations(adminapi.Config{Node: s.Member,
 			SearchAudit: func(context.Context, *fsm.View, *wire.SearchAuditRequest) (*wire.SearchAuditResponse, error) {
 				do()
 				return &wire.SearchAuditResponse{Records: []string{`{"a":"<b>"}`}, NextMarker: "next"}, nil

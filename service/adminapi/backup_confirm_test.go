@@ -24,9 +24,11 @@ func (confirmingMember) ConfirmBackup(context.Context, *fsm.Snapshot, string, bo
 
 func TestConfirmationNeedsClusterVersion(t *testing.T) {
 	t.Parallel()
-	for version, want := range map[uint32]string{fsm.CheckedBackups - 1: "backup", fsm.CheckedBackups: "receipt"} {
+	for version, want := range map[uint32]string{fsm.VersionCheckedBackups - 1: "backup", fsm.VersionCheckedBackups: "receipt"} {
 		s := testkit.StartInVersion(t, version)
-		s.Service = s.NewServiceWith(func(c *service.Config) { c.Rows = adminapi.Rows(adminapi.Config{Node: confirmingMember{s.Member}}) })
+		s.Service = s.NewServiceWith(func(c *service.Config) {
+			c.Operations = adminapi.Operations(adminapi.Config{Node: confirmingMember{s.Member}})
+		})
 		call := &service.Call{Service: "kmsd", Operation: "GetBackup", Body: []byte(`{"confirm":true}`), Region: "us-east-1", Principal: awstypes.LocalOperator(uid), RequestID: service.NewUUID()}
 		if _, err := s.Service.OpenLocal(t.Context()).Do(t.Context(), call); err != nil {
 			t.Fatal(err)

@@ -16,7 +16,7 @@ import (
 )
 
 // emptyKey is a well-formed key that no backup has sealed.
-var emptyKey = base64.StdEncoding.EncodeToString((&fsm.KeptKey{Key: fsm.Key{
+var emptyKey = base64.StdEncoding.EncodeToString((&fsm.BackupKey{Key: fsm.Key{
 	Account: testkit.Account, Region: testkit.Region, ID: "1234abcd-12ab-34cd-56ef-1234567890ab", Spec: awstypes.SymmetricDefault, Usage: awstypes.EncryptDecrypt,
 	Origin: awstypes.OriginExternal, Manager: awstypes.ManagerCustomer, State: awstypes.PendingImport,
 }}).Encode())
@@ -34,7 +34,7 @@ func deleted(t *testing.T, s *testkit.Solo, owner testkit.Caller) (id, key, seal
 func destroyed(t *testing.T, s *testkit.Solo, owner testkit.Caller, id string) (key, sealed string) {
 	t.Helper()
 	sealed = s.MustAs(t, owner, "Encrypt", obj{"KeyId": id, "Plaintext": "c2VjcmV0"})["CiphertextBlob"].(string)
-	kept, ok := s.Machine.View().KeptKey(testkit.Region, id)
+	kept, ok := s.Machine.View().BackupKey(testkit.Region, id)
 	if !ok {
 		t.Fatal("the key cannot be kept")
 	}
@@ -50,7 +50,7 @@ func destroyed(t *testing.T, s *testkit.Solo, owner testkit.Caller, id string) (
 }
 
 // sealedKey is the request that restores a key, as kmsd restore --key sends it.
-func sealedKey(t *testing.T, s *testkit.Solo, kept *fsm.KeptKey) string {
+func sealedKey(t *testing.T, s *testkit.Solo, kept *fsm.BackupKey) string {
 	t.Helper()
 	request, err := adminapi.SealKey(s.Keyring, kept)
 	if err != nil {
@@ -74,7 +74,7 @@ func TestRestoreKeyMakesNoTwin(t *testing.T) {
 	t.Parallel()
 	s := start(t)
 	id := s.MustAs(t, testkit.Other, "CreateKey", obj{"Origin": "EXTERNAL"})["KeyMetadata"].(obj)["KeyId"].(string)
-	twin, _ := s.Machine.View().KeptKey(testkit.Region, id)
+	twin, _ := s.Machine.View().BackupKey(testkit.Region, id)
 	genuine := sealedKey(t, s, twin)
 	twin.Key.Account, twin.Key.Region = testkit.Account, "eu-west-1"
 	record := base64.StdEncoding.EncodeToString(twin.Encode())
@@ -106,7 +106,7 @@ func TestRestoreMaterial(t *testing.T) {
 	then := s.Machine.Snapshot()
 	s.MustAs(t, testkit.Other, "RotateKeyOnDemand", obj{"KeyId": id})
 	blob := s.MustAs(t, testkit.Other, "Encrypt", obj{"KeyId": id, "Plaintext": "c2VjcmV0"})["CiphertextBlob"]
-	kept, _ := s.Machine.View().KeptKey(testkit.Region, id)
+	kept, _ := s.Machine.View().BackupKey(testkit.Region, id)
 	request := sealedKey(t, s, kept)
 	rollBack(t, s, then)
 	if _, refusal := s.Do(t, testkit.Other, "Decrypt", obj{"CiphertextBlob": blob}); refusal == nil {
@@ -128,7 +128,7 @@ func TestRestoreKeyAddsNoImportedMaterial(t *testing.T) {
 	s := start(t)
 	id := s.NewKey(t)
 	s.SetOrigin(t, id, "EXTERNAL")
-	kept, _ := s.Machine.View().KeptKey(testkit.Region, id)
+	kept, _ := s.Machine.View().BackupKey(testkit.Region, id)
 	s.Must(t, "DeleteImportedKeyMaterial", obj{"KeyId": id})
 	wantRefusal(t, s.Admin(t, testkit.Root, "RestoreKey", sealedKey(t, s, kept)), "AlreadyExistsException",
 		"The key "+testkit.ARN(id)+" exists. Imported key material is not restored: its owner must import it again.")
@@ -247,7 +247,7 @@ func TestRestoreKeyRefusals(t *testing.T) {
 	if err := json.Unmarshal([]byte(foreign), &request); err != nil {
 		t.Fatal(err)
 	}
-	kept, _ := fsm.DecodeKeptKey(request.Key)
+	kept, _ := fsm.DecodeBackupKey(request.Key)
 	before := s.Machine.Digest()
 	for body, message := range map[string]string{
 		foreign:               unsealed,

@@ -15,14 +15,14 @@ import (
 
 // configOps are the operations on the cluster's settings. A retry of SetConfig
 // sets the same values again.
-func configOps(keyring service.Sealer) []*service.Row {
-	return []*service.Row{
+func configOps(keyring service.Sealer) []*service.Operation {
+	return []*service.Operation{
 		service.Op[wire.GetConfigRequest, wire.Settings]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "GetConfig", Operator: "kmsd:GetConfig"},
 			Read: func(_ context.Context, r *service.Request, _ *wire.GetConfigRequest) (*wire.Settings, error) {
 				return settings(r.View.Config()), nil
 			},
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.SetConfigRequest, wire.Settings]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "SetConfig", Operator: "kmsd:SetConfig"},
 			Check:  checkConfig,
@@ -42,8 +42,10 @@ func configOps(keyring service.Sealer) []*service.Row {
 			Write: func(_ context.Context, r *service.Request, in *wire.SetConfigRequest) (fsm.Args, *wire.Settings, error) {
 				return setConfig(keyring, r, in)
 			},
-			Repeat: func(r *service.Request, _ *fsm.Once) (*wire.Settings, error) { return settings(r.View.Config()), nil },
-		}.Row(),
+			Repeat: func(r *service.Request, _ *fsm.IdempotencyRecord) (*wire.Settings, error) {
+				return settings(r.View.Config()), nil
+			},
+		}.Operation(),
 	}
 }
 

@@ -31,18 +31,18 @@ var errLink = &awstypes.Error{
 
 // consoleOps are the operations on the web console's sign-in links. A link needs no permission,
 // because its session has only the rights of its creator.
-func (a *api) consoleOps() []*service.Row {
-	return []*service.Row{
+func (a *api) consoleOps() []*service.Operation {
+	return []*service.Operation{
 		service.Op[wire.CreateConsoleLinkRequest, wire.CreateConsoleLinkResponse]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "CreateConsoleLink", Open: true, Rate: linkRate},
 			Write:  a.createConsoleLink, Repeat: repeatConsoleLink,
-		}.Row(),
+		}.Operation(),
 		// This must not have the Once trait, which would give the credentials to a client that
 		// repeats the call.
 		service.Op[wire.ConsoleLoginRequest, wire.ConsoleLoginResponse]{
 			Traits:   service.Traits{Service: wire.ServiceName, Name: "ConsoleLogin", Open: true},
 			Identify: identifyByLink, Write: a.consoleLogin,
-		}.Row(),
+		}.Operation(),
 	}
 }
 
@@ -103,7 +103,7 @@ func recordCredentials(r *service.Request, session *service.Token) {
 
 // repeatConsoleLink handles a forwarded call that is retried because the first response was lost
 // between nodes. The link's token was lost with it.
-func repeatConsoleLink(*service.Request, *fsm.Once) (*wire.CreateConsoleLinkResponse, error) {
+func repeatConsoleLink(*service.Request, *fsm.IdempotencyRecord) (*wire.CreateConsoleLinkResponse, error) {
 	return nil, &awstypes.Error{
 		Code:    awstypes.CodeInternal,
 		Message: "The sign-in link was created, but the response that contained it was lost. Create another one.",

@@ -14,8 +14,8 @@ import (
 
 // guardedRows returns the operations without those of the console's links, which every caller may
 // use and which have their own tests.
-func guardedRows() []*service.Row {
-	return slices.DeleteFunc(adminapi.Rows(adminapi.Config{}), func(r *service.Row) bool {
+func guardedRows() []*service.Operation {
+	return slices.DeleteFunc(adminapi.Operations(adminapi.Config{}), func(r *service.Operation) bool {
 		return r.Name == "CreateConsoleLink" || r.Name == "ConsoleLogin"
 	})
 }

@@ -42,7 +42,7 @@ func (a *api) seal(id, secret string) (sealed []byte, term uint32, err error) {
 
 // repeatRootCredential rebuilds a response that was lost between nodes, from the sealed secret in
 // the state.
-func (a *api) repeatRootCredential(r *service.Request, once *fsm.Once) (*wire.RootCredential, error) {
+func (a *api) repeatRootCredential(r *service.Request, once *fsm.IdempotencyRecord) (*wire.RootCredential, error) {
 	key, ok := r.View.AccessKey(createdID(once))
 	if !ok {
 		return nil, &awstypes.Error{Code: awstypes.CodeConflict, Message: "The credential was replaced by a later reset."}

@@ -14,18 +14,18 @@ import (
 // responses can show policies of any account, which no other admin operation does. The audit record
 // has only the names of the condition keys, because their values may come from confidential
 // encryption contexts.
-func explainOps() []*service.Row {
-	return []*service.Row{
+func explainOps() []*service.Operation {
+	return []*service.Operation{
 		service.Op[wire.ExplainRequest, wire.ExplainResponse]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "Explain", Operator: "kmsd:Explain"},
 			Params: explainParams,
 			Read:   explain,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.ExplainAllowedRequest, wire.ExplainAllowedResponse]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "ExplainAllowed", Operator: "kmsd:ExplainAllowed"},
 			Params: allowedParams,
 			Read:   listAllowed,
-		}.Row(),
+		}.Operation(),
 	}
 }
 

@@ -20,7 +20,7 @@ var reviewSections = []func(*findingsPage) bool{
 	reviewSection(func(i *fsm.Identity) string { return i.Account }, identityItems),
 	reviewSection(func(m *fsm.ManagedPolicy) string { return m.Account }, managedPolicyItems),
 	reviewSection(func(g *fsm.Grant) string { return g.Account }, grantItems),
-	reviewSection(func(s *fsm.KeyStore) string { return s.Account }, keyStoreItems),
+	reviewSection(func(s *fsm.XKSProxyStore) string { return s.Account }, keyStoreItems),
 	reviewSection(func(o *fsm.OpenIDProvider) string { return o.Account }, providerItems),
 	reviewSection(func(c *fsm.KMIPClient) string { return c.Account }, kmipClientItems),
 	reviewSection(func(s *fsm.Secret) string { return s.Account }, secretItems),
@@ -118,7 +118,7 @@ func grantItems(p *findingsPage, g *fsm.Grant) []reviewItem {
 	return []reviewItem{{awstypes.KeyARN(g.Region, g.Account, g.KeyID), wire.FindingGrant, g.ID, find}}
 }
 
-func keyStoreItems(p *findingsPage, s *fsm.KeyStore) []reviewItem {
+func keyStoreItems(p *findingsPage, s *fsm.XKSProxyStore) []reviewItem {
 	find := func() []iam.Finding { return optionalFinding(service.KeyStoreFinding(p.lookup(), s)) }
 	return []reviewItem{{awstypes.KeyStoreARN(s.Account, s.Name), wire.FindingKeyStore, "", find}}
 }

@@ -23,7 +23,7 @@ const (
 
 // findingsOp describes ListAccessFindings, which covers all accounts. It runs in the search pool,
 // so that a review uses at most a quarter of the CPUs.
-func findingsOp() *service.Row {
+func findingsOp() *service.Operation {
 	reviewer := new(Reviewer)
 	return service.Op[wire.ListAccessFindingsRequest, wire.ListAccessFindingsResponse]{
 		Traits: service.Traits{
@@ -39,7 +39,7 @@ func findingsOp() *service.Row {
 			}
 			return reviewer.Page(r.View, in)
 		},
-	}.Row()
+	}.Operation()
 }
 
 // A Reviewer serves ListAccessFindings from the state of a node or of a backup. The zero value is
@@ -110,7 +110,7 @@ type findingsPage struct {
 	compiled service.CompiledPolicies
 	began    time.Time
 	items    int
-	budget   service.Budget
+	budget   service.PageLimit
 	// replication is by account, and nil until it is needed.
 	replication map[string]replication
 }

@@ -98,7 +98,7 @@ func TestKeyStoreUnderKeyPolicy(t *testing.T) {
 			}
 		}
 		view := s.Machine.View()
-		store, _ := view.KeyStore(testkit.Account, name)
+		store, _ := view.XKSProxyStore(testkit.Account, name)
 		f, found := service.KeyStoreFinding(view, store)
 		for action := range storeOperations {
 			if found != (denied != "") || strings.Contains(f.Detail, action) != strings.Contains(denied, action) {
@@ -145,7 +145,7 @@ func TestKeyStoresInExplain(t *testing.T) {
 	for _, condition := range []string{`{"DateGreaterThan":{"aws:CurrentTime":"2040-01-01"}}`, `{"NotIpAddress":{"aws:SourceIp":"10.0.0.0/8"}}`} {
 		putKeyPolicy(t, s, key, keyStatement("Allow", rootLets, "kms:PutKeyPolicy", ""), keyStatement("Deny", "*", "kms:Decrypt", condition))
 		view := s.Machine.View()
-		store, _ := view.KeyStore(testkit.Account, "plain")
+		store, _ := view.XKSProxyStore(testkit.Account, "plain")
 		if f, _ := service.KeyStoreFinding(view, store); f.Code != "key-store-deny" || !strings.Contains(f.Detail, key) {
 			t.Errorf("%s: the finding is %+v", condition, f)
 		}
@@ -194,8 +194,8 @@ func TestRotateKeyStoreWithDeletedKey(t *testing.T) {
 	t.Parallel()
 	s := start(t)
 	createStore(t, s, testkit.Root, "archive", testkit.ARN(newKey(t, s)))
-	store, _ := s.Machine.View().KeyStore(testkit.Account, "archive")
-	s.Apply(t, fsm.SetKeyStore{Store: fsm.KeyStore{Account: store.Account, Name: store.Name, Created: store.Created, Keys: []string{noKey}}})
+	store, _ := s.Machine.View().XKSProxyStore(testkit.Account, "archive")
+	s.Apply(t, fsm.SetKeyStore{Store: fsm.XKSProxyStore{Account: store.Account, Name: store.Name, Created: store.Created, Keys: []string{noKey}}})
 	who, _ := s.NewUser(t, testkit.Account, "ann", allow("kmsd:*", "*", ""))
 	wantRefusal(t, s.Admin(t, who, "RotateKeyStore", `{"name":"archive"}`), "AccessDeniedException", "User: arn:aws:iam::111122223333:user/ann is not authorized to perform: "+
 		"kms:CreateGrant on resource: "+noKey+" because no identity-based policy allows the kms:CreateGrant action")

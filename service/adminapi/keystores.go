@@ -19,8 +19,8 @@ import (
 
 // storeOps returns the operations on key stores. Each account has its own key stores and authorizes
 // these calls with its own policies, so operators have no control over other accounts' keys.
-func (a *api) storeOps() []*service.Row {
-	return []*service.Row{
+func (a *api) storeOps() []*service.Operation {
+	return []*service.Operation{
 		service.Op[wire.CreateKeyStoreRequest, wire.KeyStoreCredential]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "CreateKeyStore", Identity: "kmsd:CreateKeyStore", Once: true},
 			On: func(r *service.Request, in *wire.CreateKeyStoreRequest) service.Resource {
@@ -29,13 +29,13 @@ func (a *api) storeOps() []*service.Row {
 			Check:  func(in *wire.CreateKeyStoreRequest) error { return checkStoreRules((*wire.KeyStoreRules)(in)) },
 			Params: func(in *wire.CreateKeyStoreRequest, p *audit.Params) { recordRules(p, (*wire.KeyStoreRules)(in)) },
 			Write:  a.createKeyStore, Repeat: a.repeatStoreCredential,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.ListKeyStoresRequest, wire.ListKeyStoresResponse]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "ListKeyStores", Identity: "kmsd:ListKeyStores"},
 			On:     func(r *service.Request, _ *wire.ListKeyStoresRequest) service.Resource { return storeResource(r, "*") },
 			Params: func(in *wire.ListKeyStoresRequest, p *audit.Params) { p.OptString("marker", in.Marker) },
 			Read:   listKeyStores,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.SetKeyStoreRequest, wire.SetKeyStoreResponse]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "SetKeyStore", Identity: "kmsd:SetKeyStore"},
 			On: func(r *service.Request, in *wire.SetKeyStoreRequest) service.Resource {
@@ -45,7 +45,7 @@ func (a *api) storeOps() []*service.Row {
 			Params: func(in *wire.SetKeyStoreRequest, p *audit.Params) { recordRules(p, (*wire.KeyStoreRules)(in)) },
 			Write:  setKeyStore,
 			Repeat: emptyResponse[wire.SetKeyStoreResponse],
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.RotateKeyStoreRequest, wire.KeyStoreCredential]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "RotateKeyStore", Identity: "kmsd:RotateKeyStore", Once: true},
 			On: func(r *service.Request, in *wire.RotateKeyStoreRequest) service.Resource {
@@ -63,7 +63,7 @@ func (a *api) storeOps() []*service.Row {
 				return nil
 			},
 			Write: a.rotateKeyStore, Repeat: a.repeatStoreCredential,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.DeleteKeyStoreRequest, wire.DeleteKeyStoreResponse]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "DeleteKeyStore", Identity: "kmsd:DeleteKeyStore"},
 			On: func(r *service.Request, in *wire.DeleteKeyStoreRequest) service.Resource {
@@ -72,7 +72,7 @@ func (a *api) storeOps() []*service.Row {
 			Params: func(in *wire.DeleteKeyStoreRequest, p *audit.Params) { p.String("name", in.Name) },
 			Write:  deleteKeyStore,
 			Repeat: emptyResponse[wire.DeleteKeyStoreResponse],
-		}.Row(),
+		}.Operation(),
 	}
 }
 
@@ -104,7 +104,7 @@ func checkStoreRules(in *wire.KeyStoreRules) error {
 }
 
 // checkStoreKeys checks that AWS KMS can use the keys, and that the caller may share them.
-func checkStoreKeys(r *service.Request, s *fsm.KeyStore) error {
+func checkStoreKeys(r *service.Request, s *fsm.XKSProxyStore) error {
 	ids := map[string]bool{}
 	for _, text := range s.Keys {
 		arn, _ := awstypes.ParseARN(text)
@@ -130,7 +130,7 @@ func checkStoreKeys(r *service.Request, s *fsm.KeyStore) error {
 }
 
 // changeRules applies the given rules to a key store. An empty list is stored as nil.
-func changeRules(s *fsm.KeyStore, in *wire.KeyStoreRules) {
+func changeRules(s *fsm.XKSProxyStore, in *wire.KeyStoreRules) {
 	for _, l := range []struct {
 		given []string
 		into  *[]string
@@ -148,10 +148,10 @@ func changeRules(s *fsm.KeyStore, in *wire.KeyStoreRules) {
 }
 
 func (a *api) createKeyStore(_ context.Context, r *service.Request, in *wire.CreateKeyStoreRequest) (fsm.Args, *wire.KeyStoreCredential, error) {
-	if _, taken := r.View.KeyStore(r.Principal.Account, in.Name); taken {
+	if _, taken := r.View.XKSProxyStore(r.Principal.Account, in.Name); taken {
 		return nil, nil, &awstypes.Error{Code: awstypes.CodeAlreadyExists, Message: "The key store " + in.Name + " already exists."}
 	}
-	store := fsm.KeyStore{Account: r.Principal.Account, Name: in.Name, Created: r.Now}
+	store := fsm.XKSProxyStore{Account: r.Principal.Account, Name: in.Name, Created: r.Now}
 	changeRules(&store, (*wire.KeyStoreRules)(in))
 	if err := checkStoreKeys(r, &store); err != nil {
 		return nil, nil, err
@@ -164,7 +164,7 @@ func (a *api) createKeyStore(_ context.Context, r *service.Request, in *wire.Cre
 }
 
 // newStoreCredential creates a credential with the lengths that AWS KMS accepts.
-func (a *api) newStoreCredential(r *service.Request, s *fsm.KeyStore) (*fsm.AccessKey, *wire.KeyStoreCredential, error) {
+func (a *api) newStoreCredential(r *service.Request, s *fsm.XKSProxyStore) (*fsm.AccessKey, *wire.KeyStoreCredential, error) {
 	id, secret := service.NewStoreCredential()
 	sealed, term, err := a.seal(id, secret)
 	if err != nil {
@@ -176,10 +176,10 @@ func (a *api) newStoreCredential(r *service.Request, s *fsm.KeyStore) (*fsm.Acce
 	}, &wire.KeyStoreCredential{URIPathPrefix: pathPrefix(s), AccessKeyID: id, SecretAccessKey: runtime.SensitiveString(secret)}, nil
 }
 
-func pathPrefix(s *fsm.KeyStore) string { return "/" + s.Account + "/" + s.Name }
+func pathPrefix(s *fsm.XKSProxyStore) string { return "/" + s.Account + "/" + s.Name }
 
 // repeatStoreCredential rebuilds a lost response from the sealed secret in the state.
-func (a *api) repeatStoreCredential(r *service.Request, once *fsm.Once) (*wire.KeyStoreCredential, error) {
+func (a *api) repeatStoreCredential(r *service.Request, once *fsm.IdempotencyRecord) (*wire.KeyStoreCredential, error) {
 	key, ok := r.View.AccessKey(createdID(once))
 	if !ok {
 		return nil, &awstypes.Error{
@@ -192,14 +192,14 @@ func (a *api) repeatStoreCredential(r *service.Request, once *fsm.Once) (*wire.K
 	}
 	r.Record.ResponseElements.String("accessKeyId", key.ID)
 	return &wire.KeyStoreCredential{
-		URIPathPrefix: pathPrefix(&fsm.KeyStore{Account: key.Account, Name: key.UniqueID}),
+		URIPathPrefix: pathPrefix(&fsm.XKSProxyStore{Account: key.Account, Name: key.UniqueID}),
 		AccessKeyID:   key.ID, SecretAccessKey: runtime.SensitiveString(secret),
 	}, nil
 }
 
 func listKeyStores(_ context.Context, r *service.Request, in *wire.ListKeyStoresRequest) (*wire.ListKeyStoresResponse, error) {
 	out := &wire.ListKeyStoresResponse{KeyStores: []wire.KeyStore{}} // [] and not null
-	for _, s := range r.View.KeyStores(r.Principal.Account) {
+	for _, s := range r.View.XKSProxyStores(r.Principal.Account) {
 		store := wire.KeyStore{
 			Name: s.Name, URIPathPrefix: pathPrefix(s), Created: time.UnixMilli(s.Created).UTC(),
 			Keys: s.Keys, Principals: s.Principals, Services: s.Services, Regions: s.Regions, Rate: int(s.Rate),
@@ -218,14 +218,14 @@ func listKeyStores(_ context.Context, r *service.Request, in *wire.ListKeyStores
 }
 
 // storeCredentials returns the credentials of a key store, the oldest first.
-func storeCredentials(r *service.Request, s *fsm.KeyStore) []*fsm.AccessKey {
+func storeCredentials(r *service.Request, s *fsm.XKSProxyStore) []*fsm.AccessKey {
 	keys := r.View.AccessKeys(s.Account, awstypes.PrincipalKeyStore, s.Name)
 	slices.SortStableFunc(keys, func(a, b *fsm.AccessKey) int { return cmp.Compare(a.Created, b.Created) })
 	return keys
 }
 
-func namedStore(r *service.Request, name string) (*fsm.KeyStore, error) {
-	s, ok := r.View.KeyStore(r.Principal.Account, name)
+func namedStore(r *service.Request, name string) (*fsm.XKSProxyStore, error) {
+	s, ok := r.View.XKSProxyStore(r.Principal.Account, name)
 	if !ok {
 		return nil, &awstypes.Error{Code: awstypes.CodeNotFound, Message: "The key store " + name + " does not exist."}
 	}

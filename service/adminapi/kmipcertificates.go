@@ -57,7 +57,7 @@ func (a *api) kmipCredential(r *service.Request, stored *fsm.KMIPAuthority, c *f
 }
 
 // repeatKMIPCredential answers a retry with another certificate for the same key and dates.
-func (a *api) repeatKMIPCredential(r *service.Request, _ *fsm.Once) (*wire.KMIPCredential, error) {
+func (a *api) repeatKMIPCredential(r *service.Request, _ *fsm.IdempotencyRecord) (*wire.KMIPCredential, error) {
 	var in wire.RenewKMIPClientRequest // it has all the fields that a creation needs here
 	if err := json.Unmarshal(r.Body, &in); err != nil {
 		return nil, err
@@ -141,19 +141,19 @@ func putKMIPCertificate(c *fsm.KMIPClient, i int, next fsm.KMIPCertificate) (int
 	return len(c.Certificates) - 1, nil
 }
 
-func (a *api) kmipAuthorityOps() []*service.Row {
-	return []*service.Row{
+func (a *api) kmipAuthorityOps() []*service.Operation {
+	return []*service.Operation{
 		service.Op[wire.GetKMIPAuthorityRequest, wire.GetKMIPAuthorityResponse]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "GetKMIPAuthority", Public: true},
 			Read:   a.getKMIPAuthority,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.RotateKMIPAuthorityRequest, wire.RotateAuthorityResponse]{
 			Traits: service.Traits{
-				Service: wire.ServiceName, Name: "RotateKMIPAuthority", Operator: "kmsd:RotateKMIPAuthority", Local: true, Since: fsm.KMIPVersion,
+				Service: wire.ServiceName, Name: "RotateKMIPAuthority", Operator: "kmsd:RotateKMIPAuthority", Local: true, Since: fsm.VersionKMIP,
 			},
 			Params: func(in *wire.RotateKMIPAuthorityRequest, p *audit.Params) { p.OptBool("finish", in.Finish) },
 			Write:  a.rotateKMIPAuthority, Repeat: emptyResponse[wire.RotateAuthorityResponse],
-		}.Row(),
+		}.Operation(),
 	}
 }
 

@@ -23,10 +23,10 @@ const (
 
 // kmipClientOps returns the operations on KMIP clients. As with key stores, each account authorizes
 // them with its own policies, and can name only its own clients, roles and keys.
-func (a *api) kmipClientOps() []*service.Row {
-	return []*service.Row{
+func (a *api) kmipClientOps() []*service.Operation {
+	return []*service.Operation{
 		service.Op[wire.CreateKMIPClientRequest, wire.KMIPCredential]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "CreateKMIPClient", Identity: "kmsd:CreateKMIPClient", Once: true, Since: fsm.KMIPVersion},
+			Traits: service.Traits{Service: wire.ServiceName, Name: "CreateKMIPClient", Identity: "kmsd:CreateKMIPClient", Once: true, Since: fsm.VersionKMIP},
 			On:     onNewKMIPClient,
 			Params: func(in *wire.CreateKMIPClientRequest, p *audit.Params) {
 				p.String("name", in.Name)
@@ -37,9 +37,9 @@ func (a *api) kmipClientOps() []*service.Row {
 				audit.OptInt(p, "days", in.Days)
 			},
 			Write: a.createKMIPClient, Repeat: a.repeatKMIPCredential,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.RenewKMIPClientRequest, wire.KMIPCredential]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "RenewKMIPClient", Identity: "kmsd:RenewKMIPClient", Once: true, Since: fsm.KMIPVersion},
+			Traits: service.Traits{Service: wire.ServiceName, Name: "RenewKMIPClient", Identity: "kmsd:RenewKMIPClient", Once: true, Since: fsm.VersionKMIP},
 			On:     onKMIPClient(func(in *wire.RenewKMIPClientRequest) string { return in.Name }),
 			Check:  checkKMIPRenewal,
 			Params: func(in *wire.RenewKMIPClientRequest, p *audit.Params) {
@@ -48,22 +48,22 @@ func (a *api) kmipClientOps() []*service.Row {
 				audit.OptInt(p, "days", in.Days)
 			},
 			Write: a.renewKMIPClient, Repeat: a.repeatKMIPCredential,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.RevokeKMIPClientRequest, wire.RevokeKMIPClientResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "RevokeKMIPClient", Identity: "kmsd:RevokeKMIPClient", Once: true, Since: fsm.KMIPVersion},
+			Traits: service.Traits{Service: wire.ServiceName, Name: "RevokeKMIPClient", Identity: "kmsd:RevokeKMIPClient", Once: true, Since: fsm.VersionKMIP},
 			On:     onKMIPClient(func(in *wire.RevokeKMIPClientRequest) string { return in.Name }),
 			Params: func(in *wire.RevokeKMIPClientRequest, p *audit.Params) {
 				p.String("name", in.Name)
 				p.OptString("fingerprint", in.Fingerprint)
 			},
 			Write: revokeKMIPClient, Repeat: emptyResponse[wire.RevokeKMIPClientResponse],
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.ListKMIPClientsRequest, wire.ListKMIPClientsResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "ListKMIPClients", Identity: "kmsd:ListKMIPClients", Since: fsm.KMIPVersion},
+			Traits: service.Traits{Service: wire.ServiceName, Name: "ListKMIPClients", Identity: "kmsd:ListKMIPClients", Since: fsm.VersionKMIP},
 			On:     onKMIPClient(func(*wire.ListKMIPClientsRequest) string { return "*" }),
 			Params: func(in *wire.ListKMIPClientsRequest, p *audit.Params) { p.OptString("marker", in.Marker) },
 			Read:   listKMIPClients,
-		}.Row(),
+		}.Operation(),
 	}
 }
 

@@ -16,18 +16,18 @@ const managedKeysPerPage = 50
 // managedRotator creates the material for RotateManagedKeys.
 type managedRotator func(keyID string, now int64) (*fsm.Material, error)
 
-func rotateManagedOp(cfg Config) *service.Row {
+func rotateManagedOp(cfg Config) *service.Operation {
 	return service.Op[wire.RotateManagedKeysRequest, wire.RotateManagedKeysResponse]{
 		Traits: service.Traits{
-			Service: wire.ServiceName, Name: "RotateManagedKeys", Operator: "kmsd:RotateManagedKeys", Once: true, Since: fsm.KeyRecovery,
+			Service: wire.ServiceName, Name: "RotateManagedKeys", Operator: "kmsd:RotateManagedKeys", Once: true, Since: fsm.VersionKeyRecovery,
 		},
 		Params: func(in *wire.RotateManagedKeysRequest, p *audit.Params) { p.String("accountId", in.AccountID) },
 		Write:  managedRotator(cfg.NewMaterial).rotate,
-		Repeat: func(_ *service.Request, once *fsm.Once) (*wire.RotateManagedKeysResponse, error) {
+		Repeat: func(_ *service.Request, once *fsm.IdempotencyRecord) (*wire.RotateManagedKeysResponse, error) {
 			rotated, err := strconv.Atoi(once.IDs[0])
 			return &wire.RotateManagedKeysResponse{Rotated: rotated, NextMarker: once.IDs[1]}, err
 		},
-	}.Row()
+	}.Operation()
 }
 
 func (newMaterial managedRotator) rotate(

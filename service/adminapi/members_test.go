@@ -103,12 +103,12 @@ func TestLeaveOutlivesItsClient(t *testing.T) {
 func TestActsAndTheAuditLog(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	s.Trail.HealthErr = audit.ErrUnhealthy
+	s.AuditLog.HealthErr = audit.ErrUnhealthy
 	wantRefusal(t, s.Local(t, uid, "LeaveCluster", `{}`), "ServiceUnavailableException", nothingDone)
 	wantSame(t, len(s.Member.Done()), 0)
 
-	s.Trail.HealthErr = nil
-	s.Trail.Fault = func(*audit.Record) error { return audit.ErrUnhealthy }
+	s.AuditLog.HealthErr = nil
+	s.AuditLog.Fault = func(*audit.Record) error { return audit.ErrUnhealthy }
 	if a := s.Local(t, uid, "LeaveCluster", `{}`); !errors.Is(a.Err, awstypes.ErrOutcomeUnknown) {
 		t.Errorf("done and not recorded: got %v, %v", a.Refusal, a.Err)
 	}
@@ -122,7 +122,7 @@ func TestActsAndTheAuditLog(t *testing.T) {
 func TestDiagnosisWithoutARecord(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	s.Trail.Fault = func(*audit.Record) error { return audit.ErrUnhealthy }
+	s.AuditLog.Fault = func(*audit.Record) error { return audit.ErrUnhealthy }
 	for _, op := range []string{"GetStatus", "ListMembers"} {
 		wantOK(t, s.Local(t, uid, op, ``))
 		if a := s.Admin(t, testkit.Root, op, ``); !errors.Is(a.Err, awstypes.ErrUnavailable) || a.Raw != nil {

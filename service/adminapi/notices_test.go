@@ -67,7 +67,7 @@ func TestRefusedChangeLeavesNoNotice(t *testing.T) {
 func TestNoticeOfRoutes(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	s.Apply(t, fsm.CreateCustomStore{Store: fsm.CustomStore{
+	s.Apply(t, fsm.CreateCustomStore{Store: fsm.CustomKeyStore{
 		Account: testkit.OtherAccount, Region: testkit.Region, ID: "cks-1234567890abcdef0", Name: "store", Endpoint: "https://a.example",
 		Path: "/kms/xks/v1", AccessKeyID: "ABCDE12345670EXAMPLE", Secret: []byte("sealed"), State: "DISCONNECTED",
 	}})
@@ -90,7 +90,7 @@ func TestNoticesSurviveALeaderChange(t *testing.T) {
 		const accounts = 1100
 		s := start(t)
 		newAccounts(t, s, accounts)
-		s.Trail.Fault = func(r *audit.Record) error {
+		s.AuditLog.Fault = func(r *audit.Record) error {
 			if r.RecipientAccount > "900000000200" || !r.ServiceEvent {
 				return errors.New("disk full")
 			}
@@ -99,7 +99,7 @@ func TestNoticesSurviveALeaderChange(t *testing.T) {
 		if a := s.Admin(t, testkit.Root, "SetRecoveryRecipient", bodyOf(t, "SetRecoveryRecipient")); !errors.Is(a.Err, awstypes.ErrOutcomeUnknown) && !errors.Is(a.Err, awstypes.ErrUnavailable) {
 			t.Fatalf("got %v, %v without the records", a.Refusal, a.Err)
 		}
-		s.Trail.Fault = nil
+		s.AuditLog.Fault = nil
 		ctx, resign := context.WithTimeout(t.Context(), time.Second)
 		defer resign()
 		s.NewService().Lead(ctx, s.Machine.Index())
@@ -158,7 +158,7 @@ func TestNoticeOfRestoreDuringUpgrade(t *testing.T) {
 	view := s.Machine.View()
 	root, _ := view.AccessKey(testkit.AccessKey)
 	genesis := fsm.Genesis{
-		ClusterID: testkit.ClusterID, ClusterVersion: fsm.CheckedRestores - 1, OperatorAccount: testkit.Account,
+		ClusterID: testkit.ClusterID, ClusterVersion: fsm.VersionCheckedRestores - 1, OperatorAccount: testkit.Account,
 		Keyring: []fsm.KeyringTerm{{Term: 1, Wrapped: view.Keyring()[0].Wrapped}}, AccessKeys: []fsm.AccessKey{*root},
 		Accounts: []fsm.Account{{ID: testkit.Account, Status: fsm.StatusActive}, {ID: testkit.OtherAccount, Status: fsm.StatusActive}},
 	}

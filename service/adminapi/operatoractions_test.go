@@ -42,8 +42,8 @@ func documentedPowers(t *testing.T) map[string]power {
 	return powers
 }
 
-func operatorRows() []*service.Row {
-	return slices.DeleteFunc(adminapi.Rows(adminapi.Config{}), func(row *service.Row) bool { return row.Operator == "" })
+func operatorRows() []*service.Operation {
+	return slices.DeleteFunc(adminapi.Operations(adminapi.Config{}), func(row *service.Operation) bool { return row.Operator == "" })
 }
 
 // withinAccount are the operations of the admin API that need no operator. They read what is public, or act
@@ -63,7 +63,7 @@ var withinAccount = strings.Fields(`
 func TestEveryAdminOperationIsClassified(t *testing.T) {
 	t.Parallel()
 	powers := documentedPowers(t)
-	for _, row := range operations.Config(operations.Backends{}).Rows {
+	for _, row := range operations.Config(operations.Backends{}).Operations {
 		p, ok := powers[row.Operator]
 		switch {
 		case row.Service != admin.ServiceName:

@@ -17,27 +17,27 @@ type outageNode interface {
 	Unfence() error
 }
 
-func (a *api) outageOps() []*service.Row {
-	return []*service.Row{
+func (a *api) outageOps() []*service.Operation {
+	return []*service.Operation{
 		service.Op[wire.StartStaleReadsRequest, wire.StaleReads]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "StartStaleReads", Operator: "kmsd:StartStaleReads", Local: true},
 			Params: func(in *wire.StartStaleReadsRequest, p *audit.Params) { audit.OptInt(p, "seconds", in.Seconds) },
 			Act: onSocket(a, func(ctx context.Context, n outageNode, in *wire.StartStaleReadsRequest) (*wire.StaleReads, error) {
 				return n.StartStaleReads(ctx, time.Duration(*in.Seconds)*time.Second)
 			}),
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.StopStaleReadsRequest, wire.StaleReads]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "StopStaleReads", Operator: "kmsd:StopStaleReads", Local: true},
 			Act: onSocket(a, func(ctx context.Context, n outageNode, _ *wire.StopStaleReadsRequest) (*wire.StaleReads, error) {
 				return n.StopStaleReads(ctx)
 			}),
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.UnfenceRequest, wire.UnfenceResponse]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "Unfence", Operator: "kmsd:Unfence", Local: true},
 			Act: onSocket(a, func(_ context.Context, n outageNode, _ *wire.UnfenceRequest) (*wire.UnfenceResponse, error) {
 				return &wire.UnfenceResponse{}, n.Unfence()
 			}),
-		}.Row(),
+		}.Operation(),
 	}
 }
 

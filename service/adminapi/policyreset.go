@@ -16,22 +16,22 @@ import (
 
 // policyResetOps returns the two operations that together unlock a key. Neither is enough alone,
 // because a key policy may exclude the account's root user on purpose.
-func policyResetOps() []*service.Row {
+func policyResetOps() []*service.Operation {
 	params := func(in *wire.ResetKeyPolicyRequest, p *audit.Params) { p.String("keyArn", in.KeyARN) }
-	return []*service.Row{
+	return []*service.Operation{
 		service.Op[wire.ResetKeyPolicyRequest, wire.AgreeToResetKeyPolicyResponse]{
 			Traits: service.Traits{
-				Service: wire.ServiceName, Name: "AgreeToResetKeyPolicy", Identity: "kmsd:AgreeToResetKeyPolicy", Once: true, Since: fsm.KeyRecovery,
+				Service: wire.ServiceName, Name: "AgreeToResetKeyPolicy", Identity: "kmsd:AgreeToResetKeyPolicy", Once: true, Since: fsm.VersionKeyRecovery,
 			},
 			On: func(_ *service.Request, in *wire.ResetKeyPolicyRequest) service.Resource {
 				return service.Resource{ARN: in.KeyARN}
 			},
 			Params: params, Write: agreeToResetKeyPolicy, Repeat: repeatResetAgreement,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.ResetKeyPolicyRequest, wire.ResetKeyPolicyResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "ResetKeyPolicy", Operator: "kmsd:ResetKeyPolicy", Once: true, Since: fsm.KeyRecovery},
+			Traits: service.Traits{Service: wire.ServiceName, Name: "ResetKeyPolicy", Operator: "kmsd:ResetKeyPolicy", Once: true, Since: fsm.VersionKeyRecovery},
 			Params: params, Write: resetKeyPolicy, Repeat: emptyResponse[wire.ResetKeyPolicyResponse],
-		}.Row(),
+		}.Operation(),
 	}
 }
 
@@ -60,7 +60,7 @@ func agreeToResetKeyPolicy(_ context.Context, r *service.Request, in *wire.Reset
 		&wire.AgreeToResetKeyPolicyResponse{Until: until}, nil
 }
 
-func repeatResetAgreement(_ *service.Request, once *fsm.Once) (*wire.AgreeToResetKeyPolicyResponse, error) {
+func repeatResetAgreement(_ *service.Request, once *fsm.IdempotencyRecord) (*wire.AgreeToResetKeyPolicyResponse, error) {
 	until, err := strconv.ParseInt(once.IDs[0], 10, 64)
 	return &wire.AgreeToResetKeyPolicyResponse{Until: time.UnixMilli(until).UTC()}, err
 }

@@ -113,7 +113,7 @@ func TestResetOfManagedKey(t *testing.T) {
 // Members of an earlier release could not decode an account that has agreed.
 func TestResetWaitsForTheUpgrade(t *testing.T) {
 	t.Parallel()
-	s, old := start(t), testkit.StartInVersion(t, fsm.KeyRecovery-1)
+	s, old := start(t), testkit.StartInVersion(t, fsm.VersionKeyRecovery-1)
 	body := keyBody(testkit.ARN(s.NewKey(t)))
 	wantRefusalCode(t, old.Admin(t, testkit.Root, "AgreeToResetKeyPolicy", body), awstypes.CodeServiceUnavailable)
 	wantOK(t, s.Admin(t, testkit.Root, "AgreeToResetKeyPolicy", body))

@@ -13,7 +13,7 @@ type prober interface {
 }
 
 // probeOp needs no View at the admin socket, so it works without a quorum.
-func (a *api) probeOp() *service.Row {
+func (a *api) probeOp() *service.Operation {
 	return service.Op[wire.ProbeClusterRequest, wire.ProbeClusterResponse]{
 		Traits: service.Traits{Service: wire.ServiceName, Name: "ProbeCluster", Operator: "kmsd:ProbeCluster", Local: true},
 		Read: func(ctx context.Context, _ *service.Request, _ *wire.ProbeClusterRequest) (*wire.ProbeClusterResponse, error) {
@@ -23,5 +23,5 @@ func (a *api) probeOp() *service.Row {
 			}
 			return node.Probe(ctx), nil
 		},
-	}.Row()
+	}.Operation()
 }

@@ -18,7 +18,7 @@ const agreementTime = 3 * 24 * time.Hour
 // agreementOp describes AgreeToRestoreKey, which callers of any account can use, subject to their
 // own account's policies. Because of it, the operators need not be trusted with the account's
 // deleted keys and values.
-func agreementOp() *service.Row {
+func agreementOp() *service.Operation {
 	return service.Op[wire.AgreeToRestoreKeyRequest, wire.AgreeToRestoreKeyResponse]{
 		Traits: service.Traits{Service: wire.ServiceName, Name: "AgreeToRestoreKey", Identity: "kmsd:AgreeToRestoreKey"},
 		On: func(r *service.Request, in *wire.AgreeToRestoreKeyRequest) service.Resource {
@@ -27,7 +27,7 @@ func agreementOp() *service.Row {
 		},
 		Params: func(in *wire.AgreeToRestoreKeyRequest, p *audit.Params) { p.String("keyArn", in.KeyARN) },
 		Write:  agreeToRestoreKey,
-	}.Row()
+	}.Operation()
 }
 
 func agreeToRestoreKey(_ context.Context, r *service.Request, in *wire.AgreeToRestoreKeyRequest) (fsm.Args, *wire.AgreeToRestoreKeyResponse, error) {

@@ -23,7 +23,7 @@ func TestRestoredMaterialStaysRetired(t *testing.T) {
 	backup := s.Machine.Snapshot()
 	s.Must(t, "RotateKeyOnDemand", obj{"KeyId": key})
 	blob := retireCurrent(t, s, testkit.Root, key)
-	kept, _ := s.Machine.View().KeptKey(testkit.Region, key)
+	kept, _ := s.Machine.View().BackupKey(testkit.Region, key)
 	rollBack(t, s, backup)
 
 	wantOK(t, s.Admin(t, testkit.Root, "RestoreKey", sealedKey(t, s, kept)))

@@ -14,19 +14,19 @@ import (
 
 // sealOps returns the operations on the keys that unseal nodes and decrypt backups. No response
 // contains a key, but ChangeSeal can return the shares of a new seal.
-func (a *api) sealOps() []*service.Row {
-	return []*service.Row{
+func (a *api) sealOps() []*service.Operation {
+	return []*service.Operation{
 		service.Op[wire.RotateRootKeyRequest, wire.RotateRootKeyResponse]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "RotateRootKey", Operator: "kmsd:RotateRootKey", Local: true},
 			Write: func(context.Context, *service.Request, *wire.RotateRootKeyRequest) (fsm.Args, *wire.RotateRootKeyResponse, error) {
 				return fsm.RotateRoot{}, &wire.RotateRootKeyResponse{}, nil
 			},
 			Repeat: emptyResponse[wire.RotateRootKeyResponse],
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.ChangeSealRequest, wire.ChangeSealResponse]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "ChangeSeal", Operator: "kmsd:ChangeSeal", Local: true},
 			Act:    a.changeSeal,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.SetRecoveryRecipientRequest, wire.SetRecoveryRecipientResponse]{
 			Traits: service.Traits{
 				Service: wire.ServiceName, Name: "SetRecoveryRecipient", Operator: "kmsd:SetRecoveryRecipient",
@@ -37,7 +37,7 @@ func (a *api) sealOps() []*service.Row {
 			},
 			Write:  a.setRecoveryRecipient,
 			Repeat: emptyResponse[wire.SetRecoveryRecipientResponse],
-		}.Row(),
+		}.Operation(),
 	}
 }
 

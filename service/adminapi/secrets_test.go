@@ -117,7 +117,7 @@ func TestLostReplies(t *testing.T) {
 	}
 }
 
-func session(t *testing.T, s *testkit.Solo) *service.Session {
+func session(t *testing.T, s *testkit.Solo) *service.Scope {
 	t.Helper()
 	x, err := s.Service.Open(t.Context())
 	if err != nil {

@@ -10,12 +10,12 @@ import (
 	wire "github.com/kmsd/kmsd/wire/admin"
 )
 
-func revokeSessionsOp() *service.Row {
+func revokeSessionsOp() *service.Operation {
 	return service.Op[wire.RevokeSessionsRequest, wire.RevokeSessionsResponse]{
-		Traits: service.Traits{Service: wire.ServiceName, Name: "RevokeSessions", Operator: "kmsd:RevokeSessions", Once: true, Since: fsm.KeyRecovery},
+		Traits: service.Traits{Service: wire.ServiceName, Name: "RevokeSessions", Operator: "kmsd:RevokeSessions", Once: true, Since: fsm.VersionKeyRecovery},
 		Write: func(context.Context, *service.Request, *wire.RevokeSessionsRequest) (fsm.Args, *wire.RevokeSessionsResponse, error) {
 			return fsm.RevokeSessions{Offset: binary.BigEndian.Uint64(crypto.Random(8))}, &wire.RevokeSessionsResponse{}, nil
 		},
 		Repeat: emptyResponse[wire.RevokeSessionsResponse],
-	}.Row()
+	}.Operation()
 }

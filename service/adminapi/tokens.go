@@ -67,14 +67,14 @@ func value(given *int, otherwise int) int {
 
 // repeatJoinToken handles a forwarded call that is retried because the first response was lost
 // between nodes. The token's text was lost with it.
-func repeatJoinToken(_ *service.Request, once *fsm.Once) (*wire.CreateJoinTokenResponse, error) {
+func repeatJoinToken(_ *service.Request, once *fsm.IdempotencyRecord) (*wire.CreateJoinTokenResponse, error) {
 	return nil, &awstypes.Error{Code: awstypes.CodeInternal,
 		Message: "The join token " + cmp.Or(createdID(once), "of this request") +
 			" was created, but the response that contained it was lost. Create another one."}
 }
 
 // createdID returns the ID that an earlier command created.
-func createdID(once *fsm.Once) string {
+func createdID(once *fsm.IdempotencyRecord) string {
 	if len(once.IDs) == 0 {
 		return ""
 	}
@@ -82,19 +82,19 @@ func createdID(once *fsm.Once) string {
 }
 
 // tokenOps are the operations on join tokens that show no secret.
-func tokenOps() []*service.Row {
-	return []*service.Row{
+func tokenOps() []*service.Operation {
+	return []*service.Operation{
 		service.Op[wire.ListJoinTokensRequest, wire.ListJoinTokensResponse]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "ListJoinTokens", Operator: "kmsd:ListJoinTokens"},
 			Params: func(in *wire.ListJoinTokensRequest, p *audit.Params) { p.OptString("marker", in.Marker) },
 			Read:   listJoinTokens,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.RevokeJoinTokenRequest, wire.RevokeJoinTokenResponse]{
 			Traits: service.Traits{Service: wire.ServiceName, Name: "RevokeJoinToken", Operator: "kmsd:RevokeJoinToken"},
 			Params: func(in *wire.RevokeJoinTokenRequest, p *audit.Params) { p.String("tokenId", in.TokenID) },
 			Write:  revokeJoinToken,
 			Repeat: emptyResponse[wire.RevokeJoinTokenResponse],
-		}.Row(),
+		}.Operation(),
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	wire "github.com/kmsd/kmsd/wire/admin"
 )
 
-func trafficOp(cfg Config) *service.Row {
+func trafficOp(cfg Config) *service.Operation {
 	return service.Op[wire.GetTrafficRequest, wire.GetTrafficResponse]{
 		Traits: service.Traits{Service: wire.ServiceName, Name: "GetTraffic", Operator: "kmsd:GetTraffic"},
 		Read: func(ctx context.Context, _ *service.Request, _ *wire.GetTrafficRequest) (*wire.GetTrafficResponse, error) {
@@ -17,7 +17,7 @@ func trafficOp(cfg Config) *service.Row {
 			}
 			return cfg.Traffic(ctx), nil
 		},
-	}.Row()
+	}.Operation()
 }
 
 var errNotOnThisNode = &awstypes.Error{Code: awstypes.CodeUnsupportedOperation, Message: "The operation is not available on this node."}

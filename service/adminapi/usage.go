@@ -8,14 +8,14 @@ import (
 	wire "github.com/kmsd/kmsd/wire/admin"
 )
 
-func (a *api) usageOp() *service.Row {
+func (a *api) usageOp() *service.Operation {
 	return service.Op[wire.GetUsageRequest, wire.GetUsageResponse]{
 		Traits: service.Traits{Service: wire.ServiceName, Name: "GetUsage", Operator: "kmsd:GetUsage", Local: true},
 		Params: usageParams,
 		Read: func(ctx context.Context, _ *service.Request, in *wire.GetUsageRequest) (*wire.GetUsageResponse, error) {
 			return a.node.Usage(ctx, in)
 		},
-	}.Row()
+	}.Operation()
 }
 
 func usageParams(in *wire.GetUsageRequest, p *audit.Params) {

@@ -12,8 +12,8 @@ import (
 	wire "github.com/kmsd/kmsd/wire/iam"
 )
 
-func (a *api) accessKeyOps() []*service.Row {
-	return []*service.Row{
+func (a *api) accessKeyOps() []*service.Operation {
+	return []*service.Operation{
 		iamOp("CreateAccessKey", service.Op[wire.CreateAccessKeyRequest, wire.CreateAccessKeyResponse]{
 			Traits: service.Traits{Once: true}, On: onUserOrCaller(func(in *wire.CreateAccessKeyRequest) *string { return in.UserName }),
 			Params: func(in *wire.CreateAccessKeyRequest, p *audit.Params) { p.OptString("userName", in.UserName) },
@@ -116,7 +116,7 @@ func (a *api) seal(id, secret string) (sealed []byte, term uint32, err error) {
 }
 
 // repeatAccessKey rebuilds a lost response from the sealed secret in the state.
-func (a *api) repeatAccessKey(r *service.Request, once *fsm.Once) (*wire.CreateAccessKeyResponse, error) {
+func (a *api) repeatAccessKey(r *service.Request, once *fsm.IdempotencyRecord) (*wire.CreateAccessKeyResponse, error) {
 	if len(once.IDs) != 1 {
 		return nil, fmt.Errorf("kmsd: exactly-once entry of CreateAccessKey names %d keys", len(once.IDs))
 	}

@@ -12,8 +12,8 @@ import (
 )
 
 // accountOps are the operations on the account itself.
-func accountOps() []*service.Row {
-	return []*service.Row{
+func accountOps() []*service.Operation {
+	return []*service.Operation{
 		iamOp("CreateAccountAlias", service.Op[wire.CreateAccountAliasRequest, service.None]{
 			Traits: service.Traits{Once: true}, Params: named("accountAlias", func(in *wire.CreateAccountAliasRequest) string { return in.AccountAlias }),
 			Write: createAccountAlias,

@@ -17,8 +17,8 @@ type attachCall struct {
 	owner, arn string
 }
 
-func attachedOps() []*service.Row {
-	return []*service.Row{
+func attachedOps() []*service.Operation {
+	return []*service.Operation{
 		attach("AttachUserPolicy", fsm.KindUser, func(in *wire.AttachUserPolicyRequest) attachCall {
 			return attachCall{in.UserName, in.PolicyArn}
 		}),
@@ -55,7 +55,7 @@ func attachedOps() []*service.Row {
 	}
 }
 
-func attach[In any](name string, kind fsm.IdentityKind, of func(*In) attachCall) *service.Row {
+func attach[In any](name string, kind fsm.IdentityKind, of func(*In) attachCall) *service.Operation {
 	return attachment(name, kind, of, false, func(r *service.Request, i *fsm.Identity, arn string) (fsm.Args, error) {
 		if err := checkBoundary(r, arn); err != nil {
 			return nil, err
@@ -68,7 +68,7 @@ func attach[In any](name string, kind fsm.IdentityKind, of func(*In) attachCall)
 	})
 }
 
-func detach[In any](name string, kind fsm.IdentityKind, of func(*In) attachCall) *service.Row {
+func detach[In any](name string, kind fsm.IdentityKind, of func(*In) attachCall) *service.Operation {
 	return attachment(name, kind, of, true, func(_ *service.Request, i *fsm.Identity, arn string) (fsm.Args, error) {
 		at := slices.Index(i.Attached, arn)
 		if at < 0 {
@@ -81,7 +81,7 @@ func detach[In any](name string, kind fsm.IdentityKind, of func(*In) attachCall)
 // attachment describes a call that attaches or detaches a policy.
 func attachment[In any](
 	name string, kind fsm.IdentityKind, of func(*In) attachCall, once bool, change func(*service.Request, *fsm.Identity, string) (fsm.Args, error),
-) *service.Row {
+) *service.Operation {
 	return iamOp(name, service.Op[In, service.None]{
 		Traits: service.Traits{Once: once, Bounded: true}, On: on(kind, func(in *In) string { return of(in).owner }),
 		Conditions: func(in *In, key string) []string {
@@ -114,7 +114,7 @@ type attachedList struct {
 	page   pager
 }
 
-func listAttached[In, Out any](name string, kind fsm.IdentityKind, of func(*In) attachedList, show func(listed[wire.AttachedPolicy]) *Out) *service.Row {
+func listAttached[In, Out any](name string, kind fsm.IdentityKind, of func(*In) attachedList, show func(listed[wire.AttachedPolicy]) *Out) *service.Operation {
 	return iamOp(name, service.Op[In, Out]{
 		On: on(kind, func(in *In) string { return of(in).owner }),
 		Params: func(in *In, p *audit.Params) {

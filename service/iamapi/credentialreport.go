@@ -16,8 +16,8 @@ import (
 
 // credentialReportOps returns the credential report operations. The report is generated when it is
 // fetched, so any node can serve it, and GenerateCredentialReport has nothing to start.
-func credentialReportOps() []*service.Row {
-	return []*service.Row{
+func credentialReportOps() []*service.Operation {
+	return []*service.Operation{
 		iamOp("GenerateCredentialReport", service.Op[wire.GenerateCredentialReportRequest, wire.GenerateCredentialReportResponse]{
 			Read: func(_ context.Context, r *service.Request, _ *wire.GenerateCredentialReportRequest) (*wire.GenerateCredentialReportResponse, error) {
 				if _, more := r.View.Identities(r.Principal.Account, fsm.KindUser, "", maxReported); more {

@@ -66,9 +66,9 @@ func TestRefusedTokensAreBounded(t *testing.T) {
 		t.Errorf("%d records of 25 successful calls", n)
 	}
 
-	f.Trail.Fault = func(*audit.Record) error { return errors.New("disk full") }
+	f.AuditLog.Fault = func(*audit.Record) error { return errors.New("disk full") }
 	f.Service.Flush(context.Background())
-	f.Trail.Fault = nil
+	f.AuditLog.Fault = nil
 	f.Advance(time.Second)
 	f.exchange(t, stranger)
 	f.Service.Flush(context.Background())

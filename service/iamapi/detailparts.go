@@ -50,7 +50,7 @@ func (d *details) identities(kind fsm.IdentityKind) source[detailEntry] {
 
 // partAfter returns the part that follows the one with that end; "" asks for the first part.
 func (d *details) partAfter(i *fsm.Identity, end string) (part identityPart) {
-	var budget service.Budget
+	var budget service.PageLimit
 	var more bool
 	part.inline, end, more = d.inlineAfter(i, end, &budget)
 	if !more && i.Kind == fsm.KindRole {
@@ -65,7 +65,7 @@ func (d *details) partAfter(i *fsm.Identity, end string) (part identityPart) {
 // inlineAfter returns the inline policies that follow a part's end and fit on the page, and the new
 // end. Their cursors are hashes of their names, because a group name and a policy name together can
 // be too long for a marker.
-func (d *details) inlineAfter(i *fsm.Identity, end string, budget *service.Budget) (out []wire.PolicyDetail, _ string, more bool) {
+func (d *details) inlineAfter(i *fsm.Identity, end string, budget *service.PageLimit) (out []wire.PolicyDetail, _ string, more bool) {
 	cursors := map[string]int{}
 	for n, p := range i.Inline {
 		sum := sha256.Sum256([]byte(strings.ToLower(p.Name)))
@@ -89,7 +89,7 @@ func (d *details) inlineAfter(i *fsm.Identity, end string, budget *service.Budge
 }
 
 // profilesAfter is inlineAfter for the instance profiles of a role.
-func (d *details) profilesAfter(role *fsm.Identity, end string, budget *service.Budget) (out []wire.InstanceProfile, _ string, more bool) {
+func (d *details) profilesAfter(role *fsm.Identity, end string, budget *service.PageLimit) (out []wire.InstanceProfile, _ string, more bool) {
 	out = []wire.InstanceProfile{} // included in the response even if it is empty
 	name, ok := strings.CutPrefix(end, inProfiles)
 	if !ok {

@@ -12,8 +12,8 @@ import (
 	wire "github.com/kmsd/kmsd/wire/iam"
 )
 
-func detailOps() []*service.Row {
-	return []*service.Row{
+func detailOps() []*service.Operation {
+	return []*service.Operation{
 		iamOp("GetAccountAuthorizationDetails", service.Op[wire.GetAccountAuthorizationDetailsRequest, wire.GetAccountAuthorizationDetailsResponse]{
 			Params: func(in *wire.GetAccountAuthorizationDetailsRequest, p *audit.Params) {
 				if len(in.Filter) > 0 {

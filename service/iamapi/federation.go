@@ -11,7 +11,7 @@ import (
 
 // federationOp describes GetFederationToken, with which a user delegates some of its permissions to
 // a federated user who has no IAM identity.
-func (a *api) federationOp() *service.Row {
+func (a *api) federationOp() *service.Operation {
 	return service.Op[wire.GetFederationTokenRequest, wire.GetFederationTokenResponse]{
 		Traits: service.Traits{Service: "sts", Name: "GetFederationToken", Identity: "sts:GetFederationToken", Temporary: true},
 		On: func(r *service.Request, in *wire.GetFederationTokenRequest) service.Resource {
@@ -31,7 +31,7 @@ func (a *api) federationOp() *service.Row {
 			boundsParams(in.Policy, in.PolicyArns, in.Tags, p)
 		},
 		Read: a.getFederationToken,
-	}.Row()
+	}.Operation()
 }
 
 func (a *api) getFederationToken(_ context.Context, r *service.Request, in *wire.GetFederationTokenRequest) (*wire.GetFederationTokenResponse, error) {
@@ -69,11 +69,11 @@ func (a *api) getFederationToken(_ context.Context, r *service.Request, in *wire
 
 // decodeOp describes DecodeAuthorizationMessage, which rejects every message. The services that
 // kmsd implements never put an encoded message into their errors, here or in AWS.
-func decodeOp() *service.Row {
+func decodeOp() *service.Operation {
 	return service.Op[wire.DecodeAuthorizationMessageRequest, wire.DecodeAuthorizationMessageResponse]{
 		Traits: service.Traits{Service: "sts", Name: "DecodeAuthorizationMessage", Identity: "sts:DecodeAuthorizationMessage"},
 		Read: func(context.Context, *service.Request, *wire.DecodeAuthorizationMessageRequest) (*wire.DecodeAuthorizationMessageResponse, error) {
 			return nil, &awstypes.Error{Code: awstypes.CodeInvalidEncodedMessage, Message: "Message is not valid"}
 		},
-	}.Row()
+	}.Operation()
 }

@@ -11,8 +11,8 @@ import (
 	wire "github.com/kmsd/kmsd/wire/iam"
 )
 
-func groupOps() []*service.Row {
-	return []*service.Row{
+func groupOps() []*service.Operation {
+	return []*service.Operation{
 		iamOp("CreateGroup", service.Op[wire.CreateGroupRequest, wire.CreateGroupResponse]{
 			Traits: service.Traits{Once: true, Makes: true},
 			On:     onNew(fsm.KindGroup, func(in *wire.CreateGroupRequest) (*string, string) { return in.Path, in.GroupName }),
@@ -94,7 +94,7 @@ func createGroup(_ context.Context, r *service.Request, in *wire.CreateGroupRequ
 	return fsm.CreateIdentity{Identity: i}, createdGroup(r, &i), nil
 }
 
-func repeatGroup(r *service.Request, once *fsm.Once) (*wire.CreateGroupResponse, error) {
+func repeatGroup(r *service.Request, once *fsm.IdempotencyRecord) (*wire.CreateGroupResponse, error) {
 	i, err := created(r, once)
 	if err != nil {
 		return nil, err

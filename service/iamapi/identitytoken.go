@@ -29,7 +29,7 @@ const (
 
 // identityTokenOp describes GetWebIdentityToken, which issues a token that proves the caller's
 // identity to other services.
-func (a *api) identityTokenOp() *service.Row {
+func (a *api) identityTokenOp() *service.Operation {
 	return service.Op[wire.GetWebIdentityTokenRequest, wire.GetWebIdentityTokenResponse]{
 		Traits: service.Traits{Service: "sts", Name: "GetWebIdentityToken", Identity: "sts:GetWebIdentityToken", Temporary: true},
 		On: func(r *service.Request, _ *wire.GetWebIdentityTokenRequest) service.Resource {
@@ -49,7 +49,7 @@ func (a *api) identityTokenOp() *service.Row {
 			boundsParams(nil, nil, in.Tags, p)
 		},
 		Read: a.getWebIdentityToken,
-	}.Row()
+	}.Operation()
 }
 
 // checkIdentityToken validates the parameters, and rejects those that require a kind of session

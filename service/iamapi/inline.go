@@ -30,8 +30,8 @@ func (c inlineCall) record(kind fsm.IdentityKind, p *audit.Params) {
 	}
 }
 
-func inlineOps() []*service.Row {
-	return []*service.Row{
+func inlineOps() []*service.Operation {
+	return []*service.Operation{
 		putInline("PutUserPolicy", fsm.KindUser, func(in *wire.PutUserPolicyRequest) inlineCall {
 			return inlineCall{in.UserName, in.PolicyName, in.PolicyDocument}
 		}),
@@ -83,7 +83,7 @@ func inlineOps() []*service.Row {
 	}
 }
 
-func putInline[In any](name string, kind fsm.IdentityKind, of func(*In) inlineCall) *service.Row {
+func putInline[In any](name string, kind fsm.IdentityKind, of func(*In) inlineCall) *service.Operation {
 	return iamOp(name, service.Op[In, service.None]{
 		Traits: service.Traits{Bounded: true}, On: on(kind, func(in *In) string { return of(in).owner }),
 		Params: func(in *In, p *audit.Params) { of(in).record(kind, p) },
@@ -103,7 +103,7 @@ func putInline[In any](name string, kind fsm.IdentityKind, of func(*In) inlineCa
 	})
 }
 
-func getInline[In, Out any](name string, kind fsm.IdentityKind, of func(*In) inlineCall, show func(inlineCall) *Out) *service.Row {
+func getInline[In, Out any](name string, kind fsm.IdentityKind, of func(*In) inlineCall, show func(inlineCall) *Out) *service.Operation {
 	return iamOp(name, service.Op[In, Out]{
 		On:     on(kind, func(in *In) string { return of(in).owner }),
 		Params: func(in *In, p *audit.Params) { of(in).record(kind, p) },
@@ -117,7 +117,7 @@ func getInline[In, Out any](name string, kind fsm.IdentityKind, of func(*In) inl
 	})
 }
 
-func deleteInline[In any](name string, kind fsm.IdentityKind, of func(*In) inlineCall) *service.Row {
+func deleteInline[In any](name string, kind fsm.IdentityKind, of func(*In) inlineCall) *service.Operation {
 	return iamOp(name, service.Op[In, service.None]{
 		Traits: service.Traits{Once: true, Bounded: true}, On: on(kind, func(in *In) string { return of(in).owner }),
 		Params: func(in *In, p *audit.Params) { of(in).record(kind, p) },
@@ -131,7 +131,7 @@ func deleteInline[In any](name string, kind fsm.IdentityKind, of func(*In) inlin
 	})
 }
 
-func listInline[In, Out any](name string, kind fsm.IdentityKind, of func(*In) (string, pager), show func(listed[string]) *Out) *service.Row {
+func listInline[In, Out any](name string, kind fsm.IdentityKind, of func(*In) (string, pager), show func(listed[string]) *Out) *service.Operation {
 	return iamOp(name, service.Op[In, Out]{
 		On: on(kind, func(in *In) string {
 			owner, _ := of(in)

@@ -12,8 +12,8 @@ import (
 	wire "github.com/kmsd/kmsd/wire/iam"
 )
 
-func instanceProfileOps() []*service.Row {
-	return []*service.Row{
+func instanceProfileOps() []*service.Operation {
+	return []*service.Operation{
 		iamOp("CreateInstanceProfile", service.Op[wire.CreateInstanceProfileRequest, wire.CreateInstanceProfileResponse]{
 			Traits: service.Traits{Once: true, Makes: true}, Check: func(in *wire.CreateInstanceProfileRequest) error { return resourceTags.check(in.Tags) },
 			On: func(r *service.Request, in *wire.CreateInstanceProfileRequest) service.Resource {
@@ -189,7 +189,7 @@ func createInstanceProfile(
 	return fsm.CreateInstanceProfile{Profile: p}, out, err
 }
 
-func repeatInstanceProfile(r *service.Request, once *fsm.Once) (*wire.CreateInstanceProfileResponse, error) {
+func repeatInstanceProfile(r *service.Request, once *fsm.IdempotencyRecord) (*wire.CreateInstanceProfileResponse, error) {
 	if len(once.IDs) != 2 {
 		return nil, fmt.Errorf("kmsd: exactly-once entry of CreateInstanceProfile has %d parts", len(once.IDs))
 	}

@@ -17,12 +17,12 @@ import (
 
 // issuerOps returns the operations on an account's token issuer: the IAM operations, and the public
 // ones for discovering its keys.
-func (a *api) issuerOps() []*service.Row {
-	return []*service.Row{
+func (a *api) issuerOps() []*service.Operation {
+	return []*service.Operation{
 		iamOp("EnableOutboundWebIdentityFederation",
 			service.Op[wire.EnableOutboundWebIdentityFederationRequest, wire.EnableOutboundWebIdentityFederationResponse]{
 				Traits: service.Traits{Once: true}, Write: a.enableIssuer,
-				Repeat: func(r *service.Request, _ *fsm.Once) (*wire.EnableOutboundWebIdentityFederationResponse, error) {
+				Repeat: func(r *service.Request, _ *fsm.IdempotencyRecord) (*wire.EnableOutboundWebIdentityFederationResponse, error) {
 					return &wire.EnableOutboundWebIdentityFederationResponse{IssuerIdentifier: &accountOf(r).Issuer.URL}, nil
 				},
 			}),
@@ -35,10 +35,10 @@ func (a *api) issuerOps() []*service.Row {
 			}),
 		service.Op[admin.GetIssuerRequest, admin.GetIssuerResponse]{
 			Traits: service.Traits{Service: admin.ServiceName, Name: "GetIssuer", Public: true}, Read: getIssuer,
-		}.Row(),
+		}.Operation(),
 		service.Op[admin.GetIssuerRequest, admin.GetIssuerKeysResponse]{
 			Traits: service.Traits{Service: admin.ServiceName, Name: "GetIssuerKeys", Public: true}, Read: getIssuerKeys,
-		}.Row(),
+		}.Operation(),
 	}
 }
 

@@ -19,8 +19,8 @@ const generateAccessed = "GenerateServiceLastAccessedDetails"
 
 // lastAccessedOps returns the operations that report which services a user, group, role or policy
 // can call, and when it last did. A report is generated when it is fetched.
-func lastAccessedOps() []*service.Row {
-	return []*service.Row{
+func lastAccessedOps() []*service.Operation {
+	return []*service.Operation{
 		iamOp(generateAccessed, service.Op[wire.GenerateServiceLastAccessedDetailsRequest, wire.GenerateServiceLastAccessedDetailsResponse]{
 			On: func(r *service.Request, in *wire.GenerateServiceLastAccessedDetailsRequest) service.Resource {
 				res := service.Resource{ARN: in.Arn}

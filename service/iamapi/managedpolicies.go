@@ -14,8 +14,8 @@ import (
 	wire "github.com/kmsd/kmsd/wire/iam"
 )
 
-func policyOps() []*service.Row {
-	return []*service.Row{
+func policyOps() []*service.Operation {
+	return []*service.Operation{
 		iamOp("CreatePolicy", service.Op[wire.CreatePolicyRequest, wire.CreatePolicyResponse]{
 			Traits: service.Traits{Once: true, Makes: true}, Check: func(in *wire.CreatePolicyRequest) error { return resourceTags.check(in.Tags) },
 			On: func(r *service.Request, in *wire.CreatePolicyRequest) service.Resource {
@@ -195,7 +195,7 @@ func createPolicy(_ context.Context, r *service.Request, in *wire.CreatePolicyRe
 	return fsm.CreateManagedPolicy{Policy: p, Texts: []string{in.PolicyDocument}}, createdPolicy(r, &p), nil
 }
 
-func repeatPolicy(r *service.Request, once *fsm.Once) (*wire.CreatePolicyResponse, error) {
+func repeatPolicy(r *service.Request, once *fsm.IdempotencyRecord) (*wire.CreatePolicyResponse, error) {
 	p, err := madePolicy(r, once, 2)
 	if err != nil {
 		return nil, err
@@ -205,7 +205,7 @@ func repeatPolicy(r *service.Request, once *fsm.Once) (*wire.CreatePolicyRespons
 
 // madePolicy returns the policy that an earlier command created or added a version to, for the
 // response to a retry. n is the number of identifiers that the command recorded.
-func madePolicy(r *service.Request, once *fsm.Once, n int) (*fsm.ManagedPolicy, error) {
+func madePolicy(r *service.Request, once *fsm.IdempotencyRecord, n int) (*fsm.ManagedPolicy, error) {
 	if len(once.IDs) != n {
 		return nil, fmt.Errorf("kmsd: exactly-once entry of %s has %d identifiers", r.Operation, len(once.IDs))
 	}

@@ -19,8 +19,8 @@ const httpsScheme = "https://"
 // openIDKind is the prefix of the resource in a provider's ARN.
 const openIDKind = "oidc-provider/"
 
-func openIDOps() []*service.Row {
-	return []*service.Row{
+func openIDOps() []*service.Operation {
+	return []*service.Operation{
 		iamOp("CreateOpenIDConnectProvider", service.Op[wire.CreateOpenIDConnectProviderRequest, wire.CreateOpenIDConnectProviderResponse]{
 			Traits: service.Traits{Once: true, Makes: true}, Check: checkNewProvider,
 			On: func(r *service.Request, in *wire.CreateOpenIDConnectProviderRequest) service.Resource {
@@ -111,7 +111,7 @@ const providerParam = "openIDConnectProviderArn"
 
 // providerOp completes the descriptor of an operation on one provider, which need not exist. o
 // records the parameters other than the ARN.
-func providerOp[In, Out any](name string, arn func(*In) string, o service.Op[In, Out]) *service.Row {
+func providerOp[In, Out any](name string, arn func(*In) string, o service.Op[In, Out]) *service.Operation {
 	return opByARN(name, providerParam, arn, o, func(r *service.Request, arn string) ([]fsm.Tag, error) {
 		p, err := openIDProvider(r, arn)
 		if err != nil {
@@ -124,7 +124,7 @@ func providerOp[In, Out any](name string, arn func(*In) string, o service.Op[In,
 // opByARN is providerOp for any kind of provider. param is CloudTrail's name of the ARN.
 func opByARN[In, Out any](
 	name, param string, arn func(*In) string, o service.Op[In, Out], tagsOf func(*service.Request, string) ([]fsm.Tag, error),
-) *service.Row {
+) *service.Operation {
 	others := o.Params
 	o.Params = func(in *In, p *audit.Params) {
 		p.String(param, arn(in))
@@ -144,7 +144,7 @@ func opByARN[In, Out any](
 
 // providerUpdate is providerOp for a call that changes the provider. change must replace the
 // provider's slices instead of modifying them.
-func providerUpdate[In any](name string, arn func(*In) string, o service.Op[In, service.None], change func(*In, *fsm.OpenIDProvider)) *service.Row {
+func providerUpdate[In any](name string, arn func(*In) string, o service.Op[In, service.None], change func(*In, *fsm.OpenIDProvider)) *service.Operation {
 	o.Write = func(_ context.Context, r *service.Request, in *In) (fsm.Args, *service.None, error) {
 		p, err := openIDProvider(r, arn(in))
 		if err != nil {

@@ -13,9 +13,9 @@ import (
 )
 
 // iamOp completes the descriptor of an IAM operation, which requires the action of the same name.
-func iamOp[In, Out any](name string, o service.Op[In, Out]) *service.Row {
+func iamOp[In, Out any](name string, o service.Op[In, Out]) *service.Operation {
 	o.Service, o.Name, o.Identity = "iam", name, "iam:"+name
-	return o.Row()
+	return o.Operation()
 }
 
 // A resource function resolves the target of a call.
@@ -86,7 +86,7 @@ func changed(i *fsm.Identity, change func(*fsm.Identity)) fsm.SetIdentity {
 }
 
 // created returns the identity that an earlier command created, for the response to a retry.
-func created(r *service.Request, once *fsm.Once) (*fsm.Identity, error) {
+func created(r *service.Request, once *fsm.IdempotencyRecord) (*fsm.Identity, error) {
 	for _, id := range once.IDs {
 		if i, ok := r.View.Identity(id); ok {
 			return i, nil

@@ -18,7 +18,7 @@ var stsActions = map[string]string{"GetCallerIdentity": "", "AssumeRole": "", "A
 func TestSTSRows(t *testing.T) {
 	t.Parallel()
 	var names []string
-	for _, r := range iamapi.Rows(iamapi.Config{}) {
+	for _, r := range iamapi.Operations(iamapi.Config{}) {
 		if r.Service != "sts" {
 			continue
 		}
@@ -39,7 +39,7 @@ func TestSTSRows(t *testing.T) {
 // calls reads leave the state unchanged.
 func TestIAMRows(t *testing.T) {
 	t.Parallel()
-	for _, r := range iamapi.Rows(iamapi.Config{}) {
+	for _, r := range iamapi.Operations(iamapi.Config{}) {
 		if r.Service != "iam" {
 			continue
 		}

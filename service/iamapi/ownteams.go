@@ -23,11 +23,11 @@ const (
 )
 
 // ownTeamsOp describes ListOwnTeams, which tells the holder of an ID token which teams admit it.
-func (a *api) ownTeamsOp() *service.Row {
+func (a *api) ownTeamsOp() *service.Operation {
 	return service.Op[admin.ListOwnTeamsRequest, admin.ListOwnTeamsResponse]{
 		Traits:   service.Traits{Service: admin.ServiceName, Name: "ListOwnTeams", Open: true},
 		Identify: a.identifyMember, Read: a.listOwnTeams,
-	}.Row()
+	}.Operation()
 }
 
 func (a *api) identifyMember(ctx context.Context, r *service.Request, in *admin.ListOwnTeamsRequest) (awstypes.Principal, any, error) {

@@ -101,7 +101,7 @@ func scan[E, T any](p pager, next source[E], cursor func(E) string, keep func(E)
 		return listed[T]{}, err
 	}
 	out := listed[T]{items: []T{}}
-	var budget service.Budget
+	var budget service.PageLimit
 	for last, more := "", true; more; {
 		var found []E
 		found, more = next(after, p.limit())

@@ -260,7 +260,7 @@ func TestSessionsFromBeforeTheUpgrade(t *testing.T) {
 	t.Parallel()
 	f := trustIssuer(t)
 	provider, _ := f.Machine.View().OpenIDProvider(testkit.Account, f.issuer.Name)
-	f.Solo = testkit.StartInVersion(t, fsm.People-1)
+	f.Solo = testkit.StartInVersion(t, fsm.VersionPeople-1)
 	f.Apply(t, fsm.CreateOpenIDProvider{Provider: fsm.OpenIDProvider{
 		Account: provider.Account, URL: provider.URL, ClientIDs: provider.ClientIDs, Thumbprints: provider.Thumbprints,
 	}})
@@ -273,7 +273,7 @@ func TestSessionsFromBeforeTheUpgrade(t *testing.T) {
 	if a := f.Admin(t, testkit.Root, "BlockSubject", adaBody); !strings.Contains(fmt.Sprint(a.Refusal, a.Err), "being upgraded") {
 		t.Errorf("got %v, %v", a.Refusal, a.Err)
 	}
-	f.Apply(t, fsm.VersionBump{Version: fsm.People})
+	f.Apply(t, fsm.VersionBump{Version: fsm.VersionPeople})
 	after := chainToFar(t, f.Solo, ada)
 	mustAdmin(t, f.Solo, testkit.Root, "BlockSubject", adaBody)
 	wantValid(t, f.Solo, false, ada, after)

@@ -109,7 +109,7 @@ func TestSearchesFindOnlyTheVerifiedPerson(t *testing.T) {
 
 func TestSearchesFindAUsersSessions(t *testing.T) {
 	t.Parallel()
-	for _, version := range []uint32{fsm.People - 1, fsm.People} {
+	for _, version := range []uint32{fsm.VersionPeople - 1, fsm.VersionPeople} {
 		s, all := testkit.StartInVersion(t, version), allow(`"*"`, "*", "")
 		bob, id := s.NewUser(t, testkit.Account, "/staff/bob", all)
 		namesake, _ := s.NewUser(t, testkit.Account, id, all)
@@ -122,7 +122,7 @@ func TestSearchesFindAUsersSessions(t *testing.T) {
 		s.MustAs(t, sessionFrom(t, s, bob, "GetFederationToken", "Name", "three", "Policy", all), "ListKeys", "{}")
 
 		want := "AssumeRole GetParameter AssumeRole CreateKey GetFederationToken ListKeys"
-		if version < fsm.People {
+		if version < fsm.VersionPeople {
 			want = "AssumeRole GetFederationToken ListKeys"
 		}
 		for _, name := range []string{"bob", id, "arn:aws:iam::" + testkit.Account + ":user/staff/bob"} {
@@ -131,7 +131,7 @@ func TestSearchesFindAUsersSessions(t *testing.T) {
 		wantSearch(t, s, testkit.Root, `"principal":"bob"`, want)
 		wantSearch(t, s, testkit.Root, `"subject":"`+id+`"`, "")
 		page := adminResult[admin.SearchEventsResponse](t, s.Admin(t, testkit.Root, "SearchEvents", `{"valuesRead":true,"user":"bob"}`))
-		if len(page.ValuesRead.Values) != 1 || page.Incomplete != (version < fsm.People) {
+		if len(page.ValuesRead.Values) != 1 || page.Incomplete != (version < fsm.VersionPeople) {
 			t.Errorf("version %d: got %+v", version, page.ValuesRead)
 		}
 	}
@@ -140,7 +140,7 @@ func TestSearchesFindAUsersSessions(t *testing.T) {
 // A new leader writes a record from its replicated form, which earlier releases must be able to decode.
 func TestReplicatedRecordNamesThePerson(t *testing.T) {
 	t.Parallel()
-	for _, version := range []uint32{fsm.People - 1, fsm.People} {
+	for _, version := range []uint32{fsm.VersionPeople - 1, fsm.VersionPeople} {
 		s := testkit.StartInVersion(t, version)
 		f := trustIssuerIn(t, s)
 		role(t, s, testkit.Account, "/svc/App", f.trust(exchange, ""), allowKMS)
@@ -150,7 +150,7 @@ func TestReplicatedRecordNamesThePerson(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := string(record.AppendJSON(nil)); strings.Contains(got, subject) != (version == fsm.People) {
+		if got := string(record.AppendJSON(nil)); strings.Contains(got, subject) != (version == fsm.VersionPeople) {
 			t.Errorf("version %d: got %s", version, got)
 		}
 		wantSearch(t, s, testkit.Root, `"subject":"`+subject+`"`, "AssumeRoleWithWebIdentity CreateKey")

@@ -16,8 +16,8 @@ import (
 
 // outlineOps returns the operations that report which condition keys and services policies refer
 // to. As with the simulator, audit records omit the policies.
-func outlineOps() []*service.Row {
-	return []*service.Row{
+func outlineOps() []*service.Operation {
+	return []*service.Operation{
 		iamOp("GetContextKeysForCustomPolicy", service.Op[wire.GetContextKeysForCustomPolicyRequest, wire.GetContextKeysForCustomPolicyResponse]{
 			Read: func(
 				ctx context.Context, r *service.Request, in *wire.GetContextKeysForCustomPolicyRequest,
@@ -177,7 +177,7 @@ func contextKeys(ctx context.Context, r *service.Request, policies []string, per
 
 func listContextKeys(policies []string, perPolicy bool) ([]string, error) {
 	keys, seen := []string{}, map[string]bool{}
-	var budget service.Budget
+	var budget service.PageLimit
 	parsed := map[string][]string{} // many policies can share one text
 	for _, text := range policies {
 		if _, ok := parsed[text]; !ok {

@@ -15,8 +15,8 @@ import (
 	wire "github.com/kmsd/kmsd/wire/iam"
 )
 
-func policyListOps() []*service.Row {
-	return []*service.Row{
+func policyListOps() []*service.Operation {
+	return []*service.Operation{
 		iamOp("ListPolicies", service.Op[wire.ListPoliciesRequest, wire.ListPoliciesResponse]{
 			On: func(r *service.Request, in *wire.ListPoliciesRequest) service.Resource {
 				path := pathOr(in.PathPrefix)

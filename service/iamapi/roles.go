@@ -14,8 +14,8 @@ import (
 	wire "github.com/kmsd/kmsd/wire/iam"
 )
 
-func roleOps() []*service.Row {
-	return []*service.Row{
+func roleOps() []*service.Operation {
+	return []*service.Operation{
 		iamOp("CreateRole", service.Op[wire.CreateRoleRequest, wire.CreateRoleResponse]{
 			Traits: service.Traits{Once: true, Makes: true},
 			Check: func(in *wire.CreateRoleRequest) error {
@@ -199,7 +199,7 @@ func createRole(_ context.Context, r *service.Request, in *wire.CreateRoleReques
 	return fsm.CreateIdentity{Identity: i, Texts: []string{text}}, out, err
 }
 
-func repeatRole(r *service.Request, once *fsm.Once) (*wire.CreateRoleResponse, error) {
+func repeatRole(r *service.Request, once *fsm.IdempotencyRecord) (*wire.CreateRoleResponse, error) {
 	i, err := created(r, once)
 	if err != nil {
 		return nil, err

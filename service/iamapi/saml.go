@@ -17,7 +17,7 @@ import (
 // samlAction is the permission to exchange an assertion for a session.
 const samlAction = "sts:AssumeRoleWithSAML"
 
-func (a *api) samlOp() *service.Row {
+func (a *api) samlOp() *service.Operation {
 	return service.Op[wire.AssumeRoleWithSAMLRequest, wire.AssumeRoleWithSAMLResponse]{
 		Traits:   service.Traits{Service: "sts", Name: "AssumeRoleWithSAML", Open: true, Stale: true},
 		Identify: identifyBySAML,
@@ -28,7 +28,7 @@ func (a *api) samlOp() *service.Row {
 			boundsParams(in.Policy, in.PolicyArns, nil, p)
 		},
 		Read: a.assumeRoleWithSAML,
-	}.Row()
+	}.Operation()
 }
 
 // samlProof is the verified assertion that authenticated a caller.

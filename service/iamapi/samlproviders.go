@@ -14,8 +14,8 @@ import (
 	wire "github.com/kmsd/kmsd/wire/iam"
 )
 
-func samlProviderOps() []*service.Row {
-	return []*service.Row{
+func samlProviderOps() []*service.Operation {
+	return []*service.Operation{
 		iamOp("CreateSAMLProvider", service.Op[wire.CreateSAMLProviderRequest, wire.CreateSAMLProviderResponse]{
 			Traits: service.Traits{Once: true, Makes: true},
 			Check: func(in *wire.CreateSAMLProviderRequest) error {
@@ -92,7 +92,7 @@ const (
 )
 
 // samlProviderOp is providerOp for a SAML provider.
-func samlProviderOp[In, Out any](name string, arn func(*In) string, o service.Op[In, Out]) *service.Row {
+func samlProviderOp[In, Out any](name string, arn func(*In) string, o service.Op[In, Out]) *service.Operation {
 	return opByARN(name, samlParam, arn, o, func(r *service.Request, arn string) ([]fsm.Tag, error) {
 		p, err := samlProvider(r, arn)
 		return p.Tags, err

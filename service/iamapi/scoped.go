@@ -16,7 +16,7 @@ const maxScopes = 3
 
 // scopedOp describes GetScopedCredentials, with which a session creates a more restricted copy of
 // itself to pass on.
-func (a *api) scopedOp() *service.Row {
+func (a *api) scopedOp() *service.Operation {
 	return service.Op[wire.GetScopedCredentialsRequest, wire.GetScopedCredentialsResponse]{
 		Traits: service.Traits{Service: "sts", Name: "GetScopedCredentials", Identity: "sts:GetScopedCredentials", Temporary: true},
 		Check: func(in *wire.GetScopedCredentialsRequest) error {
@@ -37,7 +37,7 @@ func (a *api) scopedOp() *service.Row {
 			p.OptString("scopedSessionDescription", in.ScopedSessionDescription)
 		},
 		Read: a.getScopedCredentials,
-	}.Row()
+	}.Operation()
 }
 
 func (a *api) getScopedCredentials(_ context.Context, r *service.Request, in *wire.GetScopedCredentialsRequest) (*wire.GetScopedCredentialsResponse, error) {

@@ -19,8 +19,8 @@ import (
 
 // simulateOps are the operations of IAM's policy simulator. Their records have no policies and
 // no values of condition keys, which can be parts of encryption contexts.
-func simulateOps() []*service.Row {
-	return []*service.Row{
+func simulateOps() []*service.Operation {
+	return []*service.Operation{
 		iamOp("SimulatePrincipalPolicy", service.Op[wire.SimulatePrincipalPolicyRequest, wire.SimulatePrincipalPolicyResponse]{
 			On: onPrincipal(func(in *wire.SimulatePrincipalPolicyRequest) string { return in.PolicySourceArn }),
 			Params: func(in *wire.SimulatePrincipalPolicyRequest, p *audit.Params) {
@@ -104,7 +104,7 @@ func (s *simulation) run(ctx context.Context, r *service.Request) (*wire.Simulat
 		return nil, err
 	}
 	out := &wire.SimulateCustomPolicyResponse{EvaluationResults: []wire.EvaluationResult{}}
-	var budget service.Budget
+	var budget service.PageLimit
 	began, all := time.Now(), len(s.actions)*len(s.resources)
 	n := first
 	for ; n < all; n++ {

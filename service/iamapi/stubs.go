@@ -13,8 +13,8 @@ import (
 // stubOps returns the operations that clients call for features that kmsd does not have: passwords,
 // MFA devices, certificates, SSH keys and organizations. They respond as AWS does when there are no
 // such resources.
-func stubOps() []*service.Row {
-	return []*service.Row{
+func stubOps() []*service.Operation {
+	return []*service.Operation{
 		emptyUserList("ListMFADevices", func(in *wire.ListMFADevicesRequest) *string { return in.UserName },
 			wire.ListMFADevicesResponse{IsTruncated: new(false)}),
 		emptyUserList("ListSSHPublicKeys", func(in *wire.ListSSHPublicKeysRequest) *string { return in.UserName },
@@ -85,7 +85,7 @@ func stubOps() []*service.Row {
 }
 
 // emptyUserList describes an operation that lists a kind of resource that no user has.
-func emptyUserList[In, Out any](name string, user func(*In) *string, none Out) *service.Row {
+func emptyUserList[In, Out any](name string, user func(*In) *string, none Out) *service.Operation {
 	return iamOp(name, service.Op[In, Out]{
 		On:     onUserOrCaller(user),
 		Params: func(in *In, p *audit.Params) { p.OptString("userName", user(in)) },
@@ -100,7 +100,7 @@ func emptyUserList[In, Out any](name string, user func(*In) *string, none Out) *
 
 // missingResourceOp describes an operation on a resource that is identified by an ARN parameter and
 // never exists.
-func missingResourceOp[In, Out any](name, param string, arn, message func(*In) string) *service.Row {
+func missingResourceOp[In, Out any](name, param string, arn, message func(*In) string) *service.Operation {
 	return iamOp(name, service.Op[In, Out]{
 		On: func(r *service.Request, in *In) service.Resource {
 			return service.Resource{ARN: arn(in), Missing: true}

@@ -10,8 +10,8 @@ import (
 	wire "github.com/kmsd/kmsd/wire/iam"
 )
 
-func userOps() []*service.Row {
-	return []*service.Row{
+func userOps() []*service.Operation {
+	return []*service.Operation{
 		iamOp("CreateUser", service.Op[wire.CreateUserRequest, wire.CreateUserResponse]{
 			Traits: service.Traits{Once: true, Makes: true}, Check: func(in *wire.CreateUserRequest) error { return checkTags(in.Tags) },
 			On:   onNew(fsm.KindUser, func(in *wire.CreateUserRequest) (*string, string) { return in.Path, in.UserName }),
@@ -172,7 +172,7 @@ func createUser(_ context.Context, r *service.Request, in *wire.CreateUserReques
 	return fsm.CreateIdentity{Identity: i}, createdUser(r, &i), nil
 }
 
-func repeatUser(r *service.Request, once *fsm.Once) (*wire.CreateUserResponse, error) {
+func repeatUser(r *service.Request, once *fsm.IdempotencyRecord) (*wire.CreateUserResponse, error) {
 	i, err := created(r, once)
 	if err != nil {
 		return nil, err

@@ -22,8 +22,8 @@ import (
 // (AWS IAM: "Versioning IAM policies").
 const firstVersion = "v1"
 
-func policyVersionOps() []*service.Row {
-	return []*service.Row{
+func policyVersionOps() []*service.Operation {
+	return []*service.Operation{
 		iamOp("CreatePolicyVersion", service.Op[wire.CreatePolicyVersionRequest, wire.CreatePolicyVersionResponse]{
 			Traits: service.Traits{Once: true}, On: onPolicy(func(in *wire.CreatePolicyVersionRequest) string { return in.PolicyArn }),
 			Params: func(in *wire.CreatePolicyVersionRequest, p *audit.Params) {
@@ -90,7 +90,7 @@ func createPolicyVersion(_ context.Context, r *service.Request, in *wire.CreateP
 	return command, createdVersion(r, &version, isDefault), nil
 }
 
-func repeatPolicyVersion(r *service.Request, once *fsm.Once) (*wire.CreatePolicyVersionResponse, error) {
+func repeatPolicyVersion(r *service.Request, once *fsm.IdempotencyRecord) (*wire.CreatePolicyVersionResponse, error) {
 	p, err := madePolicy(r, once, 4)
 	if err != nil {
 		return nil, err

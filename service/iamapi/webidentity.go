@@ -18,7 +18,7 @@ import (
 // webIdentityAction is the permission to exchange a token for a session.
 const webIdentityAction = "sts:AssumeRoleWithWebIdentity"
 
-func (a *api) webIdentityOp() *service.Row {
+func (a *api) webIdentityOp() *service.Operation {
 	return service.Op[wire.AssumeRoleWithWebIdentityRequest, wire.AssumeRoleWithWebIdentityResponse]{
 		Traits:   service.Traits{Service: "sts", Name: "AssumeRoleWithWebIdentity", Open: true, Stale: true},
 		Identify: a.identify,
@@ -30,7 +30,7 @@ func (a *api) webIdentityOp() *service.Row {
 			p.Objects("policyArns", len(in.PolicyArns), func(i int, p *audit.Params) { p.OptString("arn", in.PolicyArns[i].Arn) })
 		},
 		Read: a.assumeRoleWithWebIdentity,
-	}.Row()
+	}.Operation()
 }
 
 // identify authenticates the caller with the token, which must be signed by a provider of the

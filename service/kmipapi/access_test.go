@@ -204,9 +204,9 @@ func TestNoKeyWithoutARecordOrAStableState(t *testing.T) {
 	k := start(t)
 	c := k.client("db")
 	id := c.create()
-	k.Trail.Fault = func(*audit.Record) error { return awstypes.ErrUnavailable }
+	k.AuditLog.Fault = func(*audit.Record) error { return awstypes.ErrUnavailable }
 	c.want(kmip.ResultReasonGeneralFailure, get(id))
-	k.Trail.Fault, k.ReadBarrier = nil, func(uint64) error { return awstypes.ErrUnavailable }
+	k.AuditLog.Fault, k.ReadBarrier = nil, func(uint64) error { return awstypes.ErrUnavailable }
 	c.want(kmip.ResultReasonGeneralFailure, get(id))
 	k.ReadBarrier, k.Down = nil, awstypes.ErrUnavailable
 	c.want(kmip.ResultReasonGeneralFailure, get(id))

@@ -18,12 +18,12 @@ import (
 // pageSize limits the objects on a page of the admin API.
 const pageSize = 500
 
-func adminRows() []*service.Row {
-	return []*service.Row{
+func adminOperations() []*service.Operation {
+	return []*service.Operation{
 		service.Op[admin.CreateKMIPObjectRequest, admin.CreateKMIPObjectResponse]{
 			Traits: service.Traits{
 				Service: admin.ServiceName, Name: "CreateKMIPObject", Identity: "kmip:Create", Quota: quotaCreate,
-				Via: serviceName, Once: true, Makes: true, Since: fsm.KMIPVersion,
+				Via: serviceName, Once: true, Makes: true, Since: fsm.VersionKMIP,
 			},
 			ResourceTraits: objectTraits, On: onClientsNewObject, Check: checkAdminCreate,
 			Params: func(in *admin.CreateKMIPObjectRequest, p *audit.Params) {
@@ -32,17 +32,17 @@ func adminRows() []*service.Row {
 				audit.OptInt(p, "bits", in.Bits)
 			},
 			Write: adminCreate, Repeat: repeatAdminCreate,
-		}.Row(),
+		}.Operation(),
 		service.Op[admin.ListKMIPObjectsRequest, admin.ListKMIPObjectsResponse]{
 			Traits: service.Traits{
-				Service: admin.ServiceName, Name: "ListKMIPObjects", Identity: "kmsd:ListKMIPObjects", Quota: quotaLocate, Since: fsm.KMIPVersion,
+				Service: admin.ServiceName, Name: "ListKMIPObjects", Identity: "kmsd:ListKMIPObjects", Quota: quotaLocate, Since: fsm.VersionKMIP,
 			},
 			Params: func(in *admin.ListKMIPObjectsRequest, p *audit.Params) {
 				p.OptString("group", in.Group)
 				p.OptString("name", in.Name)
 			},
 			Read: adminList,
-		}.Row(),
+		}.Operation(),
 		moveRow(),
 	}
 }
@@ -91,7 +91,7 @@ func adminCreate(ctx context.Context, r *service.Request, in *admin.CreateKMIPOb
 }
 
 // repeatAdminCreate replaces the ID in the ARN, because an SDK's retry has another request ID.
-func repeatAdminCreate(r *service.Request, once *fsm.Once) (*admin.CreateKMIPObjectResponse, error) {
+func repeatAdminCreate(r *service.Request, once *fsm.IdempotencyRecord) (*admin.CreateKMIPObjectResponse, error) {
 	id, arn := once.IDs[0], r.Resource.ARN
 	return &admin.CreateKMIPObjectResponse{ID: id, ARN: arn[:max(0, len(arn)-len(id))] + id}, nil
 }
@@ -107,7 +107,7 @@ func adminList(_ context.Context, r *service.Request, in *admin.ListKMIPObjectsR
 		return nil, validationError("A name can only be looked up in a group.")
 	}
 	out := &admin.ListKMIPObjectsResponse{Objects: []admin.KMIPObject{}}
-	var budget service.Budget
+	var budget service.PageLimit
 	allowedIn := r.RegionFilter()
 	for position, record := range r.View.KMIPObjects(r.Principal.Account, selection, after) {
 		if allowed, err := allowedIn(record.Group.Region); err != nil {

@@ -69,7 +69,7 @@ func TestAdminRefusals(t *testing.T) {
 		}
 	}
 	k.same("objects", k.Machine.Snapshot().KMIPObjects(), 1)
-	old := testkit.StartInVersion(t, fsm.KMIPVersion-1)
+	old := testkit.StartInVersion(t, fsm.VersionKMIP-1)
 	k.same("during an upgrade", old.Admin(t, testkit.Root, "ListKMIPObjects", `{}`).Refusal.Code, awstypes.CodeServiceUnavailable)
 }
 

@@ -141,7 +141,7 @@ func respondWithAttribute(v version, id string, a kmip.Attribute) *response {
 }
 
 // repeatAddAttribute takes the index from the latest instance that has the requested value.
-func repeatAddAttribute(r *service.Request, once *fsm.Once) (*response, error) {
+func repeatAddAttribute(r *service.Request, once *fsm.IdempotencyRecord) (*response, error) {
 	var in request[payloads.AddAttributeRequestPayload]
 	if err := in.Decode(r.Body); err != nil {
 		return nil, err
@@ -158,7 +158,7 @@ func repeatAddAttribute(r *service.Request, once *fsm.Once) (*response, error) {
 	return respondWithAttribute(in.version, once.IDs[0], a), nil
 }
 
-func repeatModifyAttribute(r *service.Request, once *fsm.Once) (*response, error) {
+func repeatModifyAttribute(r *service.Request, once *fsm.IdempotencyRecord) (*response, error) {
 	var in request[payloads.ModifyAttributeRequestPayload]
 	if err := in.Decode(r.Body); err != nil {
 		return nil, err
@@ -167,6 +167,6 @@ func repeatModifyAttribute(r *service.Request, once *fsm.Once) (*response, error
 }
 
 // repeatDeleteAttribute fails, because the response must have the deleted value.
-func repeatDeleteAttribute(*service.Request, *fsm.Once) (*response, error) {
+func repeatDeleteAttribute(*service.Request, *fsm.IdempotencyRecord) (*response, error) {
 	return nil, failure(kmip.ResultReasonGeneralFailure, "The attribute was deleted, but the response was lost between nodes.")
 }

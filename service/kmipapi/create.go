@@ -192,7 +192,7 @@ func respondCreated(id string) *response {
 	return respond(newest, &payloads.CreateResponsePayload{ObjectType: kmip.ObjectTypeSymmetricKey, UniqueIdentifier: id})
 }
 
-func repeatCreate(_ *service.Request, once *fsm.Once) (*response, error) {
+func repeatCreate(_ *service.Request, once *fsm.IdempotencyRecord) (*response, error) {
 	return respondCreated(once.IDs[0]), nil
 }
 

@@ -15,7 +15,7 @@ func (h *Handler) SleepWith(advance func(time.Duration)) {
 }
 
 // LightLocate returns a Locate that fails where the real one continues as heavy work.
-func LightLocate() *service.Row {
+func LightLocate() *service.Operation {
 	type input = request[payloads.LocateRequestPayload]
 	read := func(_ context.Context, r *service.Request, in *input) (*response, error) {
 		s, err := newSearch(r, &in.payload)
@@ -27,5 +27,5 @@ func LightLocate() *service.Row {
 	}
 	return service.Op[input, response]{
 		Traits: traits("Locate", "Locate", quotaLocate), On: onGroup[payloads.LocateRequestPayload], Read: read,
-	}.Row()
+	}.Operation()
 }

@@ -45,7 +45,7 @@ func TestLocateCountsTheWorkOfPolicies(t *testing.T) {
 	t.Parallel()
 	k := start(t)
 	k.Service = k.NewServiceWith(func(c *service.Config) {
-		c.Rows[slices.IndexFunc(c.Rows, func(r *service.Row) bool { return r.Name == "Locate" })] = kmipapi.LightLocate()
+		c.Operations[slices.IndexFunc(c.Operations, func(r *service.Operation) bool { return r.Name == "Locate" })] = kmipapi.LightLocate()
 	})
 	k.handler = kmipapi.NewHandler(k.Service, k.Now)
 	usual := k.client("db")

@@ -103,6 +103,6 @@ func respondWithPair(privateID, publicID string) *response {
 	return respond(newest, &payloads.CreateKeyPairResponsePayload{PrivateKeyUniqueIdentifier: privateID, PublicKeyUniqueIdentifier: publicID})
 }
 
-func repeatCreateKeyPair(_ *service.Request, once *fsm.Once) (*response, error) {
+func repeatCreateKeyPair(_ *service.Request, once *fsm.IdempotencyRecord) (*response, error) {
 	return respondWithPair(once.IDs[0], once.IDs[1]), nil
 }

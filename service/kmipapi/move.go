@@ -12,8 +12,8 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-func moveRow() *service.Row {
-	return valuemove.Row(service.Op[admin.MoveValuesRequest, admin.MoveValuesResponse]{
+func moveRow() *service.Operation {
+	return valuemove.Operation(service.Op[admin.MoveValuesRequest, admin.MoveValuesResponse]{
 		Traits: service.Traits{Name: "MoveKMIPObjects", Via: serviceName},
 	}, moveObjects, "kmsd:ListKMIPClients", "kmsd:ListKMIPObjects")
 }

@@ -76,10 +76,10 @@ const (
 	quotaChange service.Quota = "kmip.ModifyAttribute"
 )
 
-// Rows returns the operations of KMIP, and those of the admin API on objects. generate makes key pairs;
+// Operations returns the operations of KMIP, and those of the admin API on objects. generate makes key pairs;
 // nil means crypto.GenerateKey.
-func Rows(generate func(awstypes.KeySpec) (secret, public []byte, err error)) []*service.Row {
-	return append(adminRows(),
+func Operations(generate func(awstypes.KeySpec) (secret, public []byte, err error)) []*service.Operation {
+	return append(adminOperations(),
 		open("DiscoverVersions", discoverVersions),
 		open("Query", query),
 		creates("Create", create, repeatCreate),
@@ -88,7 +88,7 @@ func Rows(generate func(awstypes.KeySpec) (secret, public []byte, err error)) []
 		service.Op[request[payloads.LocateRequestPayload], response]{
 			Traits: readTraits("Locate", quotaLocate),
 			On:     onGroup[payloads.LocateRequestPayload], Params: recordParams[payloads.LocateRequestPayload], Read: locate,
-		}.Row(),
+		}.Operation(),
 		reads("Get", get),
 		reads("GetAttributes", getAttributes),
 		reads("GetAttributeList", getAttributeList),
@@ -108,11 +108,11 @@ func Rows(generate func(awstypes.KeySpec) (secret, public []byte, err error)) []
 type (
 	readFunc[P any]  = func(context.Context, *service.Request, *request[P]) (*response, error)
 	writeFunc[P any] = func(context.Context, *service.Request, *request[P]) (fsm.Args, *response, error)
-	repeatFunc       = func(*service.Request, *fsm.Once) (*response, error)
+	repeatFunc       = func(*service.Request, *fsm.IdempotencyRecord) (*response, error)
 )
 
 func traits(name, action string, quota service.Quota) service.Traits {
-	return service.Traits{Service: serviceName, Name: name, Identity: serviceName + ":" + action, Quota: quota, Since: fsm.KMIPVersion}
+	return service.Traits{Service: serviceName, Name: name, Identity: serviceName + ":" + action, Quota: quota, Since: fsm.VersionKMIP}
 }
 
 func readTraits(name string, quota service.Quota) service.Traits {
@@ -122,36 +122,36 @@ func readTraits(name string, quota service.Quota) service.Traits {
 }
 
 // open describes an operation that every client may call.
-func open[P any](name string, read readFunc[P]) *service.Row {
-	t := service.Traits{Service: serviceName, Name: name, Open: true, Stale: true, Quota: quotaRead, Since: fsm.KMIPVersion}
-	return service.Op[request[P], response]{Traits: t, Params: recordParams[P], Read: read}.Row()
+func open[P any](name string, read readFunc[P]) *service.Operation {
+	t := service.Traits{Service: serviceName, Name: name, Open: true, Stale: true, Quota: quotaRead, Since: fsm.VersionKMIP}
+	return service.Op[request[P], response]{Traits: t, Params: recordParams[P], Read: read}.Operation()
 }
 
 // reads describes a read of one object.
-func reads[P any](name string, read readFunc[P]) *service.Row {
+func reads[P any](name string, read readFunc[P]) *service.Operation {
 	return service.Op[request[P], response]{
 		Traits: readTraits(name, quotaRead), ResourceTraits: objectTraits, On: onObject[P], Params: recordParams[P], Read: read,
-	}.Row()
+	}.Operation()
 }
 
 // changes describes a write to one object.
-func changes[P any](name, action string, write writeFunc[P], repeat repeatFunc) *service.Row {
+func changes[P any](name, action string, write writeFunc[P], repeat repeatFunc) *service.Operation {
 	return service.Op[request[P], response]{
 		Traits: traits(name, action, quotaChange), ResourceTraits: objectTraits, On: onObject[P], Params: recordParams[P],
 		Write: write, Repeat: repeat,
-	}.Row()
+	}.Operation()
 }
 
 // creates describes an operation that creates objects.
-func creates[P any](name string, write writeFunc[P], repeat repeatFunc) *service.Row {
+func creates[P any](name string, write writeFunc[P], repeat repeatFunc) *service.Operation {
 	t := traits(name, name, quotaCreate)
 	t.Makes = true
 	return service.Op[request[P], response]{
 		Traits: t, ResourceTraits: objectTraits, On: onNewObject[P], Params: recordParams[P], Write: write, Repeat: repeat,
-	}.Row()
+	}.Operation()
 }
 
 // repeatID answers a write that a node has resent, if its response has only the object's ID.
-func repeatID(_ *service.Request, once *fsm.Once) (*response, error) {
+func repeatID(_ *service.Request, once *fsm.IdempotencyRecord) (*response, error) {
 	return respondWithID(once.IDs[0]), nil
 }

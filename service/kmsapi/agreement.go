@@ -11,8 +11,8 @@ import (
 	wire "github.com/kmsd/kmsd/wire/kms"
 )
 
-func (a *api) agreementOps() []*service.Row {
-	return []*service.Row{
+func (a *api) agreementOps() []*service.Operation {
+	return []*service.Operation{
 		service.Op[wire.DeriveSharedSecretRequest, wire.DeriveSharedSecretResponse]{
 			Traits: service.Traits{Service: serviceName, Name: "DeriveSharedSecret", QuotaOf: func(awstypes.KeySpec) service.Quota { return service.QuotaECC }},
 			Keys: []service.KeyRule[wire.DeriveSharedSecretRequest]{use(awstypes.KeyAgreement, func(in *wire.DeriveSharedSecretRequest) string { return in.KeyId },
@@ -27,7 +27,7 @@ func (a *api) agreementOps() []*service.Row {
 			},
 			Recipient: func(in *wire.DeriveSharedSecretRequest) []byte { return attestationOf(in.Recipient) },
 			Read:      a.deriveSharedSecret,
-		}.Row(),
+		}.Operation(),
 	}
 }
 

@@ -164,7 +164,7 @@ func TestSharedRecordsBeforeReplies(t *testing.T) {
 	s := testkit.Start(t)
 	theirs := s.NewKeyOf(t, testkit.Other)
 	allowAccount(t, s, testkit.Other, theirs, testkit.OtherAccount, testkit.Account)
-	s.Trail.Fault = func(r *audit.Record) error {
+	s.AuditLog.Fault = func(r *audit.Record) error {
 		if len(r.Copies) != 1 || r.Copies[0].Account != testkit.OtherAccount {
 			t.Errorf("copies %v", r.Copies)
 		}

@@ -22,7 +22,7 @@ func (a *api) createStore(ctx context.Context, r *service.Request, in *wire.Crea
 	if err := r.CheckRegionQuota(r.Region); err != nil {
 		return nil, nil, err
 	}
-	store := fsm.CustomStore{
+	store := fsm.CustomKeyStore{
 		Account: r.Principal.Account, Region: r.Region, ID: "cks-" + hex.EncodeToString(crypto.Random(9))[:17],
 		Name: in.CustomKeyStoreName, Created: r.Now, State: awstypes.Disconnected,
 	}
@@ -38,11 +38,11 @@ func (a *api) createStore(ctx context.Context, r *service.Request, in *wire.Crea
 }
 
 // setUpProxy fills in and validates a new external key store.
-func (a *api) setUpProxy(ctx context.Context, r *service.Request, store *fsm.CustomStore, in *wire.CreateCustomKeyStoreRequest) error {
+func (a *api) setUpProxy(ctx context.Context, r *service.Request, store *fsm.CustomKeyStore, in *wire.CreateCustomKeyStoreRequest) error {
 	if err := a.configure(store, createSettings(in)); err != nil {
 		return err
 	}
-	if refusal := store.CheckConflicts(r.View.CustomStores(store.Account, store.Region)); refusal != nil {
+	if refusal := store.CheckConflicts(r.View.CustomKeyStores(store.Account, store.Region)); refusal != nil {
 		return refusal
 	}
 	_, err := routeOf(r.View, store)
@@ -54,7 +54,7 @@ func (a *api) setUpProxy(ctx context.Context, r *service.Request, store *fsm.Cus
 
 // createdStore rebuilds the response for a retry of a CreateCustomKeyStore that was already
 // applied.
-func createdStore(r *service.Request, once *fsm.Once) (*wire.CreateCustomKeyStoreResponse, error) {
+func createdStore(r *service.Request, once *fsm.IdempotencyRecord) (*wire.CreateCustomKeyStoreResponse, error) {
 	if len(once.IDs) != 1 {
 		return nil, fmt.Errorf("kmsd: exactly-once entry of CreateCustomKeyStore names %d stores", len(once.IDs))
 	}
@@ -62,7 +62,7 @@ func createdStore(r *service.Request, once *fsm.Once) (*wire.CreateCustomKeyStor
 	return &wire.CreateCustomKeyStoreResponse{CustomKeyStoreId: &once.IDs[0]}, nil
 }
 
-func connectivity(store *fsm.CustomStore) string {
+func connectivity(store *fsm.CustomKeyStore) string {
 	if store.Service != "" {
 		return endpointService
 	}
@@ -70,7 +70,7 @@ func connectivity(store *fsm.CustomStore) string {
 }
 
 // configure applies the proxy settings of a request to a store.
-func (a *api) configure(store *fsm.CustomStore, s proxySettings) error {
+func (a *api) configure(store *fsm.CustomKeyStore, s proxySettings) error {
 	switch public := cmp.Or(s.connectivity, connectivity(store)) == publicEndpoint; {
 	case public && (s.service != nil || s.owner != nil):
 		return invalid("A VPC endpoint service can be specified only with an XksProxyConnectivity of VPC_ENDPOINT_SERVICE.")
@@ -89,7 +89,7 @@ func (a *api) configure(store *fsm.CustomStore, s proxySettings) error {
 	return a.setSecret(store, s.credential.RawSecretAccessKey)
 }
 
-func (a *api) setSecret(store *fsm.CustomStore, secret codec.SensitiveString) (err error) {
+func (a *api) setSecret(store *fsm.CustomKeyStore, secret codec.SensitiveString) (err error) {
 	if store.Secret, err = a.Keyring.Seal(proxyPurpose, proxySecretName(store), []byte(secret)); err != nil {
 		return fmt.Errorf("sealing the secret of a custom key store: %w", err)
 	}
@@ -97,10 +97,10 @@ func (a *api) setSecret(store *fsm.CustomStore, secret codec.SensitiveString) (e
 }
 
 // ownStore returns a copy of one of the caller's stores, for use in a command.
-func ownStore(r *service.Request, id string) (fsm.CustomStore, error) {
-	had, ok := r.View.CustomStore(r.Principal.Account, r.Region, id)
+func ownStore(r *service.Request, id string) (fsm.CustomKeyStore, error) {
+	had, ok := r.View.CustomKeyStore(r.Principal.Account, r.Region, id)
 	if !ok {
-		return fsm.CustomStore{}, fsm.ErrNoCustomStore
+		return fsm.CustomKeyStore{}, fsm.ErrNoCustomStore
 	}
 	r.Record.Additional.String("customKeyStoreName", had.Name)
 	if had.InModule() {
@@ -137,7 +137,7 @@ func (a *api) updateStore(ctx context.Context, r *service.Request, in *wire.Upda
 	if moves && had.State == awstypes.Connected || ofProxy && had.State == awstypes.ConnectionFailed {
 		return nil, nil, had.WrongState()
 	}
-	if refusal := store.CheckConflicts(r.View.CustomStores(store.Account, store.Region)); refusal != nil {
+	if refusal := store.CheckConflicts(r.View.CustomKeyStores(store.Account, store.Region)); refusal != nil {
 		return nil, nil, refusal
 	}
 	if ofProxy {
@@ -176,7 +176,7 @@ func (a *api) connectStore(
 }
 
 // connectProxy returns the ConnectionErrorCode, or "" if the store can be connected.
-func (a *api) connectProxy(ctx context.Context, r *service.Request, store *fsm.CustomStore) (string, error) {
+func (a *api) connectProxy(ctx context.Context, r *service.Request, store *fsm.CustomKeyStore) (string, error) {
 	err := a.checkProxy(ctx, r, store)
 	if f, ok := failureOf(err); ok && !errors.Is(err, xksclient.Overloaded) {
 		return f.connection, nil
@@ -212,14 +212,14 @@ func describeStores(_ context.Context, r *service.Request, in *wire.DescribeCust
 	if err != nil {
 		return nil, err
 	}
-	stores := r.View.CustomStores(r.Principal.Account, r.Region)
+	stores := r.View.CustomKeyStores(r.Principal.Account, r.Region)
 	if id, name := text(in.CustomKeyStoreId), text(in.CustomKeyStoreName); id != "" || name != "" {
-		stores = slices.DeleteFunc(stores, func(s *fsm.CustomStore) bool { return s.ID != id && s.Name != name })
+		stores = slices.DeleteFunc(stores, func(s *fsm.CustomKeyStore) bool { return s.ID != id && s.Name != name })
 		if len(stores) == 0 {
 			return nil, fsm.ErrNoCustomStore
 		}
 	}
-	stores = slices.DeleteFunc(stores, func(s *fsm.CustomStore) bool { return s.ID <= after })
+	stores = slices.DeleteFunc(stores, func(s *fsm.CustomKeyStore) bool { return s.ID <= after })
 	n := limit(in.Limit, len(stores), len(stores))
 	out := &wire.DescribeCustomKeyStoresResponse{CustomKeyStores: make([]wire.CustomKeyStoresListEntry, n), Truncated: new(n < len(stores))}
 	for i, s := range stores[:n] {
@@ -231,7 +231,7 @@ func describeStores(_ context.Context, r *service.Request, in *wire.DescribeCust
 	return out, nil
 }
 
-func storeEntry(s *fsm.CustomStore) wire.CustomKeyStoresListEntry {
+func storeEntry(s *fsm.CustomKeyStore) wire.CustomKeyStoresListEntry {
 	entry := wire.CustomKeyStoresListEntry{
 		CustomKeyStoreId: &s.ID, CustomKeyStoreName: &s.Name, CreationDate: new(time.UnixMilli(s.Created).UTC()),
 		ConnectionState: string(s.State), ConnectionErrorCode: s.Failure,

@@ -36,7 +36,7 @@ func newCustom(t testing.TB, s *testkit.Solo) *custom {
 	t.Helper()
 	c := &custom{Solo: s, proxy: fakeproxy.Start(t)}
 	s.Apply(t, fakeproxy.SetRoutes(c.proxy.Route()))
-	n := len(s.Machine.View().CustomStores(testkit.Account, testkit.Region))
+	n := len(s.Machine.View().CustomKeyStores(testkit.Account, testkit.Region))
 	c.ref = s.Must(t, "CreateCustomKeyStore", storeNamed(t, "s"+strconv.Itoa(n)))
 	c.id = c.ref["CustomKeyStoreId"].(string)
 	s.Must(t, "ConnectCustomKeyStore", c.ref)

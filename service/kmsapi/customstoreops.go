@@ -7,11 +7,11 @@ import (
 	wire "github.com/kmsd/kmsd/wire/kms"
 )
 
-func (a *api) customStoreOps() []*service.Row {
+func (a *api) customStoreOps() []*service.Operation {
 	traits := func(name string, once bool) service.Traits {
 		return service.Traits{Service: serviceName, Name: name, Once: once, Identity: "kms:" + name, CallerAccount: true}
 	}
-	return []*service.Row{
+	return []*service.Operation{
 		service.Op[wire.CreateCustomKeyStoreRequest, wire.CreateCustomKeyStoreResponse]{
 			Traits: traits("CreateCustomKeyStore", true),
 			Check:  checkCreateStore,
@@ -24,7 +24,7 @@ func (a *api) customStoreOps() []*service.Row {
 				createSettings(in).record(p)
 			},
 			Write: a.createStore, Repeat: createdStore,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.UpdateCustomKeyStoreRequest, wire.UpdateCustomKeyStoreResponse]{
 			Traits: traits("UpdateCustomKeyStore", false),
 			Params: func(in *wire.UpdateCustomKeyStoreRequest, p *audit.Params) {
@@ -34,39 +34,41 @@ func (a *api) customStoreOps() []*service.Row {
 				updateSettings(in).record(p)
 			},
 			Write: a.updateStore, Repeat: emptyResponse[wire.UpdateCustomKeyStoreResponse],
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.ConnectCustomKeyStoreRequest, wire.ConnectCustomKeyStoreResponse]{
 			Traits: traits("ConnectCustomKeyStore", false),
 			Params: func(in *wire.ConnectCustomKeyStoreRequest, p *audit.Params) {
 				p.String("customKeyStoreId", in.CustomKeyStoreId)
 			},
 			Write: a.connectStore, Repeat: emptyResponse[wire.ConnectCustomKeyStoreResponse],
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.DisconnectCustomKeyStoreRequest, wire.DisconnectCustomKeyStoreResponse]{
 			Traits: traits("DisconnectCustomKeyStore", false),
 			Params: func(in *wire.DisconnectCustomKeyStoreRequest, p *audit.Params) {
 				p.String("customKeyStoreId", in.CustomKeyStoreId)
 			},
 			Write: disconnectStore, Repeat: emptyResponse[wire.DisconnectCustomKeyStoreResponse],
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.DeleteCustomKeyStoreRequest, wire.DeleteCustomKeyStoreResponse]{
 			Traits: traits("DeleteCustomKeyStore", true),
 			Params: func(in *wire.DeleteCustomKeyStoreRequest, p *audit.Params) {
 				p.String("customKeyStoreId", in.CustomKeyStoreId)
 			},
 			Write: deleteStore, Repeat: emptyResponse[wire.DeleteCustomKeyStoreResponse],
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.DescribeCustomKeyStoresRequest, wire.DescribeCustomKeyStoresResponse]{
 			Traits: traits("DescribeCustomKeyStores", false),
 			Check:  checkDescribeStores, Params: describeStoresParams,
 			Read: describeStores,
-		}.Row(),
+		}.Operation(),
 	}
 }
 
 // emptyResponse responds to a retry of a write that was already applied, without calling the proxy
 // again.
-func emptyResponse[Out any](*service.Request, *fsm.Once) (*Out, error) { return new(Out), nil }
+func emptyResponse[Out any](*service.Request, *fsm.IdempotencyRecord) (*Out, error) {
+	return new(Out), nil
+}
 
 // The values of XksProxyConnectivity.
 const (

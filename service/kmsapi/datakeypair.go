@@ -10,8 +10,8 @@ import (
 	wire "github.com/kmsd/kmsd/wire/kms"
 )
 
-func (a *api) dataKeyPairOps() []*service.Row {
-	return []*service.Row{
+func (a *api) dataKeyPairOps() []*service.Operation {
+	return []*service.Operation{
 		service.Op[wire.GenerateDataKeyPairRequest, wire.GenerateDataKeyPairResponse]{
 			Traits:   service.Traits{Service: serviceName, Name: "GenerateDataKeyPair"},
 			QuotaFor: func(in *wire.GenerateDataKeyPairRequest) service.Quota { return service.QuotaOfPair(in.KeyPairSpec) },
@@ -31,7 +31,7 @@ func (a *api) dataKeyPairOps() []*service.Row {
 			},
 			Recipient: func(in *wire.GenerateDataKeyPairRequest) []byte { return attestationOf(in.Recipient) },
 			Read:      a.generateDataKeyPair,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.GenerateDataKeyPairWithoutPlaintextRequest, wire.GenerateDataKeyPairWithoutPlaintextResponse]{
 			Traits: service.Traits{Service: serviceName, Name: "GenerateDataKeyPairWithoutPlaintext"},
 			QuotaFor: func(in *wire.GenerateDataKeyPairWithoutPlaintextRequest) service.Quota {
@@ -54,7 +54,7 @@ func (a *api) dataKeyPairOps() []*service.Row {
 				dataKeyPairParams(p, in.KeyId, in.KeyPairSpec, in.EncryptionContext)
 			},
 			Read: a.generateDataKeyPairWithoutPlaintext,
-		}.Row(),
+		}.Operation(),
 	}
 }
 

@@ -165,7 +165,7 @@ func TestMaterialThatDoesNotOpen(t *testing.T) {
 	_, mac := exampleOf(t, s, "GenerateMac")
 	_, verifyMac := exampleOf(t, s, "VerifyMac")
 	waiting := newKeyOf(t, s, imported)
-	s.Service = s.NewServiceWith(func(c *service.Config) { c.Rows = rows() }) // with an unrelated keyring
+	s.Service = s.NewServiceWith(func(c *service.Config) { c.Operations = rows() }) // with an unrelated keyring
 	for op, body := range map[string]obj{
 		"Encrypt": {"KeyId": key, "Plaintext": "AA=="}, "Decrypt": {"CiphertextBlob": blob}, "ReEncrypt": {"CiphertextBlob": blob, "DestinationKeyId": key},
 		"GenerateDataKeyPair": {"KeyId": key, "KeyPairSpec": "ECC_NIST_P256"}, "GenerateDataKeyPairWithoutPlaintext": {"KeyId": key, "KeyPairSpec": "ECC_NIST_P256"},

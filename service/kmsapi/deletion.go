@@ -12,8 +12,8 @@ import (
 	wire "github.com/kmsd/kmsd/wire/kms"
 )
 
-func deletionOps() []*service.Row {
-	return []*service.Row{
+func deletionOps() []*service.Operation {
+	return []*service.Operation{
 		service.Op[wire.ScheduleKeyDeletionRequest, wire.ScheduleKeyDeletionResponse]{
 			Traits: service.Traits{Service: serviceName, Name: "ScheduleKeyDeletion", Once: true},
 			Keys: []service.KeyRule[wire.ScheduleKeyDeletionRequest]{{
@@ -29,13 +29,13 @@ func deletionOps() []*service.Row {
 				audit.OptInt(p, "pendingWindowInDays", in.PendingWindowInDays)
 			},
 			Write: scheduleKeyDeletion, Repeat: scheduledDeletion,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.CancelKeyDeletionRequest, wire.CancelKeyDeletionResponse]{
 			Traits: service.Traits{Service: serviceName, Name: "CancelKeyDeletion", Once: true},
 			Keys:   manage(func(in *wire.CancelKeyDeletionRequest) string { return in.KeyId }, "kms:CancelKeyDeletion", service.AnyState),
 			Params: func(in *wire.CancelKeyDeletionRequest, p *audit.Params) { p.String("keyId", in.KeyId) },
 			Write:  cancelKeyDeletion, Repeat: cancelledDeletion,
-		}.Row(),
+		}.Operation(),
 	}
 }
 
@@ -97,7 +97,7 @@ func scheduleResponse(r *service.Request, k *fsm.Key) *wire.ScheduleKeyDeletionR
 
 // scheduledDeletion rebuilds the response for a retry of a ScheduleKeyDeletion that was already
 // applied, from the key's current state.
-func scheduledDeletion(r *service.Request, once *fsm.Once) (*wire.ScheduleKeyDeletionResponse, error) {
+func scheduledDeletion(r *service.Request, once *fsm.IdempotencyRecord) (*wire.ScheduleKeyDeletionResponse, error) {
 	k, err := repeatedKey(r, once)
 	if err != nil {
 		return nil, err
@@ -116,7 +116,7 @@ func cancelKeyDeletion(_ context.Context, r *service.Request, _ *wire.CancelKeyD
 
 // cancelledDeletion rebuilds the response for a retry of a CancelKeyDeletion that was already
 // applied.
-func cancelledDeletion(r *service.Request, once *fsm.Once) (*wire.CancelKeyDeletionResponse, error) {
+func cancelledDeletion(r *service.Request, once *fsm.IdempotencyRecord) (*wire.CancelKeyDeletionResponse, error) {
 	k, err := repeatedKey(r, once)
 	if err != nil {
 		return nil, err
@@ -128,7 +128,7 @@ func cancelledDeletion(r *service.Request, once *fsm.Once) (*wire.CancelKeyDelet
 
 // repeatedKey returns the key of a command that was already applied, and adds it to the audit
 // record.
-func repeatedKey(r *service.Request, once *fsm.Once) (*fsm.Key, error) {
+func repeatedKey(r *service.Request, once *fsm.IdempotencyRecord) (*fsm.Key, error) {
 	if len(once.IDs) != 1 {
 		return nil, fmt.Errorf("kmsd: exactly-once entry of %s names %d keys", r.Operation, len(once.IDs))
 	}

@@ -13,8 +13,8 @@ import (
 
 // encapsulationOps returns Encapsulate and Decapsulate. They have no request quota, because AWS
 // publishes none for ML-KEM keys.
-func (a *api) encapsulationOps() []*service.Row {
-	return []*service.Row{
+func (a *api) encapsulationOps() []*service.Operation {
+	return []*service.Operation{
 		service.Op[wire.EncapsulateRequest, wire.EncapsulateResponse]{
 			Traits: service.Traits{Service: serviceName, Name: "Encapsulate"},
 			Keys: []service.KeyRule[wire.EncapsulateRequest]{use(awstypes.EncapsulateDecapsulate, func(in *wire.EncapsulateRequest) string { return in.KeyId },
@@ -27,7 +27,7 @@ func (a *api) encapsulationOps() []*service.Row {
 				encapsulationParams(p, in.KeyId, in.EncapsulationAlgorithm)
 			},
 			Read: a.encapsulate,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.DecapsulateRequest, wire.DecapsulateResponse]{
 			Traits: service.Traits{Service: serviceName, Name: "Decapsulate"},
 			Keys: []service.KeyRule[wire.DecapsulateRequest]{use(awstypes.EncapsulateDecapsulate, func(in *wire.DecapsulateRequest) string { return in.KeyId },
@@ -40,7 +40,7 @@ func (a *api) encapsulationOps() []*service.Row {
 				encapsulationParams(p, in.KeyId, in.EncapsulationAlgorithm)
 			},
 			Read: a.decapsulate,
-		}.Row(),
+		}.Operation(),
 	}
 }
 

@@ -70,8 +70,8 @@ func startWithRSA(t testing.TB) *testkit.Solo {
 	s := testkit.Start(t)
 	cfg := kmsapi.Config{Keyring: s.Keyring, Materials: crypto.NewMaterialCache(1000), GenerateKey: newFixtureKeys().generate}
 	s.Service = s.NewServiceWith(func(c *service.Config) {
-		others := slices.DeleteFunc(c.Rows, func(op *service.Row) bool { return op.Service == "kms" })
-		c.Rows = append(others, kmsapi.Rows(cfg)...)
+		others := slices.DeleteFunc(c.Operations, func(op *service.Operation) bool { return op.Service == "kms" })
+		c.Operations = append(others, kmsapi.Operations(cfg)...)
 	})
 	return s
 }

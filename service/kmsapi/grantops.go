@@ -11,8 +11,8 @@ import (
 	wire "github.com/kmsd/kmsd/wire/kms"
 )
 
-func (a *api) grantOps() []*service.Row {
-	return []*service.Row{
+func (a *api) grantOps() []*service.Operation {
+	return []*service.Operation{
 		service.Op[wire.CreateGrantRequest, wire.CreateGrantResponse]{
 			Traits: service.Traits{Service: serviceName, Name: "CreateGrant", Once: true},
 			Keys: []service.KeyRule[wire.CreateGrantRequest]{{
@@ -25,7 +25,7 @@ func (a *api) grantOps() []*service.Row {
 			GrantTokens: func(in *wire.CreateGrantRequest) []string { return in.GrantTokens },
 			Params:      createGrantParams,
 			Write:       a.createGrant, Repeat: a.createdGrant,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.ListGrantsRequest, wire.ListGrantsResponse]{
 			Traits: service.Traits{Service: serviceName, Name: "ListGrants"},
 			Keys: []service.KeyRule[wire.ListGrantsRequest]{{
@@ -43,7 +43,7 @@ func (a *api) grantOps() []*service.Row {
 				p.OptString("marker", in.Marker)
 			},
 			Read: listGrants,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.ListRetirableGrantsRequest, wire.ListGrantsResponse]{
 			Traits: service.Traits{Service: serviceName, Name: "ListRetirableGrants", Identity: "kms:ListRetirableGrants"},
 			Check:  checkListRetirable,
@@ -57,7 +57,7 @@ func (a *api) grantOps() []*service.Row {
 				p.OptString("retiringServicePrincipal", in.RetiringServicePrincipal)
 			},
 			Read: listRetirableGrants,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.RetireGrantRequest, service.None]{
 			Traits: service.Traits{Service: serviceName, Name: "RetireGrant", Once: true},
 			Keys: []service.KeyRule[wire.RetireGrantRequest]{{
@@ -74,7 +74,7 @@ func (a *api) grantOps() []*service.Row {
 				p.OptString("grantId", in.GrantId)
 			},
 			Write: retireGrant,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.RevokeGrantRequest, service.None]{
 			Traits: service.Traits{Service: serviceName, Name: "RevokeGrant", Once: true},
 			Keys: []service.KeyRule[wire.RevokeGrantRequest]{{
@@ -89,7 +89,7 @@ func (a *api) grantOps() []*service.Row {
 				p.String("grantId", in.GrantId)
 			},
 			Write: revokeGrant,
-		}.Row(),
+		}.Operation(),
 	}
 }
 

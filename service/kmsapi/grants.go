@@ -114,7 +114,7 @@ func (a *api) grantResponse(r *service.Request, key *fsm.Key, grantID string) (*
 }
 
 // createdGrant rebuilds the response for a retry of a CreateGrant that was already applied.
-func (a *api) createdGrant(r *service.Request, once *fsm.Once) (*wire.CreateGrantResponse, error) {
+func (a *api) createdGrant(r *service.Request, once *fsm.IdempotencyRecord) (*wire.CreateGrantResponse, error) {
 	if len(once.IDs) != 2 {
 		return nil, fmt.Errorf("kmsd: exactly-once entry of CreateGrant has %d ids", len(once.IDs))
 	}
@@ -206,7 +206,7 @@ func retiringPrincipal(r *service.Request, in *wire.ListRetirableGrantsRequest) 
 func grantList(r *service.Request, page page, grants []*fsm.Grant, more bool, cursor func(*fsm.Grant) string) *wire.ListGrantsResponse {
 	out := &wire.ListGrantsResponse{Grants: make([]wire.GrantListEntry, 0, len(grants)), Truncated: &more}
 	ofOne := page.operation == "ListRetirableGrants" && r.Principal.IsService()
-	var budget service.Budget
+	var budget service.PageLimit
 	for i, g := range grants {
 		if r.Active(g.Account) && (!ofOne || g.Account == r.Principal.Account) {
 			entry := grantEntry(r, g)

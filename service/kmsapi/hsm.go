@@ -47,7 +47,7 @@ var errHSMDevice = &awstypes.Error{Code: awstypes.CodeKeyUnavailable,
 	Message: "The CloudHSM cluster reported a device error. You can retry the request."}
 
 // callHSM runs a task on a store's HSM. If the HSM fails, the error has the given code.
-func (a *api) callHSM(ctx context.Context, r *service.Request, s *fsm.CustomStore, code string, task pkcs11.Task) (result []byte, err error) {
+func (a *api) callHSM(ctx context.Context, r *service.Request, s *fsm.CustomKeyStore, code string, task pkcs11.Task) (result []byte, err error) {
 	m, ok := a.hsm(s.Account, s.Cluster)
 	if !ok {
 		return nil, &awstypes.Error{Code: code, Message: noContact}
@@ -73,7 +73,7 @@ func (a *api) callHSM(ctx context.Context, r *service.Request, s *fsm.CustomStor
 
 // createHSMKey has the HSM generate the second key of a new KMS key. The HSM key is orphaned if the
 // command is not applied, so the quota is checked first.
-func (a *api) createHSMKey(ctx context.Context, r *service.Request, store *fsm.CustomStore, key *fsm.Key) (*fsm.ExternalKey, error) {
+func (a *api) createHSMKey(ctx context.Context, r *service.Request, store *fsm.CustomKeyStore, key *fsm.Key) (*fsm.ExternalKey, error) {
 	switch {
 	case key.Origin != awstypes.OriginCloudHSM:
 		return nil, invalid("The Origin of a KMS key in a CloudHSM key store must be AWS_CLOUDHSM.")
@@ -142,7 +142,7 @@ func (a *api) random(ctx context.Context, r *service.Request, storeID *string, s
 	if storeID == nil {
 		return crypto.Random(size), nil
 	}
-	store, ok := r.View.CustomStore(r.Principal.Account, r.Region, *storeID)
+	store, ok := r.View.CustomKeyStore(r.Principal.Account, r.Region, *storeID)
 	switch {
 	case !ok:
 		return nil, fsm.ErrNoCustomStore
@@ -173,7 +173,7 @@ func (a *api) discardHSMKey(v *fsm.View, k *fsm.Key) error {
 	if a.MayBeTakenOver != nil && a.MayBeTakenOver() {
 		return errors.New("the key is left in its HSM: a member in another site is unreachable, and may have taken over")
 	}
-	if store, ok := v.CustomStore(k.Account, k.Region, k.External.Store); ok && store.State == awstypes.Connected {
+	if store, ok := v.CustomKeyStore(k.Account, k.Region, k.External.Store); ok && store.State == awstypes.Connected {
 		if m, ok := a.hsm(store.Account, store.Cluster); ok {
 			m.Token.Discard(k.External.ID)
 			return nil

@@ -23,12 +23,12 @@ func (a *api) checkCluster(account, cluster string) error {
 
 // setUpHSMStore fills in and validates a new store of type AWS_CLOUDHSM. As in AWS, the password is
 // not checked until the store is connected.
-func (a *api) setUpHSMStore(ctx context.Context, r *service.Request, store *fsm.CustomStore, in *wire.CreateCustomKeyStoreRequest) error {
+func (a *api) setUpHSMStore(ctx context.Context, r *service.Request, store *fsm.CustomKeyStore, in *wire.CreateCustomKeyStoreRequest) error {
 	store.Cluster, store.Anchor = *in.CloudHsmClusterId, *in.TrustAnchorCertificate
 	if err := a.checkCluster(store.Account, store.Cluster); err != nil {
 		return err
 	}
-	if refusal := store.CheckConflicts(r.View.CustomStores(store.Account, store.Region)); refusal != nil {
+	if refusal := store.CheckConflicts(r.View.CustomKeyStores(store.Account, store.Region)); refusal != nil {
 		return refusal
 	}
 	if _, err := a.callHSM(ctx, r, store, awstypes.CodeCloudHSMNotActive, pkcs11.Task{Op: pkcs11.Check}); err != nil {
@@ -40,7 +40,7 @@ func (a *api) setUpHSMStore(ctx context.Context, r *service.Request, store *fsm.
 // updateHSMStore can change the name in any state, and the password while the store is
 // disconnected. No two clusters are related in CloudHSM's sense: the operator moves keys by
 // configuring another token for the same cluster ID.
-func (a *api) updateHSMStore(store *fsm.CustomStore, in *wire.UpdateCustomKeyStoreRequest) error {
+func (a *api) updateHSMStore(store *fsm.CustomKeyStore, in *wire.UpdateCustomKeyStoreRequest) error {
 	switch cluster := in.CloudHsmClusterId; {
 	case updateSettings(in) != proxySettings{}:
 		return errNotExternal
@@ -62,7 +62,7 @@ func (a *api) updateHSMStore(store *fsm.CustomStore, in *wire.UpdateCustomKeySto
 }
 
 // connectHSM returns the ConnectionErrorCode, or "" if the store can be connected.
-func (a *api) connectHSM(ctx context.Context, r *service.Request, store *fsm.CustomStore) (failure string, err error) {
+func (a *api) connectHSM(ctx context.Context, r *service.Request, store *fsm.CustomKeyStore) (failure string, err error) {
 	m, ok := a.hsm(store.Account, store.Cluster)
 	if !ok {
 		return "CLUSTER_NOT_FOUND", nil

@@ -85,7 +85,7 @@ func firstPolicy(r *service.Request, key *fsm.Key, in *wire.CreateKeyRequest) (s
 }
 
 // createdKey rebuilds the response for a retry of a CreateKey that was already applied.
-func createdKey(r *service.Request, once *fsm.Once) (*wire.CreateKeyResponse, error) {
+func createdKey(r *service.Request, once *fsm.IdempotencyRecord) (*wire.CreateKeyResponse, error) {
 	if len(once.IDs) != 1 {
 		return nil, fmt.Errorf("kmsd: exactly-once entry of CreateKey names %d keys", len(once.IDs))
 	}
@@ -117,7 +117,7 @@ func keyMetadata(v *fsm.View, k *fsm.Key) *wire.KeyMetadata {
 	}
 	if x := k.External; k.Origin == awstypes.OriginCloudHSM {
 		m.CustomKeyStoreId = &x.Store
-		if store, ok := v.CustomStore(k.Account, k.Region, x.Store); ok {
+		if store, ok := v.CustomKeyStore(k.Account, k.Region, x.Store); ok {
 			m.CloudHsmClusterId = &store.Cluster
 		}
 	} else if x != nil {

@@ -9,14 +9,14 @@ import (
 	wire "github.com/kmsd/kmsd/wire/kms"
 )
 
-func usageOps() []*service.Row {
-	return []*service.Row{
+func usageOps() []*service.Operation {
+	return []*service.Operation{
 		service.Op[wire.GetKeyLastUsageRequest, wire.GetKeyLastUsageResponse]{
 			Traits: service.Traits{Service: serviceName, Name: "GetKeyLastUsage"},
 			Keys:   manage(func(in *wire.GetKeyLastUsageRequest) string { return in.KeyId }, "kms:GetKeyLastUsage", service.AnyState),
 			Params: func(in *wire.GetKeyLastUsageRequest, p *audit.Params) { p.String("keyId", in.KeyId) },
 			Read:   getKeyLastUsage,
-		}.Row(),
+		}.Operation(),
 	}
 }
 

@@ -146,11 +146,11 @@ func TestFailuresAreNoUses(t *testing.T) {
 	for _, c := range calls {
 		wantOutcome(t, s.Call(t, testkit.Root, c.op, fill(c.body, "$KEY", key, "$BLOB", blob)), c.want)
 	}
-	s.Trail.Fault = func(*audit.Record) error { return errors.New("broken") }
+	s.AuditLog.Fault = func(*audit.Record) error { return errors.New("broken") }
 	if a := s.Call(t, testkit.Root, "Encrypt", obj{"KeyId": key, "Plaintext": "AA=="}); a.Err == nil {
 		t.Errorf("an unrecorded call was answered: %+v", a)
 	}
-	s.Trail.Fault = nil
+	s.AuditLog.Fault = nil
 	s.Must(t, "DisableKey", obj{"KeyId": key})
 	wantOutcome(t, s.Call(t, testkit.Root, "Encrypt", obj{"KeyId": key, "Plaintext": "AA=="}), outcome{"DisabledException", testkit.ARN(key) + " is disabled."})
 	if last := lastUsage(t, s, key); len(last.(obj)) != 0 {

@@ -11,8 +11,8 @@ import (
 	wire "github.com/kmsd/kmsd/wire/kms"
 )
 
-func (a *api) macOps() []*service.Row {
-	return []*service.Row{
+func (a *api) macOps() []*service.Operation {
+	return []*service.Operation{
 		service.Op[wire.GenerateMacRequest, wire.GenerateMacResponse]{
 			Traits: service.Traits{Service: serviceName, Name: "GenerateMac", Quota: service.QuotaSymmetric},
 			Keys: []service.KeyRule[wire.GenerateMacRequest]{use(awstypes.GenerateVerifyMac, func(in *wire.GenerateMacRequest) string { return in.KeyId },
@@ -23,7 +23,7 @@ func (a *api) macOps() []*service.Row {
 			GrantTokens: func(in *wire.GenerateMacRequest) []string { return in.GrantTokens },
 			Params:      func(in *wire.GenerateMacRequest, p *audit.Params) { macParams(p, in.KeyId, in.MacAlgorithm) },
 			Read:        a.generateMac,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.VerifyMacRequest, wire.VerifyMacResponse]{
 			Traits: service.Traits{Service: serviceName, Name: "VerifyMac", Quota: service.QuotaSymmetric, Stale: true},
 			Keys: []service.KeyRule[wire.VerifyMacRequest]{use(awstypes.GenerateVerifyMac, func(in *wire.VerifyMacRequest) string { return in.KeyId },
@@ -34,7 +34,7 @@ func (a *api) macOps() []*service.Row {
 			GrantTokens: func(in *wire.VerifyMacRequest) []string { return in.GrantTokens },
 			Params:      func(in *wire.VerifyMacRequest, p *audit.Params) { macParams(p, in.KeyId, in.MacAlgorithm) },
 			Read:        a.verifyMac,
-		}.Row(),
+		}.Operation(),
 	}
 }
 

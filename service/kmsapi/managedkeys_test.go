@@ -288,7 +288,7 @@ func TestManagedKeyUnderFaults(t *testing.T) {
 		"proposed in vain, then again": {func(s *testkit.Solo) { s.Fault = once(awstypes.ErrUnavailable) }, "", 1},
 		"never proposed":               {func(s *testkit.Solo) { s.Fault = func(fsm.Command) error { return awstypes.ErrUnavailable } }, "ServiceUnavailableException", 0},
 		"applied, outcome unknown":     {func(s *testkit.Solo) { s.Lost = once(awstypes.ErrOutcomeUnknown) }, "", 1},
-		"audit log is sick":            {func(s *testkit.Solo) { s.Trail.HealthErr = errors.New("full") }, "ServiceUnavailableException", 0},
+		"audit log is sick":            {func(s *testkit.Solo) { s.AuditLog.HealthErr = errors.New("full") }, "ServiceUnavailableException", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -303,7 +303,7 @@ func TestManagedKeyUnderFaults(t *testing.T) {
 			if code != c.code || a.Err != nil {
 				t.Errorf("got %v %v, want %q", a.Refusal, a.Err, c.code)
 			}
-			s.Fault, s.Lost, s.Trail.HealthErr = nil, nil, nil
+			s.Fault, s.Lost, s.AuditLog.HealthErr = nil, nil, nil
 			if n := len(managedKeys(t, s)); n != c.created {
 				t.Errorf("there are %d keys, want %d", n, c.created)
 			}

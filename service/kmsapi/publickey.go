@@ -9,8 +9,8 @@ import (
 	wire "github.com/kmsd/kmsd/wire/kms"
 )
 
-func publicKeyOps() []*service.Row {
-	return []*service.Row{
+func publicKeyOps() []*service.Operation {
+	return []*service.Operation{
 		service.Op[wire.GetPublicKeyRequest, wire.GetPublicKeyResponse]{
 			Traits: service.Traits{Service: serviceName, Name: "GetPublicKey", Stale: true, Encrypts: true},
 			Keys: []service.KeyRule[wire.GetPublicKeyRequest]{{
@@ -21,7 +21,7 @@ func publicKeyOps() []*service.Row {
 			GrantTokens: func(in *wire.GetPublicKeyRequest) []string { return in.GrantTokens },
 			Params:      func(in *wire.GetPublicKeyRequest, p *audit.Params) { p.String("keyId", in.KeyId) },
 			Read:        getPublicKey,
-		}.Row(),
+		}.Operation(),
 	}
 }
 

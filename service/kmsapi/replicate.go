@@ -12,8 +12,8 @@ import (
 	wire "github.com/kmsd/kmsd/wire/kms"
 )
 
-func multiRegionOps() []*service.Row {
-	return []*service.Row{
+func multiRegionOps() []*service.Operation {
+	return []*service.Operation{
 		service.Op[wire.ReplicateKeyRequest, wire.ReplicateKeyResponse]{
 			Traits: service.Traits{Service: serviceName, Name: "ReplicateKey", Once: true, CallerAccount: true},
 			Keys: []service.KeyRule[wire.ReplicateKeyRequest]{{
@@ -31,7 +31,7 @@ func multiRegionOps() []*service.Row {
 			Check:  func(in *wire.ReplicateKeyRequest) error { return checkTags(in.Tags) },
 			Params: replicateKeyParams,
 			Write:  replicateKey, Repeat: replicatedKey,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.UpdatePrimaryRegionRequest, service.None]{
 			Traits: service.Traits{Service: serviceName, Name: "UpdatePrimaryRegion", Once: true},
 			Keys: []service.KeyRule[wire.UpdatePrimaryRegionRequest]{
@@ -51,7 +51,7 @@ func multiRegionOps() []*service.Row {
 			},
 			Params: updatePrimaryRegionParams,
 			Write:  updatePrimaryRegion,
-		}.Row(),
+		}.Operation(),
 	}
 }
 
@@ -143,7 +143,7 @@ func replicaResponse(r *service.Request, replica fsm.Key, policy string, tags []
 }
 
 // replicatedKey rebuilds the response for a retry of a ReplicateKey that was already applied.
-func replicatedKey(r *service.Request, once *fsm.Once) (*wire.ReplicateKeyResponse, error) {
+func replicatedKey(r *service.Request, once *fsm.IdempotencyRecord) (*wire.ReplicateKeyResponse, error) {
 	if len(once.IDs) != 2 {
 		return nil, fmt.Errorf("kmsd: exactly-once entry of ReplicateKey names %d things, not key and Region", len(once.IDs))
 	}

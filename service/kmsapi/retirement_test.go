@@ -255,7 +255,7 @@ func TestRetiringRefuses(t *testing.T) {
 	}
 	wantOutcome(t, decryptAs(t, s, testkit.Root, old), success)
 
-	held := testkit.StartInVersion(t, fsm.Retirements-1)
+	held := testkit.StartInVersion(t, fsm.VersionRetirements-1)
 	key = held.NewKey(t)
 	material, old = rotatePast(t, held, key)
 	wantCode(t, changeMaterials(t, held, testkit.Root, retireOp, key, material), "ServiceUnavailableException")
@@ -282,7 +282,7 @@ func deleteAndRestore(t *testing.T, s *testkit.Solo, key string, backup *fsm.Vie
 	s.Advance(9 * 24 * time.Hour)
 	s.Apply(t, fsm.DeleteKey{Account: testkit.Account, Region: testkit.Region, KeyID: key, DeletionDate: doomed.DeletionDate})
 	policy := `{"Statement":{"Effect":"Allow","Principal":{"AWS":"` + testkit.Account + `"},"Action":"kms:*","Resource":"*"}}`
-	kept, _ := backup.KeptKey(testkit.Region, key)
+	kept, _ := backup.BackupKey(testkit.Region, key)
 	kept.Key.PolicyHash = sha256.Sum256([]byte(policy))
 	s.Apply(t, fsm.RestoreKey{Kept: *kept, Policy: policy})
 }

@@ -14,8 +14,8 @@ import (
 	wire "github.com/kmsd/kmsd/wire/kms"
 )
 
-func rotationOps() []*service.Row {
-	return []*service.Row{
+func rotationOps() []*service.Operation {
+	return []*service.Operation{
 		service.Op[wire.EnableKeyRotationRequest, service.None]{
 			Traits: service.Traits{Service: serviceName, Name: "EnableKeyRotation"},
 			Keys: []service.KeyRule[wire.EnableKeyRotationRequest]{{
@@ -31,13 +31,13 @@ func rotationOps() []*service.Row {
 				audit.OptInt(p, "rotationPeriodInDays", in.RotationPeriodInDays)
 			},
 			Write: enableKeyRotation,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.DisableKeyRotationRequest, service.None]{
 			Traits: service.Traits{Service: serviceName, Name: "DisableKeyRotation"},
 			Keys:   manage(func(in *wire.DisableKeyRotationRequest) string { return in.KeyId }, "kms:DisableKeyRotation", service.Schedulable),
 			Params: func(in *wire.DisableKeyRotationRequest, p *audit.Params) { p.String("keyId", in.KeyId) },
 			Write:  disableKeyRotation,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.GetKeyRotationStatusRequest, wire.GetKeyRotationStatusResponse]{
 			Traits: service.Traits{Service: serviceName, Name: "GetKeyRotationStatus"},
 			Keys: []service.KeyRule[wire.GetKeyRotationStatusRequest]{{
@@ -46,13 +46,13 @@ func rotationOps() []*service.Row {
 			}},
 			Params: func(in *wire.GetKeyRotationStatusRequest, p *audit.Params) { p.String("keyId", in.KeyId) },
 			Read:   getKeyRotationStatus,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.RotateKeyOnDemandRequest, wire.RotateKeyOnDemandResponse]{
 			Traits: service.Traits{Service: serviceName, Name: "RotateKeyOnDemand", Once: true, Finishes: "RotateKey"},
 			Keys:   manage(func(in *wire.RotateKeyOnDemandRequest) string { return in.KeyId }, "kms:RotateKeyOnDemand", service.Rotatable),
 			Params: func(in *wire.RotateKeyOnDemandRequest, p *audit.Params) { p.String("keyId", in.KeyId) },
 			Write:  rotateKeyOnDemand, Repeat: rotatedOnDemand,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.ListKeyRotationsRequest, wire.ListKeyRotationsResponse]{
 			Traits: service.Traits{Service: serviceName, Name: "ListKeyRotations"},
 			Keys:   manage(func(in *wire.ListKeyRotationsRequest) string { return in.KeyId }, "kms:ListKeyRotations", service.AnyState),
@@ -65,7 +65,7 @@ func rotationOps() []*service.Row {
 				p.OptString("marker", in.Marker)
 			},
 			Read: listKeyRotations,
-		}.Row(),
+		}.Operation(),
 	}
 }
 
@@ -166,7 +166,7 @@ func rotateKeyOnDemand(_ context.Context, r *service.Request, _ *wire.RotateKeyO
 
 // rotatedOnDemand rebuilds the response for a retry of a RotateKeyOnDemand that was already
 // applied.
-func rotatedOnDemand(r *service.Request, once *fsm.Once) (*wire.RotateKeyOnDemandResponse, error) {
+func rotatedOnDemand(r *service.Request, once *fsm.IdempotencyRecord) (*wire.RotateKeyOnDemandResponse, error) {
 	k, err := repeatedKey(r, once)
 	if err != nil {
 		return nil, err

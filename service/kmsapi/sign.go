@@ -12,8 +12,8 @@ import (
 	wire "github.com/kmsd/kmsd/wire/kms"
 )
 
-func (a *api) signOps() []*service.Row {
-	return []*service.Row{
+func (a *api) signOps() []*service.Operation {
+	return []*service.Operation{
 		service.Op[wire.SignRequest, wire.SignResponse]{
 			Traits: service.Traits{Service: serviceName, Name: "Sign", QuotaOf: service.QuotaOfKey},
 			Keys: []service.KeyRule[wire.SignRequest]{use(awstypes.SignVerify, func(in *wire.SignRequest) string { return in.KeyId }, "kms:Sign",
@@ -26,7 +26,7 @@ func (a *api) signOps() []*service.Row {
 				signingParams(p, in.KeyId, in.MessageType, in.SigningAlgorithm)
 			},
 			Read: a.sign,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.VerifyRequest, wire.VerifyResponse]{
 			Traits: service.Traits{Service: serviceName, Name: "Verify", QuotaOf: service.QuotaOfKey, Stale: true},
 			Keys: []service.KeyRule[wire.VerifyRequest]{use(awstypes.SignVerify, func(in *wire.VerifyRequest) string { return in.KeyId }, "kms:Verify",
@@ -39,7 +39,7 @@ func (a *api) signOps() []*service.Row {
 				signingParams(p, in.KeyId, in.MessageType, in.SigningAlgorithm)
 			},
 			Read: a.verify,
-		}.Row(),
+		}.Operation(),
 	}
 }
 

@@ -57,8 +57,8 @@ func undeclaredCodes() []string {
 	return out
 }
 
-func rows() []*service.Row {
-	return kmsapi.Rows(kmsapi.Config{Keyring: crypto.NewKeyring(testkit.ClusterID, crypto.NewRoot()), Materials: crypto.NewMaterialCache(1)})
+func rows() []*service.Operation {
+	return kmsapi.Operations(kmsapi.Config{Keyring: crypto.NewKeyring(testkit.ClusterID, crypto.NewRoot()), Materials: crypto.NewMaterialCache(1)})
 }
 
 // rowCase holds an operation's documented properties: once is set if applying it twice gives

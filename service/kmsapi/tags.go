@@ -14,8 +14,8 @@ import (
 	wire "github.com/kmsd/kmsd/wire/kms"
 )
 
-func tagOps() []*service.Row {
-	return []*service.Row{
+func tagOps() []*service.Operation {
+	return []*service.Operation{
 		service.Op[wire.TagResourceRequest, service.None]{
 			Traits: service.Traits{Service: serviceName, Name: "TagResource"},
 			Keys: []service.KeyRule[wire.TagResourceRequest]{{
@@ -29,7 +29,7 @@ func tagOps() []*service.Row {
 				recordTags(p, in.Tags)
 			},
 			Write: tagResource,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.UntagResourceRequest, service.None]{
 			Traits: service.Traits{Service: serviceName, Name: "UntagResource"},
 			Keys: []service.KeyRule[wire.UntagResourceRequest]{{
@@ -48,7 +48,7 @@ func tagOps() []*service.Row {
 				p.Strings("tagKeys", in.TagKeys)
 			},
 			Write: untagResource,
-		}.Row(),
+		}.Operation(),
 		service.Op[wire.ListResourceTagsRequest, wire.ListResourceTagsResponse]{
 			Traits: service.Traits{Service: serviceName, Name: "ListResourceTags"},
 			Keys:   manage(func(in *wire.ListResourceTagsRequest) string { return in.KeyId }, "kms:ListResourceTags", service.AnyState),
@@ -58,7 +58,7 @@ func tagOps() []*service.Row {
 				p.OptString("marker", in.Marker)
 			},
 			Read: listResourceTags,
-		}.Row(),
+		}.Operation(),
 	}
 }
 

@@ -20,11 +20,13 @@ import (
 // proxyPurpose is the purpose under which the secrets of custom key stores are sealed.
 const proxyPurpose = "kmsd/xks-proxy/v1"
 
-func proxySecretName(s *fsm.CustomStore) string { return s.Account + "/" + s.ID + "/" + s.AccessKeyID }
+func proxySecretName(s *fsm.CustomKeyStore) string {
+	return s.Account + "/" + s.ID + "/" + s.AccessKeyID
+}
 
 // StoreSecret unseals the secret of a custom key store: the XKS proxy's secret access key, or the
 // KeyStorePassword. The error names the store.
-func StoreSecret(keyring *crypto.Keyring, s *fsm.CustomStore) (wire.SensitiveString, error) {
+func StoreSecret(keyring *crypto.Keyring, s *fsm.CustomKeyStore) (wire.SensitiveString, error) {
 	secret, err := keyring.Open(proxyPurpose, proxySecretName(s), s.Secret)
 	if err != nil {
 		return "", fmt.Errorf("the secret of the custom key store %s: %w", s.ID, err)
@@ -34,7 +36,7 @@ func StoreSecret(keyring *crypto.Keyring, s *fsm.CustomStore) (wire.SensitiveStr
 }
 
 // routeOf returns the operator's route to a store's proxy. Only a public endpoint may have none.
-func routeOf(v *fsm.View, s *fsm.CustomStore) (fsm.Route, error) {
+func routeOf(v *fsm.View, s *fsm.CustomKeyStore) (fsm.Route, error) {
 	host := s.Host()
 	for _, route := range v.Config().Routes.All() {
 		switch {
@@ -52,7 +54,7 @@ func routeOf(v *fsm.View, s *fsm.CustomStore) (fsm.Route, error) {
 
 // proxyOf returns the proxy of a store. If it also returns an error, the proxy is good only for
 // identifying the store.
-func proxyOf(keyring *crypto.Keyring, v *fsm.View, s *fsm.CustomStore) (*xksclient.Proxy, error) {
+func proxyOf(keyring *crypto.Keyring, v *fsm.View, s *fsm.CustomKeyStore) (*xksclient.Proxy, error) {
 	route, err := routeOf(v, s)
 	p := &xksclient.Proxy{
 		Store: s.ID, Account: s.Account, Region: s.Region, Host: s.Host(), Path: s.Path,
@@ -69,7 +71,7 @@ func proxyOf(keyring *crypto.Keyring, v *fsm.View, s *fsm.CustomStore) (*xksclie
 func ConnectedProxies(keyring *crypto.Keyring, current func() *fsm.Snapshot) iter.Seq2[*xksclient.Proxy, error] {
 	return func(yield func(*xksclient.Proxy, error) bool) {
 		state := current()
-		for s := range state.EachCustomStore() {
+		for s := range state.EachCustomKeyStore() {
 			v := state.View()
 			account, ok := v.Account(s.Account)
 			if s.State == awstypes.Connected && !s.InModule() && ok && account.Status == fsm.StatusActive && !yield(proxyOf(keyring, v, s)) {
@@ -81,7 +83,7 @@ func ConnectedProxies(keyring *crypto.Keyring, current func() *fsm.Snapshot) ite
 
 // callProxy runs ask with a store's proxy. Handles to key material must be acquired first, because
 // the material may be destroyed during the call.
-func (a *api) callProxy(ctx context.Context, r *service.Request, s *fsm.CustomStore, ask func(*xksclient.Proxy) error) error {
+func (a *api) callProxy(ctx context.Context, r *service.Request, s *fsm.CustomKeyStore, ask func(*xksclient.Proxy) error) error {
 	p, err := proxyOf(a.Keyring, r.View, s)
 	if err != nil {
 		return err
@@ -91,7 +93,7 @@ func (a *api) callProxy(ctx context.Context, r *service.Request, s *fsm.CustomSt
 
 // checkProxy tests a store's settings with a health check. Network details that the caller must not
 // learn are logged for the operator.
-func (a *api) checkProxy(ctx context.Context, r *service.Request, s *fsm.CustomStore) error {
+func (a *api) checkProxy(ctx context.Context, r *service.Request, s *fsm.CustomKeyStore) error {
 	return a.callProxy(ctx, r, s, func(p *xksclient.Proxy) error {
 		p.Store = "" // marks the call as a trial
 		err := a.Proxies.Health(ctx, p, r.Operation, r.RequestID)
@@ -114,7 +116,7 @@ func causeOf(r *service.Request, keyARN string) xksclient.Cause {
 
 // externalKey validates the store and the external key for a new KMS key.
 func (a *api) externalKey(ctx context.Context, r *service.Request, key *fsm.Key, storeID, id string) (*fsm.ExternalKey, error) {
-	store, ok := r.View.CustomStore(r.Principal.Account, r.Region, storeID)
+	store, ok := r.View.CustomKeyStore(r.Principal.Account, r.Region, storeID)
 	switch {
 	case !ok:
 		return nil, fsm.ErrNoCustomStore
@@ -154,8 +156,8 @@ func checkExternalKey(k *xks.GetKeyMetadataResponse) error {
 }
 
 // countUse returns the store of a usable key, and counts the call toward the store's request quota.
-func countUse(r *service.Request, key *service.Key) (*fsm.CustomStore, error) {
-	store, ok := r.View.CustomStore(key.Account, key.Region, key.External.Store)
+func countUse(r *service.Request, key *service.Key) (*fsm.CustomKeyStore, error) {
+	store, ok := r.View.CustomKeyStore(key.Account, key.Region, key.External.Store)
 	if !ok {
 		panic("kmsd: usable key without its custom key store")
 	}

@@ -22,50 +22,50 @@ type Fleet func(ctx context.Context) []xks.Manager
 // vendor is the name reported to AWS KMS as the vendor of the proxy and of the key manager.
 const vendor = "kmsd"
 
-// StoreRows returns the operation descriptors of the XKS proxy API, through which AWS KMS uses the
+// StoreOperations returns the operation descriptors of the XKS proxy API, through which AWS KMS uses the
 // keys of kmsd's key stores.
-func StoreRows(cfg Config, fleet Fleet) []*service.Row {
+func StoreOperations(cfg Config, fleet Fleet) []*service.Operation {
 	a := newAPI(cfg)
-	return []*service.Row{
+	return []*service.Operation{
 		service.Op[xks.GetHealthStatusRequest, xks.GetHealthStatusResponse]{
 			Traits: service.Traits{Service: xks.ServiceName, Name: "GetHealthStatus", Store: true, Stale: true},
 			Params: func(in *xks.GetHealthStatusRequest, p *audit.Params) { recordCause(p, &in.Metadata) },
 			Read: func(ctx context.Context, _ *service.Request, _ *xks.GetHealthStatusRequest) (*xks.GetHealthStatusResponse, error) {
 				return a.health(fleet(ctx))
 			},
-		}.Row(),
+		}.Operation(),
 		service.Op[xks.GetKeyMetadataRequest, xks.GetKeyMetadataResponse]{
 			Traits: service.Traits{Service: xks.ServiceName, Name: "GetKeyMetadata", Store: true, Stale: true},
 			// This reveals only the key's state, so the key store's rules need not list the
 			// principals that create and describe keys in AWS.
-			Keys:   keyStoreRule("kms:DescribeKey", "", service.AnyState, func(*fsm.KeyStore, *xks.GetKeyMetadataRequest) error { return nil }),
+			Keys:   keyStoreRule("kms:DescribeKey", "", service.AnyState, func(*fsm.XKSProxyStore, *xks.GetKeyMetadataRequest) error { return nil }),
 			Params: func(in *xks.GetKeyMetadataRequest, p *audit.Params) { recordCause(p, &in.Metadata) },
 			Read:   storedKeyMetadata,
-		}.Row(),
+		}.Operation(),
 		service.Op[xks.EncryptRequest, xks.EncryptResponse]{
 			Traits: service.Traits{Service: xks.ServiceName, Name: "Encrypt", Store: true, Stale: true, Encrypts: true},
-			Keys: keyStoreRule("kms:Encrypt", awstypes.EncryptDecrypt, service.Usable, func(s *fsm.KeyStore, in *xks.EncryptRequest) error {
+			Keys: keyStoreRule("kms:Encrypt", awstypes.EncryptDecrypt, service.Usable, func(s *fsm.XKSProxyStore, in *xks.EncryptRequest) error {
 				return checkStoreRules(s, &in.Metadata)
 			}),
 			Check:  func(in *xks.EncryptRequest) error { return checkSizes(in.Data, len(in.Plaintext)) },
 			Params: func(in *xks.EncryptRequest, p *audit.Params) { recordCause(p, &in.Metadata) },
 			Read:   a.encryptExternal,
-		}.Row(),
+		}.Operation(),
 		service.Op[xks.DecryptRequest, xks.DecryptResponse]{
 			Traits: service.Traits{Service: xks.ServiceName, Name: "Decrypt", Store: true, Stale: true},
-			Keys: keyStoreRule("kms:Decrypt", awstypes.EncryptDecrypt, service.Usable, func(s *fsm.KeyStore, in *xks.DecryptRequest) error {
+			Keys: keyStoreRule("kms:Decrypt", awstypes.EncryptDecrypt, service.Usable, func(s *fsm.XKSProxyStore, in *xks.DecryptRequest) error {
 				return checkStoreRules(s, &in.Metadata)
 			}),
 			Check:  func(in *xks.DecryptRequest) error { return checkSizes(in.Data, len(in.Ciphertext)) },
 			Params: func(in *xks.DecryptRequest, p *audit.Params) { recordCause(p, &in.Metadata) },
 			Read:   a.decryptExternal,
-		}.Row(),
+		}.Operation(),
 	}
 }
 
 // keyStoreRule is the key rule for a request from a key store. A Deny of the action in the key
 // policy rejects the request.
-func keyStoreRule[In any](action string, usage awstypes.KeyUsage, states service.States, allow func(*fsm.KeyStore, *In) error) []service.KeyRule[In] {
+func keyStoreRule[In any](action string, usage awstypes.KeyUsage, states service.States, allow func(*fsm.XKSProxyStore, *In) error) []service.KeyRule[In] {
 	return []service.KeyRule[In]{{KeyTraits: service.KeyTraits{Action: action, Usage: usage, States: states}, Stored: allow}}
 }
 
@@ -97,7 +97,7 @@ func checkSizes(data []byte, size int) error {
 
 // checkStoreRules checks a request against the key store's lists of allowed principals, services
 // and Regions.
-func checkStoreRules(s *fsm.KeyStore, m *xks.Metadata) error {
+func checkStoreRules(s *fsm.XKSProxyStore, m *xks.Metadata) error {
 	arn, _ := awstypes.ParseARN(m.KeyARN)
 	via := text(m.ViaService)
 	for _, rule := range []struct {

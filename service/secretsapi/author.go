@@ -20,7 +20,7 @@ const (
 // author returns the author of the version that the change adds, or "" if the cluster cannot store one yet.
 func (c *change) author() string {
 	switch {
-	case c.r.View.ClusterVersion() < fsm.SecretAuthors:
+	case c.r.View.ClusterVersion() < fsm.VersionSecretAuthors:
 		return ""
 	case c.r.IsDelegated(): // only the built-in function makes delegated calls
 		return authorBuiltIn

@@ -110,9 +110,9 @@ func TestBuiltInRotationIsItsOwnAuthor(t *testing.T) {
 
 func TestNoAuthorIsStoredBeforeTheUpgrade(t *testing.T) {
 	t.Parallel()
-	k := &kit{testkit.StartInVersion(t, fsm.SecretAuthors-1), t}
+	k := &kit{testkit.StartInVersion(t, fsm.VersionSecretAuthors-1), t}
 	k.create("db")
-	k.Apply(t, fsm.VersionBump{Version: fsm.SecretAuthors})
+	k.Apply(t, fsm.VersionBump{Version: fsm.VersionSecretAuthors})
 	k.put("db", 2)
 	k.hasAuthors(root, "db", nil, "root user")
 }

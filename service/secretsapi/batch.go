@@ -52,7 +52,7 @@ type batch struct {
 	wire.BatchGetSecretValueResponse
 	r *service.Request
 	// budget limits a page of filtered secrets. It is nil for a list of IDs, which has no pages.
-	budget *service.Budget
+	budget *service.PageLimit
 	// err fails the whole call.
 	err error
 }
@@ -68,7 +68,7 @@ func batchGetSecretValue(ctx context.Context, r *service.Request, in *wire.Batch
 	if in.SecretIdList != nil {
 		return &b.BatchGetSecretValueResponse, b.err
 	}
-	b.budget = new(service.Budget)
+	b.budget = new(service.PageLimit)
 	q := query{account: r.Principal.Account, region: r.Region, filters: in.Filters}
 	next, err := q.page(r.View, in.NextToken, cmp.Or(value(in.MaxResults), maxBatch), func(s *fsm.Secret) bool {
 		return b.add(ctx, s.ARN())
@@ -98,7 +98,7 @@ func (b *batch) add(ctx context.Context, id string) bool {
 }
 
 // fits counts a binary value by the length of its base64 form.
-func fits(budget *service.Budget, entry wire.SecretValueEntry) bool {
+func fits(budget *service.PageLimit, entry wire.SecretValueEntry) bool {
 	encoded := strings.Repeat("A", base64.StdEncoding.EncodedLen(len(entry.SecretBinary)))
 	entry.SecretBinary = nil
 	return budget.Take(entry, encoded)

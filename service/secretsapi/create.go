@@ -27,7 +27,7 @@ var createSecretOp = operation("CreateSecret", ownQuota, service.Op[wire.CreateS
 		p.OptString("type", in.Type)
 	},
 	Write: createSecret,
-	Repeat: func(r *service.Request, once *fsm.Once) (*wire.CreateSecretResponse, error) {
+	Repeat: func(r *service.Request, once *fsm.IdempotencyRecord) (*wire.CreateSecretResponse, error) {
 		out := &wire.CreateSecretResponse{ReplicationStatus: replicationStatus(r, secretOf(r))}
 		out.ARN, out.Name, out.VersionId = applied(r, once)
 		return out, nil

@@ -35,7 +35,7 @@ var deleteSecretOp = onSecret("DeleteSecret", ownQuota,
 			p.OptBool("forceDeleteWithoutRecovery", in.ForceDeleteWithoutRecovery)
 		},
 		Write: deleteSecret,
-		Repeat: func(r *service.Request, once *fsm.Once) (*wire.DeleteSecretResponse, error) {
+		Repeat: func(r *service.Request, once *fsm.IdempotencyRecord) (*wire.DeleteSecretResponse, error) {
 			out := &wire.DeleteSecretResponse{DeletionDate: date(once.Time)}
 			out.ARN, out.Name, _ = applied(r, once)
 			if s := secretOf(r); s != nil && s.ARN() == *out.ARN && s.Deleted != 0 {
@@ -128,7 +128,7 @@ var restoreSecretOp = onSecret("RestoreSecret", ownQuota,
 	func(in *wire.RestoreSecretRequest) string { return in.SecretId },
 	service.Op[wire.RestoreSecretRequest, wire.RestoreSecretResponse]{
 		Write: restoreSecret,
-		Repeat: func(r *service.Request, once *fsm.Once) (*wire.RestoreSecretResponse, error) {
+		Repeat: func(r *service.Request, once *fsm.IdempotencyRecord) (*wire.RestoreSecretResponse, error) {
 			arn, name, _ := applied(r, once)
 			return &wire.RestoreSecretResponse{ARN: arn, Name: name}, nil
 		},

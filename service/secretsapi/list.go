@@ -45,7 +45,7 @@ func listSecrets(_ context.Context, r *service.Request, in *wire.ListSecretsRequ
 		order: orders[in.SortBy], descending: in.SortOrder == "desc", deleted: value(in.IncludePlannedDeletion),
 	}
 	out := &wire.ListSecretsResponse{SecretList: []wire.SecretListEntry{}}
-	var budget service.Budget
+	var budget service.PageLimit
 	var err error
 	out.NextToken, err = q.page(r.View, in.NextToken, cmp.Or(value(in.MaxResults), maxPage), func(s *fsm.Secret) bool {
 		entry := listEntry(r, s)

@@ -12,8 +12,8 @@ import (
 	wire "github.com/kmsd/kmsd/wire/secretsmanager"
 )
 
-func moveRow() *service.Row {
-	return valuemove.Row(service.Op[admin.MoveValuesRequest, admin.MoveValuesResponse]{
+func moveRow() *service.Operation {
+	return valuemove.Operation(service.Op[admin.MoveValuesRequest, admin.MoveValuesResponse]{
 		Traits: service.Traits{Name: "MoveSecrets", Via: wire.ServiceName},
 	}, moveSecrets, action("ListSecrets"))
 }

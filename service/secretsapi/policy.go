@@ -72,7 +72,7 @@ var putResourcePolicyOp = onSecret("PutResourcePolicy", policyQuota,
 		},
 		Check: func(in *wire.PutResourcePolicyRequest) error { return checkPolicyName(in.PolicyName) },
 		Write: putResourcePolicy,
-		Repeat: func(r *service.Request, once *fsm.Once) (*wire.PutResourcePolicyResponse, error) {
+		Repeat: func(r *service.Request, once *fsm.IdempotencyRecord) (*wire.PutResourcePolicyResponse, error) {
 			arn, name, _ := applied(r, once)
 			return &wire.PutResourcePolicyResponse{ARN: arn, Name: name, PolicyName: new(policyName)}, nil
 		},
@@ -109,7 +109,7 @@ var deleteResourcePolicyOp = onSecret("DeleteResourcePolicy", policyQuota,
 		Check:          func(in *wire.DeleteResourcePolicyRequest) error { return checkPolicyName(in.PolicyName) },
 		Params:         func(in *wire.DeleteResourcePolicyRequest, p *audit.Params) { p.OptString("policyName", in.PolicyName) },
 		Write:          deleteResourcePolicy,
-		Repeat: func(r *service.Request, once *fsm.Once) (*wire.DeleteResourcePolicyResponse, error) {
+		Repeat: func(r *service.Request, once *fsm.IdempotencyRecord) (*wire.DeleteResourcePolicyResponse, error) {
 			arn, name, _ := applied(r, once)
 			return &wire.DeleteResourcePolicyResponse{ARN: arn, Name: name, PolicyName: new(policyName)}, nil
 		},

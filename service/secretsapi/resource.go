@@ -129,7 +129,7 @@ func primaryRegion(s *fsm.Secret) string {
 
 // applied returns the ARN and name of the secret that an earlier attempt of the call changed, and
 // the version in its response. The secret may have been deleted since.
-func applied(r *service.Request, once *fsm.Once) (arn, name, versionID *string) {
+func applied(r *service.Request, once *fsm.IdempotencyRecord) (arn, name, versionID *string) {
 	parts, _ := awstypes.ParseARN(r.Resource.ARN)
 	s := fsm.Secret{Account: parts.Account, Region: parts.Region, Suffix: once.IDs[0]}
 	s.Name, _, _ = cutSuffix(strings.TrimPrefix(parts.Resource, "secret:"))

@@ -33,7 +33,7 @@ var rotateSecretOp = onSecret("RotateSecret", ownQuota,
 		Check:      checkRotate,
 		Params:     rotateParams,
 		Write:      rotateSecret,
-		Repeat: func(r *service.Request, once *fsm.Once) (*wire.RotateSecretResponse, error) {
+		Repeat: func(r *service.Request, once *fsm.IdempotencyRecord) (*wire.RotateSecretResponse, error) {
 			out := new(wire.RotateSecretResponse)
 			out.ARN, out.Name, out.VersionId = applied(r, once)
 			return out, nil
@@ -198,7 +198,7 @@ var cancelRotateSecretOp = onSecret("CancelRotateSecret", "RotateSecret",
 	service.Op[wire.CancelRotateSecretRequest, wire.CancelRotateSecretResponse]{
 		Traits: service.Traits{Once: true},
 		Write:  cancelRotateSecret,
-		Repeat: func(r *service.Request, once *fsm.Once) (*wire.CancelRotateSecretResponse, error) {
+		Repeat: func(r *service.Request, once *fsm.IdempotencyRecord) (*wire.CancelRotateSecretResponse, error) {
 			out := new(wire.CancelRotateSecretResponse)
 			out.ARN, out.Name, out.VersionId = applied(r, once)
 			return out, nil

@@ -31,7 +31,7 @@ var updateSecretVersionStageOp = onSecret("UpdateSecretVersionStage", writeQuota
 			p.OptString("moveToVersionId", in.MoveToVersionId)
 		},
 		Write: updateSecretVersionStage,
-		Repeat: func(r *service.Request, once *fsm.Once) (*wire.UpdateSecretVersionStageResponse, error) {
+		Repeat: func(r *service.Request, once *fsm.IdempotencyRecord) (*wire.UpdateSecretVersionStageResponse, error) {
 			arn, name, _ := applied(r, once)
 			return &wire.UpdateSecretVersionStageResponse{ARN: arn, Name: name}, nil
 		},

@@ -30,7 +30,7 @@ var updateSecretOp = onSecret("UpdateSecret", writeQuota,
 			p.OptString("type", in.Type)
 		},
 		Write: updateSecret,
-		Repeat: func(r *service.Request, once *fsm.Once) (*wire.UpdateSecretResponse, error) {
+		Repeat: func(r *service.Request, once *fsm.IdempotencyRecord) (*wire.UpdateSecretResponse, error) {
 			out := new(wire.UpdateSecretResponse)
 			out.ARN, out.Name, out.VersionId = applied(r, once)
 			return out, nil

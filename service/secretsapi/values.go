@@ -139,7 +139,7 @@ var putSecretValueOp = onSecret("PutSecretValue", writeQuota,
 			}
 		},
 		Write: putSecretValue,
-		Repeat: func(r *service.Request, once *fsm.Once) (*wire.PutSecretValueResponse, error) {
+		Repeat: func(r *service.Request, once *fsm.IdempotencyRecord) (*wire.PutSecretValueResponse, error) {
 			out := new(wire.PutSecretValueResponse)
 			out.ARN, out.Name, out.VersionId = applied(r, once)
 			if s := secretOf(r); s != nil {

@@ -25,7 +25,7 @@ func deleteParameters(_ context.Context, r *service.Request, in *wire.DeletePara
 	}), nil
 }
 
-func repeatDeletions(r *service.Request, once *fsm.Once) (*wire.DeleteParametersResult, error) {
+func repeatDeletions(r *service.Request, once *fsm.IdempotencyRecord) (*wire.DeleteParametersResult, error) {
 	var in wire.DeleteParametersRequest
 	if err := in.Decode(r.Body); err != nil {
 		return nil, err
@@ -34,7 +34,9 @@ func repeatDeletions(r *service.Request, once *fsm.Once) (*wire.DeleteParameters
 }
 
 // hasPosition reports whether an idempotency record lists a position in its command.
-func hasPosition(once *fsm.Once, at int) bool { return slices.Contains(once.IDs, strconv.Itoa(at)) }
+func hasPosition(once *fsm.IdempotencyRecord, at int) bool {
+	return slices.Contains(once.IDs, strconv.Itoa(at))
+}
 
 // idsToDelete returns the distinct parameters of the well-formed names.
 func idsToDelete(r *service.Request, names []string) (ids []fsm.ParameterID) {

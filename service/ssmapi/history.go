@@ -29,7 +29,7 @@ func getParameterHistory(ctx context.Context, r *service.Request, in *wire.GetPa
 	numbers := slices.DeleteFunc(p.Versions(), func(number int64) bool { return number < first })
 	name := shownName(splitName(in.Name), p)
 	var returned []wire.Parameter
-	var budget service.Budget
+	var budget service.PageLimit
 	for ; len(numbers) > 0 && len(out.Parameters) < valueOr(in.MaxResults, maxHistoryPage); numbers = numbers[1:] {
 		v, _ := r.View.ParameterVersion(p, numbers[0])
 		value, err := loadValue(ctx, r, v, r.Resource.ARN, isSet(in.WithDecryption))

@@ -36,7 +36,7 @@ func labelVersion(_ context.Context, r *service.Request, in *wire.LabelParameter
 	return c, labelResult(r, in.Labels, int(c.Version)), nil
 }
 
-func repeatLabel(r *service.Request, once *fsm.Once) (*wire.LabelParameterVersionResult, error) {
+func repeatLabel(r *service.Request, once *fsm.IdempotencyRecord) (*wire.LabelParameterVersionResult, error) {
 	var in wire.LabelParameterVersionRequest
 	if err := in.Decode(r.Body); err != nil {
 		return nil, err
@@ -67,7 +67,7 @@ func unlabelVersion(_ context.Context, r *service.Request, in *wire.UnlabelParam
 	return fsm.UnlabelParameter(c), unlabelResult(r, in.Labels, func(at int) bool { return slices.Contains(attached, in.Labels[at]) }), nil
 }
 
-func repeatUnlabel(r *service.Request, once *fsm.Once) (*wire.UnlabelParameterVersionResult, error) {
+func repeatUnlabel(r *service.Request, once *fsm.IdempotencyRecord) (*wire.UnlabelParameterVersionResult, error) {
 	var in wire.UnlabelParameterVersionRequest
 	if err := in.Decode(r.Body); err != nil {
 		return nil, err

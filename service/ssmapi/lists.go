@@ -108,7 +108,7 @@ func describeParameters(_ context.Context, r *service.Request, in *wire.Describe
 	if err != nil || isSet(in.Shared) {
 		return out, err
 	}
-	var budget service.Budget
+	var budget service.PageLimit
 	page := newScan(r, filters, valueOr(in.MaxResults, maxDescribePage), maxDescribeVisits)
 	out.NextToken, err = page.run(in.NextToken, func(p *fsm.Parameter) (verdict, error) {
 		v, ok := filteredVersion(r.View, p, filters)

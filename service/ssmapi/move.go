@@ -13,8 +13,8 @@ import (
 	wire "github.com/kmsd/kmsd/wire/ssm"
 )
 
-func moveRow() *service.Row {
-	return valuemove.Row(service.Op[admin.MoveValuesRequest, admin.MoveValuesResponse]{
+func moveRow() *service.Operation {
+	return valuemove.Operation(service.Op[admin.MoveValuesRequest, admin.MoveValuesResponse]{
 		Traits: service.Traits{Name: "MoveParameters", Via: wire.ServiceName},
 	}, moveParameters, actionPrefix+"DescribeParameters")
 }

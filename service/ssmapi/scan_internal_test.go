@@ -14,7 +14,7 @@ const testAccount, testRegion = "111122223333", "us-east-1"
 // viewWith returns a state with n subtrees below /app, which sort before its three own parameters.
 func viewWith(t *testing.T, n int) *fsm.View {
 	all := []fsm.Args{fsm.Genesis{
-		ClusterID: "5d0b6ad2-6d5c-4c57-9b3e-7b8a4f0d0001", ClusterVersion: fsm.SecretStorage, OperatorAccount: testAccount,
+		ClusterID: "5d0b6ad2-6d5c-4c57-9b3e-7b8a4f0d0001", ClusterVersion: fsm.VersionSecretStorage, OperatorAccount: testAccount,
 		Accounts: []fsm.Account{{ID: testAccount, Status: fsm.StatusActive}},
 		Keyring:  []fsm.KeyringTerm{{Term: 1, Wrapped: []byte("wrapped")}},
 	}}

@@ -15,7 +15,7 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-func (a api) departureRow() *service.Row {
+func (a api) departureRow() *service.Operation {
 	return service.Op[admin.GetDepartureReportRequest, admin.GetDepartureReportResponse]{
 		Traits: service.Traits{
 			Service: admin.ServiceName, Name: "GetDepartureReport", Identity: "cloudtrail:LookupEvents", Rate: searchesPerSecond, Searches: true,
@@ -27,7 +27,7 @@ func (a api) departureRow() *service.Row {
 			p.OptBool("shares", in.Shares)
 		},
 		Read: a.departureReport,
-	}.Row()
+	}.Operation()
 }
 
 func personOf(in *admin.GetDepartureReportRequest) admin.PersonFilter {
@@ -125,7 +125,7 @@ const (
 
 // scan visits one page of the person's successful calls, and returns the latest second that remains, or 0.
 // visit must take each new row from the budget.
-func (d *departure) scan(ctx context.Context, operations []string, rows *service.Budget, visit func(*search.Event)) (next int64, err error) {
+func (d *departure) scan(ctx context.Context, operations []string, rows *service.PageLimit, visit func(*search.Event)) (next int64, err error) {
 	q := successfulCalls(d.r, operations)
 	q.To = d.at.To
 	q.Enough = rows.Full

@@ -52,7 +52,7 @@ func (d *departure) dependents(ctx context.Context) (done bool, err error) {
 	}
 	began := time.Now()
 	examined := 0
-	var size service.Budget
+	var size service.PageLimit
 	x := newExaminer(d)
 	for position, found := range x.resources {
 		d.r.View.ForgetReads()

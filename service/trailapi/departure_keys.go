@@ -19,7 +19,7 @@ const maxKeyPages = 20
 // keysUsed lists the keys with which the person made cryptographic calls.
 func (d *departure) keysUsed(ctx context.Context) (done bool, err error) {
 	found := map[string]admin.KeyUsed{}
-	var rows service.Budget
+	var rows service.PageLimit
 	next, err := d.scan(ctx, inventory.Cryptographic, &rows, func(e *search.Event) {
 		if e.Caller.InvokedBy != nil {
 			return // the values cover it

@@ -36,7 +36,7 @@ func (d *departure) leftovers(ctx context.Context) (done bool, err error) {
 	found := map[string]admin.Leftover{}
 	keyOwners := map[string]bool{}
 	olderRoles := map[string]bool{} // where untraceable chains of sessions could have begun
-	var rows service.Budget
+	var rows service.PageLimit
 	aliasOf := d.aliasFinder()
 	operations := slices.AppendSeq(slices.Clone(signInOperations), maps.Keys(remedies))
 	next, err := d.scan(ctx, operations, &rows, func(e *search.Event) {

@@ -50,7 +50,7 @@ func TestEveryWriteHasARemedyOrAReason(t *testing.T) {
 		}
 	}
 	recorded := map[string]bool{}
-	for _, op := range operations.Config(operations.Backends{}).Rows {
+	for _, op := range operations.Config(operations.Backends{}).Operations {
 		action := op.Service + ":" + op.Name
 		event := cmp.Or(op.AuditedAs, op.Name)
 		recorded[event] = true

@@ -236,7 +236,7 @@ func TestReportNamesTheOtherOwnersOfDeletedKeys(t *testing.T) {
 
 func TestReportNamesSessionsFromBeforeTheUpgrade(t *testing.T) {
 	t.Parallel()
-	s := &readSite{Solo: testkit.StartInVersion(t, fsm.People-1), t: t}
+	s := &readSite{Solo: testkit.StartInVersion(t, fsm.VersionPeople-1), t: t}
 	s.bob, _ = s.NewUser(t, testkit.Account, awstypes.PeoplePath+"bob", allowing(`"*"`))
 	role := s.NewIdentity(t, fsm.KindRole, testkit.Account, "chained")
 	s.SetTrust(t, role.ID, policyOf(`{"Effect":"Allow","Action":"sts:AssumeRole","Principal":{"AWS":"`+awstypes.RootARN(testkit.Account)+`"}}`))

@@ -93,7 +93,7 @@ func (a api) lookupEvents(ctx context.Context, r *service.Request, in *wire.Look
 		return nil, err
 	}
 	var e search.Event
-	var budget service.Budget
+	var budget service.PageLimit
 	for i, found := range page.Events {
 		if err := e.Parse(found.Line); err != nil {
 			return nil, fmt.Errorf("reading event %d of %s: %w", found.Seq, found.Log, err)

@@ -156,7 +156,7 @@ func (a api) addOlderSessions(ctx context.Context, found *reads, operations []st
 // the cost of all pages would be quadratic.
 func takeNewest[T any](items []T, timeOf func(T) time.Time, top int64) (taken []T, omittedUntil int64) {
 	slices.SortStableFunc(items, func(a, b T) int { return timeOf(b).Compare(timeOf(a)) })
-	var budget service.Budget
+	var budget service.PageLimit
 	for i, item := range items {
 		fits := budget.Take(item)
 		second := timeOf(item).Unix()

@@ -24,8 +24,8 @@ var (
 type reads struct {
 	r           *service.Request
 	byARN       map[string]*valueReads
-	rows        service.Budget  // counts about the size of their rows
-	sessions    map[string]bool // the access keys of the person's role sessions
+	rows        service.PageLimit // counts about the size of their rows
+	sessions    map[string]bool   // the access keys of the person's role sessions
 	maySearch   func(region string) bool
 	notSearched map[string]bool
 	// observe, if not nil, also gets each record that the caller may see.

@@ -88,10 +88,10 @@ type scanFunc = func(context.Context, *search.Query, func(*search.Event)) (int64
 // searchWith replaces the audit log that is searched.
 func (s *readSite) searchWith(scan scanFunc, missing ...admin.MissingRecords) {
 	s.Service = s.NewServiceWith(func(cfg *service.Config) {
-		cfg.Rows = slices.DeleteFunc(cfg.Rows, func(r *service.Row) bool {
+		cfg.Operations = slices.DeleteFunc(cfg.Operations, func(r *service.Operation) bool {
 			return r.Name == "LookupEvents" || r.Name == "SearchEvents" || r.Name == "GetDepartureReport"
 		})
-		cfg.Rows = append(cfg.Rows, trailapi.Rows(trailapi.Config{
+		cfg.Operations = append(cfg.Operations, trailapi.Operations(trailapi.Config{
 			Scan: scan, Beginning: func() int64 { return 1 }, Missing: func(*fsm.View, int64, int64) []admin.MissingRecords { return missing },
 		})...)
 	})

@@ -19,13 +19,13 @@ import (
 // searchesPerSecond limits SearchEvents for an account, on each node.
 const searchesPerSecond = 10
 
-func (a api) searchRow() *service.Row {
+func (a api) searchRow() *service.Operation {
 	return service.Op[admin.SearchEventsRequest, admin.SearchEventsResponse]{
 		Traits: service.Traits{
 			Service: admin.ServiceName, Name: "SearchEvents", Identity: "cloudtrail:LookupEvents", Rate: searchesPerSecond, Searches: true,
 		},
 		Params: searchParams, Read: a.searchEvents,
-	}.Row()
+	}.Operation()
 }
 
 func searchParams(in *admin.SearchEventsRequest, p *audit.Params) {
@@ -114,7 +114,7 @@ func (a api) search(ctx context.Context, q *search.Query) (search.Page, error) {
 // takeEvents returns the events that fit into a response, and ends the page after them.
 func takeEvents(page *search.Page, names *aliases) []admin.FoundEvent {
 	var e search.Event
-	var budget service.Budget
+	var budget service.PageLimit
 	events := []admin.FoundEvent{}
 	for i, found := range page.Events {
 		_ = e.Parse(found.Line) // the search has parsed it too

@@ -37,8 +37,8 @@ func BenchmarkFirstPageOfRefusals(b *testing.B) {
 	}
 	search.NewFollower(logger, index).Follow(b.Context(), log)
 	s.Service = s.NewServiceWith(func(cfg *service.Config) {
-		cfg.Rows = slices.DeleteFunc(cfg.Rows, func(r *service.Row) bool { return r.Service != "kms" })
-		cfg.Rows = append(cfg.Rows, trailapi.Rows(trailapi.Config{Search: index.Search})...)
+		cfg.Operations = slices.DeleteFunc(cfg.Operations, func(r *service.Operation) bool { return r.Service != "kms" })
+		cfg.Operations = append(cfg.Operations, trailapi.Operations(trailapi.Config{Search: index.Search})...)
 	})
 	for b.Loop() {
 		in := admin.SearchEventsRequest{Refused: new(true)}

@@ -91,7 +91,7 @@ var theftInputs = map[string]func(*theft) string{
 		return base64.StdEncoding.EncodeToString(valueOf(x.ownKeyring().Seal(adminapi.PartPurpose, adminapi.PartID(x.vars["kms3"], 0), records)))
 	},
 	"ownKey": func(x *theft) string {
-		return withoutBraces(valueOf(adminapi.SealKey(x.ownKeyring(), &fsm.KeptKey{Key: fsm.Key{
+		return withoutBraces(valueOf(adminapi.SealKey(x.ownKeyring(), &fsm.BackupKey{Key: fsm.Key{
 			Account: account, Region: "us-east-1", ID: x.vars["kms3"], Spec: awstypes.SymmetricDefault, Usage: awstypes.EncryptDecrypt,
 			Origin: awstypes.OriginExternal, Manager: awstypes.ManagerCustomer, State: awstypes.PendingImport,
 		}})))

@@ -85,7 +85,7 @@ var deletingOperation = regexp.MustCompile(`^(Delete|Destroy|Detach|Deactivate|D
 func TestThiefMakesEveryAdminAndDeletingCall(t *testing.T) {
 	t.Parallel()
 	rows := readTheftRows("call", "last")
-	for _, op := range operations.Config(operations.Backends{}).Rows {
+	for _, op := range operations.Config(operations.Backends{}).Operations {
 		isDeleting := deletingOperation.MatchString(op.Name) && op.Name != "DiscoverVersions"
 		if op.Service != admin.ServiceName && !isDeleting {
 			continue

@@ -110,7 +110,7 @@ func TestEveryOperationHasARow(t *testing.T) {
 			}
 		}
 	}
-	for _, op := range operations.Config(operations.Backends{}).Rows {
+	for _, op := range operations.Config(operations.Backends{}).Operations {
 		name := op.Service + ":" + op.Name
 		if actions[name] == nil {
 			t.Errorf("%s has no row in testdata", name)

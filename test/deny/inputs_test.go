@@ -81,7 +81,7 @@ var inputs = map[string]func(*world) string{
 	},
 	"lostKey": func(w *world) string {
 		id, date := w.NewKey(w.t), w.Now().AddDate(0, 0, 7).UnixMilli()
-		kept, _ := w.Machine.View().KeptKey(testkit.Region, id)
+		kept, _ := w.Machine.View().BackupKey(testkit.Region, id)
 		w.Apply(w.t, fsm.ScheduleKeyDeletion{Account: testkit.Account, Region: testkit.Region, KeyID: id, Window: 7, DeletionDate: date})
 		w.Advance(9 * 24 * time.Hour)
 		w.Apply(w.t, fsm.DeleteKey{Account: testkit.Account, Region: testkit.Region, KeyID: id, DeletionDate: date})

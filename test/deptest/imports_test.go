@@ -143,7 +143,7 @@ func TestRules(t *testing.T) {
 		{"service", "test/kit/testkit", code, no},
 		{"service", "test/kit/testkit", test, yes},
 		{"cluster", "service", code, no},
-		{"cmd/kmsd/internal/clientcmd", "service", code, no},
+		{"cmd/kmsd/internal/encryptcmd", "service", code, no},
 		{"cmd/kmsd", "cluster", test, yes},
 		{"cmd/kmsd/internal/nodecmd", "cluster", code, yes},
 		{"cmd/kmsd/internal/nodecmd", "test/kit/testkit", code, no},

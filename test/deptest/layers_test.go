@@ -21,7 +21,7 @@ var layers = []layer{
 	{"pipeline", "service service/internal/testhook", "pure base types core"},
 	{"handlers", "service/…", "pure base types core features pipeline"},
 	{"http", "httpapi/…", "internal/… types iam/sigv4 pipeline"},
-	{"clients", "cmd/kmsd/client/… cmd/kmsd-pkcs11 cmd/kmsd/internal/cli cmd/kmsd/internal/child cmd/kmsd/internal/accesscmd cmd/kmsd/internal/clientcmd/… cmd/kmsd/internal/earlygc " +
+	{"clients", "cmd/kmsd/client/… cmd/kmsd-pkcs11 cmd/kmsd/internal/cli cmd/kmsd/internal/child cmd/kmsd/internal/accesscmd cmd/kmsd/internal/encryptcmd/… cmd/kmsd/internal/earlygc " +
 		"cmd/kmsd/internal/invitation cmd/kmsd/internal/keycmd cmd/kmsd/internal/keyfile cmd/kmsd/internal/logincmd cmd/kmsd/internal/migratecmd " +
 		"cmd/kmsd/internal/target cmd/kmsd/internal/transfer cmd/kmsd/internal/valuecmd/…", "internal/… types crypto/…"},
 	{"server", "server/… kmsdtest", "pure base types core features replication pipeline handlers http server"},

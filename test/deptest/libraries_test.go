@@ -12,7 +12,7 @@ var libraries = map[string][]string{
 	"filippo.io/age": {"server/backup", "cmd/kmsd/internal/backupfile", "cmd/kmsd/client/ageplugin", "cmd/kmsd/internal/pod"},
 	// ML-DSA, which the certified FIPS module lacks.
 	"filippo.io/mldsa":           {"crypto"},
-	"github.com/alecthomas/kong": {"cmd/kmsd/internal/doctorcmd", "cmd/kmsd/internal/keycmd", "cmd/kmsd/internal/commands", "cmd/kmsd/internal/commandtest", "cmd/kmsd/internal/nodecmd", "cmd/kmsd/internal/auditcmd", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/settings", "cmd/kmsd/internal/target"},
+	"github.com/alecthomas/kong": {"cmd/kmsd/internal/doctorcmd", "cmd/kmsd/internal/keycmd", "cmd/kmsd/internal/commands", "cmd/kmsd/internal/commandtest", "cmd/kmsd/internal/nodecmd", "cmd/kmsd/internal/auditcmd", "cmd/kmsd/internal/encryptcmd", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/settings", "cmd/kmsd/internal/target"},
 	// ML-KEM-512, which crypto/mlkem lacks, and secret sharing.
 	"github.com/cloudflare/circl": {"crypto", "crypto/seal/shamir"},
 	// ECDSA on a curve that crypto/ecdsa lacks.
@@ -40,21 +40,21 @@ var libraries = map[string][]string{
 	"github.com/pires/go-proxyproto":      {"httpapi"},
 	"github.com/prometheus/client_golang": {"server", "httpapi", "service", "cluster", "cluster/gossip", "audit", "audit/nodelogs", "audit/delivery", "internal/apitls", "server/kmipserver", "service/kmsapi/xksclient"},
 	"github.com/klauspost/compress":       {"audit", "audit/nodelogs", "test/kit/canary", "audit/search"},
-	"github.com/ovh/kmip-go":              {"service/kmipapi", "test/kit/kept", "test/deny"},
+	"github.com/ovh/kmip-go":              {"service/kmipapi", "test/kit/archives", "test/deny"},
 	"github.com/tidwall/btree":            {"fsm"},
 	"go.etcd.io/bbolt":                    {"cluster/raftstore", "audit/usage"},
 	"go.opentelemetry.io/otel":            {"server"},
 	"golang.org/x/crypto":                 {"crypto", "crypto/seal", "cluster/trust", "cmd/kmsd/internal/keycmd", "cmd/kmsd/internal/keyfile"},
-	"golang.org/x/sys":                    {"cmd/kmsd/internal/accesscmd", "cmd/kmsd/internal/child", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/logincmd", "cmd/kmsd/internal/valuecmd", "cmd/kmsd/internal/nodecmd", "test/bench/server", "internal/sys/durable", "server/doctor", "internal/sys/harden", "internal/volume", "cmd/kmsd-pkcs11", "cluster", "cluster/peernet", "audit", "audit/delivery", "server/config", "httpapi", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/machine"},
+	"golang.org/x/sys":                    {"cmd/kmsd/internal/accesscmd", "cmd/kmsd/internal/child", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/logincmd", "cmd/kmsd/internal/valuecmd", "cmd/kmsd/internal/nodecmd", "test/bench/server", "internal/sys/durable", "server/doctor", "internal/sys/harden", "internal/volume", "cmd/kmsd-pkcs11", "cluster", "cluster/peernet", "audit", "audit/delivery", "server/config", "httpapi", "cmd/kmsd/internal/encryptcmd", "cmd/kmsd/internal/machine"},
 	"golang.org/x/net":                    {"cmd/kmsd/internal/machine"},
 	"golang.org/x/oauth2":                 {"cmd/kmsd/internal/logincmd"},
-	"golang.org/x/time":                   {"service", "cmd/kmsd/internal/pod", "cmd/kmsd/internal/clientcmd/internal/rows", "cmd/kmsd/internal/migratecmd"}, // token buckets
-	"golang.org/x/term":                   {"cmd/kmsd/internal/cli", "cmd/kmsd/internal/clientcmd", "cmd/kmsd/internal/valuecmd"},
+	"golang.org/x/time":                   {"service", "cmd/kmsd/internal/pod", "cmd/kmsd/internal/encryptcmd/internal/rows", "cmd/kmsd/internal/migratecmd"}, // token buckets
+	"golang.org/x/term":                   {"cmd/kmsd/internal/cli", "cmd/kmsd/internal/encryptcmd", "cmd/kmsd/internal/valuecmd"},
 	"google.golang.org/grpc":              {"cmd/kmsd/client/k8splugin"},
 	"k8s.io/kms":                          {"cmd/kmsd/client/k8splugin"},
 	// The linearizability checker.
 	"github.com/anishathalye/porcupine":  {},
-	"github.com/aws/aws-sdk-go-v2":       {"cmd/kmsd/client/adminclient", "cmd/kmsd/internal/demo", "cmd/kmsd/internal/seed", "kmsdtest", "crypto/seal/awskms", "internal/awss3", "internal/sys/awsload", "test/bench/aged", "test/bench/internal/node", "test/bench/server", "service/kmsapi/xksclient", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/logincmd", "cmd/kmsd/internal/machine", "server/config", "cmd/kmsd/client/kmsclient", "cmd/kmsd/client/transport", "cmd/kmsd/client/envelope", "cmd/kmsd/internal/clientcmd/internal/rows", "examples/go"},
+	"github.com/aws/aws-sdk-go-v2":       {"cmd/kmsd/client/adminclient", "cmd/kmsd/internal/demo", "cmd/kmsd/internal/seed", "kmsdtest", "crypto/seal/awskms", "internal/awss3", "internal/sys/awsload", "test/bench/aged", "test/bench/internal/node", "test/bench/server", "service/kmsapi/xksclient", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/logincmd", "cmd/kmsd/internal/machine", "server/config", "cmd/kmsd/client/kmsclient", "cmd/kmsd/client/transport", "cmd/kmsd/client/envelope", "cmd/kmsd/internal/encryptcmd/internal/rows", "examples/go"},
 	"github.com/aws/smithy-go":           {"cmd/kmsd/client/kmsclient", "cmd/kmsd/client/transport", "internal/sys/awsload"},
 	"github.com/c2sp/wycheproof":         {},
 	"github.com/google/go-cmp":           {},

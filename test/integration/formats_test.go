@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/test/kit/kept"
+	"github.com/kmsd/kmsd/test/kit/archives"
 	"github.com/kmsd/kmsd/test/kit/manual"
 	"github.com/kmsd/kmsd/test/kit/sweep"
 	"github.com/kmsd/kmsd/test/kit/testhost"
@@ -176,19 +176,19 @@ func TestReaderRefusesBadInput(t *testing.T) {
 func TestReaderDecryptsKeptBackups(t *testing.T) {
 	needReader(t)
 	t.Parallel()
-	for _, name := range kept.Archives(t) {
-		if kept.Describe(t, name).Backup == nil || !strings.HasSuffix(name, "-single") {
+	for _, name := range archives.Archives(t) {
+		if archives.Describe(t, name).Backup == nil || !strings.HasSuffix(name, "-single") {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
-			readKeptBackup(t, kept.Unpack(t, name))
+			readKeptBackup(t, archives.Unpack(t, name))
 		})
 	}
 }
 
-func readKeptBackup(t *testing.T, c *kept.Cluster) {
-	backup := contentOf(t, filepath.Join(c.Dir, kept.BackupFile))
-	identity := contentOf(t, filepath.Join(c.Dir, kept.IdentityFile))
+func readKeptBackup(t *testing.T, c *archives.Cluster) {
+	backup := contentOf(t, filepath.Join(c.Dir, archives.BackupFile))
+	identity := contentOf(t, filepath.Join(c.Dir, archives.IdentityFile))
 	const enough = 2 // each run starts Python
 	decrypted := 0
 	for _, use := range c.Uses {

@@ -5,14 +5,14 @@ package integration_test
 import (
 	"net/http"
 
-	"github.com/kmsd/kmsd/test/kit/kept"
+	"github.com/kmsd/kmsd/test/kit/archives"
 )
 
 // keptIssuer is the OpenID Connect provider that people creates. Nobody signs in, so nodes never dial it.
 const keptIssuer = "https://idp.example/realms/kept"
 
 // admin calls a route of the admin API that has to succeed. A nil body is not sent.
-func (k *keeper) admin(route string, body obj) kept.Exchange {
+func (k *keeper) admin(route string, body obj) archives.Exchange {
 	k.t.Helper()
 	x := request(k.root, k.regions[0], route, body)
 	x.Service = "kmsd"

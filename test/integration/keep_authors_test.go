@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 	"slices"
 
-	"github.com/kmsd/kmsd/test/kit/kept"
+	"github.com/kmsd/kmsd/test/kit/archives"
 )
 
 // authors creates a secret with one version by the root user and one by a new user. Nobody reads it,
@@ -38,7 +38,7 @@ func (k *keeper) noteAuthor(secret, want string) {
 	must(k.t, "ListSecretVersionIds", 0, json.Unmarshal([]byte(answer), &list))
 	for _, v := range list.Versions {
 		if slices.Contains(v.VersionStages, "AWSCURRENT") && v.KmsdAuthor == want {
-			k.c.Authors = append(k.c.Authors, kept.Author{
+			k.c.Authors = append(k.c.Authors, archives.Author{
 				Account: k.f.root.AccountID, Region: k.regions[0], Secret: secret, VersionID: v.VersionID, Name: want,
 			})
 			return

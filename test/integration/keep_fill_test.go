@@ -16,7 +16,7 @@ import (
 	"filippo.io/age"
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
 
-	"github.com/kmsd/kmsd/test/kit/kept"
+	"github.com/kmsd/kmsd/test/kit/archives"
 	"github.com/kmsd/kmsd/test/kit/samlidp"
 )
 
@@ -235,7 +235,7 @@ func (k *keeper) people() {
 
 	id := k.newKey(obj{"Description": "of many"})
 	sealed := k.encrypt(id, "for those who may")
-	for _, by := range []kept.Credential{user, gone} {
+	for _, by := range []archives.Credential{user, gone} {
 		k.use(false, by, k.regions[0], "Decrypt", obj{"CiphertextBlob": sealed})
 	}
 	k.use(true, k.session(user), k.regions[0], "Decrypt", obj{"CiphertextBlob": sealed}) // it expires in an hour
@@ -253,16 +253,16 @@ func (k *keeper) grants(id string) {
 }
 
 // user creates a user with an access key.
-func (k *keeper) user(root kept.Credential, name string) kept.Credential {
+func (k *keeper) user(root archives.Credential, name string) archives.Credential {
 	k.t.Helper()
 	var made credential
 	k.iam(root, nil, "CreateUser", "UserName", name, "Path", "/kept/")
 	k.iam(root, &made, "CreateAccessKey", "UserName", name)
-	return kept.Credential{AccessKeyID: made.AccessKeyID, SecretAccessKey: made.SecretAccessKey}
+	return archives.Credential{AccessKeyID: made.AccessKeyID, SecretAccessKey: made.SecretAccessKey}
 }
 
 // session assumes the role.
-func (k *keeper) session(user kept.Credential) kept.Credential {
+func (k *keeper) session(user archives.Credential) archives.Credential {
 	k.t.Helper()
 	var made struct {
 		AccessKeyID     string `xml:"AssumeRoleResult>Credentials>AccessKeyId"`
@@ -270,7 +270,7 @@ func (k *keeper) session(user kept.Credential) kept.Credential {
 		SessionToken    string `xml:"AssumeRoleResult>Credentials>SessionToken"`
 	}
 	k.query(&made, query(user, "sts", k.regions[0], "AssumeRole", "2011-06-15", "RoleArn", arn("role", "opener"), "RoleSessionName", "kept"))
-	return kept.Credential(made)
+	return archives.Credential(made)
 }
 
 // accounts are two others: one that shares a key with a user of the other, and a closed
@@ -279,13 +279,13 @@ func (k *keeper) accounts() {
 	m := k.f.members[0]
 	s := k.f.share(m, k.f.members[len(k.f.members)-1])
 	for _, c := range []credential{s.ownerRoot, s.tenantRoot} {
-		k.others = append(k.others, kept.Credential{AccessKeyID: c.AccessKeyID, SecretAccessKey: c.SecretAccessKey})
+		k.others = append(k.others, archives.Credential{AccessKeyID: c.AccessKeyID, SecretAccessKey: c.SecretAccessKey})
 	}
-	user := kept.Credential{AccessKeyID: s.user.AccessKeyID, SecretAccessKey: s.user.SecretAccessKey}
+	user := archives.Credential{AccessKeyID: s.user.AccessKeyID, SecretAccessKey: s.user.SecretAccessKey}
 	k.use(false, user, k.regions[0], "Decrypt", obj{"CiphertextBlob": encoded(s.blob)})
 	closed := m.makeAccount("222233334444")
 	k.f.ok(m.admin("account", "close", "222233334444", "--yes"))
-	k.use(false, kept.Credential{AccessKeyID: closed.AccessKeyID, SecretAccessKey: closed.SecretAccessKey}, k.regions[0], "ListKeys", obj{})
+	k.use(false, archives.Credential{AccessKeyID: closed.AccessKeyID, SecretAccessKey: closed.SecretAccessKey}, k.regions[0], "ListKeys", obj{})
 }
 
 // fillLog makes changes that are not yet in any snapshot.

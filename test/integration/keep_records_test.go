@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kmsd/kmsd/test/kit/kept"
+	"github.com/kmsd/kmsd/test/kit/archives"
 )
 
 // fillAudit makes calls on the first node. Records that audit.keep deletes afterwards are counted
@@ -24,8 +24,8 @@ func (k *keeper) fillAudit(calls int) {
 
 // backUp writes the archive's backup and recovery identity.
 func (k *keeper) backUp() {
-	m, path := k.f.members[0], filepath.Join(k.f.dir, kept.BackupFile)
-	identity := filepath.Join(k.f.dir, kept.IdentityFile)
+	m, path := k.f.members[0], filepath.Join(k.f.dir, archives.BackupFile)
+	identity := filepath.Join(k.f.dir, archives.IdentityFile)
 	must(k.t, "writing the recovery identity", 0, os.WriteFile(identity, []byte(k.f.root.RecoveryIdentity+"\n"), 0o600))
 	k.f.ok(m.admin("backup", "create", "-o", path))
 	k.f.json(m.local("backup", "verify", "--json", path, "--recovery-identity", identity), &k.c.Backup)
@@ -46,7 +46,7 @@ func (k *keeper) noteUsage() {
 	poll(k.t, 3*time.Second, "usage to settle", func() bool {
 		settled := true
 		for _, m := range k.f.members {
-			var now *kept.Usage
+			var now *archives.Usage
 			k.f.json(m.local("usage", "--json"), &now)
 			settled = settled && reflect.DeepEqual(now, k.c.Usage)
 			k.c.Usage = now
@@ -74,7 +74,7 @@ func (k *keeper) noteAudit() {
 	}
 	for _, m := range k.f.members {
 		for _, dir := range k.logs(m) {
-			log := kept.Log{Dir: relative(dir)}
+			log := archives.Log{Dir: relative(dir)}
 			k.f.json(m.local("audit", "verify", "--json", dir), &log)
 			k.c.Logs = append(k.c.Logs, log)
 		}
@@ -86,10 +86,10 @@ func (k *keeper) noteAudit() {
 	} {
 		r := m.local(slices.Concat([]string{"audit", "search", dir, "--json", "--limit=0"}, flags)...)
 		k.f.ok(r)
-		found := kept.EventsIn(k.t, r.stdout)
+		found := archives.EventsIn(k.t, r.stdout)
 		if found.Count == 0 {
 			k.t.Errorf("audit search %q finds nothing", flags)
 		}
-		k.c.Searches = append(k.c.Searches, kept.Search{Dir: relative(dir), Flags: flags, Found: found})
+		k.c.Searches = append(k.c.Searches, archives.Search{Dir: relative(dir), Flags: flags, Found: found})
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 	"path/filepath"
 
-	"github.com/kmsd/kmsd/test/kit/kept"
+	"github.com/kmsd/kmsd/test/kit/archives"
 )
 
 // remote runs a command against the API of the first member, as the operator account's root user.
@@ -41,7 +41,7 @@ func (k *keeper) repairs() {
 
 	const purged = "333344445555"
 	root := k.f.members[0].makeAccount(purged)
-	x := request(kept.Credential{AccessKeyID: root.AccessKeyID, SecretAccessKey: root.SecretAccessKey}, here,
+	x := request(archives.Credential{AccessKeyID: root.AccessKeyID, SecretAccessKey: root.SecretAccessKey}, here,
 		"PutParameter", obj{"Name": "purged", "Type": "String", "Value": "purged"})
 	x.Service = "ssm"
 	k.query(nil, x)

@@ -5,7 +5,7 @@ package integration_test
 import (
 	"strings"
 
-	"github.com/kmsd/kmsd/test/kit/kept"
+	"github.com/kmsd/kmsd/test/kit/archives"
 )
 
 // retirements creates a multi-Region key with a retired, a reinstated and a current material. It records
@@ -34,15 +34,15 @@ func (k *keeper) retirements(secret string) {
 }
 
 // useMaterial encrypts text with a key's current material.
-func (k *keeper) useMaterial(id, text string) kept.Retirement {
+func (k *keeper) useMaterial(id, text string) archives.Retirement {
 	material := k.do("DescribeKey", obj{"KeyId": id})["KeyMetadata"].(obj)["CurrentKeyMaterialId"].(string)
-	return kept.Retirement{
+	return archives.Retirement{
 		Region: k.regions[0], KeyID: id, MaterialID: material, Ciphertext: k.encrypt(id, text), Plaintext: encoded([]byte(text)),
 	}
 }
 
 // decryptEverywhere records each Region's response to Decrypt, which must contain want.
-func (k *keeper) decryptEverywhere(r kept.Retirement, want string) {
+func (k *keeper) decryptEverywhere(r archives.Retirement, want string) {
 	k.t.Helper()
 	for _, region := range k.regions {
 		x := k.ask(request(k.root, region, "Decrypt", obj{"CiphertextBlob": r.Ciphertext, "KeyId": r.KeyID}))

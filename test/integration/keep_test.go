@@ -15,13 +15,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/test/kit/kept"
+	"github.com/kmsd/kmsd/test/kit/archives"
 )
 
 // The flags of TestKeepDirectories.
 var (
 	keepCommit = flag.String("commit", "HEAD", "the commit whose data directories are kept")
-	keepIn     = flag.String("in", "../../test/kit/kept/testdata", "where the archives are written")
+	keepIn     = flag.String("in", "../../test/kit/archives/testdata", "where the archives are written")
 )
 
 // TestKeepDirectories makes the archives of package kept: the directories of one node, and
@@ -64,7 +64,7 @@ func TestKeepDirectories(t *testing.T) {
 			if size.nodes > 1 && len(k.f.members[1].files("audit/nodes/*/*.zst")) == 0 {
 				t.Fatal("no copy of an audit log is compressed")
 			}
-			kept.Pack(t, filepath.Join(in, commit+"-"+size.name+".tar.gz"), k.c)
+			archives.Pack(t, filepath.Join(in, commit+"-"+size.name+".tar.gz"), k.c)
 		})
 	}
 }
@@ -73,13 +73,13 @@ func TestKeepDirectories(t *testing.T) {
 type keeper struct {
 	t       *testing.T
 	f       *deployment
-	c       *kept.Cluster
+	c       *archives.Cluster
 	client  *http.Client
 	regions []string
-	root    kept.Credential // of the operator account
-	others  []kept.Credential
-	early   map[string]bool // IDs of the keys whose last use is in the state
-	late    []kept.Exchange // uses of the other keys
+	root    archives.Credential // of the operator account
+	others  []archives.Credential
+	early   map[string]bool     // IDs of the keys whose last use is in the state
+	late    []archives.Exchange // uses of the other keys
 	asked   int
 	kmip    *kmipClient
 }
@@ -113,10 +113,10 @@ func newKeeper(t *testing.T, program string, nodes int) *keeper {
 		m.id = s.NodeID
 	}
 	poll(t, pollInterval, "voters", func() bool { return f.voters() == voters })
-	k := &keeper{t: t, f: f, c: &kept.Cluster{Dir: f.dir}, regions: []string{f.region, "us-east-1"}, early: map[string]bool{}}
+	k := &keeper{t: t, f: f, c: &archives.Cluster{Dir: f.dir}, regions: []string{f.region, "us-east-1"}, early: map[string]bool{}}
 	k.client = &http.Client{Transport: &http.Transport{TLSClientConfig: f.tls()}}
 	t.Cleanup(k.client.CloseIdleConnections)
-	k.root = kept.Credential{AccessKeyID: f.root.AccessKeyID, SecretAccessKey: f.root.SecretAccessKey}
+	k.root = archives.Credential{AccessKeyID: f.root.AccessKeyID, SecretAccessKey: f.root.SecretAccessKey}
 	k.kmip = first.newKMIPClient()
 	k.c.Root, k.c.KMIP = k.root, &k.kmip.KMIPClient
 	return k
@@ -124,7 +124,7 @@ func newKeeper(t *testing.T, program string, nodes int) *keeper {
 
 // ask sends a request to the next node, again while it cannot serve, and returns it with
 // its response.
-func (k *keeper) ask(x kept.Exchange) kept.Exchange {
+func (k *keeper) ask(x archives.Exchange) archives.Exchange {
 	k.t.Helper()
 	k.asked++
 	m := k.f.members[k.asked%len(k.f.members)]
@@ -138,7 +138,7 @@ func (k *keeper) ask(x kept.Exchange) kept.Exchange {
 }
 
 // must runs an operation of KMS that has to succeed.
-func (k *keeper) must(by kept.Credential, region, operation string, body obj) obj {
+func (k *keeper) must(by archives.Credential, region, operation string, body obj) obj {
 	k.t.Helper()
 	x := k.ask(request(by, region, operation, body))
 	if x.Status != http.StatusOK {
@@ -157,30 +157,30 @@ func (k *keeper) do(operation string, body obj) obj {
 	return k.must(k.root, k.regions[0], operation, body)
 }
 
-func request(by kept.Credential, region, operation string, body obj) kept.Exchange {
+func request(by archives.Credential, region, operation string, body obj) archives.Exchange {
 	text, err := json.Marshal(body)
 	if err != nil {
 		panic(err) // maps of texts and numbers
 	}
-	return kept.Exchange{By: by, Service: "kms", Region: region, Operation: operation, Body: string(text)}
+	return archives.Exchange{By: by, Service: "kms", Region: region, Operation: operation, Body: string(text)}
 }
 
 // query is a request of IAM or STS.
-func query(by kept.Credential, service, region, operation, version string, params ...string) kept.Exchange {
+func query(by archives.Credential, service, region, operation, version string, params ...string) archives.Exchange {
 	form := url.Values{"Action": {operation}, "Version": {version}}
 	for i := 0; i < len(params); i += 2 {
 		form.Set(params[i], params[i+1])
 	}
-	return kept.Exchange{By: by, Service: service, Region: region, Operation: operation, Body: form.Encode()}
+	return archives.Exchange{By: by, Service: service, Region: region, Operation: operation, Body: form.Encode()}
 }
 
 // iam runs an operation of IAM that has to succeed, and reads its response.
-func (k *keeper) iam(by kept.Credential, into any, operation string, params ...string) {
+func (k *keeper) iam(by archives.Credential, into any, operation string, params ...string) {
 	k.t.Helper()
 	k.query(into, query(by, "iam", "us-east-1", operation, "2010-05-08", params...))
 }
 
-func (k *keeper) query(into any, x kept.Exchange) {
+func (k *keeper) query(into any, x archives.Exchange) {
 	k.t.Helper()
 	if x = k.ask(x); x.Status != http.StatusOK {
 		k.t.Fatalf("%v: %d %s", &x, x.Status, x.Answer)
@@ -191,7 +191,7 @@ func (k *keeper) query(into any, x kept.Exchange) {
 }
 
 // use records a use of a key and its response, which stays valid either forever or for some days.
-func (k *keeper) use(passing bool, by kept.Credential, region, operation string, body obj) {
+func (k *keeper) use(passing bool, by archives.Credential, region, operation string, body obj) {
 	k.t.Helper()
 	x := k.ask(request(by, region, operation, body))
 	x.Passing = passing
@@ -212,7 +212,7 @@ func (k *keeper) restart() {
 
 // readAll records the responses to every caller's reads. They do not change the state.
 func (k *keeper) readAll() {
-	for _, by := range append([]kept.Credential{k.root}, k.others...) {
+	for _, by := range append([]archives.Credential{k.root}, k.others...) {
 		for _, region := range k.regions {
 			k.readRegion(by, region)
 		}
@@ -231,7 +231,7 @@ func (k *keeper) readAll() {
 	}
 }
 
-func (k *keeper) readRegion(by kept.Credential, region string) {
+func (k *keeper) readRegion(by archives.Credential, region string) {
 	read := func(operation string, body obj) string {
 		x := k.ask(request(by, region, operation, body))
 		k.c.Reads = append(k.c.Reads, x)
@@ -275,9 +275,9 @@ func (k *keeper) stop(commit string) {
 		} else if m.crash(); len(m.files("raft/raft.journal")) == 0 {
 			k.t.Fatal("the node has left no journal")
 		}
-		k.c.Nodes = append(k.c.Nodes, kept.Node{ID: m.id, Data: m.data, Seal: m.seal})
+		k.c.Nodes = append(k.c.Nodes, archives.Node{ID: m.id, Data: m.data, Seal: m.seal})
 	}
-	slices.SortFunc(k.c.Nodes, func(a, b kept.Node) int { return strings.Compare(a.Data, b.Data) })
+	slices.SortFunc(k.c.Nodes, func(a, b archives.Node) int { return strings.Compare(a.Data, b.Data) })
 	k.t.Logf("%d reads and %d uses of the state at index %d", len(k.c.Reads), len(k.c.Uses), k.c.Index)
 }
 

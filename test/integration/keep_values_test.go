@@ -13,11 +13,11 @@ import (
 	"github.com/ovh/kmip-go"
 	"github.com/ovh/kmip-go/payloads"
 
-	"github.com/kmsd/kmsd/test/kit/kept"
+	"github.com/kmsd/kmsd/test/kit/archives"
 )
 
 // call runs an operation of another service than KMS that has to succeed.
-func (k *keeper) call(api, region, operation string, body obj) kept.Exchange {
+func (k *keeper) call(api, region, operation string, body obj) archives.Exchange {
 	k.t.Helper()
 	x := request(k.root, region, operation, body)
 	x.Service = api

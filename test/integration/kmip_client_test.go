@@ -10,13 +10,13 @@ import (
 	"github.com/ovh/kmip-go"
 	"github.com/ovh/kmip-go/payloads"
 
-	"github.com/kmsd/kmsd/test/kit/kept"
+	"github.com/kmsd/kmsd/test/kit/archives"
 	"github.com/kmsd/kmsd/test/kit/testport"
 )
 
 // A kmipClient calls the KMIP listener of one member.
 type kmipClient struct {
-	kept.KMIPClient
+	archives.KMIPClient
 	m       *member
 	name    string
 	address string
@@ -48,7 +48,7 @@ func (m *member) newKMIPClient() *kmipClient {
 		must(t, "reading "+name, text, err)
 		return text
 	}
-	c.KMIPClient = kept.KMIPClient{Pair: read("client.pem"), CA: read("ca.pem"), Objects: map[string][]byte{}}
+	c.KMIPClient = archives.KMIPClient{Pair: read("client.pem"), CA: read("ca.pem"), Objects: map[string][]byte{}}
 	return c
 }
 

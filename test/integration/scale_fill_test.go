@@ -13,7 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
 
-	"github.com/kmsd/kmsd/test/kit/kept"
+	"github.com/kmsd/kmsd/test/kit/archives"
 )
 
 const (
@@ -102,8 +102,8 @@ func (c *largeCluster) inParallel(what string, n int, work func(ctx context.Cont
 // createUser retries while the node cannot serve. A conflict means that an earlier attempt
 // succeeded.
 func (c *largeCluster) createUser(ctx context.Context, web *http.Client, m *member, name string) error {
-	x := kept.Exchange{
-		By:      kept.Credential{AccessKeyID: c.root.AccessKeyID, SecretAccessKey: c.root.SecretAccessKey},
+	x := archives.Exchange{
+		By:      archives.Credential{AccessKeyID: c.root.AccessKeyID, SecretAccessKey: c.root.SecretAccessKey},
 		Service: "iam", Region: "us-east-1", Body: "Action=CreateUser&Version=2010-05-08&UserName=" + name,
 	}
 	tick := time.NewTicker(time.Second)

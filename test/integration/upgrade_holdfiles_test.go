@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kmsd/kmsd/test/kit/kept"
+	"github.com/kmsd/kmsd/test/kit/archives"
 	"github.com/kmsd/kmsd/test/kit/testport"
 )
 
@@ -106,8 +106,8 @@ func (m *member) callMany(n int, operation string, body fields) {
 // heldRecords is what the nodes derive from their audit logs.
 type heldRecords struct {
 	region   string
-	created  kept.Events // the CreateKey events of the Region
-	requests int         // in the usage report
+	created  archives.Events // the CreateKey events of the Region
+	requests int             // in the usage report
 }
 
 // records returns what all members agree on, once they do.
@@ -131,8 +131,8 @@ func (m *member) records(region string) heldRecords {
 	lines := slices.DeleteFunc(slices.Collect(strings.Lines(r.stdout)), func(line string) bool {
 		return !strings.Contains(line, `"`+region+`"`)
 	})
-	out := heldRecords{region: region, created: kept.EventsIn(t, strings.Join(lines, ""))}
-	var usage kept.Usage
+	out := heldRecords{region: region, created: archives.EventsIn(t, strings.Join(lines, ""))}
+	var usage archives.Usage
 	m.f.json(m.local("usage", "--json"), &usage)
 	for _, line := range usage.Usage {
 		out.requests += line.Requests.Plain

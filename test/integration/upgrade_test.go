@@ -41,8 +41,8 @@ func (p predecessor) rotatesRoot() bool     { return p.version >= 4 }
 func (p predecessor) storesValues() bool    { return p.version >= 8 }
 func (p predecessor) hasJournal() bool      { return p.version >= 9 }
 func (p predecessor) resetsPolicy() bool    { return p.version >= 10 }
-func (p predecessor) retiresMaterial() bool { return p.version >= fsm.Retirements }
-func (p predecessor) storesAuthors() bool   { return p.version >= fsm.SecretAuthors }
+func (p predecessor) retiresMaterial() bool { return p.version >= fsm.VersionRetirements }
+func (p predecessor) storesAuthors() bool   { return p.version >= fsm.VersionSecretAuthors }
 
 // hasOlderVersion reports whether an upgrade raises the cluster version. If not, there is nothing to hold.
 func (p predecessor) hasOlderVersion() bool { return p.version < fsm.NewestVersion }

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kmsd/kmsd/test/kit/kept"
+	"github.com/kmsd/kmsd/test/kit/archives"
 )
 
 // A valueClient calls Secrets Manager and Parameter Store on one node, as the root user.
@@ -26,10 +26,10 @@ func (m *member) values() valueClient {
 	return valueClient{m: m, web: web}
 }
 
-func (c valueClient) exchange(api, operation string, body fields) kept.Exchange {
+func (c valueClient) exchange(api, operation string, body fields) archives.Exchange {
 	text, _ := json.Marshal(body) // maps of texts and numbers
-	by := kept.Credential{AccessKeyID: c.m.f.root.AccessKeyID, SecretAccessKey: c.m.f.root.SecretAccessKey}
-	return kept.Exchange{By: by, Service: api, Region: cmp.Or(c.region, c.m.f.region), Operation: operation, Body: string(text)}
+	by := archives.Credential{AccessKeyID: c.m.f.root.AccessKeyID, SecretAccessKey: c.m.f.root.SecretAccessKey}
+	return archives.Exchange{By: by, Service: api, Region: cmp.Or(c.region, c.m.f.region), Operation: operation, Body: string(text)}
 }
 
 // ask sends a request, again while the node cannot serve for another reason than an upgrade.

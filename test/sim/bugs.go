@@ -38,7 +38,7 @@ var consensusBugs = []bug{
 	{"uncommitted-entries-claimed", // past
 		unless("cluster/stateloss_progress.go", "!claim.Forgotten")},
 	{"previous-entry-not-in-snapshot", // past
-		skip("cluster/internal/consensus/logmatch.go", "func (n *Node) matchEntries(r raft.AppendEntriesRequest) *raft.AppendEntriesRequest", "&r")},
+		skip("cluster/internal/consensus/logmatch.go", "func (n *Raft) matchEntries(r raft.AppendEntriesRequest) *raft.AppendEntriesRequest", "&r")},
 	{"emptied-log-rejects-entries", // past
 		edit{"cluster/internal/consensus/logmatch.go", "if last > 0 || index !=", "if BUG || last > 0 || index !="}},
 	{"unknown-outcome-reported-as-503",
@@ -106,14 +106,14 @@ var leaseBugs = []bug{
 
 var authorizationBugs = []bug{
 	{"inactive-access-key-works",
-		edit{"service/session.go", "active = key.Status == fsm.StatusActive && ", "active = (BUG || key.Status == fsm.StatusActive) && "}},
+		edit{"service/scope.go", "active = key.Status == fsm.StatusActive && ", "active = (BUG || key.Status == fsm.StatusActive) && "}},
 	{"old-policy-stays-cached",
 		edit{"service/authz_policycache.go", "v, ok := c.compiled.Load(key)",
 			"for _, old := range c.list { if BUG && old.key.kind == key.kind { key = old.key; break } }; v, ok := c.compiled.Load(key)"}},
 	{"denial-skips-read-barrier",
 		edit{"service/audit_record.go", "if !isTransient(err) {", "if !BUG && !isTransient(err) {"}},
 	{"unknown-key-skips-read-barrier",
-		skip("service/session.go", "func (x *Session) Settle(ctx context.Context) error", "nil")},
+		skip("service/scope.go", "func (x *Scope) Settle(ctx context.Context) error", "nil")},
 	{"revocation-not-awaited",
 		edit{"cluster/write_propose.go", "if err := n.awaitStable(ctx, l, index); err != nil {",
 			"if BUG && cmd.Type == fsm.TypeDeleteGrant { return out.result, index, nil }; if err := n.awaitStable(ctx, l, index); err != nil {"}},
@@ -147,7 +147,7 @@ var auditBugs = []bug{
 	{"denial-not-recorded",
 		edit{"service/audit_record.go", "if r.skipsAudit() || s.suppress(r) {", "if BUG || r.skipsAudit() || s.suppress(r) {"}},
 	{"request-body-in-record",
-		edit{"service/session.go", "c.Principal = c.caller(c.Principal)",
+		edit{"service/scope.go", "c.Principal = c.caller(c.Principal)",
 			"if BUG { c.Source.UserAgent = string(c.Body) }; c.Principal = c.caller(c.Principal)"}},
 }
 
@@ -162,7 +162,7 @@ var accidentBugs = []bug{
 	{"backups-expire-by-wall-clock",
 		edit{"server/backup_round.go", "clocks := n.cluster.Clocks()", "clocks := n.cluster.Clocks(); if BUG { clocks.Trusted = clocks.Wall }"}},
 	{"audit-files-expire-by-wall-clock",
-		skip("server/clocks.go", "func (n *Node) retentionTime() time.Time", "time.Now()")},
+		skip("server/clocks.go", "func (n *Server) retentionTime() time.Time", "time.Now()")},
 	{"backup-named-by-wrong-clock",
 		skip("server/backup_retention.go", "func (r *backupRound) otherTime(ownClock time.Time) time.Time", "time.Time{}")},
 	{"last-backups-expire",

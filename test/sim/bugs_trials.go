@@ -11,7 +11,7 @@ var trialBugs = []bug{
 		edit{"cluster/health_stepdown.go", "others := c.askVoters()", "if BUG { n.fatal.fail(ExitRestart, errBehind) }; others := c.askVoters()"}},
 	{"stalled-leaders-take-turns", skip("cluster/health_stepdown.go", "func (c *leaderCheck) areBusy(others survey) bool", "false")},
 	{"stalled-leaders-take-turns", skip("cluster/health_stepdown.go", "func (s *stepDowns) isPaused(now time.Duration) bool", "false")},
-	{"heartbeats-wait-for-disk", skip("cluster/internal/consensus/deliver.go", "func (n *Node) answerHeartbeat(m raft.RPC) bool", "false")}, // past
+	{"heartbeats-wait-for-disk", skip("cluster/internal/consensus/deliver.go", "func (n *Raft) answerHeartbeat(m raft.RPC) bool", "false")}, // past
 	{"requests-of-any-size", unless("cluster/internal/consensus/batch.go", "i > 0 && size+len(entry.Data) > limit")},                        // past
 	{"snapshot-has-fixed-timeout", edit{"cluster/peernet/raft.go", "	return Serial(t)", "	if BUG { t.TimeoutScale = 1 << 30 }; return Serial(t)"}},
 	// Backups

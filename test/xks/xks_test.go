@@ -83,7 +83,7 @@ func (p *pair) startProvider() {
 	secret, err := p.provider.Nodes[0].Keyring().Seal(service.SecretPurpose, fakeproxy.KeyID, []byte(fakeproxy.Secret))
 	p.check(err)
 	p.provider.Apply(fsm.CreateKeyStore{
-		Store:     fsm.KeyStore{Account: testkit.Account, Name: "a", Keys: []string{testkit.ARN(id)}, Principals: []string{awstypes.RootARN(testkit.Account)}, Regions: []string{testkit.Region}},
+		Store:     fsm.XKSProxyStore{Account: testkit.Account, Name: "a", Keys: []string{testkit.ARN(id)}, Principals: []string{awstypes.RootARN(testkit.Account)}, Regions: []string{testkit.Region}},
 		AccessKey: fsm.AccessKey{ID: fakeproxy.KeyID, Account: testkit.Account, Type: awstypes.PrincipalKeyStore, UniqueID: "a", Status: fsm.StatusActive, SecretTerm: 1, Secret: secret},
 	})
 	p.external = obj{"KeyId": id}

@@ -64,7 +64,7 @@ type ChangeSealRequest struct {
 // RestoreKeyRequest is POST /v1/keys: a deleted key, or the material that a key has lost, is
 // restored from a backup.
 type RestoreKeyRequest struct {
-	// Key is a fsm.KeptKey as a backup has it, in base64. Its secrets are sealed.
+	// Key is a fsm.BackupKey as a backup has it, in base64. Its secrets are sealed.
 	Key []byte `json:"key"`
 	// Seal is the SHA-256 of Key, sealed by the keyring of the backup (adminapi.SealKey). A key
 	// without it is refused.

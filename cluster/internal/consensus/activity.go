@@ -62,25 +62,25 @@ func (f timedFSM) ApplyBatch(logs []*raft.Log) []any {
 }
 
 // WaitsForApply reports whether the state machine has been applying the same entries for a second.
-func (n *Node) WaitsForApply() bool { return n.applies.isSlow() }
+func (n *Raft) WaitsForApply() bool { return n.applies.isSlow() }
 
 // WaitsForDisk reports whether the current or a recent append to the log has taken a second.
-func (n *Node) WaitsForDisk() bool { return n.appends.isSlow() || n.appends.wasSlow() }
+func (n *Raft) WaitsForDisk() bool { return n.appends.isSlow() || n.appends.wasSlow() }
 
 // HasSlowDisk reports whether Raft's last completed writes were slow.
-func (n *Node) HasSlowDisk() bool {
+func (n *Raft) HasSlowDisk() bool {
 	return n.appends.lastSlow.Load() != nil || n.SyncTime() >= slowDiskSync
 }
 
 // SyncTime estimates how long the disk has taken for a sync in Raft's last writes.
-func (n *Node) SyncTime() time.Duration { return n.timer.writeTime() / 2 }
+func (n *Raft) SyncTime() time.Duration { return n.timer.writeTime() / 2 }
 
 // AwaitCommit makes Transferred count the replication of the entries that are in the log now. Later entries
 // do not count, because a minority could accept them forever.
-func (n *Node) AwaitCommit() { n.awaited.Store(n.LastIndex()) }
+func (n *Raft) AwaitCommit() { n.awaited.Store(n.LastIndex()) }
 
 // noteReplicated records that a member has stored the entries from index first.
-func (n *Node) noteReplicated(member raft.ServerID, first uint64) {
+func (n *Raft) noteReplicated(member raft.ServerID, first uint64) {
 	awaited := n.awaited.Load()
 	if first <= awaited && n.CommitIndex() < awaited && slices.Contains(n.Voters(), string(member)) {
 		n.replicated.Add(1)
@@ -89,6 +89,6 @@ func (n *Node) noteReplicated(member raft.ServerID, first uint64) {
 
 // Transferred returns counters of the work that precedes applying an entry: the requests that have brought a
 // voter closer to the awaited commit, and the bytes of snapshots that were stored or read.
-func (n *Node) Transferred() (requests, snapshotBytes uint64) {
+func (n *Raft) Transferred() (requests, snapshotBytes uint64) {
 	return n.replicated.Load(), n.snapshotBytes.Load()
 }

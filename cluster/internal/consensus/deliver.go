@@ -10,7 +10,7 @@ import (
 const busyAfter = 100 * time.Millisecond
 
 // deliver waits until Raft has taken a message or has stopped. Only relayRPCs calls it.
-func (n *Node) deliver(m raft.RPC) {
+func (n *Raft) deliver(m raft.RPC) {
 	select {
 	case n.rpcs <- m:
 	case <-n.stopped:
@@ -21,7 +21,7 @@ func (n *Node) deliver(m raft.RPC) {
 
 // deliverToBusy answers the leader's heartbeats while Raft waits for the disk or the state machine. If all
 // disks are slow, each write would otherwise depose the leader. Other requests are deferred.
-func (n *Node) deliverToBusy(m raft.RPC) {
+func (n *Raft) deliverToBusy(m raft.RPC) {
 	if n.answerHeartbeat(m) {
 		return
 	}
@@ -41,7 +41,7 @@ func (n *Node) deliverToBusy(m raft.RPC) {
 
 // answerHeartbeat answers m if it is a heartbeat of the leader that Raft already follows. Unlike Raft's
 // fast path, it changes nothing. Raft notes its contact with the leader when it has finished the append.
-func (n *Node) answerHeartbeat(m raft.RPC) bool {
+func (n *Raft) answerHeartbeat(m raft.RPC) bool {
 	r, ok := m.Command.(*raft.AppendEntriesRequest)
 	if !ok || !isHeartbeat(r) || r.LeaderCommitIndex != 0 || n.accept(r) != nil || n.cfg.Failed() {
 		return false

@@ -31,7 +31,7 @@ const ticketSize = 1 + 8
 func Ticket(process uint64) []byte { return binary.BigEndian.AppendUint64([]byte{0}, process) }
 
 // acceptTicket checks the Leader field of a request.
-func (n *Node) acceptTicket(leader, field []byte) error {
+func (n *Raft) acceptTicket(leader, field []byte) error {
 	if len(field) != ticketSize || field[0] != 0 {
 		return n.cfg.Gate.AcceptUngated(string(leader))
 	}
@@ -45,13 +45,13 @@ func isHeartbeat(r *raft.AppendEntriesRequest) bool {
 }
 
 // admit returns the Leader field of a request with entries, a commit or a snapshot.
-func (n *Node) admit(member raft.ServerID, term uint64) ([]byte, error) {
+func (n *Raft) admit(member raft.ServerID, term uint64) ([]byte, error) {
 	process, err := n.cfg.Gate.Admit(n.ctx, string(member), term)
 	return Ticket(process), err
 }
 
 // revokeAfter passes on the result of a request. After an error, the member may have restarted.
-func (n *Node) revokeAfter(member raft.ServerID, err error) error {
+func (n *Raft) revokeAfter(member raft.ServerID, err error) error {
 	if err != nil {
 		n.cfg.Gate.Revoke(string(member))
 	}
@@ -59,7 +59,7 @@ func (n *Node) revokeAfter(member raft.ServerID, err error) error {
 }
 
 // accept returns an error if the gate keeps a request from Raft.
-func (n *Node) accept(request any) error {
+func (n *Raft) accept(request any) error {
 	if r, ok := request.(raft.WithRPCHeader); ok && n.cfg.Gate.IsForked(string(r.GetRPCHeader().ID)) {
 		return errForked
 	}
@@ -75,7 +75,7 @@ func (n *Node) accept(request any) error {
 }
 
 // refuse answers a request with an error. The leader sends all of a snapshot before it reads the response.
-func (n *Node) refuse(m raft.RPC, err error) {
+func (n *Raft) refuse(m raft.RPC, err error) {
 	if m.Reader == nil {
 		m.Respond(nil, err)
 		return
@@ -87,7 +87,7 @@ func (n *Node) refuse(m raft.RPC, err error) {
 }
 
 // EnterTerm makes Raft a follower in a later term that a member has reported. It does not block.
-func (n *Node) EnterTerm(term uint64) {
+func (n *Raft) EnterTerm(term uint64) {
 	select {
 	case n.laterTerms <- term:
 	default: // the member reports its term again

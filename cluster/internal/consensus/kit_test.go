@@ -44,7 +44,7 @@ type member struct {
 	*raft.Raft
 	t         *testing.T
 	corrected bool
-	node      *consensus.Node // nil for the plain library
+	node      *consensus.Raft // nil for the plain library
 	b, c      *peer
 	network   *memnet.Network
 	transport consensus.Transport
@@ -115,7 +115,7 @@ func (m *member) startCorrected(config *raft.Config, network *transport) {
 	ctx, cancel := context.WithCancel(m.t.Context())
 	verified := make(chan struct{})
 	m.transport = consensus.Serial(network)
-	var started atomic.Pointer[consensus.Node]
+	var started atomic.Pointer[consensus.Raft]
 	node, err := consensus.Start(ctx, consensus.Config{
 		Raft: config, FSM: emptyState{}, Log: m.disk, Vars: m.disk, Snapshots: m.snapshots, Transport: m.transport,
 		Logger: slog.New(slog.DiscardHandler), Founding: true, Verified: verified, Boot: memnet.NewClock().Boot,

@@ -18,7 +18,7 @@ const (
 
 // TransferPending reports that Raft has rejected a proposal because of a leadership transfer. It stops the
 // node if no proposal has been committed for too long since the first such report.
-func (n *Node) TransferPending() {
+func (n *Raft) TransferPending() {
 	now := int64(n.cfg.Boot())
 	if n.transferSince.CompareAndSwap(0, now) {
 		return
@@ -29,7 +29,7 @@ func (n *Node) TransferPending() {
 }
 
 // TransferEnded reports that no leadership transfer is pending.
-func (n *Node) TransferEnded() { n.transferSince.Store(0) }
+func (n *Raft) TransferEnded() { n.transferSince.Store(0) }
 
 // WatchWrite calls fail if a write to the log is not done within limit and this node leads. A leader whose
 // disk has stalled keeps sending heartbeats, so the others would never elect a new one (hashicorp/raft#503,

@@ -20,7 +20,7 @@ import (
 //
 // Raft also commits up to the end of its own log, although only the entries up to the request's last
 // one are known to match the leader's.
-func (n *Node) matchEntries(r raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
+func (n *Raft) matchEntries(r raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
 	r.LeaderCommitIndex = min(r.LeaderCommitIndex, r.PrevLogEntry+uint64(len(r.Entries)))
 	applied := n.AppliedIndex()
 	if r.PrevLogEntry > applied || r.PrevLogEntry == 0 && len(r.Entries) == 0 {
@@ -36,7 +36,7 @@ func (n *Node) matchEntries(r raft.AppendEntriesRequest) *raft.AppendEntriesRequ
 // relaySnapshot passes a snapshot to Raft and waits for the result, so that the next request is matched
 // with the new log. If this node already has the snapshot's last entry, it accepts the snapshot without
 // installing it. An installation would delete the later entries, which the node may have acknowledged.
-func (n *Node) relaySnapshot(m raft.RPC, r *raft.InstallSnapshotRequest) {
+func (n *Raft) relaySnapshot(m raft.RPC, r *raft.InstallSnapshotRequest) {
 	// Raft answers the probe after all earlier requests. If they have applied the entry, it may be compacted.
 	probe := &raft.AppendEntriesRequest{RPCHeader: r.RPCHeader, Term: r.Term, PrevLogEntry: r.LastLogIndex, PrevLogTerm: r.LastLogTerm}
 	matched, _ := n.call(raft.RPC{Command: probe}).Response.(*raft.AppendEntriesResponse)
@@ -62,7 +62,7 @@ func (n *Node) relaySnapshot(m raft.RPC, r *raft.InstallSnapshotRequest) {
 }
 
 // call passes a request to Raft and returns the response.
-func (n *Node) call(m raft.RPC) raft.RPCResponse {
+func (n *Raft) call(m raft.RPC) raft.RPCResponse {
 	responses := make(chan raft.RPCResponse, 1)
 	m.RespChan = responses
 	n.deliver(m)
@@ -83,7 +83,7 @@ func (n *Node) call(m raft.RPC) raft.RPCResponse {
 // later leader's, and wins no election.
 type emptiedLog struct {
 	raft.LogStore
-	n *Node
+	n *Raft
 }
 
 // GetLog implements raft.LogStore.
@@ -105,7 +105,7 @@ func (l emptiedLog) GetLog(index uint64, log *raft.Log) error {
 
 // dropSupersededLog deletes the entries that the newest snapshot has superseded. Raft would keep them,
 // and could later send uncommitted ones as a leader. It is called before Raft starts.
-func (n *Node) dropSupersededLog() error {
+func (n *Raft) dropSupersededLog() error {
 	list, err := n.cfg.Snapshots.List()
 	if err != nil || len(list) == 0 {
 		return err

@@ -5,7 +5,7 @@
 // Start applies most corrections. The transport and the stores apply Serial, GuardConn, ClearCandidate and
 // WatchWrite themselves.
 //
-// The package does not hide the library: Node embeds *raft.Raft, and callers use it directly. Other
+// The package does not hide the library: its Raft embeds *raft.Raft, and callers use it directly. Other
 // packages also rely on undocumented behavior, so check these too after upgrading the library:
 //
 //   - cluster/raft_logger.go matches the texts of Raft's log messages.
@@ -29,7 +29,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Config configures a Node. All fields but StallTimeout are required.
+// Config configures a Raft. All fields but StallTimeout are required.
 type Config struct {
 	Raft      *raft.Config // LocalID must also be the node's address
 	FSM       raft.BatchingFSM
@@ -71,8 +71,8 @@ type Config struct {
 	Failed func() bool
 }
 
-// A Node is a running Raft. Its methods are safe for concurrent use.
-type Node struct {
+// A Raft is a running instance of the library. Its methods are safe for concurrent use.
+type Raft struct {
 	*raft.Raft
 	cfg Config
 	id  string
@@ -99,8 +99,8 @@ type Node struct {
 }
 
 // Start starts Raft. Its timeouts are adapted and its progress is watched until ctx is done.
-func Start(ctx context.Context, cfg Config) (*Node, error) {
-	n := &Node{
+func Start(ctx context.Context, cfg Config) (*Raft, error) {
+	n := &Raft{
 		cfg: cfg, id: string(cfg.Raft.LocalID), ctx: ctx,
 		rpcs: make(chan raft.RPC), laterTerms: make(chan uint64, 1), timer: newElectionTimer(), stopped: make(chan struct{}),
 	}
@@ -136,7 +136,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 
 // Stop stops Raft, after the context of Start is done. Raft waits for its connections, so Stop closes the
 // network meanwhile.
-func (n *Node) Stop(network io.Closer) error {
+func (n *Raft) Stop(network io.Closer) error {
 	shutdown := n.Shutdown()
 	err := errors.Join(network.Close(), shutdown.Error())
 	close(n.stopped)

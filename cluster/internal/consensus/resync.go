@@ -29,7 +29,7 @@ func ResyncEntry(term, index uint64) []byte {
 }
 
 // SetResyncEntry makes this node vote only for candidates that have an entry, also after a restart.
-func (n *Node) SetResyncEntry(entry []byte) error {
+func (n *Raft) SetResyncEntry(entry []byte) error {
 	return n.cfg.Vars.Set([]byte(varResyncEntry), entry)
 }
 
@@ -39,7 +39,7 @@ func StoreResyncEntry(vars raft.StableStore, term, index uint64) error {
 }
 
 // HasResynced reports whether this node has a resync entry.
-func (n *Node) HasResynced() bool {
+func (n *Raft) HasResynced() bool {
 	_, index := resyncEntry(n.cfg.Vars)
 	return index > 0
 }
@@ -54,7 +54,7 @@ func resyncEntry(vars raft.StableStore) (term, index uint64) {
 }
 
 // isBeforeResync reports whether a vote or pre-vote request comes from a candidate without the resync entry.
-func (n *Node) isBeforeResync(request any) bool {
+func (n *Raft) isBeforeResync(request any) bool {
 	var lastTerm, lastIndex uint64
 	switch r := request.(type) {
 	case *raft.RequestPreVoteRequest:
@@ -69,7 +69,7 @@ func (n *Node) isBeforeResync(request any) bool {
 }
 
 // isResyncing reports whether this node does not have the resync entry yet.
-func (n *Node) isResyncing() bool {
+func (n *Raft) isResyncing() bool {
 	term, index := resyncEntry(n.cfg.Vars)
 	last, _ := n.cfg.Log.LastIndex()
 	var entry raft.Log
@@ -90,7 +90,7 @@ func IsResyncing(vars raft.StableStore, last uint64) bool {
 // the term, which would later depose the leader, so such a node also gets resyncTimeout.
 type resyncVars struct {
 	raft.StableStore
-	n *Node
+	n *Raft
 }
 
 // Set implements raft.StableStore.

@@ -23,17 +23,17 @@ type resignation struct {
 // StepDown ends this node's leadership of a term. A leadership transfer would need Raft's main goroutine and
 // working replication. StepDown needs neither: the node stops sending heartbeats, which Raft takes for a
 // partition. It has the longest log and would win again, so it also sits out the next election.
-func (n *Node) StepDown(term uint64) {
+func (n *Raft) StepDown(term uint64) {
 	abstention := min(abstainTimeouts*n.ReloadableConfig().ElectionTimeout, maxAbstention)
 	n.resigned.Store(&resignation{term, n.cfg.Boot() + abstention})
 }
 
-func (n *Node) hasSteppedDown(term uint64) bool {
+func (n *Raft) hasSteppedDown(term uint64) bool {
 	r := n.resigned.Load()
 	return r != nil && term <= r.term
 }
 
-func (n *Node) abstains() bool {
+func (n *Raft) abstains() bool {
 	r := n.resigned.Load()
 	return r != nil && n.cfg.Boot() < r.abstainUntil
 }

@@ -47,7 +47,7 @@ func (s *successors) update(id raft.ServerID, term uint64, f func(*successor)) {
 }
 
 // noteAccepted records that a member has accepted a request other than a heartbeat.
-func (n *Node) noteAccepted(id raft.ServerID, r *raft.AppendEntriesRequest) {
+func (n *Raft) noteAccepted(id raft.ServerID, r *raft.AppendEntriesRequest) {
 	n.successors.update(id, r.Term, func(m *successor) {
 		m.stored = r.PrevLogEntry + uint64(len(r.Entries))
 		if m.roundsLeft > 0 && m.stored >= m.goal {
@@ -71,7 +71,7 @@ func (f futureFunc) Error() error { return f() }
 
 // LeadershipTransferToServer is like Raft's, but refuses a member whose queue may be full. The transfer begins
 // when the future is awaited.
-func (n *Node) LeadershipTransferToServer(id raft.ServerID, address raft.ServerAddress) raft.Future {
+func (n *Raft) LeadershipTransferToServer(id raft.ServerID, address raft.ServerAddress) raft.Future {
 	return futureFunc(func() error {
 		term := n.CurrentTerm()
 		allowed := false
@@ -95,7 +95,7 @@ func (n *Node) LeadershipTransferToServer(id raft.ServerID, address raft.ServerA
 }
 
 // LeadershipTransfer calls LeadershipTransferToServer for the voter with the longest log, whom Raft would choose too.
-func (n *Node) LeadershipTransfer() raft.Future {
+func (n *Raft) LeadershipTransfer() raft.Future {
 	others := slices.DeleteFunc(n.Voters(), func(id string) bool { return id == n.id })
 	if len(others) == 0 {
 		return futureFunc(func() error { return errors.New("there is no other voter") })

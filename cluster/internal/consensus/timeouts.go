@@ -68,7 +68,7 @@ func (e *electionTimer) entered(term uint64) {
 }
 
 // MetLeader reports that the leader of a term has reached this node, or is this node.
-func (n *Node) MetLeader(term uint64) {
+func (n *Raft) MetLeader(term uint64) {
 	e := n.timer
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -110,7 +110,7 @@ func (e *electionTimer) timeouts(config *raft.Config, startup time.Duration) (he
 // adaptTimeouts keeps Raft's timeouts up to date and punctual until the node stops. startup is the
 // factor with which Raft was started. A node that is the only voter drops it: Raft checks a shortened
 // heartbeat timeout immediately, so that the node elects itself without waiting.
-func (n *Node) adaptTimeouts(startup time.Duration) {
+func (n *Raft) adaptTimeouts(startup time.Duration) {
 	if n.isSoleVoter() {
 		startup = 1
 	}
@@ -140,7 +140,7 @@ func (n *Node) adaptTimeouts(startup time.Duration) {
 // checkLeader makes Raft notice a silent leader as soon as the heartbeat timeout has passed, and
 // returns when to check again. By itself, Raft looks only once in one to two timeouts. It looks
 // immediately when the timeout is lowered.
-func (n *Node) checkLeader(current raft.ReloadableConfig) time.Duration {
+func (n *Raft) checkLeader(current raft.ReloadableConfig) time.Duration {
 	if _, leader := n.LeaderWithID(); leader == "" || n.State() != raft.Follower {
 		return current.HeartbeatTimeout
 	}
@@ -155,17 +155,17 @@ func (n *Node) checkLeader(current raft.ReloadableConfig) time.Duration {
 	return current.HeartbeatTimeout
 }
 
-func (n *Node) setTimeouts(c raft.ReloadableConfig) {
+func (n *Raft) setTimeouts(c raft.ReloadableConfig) {
 	if err := n.ReloadConfig(c); err != nil {
 		n.cfg.Logger.Error("cannot set Raft's timeouts", "err", err)
 	}
 }
 
 // isSoleVoter reports whether this node is the only voter.
-func (n *Node) isSoleVoter() bool { return slices.Equal(n.Voters(), []string{n.id}) }
+func (n *Raft) isSoleVoter() bool { return slices.Equal(n.Voters(), []string{n.id}) }
 
 // Voters returns the IDs of the voters in Raft's latest configuration.
-func (n *Node) Voters() (ids []string) {
+func (n *Raft) Voters() (ids []string) {
 	for _, s := range n.GetConfiguration().Configuration().Servers {
 		if s.Suffrage == raft.Voter {
 			ids = append(ids, string(s.ID))

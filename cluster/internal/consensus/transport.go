@@ -22,7 +22,7 @@ type Transport interface {
 // snapshots that the receiver has no disk space for.
 type guardedTransport struct {
 	Transport
-	n *Node
+	n *Raft
 }
 
 // errUnverified is returned to Raft while this node may not be a candidate.
@@ -113,7 +113,7 @@ func (t guardedTransport) InstallSnapshot(
 // relayRPCs delivers incoming messages to Raft until Raft has stopped. It starts only after this
 // node has verified that it has lost nothing that it acknowledged, because a
 // member with state loss must neither vote nor acknowledge entries.
-func (n *Node) relayRPCs() {
+func (n *Raft) relayRPCs() {
 	select {
 	case <-n.cfg.Verified:
 	case <-n.stopped:
@@ -141,7 +141,7 @@ func (n *Node) relayRPCs() {
 }
 
 // relay corrects a request and passes it to Raft, or refuses it.
-func (n *Node) relay(m raft.RPC) {
+func (n *Raft) relay(m raft.RPC) {
 	if err := n.accept(m.Command); err != nil {
 		n.refuse(m, err)
 		return

@@ -33,7 +33,7 @@ func ClearCandidate(vars raft.StableStore, name []byte) error {
 // the cluster might then never elect another. Comparing the logs is enough (section 4.1 of Ongaro's
 // dissertation), so such a candidate gets the ID of a voter. Raft uses the ID only for that check, and
 // records the vote by address.
-func (n *Node) asVoter(candidate []byte) []byte {
+func (n *Raft) asVoter(candidate []byte) []byte {
 	if voters := n.Voters(); len(voters) > 0 && !slices.Contains(voters, string(candidate)) {
 		return []byte(voters[0])
 	}

@@ -35,7 +35,7 @@ const (
 // probeRaft sends a request that Raft's main goroutine handles itself as follower, candidate and
 // leader: bootstrapping a cluster without members. Raft rejects it immediately, without writing or
 // sending anything. The returned channel is closed when Raft responds.
-func (n *Node) probeRaft() <-chan struct{} {
+func (n *Raft) probeRaft() <-chan struct{} {
 	answered := make(chan struct{})
 	n.work.Go(func() { // returns at the latest when Raft stops
 		_ = n.BootstrapCluster(raft.Configuration{}).Error()
@@ -45,7 +45,7 @@ func (n *Node) probeRaft() <-chan struct{} {
 }
 
 // watchRaft stops the node if Raft hangs for too long. Only one probe is outstanding at a time.
-func (n *Node) watchRaft() {
+func (n *Raft) watchRaft() {
 	var s stallTimer
 	answered := n.probeRaft()
 	for sleep.For(n.ctx, probeRaftEvery) {
@@ -75,7 +75,7 @@ func (n *Node) watchRaft() {
 
 // mayAllWaitForApply reports whether Raft waits for entries that no other node is known to have applied. Exiting would
 // then end the reads on all nodes at once, and each would only begin the same entries again.
-func (n *Node) mayAllWaitForApply() bool {
+func (n *Raft) mayAllWaitForApply() bool {
 	return n.WaitsForApply() && n.cfg.OthersApplied() < n.CommitIndex()
 }
 

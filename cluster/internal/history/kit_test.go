@@ -34,7 +34,7 @@ var (
 	sameMark = slices.Concat(image, []raft.Log{mark(2, 2), write(2, "e")})
 )
 
-// unmarked is a log from before cluster version fsm.History.
+// unmarked is a log from before cluster version fsm.VersionHistory.
 var unmarked = []raft.Log{write(1, "a"), write(1, "b")}
 
 func stateOf(t *testing.T, log []raft.Log) *fsm.Snapshot {

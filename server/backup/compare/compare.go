@@ -290,9 +290,9 @@ func created(state *fsm.Snapshot, record any) int64 {
 		return r.Created
 	case *fsm.JoinToken:
 		return r.Created
-	case *fsm.KeyStore:
+	case *fsm.XKSProxyStore:
 		return r.Created
-	case *fsm.CustomStore:
+	case *fsm.CustomKeyStore:
 		return r.Created
 	case *fsm.KMIPClient:
 		return r.Created

@@ -73,7 +73,7 @@ func (c scenario) check(t *testing.T, both ...step) {
 func newState(t *testing.T) *state {
 	s := &state{Machine: fsm.New(), t: t, now: start}
 	s.apply(fsm.Genesis{
-		ClusterID: "5d0b6ad2-6d5c-4c57-9b3e-7b8a4f0d0001", ClusterVersion: fsm.CheckedBackups,
+		ClusterID: "5d0b6ad2-6d5c-4c57-9b3e-7b8a4f0d0001", ClusterVersion: fsm.VersionCheckedBackups,
 		OperatorAccount: account, RecoveryRecipient: "age1recipient",
 		Accounts: []fsm.Account{{ID: account, Created: start, Status: fsm.StatusActive}},
 		Nodes:    []fsm.NodeRecord{{ID: "node", SPKI: [32]byte{1}, Address: "127.0.0.1:1", Added: start}},
@@ -136,7 +136,7 @@ func createKey(id string) step {
 func restoreKey(id string) step {
 	return func(s *state) {
 		key, material := s.makeKey(id, awstypes.Disabled)
-		s.apply(fsm.RestoreKey{Kept: fsm.KeptKey{Key: key, Materials: []fsm.Material{material}}, Policy: policy})
+		s.apply(fsm.RestoreKey{Kept: fsm.BackupKey{Key: key, Materials: []fsm.Material{material}}, Policy: policy})
 	}
 }
 

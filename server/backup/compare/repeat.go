@@ -163,7 +163,7 @@ func (r *repeat) deletion(record any) {
 		r.revoke(deletedThere, "aws kms delete-alias", "--alias-name", here.Name)
 	case *fsm.Grant:
 		r.revoke(deletedThere, "aws kms revoke-grant", "--key-id", here.KeyID, "--grant-id", here.ID)
-	case *fsm.CustomStore:
+	case *fsm.CustomKeyStore:
 		r.revoke(deletedThere, "aws kms delete-custom-key-store", "--custom-key-store-id", here.ID)
 	case *fsm.Secret:
 		if here.Deleted == 0 {
@@ -179,7 +179,7 @@ func (r *repeat) deletion(record any) {
 		r.revoke("destroyed there: its KMIP client must repeat Destroy", "")
 	case *fsm.KMIPClient:
 		r.revoke(deletedThere, "kmsd kmip client revoke", "", here.Name)
-	case *fsm.KeyStore:
+	case *fsm.XKSProxyStore:
 		r.revoke(deletedThere, "kmsd xks delete", "", here.Name)
 	case *fsm.JoinToken:
 		r.revoke("used or revoked there", "kmsd token revoke", "", here.ID)
@@ -217,12 +217,12 @@ func (r *repeat) update(liveRecord, sourceRecord any) {
 		r.openIDProvider(here, sourceRecord.(*fsm.OpenIDProvider))
 	case *fsm.InstanceProfile:
 		r.instanceProfile(here, sourceRecord.(*fsm.InstanceProfile))
-	case *fsm.CustomStore:
-		r.customStore(here, sourceRecord.(*fsm.CustomStore))
+	case *fsm.CustomKeyStore:
+		r.customStore(here, sourceRecord.(*fsm.CustomKeyStore))
 	case *fsm.SAMLProvider:
 		r.samlProvider(here, sourceRecord.(*fsm.SAMLProvider))
-	case *fsm.KeyStore:
-		r.keyStore(sourceRecord.(*fsm.KeyStore))
+	case *fsm.XKSProxyStore:
+		r.keyStore(sourceRecord.(*fsm.XKSProxyStore))
 	case *fsm.SubjectBlock:
 		r.subjectBlock(here, sourceRecord.(*fsm.SubjectBlock))
 	case *fsm.Retirement: // both have retired the material, at different times

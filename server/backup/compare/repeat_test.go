@@ -82,11 +82,11 @@ func TestRevocationsHaveCommands(t *testing.T) {
 			[]string{"kmsd key delete arn:aws:kms:eu-west-1:" + account + ":key/k --days 10"},
 		},
 		{
-			&fsm.KeyStore{Name: "s"}, &fsm.KeyStore{Name: "s", Keys: []string{"k1", "k2"}, Regions: []string{"eu-west-1"}},
+			&fsm.XKSProxyStore{Name: "s"}, &fsm.XKSProxyStore{Name: "s", Keys: []string{"k1", "k2"}, Regions: []string{"eu-west-1"}},
 			[]string{"kmsd xks set s --key k1 --key k2 --principal '*' --via '*' --region eu-west-1 --rate 0"},
 		},
 		{
-			&fsm.KeyStore{Name: "-s"}, &fsm.KeyStore{Name: "-s", Keys: []string{"k1"}},
+			&fsm.XKSProxyStore{Name: "-s"}, &fsm.XKSProxyStore{Name: "-s", Keys: []string{"k1"}},
 			[]string{"kmsd xks set --key k1 --principal '*' --via '*' --region '*' --rate 0 -- -s"},
 		},
 		{

@@ -47,14 +47,14 @@ func (r *repeat) key(here, there *fsm.Key) {
 	r.otherSettings(here.ValidTo != there.ValidTo, "expiration of the key material")
 }
 
-func (r *repeat) customStore(here, there *fsm.CustomStore) {
+func (r *repeat) customStore(here, there *fsm.CustomKeyStore) {
 	if there.State == awstypes.Disconnected && here.State != awstypes.Disconnected {
 		r.revoke("disconnected there", "aws kms disconnect-custom-key-store", "--custom-key-store-id", here.ID)
 	}
 	r.change(changedThere, "")
 }
 
-func (r *repeat) keyStore(there *fsm.KeyStore) {
+func (r *repeat) keyStore(there *fsm.XKSProxyStore) {
 	arguments := []string{"", there.Name}
 	add := func(flag string, values []string) {
 		if len(values) == 0 {

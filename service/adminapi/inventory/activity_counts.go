@@ -141,7 +141,7 @@ func latestCallers(callers tallies[callerName]) []admin.KeyCaller {
 		x, y := callers[a], callers[b]
 		return cmp.Or(cmp.Compare(y.lastUse, x.lastUse), cmp.Compare(y.lastCall, x.lastCall), a.compare(b))
 	})
-	var size service.Budget
+	var size service.PageLimit
 	list := []admin.KeyCaller{}
 	for _, name := range names[:min(len(names), maxCallers)] {
 		if caller := callers[name].caller(name); size.Take(caller) {

@@ -164,9 +164,9 @@ func TestActivityAfterATimeoutIsNotTruncated(t *testing.T) {
 		Missing: func(*fsm.View, int64, int64) []admin.MissingRecords { return missing },
 	}
 	s.Service = s.NewServiceWith(func(cfg *service.Config) {
-		isActivity := func(op *service.Row) bool { return op.Name == "GetKeyActivity" }
-		rows := inventory.Rows(records)
-		cfg.Rows[slices.IndexFunc(cfg.Rows, isActivity)] = rows[slices.IndexFunc(rows, isActivity)]
+		isActivity := func(op *service.Operation) bool { return op.Name == "GetKeyActivity" }
+		rows := inventory.Operations(records)
+		cfg.Operations[slices.IndexFunc(cfg.Operations, isActivity)] = rows[slices.IndexFunc(rows, isActivity)]
 	})
 	got := activity(t, s, testkit.Root, obj{"keyId": keyID(1)})
 	wantSame(t, "period and callers", []any{got.Since, len(got.Callers)}, []any{since, 1})

@@ -16,9 +16,9 @@ const (
 	deadlineCallsPerSecond = 20
 )
 
-// DeadlineRows returns the descriptors of the operations that show an account its deadlines.
-func DeadlineRows(refusals *deadline.Refusals) []*service.Row {
-	row := func(name, action string, examine func(*deadlineSearch) error) *service.Row {
+// DeadlineOperations returns the descriptors of the operations that show an account its deadlines.
+func DeadlineOperations(refusals *deadline.Refusals) []*service.Operation {
+	row := func(name, action string, examine func(*deadlineSearch) error) *service.Operation {
 		return service.Op[admin.GetDeadlinesRequest, admin.GetDeadlinesResponse]{
 			Traits: service.Traits{Service: admin.ServiceName, Name: name, Identity: action, Rate: deadlineCallsPerSecond, Searches: true},
 			Read: func(ctx context.Context, r *service.Request, _ *admin.GetDeadlinesRequest) (*admin.GetDeadlinesResponse, error) {
@@ -31,9 +31,9 @@ func DeadlineRows(refusals *deadline.Refusals) []*service.Row {
 				}
 				return s.response(), nil
 			},
-		}.Row()
+		}.Operation()
 	}
-	return []*service.Row{
+	return []*service.Operation{
 		row("GetKeyDeadlines", "kms:ListKeys", (*deadlineSearch).keys),
 		row("GetSecretDeadlines", "secretsmanager:ListSecrets", (*deadlineSearch).secrets),
 		row("GetParameterDeadlines", "ssm:DescribeParameters", (*deadlineSearch).parameters),

@@ -52,7 +52,7 @@ func listDependents(_ context.Context, r *service.Request, in *admin.ListKeyDepe
 		return nil, errMarker
 	}
 	out, work := &admin.ListKeyDependentsResponse{Dependents: []admin.KeyDependent{}}, 0
-	var size service.Budget
+	var size service.PageLimit
 	for position, c := range kind.examine(r, key, after) {
 		r.View.ForgetReads()
 		if work >= versionsPerPage || c.ARN != "" && (len(out.Dependents) == dependentsPerPage || !size.Take(c.KeyDependent)) {

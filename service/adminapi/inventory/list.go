@@ -68,7 +68,7 @@ func (b *batch) summary() *admin.ListKeyInventoryResponse {
 
 // fill adds the page's keys. It returns where the next page begins, or nil after the last one.
 func (b *batch) fill(out *admin.ListKeyInventoryResponse) *Cursor {
-	var size service.Budget
+	var size service.PageLimit
 	b.keys.work = 0
 	positions := b.first()
 	ids := make([]string, len(positions))
@@ -87,7 +87,7 @@ func (b *batch) fill(out *admin.ListKeyInventoryResponse) *Cursor {
 }
 
 // addRow adds a key to the page if it fits. The first one always does.
-func addRow(out *admin.ListKeyInventoryResponse, size *service.Budget, row admin.InventoryKey) bool {
+func addRow(out *admin.ListKeyInventoryResponse, size *service.PageLimit, row admin.InventoryKey) bool {
 	fits := size.Take(row)
 	if fits {
 		out.Keys = append(out.Keys, row)

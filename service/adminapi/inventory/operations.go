@@ -18,22 +18,22 @@ import (
 // activityCallsPerSecond limits GetKeyActivity for an account, on each node.
 const activityCallsPerSecond = 5
 
-// Rows returns the descriptors of the operations.
-func Rows(records Records) []*service.Row {
-	return []*service.Row{
+// Operations returns the descriptors of the operations.
+func Operations(records Records) []*service.Operation {
+	return []*service.Operation{
 		service.Op[admin.ListKeyInventoryRequest, admin.ListKeyInventoryResponse]{
 			Traits: service.Traits{
 				Service: admin.ServiceName, Name: "ListKeyInventory", Identity: "kms:ListKeys", Quota: "ListKeys", Searches: true,
 			},
 			Params: listParams, Read: listKeys,
-		}.Row(),
+		}.Operation(),
 		service.Op[admin.GetKeyActivityRequest, admin.GetKeyActivityResponse]{
 			Traits: service.Traits{
 				Service: admin.ServiceName, Name: "GetKeyActivity", Identity: "cloudtrail:LookupEvents",
 				Rate: activityCallsPerSecond, Searches: true,
 			},
 			CheckAt: checkActivity, Params: activityParams, Read: records.keyActivity,
-		}.Row(),
+		}.Operation(),
 		service.Op[admin.ListKeyDependentsRequest, admin.ListKeyDependentsResponse]{
 			Traits: service.Traits{
 				Service: admin.ServiceName, Name: "ListKeyDependents", Identity: "kms:ListKeys", Quota: "ListKeys", Searches: true,
@@ -43,7 +43,7 @@ func Rows(records Records) []*service.Row {
 				p.String("kind", in.Kind)
 			},
 			Read: listDependents,
-		}.Row(),
+		}.Operation(),
 	}
 }
 

@@ -24,7 +24,7 @@ func activityOf(t *testing.T, arn string, rows ...search.CallerRow) *admin.GetKe
 	}
 	s := testkit.Start(t)
 	backends := operations.Backends{Records: inventory.Records{Callers: callers}}
-	s.Service = s.NewServiceWith(func(c *service.Config) { c.Rows = operations.Config(backends).Rows })
+	s.Service = s.NewServiceWith(func(c *service.Config) { c.Operations = operations.Config(backends).Operations })
 	return activity(t, s, testkit.Root, obj{"keyId": arn})
 }
 

@@ -26,9 +26,9 @@ const (
 	policyName   = "default"
 )
 
-// Rows returns the descriptors of the operations.
-func Rows() []*service.Row {
-	return []*service.Row{
+// Operations returns the descriptors of the operations.
+func Operations() []*service.Operation {
+	return []*service.Operation{
 		service.Op[admin.ListKeySharesRequest, admin.ListKeySharesResponse]{
 			Traits: service.Traits{Service: admin.ServiceName, Name: "ListKeyShares", Quota: "GetKeyPolicy"},
 			Keys: onPolicy(service.KeyTraits{Action: getKeyPolicy}, func(in *admin.ListKeySharesRequest) *admin.ChangeKeySharesRequest {
@@ -36,7 +36,7 @@ func Rows() []*service.Row {
 			}),
 			Params: func(in *admin.ListKeySharesRequest, p *audit.Params) { p.String("keyId", in.KeyID) },
 			Read:   listShares,
-		}.Row(),
+		}.Operation(),
 		service.Op[admin.ChangeKeySharesRequest, admin.ChangeKeySharesResponse]{
 			Traits: service.Traits{Service: admin.ServiceName, Name: "ChangeKeyShares", Quota: "PutKeyPolicy", AuditedAs: "PutKeyPolicy", Once: true},
 			Keys:   onPolicy(service.KeyTraits{Action: putKeyPolicy}, func(in *admin.ChangeKeySharesRequest) *admin.ChangeKeySharesRequest { return in }),
@@ -46,10 +46,10 @@ func Rows() []*service.Row {
 				p.Bool("bypassPolicyLockoutSafetyCheck", false)
 			},
 			Write: changeShares,
-			Repeat: func(*service.Request, *fsm.Once) (*admin.ChangeKeySharesResponse, error) {
+			Repeat: func(*service.Request, *fsm.IdempotencyRecord) (*admin.ChangeKeySharesResponse, error) {
 				return new(admin.ChangeKeySharesResponse), nil
 			},
-		}.Row(),
+		}.Operation(),
 		service.Op[admin.CheckKeySharesRequest, admin.CheckKeySharesResponse]{
 			Traits: service.Traits{Service: admin.ServiceName, Name: "CheckKeyShares", Quota: "GetKeyPolicy"},
 			Keys: onPolicy(service.KeyTraits{Action: putKeyPolicy, OrExplain: true}, func(in *admin.CheckKeySharesRequest) *admin.ChangeKeySharesRequest {
@@ -57,7 +57,7 @@ func Rows() []*service.Row {
 			}),
 			Params: func(in *admin.CheckKeySharesRequest, p *audit.Params) { changeParams(&in.ChangeKeySharesRequest, p) },
 			Read:   checkShares,
-		}.Row(),
+		}.Operation(),
 	}
 }
 

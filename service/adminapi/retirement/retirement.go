@@ -16,19 +16,19 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// Rows returns the descriptors of the operations.
-func Rows() []*service.Row {
-	return []*service.Row{
+// Operations returns the descriptors of the operations.
+func Operations() []*service.Operation {
+	return []*service.Operation{
 		service.Op[admin.KeyMaterialsRequest, admin.KeyMaterialsResponse]{
-			Traits: service.Traits{Service: admin.ServiceName, Name: "RetireKeyMaterial", Quota: "DisableKey", Once: true, Since: fsm.Retirements},
+			Traits: service.Traits{Service: admin.ServiceName, Name: "RetireKeyMaterial", Quota: "DisableKey", Once: true, Since: fsm.VersionRetirements},
 			Keys:   onEveryReplica(service.KeyTraits{Action: "kms:DisableKey", DaysUnused: true}),
 			Params: params, Write: retire, Repeat: repeat,
-		}.Row(),
+		}.Operation(),
 		service.Op[admin.KeyMaterialsRequest, admin.KeyMaterialsResponse]{
-			Traits: service.Traits{Service: admin.ServiceName, Name: "ReinstateKeyMaterial", Quota: "EnableKey", Once: true, Since: fsm.Retirements},
+			Traits: service.Traits{Service: admin.ServiceName, Name: "ReinstateKeyMaterial", Quota: "EnableKey", Once: true, Since: fsm.VersionRetirements},
 			Keys:   onEveryReplica(service.KeyTraits{Action: "kms:EnableKey"}),
 			Params: params, Write: reinstate, Repeat: repeat,
-		}.Row(),
+		}.Operation(),
 	}
 }
 
@@ -51,7 +51,7 @@ func reinstate(_ context.Context, r *service.Request, in *admin.KeyMaterialsRequ
 	return setRetirement(r, in.MaterialIDs, false)
 }
 
-func repeat(*service.Request, *fsm.Once) (*admin.KeyMaterialsResponse, error) {
+func repeat(*service.Request, *fsm.IdempotencyRecord) (*admin.KeyMaterialsResponse, error) {
 	return new(admin.KeyMaterialsResponse), nil
 }
 

@@ -17,26 +17,26 @@ import (
 const blocksPerPage = 100
 
 // blockOps are authorized by each account's own policies, and affect only that account.
-func (a *api) blockOps() []*service.Row {
-	return []*service.Row{
+func (a *api) blockOps() []*service.Operation {
+	return []*service.Operation{
 		service.Op[admin.BlockSubjectRequest, admin.BlockedSubject]{
-			Traits: service.Traits{Service: admin.ServiceName, Name: "BlockSubject", Identity: "kmsd:BlockSubject", Since: fsm.People},
+			Traits: service.Traits{Service: admin.ServiceName, Name: "BlockSubject", Identity: "kmsd:BlockSubject", Since: fsm.VersionPeople},
 			Params: func(in *admin.BlockSubjectRequest, p *audit.Params) {
 				subjectParams(in.Issuer, in.Subject, p)
 				p.Bool("force", in.Force)
 			},
 			Write: a.blockSubject,
-		}.Row(),
+		}.Operation(),
 		service.Op[admin.UnblockSubjectRequest, admin.UnblockSubjectResponse]{
-			Traits: service.Traits{Service: admin.ServiceName, Name: "UnblockSubject", Identity: "kmsd:UnblockSubject", Once: true, Since: fsm.People},
+			Traits: service.Traits{Service: admin.ServiceName, Name: "UnblockSubject", Identity: "kmsd:UnblockSubject", Once: true, Since: fsm.VersionPeople},
 			Params: func(in *admin.UnblockSubjectRequest, p *audit.Params) { subjectParams(in.Issuer, in.Subject, p) },
 			Write:  a.unblockSubject, Repeat: emptyResponse[admin.UnblockSubjectResponse],
-		}.Row(),
+		}.Operation(),
 		service.Op[admin.ListBlockedSubjectsRequest, admin.ListBlockedSubjectsResponse]{
-			Traits: service.Traits{Service: admin.ServiceName, Name: "ListBlockedSubjects", Identity: "kmsd:ListBlockedSubjects", Since: fsm.People},
+			Traits: service.Traits{Service: admin.ServiceName, Name: "ListBlockedSubjects", Identity: "kmsd:ListBlockedSubjects", Since: fsm.VersionPeople},
 			Params: func(in *admin.ListBlockedSubjectsRequest, p *audit.Params) { p.OptString("marker", in.Marker) },
 			Read:   listBlockedSubjects,
-		}.Row(),
+		}.Operation(),
 	}
 }
 

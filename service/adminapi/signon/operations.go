@@ -21,8 +21,8 @@ type api struct {
 	records inventory.Records
 }
 
-// Rows returns the operation descriptors. fixed is as in Active.
-func Rows(fixed *admin.SignOn, tokens *webidentity.Verifier, records inventory.Records) []*service.Row {
+// Operations returns the operation descriptors. fixed is as in Active.
+func Operations(fixed *admin.SignOn, tokens *webidentity.Verifier, records inventory.Records) []*service.Operation {
 	a := &api{fixed, tokens, records}
 	return append(slices.Concat(a.settingsOps(), a.blockOps()), a.findPersonOp())
 }

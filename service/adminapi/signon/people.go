@@ -21,14 +21,14 @@ import (
 // lookupsPerSecond limits FindPerson for an account, on each node.
 const lookupsPerSecond = 10
 
-func (a *api) findPersonOp() *service.Row {
+func (a *api) findPersonOp() *service.Operation {
 	return service.Op[admin.FindPersonRequest, admin.FindPersonResponse]{
 		Traits: service.Traits{
 			Service: admin.ServiceName, Name: "FindPerson", Identity: "cloudtrail:LookupEvents", Rate: lookupsPerSecond, Searches: true,
 		},
 		Params: func(in *admin.FindPersonRequest, p *audit.Params) { p.String("name", in.Name) },
 		Read:   a.findPerson,
-	}.Row()
+	}.Operation()
 }
 
 func (a *api) findPerson(ctx context.Context, r *service.Request, in *admin.FindPersonRequest) (*admin.FindPersonResponse, error) {

@@ -73,13 +73,15 @@ func withSignOn(t *testing.T, signOn *admin.SignOn, perPage int, log ...signIn) 
 			t.Fatal(a.Refusal)
 		}
 	}
-	s.Service = s.NewServiceWith(func(cfg *service.Config) { cfg.Rows = replaceRows(cfg.Rows, signon.Rows(signOn, nil, records)) })
+	s.Service = s.NewServiceWith(func(cfg *service.Config) {
+		cfg.Operations = replaceRows(cfg.Operations, signon.Operations(signOn, nil, records))
+	})
 	return s
 }
 
-func replaceRows(rows, with []*service.Row) []*service.Row {
+func replaceRows(rows, with []*service.Operation) []*service.Operation {
 	for _, row := range with {
-		rows = slices.DeleteFunc(rows, func(r *service.Row) bool { return r.Name == row.Name })
+		rows = slices.DeleteFunc(rows, func(r *service.Operation) bool { return r.Name == row.Name })
 	}
 	return append(rows, with...)
 }

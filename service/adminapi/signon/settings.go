@@ -15,19 +15,19 @@ import (
 // checksPerSecond limits CheckSignOn on each node, because every call contacts the provider.
 const checksPerSecond = 10
 
-func (a *api) settingsOps() []*service.Row {
-	return []*service.Row{
+func (a *api) settingsOps() []*service.Operation {
+	return []*service.Operation{
 		service.Op[admin.GetSignOnRequest, admin.GetSignOnResponse]{
 			Traits: service.Traits{Service: admin.ServiceName, Name: "GetSignOn", Public: true},
 			Read:   a.getSignOn,
-		}.Row(),
+		}.Operation(),
 		service.Op[admin.CheckSignOnRequest, admin.CheckSignOnResponse]{
-			Traits: service.Traits{Service: admin.ServiceName, Name: "CheckSignOn", Operator: "kmsd:CheckSignOn", Since: fsm.People, Rate: checksPerSecond},
+			Traits: service.Traits{Service: admin.ServiceName, Name: "CheckSignOn", Operator: "kmsd:CheckSignOn", Since: fsm.VersionPeople, Rate: checksPerSecond},
 			Params: func(in *admin.CheckSignOnRequest, p *audit.Params) { p.String("issuer", in.Issuer) },
 			Read:   a.checkSignOn,
-		}.Row(),
+		}.Operation(),
 		service.Op[admin.SetSignOnRequest, admin.ChangeSignOnResponse]{
-			Traits: service.Traits{Service: admin.ServiceName, Name: "SetSignOn", Operator: "kmsd:SetSignOn", Since: fsm.People},
+			Traits: service.Traits{Service: admin.ServiceName, Name: "SetSignOn", Operator: "kmsd:SetSignOn", Since: fsm.VersionPeople},
 			Check:  Check,
 			Params: func(in *admin.SetSignOnRequest, p *audit.Params) {
 				p.String("issuer", in.Issuer)
@@ -38,17 +38,19 @@ func (a *api) settingsOps() []*service.Row {
 				p.Strings("origins", in.Origins)
 			},
 			Write: setSignOn, Repeat: emptyResponse[admin.ChangeSignOnResponse],
-		}.Row(),
+		}.Operation(),
 		service.Op[admin.DeleteSignOnRequest, admin.ChangeSignOnResponse]{
-			Traits: service.Traits{Service: admin.ServiceName, Name: "DeleteSignOn", Operator: "kmsd:DeleteSignOn", Since: fsm.People},
+			Traits: service.Traits{Service: admin.ServiceName, Name: "DeleteSignOn", Operator: "kmsd:DeleteSignOn", Since: fsm.VersionPeople},
 			Write: func(context.Context, *service.Request, *admin.DeleteSignOnRequest) (fsm.Args, *admin.ChangeSignOnResponse, error) {
 				return fsm.SetSignOn{}, &admin.ChangeSignOnResponse{}, nil
 			},
-		}.Row(),
+		}.Operation(),
 	}
 }
 
-func emptyResponse[Out any](*service.Request, *fsm.Once) (*Out, error) { return new(Out), nil }
+func emptyResponse[Out any](*service.Request, *fsm.IdempotencyRecord) (*Out, error) {
+	return new(Out), nil
+}
 
 func (a *api) getSignOn(_ context.Context, r *service.Request, _ *admin.GetSignOnRequest) (*admin.GetSignOnResponse, error) {
 	if r.View == nil {

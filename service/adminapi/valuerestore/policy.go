@@ -81,7 +81,7 @@ func preparePolicy(view *fsm.View, kept *fsm.KeptValue) error {
 	switch {
 	case err != nil, len(text) > maxPolicy:
 		return errNotOfBackup
-	case text != "" && view.ClusterVersion() < fsm.History:
+	case text != "" && view.ClusterVersion() < fsm.VersionHistory:
 		return &awstypes.Error{Code: awstypes.CodeConflict, Message: "The resource policy has Deny statements, and restoring them needs " +
 			"cluster version 12: finish the upgrade first."}
 	case text != "" && kept.Parameter != nil:

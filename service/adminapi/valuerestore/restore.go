@@ -32,20 +32,20 @@ func Seal(keyring *crypto.Keyring, kept *fsm.KeptValue) (*admin.RestoreValueRequ
 
 type api struct{ keyring *crypto.Keyring }
 
-// Rows returns the operation's descriptor.
-func Rows(keyring *crypto.Keyring) []*service.Row {
-	return []*service.Row{service.Op[admin.RestoreValueRequest, admin.RestoreValueResponse]{
-		Traits: service.Traits{Service: admin.ServiceName, Name: "RestoreValue", Operator: "kmsd:RestoreValue", Since: fsm.ValueRestores},
+// Operations returns the operation's descriptor.
+func Operations(keyring *crypto.Keyring) []*service.Operation {
+	return []*service.Operation{service.Op[admin.RestoreValueRequest, admin.RestoreValueResponse]{
+		Traits: service.Traits{Service: admin.ServiceName, Name: "RestoreValue", Operator: "kmsd:RestoreValue", Since: fsm.VersionValueRestores},
 		Params: func(in *admin.RestoreValueRequest, p *audit.Params) {
 			p.String("arn", in.ARN)
 			p.OptBool("withoutOwner", in.WithoutOwner)
 			p.OptBool("compromised", in.Compromised)
 		},
 		Write: api{keyring}.restore,
-		Repeat: func(*service.Request, *fsm.Once) (*admin.RestoreValueResponse, error) {
+		Repeat: func(*service.Request, *fsm.IdempotencyRecord) (*admin.RestoreValueResponse, error) {
 			return &admin.RestoreValueResponse{}, nil
 		},
-	}.Row()}
+	}.Operation()}
 }
 
 var errNotOfBackup = &awstypes.Error{Code: awstypes.CodeValidation, Message: "The value is not from a backup of this cluster."}
@@ -78,7 +78,7 @@ func (a api) restore(_ context.Context, r *service.Request, in *admin.RestoreVal
 	if err := preparePolicy(r.View, kept); err != nil {
 		return nil, nil, err
 	}
-	kept.Last = kept.Last && r.View.ClusterVersion() >= fsm.History
+	kept.Last = kept.Last && r.View.ClusterVersion() >= fsm.VersionHistory
 	kept.FitAuthor(r.View.ClusterVersion())
 	out := new(admin.RestoreValueResponse)
 	if kept.KMIPObject != nil {

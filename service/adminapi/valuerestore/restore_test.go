@@ -198,7 +198,7 @@ func TestOnlyDenialsAreRestored(t *testing.T) {
 
 func TestDenialsNeedTheClusterVersion(t *testing.T) {
 	t.Parallel()
-	s := testkit.StartInVersion(t, fsm.History-1)
+	s := testkit.StartInVersion(t, fsm.VersionHistory-1)
 	k := &kit{s, t, "secretsmanager", s.NewKeyOf(t, testkit.Other)}
 	_, steps := k.lose()
 	step := steps[0]
@@ -210,14 +210,14 @@ func TestDenialsNeedTheClusterVersion(t *testing.T) {
 
 func TestAuthorsAreRestoredFromTheirClusterVersionOn(t *testing.T) {
 	t.Parallel()
-	s := testkit.StartInVersion(t, fsm.SecretAuthors-1)
+	s := testkit.StartInVersion(t, fsm.VersionSecretAuthors-1)
 	k := &kit{s, t, "secretsmanager", s.NewKeyOf(t, testkit.Other)}
 	steps, _ := k.lose()
 	for _, step := range steps {
 		step.SecretVersion.Author = "ada"
 	}
 	k.restore(steps[0], true, "")
-	k.Apply(t, fsm.VersionBump{Version: fsm.SecretAuthors})
+	k.Apply(t, fsm.VersionBump{Version: fsm.VersionSecretAuthors})
 	k.restore(steps[1], true, "") // it continues the same restore, so it needs no agreement
 	got := k.kept()
 	if before, after := got[0].SecretVersion.Author, got[1].SecretVersion.Author; before != "" || after != "ada" {

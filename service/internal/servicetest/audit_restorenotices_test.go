@@ -30,11 +30,11 @@ func TestRestoreIsRecordedForEachAccount(t *testing.T) {
 		}
 		s.ApplyMeta(t, fsm.Meta{Time: s.Now().UnixMilli(), RequestID: "the-call"}, restore)
 
-		s.Trail.Fault = func(*audit.Record) error { return errors.New("disk full") }
+		s.AuditLog.Fault = func(*audit.Record) error { return errors.New("disk full") }
 		stop := runLeader(t, s, s.Service)
 		advanceAndScan(s, 0)
 		stop()
-		s.Trail.Fault = nil
+		s.AuditLog.Fault = nil
 		defer runLeader(t, s, s.NewService())()
 		advanceAndScan(s, 0)
 

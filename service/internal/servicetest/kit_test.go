@@ -54,9 +54,9 @@ func must[T any](t testing.TB) func(v T, err error) T {
 }
 
 // open opens a session for a call that is made later.
-func open(t testing.TB, s *testkit.Solo) (*service.Session, awstypes.Principal) {
+func open(t testing.TB, s *testkit.Solo) (*service.Scope, awstypes.Principal) {
 	t.Helper()
-	session := must[*service.Session](t)(s.Service.Open(context.Background()))
+	session := must[*service.Scope](t)(s.Service.Open(context.Background()))
 	_, principal, ok := session.Secret(testkit.AccessKey, "")
 	if !ok {
 		t.Fatal("the access key is not active")

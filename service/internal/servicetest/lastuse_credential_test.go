@@ -71,11 +71,11 @@ func TestRequestsThatCount(t *testing.T) {
 			wantSigned(t, s, tt.who.AccessKey, at(now, tt.who.AccessKey, tt.service, tt.who.Region))
 		}
 		s.Advance(time.Second)
-		s.Trail.Fault = func(*audit.Record) error { return errBroken }
+		s.AuditLog.Fault = func(*audit.Record) error { return errBroken }
 		if a := s.Call(t, alice, "DescribeKey", obj{"KeyId": key}); a.Err == nil {
 			t.Errorf("without a record: got %+v", a)
 		}
-		s.Trail.Fault = nil
+		s.AuditLog.Fault = nil
 		wantSigned(t, s, alice.AccessKey, at(now+time.Second, alice.AccessKey, "kms", "us-east-1"))
 	})
 }

@@ -21,7 +21,7 @@ import (
 // callOn runs a call on a service, which need not be the Solo's own.
 func callOn(t *testing.T, s *testkit.Solo, on *service.Service, op string, body obj) testkit.Answer {
 	t.Helper()
-	session := must[*service.Session](t)(on.Open(context.Background()))
+	session := must[*service.Scope](t)(on.Open(context.Background()))
 	_, principal, _ := session.Secret(testkit.AccessKey, "")
 	a := s.In(session, principal, testkit.Root, "kms", op, string(must[[]byte](t)(json.Marshal(body))))
 	if wantCode(t, a, ""); len(a.Raw) > 0 {
@@ -303,7 +303,7 @@ func TestHandOverIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := testkit.Start(t)
 		key := s.NewKey(t)
-		node := service.New(service.Config{Cluster: unanswered{s}, Keys: s.Keyring, Trail: s.Trail, Logger: slog.New(slog.DiscardHandler), Now: s.Now})
+		node := service.New(service.Config{Cluster: unanswered{s}, Keys: s.Keyring, AuditLog: s.AuditLog, Logger: slog.New(slog.DiscardHandler), Now: s.Now})
 		began := time.Now()
 		node.Flush(context.Background())
 		wantSame(t, time.Since(began), time.Duration(0))

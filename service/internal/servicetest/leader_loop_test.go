@@ -43,7 +43,7 @@ func TestNewLeaderRecords(t *testing.T) {
 		key := s.NewKey(t)
 		s.NewAlias(t, "alias/app", key)
 		s.Prune(t)
-		s.Trail.Fault = func(*audit.Record) error { return errBroken }
+		s.AuditLog.Fault = func(*audit.Record) error { return errBroken }
 		made := s.Call(t, testkit.Root, "CreateKey", obj{"Description": "unrecorded"})
 		refused := s.Call(t, testkit.Root, "CreateAlias", obj{"AliasName": "alias/app", "TargetKeyId": key})
 		if made.Err == nil || refused.Err == nil {
@@ -54,7 +54,7 @@ func TestNewLeaderRecords(t *testing.T) {
 			t.Fatalf("%d records are pending", len(left))
 		}
 		failures := 3
-		s.Trail.Fault = func(*audit.Record) error {
+		s.AuditLog.Fault = func(*audit.Record) error {
 			if failures > 0 {
 				failures--
 				return errBroken
@@ -171,9 +171,9 @@ func TestLeadWithoutState(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := testkit.Start(t)
-		s.Trail.Fault = func(*audit.Record) error { return errBroken }
+		s.AuditLog.Fault = func(*audit.Record) error { return errBroken }
 		made := s.Call(t, testkit.Root, "CreateKey", obj{})
-		s.Trail.Fault = nil
+		s.AuditLog.Fault = nil
 		s.DownUntil = time.Now().Add(15 * time.Second)
 		for _, want := range []int{0, 1} {
 			lead(t, s, 10*time.Second)

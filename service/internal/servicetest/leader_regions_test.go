@@ -17,13 +17,13 @@ func TestNewLeaderRecordsBothRegions(t *testing.T) {
 		s := testkit.Start(t)
 		id := keyID(s.Call(t, testkit.Root, "CreateKey", obj{"MultiRegion": true}))
 		s.Prune(t)
-		s.Trail.Fault = func(*audit.Record) error { return errBroken }
+		s.AuditLog.Fault = func(*audit.Record) error { return errBroken }
 		body := obj{"KeyId": id, "ReplicaRegion": "eu-west-1"}
 		made, refused := s.Call(t, testkit.Root, "ReplicateKey", body), s.Call(t, testkit.Root, "ReplicateKey", body)
 		if made.Err == nil || refused.Err == nil {
 			t.Fatalf("answered without a record: %v, %v", made, refused)
 		}
-		s.Trail.Fault = nil
+		s.AuditLog.Fault = nil
 		lead(t, s, 30*time.Second)
 		recs := s.RecordsOf(t, made.RequestID)
 		if len(recs) != 2 {

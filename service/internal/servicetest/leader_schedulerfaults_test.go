@@ -90,7 +90,7 @@ func TestLeaderDiesBeforeTheRecord(t *testing.T) {
 		rotateEvery(t, s, rotating, 90)
 		date := scheduleDeletion(t, s, ending)
 		s.Prune(t)
-		s.Trail.Fault = func(*audit.Record) error { return errBroken }
+		s.AuditLog.Fault = func(*audit.Record) error { return errBroken }
 		s.Advance(90 * day)
 		stop := runLeader(t, s, s.Service)
 		time.Sleep(10 * time.Second)
@@ -103,7 +103,7 @@ func TestLeaderDiesBeforeTheRecord(t *testing.T) {
 		if len(left) != 2 {
 			t.Fatalf("%d records are pending, want 2", len(left))
 		}
-		s.Trail.Fault = nil
+		s.AuditLog.Fault = nil
 		lead(t, s, 5*time.Minute)
 		wantRotations(t, s, rotating, 1, "AUTOMATIC")
 		wantDeleted(t, s, ending, s.Now())
@@ -240,7 +240,7 @@ func TestDueWorkWithoutAuditLog(t *testing.T) {
 		s := testkit.Start(t)
 		id := s.NewKey(t)
 		rotateOnDemand(t, s, id)
-		s.Trail.HealthErr = audit.ErrUnhealthy
+		s.AuditLog.HealthErr = audit.ErrUnhealthy
 		proposed := 0
 		s.Fault = func(fsm.Command) error { proposed++; return nil }
 		stop := runLeader(t, s, s.Service)
@@ -250,7 +250,7 @@ func TestDueWorkWithoutAuditLog(t *testing.T) {
 		if proposed != 0 {
 			t.Errorf("%d proposals", proposed)
 		}
-		s.Trail.HealthErr = nil
+		s.AuditLog.HealthErr = nil
 		defer runLeader(t, s, s.Service)()
 		advanceAndScan(s, 0)
 		wantRotations(t, s, id, 1, "ON_DEMAND")

@@ -134,19 +134,19 @@ var otherLists = map[string]string{
 	"kmsd ListKeyStores":               "TestOldClientsMissNothing",
 	"kmsd ListKMIPClients":             "100 items without free text, which TestKMIPClientPages in service/adminapi tests",
 	"kmsd ListBlockedSubjects":         "100 bounded items, which TestBlockPages in service/adminapi/signon tests",
-	"kmsd ListKMIPObjects":             "a Budget in service/kmipapi, where it is tested",
+	"kmsd ListKMIPObjects":             "a PageLimit in service/kmipapi, where it is tested",
 	"kmsd ListJoinTokens":              "TestOldClientsMissNothing",
 	"kmsd RotateManagedKeys":           "only a count",
 	"kmsd MoveValues":                  "the page size of service/internal/valuemove, where it is tested",
-	"kmsd ReplayKeyPolicy":             "a Budget, which TestReplayPages in service/adminapi tests",
-	"kmsd SearchEvents":                "a Budget in service/trailapi",
+	"kmsd ReplayKeyPolicy":             "a PageLimit, which TestReplayPages in service/adminapi tests",
+	"kmsd SearchEvents":                "a PageLimit in service/trailapi",
 	"kmsd FindPerson":                  "maxSubjectBytes in service/adminapi/signon",
-	"kmsd GetDepartureReport":          "a Budget in service/trailapi",
-	"kmsd ListKeyDependents":           "a Budget in service/adminapi/inventory",
+	"kmsd GetDepartureReport":          "a PageLimit in service/trailapi",
+	"kmsd ListKeyDependents":           "a PageLimit in service/adminapi/inventory",
 	"kmsd ListKeyShares":               "the size of a key policy",
 	"kmsd CheckKeyShares":              "about 100 findings, which TestCheckPages in service/adminapi/keyshare tests",
-	"kmsd SearchAudit":                 "a Budget in server, where it is tested",
-	"kmsd ListKeyInventory":            "a Budget in service/adminapi/inventory, where it is tested",
+	"kmsd SearchAudit":                 "a PageLimit in server, where it is tested",
+	"kmsd ListKeyInventory":            "a PageLimit in service/adminapi/inventory, where it is tested",
 }
 
 // Every operation that has a marker, or is called List…, needs a worst case that shows its bound.
@@ -171,7 +171,7 @@ func TestEveryListEndsBySize(t *testing.T) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(missing)) {
-		t.Errorf("%s has no worst case: end its pages with a service.Budget and add it to worstCases", name)
+		t.Errorf("%s has no worst case: end its pages with a service.PageLimit and add it to worstCases", name)
 	}
 }
 

@@ -16,13 +16,13 @@ import (
 
 // fitting returns as many copies of an item as fit on a page.
 func fitting[T any](item T) (page []T) {
-	for budget := new(service.Budget); budget.Take(item); {
+	for budget := new(service.PageLimit); budget.Take(item); {
 		page = append(page, item)
 	}
 	return page
 }
 
-// The items that a Budget accepts fit on a page in every encoding, whichever characters need
+// The items that a PageLimit accepts fit on a page in every encoding, whichever characters need
 // escapes.
 func TestBudgetCountsEscapes(t *testing.T) {
 	t.Parallel()
@@ -43,7 +43,7 @@ func TestBudgetCountsEscapes(t *testing.T) {
 func TestBudgetSkipsNothing(t *testing.T) {
 	t.Parallel()
 	huge := strings.Repeat("a", 2*service.PageBytes)
-	var first, second service.Budget
+	var first, second service.PageLimit
 	if !first.Take(huge) || first.Take("a") {
 		t.Error("an item that is larger than a page must have one of its own")
 	}

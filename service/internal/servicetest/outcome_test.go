@@ -194,7 +194,7 @@ func TestDeactivatedOnTheLeader(t *testing.T) {
 func TestUnhealthyAuditLog(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
-	s.Trail.HealthErr = audit.ErrUnhealthy
+	s.AuditLog.HealthErr = audit.ErrUnhealthy
 	proposed := 0
 	s.Fault = func(fsm.Command) error { proposed++; return nil }
 	wantAnswer(t, s.Call(t, testkit.Root, "CreateKey", obj{}), "ServiceUnavailableException", nothingDone)
@@ -212,7 +212,7 @@ func TestNoRecordNoReply(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	key := s.NewKey(t)
-	s.Trail.Fault = func(*audit.Record) error { return errBroken }
+	s.AuditLog.Fault = func(*audit.Record) error { return errBroken }
 	for _, row := range []struct {
 		op   string
 		body any

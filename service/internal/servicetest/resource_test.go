@@ -52,7 +52,7 @@ func (in *widgetRequest) Decode(body []byte) error { return json.Unmarshal(body,
 
 type widgetOp = service.Op[widgetRequest, service.None]
 
-func widgetRow(name string, op widgetOp) *service.Row {
+func widgetRow(name string, op widgetOp) *service.Operation {
 	op.Service, op.Name, op.Identity, op.Type = "widgets", name, "widgets:"+name, widgets
 	op.On = service.ByName(func(in *widgetRequest) string { return in.ID })
 	op.Conditions = func(in *widgetRequest, key string) []string {
@@ -64,7 +64,7 @@ func widgetRow(name string, op widgetOp) *service.Row {
 	if op.Write == nil {
 		op.Read = func(context.Context, *service.Request, *widgetRequest) (*service.None, error) { return nil, nil }
 	}
-	return op.Row()
+	return op.Operation()
 }
 
 // tagWidget replaces the widget's tags.
@@ -80,7 +80,7 @@ func startWidgets(t *testing.T, statements ...string) (*testkit.Solo, string) {
 	s := testkit.Start(t)
 	shared := service.ResourceTraits{CrossAccount: true}
 	s.Service = s.NewServiceWith(func(c *service.Config) {
-		c.Rows = append(c.Rows,
+		c.Operations = append(c.Operations,
 			widgetRow("Get", widgetOp{ResourceTraits: shared}),
 			widgetRow("Tag", widgetOp{ResourceTraits: shared, Write: tagWidget}),
 			widgetRow("Probe", widgetOp{ResourceTraits: service.ResourceTraits{Optional: true}}),

@@ -16,11 +16,11 @@ import (
 )
 
 // cutOff makes the service stale, and returns its operations.
-func cutOff(s *testkit.Solo, committed uint64) (rows []*service.Row) {
+func cutOff(s *testkit.Solo, committed uint64) (rows []*service.Operation) {
 	state := s.Machine.Snapshot()
 	s.Service = s.NewServiceWith(func(cfg *service.Config) {
 		cfg.StaleView = func() *fsm.View { return state.StaleView(fsm.Staleness{Age: 90_000, Committed: committed}) }
-		rows = cfg.Rows
+		rows = cfg.Operations
 	})
 	return rows
 }

@@ -56,12 +56,12 @@ func relayOpen(ctx context.Context, r *service.Request, in *sealRequest) (*wire.
 
 func withSealer(c *service.Config) {
 	traits := func(serviceName, name string) service.Traits {
-		return service.Traits{Service: serviceName, Name: name, Identity: serviceName + ":" + name, Since: fsm.SecretStorage}
+		return service.Traits{Service: serviceName, Name: name, Identity: serviceName + ":" + name, Since: fsm.VersionSecretStorage}
 	}
-	c.Rows = append(c.Rows,
-		service.Op[sealRequest, wire.EncryptResponse]{Traits: traits("ssm", "Seal"), Write: sealValue}.Row(),
-		service.Op[sealRequest, wire.DecryptResponse]{Traits: traits("ssm", "Open"), Read: openValue}.Row(),
-		service.Op[sealRequest, wire.DecryptResponse]{Traits: traits("secretsmanager", "Relay"), Read: relayOpen}.Row(),
+	c.Operations = append(c.Operations,
+		service.Op[sealRequest, wire.EncryptResponse]{Traits: traits("ssm", "Seal"), Write: sealValue}.Operation(),
+		service.Op[sealRequest, wire.DecryptResponse]{Traits: traits("ssm", "Open"), Read: openValue}.Operation(),
+		service.Op[sealRequest, wire.DecryptResponse]{Traits: traits("secretsmanager", "Relay"), Read: relayOpen}.Operation(),
 	)
 }
 

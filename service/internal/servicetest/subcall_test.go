@@ -107,16 +107,16 @@ func TestSubcallRecordsOfAWriteSurviveTheLeader(t *testing.T) {
 	s := newSealer(t, testkit.Start(t))
 	key := s.NewKey(t)
 	s.Prune(t)
-	s.Trail.Fault = func(*audit.Record) error { return errors.New("the disk has failed") }
+	s.AuditLog.Fault = func(*audit.Record) error { return errors.New("the disk has failed") }
 	if a := s.call(testkit.Root, "ssm", "Seal", sealRequest{Key: key}); a.Err == nil && a.Refusal == nil {
 		t.Fatal("a write succeeded without its record")
 	}
-	s.Trail.Fault = nil
+	s.AuditLog.Fault = nil
 	pending := s.Machine.View().PendingAudit(0, 10)
 	if len(pending) != 1 {
 		t.Fatalf("%d records are pending", len(pending))
 	}
-	if err := s.Trail.Append(t.Context(), must[*audit.Record](t)(audit.DecodeRecord(pending[0].Record))); err != nil {
+	if err := s.AuditLog.Append(t.Context(), must[*audit.Record](t)(audit.DecodeRecord(pending[0].Record))); err != nil {
 		t.Fatal(err)
 	}
 	events := s.recorded("Encrypt")
@@ -160,7 +160,7 @@ func TestFirstUseByABuiltInService(t *testing.T) {
 
 func TestBuiltInServicesWaitForTheUpgrade(t *testing.T) {
 	t.Parallel()
-	s := newSealer(t, testkit.StartInVersion(t, fsm.SecretStorage-1))
+	s := newSealer(t, testkit.StartInVersion(t, fsm.VersionSecretStorage-1))
 	wantCode(t, s.call(testkit.Root, "ssm", "Seal", sealRequest{}), awstypes.CodeServiceUnavailable)
 	s.wantOpen(testkit.Root, nil, awstypes.CodeServiceUnavailable)
 	wantCode(t, s.Call(t, testkit.Root, "DescribeKey", testkit.JSON{"KeyId": "alias/aws/ssm"}), awstypes.CodeNotFound)
@@ -168,7 +168,7 @@ func TestBuiltInServicesWaitForTheUpgrade(t *testing.T) {
 	s.NewUser(t, testkit.Account, "reader")
 	attach := "UserName=reader&PolicyArn=arn:aws:iam::aws:policy/SecretsManagerReadWrite"
 	wantCode(t, s.Raw(t, testkit.Root, "iam", "AttachUserPolicy", attach), awstypes.CodeNoSuchEntity)
-	s.Apply(t, fsm.VersionBump{Version: fsm.SecretStorage})
+	s.Apply(t, fsm.VersionBump{Version: fsm.VersionSecretStorage})
 	wantCode(t, s.Raw(t, testkit.Root, "iam", "AttachUserPolicy", attach), "")
 	s.seal(testkit.Root, "")
 }

@@ -24,17 +24,17 @@ import (
 // A Walk visits a service's values in order, from Page.Start until the page is full.
 type Walk func(context.Context, *Page)
 
-// Row completes an operation that has only its Name and Via. The caller also needs listActions, because
+// Operation completes an operation that has only its Name and Via. The caller also needs listActions, because
 // responses and markers name resources.
-func Row(op service.Op[admin.MoveValuesRequest, admin.MoveValuesResponse], walk Walk, listActions ...string) *service.Row {
-	op.Service, op.Identity, op.Since = admin.ServiceName, admin.ServiceName+":"+op.Name, fsm.KeyRecovery
+func Operation(op service.Op[admin.MoveValuesRequest, admin.MoveValuesResponse], walk Walk, listActions ...string) *service.Operation {
+	op.Service, op.Identity, op.Since = admin.ServiceName, admin.ServiceName+":"+op.Name, fsm.VersionKeyRecovery
 	op.Params = func(in *admin.MoveValuesRequest, p *audit.Params) {
 		p.String("from", in.From)
 		p.OptString("to", in.To)
 	}
 	op.Also = func(*admin.MoveValuesRequest) []string { return listActions }
 	op.Write, op.Repeat = walk.write, repeat
-	return op.Row()
+	return op.Operation()
 }
 
 func queryOf(r *service.Request, in *admin.MoveValuesRequest) pagetoken.Query {
@@ -87,7 +87,7 @@ func newPage(r *service.Request, in *admin.MoveValuesRequest) (*Page, error) {
 
 // repeat makes the caller start the page again, because the first attempt's end is not known. The values
 // that it moved are not moved twice.
-func repeat(r *service.Request, once *fsm.Once) (*admin.MoveValuesResponse, error) {
+func repeat(r *service.Request, once *fsm.IdempotencyRecord) (*admin.MoveValuesResponse, error) {
 	var in admin.MoveValuesRequest
 	if err := in.Decode(r.Body); err != nil {
 		return nil, err

@@ -18,7 +18,7 @@ func (n *Node) BeforeAudit(hook func(*audit.Record) error) { n.auditHook.Store(&
 
 // hookedLog is an audit log that calls a node's hook.
 type hookedLog struct {
-	service.Trail
+	service.AuditLog
 	node *Node
 }
 
@@ -28,7 +28,7 @@ func (l hookedLog) Append(ctx context.Context, r *audit.Record) error {
 			return err
 		}
 	}
-	return l.Trail.Append(ctx, r)
+	return l.AuditLog.Append(ctx, r)
 }
 
 // Events returns the records with the given event name that belong to no request, from the audit

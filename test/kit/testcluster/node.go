@@ -29,7 +29,7 @@ const anyPort = "127.0.0.1:0"
 // Node is a member of a Cluster.
 type Node struct {
 	*cluster.Node // the Raft member; nil while the node is stopped
-	Server        *server.Node
+	Server        *server.Server
 	Service       *service.Service
 	Clock         *Clock
 	AuditDir      string
@@ -94,7 +94,7 @@ func (c *Cluster) nodeConfig(i int) server.Config {
 }
 
 func (c *Cluster) adjustPipeline(n *Node, pipeline *service.Config) {
-	pipeline.Trail = hookedLog{pipeline.Trail, n}
+	pipeline.AuditLog = hookedLog{pipeline.AuditLog, n}
 	pipeline.DuePoll = schedulerPoll
 	if c.options.AdjustPipeline != nil {
 		c.options.AdjustPipeline(pipeline)

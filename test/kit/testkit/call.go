@@ -142,11 +142,11 @@ func (s *Solo) Raw(t testing.TB, who Caller, serviceName, op, body string) Answe
 }
 
 // In runs one call in a session that was opened before.
-func (s *Solo) In(session *service.Session, principal awstypes.Principal, who Caller, serviceName, op, body string) Answer {
+func (s *Solo) In(session *service.Scope, principal awstypes.Principal, who Caller, serviceName, op, body string) Answer {
 	return s.with(context.Background(), session, principal, who, serviceName, op, body)
 }
 
-func (s *Solo) with(ctx context.Context, session *service.Session, principal awstypes.Principal, who Caller, serviceName, op, body string) Answer {
+func (s *Solo) with(ctx context.Context, session *service.Scope, principal awstypes.Principal, who Caller, serviceName, op, body string) Answer {
 	a, source := Answer{RequestID: service.NewUUID()}, who.Source
 	if source == (awstypes.Source{}) {
 		source = Source

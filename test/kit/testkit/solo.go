@@ -47,10 +47,10 @@ var Began = time.Date(2026, 11, 24, 12, 0, 0, 345e6, time.UTC)
 // Solo is one state machine that acts as a single-node cluster. Its hooks must be set while no call
 // is in progress.
 type Solo struct {
-	Machine *fsm.Machine
-	Keyring *crypto.Keyring
-	Service *service.Service
-	Trail   *Trail
+	Machine  *fsm.Machine
+	Keyring  *crypto.Keyring
+	Service  *service.Service
+	AuditLog *AuditLog
 	// Member is the node below the admin API.
 	Member *Member
 	// Logger is what NewService gives the service; nil discards everything.
@@ -84,8 +84,8 @@ type Solo struct {
 	made  keyGenerator
 }
 
-// Trail is an audit log that can be made to fail.
-type Trail struct {
+// AuditLog is an audit log that can be made to fail.
+type AuditLog struct {
 	*audit.Log
 	// Fault, if set, runs before a record is appended, and Append returns its error. HealthErr, if set,
 	// is the error that Healthy returns.
@@ -94,7 +94,7 @@ type Trail struct {
 }
 
 // Append appends the record.
-func (l *Trail) Append(ctx context.Context, r *audit.Record) error {
+func (l *AuditLog) Append(ctx context.Context, r *audit.Record) error {
 	if l.Fault != nil {
 		if err := l.Fault(r); err != nil {
 			return err
@@ -104,7 +104,7 @@ func (l *Trail) Append(ctx context.Context, r *audit.Record) error {
 }
 
 // Healthy returns nil while records can be written.
-func (l *Trail) Healthy() error {
+func (l *AuditLog) Healthy() error {
 	if l.HealthErr != nil {
 		return l.HealthErr
 	}
@@ -140,7 +140,7 @@ func startSolo(t testing.TB, config *fsm.Config, version uint32) *Solo {
 	s.genesis(t, wrapped, config, version)
 	trail, err := audit.Open(audit.Config{Dir: s.AuditDir, Logger: slog.New(slog.DiscardHandler)})
 	check(t, err)
-	s.Trail = &Trail{Log: trail}
+	s.AuditLog = &AuditLog{Log: trail}
 	t.Cleanup(func() { _ = trail.Close() })
 	t.Cleanup(func() { // a node would take that for damaged memory
 		if err := s.Machine.Snapshot().Verify(); err != nil {
@@ -180,7 +180,7 @@ func (s *Solo) NewServiceWith(change func(*service.Config)) *service.Service {
 		},
 		Admin: s.Member,
 	})
-	cfg.Cluster, cfg.Keys, cfg.Trail = s, s.Keyring, s.Trail
+	cfg.Cluster, cfg.Keys, cfg.AuditLog = s, s.Keyring, s.AuditLog
 	cfg.Logger, cfg.Now, cfg.Answer = logger, s.Now, source.Answer
 	cfg.RefusesExpired = cluster.RefusesExpired
 	change(&cfg)

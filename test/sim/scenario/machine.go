@@ -123,7 +123,7 @@ func (m *machine) setSkew(ahead time.Duration) {
 }
 
 // node returns the machine's node if it is open, and otherwise nil.
-func (m *machine) node() *server.Node {
+func (m *machine) node() *server.Server {
 	if m.process == nil {
 		return nil
 	}

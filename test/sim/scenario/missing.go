@@ -97,7 +97,7 @@ func (r *reversion) restoreFrom(c *adminclient.Client, name string, source opene
 func transfer(c *adminclient.Client, item compare.Item, source openedBackup, to *crypto.Keyring) error {
 	switch record := item.Record.(type) {
 	case *fsm.Key:
-		kept, _ := source.state.View().KeptKey(record.Region, record.ID)
+		kept, _ := source.state.View().BackupKey(record.Region, record.ID)
 		for i, m := range kept.Materials {
 			name := m.KeyID + "/" + m.ID
 			kept.Materials[i].Sealed = must(to.Seal(kmsapi.MaterialPurpose, name, must(source.keyring.Open(kmsapi.MaterialPurpose, name, m.Sealed))))

@@ -29,7 +29,7 @@ type process struct {
 	err       error // why it has ended
 	suspended bool
 
-	node   *server.Node // set while a server is open
+	node   *server.Server // set while a server is open
 	opened time.Time
 	idle   []*apiConn // the clients' connections to it
 }
@@ -123,7 +123,7 @@ func (p *process) nodeConfig() server.Config {
 		Host:        p.host(),
 		Log:         m.log(),
 
-		AuditRetention: audit.Keep{Age: m.world.retention},
+		AuditRetention: audit.Retention{Age: m.world.retention},
 		AuditTargets:   config.Audit{Stdout: m.world.auditTarget},
 		Stdout:         &m.stdout,
 		Backups:        m.backupConfig(),

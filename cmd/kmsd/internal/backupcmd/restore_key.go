@@ -37,7 +37,7 @@ func (c *Restore) restoreKey(ctx context.Context, std *cli.Streams, o *opener) e
 	if err != nil {
 		return err
 	}
-	kept, _ := t.source.Machine.View().KeptKey(key.Region, key.ID)
+	kept, _ := t.source.Machine.View().BackupKey(key.Region, key.ID)
 	out, err := t.sendKey(ctx, kept)
 	switch {
 	case err != nil:

@@ -205,11 +205,11 @@ func (t *transfer) sendParts(ctx context.Context, parts []*compare.Item) error {
 	var steps []fsm.KeptValue
 	switch r := parts[0].Record.(type) {
 	case *fsm.Key:
-		kept, _ := view.KeptKey(r.Region, r.ID)
+		kept, _ := view.BackupKey(r.Region, r.ID)
 		_, err := t.sendKey(ctx, kept)
 		return err
 	case *fsm.Material:
-		kept, _ := view.KeptKey(parts[0].Region, r.KeyID)
+		kept, _ := view.BackupKey(parts[0].Region, r.KeyID)
 		kept.Materials = slices.DeleteFunc(kept.Materials, func(m fsm.Material) bool { return unwanted(m.ID) })
 		if kept.Key.Origin == awstypes.OriginKMS { // the request must name one of its materials, but the live key keeps its own
 			kept.Key.CurrentMaterial = r.ID

@@ -49,7 +49,7 @@ func (b *Backup) Check() (*Contents, error) {
 		kmscrypto.Wipe(secret)
 		found.AccessKeys++
 	}
-	for s := range state.EachCustomStore() {
+	for s := range state.EachCustomKeyStore() {
 		if _, err := kmsapi.StoreSecret(b.Keyring, s); err != nil {
 			return nil, err
 		}

@@ -7,14 +7,14 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/encryptcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/settings"
 	"github.com/kmsd/kmsd/server/config"
 )
 
 // Arguments returns the arguments for Run, given the program's name and arguments.
-func Arguments(argv []string) []string { return clientcmd.Arguments(argv) }
+func Arguments(argv []string) []string { return encryptcmd.Arguments(argv) }
 
 func systemOverview() string { return overview }
 

@@ -7,8 +7,8 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/auditcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupcmd"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/doctorcmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/encryptcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/keycmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/kmipcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/logincmd"
@@ -48,7 +48,7 @@ type commandTree struct {
 	Verify           keycmd.Verify              `cmd:"" help:"Verify a file's signature, also offline. The exit code is 0 only if it is valid." example:"kmsd verify --key release --signature app.sig app.tar"`
 	SSHAgent         keycmd.SSHAgent            `cmd:"" name:"ssh-agent" help:"Serve signing keys to OpenSSH and git, for logins, signed commits and an SSH CA. The private keys stay in the cluster." example:"kmsd ssh-agent --key ssh --socket ~/.ssh/kmsd.sock"`
 	CSR              keycmd.CSR                 `cmd:"" name:"csr" help:"Print an X.509 certificate signing request for a signing key." example:"kmsd csr --key release --subject /O=Example/CN=Releases >release.csr"`
-	API              clientcmd.API              `cmd:"" name:"api" help:"Send one signed call to KMS, Secrets Manager or Parameter Store, and print the response as JSON. It never falls back to AWS." example:"kmsd api GenerateRandom '{\"NumberOfBytes\":16}'"`
+	API              encryptcmd.API             `cmd:"" name:"api" help:"Send one signed call to KMS, Secrets Manager or Parameter Store, and print the response as JSON. It never falls back to AWS." example:"kmsd api GenerateRandom '{\"NumberOfBytes\":16}'"`
 	Migrate          migratecmd.Migrate         `cmd:"" help:"Copy secrets and parameters from AWS or Vault."`
 	App              accesscmd.App              `cmd:"" help:"Give applications access to keys, secrets and parameters."`
 	SSO              admincmd.SSO               `cmd:"" name:"sso" help:"Set up, show and remove single sign-on."`
@@ -75,13 +75,13 @@ type commandTree struct {
 	Audit            auditcmd.Audit             `cmd:"" help:"Search and verify the audit log."`
 	Explain          policycmd.Explain          `cmd:"" help:"Explain why a request is allowed or denied, and show the deciding or the nearest statement. The exit code is 0 in both cases." example:"kmsd explain ann Decrypt orders"`
 	Policy           policycmd.Policy           `cmd:"" help:"Check policies, and refresh those that kmsd has generated."`
-	Encrypt          clientcmd.Encrypt          `cmd:"" help:"Encrypt a file of any size under a KMS key, in the AWS Encryption SDK's format." example:"kmsd encrypt --key alias/app --context app=billing -o report.enc report.pdf"`
-	Decrypt          clientcmd.Decrypt          `cmd:"" help:"Decrypt a file from kmsd encrypt or an AWS Encryption SDK. Standard output is unverified until the exit code is 0." example:"kmsd decrypt --context app=billing -o report.pdf report.enc"`
-	Inspect          clientcmd.Inspect          `cmd:"" help:"Show the keys and the encryption context of encrypted files. It makes no KMS call, so what it shows is not authenticated." example:"kmsd inspect report.enc"`
-	Rewrap           clientcmd.Rewrap           `cmd:"" help:"Move encrypted files to another KMS key, in place. Each is encrypted again with a new data key. With --rows, move the ciphertexts of a table." example:"kmsd rewrap --key alias/new report.enc"`
-	Age              clientcmd.Age              `cmd:"" help:"Create recipients and identities for the age plugin, age-plugin-kmsd."`
-	Disk             clientcmd.Disk             `cmd:"" help:"Unlock LUKS2 volumes and ZFS datasets with a KMS key."`
-	K8sPlugin        clientcmd.K8sPlugin        `cmd:"" name:"k8s-plugin" help:"Serve the Kubernetes API server as its KMS v2 plugin, which encrypts secrets in etcd." example:"kmsd k8s-plugin --key alias/kubernetes"`
+	Encrypt          encryptcmd.Encrypt         `cmd:"" help:"Encrypt a file of any size under a KMS key, in the AWS Encryption SDK's format." example:"kmsd encrypt --key alias/app --context app=billing -o report.enc report.pdf"`
+	Decrypt          encryptcmd.Decrypt         `cmd:"" help:"Decrypt a file from kmsd encrypt or an AWS Encryption SDK. Standard output is unverified until the exit code is 0." example:"kmsd decrypt --context app=billing -o report.pdf report.enc"`
+	Inspect          encryptcmd.Inspect         `cmd:"" help:"Show the keys and the encryption context of encrypted files. It makes no KMS call, so what it shows is not authenticated." example:"kmsd inspect report.enc"`
+	Rewrap           encryptcmd.Rewrap          `cmd:"" help:"Move encrypted files to another KMS key, in place. Each is encrypted again with a new data key. With --rows, move the ciphertexts of a table." example:"kmsd rewrap --key alias/new report.enc"`
+	Age              encryptcmd.Age             `cmd:"" help:"Create recipients and identities for the age plugin, age-plugin-kmsd."`
+	Disk             encryptcmd.Disk            `cmd:"" help:"Unlock LUKS2 volumes and ZFS datasets with a KMS key."`
+	K8sPlugin        encryptcmd.K8sPlugin       `cmd:"" name:"k8s-plugin" help:"Serve the Kubernetes API server as its KMS v2 plugin, which encrypts secrets in etcd." example:"kmsd k8s-plugin --key alias/kubernetes"`
 	Version          versionCmd                 `cmd:"" help:"Print the version." example:"kmsd version --json"`
 	Completion       completionCmd              `cmd:"" help:"Print a shell completion script." example:"source <(kmsd completion bash)"`
 	Complete         completeCmd                `cmd:"" hidden:"" help:"Print the completions for the last word of a command line. The completion scripts call this."`

@@ -12,9 +12,9 @@ import (
 
 // servedOperations returns the descriptors of all operations but those of the XKS proxy API, which
 // is not a service that policies name.
-func servedOperations() []*service.Row {
-	rows := operations.Config(operations.Backends{}).Rows
-	return slices.DeleteFunc(rows, func(row *service.Row) bool { return row.Store })
+func servedOperations() []*service.Operation {
+	rows := operations.Config(operations.Backends{}).Operations
+	return slices.DeleteFunc(rows, func(row *service.Operation) bool { return row.Store })
 }
 
 // borrowedActions lists the operations that require another operation's action, because they show

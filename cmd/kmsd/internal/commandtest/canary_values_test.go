@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/kmsd/kmsd/test/kit/archives"
 	"github.com/kmsd/kmsd/test/kit/canary"
-	"github.com/kmsd/kmsd/test/kit/kept"
 )
 
 // callValues calls Secrets Manager or Parameter Store on a node, and returns the status and the body.
@@ -16,8 +16,8 @@ func (c *testCluster) callValues(node int, service, operation string, in map[str
 	c.t.Helper()
 	body, err := json.Marshal(in)
 	c.must(operation, err)
-	x := kept.Exchange{
-		By:      kept.Credential{AccessKeyID: c.Root.ID, SecretAccessKey: c.Root.Secret},
+	x := archives.Exchange{
+		By:      archives.Credential{AccessKeyID: c.Root.ID, SecretAccessKey: c.Root.Secret},
 		Service: service, Region: testRegion, Operation: operation, Body: string(body),
 	}
 	until(c.t, operation, func() bool {

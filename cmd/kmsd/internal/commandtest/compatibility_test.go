@@ -46,7 +46,7 @@ func wantGenerated(t *testing.T, page, source, want string) {
 // kmsOperations returns the section on KMS. The test fails if an operation of AWS KMS is missing.
 func kmsOperations(t *testing.T) string {
 	t.Helper()
-	served := map[string]*service.Row{}
+	served := map[string]*service.Operation{}
 	for _, row := range servedOperations() {
 		if row.Service == apis.KMS.Name {
 			served[row.Name] = row
@@ -73,11 +73,11 @@ func otherOperations() string {
 	var b strings.Builder
 	for _, s := range apis.Served.Services() {
 		if s != apis.KMS && s.IsAWS() {
-			names := operationNames(func(row *service.Row) bool { return row.Service == s.Name })
+			names := operationNames(func(row *service.Operation) bool { return row.Service == s.Name })
 			b.WriteString("### " + s.ID + "\n\n" + names + ".\n\n")
 		}
 	}
-	issuerRoutes := operationNames(func(row *service.Row) bool {
+	issuerRoutes := operationNames(func(row *service.Operation) bool {
 		return row.Service == admin.ServiceName && strings.HasPrefix(row.Name, "GetIssuer")
 	})
 	b.WriteString("### kmsd's token issuer routes\n\nThese public routes are not AWS operations. They serve the OIDC discovery document " +
@@ -87,7 +87,7 @@ func otherOperations() string {
 }
 
 // operationNames lists the selected operations in alphabetical order.
-func operationNames(selected func(*service.Row) bool) string {
+func operationNames(selected func(*service.Operation) bool) string {
 	var names []string
 	for _, row := range servedOperations() {
 		if selected(row) {
@@ -98,7 +98,7 @@ func operationNames(selected func(*service.Row) bool) string {
 	return strings.Join(names, ", ")
 }
 
-func operationKind(row *service.Row) string {
+func operationKind(row *service.Operation) string {
 	switch {
 	case !row.Write:
 		return "read"

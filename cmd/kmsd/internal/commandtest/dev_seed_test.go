@@ -13,7 +13,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/test/kit/kept"
+	"github.com/kmsd/kmsd/test/kit/archives"
 	"github.com/kmsd/kmsd/test/kit/manual"
 	"github.com/kmsd/kmsd/test/kit/memnet"
 	"github.com/kmsd/kmsd/test/kit/sweep"
@@ -52,8 +52,8 @@ func (m *machine) runSeeded(text string, args ...string) (*devProcess, func(serv
 	d := m.runDev(append([]string{"--region", "us-east-1", "--test-credentials", "--seed", seedFile(m.t, text)}, args...)...)
 	client := &http.Client{Transport: m.transport()}
 	return d, func(service, operation, body string) string {
-		x := kept.Exchange{
-			By:      kept.Credential{AccessKeyID: "kmsdtestaccesskey", SecretAccessKey: "kmsdtestsecretkey"},
+		x := archives.Exchange{
+			By:      archives.Credential{AccessKeyID: "kmsdtestaccesskey", SecretAccessKey: "kmsdtestsecretkey"},
 			Service: service, Region: "us-east-1", Operation: operation, Body: body,
 		}
 		_, answer, err := x.Ask(m.t.Context(), client, d.endpoint, time.Now())
@@ -161,8 +161,8 @@ func TestDevIsReadyAfterSeeding(t *testing.T) {
 			for !isReady(client, "http://127.0.0.1:9400") {
 				time.Sleep(time.Millisecond)
 			}
-			x := kept.Exchange{
-				By:      kept.Credential{AccessKeyID: "kmsdtestaccesskey", SecretAccessKey: "kmsdtestsecretkey"},
+			x := archives.Exchange{
+				By:      archives.Credential{AccessKeyID: "kmsdtestaccesskey", SecretAccessKey: "kmsdtestsecretkey"},
 				Service: "kms", Region: "us-east-1", Operation: "DescribeKey", Body: `{"KeyId":"alias/k39"}`,
 			}
 			_, answer, err := x.Ask(t.Context(), client, "http://127.0.0.1:9400", time.Now())

@@ -91,10 +91,10 @@ func TestDoctorUsesRestoredContents(t *testing.T) {
 	})
 }
 
-func connectedStore(t *testing.T, s *testkit.Solo) fsm.CustomStore {
+func connectedStore(t *testing.T, s *testkit.Solo) fsm.CustomKeyStore {
 	secret, err := s.Keyring.Seal("kmsd/xks-proxy/v1", testkit.Account+"/cks-1/PROXY", []byte("the proxy's secret"))
 	mustWork(t, err)
-	return fsm.CustomStore{
+	return fsm.CustomKeyStore{
 		Account: testkit.Account, Region: testkit.Region, ID: "cks-1", Name: "store", Created: s.Now().UnixMilli(), State: awstypes.Connected,
 		Endpoint: "https://xks.invalid", Path: "/kms/xks/v1", AccessKeyID: "PROXY", Secret: secret,
 	}

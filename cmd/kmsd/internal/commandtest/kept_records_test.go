@@ -12,13 +12,13 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/awstypes"
-	"github.com/kmsd/kmsd/test/kit/kept"
+	"github.com/kmsd/kmsd/test/kit/archives"
 	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 // forKeptBackups runs a parallel subtest for each archive that has a backup and answers about its audit logs.
 func forKeptBackups(t *testing.T, test func(t *testing.T, name string)) {
-	names := slices.DeleteFunc(kept.Archives(t), func(name string) bool { return kept.Describe(t, name).Backup == nil })
+	names := slices.DeleteFunc(archives.Archives(t), func(name string) bool { return archives.Describe(t, name).Backup == nil })
 	if len(names) == 0 {
 		t.Fatal("no archive has a backup")
 	}
@@ -41,9 +41,9 @@ func TestKeptAuditLogs(t *testing.T) {
 	sweep.Long(t)
 	t.Parallel()
 	forKeptBackups(t, func(t *testing.T, name string) {
-		c := kept.Unpack(t, name)
+		c := archives.Unpack(t, name)
 		for _, want := range c.Logs {
-			got := kept.Log{Dir: want.Dir}
+			got := archives.Log{Dir: want.Dir}
 			decodeResult(t, runCLI(t, "audit", "verify", "--json", filepath.Join(c.Dir, want.Dir)), &got)
 			if got != want {
 				t.Errorf("audit verify: got %+v, want %+v", got, want)
@@ -51,7 +51,7 @@ func TestKeptAuditLogs(t *testing.T) {
 		}
 		for _, want := range c.Searches {
 			got := runCLI(t, append([]string{"audit", "search", filepath.Join(c.Dir, want.Dir), "--json", "--limit=0"}, want.Flags...)...)
-			if found := kept.EventsIn(t, got.out); got.code != cli.ExitOK || found != want.Found {
+			if found := archives.EventsIn(t, got.out); got.code != cli.ExitOK || found != want.Found {
 				t.Errorf("audit search %q: exit code %d, %+v, want %+v\n%s", want.Flags, got.code, found, want.Found, got.err)
 			}
 		}
@@ -63,9 +63,9 @@ func TestKeptBackups(t *testing.T) {
 	sweep.Long(t)
 	t.Parallel()
 	forKeptBackups(t, func(t *testing.T, name string) {
-		c := kept.Unpack(t, name)
-		file, identity := filepath.Join(c.Dir, kept.BackupFile), "--recovery-identity="+filepath.Join(c.Dir, kept.IdentityFile)
-		var got kept.Backup
+		c := archives.Unpack(t, name)
+		file, identity := filepath.Join(c.Dir, archives.BackupFile), "--recovery-identity="+filepath.Join(c.Dir, archives.IdentityFile)
+		var got archives.Backup
 		decodeResult(t, runCLI(t, "backup", "verify", "--json", file, identity), &got)
 		if got != *c.Backup {
 			t.Errorf("backup verify: got %+v, want %+v", got, *c.Backup)
@@ -75,7 +75,7 @@ func TestKeptBackups(t *testing.T) {
 		n := newSimulatedNode(t)
 		var made struct{ NodeID string }
 		decodeResult(t, runCLI(t, "init", "--json", "--config", n.config, "--from-backup", file, identity), &made)
-		c.Nodes = []kept.Node{{ID: made.NodeID, Data: n.data, Seal: filepath.Join(n.dir, "seal.key")}}
+		c.Nodes = []archives.Node{{ID: made.NodeID, Data: n.data, Seal: filepath.Join(n.dir, "seal.key")}}
 		k := startKept(t, c)
 		k.wantAnswers(c.Uses, false)
 		k.wantObjects()
@@ -96,8 +96,8 @@ func TestKeptBackupsRestore(t *testing.T) {
 		})
 		k.undoRetirements()
 		k.disableKeys()
-		got := k.command(0, "restore", filepath.Join(k.kept.Dir, kept.BackupFile),
-			"--recovery-identity", filepath.Join(k.kept.Dir, kept.IdentityFile), "--yes")
+		got := k.command(0, "restore", filepath.Join(k.kept.Dir, archives.BackupFile),
+			"--recovery-identity", filepath.Join(k.kept.Dir, archives.IdentityFile), "--yes")
 		if got.code != cli.ExitOK {
 			t.Fatalf("restore: %+v", got)
 		}
@@ -146,21 +146,21 @@ func (k *keptCluster) disableKeys() {
 func (k *keptCluster) wantUsage() {
 	k.t.Helper()
 	for i := range k.Nodes {
-		k.ask(i, &kept.Exchange{By: k.kept.Root, Service: "kms", Region: "us-east-1", Operation: "DescribeKey", Body: `{"KeyId":"alias/absent"}`})
+		k.ask(i, &archives.Exchange{By: k.kept.Root, Service: "kms", Region: "us-east-1", Operation: "DescribeKey", Body: `{"KeyId":"alias/absent"}`})
 	}
 	want := k.kept.Usage
 	for key := range k.Nodes[0].Cluster().State().EachKey() { // 6085827 charged for AWS managed keys, which are free
-		i := slices.IndexFunc(want.Usage, func(u kept.UsageLine) bool { return u.KeyARN == key.ARN() })
+		i := slices.IndexFunc(want.Usage, func(u archives.UsageLine) bool { return u.KeyARN == key.ARN() })
 		if i >= 0 && key.Manager == awstypes.ManagerAWS {
 			want.Usage[i].KeyMonths = 0
 		}
 	}
 	operator := k.Nodes[0].Cluster().Status().OperatorAccount
-	keyless := slices.IndexFunc(want.Usage, func(u kept.UsageLine) bool { return u.AccountID == operator && u.KeyARN == "" })
+	keyless := slices.IndexFunc(want.Usage, func(u archives.UsageLine) bool { return u.AccountID == operator && u.KeyARN == "" })
 	for i := range k.Nodes {
-		var got kept.Usage
+		var got archives.Usage
 		until(k.t, "the new calls to be counted", func() bool {
-			got = kept.Usage{}
+			got = archives.Usage{}
 			decodeResult(k.t, k.command(i, "usage", "--json", "--month", want.Month), &got)
 			return plainRequests(&got) >= plainRequests(want)+len(k.Nodes)
 		})
@@ -181,7 +181,7 @@ func (k *keptCluster) wantUsage() {
 	}
 }
 
-func plainRequests(u *kept.Usage) (n int) {
+func plainRequests(u *archives.Usage) (n int) {
 	for _, line := range u.Usage {
 		n += line.Requests.Plain
 	}

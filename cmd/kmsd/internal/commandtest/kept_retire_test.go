@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/test/kit/kept"
+	"github.com/kmsd/kmsd/test/kit/archives"
 )
 
 // undoRetirements checks that every member refuses the ciphertexts of retired material, and decrypts
@@ -24,9 +24,9 @@ func (k *keptCluster) undoRetirements() {
 	}
 }
 
-func (k *keptCluster) wantDecryption(r kept.Retirement, wantStatus int, want string) {
+func (k *keptCluster) wantDecryption(r archives.Retirement, wantStatus int, want string) {
 	k.t.Helper()
-	x := kept.Exchange{By: k.kept.Root, Service: "kms", Region: r.Region, Operation: "Decrypt", Body: fmt.Sprintf(`{"CiphertextBlob":%q}`, r.Ciphertext)}
+	x := archives.Exchange{By: k.kept.Root, Service: "kms", Region: r.Region, Operation: "Decrypt", Body: fmt.Sprintf(`{"CiphertextBlob":%q}`, r.Ciphertext)}
 	for i := range k.Nodes {
 		if status, answer := k.ask(i, &x); status != wantStatus || !strings.Contains(answer, want) {
 			k.t.Errorf("node %d: %v\n got %d %s\nwant %d and %q", i, &x, status, answer, wantStatus, want)

@@ -15,7 +15,7 @@ import (
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/server"
-	"github.com/kmsd/kmsd/test/kit/kept"
+	"github.com/kmsd/kmsd/test/kit/archives"
 	"github.com/kmsd/kmsd/test/kit/sweep"
 	"github.com/kmsd/kmsd/test/kit/testtext"
 )
@@ -23,7 +23,7 @@ import (
 // A keptCluster runs in the directories that an earlier version has written.
 type keptCluster struct {
 	*testCluster
-	kept   *kept.Cluster
+	kept   *archives.Cluster
 	client *http.Client
 	sent   int // requests, including retries
 }
@@ -31,13 +31,13 @@ type keptCluster struct {
 // openKept opens all nodes of an archived cluster, at the virtual time that at returns.
 func openKept(t *testing.T, name string, at func(made time.Time) time.Time) *keptCluster {
 	t.Helper()
-	c := kept.Unpack(t, name)
+	c := archives.Unpack(t, name)
 	time.Sleep(time.Until(at(c.Made)))
 	return startKept(t, c)
 }
 
 // startKept starts the nodes of an unpacked cluster in a synctest bubble.
-func startKept(t *testing.T, c *kept.Cluster) *keptCluster {
+func startKept(t *testing.T, c *archives.Cluster) *keptCluster {
 	t.Helper()
 	m := newSimulatedMachine(t)
 	m.useKey(c.Root.AccessKeyID, c.Root.SecretAccessKey)
@@ -68,7 +68,7 @@ func startKept(t *testing.T, c *kept.Cluster) *keptCluster {
 }
 
 // ask sends a request to a member, retrying while the member is unavailable.
-func (k *keptCluster) ask(i int, x *kept.Exchange) (status int, answer string) {
+func (k *keptCluster) ask(i int, x *archives.Exchange) (status int, answer string) {
 	k.t.Helper()
 	until(k.t, x.String(), func() bool {
 		var err error
@@ -96,7 +96,7 @@ var keyIDAsARN = regexp.MustCompile(`"KeyId":"arn:aws:kms:[^"]+:key/`)
 
 // inOldFormat converts a response that has since been corrected or extended to what earlier versions
 // returned.
-func inOldFormat(x *kept.Exchange, answer string) string {
+func inOldFormat(x *archives.Exchange, answer string) string {
 	switch {
 	case strings.HasPrefix(answer, "<ListPoliciesResponse "):
 		return awsPolicy.ReplaceAllStringFunc(answer, func(policy string) string {
@@ -132,7 +132,7 @@ func inOldFormat(x *kept.Exchange, answer string) string {
 }
 
 // wantAnswers sends the requests to every member, and expects the responses of the earlier version.
-func (k *keptCluster) wantAnswers(all []kept.Exchange, passing bool) {
+func (k *keptCluster) wantAnswers(all []archives.Exchange, passing bool) {
 	k.t.Helper()
 	for i := range k.Nodes {
 		for _, x := range all {
@@ -183,7 +183,7 @@ func forArchives(t *testing.T, names []string, test func(t *testing.T, name stri
 func TestKeptDirectories(t *testing.T) {
 	sweep.Long(t)
 	t.Parallel()
-	forArchives(t, kept.Archives(t), func(t *testing.T, name string) {
+	forArchives(t, archives.Archives(t), func(t *testing.T, name string) {
 		k := openKept(t, name, func(made time.Time) time.Time { return made.Add(time.Minute) })
 		if k.kept.Usage != nil {
 			k.wantUsage()
@@ -202,7 +202,7 @@ func TestKeptDirectories(t *testing.T) {
 func TestKeptDirectoriesYearsLater(t *testing.T) {
 	sweep.Long(t)
 	t.Parallel()
-	forArchives(t, kept.Archives(t), func(t *testing.T, name string) {
+	forArchives(t, archives.Archives(t), func(t *testing.T, name string) {
 		k := openKept(t, name, func(made time.Time) time.Time { return made.AddDate(3, 0, 0) })
 		until(t, "new certificates", func() bool {
 			for _, m := range k.Nodes {

@@ -97,14 +97,14 @@ func persistentRetryer() aws.Retryer {
 }
 
 // client returns a client of a member that never retries.
-func (c *testCluster) client(m *server.Node) *awskms.Client { return c.clientOf(m, aws.NopRetryer{}) }
+func (c *testCluster) client(m *server.Server) *awskms.Client { return c.clientOf(m, aws.NopRetryer{}) }
 
 // retryingClient returns a client of a member that retries.
-func (c *testCluster) retryingClient(m *server.Node) *awskms.Client {
+func (c *testCluster) retryingClient(m *server.Server) *awskms.Client {
 	return c.clientOf(m, persistentRetryer())
 }
 
-func (c *testCluster) clientOf(m *server.Node, retryer aws.Retryer) *awskms.Client {
+func (c *testCluster) clientOf(m *server.Server, retryer aws.Retryer) *awskms.Client {
 	endpoint := "http://" + m.Config().APIListeners[0].Addr().String()
 	return awskms.New(awskms.Options{
 		BaseEndpoint: &endpoint, Region: testRegion, Retryer: retryer,
@@ -193,7 +193,7 @@ const onOwnDisks = "exist only on the nodes' own disks"
 
 // encrypt calls Encrypt through a member, retrying while the member is unavailable, and returns the
 // ID of the request that succeeded.
-func (c *testCluster) encrypt(m *server.Node, key string) string {
+func (c *testCluster) encrypt(m *server.Server, key string) string {
 	c.t.Helper()
 	var request string
 	until(c.t, "an Encrypt", func() bool {
@@ -206,10 +206,10 @@ func (c *testCluster) encrypt(m *server.Node, key string) string {
 	return request
 }
 
-func (c *testCluster) newKey(m *server.Node) string { return c.newKeyOf(m, "", "") }
+func (c *testCluster) newKey(m *server.Server) string { return c.newKeyOf(m, "", "") }
 
 // newKeyOf creates a key with the given spec and usage, or with the defaults if they are empty.
-func (c *testCluster) newKeyOf(m *server.Node, spec types.KeySpec, usage types.KeyUsageType) string {
+func (c *testCluster) newKeyOf(m *server.Server, spec types.KeySpec, usage types.KeyUsageType) string {
 	c.t.Helper()
 	var key string
 	until(c.t, "a CreateKey", func() bool {
@@ -223,8 +223,8 @@ func (c *testCluster) newKeyOf(m *server.Node, spec types.KeySpec, usage types.K
 }
 
 // except returns all members except member i.
-func (c *testCluster) except(i int) []*server.Node {
-	var out []*server.Node
+func (c *testCluster) except(i int) []*server.Server {
+	var out []*server.Server
 	for j, m := range c.Nodes {
 		if j != i {
 			out = append(out, m)

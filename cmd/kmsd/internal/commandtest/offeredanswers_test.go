@@ -18,8 +18,8 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/doctorcmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/encryptcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/migratecmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
 	"github.com/kmsd/kmsd/internal/version"
@@ -153,12 +153,12 @@ func TestAdminCalls(t *testing.T) {
 			}
 		}
 	})
-	for _, row := range inventory.DeadlineRows(nil) { // they share the one descriptor whose name is no literal
+	for _, row := range inventory.DeadlineOperations(nil) { // they share the one descriptor whose name is no literal
 		want[row.Name] = want[""]
 	}
 	delete(want, "")
 	maps.DeleteFunc(want, func(name string, _ [2]string) bool { return strings.HasPrefix(name, "GetIssuer") })
-	served := slices.DeleteFunc(servedOperations(), func(r *service.Row) bool {
+	served := slices.DeleteFunc(servedOperations(), func(r *service.Operation) bool {
 		return r.Service != admin.ServiceName || strings.HasPrefix(r.Name, "GetIssuer") // OIDC defines those
 	})
 	if !maps.Equal(got, want) || len(want) != len(served) {
@@ -247,11 +247,11 @@ var printers = []struct {
 	{"kmsd restore", backupcmd.RestoreResult{}, nil}, // without --key
 	{"kmsd seal change", nodecmd.SealChangeResult{}, nil},
 	{"kmsd unseal", admin.UnsealResponse{}, nil},
-	{"kmsd rewrap", clientcmd.RowCounts{}, nil}, // with --rows --check
-	{"kmsd inspect", clientcmd.InspectResult{}, nil},
+	{"kmsd rewrap", encryptcmd.RowCounts{}, nil}, // with --rows --check
+	{"kmsd inspect", encryptcmd.InspectResult{}, nil},
 	{"kmsd dev", map[string]string{}, nil},
-	{"kmsd disk enroll", clientcmd.DiskResult{}, nil},
-	{"kmsd disk rekey", clientcmd.DiskResult{}, nil},
+	{"kmsd disk enroll", encryptcmd.DiskResult{}, nil},
+	{"kmsd disk rekey", encryptcmd.DiskResult{}, nil},
 	{"kmsd kubernetes credential", nodecmd.CredentialResult{}, nil},
 	{"kmsd migrate aws", migratecmd.Output{}, nil},
 	{"kmsd migrate vault", migratecmd.Output{}, nil},

@@ -50,7 +50,7 @@ func (r *metricsRecorder) MustRegister(all ...prometheus.Collector) {
 }
 
 // openOffered opens a node as "kmsd server" does, with a metricsRecorder as its registry.
-func openOffered(t *testing.T) (*server.Node, *metricsRecorder) {
+func openOffered(t *testing.T) (*server.Server, *metricsRecorder) {
 	t.Helper()
 	n := newTestNode(t, "")
 	n.init()
@@ -109,7 +109,7 @@ func TestOfferedByANode(t *testing.T) {
 	wantOffered(t, "files", files)
 }
 
-func routesOf(t *testing.T, m *server.Node) facts {
+func routesOf(t *testing.T, m *server.Server) facts {
 	t.Helper()
 	routes := facts{}
 	err := m.APIHandler().(interface{ Walk(mux.WalkFunc) error }).Walk(func(route *mux.Route, _ *mux.Router, _ []*mux.Route) error {

@@ -15,7 +15,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/test/kit/kept"
+	"github.com/kmsd/kmsd/test/kit/archives"
 	"github.com/kmsd/kmsd/test/kit/sweep"
 	"github.com/kmsd/kmsd/test/kit/testkit"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -106,10 +106,10 @@ func TestPolicyReviewOfKeptBackups(t *testing.T) {
 	sweep.Long(t)
 	t.Parallel()
 	forKeptBackups(t, func(t *testing.T, name string) {
-		c := kept.Unpack(t, name)
+		c := archives.Unpack(t, name)
 		var got admin.ListAccessFindingsResponse
-		decodeResult(t, runCLI(t, "policy", "review", "--json", "--backup", filepath.Join(c.Dir, kept.BackupFile),
-			"--recovery-identity", filepath.Join(c.Dir, kept.IdentityFile)), &got)
+		decodeResult(t, runCLI(t, "policy", "review", "--json", "--backup", filepath.Join(c.Dir, archives.BackupFile),
+			"--recovery-identity", filepath.Join(c.Dir, archives.IdentityFile)), &got)
 		if f := got.Findings; len(f) != 1 || f[0].Code != "grant-boundary" || !strings.Contains(f[0].Detail, ":user/kept/reader ") {
 			t.Errorf("got %+v", got)
 		}

@@ -18,7 +18,7 @@ import (
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/service/adminapi"
 	"github.com/kmsd/kmsd/service/adminapi/valuerestore"
-	"github.com/kmsd/kmsd/test/kit/kept"
+	"github.com/kmsd/kmsd/test/kit/archives"
 	"github.com/kmsd/kmsd/test/kit/sweep"
 	"github.com/kmsd/kmsd/test/kit/testtext"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -37,7 +37,7 @@ func newCustodyNode(t *testing.T) *custodyNode {
 	n.serve()
 	n.asRoot()
 	n.identity = testtext.WriteFile(n.t, n.created.RecoveryIdentity)
-	n.caller = kept.Credential{AccessKeyID: n.created.AccessKeyID, SecretAccessKey: n.created.SecretAccessKey}
+	n.caller = archives.Credential{AccessKeyID: n.created.AccessKeyID, SecretAccessKey: n.created.SecretAccessKey}
 	n.putSecret("CreateSecret", "older", "v")
 	older := n.backup("older")
 	n.key, n.secret = n.newKey(), n.putSecret("CreateSecret", "lost", "v")
@@ -147,7 +147,7 @@ func (n *custodyNode) networkClient() *adminclient.Client {
 type restoreCalls func(*custodyNode, *adminclient.Client, *backupfile.Backup) error
 
 func sendKey(n *custodyNode, client *adminclient.Client, b *backupfile.Backup) error {
-	key, _ := b.Machine.View().KeptKey(testRegion, path.Base(n.key))
+	key, _ := b.Machine.View().BackupKey(testRegion, path.Base(n.key))
 	request, err := adminapi.SealKey(b.Keyring, key)
 	n.check(err)
 	_, err = client.RestoreKey(n.t.Context(), request)

@@ -15,7 +15,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/service"
-	"github.com/kmsd/kmsd/test/kit/kept"
+	"github.com/kmsd/kmsd/test/kit/archives"
 	"github.com/kmsd/kmsd/test/kit/testtext"
 )
 
@@ -24,7 +24,7 @@ type forkNode struct {
 	*testNode
 	identity string
 	// caller signs the calls of the AWS APIs.
-	caller kept.Credential
+	caller archives.Credential
 }
 
 func runForkNode(t *testing.T, test func(*testing.T, *forkNode)) {
@@ -35,7 +35,7 @@ func runForkNode(t *testing.T, test func(*testing.T, *forkNode)) {
 		n.serve()
 		n.asRoot()
 		n.identity = testtext.WriteFile(t, n.created.RecoveryIdentity)
-		n.caller = kept.Credential{AccessKeyID: n.created.AccessKeyID, SecretAccessKey: n.created.SecretAccessKey}
+		n.caller = archives.Credential{AccessKeyID: n.created.AccessKeyID, SecretAccessKey: n.created.SecretAccessKey}
 		test(t, n)
 	})
 }
@@ -45,7 +45,7 @@ func (n *forkNode) try(operation, format string, args ...any) (ok bool, answer s
 	n.t.Helper()
 	time.Sleep(10 * time.Millisecond) // so that records have different times
 	api, name, _ := strings.Cut(operation, " ")
-	x := kept.Exchange{By: n.caller, Service: api, Region: testRegion, Operation: name, Body: fmt.Sprintf(format, args...)}
+	x := archives.Exchange{By: n.caller, Service: api, Region: testRegion, Operation: name, Body: fmt.Sprintf(format, args...)}
 	status, answer, err := x.Ask(n.t.Context(), n.https(n.created.CAFile), "https://"+n.api, time.Now())
 	if err != nil {
 		n.t.Fatal(err)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/test/kit/kept"
+	"github.com/kmsd/kmsd/test/kit/archives"
 	"github.com/kmsd/kmsd/test/kit/sweep"
 	"github.com/kmsd/kmsd/test/kit/testtext"
 )
@@ -126,7 +126,7 @@ func TestCompareAfterARollback(t *testing.T) {
 func TestRestoreMissingNeedsConsent(t *testing.T) {
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		created := n.succeed("account", "create", "--json")
-		n.caller = kept.Credential{AccessKeyID: firstValue(created, "accessKeyId"), SecretAccessKey: firstValue(created, "secretAccessKey")}
+		n.caller = archives.Credential{AccessKeyID: firstValue(created, "accessKeyId"), SecretAccessKey: firstValue(created, "secretAccessKey")}
 		grown := n.putSecret("CreateSecret", "grown", "one")
 		revert := n.image()
 		key := n.newKey()
@@ -255,7 +255,7 @@ func TestRestoredValuesKeepTheirDenials(t *testing.T) {
 		if strings.Count(policies, "Deny") != 2 || strings.Contains(policies, "Allow") {
 			t.Errorf("the policies are %s", policies)
 		}
-		for _, caller := range []kept.Credential{root, {AccessKeyID: firstValue(accessKey, "AccessKeyId"), SecretAccessKey: firstValue(accessKey, "SecretAccessKey")}} {
+		for _, caller := range []archives.Credential{root, {AccessKeyID: firstValue(accessKey, "AccessKeyId"), SecretAccessKey: firstValue(accessKey, "SecretAccessKey")}} {
 			n.caller = caller
 			allowed := caller.AccessKeyID == root.AccessKeyID
 			if read, answer := n.try("ssm GetParameter", `{"Name":"p"}`); read != allowed || n.hasSecret("s") != allowed {

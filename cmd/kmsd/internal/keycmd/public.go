@@ -7,7 +7,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/encryptcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/keyfile"
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
@@ -58,7 +58,7 @@ func (c *publicCmd) Run(ctx context.Context, std *cli.Streams) error {
 	text := pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: key.PublicKey})
 	toFile := c.Output != "" && c.Output != "-"
 	if toFile {
-		if err := clientcmd.WriteOutput(ctx, std, c.Output, text); err != nil {
+		if err := encryptcmd.WriteOutput(ctx, std, c.Output, text); err != nil {
 			return err
 		}
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/clientcmd"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/encryptcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
@@ -16,7 +16,7 @@ import (
 // Sign is "kmsd sign".
 type Sign struct {
 	Key string `required:"" placeholder:"KEY" help:"The signing key's name, alias, ID or ARN."`
-	clientcmd.FileStreams
+	encryptcmd.FileStreams
 	target.KmsdOnly
 }
 
@@ -68,7 +68,7 @@ func (c *Verify) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	v, err := newVerifier(key, signature)
 	if err != nil {
-		return clientcmd.SuggestMovedAlias(fmt.Errorf("%s: %w", c.Signature, err), c.Key)
+		return encryptcmd.SuggestMovedAlias(fmt.Errorf("%s: %w", c.Signature, err), c.Key)
 	}
 	algorithm, err := cli.Interruptible(ctx, func() (awstypes.SigningAlgorithm, error) {
 		file, err := std.Open(c.File)
@@ -79,7 +79,7 @@ func (c *Verify) Run(ctx context.Context, std *cli.Streams) error {
 		return v.verify(file)
 	})
 	if errors.Is(err, errInvalidSignature) {
-		return clientcmd.SuggestMovedAlias(err, c.Key)
+		return encryptcmd.SuggestMovedAlias(err, c.Key)
 	}
 	if err != nil {
 		return err

@@ -92,7 +92,7 @@ func (c *Server) Run(ctx context.Context, std *cli.Streams) error {
 }
 
 // open opens the node and its listeners.
-func (c *Server) open(ctx context.Context, log *slog.Logger, std *cli.Streams) (_ *server.Node, err error) {
+func (c *Server) open(ctx context.Context, log *slog.Logger, std *cli.Streams) (_ *server.Server, err error) {
 	if config.CheckEmptyDir(c.Config.Data) == nil {
 		return nil, noNodeError(c.Config.Data, fmt.Errorf("%s contains no node: run kmsd join to join an existing cluster, or kmsd init to create a new one", c.Config.Data))
 	}
@@ -161,7 +161,7 @@ func addresses(listeners []net.Listener) []string {
 }
 
 // reloadOnHangup reloads the TLS certificates on each SIGHUP.
-func reloadOnHangup(ctx context.Context, std *cli.Streams, m *server.Node) {
+func reloadOnHangup(ctx context.Context, std *cli.Streams, m *server.Server) {
 	hangups := make(chan os.Signal, 1)
 	stop := std.NotifyHangup(hangups)
 	defer stop()

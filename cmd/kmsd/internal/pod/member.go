@@ -29,7 +29,7 @@ const (
 // A Member is the part of a pod that accompanies its running node.
 type Member struct {
 	pod      *Pod
-	node     atomic.Pointer[server.Node] // nil until Run
+	node     atomic.Pointer[server.Server] // nil until Run
 	verifier *kube.Verifier
 	refusals *rate.Limiter // limits the audit records of refused joins
 	changes  sync.Mutex    // held while a pod is admitted or a member removed
@@ -49,7 +49,7 @@ func (p *Pod) Member() *Member {
 }
 
 // Run keeps the cluster in line with Kubernetes, until ctx is done.
-func (m *Member) Run(ctx context.Context, n *server.Node, log *slog.Logger) {
+func (m *Member) Run(ctx context.Context, n *server.Server, log *slog.Logger) {
 	m.node.Store(n)
 	var failure string
 	for sleep.For(ctx, reconcileInterval) {

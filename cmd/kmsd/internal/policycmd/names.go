@@ -58,7 +58,7 @@ func isActionOnValues(m iam.Mention) bool {
 
 // operationActions returns the actions that kmsd's operations require.
 func operationActions() (actions []string) {
-	for _, row := range operations.Config(operations.Backends{}).Rows {
+	for _, row := range operations.Config(operations.Backends{}).Operations {
 		actions = append(actions, row.Actions()...)
 	}
 	return actions

@@ -1,2 +1,0 @@
-// This file excludes the archives from the download of kmsd's module.
-module github.com/kmsd/kmsd/test/kit/kept/testdata
