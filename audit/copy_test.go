@@ -2,11 +2,7 @@ package audit_test
 
 import (
 	"encoding/json"
-	"errors"
-	"strings"
-	"syscall"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -28,20 +24,13 @@ func shared() *audit.Record {
 	return r
 }
 
-// written appends a record to a new log and returns its lines without their links.
-func written(t *testing.T, r *audit.Record) (lines []string) {
-	t.Helper()
-	dir := t.TempDir()
-	l := open(t, audit.Config{Dir: dir})
-	if err := l.Append(t.Context(), r); err != nil {
-		t.Fatal(err)
+// written returns the lines that a log stores for a record.
+func written(r *audit.Record) (lines []string) {
+	text, ends := r.AppendLines(nil, nil, "")
+	start := 0
+	for _, end := range ends {
+		lines, start = append(lines, string(text[start:end])), end
 	}
-	closeLog(t, l)
-	for line := range strings.Lines(string(read(t, files(t, dir)[0]))) {
-		record, _, _ := strings.Cut(line, `,"kmsd":`)
-		lines = append(lines, record+"}")
-	}
-	verify(t, dir, len(lines))
 	return lines
 }
 
@@ -66,11 +55,11 @@ func TestCopies(t *testing.T) {
 			"eventType":"AwsApiCall","managementEvent":true,"recipientAccountId":"`+row[2]+`","sharedEventID":"0b6c5f9e-0000-4000-8000-000000000003","eventCategory":"Management",
 			"tlsDetails":{"tlsVersion":"TLSv1.3","cipherSuite":"TLS_AES_128_GCM_SHA256","clientProvidedHostHeader":"kms.us-east-1.amazonaws.com"}}`))
 	}
-	if diff := cmp.Diff(want, written(t, shared())); diff != "" {
+	if diff := cmp.Diff(want, written(shared())); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
 	// A new leader writes the same lines.
-	if diff := cmp.Diff(want, written(t, trip(t, shared()))); diff != "" {
+	if diff := cmp.Diff(want, written(trip(t, shared()))); diff != "" {
 		t.Errorf("after a trip, -want +got:\n%s", diff)
 	}
 	for account, event := range map[string]string{"111111111111": "1", "222222222222": "4", "333333333333": "5", "444444444444": "1"} {
@@ -86,7 +75,7 @@ func TestCopiesOfFailures(t *testing.T) {
 	for code, want := range map[string]int{awstypes.CodeAccessDenied: 1, awstypes.CodeDisabled: 3, awstypes.CodeInvalidCiphertext: 3, awstypes.CodeDryRun: 3} {
 		r := trip(t, shared())
 		r.Err = &awstypes.Error{Code: code}
-		lines := written(t, r)
+		lines := written(r)
 		if len(lines) != want {
 			t.Errorf("%s: %d records, want %d", code, len(lines), want)
 		}
@@ -100,46 +89,4 @@ func TestCopiesOfFailures(t *testing.T) {
 			}
 		}
 	}
-}
-
-// Append succeeds only when all lines are written. They share a write.
-func TestCopiesAreDurable(t *testing.T) {
-	t.Parallel()
-	for lines := range 3 {
-		disk := newDisk()
-		cfg := audit.Config{Dir: t.TempDir(), SyncInterval: time.Hour}
-		cfg.SetOpen(disk.open)
-		l := open(t, cfg)
-		keep := 0
-		for range lines {
-			keep += len(shared().AppendJSON(nil)) // about a line
-		}
-		disk.fail(fault{call: "write", err: syscall.ENOSPC, keep: keep})
-		if err := l.Append(t.Context(), shared()); !errors.Is(err, audit.ErrUnhealthy) || !errors.Is(err, syscall.ENOSPC) {
-			t.Errorf("with room for %d lines: %v", lines, err)
-		}
-	}
-}
-
-// Copies are interleaved with other records, and none of the lines is written if one of them is too
-// large.
-func TestCopiesAmongOthers(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	l := open(t, audit.Config{Dir: dir})
-	done := make(chan error, 2)
-	go func() { done <- l.Append(t.Context(), record(0)) }()
-	go func() { done <- l.Append(t.Context(), shared()) }()
-	for range 2 {
-		if err := <-done; err != nil {
-			t.Error(err)
-		}
-	}
-	r := shared()
-	r.Copies[1].Account = strings.Repeat("3", 2<<20)
-	if err := l.Append(t.Context(), r); !errors.Is(err, audit.ErrTooLarge) {
-		t.Errorf("a copy that is too large: %v", err)
-	}
-	closeLog(t, l)
-	verify(t, dir, 4)
 }

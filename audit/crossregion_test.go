@@ -42,15 +42,15 @@ const movedThere = `{"eventVersion":"1.11","userIdentity":{"type":"Root","princi
 func TestElsewhere(t *testing.T) {
 	t.Parallel()
 	want := []string{string(moved().AppendJSON(nil)), oneLine(movedThere)}
-	if diff := cmp.Diff(want, written(t, moved())); diff != "" {
+	if diff := cmp.Diff(want, written(moved())); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
-	if diff := cmp.Diff(want, written(t, trip(t, moved()))); diff != "" {
+	if diff := cmp.Diff(want, written(trip(t, moved()))); diff != "" {
 		t.Errorf("after a trip, -want +got:\n%s", diff)
 	}
 	refused := trip(t, moved())
 	refused.Err = &awstypes.Error{Code: awstypes.CodeDisabled}
-	if lines := written(t, refused); len(lines) != 1 || !strings.Contains(lines[0], "DisabledException") {
+	if lines := written(refused); len(lines) != 1 || !strings.Contains(lines[0], "DisabledException") {
 		t.Errorf("of a refusal: %q", lines)
 	}
 }
@@ -68,7 +68,7 @@ func TestElsewhereOfServiceEvents(t *testing.T) {
 	r.Elsewhere = []audit.CrossRegionRecord{{EventID: thereEvent, EventName: "SynchronizeMultiRegionKey", Region: "eu-west-1", RequestID: "4e5d4b1c-0000-4000-8000-000000000007", Resources: []audit.Resource{key(keyARN)}}}
 	want := []string{oneLine(rotationRecord), oneLine(synchronizedThere)}
 	for _, r := range []*audit.Record{r, trip(t, r)} {
-		if diff := cmp.Diff(want, written(t, r)); diff != "" {
+		if diff := cmp.Diff(want, written(r)); diff != "" {
 			t.Errorf("-want +got:\n%s", diff)
 		}
 	}
@@ -82,7 +82,7 @@ func TestLargeObjectsElsewhere(t *testing.T) {
 		r.Elsewhere[0].RequestParameters = audit.Params{}
 		r.Elsewhere[0].RequestParameters.String("policy", strings.Repeat("x", size))
 		for _, r := range []*audit.Record{r, trip(t, r)} {
-			if line := written(t, r)[1]; !strings.Contains(line, want) || !strings.Contains(line, `"responseElements":{`) {
+			if line := written(r)[1]; !strings.Contains(line, want) || !strings.Contains(line, `"responseElements":{`) {
 				t.Errorf("%d bytes: got %.2000s", size, line)
 			}
 		}

@@ -131,6 +131,10 @@ func must[T any](mode T, err error) T {
 // ErrEncoding is returned by DecodeRecord for bytes that Encode cannot have made.
 var ErrEncoding = errors.New("kmsd: not an encoded audit record")
 
+// ErrTooLarge is returned for a record whose line would exceed 1 MiB, or whose encoding
+// would exceed 256 KiB.
+var ErrTooLarge = errors.New("kmsd: the audit record is too large")
+
 // Encode returns the record in the form that travels inside a replicated command.
 // Equal records give equal bytes. It fails only with ErrTooLarge, when the result
 // would exceed what DecodeRecord accepts (256 KiB).

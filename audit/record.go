@@ -122,9 +122,9 @@ func (r *Record) AppendJSON(dst []byte) []byte {
 	dst = r.appendSource(dst)
 	dst = r.appendError(dst)
 	dst = r.appendObjects(dst)
-	eventType := eventOfCall
+	eventType := EventOfCall
 	if r.ServiceEvent && !r.crossRegion {
-		eventType = eventOfService
+		eventType = EventOfService
 	} else {
 		dst = appendMember(dst, "requestID", r.RequestID)
 	}
@@ -152,8 +152,8 @@ func (r *Record) AppendJSON(dst []byte) []byte {
 
 // The types of events (CloudTrail record contents).
 const (
-	eventOfCall    = "AwsApiCall"
-	eventOfService = "AwsServiceEvent"
+	EventOfCall    = "AwsApiCall"
+	EventOfService = "AwsServiceEvent"
 )
 
 // internal is the caller, source address and user agent of a service event.

@@ -80,10 +80,10 @@ func TestService(t *testing.T) {
 				{"accountId":"`+c.owner+`","type":"AWS::KMS::Key","ARN":"arn:aws:kms:us-east-1:111111111111:key/1234abcd-12ab-34cd-56ef-1234567890ab"}],
 				"eventType":"AwsApiCall","managementEvent":true,"recipientAccountId":"`+line[4]+`",`+shared+`"eventCategory":"Management"`+line[2]+`}`))
 		}
-		if diff := cmp.Diff(want, written(t, record)); diff != "" {
+		if diff := cmp.Diff(want, written(record)); diff != "" {
 			t.Errorf("%s: -want +got:\n%s", c.name, diff)
 		}
-		if diff := cmp.Diff(want, written(t, trip(t, record))); diff != "" {
+		if diff := cmp.Diff(want, written(trip(t, record))); diff != "" {
 			t.Errorf("%s, after a trip: -want +got:\n%s", c.name, diff)
 		}
 	}

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/audit/search"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/server/doctor"
 )
 
@@ -25,7 +25,7 @@ func (n *Server) discardSearchIndex() error {
 // auditWarnings warns of the records that this node's searches or audit targets lack.
 func (n *Server) auditWarnings() []warning {
 	warnings := append(n.auditBreakWarnings(), n.copyGaps.lastWarnings()...)
-	file := filepath.Join(n.auditStateDir(), audit.MissingFile)
+	file := filepath.Join(n.auditStateDir(), store.MissingFile)
 	var ranges []string
 	for _, m := range n.auditLog.Missing() {
 		if m.Consumer == "" {

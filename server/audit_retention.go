@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/service"
 )
 
@@ -30,7 +31,7 @@ func (n *Server) auditEvent() *audit.Record {
 
 // evictionWarning warns that the size limit in audit.keep is deleting, or will soon delete, records
 // that its age limit would retain.
-func evictionWarning(e audit.Eviction, keep audit.Retention) string {
+func evictionWarning(e store.Eviction, keep store.Retention) string {
 	const advice = ": raise the size limit if there is enough disk space, or lower the age limit"
 	days := int(keep.Age / (24 * time.Hour))
 	if e.Begun {

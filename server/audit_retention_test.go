@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 )
 
 // TestEvictionWarning: the status warns while the size in audit.keep deletes records that its age
@@ -15,10 +16,10 @@ func TestEvictionWarning(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m := &Server{}
-		m.cfg.AuditRetention = audit.Retention{Age: 400 * 24 * time.Hour, Bytes: 1}
+		m.cfg.AuditRetention = store.Retention{Age: 400 * 24 * time.Hour, Bytes: 1}
 		event := func() *audit.Record { return &audit.Record{ServiceEvent: true, RecipientAccount: "111122223333"} }
 		var err error
-		if m.auditLog, err = audit.Open(audit.Config{Dir: t.TempDir(), MaxFileBytes: 1, Retention: m.cfg.AuditRetention, OwnEvent: event}); err != nil {
+		if m.auditLog, err = store.Open(store.Config{Dir: t.TempDir(), MaxFileBytes: 1, Retention: m.cfg.AuditRetention, OwnEvent: event}); err != nil {
 			t.Fatal(err)
 		}
 		defer m.auditLog.Close()

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/audit/search"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -81,17 +81,17 @@ const maxVerifiedRecords = 1 << 15
 
 // verifyBefore checks the chain that ends with a record, in the first log or copy that has that record.
 func (n *Server) verifyBefore(ctx context.Context, text string) (*admin.SearchAuditResponse, error) {
-	end, ok := audit.ParseMark(text)
+	end, ok := store.ParseMark(text)
 	if !ok {
 		return nil, &awstypes.Error{Code: awstypes.CodeValidation, Message: "verifyBefore must have the form RECORD:HASH."}
 	}
 	start := end
 	for _, log := range n.searchableLogs() {
 		if start == end && log.Head() >= end.Seq {
-			start = audit.VerifyBefore(ctx, log.Dir, end, maxVerifiedRecords)
+			start = store.VerifyBefore(ctx, log.Dir, end, maxVerifiedRecords)
 		}
 	}
-	return &admin.SearchAuditResponse{VerifiedAfter: audit.FormatMark(start)}, ctx.Err()
+	return &admin.SearchAuditResponse{VerifiedAfter: store.FormatMark(start)}, ctx.Err()
 }
 
 // missingBetween is like missingRecords, for a period in Unix seconds. A to of 0 means no upper

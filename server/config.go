@@ -13,7 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/crypto/attestation"
 	"github.com/kmsd/kmsd/crypto/seal"
@@ -48,7 +48,7 @@ type Config struct {
 	DrainTime time.Duration
 	// warnings are shown by kmsd status for as long as the node runs.
 	warnings []warning
-	// auditBlocked and auditProbe replace audit.Log's Blocked and Probe in tests.
+	// auditBlocked and auditProbe replace store.Log's Blocked and Probe in tests.
 	auditBlocked func() time.Duration
 	auditProbe   func()
 
@@ -120,7 +120,7 @@ type Config struct {
 
 	AuditDir       string
 	AuditSync      bool // sync each record before the response
-	AuditRetention audit.Retention
+	AuditRetention store.Retention
 	// AuditTargets says where else audit records are sent.
 	AuditTargets config.Audit
 	Backups      config.Backup

@@ -12,10 +12,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/audit/delivery"
 	"github.com/kmsd/kmsd/audit/nodelogs"
 	"github.com/kmsd/kmsd/audit/search"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/audit/usage"
 	"github.com/kmsd/kmsd/cluster"
 	kmscrypto "github.com/kmsd/kmsd/crypto"
@@ -51,7 +51,7 @@ type Server struct {
 	verifier       *sigv4.Verifier          // caches signing keys
 
 	// The audit log and its readers.
-	auditLog  *audit.Log
+	auditLog  *store.Log
 	auditDisk *auditDiskWatch
 	logCopies *nodelogs.Logs // copies of the other members' audit logs
 	copyGaps  copyGaps
@@ -184,7 +184,7 @@ func (n *Server) openCluster(ctx context.Context, registry Registry) (err error)
 
 func (n *Server) openAuditLog(registry Registry) (err error) {
 	cfg := &n.cfg
-	n.auditLog, err = audit.Open(audit.Config{
+	n.auditLog, err = store.Open(store.Config{
 		Dir:           cfg.AuditDir,
 		StateDir:      n.auditStateDir(),
 		OnRestore:     n.discardSearchIndex,

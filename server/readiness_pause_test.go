@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/server"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/test/kit/memnet"
@@ -58,7 +59,7 @@ type pausingTrail struct {
 
 func (p pausingTrail) Healthy() error {
 	if p.disk.full.Load() {
-		return audit.ErrUnhealthy
+		return store.ErrUnhealthy
 	}
 	return p.AuditLog.Healthy()
 }

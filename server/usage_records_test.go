@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/test/kit/testcluster"
 	"github.com/kmsd/kmsd/test/kit/testkit"
@@ -81,7 +82,7 @@ func countRecords(t *testing.T, cluster *testcluster.Cluster) (out map[[2]string
 	out = map[[2]string]uint64{}
 	seen := map[string]bool{}
 	for _, n := range cluster.Nodes {
-		r := audit.NewReader(n.AuditDir, 0)
+		r := store.NewReader(n.AuditDir, 0)
 		for {
 			line, _, err := r.Next()
 			if err == io.EOF {

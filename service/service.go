@@ -51,7 +51,7 @@ type Keys interface {
 }
 
 // AuditLog is the durable audit log. If it syncs records after Append returns, it must also have the
-// method Synced of audit.Log.
+// method Synced of store.Log.
 type AuditLog interface {
 	// Append returns when the record has been written.
 	Append(ctx context.Context, r *audit.Record) error

@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 )
 
 // An AwaitedLog is an audit log with synchronous delivery: a record counts as written only once the
 // targets have it too.
 type AwaitedLog struct {
-	*audit.Log
+	*store.Log
 	// Targets must each have a record before Append returns.
 	Targets []*Sender
 	// Limit is the timeout of the wait. A target that exceeds it is not waited for again until it
@@ -26,7 +27,7 @@ type AwaitedLog struct {
 // ErrNotSent is returned while a required target is not accepting records.
 var ErrNotSent = errors.New("kmsd: a required audit target is not accepting records")
 
-// Append writes a record as audit.Log does, and waits for the targets.
+// Append writes a record as store.Log does, and waits for the targets.
 func (l *AwaitedLog) Append(ctx context.Context, r *audit.Record) error {
 	if err := l.Healthy(); err != nil {
 		return err
@@ -52,7 +53,7 @@ func (l *AwaitedLog) Append(ctx context.Context, r *audit.Record) error {
 	return nil
 }
 
-// Healthy is like audit.Log.Healthy, but also returns ErrNotSent while calls must be refused
+// Healthy is like store.Log.Healthy, but also returns ErrNotSent while calls must be refused
 // because a target is behind.
 func (l *AwaitedLog) Healthy() error {
 	if err := l.Log.Healthy(); err != nil || !l.Refuse {

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/audit/delivery"
+	"github.com/kmsd/kmsd/audit/store"
 )
 
 // discard is a store that keeps nothing.
@@ -24,7 +24,7 @@ func (discard) Locate(name string) (string, string)                          { r
 func BenchmarkTargets(b *testing.B) {
 	const records = 20_000
 	dir := b.TempDir()
-	l, err := audit.Open(audit.Config{Dir: filepath.Join(dir, "audit")})
+	l, err := store.Open(store.Config{Dir: filepath.Join(dir, "audit")})
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -29,16 +29,16 @@ type object struct {
 	metadata map[string]string
 }
 
-// A store keeps objects in memory, in a bucket with a prefix. Some requests fail, with and without
+// A fakeStore keeps objects in memory, in a bucket with a prefix. Some requests fail, with and without
 // an effect.
-type store struct {
+type fakeStore struct {
 	mu      sync.Mutex
 	objects map[string]object
 	puts    int
 	fault   func(n int) bool
 }
 
-func (s *store) Put(_ context.Context, name string, content []byte, metadata map[string]string) error {
+func (s *fakeStore) Put(_ context.Context, name string, content []byte, metadata map[string]string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.puts++
@@ -52,9 +52,9 @@ func (s *store) Put(_ context.Context, name string, content []byte, metadata map
 	return nil
 }
 
-func (*store) Locate(name string) (string, string) { return "audits", "trail/" + name }
+func (*fakeStore) Locate(name string) (string, string) { return "audits", "trail/" + name }
 
-func (s *store) List(_ context.Context, prefix string) (names []string, err error) {
+func (s *fakeStore) List(_ context.Context, prefix string) (names []string, err error) {
 	for key := range s.objects {
 		if name := strings.TrimPrefix(key, "trail/"); strings.HasPrefix(name, prefix) {
 			names = append(names, name)
@@ -63,7 +63,7 @@ func (s *store) List(_ context.Context, prefix string) (names []string, err erro
 	return names, nil
 }
 
-func (s *store) Get(_ context.Context, name string) (io.ReadCloser, map[string]string, error) {
+func (s *fakeStore) Get(_ context.Context, name string) (io.ReadCloser, map[string]string, error) {
 	o, ok := s.objects["trail/"+name]
 	if !ok {
 		return nil, nil, fs.ErrNotExist
@@ -72,7 +72,7 @@ func (s *store) Get(_ context.Context, name string) (io.ReadCloser, map[string]s
 }
 
 // text returns what is in an object.
-func (s *store) text(t *testing.T, key string) []byte {
+func (s *fakeStore) text(t *testing.T, key string) []byte {
 	t.Helper()
 	r, err := gzip.NewReader(bytes.NewReader(s.objects[key].content))
 	if err != nil {
@@ -93,7 +93,7 @@ var signingKey = sync.OnceValue(func() *rsa.PrivateKey {
 	return key
 })
 
-func newBucket(s *store, c *clock) *delivery.Bucket {
+func newBucket(s *fakeStore, c *clock) *delivery.Bucket {
 	return delivery.NewBucket(delivery.BucketConfig{
 		Store: s, Trail: "node-1", Now: c.now, Account: func() (string, bool) { return "999999999999", true },
 		Key: func(context.Context) (*delivery.DigestKey, error) {
@@ -113,7 +113,7 @@ var (
 )
 
 // records returns the eventIDs of the log files, by account and Region.
-func (s *store) records(t *testing.T) map[string][]string {
+func (s *fakeStore) records(t *testing.T) map[string][]string {
 	t.Helper()
 	out := map[string][]string{}
 	for _, key := range slices.Sorted(maps.Keys(s.objects)) {
@@ -144,7 +144,7 @@ func (s *store) records(t *testing.T) map[string][]string {
 // chain follows the digests of an account and a Region from the newest to the first, as AWS's
 // documentation says ("Custom implementations of CloudTrail log file integrity validation"), and
 // returns how many there are and how many files they name.
-func (s *store) chain(t *testing.T, account, region string) (digests, files int) {
+func (s *fakeStore) chain(t *testing.T, account, region string) (digests, files int) {
 	t.Helper()
 	var key string
 	for _, name := range slices.Sorted(maps.Keys(s.objects)) {
@@ -202,7 +202,7 @@ func (s *store) chain(t *testing.T, account, region string) (digests, files int)
 func TestBucket(t *testing.T) {
 	t.Parallel()
 	p, c := newFixture(t), &clock{at: time.Date(2026, 12, 1, 22, 10, 0, 0, time.UTC)}
-	s := &store{objects: map[string]object{}}
+	s := &fakeStore{objects: map[string]object{}}
 	want := map[string][]string{}
 	for range 12 { // half an hour each
 		for i := range 20 {
@@ -245,7 +245,7 @@ func TestBucket(t *testing.T) {
 }
 
 // verifyStore verifies the store as it is, and finds each change of an object.
-func verifyStore(t *testing.T, s *store) {
+func verifyStore(t *testing.T, s *fakeStore) {
 	t.Helper()
 	keys := map[string]*rsa.PublicKey{"f00d": &signingKey().PublicKey}
 	found, err := delivery.Verify(t.Context(), s, keys)

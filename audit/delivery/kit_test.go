@@ -15,6 +15,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/audit/delivery"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
@@ -24,7 +25,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 type fixture struct {
 	dir      string
 	stateDir string // of the log; may be empty
-	log      *audit.Log
+	log      *store.Log
 	n        int // records that were written
 }
 
@@ -39,7 +40,7 @@ func (p *fixture) audit() string { return filepath.Join(p.dir, "audit") }
 
 func (p *fixture) open(t *testing.T) {
 	t.Helper()
-	l, err := audit.Open(audit.Config{Dir: p.audit(), StateDir: p.stateDir, MaxFileBytes: 20_000}) // many files
+	l, err := store.Open(store.Config{Dir: p.audit(), StateDir: p.stateDir, MaxFileBytes: 20_000}) // many files
 	if err != nil {
 		t.Fatal(err)
 	}

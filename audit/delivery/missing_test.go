@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 )
 
 func newTrackedFixture(t *testing.T) *fixture {
@@ -28,9 +28,9 @@ func (p *fixture) deleteLog(t *testing.T) {
 	time.Sleep(3 * time.Second)
 }
 
-func (p *fixture) wantSkipped(t *testing.T, want ...audit.Missing) {
+func (p *fixture) wantSkipped(t *testing.T, want ...store.Missing) {
 	t.Helper()
-	got := slices.DeleteFunc(p.log.Missing(), func(m audit.Missing) bool { return m.Consumer == "" })
+	got := slices.DeleteFunc(p.log.Missing(), func(m store.Missing) bool { return m.Consumer == "" })
 	if !slices.Equal(got, want) {
 		t.Errorf("the target is reported to lack %v, want %v", got, want)
 	}
@@ -70,8 +70,8 @@ func TestUnsentRecordsAreReported(t *testing.T) {
 			t.Fatal(err)
 		}
 		p.open(t)
-		p.wantSkipped(t, audit.Missing{Consumer: "test", First: 4, Last: 5})
-		if err := os.Remove(filepath.Join(p.stateDir, audit.MissingFile)); err != nil {
+		p.wantSkipped(t, store.Missing{Consumer: "test", First: 4, Last: 5})
+		if err := os.Remove(filepath.Join(p.stateDir, store.MissingFile)); err != nil {
 			t.Fatal(err)
 		}
 		p.start(t, m)
@@ -89,7 +89,7 @@ func TestLossBeforeFirstConfirmationIsReported(t *testing.T) {
 		p.deleteLog(t)
 		p.write(t, 1)
 		stop(p.start(t, m), time.Minute)
-		p.wantSkipped(t, audit.Missing{Consumer: "test", First: 1, Last: 2})
+		p.wantSkipped(t, store.Missing{Consumer: "test", First: 1, Last: 2})
 	})
 }
 

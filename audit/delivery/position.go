@@ -9,7 +9,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/internal/sys/bounded"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 )
@@ -29,8 +29,8 @@ type position struct {
 }
 
 // mark returns the position as a mark for audit.ResumeReader.
-func (p *position) mark() audit.Mark {
-	m := audit.Mark{Seq: p.Seq}
+func (p *position) mark() store.Mark {
+	m := store.Mark{Seq: p.Seq}
 	_, _ = hex.Decode(m.Hash[:], []byte(p.Hash)) // readPosition has validated it
 	return m
 }
@@ -74,11 +74,11 @@ func readPosition(path, dir string) (p position, err error) {
 // compareWithLog validates a position that has no checksum. A Reader would mistake a wrong Seq for
 // a truncated log, and might not go back far enough.
 func (p *position) compareWithLog(dir string) error {
-	oldest, _, err := audit.Extent(dir)
+	oldest, _, err := store.Extent(dir)
 	if err != nil || p.Seq == 0 || p.Seq < oldest { // the whole log is sent anyway
 		return err
 	}
-	r := audit.NewReader(dir, p.Seq-1)
+	r := store.NewReader(dir, p.Seq-1)
 	defer r.Close()
 	if _, _, err := r.Next(); err != nil || r.Mark() != p.mark() {
 		return fmt.Errorf("the audit log has no record %d with that hash", p.Seq)

@@ -23,12 +23,12 @@ const tenant = "111122223333"
 type trailTest struct {
 	*fixture
 	t     *testing.T
-	store *store
+	store *fakeStore
 	clock *clock
 }
 
 func newTrailTest(t *testing.T) *trailTest {
-	return &trailTest{newFixture(t), t, &store{objects: map[string]object{}}, &clock{at: time.Date(2026, 12, 1, 10, 10, 0, 0, time.UTC)}}
+	return &trailTest{newFixture(t), t, &fakeStore{objects: map[string]object{}}, &clock{at: time.Date(2026, 12, 1, 10, 10, 0, 0, time.UTC)}}
 }
 
 // call records a call of the tenant in a Region.

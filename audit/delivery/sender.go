@@ -13,8 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/audit/search"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
@@ -39,7 +39,7 @@ type Target interface {
 // Config configures a Sender. All fields except Urgent and Keep are required.
 type Config struct {
 	Name   string // of the target, for messages and metrics
-	Log    *audit.Log
+	Log    *store.Log
 	Dir    string // of the log
 	File   string // stores the delivery position
 	Target Target
@@ -67,7 +67,7 @@ const (
 // A Sender sends a log's lines to one target until it is stopped.
 type Sender struct {
 	cfg    Config
-	hold   *audit.Hold
+	hold   *store.Hold
 	live   context.Context // canceled when Stop is called
 	ctx    context.Context // canceled before Stop returns
 	halt   context.CancelFunc
@@ -108,7 +108,7 @@ type outage struct {
 func Start(cfg Config) (*Sender, error) {
 	s := &Sender{cfg: cfg, done: make(chan struct{})}
 	s.hold = cfg.Log.Hold(cfg.Name)
-	s.start, _, _ = audit.Extent(cfg.Dir) // follow reports the error
+	s.start, _, _ = store.Extent(cfg.Dir) // follow reports the error
 	_, err := os.Stat(cfg.File)
 	s.isNew = errors.Is(err, fs.ErrNotExist)
 	s.loadPosition()
@@ -184,7 +184,7 @@ func (s *Sender) follow() error {
 	if err := s.resume(); err != nil {
 		return err
 	}
-	r := audit.ResumeReader(s.cfg.Dir, s.position.mark())
+	r := store.ResumeReader(s.cfg.Dir, s.position.mark())
 	defer r.Close()
 	at := s.position.mark()
 	for {
@@ -237,12 +237,12 @@ func (s *Sender) caughtUp(seq uint64) {
 }
 
 // read collects lines for one Send, none at the end of the log, and returns the last of them.
-func (s *Sender) read(r *audit.Reader, at audit.Mark) (audit.Mark, error) {
+func (s *Sender) read(r *store.Reader, at store.Mark) (store.Mark, error) {
 	s.buf, s.lines = s.buf[:0], s.lines[:0]
 	var ends []int
 	for len(s.buf) < maxSend && (at.Seq != s.position.Until || len(ends) == 0) {
 		line, seq, err := r.Next()
-		if gap := (*audit.GapError)(nil); errors.As(err, &gap) {
+		if gap := (*store.GapError)(nil); errors.As(err, &gap) {
 			s.skip(gap)
 			continue
 		}
@@ -272,7 +272,7 @@ func (s *Sender) read(r *audit.Reader, at audit.Mark) (audit.Mark, error) {
 }
 
 // skip handles a gap in the log.
-func (s *Sender) skip(gap *audit.GapError) {
+func (s *Sender) skip(gap *store.GapError) {
 	if gap.First <= gap.After { // the log was truncated and has different lines there
 		s.position.Until = 0
 		s.rewind(gap.First - 1)
@@ -292,7 +292,7 @@ func (s *Sender) skip(gap *audit.GapError) {
 func (s *Sender) await(after uint64) {
 	ctx, cancel := context.WithTimeout(s.live, duePoll)
 	defer cancel()
-	if err := s.cfg.Log.Wait(ctx, after); errors.Is(err, audit.ErrClosed) {
+	if err := s.cfg.Log.Wait(ctx, after); errors.Is(err, store.ErrClosed) {
 		<-ctx.Done()
 	}
 	if !s.cfg.Urgent {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"encoding/hex"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 )
 
 // A backgroundSettler is a stateless Target whose Settle would delay later lines for too long.
@@ -16,14 +16,14 @@ type backgroundSettler interface {
 
 // A settling is a beginSettle whose result is outstanding.
 type settling struct {
-	at     audit.Mark // the last line that it covers
+	at     store.Mark // the last line that it covers
 	result <-chan error
 	cancel context.CancelFunc
 }
 
 // settleIfDue settles the lines up to at, if that is due. atEnd is set if the log has no more
 // lines.
-func (s *Sender) settleIfDue(at audit.Mark, atEnd, stopping bool) error {
+func (s *Sender) settleIfDue(at store.Mark, atEnd, stopping bool) error {
 	final := stopping && atEnd
 	if err := s.finishSettling(final); err != nil {
 		return err
@@ -47,7 +47,7 @@ func (s *Sender) settleIfDue(at audit.Mark, atEnd, stopping bool) error {
 }
 
 // settle has the target confirm the lines sent, and advances the position.
-func (s *Sender) settle(at audit.Mark) error {
+func (s *Sender) settle(at store.Mark) error {
 	if at.Seq != s.position.Seq && at.Seq != s.position.Until {
 		s.position.Until = at.Seq
 		s.save()
@@ -95,7 +95,7 @@ func (s *Sender) abandonSettling() {
 }
 
 // advance moves the position to a line that the target has settled.
-func (s *Sender) advance(at audit.Mark, state []byte) {
+func (s *Sender) advance(at store.Mark, state []byte) {
 	s.position = position{Seq: at.Seq, Hash: hex.EncodeToString(at.Hash[:]), State: state}
 	s.save()
 	s.hold.Done(at.Seq)

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
@@ -95,11 +95,11 @@ func (l *Logs) catchUpOne(ctx context.Context, member, name string) (done bool, 
 // copyBetween slowly fetches the lines between after and end into the copy name, without the damaged
 // ones, and reports whether there are no more. log is as in a request.
 func (l *Logs) copyBetween(ctx context.Context, member, log, name string, after, end uint64) (done bool, err error) {
-	var skipped audit.Mark
+	var skipped store.Mark
 	for pause := backfillPause; sleep.For(ctx, pause); {
 		at := cmp.Or(skipped, l.head(name))
 		if at.Seq < after {
-			at = audit.Mark{Seq: after}
+			at = store.Mark{Seq: after}
 		}
 		if at.Seq+1 >= end {
 			return true, nil
@@ -113,12 +113,12 @@ func (l *Logs) copyBetween(ctx context.Context, member, log, name string, after,
 			skipped = last
 			continue
 		}
-		if lines, skipped = before(lines, end), (audit.Mark{}); len(lines) == 0 { // the member has deleted the lines that follow
+		if lines, skipped = before(lines, end), (store.Mark{}); len(lines) == 0 { // the member has deleted the lines that follow
 			return true, err
 		}
 		pause = backfillPause * time.Duration(max(1, len(lines)/maxBatch))
 		if err := l.appendAfterGap(ctx, name, r, lines); err != nil {
-			return errors.Is(err, audit.ErrOtherLog), err // the member has lost them
+			return errors.Is(err, store.ErrOtherLog), err // the member has lost them
 		}
 	}
 	return false, nil
@@ -128,7 +128,7 @@ func (l *Logs) copyBetween(ctx context.Context, member, log, name string, after,
 func before(lines []byte, end uint64) []byte {
 	for at := 0; at < len(lines); {
 		n := bytes.IndexByte(lines[at:], '\n')
-		if m, ok := audit.MarkOf(lines[at : at+n]); !ok || m.Seq >= end {
+		if m, ok := store.MarkOf(lines[at : at+n]); !ok || m.Seq >= end {
 			return lines[:at]
 		}
 		at += n + 1

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/audit/nodelogs"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
@@ -17,7 +18,7 @@ import (
 func BenchmarkCopying(b *testing.B) {
 	const records = 20_000
 	dir := b.TempDir()
-	own, err := audit.Open(audit.Config{Dir: dir})
+	own, err := store.Open(store.Config{Dir: dir})
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/audit/nodelogs"
+	"github.com/kmsd/kmsd/audit/store"
 )
 
 func (n *node) copyOf(of *node) string { return filepath.Join(n.dir, "nodes", of.id) }
@@ -49,7 +50,7 @@ func TestUpgradeToBlocks(t *testing.T) {
 	runOnce(t, func(t *testing.T, c *cluster) {
 		c.version8.Store(true)
 		c.intercept = func(question, answer []byte) []byte {
-			_, err := audit.ParseBlock(answer)
+			_, err := store.ParseBlock(answer)
 			if c.version8.Load() && (err == nil || bytes.Contains(question, []byte("blocks")) || bytes.Contains(question, []byte("topic"))) {
 				t.Errorf("%s was sent, and answered with %q", question, answer)
 			}
@@ -114,7 +115,7 @@ func echo(_ context.Context, body []byte) ([]byte, error) { return body, nil }
 // tamper changes the first record of a block, which breaks the chain inside the block. It returns
 // false for any other response.
 func tamper(answer []byte) ([]byte, bool) {
-	b, err := audit.ParseBlock(answer)
+	b, err := store.ParseBlock(answer)
 	if err != nil {
 		return answer, false
 	}
@@ -122,7 +123,7 @@ func tamper(answer []byte) ([]byte, bool) {
 	if first, last := b.Range(); err != nil || first == last {
 		return answer, false
 	}
-	return audit.MakeBlock(bytes.Replace(lines, []byte(`"eventName":"A"`), []byte(`"eventName":"X"`), 1)).Bytes(), true
+	return store.MakeBlock(bytes.Replace(lines, []byte(`"eventName":"A"`), []byte(`"eventName":"X"`), 1)).Bytes(), true
 }
 
 // Every block of a quiet log is checked, even when it arrives with many others.
@@ -181,7 +182,7 @@ func TestBusyLogsAreSampled(t *testing.T) {
 			t.Errorf("bad blocks are still stored: the copy has grown from line %d to %d; busy: %v", caught.Seq, b.copies.Heads()[a.id].Seq, b.copies.Busy(a.id))
 		}
 		stored := strings.Contains(events(t, b.copyOf(a)), "X") // unless the first one was sampled
-		if _, err := audit.Verify(b.copyOf(a)); stored != (err != nil) {
+		if _, err := store.Verify(b.copyOf(a)); stored != (err != nil) {
 			t.Errorf("bad blocks were stored: %v; Verify: %v", stored, err)
 		}
 	})
@@ -196,7 +197,7 @@ func TestBlocksAreCompressedOnce(t *testing.T) {
 		c.intercept = func(_, answer []byte) []byte {
 			c.mu.Lock()
 			defer c.mu.Unlock()
-			if _, err := audit.ParseBlock(answer); err == nil {
+			if _, err := store.ParseBlock(answer); err == nil {
 				requests[&answer[0]]++
 			}
 			return answer
@@ -267,7 +268,7 @@ func TestGoldenRequests(t *testing.T) {
 		a.write(t, "A2", "A3")
 		encoded, _ := json.Marshal(hash[:])
 		answer, _ := a.copies.Answer(t.Context(), fmt.Appendf(nil, `{"after":1,"hash":%s,"since":1,"blocks":true}`, encoded))
-		b, err := audit.ParseBlock(answer)
+		b, err := store.ParseBlock(answer)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 )
 
 // damagedSuffix is appended to the name of a file that prevents a copy from opening. The file is
@@ -17,7 +17,7 @@ const damagedSuffix = ".damaged"
 // damagedPath returns the path that prevented the copy in dir from opening, or "" if err does not
 // indicate damage.
 func damagedPath(dir string, err error) string {
-	var broken *audit.BreakError
+	var broken *store.BreakError
 	var failed *fs.PathError
 	switch {
 	case errors.As(err, &broken) && broken.File != "":

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/internal/volume"
 )
@@ -70,7 +70,7 @@ func (l *Logs) syncFrom(ctx context.Context, member string) error {
 			continue
 		}
 		failure := l.fetch(ctx, member, h.Log)
-		if errors.Is(failure, audit.ErrOtherLog) {
+		if errors.Is(failure, store.ErrOtherLog) {
 			failure = l.fetchAcrossDamage(ctx, member, h)
 			err = errors.Join(err, failure)
 		}
@@ -115,7 +115,7 @@ const idLength = 36
 // it stopped at lines that break the chain.
 func (l *Logs) fetch(ctx context.Context, member, name string) error {
 	err := l.fetchAll(ctx, member, name)
-	if err != nil && ctx.Err() == nil && !errors.Is(err, audit.ErrNoSpace) {
+	if err != nil && ctx.Err() == nil && !errors.Is(err, store.ErrNoSpace) {
 		l.cfg.Logger.Warn("audit: getting a copy of another node's log", "log", name, "from", member, "err", err)
 	}
 	return err
@@ -129,7 +129,7 @@ func (l *Logs) fetchAll(ctx context.Context, member, name string) error {
 			return err
 		}
 		err = l.appendFetched(ctx, name, r, r.lines)
-		overtaken := errors.Is(err, audit.ErrOtherLog) && l.head(name).Seq > at.Seq // by the copy's follower
+		overtaken := errors.Is(err, store.ErrOtherLog) && l.head(name).Seq > at.Seq // by the copy's follower
 		if err != nil && !overtaken {
 			return err
 		}
@@ -195,7 +195,7 @@ func (l *Logs) written(name string) time.Time {
 
 // A newestFile is the last file of a copy, as long as the copy has the same head.
 type newestFile struct {
-	head audit.Mark
+	head store.Mark
 	path string
 }
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 )
 
 // largestFile is the most that retention deletes beyond what its size limit requires, in bytes.
@@ -24,9 +24,9 @@ func (l *Logs) IsExpectedGap(node string, first, last uint64, ended time.Time) b
 		if !strings.HasPrefix(name, node) {
 			continue
 		}
-		stored, _ := audit.ForecastSize(l.path(name), l.cfg.Retention, l.cfg.Now()) // the copy's maintenance reports the error
+		stored, _ := store.ForecastSize(l.path(name), l.cfg.Retention, l.cfg.Now()) // the copy's maintenance reports the error
 		size += stored.Size
-		if oldest, _, _ := audit.Extent(l.path(name)); oldest != last+1 {
+		if oldest, _, _ := store.Extent(l.path(name)); oldest != last+1 {
 			continue
 		}
 		if _, err := os.Stat(l.gapFile(name, last+1)); err == nil {

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 )
 
 const (
@@ -27,7 +27,7 @@ type feeds struct {
 type batch struct {
 	log    string
 	blocks bool
-	after  audit.Mark
+	after  store.Mark
 	since  int64         // set only if after is the zero mark
 	done   chan struct{} // closed when the response is ready
 	answer []byte
@@ -78,7 +78,7 @@ func (f *feeds) finish(b *batch) {
 }
 
 // take removes and returns the feed positioned at the given line, or nil. The caller then owns it.
-func (f *feeds) take(log string, at audit.Mark) *feed {
+func (f *feeds) take(log string, at store.Mark) *feed {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	i := slices.IndexFunc(f.all, func(x *feed) bool { return x.log == log && x.at == at })

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 )
 
 // A copy is an unbroken chain, so damaged lines are not copied. If no member has them intact, the
@@ -15,26 +15,26 @@ import (
 
 // intact returns the lines before the first damaged one, and the line after which the next request
 // should start. That is the damaged line, if the response begins with it.
-func (r *response) intact() (lines []byte, last audit.Mark, err error) {
-	if lines = audit.IntactPrefix(r.lines); len(lines) > 0 {
+func (r *response) intact() (lines []byte, last store.Mark, err error) {
+	if lines = store.IntactPrefix(r.lines); len(lines) > 0 {
 		r.full = r.full || len(lines) < len(r.lines)
 		return lines, lastOf(lines), nil
 	}
 	if last = firstOf(r.lines); last.Seq == 0 { // a Reader returns no such line
-		err = audit.ErrOtherLog
+		err = store.ErrOtherLog
 	}
 	return nil, last, err
 }
 
 // firstOf returns the mark of the first line in lines.
-func firstOf(lines []byte) audit.Mark {
+func firstOf(lines []byte) store.Mark {
 	line, _, _ := bytes.Cut(lines, []byte("\n"))
-	m, _ := audit.MarkOf(line)
+	m, _ := store.MarkOf(line)
 	return m
 }
 
 // untilName returns the name that a copy gets if a gap follows its last line.
-func untilName(name string, last audit.Mark) string {
+func untilName(name string, last store.Mark) string {
 	node, _, _ := strings.Cut(name, ".")
 	return fmt.Sprintf("%s%s%d", node, untilMark, last.Seq)
 }
@@ -44,7 +44,7 @@ func untilName(name string, last audit.Mark) string {
 func (l *Logs) appendAfterGap(ctx context.Context, name string, r *response, lines []byte) error {
 	err := l.appendFetched(ctx, name, r, lines)
 	head := l.head(name)
-	if !errors.Is(err, audit.ErrOtherLog) || head.Seq == 0 || firstOf(lines).Seq <= head.Seq || len(l.names()) >= maxCopies {
+	if !errors.Is(err, store.ErrOtherLog) || head.Seq == 0 || firstOf(lines).Seq <= head.Seq || len(l.names()) >= maxCopies {
 		return err
 	}
 	if err := l.split(ctx, name, 1, untilName(name, head)); err != nil {

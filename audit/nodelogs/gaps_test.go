@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 )
 
 // flipBit changes the line of an event in the plain files of dir. A negative offset counts from the
@@ -37,7 +37,7 @@ func (n *node) wantParts(t *testing.T, of, want string) {
 	var got string
 	for _, dir := range dirs {
 		got += events(t, dir) + " | "
-		if _, err := audit.Verify(dir); err != nil {
+		if _, err := store.Verify(dir); err != nil {
 			t.Error(err)
 		}
 	}

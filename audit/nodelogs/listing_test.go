@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 )
 
 // cacheListing makes a log's directory look unchanged since before virtual time began, and lists it.
@@ -15,7 +15,7 @@ func cacheListing(t *testing.T, dir string) {
 	if err := os.Chtimes(dir, longAgo, longAgo); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := audit.Extent(dir); err != nil {
+	if _, _, err := store.Extent(dir); err != nil {
 		t.Fatal(err)
 	}
 }

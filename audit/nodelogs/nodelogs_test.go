@@ -21,6 +21,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/audit/nodelogs"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/internal/volume"
 )
 
@@ -35,7 +36,7 @@ type cluster struct {
 	used  atomic.Uint64    // GiB, of the 100 that are free at first
 	// fileBytes is where the nodes' logs begin the next file; 0 for the default.
 	fileBytes int64
-	keep      audit.Retention // of the copies
+	keep      store.Retention // of the copies
 	version8  atomic.Bool     // the cluster does not use blocks yet
 	frozen    atomic.Bool     // all records get the same time
 	alone     atomic.Bool     // every node has removed the others
@@ -47,7 +48,7 @@ type cluster struct {
 type node struct {
 	c       *cluster
 	id, dir string
-	log     *audit.Log
+	log     *store.Log
 	copies  *nodelogs.Logs
 	end     context.CancelFunc
 	ended   chan struct{}
@@ -91,7 +92,7 @@ func (c *cluster) start(name, dir string, members ...string) *node {
 	event := func() *audit.Record {
 		return &audit.Record{EventID: "event-of-the-node", Region: "us-east-1", Time: time.Now().UnixMilli(), RecipientAccount: "111111111111"}
 	}
-	n.log, err = audit.Open(audit.Config{Dir: dir, SyncInterval: 365 * 24 * time.Hour, MaxFileBytes: c.fileBytes, Now: c.now})
+	n.log, err = store.Open(store.Config{Dir: dir, SyncInterval: 365 * 24 * time.Hour, MaxFileBytes: c.fileBytes, Now: c.now})
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -184,12 +185,12 @@ func (n *node) write(t *testing.T, names ...string) {
 // events returns the names of the events in a log.
 func events(t *testing.T, dir string) string {
 	t.Helper()
-	r := audit.NewReader(dir, 0)
+	r := store.NewReader(dir, 0)
 	defer r.Close()
 	var names []string
 	for {
 		line, _, err := r.Next()
-		if gap := (*audit.GapError)(nil); errors.As(err, &gap) {
+		if gap := (*store.GapError)(nil); errors.As(err, &gap) {
 			continue
 		}
 		if err == io.EOF {
@@ -215,7 +216,7 @@ func (n *node) wantCopy(t *testing.T, of, want string) {
 	if got := events(t, dirs[0]); got != want {
 		t.Errorf("%s has %q of %s, want %q", n.id, got, of, want)
 	}
-	if _, err := audit.Verify(dirs[0]); err != nil {
+	if _, err := store.Verify(dirs[0]); err != nil {
 		t.Errorf("%s: %v", n.id, err)
 	}
 }

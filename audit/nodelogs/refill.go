@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 )
 
 // A member can regain records that it lacked when they were requested, because its files were put
@@ -44,7 +44,7 @@ func (l *Logs) parts(member string) (parts []part) {
 		if name != member && !strings.HasPrefix(name, member+backfillMark) && !strings.HasPrefix(name, member+untilMark) {
 			continue
 		}
-		if first, _, err := audit.Extent(l.path(name)); err == nil && first > 0 {
+		if first, _, err := store.Extent(l.path(name)); err == nil && first > 0 {
 			parts = append(parts, part{name, first, l.head(name).Seq})
 		}
 	}

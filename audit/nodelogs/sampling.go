@@ -4,7 +4,7 @@ import (
 	"crypto/rand"
 	"time"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 )
 
 // Every record of a quiet log is checked on arrival. The blocks of a busy log are stored without
@@ -33,7 +33,7 @@ type rateMeter struct {
 
 // add returns how many records the blocks that start in the same second as b contain. For the first
 // such block it returns 0, because one block can span any amount of time.
-func (m *rateMeter) add(b *audit.Block) uint64 {
+func (m *rateMeter) add(b *store.Block) uint64 {
 	first, last := b.Range()
 	if !b.Time().Equal(m.second) || first <= m.first {
 		m.second, m.first = b.Time(), first
@@ -43,7 +43,7 @@ func (m *rateMeter) add(b *audit.Block) uint64 {
 }
 
 // mustCheck reports whether a block of the member has to be decompressed and checked.
-func (f *follower) mustCheck(b *audit.Block) bool {
+func (f *follower) mustCheck(b *store.Block) bool {
 	if f.rate.add(b) >= f.l.busyLimit() && !f.distrusted {
 		f.l.changeContact(f.member, func(c *contact) { c.busyUntil = f.l.cfg.Now().Add(busyFor) })
 	}

@@ -14,8 +14,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/audit/search"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/test/kit/testkit"
 )
@@ -66,7 +66,7 @@ func (m *month) record(name string) string {
 	in := testkit.JSON{"KeyId": m.key, "Plaintext": "eA==", "EncryptionContext": testkit.JSON{"app": name}}
 	m.MustAs(m.b, m.Session(m.b, role), "Encrypt", in)
 	head, _ := m.AuditLog.Head()
-	log := audit.NewReader(m.AuditDir, head-1)
+	log := store.NewReader(m.AuditDir, head-1)
 	defer log.Close()
 	line, _, err := log.Next()
 	if err != nil {

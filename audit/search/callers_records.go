@@ -8,7 +8,7 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 )
 
 // A location says where some records of one segment are.
@@ -70,11 +70,11 @@ func LastRecords(ctx context.Context, groups []*GroupRecords) map[*GroupRecords]
 // readLast reads the last records of groups in one pass. They must be in one log, and in its order.
 func readLast(groups []*GroupRecords, found map[*GroupRecords]*Event) {
 	after := groups[0].last.lastSeq - 1
-	in := audit.NewReader(groups[0].last.log.Dir, after)
+	in := store.NewReader(groups[0].last.log.Dir, after)
 	defer in.Close()
 	for len(groups) > 0 {
 		line, seq, err := in.Next()
-		if gap, isGap := errors.AsType[*audit.GapError](err); isGap && gap.First > after {
+		if gap, isGap := errors.AsType[*store.GapError](err); isGap && gap.First > after {
 			continue
 		}
 		if err != nil {

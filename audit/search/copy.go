@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
@@ -73,7 +73,7 @@ type copyFollower struct {
 	owner Owner
 
 	at         uint64        // the last line that was indexed
-	in         *audit.Reader // continues after that line; nil if none is open
+	in         *store.Reader // continues after that line; nil if none is open
 	event      Event
 	checked    bool         // a filter has been compared with the records
 	distrusted *atomic.Bool // a filter was wrong
@@ -177,7 +177,7 @@ func (c *copyFollower) read(ctx context.Context, head uint64) error {
 			return err
 		}
 		if c.in == nil {
-			c.in = audit.NewReader(c.l.Dir, c.at)
+			c.in = store.NewReader(c.l.Dir, c.at)
 		}
 		line, seq, err := c.in.Next()
 		switch {
@@ -185,7 +185,7 @@ func (c *copyFollower) read(ctx context.Context, head uint64) error {
 			c.add(line, seq)
 		case err == io.EOF: // the last lines are damaged
 			c.at = head
-		case !errors.As(err, new(*audit.GapError)):
+		case !errors.As(err, new(*store.GapError)):
 			return err
 		}
 	}
@@ -195,7 +195,7 @@ func (c *copyFollower) read(ctx context.Context, head uint64) error {
 
 func (c *copyFollower) add(line []byte, seq uint64) {
 	c.at = seq
-	if e := c.event.parseAt(line, seq); e != nil { // audit.Verify reports other lines
+	if e := c.event.parseAt(line, seq); e != nil { // store.Verify reports other lines
 		c.l.add(e)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 )
 
 // These subdirectories of a node's own log hold the copies of other nodes' logs and the files of
@@ -31,7 +31,7 @@ type Folder struct {
 // OpenFolder opens an audit log directory and reads the records that its index lacks. Errors come
 // from the file system.
 func OpenFolder(ctx context.Context, dir string, logger *slog.Logger) (*Folder, error) {
-	if _, _, err := audit.Extent(dir); err != nil {
+	if _, _, err := store.Extent(dir); err != nil {
 		return nil, err
 	}
 	copies, err := subfolders(filepath.Join(dir, copiesDir))
@@ -49,7 +49,7 @@ func OpenFolder(ctx context.Context, dir string, logger *slog.Logger) (*Folder, 
 
 // IsFolder reports whether dir contains an audit log, or a node's copies or index.
 func IsFolder(dir string) bool {
-	oldest, _, _ := audit.Extent(dir)
+	oldest, _, _ := store.Extent(dir)
 	folders, _ := subfolders(dir)
 	return oldest > 0 || folders[copiesDir] || folders[IndexDir]
 }

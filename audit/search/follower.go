@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
@@ -71,7 +71,7 @@ func (f *Follower) Follow(ctx context.Context, log Log) {
 		after[i] = c.After(log)
 		first = min(first, after[i])
 	}
-	in := audit.NewReader(log.Dir, first)
+	in := store.NewReader(log.Dir, first)
 	defer in.Close()
 	var (
 		event      Event
@@ -82,11 +82,11 @@ func (f *Follower) Follow(ctx context.Context, log Log) {
 	)
 	for ctx.Err() == nil {
 		line, next, err := in.Next()
-		gap, isGap := errors.AsType[*audit.GapError](err)
+		gap, isGap := errors.AsType[*store.GapError](err)
 		switch {
 		case err == nil:
 			seq = next
-			if e := event.parseAt(line, seq); e != nil { // audit.Verify reports other lines
+			if e := event.parseAt(line, seq); e != nil { // store.Verify reports other lines
 				f.add(log.Name, e, after)
 			}
 		case isGap:

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 )
 
 // A Gap is a gap in a node's log: a run of lines that no copy has, although they were written.
@@ -104,11 +104,11 @@ func Beginning(logs []Log) int64 {
 
 // eventAfter returns the first readable event of a log after the given line.
 func eventAfter(dir string, after uint64) (e Event, ok bool) {
-	in := audit.NewReader(dir, after)
+	in := store.NewReader(dir, after)
 	defer in.Close()
 	for {
 		line, seq, err := in.Next()
-		if gap, isGap := errors.AsType[*audit.GapError](err); isGap && gap.First > after {
+		if gap, isGap := errors.AsType[*store.GapError](err); isGap && gap.First > after {
 			continue
 		}
 		if err != nil {
@@ -121,7 +121,7 @@ func eventAfter(dir string, after uint64) (e Event, ok bool) {
 }
 
 // warnOfGap logs the first gap that is found within a log. Lines before its oldest file have expired.
-func (l *logIndex) warnOfGap(gap *audit.GapError) {
+func (l *logIndex) warnOfGap(gap *store.GapError) {
 	if gap.First <= gap.After || gap.After < l.firstLine() {
 		return
 	}

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 )
 
 // An Index finds events in logs. It is a Consumer, and events that it has received can be found
@@ -147,7 +147,7 @@ func (l *logIndex) open() {
 	l.finished = l.list()
 	l.loadSuspects()
 	var start uint64
-	_, newest, err := audit.Extent(l.Dir)
+	_, newest, err := store.Extent(l.Dir)
 	if err == nil && newest > 0 {
 		start, _ = l.segmentOf(newest)
 	}
@@ -310,13 +310,13 @@ func (l *logIndex) lines(after, count uint64, see func(*Event)) {
 
 // linesChangedSince is like lines, but does not parse those that a checksum shows to be unchanged since t.
 func (l *logIndex) linesChangedSince(t time.Time, after, count uint64, see func(*Event)) {
-	in := audit.NewReader(l.Dir, after)
+	in := store.NewReader(l.Dir, after)
 	defer in.Close()
 	var event Event
 	next := after + 1
 	for {
 		line, seq, err := in.Next()
-		if gap, ok := errors.AsType[*audit.GapError](err); ok && gap.First > after {
+		if gap, ok := errors.AsType[*store.GapError](err); ok && gap.First > after {
 			l.warnOfGap(gap)
 			l.suspect(gap.First - 1)
 			continue

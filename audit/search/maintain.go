@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
@@ -105,7 +105,7 @@ func (l *logIndex) oldest() uint64 {
 
 // firstLine returns the first line that the log has, or math.MaxUint64 if it has none.
 func (l *logIndex) firstLine() uint64 {
-	first, _, err := audit.Extent(l.Dir)
+	first, _, err := store.Extent(l.Dir)
 	if err != nil || first == 0 {
 		return math.MaxUint64
 	}

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 )
 
 // An Index remembers a line of each gap that it finds within a log, in the name of an empty file.
@@ -50,7 +50,7 @@ func (x *Index) CheckFileEnds(ctx context.Context, logs []Log) {
 }
 
 func (l *logIndex) checkFileEnds(ctx context.Context) {
-	for line := range audit.UnconfirmedEnds(ctx, l.Dir) {
+	for line := range store.UnconfirmedEnds(ctx, l.Dir) {
 		if !hasLine(l.Dir, line) {
 			l.suspect(line)
 		}
@@ -76,7 +76,7 @@ func (l *logIndex) suspectedLines() map[uint64]uint64 {
 }
 
 func (l *logIndex) loadSuspects() {
-	l.suspects.starts, _ = audit.FileStarts(l.Dir) // the log's follower reports the error
+	l.suspects.starts, _ = store.FileStarts(l.Dir) // the log's follower reports the error
 	l.suspects.lines = map[uint64]uint64{}
 	entries, _ := os.ReadDir(l.files) // list reports the error
 	for _, entry := range entries {
@@ -124,7 +124,7 @@ func (l *logIndex) clearSuspect(line uint64) {
 
 // updateSuspects adds the lines of files that have disappeared, and forgets expired lines.
 func (l *logIndex) updateSuspects() {
-	starts, _ := audit.FileStarts(l.Dir) // the log's follower reports the error
+	starts, _ := store.FileStarts(l.Dir) // the log's follower reports the error
 	if len(starts) == 0 {
 		return
 	}

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/audit/search"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/audit/usage"
 	"github.com/kmsd/kmsd/test/kit/testkit"
 	"github.com/kmsd/kmsd/test/kit/testusage"
@@ -90,7 +90,7 @@ func BenchmarkCopy(b *testing.B) {
 
 // requestLines returns variants of a log's last line that use so many keys in turn.
 func requestLines(b *testing.B, dir string, requests, keys int) (lines [][]byte) {
-	r := audit.NewReader(dir, 0)
+	r := store.NewReader(dir, 0)
 	defer r.Close()
 	var last search.Event
 	for text, _, err := r.Next(); err == nil; text, _, err = r.Next() {

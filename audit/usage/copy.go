@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/audit/search"
+	"github.com/kmsd/kmsd/audit/store"
 )
 
 const (
@@ -54,7 +54,7 @@ type copyFollower struct {
 	log    search.Log
 	source *source
 	after  uint64        // the last line that was counted or skipped
-	reader *audit.Reader // continues after that line; nil if none is open
+	reader *store.Reader // continues after that line; nil if none is open
 	event  search.Event
 	logged string // the last error
 }
@@ -163,7 +163,7 @@ func (f *copyFollower) ask(ctx context.Context, q spanRequest) []span {
 func (f *copyFollower) read(ctx context.Context, last uint64) error {
 	for f.after < last && ctx.Err() == nil {
 		line, seq, err := f.next()
-		gap := (*audit.GapError)(nil)
+		gap := (*store.GapError)(nil)
 		switch {
 		case errors.As(err, &gap) && gap.First <= f.after:
 			return errDiverged
@@ -175,7 +175,7 @@ func (f *copyFollower) read(ctx context.Context, last uint64) error {
 			return err
 		}
 		f.after = seq
-		if f.event.Parse(line) == nil { // audit.Verify reports other lines
+		if f.event.Parse(line) == nil { // store.Verify reports other lines
 			f.event.Seq = seq
 			f.c.Add(f.log.Name, &f.event)
 		}
@@ -188,7 +188,7 @@ func (f *copyFollower) next() (line []byte, seq uint64, err error) {
 		if p := f.c.positionOf(f.source.node); f.source.part == "" && p.Seq == f.after && p.differsFrom(f.log.Dir) {
 			return nil, 0, errDiverged
 		}
-		f.reader = audit.NewReader(f.log.Dir, f.after)
+		f.reader = store.NewReader(f.log.Dir, f.after)
 	}
 	return f.reader.Next()
 }

@@ -49,7 +49,7 @@ type Config struct {
 // A Counter counts requests from the events of audit logs. It is safe for concurrent use.
 type Counter struct {
 	cfg Config
-	store
+	database
 
 	mu      sync.Mutex // guards what follows; taken before txMu
 	now     *batch     // what was counted since the last save began

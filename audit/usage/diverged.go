@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/audit/search"
+	"github.com/kmsd/kmsd/audit/store"
 )
 
 // A node that loses the end of its log in a power failure writes other lines with the same numbers.
@@ -22,7 +22,7 @@ func sumOf(line []byte) uint32 { return crc32.Checksum(line, castagnoli) }
 
 // lineSum returns the checksum of a line of the log in dir, or 0 if there is no such line.
 func lineSum(dir string, seq uint64) uint32 {
-	r := audit.NewReader(dir, seq-1)
+	r := store.NewReader(dir, seq-1)
 	defer r.Close()
 	line, _, err := r.Next()
 	if err != nil {
@@ -69,7 +69,7 @@ func (c *Counter) resume(s *source) uint64 {
 	}
 	if p.differsFrom(s.Dir) || s.Head != nil && s.Head() < p.Seq {
 		// No copy shows where the lines began to differ, so follow goes by their times.
-		before, _ := audit.Before(s.Dir, time.Unix(p.Time, 0).Add(-time.Minute)) // 0 after an error
+		before, _ := store.Before(s.Dir, time.Unix(p.Time, 0).Add(-time.Minute)) // 0 after an error
 		return min(before, p.Seq-1)
 	}
 	return p.Seq

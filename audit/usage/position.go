@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/audit/search"
+	"github.com/kmsd/kmsd/audit/store"
 )
 
 // A position says which lines of a node's log are counted: those up to Seq, except for the holes.
@@ -108,7 +108,7 @@ func branch(log string, first uint64) string { return log + "." + strconv.Format
 
 // After implements search.Consumer.
 func (c *Counter) After(log search.Log) uint64 {
-	oldest, _, _ := audit.Extent(log.Dir) // 0 where the log is not there yet
+	oldest, _, _ := store.Extent(log.Dir) // 0 where the log is not there yet
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.source(log.Name)
@@ -246,7 +246,7 @@ func (c *Counter) identify(s *source, e *search.Event) {
 
 // hasLine reports whether the log in dir has the event's line. Each line has the hash of the one before.
 func hasLine(dir string, e *search.Event) bool {
-	r := audit.NewReader(dir, e.Seq-1)
+	r := store.NewReader(dir, e.Seq-1)
 	defer r.Close()
 	line, _, err := r.Next()
 	return err == nil && bytes.Equal(line, e.Line)

@@ -11,9 +11,9 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// A store holds the totals. One transaction saves a batch together with the log positions that it
+// A database holds the totals. One transaction saves a batch together with the log positions that it
 // covers, so after a crash exactly the later events are counted again.
-type store struct {
+type database struct {
 	file
 	// writes caches the IDs of write events by hour, loaded on demand. Guarded by Counter.mu.
 	writes map[int64]map[uint64]struct{}
@@ -52,7 +52,7 @@ func (c *Counter) load(replaced bool) error {
 }
 
 // written returns the ids of events of an hour.
-func (s *store) written(hour int64) map[uint64]struct{} {
+func (s *database) written(hour int64) map[uint64]struct{} {
 	if ids, ok := s.writes[hour]; ok {
 		return ids
 	}

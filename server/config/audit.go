@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/audit/delivery"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/internal/awss3"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/text/lazyre"
@@ -19,7 +19,7 @@ import (
 var retentionPattern = lazyre.New(`^([1-9][0-9]{0,4})(d|MiB|GiB|TiB)$`)
 
 // Retention parses the retention limits of the audit log.
-func (c *Audit) Retention() (out audit.Retention, err error) {
+func (c *Audit) Retention() (out store.Retention, err error) {
 	for _, text := range c.Keep {
 		m := retentionPattern.FindStringSubmatch(text)
 		if m == nil {

@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/internal/sys/durable"
 	"github.com/kmsd/kmsd/internal/volume"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -122,16 +122,16 @@ func TestAuditSpace(t *testing.T) {
 	writeDay(t, dir, now)
 	writeDay(t, filepath.Join(dir, "nodes", "other"), now)
 	for _, c := range []struct {
-		keep   audit.Retention
+		keep   store.Retention
 		usable uint64 // GiB above the 2 GiB that a node needs
 		want   [][2]string
 	}{
-		{audit.Retention{}, 9, [][2]string{{Warning, "no size limit"}, {Failed, "grow by 2048 MiB a day, which fills the volume within 5 days"}}},
-		{audit.Retention{Age: 400 * day}, 59, [][2]string{{Warning, "no size limit"}, {Warning, "within 30 days"}}},
-		{audit.Retention{Age: 30 * day}, 59, [][2]string{{Warning, "no size limit"}, {OK, "more than a year"}}},
-		{audit.Retention{}, 500, [][2]string{{Warning, "no size limit"}, {OK, "more than a year"}}}, // the copy is kept for 90 days
-		{audit.Retention{Bytes: 20 * gib}, 59, [][2]string{{OK, "more than a year"}}},
-		{audit.Retention{Bytes: 20 * gib}, 20, [][2]string{{Warning, "grow to 60 GiB, but only 44 GiB"}, {OK, "more than a year"}}},
+		{store.Retention{}, 9, [][2]string{{Warning, "no size limit"}, {Failed, "grow by 2048 MiB a day, which fills the volume within 5 days"}}},
+		{store.Retention{Age: 400 * day}, 59, [][2]string{{Warning, "no size limit"}, {Warning, "within 30 days"}}},
+		{store.Retention{Age: 30 * day}, 59, [][2]string{{Warning, "no size limit"}, {OK, "more than a year"}}},
+		{store.Retention{}, 500, [][2]string{{Warning, "no size limit"}, {OK, "more than a year"}}}, // the copy is kept for 90 days
+		{store.Retention{Bytes: 20 * gib}, 59, [][2]string{{OK, "more than a year"}}},
+		{store.Retention{Bytes: 20 * gib}, 20, [][2]string{{Warning, "grow to 60 GiB, but only 44 GiB"}, {OK, "more than a year"}}},
 	} {
 		got := AuditSpace(dir, c.keep, volume.Room{Free: (c.usable + 2) * gib, Size: 1000 * gib}, now)
 		if len(got) != len(c.want) {

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
@@ -32,7 +32,7 @@ func AuditFiles(ctx context.Context, dir string) (results []Result) {
 	unread, end := 0, time.Now().Add(auditReadTime)
 	for i, log := range logs {
 		share, cancel := context.WithTimeout(ctx, time.Until(end)/time.Duration(len(logs)-i))
-		bad, n := audit.CheckFiles(share, log)
+		bad, n := store.CheckFiles(share, log)
 		cancel()
 		unread += n
 		if len(bad) > 0 {
@@ -50,7 +50,7 @@ func AuditFiles(ctx context.Context, dir string) (results []Result) {
 
 func damagedLog(dir string, own bool, cause error) Result {
 	switch {
-	case !errors.As(cause, new(*audit.BreakError)):
+	case !errors.As(cause, new(*store.BreakError)):
 		return Audit.Skip("audit files cannot be read", cause, "ls -l "+safetext.ShellQuote(dir))
 	case own:
 		return Audit.Warn("the node's audit log is damaged or was modified", cause, VerifyAudit(dir))

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/audit/nodelogs"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/internal/volume"
 )
@@ -52,7 +52,7 @@ func ShowInodeUse(dir string) string {
 
 // AuditSpace compares the free space with the growth and the size limit of the audit log in dir, and
 // of its copies of the other nodes' logs.
-func AuditSpace(dir string, keep audit.Retention, room volume.Room, now time.Time) []Result {
+func AuditSpace(dir string, keep store.Retention, room volume.Room, now time.Time) []Result {
 	logs, err := forecasts(dir, keep, now)
 	switch {
 	case room.Size == 0:
@@ -76,18 +76,18 @@ func Usable(room volume.Room) float64 {
 }
 
 // forecasts returns the forecasts of a node's own log and of its copies.
-func forecasts(dir string, keep audit.Retention, now time.Time) ([]audit.Forecast, error) {
-	own, err := audit.ForecastSize(dir, keep, now)
+func forecasts(dir string, keep store.Retention, now time.Time) ([]store.Forecast, error) {
+	own, err := store.ForecastSize(dir, keep, now)
 	if err != nil {
 		return nil, err
 	}
 	if keep.Age == 0 || keep.Age > nodelogs.Lookback {
 		keep.Age = nodelogs.Lookback
 	}
-	logs := []audit.Forecast{own}
+	logs := []store.Forecast{own}
 	copies, _ := os.ReadDir(filepath.Join(dir, "nodes")) // a single node has none
 	for _, entry := range copies {
-		if f, err := audit.ForecastSize(filepath.Join(dir, "nodes", entry.Name()), keep, now); err == nil {
+		if f, err := store.ForecastSize(filepath.Join(dir, "nodes", entry.Name()), keep, now); err == nil {
 			logs = append(logs, f)
 		}
 	}
@@ -95,7 +95,7 @@ func forecasts(dir string, keep audit.Retention, now time.Time) ([]audit.Forecas
 }
 
 // judgeLimit warns if a burst of calls can fill the volume. The search index counts as one more log.
-func judgeLimit(keep audit.Retention, logs int, available float64) []Result {
+func judgeLimit(keep store.Retention, logs int, available float64) []Result {
 	needed := float64(keep.Bytes) * float64(logs+1)
 	share := int(available*3/4) / (max(logs, usualMembers) + 1) // with a margin, so that the warning does not return
 	fits := fmt.Sprintf("%s  # audit.keep: [400d, %dMiB]", FixSettings, min(99_999, max(1, share>>20)))
@@ -109,7 +109,7 @@ func judgeLimit(keep audit.Retention, logs int, available float64) []Result {
 	return nil
 }
 
-func judgeGrowth(logs []audit.Forecast, usable float64) Result {
+func judgeGrowth(logs []store.Forecast, usable float64) Result {
 	var perDay float64
 	for _, log := range logs {
 		perDay += log.PerDay
@@ -132,7 +132,7 @@ func judgeGrowth(logs []audit.Forecast, usable float64) Result {
 }
 
 // daysUntilFull returns more than noticeDays if the logs still fit then.
-func daysUntilFull(logs []audit.Forecast, usable float64) int {
+func daysUntilFull(logs []store.Forecast, usable float64) int {
 	for days := 1; days <= noticeDays; days++ {
 		var growth float64
 		for _, log := range logs {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/test/kit/testkit"
 )
@@ -103,12 +104,12 @@ func TestLeaveOutlivesItsClient(t *testing.T) {
 func TestActsAndTheAuditLog(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	s.AuditLog.HealthErr = audit.ErrUnhealthy
+	s.AuditLog.HealthErr = store.ErrUnhealthy
 	wantRefusal(t, s.Local(t, uid, "LeaveCluster", `{}`), "ServiceUnavailableException", nothingDone)
 	wantSame(t, len(s.Member.Done()), 0)
 
 	s.AuditLog.HealthErr = nil
-	s.AuditLog.Fault = func(*audit.Record) error { return audit.ErrUnhealthy }
+	s.AuditLog.Fault = func(*audit.Record) error { return store.ErrUnhealthy }
 	if a := s.Local(t, uid, "LeaveCluster", `{}`); !errors.Is(a.Err, awstypes.ErrOutcomeUnknown) {
 		t.Errorf("done and not recorded: got %v, %v", a.Refusal, a.Err)
 	}
@@ -122,7 +123,7 @@ func TestActsAndTheAuditLog(t *testing.T) {
 func TestDiagnosisWithoutARecord(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	s.AuditLog.Fault = func(*audit.Record) error { return audit.ErrUnhealthy }
+	s.AuditLog.Fault = func(*audit.Record) error { return store.ErrUnhealthy }
 	for _, op := range []string{"GetStatus", "ListMembers"} {
 		wantOK(t, s.Local(t, uid, op, ``))
 		if a := s.Admin(t, testkit.Root, op, ``); !errors.Is(a.Err, awstypes.ErrUnavailable) || a.Raw != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/test/kit/testkit"
@@ -168,7 +169,7 @@ func TestSharedRecordsBeforeReplies(t *testing.T) {
 		if len(r.Copies) != 1 || r.Copies[0].Account != testkit.OtherAccount {
 			t.Errorf("copies %v", r.Copies)
 		}
-		return audit.ErrUnhealthy
+		return store.ErrUnhealthy
 	}
 	a := s.Call(t, testkit.Root, "Encrypt", obj{"KeyId": testkit.OtherARN(theirs), "Plaintext": "AA=="})
 	if a.Raw != nil || a.Refusal != nil || !errors.Is(a.Err, awstypes.ErrUnavailable) {

@@ -20,13 +20,14 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/audit/delivery"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/internal/awss3"
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 // testDigests stores the records of five hours in a real store, and lets the AWS CLI and kmsd
 // validate them.
-func testDigests(t *testing.T, store *awss3.Store, env []string, endpoint string) {
+func testDigests(t *testing.T, objects *awss3.Store, env []string, endpoint string) {
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
 		t.Fatal(err)
@@ -40,7 +41,7 @@ func testDigests(t *testing.T, store *awss3.Store, env []string, endpoint string
 		t.Fatal(err)
 	}
 	dir, now := t.TempDir(), time.Date(2026, 12, 1, 22, 10, 0, 0, time.UTC)
-	l, err := audit.Open(audit.Config{Dir: filepath.Join(dir, "audit")})
+	l, err := store.Open(store.Config{Dir: filepath.Join(dir, "audit")})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +58,7 @@ func testDigests(t *testing.T, store *awss3.Store, env []string, endpoint string
 		s, err := delivery.Start(delivery.Config{
 			Name: "bucket", Log: l, Dir: filepath.Join(dir, "audit"), File: filepath.Join(dir, "sent"), Now: func() time.Time { return now }, Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
 			Target: delivery.NewBucket(delivery.BucketConfig{
-				Store: store, Trail: "node-1", Now: func() time.Time { return now }, Account: func() (string, bool) { return account, true },
+				Store: objects, Trail: "node-1", Now: func() time.Time { return now }, Account: func() (string, bool) { return account, true },
 				Key: func(context.Context) (*delivery.DigestKey, error) {
 					return &delivery.DigestKey{Fingerprint: fingerprint, Done: func() {}, Sign: func(message []byte) ([]byte, error) {
 						sum := sha256.Sum256(message)

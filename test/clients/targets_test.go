@@ -15,6 +15,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/audit/delivery"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
@@ -23,7 +24,7 @@ import (
 func TestRsyslog(t *testing.T) {
 	t.Parallel()
 	server, dir := startRsyslog(t), t.TempDir()
-	l, err := audit.Open(audit.Config{Dir: filepath.Join(dir, "audit")})
+	l, err := store.Open(store.Config{Dir: filepath.Join(dir, "audit")})
 	if err != nil {
 		t.Fatal(err)
 	}

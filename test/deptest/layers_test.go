@@ -14,7 +14,7 @@ var layers = []layer{
 	{"pure", "internal/awstypes fsm cluster/lease", "internal/awstypes"},
 	{"base", "internal/…", "internal/…"},
 	{"types", "wire/…", "internal/…"},
-	{"core", "audit audit/nodelogs crypto/… iam iam/sigv4", "internal/… types"},
+	{"core", "audit audit/store audit/nodelogs crypto/… iam iam/sigv4", "internal/… types"},
 	{"features", "audit/… iam/… server/backup server/kmipserver service/kmipapi/kmipcert service/kmsapi/xksclient", "pure base types core features"},
 	{"rules", "cluster/internal/clocks cluster/internal/outage", "pure"},
 	{"replication", "cluster/…", "pure rules base crypto/…"},

@@ -38,14 +38,14 @@ var libraries = map[string][]string{
 	// library is small and fuzzed, bounds lengths before it allocates, and refuses address families
 	// that are not in the specification.
 	"github.com/pires/go-proxyproto":      {"httpapi"},
-	"github.com/prometheus/client_golang": {"server", "httpapi", "service", "cluster", "cluster/gossip", "audit", "audit/nodelogs", "audit/delivery", "internal/apitls", "server/kmipserver", "service/kmsapi/xksclient"},
-	"github.com/klauspost/compress":       {"audit", "audit/nodelogs", "test/kit/canary", "audit/search"},
+	"github.com/prometheus/client_golang": {"server", "httpapi", "service", "cluster", "cluster/gossip", "audit/store", "audit/nodelogs", "audit/delivery", "internal/apitls", "server/kmipserver", "service/kmsapi/xksclient"},
+	"github.com/klauspost/compress":       {"audit/store", "audit/nodelogs", "test/kit/canary", "audit/search"},
 	"github.com/ovh/kmip-go":              {"service/kmipapi", "test/kit/archives", "test/deny"},
 	"github.com/tidwall/btree":            {"fsm"},
 	"go.etcd.io/bbolt":                    {"cluster/raftstore", "audit/usage"},
 	"go.opentelemetry.io/otel":            {"server"},
 	"golang.org/x/crypto":                 {"crypto", "crypto/seal", "cluster/trust", "cmd/kmsd/internal/keycmd", "cmd/kmsd/internal/keyfile"},
-	"golang.org/x/sys":                    {"cmd/kmsd/internal/accesscmd", "cmd/kmsd/internal/child", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/logincmd", "cmd/kmsd/internal/valuecmd", "cmd/kmsd/internal/nodecmd", "test/bench/server", "internal/sys/durable", "server/doctor", "internal/sys/harden", "internal/volume", "cmd/kmsd-pkcs11", "cluster", "cluster/peernet", "audit", "audit/delivery", "server/config", "httpapi", "cmd/kmsd/internal/encryptcmd", "cmd/kmsd/internal/machine"},
+	"golang.org/x/sys":                    {"cmd/kmsd/internal/accesscmd", "cmd/kmsd/internal/child", "cmd/kmsd/internal/cli", "cmd/kmsd/internal/logincmd", "cmd/kmsd/internal/valuecmd", "cmd/kmsd/internal/nodecmd", "test/bench/server", "internal/sys/durable", "server/doctor", "internal/sys/harden", "internal/volume", "cmd/kmsd-pkcs11", "cluster", "cluster/peernet", "audit/store", "audit/delivery", "server/config", "httpapi", "cmd/kmsd/internal/encryptcmd", "cmd/kmsd/internal/machine"},
 	"golang.org/x/net":                    {"cmd/kmsd/internal/machine"},
 	"golang.org/x/oauth2":                 {"cmd/kmsd/internal/logincmd"},
 	"golang.org/x/time":                   {"service", "cmd/kmsd/internal/pod", "cmd/kmsd/internal/encryptcmd/internal/rows", "cmd/kmsd/internal/migratecmd"}, // token buckets

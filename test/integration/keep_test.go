@@ -32,7 +32,7 @@ func TestKeepDirectories(t *testing.T) {
 	commit := strings.TrimSpace(printed(t, ".", "git", "rev-parse", "--short=7", *keepCommit))
 	// With small audit files, a small archive holds compressed ones and a log whose start was
 	// deleted.
-	smallFiles := patched(t, commit, "audit/log.go", "c.MaxFileBytes = defaultMaxFileBytes", "c.MaxFileBytes = 256 << 10")
+	smallFiles := patched(t, commit, "audit/store/log.go", "c.MaxFileBytes = defaultMaxFileBytes", "c.MaxFileBytes = 256 << 10")
 	program := release(t, commit, "-tags", "failpoint", smallFiles)
 	printed(t, sources(t, commit), "go", "build", "-buildvcs=false", "-o", filepath.Dir(program), "./cmd/kmsd-pkcs11")
 	for _, size := range []struct {

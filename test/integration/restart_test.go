@@ -21,7 +21,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/test/kit/sweep"
 	"github.com/kmsd/kmsd/test/kit/testhost"
 )
@@ -208,8 +208,8 @@ func (s *writtenData) awaitCopies(t *testing.T, data string, nodes int) {
 
 // appendLog appends the lines of a log or a copy, up to its end or first gap.
 func appendLog(all []byte, dir string) []byte {
-	oldest, _, _ := audit.Extent(dir) // an error leaves the lines missing
-	r := audit.NewReader(dir, max(oldest, 1)-1)
+	oldest, _, _ := store.Extent(dir) // an error leaves the lines missing
+	r := store.NewReader(dir, max(oldest, 1)-1)
 	defer r.Close()
 	for line, _, err := r.Next(); err == nil; line, _, err = r.Next() {
 		all = append(all, line...)

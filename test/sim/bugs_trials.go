@@ -18,13 +18,13 @@ var trialBugs = []bug{
 	{"deleted-backup-counts", edit{"server/backup_watch.go", "case isUseless || isGone:", "case isUseless || isGone && !BUG:"}},               // past
 	{"old-identity-counts", edit{"fsm/cluster_backupfiles.go", "next.RecipientAdded = t.index", "if !BUG { next.RecipientAdded = t.index }"}}, // past
 	// Audit
-	{"displaced-audit-file-not-noticed", skip("audit/displaced.go", "func (l *Log) isDisplaced() bool", "false")},
-	{"missing-records-not-reported", skip("audit/missing.go", "func (l *Log) Missing() []Missing", "nil")}, // past
-	{"accepted-loss-still-reported", skip("audit/missing.go", "func (v *inventory) dropAccepted()", "")},
+	{"displaced-audit-file-not-noticed", skip("audit/store/displaced.go", "func (l *Log) isDisplaced() bool", "false")},
+	{"missing-records-not-reported", skip("audit/store/missing.go", "func (l *Log) Missing() []Missing", "nil")}, // past
+	{"accepted-loss-still-reported", skip("audit/store/missing.go", "func (v *inventory) dropAccepted()", "")},
 	// Endings
 	{"used-key-deleted-unannounced", edit{"service/adminapi/deadline/finder.go", "lastUsed = use.Time", "if !BUG { lastUsed = use.Time }"}}, // past
 	{"refusals-known-to-one-node", edit{"server/deadline_watch.go", "add(refusal)", "if !BUG { add(refusal) }"}},
 	{"expiry-unannounced", skip("service/adminapi/deadline/finder.go", "func (f *Finder) isNear(expiry int64) bool", "false")}, // past
 	// False alarms
-	{"complete-audit-file-is-missing", edit{"audit/inventory.go", "info.Size() >= s.Size", "info.Size() > s.Size || !BUG && info.Size() == s.Size"}},
+	{"complete-audit-file-is-missing", edit{"audit/store/inventory.go", "info.Size() >= s.Size", "info.Size() > s.Size || !BUG && info.Size() == s.Size"}},
 }

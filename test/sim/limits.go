@@ -8,7 +8,7 @@ import (
 
 // limits are constants of the product that a run of two minutes would never reach.
 var limits = []edit{
-	{"audit/forecast.go", "defaultMaxFileBytes = 64 << 20", "defaultMaxFileBytes = 64 << 10"},
+	{"audit/store/forecast.go", "defaultMaxFileBytes = 64 << 20", "defaultMaxFileBytes = 64 << 10"},
 	{"audit/nodelogs/sampling.go", "busyRate    = 1000", "busyRate = 8"},
 	{"cluster/config.go", "&h.hash: hashEvery", "&h.hash: 10 * time.Second"},
 	// A table keeps each of its 16,384 leaves once it has used it. With -churn it has 16, which fill up within days.

@@ -16,6 +16,7 @@ import (
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/audit/nodelogs"
 	"github.com/kmsd/kmsd/audit/search"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/audit/usage"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/volume"
@@ -46,7 +47,7 @@ type node struct {
 }
 
 type process struct {
-	log     *audit.Log
+	log     *store.Log
 	copies  *nodelogs.Logs
 	counter *usage.Counter
 	ctx     context.Context
@@ -132,7 +133,7 @@ func (c *cluster) start(n *node) {
 	p, logger := new(process), slog.New(slog.DiscardHandler)
 	p.ctx, p.end = context.WithCancel(context.Background())
 	var err error
-	p.log, err = audit.Open(audit.Config{Dir: n.dir, Node: n.id[:1], SyncInterval: time.Hour, MaxFileBytes: 2 << 20})
+	p.log, err = store.Open(store.Config{Dir: n.dir, Node: n.id[:1], SyncInterval: time.Hour, MaxFileBytes: 2 << 20})
 	must(c.t, err)
 	p.copies, err = nodelogs.Open(nodelogs.Config{
 		Own: p.log, Dir: n.dir, Self: n.id, Ask: c.askRecords, Now: time.Now, Logger: logger,

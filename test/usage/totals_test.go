@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/test/kit/sweep"
 	"github.com/kmsd/kmsd/test/kit/testkit"
@@ -82,14 +83,14 @@ func (w *workload) recount(nodes []*node) map[use]uint64 {
 }
 
 func (w *workload) recountLog(dir string) {
-	r := audit.NewReader(dir, 0)
+	r := store.NewReader(dir, 0)
 	defer r.Close()
 	for {
 		line, _, err := r.Next()
 		if err == io.EOF {
 			return
 		}
-		if errors.As(err, new(*audit.GapError)) {
+		if errors.As(err, new(*store.GapError)) {
 			continue
 		}
 		var record struct {

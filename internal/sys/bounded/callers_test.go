@@ -12,7 +12,7 @@ import (
 
 // unlimited has the files of the product that may read without a limit, with the reason.
 var unlimited = map[string]string{
-	"audit/statefiles.go":                               "the node's own state",
+	"audit/store/statefiles.go":                         "the node's own state",
 	"cluster/raftstore/journal_file.go":                 "the node's own state",
 	"cluster/snapstore/meta.go":                         "the node's own state",
 	"audit/search/answer.go":                            "the node's own index",

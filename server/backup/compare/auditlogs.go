@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -114,7 +115,7 @@ const tailSize = 32
 
 // checkLog looks for the first and the last records of a log in the cluster, and if thorough, for all between them.
 func checkLog(ctx context.Context, dir string, thorough bool, search Search) error {
-	oldest, newest, err := audit.Extent(dir)
+	oldest, newest, err := store.Extent(dir)
 	if err != nil || oldest == 0 {
 		return err
 	}
@@ -148,13 +149,13 @@ func checkLog(ctx context.Context, dir string, thorough bool, search Search) err
 }
 
 // checkChain makes the cluster read its records from end back to firstSeq.
-func checkChain(ctx context.Context, firstSeq uint64, end audit.Mark, search Search) error {
+func checkChain(ctx context.Context, firstSeq uint64, end store.Mark, search Search) error {
 	for end.Seq >= firstSeq {
-		page, err := search(ctx, &admin.SearchAuditRequest{VerifyBefore: new(audit.FormatMark(end))})
+		page, err := search(ctx, &admin.SearchAuditRequest{VerifyBefore: new(store.FormatMark(end))})
 		if err != nil {
 			return fmt.Errorf("verifying the cluster's copy, which a node of an earlier release cannot do: %w", err)
 		}
-		start, ok := audit.ParseMark(page.VerifiedAfter)
+		start, ok := store.ParseMark(page.VerifiedAfter)
 		if !ok || start.Seq >= end.Seq {
 			return fmt.Errorf("record %d is missing or damaged on the node that was asked", end.Seq)
 		}
@@ -167,11 +168,11 @@ func checkChain(ctx context.Context, firstSeq uint64, end audit.Mark, search Sea
 // the earlier ones with its hash. Numbers prove nothing, because a restored node reuses them. Nor does the
 // same event, because a new leader records the last writes again.
 // It returns that line, or the zero Mark if the cluster has every event of the log in other lines.
-func checkTail(ctx context.Context, tail []*auditRecord, firstSeq uint64, search Search) (shared audit.Mark, err error) {
+func checkTail(ctx context.Context, tail []*auditRecord, firstSeq uint64, search Search) (shared store.Mark, err error) {
 	for _, r := range slices.Backward(tail) {
 		sameLine, err := r.find(ctx, search)
 		if sameLine {
-			shared, _ = audit.MarkOf([]byte(r.line))
+			shared, _ = store.MarkOf([]byte(r.line))
 		}
 		if err != nil || sameLine || r.seq == firstSeq {
 			return shared, err
@@ -195,11 +196,11 @@ func (r *auditRecord) isStartOrStop() bool {
 // readRecords returns up to count records after a sequence number: the last ones if toEnd is set, and
 // otherwise the first.
 func readRecords(dir string, after uint64, count int, toEnd bool) (records []*auditRecord, err error) {
-	reader := audit.NewReader(dir, after)
+	reader := store.NewReader(dir, after)
 	defer reader.Close()
 	for toEnd || len(records) < count {
 		line, seq, err := reader.Next()
-		if _, gap := errors.AsType[*audit.GapError](err); gap {
+		if _, gap := errors.AsType[*store.GapError](err); gap {
 			continue
 		}
 		if errors.Is(err, io.EOF) {

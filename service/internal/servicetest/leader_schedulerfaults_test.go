@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
@@ -240,7 +241,7 @@ func TestDueWorkWithoutAuditLog(t *testing.T) {
 		s := testkit.Start(t)
 		id := s.NewKey(t)
 		rotateOnDemand(t, s, id)
-		s.AuditLog.HealthErr = audit.ErrUnhealthy
+		s.AuditLog.HealthErr = store.ErrUnhealthy
 		proposed := 0
 		s.Fault = func(fsm.Command) error { proposed++; return nil }
 		stop := runLeader(t, s, s.Service)

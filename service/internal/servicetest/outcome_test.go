@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/test/kit/testkit"
@@ -194,7 +195,7 @@ func TestDeactivatedOnTheLeader(t *testing.T) {
 func TestUnhealthyAuditLog(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
-	s.AuditLog.HealthErr = audit.ErrUnhealthy
+	s.AuditLog.HealthErr = store.ErrUnhealthy
 	proposed := 0
 	s.Fault = func(fsm.Command) error { proposed++; return nil }
 	wantAnswer(t, s.Call(t, testkit.Root, "CreateKey", obj{}), "ServiceUnavailableException", nothingDone)

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 )
 
 // A log of a three-node cluster that gets 100 calls a second.
@@ -82,7 +82,7 @@ func appendRecord(out, line []byte, at time.Time) []byte {
 
 func (l *agedLog) blocks(first, end, size uint64) (out []byte) {
 	for ; first < end; first += size {
-		out = append(out, audit.MakeBlock(l.lines(first, min(first+size, end))).Bytes()...)
+		out = append(out, store.MakeBlock(l.lines(first, min(first+size, end))).Bytes()...)
 	}
 	return out
 }

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/test/kit/realcluster/launcher"
 )
 
@@ -38,7 +38,7 @@ func measureDisk(ctx context.Context, t *trial) (workload, result string, err er
 	for some := range slices.Chunk(records, blockLines) {
 		lines := append(bytes.Join(some, []byte("\n")), '\n')
 		plain += len(lines)
-		copied += len(audit.MakeBlock(lines).Bytes())
+		copied += len(store.MakeBlock(lines).Bytes())
 		compressed += gzipSize(lines)
 	}
 	workload = fmt.Sprintf("%d real calls by %d role sessions on %d keys, with a context for each object", len(records), sessions, trafficKeys)

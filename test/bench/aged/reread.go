@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/audit/search"
+	"github.com/kmsd/kmsd/audit/store"
 )
 
 // measureReread returns what the daily rereading costs for one segment of the index. A node begins with it
@@ -77,7 +77,7 @@ func parseLines(ctx context.Context, dir string) int {
 
 func checkLines(dir string) (count int) {
 	now := time.Now()
-	in := audit.NewReader(dir, 0)
+	in := store.NewReader(dir, 0)
 	defer in.Close()
 	for {
 		if _, _, err := in.Next(); err != nil || !in.ChecksummedBefore(now) {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/test/bench/internal/node"
 )
@@ -137,7 +137,7 @@ func (t *traffic) callRareKey() ([]byte, error) {
 
 // records returns the lines of the sessions' calls from the node's log.
 func (t *traffic) records() (lines [][]byte, err error) {
-	log := audit.NewReader(auditDir(t.node), 0)
+	log := store.NewReader(auditDir(t.node), 0)
 	defer log.Close()
 	for {
 		line, _, err := log.Next()

@@ -17,7 +17,7 @@ import (
 type cut struct{ name, file, line, instead string }
 
 var auditCuts = []cut{
-	{"no-records", "audit/writer.go", "err := l.writeBatch()", "var err error"},
+	{"no-records", "audit/store/writer.go", "err := l.writeBatch()", "var err error"},
 	{"no-index", "audit/search/follower.go", "line, next, err := in.Next()", "line, next, err := []byte(nil), seq, io.EOF"},
 }
 

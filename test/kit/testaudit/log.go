@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
@@ -21,7 +22,7 @@ const (
 // WriteLog writes an audit log with the given records.
 func WriteLog(t *testing.T, dir string, records ...*audit.Record) {
 	t.Helper()
-	l, err := audit.Open(audit.Config{Dir: dir})
+	l, err := store.Open(store.Config{Dir: dir})
 	if err != nil {
 		t.Fatal(err)
 	}

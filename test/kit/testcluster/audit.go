@@ -8,6 +8,7 @@ import (
 	"io"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/test/kit/testkit"
 )
@@ -44,7 +45,7 @@ func (c *Cluster) Events(name string) (out []testkit.JSON) {
 func (c *Cluster) eventsIn(dir, name string) (out []testkit.JSON) {
 	c.t.Helper()
 	const eventType = "AwsServiceEvent"
-	r := audit.NewReader(dir, 0)
+	r := store.NewReader(dir, 0)
 	defer r.Close()
 	for {
 		line, _, err := r.Next()

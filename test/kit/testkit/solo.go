@@ -15,6 +15,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/audit/search"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
@@ -86,7 +87,7 @@ type Solo struct {
 
 // AuditLog is an audit log that can be made to fail.
 type AuditLog struct {
-	*audit.Log
+	*store.Log
 	// Fault, if set, runs before a record is appended, and Append returns its error. HealthErr, if set,
 	// is the error that Healthy returns.
 	Fault     func(*audit.Record) error
@@ -138,7 +139,7 @@ func startSolo(t testing.TB, config *fsm.Config, version uint32) *Solo {
 	check(t, err)
 	check(t, s.Keyring.Load(map[uint32][]byte{1: wrapped}))
 	s.genesis(t, wrapped, config, version)
-	trail, err := audit.Open(audit.Config{Dir: s.AuditDir, Logger: slog.New(slog.DiscardHandler)})
+	trail, err := store.Open(store.Config{Dir: s.AuditDir, Logger: slog.New(slog.DiscardHandler)})
 	check(t, err)
 	s.AuditLog = &AuditLog{Log: trail}
 	t.Cleanup(func() { _ = trail.Close() })

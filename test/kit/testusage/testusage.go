@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/audit/search"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/audit/usage"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -38,7 +38,7 @@ func OpenWith(t testing.TB, cfg usage.Config) *usage.Counter {
 // Feed gives a Counter what it has not had of a log.
 func Feed(t *testing.T, c *usage.Counter, name, dir string) {
 	t.Helper()
-	r := audit.NewReader(dir, c.After(search.Log{Name: name, Dir: dir}))
+	r := store.NewReader(dir, c.After(search.Log{Name: name, Dir: dir}))
 	defer r.Close()
 	for {
 		line, seq, err := r.Next()

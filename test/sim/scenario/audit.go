@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 )
 
 // A receipt is an answered call, which must have an audit record.
@@ -111,7 +111,7 @@ func (w *world) verifyChains(m *machine) {
 		}
 	}
 	for _, dir := range dirs {
-		if _, err := audit.Verify(dir); err != nil {
+		if _, err := store.Verify(dir); err != nil {
 			w.fail("audit: the chain in %s is broken: %v", dir, err)
 		}
 	}
@@ -158,7 +158,7 @@ func (all *records) add(dir string) error {
 
 // readLog visits all readable records, and returns the number of the last one. It leaves gaps to verifyChains.
 func readLog(dir string, visit func(line []byte)) (last uint64, err error) {
-	r := audit.NewReader(dir, 0)
+	r := store.NewReader(dir, 0)
 	defer r.Close()
 	for {
 		switch line, seq, err := r.Next(); {
@@ -167,7 +167,7 @@ func readLog(dir string, visit func(line []byte)) (last uint64, err error) {
 			visit(line)
 		case errors.Is(err, io.EOF):
 			return last, nil
-		case !errors.As(err, new(*audit.GapError)):
+		case !errors.As(err, new(*store.GapError)):
 			return last, err
 		}
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/cluster/gossip"
 	"github.com/kmsd/kmsd/server"
@@ -123,7 +123,7 @@ func (p *process) nodeConfig() server.Config {
 		Host:        p.host(),
 		Log:         m.log(),
 
-		AuditRetention: audit.Retention{Age: m.world.retention},
+		AuditRetention: store.Retention{Age: m.world.retention},
 		AuditTargets:   config.Audit{Stdout: m.world.auditTarget},
 		Stdout:         &m.stdout,
 		Backups:        m.backupConfig(),

@@ -13,7 +13,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
@@ -87,7 +87,7 @@ type auditMember struct {
 // A comparison holds what the members report about their copies of a log.
 type comparison struct {
 	copies  []auditCopy
-	marks   []audit.Mark // the last records of the copies
+	marks   []store.Mark // the last records of the copies
 	without []auditMember
 }
 
@@ -106,7 +106,7 @@ func (c *auditVerifyCmd) Run(ctx context.Context, std *cli.Streams) error {
 			return err
 		}
 	}
-	sum, err := audit.VerifyAfter(c.Dir, append([]audit.Mark{mark}, with.marks...)...)
+	sum, err := store.VerifyAfter(c.Dir, append([]store.Mark{mark}, with.marks...)...)
 	if err != nil {
 		return err
 	}
@@ -174,9 +174,9 @@ func compareWith(members []admin.Member, log string) (out comparison) {
 		before := len(out.copies)
 		for _, has := range m.AuditCopies {
 			hash, err := hex.DecodeString(has.LastHash)
-			if has.MemberID == log && err == nil && len(hash) == len(audit.Mark{}.Hash) {
+			if has.MemberID == log && err == nil && len(hash) == len(store.Mark{}.Hash) {
 				out.copies = append(out.copies, auditCopy{m.MemberID, m.Name, has.LastRecord})
-				out.marks = append(out.marks, audit.Mark{Seq: has.LastRecord, Hash: [32]byte(hash)})
+				out.marks = append(out.marks, store.Mark{Seq: has.LastRecord, Hash: [32]byte(hash)})
 			}
 		}
 		if len(out.copies) == before && m.MemberID != log {
@@ -191,11 +191,11 @@ func hasCopy(m admin.Member, log string) bool {
 }
 
 // mark parses --after.
-func (c *auditVerifyCmd) mark() (mark audit.Mark, err error) {
+func (c *auditVerifyCmd) mark() (mark store.Mark, err error) {
 	if c.After == "" {
 		return mark, nil
 	}
-	mark, ok := audit.ParseMark(c.After)
+	mark, ok := store.ParseMark(c.After)
 	if !ok || mark.Seq == 0 {
 		return mark, &cli.ExitError{Code: cli.ExitUsage, Err: errors.New("--after must be RECORD:HASH, a record number and a hash of 64 hexadecimal digits")}
 	}

@@ -9,13 +9,14 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 )
 
 func TestAuditVerify(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	l, err := audit.Open(audit.Config{Dir: dir})
+	l, err := store.Open(store.Config{Dir: dir})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,7 +18,7 @@ import (
 	awskms "github.com/aws/aws-sdk-go-v2/service/kms"
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/nodecmd"
 	"github.com/kmsd/kmsd/fsm"
@@ -141,7 +141,7 @@ func (c *testCluster) wantRecorded(inAudit func(string) bool) {
 		}
 	}
 	for i := range c.cmd.Nodes {
-		if sum, err := audit.Verify(filepath.Join(server.DevNodeDir(c.cmd.Data, i), "audit")); err != nil || sum.Records == 0 {
+		if sum, err := store.Verify(filepath.Join(server.DevNodeDir(c.cmd.Data, i), "audit")); err != nil || sum.Records == 0 {
 			c.t.Errorf("the audit log of node %d: %d records, %v", i, sum.Records, err)
 		}
 	}

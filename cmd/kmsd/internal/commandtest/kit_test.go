@@ -22,9 +22,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kms/types"
 	"github.com/aws/smithy-go"
 
-	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/audit/store"
 	"github.com/kmsd/kmsd/server"
-	store "github.com/kmsd/kmsd/test/kit/bucket"
+	s3 "github.com/kmsd/kmsd/test/kit/bucket"
 	"github.com/kmsd/kmsd/test/kit/memnet"
 	"github.com/kmsd/kmsd/test/kit/testtext"
 )
@@ -79,7 +79,7 @@ func (c *testCluster) stop() {
 	members := c.Nodes
 	c.Nodes = nil
 	for _, m := range members {
-		if err := m.Stop(ctx); err != nil && !errors.Is(err, audit.ErrClosed) {
+		if err := m.Stop(ctx); err != nil && !errors.Is(err, store.ErrClosed) {
 			c.t.Errorf("stopping a member: %v", err)
 		}
 	}
@@ -171,7 +171,7 @@ func outcomeOf(err error) outcome {
 func serveStore(t *testing.T) map[string]string {
 	t.Helper()
 	env := map[string]string{}
-	for _, v := range store.Serve(t).Env() {
+	for _, v := range s3.Serve(t).Env() {
 		name, value, _ := strings.Cut(v, "=")
 		env[name] = value
 	}
