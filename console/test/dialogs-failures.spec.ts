@@ -4,7 +4,7 @@ import { builtIn, expectFailure, onParameter, onSecret, refuse, rotationEnded } 
 import { expect, review, signIn, test, visit, type Account } from './harness';
 import type { Balancer } from './harness/balancer';
 import { button, choose, createKey, describeKey, openAction, rows, submit } from './keys';
-import { hold, loseResponse } from './policy-faults';
+import { hold, loseResponse, outlastElection } from './policy-faults';
 import { openTab } from './values';
 
 const unknown = 'It is not known whether the change was made';
@@ -265,6 +265,6 @@ test('a change outlasts the node that serves the browser', async ({ page, accoun
   await expect(button(page, 'Cancel')).toBeDisabled();
   await cluster.killLeader();
   write.release();
-  await expect(page.getByText('The description of shop is saved.').first()).toBeVisible();
+  await outlastElection(page, 'Save', 'The description of shop is saved.');
   expect(await describeKey(account.admin, KeyId)).toMatchObject({ Description: 'new' });
 });

@@ -1,10 +1,10 @@
 import type { Page } from '@playwright/test';
 import type { ShareList } from '../src/keys/shares/api';
 import { builtIn, expectFailure, onParameter, onSecret, rotationEnded } from './dialogs';
-import { expect, policy, signIn, test, visit, type Account } from './harness';
+import { expect, policy, signIn, skipTime, test, visit, type Account } from './harness';
 import type { Balancer } from './harness/balancer';
 import { allow, allowAccount, button, createKey, describeKey, openAction, submit } from './keys';
-import { alertWith, loseResponse } from './policy-faults';
+import { alertWith, isCall, loseResponse } from './policy-faults';
 import { openTab } from './values';
 
 /** Submits the open dialog. Its write takes effect, but gets no answer. */
@@ -140,21 +140,35 @@ test('a retry disables or deletes again what somebody else has restored', async 
   expect(await describeKey(admin, KeyId)).toMatchObject({ KeyState: 'PendingDeletion' });
 });
 
+/** A node's answer to a call that it has not tried to apply. */
+const declined = { status: 503, json: { __type: 'ServiceUnavailableException', message: 'Nothing was done.' } };
+
 /** Drops the next call of an operation before it reaches a node, and calls `act` before the page notices. */
-async function dropNext(page: Page, operation: string, act: () => Promise<unknown>): Promise<void> {
+async function dropNext(page: Page, operation: string, act: () => Promise<unknown>, answer: object = declined) {
   let due = true;
   await page.route('/', async (route, request) => {
-    if (!due || !request.headers()['x-amz-target']?.endsWith(operation)) return route.fallback();
+    if (!due || !isCall(request, operation)) return route.fallback();
     due = false;
     await act();
-    return route.fulfill({ status: 502 });
+    return route.fulfill(answer);
   });
 }
+
+test('a write that a node has declined is retried, and has certainly failed in the end', async ({ page, account }) => {
+  const { KeyId } = await createKey(account.admin, 'shop');
+  await signIn(page, account.admin, `/keys/${KeyId}`);
+  await button(page, 'Disable').click();
+  await dropNext(page, 'DisableKey', () => skipTime(page, 60_000));
+  await expectFailure(page, 'Disable key', /The change failed.*Nothing was done/);
+  await dropNext(page, 'DisableKey', () => Promise.resolve());
+  await submit(page, 'Disable key');
+  expect(await describeKey(account.admin, KeyId)).toMatchObject({ KeyState: 'Disabled' });
+});
 
 test("an automatic retry does not undo a colleague's change", async ({ page, account }) => {
   const { client } = account.admin;
   const { KeyId } = await createKey(account.admin, 'shop');
-  const conflict = /It is not known whether.*Somebody else has changed/;
+  const conflict = /(The change failed|The policy was not saved).*Somebody else has changed/;
   await signIn(page, account.admin, `/keys/${KeyId}`);
   await (await openAction(page, 'Edit description')).getByLabel('Description').fill('mine');
   const describe = () => client.kms('UpdateKeyDescription', { KeyId, Description: 'theirs' });
@@ -171,20 +185,38 @@ test("an automatic retry does not undo a colleague's change", async ({ page, acc
   await button(page, 'Save policy').click();
   await expect(alertWith(page, conflict)).toBeVisible();
   expect(JSON.stringify(await client.kms('GetKeyPolicy', { KeyId }))).toContain('Theirs');
+
+  // The cluster would recognize a repeat of DeleteAlias, but the first attempt has not arrived.
+  const other = await createKey(account.admin, 'other');
+  await signIn(page, account.admin, `/keys/${other.KeyId}`);
+  await openTab(page, 'Aliases and tags');
+  await button(page, 'Delete alias/other').click();
+  const move = () => client.kms('UpdateAlias', { AliasName: 'alias/other', TargetKeyId: KeyId });
+  await dropNext(page, 'DeleteAlias', move, { status: 502 });
+  await expectFailure(page, 'Delete alias', /It is not known whether.*Somebody else has changed/);
+  expect(await describeKey(account.admin, 'alias/other')).toMatchObject({ KeyId });
 });
 
-test('an automatic retry accepts its own earlier attempt', async ({ page, balancer, account }) => {
-  await onSecret(account, 'CreateSecret', { SecretString: 'first' });
+test('a retry accepts its own earlier attempt', async ({ page, balancer, account }) => {
+  const { VersionId } = await onSecret<{ VersionId: string }>(account, 'CreateSecret', { SecretString: 'first' });
   await onParameter(account, 'PutParameter', { Value: 'first', Type: 'String' });
   for (const [list, operation] of Object.entries({ secrets: 'PutSecretValue', parameters: 'PutParameter' })) {
     await signIn(page, account.admin, `/${list}/shop`);
     await button(page, 'Store a new value').click();
     await page.getByLabel('New value', { exact: true }).fill('mine');
     balancer.loseNextResponse(operation);
+    // PutParameter has no request token, so only the user repeats it.
+    if (list === 'parameters') await expectFailure(page, 'Store value', 'did not send it again');
     await submit(page, 'Store value');
     await expect(page.getByText('The new value of shop is stored.').first()).toBeVisible();
   }
   expect(await onParameter(account, 'GetParameter')).toMatchObject({ Parameter: { Value: 'mine', Version: 2 } });
+
+  await visit(page, '/secrets/shop?tab=versions');
+  await button(page, `Make current: version ${VersionId}`).click();
+  balancer.loseNextResponse('UpdateSecretVersionStage');
+  await submit(page, 'Make current');
+  expect(await onSecret(account, 'GetSecretValue')).toMatchObject({ SecretString: 'first' });
 });
 
 function denyingAliases(account: Account): string {

@@ -5,7 +5,8 @@ import { createServer } from 'node:tls';
 import { accountMenu, enterKeys, expect, test } from './harness';
 import { localCertificate } from './harness/files';
 import { expectNothingStored, watch } from './harness/guard';
-import { button, createKey, describeKey, shownCommand, submit } from './keys';
+import { button, createKey, describeKey, shownCommand } from './keys';
+import { outlastElection } from './policy-faults';
 
 test('the console works over HTTPS behind a load balancer, and outlasts a node', async ({
   browser,
@@ -30,7 +31,8 @@ test('the console works over HTTPS behind a load balancer, and outlasts a node',
   expect(await shownCommand(page.getByRole('dialog'))).toContain(`--endpoint-url ${origin}`);
 
   await cluster.killLeader();
-  await submit(page, 'Disable key');
+  await button(page, 'Disable key').click();
+  await outlastElection(page, 'Disable key', 'The key payments is disabled.');
   expect((await describeKey(account.admin, KeyId)).KeyState).toBe('Disabled');
   await page.reload();
   await expect(accountMenu(page)).toBeVisible();

@@ -17,6 +17,7 @@ import {
   shownCommand,
   submit,
 } from './keys';
+import { outlastElection } from './policy-faults';
 
 const openTab = (page: Page, name: string) => page.getByRole('tab', { name, exact: true }).click();
 
@@ -50,7 +51,8 @@ test('a key shows its use, and who would miss it', async ({ page, account, clust
   await expect(rows(page.getByRole('dialog'), 'Callers')).toHaveText([/payments-app.*Encrypt, GenerateDataKey17/]);
   await review(page, 'key-disable');
   await cluster.killLeader();
-  await submit(page, 'Disable key');
+  await button(page, 'Disable key').click();
+  await outlastElection(page, 'Disable key', 'The key payments is disabled.');
   expect(await state()).toBe('Disabled');
 
   const deletion = await openAction(page, 'Schedule deletion');

@@ -12,7 +12,7 @@ import {
   storedPolicy,
   submit,
 } from './keys';
-import { alertWith, failChecks, hold, loseResponse } from './policy-faults';
+import { alertWith, failChecks, hold, loseResponse, outlastElection } from './policy-faults';
 import { openTab } from './values';
 
 const deny = (Sid: string, Action: string) => ({ ...allow(Sid, '*', Action), Effect: 'Deny' });
@@ -140,7 +140,7 @@ test('a policy is saved although its node stops after the review', async ({ page
   await expect(button(page, 'Save policy')).toBeVisible();
   await cluster.killLeader();
   await button(page, 'Save policy').click();
-  await expect(page.getByText('The key policy of payments is saved.').first()).toBeVisible();
+  await outlastElection(page, 'Save policy', 'The key policy of payments is saved.');
   expect(await sids(admin, KeyId)).toEqual([root.Sid, 'Mine']);
 });
 

@@ -85,6 +85,8 @@ test('an administrator creates a secret under a key, and changes it', async ({ p
   await review(page, 'secret-create');
   balancer.loseNextResponse('CreateSecret');
   await button(page, 'Create secret').click();
+  await expect(page.getByText('It is not known whether the change was made')).toBeVisible();
+  await button(page, 'Create secret').click();
   await expect(page.getByRole('link', { name: 'alias/payments' })).toBeVisible();
   await expectAbsent(page, 'first-password');
 

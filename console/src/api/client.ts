@@ -1,4 +1,5 @@
 import { isCredentialRejected } from './errors';
+import { isRepeatableOperation, isRepeatableRoute } from './repeatable';
 import { canonicalQuery, type Credential, type HttpRequest } from './sigv4';
 import { send, type BeforeRetry } from './transport';
 import { Xml } from './xml';
@@ -20,6 +21,8 @@ export interface CallOptions {
   invocationId?: string;
   /** Repeats the comparison that preceded a write, because its retries can come much later. */
   beforeRetry?: BeforeRetry;
+  /** Says that a repeat of this write can undo nothing. The default is in repeatable.ts. */
+  repeatable?: boolean;
 }
 
 /** Flattens lists and structures as the Query protocol does. */
@@ -57,7 +60,8 @@ export class Client {
     const target = `${targetPrefixes[service]}.${operation}`;
     const headers = { 'content-type': 'application/x-amz-json-1.1', 'x-amz-target': target };
     const request = { method: 'POST', url: this.url('/'), headers, body: JSON.stringify(input) };
-    return JSON.parse((await this.send(service, request, options)) || '{}') as Output;
+    const repeatable = isRepeatableOperation(service, operation, input);
+    return JSON.parse((await this.send(service, request, { repeatable, ...options })) || '{}') as Output;
   }
 
   /** Calls a service that uses AWS's Query protocol, and returns the result element. */
@@ -65,7 +69,8 @@ export class Client {
     const headers = { 'content-type': 'application/x-www-form-urlencoded' };
     const body = encode({ ...input, Action: action, Version: queryVersions[service] });
     const request = { method: 'POST', url: this.url('/'), headers, body };
-    return Xml.parse(await this.send(service, request, options)).child(`${action}Result`);
+    const repeatable = isRepeatableOperation(service, action, input);
+    return Xml.parse(await this.send(service, request, { repeatable, ...options })).child(`${action}Result`);
   }
 
   /** Calls one of kmsd's own routes. The input of a GET is sent as the query string. */
@@ -77,14 +82,15 @@ export class Client {
       request.headers['content-type'] = 'application/json';
       request.body = JSON.stringify(input);
     }
-    return JSON.parse((await this.send('kmsd', request, options)) || '{}') as Output;
+    const repeatable = isRepeatableRoute(method, path);
+    return JSON.parse((await this.send('kmsd', request, { repeatable, ...options })) || '{}') as Output;
   }
 
   private url(path: string): URL {
     return new URL(path, this.options.endpoint ?? location.origin);
   }
 
-  private async send(service: string, request: HttpRequest, options: CallOptions = {}): Promise<string> {
+  private async send(service: string, request: HttpRequest, options: CallOptions): Promise<string> {
     const { region = this.region, ...rest } = options;
     const signer = this.credential && { credential: this.credential, scope: { region, service } };
     try {

@@ -1,7 +1,9 @@
 /** An error response of the API. The status is 0 if no response arrived. */
 export class ApiError extends Error {
-  /** Is set if an earlier attempt of the same call got no answer. */
-  followsUnanswered = false;
+  /** Is set if this or an earlier attempt of the call may have taken effect. */
+  unanswered: boolean;
+  /** Is set if the call was not retried, because that could undo somebody else's change. */
+  retryWithheld = false;
 
   constructor(
     readonly code: string,
@@ -11,6 +13,8 @@ export class ApiError extends Error {
   ) {
     super(message);
     this.name = 'ApiError';
+    // A node's 503 means that nothing was done. A load balancer may send its own after losing a node in mid-call.
+    this.unanswered = isUnavailable(this) && !['ServiceUnavailable', 'ServiceUnavailableException'].includes(code);
   }
 }
 
@@ -33,7 +37,7 @@ export function isUnavailable(error: unknown): boolean {
 
 /** Reports whether a write that failed may have taken effect. A retry can be refused because it has. */
 export function mayHaveApplied(error: unknown): boolean {
-  return isUnavailable(error) || (error instanceof ApiError && error.followsUnanswered);
+  return error instanceof ApiError && error.unanswered;
 }
 
 /** Reports whether the credential has expired, was deleted, or never existed. */

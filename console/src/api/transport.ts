@@ -19,6 +19,8 @@ export interface Call extends HttpRequest {
   signal?: AbortSignal;
   invocationId?: string;
   beforeRetry?: BeforeRetry;
+  /** Allows a retry after an attempt that may have taken effect. */
+  repeatable?: boolean;
 }
 
 function errorFields(body: string): { code?: string; message?: string } {
@@ -66,8 +68,8 @@ function pause(attempts: number): Promise<void> {
 }
 
 /**
- * Sends a call and returns the body of the response. All attempts have the same invocation ID, by
- * which the cluster recognizes a write that it has already applied.
+ * Sends a call and returns the body of the response. It retries any call that has certainly changed nothing, and
+ * otherwise only a repeatable one. All attempts have the same invocation ID.
  */
 export async function send(call: Call): Promise<string> {
   const headers = { ...call.headers, 'amz-sdk-invocation-id': call.invocationId ?? crypto.randomUUID() };
@@ -78,17 +80,19 @@ export async function send(call: Call): Promise<string> {
     try {
       return await attempt({ ...call, headers: { ...headers, 'amz-sdk-request': `attempt=${attempts}` } }, time);
     } catch (error) {
-      if (error instanceof ApiError) error.followsUnanswered = unanswered;
-      unanswered ||= isUnavailable(error);
-      const retryable = isUnavailable(error) || isThrottled(error) || (error instanceof ApiError && wasSkewed(time));
-      if (!retryable || performance.now() > deadline) throw error;
+      if (!(error instanceof ApiError)) throw error;
+      unanswered ||= error.unanswered;
+      error.unanswered = unanswered;
+      error.retryWithheld = unanswered && !call.repeatable;
+      const retryable = isUnavailable(error) || isThrottled(error) || wasSkewed(time);
+      if (!retryable || error.retryWithheld || performance.now() > deadline) throw error;
     }
     await pause(attempts);
     try {
       await call.beforeRetry?.(unanswered);
     } catch (thrown) {
       const error = thrown instanceof ApiError ? thrown : new ApiError('Conflict', toError(thrown).message, 409);
-      error.followsUnanswered = unanswered;
+      error.unanswered = unanswered;
       throw error;
     }
   }

@@ -76,8 +76,9 @@ export class Lock {
     return this.call('Untag', { TagKeys: [tag] }, signal);
   }
 
+  /** Nobody else sets the same tag, so a repeat undoes nothing. */
   private call(verb: string, input: object, signal?: AbortSignal) {
     const { kind, name } = this.entity;
-    return this.client.query('iam', verb + kind, { ...input, [`${kind}Name`]: name }, { signal });
+    return this.client.query('iam', verb + kind, { ...input, [`${kind}Name`]: name }, { signal, repeatable: true });
   }
 }

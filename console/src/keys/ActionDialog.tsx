@@ -35,7 +35,7 @@ interface Props {
   before?: (write: Write) => Promise<void>;
   /** Replaces `calls` with ones that depend on what `before` has read. */
   currentCalls?: () => Call[];
-  /** Decides whether an unanswered call is sent again. A change that somebody else can reverse needs it. */
+  /** Decides whether submitting again repeats an unanswered call. A change that somebody else can reverse needs it. */
   applied?: Applied;
   /** Is called after each write that has, or may have, taken effect. */
   onWritten?: () => void;

@@ -20,6 +20,8 @@ function advice(error: Error, isRoot: boolean): string | undefined {
   if (isDenied(error) && isRoot) return 'Not even the root user is allowed this. Sign in as a principal that is.';
   if (isDenied(error)) return "Ask your account's administrator for the permission, or sign in as another principal.";
   if (isThrottled(error)) return 'The account has exceeded its request quota. Wait a moment and try again.';
+  if (error instanceof ApiError && error.retryWithheld)
+    return 'The console did not send it again, because that could undo what somebody else has changed since. Check the current state before you try again.';
   if (isUnavailable(error))
     return 'The cluster may have lost its quorum, or your connection may be down. If trying again fails, ask an operator to run kmsd status.';
   return undefined;

@@ -1,0 +1,99 @@
+import type { Page } from '@playwright/test';
+import type { ShareList } from '../src/keys/shares/api';
+import { expectFailure, onParameter, onSecret } from './dialogs';
+import { expect, signIn, test } from './harness';
+import { button, choose, createKey, describeKey, openAction, submit } from './keys';
+import { alertWith, isCall } from './policy-faults';
+import { openTab } from './values';
+
+const withheld = /It is not known whether the change was made.*did not send it again/;
+
+/** Lets the next call of an operation take effect, calls `act`, and then answers as a load balancer would. */
+async function loseAfter(page: Page, operation: string, act: () => Promise<unknown>, status = 502): Promise<void> {
+  let due = true;
+  await page.route('**', async (route, request) => {
+    if (!due || !isCall(request, operation)) return route.fallback();
+    due = false;
+    expect((await route.fetch()).status()).toBe(200);
+    await act();
+    return route.fulfill({ status });
+  });
+}
+
+test('a key that a colleague has disabled stays so, until the user decides', async ({ page, account: { admin } }) => {
+  const { KeyId } = await createKey(admin, 'shop');
+  const disable = () => admin.client.kms('DisableKey', { KeyId });
+  await disable();
+  await signIn(page, admin, `/keys/${KeyId}`);
+  await button(page, 'Enable').click();
+  await loseAfter(page, 'EnableKey', disable);
+  await button(page, 'Enable key').click();
+  await expect(alertWith(page, withheld).or(page.getByText('shop is enabled')).first()).toBeVisible();
+  expect(await describeKey(admin, KeyId)).toMatchObject({ KeyState: 'Disabled' });
+  await submit(page, 'Enable key');
+  expect(await describeKey(admin, KeyId)).toMatchObject({ KeyState: 'Enabled' });
+});
+
+test("an access key stays inactive, also after a load balancer's own 503", async ({ page, account }) => {
+  const { client } = account.admin;
+  const { accessKeyId: AccessKeyId } = await account.createUser('ada');
+  const deactivate = () => client.query('iam', 'UpdateAccessKey', { UserName: 'ada', AccessKeyId, Status: 'Inactive' });
+  await deactivate();
+  await signIn(page, account.admin, '/users/ada');
+  await button(page, `Activate ${AccessKeyId}`).click();
+  await loseAfter(page, 'Action=UpdateAccessKey', deactivate, 503);
+  await expectFailure(page, 'Activate access key', withheld);
+  expect((await client.query('iam', 'ListAccessKeys', { UserName: 'ada' })).text()).toContain('Inactive');
+});
+
+test('a right that a colleague has taken from a new user stays away', async ({ page, account: { admin } }) => {
+  const attached = async () =>
+    (await admin.client.query('iam', 'ListAttachedUserPolicies', { UserName: 'eve' })).list('AttachedPolicies');
+  await signIn(page, admin, '/users');
+  await page.getByRole('link', { name: 'Add a person' }).click();
+  await page.getByLabel('Name', { exact: true }).fill('eve');
+  await choose(page, /^Rights in the whole account/, 'Auditor');
+  await button(page, 'Review').click();
+  await loseAfter(page, 'Action=AttachUserPolicy', async () => {
+    const [policy] = await attached();
+    await admin.client.query('iam', 'DetachUserPolicy', { UserName: 'eve', PolicyArn: policy?.text('PolicyArn') });
+  });
+  await button(page, 'Create user').click();
+  await expect(alertWith(page, withheld)).toBeVisible();
+  expect(await attached()).toEqual([]);
+});
+
+test('what a colleague has restored or deleted stays so', async ({ page, account }) => {
+  await onSecret(account, 'CreateSecret', { SecretString: 'first', Description: 'old' });
+  await signIn(page, account.admin, '/secrets/shop');
+  await (await openAction(page, 'Edit description and key')).getByLabel('Description').fill('new');
+  await loseAfter(page, 'UpdateSecret', () => onSecret(account, 'UpdateSecret', { Description: 'old' }));
+  await expectFailure(page, 'Save', withheld);
+  expect(await onSecret(account, 'DescribeSecret')).toMatchObject({ Description: 'old' });
+  await submit(page, 'Cancel');
+
+  await signIn(page, account.admin, '/parameters');
+  await page.getByRole('link', { name: 'Create parameter' }).first().click();
+  await page.getByLabel('Name', { exact: true }).fill('shop');
+  await page.getByLabel('Value', { exact: true }).fill('first');
+  await loseAfter(page, 'PutParameter', () => onParameter(account, 'DeleteParameter'));
+  await button(page, 'Create parameter').click();
+  await expect(alertWith(page, withheld)).toBeVisible();
+  await expect(onParameter(account, 'GetParameter')).rejects.toMatchObject({ code: 'ParameterNotFound' });
+});
+
+test('a share is sent again, and the cluster skips the repeat', async ({ page, account }) => {
+  const { client } = account.admin;
+  const { KeyId: keyId } = await createKey(account.admin, 'shop');
+  const { arn } = await account.createUser('reader');
+  const removal = { keyId, who: [{ kind: 'user', name: 'reader' }], remove: true };
+  await signIn(page, account.admin, `/keys/${keyId}`);
+  await openTab(page, 'Who can use it');
+  await button(page, 'Share').click();
+  await page.getByRole('dialog').getByLabel('Name or ARN').first().fill(arn);
+  await page.keyboard.press('Tab');
+  await choose(page, /^Share with/, 'User');
+  await loseAfter(page, '/v1/key-shares/change', () => client.admin('POST', '/v1/key-shares/change', removal));
+  await submit(page, 'Share');
+  expect((await client.admin<ShareList>('POST', '/v1/key-shares', { keyId })).shares).toEqual([]);
+});
