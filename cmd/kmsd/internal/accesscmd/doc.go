@@ -13,11 +13,11 @@ package accesscmd
 
 // App is the group of commands.
 type App struct {
-	Create createCmd `cmd:"" help:"Give an application access to keys, secrets and parameters. It prints the application's variables, with a new access key. A pod or CI job gets a role instead." example:"kmsd app create shop --key shop --secret shop/env"`
-	List   listCmd   `cmd:"" help:"List the applications. A terminal and --json also get the age and last use of their credentials." example:"kmsd app list"`
-	Show   showCmd   `cmd:"" help:"Show an application's rights and credentials. It also checks whether another policy refuses the application." example:"kmsd app show shop"`
-	Update updateCmd `cmd:"" help:"Add or remove rights of an application. It can also hand it to a team, or change which pod or CI job may assume its role." example:"kmsd app update shop --parameter-path /shop --remove-secret shop/env"`
-	Rotate rotateCmd `cmd:"" help:"Print a new access key for an application. The old one works until you run this again with --finish." example:"kmsd app rotate shop"`
-	Revoke revokeCmd `cmd:"" help:"End a leak. It deletes all of an application's access keys, or blocks a role's subject, and lists what to replace. The exit code is 1 if the audit log shows role sessions, access keys or grants that outlive the credential. A team's members cannot search that log." example:"kmsd app revoke shop --env-file shop-app.env"`
-	Delete deleteCmd `cmd:"" help:"Delete an application and its credentials. Its keys, secrets and parameters stay." example:"kmsd app delete shop"`
+	Create createCmd `cmd:"" effect:"changes" help:"Give an application access to keys, secrets and parameters. It prints the application's variables, with a new access key. A pod or CI job gets a role instead." example:"kmsd app create shop --key shop --secret shop/env"`
+	List   listCmd   `cmd:"" effect:"reads" help:"List the applications. A terminal and --json also get the age and last use of their credentials." example:"kmsd app list"`
+	Show   showCmd   `cmd:"" effect:"reads" help:"Show an application's rights and credentials. It also checks whether another policy refuses the application." example:"kmsd app show shop"`
+	Update updateCmd `cmd:"" effect:"changes" help:"Add or remove rights of an application. It can also hand it to a team, or change which pod or CI job may assume its role." example:"kmsd app update shop --parameter-path /shop --remove-secret shop/env"`
+	Rotate rotateCmd `cmd:"" effect:"changes" help:"Print a new access key for an application. The old one works until you run this again with --finish." example:"kmsd app rotate shop"`
+	Revoke revokeCmd `cmd:"" effect:"destroys" help:"End a leak. It deletes all of an application's access keys, or blocks a role's subject, and lists what to replace. The exit code is 1 if the audit log shows role sessions, access keys or grants that outlive the credential. A team's members cannot search that log." example:"kmsd app revoke shop --env-file shop-app.env"`
+	Delete deleteCmd `cmd:"" effect:"destroys" help:"Delete an application and its credentials. Its keys, secrets and parameters stay." example:"kmsd app delete shop"`
 }

@@ -11,11 +11,11 @@ import (
 
 // Team is the group of commands.
 type Team struct {
-	Create teamCreate `cmd:"" help:"Create a set of rights for people. Its members are local users, groups at the identity provider, or both." example:"kmsd team create pay --own pay/ --read-secrets shared/"`
-	List   teamList   `cmd:"" help:"List the teams and their members." example:"kmsd team list"`
-	Show   teamShow   `cmd:"" help:"Show a team's rights and members. It also checks whether another policy refuses the team." example:"kmsd team show shop"`
-	Update teamUpdate `cmd:"" help:"Add or remove rights, groups and required claims of a team. For local members, use kmsd user update." example:"kmsd team update shop --group shop-developers"`
-	Delete teamDelete `cmd:"" help:"Delete a team and end its sessions. Its users, keys, secrets and parameters stay." example:"kmsd team delete shop"`
+	Create teamCreate `cmd:"" effect:"changes" help:"Create a set of rights for people. Its members are local users, groups at the identity provider, or both." example:"kmsd team create pay --own pay/ --read-secrets shared/"`
+	List   teamList   `cmd:"" effect:"reads" help:"List the teams and their members." example:"kmsd team list"`
+	Show   teamShow   `cmd:"" effect:"reads" help:"Show a team's rights and members. It also checks whether another policy refuses the team." example:"kmsd team show shop"`
+	Update teamUpdate `cmd:"" effect:"changes" help:"Add or remove rights, groups and required claims of a team. For local members, use kmsd user update." example:"kmsd team update shop --group shop-developers"`
+	Delete teamDelete `cmd:"" effect:"destroys" help:"Delete a team and end its sessions. Its users, keys, secrets and parameters stay." example:"kmsd team delete shop"`
 }
 
 // loadGroup reads a team's IAM group into a.group and a.members, and returns the members.

@@ -13,16 +13,16 @@ import (
 
 // User is the group of commands.
 type User struct {
-	Create  userCreate  `cmd:"" help:"Give a person access. It prints an invitation or their variables, which kmsd login can save." example:"kmsd user create bob --team shop --invite"`
-	List    userList    `cmd:"" help:"List the local users. A terminal and --json also get the age and last use of their access keys. People who use single sign-on are not stored." example:"kmsd user list"`
-	Show    userShow    `cmd:"" help:"Show a user's teams and access keys." example:"kmsd user show bob"`
-	Update  userUpdate  `cmd:"" help:"Change a user's teams or rights." example:"kmsd user update bob --team billing --remove-team shop"`
-	Rotate  userRotate  `cmd:"" help:"Print a new access key for a user. The old one works until you run this again with --finish." example:"kmsd user rotate bob"`
-	Delete  userDelete  `cmd:"" help:"Delete a user and end their sessions. It lists the values to rotate, and what it could not end." example:"kmsd user delete bob"`
-	Block   userBlock   `cmd:"" help:"End the access of a person who uses single sign-on. It lists the values to rotate, and what it could not end." example:"kmsd user block carol@example.com"`
-	Report  userReport  `cmd:"" help:"List what a person knows, what they have set up, and what stops working without them. It also works after they have left." example:"kmsd user report carol@example.com"`
-	Unblock userUnblock `cmd:"" help:"Let a blocked person sign in again." example:"kmsd user unblock carol@example.com"`
-	Blocked userBlocked `cmd:"" help:"List the blocked people." example:"kmsd user blocked"`
+	Create  userCreate  `cmd:"" effect:"changes" help:"Give a person access. It prints an invitation or their variables, which kmsd login can save." example:"kmsd user create bob --team shop --invite"`
+	List    userList    `cmd:"" effect:"reads" help:"List the local users. A terminal and --json also get the age and last use of their access keys. People who use single sign-on are not stored." example:"kmsd user list"`
+	Show    userShow    `cmd:"" effect:"reads" help:"Show a user's teams and access keys." example:"kmsd user show bob"`
+	Update  userUpdate  `cmd:"" effect:"changes" help:"Change a user's teams or rights." example:"kmsd user update bob --team billing --remove-team shop"`
+	Rotate  userRotate  `cmd:"" effect:"changes" help:"Print a new access key for a user. The old one works until you run this again with --finish." example:"kmsd user rotate bob"`
+	Delete  userDelete  `cmd:"" effect:"destroys" help:"Delete a user and end their sessions. It lists the values to rotate, and what it could not end." example:"kmsd user delete bob"`
+	Block   userBlock   `cmd:"" effect:"destroys" help:"End the access of a person who uses single sign-on. It lists the values to rotate, and what it could not end." example:"kmsd user block carol@example.com"`
+	Report  userReport  `cmd:"" effect:"reads" help:"List what a person knows, what they have set up, and what stops working without them. It also works after they have left." example:"kmsd user report carol@example.com"`
+	Unblock userUnblock `cmd:"" effect:"changes" help:"Let a blocked person sign in again." example:"kmsd user unblock carol@example.com"`
+	Blocked userBlocked `cmd:"" effect:"reads" help:"List the blocked people." example:"kmsd user blocked"`
 }
 
 type userRotate struct {

@@ -34,8 +34,8 @@ func (l *localNode) run(std *cli.Streams, call func(*adminclient.Client) (wire.R
 
 // StaleReads is "kmsd stale-reads".
 type StaleReads struct {
-	Start staleStart `cmd:"" help:"Let this node decrypt and serve secrets while it has no quorum, also after a restart. It then ignores revocations that it has missed. Run it on the node." example:"kmsd stale-reads start --for 4h"`
-	Stop  staleStop  `cmd:"" help:"End this node's stale reads. The cluster's setting applies again after its next contact with a leader. Run it on the node." example:"kmsd stale-reads stop"`
+	Start staleStart `cmd:"" effect:"changes" help:"Let this node decrypt and serve secrets while it has no quorum, also after a restart. It then ignores revocations that it has missed. Run it on the node." example:"kmsd stale-reads start --for 4h"`
+	Stop  staleStop  `cmd:"" effect:"destroys" help:"End this node's stale reads. The cluster's setting applies again after its next contact with a leader. Run it on the node." example:"kmsd stale-reads stop"`
 }
 
 type staleStart struct {

@@ -14,7 +14,7 @@ import (
 
 // RootCredential groups the commands on the operator account's root credential.
 type RootCredential struct {
-	Reset rootResetCmd `cmd:"" help:"Create a new access key for the operator account's root user and revoke the old ones. For other accounts, use kmsd account reset-root." example:"kmsd root-credential reset"`
+	Reset rootResetCmd `cmd:"" effect:"destroys" help:"Create a new access key for the operator account's root user and revoke the old ones. For other accounts, use kmsd account reset-root." example:"kmsd root-credential reset"`
 }
 
 // rootResetCmd is "kmsd root-credential reset".

@@ -16,9 +16,9 @@ import (
 
 // Token groups the commands on join tokens.
 type Token struct {
-	Create tokenCreateCmd `cmd:"" help:"Create a join token for new nodes. Keep it secret: a node that joins can read every key." example:"kmsd token create --ttl 10m --cidr 10.0.0.12/32"`
-	List   tokenListCmd   `cmd:"" help:"List the join tokens that are still valid, without their secrets." example:"kmsd token list"`
-	Revoke tokenRevokeCmd `cmd:"" help:"Revoke a join token. Nodes that have already joined with it remain members." example:"kmsd token revoke abcdefgh234567ij"`
+	Create tokenCreateCmd `cmd:"" effect:"changes" help:"Create a join token for new nodes. Keep it secret: a node that joins can read every key." example:"kmsd token create --ttl 10m --cidr 10.0.0.12/32"`
+	List   tokenListCmd   `cmd:"" effect:"reads" help:"List the join tokens that are still valid, without their secrets." example:"kmsd token list"`
+	Revoke tokenRevokeCmd `cmd:"" effect:"destroys" help:"Revoke a join token. Nodes that have already joined with it remain members." example:"kmsd token revoke abcdefgh234567ij"`
 }
 
 // tokenCreateCmd is "kmsd token create".

@@ -17,11 +17,11 @@ import (
 
 // XKS groups the commands on key stores.
 type XKS struct {
-	Create xksCreateCmd `cmd:"" help:"Create a key store through which AWS KMS can use keys of the calling account. Prints the URI path prefix and the credential for AWS KMS; the secret is shown only once." example:"kmsd xks create archive --key arn:aws:kms:eu-west-1:123456789012:key/1234abcd-12ab-34cd-56ef-1234567890ab"`
-	List   xksListCmd   `cmd:"" help:"List the account's key stores and when each credential was last used. Secrets are not shown." example:"kmsd xks list"`
-	Set    xksSetCmd    `cmd:"" help:"Change which keys AWS KMS may use through a key store, and for whom. Omitted flags keep their current values." example:"kmsd xks set archive --region eu-west-1 --rate 1800"`
-	Rotate xksRotateCmd `cmd:"" help:"Rotate a key store's credential in two steps. Run it once to create the new credential, and again with --finish after updating AWS KMS; both credentials are valid in between." example:"kmsd xks rotate archive"`
-	Delete xksDeleteCmd `cmd:"" help:"Delete a key store, so that AWS KMS can no longer use its keys. The keys themselves are kept." example:"kmsd xks delete archive"`
+	Create xksCreateCmd `cmd:"" effect:"changes" help:"Create a key store through which AWS KMS can use keys of the calling account. Prints the URI path prefix and the credential for AWS KMS; the secret is shown only once." example:"kmsd xks create archive --key arn:aws:kms:eu-west-1:123456789012:key/1234abcd-12ab-34cd-56ef-1234567890ab"`
+	List   xksListCmd   `cmd:"" effect:"reads" help:"List the account's key stores and when each credential was last used. Secrets are not shown." example:"kmsd xks list"`
+	Set    xksSetCmd    `cmd:"" effect:"changes" help:"Change which keys AWS KMS may use through a key store, and for whom. Omitted flags keep their current values." example:"kmsd xks set archive --region eu-west-1 --rate 1800"`
+	Rotate xksRotateCmd `cmd:"" effect:"changes" help:"Rotate a key store's credential in two steps. Run it once to create the new credential, and again with --finish after updating AWS KMS; both credentials are valid in between." example:"kmsd xks rotate archive"`
+	Delete xksDeleteCmd `cmd:"" effect:"destroys" help:"Delete a key store, so that AWS KMS can no longer use its keys. The keys themselves are kept." example:"kmsd xks delete archive"`
 }
 
 // keyStoreName is embedded by the commands on one key store.

@@ -22,9 +22,9 @@ import (
 
 // Audit groups the commands on the audit log.
 type Audit struct {
-	Search auditSearchCmd `cmd:"" help:"Search the audit logs of all nodes, newest record first. Prints a table on a terminal, and JSON lines otherwise. Without the operators' permission, it searches your own account and Region." example:"kmsd audit search --key orders --since yesterday"`
-	Tail   auditTailCmd   `cmd:"" help:"Show the latest audit records of all nodes and follow new ones. Run it on a node." example:"kmsd audit tail --refused"`
-	Verify auditVerifyCmd `cmd:"" help:"Verify an audit log's hash chain. The exit code is 0 only if it is intact. Whoever can write to the log can truncate it or recompute the chain, so only --members, --after or a bucket's signed digests show deliberate changes. In a bucket, only files that are listed in a digest are verified." example:"kmsd audit verify /var/lib/kmsd/audit"`
+	Search auditSearchCmd `cmd:"" effect:"reads" help:"Search the audit logs of all nodes, newest record first. Prints a table on a terminal, and JSON lines otherwise. Without the operators' permission, it searches your own account and Region." example:"kmsd audit search --key orders --since yesterday"`
+	Tail   auditTailCmd   `cmd:"" effect:"reads" help:"Show the latest audit records of all nodes and follow new ones. Run it on a node." example:"kmsd audit tail --refused"`
+	Verify auditVerifyCmd `cmd:"" effect:"reads" help:"Verify an audit log's hash chain. The exit code is 0 only if it is intact. Whoever can write to the log can truncate it or recompute the chain, so only --members, --after or a bucket's signed digests show deliberate changes. In a bucket, only files that are listed in a digest are verified." example:"kmsd audit verify /var/lib/kmsd/audit"`
 }
 
 // auditVerifyCmd is "kmsd audit verify". It asks a node only with --members.

@@ -21,9 +21,9 @@ import (
 
 // Backup groups the commands on backups.
 type Backup struct {
-	Create     backupCreateCmd     `cmd:"" default:"withargs" help:"Write the cluster's complete state to a file, encrypted to the recovery identity. The cluster keeps serving requests." example:"kmsd backup create -o kmsd-2026-12-24.backup"`
-	Recipients backupRecipientsCmd `cmd:"" help:"Replace the list of age public keys that future backups are encrypted to. Include the public key of the recovery identity if it should still open them. Removing one needs --rotate-root or --keep-root." example:"kmsd backup recipients YOUR-PUBLIC-KEY --rotate-root"`
-	Compare    backupCompareCmd    `cmd:"" help:"List the keys, values and revocations that a backup or a stopped node has and the running cluster lacks. This changes nothing. The exit code is 0 only if the source can be discarded." example:"kmsd backup compare kmsd-2026-12-24.backup --recovery-identity recovery.txt"`
+	Create     backupCreateCmd     `cmd:"" effect:"changes" default:"withargs" help:"Write the cluster's complete state to a file, encrypted to the recovery identity. The cluster keeps serving requests." example:"kmsd backup create -o kmsd-2026-12-24.backup"`
+	Recipients backupRecipientsCmd `cmd:"" effect:"destroys" help:"Replace the list of age public keys that future backups are encrypted to. Include the public key of the recovery identity if it should still open them. Removing one needs --rotate-root or --keep-root." example:"kmsd backup recipients YOUR-PUBLIC-KEY --rotate-root"`
+	Compare    backupCompareCmd    `cmd:"" effect:"reads" help:"List the keys, values and revocations that a backup or a stopped node has and the running cluster lacks. This changes nothing. The exit code is 0 only if the source can be discarded." example:"kmsd backup compare kmsd-2026-12-24.backup --recovery-identity recovery.txt"`
 	Verify     backupVerifyCmd     `cmd:"" help:"Verify that a backup is complete and that every key, secret and parameter in it can be decrypted. This changes nothing and does not need a cluster." example:"kmsd backup verify kmsd-2026-12-24.backup --recovery-identity recovery.txt"`
 }
 

@@ -17,7 +17,7 @@ func TestClientTreeFollowsTheWholeTree(t *testing.T) {
 		names = append(names, strings.ToLower(field.Name))
 		whole, _ := reflect.TypeFor[commandTree]().FieldByName(field.Name)
 		doesLess := field.Name == "Run" || field.Name == "Whoami"
-		if field.Type != whole.Type || (field.Tag != whole.Tag && !doesLess) {
+		if field.Type != whole.Type || field.Tag.Get("effect") != whole.Tag.Get("effect") || (field.Tag != whole.Tag && !doesLess) {
 			t.Errorf("%s differs between the trees", field.Name)
 		}
 	}

@@ -7,14 +7,14 @@ import (
 
 // clientTree is the command line on Windows.
 type clientTree struct {
-	Login       logincmd.Login       `cmd:"" help:"Save a cluster's URL, its CA and your credential as an AWS profile. With --sso, you sign in at the identity provider. Otherwise an invitation or an access key comes from the terminal, standard input or the environment." example:"kmsd login https://kms.example.com"`
-	Logout      logincmd.Logout      `cmd:"" help:"Delete the sign-in or the access key that kmsd login has saved. The profile keeps its URL and CA." example:"kmsd logout"`
-	Credentials logincmd.Credentials `cmd:"" help:"Print the session of kmsd login --sso as JSON, and renew it when needed. AWS's tools run this as the profile's credential_process." example:"kmsd credentials --profile kmsd"`
-	Whoami      logincmd.Whoami      `cmd:"" help:"Show the endpoint, principal and Region in use, and where each came from." example:"kmsd whoami"`
-	Console     logincmd.Console     `cmd:"" help:"Print a link that signs you in to the web console with your own rights. It works once, for five minutes." example:"kmsd console --endpoint https://kms.example.com"`
+	Login       logincmd.Login       `cmd:"" effect:"changes" help:"Save a cluster's URL, its CA and your credential as an AWS profile. With --sso, you sign in at the identity provider. Otherwise an invitation or an access key comes from the terminal, standard input or the environment." example:"kmsd login https://kms.example.com"`
+	Logout      logincmd.Logout      `cmd:"" effect:"destroys" help:"Delete the sign-in or the access key that kmsd login has saved. The profile keeps its URL and CA." example:"kmsd logout"`
+	Credentials logincmd.Credentials `cmd:"" effect:"reads" help:"Print the session of kmsd login --sso as JSON, and renew it when needed. AWS's tools run this as the profile's credential_process." example:"kmsd credentials --profile kmsd"`
+	Whoami      logincmd.Whoami      `cmd:"" effect:"reads" help:"Show the endpoint, principal and Region in use, and where each came from." example:"kmsd whoami"`
+	Console     logincmd.Console     `cmd:"" effect:"reads" help:"Print a link that signs you in to the web console with your own rights. It works once, for five minutes." example:"kmsd console --endpoint https://kms.example.com"`
 	Secret      valuecmd.Secret      `cmd:"" help:"Store, read and roll back secrets."`
 	Parameter   valuecmd.Parameter   `cmd:"" help:"Store and read parameters."`
-	Run         valuecmd.Run         `cmd:"" help:"Start a program with secrets as variables. Nothing starts if a value is missing or empty." example:"kmsd run --secret shop/env -- npm start"`
+	Run         valuecmd.Run         `cmd:"" effect:"reads" help:"Start a program with secrets as variables. Nothing starts if a value is missing or empty." example:"kmsd run --secret shop/env -- npm start"`
 	Version     versionCmd           `cmd:"" help:"Print the version." example:"kmsd version --json"`
 }
 

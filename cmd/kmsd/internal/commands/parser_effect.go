@@ -17,38 +17,9 @@ const (
 	destroying               // it is refused: the command deletes, disables, erases or rolls back
 )
 
-// commandEffects has every command with one of targetFlags, except api. flagEffects can raise the effect.
-var commandEffects = map[effect][]string{
-	reading: {
-		"account list", "age plugin", "app list", "app show", "audit search", "audit tail", "audit verify",
-		"backup compare", "ca", "config check", "config get", "console", "credentials", "csr", "decrypt",
-		"disk key", "disk serve", "doctor", "encrypt", "explain", "k8s-plugin",
-		"key list", "key policy", "key public", "key show", "kmip ca", "kmip client list", "kmip object list",
-		"members", "parameter get", "parameter list", "policy review", "run",
-		"secret diff", "secret get", "secret history", "secret list", "sign", "ssh-agent", "sso show", "status",
-		"team list", "team show", "token list", "usage", "user blocked", "user list", "user report", "user show",
-		"verify", "whoami", "xks list",
-	},
-	changing: {
-		"account create", "app create", "app rotate", "app update", "backup create", "config set",
-		"dev", "disk enroll", "disk rekey", "init", "join",
-		"key alias", "key create", "key enable", "key import", "key move-values", "key reset-agreement",
-		"key rotate", "key rotate-managed", "key share", "key undelete", "key update",
-		"kmip client create", "kmip client renew", "kmip object create", "kmip rotate-ca", "kubernetes run",
-		"login", "migrate aws", "migrate vault", "parameter put", "policy refresh", "restore-agreement", "rewrap", "rotate-ca", "rotate-root",
-		"seal change", "secret put", "secret rotate", "secret undelete", "server", "setup", "sso setup", "stale-reads start",
-		"team create", "team update", "token create", "unfence", "unseal",
-		"user create", "user rotate", "user unblock", "user update", "xks create", "xks rotate", "xks set",
-	},
-	destroying: {
-		"account close", "account purge", "account reset-root", "account revoke-sessions", "app delete", "app revoke",
-		"backup recipients", "key delete", "key disable", "key reset-policy", "key retire-material", "key unshare", "kmip client revoke",
-		"kubernetes recover", "kubernetes restore", "leave", "logout", "parameter delete",
-		"recover", "remove-peer", "repair-time", "restore", "resume", "root-credential reset", "rotate-recovery",
-		"secret delete", "secret rollback", "sso remove", "stale-reads stop", "team delete", "token revoke",
-		"user block", "user delete", "xks delete",
-	},
-}
+// effects has the values of the tag "effect", which every command with one of targetFlags has, except api.
+// flagEffects can raise the effect.
+var effects = map[string]effect{"reads": reading, "changes": changing, "destroys": destroying}
 
 // flagEffects has the flags that raise a command's effect, by their first word, as in --remove-alias.
 // An entry that begins with a command applies only to that one.
@@ -78,12 +49,7 @@ func effectOf(parsed *kong.Context) effect {
 		return effectOfOperation(api.OperationName())
 	}
 	command := parsed.Selected().Path()
-	result := reading
-	for listed, commands := range commandEffects {
-		if slices.Contains(commands, command) {
-			result = listed
-		}
-	}
+	result := effects[parsed.Selected().Tag.Get("effect")]
 	for _, flag := range parsed.Flags() {
 		if !flag.Target.IsZero() {
 			word, _, _ := strings.Cut(flag.Name, "-")

@@ -41,32 +41,26 @@ func targetFlagsOf(command *kong.Node) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return !commandtest.HasFlag(command, name) })
 }
 
+// commandsWithTargets leaves out api, whose effect depends on its operation.
+func commandsWithTargets() []*kong.Node {
+	return slices.DeleteFunc(Model().Leaves(false), func(command *kong.Node) bool {
+		return len(targetFlagsOf(command)) == 0 || command.Path() == "api"
+	})
+}
+
 func TestEveryCommandWithATargetHasAnEffect(t *testing.T) {
 	t.Parallel()
-	listed := map[string][]effect{"api": {changing}}
-	for e, commands := range commandEffects {
-		for _, command := range commands {
-			listed[command] = append(listed[command], e)
-		}
-	}
-	for _, command := range Model().Leaves(false) {
-		if len(targetFlagsOf(command)) == 0 {
-			continue
-		}
+	for _, command := range commandsWithTargets() {
 		name := command.Path()
 		declared, hasReach := command.Target.Addr().Interface().(target.Command)
-		switch effects := listed[name]; {
-		case len(effects) != 1:
-			t.Errorf("kmsd %s must be in commandEffects once", name)
-		case commandtest.Destructive.MatchString(name) && effects[0] != destroying:
+		switch got, ok := effects[command.Tag.Get("effect")]; {
+		case !ok:
+			t.Errorf(`kmsd %s needs the tag effect, with "reads", "changes" or "destroys"`, name)
+		case commandtest.Destructive.MatchString(name) && got != destroying:
 			t.Errorf("kmsd %s destroys something, by its name", name)
-		case hasReach && declared.Reach().Has(target.Changes) && effects[0] == reading:
+		case hasReach && declared.Reach().Has(target.Changes) && got == reading:
 			t.Errorf("kmsd %s changes something, by its reach", name)
 		}
-		delete(listed, name)
-	}
-	if len(listed) > 0 {
-		t.Errorf("these are no commands with a target: %v", listed)
 	}
 }
 
@@ -94,21 +88,16 @@ func TestServersAreCommands(t *testing.T) {
 func TestEmptyTargetsOfEveryCommand(t *testing.T) {
 	sweep.Long(t)
 	t.Parallel()
-	commands := Model().Leaves(false)
-	for want, names := range commandEffects {
-		for _, command := range commands {
-			if !slices.Contains(names, command.Path()) {
-				continue
+	for _, command := range commandsWithTargets() {
+		want := effects[command.Tag.Get("effect")]
+		for _, flag := range targetFlagsOf(command) {
+			line := command.Path() + " --" + flag + "="
+			isAlwaysRefused := slices.Contains(strings.Fields(needsValue[command.Path()]), flag)
+			if got := treatedAs(t, line); got != want && !isAlwaysRefused {
+				t.Errorf("%s: got effect %d, want %d", line, got, want)
 			}
-			for _, flag := range targetFlagsOf(command) {
-				line := command.Path() + " --" + flag + "="
-				isAlwaysRefused := slices.Contains(strings.Fields(needsValue[command.Path()]), flag)
-				if got := treatedAs(t, line); got != want && !isAlwaysRefused {
-					t.Errorf("%s: got effect %d, want %d", line, got, want)
-				}
-				if treatedAs(t, line+"a") != reading {
-					t.Errorf("%sa counts as empty", line)
-				}
+			if treatedAs(t, line+"a") != reading {
+				t.Errorf("%sa counts as empty", line)
 			}
 		}
 	}

@@ -18,7 +18,7 @@ import (
 type Age struct {
 	Recipient AgeRecipient `cmd:"" help:"Print the age recipient of a KMS key." example:"kmsd age recipient --key alias/app >recipient.txt"`
 	Identity  AgeIdentity  `cmd:"" help:"Print an age identity that decrypts with KMS. It contains no secret." example:"kmsd age identity --account 123456789012 >identity.txt"`
-	Plugin    AgePlugin    `cmd:"" hidden:"" help:"Speak age's plugin protocol. age runs this through the link age-plugin-kmsd." example:"kmsd age plugin identity-v1"`
+	Plugin    AgePlugin    `cmd:"" effect:"reads" hidden:"" help:"Speak age's plugin protocol. age runs this through the link age-plugin-kmsd." example:"kmsd age plugin identity-v1"`
 }
 
 // Arguments returns the arguments to parse, given the program's name and arguments. Under the name

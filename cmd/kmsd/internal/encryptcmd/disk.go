@@ -14,11 +14,11 @@ import (
 
 // Disk is "kmsd disk".
 type Disk struct {
-	Enroll DiskEnroll `cmd:"" help:"Add a key slot that a KMS key unlocks to a LUKS2 volume, and test it. Existing passphrases are kept. With --name, create a key file for ZFS or scripts instead." example:"kmsd disk enroll /dev/vdb --key alias/disks"`
-	Rekey  DiskRekey  `cmd:"" help:"Replace a volume's KMS key slot with a new one, optionally under another KMS key. The data is not re-encrypted." example:"kmsd disk rekey /dev/vdb --key alias/disks-2027"`
+	Enroll DiskEnroll `cmd:"" effect:"changes" help:"Add a key slot that a KMS key unlocks to a LUKS2 volume, and test it. Existing passphrases are kept. With --name, create a key file for ZFS or scripts instead." example:"kmsd disk enroll /dev/vdb --key alias/disks"`
+	Rekey  DiskRekey  `cmd:"" effect:"changes" help:"Replace a volume's KMS key slot with a new one, optionally under another KMS key. The data is not re-encrypted." example:"kmsd disk rekey /dev/vdb --key alias/disks-2027"`
 	Remove DiskRemove `cmd:"" help:"Remove a volume's KMS key slot, after checking that a recovery passphrase opens the volume. KMS is not called." example:"kmsd disk remove /dev/vdb"`
-	Key    DiskKey    `cmd:"" help:"Write the key of a volume or key file to a pipe, as 64 hexadecimal digits without a newline." example:"kmsd disk key /etc/kmsd/tank.key --name tank | zfs load-key tank"`
-	Serve  DiskServe  `cmd:"" help:"Answer one request of systemd-cryptsetup on the socket that is standard input. kmsd-disk.socket runs this command." example:"kmsd disk serve --wait 5m"`
+	Key    DiskKey    `cmd:"" effect:"reads" help:"Write the key of a volume or key file to a pipe, as 64 hexadecimal digits without a newline." example:"kmsd disk key /etc/kmsd/tank.key --name tank | zfs load-key tank"`
+	Serve  DiskServe  `cmd:"" effect:"reads" help:"Answer one request of systemd-cryptsetup on the socket that is standard input. kmsd-disk.socket runs this command." example:"kmsd disk serve --wait 5m"`
 }
 
 // DiskDevice is embedded by the commands that take a volume.

@@ -19,27 +19,27 @@ import (
 
 // Commands is "kmsd key".
 type Commands struct {
-	Create   createCmd   `cmd:"" help:"Create a key with the alias alias/NAME." example:"kmsd key create shop"`
-	Alias    aliasCmd    `cmd:"" help:"Give an existing key the alias alias/NAME, or move that alias from another key." example:"kmsd key alias 1234abcd-12ab-34cd-56ef-1234567890ab shop"`
-	Show     showCmd     `cmd:"" help:"Show a key, who can use it, its last use and rotation, its recent callers, and what is stored under it." example:"kmsd key show shop"`
-	Update   updateCmd   `cmd:"" help:"Change a key's description or tags, or remove an alias." example:"kmsd key update shop --tag team=pay"`
-	Policy   policyCmd   `cmd:"" help:"Print a key's policy, or replace it." example:"kmsd key policy shop >policy.json"`
-	Share    shareCmd    `cmd:"" help:"Let users, teams, applications or other accounts use or manage a key. The exit code is 1 if their access then differs from the share." example:"kmsd key share backups --app nightly --only encrypt"`
-	Unshare  unshareCmd  `cmd:"" help:"Take a share back. The exit code is 1 if access remains by other means, which it names." example:"kmsd key unshare shop --user bob"`
-	Rotate   rotateCmd   `cmd:"" help:"Give a key new material, now or regularly. Old ciphertexts still decrypt." example:"kmsd key rotate shop --every 90d"`
-	Disable  disableCmd  `cmd:"" help:"Stop all use of a key until it is enabled." example:"kmsd key disable shop"`
-	Enable   enableCmd   `cmd:"" help:"Allow the use of a disabled key." example:"kmsd key enable shop"`
-	Delete   deleteCmd   `cmd:"" help:"Disable a key, and destroy it after a waiting period." example:"kmsd key delete shop"`
-	Undelete undeleteCmd `cmd:"" help:"Cancel a key's deletion. It stays disabled." example:"kmsd key undelete shop"`
-	Import   importCmd   `cmd:"" help:"Create a key from your own material." example:"kmsd key import legacy private.pem"`
-	Public   publicCmd   `cmd:"" help:"Print a public key as PEM." example:"kmsd key public release -o release.pem"`
+	Create   createCmd   `cmd:"" effect:"changes" help:"Create a key with the alias alias/NAME." example:"kmsd key create shop"`
+	Alias    aliasCmd    `cmd:"" effect:"changes" help:"Give an existing key the alias alias/NAME, or move that alias from another key." example:"kmsd key alias 1234abcd-12ab-34cd-56ef-1234567890ab shop"`
+	Show     showCmd     `cmd:"" effect:"reads" help:"Show a key, who can use it, its last use and rotation, its recent callers, and what is stored under it." example:"kmsd key show shop"`
+	Update   updateCmd   `cmd:"" effect:"changes" help:"Change a key's description or tags, or remove an alias." example:"kmsd key update shop --tag team=pay"`
+	Policy   policyCmd   `cmd:"" effect:"reads" help:"Print a key's policy, or replace it." example:"kmsd key policy shop >policy.json"`
+	Share    shareCmd    `cmd:"" effect:"changes" help:"Let users, teams, applications or other accounts use or manage a key. The exit code is 1 if their access then differs from the share." example:"kmsd key share backups --app nightly --only encrypt"`
+	Unshare  unshareCmd  `cmd:"" effect:"destroys" help:"Take a share back. The exit code is 1 if access remains by other means, which it names." example:"kmsd key unshare shop --user bob"`
+	Rotate   rotateCmd   `cmd:"" effect:"changes" help:"Give a key new material, now or regularly. Old ciphertexts still decrypt." example:"kmsd key rotate shop --every 90d"`
+	Disable  disableCmd  `cmd:"" effect:"destroys" help:"Stop all use of a key until it is enabled." example:"kmsd key disable shop"`
+	Enable   enableCmd   `cmd:"" effect:"changes" help:"Allow the use of a disabled key." example:"kmsd key enable shop"`
+	Delete   deleteCmd   `cmd:"" effect:"destroys" help:"Disable a key, and destroy it after a waiting period." example:"kmsd key delete shop"`
+	Undelete undeleteCmd `cmd:"" effect:"changes" help:"Cancel a key's deletion. It stays disabled." example:"kmsd key undelete shop"`
+	Import   importCmd   `cmd:"" effect:"changes" help:"Create a key from your own material." example:"kmsd key import legacy private.pem"`
+	Public   publicCmd   `cmd:"" effect:"reads" help:"Print a public key as PEM." example:"kmsd key public release -o release.pem"`
 
-	List           keyListCmd           `cmd:"" help:"List the keys of your own account, which can be any account, with their aliases, state, type, last use, last and next rotation, deletion date and tags. A terminal gets the main columns, and those that you search or sort by. Each column and filter needs the permission of the KMS operation that returns it." example:"kmsd key list --endpoint https://kms.example.com --state Enabled --unused-since 90d --sort lastUsed"`
-	MoveValues     keyMoveValuesCmd     `cmd:"" help:"Move all versions of your own account's secrets, parameters and KMIP objects from a key to another key, or to its current material. It uses your own permissions, is safe to repeat, and fails if any value remains." example:"kmsd key move-values alias/old --to alias/new --endpoint https://kms.example.com"`
-	RetireMaterial retireCmd            `cmd:"" help:"Stop decrypting with the material that a key had before it was rotated, in all Regions. Nothing is destroyed." example:"kmsd key retire-material shop"`
-	RotateManaged  keyRotateManagedCmd  `cmd:"" help:"As an operator, give AWS managed keys such as alias/aws/secretsmanager new material now, in all Regions. Their old ciphertexts stay readable." example:"kmsd key rotate-managed --endpoint https://kms.example.com"`
-	ResetAgreement keyResetAgreementCmd `cmd:"" help:"As the root user of a key's account, allow the operators to run kmsd key reset-policy on it once, within three days." example:"kmsd key reset-agreement arn:aws:kms:us-east-1:222233334444:key/1234abcd-12ab-34cd-56ef-1234567890ab --endpoint https://kms.example.com"`
-	ResetPolicy    keyResetPolicyCmd    `cmd:"" help:"As an operator, give a customer managed key the default policy. The root user of its account must first run kmsd key reset-agreement." example:"kmsd key reset-policy arn:aws:kms:us-east-1:222233334444:key/1234abcd-12ab-34cd-56ef-1234567890ab --endpoint https://kms.example.com"`
+	List           keyListCmd           `cmd:"" effect:"reads" help:"List the keys of your own account, which can be any account, with their aliases, state, type, last use, last and next rotation, deletion date and tags. A terminal gets the main columns, and those that you search or sort by. Each column and filter needs the permission of the KMS operation that returns it." example:"kmsd key list --endpoint https://kms.example.com --state Enabled --unused-since 90d --sort lastUsed"`
+	MoveValues     keyMoveValuesCmd     `cmd:"" effect:"changes" help:"Move all versions of your own account's secrets, parameters and KMIP objects from a key to another key, or to its current material. It uses your own permissions, is safe to repeat, and fails if any value remains." example:"kmsd key move-values alias/old --to alias/new --endpoint https://kms.example.com"`
+	RetireMaterial retireCmd            `cmd:"" effect:"destroys" help:"Stop decrypting with the material that a key had before it was rotated, in all Regions. Nothing is destroyed." example:"kmsd key retire-material shop"`
+	RotateManaged  keyRotateManagedCmd  `cmd:"" effect:"changes" help:"As an operator, give AWS managed keys such as alias/aws/secretsmanager new material now, in all Regions. Their old ciphertexts stay readable." example:"kmsd key rotate-managed --endpoint https://kms.example.com"`
+	ResetAgreement keyResetAgreementCmd `cmd:"" effect:"changes" help:"As the root user of a key's account, allow the operators to run kmsd key reset-policy on it once, within three days." example:"kmsd key reset-agreement arn:aws:kms:us-east-1:222233334444:key/1234abcd-12ab-34cd-56ef-1234567890ab --endpoint https://kms.example.com"`
+	ResetPolicy    keyResetPolicyCmd    `cmd:"" effect:"destroys" help:"As an operator, give a customer managed key the default policy. The root user of its account must first run kmsd key reset-agreement." example:"kmsd key reset-policy arn:aws:kms:us-east-1:222233334444:key/1234abcd-12ab-34cd-56ef-1234567890ab --endpoint https://kms.example.com"`
 }
 
 type input = kmsclient.Input

@@ -19,15 +19,15 @@ import (
 type KMIP struct {
 	Client   kmipClientCmds  `cmd:"" help:"Create, list, renew and revoke the KMIP clients of your own account, which can be any account."`
 	Object   kmipObjectCmds  `cmd:"" help:"Create and list the KMIP objects of your own account."`
-	CA       kmipCACmd       `cmd:"" name:"ca" help:"Print the CA certificates that KMIP clients must trust." example:"kmsd kmip ca >ca.pem"`
-	RotateCA kmipRotateCACmd `cmd:"" name:"rotate-ca" help:"Rotate the KMIP CA. Run it once to create the next CA, and again with --finish when all clients trust both. Then remove the old one from every client. The clients' own certificates remain valid." example:"kmsd kmip rotate-ca"`
+	CA       kmipCACmd       `cmd:"" effect:"reads" name:"ca" help:"Print the CA certificates that KMIP clients must trust." example:"kmsd kmip ca >ca.pem"`
+	RotateCA kmipRotateCACmd `cmd:"" effect:"changes" name:"rotate-ca" help:"Rotate the KMIP CA. Run it once to create the next CA, and again with --finish when all clients trust both. Then remove the old one from every client. The clients' own certificates remain valid." example:"kmsd kmip rotate-ca"`
 }
 
 type kmipClientCmds struct {
-	Create kmipCreateCmd `cmd:"" help:"Create a client with a least-privilege role, write its private key and certificates into a directory, and print the product's settings. The private key is generated on this host and is never sent." example:"kmsd kmip client create orders-db --key alias/databases --product pg_tde"`
-	List   kmipListCmd   `cmd:"" help:"List the clients, with their groups, roles and certificates." example:"kmsd kmip client list"`
-	Renew  kmipRenewCmd  `cmd:"" help:"Issue a new certificate for a client. The one that it uses remains valid." example:"kmsd kmip client renew orders-db"`
-	Revoke kmipRevokeCmd `cmd:"" help:"Revoke a client, also on its open connections. Its role and the objects of its group are kept." example:"kmsd kmip client revoke orders-db"`
+	Create kmipCreateCmd `cmd:"" effect:"changes" help:"Create a client with a least-privilege role, write its private key and certificates into a directory, and print the product's settings. The private key is generated on this host and is never sent." example:"kmsd kmip client create orders-db --key alias/databases --product pg_tde"`
+	List   kmipListCmd   `cmd:"" effect:"reads" help:"List the clients, with their groups, roles and certificates." example:"kmsd kmip client list"`
+	Renew  kmipRenewCmd  `cmd:"" effect:"changes" help:"Issue a new certificate for a client. The one that it uses remains valid." example:"kmsd kmip client renew orders-db"`
+	Revoke kmipRevokeCmd `cmd:"" effect:"destroys" help:"Revoke a client, also on its open connections. Its role and the objects of its group are kept." example:"kmsd kmip client revoke orders-db"`
 }
 
 // tenant is embedded by the commands that any account can run. They find the cluster as AWS's tools do.

@@ -13,8 +13,8 @@ import (
 )
 
 type kmipObjectCmds struct {
-	Create kmipObjectCreateCmd `cmd:"" help:"Create an active AES key in a client's group, for products such as Ceph that only read keys. Its value is not shown." example:"kmsd kmip object create invoices --client gateway"`
-	List   kmipObjectListCmd   `cmd:"" help:"List the objects that are not destroyed, without their values." example:"kmsd kmip object list --group gateway"`
+	Create kmipObjectCreateCmd `cmd:"" effect:"changes" help:"Create an active AES key in a client's group, for products such as Ceph that only read keys. Its value is not shown." example:"kmsd kmip object create invoices --client gateway"`
+	List   kmipObjectListCmd   `cmd:"" effect:"reads" help:"List the objects that are not destroyed, without their values." example:"kmsd kmip object list --group gateway"`
 }
 
 // kmipObjectCreateCmd is "kmsd kmip object create".

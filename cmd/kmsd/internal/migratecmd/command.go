@@ -23,8 +23,8 @@ import (
 
 // Migrate is "kmsd migrate".
 type Migrate struct {
-	AWS   awsCmd   `cmd:"" name:"aws" help:"Copy secrets and parameters from AWS or another kmsd, with their versions and tags, and create keys like the source's. It shows a plan first, and resumes if you run it again." example:"kmsd migrate aws --from-profile aws shop/"`
-	Vault vaultCmd `cmd:"" help:"Copy Vault's KV secrets, with their versions and metadata. It uses VAULT_ADDR, VAULT_CACERT, VAULT_NAMESPACE, and VAULT_TOKEN or the token of vault login." example:"kmsd migrate vault --key shop secret/shop"`
+	AWS   awsCmd   `cmd:"" effect:"changes" name:"aws" help:"Copy secrets and parameters from AWS or another kmsd, with their versions and tags, and create keys like the source's. It shows a plan first, and resumes if you run it again." example:"kmsd migrate aws --from-profile aws shop/"`
+	Vault vaultCmd `cmd:"" effect:"changes" help:"Copy Vault's KV secrets, with their versions and metadata. It uses VAULT_ADDR, VAULT_CACERT, VAULT_NAMESPACE, and VAULT_TOKEN or the token of vault login." example:"kmsd migrate vault --key shop secret/shop"`
 }
 
 // options are the flags of both commands.

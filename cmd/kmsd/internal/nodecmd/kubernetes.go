@@ -21,9 +21,9 @@ import (
 type Kubernetes struct {
 	Identity   kubernetesIdentity   `cmd:"" help:"Create a recovery identity in a new file or as shares, and print its public key for the chart. Run it on a workstation." example:"kmsd kubernetes identity recovery.txt"`
 	Credential kubernetesCredential `cmd:"" help:"Decrypt a new cluster's root credential from standard input, and print it as an AWS credentials file. Run it on a workstation." example:"cat root-credential.age | kmsd kubernetes credential --recovery-identity recovery.txt"`
-	Run        kubernetesRun        `cmd:"" help:"Run the node of a pod, after creating or joining the cluster if its volume is empty. The chart's pods run this." example:"kmsd kubernetes run"`
-	Restore    kubernetesRestore    `cmd:"" help:"Restore the cluster after all volumes are lost. Run it in a pod, with the recovery identity followed by the backup on standard input." example:"cat recovery.txt kmsd.backup | kubectl exec -i kmsd-0 -- kmsd kubernetes restore --keep-api-ca"`
-	Recover    kubernetesRecover    `cmd:"" help:"Rebuild the cluster from this pod's volume after quorum is permanently lost. Run it in a paused pod." example:"kubectl exec -i kmsd-0 -- kmsd kubernetes recover --take-over"`
+	Run        kubernetesRun        `cmd:"" effect:"changes" help:"Run the node of a pod, after creating or joining the cluster if its volume is empty. The chart's pods run this." example:"kmsd kubernetes run"`
+	Restore    kubernetesRestore    `cmd:"" effect:"destroys" help:"Restore the cluster after all volumes are lost. Run it in a pod, with the recovery identity followed by the backup on standard input." example:"cat recovery.txt kmsd.backup | kubectl exec -i kmsd-0 -- kmsd kubernetes restore --keep-api-ca"`
+	Recover    kubernetesRecover    `cmd:"" effect:"destroys" help:"Rebuild the cluster from this pod's volume after quorum is permanently lost. Run it in a paused pod." example:"kubectl exec -i kmsd-0 -- kmsd kubernetes recover --take-over"`
 }
 
 // podFlags is embedded by the commands that run in a pod.

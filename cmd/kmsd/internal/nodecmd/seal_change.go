@@ -24,7 +24,7 @@ import (
 
 // Seal groups the commands on a node's seals.
 type Seal struct {
-	Change sealChangeCmd `cmd:"" help:"Reseal this node's root key with a new seal; the old seal keeps working until the node has started with the new one. The node may be running. If it is stopped and its old seal is lost, use --from-backup." example:"kmsd seal change --config /etc/kmsd/kmsd.yaml --to credential:kmsd-seal"`
+	Change sealChangeCmd `cmd:"" effect:"changes" help:"Reseal this node's root key with a new seal; the old seal keeps working until the node has started with the new one. The node may be running. If it is stopped and its old seal is lost, use --from-backup." example:"kmsd seal change --config /etc/kmsd/kmsd.yaml --to credential:kmsd-seal"`
 }
 
 // sealChangeCmd is "kmsd seal change".

@@ -23,9 +23,9 @@ import (
 type Policy struct {
 	Check policyCheckCmd `cmd:"" help:"Validate a policy file: report the line, element and reason of an error, and warn about unknown actions and condition keys, condition keys that kmsd never sets, and resources and statements without effect. The exit code is 0 if the policy is valid." example:"kmsd policy check key-policy.json"`
 
-	Review policyReviewCmd `cmd:"" help:"List the stored policies, grants and key stores that an upgrade to this release would refuse or restrict, condition keys that kmsd never sets, and statements of key policies without effect, in a running cluster or in a backup. The exit code is 0 with or without findings." example:"kmsd policy review --backup kmsd-2026-12-24.backup --recovery-identity recovery.txt"`
+	Review policyReviewCmd `cmd:"" effect:"reads" help:"List the stored policies, grants and key stores that an upgrade to this release would refuse or restrict, condition keys that kmsd never sets, and statements of key policies without effect, in a running cluster or in a backup. The exit code is 0 with or without findings." example:"kmsd policy review --backup kmsd-2026-12-24.backup --recovery-identity recovery.txt"`
 
-	Refresh accesscmd.PolicyRefresh `cmd:"" help:"Give the account's applications and teams the policies of this release. It lists the actions that each gains, and asks. It skips a policy that was edited." example:"kmsd policy refresh --dry-run"`
+	Refresh accesscmd.PolicyRefresh `cmd:"" effect:"changes" help:"Give the account's applications and teams the policies of this release. It lists the actions that each gains, and asks. It skips a policy that was edited." example:"kmsd policy refresh --dry-run"`
 }
 
 type policyCheckCmd struct {

@@ -16,10 +16,10 @@ import (
 
 // Parameter is "kmsd parameter".
 type Parameter struct {
-	Put    parameterPut    `cmd:"" help:"Store a parameter, or a new version of it. The value comes from standard input, a file or a hidden prompt." example:"kmsd parameter put /shop/db/password --key shop"`
-	Get    parameterGet    `cmd:"" help:"Print a parameter's value. NAME:3 selects a version, and NAME:LABEL a label." example:"kmsd parameter get /shop/db/password"`
-	List   parameterList   `cmd:"" help:"List parameters, without their values." example:"kmsd parameter list /shop"`
-	Delete parameterDelete `cmd:"" help:"Delete a parameter with all its versions, at once." example:"kmsd parameter delete /shop/db/password"`
+	Put    parameterPut    `cmd:"" effect:"changes" help:"Store a parameter, or a new version of it. The value comes from standard input, a file or a hidden prompt." example:"kmsd parameter put /shop/db/password --key shop"`
+	Get    parameterGet    `cmd:"" effect:"reads" help:"Print a parameter's value. NAME:3 selects a version, and NAME:LABEL a label." example:"kmsd parameter get /shop/db/password"`
+	List   parameterList   `cmd:"" effect:"reads" help:"List parameters, without their values." example:"kmsd parameter list /shop"`
+	Delete parameterDelete `cmd:"" effect:"destroys" help:"Delete a parameter with all its versions, at once." example:"kmsd parameter delete /shop/db/password"`
 }
 
 const (

@@ -14,15 +14,15 @@ import (
 
 // Secret is "kmsd secret".
 type Secret struct {
-	Put      secretPut      `cmd:"" help:"Store a secret, a new version of it, or one of its fields. The value comes from standard input, a file or a hidden prompt. The last versions are read first, if you may, so that a repeated command adds no version and an outdated file undoes no change." example:"kmsd secret put shop/env --env-file shop.env --key shop"`
-	Get      secretGet      `cmd:"" help:"Print a secret's value, or one of its fields." example:"kmsd secret get shop/env --field DB_PASSWORD"`
-	List     secretList     `cmd:"" help:"List secrets, without their values." example:"kmsd secret list shop/"`
-	History  secretHistory  `cmd:"" help:"List a secret's versions, newest first." example:"kmsd secret history shop/env"`
-	Diff     secretDiff     `cmd:"" help:"Name the fields that differ between two secrets or versions, without their values." example:"kmsd secret diff staging/env shop/env"`
-	Rotate   secretRotate   `cmd:"" help:"Rotate a secret or one of its fields, and wait for the result. The built-in function only stores a random password: it changes no database." example:"kmsd secret rotate shop/env --field SESSION_KEY --every 30d"`
-	Rollback secretRollback `cmd:"" help:"Make the previous version of a secret current." example:"kmsd secret rollback shop/env"`
-	Delete   secretDelete   `cmd:"" help:"Name a secret's recent readers, and delete it after a recovery window." example:"kmsd secret delete shop/env"`
-	Undelete secretUndelete `cmd:"" help:"Cancel a secret's deletion." example:"kmsd secret undelete shop/env"`
+	Put      secretPut      `cmd:"" effect:"changes" help:"Store a secret, a new version of it, or one of its fields. The value comes from standard input, a file or a hidden prompt. The last versions are read first, if you may, so that a repeated command adds no version and an outdated file undoes no change." example:"kmsd secret put shop/env --env-file shop.env --key shop"`
+	Get      secretGet      `cmd:"" effect:"reads" help:"Print a secret's value, or one of its fields." example:"kmsd secret get shop/env --field DB_PASSWORD"`
+	List     secretList     `cmd:"" effect:"reads" help:"List secrets, without their values." example:"kmsd secret list shop/"`
+	History  secretHistory  `cmd:"" effect:"reads" help:"List a secret's versions, newest first." example:"kmsd secret history shop/env"`
+	Diff     secretDiff     `cmd:"" effect:"reads" help:"Name the fields that differ between two secrets or versions, without their values." example:"kmsd secret diff staging/env shop/env"`
+	Rotate   secretRotate   `cmd:"" effect:"changes" help:"Rotate a secret or one of its fields, and wait for the result. The built-in function only stores a random password: it changes no database." example:"kmsd secret rotate shop/env --field SESSION_KEY --every 30d"`
+	Rollback secretRollback `cmd:"" effect:"destroys" help:"Make the previous version of a secret current." example:"kmsd secret rollback shop/env"`
+	Delete   secretDelete   `cmd:"" effect:"destroys" help:"Name a secret's recent readers, and delete it after a recovery window." example:"kmsd secret delete shop/env"`
+	Undelete secretUndelete `cmd:"" effect:"changes" help:"Cancel a secret's deletion." example:"kmsd secret undelete shop/env"`
 }
 
 const secretNotFound = "ResourceNotFoundException"
