@@ -19,10 +19,12 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// Admin opens sessions for callers without a credential. WrapAdmin adapts a service.Service to it.
-// It must be safe for concurrent use.
+// Admin is what the admin API needs from the service layer, besides Backend. WrapAdmin adapts a
+// service.Service to it. It must be safe for concurrent use.
 type Admin interface {
-	// OpenLocal returns a session even when the node cannot prove that its state is fresh.
+	// Routed returns the operations that have a Route.
+	Routed() []*service.Operation
+	// OpenLocal returns a scope for a caller without a credential, even when the node cannot prove that its state is fresh.
 	OpenLocal(ctx context.Context) Scope
 }
 
@@ -41,120 +43,16 @@ const (
 	adminTimeout = 60 * time.Second
 )
 
-// An adminRoute is a path of the admin API.
+// consolePaths is the prefix of the routes that exist only if the web console is served.
+const consolePaths = "/v1/console/"
+
+// An adminRoute is what the listener needs to know about an operation of the admin API.
 type adminRoute struct {
-	method, path, operation string
-	// variable is the request field that receives the path's {id}.
-	variable string
+	operation string
 	// public is set where the caller needs no credential.
 	public bool
 	// plain is set for routes whose clients are not AWS SDKs and expect application/json.
 	plain bool
-	// console is set for routes that exist only if the web console is served.
-	console bool
-}
-
-var adminRoutes = []adminRoute{
-	{method: http.MethodGet, path: "/v1/status", operation: "GetStatus"},
-	{method: http.MethodGet, path: "/v1/members", operation: "ListMembers"},
-	{method: http.MethodDelete, path: "/v1/members/{id}", operation: "RemoveMember", variable: "memberId"},
-	{method: http.MethodPost, path: "/v1/tokens", operation: "CreateJoinToken"},
-	{method: http.MethodGet, path: "/v1/tokens", operation: "ListJoinTokens"},
-	{method: http.MethodDelete, path: "/v1/tokens/{id}", operation: "RevokeJoinToken", variable: "tokenId"},
-	{method: http.MethodPost, path: "/v1/leave", operation: "LeaveCluster"},
-	{method: http.MethodPost, path: "/v1/accounts", operation: "CreateAccount"},
-	{method: http.MethodGet, path: "/v1/accounts", operation: "ListAccounts"},
-	{method: http.MethodDelete, path: "/v1/accounts/{id}", operation: "CloseAccount", variable: "accountId"},
-	{method: http.MethodGet, path: "/v1/accounts/{id}/values", operation: "PreviewAccountPurge", variable: "accountId"},
-	{method: http.MethodDelete, path: "/v1/accounts/{id}/values", operation: "PurgeAccount", variable: "accountId"},
-	{method: http.MethodPost, path: "/v1/accounts/{id}/root-credential", operation: "ResetRootCredential", variable: "accountId"},
-	{method: http.MethodPost, path: "/v1/key-stores", operation: "CreateKeyStore"},
-	{method: http.MethodGet, path: "/v1/key-stores", operation: "ListKeyStores"},
-	{method: http.MethodPut, path: "/v1/key-stores", operation: "SetKeyStore"},
-	{method: http.MethodDelete, path: "/v1/key-stores/{id}", operation: "DeleteKeyStore", variable: "name"},
-	{method: http.MethodPost, path: "/v1/key-stores/{id}/credential", operation: "RotateKeyStore", variable: "name"},
-	{method: http.MethodPost, path: "/v1/kmip/objects", operation: "CreateKMIPObject"},
-	{method: http.MethodGet, path: "/v1/kmip/objects", operation: "ListKMIPObjects"},
-	{method: http.MethodPost, path: "/v1/kmip/clients", operation: "CreateKMIPClient"},
-	{method: http.MethodGet, path: "/v1/kmip/clients", operation: "ListKMIPClients"},
-	{method: http.MethodPost, path: "/v1/kmip/clients/renewal", operation: "RenewKMIPClient"},
-	{method: http.MethodPost, path: "/v1/kmip/clients/revocation", operation: "RevokeKMIPClient"},
-	{method: http.MethodGet, path: "/v1/kmip/ca", operation: "GetKMIPAuthority", public: true},
-	{method: http.MethodPost, path: "/v1/kmip/ca/rotation", operation: "RotateKMIPAuthority"},
-	{method: http.MethodPost, path: "/v1/key-inventory", operation: "ListKeyInventory"},
-	{method: http.MethodPost, path: "/v1/key-activity", operation: "GetKeyActivity"},
-	{method: http.MethodPost, path: "/v1/key-dependents", operation: "ListKeyDependents"},
-	{method: http.MethodPost, path: "/v1/key-shares", operation: "ListKeyShares"},
-	{method: http.MethodPost, path: "/v1/key-shares/change", operation: "ChangeKeyShares"},
-	{method: http.MethodPost, path: "/v1/key-shares/check", operation: "CheckKeyShares"},
-	{method: http.MethodPost, path: "/v1/key-materials/retire", operation: "RetireKeyMaterial"},
-	{method: http.MethodPost, path: "/v1/key-materials/reinstate", operation: "ReinstateKeyMaterial"},
-	{method: http.MethodGet, path: "/v1/deadlines/keys", operation: "GetKeyDeadlines"},
-	{method: http.MethodGet, path: "/v1/deadlines/secrets", operation: "GetSecretDeadlines"},
-	{method: http.MethodGet, path: "/v1/deadlines/parameters", operation: "GetParameterDeadlines"},
-	{method: http.MethodPost, path: "/v1/events/search", operation: "SearchEvents"},
-	{method: http.MethodPost, path: "/v1/people/search", operation: "FindPerson"},
-	{method: http.MethodPost, path: "/v1/people/report", operation: "GetDepartureReport"},
-	{method: http.MethodPost, path: "/v1/key-policy-resets", operation: "ResetKeyPolicy"},
-	{method: http.MethodPost, path: "/v1/key-policy-resets/agreements", operation: "AgreeToResetKeyPolicy"},
-	{method: http.MethodPost, path: "/v1/managed-key-rotations", operation: "RotateManagedKeys"},
-	{method: http.MethodPost, path: "/v1/value-moves/secrets", operation: "MoveSecrets"},
-	{method: http.MethodPost, path: "/v1/value-moves/parameters", operation: "MoveParameters"},
-	{method: http.MethodPost, path: "/v1/value-moves/kmip-objects", operation: "MoveKMIPObjects"},
-	{method: http.MethodPost, path: "/v1/session-revocations", operation: "RevokeSessions"},
-	{method: http.MethodGet, path: "/v1/usage", operation: "GetUsage"},
-	{method: http.MethodGet, path: "/v1/account/usage", operation: "GetAccountUsage"},
-	{method: http.MethodGet, path: "/v1/traffic", operation: "GetTraffic"},
-	{method: http.MethodPost, path: "/v1/probe", operation: "ProbeCluster"},
-	{method: http.MethodPost, path: "/v1/audit/search", operation: "SearchAudit"},
-	{method: http.MethodGet, path: "/v1/config", operation: "GetConfig"},
-	{method: http.MethodPut, path: "/v1/config", operation: "SetConfig"},
-	{method: http.MethodPost, path: "/v1/explain", operation: "Explain"},
-	{method: http.MethodPost, path: "/v1/explain/allowed", operation: "ExplainAllowed"},
-	{method: http.MethodPost, path: "/v1/access/check", operation: "CheckAccess"},
-	{method: http.MethodPost, path: "/v1/access/explain", operation: "ExplainAccess"},
-	{method: http.MethodPost, path: "/v1/access/who", operation: "ExplainAccessAllowed"},
-	{method: http.MethodPost, path: "/v1/access/denial", operation: "ExplainDenial"},
-	{method: http.MethodPost, path: "/v1/access/policy-check", operation: "CheckKeyPolicy"},
-	{method: http.MethodPost, path: "/v1/access/policy-replay", operation: "ReplayKeyPolicy"},
-	{method: http.MethodGet, path: "/v1/access-findings", operation: "ListAccessFindings"},
-	{method: http.MethodGet, path: "/v1/backup", operation: "GetBackup"},
-	{method: http.MethodPost, path: "/v1/backup/confirmation", operation: "ConfirmBackup"},
-	{method: http.MethodPut, path: "/v1/backup/recipients", operation: "SetBackupRecipients"},
-	{method: http.MethodPut, path: "/v1/backup/recovery", operation: "SetRecoveryRecipient"},
-	{method: http.MethodPost, path: "/v1/root-key", operation: "RotateRootKey"},
-	{method: http.MethodPost, path: "/v1/seal", operation: "ChangeSeal"},
-	{method: http.MethodPost, path: "/v1/stale-reads", operation: "StartStaleReads"},
-	{method: http.MethodDelete, path: "/v1/stale-reads", operation: "StopStaleReads"},
-	{method: http.MethodDelete, path: "/v1/fence", operation: "Unfence"},
-	{method: http.MethodPost, path: "/v1/keys", operation: "RestoreKey"},
-	{method: http.MethodPost, path: "/v1/restore-agreements", operation: "AgreeToRestoreKey"},
-	{method: http.MethodPost, path: "/v1/restore/parts", operation: "StageBackup"},
-	{method: http.MethodPost, path: "/v1/restore/values", operation: "RestoreValue"},
-	{method: http.MethodPost, path: "/v1/restore", operation: "RestoreBackup"},
-	{method: http.MethodPost, path: "/v1/resume", operation: "ResumeDue"},
-	{method: http.MethodGet, path: "/v1/time/repair", operation: "PreviewTimeRepair"},
-	{method: http.MethodPost, path: "/v1/time/repair", operation: "RepairTime"},
-	{method: http.MethodPost, path: "/v1/console/links", operation: "CreateConsoleLink", console: true},
-	{method: http.MethodPost, path: "/v1/console/login", operation: "ConsoleLogin", public: true, console: true},
-	{method: http.MethodGet, path: "/v1/sso", operation: "GetSignOn", public: true},
-	{method: http.MethodPut, path: "/v1/sso", operation: "SetSignOn"},
-	{method: http.MethodDelete, path: "/v1/sso", operation: "DeleteSignOn"},
-	{method: http.MethodPost, path: "/v1/sso/check", operation: "CheckSignOn"},
-	{method: http.MethodPost, path: "/v1/sso/teams", operation: "ListOwnTeams", public: true},
-	{method: http.MethodPost, path: "/v1/blocked-subjects", operation: "BlockSubject"},
-	{method: http.MethodGet, path: "/v1/blocked-subjects", operation: "ListBlockedSubjects"},
-	{method: http.MethodPost, path: "/v1/blocked-subjects/removal", operation: "UnblockSubject"},
-	{method: http.MethodGet, path: "/v1/ca", operation: "GetAuthority", public: true},
-	{method: http.MethodPost, path: "/v1/ca/rotation", operation: "RotateAuthority"},
-	{
-		method: http.MethodGet, path: admin.IssuersPath + "{id}" + admin.IssuerConfigurationPath,
-		operation: "GetIssuer", variable: "accountId", public: true, plain: true,
-	},
-	{
-		method: http.MethodGet, path: admin.IssuersPath + "{id}" + admin.IssuerKeysPath,
-		operation: "GetIssuerKeys", variable: "accountId", public: true, plain: true,
-	},
 }
 
 // handleAdmin adds the routes of the admin API, if there is one.
@@ -162,11 +60,13 @@ func (s *Server) handleAdmin(r *mux.Router) {
 	if s.cfg.Admin == nil {
 		return
 	}
-	for _, a := range adminRoutes {
-		if a.console && s.cfg.Console == nil {
+	for _, op := range s.cfg.Admin.Routed() {
+		method, path, _ := strings.Cut(op.Route, " ")
+		if strings.HasPrefix(path, consolePaths) && s.cfg.Console == nil {
 			continue
 		}
-		r.Handle(a.path, s.exchange(func(x *exchange) { x.serveAdmin(a) })).Methods(a.method)
+		a := adminRoute{operation: op.Name, public: op.Public || op.Unsigned(), plain: strings.HasPrefix(path, admin.IssuersPath)}
+		r.Handle(path, s.exchange(func(x *exchange) { x.serveAdmin(a) })).Methods(method)
 	}
 }
 
@@ -210,7 +110,7 @@ func (x *exchange) runAdmin(ctx context.Context, a adminRoute) (out []byte, stre
 		source.IP = adminSocketName
 	}
 	call := &service.Call{
-		Service: admin.ServiceName, Operation: a.operation, Body: x.adminInput(a), Region: caller.region,
+		Service: admin.ServiceName, Operation: a.operation, Body: x.adminInput(), Region: caller.region,
 		Principal: caller.principal, SessionToken: caller.token, Source: source, RequestID: x.id, InvocationID: invocationID(x.r.Header),
 		AtSocket: atSocket,
 	}
@@ -245,8 +145,8 @@ var malformed = []byte("?")
 
 // adminInput is the request as JSON: the body, or the parameters of the URL. A request that
 // has both is malformed, unless its body is an empty object.
-func (x *exchange) adminInput(a adminRoute) []byte {
-	b, ok := urlMembers(x.r, a)
+func (x *exchange) adminInput() []byte {
+	b, ok := urlMembers(x.r)
 	body := bytes.TrimSpace(x.body)
 	switch {
 	case !ok:
@@ -261,14 +161,14 @@ func (x *exchange) adminInput(a adminRoute) []byte {
 
 // urlMembers builds a JSON object from the path variable and the query parameters, or returns nil
 // if there are none. The decoder refuses unknown and repeated parameters.
-func urlMembers(r *http.Request, a adminRoute) ([]byte, bool) {
+func urlMembers(r *http.Request) ([]byte, bool) {
 	values, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
 		return nil, false
 	}
 	var b []byte
-	if a.variable != "" {
-		b = appendMember(b, a.variable, mux.Vars(r)["id"])
+	for name, value := range mux.Vars(r) { // at most one
+		b = appendMember(b, name, value)
 	}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		if len(name) >= 6 && strings.EqualFold(name[:6], "X-Amz-") {

@@ -8,5 +8,5 @@ import (
 
 // URLMembers is urlMembers for a path with the variable accountId.
 func URLMembers(r *http.Request, id string) ([]byte, bool) {
-	return urlMembers(mux.SetURLVars(r, map[string]string{"id": id}), adminRoute{variable: "accountId"})
+	return urlMembers(mux.SetURLVars(r, map[string]string{"accountId": id}))
 }

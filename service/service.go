@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -196,11 +198,17 @@ func (s *Service) Knows(service, operation string) bool {
 	return s.ops[opKey{service, operation}] != nil
 }
 
-// Unsigned reports whether the operation authenticates by a token or an assertion instead of a
-// signature.
+// Unsigned reports whether the operation is served, and is called without a signature.
 func (s *Service) Unsigned(service, operation string) bool {
 	op := s.ops[opKey{service, operation}]
-	return op != nil && op.identify != nil
+	return op != nil && op.Unsigned()
+}
+
+// Routed returns the operations that have a Route, ordered by it.
+func (s *Service) Routed() []*Operation {
+	ops := slices.DeleteFunc(slices.Collect(maps.Values(s.ops)), func(op *Operation) bool { return op.Route == "" })
+	slices.SortFunc(ops, func(a, b *Operation) int { return cmp.Compare(a.Route, b.Route) })
+	return ops
 }
 
 // Ready returns nil if this node can serve requests, and otherwise the reason.

@@ -25,7 +25,7 @@ const checksPerSecond = 10
 // leave the policy out, since an editor sends many drafts.
 func checkKeyPolicyOp() *service.Operation {
 	return service.Op[wire.CheckKeyPolicyRequest, wire.CheckKeyPolicyResponse]{
-		Traits: service.Traits{Service: wire.ServiceName, Name: "CheckKeyPolicy", Rate: checksPerSecond},
+		Traits: service.Traits{Service: wire.ServiceName, Name: "CheckKeyPolicy", Rate: checksPerSecond, Route: "POST /v1/access/policy-check"},
 		Keys: []service.KeyRule[wire.CheckKeyPolicyRequest]{{
 			ID:        func(in *wire.CheckKeyPolicyRequest) string { return orEmpty(in.KeyID) },
 			KeyTraits: service.KeyTraits{Optional: true, Action: "kms:PutKeyPolicy", States: service.AnyState},
@@ -64,7 +64,10 @@ func defaultPolicyName(key string) []string {
 
 func replayKeyPolicyOp(cfg Config) *service.Operation {
 	return service.Op[wire.ReplayKeyPolicyRequest, wire.ReplayKeyPolicyResponse]{
-		Traits: service.Traits{Service: wire.ServiceName, Name: "ReplayKeyPolicy", Identity: lookupEventsAction, Searches: true, Rate: searchesPerSecond},
+		Traits: service.Traits{
+			Service: wire.ServiceName, Name: "ReplayKeyPolicy", Identity: lookupEventsAction, Searches: true, Rate: searchesPerSecond,
+			Route: "POST /v1/access/policy-replay",
+		},
 		Keys: []service.KeyRule[wire.ReplayKeyPolicyRequest]{{
 			ID:         func(in *wire.ReplayKeyPolicyRequest) string { return in.KeyID },
 			KeyTraits:  service.KeyTraits{Action: "kms:GetKeyPolicy", States: service.AnyState},

@@ -12,7 +12,10 @@ import (
 
 func previewAccountPurgeOp() *service.Operation {
 	return service.Op[wire.PurgeAccountRequest, wire.PreviewAccountPurgeResponse]{
-		Traits: service.Traits{Service: wire.ServiceName, Name: "PreviewAccountPurge", Operator: "kmsd:PreviewAccountPurge", Since: fsm.QuotaRelief},
+		Traits: service.Traits{
+			Service: wire.ServiceName, Name: "PreviewAccountPurge", Operator: "kmsd:PreviewAccountPurge", Since: fsm.QuotaRelief,
+			Route: "GET /v1/accounts/{accountId}/values",
+		},
 		Params: purgeParams,
 		Read: func(_ context.Context, r *service.Request, in *wire.PurgeAccountRequest) (*wire.PreviewAccountPurgeResponse, error) {
 			v, err := closedAccountValues(r.View, in.AccountID)
@@ -23,7 +26,10 @@ func previewAccountPurgeOp() *service.Operation {
 
 func purgeAccountOp() *service.Operation {
 	return service.Op[wire.PurgeAccountRequest, wire.PurgeAccountResponse]{
-		Traits: service.Traits{Service: wire.ServiceName, Name: "PurgeAccount", Operator: "kmsd:PurgeAccount", Since: fsm.QuotaRelief},
+		Traits: service.Traits{
+			Service: wire.ServiceName, Name: "PurgeAccount", Operator: "kmsd:PurgeAccount", Since: fsm.QuotaRelief,
+			Route: "DELETE /v1/accounts/{accountId}/values",
+		},
 		Params: purgeParams,
 		Write:  purgeAccount,
 	}.Operation()

@@ -21,19 +21,21 @@ func (a *api) accountOps() []*service.Operation {
 		service.Op[wire.CreateAccountRequest, wire.RootCredential]{
 			Traits: service.Traits{
 				Service: wire.ServiceName, Name: "CreateAccount", Operator: "kmsd:CreateAccount", Once: true,
+				Route:   "POST /v1/accounts",
 				Custody: "creates an account that a policy or grant already names", CustodyIf: claimsNamedAccount,
 			},
 			Params: func(in *wire.CreateAccountRequest, p *audit.Params) { p.OptString("accountId", in.AccountID) },
 			Write:  a.createAccount, Repeat: a.repeatRootCredential,
 		}.Operation(),
 		service.Op[wire.ListAccountsRequest, wire.ListAccountsResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "ListAccounts", Operator: "kmsd:ListAccounts"},
+			Traits: service.Traits{Service: wire.ServiceName, Name: "ListAccounts", Operator: "kmsd:ListAccounts", Route: "GET /v1/accounts"},
 			Params: func(in *wire.ListAccountsRequest, p *audit.Params) { p.OptString("marker", in.Marker) },
 			Read:   listAccounts,
 		}.Operation(),
 		service.Op[wire.CloseAccountRequest, wire.CloseAccountResponse]{
 			Traits: service.Traits{
 				Service: wire.ServiceName, Name: "CloseAccount", Operator: "kmsd:CloseAccount",
+				Route: "DELETE /v1/accounts/{accountId}",
 				Local: true, Custody: "closes accounts",
 			},
 			Params: func(in *wire.CloseAccountRequest, p *audit.Params) { p.String("accountId", in.AccountID) },

@@ -17,7 +17,8 @@ func accountUsageOp(cfg Config) *service.Operation {
 	return service.Op[wire.GetUsageRequest, wire.GetUsageResponse]{
 		Traits: service.Traits{
 			Service: wire.ServiceName, Name: "GetAccountUsage", Identity: "kmsd:GetAccountUsage",
-			Rate: accountUsagePerSecond, Searches: true,
+			Route: "GET /v1/account/usage",
+			Rate:  accountUsagePerSecond, Searches: true,
 		},
 		Params: usageParams,
 		Read: func(ctx context.Context, r *service.Request, in *wire.GetUsageRequest) (*wire.GetUsageResponse, error) {

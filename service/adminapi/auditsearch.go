@@ -14,7 +14,10 @@ import (
 // with neither Get nor List, so that read-only policies for the cluster do not allow it.
 func searchAuditOp(cfg Config) *service.Operation {
 	return service.Op[wire.SearchAuditRequest, wire.SearchAuditResponse]{
-		Traits: service.Traits{Service: wire.ServiceName, Name: "SearchAudit", Operator: "kmsd:SearchAudit", Searches: true},
+		Traits: service.Traits{
+			Service: wire.ServiceName, Name: "SearchAudit", Operator: "kmsd:SearchAudit", Searches: true,
+			Route: "POST /v1/audit/search",
+		},
 		Params: searchAuditParams,
 		Read: func(ctx context.Context, r *service.Request, in *wire.SearchAuditRequest) (*wire.SearchAuditResponse, error) {
 			if cfg.SearchAudit == nil {

@@ -34,13 +34,13 @@ var errLink = &awstypes.Error{
 func (a *api) consoleOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.CreateConsoleLinkRequest, wire.CreateConsoleLinkResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "CreateConsoleLink", Open: true, Rate: linkRate},
+			Traits: service.Traits{Service: wire.ServiceName, Name: "CreateConsoleLink", Open: true, Rate: linkRate, Route: "POST /v1/console/links"},
 			Write:  a.createConsoleLink, Repeat: repeatConsoleLink,
 		}.Operation(),
 		// This must not have the Once trait, which would give the credentials to a client that
 		// repeats the call.
 		service.Op[wire.ConsoleLoginRequest, wire.ConsoleLoginResponse]{
-			Traits:   service.Traits{Service: wire.ServiceName, Name: "ConsoleLogin", Open: true},
+			Traits:   service.Traits{Service: wire.ServiceName, Name: "ConsoleLogin", Open: true, Route: "POST /v1/console/login"},
 			Identify: identifyByLink, Write: a.consoleLogin,
 		}.Operation(),
 	}

@@ -17,12 +17,15 @@ import (
 func explainOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.ExplainRequest, wire.ExplainResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "Explain", Operator: "kmsd:Explain"},
+			Traits: service.Traits{Service: wire.ServiceName, Name: "Explain", Operator: "kmsd:Explain", Route: "POST /v1/explain"},
 			Params: explainParams,
 			Read:   explain,
 		}.Operation(),
 		service.Op[wire.ExplainAllowedRequest, wire.ExplainAllowedResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "ExplainAllowed", Operator: "kmsd:ExplainAllowed"},
+			Traits: service.Traits{
+				Service: wire.ServiceName, Name: "ExplainAllowed", Operator: "kmsd:ExplainAllowed",
+				Route: "POST /v1/explain/allowed",
+			},
 			Params: allowedParams,
 			Read:   listAllowed,
 		}.Operation(),

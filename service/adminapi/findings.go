@@ -28,6 +28,7 @@ func findingsOp() *service.Operation {
 	return service.Op[wire.ListAccessFindingsRequest, wire.ListAccessFindingsResponse]{
 		Traits: service.Traits{
 			Service: wire.ServiceName, Name: "ListAccessFindings", Operator: "kmsd:ListAccessFindings", Local: true, Searches: true,
+			Route: "GET /v1/access-findings",
 		},
 		Params: func(in *wire.ListAccessFindingsRequest, p *audit.Params) {
 			p.OptString("account", in.Account)

@@ -22,7 +22,10 @@ import (
 func (a *api) storeOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.CreateKeyStoreRequest, wire.KeyStoreCredential]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "CreateKeyStore", Identity: "kmsd:CreateKeyStore", Once: true},
+			Traits: service.Traits{
+				Service: wire.ServiceName, Name: "CreateKeyStore", Identity: "kmsd:CreateKeyStore", Once: true,
+				Route: "POST /v1/key-stores",
+			},
 			On: func(r *service.Request, in *wire.CreateKeyStoreRequest) service.Resource {
 				return storeResource(r, in.Name)
 			},
@@ -31,13 +34,13 @@ func (a *api) storeOps() []*service.Operation {
 			Write:  a.createKeyStore, Repeat: a.repeatStoreCredential,
 		}.Operation(),
 		service.Op[wire.ListKeyStoresRequest, wire.ListKeyStoresResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "ListKeyStores", Identity: "kmsd:ListKeyStores"},
+			Traits: service.Traits{Service: wire.ServiceName, Name: "ListKeyStores", Identity: "kmsd:ListKeyStores", Route: "GET /v1/key-stores"},
 			On:     func(r *service.Request, _ *wire.ListKeyStoresRequest) service.Resource { return storeResource(r, "*") },
 			Params: func(in *wire.ListKeyStoresRequest, p *audit.Params) { p.OptString("marker", in.Marker) },
 			Read:   listKeyStores,
 		}.Operation(),
 		service.Op[wire.SetKeyStoreRequest, wire.SetKeyStoreResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "SetKeyStore", Identity: "kmsd:SetKeyStore"},
+			Traits: service.Traits{Service: wire.ServiceName, Name: "SetKeyStore", Identity: "kmsd:SetKeyStore", Route: "PUT /v1/key-stores"},
 			On: func(r *service.Request, in *wire.SetKeyStoreRequest) service.Resource {
 				return storeResource(r, in.Name)
 			},
@@ -47,7 +50,10 @@ func (a *api) storeOps() []*service.Operation {
 			Repeat: emptyResponse[wire.SetKeyStoreResponse],
 		}.Operation(),
 		service.Op[wire.RotateKeyStoreRequest, wire.KeyStoreCredential]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "RotateKeyStore", Identity: "kmsd:RotateKeyStore", Once: true},
+			Traits: service.Traits{
+				Service: wire.ServiceName, Name: "RotateKeyStore", Identity: "kmsd:RotateKeyStore", Once: true,
+				Route: "POST /v1/key-stores/{name}/credential",
+			},
 			On: func(r *service.Request, in *wire.RotateKeyStoreRequest) service.Resource {
 				return storeResource(r, in.Name)
 			},
@@ -65,7 +71,10 @@ func (a *api) storeOps() []*service.Operation {
 			Write: a.rotateKeyStore, Repeat: a.repeatStoreCredential,
 		}.Operation(),
 		service.Op[wire.DeleteKeyStoreRequest, wire.DeleteKeyStoreResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "DeleteKeyStore", Identity: "kmsd:DeleteKeyStore"},
+			Traits: service.Traits{
+				Service: wire.ServiceName, Name: "DeleteKeyStore", Identity: "kmsd:DeleteKeyStore",
+				Route: "DELETE /v1/key-stores/{name}",
+			},
 			On: func(r *service.Request, in *wire.DeleteKeyStoreRequest) service.Resource {
 				return storeResource(r, in.Name)
 			},

@@ -26,8 +26,11 @@ const (
 func (a *api) kmipClientOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.CreateKMIPClientRequest, wire.KMIPCredential]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "CreateKMIPClient", Identity: "kmsd:CreateKMIPClient", Once: true, Since: fsm.VersionKMIP},
-			On:     onNewKMIPClient,
+			Traits: service.Traits{
+				Service: wire.ServiceName, Name: "CreateKMIPClient", Identity: "kmsd:CreateKMIPClient", Once: true, Since: fsm.VersionKMIP,
+				Route: "POST /v1/kmip/clients",
+			},
+			On: onNewKMIPClient,
 			Params: func(in *wire.CreateKMIPClientRequest, p *audit.Params) {
 				p.String("name", in.Name)
 				p.String("role", in.Role)
@@ -39,9 +42,12 @@ func (a *api) kmipClientOps() []*service.Operation {
 			Write: a.createKMIPClient, Repeat: a.repeatKMIPCredential,
 		}.Operation(),
 		service.Op[wire.RenewKMIPClientRequest, wire.KMIPCredential]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "RenewKMIPClient", Identity: "kmsd:RenewKMIPClient", Once: true, Since: fsm.VersionKMIP},
-			On:     onKMIPClient(func(in *wire.RenewKMIPClientRequest) string { return in.Name }),
-			Check:  checkKMIPRenewal,
+			Traits: service.Traits{
+				Service: wire.ServiceName, Name: "RenewKMIPClient", Identity: "kmsd:RenewKMIPClient", Once: true, Since: fsm.VersionKMIP,
+				Route: "POST /v1/kmip/clients/renewal",
+			},
+			On:    onKMIPClient(func(in *wire.RenewKMIPClientRequest) string { return in.Name }),
+			Check: checkKMIPRenewal,
 			Params: func(in *wire.RenewKMIPClientRequest, p *audit.Params) {
 				p.String("name", in.Name)
 				p.OptString("fingerprint", in.Fingerprint)
@@ -50,8 +56,11 @@ func (a *api) kmipClientOps() []*service.Operation {
 			Write: a.renewKMIPClient, Repeat: a.repeatKMIPCredential,
 		}.Operation(),
 		service.Op[wire.RevokeKMIPClientRequest, wire.RevokeKMIPClientResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "RevokeKMIPClient", Identity: "kmsd:RevokeKMIPClient", Once: true, Since: fsm.VersionKMIP},
-			On:     onKMIPClient(func(in *wire.RevokeKMIPClientRequest) string { return in.Name }),
+			Traits: service.Traits{
+				Service: wire.ServiceName, Name: "RevokeKMIPClient", Identity: "kmsd:RevokeKMIPClient", Once: true, Since: fsm.VersionKMIP,
+				Route: "POST /v1/kmip/clients/revocation",
+			},
+			On: onKMIPClient(func(in *wire.RevokeKMIPClientRequest) string { return in.Name }),
 			Params: func(in *wire.RevokeKMIPClientRequest, p *audit.Params) {
 				p.String("name", in.Name)
 				p.OptString("fingerprint", in.Fingerprint)
@@ -59,7 +68,10 @@ func (a *api) kmipClientOps() []*service.Operation {
 			Write: revokeKMIPClient, Repeat: emptyResponse[wire.RevokeKMIPClientResponse],
 		}.Operation(),
 		service.Op[wire.ListKMIPClientsRequest, wire.ListKMIPClientsResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "ListKMIPClients", Identity: "kmsd:ListKMIPClients", Since: fsm.VersionKMIP},
+			Traits: service.Traits{
+				Service: wire.ServiceName, Name: "ListKMIPClients", Identity: "kmsd:ListKMIPClients", Since: fsm.VersionKMIP,
+				Route: "GET /v1/kmip/clients",
+			},
 			On:     onKMIPClient(func(*wire.ListKMIPClientsRequest) string { return "*" }),
 			Params: func(in *wire.ListKMIPClientsRequest, p *audit.Params) { p.OptString("marker", in.Marker) },
 			Read:   listKMIPClients,

@@ -20,6 +20,7 @@ func rotateManagedOp(cfg Config) *service.Operation {
 	return service.Op[wire.RotateManagedKeysRequest, wire.RotateManagedKeysResponse]{
 		Traits: service.Traits{
 			Service: wire.ServiceName, Name: "RotateManagedKeys", Operator: "kmsd:RotateManagedKeys", Once: true, Since: fsm.VersionKeyRecovery,
+			Route: "POST /v1/managed-key-rotations",
 		},
 		Params: func(in *wire.RotateManagedKeysRequest, p *audit.Params) { p.String("accountId", in.AccountID) },
 		Write:  managedRotator(cfg.NewMaterial).rotate,

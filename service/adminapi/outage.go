@@ -20,20 +20,26 @@ type outageNode interface {
 func (a *api) outageOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.StartStaleReadsRequest, wire.StaleReads]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "StartStaleReads", Operator: "kmsd:StartStaleReads", Local: true},
+			Traits: service.Traits{
+				Service: wire.ServiceName, Name: "StartStaleReads", Operator: "kmsd:StartStaleReads", Local: true,
+				Route: "POST /v1/stale-reads",
+			},
 			Params: func(in *wire.StartStaleReadsRequest, p *audit.Params) { audit.OptInt(p, "seconds", in.Seconds) },
 			Act: onSocket(a, func(ctx context.Context, n outageNode, in *wire.StartStaleReadsRequest) (*wire.StaleReads, error) {
 				return n.StartStaleReads(ctx, time.Duration(*in.Seconds)*time.Second)
 			}),
 		}.Operation(),
 		service.Op[wire.StopStaleReadsRequest, wire.StaleReads]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "StopStaleReads", Operator: "kmsd:StopStaleReads", Local: true},
+			Traits: service.Traits{
+				Service: wire.ServiceName, Name: "StopStaleReads", Operator: "kmsd:StopStaleReads", Local: true,
+				Route: "DELETE /v1/stale-reads",
+			},
 			Act: onSocket(a, func(ctx context.Context, n outageNode, _ *wire.StopStaleReadsRequest) (*wire.StaleReads, error) {
 				return n.StopStaleReads(ctx)
 			}),
 		}.Operation(),
 		service.Op[wire.UnfenceRequest, wire.UnfenceResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "Unfence", Operator: "kmsd:Unfence", Local: true},
+			Traits: service.Traits{Service: wire.ServiceName, Name: "Unfence", Operator: "kmsd:Unfence", Local: true, Route: "DELETE /v1/fence"},
 			Act: onSocket(a, func(_ context.Context, n outageNode, _ *wire.UnfenceRequest) (*wire.UnfenceResponse, error) {
 				return &wire.UnfenceResponse{}, n.Unfence()
 			}),

@@ -22,6 +22,7 @@ func policyResetOps() []*service.Operation {
 		service.Op[wire.ResetKeyPolicyRequest, wire.AgreeToResetKeyPolicyResponse]{
 			Traits: service.Traits{
 				Service: wire.ServiceName, Name: "AgreeToResetKeyPolicy", Identity: "kmsd:AgreeToResetKeyPolicy", Once: true, Since: fsm.VersionKeyRecovery,
+				Route: "POST /v1/key-policy-resets/agreements",
 			},
 			On: func(_ *service.Request, in *wire.ResetKeyPolicyRequest) service.Resource {
 				return service.Resource{ARN: in.KeyARN}
@@ -29,7 +30,10 @@ func policyResetOps() []*service.Operation {
 			Params: params, Write: agreeToResetKeyPolicy, Repeat: repeatResetAgreement,
 		}.Operation(),
 		service.Op[wire.ResetKeyPolicyRequest, wire.ResetKeyPolicyResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "ResetKeyPolicy", Operator: "kmsd:ResetKeyPolicy", Once: true, Since: fsm.VersionKeyRecovery},
+			Traits: service.Traits{
+				Service: wire.ServiceName, Name: "ResetKeyPolicy", Operator: "kmsd:ResetKeyPolicy", Once: true, Since: fsm.VersionKeyRecovery,
+				Route: "POST /v1/key-policy-resets",
+			},
 			Params: params, Write: resetKeyPolicy, Repeat: emptyResponse[wire.ResetKeyPolicyResponse],
 		}.Operation(),
 	}

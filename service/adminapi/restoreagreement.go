@@ -20,7 +20,10 @@ const agreementTime = 3 * 24 * time.Hour
 // deleted keys and values.
 func agreementOp() *service.Operation {
 	return service.Op[wire.AgreeToRestoreKeyRequest, wire.AgreeToRestoreKeyResponse]{
-		Traits: service.Traits{Service: wire.ServiceName, Name: "AgreeToRestoreKey", Identity: "kmsd:AgreeToRestoreKey"},
+		Traits: service.Traits{
+			Service: wire.ServiceName, Name: "AgreeToRestoreKey", Identity: "kmsd:AgreeToRestoreKey",
+			Route: "POST /v1/restore-agreements",
+		},
 		On: func(r *service.Request, in *wire.AgreeToRestoreKeyRequest) service.Resource {
 			arn, _ := awstypes.ParseARN(in.KeyARN)
 			return r.LocatedIn(arn.Region, service.Resource{ARN: in.KeyARN})

@@ -17,19 +17,23 @@ import (
 func (a *api) sealOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.RotateRootKeyRequest, wire.RotateRootKeyResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "RotateRootKey", Operator: "kmsd:RotateRootKey", Local: true},
+			Traits: service.Traits{
+				Service: wire.ServiceName, Name: "RotateRootKey", Operator: "kmsd:RotateRootKey", Local: true,
+				Route: "POST /v1/root-key",
+			},
 			Write: func(context.Context, *service.Request, *wire.RotateRootKeyRequest) (fsm.Args, *wire.RotateRootKeyResponse, error) {
 				return fsm.RotateRoot{}, &wire.RotateRootKeyResponse{}, nil
 			},
 			Repeat: emptyResponse[wire.RotateRootKeyResponse],
 		}.Operation(),
 		service.Op[wire.ChangeSealRequest, wire.ChangeSealResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "ChangeSeal", Operator: "kmsd:ChangeSeal", Local: true},
+			Traits: service.Traits{Service: wire.ServiceName, Name: "ChangeSeal", Operator: "kmsd:ChangeSeal", Local: true, Route: "POST /v1/seal"},
 			Act:    a.changeSeal,
 		}.Operation(),
 		service.Op[wire.SetRecoveryRecipientRequest, wire.SetRecoveryRecipientResponse]{
 			Traits: service.Traits{
 				Service: wire.ServiceName, Name: "SetRecoveryRecipient", Operator: "kmsd:SetRecoveryRecipient",
+				Route: "PUT /v1/backup/recovery",
 				Local: true, Custody: "replaces the recovery identity",
 			},
 			Params: func(in *wire.SetRecoveryRecipientRequest, p *audit.Params) {

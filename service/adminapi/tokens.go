@@ -85,12 +85,15 @@ func createdID(once *fsm.IdempotencyRecord) string {
 func tokenOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.ListJoinTokensRequest, wire.ListJoinTokensResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "ListJoinTokens", Operator: "kmsd:ListJoinTokens"},
+			Traits: service.Traits{Service: wire.ServiceName, Name: "ListJoinTokens", Operator: "kmsd:ListJoinTokens", Route: "GET /v1/tokens"},
 			Params: func(in *wire.ListJoinTokensRequest, p *audit.Params) { p.OptString("marker", in.Marker) },
 			Read:   listJoinTokens,
 		}.Operation(),
 		service.Op[wire.RevokeJoinTokenRequest, wire.RevokeJoinTokenResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "RevokeJoinToken", Operator: "kmsd:RevokeJoinToken"},
+			Traits: service.Traits{
+				Service: wire.ServiceName, Name: "RevokeJoinToken", Operator: "kmsd:RevokeJoinToken",
+				Route: "DELETE /v1/tokens/{tokenId}",
+			},
 			Params: func(in *wire.RevokeJoinTokenRequest, p *audit.Params) { p.String("tokenId", in.TokenID) },
 			Write:  revokeJoinToken,
 			Repeat: emptyResponse[wire.RevokeJoinTokenResponse],

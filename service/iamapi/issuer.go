@@ -34,10 +34,18 @@ func (a *api) issuerOps() []*service.Operation {
 				Read: getIssuerInfo,
 			}),
 		service.Op[admin.GetIssuerRequest, admin.GetIssuerResponse]{
-			Traits: service.Traits{Service: admin.ServiceName, Name: "GetIssuer", Public: true}, Read: getIssuer,
+			Traits: service.Traits{
+				Service: admin.ServiceName, Name: "GetIssuer", Public: true,
+				Route: "GET " + admin.IssuersPath + "{accountId}" + admin.IssuerConfigurationPath,
+			},
+			Read: getIssuer,
 		}.Operation(),
 		service.Op[admin.GetIssuerRequest, admin.GetIssuerKeysResponse]{
-			Traits: service.Traits{Service: admin.ServiceName, Name: "GetIssuerKeys", Public: true}, Read: getIssuerKeys,
+			Traits: service.Traits{
+				Service: admin.ServiceName, Name: "GetIssuerKeys", Public: true,
+				Route: "GET " + admin.IssuersPath + "{accountId}" + admin.IssuerKeysPath,
+			},
+			Read: getIssuerKeys,
 		}.Operation(),
 	}
 }

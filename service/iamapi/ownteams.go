@@ -25,7 +25,7 @@ const (
 // ownTeamsOp describes ListOwnTeams, which tells the holder of an ID token which teams admit it.
 func (a *api) ownTeamsOp() *service.Operation {
 	return service.Op[admin.ListOwnTeamsRequest, admin.ListOwnTeamsResponse]{
-		Traits:   service.Traits{Service: admin.ServiceName, Name: "ListOwnTeams", Open: true},
+		Traits:   service.Traits{Service: admin.ServiceName, Name: "ListOwnTeams", Open: true, Route: "POST /v1/sso/teams"},
 		Identify: a.identifyMember, Read: a.listOwnTeams,
 	}.Operation()
 }

@@ -23,7 +23,8 @@ func adminOperations() []*service.Operation {
 		service.Op[admin.CreateKMIPObjectRequest, admin.CreateKMIPObjectResponse]{
 			Traits: service.Traits{
 				Service: admin.ServiceName, Name: "CreateKMIPObject", Identity: "kmip:Create", Quota: quotaCreate,
-				Via: serviceName, Once: true, Makes: true, Since: fsm.VersionKMIP,
+				Route: "POST /v1/kmip/objects",
+				Via:   serviceName, Once: true, Makes: true, Since: fsm.VersionKMIP,
 			},
 			ResourceTraits: objectTraits, On: onClientsNewObject, Check: checkAdminCreate,
 			Params: func(in *admin.CreateKMIPObjectRequest, p *audit.Params) {
@@ -36,6 +37,7 @@ func adminOperations() []*service.Operation {
 		service.Op[admin.ListKMIPObjectsRequest, admin.ListKMIPObjectsResponse]{
 			Traits: service.Traits{
 				Service: admin.ServiceName, Name: "ListKMIPObjects", Identity: "kmsd:ListKMIPObjects", Quota: quotaLocate, Since: fsm.VersionKMIP,
+				Route: "GET /v1/kmip/objects",
 			},
 			Params: func(in *admin.ListKMIPObjectsRequest, p *audit.Params) {
 				p.OptString("group", in.Group)

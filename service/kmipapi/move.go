@@ -14,7 +14,7 @@ import (
 
 func moveRow() *service.Operation {
 	return valuemove.Operation(service.Op[admin.MoveValuesRequest, admin.MoveValuesResponse]{
-		Traits: service.Traits{Name: "MoveKMIPObjects", Via: serviceName},
+		Traits: service.Traits{Name: "MoveKMIPObjects", Via: serviceName, Route: "POST /v1/value-moves/kmip-objects"},
 	}, moveObjects, "kmsd:ListKMIPClients", "kmsd:ListKMIPObjects")
 }
 

@@ -14,7 +14,7 @@ import (
 
 func moveRow() *service.Operation {
 	return valuemove.Operation(service.Op[admin.MoveValuesRequest, admin.MoveValuesResponse]{
-		Traits: service.Traits{Name: "MoveSecrets", Via: wire.ServiceName},
+		Traits: service.Traits{Name: "MoveSecrets", Via: wire.ServiceName, Route: "POST /v1/value-moves/secrets"},
 	}, moveSecrets, action("ListSecrets"))
 }
 

@@ -15,7 +15,7 @@ import (
 
 func moveRow() *service.Operation {
 	return valuemove.Operation(service.Op[admin.MoveValuesRequest, admin.MoveValuesResponse]{
-		Traits: service.Traits{Name: "MoveParameters", Via: wire.ServiceName},
+		Traits: service.Traits{Name: "MoveParameters", Via: wire.ServiceName, Route: "POST /v1/value-moves/parameters"},
 	}, moveParameters, actionPrefix+"DescribeParameters")
 }
 

@@ -19,6 +19,7 @@ func (a api) departureRow() *service.Operation {
 	return service.Op[admin.GetDepartureReportRequest, admin.GetDepartureReportResponse]{
 		Traits: service.Traits{
 			Service: admin.ServiceName, Name: "GetDepartureReport", Identity: "cloudtrail:LookupEvents", Rate: searchesPerSecond, Searches: true,
+			Route: "POST /v1/people/report",
 		},
 		Params: func(in *admin.GetDepartureReportRequest, p *audit.Params) {
 			auditquery.RecordPerson(new(personOf(in)), p)

@@ -23,6 +23,7 @@ func (a api) searchRow() *service.Operation {
 	return service.Op[admin.SearchEventsRequest, admin.SearchEventsResponse]{
 		Traits: service.Traits{
 			Service: admin.ServiceName, Name: "SearchEvents", Identity: "cloudtrail:LookupEvents", Rate: searchesPerSecond, Searches: true,
+			Route: "POST /v1/events/search",
 		},
 		Params: searchParams, Read: a.searchEvents,
 	}.Operation()

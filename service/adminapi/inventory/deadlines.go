@@ -18,9 +18,9 @@ const (
 
 // DeadlineOperations returns the descriptors of the operations that show an account its deadlines.
 func DeadlineOperations(refusals *deadline.Refusals) []*service.Operation {
-	row := func(name, action string, examine func(*deadlineSearch) error) *service.Operation {
+	describe := func(name, route, action string, examine func(*deadlineSearch) error) *service.Operation {
 		return service.Op[admin.GetDeadlinesRequest, admin.GetDeadlinesResponse]{
-			Traits: service.Traits{Service: admin.ServiceName, Name: name, Identity: action, Rate: deadlineCallsPerSecond, Searches: true},
+			Traits: service.Traits{Service: admin.ServiceName, Name: name, Route: route, Identity: action, Rate: deadlineCallsPerSecond, Searches: true},
 			Read: func(ctx context.Context, r *service.Request, _ *admin.GetDeadlinesRequest) (*admin.GetDeadlinesResponse, error) {
 				s, err := newDeadlineSearch(ctx, r, refusals)
 				if err != nil {
@@ -34,9 +34,9 @@ func DeadlineOperations(refusals *deadline.Refusals) []*service.Operation {
 		}.Operation()
 	}
 	return []*service.Operation{
-		row("GetKeyDeadlines", "kms:ListKeys", (*deadlineSearch).keys),
-		row("GetSecretDeadlines", "secretsmanager:ListSecrets", (*deadlineSearch).secrets),
-		row("GetParameterDeadlines", "ssm:DescribeParameters", (*deadlineSearch).parameters),
+		describe("GetKeyDeadlines", "GET /v1/deadlines/keys", "kms:ListKeys", (*deadlineSearch).keys),
+		describe("GetSecretDeadlines", "GET /v1/deadlines/secrets", "secretsmanager:ListSecrets", (*deadlineSearch).secrets),
+		describe("GetParameterDeadlines", "GET /v1/deadlines/parameters", "ssm:DescribeParameters", (*deadlineSearch).parameters),
 	}
 }
 

@@ -24,19 +24,22 @@ func Operations(records Records) []*service.Operation {
 		service.Op[admin.ListKeyInventoryRequest, admin.ListKeyInventoryResponse]{
 			Traits: service.Traits{
 				Service: admin.ServiceName, Name: "ListKeyInventory", Identity: "kms:ListKeys", Quota: "ListKeys", Searches: true,
+				Route: "POST /v1/key-inventory",
 			},
 			Params: listParams, Read: listKeys,
 		}.Operation(),
 		service.Op[admin.GetKeyActivityRequest, admin.GetKeyActivityResponse]{
 			Traits: service.Traits{
 				Service: admin.ServiceName, Name: "GetKeyActivity", Identity: "cloudtrail:LookupEvents",
-				Rate: activityCallsPerSecond, Searches: true,
+				Route: "POST /v1/key-activity",
+				Rate:  activityCallsPerSecond, Searches: true,
 			},
 			CheckAt: checkActivity, Params: activityParams, Read: records.keyActivity,
 		}.Operation(),
 		service.Op[admin.ListKeyDependentsRequest, admin.ListKeyDependentsResponse]{
 			Traits: service.Traits{
 				Service: admin.ServiceName, Name: "ListKeyDependents", Identity: "kms:ListKeys", Quota: "ListKeys", Searches: true,
+				Route: "POST /v1/key-dependents",
 			},
 			Params: func(in *admin.ListKeyDependentsRequest, p *audit.Params) {
 				p.String("keyId", in.KeyID)

@@ -30,7 +30,7 @@ const (
 func Operations() []*service.Operation {
 	return []*service.Operation{
 		service.Op[admin.ListKeySharesRequest, admin.ListKeySharesResponse]{
-			Traits: service.Traits{Service: admin.ServiceName, Name: "ListKeyShares", Quota: "GetKeyPolicy"},
+			Traits: service.Traits{Service: admin.ServiceName, Name: "ListKeyShares", Quota: "GetKeyPolicy", Route: "POST /v1/key-shares"},
 			Keys: onPolicy(service.KeyTraits{Action: getKeyPolicy}, func(in *admin.ListKeySharesRequest) *admin.ChangeKeySharesRequest {
 				return &admin.ChangeKeySharesRequest{KeyID: in.KeyID}
 			}),
@@ -38,8 +38,11 @@ func Operations() []*service.Operation {
 			Read:   listShares,
 		}.Operation(),
 		service.Op[admin.ChangeKeySharesRequest, admin.ChangeKeySharesResponse]{
-			Traits: service.Traits{Service: admin.ServiceName, Name: "ChangeKeyShares", Quota: "PutKeyPolicy", AuditedAs: "PutKeyPolicy", Once: true},
-			Keys:   onPolicy(service.KeyTraits{Action: putKeyPolicy}, func(in *admin.ChangeKeySharesRequest) *admin.ChangeKeySharesRequest { return in }),
+			Traits: service.Traits{
+				Service: admin.ServiceName, Name: "ChangeKeyShares", Quota: "PutKeyPolicy", AuditedAs: "PutKeyPolicy", Once: true,
+				Route: "POST /v1/key-shares/change",
+			},
+			Keys: onPolicy(service.KeyTraits{Action: putKeyPolicy}, func(in *admin.ChangeKeySharesRequest) *admin.ChangeKeySharesRequest { return in }),
 			Params: func(in *admin.ChangeKeySharesRequest, p *audit.Params) {
 				changeParams(in, p)
 				p.String("policyName", policyName)
@@ -51,7 +54,7 @@ func Operations() []*service.Operation {
 			},
 		}.Operation(),
 		service.Op[admin.CheckKeySharesRequest, admin.CheckKeySharesResponse]{
-			Traits: service.Traits{Service: admin.ServiceName, Name: "CheckKeyShares", Quota: "GetKeyPolicy"},
+			Traits: service.Traits{Service: admin.ServiceName, Name: "CheckKeyShares", Quota: "GetKeyPolicy", Route: "POST /v1/key-shares/check"},
 			Keys: onPolicy(service.KeyTraits{Action: putKeyPolicy, OrExplain: true}, func(in *admin.CheckKeySharesRequest) *admin.ChangeKeySharesRequest {
 				return &in.ChangeKeySharesRequest
 			}),

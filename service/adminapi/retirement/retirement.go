@@ -20,12 +20,18 @@ import (
 func Operations() []*service.Operation {
 	return []*service.Operation{
 		service.Op[admin.KeyMaterialsRequest, admin.KeyMaterialsResponse]{
-			Traits: service.Traits{Service: admin.ServiceName, Name: "RetireKeyMaterial", Quota: "DisableKey", Once: true, Since: fsm.VersionRetirements},
+			Traits: service.Traits{
+				Service: admin.ServiceName, Name: "RetireKeyMaterial", Quota: "DisableKey", Once: true, Since: fsm.VersionRetirements,
+				Route: "POST /v1/key-materials/retire",
+			},
 			Keys:   onEveryReplica(service.KeyTraits{Action: "kms:DisableKey", DaysUnused: true}),
 			Params: params, Write: retire, Repeat: repeat,
 		}.Operation(),
 		service.Op[admin.KeyMaterialsRequest, admin.KeyMaterialsResponse]{
-			Traits: service.Traits{Service: admin.ServiceName, Name: "ReinstateKeyMaterial", Quota: "EnableKey", Once: true, Since: fsm.VersionRetirements},
+			Traits: service.Traits{
+				Service: admin.ServiceName, Name: "ReinstateKeyMaterial", Quota: "EnableKey", Once: true, Since: fsm.VersionRetirements,
+				Route: "POST /v1/key-materials/reinstate",
+			},
 			Keys:   onEveryReplica(service.KeyTraits{Action: "kms:EnableKey"}),
 			Params: params, Write: reinstate, Repeat: repeat,
 		}.Operation(),

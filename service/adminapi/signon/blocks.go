@@ -20,7 +20,10 @@ const blocksPerPage = 100
 func (a *api) blockOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[admin.BlockSubjectRequest, admin.BlockedSubject]{
-			Traits: service.Traits{Service: admin.ServiceName, Name: "BlockSubject", Identity: "kmsd:BlockSubject", Since: fsm.VersionPeople},
+			Traits: service.Traits{
+				Service: admin.ServiceName, Name: "BlockSubject", Identity: "kmsd:BlockSubject", Since: fsm.VersionPeople,
+				Route: "POST /v1/blocked-subjects",
+			},
 			Params: func(in *admin.BlockSubjectRequest, p *audit.Params) {
 				subjectParams(in.Issuer, in.Subject, p)
 				p.Bool("force", in.Force)
@@ -28,12 +31,18 @@ func (a *api) blockOps() []*service.Operation {
 			Write: a.blockSubject,
 		}.Operation(),
 		service.Op[admin.UnblockSubjectRequest, admin.UnblockSubjectResponse]{
-			Traits: service.Traits{Service: admin.ServiceName, Name: "UnblockSubject", Identity: "kmsd:UnblockSubject", Once: true, Since: fsm.VersionPeople},
+			Traits: service.Traits{
+				Service: admin.ServiceName, Name: "UnblockSubject", Identity: "kmsd:UnblockSubject", Once: true, Since: fsm.VersionPeople,
+				Route: "POST /v1/blocked-subjects/removal",
+			},
 			Params: func(in *admin.UnblockSubjectRequest, p *audit.Params) { subjectParams(in.Issuer, in.Subject, p) },
 			Write:  a.unblockSubject, Repeat: emptyResponse[admin.UnblockSubjectResponse],
 		}.Operation(),
 		service.Op[admin.ListBlockedSubjectsRequest, admin.ListBlockedSubjectsResponse]{
-			Traits: service.Traits{Service: admin.ServiceName, Name: "ListBlockedSubjects", Identity: "kmsd:ListBlockedSubjects", Since: fsm.VersionPeople},
+			Traits: service.Traits{
+				Service: admin.ServiceName, Name: "ListBlockedSubjects", Identity: "kmsd:ListBlockedSubjects", Since: fsm.VersionPeople,
+				Route: "GET /v1/blocked-subjects",
+			},
 			Params: func(in *admin.ListBlockedSubjectsRequest, p *audit.Params) { p.OptString("marker", in.Marker) },
 			Read:   listBlockedSubjects,
 		}.Operation(),

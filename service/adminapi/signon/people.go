@@ -25,6 +25,7 @@ func (a *api) findPersonOp() *service.Operation {
 	return service.Op[admin.FindPersonRequest, admin.FindPersonResponse]{
 		Traits: service.Traits{
 			Service: admin.ServiceName, Name: "FindPerson", Identity: "cloudtrail:LookupEvents", Rate: lookupsPerSecond, Searches: true,
+			Route: "POST /v1/people/search",
 		},
 		Params: func(in *admin.FindPersonRequest, p *audit.Params) { p.String("name", in.Name) },
 		Read:   a.findPerson,

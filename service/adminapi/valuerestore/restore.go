@@ -35,7 +35,10 @@ type api struct{ keyring *crypto.Keyring }
 // Operations returns the operation's descriptor.
 func Operations(keyring *crypto.Keyring) []*service.Operation {
 	return []*service.Operation{service.Op[admin.RestoreValueRequest, admin.RestoreValueResponse]{
-		Traits: service.Traits{Service: admin.ServiceName, Name: "RestoreValue", Operator: "kmsd:RestoreValue", Since: fsm.VersionValueRestores},
+		Traits: service.Traits{
+			Service: admin.ServiceName, Name: "RestoreValue", Operator: "kmsd:RestoreValue", Since: fsm.VersionValueRestores,
+			Route: "POST /v1/restore/values",
+		},
 		Params: func(in *admin.RestoreValueRequest, p *audit.Params) {
 			p.String("arn", in.ARN)
 			p.OptBool("withoutOwner", in.WithoutOwner)

@@ -24,7 +24,7 @@ import (
 // A Walk visits a service's values in order, from Page.Start until the page is full.
 type Walk func(context.Context, *Page)
 
-// Operation completes an operation that has only its Name and Via. The caller also needs listActions, because
+// Operation completes an operation that has only its Name, Route and Via. The caller also needs listActions, because
 // responses and markers name resources.
 func Operation(op service.Op[admin.MoveValuesRequest, admin.MoveValuesResponse], walk Walk, listActions ...string) *service.Operation {
 	op.Service, op.Identity, op.Since = admin.ServiceName, admin.ServiceName+":"+op.Name, fsm.VersionKeyRecovery

@@ -118,6 +118,9 @@ func routesOf(t *testing.T, m *server.Server) facts {
 			return err
 		}
 		methods, err := route.GetMethods()
+		if strings.HasPrefix(path, "/v1/") {
+			path = regexp.MustCompile(`\{\w+}`).ReplaceAllString(path, "{id}") // callers do not see the variable's name
+		}
 		routes.add("api "+path, methods...)
 		return err
 	})
