@@ -24,7 +24,7 @@ func TestOverviewFromAnyNode(t *testing.T) {
 		time.Sleep(61 * time.Second)
 		var activity admin.GetKeyActivityResponse
 		c.admin(1, "GetKeyActivity", `{"keyId":"`+key+`"}`, &activity)
-		if ops := activity.Operations; len(ops) != 2 || ops[0].Calls != 3 || ops[1].Calls != 1 || activity.Incomplete || activity.Truncated {
+		if ops := activity.Operations; len(ops) != 2 || ops[0].Calls != 3 || ops[1].Calls != 1 || activity.Incomplete {
 			t.Errorf("got the activity %+v", activity)
 		}
 		c.wantTraffic(3)

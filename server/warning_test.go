@@ -4,10 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/server/doctor"
@@ -38,22 +36,5 @@ func TestMemberOfAnOlderReleaseHasNoDetails(t *testing.T) {
 	}
 	if got := quorumWarning(&admin.Quorum{Voters: 1, Healthy: 1}).Command; got != doctor.FixAddNode {
 		t.Errorf("a single node is told to run %q", got)
-	}
-}
-
-// Members without kinds act on the first words of these warnings.
-func TestOlderMembersRecognizeTheWarnings(t *testing.T) {
-	t.Parallel()
-	nodes := []cluster.SplitNode{{ID: "other"}}
-	warnings := slices.Concat(
-		splitWarnings(nodes, nodes, func(string) bool { return false }),
-		stallWarnings(cluster.Stall{For: time.Second, BlocksWrites: true}),
-		identityWarnings(&cluster.Status{StateLoss: true}),
-		[]warning{keptCopyWarning(cluster.KeptCopy{Path: "/a"}, ""), keptCopyWarning(cluster.KeptCopy{Path: "/a", Contained: true}, "")},
-	)
-	for _, w := range warnings {
-		if got := doctor.KindOf(admin.Fix{Warning: w.Warning}).ID; got != w.Kind {
-			t.Errorf("%q is taken for %q, want %s", w.Warning, got, w.Kind)
-		}
 	}
 }

@@ -177,15 +177,6 @@ test('lookups are hidden until the reader includes them, unless they were refuse
     await expectEvents(page, ['GetKeyRotationStatus']);
     await expect(notice).toBeHidden();
   }
-
-  // An older node refuses the filter, and is asked again without it.
-  await page.route('**/v1/audit/search', async (route) => {
-    if (!route.request().postData()?.includes('hideLookups')) return route.continue();
-    return route.fulfill({ status: 400, json: { __type: 'SerializationException', message: 'unknown member' } });
-  });
-  await signIn(page, operator, `/all-accounts/audit?key=${KeyId}`);
-  await expect(eventNames(page).filter({ hasText: 'Encrypt' })).toHaveCount(1);
-  await expect(eventNames(page).filter({ hasText: 'GetKeyRotationStatus' })).toHaveCount(1);
 });
 
 test('a search can be narrowed by time, continued, and come up empty', async ({ page, account }) => {

@@ -91,10 +91,10 @@ test('an administration share is enough to share a key, and a removal outlasts a
   await expect(outcome(page)).toContainText('saved, and in effect');
   await encrypt(bob, KeyId);
 
-  const oldNode = { status: 400, json: { __type: 'UnknownOperationException' } };
-  await page.route('**/v1/key-shares/check', (route) => route.fulfill(oldNode), { times: 1 });
+  const refusal = { status: 400, json: { __type: 'ValidationException', message: 'Refused.' } };
+  await page.route('**/v1/key-shares/check', (route) => route.fulfill(refusal), { times: 1 });
   await remove(page, 'user bob');
-  await expect(outcome(page)).toContainText(/removed, but not checked.*finish the upgrade/);
+  await expect(outcome(page)).toContainText(/removed, but not checked.*Refused/);
   await expect(encrypt(bob, KeyId)).rejects.toMatchObject(denied);
   await button(page, 'Retry').click();
   await expect(outcome(page)).toContainText('that access has ended');

@@ -147,20 +147,16 @@ test('the replay shows whom a new policy would refuse or let in', async ({ page,
   await expect(rows(page, 'Affected callers')).toHaveText(affected);
   await review(page, 'policy-replay');
 
-  // A busy key's unchecked calls are replayed in pages, and so are all calls on an older node.
-  const answerByCaller = (status: number, json: object) =>
-    page.route('**/v1/access/policy-replay', (route) =>
-      route.request().postData()?.includes('byCaller') ? route.fulfill({ status, json }) : route.continue(),
-    );
+  // A busy key's unchecked calls are replayed in pages.
   const unchecked = [{ principal: app.arn, operation: 'Decrypt', checked: 1, calls: 84 }];
-  await answerByCaller(200, { calls: 1, unchanged: 1, uncheckedCalls: 83, unchecked, incomplete: true });
+  const json = { calls: 1, unchanged: 1, uncheckedCalls: 83, unchecked, incomplete: true };
+  await page.route('**/v1/access/policy-replay', (route) =>
+    route.request().postData()?.includes('byCaller') ? route.fulfill({ json }) : route.continue(),
+  );
   await button(page, '7 days').click();
   await expect(rows(page, 'Unchecked callers')).toHaveText([/payments-app.*Decrypt1 of 84/]);
   await expect(page.getByText('Calls may be missing')).toBeVisible();
   await button(page, 'Check every call').click();
-  await expect(rows(page, 'Affected callers')).toHaveText(affected);
-  await answerByCaller(400, { __type: 'SerializationException', message: 'Payload contains an unknown member' });
-  await button(page, '90 days').click();
   await expect(rows(page, 'Affected callers')).toHaveText(affected);
 
   // The draft survives a look at another page.

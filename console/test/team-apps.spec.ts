@@ -82,9 +82,6 @@ test('the pages list shared keys, and say if there may be more', async ({ page, 
   await page.route(report, (route) => route.fulfill({ json: endless }));
   await page.reload();
   await expect(main).toContainText(/Shared keys \(10\+\).*Not listed: any other shares/);
-  await page.route(report, (route) => route.fulfill({ status: 400, json: { __type: 'SerializationException' } }));
-  await page.reload();
-  await expect(main).toContainText('Not listed: shares of keys');
   await page.unroute(report);
 
   for (const [name, more] of Object.entries({ reader: [], searcher: ['cloudtrail:LookupEvents'] })) {

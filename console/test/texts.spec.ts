@@ -67,7 +67,6 @@ test("a report's addresses are merged, and it says which are missing", () => {
   });
   const pages = [2, 1, 4, 3].map((second) => ({ addresses: [use('::1', second)] }));
   expect(mergeAddresses([...pages, { addresses: [] }])).toEqual({ items: [use('::1', 1, 4)], notChecked: [] });
-  expect(mergeAddresses([...pages, {}]).notChecked.join()).toContain('earlier release');
   expect(mergeAddresses([{ addresses: [], moreAddresses: true }]).notChecked.join()).toContain('Only 100');
   const addresses = Array.from({ length: 101 }, (_, index) => use(`10.0.0.${index}`, index));
   const cut = mergeAddresses([{ addresses }]);

@@ -13,7 +13,7 @@ type Facts struct {
 	Leads bool `json:"leads,omitempty"`
 	// Starting is set during the first seconds of the process, when other members may not accept it yet.
 	Starting bool `json:"starting,omitempty"`
-	// Custody is the setting api.custody. Older releases send none.
+	// Custody is the setting api.custody.
 	Custody string `json:"custody,omitempty"`
 	// Members includes the node itself.
 	Members []Peer `json:"members,omitempty"`

@@ -83,47 +83,16 @@ func (k *Kind) Each(texts []string) (warnings []admin.Fix) {
 
 // KindOf returns a warning's kind. One from a later release keeps its ID and level.
 func KindOf(w admin.Fix) *Kind {
-	id := w.Kind
-	if id == "" {
-		id = olderKind(w.Warning)
-	}
 	for _, k := range Kinds {
-		if k.ID == id {
+		if k.ID == w.Kind {
 			return k
 		}
 	}
-	unknown := &Kind{ID: safetext.Line(id), Check: Node, Level: Warning, Title: "kmsd status shows a warning", Fix: ShowLog}
+	unknown := &Kind{ID: safetext.Line(w.Kind), Check: Node, Level: Warning, Title: "kmsd status shows a warning", Fix: ShowLog}
 	if w.Level == Failed {
 		unknown.Level = Failed
 	}
 	return unknown
-}
-
-// olderKinds has the words with which members without kinds begin their warnings. Those members look
-// for the same words in this release's warnings.
-var olderKinds = []struct {
-	prefix string
-	kind   *Kind
-}{
-	{"two clusters are running: former", WarnTwoClusters},
-	{"two clusters are running", WarnSucceeded},
-	{"the members' histories have forked: member", WarnForkedMember},
-	{"the members' histories have forked", WarnForkedNode},
-	{"a backup has writes that this cluster lacks", WarnBackupAhead},
-	{"an earlier copy of the state may have keys", WarnCopyAhead},
-	{"an earlier copy of the state", WarnKeptCopy},
-	{"Raft state was lost", WarnStateLost},
-	{"no write can commit", WarnWritesStalled},
-}
-
-// olderKind is the only function that infers a warning's meaning from its words.
-func olderKind(text string) (id string) {
-	for _, older := range olderKinds {
-		if strings.HasPrefix(text, older.prefix) {
-			return older.kind.ID
-		}
-	}
-	return ""
 }
 
 // WarningsOf returns a member's warnings with their kinds, whichever release it runs.

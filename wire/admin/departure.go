@@ -19,7 +19,7 @@ type GetDepartureReportRequest struct {
 	// Identity is the unique ID of an existing user or role, such as an application's. A team's role stands for the
 	// whole team. The report then has only the Dependents that need a repair before it is deleted.
 	Identity *string `json:"identity,omitempty"`
-	// Shares asks for the Identity's Shares instead of its Dependents. A node of an earlier release refuses it.
+	// Shares asks for the Identity's Shares instead of its Dependents.
 	Shares *bool   `json:"shares,omitempty"`
 	Marker *string `json:"marker,omitempty"`
 }
@@ -44,8 +44,7 @@ type GetDepartureReportResponse struct {
 	// NotChecked has a sentence for each reason why those four may be incomplete.
 	NotChecked []string `json:"notChecked,omitempty"`
 
-	// Addresses are those of the calls that this page has searched. In a report on a person, the list is nil
-	// only if the node is of an earlier release.
+	// Addresses are those of the calls that this page has searched.
 	Addresses []AddressUsed `json:"addresses,omitzero"`
 	// MoreAddresses is set if there were more than MaxAddresses.
 	MoreAddresses bool `json:"moreAddresses,omitempty"`

@@ -102,7 +102,7 @@ type RevokeKMIPClientResponse struct{}
 // GetKMIPAuthorityResponse holds the certificates that KMIP clients must trust, in PEM.
 type GetKMIPAuthorityResponse struct {
 	CA string `json:"ca"`
-	// Listener is that of the node that responds. Older releases omit it.
+	// Listener is that of the node that responds.
 	Listener *KMIPListener `json:"listener,omitempty"`
 }
 

@@ -112,7 +112,7 @@ type Fix struct {
 	Warning string `json:"warning"`
 	// Command is a shell command. Words in uppercase are placeholders.
 	Command string `json:"command"`
-	// Kind is the warning's permanent ID, and Level is warning or failed. Earlier releases send neither.
+	// Kind is the warning's permanent ID, and Level is warning or failed.
 	Kind  string `json:"kind,omitempty"`
 	Level string `json:"level,omitempty"`
 	// Subject is what the warning is about: a member's ID, a former member's name, or a path.

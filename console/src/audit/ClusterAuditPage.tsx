@@ -13,7 +13,6 @@ import { callerTerm, Filters, personFields, textsOf } from './Filters';
 import { hidesLookups } from './Lookups';
 import { boundsOf, isoTime, parsePeriod } from './period';
 import { parseEvent } from './record';
-import { postSearch } from './search';
 import { useEvents, type Search } from './useEvents';
 
 const fields = [
@@ -58,7 +57,7 @@ function searchAll(client: Client, query: URLSearchParams): Search {
       aliases,
       nextMarker,
       ...rest
-    } = await postSearch<Output>(client, '/v1/audit/search', { ...input, ...paging }, { signal });
+    } = await client.admin<Output>('POST', '/v1/audit/search', { ...input, ...paging }, { signal });
     return { events: records.map((text) => ({ ...parseEvent(text), aliases })), next: nextMarker, ...rest };
   };
 }

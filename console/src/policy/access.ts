@@ -53,7 +53,7 @@ export interface Explanation {
   policies?: { kind: string; policy: string; attachedTo: string; allows?: boolean; denies?: boolean }[];
   absentContextKeys?: string[];
   key?: Explanation;
-  /** The commands that together allow a denied call. Nodes of earlier releases send none. */
+  /** The commands that together allow a denied call. */
   repairs?: Repair[];
 }
 

@@ -61,7 +61,7 @@ export async function findOffer(config: OidcConfig, token: string): Promise<Offe
   const { teams, groups } = await new Client(defaultRegion)
     .admin<Membership>('POST', '/v1/sso/teams', { token })
     .catch((error: unknown): Membership => {
-      // The configured roles also work with a node of an earlier release, and in other accounts.
+      // The configured roles also work in other accounts.
       if (config.roles.length === 0) throw new Refusal(toError(error), token, config);
       return { teams: [] };
     });

@@ -170,9 +170,9 @@ func TestActivityAfterATimeoutIsNotTruncated(t *testing.T) {
 	})
 	got := activity(t, s, testkit.Root, obj{"keyId": keyID(1)})
 	wantSame(t, "period and callers", []any{got.Since, len(got.Callers)}, []any{since, 1})
-	wantSame(t, "a timeout", []bool{got.Truncated, got.Incomplete, got.TimedOut}, []bool{false, true, true})
+	wantSame(t, "a timeout", []bool{got.Incomplete, got.TimedOut}, []bool{true, true})
 
 	missing = []admin.MissingRecords{{From: new(s.Now())}}
 	got = activity(t, s, testkit.Root, obj{"keyId": keyID(1)})
-	wantSame(t, "also a gap", []bool{got.Truncated, got.Incomplete, got.TimedOut}, []bool{false, true, false})
+	wantSame(t, "also a gap", []bool{got.Incomplete, got.TimedOut}, []bool{true, false})
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // Denied reports whether the node says that the caller is denied an action that has no resource. It
-// reports false if the node does not say, as those of earlier releases cannot.
+// reports false if the node does not say.
 func (c *Client) Denied(ctx context.Context, action string) bool {
 	denied, _ := c.CheckDenied(ctx, action)
 	return denied

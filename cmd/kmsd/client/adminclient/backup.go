@@ -2,22 +2,16 @@ package adminclient
 
 import (
 	"context"
-	"errors"
 	"io"
 	"net/http"
 	"net/url"
 
-	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // BackupToConfirm is like Backup, but a file with a receipt in its header counts only after ConfirmBackup.
 func (c *Client) BackupToConfirm(ctx context.Context, w io.Writer) error {
-	err := c.stream(ctx, call{method: http.MethodGet, path: "/v1/backup", query: url.Values{"confirm": {"true"}}, local: true}, w)
-	if e, ok := errors.AsType[*Error](err); ok && e.Code == awstypes.CodeSerialization {
-		return c.Backup(ctx, w) // an earlier release refuses the parameter
-	}
-	return err
+	return c.stream(ctx, call{method: http.MethodGet, path: "/v1/backup", query: url.Values{"confirm": {"true"}}, local: true}, w)
 }
 
 // ConfirmBackup reports that the backup with this receipt is durably saved.

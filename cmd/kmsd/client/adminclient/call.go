@@ -96,21 +96,12 @@ func (e *Error) Unwrap() error { return e.Err }
 func (c *Client) do(ctx context.Context, k call, out any) error {
 	r, err := c.request(ctx, k)
 	if errors.Is(err, ErrNoCredentials) && k.mayBeLocal && c.cfg.Socket != "" && !c.cfg.SignsCustody {
-		return c.sendUnsigned(ctx, r, out)
+		return c.send(ctx, r, out)
 	}
 	if err != nil {
 		return err
 	}
 	return c.send(ctx, r, out)
-}
-
-// sendUnsigned sends a call that earlier releases accept only with a signature.
-func (c *Client) sendUnsigned(ctx context.Context, r *transport.Request, out any) error {
-	err := c.send(ctx, r, out)
-	if e, ok := errors.AsType[*Error](err); ok && e.Code == awstypes.CodeMissingAuthentication {
-		return fmt.Errorf("%w\nThis node or the leader runs an older release, which needs them even at the admin socket", ErrNoCredentials)
-	}
-	return err
 }
 
 // stream sends a read-only call and copies the response, of any size, to w.

@@ -35,7 +35,7 @@ func (c *Client) RotateKeyStore(ctx context.Context, in *admin.RotateKeyStoreReq
 	if in.Finish != nil && *in.Finish {
 		query.Set("finish", "true")
 	}
-	if in.Cancel != nil && *in.Cancel { // earlier releases refuse the parameter, even if it is false
+	if in.Cancel != nil && *in.Cancel {
 		query.Set("cancel", "true")
 	}
 	return out, c.do(ctx, call{method: http.MethodPost, path: "/v1/key-stores/", segment: in.Name, rest: "/credential", query: query, changes: true}, out)

@@ -45,7 +45,7 @@ func Caveat(a *admin.GetKeyActivityResponse) string {
 		reasons = append(reasons, "this node's audit log only reaches back to "+since, "audit.keep sets its retention")
 	case a.Incomplete && !a.TimedOut:
 		reasons = append(reasons, "the search only reaches back to "+since+", and this node lacks a part of the audit log since then")
-	case a.TimedOut, a.Truncated:
+	case a.TimedOut:
 		reasons = append(reasons, "not all calls before "+since+" were read")
 	}
 	if a.MoreCallers {

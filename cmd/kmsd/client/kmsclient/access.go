@@ -2,8 +2,6 @@ package kmsclient
 
 import (
 	"context"
-	"errors"
-	"fmt"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/transport"
 	"github.com/kmsd/kmsd/internal/awstypes"
@@ -43,16 +41,12 @@ func (c *Client) AllowedWith(ctx context.Context, action, resource string, value
 // Shares lists the shares of a key in the client's Region.
 func (c *Client) Shares(ctx context.Context, key string) (*admin.ListKeySharesResponse, error) {
 	out := new(admin.ListKeySharesResponse)
-	return out, adviseUpgrade(c.Query(ctx, "/v1/key-shares", &admin.ListKeySharesRequest{KeyID: key}, out))
+	return out, c.Query(ctx, "/v1/key-shares", &admin.ListKeySharesRequest{KeyID: key}, out)
 }
 
 // ChangeShares adds or removes shares of a key in the client's Region.
 func (c *Client) ChangeShares(ctx context.Context, in *admin.ChangeKeySharesRequest) error {
-	err := c.callRoute(ctx, transport.DeduplicatedWrite, "/v1/key-shares/change", in, nil)
-	if CauseOf(err) == Unavailable {
-		return fmt.Errorf("%w\nA leader of an earlier release cannot change shares. If you are upgrading, finish the upgrade first", err)
-	}
-	return adviseUpgrade(err)
+	return c.callRoute(ctx, transport.DeduplicatedWrite, "/v1/key-shares/change", in, nil)
 }
 
 // CheckShares returns the findings about a change of shares. After an error, it returns those found so far.
@@ -62,7 +56,7 @@ func (c *Client) CheckShares(ctx context.Context, change *admin.ChangeKeySharesR
 	for {
 		var page admin.CheckKeySharesResponse
 		if err := c.Query(ctx, "/v1/key-shares/check", &in, &page); err != nil {
-			return findings, adviseUpgrade(err)
+			return findings, err
 		}
 		for _, f := range page.Findings {
 			if !seen[f] {
@@ -75,15 +69,6 @@ func (c *Client) CheckShares(ctx context.Context, change *admin.ChangeKeySharesR
 		}
 		in.Marker = &page.NextMarker
 	}
-}
-
-var errOldNode = errors.New("the node runs an earlier release, which has no shares: finish the upgrade")
-
-func adviseUpgrade(err error) error {
-	if Code(err) == awstypes.CodeUnknownOperation {
-		return errors.Join(errOldNode, err)
-	}
-	return err
 }
 
 // CheckAction returns an error if the caller is certain to be refused an action that has no resource. Unlike the

@@ -2,10 +2,8 @@ package kmsclient
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/transport"
-	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -15,9 +13,5 @@ func (c *Client) SetRetirement(ctx context.Context, key string, materialIDs []st
 	if retired {
 		path = "/v1/key-materials/retire"
 	}
-	err := c.callRoute(ctx, transport.DeduplicatedWrite, path, &admin.KeyMaterialsRequest{KeyID: key, MaterialIDs: materialIDs}, nil)
-	if Code(err) == awstypes.CodeUnknownOperation {
-		return fmt.Errorf("the node runs an earlier release, which cannot retire key material: finish the upgrade\n%w", err)
-	}
-	return err
+	return c.callRoute(ctx, transport.DeduplicatedWrite, path, &admin.KeyMaterialsRequest{KeyID: key, MaterialIDs: materialIDs}, nil)
 }

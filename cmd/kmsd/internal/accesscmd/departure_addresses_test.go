@@ -25,7 +25,6 @@ func TestReportSaysWhichAddressesItLacks(t *testing.T) {
 		{page{Addresses: uses[1:60]}, 100, ""},
 		{page{Addresses: uses[:60]}, 100, "Only 100"},
 		{page{Addresses: uses[1:], MoreAddresses: true}, 100, "Only 100"},
-		{page{}, 51, "earlier release"},
 	} {
 		var d departure
 		d.mergeAddresses([]page{{Addresses: uses[50:]}, tt.second})

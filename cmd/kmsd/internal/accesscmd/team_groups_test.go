@@ -60,11 +60,10 @@ func TestGroupsDefaultToTheAccountsSignOn(t *testing.T) {
 	}
 	flags := GroupFlags{Group: []string{"dev"}}
 	for reply, refusal := range map[string]string{
-		activeIn(testAccount):       "",
-		activeIn("444455556666"):    none,
-		"{}":                        none,
-		"UnknownOperationException": none,
-		"AccessDeniedException":     "AccessDeniedException",
+		activeIn(testAccount):    "",
+		activeIn("444455556666"): none,
+		"{}":                     none,
+		"AccessDeniedException":  "AccessDeniedException",
 	} {
 		s := newScriptedSession(t, replies{"/v1/sso": reply})
 		got, err := flags.addGroups(t.Context(), s.session, signOn{})

@@ -93,9 +93,8 @@ func TestDefaultAudienceIsTheHostName(t *testing.T) {
 func TestFailedProbeWarnsOnlyOfAnUnusedCA(t *testing.T) {
 	t.Parallel()
 	for code, cause := range map[string]string{
-		"AccessDeniedException":     "kmsd:CheckSignOn",
-		"UnknownOperationException": "earlier release",
-		"ValidationException":       "ValidationException",
+		"AccessDeniedException": "kmsd:CheckSignOn",
+		"ValidationException":   "ValidationException",
 	} {
 		s := newScriptedSession(t, replies{"/v1/sso/check": code})
 		_, warning := s.probeIssuer(t.Context(), testIssuer, "")

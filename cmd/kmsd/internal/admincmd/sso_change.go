@@ -38,7 +38,7 @@ func beginSignOnChange(ctx context.Context, std *cli.Streams, o *target.Admin) (
 	if err != nil {
 		return nil, err
 	}
-	before, err := readSignOn(ctx, client)
+	before, err := client.SignOn(ctx)
 	return &signOnChange{command: o, std: std, cluster: client, before: before}, err
 }
 

@@ -84,7 +84,7 @@ func (c *signOnChange) warnOfClaim(claim string) {
 }
 
 // warnOfTwoSubjects warns if the console and terminals may know a person by different subjects. The
-// provider's subject types are unknown if its keys are from a file, or if a node runs an earlier release.
+// provider's subject types are unknown if its keys are from a file.
 func (c *signOnChange) warnOfTwoSubjects(s *admin.SignOn, subjectTypes []string) {
 	if s.CLIClientID == s.ClientID || slices.Equal(subjectTypes, []string{"public"}) {
 		return

@@ -55,7 +55,6 @@ func checkPeriodHasBegun(in *admin.SearchAuditRequest) error {
 // reportUnknown applies reportUnknownName to each resource, principal or account that appears in no record at all.
 // It reports nothing if its own search fails.
 func (c *auditSearchCmd) reportUnknown(ctx context.Context, std *cli.Streams) error {
-	isSlow := c.own != nil && c.own.lacksRoute // LookupEvents could take hours to read all records
 	for _, given := range []struct {
 		noun, name string
 		filter     auditFilter
@@ -71,12 +70,11 @@ func (c *auditSearchCmd) reportUnknown(ctx context.Context, std *cli.Streams) er
 		{"Region", c.Region, auditFilter{Region: c.Region}},
 		{"account", c.Account, auditFilter{Account: c.Account}},
 	} {
-		isUnknown := isSlow && isPattern(given.name)
-		if given.name != "" && !isSlow {
-			next, err := c.pages(ctx, std, given.filter.request())
-			isUnknown = err == nil && next.isEmpty()
+		if given.name == "" {
+			continue
 		}
-		if !isUnknown {
+		next, err := c.pages(ctx, std, given.filter.request())
+		if err != nil || !next.isEmpty() {
 			continue
 		}
 		if err := reportUnknownName(std, given.noun, given.name); err != nil {

@@ -14,8 +14,6 @@ import (
 type fakeLog struct {
 	records []string
 	calls   int
-	// leastPage makes it ignore a smaller limit, like the pager of an older node.
-	leastPage int
 }
 
 // add appends some lookups, and then a call of an operation.
@@ -27,7 +25,7 @@ func (l *fakeLog) add(lookups int, operation string) {
 
 func (l *fakeLog) next(limit int) (*admin.SearchAuditResponse, error) {
 	l.calls++
-	size := min(max(limit, l.leastPage), len(l.records))
+	size := min(limit, len(l.records))
 	page := &admin.SearchAuditResponse{Records: l.records[:size]}
 	l.records = l.records[size:]
 	if len(l.records) > 0 {
@@ -39,11 +37,10 @@ func (l *fakeLog) next(limit int) (*admin.SearchAuditResponse, error) {
 func TestLimitCountsShownRecords(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		name                      string
-		lookups, limit, leastPage int
-		piped                     bool
-		shown, calls              int
-		note                      string
+		name           string
+		lookups, limit int
+		shown, calls   int
+		note           string
 	}{
 		{name: "no lookups", limit: 2, shown: 2, calls: 1, note: "newest 2 records"},
 		{name: "one record", lookups: 1505, limit: 1, shown: 1, calls: 6, note: "1505 successful lookups"},
@@ -53,15 +50,13 @@ func TestLimitCountsShownRecords(t *testing.T) {
 		{name: "too many lookups", lookups: maxHidden + 1, limit: 500, calls: 40, note: "stopped after that many lookups"},
 		{name: "limit of one", limit: 1, shown: 1, calls: 1, note: "This is the newest record."},
 		{name: "no limit", lookups: maxHidden + 1, shown: 3, calls: 41},
-		{name: "older node", lookups: 3, limit: 2, leastPage: 50, shown: 2, calls: 1, note: "newest 2 records"},
-		{name: "older node and a pipe", limit: 2, leastPage: 50, piped: true, shown: 2, calls: 1, note: "newest 2 records"},
 	} {
-		log := &fakeLog{leastPage: c.leastPage}
+		log := new(fakeLog)
 		log.add(c.lookups, "Encrypt")
 		log.add(0, "Encrypt")
 		log.add(0, "Encrypt")
 		var out, notes strings.Builder
-		printer := &RecordPrinter{Out: &out, Table: !c.piped}
+		printer := &RecordPrinter{Out: &out, Table: true}
 		if _, err := (&auditSearchCmd{Limit: c.limit}).print(t.Context(), &cli.Streams{Err: &notes}, printer, log.next); err != nil {
 			t.Fatal(err)
 		}

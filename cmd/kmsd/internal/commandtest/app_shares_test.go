@@ -63,7 +63,7 @@ func TestShowSaysWhenSharesAreMissing(t *testing.T) {
 			node.ServeHTTP(w, r)
 		})
 		s.line(0, "", show+" --endpoint "+hanging, none)
-		s.behindOlderRelease("/v1/people/report")
+		s.withoutRoute("/v1/people/report")
 		s.line(0, "", show, none)
 	})
 }

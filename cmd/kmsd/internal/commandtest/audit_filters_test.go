@@ -1,11 +1,7 @@
 package commandtest
 
 import (
-	"bytes"
-	"crypto/tls"
-	"io"
 	"net/http"
-	"net/http/httputil"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -39,31 +35,14 @@ func (s *appSite) inEachSearch(check func(where string)) {
 	s.asUserWith("auditor", []string{"cloudtrail:LookupEvents"}, func() { check("") })
 }
 
-// behindOlderRelease makes the node answer like one that lacks a route and the newer filters.
-func (s *appSite) behindOlderRelease(route string) {
-	transport := s.transport()
-	transport.TLSClientConfig = &tls.Config{InsecureSkipVerify: true}
-	node := &httputil.ReverseProxy{Transport: transport, Rewrite: func(r *httputil.ProxyRequest) {
-		r.Out.URL.Scheme, r.Out.URL.Host = "https", s.testNode.api
-	}}
-	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body)
-		r.Body = io.NopCloser(bytes.NewReader(body))
+// withoutRoute makes the node refuse the calls of one route.
+func (s *appSite) withoutRoute(route string) {
+	s.env["AWS_ENDPOINT_URL"] = s.proxyThrough(func(_ string, node http.Handler, w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == route {
 			r.URL.Path += "-unknown"
-		} else if regexp.MustCompile(`"(denied|user|region|byCaller)":`).Match(body) {
-			w.Header().Set("X-Amzn-Requestid", "1")
-			w.Header().Set("X-Amzn-Errortype", "SerializationException")
-			w.WriteHeader(http.StatusBadRequest)
-			io.WriteString(w, `{"__type":"SerializationException","message":"Payload contains an unknown member"}`)
-			return
 		}
 		node.ServeHTTP(w, r)
-	})}
-	listener := s.listen()
-	go server.Serve(listener)
-	s.t.Cleanup(func() { server.Close() })
-	s.env["AWS_ENDPOINT_URL"] = "http://" + listener.Addr().String()
+	})
 }
 
 func TestSearchByValueFindsMoves(t *testing.T) {
@@ -110,15 +89,6 @@ func TestSearchByOutcome(t *testing.T) {
 				t.Errorf("no row matches %q:\n%s", row, &table)
 			}
 		}
-
-		s.behindOlderRelease("")
-		s.wantEvents("--denied", denied)
-		s.asUserWith("bob", []string{"cloudtrail:LookupEvents"}, func() {
-			s.wantEvents("--denied", denied)
-			s.behindOlderRelease("/v1/events/search")
-			s.wantEvents("--denied", denied, "may be partial")
-			s.wantEvents("--denied --limit 1", "RotationFailed ", "There may be more")
-		})
 	})
 }
 
@@ -161,11 +131,6 @@ func TestAuditSearchRefusesWhatCannotFindAnything(t *testing.T) {
 			s.wantEvents(where+" --secret prod/db --operation CreateSecret --since yesterday --until 2999-01-01", "CreateSecret ")
 			s.wantEvents(where+" --secret prod/db --since -2h --until -2h", "")
 			s.wantEvents(where+" --secret prod/db --since "+time.Now().Add(time.Minute).Format(time.RFC3339), "")
-		})
-		s.asUserWith("reader", []string{"cloudtrail:LookupEvents"}, func() {
-			s.behindOlderRelease("/v1/events/search")
-			s.line(2, "", "audit search --secret prod/", "takes no prefix")
-			s.wantEvents("--secret odd/ --operation CreateSecret", "CreateSecret ")
 		})
 	})
 }

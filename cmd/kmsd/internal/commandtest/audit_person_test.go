@@ -58,10 +58,6 @@ func TestSearchByPersonAndRegion(t *testing.T) {
 		if got := s.line(0, "", "explain ann GetSecretValue db", "denied"); strings.Count(got.out, "Decision") != 1 {
 			t.Errorf("a second decision follows a denial:\n%s", got.out)
 		}
-
-		s.behindOlderRelease("")
-		s.wantEvents(inRegion, "Decrypt GetParameter ", "may be partial")
-		s.line(3, "", read, "release does not support")
 	})
 }
 

@@ -44,7 +44,7 @@ func TestKeyDisableDoesNotWaitForCallers(t *testing.T) {
 			<-r.Context().Done()
 		})
 		s.line(0, "", "key disable shop --yes --endpoint "+hanging, `Not checked +callers .* within 3s`, "shop is disabled")
-		s.behindOlderRelease("/v1/key-activity")
+		s.withoutRoute("/v1/key-activity")
 		s.line(0, "", "key disable shop --yes", `Not checked +callers`, "shop is disabled")
 	})
 }
@@ -68,8 +68,6 @@ func TestKeyPolicyShowsTheReplay(t *testing.T) {
 		firstPage := admin.ReplayKeyPolicyResponse{NextMarker: "more", Oldest: new(time.Now())}
 		s.line(2, "no", set+s.replacingResponses(route, firstPage), `Replayed +only the calls since 2000`)
 
-		s.behindOlderRelease("")
-		s.line(2, "no", set, refused)
 		if r := s.line(0, "", set+" --yes"); strings.Contains(r.err, "Replayed") {
 			t.Errorf("--yes waited for a replay: %s", r.err)
 		}
@@ -84,9 +82,7 @@ func TestKeyShowSaysWhyCallersMayBeMissing(t *testing.T) {
 			want string
 		}{
 			{admin.GetKeyActivityResponse{Incomplete: true, TimedOut: true}, "not all calls before 2000"},
-			{admin.GetKeyActivityResponse{Truncated: true}, "not all calls before 2000"},
 			{admin.GetKeyActivityResponse{Incomplete: true}, "only reaches back to 2000.*lacks a part"},
-			{admin.GetKeyActivityResponse{Incomplete: true, Truncated: true}, "only reaches back to 2000.*lacks a part"},
 			{admin.GetKeyActivityResponse{Incomplete: true, Expired: true, MoreCallers: true}, "audit.keep.*there are more callers"},
 		} {
 			c.out.Since = time.Now().UTC()

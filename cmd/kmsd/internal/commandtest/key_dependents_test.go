@@ -51,7 +51,7 @@ func TestKeyDependentsAfterItsAliasHasMoved(t *testing.T) {
 		for _, user := range []string{"admin", "lister"} {
 			s.wantEvents("--principal "+user, `((List|Describe|Disable|GetKey|GetCaller|ExplainAccess)\w+ )+`)
 		}
-		s.behindOlderRelease("/v1/key-dependents")
+		s.withoutRoute("/v1/key-dependents")
 		s.line(0, "", "key show "+s.key, partial...)
 	})
 }

@@ -125,7 +125,7 @@ func TestUnshareStandsIfItsCheckFails(t *testing.T) {
 			r.URL.Path = strings.Replace(r.URL.Path, "/check", "/unknown", 1)
 			node.ServeHTTP(w, r)
 		})
-		s.kmsd(1, "key unshare shop --app job", "removed, but not checked", "finish the upgrade")
+		s.kmsd(1, "key unshare shop --app job", "removed, but not checked")
 		s.wantWorking(false, job)
 		s.app(0, "update job --remove-key shop", "could not check", "kmsd key unshare")
 	})

@@ -1,10 +1,7 @@
 package commandtest
 
 import (
-	"crypto/tls"
-	"fmt"
 	"net/http"
-	"net/http/httputil"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -244,30 +241,5 @@ func TestSSOFilesAndLogout(t *testing.T) {
 		s.login(cli.ExitOK, "Saved", "")
 		loginWithKey()
 		s.credentials(cli.ExitFailed, "not signed in")
-	})
-}
-
-func TestSSOLoginToAnEarlierRelease(t *testing.T) {
-	sweep.Long(t)
-	withLoginSite(t, func(t *testing.T, s *loginSite) {
-		transport := s.transport()
-		transport.TLSClientConfig = &tls.Config{InsecureSkipVerify: true}
-		target, _ := url.Parse(s.url)
-		routes := http.NewServeMux()
-		routes.Handle("/", &httputil.ReverseProxy{Transport: transport, Rewrite: func(r *httputil.ProxyRequest) {
-			r.SetURL(target)
-			r.Out.URL.Path = strings.Replace(r.In.URL.Path, "/sso", "/unknown", 1)
-		}})
-		routes.HandleFunc("/console/config.json", func(w http.ResponseWriter, _ *http.Request) {
-			const config = `{"oidc":{"issuer":%q,"clientId":"kmsd","scopes":["openid"],"roles":["arn:aws:iam::%s:role/kmsd-team/team-shop"]}}`
-			fmt.Fprintf(w, config, s.provider.url, s.server.created.Account)
-		})
-		listener := s.listen()
-		server := &http.Server{Handler: routes}
-		go server.Serve(listener)
-		defer server.Close()
-		s.url = "http://" + listener.Addr().String()
-		s.login(cli.ExitOK, "team-shop/", "")
-		s.login(cli.ExitUsage, "pass --role with an ARN", "--client kmsd --issuer "+s.provider.url)
 	})
 }

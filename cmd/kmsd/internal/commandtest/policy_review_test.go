@@ -2,8 +2,6 @@ package commandtest
 
 import (
 	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -118,13 +116,6 @@ func TestPolicyReviewOfKeptBackups(t *testing.T) {
 
 func TestPolicyReviewErrors(t *testing.T) {
 	t.Parallel()
-	// This is how a node of cluster version 5 answers a GET of an unknown path.
-	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("x-amzn-ErrorType", "UnknownOperationException")
-		w.WriteHeader(http.StatusNotFound)
-		fmt.Fprint(w, "<UnknownOperationException/>")
-	}))
-	defer old.Close()
 	m := newMachine(t)
 	m.useKey(testkit.AccessKey, "secret")
 	file, identity, _ := outdatedBackup(t)
@@ -133,7 +124,6 @@ func TestPolicyReviewErrors(t *testing.T) {
 		code int
 		want string
 	}{
-		{[]string{"--endpoint", old.URL}, cli.ExitFailed, "older release that cannot review policies: write a backup"},
 		{[]string{"--backup", file}, cli.ExitUsage, "--backup requires --recovery-identity"},
 		{[]string{"--recovery-identity", identity}, cli.ExitUsage, "--recovery-identity requires --backup"},
 		{[]string{"--account", "tenant"}, cli.ExitUsage, "--account must be an account id"},

@@ -308,10 +308,10 @@ func TestSecretDeleteNamesThePeopleBehindARole(t *testing.T) {
 func TestSecretDeleteWarnsOfUnknownReaders(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.newSecret("db", s.key)
-		out := admin.GetKeyActivityResponse{Callers: []admin.KeyCaller{{Principal: "busy", LastUse: time.Now()}}, Since: time.Now(), Truncated: true}
+		out := admin.GetKeyActivityResponse{Callers: []admin.KeyCaller{{Principal: "busy", LastUse: time.Now()}}, Since: time.Now(), Incomplete: true, TimedOut: true}
 		truncated := s.replacingResponses("/v1/key-activity", out)
 		s.line(2, "no", "secret delete db"+truncated, `READ\nbusy .*\n.*could not list all readers: not all calls before 2000`)
-		older := s.proxyThrough(func(_ string, node http.Handler, w http.ResponseWriter, r *http.Request) {
+		failing := s.proxyThrough(func(_ string, node http.Handler, w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path != "/v1/key-activity" {
 				node.ServeHTTP(w, r)
 				return
@@ -320,6 +320,6 @@ func TestSecretDeleteWarnsOfUnknownReaders(t *testing.T) {
 			w.Header().Set("X-Amzn-Errortype", "ValidationException")
 			http.Error(w, `{"__type":"ValidationException","message":"neither a key ID nor a key ARN"}`, http.StatusBadRequest)
 		})
-		s.line(0, "yes", "secret delete db --endpoint "+older, "could not list all readers: the node's release", "will be destroyed")
+		s.line(0, "yes", "secret delete db --endpoint "+failing, "could not list all readers: .*neither a key ID", "will be destroyed")
 	})
 }

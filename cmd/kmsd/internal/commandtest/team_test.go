@@ -2,7 +2,6 @@ package commandtest
 
 import (
 	"fmt"
-	"net/http"
 	"strings"
 	"testing"
 
@@ -123,20 +122,6 @@ func TestTeamWarnsOfAReplicaThatWritesWouldMiss(t *testing.T) {
 			s.wantDenied("secretsmanager:CreateSecret", appInput{"Name": "a/c", "AddReplicaRegions": replicas})
 		})
 		s.kmsd(0, "secret get a/b --region ap-south-1", "changed")
-	})
-}
-
-func TestTeamGroupsOnAnEarlierRelease(t *testing.T) {
-	withAppSite(t, func(t *testing.T, s *appSite) {
-		s.env["AWS_ENDPOINT_URL"] = s.proxyThrough(func(_ string, node http.Handler, w http.ResponseWriter, r *http.Request) {
-			if r.Method == http.MethodGet {
-				r.URL.Path = "/v1/unknown"
-			}
-			node.ServeHTTP(w, r)
-		})
-		s.kmsd(2, "team create shop --key shop --group a", "--issuer and --audience")
-		s.wantAbsent(s.kmsd(0, "team create shop --key shop --group a --audience a --issuer "+firstIssuer), "Warning")
-		s.kmsd(3, "user blocked", "cluster version 13")
 	})
 }
 

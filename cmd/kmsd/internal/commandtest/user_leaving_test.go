@@ -205,9 +205,9 @@ func TestReportNamesWhatAdmitsASubjectByName(t *testing.T) {
 	})
 }
 
-func TestLeavingOnAnOlderNode(t *testing.T) {
+func TestLeavingRevokesEvenIfTheReportFails(t *testing.T) {
 	withPeople(t, func(t *testing.T, s *appSite) {
-		older := " --endpoint " + s.proxyThrough(func(_ string, node http.Handler, w http.ResponseWriter, r *http.Request) {
+		failing := " --endpoint " + s.proxyThrough(func(_ string, node http.Handler, w http.ResponseWriter, r *http.Request) {
 			r.URL.Path = strings.Replace(r.URL.Path, "/v1/people/", "/v1/unknown/", 1)
 			node.ServeHTTP(w, r)
 		})
@@ -217,9 +217,9 @@ func TestLeavingOnAnOlderNode(t *testing.T) {
 		} {
 			secret := rand.Text()
 			s.as(credential, func() { s.kmsd(0, "secret put "+secret+s.valueFlag("v")) })
-			got := s.kmsd(0, command+" --yes"+older, "no such report")
+			got := s.kmsd(0, command+" --yes"+failing, "could not be listed in full")
 			s.wantWorking(false, credential)
-			got.err = strings.ReplaceAll(got.err, older, "") // as after the upgrade
+			got.err = strings.ReplaceAll(got.err, failing, "")
 			if s.follow(got, "user report", "", secret) != 1 {
 				t.Errorf("%s prints no command for the report", command)
 			}

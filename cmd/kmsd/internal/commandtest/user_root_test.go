@@ -1,12 +1,9 @@
 package commandtest
 
 import (
-	"io"
-	"net/http"
 	"regexp"
 	"testing"
 
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
@@ -74,23 +71,5 @@ func TestReportNamesBackupRecipients(t *testing.T) {
 			`sudo kmsd rotate-recovery --rotate-root on a node, with --holder .*\n.* SetRecoveryRecipient +age1`,
 			`sudo kmsd backup recipients --rotate-root on a node .*\n.* SetBackupRecipients +`+regexp.QuoteMeta(recipient),
 			`any recipient.* compromised node:\n.* GetBackup`)
-	})
-}
-
-func TestOlderNodeHasNoReportOnRootUser(t *testing.T) {
-	withAppSite(t, func(t *testing.T, s *appSite) {
-		older := s.proxyThrough(func(_ string, node http.Handler, w http.ResponseWriter, r *http.Request) {
-			if r.URL.Path != "/v1/people/report" {
-				node.ServeHTTP(w, r)
-				return
-			}
-			w.Header().Set("X-Amzn-Requestid", "1")
-			w.Header().Set("X-Amzn-Errortype", awstypes.CodeValidation)
-			w.WriteHeader(http.StatusBadRequest)
-			io.WriteString(w, `{"__type":"ValidationException","message":"A report needs either a user's unique ID, or an issuer and a subject."}`)
-		})
-		got := s.kmsd(cli.ExitRefused, "user report root --endpoint "+older, "no report on a root user")
-		search := regexp.MustCompile(`audit search --principal \S+`).FindString(got.err)
-		s.kmsd(0, search+" --endpoint "+s.env["AWS_ENDPOINT_URL"], "CreateAlias")
 	})
 }

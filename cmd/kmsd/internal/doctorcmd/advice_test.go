@@ -43,7 +43,7 @@ func TestForksAndLostStateHaveTheirOwnAdvice(t *testing.T) {
 		want    string
 	}{
 		{doctor.WarnForkedNode.New("any words"), leader, doctor.WarnForkedNode.Fix},
-		{admin.Fix{Warning: "Raft state was lost, says an older node"}, nil, doctor.WarnStateLost.Fix},
+		{doctor.WarnStateLost.New("any words"), nil, doctor.WarnStateLost.Fix},
 		{doctor.WarnStalled.New("any words"), nil, fixQuorum},
 	} {
 		if got := clusterResult(&admin.GetStatusResponse{Warnings: []string{c.warning.Warning}, Fixes: []admin.Fix{c.warning}}, c.members).Fix; got != c.want {

@@ -49,7 +49,7 @@ func (c *Console) Run(ctx context.Context, std *cli.Streams) error {
 func linkFailure(err error) error {
 	refusal, answered := errors.AsType[*adminclient.Error](err)
 	if answered && refusal.Code == awstypes.CodeUnknownOperation {
-		err = errors.New("this node has no console: it runs with --console-enabled=false, or an older release")
+		err = errors.New("this node has no console: it runs with --console-enabled=false")
 		return &cli.ExitError{Code: cli.ExitRefused, Err: err}
 	}
 	return err

@@ -184,11 +184,11 @@ func (s *swap) explainDenial(err error) error {
 	command := safetext.NewCommand("kmsd user rotate", path.Base(s.user))
 	switch {
 	case s.invitation == nil:
-		err = fmt.Errorf("you may not replace your own access key. Unless the cluster is being upgraded, ask an administrator to run: %s", command.Trusted("--invite"))
+		err = fmt.Errorf("you may not replace your own access key. Ask an administrator to run: %s", command.Trusted("--invite"))
 	case time.Now().After(s.invitation.Expires):
 		err = fmt.Errorf("the invitation has expired. Ask an administrator to run: %s", command.Trusted("--invite"))
 	default:
-		err = fmt.Errorf("the cluster does not let you accept the invitation, as while a node runs an earlier release. Ask an administrator to run: %s", command)
+		err = fmt.Errorf("the cluster does not let you accept the invitation. Ask an administrator to run: %s", command)
 	}
 	return &cli.ExitError{Code: cli.ExitRefused, Err: err}
 }

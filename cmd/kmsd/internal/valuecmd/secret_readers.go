@@ -2,7 +2,6 @@ package valuecmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -50,9 +49,6 @@ func findReaders(ctx context.Context, client *kmsclient.Client, name string, tim
 
 func (r *recentReaders) find(ctx context.Context, client *kmsclient.Client, arn string, timeout time.Duration) error {
 	out, err := callers.Find(ctx, inRegionOfSecret(client, arn), arn, timeout)
-	if kmsclient.Code(err) == awstypes.CodeValidation {
-		return errors.New("the node's release cannot list them")
-	}
 	if err != nil {
 		return err
 	}
