@@ -73,7 +73,7 @@ func TestTyposGetASuggestion(t *testing.T) {
 func TestParseErrorsOmitValues(t *testing.T) {
 	t.Parallel()
 	type group struct {
-		Put struct {
+		Put, Find struct {
 			Name string `arg:""`
 			cli.Format
 		} `cmd:""`

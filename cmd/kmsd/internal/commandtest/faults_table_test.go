@@ -120,6 +120,7 @@ var serverCommands = map[string][]commandRow{
 			before: steps(stepField, "secretsmanager:RotateSecret SecretId=$N RotationLambdaARN=arn:aws:lambda:"+testRegion+":$OWNER:function:kmsd-random-password"),
 		},
 		{line: "secret diff $N $N", before: steps(stepSecret)},
+		{line: "secret find $N --field b", before: steps(stepField)},
 		{line: "secret get $N", before: steps(stepSecret)},
 		{line: "secret list"},
 		{line: "secret history $N", before: steps(stepSecret)},

@@ -17,6 +17,7 @@ var samples = [][2]string{
 	{"secret history", "s"}, {"secret rollback", "s"}, {"secret delete", "s --yes"}, {"secret undelete", "s"},
 	{"secret put", "f --field a --generate"},
 	{"secret rotate", "f --field a --every 1d"}, {"secret diff", "f"}, {"secret diff", "f s --to AWSPREVIOUS"}, {"secret list"},
+	{"secret diff", "f f --same"}, {"secret diff", "f f --prefixes"}, {"secret find", "f --field a"},
 	{"parameter put", "/p --key a --file @/material"}, {"parameter get", "/p"}, {"parameter list"},
 	{"key rotate", "a"}, {"key retire-material", "a --yes"},
 	{"key show", "a"}, {"key disable", "a --yes"}, {"key delete", "a --yes"}, {"key undelete", "a"}, {"key enable", "a"},

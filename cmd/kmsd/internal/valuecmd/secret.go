@@ -18,7 +18,8 @@ type Secret struct {
 	Get      secretGet      `cmd:"" effect:"reads" help:"Print a secret's value, or one of its fields." example:"kmsd secret get shop/env --field DB_PASSWORD"`
 	List     secretList     `cmd:"" effect:"reads" help:"List secrets, without their values." example:"kmsd secret list shop/"`
 	History  secretHistory  `cmd:"" effect:"reads" help:"List a secret's versions, newest first." example:"kmsd secret history shop/env"`
-	Diff     secretDiff     `cmd:"" effect:"reads" help:"Name the fields that differ between two secrets or versions, without their values." example:"kmsd secret diff staging/env shop/env"`
+	Diff     secretDiff     `cmd:"" effect:"reads" help:"Name the fields that differ between two secrets, versions or prefixes, without their values." example:"kmsd secret diff staging/env shop/env"`
+	Find     secretFind     `cmd:"" effect:"reads" help:"Name the secrets that contain a value or a field. The audit log records you as a reader of each that is searched. The exit code is 1 if one cannot be read." example:"kmsd secret find shop/ --field DB_PASSWORD"`
 	Rotate   secretRotate   `cmd:"" effect:"changes" help:"Rotate a secret or one of its fields, and wait for the result. The built-in function only stores a random password: it changes no database." example:"kmsd secret rotate shop/env --field SESSION_KEY --every 30d"`
 	Rollback secretRollback `cmd:"" effect:"destroys" help:"Make the previous version of a secret current." example:"kmsd secret rollback shop/env"`
 	Delete   secretDelete   `cmd:"" effect:"destroys" help:"Name a secret's recent readers, and delete it after a recovery window." example:"kmsd secret delete shop/env"`

@@ -1,0 +1,145 @@
+package commandtest
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
+	"github.com/kmsd/kmsd/test/kit/sweep"
+)
+
+// createSecrets takes names and values in turn.
+func (s *appSite) createSecrets(pairs ...string) {
+	s.t.Helper()
+	for i := 0; i < len(pairs); i += 2 {
+		time.Sleep(time.Second / 40) // the request quota
+		s.do("secretsmanager:CreateSecret", appInput{"Name": pairs[i], "SecretString": pairs[i+1], "ClientRequestToken": kmsclient.NewToken()}, nil)
+	}
+}
+
+func TestSecretFind(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		const leaked = `hunter2 /é"😀`
+		s.createSecrets(
+			"p/broken", `{"A":"hunter2 \/é\"😀",}`,
+			"p/escapes", `{"A":"hunter2 \/\u00e9\"\ud83d\ude00","B":"hunter2"}`,
+			"p/name", `{"hunter2 /é\"😀":"hunter2 /é\"😀"}`,
+			"p/nested", `{"A":{"list":["hunter2 /é\"😀"]},"B":"{\"a\":\"hunter2 /\\u00e9\\\"😀\"}"}`,
+			"p/plain", leaked,
+			"p/url", `{"A":"db://u:hunter2%20%2f%C3%A9%22%F0%9F%98%80@h/100%","B":"?p=hunter2+%2F%C3%A9%22%F0%9F%98%80","C":12345}`,
+			"q/other", leaked, "q/pem", `{"KEY":"one\ntwo\n"}`)
+		s.do("secretsmanager:CreateSecret", appInput{"Name": "p/binary", "SecretBinary": []byte("\xff" + leaked), "ClientRequestToken": kmsclient.NewToken()}, nil)
+		s.do("secretsmanager:CreateSecret", appInput{"Name": "p/without-value"}, nil)
+
+		got := s.line(0, leaked+"\n", "secret find p/ --value")
+		want := "SECRET FIELD p/binary - p/broken - p/escapes A p/name - p/nested A p/nested B p/plain - p/url A p/url B"
+		if strings.Join(strings.Fields(got.out+got.err), " ") != want {
+			t.Errorf("got %+v, want %s", got, want)
+		}
+		s.wantAbsent(s.line(0, leaked, "secret find --value --json", `"searched": 10`, "q/other"), "hunter2")
+		s.line(0, leaked, "secret find p/ --value --field B", `^SECRET.*\np/nested +B\np/url +B\n$`)
+		s.line(0, "", "secret find p/ --field C", `^SECRET.*\np/url +C\n$`)
+		s.line(0, "", "secret find"+s.valueFlag("\ufeffone\r\ntwo\r\n"), `^SECRET.*\nq/pem +KEY\n$`)
+		s.line(0, "12345", "secret find p/ --value", `p/url +C`)
+		s.line(0, "absent", "secret find p/ --value", `^Not found in 8 secrets.\n$`)
+
+		s.line(2, "\n", "secret find p/ --value", "empty")
+		s.line(2, "", "secret find p/", "--value or --field")
+		s.wantAbsent(s.line(2, "", "secret find p/ --value hunter2"), "hunter2")
+		s.wantAbsent(s.line(2, "", "secret find p/ --value=hunter2"), "hunter2")
+		s.line(3, leaked, "secret find typo/ --value", "nothing was searched")
+		s.line(3, leaked, "secret find !p/ --value", "nothing was searched")
+	})
+}
+
+func TestSecretFindSaysWhatItMissed(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.createSecrets("pay/a", "v", "pay/deleted", "v", "web/a", "v")
+		s.newSecret("pay/locked", s.key)
+		s.all(0, "secret delete pay/deleted --yes", "key disable shop --yes", "team create pay --own pay/")
+		s.as(s.kmsd(0, "user create bob --team pay"), func() {
+			s.line(1, "v", "secret find --value", `^SECRET.*\npay/a +-\nkmsd: the result is incomplete`,
+				`Not searched: 1 secret that you may not read: "web/a"`, `1 secret pending deletion: "pay/deleted"`, `cannot decrypt: "pay/locked"`)
+			s.line(1, "v", "secret find web/ --value --json", `"name": "web/a",\s+"reason": "AccessDeniedException"`)
+			s.line(0, "v", "secret find pay/a --value", "pay/a")
+			s.line(1, "", "secret diff pay/ web/", `Not compared: 1 secret that you may not read: "web/a"`)
+		})
+		s.wantAbsent(s.kmsd(0, "audit search --denied"), "web/a")
+		s.asUserDenied(`["secretsmanager:BatchGetSecretValue"]`, func() { s.line(0, "v", "secret find web/ --value", "web/a") })
+		s.asUserDenied(`["secretsmanager:ListSecrets"]`, func() { s.line(3, "v", "secret find web/ --value", "ListSecrets") })
+	})
+}
+
+func TestSecretFindReadsInBatchesAndOutlastsThrottling(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		for i := range 130 {
+			s.createSecrets(fmt.Sprintf("p/%03d", i), fmt.Sprintf("<%d>", i))
+		}
+		var batches, singles atomic.Int32
+		var throttledUntil time.Time
+		flag := " --endpoint " + s.proxyThrough(func(_ string, node http.Handler, w http.ResponseWriter, r *http.Request) {
+			switch _, action, _ := strings.Cut(r.Header.Get("X-Amz-Target"), "."); {
+			case action == "BatchGetSecretValue" && time.Now().Before(throttledUntil):
+				http.Error(w, `{"__type":"ThrottlingException"}`, http.StatusBadRequest)
+				return
+			case action == "BatchGetSecretValue":
+				batches.Add(1)
+			case action == "GetSecretValue":
+				singles.Add(1)
+			}
+			node.ServeHTTP(w, r)
+		})
+		throttledUntil = time.Now().Add(15 * time.Second)
+		s.line(0, "<129>", "secret find p/ --value"+flag, `^SECRET.*\np/129 +-\n`, "waiting up to")
+		if batches.Load() != 7 || singles.Load() != 0 {
+			t.Errorf("got %d batches and %d single reads, want 7 and 0", batches.Load(), singles.Load())
+		}
+		throttledUntil = time.Now().Add(time.Hour)
+		s.wantAbsent(s.line(1, "<129>", "secret find p/ --value"+flag), "Not found")
+	})
+}
+
+func TestSecretDiffOfPrefixes(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.createSecrets(
+			"s/env", `{"A":"hunter2","B":1,"C":1}`, "p/env", `{"A":"hunter2","B":2,"D":1}`,
+			"s/plain", "hunter2", "p/plain", "hunter2", "s/token", "1", "p/token", "2", "s/new", "1", "p/old", "1", "s/gone", "1")
+		s.kmsd(0, "secret delete s/gone --yes")
+		s.line(0, "", "secret diff s/ p/",
+			`^SECRET.*\nenv +B +changed\nenv +C +only in s/\nenv +D +only in p/\nnew +- +only in s/\nold +- +only in p/\ntoken +- +changed\n$`)
+		s.line(0, "", "secret diff s/ p/ --same", `^SECRET.*\nenv +A +same\nplain +- +same\n$`)
+		s.wantAbsent(s.line(0, "", "secret diff s/ p/ --json", `"same": \[\s+"A"`, `"removed": \[\s+"s/new"`), "hunter2")
+		s.line(0, "", "secret diff p/ p/", `^Nothing differs in 4 pairs`)
+		s.line(0, "", "secret diff s/t p/t --prefixes --same", `^Nothing is the same in 1 pair`)
+		s.line(0, "", "secret diff s/env p/env --same", `^FIELD.*\nA +same\n$`)
+		s.line(0, "", "secret diff s/plain p/plain --same", `^The values are the same`)
+		s.line(0, "3", "secret put p/env --field B")
+		s.line(0, "", "secret diff p/env --same", `^FIELD.*\nA +same\nD +same\n$`)
+
+		s.line(3, "", "secret diff x/ y/", "nothing was compared")
+		s.line(3, "", "secret diff s/ p/env", "another prefix")
+		s.line(2, "", "secret diff s/ --prefixes", "another prefix")
+		s.createSecrets("p/gone", "1")
+		s.line(1, "", "secret diff s/ p/", `Not compared: 1 secret pending deletion: "s/gone"`)
+	})
+}
+
+func TestSecretDiffPrefersRealNames(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		const ofSecrets = `^FIELD.*\nA +changed\n`
+		s.createSecrets("a/", `{"A":1}`, "b/", `{"A":2}`)
+		s.line(0, "", "secret diff a/ b/", ofSecrets+"$")
+		s.asUserWith("reader", []string{"secretsmanager:GetSecretValue"}, func() {
+			s.line(0, "", "secret diff a/ b/", ofSecrets+"$")
+			s.line(3, "", "secret diff a/ c/", "ListSecrets")
+		})
+		s.createSecrets("a/x", "1")
+		s.line(0, "", "secret diff a/ b/", ofSecrets, "add --prefixes")
+		s.line(0, "", "secret diff a/ b/ --prefixes", `^SECRET.*\na/ +A +changed\nx +- +only in a/\n$`)
+	})
+}
