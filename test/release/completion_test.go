@@ -3,6 +3,9 @@
 package release_test
 
 import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -31,12 +34,61 @@ func TestShellsComplete(t *testing.T) {
 	}
 	env := []string{"PATH=" + bin + string(filepath.ListSeparator) + os.Getenv("PATH"), "HOME=" + t.TempDir()}
 	for _, tt := range []struct{ shell, script, want string }{
-		{"bash", `source <(kmsd completion bash); COMP_WORDS=(kmsd config c); COMP_CWORD=2; _kmsd kmsd; echo "${COMPREPLY[@]}"`, "check\n"},
+		{"bash", `source <(kmsd completion bash); COMP_LINE="kmsd config c" COMP_POINT=13 COMP_WORDS=(kmsd config c) COMP_CWORD=2; _kmsd kmsd c; echo "${COMPREPLY[@]}"`, "check\n"},
 		{"fish", `kmsd completion fish | source; complete --do-complete "kmsd config g"`, "get\tPrint the cluster's settings\n"},
 		{"zsh", zshTypes, `"level": "warn"`},
 	} {
 		if got := command(t, root, env, tt.shell, "-c", tt.script); !strings.Contains(got, tt.want) {
 			t.Errorf("%s: got %q, want %q", tt.shell, got, tt.want)
+		}
+	}
+	t.Run("names", func(t *testing.T) { testNames(t, env) })
+}
+
+// typesLine starts the shell $1 with the setup $2, types $3, and prints the words that the line then has.
+const typesLine = `
+zmodload zsh/zpty
+zpty shell $1
+zpty -w shell "$2"'; echo "rea""dy"'
+zpty -r -m shell output '*ready*'
+zpty -w -n shell "$3"$'END\C-aprintf "<%s>" \n'
+zpty -r -m shell output '*END>*'
+print -r -- $output
+`
+
+// testNames completes names from a server that also sends some which a shell would interpret.
+func testNames(t *testing.T, env []string) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/x-amz-json-1.1")
+		fmt.Fprint(w, `{"SecretList":[{"Name":"pay/db"},{"Name":"a=b:c@d,e"},`+
+			`{"Name":"x y"},{"Name":"x'"},{"Name":"x\""},{"Name":"x$(echo)"},{"Name":"x*"},{"Name":"xplain"}]}`)
+	}))
+	defer server.Close()
+	env = append(env, "AWS_ACCESS_KEY_ID=id", "AWS_SECRET_ACCESS_KEY=secret", "TERM=dumb")
+	start := "kmsd run --endpoint " + server.URL + " --secret"
+	for _, tt := range []struct{ typed, want string }{
+		{" p\td\t", "<pay/db>"},
+		{"=p\t\t", "<--secret=pay/db>"},
+		{" 'pay/d\t", "<pay/db>"},
+		{" a\t", "<a=b:c@d,e>"},
+		{" a=\t", "<a=b:c@d,e>"},
+		{" a=b:c\t", "<a=b:c@d,e>"},
+		{" a=b:c@d\t", "<a=b:c@d,e>"},
+		{" x\t", "<xplain>"},
+	} {
+		for shell, setup := range map[string]string{
+			"bash --norc -i": "source <(kmsd completion bash)",
+			"zsh -f -i":      "bindkey -e; autoload -Uz compinit; compinit -D; source <(kmsd completion zsh)",
+		} {
+			if got := command(t, root, env, "zsh", "-c", typesLine, "zsh", shell, setup, start+tt.typed); !strings.Contains(got, tt.want+"<END>") {
+				t.Errorf("%s: %q: got %q, want %s", shell, tt.typed, got, tt.want)
+			}
+		}
+	}
+	for typed, want := range map[string]string{" ": "a=b:c@d,e\npay/\nxplain\n", "=pay/": "--secret=pay/db\n", " a=b:": "a=b:c@d,e\n", " 'pay/d": "pay/db\n"} {
+		got := command(t, root, env, "fish", "-c", "kmsd completion fish | source; complete --do-complete $argv[1]", start+typed)
+		if got != want {
+			t.Errorf("fish: %q: got %q, want %q", typed, got, want)
 		}
 	}
 }

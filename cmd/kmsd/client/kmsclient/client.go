@@ -70,6 +70,9 @@ func New(ctx context.Context, o Options) (*Client, error) {
 	if c.target.CredentialsFrom == GitHubAudienceVariable {
 		s.cfg.Credentials = c.gitHubCredentials()
 	}
+	if o.StoredOnly {
+		c.limitToStored()
+	}
 	return c, nil
 }
 

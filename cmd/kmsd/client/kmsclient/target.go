@@ -41,6 +41,9 @@ type Options struct {
 	NoAWS bool
 	// UseLogin selects LoginProfile if nothing names a profile, an endpoint or a credential.
 	UseLogin bool
+	// StoredOnly signs only with an access key or an unexpired sign-in from the environment or the AWS files, and
+	// never for an endpoint of AWS. The client starts no program, renews nothing, and waits for no node that is down.
+	StoredOnly bool
 	// IsSource is set for the side that a command copies from. Flags and variables do not configure it.
 	IsSource bool
 	// MFACode asks for the code of a profile's mfa_serial. Without it, such a profile is refused.
@@ -108,6 +111,9 @@ func loadSources(ctx context.Context, o Options, options []func(*config.LoadOpti
 	if o.NoAWS {
 		options = append(options, config.WithEC2IMDSClientEnableState(imds.ClientDisabled), config.WithDefaultRegion(DefaultRegion),
 			config.WithDefaultsMode(aws.DefaultsModeLegacy)) // the mode "auto" asks the metadata service
+	}
+	if o.StoredOnly { // the SDK then prepares none of its sources
+		options = append(options, config.WithCredentialsProvider(aws.AnonymousCredentials{}))
 	}
 	if o.Dial != nil {
 		client := awshttp.NewBuildableClient().WithTransportOptions(func(t *http.Transport) { t.DialContext = o.Dial })

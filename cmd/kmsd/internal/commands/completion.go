@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"context"
 	"embed"
 	"fmt"
 	"reflect"
@@ -39,8 +40,12 @@ type completeCmd struct {
 }
 
 // Run prints a line for each candidate: the word, a tab and its help.
-func (c *completeCmd) Run(std *cli.Streams) error {
-	for _, w := range complete(treeToComplete(c.Words), c.Words) {
+func (c *completeCmd) Run(ctx context.Context, std *cli.Streams) error {
+	list, query := complete(treeToComplete(c.Words), c.Words)
+	if query != nil {
+		list = query.candidates(ctx, std)
+	}
+	for _, w := range list {
 		if _, err := fmt.Fprintf(std.Out, "%s\t%s\n", w.text, w.help); err != nil {
 			return err
 		}
@@ -67,49 +72,72 @@ func treeToComplete(words []string) *kong.Node {
 // A word is a candidate for the next word on the command line.
 type word struct{ text, help string }
 
-// complete returns the completions of the last word, which may be incomplete. It returns none where
-// any text is allowed, such as a file name.
-func complete(node *kong.Node, words []string) []word {
+// complete returns the completions of the last word, which may be incomplete, or else the query for them. It
+// returns neither where any text is allowed, such as a file name.
+func complete(node *kong.Node, words []string) ([]word, *nameQuery) {
 	if len(words) == 0 {
-		return nil
+		return nil, nil
 	}
-	var value *kong.Value // set if the next word is a flag's value
-	var before int        // positional arguments so far
 	last := len(words) - 1
-	for _, w := range words[:last] {
-		child := childOf(node, w)
-		switch {
-		case w == "=": // bash passes it as a word of its own
-		case value != nil:
-			value = nil
-		case strings.HasPrefix(w, "-"):
-			if !strings.Contains(w, "=") {
-				value = valueOf(node, w)
-			}
-		case w == helpWord && len(node.Children) > 0:
-		case child != nil:
-			node = child
-		default:
-			before++
-		}
-	}
+	at := positionAfter(node, words[:last])
 	typed := words[last]
 	var list []word
+	var prefix string
+	value := at.value
 	flag, _, assigned := strings.Cut(typed, "=")
 	switch {
+	case at.inProgram:
 	case value != nil:
-		typed = strings.TrimPrefix(typed, "=")
-		list = valuesOf(value, "")
 	case strings.HasPrefix(typed, "-") && assigned:
-		list = valuesOf(valueOf(node, flag), flag+"=")
+		value, prefix = valueOf(at.node, flag), flag+"="
 	case strings.HasPrefix(typed, "-"):
-		list = flagsOf(node)
-	case before < len(node.Positional):
-		list = valuesOf(node.Positional[before], "")
+		list = flagsOf(at.node)
+	case at.arguments < len(at.node.Positional):
+		value = at.node.Positional[at.arguments]
 	default:
-		list = commandsOf(node)
+		list = commandsOf(at.node)
 	}
-	return slices.DeleteFunc(list, func(w word) bool { return !strings.HasPrefix(w.text, typed) })
+	if kind := kindOfName(at.node, value); kind != "" {
+		return nil, &nameQuery{kind: kind, typed: typed[len(prefix):], flag: prefix, flags: at.flags}
+	}
+	list = append(list, valuesOf(value, prefix)...)
+	return slices.DeleteFunc(list, func(w word) bool { return !strings.HasPrefix(w.text, typed) }), nil
+}
+
+// A position describes the words before the cursor.
+type position struct {
+	node      *kong.Node
+	value     *kong.Value       // set if the next word is a flag's value
+	arguments int               // positional arguments so far
+	flags     map[string]string // the last value of each flag
+	inProgram bool              // the next word belongs to another program, as after "kmsd run --"
+}
+
+func positionAfter(node *kong.Node, words []string) position {
+	at := position{node: node, flags: map[string]string{}}
+	for _, w := range words {
+		child := childOf(at.node, w)
+		flag, text, assigned := strings.Cut(w, "=")
+		isFlag := strings.HasPrefix(w, "-")
+		switch {
+		case at.value != nil:
+			at.flags[at.value.Name] = w
+			at.value = nil
+		case (w == "--" || !isFlag) && len(at.node.Positional) > 0 && at.node.Positional[0].Passthrough:
+			at.inProgram = true
+			return at
+		case isFlag && assigned:
+			at.flags[strings.TrimPrefix(flag, "--")] = text
+		case isFlag:
+			at.value = valueOf(at.node, w)
+		case w == helpWord && len(at.node.Children) > 0:
+		case child != nil:
+			at.node = child
+		default:
+			at.arguments++
+		}
+	}
+	return at
 }
 
 func childOf(node *kong.Node, name string) *kong.Node {

@@ -21,8 +21,9 @@ func TestComplete(t *testing.T) {
 		"server --log-level ":               "debug info warn error",
 		"server --log-level=":               "--log-level=debug --log-level=info --log-level=warn --log-level=error",
 		"server --log-level=w":              "--log-level=warn",
-		"server --log-level = w":            "warn", // bash
-		"server --log-level =":              "debug info warn error",
+		"run --secret a -- ls --":           "", // the program's flags
+		"run ls --":                         "",
+		"run --secret a --keep":             "--keep-credentials",
 		"server --log-level warn --log-f":   "--log-format",
 		"status --json --endp":              "--endpoint", // no value after --json
 		"--nonsense tok":                    "token",
@@ -48,6 +49,33 @@ func TestComplete(t *testing.T) {
 	}
 }
 
+func TestCompletionKnowsTheKindOfEachName(t *testing.T) {
+	sweep.Long(t)
+	t.Parallel()
+	for kind, lines := range map[string][]string{
+		"key":       {"key show ", "key alias ", "key move-values a --to ", "encrypt --key ", "secret put a --key=", "app update a --remove-key "},
+		"secret":    {"secret get ", "secret diff a ", "secret find --value ", "run --secret ", "team create a --read-secrets ", "audit search --secret "},
+		"parameter": {"parameter get ", "parameter list ", "run --parameter-path "},
+		"app":       {"app show ", "app revoke --yes ", "key share a --app "},
+		"team":      {"team update ", "user create a --team ", "app update a --remove-team "},
+		"": {
+			"key create ", "key alias a ", "key import ", "key update a --remove-tag ", "key reset-policy ", "app create ", "team create ",
+			"secret get a ", "secret diff a --from ", "secret get a --field ", "login --team ", "run -- ls --secret ", "xks create a --key ",
+		},
+	} {
+		for _, line := range lines {
+			words := strings.Split(line, " ")
+			got := ""
+			if _, query := complete(treeToComplete(words), words); query != nil {
+				got = query.kind
+			}
+			if got != kind {
+				t.Errorf("%q: got %q, want %q", line, got, kind)
+			}
+		}
+	}
+}
+
 func TestPartialTreeCompletesLikeWholeTree(t *testing.T) {
 	sweep.Long(t)
 	t.Parallel()
@@ -62,8 +90,8 @@ func TestPartialTreeCompletesLikeWholeTree(t *testing.T) {
 	for _, line := range lines {
 		for _, last := range []string{"", "-", "restore"} {
 			words := append(strings.Fields(line), last)
-			got := complete(treeToComplete(words), words)
-			if want := complete(whole, words); !slices.Equal(got, want) {
+			got, _ := complete(treeToComplete(words), words)
+			if want, _ := complete(whole, words); !slices.Equal(got, want) {
 				t.Errorf("%q: got %q, want %q", words, got, want)
 			}
 		}

@@ -83,7 +83,7 @@ type commandTree struct {
 	Disk             encryptcmd.Disk            `cmd:"" help:"Unlock LUKS2 volumes and ZFS datasets with a KMS key."`
 	K8sPlugin        encryptcmd.K8sPlugin       `cmd:"" effect:"reads" name:"k8s-plugin" help:"Serve the Kubernetes API server as its KMS v2 plugin, which encrypts secrets in etcd." example:"kmsd k8s-plugin --key alias/kubernetes"`
 	Version          versionCmd                 `cmd:"" help:"Print the version." example:"kmsd version --json"`
-	Completion       completionCmd              `cmd:"" help:"Print a shell completion script." example:"source <(kmsd completion bash)"`
+	Completion       completionCmd              `cmd:"" help:"Print a shell completion script. Tab also completes the names of keys, secrets, parameters, applications and teams, if you have an access key or an unexpired sign-in." example:"source <(kmsd completion bash)"`
 	Complete         completeCmd                `cmd:"" hidden:"" help:"Print the completions for the last word of a command line. The completion scripts call this."`
 	Man              manCmd                     `cmd:"" help:"Print the man page." example:"kmsd man | man -l -"`
 }

@@ -1,7 +1,22 @@
 # Completion of kmsd for bash: source this file, or put it into
 # /usr/share/bash-completion/completions as kmsd.
 _kmsd() {
-	local IFS=$'\n'
-	COMPREPLY=($("$1" complete -- "${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null | cut -f 1))
+	local line=${COMP_LINE:0:COMP_POINT} words=() last=0 part found
+	# bash splits words at =, : and @. Join them again, and drop their quotes.
+	for part in "${COMP_WORDS[@]:0:COMP_CWORD+1}"; do
+		[[ $line == [[:space:]]* && ${words[0]-} ]] && last=$((last + 1))
+		line=${line#"${line%%[![:space:]]*}"}
+		part=${line:0:${#part}}
+		line=${line:${#part}}
+		words[last]+=${part//[\"\'\\]/}
+	done
+	# bash replaces only $2, the end of the last word.
+	local kept=${words[last]%"${2//[\"\'\\]/}"}
+	COMPREPLY=()
+	while IFS=$'\t' read -r found _; do
+		COMPREPLY+=("${found#"$kept"}")
+		[[ $found == */ ]] && compopt -o nospace 2>/dev/null
+	done < <("$1" complete -- "${words[@]:1}" 2>/dev/null)
+	return 0
 }
 complete -o default -F _kmsd kmsd

@@ -2,7 +2,7 @@
 # ~/.config/fish/completions as kmsd.fish.
 function __kmsd_complete
 	set --local words (commandline --tokenize --cut-at-cursor --current-process)
-	set --local last (commandline --cut-at-cursor --current-token)
+	set --local last (commandline --cut-at-cursor --current-token | string replace --all --regex '["\'\\\\]' '')
 	set --local found ($words[1] complete -- $words[2..] "$last" 2>/dev/null)
 	if set --query found[1]
 		printf '%s\n' $found

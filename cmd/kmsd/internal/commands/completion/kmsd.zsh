@@ -2,11 +2,13 @@
 # Completion of kmsd for zsh: source this file after compinit, or put it into a directory of
 # $fpath as _kmsd.
 _kmsd() {
-	local -a found
-	found=(${(f)"$(${(Q)words[1]} complete -- "${(@Q)words[2,CURRENT]}" 2>/dev/null)"})
+	local -a found folders
+	found=(${(f)"$(${(Q)words[1]} complete -- "${(@Q)words[2,CURRENT-1]}" "${(Q)PREFIX}" 2>/dev/null)"})
 	if (($#found)); then
-		found=(${found/$'\t'/:})
-		_describe kmsd found
+		found=(${${${found//:/\\:}/%$'\t'/}/$'\t'/:})
+		folders=(${(M)found:#*/})
+		found=(${found:#*/})
+		_describe kmsd found -- folders -S ''
 	else
 		_files
 	fi

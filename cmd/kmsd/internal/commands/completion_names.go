@@ -1,0 +1,211 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/internal/text/lazyre"
+	"github.com/kmsd/kmsd/wire/admin"
+)
+
+const (
+	// namesTimeout limits the wait after a Tab.
+	namesTimeout = 1500 * time.Millisecond
+	// maxNames is the number of candidates after which no further page is read.
+	maxNames = 500
+	// moreNames ends the last candidate of an incomplete list, so that the shell inserts nothing that would exclude a missing name.
+	moreNames = "..."
+)
+
+// plainName matches the names that kmsd accepts, unless they begin like a flag or like zsh's =command. No shell
+// needs quotes for them, so a server that sends other names cannot put code on the command line.
+var plainName = lazyre.New(`^[\w/+.,@][\w/+.,@=:-]*$`)
+
+// namedFlags has the kind of name that a flag takes in every command, or in one.
+var namedFlags = map[string]string{
+	"key": "key", "from-key": "key", "remove-key": "key", "create-keys": "key", "key move-values --to": "key",
+	"secret": "secret", "read-secrets": "secret", "write-secrets": "secret", "remove-secret": "secret", "secret put --from": "secret",
+	"parameter": "parameter", "read-parameters": "parameter", "write-parameters": "parameter",
+	"parameter-path": "parameter", "remove-parameter-path": "parameter",
+	"app": "app", "team": "team", "remove-team": "team",
+}
+
+// kindOfName returns the kind of existing object that a command's flag or argument names, or "".
+func kindOfName(command *kong.Node, value *kong.Value) string {
+	group, _, _ := strings.Cut(command.Path(), " ")
+	switch {
+	case value == nil, valueOf(command, "--endpoint") == nil, value.Tag.PlaceHolder == "ARN":
+		return ""
+	case value.Flag != nil:
+		if kind, found := namedFlags[command.Path()+" --"+value.Name]; found {
+			return kind
+		}
+		return namedFlags[value.Name]
+	case command.Path() == "secret undelete":
+		return "deleted secret"
+	case group == "secret", group == "parameter", group == "key" && value.Name == "key":
+		return group
+	case (group == "app" || group == "team") && command.Name != "create":
+		return group
+	}
+	return ""
+}
+
+// A nameQuery asks for the names that begin with a text.
+type nameQuery struct {
+	kind, typed string
+	flag        string            // precedes each candidate, as in --key=
+	flags       map[string]string // the earlier flags' values, by the flags' names
+}
+
+// candidates returns each name up to its next slash, like a file's. A failure only shortens the list.
+func (q *nameQuery) candidates(ctx context.Context, std *cli.Streams) (list []word) {
+	ctx, cancel := context.WithTimeout(ctx, namesTimeout)
+	defer cancel()
+	client, err := cli.Interruptible(ctx, func() (*kmsclient.Client, error) { return q.connect(ctx, std) }) // a file may be a pipe
+	if err != nil {
+		return nil
+	}
+	found := map[string]bool{}
+	for names, err := range q.pages(ctx, client) {
+		if err != nil || len(found) >= maxNames {
+			list = append(list, word{text: q.flag + q.typed + moreNames})
+			break
+		}
+		for _, name := range names {
+			if rest, matches := strings.CutPrefix(name, q.typed); matches && plainName.MatchString(name) {
+				found[q.typed+strings.SplitAfterN(rest, "/", 2)[0]] = true
+			}
+		}
+	}
+	if len(found) == 0 {
+		return nil
+	}
+	var names []word
+	for _, name := range slices.Sorted(maps.Keys(found)) {
+		names = append(names, word{text: q.flag + name})
+	}
+	return append(names, list...)
+}
+
+// connect returns a client of the cluster that the command line selects so far.
+func (q *nameQuery) connect(ctx context.Context, std *cli.Streams) (*kmsclient.Client, error) {
+	if q.flags["data"]+q.flags["config"] != "" {
+		return nil, kmsclient.ErrNoEndpoint // the command is for a local node, which may belong to another cluster
+	}
+	endpoints, typed := q.flags["endpoint"]
+	if !typed {
+		endpoints = std.Getenv("KMSD_ENDPOINT")
+	}
+	server := target.Server{Profile: q.flags["profile"], CABundle: cmp.Or(q.flags["ca-bundle"], std.Getenv("AWS_CA_BUNDLE"))}
+	if endpoints != "" {
+		server.Endpoint = strings.Split(cli.TrimAtCommas(endpoints), ",")
+	}
+	if inHome, found := strings.CutPrefix(server.CABundle, "~/"); found {
+		server.CABundle = std.Getenv(kmsclient.HomeVariable) + "/" + inHome
+	}
+	options := server.Options(q.flags["region"])
+	options.UseLogin, options.StoredOnly = true, true
+	return target.Resolve(ctx, std, options)
+}
+
+// pages yields at least the names that begin with the typed text.
+func (q *nameQuery) pages(ctx context.Context, client *kmsclient.Client) iter.Seq2[[]string, error] {
+	type input = kmsclient.Input
+	var action string
+	var in, filters input
+	switch q.kind {
+	case "key":
+		return keyPages(ctx, client, q.typed)
+	case "secret", "deleted secret":
+		action, in = "secretsmanager:ListSecrets", input{"MaxResults": 100, "SortBy": "name", "IncludePlannedDeletion": q.kind != "secret"}
+		filters = input{"Filters": []input{{"Key": "name", "Values": []string{q.typed}}}}
+	case "parameter":
+		action, in = "ssm:DescribeParameters", input{"MaxResults": 50}
+		filters = input{"ParameterFilters": []input{{"Key": "Name", "Option": "BeginsWith", "Values": []string{q.typed}}}}
+	case "app":
+		return chain(
+			namePages(ctx, client, "iam:ListUsers", input{"PathPrefix": awstypes.AppPath, "MaxItems": 1000}, ""),
+			namePages(ctx, client, "iam:ListRoles", input{"PathPrefix": awstypes.AppPath, "MaxItems": 1000}, ""))
+	case "team":
+		return namePages(ctx, client, "iam:ListRoles", input{"PathPrefix": awstypes.TeamPath, "MaxItems": 1000}, awstypes.TeamPrefix)
+	}
+	if q.typed != "" {
+		maps.Copy(in, filters)
+	}
+	return namePages(ctx, client, action, in, "")
+}
+
+// namePages yields the names from a list action of Secrets Manager, Parameter Store or IAM, without a prefix.
+func namePages(ctx context.Context, client *kmsclient.Client, action string, in kmsclient.Input, prefix string) iter.Seq2[[]string, error] {
+	type page struct {
+		SecretList, Parameters []struct{ Name string }
+		Users                  []string `xml:"Users>member>UserName"`
+		Roles                  []string `xml:"Roles>member>RoleName"`
+	}
+	return func(yield func([]string, error) bool) {
+		for p, err := range kmsclient.Pages[page](ctx, client, action, in) {
+			names := p.Users
+			for _, role := range p.Roles {
+				names = append(names, strings.TrimPrefix(role, prefix))
+			}
+			for _, value := range slices.Concat(p.SecretList, p.Parameters) {
+				names = append(names, value.Name)
+			}
+			if !yield(names, err) {
+				return
+			}
+		}
+	}
+}
+
+func chain(first, second iter.Seq2[[]string, error]) iter.Seq2[[]string, error] {
+	return func(yield func([]string, error) bool) {
+		for names, err := range first {
+			if !yield(names, err) {
+				return
+			}
+		}
+		second(yield)
+	}
+}
+
+// keyPages yields the keys' aliases in the form that is being typed. It searches the inventory, because ListAliases has no filter.
+func keyPages(ctx context.Context, client *kmsclient.Client, typed string) iter.Seq2[[]string, error] {
+	const aliasPrefix = "alias/"
+	omitted := aliasPrefix
+	if strings.HasPrefix(typed, aliasPrefix) {
+		omitted = ""
+	}
+	return func(yield func([]string, error) bool) {
+		in := admin.ListKeyInventoryRequest{Search: new(omitted + typed), Limit: new(admin.MaxInventoryLimit)}
+		for {
+			var page struct {
+				Keys       []struct{ Aliases []string }
+				NextMarker string
+			}
+			err := client.Query(ctx, "/v1/key-inventory", &in, &page)
+			var names []string
+			for _, key := range page.Keys {
+				for _, alias := range key.Aliases {
+					names = append(names, strings.TrimPrefix(alias, omitted))
+				}
+			}
+			if !yield(names, err) || page.NextMarker == "" {
+				return
+			}
+			in.Marker = &page.NextMarker
+		}
+	}
+}
