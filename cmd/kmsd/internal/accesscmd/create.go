@@ -17,6 +17,7 @@ type createCmd struct {
 	NoRightsFlag
 	TrustFlags
 	EnvFileFlag
+	ExactFlag
 	Team   string `placeholder:"NAME" help:"Hand the application to a team, and create no access key. The members get one with kmsd app rotate, and so gain its rights."`
 	DryRun bool   `help:"Print the policy, and change nothing."`
 	cli.Format
@@ -36,6 +37,9 @@ func (c *createCmd) Run(ctx context.Context, std *cli.Streams) error {
 	t, err := c.trust(trust{Audience: s.defaultAudience()})
 	if err != nil {
 		return err
+	}
+	if c.Exact {
+		return c.runExact(ctx, s, t)
 	}
 	if err := c.findTeam(ctx, s, t); err != nil {
 		return err

@@ -23,9 +23,8 @@ type PolicyFlag struct {
 	Policy []string `sep:"none" placeholder:"NAME" help:"A managed policy that it gets, such as AdministratorAccess or KmsdAuditor, by name or ARN."`
 }
 
-// findPolicies returns the ARNs of the policies of --policy, and warns of those that make an administrator. It refuses
-// the policies that kmsd generates.
-func (f *PolicyFlag) findPolicies(ctx context.Context, s *session, team string) (arns []string, err error) {
+// findPolicies returns the ARNs of the policies of --policy. It refuses the policies that kmsd generates.
+func (f *PolicyFlag) findPolicies(ctx context.Context, s *session) (arns []string, err error) {
 	for _, name := range f.Policy {
 		arn, err := s.findPolicy(ctx, name)
 		if err != nil {
@@ -42,7 +41,6 @@ func (f *PolicyFlag) findPolicies(ctx context.Context, s *session, team string) 
 		}
 		arns = append(arns, arn)
 	}
-	s.warnOfAdministrator(ctx, team, arns)
 	return sortedSet(arns), nil
 }
 

@@ -19,6 +19,7 @@ type teamCreate struct {
 	PolicyFlag
 	GroupFlags
 	ClaimFlag
+	ExactFlag
 	DryRun bool `help:"Print the policies, and change nothing."`
 	cli.Format
 	target.KmsdOnly
@@ -35,10 +36,17 @@ func (c *teamCreate) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
+	if c.Exact {
+		return c.runExact(ctx, s)
+	}
 	plan, err := c.plan(ctx, s)
 	if err != nil {
 		return err
 	}
+	if err := s.checkPrefixes(ctx, c.Name, plan.managed); err != nil {
+		return err
+	}
+	s.warnOfAdministrator(ctx, c.Name, withoutPrefixes(plan.managed))
 	if plan.signOn.admitsByEmail() {
 		s.note("Warning: %s", teamclaims.VerificationWarning)
 	}
@@ -89,11 +97,11 @@ func (c *teamCreate) plan(ctx context.Context, s *session) (plan teamPlan, err e
 		return plan, err
 	}
 	plan.rights.ListsKeys = plan.rights.hasRoomToListKeys()
-	managed, err := c.findPolicies(ctx, s, c.Name)
+	managed, err := c.findPolicies(ctx, s)
 	if err != nil {
 		return plan, err
 	}
-	owned, err := c.findPrefixes(ctx, s, c.Name)
+	owned, err := c.prefixPolicies(s)
 	if err != nil {
 		return plan, err
 	}

@@ -42,8 +42,8 @@ func withoutPrefixes(policies []string) []string {
 	})
 }
 
-// findPrefixes returns the ARNs of the policies of --own, which may not exist yet.
-func (f *OwnFlag) findPrefixes(ctx context.Context, s *session, team string) (arns []string, err error) {
+// prefixPolicies returns the ARNs of the policies of --own, which may not exist yet.
+func (f *OwnFlag) prefixPolicies(s *session) (arns []string, err error) {
 	for _, name := range f.Own {
 		p := ownership.Prefix{Name: name, Region: s.Region()}
 		if err := ownership.Check(name); err != nil {
@@ -52,15 +52,30 @@ func (f *OwnFlag) findPrefixes(ctx context.Context, s *session, team string) (ar
 		if !basicPrefixPolicy(s.account, p).fits() {
 			return nil, cli.Usagef("--own %s: the policy would be too large for IAM: choose a shorter prefix", name)
 		}
-		if err := s.checkUnowned(ctx, team, p); err != nil {
-			return nil, err
-		}
-		if _, _, err := s.findPrefixPolicy(ctx, p); err != nil {
-			return nil, err
-		}
 		arns = append(arns, p.PolicyARN(s.account))
 	}
 	return arns, nil
+}
+
+// checkPrefixes refuses the prefixes among some managed policies that a team cannot get.
+func (s *session) checkPrefixes(ctx context.Context, team string, policies []string) error {
+	for _, p := range prefixes(policies) {
+		if err := s.checkUnowned(ctx, team, p); err != nil {
+			return err
+		}
+		if _, _, err := s.findPrefixPolicy(ctx, p); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// room returns how many prefixes and managed policies the team of a policy can have.
+func (p *storedPolicy) room() int {
+	if p.runsApplications() {
+		return maxOtherPolicies - 1
+	}
+	return maxOtherPolicies
 }
 
 func (f *OwnFlag) checkRoom(managed []string, room int) error {

@@ -57,12 +57,16 @@ func (c *teamUpdate) Run(ctx context.Context, std *cli.Streams) error {
 	show := func() error {
 		c.reportGains(ctx, a.session, false) // the reports could outlast the lock
 		c.reportLosses(ctx, a.session, owned)
-		if c.losesMembers && a.session.warnOfKnownKeys(ctx, formerMembers, a.isTeam) {
-			a.session.note("First block those people, or wait until their sessions have expired. Until then, they can create new access keys.")
-		}
+		c.warnOfFormerMembers(ctx, a)
 		return a.showTeam(ctx, c.JSON)
 	}
 	return a.updateAndShow(ctx, func(ctx context.Context) error { return c.update(ctx, a, &owned) }, show)
+}
+
+func (c *teamUpdate) warnOfFormerMembers(ctx context.Context, a *identity) {
+	if c.losesMembers && a.session.warnOfKnownKeys(ctx, formerMembers, a.isTeam) {
+		a.session.note("First block those people, or wait until their sessions have expired. Until then, they can create new access keys.")
+	}
 }
 
 func (c *teamUpdate) keepsRightsAndGroups() bool {
@@ -163,12 +167,16 @@ func (c *teamUpdate) plan(ctx context.Context, a *identity, p *storedPolicy) (pl
 		return plan, cli.Usagef("the team's policy has no room for --list-keys: %s", plan.rights.roomAdvice(true))
 	}
 	plan.rights.ListsKeys = plan.rights.ListsKeys || c.ListKeys
-	added, err := c.findPolicies(ctx, a.session, a.name())
+	added, err := c.findPolicies(ctx, a.session)
 	if err != nil {
 		return plan, err
 	}
-	owned, err := c.findPrefixes(ctx, a.session, a.name())
+	a.session.warnOfAdministrator(ctx, a.name(), added)
+	owned, err := c.prefixPolicies(a.session)
 	if err != nil {
+		return plan, err
+	}
+	if err := a.session.checkPrefixes(ctx, a.name(), owned); err != nil {
 		return plan, err
 	}
 	added = append(added, owned...)
@@ -188,11 +196,7 @@ func (c *teamUpdate) plan(ctx context.Context, a *identity, p *storedPolicy) (pl
 	}
 	plan.added = added
 	plan.managed = sortedSet(append(kept, added...))
-	room := maxOtherPolicies
-	if p.runsApplications() {
-		room--
-	}
-	if err := c.checkRoom(plan.managed, room); err != nil {
+	if err := c.checkRoom(plan.managed, p.room()); err != nil {
 		return plan, err
 	}
 	plan.signOn, err = c.newSignOn(ctx, a)

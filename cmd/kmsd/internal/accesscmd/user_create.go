@@ -13,6 +13,7 @@ type userCreate struct {
 	Name string `arg:"" help:"The name of the person's IAM user."`
 	MemberFlags
 	NoRightsFlag
+	ExactFlag
 	Invite bool `help:"Print an invitation instead of a permanent access key. It works once, within seven days, and the person can then replace their own key."`
 	DryRun bool `help:"Print the policies that the user would have, and change nothing."`
 	cli.Format
@@ -23,6 +24,9 @@ func (c *userCreate) Run(ctx context.Context, std *cli.Streams) error {
 	if c.empty() && !c.NoRights {
 		return cli.Usagef("name the user's rights, with --team, --admin or --auditor, or pass --no-rights")
 	}
+	if c.Exact && c.Invite {
+		return cli.Usagef("--exact issues no invitation: leave out --invite, and pass it to kmsd user rotate")
+	}
 	s, err := people.connect(ctx, std, &c.KmsdOnly)
 	if err != nil {
 		return err
@@ -30,6 +34,9 @@ func (c *userCreate) Run(ctx context.Context, std *cli.Streams) error {
 	a, err := s.find(ctx, c.Name)
 	if err != nil {
 		return err
+	}
+	if c.Exact {
+		return c.runExact(ctx, s, a)
 	}
 	wanted, err := c.resolve(ctx, s)
 	if err != nil {

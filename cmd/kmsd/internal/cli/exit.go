@@ -19,6 +19,8 @@ const (
 	ExitRefused = 3
 	// ExitUnknown means that the outcome is unknown.
 	ExitUnknown = 4
+	// ExitDiffers means that an identity differs from the flags of --exact.
+	ExitDiffers = 5
 	// ExitNotConfigured means that there is no node in the data directory.
 	ExitNotConfigured = 78
 )

@@ -34,6 +34,9 @@ var flagEffects = map[string]effect{
 	"reset":   destroying,
 	"rotate":  destroying,
 
+	"app create --exact":   destroying,
+	"team create --exact":  destroying,
+	"user create --exact":  destroying,
 	"user rotate --invite": destroying,
 }
 

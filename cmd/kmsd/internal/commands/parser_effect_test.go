@@ -109,6 +109,7 @@ func TestEffectDependsOnFlagsAndOperation(t *testing.T) {
 		reading:  {"key policy", "api Decrypt", "api ssm:get-parameter"},
 		changing: {"key policy --set f", "app rotate", "app rotate --finish=false", "user create --invite", "api CreateKey", "api CancelKeyDeletion"},
 		destroying: {
+			"app create --exact", "team create --exact", "user create --exact",
 			"app rotate --finish", "user rotate --cancel", "user rotate --invite", "secret rotate --discard", "key rotate --off",
 			"key update --remove-alias a", "secret put --remove-field a", "rewrap --drop-foreign-keys",
 			"api DeleteSecret", "api kms:schedule-key-deletion", "api disablekey", "api RevokeGrant",

@@ -62,6 +62,15 @@ var (
 		shows("iam:ListAttachedRolePolicies RoleName=team-$N", "kmsd-run-"), shows("iam:ListAttachedGroupPolicies GroupName=team-$N", "kmsd-run-"))
 )
 
+// teamHas holds if a team's role and group have managed policies that match each pattern.
+func teamHas(patterns ...string) condition {
+	var all []condition
+	for _, pattern := range patterns {
+		all = append(all, shows("iam:ListAttachedRolePolicies RoleName=team-$N", pattern), shows("iam:ListAttachedGroupPolicies GroupName=team-$N", pattern))
+	}
+	return allOf(all...)
+}
+
 // serverCommands has a row for every command that calls a server. The rows of a group share a node.
 var serverCommands = map[string][]commandRow{
 	"keys": {
@@ -186,6 +195,27 @@ var serverCommands = map[string][]commandRow{
 		{
 			line: "app update $N --remove-team $N", before: steps(stepEmptyTeam, "app create $N --no-rights --team $N"), partial: saysProgress,
 			result: allOf(lacks("iam:GetUser UserName=$N", "run-by"), lacks(askAppPolicy, "run-by")),
+		},
+	},
+	"access as code": {
+		{line: "app create $N --exact --no-rights --team $N", before: steps(stepEmptyTeam), result: teamRunsApp, partial: saysProgress},
+		{
+			line: "app create $N --exact --key signer", before: steps(stepEmptyTeam, stepApp+" --team $N"), partial: saysProgress,
+			result: allOf(lacks("iam:GetUser UserName=$N", "run-by"), lacks(askAppPolicy, "run-by"), shows(askAppPolicy, "<DefaultVersionId>v2")),
+		},
+		{
+			line: "app create $N --exact --no-rights --issuer https://shared.invalid --subject next", before: steps(stepRole), partial: saysProgress,
+			result: allOf(shows("iam:GetRole RoleName=$N", "next"), shows(askAppPolicy, "<DefaultVersionId>v2")),
+		},
+		{line: stepTeam + " --exact", result: teamHas("kmsd-team-", "AdministratorAccess"), partial: saysProgress},
+		{
+			line: "team create $N --exact --own $N/new/", partial: saysProgress,
+			before: steps("team create $N --own $N/old/ --group former --issuer https://new.invalid --audience a"),
+			result: allOf(teamHas("$N.new"), lacks("iam:ListAttachedGroupPolicies GroupName=team-$N", "$N.old"), lacks("iam:GetRole RoleName=team-$N", "former")),
+		},
+		{
+			line: "user create $N --exact --auditor", before: steps(stepUser), partial: saysProgress,
+			result: allOf(appLacksShop, shows("iam:ListAttachedUserPolicies UserName=$N", "KmsdAuditor")),
 		},
 	},
 	"people": {

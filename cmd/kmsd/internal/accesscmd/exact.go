@@ -1,0 +1,245 @@
+package accesscmd
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+)
+
+// ExactFlag makes a create command declarative.
+type ExactFlag struct {
+	Exact bool `help:"Create or change it to match the flags, and issue no credential. With --dry-run, print only the differences. The exit code is 5 if any remain."`
+}
+
+// The kinds of difference.
+const (
+	toAdd    = "+"
+	toRemove = "-"
+	// foreign marks what kmsd's commands do not manage, and --exact therefore leaves.
+	foreign = "!"
+)
+
+// A difference is a row of the show command that only the identity has, or only the flags.
+type difference struct {
+	Change  string `json:"change"`
+	Setting string `json:"setting"`
+	Value   string `json:"value"`
+}
+
+// A comparison says how an identity differs from the flags of --exact, and how to make it match.
+type comparison struct {
+	differences []difference
+	// steps run in order under the lock. Each leaves a state from which a new comparison can continue.
+	steps []change
+	// reports run after the steps, because they could outlast the lock.
+	reports []func(context.Context)
+}
+
+func (d *comparison) add(kind, setting string, values ...string) {
+	for _, value := range values {
+		if row := (difference{kind, setting, value}); !slices.Contains(d.differences, row) {
+			d.differences = append(d.differences, row)
+		}
+	}
+}
+
+// compare adds the rows that only one of two tables has, and reports whether there are any.
+func (d *comparison) compare(held, wanted table) (differs bool) {
+	addMissing := func(kind string, rows, from table) {
+		for _, row := range rows {
+			if !slices.ContainsFunc(from, func(other []string) bool { return slices.Equal(row, other) }) {
+				d.add(kind, row[0], row[1])
+				differs = true
+			}
+		}
+	}
+	addMissing(toRemove, held, wanted)
+	addMissing(toAdd, wanted, held)
+	return differs
+}
+
+func (d *comparison) has(kind string) bool {
+	return slices.ContainsFunc(d.differences, func(row difference) bool { return row.Change == kind })
+}
+
+func (d *comparison) then(step change)               { d.steps = append(d.steps, step) }
+func (d *comparison) report(f func(context.Context)) { d.reports = append(d.reports, f) }
+
+// An exactRun is one create command with --exact.
+type exactRun struct {
+	*session
+	name           string
+	dryRun, asJSON bool
+	// compare only reads, and makes every check that needs no change. Its identity is nil if that does not exist yet.
+	compare func(context.Context, *comparison, *identity) error
+	create  func(context.Context) (*identity, error)
+}
+
+// run makes the identity match the flags, and prints the differences. a is nil if it does not exist yet.
+func (e exactRun) run(ctx context.Context, a *identity) error {
+	d := &comparison{differences: []difference{}}
+	if a == nil {
+		d.add(toAdd, "Name", e.name)
+	}
+	if err := e.compare(ctx, d, a); err != nil {
+		return err
+	}
+	needsChange := d.has(toAdd) || d.has(toRemove)
+	if needsChange && !e.dryRun { // even the lock is a write
+		if err := e.apply(ctx, d, a); err != nil {
+			return e.withProgress(err)
+		}
+	}
+	switch err := e.print(ctx, d); {
+	case err != nil:
+		return e.withProgress(err)
+	case d.has(foreign):
+		return &cli.ExitError{Code: cli.ExitDiffers, Err: fmt.Errorf("--exact leaves what is marked with %s: see %s", foreign, e.commandFor("show", e.name))}
+	case needsChange && e.dryRun:
+		return cli.Exit(cli.ExitDiffers)
+	}
+	return nil
+}
+
+// apply compares again under the lock, and makes the changes. It updates d to what it has found there.
+func (e exactRun) apply(ctx context.Context, d *comparison, a *identity) (err error) {
+	isNew := a == nil
+	if isNew {
+		if a, err = e.create(ctx); err != nil {
+			return err
+		}
+	}
+	locked := &comparison{differences: []difference{}}
+	err = a.withLock(ctx, func(ctx context.Context) error {
+		if err := e.compare(ctx, locked, a); err != nil {
+			return err
+		}
+		for _, step := range locked.steps {
+			if err := step(ctx); denied(err) {
+				return err
+			} else if err != nil {
+				return fmt.Errorf("%w\nRepeat the command to finish", err)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	for _, report := range locked.reports {
+		report(ctx)
+	}
+	if !isNew {
+		d.differences = locked.differences
+		return nil
+	}
+	switch {
+	case e.family == people:
+		e.note("To invite %s: %s", a.name(), a.command("rotate").Trusted("--invite"))
+	case a.kind == user:
+		e.note("To get an access key: %s", a.command("rotate").Flag("--env-file", a.name()+".env"))
+	}
+	return nil
+}
+
+// print names the identity in every line, because a script prints the differences of many.
+func (e exactRun) print(ctx context.Context, d *comparison) error {
+	if e.asJSON {
+		return e.std.JSON(struct {
+			Name        string       `json:"name"`
+			Differences []difference `json:"differences"`
+		}{e.name, d.differences})
+	}
+	var rows, resources table
+	for _, found := range d.differences {
+		row := []string{found.Change + " " + e.holderKind() + " " + e.name, strings.ToLower(found.Setting), found.Value}
+		rows = append(rows, row)
+		if found.Change == foreign || slices.Contains(resourceLabels, found.Setting) {
+			resources = append(resources, row)
+		}
+	}
+	cli.UseNames(ctx, e.Client, resources, 2) // they share their cells with rows
+	return e.std.Table(rows...)
+}
+
+// compareRights compares the identity's own policy with the wanted rights. a may be nil.
+func (d *comparison) compareRights(a *identity, p *storedPolicy, wanted rights) {
+	held, generated := rightsOf(p.text)
+	switch {
+	case p.exists && !generated:
+		d.add(foreign, "Edited", p.arn)
+		return
+	case p.shared:
+		d.add(foreign, "Also attached elsewhere", p.arn)
+		return
+	case p.holdersOf(p.arn) == 0:
+		held = noRights()
+	default: // like an update, keep what no flag expresses
+		wanted.edition = min(wanted.edition, held.edition)
+		wanted.ListsKeys = wanted.ListsKeys && held.ListsKeys
+	}
+	var before, after table
+	before.addRights(held)
+	after.addRights(wanted)
+	isIncomplete := a != nil && (!p.attached || (a.session.family == teams && a.group == nil))
+	if !d.compare(before, after) && !isIncomplete {
+		return
+	}
+	if isIncomplete {
+		d.add(toAdd, "Policy", p.arn)
+	}
+	d.then(func(ctx context.Context) error { return a.putPolicy(ctx, p, wanted.policy()) })
+	d.report(func(ctx context.Context) {
+		a.check(ctx, wanted)
+		a.session.removedKeys = slices.Collect(maps.Keys(held.Keys))
+		(&checker{identity: a}).checkRemovedKeys(ctx, wanted)
+		d.add(foreign, "Still usable key", a.session.stillUsableKeys...)
+	})
+}
+
+// addForeign adds what an identity has got by other means.
+func (d *comparison) addForeign(a *identity, additions []string) {
+	d.add(foreign, "Also has", additions...)
+	if a.Boundary != "" {
+		d.add(foreign, "Permissions boundary", a.Boundary)
+	}
+}
+
+// compareProvider reports whether the OIDC provider of t, or its audience, has to be registered.
+func (d *comparison) compareProvider(ctx context.Context, s *session, f *TrustFlags, t *trust) (isMissing bool, err error) {
+	provider, err := f.findProvider(ctx, s, t)
+	isMissing = err == nil && (provider == nil || !slices.Contains(provider.Audiences, t.Audience))
+	if isMissing {
+		d.add(toAdd, "OIDC provider", t.Issuer+" for "+t.Audience)
+	}
+	return isMissing, err
+}
+
+// checkOwnAdministration refuses a change by which the caller would lose a policy or group that leads to every right.
+func (a *identity) checkOwnAdministration(ctx context.Context, lost []string) error {
+	for _, arn := range lost {
+		if !strings.HasPrefix(arn, inlinePolicy) && a.session.routeToEveryRight(ctx, a.name(), arn) != "" {
+			return cli.Usagef("this could end your own administration, which you have through %s. Nothing was changed: ask another administrator",
+				a.session.shortName(arn))
+		}
+	}
+	return nil
+}
+
+// lacksTeam reports whether a team does not exist yet. A dry run accepts that, because an earlier line of its script
+// may create the team.
+func (s *session) lacksTeam(ctx context.Context, name string) bool {
+	if teams.checkName(name) != nil {
+		return false
+	}
+	found, _, err := s.findGroup(ctx, name)
+	if found != nil || err != nil { // the usual lookup reports the error
+		return false
+	}
+	s.note("There is no team %s yet, so an earlier command must create it.", name)
+	return true
+}
