@@ -208,7 +208,7 @@ func TestReportNamesWhatAdmitsASubjectByName(t *testing.T) {
 func TestLeavingRevokesEvenIfTheReportFails(t *testing.T) {
 	withPeople(t, func(t *testing.T, s *appSite) {
 		failing := " --endpoint " + s.proxyThrough(func(_ string, node http.Handler, w http.ResponseWriter, r *http.Request) {
-			r.URL.Path = strings.Replace(r.URL.Path, "/v1/people/", "/v1/unknown/", 1)
+			r.URL.Path = strings.Replace(r.URL.Path, "/v1/people/report", "/v1/unknown", 1)
 			node.ServeHTTP(w, r)
 		})
 		for command, credential := range map[string]result{
