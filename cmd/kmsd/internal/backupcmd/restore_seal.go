@@ -17,11 +17,10 @@ import (
 // nodeSeal is embedded by commands that, when run on a node, can use its seal instead of the
 // recovery identity. Its values come from the node's configuration.
 type nodeSeal struct {
-	Seal           string `env:"KMSD_SEAL" hidden:""`
-	SealSpare      string `env:"KMSD_SEAL_SPARE" hidden:""`
-	SealOnSameDisk bool   `env:"KMSD_SEAL_ON_SAME_DISK" hidden:""`
-	// AuditDir must be emptied before the machine joins again.
-	AuditDir string `env:"KMSD_AUDIT_DIR" hidden:""`
+	Seal           string `env:"KMSD_SEAL" placeholder:"SEAL" help:"On a node, its seal, which opens its files without the recovery identity. Default: from the node's configuration."`
+	SealSpare      string `env:"KMSD_SEAL_SPARE" placeholder:"SEAL" help:"On a node, its spare seal. Default: from the node's configuration."`
+	SealOnSameDisk bool   `env:"KMSD_SEAL_ON_SAME_DISK" help:"On a node, allow a seal on the disk of its data directory. Default: from the node's configuration."`
+	AuditDir       string `env:"KMSD_AUDIT_DIR" placeholder:"DIR" help:"On a node, its audit directory, which the printed steps for rejoining name. Default: from the node's configuration."`
 }
 
 // open opens the seals as the node's service does. The caller's variables stay the administrator's.

@@ -20,7 +20,7 @@ var aliasName = lazyre.New(`^alias/[\w/-]{1,250}$`)
 // newKey is embedded by the commands that create a key.
 type newKey struct {
 	Name        string `arg:"" help:"The key's name: letters, digits and the characters /_-. A team that owns a prefix of it gets the key."`
-	Type        string `aliases:"spec" placeholder:"TYPE" help:"encryption (AES-256), signing (P-256), hmac, rsa (3072 bits), ed25519, or a key spec such as RSA_4096. Default: encryption, or the type of an imported private key."`
+	Type        string `aliases:"spec" placeholder:"TYPE" help:"encryption (AES-256), signing (P-256), hmac, rsa (3072 bits), ed25519, or a key spec such as RSA_4096. Default: encryption, or the type of an imported private key. --spec is another name for this flag."`
 	Usage       string `placeholder:"USAGE" help:"For an RSA key, sign or encrypt. For an ECC key, sign or agreement. Default: sign. Other types have only one use."`
 	Description string `placeholder:"TEXT" help:"What the key is for."`
 	cli.Format

@@ -21,7 +21,7 @@ type keyListCmd struct {
 	Search      string      `arg:"" optional:"" help:"Only keys with this text in their ID, an alias or the description, in any case."`
 	Region      string      `env:"AWS_REGION,AWS_DEFAULT_REGION" default:"us-east-1" help:"The Region of the keys. The profile's region replaces the default."`
 	State       []string    `placeholder:"STATE" help:"Only keys in one of these states, such as Enabled or PendingDeletion."`
-	Spec        []string    `aliases:"type" placeholder:"SPEC" help:"Only keys of one of these types or key specs, such as aes, rsa or ECC_NIST_P256."`
+	Spec        []string    `aliases:"type" placeholder:"SPEC" help:"Only keys of one of these types or key specs, such as aes, rsa or ECC_NIST_P256. --type is another name for this flag."`
 	Usage       []string    `placeholder:"USAGE" help:"Only keys with one of these key usages, such as encrypt or sign."`
 	Origin      []string    `placeholder:"ORIGIN" help:"Only keys with one of these origins, such as imported."`
 	Manager     string      `placeholder:"CUSTOMER|AWS" help:"Only customer managed keys, or only AWS managed keys."`

@@ -44,9 +44,8 @@ type Dev struct {
 	KMIPListen string   `name:"kmip-listen" placeholder:"HOST:PORT" help:"Listen address of the first node's KMIP listener, usually 127.0.0.1:5696. Each further node uses the next port. Default: none."`
 	KMIPName   []string `name:"kmip-name" placeholder:"NAME" help:"Host names by which KMIP clients connect, besides localhost and the host of --kmip-listen."`
 
-	// The root credential. It is random if these are empty.
-	AccessKeyID     string `env:"KMSD_ROOT_ACCESS_KEY_ID" hidden:""`
-	SecretAccessKey string `env:"KMSD_ROOT_SECRET_ACCESS_KEY" hidden:""`
+	// The root credential, which Run reads from variables. It is random if these are empty.
+	accessKeyID, secretAccessKey string
 }
 
 // Validate checks the rules that need more than one flag.
@@ -59,23 +58,32 @@ func (d *Dev) Validate() error {
 		return fmt.Errorf("--listen: %w", err)
 	case !isLoopback(host) && !d.Expose:
 		return errors.New("--listen must be a loopback address unless you add --expose: dev serves plain HTTP")
-	case d.TestCredentials && d.AccessKeyID+d.SecretAccessKey != "":
-		return errors.New("--test-credentials cannot be used with KMSD_ROOT_ACCESS_KEY_ID or KMSD_ROOT_SECRET_ACCESS_KEY")
 	case d.Socket != "" && isNodeDir(filepath.Dir(d.Socket)):
 		return fmt.Errorf("--socket: %s is a server's data directory, which kmsd dev must not use", filepath.Dir(d.Socket))
 	case !awstypes.ValidAccount(d.Account):
 		return errors.New("--account must be 12 digits")
 	case !awstypes.ValidRegion(d.Region):
 		return errors.New("--region is not a valid Region name")
-	case (d.AccessKeyID == "") != (d.SecretAccessKey == ""):
-		return errors.New("KMSD_ROOT_ACCESS_KEY_ID and KMSD_ROOT_SECRET_ACCESS_KEY must be set together")
-	case d.AccessKeyID != "" && !seed.ValidAccessKeyID(d.AccessKeyID):
-		return errors.New("KMSD_ROOT_ACCESS_KEY_ID " + seed.AccessKeyIDRule)
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || int(n)+d.Nodes > 65536 {
 		return errors.New("--listen: the port must be a number, and the last node's port must not exceed 65535")
 	}
 	return errors.Join(d.Console.Check(), d.checkKMIP(), d.checkCommand())
+}
+
+// readCredential reads the root credential. It has no flags, which would show the secret to other users.
+func (d *Dev) readCredential(getenv func(string) string) error {
+	d.accessKeyID = getenv("KMSD_ROOT_ACCESS_KEY_ID")
+	d.secretAccessKey = getenv("KMSD_ROOT_SECRET_ACCESS_KEY")
+	switch {
+	case d.TestCredentials && d.accessKeyID+d.secretAccessKey != "":
+		return cli.Usagef("--test-credentials cannot be used with KMSD_ROOT_ACCESS_KEY_ID or KMSD_ROOT_SECRET_ACCESS_KEY")
+	case (d.accessKeyID == "") != (d.secretAccessKey == ""):
+		return cli.Usagef("KMSD_ROOT_ACCESS_KEY_ID and KMSD_ROOT_SECRET_ACCESS_KEY must be set together")
+	case d.accessKeyID != "" && !seed.ValidAccessKeyID(d.accessKeyID):
+		return cli.Usagef("KMSD_ROOT_ACCESS_KEY_ID %s", seed.AccessKeyIDRule)
+	}
+	return nil
 }
 
 func (d *Dev) checkKMIP() error {
@@ -119,6 +127,9 @@ func (d *Dev) warnIfExposed(std *cli.Streams, root server.Credential) {
 
 // Run runs the cluster until ctx is canceled, or until the command exits if there is one.
 func (d *Dev) Run(ctx context.Context, std *cli.Streams) error {
+	if err := d.readCredential(std.Getenv); err != nil {
+		return err
+	}
 	if err := d.checkEnvFile(); err != nil {
 		return err
 	}
@@ -136,7 +147,7 @@ func (d *Dev) Run(ctx context.Context, std *cli.Streams) error {
 func (d *Dev) withCluster(ctx context.Context, std *cli.Streams, use func(*server.DevCluster) error) error {
 	cfg := &server.DevConfig{
 		Nodes: d.Nodes, Listen: d.Listen, Data: d.Data, Account: d.Account, KMIPListen: d.KMIPListen, KMIPNames: d.KMIPName,
-		AccessKeyID: d.AccessKeyID, SecretAccessKey: d.SecretAccessKey, DroppedLogLines: std.Queue.Dropped,
+		AccessKeyID: d.accessKeyID, SecretAccessKey: d.secretAccessKey, DroppedLogLines: std.Queue.Dropped,
 		Host: clusterHost(std), Clock: std.Clock, Console: d.Console, Socket: d.Socket,
 	}
 	if d.TestCredentials {
