@@ -142,7 +142,7 @@ func TestRefusedHolders(t *testing.T) {
 		{"ADA.txt", public, "would both get the share"},
 		{"dee.pub", "# public key: " + public + "\n" + identity.String(), "is a private key"},
 		{"dee.pub", string(pem.EncodeToMemory(must(ssh.MarshalPrivateKey(c.sshKey, "")))), "is a private key"},
-		{"dee.pub", public + "\n" + sshKey, "has 2 usable public keys: keep only one"},
+		{"dee.pub", public + "\n" + sshKey, "has 2 lines that are not comments"},
 		{"dee.pub", "", "has no public key"},
 		{"dee.pub", public[:len(public)-1], "is mistyped"},
 		{"dee.pub", authorizedKey(must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)).Public()), "unsupported type"},
