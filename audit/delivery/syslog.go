@@ -97,6 +97,9 @@ func (s *Syslog) tls() (*tls.Config, error) {
 		if err != nil {
 			return nil, err
 		}
+		if err := textfile.CheckEncoding(text); err != nil {
+			return nil, fmt.Errorf("%s: %w", s.cfg.CA, err)
+		}
 		out.RootCAs = x509.NewCertPool()
 		if !out.RootCAs.AppendCertsFromPEM(textfile.PEM(text)) {
 			return nil, fmt.Errorf("%s has no certificate", s.cfg.CA)
@@ -105,6 +108,9 @@ func (s *Syslog) tls() (*tls.Config, error) {
 	if s.cfg.Cert != "" {
 		certText, certErr := bounded.ReadFile(s.cfg.Cert, bounded.DefaultLimit)
 		keyText, keyErr := bounded.ReadFile(s.cfg.Key, bounded.DefaultLimit)
+		if err := cmp.Or(textfile.CheckEncoding(certText), textfile.CheckEncoding(keyText)); err != nil {
+			return nil, fmt.Errorf("%s or %s: %w", s.cfg.Cert, s.cfg.Key, err)
+		}
 		cert, err := tls.X509KeyPair(textfile.PEM(certText), textfile.PEM(keyText))
 		if err := cmp.Or(certErr, keyErr, err); err != nil {
 			return nil, err

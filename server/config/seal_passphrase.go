@@ -11,6 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/crypto/seal"
+	"github.com/kmsd/kmsd/crypto/seal/secretfile"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
@@ -110,7 +111,7 @@ func passphraseFileFlaw(path string) error {
 	defer f.Close()
 	data, _ := io.ReadAll(io.NewSectionReader(f, 0, maxPassphraseFile)) // does not move the offset of a shared descriptor
 	defer clear(data)
-	switch lines := textfile.Lines(data); {
+	switch lines := secretfile.Lines(data); {
 	case len(lines) == 0:
 		return nil
 	case len(lines) == 1:

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kmsd/kmsd/crypto/seal"
-	"github.com/kmsd/kmsd/internal/text/textfile"
+	"github.com/kmsd/kmsd/crypto/seal/secretfile"
 )
 
 // maxPassphrase bounds the line that is read, in bytes.
@@ -147,7 +147,7 @@ func cleanPassphrase(line []byte) seal.Passphrase {
 	if bytes.HasPrefix(line, []byte{0xfe, 0xff}) && len(line)%2 != 0 { // the first byte of a UTF-16BE newline
 		whole = line[:len(line)-1]
 	}
-	text := []byte(strings.TrimSuffix(textfile.Decode(whole), "\r"))
+	text := []byte(strings.TrimSuffix(secretfile.Decode(whole), "\r"))
 	if len(text) == 0 || bytes.Equal(text, line) {
 		return seal.Passphrase{Text: line}
 	}

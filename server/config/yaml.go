@@ -49,6 +49,9 @@ func readDocument(path string) (*document, error) {
 }
 
 func parseYAML(data []byte) (*document, error) {
+	if err := textfile.CheckEncoding(data); err != nil {
+		return nil, err
+	}
 	text := PlainSpaces(textfile.Decode(data))
 	if err := checkCost(text); err != nil {
 		return nil, err

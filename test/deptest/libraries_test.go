@@ -49,6 +49,7 @@ var libraries = map[string][]string{
 	"golang.org/x/net":                    {"cmd/kmsd/internal/machine"},
 	"golang.org/x/oauth2":                 {"cmd/kmsd/internal/logincmd"},
 	"golang.org/x/time":                   {"service", "cmd/kmsd/internal/pod", "cmd/kmsd/internal/encryptcmd/internal/rows", "cmd/kmsd/internal/migratecmd"}, // token buckets
+	"golang.org/x/text":                   {"internal/text/textfile"},
 	"golang.org/x/term":                   {"cmd/kmsd/internal/cli", "cmd/kmsd/internal/encryptcmd", "cmd/kmsd/internal/valuecmd"},
 	"google.golang.org/grpc":              {"cmd/kmsd/client/k8splugin"},
 	"k8s.io/kms":                          {"cmd/kmsd/client/k8splugin"},

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/kmsd/kmsd/crypto/seal/secretfile"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
@@ -49,7 +50,7 @@ func readPIN(path string) (pin, error) {
 // is the only line that is not a comment. A generated PIN may start with #, so a word without white
 // space does not count as a comment.
 func parsePIN(data []byte) (string, error) {
-	lines := textfile.Lines(data)
+	lines := secretfile.Lines(data)
 	if len(lines) == 0 {
 		return "", errors.New("is empty")
 	}

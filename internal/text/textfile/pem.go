@@ -32,6 +32,8 @@ func WhyNoPEM(data []byte) error {
 	text := PEM(data)
 	defer clear(text)
 	switch {
+	case CheckEncoding(data) != nil:
+		return errUnmarked
 	case isDER(data):
 		return errors.New("it is binary, and PEM is needed: convert it with openssl x509, openssl pkey or openssl pkcs12")
 	case bytes.Contains(text, []byte("-----BEGIN ENCRYPTED ")), bytes.Contains(text, []byte("Proc-Type: 4,ENCRYPTED")): // PKCS #8; RFC 1421

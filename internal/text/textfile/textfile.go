@@ -4,38 +4,37 @@ package textfile
 
 import (
 	"bytes"
-	"encoding/binary"
+	"errors"
 	"fmt"
 	"strings"
 	"unicode"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	xunicode "golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // bom is the byte-order mark.
 const bom = "\ufeff"
 
-// Decode returns a file's text without its byte-order mark. UTF-16 is detected by the mark, or by a
-// zero byte in the first character, since text never contains NUL (PowerShell:
-// "about_Character_Encoding"). Anything else is treated as UTF-8 and may be invalid.
+// Decode returns a file's text without its byte-order mark, by which it recognizes UTF-16. Anything else is
+// returned as it is, and may be invalid UTF-8. Passphrases and PINs are for package secretfile.
 func Decode(data []byte) string {
-	var order binary.ByteOrder
-	switch {
-	case bytes.HasPrefix(data, []byte{0xff, 0xfe}), len(data) > 1 && data[0] != 0 && data[1] == 0:
-		order = binary.LittleEndian
-	case bytes.HasPrefix(data, []byte{0xfe, 0xff}), len(data) > 1 && data[0] == 0 && data[1] != 0:
-		order = binary.BigEndian
-	default:
-		return strings.TrimPrefix(string(data), bom)
+	text, _, _ := transform.String(xunicode.BOMOverride(transform.Nop), string(data)) // replaces what it cannot decode
+	return text
+}
+
+// errUnmarked is the error of CheckEncoding.
+var errUnmarked = errors.New("it is UTF-16 without a byte-order mark: save it as UTF-8")
+
+// CheckEncoding refuses UTF-16 without a byte-order mark, which Decode leaves as it is. The zero bytes of
+// its ASCII characters distinguish it from other text, and from keys and ciphertexts.
+func CheckEncoding(data []byte) error {
+	startsWithASCII := len(data) > 1 && (data[0] == 0) != (data[1] == 0)
+	if startsWithASCII && bytes.Count(data, []byte{0}) > len(data)/4 {
+		return errUnmarked
 	}
-	units := make([]uint16, len(data)/2, len(data)/2+1)
-	for i := range units {
-		units[i] = order.Uint16(data[2*i:])
-	}
-	if len(data)%2 != 0 { // cut off within a character
-		units = append(units, unicode.ReplacementChar)
-	}
-	return strings.TrimPrefix(string(utf16.Decode(units)), bom)
+	return nil
 }
 
 // Position returns the 1-based line and column, in characters, of a byte offset. An offset beyond
@@ -46,10 +45,14 @@ func Position(text string, offset int) (line, column int) {
 	return strings.Count(before, "\n") + 1, utf8.RuneCountInString(before[start:]) + 1
 }
 
-// Unexpected says that the character at an offset, or the end of the text, is out of place.
+// Unexpected says that the character at an offset, or the end of the text, is out of place, unless the
+// cause is the encoding.
 func Unexpected(text string, offset int) string {
 	if offset >= len(text) {
 		return "unexpected end of file"
+	}
+	if err := CheckEncoding([]byte(text)); err != nil {
+		return err.Error()
 	}
 	char, _ := utf8.DecodeRuneInString(text[offset:])
 	return Name(char) + " is not allowed here"

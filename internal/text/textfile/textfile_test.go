@@ -1,6 +1,8 @@
 package textfile_test
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/kmsd/kmsd/internal/text/textfile"
@@ -15,14 +17,30 @@ func TestDecode(t *testing.T) {
 		{"UTF-8 with a mark", "\xef\xbb\xbfa", "a"},
 		{"UTF-16, little end first", "\xff\xfea\x00\xe9\x00\x3d\xd8\x00\xde", "aé😀"},
 		{"UTF-16, big end first", "\xfe\xff\x00a\x00\xe9", "aé"},
-		{"UTF-16 without a mark", "{\x00}\x00", "{}"},
-		{"UTF-16 without a mark, big end first", "\x00{\x00}", "{}"},
+		{"UTF-16 without a mark", "{\x00}\x00", "{\x00}\x00"},
 		{"UTF-16 that is cut off", "\xff\xfea\x00b", "a\ufffd"},
 		{"only a mark", "\xff\xfe", ""},
 		{"Latin-1", "\xe9t\xe9", "\xe9t\xe9"},
 	} {
 		if got := textfile.Decode([]byte(tt.data)); got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
+		}
+	}
+}
+
+func TestUnmarkedUTF16IsNamed(t *testing.T) {
+	t.Parallel()
+	for _, text := range []string{"{\x00}\x00", "\x00{\x00}", "#\x00\xe5\x65\n\x00a\x00"} {
+		data := []byte(text)
+		for _, got := range []any{textfile.CheckEncoding(data), textfile.WhyNoPEM(data), textfile.Unexpected(text, 1)} {
+			if !strings.Contains(fmt.Sprint(got), "UTF-16 without a byte-order mark") {
+				t.Errorf("%q: got %v", text, got)
+			}
+		}
+	}
+	for _, text := range []string{"", "a", "{}", "\xff\xfe{\x00}\x00", "\xfe\xff\x00{", "\x00\x00\x00\x00", "\x01\x00a binary key"} {
+		if err := textfile.CheckEncoding([]byte(text)); err != nil {
+			t.Errorf("%q: %v", text, err)
 		}
 	}
 }

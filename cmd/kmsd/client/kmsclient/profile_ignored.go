@@ -87,7 +87,7 @@ func findMistake(path, right, wrong string) string {
 	switch {
 	case visible:
 		return findEmptyKey(body, strings.TrimPrefix(right, "profile "), path)
-	case written && bytes.IndexByte(data, 0) >= 0:
+	case written && bytes.IndexByte(data, 0) >= 0, textfile.CheckEncoding(data) != nil:
 		return path + " is in UTF-16" + unread + "as UTF-8 without a byte-order mark."
 	case decoded:
 		return path + " begins with a byte-order mark" + unread + "as UTF-8 without one."

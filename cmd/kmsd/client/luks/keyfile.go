@@ -71,6 +71,9 @@ func (k KeyFile) Key(ctx context.Context) ([]byte, error) {
 	if err != nil && !bounded.IsTooLong(err) {
 		return nil, err
 	}
+	if err := textfile.CheckEncoding(text); err != nil {
+		return nil, fmt.Errorf("%s: %w", k.Path, err)
+	}
 	var wrapped wrappedKey
 	if json.Unmarshal([]byte(textfile.Decode(text)), &wrapped) != nil || wrapped.validate() != nil {
 		return nil, fmt.Errorf("%s is not a key file from kmsd disk enroll --name\nFor a LUKS volume, omit --name", k.Path)

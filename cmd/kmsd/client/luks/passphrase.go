@@ -6,8 +6,8 @@ import (
 	"io"
 	"strings"
 
+	"github.com/kmsd/kmsd/crypto/seal/secretfile"
 	"github.com/kmsd/kmsd/internal/sys/bounded"
-	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
 // maxPassphrase is cryptsetup's default limit for a key file.
@@ -23,7 +23,7 @@ func ReadPassphrase(r io.Reader) ([][]byte, error) {
 	case len(exact) == 0:
 		return nil, errors.New("it is empty")
 	}
-	first, _, _ := strings.Cut(textfile.Decode(exact), "\n")
+	first, _, _ := strings.Cut(secretfile.Decode(exact), "\n")
 	line := []byte(strings.TrimSuffix(first, "\r"))
 	if len(line) == 0 || bytes.Equal(line, exact) {
 		return [][]byte{exact}, nil

@@ -74,6 +74,9 @@ func readRouteRoots(path string) (string, error) {
 	if err == nil && len(data) == 0 { // empty roots would select the system's CAs
 		err = fmt.Errorf("%s: it is empty", path)
 	}
+	if err := textfile.CheckEncoding(data); err != nil {
+		return "", fmt.Errorf("%s: %w", path, err)
+	}
 	return string(textfile.PEM(data)), err
 }
 

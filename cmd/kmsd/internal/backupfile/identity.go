@@ -59,7 +59,7 @@ func (ids *identities) add(path string, data []byte) error {
 	}
 	skipped := findSkipped(path, string(data))
 	if len(whole)+shares == 0 {
-		return cmp.Or(skipped, fmt.Errorf("%s: %w", path, errNoIdentity))
+		return cmp.Or(skipped, fmt.Errorf("%s: %w", path, cmp.Or(textfile.CheckEncoding(data), errNoIdentity)))
 	}
 	ids.skipped = cmp.Or(ids.skipped, skipped)
 	return nil

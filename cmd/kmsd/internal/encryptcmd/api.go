@@ -130,6 +130,9 @@ func (c *API) readRequest(ctx context.Context, std *cli.Streams) (string, error)
 		return "", err
 	}
 	defer clear(data)
+	if err := textfile.CheckEncoding(data); err != nil {
+		return "", cli.Usagef("standard input: %v", err)
+	}
 	return textfile.Decode(data), nil
 }
 

@@ -179,6 +179,9 @@ var printable = lazyre.New(`^[[:print:]\s]+$`)
 
 // whyNoCiphertext refuses text that was not decoded, because every ciphertext is binary.
 func whyNoCiphertext(data []byte) error {
+	if err := textfile.CheckEncoding(data); err != nil {
+		return cli.Usagef("%v", err)
+	}
 	switch text := textfile.Decode(data); {
 	case strings.HasPrefix(text, "vault:v"):
 		return cli.Usagef("it is a ciphertext of Vault's transit engine, which only Vault can decrypt")

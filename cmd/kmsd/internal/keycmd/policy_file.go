@@ -36,6 +36,9 @@ func readPolicyFile(ctx context.Context, std *cli.Streams, path string) (*policy
 	if err != nil {
 		return nil, err
 	}
+	if err := textfile.CheckEncoding(data); err != nil {
+		return nil, cli.Usagef("%s: %v", path, err)
+	}
 	f := &policyFile{name: path, text: textfile.Decode(data)}
 	if !utf8.ValidString(f.text) {
 		return nil, cli.Usagef("%s is neither UTF-8 nor UTF-16: save it as UTF-8", path)

@@ -83,6 +83,9 @@ func needsConversion(form, command string) error {
 
 // whyNoKey explains a PEM file without a key. It returns ErrNoKey for other files.
 func whyNoKey(data []byte) error {
+	if err := textfile.CheckEncoding(data); err != nil {
+		return fmt.Errorf("%w: %w", ErrNoKey, err)
+	}
 	begin := regexp.MustCompile(`-----BEGIN ([A-Z0-9 .-]{1,40}?)-----`).FindSubmatch(textfile.PEM(data))
 	if begin == nil {
 		return ErrNoKey

@@ -51,6 +51,9 @@ func Signature(data []byte, spec awstypes.KeySpec) ([]byte, error) {
 			return asn1.Marshal(struct{ R, S *big.Int }{new(big.Int).SetBytes(decoded[:half]), new(big.Int).SetBytes(decoded[half:])})
 		}
 	}
+	if err := textfile.CheckEncoding(data); err != nil {
+		return nil, err
+	}
 	return nil, fmt.Errorf("its %d bytes are not valid as a signature of a key of type %s, in binary, hex, base64 or the AWS CLI's output", len(data), spec)
 }
 

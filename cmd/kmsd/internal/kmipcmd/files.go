@@ -134,6 +134,9 @@ func readRequest(path string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("reading --csr: %w", err)
 	}
+	if err := textfile.CheckEncoding(text); err != nil {
+		return "", cli.Usagef("--csr: %s: %v", path, err)
+	}
 	for block, rest := pem.Decode(textfile.PEM(text)); block != nil; block, rest = pem.Decode(rest) {
 		if strings.HasSuffix(block.Type, "CERTIFICATE REQUEST") {
 			return string(pem.EncodeToMemory(block)), nil

@@ -22,7 +22,7 @@ func readVariables(path string) (v variables, flaws []string, err error) {
 		return nil, nil, err
 	}
 	text := textfile.Decode(data)
-	if text != string(data) {
+	if text != string(data) || textfile.CheckEncoding(data) != nil {
 		flaws = append(flaws, path+" has a byte-order mark or is in UTF-16, so systemd can miss variables: save it as UTF-8 without that mark")
 	}
 	v = variables{}

@@ -57,6 +57,9 @@ func newVaultClient(std *cli.Streams, retry *transfer.Retrier) (*vaultClient, er
 	}
 	if home := std.Getenv("HOME"); token == "" && home != "" {
 		saved, _ := bounded.ReadFile(filepath.Join(home, ".vault-token"), bounded.DefaultLimit) // the next check reports a missing token
+		if err := textfile.CheckEncoding(saved); err != nil {
+			return nil, fmt.Errorf("~/.vault-token: %w", err)
+		}
 		token = strings.TrimSpace(textfile.Decode(saved))
 	}
 	if token == "" || strings.ContainsFunc(token, unicode.IsControl) {
@@ -90,7 +93,7 @@ func vaultTLS(getenv func(string) string) (*tls.Config, error) {
 		certificate, certificateErr := bounded.ReadFile(path, bounded.DefaultLimit)
 		key, keyErr := bounded.ReadFile(getenv("VAULT_CLIENT_KEY"), bounded.DefaultLimit)
 		pair, err := tls.X509KeyPair(textfile.PEM(certificate), textfile.PEM(key))
-		if err := cmp.Or(certificateErr, keyErr, err); err != nil {
+		if err := cmp.Or(certificateErr, keyErr, textfile.CheckEncoding(certificate), textfile.CheckEncoding(key), err); err != nil {
 			return nil, fmt.Errorf("VAULT_CLIENT_CERT and VAULT_CLIENT_KEY: %w", err)
 		}
 		config.Certificates = []tls.Certificate{pair}

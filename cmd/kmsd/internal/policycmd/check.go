@@ -54,6 +54,9 @@ func (c *policyCheckCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
+	if err := textfile.CheckEncoding(data); err != nil {
+		return fmt.Errorf("%s: %w", c.File, err)
+	}
 	text := keyfile.Policy(textfile.Decode(data))
 	if text != textfile.Decode(data) {
 		c.File = "the policy within " + c.File // lines are counted from its start

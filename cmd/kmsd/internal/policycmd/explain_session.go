@@ -27,6 +27,9 @@ func (c *Explain) addSessionAndGrant(ctx context.Context, std *cli.Streams, in *
 	if err != nil {
 		return fmt.Errorf("--session-policy: %w", err)
 	}
+	if err := textfile.CheckEncoding(data); err != nil {
+		return fmt.Errorf("--session-policy: %w", err)
+	}
 	in.SessionPolicy = new(textfile.Decode(data))
 	return nil
 }

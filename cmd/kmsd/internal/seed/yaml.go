@@ -40,6 +40,9 @@ func (n *node) errorf(format string, args ...any) error {
 
 // parseYAML returns the only document of a text. Errors never quote the text.
 func parseYAML(text string) (*node, error) {
+	if err := textfile.CheckEncoding([]byte(text)); err != nil {
+		return nil, err
+	}
 	if i := strings.IndexAny(text, tabStandIn+spaceStandIn); i >= 0 {
 		return nil, fmt.Errorf("line %d: Unicode's noncharacters are not allowed", 1+strings.Count(text[:i], "\n"))
 	}

@@ -85,9 +85,10 @@ func TestDisputedLineEndsAreReported(t *testing.T) {
 
 func TestDamagedTextIsRefused(t *testing.T) {
 	t.Parallel()
-	for _, text := range []string{"A=hunter2\xf6", "A=\"\ufffd\\\xf6\"", "A\x00=\x00x"} {
+	for _, text := range []string{"A=hunter2\xf6", "A=\"\ufffd\\\xf6\"", "\xff\xfeA\x00=\x00x"} {
 		sharedCase{Name: text, Errors: []string{"line 1: this is not valid text"}}.check(t, []byte(text))
 	}
+	sharedCase{Name: "no mark", Errors: []string{"it is UTF-16 without a byte-order mark"}}.check(t, []byte("A\x00=\x00x\x00"))
 }
 
 // FuzzParse checks that accepted values are text within the limit, and read the same when they are written in quotes.
