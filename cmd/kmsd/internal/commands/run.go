@@ -44,7 +44,9 @@ func Run(ctx context.Context, args []string, p cli.Process) (code int) {
 	if p.SurviveClosedPipe != nil && effectOf(command) != reading && !isDryRun(command) {
 		p.SurviveClosedPipe()
 	}
-	if p.KeepCatchingSignals != nil && slices.Contains(servers, command.Selected().Path()) {
+	path := command.Selected().Path()
+	handlesSignals := slices.Contains(servers, path) || path == "secret edit" // which must remove its file
+	if p.KeepCatchingSignals != nil && handlesSignals {
 		p.KeepCatchingSignals()
 	}
 	command.BindTo(ctx, (*context.Context)(nil))

@@ -121,6 +121,11 @@ var serverCommands = map[string][]commandRow{
 			result: shows(askSecret, `"b\\":.*"a\\":\\"$N`),
 		},
 		{
+			line: "secret put $N --from $N-old --field a --field b", partial: "was stored as version", result: shows(askSecret, `"c\\":.*"a\\":.*"b\\":`),
+			before: steps("secret put $N --field c --generate", "secret put $N-old --field a --generate", "secret put $N-old --field b --generate"),
+		},
+		{line: "secret edit $N", before: prepareEditor, partial: "was stored as version", result: shows(askSecret, `"b\\":.*"a\\":\\"1`)},
+		{
 			line: "secret rotate $N --field b --every 30d", before: steps(stepField), partial: "the rotation has (started|ended)",
 			result: changes(askSecret, `"SecretString":"[^,]*`),
 		},

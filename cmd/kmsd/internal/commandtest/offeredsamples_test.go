@@ -15,7 +15,7 @@ var samples = [][2]string{
 	{"key update", "a --tag k=v"}, {"key policy", "a"}, {"key alias", "a c --move --yes"},
 	{"secret put", "s --key a --file @/material"}, {"secret put", "s --file @/policy --replace"}, {"secret get", "s"}, {"secret list"},
 	{"secret history", "s"}, {"secret rollback", "s"}, {"secret delete", "s --yes"}, {"secret undelete", "s"},
-	{"secret put", "f --field a --generate"},
+	{"secret put", "f --field a --generate"}, {"secret edit", "f"},
 	{"secret rotate", "f --field a --every 1d"}, {"secret diff", "f"}, {"secret diff", "f s --to AWSPREVIOUS"}, {"secret list"},
 	{"secret diff", "f f --same"}, {"secret diff", "f f --prefixes"}, {"secret find", "f --field a"},
 	{"parameter put", "/p --key a --file @/material"}, {"parameter get", "/p"}, {"parameter list"},
@@ -45,6 +45,7 @@ func TestOfferedSamples(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+		s.env["EDITOR"] = "echo b=1 >>"
 		s.env["AWS_CONFIG_FILE"], s.env["AWS_SHARED_CREDENTIALS_FILE"] = fill("@/config"), fill("@/credentials")
 		for _, line := range []string{"key create signer --type signing", "sign --key signer -o @/signature @/material", "encrypt --key shop -o @/encrypted"} {
 			s.line(0, "x", fill(line))

@@ -35,7 +35,7 @@ func TestSecretPutUndoesNoChangeUnasked(t *testing.T) {
 			{`{} {"A":"1"}`, `{"A":""}`, ""},
 			{`{}`, "text", ""},
 			{"one two", "three", ""},
-			{`{"A":"1","B":"2","C":"3"}`, `{"A":"2"}`, `remove the fields "B", "C"\.\n.*--field`},
+			{`{"A":"1","B":"2","C":"3"}`, `{"A":"2"}`, `remove the fields "B", "C"\.\n.*\n.*--field, with --from .*: kmsd secret edit `},
 			{`{"A":"1"}`, `{"A":`, `remove the field "A", as the new value is not a valid JSON object`},
 			{`{"A":"hunter2"} {"A":"new"} {"A":"new","B":"1"}`, `{"A":"hunter2"}`, `remove the field "B", and return the field "A" to an earlier value`},
 			{`{"port":1} {"port":2}`, `{"port":"1"}`, `return the field "port"`},

@@ -94,11 +94,11 @@ func (l *launch) writeFiles(parent string) error {
 	return nil
 }
 
-func (l *launch) removeFiles() {
-	if l.dir == "" {
-		return
-	}
-	if err := os.RemoveAll(l.dir); err != nil {
-		l.std.PrintError(fmt.Errorf("warning: %w: remove %s yourself", err, l.dir))
+func (l *launch) removeFiles() { removeDirectory(l.std, l.dir) }
+
+// removeDirectory removes a private directory with its files. dir may be empty.
+func removeDirectory(std *cli.Streams, dir string) {
+	if err := os.RemoveAll(dir); err != nil {
+		warnf(std, "%w: remove %s yourself", err, dir)
 	}
 }

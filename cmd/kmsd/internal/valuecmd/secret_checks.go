@@ -52,7 +52,7 @@ func warnf(std *cli.Streams, format string, args ...any) {
 }
 
 // warnIfRunRefuses warns of a field with which a service would not start again. Other programs accept any field.
-func (c *secretPut) warnIfRunRefuses(std *cli.Streams, field, value string) {
+func (c *oneSecret) warnIfRunRefuses(std *cli.Streams, field, value string) {
 	v := variable{name: field, value: value, source: "secret:" + c.Name}
 	err := v.check(systemRules)
 	if err != nil && looksLikeBase64(field, value) {

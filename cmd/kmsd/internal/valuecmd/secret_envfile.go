@@ -83,7 +83,7 @@ func (v stored) asEnvFile(std *cli.Streams) ([]byte, error) {
 	}
 	if len(retyped) > 0 {
 		warnf(std, "storing this file again turns the numbers and Booleans in the fields %s into text.\n"+
-			"kmsd secret put --field changes one field and keeps the types", quoteNames(retyped))
+			"kmsd secret edit keeps the types", quoteNames(retyped))
 	}
 	return text, nil
 }

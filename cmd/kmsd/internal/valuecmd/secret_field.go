@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -13,35 +14,34 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/text/jsonobject"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
 // fieldFlags make kmsd secret put change single fields of a JSON object.
 type fieldFlags struct {
-	Field       []string `sep:"none" placeholder:"NAME" help:"Store the value in this field of a JSON object, and keep the other fields."`
+	Field       []string `sep:"none" placeholder:"NAME" help:"Store the value in this field of a JSON object, and keep the other fields. Can be repeated with --from."`
+	From        *string  `xor:"source" placeholder:"SECRET" help:"Copy each --field from this secret, in one version."`
+	FromVersion *string  `placeholder:"ID" help:"With --from: the version or label to copy from. Default: the current one."`
 	Generate    bool     `xor:"source" help:"With --field: store 32 random letters and digits, without printing them."`
 	RemoveField []string `sep:"none" placeholder:"NAME" help:"Remove this field, and keep the other fields. Can be repeated."`
 }
 
-// A fieldEdit sets at most one field, and removes others.
+// A fieldEdit sets some fields, and removes others.
 type fieldEdit struct {
-	name, value string
-	remove      []string
+	set    map[string]string
+	remove []string
+	// isJSON means that set has JSON texts. Otherwise encodeLike chooses each value's type.
+	isJSON bool
 }
 
 func (c *secretPut) putFields(ctx context.Context, std *cli.Streams, client *kmsclient.Client) error {
 	if err := c.checkFieldFlags(); err != nil {
 		return err
 	}
-	edit := fieldEdit{remove: c.RemoveField}
-	if len(c.Field) > 0 {
-		value, err := c.fieldValue(ctx, std, client)
-		if err != nil {
-			return err
-		}
-		edit.name = c.Field[0]
-		edit.value = value
-		c.warnIfRunRefuses(std, edit.name, edit.value)
+	edit, err := c.readEdit(ctx, std, client)
+	if err != nil {
+		return err
 	}
 	if c.New {
 		value, err := edit.apply(stored{})
@@ -55,6 +55,10 @@ func (c *secretPut) putFields(ctx context.Context, std *cli.Streams, client *kms
 	if err != nil {
 		return err
 	}
+	return c.reportEdit(std, edit, base, version)
+}
+
+func (c *common) reportEdit(std *cli.Streams, edit fieldEdit, base, version stored) error {
 	if version.Version == base.Version {
 		return c.Report(std, version, "%s already has this value, as version %s.", version.Name, version.Version)
 	}
@@ -65,20 +69,63 @@ func (c *secretPut) checkFieldFlags() error {
 	switch {
 	case c.EnvFile != nil:
 		return cli.Usagef("--env-file replaces all fields, so it cannot be used with --field or --remove-field")
+	case len(c.Field) == 0 && c.From != nil:
+		return cli.Usagef("name each field to copy with --field.\nTo see which differ: %s", safetext.NewCommand("kmsd secret diff", *c.From, c.Name))
 	case len(c.Field) == 0 && (c.Generate || c.File != nil):
 		return cli.Usagef("name the field for the value with --field")
 	case slices.Contains(c.Field, "") || slices.Contains(c.RemoveField, ""):
 		return cli.Usagef("the name of a field is empty")
-	case len(c.Field) == 0:
-		return nil
-	case len(c.Field) > 1:
-		return cli.Usagef("--field can be given once, because there is one value")
-	case strings.Contains(c.Field[0], "="):
-		return cli.Usagef("--field takes only a name: pipe the value in, so that it stays out of your shell's history")
-	case slices.Contains(c.RemoveField, c.Field[0]):
-		return cli.Usagef("--field and --remove-field name the same field")
+	case len(c.Field) > 1 && c.From == nil:
+		return cli.Usagef("--field can be repeated only with --from, because there is one value.\nTo change several fields: %s", secretCommand("edit", c.Name))
+	}
+	for _, name := range c.Field {
+		if strings.Contains(name, "=") {
+			return cli.Usagef("--field takes only a name: pipe the value in, so that it stays out of your shell's history")
+		}
+		if slices.Contains(c.RemoveField, name) {
+			return cli.Usagef("--field and --remove-field name the same field")
+		}
 	}
 	return nil
+}
+
+// readEdit returns the edit that the flags ask for.
+func (c *secretPut) readEdit(ctx context.Context, std *cli.Streams, client *kmsclient.Client) (fieldEdit, error) {
+	if c.From != nil {
+		return c.copyFields(ctx, std, client)
+	}
+	edit := fieldEdit{remove: c.RemoveField}
+	if len(c.Field) > 0 {
+		value, err := c.fieldValue(ctx, std, client)
+		if err != nil {
+			return fieldEdit{}, err
+		}
+		edit.set = map[string]string{c.Field[0]: value}
+		c.warnIfRunRefuses(std, c.Field[0], value)
+	}
+	return edit, nil
+}
+
+// copyFields reads all fields from one version of --from. They keep their JSON types.
+func (c *secretPut) copyFields(ctx context.Context, std *cli.Streams, client *kmsclient.Client) (fieldEdit, error) {
+	source, err := getSecret(ctx, client, *c.From, c.FromVersion)
+	if err != nil {
+		return fieldEdit{}, err
+	}
+	object, err := source.object()
+	if err != nil {
+		return fieldEdit{}, err
+	}
+	edit := fieldEdit{set: map[string]string{}, remove: c.RemoveField, isJSON: true}
+	texts := fieldTexts(source)
+	for _, name := range c.Field {
+		edit.set[name] = object.Get(name)
+		if edit.set[name] == "" {
+			return fieldEdit{}, fmt.Errorf("nothing was changed: the secret %q has no field %q", source.Name, name)
+		}
+		c.warnIfRunRefuses(std, name, texts[name])
+	}
+	return edit, nil
 }
 
 func (c *secretPut) fieldValue(ctx context.Context, std *cli.Streams, client *kmsclient.Client) (string, error) {
@@ -99,6 +146,8 @@ func (c *secretPut) fieldValue(ctx context.Context, std *cli.Streams, client *km
 	})
 }
 
+func (e fieldEdit) setNames() []string { return slices.Sorted(maps.Keys(e.set)) }
+
 // apply returns the value after the edit. A secret without a version has no fields.
 func (e fieldEdit) apply(v stored) ([]byte, error) {
 	if v.Version == "" {
@@ -111,8 +160,12 @@ func (e fieldEdit) apply(v stored) ([]byte, error) {
 	for _, name := range e.remove {
 		object.Remove(name)
 	}
-	if e.name != "" {
-		object.Set(e.name, encodeLike(object.Get(e.name), e.value))
+	for _, name := range e.setNames() {
+		value := e.set[name]
+		if !e.isJSON {
+			value = encodeLike(object.Get(name), value)
+		}
+		object.Set(name, value)
 	}
 	text := object.Text()
 	if len(text) > maxSecret {
@@ -123,17 +176,19 @@ func (e fieldEdit) apply(v stored) ([]byte, error) {
 
 // describe says what the edit has done, so that a misspelled name shows as an added field.
 func (e fieldEdit) describe(base, written stored) string {
+	d := compareSecrets(base, written)
+	kept := slices.DeleteFunc(e.setNames(), func(name string) bool {
+		return slices.Contains(d.Changed, name) || slices.Contains(d.Added, name)
+	})
 	var parts []string
-	if e.name != "" {
-		verb := "kept"
-		old, existed := typedFields(base)[e.name]
-		if !existed {
-			verb = "added"
-		} else if !reflect.DeepEqual(old, typedFields(written)[e.name]) {
-			verb = "changed"
+	mention := func(verb string, names []string) {
+		if len(names) > 0 {
+			parts = append(parts, verb+" "+theFields(written, names))
 		}
-		parts = append(parts, fmt.Sprintf("%s the field %.64q", verb, e.name))
 	}
+	mention("changed", d.Changed)
+	mention("added", d.Added)
+	mention("kept", kept)
 	if len(e.remove) > 0 {
 		parts = append(parts, "removed "+quoteNames(e.remove))
 	}
@@ -150,11 +205,27 @@ func (e fieldEdit) checkRemovals(v stored) error {
 	return nil
 }
 
-// touches reports whether two versions differ in one of the edit's fields.
-func (e fieldEdit) touches(a, b stored) bool {
-	return slices.ContainsFunc(compareSecrets(a, b).names(), func(name string) bool {
-		return name == e.name || slices.Contains(e.remove, name)
+// touched returns those of the edit's fields in which two versions differ.
+func (e fieldEdit) touched(a, b stored) []string {
+	return slices.DeleteFunc(compareSecrets(a, b).names(), func(name string) bool {
+		_, isSet := e.set[name]
+		return !isSet && !slices.Contains(e.remove, name)
 	})
+}
+
+// conflicts returns the fields in which the edit would undo a change that was made since the version seen.
+// Making the same change is no conflict.
+func (e fieldEdit) conflicts(seen, current stored) []string {
+	names := e.touched(seen, current)
+	if len(names) == 0 {
+		return nil
+	}
+	value, err := e.apply(current)
+	if err != nil {
+		return names
+	}
+	undone := e.touched(current, stored{data: value})
+	return slices.DeleteFunc(names, func(name string) bool { return !slices.Contains(undone, name) })
 }
 
 // encodeLike returns a field's value as a JSON string, unless it is a number, Boolean, array or object

@@ -34,14 +34,16 @@ type fieldWriter struct {
 	name   string
 	key    *string
 	edit   fieldEdit
+	// seen is the version on which the edit is based. If it is nil, that is the first one that write reads.
+	seen *stored
 	// triedID is the shared version ID of the previous attempt.
 	triedID string
 }
 
 // write returns the versions before and after the edit. After a lost race it tries again, unless the
-// other writer has changed the same field.
+// other writer has changed the same field. With errLostRace, it returns the last version that it has read.
 func (w *fieldWriter) write(ctx context.Context) (base, version stored, err error) {
-	var first stored
+	var latest stored
 	for attempt := range editAttempts {
 		if attempt > 0 {
 			select {
@@ -53,10 +55,9 @@ func (w *fieldWriter) write(ctx context.Context) (base, version stored, err erro
 		if err != nil {
 			return stored{}, stored{}, err
 		}
-		if attempt == 0 {
-			first = base
-		}
-		if w.edit.touches(first, base) {
+		latest = base
+		w.seen = cmp.Or(w.seen, &base)
+		if len(w.edit.conflicts(*w.seen, base)) > 0 {
 			break
 		}
 		version, err := w.store(ctx, base, secret)
@@ -64,7 +65,7 @@ func (w *fieldWriter) write(ctx context.Context) (base, version stored, err erro
 			return base, version, err
 		}
 	}
-	return stored{}, stored{}, refusedf("%w, so your change was not stored. Check their change, and repeat the command.\nSee: %s", errLostRace, secretCommand("diff", w.name))
+	return latest, stored{}, refusedf("%w, so your change was not stored. Check their change, and repeat the command.\nSee: %s", errLostRace, secretCommand("diff", w.name))
 }
 
 // read returns the current version, if there is one, and the secret, which is nil if it must be created.
@@ -88,7 +89,7 @@ func (w *fieldWriter) read(ctx context.Context) (stored, *secretMetadata, error)
 }
 
 func (w *fieldWriter) store(ctx context.Context, base stored, secret *secretMetadata) (stored, error) {
-	if err := w.edit.checkRemovals(base); err != nil {
+	if err := w.edit.checkRemovals(*w.seen); err != nil {
 		return stored{}, err
 	}
 	value, err := w.edit.apply(base)
@@ -125,13 +126,13 @@ func (w *fieldWriter) create(ctx context.Context, value []byte) (stored, error) 
 	if w.key != nil {
 		in["KmsKeyId"] = kmsclient.KeyID(*w.key)
 	}
-	var out secretResponse
+	out := secretResponse{SecretString: string(value)}
 	err := w.client.Call(ctx, "secretsmanager:CreateSecret", in, &out)
 	if kmsclient.Code(err) == "ResourceExistsException" {
 		return stored{}, errLostRace
 	}
 	if err == nil {
-		fmt.Fprintln(w.std.Err, "The secret did not exist, so it has only this field.")
+		fmt.Fprintln(w.std.Err, "The secret did not exist, so it was created.")
 	}
 	return out.stored(), err
 }
@@ -195,7 +196,7 @@ func (w *fieldWriter) confirm(ctx context.Context, written stored) error {
 		return nil
 	}
 	current, err := getSecret(ctx, w.client, written.ARN, nil)
-	if err == nil && w.edit.touches(written, current) {
+	if err == nil && len(w.edit.touched(written, current)) > 0 {
 		return errors.New("somebody else has already replaced it")
 	}
 	return err

@@ -24,19 +24,19 @@ func (c *secretPut) confirmUndoing(ctx context.Context, std *cli.Streams, client
 	if undone == "" {
 		return nil
 	}
+	var instead string
+	if typedFields(current) != nil {
+		instead = fmt.Sprintf("\nTo change only some fields, use --field, with --from to copy them from another secret, or run: %s", secretCommand("edit", c.Name))
+	}
 	if !std.Attended() {
-		advice := "If you mean that, pass --replace"
-		if typedFields(current) != nil {
-			advice += ". To change one field and keep the others, use --field"
-		}
-		return cli.Usagef("nothing was stored, because this would %s.\n%s", undone, advice)
+		return cli.Usagef("nothing was stored, because this would %s.\nIf you mean that, pass --replace%s", undone, instead)
 	}
 	answer, err := std.Prompt(ctx, fmt.Sprintf("This would %s.\nContinue? Type yes: ", undone))
 	if err != nil {
 		return err
 	}
 	if answer != "yes" {
-		return cli.Usagef("not confirmed, nothing was stored: answer yes, or pass --replace")
+		return cli.Usagef("not confirmed, nothing was stored: answer yes, or pass --replace%s", instead)
 	}
 	now, err := getSecret(ctx, client, current.ARN, nil)
 	if err == nil && now.Version != current.Version {

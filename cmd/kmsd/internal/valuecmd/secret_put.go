@@ -35,6 +35,9 @@ func (c *secretPut) Run(ctx context.Context, std *cli.Streams) error {
 	if c.EnvFile == nil && (c.Expand || c.NoExpand) {
 		return cli.Usagef("--expand and --no-expand need --env-file")
 	}
+	if c.From == nil && c.FromVersion != nil {
+		return cli.Usagef("--from-version needs --from")
+	}
 	if c.New && (len(c.RemoveField) > 0 || strings.HasPrefix(c.Name, "arn:")) {
 		return cli.Usagef("--new creates a secret, so it cannot be used with an ARN or --remove-field")
 	}
@@ -42,7 +45,7 @@ func (c *secretPut) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	if c.Field != nil || len(c.RemoveField) > 0 || c.Generate {
+	if c.Field != nil || len(c.RemoveField) > 0 || c.Generate || c.From != nil {
 		return c.putFields(ctx, std, client)
 	}
 	value, err := c.value(ctx, std)

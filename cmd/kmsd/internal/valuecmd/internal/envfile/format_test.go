@@ -4,6 +4,7 @@ import (
 	"maps"
 	"strings"
 	"testing"
+	"unicode/utf8"
 )
 
 func TestFormatLeavesNoActiveBacktick(t *testing.T) {
@@ -24,6 +25,11 @@ func FuzzFormat(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, name, value string) {
+		if line := Line(name, value); line != "" && utf8.ValidString(value) {
+			if file, err := Parse([]byte(line), Options{}); !maps.Equal(file.Values, map[string]string{name: value}) {
+				t.Errorf("%q: got %q, %v", line, file.Values, err)
+			}
+		}
 		want := map[string]string{name: value, "other": "'"}
 		text, err := Format(want)
 		if err != nil {
