@@ -12,6 +12,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/server/doctor"
 )
@@ -83,6 +84,33 @@ func lossOf(c *fsm.Change) loss {
 	return noLoss
 }
 
+// canceledDeletions returns the keys and secrets that stay after the changes, and whose deletion the backup does not know.
+func canceledDeletions(changes []fsm.Change, live, backup *fsm.View) (arns []string) {
+	for _, c := range changes {
+		stays := c.Fate == fsm.FateReverted || c.Fate == fsm.FateKept
+		if stays && awaitsDeletion(live, &c) && !awaitsDeletion(backup, &c) {
+			arns = append(arns, c.Name)
+		}
+	}
+	slices.Sort(arns)
+	return arns
+}
+
+// awaitsDeletion reports whether a change concerns a key or secret that is scheduled for deletion in a state.
+func awaitsDeletion(v *fsm.View, c *fsm.Change) bool {
+	arn, _ := awstypes.ParseARN(c.Name)
+	switch c.Kind {
+	case fsm.ChangeOfKey:
+		key, ok := v.Key(c.Region, strings.TrimPrefix(arn.Resource, "key/"))
+		return ok && (key.State == awstypes.PendingDeletion || key.State == awstypes.PendingReplicaDeletion)
+	case "secret":
+		name, _, _ := strings.CutLast(strings.TrimPrefix(arn.Resource, "secret:"), "-")
+		secret, ok := v.Secret(c.Account, c.Region, name)
+		return ok && secret.ARN() == c.Name && secret.DeletionDate != 0
+	}
+	return false
+}
+
 // changeGroups are the headings of the list. Lost key material comes last, next to the question.
 var changeGroups = []struct {
 	title  string
@@ -129,6 +157,10 @@ func (r *RestoreResult) print(to io.Writer, recipients []string) error {
 	}
 	if slices.ContainsFunc(r.Changes, func(c fsm.Change) bool { return c.Kind == fsm.ChangeOfRetirement && c.Fate == fsm.FateRemoved }) {
 		fmt.Fprintln(w, "RETIRED KEY MATERIAL DECRYPTS AGAIN, and also encrypts if the backup predates its rotation. To repeat the retirements, run kmsd backup compare on the undo file afterward.")
+	}
+	if len(r.CanceledDeletions) > 0 {
+		fmt.Fprintf(w, "THE ROLLBACK CANCELS THE DELETION of these. If they must be erased, delete them again afterward:\n  %s\n",
+			strings.Join(r.CanceledDeletions, "\n  "))
 	}
 	if r.KeepNewer {
 		fmt.Fprintln(w, "Keys that clients create until the restore takes effect are kept and disabled, too. New values are also kept.")

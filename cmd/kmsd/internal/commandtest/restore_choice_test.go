@@ -53,6 +53,38 @@ func TestRollbackRemovesNothingNewerUnasked(t *testing.T) {
 	}
 }
 
+func TestRollbackSaysWhichDeletionsItCancels(t *testing.T) {
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		deleteKey := func(key string) { n.call("kms ScheduleKeyDeletion", `{"KeyId":%q}`, key) }
+		erased, disabled, earlier := n.newKey(), n.newKey(), n.newKey()
+		deleteKey(earlier)
+		n.putSecret("CreateSecret", "old-db", "x")
+		rollback := n.withKeys("restore", n.backup("old"), "--data", n.data)
+		newer := n.newKey()
+		deleteKey(erased)
+		deleteKey(newer)
+		n.call("kms DisableKey", `{"KeyId":%q}`, disabled)
+		n.call("kms CancelKeyDeletion", `{"KeyId":%q}`, earlier)
+		deleteKey(earlier)
+		n.call("secretsmanager DeleteSecret", `{"SecretId":"old-db"}`)
+
+		for _, flag := range []string{"--remove-newer", "--keep-newer"} {
+			_, list, _ := strings.Cut(n.runWithInput("no\n", append(rollback, flag)...).err, "CANCELS THE DELETION")
+			for name, want := range map[string]bool{erased: true, "old-db": true, newer: flag == "--keep-newer", disabled: false, earlier: false} {
+				if strings.Contains(list, name) != want {
+					t.Errorf("%s: want %s to be listed: %t, got %s", flag, name, want, list)
+				}
+			}
+		}
+		n.wantPrinted(n.run(append(rollback, "--keep-newer", "--yes")...), cli.ExitOK, "CANCELS THE DELETION")
+		for key, want := range map[string]bool{erased: false, newer: false, earlier: true} {
+			if got := n.call("kms DescribeKey", `{"KeyId":%q}`, key); strings.Contains(got, "PendingDeletion") != want {
+				t.Errorf("after the rollback: got %s", got)
+			}
+		}
+	})
+}
+
 func TestRollbackWithoutALossNeedsNoChoice(t *testing.T) {
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		key := n.newKey()
