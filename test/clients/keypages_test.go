@@ -7,7 +7,10 @@ import (
 	"github.com/kmsd/kmsd/test/kit/manual"
 )
 
-const envelopeProgram = "examples/python/envelope.py"
+const (
+	envelopeProgram  = "examples/python/envelope.py"
+	customersProgram = "examples/python/customer_keys.py"
+)
 
 // auditOnTerminal makes a search wait for the record that the page shows, and print a table as on a terminal.
 const auditOnTerminal = `
@@ -34,6 +37,7 @@ func TestKeyPages(t *testing.T) {
 	for _, page := range []struct{ name, text, region, prelude string }{
 		{"keys", manual.Read(t, manual.Keys), "us-east-1", auditOnTerminal},
 		{"encryption", manual.Read(t, manual.Encryption), "us-east-2", ""},
+		{"customers", manual.Read(t, manual.CustomerKeys), "eu-west-3", ""},
 		{"signing", manual.Section(t, manual.Signing, "Sign and verify"), "us-west-1", ""},
 		{"rotation", manual.Read(t, manual.KeyRotation), "us-west-2", ""},
 		{"sharing", manual.Read(t, manual.KeySharing), "eu-west-2", createAccount},
@@ -42,7 +46,8 @@ func TestKeyPages(t *testing.T) {
 			t.Parallel()
 			shell := c.tourShell(t, page.region)
 			shell.Prelude += "\n" + page.prelude
-			shell.Replace = append(shell.Replace, "python3", debianPython, envelopeProgram, manual.Path(t, envelopeProgram))
+			shell.Replace = append(shell.Replace, "python3", debianPython, envelopeProgram, manual.Path(t, envelopeProgram),
+				customersProgram, manual.Path(t, customersProgram))
 			shell.Run(t, manual.Steps(page.text))
 		})
 	}

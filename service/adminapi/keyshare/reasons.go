@@ -104,6 +104,10 @@ func (c *checker) byIAMPolicy(who caller, a *service.Allowed) reason {
 	if isOwned {
 		why.source = "the prefix " + prefix.Name + ", which " + owner.String() + " owns"
 	}
+	isBelowPrefix := isGenerated && strings.HasPrefix(a.Decision.Sid, ownership.KeyPrefixesSid)
+	if isBelowPrefix {
+		why.source = "a prefix whose keys " + owner.String() + " may use"
+	}
 	switch {
 	case isTeam && who.holder.Kind == admin.HolderUser:
 		why.remedy = leaveTeam(who.holder, owner)
@@ -111,6 +115,8 @@ func (c *checker) byIAMPolicy(who caller, a *service.Allowed) reason {
 		why.remedy = "Nothing to do if they belong in both teams. Otherwise run: " + leaveTeam(c.describe(who.member), owner)
 	case isOwned:
 		why.remedy = "kmsd key update " + c.key.ARN() + " --remove-tag " + ownership.Tag
+	case isBelowPrefix:
+		why.remedy = "Change the key's tag " + ownership.Tag + ", or remove the whole prefix: " + update.Trusted("--remove-key PREFIX/").String()
 	case isGenerated && owner.Kind == admin.HolderApp:
 		why.remedy = update.Flag("--remove-key", c.key.ARN()).Trusted("--no-rights").String() // in case it is the last one
 	case isGenerated:

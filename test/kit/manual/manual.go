@@ -30,6 +30,7 @@ const (
 	Configuration = "docs/reference/configuration.md"
 	Console       = "docs/use/console.md"
 	Containers    = "docs/operate/containers.md"
+	CustomerKeys  = "docs/use/customer-keys.md"
 	Encryption    = "docs/use/envelope-encryption.md"
 	Explain       = "docs/use/access-denied.md"
 	ExternalKeys  = "docs/use/xks-proxy.md"

@@ -21,6 +21,8 @@ const (
 	PolicyPath = "/kmsd-own/"
 	// AppShare is the condition key that is true when a key is shared only with applications.
 	AppShare = "kmsd:AppShare"
+	// KeyPrefixesSid begins the IDs of the statements that let an application or team use the keys below a prefix.
+	KeyPrefixesSid = "KeyPrefixes"
 
 	maxPrefix = 64
 )

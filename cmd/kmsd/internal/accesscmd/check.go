@@ -39,6 +39,9 @@ func (a *identity) check(ctx context.Context, r rights) []string {
 	c.each(slices.Sorted(maps.Keys(r.Keys)), func(c *checker, key string) error {
 		return c.ifInAccount(key, func(awstypes.ARN) error { return c.checkKey(ctx, key, keyActions[r.Keys[key]]) })
 	})
+	for _, entry := range sortedSet(r.KeyPrefixes) {
+		c.checkKeyPrefix(ctx, entry)
+	}
 	c.each(sortedSet(r.allSecrets()), func(c *checker, entry string) error {
 		return c.ifInAccount(entry, func(arn awstypes.ARN) error {
 			return c.checkSecrets(ctx, entry, arn, slices.Contains(r.WriteSecrets, entry))

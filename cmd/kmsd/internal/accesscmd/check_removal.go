@@ -44,7 +44,7 @@ func (c *checker) checkRemovedKeys(ctx context.Context, kept rights) {
 
 // noteUnchecked says in a dry run that remaining access is not known before the removal.
 func (f *RemovalFlags) noteUnchecked(s *session) {
-	if len(f.RemoveKey) > 0 {
+	if keys, _ := splitKeyPrefixes(f.RemoveKey); len(keys) > 0 {
 		s.note("A dry run does not check whether access to a removed key remains by other means. If it does, the command exits with 1.")
 	}
 }

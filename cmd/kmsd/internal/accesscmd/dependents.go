@@ -53,7 +53,7 @@ func (a *identity) warnOfDependents(ctx context.Context) {
 // the team's former members nor a new identity of the same name are subject to it.
 func (a *identity) warnOfOwnDenies(ctx context.Context, p *storedPolicy) {
 	var denying []string
-	if hasDeny(p.text) {
+	if _, generated := rightsOf(p.text); !generated && hasDeny(p.text) {
 		denying = append(denying, p.arn)
 	}
 	_, isTeamTrust := a.signOn()

@@ -8,12 +8,16 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
 // rights are what an application or team may use.
 type rights struct {
 	// Keys maps key ARNs to entries of keyActions.
 	Keys map[string]string `json:"keys"`
+	// KeyPrefixes and CreateKeys have the prefixes below which it may use and create keys, in the form of keyPrefixARN.
+	KeyPrefixes []string `json:"keyPrefixes,omitempty"`
+	CreateKeys  []string `json:"createKeys,omitempty"`
 	// Secrets has ARNs, which end in anySuffix if the secret was given by name, and in anyBelow for a prefix.
 	Secrets []string `json:"secrets"`
 	// Paths has the ARNs of parameter paths, without a slash at the end.
@@ -30,7 +34,11 @@ type rights struct {
 	edition   edition
 }
 
-func (r rights) empty() bool { return len(r.Keys)+len(r.allSecrets())+len(r.allParameters()) == 0 }
+func (r rights) empty() bool {
+	return !r.usesKeys() && len(r.CreateKeys)+len(r.allSecrets())+len(r.allParameters()) == 0
+}
+
+func (r rights) usesKeys() bool { return len(r.Keys)+len(r.KeyPrefixes) > 0 }
 
 func noRights() rights {
 	return rights{Keys: map[string]string{}, Secrets: []string{}, Paths: []string{}, edition: newestEdition}
@@ -51,6 +59,7 @@ const (
 	agreementKeys   = "KeyAgreementKeys"
 	kemKeys         = "EncapsulationKeys"
 	unknownKeys     = "KeysOfUnknownType"
+	nameNewKeys     = "NameKeys"
 	readSecrets     = "Secrets"
 	writeSecrets    = "WriteSecrets"
 	readPaths       = "Parameters"
@@ -158,7 +167,7 @@ func (r rights) basicPolicy() document {
 	for _, kind := range slices.Sorted(maps.Keys(keys)) {
 		d.Statement = append(d.Statement, allow(kind, keys[kind], keyActions[kind]...))
 	}
-	d.Statement = append(d.Statement, r.valueStatements()...)
+	d.Statement = slices.Concat(d.Statement, r.keyPrefixStatements(), r.valueStatements())
 	if r.forPeople {
 		d.Statement = append(d.Statement, r.browsingStatements()...)
 	} else if len(r.WriteParameters) > 0 { // kmsd parameter put looks up the key and type that it must keep
@@ -194,6 +203,10 @@ func rightsOf(text string) (rights, bool) {
 			switch {
 			case keyActions[s.Sid] != nil:
 				r.Keys[arn] = s.Sid
+			case strings.HasPrefix(s.Sid, ownership.KeyPrefixesSid):
+				r.KeyPrefixes = append(r.KeyPrefixes, taggedEntries(arn, s)...)
+			case strings.HasPrefix(s.Sid, nameNewKeys):
+				r.CreateKeys = append(r.CreateKeys, taggedEntries(arn, s)...)
 			case s.Sid == readSecrets:
 				r.Secrets = append(r.Secrets, arn)
 			case s.Sid == writeSecrets:

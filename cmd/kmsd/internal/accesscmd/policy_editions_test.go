@@ -17,6 +17,7 @@ func TestEveryEditionIsRecognized(t *testing.T) {
 	bob := &identity{session: &session{account: account}, entity: entity{Arn: "arn:aws:iam::" + account + ":user/kmsd-user/bob"}}
 	for kind, oldest := range map[string]edition{
 		"reader": firstEdition, "writer": secondEdition, "owner": secondEdition, "person": secondEdition, "runner": thirdEdition,
+		"prefixes": thirdEdition,
 	} {
 		for want := oldest; want <= newestEdition; want++ {
 			data, err := os.ReadFile(fmt.Sprintf("testdata/editions/%s-%d.json", kind, want))

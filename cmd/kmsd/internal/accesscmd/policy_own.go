@@ -57,7 +57,7 @@ func basicPrefixPolicy(account string, p ownership.Prefix) document {
 	deleteSecrets.Condition = conditions{"BoolIfExists": {"secretsmanager:ForceDeleteWithoutRecovery": {"false"}}}
 
 	d := values.policy()
-	d.Statement = slices.Concat(newKeyStatements(p), []statement{
+	d.Statement = slices.Concat(newKeyStatements(p.Region, below), []statement{
 		allow("Names", arns("kms", "alias/"+below), "kms:CreateAlias", "kms:DeleteAlias", "kms:UpdateAlias"),
 		keys, shares, deleteSecrets,
 		allow("DeleteParameters", values.WriteParameters, "ssm:DeleteParameter"),
@@ -65,14 +65,14 @@ func basicPrefixPolicy(account string, p ownership.Prefix) document {
 	return d
 }
 
-// newKeyStatements allow creating a key with the owner's tag and the default policy.
-func newKeyStatements(p ownership.Prefix) []statement {
-	setsTag := map[string][]string{"aws:RequestTag/" + ownership.Tag: {p.Name + "*"}}
+// newKeyStatements allow creating a key with the default policy, and a tag that matches one of the patterns.
+func newKeyStatements(region string, patterns ...string) []statement {
+	setsTag := map[string][]string{"aws:RequestTag/" + ownership.Tag: patterns}
 	create := allow("NewKeys", []string{"*"}, "kms:CreateKey", "kms:TagResource")
 	create.Condition = conditions{
 		"StringLike":                setsTag,
 		"ForAllValues:StringEquals": {"aws:TagKeys": {ownership.Tag}},
-		"StringEquals":              {"aws:RequestedRegion": {p.Region}, "kms:KeyOrigin": {"AWS_KMS"}},
+		"StringEquals":              {"aws:RequestedRegion": {region}, "kms:KeyOrigin": {"AWS_KMS"}},
 		"Bool":                      {"kms:MultiRegion": {"false"}},
 		"BoolIfExists":              {"kms:BypassPolicyLockoutSafetyCheck": {"false"}},
 		"Null":                      {"aws:ResourceAccount": {"true"}}, // only a new key has no account, so no existing one can be tagged

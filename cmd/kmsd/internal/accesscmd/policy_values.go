@@ -55,7 +55,7 @@ func (r rights) browsingStatements() []statement {
 	var lists, allKeys []string
 	if r.ListsKeys {
 		allKeys = []string{"*"}
-	} else if len(r.Keys) > 0 {
+	} else if r.usesKeys() {
 		lists = append(lists, "kms:ListAliases", "kms:ListKeys")
 	}
 	if len(r.allSecrets()) > 0 {

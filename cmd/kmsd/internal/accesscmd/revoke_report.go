@@ -96,7 +96,7 @@ func (r *revocation) reportRights(ctx context.Context, who match, asJSON bool) e
 	} else {
 		err = s.printExposed(ctx, stored, r.Additions)
 	}
-	if len(stored.Keys)+len(r.Additions) > 0 {
+	if stored.usesKeys() || len(r.Additions) > 0 {
 		s.note("Assume that each listed key and policy was used.")
 	}
 	return err
@@ -124,7 +124,8 @@ func (s *session) printExposed(ctx context.Context, r rights, additions []string
 	for _, row := range t {
 		label, entry := row[0], row[1]
 		rows.add(label, entry) // a prefix stays, because it also covers values that were deleted since
-		if label != pathLabel && !strings.HasSuffix(entry, anyBelow) {
+		hasValues := label == pathLabel || (strings.HasSuffix(entry, anyBelow) && !keyPrefixARN.MatchString(entry))
+		if !hasValues {
 			continue
 		}
 		values, isListed := s.valuesUnder(ctx, entry)

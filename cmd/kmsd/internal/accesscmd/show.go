@@ -102,7 +102,10 @@ func (t *table) add(label string, values ...string) {
 const pathLabel = "Parameter path"
 
 // resourceLabels are those of the rows that hold a resource's ARN.
-var resourceLabels = []string{"Key", "Secret", "Writable secret", pathLabel, "Parameter", "Writable parameter", "Policy", "Also has", coveredLabel}
+var resourceLabels = []string{
+	"Key", "Keys below", "Creates keys below", "Secret", "Writable secret", pathLabel, "Parameter", "Writable parameter",
+	"Policy", "Also has", coveredLabel,
+}
 
 // printDetails prints the table of a show command. A terminal gets names instead of the resources' ARNs.
 func (s *session) printDetails(ctx context.Context, t table) error {
@@ -128,6 +131,8 @@ func (s summary) table() (t table) {
 
 func (t *table) addRights(r rights) {
 	t.add("Key", slices.Sorted(maps.Keys(r.Keys))...)
+	t.add("Keys below", r.KeyPrefixes...)
+	t.add("Creates keys below", r.CreateKeys...)
 	t.add("Secret", r.Secrets...)
 	t.add("Writable secret", r.WriteSecrets...)
 	t.add(pathLabel, r.Paths...)

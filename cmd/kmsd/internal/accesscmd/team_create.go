@@ -78,7 +78,7 @@ func (c *teamCreate) Run(ctx context.Context, std *cli.Streams) error {
 // listableKinds returns the kinds of resources whose names the team's generated policies reveal.
 func (p teamPlan) listableKinds() (kinds []string) {
 	isOwner := len(prefixes(p.managed)) > 0
-	if isOwner || p.rights.ListsKeys || len(p.rights.Keys) > 0 {
+	if isOwner || p.rights.ListsKeys || p.rights.usesKeys() {
 		kinds = append(kinds, "keys")
 	}
 	if isOwner || len(p.rights.allSecrets()) > 0 {

@@ -1,0 +1,122 @@
+package accesscmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/internal/text/plural"
+	"github.com/kmsd/kmsd/wire/admin"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
+)
+
+// splitKeyPrefixes separates the values of --key or --remove-key. An explicit alias is a key, even with a final slash.
+func splitKeyPrefixes(names []string) (keys, prefixes []string) {
+	for _, name := range names {
+		isAlias := strings.HasPrefix(name, awstypes.AliasPrefix) || strings.Contains(name, ":"+awstypes.AliasPrefix)
+		if !isAlias && (strings.HasSuffix(name, "/") || strings.HasSuffix(name, anyBelow)) {
+			prefixes = append(prefixes, name)
+		} else {
+			keys = append(keys, name)
+		}
+	}
+	return keys, prefixes
+}
+
+// keyPrefixOf returns the prefix in an entry of the rights.
+func keyPrefixOf(entry string) ownership.Prefix {
+	arn, _ := awstypes.ParseARN(entry)
+	return ownership.Prefix{Name: strings.TrimSuffix(strings.TrimPrefix(arn.Resource, "key/"), "*"), Region: arn.Region}
+}
+
+// keyPrefixEntry returns the entry in rights for a prefix of keys. It also takes such an entry, as show prints it.
+func (s *session) keyPrefixEntry(_ context.Context, name string) (string, error) {
+	if keyPrefixARN.MatchString(name) && strings.Contains(name, ":"+s.account+":") {
+		return name, ownership.Check(keyPrefixOf(name).Name)
+	}
+	if err := ownership.Check(name); err != nil {
+		return "", cli.Usagef("%w", err)
+	}
+	if strings.HasPrefix(name, awstypes.AliasPrefix) {
+		return "", cli.Usagef("write the prefix without alias/")
+	}
+	return s.toARN("kms", "key/", name) + "*", nil
+}
+
+// findKeyPrefix is keyPrefixEntry for --key. It refuses the name of a key, because the user may have meant only that.
+func (s *session) findKeyPrefix(ctx context.Context, name string) (string, error) {
+	if strings.HasSuffix(name, "/") && !strings.HasPrefix(name, "arn:") {
+		switch _, _, err := s.findKey(ctx, name); {
+		case err == nil:
+			return "", cli.Usagef("a key has that name. For that key, write alias/%s. For the prefix, first rename the key", name)
+		case kmsclient.Code(err) != awstypes.CodeNotFound && ownership.Check(name) == nil:
+			return "", err
+		}
+	}
+	return s.keyPrefixEntry(ctx, name)
+}
+
+// removeKeyPrefixes removes the prefixes of --remove-key and --remove-create-keys, and returns the flags' single keys.
+func (f *RemovalFlags) removeKeyPrefixes(ctx context.Context, s *session, r *rights) (keys []string, err error) {
+	keys, names := splitKeyPrefixes(f.RemoveKey)
+	for _, name := range names {
+		// A held prefix wins over a key of that name, so that nobody can prevent a removal by naming a key.
+		if entry, _ := s.keyPrefixEntry(ctx, name); !slices.Contains(r.KeyPrefixes, entry) {
+			if _, err := s.findKeyPrefix(ctx, name); err != nil {
+				return nil, fmt.Errorf("--remove-key %s: %w", name, err)
+			}
+		}
+	}
+	held := len(r.KeyPrefixes)
+	if r.KeyPrefixes, err = s.remove(r.KeyPrefixes, names, s.keyPrefixRemoval(ctx, "--remove-key")); err != nil {
+		return nil, err
+	}
+	if len(r.KeyPrefixes) < held {
+		s.note("Removing a prefix ends no share, grant or right to a single key below it. kmsd key show lists who can use a key.")
+	}
+	r.CreateKeys, err = s.remove(r.CreateKeys, f.RemoveCreateKeys, s.keyPrefixRemoval(ctx, "--remove-create-keys"))
+	return keys, err
+}
+
+// keyPrefixRemoval resolves the values of a flag. Each removes a prefix and the prefixes below it.
+func (s *session) keyPrefixRemoval(ctx context.Context, flag string) func(name string) (removal, error) {
+	return func(name string) (removal, error) {
+		prefix, err := s.keyPrefixEntry(ctx, name)
+		if err != nil {
+			return removal{}, fmt.Errorf("%s %s: %w", flag, name, err)
+		}
+		removes := func(entry string) bool { return covers(prefix, entry) }
+		overlaps := s.inAnyRegion(name, func(entry string) bool { return removes(entry) || covers(entry, prefix) })
+		return removal{flag, name, prefix, removes, overlaps, heldElsewhere}, nil
+	}
+}
+
+// checkKeyPrefix warns of keys that have a name below a prefix, but not its tag. It leaves the key policies unchecked,
+// because there can be thousands.
+func (c *checker) checkKeyPrefix(ctx context.Context, entry string) {
+	h := holding{prefix: keyPrefixOf(entry)}
+	below := awstypes.AliasPrefix + h.prefix.Name
+	s := c.session.forFamily(c.session.family)
+	s.Client = s.InRegion(h.prefix.Region)
+	if s.isDenied(ctx, "kms:ListKeys", "*") {
+		return
+	}
+	var untagged []string
+	_, err := s.eachKey(ctx, admin.ListKeyInventoryRequest{Search: &below}, func(k admin.InventoryKey) {
+		i := slices.IndexFunc(k.Aliases, func(alias string) bool { return strings.HasPrefix(alias, below) })
+		if i >= 0 && len(k.Denied) == 0 && !h.hasKey(k) {
+			untagged = append(untagged, k.Aliases[i])
+		}
+	})
+	switch {
+	case err != nil:
+		c.warn("could not check the tags of the keys below %s: %s", h.prefix.Name, firstLine(err))
+	case len(untagged) > 0:
+		c.warn("the right to %s follows the tag %s, and so leaves out %s with a name below it, such as %s. See kmsd key show",
+			c.session.prefixName(h.prefix), ownership.Tag, plural.Counted(len(untagged), "key"), cli.KeyName(slices.Min(untagged)))
+	}
+}
