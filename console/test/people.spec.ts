@@ -27,6 +27,44 @@ async function pick(page: Page, field: string, name: string): Promise<void> {
 
 const commandOf = async (page: Page) => (await shownCommand(page, 'kmsd command')).split(' ').slice(1);
 
+test('an application gets the keys below a prefix, as with the command', async ({
+  page,
+  cluster,
+  account: { admin },
+}) => {
+  await createKey(admin, 'web/');
+  await signIn(page, admin, '/applications/create');
+  const typeKey = async (name: string) => {
+    await page.getByRole('combobox', { name: 'Keys to use' }).fill(`${name} `);
+    await page.keyboard.press('Escape');
+  };
+  await page.getByLabel('Name', { exact: true }).fill('checkout');
+  await page.getByLabel('Keys to create').fill('pay/tenants');
+  await expect(button(page, 'Review')).toBeDisabled();
+  await page.getByLabel('Keys to create').fill('pay/tenants/');
+  await typeKey('web/');
+  await button(page, 'Review').click();
+  await expect(page.getByRole('alert')).toContainText('A key has the name web/');
+  await button(page, 'Remove web/').click();
+  await typeKey('pay/tenants/');
+  const command = await commandOf(page);
+  for (const name of ['Review', 'Create application']) await button(page, name).click();
+  await expect(page.getByText(/The key policies below .* were not checked/)).toBeVisible();
+  const variables = await page.getByRole('group', { name: 'Variables' }).locator('pre').innerText();
+  const checkout = await cluster.client(keysIn(variables));
+  const Tags = [{ TagKey: 'kmsd:prefix', TagValue: 'pay/tenants/' }];
+  const { KeyMetadata } = await checkout.kms<{ KeyMetadata: { KeyId: string } }>('CreateKey', { Tags });
+  await checkout.kms('Encrypt', { KeyId: KeyMetadata.KeyId, Plaintext: 'eA==' });
+
+  await expect(cluster.kmsd(admin, ...command)).rejects.toThrow('is complete');
+  await cluster.kmsd(admin, 'app', 'update', 'checkout', '--create-keys=pay/trials/');
+  await page.getByRole('link', { name: 'Open its user' }).click();
+  await button(page, 'Leave').click();
+  await expect(page.getByRole('main')).toContainText(
+    /May use the keys below.*pay\/tenants\/.*May create keys below.*pay\/tenants\/.*pay\/trials\//,
+  );
+});
+
 test('a team and a person are created as the commands do, listed apart, and removed', async ({
   page,
   cluster,

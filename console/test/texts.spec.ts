@@ -43,6 +43,14 @@ test('every edition is recognized, and a new application gets the newest', () =>
   }
 });
 
+test('the prefixes of keys are recognized, unless one was widened', () => {
+  const file = '../cmd/kmsd/internal/accesscmd/testdata/editions/prefixes-3.json';
+  const text = JSON.stringify(JSON.parse(readFileSync(file, 'utf8')));
+  const rights = rightsOf(text);
+  expect(rights && newAppPolicy(rights)).toEqual({ policy: text });
+  expect(rightsOf(text.replace('"pay/tenants/*"', '"*"'))).toBeUndefined();
+});
+
 test('the newest edition is used only if it fits whole', () => {
   const padded = (length: number) => ({
     keys: { ['k'.repeat(length)]: 'HMACKeys' },

@@ -24,7 +24,7 @@ function parametersAt(arn: string): ListCall {
 /** Returns a warning for each resource that another policy refuses, or that could not be checked. */
 async function findRefusals({ client, identity }: Session, { arn: principal, rights }: Plan, signal: AbortSignal) {
   if (!rights) return [];
-  const warnings: string[] = [];
+  const warnings = (rights.keyPrefixes ?? []).map((arn) => `The key policies below ${arn} were not checked.`);
   const ask = async (resource: string, actions: string[]) => {
     for (const action of actions) {
       const { allowed, key } = await explain(client, { principal, action, resource }, signal);

@@ -30,10 +30,24 @@ const parameterList = {
   source: parameters,
   pattern: /^(arn:aws:ssm:[a-z\d-]+:\d{12}:parameter\/|\/?)[\w.-]+(\/[\w.-]+)*\/?$/,
 };
+/** What ownership.Check accepts, except what looks like an alias. */
+export const keyPrefix = /^(?!aws\/|alias\/|.{65})([a-z\d_-]+\/)+$/;
 const writing = 'Includes reading and creating them, but not deleting.';
 
 export const rightsFields: Field[] = [
-  { flag: 'key', label: 'Keys to use', hint: 'Aliases, IDs or ARNs.', pattern: /^[\w:/-]+$/, source: keys },
+  {
+    flag: 'key',
+    label: 'Keys to use',
+    hint: 'Aliases, IDs, ARNs, or prefixes with a final slash.',
+    pattern: /^[\w:/-]+$/,
+    source: keys,
+  },
+  {
+    flag: 'create-keys',
+    label: 'Keys to create',
+    hint: 'A prefix, such as pay/tenants/. This does not include using them.',
+    pattern: new RegExp(`^$|${keyPrefix.source}`),
+  },
   {
     ...secretList,
     flag: 'read-secrets',

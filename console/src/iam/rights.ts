@@ -3,6 +3,9 @@
 export interface Rights {
   /** The entry of keyActions, by key ARN. */
   keys: Record<string, string>;
+  /** The prefixes below which it may use and create keys, such as arn:aws:kms:REGION:ACCOUNT:key/pay/*. */
+  keyPrefixes?: string[];
+  createKeys?: string[];
   secrets: string[];
   parameterPaths: string[];
   writeSecrets?: string[];
@@ -74,6 +77,50 @@ export function keyActions(kind: string): string[] {
 
 function allow(Sid: string, resources: string[], actions: string[]) {
   return { Sid, Effect: 'Allow', Action: actions, Resource: sortedSet(resources) };
+}
+
+const hasPrefixTag = 'aws:ResourceTag/kmsd:prefix';
+
+function allowTagged(Sid: string, place: string, patterns: string[], actions: string[]) {
+  return { ...allow(Sid, [`${place}:key/*`], actions), Condition: { StringLike: { [hasPrefixTag]: patterns } } };
+}
+
+/** Allows new keys with the default policy and a tag that matches, and their aliases. */
+function allowNewKeys(place: string, patterns: string[]) {
+  const StringLike = { 'aws:RequestTag/kmsd:prefix': patterns };
+  const Condition = {
+    Bool: { 'kms:MultiRegion': ['false'] },
+    BoolIfExists: { 'kms:BypassPolicyLockoutSafetyCheck': ['false'] },
+    'ForAllValues:StringEquals': { 'aws:TagKeys': ['kmsd:prefix'] },
+    Null: { 'aws:ResourceAccount': ['true'] },
+    StringEquals: { 'aws:RequestedRegion': place.split(':').slice(3, 4), 'kms:KeyOrigin': ['AWS_KMS'] },
+    StringLike,
+  };
+  const noCapture = allow('NoCapture', ['arn:aws:kms:*:*:key/*'], ['kms:PutKeyPolicy', 'kms:TagResource']);
+  const aliases = patterns.map((pattern) => `${place}:alias/${pattern.slice(0, -1)}?*`);
+  return [
+    { ...allow('NewKeys', ['*'], ['kms:CreateKey', 'kms:TagResource']), Condition },
+    { ...noCapture, Effect: 'Deny', Condition: { StringLike } },
+    allow('NewNames', aliases, ['kms:CreateAlias']),
+    allowTagged('NameKeys', place, patterns, ['kms:CreateAlias']),
+  ];
+}
+
+/** Builds the statements for the tag's patterns in each Region, and numbers their IDs. */
+function inEachRegion(entries: string[], build: (place: string, patterns: string[]) => Statement[]): Statement[] {
+  const parts = sortedSet(entries).map((entry) => entry.split(/:key\/(.*)/));
+  return sortedSet(parts.map(([place = '']) => place)).flatMap((place, index) => {
+    const patterns = parts.flatMap(([other, pattern = '']) => (other === place ? [pattern] : []));
+    return build(place, patterns).map((statement) => ({ ...statement, Sid: `${statement.Sid}${index + 1}` }));
+  });
+}
+
+function keyPrefixStatements({ keyPrefixes = [], createKeys = [] }: Rights): Statement[] {
+  const actions = keyActions('KeysOfUnknownType');
+  return [
+    ...inEachRegion(keyPrefixes, (place, patterns) => [allowTagged('KeyPrefixes', place, patterns, actions)]),
+    ...inEachRegion(createKeys, allowNewKeys),
+  ];
 }
 
 const onSecrets = (names: string) => names.split(' ').map((name) => `secretsmanager:${name}`);
@@ -159,6 +206,7 @@ function policyOf(rights: Rights, edition: Edition, further: Statement[]): strin
   const ofKind = (kind: string) => Object.keys(keys).filter((arn) => keys[arn] === kind);
   const statements = [
     ...sortedSet(Object.values(keys)).map((kind) => allow(kind, ofKind(kind), keyActions(kind))),
+    ...keyPrefixStatements(rights),
     ...further,
   ].filter(({ Resource }) => Resource.length > 0);
   // IAM requires a statement.
@@ -189,8 +237,9 @@ export function newAppPolicy(rights: Rights): { policy: string; warning?: string
 /** Adds the lists and details that people need. Where the third edition fits, it equals the second. */
 export function teamPolicy(rights: Rights, edition: Edition = 2): string {
   const keyLists = ['kms:ListAliases', 'kms:ListKeys'];
+  const usesKeys = Object.keys(rights.keys).length > 0 || Boolean(rights.keyPrefixes?.length);
   const lists = [
-    ...(Object.keys(rights.keys).length > 0 && !rights.listsKeys ? keyLists : []),
+    ...(usesKeys && !rights.listsKeys ? keyLists : []),
     ...(allSecrets(rights).length > 0 ? ['secretsmanager:ListSecrets'] : []),
     ...(allParameters(rights).length > 0 ? ['ssm:DescribeParameters'] : []),
   ];
@@ -258,13 +307,27 @@ function admit(trust: Trust | SignOn, account: string, Condition: object): strin
 
 /** Returns the rights from which a policy was generated, or undefined for any other policy. */
 export function rightsOf(text: string): Rights | undefined {
-  type Stored = { Sid?: string; Resource?: string | string[] };
+  type Stored = {
+    Sid?: string;
+    Resource?: string | string[];
+    Condition?: { StringLike?: Record<string, string | string[]> };
+  };
   const document = JSON.parse(text) as { Statement: Stored | Stored[] };
   const resources = (id: string) =>
     [document.Statement].flat().flatMap(({ Sid, Resource = [] }) => (Sid === id ? Resource : []));
+  const prefixes = (id: string) =>
+    [document.Statement]
+      .flat()
+      .filter(({ Sid }) => Sid?.startsWith(id))
+      .flatMap(({ Resource, Condition }) =>
+        [Condition?.StringLike?.[hasPrefixTag] ?? []].flat().map((pattern) => String(Resource).slice(0, -1) + pattern),
+      )
+      .filter((entry) => /^arn:aws:kms:[a-z\d-]+:\d{12}:key\/([a-z\d_-]+\/)+\*$/.test(entry));
   const kinds = [...Object.keys(operations), 'KeysOfUnknownType'];
   const rights = {
     keys: Object.fromEntries(kinds.flatMap((kind) => resources(kind).map((arn) => [arn, kind]))),
+    keyPrefixes: prefixes('KeyPrefixes'),
+    createKeys: prefixes('NameKeys'),
     secrets: resources('Secrets'),
     parameterPaths: resources('Parameters').filter((arn) => !arn.endsWith('/*')),
     writeSecrets: resources('WriteSecrets'),
@@ -279,6 +342,8 @@ export function rightsOf(text: string): Rights | undefined {
 export function describeRights(rights: Rights): Record<string, string[]> {
   return {
     'May use these keys': Object.keys(rights.keys),
+    'May use the keys below': rights.keyPrefixes ?? [],
+    'May create keys below': rights.createKeys ?? [],
     'May read these secrets': rights.secrets,
     'May read and write these secrets': rights.writeSecrets ?? [],
     'May read these parameters': [...trees(rights.parameterPaths), ...(rights.readParameters ?? [])],
