@@ -219,3 +219,18 @@ func TestKeyPrefixesAreShownAndRemoved(t *testing.T) {
 		s.wantUse(false, eve, key)
 	})
 }
+
+func TestExactAddsAndRemovesKeyPrefixes(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		key := s.createdKey("pay/tenants/acme")
+		app := s.app(0, "create checkout --no-rights")
+		s.converges("app create checkout"+customerRights, "+ keys below pay/tenants/", "+ creates keys below pay/tenants/")
+		s.wantUse(true, app, key)
+		s.as(app, func() { s.addCustomer(s.api(), "second") })
+		s.converges("app create checkout --key pay/tenants/", "- creates keys below pay/tenants/")
+		s.as(app, func() { s.wantRefused("kms:CreateKey", appInput{"Tags": ownerTag("pay/tenants/")}) })
+		s.converges("app create checkout --no-rights", "- keys below pay/tenants/")
+		s.wantUse(false, app, key)
+	})
+}
