@@ -14,8 +14,9 @@ import (
 	"github.com/kmsd/kmsd/test/kit/manual"
 )
 
-// previousCommit is the build from which the test upgrades. It has an older cluster version.
-const previousCommit = "19630d91"
+// previousCommit is the build from which the test upgrades. It is the last with an older cluster version,
+// so that there is something to hold.
+const previousCommit = "f0d174b3"
 
 // newKubernetesDisk returns a guest with Kubernetes' programs, and a second disk for the volumes.
 func newKubernetesDisk(t *testing.T) *guest.Image {

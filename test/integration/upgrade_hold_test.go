@@ -17,9 +17,12 @@ const holdVariable = "KMSD_CLUSTER_HOLD_VERSION=true"
 
 // heldUpgradeFrom runs a predecessor's cluster on this tree with a held version, rolls it back with the
 // files that this tree wrote, upgrades it again and releases the hold.
-func heldUpgradeFrom(t *testing.T, p predecessor, previous string) {
+func heldUpgradeFrom(t *testing.T, p predecessor) {
 	t.Parallel()
-	f := startOneWith(t, previous)
+	f, previous := startOneWith(t, p.founder), p.program
+	f.program = previous
+	f.members[0].env = append(f.members[0].env, holdVariable)
+	f.members[0].replace(previous)
 	for range 4 { // records that do not count as usage
 		f.token()
 	}
@@ -42,7 +45,7 @@ func heldUpgradeFrom(t *testing.T, p predecessor, previous string) {
 	}
 
 	shared.changeLeaders()
-	values.during(func() { f.replaceAll(fastBinary) })
+	f.withoutFailedWrites(func() { f.replaceAll(fastBinary) })
 	f.wantHeld(p)
 	shared.wantRefusalWhileHeld()
 	values.extend(f.members[0])
@@ -58,7 +61,7 @@ func heldUpgradeFrom(t *testing.T, p predecessor, previous string) {
 	f.members[1].launch()
 	f.members[1].awaitReady()
 	f.wantNoDamage()
-	values.during(func() { f.replaceAll(previous) })
+	f.withoutFailedWrites(func() { f.replaceAll(previous) })
 	values.check()
 	checkKeys(t, "after the rollback", keys, clients()...)
 	f.wantRecords(before)
@@ -67,11 +70,11 @@ func heldUpgradeFrom(t *testing.T, p predecessor, previous string) {
 	f.rotateRoot()
 	before = f.records()
 
-	values.during(func() { f.replaceAll(fastBinary) })
+	f.withoutFailedWrites(func() { f.replaceAll(fastBinary) })
 	f.wantHeld(p)
 	f.wantRecords(before)
 	f.wantNoDamage()
-	values.during(func() { f.releaseHold(p) })
+	f.withoutFailedWrites(func() { f.releaseHold(p) })
 	values.check()
 	f.storesValues()
 	checkKeys(t, "after the release", keys, clients()[0])
@@ -119,10 +122,7 @@ func (f *deployment) wantHeld(p predecessor) {
 			return len(s.ClusterVersionHeldBy) == len(holders)
 		})
 		shown := m.readyStatus().stdout
-		wantText(f.t, shown, "Waiting features")
-		if strings.Contains(shown, "Secrets Manager") == p.storesValues() || strings.Contains(shown, "key policy resets") == p.resetsPolicy() {
-			f.t.Errorf("%s lists the wrong features at version %d:\n%s", m.name, p.version, shown)
-		}
+		wantText(f.t, shown, "Waiting features", "retiring key material")
 	}
 	wantText(f.t, holders[0].readyStatus().stdout, "KMSD_CLUSTER_HOLD_VERSION")
 }
@@ -208,15 +208,4 @@ func (f *deployment) newHeldMember() *member {
 	m := f.newMember()
 	m.program, m.env = fastBinary, append(m.env, holdVariable)
 	return m
-}
-
-// startHeld starts one node of this tree at the previous program's cluster version, so that members can return to that program.
-func startHeld(t *testing.T, previous string) *deployment {
-	t.Helper()
-	f := startOneWith(t, previous)
-	f.program, f.env = binary, []string{holdVariable}
-	first := f.members[0]
-	first.env = append(first.env, holdVariable)
-	first.replace(binary)
-	return f
 }

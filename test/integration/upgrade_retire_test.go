@@ -17,10 +17,12 @@ import (
 // shopData is the plaintext of everything under the key.
 const shopData = "the shop's data"
 
-// A sharedKey is the key "shop" and all that depends on it. The last release without retirements has created them.
+// A sharedKey is the key "shop" and all that depends on it. They were created in a cluster version without retirements.
 // A nil sharedKey does nothing in the steps that heldUpgradeFrom calls.
 type sharedKey struct {
-	*mixedCluster
+	*deployment
+	previous   string // the last release
+	callers    map[string]credential
 	home, away string  // the Regions of the primary key and of its replica
 	arn        string  // of the primary key
 	material   string  // the ID of its first material
@@ -30,15 +32,15 @@ type sharedKey struct {
 	sealed     *member // the only node of another cluster, whose seal is the key
 }
 
-// newSharedKey returns nil for other predecessors.
+// newSharedKey returns nil if the cluster has retirements already.
 func (f *deployment) newSharedKey(p predecessor) *sharedKey {
-	if p.commit != "f0d174b3" {
+	if p.retiresMaterial() {
 		return nil
 	}
 	root := credential{f.root.AccessKeyID, f.root.SecretAccessKey}
 	k := &sharedKey{
-		mixedCluster: &mixedCluster{deployment: f, previous: f.program, callers: map[string]credential{"root": root}},
-		home:         newRegion(), away: newRegion(), file: filepath.Join(f.dir, "orders.enc"), fileCopy: filepath.Join(f.dir, "copy.enc"),
+		deployment: f, previous: f.program, callers: map[string]credential{"root": root},
+		home: newRegion(), away: newRegion(), file: filepath.Join(f.dir, "orders.enc"), fileCopy: filepath.Join(f.dir, "copy.enc"),
 	}
 	k.createKey()
 	k.blob = k.encrypt(k.members[0])
@@ -105,10 +107,7 @@ func (k *sharedKey) wantVersion13() {
 	body := fields{"keyId": k.arn, "keyMaterialIds": []string{k.material}}
 	for _, m := range k.members {
 		status, answer := m.valuesIn(k.home).ask("kmsd", "POST /v1/key-materials/retire", body)
-		want := "being upgraded"
-		if m.program == k.previous {
-			want = "UnknownOperationException"
-		}
+		const want = "being upgraded"
 		if status == http.StatusOK || !strings.Contains(answer, want) {
 			k.t.Errorf("retiring on %s at version 13: got %d %s, want %q", m.name, status, answer, want)
 		}
@@ -247,4 +246,34 @@ func (f *deployment) putEverywhere(region, secret, value string, wantAuthors int
 			f.t.Errorf("%s lists %d versions with an author, want %d: %s", m.name, got, wantAuthors, versions)
 		}
 	}
+}
+
+// changeLeaderTo leaves a leader with a program that the present one does not run, and one follower with each program.
+func (k *sharedKey) changeLeaderTo(program string) {
+	former := k.leader()
+	other := k.previous
+	if program == k.previous {
+		other = binary
+	}
+	for _, m := range k.followers(former) {
+		if m.program != program {
+			m.replace(program)
+		}
+	}
+	until(k.t, "a leader of the other release", func() bool {
+		former.replace(other)
+		return k.leader() != former
+	})
+}
+
+// keepKey takes a caller's credential from the variables that a command has printed.
+func (k *sharedKey) keepKey(caller string, r result) {
+	k.t.Helper()
+	k.ok(r)
+	variables := map[string]string{}
+	for word := range strings.FieldsSeq(r.stdout) {
+		name, value, _ := strings.Cut(word, "=")
+		variables[name] = strings.Trim(value, "'")
+	}
+	k.callers[caller] = credential{variables["AWS_ACCESS_KEY_ID"], variables["AWS_SECRET_ACCESS_KEY"]}
 }

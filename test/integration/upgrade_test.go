@@ -10,88 +10,48 @@ import (
 	"strings"
 	"testing"
 
+	"filippo.io/age"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
 
 	"github.com/kmsd/kmsd/fsm"
 )
 
-// A predecessor is a commit from which a serving cluster can be upgraded.
+const (
+	lastRelease        = "ebfba1f2"
+	lastReleaseVersion = 14
+	// founderAt13 only creates a cluster, because the last release cannot create one at that version.
+	founderAt13 = "f0d174b3"
+)
+
+// A predecessor is the last release, in a cluster that it has created or that it holds at an older version.
 type predecessor struct {
-	commit      string
-	version     uint32 // its cluster version
-	versionFile string // where its release is written
+	program string
+	founder string // the program that creates the cluster
+	version uint32 // the cluster's
 }
 
-var predecessors = []predecessor{
-	{"730e63f", 1, ""},
-	{"6085827", 5, "cmd/kmsd/VERSION"},
-	{"6c52dfa", 9, "internal/version/VERSION"},
-	{"19630d9", 11, "internal/version/VERSION"},
-	{"75afe21", 12, "internal/version/VERSION"},
-	{"26ab42d", 13, "internal/version/VERSION"},
-	{"1352f74a", 13, "internal/version/VERSION"},
-	{"7f51292a", 13, "internal/version/VERSION"},
-	{"341583f8", 13, "internal/version/VERSION"},
-	{"a22fb87d", 13, "internal/version/VERSION"},
-	{"f0d174b3", 13, "internal/version/VERSION"},
-	{"ebfba1f2", 14, "internal/version/VERSION"},
-}
-
-func (p predecessor) rotatesRoot() bool     { return p.version >= 4 }
-func (p predecessor) storesValues() bool    { return p.version >= 8 }
-func (p predecessor) hasJournal() bool      { return p.version >= 9 }
-func (p predecessor) resetsPolicy() bool    { return p.version >= 10 }
 func (p predecessor) retiresMaterial() bool { return p.version >= fsm.VersionRetirements }
 func (p predecessor) storesAuthors() bool   { return p.version >= fsm.VersionSecretAuthors }
 
 // hasOlderVersion reports whether an upgrade raises the cluster version. If not, there is nothing to hold.
 func (p predecessor) hasOlderVersion() bool { return p.version < fsm.NewestVersion }
 
-func (p predecessor) build(t *testing.T) (program string) {
-	if p.versionFile == "" {
-		return release(t, p.commit)
-	}
-	// Builds without a revision would otherwise report the same release.
-	return release(t, p.commit, patched(t, p.commit, p.versionFile, "-dev", "-previous"))
-}
-
-// TestUpgrade upgrades serving clusters from each commit that is promised to allow it, and rolls
-// back to those that are promised to allow that.
+// TestUpgrade upgrades serving clusters from the last release, and rolls them back.
 func TestUpgrade(t *testing.T) {
-	for _, p := range predecessors {
-		t.Run(p.commit, func(t *testing.T) {
-			t.Parallel()
-			program := p.build(t)
-			t.Run("rolling", func(t *testing.T) { upgradeFrom(t, p, program) })
-			if p.commit == "6c52dfa" {
-				t.Run("page tokens", func(t *testing.T) { continuesListsOf(t, program) })
-				t.Run("fips140=only", func(t *testing.T) { repairRecipientOf(t, program) })
-			}
-			if p.commit == "26ab42d" {
-				t.Run("shares", func(t *testing.T) { sharesAmong(t, program) })
-			}
-			if p.commit == "1352f74a" {
-				t.Run("self-service", func(t *testing.T) { selfServiceAmong(t, program) })
-			}
-			if p.commit == "7f51292a" {
-				t.Run("applications", func(t *testing.T) { applicationsAmong(t, program) })
-			}
-			if p.commit == "341583f8" {
-				t.Run("custody", func(t *testing.T) { custodyAmong(t, program) })
-			}
-			if p.version >= 5 {
-				t.Run("held", func(t *testing.T) { heldUpgradeFrom(t, p, program) })
-			}
-		})
-	}
+	// Builds without a revision would otherwise report the same release.
+	program := release(t, lastRelease, patched(t, lastRelease, "internal/version/VERSION", "-dev", "-previous"))
+	last := predecessor{program, program, lastReleaseVersion}
+	t.Run("rolling", func(t *testing.T) { upgradeFrom(t, last) })
+	t.Run("rollback", func(t *testing.T) { heldUpgradeFrom(t, last) })
+	t.Run("held at 13", func(t *testing.T) { heldUpgradeFrom(t, predecessor{program, release(t, founderAt13), 13}) })
 }
 
 // upgradeFrom performs a rolling upgrade while callers write and read through all nodes. With one
 // node upgraded, both versions take a turn as leader. No acknowledged write is lost, and the states
 // match.
-func upgradeFrom(t *testing.T, p predecessor, previous string) {
+func upgradeFrom(t *testing.T, p predecessor) {
 	t.Parallel()
-	f := startOneWith(t, previous)
+	f := startOneWith(t, p.program)
 	f.joinTwo()
 	f.awaitVoters(3)
 	elsewhere := newRegion() // the traffic needs its own Region
@@ -125,7 +85,9 @@ func upgradeFrom(t *testing.T, p predecessor, previous string) {
 	tr.check()
 	checkKeys(t, "with one node upgraded", keys, clients...)
 	values.extend(upgraded)
-	upgraded.rotateAmongPrevious(p.rotatesRoot())
+	old := upgraded.root().RootKeyID
+	f.ok(upgraded.local("rotate-root"))
+	f.awaitRoot(old)
 
 	f.region = newRegion()
 	tr = f.startTraffic()
@@ -144,54 +106,14 @@ func upgradeFrom(t *testing.T, p predecessor, previous string) {
 	if p.hasOlderVersion() {
 		upgraded.refusesDowngrade()
 	}
-	if !p.hasJournal() {
-		upgraded.refusesJournal()
-	}
 	values.check()
 	f.storesValues()
 	f.wantCustodyOnNodes()
 
-	old := upgraded.root().RootKeyID
+	old = upgraded.root().RootKeyID
 	f.ok(upgraded.local("rotate-root"))
 	f.awaitRoot(old)
 	checkKeys(t, "with another root key", keys, clients[0])
-}
-
-// repairRecipientOf follows the advice of status for a cluster that the previous program has created
-// with an invalid recovery recipient.
-func repairRecipientOf(t *testing.T, previous string) {
-	t.Parallel()
-	f := newDeployment(t)
-	m := f.newMember()
-	m.program, m.env = previous, []string{fipsOnly}
-	f.readInit(m.run("init", "--json"))
-	m.program = fastBinary
-	m.launch()
-	m.awaitReady()
-	wantText(t, m.readyStatus().stdout, "Use fips140=on", "the recovery recipient is invalid: run kmsd rotate-recovery")
-	wantText(t, m.local("status", "--json").stdout, `"command": "sudo kmsd rotate-recovery --keep-root"`)
-	m.env = nil
-	m.replace(fastBinary)
-	f.json(m.admin("rotate-recovery", "--keep-root", "--json"), &f.root)
-	f.backup(m, "repaired.backup")
-}
-
-// rotateAmongPrevious replaces the root key while the other members run the previous program.
-func (m *member) rotateAmongPrevious(supported bool) {
-	t := m.f.t
-	t.Helper()
-	if supported {
-		old := m.root().RootKeyID
-		m.f.ok(m.local("rotate-root"))
-		m.f.awaitRoot(old)
-		return
-	}
-	// A leader of the earlier version does not know the call, and one of the later version
-	// refuses it.
-	r := runOnce(t, binary, []string{"KMSD_CONFIG=" + m.config}, "rotate-root")
-	if r.code == 0 || m.root().RootKeyRotation != nil {
-		t.Errorf("another root key with one node upgraded: got %+v", r)
-	}
 }
 
 // refusesDowngrade checks that the previous program stops once the cluster version has been raised.
@@ -203,24 +125,6 @@ func (m *member) refusesDowngrade() {
 	m.program = m.f.program
 	m.launch()
 	m.exitsWith(codeUndecodable)
-	m.program = binary
-	m.launch()
-	m.awaitReady()
-}
-
-// refusesJournal checks that the previous program does not start with the journal that a crash has left.
-func (m *member) refusesJournal() {
-	t := m.f.t
-	t.Helper()
-	until(t, "the journal", func() bool {
-		_, err := os.Stat(filepath.Join(m.data, "raft", "raft.journal"))
-		return err == nil
-	})
-	m.crash()
-	m.program = m.f.program
-	m.launch()
-	m.exitsWith(1)
-	wantText(t, m.Stderr.String(), "node.json has format 2")
 	m.program = binary
 	m.launch()
 	m.awaitReady()
@@ -238,4 +142,38 @@ func (m *member) awaitOthers(want int) {
 func (m *member) versions() bool {
 	var s struct{ ClusterVersion, SupportedClusterVersion uint32 }
 	return m.askSocket("/v1/status", &s) && s.ClusterVersion == s.SupportedClusterVersion
+}
+
+// overNetwork runs this tree's command at the member's API, with the root access key.
+func (m *member) overNetwork(args ...string) result {
+	f := m.f
+	f.t.Helper()
+	root := []string{"AWS_ACCESS_KEY_ID=" + f.root.AccessKeyID, "AWS_SECRET_ACCESS_KEY=" + f.root.SecretAccessKey}
+	return runProgram(f.t, binary, root, append(args, "--endpoint", "https://"+m.api, "--ca-bundle", f.root.APICAFile)...)
+}
+
+// wantCustodyOnNodes checks that an administrator's access key copies no key from an upgraded cluster with default settings.
+func (f *deployment) wantCustodyOnNodes() {
+	t := f.t
+	t.Helper()
+	//lint:ignore SA1019 Recovery identities are X25519 keys.
+	thief, err := age.GenerateX25519Identity()
+	must(t, "making the thief's identity", thief, err)
+	tokens := f.members[0].admin("token", "list").stdout
+	for _, m := range f.members {
+		for _, line := range []string{
+			"token create", "rotate-recovery --keep-root", "backup recipients --yes --keep-root " + thief.Recipient().String(),
+			"root-credential reset --yes",
+		} {
+			wantText(t, m.overNetwork(strings.Fields(line)...).stderr, "only at a node's admin socket")
+		}
+	}
+	if now := f.members[0].admin("token", "list"); now.code != 0 || now.stdout != tokens {
+		t.Errorf("the join tokens have changed from\n%sto %+v", tokens, now)
+	}
+	stolen, identity := filepath.Join(f.dir, "stolen.backup"), filepath.Join(f.dir, "thief.txt")
+	must(t, "saving the thief's identity", 0, os.WriteFile(identity, []byte(thief.String()), 0o600))
+	f.ok(f.members[0].overNetwork("backup", "create", "-o", stolen))
+	wantText(t, runCommand(t, nil, "backup", "verify", stolen, "--recovery-identity", identity).stderr, "other recovery identities")
+	f.ok(runCommand(t, nil, "backup", "verify", stolen, "--recovery-identity", f.identity()))
 }

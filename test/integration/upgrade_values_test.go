@@ -15,27 +15,21 @@ type valueLedger struct {
 	f       *deployment
 	from    predecessor
 	region  string
-	kmip    *kmipClient // nil if the predecessor stores no values
+	kmip    *kmipClient
 	names   []string
 	retired [][]byte // ciphertexts of retired key materials
 }
 
 func (f *deployment) newValueLedger(p predecessor) *valueLedger {
 	l := &valueLedger{f: f, from: p, region: f.region}
-	if p.storesValues() {
-		l.kmip = f.members[0].newKMIPClient()
-		l.extend(f.members[0])
-		f.region = newRegion() // the traffic needs its own Region
-	}
+	l.kmip = f.members[0].newKMIPClient()
+	l.extend(f.members[0])
+	f.region = newRegion() // the traffic needs its own Region
 	return l
 }
 
-// extend writes a value of each kind, and checks all. If the predecessor stores none, m must refuse.
+// extend writes a value of each kind, and checks all.
 func (l *valueLedger) extend(m *member) {
-	if l.kmip == nil {
-		m.refusesValues()
-		return
-	}
 	name, c := fmt.Sprint("value-", len(l.names)), l.client(m)
 	c.createSecret(name, "replaced", "")
 	c.putSecret(name, "secret "+name)
@@ -70,21 +64,9 @@ func (l *valueLedger) kms(m *member) *kms.Client {
 	return l.f.kms(m, func(o *kms.Options) { o.Region = l.region })
 }
 
-// during runs restarts, in which no write of a secret may fail if the predecessor stores values.
-func (l *valueLedger) during(restarts func()) {
-	if l.kmip == nil {
-		restarts()
-		return
-	}
-	l.f.withoutFailedWrites(restarts)
-}
-
 func (l *valueLedger) client(m *member) valueClient { return m.valuesIn(l.region) }
 
 func (l *valueLedger) check() {
-	if l.kmip == nil {
-		return
-	}
 	for _, m := range l.f.members {
 		c := l.client(m)
 		for _, name := range l.names {
@@ -112,17 +94,6 @@ func (c valueClient) wantRootAsAuthor(secret string) {
 	versions := c.versionsOf(secret)
 	if strings.Count(versions, `"KmsdAuthor":"root user"`) != strings.Count(versions, `"VersionId"`) {
 		c.m.f.t.Errorf("%s lists a version without the root user as its author: %s", c.m.name, versions)
-	}
-}
-
-// refusesValues checks that an upgraded node refuses secrets and parameters while others are not.
-func (m *member) refusesValues() {
-	c := m.values()
-	_, secret := c.ask("secretsmanager", "CreateSecret", fields{"Name": "db"})
-	_, parameter := c.ask("ssm", "PutParameter", fields{"Name": "db", "Value": "early", "Type": "String"})
-	_, read := c.ask("ssm", "GetParameter", fields{"Name": "db"})
-	for _, answer := range []string{secret, parameter, read} {
-		wantText(m.f.t, answer, "The cluster is being upgraded")
 	}
 }
 

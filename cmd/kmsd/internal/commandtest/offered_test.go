@@ -113,7 +113,7 @@ func wantOffered(t *testing.T, name string, today facts) {
 	t.Helper()
 	kept := keptFacts(t, name)
 	for _, problem := range kept.broken(today) {
-		t.Errorf("%s: %s. Callers rely on it: keep it working", offeredFile(name), problem)
+		t.Errorf("%s: %s. Keep it working. Delete its line only if the manual never shows it, or with an upgrade step in CHANGELOG.md", offeredFile(name), problem)
 	}
 	if !*addOffered {
 		return
