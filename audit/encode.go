@@ -49,10 +49,9 @@ type recordV1 struct {
 	Session  string `cbor:"26,keyasint,omitempty"`
 	// Provider is the ARN of the identity provider that authenticated the session's holder.
 	Provider string `cbor:"27,keyasint,omitempty"`
-	// Console is set for a session from a sign-in link. It needs cluster version 7.
-	Console bool `cbor:"29,keyasint,omitempty"`
-	// Person needs cluster version 13.
-	Person *awstypes.Person `cbor:"48,keyasint,omitempty"`
+	// Console is set for a session from a sign-in link.
+	Console bool             `cbor:"29,keyasint,omitempty"`
+	Person  *awstypes.Person `cbor:"48,keyasint,omitempty"`
 
 	IP         string `cbor:"20,keyasint,omitempty"`
 	UserAgent  string `cbor:"21,keyasint,omitempty"`
@@ -72,8 +71,7 @@ type recordV1 struct {
 	Shared    string        `cbor:"43,keyasint,omitempty"`
 	Copies    []copyV1      `cbor:"44,keyasint,omitempty"`
 	Elsewhere []elsewhereV1 `cbor:"46,keyasint,omitempty"`
-	// Subcalls exist from cluster version 7 on.
-	Subcalls []subcallV1 `cbor:"47,keyasint,omitempty"`
+	Subcalls  []subcallV1   `cbor:"47,keyasint,omitempty"`
 }
 
 type resourceV1 struct {

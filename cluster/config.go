@@ -67,7 +67,7 @@ type Config struct {
 	Vouch func(ctx context.Context, a Applicant) (tokenID string, err error)
 	// Invalid, if set, counts the nodes whose join token or bearer token was refused.
 	Invalid *invalidcred.Counter
-	// HoldVersion keeps the cluster at its current version for as long as this node runs, whichever
+	// HoldVersion keeps the cluster at its current version, or at fsm.FloorVersion if that is higher, for as long as this node runs, whichever
 	// node leads.
 	HoldVersion bool
 	// RemovedDirs is a pattern, as for filepath.Glob, that matches the former data directories of removed

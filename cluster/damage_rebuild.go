@@ -94,10 +94,10 @@ func (w *damageWatch) run() {
 	}
 }
 
-// others returns the other members whose releases compare states.
+// others returns the other members.
 func (w *damageWatch) others() (ids []string) {
 	for _, r := range w.n.machine.View().Nodes() {
-		if r.ID != w.n.id && r.Version >= fsm.VersionHistory {
+		if r.ID != w.n.id {
 			ids = append(ids, r.ID)
 		}
 	}

@@ -53,11 +53,14 @@ func (c *Config) SetGoodbye(d time.Duration)         { c.hooks.goodbye = d }
 func (c *Config) SetVersions(oldest, newest uint32)     { c.hooks.versions = testVersions(oldest, newest) }
 func (c *JoinConfig) SetVersions(oldest, newest uint32) { c.versions = testVersions(oldest, newest) }
 
-// OtherVersions reports whether SetVersions was called.
+// SetBuildVersions keeps this build's versions, but makes the kit found the cluster at version 1.
+func (c *Config) SetBuildVersions() { c.hooks.versions = buildVersions }
+
+// OtherVersions reports whether SetVersions or SetBuildVersions was called.
 func (c *Config) OtherVersions() bool { return c.hooks.versions.newest > 0 }
 
 func testVersions(oldest, newest uint32) versions {
-	return versions{oldest, newest, func(cmd fsm.Command) uint32 {
+	return versions{oldest, newest, oldest, func(cmd fsm.Command) uint32 {
 		if cmd.Type == fsm.TypeCreateAlias {
 			return 2
 		}

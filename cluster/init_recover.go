@@ -109,6 +109,9 @@ func Recover(ctx context.Context, cfg RecoverConfig) (*InitResult, error) {
 	if err := errors.Join(err, n.store.Close()); err != nil {
 		return nil, err
 	}
+	if cfg.HoldVersion && n.clusterVersion() < fsm.FloorVersion {
+		n.log.Warn(HoldFloorNotice)
+	}
 	node, recovered := cfg.Node, n.machine.Snapshot().Position()
 	node.DataDir = dir.path(dirRecovering)
 	out, err := InitRestored(ctx, RestoredConfig{

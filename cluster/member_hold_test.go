@@ -1,12 +1,17 @@
 package cluster_test
 
 import (
+	"bytes"
+	"log/slog"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/test/kit/testtext"
 )
 
 // One member holds the version as a follower, while it is down, and as the leader.
@@ -60,5 +65,22 @@ func TestOneMemberHoldsTheVersion(t *testing.T) {
 		}
 		c.ready()
 		c.wantNotGated(id)
+	})
+}
+
+func TestHoldKeepsNoVersionBelowTheFloor(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		log := new(testtext.Buffer)
+		c := newCluster(t, 3, all(shortIntervals, stableLeader, func(_ int, cfg *cluster.Config) {
+			cfg.SetBuildVersions()
+			cfg.HoldVersion = true
+			cfg.Logger = slog.New(slog.NewTextHandler(log, nil))
+		}))
+		c.ready()
+		until(t, "the notice", func() bool { return bytes.Contains(log.Bytes(), []byte(cluster.HoldFloorNotice)) })
+		time.Sleep(5 * time.Second)
+		if got := c.reconcile(); got != fsm.FloorVersion {
+			t.Errorf("cluster version %d, want %d", got, fsm.FloorVersion)
+		}
 	})
 }

@@ -13,11 +13,12 @@ import (
 // command needs.
 type versions struct {
 	oldest, newest uint32
+	floor          uint32 // the lowest that a hold keeps
 	since          func(fsm.Command) uint32
 }
 
 // buildVersions are the versions that this build supports.
-var buildVersions = versions{fsm.OldestVersion, fsm.NewestVersion, fsm.Command.Since}
+var buildVersions = versions{fsm.OldestVersion, fsm.NewestVersion, fsm.FloorVersion, fsm.Command.Since}
 
 func (n *Node) versions() *versions { return &n.cfg.hooks.versions }
 
@@ -30,11 +31,14 @@ func (n *Node) clusterVersion() uint32 {
 	return 0
 }
 
+// HoldFloorNotice is for an operator whose hold has not kept the cluster's version.
+var HoldFloorNotice = fmt.Sprintf("a hold never keeps the cluster version below %d, so releases that lack that version cannot run this cluster", fsm.FloorVersion)
+
 // acceptedVersion returns the highest cluster version that this node agrees to. A node that holds
 // the version reports the current one, like an old release, so leaders of every release respect it.
 func (n *Node) acceptedVersion() uint32 {
 	if n.cfg.HoldVersion {
-		return max(n.clusterVersion(), n.versions().oldest)
+		return max(n.clusterVersion(), n.versions().floor)
 	}
 	return n.versions().newest
 }
@@ -76,13 +80,17 @@ func (l *leadership) raiseVersion(ctx context.Context, config map[string]bool) (
 		common = min(common, uint32(m.Last.Version))
 		heard++
 	}
-	if heard != len(config)-1 || common <= l.n.clusterVersion() {
+	current := l.n.clusterVersion()
+	if heard != len(config)-1 || common <= current {
 		return false, nil
 	}
 	if _, err := l.n.proposeInternal(ctx, &fsm.VersionBump{Version: common}, nil); err != nil {
 		return false, fmt.Errorf("raising the cluster version to %d: %w", common, err)
 	}
 	l.n.log.Info("every member supports the cluster version", "version", common)
+	if v := l.n.versions(); current < v.floor && common >= v.floor && common < v.newest {
+		l.n.log.Warn(HoldFloorNotice)
+	}
 	return true, nil
 }
 

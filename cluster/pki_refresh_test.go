@@ -120,24 +120,6 @@ func TestPeersAreStoredAfterARefresh(t *testing.T) {
 	})
 }
 
-// Earlier releases reject unknown fields, and treat every list as current.
-func TestRefreshOfAnEarlierRelease(t *testing.T) {
-	simulate(t, func(t *testing.T) {
-		b := newBubble(t, 3, 1)
-		lead := b.leader()
-		asks, answers := (lead+1)%3, (lead+2)%3
-		if code, members, err := b.node(asks).AskAsEarlierRelease(t.Context(), clusterAddr(answers)); code != "" || members != 3 || err != nil {
-			t.Errorf("with a leader: %q, %d members, %v", code, members, err)
-		}
-		b.isolate(lead)
-		b.net.Cut(between(asks, answers, true, true, []string{trust.ProtocolRaft})...)
-		time.Sleep(3 * time.Second)
-		if code, members, err := b.node(asks).AskAsEarlierRelease(t.Context(), clusterAddr(answers)); code == "" || members != 0 || err != nil {
-			t.Errorf("without a leader: %q, %d members, %v", code, members, err)
-		}
-	})
-}
-
 // issue returns credentials for a new key, and their certificate.
 func issue(t *testing.T, ca *trust.Authority, nodeID string) (*trust.Credentials, []byte) {
 	t.Helper()

@@ -1,7 +1,6 @@
 package cluster_test
 
 import (
-	"fmt"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -29,32 +28,26 @@ func (c commitCounter) AppendEntries(id raft.ServerID, to raft.ServerAddress, r 
 }
 
 // Raft's CommitTimeout is an hour. Without commit announcements, a member would not apply the last
-// write until then. They are separate messages only before cluster version 9.
+// write until then. Heartbeats carry them, so they cost no separate messages.
 func TestMembersLearnOfCommitsAtOnce(t *testing.T) {
-	t.Parallel()
-	for version, separate := range map[uint32]bool{8: true, 9: false} {
-		t.Run(fmt.Sprint("version ", version), func(t *testing.T) {
-			simulate(t, func(t *testing.T) {
-				var net inmemNetwork
-				var count atomic.Int64
-				c := newCluster(t, 3, all(stableLeader, func(_ int, cfg *cluster.Config) {
-					cfg.SetVersions(1, version)
-					cfg.SetTune(func(r *raft.Config) { r.CommitTimeout = time.Hour })
-					cfg.Host.RaftTransport = func(id string) peernet.RaftTransport { return commitCounter{net.transport(id), &count} }
-				}))
-				until(t, "the cluster version", func() bool { return c.reconcile() == version })
-				c.wantWritesApplied(1)
-				count.Store(0)
-				for range 20 {
-					c.wantWritesApplied(1)
-					time.Sleep(10 * time.Millisecond) // a pending retry would announce two commits at once
-				}
-				if got := count.Load(); (got >= 2*20) != separate {
-					t.Errorf("%d separate announcements for 20 writes", got)
-				}
-			})
-		})
-	}
+	simulate(t, func(t *testing.T) {
+		var net inmemNetwork
+		var count atomic.Int64
+		c := newCluster(t, 3, all(stableLeader, func(_ int, cfg *cluster.Config) {
+			cfg.SetTune(func(r *raft.Config) { r.CommitTimeout = time.Hour })
+			cfg.Host.RaftTransport = func(id string) peernet.RaftTransport { return commitCounter{net.transport(id), &count} }
+		}))
+		c.ready()
+		c.wantWritesApplied(1)
+		count.Store(0)
+		for range 20 {
+			c.wantWritesApplied(1)
+			time.Sleep(10 * time.Millisecond) // a pending retry would announce two commits at once
+		}
+		if got := count.Load(); got >= 2*20 {
+			t.Errorf("%d separate announcements for 20 writes", got)
+		}
+	})
 }
 
 func (c *testCluster) wantWritesApplied(writes int) {

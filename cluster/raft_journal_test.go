@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/cluster"
 	"github.com/kmsd/kmsd/test/kit/memnet"
 )
 
@@ -38,19 +37,10 @@ func (c *testCluster) crashWithJournal(t *testing.T, i int) (keyID string) {
 	return keyID
 }
 
-func TestJournalWaitsForTheClusterVersion(t *testing.T) {
+func TestJournalChangesTheFormat(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		newest := uint32(8)
-		c := newCluster(t, 1, func(_ int, cfg *cluster.Config) { cfg.SetVersions(1, newest) })
+		c := newCluster(t, 1, shortIntervals)
 		c.ready()
-		until(t, "version 8", func() bool { return c.nodes[0].Status().ClusterVersion == 8 })
-		time.Sleep(2 * time.Second)
-		if _, err := os.Stat(c.journalPath(0)); err == nil || c.refusesRelease8(0) {
-			t.Error("release 8 cannot use the directory at cluster version 8")
-		}
-		c.stop(0)
-		newest = 9
-		c.start(0)
 		until(t, "the journal", c.nodes[0].HasJournal)
 		if !c.refusesRelease8(0) {
 			t.Error("release 8 would run without the journal's entries")
@@ -65,17 +55,19 @@ func TestJournalWaitsForTheClusterVersion(t *testing.T) {
 // A failed rename reports a system error without a path, like a failed sync of raft.db, but loses nothing.
 func TestUnwritableFormatIsNoStateLoss(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		newest := []uint32{9, 8, 9}
-		c := newCluster(t, 3, func(i int, cfg *cluster.Config) { cfg.SetVersions(1, newest[i]) })
+		c := newCluster(t, 3, shortIntervals)
 		c.ready()
+		for i := range c.nodes {
+			c.stop(i)
+		}
+		c.start(0) // it starts its journal only once it has a leader
 		remove(t, c.dirs[0], "node.json")
 		if err := os.Mkdir(filepath.Join(c.dirs[0], "node.json"), 0o700); err != nil {
 			t.Fatal(err)
 		}
-		c.stop(1)
-		newest[1] = 9
 		c.start(1)
-		until(t, "version 9", func() bool { return c.nodes[0].Status().ClusterVersion >= 9 })
+		c.start(2)
+		c.ready()
 		time.Sleep(time.Second)
 		if _, err := c.nodes[0].FatalError(); err != nil || c.nodes[0].HasJournal() {
 			t.Fatalf("want a running node without a journal, got the error %v", err)

@@ -9,8 +9,7 @@ import (
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
-// ErrNoRecords is returned by AskRecords when the member's release does not support the request.
-var ErrNoRecords = errors.New("the member's release does not serve audit records to other members")
+var errNoRecords = errors.New("the member has refused the request for audit records")
 
 // recordsTimeout bounds a request for audit records. The request is a long poll: the member replies
 // once it has records.
@@ -34,7 +33,7 @@ func (n *Node) AskRecords(ctx context.Context, member string, request []byte) ([
 	case status == statusUnavailable:
 		return nil, awstypes.ErrUnavailable
 	}
-	return nil, ErrNoRecords
+	return nil, errNoRecords
 }
 
 // OtherMembers returns the IDs of the other members, sorted, as this node knows them.

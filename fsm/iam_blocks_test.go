@@ -67,17 +67,10 @@ func TestRollbackListsBlocksAndSignOn(t *testing.T) {
 	}
 }
 
-// Members of the previous release have neither table.
-func TestHeldVersionNamesNoNewTable(t *testing.T) {
+func TestBlocksAreNotStagedBelowTheirVersion(t *testing.T) {
 	t.Parallel()
 	d := started(t, nil)
 	d.ok(fsm.VersionBump{Version: fsm.VersionPeople - 1})
-	v := d.View()
-	v.SubjectBlock(account, blockIssuer, "ada")
-	v.SignOn()
-	if reads := v.Reads(); len(reads) > 0 {
-		t.Errorf("the read set is %v", reads)
-	}
 	newer := started(t, nil)
 	newer.ok(blockOf("ada"))
 	if d.do(fsm.StageState{Restore: restoreID, Records: slices.Collect(newer.Snapshot().Parts())[0]}).Err == nil {

@@ -372,7 +372,7 @@ func TestLargestRecordIsRestored(t *testing.T) {
 	d.ok(fsm.DeleteSAMLProvider{Account: account, Name: "large"})
 	parts := uint32(0)
 	for records := range backup.Parts() {
-		if size := len(fsm.EncodeRecords(records)); size > 64<<10 {
+		if size := len(fsm.EncodeRecords(records)); size > 208<<10 {
 			t.Errorf("part %d has %d bytes", parts, size)
 		}
 		part := fsm.StageState{Restore: restoreID, Part: parts, Records: records}

@@ -120,7 +120,7 @@ func TestRestoredValuesAfterARollback(t *testing.T) {
 	d.wantPrinted("the secret", "4 [{AWSCURRENT new} {AWSPREVIOUS v1}]", len(d.versionIDs(region, "db")), d.secret(region, "db").Stages)
 }
 
-func TestLargePartsHoldThreeFullValues(t *testing.T) {
+func TestPartsHoldThreeFullValues(t *testing.T) {
 	t.Parallel()
 	d := started(t, nil)
 	for i := range 30 {
@@ -128,7 +128,7 @@ func TestLargePartsHoldThreeFullValues(t *testing.T) {
 		c.Version.Ciphertext = make([]byte, 65<<10)
 		d.ok(c)
 	}
-	if n := len(slices.Collect(d.Snapshot().LargeParts())); n > 11 {
+	if n := len(slices.Collect(d.Snapshot().Parts())); n > 11 {
 		t.Errorf("30 values take %d commands", n)
 	}
 }

@@ -153,6 +153,7 @@ func (n adminNode) addClusterStatus(ctx context.Context, out *admin.GetStatusRes
 		}
 	}
 	addHolders(out, list.Members)
+	addFloorWarnings(out, list.Members)
 	n.addMembersWarnings(out, list.Members)
 	warn(out, n.copyLagWarnings(list.Members)...)
 	out.Quorum = &list.Quorum

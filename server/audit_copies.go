@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -20,8 +19,7 @@ func (n *Server) openCopies(registry prometheus.Registerer) (err error) {
 		Dir:    n.cfg.AuditDir,
 		Self:   n.cluster.ID(),
 		Others: n.cluster.OtherMembers,
-		Ask:    n.fetchRecords,
-		Blocks: n.copiesUseBlocks,
+		Ask:    n.cluster.AskRecords,
 		Topics: map[string]func(context.Context, []byte) ([]byte, error){
 			indexTopic:     n.answerIndex,
 			usageTopic:     n.answerUsage,
@@ -38,13 +36,6 @@ func (n *Server) openCopies(registry prometheus.Registerer) (err error) {
 	return err
 }
 
-// blocksSince is the first cluster version in which audit logs are copied as compressed blocks.
-const blocksSince = 9
-
-func (n *Server) copiesUseBlocks() bool {
-	return n.cluster.State().View().ClusterVersion() >= blocksSince
-}
-
 // auditCopies reports how far the other members' logs have been copied. It omits the copies of
 // records that the original log has lost.
 func (n *Server) auditCopies() (out []cluster.LogCopy) {
@@ -55,13 +46,4 @@ func (n *Server) auditCopies() (out []cluster.LogCopy) {
 		}
 	}
 	return out
-}
-
-// fetchRecords sends a request for audit records to another member.
-func (n *Server) fetchRecords(ctx context.Context, member string, request []byte) ([]byte, error) {
-	response, err := n.cluster.AskRecords(ctx, member, request)
-	if errors.Is(err, cluster.ErrNoRecords) {
-		err = nodelogs.ErrUnknown
-	}
-	return response, err
 }

@@ -96,7 +96,7 @@ func (n *Server) watchUnbacked(ctx context.Context) {
 func (n *Server) targetLacksChanges() bool {
 	state := n.cluster.State()
 	meta := state.View().Meta()
-	if meta == nil || meta.ClusterVersion < fsm.VersionBackupCoverage {
+	if meta == nil {
 		return false
 	}
 	marks := meta.Coverage()
@@ -132,16 +132,12 @@ func (n *Server) reportUnbacked(meta *fsm.Cluster, out *admin.GetStatusResponse)
 			warn(out, w)
 		}
 	}
-	if meta.ClusterVersion >= fsm.VersionBackupCoverage {
-		if lastBackupIsUncounted(meta) && anywhere.nonEmpty() {
-			out.Unbacked = nil
-			warn(out, uncountedWarnings(&n.cfg.Backups, target, anywhere, offNodes, n.cfg.now())...)
-			return
-		}
-		out.OnlyOnNodes = &offNodes.KeyCount
-	} else if meta.LastBackup > 0 {
-		return // the state does not record where backups are stored, or what manual ones contain
+	if lastBackupIsUncounted(meta) && anywhere.nonEmpty() {
+		out.Unbacked = nil
+		warn(out, uncountedWarnings(&n.cfg.Backups, target, anywhere, offNodes, n.cfg.now())...)
+		return
 	}
+	out.OnlyOnNodes = &offNodes.KeyCount
 	warn(out, coverageWarnings(&n.cfg.Backups, target, anywhere, offNodes, n.cfg.now())...)
 }
 

@@ -79,7 +79,7 @@ func (r *backupRound) otherTime(ownClock time.Time) time.Time {
 	if ownClock.After(latest) {
 		latest = ownClock.UTC()
 	}
-	if latest.Sub(r.now) < maxBackupClockSkew || r.state.View().ClusterVersion() < fsm.VersionClockJumps {
+	if latest.Sub(r.now) < maxBackupClockSkew {
 		return time.Time{}
 	}
 	return latest
@@ -205,9 +205,6 @@ func heldByBackups(destroyed *fsm.Erasure, meta *fsm.Cluster, every time.Duratio
 	newest := meta.KeptBackup
 	if destroyed == nil || newest == nil {
 		return nil
-	}
-	if meta.ClusterVersion < fsm.VersionClockJumps { // nodes do not know of each other's regular backups
-		return &admin.DestroyedInBackups{}
 	}
 	if meta.BackupFiles().OwnKey != "" { // the last backup that counted does not expire
 		return &admin.DestroyedInBackups{}

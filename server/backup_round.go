@@ -42,7 +42,7 @@ type roundResult struct {
 // backUp makes a regular backup if this node is the leader and one is due, or else an extra one if
 // requested. It then removes expired backups.
 func (n adminNode) backUp(ctx context.Context, leads, extra bool, checks *backupChecks) (result roundResult, err error) {
-	if n.cluster.State().View().Meta() == nil {
+	if n.cluster.State().View().ClusterVersion() < fsm.FloorVersion { // it could not record which backups to keep
 		return result, nil
 	}
 	target := n.cfg.Backups.Inspect(n.cfg.DataDir)
@@ -143,18 +143,16 @@ func (n adminNode) writeBackup(ctx context.Context, r *backupRound, b backupEntr
 	}
 	mark := fsm.BackupMark{Made: r.now.UnixMilli(), Index: r.state.Index()}
 	made := fsm.RecordCoverage{Backup: mark, Keep: r.cfg.Keep.Milliseconds(), OffNodes: offNodes}
-	if b.isRegular() && r.state.View().ClusterVersion() >= fsm.VersionClockJumps {
+	if b.isRegular() {
 		made.RegularBy = r.node
 	}
-	if r.state.View().ClusterVersion() >= fsm.VersionCheckedBackups {
-		made.File = fsm.BackupFile{Node: r.node, Name: r.names.name(b), Size: int64(written.size)}
-		keyID := f.KeyID()
-		if keyID == "" { // a store may name a bucket's default key only to readers
-			keyID, _ = r.store.KeyID(ctx, made.File.Name) // backupWatch asks again
-		}
-		made.OwnKey = ownKey(n.cluster.State(), keyID)
-		planRetention(r.state, b.isRegular(), &made)
+	made.File = fsm.BackupFile{Node: r.node, Name: r.names.name(b), Size: int64(written.size)}
+	keyID := f.KeyID()
+	if keyID == "" { // a store may name a bucket's default key only to readers
+		keyID, _ = r.store.KeyID(ctx, made.File.Name) // backupWatch asks again
 	}
+	made.OwnKey = ownKey(n.cluster.State(), keyID)
+	planRetention(r.state, b.isRegular(), &made)
 	n.reportBackup(made)
 	return written.size, nil
 }

@@ -224,23 +224,6 @@ func TestBackupDirInsideDataDir(t *testing.T) {
 	})
 }
 
-// A cluster of version 5 cannot record what a manual backup contains, so no backup could clear a
-// warning. It therefore warns only if there has never been a backup.
-func TestUnbackedAtVersion5(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		n := startBackupNode(t, "")
-		n.createKey()
-		for lastBackup, warnings := range map[int64]int{0: 1, 1: 0} {
-			var s admin.GetStatusResponse
-			n.reportUnbacked(&fsm.Cluster{ClusterVersion: 5, LastBackup: lastBackup}, &s)
-			if s.Unbacked.Keys != 1 || s.OnlyOnNodes != nil || len(s.Warnings) != warnings {
-				t.Errorf("with the last backup at %d: %+v, %+v, %q", lastBackup, s.Unbacked, s.OnlyOnNodes, s.Warnings)
-			}
-		}
-	})
-}
-
 // An extra backup from before a restore, or from before the node's disk was rolled back, may have
 // keys that its successors lack. It neither replaces them nor is replaced.
 func TestExtraBackupsOfAnotherHistory(t *testing.T) {

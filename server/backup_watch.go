@@ -165,7 +165,7 @@ func (w *backupWatch) discount(ctx context.Context, n *Server, name string, caus
 
 // needsReplacement reports whether the leader must make a backup even if nothing has changed.
 func (w *backupWatch) needsReplacement(meta *fsm.Cluster) bool {
-	if meta == nil || meta.ClusterVersion < fsm.VersionCheckedBackups {
+	if meta == nil {
 		return false
 	}
 	if meta.Files == nil {

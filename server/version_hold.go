@@ -6,26 +6,13 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/server/doctor"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// featuresSince lists what operators gain with each cluster version.
+// featuresSince lists what operators gain with each cluster version above fsm.FloorVersion.
 var featuresSince = map[uint32][]string{
-	2: {"retry deduplication per credential"},
-	3: {"backups"},
-	4: {"node names", "root key and CA rotation"},
-	5: {"federation", "custom and external key stores"},
-	6: {"kmsd restore of a whole cluster", "tracking which keys are in no backup", "extra backups of new keys"},
-	7: {"Secrets Manager", "Parameter Store", "console sign-in links", "storage quotas"},
-	8: {"KMIP"},
-	9: {"compressed copies of audit logs", "faster writes"},
-	10: {"protection from clock jumps", "restoring single secrets, parameters and KMIP objects", "key policy resets",
-		"promoting replica secrets whose policy denies by Region", "rotating managed keys", "purging closed accounts"},
-	11: {"sites and non-voters", "stale reads", "kmsd recover --take-over", "the console's managed policies"},
-	12: {"a fence that outlives the node that took over", "protection from restored and copied disks"},
-	13: {"checks that backups still restore", "keeping the last backup of a deleted value", "remembering restored keys and values",
-		"resource policies in a full cluster", "rotating a chosen field of a secret", "kmsd sso setup", "blocking subjects", "naming the person in chained sessions"},
 	14: {"retiring key material", "the authors of secrets' versions"},
 }
 
@@ -39,7 +26,7 @@ func waitingFeatures(s *cluster.Status) (features []string) {
 
 // holdsVersion reports whether this node keeps the cluster from a version that it supports.
 func (n *Server) holdsVersion(s *cluster.Status) bool {
-	return n.cfg.HoldVersion && s.ClusterVersion > 0 && s.ClusterVersion < s.Supports
+	return n.cfg.HoldVersion && s.ClusterVersion >= fsm.FloorVersion && s.ClusterVersion < s.Supports
 }
 
 // addHolders lists the members that hold the cluster version. A node that does not hold it warns
@@ -58,4 +45,20 @@ func addHolders(out *admin.GetStatusResponse, members []admin.Member) {
 func holdWarning(version uint32, holders string) warning {
 	return doctor.WarnVersionHeld.New(fmt.Sprintf("cluster version %d is held by %s: to release it, after which you cannot roll back, "+
 		"restart every node that has KMSD_CLUSTER_HOLD_VERSION (cluster.hold-version) without it", version, holders))
+}
+
+// addFloorWarnings names the members that keep the cluster below fsm.FloorVersion.
+func addFloorWarnings(out *admin.GetStatusResponse, members []admin.Member) {
+	if out.ClusterVersion == 0 || out.ClusterVersion >= fsm.FloorVersion {
+		return
+	}
+	for _, m := range members {
+		if m.MemberID == out.NodeID || (m.Healthy && m.Version >= fsm.FloorVersion) {
+			continue
+		}
+		text := fmt.Sprintf("%s keeps the cluster at version %d, and writes and automatic backups need version %d: "+
+			"start it with this release, or remove it", cmp.Or(m.Name, m.MemberID), out.ClusterVersion, fsm.FloorVersion)
+		fix := doctor.FixRemovePeer(m.MemberID) + " # if it is gone for good"
+		warn(out, withFix(doctor.WarnVersionTooOld.About(m.MemberID, text), fix))
+	}
 }

@@ -10,7 +10,7 @@ import (
 
 func TestEveryClusterVersionNamesItsFeatures(t *testing.T) {
 	t.Parallel()
-	for v := fsm.OldestVersion; v < fsm.NewestVersion; v++ {
+	for v := fsm.FloorVersion; v < fsm.NewestVersion; v++ {
 		if got := waitingFeatures(&cluster.Status{ClusterVersion: v, Supports: v + 1}); len(got) == 0 {
 			t.Errorf("featuresSince lacks cluster version %d", v+1)
 		}
@@ -19,9 +19,9 @@ func TestEveryClusterVersionNamesItsFeatures(t *testing.T) {
 
 func TestWaitingFeatures(t *testing.T) {
 	t.Parallel()
-	for version, want := range map[uint32]bool{0: false, 5: true, 6: true, 7: false} {
-		got := waitingFeatures(&cluster.Status{ClusterVersion: version, Supports: 7})
-		if slices.Contains(got, "Secrets Manager") != want || !want && len(got) > 0 {
+	for version, want := range map[uint32]bool{0: false, 5: true, 13: true, 14: false} {
+		got := waitingFeatures(&cluster.Status{ClusterVersion: version, Supports: 14})
+		if slices.Contains(got, "retiring key material") != want || !want && len(got) > 0 {
 			t.Errorf("at cluster version %d, these wait: %q", version, got)
 		}
 	}

@@ -64,6 +64,9 @@ func (s *Service) do(ctx context.Context, c *Call, view *fsm.View) ([]byte, erro
 		return nil, s.clientError(c, err)
 	case err != nil:
 		return nil, s.refuse(ctx, r, err)
+	case op.Write && view != nil && view.ClusterVersion() < fsm.FloorVersion:
+		op.params(in, &r.Record.RequestParameters)
+		return nil, s.refuse(ctx, r, errBelowFloor)
 	case op.Public:
 		return s.readPublic(ctx, r, in)
 	case r.isStale() && !r.allowsStale():
@@ -89,6 +92,13 @@ var errDryRun = &awstypes.Error{Code: awstypes.CodeDryRun, Message: "The request
 var errUpgrading = &awstypes.Error{
 	Code:    awstypes.CodeServiceUnavailable,
 	Message: "The cluster is being upgraded. The request can be served when every node runs the new release. Nothing was done.",
+}
+
+// errBelowFloor refuses writes below fsm.FloorVersion, because handlers do not fit their commands to such a cluster.
+var errBelowFloor = &awstypes.Error{
+	Code: awstypes.CodeServiceUnavailable,
+	Message: "The cluster is being upgraded, and its version is too old for writes. " +
+		"An operator must upgrade or remove the members that kmsd status names. Nothing was done.",
 }
 
 // checkCustody refuses a custody call that this node accepts only at its admin socket.
@@ -203,9 +213,6 @@ func (s *Service) forwardWrite(ctx context.Context, r *Request, in any) ([]byte,
 	s.pools.spare.noteOtherCall()
 	r.sentKey = s.requestKey(r.Call, r.op)
 	reply, err := s.forward(ctx, r.Call)
-	if err == nil && r.op.Operator != "" && reply.Message != noticesWritten {
-		s.notifyForOldLeader(ctx, r, in, reply.Body)
-	}
 	var answered *awstypes.Error
 	if err == nil || errors.As(err, &answered) {
 		return reply.Body, err

@@ -60,7 +60,7 @@ type Token struct {
 	StandsIn bool `cbor:"19,keyasint,omitempty"`
 	// Stale is awstypes.Session.Stale.
 	Stale bool `cbor:"22,keyasint,omitempty"`
-	// Person is awstypes.Principal.Person, from cluster version fsm.VersionPeople on.
+	// Person is awstypes.Principal.Person.
 	Person *awstypes.Person `cbor:"23,keyasint,omitempty"`
 	// LiftedBlock is the Serial of the person's last block before the sign-in, or 0.
 	LiftedBlock uint64 `cbor:"24,keyasint,omitempty"`

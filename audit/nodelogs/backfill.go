@@ -23,9 +23,10 @@ const (
 	backfillMark = ".past-"
 	// recent is how far back a new copy of a member's log begins.
 	recent = time.Hour
-	// backfillPause is the pause after each maxBatch bytes of backfill. It limits the rate to 8 MB
+	// backfillPause is the pause after each backfillStep bytes of backfill. It limits the rate to 8 MB
 	// a second.
 	backfillPause = 16 * time.Millisecond
+	backfillStep  = 128 << 10
 	// backfillPoll is how often the node looks for backfill copies that are incomplete.
 	backfillPoll = 2 * time.Second
 )
@@ -116,7 +117,7 @@ func (l *Logs) copyBetween(ctx context.Context, member, log, name string, after,
 		if lines, skipped = before(lines, end), (store.Mark{}); len(lines) == 0 { // the member has deleted the lines that follow
 			return true, err
 		}
-		pause = backfillPause * time.Duration(max(1, len(lines)/maxBatch))
+		pause = backfillPause * time.Duration(max(1, len(lines)/backfillStep))
 		if err := l.appendAfterGap(ctx, name, r, lines); err != nil {
 			return errors.Is(err, store.ErrOtherLog), err // the member has lost them
 		}

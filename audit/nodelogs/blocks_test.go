@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
@@ -16,23 +15,10 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
-	"github.com/kmsd/kmsd/audit/nodelogs"
 	"github.com/kmsd/kmsd/audit/store"
 )
 
 func (n *node) copyOf(of *node) string { return filepath.Join(n.dir, "nodes", of.id) }
-
-// wantFormats checks the extensions of the files of a copy, in order.
-func (n *node) wantFormats(t *testing.T, of *node, want string) {
-	t.Helper()
-	paths, _ := filepath.Glob(filepath.Join(n.copyOf(of), "audit-*")) // the pattern is valid
-	for i := range paths {
-		paths[i] = filepath.Ext(paths[i])
-	}
-	if got := strings.Join(paths, " "); got != want {
-		t.Errorf("the copy has the files %q, want %q", got, want)
-	}
-}
 
 // load writes records at a rate per second, for a time.
 func (n *node) load(t *testing.T, rate int, d time.Duration) {
@@ -42,35 +28,6 @@ func (n *node) load(t *testing.T, rate int, d time.Duration) {
 		n.write(t, slices.Repeat([]string{"A"}, rate/int(time.Second/step))...)
 		<-time.After(step)
 	}
-}
-
-// Before cluster version 9 nothing new is sent or written. Afterward the same copy continues in blocks.
-func TestUpgradeToBlocks(t *testing.T) {
-	dirs := []string{t.TempDir(), t.TempDir()}
-	runOnce(t, func(t *testing.T, c *cluster) {
-		c.version8.Store(true)
-		c.intercept = func(question, answer []byte) []byte {
-			_, err := store.ParseBlock(answer)
-			if c.version8.Load() && (err == nil || bytes.Contains(question, []byte("blocks")) || bytes.Contains(question, []byte("topic"))) {
-				t.Errorf("%s was sent, and answered with %q", question, answer)
-			}
-			return answer
-		}
-		a, b := c.start("a", dirs[0], "b"), c.start("b", dirs[1], "a")
-		a.write(t, "A1")
-		<-time.After(time.Second)
-		if _, err := b.copies.Call(t.Context(), a.id, "echo", nil); !errors.Is(err, nodelogs.ErrUnknown) {
-			t.Errorf("Call: %v", err)
-		}
-		b.wantFormats(t, a, ".jsonl")
-		c.version8.Store(false)
-		for _, name := range []string{"A2", "A3"} { // the first one answers a request of version 8
-			a.write(t, name)
-			<-time.After(time.Second)
-		}
-		b.wantCopy(t, a.id, "A1 A2 A3")
-		b.wantFormats(t, a, ".jsonl .zst")
-	})
 }
 
 func TestCall(t *testing.T) {
@@ -279,4 +236,16 @@ func TestGoldenRequests(t *testing.T) {
 			t.Errorf("the topic's response is %q, %v", answer, err)
 		}
 	})
+}
+
+// wantFormats checks the extensions of the files of a copy, in order.
+func (n *node) wantFormats(t *testing.T, of *node, want string) {
+	t.Helper()
+	paths, _ := filepath.Glob(filepath.Join(n.copyOf(of), "audit-*")) // the pattern is valid
+	for i := range paths {
+		paths[i] = filepath.Ext(paths[i])
+	}
+	if got := strings.Join(paths, " "); got != want {
+		t.Errorf("the copy has the files %q, want %q", got, want)
+	}
 }

@@ -1,5 +1,7 @@
 package nodelogs
 
+import "github.com/kmsd/kmsd/audit/store"
+
 // ReadAll reads the node's own log as for the other members, without pauses, and returns how many
 // bytes go to each.
 func (l *Logs) ReadAll() (sent int, err error) {
@@ -13,6 +15,6 @@ func (l *Logs) ReadAll() (sent int, err error) {
 		if err != nil || len(lines) == 0 {
 			return sent, err
 		}
-		sent += len(l.compress(&request{Blocks: true}, lines))
+		sent += len(store.MakeBlock(lines).Bytes())
 	}
 }

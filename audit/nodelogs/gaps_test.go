@@ -108,11 +108,12 @@ func TestBackfillPassesDamage(t *testing.T) {
 
 func TestOnlyCopyIsDamaged(t *testing.T) {
 	runOnce(t, func(t *testing.T, c *cluster) {
-		c.version8.Store(true)
-		a, b := c.start("a", t.TempDir()), c.start("b", t.TempDir(), "a")
+		a, dir := c.start("a", t.TempDir()), t.TempDir()
 		a.write(t, "A1", "A2", "A3", "A4")
-		<-time.After(time.Second)
 		c.stop(a)
+		a.copyPlainly(t, dir)
+		b := c.start("b", dir, "a")
+		<-time.After(time.Second)
 		flipBit(t, filepath.Join(b.dir, "nodes", a.id), "A2", 3, 1)
 		late := c.start("c", t.TempDir(), "b")
 		<-time.After(time.Minute)

@@ -37,7 +37,6 @@ type cluster struct {
 	// fileBytes is where the nodes' logs begin the next file; 0 for the default.
 	fileBytes int64
 	keep      store.Retention // of the copies
-	version8  atomic.Bool     // the cluster does not use blocks yet
 	frozen    atomic.Bool     // all records get the same time
 	alone     atomic.Bool     // every node has removed the others
 	// intercept, if set, sees every response and may replace it.
@@ -52,7 +51,7 @@ type node struct {
 	copies  *nodelogs.Logs
 	end     context.CancelFunc
 	ended   chan struct{}
-	old     bool // its release does not support the requests; guarded by the cluster's mu
+	refuses bool // it refuses requests; guarded by the cluster's mu
 }
 
 // id returns the ID of a node that a test calls by a letter.
@@ -66,7 +65,7 @@ func (c *cluster) now() time.Time { return time.Now().Add(time.Duration(c.ahead.
 func (c *cluster) ask(ctx context.Context, member string, question []byte) ([]byte, error) {
 	c.mu.Lock()
 	n := c.nodes[member]
-	isOld := n != nil && n.old
+	refuses := n != nil && n.refuses
 	c.mu.Unlock()
 	switch {
 	case member == id("d"): // hangs
@@ -74,8 +73,8 @@ func (c *cluster) ask(ctx context.Context, member string, question []byte) ([]by
 		return nil, context.Cause(ctx)
 	case n == nil:
 		return nil, errDown
-	case isOld:
-		return nil, nodelogs.ErrUnknown
+	case refuses:
+		return nil, errors.New("refused")
 	}
 	answer, err := n.copies.Answer(ctx, question)
 	if err == nil && c.intercept != nil {
@@ -109,7 +108,7 @@ func (c *cluster) start(name, dir string, members ...string) *node {
 	room := func(string) volume.Room { return volume.Room{Free: (100 - c.used.Load()) << 30, Size: 4 << 40} }
 	n.copies, err = nodelogs.Open(nodelogs.Config{
 		Own: n.log, Dir: dir, Self: n.id, Others: current, Ask: c.ask, OwnEvent: event, Retention: c.keep,
-		Now: c.now, Logger: cmp.Or(c.logger, slog.New(slog.DiscardHandler)), Room: room, Blocks: func() bool { return !c.version8.Load() },
+		Now: c.now, Logger: cmp.Or(c.logger, slog.New(slog.DiscardHandler)), Room: room,
 		Topics: map[string]func(context.Context, []byte) ([]byte, error){"echo": echo},
 	})
 	if err != nil {
@@ -140,17 +139,25 @@ func (c *cluster) stop(n *node) {
 	}
 }
 
-// run runs a test with lines and with blocks. dirs are the empty directories of three nodes.
+// run is runOnce with the empty directories of three nodes.
 func run(t *testing.T, test func(t *testing.T, c *cluster, dirs []string)) {
-	t.Parallel()
-	for _, format := range []string{"lines", "blocks"} {
-		t.Run(format, func(t *testing.T) {
-			dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
-			runOnce(t, func(t *testing.T, c *cluster) {
-				c.version8.Store(format == "lines")
-				test(t, c, dirs)
-			})
-		})
+	dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
+	runOnce(t, func(t *testing.T, c *cluster) { test(t, c, dirs) })
+}
+
+// copyPlainly gives the node in dir an uncompressed copy of n's log, as releases before cluster version 9 kept them.
+func (n *node) copyPlainly(t *testing.T, dir string) {
+	t.Helper()
+	lines, err := os.ReadFile(oneFile(t, n.dir))
+	if err != nil {
+		t.Fatal(err)
+	}
+	m, err := store.OpenMirror(store.Config{Dir: filepath.Join(dir, "nodes", n.id), Now: n.c.now})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(m.Append(t.Context(), lines), m.Close()); err != nil {
+		t.Fatal(err)
 	}
 }
 
@@ -327,17 +334,15 @@ func TestRecordsOfNodesThatAreGone(t *testing.T) {
 func TestCopyOfAFormerMemberExpiresWithItsNewestFile(t *testing.T) {
 	dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
 	runOnce(t, func(t *testing.T, c *cluster) {
-		c.version8.Store(true)
-		a, b, behind := c.start("a", dirs[0]), c.start("b", dirs[1], "a"), c.start("c", dirs[2], "a")
+		a, b := c.start("a", dirs[0]), c.start("b", dirs[1], "a")
 		a.write(t, "A1")
 		<-time.After(time.Second)
-		c.stop(behind)
+		a.copyPlainly(t, dirs[2]) // the blocks that follow go into a new file
 		a.write(t, "A2")
 		<-time.After(time.Second)
 		c.stop(a)
 		c.stop(b)
-		c.version8.Store(false) // blocks go into a new file
-		behind = c.start("c", dirs[2], "b")
+		behind := c.start("c", dirs[2], "b")
 		<-time.After(time.Minute)
 		older := oneFile(t, filepath.Join(behind.dir, "nodes", a.id))
 
@@ -500,24 +505,24 @@ func keepLines(t *testing.T, path string, n int) {
 	}
 }
 
-// A member with an earlier release, or one that hangs, costs the others nothing.
+// A member that refuses requests, or one that hangs, costs the others nothing.
 func TestMembersWithoutAnswers(t *testing.T) {
 	run(t, func(t *testing.T, c *cluster, dirs []string) {
-		a, b, old := c.start("a", dirs[0], "b", "c", "d"), c.start("b", dirs[1], "a", "c", "d"), c.start("c", dirs[2])
+		a, b, refusing := c.start("a", dirs[0], "b", "c", "d"), c.start("b", dirs[1], "a", "c", "d"), c.start("c", dirs[2])
 		c.mu.Lock()
-		old.old = true
+		refusing.refuses = true
 		c.mu.Unlock()
-		old.write(t, "C1")
+		refusing.write(t, "C1")
 		for range 10 {
 			a.write(t, "A")
 			<-time.After(time.Second)
 			b.wantCopy(t, a.id, events(t, a.dir))
 		}
 		c.mu.Lock()
-		old.old = false // it was upgraded
+		refusing.refuses = false
 		c.mu.Unlock()
 		<-time.After(time.Minute)
-		a.wantCopy(t, old.id, "C1")
+		a.wantCopy(t, refusing.id, "C1")
 	})
 }
 

@@ -119,7 +119,7 @@ func (f *copyFollower) count(ctx context.Context) error {
 // mayAsk reports whether the copy's writer is a reachable member that supports spans.
 func (f *copyFollower) mayAsk() bool {
 	cfg := &f.c.cfg
-	return cfg.Ask != nil && f.source.part == "" && hasSpans(cfg.View()) && (cfg.Lags == nil || !cfg.Lags(f.log.Name))
+	return cfg.Ask != nil && f.source.part == "" && (cfg.Lags == nil || !cfg.Lags(f.log.Name))
 }
 
 // takeSpans requests spans up to the line head and adds them, after reading the lines before the

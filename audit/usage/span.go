@@ -12,9 +12,6 @@ import (
 	"github.com/kmsd/kmsd/audit/search"
 )
 
-// spansSince is the cluster version from which nodes exchange spans and store position.Sum.
-const spansSince = 9
-
 const (
 	// spanLines is the most lines that a span covers.
 	spanLines = 1024

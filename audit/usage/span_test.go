@@ -18,7 +18,6 @@ import (
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/audit/search"
 	"github.com/kmsd/kmsd/audit/usage"
-	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/test/kit/testkit"
 	"github.com/kmsd/kmsd/test/kit/testusage"
 )
@@ -222,23 +221,20 @@ func FuzzSpans(f *testing.F) {
 	})
 }
 
-// Before cluster version 9 a position is stored as release 8 stores it. Either is continued.
 func TestStoredPosition(t *testing.T) {
 	t.Parallel()
-	for _, version := range []uint32{8, fsm.NewestVersion} {
-		s, path := testkit.StartInVersion(t, version), filepath.Join(t.TempDir(), "usage.db")
-		c := testusage.Open(t, path, s.Machine.View, s.Now)
-		c.Add("a", line(1))
-		wantCounted(t, c, s, 1)
-		must(t, c.Close())
-		if got := storedPosition(t, path); !bytes.Equal(got, golden(t, fmt.Sprintf("position-%d.hex", min(version, 9)))) {
-			t.Errorf("version %d: got %x", version, got)
-		}
-		c = testusage.Open(t, path, s.Machine.View, s.Now)
-		c.Add("a", line(1))
-		must(t, c.AddSpans("a", goldenSpan(t)))
-		wantCounted(t, c, s, 5)
+	s, path := testkit.Start(t), filepath.Join(t.TempDir(), "usage.db")
+	c := testusage.Open(t, path, s.Machine.View, s.Now)
+	c.Add("a", line(1))
+	wantCounted(t, c, s, 1)
+	must(t, c.Close())
+	if got := storedPosition(t, path); !bytes.Equal(got, golden(t, "position-9.hex")) {
+		t.Errorf("got %x", got)
 	}
+	c = testusage.Open(t, path, s.Machine.View, s.Now)
+	c.Add("a", line(1))
+	must(t, c.AddSpans("a", goldenSpan(t)))
+	wantCounted(t, c, s, 5)
 }
 
 func storedPosition(t *testing.T, path string) (value []byte) {

@@ -118,11 +118,6 @@ func (c *Counter) nextBatch() *batch {
 	if c.saving == nil && c.now.changed {
 		c.saving, c.now = c.now, newBatch()
 		c.saving.logs, c.saving.history = c.logs.clone(), c.history
-		if !hasSpans(c.cfg.View()) {
-			for _, p := range c.saving.logs {
-				p.Sum = 0
-			}
-		}
 	}
 	return c.saving
 }

@@ -62,7 +62,7 @@ type Cluster struct {
 	Advertise string   `env:"ADVERTISE" placeholder:"HOST:PORT" help:"The address at which other members reach this node's cluster port. A DNS name is resolved again for each connection. Required if the listen address has no specific host."`
 	Peers     []string `env:"PEERS" placeholder:"HOST:PORT" help:"Cluster addresses to try while this node has no contact with a leader. They are needed if no member is at its previous address, for example after all IP addresses have changed. A node that responds must authenticate as a member."`
 
-	HoldVersion bool `env:"HOLD_VERSION" help:"Keep the cluster version from advancing after an upgrade, so that you can still roll back. It holds while any member has this setting, and also applies to kmsd init --from-backup and kmsd recover. Prefer the environment variable, because a release refuses flags and keys that it does not know."`
+	HoldVersion bool `env:"HOLD_VERSION" help:"Keep the cluster version from advancing after an upgrade, so that you can still roll back. It never keeps the version below 13. It holds while any member has this setting, and also applies to kmsd init --from-backup and kmsd recover. Prefer the environment variable, because a release refuses flags and keys that it does not know."`
 }
 
 // API configures the port for clients.

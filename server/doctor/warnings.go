@@ -46,6 +46,7 @@ var (
 	WarnNotErased      = kind("not-erased", Node, Warning, "destroyed secrets may still be on the disk", ShowLog)
 	WarnRootRotation   = kind("root-key-rotation", Node, Warning, "the rotation of the root key waits for a member", fixMember)
 	WarnVersionHeld    = kind("version-held", Node, Warning, "the cluster version is held", fixHold)
+	WarnVersionTooOld  = kind("version-too-old", Cluster, Failed, "a member keeps the cluster at a version that is too old for writes", ShowMembers)
 	WarnPaused         = kind("paused", Node, Warning, "scheduled tasks are paused after a restore", "kmsd resume")
 )
 

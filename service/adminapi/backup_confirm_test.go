@@ -22,23 +22,21 @@ func (confirmingMember) ExportWithReceipt(w io.Writer, _ *fsm.Snapshot) error {
 
 func (confirmingMember) ConfirmBackup(context.Context, *fsm.Snapshot, string, bool) error { return nil }
 
-func TestConfirmationNeedsClusterVersion(t *testing.T) {
+func TestBackupToConfirmHasAReceipt(t *testing.T) {
 	t.Parallel()
-	for version, want := range map[uint32]string{fsm.VersionCheckedBackups - 1: "backup", fsm.VersionCheckedBackups: "receipt"} {
-		s := testkit.StartInVersion(t, version)
-		s.Service = s.NewServiceWith(func(c *service.Config) {
-			c.Operations = adminapi.Operations(adminapi.Config{Node: confirmingMember{s.Member}})
-		})
-		call := &service.Call{Service: "kmsd", Operation: "GetBackup", Body: []byte(`{"confirm":true}`), Region: "us-east-1", Principal: awstypes.LocalOperator(uid), RequestID: service.NewUUID()}
-		if _, err := s.Service.OpenLocal(t.Context()).Do(t.Context(), call); err != nil {
-			t.Fatal(err)
-		}
-		var got strings.Builder
-		if err := call.Stream(&got); err != nil || got.String() != want {
-			t.Errorf("version %d: got %q, %v; want %q", version, &got, err, want)
-		}
-		a := s.Local(t, uid, "ConfirmBackup", `{"receipt":"r"}`)
-		wantOK(t, a)
-		wantSame(t, s.Record(t, a)["requestParameters"], parse(t, `{"receipt":"r"}`))
+	s := testkit.Start(t)
+	s.Service = s.NewServiceWith(func(c *service.Config) {
+		c.Operations = adminapi.Operations(adminapi.Config{Node: confirmingMember{s.Member}})
+	})
+	call := &service.Call{Service: "kmsd", Operation: "GetBackup", Body: []byte(`{"confirm":true}`), Region: "us-east-1", Principal: awstypes.LocalOperator(uid), RequestID: service.NewUUID()}
+	if _, err := s.Service.OpenLocal(t.Context()).Do(t.Context(), call); err != nil {
+		t.Fatal(err)
 	}
+	var got strings.Builder
+	if err := call.Stream(&got); err != nil || got.String() != "receipt" {
+		t.Errorf("got %q, %v", &got, err)
+	}
+	a := s.Local(t, uid, "ConfirmBackup", `{"receipt":"r"}`)
+	wantOK(t, a)
+	wantSame(t, s.Record(t, a)["requestParameters"], parse(t, `{"receipt":"r"}`))
 }

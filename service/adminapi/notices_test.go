@@ -151,27 +151,6 @@ func TestRestoreKeyIsRecordedInTheKeysRegion(t *testing.T) {
 	wantSame(t, []any{last["eventName"], last["awsRegion"]}, []any{"RestoreKey", testkit.Region})
 }
 
-// During an upgrade, a restore leaves no list of changes in the state. Every account is told that it happened.
-func TestNoticeOfRestoreDuringUpgrade(t *testing.T) {
-	t.Parallel()
-	s := testkit.Start(t)
-	view := s.Machine.View()
-	root, _ := view.AccessKey(testkit.AccessKey)
-	genesis := fsm.Genesis{
-		ClusterID: testkit.ClusterID, ClusterVersion: fsm.VersionCheckedRestores - 1, OperatorAccount: testkit.Account,
-		Keyring: []fsm.KeyringTerm{{Term: 1, Wrapped: view.Keyring()[0].Wrapped}}, AccessKeys: []fsm.AccessKey{*root},
-		Accounts: []fsm.Account{{ID: testkit.Account, Status: fsm.StatusActive}, {ID: testkit.OtherAccount, Status: fsm.StatusActive}},
-	}
-	genesis.AccessKeys[0].ModIndex = 0
-	s.Machine = fsm.New()
-	s.Apply(t, genesis)
-	parts, _ := stage(t, s, s.Machine.Snapshot(), s.Keyring)
-	wantOK(t, s.Admin(t, testkit.Root, "RestoreBackup", fmt.Sprintf(`{"restore":%q,"parts":%d,"seen":%d}`, testkit.OtherMemberID, parts, s.Machine.Index())))
-	if got := recordsFor(t, s, testkit.OtherAccount); len(got) != 1 || got[0]["eventName"] != "RestoreBackup" {
-		t.Errorf("got %v", got)
-	}
-}
-
 // A restore ends the sessions of all accounts, also of those in which it changes nothing.
 func TestRestoreIsVisibleToEveryAccount(t *testing.T) {
 	t.Parallel()

@@ -117,6 +117,12 @@ func TestResetWaitsForTheUpgrade(t *testing.T) {
 	body := keyBody(testkit.ARN(s.NewKey(t)))
 	wantRefusalCode(t, old.Admin(t, testkit.Root, "AgreeToResetKeyPolicy", body), awstypes.CodeServiceUnavailable)
 	wantOK(t, s.Admin(t, testkit.Root, "AgreeToResetKeyPolicy", body))
-	_, a := stage(t, old, s.Machine.Snapshot(), old.Keyring)
-	wantRefusal(t, a, awstypes.CodeConflict, "A part of the backup cannot be read.")
+	part := fsm.StageState{Restore: [16]byte{1}, Records: slices.Collect(s.Machine.Snapshot().Parts())[0]}
+	cmd, err := fsm.NewCommand(fsm.ReqKey{}, fsm.Meta{}, part)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := old.Machine.Apply(old.Machine.Index()+1, cmd); got.Err == nil || got.Err.Message != "A part of the backup cannot be read." {
+		t.Errorf("staging a backup with an agreement: got %+v", got)
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/crypto"
+	"github.com/kmsd/kmsd/crypto/chunkseal"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/service/adminapi"
 	"github.com/kmsd/kmsd/test/kit/testkit"
@@ -19,7 +20,7 @@ const foreignBackup = "This cluster cannot decrypt the backup's secrets: restore
 func stage(t *testing.T, s *testkit.Solo, state *fsm.Snapshot, keyring *crypto.Keyring) (parts int, a testkit.Answer) {
 	t.Helper()
 	for records := range state.Parts() {
-		sealed, err := keyring.Seal(adminapi.PartPurpose, adminapi.PartID(testkit.OtherMemberID, parts), fsm.EncodeRecords(records))
+		sealed, err := chunkseal.Seal(keyring, adminapi.PartPurpose, adminapi.PartID(testkit.OtherMemberID, parts), fsm.EncodeRecords(records))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -80,7 +81,7 @@ func TestStageBackupRefusals(t *testing.T) {
 	wantRefusal(t, a, "ConflictException", foreignBackup)
 
 	seal := func(part int, text string) string {
-		sealed, err := s.Keyring.Seal(adminapi.PartPurpose, adminapi.PartID(testkit.OtherMemberID, part), []byte(text))
+		sealed, err := chunkseal.Seal(s.Keyring, adminapi.PartPurpose, adminapi.PartID(testkit.OtherMemberID, part), []byte(text))
 		if err != nil {
 			t.Fatal(err)
 		}

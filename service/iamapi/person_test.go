@@ -256,32 +256,6 @@ func TestRoleSessionsEndOnlyWithPeople(t *testing.T) {
 	}
 }
 
-func TestSessionsFromBeforeTheUpgrade(t *testing.T) {
-	t.Parallel()
-	f := trustIssuer(t)
-	provider, _ := f.Machine.View().OpenIDProvider(testkit.Account, f.issuer.Name)
-	f.Solo = testkit.StartInVersion(t, fsm.VersionPeople-1)
-	f.Apply(t, fsm.CreateOpenIDProvider{Provider: fsm.OpenIDProvider{
-		Account: provider.Account, URL: provider.URL, ClientIDs: provider.ClientIDs, Thumbprints: provider.Thumbprints,
-	}})
-	f.addRoles(t)
-	ada := f.signIn(t, adaClaims)
-	before := chainToFar(t, f.Solo, ada)
-	if personOf(t, f.Solo, before) != nil || personOf(t, f.Solo, ada).Email != "" {
-		t.Error("a token has a field that older nodes refuse")
-	}
-	if a := f.Admin(t, testkit.Root, "BlockSubject", adaBody); !strings.Contains(fmt.Sprint(a.Refusal, a.Err), "being upgraded") {
-		t.Errorf("got %v, %v", a.Refusal, a.Err)
-	}
-	f.Apply(t, fsm.VersionBump{Version: fsm.VersionPeople})
-	after := chainToFar(t, f.Solo, ada)
-	mustAdmin(t, f.Solo, testkit.Root, "BlockSubject", adaBody)
-	wantValid(t, f.Solo, false, ada, after)
-	wantValid(t, f.Solo, true, before)
-	mustAdmin(t, f.Solo, testkit.Root, "RevokeSessions", "")
-	wantValid(t, f.Solo, false, before)
-}
-
 func TestListOwnTeams(t *testing.T) {
 	t.Parallel()
 	f := withPeople(t)

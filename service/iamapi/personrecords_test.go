@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
-	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/test/kit/testkit"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -109,52 +108,45 @@ func TestSearchesFindOnlyTheVerifiedPerson(t *testing.T) {
 
 func TestSearchesFindAUsersSessions(t *testing.T) {
 	t.Parallel()
-	for _, version := range []uint32{fsm.VersionPeople - 1, fsm.VersionPeople} {
-		s, all := testkit.StartInVersion(t, version), allow(`"*"`, "*", "")
-		bob, id := s.NewUser(t, testkit.Account, "/staff/bob", all)
-		namesake, _ := s.NewUser(t, testkit.Account, id, all)
-		s.MustAs(t, namesake, "ListAliases", "{}")
-		next := role(t, s, testkit.Account, "next", trusting(testkit.Account, ""), all).ARN()
-		s.Raw(t, testkit.Root, "ssm", "PutParameter", `{"Name":"p","Value":"v","Type":"String"}`)
-		first := sessionFrom(t, s, bob, "AssumeRole", "RoleArn", next, "RoleSessionName", "one")
-		s.Raw(t, first, "ssm", "GetParameter", `{"Name":"p"}`)
-		s.NewKeyOf(t, sessionFrom(t, s, first, "AssumeRole", "RoleArn", next, "RoleSessionName", "two"))
-		s.MustAs(t, sessionFrom(t, s, bob, "GetFederationToken", "Name", "three", "Policy", all), "ListKeys", "{}")
+	s, all := testkit.Start(t), allow(`"*"`, "*", "")
+	bob, id := s.NewUser(t, testkit.Account, "/staff/bob", all)
+	namesake, _ := s.NewUser(t, testkit.Account, id, all)
+	s.MustAs(t, namesake, "ListAliases", "{}")
+	next := role(t, s, testkit.Account, "next", trusting(testkit.Account, ""), all).ARN()
+	s.Raw(t, testkit.Root, "ssm", "PutParameter", `{"Name":"p","Value":"v","Type":"String"}`)
+	first := sessionFrom(t, s, bob, "AssumeRole", "RoleArn", next, "RoleSessionName", "one")
+	s.Raw(t, first, "ssm", "GetParameter", `{"Name":"p"}`)
+	s.NewKeyOf(t, sessionFrom(t, s, first, "AssumeRole", "RoleArn", next, "RoleSessionName", "two"))
+	s.MustAs(t, sessionFrom(t, s, bob, "GetFederationToken", "Name", "three", "Policy", all), "ListKeys", "{}")
 
-		want := "AssumeRole GetParameter AssumeRole CreateKey GetFederationToken ListKeys"
-		if version < fsm.VersionPeople {
-			want = "AssumeRole GetFederationToken ListKeys"
-		}
-		for _, name := range []string{"bob", id, "arn:aws:iam::" + testkit.Account + ":user/staff/bob"} {
-			wantSearch(t, s, testkit.Root, `"user":"`+name+`"`, want)
-		}
-		wantSearch(t, s, testkit.Root, `"principal":"bob"`, want)
-		wantSearch(t, s, testkit.Root, `"subject":"`+id+`"`, "")
-		page := adminResult[admin.SearchEventsResponse](t, s.Admin(t, testkit.Root, "SearchEvents", `{"valuesRead":true,"user":"bob"}`))
-		if len(page.ValuesRead.Values) != 1 || page.Incomplete != (version < fsm.VersionPeople) {
-			t.Errorf("version %d: got %+v", version, page.ValuesRead)
-		}
+	want := "AssumeRole GetParameter AssumeRole CreateKey GetFederationToken ListKeys"
+	for _, name := range []string{"bob", id, "arn:aws:iam::" + testkit.Account + ":user/staff/bob"} {
+		wantSearch(t, s, testkit.Root, `"user":"`+name+`"`, want)
+	}
+	wantSearch(t, s, testkit.Root, `"principal":"bob"`, want)
+	wantSearch(t, s, testkit.Root, `"subject":"`+id+`"`, "")
+	page := adminResult[admin.SearchEventsResponse](t, s.Admin(t, testkit.Root, "SearchEvents", `{"valuesRead":true,"user":"bob"}`))
+	if len(page.ValuesRead.Values) != 1 || page.Incomplete {
+		t.Errorf("got %+v", page.ValuesRead)
 	}
 }
 
-// A new leader writes a record from its replicated form, which earlier releases must be able to decode.
+// A new leader writes a record from its replicated form.
 func TestReplicatedRecordNamesThePerson(t *testing.T) {
 	t.Parallel()
-	for _, version := range []uint32{fsm.VersionPeople - 1, fsm.VersionPeople} {
-		s := testkit.StartInVersion(t, version)
-		f := trustIssuerIn(t, s)
-		role(t, s, testkit.Account, "/svc/App", f.trust(exchange, ""), allowKMS)
-		s.NewKeyOf(t, f.sessionWith(t, nil))
-		pending := s.Machine.View().PendingAudit(0, 10)
-		record, err := audit.DecodeRecord(pending[len(pending)-1].Record)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := string(record.AppendJSON(nil)); strings.Contains(got, subject) != (version == fsm.VersionPeople) {
-			t.Errorf("version %d: got %s", version, got)
-		}
-		wantSearch(t, s, testkit.Root, `"subject":"`+subject+`"`, "AssumeRoleWithWebIdentity CreateKey")
+	s := testkit.Start(t)
+	f := trustIssuerIn(t, s)
+	role(t, s, testkit.Account, "/svc/App", f.trust(exchange, ""), allowKMS)
+	s.NewKeyOf(t, f.sessionWith(t, nil))
+	pending := s.Machine.View().PendingAudit(0, 10)
+	record, err := audit.DecodeRecord(pending[len(pending)-1].Record)
+	if err != nil {
+		t.Fatal(err)
 	}
+	if got := string(record.AppendJSON(nil)); !strings.Contains(got, subject) {
+		t.Errorf("got %s", got)
+	}
+	wantSearch(t, s, testkit.Root, `"subject":"`+subject+`"`, "AssumeRoleWithWebIdentity CreateKey")
 }
 
 func TestExplanationsKnowTheRecordedSubject(t *testing.T) {

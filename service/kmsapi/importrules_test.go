@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/crypto"
-	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/test/kit/testkit"
 )
@@ -27,24 +26,6 @@ func TestImportEnablesDisabledKey(t *testing.T) {
 		wantMaterials(t, s, testkit.Region, key, want, "CURRENT IMPORTED")
 		wantMaterials(t, s, inOtherRegion.Region, key, "Disabled", "CURRENT IMPORTED")
 	}
-}
-
-// While the cluster has members of version 5, the import succeeds with a command that they know.
-func TestImportIntoDisabledKeyDuringUpgrade(t *testing.T) {
-	t.Parallel()
-	s := testkit.StartInVersion(t, 5)
-	s.Fault = func(cmd fsm.Command) error {
-		if cmd.Since() > 5 {
-			t.Errorf("command %d, version %d was proposed", cmd.Type, cmd.Version)
-		}
-		return nil
-	}
-	key := newKeyOf(t, s, imported)
-	body := wrapped(t, s, key, "RSAES_OAEP_SHA_256", "RSA_2048", generation(1))
-	s.Must(t, "ImportKeyMaterial", body)
-	s.Must(t, "DisableKey", obj{"KeyId": key})
-	s.Must(t, "ImportKeyMaterial", body)
-	wantMaterials(t, s, testkit.Region, key, "Disabled", "CURRENT IMPORTED")
 }
 
 func TestDeleteUnknownMaterial(t *testing.T) {

@@ -19,40 +19,38 @@ func wantSchedule(t *testing.T, s *testkit.Solo, region, key string, days int, n
 	}
 }
 
-// Enabling rotation again with the same period or none keeps the schedule, also during an upgrade and
+// Enabling rotation again with the same period or none keeps the schedule, also
 // after the primary has moved. Each call is recorded. Another period starts at the time of the call.
 func TestEnablingRotationAgain(t *testing.T) {
 	t.Parallel()
-	for _, version := range []uint32{5, fsm.NewestVersion} {
-		s := testkit.StartInVersion(t, version)
-		key := newPrimary(t, s, obj{"Description": "kept"})
-		replicate(t, s, key, inOtherRegion.Region)
-		none, ninety := obj{"KeyId": key}, obj{"KeyId": key, "RotationPeriodInDays": 90}
-		s.Must(t, "EnableKeyRotation", ninety)
-		next := s.Now().Add(90 * oneDay)
-		for _, body := range []obj{ninety, none} {
-			s.Advance(oneDay)
-			s.Lost = once(awstypes.ErrOutcomeUnknown)
-			wantOutcome(t, s.Call(t, testkit.Root, "EnableKeyRotation", body), success)
-			a := s.Call(t, testkit.Root, "EnableKeyRotation", body)
-			wantOutcome(t, a, success)
-			wantJSON(t, s.Record(t, a)["responseElements"], `{"keyId":"`+testkit.ARN(key)+`"}`)
-			wantSchedule(t, s, testkit.Region, key, 90, next)
-			wantSchedule(t, s, inOtherRegion.Region, key, 90, next)
-		}
-		if got := metadata(t, s, key)["Description"]; got != "kept" {
-			t.Errorf("the description is %q", got)
-		}
-		s.Must(t, "UpdatePrimaryRegion", obj{"KeyId": key, "PrimaryRegion": inOtherRegion.Region})
-		s.MustAs(t, inOtherRegion, "EnableKeyRotation", none)
+	s := testkit.Start(t)
+	key := newPrimary(t, s, obj{"Description": "kept"})
+	replicate(t, s, key, inOtherRegion.Region)
+	none, ninety := obj{"KeyId": key}, obj{"KeyId": key, "RotationPeriodInDays": 90}
+	s.Must(t, "EnableKeyRotation", ninety)
+	next := s.Now().Add(90 * oneDay)
+	for _, body := range []obj{ninety, none} {
+		s.Advance(oneDay)
+		s.Lost = once(awstypes.ErrOutcomeUnknown)
+		wantOutcome(t, s.Call(t, testkit.Root, "EnableKeyRotation", body), success)
+		a := s.Call(t, testkit.Root, "EnableKeyRotation", body)
+		wantOutcome(t, a, success)
+		wantJSON(t, s.Record(t, a)["responseElements"], `{"keyId":"`+testkit.ARN(key)+`"}`)
 		wantSchedule(t, s, testkit.Region, key, 90, next)
-
-		s.MustAs(t, inOtherRegion, "EnableKeyRotation", obj{"KeyId": key, "RotationPeriodInDays": 100})
-		wantSchedule(t, s, testkit.Region, key, 100, s.Now().Add(100*oneDay))
-		s.MustAs(t, inOtherRegion, "DisableKeyRotation", none)
-		s.MustAs(t, inOtherRegion, "EnableKeyRotation", none)
-		wantSchedule(t, s, testkit.Region, key, 365, s.Now().Add(365*oneDay))
+		wantSchedule(t, s, inOtherRegion.Region, key, 90, next)
 	}
+	if got := metadata(t, s, key)["Description"]; got != "kept" {
+		t.Errorf("the description is %q", got)
+	}
+	s.Must(t, "UpdatePrimaryRegion", obj{"KeyId": key, "PrimaryRegion": inOtherRegion.Region})
+	s.MustAs(t, inOtherRegion, "EnableKeyRotation", none)
+	wantSchedule(t, s, testkit.Region, key, 90, next)
+
+	s.MustAs(t, inOtherRegion, "EnableKeyRotation", obj{"KeyId": key, "RotationPeriodInDays": 100})
+	wantSchedule(t, s, testkit.Region, key, 100, s.Now().Add(100*oneDay))
+	s.MustAs(t, inOtherRegion, "DisableKeyRotation", none)
+	s.MustAs(t, inOtherRegion, "EnableKeyRotation", none)
+	wantSchedule(t, s, testkit.Region, key, 365, s.Now().Add(365*oneDay))
 }
 
 // A call that finds nothing to do is decided again if rotation is disabled before its command is applied.

@@ -41,24 +41,22 @@ func TestFailedReplicasCount(t *testing.T) {
 
 func TestAnotherAccountCannotUseUpTheReserve(t *testing.T) {
 	t.Parallel()
-	for version, want := range map[uint32]outcome{fsm.OwnReserves - 1: limitExceeded, fsm.OwnReserves: success} {
-		k := &kit{testkit.StartInVersion(t, version), t}
-		k.create("s")
-		k.ssm(success, root, "PutParameter", obj{"Name": "p", "Value": "v", "Type": "String", "Tier": "Advanced"})
-		for i := range 20 { // more than the reserve
-			k.want(success, testkit.Other, "CreateSecret", obj{"Name": fmt.Sprint("s", i), "SecretString": strings.Repeat("v", 64<<10)})
-		}
-		k.Apply(t, fsm.SetConfig{BytesPerCluster: new(uint64(1))})
-		denying := func(action string) string {
-			return policy(obj{"Effect": "Deny", "Principal": "*", "Action": action, "Resource": "*"})
-		}
-		onSecret := obj{"ResourcePolicy": denying("secretsmanager:GetSecretValue")}
-		k.want(want, root, "PutResourcePolicy", id("s", onSecret))
-		k.ssm(want, root, "PutResourcePolicy", obj{"ResourceArn": "arn:aws:ssm:us-east-1:111122223333:parameter/p", "Policy": denying("ssm:GetParameter")})
-		k.same(k.call(root, "GetSecretValue", id("s")).Refusal != nil, version == fsm.OwnReserves)
-		k.want(limitExceeded, root, "CreateSecret", obj{"Name": "more"})
-
-		k.Apply(t, fsm.SetConfig{BytesPerAccount: new(uint64(1))})
-		k.want(limitExceeded, testkit.Other, "PutResourcePolicy", id("s0", onSecret))
+	k := &kit{testkit.Start(t), t}
+	k.create("s")
+	k.ssm(success, root, "PutParameter", obj{"Name": "p", "Value": "v", "Type": "String", "Tier": "Advanced"})
+	for i := range 20 { // more than the reserve
+		k.want(success, testkit.Other, "CreateSecret", obj{"Name": fmt.Sprint("s", i), "SecretString": strings.Repeat("v", 64<<10)})
 	}
+	k.Apply(t, fsm.SetConfig{BytesPerCluster: new(uint64(1))})
+	denying := func(action string) string {
+		return policy(obj{"Effect": "Deny", "Principal": "*", "Action": action, "Resource": "*"})
+	}
+	onSecret := obj{"ResourcePolicy": denying("secretsmanager:GetSecretValue")}
+	k.want(success, root, "PutResourcePolicy", id("s", onSecret))
+	k.ssm(success, root, "PutResourcePolicy", obj{"ResourceArn": "arn:aws:ssm:us-east-1:111122223333:parameter/p", "Policy": denying("ssm:GetParameter")})
+	k.same(k.call(root, "GetSecretValue", id("s")).Refusal != nil, true)
+	k.want(limitExceeded, root, "CreateSecret", obj{"Name": "more"})
+
+	k.Apply(t, fsm.SetConfig{BytesPerAccount: new(uint64(1))})
+	k.want(limitExceeded, testkit.Other, "PutResourcePolicy", id("s0", onSecret))
 }

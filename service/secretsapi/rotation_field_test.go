@@ -4,8 +4,6 @@ import (
 	"regexp"
 	"testing"
 	"time"
-
-	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
 func TestBuiltInRotatesTheChosenField(t *testing.T) {
@@ -47,14 +45,6 @@ func TestPoliciesOnTheBuiltInCoverItsFields(t *testing.T) {
 	for _, malformed := range []string{":", ":%zz", "-2:token"} {
 		k.want(cannotInvoke, root, "RotateSecret", rotation("db", builtIn+malformed, 2))
 	}
-}
-
-func TestFieldRotationWaitsForTheUpgrade(t *testing.T) {
-	t.Parallel()
-	k := &kit{testkit.StartInVersion(t, 12), t}
-	k.create("db")
-	k.want(outcome{badRequest.code, "Rotating a chosen field needs cluster version 13."}, root, "RotateSecret", rotation("db", builtIn+":token", 2))
-	k.want(success, root, "RotateSecret", rotation("db", builtIn, 2))
 }
 
 func TestAbandonedRotationCannotStoreItsValue(t *testing.T) {

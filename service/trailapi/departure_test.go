@@ -1,6 +1,8 @@
 package trailapi_test
 
 import (
+	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/url"
@@ -12,6 +14,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/kmsd/kmsd/audit/search"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/test/kit/sweep"
@@ -236,12 +239,18 @@ func TestReportNamesTheOtherOwnersOfDeletedKeys(t *testing.T) {
 
 func TestReportNamesSessionsFromBeforeTheUpgrade(t *testing.T) {
 	t.Parallel()
-	s := &readSite{Solo: testkit.StartInVersion(t, fsm.VersionPeople-1), t: t}
+	s := &readSite{Solo: testkit.Start(t), t: t}
 	s.bob, _ = s.NewUser(t, testkit.Account, awstypes.PeoplePath+"bob", allowing(`"*"`))
 	role := s.NewIdentity(t, fsm.KindRole, testkit.Account, "chained")
 	s.SetTrust(t, role.ID, policyOf(`{"Effect":"Allow","Action":"sts:AssumeRole","Principal":{"AWS":"`+awstypes.RootARN(testkit.Account)+`"}}`))
 	a := s.Raw(t, s.bob, "sts", "AssumeRole", url.Values{"RoleArn": {role.ARN()}, "RoleSessionName": {"any"}}.Encode())
 	accessKey := s.Record(t, a)["responseElements"].(testkit.JSON)["credentials"].(testkit.JSON)["accessKeyId"].(string)
+	s.searchWith(func(ctx context.Context, q *search.Query, visit func(*search.Event)) (int64, error) {
+		return s.index().Scan(ctx, q, func(e *search.Event) {
+			e.Response = bytes.ReplaceAll(e.Response, []byte("kmsdNamesPerson"), []byte("other")) // as before cluster version 13
+			visit(e)
+		})
+	})
 	got := fmt.Sprint(s.report(testkit.Root).NotEnded)
 	for _, want := range []string{"assumed-role/chained/any", accessKey, "revoke-sessions"} {
 		if !strings.Contains(got, want) {

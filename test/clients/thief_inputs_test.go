@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/crypto"
+	"github.com/kmsd/kmsd/crypto/chunkseal"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service/adminapi"
@@ -88,7 +89,7 @@ var theftInputs = map[string]func(*theft) string{
 	},
 	"part": func(x *theft) string {
 		records := fsm.EncodeRecords([]fsm.StagedRecord{{}})
-		return base64.StdEncoding.EncodeToString(valueOf(x.ownKeyring().Seal(adminapi.PartPurpose, adminapi.PartID(x.vars["kms3"], 0), records)))
+		return base64.StdEncoding.EncodeToString(valueOf(chunkseal.Seal(x.ownKeyring(), adminapi.PartPurpose, adminapi.PartID(x.vars["kms3"], 0), records)))
 	},
 	"ownKey": func(x *theft) string {
 		return withoutBraces(valueOf(adminapi.SealKey(x.ownKeyring(), &fsm.BackupKey{Key: fsm.Key{

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kmsd/kmsd/crypto/chunkseal"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/service/adminapi"
 	"github.com/kmsd/kmsd/service/adminapi/valuerestore"
@@ -96,6 +97,6 @@ var inputs = map[string]func(*world) string{
 	},
 	"backup": func(w *world) string {
 		records := fsm.EncodeRecords(slices.Collect(w.Machine.Snapshot().Parts())[0])
-		return base64.StdEncoding.EncodeToString(must(w.Keyring.Seal(adminapi.PartPurpose, adminapi.PartID(testkit.OtherMemberID, 0), records)))
+		return base64.StdEncoding.EncodeToString(must(chunkseal.Seal(w.Keyring, adminapi.PartPurpose, adminapi.PartID(testkit.OtherMemberID, 0), records)))
 	},
 }

@@ -64,8 +64,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func newCluster(t *testing.T, version uint32, size int) *cluster {
-	c := &cluster{t: t, view: testkit.StartInVersion(t, version).Machine.View}
+func newCluster(t *testing.T, size int) *cluster {
+	c := &cluster{t: t, view: testkit.Start(t).Machine.View}
 	for range size {
 		c.join()
 	}
@@ -143,7 +143,6 @@ func (c *cluster) start(n *node) {
 			}
 			return slices.DeleteFunc(ids, func(id string) bool { return id == n.id })
 		},
-		Blocks: func() bool { return c.view().Meta().ClusterVersion >= 9 },
 		OwnEvent: func() *audit.Record {
 			return &audit.Record{EventID: "lost", Time: time.Now().UnixMilli(), RecipientAccount: testkit.Account}
 		},

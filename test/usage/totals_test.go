@@ -36,11 +36,11 @@ type workload struct {
 	uses   map[string]use  // of the records that are known to exist or to have expired, by event ID
 }
 
-func runWorkload(t *testing.T, seed uint64, version uint32, test func(*workload)) {
+func runWorkload(t *testing.T, seed uint64, test func(*workload)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(time.Date(2000, 1, 31, 23, 59, 45, 0, time.UTC)))
-		test(&workload{cluster: newCluster(t, version, 3), rng: rand.New(rand.NewPCG(seed, 0)), uses: map[string]use{}})
+		test(&workload{cluster: newCluster(t, 3), rng: rand.New(rand.NewPCG(seed, 0)), uses: map[string]use{}})
 	})
 }
 
@@ -195,7 +195,7 @@ func TestTotalsEqualRecords(t *testing.T) {
 	for i := range uint64(sweep.Size(1, 30)) {
 		seed := sweep.Seed(t) + i
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			runWorkload(t, seed, 9, func(w *workload) {
+			runWorkload(t, seed, func(w *workload) {
 				w.loseMessages(seed)
 				for range sweep.Size(10, 16) {
 					w.step()
@@ -221,7 +221,7 @@ func TestTotalsEqualRecords(t *testing.T) {
 // The lines that a node has lost were counted from its totals. Their successors have the same
 // numbers, and count as well.
 func TestOwnerLosesCountedLines(t *testing.T) {
-	runWorkload(t, 1, 9, func(w *workload) {
+	runWorkload(t, 1, func(w *workload) {
 		owner, restarted := w.members[0], w.members[1]
 		w.write(owner, spanLines+100)
 		time.Sleep(5 * time.Second)
@@ -242,13 +242,12 @@ func TestOwnerLosesCountedLines(t *testing.T) {
 // The answers are changed, which shows whether a node counts from them or from its copy.
 func TestTotalsAreUsedOnlyForBusyLogs(t *testing.T) {
 	for _, tt := range []struct {
-		name    string
-		version uint32
-		quiet   bool
-		moved   uint64
-	}{{"busy", 9, false, spanLines}, {"quiet", 9, true, 0}, {"version 8", 8, false, 0}} {
+		name  string
+		quiet bool
+		moved uint64
+	}{{"busy", false, spanLines}, {"quiet", true, 0}} {
 		t.Run(tt.name, func(t *testing.T) {
-			runWorkload(t, 1, tt.version, func(w *workload) {
+			runWorkload(t, 1, func(w *workload) {
 				const other = "999999999999"
 				w.quiet.Store(tt.quiet)
 				w.deliver.Store(new(func(answer []byte) ([]byte, error) { return replaceAccounts(answer, other), nil }))
@@ -281,7 +280,7 @@ func replaceAccounts(answer []byte, with string) []byte {
 
 // Saved totals include no record that a power failure of the whole cluster can lose.
 func TestAllNodesLosePower(t *testing.T) {
-	runWorkload(t, 1, 9, func(w *workload) {
+	runWorkload(t, 1, func(w *workload) {
 		w.write(w.members[0], 20)
 		time.Sleep(5 * time.Second)
 		w.reported(w.members[1])

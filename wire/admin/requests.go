@@ -87,7 +87,7 @@ type StageBackupRequest struct {
 	Part    *int   `json:"part"`    // from 0
 	// Records are fsm.EncodeRecords' bytes, sealed by the keyring of the backup, in base64.
 	Records []byte `json:"records"`
-	// Chunked is set if Records is a sequence of sealed chunks, which allows parts above 64 KiB.
+	// Chunked says that Records is a sequence of sealed chunks. It always is, but the previous release must be told.
 	Chunked *bool `json:"chunked,omitempty"`
 }
 

@@ -67,9 +67,8 @@ func TestAllowedTimestamp(t *testing.T) {
 
 func TestStamp(t *testing.T) {
 	const write, resume = false, true
-	current := State{RecordsJumps: true}
-	afterJumps := State{RecordsJumps: true, RecentJumps: day}
-	oldVersion := State{}
+	current := State{}
+	afterJumps := State{RecentJumps: day}
 	// The running time is noon, and asked and allowed are relative to it.
 	for _, tt := range []struct {
 		name           string
@@ -84,8 +83,6 @@ func TestStamp(t *testing.T) {
 		{"the largest that is followed", current, write, day, day, Stamp{Time: noon + day, RecordJump: true}},
 		{"a larger one affects only records", current, write, day + 1, day + 1, Stamp{Time: noon + day + 1, StateTime: noon}},
 		{"so does one small jump too many", afterJumps, write, hour, hour, Stamp{Time: noon + hour, StateTime: noon}},
-		{"an old version records no jump", oldVersion, write, day, day, Stamp{Time: noon + day}},
-		{"an old version lowers the timestamp", oldVersion, write, day + 1, day + 1, Stamp{Time: noon}},
 		{"an operator crosses a large jump", current, resume, 9 * day, 9 * day, Stamp{Time: noon + 9*day}},
 		{"but only as far as confirmed", current, resume, 9 * day, 8 * day, Stamp{Time: noon + 8*day}},
 		{"and not if a large jump would remain", current, resume, 9*day + 1, 8 * day, Stamp{Refused: true}},
@@ -107,12 +104,11 @@ func TestBehindWatch(t *testing.T) {
 		lasted           time.Duration
 		record, restarts bool
 	}{
-		{"behind for ten minutes", State{Time: later, RecordsJumps: true}, voter(0), long, true, false},
-		{"for less", State{Time: later, RecordsJumps: true}, voter(0), long - 1, false, false},
-		{"by only a day", State{Time: later - 1, RecordsJumps: true}, voter(0), long, false, true},
-		{"only the leader", State{Time: later, RecordsJumps: true}, voter(day), long, false, true},
-		{"already recorded", State{Time: later, RecordsJumps: true, WasBehind: true}, voter(0), long, false, false},
-		{"an old cluster version", State{Time: later}, voter(0), long, false, false},
+		{"behind for ten minutes", State{Time: later}, voter(0), long, true, false},
+		{"for less", State{Time: later}, voter(0), long - 1, false, false},
+		{"by only a day", State{Time: later - 1}, voter(0), long, false, true},
+		{"only the leader", State{Time: later}, voter(day), long, false, true},
+		{"already recorded", State{Time: later, WasBehind: true}, voter(0), long, false, false},
 	} {
 		w := BehindWatch{Since: boot - tt.lasted}
 		got := w.Observe(tt.state, sample(tt.other))

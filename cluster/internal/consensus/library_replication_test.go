@@ -43,18 +43,6 @@ func TestLibraryStarvesFollowerAfterRejection(t *testing.T) {
 	})
 }
 
-func TestLibraryAnnouncesCommitsLate(t *testing.T) {
-	compare(t, func(m *member) bool {
-		m.c.kill()
-		m.lead()
-		time.Sleep(10 * time.Millisecond)
-		if m.corrected {
-			m.node.SendCommit("b", m.CurrentTerm())
-		}
-		return m.b.commit.Load() < m.CommitIndex()
-	})
-}
-
 // The reply to the first request is lost, so the leader sends its entry again.
 func TestLibraryRejectsPreviousEntryInSnapshot(t *testing.T) {
 	compare(t, func(m *member) bool {

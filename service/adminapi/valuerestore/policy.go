@@ -7,7 +7,6 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/iam"
-	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
 )
 
@@ -81,9 +80,6 @@ func preparePolicy(view *fsm.View, kept *fsm.KeptValue) error {
 	switch {
 	case err != nil, len(text) > maxPolicy:
 		return errNotOfBackup
-	case text != "" && view.ClusterVersion() < fsm.VersionHistory:
-		return &awstypes.Error{Code: awstypes.CodeConflict, Message: "The resource policy has Deny statements, and restoring them needs " +
-			"cluster version 12: finish the upgrade first."}
 	case text != "" && kept.Parameter != nil:
 		kept.PolicyID = service.NewUUID()
 	}

@@ -81,7 +81,6 @@ func (a api) restore(_ context.Context, r *service.Request, in *admin.RestoreVal
 	if err := preparePolicy(r.View, kept); err != nil {
 		return nil, nil, err
 	}
-	kept.Last = kept.Last && r.View.ClusterVersion() >= fsm.VersionHistory
 	kept.FitAuthor(r.View.ClusterVersion())
 	out := new(admin.RestoreValueResponse)
 	if kept.KMIPObject != nil {

@@ -196,18 +196,6 @@ func TestOnlyDenialsAreRestored(t *testing.T) {
 	})
 }
 
-func TestDenialsNeedTheClusterVersion(t *testing.T) {
-	t.Parallel()
-	s := testkit.StartInVersion(t, fsm.VersionHistory-1)
-	k := &kit{s, t, "secretsmanager", s.NewKeyOf(t, testkit.Other)}
-	_, steps := k.lose()
-	step := steps[0]
-	step.Last, step.Policy = true, `{"Version":"2012-10-17","Statement":[{"Effect":"Deny","Principal":"*","Action":"*","Resource":"*"}]}`
-	k.restore(step, true, "cluster version 12")
-	step.Policy = ""
-	k.restore(step, true, "")
-}
-
 func TestAuthorsAreRestoredFromTheirClusterVersionOn(t *testing.T) {
 	t.Parallel()
 	s := testkit.StartInVersion(t, fsm.VersionSecretAuthors-1)

@@ -158,19 +158,18 @@ func TestFirstUseByABuiltInService(t *testing.T) {
 	wantCode(t, s.call(testkit.Other.In("eu-north-1"), "ssm", "Seal", sealRequest{}), awstypes.CodeAccessDenied)
 }
 
-func TestBuiltInServicesWaitForTheUpgrade(t *testing.T) {
+func TestWritesAreRefusedBelowTheFloor(t *testing.T) {
 	t.Parallel()
-	s := newSealer(t, testkit.StartInVersion(t, fsm.VersionSecretStorage-1))
-	wantCode(t, s.call(testkit.Root, "ssm", "Seal", sealRequest{}), awstypes.CodeServiceUnavailable)
-	s.wantOpen(testkit.Root, nil, awstypes.CodeServiceUnavailable)
-	wantCode(t, s.Call(t, testkit.Root, "DescribeKey", testkit.JSON{"KeyId": "alias/aws/ssm"}), awstypes.CodeNotFound)
-
-	s.NewUser(t, testkit.Account, "reader")
-	attach := "UserName=reader&PolicyArn=arn:aws:iam::aws:policy/SecretsManagerReadWrite"
-	wantCode(t, s.Raw(t, testkit.Root, "iam", "AttachUserPolicy", attach), awstypes.CodeNoSuchEntity)
-	s.Apply(t, fsm.VersionBump{Version: fsm.VersionSecretStorage})
-	wantCode(t, s.Raw(t, testkit.Root, "iam", "AttachUserPolicy", attach), "")
-	s.seal(testkit.Root, "")
+	s := testkit.StartInVersion(t, fsm.FloorVersion-1)
+	before := s.Machine.Index()
+	wantCode(t, s.Call(t, testkit.Root, "CreateKey", "{}"), awstypes.CodeServiceUnavailable)
+	if s.Machine.Index() != before {
+		t.Error("a command was applied")
+	}
+	s.Must(t, "ListKeys", "{}")
+	wantCode(t, s.Local(t, 0, "RemoveMember", `{"memberId":"`+testkit.OtherMemberID+`"}`), "")
+	s.Apply(t, fsm.VersionBump{Version: fsm.FloorVersion})
+	s.NewKey(t)
 }
 
 func TestSubcallsWithAnExternalKey(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
 	"github.com/kmsd/kmsd/crypto"
+	"github.com/kmsd/kmsd/crypto/chunkseal"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/server/backup"
 	"github.com/kmsd/kmsd/service/adminapi"
@@ -97,8 +98,8 @@ func (o *operator) tryRollback(c *adminclient.Client) error {
 // stage uploads a backup, and returns the number of its parts.
 func stage(c *adminclient.Client, b openedBackup, id string) (parts int, err error) {
 	for records := range b.state.Snapshot().Parts() {
-		sealed := must(b.keyring.Seal(adminapi.PartPurpose, adminapi.PartID(id, parts), fsm.EncodeRecords(records)))
-		if err := c.StageBackup(background, &admin.StageBackupRequest{Restore: id, Part: new(parts), Records: sealed}); err != nil {
+		sealed := must(chunkseal.Seal(b.keyring, adminapi.PartPurpose, adminapi.PartID(id, parts), fsm.EncodeRecords(records)))
+		if err := c.StageBackup(background, &admin.StageBackupRequest{Restore: id, Part: new(parts), Records: sealed, Chunked: new(true)}); err != nil {
 			return 0, err
 		}
 		parts++

@@ -9,10 +9,10 @@ import (
 
 func TestBackupOfNewerVersionIsRefused(t *testing.T) {
 	t.Parallel()
-	live := &backupfile.Backup{Header: backup.Header{ClusterVersion: 6}}
-	newer := &backupfile.Backup{Header: backup.Header{ClusterVersion: 7}}
+	live := &backupfile.Backup{Header: backup.Header{ClusterVersion: 13}}
+	newer := &backupfile.Backup{Header: backup.Header{ClusterVersion: 14}}
 	_, err := (&Restore{File: "newer.backup"}).prepare(t.Context(), nil, nil, nil, &adviser{live: live, source: &source{Backup: newer}})
-	const want = "newer.backup needs cluster version 7, but the cluster has version 6: upgrade every member first"
+	const want = "newer.backup needs cluster version 14, but the cluster has version 13: upgrade every member first"
 	if err == nil || err.Error() != want {
 		t.Errorf("got %v", err)
 	}

@@ -77,6 +77,7 @@ func TestKeptBackups(t *testing.T) {
 		decodeResult(t, runCLI(t, "init", "--json", "--config", n.config, "--from-backup", file, identity), &made)
 		c.Nodes = []archives.Node{{ID: made.NodeID, Data: n.data, Seal: filepath.Join(n.dir, "seal.key")}}
 		k := startKept(t, c)
+		k.awaitVersion(fsm.NewestVersion)
 		k.wantAnswers(c.Uses, false)
 		k.wantObjects()
 		k.wantAuthors()
@@ -91,9 +92,6 @@ func TestKeptBackupsRestore(t *testing.T) {
 	t.Parallel()
 	forKeptBackups(t, func(t *testing.T, name string) {
 		k := openKept(t, name, func(made time.Time) time.Time { return made.Add(time.Minute) })
-		until(t, "the newest cluster version", func() bool {
-			return k.Nodes[0].Cluster().Status().ClusterVersion == fsm.NewestVersion
-		})
 		k.undoRetirements()
 		k.disableKeys()
 		got := k.command(0, "restore", filepath.Join(k.kept.Dir, archives.BackupFile),

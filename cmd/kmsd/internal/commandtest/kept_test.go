@@ -28,12 +28,22 @@ type keptCluster struct {
 	sent   int // requests, including retries
 }
 
-// openKept opens all nodes of an archived cluster, at the virtual time that at returns.
+// openKept opens all nodes of an archived cluster, at the virtual time that at returns, and waits
+// until they have the newest cluster version.
 func openKept(t *testing.T, name string, at func(made time.Time) time.Time) *keptCluster {
 	t.Helper()
 	c := archives.Unpack(t, name)
 	time.Sleep(time.Until(at(c.Made)))
-	return startKept(t, c)
+	k := startKept(t, c)
+	k.awaitVersion(fsm.NewestVersion)
+	return k
+}
+
+func (k *keptCluster) awaitVersion(want uint32) {
+	k.t.Helper()
+	for _, n := range k.Nodes {
+		until(k.t, fmt.Sprint("cluster version ", want), func() bool { return n.Cluster().Status().ClusterVersion == want })
+	}
 }
 
 // startKept starts the nodes of an unpacked cluster in a synctest bubble.
@@ -228,7 +238,6 @@ func TestKeptTimeIsRepaired(t *testing.T) {
 	forArchives(t, []string{"6c52dfa-cluster"}, func(t *testing.T, name string) {
 		k := openKept(t, name, func(made time.Time) time.Time { return made.Add(-30 * time.Minute) })
 		member := k.Nodes[0].Cluster()
-		until(t, "the newest cluster version", func() bool { return member.Status().ClusterVersion == fsm.NewestVersion })
 		k.operate("repair-time", "DeleteKey")
 		if c := member.Clocks(); c.State.After(c.Wall) {
 			t.Errorf("after the repair: %+v", c)

@@ -97,8 +97,8 @@ func TestRestoreCommandsOverTheNetworkNeedTheRecoveryIdentity(t *testing.T) {
 func TestRestoreCallsNeedTheKeyringOfABackup(t *testing.T) {
 	sweep.Long(t)
 	for name, restore := range map[string]restoreCalls{
-		"key": sendKey, "value": sendValue, "rollback": sendRollback(false, false), "rollback in chunks": sendRollback(true, false),
-		"rollback that keeps newer": sendRollback(true, true),
+		"key": sendKey, "value": sendValue, "rollback": sendRollback(false),
+		"rollback that keeps newer": sendRollback(true),
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -164,17 +164,14 @@ func sendValue(n *custodyNode, client *adminclient.Client, b *backupfile.Backup)
 }
 
 // sendRollback asks for the rollback even if its part was refused.
-func sendRollback(chunked, keepNewer bool) restoreCalls {
+func sendRollback(keepNewer bool) restoreCalls {
 	return func(n *custodyNode, client *adminclient.Client, b *backupfile.Backup) error {
 		id := service.NewUUID()
 		records := fsm.EncodeRecords(slices.Collect(b.Machine.Snapshot().Parts())[0])
-		sealed, err := b.Keyring.Seal(adminapi.PartPurpose, adminapi.PartID(id, 0), records)
-		if chunked {
-			sealed, err = chunkseal.Seal(b.Keyring, adminapi.PartPurpose, adminapi.PartID(id, 0), records)
-		}
+		sealed, err := chunkseal.Seal(b.Keyring, adminapi.PartPurpose, adminapi.PartID(id, 0), records)
 		n.check(err)
 		return errors.Join(
-			client.StageBackup(n.t.Context(), &admin.StageBackupRequest{Restore: id, Part: new(0), Records: sealed, Chunked: &chunked}),
+			client.StageBackup(n.t.Context(), &admin.StageBackupRequest{Restore: id, Part: new(0), Records: sealed, Chunked: new(true)}),
 			client.RestoreBackup(n.t.Context(), &admin.RestoreBackupRequest{Restore: id, Parts: new(1), Seen: new(math.MaxInt32), KeepNewer: &keepNewer}),
 		)
 	}
