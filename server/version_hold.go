@@ -56,7 +56,7 @@ func addFloorWarnings(out *admin.GetStatusResponse, members []admin.Member) {
 		if m.MemberID == out.NodeID || (m.Healthy && m.Version >= fsm.FloorVersion) {
 			continue
 		}
-		text := fmt.Sprintf("%s keeps the cluster at version %d, and writes and automatic backups need version %d: "+
+		text := fmt.Sprintf("%s keeps the cluster at version %d, and writes, scheduled tasks and automatic backups need version %d: "+
 			"start it with this release, or remove it", cmp.Or(m.Name, m.MemberID), out.ClusterVersion, fsm.FloorVersion)
 		fix := doctor.FixRemovePeer(m.MemberID) + " # if it is gone for good"
 		warn(out, withFix(doctor.WarnVersionTooOld.About(m.MemberID, text), fix))

@@ -64,7 +64,7 @@ func (s *Service) do(ctx context.Context, c *Call, view *fsm.View) ([]byte, erro
 		return nil, s.clientError(c, err)
 	case err != nil:
 		return nil, s.refuse(ctx, r, err)
-	case op.Write && view != nil && view.ClusterVersion() < fsm.FloorVersion:
+	case op.Write && view != nil && isBelowFloor(view):
 		op.params(in, &r.Record.RequestParameters)
 		return nil, s.refuse(ctx, r, errBelowFloor)
 	case op.Public:
@@ -100,6 +100,8 @@ var errBelowFloor = &awstypes.Error{
 	Message: "The cluster is being upgraded, and its version is too old for writes. " +
 		"An operator must upgrade or remove the members that kmsd status names. Nothing was done.",
 }
+
+func isBelowFloor(view *fsm.View) bool { return view.ClusterVersion() < fsm.FloorVersion }
 
 // checkCustody refuses a custody call that this node accepts only at its admin socket.
 func (s *Service) checkCustody(ctx context.Context, r *Request, in any) error {
@@ -271,6 +273,9 @@ func (s *Service) write(ctx context.Context, r *Request, in any, place *turn) ([
 		return nil, 0, s.refuseWrite(ctx, r, err)
 	}
 	defer r.release()
+	if isBelowFloor(r.View) { // the sender may run an earlier release, or have had no View
+		return nil, 0, s.refuseWrite(ctx, r, errBelowFloor)
+	}
 	if err := s.admit(ctx, r, in); err != nil { // 4
 		return nil, 0, s.refuseWrite(ctx, r, err)
 	}

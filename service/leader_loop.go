@@ -25,13 +25,23 @@ const pruneInterval = time.Minute
 // terms.
 func (s *Service) Lead(ctx context.Context, opened uint64) {
 	var background sync.WaitGroup
-	background.Go(func() { s.whileUnfenced(ctx, s.runScheduler) })
-	background.Go(func() { s.whileUnfenced(ctx, s.runJobs) })
+	background.Go(func() { s.whileWritable(ctx, s.runScheduler) })
+	background.Go(func() { s.whileWritable(ctx, s.runJobs) })
 	s.maintainRecords(ctx, opened)
 	background.Wait() // not deferred, because that would block a panic
 }
 
-func (s *Service) whileUnfenced(ctx context.Context, work func(context.Context)) {
+// whileWritable runs work while the node is not fenced. It first waits for fsm.FloorVersion, below which
+// nobody could cancel a deletion, and no automatic backup would get the material of a rotation.
+func (s *Service) whileWritable(ctx context.Context, work func(context.Context)) {
+	for {
+		if view, err := s.cluster.View(ctx); err == nil && !isBelowFloor(view) {
+			break
+		}
+		if !sleep.For(ctx, taskRetryDelay) {
+			return
+		}
+	}
 	if s.unfenced == nil {
 		work(ctx)
 		return

@@ -393,3 +393,21 @@ func wantDeleted(t *testing.T, s *testkit.Solo, id string, at time.Time) {
 	wantSame(t, recs[0]["recipientAccountId"], any(testkit.Account))
 	wantSame(t, recs[0]["errorCode"], nil)
 }
+
+// Below the floor, CancelKeyDeletion is refused, so the deletion must wait too.
+func TestScheduledTasksWaitForTheFloor(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := testkit.StartInVersion(t, fsm.FloorVersion-1)
+		id := plainKeys(t, s, 1)[0]
+		scheduleDeletion(t, s, id)
+		defer runLeader(t, s, s.Service)()
+		advanceAndScan(s, 8*day)
+		wantSame(t, key(t, s, id).State, awstypes.PendingDeletion)
+		s.Apply(t, fsm.VersionBump{Version: fsm.FloorVersion})
+		advanceAndScan(s, 0)
+		if _, exists := s.Machine.View().Key(testkit.Region, id); exists {
+			t.Error("the key was not deleted at the floor")
+		}
+	})
+}

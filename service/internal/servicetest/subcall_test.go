@@ -1,12 +1,14 @@
 package servicetest_test
 
 import (
+	"context"
 	"errors"
 	"testing"
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/test/kit/fakeproxy"
 	"github.com/kmsd/kmsd/test/kit/testkit"
 )
@@ -163,6 +165,10 @@ func TestWritesAreRefusedBelowTheFloor(t *testing.T) {
 	s := testkit.StartInVersion(t, fsm.FloorVersion-1)
 	before := s.Machine.Index()
 	wantCode(t, s.Call(t, testkit.Root, "CreateKey", "{}"), awstypes.CodeServiceUnavailable)
+	wantCode(t, s.Call(t, testkit.Root, "DescribeKey", obj{"KeyId": "alias/aws/ssm"}), awstypes.CodeServiceUnavailable)
+	sender := testkit.Start(t) // forwards the write, as the previous release does
+	sender.Service = sender.NewServiceWith(func(c *service.Config) { c.Cluster = forwarder{sender, s} })
+	wantCode(t, sender.Call(t, testkit.Root, "CreateKey", "{}"), awstypes.CodeServiceUnavailable)
 	if s.Machine.Index() != before {
 		t.Error("a command was applied")
 	}
@@ -170,6 +176,18 @@ func TestWritesAreRefusedBelowTheFloor(t *testing.T) {
 	wantCode(t, s.Local(t, 0, "RemoveMember", `{"memberId":"`+testkit.OtherMemberID+`"}`), "")
 	s.Apply(t, fsm.VersionBump{Version: fsm.FloorVersion})
 	s.NewKey(t)
+	sender.NewKey(t)
+	s.Must(t, "DescribeKey", obj{"KeyId": "alias/aws/ssm"})
+}
+
+// A forwarder is a node whose leader is another Solo.
+type forwarder struct {
+	*testkit.Solo
+	leader *testkit.Solo
+}
+
+func (f forwarder) Forward(ctx context.Context, call []byte) ([]byte, error) {
+	return f.leader.Forward(ctx, call)
 }
 
 func TestSubcallsWithAnExternalKey(t *testing.T) {
