@@ -67,8 +67,8 @@ type Config struct {
 	Vouch func(ctx context.Context, a Applicant) (tokenID string, err error)
 	// Invalid, if set, counts the nodes whose join token or bearer token was refused.
 	Invalid *invalidcred.Counter
-	// HoldVersion keeps the cluster at its current version, or at fsm.FloorVersion if that is higher, for as long as this node runs, whichever
-	// node leads.
+	// HoldVersion keeps the cluster at its current version, or at fsm.FloorVersion if that is higher,
+	// for as long as this node runs, whichever node leads.
 	HoldVersion bool
 	// RemovedDirs is a pattern, as for filepath.Glob, that matches the former data directories of removed
 	// nodes. Status lists those that hold state among its kept copies. May be empty.
@@ -205,7 +205,7 @@ func (h *hooks) setDefaults() {
 const (
 	raftHeartbeat     = 500 * time.Millisecond // also the election timeout
 	raftLeaderLease   = 500 * time.Millisecond
-	raftCommit        = 50 * time.Millisecond // Raft tells followers of a commit up to twice this late; see raft_commits.go
+	raftCommit        = 50 * time.Millisecond // Raft tells followers of a commit up to twice this late; heartbeats do so at once
 	raftBatch         = 256                   // entries
 	raftSnapInterval  = 60 * time.Second
 	raftSnapThreshold = 8192  // entries; raft_limit.go also counts bytes

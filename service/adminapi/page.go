@@ -2,10 +2,8 @@ package adminapi
 
 import "encoding/json"
 
-// wholeListBytes is the largest response that the CLI of releases up to cluster version 5 reads.
-// That CLI does not know markers in the lists of key stores and join tokens, so a page of these
-// lists ends only after it has exceeded this size. An old CLI therefore gets the whole list or an
-// error, and never a silently truncated list.
+// wholeListBytes is the size after which a page of key stores or join tokens ends. Do not lower it:
+// a script that ignores the marker would silently get a part of the list.
 const wholeListBytes = 4 << 20
 
 // pageAfter returns the page of items that follows a marker, and the marker of the next page, which

@@ -24,7 +24,7 @@ var (
 	keepIn     = flag.String("in", "../../test/kit/archives/testdata", "where the archives are written")
 )
 
-// TestKeepDirectories makes the archives of package kept: the directories of one node, and
+// TestKeepDirectories makes the archives of test/kit/archives: the directories of one node, and
 // of three voters with a non-voter at another site, by the program of a commit.
 func TestKeepDirectories(t *testing.T) {
 	in, err := filepath.Abs(*keepIn)

@@ -1,5 +1,4 @@
-// Package repair finds the kmsd commands that would allow a denied call. The server adds them to its explanations, and
-// kmsd explain computes them for nodes of earlier releases.
+// Package repair finds the kmsd commands that would allow a denied call. The server adds them to its explanations.
 //
 // Trust: a repair is computed from a question and its explanation alone, so it reveals nothing that they do not. Someone
 // who chooses the name of a resource or an identity chooses a word of the command, which clients must quote.

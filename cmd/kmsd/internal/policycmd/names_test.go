@@ -119,8 +119,11 @@ func serverNames(t *testing.T, skip ...string) (names []string) {
 	// These functions switch on a key without its service, and the table has such keys.
 	services := map[string]string{"global": "aws:", "serviceKey": "aws:", "ofKey": "kms:", "conditionKeys": "saml:"}
 	whole := regexp.MustCompile(`^(aws|kms|iam|sts|saml|secretsmanager|ssm):\w[\w/-]*:?$|^kmsd:[a-z]+$`)
-	for _, pattern := range []string{"service/*.go", "service/*api/*.go", "saml/*.go"} {
+	for _, pattern := range []string{"service/*.go", "service/*api/*.go", "iam/saml/*.go"} {
 		files, _ := filepath.Glob("../../../../" + pattern)
+		if len(files) == 0 {
+			t.Fatalf("no file matches %s", pattern)
+		}
 		for _, path := range files {
 			skipped := slices.ContainsFunc(skip, func(prefix string) bool { return strings.HasPrefix(filepath.Base(path), prefix) })
 			if skipped || strings.HasSuffix(path, "_test.go") {
