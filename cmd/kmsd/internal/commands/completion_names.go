@@ -135,49 +135,38 @@ func (q *nameQuery) pages(ctx context.Context, client *kmsclient.Client) iter.Se
 		action, in = "ssm:DescribeParameters", input{"MaxResults": 50}
 		filters = input{"ParameterFilters": []input{{"Key": "Name", "Option": "BeginsWith", "Values": []string{q.typed}}}}
 	case "app":
-		return chain(
-			namePages(ctx, client, "iam:ListUsers", input{"PathPrefix": awstypes.AppPath, "MaxItems": 1000}, ""),
-			namePages(ctx, client, "iam:ListRoles", input{"PathPrefix": awstypes.AppPath, "MaxItems": 1000}, ""))
+		return namePages(ctx, client, input{"PathPrefix": awstypes.AppPath, "MaxItems": 1000}, "", "iam:ListUsers", "iam:ListRoles")
 	case "team":
-		return namePages(ctx, client, "iam:ListRoles", input{"PathPrefix": awstypes.TeamPath, "MaxItems": 1000}, awstypes.TeamPrefix)
+		return namePages(ctx, client, input{"PathPrefix": awstypes.TeamPath, "MaxItems": 1000}, awstypes.TeamPrefix, "iam:ListRoles")
 	}
 	if q.typed != "" {
 		maps.Copy(in, filters)
 	}
-	return namePages(ctx, client, action, in, "")
+	return namePages(ctx, client, in, "", action)
 }
 
-// namePages yields the names from a list action of Secrets Manager, Parameter Store or IAM, without a prefix.
-func namePages(ctx context.Context, client *kmsclient.Client, action string, in kmsclient.Input, prefix string) iter.Seq2[[]string, error] {
+// namePages yields the names from list actions of Secrets Manager, Parameter Store or IAM, without a prefix.
+func namePages(ctx context.Context, client *kmsclient.Client, in kmsclient.Input, prefix string, actions ...string) iter.Seq2[[]string, error] {
 	type page struct {
 		SecretList, Parameters []struct{ Name string }
 		Users                  []string `xml:"Users>member>UserName"`
 		Roles                  []string `xml:"Roles>member>RoleName"`
 	}
 	return func(yield func([]string, error) bool) {
-		for p, err := range kmsclient.Pages[page](ctx, client, action, in) {
-			names := p.Users
-			for _, role := range p.Roles {
-				names = append(names, strings.TrimPrefix(role, prefix))
-			}
-			for _, value := range slices.Concat(p.SecretList, p.Parameters) {
-				names = append(names, value.Name)
-			}
-			if !yield(names, err) {
-				return
-			}
-		}
-	}
-}
-
-func chain(first, second iter.Seq2[[]string, error]) iter.Seq2[[]string, error] {
-	return func(yield func([]string, error) bool) {
-		for names, err := range first {
-			if !yield(names, err) {
-				return
+		for _, action := range actions {
+			for p, err := range kmsclient.Pages[page](ctx, client, action, maps.Clone(in)) {
+				names := p.Users
+				for _, role := range p.Roles {
+					names = append(names, strings.TrimPrefix(role, prefix))
+				}
+				for _, value := range slices.Concat(p.SecretList, p.Parameters) {
+					names = append(names, value.Name)
+				}
+				if !yield(names, err) {
+					return
+				}
 			}
 		}
-		second(yield)
 	}
 }
 

@@ -84,6 +84,7 @@ func TestSecretEdit(t *testing.T) {
 			{"repeated name", plain, []string{`change s/^B=/A=/`, ":"}, 2, "line 4: an earlier line has the same name", ""},
 			{"too large", plain, []string{`printf 'C=%070000d' 1 >>"$f"`, ":"}, 2, "can hold 65536", ""},
 			{"warnings", plain, []string{`echo 'PATH=a#b' >>"$f"`}, 0, "warning: line 5: .*#.*\n.*would set PATH", `{"A":"hunter2","B":"2","PATH":"a#b"}`},
+			{"a value's last line as a name", `{"A":"1","hunter2hunter2":"="}`, []string{`change /^hunter/d`}, 0, "removed .*base64", `{"A":"1"}`},
 			{"new secret", "", []string{`echo A=1 >>"$f"`}, 0, "did not exist", `{"A":"1"}`},
 		} {
 			name := fmt.Sprint("db", i)
@@ -155,6 +156,37 @@ func TestTwoMembersEditOneSecret(t *testing.T) {
 			})
 			s.wantSecret(name, c.want)
 		}
+	})
+}
+
+func TestSecretEditHidesAValueThatAColleagueRemoved(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.line(0, `{"A":"1","hunter2hunter2":"="}`, "secret put db")
+		s.useEditor("change s/^A=1/A=2/")
+		meanwhile := s.beforeCall(firstCallAfterEditor, func() { s.line(0, `{"A":"1"}`, "secret put db --replace") })
+		s.wantAbsent(s.line(0, "", "secret edit db"+meanwhile, "Somebody else changed .*base64"), "hunter")
+		s.wantSecret("db", `{"A":"2"}`)
+	})
+}
+
+// This takes minutes if any step reads the whole value for each field.
+func TestSecretEditOfThousandsOfFields(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		object := func(value int) string {
+			var members []string
+			for i := range 5900 {
+				members = append(members, fmt.Sprintf(`"a%04d":%d`, i, value))
+			}
+			return "{" + strings.Join(members, ",") + "}"
+		}
+		s.line(0, object(1), "secret put db")
+		s.useEditor("change s/=1/=2/")
+		s.line(0, "", "secret edit db", "changed the fields")
+		s.wantSecret("db", object(2))
+		s.useEditor(`change -e /^a/d; echo B=1 >>"$f"`)
+		s.line(0, "", "secret edit db", `removed "a0000"`)
+		s.wantSecret("db", `{"B":"1"}`)
 	})
 }
 

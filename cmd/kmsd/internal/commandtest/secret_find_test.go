@@ -44,6 +44,10 @@ func TestSecretFind(t *testing.T) {
 		s.line(0, leaked, "secret find p/ --value --field B", `^SECRET.*\np/nested +B\np/url +B\n$`)
 		s.line(0, "", "secret find p/ --field C", `^SECRET.*\np/url +C\n$`)
 		s.line(0, "", "secret find"+s.valueFlag("\ufeffone\r\ntwo\r\n"), `^SECRET.*\nq/pem +KEY\n$`)
+		for _, utf16 := range []string{"\xff\xfeo\x00n\x00e\x00\r\x00\n\x00", "\xfe\xff\x00o\x00n\x00e\x00\r\x00\n"} {
+			s.line(0, "", "secret find"+s.valueFlag(utf16), `^SECRET.*\nq/pem +KEY\n$`)
+		}
+		s.line(0, "", "secret find"+s.valueFlag("\ufeff\n"), "^Not found")
 		s.line(0, "12345", "secret find p/ --value", `p/url +C`)
 		s.line(0, "absent", "secret find p/ --value", `^Not found in 8 secrets.\n$`)
 
@@ -51,6 +55,8 @@ func TestSecretFind(t *testing.T) {
 		s.line(2, "", "secret find p/", "--value or --field")
 		s.wantAbsent(s.line(2, "", "secret find p/ --value hunter2"), "hunter2")
 		s.wantAbsent(s.line(2, "", "secret find p/ --value=hunter2"), "hunter2")
+		s.wantAbsent(s.line(2, "hunter2\n", "secret find --value hunter2", "the prefix is the value"), "hunter2")
+		s.wantAbsent(s.line(0, "", "audit search --json", "ListSecrets"), "hunter2")
 		s.line(3, leaked, "secret find typo/ --value", "nothing was searched")
 		s.line(3, leaked, "secret find !p/ --value", "nothing was searched")
 	})
@@ -122,6 +128,9 @@ func TestSecretDiffOfPrefixes(t *testing.T) {
 		s.line(0, "", "secret diff p/env --same", `^FIELD.*\nA +same\nD +same\n$`)
 
 		s.line(3, "", "secret diff x/ y/", "nothing was compared")
+		s.line(3, "", "secret diff s/ typo/ --same", "nothing was compared")
+		s.line(3, "", "secret diff typo/ s/ --same", "nothing was compared")
+		s.line(0, "", "secret diff s/ new/", "env +- +only in s/")
 		s.line(3, "", "secret diff s/ p/env", "another prefix")
 		s.line(2, "", "secret diff s/ --prefixes", "another prefix")
 		s.createSecrets("p/gone", "1")

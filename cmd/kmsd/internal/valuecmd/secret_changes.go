@@ -62,8 +62,8 @@ func reportRollback(ctx context.Context, std *cli.Streams, client *kmsclient.Cli
 
 func (d difference) print(std *cli.Streams) {
 	printFields(std, "Changed", quoteNames(d.Changed))
-	printFields(std, "Added", quoteFields(d.To, d.Added))
-	printFields(std, "Removed", quoteFields(d.From, d.Removed))
+	printFields(std, "Added", quoteFields(d.Added, d.To))
+	printFields(std, "Removed", quoteFields(d.Removed, d.From))
 }
 
 func printFields(std *cli.Streams, verb, quoted string) {
@@ -72,12 +72,19 @@ func printFields(std *cli.Streams, verb, quoted string) {
 	}
 }
 
-// quoteFields is quoteNames for fields that only the version v has. It hides a name that may be a part of a value.
-func quoteFields(v stored, names []string) string {
-	fields := typedFields(v)
+// quoteFields is quoteNames for fields of the versions. It hides a name that may be a part of a value.
+func quoteFields(names []string, versions ...stored) string {
+	hidden := map[string]bool{}
+	for _, v := range versions {
+		for name, value := range typedFields(v) {
+			if text, isText := value.(string); isText && looksLikeBase64(name, text) {
+				hidden[name] = true
+			}
+		}
+	}
 	var quoted []string
 	for _, name := range names {
-		if value, isText := fields[name].(string); isText && looksLikeBase64(name, value) {
+		if hidden[name] {
 			quoted = append(quoted, "(one whose name looks like the last line of a base64 value that lacks quotes)")
 		} else {
 			quoted = append(quoted, quoteNames([]string{name}))

@@ -38,6 +38,8 @@ func (c *secretDiff) diffPrefixes(ctx context.Context, std *cli.Streams, client 
 	switch count := len(first) + len(second); {
 	case count == 0:
 		return refusedf("no secret has either prefix, so nothing was compared\nTo check the prefixes and the Region: kmsd secret list")
+	case c.Same && (len(first) == 0 || len(second) == 0): // a typing error would look as if nothing were shared
+		return refusedf("no secret has one of the prefixes, so nothing was compared\nTo check them and the Region: kmsd secret list")
 	case first[""].ARN != "" && second[""].ARN != "" && !c.Prefixes:
 		if count > 2 {
 			std.PrintError(errors.New("warning: two secrets have these names. To compare the secrets below them too, add --prefixes"))

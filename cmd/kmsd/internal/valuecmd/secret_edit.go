@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -175,10 +174,8 @@ func (s *editSession) save(ctx context.Context, saved []byte) error {
 	for _, name := range edit.setNames() {
 		s.warnIfRunRefuses(s.std, name, edit.set[name])
 	}
-	own := edit.touched(base, current)
-	others := slices.DeleteFunc(compareSecrets(base, current).names(), func(name string) bool { return slices.Contains(own, name) })
-	if len(others) > 0 {
-		fmt.Fprintf(s.std.Err, "Somebody else changed %s meanwhile. That change stays.\n", theFields(current, others))
+	if others := without(compareSecrets(base, current).names(), edit.names()); len(others) > 0 {
+		fmt.Fprintf(s.std.Err, "Somebody else changed %s meanwhile. That change stays.\n", theFields(others, base, current))
 	}
 	return s.reportEdit(s.std, edit, current, version)
 }
@@ -193,10 +190,11 @@ func (s *editSession) merge(edit fieldEdit, current stored, lost error) error {
 	if err != nil {
 		return refusedf("nothing was stored, because somebody else replaced the value meanwhile: %w", err)
 	}
+	s.mistake = refusedf("nothing was stored, because somebody else also changed %s", theFields(conflicts, s.file.base, current))
 	s.file = file
 	if err := s.show(file.text(edit, conflicts)); err != nil {
+		s.mistake = nil
 		return err
 	}
-	s.mistake = refusedf("nothing was stored, because somebody else also changed %s", theFields(current, conflicts))
 	return s.mistake
 }

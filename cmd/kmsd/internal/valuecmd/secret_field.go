@@ -31,7 +31,7 @@ type fieldFlags struct {
 type fieldEdit struct {
 	set    map[string]string
 	remove []string
-	// isJSON means that set has JSON texts. Otherwise encodeLike chooses each value's type.
+	// isJSON means that set has JSON texts. Otherwise encode chooses each value's type.
 	isJSON bool
 }
 
@@ -82,9 +82,9 @@ func (c *secretPut) checkFieldFlags() error {
 		if strings.Contains(name, "=") {
 			return cli.Usagef("--field takes only a name: pipe the value in, so that it stays out of your shell's history")
 		}
-		if slices.Contains(c.RemoveField, name) {
-			return cli.Usagef("--field and --remove-field name the same field")
-		}
+	}
+	if len(within(slices.Clone(c.Field), c.RemoveField)) > 0 {
+		return cli.Usagef("--field and --remove-field name the same field")
 	}
 	return nil
 }
@@ -116,10 +116,14 @@ func (c *secretPut) copyFields(ctx context.Context, std *cli.Streams, client *km
 	if err != nil {
 		return fieldEdit{}, err
 	}
+	members := map[string]string{}
+	for _, m := range object.Members {
+		members[m.Name] = m.Value
+	}
 	edit := fieldEdit{set: map[string]string{}, remove: c.RemoveField, isJSON: true}
 	texts := fieldTexts(source)
 	for _, name := range c.Field {
-		edit.set[name] = object.Get(name)
+		edit.set[name] = members[name]
 		if edit.set[name] == "" {
 			return fieldEdit{}, fmt.Errorf("nothing was changed: the secret %q has no field %q", source.Name, name)
 		}
@@ -148,6 +152,8 @@ func (c *secretPut) fieldValue(ctx context.Context, std *cli.Streams, client *km
 
 func (e fieldEdit) setNames() []string { return slices.Sorted(maps.Keys(e.set)) }
 
+func (e fieldEdit) names() []string { return append(e.setNames(), e.remove...) }
+
 // apply returns the value after the edit. A secret without a version has no fields.
 func (e fieldEdit) apply(v stored) ([]byte, error) {
 	if v.Version == "" {
@@ -157,15 +163,20 @@ func (e fieldEdit) apply(v stored) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range e.remove {
-		object.Remove(name)
-	}
-	for _, name := range e.setNames() {
-		value := e.set[name]
-		if !e.isJSON {
-			value = encodeLike(object.Get(name), value)
+	// Object's methods would each search all members.
+	removed := setOf(e.remove)
+	object.Members = slices.DeleteFunc(object.Members, func(m jsonobject.Member) bool { return removed[m.Name] })
+	added := maps.Clone(e.set)
+	for i, m := range object.Members {
+		if _, isSet := e.set[m.Name]; isSet {
+			object.Members[i].Value = e.encode(m.Name, m.Value)
+			delete(added, m.Name)
 		}
-		object.Set(name, value)
+	}
+	for _, name := range slices.Sorted(maps.Keys(added)) {
+		var one jsonobject.Object
+		one.Set(name, e.encode(name, ""))
+		object.Members = append(object.Members, one.Members...)
 	}
 	text := object.Text()
 	if len(text) > maxSecret {
@@ -177,27 +188,28 @@ func (e fieldEdit) apply(v stored) ([]byte, error) {
 // describe says what the edit has done, so that a misspelled name shows as an added field.
 func (e fieldEdit) describe(base, written stored) string {
 	d := compareSecrets(base, written)
-	kept := slices.DeleteFunc(e.setNames(), func(name string) bool {
-		return slices.Contains(d.Changed, name) || slices.Contains(d.Added, name)
-	})
 	var parts []string
 	mention := func(verb string, names []string) {
 		if len(names) > 0 {
-			parts = append(parts, verb+" "+theFields(written, names))
+			parts = append(parts, verb+" "+theFields(names, base, written))
 		}
 	}
 	mention("changed", d.Changed)
 	mention("added", d.Added)
-	mention("kept", kept)
+	mention("kept", without(e.setNames(), d.names()))
 	if len(e.remove) > 0 {
-		parts = append(parts, "removed "+quoteNames(e.remove))
+		parts = append(parts, "removed "+quoteFields(e.remove, base))
 	}
 	return strings.Join(parts, " and ")
 }
 
 // checkRemovals refuses a misspelled name, which would leave the intended field in place.
 func (e fieldEdit) checkRemovals(v stored) error {
+	fields := typedFields(v)
 	for _, name := range e.remove {
+		if _, exists := fields[name]; exists {
+			continue
+		}
 		if _, err := v.field(name); err != nil {
 			return fmt.Errorf("nothing was changed: %w", err)
 		}
@@ -207,10 +219,7 @@ func (e fieldEdit) checkRemovals(v stored) error {
 
 // touched returns those of the edit's fields in which two versions differ.
 func (e fieldEdit) touched(a, b stored) []string {
-	return slices.DeleteFunc(compareSecrets(a, b).names(), func(name string) bool {
-		_, isSet := e.set[name]
-		return !isSet && !slices.Contains(e.remove, name)
-	})
+	return within(compareSecrets(a, b).names(), e.names())
 }
 
 // conflicts returns the fields in which the edit would undo a change that was made since the version seen.
@@ -224,13 +233,35 @@ func (e fieldEdit) conflicts(seen, current stored) []string {
 	if err != nil {
 		return names
 	}
-	undone := e.touched(current, stored{data: value})
-	return slices.DeleteFunc(names, func(name string) bool { return !slices.Contains(undone, name) })
+	return within(names, e.touched(current, stored{data: value}))
 }
 
-// encodeLike returns a field's value as a JSON string, unless it is a number, Boolean, array or object
+func setOf(names []string) map[string]bool {
+	set := map[string]bool{}
+	for _, name := range names {
+		set[name] = true
+	}
+	return set
+}
+
+// within and without filter names in place, and keep their order.
+func within(names, others []string) []string {
+	set := setOf(others)
+	return slices.DeleteFunc(names, func(name string) bool { return !set[name] })
+}
+
+func without(names, others []string) []string {
+	set := setOf(others)
+	return slices.DeleteFunc(names, func(name string) bool { return set[name] })
+}
+
+// encode returns a field's new value as a JSON string, unless it is a number, Boolean, array or object
 // like the old one. So a port stays a number, and a password of digits stays a string.
-func encodeLike(old, value string) string {
+func (e fieldEdit) encode(name, old string) string {
+	value := e.set[name]
+	if e.isJSON {
+		return value
+	}
 	before := decodeJSON(old)
 	_, wasString := before.(string)
 	if before != nil && !wasString && reflect.TypeOf(before) == reflect.TypeOf(decodeJSON(value)) {

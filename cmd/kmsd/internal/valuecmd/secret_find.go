@@ -13,6 +13,7 @@ import (
 	"github.com/kmsd/kmsd/internal/text/jsonobject"
 	"github.com/kmsd/kmsd/internal/text/lazyre"
 	"github.com/kmsd/kmsd/internal/text/plural"
+	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
 type secretFind struct {
@@ -47,7 +48,16 @@ func (c *secretFind) Run(ctx context.Context, std *cli.Streams) error {
 		if err != nil {
 			return err
 		}
-		c.spellings = spellings(cmp.Or(strings.TrimPrefix(string(value), "\ufeff"), string(value)))
+		if c.Prefix == string(value) { // the audit log would record it
+			return cli.Usagef("the prefix is the value, so nothing was searched: --value takes no argument.\n" +
+				"Leave the value out of the command, and remove it from your shell's history")
+		}
+		c.spellings = spellings(string(value))
+		// A byte-order mark shows text, such as PowerShell's UTF-16, or is the chance beginning of a binary value.
+		if text := textfile.Decode(value); text != string(value) {
+			text = strings.TrimRight(text, "\r\n\ufffd") // cutting a newline can split a character of UTF-16
+			c.spellings = append(c.spellings, spellings(cmp.Or(text, string(value)))...)
+		}
 	}
 	s := newScan(std, client)
 	secrets, err := s.list(ctx, c.Prefix)

@@ -65,23 +65,23 @@ func describeUndoing(ctx context.Context, client *kmsclient.Client, current, nex
 	case slices.Contains(removed, plainField):
 		return "replace a plain value with a JSON object"
 	case len(removed) > 0 && !isObject(next):
-		return "remove " + theFields(current, removed) + ", as the new value is not a valid JSON object"
+		return "remove " + theFields(removed, current) + ", as the new value is not a valid JSON object"
 	}
 	var parts []string
 	if len(removed) > 0 {
-		parts = append(parts, "remove "+theFields(current, removed))
+		parts = append(parts, "remove "+theFields(removed, current))
 	}
 	if len(returned) > 0 {
-		parts = append(parts, "return "+theFields(current, returned)+" to an earlier value")
+		parts = append(parts, "return "+theFields(returned, current)+" to an earlier value")
 	}
 	return strings.Join(parts, ", and ")
 }
 
-func theFields(v stored, names []string) string {
+func theFields(names []string, versions ...stored) string {
 	if len(names) == 1 {
-		return "the field " + quoteFields(v, names)
+		return "the field " + quoteFields(names, versions...)
 	}
-	return "the fields " + quoteFields(v, names)
+	return "the fields " + quoteFields(names, versions...)
 }
 
 // plainField names the only field of a value that is not a JSON object. It is not UTF-8, so no real field has it.
