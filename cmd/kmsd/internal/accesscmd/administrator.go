@@ -50,16 +50,24 @@ func (s *session) isOperatorAccount(ctx context.Context) (bool, error) {
 	return e.Allowed, err
 }
 
-// routeToEveryRight returns the action or policy through which a managed policy or a group leads to every right,
-// or "". It warns if it cannot tell.
-func (s *session) routeToEveryRight(ctx context.Context, holder, arn string) (route string) {
+// routeToEveryRight is findRouteToEveryRight, but only warns if it cannot tell.
+func (s *session) routeToEveryRight(ctx context.Context, holder, arn string) string {
+	route, err := s.findRouteToEveryRight(ctx, holder, arn)
+	if err != nil {
+		s.note("Warning: could not check whether %s leads to every right: %s", path.Base(arn), firstLine(err))
+	}
+	return route
+}
+
+// findRouteToEveryRight returns the action or policy through which a managed policy or a group leads to every right,
+// or "".
+func (s *session) findRouteToEveryRight(ctx context.Context, holder, arn string) (route string, err error) {
 	policies := []string{arn}
-	var err error
 	if isGroup(arn) {
 		policies, err = s.groupPolicies(ctx, arn)
 	}
 	if slices.Contains(policies, adminPolicy) {
-		return path.Base(adminPolicy)
+		return path.Base(adminPolicy), nil
 	}
 	for _, policy := range policies {
 		isHarmless := policy == auditorPolicy || strings.Contains(policy, ":policy"+teams.path)
@@ -71,10 +79,7 @@ func (s *session) routeToEveryRight(ctx context.Context, holder, arn string) (ro
 			route, err = s.allowedEscalation(ctx, holder, policy)
 		}
 	}
-	if err != nil {
-		s.note("Warning: could not check whether %s leads to every right: %s", path.Base(arn), firstLine(err))
-	}
-	return route
+	return route, err
 }
 
 // allowedEscalation returns an escalation that a managed policy allows, or "". The simulation knows no caller,

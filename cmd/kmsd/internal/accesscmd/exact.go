@@ -3,11 +3,12 @@ package accesscmd
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
 // ExactFlag makes a create command declarative.
@@ -166,11 +167,12 @@ func (e exactRun) print(ctx context.Context, d *comparison) error {
 	return e.std.Table(rows...)
 }
 
-// compareRights compares the identity's own policy with the wanted rights. a may be nil.
-func (d *comparison) compareRights(a *identity, p *storedPolicy, wanted rights) {
+// compareRights compares the identity's own policy with the wanted rights. owned has a team's wanted prefixes. a may
+// be nil.
+func (d *comparison) compareRights(a *identity, p *storedPolicy, wanted rights, owned []ownership.Prefix) {
 	held, generated := rightsOf(p.text)
 	switch {
-	case p.exists && !generated:
+	case p.exists && (!generated || held.forPeople != wanted.forPeople): // a team's text allows more, which no row shows
 		d.add(foreign, "Edited", p.arn)
 		return
 	case p.shared:
@@ -195,10 +197,31 @@ func (d *comparison) compareRights(a *identity, p *storedPolicy, wanted rights) 
 	d.then(func(ctx context.Context) error { return a.putPolicy(ctx, p, wanted.policy()) })
 	d.report(func(ctx context.Context) {
 		a.check(ctx, wanted)
-		a.session.removedKeys = slices.Collect(maps.Keys(held.Keys))
+		covering := slices.Clone(owned)
+		for _, entry := range wanted.KeyPrefixes {
+			covering = append(covering, keyPrefixOf(entry))
+		}
+		for key := range held.Keys {
+			if wanted.Keys[key] == "" && !a.session.isBelow(ctx, key, covering) {
+				a.session.removedKeys = append(a.session.removedKeys, key)
+			}
+		}
 		(&checker{identity: a}).checkRemovedKeys(ctx, wanted)
 		d.add(foreign, "Still usable key", a.session.stillUsableKeys...)
 	})
+}
+
+// isBelow reports whether a key's tag is known to put it below one of the account's prefixes.
+func (s *session) isBelow(ctx context.Context, key string, covering []ownership.Prefix) bool {
+	arn, _ := awstypes.ParseARN(key)
+	if len(covering) == 0 || arn.Account != s.account {
+		return false
+	}
+	type keyTag struct{ TagKey, TagValue string }
+	var out struct{ Tags []keyTag }
+	err := s.InRegion(arn.Region).Call(ctx, "kms:ListResourceTags", input{"KeyId": key}, &out)
+	values := ownership.Values(out.Tags, func(t keyTag) (string, string) { return t.TagKey, t.TagValue })
+	return err == nil && slices.ContainsFunc(covering, func(p ownership.Prefix) bool { return p.Owns(arn.Region, values) })
 }
 
 // addForeign adds what an identity has got by other means.
@@ -222,7 +245,14 @@ func (d *comparison) compareProvider(ctx context.Context, s *session, f *TrustFl
 // checkOwnAdministration refuses a change by which the caller would lose a policy or group that leads to every right.
 func (a *identity) checkOwnAdministration(ctx context.Context, lost []string) error {
 	for _, arn := range lost {
-		if !strings.HasPrefix(arn, inlinePolicy) && a.session.routeToEveryRight(ctx, a.name(), arn) != "" {
+		if strings.HasPrefix(arn, inlinePolicy) {
+			continue
+		}
+		switch route, err := a.session.findRouteToEveryRight(ctx, a.name(), arn); {
+		case err != nil:
+			return fmt.Errorf("could not check whether you would lose your own administration with %s: %w\n"+
+				"Nothing was changed: repeat the command, or ask another administrator", a.session.shortName(arn), err)
+		case route != "":
 			return cli.Usagef("this could end your own administration, which you have through %s. Nothing was changed: ask another administrator",
 				a.session.shortName(arn))
 		}

@@ -22,12 +22,7 @@ func (c *createCmd) runExact(ctx context.Context, s *session, t *trust) error {
 	if err != nil {
 		return referToAdministrator(err)
 	}
-	if c.IssuerCA != "" && !c.DryRun && a != nil && a.kind == role { // only the cluster can compare a CA with the thumbprints
-		if _, err := c.probeAndPrepareProvider(ctx, s, t); err != nil {
-			return err
-		}
-	}
-	return exactRun{
+	err = exactRun{
 		session: s, name: c.Name, dryRun: c.DryRun, asJSON: c.JSON,
 		compare: func(ctx context.Context, d *comparison, a *identity) error { return c.compareExact(ctx, d, s, a, r, t) },
 		create: func(ctx context.Context) (*identity, error) {
@@ -37,6 +32,13 @@ func (c *createCmd) runExact(ctx context.Context, s *session, t *trust) error {
 			return c.createPrincipal(ctx, s, t)
 		},
 	}.run(ctx, a)
+	// Only the cluster can compare a CA with the thumbprints. That may write, so it comes after every refusal.
+	hasRun := err == nil || cli.ExitCode(err) == cli.ExitDiffers
+	if c.IssuerCA != "" && !c.DryRun && a != nil && hasRun {
+		_, failed := c.probeAndPrepareProvider(ctx, s, t)
+		return cmp.Or(s.withProgress(failed), err)
+	}
+	return err
 }
 
 // compareExact orders the steps so that a former team or subject never has the new rights, and a new team never the
@@ -69,7 +71,7 @@ func (c *createCmd) compareExact(ctx context.Context, d *comparison, s *session,
 	if a != nil && !isKept {
 		d.compareFormerTeam(a, p)
 	}
-	d.compareRights(a, p, r)
+	d.compareRights(a, p, r, nil)
 	if c.Team == "" {
 		return nil
 	}

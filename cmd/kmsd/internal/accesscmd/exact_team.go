@@ -61,7 +61,7 @@ func (c *teamCreate) compareExact(ctx context.Context, d *comparison, s *session
 		return err
 	})
 	d.then(func(ctx context.Context) error { return a.detachManaged(ctx, p, kept) })
-	d.compareRights(a, p, plan.rights)
+	d.compareRights(a, p, plan.rights, prefixes(plan.managed))
 	d.then(func(ctx context.Context) error { return a.attachManaged(ctx, p, added) })
 	d.steps = append(d.steps, putSignOn...)
 	d.report(func(ctx context.Context) {
@@ -69,7 +69,7 @@ func (c *teamCreate) compareExact(ctx context.Context, d *comparison, s *session
 		s.warnOfAdministrator(ctx, c.Name, withoutPrefixes(added))
 		var gained OwnFlag
 		for _, prefix := range prefixes(added) {
-			gained.Own = append(gained.Own, prefix.Name)
+			gained.Own = append(gained.Own, s.ownValue(prefix))
 		}
 		gained.reportGains(ctx, s, false)
 		if plan.signOn.admitsByEmail() {
@@ -90,7 +90,7 @@ const teamHolders = 2
 
 func (s *session) managedRows(policies []string) (t table) {
 	for _, owned := range prefixes(policies) {
-		t.add("Owns", s.prefixName(owned))
+		t.add("Owns", s.ownValue(owned))
 	}
 	t.add("Policy", withoutPrefixes(policies)...)
 	return t
@@ -129,8 +129,6 @@ func (d *comparison) addForeignOfTeam(ctx context.Context, a *identity, p *store
 		switch {
 		case !generated:
 			d.add(foreign, "Edited", arn)
-		case isPrefix && prefix.Region != s.Region():
-			s.note("Not compared: the team %s also owns %s.", a.name(), s.prefixName(prefix))
 		case isKmsds:
 			continue
 		// --policy attaches to both holders, and a policy that allows nothing is a block.

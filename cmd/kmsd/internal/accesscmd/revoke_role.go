@@ -57,10 +57,8 @@ func (a *identity) checkFormerSubjects(ctx context.Context, current match) error
 	search := admin.SearchEventsRequest{Resources: []string{a.Arn}, Refused: new(false), Since: new(time.Now().Add(-maxSession).Unix())}
 	var found []match
 	for _, region := range sortedSet([]string{signInRegion, a.session.Region()}) {
-		regional := a.session.forFamily(apps)
-		regional.Client = a.session.InRegion(region)
 		var err error
-		found, err = regional.appendSignIns(ctx, found, search)
+		found, err = a.session.inRegion(region).appendSignIns(ctx, found, search)
 		if err != nil {
 			return fmt.Errorf("could not check for sessions of the role's former subjects: %s", firstLine(err))
 		}

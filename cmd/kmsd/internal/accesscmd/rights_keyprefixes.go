@@ -100,8 +100,7 @@ func (s *session) keyPrefixRemoval(ctx context.Context, flag string) func(name s
 func (c *checker) checkKeyPrefix(ctx context.Context, entry string) {
 	h := holding{prefix: keyPrefixOf(entry)}
 	below := awstypes.AliasPrefix + h.prefix.Name
-	s := c.session.forFamily(c.session.family)
-	s.Client = s.InRegion(h.prefix.Region)
+	s := c.session.inRegion(h.prefix.Region)
 	if s.isDenied(ctx, "kms:ListKeys", "*") {
 		return
 	}

@@ -42,8 +42,13 @@ func (f *OwnFlag) reportGains(ctx context.Context, s *session, dryRun bool) {
 		limit = math.MaxInt
 	}
 	for _, name := range sortedSet(f.Own) {
-		h := holding{prefix: ownership.Prefix{Name: name, Region: s.Region()}, lead: "With " + name + ", the team gets"}
-		if err := cmp.Or(s.reportKeys(ctx, h, limit), s.reportUnowned(ctx, h, limit), s.reportValues(ctx, h)); err != nil {
+		h := holding{prefix: s.prefixOf(name), lead: "With " + name + ", the team gets"}
+		regional := s.inRegion(h.prefix.Region)
+		err := regional.reportKeys(ctx, h, limit)
+		if h.prefix.Region == s.Region() { // the printed commands act in this Region
+			err = cmp.Or(err, s.reportUnowned(ctx, h, limit))
+		}
+		if err := cmp.Or(err, regional.reportValues(ctx, h)); err != nil {
 			s.note("Warning: could not list all that the team gets with %s: %s", name, firstLine(err))
 		}
 	}

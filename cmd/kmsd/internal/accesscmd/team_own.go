@@ -14,7 +14,7 @@ import (
 
 // OwnFlag names the prefixes that a team owns.
 type OwnFlag struct {
-	Own []string `sep:"none" placeholder:"PREFIX/" help:"A prefix under which its members create and delete keys, secrets and parameters in this Region, and share those keys with applications."`
+	Own []string `sep:"none" placeholder:"PREFIX/" help:"A prefix under which its members create and delete keys, secrets and parameters in this Region, and share those keys with applications. For another Region, write REGION:PREFIX/."`
 }
 
 // maxOtherPolicies is how many managed policies a team can have besides its own, under IAM's limit for a role or group.
@@ -42,11 +42,25 @@ func withoutPrefixes(policies []string) []string {
 	})
 }
 
+// prefixOf returns the prefix that a value of --own names. A script of --exact lines could not otherwise give a team
+// prefixes in two Regions.
+func (s *session) prefixOf(value string) ownership.Prefix {
+	if region, name, found := strings.Cut(value, ":"); found && awstypes.ValidRegion(region) {
+		return ownership.Prefix{Name: name, Region: region}
+	}
+	return ownership.Prefix{Name: value, Region: s.Region()}
+}
+
+// ownValue is the inverse of prefixOf.
+func (s *session) ownValue(p ownership.Prefix) string {
+	return strings.TrimPrefix(p.Region+":"+p.Name, s.Region()+":")
+}
+
 // prefixPolicies returns the ARNs of the policies of --own, which may not exist yet.
 func (f *OwnFlag) prefixPolicies(s *session) (arns []string, err error) {
 	for _, name := range f.Own {
-		p := ownership.Prefix{Name: name, Region: s.Region()}
-		if err := ownership.Check(name); err != nil {
+		p := s.prefixOf(name)
+		if err := ownership.Check(p.Name); err != nil {
 			return nil, cli.Usagef("--own %q: %w", name, err)
 		}
 		if !basicPrefixPolicy(s.account, p).fits() {

@@ -163,12 +163,16 @@ func TestExactChangesATeamAndItsGroups(t *testing.T) {
 		s.wantWorking(false, signIn("new"))
 
 		s.kmsd(0, "team update shop --own far/ --region eu-north-1")
-		got := s.converges("team create shop --key shop", "- owns a/b/", "- required claim amr=mfa",
+		s.converges("team create shop --key shop --own eu-north-1:far/", "- owns a/b/", "- required claim amr=mfa",
 			"- group new at "+firstIssuer, "- groups claim groups", "- audience kmsd")
-		if !strings.Contains(got.err, "Not compared: the team shop also owns far/ in eu-north-1") {
-			t.Errorf("got %+v, want a note on the other Region", got)
-		}
 		s.kmsd(0, "team show shop", "far/ in eu-north-1", "bob")
+		s.converges("team create shop --key shop", "- owns eu-north-1:far/")
+		s.as(bob, func() { s.kmsd(cli.ExitRefused, "key create far/a --region eu-north-1") })
+		s.kmsd(0, "key create far/old --region eu-north-1")
+		s.kmsd(0, "team create shop --exact --key shop --own eu-north-1:far/", "the team gets these keys", "far/old")
+		s.as(bob, func() { s.kmsd(0, "key create far/a --region eu-north-1") })
+		s.kmsd(cli.ExitUsage, "team create shop --exact --own north:far/", "write a prefix")
+		s.exact(0, "team create shop --key shop", "- owns eu-north-1:far/")
 
 		s.kmsd(0, "team create web --own web/")
 		s.wantNoWrites(func() { s.kmsd(cli.ExitUsage, "team create shop --exact --own web/", "only one owner") })
@@ -256,6 +260,10 @@ func TestExactLeavesForeignPolicies(t *testing.T) {
 		s.do("iam:AttachGroupPolicy", appInput{"GroupName": "others", "PolicyArn": "arn:aws:iam::" + s.account + ":policy/kmsd-app/kmsd-app-twin"}, nil)
 		s.leaves("app create twin --no-rights", "! also attached elsewhere policy kmsd-app-twin")
 
+		s.all(0, "team create model --read-parameters /a/", "app create copy --read-parameters /a/")
+		s.storePolicy(s.appPolicy("copy"), s.storedPolicy("arn:aws:iam::"+s.account+":policy/kmsd-team/kmsd-team-model"))
+		s.leaves("app create copy --read-parameters /a/", "! edited policy kmsd-app-copy")
+
 		prefixPolicy := "kmsd-own-" + testRegion + "-pay"
 		s.editPolicy("kmsd-own/" + prefixPolicy)
 		s.do("iam:AttachGroupPolicy", appInput{"GroupName": "team-pay", "PolicyArn": readOnly}, nil)
@@ -300,6 +308,7 @@ func TestExactKeepsTheCallersAdministration(t *testing.T) {
 				admins + " --group b":                         carol,
 				admins + " --group a --require-claim amr=mfa": carol,
 				job + "b": pipeline,
+				strings.Replace(job, firstIssuer, secondIssuer, 1) + "a --issuer-ca " + s.created.CAFile: pipeline,
 			} {
 				s.as(caller, func() {
 					s.kmsd(cli.ExitUsage, line+" --exact --dry-run", "your own administration")
@@ -307,6 +316,15 @@ func TestExactKeepsTheCallersAdministration(t *testing.T) {
 				})
 			}
 		})
+		s.do("iam:PutUserPolicy", appInput{
+			"UserName": "dan", "PolicyName": "blind", "PolicyDocument": strings.Replace(s.allowing("iam:ListAttachedGroupPolicies"), "Allow", "Deny", 1),
+		}, nil)
+		s.wantNoWrites(func() {
+			s.as(dan, func() {
+				s.kmsd(cli.ExitRefused, "user create dan --exact --team pay", "could not check whether you would lose")
+			})
+		})
+		s.do("iam:DeleteUserPolicy", appInput{"UserName": "dan", "PolicyName": "blind"}, nil)
 		s.as(carol, func() { s.exact(0, admins+" --group a --group b", "+ group b at "+firstIssuer) })
 		s.as(dan, func() { s.exact(0, admins+" --group b", "- group a at "+firstIssuer) })
 		s.as(ada, func() {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
@@ -232,5 +233,15 @@ func TestExactAddsAndRemovesKeyPrefixes(t *testing.T) {
 		s.as(app, func() { s.wantRefused("kms:CreateKey", appInput{"Tags": ownerTag("pay/tenants/")}) })
 		s.converges("app create checkout --no-rights", "- keys below pay/tenants/")
 		s.wantUse(false, app, key)
+	})
+}
+
+func TestExactReplacesAKeyByItsPrefix(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.createdKey("pay/orders")
+		s.all(0, "app create checkout --key pay/orders --key shop", "team create pay --key pay/orders", "key share shop --app checkout")
+		s.converges("team create pay --own pay/", "- key pay/orders", "+ owns pay/")
+		s.exact(cli.ExitDiffers, "app create checkout --key pay/", "- key pay/orders", "- key shop", "+ keys below pay/", "! still usable key shop")
 	})
 }
