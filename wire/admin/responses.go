@@ -91,7 +91,7 @@ type GetStatusResponse struct {
 	// LastBackup is the time of the latest backup by any node. It is absent before the first.
 	LastBackup time.Time `json:"lastBackup,omitzero"`
 	// Unbacked counts the keys, key materials and values in no backup. OnlyOnNodes also counts
-	// those that are only in backups on the nodes' own disks; it is absent below cluster version 6.
+	// those that are only in backups on the nodes' own disks.
 	Unbacked    *KeyCount `json:"unbacked,omitempty"`
 	OnlyOnNodes *KeyCount `json:"onlyOnNodes,omitempty"`
 	// BackupRecipients are the age public keys that backups are encrypted to.
@@ -264,7 +264,7 @@ type Member struct {
 	Release  string   `json:"release,omitempty"`
 	NotReady []string `json:"notReady,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`
-	// These are reported in the same way, by releases that support cluster version 7.
+	// These are reported in the same way.
 	Fixes                 []Fix     `json:"fixes,omitempty"`
 	Volumes               []Volume  `json:"volumes,omitempty"`
 	CertificateExpires    time.Time `json:"certificateExpires,omitzero"`

@@ -19,7 +19,7 @@ const maxAge = fsm.MaxStaleReads * time.Millisecond
 var (
 	ErrClockBehind = errors.New("its clock has gone back during the restart")
 	ErrStateTooOld = errors.New("its state is more than 72 hours old")
-	errNoProof     = errors.New("it has no record of when its state was last current, which needs cluster version 11")
+	errNoProof     = errors.New("it has no record of when its state was last current")
 )
 
 // Exists reports whether the record holds a proof.
