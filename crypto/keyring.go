@@ -11,10 +11,6 @@ import (
 	"sync/atomic"
 )
 
-// MaxSeals is how many times one keyring term may be used to seal before the cluster generates a
-// new term.
-const MaxSeals = 1 << 30
-
 const (
 	termZeroInfo = "kmsd/term-zero/v1"
 	termPurpose  = "kmsd/keyring-term/v1"

@@ -11,8 +11,8 @@ import (
 // The defaults of resource quotas, which are those of AWS (AWS: "Resource quotas"), and the
 // highest values that a setting may have.
 const (
-	DefaultKeysPerRegion = 100_000
-	DefaultAliasesPerKey = 50
+	defaultKeysPerRegion = 100_000
+	defaultAliasesPerKey = 50
 	MaxKeysPerRegion     = 10_000_000
 	MaxAliasesPerKey     = 100_000
 )
@@ -118,10 +118,10 @@ func NewThrottle(rates []Rate) *Throttle {
 func (c *Config) withDefaults() Config {
 	out := *c
 	if out.KeysPerRegion == 0 {
-		out.KeysPerRegion = DefaultKeysPerRegion
+		out.KeysPerRegion = defaultKeysPerRegion
 	}
 	if out.AliasesPerKey == 0 {
-		out.AliasesPerKey = DefaultAliasesPerKey
+		out.AliasesPerKey = defaultAliasesPerKey
 	}
 	out.BytesPerAccount = cmp.Or(out.BytesPerAccount, DefaultBytesPerAccount)
 	out.BytesPerCluster = cmp.Or(out.BytesPerCluster, DefaultBytesPerCluster)

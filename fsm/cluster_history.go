@@ -88,7 +88,7 @@ func (s *Snapshot) Founding() (newest *Mark) {
 	for _, member := range s.View().Nodes() {
 		consider(member.ID)
 	}
-	for removed := range s.EachRemoved() {
+	for removed := range s.eachRemoved() {
 		consider(removed.ID)
 	}
 	return newest

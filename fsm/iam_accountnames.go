@@ -9,7 +9,7 @@ func (s *Snapshot) NamesAccount(id string) bool {
 			return true
 		}
 	}
-	for g := range s.EachGrant() {
+	for g := range s.eachGrant() {
 		if strings.Contains(g.Grantee, id) || strings.Contains(g.Retiring, id) {
 			return true
 		}

@@ -59,8 +59,8 @@ func createKMIPObjects(t *txn, c *CreateKMIPObjects) (*awstypes.Error, error) {
 }
 
 func (t *txn) checkKMIPCount(account string, added int) *awstypes.Error {
-	if o, _ := t.state.owned(kmipObjectsInOrder, account); o != nil && o.tree.Len()+added > MaxKMIPObjects {
-		return limitExceeded("An account can have at most " + strconv.Itoa(MaxKMIPObjects) + " KMIP objects.")
+	if o, _ := t.state.owned(kmipObjectsInOrder, account); o != nil && o.tree.Len()+added > maxKMIPObjects {
+		return limitExceeded("An account can have at most " + strconv.Itoa(maxKMIPObjects) + " KMIP objects.")
 	}
 	return nil
 }

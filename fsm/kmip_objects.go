@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// MaxKMIPObjects limits the KMIP objects of an account, in all Regions together.
-	MaxKMIPObjects = 500_000
+	// maxKMIPObjects limits the KMIP objects of an account, in all Regions together.
+	maxKMIPObjects = 500_000
 
 	kmipIDSize = 36 // a UUID
 	// kmipAttributeBytes is counted for each attribute besides its name and value.

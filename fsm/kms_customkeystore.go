@@ -41,8 +41,8 @@ type CustomKeyStore struct {
 // InModule reports whether the store is backed by an HSM, that is, has the type AWS_CLOUDHSM.
 func (s *CustomKeyStore) InModule() bool { return s.Cluster != "" }
 
-// MaxCustomStores limits the custom key stores of an account in a Region (AWS: "Resource quotas").
-const MaxCustomStores = 10
+// maxCustomKeyStores limits the custom key stores of an account in a Region (AWS: "Resource quotas").
+const maxCustomKeyStores = 10
 
 func (s *CustomKeyStore) appendID(dst []byte) []byte {
 	return appendJoined(dst, s.Account, s.Region, s.ID)
@@ -99,7 +99,7 @@ func (v *View) CustomKeyStore(account, region, id string) (*CustomKeyStore, bool
 
 // CustomKeyStores returns the custom key stores of an account in a Region, in the order of their IDs.
 func (v *View) CustomKeyStores(account, region string) []*CustomKeyStore {
-	found, _ := v.page(customStoresByOwner, "", MaxCustomStores, account, region)
+	found, _ := v.page(customStoresByOwner, "", maxCustomKeyStores, account, region)
 	return cast[*CustomKeyStore](found)
 }
 
@@ -134,7 +134,7 @@ func (s *CustomKeyStore) CheckConflicts(stores []*CustomKeyStore) *awstypes.Erro
 		}
 		others++
 	}
-	if others >= MaxCustomStores {
+	if others >= maxCustomKeyStores {
 		return limitExceeded("You have exceeded the number of custom key stores allowed for this account and Region.")
 	}
 	return nil
@@ -143,7 +143,7 @@ func (s *CustomKeyStore) CheckConflicts(stores []*CustomKeyStore) *awstypes.Erro
 // putCustomKeyStore writes a store, unless CheckConflicts refuses it.
 func (t *txn) putCustomKeyStore(s *CustomKeyStore) *awstypes.Error {
 	o, _ := t.state.owned(customStoresByOwner, s.Account, s.Region)
-	found, _ := o.page("", MaxCustomStores)
+	found, _ := o.page("", maxCustomKeyStores)
 	if refusal := s.CheckConflicts(cast[*CustomKeyStore](found)); refusal != nil {
 		return refusal
 	}

@@ -36,12 +36,12 @@ func keyStoreIndexEntries(rec record) []indexEntry {
 }
 
 const (
-	// MaxKeyStores limits the key stores of an account, and MaxStoreKeys the keys of one.
+	// MaxKeyStores limits the key stores of an account, and maxStoreKeys the keys of one.
 	MaxKeyStores = 100
-	MaxStoreKeys = 300
-	// MaxStoreRules limits each of a key store's lists of principals, services and Regions, and
+	maxStoreKeys = 300
+	// maxStoreRules limits each of a key store's lists of principals, services and Regions, and
 	// MaxStoreRule an entry, in bytes.
-	MaxStoreRules = 50
+	maxStoreRules = 50
 	MaxStoreRule  = 256
 	// MaxStoreRate is the highest rate limit of a key store, in requests per second.
 	MaxStoreRate = 1_000_000
@@ -73,7 +73,7 @@ func (s *XKSProxyStore) check() error {
 	if !awstypes.ValidAccount(s.Account) || !ValidKeyStoreName(s.Name) || s.ModIndex != 0 {
 		return errors.New("a key store without account or name, or with an index")
 	}
-	if len(s.Keys) == 0 || len(s.Keys) > MaxStoreKeys || s.Rate > MaxStoreRate {
+	if len(s.Keys) == 0 || len(s.Keys) > maxStoreKeys || s.Rate > MaxStoreRate {
 		return errors.New("a key store with no keys, or with too many or too high a rate")
 	}
 	for _, arn := range s.Keys {
@@ -84,7 +84,7 @@ func (s *XKSProxyStore) check() error {
 		}
 	}
 	for _, list := range [][]string{s.Principals, s.Services, s.Regions} {
-		if len(list) > MaxStoreRules || slices.ContainsFunc(list, func(v string) bool { return v == "" || len(v) > MaxStoreRule }) {
+		if len(list) > maxStoreRules || slices.ContainsFunc(list, func(v string) bool { return v == "" || len(v) > MaxStoreRule }) {
 			return errors.New("a key store with rules that are empty or too long")
 		}
 	}

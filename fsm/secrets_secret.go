@@ -17,8 +17,8 @@ const (
 
 // Limits of Secrets Manager that no setting changes (AWS: "AWS Secrets Manager quotas").
 const (
-	// MaxSecrets limits the secrets of an account in a Region.
-	MaxSecrets = 500_000
+	// maxSecrets limits the secrets of an account in a Region.
+	maxSecrets = 500_000
 	// MaxSecretStages limits the staging labels of all versions of a secret together.
 	MaxSecretStages = 20
 	// MaxSecretTags limits the tags of a secret.

@@ -126,8 +126,8 @@ func (t *txn) checkSecretLimits(next, old *Secret, versions int) *awstypes.Error
 		return exceeded("staging labels of a secret", MaxSecretStages)
 	case len(next.Tags) > MaxSecretTags:
 		return exceeded("tags of a secret", MaxSecretTags)
-	case old == nil && t.state.secretCount(next.Account, next.Region) >= MaxSecrets:
-		return exceeded("secrets in "+next.Region, MaxSecrets)
+	case old == nil && t.state.secretCount(next.Account, next.Region) >= maxSecrets:
+		return exceeded("secrets in "+next.Region, maxSecrets)
 	}
 	return nil
 }

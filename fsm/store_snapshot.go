@@ -87,42 +87,14 @@ func (s *Snapshot) EachAccessKey() iter.Seq[*AccessKey] { return each[*AccessKey
 // EachAccount yields every account, as EachKey does.
 func (s *Snapshot) EachAccount() iter.Seq[*Account] { return each[*Account](s, tableAccounts) }
 
-// EachRemoved yields every member that has left or was removed, as EachKey does.
-func (s *Snapshot) EachRemoved() iter.Seq[*RemovedNode] { return each[*RemovedNode](s, tableRemoved) }
+// eachRemoved yields every member that has left or was removed, as EachKey does.
+func (s *Snapshot) eachRemoved() iter.Seq[*RemovedNode] { return each[*RemovedNode](s, tableRemoved) }
 
 // EachAlias yields every alias, as EachKey does.
 func (s *Snapshot) EachAlias() iter.Seq[*Alias] { return each[*Alias](s, tableAliases) }
 
-// EachXKSProxyStore yields every key store, as EachKey does.
-func (s *Snapshot) EachXKSProxyStore() iter.Seq[*XKSProxyStore] {
-	return each[*XKSProxyStore](s, tableKeyStores)
-}
-
-// EachGrant yields every grant, as EachKey does.
-func (s *Snapshot) EachGrant() iter.Seq[*Grant] { return each[*Grant](s, tableGrants) }
-
-// EachIdentity yields every user, group and role, as EachKey does.
-func (s *Snapshot) EachIdentity() iter.Seq[*Identity] { return each[*Identity](s, tableIdentities) }
-
-// EachManagedPolicy yields every managed policy, as EachKey does.
-func (s *Snapshot) EachManagedPolicy() iter.Seq[*ManagedPolicy] {
-	return each[*ManagedPolicy](s, tableManagedPolicies)
-}
-
-// EachOpenIDProvider yields every OpenID Connect provider, as EachKey does.
-func (s *Snapshot) EachOpenIDProvider() iter.Seq[*OpenIDProvider] {
-	return each[*OpenIDProvider](s, tableOpenIDProviders)
-}
-
-// EachSAMLProvider yields every SAML provider, as EachKey does.
-func (s *Snapshot) EachSAMLProvider() iter.Seq[*SAMLProvider] {
-	return each[*SAMLProvider](s, tableSAMLProviders)
-}
-
-// EachInstanceProfile yields every instance profile, as EachKey does.
-func (s *Snapshot) EachInstanceProfile() iter.Seq[*InstanceProfile] {
-	return each[*InstanceProfile](s, tableInstanceProfiles)
-}
+// eachGrant yields every grant, as EachKey does.
+func (s *Snapshot) eachGrant() iter.Seq[*Grant] { return each[*Grant](s, tableGrants) }
 
 func each[R record](s *Snapshot, table uint8) iter.Seq[R] {
 	return func(yield func(R) bool) {

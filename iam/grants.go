@@ -17,7 +17,7 @@ import (
 // The same holds for the right to retire a grant. AWS does not document this; it was observed.
 
 // Grants finds grants on the resource that allow the request (AWS KMS: "Grants in AWS KMS"). It is
-// consulted when policies have not allowed the request. Unless it is also an IssuedGrants, its
+// consulted when policies have not allowed the request. Unless it is also an issuedGrants, its
 // grants count as created by the resource's account for a user or a role.
 type Grants interface {
 	// Find returns the id of a grant to the caller's account, or of one to the caller
@@ -25,8 +25,8 @@ type Grants interface {
 	Find(toAccount bool) (id string)
 }
 
-// IssuedGrants is a Grants that knows which account created each grant.
-type IssuedGrants interface {
+// issuedGrants is a Grants that knows which account created each grant.
+type issuedGrants interface {
 	Grants
 	// FindOwn returns the id of a grant that the caller's account created for the caller's
 	// role, or for the caller itself; empty without one.
@@ -62,7 +62,7 @@ func (s *Subject) ownGrant(r *Request, o *callerResult) (id string) {
 	if s.Principal.IsService() || o.denied.Explicit || o.allows(s) {
 		return ""
 	}
-	grants, ok := r.Grants.(IssuedGrants)
+	grants, ok := r.Grants.(issuedGrants)
 	if !ok {
 		if s.Principal.Account == r.Account && o.withinLimits() {
 			return r.Grants.Find(false)

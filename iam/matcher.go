@@ -35,9 +35,9 @@ func (m *matcher) legacyRetry(revised bool) (retry matcher, ok bool) {
 	return matcher{evaluation: m.evaluation, legacy: true}, !m.legacy && (revised || m.split != nil)
 }
 
-// KeepsLegacyRules reports whether the rules of the releases up to cluster version 5 take part in
+// keepsLegacyRules reports whether the rules of the releases up to cluster version 5 take part in
 // allowing the action. This is true only for kms:PutKeyPolicy.
-func KeepsLegacyRules(action string) bool {
+func keepsLegacyRules(action string) bool {
 	return len(action) == len(putKeyPolicy) && hasPrefixFold(action, putKeyPolicy)
 }
 

@@ -31,7 +31,7 @@ func (p *Policy) Nearest(r *Request, caller *Subject, wrongNames []string) (near
 		if s.deny || s.void {
 			continue
 		}
-		m := matcher{evaluation: &e, legacy: !s.inSession && KeepsLegacyRules(e.Action)}
+		m := matcher{evaluation: &e, legacy: !s.inSession && keepsLegacyRules(e.Action)}
 		miss := s.nearMiss(&m, p.kind, caller)
 		miss.Statement = i
 		miss.Misnamed = miss.Element == "Resource" && s.listsAny(&m, wrongNames)

@@ -153,7 +153,7 @@ func TestSlowCallsCauseNoElection(t *testing.T) {
 }
 
 func replaceCreateKey(cfg *service.Config, handler func(context.Context, *service.Request) error) {
-	i := slices.IndexFunc(cfg.Operations, func(row *service.Operation) bool { return row.Name == "CreateKey" })
+	i := slices.IndexFunc(cfg.Operations, func(op *service.Operation) bool { return op.Name == "CreateKey" })
 	cfg.Operations[i] = service.Op[wire.CreateKeyRequest, wire.CreateKeyResponse]{
 		Traits: cfg.Operations[i].Traits,
 		Params: func(*wire.CreateKeyRequest, *audit.Params) {},

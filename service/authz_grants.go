@@ -12,7 +12,7 @@ import (
 // the call's key.
 type GrantRef struct{ ID, Token string }
 
-// grantFinder finds the grants for one call's decision (iam.IssuedGrants). It is owned by its
+// grantFinder finds the grants for one call's decision (iam.issuedGrants). It is owned by its
 // Request.
 type grantFinder struct {
 	c *conditions
@@ -39,7 +39,7 @@ func (g *grantFinder) Find(toAccount bool) string {
 	return id
 }
 
-// FindOwn implements iam.IssuedGrants.
+// FindOwn implements iam.issuedGrants.
 func (g *grantFinder) FindOwn(toRole bool) string {
 	p := &g.c.r.Principal
 	switch {

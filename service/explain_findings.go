@@ -18,9 +18,9 @@ type Finding struct {
 
 // The codes of findings.
 const (
-	FindingGrantCrossAccount = "grant-cross-account"
-	FindingGrantBoundary     = "grant-boundary"
-	FindingKeyStoreDeny      = "key-store-deny"
+	findingGrantCrossAccount = "grant-cross-account"
+	findingGrantBoundary     = "grant-boundary"
+	findingKeyStoreDeny      = "key-store-deny"
 )
 
 // SessionPolicyNote describes the cases that GrantFinding cannot detect. Show it with every list of
@@ -122,7 +122,7 @@ func holderFinding(view *fsm.View, g *fsm.Grant, policies CompiledPolicies, part
 		if len(actions) == 0 {
 			return Finding{}
 		}
-		return Finding{FindingGrantCrossAccount, who + " is not in the account that created the grant (" + g.Issuer +
+		return Finding{findingGrantCrossAccount, who + " is not in the account that created the grant (" + g.Issuer +
 			"), so its own policies must now allow " + strings.Join(actions, ", ") + " on the key."}
 	}
 	if !isRole && p.Type != awstypes.PrincipalUser {
@@ -136,7 +136,7 @@ func holderFinding(view *fsm.View, g *fsm.Grant, policies CompiledPolicies, part
 	if len(outside) == 0 {
 		return Finding{}
 	}
-	return Finding{FindingGrantBoundary, who + " has the permissions boundary " + identity.Boundary +
+	return Finding{findingGrantBoundary, who + " has the permissions boundary " + identity.Boundary +
 		", which now limits the grant and does not always allow " + strings.Join(outside, ", ") + " on the key."}
 }
 
@@ -202,7 +202,7 @@ func KeyStoreFinding(view *fsm.View, store *fsm.XKSProxyStore) (Finding, bool) {
 	if len(details) == 0 {
 		return Finding{}, false
 	}
-	return Finding{FindingKeyStoreDeny, strings.Join(details, " ")}, true
+	return Finding{findingKeyStoreDeny, strings.Join(details, " ")}, true
 }
 
 // deniedToStore returns the actions of a key store that a key's policy denies in some request.

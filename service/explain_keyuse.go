@@ -17,9 +17,9 @@ type KeyUse struct {
 	Context map[string]string
 }
 
-// IfForeignKey is the value of Allowed.If for a resource whose key belongs to another account, in a
+// ifForeignKey is the value of Allowed.If for a resource whose key belongs to another account, in a
 // confined question.
-const IfForeignKey = "another account's key"
+const ifForeignKey = "another account's key"
 
 // keyUse returns the subcall that the decided action makes, or nil.
 func (x *explainer) keyUse() *KeyUse {
@@ -101,7 +101,7 @@ func (w *whoQuery) allowKeyUse(x *explainer, a *Allowed) (*Allowed, error) {
 	key, foreign, err := x.decideKeyUse(use, w.q.confinedTo)
 	switch {
 	case foreign:
-		a.If = append(a.If, IfForeignKey)
+		a.If = append(a.If, ifForeignKey)
 		return a, nil
 	case err != nil || key == nil || !key.out.Decision.Allowed:
 		return nil, err

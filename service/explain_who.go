@@ -17,7 +17,7 @@ import (
 type Allowed struct {
 	Principal awstypes.Principal
 	// If lists the condition keys that the result depends on, because only a real call has their
-	// values. It can also contain IfSessionPolicy or IfStoreRules. It is empty if every call is
+	// values. It can also contain ifSessionPolicy or ifStoreRules. It is empty if every call is
 	// allowed.
 	If []string
 	// Decisive and Decision identify the policy and the statement that allow the action, unless
@@ -35,10 +35,10 @@ type Allowed struct {
 
 // The values of Allowed.If that are not condition keys.
 const (
-	// IfSessionPolicy is for a federated user that needs an Allow in its session policies.
-	IfSessionPolicy = "its session policy"
-	// IfStoreRules is for a key store with rules about principals, services or Regions.
-	IfStoreRules = "its rules"
+	// ifSessionPolicy is for a federated user that needs an Allow in its session policies.
+	ifSessionPolicy = "its session policy"
+	// ifStoreRules is for a key store with rules about principals, services or Regions.
+	ifStoreRules = "its rules"
 )
 
 // AllowedPage is one page of Who's results.
@@ -202,7 +202,7 @@ func (w *whoQuery) evaluate(p awstypes.Principal) (*Allowed, error) {
 		return w.evaluateWithSessionPolicy(p)
 	case a != nil && p.Type == awstypes.PrincipalKeyStore && w.action.name != describeKey:
 		if s, _ := w.r.View.XKSProxyStore(p.Account, p.UniqueID); len(s.Principals)+len(s.Services)+len(s.Regions) > 0 {
-			a.If = append(a.If, IfStoreRules)
+			a.If = append(a.If, ifStoreRules)
 		}
 	}
 	return a, nil
@@ -223,7 +223,7 @@ func (w *whoQuery) evaluateWithSessionPolicy(bare awstypes.Principal) (*Allowed,
 	if a == nil || (a.Decision.Ground == iam.ByIdentity && !w.mayUseKey(bare)) {
 		return nil, err
 	}
-	a.If = append(a.If, IfSessionPolicy)
+	a.If = append(a.If, ifSessionPolicy)
 	return a, nil
 }
 

@@ -9,14 +9,14 @@ import (
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
-// GrantTokenPurpose is the purpose under which grant tokens are sealed. They are sealed
+// grantTokenPurpose is the purpose under which grant tokens are sealed. They are sealed
 // without a name, because the token itself names its grant.
-const GrantTokenPurpose = "kmsd/grant-token/v1"
+const grantTokenPurpose = "kmsd/grant-token/v1"
 
-// GrantToken is the content of a grant token (AWS KMS: "Using a grant token"). It identifies a
+// grantToken is the content of a grant token (AWS KMS: "Using a grant token"). It identifies a
 // grant and confers no permission. It is sealed under the keyring, so only the cluster can create
 // one, every node can open it, and no two tokens of one grant are equal.
-type GrantToken struct {
+type grantToken struct {
 	Region  string `cbor:"1,keyasint"`
 	KeyID   string `cbor:"2,keyasint"`
 	GrantID string `cbor:"3,keyasint"`
@@ -32,19 +32,19 @@ const maxGrantToken = 1 << 10
 
 // NewGrantToken returns an encoded token for a grant on the key.
 func (r *Request) NewGrantToken(keyring Sealer, key *fsm.Key, grantID string) (string, error) {
-	t := GrantToken{Region: key.Region, KeyID: key.ID, GrantID: grantID, Index: r.View.Index(), Epoch: r.View.Meta().Epoch()}
+	t := grantToken{Region: key.Region, KeyID: key.ID, GrantID: grantID, Index: r.View.Index(), Epoch: r.View.Meta().Epoch()}
 	var buf bytes.Buffer
 	if err := tokenEncoder.NewEncoder(&buf).Encode(t); err != nil {
 		return "", err
 	}
-	sealed, err := keyring.Seal(GrantTokenPurpose, "", buf.Bytes())
+	sealed, err := keyring.Seal(grantTokenPurpose, "", buf.Bytes())
 	return base64.StdEncoding.EncodeToString(sealed), err
 }
 
 var errGrantToken = &awstypes.Error{Code: awstypes.CodeInvalidGrantToken, Message: "The grant token is not valid."}
 
 // openGrantToken decrypts a token. ok is false if the text is not a valid token.
-func (s *Service) openGrantToken(text string) (t GrantToken, ok bool) {
+func (s *Service) openGrantToken(text string) (t grantToken, ok bool) {
 	if len(text) > maxGrantToken {
 		return t, false
 	}
@@ -52,7 +52,7 @@ func (s *Service) openGrantToken(text string) (t GrantToken, ok bool) {
 	if err != nil {
 		return t, false
 	}
-	plain, err := s.keys.Open(GrantTokenPurpose, "", sealed)
+	plain, err := s.keys.Open(grantTokenPurpose, "", sealed)
 	return t, errors.Join(err, forwardDecoder.Unmarshal(plain, &t)) == nil
 }
 

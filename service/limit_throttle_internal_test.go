@@ -191,11 +191,11 @@ func TestPoolOfACall(t *testing.T) {
 	p := newPools(1)
 	operator, stranger := awstypes.Principal{Account: "111122223333"}, awstypes.Principal{Account: "444455556666"}
 	for _, op := range []struct {
-		name string
-		row  Operation
-		who  awstypes.Principal
-		keys []awstypes.KeySpec
-		want *pool
+		name      string
+		operation Operation
+		who       awstypes.Principal
+		keys      []awstypes.KeySpec
+		want      *pool
 	}{
 		{"a read", Operation{}, stranger, nil, p.read},
 		{"symmetric work", Operation{}, stranger, []awstypes.KeySpec{"SYMMETRIC_DEFAULT"}, p.read},
@@ -214,7 +214,7 @@ func TestPoolOfACall(t *testing.T) {
 		{"who would change it", Operation{Traits: Traits{Operator: "kmsd:SetConfig"}, Write: true}, stranger, nil, p.write},
 		{"anybody", Operation{Traits: Traits{Public: true}}, awstypes.Principal{}, nil, p.read},
 	} {
-		r := &Request{Call: &Call{Principal: op.who}, View: machine.View(), op: &op.row, slow: slices.ContainsFunc(op.keys, isSlowSpec)}
+		r := &Request{Call: &Call{Principal: op.who}, View: machine.View(), op: &op.operation, slow: slices.ContainsFunc(op.keys, isSlowSpec)}
 		if p.forRequest(r) != op.want {
 			t.Errorf("%s queues elsewhere", op.name)
 		}

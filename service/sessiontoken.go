@@ -12,11 +12,11 @@ import (
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
-// TokenPurpose is the purpose under which session tokens are sealed. The access key ID is used as
+// tokenPurpose is the purpose under which session tokens are sealed. The access key ID is used as
 // the name.
-const TokenPurpose = "kmsd/session-token/v1"
+const tokenPurpose = "kmsd/session-token/v1"
 
-// scopedPurpose replaces TokenPurpose for scoped-down sessions. A node of a release that does not
+// scopedPurpose replaces tokenPurpose for scoped-down sessions. A node of a release that does not
 // know Token.Scopes therefore rejects such tokens instead of ignoring their scopes.
 const scopedPurpose = "kmsd/scoped-session-token/v1"
 
@@ -79,7 +79,7 @@ type Sealer interface {
 
 // Seal encrypts and encodes the token for the client.
 func (t *Token) Seal(keyring Sealer) (awstypes.SessionToken, error) {
-	purpose := TokenPurpose
+	purpose := tokenPurpose
 	if len(t.Scopes) > 0 {
 		purpose = scopedPurpose
 	}
@@ -116,7 +116,7 @@ func (s *Service) openToken(accessKeyID string, token awstypes.SessionToken) (*T
 	if err != nil {
 		return nil, errToken
 	}
-	plain, err := s.keys.Open(TokenPurpose, accessKeyID, sealed)
+	plain, err := s.keys.Open(tokenPurpose, accessKeyID, sealed)
 	if err != nil {
 		plain, err = s.keys.Open(scopedPurpose, accessKeyID, sealed)
 	}

@@ -19,7 +19,7 @@ func AppendElement(dst []byte, name string, v *string) []byte {
 		return dst
 	}
 	dst = appendTag(dst, "<", name)
-	dst = AppendXMLText(dst, *v)
+	dst = appendXMLText(dst, *v)
 	return appendTag(dst, "</", name)
 }
 
@@ -70,7 +70,7 @@ func AppendTimeElement(dst []byte, name string, v *time.Time) []byte {
 
 // AppendTextsElement appends a list of strings, even if it is empty.
 func AppendTextsElement(dst []byte, name string, list []string) []byte {
-	return AppendListElement(dst, name, list, func(v *string, dst []byte) []byte { return AppendXMLText(dst, *v) })
+	return AppendListElement(dst, name, list, func(v *string, dst []byte) []byte { return appendXMLText(dst, *v) })
 }
 
 // AppendListElement appends a list, even if it is empty. content writes each element.
@@ -109,7 +109,7 @@ func AppendQueryResponse(dst []byte, action, namespace, requestID string, result
 	dst = append(dst, '<')
 	dst = append(dst, action...)
 	dst = append(dst, `Response xmlns="`...)
-	dst = AppendXMLText(dst, namespace)
+	dst = appendXMLText(dst, namespace)
 	dst = append(dst, `">`...)
 	dst = append(dst, result...)
 	dst = AppendStart(dst, "ResponseMetadata")
@@ -124,9 +124,9 @@ func appendTag(dst []byte, open, name string) []byte {
 	return append(dst, '>')
 }
 
-// AppendXMLText appends v as XML character data, which is also safe inside a
+// appendXMLText appends v as XML character data, which is also safe inside a
 // quoted attribute. Characters that XML 1.0 cannot hold become U+FFFD.
-func AppendXMLText(dst []byte, v string) []byte {
+func appendXMLText(dst []byte, v string) []byte {
 	for _, c := range v {
 		switch {
 		case c == '&':

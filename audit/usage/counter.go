@@ -90,7 +90,7 @@ func (b *batch) full() bool { return len(b.rows) >= maxBatch || b.events >= maxB
 type tally struct {
 	row        string // its key in batch.rows
 	n          counts
-	ofKey      Class
+	ofKey      requestClass
 	classified bool   // ofKey is set; totals from other nodes do not need it
 	inSpan     uint16 // see openSpan.row
 }
@@ -98,7 +98,7 @@ type tally struct {
 // A charge is what one event adds to a tally. n is 0 if the event is free.
 type charge struct {
 	tally *tally
-	class Class
+	class requestClass
 	n     uint64
 }
 

@@ -154,8 +154,8 @@ func (r *row) usage(account string, month Month, prices *admin.Prices) *admin.Us
 		AccountID: account, KeyARN: arnAt(r.path), KeyMonths: float64(r.hours) / hours,
 		SecretMonths: float64(r.n[secretHours]) / hours, ParameterMonths: float64(r.n[parameterHours]) / hours,
 	}
-	u.Requests = admin.Requests{Plain: r.n[Requests], RSA2048: r.n[RSA2048], Asymmetric: r.n[Asymmetric],
-		DataKeyPairECC: r.n[DataKeyPairECC], DataKeyPairRSA: r.n[DataKeyPairRSA],
+	u.Requests = admin.Requests{Plain: r.n[requests], RSA2048: r.n[rsa2048], Asymmetric: r.n[asymmetric],
+		DataKeyPairECC: r.n[dataKeyPairECC], DataKeyPairRSA: r.n[dataKeyPairRSA],
 		Secrets: r.n[secretCalls], Parameters: r.n[parameterCalls]}
 	u.Cost = prices.Cost(u.KeyMonths, &u.Requests) + u.SecretMonths*prices.SecretMonth + u.ParameterMonths*prices.ParameterMonth
 	return u

@@ -81,7 +81,7 @@ func (l *Leader) Confirm(now Reading) {
 	l.self = now
 	l.node.confirm(l.term, "", now)
 	since := l.Quorum()
-	if until := since.Boot + LeaderLength - LeaderMargin; !l.off && now.Boot < until {
+	if until := since.Boot + leaderLength - leaderMargin; !l.off && now.Boot < until {
 		l.node.enter(l.term)
 		l.node.add(Lease{l.term, l.open, until, since}, l.applied, now)
 	}
@@ -155,7 +155,7 @@ func (l *Leader) eligible(p *peer, now Reading) bool {
 
 // near reports whether a member has replied, is not shutting down and is not far behind.
 func (l *Leader) near(p *peer) bool {
-	return p.replied && p.stoppedInc == 0 && p.index+Near >= l.applied
+	return p.replied && p.stoppedInc == 0 && p.index+near >= l.applied
 }
 
 // Answer handles the reply to the Beat of the given round, received at now. It returns false and

@@ -106,9 +106,9 @@ var mutants = []mutant{
 	{"a stopped member is done with earlier terms", scripted + "late-goodbye$", []change{
 		{"leader.go", "p.done = p.done || term >= l.term", "p.done = true"}}},
 	{"the leader's own lease is long, but the wait for it is short", random + "three$", []change{
-		{"leader.go", "since.Boot + LeaderLength - LeaderMargin", "since.Boot + Length - Margin"}}},
+		{"leader.go", "since.Boot + leaderLength - leaderMargin", "since.Boot + Length - Margin"}}},
 	{"the leader's own lease has no margin", random + "three$", []change{
-		{"beat.go", "LeaderMargin = LeaderLength / 10", "LeaderMargin = 0 * Length"}}},
+		{"beat.go", "leaderMargin = leaderLength / 10", "leaderMargin = 0 * Length"}}},
 	{"the wait is short whoever is silent", random + "three$", []change{
 		{"terms.go", "!p.done && id != l.prior.leader", "!p.done && id == \"\""}}},
 	{"the last leader holds no lease of another term", random + "three-churn$", []change{

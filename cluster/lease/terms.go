@@ -15,7 +15,7 @@ import (
 // earliest, and waits until Length plus Margin after that.
 //
 // If the only member that has not replied led the last term, the wait is shorter. Its lease of that
-// term is its own, and lasts only LeaderLength. The full Length counts from the confirmations of all
+// term is its own, and lasts only leaderLength. The full Length counts from the confirmations of all
 // other terms, which are usually long ago.
 
 // A past holds upper bounds on when a voter last confirmed earlier terms, on the leader's clock.
@@ -75,7 +75,7 @@ func (l *Leader) end() time.Duration {
 	end := last + Length + Margin
 	if l.onlyPriorLeaderIsSilent() {
 		others := l.majorityBound(func(p past) time.Duration { return p.others })
-		end = max(last+LeaderLength+LeaderMargin, others+Length+Margin)
+		end = max(last+leaderLength+leaderMargin, others+Length+Margin)
 	}
 	return waitFor(end, l.since)
 }

@@ -64,8 +64,8 @@ func (c *Credentials) endorse(stored Lineage, certPEM []byte, name string) (Line
 	return l[:min(len(l), maxLineage)], nil
 }
 
-// ErrLineage is returned for a lineage that does not lead from an accepted key to its holder.
-var ErrLineage = errors.New("the key does not descend from a known key")
+// errLineage is returned for a lineage that does not lead from an accepted key to its holder.
+var errLineage = errors.New("the key does not descend from a known key")
 
 // Ancestor returns the newest identity in the lineage that accept accepts, if holder's key descends
 // from its key. That may be holder itself. The caller must have proof that its peer has holder's
@@ -88,7 +88,7 @@ func (l Lineage) Ancestor(holder Identity, accept Accept) (Identity, error) {
 			return id, nil
 		}
 	}
-	return Identity{}, ErrLineage
+	return Identity{}, errLineage
 }
 
 // parseLink parses one certificate of a lineage. It checks no signature.

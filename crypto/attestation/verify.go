@@ -17,10 +17,10 @@ import (
 )
 
 const (
-	// MaxAge is how old a document may be.
-	MaxAge = 5 * time.Minute
-	// MaxAhead is how far in the future a document's timestamp may be, to allow for clock skew.
-	MaxAhead = time.Minute
+	// maxAge is how old a document may be.
+	maxAge = 5 * time.Minute
+	// maxAhead is how far in the future a document's timestamp may be, to allow for clock skew.
+	maxAhead = time.Minute
 )
 
 // The reasons for rejecting a document. The messages are meant to follow a colon, and reveal
@@ -33,7 +33,7 @@ var (
 	ErrCertificate = errors.New("its certificate does not chain to a configured root certificate")
 	// ErrSignature is returned for a document that its certificate's key did not sign.
 	ErrSignature = errors.New("its signature is not valid")
-	// ErrTime is returned for a document older than MaxAge, or from the future.
+	// ErrTime is returned for a document older than maxAge, or from the future.
 	ErrTime = errors.New("it was not made within the last five minutes")
 	// ErrPublicKey is returned for a document whose public key is missing or is not the
 	// SubjectPublicKeyInfo of a 2,048-bit RSA key.
@@ -173,7 +173,7 @@ func (s *statement) madeAround(at time.Time) bool {
 		return false
 	}
 	if made := s.Timestamp; made > uint64(now) {
-		return made-uint64(now) <= uint64(MaxAhead.Milliseconds())
+		return made-uint64(now) <= uint64(maxAhead.Milliseconds())
 	}
-	return uint64(now)-s.Timestamp <= uint64(MaxAge.Milliseconds())
+	return uint64(now)-s.Timestamp <= uint64(maxAge.Milliseconds())
 }

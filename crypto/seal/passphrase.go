@@ -11,9 +11,9 @@ import (
 	"golang.org/x/crypto/scrypt"
 )
 
-// MinPassphrase is the minimum length of a passphrase for sealing, in bytes. Only its entropy
+// minPassphrase is the minimum length of a passphrase for sealing, in bytes. Only its entropy
 // protects a stolen disk. Six random words are enough, and they are rarely shorter than this.
-const MinPassphrase = 20
+const minPassphrase = 20
 
 // The scrypt parameters (RFC 7914). One guess costs 128 MiB of memory and a few tenths of a second.
 const (
@@ -72,8 +72,8 @@ func (p *passphrase) NewKey(ctx context.Context, b Binding) (key, wrapped []byte
 	if err != nil {
 		return nil, nil, err
 	}
-	if len(text.Text) < MinPassphrase {
-		return nil, nil, fmt.Errorf("kmsd: the passphrase is shorter than %d characters: use six random words", MinPassphrase)
+	if len(text.Text) < minPassphrase {
+		return nil, nil, fmt.Errorf("kmsd: the passphrase is shorter than %d characters: use six random words", minPassphrase)
 	}
 	wrapped = make([]byte, 1+saltSize)
 	wrapped[0] = saltFormat

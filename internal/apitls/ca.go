@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// Life is the validity period of an issued certificate. A Source renews it halfway through.
-	Life = 30 * 24 * time.Hour
+	// life is the validity period of an issued certificate. A Source renews it halfway through.
+	life = 30 * 24 * time.Hour
 	// caValidity is the validity period of the CA. Clients keep its certificate in their own files,
 	// so replacing it is the operator's decision.
 	caValidity = 20 * 365 * 24 * time.Hour
@@ -91,7 +91,7 @@ func (a *Authority) Certificate() []byte { return append([]byte(nil), a.cert.Raw
 func (a *Authority) MarshalKey() ([]byte, error) { return x509.MarshalPKCS8PrivateKey(a.key) }
 
 // Issue generates an ECDSA P-256 key and a server certificate for hosts. The certificate expires
-// after Life, or with the CA if that is sooner. Issue fails if hosts is empty or the CA is not
+// after life, or with the CA if that is sooner. Issue fails if hosts is empty or the CA is not
 // valid at now.
 func (a *Authority) Issue(hosts Hosts, now time.Time) (*tls.Certificate, error) {
 	if hosts.empty() {
@@ -110,7 +110,7 @@ func (a *Authority) Issue(hosts Hosts, now time.Time) (*tls.Certificate, error) 
 		DNSNames:              hosts.Names,
 		IPAddresses:           hosts.ips(),
 		NotBefore:             now.Add(-backdate),
-		NotAfter:              now.Add(Life),
+		NotAfter:              now.Add(life),
 		BasicConstraintsValid: true,
 		KeyUsage:              x509.KeyUsageDigitalSignature,
 		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},

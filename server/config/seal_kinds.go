@@ -166,7 +166,7 @@ func (s *Seal) Open(ctx context.Context, create bool) (seal.Sealer, error) {
 func (s *Seal) openKMS(ctx context.Context, env *Environment) (seal.Sealer, error) {
 	var sealer seal.Sealer
 	err := env.AsService(func() (err error) {
-		sealer, err = awskms.OpenObserved(ctx, s.value, env.LoadAWSConfig, s.noteKey)
+		sealer, err = awskms.Open(ctx, s.value, env.LoadAWSConfig, s.noteKey)
 		return err
 	})
 	if err != nil {

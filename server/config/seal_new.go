@@ -32,7 +32,7 @@ func (c *Config) ReadStoppedState(ctx context.Context, rootKey []byte) (*fsm.Vie
 
 // CheckNewSeals applies the rules for the targets of a seal change that do not need to open them.
 func (c *Config) CheckNewSeals(seals Seals) error {
-	return errors.Join(seals.Validate(c.Data), c.CheckSealDisk(seals), c.CheckNewKeyFiles(seals))
+	return errors.Join(seals.Validate(c.Data), c.checkSealDisk(seals), c.CheckNewKeyFiles(seals))
 }
 
 // NewSeals opens the targets of a seal change, and creates missing key files. Unless the settings allow

@@ -91,12 +91,12 @@ func (c *Config) CheckOwnSealDisk() error {
 	if err != nil {
 		return err
 	}
-	return c.CheckSealDisk(seals)
+	return c.checkSealDisk(seals)
 }
 
-// CheckSealDisk rejects a key file on the data directory's file system, unless SealOnSameDisk allows
+// checkSealDisk rejects a key file on the data directory's file system, unless SealOnSameDisk allows
 // it.
-func (c *Config) CheckSealDisk(seals Seals) error {
+func (c *Config) checkSealDisk(seals Seals) error {
 	on, err := seals.onDataDisk(c.Data)
 	if err == nil && on != nil && !c.SealOnSameDisk {
 		err = on.error("the key file is on the data directory's file system, so anyone who gets that disk can decrypt every key. Use a path on another device, or pass --seal-on-same-disk")
@@ -108,7 +108,7 @@ func (c *Config) CheckSealDisk(seals Seals) error {
 func (c *Config) OpenSeal(ctx context.Context, create bool) (*seal.Any, error) {
 	seals, err := c.Seals()
 	if err == nil {
-		err = c.CheckSealDisk(seals)
+		err = c.checkSealDisk(seals)
 	}
 	if err == nil && create {
 		err = c.CheckNewKeyFiles(seals)

@@ -16,8 +16,8 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// Path is the URL path of the console.
-const Path = "/console/"
+// pathPrefix is the URL path of the console.
+const pathPrefix = "/console/"
 
 //go:embed dist
 var embedded embed.FS
@@ -35,7 +35,7 @@ type handler struct {
 	files map[string]*file
 }
 
-// New returns the handler of GET and HEAD requests for Path and everything below it.
+// New returns the handler of GET and HEAD requests for pathPrefix and everything below it.
 func New(cfg Config) (http.Handler, error) {
 	bundle, err := fs.Sub(embedded, "dist")
 	if err != nil {
@@ -56,10 +56,10 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	for name, values := range securityHeaders(h.cfg.SignOn()) {
 		w.Header()[name] = values
 	}
-	name, below := strings.CutPrefix(r.URL.Path, Path)
+	name, below := strings.CutPrefix(r.URL.Path, pathPrefix)
 	switch {
 	case !below:
-		http.Redirect(w, r, Path, http.StatusFound)
+		http.Redirect(w, r, pathPrefix, http.StatusFound)
 	case name == "":
 		h.serveFile(w, r, "index.html")
 	case name == "config.json":

@@ -138,7 +138,7 @@ func FuzzHeaders(f *testing.F) {
 		if origin, _ := signon.Origin(address); strings.ContainsAny(origin, " \t\r\n;,'*") {
 			t.Errorf("%q has the origin %q", address, origin)
 		}
-		w := get(newTestHandler(t, Config{}), Path, "Accept-Encoding", encodings)
+		w := get(newTestHandler(t, Config{}), pathPrefix, "Accept-Encoding", encodings)
 		if plain := w.Header().Get("Content-Encoding") == ""; plain != (w.Body.String() == page) {
 			t.Errorf("%q: got %v, %q", encodings, w.Header(), w.Body)
 		}

@@ -15,8 +15,8 @@ import (
 // auditReadTime is how long AuditFiles keeps starting to read further files.
 const auditReadTime = 3 * time.Second
 
-// VerifyAudit returns the command that shows the breaks of the audit log in dir.
-func VerifyAudit(dir string) string { return "sudo kmsd audit verify " + safetext.ShellQuote(dir) }
+// verifyAudit returns the command that shows the breaks of the audit log in dir.
+func verifyAudit(dir string) string { return "sudo kmsd audit verify " + safetext.ShellQuote(dir) }
 
 // AuditFiles looks for damage in the audit log in dir and in its copies of the other nodes' logs.
 // Of large logs it reads only the newest files.
@@ -53,7 +53,7 @@ func damagedLog(dir string, own bool, cause error) Result {
 	case !errors.As(cause, new(*store.BreakError)):
 		return Audit.Skip("audit files cannot be read", cause, "ls -l "+safetext.ShellQuote(dir))
 	case own:
-		return Audit.Warn("the node's audit log is damaged or was modified", cause, VerifyAudit(dir))
+		return Audit.Warn("the node's audit log is damaged or was modified", cause, verifyAudit(dir))
 	}
 	return Audit.Warn("a copy of another node's audit log is damaged", cause,
 		"sudo systemctl stop kmsd && sudo mv "+safetext.ShellQuote(dir)+" OTHER-DIRECTORY && "+FixStart)

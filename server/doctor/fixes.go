@@ -16,7 +16,7 @@ const (
 const (
 	FixAddNode     = "sudo kmsd token create --ttl 10m"
 	FixBackup      = "kmsd backup create --endpoint URL -o FILE"
-	FixCertificate = "cp NEW-CERTIFICATE TLS-CERT-FILE && cp NEW-KEY TLS-KEY-FILE"
+	fixCertificate = "cp NEW-CERTIFICATE TLS-CERT-FILE && cp NEW-KEY TLS-KEY-FILE"
 	FixClock       = "sudo timedatectl set-ntp true"
 	FixRecovery    = "sudo kmsd rotate-recovery"
 	FixReseal      = "sudo kmsd setup --reseal"

@@ -40,8 +40,8 @@ func RunsIn(getenv func(string) string) string {
 // NoFix takes the place of a fix that kmsd dev cannot follow. Only JSON shows it.
 const NoFix = "# none for kmsd dev, which loses its keys in a restart unless it has --data"
 
-// HelmUpgrade changes the settings or the release of pods.
-const HelmUpgrade = "helm upgrade RELEASE CHART --reuse-values --values VALUES-FILE"
+// helmUpgrade changes the settings or the release of pods.
+const helmUpgrade = "helm upgrade RELEASE CHART --reuse-values --values VALUES-FILE"
 
 var (
 	// needsService matches the fixes that work only beside the systemd unit.
@@ -73,7 +73,7 @@ func (h Host) fitPod(fix string) string {
 	case fix == RunOnNode:
 		return "kubectl exec POD -- kmsd doctor"
 	case changesSettings.MatchString(fix):
-		return HelmUpgrade
+		return helmUpgrade
 	case strings.HasPrefix(fix, "ssh "), fix == FixStart:
 		return "kubectl get pods --output wide"
 	case needsService.MatchString(fix):

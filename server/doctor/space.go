@@ -36,17 +36,17 @@ func FreeSpace(name, dir string, room volume.Room) Result {
 	case room.Under(volume.Low):
 		return DiskSpace.Fail(fmt.Sprintf("%s, and a node needs %s", text, volume.FormatSize(float64(room.Needs(volume.Low)))), nil, showDiskUse(dir))
 	case room.Inodes > 0 && room.FreeInodes == 0:
-		return DiskSpace.Fail(text+", but no free inodes, so no file can be created", nil, ShowInodeUse(dir))
+		return DiskSpace.Fail(text+", but no free inodes, so no file can be created", nil, inodeUseCommand(dir))
 	case room.LowOnInodes():
-		return DiskSpace.Warn(fmt.Sprintf("%s, but only %d free inodes", text, room.FreeInodes), nil, ShowInodeUse(dir))
+		return DiskSpace.Warn(fmt.Sprintf("%s, but only %d free inodes", text, room.FreeInodes), nil, inodeUseCommand(dir))
 	case room.Below(lowFreePercent):
 		return DiskSpace.Warn(text, nil, showDiskUse(dir))
 	}
 	return DiskSpace.OK(text)
 }
 
-// ShowInodeUse returns a command that lists the directories with the most files on the volume of dir.
-func ShowInodeUse(dir string) string {
+// inodeUseCommand returns a command that lists the directories with the most files on the volume of dir.
+func inodeUseCommand(dir string) string {
 	return WarnInodesLow.About(dir, "").Command
 }
 

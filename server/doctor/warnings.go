@@ -82,7 +82,7 @@ var (
 // Certificates.
 var (
 	WarnNodeCertificate = kind("node-certificate", Certificates, Warning, "the node certificate was not renewed", ShowLog, Retested)
-	WarnAPICertificate  = kind("api-certificate", Certificates, Warning, "the API certificate expires soon", FixCertificate, Retested)
+	WarnAPICertificate  = kind("api-certificate", Certificates, Warning, "the API certificate expires soon", fixCertificate, Retested)
 	WarnKMIPCertificate = kind("kmip-certificate", Certificates, Warning, "the KMIP certificate expires soon",
 		"cp NEW-CERTIFICATE KMIP-CERT-FILE && cp NEW-KEY KMIP-KEY-FILE", Retested)
 	WarnXKSCertificate = kind("xks-certificate", Certificates, Warning, "the XKS certificate expires soon",

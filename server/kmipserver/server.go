@@ -28,8 +28,8 @@ import (
 const (
 	// MaxMessage limits a request, including its header, in bytes.
 	MaxMessage = 256 << 10
-	// DefaultConnections is the default of Config.MaxConnections.
-	DefaultConnections = 1000
+	// defaultConnections is the default of Config.MaxConnections.
+	defaultConnections = 1000
 	// maxHandshakes limits the connections that are not authenticated yet.
 	maxHandshakes = 256
 	// maxAccountRequests limits the requests of one account that are read, served or answered at the same
@@ -100,7 +100,7 @@ type Server struct {
 // as net.Listen does.
 func New(cfg Config, l net.Listener) *Server {
 	if cfg.MaxConnections == 0 {
-		cfg.MaxConnections = DefaultConnections
+		cfg.MaxConnections = defaultConnections
 	}
 	s := &Server{cfg: cfg, listener: l, handshakes: newPool(maxHandshakes), clients: newPool(cfg.MaxConnections)}
 	s.metrics = newMetrics(cfg.Registerer, s.clients.size)

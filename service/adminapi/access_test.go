@@ -38,9 +38,9 @@ func actionOf(op string) string {
 
 func TestRows(t *testing.T) {
 	t.Parallel()
-	rows := guardedRows()
+	ops := guardedOperations()
 	var got []string
-	for _, r := range rows {
+	for _, r := range ops {
 		if actions, ok := aboutAccess[r.Name]; ok {
 			if r.Write || r.Public || r.Local || r.CrossAccount || r.Operator != "" || !slices.Equal(r.Actions(), actions) {
 				t.Errorf("got the row %+v", r)
@@ -97,22 +97,22 @@ func bodyOf(t *testing.T, op string) string {
 func TestAccounts(t *testing.T) {
 	t.Parallel()
 	const their = "arn:aws:iam::444455556666:"
-	for _, row := range guardedRows() {
-		if _, ok := aboutAccess[row.Name]; ok {
+	for _, op := range guardedOperations() {
+		if _, ok := aboutAccess[op.Name]; ok {
 			continue // their own tests cover who may call them
 		}
-		t.Run(row.Name, func(t *testing.T) {
+		t.Run(op.Name, func(t *testing.T) {
 			t.Parallel()
-			body := bodyOf(t, row.Name)
-			if a := start(t).Admin(t, testkit.Root, row.Name, body); row.Name == "ChangeSeal" { // it changes the machine's files, so no remote operator may call it
+			body := bodyOf(t, op.Name)
+			if a := start(t).Admin(t, testkit.Root, op.Name, body); op.Name == "ChangeSeal" { // it changes the machine's files, so no remote operator may call it
 				wantRefusal(t, a, "AccessDeniedException", "A node's seal can be changed only through its admin socket, without credentials.")
-			} else if row.Name == "Unfence" || strings.HasSuffix(row.Name, "StaleReads") {
-				wantRefusal(t, a, "AccessDeniedException", row.Name+" can be called only through a node's admin socket, without credentials.")
+			} else if op.Name == "Unfence" || strings.HasSuffix(op.Name, "StaleReads") {
+				wantRefusal(t, a, "AccessDeniedException", op.Name+" can be called only through a node's admin socket, without credentials.")
 			} else {
-				wantAllowed(t, a, row.Name)
+				wantAllowed(t, a, op.Name)
 			}
 
-			if slices.Contains(ofAccounts, row.Name) {
+			if slices.Contains(ofAccounts, op.Name) {
 				return
 			}
 			s := start(t)
@@ -123,11 +123,11 @@ func TestAccounts(t *testing.T) {
 			operator, _ := s.NewUser(t, testkit.Account, "operator", everything)
 			s.SetTrust(t, s.NewIdentity(t, fsm.KindRole, testkit.OtherAccount, "App", everything).ID, trustsAll)
 			const session = "arn:aws:sts::444455556666:assumed-role/App/ci"
-			wantOutside(t, s, testkit.Other, their+"root", row.Name, body)
-			wantOutside(t, s, user, their+"user/user", row.Name, body)
-			wantOutside(t, s, admin, their+"user/admin", row.Name, body)
-			wantOutside(t, s, assume(t, s, user, their+"role/App"), session, row.Name, body)
-			wantOutside(t, s, assume(t, s, operator, their+"role/App"), session, row.Name, body)
+			wantOutside(t, s, testkit.Other, their+"root", op.Name, body)
+			wantOutside(t, s, user, their+"user/user", op.Name, body)
+			wantOutside(t, s, admin, their+"user/admin", op.Name, body)
+			wantOutside(t, s, assume(t, s, user, their+"role/App"), session, op.Name, body)
+			wantOutside(t, s, assume(t, s, operator, their+"role/App"), session, op.Name, body)
 		})
 	}
 }

@@ -16,13 +16,13 @@ import (
 func TestRatesHoldAcrossRegions(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	for _, row := range guardedRows() {
+	for _, op := range guardedOperations() {
 		body, ok := map[string]string{
 			"CheckKeyPolicy": `{"policy":"{}"}`, "ReplayKeyPolicy": jsonText(obj{"keyId": noKey, "policy": "{}"}),
 			"ExplainDenial": `{"eventId":"00000000-0000-4000-8000-000000000000"}`, "GetAccountUsage": `{"month":"2026-01"}`,
-		}[row.Name]
+		}[op.Name]
 		if ok {
-			wantRate(t, s, row.Name, body, row.Rate)
+			wantRate(t, s, op.Name, body, op.Rate)
 		}
 	}
 	wantRate(t, s, "CreateConsoleLink", `{}`, 10)

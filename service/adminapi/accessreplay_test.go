@@ -257,8 +257,8 @@ func loggedEvents(t testing.TB, s *testkit.Solo) (page search.Page) {
 }
 
 // withEvents replaces the admin API's operations by ones whose searches find the page.
-func withEvents(rows []*service.Operation, page search.Page) []*service.Operation {
+func withEvents(ops []*service.Operation, page search.Page) []*service.Operation {
 	search := func(context.Context, *search.Query) (search.Page, error) { return page, nil }
-	rows = slices.DeleteFunc(rows, func(r *service.Operation) bool { return r.Service == admin.ServiceName })
-	return append(rows, adminapi.Operations(adminapi.Config{LookupEvents: search})...)
+	ops = slices.DeleteFunc(ops, func(r *service.Operation) bool { return r.Service == admin.ServiceName })
+	return append(ops, adminapi.Operations(adminapi.Config{LookupEvents: search})...)
 }

@@ -13,7 +13,7 @@ import (
 func previewAccountPurgeOp() *service.Operation {
 	return service.Op[wire.PurgeAccountRequest, wire.PreviewAccountPurgeResponse]{
 		Traits: service.Traits{
-			Service: wire.ServiceName, Name: "PreviewAccountPurge", Operator: "kmsd:PreviewAccountPurge", Since: fsm.QuotaRelief,
+			Service: wire.ServiceName, Name: "PreviewAccountPurge", Operator: "kmsd:PreviewAccountPurge", Since: fsm.VersionQuotaRelief,
 			Route: "GET /v1/accounts/{accountId}/values",
 		},
 		Params: purgeParams,
@@ -27,7 +27,7 @@ func previewAccountPurgeOp() *service.Operation {
 func purgeAccountOp() *service.Operation {
 	return service.Op[wire.PurgeAccountRequest, wire.PurgeAccountResponse]{
 		Traits: service.Traits{
-			Service: wire.ServiceName, Name: "PurgeAccount", Operator: "kmsd:PurgeAccount", Since: fsm.QuotaRelief,
+			Service: wire.ServiceName, Name: "PurgeAccount", Operator: "kmsd:PurgeAccount", Since: fsm.VersionQuotaRelief,
 			Route: "DELETE /v1/accounts/{accountId}/values",
 		},
 		Params: purgeParams,

@@ -12,9 +12,9 @@ import (
 	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
-// guardedRows returns the operations without those of the console's links, which every caller may
+// guardedOperations returns the operations without those of the console's links, which every caller may
 // use and which have their own tests.
-func guardedRows() []*service.Operation {
+func guardedOperations() []*service.Operation {
 	return slices.DeleteFunc(adminapi.Operations(adminapi.Config{}), func(r *service.Operation) bool {
 		return r.Name == "CreateConsoleLink" || r.Name == "ConsoleLogin"
 	})

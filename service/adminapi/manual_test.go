@@ -14,8 +14,8 @@ import (
 func TestActionsInManual(t *testing.T) {
 	t.Parallel()
 	page := manual.Read(t, manual.Permissions)
-	for _, row := range adminapi.Operations(adminapi.Config{}) {
-		for _, action := range row.Actions() {
+	for _, op := range adminapi.Operations(adminapi.Config{}) {
+		for _, action := range op.Actions() {
 			if !slices.Contains([]string{"kmsd:ChangeSeal"}, action) && !strings.Contains(page, "`"+action+"`") {
 				t.Errorf("%s does not name %s", manual.Permissions, action)
 			}

@@ -42,8 +42,8 @@ func documentedPowers(t *testing.T) map[string]power {
 	return powers
 }
 
-func operatorRows() []*service.Operation {
-	return slices.DeleteFunc(adminapi.Operations(adminapi.Config{}), func(row *service.Operation) bool { return row.Operator == "" })
+func operatorOperations() []*service.Operation {
+	return slices.DeleteFunc(adminapi.Operations(adminapi.Config{}), func(op *service.Operation) bool { return op.Operator == "" })
 }
 
 // withinAccount are the operations of the admin API that need no operator. They read what is public, or act
@@ -63,24 +63,24 @@ var withinAccount = strings.Fields(`
 func TestEveryAdminOperationIsClassified(t *testing.T) {
 	t.Parallel()
 	powers := documentedPowers(t)
-	for _, row := range operations.Config(operations.Backends{}).Operations {
-		p, ok := powers[row.Operator]
+	for _, op := range operations.Config(operations.Backends{}).Operations {
+		p, ok := powers[op.Operator]
 		switch {
-		case row.Service != admin.ServiceName:
-		case p.custody != (row.Custody != "" && row.CustodyIf == nil):
-			t.Errorf("%s and the descriptor disagree on whether %s is a custody call", manual.Permissions, row.Name)
-		case row.Operator == "":
-			if !slices.Contains(withinAccount, row.Name) {
-				t.Errorf("%s needs no operator, and is not listed as staying within an account", row.Name)
+		case op.Service != admin.ServiceName:
+		case p.custody != (op.Custody != "" && op.CustodyIf == nil):
+			t.Errorf("%s and the descriptor disagree on whether %s is a custody call", manual.Permissions, op.Name)
+		case op.Operator == "":
+			if !slices.Contains(withinAccount, op.Name) {
+				t.Errorf("%s needs no operator, and is not listed as staying within an account", op.Name)
 			}
 		case !ok:
-			t.Errorf("%s does not say what an operator can do with %s", manual.Permissions, row.Operator)
+			t.Errorf("%s does not say what an operator can do with %s", manual.Permissions, op.Operator)
 		case !slices.Contains([]string{"reads", "maintains", "disrupts", "rolls back", "gets keys"}, p.reach):
-			t.Errorf("%s: %q is no class", row.Operator, p.reach)
-		case p.reach == "reads" && row.Write:
-			t.Errorf("%s is a write", row.Operator)
+			t.Errorf("%s: %q is no class", op.Operator, p.reach)
+		case p.reach == "reads" && op.Write:
+			t.Errorf("%s is a write", op.Operator)
 		case p.reach == "gets keys" && p.seen == "no":
-			t.Errorf("%s gets keys, and no account sees it", row.Operator)
+			t.Errorf("%s gets keys, and no account sees it", op.Operator)
 		}
 	}
 	for _, action := range []string{"CreateJoinToken", "SetBackupRecipients", "SetRecoveryRecipient", "ResetRootCredential"} {
@@ -112,14 +112,14 @@ func TestExampleOperatorsGetNoKeys(t *testing.T) {
 func TestAccountsSeeWhatTheManualSays(t *testing.T) {
 	t.Parallel()
 	powers := documentedPowers(t)
-	for _, row := range operatorRows() {
-		if strings.Contains(row.Name, "Restore") || row.Name == "StageBackup" {
+	for _, op := range operatorOperations() {
+		if strings.Contains(op.Name, "Restore") || op.Name == "StageBackup" {
 			continue // these need a backup, and have tests of their own
 		}
 		s := start(t)
 		newAccounts(t, s, 1)
-		body, named := bodyOf(t, row.Name), testkit.OtherAccount
-		switch row.Name {
+		body, named := bodyOf(t, op.Name), testkit.OtherAccount
+		switch op.Name {
 		case "CreateAccount":
 			body, named = `{"accountId":"000000000042"}`, "000000000042"
 		case "PreviewAccountPurge", "PurgeAccount":
@@ -130,17 +130,17 @@ func TestAccountsSeeWhatTheManualSays(t *testing.T) {
 		case "RevokeJoinToken":
 			body = `{"tokenId":"` + s.Admin(t, testkit.Root, "CreateJoinToken", `{}`).Body["tokenId"].(string) + `"}`
 		}
-		if row.Local {
-			s.Local(t, uid, row.Name, body)
+		if op.Local {
+			s.Local(t, uid, op.Name, body)
 		} else {
-			s.Admin(t, testkit.Root, row.Name, body)
+			s.Admin(t, testkit.Root, op.Name, body)
 		}
 		sees := func(account string) bool {
-			return slices.ContainsFunc(recordsFor(t, s, account), func(r obj) bool { return r["eventName"] == row.Name })
+			return slices.ContainsFunc(recordsFor(t, s, account), func(r obj) bool { return r["eventName"] == op.Name })
 		}
 		got := map[[2]bool]string{{false, false}: "no", {true, false}: "that account", {true, true}: "all accounts"}[[2]bool{sees(named), sees("900000000000")}]
-		if want := powers[row.Operator].seen; got != want {
-			t.Errorf("%s is seen by %q, the manual says %q", row.Operator, got, want)
+		if want := powers[op.Operator].seen; got != want {
+			t.Errorf("%s is seen by %q, the manual says %q", op.Operator, got, want)
 		}
 	}
 }

@@ -45,7 +45,7 @@ func adminOperations() []*service.Operation {
 			},
 			Read: adminList,
 		}.Operation(),
-		moveRow(),
+		moveOperation(),
 	}
 }
 

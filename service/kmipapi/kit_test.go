@@ -39,8 +39,8 @@ func start(t testing.TB) *kit {
 	k := &kit{Solo: testkit.Start(t), t: t}
 	k.Service = k.NewServiceWith(func(c *service.Config) {
 		isPair := func(r *service.Operation) bool { return r.Name == "CreateKeyPair" }
-		rows := kmipapi.Operations(testkit.CycleRSAKeys(1))
-		c.Operations[slices.IndexFunc(c.Operations, isPair)] = rows[slices.IndexFunc(rows, isPair)]
+		ops := kmipapi.Operations(testkit.CycleRSAKeys(1))
+		c.Operations[slices.IndexFunc(c.Operations, isPair)] = ops[slices.IndexFunc(ops, isPair)]
 	})
 	k.handler = kmipapi.NewHandler(k.Service, k.Now)
 	k.key = testkit.ARN(k.NewKey(t))

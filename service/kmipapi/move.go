@@ -12,7 +12,7 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-func moveRow() *service.Operation {
+func moveOperation() *service.Operation {
 	return valuemove.Operation(service.Op[admin.MoveValuesRequest, admin.MoveValuesResponse]{
 		Traits: service.Traits{Name: "MoveKMIPObjects", Via: serviceName, Route: "POST /v1/value-moves/kmip-objects"},
 	}, moveObjects, "kmsd:ListKMIPClients", "kmsd:ListKMIPObjects")

@@ -36,8 +36,8 @@ var neverOccur = []struct{ code, operations, why string }{
 // neverAnswered returns the declared errors that can occur but that no call in this process got,
 // and the errors in neverOccur that a call did get.
 func neverAnswered() (out []string) {
-	for _, row := range rows() {
-		op, _ := wirekms.Lookup(row.Name)
+	for _, operation := range ops() {
+		op, _ := wirekms.Lookup(operation.Name)
 		answered := testkit.Seen(op.Name)
 		for _, code := range op.Errors {
 			excused := slices.ContainsFunc(neverOccur, func(e struct{ code, operations, why string }) bool {
@@ -165,7 +165,7 @@ func TestMaterialThatDoesNotOpen(t *testing.T) {
 	_, mac := exampleOf(t, s, "GenerateMac")
 	_, verifyMac := exampleOf(t, s, "VerifyMac")
 	waiting := newKeyOf(t, s, imported)
-	s.Service = s.NewServiceWith(func(c *service.Config) { c.Operations = rows() }) // with an unrelated keyring
+	s.Service = s.NewServiceWith(func(c *service.Config) { c.Operations = ops() }) // with an unrelated keyring
 	for op, body := range map[string]obj{
 		"Encrypt": {"KeyId": key, "Plaintext": "AA=="}, "Decrypt": {"CiphertextBlob": blob}, "ReEncrypt": {"CiphertextBlob": blob, "DestinationKeyId": key},
 		"GenerateDataKeyPair": {"KeyId": key, "KeyPairSpec": "ECC_NIST_P256"}, "GenerateDataKeyPairWithoutPlaintext": {"KeyId": key, "KeyPairSpec": "ECC_NIST_P256"},

@@ -7,9 +7,9 @@ import (
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
-// ImportTokenPurpose is the keyring purpose under which import tokens are sealed. The key's ARN is
+// importTokenPurpose is the keyring purpose under which import tokens are sealed. The key's ARN is
 // the name that the seal is bound to.
-const ImportTokenPurpose = "kmsd/import-token/v1"
+const importTokenPurpose = "kmsd/import-token/v1"
 
 // maxImportToken bounds an import token, in bytes (AWS: ImportKeyMaterial, ImportToken).
 const maxImportToken = 6144
@@ -30,7 +30,7 @@ func (t *importToken) seal(keyring *crypto.Keyring, arn string) ([]byte, error) 
 		return nil, err
 	}
 	defer crypto.Wipe(plain)
-	return keyring.Seal(ImportTokenPurpose, arn, plain)
+	return keyring.Seal(importTokenPurpose, arn, plain)
 }
 
 // openImportToken opens a key's token. The caller must wipe Private. Errors:
@@ -40,7 +40,7 @@ func openImportToken(keyring *crypto.Keyring, arn string, sealed []byte) (*impor
 	if len(sealed) > maxImportToken {
 		return nil, invalid
 	}
-	plain, err := keyring.Open(ImportTokenPurpose, arn, sealed)
+	plain, err := keyring.Open(importTokenPurpose, arn, sealed)
 	if err != nil {
 		return nil, invalid
 	}

@@ -31,7 +31,7 @@ func FuzzOpenImportToken(f *testing.F) {
 	f.Add([]byte("kmsd"), false)
 	f.Fuzz(func(t *testing.T, text []byte, sealed bool) {
 		if sealed {
-			if text, err = keyring.Seal(ImportTokenPurpose, arn, text); err != nil {
+			if text, err = keyring.Seal(importTokenPurpose, arn, text); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -92,24 +92,24 @@ func TestWhichOperationsUse(t *testing.T) {
 			t.Fatalf("after %s: %v", c.op, last)
 		}
 	}
-	for _, row := range rows() {
-		body, uses := usedBy[row.Name]
-		if uses == said[row.Name] && !ofStores(row.Name) {
-			t.Errorf("%s must be in one of the two lists", row.Name)
+	for _, operation := range ops() {
+		body, uses := usedBy[operation.Name]
+		if uses == said[operation.Name] && !ofStores(operation.Name) {
+			t.Errorf("%s must be in one of the two lists", operation.Name)
 		}
 		if !uses {
 			continue
 		}
 		key, body := key, fill(body, "$KEY", key, "$BLOB", blob)
-		if kinds[row.Name] != "" {
-			key, body = exampleOf(t, s, row.Name)
+		if kinds[operation.Name] != "" {
+			key, body = exampleOf(t, s, operation.Name)
 		}
 		s.Advance(time.Second)
-		a := s.Call(t, testkit.Root, row.Name, body)
+		a := s.Call(t, testkit.Root, operation.Name, body)
 		wantOutcome(t, a, success)
 		last, _ := lastUsage(t, s, key).(obj)
-		if last["Operation"] != row.Name || last["KmsRequestId"] != a.RequestID || last["CloudTrailEventId"] != eventID(t, s, a) {
-			t.Errorf("after %s: %v", row.Name, last)
+		if last["Operation"] != operation.Name || last["KmsRequestId"] != a.RequestID || last["CloudTrailEventId"] != eventID(t, s, a) {
+			t.Errorf("after %s: %v", operation.Name, last)
 		}
 	}
 }

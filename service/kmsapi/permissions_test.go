@@ -97,8 +97,8 @@ var permissionCases = []permissionCase{
 func TestPermissionsAreComplete(t *testing.T) {
 	t.Parallel()
 	served := map[string]bool{}
-	for _, row := range rows() {
-		served[row.Name] = true
+	for _, operation := range ops() {
+		served[operation.Name] = true
 	}
 	for _, op := range wirekms.Operations() {
 		has := slices.ContainsFunc(permissionCases, func(c permissionCase) bool { return c.op == op.Name })

@@ -127,9 +127,9 @@ var documented = strings.Fields(`kms:BypassPolicyLockoutSafetyCheck kms:CallerAc
 // and every key of an operation a row that tries its values.
 func TestConditionKeysAreComplete(t *testing.T) {
 	t.Parallel()
-	for _, row := range rows() {
-		if !slices.ContainsFunc(presences, func(p presence) bool { return p.op == row.Name }) {
-			t.Errorf("%s has no row", row.Name)
+	for _, operation := range ops() {
+		if !slices.ContainsFunc(presences, func(p presence) bool { return p.op == operation.Name }) {
+			t.Errorf("%s has no row", operation.Name)
 		}
 	}
 	tried := func(op, key string) bool {

@@ -159,7 +159,7 @@ func TestRequestQuotas(t *testing.T) {
 			t.Errorf("%s counts towards another quota than %q", row.op, row.quota)
 		}
 	}
-	for _, r := range rows() {
+	for _, r := range ops() {
 		if !covered[r.Name] {
 			t.Errorf("the request quota of %s is not tested", r.Name)
 		}

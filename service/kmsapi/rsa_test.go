@@ -365,7 +365,7 @@ func TestRSAKeyThatDoesNotOpen(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	key, symmetric := newRSA(t, s), s.NewKey(t)
-	s.Service = s.NewServiceWith(func(c *service.Config) { c.Operations = rows() }) // with the keyring of nobody
+	s.Service = s.NewServiceWith(func(c *service.Config) { c.Operations = ops() }) // with the keyring of nobody
 	const oaep = "RSAES_OAEP_SHA_256"
 	blob := s.Must(t, "Encrypt", obj{"KeyId": key, "Plaintext": "AA==", "EncryptionAlgorithm": oaep})["CiphertextBlob"]
 	wantOutcome(t, s.Call(t, testkit.Root, "Decrypt", obj{"KeyId": key, "CiphertextBlob": blob, "EncryptionAlgorithm": oaep}), internal)

@@ -57,7 +57,7 @@ func undeclaredCodes() []string {
 	return out
 }
 
-func rows() []*service.Operation {
+func ops() []*service.Operation {
 	return kmsapi.Operations(kmsapi.Config{Keyring: crypto.NewKeyring(testkit.ClusterID, crypto.NewRoot()), Materials: crypto.NewMaterialCache(1)})
 }
 
@@ -131,7 +131,7 @@ var rowCases = []rowCase{
 func TestRows(t *testing.T) {
 	t.Parallel()
 	var got []rowCase
-	for _, r := range rows() {
+	for _, r := range ops() {
 		if r.Service != "kms" || r.Open {
 			t.Errorf("%s: service %s, open %v", r.Name, r.Service, r.Open)
 		}

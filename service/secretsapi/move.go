@@ -12,7 +12,7 @@ import (
 	wire "github.com/kmsd/kmsd/wire/secretsmanager"
 )
 
-func moveRow() *service.Operation {
+func moveOperation() *service.Operation {
 	return valuemove.Operation(service.Op[admin.MoveValuesRequest, admin.MoveValuesResponse]{
 		Traits: service.Traits{Name: "MoveSecrets", Via: wire.ServiceName, Route: "POST /v1/value-moves/secrets"},
 	}, moveSecrets, action("ListSecrets"))

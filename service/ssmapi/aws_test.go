@@ -84,11 +84,11 @@ func TestEveryOperationCanBeRateLimited(t *testing.T) {
 	in := newString("p", "v", "Names", list{"p"}, "Path", "/", "ParameterVersion", 1, "Labels", list{"l"}, "ResourceType", "Parameter",
 		"ResourceId", "p", "Tags", tags("a", "b"), "TagKeys", list{"a"}, "ResourceArn", arnPrefix+"/p", "Policy", "{}", "PolicyId", "i",
 		"PolicyHash", "h", "SettingId", "s", "SettingValue", "v")
-	for _, row := range ssmapi.Operations() {
-		if row.Service == "ssm" {
-			same(t, limit(row.Name), true)
-			c.call(row.Name, in)
-			c.refused(row.Name, in, "ThrottlingException")
+	for _, operation := range ssmapi.Operations() {
+		if operation.Service == "ssm" {
+			same(t, limit(operation.Name), true)
+			c.call(operation.Name, in)
+			c.refused(operation.Name, in, "ThrottlingException")
 		}
 	}
 }

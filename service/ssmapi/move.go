@@ -13,7 +13,7 @@ import (
 	wire "github.com/kmsd/kmsd/wire/ssm"
 )
 
-func moveRow() *service.Operation {
+func moveOperation() *service.Operation {
 	return valuemove.Operation(service.Op[admin.MoveValuesRequest, admin.MoveValuesResponse]{
 		Traits: service.Traits{Name: "MoveParameters", Via: wire.ServiceName, Route: "POST /v1/value-moves/parameters"},
 	}, moveParameters, actionPrefix+"DescribeParameters")

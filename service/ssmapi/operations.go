@@ -23,7 +23,7 @@ var (
 
 // Operations returns the descriptors of Parameter Store's operations.
 func Operations() []*service.Operation {
-	return slices.Concat(readOperations(), writeOperations(), tagOperations(), sharingOperations(), settingOperations(), []*service.Operation{moveRow()})
+	return slices.Concat(readOperations(), writeOperations(), tagOperations(), sharingOperations(), settingOperations(), []*service.Operation{moveOperation()})
 }
 
 func traits(name string) service.Traits {

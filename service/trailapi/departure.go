@@ -15,7 +15,7 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-func (a api) departureRow() *service.Operation {
+func (a api) departureOperation() *service.Operation {
 	return service.Op[admin.GetDepartureReportRequest, admin.GetDepartureReportResponse]{
 		Traits: service.Traits{
 			Service: admin.ServiceName, Name: "GetDepartureReport", Identity: "cloudtrail:LookupEvents", Rate: searchesPerSecond, Searches: true,

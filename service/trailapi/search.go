@@ -19,7 +19,7 @@ import (
 // searchesPerSecond limits SearchEvents for an account, on each node.
 const searchesPerSecond = 10
 
-func (a api) searchRow() *service.Operation {
+func (a api) searchOperation() *service.Operation {
 	return service.Op[admin.SearchEventsRequest, admin.SearchEventsResponse]{
 		Traits: service.Traits{
 			Service: admin.ServiceName, Name: "SearchEvents", Identity: "cloudtrail:LookupEvents", Rate: searchesPerSecond, Searches: true,

@@ -82,7 +82,7 @@ func (s Sample) voterClocks() []int64 {
 // returns the time that they have passed, or 0 if too few are known.
 func (s Sample) Confirm(wall int64) int64 {
 	passed, _ := lease.PassedByMajority(s.voterClocks(), s.voters())
-	if IsAhead(wall, passed) {
+	if isAhead(wall, passed) {
 		return passed
 	}
 	return wall
@@ -96,14 +96,14 @@ func (s Sample) Confirms(wall int64) bool { return s.Confirm(wall) == wall }
 // A large step beyond the last confirmed time always needs that. An old reply may show a wrong clock that
 // was corrected just before the leader's went wrong, and the two would look like a majority.
 func (s Sample) NeedsNewReplies(wall, lastConfirmed int64) bool {
-	return !s.Confirms(wall) || IsAhead(wall, lastConfirmed)
+	return !s.Confirms(wall) || isAhead(wall, lastConfirmed)
 }
 
 // Agrees reports whether a majority of the voters' clocks show wall, within MaxSkew.
 func (s Sample) Agrees(wall int64) bool {
 	agreeing := 0
 	for _, clock := range s.voterClocks() {
-		if !IsAhead(clock, wall) && !IsAhead(wall, clock) {
+		if !isAhead(clock, wall) && !isAhead(wall, clock) {
 			agreeing++
 		}
 	}
@@ -179,7 +179,7 @@ func (s Sample) likeliestClock(stateTime int64) (wall int64, ok bool) {
 	if ok {
 		return wall, true
 	}
-	walls = slices.DeleteFunc(walls, func(clock int64) bool { return IsAhead(stateTime, clock) })
+	walls = slices.DeleteFunc(walls, func(clock int64) bool { return isAhead(stateTime, clock) })
 	if len(walls) == 0 {
 		return 0, false
 	}

@@ -39,5 +39,5 @@ func Corrected(own time.Time, skew time.Duration) time.Time {
 // early timestamp cannot move the state's time.
 func CommandTime(own time.Time, skew time.Duration) time.Time { return Corrected(own, max(skew, 0)) }
 
-// IsAhead reports whether wall is later than reference by more than MaxSkew.
-func IsAhead(wall, reference int64) bool { return wall > reference+MaxSkew.Milliseconds() }
+// isAhead reports whether wall is later than reference by more than MaxSkew.
+func isAhead(wall, reference int64) bool { return wall > reference+MaxSkew.Milliseconds() }

@@ -9,15 +9,15 @@ import (
 
 var errStore = errors.New("the store of Raft failed")
 
-// ExitOnError calls start, which must start Raft with the stores that it is passed. These wrap log and
+// exitOnError calls start, which must start Raft with the stores that it is passed. These wrap log and
 // vars, and never return an error. A storage error is fatal for the node, and Raft must not handle
 // it: Raft panics when it cannot write its term, and continues after most other errors. So on an
 // error, the wrappers exit the calling goroutine instead of returning. Its deferred calls run, so
 // that a leader steps down immediately and a follower rejects the pending request.
 //
-// ExitOnError itself always returns. The node's own goroutines use the original log and vars, and do
+// exitOnError itself always returns. The node's own goroutines use the original log and vars, and do
 // receive the errors.
-func ExitOnError(log raft.LogStore, vars raft.StableStore, start func(raft.LogStore, raft.StableStore) error) error {
+func exitOnError(log raft.LogStore, vars raft.StableStore, start func(raft.LogStore, raft.StableStore) error) error {
 	done := make(chan error, 1)
 	go func() {
 		err := errStore // unless start returns

@@ -120,7 +120,7 @@ func Start(ctx context.Context, cfg Config) (*Raft, error) {
 		first.HeartbeatTimeout, first.ElectionTimeout = resyncTimeout, resyncTimeout
 	}
 	log := emptiedLog{timedLog{cfg.Log, n.timer, cfg.HasJournal, &n.appends}, n}
-	err := ExitOnError(log, timedVars{cfg.Vars, n.timer}, func(log raft.LogStore, vars raft.StableStore) (err error) {
+	err := exitOnError(log, timedVars{cfg.Vars, n.timer}, func(log raft.LogStore, vars raft.StableStore) (err error) {
 		n.Raft, err = raft.NewRaft(&first, timedFSM{cfg.FSM, &n.applies}, log, resyncVars{vars, n},
 			countedSnapshots{cfg.Snapshots, &n.snapshotBytes}, guardedTransport{cfg.Transport, n})
 		return err

@@ -42,8 +42,6 @@ func (r *Regexp) FindIndex(b []byte) []int { return r.compiled().FindIndex(b) }
 
 func (r *Regexp) FindStringIndex(s string) []int { return r.compiled().FindStringIndex(s) }
 
-func (r *Regexp) FindSubmatch(b []byte) [][]byte { return r.compiled().FindSubmatch(b) }
-
 func (r *Regexp) FindStringSubmatch(s string) []string { return r.compiled().FindStringSubmatch(s) }
 
 func (r *Regexp) FindStringSubmatchIndex(s string) []int {
@@ -64,18 +62,10 @@ func (r *Regexp) FindAllStringSubmatchIndex(s string, n int) [][]int {
 	return r.compiled().FindAllStringSubmatchIndex(s, n)
 }
 
-func (r *Regexp) ReplaceAll(b []byte, with []byte) []byte { return r.compiled().ReplaceAll(b, with) }
-
 func (r *Regexp) ReplaceAllString(s string, with string) string {
 	return r.compiled().ReplaceAllString(s, with)
-}
-
-func (r *Regexp) ReplaceAllLiteralString(s string, with string) string {
-	return r.compiled().ReplaceAllLiteralString(s, with)
 }
 
 func (r *Regexp) ReplaceAllStringFunc(s string, with func(string) string) string {
 	return r.compiled().ReplaceAllStringFunc(s, with)
 }
-
-func (r *Regexp) Split(s string, n int) []string { return r.compiled().Split(s, n) }

@@ -165,8 +165,8 @@ func TestActivityAfterATimeoutIsNotTruncated(t *testing.T) {
 	}
 	s.Service = s.NewServiceWith(func(cfg *service.Config) {
 		isActivity := func(op *service.Operation) bool { return op.Name == "GetKeyActivity" }
-		rows := inventory.Operations(records)
-		cfg.Operations[slices.IndexFunc(cfg.Operations, isActivity)] = rows[slices.IndexFunc(rows, isActivity)]
+		ops := inventory.Operations(records)
+		cfg.Operations[slices.IndexFunc(cfg.Operations, isActivity)] = ops[slices.IndexFunc(ops, isActivity)]
 	})
 	got := activity(t, s, testkit.Root, obj{"keyId": keyID(1)})
 	wantSame(t, "period and callers", []any{got.Since, len(got.Callers)}, []any{since, 1})

@@ -74,16 +74,16 @@ func withSignOn(t *testing.T, signOn *admin.SignOn, perPage int, log ...signIn) 
 		}
 	}
 	s.Service = s.NewServiceWith(func(cfg *service.Config) {
-		cfg.Operations = replaceRows(cfg.Operations, signon.Operations(signOn, nil, records))
+		cfg.Operations = replaceOperations(cfg.Operations, signon.Operations(signOn, nil, records))
 	})
 	return s
 }
 
-func replaceRows(rows, with []*service.Operation) []*service.Operation {
-	for _, row := range with {
-		rows = slices.DeleteFunc(rows, func(r *service.Operation) bool { return r.Name == row.Name })
+func replaceOperations(ops, with []*service.Operation) []*service.Operation {
+	for _, op := range with {
+		ops = slices.DeleteFunc(ops, func(r *service.Operation) bool { return r.Name == op.Name })
 	}
-	return append(rows, with...)
+	return append(ops, with...)
 }
 
 // find returns the last page, and its matches as SUBJECT:MATCH. A * marks the chosen ones, and a - the blocked ones.

@@ -52,7 +52,7 @@ func (in *widgetRequest) Decode(body []byte) error { return json.Unmarshal(body,
 
 type widgetOp = service.Op[widgetRequest, service.None]
 
-func widgetRow(name string, op widgetOp) *service.Operation {
+func widgetOperation(name string, op widgetOp) *service.Operation {
 	op.Service, op.Name, op.Identity, op.Type = "widgets", name, "widgets:"+name, widgets
 	op.On = service.ByName(func(in *widgetRequest) string { return in.ID })
 	op.Conditions = func(in *widgetRequest, key string) []string {
@@ -81,10 +81,10 @@ func startWidgets(t *testing.T, statements ...string) (*testkit.Solo, string) {
 	shared := service.ResourceTraits{CrossAccount: true}
 	s.Service = s.NewServiceWith(func(c *service.Config) {
 		c.Operations = append(c.Operations,
-			widgetRow("Get", widgetOp{ResourceTraits: shared}),
-			widgetRow("Tag", widgetOp{ResourceTraits: shared, Write: tagWidget}),
-			widgetRow("Probe", widgetOp{ResourceTraits: service.ResourceTraits{Optional: true}}),
-			widgetRow("Create", widgetOp{
+			widgetOperation("Get", widgetOp{ResourceTraits: shared}),
+			widgetOperation("Tag", widgetOp{ResourceTraits: shared, Write: tagWidget}),
+			widgetOperation("Probe", widgetOp{ResourceTraits: service.ResourceTraits{Optional: true}}),
+			widgetOperation("Create", widgetOp{
 				Traits: service.Traits{Makes: true},
 				Also:   func(in *widgetRequest) []string { return []string{"widgets:Tag"}[:min(1, len(in.Tags))] },
 			}),

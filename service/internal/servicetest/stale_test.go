@@ -16,22 +16,22 @@ import (
 )
 
 // cutOff makes the service stale, and returns its operations.
-func cutOff(s *testkit.Solo, committed uint64) (rows []*service.Operation) {
+func cutOff(s *testkit.Solo, committed uint64) (ops []*service.Operation) {
 	state := s.Machine.Snapshot()
 	s.Service = s.NewServiceWith(func(cfg *service.Config) {
 		cfg.StaleView = func() *fsm.View { return state.StaleView(fsm.Staleness{Age: 90_000, Committed: committed}) }
-		rows = cfg.Operations
+		ops = cfg.Operations
 	})
-	return rows
+	return ops
 }
 
 func TestStaleOperations(t *testing.T) {
 	t.Parallel()
 	got := map[string][]string{}
-	for _, row := range cutOff(testkit.Start(t), 0) {
-		if row.Stale {
-			got[row.Service] = append(got[row.Service], row.Name+map[bool]string{true: "*"}[row.Encrypts])
-			slices.Sort(got[row.Service])
+	for _, op := range cutOff(testkit.Start(t), 0) {
+		if op.Stale {
+			got[op.Service] = append(got[op.Service], op.Name+map[bool]string{true: "*"}[op.Encrypts])
+			slices.Sort(got[op.Service])
 		}
 	}
 	const want = "map[kmip:[Decrypt DiscoverVersions Encrypt Get GetAttributeList GetAttributes Locate Query] " +

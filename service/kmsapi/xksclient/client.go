@@ -28,12 +28,12 @@ import (
 )
 
 const (
-	// RequestTimeout is the timeout for a proxy request, including connection setup ("KMS
+	// requestTimeout is the timeout for a proxy request, including connection setup ("KMS
 	// Considerations").
-	RequestTimeout = 250 * time.Millisecond
-	// MaxCalls limits a node's concurrent calls for one store. It equals AWS's 1,800 calls per
+	requestTimeout = 250 * time.Millisecond
+	// maxCalls limits a node's concurrent calls for one store. It equals AWS's 1,800 calls per
 	// second if each call takes the full timeout. A faster proxy gets a higher throughput.
-	MaxCalls = 450
+	maxCalls = 450
 	// maxTrials limits concurrent trial calls per account, and maxAllTrials in total. Each trial
 	// belongs to a write, which may hold one of the 128 connections from its node to the leader.
 	// This leaves half of them for other writes.
@@ -133,7 +133,7 @@ func (c *Client) call(ctx context.Context, p *Proxy, operation, path string, in 
 // limits returns the counters that a call is charged to, with the concurrency limit of each.
 func (p *Proxy) limits() map[string]int {
 	if p.Store != "" {
-		return map[string]int{p.Store: MaxCalls}
+		return map[string]int{p.Store: maxCalls}
 	}
 	return map[string]int{p.Account: maxTrials, "all trials": maxAllTrials}
 }
@@ -168,7 +168,7 @@ func (c *Client) leave(p *Proxy) {
 // exchange sends a request and returns the response, reading at most maxResponse+1 bytes of the
 // body.
 func (c *Client) exchange(ctx context.Context, p *Proxy, path string, in *request) (status int, body []byte, err error) {
-	ctx, cancel := c.cfg.Timeout(ctx, RequestTimeout)
+	ctx, cancel := c.cfg.Timeout(ctx, requestTimeout)
 	defer cancel()
 	var connected atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})

@@ -23,10 +23,10 @@ import (
 const (
 	// dialTimeout limits connection setup. A connection that is too late for its own call is used
 	// by the next one.
-	dialTimeout = 4 * RequestTimeout
+	dialTimeout = 4 * requestTimeout
 	// addressTimeout is how long one address of a route is tried when others remain. The round trip
 	// to a proxy should take at most 35 ms.
-	addressTimeout = RequestTimeout / 3
+	addressTimeout = requestTimeout / 3
 	// A store keeps up to maxIdleConns idle connections, each for at most idleTimeout.
 	maxIdleConns = 64
 	idleTimeout  = 50 * time.Second
@@ -73,7 +73,7 @@ func (c *Client) newConnPool(p *Proxy) *connPool {
 	})
 	l.transport = &http.Transport{
 		DialTLSContext: l.connect, DisableKeepAlives: p.Store == "", DisableCompression: true, MaxResponseHeaderBytes: maxResponse,
-		MaxConnsPerHost: MaxCalls, MaxIdleConnsPerHost: maxIdleConns, IdleConnTimeout: idleTimeout,
+		MaxConnsPerHost: maxCalls, MaxIdleConnsPerHost: maxIdleConns, IdleConnTimeout: idleTimeout,
 	}
 	return l
 }

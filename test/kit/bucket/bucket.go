@@ -30,9 +30,9 @@ const (
 	AccessKeyID = "AKIAIOSFODNN7EXAMPLE"
 )
 
-// Message is the text of every error. It is too long to display, and has characters that could
+// errorMessage is the text of every error. It is too long to display, and has characters that could
 // manipulate a terminal.
-var Message = "first line\nsecond line \u202e" + strings.Repeat("x", 10_000)
+var errorMessage = "first line\nsecond line \u202e" + strings.Repeat("x", 10_000)
 
 // minPart is the least size of a part that is not the last one, in bytes (Amazon S3 multipart
 // upload limits).
@@ -235,7 +235,7 @@ func (a response) write(w http.ResponseWriter) {
 			XMLName xml.Name `xml:"Error"`
 			Code    string
 			Message string
-		}{Code: a.code, Message: Message}
+		}{Code: a.code, Message: errorMessage}
 	}
 	w.WriteHeader(a.status)
 	if content, ok := a.body.([]byte); ok {

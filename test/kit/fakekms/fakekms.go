@@ -26,7 +26,7 @@ func ARN(name string) string { return "arn:aws:kms:" + Region + ":" + Account + 
 // The errors of calls. Their texts are AWS's error codes.
 var (
 	ErrDisabled          = errors.New("DisabledException")
-	ErrInvalidCiphertext = errors.New("InvalidCiphertextException")
+	errInvalidCiphertext = errors.New("InvalidCiphertextException")
 )
 
 // KMS has every key that a call names. The zero value is ready, and is safe for concurrent use.
@@ -114,7 +114,7 @@ func (k *KMS) Decrypt(_ context.Context, key string, ciphertext []byte, encrypti
 	}
 	r, found := k.ciphertexts[string(ciphertext)]
 	if !found || r.keyID != keyID(key) || !maps.Equal(r.context, encryptionContext) {
-		return kmsclient.DataKey{}, ErrInvalidCiphertext
+		return kmsclient.DataKey{}, errInvalidCiphertext
 	}
 	plaintext := slices.Clone(r.plaintext)
 	k.secrets = append(k.secrets, plaintext)

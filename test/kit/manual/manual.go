@@ -28,7 +28,6 @@ const (
 	Commands      = "docs/reference/commands.md"
 	Compatibility = "docs/reference/compatibility.md"
 	Configuration = "docs/reference/configuration.md"
-	Console       = "docs/use/console.md"
 	Containers    = "docs/operate/containers.md"
 	CustomerKeys  = "docs/use/customer-keys.md"
 	Encryption    = "docs/use/envelope-encryption.md"

@@ -20,11 +20,11 @@ type Machine struct {
 // Machine returns the machine with a number from 0 to 253.
 func (n *Network) Machine(number int) Machine { return Machine{n, number} }
 
-// IP returns the IP address of a machine: 10.0.0.1 for machine 0, and so on.
-func IP(machine int) net.IP { return net.IPv4(10, 0, 0, byte(1+machine)) }
+// machineIP returns the machineIP address of a machine: 10.0.0.1 for machine 0, and so on.
+func machineIP(machine int) net.IP { return net.IPv4(10, 0, 0, byte(1+machine)) }
 
 // Addr returns host:port for a port at a machine's IP address.
-func Addr(machine, port int) string { return hostPort(IP(machine).String(), port) }
+func Addr(machine, port int) string { return hostPort(machineIP(machine).String(), port) }
 
 func hostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
 
@@ -64,7 +64,7 @@ func (m Machine) Listen(addr string) (net.Listener, error) {
 		l.names = append(l.names, hostPort(host, port))
 	}
 	if ip == nil || ip.IsUnspecified() {
-		ip = IP(m.number)
+		ip = machineIP(m.number)
 	}
 	l.addr = &net.TCPAddr{IP: ip, Port: port}
 	l.names = append(l.names, l.addr.String())
@@ -131,7 +131,7 @@ func (m Machine) connect(addr string) (c *conn, healed <-chan struct{}, err erro
 	if outbound || inbound {
 		return nil, n.healed, nil
 	}
-	source := &net.TCPAddr{IP: IP(from), Port: n.nextPort()}
+	source := &net.TCPAddr{IP: machineIP(from), Port: n.nextPort()}
 	if l.addr.IP.IsLoopback() {
 		source.IP = l.addr.IP
 	}

@@ -31,11 +31,11 @@ const (
 // keys of imported material wait for an import, and only those of custom key stores are unavailable.
 func (s *Solo) SetState(t testing.TB, id, state string) {
 	t.Helper()
-	s.SetStateIn(t, Region, id, state)
+	s.setStateIn(t, Region, id, state)
 }
 
-// SetStateIn is SetState for the key of a Region.
-func (s *Solo) SetStateIn(t testing.TB, region, id, state string) {
+// setStateIn is SetState for the key of a Region.
+func (s *Solo) setStateIn(t testing.TB, region, id, state string) {
 	t.Helper()
 	fields := map[uint64]any{keyState: state}
 	switch state {

@@ -18,8 +18,8 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// ErrUnknownOperation is the cause of an Error when a node answers that it does not have the path.
-var ErrUnknownOperation = errors.New("the node does not have this operation: it may run an older release")
+// errUnknownOperation is the cause of an Error when a node answers that it does not have the path.
+var errUnknownOperation = errors.New("the node does not have this operation: it may run an older release")
 
 // call is one request.
 type call struct {
@@ -210,7 +210,7 @@ func fromResponse(r *transport.Request, response *transport.ResponseError) *Erro
 		e.Code = ""
 		e.Message = strings.TrimSpace(string(response.Body))
 	case response.UnknownPath():
-		e.Err = ErrUnknownOperation
+		e.Err = errUnknownOperation
 	case e.Code == "":
 		e.Err = response
 	case response.Status < http.StatusInternalServerError && e.Code != awstypes.CodeThrottling:

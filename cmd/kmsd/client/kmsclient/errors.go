@@ -225,7 +225,7 @@ func explainUnavailable(service string, err *transport.UnavailableError, sourceP
 
 const networkAdvice = "Check the endpoints and the network, and run kmsd status on a node."
 
-// ProxyAdvice is the next step after a transport.ProxyError.
+// ProxyAdvice is the next step after a transport.proxyError.
 const ProxyAdvice = "Check that the proxy allows and reaches the endpoint, or add the endpoint's host to NO_PROXY."
 
 // UnavailableAdvice returns the next step after no endpoint has answered.

@@ -22,8 +22,8 @@ type Entry struct {
 	Options string
 }
 
-// ReadCrypttab reads a crypttab file.
-func ReadCrypttab(file string) ([]Entry, error) {
+// readCrypttab reads a crypttab file.
+func readCrypttab(file string) ([]Entry, error) {
 	text, err := bounded.ReadFile(file, maxCrypttab)
 	if err != nil {
 		return nil, err

@@ -69,7 +69,7 @@ func (v *Volume) Rekey(ctx context.Context, key string) (Result, error) {
 	defer unlock()
 	current := h.current()
 	if len(h.enrollments) == 0 || key == "" && current == nil {
-		return Result{}, ErrNotEnrolled
+		return Result{}, errNotEnrolled
 	}
 	if key == "" {
 		if key, err = v.provenKey(ctx, h, current); err != nil {

@@ -257,7 +257,7 @@ func TestNotEnrolled(t *testing.T) {
 	_, keyErr := v.Key(t.Context())
 	_, rekeyErr := v.Rekey(t.Context(), keyA)
 	removed, removeErr := v.Remove(t.Context())
-	if !errors.Is(keyErr, ErrNotEnrolled) || !errors.Is(rekeyErr, ErrNotEnrolled) || removed || removeErr != nil {
+	if !errors.Is(keyErr, errNotEnrolled) || !errors.Is(rekeyErr, errNotEnrolled) || removed || removeErr != nil {
 		t.Errorf("got %v, %v, %v, %v", keyErr, rekeyErr, removed, removeErr)
 	}
 }

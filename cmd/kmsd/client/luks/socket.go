@@ -40,7 +40,7 @@ func requested(conn *net.UnixConn, crypttab string, owner int) (Entry, error) {
 	if match == nil {
 		return Entry{}, errors.New("refusing a request that does not name a volume as systemd-cryptsetup does")
 	}
-	entries, err := ReadCrypttab(crypttab)
+	entries, err := readCrypttab(crypttab)
 	if err != nil {
 		return Entry{}, err
 	}
@@ -54,7 +54,7 @@ func requested(conn *net.UnixConn, crypttab string, owner int) (Entry, error) {
 
 // BootEntry returns the crypttab entry that unlocks the header at path through kmsd's socket.
 func BootEntry(crypttab, path string) (entry Entry, found bool, err error) {
-	entries, err := ReadCrypttab(crypttab)
+	entries, err := readCrypttab(crypttab)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return Entry{}, false, err
 	}

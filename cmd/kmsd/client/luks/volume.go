@@ -8,8 +8,8 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 )
 
-// ErrNotEnrolled means that a volume's header has no usable token.
-var ErrNotEnrolled = errors.New("the volume is not enrolled\nEnroll it with kmsd disk enroll")
+// errNotEnrolled means that a volume's header has no usable token.
+var errNotEnrolled = errors.New("the volume is not enrolled\nEnroll it with kmsd disk enroll")
 
 // A Volume is a LUKS2 volume, or its detached header.
 type Volume struct {
@@ -62,7 +62,7 @@ func (v *Volume) unlockAny(ctx context.Context, h *header) (*enrollment, []byte,
 		failures = append(failures, err)
 	}
 	if len(failures) == 0 {
-		return nil, nil, ErrNotEnrolled
+		return nil, nil, errNotEnrolled
 	}
 	return nil, nil, errors.Join(failures...)
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/kmsd/kmsd/internal/text/lazyre"
 )
 
-// ContextKey is the key of the encryption context. Its value is a volume's UUID, or the name of a
+// contextKey is the key of the encryption context. Its value is a volume's UUID, or the name of a
 // key file.
-const ContextKey = "kmsd:volume"
+const contextKey = "kmsd:volume"
 
 const (
 	dataKeySize = 32
@@ -49,7 +49,7 @@ func (w wrappedKey) validate() error {
 // newWrappedKey generates a data key for a volume. It gets the plaintext by decrypting, so that it
 // fails before anything is stored if the caller could not use the key.
 func newWrappedKey(ctx context.Context, kms KMS, key, volume string) (wrappedKey, []byte, error) {
-	generated, err := kms.GenerateDataKey(ctx, key, dataKeySize, map[string]string{ContextKey: volume})
+	generated, err := kms.GenerateDataKey(ctx, key, dataKeySize, map[string]string{contextKey: volume})
 	if err != nil {
 		return wrappedKey{}, nil, err
 	}
@@ -64,7 +64,7 @@ func newWrappedKey(ctx context.Context, kms KMS, key, volume string) (wrappedKey
 
 // unwrap returns the data key in hexadecimal.
 func (w wrappedKey) unwrap(ctx context.Context, kms KMS, volume string) ([]byte, error) {
-	key, err := kms.Decrypt(ctx, w.KeyARN, w.Ciphertext, map[string]string{ContextKey: volume})
+	key, err := kms.Decrypt(ctx, w.KeyARN, w.Ciphertext, map[string]string{contextKey: volume})
 	if err != nil {
 		return nil, err
 	}

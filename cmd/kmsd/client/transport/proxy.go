@@ -13,31 +13,31 @@ import (
 	"sync/atomic"
 )
 
-// A ProxyError is the failure of an attempt that HTTPS_PROXY or HTTP_PROXY has not connected to the endpoint.
-type ProxyError struct {
+// A proxyError is the failure of an attempt that HTTPS_PROXY or HTTP_PROXY has not connected to the endpoint.
+type proxyError struct {
 	Address string // host and port, without credentials
 	Err     error
 }
 
-func (e *ProxyError) Unwrap() error { return e.Err }
+func (e *proxyError) Unwrap() error { return e.Err }
 
-func (e *ProxyError) Error() string {
+func (e *proxyError) Error() string {
 	if status := Status(e.Err); status != 0 { // without a tunnel, it may have passed the request on
 		return "the proxy " + e.Address + " answered: " + http.StatusText(status)
 	}
 	return "the proxy " + e.Address + " did not connect: " + causeOf(e.Err)
 }
 
-// ProxyFailed reports whether err's tree has a *ProxyError.
+// ProxyFailed reports whether err's tree has a *proxyError.
 func ProxyFailed(err error) bool {
-	_, failed := errors.AsType[*ProxyError](err)
+	_, failed := errors.AsType[*proxyError](err)
 	return failed
 }
 
 // proxyRefusals are how a proxy refuses a call to an http:// endpoint, for which it opens no tunnel.
 var proxyRefusals = []int{http.StatusForbidden, http.StatusProxyAuthRequired, http.StatusBadGateway}
 
-// NamingProxy returns an attempt whose error is a *ProxyError if the proxy is its cause. net/http's own errors
+// NamingProxy returns an attempt whose error is a *proxyError if the proxy is its cause. net/http's own errors
 // do not tell a missing tunnel from a failure of the server.
 func NamingProxy[T any](attempt func(context.Context, string) (T, error)) func(context.Context, string) (T, error) {
 	return func(ctx context.Context, endpoint string) (T, error) {
@@ -48,7 +48,7 @@ func NamingProxy[T any](attempt func(context.Context, string) (T, error)) func(c
 		}
 		address := c.address.Load()
 		if address != nil && c.endedAtFirstHop(endpoint, err) && isProxyOf(endpoint, *address) {
-			err = &ProxyError{Address: *address, Err: err}
+			err = &proxyError{Address: *address, Err: err}
 		}
 		return out, err
 	}

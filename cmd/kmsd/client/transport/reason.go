@@ -19,7 +19,7 @@ import (
 // Reason says why a request got no response, without the names of Go's operations and the addresses.
 // It returns the text of any other error.
 func Reason(err error) string {
-	if proxy, ok := errors.AsType[*ProxyError](err); ok {
+	if proxy, ok := errors.AsType[*proxyError](err); ok {
 		return proxy.Error()
 	}
 	if isProxyConnect(err) {

@@ -19,7 +19,7 @@ import (
 func ReportMissing(ctx context.Context, std *cli.Streams, client *adminclient.Client, w io.Writer, label string, missing []admin.MissingRecords) error {
 	describe := describeMissing
 	if std.OnTerminal() && len(missing) > 0 {
-		describe = FetchNames(ctx, client).describeMissing
+		describe = fetchNames(ctx, client).describeMissing
 	}
 	for _, m := range missing {
 		if err := safetext.Fprintf(w, "%s: %s\n", label, describe(&m)); err != nil {

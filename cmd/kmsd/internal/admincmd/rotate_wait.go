@@ -32,7 +32,7 @@ func (c *RootChoice) FinishRotation(ctx context.Context, std *cli.Streams, clien
 		return nil
 	}
 	fmt.Fprintln(std.Err, "The new recipients are in effect. Waiting for the rotation of the root key.")
-	w := &rotationWait{client: client, names: FetchNames(ctx, client)}
+	w := &rotationWait{client: client, names: fetchNames(ctx, client)}
 	finished := w.run(ctx, std)
 	if w.added != "" {
 		return &cli.ExitError{Code: cli.ExitFailed, Err: fmt.Errorf("somebody has added the backup recipient %s meanwhile, which may get the new root key.\n"+

@@ -41,7 +41,7 @@ func (c *Status) Run(ctx context.Context, std *cli.Streams) error {
 	case std.OnTerminal():
 		var names NodeNames
 		if s.Quorum != nil { // only a leader lists the members
-			names = FetchNames(ctx, client)
+			names = fetchNames(ctx, client)
 		}
 		err = std.Table(terminalStatusRows(s, names)...)
 	default:

@@ -13,8 +13,8 @@ import (
 // servedOperations returns the descriptors of all operations but those of the XKS proxy API, which
 // is not a service that policies name.
 func servedOperations() []*service.Operation {
-	rows := operations.Config(operations.Backends{}).Operations
-	return slices.DeleteFunc(rows, func(row *service.Operation) bool { return row.Store })
+	ops := operations.Config(operations.Backends{}).Operations
+	return slices.DeleteFunc(ops, func(op *service.Operation) bool { return op.Store })
 }
 
 // borrowedActions lists the operations that require another operation's action, because they show
@@ -52,10 +52,10 @@ var borrowingWrites = map[string][]string{
 func TestActionsBelongToOneOperation(t *testing.T) {
 	t.Parallel()
 	owner := map[string]string{}
-	for _, row := range servedOperations() {
-		name, required := row.Service+" "+row.Name, row.Actions()
+	for _, op := range servedOperations() {
+		name, required := op.Service+" "+op.Name, op.Actions()
 		if borrowed, ok := borrowedActions[name]; ok {
-			if !slices.Equal(required, borrowed) || row.Write {
+			if !slices.Equal(required, borrowed) || op.Write {
 				t.Errorf("%s requires %v, want a read that requires %v", name, required, borrowed)
 			}
 			required = nil
@@ -63,7 +63,7 @@ func TestActionsBelongToOneOperation(t *testing.T) {
 		if slices.Equal(required, borrowingWrites[name]) {
 			required = nil
 		}
-		for _, action := range append(required, row.Service+":"+row.Name) {
+		for _, action := range append(required, op.Service+":"+op.Name) {
 			action := strings.ToLower(action)
 			if owner[action] != "" && owner[action] != name {
 				t.Errorf("%s is of %s and of %s", action, owner[action], name)
@@ -77,9 +77,9 @@ func TestActionsBelongToOneOperation(t *testing.T) {
 // complete.
 func TestNamespaces(t *testing.T) {
 	t.Parallel()
-	for _, row := range servedOperations() {
-		if !slices.ContainsFunc(service.Namespaces, func(n service.Namespace) bool { return n.Name == row.Service }) {
-			t.Errorf("%s of %s is of no namespace", row.Name, row.Service)
+	for _, op := range servedOperations() {
+		if !slices.ContainsFunc(service.Namespaces, func(n service.Namespace) bool { return n.Name == op.Service }) {
+			t.Errorf("%s of %s is of no namespace", op.Name, op.Service)
 		}
 	}
 }
@@ -88,11 +88,11 @@ func TestNamespaces(t *testing.T) {
 func TestDescriptionsAgreeWithOperations(t *testing.T) {
 	t.Parallel()
 	known := apis.Served.Actions()
-	for _, row := range servedOperations() {
-		if apis.Served.Describe(row.Service).Protocol == apis.Admin {
+	for _, op := range servedOperations() {
+		if apis.Served.Describe(op.Service).Protocol == apis.Admin {
 			continue
 		}
-		own, required := row.Service+":"+row.Name, row.Actions()
+		own, required := op.Service+":"+op.Name, op.Actions()
 		isAction := len(required) == 0 || slices.Contains(required, own)
 		if slices.Contains(known, own) != isAction {
 			t.Errorf("%s requires %v, which does not agree with the description's Operations and NotActions", own, required)

@@ -47,9 +47,9 @@ func wantGenerated(t *testing.T, page, source, want string) {
 func kmsOperations(t *testing.T) string {
 	t.Helper()
 	served := map[string]*service.Operation{}
-	for _, row := range servedOperations() {
-		if row.Service == apis.KMS.Name {
-			served[row.Name] = row
+	for _, operation := range servedOperations() {
+		if operation.Service == apis.KMS.Name {
+			served[operation.Name] = operation
 		}
 	}
 	var b strings.Builder
@@ -57,12 +57,12 @@ func kmsOperations(t *testing.T) string {
 		"A deduplicated write is applied only once, even if the SDK retries it.\n\n" +
 		"| operation | kind | permission | cross-account | DryRun |\n|---|---|---|---|---|\n")
 	for _, op := range apis.KMS.Operations {
-		row, ok := served[op.Name]
+		operation, ok := served[op.Name]
 		if !ok {
 			t.Fatalf("the page says that every KMS operation is supported, but %s is not", op.Name)
 		}
-		b.WriteString("| " + op.Name + " | " + operationKind(row) + " | " + strings.Join(row.Actions(), ", ") + " | " +
-			yesNo(row.CrossAccount) + " | " + yesNo(row.HasDryRun) + " |\n")
+		b.WriteString("| " + op.Name + " | " + operationKind(operation) + " | " + strings.Join(operation.Actions(), ", ") + " | " +
+			yesNo(operation.CrossAccount) + " | " + yesNo(operation.HasDryRun) + " |\n")
 	}
 	return b.String() + "\n"
 }
@@ -73,12 +73,12 @@ func otherOperations() string {
 	var b strings.Builder
 	for _, s := range apis.Served.Services() {
 		if s != apis.KMS && s.IsAWS() {
-			names := operationNames(func(row *service.Operation) bool { return row.Service == s.Name })
+			names := operationNames(func(op *service.Operation) bool { return op.Service == s.Name })
 			b.WriteString("### " + s.ID + "\n\n" + names + ".\n\n")
 		}
 	}
-	issuerRoutes := operationNames(func(row *service.Operation) bool {
-		return row.Service == admin.ServiceName && strings.HasPrefix(row.Name, "GetIssuer")
+	issuerRoutes := operationNames(func(op *service.Operation) bool {
+		return op.Service == admin.ServiceName && strings.HasPrefix(op.Name, "GetIssuer")
 	})
 	b.WriteString("### kmsd's token issuer routes\n\nThese public routes are not AWS operations. They serve the OIDC discovery document " +
 		"and the JWKS of an account's [token issuer](../use/federation.md#outbound-identity-tokens) under `" + admin.IssuersPath + "`: " +
@@ -89,20 +89,20 @@ func otherOperations() string {
 // operationNames lists the selected operations in alphabetical order.
 func operationNames(selected func(*service.Operation) bool) string {
 	var names []string
-	for _, row := range servedOperations() {
-		if selected(row) {
-			names = append(names, row.Name)
+	for _, op := range servedOperations() {
+		if selected(op) {
+			names = append(names, op.Name)
 		}
 	}
 	slices.Sort(names)
 	return strings.Join(names, ", ")
 }
 
-func operationKind(row *service.Operation) string {
+func operationKind(op *service.Operation) string {
 	switch {
-	case !row.Write:
+	case !op.Write:
 		return "read"
-	case row.Once:
+	case op.Once:
 		return "write, deduplicated"
 	}
 	return "write"

@@ -11,8 +11,8 @@ import (
 
 // limits are the limits that the code defines as constants, in the order of docs/reference/limits.md.
 var limits = []struct{ what, file, constant, whenExceeded string }{
-	{"customer managed keys per account and Region", "fsm/cluster_config.go", "DefaultKeysPerRegion", "LimitExceededException"},
-	{"aliases per key", "fsm/cluster_config.go", "DefaultAliasesPerKey", "LimitExceededException"},
+	{"customer managed keys per account and Region", "fsm/cluster_config.go", "defaultKeysPerRegion", "LimitExceededException"},
+	{"aliases per key", "fsm/cluster_config.go", "defaultAliasesPerKey", "LimitExceededException"},
 	{"grants per key", "fsm/kms_grants.go", "maxGrants", "LimitExceededException"},
 	{"on-demand rotations per key", "fsm/kms_rotation.go", "MaxOnDemandRotations", "LimitExceededException"},
 	{"retired materials per account", "fsm/kms_retirement.go", "maxRetirements", "LimitExceededException"},
@@ -21,7 +21,7 @@ var limits = []struct{ what, file, constant, whenExceeded string }{
 	{"tags per key", "fsm/kms_tags.go", "maxTags", "TagException"},
 	{"bytes per key policy", "iam/policy.go", "MaxKeyPolicy", "LimitExceededException"},
 	{"UTF-8 bytes per encryption context, keys and values combined", "crypto/context.go", "MaxContext", "ValidationException"},
-	{"[KMIP objects](kmip.md#limits) per account", "fsm/kmip_objects.go", "MaxKMIPObjects", "General Failure"},
+	{"[KMIP objects](kmip.md#limits) per account", "fsm/kmip_objects.go", "maxKMIPObjects", "General Failure"},
 	{"KMIP clients per account", "fsm/kmip_clients.go", "MaxKMIPClients", "LimitExceededException"},
 	{"key pairs per KMIP client", "fsm/kmip_clients.go", "MaxKMIPCertificates", "LimitExceededException"},
 	{"access keys per user", "fsm/iam_identities.go", "maxAccessKeys", "LimitExceeded"},

@@ -153,8 +153,8 @@ func TestAdminCalls(t *testing.T) {
 			}
 		}
 	})
-	for _, row := range inventory.DeadlineOperations(nil) { // they share the one descriptor whose name is no literal
-		want[row.Name] = want[""]
+	for _, operation := range inventory.DeadlineOperations(nil) { // they share the one descriptor whose name is no literal
+		want[operation.Name] = want[""]
 	}
 	delete(want, "")
 	maps.DeleteFunc(want, func(name string, _ [2]string) bool { return strings.HasPrefix(name, "GetIssuer") })

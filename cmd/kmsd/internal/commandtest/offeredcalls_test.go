@@ -16,13 +16,13 @@ import (
 func TestOfferedOperations(t *testing.T) {
 	t.Parallel()
 	today := facts{}
-	for _, row := range servedOperations() {
-		name := row.Service + " " + row.Name
-		today.add(name, row.Actions()...)
-		if row.CrossAccount {
+	for _, op := range servedOperations() {
+		name := op.Service + " " + op.Name
+		today.add(name, op.Actions()...)
+		if op.CrossAccount {
 			today.add(name, "for other accounts")
 		}
-		if row.HasDryRun {
+		if op.HasDryRun {
 			today.add(name, "dry run")
 		}
 	}

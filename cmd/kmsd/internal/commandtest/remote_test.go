@@ -61,14 +61,14 @@ func TestClientCallsEveryProtocol(t *testing.T) {
 func TestClientRepeatsOnlyWhatTheServerDeduplicates(t *testing.T) {
 	t.Parallel()
 	repeated := 0
-	for _, row := range servedOperations() {
-		action := row.Service + ":" + row.Name
+	for _, op := range servedOperations() {
+		action := op.Service + ":" + op.Name
 		r, err := kmsclient.Encode(action, kmsclient.Input{"Overwrite": true})
-		if err != nil || r.Effect == transport.Write || !row.Write {
+		if err != nil || r.Effect == transport.Write || !op.Write {
 			continue
 		}
 		repeated++
-		if !row.Once {
+		if !op.Once {
 			t.Errorf("the client repeats %s, which the server would apply again", action)
 		}
 	}

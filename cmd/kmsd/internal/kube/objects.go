@@ -74,8 +74,8 @@ func (c *Client) CreateSecret(ctx context.Context, name string, data map[string]
 	return c.do(ctx, http.MethodPost, c.collection("secrets"), secret{Metadata{Name: name}, true, data}, nil)
 }
 
-// Pod returns a pod's metadata, or ErrNotFound.
-func (c *Client) Pod(ctx context.Context, name string) (Metadata, error) {
+// pod returns a pod's metadata, or ErrNotFound.
+func (c *Client) pod(ctx context.Context, name string) (Metadata, error) {
 	var out struct{ Metadata Metadata }
 	err := c.do(ctx, http.MethodGet, c.object("pods", name), nil, &out)
 	return out.Metadata, err

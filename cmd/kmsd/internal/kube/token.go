@@ -119,7 +119,7 @@ func (v *Verifier) flaw(c *claims, now time.Time) string {
 
 // checkPod makes a token worthless as soon as its pod is deleted.
 func (v *Verifier) checkPod(ctx context.Context, id Identity) error {
-	pod, err := v.client.Pod(ctx, id.Pod)
+	pod, err := v.client.pod(ctx, id.Pod)
 	switch {
 	case errors.Is(err, ErrForbidden):
 		return fmt.Errorf("%w: the member may not read its pod", ErrToken)

@@ -234,7 +234,7 @@ func TestUnitAndFileMustAgree(t *testing.T) {
 		{"A=b", "EnvironmentFile=FILE", nil},
 		{"A=b", "EnvironmentFile = -FILE*", nil},
 		{"A=b", "EnvironmentFile=%E/kmsd/seal.env", nil},
-		{"A=b", "EnvironmentFile=FILE\nEnvironmentFile=", ErrEnvironmentUnused},
+		{"A=b", "EnvironmentFile=FILE\nEnvironmentFile=", errEnvironmentUnused},
 		{"", "EnvironmentFile=FILE", ErrEnvironmentMissing},
 		{"", "EnvironmentFile=-FILE", nil},
 		{"", "", nil},

@@ -85,7 +85,7 @@ func (h Host) unitSetting(ctx context.Context, configFile, name string) (values 
 // The ways in which the unit and the EnvironmentFile can disagree.
 var (
 	ErrEnvironmentMissing = errors.New("the unit loads this file, but it is missing")
-	ErrEnvironmentUnused  = errors.New("the unit does not load this file")
+	errEnvironmentUnused  = errors.New("the unit does not load this file")
 )
 
 // CheckEnvironmentFile returns an error if the service's next start would not get the EnvironmentFile,
@@ -101,7 +101,7 @@ func (h Host) CheckEnvironmentFile(ctx context.Context, configFile string) error
 	case slices.Contains(files, path) && !Exists(path):
 		return fmt.Errorf("%s: %w", path, ErrEnvironmentMissing)
 	case isKnown && Exists(path) && !slices.ContainsFunc(files, mayLoad):
-		return fmt.Errorf("%s: %w", path, ErrEnvironmentUnused)
+		return fmt.Errorf("%s: %w", path, errEnvironmentUnused)
 	}
 	return nil
 }

@@ -58,8 +58,8 @@ func isActionOnValues(m iam.Mention) bool {
 
 // operationActions returns the actions that kmsd's operations require.
 func operationActions() (actions []string) {
-	for _, row := range operations.Config(operations.Backends{}).Operations {
-		actions = append(actions, row.Actions()...)
+	for _, op := range operations.Config(operations.Backends{}).Operations {
+		actions = append(actions, op.Actions()...)
 	}
 	return actions
 }
