@@ -1,9 +1,7 @@
 package cluster
 
 import (
-	"cmp"
 	"maps"
-	"math"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -182,7 +180,7 @@ func (t *peerTable) learn(sender trust.Identity, reply *joinReply, lastIndex uin
 		for _, p := range reply.Peers {
 			next.peers[p.ID] = peer{p.SPKI, p.Next, p.Address}
 		}
-		next.index = cmp.Or(reply.Index, math.MaxUint64) // earlier releases send only current lists, without the index
+		next.index = reply.Index
 	}
 	if p := next.peers[sender.NodeID]; !p.owns(sender.SPKI) {
 		next.peers[sender.NodeID] = peer{spki: sender.SPKI, address: p.address}

@@ -71,7 +71,7 @@ func (n *Node) resync() {
 	n.exchangeProgress() // so that the other members do not take a restart during the resync for a rollback
 	for {
 		entry, err := n.askLeader(n.ctx, kindStateLoss, nil)
-		if err == nil && len(entry) > 0 { // earlier releases send none
+		if err == nil {
 			err = n.raft.SetResyncEntry(entry)
 		}
 		if err == nil {

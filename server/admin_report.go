@@ -24,7 +24,7 @@ type reportDetails struct {
 	Traffic               []admin.TrafficMinute `json:"traffic"`
 	HoldsVersion          bool                  `json:"holdsVersion,omitempty"`
 	Refusals              []deadline.Refusal    `json:"refusals,omitempty"`
-	// Kinds has the kind, level and subject of each warning. Earlier releases send none.
+	// Kinds has the kind, level and subject of each warning.
 	Kinds []admin.Fix `json:"kinds,omitempty"`
 }
 

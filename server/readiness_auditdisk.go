@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
@@ -35,7 +34,7 @@ var errAuditBlocked = errors.New("the audit log's disk does not respond")
 // that all nodes share, which they can only wait out.
 //
 // A wait counts as a pause if another member is blocked too, and none is free to take the clients. The rest
-// may be silent, not ready or of an earlier release.
+// may be silent or not ready.
 type auditDiskWatch struct {
 	limit   time.Duration
 	blocked func() time.Duration // for how long this node's records have waited
@@ -159,9 +158,6 @@ func (w *auditDiskWatch) poll(ctx context.Context, i int, member string) {
 		w.mu.Lock()
 		w.members[i].note(asked, theirs, w.blocked())
 		w.mu.Unlock()
-		if errors.Is(err, awstypes.ErrUnavailable) { // earlier releases refuse the topic, and log each request
-			return
-		}
 		sleep.For(ctx, auditDiskPoll)
 	}
 }

@@ -23,7 +23,7 @@ func TestAuditDiskWatchIgnoresMembersThatAreNotBlocked(t *testing.T) {
 		{"busy", 200 * time.Millisecond, nil, auditBlockedLimit, 100},
 		{"slow", 400 * time.Millisecond, nil, 2 * time.Second, 100},
 		{"malformed answer", "1s", nil, auditBlockedLimit, 100},
-		{"earlier release", nil, awstypes.ErrUnavailable, auditBlockedLimit, 1},
+		{"unavailable", nil, awstypes.ErrUnavailable, auditBlockedLimit, 100},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			stalls := time.Now().Add(time.Minute)

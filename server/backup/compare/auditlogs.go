@@ -153,7 +153,7 @@ func checkChain(ctx context.Context, firstSeq uint64, end store.Mark, search Sea
 	for end.Seq >= firstSeq {
 		page, err := search(ctx, &admin.SearchAuditRequest{VerifyBefore: new(store.FormatMark(end))})
 		if err != nil {
-			return fmt.Errorf("verifying the cluster's copy, which a node of an earlier release cannot do: %w", err)
+			return fmt.Errorf("verifying the cluster's copy: %w", err)
 		}
 		start, ok := store.ParseMark(page.VerifiedAfter)
 		if !ok || start.Seq >= end.Seq {

@@ -52,7 +52,7 @@ func (c *Unseal) Run(ctx context.Context, std *cli.Streams) error {
 	return err
 }
 
-// askShare finds the share in the input, so that a node of an older release accepts it too.
+// askShare finds the share in the input.
 func askShare(ctx context.Context, std *cli.Streams, why string) (string, error) {
 	reader := &config.ShareReader{In: std.In}
 	share, err := reader.Ask(ctx, why)
