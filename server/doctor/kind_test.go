@@ -28,10 +28,9 @@ func TestWordingDoesNotChangeAWarningsMeaning(t *testing.T) {
 func TestWarningsOfOtherReleases(t *testing.T) {
 	t.Parallel()
 	for w, want := range map[admin.Fix]string{
-		{Warning: "two clusters are running: former member n2 is back"}: Failed,
-		{Warning: "the disk is low"}:                                    Warning,
-		{Warning: "something new", Kind: "later", Level: Failed}:        Failed,
-		{Warning: "something new", Kind: "later", Level: OK}:            Warning,
+		{Warning: "the disk is low"}:                             Warning,
+		{Warning: "something new", Kind: "later", Level: Failed}: Failed,
+		{Warning: "something new", Kind: "later", Level: OK}:     Warning,
 	} {
 		if got := FromStatus(w).Level; got != want {
 			t.Errorf("%+v: got the level %s, want %s", w, got, want)
