@@ -1,6 +1,6 @@
 import type { Page } from '@playwright/test';
 import { accountMenu, expect, review, signIn, test, visit, type User } from './harness';
-import { button, choose, createKey, describeKey, rows } from './keys';
+import { button, choose, createKey, describeKey, rows, submit } from './keys';
 import { openTab } from './values';
 
 function createSecret({ client }: User, Name: string, input: object = {}) {
@@ -183,4 +183,30 @@ test('Back, a link and another Region ask before they discard a draft', async ({
   await review(page, 'leave');
   await button(question, 'Leave').click();
   await openTab(page, 'Versions');
+});
+
+test('Back asks before it discards a removed tag, or a person to block', async ({ page, account: { admin } }) => {
+  await createSecret(admin, 'db', { Tags: [{ Key: 'team', Value: 'pay' }] });
+  await signIn(page, admin, '/secrets');
+  await visit(page, '/secrets/db?tab=tags');
+  await button(page, 'Edit tags').click();
+  await page.goBack(); // An untouched dialog has nothing to lose.
+  await expect(rows(page, 'Secrets')).toContainText('db');
+  await page.goForward();
+  await button(page, 'Edit tags').click();
+  await button(page, 'Remove tag team').click();
+  await page.goBack();
+  await button(page, 'Stay').click();
+  await submit(page, 'Save');
+  await expect(page.getByText('No tags')).toBeVisible();
+
+  await visit(page, '/users');
+  await button(page, 'Block a person').click();
+  await page.getByLabel('Email address or subject').fill('carol');
+  await page.getByLabel('Issuer').fill('https://id.test');
+  await page.goBack();
+  await button(page, 'Stay').click();
+  await expect(page.getByLabel('Email address or subject')).toHaveValue('carol');
+  await page.getByRole('link', { name: 'See first' }).click(); // The report's address keeps the input.
+  await expect(page.getByRole('heading', { level: 1 })).toContainText('carol');
 });

@@ -131,3 +131,19 @@ test('a parameter that was created again is not overwritten or deleted', async (
   expect((await onParameter(account, 'GetParameter')).Parameter.Value).toBe('third');
   expect(valueCalls(balancer)).toEqual([]);
 });
+
+test('an inactive access key is not deleted after somebody has activated it', async ({ page, account }) => {
+  const { client } = account.admin;
+  const { accessKeyId: AccessKeyId } = await account.createUser('ada');
+  const set = (Status: string) => client.query('iam', 'UpdateAccessKey', { UserName: 'ada', AccessKeyId, Status });
+  const listed = async () => (await client.query('iam', 'ListAccessKeys', { UserName: 'ada' })).text();
+  await set('Inactive');
+  await signIn(page, account.admin, '/users/ada');
+  await button(page, `Delete ${AccessKeyId}`).click();
+  await set('Active');
+  await expectFailure(page, 'Delete access key', 'Somebody else has changed the status');
+  expect(await listed()).toContain(AccessKeyId);
+  await set('Inactive');
+  await submit(page, 'Delete access key');
+  expect(await listed()).not.toContain(AccessKeyId);
+});

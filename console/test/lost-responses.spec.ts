@@ -7,6 +7,7 @@ import { alertWith, isCall } from './policy-faults';
 import { openTab } from './values';
 
 const withheld = /It is not known whether the change was made.*did not send it again/;
+const undone = 'The change was made, but somebody else has changed it again since.';
 
 /** Lets the next call of an operation take effect, calls `act`, and then answers as a load balancer would. */
 async function loseAfter(page: Page, operation: string, act: () => Promise<unknown>, status = 502): Promise<void> {
@@ -96,4 +97,48 @@ test('a share is sent again, and the cluster skips the repeat', async ({ page, a
   await loseAfter(page, '/v1/key-shares/change', () => client.admin('POST', '/v1/key-shares/change', removal));
   await submit(page, 'Share');
   expect((await client.admin<ShareList>('POST', '/v1/key-shares', { keyId })).shares).toEqual([]);
+});
+
+test('a skipped repeat does not report what a colleague has undone as true', async ({ page, account: { admin } }) => {
+  const { KeyId } = await createKey(admin, 'shop');
+  await signIn(page, admin, `/keys/${KeyId}`);
+  const schedule = async (meanwhile: () => Promise<unknown>) => {
+    await (await openAction(page, 'Schedule deletion')).getByLabel('I understand').check();
+    await loseAfter(page, 'ScheduleKeyDeletion', meanwhile);
+    await submit(page, 'Schedule deletion');
+  };
+  await schedule(() => admin.client.kms('CancelKeyDeletion', { KeyId }));
+  await expect(page.getByText(`Schedule deletion of shop: ${undone}`).first()).toBeVisible();
+  expect(await describeKey(admin, KeyId)).toMatchObject({ KeyState: 'Disabled' });
+
+  await schedule(() => Promise.resolve());
+  await expect(page.getByText('The key shop is scheduled for deletion.').first()).toBeVisible();
+});
+
+test('a value that a colleague has rolled back is not reported as stored', async ({ page, account }) => {
+  const version = async (operation: string, input?: object) =>
+    (await onSecret<{ VersionId: string }>(account, operation, input)).VersionId;
+  const MoveToVersionId = await version('CreateSecret', { SecretString: 'first' });
+  await signIn(page, account.admin, '/secrets/shop');
+  await button(page, 'Store a new value').click();
+  await page.getByLabel('New value', { exact: true }).fill('mine');
+  await loseAfter(page, 'PutSecretValue', async () => {
+    const back = { VersionStage: 'AWSCURRENT', MoveToVersionId, RemoveFromVersionId: await version('GetSecretValue') };
+    await onSecret(account, 'UpdateSecretVersionStage', back);
+  });
+  await submit(page, 'Store value');
+  await expect(page.getByText(undone).first()).toBeVisible();
+  expect(await onSecret(account, 'GetSecretValue')).toMatchObject({ SecretString: 'first' });
+});
+
+test('a person whom a colleague has blocked again is not reported as unblocked', async ({ page, account }) => {
+  const { client } = account.admin;
+  const who = { issuer: 'https://id.test', subject: 'carol' };
+  const block = () => client.admin('POST', '/v1/blocked-subjects', { ...who, force: true });
+  await block();
+  await signIn(page, account.admin, '/users');
+  await button(page, 'Unblock carol').click();
+  await loseAfter(page, '/v1/blocked-subjects/removal', block);
+  await expectFailure(page, 'Unblock', /It is not known whether.*blocked them again/);
+  expect(await client.admin('GET', '/v1/blocked-subjects')).toMatchObject({ subjects: [who] });
 });

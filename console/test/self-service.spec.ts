@@ -16,7 +16,7 @@ test("a member creates, shares and deletes a key of their team's prefix", async 
   await next(page, 'Name the key');
   await page.getByLabel('Alias').fill('web/orders');
   await button(page, 'Next').click();
-  await expect(page.getByText('This name is not under a prefix that your team owns.').first()).toBeVisible();
+  await expect(page.getByText('It must be under a prefix that your team owns.').first()).toBeVisible();
   await review(page, 'member-key-name');
   await page.getByLabel('Alias').fill('pay/orders');
   await next(page, 'Review and create');
@@ -82,7 +82,7 @@ test("a member's secret or parameter outside the prefix gets a hint at its name"
       await page.getByRole('textbox', { name: 'Value', exact: true }).fill('x');
       await button(page, `Create ${noun}`).click();
       await expect(name).toHaveAccessibleDescription(
-        /This name is not under a prefix that your team owns.*kmsd whoami/,
+        /You may not use this name. It must be under a prefix that your team owns.*kmsd whoami/,
       );
       await expect(name).toBeFocused();
       await expect(page.getByText('is not authorized')).toHaveCount(0);

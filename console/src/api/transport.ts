@@ -11,7 +11,7 @@ const longestPauseMs = 2_000;
 const fetchOptions: RequestInit = { cache: 'no-store', credentials: 'omit', redirect: 'error' };
 
 /** Prevents a retry by failing. It is told whether an earlier attempt may have taken effect. */
-export type BeforeRetry = (unanswered: boolean) => Promise<void>;
+export type BeforeRetry = (unanswered: boolean) => Promise<unknown>;
 
 export interface Call extends HttpRequest {
   /** Absent for calls that need no signature. */

@@ -2,6 +2,7 @@ import Alert from '@cloudscape-design/components/alert';
 import { ActionDialog } from '../keys/ActionDialog';
 import { useSession } from '../session/context';
 import { Time } from '../ui/Time';
+import { changedMeanwhile } from '../ui/useOverwrite';
 import { listAll, type Entity } from './api';
 import { CredentialCommands } from './CredentialCommands';
 
@@ -24,6 +25,7 @@ export function LastUse({ time }: { time?: string }) {
 interface Props {
   user: Entity;
   id: string;
+  active: boolean;
   lastUsed?: string;
   /** Is set if the user has no other active access key. */
   isOnlyActive: boolean;
@@ -31,14 +33,18 @@ interface Props {
   onClose: () => void;
 }
 
-export function AccessKeyDialog({ user, id, lastUsed, isOnlyActive, change, onClose }: Props) {
+export function AccessKeyDialog({ user, id, active, lastUsed, isOnlyActive, change, onClose }: Props) {
   const { client, identity } = useSession();
   const { Status, effect } = changes[change];
   const input = { UserName: user.name, AccessKeyId: id, Status };
   const endsOwn = change !== 'Activate' && user.id === identity.userId;
-  const requireAnotherKey = async () => {
+  const needsAnotherKey = endsOwn && !isOnlyActive;
+  const deletesInactive = change === 'Delete' && !active;
+  const compare = async () => {
     const keys = await listAll(client, 'ListAccessKeys', 'AccessKeyMetadata', { UserName: user.name });
-    if (!keys.some((key) => key.text('Status') === 'Active' && key.text('AccessKeyId') !== id))
+    const activeIds = keys.filter((key) => key.text('Status') === 'Active').map((key) => key.text('AccessKeyId'));
+    if (deletesInactive && activeIds.includes(id)) throw changedMeanwhile(['the status']);
+    if (needsAnotherKey && activeIds.every((other) => other === id))
       throw new Error('This has become your only active access key. Close this dialog to see that, and start again.');
   };
   return (
@@ -47,7 +53,7 @@ export function AccessKeyDialog({ user, id, lastUsed, isOnlyActive, change, onCl
       submit={`${change} access key`}
       done={`The access key ${id} is ${change.toLowerCase()}d.`}
       calls={[{ service: 'iam', operation: Status ? 'UpdateAccessKey' : 'DeleteAccessKey', input }]}
-      before={endsOwn && !isOnlyActive ? requireAnotherKey : undefined}
+      before={needsAnotherKey || deletesInactive ? compare : undefined}
       onClose={onClose}
     >
       {endsOwn && isOnlyActive && (

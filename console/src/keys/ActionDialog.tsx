@@ -35,7 +35,7 @@ interface Props {
   before?: (write: Write) => Promise<void>;
   /** Replaces `calls` with ones that depend on what `before` has read. */
   currentCalls?: () => Call[];
-  /** Decides whether submitting again repeats an unanswered call. A change that somebody else can reverse needs it. */
+  /** Tells what became of an unanswered call. A change that somebody else can reverse needs it. */
   applied?: Applied;
   /** Is called after each write that has, or may have, taken effect. */
   onWritten?: () => void;
@@ -69,7 +69,9 @@ export function ActionDialog({
   // A slip of the mouse or Escape must not discard a draft.
   const [typed, setTyped] = useState(false);
   const [edited, setEdited] = useState(false);
-  useLeaveGuard(edited);
+  // Choosing from a list, or removing a row, changes the calls without an input event.
+  const [firstCalls] = useState(() => JSON.stringify(calls));
+  useLeaveGuard(edited || JSON.stringify(calls) !== firstCalls);
   const onInput = ({ target }: SyntheticEvent) => {
     setEdited(true);
     if (target instanceof HTMLTextAreaElement) setTyped(true);
@@ -77,7 +79,9 @@ export function ActionDialog({
   const send = useRepeats(applied);
   const change = async (write: Write) => {
     await before?.(write);
+    const retry = { mayBeSkipped: false };
     const beforeRetry = async (unanswered: boolean) => {
+      retry.mayBeSkipped ||= unanswered;
       if (unanswered) onWritten?.();
       await before?.(write);
     };
@@ -89,7 +93,10 @@ export function ActionDialog({
           : client.json(service, operation, input, { invocationId, beforeRetry }),
       );
     }
-    const warning = await after?.(output);
+    // The cluster answers a repeat with the first attempt's success, even if its effect was undone since.
+    const isUndone = retry.mayBeSkipped && (await applied?.().catch(() => undefined)) === false;
+    const undone = `${title.replace(/\?$/, '')}: The change was made, but somebody else has changed it again since.`;
+    const warning = isUndone ? undone : await after?.(output);
     const message = warning ?? done;
     if (message) notify(warning ? 'warning' : 'success', <span className="wrap">{message}</span>);
     onClose();

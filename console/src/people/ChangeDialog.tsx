@@ -1,7 +1,8 @@
 import Link from '@cloudscape-design/components/link';
 import Modal from '@cloudscape-design/components/modal';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import type { ReactNode } from 'react';
+import { useState, type ReactNode } from 'react';
+import { useLeaveGuard } from '../shell/router';
 import { CliCommand } from '../ui/CliCommand';
 import { DialogFooter } from '../ui/DialogFooter';
 import { useWrites, type Write } from '../ui/useWrites';
@@ -21,6 +22,8 @@ interface Props {
 /** Confirms a change whose calls are not known in advance. It stays open once a write is sent. */
 export function ChangeDialog({ title, submit, command, blocked, report, change, onClose, children }: Props) {
   const action = useWrites(change, { title });
+  const [firstCommand] = useState(command);
+  useLeaveGuard(command !== firstCommand);
   return (
     <Modal
       visible
@@ -32,7 +35,7 @@ export function ChangeDialog({ title, submit, command, blocked, report, change, 
         {action.failure}
         {children}
         {report && report !== location.hash && (
-          <Link key="report" href={report}>
+          <Link key="report" href={report} onFollow={onClose}>
             See first what they know, and what depends on them
           </Link>
         )}

@@ -42,11 +42,18 @@ async function blockAll(client: Client, write: Write, subjects: Match[]): Promis
 
 /** Lifts a block, unless it was lifted and stored again since it was listed. */
 export async function unblock(client: Client, write: Write, { issuer, subject, blocked }: Block): Promise<void> {
-  const current = (await listBlocks(client)).find((block) => block.issuer === issuer && block.subject === subject);
-  if (!current) return;
-  if (current.blocked !== blocked)
-    throw new Error('Somebody else has blocked them again meanwhile. Close this dialog to see that, and start again.');
-  await write('Unblocking', () => client.admin('POST', `${blocksRoute}/removal`, { issuer, subject }));
+  const compare = async () => {
+    const current = (await listBlocks(client)).find((block) => block.issuer === issuer && block.subject === subject);
+    if (current && current.blocked !== blocked)
+      throw new Error(
+        'Somebody else has blocked them again meanwhile. Close this dialog to see that, and start again.',
+      );
+    return current;
+  };
+  if (!(await compare())) return;
+  await write('Unblocking', () =>
+    client.admin('POST', `${blocksRoute}/removal`, { issuer, subject }, { beforeRetry: compare }),
+  );
 }
 
 export function blockScope(account: string): string {

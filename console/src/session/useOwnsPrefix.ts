@@ -1,7 +1,7 @@
 import { useMayOnNew } from './useMay';
 
 export const findPrefixes = 'To list your prefixes, run kmsd whoami.';
-export const outsidePrefix = `This name is not under a prefix that your team owns. ${findPrefixes}`;
+export const outsidePrefix = `You may not use this name. It must be under a prefix that your team owns. ${findPrefixes}`;
 
 /** Reports whether the user creates resources as a member of a team that owns a prefix. It is undefined at first. */
 export function useOwnsPrefix(): boolean | undefined {
