@@ -28,7 +28,8 @@ export async function startProvider(directory: string, stop: AbortSignal) {
   writeFileSync(keys, await buffer(response));
 
   const settings = {
-    KMSD_OIDC_KEYS: `${issuer}=${keys}`,
+    // Without a file for GitHub, kmsd app create --github would make a node call it.
+    KMSD_OIDC_KEYS: `${issuer}=${keys},https://token.actions.githubusercontent.com=${keys}`,
     KMSD_CONSOLE_ISSUER: issuer,
     KMSD_CONSOLE_CLIENT: clientId,
     KMSD_CONSOLE_ROLES: offeredRoles.map((name) => `arn:aws:iam::${operatorAccount}:role/${name}`).join(','),
