@@ -1,7 +1,9 @@
 package testhost
 
 import (
+	"context"
 	"crypto/rand"
+	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -35,6 +37,16 @@ func init() {
 	if os.Getenv(KeepEnvironment) == "" {
 		resetEnvironment()
 	}
+	initResolver()
+}
+
+// initResolver makes Go's resolver create its channels now. If the first lookup were in a test with virtual
+// time, they would belong to that test, and a lookup in any other would end the process. The context is
+// canceled, so that no query is sent.
+func initResolver() {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	_, _ = (&net.Resolver{PreferGo: true}).LookupHost(ctx, "localhost")
 }
 
 // resetEnvironment removes what the developer's shell has configured.
