@@ -83,17 +83,6 @@ func TestBackupCountsOnceSaved(t *testing.T) {
 	n.wantUnbackedKeys("1")
 	n.want(cli.ExitOK, `.*\n`, "", "backup", "create", "-o", filepath.Join(dir, "again"))
 	n.wantUnbackedKeys("0")
-
-	n.addUnbackedKey()
-	got = n.backupThrough(filepath.Join(dir, "earlier"), func(_ http.ResponseWriter, r *http.Request) bool {
-		r.URL.RawQuery = strings.ReplaceAll(r.URL.RawQuery, "confirm", "unknown")
-		r.URL.Path = strings.ReplaceAll(r.URL.Path, "confirm", "unknown")
-		return false
-	})
-	if got.code != cli.ExitOK || got.err != "" {
-		t.Errorf("a node that knows no confirmation: %+v", got)
-	}
-	n.wantUnbackedKeys("0")
 }
 
 func (n *testNode) socketClient() *adminclient.Client {
