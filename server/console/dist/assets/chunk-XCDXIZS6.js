@@ -1,1 +1,0 @@
-import{b as n}from"./chunk-PM5FVDYM.js";var s="To list your prefixes, run kmsd whoami.",t=`This name is not under a prefix that your team owns. ${s}`;function o(){let e=n(["kmsd:ExplainAccess","kms:UntagResource","kms:CreateGrant"]);if(!e.loading)return e("kmsd:ExplainAccess")&&!e("kms:UntagResource")&&!e("kms:CreateGrant")}export{s as a,t as b,o as c};
