@@ -260,6 +260,25 @@ func TestRotateRepairsAnInterruptedInvitation(t *testing.T) {
 	})
 }
 
+func TestAFirstInvitationAsksAndWarnsOfNothing(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.all(0, "user create ada --exact --auditor", "user create eve --exact --auditor", "user create joe --auditor")
+		invited := s.kmsd(0, "user rotate ada --invite", "Invited ada")
+		s.wantAbsent(invited, "Continue?", "old access key", "stolen")
+		ada := &invitee{s.newLaptop(), s, "ada", s.env["AWS_ENDPOINT_URL"], invited.out}
+		ada.mustAccept()
+		s.kmsd(cli.ExitUsage, "user rotate ada --invite", "not confirmed")
+		s.wantWorking(true, ada.savedKey())
+
+		s.do("iam:CreateAccessKey", appInput{"UserName": "eve"}, nil)
+		s.kmsd(cli.ExitUsage, "user rotate eve --invite", "not confirmed")
+
+		id := regexp.MustCompile(`AKIA\w+`).FindString(s.kmsd(0, "user show joe").out)
+		s.do("iam:DeleteAccessKey", appInput{"UserName": "joe", "AccessKeyId": id}, nil)
+		s.kmsd(0, "user rotate joe --invite --yes", "old access key")
+	})
+}
+
 func TestAnInvitationConvertsAStoredUser(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		old := s.kmsd(0, "user create ada --admin")
