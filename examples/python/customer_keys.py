@@ -12,7 +12,9 @@ kms = boto3.client("kms", endpoint_url=os.environ["AWS_ENDPOINT_URL"])
 def add(alias: str) -> None:
     """Can be repeated. A crash or a simultaneous call can leave an unused key without a name."""
     try:
-        kms.describe_key(KeyId=alias)
+        state = kms.describe_key(KeyId=alias)["KeyMetadata"]["KeyState"]
+        if state != "Enabled":
+            sys.exit(state)
     except kms.exceptions.NotFoundException:
         key = kms.create_key(Tags=[{"TagKey": "kmsd:prefix", "TagValue": PREFIX}])
         try:
