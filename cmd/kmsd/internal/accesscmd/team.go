@@ -31,7 +31,8 @@ func (s *session) findGroup(ctx context.Context, team string) (found *identity, 
 		Group entity
 		Users []entity `xml:"Users>member"`
 	}
-	for page, err := range kmsclient.Pages[response](ctx, s.Client, "iam:GetGroup", input{"GroupName": teams.prefix + team}) {
+	in := input{"GroupName": teams.prefix + team, "MaxItems": maxIAMPage}
+	for page, err := range kmsclient.Pages[response](ctx, s.Client, "iam:GetGroup", in) {
 		switch {
 		case missing(err):
 			return nil, nil, nil
