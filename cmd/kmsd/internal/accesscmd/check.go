@@ -71,7 +71,7 @@ func (c *checker) warn(format string, args ...any) {
 // warnUnchecked warns that the check of a resource has failed, if err is not nil.
 func (c *checker) warnUnchecked(resource string, err error) {
 	if err != nil {
-		c.warn("could not check whether a key policy refuses the %s for %s: %v", c.session.noun, resource, err)
+		c.warn("could not check whether a key policy refuses the %s for %s: %s", c.session.noun, resource, firstLine(err))
 	}
 }
 

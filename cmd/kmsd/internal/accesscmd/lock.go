@@ -43,7 +43,7 @@ func (a *identity) withLock(ctx context.Context, run change) error {
 		return err
 	}
 	a.lockRefused = true
-	a.session.note("Warning: continuing without the lock, so run no other command for %s meanwhile: %v", a.name(), err)
+	a.session.note("Warning: continuing without the lock, so run no other command for %s meanwhile: %s", a.name(), firstLine(err))
 	if err := a.reload(ctx); err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (a *identity) unlock(ctx context.Context, lock string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
 	if err := a.removeLock(ctx, lock); err != nil && !missing(err) {
-		a.session.note("Warning: the next change of %s will wait a minute, because its lock could not be removed: %v", a.name(), err)
+		a.session.note("Warning: the next change of %s will wait a minute, because its lock could not be removed: %s", a.name(), firstLine(err))
 	}
 }
 

@@ -160,7 +160,7 @@ func (c *checker) checkGroups(ctx context.Context) {
 	}
 	switch active, err := c.session.activeSignOn(ctx); {
 	case err != nil:
-		c.warn("could not compare the groups with the single sign-on settings: %v", err)
+		c.warn("could not compare the groups with the single sign-on settings: %s", firstLine(err))
 	case active == nil:
 	case !active.sharesGroupsWith(own) || len(without(active.Audiences, own.Audiences)) > 0:
 		c.warn("the groups are for another issuer, client or claim than single sign-on uses. To admit a group of %s, run: %s",

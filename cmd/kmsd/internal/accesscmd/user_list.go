@@ -57,7 +57,7 @@ func (c *userList) listEach(ctx context.Context, s *session) error {
 		return err
 	}
 	if err := s.noteOtherUsers(ctx, all); err != nil {
-		s.note("Warning: could not check for IAM users that kmsd user did not make: %v", err)
+		s.note("Warning: could not check for IAM users that kmsd user did not make: %s", firstLine(err))
 	}
 	return nil
 }

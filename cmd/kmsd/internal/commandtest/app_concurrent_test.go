@@ -185,7 +185,7 @@ func TestAppLeavesNoLockThatItMayNotRemove(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		var next result
 		s.asUserDenied(`["iam:UntagUser"]`, func() {
-			s.app(0, "create shop --key shop", "without the lock", "iam:UntagUser")
+			s.wantAbsent(s.app(0, "create shop --key shop", "without the lock", "iam:UntagUser"), `\n`)
 			next = s.app(0, "rotate shop")
 			s.app(0, "rotate shop --finish --yes")
 			s.app(0, "rotate shop --cancel --yes", "No rotation")
