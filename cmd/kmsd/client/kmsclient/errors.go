@@ -233,6 +233,9 @@ func UnavailableAdvice(err *transport.UnavailableError) string {
 	next := networkAdvice
 	if onlyTheKey(err) {
 		next = "Check the key's custom key store: aws kms describe-custom-key-stores"
+	} else if slices.ContainsFunc(err.Errs, versionTooOld.caused) {
+		// Releasing a hold would not help here, and would rule out a rollback.
+		next = "For the next step, run kmsd doctor on a node."
 	} else if slices.ContainsFunc(err.Errs, upgrading.caused) {
 		next = "An operator must finish the upgrade, and release any hold on the cluster version. kmsd status lists what waits for that."
 	} else if transport.ProxyFailed(err) {

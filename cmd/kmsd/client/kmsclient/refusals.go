@@ -23,6 +23,7 @@ var (
 	unqualifiedName = refusal{awstypes.CodeValidation, "Parameter name must be a fully qualified name"}
 	lockout         = refusal{awstypes.CodeMalformedPolicy, "The new key policy will not allow you to update the key policy"}
 	upgrading       = refusal{awstypes.CodeServiceUnavailable, "The cluster is being upgraded"}
+	versionTooOld   = refusal{awstypes.CodeServiceUnavailable, "The cluster is being upgraded, and its version is too old"}
 	retiredMaterial = refusal{awstypes.CodeInvalidState, "The key material "}
 	badPrincipals   = refusal{awstypes.CodeMalformedPolicy, "Policy contains a statement with one or more invalid principals"}
 )

@@ -2,6 +2,7 @@ package kmsclient
 
 import (
 	"context"
+	"strings"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -9,8 +10,10 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
+	"github.com/aws/smithy-go"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/transport"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
 func TestUnavailableKeyIsNoOutage(t *testing.T) {
@@ -19,6 +22,20 @@ func TestUnavailableKeyIsNoOutage(t *testing.T) {
 		err := request{}.explain(&transport.UnavailableError{URLs: []string{"a", "b"}, Errs: []error{syscall.ECONNREFUSED, &transport.ResponseError{Status: 500, Code: code}}})
 		if CauseOf(err) != Unavailable || AffectsAllKeys(err) != want {
 			t.Errorf("%s: got cause %d, and AffectsAllKeys is not %t", code, CauseOf(err), want)
+		}
+	}
+}
+
+func TestOnlyANewFeatureNeedsTheHoldReleased(t *testing.T) {
+	t.Parallel()
+	for message, wantRelease := range map[string]bool{
+		"The cluster is being upgraded. The request can be served when every node runs the new release.": true,
+		"The cluster is being upgraded, and its version is too old for writes.":                          false,
+	} {
+		refused := &smithy.GenericAPIError{Code: awstypes.CodeServiceUnavailable, Message: message}
+		advice := UnavailableAdvice(&transport.UnavailableError{URLs: []string{"a"}, Errs: []error{refused}})
+		if strings.Contains(advice, "release any hold") != wantRelease || strings.Contains(advice, "kmsd doctor") == wantRelease {
+			t.Errorf("%s: got the advice %q", message, advice)
 		}
 	}
 }
