@@ -89,7 +89,7 @@ func TestExitCodesAreDocumented(t *testing.T) {
 		code, _ := strconv.Atoi(row[1])
 		got = append(got, code)
 	}
-	want := []int{cli.ExitOK, cli.ExitFailed, cli.ExitUsage, cli.ExitRefused, cli.ExitUnknown, cluster.ExitUndecodable, cluster.ExitRestart, cli.ExitNotConfigured}
+	want := []int{cli.ExitOK, cli.ExitFailed, cli.ExitUsage, cli.ExitRefused, cli.ExitUnknown, cli.ExitDiffers, cluster.ExitUndecodable, cluster.ExitRestart, cli.ExitNotConfigured}
 	if !slices.Equal(got, want) {
 		t.Errorf("%s names the exit codes %v, want %v", manual.Commands, got, want)
 	}
