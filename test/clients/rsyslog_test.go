@@ -22,7 +22,12 @@ type rsyslog struct {
 // startRsyslog starts a server as docs/operate/audit.md describes one.
 func startRsyslog(t *testing.T) *rsyslog {
 	t.Helper()
-	return startRsyslogWith(t, `"anon"`, ` maxFrameSize="1100000"`)
+	s := startRsyslogWith(t, `"anon"`, ` maxFrameSize="1100000"`)
+	await(t, "rsyslog to listen", func() bool { // a node that stops earlier has nowhere to send its last records
+		conn, err := net.Dial("tcp", s.address)
+		return err == nil && conn.Close() == nil
+	})
+	return s
 }
 
 // startRsyslogWith starts a server with the given streamDriver.authMode and further parameters of
