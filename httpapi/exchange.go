@@ -139,6 +139,7 @@ func (x *exchange) run(ctx context.Context) ([]byte, error) {
 		Source:       sourceOf(x.r),
 		RequestID:    x.id,
 		InvocationID: invocationID(x.r.Header),
+		AttemptID:    x.r.Header.Get(attemptHeader),
 	})
 }
 

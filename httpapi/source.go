@@ -11,6 +11,9 @@ import (
 // maxInvocationID bounds amz-sdk-invocation-id, in bytes. SDKs send 36.
 const maxInvocationID = 128
 
+// attemptHeader carries Call.AttemptID.
+const attemptHeader = "X-Kmsd-Attempt-Id"
+
 // sourceOf returns where the request came from: the peer of the connection, or the client in the
 // PROXY header of a trusted proxy. HTTP headers are never trusted for this.
 func sourceOf(r *http.Request) awstypes.Source {

@@ -35,6 +35,19 @@ test('a key that a colleague has disabled stays so, until the user decides', asy
   expect(await describeKey(admin, KeyId)).toMatchObject({ KeyState: 'Enabled' });
 });
 
+test('a write that the browser resends by itself is applied once', async ({ page, balancer, account: { admin } }) => {
+  const { KeyId } = await createKey(admin, 'shop');
+  const disable = () => admin.client.kms('DisableKey', { KeyId });
+  await disable();
+  await signIn(page, admin, `/keys/${KeyId}`);
+  await button(page, 'Enable').click();
+  balancer.dropNextResponse('EnableKey', disable);
+  await submit(page, 'Enable key');
+  const sent = balancer.exchanges.filter(({ operation }) => operation === 'EnableKey');
+  expect(sent.map(({ headers }) => headers['amz-sdk-request'])).toEqual(['attempt=1', 'attempt=1']);
+  expect(await describeKey(admin, KeyId)).toMatchObject({ KeyState: 'Disabled' });
+});
+
 test("an access key stays inactive, also after a load balancer's own 503", async ({ page, account }) => {
   const { client } = account.admin;
   const { accessKeyId: AccessKeyId } = await account.createUser('ada');

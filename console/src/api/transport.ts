@@ -78,7 +78,9 @@ export async function send(call: Call): Promise<string> {
   for (let attempts = 1; ; attempts++) {
     const time = serverNow();
     try {
-      return await attempt({ ...call, headers: { ...headers, 'amz-sdk-request': `attempt=${attempts}` } }, time);
+      // The browser resends a request if a reused connection closes. The cluster recognizes the copy by this ID.
+      const own = { 'amz-sdk-request': `attempt=${attempts}`, 'x-kmsd-attempt-id': crypto.randomUUID() };
+      return await attempt({ ...call, headers: { ...headers, ...own } }, time);
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
       unanswered ||= error.unanswered;

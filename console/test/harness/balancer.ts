@@ -44,6 +44,7 @@ export class Balancer {
   private nodes = shared().nodes;
   private readonly agent = new Agent({ ca: readFileSync(shared().caFile), servername: 'localhost', keepAlive: true });
   private readonly toLose = new Set<string>();
+  private readonly toDrop = new Map<string, () => Promise<unknown>>();
   private readonly server = createServer((request, response) => {
     this.serve(request, response).catch(() => response.writeHead(502).end('Bad Gateway'));
   });
@@ -70,6 +71,11 @@ export class Balancer {
     this.toLose.add(operation);
   }
 
+  /** Lets the next call of an operation reach the cluster, calls `act`, and closes the connection without a response. */
+  dropNextResponse(operation: string, act: () => Promise<unknown>): void {
+    this.toDrop.set(operation, act);
+  }
+
   private async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { url = '', headers } = request;
     const operation =
@@ -80,6 +86,13 @@ export class Balancer {
     const reply = file ? await this.serveLocal(request, file) : await this.forward(request, url, await buffer(request));
     this.exchanges.push({ operation, url, headers, responseBytes: reply.body.length });
     if (this.toLose.delete(operation)) throw new Error('the response is lost');
+    const act = this.toDrop.get(operation);
+    if (act) {
+      this.toDrop.delete(operation);
+      await act();
+      response.destroy();
+      return;
+    }
     response.writeHead(reply.status, reply.headers).end(reply.body);
   }
 

@@ -112,6 +112,29 @@ func TestSettersAreNoRepeats(t *testing.T) {
 	}
 }
 
+// A browser's copy of a request must not undo what happened since the first one arrived.
+func TestCopyOfAnAttemptIsARepeat(t *testing.T) {
+	t.Parallel()
+	s := testkit.Start(t)
+	key := s.NewKey(t)
+	who := testkit.Root.As("pinned")
+	for _, c := range []struct {
+		attempt, op string
+		want        awstypes.KeyState
+	}{
+		{"a", "DisableKey", awstypes.Disabled},
+		{"a", "EnableKey", awstypes.Enabled}, // the ID alone makes no copy
+		{"a", "DisableKey", awstypes.Enabled},
+		{"b", "DisableKey", awstypes.Disabled},
+	} {
+		who.Attempt = c.attempt
+		wantCode(t, s.Call(t, who, c.op, obj{"KeyId": key}), "")
+		if got := stateOf(t, s, key); got != c.want {
+			t.Fatalf("after %s in attempt %s, the key is %s", c.op, c.attempt, got)
+		}
+	}
+}
+
 // A call leaves the idempotency table after 15 minutes of state machine time.
 func TestRepeatsEnd(t *testing.T) {
 	t.Parallel()

@@ -24,7 +24,7 @@ type JSON = map[string]any
 // Caller signs calls: a root user in a Region. Invocation is the ID that the SDKs give
 // a call and its retries.
 type Caller struct {
-	AccessKey, Region, Invocation string
+	AccessKey, Region, Invocation, Attempt string
 	// Token is the session token of temporary credentials.
 	Token awstypes.SessionToken
 	// ExternalKey is the key ID in the path of an XKS request.
@@ -153,7 +153,8 @@ func (s *Solo) with(ctx context.Context, session *service.Scope, principal awsty
 	}
 	raw, err := session.Do(ctx, &service.Call{
 		Service: serviceName, Operation: op, Body: []byte(body), Region: who.Region, Principal: principal, SessionToken: who.Token,
-		Source: source, RequestID: a.RequestID, InvocationID: who.Invocation, ExternalKey: who.ExternalKey, AtSocket: who.AtSocket,
+		Source: source, RequestID: a.RequestID, InvocationID: who.Invocation, AttemptID: who.Attempt,
+		ExternalKey: who.ExternalKey, AtSocket: who.AtSocket,
 	})
 	if err == nil {
 		a.Raw = raw
