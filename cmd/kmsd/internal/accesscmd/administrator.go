@@ -82,13 +82,40 @@ func (s *session) findRouteToEveryRight(ctx context.Context, holder, arn string)
 	return route, err
 }
 
-// allowedEscalation returns an escalation that a managed policy allows, or "". The simulation knows no caller,
-// so it misses one that depends on a condition, or is limited to identities of another name or path.
+// allowedEscalation returns an escalation that a managed policy allows, or "".
 func (s *session) allowedEscalation(ctx context.Context, holder, policy string) (string, error) {
 	text, err := s.policyText(ctx, policy)
 	if err != nil {
 		return "", err
 	}
+	return s.escalationIn(ctx, holder, text)
+}
+
+// inlineEscalation returns an escalation that an inline policy of a role or group allows, or "".
+func (s *session) inlineEscalation(ctx context.Context, holder, kind, arn string) (string, error) {
+	type names struct {
+		Inline []string `xml:"PolicyNames>member"`
+	}
+	for page, err := range kmsclient.Pages[names](ctx, s.Client, "iam:List"+kind+"Policies", input{kind + "Name": path.Base(arn)}) {
+		if err != nil {
+			return "", err
+		}
+		for _, name := range page.Inline {
+			var out struct{ PolicyDocument string }
+			if err := s.Call(ctx, "iam:Get"+kind+"Policy", input{kind + "Name": path.Base(arn), "PolicyName": name}, &out); err != nil {
+				return "", err
+			}
+			if route, err := s.escalationIn(ctx, holder, unescape(out.PolicyDocument)); route != "" || err != nil {
+				return route, err
+			}
+		}
+	}
+	return "", nil
+}
+
+// escalationIn returns an escalation that a policy's text allows, or "". The simulation knows no caller,
+// so it misses one that depends on a condition, or is limited to identities of another name or path.
+func (s *session) escalationIn(ctx context.Context, holder, text string) (string, error) {
 	type results struct {
 		Actions []struct {
 			EvalActionName string

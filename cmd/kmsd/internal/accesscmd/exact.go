@@ -242,13 +242,10 @@ func (d *comparison) compareProvider(ctx context.Context, s *session, f *TrustFl
 	return isMissing, err
 }
 
-// checkOwnAdministration refuses a change by which the caller would lose a policy or group that leads to every right.
+// checkOwnAdministration refuses a change by which the caller would lose a policy, group or role that leads to every right.
 func (a *identity) checkOwnAdministration(ctx context.Context, lost []string) error {
 	for _, arn := range lost {
-		if strings.HasPrefix(arn, inlinePolicy) {
-			continue
-		}
-		switch route, err := a.session.findRouteToEveryRight(ctx, a.name(), arn); {
+		switch route, err := a.findLostRoute(ctx, arn); {
 		case err != nil:
 			return fmt.Errorf("could not check whether you would lose your own administration with %s: %w\n"+
 				"Nothing was changed: repeat the command, or ask another administrator", a.session.shortName(arn), err)
@@ -258,6 +255,25 @@ func (a *identity) checkOwnAdministration(ctx context.Context, lost []string) er
 		}
 	}
 	return nil
+}
+
+// findLostRoute is findRouteToEveryRight with inline policies. It looks only at those of a role, whose managed
+// policies are lost too.
+func (a *identity) findLostRoute(ctx context.Context, lost string) (string, error) {
+	s := a.session
+	arn, _ := awstypes.ParseARN(lost)
+	switch kind, _, _ := strings.Cut(arn.Resource, "/"); kind {
+	case "role":
+		return s.inlineEscalation(ctx, a.name(), role, lost)
+	case "group":
+		if route, err := s.inlineEscalation(ctx, a.name(), group, lost); route != "" || err != nil {
+			return route, err
+		}
+		return s.findRouteToEveryRight(ctx, a.name(), lost)
+	case "policy":
+		return s.findRouteToEveryRight(ctx, a.name(), lost)
+	}
+	return "", nil // an instance profile, or the name of an inline policy
 }
 
 // lacksTeam reports whether a team does not exist yet. A dry run accepts that, because an earlier line of its script

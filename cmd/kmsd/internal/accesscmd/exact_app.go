@@ -34,7 +34,7 @@ func (c *createCmd) runExact(ctx context.Context, s *session, t *trust) error {
 	}.run(ctx, a)
 	// Only the cluster can compare a CA with the thumbprints. That may write, so it comes after every refusal.
 	hasRun := err == nil || cli.ExitCode(err) == cli.ExitDiffers
-	if c.IssuerCA != "" && !c.DryRun && a != nil && hasRun {
+	if c.IssuerCA != "" && !c.DryRun && a != nil && a.trust() != nil && hasRun {
 		_, failed := c.probeAndPrepareProvider(ctx, s, t)
 		return cmp.Or(s.withProgress(failed), err)
 	}
@@ -149,7 +149,7 @@ func (c *createCmd) compareTrust(ctx context.Context, d *comparison, s *session,
 		d.then(func(ctx context.Context) error { return update.putTrust(ctx, a, t) })
 	}
 	if differs && a != nil && a.includesCaller(nil) {
-		return a.checkOwnAdministration(ctx, additions)
+		return a.checkOwnAdministration(ctx, append(additions, a.Arn))
 	}
 	return nil
 }

@@ -80,7 +80,7 @@ func (c *teamCreate) compareExact(ctx context.Context, d *comparison, s *session
 	case a == nil || !a.includesCaller(a.members):
 		return nil
 	case narrows && a.includesCaller(nil): // which of the groups and claims the caller has is not known
-		removed = p.otherPolicies()
+		removed = append(p.otherPolicies(), a.Arn)
 	}
 	return a.checkOwnAdministration(ctx, removed)
 }

@@ -60,7 +60,7 @@ type prefixChange struct{ before, after []ownership.Prefix }
 // reportLosses says what --remove-own leaves without a team, and which overlapping prefixes stay.
 func (c *teamUpdate) reportLosses(ctx context.Context, s *session, owned prefixChange) {
 	for _, name := range sortedSet(c.RemoveOwn) {
-		removed := ownership.Prefix{Name: name, Region: s.Region()}
+		removed := s.prefixOf(name)
 		for _, p := range owned.after {
 			if p.Overlaps(removed) {
 				s.note("Without %s, the team still owns %s, and keeps every right there.", name, p.Name)
@@ -71,7 +71,8 @@ func (c *teamUpdate) reportLosses(ctx context.Context, s *session, owned prefixC
 		}
 		h := holding{prefix: removed, except: owned.after, lead: "Without " + name + ", the team loses"}
 		// All keys are listed, because a later dry run would no longer find the prefix.
-		if err := cmp.Or(s.reportKeys(ctx, h, math.MaxInt), s.reportValues(ctx, h)); err != nil {
+		regional := s.inRegion(removed.Region)
+		if err := cmp.Or(regional.reportKeys(ctx, h, math.MaxInt), regional.reportValues(ctx, h)); err != nil {
 			s.note("Warning: could not list all that the team loses with %s: %s", name, firstLine(err))
 		}
 	}

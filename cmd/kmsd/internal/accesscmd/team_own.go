@@ -42,7 +42,7 @@ func withoutPrefixes(policies []string) []string {
 	})
 }
 
-// prefixOf returns the prefix that a value of --own names. A script of --exact lines could not otherwise give a team
+// prefixOf returns the prefix that a value of --own or --remove-own names. A script of --exact lines could not otherwise give a team
 // prefixes in two Regions.
 func (s *session) prefixOf(value string) ownership.Prefix {
 	if region, name, found := strings.Cut(value, ":"); found && awstypes.ValidRegion(region) {
@@ -189,18 +189,21 @@ func (a *identity) detachManaged(ctx context.Context, stored *storedPolicy, kept
 func (s *session) removePrefixes(held, added, names []string) (kept []string, err error) {
 	kept = held
 	for _, name := range names {
-		kept = without(kept, []string{ownership.Prefix{Name: name, Region: s.Region()}.PolicyARN(s.account)})
+		kept = without(kept, []string{s.prefixOf(name).PolicyARN(s.account)})
 	}
 	for _, name := range names {
-		if err := ownership.Check(name); err != nil {
+		removed := s.prefixOf(name)
+		if err := ownership.Check(removed.Name); err != nil {
 			return nil, cli.Usagef("--remove-own %q: %w", name, err)
 		}
-		removed := ownership.Prefix{Name: name, Region: s.Region()}
+		if slices.Contains(prefixes(added), removed) {
+			return nil, cli.Usagef("--own and --remove-own name the same prefix")
+		}
 		if slices.Contains(prefixes(held), removed) {
 			continue
 		}
 		for _, p := range prefixes(without(kept, added)) {
-			isElsewhere := p.Name == name
+			isElsewhere := p.Name == name // never for a value with a Region
 			if p.Overlaps(removed) || isElsewhere {
 				return nil, cli.Usagef("--remove-own %s: the team would still own %s, so nothing was changed", name, s.prefixName(p))
 			}

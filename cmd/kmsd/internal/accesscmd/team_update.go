@@ -21,7 +21,7 @@ type teamUpdate struct {
 	GroupFlags
 	ClaimFlag
 	RemovalFlags
-	RemoveOwn            []string `sep:"none" placeholder:"PREFIX/" help:"A prefix that it no longer owns in this Region. Its keys and values stay."`
+	RemoveOwn            []string `sep:"none" placeholder:"PREFIX/" help:"A prefix that it no longer owns, written as for --own. Its keys and values stay."`
 	RemovePolicy         []string `sep:"none" placeholder:"NAME" help:"A managed policy that it loses."`
 	RemoveGroup          []string `sep:"none" placeholder:"NAME" help:"A group whose members may no longer sign in to the team."`
 	RemoveClaim          []string `sep:"none" placeholder:"CLAIM=VALUE" help:"A value of --require-claim that the team no longer requires."`
@@ -39,9 +39,6 @@ func (c *teamUpdate) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	if c.keepsRightsAndGroups() && c.keepsRequirements() {
 		return cli.Usagef("name a change, such as --group NAME or --remove-secret PREFIX/")
-	}
-	if len(without(c.Own, c.RemoveOwn)) < len(c.Own) {
-		return cli.Usagef("--own and --remove-own name the same prefix")
 	}
 	if len(without(c.RequireClaim, c.RemoveClaim)) < len(c.RequireClaim) {
 		return cli.Usagef("--require-claim and --remove-claim name the same value")

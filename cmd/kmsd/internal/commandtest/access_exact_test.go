@@ -173,6 +173,10 @@ func TestExactChangesATeamAndItsGroups(t *testing.T) {
 		s.as(bob, func() { s.kmsd(0, "key create far/a --region eu-north-1") })
 		s.kmsd(cli.ExitUsage, "team create shop --exact --own north:far/", "write a prefix")
 		s.exact(0, "team create shop --key shop", "- owns eu-north-1:far/")
+		s.kmsd(0, "team update shop --own eu-north-1:far/")
+		s.kmsd(cli.ExitUsage, "team update shop --own eu-north-1:far/ --remove-own far/ --region eu-north-1", "the same prefix")
+		s.kmsd(0, "team update shop --remove-own eu-north-1:far/", "the team loses these keys", "far/old")
+		s.as(bob, func() { s.kmsd(cli.ExitRefused, "key create far/b --region eu-north-1") })
 
 		s.kmsd(0, "team create web --own web/")
 		s.wantNoWrites(func() { s.kmsd(cli.ExitUsage, "team create shop --exact --own web/", "only one owner") })
@@ -211,6 +215,7 @@ func TestExactChangesRolesAndLiftsNoBlock(t *testing.T) {
 		nobody := `{"Version":"2012-10-17","Statement":{"Effect":"Deny","Principal":{"AWS":"*"},"Action":"sts:*"}}`
 		s.do("iam:UpdateAssumeRolePolicy", appInput{"RoleName": "pod", "PolicyDocument": nobody}, nil)
 		s.leaves(pod, "! edited trust policy")
+		s.leaves("app create pod --key shop --audience kmsd --subject a --issuer "+secondIssuer+" --issuer-ca "+s.created.CAFile, "! edited trust policy")
 		s.kmsd(0, "team create pay --key shop")
 		s.do("iam:UpdateAssumeRolePolicy", appInput{"RoleName": "team-pay", "PolicyDocument": nobody}, nil)
 		s.leaves("team create pay --key shop", "! edited trust policy")
@@ -325,6 +330,29 @@ func TestExactKeepsTheCallersAdministration(t *testing.T) {
 			})
 		})
 		s.do("iam:DeleteUserPolicy", appInput{"UserName": "dan", "PolicyName": "blind"}, nil)
+
+		// Inline policies count too, but only if they give administration. An instance profile gives nothing.
+		s.do("iam:DetachRolePolicy", appInput{"RoleName": "job", "PolicyArn": "arn:aws:iam::aws:policy/AdministratorAccess"}, nil)
+		s.do("iam:CreateInstanceProfile", appInput{"InstanceProfileName": "job"}, nil)
+		s.do("iam:AddRoleToInstanceProfile", appInput{"InstanceProfileName": "job", "RoleName": "job"}, nil)
+		s.kmsd(0, "team create ops --no-rights --group c")
+		eve := s.kmsd(0, "user create eve --team ops")
+		claims["groups"] = []string{"c"}
+		fay := s.session("sts:AssumeRoleWithWebIdentity", appInput{
+			"RoleArn": s.teamRole("ops"), "RoleSessionName": "any",
+			"WebIdentityToken": fakeissuer.SignJWT(t, map[string]any{"alg": "EdDSA", "kid": "a"}, claims, issuerKey),
+		})
+		s.do("iam:PutGroupPolicy", appInput{"GroupName": "team-pay", "PolicyName": "own", "PolicyDocument": s.allowing("kms:ListKeys")}, nil)
+		s.do("iam:PutGroupPolicy", appInput{"GroupName": "team-ops", "PolicyName": "own", "PolicyDocument": s.allowing("*")}, nil)
+		for _, name := range []string{"job", "team-ops"} {
+			s.do("iam:PutRolePolicy", appInput{"RoleName": name, "PolicyName": "own", "PolicyDocument": s.allowing("*")}, nil)
+		}
+		s.wantNoWrites(func() {
+			for line, caller := range map[string]result{job + "b": pipeline, "user create eve --team pay": eve, "team create ops --no-rights --group d": fay} {
+				s.as(caller, func() { s.kmsd(cli.ExitUsage, line+" --exact", "this could end your own administration") })
+			}
+		})
+
 		s.as(carol, func() { s.exact(0, admins+" --group a --group b", "+ group b at "+firstIssuer) })
 		s.as(dan, func() { s.exact(0, admins+" --group b", "- group a at "+firstIssuer) })
 		s.as(ada, func() {
