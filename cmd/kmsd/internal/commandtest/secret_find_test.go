@@ -59,6 +59,11 @@ func TestSecretFind(t *testing.T) {
 		s.wantAbsent(s.line(0, "", "audit search --json", "ListSecrets"), "hunter2")
 		s.line(3, leaked, "secret find typo/ --value", "nothing was searched")
 		s.line(3, leaked, "secret find !p/ --value", "nothing was searched")
+
+		for name, value := range map[string]string{"r/utf16": "\xff\xfet\x00e\x00n\x00\r\x00\n\x00", "r/chance": "\xff\xfeten"} {
+			s.do("secretsmanager:CreateSecret", appInput{"Name": name, "SecretBinary": []byte(value), "ClientRequestToken": kmsclient.NewToken()}, nil)
+		}
+		s.line(0, "ten", "secret find r/ --value", `^SECRET.*\nr/chance +-\nr/utf16 +-\n$`)
 	})
 }
 
@@ -135,6 +140,16 @@ func TestSecretDiffOfPrefixes(t *testing.T) {
 		s.line(2, "", "secret diff s/ --prefixes", "another prefix")
 		s.createSecrets("p/gone", "1")
 		s.line(1, "", "secret diff s/ p/", `Not compared: 1 secret pending deletion: "s/gone"`)
+	})
+}
+
+func TestSecretDiffHidesANameThatIsPartOfAValue(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		const wrapped = `{"A":"1","hunter2hunter2":"="}`
+		s.createSecrets("a/env", `{"A":"1"}`, "b/env", wrapped, "c/env", wrapped)
+		for _, arguments := range []string{"a/env b/env", "b/env a/env --json", "a/ b/", "b/ c/ --same", "b/ c/ --json"} {
+			s.wantAbsent(s.line(0, "", "secret diff "+arguments, "last line of a base64 value"), "hunter2")
+		}
 	})
 }
 

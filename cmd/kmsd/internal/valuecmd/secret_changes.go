@@ -72,8 +72,11 @@ func printFields(std *cli.Streams, verb, quoted string) {
 	}
 }
 
-// quoteFields is quoteNames for fields of the versions. It hides a name that may be a part of a value.
-func quoteFields(names []string, versions ...stored) string {
+// hiddenField replaces a field's name that may be a part of a value.
+const hiddenField = "(one whose name looks like the last line of a base64 value that lacks quotes)"
+
+// namesToHide returns the fields of the versions whose names may be a part of a value.
+func namesToHide(versions ...stored) map[string]bool {
 	hidden := map[string]bool{}
 	for _, v := range versions {
 		for name, value := range typedFields(v) {
@@ -82,15 +85,33 @@ func quoteFields(names []string, versions ...stored) string {
 			}
 		}
 	}
+	return hidden
+}
+
+// quoteFields is quoteNames for fields of the versions. It hides a name that may be a part of a value.
+func quoteFields(names []string, versions ...stored) string {
+	hidden := namesToHide(versions...)
 	var quoted []string
 	for _, name := range names {
 		if hidden[name] {
-			quoted = append(quoted, "(one whose name looks like the last line of a base64 value that lacks quotes)")
+			quoted = append(quoted, hiddenField)
 		} else {
 			quoted = append(quoted, quoteNames([]string{name}))
 		}
 	}
 	return strings.Join(quoted, ", ")
+}
+
+// hideValueParts replaces each name that may be a part of a value.
+func (d *difference) hideValueParts() {
+	hidden := namesToHide(d.From, d.To)
+	for _, names := range [][]string{d.Changed, d.Removed, d.Added, d.Same} {
+		for i, name := range names {
+			if hidden[name] {
+				names[i] = hiddenField
+			}
+		}
+	}
 }
 
 // minBase64Name is the length below which an empty field is more likely an ordinary one, such as databaseUrl.

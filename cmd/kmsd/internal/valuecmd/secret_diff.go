@@ -59,6 +59,7 @@ func (c *secretDiff) diffSecrets(ctx context.Context, std *cli.Streams, client *
 		return err
 	}
 	d := compareSecrets(from, to)
+	d.hideValueParts()
 	switch {
 	case d.Equal && (!c.Same || len(d.Same) == 0):
 		return c.Report(std, d, "The values are the same.")

@@ -89,7 +89,7 @@ func (c *secretFind) Run(ctx context.Context, std *cli.Streams) error {
 }
 
 func (c *secretFind) matches(v stored) (found []match) {
-	text := string(v.data)
+	raw, text := string(v.data), textfile.Decode(v.data)
 	v.data = nil // a match outlives its batch
 	if object, ok := jsonobject.Parse(text); ok {
 		for _, m := range object.Members {
@@ -103,7 +103,7 @@ func (c *secretFind) matches(v stored) (found []match) {
 			found = append(found, match{v, strings.Clone(m.Name)})
 		}
 	}
-	if found == nil && c.Field == nil && c.occursIn(text) {
+	if found == nil && c.Field == nil && (c.occursIn(text) || (raw != text && c.occursIn(raw))) {
 		return []match{{stored: v}}
 	}
 	return found
