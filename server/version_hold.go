@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/cluster/lease"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/server/doctor"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -53,7 +54,9 @@ func addFloorWarnings(out *admin.GetStatusResponse, members []admin.Member) {
 		return
 	}
 	for _, m := range members {
-		if m.MemberID == out.NodeID || (m.Healthy && m.Version >= fsm.FloorVersion) {
+		// A member that lags or is short of space still lets the version rise.
+		isHeard := m.Healthy || (m.LastContact != nil && *m.LastContact < lease.Silence.Milliseconds())
+		if m.MemberID == out.NodeID || (isHeard && m.Version >= fsm.FloorVersion) {
 			continue
 		}
 		text := fmt.Sprintf("%s keeps the cluster at version %d, and writes, scheduled tasks and automatic backups need version %d: "+
