@@ -1,5 +1,5 @@
 import { writeFileSync } from 'node:fs';
-import { builtIn, onSecret } from './dialogs';
+import { builtIn, expectFailure, onSecret } from './dialogs';
 import { expect, policy, review, signIn, test } from './harness';
 import {
   allow,
@@ -13,9 +13,10 @@ import {
   shownCommand,
   submit,
 } from './keys';
+import { loseResponse } from './policy-faults';
 import { callers, openTab } from './values';
 
-test('a failed rotation is given up, and the field is corrected', async ({ page, account }) => {
+test('a failed rotation is given up, and the field is corrected', async ({ page, balancer, account }) => {
   await onSecret(account, 'CreateSecret', { SecretString: '{"TOKEN":"first"}' });
   await onSecret(account, 'RotateSecret', { RotationLambdaARN: builtIn(account) });
   await expect.poll(() => callers(account.admin, 'RotationFailed'), { timeout: 120_000 }).not.toHaveLength(0);
@@ -27,6 +28,8 @@ test('a failed rotation is given up, and the field is corrected', async ({ page,
   await expect(button(page, 'Save')).toBeDisabled();
   await page.getByLabel('Give up the unfinished rotation').check();
   await review(page, 'secret-rotation-unfinished');
+  await loseResponse(page, balancer, 'UpdateSecretVersionStage');
+  await expectFailure(page, 'Save', 'UpdateSecretVersionStage got no answer');
   await submit(page, 'Save');
   const value = async () => (await onSecret<{ SecretString: string }>(account, 'GetSecretValue')).SecretString;
   await expect.poll(value).toMatch(/^{"TOKEN":"\w{32}"}$/);

@@ -3,10 +3,10 @@ import { expect, type Account } from './harness';
 import { button } from './keys';
 
 /** Refuses an operation, which is X-Amz-Target's or the end of the path, until the page's routes are removed. */
-export async function refuse(page: Page, operation: string): Promise<void> {
+export async function refuse(page: Page, operation: string, code = 'ValidationException'): Promise<void> {
   await page.route('**', (route, request) =>
     (request.headers()['x-amz-target'] ?? request.url()).endsWith(operation)
-      ? route.fulfill({ status: 400, json: { __type: 'ValidationException', message: 'It is refused.' } })
+      ? route.fulfill({ status: 400, json: { __type: code, message: 'It is refused.' } })
       : route.fallback(),
   );
 }

@@ -110,8 +110,9 @@ test('a failure that arrives while the user types waits for a pause', async ({ p
   const field = await editFields(page, account);
   let release: (() => void) | undefined;
   await refuse(page, /PutSecretValue/, new Promise((resolve) => (release = resolve)));
-  await clickAtEnd(page, 'Store value');
   await field.click();
+  // The focus stays in the field, as it does after Enter.
+  await button(page, 'Store value').dispatchEvent('click');
   await page.clock.pauseAt(await page.evaluate(() => Date.now() + 5000));
   release?.();
   const failure = alertWith(page, 'It is refused');

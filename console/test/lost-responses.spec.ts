@@ -1,9 +1,9 @@
 import type { Page } from '@playwright/test';
 import type { ShareList } from '../src/keys/shares/api';
-import { expectFailure, onParameter, onSecret } from './dialogs';
+import { expectFailure, onParameter, onSecret, refuse } from './dialogs';
 import { expect, signIn, test } from './harness';
 import { button, choose, createKey, describeKey, openAction, submit } from './keys';
-import { alertWith, isCall } from './policy-faults';
+import { alertWith, isCall, loseResponse } from './policy-faults';
 import { openTab } from './values';
 
 const withheld = /It is not known whether the change was made.*did not send it again/;
@@ -110,6 +110,22 @@ test('a share is sent again, and the cluster skips the repeat', async ({ page, a
   await loseAfter(page, '/v1/key-shares/change', () => client.admin('POST', '/v1/key-shares/change', removal));
   await submit(page, 'Share');
   expect((await client.admin<ShareList>('POST', '/v1/key-shares', { keyId })).shares).toEqual([]);
+  await expect(page.getByText(`Share the key shop: ${undone}`).first()).toBeVisible();
+  await expect(page.getByRole('status', { name: 'Outcome' })).toBeEmpty();
+});
+
+test("a repeated share with an application's role is reported as saved", async ({ page, cluster, account }) => {
+  const { KeyId } = await createKey(account.admin, 'shop');
+  await createKey(account.admin, 'other');
+  await cluster.kmsd(account.admin, 'app', 'create', 'deploy', '--key=other', '--github=shop/api', '--branch=main');
+  await signIn(page, account.admin, `/keys/${KeyId}`);
+  await openTab(page, 'Who can use it');
+  await button(page, 'Share').click();
+  await page.getByRole('combobox', { name: 'Name or ARN' }).fill(`arn:aws:iam::${account.id}:role/kmsd-app/deploy`);
+  await page.keyboard.press('Tab');
+  await loseAfter(page, '/v1/key-shares/change', () => Promise.resolve());
+  await submit(page, 'Share');
+  await expect(page.getByRole('status', { name: 'Outcome' })).toContainText('is saved, and in effect');
 });
 
 test('a skipped repeat does not report what a colleague has undone as true', async ({ page, account: { admin } }) => {
@@ -142,6 +158,28 @@ test('a value that a colleague has rolled back is not reported as stored', async
   await submit(page, 'Store value');
   await expect(page.getByText(undone).first()).toBeVisible();
   expect(await onSecret(account, 'GetSecretValue')).toMatchObject({ SecretString: 'first' });
+});
+
+test('a repeat whose effect cannot be read is not reported as a success', async ({ page, balancer, account }) => {
+  const unchecked = page.getByText('Delete shop: The change was made, but the current state could not be checked.');
+  const restore = () => onSecret(account, 'RestoreSecret');
+  await onSecret(account, 'CreateSecret', { SecretString: 'first' });
+  await signIn(page, account.admin, '/secrets/shop');
+  await openAction(page, 'Delete');
+  await loseAfter(page, 'DeleteSecret', () => restore().then(() => refuse(page, 'DescribeSecret')));
+  await submit(page, 'Delete secret');
+  await expect(unchecked.first()).toBeVisible();
+
+  await page.unrouteAll();
+  await page.reload();
+  await openAction(page, 'Delete');
+  await loseResponse(page, balancer, 'DeleteSecret');
+  await expectFailure(page, 'Delete secret', /It is not known whether.*Check the current state/);
+  await restore();
+  await refuse(page, 'DescribeSecret', 'AccessDeniedException');
+  await submit(page, 'Delete secret');
+  await expect(unchecked.first()).toBeVisible();
+  expect(await onSecret(account, 'DescribeSecret')).not.toHaveProperty('DeletedDate');
 });
 
 test('a person whom a colleague has blocked again is not reported as unblocked', async ({ page, account }) => {

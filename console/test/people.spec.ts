@@ -65,6 +65,15 @@ test('an application gets the keys below a prefix, as with the command', async (
   );
 });
 
+test('the right to create keys is not reported as checked', async ({ page, account: { admin } }) => {
+  await signIn(page, admin, '/applications/create');
+  await page.getByLabel('Name', { exact: true }).fill('checkout');
+  await page.getByLabel('Keys to create').fill('pay/tenants/');
+  for (const name of ['Review', 'Create application']) await button(page, name).click();
+  await expect(page.getByText(/Creating keys below .*pay\/tenants\/.* was not checked/)).toBeVisible();
+  await expect(page.getByText('No other policy refuses')).toHaveCount(0);
+});
+
 test('a team and a person are created as the commands do, listed apart, and removed', async ({
   page,
   cluster,

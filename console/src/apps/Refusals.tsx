@@ -25,6 +25,7 @@ function parametersAt(arn: string): ListCall {
 async function findRefusals({ client, identity }: Session, { arn: principal, rights }: Plan, signal: AbortSignal) {
   if (!rights) return [];
   const warnings = (rights.keyPrefixes ?? []).map((arn) => `The key policies below ${arn} were not checked.`);
+  for (const arn of rights.createKeys ?? []) warnings.push(`Creating keys below ${arn} was not checked.`);
   const ask = async (resource: string, actions: string[]) => {
     for (const action of actions) {
       const { allowed, key } = await explain(client, { principal, action, resource }, signal);

@@ -1,10 +1,12 @@
 import Modal, { type ModalProps } from '@cloudscape-design/components/modal';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import { useState, type ReactNode, type SubmitEvent, type SyntheticEvent } from 'react';
+import { useState, type ReactNode, type SubmitEvent } from 'react';
+import type { CallOptions } from '../api/client';
 import { useSession } from '../session/context';
 import { useLeaveGuard } from '../shell/router';
 import { CliCommand } from '../ui/CliCommand';
 import { DialogFooter } from '../ui/DialogFooter';
+import { Inert } from '../ui/Inert';
 import { useNotify } from '../ui/notifications';
 import { useRepeats, type Applied } from '../ui/useRepeats';
 import { useWrites, type Write } from '../ui/useWrites';
@@ -18,6 +20,12 @@ export interface DialogProps {
   onClose: () => void;
 }
 
+interface Request {
+  name: string;
+  input: object;
+  send: (options: CallOptions) => Promise<unknown>;
+}
+
 interface Props {
   /** Names the object, as `done` does. */
   title: string;
@@ -27,15 +35,17 @@ interface Props {
   calls: Call[];
   /** The kmsd command for a change that AWS's API lacks. */
   command?: string;
+  /** Makes that change, instead of `calls`. */
+  request?: Request;
   /** The notification after success. */
   done?: string;
   /** Says why the action cannot be submitted yet. */
   blocked?: string;
-  /** Runs before the calls and their retries, and prevents them by failing. Its own writes must go through `write`. */
-  before?: (write: Write) => Promise<void>;
+  /** Runs before the calls and their retries, and prevents them by failing. */
+  before?: () => Promise<void>;
   /** Replaces `calls` with ones that depend on what `before` has read. */
   currentCalls?: () => Call[];
-  /** Tells what became of an unanswered call. A change that somebody else can reverse needs it. */
+  /** Tells what became of an unanswered last call. A change that somebody else can reverse needs it. */
   applied?: Applied;
   /** Is called after each write that has, or may have, taken effect. */
   onWritten?: () => void;
@@ -53,6 +63,7 @@ export function ActionDialog({
   dismiss,
   calls,
   command,
+  request,
   done,
   blocked,
   before,
@@ -66,37 +77,43 @@ export function ActionDialog({
 }: Props) {
   const { client } = useSession();
   const notify = useNotify();
-  // A slip of the mouse or Escape must not discard a draft.
-  const [typed, setTyped] = useState(false);
   const [edited, setEdited] = useState(false);
-  // Choosing from a list, or removing a row, changes the calls without an input event.
-  const [firstCalls] = useState(() => JSON.stringify(calls));
-  useLeaveGuard(edited || JSON.stringify(calls) !== firstCalls);
-  const onInput = ({ target }: SyntheticEvent) => {
-    setEdited(true);
-    if (target instanceof HTMLTextAreaElement) setTyped(true);
-  };
-  const send = useRepeats(applied);
+  // Choosing from a list, or removing a row, changes the draft without an input event.
+  const draft = JSON.stringify([calls, command]);
+  const [firstDraft] = useState(draft);
+  const hasDraft = edited || draft !== firstDraft;
+  useLeaveGuard(hasDraft);
+  const repeat = useRepeats();
+  const requestOf = ({ service = 'kms', operation, input }: Call): Request => ({
+    name: operation,
+    input,
+    send: (options) =>
+      service === 'iam'
+        ? client.query(service, operation, input, options)
+        : client.json(service, operation, input, options),
+  });
   const change = async (write: Write) => {
-    await before?.(write);
+    await before?.();
     const retry = { mayBeSkipped: false };
     const beforeRetry = async (unanswered: boolean) => {
       retry.mayBeSkipped ||= unanswered;
       if (unanswered) onWritten?.();
-      await before?.(write);
+      await before?.();
     };
+    const requests = request ? [request] : (currentCalls?.() ?? calls).map(requestOf);
     let output: unknown;
-    for (const { service = 'kms', operation, input } of currentCalls?.() ?? calls) {
-      output = await send(write, operation, input, (invocationId) =>
-        service === 'iam'
-          ? client.query(service, operation, input, { invocationId, beforeRetry })
-          : client.json(service, operation, input, { invocationId, beforeRetry }),
-      );
+    for (const each of requests) {
+      const send = (invocationId: string, unanswered: boolean) => {
+        retry.mayBeSkipped ||= unanswered;
+        return each.send({ invocationId, beforeRetry });
+      };
+      output = await repeat(write, each.name, each.input, send, each === requests.at(-1) ? applied : undefined);
     }
     // The cluster answers a repeat with the first attempt's success, even if its effect was undone since.
-    const isUndone = retry.mayBeSkipped && (await applied?.().catch(() => undefined)) === false;
-    const undone = `${title.replace(/\?$/, '')}: The change was made, but somebody else has changed it again since.`;
-    const warning = isUndone ? undone : await after?.(output);
+    const state = retry.mayBeSkipped ? await applied?.().catch(() => 'unreadable' as const) : undefined;
+    const made = `${title.replace(/\?$/, '')}: The change was made, but`;
+    let warning = state === false ? `${made} somebody else has changed it again since.` : await after?.(output);
+    if (state === 'unreadable') warning = `${made} the current state could not be checked. ${warning ?? ''}`;
     const message = warning ?? done;
     if (message) notify(warning ? 'warning' : 'success', <span className="wrap">{message}</span>);
     onClose();
@@ -114,14 +131,17 @@ export function ActionDialog({
       footer={<DialogFooter action={action} submit={submit} dismiss={dismiss} blocked={blocked} onClose={onClose} />}
       onDismiss={({ detail }) => {
         if (action.writing) return;
-        if (!typed || detail.reason === 'closeButton') onClose();
+        // A slip of the mouse or Escape must not discard a draft.
+        if (!hasDraft || detail.reason === 'closeButton') onClose();
       }}
     >
       <SpaceBetween size="m">
         {action.failure}
-        <form key="form" onSubmit={onSubmit} onInput={onInput}>
-          <SpaceBetween size="m">{children}</SpaceBetween>
-        </form>
+        <Inert key="form" active={action.running}>
+          <form onSubmit={onSubmit} onInput={() => setEdited(true)}>
+            <SpaceBetween size="m">{children}</SpaceBetween>
+          </form>
+        </Inert>
         {command && <CliCommand key="command" command={command} expanded />}
         <Commands key="commands" calls={calls} expanded />
       </SpaceBetween>

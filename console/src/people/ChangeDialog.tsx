@@ -5,6 +5,7 @@ import { useState, type ReactNode } from 'react';
 import { useLeaveGuard } from '../shell/router';
 import { CliCommand } from '../ui/CliCommand';
 import { DialogFooter } from '../ui/DialogFooter';
+import { Inert } from '../ui/Inert';
 import { useWrites, type Write } from '../ui/useWrites';
 
 interface Props {
@@ -23,17 +24,23 @@ interface Props {
 export function ChangeDialog({ title, submit, command, blocked, report, change, onClose, children }: Props) {
   const action = useWrites(change, { title });
   const [firstCommand] = useState(command);
-  useLeaveGuard(command !== firstCommand);
+  const hasDraft = command !== firstCommand;
+  useLeaveGuard(hasDraft);
   return (
     <Modal
       visible
       header={<span className="wrap">{title}</span>}
       footer={<DialogFooter action={action} submit={submit} blocked={blocked} onClose={onClose} />}
-      onDismiss={action.writing ? undefined : onClose}
+      onDismiss={({ detail }) => {
+        if (action.writing) return;
+        if (!hasDraft || detail.reason === 'closeButton') onClose();
+      }}
     >
       <SpaceBetween size="m">
         {action.failure}
-        {children}
+        <Inert key="form" active={action.running}>
+          <SpaceBetween size="m">{children}</SpaceBetween>
+        </Inert>
         {report && report !== location.hash && (
           <Link key="report" href={report} onFollow={onClose}>
             See first what they know, and what depends on them

@@ -37,7 +37,7 @@ function useRotation({ arn, metadata }: Secret, changes: Partial<SecretMetadata>
   const wanted = Object.entries(draft).filter(([name]) => setsSchedule || name !== 'the schedule');
   const props = overwrite.sets(Object.fromEntries(wanted));
   // Matching settings do not show that the function has run.
-  const applied = async () => ((await props.applied()) === false ? false : undefined);
+  const applied = async () => ((await props.applied()) ? undefined : false);
   return { setsSchedule, props: { ...props, applied } };
 }
 

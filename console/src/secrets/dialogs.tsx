@@ -73,7 +73,7 @@ export function NewValueDialog({ secret, onClose }: SecretDialogProps) {
       currentCalls={currentCalls}
       blocked={draft.blocked}
       before={draft.check}
-      applied={metadata && (async () => sent.current.get(await labeled('AWSCURRENT')) === draft.value)}
+      applied={async () => sent.current.get(await labeled('AWSCURRENT')) === draft.value}
       after={metadata && after}
       onClose={onClose}
     >

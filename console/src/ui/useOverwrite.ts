@@ -1,5 +1,5 @@
 import { useState } from 'react';
-import { unlessDenied } from '../api/errors';
+import { ApiError, unlessDenied } from '../api/errors';
 
 /** Settings by the names that messages give them, such as "the description". One that is not set is undefined. */
 export type Settings = Record<string, string | number | boolean | undefined>;
@@ -27,9 +27,10 @@ export function useOverwrite(shown: Settings, read?: () => Promise<Settings>) {
     if (changed.length > 0) throw changedMeanwhile(changed);
   }
 
-  async function matches(wanted: Settings): Promise<boolean | undefined> {
-    const now = await read?.();
-    return now && Object.keys(wanted).every((name) => now[name] === wanted[name]);
+  async function matches(wanted: Settings): Promise<boolean> {
+    if (!read) throw new ApiError('AccessDenied', 'You may not read the current state.', 403);
+    const now = await read();
+    return Object.keys(wanted).every((name) => now[name] === wanted[name]);
   }
 
   return {

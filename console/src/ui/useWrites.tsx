@@ -1,5 +1,5 @@
 import { useState } from 'react';
-import { mayHaveApplied, toError } from '../api/errors';
+import { ApiError, mayHaveApplied, toError } from '../api/errors';
 import { FailureAlert } from './ErrorAlert';
 import { useNotify } from './notifications';
 import { useAction } from './useAction';
@@ -84,9 +84,12 @@ export function useWrites(
   });
 
   const { type, header, details } = reportOf(outcomes, refused);
+  // The advice on a withheld retry asks for the check itself.
+  const needsCheck = type === 'warning' && !(action.error instanceof ApiError && action.error.retryWithheld);
   const failure = action.error && (
     <FailureAlert key="failure" error={action.error} type={type} header={header}>
       {details && <div>{details} Nothing was undone.</div>}
+      {needsCheck && <div>Check the current state before you try again.</div>}
     </FailureAlert>
   );
   /** `writing` is set once it is too late to cancel, and `changed` once an attempt may have changed something. */

@@ -11,6 +11,7 @@ import { useSession } from '../session/context';
 import { useMayOnNew } from '../session/useMay';
 import { navigate, useLeaveGuard } from '../shell/router';
 import { Empty } from '../ui/Empty';
+import { Inert } from '../ui/Inert';
 import { Loading } from '../ui/Loaded';
 import { useNotify } from '../ui/notifications';
 import { Page, type Crumb } from '../ui/Page';
@@ -95,9 +96,11 @@ function CreateForm({ noun, name, list, call, created, blocked, checkName, child
     <Form actions={actions}>
       <SpaceBetween size="l">
         <Container key="fields" footer={<Commands calls={[call]} />}>
-          <div onInput={() => setEdited(true)}>
-            <SpaceBetween size="l">{children}</SpaceBetween>
-          </div>
+          <Inert active={action.running}>
+            <div onInput={() => setEdited(true)}>
+              <SpaceBetween size="l">{children}</SpaceBetween>
+            </div>
+          </Inert>
         </Container>
         {taken ? (
           <Taken key="taken" noun={noun} error={taken} existing={created} maybeOwn={action.changed} />

@@ -3,14 +3,13 @@ import Checkbox from '@cloudscape-design/components/checkbox';
 import FormField from '@cloudscape-design/components/form-field';
 import RadioGroup from '@cloudscape-design/components/radio-group';
 import { useState } from 'react';
+import type { CallOptions } from '../../api/client';
 import { maxSuggestions } from '../../policy/PrincipalInput';
 import { usePrincipals } from '../../policy/usePrincipals';
 import { useSession } from '../../session/context';
 import { Choice } from '../../ui/Choice';
 import { useMounted } from '../../ui/useMounted';
 import { useOverwrite, type Settings } from '../../ui/useOverwrite';
-import { useRepeats } from '../../ui/useRepeats';
-import type { Write } from '../../ui/useWrites';
 import { ActionDialog } from '../ActionDialog';
 import { changeShares, holderKinds, holderOf, levelNames, listShares, shareCommand } from './api';
 import type { Holder, Level, ShareChange, ShareList } from './api';
@@ -41,6 +40,13 @@ function settingName({ kind, name }: Holder, level?: Level): string {
   return level === 'admin' ? `the administration by ${kind} ${name}` : `the share of ${kind} ${name}`;
 }
 
+/** The list of shares gives a holder its short name, even an application that is a role. */
+function asListed(holder: Holder, account: string): Holder {
+  if (!holder.name.startsWith('arn:')) return holder;
+  const app = /:role\/kmsd-app\/([^/]+)$/.exec(holder.name)?.[1];
+  return app ? { kind: 'app', name: app } : holderOf(holder.name, account);
+}
+
 function settingsOf(shares: ShareList['shares']): Settings {
   return Object.fromEntries(shares.map((share) => [settingName(share, share.level), share.level]));
 }
@@ -50,23 +56,20 @@ function useChange(change: ShareChange, { keyName, shares, onChanged }: Props) {
   const { client, region, identity } = useSession();
   const { keyId, who, level, remove } = change;
   const overwrite = useOverwrite(settingsOf(shares), async () => settingsOf((await listShares(client, keyId)).shares));
-  const holders = who.map((each) => (each.name.startsWith('arn:') ? holderOf(each.name, identity.account) : each));
+  const holders = who.map((each) => asListed(each, identity.account));
   const levels: Level[] = level ? [level] : ['use', 'admin'];
   const names = holders.flatMap((holder) => levels.map((each) => settingName(holder, each)));
   const wanted = overwrite.sets(Object.fromEntries(names.map((name) => [name, remove ? undefined : level])));
-  const send = useRepeats(wanted.applied);
-  const before = async (write: Write) => {
-    await wanted.before();
-    await send(write, 'ChangeKeyShares', change, (invocationId) =>
-      changeShares(client, change, { invocationId, beforeRetry: wanted.before }),
-    );
-    onChanged(change);
-  };
+  const send = (options: CallOptions) => changeShares(client, change, options);
+  const request = { name: 'ChangeKeyShares', input: change, send };
   // The page checks the effect, unless the user has left it.
   const isShown = useMounted();
   const done = `The share of ${who.map(({ name }) => name).join()} in ${keyName} is ${remove ? 'removed' : 'saved'}`;
-  const after = () => Promise.resolve(isShown() ? undefined : `${done}, but their access was not checked.`);
-  return { ...wanted, before, after, calls: [], command: who.length > 0 ? shareCommand(change, region) : undefined };
+  const after = () => {
+    onChanged(change);
+    return Promise.resolve(isShown() ? undefined : `${done}, but their access was not checked.`);
+  };
+  return { ...wanted, request, after, calls: [], command: who.length > 0 ? shareCommand(change, region) : undefined };
 }
 
 export function ShareDialog({ onlyApps, ...props }: Props & { onlyApps: boolean }) {
