@@ -111,7 +111,9 @@ func (x *theft) try(r theftRow) (answer string, ok bool) {
 	var status int
 	await(x.t, r.String(), func() bool {
 		answer, status = x.send(r, door{address: x.site.hosts[node].api}, x.credentials[cmp.Or(r.options["as"], "root")])
-		return status != http.StatusServiceUnavailable || r.isCustody()
+		// On a busy machine, generating an RSA key can outlast the ten seconds of a write.
+		isTransient := status == http.StatusServiceUnavailable || strings.Contains(answer, "The outcome of this request is unknown")
+		return !isTransient || r.isCustody()
 	})
 	return answer, status == http.StatusOK
 }
