@@ -150,6 +150,8 @@ func TestSecretDiffHidesANameThatIsPartOfAValue(t *testing.T) {
 		for _, arguments := range []string{"a/env b/env", "b/env a/env --json", "a/ b/", "b/ c/ --same", "b/ c/ --json"} {
 			s.wantAbsent(s.line(0, "", "secret diff "+arguments, "last line of a base64 value"), "hunter2")
 		}
+		s.createSecrets("empty", `{"replicaPassword":""}`, "filled", `{"replicaPassword":"x"}`)
+		s.line(0, "", "secret diff empty filled", "replicaPassword +changed")
 	})
 }
 

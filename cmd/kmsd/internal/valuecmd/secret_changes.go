@@ -102,10 +102,10 @@ func quoteFields(names []string, versions ...stored) string {
 	return strings.Join(quoted, ", ")
 }
 
-// hideValueParts replaces each name that may be a part of a value.
+// hideValueParts replaces each name that may be a part of a value. A field whose value has changed is a real one.
 func (d *difference) hideValueParts() {
 	hidden := namesToHide(d.From, d.To)
-	for _, names := range [][]string{d.Changed, d.Removed, d.Added, d.Same} {
+	for _, names := range [][]string{d.Removed, d.Added, d.Same} {
 		for i, name := range names {
 			if hidden[name] {
 				names[i] = hiddenField
