@@ -53,6 +53,11 @@ func runExamined(t *testing.T, test func(*testing.T, *examinedCluster)) {
 func (e *examinedCluster) on(i int, args ...string) *diagnosis {
 	e.t.Helper()
 	time.Sleep(probeReuse)
+	return e.atOnce(i, args...)
+}
+
+func (e *examinedCluster) atOnce(i int, args ...string) *diagnosis {
+	e.t.Helper()
 	m := newMachine(e.t)
 	m.host.Network = e.network.Machine(i)
 	m.useKey(testkit.AccessKey, testkit.RootSecret)
@@ -80,6 +85,26 @@ func TestDoctorFindsBlockedPair(t *testing.T) {
 		}
 		e.network.Heal()
 		e.on(leader).wantNone("failed")
+	})
+}
+
+// The new leader counts the old one's silence from its own election, and the first status may be from before that.
+func TestDoctorBlamesNoFirewallDuringAnElection(t *testing.T) {
+	sweep.Long(t)
+	runExamined(t, func(t *testing.T, e *examinedCluster) {
+		for delay := time.Second; delay < 7*time.Second; delay += time.Second / 2 {
+			time.Sleep(2 * probeReuse)
+			leader := e.Leader()
+			a, b := (leader+1)%3, (leader+2)%3
+			between := []memnet.Route{{From: a, To: b}, {From: b, To: a}}
+			reconnect := e.network.Disconnect(leader, false)
+			e.network.Cut(between...) // delays the election
+			restore := time.AfterFunc(delay, func() { e.network.Restore(between...) })
+			e.atOnce(a).want("failed ports").wantNone(".* to "+e.peer(leader)+" .*although it runs", ".*does not reach this node")
+			restore.Stop()
+			reconnect()
+			e.network.Heal()
+		}
 	})
 }
 

@@ -67,9 +67,11 @@ func (c *clusterState) isAboutRemoved(r doctor.Result) bool {
 }
 
 // runs reports whether a member has answered the probe, the leader or another member. One that has just
-// crashed is still listed as healthy, so the leader must have heard it since the probe began.
+// crashed is still listed as healthy, so the leader must have heard it since the probe began. A new leader
+// counts the silence of a crashed one from its own election, but does not list it as healthy.
 func (c *clusterState) runs(probe *admin.NodeProbe) bool {
-	if probe.Problem == "" || c.wasHeardWithin(probe.MemberID, c.probeTime) {
+	isHealthy := slices.ContainsFunc(c.members, func(m admin.Member) bool { return m.MemberID == probe.MemberID && m.Healthy })
+	if probe.Problem == "" || (isHealthy && c.wasHeardWithin(probe.MemberID, c.probeTime)) {
 		return true
 	}
 	if c.wasHeardWithin(probe.MemberID, c.probeTime+resultReuse) {

@@ -31,6 +31,7 @@ func TestOnlyStoppedMembersAreToldToStart(t *testing.T) {
 		"it has answered the probe":  {nil, fails, "", doctor.KindBlocked},
 		"the leader hears it":        {[]admin.Member{leader, heard(200)}, fails, "silent", doctor.KindBlocked},
 		"it has just crashed":        {[]admin.Member{leader, heard(1200)}, fails, "silent", doctor.KindUnreachable},
+		"it was the leader":          {[]admin.Member{leader, {MemberID: "n3", LastContact: new(int64(200))}}, fails, "silent", doctor.KindUnreachable},
 		"another's result is old":    {[]admin.Member{leader, heard(1200)}, nil, "silent", doctor.KindUnreachable},
 		"only the leader is cut off": {[]admin.Member{leader, heard(7000)}, nil, "silent", doctor.KindBlocked},
 		"another member reaches it":  {nil, nil, "silent", doctor.KindBlocked},
