@@ -50,6 +50,15 @@ func newPC(t *testing.T) pc {
 		"PATH=/usr/bin:/usr/sbin", "HOME=/tmp", "USER=" + user, "LANG=C.UTF-8", "AWS_EC2_METADATA_DISABLED=true",
 		"WINEDEBUG=-all", "WINEDLLOVERRIDES=mscoree,mshtml=", // it would offer to download those
 	}
+
+	// The build comes first, because Wine's server exits after an idle minute.
+	bin := filepath.Join(p.dir, "bin")
+	build := exec.CommandContext(t.Context(), "go", "build", "-o", bin+"/", "./cmd/kmsd", "./test/windows/testdata/probe")
+	build.Dir = manual.Path(t, ".")
+	build.Env = append(os.Environ(), "GOOS=windows", "GOARCH=amd64")
+	build.Stderr = t.Output()
+	p.check(build.Run())
+
 	p.check(os.Mkdir(filepath.Join(p.dir, ".wine"), 0o700))
 	// Wine's services keep the output of the program that starts them, so that must be no pipe.
 	p.check(p.command("wineserver", "-p60").Run())
@@ -58,12 +67,8 @@ func newPC(t *testing.T) pc {
 		p.check(p.command("wineserver", "--wait").Run())
 	})
 	p.check(p.command("wine", "wineboot", "--init").Run())
-
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", p.path(home+`\go\bin`)+"/", "./cmd/kmsd", "./test/windows/testdata/probe")
-	build.Dir = manual.Path(t, ".")
-	build.Env = append(os.Environ(), "GOOS=windows", "GOARCH=amd64")
-	build.Stderr = t.Output()
-	p.check(build.Run())
+	p.check(os.Mkdir(p.path(home+`\go`), 0o700))
+	p.check(os.Rename(bin, p.path(home+`\go\bin`)))
 	return p
 }
 
