@@ -237,8 +237,8 @@ func TestRegisterUnsupportedPanics(t *testing.T) {
 // version 1. A later release adds entries here only for its own commands.
 func TestSince(t *testing.T) {
 	t.Parallel()
-	if fsm.OldestVersion != 1 || fsm.NewestVersion != 14 {
-		t.Errorf("the build supports the cluster versions %d to %d, want 1 to 14", fsm.OldestVersion, fsm.NewestVersion)
+	if fsm.OldestVersion != 1 || fsm.NewestVersion != 15 {
+		t.Errorf("the build supports the cluster versions %d to %d, want 1 to 15", fsm.OldestVersion, fsm.NewestVersion)
 	}
 	later := map[string]uint32{"15 version 2": 4, "31 version 2": 2, "61 version 1": 3, "62 version 1": 3,
 		"66 version 3": 10, "67 version 3": 10, "74 version 2": 10,

@@ -15,6 +15,9 @@ import (
 // featuresSince lists what operators gain with each cluster version above fsm.FloorVersion.
 var featuresSince = map[uint32][]string{
 	14: {"retiring key material", "the authors of secrets' versions"},
+	15: {
+		"the protection against late attempts of a write",
+	},
 }
 
 // waitingFeatures lists the features that this release has but the cluster's version lacks.

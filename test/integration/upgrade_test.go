@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	lastRelease        = "ebfba1f2"
+	lastRelease        = "f8cddcc2"
 	lastReleaseVersion = 14
 	// founderAt13 only creates a cluster, because the last release cannot create one at that version.
 	founderAt13 = "f0d174b3"
