@@ -35,21 +35,6 @@ func (p policy) doubtsAboutConditions() (doubts []string) {
 	return doubts
 }
 
-// exemptsOnlyAsUser reports whether a Deny's NotPrincipal lists a role without a session. That exempts nobody, but
-// would exempt the user that replaces the role.
-func (p policy) exemptsOnlyAsUser(r replacement) bool {
-	role, _ := parsePrincipal(r.Source)
-	successor, _ := parsePrincipal(r.Target)
-	if role.kind != kindRole || successor.kind != kindUser {
-		return false
-	}
-	isSession := func(text string) bool { return strings.Contains(text, ":assumed-role/"+role.name+"/") }
-	return slices.ContainsFunc(p.statements, func(s statement) bool {
-		exempted := s["NotPrincipal AWS"]
-		return s.denies() && slices.Contains(exempted, role.arn) && !slices.ContainsFunc(exempted, isSession)
-	})
-}
-
 // doubtAbout says why a Deny of one of them probably misses the program, or returns "".
 func (n namesakes) doubtAbout(denied identity) string {
 	for _, other := range n {

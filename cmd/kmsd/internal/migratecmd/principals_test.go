@@ -223,15 +223,14 @@ func TestDeniedSignOnRoleIsPairedByHand(t *testing.T) {
 	})
 }
 
-func TestExemptionThatOnlyTheApplicationGetsIsMarked(t *testing.T) {
+func TestExemptionThatOnlyTheApplicationGetsIsRefused(t *testing.T) {
 	withAWS(t, func(r *rig) {
 		r.addIdentities("aws", "role/worker")
 		r.manage("app create worker --no-rights")
 		r.guardedKey("alone", naming("Deny", "NotPrincipal", "root", "role/worker"))
-		r.migrate(0, forth+"alone/", "exempts no session of role/worker, but exempts its application")
+		r.migrateWithoutWrites(1, forth+"alone/", "restricts role/worker by a NotPrincipal that exempts none of its sessions")
 		r.guardedKey("whole", naming("Deny", "NotPrincipal", "root", "role/worker", sessionPrefix+"worker/night"))
 		r.equal("placeholders", r.followPlaceholders(forth+"whole/"), 1)
-		r.wantNoAdvice(forth+"whole/", "exempts no session")
 		r.migrate(0, forth+"whole/", "role/worker +user/kmsd-app/worker")
 	})
 }
