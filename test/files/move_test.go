@@ -44,7 +44,7 @@ func TestSDKReadsAFileThroughoutAMoveAndBack(t *testing.T) {
 		succeed(t, m.withProfiles(to.Command("kmsd", "rewrap", "--from-profile", profile, "--keep-other-keys", "--key", "shop", path)), nil)
 		opens(from)
 		opens(to)
-		to.Run("kmsd", "rewrap", "--key", "shop", path)
+		to.Run("kmsd", "rewrap", "--from-key", keys[from], "--from-key", keys[to], "--key", "shop", path)
 		opens(to)
 		fail(t, from.Command("kmsd", "decrypt", path), nil, "does not exist")
 	}

@@ -117,7 +117,7 @@ func (c cluster) goSDK(t *testing.T) {
 	signed := fromSDK[len(fromSDK)-1]
 	path := writeFile(t, sdk.encrypt(t, signed))
 	signed.Keys = []string{c.NewKey("alias/go-3")}
-	succeed(t, c.Command("kmsd", "rewrap", "--key", "alias/go-3", path), nil)
+	succeed(t, c.Command("kmsd", "rewrap", "--drop-other-keys", "--key", "alias/go-3", path), nil)
 	sdk.decrypt(t, signed, readFile(t, path))
 }
 

@@ -111,7 +111,7 @@ func TestEffectDependsOnFlagsAndOperation(t *testing.T) {
 		destroying: {
 			"app create --exact", "team create --exact", "user create --exact",
 			"app rotate --finish", "user rotate --cancel", "user rotate --invite", "secret rotate --discard", "key rotate --off",
-			"key update --remove-alias a", "secret put --remove-field a", "rewrap --drop-foreign-keys",
+			"key update --remove-alias a", "secret put --remove-field a", "rewrap --drop-foreign-keys", "rewrap --drop-other-keys",
 			"api DeleteSecret", "api kms:schedule-key-deletion", "api disablekey", "api RevokeGrant",
 		},
 	} {

@@ -33,12 +33,13 @@ var errOneProfile = cli.Usagef("--from-profile names the target's own profile: s
 // Rewrap is "kmsd rewrap".
 type Rewrap struct {
 	Files           []string       `arg:"" optional:"" name:"file" help:"The encrypted files to replace."`
-	Key             []string       `sep:"none" placeholder:"KEY" help:"The new KMS key: its name, alias, ID or ARN. Required and repeatable for files. These keys replace all of a file's keys, unless --keep-other-keys is given."`
-	FromKey         []string       `sep:"none" placeholder:"KEY" help:"Decrypt only with this key. Repeatable. Default: any key that a file names."`
+	Key             []string       `sep:"none" placeholder:"KEY" help:"The new KMS key: its name, alias, ID or ARN. Required and repeatable for files. A file with several keys loses only those of --from-key, and is refused if it has others, unless --keep-other-keys or --drop-other-keys decides."`
+	FromKey         []string       `sep:"none" placeholder:"KEY" help:"Decrypt only with this key, and replace it. Repeatable. Default: any key that a file names."`
 	FromAccount     []string       `sep:"none" placeholder:"ID" help:"Decrypt only with keys of this account, or those of --from-key. Repeatable."`
 	FromProfile     *string        `placeholder:"NAME" help:"Decrypt with the service of this AWS profile, such as AWS KMS. Environment variables and the other flags apply only to the new keys."`
 	Context         ContextEntries `placeholder:"KEY=VALUE" help:"Require this entry in each file's encryption context. Repeatable."`
-	KeepOtherKeys   bool           `help:"Replace only the keys that --from-key or --from-account select. With --from-profile, keep all keys, so that either service opens the file. Kept keys need kms:Encrypt."`
+	KeepOtherKeys   bool           `xor:"others" help:"Replace only the keys that --from-key or --from-account select. With --from-profile, keep all keys, so that either service opens the file. Kept keys need kms:Encrypt."`
+	DropOtherKeys   bool           `xor:"others" help:"Also remove the KMS keys that no flag names."`
 	DropForeignKeys bool           `help:"Also rewrap files with a key of another provider, such as an offline key. That key is lost."`
 	DryRun          bool           `help:"Show the keys before and after, and write no file or row. KMS is called."`
 	JSON            bool           `help:"Print a JSON object for each file."`
@@ -179,14 +180,10 @@ func (c *Rewrap) replace(ctx context.Context, std *cli.Streams, target *rewrapTa
 	if err != nil {
 		return err
 	}
-	return c.write(ctx, std, in, message, encrypter)
-}
-
-func (c *Rewrap) checkForeignKeys(message *envelope.Message) error {
-	if i := slices.IndexFunc(message.Keys, envelope.IsForeign); i >= 0 && !c.DropForeignKeys {
-		return fmt.Errorf("it has a key of the provider %.200q, which kmsd cannot put back: to lose that key, pass --drop-foreign-keys", message.Keys[i].Provider)
+	if err := c.checkOtherKeys(message, target.arns); err != nil {
+		return err
 	}
-	return nil
+	return c.write(ctx, std, in, message, encrypter)
 }
 
 // write replaces a file, and prints its old and new keys.

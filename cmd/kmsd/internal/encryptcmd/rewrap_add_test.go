@@ -66,10 +66,23 @@ func TestRewrapAddsAnotherServicesKeyAndBack(t *testing.T) {
 				m.leaves(1, add, path, "no permission")
 				s.intercept(nil)
 			}
-			m.run(0, "rewrap --key shop --profile "+to+" "+path, "")
+			retire := "rewrap --key shop --profile " + to + " --from-key " + sides[to].key
+			m.leaves(1, retire, path, "no flag names: "+sides[from].key)
+			m.run(0, retire+" --from-key "+sides[from].key+" "+path, "")
 			m.wantKeys(path, sides[to].key)
 			m.leaves(0, add, path)
 		}
+	})
+}
+
+func TestMovingAFileToAnotherServiceLosesNoKeyUnasked(t *testing.T) {
+	withMove(t, func(m *move) {
+		const rewrap = "rewrap --profile target --from-profile source --from-key shop --key shop"
+		escrow := m.source.newKey("escrow")
+		path := m.sourceFile("shop --key escrow")
+		m.leaves(1, rewrap, path, "no flag names: "+escrow, "pass --keep-other-keys")
+		m.run(0, rewrap+" --drop-other-keys "+path, "")
+		m.wantKeys(path, m.target.key)
 	})
 }
 

@@ -24,6 +24,45 @@ func TestRewrapKeepsOtherKeys(t *testing.T) {
 	f.fail("not encrypted under an allowed key", "", "decrypt", "--key", fakekms.ARN("app"), path)
 }
 
+func TestRewrapRemovesOnlyNamedKeys(t *testing.T) {
+	const useFlag, useKey = "pass --keep-other-keys", "add a --key for each"
+	f := newFileFixture(t)
+	arns := strings.NewReplacer("APP", fakekms.ARN("app"), "ESCROW", fakekms.ARN("escrow"), "ACCOUNT", strings.Split(fakekms.ARN("app"), ":")[4])
+	before := f.encrypt("hello", "--key", "alias/escrow")
+	// Each row has the keys that open the file afterward, and the advice if it is refused.
+	for _, c := range []struct{ flags, keys, advice string }{
+		{"--from-key APP --key alias/app", "app escrow", useFlag},
+		{"--from-key APP --key alias/new --dry-run", "app escrow", useFlag},
+		{"--from-key APP --key alias/new --drop-foreign-keys", "app escrow", useFlag},
+		{"--key alias/app", "app escrow", useKey},
+		{"--from-account ACCOUNT --key alias/app", "app escrow", useKey},
+		{"--key alias/app --key alias/escrow", "app escrow", ""},
+		{"--from-key APP --key alias/app --keep-other-keys", "app escrow", ""},
+		{"--from-key APP --key alias/new --key alias/escrow", "escrow new", ""},
+		{"--from-key APP --from-key ESCROW --key alias/new", "new", ""},
+		{"--from-key APP --key alias/app --drop-other-keys", "app", ""},
+	} {
+		path := f.write("file", before)
+		args := append(strings.Fields("rewrap "+arns.Replace(c.flags)), path)
+		if c.advice == "" {
+			f.run("", args...)
+		} else {
+			f.fail("no flag names: "+fakekms.ARN("escrow")+"\n  To keep them, "+c.advice, "", args...)
+		}
+		if changed := f.read("file") != before; changed != (c.advice == "") {
+			t.Errorf("%s: the file has changed: %t", c.flags, changed)
+		}
+		for _, key := range []string{"app", "escrow", "new"} {
+			if strings.Contains(c.keys, key) {
+				f.want(f.run("", "decrypt", "--key", fakekms.ARN(key), path), "hello")
+			} else {
+				f.fail("not encrypted under an allowed key", "", "decrypt", "--key", fakekms.ARN(key), path)
+			}
+		}
+	}
+	f.fail("can't be used together", "", "rewrap", "--from-key", fakekms.ARN("app"), "--key", "alias/app", "--keep-other-keys", "--drop-other-keys", f.path("file"))
+}
+
 func TestRewrapOfAnEncodedFileWithAnOfflineKey(t *testing.T) {
 	f := newFileFixture(t)
 	key, err := f.kms.GenerateDataKey(t.Context(), "alias/app", esdk.KeySize, nil)

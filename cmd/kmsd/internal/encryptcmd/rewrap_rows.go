@@ -53,6 +53,8 @@ func (c *Rewrap) fileOnlyFlag() string {
 		return "--context"
 	case c.KeepOtherKeys:
 		return "--keep-other-keys"
+	case c.DropOtherKeys:
+		return "--drop-other-keys"
 	case c.DropForeignKeys:
 		return "--drop-foreign-keys"
 	case c.AllowFormat1:

@@ -217,7 +217,7 @@ func TestRowsRefuseCommandLines(t *testing.T) {
 		} {
 			m.equal(m.run(2, c[0], table, c[1]), "")
 		}
-		for flag := range strings.FieldsSeq("from-account=111122223333 context=a=b keep-other-keys drop-foreign-keys allow-format-1 json") {
+		for flag := range strings.FieldsSeq("from-account=111122223333 context=a=b keep-other-keys drop-other-keys drop-foreign-keys allow-format-1 json") {
 			m.run(2, rowsByName+" --"+flag, table, "is for files")
 		}
 		m.equal(m.source.takeCalls(), "map[]")
