@@ -60,7 +60,7 @@ func (s *appSite) scheduleRotation(name string) {
 	}, nil)
 }
 
-func TestPastedUndoOfSecretPut(t *testing.T) {
+func TestPastedUndoOfSecretRollback(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		endpoint := s.requireEndpointFlag()
 		const value = `{"password":"1"}`
@@ -69,9 +69,10 @@ func TestPastedUndoOfSecretPut(t *testing.T) {
 			"db": hostileVersion, "-db": ordinary, "--profile=prod": hostileVersion,
 			"dash": "--" + ordinary, "period": ordinary + ".", "-period.": ordinary,
 		} {
-			s.do("secretsmanager:CreateSecret", appInput{"Name": name, "SecretString": value, "ClientRequestToken": version}, nil)
+			s.line(0, `{"password":"0"}`, "secret put"+endpoint+" -- "+name)
+			s.do("secretsmanager:PutSecretValue", appInput{"SecretId": name, "SecretString": value, "ClientRequestToken": version}, nil)
 			s.scheduleRotation(name)
-			s.pasteAfter(s.line(0, `{"password":"2"}`, "secret put"+endpoint+" -- "+name), "undo this: ")
+			s.pasteAfter(s.line(0, "", "secret rollback"+endpoint+" -- "+name), "undo this: ")
 			s.line(0, "", "secret get"+endpoint+" -- "+name, "^"+value+"$")
 		}
 	})
@@ -80,9 +81,10 @@ func TestPastedUndoOfSecretPut(t *testing.T) {
 func TestVersionCannotAddALineToTheUndo(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		const version = "2027-01-04-release-candidate\necho injected\n"
-		s.do("secretsmanager:CreateSecret", appInput{"Name": "db", "SecretString": "1", "ClientRequestToken": version}, nil)
+		s.line(0, "0", "secret put db")
+		s.do("secretsmanager:PutSecretValue", appInput{"SecretId": "db", "SecretString": "1", "ClientRequestToken": version}, nil)
 		s.scheduleRotation("db")
-		got := s.line(0, "2", "secret put db")
+		got := s.line(0, "", "secret rollback db")
 		if args := shellArguments(t, got.err, "undo this: "); len(args) != 5 || strings.Count(got.err, "\n") != 2 {
 			t.Errorf("got the arguments %q from:\n%s", args, got.err)
 		}
@@ -106,7 +108,7 @@ func TestPastedEndOfARotation(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.line(0, `{"password":"1"}`, "secret put -- -db")
 		s.line(0, "", "secret rotate --every 30d -- -db")
-		got := s.pasteAfter(s.line(0, "{}", "secret put --replace -- -db"), "To end the schedule: ")
+		got := s.pasteAfter(s.line(0, "", "secret put --remove-field password -- -db"), "To end the schedule: ")
 		if !strings.Contains(got.out, "The rotation of -db is off") {
 			t.Errorf("got %+v", got)
 		}

@@ -41,7 +41,7 @@ func TestSecretPutNamesAColleaguesFields(t *testing.T) {
 	})
 }
 
-func TestSecretWritesWarnOfARotatedField(t *testing.T) {
+func TestSecretRollbackWarnsOfARotatedField(t *testing.T) {
 	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		const warning = `warning: this changed the field "TOKEN", which the built-in function rotates`
@@ -52,14 +52,10 @@ func TestSecretWritesWarnOfARotatedField(t *testing.T) {
 			s.line(0, file, "secret put --env-file -"+secret)
 			s.line(0, "", "secret rotate --field TOKEN"+schedule+secret)
 			rotated := s.line(0, "", "secret get --env"+secret).out
-			for _, line := range []string{"secret put --replace --env-file -", "secret rollback"} {
-				got := s.line(0, file, line+secret, `^.*\nChanged fields: "TOKEN"\n`, warning)
-				s.wantAbsent(got, "leaked")
-				s.pasteAfter(got, "undo this: ")
-				s.line(0, "", "secret get --env"+secret, "^"+rotated+"$")
-				s.line(0, "", "secret rotate"+secret)
-				rotated = s.line(0, "", "secret get --env"+secret).out
-			}
+			got := s.line(0, "", "secret rollback"+secret, `^.*\nChanged fields: "TOKEN"\n`, warning)
+			s.wantAbsent(got, "leaked")
+			s.pasteAfter(got, "undo this: ")
+			s.line(0, "", "secret get --env"+secret, "^"+rotated+"$")
 			s.wantNotes(s.line(0, strings.Replace(rotated, "info", "debug", 1), "secret put --env-file -"+secret), `Changed fields: "LOG"`+"\n")
 			s.line(0, "", "secret rotate --off"+secret)
 			s.wantNotes(s.line(0, file, "secret put --replace --env-file -"+secret), `Changed fields: "LOG", "TOKEN"`+"\n")
@@ -73,21 +69,13 @@ func TestSecretWritesWarnOfARotatedField(t *testing.T) {
 	})
 }
 
-func TestSecretWritesWarnOfARotatedPassword(t *testing.T) {
+func TestSecretRollbackWarnsOfARotatedPassword(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.line(0, "leaked", "secret put db")
 		s.line(0, "", "secret rotate db")
 		rotated := s.line(0, "", "secret get db").out
-		for _, line := range []string{"secret rollback db", "secret put db --replace"} {
-			s.pasteAfter(s.line(0, "leaked", line, "warning: this changed a password"), "undo this: ")
-			s.wantSecret("db", rotated)
-		}
-		s.wantNotes(s.line(0, rotated, "secret put db --key shop"), "")
-		for _, value := range []string{`{"password":"leaked"}`, "leaked", `{"user":"x"}`, `{"user":"x","password":"leaked"}`} {
-			s.line(0, value, "secret put db --replace", "warning: this changed .* the built-in function rotates")
-		}
-		s.line(0, "", "secret rotate db --field user")
-		s.wantAbsent(s.line(0, "{broken", "secret put db --replace", "Removed fields"), "this changed")
+		s.pasteAfter(s.line(0, "", "secret rollback db", "warning: this changed a password"), "undo this: ")
+		s.wantSecret("db", rotated)
 	})
 }
 
@@ -165,9 +153,9 @@ func TestSuggestedCommandsReachTheSameSecret(t *testing.T) {
 		for _, secret := range []string{arn + endpoint, "db" + other + endpoint} {
 			s.line(0, "", "secret rotate --every 30d "+secret)
 			before := s.line(0, "", "secret get "+secret).out
-			s.pasteAfter(s.line(0, `{"password":"2"}`, "secret put --replace "+secret), "undo this: ")
+			s.pasteAfter(s.line(0, "", "secret rollback "+secret), "undo this: ")
 			s.line(0, "", "secret get "+secret, "^"+before+"$")
-			s.pasteAfter(s.line(0, `{"B":"2"}`, "secret put --replace "+secret), "To end the schedule: ")
+			s.pasteAfter(s.line(0, "", "secret put --remove-field password "+secret), "To end the schedule: ")
 			s.line(0, "", "secret rollback "+secret)
 			s.line(0, "", "secret get "+secret, "^"+before+"$")
 			s.line(0, "", "secret list"+other+endpoint, `db .* -\n$`)

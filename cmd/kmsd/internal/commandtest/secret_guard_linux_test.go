@@ -27,7 +27,7 @@ func TestSecretPutAsksOnATerminal(t *testing.T) {
 		const first, colleagues = `{"A":"1","B":"2"}`, `{"A":"1","B":"2","C":"3"}`
 		s.line(0, first, "secret put db")
 		answer("no", "", cli.ExitUsage, "pass --replace", first)
-		const readAfterAnswer = 2
+		const readAfterAnswer = 3
 		answer("yes", s.beforeCall(readAfterAnswer, func() { s.addVersion("db", colleagues) }), cli.ExitRefused, "while the question was open", colleagues)
 		s.addVersion("db", first)
 		answer("yes", "", cli.ExitOK, "Stored db", `{"A":"1"}`)

@@ -30,7 +30,8 @@ func TestSecretPutUndoesNoChangeUnasked(t *testing.T) {
 		for i, c := range []struct{ versions, next, refusal string }{
 			{`{"A":"1"}`, `{"A":"2","B":"1"}`, ""},
 			{`{"A":"1","B":"2"} {"A":"3","B":"4"}`, `{"A":"2","B":"1"}`, ""},
-			{`{"A":"1","B":"2"} {"A":"1"}`, `{"A":"1","B":"2"}`, ""},
+			{`{"A":"1","B":"2"} {"A":"1"}`, `{"A":"1","B":"3"}`, ""},
+			{`{"A":"1","B":"hunter2"} {"A":"1"}`, `{"A":"1","B":"hunter2"}`, `bring back the field "B", which an earlier write removed`},
 			{`{"A":1} {"A":1,"B":"2"}`, `{"B":"2","A":"1"}`, ""},
 			{`{} {"A":"1"}`, `{"A":""}`, ""},
 			{`{}`, "text", ""},
@@ -70,6 +71,7 @@ func TestSecretPutKeepsARotationAndARollback(t *testing.T) {
 		const put = "secret put db --env-file -"
 		s.line(0, "TOKEN=leaked", put)
 		s.line(0, "", "secret rotate db --field TOKEN")
+		s.line(0, "", "secret rotate db --off")
 		s.line(2, "TOKEN=leaked\nLOG=debug", put, `return the field "TOKEN"`)
 		s.line(0, "", "secret get db --env", `^TOKEN=\w{32}\n$`)
 
@@ -103,7 +105,7 @@ func TestSecretPutIsNotBlockedByWhatItCannotRead(t *testing.T) {
 		s.line(2, "3", "secret put moved", "an earlier value")
 		s.line(0, "1", "secret put moved", storedSilently)
 
-		const readOfPrevious = 3
+		const readOfPrevious = 4
 		s.line(0, "1", "secret put slow")
 		s.line(0, "2", "secret put slow")
 		hanging := s.observingCalls(func(_ string, n int) {
@@ -144,15 +146,17 @@ func TestSecretPutReadsEarlierVersionsOnlyForAChange(t *testing.T) {
 		for i := range 12 {
 			s.addVersion("db", fmt.Sprintf(`{"A":"%d"}`, i+1))
 		}
-		plain := map[string]int{"GetSecretValue": 1, "PutSecretValue": 1, "DescribeSecret": 1}
+		plain := map[string]int{"GetSecretValue": 1, "PutSecretValue": 1, "DescribeSecret": 2}
+		compared := map[string]int{"GetSecretValue": 10, "ListSecretVersionIds": 1, "PutSecretValue": 1, "DescribeSecret": 2}
 		for _, c := range []struct {
 			value, flags string
 			want         map[string]int
 		}{
 			{`{"A":"12"}`, "", map[string]int{"GetSecretValue": 1, "DescribeSecret": 1}},
-			{`{"A":"12","B":"1"}`, "", plain},
+			{`{"A":12}`, "", plain},
+			{`{"A":"12","B":"1"}`, "", compared},
 			{`{"A":"13","B":"1"}`, " --replace", plain},
-			{`{"A":"14","B":"1"}`, "", map[string]int{"GetSecretValue": 10, "ListSecretVersionIds": 1, "PutSecretValue": 1, "DescribeSecret": 1}},
+			{`{"A":"14","B":"1"}`, "", compared},
 		} {
 			var mu sync.Mutex
 			got := map[string]int{}

@@ -14,7 +14,7 @@ import (
 
 // Secret is "kmsd secret".
 type Secret struct {
-	Put      secretPut      `cmd:"" effect:"changes" help:"Store a secret, a new version of it, or some of its fields. The value comes from standard input, a file or a hidden prompt. The last versions are read first, if you may, so that a repeated command adds no version and an outdated file undoes no change." example:"kmsd secret put shop/env --env-file shop.env --key shop"`
+	Put      secretPut      `cmd:"" effect:"changes" help:"Store a secret, a new version of it, or some of its fields. The value comes from standard input, a file or a hidden prompt. If you may read the secret, a repeated command adds no version, and an outdated file undoes neither a rotation that is turned on nor a change in the last ten versions." example:"kmsd secret put shop/env --env-file shop.env --key shop"`
 	Edit     secretEdit     `cmd:"" effect:"changes" help:"Edit a secret's fields in $VISUAL or $EDITOR, and store only the changed ones." example:"kmsd secret edit shop/env"`
 	Get      secretGet      `cmd:"" effect:"reads" help:"Print a secret's value, or one of its fields." example:"kmsd secret get shop/env --field DB_PASSWORD"`
 	List     secretList     `cmd:"" effect:"reads" help:"List secrets, without their values." example:"kmsd secret list shop/"`

@@ -45,35 +45,32 @@ func (c *secretPut) confirmUndoing(ctx context.Context, std *cli.Streams, client
 	return nil
 }
 
-// describeUndoing says which fields a value would remove, or return to an earlier value. It returns "" if there are none.
+// describeUndoing says which fields a value would remove, bring back, or return to an earlier value. It returns "" if
+// there are none.
 func describeUndoing(ctx context.Context, client *kmsclient.Client, current, next stored) string {
 	before := fieldTexts(current)
 	after := fieldTexts(next)
-	var removed, changed []string
-	for _, name := range slices.Sorted(maps.Keys(before)) {
-		value, kept := after[name]
-		if !kept {
-			removed = append(removed, name)
-		} else if value != before[name] {
-			changed = append(changed, name)
-		}
-	}
-	returned := findReturned(ctx, client, current, after, changed)
+	had := slices.Sorted(maps.Keys(before))
+	removed := without(slices.Clone(had), slices.Collect(maps.Keys(after)))
 	switch {
-	case slices.Contains(returned, plainField):
-		return "return the secret to an earlier value"
 	case slices.Contains(removed, plainField):
 		return "replace a plain value with a JSON object"
 	case len(removed) > 0 && !isObject(next):
 		return "remove " + theFields(removed, current) + ", as the new value is not a valid JSON object"
 	}
+	returned := findReturned(ctx, client, current, after)
+	if slices.Contains(returned, plainField) {
+		return "return the secret to an earlier value"
+	}
 	var parts []string
-	if len(removed) > 0 {
-		parts = append(parts, "remove "+theFields(removed, current))
+	mention := func(format string, names []string) {
+		if len(names) > 0 {
+			parts = append(parts, fmt.Sprintf(format, theFields(names, current, next)))
+		}
 	}
-	if len(returned) > 0 {
-		parts = append(parts, "return "+theFields(returned, current)+" to an earlier value")
-	}
+	mention("remove %s", removed)
+	mention("return %s to an earlier value", within(slices.Clone(returned), had))
+	mention("bring back %s, which an earlier write removed", without(returned, had))
 	return strings.Join(parts, ", and ")
 }
 
@@ -105,22 +102,26 @@ func fieldTexts(v stored) map[string]string {
 	return texts
 }
 
-// findReturned returns those of the changed fields that have had their next value before.
-func findReturned(ctx context.Context, client *kmsclient.Client, current stored, next map[string]string, changed []string) (returned []string) {
+// findReturned returns the changed and added fields that have had their next value before.
+func findReturned(ctx context.Context, client *kmsclient.Client, current stored, next map[string]string) (returned []string) {
+	before := fieldTexts(current)
+	changed := slices.DeleteFunc(slices.Sorted(maps.Keys(next)), func(name string) bool { return hasField(before, name, next[name]) })
 	if len(changed) == 0 {
 		return nil
 	}
 	earlier := readEarlierVersions(ctx, client, current)
 	for _, name := range changed {
-		hadValue := func(fields map[string]string) bool {
-			value, existed := fields[name]
-			return existed && value == next[name]
-		}
+		hadValue := func(fields map[string]string) bool { return hasField(fields, name, next[name]) }
 		if slices.ContainsFunc(earlier, hadValue) {
 			returned = append(returned, name)
 		}
 	}
 	return returned
+}
+
+func hasField(fields map[string]string, name, value string) bool {
+	found, exists := fields[name]
+	return exists && found == value
 }
 
 // readEarlierVersions returns the fields of the last versions. One that cannot be read in time has none.

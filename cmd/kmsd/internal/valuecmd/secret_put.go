@@ -20,7 +20,7 @@ const (
 
 type secretPut struct {
 	New     bool    `xor:"exists" help:"Only create the secret. If it exists, change nothing and fail."`
-	Replace bool    `xor:"exists" help:"Store a whole value even if that removes a field, or returns a field or a plain value to one of the last ten versions."`
+	Replace bool    `xor:"exists" help:"Store a whole value even if that removes a field, or brings back a field or value of the last ten versions. It still changes nothing that is rotated."`
 	EnvFile *string `xor:"source" placeholder:"FILE" help:"Store the variables of a .env file as a JSON object, for kmsd run. They replace all earlier fields."`
 	envFileFlags
 	valueSource
@@ -74,13 +74,18 @@ func (c *secretPut) putWhole(ctx context.Context, std *cli.Streams, client *kmsc
 	if unchanged && c.hasKey(ctx, client, current) {
 		return c.keepVersion(ctx, std, client, current)
 	}
+	seemsNew := kmsclient.Code(err) == secretNotFound
+	unreadable := err != nil && !seemsNew
+	if !seemsNew {
+		if err := c.checkRotation(ctx, client, current, stored{data: value}); err != nil {
+			return err
+		}
+	}
 	if err := c.confirmUndoing(ctx, std, client, current, value); err != nil {
 		return err
 	}
 	c.warnOfAddedFields(std, current, stored{data: value})
 	c.binary = unchanged && current.binary
-	seemsNew := kmsclient.Code(err) == secretNotFound
-	unreadable := err != nil && !seemsNew
 	response, created, err := c.write(ctx, client, value, seemsNew)
 	if err != nil {
 		return err
