@@ -276,6 +276,9 @@ func TestSince(t *testing.T) {
 		if c.Type >= 340 || slices.Contains([]string{"64 version 5", "99 version 3", "120 version 2", "200 version 3"}, name) {
 			later[name] = 14
 		}
+		if name == "67 version 5" {
+			later[name] = 15
+		}
 		if got, want := c.Since(), max(1, later[name]); got != want {
 			t.Errorf("command type %s came with cluster version %d, want %d", name, got, want)
 		}

@@ -176,7 +176,11 @@ func (g *generator) restoreArgs(m *fsm.Machine) fsm.Args {
 	if staged > 0 && g.rng.IntN(2) == 0 {
 		options := []*fsm.RestoreOptions{nil, {Seen: m.Index()}, {KeepNewer: true}}
 		chosen, version := options[g.rng.IntN(len(options))], g.rng.IntN(4)
-		return fsm.RestoreState{Restore: restoreID, Parts: staged, Options: chosen, DropTokens: version%2 == 0, KeepCompromises: version == 0}
+		restore := fsm.RestoreState{Restore: restoreID, Parts: staged, Options: chosen, DropTokens: version%2 == 0, KeepCompromises: version == 0}
+		if chosen != nil && m.Index()%2 == 0 {
+			restore.Revocations = &fsm.Revocations{Choice: fsm.KeepRevocations, BackupIndex: m.Index()}
+		}
+		return restore
 	}
 	if g.rng.IntN(8) == 0 {
 		return []fsm.Args{fsm.PruneNotices{Index: m.Index()}, lostRotation(1+g.rng.IntN(12), g.rng.IntN(1000))}[g.rng.IntN(2)]

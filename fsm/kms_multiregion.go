@@ -184,13 +184,18 @@ func updatePrimaryRegion(t *txn, c *UpdatePrimaryRegion) (*awstypes.Error, error
 	}
 	t.touch(k)
 	old, primary := *k, *replica
-	old.Replica, primary.Replica = true, false
-	primary.RotationPeriod, primary.NextRotation = k.RotationPeriod, k.NextRotation
-	primary.OnDemandStart, primary.OnDemandCount = k.OnDemandStart, k.OnDemandCount
-	old.RotationPeriod, old.NextRotation, old.OnDemandStart, old.OnDemandCount = 0, 0, 0, 0
+	movePrimary(&old, &primary)
 	t.put(tableKeys, &old)
 	t.put(tableKeys, &primary)
 	return nil, nil
+}
+
+// movePrimary exchanges the roles of two keys of a set.
+func movePrimary(from, to *Key) {
+	from.Replica, to.Replica = true, false
+	to.RotationPeriod, to.NextRotation = from.RotationPeriod, from.NextRotation
+	to.OnDemandStart, to.OnDemandCount = from.OnDemandStart, from.OnDemandCount
+	from.RotationPeriod, from.NextRotation, from.OnDemandStart, from.OnDemandCount = 0, 0, 0, 0
 }
 
 // removeFromSet removes a destroyed key from its set, and reports whether other keys still use the

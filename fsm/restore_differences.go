@@ -39,8 +39,7 @@ func (s *Snapshot) Differences(other *Snapshot) (all []Difference, sharedIndex u
 	d.noteValues(d.diffValues(tableSecrets, tableSecretVersions))
 	d.noteValues(d.diffValues(tableParameters, tableParameterVersions))
 	for _, records := range d.diffKMIPObjects() {
-		o := cmp.Or(records.backup, records.live).(*KMIPObject)
-		d.note(Change{Kind: changeOfKMIPObject, Name: o.ARN(), Account: o.Group.Account, Region: o.Group.Region}, records)
+		d.note(kmipObjectChange(cmp.Or(records.backup, records.live).(*KMIPObject)), records)
 	}
 	d.noteMoves()
 	d.noteMembership()
@@ -92,7 +91,7 @@ func (d *differ) noteMaterials() {
 		present := pair{ifPresent(records.live), ifPresent(records.backup)}
 		key := d.owners[m.Owner()]
 		if key != nil && (present.live == nil) != (present.backup == nil) {
-			d.note(Change{Kind: ChangeOfMaterial, Name: m.ID, Of: key.ARN(), Account: key.Account, Region: key.Region}, present)
+			d.note(materialChange(key, m), present)
 		}
 	}
 }

@@ -11,7 +11,6 @@ import (
 // nothing that they encrypted is lost. It works on whole multi-Region sets, because their keys
 // must agree on one primary and on their materials.
 func (p *restorePlan) keepNewer() *awstypes.Error {
-	p.overlay = map[string]record{}
 	var keys []*Key
 	for _, d := range p.keys {
 		if d.backup == nil {
@@ -286,9 +285,6 @@ func (p *restorePlan) keepValues() {
 	p.keepSecrets()
 	p.keepParameters()
 	p.keepKMIPObjects()
-	for _, hash := range p.released { // last, because keepPolicy cannot follow a removal
-		p.releasePolicy(hash)
-	}
 }
 
 // releasePolicy counts one use less of a policy's text in the backup.

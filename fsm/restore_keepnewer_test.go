@@ -21,6 +21,10 @@ var restoreGoldens = []fsm.Args{
 	fsm.StageState{Restore: restoreID, Part: 7, Records: []fsm.StagedRecord{{Table: 2, Record: []byte{0xa0}}}, Renew: true},
 	fsm.RestoreState{Restore: restoreID, Parts: 8, Options: &fsm.RestoreOptions{Seen: 12}, DropTokens: true},
 	fsm.RestoreState{Restore: restoreID, Parts: 8, Options: &fsm.RestoreOptions{Seen: 12}, DropTokens: true, KeepCompromises: true},
+	fsm.RestoreState{
+		Restore: restoreID, Parts: 8, Options: &fsm.RestoreOptions{Seen: 12}, DropTokens: true, KeepCompromises: true,
+		Revocations: &fsm.Revocations{Choice: fsm.KeepRevocations, BackupIndex: 9},
+	},
 	fsm.AgreeToRestoreKey{Account: account, Agreement: fsm.Agreement{Key: parameterID("db").ARN(), Until: start}},
 	fsm.RestoreValue{Kept: fsm.KeptValue{KMIPObject: ptr(kmipObject(1, "name"))}},
 	fsm.PruneNotices{Index: 12, Seq: 3},

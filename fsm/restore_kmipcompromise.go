@@ -10,6 +10,7 @@ const changeOfCompromise = "compromise of KMIP object"
 
 // The values of KMIP's enumeration State that a rollback must know.
 const (
+	kmipDeactivated          = 3
 	kmipCompromised          = 4
 	kmipDestroyedCompromised = 6
 )
@@ -26,15 +27,13 @@ func (a KMIPAttribute) describesCompromise() bool {
 // keepCompromises carries the compromises of KMIP objects over to the backup's records, because a
 // rollback does not make a leaked key secret again. It amends the records that the rest of the plan leaves.
 func (p *restorePlan) keepCompromises() {
-	if p.overlay == nil {
-		p.overlay = map[string]record{}
-	}
 	unchanged := map[string]bool{} // the ARNs of the objects that differ only by their compromise
 	for _, d := range p.kmipObjects {
-		if d.backup == nil {
+		planned, stays := p.outcome(tableKMIPObjects, d).(*KMIPObject)
+		if d.backup == nil || !stays {
 			continue
 		}
-		if next := p.withCompromise(p.outcome(tableKMIPObjects, d).(*KMIPObject), kmipCompromised); next != nil {
+		if next := p.withCompromise(planned, kmipCompromised); next != nil {
 			p.write(tableKMIPObjects, next)
 			unchanged[next.ARN()] = sameKMIPObject(d.live, next)
 		}
@@ -57,16 +56,21 @@ func (p *restorePlan) withCompromise(old *KMIPObject, state uint32) *KMIPObject 
 	if old.compromised() || !live.compromised() {
 		return nil
 	}
-	attributes := slices.DeleteFunc(slices.Clone(old.Metadata.Attributes), KMIPAttribute.describesCompromise)
+	p.changes = append(p.changes, Change{Fate: FateKept, Kind: changeOfCompromise, Name: old.ARN(), Account: g.Account, Region: g.Region})
+	return old.withStateOf(live, state, KMIPAttribute.describesCompromise)
+}
+
+// withStateOf returns a copy of an object in another state, with the live object's attributes that describe it.
+func (o *KMIPObject) withStateOf(live *KMIPObject, state uint32, describes func(KMIPAttribute) bool) *KMIPObject {
+	attributes := slices.DeleteFunc(slices.Clone(o.Metadata.Attributes), describes)
 	for _, a := range live.Metadata.Attributes {
-		if a.describesCompromise() {
+		if describes(a) {
 			attributes = append(attributes, a)
 		}
 	}
-	next := *old
+	next := *o
 	next.Metadata.State = state
 	next.Metadata.Changed = live.Metadata.Changed
 	next.Metadata.Attributes = attributes
-	p.changes = append(p.changes, Change{Fate: FateKept, Kind: changeOfCompromise, Name: old.ARN(), Account: g.Account, Region: g.Region})
 	return &next
 }

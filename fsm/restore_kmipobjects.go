@@ -59,6 +59,7 @@ func (p *restorePlan) releaseKMIPName(g KMIPGroup, name string) {
 func (p *restorePlan) listKMIPObjects() {
 	for _, d := range p.kmipObjects {
 		switch after := p.outcome(tableKMIPObjects, d); {
+		case d.live == nil && after == nil:
 		case d.live == nil:
 			p.addKMIPObject(FateRevived, after)
 		case after == nil:
@@ -72,10 +73,13 @@ func (p *restorePlan) listKMIPObjects() {
 }
 
 func (p *restorePlan) addKMIPObject(fate Fate, rec record) {
-	o := rec.(*KMIPObject)
-	p.changes = append(p.changes, Change{
-		Fate: fate, Kind: changeOfKMIPObject, Name: o.ARN(), Account: o.Group.Account, Region: o.Group.Region,
-	})
+	c := kmipObjectChange(rec.(*KMIPObject))
+	c.Fate = fate
+	p.changes = append(p.changes, c)
+}
+
+func kmipObjectChange(o *KMIPObject) Change {
+	return Change{Kind: changeOfKMIPObject, Name: o.ARN(), Account: o.Group.Account, Region: o.Group.Region}
 }
 
 // hasKMIPObjectSince reports whether an object was created after a log index. Seq alone does not tell,

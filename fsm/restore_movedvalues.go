@@ -14,11 +14,11 @@ const changeOfEncryption = "encryption"
 
 // planMovedValues chooses and lists the encryption of such values. It comes last, because it amends the
 // records that the rest of the plan leaves.
-func (p *restorePlan) planMovedValues(keepNewer bool) {
+func (p *restorePlan) planMovedValues() (refusal *awstypes.Error) {
 	listed := map[Change]bool{}
 	for _, table := range [...]uint8{tableSecretVersions, tableParameterVersions, tableKMIPObjects} {
 		eachPair(p.live.tables[table], p.backup.tables[table], func(d pair) {
-			if !isMoved(d) {
+			if refusal != nil || !isMoved(d) {
 				return
 			}
 			after := p.outcome(table, d)
@@ -26,27 +26,47 @@ func (p *restorePlan) planMovedValues(keepNewer bool) {
 				return
 			}
 			c := p.live.ownerChange(d.live)
-			c.Kind, c.Fate = changeOfEncryption, p.encryptionFate(d, keepNewer)
-			if c.Fate == FateKept {
-				p.write(table, withEncryptionOf(d.live, after))
-			} else if isMoved(pair{after, d.backup}) { // a kept parameter has all its live versions
-				p.write(table, withEncryptionOf(d.backup, after))
-			}
+			c.Kind = changeOfEncryption
+			c.Fate, refusal = p.encrypt(table, d, after)
 			if !listed[c] {
 				listed[c] = true
 				p.changes = append(p.changes, c)
 			}
 		})
 	}
+	return refusal
 }
+
+// encrypt chooses the encryption of after, which is what the plan leaves of a moved value.
+func (p *restorePlan) encrypt(table uint8, d pair, after record) (Fate, *awstypes.Error) {
+	if p.hasLeftEndedKey(d) {
+		if !p.keepsNewer && slices.ContainsFunc(ciphertextsOf(d.live), p.removesMaterialOf) {
+			return "", errMovedToRemovedKey(p.live.ownerChange(d.live).Name)
+		}
+		next := withEncryptionOf(d.live, after)
+		if version, ok := next.(*SecretVersion); ok {
+			version.Keys = ciphertextsOf(d.live)
+		}
+		p.write(table, next)
+		return FateKept, nil
+	}
+	fate := p.encryptionFate(d)
+	if fate == FateKept {
+		p.write(table, withEncryptionOf(d.live, after))
+	} else if isMoved(pair{after, d.backup}) { // a kept parameter has all its live versions
+		p.write(table, withEncryptionOf(d.backup, after))
+	}
+	return fate, nil
+}
+
+func (w WrappedKey) sameBlob(other WrappedKey) bool { return bytes.Equal(w.Blob, other.Blob) }
 
 func isMoved(d pair) bool {
 	if d.live == nil || d.backup == nil {
 		return false
 	}
-	sameBlob := func(a, b WrappedKey) bool { return bytes.Equal(a.Blob, b.Blob) }
 	_, isObject := d.live.(*KMIPObject)
-	return !slices.EqualFunc(ciphertextsOf(d.live), ciphertextsOf(d.backup), sameBlob) && (isObject || sameValue(d.live, d.backup))
+	return !slices.EqualFunc(ciphertextsOf(d.live), ciphertextsOf(d.backup), WrappedKey.sameBlob) && (isObject || sameValue(d.live, d.backup))
 }
 
 // ciphertextsOf returns the parts of a version or KMIP object that depend on KMS keys.
@@ -62,13 +82,13 @@ func ciphertextsOf(value record) []WrappedKey {
 
 // encryptionFate prefers the backup's encryption, because the live key may be an attacker's, and is
 // disabled if it is newer. The live one matters only if the backup alone cannot guarantee the value.
-func (p *restorePlan) encryptionFate(d pair, keepNewer bool) Fate {
+func (p *restorePlan) encryptionFate(d pair) Fate {
 	live, old := ciphertextsOf(d.live), ciphertextsOf(d.backup)
 	switch {
 	case slices.ContainsFunc(old, p.backup.hasLastingKey),
 		!slices.ContainsFunc(live, p.live.hasCompleteKey) && !slices.ContainsFunc(live, p.backup.hasCompleteKey):
 		return FateReverted
-	case keepNewer:
+	case p.keepsNewer:
 		return FateKept
 	}
 	return FateRemoved
@@ -78,7 +98,7 @@ func (p *restorePlan) encryptionFate(d pair, keepNewer bool) Fate {
 // An imported key does not count: it becomes unusable when any of its materials expires, even a kept one.
 func (r *root) hasLastingKey(w WrappedKey) bool {
 	k, ok := r.wrappingKey(w)
-	return ok && k.External == nil && k.Origin != awstypes.OriginExternal && k.State != awstypes.PendingDeletion && k.State != awstypes.PendingReplicaDeletion
+	return ok && k.External == nil && k.Origin != awstypes.OriginExternal && !k.awaitsDeletion()
 }
 
 func (r *root) hasCompleteKey(w WrappedKey) bool {
@@ -87,9 +107,14 @@ func (r *root) hasCompleteKey(w WrappedKey) bool {
 }
 
 func (r *root) wrappingKey(w WrappedKey) (*Key, bool) {
-	arn, _ := awstypes.ParseARN(w.KeyARN)
-	k, ok := r.get(tableKeys, arn.Region, strings.TrimPrefix(arn.Resource, "key/")).(*Key)
+	region, id := w.keyID()
+	k, ok := r.get(tableKeys, region, id).(*Key)
 	return k, ok
+}
+
+func (w WrappedKey) keyID() (region, id string) {
+	arn, _ := awstypes.ParseARN(w.KeyARN)
+	return arn.Region, strings.TrimPrefix(arn.Resource, "key/")
 }
 
 // withEncryptionOf returns a copy of a value that is encrypted like source. A secret's version also keeps

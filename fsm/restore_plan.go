@@ -7,7 +7,7 @@ import (
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
-// A Fate is the effect of a restore on a resource: removed, revived, reverted, kept or superseded.
+// A Fate is the effect of a restore on a resource: removed, revived, reverted and so on.
 type Fate string
 
 // The values of Fate.
@@ -18,6 +18,9 @@ const (
 	FateKept     Fate = "kept"     // only the live state has it, and it stays; a key is disabled
 	// FateSuperseded is for a secret, parameter or version of the backup that yields to kept ones.
 	FateSuperseded Fate = "superseded"
+	// FateEnded and FateReinstated are for an Ending that the restore keeps or undoes.
+	FateEnded      Fate = "ended"
+	FateReinstated Fate = "reinstated"
 )
 
 // The kinds of changes that concern key material.
@@ -66,30 +69,17 @@ func DigestChanges(changes []Change) [32]byte {
 	return [32]byte(h.Sum(nil))
 }
 
-// PlanRestore returns the changes that RestoreState would make if it replaced s with backup. It
-// ignores the last use of keys and credentials. With keepNewer, the error is the *awstypes.Error with
-// which that command would be refused. Without it, there is never an error. The plan is that of
-// the command's newest version that the cluster version of s allows.
-func (s *Snapshot) PlanRestore(backup *Snapshot, keepNewer bool) ([]Change, error) {
-	other := state{root: *backup.root}
-	if other.seed != s.root.seed { // the backup is from another cluster
-		other.reseed(s.root.seed, other.index)
-	}
-	plan, refusal := planRestore(s.root, &other.root, keepNewer)
-	if refusal != nil {
-		return nil, refusal
-	}
-	if s.View().ClusterVersion() >= VersionValueRestores {
-		plan.planMovedValues(keepNewer)
-	}
-	if s.View().ClusterVersion() >= VersionHistory {
-		plan.keepCompromises()
-	}
-	return plan.changes, nil
+// restoreRules are what the options and the version of a RestoreState ask for.
+type restoreRules struct {
+	keepsNewer, movesValues, keepsCompromises, findsEndings bool
+	choice                                                  RevocationChoice
+	// now is when new waiting periods begin.
+	now int64
 }
 
 // A restorePlan compares the live state with a backup. It changes neither.
 type restorePlan struct {
+	restoreRules
 	live, backup *root
 	// keys and materials are the records of these tables that differ.
 	keys, materials []pair
@@ -107,26 +97,52 @@ type restorePlan struct {
 	writes  []change
 	overlay map[string]record
 	changes []Change
+	endings []Ending
 }
 
-func planRestore(live, backup *root, keepNewer bool) (*restorePlan, *awstypes.Error) {
-	p := &restorePlan{live: live, backup: backup}
+func planRestore(live, backup *root, rules restoreRules) (*restorePlan, *awstypes.Error) {
+	p := &restorePlan{restoreRules: rules, live: live, backup: backup}
 	p.keys, p.materials = differing(tableKeys, live, backup), differing(tableMaterials, live, backup)
 	p.findOwners()
 	p.secrets = p.diffValues(tableSecrets, tableSecretVersions)
 	p.parameters = p.diffValues(tableParameters, tableParameterVersions)
 	p.kmipObjects = p.diffKMIPObjects()
-	if keepNewer {
-		if refusal := p.keepNewer(); refusal != nil {
-			return nil, refusal
-		}
-		p.keepValues()
+	if refusal := p.amendBackup(); refusal != nil {
+		return nil, refusal
 	}
 	p.list()
 	p.listValues(&p.secrets, tableSecrets, tableSecretVersions)
 	p.listValues(&p.parameters, tableParameters, tableParameterVersions)
 	p.listKMIPObjects()
+	if p.movesValues {
+		if refusal := p.planMovedValues(); refusal != nil {
+			return nil, refusal
+		}
+	}
+	if p.keepsCompromises {
+		p.keepCompromises()
+	}
 	return p, nil
+}
+
+// amendBackup writes what is newer than the backup, and what was ended since, over its records.
+func (p *restorePlan) amendBackup() *awstypes.Error {
+	p.overlay = map[string]record{}
+	if p.keepsNewer {
+		if refusal := p.keepNewer(); refusal != nil {
+			return refusal
+		}
+		p.keepValues()
+	}
+	if p.findsEndings {
+		if refusal := p.planRevocations(); refusal != nil {
+			return refusal
+		}
+	}
+	for _, hash := range p.released { // last, because keepPolicy cannot follow a removal
+		p.releasePolicy(hash)
+	}
+	return nil
 }
 
 // keyIDSize is the length of every key's ID.
@@ -237,7 +253,13 @@ func isClosed(rec record) bool {
 }
 
 func (p *restorePlan) addMaterial(fate Fate, k *Key, m *Material) {
-	p.changes = append(p.changes, Change{fate, ChangeOfMaterial, m.ID, k.ARN(), k.Account, k.Region})
+	c := materialChange(k, m)
+	c.Fate = fate
+	p.changes = append(p.changes, c)
+}
+
+func materialChange(k *Key, m *Material) Change {
+	return Change{Kind: ChangeOfMaterial, Name: m.ID, Of: k.ARN(), Account: k.Account, Region: k.Region}
 }
 
 // add lists a record of listedTables, or a key.

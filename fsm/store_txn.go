@@ -78,13 +78,7 @@ func (t *txn) commit(key ReqKey) {
 	if t.seed != nil {
 		s.reseed(*t.seed, t.index)
 	}
-	for _, c := range t.changes {
-		if c.drop {
-			s.drop(c.table, t.index, c.rec)
-		} else {
-			s.put(c.table, t.index, c.rec)
-		}
-	}
+	s.write(t.index, t.changes)
 	if t.now > t.time && len(t.changes) > 0 {
 		s.noteDatedAhead(t.now, t.index)
 	}
@@ -94,6 +88,16 @@ func (t *txn) commit(key ReqKey) {
 	s.expireOnce(t.index)
 	s.expireTokens(t.meta.Time, t.index)
 	s.expireStaged(t.index)
+}
+
+func (s *state) write(index uint64, changes []change) {
+	for _, c := range changes {
+		if c.drop {
+			s.drop(c.table, index, c.rec)
+		} else {
+			s.put(c.table, index, c.rec)
+		}
+	}
 }
 
 // reseed moves every record to the shard that the new seed gives it.

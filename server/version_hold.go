@@ -17,6 +17,7 @@ var featuresSince = map[uint32][]string{
 	14: {"retiring key material", "the authors of secrets' versions"},
 	15: {
 		"the protection against late attempts of a write",
+		"rollbacks that keep revocations",
 	},
 }
 
