@@ -26,6 +26,7 @@ func (a api) departureOperation() *service.Operation {
 			p.OptString("userArn", in.UserARN)
 			p.OptString("identity", in.Identity)
 			p.OptBool("shares", in.Shares)
+			p.OptBool("references", in.References)
 		},
 		Read: a.departureReport,
 	}.Operation()
@@ -47,6 +48,8 @@ type departure struct {
 	identity *identity
 	// onlyShares is set if the report lists the identity's shares of keys, and nothing else.
 	onlyShares bool
+	// onlyReferences is set if the report lists the policies and grants that name the identity, and nothing else.
+	onlyReferences bool
 }
 
 // A reportPosition is the content of a marker.
@@ -77,8 +80,8 @@ func (a api) departureReport(ctx context.Context, r *service.Request, in *admin.
 	isUser := namesUser && in.Issuer == nil && in.Subject == nil
 	isSubject := in.User == nil && in.UserARN == nil && in.Issuer != nil && in.Subject != nil
 	switch {
-	case in.Shares != nil:
-		return nil, refusal(awstypes.CodeValidation, "Shares are listed only for an identity.")
+	case in.Shares != nil, in.References != nil:
+		return nil, refusal(awstypes.CodeValidation, "Shares and references are listed only for an identity.")
 	case !a.scans():
 		return nil, errNoScan
 	case !isUser && !isSubject:

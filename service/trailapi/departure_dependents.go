@@ -136,6 +136,8 @@ func (x *examiner) visible(allowed bool) bool {
 	case allowed:
 	case x.onlyShares:
 		x.notChecked(hiddenShares)
+	case x.onlyReferences:
+		x.notChecked(hiddenReferences)
 	default:
 		x.notChecked(hiddenResources)
 	}
@@ -148,9 +150,12 @@ func (x *examiner) keys(region, after string) iter.Seq2[string, resource] {
 		for _, id := range ids {
 			key, _ := x.r.View.Key(region, id)
 			found := resource{arn: key.ARN()}
-			if x.onlyShares {
+			switch {
+			case x.onlyShares:
 				found.shares = x.shares(key)
-			} else {
+			case x.onlyReferences:
+				found.effects = x.keyReferences(key)
+			default:
 				found.effects = x.keyEffects(key)
 			}
 			if !yield(id, found) {
@@ -200,7 +205,7 @@ func (x *examiner) secrets(region, after string) iter.Seq2[string, resource] {
 				continue
 			}
 			found := x.withPolicy(s.ARN(), "secretsmanager:GetResourcePolicy", s.PolicyHash)
-			if x.who.Subject == nil && x.visible(x.maySearch(region)) { // the log says who scheduled it
+			if x.who.Subject == nil && !x.onlyReferences && x.visible(x.maySearch(region)) { // the log says who scheduled it
 				found.effects = append(found.effects, x.rotationEffects(s)...)
 			}
 			if !yield(position, found) {

@@ -20,19 +20,28 @@ type identity struct {
 }
 
 // identityReport returns a page of the keys that an identity owns or alone administers, of the rotations that
-// act with its rights, and of the policies that deny it, or else a page of its shares. It searches no log.
+// act with its rights, and of the policies that deny it, or else a page of its shares or references.
+// It searches no log.
 func identityReport(ctx context.Context, r *service.Request, in *admin.GetDepartureReportRequest) (*admin.GetDepartureReportResponse, error) {
 	if personOf(in) != (admin.PersonFilter{}) || in.UserARN != nil {
 		return nil, refusal(awstypes.CodeValidation, "A report is either on a person or on an identity.")
 	}
 	d := &departure{r: r, maySearch: searchableRegions(r), onlyShares: in.Shares != nil && *in.Shares}
+	d.onlyReferences = in.References != nil && *in.References
+	if d.onlyShares && d.onlyReferences {
+		return nil, refusal(awstypes.CodeValidation, "A report lists either shares or references.")
+	}
 	if !d.findIdentity(*in.Identity) {
 		return nil, refusal(awstypes.CodeNotFound, "The account has no user or role with that unique ID that you may read.")
 	}
-	markers := pagetoken.For("GetDepartureReport", r.Principal.Account, *in.Identity)
-	if d.onlyShares {
-		markers = pagetoken.For("GetDepartureReport shares", r.Principal.Account, *in.Identity)
+	list := "GetDepartureReport"
+	switch {
+	case d.onlyShares:
+		list += " shares"
+	case d.onlyReferences:
+		list += " references"
 	}
+	markers := pagetoken.For(list, r.Principal.Account, *in.Identity)
 	if !markers.Unmarshal(in.Marker, &d.at) {
 		return nil, errMarker
 	}

@@ -43,15 +43,26 @@ func newExaminer(d *departure) *examiner {
 	return &examiner{departure: d, account: d.r.Principal.Account, effects: map[[32]byte][]string{}, aliasOf: d.aliasFinder()}
 }
 
-// policyEffects returns the ways in which a stored policy names the person. For an identity, it returns only those
-// in a Deny or an exception.
+// policyEffects returns what the report says of a stored policy.
 func (x *examiner) policyEffects(hash [32]byte) []string {
 	effects, known := x.effects[hash]
 	if known {
 		return effects
 	}
 	text, _ := x.r.View.PolicyText(hash)
-	for _, s := range policytext.Statements(text) {
+	if x.onlyReferences {
+		effects = x.references(policytext.Statements(text))
+	} else {
+		effects = x.statementEffects(policytext.Statements(text))
+	}
+	x.effects[hash] = effects
+	return effects
+}
+
+// statementEffects returns the ways in which statements name the person. For an identity, it returns only those
+// in a Deny or an exception.
+func (x *examiner) statementEffects(statements []policytext.Statement) (effects []string) {
+	for _, s := range statements {
 		for element, values := range s.Sets {
 			switch {
 			case s.Denies() && !isException(element) && slices.ContainsFunc(values, x.leaves):
@@ -72,8 +83,7 @@ func (x *examiner) policyEffects(hash [32]byte) []string {
 		}
 	}
 	slices.Sort(effects)
-	x.effects[hash] = slices.Compact(effects)
-	return x.effects[hash]
+	return slices.Compact(effects)
 }
 
 // isException reports whether an element of a statement is NotPrincipal, or a condition such as StringNotEquals.

@@ -20,8 +20,11 @@ type GetDepartureReportRequest struct {
 	// whole team. The report then has only the Dependents that need a repair before it is deleted.
 	Identity *string `json:"identity,omitempty"`
 	// Shares asks for the Identity's Shares instead of its Dependents.
-	Shares *bool   `json:"shares,omitempty"`
-	Marker *string `json:"marker,omitempty"`
+	Shares *bool `json:"shares,omitempty"`
+	// References makes the Dependents all resources whose policies or grants name the Identity, except in a key share.
+	// Their Effect is then NamedInPolicy or NamedInGrant.
+	References *bool   `json:"references,omitempty"`
+	Marker     *string `json:"marker,omitempty"`
 }
 
 // GetDepartureReportResponse is a page of the report. An item can appear on several pages, and a page may
@@ -95,6 +98,12 @@ type PersonDependent struct {
 	Effect string `json:"effect"`
 }
 
+// The ways in which a resource can name an identity.
+const (
+	NamedInPolicy = "policy"
+	NamedInGrant  = "grant"
+)
+
 // A HeldShare is one level at which a key is shared with a user, an application or a team.
 type HeldShare struct {
 	Key string `json:"key"` // an ARN
@@ -141,6 +150,7 @@ func (v *GetDepartureReportRequest) Decode(body []byte) error {
 		member{"subject", func(r *wire.Reader) { v.Subject = r.OptionalText() }},
 		member{"identity", func(r *wire.Reader) { v.Identity = r.OptionalText() }},
 		member{"shares", func(r *wire.Reader) { v.Shares = r.Bool() }},
+		member{"references", func(r *wire.Reader) { v.References = r.Bool() }},
 		member{"marker", func(r *wire.Reader) { v.Marker = r.OptionalText() }},
 	))
 }

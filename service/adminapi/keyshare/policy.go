@@ -68,6 +68,16 @@ func LevelsHeld(view *fsm.View, key *fsm.Key, ids []string) (levels []string, ed
 	return slices.Compact(levels), edited // a team is in two statements
 }
 
+// WithoutShares returns the statements of a key's policy that are no shares. An edited share is among them.
+func WithoutShares(view *fsm.View, key *fsm.Key) (others []policytext.Statement) {
+	for _, s := range readPolicy(view, key).statements {
+		if !s.isShare() {
+			others = append(others, s.Statement)
+		}
+	}
+	return others
+}
+
 // Admitted returns the groups to whose members a statement is limited, or else its principals.
 func Admitted(s policytext.Statement) []string {
 	if groups := s.Sets[groupsCondition]; groups != nil && slices.Contains(s.Sets[policytext.Principals], "*") {
