@@ -1,6 +1,7 @@
 package accesscmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -13,14 +14,14 @@ import (
 
 // ExactFlag makes a create command declarative.
 type ExactFlag struct {
-	Exact bool `help:"Create or change it to match the flags, and issue no credential. With --dry-run, print only the differences. The exit code is 5 if any remain."`
+	Exact bool `help:"Create or change it to match the flags, and issue no credential. --key then takes no alias. With --dry-run, print only the differences, including the policies and grants that name it. The exit code is 5 if any remain."`
 }
 
 // The kinds of difference.
 const (
 	toAdd    = "+"
 	toRemove = "-"
-	// foreign marks what kmsd's commands do not manage, and --exact therefore leaves.
+	// foreign marks what --exact leaves, because kmsd's commands do not manage it, or because a person has to act.
 	foreign = "!"
 )
 
@@ -38,6 +39,8 @@ type comparison struct {
 	steps []change
 	// reports run after the steps, because they could outlast the lock.
 	reports []func(context.Context)
+	// formerKeys are the application's access keys that a former team may know. With any, it gets no new right.
+	formerKeys []accessKey
 }
 
 func (d *comparison) add(kind, setting string, values ...string) {
@@ -51,16 +54,21 @@ func (d *comparison) add(kind, setting string, values ...string) {
 // compare adds the rows that only one of two tables has, and reports whether there are any.
 func (d *comparison) compare(held, wanted table) (differs bool) {
 	addMissing := func(kind string, rows, from table) {
-		for _, row := range rows {
-			if !slices.ContainsFunc(from, func(other []string) bool { return slices.Equal(row, other) }) {
-				d.add(kind, row[0], row[1])
-				differs = true
-			}
+		for _, row := range rows.without(from) {
+			d.add(kind, row[0], row[1])
+			differs = true
 		}
 	}
 	addMissing(toRemove, held, wanted)
 	addMissing(toAdd, wanted, held)
 	return differs
+}
+
+// without returns the rows that another table lacks.
+func (t table) without(other table) table {
+	return filter(t, func(row []string) bool {
+		return !slices.ContainsFunc(other, func(theirs []string) bool { return slices.Equal(row, theirs) })
+	})
 }
 
 func (d *comparison) has(kind string) bool {
@@ -95,12 +103,30 @@ func (e exactRun) run(ctx context.Context, a *identity) error {
 			return e.withProgress(err)
 		}
 	}
-	switch err := e.print(ctx, d); {
+	return e.conclude(ctx, d, a)
+}
+
+// conclude prints the differences, and fails if any remain. Only a dry run searches the whole account, so that a
+// deliberate grant or resource policy does not fail every deployment.
+func (e exactRun) conclude(ctx context.Context, d *comparison, a *identity) (err error) {
+	var see string
+	if d.has(foreign) { // show has none of the rows that follow
+		see = ": see " + e.commandFor("show", e.name).String()
+	}
+	for _, row := range e.gone {
+		d.add(foreign, row[0], row[1])
+	}
+	if e.dryRun && a != nil {
+		err = d.addReferences(ctx, a)
+	}
+	err = cmp.Or(e.print(ctx, d), err)
+	d.noteFormerKeys(ctx, a)
+	switch {
 	case err != nil:
 		return e.withProgress(err)
 	case d.has(foreign):
-		return &cli.ExitError{Code: cli.ExitDiffers, Err: fmt.Errorf("--exact leaves what is marked with %s: see %s", foreign, e.commandFor("show", e.name))}
-	case needsChange && e.dryRun:
+		return &cli.ExitError{Code: cli.ExitDiffers, Err: fmt.Errorf("--exact leaves what is marked with %s%s", foreign, see)}
+	case e.dryRun && len(d.differences) > 0:
 		return cli.Exit(cli.ExitDiffers)
 	}
 	return nil
@@ -135,7 +161,7 @@ func (e exactRun) apply(ctx context.Context, d *comparison, a *identity) (err er
 		report(ctx)
 	}
 	if !isNew {
-		d.differences = locked.differences
+		*d = *locked
 		return nil
 	}
 	switch {
@@ -169,7 +195,7 @@ func (e exactRun) print(ctx context.Context, d *comparison) error {
 
 // compareRights compares the identity's own policy with the wanted rights. owned has a team's wanted prefixes. a may
 // be nil.
-func (d *comparison) compareRights(a *identity, p *storedPolicy, wanted rights, owned []ownership.Prefix) {
+func (d *comparison) compareRights(ctx context.Context, a *identity, p *storedPolicy, wanted rights, owned []ownership.Prefix) {
 	held, generated := rightsOf(p.text)
 	switch {
 	case p.exists && (!generated || held.forPeople != wanted.forPeople): // a team's text allows more, which no row shows
@@ -184,6 +210,9 @@ func (d *comparison) compareRights(a *identity, p *storedPolicy, wanted rights, 
 		wanted.edition = min(wanted.edition, held.edition)
 		wanted.ListsKeys = wanted.ListsKeys && held.ListsKeys
 	}
+	if len(d.formerKeys) > 0 {
+		wanted = d.withhold(ctx, a.session, held, wanted)
+	}
 	var before, after table
 	before.addRights(held)
 	after.addRights(wanted)
@@ -197,10 +226,7 @@ func (d *comparison) compareRights(a *identity, p *storedPolicy, wanted rights, 
 	d.then(func(ctx context.Context) error { return a.putPolicy(ctx, p, wanted.policy()) })
 	d.report(func(ctx context.Context) {
 		a.check(ctx, wanted)
-		covering := slices.Clone(owned)
-		for _, entry := range wanted.KeyPrefixes {
-			covering = append(covering, keyPrefixOf(entry))
-		}
+		covering := slices.Concat(owned, wanted.prefixesOfKeys())
 		for key := range held.Keys {
 			if wanted.Keys[key] == "" && !a.session.isBelow(ctx, key, covering) {
 				a.session.removedKeys = append(a.session.removedKeys, key)

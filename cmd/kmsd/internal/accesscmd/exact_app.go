@@ -14,13 +14,16 @@ func (c *createCmd) runExact(ctx context.Context, s *session, t *trust) error {
 	case c.Team != "" && t != nil:
 		return errRoleForTeam
 	}
-	r := noRights()
-	if err := c.addTo(ctx, s, &r); err != nil {
-		return err
-	}
 	a, err := s.find(ctx, c.Name)
 	if err != nil {
 		return referToAdministrator(err)
+	}
+	if err := c.beginExact(ctx, s, a); err != nil {
+		return err
+	}
+	r := noRights()
+	if err := c.addTo(ctx, s, &r); err != nil {
+		return err
 	}
 	err = exactRun{
 		session: s, name: c.Name, dryRun: c.DryRun, asJSON: c.JSON,
@@ -41,8 +44,8 @@ func (c *createCmd) runExact(ctx context.Context, s *session, t *trust) error {
 	return err
 }
 
-// compareExact orders the steps so that a former team or subject never has the new rights, and a new team never the
-// former ones.
+// compareExact orders the steps so that a former team or subject loses the application before it gets new rights, and a
+// new team never has the former ones.
 func (c *createCmd) compareExact(ctx context.Context, d *comparison, s *session, a *identity, r rights, t *trust) error {
 	if a != nil && (a.kind == role) != (t != nil) {
 		return cli.Usagef("%s cannot change between an access key and a role: use another name, or first run %s", c.Name, a.command("delete"))
@@ -67,14 +70,16 @@ func (c *createCmd) compareExact(ctx context.Context, d *comparison, s *session,
 	if err != nil {
 		return err
 	}
-	isKept := a != nil && team != nil && team.isTeam(a.taggedTeam())
-	if a != nil && !isKept {
-		d.compareFormerTeam(a, p)
+	if a != nil {
+		if err := d.compareFormerTeam(ctx, a, p, team); err != nil {
+			return err
+		}
 	}
-	d.compareRights(a, p, r, nil)
+	d.compareRights(ctx, a, p, r, nil)
 	if c.Team == "" {
 		return nil
 	}
+	isKept := a != nil && team != nil && team.isTeam(a.taggedTeam())
 	if isKept && team.isTeam(p.entity.taggedTeam()) {
 		if _, err := team.loadGroup(ctx); err != nil {
 			return err
@@ -107,22 +112,6 @@ func (s *session) findNamedTeam(ctx context.Context, name string) (*identity, er
 		return nil, nil
 	}
 	return s.forFamily(teams).find(ctx, name)
-}
-
-// compareFormerTeam takes the application from the team that its user or policy is tagged for, if there is one.
-func (d *comparison) compareFormerTeam(a *identity, p *storedPolicy) {
-	former := cmp.Or(a.taggedTeam().Team, p.entity.taggedTeam().Team)
-	if former == "" {
-		return
-	}
-	d.add(toRemove, "Run by", "team "+former)
-	if a.kind == user {
-		d.then(a.untagUser)
-		d.report(func(ctx context.Context) { a.noteKeysRemain(ctx, former) })
-	}
-	if p.exists {
-		d.then(a.untagPolicy)
-	}
 }
 
 // compareTrust compares the tokens that a role admits with the wanted ones. a may be nil.

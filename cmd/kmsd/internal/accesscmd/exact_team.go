@@ -15,6 +15,9 @@ func (c *teamCreate) runExact(ctx context.Context, s *session) error {
 	if err != nil {
 		return err
 	}
+	if err := c.beginExact(ctx, s, a); err != nil {
+		return err
+	}
 	plan, err := c.plan(ctx, s)
 	if err != nil {
 		return err
@@ -61,7 +64,7 @@ func (c *teamCreate) compareExact(ctx context.Context, d *comparison, s *session
 		return err
 	})
 	d.then(func(ctx context.Context) error { return a.detachManaged(ctx, p, kept) })
-	d.compareRights(a, p, plan.rights, prefixes(plan.managed))
+	d.compareRights(ctx, a, p, plan.rights, prefixes(plan.managed))
 	d.then(func(ctx context.Context) error { return a.attachManaged(ctx, p, added) })
 	d.steps = append(d.steps, putSignOn...)
 	d.report(func(ctx context.Context) {

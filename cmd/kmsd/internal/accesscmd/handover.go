@@ -72,6 +72,11 @@ func (c *updateCmd) handOver(ctx context.Context, a *identity) error {
 		if p.text != shown.text || a.UserId != userID {
 			return fmt.Errorf("another command has changed the rights of %s meanwhile, so it was not handed over", a.name())
 		}
+		if a.formerTeam(p, team) != "" {
+			if _, err := a.leaveTeam(ctx, p); err != nil {
+				return err
+			}
+		}
 		return a.tagForTeam(ctx, team)
 	}
 	return a.updateAndShow(ctx, update, func() error {
@@ -177,11 +182,20 @@ func (c *updateCmd) takeBack(ctx context.Context, a *identity) error {
 		a.noteKeysRemain(ctx, team)
 	}
 	if !c.DryRun {
-		if err := a.untagPolicy(ctx); err != nil && !missing(err) {
+		if err := a.finishTakeBack(ctx); err != nil {
 			return a.session.withProgress(fmt.Errorf("%w\nThe team can still read the application's policy. Repeat the command", err))
 		}
 	}
 	return a.showUpdated(ctx, func() error { return a.show(ctx, c.JSON) })
+}
+
+// finishTakeBack also completes an earlier command that was interrupted after untagUser.
+func (a *identity) finishTakeBack(ctx context.Context) error {
+	p, err := a.session.readPolicy(ctx, a.session.policyARN(a.name()), nil)
+	if err == nil && a.formerTeam(p, nil) != "" { // a still has the tags from before untagUser
+		_, err = a.finishLeaving(ctx, p)
+	}
+	return err
 }
 
 // untagUser ends a team's access to the application's access keys.

@@ -33,6 +33,14 @@ func keyPrefixOf(entry string) ownership.Prefix {
 	return ownership.Prefix{Name: strings.TrimSuffix(strings.TrimPrefix(arn.Resource, "key/"), "*"), Region: arn.Region}
 }
 
+// prefixesOfKeys returns the prefixes below which the rights allow the use of keys.
+func (r rights) prefixesOfKeys() (all []ownership.Prefix) {
+	for _, entry := range r.KeyPrefixes {
+		all = append(all, keyPrefixOf(entry))
+	}
+	return all
+}
+
 // keyPrefixEntry returns the entry in rights for a prefix of keys. It also takes such an entry, as show prints it.
 func (s *session) keyPrefixEntry(_ context.Context, name string) (string, error) {
 	if keyPrefixARN.MatchString(name) && strings.Contains(name, ":"+s.account+":") {
@@ -48,8 +56,9 @@ func (s *session) keyPrefixEntry(_ context.Context, name string) (string, error)
 }
 
 // findKeyPrefix is keyPrefixEntry for --key. It refuses the name of a key, because the user may have meant only that.
+// With --exact, a key's name decides nothing.
 func (s *session) findKeyPrefix(ctx context.Context, name string) (string, error) {
-	if strings.HasSuffix(name, "/") && !strings.HasPrefix(name, "arn:") {
+	if !s.isExact && strings.HasSuffix(name, "/") && !strings.HasPrefix(name, "arn:") {
 		switch _, _, err := s.findKey(ctx, name); {
 		case err == nil:
 			return "", cli.Usagef("a key has that name. For that key, write alias/%s. For the prefix, first rename the key", name)

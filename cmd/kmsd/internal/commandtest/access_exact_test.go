@@ -27,10 +27,13 @@ func (s *appSite) wantNoWrites(f func()) {
 	}
 }
 
+// withKey replaces $KEY in a line by the ARN of the key shop.
+func (s *appSite) withKey(line string) string { return strings.ReplaceAll(line, "$KEY", s.key) }
+
 // exact runs a line with --exact, and checks that it prints exactly these differences, in any order.
 func (s *appSite) exact(code int, line string, want ...string) result {
 	s.t.Helper()
-	got := s.kmsd(code, line+" --exact")
+	got := s.kmsd(code, s.withKey(line)+" --exact")
 	var rows []string
 	for row := range strings.Lines(got.out) {
 		words := strings.Fields(row)
@@ -73,17 +76,17 @@ func TestExactScriptSetsUpACompanyAndFindsDrift(t *testing.T) {
 		s.useIssuer(firstIssuer)
 		script := []string{
 			"team create pay --own prod/pay/ --own staging/pay/ --read-secrets shared/ --group payers --require-claim amr=mfa",
-			"team create web --own prod/web/ --key shop --write-parameters /web/",
+			"team create web --own prod/web/ --key $KEY --write-parameters /web/",
 			"team create ops --policy AdministratorAccess --policy IAMFullAccess",
 			"app create checkout --read-secrets prod/pay/checkout/ --team pay",
-			"app create job --key shop --subject job --audience kmsd --issuer " + secondIssuer,
+			"app create job --key $KEY --subject job --audience kmsd --issuer " + secondIssuer,
 			"user create bob --team pay --team web",
 			"user create ada --admin",
 		}
 		run := func(code int, flags string) {
 			t.Helper()
 			for _, line := range script {
-				got := s.kmsd(code, line+" --exact"+flags)
+				got := s.kmsd(code, s.withKey(line)+" --exact"+flags)
 				s.wantAbsent(got, "AKIA", "export ")
 				if flags != "" && code == 0 && got.out+got.err != "" {
 					t.Errorf("%s: got %+v, want no output", line, got)
@@ -114,7 +117,7 @@ func TestExactScriptSetsUpACompanyAndFindsDrift(t *testing.T) {
 			s.exact(cli.ExitDiffers, script[3]+" --dry-run", "! also has inline policy more")
 			s.exact(cli.ExitDiffers, script[5]+" --dry-run", "- rights admin")
 			s.kmsd(cli.ExitDiffers, script[5]+" --exact --dry-run --json", `"change": "-"`, `"value": "admin"`)
-			s.kmsd(cli.ExitRefused, script[1]+" --exact", "not authorized")
+			s.kmsd(cli.ExitRefused, s.withKey(script[1])+" --exact", "not authorized")
 		})
 		s.converges(script[1], "- secret prod/pay/")
 		s.converges(script[5], "- rights admin")
@@ -124,16 +127,16 @@ func TestExactScriptSetsUpACompanyAndFindsDrift(t *testing.T) {
 func TestExactLeavesCredentialsToRotate(t *testing.T) {
 	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
-		s.all(cli.ExitUsage, "user create bob --exact --admin --invite", "app create shop --exact --key shop --env-file "+t.TempDir()+"/env",
+		s.all(cli.ExitUsage, "user create bob --exact --admin --invite", "app create shop --exact --key "+s.key+" --env-file "+t.TempDir()+"/env",
 			"user create bob --exact", "app create shop --exact", "team create pay --exact")
-		s.all(cli.ExitFailed, "user create bob --exact --team absent", "app create shop --exact --key shop --team absent")
+		s.all(cli.ExitFailed, "user create bob --exact --team absent", "app create shop --exact --key "+s.key+" --team absent")
 		s.wantNoIdentities()
 
-		s.converges("team create pay --key shop", "+ name pay", "+ key shop")
-		s.converges("app create shop --key shop", "+ name shop", "+ key shop")
+		s.converges("team create pay --key $KEY", "+ name pay", "+ key shop")
+		s.converges("app create shop --key $KEY", "+ name shop", "+ key shop")
 		s.converges("user create eve --team pay", "+ name eve", "+ team pay")
 		app, eve := s.app(0, "rotate shop"), s.kmsd(0, "user rotate eve")
-		s.converges("app create shop --key shop --read-parameters /a/", "+ parameter /a/")
+		s.converges("app create shop --key $KEY --read-parameters /a/", "+ parameter /a/")
 		s.converges("user create eve --team pay --auditor", "+ rights auditor")
 		s.wantWorking(true, app, eve)
 		s.converges("app create shop --no-rights", "- key shop", "- parameter /a/")
@@ -155,24 +158,24 @@ func TestExactChangesATeamAndItsGroups(t *testing.T) {
 		signIn := func(group string) result { return s.signIn("carol", map[string]any{"groups": []string{group}}) }
 		s.kmsd(0, "team create shop --own a/ --policy KmsdAuditor --group old --read-secrets x/")
 		bob := s.kmsd(0, "user create bob --team shop")
-		s.converges("team create shop --own a/b/ --key shop --group new", "- owns a/", "+ owns a/b/", "- policy KmsdAuditor",
+		s.converges("team create shop --own a/b/ --key $KEY --group new", "- owns a/", "+ owns a/b/", "- policy KmsdAuditor",
 			"- secret x/", "+ key shop", "- group old at "+firstIssuer, "+ group new at "+firstIssuer)
 		s.wantWorking(true, bob, signIn("new"))
 		s.wantWorking(false, signIn("old"))
-		s.converges("team create shop --own a/b/ --key shop --group new --require-claim amr=mfa", "+ required claim amr=mfa")
+		s.converges("team create shop --own a/b/ --key $KEY --group new --require-claim amr=mfa", "+ required claim amr=mfa")
 		s.wantWorking(false, signIn("new"))
 
 		s.kmsd(0, "team update shop --own far/ --region eu-north-1")
-		s.converges("team create shop --key shop --own eu-north-1:far/", "- owns a/b/", "- required claim amr=mfa",
+		s.converges("team create shop --key $KEY --own eu-north-1:far/", "- owns a/b/", "- required claim amr=mfa",
 			"- group new at "+firstIssuer, "- groups claim groups", "- audience kmsd")
 		s.kmsd(0, "team show shop", "far/ in eu-north-1", "bob")
-		s.converges("team create shop --key shop", "- owns eu-north-1:far/")
+		s.converges("team create shop --key $KEY", "- owns eu-north-1:far/")
 		s.as(bob, func() { s.kmsd(cli.ExitRefused, "key create far/a --region eu-north-1") })
 		s.kmsd(0, "key create far/old --region eu-north-1")
-		s.kmsd(0, "team create shop --exact --key shop --own eu-north-1:far/", "the team gets these keys", "far/old")
+		s.kmsd(0, "team create shop --exact --key "+s.key+" --own eu-north-1:far/", "the team gets these keys", "far/old")
 		s.as(bob, func() { s.kmsd(0, "key create far/a --region eu-north-1") })
 		s.kmsd(cli.ExitUsage, "team create shop --exact --own north:far/", "write a prefix")
-		s.exact(0, "team create shop --key shop", "- owns eu-north-1:far/")
+		s.exact(0, "team create shop --key $KEY", "- owns eu-north-1:far/")
 		s.kmsd(0, "team update shop --own eu-north-1:far/")
 		s.kmsd(cli.ExitUsage, "team update shop --own eu-north-1:far/ --remove-own far/ --region eu-north-1", "the same prefix")
 		s.kmsd(0, "team update shop --remove-own eu-north-1:far/", "the team loses these keys", "far/old")
@@ -188,13 +191,13 @@ func TestExactChangesATeamAndItsGroups(t *testing.T) {
 func TestExactChangesRolesAndLiftsNoBlock(t *testing.T) {
 	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
-		const job = "app create ci --key shop --audience a --github o/r --branch "
+		const job = "app create ci --key $KEY --audience a --github o/r --branch "
 		const subject = "subject repo:o/r:ref:refs/heads/"
 		s.converges(job+"main", "+ name ci", "+ key shop", "+ oidc provider "+gitHubIssuer+" for a", "+ issuer "+gitHubIssuer,
 			"+ audience a", "+ "+subject+"main", "+ branch refs/heads/main")
 		s.converges(job+"next", "- "+subject+"main", "- branch refs/heads/main", "+ "+subject+"next", "+ branch refs/heads/next")
-		const pod = "app create pod --key shop --audience a --kubernetes shop/web --issuer https://k8s.invalid:443"
-		s.kmsd(0, pod)
+		const pod = "app create pod --key $KEY --audience a --kubernetes shop/web --issuer https://k8s.invalid:443"
+		s.kmsd(0, s.withKey(pod))
 		s.wantNoWrites(func() { s.exact(0, pod) })
 		s.do("iam:DeleteOpenIDConnectProvider", appInput{"OpenIDConnectProviderArn": "arn:aws:iam::" + s.account + ":oidc-provider/k8s.invalid"}, nil)
 		s.converges(pod, "+ oidc provider https://k8s.invalid:443 for a")
@@ -206,24 +209,24 @@ func TestExactChangesRolesAndLiftsNoBlock(t *testing.T) {
 		revoked := s.app(0, "create shop --key shop")
 		s.app(0, "revoke shop --yes")
 		s.wantNoWrites(func() {
-			s.exact(0, "app create shop --key shop")
-			s.app(cli.ExitUsage, "create ci --exact --key shop", "cannot change between")
-			s.app(cli.ExitUsage, "create shop --exact --key shop --github o/r --branch main", "cannot change between")
+			s.exact(0, "app create shop --key $KEY")
+			s.app(cli.ExitUsage, "create ci --exact --key "+s.key, "cannot change between")
+			s.app(cli.ExitUsage, "create shop --exact --key "+s.key+" --github o/r --branch main", "cannot change between")
 		})
 		s.wantWorking(false, revoked)
 
 		nobody := `{"Version":"2012-10-17","Statement":{"Effect":"Deny","Principal":{"AWS":"*"},"Action":"sts:*"}}`
 		s.do("iam:UpdateAssumeRolePolicy", appInput{"RoleName": "pod", "PolicyDocument": nobody}, nil)
 		s.leaves(pod, "! edited trust policy")
-		s.leaves("app create pod --key shop --audience kmsd --subject a --issuer "+secondIssuer+" --issuer-ca "+s.created.CAFile, "! edited trust policy")
+		s.leaves("app create pod --key $KEY --audience kmsd --subject a --issuer "+secondIssuer+" --issuer-ca "+s.created.CAFile, "! edited trust policy")
 		s.kmsd(0, "team create pay --key shop")
 		s.do("iam:UpdateAssumeRolePolicy", appInput{"RoleName": "team-pay", "PolicyDocument": nobody}, nil)
-		s.leaves("team create pay --key shop", "! edited trust policy")
+		s.leaves("team create pay --key $KEY", "! edited trust policy")
 
 		denyAll := strings.Replace(s.allowing("*"), "Allow", "Deny", 1)
 		s.do("iam:CreatePolicy", appInput{"PolicyName": "Stop", "PolicyDocument": denyAll}, nil)
 		s.kmsd(0, "team create web --key shop --policy Stop")
-		s.leaves("team create web --key shop", "! also has policy Stop")
+		s.leaves("team create web --key $KEY", "! also has policy Stop")
 		s.kmsd(0, "user create bob --team web --invite")
 		s.do("iam:PutUserPolicy", appInput{"UserName": "bob", "PolicyName": "kmsd-person", "PolicyDocument": denyAll}, nil)
 		s.leaves("user create bob --team web", "! also has inline policy kmsd-person")
@@ -235,14 +238,14 @@ func TestExactMovesAnApplicationBetweenTeams(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.all(0, "team create pay --no-rights", "team create web --no-rights", "app create shop --key shop --team web")
 		bob, eve := s.kmsd(0, "user create bob --team pay"), s.kmsd(0, "user create eve --team web")
-		s.converges("app create shop --key shop --team pay", "- run by team web", "+ "+runByPay)
+		s.converges("app create shop --key $KEY --team pay", "- run by team web", "+ "+runByPay)
 		s.as(bob, func() { s.app(0, "show shop") })
 		s.as(eve, func() { s.app(cli.ExitRefused, "show shop") })
 		s.wantNoWrites(func() { s.exact(0, "team create pay --no-rights") })
-		s.converges("app create shop --key shop", "- run by team pay")
+		s.converges("app create shop --key $KEY", "- run by team pay")
 
 		s.do("iam:AttachUserPolicy", appInput{"UserName": "shop", "PolicyArn": "arn:aws:iam::aws:policy/AdministratorAccess"}, nil)
-		s.leaves("app create shop --key shop --team pay", "! also has AdministratorAccess", "! not handed to team pay, which could gain any right")
+		s.leaves("app create shop --key $KEY --team pay", "! also has AdministratorAccess", "! not handed to team pay, which could gain any right")
 		s.as(bob, func() { s.app(cli.ExitRefused, "rotate shop") })
 	})
 }
@@ -275,9 +278,9 @@ func TestExactLeavesForeignPolicies(t *testing.T) {
 		s.do("iam:PutRolePolicy", appInput{"RoleName": "team-pay", "PolicyName": "more", "PolicyDocument": s.allowing("kms:*")}, nil)
 		s.do("iam:AddUserToGroup", appInput{"GroupName": "team-pay", "UserName": "shop"}, nil)
 		foreign = []string{"! edited policy " + prefixPolicy, "! also has ReadOnlyAccess", "! also has inline policy more", "! member app shop"}
-		s.leaves("team create pay --own pay/ --key shop", foreign...)
-		s.exact(cli.ExitDiffers, "team create pay --key shop --read-secrets a/", append(foreign, "+ secret a/")...)
-		s.leaves("team create pay --key shop --read-secrets a/", foreign...)
+		s.leaves("team create pay --own pay/ --key $KEY", foreign...)
+		s.exact(cli.ExitDiffers, "team create pay --key $KEY --read-secrets a/", append(foreign, "+ secret a/")...)
+		s.leaves("team create pay --key $KEY --read-secrets a/", foreign...)
 
 		s.kmsd(0, "team create web --no-rights")
 		s.do("iam:AttachGroupPolicy", appInput{"GroupName": "team-web", "PolicyArn": readOnly}, nil)
@@ -308,7 +311,7 @@ func TestExactKeepsTheCallersAdministration(t *testing.T) {
 			for line, caller := range map[string]result{
 				"user create ada --team pay":                  ada,
 				"user create dan --team pay":                  dan,
-				"team create shop --key shop --group a":       dan,
+				"team create shop --key pay/ --group a":       dan,
 				"team create shop --no-rights --group a":      carol,
 				admins + " --group b":                         carol,
 				admins + " --group a --require-claim amr=mfa": carol,

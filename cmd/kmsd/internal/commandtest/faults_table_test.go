@@ -25,6 +25,7 @@ const (
 	stepRole      = stepApp + " --issuer https://shared.invalid --subject a"
 	stepTeam      = "team create $N --policy AdministratorAccess"
 	stepEmptyTeam = "team create $N --no-rights"
+	stepTeamsApp  = "app create $N --no-rights --team $N"
 	stepUser      = "user create $N --admin"
 	stepBlock     = "user block $N --issuer https://gone.invalid --force --yes"
 	stepAccount   = "account create --account-id $ACCOUNT --json"
@@ -53,12 +54,13 @@ const (
 )
 
 var (
-	secretIsStored    = shows(askSecret, `"SecretString":"[^,]*$N`)
-	parameterIsStored = shows(askParameter, `"Value":"$N"`)
-	memberIsGone      = lacks("GET /v1/members", `"memberId":"$MEMBER","name"`)
-	rootKeyChanges    = changes("GET /v1/status", `"rootKeyId":"\w+`)
-	recipientsChange  = changes("GET /v1/status", `age1\w+`)
-	teamRunsApp       = allOf(shows("iam:GetUser UserName=$N", "run-by"), shows(askAppPolicy, "run-by"),
+	secretIsStored      = shows(askSecret, `"SecretString":"[^,]*$N`)
+	parameterIsStored   = shows(askParameter, `"Value":"$N"`)
+	memberIsGone        = lacks("GET /v1/members", `"memberId":"$MEMBER","name"`)
+	rootKeyChanges      = changes("GET /v1/status", `"rootKeyId":"\w+`)
+	recipientsChange    = changes("GET /v1/status", `age1\w+`)
+	formerKeyIsRecorded = shows("iam:GetUser UserName=$N", "former-team-keys")
+	teamRunsApp         = allOf(shows("iam:GetUser UserName=$N", "run-by"), shows(askAppPolicy, "run-by"),
 		shows("iam:ListAttachedRolePolicies RoleName=team-$N", "kmsd-run-"), shows("iam:ListAttachedGroupPolicies GroupName=team-$N", "kmsd-run-"))
 )
 
@@ -195,17 +197,21 @@ var serverCommands = map[string][]commandRow{
 		{line: "policy refresh --yes", before: storeEarlierApp, result: shows(askAppPolicy, "<DefaultVersionId>v3"), partial: saysRepeat},
 	},
 	"hand-overs": {
-		{line: "app create $N --no-rights --team $N", before: steps(stepEmptyTeam), result: teamRunsApp, partial: saysProgress},
+		{line: stepTeamsApp, before: steps(stepEmptyTeam), result: teamRunsApp, partial: saysProgress},
 		{line: "app update $N --team $N --yes", before: steps(stepEmptyTeam, "app create $N --no-rights"), result: teamRunsApp, partial: saysProgress},
 		{
-			line: "app update $N --remove-team $N", before: steps(stepEmptyTeam, "app create $N --no-rights --team $N"), partial: saysProgress,
-			result: allOf(lacks("iam:GetUser UserName=$N", "run-by"), lacks(askAppPolicy, "run-by")),
+			line: "app update $N --remove-team $N", before: steps(stepEmptyTeam, stepTeamsApp, "app rotate $N"), partial: saysProgress,
+			result: allOf(lacks("iam:GetUser UserName=$N", "run-by"), lacks(askAppPolicy, "run-by"), formerKeyIsRecorded),
+		},
+		{
+			line: "app update $N --team $N-next --yes", before: steps(stepEmptyTeam, "team create $N-next --no-rights", stepTeamsApp, "app rotate $N"),
+			result: allOf(shows("iam:GetUser UserName=$N", "$N-next/"), shows(askAppPolicy, "$N-next/"), formerKeyIsRecorded), partial: saysProgress,
 		},
 	},
 	"access as code": {
 		{line: "app create $N --exact --no-rights --team $N", before: steps(stepEmptyTeam), result: teamRunsApp, partial: saysProgress},
 		{
-			line: "app create $N --exact --key signer", before: steps(stepEmptyTeam, stepApp+" --team $N"), partial: saysProgress,
+			line: "app create $N --exact --key $KEY", before: steps(stepEmptyTeam, stepApp+" --team $N", stepKey), partial: saysProgress,
 			result: allOf(lacks("iam:GetUser UserName=$N", "run-by"), lacks(askAppPolicy, "run-by"), shows(askAppPolicy, "<DefaultVersionId>v2")),
 		},
 		{

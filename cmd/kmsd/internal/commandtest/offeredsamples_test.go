@@ -30,7 +30,7 @@ var samples = [][2]string{
 	{"key share", "shop --user u --admin"}, {"key show", "shop"}, {"user show", "u"}, {"key unshare", "shop --user u"},
 	{"user update", "u --auditor"}, {"user rotate", "u"}, {"user show", "u"}, {"user list"},
 	{"user report", "u"}, {"user delete", "u --yes"},
-	{"user create", "f --exact --auditor"}, {"team create", "e --exact --key a"}, {"app create", "e --exact --key a"},
+	{"user create", "f --exact --auditor"}, {"team create", "e --exact --key a/"}, {"app create", "e --exact --key a/"},
 	{"user block", "u --issuer https://gone.invalid --force --yes"}, {"user blocked"}, {"user unblock", "u --issuer https://gone.invalid"},
 	{"age recipient", "--key a"}, {"age identity"}, {"kubernetes identity", "@/identity"}, {"policy check", "@/policy"},
 	{"console"}, {"whoami"}, {"login", "URL"},
