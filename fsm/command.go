@@ -164,6 +164,7 @@ const (
 	TypePurgeAccount       Type = 260
 	TypeSetSecretPolicy    Type = 261
 	TypeSetParameterPolicy Type = 262
+	TypeDeleteAccountKeys  Type = 263
 
 	TypeBlockSubject   Type = 320
 	TypeUnblockSubject Type = 321

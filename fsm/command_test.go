@@ -73,6 +73,7 @@ var goldens = append(slices.Concat(timeGoldens, kmipObjectGoldens, kmipClientGol
 	unblockOf("ada"),
 	signOnWith("kmsd"),
 	fsm.PurgeAccount{ID: account, Region: region},
+	fsm.DeleteAccountKeys{Account: account, Keys: []fsm.RegionalID{{Region: region, KeyID: keyID(1)}}, DeletionDate: start + 30*day},
 	secretPolicy(newSecret("a"), policy1),
 	fsm.SetParameterPolicy(shareParameter("a", policy1)),
 	fsm.SetParameterPolicyV2(shareParameter("a", policy1)),
@@ -242,7 +243,7 @@ func TestSince(t *testing.T) {
 	}
 	later := map[string]uint32{"15 version 2": 4, "31 version 2": 2, "61 version 1": 3, "62 version 1": 3,
 		"66 version 3": 10, "67 version 3": 10, "74 version 2": 10,
-		"12 version 2": 11, "15 version 3": 11, "31 version 5": 11, "61 version 3": 11,
+		"12 version 2":  11, "15 version 3": 11, "31 version 5": 11, "61 version 3": 11,
 		"63 version 1": 3, "64 version 1": 3, "65 version 1": 3,
 		"66 version 2": 6, "67 version 2": 6, "98 version 1": 6, "99 version 1": 6, "100 version 1": 6,
 		"50 version 2": 6, "61 version 2": 6, "110 version 1": 6, "111 version 1": 6,
@@ -276,7 +277,7 @@ func TestSince(t *testing.T) {
 		if c.Type >= 340 || slices.Contains([]string{"64 version 5", "99 version 3", "120 version 2", "200 version 3"}, name) {
 			later[name] = 14
 		}
-		if name == "67 version 5" {
+		if name == "67 version 5" || c.Type == fsm.TypeDeleteAccountKeys {
 			later[name] = 15
 		}
 		if got, want := c.Since(), max(1, later[name]); got != want {

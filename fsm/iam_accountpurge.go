@@ -22,8 +22,8 @@ func (PurgeAccount) command() (Type, uint8) { return TypePurgeAccount, 1 }
 func (c PurgeAccount) check() error { return CloseAccount{ID: c.ID}.check() }
 
 func purgeAccount(t *txn, c *PurgeAccount) (*awstypes.Error, error) {
-	if a, ok := t.state.get(tableAccounts, c.ID).(*Account); !ok || a.Status != StatusClosed {
-		return conflictError("The account " + c.ID + " is not closed."), nil
+	if refusal := t.checkClosed(c.ID); refusal != nil {
+		return refusal, nil
 	}
 	first := func(index uint8, owner ...string) []element {
 		o, _ := t.state.owned(index, owner...)
@@ -48,6 +48,13 @@ func purgeAccount(t *txn, c *PurgeAccount) (*awstypes.Error, error) {
 		}
 	}
 	return nil, nil
+}
+
+func (t *txn) checkClosed(account string) *awstypes.Error {
+	if !isClosed(t.state.get(tableAccounts, account)) {
+		return conflictError("The account " + account + " is not closed.")
+	}
+	return nil
 }
 
 // purgeSecrets deletes a primary together with its replicas, so that no link is left dangling.

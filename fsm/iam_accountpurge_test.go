@@ -19,11 +19,12 @@ func secretPolicy(s fsm.Secret, text string) fsm.SetSecretPolicy {
 func (g *generator) reliefArgs() fsm.Args {
 	return []fsm.Args{
 		fsm.PurgeAccount{ID: tenant, Region: region},
+		fsm.DeleteAccountKeys{Account: tenant, DeletionDate: start + 9999*day},
 		secretPolicy(newSecret(fmt.Sprint("guarded", g.rng.IntN(9))), policy1),
 		fsm.SetParameterPolicy(shareParameter("a", policy1)),
 		fsm.SetParameterPolicyV2(shareParameter("a", policy1)),
 		fsm.SetSecretPolicyV2(secretPolicy(newSecret(fmt.Sprint("denying", g.rng.IntN(9))), policy1)),
-	}[g.rng.IntN(5)]
+	}[g.rng.IntN(6)]
 }
 
 func TestPurgeAccount(t *testing.T) {

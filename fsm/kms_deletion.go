@@ -44,7 +44,7 @@ func scheduleKeyDeletion(t *txn, c *ScheduleKeyDeletion) (*awstypes.Error, error
 		refusal = refuseState(k, awstypes.Updating)
 	}
 	if refusal == nil && c.DeletionDate < t.meta.Time+int64(c.Window)*day {
-		refusal = &awstypes.Error{Code: awstypes.CodeValidation, Message: "The deletion date lies within the waiting period."}
+		refusal = errWithinWindow()
 	}
 	if refusal != nil {
 		return refusal, nil
@@ -57,6 +57,10 @@ func scheduleKeyDeletion(t *txn, c *ScheduleKeyDeletion) (*awstypes.Error, error
 	t.put(tableKeys, &waiting)
 	t.createdIDs = []string{k.ID}
 	return nil, nil
+}
+
+func errWithinWindow() *awstypes.Error {
+	return &awstypes.Error{Code: awstypes.CodeValidation, Message: "The deletion date lies within the waiting period."}
 }
 
 // CancelKeyDeletion cancels the deletion of a key. The key is then disabled, or in PendingImport if

@@ -108,11 +108,10 @@ func (p *restorePlan) mergeSet(live, old []*Key) *awstypes.Error {
 // managed key stays enabled, because nobody could enable it again.
 func (k *Key) disabled() *Key {
 	out := *k
-	if k.Manager == awstypes.ManagerAWS {
-		return &out
-	}
 	out.State, out.DeletionDate, out.PendingWindow = awstypes.Disabled, 0, 0
-	if k.CurrentMaterial == "" || k.Incomplete {
+	if k.Manager == awstypes.ManagerAWS {
+		out.State = awstypes.Enabled
+	} else if k.CurrentMaterial == "" || k.Incomplete {
 		out.State = awstypes.PendingImport
 	}
 	return &out

@@ -18,6 +18,7 @@ var featuresSince = map[uint32][]string{
 	15: {
 		"the protection against late attempts of a write",
 		"rollbacks that keep revocations",
+		"deleting a closed account's keys",
 	},
 }
 

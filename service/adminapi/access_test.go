@@ -13,7 +13,7 @@ import (
 // local are the operations that need no credentials on the admin socket, public
 // those that need none anywhere.
 var (
-	local  = []string{"GetStatus", "ProbeCluster", "ListMembers", "LeaveCluster", "RemoveMember", "CreateJoinToken", "SetBackupRecipients", "SetRecoveryRecipient", "CloseAccount", "ResetRootCredential", "GetBackup", "ConfirmBackup", "GetUsage", "ListAccessFindings", "StageBackup", "RestoreBackup", "ResumeDue", "PreviewTimeRepair", "RepairTime", "RotateAuthority", "RotateKMIPAuthority", "RotateRootKey", "ChangeSeal", "StartStaleReads", "StopStaleReads", "Unfence"}
+	local  = []string{"GetStatus", "ProbeCluster", "ListMembers", "LeaveCluster", "RemoveMember", "CreateJoinToken", "SetBackupRecipients", "SetRecoveryRecipient", "CloseAccount", "PreviewAccountPurge", "PurgeAccount", "DeleteAccountKeys", "ResetRootCredential", "GetBackup", "ConfirmBackup", "GetUsage", "ListAccessFindings", "StageBackup", "RestoreBackup", "ResumeDue", "PreviewTimeRepair", "RepairTime", "RotateAuthority", "RotateKMIPAuthority", "RotateRootKey", "ChangeSeal", "StartStaleReads", "StopStaleReads", "Unfence"}
 	public = []string{"GetAuthority", "GetKMIPAuthority"}
 	// aboutAccess are the operations under /v1/access, which any account may call, with the actions
 	// that their descriptors name.
@@ -53,7 +53,7 @@ func TestRows(t *testing.T) {
 			actions = nil
 		}
 		write := slices.Contains([]string{"AgreeToResetKeyPolicy", "ResetKeyPolicy", "RevokeSessions", "RotateManagedKeys", "AgreeToRestoreKey", "CreateAccount", "CloseAccount", "CreateJoinToken", "CreateKeyStore", "DeleteKeyStore", "ResetRootCredential", "RestoreBackup", "RestoreKey", "ResumeDue", "RevokeJoinToken", "RotateAuthority", "RotateKeyStore", "RotateRootKey", "SetBackupRecipients", "SetConfig", "SetKeyStore", "SetRecoveryRecipient", "StageBackup",
-			"CreateKMIPClient", "RenewKMIPClient", "RevokeKMIPClient", "RotateKMIPAuthority", "RepairTime", "PurgeAccount"}, r.Name)
+			"CreateKMIPClient", "RenewKMIPClient", "RevokeKMIPClient", "RotateKMIPAuthority", "RepairTime", "PurgeAccount", "DeleteAccountKeys"}, r.Name)
 		if r.Service != "kmsd" || r.Open || r.Once != slices.Contains([]string{"AgreeToResetKeyPolicy", "ResetKeyPolicy", "RevokeSessions", "RotateManagedKeys", "CreateAccount", "CreateKeyStore", "RotateKeyStore", "CreateKMIPClient", "RenewKMIPClient", "RevokeKMIPClient"}, r.Name) || r.CrossAccount || r.Write != write || r.Public != (actions == nil) ||
 			r.Local != slices.Contains(local, r.Name) || !slices.Equal(r.Actions(), actions) {
 			t.Errorf("got the row %+v", r)
@@ -63,7 +63,7 @@ func TestRows(t *testing.T) {
 	for _, name := range got {
 		bodyOf(t, name) // no row without the tests that go through bodies
 	}
-	wantSame(t, got, []string{"AgreeToResetKeyPolicy", "AgreeToRestoreKey", "ChangeSeal", "CloseAccount", "ConfirmBackup", "CreateAccount", "CreateJoinToken", "CreateKMIPClient", "CreateKeyStore", "DeleteKeyStore", "Explain", "ExplainAllowed", "GetAccountUsage", "GetAuthority", "GetBackup", "GetConfig", "GetKMIPAuthority", "GetStatus", "GetTraffic", "GetUsage", "LeaveCluster", "ListAccessFindings", "ListAccounts", "ListJoinTokens", "ListKMIPClients", "ListKeyStores", "ListMembers", "PreviewAccountPurge", "PreviewTimeRepair", "ProbeCluster", "PurgeAccount", "RemoveMember", "RenewKMIPClient", "RepairTime", "ResetKeyPolicy", "ResetRootCredential", "RestoreBackup", "RestoreKey", "ResumeDue", "RevokeJoinToken", "RevokeKMIPClient", "RevokeSessions", "RotateAuthority", "RotateKMIPAuthority", "RotateKeyStore", "RotateManagedKeys", "RotateRootKey", "SearchAudit", "SetBackupRecipients", "SetConfig", "SetKeyStore", "SetRecoveryRecipient", "StageBackup", "StartStaleReads", "StopStaleReads", "Unfence"})
+	wantSame(t, got, []string{"AgreeToResetKeyPolicy", "AgreeToRestoreKey", "ChangeSeal", "CloseAccount", "ConfirmBackup", "CreateAccount", "CreateJoinToken", "CreateKMIPClient", "CreateKeyStore", "DeleteAccountKeys", "DeleteKeyStore", "Explain", "ExplainAllowed", "GetAccountUsage", "GetAuthority", "GetBackup", "GetConfig", "GetKMIPAuthority", "GetStatus", "GetTraffic", "GetUsage", "LeaveCluster", "ListAccessFindings", "ListAccounts", "ListJoinTokens", "ListKMIPClients", "ListKeyStores", "ListMembers", "PreviewAccountPurge", "PreviewTimeRepair", "ProbeCluster", "PurgeAccount", "RemoveMember", "RenewKMIPClient", "RepairTime", "ResetKeyPolicy", "ResetRootCredential", "RestoreBackup", "RestoreKey", "ResumeDue", "RevokeJoinToken", "RevokeKMIPClient", "RevokeSessions", "RotateAuthority", "RotateKMIPAuthority", "RotateKeyStore", "RotateManagedKeys", "RotateRootKey", "SearchAudit", "SetBackupRecipients", "SetConfig", "SetKeyStore", "SetRecoveryRecipient", "StageBackup", "StartStaleReads", "StopStaleReads", "Unfence"})
 }
 
 // start returns a Solo whose cluster has a CA.
@@ -136,7 +136,7 @@ func TestAccounts(t *testing.T) {
 func wantAllowed(t *testing.T, a testkit.Answer, op string) {
 	t.Helper()
 	switch op {
-	case "PreviewAccountPurge", "PurgeAccount":
+	case "PreviewAccountPurge", "PurgeAccount", "DeleteAccountKeys":
 		wantRefusal(t, a, "ConflictException", "The account 444455556666 is not closed.")
 	case "StageBackup":
 		wantRefusal(t, a, "ConflictException", foreignBackup)

@@ -2,6 +2,7 @@ package adminapi
 
 import (
 	"context"
+	"time"
 
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/fsm"
@@ -14,13 +15,10 @@ func previewAccountPurgeOp() *service.Operation {
 	return service.Op[wire.PurgeAccountRequest, wire.PreviewAccountPurgeResponse]{
 		Traits: service.Traits{
 			Service: wire.ServiceName, Name: "PreviewAccountPurge", Operator: "kmsd:PreviewAccountPurge", Since: fsm.VersionQuotaRelief,
-			Route: "GET /v1/accounts/{accountId}/values",
+			Route: "GET /v1/accounts/{accountId}/values", Local: true,
 		},
 		Params: purgeParams,
-		Read: func(_ context.Context, r *service.Request, in *wire.PurgeAccountRequest) (*wire.PreviewAccountPurgeResponse, error) {
-			v, err := closedAccountValues(r.View, in.AccountID)
-			return &wire.PreviewAccountPurgeResponse{Secrets: v.Secrets, Parameters: v.Parameters, KMIPObjects: v.KMIPObjects, Bytes: v.Bytes}, err
-		},
+		Read:   previewAccountPurge,
 	}.Operation()
 }
 
@@ -28,20 +26,45 @@ func purgeAccountOp() *service.Operation {
 	return service.Op[wire.PurgeAccountRequest, wire.PurgeAccountResponse]{
 		Traits: service.Traits{
 			Service: wire.ServiceName, Name: "PurgeAccount", Operator: "kmsd:PurgeAccount", Since: fsm.VersionQuotaRelief,
-			Route: "DELETE /v1/accounts/{accountId}/values",
+			Route: "DELETE /v1/accounts/{accountId}/values", Local: true,
 		},
 		Params: purgeParams,
 		Write:  purgeAccount,
 	}.Operation()
 }
 
+func deleteAccountKeysOp() *service.Operation {
+	return service.Op[wire.DeleteAccountKeysRequest, wire.DeleteAccountKeysResponse]{
+		Traits: service.Traits{
+			Service: wire.ServiceName, Name: "DeleteAccountKeys", Operator: "kmsd:DeleteAccountKeys", Since: fsm.VersionAccountKeyDeletion,
+			Route: "POST /v1/account-key-deletions",
+			Local: true, Custody: "deletes a closed account's keys",
+		},
+		Params: func(in *wire.DeleteAccountKeysRequest, p *audit.Params) { p.String("accountId", in.AccountID) },
+		Write:  deleteAccountKeys,
+	}.Operation()
+}
+
 func purgeParams(in *wire.PurgeAccountRequest, p *audit.Params) { p.String("accountId", in.AccountID) }
 
+func previewAccountPurge(_ context.Context, r *service.Request, in *wire.PurgeAccountRequest) (*wire.PreviewAccountPurgeResponse, error) {
+	if r.View == nil {
+		return nil, awstypes.ErrUnavailable
+	}
+	if err := checkClosed(r.View, in.AccountID); err != nil {
+		return nil, err
+	}
+	v := r.View.AccountValues(in.AccountID)
+	out := &wire.PreviewAccountPurgeResponse{Secrets: v.Secrets, Parameters: v.Parameters, KMIPObjects: v.KMIPObjects, Bytes: v.Bytes}
+	out.Keys, out.PendingKeys = r.View.CountAccountKeys(in.AccountID)
+	return out, nil
+}
+
 func purgeAccount(_ context.Context, r *service.Request, in *wire.PurgeAccountRequest) (fsm.Args, *wire.PurgeAccountResponse, error) {
-	v, err := closedAccountValues(r.View, in.AccountID)
-	if err != nil {
+	if err := checkClosed(r.View, in.AccountID); err != nil {
 		return nil, nil, err
 	}
+	v := r.View.AccountValues(in.AccountID)
 	r.Record.ResponseElements.Object("storedBefore", func(p *audit.Params) {
 		p.Int("secrets", int64(v.Secrets))
 		p.Int("parameters", int64(v.Parameters))
@@ -51,12 +74,32 @@ func purgeAccount(_ context.Context, r *service.Request, in *wire.PurgeAccountRe
 	return fsm.PurgeAccount{ID: in.AccountID, Region: v.Region}, &wire.PurgeAccountResponse{Done: left == 0}, nil
 }
 
-func closedAccountValues(view *fsm.View, id string) (fsm.AccountValues, error) {
+func deleteAccountKeys(_ context.Context, r *service.Request, in *wire.DeleteAccountKeysRequest) (fsm.Args, *wire.DeleteAccountKeysResponse, error) {
+	if err := checkClosed(r.View, in.AccountID); err != nil {
+		return nil, nil, err
+	}
+	var after string
+	if in.Marker != nil {
+		after = *in.Marker
+	}
+	date := max(r.Now, r.View.Time()) + fsm.AccountKeysWindow
+	keys, next := r.View.NextKeysToDelete(in.AccountID, after, date)
+	arns := []string{}
+	for _, key := range keys {
+		arns = append(arns, awstypes.KeyARN(key.Region, in.AccountID, key.KeyID))
+	}
+	r.Record.ResponseElements.Strings("keyArns", arns)
+	r.Record.ResponseElements.Time("deletionDate", date)
+	out := &wire.DeleteAccountKeysResponse{DeletionDate: time.UnixMilli(date).UTC(), NextMarker: next}
+	return fsm.DeleteAccountKeys{Account: in.AccountID, Keys: keys, DeletionDate: date}, out, nil
+}
+
+func checkClosed(view *fsm.View, id string) error {
 	switch account, ok := view.Account(id); {
 	case !ok:
-		return fsm.AccountValues{}, noSuchAccount(id)
+		return noSuchAccount(id)
 	case account.Status != fsm.StatusClosed:
-		return fsm.AccountValues{}, &awstypes.Error{Code: awstypes.CodeConflict, Message: "The account " + id + " is not closed."}
+		return &awstypes.Error{Code: awstypes.CodeConflict, Message: "The account " + id + " is not closed."}
 	}
-	return view.AccountValues(id), nil
+	return nil
 }

@@ -19,7 +19,7 @@ func TestPurgeFreesTheClusterQuota(t *testing.T) {
 	s.Apply(t, fsm.SetConfig{BytesPerCluster: new(uint64(full))})
 	wantRefusal(t, s.Admin(t, testkit.Root, "PurgeAccount", body), "ConflictException", "The account 444455556666 is not closed.")
 	wantOK(t, s.Admin(t, testkit.Root, "CloseAccount", body))
-	wantSame(t, s.Admin(t, testkit.Root, "PreviewAccountPurge", body).Body, obj{"secrets": 2.0, "parameters": 1.0, "kmipObjects": 0.0, "bytes": float64(full)})
+	wantSame(t, s.Admin(t, testkit.Root, "PreviewAccountPurge", body).Body, obj{"secrets": 2.0, "parameters": 1.0, "kmipObjects": 0.0, "bytes": float64(full), "keys": 2.0, "pendingKeys": 0.0})
 	for _, done := range []bool{false, false, true} {
 		wantSame(t, s.Admin(t, testkit.Root, "PurgeAccount", body).Body, obj{"done": done})
 	}

@@ -44,6 +44,7 @@ func (a *api) accountOps() []*service.Operation {
 		}.Operation(),
 		previewAccountPurgeOp(),
 		purgeAccountOp(),
+		deleteAccountKeysOp(),
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
-var custodyCalls = strings.Fields("CreateJoinToken SetBackupRecipients SetRecoveryRecipient ResetRootCredential LeaveCluster RemoveMember CloseAccount")
+var custodyCalls = strings.Fields("CreateJoinToken SetBackupRecipients SetRecoveryRecipient ResetRootCredential LeaveCluster RemoveMember CloseAccount DeleteAccountKeys")
 
 func startWithSocketCustody(t *testing.T) *testkit.Solo {
 	t.Helper()
@@ -61,7 +61,16 @@ func TestCustodyCallsAtTheSocket(t *testing.T) {
 		t.Run(op, func(t *testing.T) {
 			t.Parallel()
 			body := bodyOf(t, op)
-			s := startWithSocketCustody(t)
+			prepared := func() *testkit.Solo {
+				s := startWithSocketCustody(t)
+				if op == "DeleteAccountKeys" {
+					body = `{"accountId":"777788889999"}`
+					wantOK(t, s.Admin(t, testkit.Root, "CreateAccount", body))
+					wantOK(t, s.Local(t, uid, "CloseAccount", body))
+				}
+				return s
+			}
+			s := prepared()
 			before := s.Machine.Digest()
 			denied := s.Admin(t, atSocket(testkit.Other), op, body)
 			if denied.Refusal == nil || !strings.Contains(denied.Refusal.Message, "is not authorized") || s.Machine.Digest() != before {
@@ -72,7 +81,7 @@ func TestCustodyCallsAtTheSocket(t *testing.T) {
 			wantOK(t, signed)
 			wantSame(t, s.Record(t, signed)["userIdentity"].(obj)["accessKeyId"], testkit.AccessKey)
 
-			s = startWithSocketCustody(t)
+			s = prepared()
 			unsigned := s.Local(t, uid, op, body)
 			wantOK(t, unsigned)
 			record := s.Record(t, unsigned)

@@ -36,6 +36,7 @@ var bodies = []struct{ op, body string }{
 	{"CloseAccount", `{"accountId":"` + testkit.OtherAccount + `"}`},
 	{"PreviewAccountPurge", `{"accountId":"` + testkit.OtherAccount + `"}`},
 	{"PurgeAccount", `{"accountId":"` + testkit.OtherAccount + `"}`},
+	{"DeleteAccountKeys", `{"accountId":"` + testkit.OtherAccount + `"}`},
 	{"ResetRootCredential", `{"accountId":"` + testkit.OtherAccount + `"}`},
 	{"GetBackup", ``},
 	{"ConfirmBackup", `{"receipt":"1:1:1:cluster"}`},

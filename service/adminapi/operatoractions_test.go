@@ -122,7 +122,7 @@ func TestAccountsSeeWhatTheManualSays(t *testing.T) {
 		switch op.Name {
 		case "CreateAccount":
 			body, named = `{"accountId":"000000000042"}`, "000000000042"
-		case "PreviewAccountPurge", "PurgeAccount":
+		case "PreviewAccountPurge", "PurgeAccount", "DeleteAccountKeys":
 			wantOK(t, s.Admin(t, testkit.Root, "CloseAccount", body))
 		case "ResetKeyPolicy":
 			body = keyBody(lockedKey(t, s, testkit.Other))

@@ -227,6 +227,29 @@ func TestHSMCreatesNoKeyBeyondTheQuota(t *testing.T) {
 	}
 }
 
+func TestHSMKeyOfAClosedAccountIsDestroyed(t *testing.T) {
+	t.Parallel()
+	s, token := testkit.Start(t), new(memoryToken)
+	s.Modules = map[string]kmsapi.Module{theirCluster: {Account: testkit.OtherAccount, Password: storePassword, Token: token}}
+	s.Service = s.NewService()
+	store := s.MustAs(t, testkit.Other, "CreateCustomKeyStore", storeIn(theirCluster))
+	s.MustAs(t, testkit.Other, "ConnectCustomKeyStore", store)
+	id := s.MustAs(t, testkit.Other, "CreateKey", with(store, obj{"Origin": "AWS_CLOUDHSM"}))["KeyMetadata"].(obj)["KeyId"].(string)
+	s.Apply(t, fsm.CloseAccount{ID: testkit.OtherAccount})
+	if a := s.Admin(t, testkit.Root, "DeleteAccountKeys", `{"accountId":"`+testkit.OtherAccount+`"}`); a.Refusal != nil || !token.has(id) {
+		t.Fatalf("got %v; the HSM has the key: %t", a.Refusal, token.has(id))
+	}
+	s.Advance(31 * 24 * time.Hour)
+	ctx, cancel := context.WithCancel(t.Context())
+	var led sync.WaitGroup
+	defer led.Wait()
+	defer cancel()
+	led.Go(func() { s.Service.Lead(ctx, 0) })
+	if !testkit.Eventually(func() bool { return !token.has(id) }) {
+		t.Error("the HSM still has the key")
+	}
+}
+
 // The HSM key is destroyed only after the deletion was applied, and only in a connected store.
 func TestHSMKeyDeletion(t *testing.T) {
 	t.Parallel()

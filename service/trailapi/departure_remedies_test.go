@@ -15,7 +15,8 @@ var withoutRemedy = map[string]string{
 	"It only ends access, and whatever gives it back is listed.": `kms:DisableKey kms:DeleteImportedKeyMaterial kms:RetireGrant kms:RevokeGrant
 		kms:DisconnectCustomKeyStore kms:DeleteCustomKeyStore iam:DeleteAccessKey iam:DeleteOpenIDConnectProvider iam:DeleteSAMLProvider
 		iam:RemoveClientIDFromOpenIDConnectProvider iam:DisableOutboundWebIdentityFederation secretsmanager:RemoveRegionsFromReplication
-		kmsd:BlockSubject kmsd:RevokeSessions kmsd:RevokeJoinToken kmsd:RevokeKMIPClient kmsd:DeleteKeyStore kmsd:CloseAccount kmsd:PurgeAccount`,
+		kmsd:BlockSubject kmsd:RevokeSessions kmsd:RevokeJoinToken kmsd:RevokeKMIPClient kmsd:DeleteKeyStore kmsd:CloseAccount kmsd:PurgeAccount
+		kmsd:DeleteAccountKeys`,
 	"It decides only when key material is replaced, and reveals none. Imported material is listed.": `kms:EnableKeyRotation
 		kms:DisableKeyRotation kms:RotateKeyOnDemand kmsd:RotateManagedKeys kmsd:RotateRootKey`,
 	"No decision on access depends on what it changes.": `kms:UpdateKeyDescription iam:UpdateRoleDescription iam:CreateAccountAlias

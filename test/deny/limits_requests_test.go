@@ -128,6 +128,7 @@ var adminRequests = map[string]any{
 	"RotateAuthority":                      admin.RotateAuthorityRequest{},
 	"RotateKMIPAuthority":                  admin.RotateKMIPAuthorityRequest{},
 	"RotateKeyStore":                       admin.RotateKeyStoreRequest{},
+	"DeleteAccountKeys":                    admin.DeleteAccountKeysRequest{},
 	"RotateManagedKeys":                    admin.RotateManagedKeysRequest{},
 	"SearchEvents":                         admin.SearchEventsRequest{},
 	"FindPerson":                           admin.FindPersonRequest{},

@@ -31,6 +31,7 @@ func emptyRequests() []decoder {
 		new(admin.MoveValuesRequest),
 		new(admin.PreviewTimeRepairRequest),
 		new(admin.PurgeAccountRequest),
+		new(admin.DeleteAccountKeysRequest),
 		new(admin.RepairTimeRequest),
 		new(admin.ResetKeyPolicyRequest),
 		new(admin.RestoreValueRequest),

@@ -89,11 +89,14 @@ func (r *repeat) boundPolicy(hash [32]byte) string {
 	return stored
 }
 
+// The limits of a waiting period, in days.
+const shortestWindow, longestWindow = 7, 30
+
 // window returns the waiting period, in days, that comes closest to a deletion date of the source.
 func (r *repeat) window(date int64) string {
-	const day, shortest, longest = 24 * 60 * 60 * 1000, 7, 30
+	const day = 24 * 60 * 60 * 1000
 	days := (date - r.live.Time() + day/2) / day
-	return strconv.FormatInt(min(max(days, shortest), longest), 10)
+	return strconv.FormatInt(min(max(days, shortestWindow), longestWindow), 10)
 }
 
 const (

@@ -82,6 +82,10 @@ func TestRevocationsHaveCommands(t *testing.T) {
 			[]string{"kmsd key delete arn:aws:kms:eu-west-1:" + account + ":key/k --days 10"},
 		},
 		{
+			&fsm.Key{Account: account, Manager: awstypes.ManagerAWS, State: awstypes.Enabled}, &fsm.Key{State: awstypes.PendingDeletion},
+			[]string{"kmsd account purge --delete-keys " + account},
+		},
+		{
 			&fsm.XKSProxyStore{Name: "s"}, &fsm.XKSProxyStore{Name: "s", Keys: []string{"k1", "k2"}, Regions: []string{"eu-west-1"}},
 			[]string{"kmsd xks set s --key k1 --key k2 --principal '*' --via '*' --region eu-west-1 --rate 0"},
 		},

@@ -20,14 +20,22 @@ func (r *repeat) keyPolicy(there *fsm.Key) {
 	r.revoke("policy "+changedThere, "aws kms put-key-policy", "--key-id", there.ID, "--policy", r.boundPolicy(there.PolicyHash))
 }
 
+// onlyPurgeDeletes reports whether a key's own account cannot schedule its deletion.
+func (r *repeat) onlyPurgeDeletes(k *fsm.Key) bool {
+	account, exists := r.live.View().Account(k.Account)
+	return k.Manager == awstypes.ManagerAWS || (exists && account.Status == fsm.StatusClosed)
+}
+
 func (r *repeat) key(here, there *fsm.Key) {
 	if !r.samePolicy(here.PolicyHash, there.PolicyHash) && here.Manager == awstypes.ManagerCustomer {
 		r.keyPolicy(there)
 	}
 	switch {
+	case isPendingDeletion(there) && !isPendingDeletion(here) && r.onlyPurgeDeletes(here):
+		r.revoke("scheduled for deletion there", "kmsd account purge --delete-keys", "", here.Account)
 	case isPendingDeletion(there) && !isPendingDeletion(here):
 		window := r.window(there.DeletionDate)
-		if there.PendingWindow != 0 { // a primary key waits for its replicas
+		if there.PendingWindow >= shortestWindow { // a primary key waits for its replicas
 			window = fmt.Sprint(there.PendingWindow)
 		}
 		r.revoke("scheduled for deletion there", "kmsd key delete", "", here.ARN(), "--days", window)

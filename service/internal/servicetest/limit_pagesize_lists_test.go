@@ -136,6 +136,7 @@ var otherLists = map[string]string{
 	"kmsd ListBlockedSubjects":         "100 bounded items, which TestBlockPages in service/adminapi/signon tests",
 	"kmsd ListKMIPObjects":             "a PageLimit in service/kmipapi, where it is tested",
 	"kmsd ListJoinTokens":              "TestOldClientsMissNothing",
+	"kmsd DeleteAccountKeys":           "only a date",
 	"kmsd RotateManagedKeys":           "only a count",
 	"kmsd MoveValues":                  "the page size of service/internal/valuemove, where it is tested",
 	"kmsd ReplayKeyPolicy":             "a PageLimit, which TestReplayPages in service/adminapi tests",

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"time"
 
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -42,20 +43,33 @@ func (c *Client) CloseAccount(ctx context.Context, accountID string) error {
 	return c.do(ctx, call{method: http.MethodDelete, path: "/v1/accounts/", segment: accountID, mayBeLocal: true, changes: true}, nil)
 }
 
-// PreviewAccountPurge counts the values of a closed account.
+// PreviewAccountPurge counts the values and keys of a closed account.
 func (c *Client) PreviewAccountPurge(ctx context.Context, accountID string) (*admin.PreviewAccountPurgeResponse, error) {
 	out := new(admin.PreviewAccountPurgeResponse)
-	return out, c.do(ctx, call{method: http.MethodGet, path: "/v1/accounts/", segment: accountID, rest: "/values"}, out)
+	return out, c.do(ctx, call{method: http.MethodGet, path: "/v1/accounts/", segment: accountID, rest: "/values", mayBeLocal: true}, out)
 }
 
 // PurgeAccount deletes all values of a closed account, in as many calls as that takes.
 func (c *Client) PurgeAccount(ctx context.Context, accountID string) error {
-	step := call{method: http.MethodDelete, path: "/v1/accounts/", segment: accountID, rest: "/values", changes: true}
+	step := call{method: http.MethodDelete, path: "/v1/accounts/", segment: accountID, rest: "/values", mayBeLocal: true, changes: true}
 	for {
 		var out admin.PurgeAccountResponse
 		if err := c.do(ctx, step, &out); err != nil || out.Done {
 			return err
 		}
+	}
+}
+
+// DeleteAccountKeys schedules the deletion of all keys of a closed account, and returns the date of the last ones.
+func (c *Client) DeleteAccountKeys(ctx context.Context, accountID string) (time.Time, error) {
+	in := &admin.DeleteAccountKeysRequest{AccountID: accountID}
+	step := call{method: http.MethodPost, path: "/v1/account-key-deletions", body: in, mayBeLocal: true, changes: true}
+	for {
+		var out admin.DeleteAccountKeysResponse
+		if err := c.do(ctx, step, &out); err != nil || out.NextMarker == "" {
+			return out.DeletionDate, err
+		}
+		in.Marker = &out.NextMarker
 	}
 }
 

@@ -89,6 +89,9 @@ func (e *Error) NeedsSocket() bool {
 	return e.Code == awstypes.CodeAccessDenied && strings.HasSuffix(e.Message, admin.OnlyAtSocket)
 }
 
+// NeedsUpgrade reports whether the cluster's version is too old for the call.
+func (e *Error) NeedsUpgrade() bool { return kmsclient.IsUpgrading(e.Code, e.Message) }
+
 // Unwrap returns Err.
 func (e *Error) Unwrap() error { return e.Err }
 

@@ -41,6 +41,9 @@ func (r refusal) caused(err error) bool {
 // registered for the caller's account.
 func IsUnknownFunction(err error) bool { return unknownFunction.caused(err) }
 
+// IsUpgrading reports whether a response says that the cluster's version is too old for the call.
+func IsUpgrading(code, message string) bool { return upgrading.matches(code, message) }
+
 // IsLockout reports whether a key policy was refused because the caller could not change it afterward.
 func IsLockout(err error) bool { return lockout.caused(err) }
 

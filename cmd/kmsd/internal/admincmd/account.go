@@ -17,7 +17,7 @@ type Account struct {
 	Create    accountCreateCmd    `cmd:"" effect:"changes" help:"Create an account and print the credential of its root user. The credential is shown only once." example:"kmsd account create --account-id 210987654321"`
 	List      accountListCmd      `cmd:"" effect:"reads" help:"List the cluster's accounts, including closed ones." example:"kmsd account list --json"`
 	Close     accountCloseCmd     `cmd:"" effect:"destroys" help:"Close an account permanently. Its users and roles can no longer make calls, and its keys can no longer be used." example:"kmsd account close 210987654321"`
-	Purge     accountPurgeCmd     `cmd:"" effect:"destroys" help:"Delete a closed account's secrets, parameters and KMIP objects, to free their share of the cluster's byte quota." example:"kmsd account purge 210987654321"`
+	Purge     accountPurgeCmd     `cmd:"" effect:"destroys" help:"Delete a closed account's secrets, parameters and KMIP objects, to free their share of the cluster's byte quota. Its keys stay, unless you pass --delete-keys." example:"kmsd account purge 210987654321"`
 	ResetRoot accountResetRootCmd `cmd:"" effect:"destroys" help:"Create a new access key for an account's root user and revoke the old ones." example:"kmsd account reset-root 210987654321"`
 
 	RevokeSessions revokeSessionsCmd `cmd:"" effect:"destroys" help:"Revoke the temporary credentials and console sessions of all accounts. After a node was compromised, run it once kmsd rotate-root has finished." example:"kmsd account revoke-sessions --endpoint https://kms.example.com"`

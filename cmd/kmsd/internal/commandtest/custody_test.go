@@ -39,6 +39,7 @@ func TestCustodyCommandsMoveToANode(t *testing.T) {
 			{1, "backup recipients " + otherRecipient + " --keep-root --yes"},
 			{1, "account reset-root 210987654321 --yes"},
 			{1, "account close 210987654321 --yes"},
+			{1, "account purge 210987654321 --delete-keys --yes"},
 			{2, "leave n2 --force --yes"},
 			{0, "remove-peer n1 --force --yes"},
 			{0, "root-credential reset --yes"},

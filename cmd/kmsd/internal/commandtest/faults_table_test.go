@@ -298,6 +298,7 @@ var serverCommands = map[string][]commandRow{
 		{line: stepAccount},
 		{line: "account list"},
 		{line: "account close $ACCOUNT --yes", before: steps(stepAccount), result: keyIsRevoked},
+		{line: "account purge $ACCOUNT --delete-keys --yes", before: closeAccountWithSecret, result: shows("GET /v1/accounts/$ACCOUNT/values", `"keys":0`), partial: "purge is incomplete"},
 		{line: "account purge $ACCOUNT --yes", before: closeAccountWithSecret, result: shows("GET /v1/accounts/$ACCOUNT/values", `"secrets":0`), partial: "purge is incomplete"},
 		{line: "account reset-root $ACCOUNT --yes", before: steps(stepAccount), result: keyIsRevoked},
 		{line: "account revoke-sessions --yes", before: steps("sts:GetSessionToken"), result: keyIsRevoked},

@@ -36,6 +36,7 @@ var adminCalls = map[string][2]any{
 	"AgreeToRestoreKey":     {admin.AgreeToRestoreKeyRequest{}, admin.AgreeToRestoreKeyResponse{}},
 	"CloseAccount":          {admin.CloseAccountRequest{}, admin.CloseAccountResponse{}},
 	"PreviewAccountPurge":   {admin.PurgeAccountRequest{}, admin.PreviewAccountPurgeResponse{}},
+	"DeleteAccountKeys":     {admin.DeleteAccountKeysRequest{}, admin.DeleteAccountKeysResponse{}},
 	"PurgeAccount":          {admin.PurgeAccountRequest{}, admin.PurgeAccountResponse{}},
 	"GetSignOn":             {admin.GetSignOnRequest{}, admin.GetSignOnResponse{}},
 	"SetSignOn":             {admin.SetSignOnRequest{}, admin.ChangeSignOnResponse{}},
