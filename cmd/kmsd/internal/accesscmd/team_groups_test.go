@@ -34,20 +34,19 @@ func TestGroupsAreKeptOnlyForTheSameIssuerAndClaim(t *testing.T) {
 	for _, tt := range []struct {
 		old    signOn
 		groups string
-		noted  bool
 	}{
-		{signOn{}, "new", false},
-		{signOn{Issuer: testIssuer, Claim: "groups", Groups: old}, "new old", false},
-		{signOn{Issuer: testIssuer, Claim: "roles", Groups: old}, "new", true},
-		{signOn{Issuer: "https://other.test", Claim: "groups", Groups: old}, "new", true},
+		{signOn{}, "new"},
+		{signOn{Issuer: testIssuer, Claim: "groups", Groups: old}, "new old"},
+		{signOn{Issuer: testIssuer, Claim: "roles", Groups: old}, "new"},
+		{signOn{Issuer: "https://other.test", Claim: "groups", Groups: old}, "new"},
 	} {
 		s := newScriptedSession(t, nil)
 		got, err := flags.addGroups(t.Context(), s.session, tt.old)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if strings.Join(got.Groups, " ") != tt.groups || strings.Contains(s.notes.String(), "does not keep") != tt.noted {
-			t.Errorf("%+v: got %q and the notes %q", tt, got.Groups, &s.notes)
+		if strings.Join(got.Groups, " ") != tt.groups {
+			t.Errorf("%+v: got %q", tt, got.Groups)
 		}
 	}
 }

@@ -227,6 +227,10 @@ func (c *teamUpdate) newSignOn(ctx context.Context, a *identity) (*signOn, error
 	if err != nil {
 		return nil, err
 	}
+	if unnamed := without(old.Groups, next.Groups); len(unnamed) > 0 {
+		return nil, cli.Usagef("the issuer or its claim changes, so the team would lose its other groups. "+
+			"Nothing was changed. Also name these with --group or --remove-group: %s", cell(unnamed))
+	}
 	if c.RequireVerifiedEmail && !next.admitsByEmail() {
 		return nil, cli.Usagef("--require-verified-email is only for a team whose groups are addresses in the claim email")
 	}

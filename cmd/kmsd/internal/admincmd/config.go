@@ -1,6 +1,7 @@
 package admincmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -100,13 +101,15 @@ var ClusterSettings = []ClusterSetting{
 		Name: "xks.routes", Value: "none or a file", Default: "none",
 		Help: "The addresses and trusted CAs of external key store proxies, as a YAML file on the host where you run the command (see docs/use/custom-key-stores.md). The file replaces all routes. A proxy without a route must have a public address.",
 		Set:  setRoutes,
-		get:  routeNames,
+		get:  func(s *admin.Settings) string { return cmp.Or(strings.Join(routeNames(s.Routes), ","), noRoutes) },
 	},
 	{
 		Name: "rotation.functions", Value: "none or a file", Default: "none",
 		Help: "The HTTPS endpoints that rotate secrets, and the accounts that may use each, as a YAML file on the host where you run the command (see docs/use/secret-rotation.md). The file replaces all functions.",
 		Set:  setFunctions,
-		get:  functionARNs,
+		get: func(s *admin.Settings) string {
+			return cmp.Or(strings.Join(functionARNs(s.RotationFunctions), ","), noFunctions)
+		},
 	},
 	{
 		Name: "throttle", Value: "off, aws or a file", Default: "off",
@@ -209,6 +212,7 @@ func printSettings(std *cli.Streams, format *cli.Format, s *admin.Settings) erro
 // ConfigSet is "kmsd config set".
 type ConfigSet struct {
 	target.Admin
+	cli.Confirmation
 	Settings []string `arg:"" name:"setting" placeholder:"NAME=VALUE" help:"${settingsHelp}"`
 }
 
@@ -232,6 +236,10 @@ func (c *ConfigSet) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	client, err := c.Client(std)
 	if err != nil {
+		return err
+	}
+	omitted := func() (omissions, error) { return omittedSettings(ctx, client, in) }
+	if err := confirmOmissions(std, &c.Confirmation, omitted); err != nil {
 		return err
 	}
 	s, err := client.SetConfig(ctx, in)

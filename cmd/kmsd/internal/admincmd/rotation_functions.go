@@ -1,7 +1,6 @@
 package admincmd
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -95,10 +94,9 @@ func readFunctionKey(path string) (string, error) {
 	return strings.TrimSpace(text), err
 }
 
-func functionARNs(s *admin.Settings) string {
-	var arns []string
-	for _, f := range s.RotationFunctions {
+func functionARNs(functions []admin.RotationFunction) (arns []string) {
+	for _, f := range functions {
 		arns = append(arns, f.ARN)
 	}
-	return cmp.Or(strings.Join(arns, ","), noFunctions)
+	return arns
 }

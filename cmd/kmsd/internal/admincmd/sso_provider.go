@@ -80,14 +80,24 @@ func (c *signOnChange) obsoleteClients(next *admin.SignOn) []string {
 // confirm asks before a change that takes access away.
 func (c *signOnChange) confirm(confirmation *cli.Confirmation, next *admin.SignOn) error {
 	clients := c.obsoleteClients(next)
+	omitted := omittedSignOn(c.before.Stored, next)
 	if len(clients) == 0 {
-		return nil
+		return confirmOmissions(c.std, confirmation, func() (omissions, error) { return omitted, nil })
 	}
 	question := "No role will accept tokens of " + strconv.Quote(c.before.Stored.Issuer) + " for the client " + strconv.Quote(strings.Join(clients, ", ")) + " any more."
 	if next != nil {
 		question += " Teams must then name their groups again."
 	}
-	return confirmation.Ask(c.std, question)
+	return confirmation.Ask(c.std, strings.TrimSpace(question+"\n"+omitted.question()))
+}
+
+// omittedSignOn returns the stored scopes and origins that the next settings of the same issuer lack. Either may be nil.
+func omittedSignOn(stored, next *admin.SignOn) (omitted omissions) {
+	if stored != nil && next != nil && stored.Issuer == next.Issuer {
+		omitted.add("the scope", notIn(next.Scopes, stored.Scopes))
+		omitted.add("the origin", notIn(next.Origins, stored.Origins))
+	}
+	return omitted
 }
 
 // retireClients makes the previous provider refuse the tokens of obsolete clients. The provider stays, because

@@ -19,7 +19,7 @@ import (
 type XKS struct {
 	Create xksCreateCmd `cmd:"" effect:"changes" help:"Create a key store through which AWS KMS can use keys of the calling account. Prints the URI path prefix and the credential for AWS KMS; the secret is shown only once." example:"kmsd xks create archive --key arn:aws:kms:eu-west-1:123456789012:key/1234abcd-12ab-34cd-56ef-1234567890ab"`
 	List   xksListCmd   `cmd:"" effect:"reads" help:"List the account's key stores and when each credential was last used. Secrets are not shown." example:"kmsd xks list"`
-	Set    xksSetCmd    `cmd:"" effect:"changes" help:"Change which keys AWS KMS may use through a key store, and for whom. Omitted flags keep their current values." example:"kmsd xks set archive --region eu-west-1 --rate 1800"`
+	Set    xksSetCmd    `cmd:"" effect:"changes" help:"Change which keys AWS KMS may use through a key store, and for whom. Omitted flags keep their current values. A flag replaces its whole list, so the command asks if it leaves out an entry." example:"kmsd xks set archive --region eu-west-1 --rate 1800"`
 	Rotate xksRotateCmd `cmd:"" effect:"changes" help:"Rotate a key store's credential in two steps. Run it once to create the new credential, and again with --finish after updating AWS KMS; both credentials are valid in between." example:"kmsd xks rotate archive"`
 	Delete xksDeleteCmd `cmd:"" effect:"destroys" help:"Delete a key store, so that AWS KMS can no longer use its keys. The keys themselves are kept." example:"kmsd xks delete archive"`
 }
@@ -161,6 +161,7 @@ func rulesOf(s *admin.KeyStore) (out []string) {
 // xksSetCmd is "kmsd xks set".
 type xksSetCmd struct {
 	target.Admin
+	cli.Confirmation
 	keyStoreName
 	keyStoreRules
 }
@@ -177,6 +178,9 @@ func (c *xksSetCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	if err := c.ResolveKeys(ctx, std, c.keys()...); err != nil {
+		return err
+	}
+	if err := confirmOmissions(std, &c.Confirmation, func() (omissions, error) { return c.omitted(ctx, client) }); err != nil {
 		return err
 	}
 	if err := client.SetKeyStore(ctx, (*admin.SetKeyStoreRequest)(c.request(c.Name))); err != nil {

@@ -1,7 +1,6 @@
 package admincmd
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -80,10 +79,9 @@ func readRouteRoots(path string) (string, error) {
 	return string(textfile.PEM(data)), err
 }
 
-func routeNames(s *admin.Settings) string {
-	var names []string
-	for _, r := range s.Routes {
+func routeNames(routes []admin.Route) (names []string) {
+	for _, r := range routes {
 		names = append(names, r.Name)
 	}
-	return cmp.Or(strings.Join(names, ","), noRoutes)
+	return names
 }

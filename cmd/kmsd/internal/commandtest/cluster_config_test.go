@@ -80,7 +80,7 @@ func TestClusterConfig(t *testing.T) {
 		file := testtext.WriteFile(t, "# Requests per second.\nCreateAlias: 2\n\"GenerateDataKeyPair.RSA_4096\": 0.1\nsymmetric: 1000.0\n")
 		custom := regexp.MustCompile(` +`).ReplaceAllString(table("7", "60", "custom"), " +") // the rates widen the first column
 		custom += regexp.QuoteMeta("  CreateAlias                   2\n  GenerateDataKeyPair.RSA_4096  0.1\n  symmetric                     1000\n")
-		n.want(cli.ExitOK, custom, "", "config", "set", "throttle="+file)
+		n.want(cli.ExitOK, custom, "", "config", "set", "throttle="+file, "--yes")
 		n.throttledAt(2)
 		n.want(cli.ExitOK, custom, "", "config", "get")
 		set := n.configJSON("config", "set", "quota.keys-per-region=100000")
@@ -96,7 +96,7 @@ func TestClusterConfig(t *testing.T) {
 		if got := n.configJSON("config", "set", "throttle="+testtext.WriteFile(t, string(text))).Rates; fmt.Sprint(got) != fmt.Sprint(rates) {
 			t.Errorf("got %v, want %v", got, rates)
 		}
-		n.want(cli.ExitRefused, "", `kmsd: ValidationException: There is no request quota "CreateKeys"\.\n`, "config", "set", "throttle="+testtext.WriteFile(t, "CreateKeys: 5\n"))
+		n.want(cli.ExitRefused, "", `kmsd: ValidationException: There is no request quota "CreateKeys"\.\n`, "config", "set", "throttle="+testtext.WriteFile(t, "CreateKeys: 5\n"), "--yes")
 		n.want(cli.ExitOK, table("100000", "60", "off"), "", "config", "set", "throttle=off")
 		if got := n.configJSON("config", "set", "regions=us-east-1,eu-west-1").Regions; !slices.Equal(got, []string{"eu-west-1", "us-east-1"}) {
 			t.Errorf("the Regions are %v", got)

@@ -262,7 +262,7 @@ var serverCommands = map[string][]commandRow{
 	"protocols": {
 		{line: stepXKS, before: steps(askShop)},
 		{line: "xks list"},
-		{line: "xks set $N --key shop", before: steps(stepKey, stepXKS), result: lacks("GET /v1/key-stores", "$KEY")},
+		{line: "xks set $N --key shop --yes", before: steps(stepKey, stepXKS), result: lacks("GET /v1/key-stores", "$KEY")},
 		{line: "xks rotate $N --finish --yes", before: beginStoreRotation, result: changes("GET /v1/key-stores", "accessKeyId")},
 		{line: "xks delete $N --yes", before: steps(askShop, stepXKS), result: lacks("GET /v1/key-stores", "$N")},
 		{line: stepKMIP, result: kmipClientIsIn("client"), partial: "was deleted again|" + saysRepeat},

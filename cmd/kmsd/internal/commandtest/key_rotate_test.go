@@ -73,7 +73,7 @@ func TestImportsInARowWaitForTheQuota(t *testing.T) {
 
 		rates := filepath.Join(t.TempDir(), "rates.yaml")
 		mustWork(t, os.WriteFile(rates, []byte("GetParametersForImport: 0.01\n"), 0o600))
-		s.line(0, "", setThrottle+rates)
+		s.line(0, "", setThrottle+rates+" --yes")
 		s.line(0, numberedMaterial(3), "key import first -")
 		s.line(1, numberedMaterial(4), "key import second -", "ThrottlingException", "run the same command again")
 	})

@@ -283,7 +283,13 @@ func (s *loginSite) useProvider(row fakeissuer.Provider) {
 	s.t.Helper()
 	s.provider.behave(providerQuirks{habits: row})
 	s.administer("sso setup --yes --issuer " + s.provider.url + " --client " + row.Client + " --cli-client " + row.CLIClient + " --groups-claim " + row.GroupsClaim)
-	s.wantPrinted(s.server.run("team", "update", "shop", "--group", row.Group), cli.ExitOK, "")
+	var team struct{ Groups []string }
+	decodeResult(s.t, s.server.run("team", "show", "shop", "--json"), &team)
+	update := []string{"team", "update", "shop", "--group", row.Group}
+	for _, former := range team.Groups {
+		update = append(update, "--remove-group", former)
+	}
+	s.wantPrinted(s.server.run(update...), cli.ExitOK, "")
 }
 
 // login signs in with both CAs and --yes.

@@ -119,7 +119,7 @@ func TestProfileKeepsItsTeamAtAnotherProviderOrCluster(t *testing.T) {
 		s.login(cli.ExitOK, "team-shop/", "--team shop")
 
 		s.administer("sso setup --yes --client kmsd --issuer " + s.other.url)
-		s.administer("team update bank --group shop")
+		s.administer("team update bank --group shop --remove-group bank")
 		s.wantUnchanged(func() {
 			got := s.runWithBrowser("yes\n", "login --sso "+s.url+" --issuer-ca "+s.other.caFile)
 			s.wantPrinted(got, cli.ExitUsage, staysInShop+"--team with one of bank\n")

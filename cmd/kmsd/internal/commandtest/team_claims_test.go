@@ -40,7 +40,7 @@ func TestTeamAdmitsOnlyVerifiedAddresses(t *testing.T) {
 		s.kmsd(0, "team create shop --key shop")
 		for _, claim := range []string{"email", "EMAIL"} {
 			s.setUpClaim(claim, losesSignIn)
-			s.wantAbsent(s.kmsd(0, "team update shop --group "+bossAddress, losesSignIn), unverifiedEmail)
+			s.wantAbsent(s.kmsd(0, "team update shop --remove-group ada@example.com --group "+bossAddress, losesSignIn), unverifiedEmail)
 			s.wantAbsent(s.kmsd(0, "team update shop --group ada@example.com"), "Warning")
 			for _, verified := range []any{true, "true"} {
 				s.wantWorking(true, s.signIn("boss", map[string]any{"email": bossAddress, "email_verified": verified}))

@@ -99,12 +99,12 @@ func TestRequiredClaimSurvivesOtherChanges(t *testing.T) {
 		const elsewhere = " --audience kmsd --issuer " + secondIssuer
 		s.kmsd(0, "team update shop --group dev"+elsewhere)
 		wantRequired("iss", secondIssuer)
-		s.kmsd(0, "team update shop --group "+bossAddress+" --groups-claim email"+elsewhere)
+		s.kmsd(0, "team update shop --remove-group dev --group "+bossAddress+" --groups-claim email"+elsewhere)
 		s.kmsd(0, "team update shop --require-verified-email")
 		wantRequired("iss", secondIssuer, "email", bossAddress, "email_verified", true)
 
 		// The groups and the requirement share a claim, and both apply.
-		s.kmsd(0, "team update shop --group hwk --groups-claim amr"+elsewhere)
+		s.kmsd(0, "team update shop --remove-group "+bossAddress+" --group hwk --groups-claim amr"+elsewhere)
 		s.wantWorking(false, s.signInWith("iss", secondIssuer, "amr", "hwk"), s.signInWith("iss", secondIssuer, "amr", "mfa"))
 		s.wantWorking(true, s.signInWith("iss", secondIssuer, "amr", []string{"hwk", "mfa"}))
 
