@@ -29,7 +29,7 @@ func (k *keeper) repairs() {
 	old, next := k.newKey(obj{"Description": "moved from"}), k.newKey(obj{"Description": "moved to"})
 	k.call("secretsmanager", here, "CreateSecret", obj{"Name": "kept/moved", "SecretString": "moved", "KmsKeyId": old, "ClientRequestToken": requestToken()})
 	k.call("ssm", here, "PutParameter", obj{"Name": "/kept/moved", "Type": "SecureString", "Value": "moved", "KeyId": old})
-	k.remote("key", "move-values", old, "--to", next, "--region", here)
+	k.remote("key", "move-values", old, "--to", next, "--region", here, "--yes")
 	k.do("DisableKey", obj{"KeyId": old})
 
 	secret := k.newSecret(obj{"Name": "kept/restored", "SecretString": "restored"})

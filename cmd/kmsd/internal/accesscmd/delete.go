@@ -59,7 +59,7 @@ func (c *deleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if t := a.trust(); t != nil {
 		a.session.note("The OIDC provider %s stays registered, because other roles may use it.", t.Issuer)
 	}
-	return nil
+	return a.checkSurvivingSessions(ctx)
 }
 
 // delete deletes an application's access keys, policy and user or role. The user or role goes last, so that a repeated

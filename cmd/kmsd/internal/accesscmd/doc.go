@@ -19,5 +19,5 @@ type App struct {
 	Update updateCmd `cmd:"" effect:"changes" help:"Add or remove rights of an application. It can also hand it to a team, or change which pod or CI job may assume its role." example:"kmsd app update shop --parameter-path /shop --remove-secret shop/env"`
 	Rotate rotateCmd `cmd:"" effect:"changes" help:"Print a new access key for an application. The old one works until you run this again with --finish." example:"kmsd app rotate shop"`
 	Revoke revokeCmd `cmd:"" effect:"destroys" help:"End a leak. It deletes all of an application's access keys, or blocks a role's subject, and lists what to replace. The exit code is 1 if the audit log shows role sessions, access keys or grants that outlive the credential. A team's members cannot search that log." example:"kmsd app revoke shop --env-file shop-app.env"`
-	Delete deleteCmd `cmd:"" effect:"destroys" help:"Delete an application and its credentials. Its keys, secrets and parameters stay." example:"kmsd app delete shop"`
+	Delete deleteCmd `cmd:"" effect:"destroys" help:"Delete an application and its credentials. Its keys, secrets and parameters stay. The exit code is 1 if the audit log shows role sessions that outlive it." example:"kmsd app delete shop"`
 }

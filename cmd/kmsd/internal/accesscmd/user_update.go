@@ -1,7 +1,10 @@
 package accesscmd
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -13,7 +16,7 @@ type userUpdate struct {
 	Name string `arg:"" help:"The user."`
 	MemberFlags
 	RemoveTeam    []string `sep:"none" placeholder:"NAME" help:"A team that the user leaves."`
-	RemoveAdmin   bool     `xor:"admin" help:"Undo --admin."`
+	RemoveAdmin   bool     `xor:"admin" help:"Undo --admin. The exit code is 1 if the user stays an administrator by other means, except through a team that --team names."`
 	RemoveAuditor bool     `xor:"auditor" help:"Undo --auditor."`
 	DryRun        bool     `help:"Print the policies that the user would have, and change nothing."`
 	cli.Format
@@ -67,10 +70,8 @@ func (c *userUpdate) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	a.session.noteSurvivingAccess(without(held, next))
 	a.session.warnOfKnownKeys(ctx, formerMembers, teamsNamed(c.RemoveTeam))
-	if c.RemoveAdmin || c.Auditor {
-		a.warnIfStillAdministrator(ctx, next)
-	}
-	return a.session.withProgress(a.showUser(ctx, c.JSON))
+	remaining := c.checkAdministration(ctx, a, next, added)
+	return cmp.Or(a.session.withProgress(a.showUser(ctx, c.JSON)), remaining)
 }
 
 // changeRights removes and adds a user's groups and policies, in that order, so that a failure leaves no right that
@@ -88,11 +89,47 @@ func (a *identity) changeRights(ctx context.Context, removed, added []string) er
 	return a.give(ctx, added)
 }
 
-// warnIfStillAdministrator names the groups and managed policies through which the user is still an administrator.
-func (a *identity) warnIfStillAdministrator(ctx context.Context, additions []string) {
-	for _, arn := range additions {
-		if !strings.HasPrefix(arn, inlinePolicy) && a.session.routeToEveryRight(ctx, a.name(), arn) != "" {
-			a.session.note("Warning: %s is still an administrator through %s. For a team, pass --remove-team.", a.name(), arn)
+// checkAdministration warns of the rights through which the user is still an administrator. After --remove-admin,
+// it fails unless the command has named them all.
+func (c *userUpdate) checkAdministration(ctx context.Context, a *identity, held, named []string) (err error) {
+	if !c.RemoveAdmin && !c.Auditor {
+		return nil
+	}
+	for _, right := range held {
+		route, failed := a.escalationThrough(ctx, right)
+		if failed != nil {
+			a.session.note("Warning: could not check whether %s leads to every right: %s", path.Base(right), firstLine(failed))
+		} else if route != "" {
+			a.session.note("Warning: %s is still an administrator through %s. For a team, pass --remove-team.", a.name(), right)
+		}
+		mayRemain := failed != nil || route != ""
+		if mayRemain && c.RemoveAdmin && !slices.Contains(named, right) {
+			err = fmt.Errorf("--admin is removed, but %s may still be an administrator: see the warnings. To accept a team, name it with --team", a.name())
 		}
 	}
+	return err
+}
+
+// escalationThrough returns the action or policy through which a user's group or policy leads to every right, or "".
+func (a *identity) escalationThrough(ctx context.Context, right string) (string, error) {
+	if name, isInline := strings.CutPrefix(right, inlinePolicy); isInline {
+		return a.escalationInOwnPolicy(ctx, name)
+	}
+	route, err := a.session.findRouteToEveryRight(ctx, a.name(), right)
+	if route != "" || err != nil || !isGroup(right) {
+		return route, err
+	}
+	return a.session.inlineEscalation(ctx, a.name(), group, right)
+}
+
+func (a *identity) escalationInOwnPolicy(ctx context.Context, name string) (string, error) {
+	var out struct{ PolicyDocument string }
+	if err := a.callWithName(ctx, "iam:GetUserPolicy", input{"PolicyName": name}, &out); err != nil {
+		return "", err
+	}
+	text := unescape(out.PolicyDocument)
+	if a.isPersonPolicy(text) { // it lets people replace only their own access key
+		return "", nil
+	}
+	return a.session.escalationIn(ctx, a.name(), text)
 }

@@ -115,7 +115,7 @@ func TestCompareListsMovedValues(t *testing.T) {
 			n.call("ssm PutParameter", `{"Name":"p","Type":"SecureString","Value":"value","KeyId":%q,"Overwrite":true}`, old)
 		}
 		revert := n.image()
-		n.succeed("key", "move-values", old, "--to", next)
+		n.succeed("key", "move-values", old, "--to", next, "--yes")
 		file := n.backup("moved")
 		revert()
 
@@ -123,7 +123,7 @@ func TestCompareListsMovedValues(t *testing.T) {
 		if strings.Count(out, "kmsd key move-values "+old+" --to "+next+" --endpoint ") != 1 {
 			t.Errorf("want the move once:\n%s", out)
 		}
-		n.succeed("key", "move-values", old, "--to", next)
+		n.succeed("key", "move-values", old, "--to", next, "--yes")
 		n.succeed(n.withKeys("backup", "compare", file)...)
 	})
 }

@@ -150,7 +150,7 @@ var serverCommands = map[string][]commandRow{
 		// A real program would replace the test's process.
 		{line: "run --env A=secret:$N -- $DIR/text", before: steps(stepSecret), success: "exec format error"},
 		{
-			line: "key move-values $N --to shop", before: steps(stepKey, stepSecret+" --key $N", stepParameter+" --key $N"),
+			line: "key move-values $N --to shop --yes", before: steps(stepKey, stepSecret+" --key $N", stepParameter+" --key $N"),
 			result: valuesAreMoved, partial: "stopped after moving",
 		},
 		{line: "key rotate-managed", before: steps("kms:DescribeKey KeyId=alias/aws/ssm"), result: changes("kms:DescribeKey KeyId=$KEY", `MaterialId":"\w+`)},

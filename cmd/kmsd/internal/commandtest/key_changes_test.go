@@ -28,10 +28,10 @@ var keyChanges = []struct {
 	{line: "key delete shop --yes", fail: everyHolder, named: everyHolder},
 	{line: "key alias next shop --move --yes", fail: tiedToOldKey, named: tiedToOldKey},
 	{line: "key alias closed shop --move --yes", fail: everyHolder, named: everyHolder},
-	{line: "key move-values shop --to next", fail: "pathreader pathwriter reader relayed writer", named: "pathreader pathwriter reader relayed writer"},
-	{line: "key move-values shop --to closed", fail: "pathreader pathwriter reader relayed secretapp writer", named: "pathreader pathwriter reader relayed secretapp writer"},
+	{line: "key move-values shop --to next --yes", fail: "pathreader pathwriter reader relayed writer", named: "pathreader pathwriter reader relayed writer"},
+	{line: "key move-values shop --to closed --yes", fail: "pathreader pathwriter reader relayed secretapp writer", named: "pathreader pathwriter reader relayed secretapp writer"},
 	{
-		line: "key update old --remove-alias shop", fail: "byalias direct grantee pathwriter shared tenant writer", named: "byalias",
+		line: "key update old --remove-alias shop --yes", fail: "byalias direct grantee pathwriter shared tenant writer", named: "byalias",
 		caveats: map[string]string{
 			"encrypt by alias": "Whatever uses alias/shop stops working", "decrypt by alias": "Whatever uses alias/shop stops working",
 			"write secret": `Store the name +secret db\n`, "write parameter": ` parameter /shop/token\n`,
@@ -88,7 +88,9 @@ func TestRepairOfValuesThatStoreARemovedAlias(t *testing.T) {
 		if got := s.line(0, "", "key update store --remove-alias unused"); got.err != "" {
 			t.Errorf("got the warning %q for an alias that nothing stores", got.err)
 		}
-		got := s.line(0, "", "key update store --remove-alias shop", `Store the name +secret db\n +parameter /token\n +they stay`)
+		s.line(2, "", "key update store --remove-alias shop --description lost", `Store the name +secret db\n`, "pass --yes")
+		s.wantAbsent(s.line(0, "", "key show shop"), "lost")
+		got := s.line(0, "", "key update store --remove-alias shop --yes", `Store the name +secret db\n +parameter /token\n +they stay`)
 		for kind, name := range map[string]string{"secret": "db", "parameter": "/token"} {
 			s.line(3, "new", kind+" put "+name)
 			repair := regexp.MustCompile(`kmsd (` + kind + ` get .*) \| kmsd (.*)`).FindStringSubmatch(strings.ReplaceAll(got.err, "NAME", name))
@@ -99,7 +101,8 @@ func TestRepairOfValuesThatStoreARemovedAlias(t *testing.T) {
 			s.line(0, "", kind+" get "+name, "^new\n$")
 		}
 		s.asUserDenied(`["ssm:*"]`, func() {
-			s.line(0, "", "key update store --remove-alias store", `Not checked +the rest of the values that store the name \(no permission\)`)
+			s.line(2, "", "key update store --remove-alias store")
+			s.line(0, "", "key update store --remove-alias store --yes", `Not checked +the rest of the values that store the name \(no permission\)`)
 		})
 	})
 }
@@ -109,7 +112,7 @@ func TestRemovingAnAliasNamesThoseWhoMustCallByIt(t *testing.T) {
 		s.do("iam:CreateUser", appInput{"UserName": "ana"}, nil)
 		policy := policyOf(allowStatement("kms:Encrypt", "*", "StringEquals", "kms:RequestAlias", "alias/shop"))
 		s.do("iam:PutUserPolicy", appInput{"UserName": "ana", "PolicyName": "p", "PolicyDocument": policy}, nil)
-		s.line(0, "", "key update shop --remove-alias shop", `May lose access +\S+/ana `, `Check first +their conditions`)
+		s.line(0, "", "key update shop --remove-alias shop --yes", `May lose access +\S+/ana `, `Check first +their conditions`)
 	})
 }
 
@@ -126,7 +129,7 @@ func TestRepairKeepsASecretsTypeAndVersions(t *testing.T) {
 			}
 		}
 		s.all(0, "key alias shop store", "key create next")
-		s.line(0, "", "key update "+s.key+" --remove-alias shop", `\| kmsd secret put NAME --key alias/store --region `+testRegion)
+		s.line(0, "", "key update "+s.key+" --remove-alias shop --yes", `\| kmsd secret put NAME --key alias/store --region `+testRegion)
 		s.line(0, "text", "secret put pem --key store", "keeps version bbb")
 		wantBinary()
 		s.line(0, "", "secret get pem --version AWSPREVIOUS", "^v$")
@@ -150,8 +153,9 @@ func TestMoveValuesChecksTwentyValues(t *testing.T) {
 		s.all(0, "app create first --secret s00", "app create last --secret s22")
 		s.wantAbsent(s.line(0, "", "key show next", `/first \(through secrets\)`, "the readers of 3 more values were not checked"), "/last")
 		s.do("kms:PutKeyPolicy", appInput{"KeyId": s.key, "Policy": s.policyOnlyForRoot()}, nil)
-		s.line(0, "", "key move-values next --to shop"+move, `Loses access +\S+/first .*\n +may be incomplete: .* 3 more values`, `May lose access +\S+/last `)
-		s.line(0, "", "key move-values shop --to next --data "+s.data, `Not checked +who loses access .*--endpoint`, "Left: 0")
+		s.line(2, "", "key move-values next --to shop"+move, `Loses access +\S+/first `, "pass --yes")
+		s.line(0, "", "key move-values next --to shop --yes"+move, "Moved: 46", `Loses access +\S+/first .*\n +may be incomplete: .* 3 more values`, `May lose access +\S+/last `)
+		s.line(0, "", "key move-values shop --to next --yes --data "+s.data, `Not checked +who loses access .*--endpoint`, "Left: 0")
 	})
 }
 
@@ -161,7 +165,7 @@ func TestMoveValuesFromAnAWSManagedKey(t *testing.T) {
 		s.asUserWith("reader", []string{"secretsmanager:GetSecretValue"}, func() {})
 		s.asUserWith("stranger", []string{"iam:ListUsers"}, func() {})
 		s.wantAbsent(s.line(0, "", "key show alias/aws/secretsmanager", `/reader \(through secrets`), "stranger", "other accounts")
-		move := "key move-values alias/aws/secretsmanager --to shop --endpoint " + s.env["AWS_ENDPOINT_URL"]
+		move := "key move-values alias/aws/secretsmanager --to shop --yes --endpoint " + s.env["AWS_ENDPOINT_URL"]
 		s.wantAbsent(s.line(0, "", move, `Loses access +\S+/reader `), "stranger")
 	})
 }

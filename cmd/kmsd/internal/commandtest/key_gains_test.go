@@ -22,7 +22,7 @@ func TestMovesNameWhoMayUseOnlyTheNewKey(t *testing.T) {
 		addDenied("ann")
 		k.addUser("direct", allowStatement("kms:Encrypt", next)) // no secret needs this action
 		s.line(0, "", "key alias shop old")
-		moveValues := "key move-values old --to next --json --endpoint " + s.env["AWS_ENDPOINT_URL"]
+		moveValues := "key move-values old --to next --json --yes --endpoint " + s.env["AWS_ENDPOINT_URL"]
 		if got := s.line(0, "", moveValues); got.err != "" {
 			t.Errorf("got the warning %q, although no value is under the key", got.err)
 		}
@@ -68,7 +68,7 @@ func TestMovesClaimNoGainIfAKeyCannotBeExplained(t *testing.T) {
 				}
 				s.do("iam:CreateAccessKey", appInput{"UserName": "mover"}, &out)
 				s.useKey(out.AccessKey.AccessKeyId, out.AccessKey.SecretAccessKey)
-				for _, move := range []string{"key alias next shop --move --yes", "key move-values old --to next --endpoint " + s.env["AWS_ENDPOINT_URL"]} {
+				for _, move := range []string{"key alias next shop --move --yes", "key move-values old --to next --yes --endpoint " + s.env["AWS_ENDPOINT_URL"]} {
 					s.wantAbsent(s.line(0, "", move, "Not checked .*who loses access.*no permission"), "May gain")
 				}
 			})

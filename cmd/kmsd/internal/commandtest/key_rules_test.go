@@ -97,7 +97,7 @@ func (a *accessSite) checkLosses() {
 	byAnyName := a.successes(a.key, a.alias, a.spareAlias())
 	byAlias := a.successes(a.alias)
 
-	preview := a.line(0, "", "key update spare --remove-alias shop").err
+	preview := a.line(0, "", "key update spare --remove-alias shop --yes").err
 	a.wantOutcomes("removal", preview, "access", a.newlyFailing(byAnyName, a.key, a.spareAlias()), oldKey)
 	a.line(0, "", "key alias spare shop")
 

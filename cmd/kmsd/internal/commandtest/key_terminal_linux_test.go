@@ -42,9 +42,9 @@ func TestAScriptThatCapturesStandardErrorGetsNoQuestion(t *testing.T) {
 		s.newSecret("db", "alias/shop")
 		var out testtext.Buffer
 		p := s.process(&out, &out)
-		p.Stdin = s.newSetupHost().terminalWith("no\n")
+		p.Stdin = s.newSetupHost().terminalWith("yes\n")
 		code := run(t.Context(), strings.Fields("key update shop --remove-alias shop"), p)
-		if code != cli.ExitOK || !strings.Contains(string(out.Bytes()), "warning: Whatever uses alias/shop") {
+		if code != cli.ExitUsage || !strings.Contains(string(out.Bytes()), "to go ahead, pass --yes") {
 			t.Errorf("got exit code %d and:\n%s", code, out.Bytes())
 		}
 	})

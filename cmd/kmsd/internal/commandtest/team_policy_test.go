@@ -46,7 +46,7 @@ func TestPolicyThatLeadsToEveryRightHasAWarning(t *testing.T) {
 		if escalating != 3 {
 			t.Errorf("%d policies lead to every right, want 3", escalating)
 		}
-		s.kmsd(0, "user update IAMFullAccess --remove-admin", "still an administrator through")
+		s.kmsd(1, "user update IAMFullAccess --remove-admin", "still an administrator through")
 		s.asUserDenied(`["iam:Simulate*"]`, func() { s.kmsd(0, "team update users --policy users", "could not check whether users leads") })
 
 		create("operator", allow("kmsd:*", "*"))

@@ -203,3 +203,25 @@ func TestLeavingNamesMembersThatServeStaleReads(t *testing.T) {
 		s.wantAbsent(s.line(0, "", "audit search --operation ListMembers --json", "ListMembers"), "AccessDenied")
 	})
 }
+
+func TestRemoveAdminFailsIfAdministrationRemains(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		const remove = "user update ada --remove-admin"
+		s.all(0, "team create admins --policy AdministratorAccess", "team create shop --key shop", "user create ada --admin --team shop --invite")
+		s.wantAbsent(s.kmsd(0, remove), "Warning")
+
+		s.kmsd(0, "user update ada --admin --team admins")
+		s.kmsd(1, remove, "still an administrator through", "name it with --team")
+		s.kmsd(0, "user show ada --json", `"admin": false`)
+		s.all(0, remove+" --team admins", remove+" --remove-team admins")
+
+		for kind, name := range map[string]string{"User": "ada", "Group": "team-shop"} {
+			s.do("iam:Put"+kind+"Policy", appInput{kind + "Name": name, "PolicyName": "all", "PolicyDocument": s.allowing("iam:*")}, nil)
+			s.kmsd(1, remove, "still an administrator through")
+			s.asUserDenied(`["iam:Simulate*"]`, func() { s.kmsd(1, remove, "could not check") })
+			s.do("iam:Delete"+kind+"Policy", appInput{kind + "Name": name, "PolicyName": "all"}, nil)
+		}
+		s.kmsd(0, remove)
+	})
+}

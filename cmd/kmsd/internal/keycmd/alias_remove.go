@@ -69,7 +69,7 @@ func (c *updateCmd) confirmRemoval(ctx context.Context, std *cli.Streams, k *key
 		t.unlisted = append(t.unlisted, "other accounts' values that store the name")
 	}
 	effect := "Whatever uses " + strings.Join(aliases, " or ") + " stops working."
-	return askOrWarn(std, &c.Confirmation, t, effect, values.mayHaveItems() || lost.any() || len(t.unlisted) > 0)
+	return confirmChange(std, &c.Confirmation, t, effect, values.mayHaveItems() || lost.any() || len(t.unlisted) > 0)
 }
 
 // addRepair says how to give values another name of the key.

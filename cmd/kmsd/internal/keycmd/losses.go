@@ -105,18 +105,23 @@ func shareAdvice(keyARN string) string {
 	return "allow this key in their policies, or let them use it directly: kmsd key share " + keyARN + " --app NAME"
 }
 
-// askOrWarn confirms a change that scripts make without --yes. A terminal gets the table and a question. Everyone
-// else gets the table only as a warning, if the change may break something.
-func askOrWarn(std *cli.Streams, c *cli.Confirmation, t *table, effect string, mayBreak bool) error {
-	if c.Yes || !std.Attended() {
-		if mayBreak { // the change does not depend on standard error
-			_ = safetext.Fprintf(std.Err, "kmsd: warning: %s\n", effect)
-			_ = std.ErrTable(t.finish()...)
-		}
+// confirmChange asks before a change. A script needs --yes only if the change may break something, and then gets
+// the table as a warning.
+func confirmChange(std *cli.Streams, c *cli.Confirmation, t *table, effect string, mayBreak bool) error {
+	asksAnyway := !c.Yes && std.Attended()
+	if !asksAnyway && !mayBreak {
+		return nil
+	}
+	if c.Yes { // the change does not depend on standard error
+		_ = safetext.Fprintf(std.Err, "kmsd: warning: %s\n", effect)
+		_ = std.ErrTable(t.finish()...)
 		return nil
 	}
 	if err := std.ErrTable(t.finish()...); err != nil {
 		return err
+	}
+	if std.Interactive() && !std.Attended() { // nobody would see the question
+		return cli.Usagef("%s\nNothing was done: to go ahead, pass --yes", safetext.Line(effect))
 	}
 	return c.Ask(std, safetext.Line(effect))
 }

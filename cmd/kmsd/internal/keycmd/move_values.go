@@ -27,7 +27,7 @@ const (
 type keyMoveValuesCmd struct {
 	target.Admin
 	Key    string  `arg:"" placeholder:"KEY" help:"The key that the values are under: its name, alias, ID or ARN."`
-	To     *string `placeholder:"KEY" help:"The key to move them to. The command names who would lose or may gain access to them, and asks first on a terminal. Default: the current material of the same key."`
+	To     *string `placeholder:"KEY" help:"The key to move them to. The command names who would lose or may gain access to them, and asks first. A script needs --yes if anyone may. Default: the current material of the same key."`
 	Region string  `env:"AWS_REGION,AWS_DEFAULT_REGION" default:"us-east-1" help:"The Region of the values, unless the key is an ARN. The profile's region replaces the default."`
 	cli.Confirmation
 }

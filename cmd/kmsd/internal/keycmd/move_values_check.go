@@ -11,7 +11,7 @@ import (
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
-// confirm shows who would lose or gain access to the values, and asks on a terminal. A failed lookup does not prevent the move.
+// confirm shows who would lose or gain access to the values, and asks. After a failed lookup, anything may break.
 func (c *keyMoveValuesCmd) confirm(ctx context.Context, std *cli.Streams, region string) error {
 	effect := "Whoever reads or writes the values under " + c.Key + " needs " + *c.To + " from now on."
 	from, to, err := c.describeKeys(ctx, std, region)
@@ -22,7 +22,7 @@ func (c *keyMoveValuesCmd) confirm(ctx context.Context, std *cli.Streams, region
 	case lookup.failed(err):
 		t := new(table)
 		t.skip("who loses access", lookup.failure)
-		return askOrWarn(std, &c.Confirmation, t, effect, true)
+		return confirmChange(std, &c.Confirmation, t, effect, true)
 	}
 	checked := sayIfSlow(std, "who would lose access to the values under "+c.Key)
 	d := from.details(ctx, callers.Timeout)
@@ -40,7 +40,7 @@ func (c *keyMoveValuesCmd) confirm(ctx context.Context, std *cli.Streams, region
 	t.add("New key", to.ARN)
 	lost.addTo(t, "access", shareAdvice(to.ARN))
 	gained.addTo(t, &lost)
-	return askOrWarn(std, &c.Confirmation, t, effect, d.mayHaveValues() && (lost.any() || gained.mayHaveItems()))
+	return confirmChange(std, &c.Confirmation, t, effect, d.mayHaveValues() && (lost.any() || gained.mayHaveItems()))
 }
 
 var errOnSocket = errors.New("that needs --endpoint instead of the admin socket")

@@ -16,7 +16,7 @@ type updateCmd struct {
 	Description *string                   `placeholder:"TEXT" help:"What the key is for. An empty text removes the description."`
 	Tag         encryptcmd.ContextEntries `placeholder:"KEY=VALUE" help:"Add a tag, or change its value. kmsd:prefix=PREFIX/ hands the key to the team that owns that prefix. Repeatable."`
 	RemoveTag   []string                  `sep:"none" placeholder:"KEY" help:"Remove a tag. Repeatable."`
-	RemoveAlias []string                  `sep:"none" placeholder:"NAME" help:"Remove one of this key's names. Whatever uses that name stops working: the command names the stored values among them, and asks first on a terminal. Repeatable."`
+	RemoveAlias []string                  `sep:"none" placeholder:"NAME" help:"Remove one of this key's names. Whatever uses that name stops working: the command names the stored values among them, and asks first. A script needs --yes if something may break. Repeatable."`
 	oneKey
 	cli.Confirmation
 }
