@@ -102,7 +102,8 @@ func (p *restorePlan) endKey(next, live *Key) {
 	case live.State == awstypes.Disabled, live.State == awstypes.PendingImport: // the deleted material may be newer than the backup
 		p.noteEnding(endDisabled, p.name(next))
 		next.State = awstypes.Disabled
-	case p.live.get(tableRetirements, next.ID, next.CurrentMaterial) != nil: // the retirement is the ending
+	case p.live.get(tableRetirements, next.ID, next.CurrentMaterial) != nil:
+		p.noteEnding(endRetired, p.name(next))
 		next.State = awstypes.Disabled
 	}
 }

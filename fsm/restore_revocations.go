@@ -42,6 +42,7 @@ const (
 	endDeactivated  = "deactivated"
 	endClosed       = "closed"
 	endAdded        = "added" // a block or a retirement
+	endRetired      = "the material that would be current is retired"
 	endReplaced     = "credential removed"
 )
 

@@ -95,7 +95,7 @@ func TestRestoreKeyMakesNoTwin(t *testing.T) {
 func rollBack(t *testing.T, s *testkit.Solo, to *fsm.Snapshot) {
 	t.Helper()
 	parts, _ := stage(t, s, to, s.Keyring)
-	wantOK(t, s.Admin(t, testkit.Root, "RestoreBackup", fmt.Sprintf(`{"restore":%q,"parts":%d,"seen":%d}`, testkit.OtherMemberID, parts, s.Machine.Index())))
+	wantOK(t, s.Admin(t, testkit.Root, "RestoreBackup", fmt.Sprintf(`{"restore":%q,"parts":%d,"seen":%d,"revocations":"undo"}`, testkit.OtherMemberID, parts, s.Machine.Index())))
 }
 
 // The material of a lost rotation returns to an existing key only with its owner's agreement.

@@ -273,11 +273,12 @@ func (a *api) rotateKeyStore(_ context.Context, r *service.Request, in *wire.Rot
 		return fsm.SetKeyStore{Store: *s, AccessKey: key}, out, err
 	}
 	keys := storeCredentials(r, s)
+	if len(keys) < 2 { // a rollback that keeps revocations can leave none
+		return nil, nil, &awstypes.Error{Code: awstypes.CodeConflict, Message: "The key store " + s.Name + " has no second credential."}
+	}
 	kept := keys[len(keys)-1]
 	isNewUsed := r.LastSignedTo(kept.ID, xks.ServiceName) != nil
 	switch {
-	case len(keys) == 1:
-		return nil, nil, &awstypes.Error{Code: awstypes.CodeConflict, Message: "The key store " + s.Name + " has only one credential."}
 	case given(in.Cancel) && isNewUsed:
 		return nil, nil, &awstypes.Error{Code: awstypes.CodeConflict, Message: "The new credential " + kept.ID +
 			" has been used, so AWS KMS could be locked out. Finish this rotation, and then start another."}

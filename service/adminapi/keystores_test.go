@@ -55,7 +55,7 @@ func TestKeyStoreLifecycle(t *testing.T) {
 	wantSame(t, any(s.Admin(t, testkit.Other, "ListKeyStores", ``).Body), any(obj{"keyStores": []any{}}))
 
 	finish := `{"name":"` + name + `","finish":true}`
-	wantRefusal(t, s.Admin(t, testkit.Root, "RotateKeyStore", finish), "ConflictException", "The key store "+name+" has only one credential.")
+	wantRefusal(t, s.Admin(t, testkit.Root, "RotateKeyStore", finish), "ConflictException", "The key store "+name+" has no second credential.")
 	s.Advance(1e9)
 	a := s.Admin(t, testkit.Root, "RotateKeyStore", `{"name":"`+name+`"}`)
 	wantOK(t, a)
@@ -83,7 +83,7 @@ func TestCancelKeyStoreRotation(t *testing.T) {
 	s := start(t)
 	first := createStore(t, s, testkit.Root, "archive", testkit.ARN(s.NewKey(t)))
 	const cancel = `{"name":"archive","cancel":true}`
-	wantRefusal(t, s.Admin(t, testkit.Root, "RotateKeyStore", cancel), "ConflictException", "The key store archive has only one credential.")
+	wantRefusal(t, s.Admin(t, testkit.Root, "RotateKeyStore", cancel), "ConflictException", "The key store archive has no second credential.")
 	s.Advance(1e9)
 	second := s.Admin(t, testkit.Root, "RotateKeyStore", `{"name":"archive"}`).Body["accessKeyId"].(string)
 	wantRefusal(t, s.Admin(t, testkit.Root, "RotateKeyStore", `{"name":"archive","cancel":true,"finish":true}`),

@@ -103,3 +103,40 @@ func TestRestoreBackupWithLargeIndex(t *testing.T) {
 	wantOK(t, a)
 	wantSame(t, s.Record(t, a)["requestParameters"], obj{"restore": testkit.OtherMemberID[:8], "keepNewer": true, "backupTime": "2023-11-14T22:13:20Z"})
 }
+
+// A client of an earlier release sends no choice.
+func TestRestoreBackupAndRevocations(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		version          uint32
+		members, refusal string
+		enabled          bool
+	}{
+		{15, ``, fsm.ErrNoRevocationChoice.Message, false},
+		{15, `,"revocations":"keep"`, fsm.ErrNotThePast.Message, false},
+		{15, `,"revocations":"keep","backupIndex":2`, "", false},
+		{15, `,"revocations":"undo"`, "", true},
+		{14, `,"revocations":"keep","backupIndex":2`, "Revocations cannot be kept below cluster version 15. Nothing was restored.", false},
+		{14, ``, "", true},
+	} {
+		t.Run(fmt.Sprint(c.version, c.members), func(t *testing.T) {
+			s := testkit.StartInVersion(t, c.version)
+			key := obj{"KeyId": s.NewKey(t)}
+			parts, _ := stage(t, s, s.Machine.Snapshot(), s.Keyring)
+			s.Must(t, "DisableKey", key)
+			a := s.Admin(t, testkit.Root, "RestoreBackup", fmt.Sprintf(`{"restore":%q,"parts":%d,"seen":%d%s}`, testkit.OtherMemberID, parts, s.Machine.Index(), c.members))
+			if c.refusal != "" {
+				wantRefusal(t, a, "ConflictException", c.refusal)
+			} else {
+				wantOK(t, a)
+			}
+			if _, refusal := s.Do(t, testkit.Root, "GenerateDataKey", obj{"KeyId": key["KeyId"], "NumberOfBytes": 16}); (refusal == nil) != c.enabled {
+				t.Errorf("the key answers with %v", refusal)
+			}
+			recorded, _ := s.Record(t, a)["requestParameters"].(obj)["revocations"].(string)
+			if (recorded == "") != (c.members == "") || !strings.Contains(c.members, recorded) {
+				t.Errorf("the audit record has the choice %q", recorded)
+			}
+		})
+	}
+}

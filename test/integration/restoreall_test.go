@@ -82,7 +82,7 @@ func TestRestoreOfARunningCluster(t *testing.T) {
 	}
 
 	stop := f.readers(out.CiphertextBlob)
-	f.ok(f.members[2].local(append(args, "--remove-newer", "--yes")...))
+	f.ok(f.members[2].local(append(args, "--remove-newer", "--undo-revocations", "--yes")...))
 	for i, client := range clients { // the first call at each node after the response
 		if _, err := client.DescribeKey(t.Context(), &kms.DescribeKeyInput{KeyId: &later}); code(err) != "NotFoundException" {
 			t.Errorf("node %d still has the newer key: %v", i, err)
@@ -112,7 +112,7 @@ func TestRestoreOfARunningCluster(t *testing.T) {
 	if err != nil || len(saved) != 1 {
 		t.Fatalf("the previous states are saved in %v", saved)
 	}
-	f.ok(f.members[0].admin("restore", saved[0], "--recovery-identity", f.identity(), "--remove-newer", "--yes"))
+	f.ok(f.members[0].admin("restore", saved[0], "--recovery-identity", f.identity(), "--remove-newer", "--undo-revocations", "--yes"))
 	back, err := clients[2].Decrypt(t.Context(), &kms.DecryptInput{CiphertextBlob: sealed.CiphertextBlob})
 	if err != nil || string(back.Plaintext) != "later" {
 		t.Errorf("the newer key is not back: %v", err)

@@ -60,7 +60,7 @@ func TestRestoreNamesAndReturnsWhatItRemoves(t *testing.T) {
 	if len(undo) != 1 {
 		t.Fatalf("the undo files are %v", undo)
 	}
-	wantText(t, r.stdout, "KEY MATERIAL IS LOST", "  key "+laterARN+"\n", " of "+rotatedARN+"\n", "To undo the restore, restore "+undo[0])
+	wantText(t, r.stdout, "KEY MATERIAL IS LOST", "  key "+laterARN+"\n", " of "+rotatedARN+"\n", "kmsd restore "+undo[0]+" --undo-revocations")
 	if code(decrypt()) != "InvalidCiphertextException" {
 		t.Fatal("the restore has not removed the material")
 	}

@@ -117,7 +117,7 @@ func TestRestoreOfManyKeys(t *testing.T) {
 		t.Errorf("a newer key is %s after a restore that does not keep it", got)
 	}
 
-	restore(plain.UndoFile)
+	restore(plain.UndoFile, "--undo-revocations")
 	if got := stateOf(first); got != "Disabled" {
 		t.Errorf("a newer key is %s after the undo", got)
 	}

@@ -278,7 +278,7 @@ func (c *largeCluster) restoreAndUndo() {
 	if err != nil || len(saved) != 1 {
 		c.t.Fatalf("want one undo file, got %v, %v", saved, err)
 	}
-	c.restoreAll("undo", &largeBackup{saved[0], c.keys, c.ledger}, "--remove-newer")
+	c.restoreAll("undo", &largeBackup{saved[0], c.keys, c.ledger}, "--remove-newer", "--undo-revocations")
 	c.restoreAll("restore --keep-newer", &largeBackup{b.path, c.keys, b.ledger}, "--keep-newer")
 	for _, newer := range c.ledger[len(b.ledger):] {
 		_, err = c.kms(c.members[0]).EnableKey(c.t.Context(), &kms.EnableKeyInput{KeyId: &newer.arn})

@@ -98,7 +98,7 @@ type RestoreBackupRequest struct {
 	// Seen is the log index of the state that the caller has seen. The call is rejected if key
 	// material was created after it, because that material would be lost unnoticed.
 	Seen *int `json:"seen"`
-	// Changes is fsm.DigestChanges of the list that the operator saw, in hexadecimal. The call
+	// Changes is the fsm.RestorePreview.Digest of the list that the operator saw, in hexadecimal. The call
 	// is refused if it would change anything else.
 	Changes *string `json:"changes,omitempty"`
 	// KeepNewer keeps the keys and key materials that the backup lacks, whenever they were made.
@@ -106,6 +106,12 @@ type RestoreBackupRequest struct {
 	KeepNewer *bool `json:"keepNewer,omitempty"`
 	// BackupTime is when the backup was made, in milliseconds since 1970, for the audit records.
 	BackupTime *int `json:"backupTime,omitempty"`
+	// Revocations is "keep" or "undo". Without it, the call is refused if anything was ended after the backup.
+	// Below cluster version 15, "keep" is refused, and every other call undoes them.
+	Revocations *string `json:"revocations,omitempty"`
+	// BackupIndex is the backup's log index. It is omitted unless the cluster's history contains the backup,
+	// and "keep" is then refused.
+	BackupIndex *int `json:"backupIndex,omitempty"`
 }
 
 // GetAuthorityRequest is GET /v1/ca, which needs no credentials.
@@ -170,6 +176,7 @@ var (
 	ruleSeen       = wire.IntRule{Min: 0, Max: math.MaxInt64}
 	ruleTime       = wire.IntRule{Min: 1, Max: 253_402_300_799_999} // the end of the year 9999
 	ruleDigest     = wire.TextRule{Min: 64, Max: 64, Pattern: matching("[0-9a-f]{64}")}
+	ruleChoice     = wire.TextRule{Values: []string{"keep", "undo"}}
 	ruleAccountID  = wire.TextRule{Min: 12, Max: 12, Pattern: matching("[0-9]{12}")}
 )
 
@@ -277,7 +284,11 @@ func (v *RestoreBackupRequest) Decode(body []byte) error {
 			c.Int("seen", v.Seen, &ruleSeen)
 			c.OptionalText("changes", v.Changes, &ruleDigest)
 			c.Int("backupTime", v.BackupTime, &ruleTime)
+			c.OptionalText("revocations", v.Revocations, &ruleChoice)
+			c.Int("backupIndex", v.BackupIndex, &ruleSeen)
 		},
+		member{"revocations", func(r *wire.Reader) { v.Revocations = r.OptionalText() }},
+		member{"backupIndex", func(r *wire.Reader) { v.BackupIndex = r.Long() }},
 		member{"changes", func(r *wire.Reader) { v.Changes = r.OptionalText() }},
 		member{"keepNewer", func(r *wire.Reader) { v.KeepNewer = r.Bool() }},
 		member{"backupTime", func(r *wire.Reader) { v.BackupTime = r.Long() }},

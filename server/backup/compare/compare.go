@@ -59,6 +59,10 @@ func States(live, source *fsm.Snapshot) []Item {
 			items = append(items, item)
 		}
 	}
+	return sorted(items)
+}
+
+func sorted(items []Item) []Item {
 	slices.SortFunc(items, func(a, b Item) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Of, b.Of), cmp.Compare(a.Name, b.Name),
 			cmp.Compare(a.Verdict, b.Verdict), slices.Compare(a.Details, b.Details), slices.Compare(a.Commands, b.Commands))

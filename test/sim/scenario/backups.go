@@ -85,7 +85,11 @@ func (o *operator) tryRollback(c *adminclient.Client) error {
 	o.forgetAnnounced(live.state.Snapshot(), old.state.Snapshot())
 	o.did("rollback", "to the backup of %.4f", o.backup.began.Seconds())
 	began := o.now()
-	err = c.RestoreBackup(background, &admin.RestoreBackupRequest{Restore: id, Parts: &parts, Seen: new(int(live.header.Index))})
+	request := &admin.RestoreBackupRequest{Restore: id, Parts: &parts, Seen: new(int(live.header.Index))}
+	if live.header.ClusterVersion >= fsm.VersionKeptRevocations {
+		request.Revocations = new(string(fsm.UndoRevocations))
+	}
+	err = c.RestoreBackup(background, request)
 	o.rolledBack = o.now()
 	if err == nil {
 		o.clients.recordAll(operation{kind: rollBack, began: began, ended: o.now()})

@@ -158,6 +158,14 @@ func (c *Client) find(ctx context.Context) (*Credentials, error) {
 	return c.cfg.Find(ctx)
 }
 
+// Caller returns the credentials that sign calls over the network, or nil for a client of the admin socket.
+func (c *Client) Caller(ctx context.Context) (*Credentials, error) {
+	if c.cfg.Socket != "" {
+		return nil, nil
+	}
+	return c.find(ctx)
+}
+
 // Status returns the node's status.
 func (c *Client) Status(ctx context.Context) (*admin.GetStatusResponse, error) {
 	out := new(admin.GetStatusResponse)

@@ -92,6 +92,9 @@ func (a *adviser) run(commands ...string) *doctor.Action {
 	return &doctor.Action{On: doctor.Here, Commands: commands}
 }
 
+// undoRevocations is the flag for a rollback to a source that is not the cluster's past, which cannot keep them.
+const undoRevocations = " --undo-revocations"
+
 // reading returns a command that reads a source as the comparison did.
 func (a *adviser) reading(command, path, flags string) string {
 	args := command + " " + safetext.ShellWord(path) + flags + a.target + a.identities
@@ -161,7 +164,7 @@ func (a *adviser) choose(r *CompareResult, status *admin.GetStatusResponse) (str
 		return nothingLacking + unordered, a.setAside()
 	case route == compare.ByRollback && a.canRollBack() && a.isNewestInView(status):
 		return "Keep the source. No client's change in the cluster conflicts with it, so one restore replaces the commands above. " +
-			"It does not delete the keys and values that the source has destroyed: the next comparison lists those.", a.run(a.reading("restore", a.source.path, " --keep-newer"+a.undoFlag()))
+			"It does not delete the keys and values that the source has destroyed: the next comparison lists those.", a.run(a.reading("restore", a.source.path, " --keep-newer"+undoRevocations+a.undoFlag()))
 	case has(missingItems), has(undecidedValues):
 		verdict := "Keep the source. A rollback is not safe, so bring back only its keys and values."
 		if has(revocationItems) {

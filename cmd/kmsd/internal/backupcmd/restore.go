@@ -22,6 +22,8 @@ type Restore struct {
 	IncludeUndecided bool     `help:"With --missing, also restore the items that may have been destroyed on purpose. --yes alone skips them."`
 	KeepNewer        bool     `help:"Keep the keys, key material, secrets, parameters, their versions and the KMIP objects that are newer than the backup, so that no ciphertext or value is lost. Such keys are disabled. Recommended."`
 	RemoveNewer      bool     `help:"Remove what --keep-newer would keep, as after a theft. Data encrypted under the removed keys can no longer be decrypted. A rollback that has anything to remove needs one of the two flags, or asks."`
+	KeepRevocations  bool     `help:"Bring back nothing that was revoked, disabled or deleted after the backup. Destroyed keys return pending deletion. Policies and memberships still roll back."`
+	UndoRevocations  bool     `help:"Bring back what was revoked, disabled or deleted after the backup, including leaked credentials and erased keys. A rollback that has anything to bring back needs one of the two flags, or asks."`
 	UndoDir          string   `placeholder:"DIR" help:"Where a rollback saves the current state. Default: beside the backup or the data directory."`
 	Key              selector `placeholder:"KEY" help:"Restore only this key or its lost material, given by its ARN, ID or alias in the backup. Without this flag, --resource or --missing, the whole cluster is rolled back."`
 	Resource         selector `placeholder:"ARN" help:"Restore only this secret, parameter or KMIP object, or its lost versions, given by its ARN, name or KMIP identifier in the backup."`
@@ -60,6 +62,10 @@ func (c *Restore) Validate() error {
 		return errors.New("--remove-newer cannot be combined with --keep-newer")
 	case c.RemoveNewer && (single || c.Missing):
 		return errors.New("--remove-newer applies only to a rollback: --key, --resource and --missing remove nothing")
+	case c.KeepRevocations && c.UndoRevocations:
+		return errors.New("--undo-revocations cannot be combined with --keep-revocations")
+	case c.revocationChoice() != "" && (single || c.Missing):
+		return errors.New("--keep-revocations and --undo-revocations apply only to a rollback")
 	case c.Missing && (single || c.KeepNewer):
 		return errors.New("--missing cannot be combined with --key, --resource or --keep-newer")
 	case c.IncludeUndecided && !c.Missing:

@@ -1,68 +1,72 @@
 package backupcmd
 
 import (
-	"bufio"
 	"cmp"
-	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/server/backup/compare"
 	"github.com/kmsd/kmsd/server/doctor"
 )
 
-// confirm prints what the restore changes and asks, unless the flags have decided. The answer "keep" turns
-// --keep-newer on.
-func (c *Restore) confirm(ctx context.Context, std *cli.Streams, r *RestoreResult, a *adviser) error {
+// preview plans the rollback with the choices so far, and prints the plan.
+func (c *Restore) preview(std *cli.Streams, r *RestoreResult, a *adviser) error {
 	w := std.Err
 	if c.Yes && !c.JSON {
 		w = std.Out
 	}
-	preview := func() error {
-		if err := r.plan(a.live, a.source.Backup); err != nil {
-			return err
-		}
-		if err := r.print(w, a.live.Header.Recipients); err != nil {
-			return err
-		}
-		return a.printNewRecipients(w)
-	}
-	if err := preview(); err != nil {
+	if err := a.checkChoice(r.Revocations); err != nil {
 		return err
 	}
-	loses := slices.ContainsFunc(r.Changes, func(c fsm.Change) bool { return lossOf(&c) != noLoss })
-	if !loses || c.KeepNewer || c.RemoveNewer {
-		return c.Ask(std, "This rolls back the whole cluster.")
-	}
-	keep, err := c.askAboutNewer(ctx, std)
-	if err != nil || !keep {
+	if err := r.plan(a.live, a.source.Backup); err != nil {
 		return err
 	}
-	r.KeepNewer = true
-	return preview()
+	if err := r.print(a.listWriter(w), a.live.Header.Recipients); err != nil {
+		return err
+	}
+	return a.printNewRecipients(w)
 }
 
-// askAboutNewer accepts only a choice by name. Removing loses keys, but after a theft, keeping leaves the thief's values current.
-func (c *Restore) askAboutNewer(ctx context.Context, std *cli.Streams) (keep bool, err error) {
-	const flags = "Pass --keep-newer (recommended, except after a theft) or --remove-newer"
-	if c.Yes {
-		return false, cli.Usagef("nothing was done, because the rollback would remove newer keys or values, and --yes does not decide that.\n%s", flags)
+// plan fills in what the rollback would do. Until revocations are kept, that is to undo them.
+func (r *RestoreResult) plan(live, b *backupfile.Backup) error {
+	now, then := live.Machine.Snapshot(), b.Machine.Snapshot()
+	preview, err := now.PreviewRestore(then, r.KeepNewer, cmp.Or(r.Revocations, fsm.UndoRevocations))
+	if refusal, ok := errors.AsType[*awstypes.Error](err); ok {
+		message := refusal.Message
+		if r.KeepNewer { // a key cannot be kept
+			message += " Restore with --remove-newer instead, or choose another backup"
+		}
+		return &cli.ExitError{Code: cli.ExitRefused, Err: errors.New(message)}
+	} else if err != nil {
+		return err
 	}
-	answer, err := std.Prompt(ctx, "Type keep to restore but keep the newer keys, key material and values (recommended, except after a theft),\n"+
-		"or remove to restore and remove them: ")
-	if err != nil {
-		return false, err
+	r.Changes = preview.Changes
+	if r.Changes == nil {
+		r.Changes = []fsm.Change{} // for JSON
 	}
-	if answer != "keep" && answer != "remove" {
-		return false, cli.Usagef("not confirmed, nothing was done: answer keep or remove.\n%s", flags)
-	}
-	return answer == "keep", nil
+	r.Ended, r.digest = preview.Endings, preview.Digest
+	r.isPast = now.Continues(then)
+	r.CanceledDeletions = canceledDeletions(r.Ended)
+	r.NewRecipients = addedRecipients(live, b)
+	outcome := preview.Outcome()
+	r.RegainedAccess = compare.Reverted(now, then, outcome)
+	r.EndsOwnCredential = r.caller != nil && !isActive(outcome.View(), r.caller.AccessKeyID)
+	return nil
+}
+
+// isActive is false for the access key of a session, which every rollback ends.
+func isActive(v *fsm.View, accessKeyID string) bool {
+	key, ok := v.AccessKey(accessKeyID)
+	return ok && key.Status == fsm.StatusActive
 }
 
 // A loss is what a change destroys.
@@ -84,34 +88,17 @@ func lossOf(c *fsm.Change) loss {
 	return noLoss
 }
 
-// canceledDeletions returns the keys and secrets that stay after the changes, and whose deletion the backup does not know.
-func canceledDeletions(changes []fsm.Change, live, backup *fsm.View) (arns []string) {
-	for _, c := range changes {
-		stays := c.Fate == fsm.FateReverted || c.Fate == fsm.FateKept
-		if stays && awaitsDeletion(live, &c) && !awaitsDeletion(backup, &c) {
-			arns = append(arns, c.Name)
+func canceledDeletions(ended []fsm.Ending) (arns []string) {
+	for _, e := range ended {
+		if e.Fate == fsm.FateReinstated && (e.How == fsm.EndPendingDeletion || e.How == fsm.EndDestroyed) && strings.HasPrefix(e.Name, "arn:") {
+			arns = append(arns, e.Name)
 		}
 	}
 	slices.Sort(arns)
 	return arns
 }
 
-// awaitsDeletion reports whether a change concerns a key or secret that is scheduled for deletion in a state.
-func awaitsDeletion(v *fsm.View, c *fsm.Change) bool {
-	arn, _ := awstypes.ParseARN(c.Name)
-	switch c.Kind {
-	case fsm.ChangeOfKey:
-		key, ok := v.Key(c.Region, strings.TrimPrefix(arn.Resource, "key/"))
-		return ok && (key.State == awstypes.PendingDeletion || key.State == awstypes.PendingReplicaDeletion)
-	case "secret":
-		name, _, _ := strings.CutLast(strings.TrimPrefix(arn.Resource, "secret:"), "-")
-		secret, ok := v.Secret(c.Account, c.Region, name)
-		return ok && secret.ARN() == c.Name && secret.DeletionDate != 0
-	}
-	return false
-}
-
-// changeGroups are the headings of the list. Lost key material comes last, next to the question.
+// changeGroups are the headings of the list. Lost key material comes last.
 var changeGroups = []struct {
 	title  string
 	effect fsm.Fate
@@ -126,10 +113,34 @@ var changeGroups = []struct {
 	{"KEY MATERIAL IS LOST, and data encrypted under it can no longer be decrypted", fsm.FateRemoved, lossOfMaterial},
 }
 
+// regainedAccess is the heading of RestoreResult.RegainedAccess.
+var regainedAccess = itemGroup{
+	`ACCESS MAY COME BACK, because these changes are undone ("there" is the cluster now). Repeat the intended ones afterward, with credentials of their account`,
+	compare.Revocation, false,
+}
+
 // print writes the changes, and names the undo file with its recipients.
-func (r *RestoreResult) print(to io.Writer, recipients []string) error {
-	w := bufio.NewWriter(to)
-	fmt.Fprintf(w, "The backup was made at %s.\n", r.BackupCreated.Format(time.RFC3339))
+func (r *RestoreResult) print(w listWriter, recipients []string) error {
+	w.printf("The backup was made at %s.\n", r.BackupCreated.Format(time.RFC3339))
+	r.printChanges(w)
+	w.groups(r.RegainedAccess, regainedAccess)
+	r.printEnded(w)
+	if r.KeepNewer {
+		w.printf("Keys that clients create until the restore takes effect are kept and disabled, too. New values are also kept.\n")
+	}
+	switch {
+	case !r.EndsOwnCredential:
+	case r.caller.SessionToken != "":
+		w.printf("YOUR OWN CREDENTIAL WILL STOP WORKING, because it is a session. You can sign in again only with rights that the backup has.\n")
+	default:
+		w.printf("YOUR OWN CREDENTIAL %s WILL STOP WORKING. If you have no other, run sudo kmsd root-credential reset on a node afterward.\n", r.caller.AccessKeyID)
+	}
+	w.printf("All sessions will be revoked, so "+doctor.RestartClients+" afterward.\nThe current state is saved in the undo file %s,\nwhich can be decrypted with the identity of %s.\n",
+		r.UndoFile, strings.Join(recipients, " or "))
+	return w.Flush()
+}
+
+func (r *RestoreResult) printChanges(w listWriter) {
 	for _, g := range changeGroups {
 		var lines []string
 		for _, c := range r.Changes {
@@ -137,37 +148,45 @@ func (r *RestoreResult) print(to io.Writer, recipients []string) error {
 				lines = append(lines, describeChange(&c))
 			}
 		}
-		if len(lines) == 0 {
-			continue
-		}
-		slices.Sort(lines)
-		fmt.Fprintf(w, "%s:\n  %s\n", g.title, strings.Join(lines, "\n  "))
-		if len(lines) > 1 {
-			fmt.Fprintf(w, "  (%d in all)\n", len(lines))
-		}
+		printList(w, g.title, lines)
 	}
-	if len(r.Changes) == 0 {
-		fmt.Fprintln(w, "Nothing differs.")
+	if len(r.Changes) == 0 && len(r.Ended) == 0 {
+		w.printf("Nothing differs.\n")
 	}
 	if slices.ContainsFunc(r.Changes, func(c fsm.Change) bool { return c.Fate == fsm.FateSuperseded }) {
-		fmt.Fprintln(w, "To get a value that is not restored, run kmsd restore FILE --resource ARN afterward.")
+		w.printf("To get a value that is not restored, run kmsd restore FILE --resource ARN afterward.\n")
 	}
-	if slices.ContainsFunc(r.Changes, func(c fsm.Change) bool { return c.Kind == "blocked subject" && c.Fate != fsm.FateRevived }) {
-		fmt.Fprintln(w, "PEOPLE WHO WERE BLOCKED AFTER THE BACKUP CAN SIGN IN AGAIN. To repeat the blocks, run kmsd backup compare on the undo file afterward.")
+}
+
+// endedTitles are the headings of what was ended, by the choice about it.
+var endedTitles = map[fsm.RevocationChoice]string{
+	"":                  "ENDED after the backup. The lists above assume that the rollback undoes this",
+	fsm.UndoRevocations: "ENDED after the backup. THE ROLLBACK UNDOES THIS",
+	fsm.KeepRevocations: "Ended after the backup, and staying so (destroyed keys return pending deletion)",
+}
+
+func (r *RestoreResult) printEnded(w listWriter) {
+	var lines []string
+	for _, e := range r.Ended {
+		lines = append(lines, describeChange(&e.Change)+": "+e.How)
 	}
-	if slices.ContainsFunc(r.Changes, func(c fsm.Change) bool { return c.Kind == fsm.ChangeOfRetirement && c.Fate == fsm.FateRemoved }) {
-		fmt.Fprintln(w, "RETIRED KEY MATERIAL DECRYPTS AGAIN, and also encrypts if the backup predates its rotation. To repeat the retirements, run kmsd backup compare on the undo file afterward.")
+	title := endedTitles[r.Revocations]
+	if !r.isPast {
+		title = "THE ROLLBACK BRINGS THESE BACK. The cluster may have ended them, or lost them"
 	}
-	if len(r.CanceledDeletions) > 0 {
-		fmt.Fprintf(w, "THE ROLLBACK CANCELS THE DELETION of these. If they must be erased, delete them again afterward:\n  %s\n",
-			strings.Join(r.CanceledDeletions, "\n  "))
+	printList(w, title, lines)
+}
+
+// printList sorts the lines, and prints nothing if there are none.
+func printList(w io.Writer, title string, lines []string) {
+	if len(lines) == 0 {
+		return
 	}
-	if r.KeepNewer {
-		fmt.Fprintln(w, "Keys that clients create until the restore takes effect are kept and disabled, too. New values are also kept.")
+	slices.Sort(lines)
+	fmt.Fprintf(w, "%s:\n  %s\n", title, strings.Join(lines, "\n  "))
+	if len(lines) > 1 {
+		fmt.Fprintf(w, "  (%d in all)\n", len(lines))
 	}
-	fmt.Fprintf(w, "All sessions will be revoked, so "+doctor.RestartClients+" afterward.\nThe current state is saved in the undo file %s,\nwhich can be decrypted with the identity of %s.\n",
-		r.UndoFile, strings.Join(recipients, " or "))
-	return w.Flush()
 }
 
 // describeChange names a resource with its owner.

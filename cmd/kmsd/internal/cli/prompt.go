@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -30,10 +29,18 @@ func (s *Streams) Prompt(ctx context.Context, question string) (string, error) {
 	if _, err := fmt.Fprint(s.Err, question); err != nil {
 		return "", err
 	}
-	return Interruptible(ctx, func() (string, error) {
-		line, _ := bufio.NewReader(io.LimitReader(s.In, maxAnswer)).ReadString('\n')
-		return strings.TrimSpace(line), nil
-	})
+	return Interruptible(ctx, func() (string, error) { return strings.TrimSpace(readAnswer(s.In)), nil })
+}
+
+// readAnswer reads no further than the end of a line, because the next line may answer another question.
+func readAnswer(in io.Reader) string {
+	var line []byte
+	for next := make([]byte, 1); len(line) < maxAnswer; line = append(line, next[0]) {
+		if _, err := io.ReadFull(in, next); err != nil || next[0] == '\n' {
+			break
+		}
+	}
+	return string(line)
 }
 
 // PromptHidden asks for a line without echo. Standard input must be a terminal.

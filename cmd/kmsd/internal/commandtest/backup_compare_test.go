@@ -228,7 +228,7 @@ func TestRestoreMissingSkipsWhatWasDestroyedAfterARollback(t *testing.T) {
 		destroyed := n.putSecret("CreateSecret", "destroyed", "one")
 		file := n.backup("newer")
 		revert()
-		n.succeed(n.withKeys("restore", file, "--yes")...)
+		n.succeed(n.withKeys("restore", file, "--undo-revocations", "--yes")...)
 		n.destroySecret("destroyed")
 		n.wantVerdicts(file, map[string]string{destroyed: "undecided"})
 	})

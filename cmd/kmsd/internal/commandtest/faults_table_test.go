@@ -33,7 +33,7 @@ const (
 	stepXKS       = "xks create $N --key $KEY"
 	stepBackup    = "backup create -o $DIR/backup"
 	stepRestore   = "restore $DIR/backup --recovery-identity $DIR/identity --yes"
-	stepRollback  = stepRestore + " --remove-newer"
+	stepRollback  = stepRestore + " --remove-newer --undo-revocations"
 	stepEncrypt   = "encrypt --key shop -o $DIR/encrypted $DIR/text"
 	stepSign      = "sign --key signer -o $DIR/signature $DIR/text"
 	stepKeyFile   = "disk enroll $DIR/keyfile --name tank --key shop"

@@ -145,8 +145,8 @@ func TestTextOfAccountsStaysText(t *testing.T) {
 		wantValue(t, "audit search --json", records.String(), hostile)
 		for _, args := range [][]string{
 			{"status"}, {"members"}, {"account", "list"}, {"config", "get"}, {"usage", "--keys"}, {"usage", "--csv"},
-			{"restore", before, "--recovery-identity", identity, "--remove-newer", "--yes"},
-			{"restore", after, "--recovery-identity", identity, "--yes", "--json"},
+			{"restore", before, "--recovery-identity", identity, "--remove-newer", "--undo-revocations", "--yes"},
+			{"restore", after, "--recovery-identity", identity, "--undo-revocations", "--yes", "--json"},
 		} {
 			got := n.want(cli.ExitOK, "(?s).+", "(?s).*", args...)
 			wantHarmless(t, args[0], got.out+got.err)

@@ -95,7 +95,7 @@ func TestKeptBackupsRestore(t *testing.T) {
 		k.undoRetirements()
 		k.disableKeys()
 		got := k.command(0, "restore", filepath.Join(k.kept.Dir, archives.BackupFile),
-			"--recovery-identity", filepath.Join(k.kept.Dir, archives.IdentityFile), "--yes")
+			"--recovery-identity", filepath.Join(k.kept.Dir, archives.IdentityFile), "--undo-revocations", "--yes")
 		if got.code != cli.ExitOK {
 			t.Fatalf("restore: %+v", got)
 		}

@@ -160,7 +160,7 @@ func rollBackRetirement(t *testing.T, before ...string) {
 		s := newFaultSite(newSimulatedMachine(t))
 		steps(before...)(s)
 		preview := s.do(stepRollback)
-		if !strings.Contains(preview, "RETIRED KEY MATERIAL DECRYPTS AGAIN") || strings.Contains(s.do(askMaterials), "KmsdRetirementDate") {
+		if !regexp.MustCompile(`(?s)UNDOES THIS.*retirement of key material`).MatchString(preview) || strings.Contains(s.do(askMaterials), "KmsdRetirementDate") {
 			t.Fatalf("the rollback printed %s", preview)
 		}
 		undo := regexp.MustCompile(`in the undo file (\S+),`).FindStringSubmatch(preview)[1]

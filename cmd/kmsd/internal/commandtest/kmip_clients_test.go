@@ -50,7 +50,7 @@ func TestKMIPClientOutlivesTheCluster(t *testing.T) {
 
 		n.must("backup", "verify", backup, "--recovery-identity", identity)
 		n.must("kmip", "client", "revoke", "late", "--yes")
-		n.must("restore", backup, "--recovery-identity", identity, "--remove-newer", "--yes", "--data", n.data)
+		n.must("restore", backup, "--recovery-identity", identity, "--remove-newer", "--undo-revocations", "--yes", "--data", n.data)
 		n.wantStart(late, "after a restore")
 
 		n.stop()

@@ -1,12 +1,14 @@
 package commandtest
 
 import (
+	"encoding/json"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 )
 
@@ -69,14 +71,18 @@ func TestRollbackSaysWhichDeletionsItCancels(t *testing.T) {
 		n.call("secretsmanager DeleteSecret", `{"SecretId":"old-db"}`)
 
 		for _, flag := range []string{"--remove-newer", "--keep-newer"} {
-			_, list, _ := strings.Cut(n.runWithInput("no\n", append(rollback, flag)...).err, "CANCELS THE DELETION")
-			for name, want := range map[string]bool{erased: true, "old-db": true, newer: flag == "--keep-newer", disabled: false, earlier: false} {
+			_, list, _ := strings.Cut(n.runWithInput("no\n", append(rollback, flag)...).err, "ENDED after the backup")
+			for name, want := range map[string]bool{erased: true, "old-db": true, newer: flag == "--keep-newer", disabled: true, earlier: false} {
 				if strings.Contains(list, name) != want {
 					t.Errorf("%s: want %s to be listed: %t, got %s", flag, name, want, list)
 				}
 			}
 		}
-		n.wantPrinted(n.run(append(rollback, "--keep-newer", "--yes")...), cli.ExitOK, "CANCELS THE DELETION")
+		var result backupcmd.RestoreResult
+		n.check(json.Unmarshal([]byte(n.run(append(rollback, "--keep-newer", "--undo-revocations", "--yes", "--json")...).out), &result))
+		if got := result.CanceledDeletions; len(got) != 3 || !slices.Contains(got, erased) || !slices.Contains(got, newer) {
+			t.Errorf("the canceled deletions are %q", got)
+		}
 		for key, want := range map[string]bool{erased: false, newer: false, earlier: true} {
 			if got := n.call("kms DescribeKey", `{"KeyId":%q}`, key); strings.Contains(got, "PendingDeletion") != want {
 				t.Errorf("after the rollback: got %s", got)
@@ -91,9 +97,8 @@ func TestRollbackWithoutALossNeedsNoChoice(t *testing.T) {
 		rollback := n.withKeys("restore", n.backup("old"), "--data", n.data)
 		for flags, answer := range map[string]string{"--yes": "", "": "yes\n"} {
 			n.call("kms CreateAlias", `{"AliasName":"alias/new","TargetKeyId":%q}`, key)
-			n.call("kms DisableKey", `{"KeyId":%q}`, key)
-			n.wantPrinted(n.runWithInput(answer, slices.Concat(rollback, strings.Fields(flags))...), cli.ExitOK, "is restored")
-			n.encrypt(key)
+			n.call("kms TagResource", `{"KeyId":%q,"Tags":[{"TagKey":"a","TagValue":"b"}]}`, key)
+			n.wantPrinted(n.runWithInput(answer, slices.Concat(rollback, strings.Fields(flags))...), cli.ExitOK, "Reverted.*Removed.*is restored")
 		}
 	})
 }

@@ -85,7 +85,7 @@ func TestRestoreCommandsOverTheNetworkNeedTheRecoveryIdentity(t *testing.T) {
 		if len(changes) > 0 {
 			t.Fatalf("the refused restores have changed %v", changes)
 		}
-		for _, flags := range [][]string{{"--key", n.key}, {"--resource", n.secret}, {"--keep-newer"}} {
+		for _, flags := range [][]string{{"--key", n.key}, {"--resource", n.secret}, {"--keep-newer", "--undo-revocations"}} {
 			if n.changesBy(func() { n.succeed(n.remoteRestore(n.file, n.identity, flags...)...) }) == nil {
 				t.Errorf("restore %q has changed nothing", flags)
 			}
@@ -172,7 +172,7 @@ func sendRollback(keepNewer bool) restoreCalls {
 		n.check(err)
 		return errors.Join(
 			client.StageBackup(n.t.Context(), &admin.StageBackupRequest{Restore: id, Part: new(0), Records: sealed, Chunked: new(true)}),
-			client.RestoreBackup(n.t.Context(), &admin.RestoreBackupRequest{Restore: id, Parts: new(1), Seen: new(math.MaxInt32), KeepNewer: &keepNewer}),
+			client.RestoreBackup(n.t.Context(), &admin.RestoreBackupRequest{Restore: id, Parts: new(1), Seen: new(math.MaxInt32), KeepNewer: &keepNewer, Revocations: new("undo")}),
 		)
 	}
 }

@@ -27,7 +27,7 @@ func TestRollbackToANodesDirectory(t *testing.T) {
 		dir, ciphertext, revoked := n.loseWrites()
 		before := n.digest(dir)
 		n.putSecret("CreateSecret", "later", "one")
-		n.expect(cli.ExitFailed, n.withKeys("backup", "compare", dir), "kmsd restore "+dir+" --keep-newer")
+		n.expect(cli.ExitFailed, n.withKeys("backup", "compare", dir), "kmsd restore "+dir+" --keep-newer --undo-revocations")
 
 		n.expect(cli.ExitUsage, n.withKeys("restore", dir, "--yes"), "is a directory")
 		link := filepath.Join(n.dir, "link")
@@ -35,7 +35,12 @@ func TestRollbackToANodesDirectory(t *testing.T) {
 		for _, inside := range []string{dir, link} {
 			n.expect(cli.ExitUsage, n.withKeys("restore", dir, "--keep-newer", "--yes", "--undo-dir", inside), "would be deleted")
 		}
-		n.expect(cli.ExitOK, n.withKeys("restore", dir+"/.", "--keep-newer", "--yes"), filepath.Dir(dir)+"/before-restore-", "kmsd backup compare "+dir)
+		n.expect(cli.ExitRefused, n.withKeys("restore", dir, "--keep-newer", "--keep-revocations", "--yes"), "not an earlier state of this cluster")
+		out := n.expect(cli.ExitOK, n.withKeys("restore", dir+"/.", "--keep-newer", "--undo-revocations", "--yes"),
+			filepath.Dir(dir)+"/before-restore-", "kmsd backup compare "+dir)
+		if strings.Contains(out, "ACCESS MAY COME BACK") {
+			t.Errorf("the preview advises undoing the source's writes:\n%s", out)
+		}
 
 		n.call("kms Decrypt", `{"CiphertextBlob":%q}`, ciphertext)
 		if strings.Contains(n.iam("ListAccessKeys", "UserName", "ana"), revoked) || !n.hasSecret("later") || n.digest(dir) != before {

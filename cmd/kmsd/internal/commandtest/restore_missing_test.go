@@ -116,7 +116,7 @@ func TestCompareAfterARollback(t *testing.T) {
 		n.iam("DeleteAccessKey", "UserName", "ana", "AccessKeyId", accessKey)
 		newer := n.backup("newer")
 		n.wantVerdicts(older, map[string]string{})
-		n.succeed(n.withKeys("restore", older, "--remove-newer", "--yes")...)
+		n.succeed(n.withKeys("restore", older, "--remove-newer", "--undo-revocations", "--yes")...)
 		n.wantVerdicts(older, map[string]string{})
 		n.wantVerdicts(newer, map[string]string{key: "undecided", accessKey: "undecided"})
 		n.expect(cli.ExitOK, n.withKeys("restore", newer, "--missing", "--yes", "--include-undecided"), "Restored: 1 resource.")

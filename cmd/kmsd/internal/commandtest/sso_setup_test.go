@@ -168,8 +168,8 @@ func TestCompareRepeatsBlocksAndSignOn(t *testing.T) {
 		s := &signOnSite{faultSite: newFaultSite(newSimulatedMachine(t))}
 		setUpSignOn(s.faultSite)
 		steps(stepBackup, "user block ada --yes", stepSSO+"next")(s.faultSite)
-		preview := s.do(stepRestore)
-		s.wantTexts(preview, "CAN SIGN IN AGAIN")
+		preview := s.do(stepRollback)
+		s.wantTexts(preview, "THE ROLLBACK UNDOES THIS", "kmsd user block")
 		undo := regexp.MustCompile(`in the undo file (\S+),`).FindStringSubmatch(preview)[1]
 		output, _ := s.command(commandRow{line: "backup compare " + undo + " --recovery-identity $DIR/identity"}, s.proxyURL)
 		for _, command := range regexp.MustCompile(`kmsd (user block|sso setup)( .*)`).FindAllStringSubmatch(output, -1) {
