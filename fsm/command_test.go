@@ -243,7 +243,7 @@ func TestSince(t *testing.T) {
 	}
 	later := map[string]uint32{"15 version 2": 4, "31 version 2": 2, "61 version 1": 3, "62 version 1": 3,
 		"66 version 3": 10, "67 version 3": 10, "74 version 2": 10,
-		"12 version 2":  11, "15 version 3": 11, "31 version 5": 11, "61 version 3": 11,
+		"12 version 2": 11, "15 version 3": 11, "31 version 5": 11, "61 version 3": 11,
 		"63 version 1": 3, "64 version 1": 3, "65 version 1": 3,
 		"66 version 2": 6, "67 version 2": 6, "98 version 1": 6, "99 version 1": 6, "100 version 1": 6,
 		"50 version 2": 6, "61 version 2": 6, "110 version 1": 6, "111 version 1": 6,
