@@ -19,14 +19,14 @@ func TestDrillRollbackWithEachChoice(t *testing.T) {
 	d := startBadDay(t, withKeyFile, false)
 	client := d.kms(d.n1)
 	created, err := client.CreateKey(t.Context(), &kms.CreateKeyInput{})
-	check(t, err)
+	must(t, "CreateKey", 0, err)
 	key := created.KeyMetadata.KeyId
 	sealed, err := client.Encrypt(t.Context(), &kms.EncryptInput{KeyId: key, Plaintext: []byte("erased")})
-	check(t, err)
+	must(t, "Encrypt", 0, err)
 	d.backUpTo(d.n1)
 	d.goOn()
 	_, err = client.ScheduleKeyDeletion(t.Context(), &kms.ScheduleKeyDeletionInput{KeyId: key})
-	check(t, err)
+	must(t, "ScheduleKeyDeletion", 0, err)
 
 	wantWorking := func(when string, want bool) {
 		t.Helper()
