@@ -98,6 +98,8 @@ type restorePlan struct {
 	overlay map[string]record
 	changes []Change
 	endings []Ending
+	// replaced is the hash of what noteReplaced has seen.
+	replaced [32]byte
 }
 
 func planRestore(live, backup *root, rules restoreRules) (*restorePlan, *awstypes.Error) {
@@ -185,13 +187,13 @@ func (p *restorePlan) list() {
 	for _, table := range listedTables {
 		for _, d := range differing(table, p.live, p.backup) {
 			if fate, ok := p.fate(table, d); ok {
-				p.add(fate, cmp.Or(d.backup, d.live))
+				p.addPair(fate, d)
 			}
 		}
 	}
 	for _, d := range p.keys {
 		if fate, ok := p.fate(tableKeys, d); ok {
-			p.add(fate, cmp.Or(d.backup, d.live))
+			p.addPair(fate, d)
 		}
 	}
 	for _, d := range differing(tableTags, p.live, p.backup) {
@@ -201,7 +203,7 @@ func (p *restorePlan) list() {
 			continue
 		}
 		if _, listed := p.fate(tableKeys, key); !listed {
-			p.add(FateReverted, key.backup)
+			p.addPair(FateReverted, key)
 		}
 	}
 	for _, d := range p.materials {
@@ -267,6 +269,14 @@ func (p *restorePlan) add(fate Fate, rec record) {
 	c := p.name(rec)
 	c.Fate = fate
 	p.changes = append(p.changes, c)
+}
+
+// addPair is add for a record that differs.
+func (p *restorePlan) addPair(fate Fate, d pair) {
+	p.add(fate, cmp.Or(d.backup, d.live))
+	if fate == FateReverted {
+		p.noteReplaced(d.live)
+	}
 }
 
 // name returns the change of such a record, without its fate.

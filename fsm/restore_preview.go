@@ -1,6 +1,11 @@
 package fsm
 
-import "slices"
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"slices"
+)
 
 // A RestorePreview is what RestoreState would do. It ignores the last use of keys and credentials.
 type RestorePreview struct {
@@ -52,8 +57,8 @@ func (r *RestorePreview) Outcome() *Snapshot {
 	return &Snapshot{root: &next.root}
 }
 
-// digest is DigestChanges with the endings that the restore undoes. Those that it keeps are left out, so that
-// clients may go on revoking in the meantime.
+// digest extends DigestChanges with the endings that the restore undoes, and with the permissions that it replaces.
+// The endings that it keeps are left out, so that clients may go on revoking in the meantime.
 func (p *restorePlan) digest() [32]byte {
 	changes := slices.Clip(p.changes)
 	for _, e := range p.endings {
@@ -62,5 +67,42 @@ func (p *restorePlan) digest() [32]byte {
 			changes = append(changes, e.Change)
 		}
 	}
-	return DigestChanges(changes)
+	listed := DigestChanges(changes)
+	return sha256.Sum256(append(listed[:], p.replaced[:]...))
+}
+
+// noteReplaced adds what decides about access in a live record that is reverted to the digest. The list of
+// changes alone would be the same after a second change to that record.
+func (p *restorePlan) noteReplaced(live record) {
+	if !p.findsEndings {
+		return
+	}
+	buf := bytes.NewBuffer(slices.Clone(p.replaced[:]))
+	switch r := live.(type) {
+	case *Key:
+		tags, _ := p.live.get(tableTags, r.Region, r.ID).(*tagSet)
+		encode(buf, permissions{r.PolicyHash, cmp.Or(tags, new(tagSet)).Tags})
+	case *Secret:
+		encode(buf, permissions{r.PolicyHash, r.Tags})
+	case *Parameter:
+		encode(buf, permissions{r.Share.Hash, r.Tags})
+	default:
+		encode(buf, live)
+	}
+	p.replaced = sha256.Sum256(buf.Bytes())
+}
+
+// permissions are the parts of a key or value that decide about access. Rotations and new versions leave them unchanged.
+type permissions struct {
+	Policy [32]byte `cbor:"1,keyasint"`
+	Tags   []Tag    `cbor:"2,keyasint,omitempty"` // a member that has loaded a snapshot has nil for an empty list
+}
+
+// matches reports whether the operator has seen this plan. Without endings, the bare list is enough: that is
+// what the earlier versions of the command have, and what a client sends that knows only those.
+func (p *restorePlan) matches(seen [32]byte) bool {
+	if seen == [32]byte{} || (p.findsEndings && seen == p.digest()) {
+		return true
+	}
+	return len(p.endings) == 0 && seen == DigestChanges(p.changes)
 }

@@ -209,6 +209,8 @@ func TestRollbackNeedsAChoiceAndFollowsIt(t *testing.T) {
 				if !slices.ContainsFunc(preview.Endings, func(e fsm.Ending) bool { return e.How == c.how && e.Fate == fsm.FateEnded }) {
 					t.Errorf("the preview lists %+v", preview.Endings)
 				}
+				tellsOfIt := func(n *fsm.RestoreNotice) bool { return slices.Contains(n.Changes, preview.Endings[0].Change) }
+				wantEqual(t, "a notice of the ending", slices.ContainsFunc(d.View().RestoreNotices(10), tellsOfIt), true)
 
 				d.rollBackAnd(fsm.UndoRevocations, backup, keepNewer)
 				wantEqual(t, "differences after undoing", differences(d.Snapshot(), backup), nil)
@@ -250,6 +252,50 @@ func TestRevocationAfterThePreview(t *testing.T) {
 		}
 		wantEqual(t, "state", d.key(1).State, awstypes.Disabled)
 	}
+}
+
+// The list of changes names the resource either way, but the operator has not seen its second change.
+func TestSecondChangeOfPermissionsAfterThePreview(t *testing.T) {
+	t.Parallel()
+	user := identity(fsm.KindUser, 1)
+	withPolicy := func(n int) fsm.Args {
+		next := user
+		next.Inline = []fsm.InlinePolicy{{Name: "p", Hash: hashOf(n)}}
+		return set(next)
+	}
+	for name, c := range map[string]struct {
+		first, second fsm.Args
+		stale         bool
+	}{
+		"key policy":       {putPolicy(1, "{}"), putPolicy(1, "{ }"), true},
+		"key tags":         {tagKey(1, "a", "b"), tagKey(1, "a", "c"), true},
+		"user's policy":    {withPolicy(1), withPolicy(2), true},
+		"parameter's tags": {fsm.SetParameterTags{ParameterID: parameterID("db"), Tags: []fsm.Tag{{Key: "a"}}}, fsm.SetParameterTags{ParameterID: parameterID("db"), Tags: []fsm.Tag{{Key: "b"}}}, true},
+		"rotation":         {putPolicy(1, "{}"), lostRotation(1, 1), false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := atNewestVersion(t, createKey(1), create(user), putParameter("db", 1))
+			backup := d.Snapshot()
+			d.ok(c.first)
+			command, _ := d.choose(backup, true, "")
+			d.ok(c.second)
+			if c.stale {
+				d.refusedWith(command, fsm.ErrStaleChanges)
+			} else {
+				d.ok(command)
+			}
+		})
+	}
+}
+
+func TestClientWithoutAChoiceRollsBackIfNothingWasEnded(t *testing.T) {
+	t.Parallel()
+	d := atNewestVersion(t, createKey(1))
+	backup := d.Snapshot()
+	d.ok(putPolicy(1, "{}"))
+	command, _ := d.preview(backup, false) // with the digest of the bare list
+	command.Revocations = new(fsm.Revocations)
+	d.ok(command)
 }
 
 func TestRevocationsAreKeptOnlyForThePast(t *testing.T) {

@@ -139,6 +139,7 @@ func (p *restorePlan) listValues(diff *valueDiff, owners, versions uint8) {
 		default:
 			if !sameSettings(d.live, after) {
 				p.addValue(FateReverted, after)
+				p.noteReplaced(d.live)
 			}
 			p.listVersions(after, versions, diff.versionsOf(after))
 		}
