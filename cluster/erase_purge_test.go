@@ -259,7 +259,7 @@ func TestWritesContinueDuringPurges(t *testing.T) {
 					case <-time.After(pollInterval):
 					}
 					id := newKeyID()
-					if _, err := n.Forward(t.Context(), []byte(id)); err != nil {
+					if _, err := n.Forward(t.Context(), []byte(id), nil); err != nil {
 						t.Errorf("a write through node %d failed: %v", i, err)
 						continue
 					}

@@ -62,7 +62,7 @@ func (c loadedCluster) writeInBackground() (stop func()) {
 	var client sync.WaitGroup
 	client.Go(func() {
 		for ; ctx.Err() == nil; pause(ctx, 0, 200*time.Millisecond) {
-			if _, err := c.node(c.lead).Forward(c.t.Context(), []byte(newKeyID())); err != nil {
+			if _, err := c.node(c.lead).Forward(c.t.Context(), []byte(newKeyID()), nil); err != nil {
 				c.t.Errorf("a write failed: %v", err)
 			}
 		}

@@ -49,7 +49,7 @@ func (c *testCluster) startLoad(nodes ...int) *load {
 
 func (l *load) write(n *cluster.Node) {
 	id := newKeyID()
-	if _, err := n.Forward(l.ctx, []byte(id)); err != nil {
+	if _, err := n.Forward(l.ctx, []byte(id), nil); err != nil {
 		return
 	}
 	l.mu.Lock()
@@ -165,7 +165,7 @@ func TestIsolatedLeader(t *testing.T) {
 
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
-		if _, err := old.Forward(ctx, []byte(newKeyID())); !errors.Is(err, awstypes.ErrOutcomeUnknown) && !errors.Is(err, awstypes.ErrUnavailable) {
+		if _, err := old.Forward(ctx, []byte(newKeyID()), nil); !errors.Is(err, awstypes.ErrOutcomeUnknown) && !errors.Is(err, awstypes.ErrUnavailable) {
 			t.Errorf("a write on the isolated leader: %v", err)
 		}
 		until(t, "the isolated leader to stop serving", func() bool { return old.Ready() != nil })
@@ -203,7 +203,7 @@ func TestIsolatedFollowerStopsServing(t *testing.T) {
 		id := c.forward(lead)
 		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 		defer cancel()
-		if _, err := n.Forward(ctx, []byte(newKeyID())); !errors.Is(err, awstypes.ErrUnavailable) {
+		if _, err := n.Forward(ctx, []byte(newKeyID()), nil); !errors.Is(err, awstypes.ErrUnavailable) {
 			t.Errorf("Forward from the isolated node: %v, want ErrUnavailable: nothing was delivered", err)
 		}
 		c.isolate(f, false)

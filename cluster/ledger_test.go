@@ -164,7 +164,7 @@ func (b *bubble) writeOne(ctx context.Context, i int, n *bubbleNode) {
 	b.mu.Lock()
 	b.tried = id
 	b.mu.Unlock()
-	reply, err := n.Forward(ctx, []byte(id))
+	reply, err := n.Forward(ctx, []byte(id), nil)
 	if err != nil {
 		return
 	}

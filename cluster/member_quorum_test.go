@@ -175,7 +175,7 @@ func (c *testCluster) wantNoQuorum(i int, key string) {
 	n := c.nodes[i]
 	until(t, "the other node knows that it is alone", func() bool { return n.Ready() != nil })
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-	_, err := n.Forward(ctx, []byte(newKeyID()))
+	_, err := n.Forward(ctx, []byte(newKeyID()), nil)
 	cancel()
 	if !errors.Is(err, awstypes.ErrUnavailable) && !errors.Is(err, awstypes.ErrOutcomeUnknown) {
 		t.Errorf("a write through one of two voters: %v", err)

@@ -74,7 +74,7 @@ func TestHeavyWritesLeaveAllNodesReady(t *testing.T) {
 		for range 3 {
 			writers.Go(func() {
 				for range 10 {
-					if _, err := b.node(lead).Forward(t.Context(), []byte(newKeyID())); err != nil {
+					if _, err := b.node(lead).Forward(t.Context(), []byte(newKeyID()), nil); err != nil {
 						t.Error(err)
 					}
 				}

@@ -51,7 +51,7 @@ func (c *testCluster) failSync(i int, fails []atomic.Bool) {
 		if code == 0 && n.Status().Leads {
 			_, _, _ = n.Propose(c.t.Context(), createKey(newKeyID()))
 		} else if code == 0 {
-			_, _ = n.Forward(c.t.Context(), []byte(newKeyID()))
+			_, _ = n.Forward(c.t.Context(), []byte(newKeyID()), nil)
 		}
 		return code != 0
 	})

@@ -32,9 +32,10 @@ const (
 //
 // While the outcome is unknown, Forward resends the same bytes, so Handlers.Execute must detect
 // retries. It gives up after ten seconds, or after four on a node that hears neither a leader nor a majority,
-// so that the client can try another. It then returns awstypes.ErrUnavailable if no leader can have proposed
+// so that the client can try another. It also gives up if isAbandoned, which may be nil, returns true
+// between two attempts. It then returns awstypes.ErrUnavailable if no leader can have proposed
 // anything, and awstypes.ErrOutcomeUnknown otherwise. All other errors come from Execute.
-func (n *Node) Forward(ctx context.Context, call []byte) ([]byte, error) {
+func (n *Node) Forward(ctx context.Context, call []byte, isAbandoned func() bool) ([]byte, error) {
 	ctx, cancel := n.withTimeout(ctx, forwardTimeout)
 	defer cancel()
 	leave, ok := n.largeWrites.Enter(ctx, len(call), writeSyncs*n.raft.SyncTime(), forwardTimeout-attemptTimeout)
@@ -60,7 +61,7 @@ func (n *Node) Forward(ctx context.Context, call []byte) ([]byte, error) {
 		fresh = errors.Is(err, errNoReply)
 		cutOff := !n.stall.follows() && !n.stall.hearsMajority()
 		givesUp := cutOff && n.clock.Boot()-began >= attemptTimeout
-		if givesUp || !sleep.For(ctx, forwardRetryDelay) {
+		if givesUp || !sleep.For(ctx, forwardRetryDelay) || (isAbandoned != nil && isAbandoned()) {
 			// Do not wrap err: the last attempt may have proposed nothing although an earlier one
 			// did.
 			return nil, fmt.Errorf("%w: %v", outcomeError(ambiguous), err)

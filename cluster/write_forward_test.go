@@ -31,7 +31,7 @@ func TestLostReplyIsRetriedAndAppliedOnce(t *testing.T) {
 		id := newKeyID()
 		var reply []byte
 		err := retry(t, "Forward", func() (err error) {
-			reply, err = n.Forward(t.Context(), []byte(id))
+			reply, err = n.Forward(t.Context(), []byte(id), nil)
 			return err
 		})
 		if err != nil || string(reply) != "repeated "+id {
@@ -52,7 +52,7 @@ func TestErrorsTravelBack(t *testing.T) {
 		c.ready()
 		forward := func(call string) error {
 			return retry(t, call, func() error {
-				_, err := c.nodes[1].Forward(t.Context(), []byte(call))
+				_, err := c.nodes[1].Forward(t.Context(), []byte(call), nil)
 				return err
 			})
 		}
@@ -79,7 +79,7 @@ func TestPanicInAForwardedCall(t *testing.T) {
 				calls.Add(1)
 				panic("a bug")
 			})
-			_, err := n.Forward(t.Context(), []byte(newKeyID()))
+			_, err := n.Forward(t.Context(), []byte(newKeyID()), nil)
 			if err == nil || errors.Is(err, awstypes.ErrUnavailable) || strings.Contains(err.Error(), "a bug") || calls.Load() != 1 {
 				t.Errorf("through node %d: %v after %d calls, want an internal error after one", i, err, calls.Load())
 			}
@@ -105,7 +105,7 @@ func TestForwardWithoutAMajority(t *testing.T) {
 		until(t, "the leader to be forgotten", func() bool { return n.Status().LeaderID == "" })
 		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 		defer cancel()
-		if _, err := n.Forward(ctx, []byte(newKeyID())); !errors.Is(err, awstypes.ErrUnavailable) {
+		if _, err := n.Forward(ctx, []byte(newKeyID()), nil); !errors.Is(err, awstypes.ErrUnavailable) {
 			t.Errorf("Forward: %v, want ErrUnavailable", err)
 		}
 		if _, _, err := n.Propose(t.Context(), createKey(newKeyID())); !errors.Is(err, awstypes.ErrNotLeader) {
@@ -147,9 +147,27 @@ func TestLostRepliesLeaveTheOutcomeUnknown(t *testing.T) {
 				cancel()
 			}
 		})
-		_, err := c.nodes[1].Forward(ctx, []byte("refuse me"))
+		_, err := c.nodes[1].Forward(ctx, []byte("refuse me"), nil)
 		if !errors.Is(err, awstypes.ErrOutcomeUnknown) || errors.Is(err, awstypes.ErrUnavailable) || errors.Is(err, awstypes.ErrNotLeader) {
 			t.Errorf("Forward whose replies are lost: %v, want ErrOutcomeUnknown alone", err)
+		}
+	})
+}
+
+// Once the client is gone, the running attempt finishes and no other one starts.
+func TestAbandonedCallIsNotResent(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, stableLeader)
+		c.ready()
+		var executed atomic.Int64
+		c.afterExecute(func(n *cluster.Node, _ error) {
+			executed.Add(1)
+			n.CutConnections()
+		})
+		id := newKeyID()
+		_, err := c.nodes[1].Forward(t.Context(), []byte(id), func() bool { return executed.Load() > 0 })
+		if !errors.Is(err, awstypes.ErrOutcomeUnknown) || executed.Load() != 1 || !c.has(0, id) {
+			t.Errorf("got %v after %d executions, want an unknown outcome after one that was applied", err, executed.Load())
 		}
 	})
 }

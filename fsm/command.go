@@ -217,6 +217,8 @@ type Meta struct {
 	// StateTime, unless it is 0, advances the machine's time instead of Time, which still dates the
 	// records. The leader sets it after a large jump of the clocks, from cluster version VersionClockJumps on.
 	StateTime int64 `cbor:"6,keyasint,omitempty"`
+	// Attempt is set for a client's request, from cluster version VersionAttempts on.
+	Attempt *Attempt `cbor:"7,keyasint,omitempty"`
 }
 
 // Read is one precondition: the ModIndex that the record had when it was read, 0 if there

@@ -36,7 +36,7 @@ type Result struct {
 	// whatever secrets they had.
 	Replaced bool
 	// Repeat is set if the command is a retry. It is the idempotency record of the first
-	// application of the same ReqKey. Nothing has changed.
+	// application of the same ReqKey, or of an attempt that has overtaken this one. Nothing has changed.
 	Repeat *IdempotencyRecord
 	// Fatal is set if the command could not be interpreted or applied. The node must stop.
 	// Nothing has changed, and later commands change nothing either. The error never quotes the
@@ -136,9 +136,13 @@ func (m *Machine) decide(index uint64, cmd Command) (Result, error) {
 		return Result{}, err
 	}
 	t := &txn{state: s, index: index, meta: meta, now: max(s.time, meta.Time), time: max(s.time, cmp.Or(meta.StateTime, meta.Time))}
-	if once, ok := s.idempotencyRecord(cmd.ReqKey, t.time); ok {
+	once, late := s.earlierAttempt(cmd.ReqKey, meta.Attempt, t.time)
+	if once != nil {
 		s.prunePendingAudit(meta.Recorded, index)
 		return Result{Index: once.Index, Repeat: once}, nil
+	}
+	if late != nil {
+		return t.finish(cmd.ReqKey, late), nil
 	}
 	if !s.preconditionsHold(meta.Reads) {
 		s.prunePendingAudit(meta.Recorded, index)

@@ -26,12 +26,23 @@ type IdempotencyRecord struct {
 	RequestID string `cbor:"4,keyasint,omitempty"`
 	// IDs are the identifiers that the command created, such as the new key's.
 	IDs []string `cbor:"5,keyasint,omitempty"`
+	// Attempt is set for a setter whose key begins with the call's hash. Attempts with a lower number are late.
+	Attempt uint32 `cbor:"6,keyasint,omitempty"`
+	// Answered is set if the request has changed nothing, and got the response of an earlier attempt.
+	Answered bool `cbor:"7,keyasint,omitempty"`
 }
+
+func (o *IdempotencyRecord) hasExpired(now int64) bool { return now-o.Time > onceRetention }
 
 func (o *IdempotencyRecord) appendID(dst []byte) []byte { return append(dst, o.Key[:]...) }
 
 func onceIndexEntries(rec record) []indexEntry {
-	return []indexEntry{{index: onceByIndex, key: indexKey(rec.(*IdempotencyRecord).Index)}}
+	o := rec.(*IdempotencyRecord)
+	key := indexKey(o.Index)
+	if o.Attempt == 0 {
+		return []indexEntry{{index: onceByIndex, key: key}}
+	}
+	return []indexEntry{{index: onceByIndex, key: key}, {index: onceByCall, owner: string(o.Key[:CallHashSize]), key: key}}
 }
 
 // indexKey encodes a number so that keys sort by number.
@@ -45,7 +56,7 @@ func (r *root) idempotencyRecord(key ReqKey, now int64) (*IdempotencyRecord, boo
 		return nil, false
 	}
 	o, ok := r.get(tableOnce, string(key[:])).(*IdempotencyRecord)
-	if !ok || now-o.Time > onceRetention {
+	if !ok || o.hasExpired(now) {
 		return nil, false
 	}
 	return o, true
@@ -54,26 +65,43 @@ func (r *root) idempotencyRecord(key ReqKey, now int64) (*IdempotencyRecord, boo
 // recordOnce adds the idempotency record of an applied command. It replaces an expired record of
 // the same request.
 func (s *state) recordOnce(key ReqKey, t *txn) {
-	s.put(tableOnce, t.index, &IdempotencyRecord{Key: key, Index: t.index, Time: t.time, RequestID: t.meta.RequestID, IDs: t.createdIDs})
+	s.put(tableOnce, t.index, &IdempotencyRecord{
+		Key: key, Index: t.index, Time: t.time, RequestID: t.meta.RequestID, IDs: t.createdIDs,
+		Attempt: t.attemptNumber(key), Answered: t.meta.Attempt != nil && t.meta.Attempt.Answered,
+	})
 }
 
 // expireOnce removes the oldest idempotency records: those in excess of onceMax, and expired ones.
 func (s *state) expireOnce(index uint64) {
 	for swept := 0; swept < onceSweep; swept++ {
-		o := s.oldestIdempotencyRecord()
-		if o == nil || s.tables[tableOnce].size() <= onceMax && s.time-o.Time <= onceRetention {
+		oldest := s.idempotencyRecordAfter(0)
+		if oldest == nil || (s.tables[tableOnce].size() <= onceMax && !s.isNeedless(oldest)) {
 			return
 		}
-		s.drop(tableOnce, index, o)
+		s.drop(tableOnce, index, oldest)
 	}
 }
 
-func (s *state) oldestIdempotencyRecord() *IdempotencyRecord {
-	o, _ := s.owned(onceByIndex, "")
-	if o == nil {
-		return nil
+// isNeedless reports whether the oldest record has expired. From VersionAttempts on, the newest expired record
+// stays, because it shows hasForgottenSince up to where records have been removed.
+func (s *state) isNeedless(oldest *IdempotencyRecord) bool {
+	if !oldest.hasExpired(s.time) {
+		return false
 	}
-	_, rec, _ := o.tree.Min()
-	once, _ := rec.(*IdempotencyRecord)
-	return once
+	if c, ok := s.get(tableMeta, "cluster").(*Cluster); !ok || c.ClusterVersion < VersionAttempts {
+		return true
+	}
+	next := s.idempotencyRecordAfter(oldest.Index)
+	return next != nil && next.hasExpired(s.time)
+}
+
+// idempotencyRecordAfter returns the first record after a log index, even if it has expired, or nil.
+func (r *root) idempotencyRecordAfter(index uint64) (first *IdempotencyRecord) {
+	if all, _ := r.owned(onceByIndex, ""); all != nil {
+		all.tree.Ascend(indexKey(index+1), func(_ string, rec record) bool {
+			first = rec.(*IdempotencyRecord)
+			return false
+		})
+	}
+	return first
 }

@@ -67,6 +67,7 @@ const (
 	blocksByOwner // account → blocks of subjects by ID
 
 	retirementsByOwner // account → retirements by key ID and material
+	onceByCall         // hash of a setter call → idempotency records by log index
 	indexCount
 )
 
@@ -126,6 +127,7 @@ type singleton interface {
 type (
 	singletonMaterial struct{ *packedMaterial }
 	singletonAlias    struct{ *Alias }
+	singletonAttempt  struct{ *IdempotencyRecord }
 )
 
 // asSingleton wraps a record as a singleton, or returns nil if the index does not use singletons.
@@ -136,6 +138,10 @@ func asSingleton(index uint8, rec record) singleton {
 	case *Alias:
 		if index == aliasesByKey {
 			return singletonAlias{rec}
+		}
+	case *IdempotencyRecord:
+		if index == onceByCall {
+			return singletonAttempt{rec}
 		}
 	}
 	return nil
@@ -160,6 +166,11 @@ func (a singletonAlias) appendID(dst []byte) []byte {
 	return appendJoined(dst, a.Account, a.Region, a.KeyID)
 }
 func (a singletonAlias) entry() (string, record, int) { return a.Name, a.Alias, 1 }
+
+func (a singletonAttempt) appendID(dst []byte) []byte { return append(dst, a.Key[:CallHashSize]...) }
+func (a singletonAttempt) entry() (string, record, int) {
+	return indexKey(a.Index), a.IdempotencyRecord, 0
+}
 
 // orderedOf converts the record that an index stores for an owner to a tree. It returns nil if rec
 // is nil.

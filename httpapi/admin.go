@@ -112,7 +112,7 @@ func (x *exchange) runAdmin(ctx context.Context, a adminRoute) (out []byte, stre
 	call := &service.Call{
 		Service: admin.ServiceName, Operation: a.operation, Body: x.adminInput(), Region: caller.region,
 		Principal: caller.principal, SessionToken: caller.token, Source: source, RequestID: x.id, InvocationID: invocationID(x.r.Header),
-		AttemptID: x.r.Header.Get(attemptHeader), AtSocket: atSocket,
+		AttemptID: x.r.Header.Get(attemptHeader), AttemptNumber: attemptNumber(x.r.Header), Client: x, AtSocket: atSocket,
 	}
 	out, err = x.do(ctx, caller.session, call)
 	return out, call.Stream, err

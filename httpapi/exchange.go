@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/kmsd/kmsd/httpapi/internal/fastpath"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/wire"
@@ -130,18 +131,23 @@ func (x *exchange) run(ctx context.Context) ([]byte, error) {
 		return nil, err
 	}
 	return x.do(ctx, caller.session, &service.Call{
-		Service:      x.route.service,
-		Operation:    x.route.operation,
-		Body:         x.route.input,
-		Region:       caller.region,
-		Principal:    caller.principal,
-		SessionToken: caller.token,
-		Source:       sourceOf(x.r),
-		RequestID:    x.id,
-		InvocationID: invocationID(x.r.Header),
-		AttemptID:    x.r.Header.Get(attemptHeader),
+		Service:       x.route.service,
+		Operation:     x.route.operation,
+		Body:          x.route.input,
+		Region:        caller.region,
+		Principal:     caller.principal,
+		SessionToken:  caller.token,
+		Source:        sourceOf(x.r),
+		RequestID:     x.id,
+		InvocationID:  invocationID(x.r.Header),
+		AttemptID:     x.r.Header.Get(attemptHeader),
+		AttemptNumber: attemptNumber(x.r.Header),
+		Client:        x,
 	})
 }
+
+// IsGone implements service.Client.
+func (x *exchange) IsGone() bool { return fastpath.IsClientGone(x.w, x.r) }
 
 // succeed sends the service's output in the protocol of the request.
 func (x *exchange) succeed(out []byte) {

@@ -204,6 +204,35 @@ func TestFastPathPipelining(t *testing.T) {
 	}
 }
 
+func TestCallSeesThatItsClientIsGone(t *testing.T) {
+	t.Parallel()
+	for _, secure := range []bool{false, true} {
+		for _, isFast := range []bool{false, true} {
+			withFastPathClient(t, secure, func(c *fastPathClient) {
+				if isFast {
+					c.enterFastPath()
+				}
+				isGone := make(chan bool, 1)
+				c.fake.do = func(_ context.Context, call *service.Call) ([]byte, error) {
+					time.Sleep(time.Second)
+					isGone <- call.Client.IsGone()
+					return call.Body, nil
+				}
+				for range 2 { // asking leaves the connection usable
+					if got := c.ask(c.encrypt("{}")); got.body != "{}" || <-isGone {
+						t.Errorf("TLS %t, fast path %t: a waiting client counts as gone, or got %+v", secure, isFast, got)
+					}
+				}
+				c.write(c.encrypt("{}"))
+				go func() { _ = c.conn.Close() }() // TLS waits until its alert is read
+				if !<-isGone {
+					t.Errorf("TLS %t, fast path %t: a client that has disconnected counts as waiting", secure, isFast)
+				}
+			})
+		}
+	}
+}
+
 func TestNoFastPathWithoutCredential(t *testing.T) {
 	t.Parallel()
 	withFastPathClient(t, false, func(c *fastPathClient) {

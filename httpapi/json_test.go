@@ -313,9 +313,9 @@ func TestCallAsReceived(t *testing.T) {
 		Service: "kms", Operation: "Encrypt", Body: []byte(body), Region: "us-east-1",
 		Principal: awstypes.RootPrincipal(account, accessKey),
 		Source:    awstypes.Source{IP: "127.0.0.1", UserAgent: "aws-cli/1.45.11", Referer: "https://app.example.com/", Host: "kms.us-east-1.amazonaws.com:9400"},
-		RequestID: got.header["x-amzn-RequestId"], InvocationID: "0d3c9b1e-2f5a-4c8e-9f37-6d1f5f0f0001",
+		RequestID: got.header["x-amzn-RequestId"], InvocationID: "0d3c9b1e-2f5a-4c8e-9f37-6d1f5f0f0001", AttemptNumber: 1,
 	}}
-	if d := cmp.Diff(want, f.seen(), cmpopts.IgnoreUnexported(service.Call{})); d != "" {
+	if d := cmp.Diff(want, f.seen(), cmpopts.IgnoreUnexported(service.Call{}), cmpopts.IgnoreFields(service.Call{}, "Client")); d != "" {
 		t.Errorf("call (-want +got):\n%s", d)
 	}
 }
@@ -339,6 +339,23 @@ func TestInvocationID(t *testing.T) {
 		}
 		if got := f.seen()[before].InvocationID; got != c.want {
 			t.Errorf("%.60q: got %q, want %q", c.lines, got, c.want)
+		}
+	}
+}
+
+// The forms are those of the SDKs for Go and JavaScript, of boto3, and of the console.
+func TestAttemptNumber(t *testing.T) {
+	t.Parallel()
+	f := newFakeService(t)
+	addr := start(t, f)
+	for value, want := range map[string]uint32{
+		"attempt=2; max=3": 2, "ttl=20270109T120000Z; attempt=3; max=5": 3, "attempt=1": 1,
+		"": 0, "max=3": 0, "attempt=-1": 0, "attempt=two": 0, "attempt=4294967296": 0,
+	} {
+		before := len(f.seen())
+		send(t, addr, strings.Replace(signedKMS(t, addr, "Encrypt", "{}"), "\r\n", "\r\namz-sdk-request: "+value+"\r\n", 1))
+		if got := f.seen()[before].AttemptNumber; got != want {
+			t.Errorf("%q: got %d, want %d", value, got, want)
 		}
 	}
 }

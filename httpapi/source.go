@@ -3,6 +3,8 @@ package httpapi
 import (
 	"net/http"
 	"net/netip"
+	"strconv"
+	"strings"
 
 	"github.com/kmsd/kmsd/internal/apitls"
 	"github.com/kmsd/kmsd/internal/awstypes"
@@ -34,4 +36,16 @@ func invocationID(h http.Header) string {
 		return ""
 	}
 	return values[0]
+}
+
+// attemptNumber reads the number from a header such as "attempt=2; max=3". It returns 0 if there is none.
+func attemptNumber(h http.Header) uint32 {
+	for field := range strings.SplitSeq(h.Get("Amz-Sdk-Request"), ";") {
+		if digits, ok := strings.CutPrefix(strings.TrimSpace(field), "attempt="); ok {
+			if n, err := strconv.ParseUint(digits, 10, 32); err == nil {
+				return uint32(n)
+			}
+		}
+	}
+	return 0
 }

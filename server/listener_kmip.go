@@ -84,8 +84,8 @@ func (b kmipBackend) Identify(ctx context.Context, fingerprint [32]byte) (accoun
 	return "", "", fmt.Errorf("%w: %s", kmipserver.ErrUnknownClient, b.node.explainKMIPRefusal(fingerprint))
 }
 
-func (b kmipBackend) Handle(ctx context.Context, fingerprint [32]byte, source awstypes.Source, request []byte) ([]byte, bool) {
-	return b.handler.Handle(ctx, kmipapi.Peer{Fingerprint: fingerprint, Source: source}, request)
+func (b kmipBackend) Handle(ctx context.Context, fingerprint [32]byte, source awstypes.Source, client kmipserver.Client, request []byte) ([]byte, bool) {
+	return b.handler.Handle(ctx, kmipapi.Peer{Fingerprint: fingerprint, Source: source, Client: client}, request)
 }
 
 func (b kmipBackend) TooLarge() []byte { return b.handler.TooLarge() }

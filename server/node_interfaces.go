@@ -13,10 +13,9 @@ import (
 // The pipeline and the admin API look for optional methods at run time, and silently do without them.
 // A node passes its parts as these interfaces, so that a wrapper that hides one does not compile.
 
-// fullKeys also derives the keys that deduplicate confidential writes, and lets the calls of revoked sessions be audited.
+// fullKeys also lets the calls of revoked sessions be audited.
 type fullKeys interface {
 	service.Keys
-	Blind(hash []byte) []byte
 	IsCurrent(sealed []byte) bool
 }
 

@@ -34,6 +34,9 @@ func (s *Service) checkResource(r *Request, in any) error {
 		}
 	}
 	if op.on.requires(op, res) {
+		if r.isRetry {
+			return nil
+		}
 		return res.typ.NotFound
 	}
 	if !visible {

@@ -5,7 +5,8 @@ import (
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
-// check runs steps 5 and 6 (see do).
+// check runs steps 5 and 6 (see do). For a retry it only authorizes: the first attempt has passed the other
+// checks, and one that failed now would keep the decisions after it from being made.
 func (s *Service) check(r *Request, in any) error {
 	if r.Principal.Type == awstypes.PrincipalLocalOperator && !r.op.Local {
 		return errNoCredentials
@@ -16,7 +17,7 @@ func (s *Service) check(r *Request, in any) error {
 	if r.op.rejectsSession(&r.Principal) {
 		return errUnrecognized
 	}
-	if err := r.op.check(in, r.Now); err != nil {
+	if err := r.op.check(in, r.Now); err != nil && !r.isRetry {
 		return err
 	}
 	if err := s.authorize(r, in); err != nil {
@@ -54,7 +55,7 @@ func (s *Service) checkKey(r *Request, i int, in any) error {
 	if own && key.planned == nil {
 		r.recordKey(key)
 	}
-	if i == 0 {
+	if i == 0 && !r.isRetry {
 		if err := r.checkGrantTokens(r.op.grantTokens(in)); err != nil {
 			return err
 		}
@@ -68,9 +69,14 @@ func (s *Service) checkKey(r *Request, i int, in any) error {
 	if err := s.authorizeRelated(r, rule, key, in); err != nil {
 		return err
 	}
-	if err := s.authorizeCopy(r, rule, key, in); err != nil {
+	if err := s.authorizeCopy(r, rule, key, in); err != nil || r.isRetry {
 		return err
 	}
+	return r.checkFitness(rule, key, in)
+}
+
+// checkFitness checks that a key's type and state suit the call.
+func (r *Request) checkFitness(rule *keyRule, key *Key, in any) error {
 	if key.mismatchesBlob(rule) {
 		return ErrIncorrectKey
 	}

@@ -17,7 +17,7 @@ import (
 //     node is set to. The leader cannot tell where a call has arrived.
 //  2. Forward a write to the leader, which repeats all steps from its own View. Serve a call
 //     that needs no credentials directly.
-//  3. Look up the call in the idempotency table (leader).
+//  3. Look up the call in the idempotency table, and refuse a late attempt (leader).
 //  4. Apply request quotas, then admit the call to its pool.
 //  5. Check combinations of parameters that need no state.
 //  6. For each key: resolve it, check grant tokens, authorize, and check usage and state. If
@@ -213,12 +213,14 @@ func (s *Service) forwardWrite(ctx context.Context, r *Request, in any) ([]byte,
 		return nil, s.refuse(ctx, r, err)
 	}
 	s.pools.spare.noteOtherCall()
-	r.sentKey = s.requestKey(r.Call, r.op)
+	s.identifyAttempt(r)
 	reply, err := s.forward(ctx, r.Call)
 	var answered *awstypes.Error
 	if err == nil || errors.As(err, &answered) {
 		return reply.Body, err
 	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeTimeout) // the client may be gone
+	defer cancel()
 	r.op.params(in, &r.Record.RequestParameters)
 	return nil, s.refuse(ctx, r, err)
 }
@@ -263,8 +265,12 @@ func (s *Service) executeWrite(ctx context.Context, c *Call) ([]byte, uint64, er
 // until its command is acknowledged.
 func (s *Service) write(ctx context.Context, r *Request, in any, place *turn) ([]byte, uint64, error) {
 	r.op.params(in, &r.Record.RequestParameters)
-	if once, ok := r.findApplied(); ok { // 3
+	once, late := r.findApplied() // 3
+	if once != nil {
 		return s.answerRetry(ctx, r, in, once)
+	}
+	if late != nil {
+		return nil, 0, s.refuseWrite(ctx, r, late)
 	}
 	if s.auditLog.Healthy() != nil {
 		return nil, 0, awstypes.ErrUnavailable

@@ -33,8 +33,8 @@ type Cluster interface {
 	// would fail in the same way.
 	Propose(ctx context.Context, cmd fsm.Command) (fsm.Result, uint64, error)
 	// Forward sends the bytes to Execute on the leader, which may be this node. While the outcome
-	// is unknown, it retries with the same bytes.
-	Forward(ctx context.Context, call []byte) ([]byte, error)
+	// is unknown, it retries with the same bytes, unless isAbandoned is set and returns true.
+	Forward(ctx context.Context, call []byte, isAbandoned func() bool) ([]byte, error)
 	// View returns the state, after proving that it is fresh.
 	View(ctx context.Context) (*fsm.View, error)
 	// Settle is the read barrier. It waits until every node serves the state up to the index.
@@ -47,9 +47,13 @@ type Cluster interface {
 	Passed(ctx context.Context) (t time.Time, ok bool)
 }
 
-// Keys is the keyring that decrypts the secrets in replicated records.
+// Keys is the keyring.
 type Keys interface {
+	// Open decrypts a secret in a replicated record.
 	Open(purpose, id string, sealed []byte) ([]byte, error)
+	// Blind keys a hash with the term that Current returns.
+	Blind(hash []byte) []byte
+	Current() uint32
 }
 
 // AuditLog is the durable audit log. If it syncs records after Append returns, it must also have the

@@ -41,6 +41,9 @@ type conn struct {
 	tls         *tls.Conn
 	fingerprint [32]byte
 	source      awstypes.Source
+	// next is the first byte of the next request, if hasNext is set.
+	next    [1]byte
+	hasNext bool
 }
 
 func (c *conn) touch() { c.used.Store(time.Now().UnixNano()) }
@@ -83,10 +86,11 @@ func (c *conn) survivePanic() {
 // serveRequest serves the next request, and reports whether the connection stays open.
 func (c *conn) serveRequest(ctx context.Context) bool {
 	var header [headerSize]byte
-	_ = c.raw.SetReadDeadline(time.Time{}) // it fails only if the next read does
-	if _, err := io.ReadFull(c.tls, header[:1]); err != nil || !c.state.CompareAndSwap(stateIdle, stateBusy) {
+	if c.awaitRequest(time.Time{}) != nil || !c.state.CompareAndSwap(stateIdle, stateBusy) {
 		return false
 	}
+	header[0] = c.next[0]
+	c.hasNext = false
 	defer c.state.CompareAndSwap(stateBusy, stateIdle)
 	c.touch()
 	if !c.read(header[1:]) {
@@ -103,6 +107,23 @@ func (c *conn) serveRequest(ctx context.Context) bool {
 		return false
 	}
 	return c.answer(ctx, header[:], size) && !c.server.quiet.Load()
+}
+
+// awaitRequest waits for the first byte of the next request.
+func (c *conn) awaitRequest(deadline time.Time) error {
+	if c.hasNext {
+		return nil
+	}
+	_ = c.raw.SetReadDeadline(deadline) // it fails only if the read does
+	_, err := io.ReadFull(c.tls, c.next[:])
+	c.hasNext = err == nil
+	return err
+}
+
+// IsGone implements Client.
+func (c *conn) IsGone() bool {
+	err := c.awaitRequest(time.Now().Add(time.Millisecond))
+	return err != nil && !errors.Is(err, os.ErrDeadlineExceeded)
 }
 
 // answer reads the rest of a request of size bytes, and responds.
@@ -129,7 +150,7 @@ func (c *conn) answer(ctx context.Context, header []byte, size int64) bool {
 	started := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	response, keep := c.server.cfg.Backend.Handle(ctx, c.fingerprint, c.source, request)
+	response, keep := c.server.cfg.Backend.Handle(ctx, c.fingerprint, c.source, c, request)
 	c.server.metrics.duration.Observe(time.Since(started).Seconds())
 	return c.respond(request, response) && keep
 }

@@ -35,6 +35,7 @@ type rig struct {
 	registry *prometheus.Registry
 	release  chan struct{}
 	late     atomic.Bool // see lateListener
+	wasGone  atomic.Bool // the client of the last request "checking"
 
 	mu      sync.Mutex
 	clients map[[32]byte][2]string // guarded by mu
@@ -82,7 +83,7 @@ func (r *rig) Identify(_ context.Context, fingerprint [32]byte) (account, name s
 	return id[0], id[1], nil
 }
 
-func (r *rig) Handle(_ context.Context, fingerprint [32]byte, source awstypes.Source, request []byte) ([]byte, bool) {
+func (r *rig) Handle(_ context.Context, fingerprint [32]byte, source awstypes.Source, client kmipserver.Client, request []byte) ([]byte, bool) {
 	body := string(request[8:])
 	r.mu.Lock()
 	_, keep := r.clients[fingerprint]
@@ -94,6 +95,9 @@ func (r *rig) Handle(_ context.Context, fingerprint [32]byte, source awstypes.So
 	switch body {
 	case "blocking":
 		<-r.release
+	case "checking":
+		time.Sleep(time.Second)
+		r.wasGone.Store(client.IsGone())
 	case "panicking":
 		panic(body)
 	}

@@ -52,6 +52,12 @@ const (
 // ErrUnknownClient is wrapped by the error of Backend.Identify for a key that is not accepted.
 var ErrUnknownClient = errors.New("the client is not accepted")
 
+// Client is the sender of a request.
+type Client interface {
+	// IsGone reports whether it has disconnected. Only the goroutine that handles the request may ask.
+	IsGone() bool
+}
+
 // Backend authenticates clients and serves their requests. It must be safe for concurrent use. A
 // fingerprint is the SHA-256 hash of a SubjectPublicKeyInfo.
 type Backend interface {
@@ -60,7 +66,7 @@ type Backend interface {
 	Identify(ctx context.Context, fingerprint [32]byte) (account, name string, err error)
 	// Handle returns the response to one whole message, and whether the connection stays open. It
 	// must not keep either slice, because both are wiped.
-	Handle(ctx context.Context, fingerprint [32]byte, source awstypes.Source, request []byte) (response []byte, keep bool)
+	Handle(ctx context.Context, fingerprint [32]byte, source awstypes.Source, client Client, request []byte) (response []byte, keep bool)
 	// TooLarge returns the response to a request of more than MaxMessage bytes.
 	TooLarge() []byte
 	// Reserve charges size bytes to the node's memory limit, until release is called.

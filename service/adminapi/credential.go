@@ -43,8 +43,12 @@ func (a *api) seal(id, secret string) (sealed []byte, term uint32, err error) {
 // repeatRootCredential rebuilds a response that was lost between nodes, from the sealed secret in
 // the state.
 func (a *api) repeatRootCredential(r *service.Request, once *fsm.IdempotencyRecord) (*wire.RootCredential, error) {
+	var in wire.CreateAccountRequest // a reset has the same member
+	if err := in.Decode(r.Body); err != nil {
+		return nil, err
+	}
 	key, ok := r.View.AccessKey(createdID(once))
-	if !ok {
+	if !ok || !isRootKeyOf(r.View, key, in.AccountID) {
 		return nil, &awstypes.Error{Code: awstypes.CodeConflict, Message: "The credential was replaced by a later reset."}
 	}
 	secret, err := a.keyring.Open(service.SecretPurpose, key.ID, key.Secret)
@@ -55,4 +59,17 @@ func (a *api) repeatRootCredential(r *service.Request, once *fsm.IdempotencyReco
 	return &wire.RootCredential{
 		AccountID: key.Account, AccessKeyID: key.ID, SecretAccessKey: runtime.SensitiveString(secret),
 	}, nil
+}
+
+// isRootKeyOf reports whether key belongs to the root user of the account that a request names. If the cluster
+// has picked the account, the key must be the one with which it was created.
+func isRootKeyOf(view *fsm.View, key *fsm.AccessKey, named *string) bool {
+	account, ok := view.Account(key.Account)
+	switch {
+	case !ok || key.Type != awstypes.PrincipalRoot:
+		return false
+	case named == nil:
+		return key.Created == account.Created
+	}
+	return account.ID == *named
 }

@@ -3,6 +3,7 @@ package adminapi
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -187,23 +188,37 @@ func (a *api) newStoreCredential(r *service.Request, s *fsm.XKSProxyStore) (*fsm
 
 func pathPrefix(s *fsm.XKSProxyStore) string { return "/" + s.Account + "/" + s.Name }
 
-// repeatStoreCredential rebuilds a lost response from the sealed secret in the state.
+// repeatStoreCredential rebuilds a lost response from the sealed secret in the state. The credential gives the
+// use of the store's keys, so the caller must still be allowed to share them.
 func (a *api) repeatStoreCredential(r *service.Request, once *fsm.IdempotencyRecord) (*wire.KeyStoreCredential, error) {
-	key, ok := r.View.AccessKey(createdID(once))
-	if !ok {
+	var in wire.RotateKeyStoreRequest // it has all the fields that a creation needs here
+	if err := json.Unmarshal(r.Body, &in); err != nil {
+		return nil, err
+	}
+	s, err := namedStore(r, in.Name)
+	if err != nil {
+		return nil, err
+	}
+	keys := storeCredentials(r, s)
+	if given(in.Finish) || given(in.Cancel) {
+		return &wire.KeyStoreCredential{URIPathPrefix: pathPrefix(s), AccessKeyID: keys[0].ID}, nil
+	}
+	if err := r.CheckStoreShares(s); err != nil {
+		return nil, err
+	}
+	i := slices.IndexFunc(keys, func(k *fsm.AccessKey) bool { return k.ID == createdID(once) })
+	if i < 0 {
 		return nil, &awstypes.Error{
 			Code: awstypes.CodeConflict, Message: "The credential that this request created no longer exists. Run kmsd xks list to see the current ones.",
 		}
 	}
+	key := keys[i]
 	secret, err := a.keyring.Open(service.SecretPurpose, key.ID, key.Secret)
 	if err != nil {
 		return nil, fmt.Errorf("opening the new credential: %w", err)
 	}
 	r.Record.ResponseElements.String("accessKeyId", key.ID)
-	return &wire.KeyStoreCredential{
-		URIPathPrefix: pathPrefix(&fsm.XKSProxyStore{Account: key.Account, Name: key.UniqueID}),
-		AccessKeyID:   key.ID, SecretAccessKey: runtime.SensitiveString(secret),
-	}, nil
+	return &wire.KeyStoreCredential{URIPathPrefix: pathPrefix(s), AccessKeyID: key.ID, SecretAccessKey: runtime.SensitiveString(secret)}, nil
 }
 
 func listKeyStores(_ context.Context, r *service.Request, in *wire.ListKeyStoresRequest) (*wire.ListKeyStoresResponse, error) {

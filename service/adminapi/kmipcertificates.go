@@ -56,6 +56,15 @@ func (a *api) kmipCredential(r *service.Request, stored *fsm.KMIPAuthority, c *f
 	return &wire.KMIPCredential{Client: shownKMIPClient(r.View, c), Certificate: certificate, CA: kmipcert.Bundle(stored)}, nil
 }
 
+// authorizeRenewal checks that the caller may get another certificate of a client, and returns the client's role.
+func authorizeRenewal(r *service.Request, c *fsm.KMIPClient) (*fsm.Identity, error) {
+	role, ok := r.View.Identity(c.RoleID)
+	if !ok {
+		return nil, &awstypes.Error{Code: awstypes.CodeConflict, Message: "The role of the KMIP client " + c.Name + " was deleted. Revoke the client and create it again."}
+	}
+	return role, authorizeKMIPCertificate(r, c, role)
+}
+
 // repeatKMIPCredential answers a retry with another certificate for the same key and dates.
 func (a *api) repeatKMIPCredential(r *service.Request, _ *fsm.IdempotencyRecord) (*wire.KMIPCredential, error) {
 	var in wire.RenewKMIPClientRequest // it has all the fields that a creation needs here
@@ -64,6 +73,9 @@ func (a *api) repeatKMIPCredential(r *service.Request, _ *fsm.IdempotencyRecord)
 	}
 	c, err := namedKMIPClient(r, in.Name)
 	if err != nil {
+		return nil, err
+	}
+	if _, err := authorizeRenewal(r, c); err != nil {
 		return nil, err
 	}
 	_, i, err := selectKeyPair(c, &in)
@@ -104,11 +116,8 @@ func (a *api) renewKMIPClient(_ context.Context, r *service.Request, in *wire.Re
 	if err != nil {
 		return nil, nil, err
 	}
-	role, ok := r.View.Identity(c.RoleID)
-	if !ok {
-		return nil, nil, &awstypes.Error{Code: awstypes.CodeConflict, Message: "The role of the KMIP client " + c.Name + " was deleted. Revoke the client and create it again."}
-	}
-	if err := authorizeKMIPCertificate(r, c, role); err != nil {
+	role, err := authorizeRenewal(r, c)
+	if err != nil {
 		return nil, nil, err
 	}
 	public, i, err := selectKeyPair(c, in)

@@ -120,19 +120,23 @@ func (a *api) repeatAccessKey(r *service.Request, once *fsm.IdempotencyRecord) (
 	if len(once.IDs) != 1 {
 		return nil, fmt.Errorf("kmsd: exactly-once entry of CreateAccessKey names %d keys", len(once.IDs))
 	}
-	k, ok := r.View.AccessKey(once.IDs[0])
-	if !ok {
-		return nil, noSuchAccessKey(once.IDs[0])
+	var in wire.CreateAccessKeyRequest
+	if err := in.Decode(r.Body); err != nil {
+		return nil, err
+	}
+	o, err := ownerOf(r, in.UserName)
+	if err != nil {
+		return nil, err
+	}
+	k, err := o.key(r, once.IDs[0])
+	if err != nil {
+		return nil, err
 	}
 	secret, err := a.keyring.Open(service.SecretPurpose, k.ID, k.Secret)
 	if err != nil {
 		return nil, fmt.Errorf("opening the new access key: %w", err)
 	}
-	var name *string
-	if i, ok := r.View.Identity(k.UniqueID); ok {
-		name = &i.Name
-	}
-	return createdAccessKey(r, k, name, string(secret)), nil
+	return createdAccessKey(r, k, o.name, string(secret)), nil
 }
 
 // createdAccessKey builds the response for a new access key, the only response that ever contains

@@ -149,6 +149,6 @@ func (b *batch) call(ctx context.Context, name string, payload item) ([]byte, er
 	defer clear(body)
 	return session.Do(ctx, &service.Call{
 		Service: serviceName, Operation: name, Body: body, Region: client.Region,
-		Principal: principal, Source: b.peer.Source, RequestID: service.NewUUID(),
+		Principal: principal, Source: b.peer.Source, RequestID: service.NewUUID(), Client: b.peer.Client,
 	})
 }

@@ -19,6 +19,7 @@ type Peer struct {
 	// Fingerprint is the SHA-256 hash of the SubjectPublicKeyInfo that the TLS handshake proved.
 	Fingerprint [32]byte
 	Source      awstypes.Source
+	Client      service.Client // may be nil
 }
 
 // Handler answers KMIP requests. It is safe for concurrent use.

@@ -3,9 +3,11 @@ package fastpath
 import (
 	"bufio"
 	"context"
+	"errors"
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -94,6 +96,19 @@ func (c *conn) SetReadDeadline(t time.Time) error {
 	}
 	c.second = 0
 	return c.raw.SetReadDeadline(t)
+}
+
+// IsClientGone reports whether the client of a request has disconnected. The handler may call it once it has
+// read the body. The fast path does not watch its connections as net/http does, so this takes a millisecond there.
+func IsClientGone(w http.ResponseWriter, r *http.Request) bool {
+	c, ok := w.(*conn)
+	if !ok {
+		return r.Context().Err() != nil
+	}
+	c.second = 0
+	_ = c.raw.SetReadDeadline(time.Now().Add(time.Millisecond)) // a closed connection is reported by the read
+	_, err := c.in.Peek(1)
+	return err != nil && !errors.Is(err, os.ErrDeadlineExceeded)
 }
 
 // Header, WriteHeader and Write implement http.ResponseWriter. The handler must set the status and

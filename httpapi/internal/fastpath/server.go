@@ -1,7 +1,7 @@
 // Package fastpath serves busy HTTP/1.1 connections with less CPU time than net/http. It takes a
 // connection from net/http after several successful calls, and hands it back at the first request
-// that is not in the one form that AWS's SDKs send. It never rejects a request itself, and a call
-// runs to completion even if its client disconnects.
+// that is not in the one form that AWS's SDKs send. It never rejects a request itself, and does not
+// cancel a call whose client disconnects.
 //
 // Only a client with a valid credential reaches the parser. If the parser read a request differently
 // from a proxy in front of it, that client could smuggle requests. It therefore accepts only what it

@@ -291,7 +291,7 @@ func (unanswered) Propose(context.Context, fsm.Command) (fsm.Result, uint64, err
 	return fsm.Result{}, 0, awstypes.ErrNotLeader
 }
 
-func (unanswered) Forward(ctx context.Context, _ []byte) ([]byte, error) {
+func (unanswered) Forward(ctx context.Context, _ []byte, _ func() bool) ([]byte, error) {
 	<-ctx.Done()
 	return nil, awstypes.ErrUnavailable
 }

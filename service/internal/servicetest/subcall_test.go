@@ -186,8 +186,8 @@ type forwarder struct {
 	leader *testkit.Solo
 }
 
-func (f forwarder) Forward(ctx context.Context, call []byte) ([]byte, error) {
-	return f.leader.Forward(ctx, call)
+func (f forwarder) Forward(ctx context.Context, call []byte, _ func() bool) ([]byte, error) {
+	return f.leader.Forward(ctx, call, nil)
 }
 
 func TestSubcallsWithAnExternalKey(t *testing.T) {

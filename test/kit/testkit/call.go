@@ -25,6 +25,8 @@ type JSON = map[string]any
 // a call and its retries.
 type Caller struct {
 	AccessKey, Region, Invocation, Attempt string
+	// AttemptNumber is the SDK's count of the call's attempts.
+	AttemptNumber uint32
 	// Token is the session token of temporary credentials.
 	Token awstypes.SessionToken
 	// ExternalKey is the key ID in the path of an XKS request.
@@ -154,7 +156,7 @@ func (s *Solo) with(ctx context.Context, session *service.Scope, principal awsty
 	raw, err := session.Do(ctx, &service.Call{
 		Service: serviceName, Operation: op, Body: []byte(body), Region: who.Region, Principal: principal, SessionToken: who.Token,
 		Source: source, RequestID: a.RequestID, InvocationID: who.Invocation, AttemptID: who.Attempt,
-		ExternalKey: who.ExternalKey, AtSocket: who.AtSocket,
+		AttemptNumber: who.AttemptNumber, ExternalKey: who.ExternalKey, AtSocket: who.AtSocket,
 	})
 	if err == nil {
 		a.Raw = raw

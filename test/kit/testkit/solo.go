@@ -338,7 +338,7 @@ func (s *Solo) Propose(_ context.Context, cmd fsm.Command) (fsm.Result, uint64, 
 const ForwardAttempts = 3
 
 // Forward executes the call locally, and retries while the outcome is unknown.
-func (s *Solo) Forward(ctx context.Context, call []byte) (reply []byte, err error) {
+func (s *Solo) Forward(ctx context.Context, call []byte, _ func() bool) (reply []byte, err error) {
 	unknown := false
 	for range ForwardAttempts {
 		reply, _, err = s.Service.Execute(ctx, call)

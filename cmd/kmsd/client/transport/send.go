@@ -11,6 +11,7 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptrace"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -55,6 +56,8 @@ type Request struct {
 	NoRequestID bool
 	// Bulk, if set, makes the first attempt of a quick read.
 	Bulk *Bulk
+
+	attempts int // of a DeduplicatedWrite, which never overlap
 }
 
 func (r *Request) schedule() schedule {
@@ -82,7 +85,12 @@ func Send(ctx context.Context, client aws.HTTPClient, e *Endpoints, r *Request) 
 	if !r.NoRequestID {
 		client = Checked(client)
 	}
+	attempts := 0
 	body, err = failover(ctx, e, r.schedule(), func(ctx context.Context, endpoint string) ([]byte, error) {
+		if r.Effect == DeduplicatedWrite { // as the SDKs do, so that a late attempt is recognized
+			attempts++
+			r.Header.Set("Amz-Sdk-Request", "attempt="+strconv.Itoa(attempts))
+		}
 		var connected atomic.Bool
 		ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
 		body, err := r.send(ctx, client, v4.NewSigner(), cmp.Or(endpoint, r.DefaultURL))
@@ -105,6 +113,10 @@ func (r *Request) send(ctx context.Context, client aws.HTTPClient, signer *v4.Si
 		return nil, err
 	}
 	maps.Copy(request.Header, r.Header.Clone())
+	if r.Effect == DeduplicatedWrite { // counted as the SDKs do, so that a late attempt is recognized
+		r.attempts++
+		request.Header.Set("Amz-Sdk-Request", fmt.Sprint("attempt=", r.attempts))
+	}
 	request.GetBody = nil // so that net/http sends the body neither again nor to a redirect
 	if r.Credentials != nil {
 		sum := sha256.Sum256(r.Body)

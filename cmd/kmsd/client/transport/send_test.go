@@ -95,3 +95,16 @@ func sendToTwo(t *testing.T, first string, r *Request) string {
 	}
 	return "failed"
 }
+
+func TestSendCountsTheAttemptsOfAWrite(t *testing.T) {
+	t.Parallel()
+	var got []string
+	client := smithyhttp.ClientDoFunc(func(r *http.Request) (*http.Response, error) {
+		got = append(got, r.Header.Get("Amz-Sdk-Request"))
+		return answerByHost(r)
+	})
+	_, _, err := Send(t.Context(), client, &Endpoints{URLs: []string{"http://cut", "http://good"}}, &Request{Effect: DeduplicatedWrite})
+	if err != nil || strings.Join(got, " ") != "attempt=1 attempt=2" {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
