@@ -51,6 +51,7 @@ var (
 		{"unread log", time.Second, 5 * time.Second, (*chaos).closeLog},
 		{"power failure", time.Second, 10 * time.Second, (*chaos).powerOff},
 		{"off while sending", 5 * time.Second, 8 * time.Second, (*chaos).powerOffSending},
+		{"short partition", 4 * time.Second, 6 * time.Second, (*chaos).isolateAny},
 		{"kill in vote", 0, 0, (*chaos).killVoting},
 		{"kill in snapshot", 0, 0, (*chaos).killInSnapshot},
 		{"kill in leave", 200 * time.Millisecond, 1500 * time.Millisecond, (*chaos).killLeaving},
@@ -103,6 +104,12 @@ func ignoreEnded(err error) error {
 // isolate cuts a node off from all others.
 func (c *chaos) isolate(ctx context.Context, b injection) (bool, error) {
 	return c.cut(ctx, b.length, between([]int{b.victim.at}, b.others(c, b.victim)))
+}
+
+// isolateAny is like isolate, but does not prefer the leader. It lasts long enough for a client to retry elsewhere.
+func (c *chaos) isolateAny(ctx context.Context, b injection) (bool, error) {
+	b.victim = c.hosts[b.rand.IntN(len(c.hosts))]
+	return c.isolate(ctx, b)
 }
 
 // split partitions the cluster in two, with the victim in the minority.

@@ -23,6 +23,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/iam"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
+	"github.com/aws/smithy-go/middleware"
 
 	"github.com/kmsd/kmsd/test/kit/realcluster/launcher"
 )
@@ -235,12 +236,14 @@ func (h *host) measure() metrics {
 func (h *host) kms(who credential) *kms.Client {
 	return kms.New(kms.Options{
 		BaseEndpoint: h.endpoint(), Region: h.m.f.region, Retryer: aws.NopRetryer{}, HTTPClient: h.http, Credentials: provide(who),
+		APIOptions: []func(*middleware.Stack) error{addAttemptHeaders},
 	})
 }
 
 func (h *host) iam(who credential) *iam.Client {
 	return iam.New(iam.Options{
 		BaseEndpoint: h.endpoint(), Region: "us-east-1", Retryer: aws.NopRetryer{}, HTTPClient: h.http, Credentials: provide(who),
+		APIOptions: []func(*middleware.Stack) error{addAttemptHeaders},
 	})
 }
 

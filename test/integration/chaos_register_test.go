@@ -46,6 +46,9 @@ const (
 	// afterUnknown is how long a register is still read after a write with an unknown outcome. The
 	// write may take effect, but must not be undone afterward.
 	afterUnknown = 500 * time.Millisecond
+	// afterAbandoned is how long a register is still read while an abandoned attempt may arrive. It
+	// outlasts a partition and TCP's next retransmission.
+	afterAbandoned = 6 * time.Second
 )
 
 // readTimeouts are chosen at random. A node that is waiting for a leader takes seconds to respond.
@@ -75,32 +78,36 @@ func (c *chaos) live(ctx context.Context, r *register) error {
 	return checkHistory(c.artifacts, r.name, r.history)
 }
 
-// keepWriting toggles the register until an outcome is unknown. It uses the same node as long as
-// that node responds.
+// keepWriting toggles the register until the outcome of a call is unknown. It uses the same node as long
+// as that node responds.
 func (c *chaos) keepWriting(ctx context.Context, r *register) error {
-	at, next := rand.IntN(len(c.hosts)), off
+	w := &writer{chaos: c, at: rand.IntN(len(c.hosts))}
+	next := off
 	pace := time.NewTicker(writePause)
 	defer pace.Stop()
-	for end := c.now() + registerLife; c.now() < end; {
-		began := c.now()
-		limited, cancel := context.WithTimeout(ctx, setTimeout)
-		err := r.set(limited, at, next)
-		cancel()
-		switch writeOutcome(err) {
+	for end := c.now() + registerLife; c.now() < end || w.hasAbandoned; {
+		began, followsAbandoned := c.now(), w.hasAbandoned
+		result, err := w.call(ctx, r, next)
+		input := historyInput{next, c.hosts[w.at].m.name}
+		switch result {
 		case acknowledged:
 			c.tally.add(&c.tally.writes)
-			r.note(0, historyInput{next, c.hosts[at].m.name}, next, began, c.now())
+			r.note(0, input, next, began, c.now())
+			if followsAbandoned { // the abandoned attempt would now undo this write
+				c.tally.add(&c.tally.abandoned)
+				wait(ctx, time.After(afterAbandoned))
+				return nil
+			}
 			next = map[value]value{on: off, off: on}[next]
 		case retryable:
 			c.tally.add(&c.tally.refused)
-			at = rand.IntN(len(c.hosts))
 		case unknown:
 			c.tally.add(&c.tally.unknown)
-			r.note(0, historyInput{next, c.hosts[at].m.name}, next, began, never)
+			r.note(0, input, next, began, never)
 			wait(ctx, time.After(afterUnknown))
 			return nil
 		case denied:
-			return fmt.Errorf("%s: setting it %s through %s: %w", r.name, next, c.hosts[at].m.name, err)
+			return fmt.Errorf("%s: setting it %s through %s: %w", r.name, next, input.at, err)
 		}
 		if !wait(ctx, pace.C) {
 			return nil

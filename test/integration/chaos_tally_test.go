@@ -13,6 +13,7 @@ import (
 type tally struct {
 	mu                       sync.Mutex
 	writes, refused, unknown int            // guarded by mu
+	abandoned                int            // guarded by mu; calls that succeeded after an attempt with an unknown outcome
 	reads, served            int            // guarded by mu
 	views, leased            float64        // guarded by mu; of followers in quiet phases
 	effects, injections      map[string]int // guarded by mu; by fault
@@ -152,5 +153,6 @@ func (y *tally) checkValid(t *testing.T) {
 	}
 	y.mu.Lock()
 	defer y.mu.Unlock()
-	t.Logf("writes refused: %d, of unknown outcome: %d; reads: %d; views of followers in quiet phases: %.0f", y.refused, y.unknown, y.reads, y.views)
+	t.Logf("writes refused: %d, of unknown outcome: %d, after an abandoned attempt: %d; reads: %d; views of followers in quiet phases: %.0f",
+		y.refused, y.unknown, y.abandoned, y.reads, y.views)
 }

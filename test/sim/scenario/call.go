@@ -25,8 +25,12 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// callTimeout is longer than a node tries to forward a write.
-const callTimeout = 15 * time.Second
+const (
+	// callTimeout is longer than a node tries to forward a write.
+	callTimeout = 15 * time.Second
+	// shortTimeout is the one that the manual recommends, after which a node may still be trying.
+	shortTimeout = 5 * time.Second
+)
 
 type object = map[string]any
 
@@ -37,6 +41,8 @@ type request struct {
 	as                 server.Credential // the root user if empty
 	token              string            // of a session
 	about              string            // for the timeline
+	attempt            int               // the SDK's count, or 0 for a client that sends none
+	timeout            time.Duration     // callTimeout if 0
 	// value, if set, returns what a response says about a register, for the timeline.
 	value func(*response) (string, bool)
 }
@@ -51,7 +57,7 @@ const (
 	succeeded   outcome = "succeeded"
 	refused     outcome = "refused"         // with an answer that depends on the state
 	unavailable outcome = "unavailable"     // and promised to have changed nothing
-	unknown     outcome = "outcome unknown" // it may take effect at any later time
+	unknown     outcome = "outcome unknown" // it may take effect later, unless a retry succeeds
 )
 
 // A response is the result of one attempt.
@@ -101,7 +107,7 @@ func (c *clients) attempt(m *machine, req request, invocation string) *response 
 	r := &response{outcome: unavailable, code: "no connection", from: m, sent: c.now(), proved: m.proved}
 	p := m.process
 	if conn := c.connect(p); conn != nil {
-		if err := r.exchange(conn, c.sign(m, req, invocation)); err != nil {
+		if err := r.exchange(conn, c.sign(m, req, invocation), cmp.Or(req.timeout, callTimeout)); err != nil {
 			r.outcome, r.code = unknown, err.Error()
 			_ = conn.Close()
 		} else {
@@ -147,6 +153,9 @@ var signer = v4.NewSigner()
 func (c *clients) sign(m *machine, req request, invocation string) *http.Request {
 	header, body := encode(req)
 	header.Set("Amz-Sdk-Invocation-Id", invocation)
+	if req.attempt > 0 {
+		header.Set("Amz-Sdk-Request", fmt.Sprint("attempt=", req.attempt))
+	}
 	path := "/"
 	if req.service == admin.ServiceName {
 		path = req.operation
@@ -176,10 +185,10 @@ func encode(req request) (http.Header, []byte) {
 	return http.Header{"Content-Type": {"application/x-www-form-urlencoded"}}, []byte(form.Encode())
 }
 
-func (r *response) exchange(conn *apiConn, req *http.Request) error {
+func (r *response) exchange(conn *apiConn, req *http.Request, timeout time.Duration) error {
 	var out bytes.Buffer
 	check(req.Write(&out))
-	check(conn.SetDeadline(time.Now().Add(callTimeout)))
+	check(conn.SetDeadline(time.Now().Add(timeout)))
 	if _, err := conn.Write(out.Bytes()); err != nil {
 		return err
 	}

@@ -95,7 +95,8 @@ func (c *clients) anyMember() *machine {
 // returns all responses.
 func (c *clients) call(req request) (responses []*response) {
 	invocation := newUUID()
-	for range 3 {
+	req.timeout = pick(shortTimeout, callTimeout)
+	for req.attempt = 1; req.attempt <= 3; req.attempt++ {
 		r := c.attempt(c.anyMember(), req, invocation)
 		responses = append(responses, r)
 		if r.outcome == succeeded || r.outcome == refused {
@@ -180,15 +181,12 @@ func (c *clients) write(reg *register) bool {
 	req := reg.write(value)
 	req.about = fmt.Sprintf("sets %s to %s", reg.name, value)
 	responses := c.call(req)
-	for _, r := range responses {
-		if r.outcome == unknown {
-			reg.add(operation{kind: mayWrite, value: value, on: r.from, began: r.sent, ended: r.sent})
-		}
+	for _, op := range operationsOf(value, responses) {
+		reg.add(op)
 	}
 	last := responses[len(responses)-1]
 	switch {
 	case last.outcome == succeeded:
-		reg.add(operation{kind: write, value: value, on: last.from, began: responses[0].sent, ended: last.came})
 		reg.acknowledged(value, last)
 		c.expectRecord(req, last)
 	case last.outcome == refused && last.code != reg.harmless:

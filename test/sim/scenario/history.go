@@ -16,8 +16,8 @@ type operationKind string
 const (
 	read  operationKind = "read"
 	write operationKind = "write"
-	// mayWrite is a write whose outcome is unknown. From its beginning on, it may take effect once, at
-	// any time until it expires.
+	// mayWrite is an attempt with an unknown outcome, of a call that has not succeeded. From its beginning
+	// on, it may take effect once, at any time until it expires.
 	mayWrite operationKind = "write with unknown outcome"
 	// expire ends the writes with unknown outcome that began before the time in its value.
 	expire      operationKind = "expiry of unknown writes before"
@@ -143,35 +143,26 @@ func isImplied(op operation, history []operation) bool {
 	})
 }
 
-// withRepeats adds an optional second effect for each write that was under way during a rollback. The
-// rollback drops the idempotency record together with the first effect, so a retry is applied again.
-func withRepeats(history []operation) []operation {
-	out := slices.Clone(history)
-	for _, rollback := range history {
-		if rollback.kind != rollBack && rollback.kind != mayRollBack || rollback.on != nil { // with a machine, it stands for a new cluster
-			continue
-		}
-		for _, op := range history {
-			if (op.kind == write || op.kind == mayWrite) && op.began <= rollback.latestEffect() && rollback.began <= op.latestEffect() {
-				at := max(op.began, rollback.began)
-				out = append(out, operation{kind: mayWrite, value: op.value, on: op.on, began: at, ended: at})
-			}
+// operationsOf turns the attempts of one call into entries of a history. If the call has succeeded, they all share
+// its duration: each may set the value until the call returns, and none afterward. One that had no effect
+// can be ordered next to one that had.
+func operationsOf(value string, attempts []*response) (ops []operation) {
+	first, last := attempts[0], attempts[len(attempts)-1]
+	for _, r := range attempts {
+		switch {
+		case r.outcome != succeeded && r.outcome != unknown:
+		case last.outcome == succeeded:
+			ops = append(ops, operation{kind: write, value: value, on: r.from, began: first.sent, ended: last.came})
+		default:
+			ops = append(ops, operation{kind: mayWrite, value: value, on: r.from, began: r.sent, ended: r.sent})
 		}
 	}
-	return out
-}
-
-func (op operation) latestEffect() time.Duration {
-	if op.kind == mayWrite || op.kind == mayRollBack {
-		return op.began + unknownWriteLimit
-	}
-	return op.ended
+	return ops
 }
 
 // firstBadRead returns the read that ends first among those that the earlier ones make impossible. It
 // returns false if the history is linearizable.
 func firstBadRead(initial string, history []operation) (operation, bool) {
-	history = withRepeats(history)
 	if linearizable(initial, history) {
 		return operation{}, false
 	}
@@ -258,7 +249,7 @@ func (c *clients) expireUnknownWrites() {
 }
 
 func (r *register) hasUnknownWrite(before time.Duration) bool {
-	return slices.ContainsFunc(withRepeats(r.history), func(op operation) bool {
+	return slices.ContainsFunc(r.history, func(op operation) bool {
 		return (op.kind == mayWrite || op.kind == mayRollBack) && op.began >= r.expired && op.began < before
 	})
 }

@@ -36,9 +36,9 @@ func TestHistories(t *testing.T) {
 			[]operation{op(backUp, "", 1, 2), op(write, "1", 3, 4), op(rollBack, "", 5, 6), op(read, "0", 7, 8)}, none},
 		{"a value outlasts a rollback",
 			[]operation{op(backUp, "", 1, 2), op(write, "1", 3, 4), op(rollBack, "", 5, 6), op(read, "1", 7, 8)}, 3},
-		{"a write is retried across a rollback",
+		{"one attempt takes effect before and after a rollback",
 			[]operation{op(backUp, "", 1, 2), op(write, "1", 3, 12), op(read, "1", 4, 5), op(rollBack, "", 6, 7),
-				op(read, "0", 8, 9), op(read, "1", 13, 14)}, none},
+				op(read, "0", 8, 9), op(read, "1", 13, 14)}, 5},
 		{"a write takes effect twice after a rollback",
 			[]operation{op(rollBack, "", 1, 2), op(write, "1", 3, 12), op(read, "1", 4, 5), op(write, "2", 6, 7),
 				op(read, "1", 13, 14)}, 4},
@@ -55,9 +55,12 @@ func TestHistories(t *testing.T) {
 	}
 }
 
-func TestRepeatedWriteExpires(t *testing.T) {
-	r := register{history: []operation{{kind: write, value: "1", began: 1, ended: 4}, {kind: rollBack, began: 2, ended: 3}}}
-	if !r.hasUnknownWrite(5) {
-		t.Error("the second effect of a write across a rollback would stay pending forever")
+func TestAbandonedAttemptEndsWithItsCall(t *testing.T) {
+	later := []operation{{kind: write, value: "2", began: 5, ended: 6}, {kind: read, value: "1", began: 7, ended: 8}}
+	for retry, wantBad := range map[outcome]bool{succeeded: true, unavailable: false} {
+		call := operationsOf("1", []*response{{outcome: unknown, sent: 1, came: 2}, {outcome: retry, sent: 3, came: 4}})
+		if _, bad := firstBadRead("0", append(call, later...)); bad != wantBad {
+			t.Errorf("the retry has %s, and a late effect of the first attempt is reported: %t", retry, bad)
+		}
 	}
 }

@@ -46,7 +46,7 @@ func (c *clients) judgeStale(req request, r *response) {
 
 // checkStaleReads requires that no value was overwritten before the last proof of the node that returned it.
 func (c *clients) checkStaleReads(r *register) {
-	history := append(withRepeats(r.history), operation{kind: write, value: r.initial})
+	history := append(slices.Clone(r.history), operation{kind: write, value: r.initial})
 	for _, stale := range r.staleReads {
 		explains := func(op operation) bool {
 			overwritten := slices.ContainsFunc(history, func(later operation) bool {

@@ -11,7 +11,6 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptrace"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -85,12 +84,7 @@ func Send(ctx context.Context, client aws.HTTPClient, e *Endpoints, r *Request) 
 	if !r.NoRequestID {
 		client = Checked(client)
 	}
-	attempts := 0
 	body, err = failover(ctx, e, r.schedule(), func(ctx context.Context, endpoint string) ([]byte, error) {
-		if r.Effect == DeduplicatedWrite { // as the SDKs do, so that a late attempt is recognized
-			attempts++
-			r.Header.Set("Amz-Sdk-Request", "attempt="+strconv.Itoa(attempts))
-		}
 		var connected atomic.Bool
 		ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
 		body, err := r.send(ctx, client, v4.NewSigner(), cmp.Or(endpoint, r.DefaultURL))
