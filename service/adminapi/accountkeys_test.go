@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
@@ -85,4 +86,34 @@ func TestDeletingAnAccountsKeysNeedsVersion15(t *testing.T) {
 		"The cluster is being upgraded. The request can be served when every node runs the new release. Nothing was done.")
 	wantOK(t, s.Admin(t, testkit.Root, "PurgeAccount", body))
 	wantSame(t, s.Admin(t, testkit.Root, "PreviewAccountPurge", body).Body["keys"], any(1.0))
+}
+
+// A page whose response is lost between nodes is resent. Its answer must not move the marker past other keys.
+func TestResentPageSkipsNoKey(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	const keys = 2*fsm.MaxAccountKeys + 1
+	for range keys {
+		s.NewKeyOf(t, testkit.Other)
+	}
+	body := bodyOf(t, "DeleteAccountKeys")
+	wantOK(t, s.Admin(t, testkit.Root, "CloseAccount", body))
+	losses := 2
+	s.Lost = func(fsm.Command) error {
+		if losses--; losses < 0 {
+			return nil
+		}
+		return awstypes.ErrOutcomeUnknown
+	}
+	for {
+		page := s.Admin(t, testkit.Root, "DeleteAccountKeys", body)
+		wantOK(t, page)
+		wantSame(t, page.Body["deletionDate"], any(s.Now().Add(30*24*time.Hour).Format(time.RFC3339Nano)))
+		if page.Body["nextMarker"] == nil {
+			break
+		}
+		body = fmt.Sprintf(`{"accountId":%q,"marker":%q}`, testkit.OtherAccount, page.Body["nextMarker"])
+	}
+	_, pending := s.Machine.View().CountAccountKeys(testkit.OtherAccount)
+	wantSame(t, pending, keys)
 }

@@ -1,6 +1,7 @@
 package adminapi
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -42,6 +43,7 @@ func deleteAccountKeysOp() *service.Operation {
 		},
 		Params: func(in *wire.DeleteAccountKeysRequest, p *audit.Params) { p.String("accountId", in.AccountID) },
 		Write:  deleteAccountKeys,
+		Repeat: repeatDeleteAccountKeys,
 	}.Operation()
 }
 
@@ -92,6 +94,18 @@ func deleteAccountKeys(_ context.Context, r *service.Request, in *wire.DeleteAcc
 	r.Record.ResponseElements.Time("deletionDate", date)
 	out := &wire.DeleteAccountKeysResponse{DeletionDate: time.UnixMilli(date).UTC(), NextMarker: next}
 	return fsm.DeleteAccountKeys{Account: in.AccountID, Keys: keys, DeletionDate: date}, out, nil
+}
+
+// repeatDeleteAccountKeys lets the caller continue from the request's own marker. The handler would return the
+// end of the next page, whose keys nobody has scheduled.
+func repeatDeleteAccountKeys(r *service.Request, once *fsm.IdempotencyRecord) (*wire.DeleteAccountKeysResponse, error) {
+	var in wire.DeleteAccountKeysRequest
+	if err := in.Decode(r.Body); err != nil {
+		return nil, err
+	}
+	const beforeAllKeys = "/"
+	date := time.UnixMilli(once.Time + fsm.AccountKeysWindow).UTC()
+	return &wire.DeleteAccountKeysResponse{DeletionDate: date, NextMarker: *cmp.Or(in.Marker, new(beforeAllKeys))}, nil
 }
 
 func checkClosed(view *fsm.View, id string) error {
