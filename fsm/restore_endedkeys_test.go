@@ -82,6 +82,32 @@ func TestNoValueMovesBackUnderAnEndedKey(t *testing.T) {
 	}
 }
 
+// UpdateSecret adds a data key under the secret's new key, and leaves the one under the old key.
+func TestSecretKeepsItsNewKeyIfTheOldOneStaysEnded(t *testing.T) {
+	t.Parallel()
+	both := moveToKey2()
+	both.SecretVersions[0].Keys = append(both.SecretVersions[0].Keys, wrappedKeys(1)...)
+	both.Parameters, both.KMIPObjects = nil, nil
+	for name, c := range map[string]struct {
+		after steps
+		keys  int
+	}{
+		"not ended":            {nil, 1},
+		"pending deletion":     {steps{scheduleDeletion(1, start+8*day)}, 2},
+		"rotated and disabled": {steps{lostRotation(1, 1), setState(1, false)}, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := atNewestVersion(t, createKey(1), createKey(2), putVersion(newSecret("db"), "v1", start))
+			backup := d.Snapshot()
+			d.ok(both)
+			d.all(c.after...)
+			d.rollBackAnd(fsm.KeepRevocations, backup, false)
+			version, _ := d.View().SecretVersion(ptr(d.secret(region, "db")), "v1")
+			wantEqual(t, "data keys", len(version.Keys), c.keys)
+		})
+	}
+}
+
 // keepAtRandom makes random changes, and keeps the revocations in rollbacks to random earlier states.
 func keepAtRandom(t *testing.T, seed uint64, next func(d *driver, rng *rand.Rand, step int) fsm.Args, check func(d *driver, before *fsm.View)) {
 	d, rng := atNewestVersion(t), rand.New(rand.NewPCG(seed, 0))

@@ -126,12 +126,21 @@ func (a KMIPAttribute) describesDeactivation() bool {
 	return a.Name == "Activation Date" || a.Name == "Deactivation Date" || a.Name == "Revocation Reason"
 }
 
-// hasLeftEndedKey reports whether a moved value would return to a key or material that stays ended.
+// hasLeftEndedKey reports whether a moved value would return to a key or material that stays ended, or would
+// have no other. A secret's version keeps its old data key when the secret gets another key.
 func (p *restorePlan) hasLeftEndedKey(d pair) bool {
-	live := ciphertextsOf(d.live)
-	return p.keepsRevocations() && slices.ContainsFunc(ciphertextsOf(d.backup), func(old WrappedKey) bool {
-		return !slices.ContainsFunc(live, old.sameBlob) && p.staysEnded(old)
-	})
+	if !p.keepsRevocations() {
+		return false
+	}
+	old := ciphertextsOf(d.backup)
+	remains := func(w WrappedKey) bool { return !p.staysEnded(w) }
+	return !slices.ContainsFunc(old, remains) || slices.ContainsFunc(ciphertextsOnlyOf(d.backup, d.live), p.staysEnded)
+}
+
+// ciphertextsOnlyOf returns the ciphertexts of a value that its other record lacks.
+func ciphertextsOnlyOf(value, other record) []WrappedKey {
+	isShared := func(w WrappedKey) bool { return slices.ContainsFunc(ciphertextsOf(other), w.sameBlob) }
+	return slices.DeleteFunc(slices.Clone(ciphertextsOf(value)), isShared)
 }
 
 // staysEnded reports whether a key is unusable after the rollback, or has had material retired since the backup.

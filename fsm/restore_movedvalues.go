@@ -40,7 +40,7 @@ func (p *restorePlan) planMovedValues() (refusal *awstypes.Error) {
 // encrypt chooses the encryption of after, which is what the plan leaves of a moved value.
 func (p *restorePlan) encrypt(table uint8, d pair, after record) (Fate, *awstypes.Error) {
 	if p.hasLeftEndedKey(d) {
-		if !p.keepsNewer && slices.ContainsFunc(ciphertextsOf(d.live), p.removesMaterialOf) {
+		if !p.keepsNewer && slices.ContainsFunc(ciphertextsOnlyOf(d.live, d.backup), p.removesMaterialOf) {
 			return "", errMovedToRemovedKey(p.live.ownerChange(d.live).Name)
 		}
 		next := withEncryptionOf(d.live, after)
