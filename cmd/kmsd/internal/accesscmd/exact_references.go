@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -18,13 +19,13 @@ func (d *comparison) addReferences(ctx context.Context, a *identity) error {
 	const notSearched = "Not searched"
 	in := admin.GetDepartureReportRequest{Identity: new(cmp.Or(a.RoleId, a.UserId)), References: new(true)}
 	pages, err := a.session.reportPages(ctx, in)
-	for _, page := range pages {
-		for _, found := range page.Dependents {
-			arn, _ := awstypes.ParseARN(found.ARN)
-			d.add(foreign, "Named by "+policyOwners[arn.Service]+" "+found.Effect, found.ARN)
-		}
-		d.add(foreign, notSearched, page.NotChecked...)
+	report := departure{Read: &cli.ValuesRead{}}
+	report.merge(pages)
+	for _, found := range report.Dependents { // too many for add, which searches all rows
+		arn, _ := awstypes.ParseARN(found.ARN)
+		d.differences = append(d.differences, difference{foreign, "Named by " + policyOwners[arn.Service] + " " + found.Effect, found.ARN})
 	}
+	d.add(foreign, notSearched, report.NotChecked...)
 	if err != nil {
 		d.add(foreign, notSearched, "The search for policies and grants that name it has failed.")
 		return fmt.Errorf("searching for what names %s: %w", a.name(), err)
