@@ -120,6 +120,9 @@ func (e exactRun) conclude(ctx context.Context, d *comparison, a *identity) (err
 		err = d.addReferences(ctx, a)
 	}
 	err = cmp.Or(e.print(ctx, d), err)
+	if len(e.gone) > 0 {
+		e.note("Correct each missing key or secret in the command, or remove it. A prefix needs its final slash.")
+	}
 	d.noteFormerKeys(ctx, a)
 	switch {
 	case err != nil:

@@ -119,6 +119,17 @@ func TestExactRemovesAlthoughAKeyOrSecretIsGone(t *testing.T) {
 	})
 }
 
+func TestExactPointsToATypo(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		const hint = "A prefix needs its final slash"
+		s.wantAbsent(s.app(0, "create shop --exact --read-secrets web/"), hint)
+		s.app(cli.ExitDiffers, "create shop --exact --read-secrets web --dry-run", "missing secret", hint)
+		s.app(cli.ExitDiffers, "create shop --exact --read-secrets web", "missing secret", hint)
+		s.converges("app create shop --read-secrets web/", "- secret web", "+ secret web/")
+	})
+}
+
 func TestAccessScriptKeepsAFailuresExitCode(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("bash"); err != nil {
