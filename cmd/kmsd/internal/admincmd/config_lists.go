@@ -23,7 +23,7 @@ func omittedSettings(ctx context.Context, client *adminclient.Client, in *admin.
 		omitted.add("the Region", notIn(in.Regions, current.Regions))
 	}
 	if len(in.Routes) > 0 {
-		omitted.add("the route", notIn(routeNames(in.Routes), routeNames(current.Routes)))
+		omitted.addRoutes(current.Routes, in.Routes)
 	}
 	if len(in.RotationFunctions) > 0 {
 		omitted.addFunctions(current.RotationFunctions, in.RotationFunctions)
@@ -32,6 +32,16 @@ func omittedSettings(ctx context.Context, client *adminclient.Client, in *admin.
 		omitted.addRates(current, in.Rates)
 	}
 	return omitted, nil
+}
+
+// addRoutes lets a route's only address be replaced, as when its proxy moves.
+func (o *omissions) addRoutes(current, next []admin.Route) {
+	o.add("the route", notIn(routeNames(next), routeNames(current)))
+	for _, old := range current {
+		if i := slices.Index(routeNames(next), old.Name); i >= 0 && len(old.Addresses) > 1 {
+			o.add(old.Name+"'s address", notIn(next[i].Addresses, old.Addresses))
+		}
+	}
 }
 
 func (o *omissions) addFunctions(current, next []admin.RotationFunction) {

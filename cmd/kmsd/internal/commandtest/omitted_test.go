@@ -26,6 +26,7 @@ func TestConfigSetAsksBeforeAListLosesAnEntry(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		const postgres, mysql = "postgres=111122223333", "mysql=111122223333"
 		const a, b = "a.example: {addresses: ['192.0.2.1:443']}\n", "b.example: {addresses: ['192.0.2.2:443']}\n"
+		const moved, both = "a.example: {addresses: ['192.0.2.3:443']}\n", "a.example: {addresses: ['192.0.2.1:443', '192.0.2.3:443']}\n"
 		file := func(setting, text string) string { return setting + "=" + testtext.WriteFile(t, text) }
 		endpoint := " --endpoint " + s.env["AWS_ENDPOINT_URL"]
 		set := func(setting string) string { return "config set " + setting + endpoint }
@@ -36,6 +37,7 @@ func TestConfigSetAsksBeforeAListLosesAnEntry(t *testing.T) {
 				"by the account 444455556666", "rotation.functions=none",
 			},
 			{file("xks.routes", a), file("xks.routes", a+b), file("xks.routes", strings.ToUpper(b[:1])+b[1:]), "the route a.example", "xks.routes=none"},
+			{file("xks.routes", a), file("xks.routes", both), file("xks.routes", moved), "a.example's address 192.0.2.1:443", "xks.routes=none"},
 			{"regions=" + testRegion, "regions=ap-south-1," + testRegion, "regions=" + testRegion, "the Region ap-south-1", "regions=all"},
 			{
 				file("throttle", "CreateAlias: 9"), file("throttle", "CreateAlias: 5\nDeleteAlias: 5"), file("throttle", "DeleteAlias: 9"),
@@ -51,6 +53,7 @@ func TestConfigSetAsksBeforeAListLosesAnEntry(t *testing.T) {
 			}
 			s.all(0, set(c.shorter+" --yes"), set(c.shorter), set(c.none))
 		}
+		s.all(0, set(file("xks.routes", a)), set(file("xks.routes", moved))) // a route's only address is no list
 		s.asUserDenied(`["kmsd:GetConfig"]`, func() {
 			s.kmsd(cli.ExitUsage, set("regions="+testRegion), "which you may not read")
 			s.all(0, set("regions="+testRegion+" --yes"), set("regions=all"), set("lease.mode=on"))
