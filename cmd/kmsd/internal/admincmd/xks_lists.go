@@ -30,9 +30,10 @@ func (c *xksSetCmd) omitted(ctx context.Context, client *adminclient.Client) (om
 	return omitted, nil
 }
 
-// uncovered returns the current entries that a flag neither repeats nor matches with a trailing *.
+// uncovered returns the current entries that a flag neither repeats nor matches with a trailing *. A lone * is the
+// default, which any list is meant to replace.
 func uncovered(current, flag []string) []string {
-	if len(flag) == 0 {
+	if len(flag) == 0 || slices.Equal(current, []string{"*"}) {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(current), func(entry string) bool {

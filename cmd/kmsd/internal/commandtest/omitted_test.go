@@ -79,6 +79,7 @@ func TestXKSSetAsksBeforeAListLosesAnEntry(t *testing.T) {
 			t.Errorf("a refused command has changed the key store to %s", after)
 		}
 		s.all(0, "xks set archive --principal * --via s3.* --region eu-*", "xks set archive --key shop --yes")
+		s.kmsd(0, "xks set archive --principal rds.amazonaws.com")
 		s.wantAbsent(s.kmsd(0, "xks list --json", s.key), other)
 		s.kmsd(cli.ExitRefused, "xks set missing --key shop", "does not exist")
 	})
