@@ -1,6 +1,7 @@
 package service
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -94,6 +95,9 @@ func (c *conditions) values(name string) []string {
 		if v := c.fromParams(name); v != nil {
 			return v
 		}
+		if c.r.anyCircumstances && slices.Contains(circumstanceKeys, rest) {
+			return iam.Unknowable
+		}
 		if rest == "requestedregion" && c.region != "" {
 			return []string{c.region}
 		}
@@ -132,6 +136,9 @@ func (c *conditions) values(name string) []string {
 	}
 	return nil
 }
+
+// circumstanceKeys are the global keys that can differ between the attempts of one call.
+var circumstanceKeys = []string{"currenttime", "epochtime", "sourceip", "securetransport", "useragent", "referer"}
 
 // appShareFlag is true if a call changes a key's policy only by sharing the key with applications.
 const appShareFlag = "kmsd:appshare"

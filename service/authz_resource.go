@@ -95,7 +95,7 @@ func (r *Request) prepare(action string, res *Resource, fromParams func(string) 
 	r.conditions = conditions{Resource: *res, r: r, fromParams: fromParams}
 	r.authzRequest = iam.Request{
 		Action: action, Resource: res.ARN, Origins: res.Origins, Account: cmp.Or(res.owner, r.Principal.Account),
-		Context: &r.conditions, Own: r.serviceSelf && res.typ == nil, Optimistic: r.simulated.isHopeful(),
+		Context: &r.conditions, Own: r.serviceSelf && res.typ == nil, Optimistic: r.simulated.isHopeful() || r.anyCircumstances,
 	}
 	if r.permission != nil {
 		r.authzRequest.Effort = &r.permission.Effort

@@ -116,10 +116,20 @@ func (s *Service) authorizeRetry(r *Request, in any, once *fsm.IdempotencyRecord
 	switch {
 	case refused.Code == awstypes.CodeNotFound || (isDenied && r.resourceMissing):
 		return s.unlessUnchangedSince(r, once, err)
-	case isDenied && r.View.MaxIndex() == once.Index:
+	case isDenied && r.View.MaxIndex() == once.Index && s.isDeniedByState(r, in):
 		return nil
 	}
 	return err
+}
+
+// isDeniedByState reports whether the call would be denied at any time and from any source. Otherwise its
+// denial may have nothing to do with what its first attempt has changed.
+func (s *Service) isDeniedByState(r *Request, in any) bool {
+	recorded := r.Record
+	defer func() { r.Record, r.anyCircumstances = recorded, false }()
+	r.anyCircumstances = true
+	r.resetLookups()
+	return s.check(r, in) != nil
 }
 
 // unlessUnchangedSince decides a retry whose resource is gone, so that it cannot be authorized again. It returns

@@ -2,6 +2,7 @@ package servicetest_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -113,6 +114,27 @@ func TestRetryIsAuthorizedAlthoughAnotherCheckFails(t *testing.T) {
 	for name, call := range calls {
 		t.Run(name, func(t *testing.T) { wantCode(t, call(), "AccessDeniedException") })
 	}
+}
+
+// The call has made the latest change to its key, but that is not why its retry is denied.
+func TestRetryNeedsItsTimeAndSource(t *testing.T) {
+	t.Parallel()
+	const office = `{"IpAddress":{"aws:SourceIp":"192.0.2.0/24"},"DateLessThan":{"aws:CurrentTime":"2026-11-24T12:01:00Z"}}`
+	s, who, _, call := setUpSelfRevocation(t, "user", allowIf(office))
+	disable := func(who testkit.Caller) testkit.Answer {
+		return call(who.As("one"), "DisableKey", obj{"KeyId": "$KEY"})
+	}
+	wantCode(t, disable(who), "")
+	elsewhere := who
+	elsewhere.Source = awstypes.Source{IP: "203.0.113.9"}
+	wantCode(t, disable(elsewhere), "AccessDeniedException")
+
+	lockOut := obj{"KeyId": "$OTHER", "Policy": strings.Replace(rootOnly, "Allow", "Deny", 1), "BypassPolicyLockoutSafetyCheck": true}
+	for range 2 { // the conditions do not keep a call that has removed its own permission from being answered
+		wantCode(t, call(who.As("two"), "PutKeyPolicy", lockOut), "")
+	}
+	s.Advance(2 * time.Minute)
+	wantCode(t, disable(who), "AccessDeniedException")
 }
 
 // The credential of a key store can use its keys, so a retry needs the permission to share them.
