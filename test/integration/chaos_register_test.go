@@ -81,7 +81,7 @@ func (c *chaos) live(ctx context.Context, r *register) error {
 // keepWriting toggles the register until the outcome of a call is unknown. It uses the same node as long
 // as that node responds.
 func (c *chaos) keepWriting(ctx context.Context, r *register) error {
-	w := &writer{chaos: c, at: rand.IntN(len(c.hosts))}
+	w := &retryingWriter{chaos: c, at: rand.IntN(len(c.hosts))}
 	next := off
 	pace := time.NewTicker(writePause)
 	defer pace.Stop()

@@ -19,8 +19,8 @@ const maxAttempts = 5
 // attemptTimeouts are chosen at random. After the short one, the node is usually still trying.
 var attemptTimeouts = []time.Duration{time.Second, setTimeout}
 
-// A writer retries as an SDK behind a load balancer does: with the same invocation ID, and on another node.
-type writer struct {
+// A retryingWriter retries as an SDK behind a load balancer does: with the same invocation ID, and on another node.
+type retryingWriter struct {
 	*chaos
 	at int // the node that it uses
 	// hasAbandoned is set once it has given up an attempt whose outcome is unknown.
@@ -28,7 +28,7 @@ type writer struct {
 }
 
 // call returns the outcome of all attempts together.
-func (w *writer) call(ctx context.Context, r *register, v value) (outcome, error) {
+func (w *retryingWriter) call(ctx context.Context, r *register, v value) (outcome, error) {
 	result := retryable
 	attempt := sdkAttempt{invocation: uuid.NewV4().String()}
 	for attempt.number = 1; attempt.number <= maxAttempts; attempt.number++ {
