@@ -3,8 +3,6 @@ package accesscmd
 import (
 	"context"
 	"errors"
-	"maps"
-	"slices"
 )
 
 // compareFormerTeam takes an application from any team but next, which may be nil. While a former team may know one of
@@ -43,9 +41,9 @@ func (d *comparison) noteFormerKeys(ctx context.Context, a *identity) {
 	a.session.noteKnownKeys(app)
 }
 
-// withhold returns the wanted rights that the held ones already cover, and adds a row for each of the others.
+// withhold returns what both the held and the wanted rights allow, and adds a row for each wanted right that has to wait.
 func (d *comparison) withhold(ctx context.Context, s *session, held, wanted rights) rights {
-	kept := wanted.coveredBy(ctx, s, held)
+	kept := wanted.intersect(ctx, s, held)
 	var all, given table
 	all.addRights(wanted)
 	given.addRights(kept)
@@ -53,27 +51,4 @@ func (d *comparison) withhold(ctx context.Context, s *session, held, wanted righ
 		d.add(foreign, "Withheld: "+row[0], row[1])
 	}
 	return kept
-}
-
-// coveredBy returns the part of r that allows no more than held. So a narrower right can replace a wider one at once.
-func (r rights) coveredBy(ctx context.Context, s *session, held rights) rights {
-	r.Keys = maps.Clone(r.Keys)
-	maps.DeleteFunc(r.Keys, func(key, _ string) bool {
-		return held.Keys[key] == "" && !s.isBelow(ctx, key, held.prefixesOfKeys())
-	})
-	r.KeyPrefixes = covered(r.KeyPrefixes, held.KeyPrefixes)
-	r.CreateKeys = covered(r.CreateKeys, held.CreateKeys)
-	r.Secrets = covered(r.Secrets, held.allSecrets())
-	r.WriteSecrets = covered(r.WriteSecrets, held.WriteSecrets)
-	r.Paths = covered(r.Paths, trees(held.Paths))
-	r.ReadParameters = covered(r.ReadParameters, held.allParameters())
-	r.WriteParameters = covered(r.WriteParameters, held.WriteParameters)
-	return r
-}
-
-// covered returns the entries that are among the held ones, or below a held prefix.
-func covered(entries, held []string) []string {
-	return filter(entries, func(entry string) bool {
-		return slices.ContainsFunc(held, func(wider string) bool { return wider == entry || covers(wider, entry) })
-	})
 }

@@ -116,11 +116,31 @@ func TestExactNarrowsTheRightsOfAFormerTeamsKey(t *testing.T) {
 		s.kmsd(cli.ExitDiffers, line+" --exact")
 		s.leaves(line, s.knownRow(old), "! withheld: writable secret web/db", "! withheld: keys below pay/", "! withheld: creates keys below pay/",
 			"! withheld: parameter path /one", "! withheld: writable parameter /tree/a", "! withheld: parameter /two", "! withheld: key shop")
-		s.leaves("app create shop"+narrower+orders, s.knownRow(old))
+		s.exact(cli.ExitDiffers, "app create shop"+narrower+orders, s.knownRow(old), "- parameter /one")
 		s.wantReads(true, old, "web/db")
 		s.wantReads(false, old, "web/mail")
 		s.wantUse(true, old, orders)
 		s.wantUse(false, old, s.key)
+	})
+}
+
+func TestExactKeepsTheRightsThatAWithheldOneIncludes(t *testing.T) {
+	withShopOfWeb(t, func(t *testing.T, s *appSite) {
+		cards := s.createdKey("pay/cards")
+		s.app(0, "update shop --secret pay/db --key pay/cards --key shop")
+		old := s.app(0, "rotate shop")
+		const line = shopOfPay + " --write-secrets web/ --key pay/"
+		left := []string{s.knownRow(old), "! withheld: secret pay/", "! withheld: writable secret web/", "! withheld: keys below pay/"}
+		s.exact(cli.ExitDiffers, line, append(left, "- run by team web", "+ "+runByPay, "- key shop")...)
+		s.leaves(line, left...)
+		s.newSecret("pay/mail", "")
+		s.wantReads(true, old, "pay/db", "web/db")
+		s.wantReads(false, old, "pay/mail")
+		s.wantUse(true, old, cards)
+		s.wantUse(false, old, s.key)
+
+		s.app(0, "revoke shop --yes")
+		s.converges(line, "+ secret pay/", "+ writable secret web/", "+ keys below pay/", "- secret pay/db", "- secret web/", "- key pay/cards")
 	})
 }
 
