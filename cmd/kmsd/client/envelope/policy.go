@@ -139,10 +139,16 @@ func wrongRegion(key arn.ARN, configured string) error {
 	return RegionError{fmt.Errorf("the key %s is outside the configured Region: set the Region to %s, or name the key by its ARN", key, key.Region)}
 }
 
-// Excluded returns the ARNs of the KMS keys that the policy does not allow. It must have no aliases.
-func (p Policy) Excluded(keys []WrappedKey) (arns []string) {
+// Unnamed returns the ARNs of the KMS keys that the policy does not name, by themselves or by their account. Unlike in
+// decryption, each replica of a multi-Region key counts separately, and its ID means the one in region. The policy
+// must have no aliases.
+func (p Policy) Unnamed(keys []WrappedKey, region string) (arns []string) {
 	for _, wrapped := range keys {
-		if key, ok := parseKeyARN(wrapped.Info); ok && wrapped.Provider == ProviderKMS && len(p.named(key)) == 0 && !p.allowsAnyRegion(key) {
+		key, _ := parseKeyARN(wrapped.Info)
+		isRemoteReplica := isMultiRegion(key) && key.Region != region
+		byID := !isRemoteReplica && slices.Contains(p.Keys, strings.TrimPrefix(key.Resource, "key/"))
+		isNamed := byID || slices.Contains(p.Keys, wrapped.Info) || slices.Contains(p.Accounts, key.AccountID)
+		if !IsForeign(wrapped) && !isNamed {
 			arns = append(arns, wrapped.Info)
 		}
 	}
@@ -172,9 +178,11 @@ func (p Policy) allowsAnyRegion(key arn.ARN) bool {
 	return unrestricted || slices.Contains(p.Accounts, key.AccountID) || slices.Contains(p.Keys, id)
 }
 
+func isMultiRegion(key arn.ARN) bool { return strings.HasPrefix(key.Resource, "key/mrk-") }
+
 // sameKey reports whether a and b are one key, or replicas of one multi-Region key.
 func sameKey(a, b arn.ARN) bool {
-	if strings.HasPrefix(a.Resource, "key/mrk-") {
+	if isMultiRegion(a) {
 		a.Region = b.Region
 	}
 	return a == b

@@ -161,11 +161,11 @@ func (c *Rewrap) rewrap(ctx context.Context, std *cli.Streams, source envelope.K
 	if err != nil {
 		return in.blame(err)
 	}
-	return in.blame(c.replace(ctx, std, target, in, message))
+	return in.blame(c.replace(ctx, std, target, in, message, source.Region()))
 }
 
-// replace writes an unlocked message again.
-func (c *Rewrap) replace(ctx context.Context, std *cli.Streams, target *rewrapTarget, in *fileInput, message *envelope.Message) error {
+// replace writes an unlocked message again. region is that of the service that has unlocked it.
+func (c *Rewrap) replace(ctx context.Context, std *cli.Streams, target *rewrapTarget, in *fileInput, message *envelope.Message, region string) error {
 	if err := c.checkForeignKeys(message); err != nil {
 		return err
 	}
@@ -174,13 +174,17 @@ func (c *Rewrap) replace(ctx context.Context, std *cli.Streams, target *rewrapTa
 		if err := target.resolve(ctx, message); err != nil {
 			return err
 		}
-		kept = slices.DeleteFunc(c.policy().Excluded(message.Keys), func(key string) bool { return slices.Contains(target.arns, key) })
+		others, areAll := otherKeys(message, c.policy(), region)
+		if areAll {
+			return c.confirmRewrapped(ctx, std, target, in, message, errOnlyReplica(others))
+		}
+		kept = slices.DeleteFunc(others, func(key string) bool { return slices.Contains(target.arns, key) })
 	}
 	encrypter, err := target.newEncrypter(ctx, message, kept...)
 	if err != nil {
 		return err
 	}
-	if err := c.checkOtherKeys(message, target.arns); err != nil {
+	if err := c.checkOtherKeys(message, target.arns, region); err != nil {
 		return err
 	}
 	return c.write(ctx, std, in, message, encrypter)

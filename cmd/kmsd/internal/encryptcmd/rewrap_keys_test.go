@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/envelope"
 	"github.com/kmsd/kmsd/internal/esdk"
 	"github.com/kmsd/kmsd/test/kit/fakekms"
 )
@@ -61,6 +62,46 @@ func TestRewrapRemovesOnlyNamedKeys(t *testing.T) {
 		}
 	}
 	f.fail("can't be used together", "", "rewrap", "--from-key", fakekms.ARN("app"), "--key", "alias/app", "--keep-other-keys", "--drop-other-keys", f.path("file"))
+}
+
+func TestRewrapCountsEachReplicaAsAKey(t *testing.T) {
+	f := newFileFixture(t)
+	id := "mrk-" + strings.Repeat("1", 32)
+	here := fakekms.ARN(id)
+	there := strings.Replace(here, fakekms.Region, "eu-west-1", 1)
+	arns := strings.NewReplacer("ID", id, "HERE", here, "THERE", there, "NEW", fakekms.ARN("new"), "ESCROW", fakekms.ARN("escrow"))
+	for _, c := range []struct{ before, flags, after, refusal string }{
+		{"HERE THERE", "--key HERE", "HERE THERE", "no flag names: THERE"},
+		{"HERE THERE", "--from-key HERE --key NEW", "HERE THERE", "no flag names: THERE"},
+		{"HERE THERE", "--from-key ID --key NEW", "HERE THERE", "no flag names: THERE"},
+		{"THERE ESCROW", "--from-key HERE --key NEW --keep-other-keys", "THERE ESCROW", "only a replica"},
+		{"HERE THERE", "--key HERE --key THERE", "HERE THERE", ""},
+		{"HERE THERE", "--from-key ID --from-key THERE --key NEW", "NEW", ""},
+		{"HERE THERE", "--from-key HERE --key NEW --drop-other-keys", "NEW", ""},
+		{"HERE THERE", "--from-key HERE --key NEW --keep-other-keys", "NEW THERE", ""},
+		{"THERE ESCROW", "--from-key THERE --key NEW --keep-other-keys", "NEW ESCROW", ""},
+		{"THERE", "--key HERE", "HERE", ""},
+		{"THERE", "--from-key HERE --key NEW", "NEW", ""},
+		{"THERE", "--from-key ID --key NEW --keep-other-keys", "NEW", ""},
+	} {
+		encrypt := "encrypt --key " + strings.ReplaceAll(c.before, " ", " --key ")
+		path := f.write("file", f.run("hello", strings.Fields(arns.Replace(encrypt))...))
+		args := append(strings.Fields("rewrap "+arns.Replace(c.flags)), path)
+		if c.refusal == "" {
+			f.run("", args...)
+			f.run("", args...) // a repetition must not remove a replica that was kept
+		} else {
+			f.fail(arns.Replace(c.refusal), "", args...)
+		}
+		message, err := envelope.Open(strings.NewReader(f.read("file")))
+		f.must(err)
+		var keys []string
+		for _, key := range message.Keys {
+			keys = append(keys, key.Info)
+		}
+		f.want(strings.Join(keys, " "), arns.Replace(c.after))
+		f.want(f.run("", "decrypt", path), "hello")
+	}
 }
 
 func TestRewrapOfAnEncodedFileWithAnOfflineKey(t *testing.T) {
