@@ -42,13 +42,17 @@ func (c *signOnChange) registerProvider(ctx context.Context, s *admin.SignOn, th
 	if err != nil {
 		return err
 	}
+	replaces, err := cli.ReplacesThumbprints(s.ProviderARN(), existing.Thumbprints, thumbprints)
+	if err != nil {
+		return err
+	}
 	for _, client := range notIn(existing.Clients, s.Audiences()) {
 		in := kmsclient.Input{"OpenIDConnectProviderArn": s.ProviderARN(), "ClientID": client}
 		if err := c.changeIAM(ctx, "added the client "+client, "AddClientIDToOpenIDConnectProvider", in); err != nil {
 			return err
 		}
 	}
-	if len(notIn(existing.Thumbprints, thumbprints)) == 0 {
+	if !replaces {
 		return nil
 	}
 	in := kmsclient.Input{"OpenIDConnectProviderArn": s.ProviderARN(), "ThumbprintList": thumbprints}
