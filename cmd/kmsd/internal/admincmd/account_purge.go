@@ -10,6 +10,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -88,10 +89,10 @@ func (c *accountPurgeCmd) handleKeys(ctx context.Context, client *adminclient.Cl
 func explainKeyDeletion(err error) error {
 	failure, called := errors.AsType[*adminclient.Error](err)
 	switch {
-	case called && failure.NeedsUpgrade():
-		return fmt.Errorf("nothing was deleted, because --delete-keys needs cluster version %d: kmsd status shows what keeps the cluster below it",
-			fsm.VersionAccountKeyDeletion)
-	case called && failure.NeedsSocket():
+	case called && (failure.NeedsUpgrade() || failure.Code == awstypes.CodeUnknownOperation):
+		return fmt.Errorf("nothing was deleted, because --delete-keys needs cluster version %d: "+
+			"upgrade every node, and release the hold if kmsd status shows one", fsm.VersionAccountKeyDeletion)
+	case called && failure.Outcome == adminclient.Refused: // a repetition would be refused too
 		return err
 	}
 	return incompletePurge(err)

@@ -1,6 +1,7 @@
 package commandtest
 
 import (
+	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -30,6 +31,34 @@ func TestPurgeDeletesKeysOnlyOnRequest(t *testing.T) {
 		s.line(0, "yes\n", printed, "destroyed after "+time.Now().AddDate(0, 0, 30).UTC().Format(time.DateOnly)+`\S*: 2\.`)
 		s.wantAbsent(s.line(0, "yes\n", printed, "pending deletion already: 2"), "destroyed after")
 		s.wantAbsent(s.kmsd(0, purge+" --yes --data "+s.data), "Keys that stay")
+	})
+}
+
+func TestPurgeAdvisesNoRepetitionAfterARefusal(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.useNewAccount()
+		s.line(0, "v", "secret put db")
+		s.asRoot()
+		s.kmsd(0, "account close 444455556666 --yes --data "+s.data)
+		for _, c := range []struct {
+			code, text string
+			exit       int
+		}{
+			{"UnknownOperationException", "upgrade every node", cli.ExitFailed},
+			{"AccessDeniedException", "AccessDeniedException", cli.ExitRefused},
+		} {
+			proxy := s.proxyThrough(func(_ string, node http.Handler, w http.ResponseWriter, r *http.Request) {
+				if r.URL.Path != "/v1/account-key-deletions" {
+					node.ServeHTTP(w, r)
+					return
+				}
+				w.Header().Set("X-Amzn-Requestid", "1")
+				http.Error(w, `{"__type":"`+c.code+`"}`, http.StatusBadRequest)
+			})
+			s.wantAbsent(s.kmsd(c.exit, "account purge 444455556666 --delete-keys --yes --endpoint "+proxy, c.text), "run it again")
+		}
+		s.kmsd(0, "account purge 444455556666 --yes --data "+s.data, "secrets: 1")
 	})
 }
 
