@@ -33,10 +33,8 @@ type Cluster struct {
 	// Restored is the log index at which RestoreState last replaced the tables of all
 	// accounts; 0: never.
 	Restored uint64 `cbor:"9,keyasint,omitempty"`
-	// PastFrom and PastTo are the log indexes of the earlier states that this rollback has returned to, as far as
-	// they are known. Those between PastTo and Restored were discarded. Both are 0 below VersionKeptRevocations.
-	PastFrom uint64 `cbor:"60,keyasint,omitempty"`
-	PastTo   uint64 `cbor:"61,keyasint,omitempty"`
+	// Rollbacks are the latest rollbacks, oldest first. There are none below VersionKeptRevocations.
+	Rollbacks []Rollback `cbor:"60,keyasint,omitempty"`
 	// SessionOffset is that of the last RevokeSessions. It is secret.
 	SessionOffset uint64 `cbor:"30,keyasint,omitempty"`
 	// SessionsRevoked is the time of that command, from VersionHistory on.

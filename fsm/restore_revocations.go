@@ -53,28 +53,6 @@ var (
 	ErrNotThePast = conflictError("Revocations cannot be kept, because the backup is not an earlier state of what the cluster has now. Nothing was restored.")
 )
 
-// Continues reports whether this state has grown from an earlier one by clients' changes, so that whatever it
-// lacks was ended. That is false for the other side of a fork, and for a state that a rollback has discarded.
-func (s *Snapshot) Continues(earlier *Snapshot) bool {
-	return s.Contains(earlier.Position()) && s.View().Meta().continues(earlier.Index())
-}
-
-// continues is Continues for a log index of the cluster's history.
-func (c *Cluster) continues(index uint64) bool {
-	return index != 0 && (index >= c.Restored || (c.PastFrom <= index && index <= c.PastTo))
-}
-
-// pastUpTo returns the log indexes that a rollback to a backup returns to. Both are 0 if that is unknown.
-func (c *Cluster) pastUpTo(backupIndex uint64) (from, to uint64) {
-	switch {
-	case !c.continues(backupIndex):
-		return backupIndex, backupIndex
-	case backupIndex >= c.Restored:
-		return c.Restored, backupIndex
-	}
-	return c.PastFrom, backupIndex
-}
-
 // planRevocations lists the endings, and keeps them if that was chosen. It amends the records that keepNewer
 // has left. TestEveryTableHasARevocationDecision says what happens to each table.
 func (p *restorePlan) planRevocations() *awstypes.Error {

@@ -325,7 +325,19 @@ func TestRevocationsAreKeptOnlyForThePast(t *testing.T) {
 	d.rollBackAnd(fsm.KeepRevocations, states["first"], false)
 	wantPast("first")
 	d.rollBackAnd(fsm.UndoRevocations, states["undo file"], false)
-	wantPast("undo file")
+	wantPast("first", "second", "undo file")
+	d.rollBackAnd(fsm.UndoRevocations, states["later"], false)
+	wantPast("first", "second", "later")
+	save("second undo file")
+	d.rollBackAnd(fsm.KeepRevocations, states["first"], false)
+	d.rollBackAnd(fsm.UndoRevocations, states["second undo file"], false)
+	wantPast("first", "second", "later", "second undo file")
+
+	for range 40 { // the oldest rollbacks are forgotten
+		d.rollBackAnd(fsm.KeepRevocations, d.Snapshot(), false)
+	}
+	save("last")
+	wantPast("last")
 
 	fork, _ := d.choose(d.Snapshot(), false, fsm.KeepRevocations)
 	fork.Revocations.BackupIndex = 0

@@ -99,8 +99,7 @@ func TestUndoFileCannotKeepRevocations(t *testing.T) {
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		e := n.endAfterBackup()
 		n.putSecret("CreateSecret", "newer", "x")
-		done := n.wantPrinted(e.rollBack("--remove-newer --undo-revocations --yes", ""), cli.ExitOK, printedUndo.String())
-		undo := strings.Fields(printedUndo.FindStringSubmatch(done.out)[1])
+		undo := e.undoCommand("--remove-newer --undo-revocations")
 
 		n.expect(cli.ExitRefused, n.withKeys("restore", undo[1], "--keep-revocations", "--yes"), "as with an undo file. Pass --undo-revocations")
 		n.expect(cli.ExitUsage, n.withKeys("restore", undo[1], "--yes"), "as with an undo file. Pass --undo-revocations")
@@ -115,6 +114,23 @@ func TestUndoFileCannotKeepRevocations(t *testing.T) {
 			t.Error("the undo file has not brought back the secret")
 		}
 	})
+}
+
+func TestWrongChoiceIsCorrectedThroughTheUndoFile(t *testing.T) {
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		e := n.endAfterBackup()
+		for range 2 {
+			n.wantPrinted(n.runWithInput("yes\n", e.undoCommand("--undo-revocations")...), cli.ExitOK, "is restored")
+		}
+		n.wantPrinted(e.rollBack("--keep-revocations --yes", ""), cli.ExitOK, "is restored")
+		e.wantWorking(false)
+	})
+}
+
+// undoCommand rolls back, and returns the arguments of the printed command that undoes that.
+func (e *endedAfterBackup) undoCommand(flags string) []string {
+	done := e.wantPrinted(e.rollBack(flags+" --yes", ""), cli.ExitOK, printedUndo.String())
+	return strings.Fields(printedUndo.FindStringSubmatch(done.out)[1])
 }
 
 func TestPreviewListsWhatMayGiveAccessBack(t *testing.T) {
