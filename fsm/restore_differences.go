@@ -181,6 +181,10 @@ func (d *differ) shared() (index uint64, time int64) {
 
 func createdAt(rec record) int64 {
 	switch r := rec.(type) {
+	case *Key:
+		return r.Created
+	case *Secret:
+		return r.Created
 	case *Material:
 		return r.Created
 	case *AccessKey:

@@ -12,14 +12,19 @@ import (
 // must agree on one primary and on their materials.
 func (p *restorePlan) keepNewer() *awstypes.Error {
 	var keys []*Key
+	needed := p.keysOfKeptValues()
 	for _, d := range p.keys {
-		if d.backup == nil {
-			keys = append(keys, d.live.(*Key))
+		if k, _ := d.live.(*Key); d.backup == nil && (needed[k.ID] || !p.isRevivedKey(k)) {
+			keys = append(keys, k)
 		}
 	}
 	for _, d := range p.materials {
-		if m, ok := ifPresent(d.live).(*Material); ok && p.owners[m.Owner()] != nil {
-			keys = append(keys, p.owners[m.Owner()])
+		m, ok := ifPresent(d.live).(*Material)
+		if !ok {
+			continue
+		}
+		if k := p.owners[m.Owner()]; k != nil && (needed[k.ID] || !p.isRevived(m)) {
+			keys = append(keys, k)
 		}
 	}
 	merged := map[string]bool{}

@@ -9,6 +9,7 @@ func (p *restorePlan) keepParameters() {
 		old, inBackup := d.backup.(*Parameter)
 		switch {
 		case !isLive:
+		case p.revivedUntil != 0 && !p.hasNewerVersion(&p.parameters, live):
 		case !inBackup:
 			p.keepParameter(live)
 		case p.reusesNumbers(live, old):

@@ -41,8 +41,8 @@ func (p *restorePlan) keepSecrets() {
 }
 
 func (p *restorePlan) isNewerSecret(s *Secret) bool {
-	isLive := func(d pair) bool { return d.live != nil }
-	return p.backup.secret(s.Ref()) == nil || slices.ContainsFunc(p.secrets.versionsOf(s), isLive)
+	liveOnly := p.backup.secret(s.Ref()) == nil
+	return (liveOnly && !p.isRevivedSecret(s)) || p.hasNewerVersion(&p.secrets, s)
 }
 
 // secretsOf returns the records of the given lineages.

@@ -27,7 +27,7 @@ func sameKMIPObject(a, b record) bool {
 // keepKMIPObjects carries over the objects that the backup lacks, with their names.
 func (p *restorePlan) keepKMIPObjects() {
 	for _, d := range p.kmipObjects {
-		if d.backup != nil {
+		if d.backup != nil || p.isRevived(d.live) {
 			continue
 		}
 		live := d.live.(*KMIPObject)

@@ -75,6 +75,8 @@ type restoreRules struct {
 	choice                                                  RevocationChoice
 	// now is when new waiting periods begin.
 	now int64
+	// revivedUntil is the result of Cluster.revivedUntil for the backup.
+	revivedUntil int64
 }
 
 // A restorePlan compares the live state with a backup. It changes neither.

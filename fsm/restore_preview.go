@@ -28,7 +28,7 @@ func (s *Snapshot) PreviewRestore(backup *Snapshot, keepNewer bool, choice Revoc
 	version := s.View().ClusterVersion()
 	plan, refusal := planRestore(s.root, &other.root, restoreRules{
 		keepsNewer: keepNewer, movesValues: version >= VersionValueRestores, keepsCompromises: version >= VersionHistory,
-		findsEndings: true, choice: choice, now: s.root.time,
+		findsEndings: true, choice: choice, now: s.root.time, revivedUntil: s.revivedUntil(backup),
 	})
 	if refusal != nil {
 		return nil, refusal

@@ -338,6 +338,8 @@ func TestRevocationsAreKeptOnlyForThePast(t *testing.T) {
 	}
 	save("last")
 	wantPast("last")
+	d.rollBackAnd(fsm.UndoRevocations, states["second"], false)
+	wantPast("second")
 
 	fork, _ := d.choose(d.Snapshot(), false, fsm.KeepRevocations)
 	fork.Revocations.BackupIndex = 0

@@ -24,6 +24,19 @@ var aboutNewer = question{
 	flags: "Pass --keep-newer (recommended, except after a theft) or --remove-newer",
 }
 
+// questionAboutNewer recommends nothing if what seems newer may have been revived by a rollback that was
+// to the other side of a fork, or below fsm.VersionKeptRevocations.
+func (a *adviser) questionAboutNewer() question {
+	live, source := a.live.Machine.Snapshot(), a.source.Machine.Snapshot()
+	q := aboutNewer
+	if live.Contains(source.Position()) && !live.Continues(source) && !live.KnowsRevived(source) {
+		const caveat = "The lost keys and values may include deleted ones that an earlier rollback brought back.\n"
+		q.prompt = caveat + "Type keep to restore but keep them all,\nor remove to restore and remove them all: "
+		q.flags = caveat + "Pass --keep-newer or --remove-newer"
+	}
+	return q
+}
+
 // Undoing revives leaked credentials and erased data, but a rollback often exists to undo a deletion.
 var aboutRevocations = question{
 	harm:   "bring back what was revoked or deleted after the backup",
@@ -85,9 +98,9 @@ func (a *adviser) checkChoice(choice fsm.RevocationChoice) error {
 
 // openQuestions returns what the flags and the answers so far have not decided.
 func (r *RestoreResult) openQuestions(a *adviser) (open []question) {
-	loses := slices.ContainsFunc(r.Changes, func(c fsm.Change) bool { return lossOf(&c) != noLoss })
-	if loses && !r.KeepNewer && !r.removeNewer {
-		open = append(open, aboutNewer)
+	losesNewer := slices.ContainsFunc(r.Changes, func(c fsm.Change) bool { return r.lossOf(&c) != noLoss && !r.revived[c] })
+	if losesNewer && !r.KeepNewer && !r.removeNewer {
+		open = append(open, a.questionAboutNewer())
 	}
 	if len(r.Ended) == 0 || r.Revocations != "" {
 		return open
@@ -129,7 +142,7 @@ func (c *Restore) confirm(ctx context.Context, std *cli.Streams, r *RestoreResul
 
 func (r *RestoreResult) decide(q question, keep bool) {
 	switch {
-	case q == aboutNewer:
+	case q.other == aboutNewer.other:
 		r.KeepNewer, r.removeNewer = keep, !keep
 	case keep:
 		r.Revocations = fsm.KeepRevocations

@@ -54,6 +54,7 @@ func (r *RestoreResult) plan(live, b *backupfile.Backup) error {
 		r.Changes = []fsm.Change{} // for JSON
 	}
 	r.Ended, r.digest = preview.Endings, preview.Digest
+	r.revived = r.findRevived(now, then)
 	r.isPast = now.Continues(then)
 	r.CanceledDeletions = canceledDeletions(r.Ended)
 	r.NewRecipients = addedRecipients(live, b)
@@ -61,6 +62,24 @@ func (r *RestoreResult) plan(live, b *backupfile.Backup) error {
 	r.RegainedAccess = compare.Reverted(now, then, outcome)
 	r.EndsOwnCredential = r.caller != nil && !isActive(outcome.View(), r.caller.AccessKeyID)
 	return nil
+}
+
+// findRevived returns the losses that remain when everything newer is kept.
+func (r *RestoreResult) findRevived(now, then *fsm.Snapshot) map[fsm.Change]bool {
+	if !now.KnowsRevived(then) {
+		return nil
+	}
+	changes := r.Changes
+	if !r.KeepNewer {
+		changes, _ = now.PlanRestore(then, true) // after a refusal, every loss counts as newer
+	}
+	revived := map[fsm.Change]bool{}
+	for _, c := range changes {
+		if c.LosesMaterial() || c.LosesValue() {
+			revived[c] = true
+		}
+	}
+	return revived
 }
 
 // isActive is false for the access key of a session, which every rollback ends.
@@ -74,12 +93,18 @@ type loss int
 
 const (
 	noLoss loss = iota
+	lossOfRevivedValue
+	lossOfRevivedMaterial
 	lossOfValue
 	lossOfMaterial
 )
 
-func lossOf(c *fsm.Change) loss {
+func (r *RestoreResult) lossOf(c *fsm.Change) loss {
 	switch {
+	case r.revived[*c] && c.LosesMaterial():
+		return lossOfRevivedMaterial
+	case r.revived[*c]:
+		return lossOfRevivedValue
 	case c.LosesMaterial():
 		return lossOfMaterial
 	case c.LosesValue():
@@ -109,6 +134,8 @@ var changeGroups = []struct {
 	{"Kept, because the backup lacks them (keys are disabled)", fsm.FateKept, noLoss},
 	{"Not restored, because a kept secret or parameter replaces them", fsm.FateSuperseded, noLoss},
 	{"Removed", fsm.FateRemoved, noLoss},
+	{"Deleted again, because an earlier rollback brought them back", fsm.FateRemoved, lossOfRevivedValue},
+	{"DESTROYED AGAIN, because an earlier rollback brought them back. Data encrypted under them since then is lost too", fsm.FateRemoved, lossOfRevivedMaterial},
 	{"VALUES ARE LOST", fsm.FateRemoved, lossOfValue},
 	{"KEY MATERIAL IS LOST, and data encrypted under it can no longer be decrypted", fsm.FateRemoved, lossOfMaterial},
 }
@@ -144,7 +171,7 @@ func (r *RestoreResult) printChanges(w listWriter) {
 	for _, g := range changeGroups {
 		var lines []string
 		for _, c := range r.Changes {
-			if c.Fate == g.effect && lossOf(&c) == g.lost {
+			if c.Fate == g.effect && r.lossOf(&c) == g.lost {
 				lines = append(lines, describeChange(&c))
 			}
 		}

@@ -194,7 +194,10 @@ func TestRollbackAtAHeldVersionCanOnlyUndo(t *testing.T) {
 		n.wantPrinted(e.rollBack("--keep-revocations --yes", ""), cli.ExitRefused, "has version 14. Pass --undo-revocations")
 		n.wantPrinted(e.rollBack("--yes", ""), cli.ExitUsage, "has version 14. Pass --undo-revocations")
 		e.wantWorking(false)
-		n.wantPrinted(e.rollBack("--undo-revocations --yes", ""), cli.ExitOK, "is restored")
+		undo := e.undoCommand("--undo-revocations")
 		e.wantWorking(true)
+
+		n.putSecret("CreateSecret", "newer-or-revived", "x")
+		n.expect(cli.ExitUsage, append(undo, "--yes"), "an earlier rollback brought back.", "Pass --keep-newer or --remove-newer")
 	})
 }

@@ -11,6 +11,8 @@ type Rollback struct {
 	// discarded. To is 0 if the backup is not in the cluster's history, or if that is unknown.
 	Index uint64 `cbor:"1,keyasint"`
 	To    uint64 `cbor:"2,keyasint,omitempty"`
+	// BackupTime is that of RestoreOptions.
+	BackupTime int64 `cbor:"3,keyasint,omitempty"`
 }
 
 // Continues reports whether this state has grown from an earlier one by clients' changes, so that whatever it
@@ -28,24 +30,24 @@ func (c *Cluster) continues(index uint64) bool {
 // discardedBy follows the current content back through the rollbacks, and returns the one that skips
 // a log index. An index before all recorded rollbacks counts as discarded by an unknown one.
 func (c *Cluster) discardedBy(index uint64) (_ Rollback, discarded bool) {
-	last := Rollback{To: ^uint64(0)}
-	for _, r := range slices.Backward(c.lineage()) {
+	until := ^uint64(0)
+	for _, r := range slices.Backward(c.recordedRollbacks()) {
 		switch {
-		case r.Index > last.To: // a later rollback has undone this one
-		case index >= r.Index:
+		case r.Index > until: // a later rollback has undone this one
+		case index >= r.Index, index == r.To:
 			return Rollback{}, false
 		case index > r.To:
 			return r, true
 		default:
-			last = r
+			until = r.To
 		}
 	}
 	return Rollback{}, true
 }
 
-// lineage returns the recorded rollbacks. The first entry stands for all that came before the records
+// recordedRollbacks returns the recorded rollbacks. The first entry stands for all that came before the records
 // began, and has the Index 0 if there were none.
-func (c *Cluster) lineage() []Rollback {
+func (c *Cluster) recordedRollbacks() []Rollback {
 	if len(c.Rollbacks) == 0 {
 		return []Rollback{{Index: c.Restored}}
 	}
@@ -57,6 +59,7 @@ func (c *Cluster) rollbacksWith(command *RestoreState, index uint64) []Rollback 
 	if command.Revocations == nil {
 		return nil
 	}
-	all := append(slices.Clip(c.lineage()), Rollback{Index: index, To: command.Revocations.BackupIndex})
+	next := Rollback{Index: index, To: command.Revocations.BackupIndex, BackupTime: command.Options.BackupTime}
+	all := append(slices.Clip(c.recordedRollbacks()), next)
 	return all[max(0, len(all)-maxRollbacks):]
 }

@@ -1,0 +1,53 @@
+package commandtest
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+)
+
+// reviveValues deletes a secret and a parameter after a backup, and rolls back. It returns the printed undo command.
+func (n *forkNode) reviveValues() []string {
+	n.putSecret("CreateSecret", "deleted", "x")
+	n.call("ssm PutParameter", `{"Name":"deleted","Value":"x","Type":"String"}`)
+	e := n.endAfterBackup()
+	n.destroySecret("deleted")
+	n.call("ssm DeleteParameter", `{"Name":"deleted"}`)
+	undo := e.undoCommand("--undo-revocations")
+	n.wantDeletedValues(true)
+	return undo
+}
+
+func (n *forkNode) wantDeletedValues(readable bool) {
+	n.t.Helper()
+	parameter, _ := n.try("ssm GetParameter", `{"Name":"deleted"}`)
+	if secret := n.hasSecret("deleted"); secret != readable || parameter != readable {
+		n.t.Errorf("the deleted secret is readable: %t, the parameter: %t; want %t", secret, parameter, readable)
+	}
+}
+
+func TestUndoRemovesRevivedValuesWithoutAChoice(t *testing.T) {
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		got := n.wantPrinted(n.runWithInput("yes\n", n.reviveValues()...), cli.ExitOK, "Deleted again.*parameter/deleted.*secret:deleted")
+		if strings.Contains(got.err, "LOST") {
+			t.Errorf("got %s", got.err)
+		}
+		n.wantDeletedValues(false)
+	})
+}
+
+func TestUndoKeepsOnlyWhatIsNewer(t *testing.T) {
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		undo := n.reviveValues()
+		key := n.newKey()
+		n.putSecret("CreateSecret", "newer", "x")
+		n.expect(cli.ExitUsage, append(undo, "--yes"), "remove newer keys or values")
+		n.wantPrinted(n.runWithInput("keep\n", undo...), cli.ExitOK, "is restored")
+		n.wantDeletedValues(false)
+		n.call("kms DescribeKey", `{"KeyId":%q}`, key)
+		if !n.hasSecret("newer") {
+			t.Error("the newer secret is lost")
+		}
+	})
+}
