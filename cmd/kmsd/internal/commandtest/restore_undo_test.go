@@ -51,3 +51,29 @@ func TestUndoKeepsOnlyWhatIsNewer(t *testing.T) {
 		}
 	})
 }
+
+// asUser signs the following commands as a user, and returns the arguments of a rollback over the network.
+func (n *forkNode) asUser(created, backup string) []string {
+	n.useKey(firstValue(created, "AccessKeyId"), firstValue(created, "SecretAccessKey"))
+	return []string{"restore", backup, "--recovery-identity", n.identity, "--endpoint", "https://" + n.api, "--ca-bundle", n.created.CAFile}
+}
+
+func allowing(actions string) string {
+	return `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Resource":"*","Action":[` + actions + `]}}`
+}
+
+func TestRollbackNeedsTheDocumentedPermissions(t *testing.T) {
+	const restoring = `"kmsd:StageBackup","kmsd:RestoreBackup"`
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		n.iam("CreateUser", "UserName", "bob")
+		created := n.iam("CreateAccessKey", "UserName", "bob")
+		backup := n.backup("old")
+		rollBackWith := func(actions string) result {
+			n.asRoot()
+			n.iam("PutUserPolicy", "UserName", "bob", "PolicyName", "p", "PolicyDocument", allowing(actions))
+			return n.run(append(n.asUser(created, backup), "--yes")...)
+		}
+		n.wantPrinted(rollBackWith(restoring), cli.ExitRefused, "kmsd:GetBackup")
+		n.wantPrinted(rollBackWith(restoring+`,"kmsd:GetBackup"`), cli.ExitOK, "is restored")
+	})
+}
