@@ -146,7 +146,7 @@ var regainedAccess = itemGroup{
 	compare.Revocation, false,
 }
 
-// print writes the changes, and names the undo file with its recipients.
+// print writes the changes, and names the recipients of the undo file.
 func (r *RestoreResult) print(w listWriter, recipients []string) error {
 	w.printf("The backup was made at %s.\n", r.BackupCreated.Format(time.RFC3339))
 	r.printChanges(w)
@@ -162,8 +162,8 @@ func (r *RestoreResult) print(w listWriter, recipients []string) error {
 	default:
 		w.printf("YOUR OWN CREDENTIAL %s WILL STOP WORKING. If you have no other, run sudo kmsd root-credential reset on a node afterward.\n", r.caller.AccessKeyID)
 	}
-	w.printf("All sessions will be revoked, so "+doctor.RestartClients+" afterward.\nThe current state is saved in the undo file %s,\nwhich can be decrypted with the identity of %s.\n",
-		r.UndoFile, strings.Join(recipients, " or "))
+	w.printf("All sessions will be revoked, so "+doctor.RestartClients+" afterward.\nIf the rollback goes ahead, it leaves an undo file, which can be decrypted with the identity of %s.\n",
+		strings.Join(recipients, " or "))
 	return w.Flush()
 }
 

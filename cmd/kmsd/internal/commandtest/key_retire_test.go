@@ -163,7 +163,7 @@ func rollBackRetirement(t *testing.T, before ...string) {
 		if !regexp.MustCompile(`(?s)UNDOES THIS.*retirement of key material`).MatchString(preview) || strings.Contains(s.do(askMaterials), "KmsdRetirementDate") {
 			t.Fatalf("the rollback printed %s", preview)
 		}
-		undo := regexp.MustCompile(`in the undo file (\S+),`).FindStringSubmatch(preview)[1]
+		undo := printedUndoFile.FindStringSubmatch(preview)[1]
 		output, _ := s.command(commandRow{line: "backup compare " + undo + " --recovery-identity $DIR/identity"}, s.proxyURL)
 		commands := regexp.MustCompile(`kmsd (key (rotate|retire-material) .*)`).FindAllStringSubmatch(output, -1)
 		if !strings.Contains(output, "retired there") {
@@ -186,7 +186,7 @@ func TestRetiringSparesNewerMaterialAfterARollback(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Second) }) // until the clients see that their connections are closed
 		s := newFaultSite(newSimulatedMachine(t))
 		steps(stepKey, stepBackup, "key rotate $N")(s)
-		undo := regexp.MustCompile(`in the undo file (\S+),`).FindStringSubmatch(s.do(stepRollback))[1]
+		undo := printedUndoFile.FindStringSubmatch(s.do(stepRollback))[1]
 		s.do("restore " + undo + " --key $KEY --recovery-identity $DIR/identity")
 		output, _ := s.command(commandRow{line: stepRetire}, s.proxyURL)
 		if !strings.Contains(output, "is back at older material") || strings.Contains(s.do(askMaterials), "KmsdRetirementDate") {

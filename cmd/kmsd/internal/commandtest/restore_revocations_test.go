@@ -59,7 +59,9 @@ func TestRollbackUndoesNoRevocationUnasked(t *testing.T) {
 			{"--undo-revocations --keep-revocations --yes", "", "cannot be combined"},
 			{"--undo-revocations --missing --yes", "", "only to a rollback"},
 		} {
-			if got := e.rollBack(c.flags, c.answer); got.code != cli.ExitUsage || !regexp.MustCompile(c.says).MatchString(got.err) {
+			got := e.rollBack(c.flags, c.answer)
+			namesUndoFile := strings.Contains(got.out+got.err, "before-restore-")
+			if got.code != cli.ExitUsage || !regexp.MustCompile(c.says).MatchString(got.err) || namesUndoFile {
 				t.Errorf("%s, with the answer %q: got %+v", c.flags, c.answer, got)
 			}
 		}
@@ -93,7 +95,10 @@ func TestRollbackFollowsTheChoiceAboutRevocations(t *testing.T) {
 	}
 }
 
-var printedUndo = regexp.MustCompile(`To undo the restore: (?:sudo )?kmsd (.*)`)
+var (
+	printedUndo     = regexp.MustCompile(`To undo the restore: (?:sudo )?kmsd (.*)`)
+	printedUndoFile = regexp.MustCompile(`To undo the restore: .*?kmsd restore (\S+)`)
+)
 
 func TestUndoFileCannotKeepRevocations(t *testing.T) {
 	runForkNode(t, func(t *testing.T, n *forkNode) {

@@ -170,7 +170,7 @@ func TestCompareRepeatsBlocksAndSignOn(t *testing.T) {
 		steps(stepBackup, "user block ada --yes", stepSSO+"next")(s.faultSite)
 		preview := s.do(stepRollback)
 		s.wantTexts(preview, "THE ROLLBACK UNDOES THIS", "kmsd user block")
-		undo := regexp.MustCompile(`in the undo file (\S+),`).FindStringSubmatch(preview)[1]
+		undo := printedUndoFile.FindStringSubmatch(preview)[1]
 		output, _ := s.command(commandRow{line: "backup compare " + undo + " --recovery-identity $DIR/identity"}, s.proxyURL)
 		for _, command := range regexp.MustCompile(`kmsd (user block|sso setup)( .*)`).FindAllStringSubmatch(output, -1) {
 			s.do(command[1] + " --yes" + command[2])
