@@ -77,7 +77,7 @@ func TestRestoreNamesAndReturnsWhatItRemoves(t *testing.T) {
 	if code != 0 {
 		t.Fatalf("exit code %d:\n%s", code, said)
 	}
-	wantText(t, said, "Type keep", "(keys are disabled):\n  key "+laterARN+"\n")
+	wantText(t, said, "Type keep", "  key "+laterARN+"\n", "(keys are disabled): key (1)")
 	must(t, "Decrypt with the kept material", 0, decrypt())
 }
 

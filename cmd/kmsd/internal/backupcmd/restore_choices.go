@@ -111,33 +111,52 @@ func (r *RestoreResult) openQuestions(a *adviser) (open []question) {
 	return append(open, aboutRevocations)
 }
 
-// confirm prints what the restore changes, and asks what the flags have not decided. It prints the list
-// again whenever the answer "keep" has changed it.
+// confirm prints what the restore changes, and asks what the flags have not decided.
 func (c *Restore) confirm(ctx context.Context, std *cli.Streams, r *RestoreResult, a *adviser) error {
-	if err := c.preview(std, r, a); err != nil {
+	w := a.listWriter(std.Err)
+	if c.Yes && !c.JSON {
+		w = a.listWriter(std.Out)
+	}
+	if err := r.preview(w, a); err != nil {
 		return err
 	}
 	open := r.openQuestions(a)
-	if len(open) == 0 {
-		return c.Ask(std, "This rolls back the whole cluster.")
+	if c.Yes && len(open) == 0 { // the summary follows the rollback
+		return r.printWarnings(w, a)
 	}
-	if c.Yes {
+	if err := r.printBeforeDecision(w, a); err != nil {
+		return err
+	}
+	switch {
+	case len(open) == 0:
+		return c.Ask(std, "This rolls back the whole cluster.")
+	case c.Yes:
 		return refuseYes(open)
 	}
-	for ; len(open) > 0; open = r.openQuestions(a) {
-		keep, err := open[0].ask(ctx, std)
+	return r.askAll(ctx, std, w, a)
+}
+
+// askAll asks the open questions. The answer "keep" changes the plan.
+func (r *RestoreResult) askAll(ctx context.Context, std *cli.Streams, w listWriter, a *adviser) error {
+	for {
+		q := r.openQuestions(a)[0]
+		keep, err := q.ask(ctx, std)
 		if err != nil {
 			return err
 		}
-		r.decide(open[0], keep)
-		if !keep {
-			continue
+		r.decide(q, keep)
+		if keep {
+			if err := r.preview(w, a); err != nil {
+				return err
+			}
 		}
-		if err := c.preview(std, r, a); err != nil {
+		if len(r.openQuestions(a)) == 0 {
+			return nil
+		}
+		if err := r.printBeforeDecision(w, a); err != nil {
 			return err
 		}
 	}
-	return nil
 }
 
 func (r *RestoreResult) decide(q question, keep bool) {

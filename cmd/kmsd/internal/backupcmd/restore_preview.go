@@ -18,22 +18,24 @@ import (
 	"github.com/kmsd/kmsd/server/doctor"
 )
 
-// preview plans the rollback with the choices so far, and prints the plan.
-func (c *Restore) preview(std *cli.Streams, r *RestoreResult, a *adviser) error {
-	w := std.Err
-	if c.Yes && !c.JSON {
-		w = std.Out
-	}
+// preview plans the rollback with the choices so far, and prints what the earlier previews have not listed.
+func (r *RestoreResult) preview(w listWriter, a *adviser) error {
 	if err := a.checkChoice(r.Revocations); err != nil {
 		return err
 	}
 	if err := r.plan(a.live, a.source.Backup); err != nil {
 		return err
 	}
-	if err := r.print(a.listWriter(w), a.live.Header.Recipients); err != nil {
-		return err
+	if r.listed != nil {
+		r.printLists(w)
+		return w.Flush()
 	}
-	return a.printNewRecipients(w)
+	r.listed, r.previewedAccess = map[string]bool{}, r.RegainedAccess
+	w.printf("The backup was made at %s.\n", r.BackupCreated.Format(time.RFC3339))
+	r.printLists(w)
+	w.printf("All sessions will be revoked, so "+doctor.RestartClients+" afterward.\n"+
+		"If the rollback goes ahead, it leaves an undo file, which can be decrypted with the identity of %s.\n", strings.Join(a.live.Header.Recipients, " or "))
+	return w.Flush()
 }
 
 // plan fills in what the rollback would do. Until revocations are kept, that is to undo them.
@@ -123,12 +125,14 @@ func canceledDeletions(ended []fsm.Ending) (arns []string) {
 	return arns
 }
 
-// changeGroups are the headings of the list. Lost key material comes last.
-var changeGroups = []struct {
+type changeGroup struct {
 	title  string
 	effect fsm.Fate
 	lost   loss
-}{
+}
+
+// changeGroups are the headings of the list. Lost key material comes last.
+var changeGroups = []changeGroup{
 	{"Revived", fsm.FateRevived, noLoss},
 	{"Reverted to the backup", fsm.FateReverted, noLoss},
 	{"Kept, because the backup lacks them (keys are disabled)", fsm.FateKept, noLoss},
@@ -146,62 +150,63 @@ var regainedAccess = itemGroup{
 	compare.Revocation, false,
 }
 
-// print writes the changes, and names the recipients of the undo file.
-func (r *RestoreResult) print(w listWriter, recipients []string) error {
-	w.printf("The backup was made at %s.\n", r.BackupCreated.Format(time.RFC3339))
-	r.printChanges(w)
-	w.groups(r.RegainedAccess, regainedAccess)
-	r.printEnded(w)
-	if r.KeepNewer {
-		w.printf("Keys that clients create until the restore takes effect are kept and disabled, too. New values are also kept.\n")
-	}
-	switch {
-	case !r.EndsOwnCredential:
-	case r.caller.SessionToken != "":
-		w.printf("YOUR OWN CREDENTIAL WILL STOP WORKING, because it is a session. You can sign in again only with rights that the backup has.\n")
-	default:
-		w.printf("YOUR OWN CREDENTIAL %s WILL STOP WORKING. If you have no other, run sudo kmsd root-credential reset on a node afterward.\n", r.caller.AccessKeyID)
-	}
-	w.printf("All sessions will be revoked, so "+doctor.RestartClients+" afterward.\nIf the rollback goes ahead, it leaves an undo file, which can be decrypted with the identity of %s.\n",
-		strings.Join(recipients, " or "))
-	return w.Flush()
-}
-
-func (r *RestoreResult) printChanges(w listWriter) {
+// printLists puts the list with commands last.
+func (r *RestoreResult) printLists(w listWriter) {
 	for _, g := range changeGroups {
 		var lines []string
-		for _, c := range r.Changes {
-			if c.Fate == g.effect && r.lossOf(&c) == g.lost {
-				lines = append(lines, describeChange(&c))
+		for _, c := range r.changesIn(g) {
+			line := describeChange(&c)
+			wasListedAsLost := c.Fate == fsm.FateKept && r.listed[string(fsm.FateRemoved)+line]
+			if !wasListedAsLost && r.markListed(string(c.Fate)+line) {
+				lines = append(lines, line)
 			}
 		}
 		printList(w, g.title, lines)
 	}
-	if len(r.Changes) == 0 && len(r.Ended) == 0 {
-		w.printf("Nothing differs.\n")
+	var ended []string
+	for _, e := range r.Ended {
+		if line := describeChange(&e.Change) + ": " + e.How; r.markListed(line) {
+			ended = append(ended, line)
+		}
 	}
-	if slices.ContainsFunc(r.Changes, func(c fsm.Change) bool { return c.Fate == fsm.FateSuperseded }) {
-		w.printf("To get a value that is not restored, run kmsd restore FILE --resource ARN afterward.\n")
+	printList(w, r.endedTitle(), ended)
+	var access []compare.Item
+	for _, item := range r.RegainedAccess {
+		if r.markListed("access " + describeItem(&item)) {
+			access = append(access, item)
+		}
 	}
+	w.groups(access, regainedAccess)
+}
+
+// markListed records an entry of a list, and reports whether it is new.
+func (r *RestoreResult) markListed(entry string) (isNew bool) {
+	isNew = !r.listed[entry]
+	r.listed[entry] = true
+	return isNew
+}
+
+func (r *RestoreResult) changesIn(g changeGroup) (changes []fsm.Change) {
+	for _, c := range r.Changes {
+		if c.Fate == g.effect && r.lossOf(&c) == g.lost {
+			changes = append(changes, c)
+		}
+	}
+	return changes
 }
 
 // endedTitles are the headings of what was ended, by the choice about it.
 var endedTitles = map[fsm.RevocationChoice]string{
-	"":                  "ENDED after the backup. The lists above assume that the rollback undoes this",
+	"":                  "ENDED after the backup. The other lists assume that the rollback undoes this",
 	fsm.UndoRevocations: "ENDED after the backup. THE ROLLBACK UNDOES THIS",
 	fsm.KeepRevocations: "Ended after the backup, and staying so (destroyed keys return pending deletion)",
 }
 
-func (r *RestoreResult) printEnded(w listWriter) {
-	var lines []string
-	for _, e := range r.Ended {
-		lines = append(lines, describeChange(&e.Change)+": "+e.How)
-	}
-	title := endedTitles[r.Revocations]
+func (r *RestoreResult) endedTitle() string {
 	if !r.isPast {
-		title = "THE ROLLBACK BRINGS THESE BACK. The cluster may have ended them, or lost them"
+		return "THE ROLLBACK BRINGS THESE BACK. The cluster may have ended them, or lost them"
 	}
-	printList(w, title, lines)
+	return endedTitles[r.Revocations]
 }
 
 // printList sorts the lines, and prints nothing if there are none.

@@ -138,6 +138,34 @@ func (e *endedAfterBackup) undoCommand(flags string) []string {
 	return strings.Fields(printedUndo.FindStringSubmatch(done.out)[1])
 }
 
+func TestRollbackListsOnceAndSummarizesAtEachDecision(t *testing.T) {
+	runForkNode(t, func(t *testing.T, n *forkNode) {
+		n.iam("CreateUser", "UserName", "ben")
+		n.iam("CreateGroup", "GroupName", "admins")
+		n.iam("AddUserToGroup", "UserName", "ben", "GroupName", "admins")
+		e := n.endAfterBackup()
+		n.iam("RemoveUserFromGroup", "UserName", "ben", "GroupName", "admins")
+		newer, doomed := n.newKey(), n.newKey()
+		n.call("kms ScheduleKeyDeletion", `{"KeyId":%q}`, doomed)
+		summaryWith := func(line string) string { return `Summary:\n(  [^\n]*\n)*  ` + line + `\n(  [^\n]*\n)*` }
+		lost, kept := summaryWith(`KEY MATERIAL IS LOST[^\n]*: key \(2\)`), summaryWith(`Kept[^\n]*: key \(2\)`)
+
+		if got := e.rollBack("--yes", ""); !regexp.MustCompile(lost + "$").MatchString(got.out) {
+			t.Errorf("before the refusal, got %s", got.out)
+		}
+		got := n.wantPrinted(e.rollBack("", "keep\nkeep\n"), cli.ExitOK,
+			lost+"Type keep.*"+doomed+": pending deletion\n.*"+kept+"Keys that clients[^\n]*\nType keep.*"+kept+"The cluster is restored")
+		for _, entry := range []string{newer + "\n", e.key + ": pending deletion\n", "remove-user-from-group"} {
+			if count := strings.Count(got.err, entry); count != 1 {
+				t.Errorf("%q is listed %d times:\n%s", entry, count, got.err)
+			}
+		}
+		if !strings.Contains(got.out, "remove-user-from-group") || strings.Contains(got.out, "delete-access-key") {
+			t.Errorf("want only the commands that the answers leave, got %s", got.out)
+		}
+	})
+}
+
 func TestPreviewListsWhatMayGiveAccessBack(t *testing.T) {
 	runForkNode(t, func(t *testing.T, n *forkNode) {
 		n.iam("CreateUser", "UserName", "ben")
