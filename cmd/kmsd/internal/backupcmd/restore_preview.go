@@ -62,7 +62,10 @@ func (r *RestoreResult) plan(live, b *backupfile.Backup) error {
 	r.NewRecipients = addedRecipients(live, b)
 	outcome := preview.Outcome()
 	r.RegainedAccess = compare.Reverted(now, then, outcome)
-	r.EndsOwnCredential = r.caller != nil && !isActive(outcome.View(), r.caller.AccessKeyID)
+	if r.caller != nil {
+		r.EndsOwnCredential = !isActive(outcome.View(), r.caller.AccessKeyID)
+		r.ChangesOwnPermissions = changesPermissions(r.Changes, now.View(), r.caller.AccessKeyID)
+	}
 	return nil
 }
 
@@ -82,12 +85,6 @@ func (r *RestoreResult) findRevived(now, then *fsm.Snapshot) map[fsm.Change]bool
 		}
 	}
 	return revived
-}
-
-// isActive is false for the access key of a session, which every rollback ends.
-func isActive(v *fsm.View, accessKeyID string) bool {
-	key, ok := v.AccessKey(accessKeyID)
-	return ok && key.Status == fsm.StatusActive
 }
 
 // A loss is what a change destroys.

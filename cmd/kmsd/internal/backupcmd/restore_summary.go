@@ -70,16 +70,6 @@ func (r *RestoreResult) printWarnings(w listWriter, a *adviser) error {
 	return w.Flush()
 }
 
-func (r *RestoreResult) printCallerWarning(w listWriter) {
-	switch {
-	case !r.EndsOwnCredential:
-	case r.caller.SessionToken != "":
-		w.printf("YOUR OWN CREDENTIAL WILL STOP WORKING, because it is a session. You can sign in again only with rights that the backup has.\n")
-	default:
-		w.printf("YOUR OWN CREDENTIAL %s WILL STOP WORKING. If you have no other, run sudo kmsd root-credential reset on a node afterward.\n", r.caller.AccessKeyID)
-	}
-}
-
 // printDone ends with the commands. It lists those that take access away again if an answer has changed them.
 func (r *RestoreResult) printDone(w listWriter, a *adviser) error {
 	if !reflect.DeepEqual(r.RegainedAccess, r.previewedAccess) {
@@ -88,5 +78,8 @@ func (r *RestoreResult) printDone(w listWriter, a *adviser) error {
 	r.printSummary(w)
 	w.printf("The cluster is restored to %s. No key, secret or parameter is deleted or rotated on schedule until you run kmsd resume.\n", r.BackupCreated.Format(time.RFC3339))
 	fmt.Fprintf(w, "To undo the restore: %s\n", a.reading("restore", r.UndoFile, undoRevocations))
+	if r.EndsOwnCredential || r.ChangesOwnPermissions {
+		w.printf("If you may no longer run that, %s.\n", undoOnNode)
+	}
 	return w.Flush()
 }

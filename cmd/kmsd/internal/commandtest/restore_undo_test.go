@@ -77,3 +77,42 @@ func TestRollbackNeedsTheDocumentedPermissions(t *testing.T) {
 		n.wantPrinted(rollBackWith(restoring+`,"kmsd:GetBackup"`), cli.ExitOK, "is restored")
 	})
 }
+
+func TestPreviewSaysIfTheCallersPermissionsChange(t *testing.T) {
+	t.Parallel()
+	everything, fewer := allowing(`"*"`), allowing(`"kmsd:*"`)
+	for name, c := range map[string]struct {
+		change func(n *forkNode, policy string)
+		warns  bool
+	}{
+		"another user": {func(n *forkNode, _ string) { n.iam("CreateUser", "UserName", "ana") }, false},
+		"user": {func(n *forkNode, _ string) {
+			n.iam("PutUserPolicy", "UserName", "bob", "PolicyName", "p", "PolicyDocument", everything)
+		}, true},
+		"group": {func(n *forkNode, _ string) {
+			n.iam("PutGroupPolicy", "GroupName", "operators", "PolicyName", "p", "PolicyDocument", everything)
+		}, true},
+		"policy of the group": {func(n *forkNode, policy string) {
+			n.iam("CreatePolicyVersion", "PolicyArn", policy, "PolicyDocument", everything, "SetAsDefault", "true")
+		}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runForkNode(t, func(t *testing.T, n *forkNode) {
+				n.iam("CreateUser", "UserName", "bob")
+				n.iam("CreateGroup", "GroupName", "operators")
+				n.iam("AddUserToGroup", "UserName", "bob", "GroupName", "operators")
+				policy := firstValue(n.iam("CreatePolicy", "PolicyName", "operate", "PolicyDocument", fewer), "Arn")
+				n.iam("AttachGroupPolicy", "GroupName", "operators", "PolicyArn", policy)
+				created := n.iam("CreateAccessKey", "UserName", "bob")
+				backup := n.backup("old")
+				c.change(n, policy)
+
+				got := n.wantPrinted(n.runWithInput("yes\n", n.asUser(created, backup)...), cli.ExitOK, "is restored")
+				beforeQuestion, _, _ := strings.Cut(got.err, "Type yes")
+				if strings.Contains(beforeQuestion, "YOUR OWN PERMISSIONS") != c.warns || strings.Contains(got.out, "to a node") != c.warns {
+					t.Errorf("want the warning: %t, got %+v", c.warns, got)
+				}
+			})
+		})
+	}
+}
