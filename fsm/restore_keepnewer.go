@@ -12,10 +12,10 @@ import (
 // must agree on one primary and on their materials.
 func (p *restorePlan) keepNewer() *awstypes.Error {
 	var keys []*Key
-	needed := p.keysOfKeptValues()
+	isNeeded := p.keysOfKeptValues()
 	for _, d := range p.keys {
-		if k, _ := d.live.(*Key); d.backup == nil && (needed[k.ID] || !p.isRevivedKey(k)) {
-			keys = append(keys, k)
+		if d.backup == nil {
+			keys = append(keys, d.live.(*Key))
 		}
 	}
 	for _, d := range p.materials {
@@ -23,7 +23,7 @@ func (p *restorePlan) keepNewer() *awstypes.Error {
 		if !ok {
 			continue
 		}
-		if k := p.owners[m.Owner()]; k != nil && (needed[k.ID] || !p.isRevived(m)) {
+		if k := p.owners[m.Owner()]; k != nil && (isNeeded(k.ID) || !p.isRevivedImport(k, m)) {
 			keys = append(keys, k)
 		}
 	}
@@ -33,8 +33,12 @@ func (p *restorePlan) keepNewer() *awstypes.Error {
 			continue
 		}
 		merged[k.ID] = true
-		if refusal := p.mergeSet(p.live.keySet(k), p.backup.keySet(k)); refusal != nil {
+		old := p.backup.keySet(k)
+		if refusal := p.mergeSet(p.live.keySet(k), old); refusal != nil {
 			return refusal
+		}
+		if len(old) == 0 && !isNeeded(k.ID) && p.isRevivedKey(k) {
+			p.deleteAgain(k)
 		}
 	}
 	return nil

@@ -1,9 +1,13 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
 
-// The undo file of a rollback lacks both what that rollback has revived and what was written later. Only
-// the latter is newer, and KeepNewer keeps only that.
+	"github.com/kmsd/kmsd/internal/awstypes"
+)
+
+// The undo file of a rollback lacks both what that rollback has revived and what was written later. KeepNewer
+// keeps the latter. It also keeps revived keys, which clients may have used since, but only for a waiting period.
 
 // KnowsRevived reports whether a rollback has discarded source, and a restore of source can tell what that
 // rollback has revived.
@@ -57,13 +61,30 @@ func (p *restorePlan) isRevivedKey(k *Key) bool {
 	return !slices.ContainsFunc(materials, func(m *Material) bool { return !p.isRevived(m) })
 }
 
-// keysOfKeptValues returns the IDs of the keys that must stay even if they were revived, because a kept
-// value is encrypted under them.
-func (p *restorePlan) keysOfKeptValues() map[string]bool {
-	if p.revivedUntil == 0 {
-		return nil
+// isRevivedImport is isRevived for imported material, which its owner can import again.
+func (p *restorePlan) isRevivedImport(k *Key, m *Material) bool {
+	return k.Origin == awstypes.OriginExternal && p.isRevived(m)
+}
+
+// deleteAgain schedules the deletion of the kept keys that have k's ID. One that is pending keeps its date.
+func (p *restorePlan) deleteAgain(k *Key) {
+	set := p.outcomeSet(k)
+	for _, kept := range set {
+		next, live := *kept, keyIn(p.live.keySet(k), kept.Region)
+		next.DeletionDate, next.PendingWindow = live.DeletionDate, maxPendingWindow
+		next.fitDeletion(len(set), p.now)
+		p.write(tableKeys, &next)
 	}
-	ids := map[string]bool{}
+}
+
+// keysOfKeptValues returns a test for the IDs of the keys that must stay for good even if they were revived, because a kept
+// value is encrypted under them.
+func (p *restorePlan) keysOfKeptValues() func(id string) bool {
+	wanted := map[string]bool{}
+	isWanted := func(id string) bool { return wanted[id] }
+	if p.revivedUntil == 0 {
+		return isWanted
+	}
 	for _, table := range [...]uint8{tableSecretVersions, tableParameterVersions, tableKMIPObjects} {
 		eachPair(p.live.tables[table], p.backup.tables[table], func(d pair) {
 			if d.live == nil || !p.keepsEncryption(table, d) {
@@ -71,11 +92,11 @@ func (p *restorePlan) keysOfKeptValues() map[string]bool {
 			}
 			for _, w := range ciphertextsOf(d.live) {
 				_, id := w.keyID()
-				ids[id] = true
+				wanted[id] = true
 			}
 		})
 	}
-	return ids
+	return isWanted
 }
 
 // keepsEncryption reports whether KeepNewer keeps the live ciphertext of a value in place of the backup's.

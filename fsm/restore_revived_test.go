@@ -4,14 +4,16 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
-func TestUndoKeepsNothingThatTheRollbackRevived(t *testing.T) {
+func TestUndoEndsWhatTheRollbackRevived(t *testing.T) {
 	t.Parallel()
 	const date = start + 8*day
 	secret := putVersion(newSecret("db"), "v1", start)
 	lateKey := createKey(2)
 	lateKey.Key.Created = date + day
+	// The revived key is always kept, because clients may have used it. Keys counts those that are not pending deletion.
 	type sizes struct{ Keys, Secrets, Parameters, Objects int }
 	for name, c := range map[string]struct {
 		choice fsm.RevocationChoice
@@ -42,6 +44,16 @@ func TestUndoKeepsNothingThatTheRollbackRevived(t *testing.T) {
 
 			d.rollBackAnd(fsm.UndoRevocations, undoFile, true)
 			n := d.TableSizes()
+			revived, ok := d.View().Key(region, keyID(1))
+			switch {
+			case !ok || revived.State == awstypes.Enabled:
+				t.Fatalf("the revived key is %+v", revived)
+			case revived.State == awstypes.PendingDeletion:
+				n["keys"]--
+				if days := (revived.DeletionDate - d.time + day/2) / day; days != 30 {
+					t.Errorf("the revived key is destroyed in %d days", days)
+				}
+			}
 			wantEqual(t, "records", sizes{n["keys"], n["secrets"], n["parameters"], n["kmipObjects"]}, c.want)
 		})
 	}

@@ -92,18 +92,15 @@ type loss int
 
 const (
 	noLoss loss = iota
-	lossOfRevivedValue
-	lossOfRevivedMaterial
+	lossOfRevived
 	lossOfValue
 	lossOfMaterial
 )
 
 func (r *RestoreResult) lossOf(c *fsm.Change) loss {
 	switch {
-	case r.revived[*c] && c.LosesMaterial():
-		return lossOfRevivedMaterial
 	case r.revived[*c]:
-		return lossOfRevivedValue
+		return lossOfRevived
 	case c.LosesMaterial():
 		return lossOfMaterial
 	case c.LosesValue():
@@ -135,8 +132,7 @@ var changeGroups = []changeGroup{
 	{"Kept, because the backup lacks them (keys are disabled)", fsm.FateKept, noLoss},
 	{"Not restored, because a kept secret or parameter replaces them", fsm.FateSuperseded, noLoss},
 	{"Removed", fsm.FateRemoved, noLoss},
-	{"Deleted again, because an earlier rollback brought them back", fsm.FateRemoved, lossOfRevivedValue},
-	{"DESTROYED AGAIN, because an earlier rollback brought them back. Data encrypted under them since then is lost too", fsm.FateRemoved, lossOfRevivedMaterial},
+	{"Deleted again, because an earlier rollback brought them back", fsm.FateRemoved, lossOfRevived},
 	{"VALUES ARE LOST", fsm.FateRemoved, lossOfValue},
 	{"KEY MATERIAL IS LOST, and data encrypted under it can no longer be decrypted", fsm.FateRemoved, lossOfMaterial},
 }
