@@ -122,7 +122,10 @@ func (f *deployment) wantHeld(p predecessor) {
 			return len(s.ClusterVersionHeldBy) == len(holders)
 		})
 		shown := m.readyStatus().stdout
-		wantText(f.t, shown, "Waiting features", "retiring key material")
+		wantText(f.t, shown, "Waiting features", "late attempts of a write")
+		if !p.retiresMaterial() {
+			wantText(f.t, shown, "retiring key material")
+		}
 	}
 	wantText(f.t, holders[0].readyStatus().stdout, "KMSD_CLUSTER_HOLD_VERSION")
 }
