@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -29,18 +30,15 @@ func (s *Streams) Prompt(ctx context.Context, question string) (string, error) {
 	if _, err := fmt.Fprint(s.Err, question); err != nil {
 		return "", err
 	}
-	return Interruptible(ctx, func() (string, error) { return strings.TrimSpace(readAnswer(s.In)), nil })
-}
-
-// readAnswer reads no further than the end of a line, because the next line may answer another question.
-func readAnswer(in io.Reader) string {
-	var line []byte
-	for next := make([]byte, 1); len(line) < maxAnswer; line = append(line, next[0]) {
-		if _, err := io.ReadFull(in, next); err != nil || next[0] == '\n' {
-			break
-		}
-	}
-	return string(line)
+	in := bufio.NewReader(io.MultiReader(strings.NewReader(s.laterAnswers), io.LimitReader(s.In, maxAnswer)))
+	text, err := Interruptible(ctx, func() (string, error) {
+		line, _ := in.ReadString('\n')
+		rest, _ := in.Peek(in.Buffered())
+		return line + string(rest), nil
+	})
+	answer, rest, _ := strings.Cut(text, "\n")
+	s.laterAnswers = rest
+	return strings.TrimSpace(answer), err
 }
 
 // PromptHidden asks for a line without echo. Standard input must be a terminal.

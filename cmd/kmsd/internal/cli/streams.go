@@ -62,6 +62,8 @@ type Streams struct {
 	AsksForMFA    bool
 	inputReserved bool
 	asking        chan struct{} // holds a value while the question for an MFA code is open
+
+	laterAnswers string // what Prompt has read from In beyond the line of its answer
 }
 
 // NewStreams returns the streams of a command that runs in p.
