@@ -45,6 +45,8 @@ var consensusBugs = []bug{
 		unless("cluster/write_forward.go", "ambiguous")},
 	{"retry-creates-second-key",
 		edit{"service/idempotency.go", `case c.InvocationID != "" && op.Once:`, `case c.InvocationID != "" && op.Once && !BUG:`}},
+	{"abandoned-attempt-applied", // past
+		edit{"fsm/store_attempts.go", "case a.Term == 0:", "case a.Term == 0 || BUG:"}},
 	{"received-snapshot-ignored",
 		edit{"cluster/raft_fsm.go", "plain, err := a.keyring.OpenStream(r)",
 			"if BUG && a.machine.Index() > 0 { return nil }; plain, err := a.keyring.OpenStream(r)"}},

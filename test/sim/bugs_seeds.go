@@ -3,6 +3,7 @@ package main
 // lastFound has the run that last found each bug. The search tries it first, and then other seeds with the same
 // focus. An outdated seed only costs time: after a long search, copy the new ones from its output.
 var lastFound = map[string]plan{
+	"abandoned-attempt-applied":        {1, "late-attempt"},
 	"accepted-loss-still-reported":     {413, ""},
 	"audit-file-name-not-synced":       {1, "power"},
 	"audit-files-expire-by-wall-clock": {1, "clocks-years-ahead"},

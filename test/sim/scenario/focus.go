@@ -22,6 +22,7 @@ var focuses = []trial{
 	{"full-journal", rounds(1, overfillJournal, powerFailureEverywhere), withLongLog},
 	{"retried-writes", rounds(3, killInWrites), withFewWrites},
 	{"abandoned-writes", repeated(2, loseQuorumInWrites), withFewWrites},
+	{"late-attempt", repeated(2, retryPastPartition), withFewWrites},
 	{"replaced-log", repeated(2, replaceLongLog), nil},
 	{"partition", rounds(4, isolate), withManyWrites},
 	{"split", rounds(3, splitCluster), func(s *settings) { withManyWrites(s); s.size = 5 }},

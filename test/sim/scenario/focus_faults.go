@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -100,4 +101,28 @@ func flipBitsIn(pattern string, bits int) func(*world) {
 			}
 		})
 	}
+}
+
+// retryPastPartition leaves a write's first attempt in the link of a follower that is cut off. The retry and
+// another write succeed on the leader, and then the link returns.
+func retryPastPartition(w *world) {
+	c, follower := w.clients, w.others(w.leader)[0]
+	c.pause()
+	defer c.resume()
+	_ = c.tryWrite(follower) // opens its connection to the leader
+	isolate(w, follower)
+	reg := c.registers[0]
+	abandoned, invocation := reg.next(), newUUID()
+	first := &response{outcome: unknown, from: follower, sent: c.now()}
+	c.spawn(func() { c.attempt(follower, reg.write(abandoned), invocation) }) // a load balancer keeps its connection open
+	time.Sleep(100 * time.Millisecond)
+	retry := c.attempt(w.leader, reg.write(abandoned), invocation)
+	time.Sleep(time.Millisecond) // calls that touch in time count as concurrent
+	later := reg.next()
+	second := c.attempt(w.leader, reg.write(later), newUUID())
+	reg.history = slices.Concat(reg.history, operationsOf(abandoned, []*response{first, retry}), operationsOf(later, []*response{second}))
+	w.repair()
+	w.awaitService()
+	time.Sleep(10 * time.Second)
+	c.read(reg, w.leader)
 }
