@@ -22,7 +22,7 @@ import (
 // Admin is what the admin API needs from the service layer, besides Backend. WrapAdmin adapts a
 // service.Service to it. It must be safe for concurrent use.
 type Admin interface {
-	// Routed returns the operations that have a Route.
+	// Routed returns the operations of the admin API.
 	Routed() []*service.Operation
 	// OpenLocal returns a scope for a caller without a credential, even when the node cannot prove that its state is fresh.
 	OpenLocal(ctx context.Context) Scope
@@ -46,38 +46,28 @@ const (
 // consolePaths is the prefix of the routes that exist only if the web console is served.
 const consolePaths = "/v1/console/"
 
-// An adminRoute is what the listener needs to know about an operation of the admin API.
-type adminRoute struct {
-	operation string
-	// public is set where the caller needs no credential.
-	public bool
-	// plain is set for routes whose clients are not AWS SDKs and expect application/json.
-	plain bool
-}
-
 // handleAdmin adds the routes of the admin API, if there is one.
 func (s *Server) handleAdmin(r *mux.Router) {
 	if s.cfg.Admin == nil {
 		return
 	}
 	for _, op := range s.cfg.Admin.Routed() {
-		method, path, _ := strings.Cut(op.Route, " ")
-		if strings.HasPrefix(path, consolePaths) && s.cfg.Console == nil {
+		a := op.Declared
+		if strings.HasPrefix(a.Path, consolePaths) && s.cfg.Console == nil {
 			continue
 		}
-		a := adminRoute{operation: op.Name, public: op.Public || op.Unsigned(), plain: strings.HasPrefix(path, admin.IssuersPath)}
-		r.Handle(path, s.exchange(func(x *exchange) { x.serveAdmin(a) })).Methods(method)
+		r.Handle(a.Path, s.exchange(func(x *exchange) { x.serveAdmin(a) })).Methods(a.Method)
 	}
 }
 
-func (x *exchange) serveAdmin(a adminRoute) {
-	x.route = route{protocol: protocolJSON, service: admin.ServiceName, operation: a.operation, label: a.operation}
+func (x *exchange) serveAdmin(a *admin.Declaration) {
+	x.route = route{protocol: protocolJSON, service: admin.ServiceName, operation: a.Name, label: a.Name}
 	x.server.metrics.inFlight.Inc()
 	defer x.server.metrics.inFlight.Dec()
 	if !x.readBody() {
 		return
 	}
-	if isHealthCheck := a.operation == "GetStatus"; !isHealthCheck && !x.awaitRelease() {
+	if isHealthCheck := a == admin.GetStatus.Declaration; !isHealthCheck && !x.awaitRelease() {
 		return
 	}
 	_ = http.NewResponseController(x.w).SetWriteDeadline(time.Now().Add(adminTimeout + x.server.cfg.Drain)) // not supported by some test ResponseWriters
@@ -89,7 +79,7 @@ func (x *exchange) serveAdmin(a adminRoute) {
 		x.fail(x.clientError(err))
 	case stream != nil:
 		x.sendStream(stream)
-	case a.plain:
+	case strings.HasPrefix(a.Path, admin.IssuersPath): // their clients are not AWS SDKs
 		x.observe(labelOK)
 		x.write(http.StatusOK, typePlainJSON, out)
 	default:
@@ -98,7 +88,7 @@ func (x *exchange) serveAdmin(a adminRoute) {
 }
 
 // runAdmin returns the response body, or a function that streams it.
-func (x *exchange) runAdmin(ctx context.Context, a adminRoute) (out []byte, stream func(io.Writer) error, err error) {
+func (x *exchange) runAdmin(ctx context.Context, a *admin.Declaration) (out []byte, stream func(io.Writer) error, err error) {
 	defer x.conn.call()()
 	caller, err := x.admit(ctx, a)
 	if err != nil {
@@ -110,7 +100,7 @@ func (x *exchange) runAdmin(ctx context.Context, a adminRoute) (out []byte, stre
 		source.IP = adminSocketName
 	}
 	call := &service.Call{
-		Service: admin.ServiceName, Operation: a.operation, Body: x.adminInput(), Region: caller.region,
+		Service: admin.ServiceName, Operation: a.Name, Body: x.adminInput(a), Region: caller.region,
 		Principal: caller.principal, SessionToken: caller.token, Source: source, RequestID: x.id, InvocationID: invocationID(x.r.Header),
 		AttemptID: x.r.Header.Get(attemptHeader), AttemptNumber: attemptNumber(x.r.Header), Client: x, AtSocket: atSocket,
 	}
@@ -120,8 +110,8 @@ func (x *exchange) runAdmin(ctx context.Context, a adminRoute) (out []byte, stre
 
 // admit identifies the caller by the request's signature. An unsigned request over the admin socket
 // comes from the local operator. The service decides which operations a local operator may run.
-func (x *exchange) admit(ctx context.Context, a adminRoute) (*caller, error) {
-	if a.public {
+func (x *exchange) admit(ctx context.Context, a *admin.Declaration) (*caller, error) {
+	if a.Callers == admin.Public || a.Callers == admin.WithToken {
 		return &caller{session: x.server.cfg.Admin.OpenLocal(ctx), region: globalRegion}, nil
 	}
 	if uid, local := peerOf(x.r.Context()); local && !claimsSignature(x.r) {
@@ -145,8 +135,8 @@ var malformed = []byte("?")
 
 // adminInput is the request as JSON: the body, or the parameters of the URL. A request that
 // has both is malformed, unless its body is an empty object.
-func (x *exchange) adminInput() []byte {
-	b, ok := urlMembers(x.r)
+func (x *exchange) adminInput(a *admin.Declaration) []byte {
+	b, ok := urlMembers(x.r, a)
 	body := bytes.TrimSpace(x.body)
 	switch {
 	case !ok:
@@ -161,21 +151,21 @@ func (x *exchange) adminInput() []byte {
 
 // urlMembers builds a JSON object from the path variable and the query parameters, or returns nil
 // if there are none. The decoder refuses unknown and repeated parameters.
-func urlMembers(r *http.Request) ([]byte, bool) {
+func urlMembers(r *http.Request, a *admin.Declaration) ([]byte, bool) {
 	values, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
 		return nil, false
 	}
 	var b []byte
 	for name, value := range mux.Vars(r) { // at most one
-		b = appendMember(b, name, value)
+		b = appendMember(b, a, name, value)
 	}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		if len(name) >= 6 && strings.EqualFold(name[:6], "X-Amz-") {
 			continue // part of a presigned URL
 		}
 		for _, v := range values[name] {
-			b = appendMember(b, name, v)
+			b = appendMember(b, a, name, v)
 		}
 	}
 	if b == nil {
@@ -184,20 +174,14 @@ func urlMembers(r *http.Request) ([]byte, bool) {
 	return append(b, '}'), true
 }
 
-// booleanMembers are the admin API's boolean request fields. In all others, "true" is a string.
-var booleanMembers = []string{
-	"bypassPolicyLockoutSafetyCheck", "cancel", "confirm", "descending", "finish", "force", "keepNewer", "multiRegion", "refused",
-	"remove", "reset", "rotationEnabled", "temporary", "withoutOwner",
-}
-
 // appendMember appends a field to a JSON object that has no closing brace yet.
-func appendMember(b []byte, name, value string) []byte {
+func appendMember(b []byte, a *admin.Declaration, name, value string) []byte {
 	separator := byte(',')
 	if b == nil {
 		separator = '{'
 	}
 	b = append(wire.AppendString(append(b, separator), name), ':')
-	if (value == "true" || value == "false") && slices.Contains(booleanMembers, name) {
+	if (value == "true" || value == "false") && a.IsBoolean(name) {
 		return append(b, value...)
 	}
 	return wire.AppendString(b, value)

@@ -67,7 +67,7 @@ func (n *Server) prepareSeals() {
 // ServeHTTP accepts shares, and answers all other requests with the reason why the node is sealed.
 func (s *unsealServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
-	if s.shares == nil || r.Method != http.MethodPost || r.URL.Path != admin.UnsealPath {
+	if s.shares == nil || r.Method != admin.Unseal.Method || r.URL.Path != admin.Unseal.Path {
 		writeError(w, http.StatusServiceUnavailable, awstypes.CodeServiceUnavailable, *s.reason.Load())
 		return
 	}

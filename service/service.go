@@ -208,10 +208,10 @@ func (s *Service) Unsigned(service, operation string) bool {
 	return op != nil && op.Unsigned()
 }
 
-// Routed returns the operations that have a Route, ordered by it.
+// Routed returns the operations of the admin API, ordered by name.
 func (s *Service) Routed() []*Operation {
-	ops := slices.DeleteFunc(slices.Collect(maps.Values(s.ops)), func(op *Operation) bool { return op.Route == "" })
-	slices.SortFunc(ops, func(a, b *Operation) int { return cmp.Compare(a.Route, b.Route) })
+	ops := slices.DeleteFunc(slices.Collect(maps.Values(s.ops)), func(op *Operation) bool { return op.Declared == nil })
+	slices.SortFunc(ops, func(a, b *Operation) int { return cmp.Compare(a.Name, b.Name) })
 	return ops
 }
 

@@ -9,21 +9,36 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
+func TestEveryAdminOperationIsDeclaredAndServed(t *testing.T) {
+	t.Parallel()
+	served := map[*admin.Declaration]int{admin.Unseal.Declaration: 1} // by a sealed node
+	for _, op := range operations.Config(operations.Backends{}).Operations {
+		if op.Service == admin.ServiceName && op.Declared == nil {
+			t.Errorf("%s has no declaration: end its descriptor with Serve", op.Name)
+		}
+		served[op.Declared]++
+	}
+	for _, d := range admin.Operations {
+		if served[d] != 1 {
+			t.Errorf("%s has %d descriptors", d.Name, served[d])
+		}
+	}
+}
+
 func TestEveryAdminOperationHasItsOwnRoute(t *testing.T) {
 	t.Parallel()
-	wellFormed := regexp.MustCompile(`^(GET|PUT|POST|DELETE) /[^{} ]+(\{\w+}[^{} ]*)?$`)
+	wellFormed := regexp.MustCompile(`^(GET|PUT|POST|DELETE) /v1/[^{} ]+(\{\w+}[^{} ]*)?$`)
 	variable := regexp.MustCompile(`\{\w+}`)
 	owners := map[string]string{}
-	for _, op := range operations.Config(operations.Backends{}).Operations {
-		pattern := variable.ReplaceAllString(op.Route, "{}")
-		switch isAdmin := op.Service == admin.ServiceName; {
-		case !isAdmin && op.Route != "":
-			t.Errorf("%s has a route, but is not in the admin API", op.Name)
-		case isAdmin && !wellFormed.MatchString(op.Route):
-			t.Errorf(`%s needs a Route such as "DELETE /v1/tokens/{tokenId}", but has %q`, op.Name, op.Route)
-		case isAdmin && owners[pattern] != "":
-			t.Errorf("%s has the route of %s", op.Name, owners[pattern])
+	for _, d := range admin.Operations {
+		route := d.Method + " " + d.Path
+		pattern := variable.ReplaceAllString(route, "{}")
+		switch {
+		case !wellFormed.MatchString(route):
+			t.Errorf(`%s needs a route such as "DELETE /v1/tokens/{tokenId}", but has %q`, d.Name, route)
+		case owners[pattern] != "":
+			t.Errorf("%s has the route of %s", d.Name, owners[pattern])
 		}
-		owners[pattern] = op.Name
+		owners[pattern] = d.Name
 	}
 }

@@ -23,7 +23,7 @@ func accessOps(cfg Config) []*service.Operation {
 // explainAccessOp describes ExplainAccess, which is Explain within the caller's account.
 func explainAccessOp() *service.Operation {
 	return service.Op[wire.ExplainRequest, wire.ExplainResponse]{
-		Traits: service.Traits{Service: wire.ServiceName, Name: "ExplainAccess", Identity: explainAccessAction, Route: "POST /v1/access/explain"},
+		Traits: service.Traits{Identity: explainAccessAction},
 		On: func(r *service.Request, in *wire.ExplainRequest) service.Resource {
 			return r.Confine(question(in.Action, in.Resource, in.Account, in.Region, nil))
 		},
@@ -36,14 +36,14 @@ func explainAccessOp() *service.Operation {
 			r.Confine(q)
 			return explainResponse(r, q)
 		},
-	}.Operation()
+	}.Serve(wire.ExplainAccess)
 }
 
 // explainAccessAllowedOp describes ExplainAccessAllowed, which is ExplainAllowed within the caller's
 // account.
 func explainAccessAllowedOp() *service.Operation {
 	return service.Op[wire.ExplainAllowedRequest, wire.ExplainAllowedResponse]{
-		Traits: service.Traits{Service: wire.ServiceName, Name: "ExplainAccessAllowed", Identity: explainAccessAction, Route: "POST /v1/access/who"},
+		Traits: service.Traits{Identity: explainAccessAction},
 		On: func(r *service.Request, in *wire.ExplainAllowedRequest) service.Resource {
 			return r.Confine(question(in.Action, in.Resource, in.Account, in.Region, nil))
 		},
@@ -53,7 +53,7 @@ func explainAccessAllowedOp() *service.Operation {
 			r.Confine(q)
 			return allowedResponse(r.Who(ctx, q, orEmpty(in.Marker)))
 		},
-	}.Operation()
+	}.Serve(wire.ExplainAccessAllowed)
 }
 
 func explainParams(in *wire.ExplainRequest, p *audit.Params) {

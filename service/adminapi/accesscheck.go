@@ -12,7 +12,7 @@ import (
 // same by making the calls.
 func checkAccessOp() *service.Operation {
 	return service.Op[wire.CheckAccessRequest, wire.CheckAccessResponse]{
-		Traits: service.Traits{Service: wire.ServiceName, Name: "CheckAccess", Open: true, Route: "POST /v1/access/check"},
+		Traits: service.Traits{Open: true},
 		Params: func(in *wire.CheckAccessRequest, p *audit.Params) {
 			p.Objects("checks", len(in.Checks), func(i int, p *audit.Params) {
 				p.String("action", in.Checks[i].Action)
@@ -22,5 +22,5 @@ func checkAccessOp() *service.Operation {
 		Read: func(ctx context.Context, r *service.Request, in *wire.CheckAccessRequest) (*wire.CheckAccessResponse, error) {
 			return r.CheckAccess(ctx, in)
 		},
-	}.Operation()
+	}.Serve(wire.CheckAccess)
 }

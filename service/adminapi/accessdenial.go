@@ -24,13 +24,10 @@ const (
 // event is found.
 func explainDenialOp(cfg Config) *service.Operation {
 	return service.Op[wire.ExplainDenialRequest, wire.ExplainDenialResponse]{
-		Traits: service.Traits{
-			Service: wire.ServiceName, Name: "ExplainDenial", Identity: lookupEventsAction, Searches: true, Rate: searchesPerSecond,
-			Route: "POST /v1/access/denial",
-		},
+		Traits: service.Traits{Identity: lookupEventsAction, Searches: true, Rate: searchesPerSecond},
 		Params: func(in *wire.ExplainDenialRequest, p *audit.Params) { p.String("eventId", in.EventID) },
 		Read:   cfg.explainDenial,
-	}.Operation()
+	}.Serve(wire.ExplainDenial)
 }
 
 func (cfg Config) explainDenial(ctx context.Context, r *service.Request, in *wire.ExplainDenialRequest) (*wire.ExplainDenialResponse, error) {

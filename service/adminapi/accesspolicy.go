@@ -25,7 +25,7 @@ const checksPerSecond = 10
 // leave the policy out, since an editor sends many drafts.
 func checkKeyPolicyOp() *service.Operation {
 	return service.Op[wire.CheckKeyPolicyRequest, wire.CheckKeyPolicyResponse]{
-		Traits: service.Traits{Service: wire.ServiceName, Name: "CheckKeyPolicy", Rate: checksPerSecond, Route: "POST /v1/access/policy-check"},
+		Traits: service.Traits{Rate: checksPerSecond},
 		Keys: []service.KeyRule[wire.CheckKeyPolicyRequest]{{
 			ID:        func(in *wire.CheckKeyPolicyRequest) string { return orEmpty(in.KeyID) },
 			KeyTraits: service.KeyTraits{Optional: true, Action: "kms:PutKeyPolicy", States: service.AnyState},
@@ -51,7 +51,7 @@ func checkKeyPolicyOp() *service.Operation {
 			}
 			return out, keyshare.Preview(r, in.Policy, out)
 		},
-	}.Operation()
+	}.Serve(wire.CheckKeyPolicy)
 }
 
 // defaultPolicyName resolves kms:PolicyName.
@@ -64,10 +64,7 @@ func defaultPolicyName(key string) []string {
 
 func replayKeyPolicyOp(cfg Config) *service.Operation {
 	return service.Op[wire.ReplayKeyPolicyRequest, wire.ReplayKeyPolicyResponse]{
-		Traits: service.Traits{
-			Service: wire.ServiceName, Name: "ReplayKeyPolicy", Identity: lookupEventsAction, Searches: true, Rate: searchesPerSecond,
-			Route: "POST /v1/access/policy-replay",
-		},
+		Traits: service.Traits{Identity: lookupEventsAction, Searches: true, Rate: searchesPerSecond},
 		Keys: []service.KeyRule[wire.ReplayKeyPolicyRequest]{{
 			ID:         func(in *wire.ReplayKeyPolicyRequest) string { return in.KeyID },
 			KeyTraits:  service.KeyTraits{Action: "kms:GetKeyPolicy", States: service.AnyState},
@@ -80,7 +77,7 @@ func replayKeyPolicyOp(cfg Config) *service.Operation {
 			p.OptBool("byCaller", in.ByCaller)
 		},
 		Read: cfg.replayKeyPolicy,
-	}.Operation()
+	}.Serve(wire.ReplayKeyPolicy)
 }
 
 const (

@@ -14,37 +14,27 @@ import (
 
 func previewAccountPurgeOp() *service.Operation {
 	return service.Op[wire.PurgeAccountRequest, wire.PreviewAccountPurgeResponse]{
-		Traits: service.Traits{
-			Service: wire.ServiceName, Name: "PreviewAccountPurge", Operator: "kmsd:PreviewAccountPurge", Since: fsm.VersionQuotaRelief,
-			Route: "GET /v1/accounts/{accountId}/values", Local: true,
-		},
+		Traits: service.Traits{Operator: "kmsd:PreviewAccountPurge", Since: fsm.VersionQuotaRelief},
 		Params: purgeParams,
 		Read:   previewAccountPurge,
-	}.Operation()
+	}.Serve(wire.PreviewAccountPurge)
 }
 
 func purgeAccountOp() *service.Operation {
 	return service.Op[wire.PurgeAccountRequest, wire.PurgeAccountResponse]{
-		Traits: service.Traits{
-			Service: wire.ServiceName, Name: "PurgeAccount", Operator: "kmsd:PurgeAccount", Since: fsm.VersionQuotaRelief,
-			Route: "DELETE /v1/accounts/{accountId}/values", Local: true,
-		},
+		Traits: service.Traits{Operator: "kmsd:PurgeAccount", Since: fsm.VersionQuotaRelief},
 		Params: purgeParams,
 		Write:  purgeAccount,
-	}.Operation()
+	}.Serve(wire.PurgeAccount)
 }
 
 func deleteAccountKeysOp() *service.Operation {
 	return service.Op[wire.DeleteAccountKeysRequest, wire.DeleteAccountKeysResponse]{
-		Traits: service.Traits{
-			Service: wire.ServiceName, Name: "DeleteAccountKeys", Operator: "kmsd:DeleteAccountKeys", Since: fsm.VersionAccountKeyDeletion,
-			Route: "POST /v1/account-key-deletions",
-			Local: true, Custody: "deletes a closed account's keys",
-		},
+		Traits: service.Traits{Operator: "kmsd:DeleteAccountKeys", Since: fsm.VersionAccountKeyDeletion, Custody: "deletes a closed account's keys"},
 		Params: func(in *wire.DeleteAccountKeysRequest, p *audit.Params) { p.String("accountId", in.AccountID) },
 		Write:  deleteAccountKeys,
 		Repeat: repeatDeleteAccountKeys,
-	}.Operation()
+	}.Serve(wire.DeleteAccountKeys)
 }
 
 func purgeParams(in *wire.PurgeAccountRequest, p *audit.Params) { p.String("accountId", in.AccountID) }

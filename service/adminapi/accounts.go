@@ -20,28 +20,23 @@ func (a *api) accountOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.CreateAccountRequest, wire.RootCredential]{
 			Traits: service.Traits{
-				Service: wire.ServiceName, Name: "CreateAccount", Operator: "kmsd:CreateAccount", Once: true,
-				Route:   "POST /v1/accounts",
-				Custody: "creates an account that a policy or grant already names", CustodyIf: claimsNamedAccount,
+				Operator: "kmsd:CreateAccount",
+				Custody:  "creates an account that a policy or grant already names", CustodyIf: claimsNamedAccount,
 			},
 			Params: func(in *wire.CreateAccountRequest, p *audit.Params) { p.OptString("accountId", in.AccountID) },
 			Write:  a.createAccount, Repeat: a.repeatRootCredential,
-		}.Operation(),
+		}.Serve(wire.CreateAccount),
 		service.Op[wire.ListAccountsRequest, wire.ListAccountsResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "ListAccounts", Operator: "kmsd:ListAccounts", Route: "GET /v1/accounts"},
+			Traits: service.Traits{Operator: "kmsd:ListAccounts"},
 			Params: func(in *wire.ListAccountsRequest, p *audit.Params) { p.OptString("marker", in.Marker) },
 			Read:   listAccounts,
-		}.Operation(),
+		}.Serve(wire.ListAccounts),
 		service.Op[wire.CloseAccountRequest, wire.CloseAccountResponse]{
-			Traits: service.Traits{
-				Service: wire.ServiceName, Name: "CloseAccount", Operator: "kmsd:CloseAccount",
-				Route: "DELETE /v1/accounts/{accountId}",
-				Local: true, Custody: "closes accounts",
-			},
+			Traits: service.Traits{Operator: "kmsd:CloseAccount", Custody: "closes accounts"},
 			Params: func(in *wire.CloseAccountRequest, p *audit.Params) { p.String("accountId", in.AccountID) },
 			Write:  closeAccount,
 			Repeat: emptyResponse[wire.CloseAccountResponse],
-		}.Operation(),
+		}.Serve(wire.CloseAccount),
 		previewAccountPurgeOp(),
 		purgeAccountOp(),
 		deleteAccountKeysOp(),

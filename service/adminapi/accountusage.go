@@ -15,11 +15,7 @@ const accountUsagePerSecond = 12
 // accountUsageOp describes GetAccountUsage, which is GetUsage for the caller's own account.
 func accountUsageOp(cfg Config) *service.Operation {
 	return service.Op[wire.GetUsageRequest, wire.GetUsageResponse]{
-		Traits: service.Traits{
-			Service: wire.ServiceName, Name: "GetAccountUsage", Identity: "kmsd:GetAccountUsage",
-			Route: "GET /v1/account/usage",
-			Rate:  accountUsagePerSecond, Searches: true,
-		},
+		Traits: service.Traits{Identity: "kmsd:GetAccountUsage", Rate: accountUsagePerSecond, Searches: true},
 		Params: usageParams,
 		Read: func(ctx context.Context, r *service.Request, in *wire.GetUsageRequest) (*wire.GetUsageResponse, error) {
 			switch {
@@ -30,5 +26,5 @@ func accountUsageOp(cfg Config) *service.Operation {
 			}
 			return cfg.AccountUsage(ctx, r.Principal.Account, in)
 		},
-	}.Operation()
+	}.Serve(wire.GetAccountUsage)
 }

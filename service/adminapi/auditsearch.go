@@ -14,10 +14,7 @@ import (
 // with neither Get nor List, so that read-only policies for the cluster do not allow it.
 func searchAuditOp(cfg Config) *service.Operation {
 	return service.Op[wire.SearchAuditRequest, wire.SearchAuditResponse]{
-		Traits: service.Traits{
-			Service: wire.ServiceName, Name: "SearchAudit", Operator: "kmsd:SearchAudit", Searches: true,
-			Route: "POST /v1/audit/search",
-		},
+		Traits: service.Traits{Operator: "kmsd:SearchAudit", Searches: true},
 		Params: searchAuditParams,
 		Read: func(ctx context.Context, r *service.Request, in *wire.SearchAuditRequest) (*wire.SearchAuditResponse, error) {
 			if cfg.SearchAudit == nil {
@@ -25,7 +22,7 @@ func searchAuditOp(cfg Config) *service.Operation {
 			}
 			return cfg.SearchAudit(ctx, r.View, in)
 		},
-	}.Operation()
+	}.Serve(wire.SearchAudit)
 }
 
 func searchAuditParams(in *wire.SearchAuditRequest, p *audit.Params) {

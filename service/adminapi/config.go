@@ -18,13 +18,13 @@ import (
 func configOps(keyring service.Sealer) []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.GetConfigRequest, wire.Settings]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "GetConfig", Operator: "kmsd:GetConfig", Route: "GET /v1/config"},
+			Traits: service.Traits{Operator: "kmsd:GetConfig"},
 			Read: func(_ context.Context, r *service.Request, _ *wire.GetConfigRequest) (*wire.Settings, error) {
 				return settings(r.View.Config()), nil
 			},
-		}.Operation(),
+		}.Serve(wire.GetConfig),
 		service.Op[wire.SetConfigRequest, wire.Settings]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "SetConfig", Operator: "kmsd:SetConfig", Route: "PUT /v1/config"},
+			Traits: service.Traits{Operator: "kmsd:SetConfig"},
 			Check:  checkConfig,
 			Params: func(in *wire.SetConfigRequest, p *audit.Params) {
 				audit.OptInt(p, "keysPerRegion", in.KeysPerRegion)
@@ -45,7 +45,7 @@ func configOps(keyring service.Sealer) []*service.Operation {
 			Repeat: func(r *service.Request, _ *fsm.IdempotencyRecord) (*wire.Settings, error) {
 				return settings(r.View.Config()), nil
 			},
-		}.Operation(),
+		}.Serve(wire.SetConfig),
 	}
 }
 

@@ -34,15 +34,15 @@ var errLink = &awstypes.Error{
 func (a *api) consoleOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.CreateConsoleLinkRequest, wire.CreateConsoleLinkResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "CreateConsoleLink", Open: true, Rate: linkRate, Route: "POST /v1/console/links"},
+			Traits: service.Traits{Open: true, Rate: linkRate},
 			Write:  a.createConsoleLink, Repeat: repeatConsoleLink,
-		}.Operation(),
-		// This must not have the Once trait, which would give the credentials to a client that
+		}.Serve(wire.CreateConsoleLink),
+		// This must not be declared as WritesOnce, which would give the credentials to a client that
 		// repeats the call.
 		service.Op[wire.ConsoleLoginRequest, wire.ConsoleLoginResponse]{
-			Traits:   service.Traits{Service: wire.ServiceName, Name: "ConsoleLogin", Open: true, Route: "POST /v1/console/login"},
+			Traits:   service.Traits{Open: true},
 			Identify: identifyByLink, Write: a.consoleLogin,
-		}.Operation(),
+		}.Serve(wire.ConsoleLogin),
 	}
 }
 

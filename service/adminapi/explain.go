@@ -17,18 +17,15 @@ import (
 func explainOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.ExplainRequest, wire.ExplainResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "Explain", Operator: "kmsd:Explain", Route: "POST /v1/explain"},
+			Traits: service.Traits{Operator: "kmsd:Explain"},
 			Params: explainParams,
 			Read:   explain,
-		}.Operation(),
+		}.Serve(wire.Explain),
 		service.Op[wire.ExplainAllowedRequest, wire.ExplainAllowedResponse]{
-			Traits: service.Traits{
-				Service: wire.ServiceName, Name: "ExplainAllowed", Operator: "kmsd:ExplainAllowed",
-				Route: "POST /v1/explain/allowed",
-			},
+			Traits: service.Traits{Operator: "kmsd:ExplainAllowed"},
 			Params: allowedParams,
 			Read:   listAllowed,
-		}.Operation(),
+		}.Serve(wire.ExplainAllowed),
 	}
 }
 

@@ -26,10 +26,7 @@ const (
 func findingsOp() *service.Operation {
 	reviewer := new(Reviewer)
 	return service.Op[wire.ListAccessFindingsRequest, wire.ListAccessFindingsResponse]{
-		Traits: service.Traits{
-			Service: wire.ServiceName, Name: "ListAccessFindings", Operator: "kmsd:ListAccessFindings", Local: true, Searches: true,
-			Route: "GET /v1/access-findings",
-		},
+		Traits: service.Traits{Operator: "kmsd:ListAccessFindings", Searches: true},
 		Params: func(in *wire.ListAccessFindingsRequest, p *audit.Params) {
 			p.OptString("account", in.Account)
 			p.OptString("marker", in.Marker)
@@ -40,7 +37,7 @@ func findingsOp() *service.Operation {
 			}
 			return reviewer.Page(r.View, in)
 		},
-	}.Operation()
+	}.Serve(wire.ListAccessFindings)
 }
 
 // A Reviewer serves ListAccessFindings from the state of a node or of a backup. The zero value is

@@ -23,25 +23,22 @@ import (
 func (a *api) storeOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.CreateKeyStoreRequest, wire.KeyStoreCredential]{
-			Traits: service.Traits{
-				Service: wire.ServiceName, Name: "CreateKeyStore", Identity: "kmsd:CreateKeyStore", Once: true,
-				Route: "POST /v1/key-stores",
-			},
+			Traits: service.Traits{Identity: "kmsd:CreateKeyStore"},
 			On: func(r *service.Request, in *wire.CreateKeyStoreRequest) service.Resource {
 				return storeResource(r, in.Name)
 			},
 			Check:  func(in *wire.CreateKeyStoreRequest) error { return checkStoreRules((*wire.KeyStoreRules)(in)) },
 			Params: func(in *wire.CreateKeyStoreRequest, p *audit.Params) { recordRules(p, (*wire.KeyStoreRules)(in)) },
 			Write:  a.createKeyStore, Repeat: a.repeatStoreCredential,
-		}.Operation(),
+		}.Serve(wire.CreateKeyStore),
 		service.Op[wire.ListKeyStoresRequest, wire.ListKeyStoresResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "ListKeyStores", Identity: "kmsd:ListKeyStores", Route: "GET /v1/key-stores"},
+			Traits: service.Traits{Identity: "kmsd:ListKeyStores"},
 			On:     func(r *service.Request, _ *wire.ListKeyStoresRequest) service.Resource { return storeResource(r, "*") },
 			Params: func(in *wire.ListKeyStoresRequest, p *audit.Params) { p.OptString("marker", in.Marker) },
 			Read:   listKeyStores,
-		}.Operation(),
+		}.Serve(wire.ListKeyStores),
 		service.Op[wire.SetKeyStoreRequest, wire.SetKeyStoreResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "SetKeyStore", Identity: "kmsd:SetKeyStore", Route: "PUT /v1/key-stores"},
+			Traits: service.Traits{Identity: "kmsd:SetKeyStore"},
 			On: func(r *service.Request, in *wire.SetKeyStoreRequest) service.Resource {
 				return storeResource(r, in.Name)
 			},
@@ -49,12 +46,9 @@ func (a *api) storeOps() []*service.Operation {
 			Params: func(in *wire.SetKeyStoreRequest, p *audit.Params) { recordRules(p, (*wire.KeyStoreRules)(in)) },
 			Write:  setKeyStore,
 			Repeat: emptyResponse[wire.SetKeyStoreResponse],
-		}.Operation(),
+		}.Serve(wire.SetKeyStore),
 		service.Op[wire.RotateKeyStoreRequest, wire.KeyStoreCredential]{
-			Traits: service.Traits{
-				Service: wire.ServiceName, Name: "RotateKeyStore", Identity: "kmsd:RotateKeyStore", Once: true,
-				Route: "POST /v1/key-stores/{name}/credential",
-			},
+			Traits: service.Traits{Identity: "kmsd:RotateKeyStore"},
 			On: func(r *service.Request, in *wire.RotateKeyStoreRequest) service.Resource {
 				return storeResource(r, in.Name)
 			},
@@ -70,19 +64,16 @@ func (a *api) storeOps() []*service.Operation {
 				return nil
 			},
 			Write: a.rotateKeyStore, Repeat: a.repeatStoreCredential,
-		}.Operation(),
+		}.Serve(wire.RotateKeyStore),
 		service.Op[wire.DeleteKeyStoreRequest, wire.DeleteKeyStoreResponse]{
-			Traits: service.Traits{
-				Service: wire.ServiceName, Name: "DeleteKeyStore", Identity: "kmsd:DeleteKeyStore",
-				Route: "DELETE /v1/key-stores/{name}",
-			},
+			Traits: service.Traits{Identity: "kmsd:DeleteKeyStore"},
 			On: func(r *service.Request, in *wire.DeleteKeyStoreRequest) service.Resource {
 				return storeResource(r, in.Name)
 			},
 			Params: func(in *wire.DeleteKeyStoreRequest, p *audit.Params) { p.String("name", in.Name) },
 			Write:  deleteKeyStore,
 			Repeat: emptyResponse[wire.DeleteKeyStoreResponse],
-		}.Operation(),
+		}.Serve(wire.DeleteKeyStore),
 	}
 }
 

@@ -153,17 +153,13 @@ func putKMIPCertificate(c *fsm.KMIPClient, i int, next fsm.KMIPCertificate) (int
 func (a *api) kmipAuthorityOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.GetKMIPAuthorityRequest, wire.GetKMIPAuthorityResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "GetKMIPAuthority", Public: true, Route: "GET /v1/kmip/ca"},
-			Read:   a.getKMIPAuthority,
-		}.Operation(),
+			Read: a.getKMIPAuthority,
+		}.Serve(wire.GetKMIPAuthority),
 		service.Op[wire.RotateKMIPAuthorityRequest, wire.RotateAuthorityResponse]{
-			Traits: service.Traits{
-				Service: wire.ServiceName, Name: "RotateKMIPAuthority", Operator: "kmsd:RotateKMIPAuthority", Local: true, Since: fsm.VersionKMIP,
-				Route: "POST /v1/kmip/ca/rotation",
-			},
+			Traits: service.Traits{Operator: "kmsd:RotateKMIPAuthority", Since: fsm.VersionKMIP},
 			Params: func(in *wire.RotateKMIPAuthorityRequest, p *audit.Params) { p.OptBool("finish", in.Finish) },
 			Write:  a.rotateKMIPAuthority, Repeat: emptyResponse[wire.RotateAuthorityResponse],
-		}.Operation(),
+		}.Serve(wire.RotateKMIPAuthority),
 	}
 }
 

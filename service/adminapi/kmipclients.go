@@ -26,11 +26,8 @@ const (
 func (a *api) kmipClientOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.CreateKMIPClientRequest, wire.KMIPCredential]{
-			Traits: service.Traits{
-				Service: wire.ServiceName, Name: "CreateKMIPClient", Identity: "kmsd:CreateKMIPClient", Once: true, Since: fsm.VersionKMIP,
-				Route: "POST /v1/kmip/clients",
-			},
-			On: onNewKMIPClient,
+			Traits: service.Traits{Identity: "kmsd:CreateKMIPClient", Since: fsm.VersionKMIP},
+			On:     onNewKMIPClient,
 			Params: func(in *wire.CreateKMIPClientRequest, p *audit.Params) {
 				p.String("name", in.Name)
 				p.String("role", in.Role)
@@ -40,42 +37,33 @@ func (a *api) kmipClientOps() []*service.Operation {
 				audit.OptInt(p, "days", in.Days)
 			},
 			Write: a.createKMIPClient, Repeat: a.repeatKMIPCredential,
-		}.Operation(),
+		}.Serve(wire.CreateKMIPClient),
 		service.Op[wire.RenewKMIPClientRequest, wire.KMIPCredential]{
-			Traits: service.Traits{
-				Service: wire.ServiceName, Name: "RenewKMIPClient", Identity: "kmsd:RenewKMIPClient", Once: true, Since: fsm.VersionKMIP,
-				Route: "POST /v1/kmip/clients/renewal",
-			},
-			On:    onKMIPClient(func(in *wire.RenewKMIPClientRequest) string { return in.Name }),
-			Check: checkKMIPRenewal,
+			Traits: service.Traits{Identity: "kmsd:RenewKMIPClient", Since: fsm.VersionKMIP},
+			On:     onKMIPClient(func(in *wire.RenewKMIPClientRequest) string { return in.Name }),
+			Check:  checkKMIPRenewal,
 			Params: func(in *wire.RenewKMIPClientRequest, p *audit.Params) {
 				p.String("name", in.Name)
 				p.OptString("fingerprint", in.Fingerprint)
 				audit.OptInt(p, "days", in.Days)
 			},
 			Write: a.renewKMIPClient, Repeat: a.repeatKMIPCredential,
-		}.Operation(),
+		}.Serve(wire.RenewKMIPClient),
 		service.Op[wire.RevokeKMIPClientRequest, wire.RevokeKMIPClientResponse]{
-			Traits: service.Traits{
-				Service: wire.ServiceName, Name: "RevokeKMIPClient", Identity: "kmsd:RevokeKMIPClient", Once: true, Since: fsm.VersionKMIP,
-				Route: "POST /v1/kmip/clients/revocation",
-			},
-			On: onKMIPClient(func(in *wire.RevokeKMIPClientRequest) string { return in.Name }),
+			Traits: service.Traits{Identity: "kmsd:RevokeKMIPClient", Since: fsm.VersionKMIP},
+			On:     onKMIPClient(func(in *wire.RevokeKMIPClientRequest) string { return in.Name }),
 			Params: func(in *wire.RevokeKMIPClientRequest, p *audit.Params) {
 				p.String("name", in.Name)
 				p.OptString("fingerprint", in.Fingerprint)
 			},
 			Write: revokeKMIPClient, Repeat: emptyResponse[wire.RevokeKMIPClientResponse],
-		}.Operation(),
+		}.Serve(wire.RevokeKMIPClient),
 		service.Op[wire.ListKMIPClientsRequest, wire.ListKMIPClientsResponse]{
-			Traits: service.Traits{
-				Service: wire.ServiceName, Name: "ListKMIPClients", Identity: "kmsd:ListKMIPClients", Since: fsm.VersionKMIP,
-				Route: "GET /v1/kmip/clients",
-			},
+			Traits: service.Traits{Identity: "kmsd:ListKMIPClients", Since: fsm.VersionKMIP},
 			On:     onKMIPClient(func(*wire.ListKMIPClientsRequest) string { return "*" }),
 			Params: func(in *wire.ListKMIPClientsRequest, p *audit.Params) { p.OptString("marker", in.Marker) },
 			Read:   listKMIPClients,
-		}.Operation(),
+		}.Serve(wire.ListKMIPClients),
 	}
 }
 

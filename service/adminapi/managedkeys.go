@@ -18,17 +18,14 @@ type managedRotator func(keyID string, now int64) (*fsm.Material, error)
 
 func rotateManagedOp(cfg Config) *service.Operation {
 	return service.Op[wire.RotateManagedKeysRequest, wire.RotateManagedKeysResponse]{
-		Traits: service.Traits{
-			Service: wire.ServiceName, Name: "RotateManagedKeys", Operator: "kmsd:RotateManagedKeys", Once: true, Since: fsm.VersionKeyRecovery,
-			Route: "POST /v1/managed-key-rotations",
-		},
+		Traits: service.Traits{Operator: "kmsd:RotateManagedKeys", Since: fsm.VersionKeyRecovery},
 		Params: func(in *wire.RotateManagedKeysRequest, p *audit.Params) { p.String("accountId", in.AccountID) },
 		Write:  managedRotator(cfg.NewMaterial).rotate,
 		Repeat: func(_ *service.Request, once *fsm.IdempotencyRecord) (*wire.RotateManagedKeysResponse, error) {
 			rotated, err := strconv.Atoi(once.IDs[0])
 			return &wire.RotateManagedKeysResponse{Rotated: rotated, NextMarker: once.IDs[1]}, err
 		},
-	}.Operation()
+	}.Serve(wire.RotateManagedKeys)
 }
 
 func (newMaterial managedRotator) rotate(

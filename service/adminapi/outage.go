@@ -20,30 +20,24 @@ type outageNode interface {
 func (a *api) outageOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.StartStaleReadsRequest, wire.StaleReads]{
-			Traits: service.Traits{
-				Service: wire.ServiceName, Name: "StartStaleReads", Operator: "kmsd:StartStaleReads", Local: true,
-				Route: "POST /v1/stale-reads",
-			},
+			Traits: service.Traits{Operator: "kmsd:StartStaleReads"},
 			Params: func(in *wire.StartStaleReadsRequest, p *audit.Params) { audit.OptInt(p, "seconds", in.Seconds) },
 			Act: onSocket(a, func(ctx context.Context, n outageNode, in *wire.StartStaleReadsRequest) (*wire.StaleReads, error) {
 				return n.StartStaleReads(ctx, time.Duration(*in.Seconds)*time.Second)
 			}),
-		}.Operation(),
+		}.Serve(wire.StartStaleReads),
 		service.Op[wire.StopStaleReadsRequest, wire.StaleReads]{
-			Traits: service.Traits{
-				Service: wire.ServiceName, Name: "StopStaleReads", Operator: "kmsd:StopStaleReads", Local: true,
-				Route: "DELETE /v1/stale-reads",
-			},
+			Traits: service.Traits{Operator: "kmsd:StopStaleReads"},
 			Act: onSocket(a, func(ctx context.Context, n outageNode, _ *wire.StopStaleReadsRequest) (*wire.StaleReads, error) {
 				return n.StopStaleReads(ctx)
 			}),
-		}.Operation(),
+		}.Serve(wire.StopStaleReads),
 		service.Op[wire.UnfenceRequest, wire.UnfenceResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "Unfence", Operator: "kmsd:Unfence", Local: true, Route: "DELETE /v1/fence"},
+			Traits: service.Traits{Operator: "kmsd:Unfence"},
 			Act: onSocket(a, func(_ context.Context, n outageNode, _ *wire.UnfenceRequest) (*wire.UnfenceResponse, error) {
 				return &wire.UnfenceResponse{}, n.Unfence()
 			}),
-		}.Operation(),
+		}.Serve(wire.Unfence),
 	}
 }
 

@@ -20,22 +20,16 @@ func policyResetOps() []*service.Operation {
 	params := func(in *wire.ResetKeyPolicyRequest, p *audit.Params) { p.String("keyArn", in.KeyARN) }
 	return []*service.Operation{
 		service.Op[wire.ResetKeyPolicyRequest, wire.AgreeToResetKeyPolicyResponse]{
-			Traits: service.Traits{
-				Service: wire.ServiceName, Name: "AgreeToResetKeyPolicy", Identity: "kmsd:AgreeToResetKeyPolicy", Once: true, Since: fsm.VersionKeyRecovery,
-				Route: "POST /v1/key-policy-resets/agreements",
-			},
+			Traits: service.Traits{Identity: "kmsd:AgreeToResetKeyPolicy", Since: fsm.VersionKeyRecovery},
 			On: func(_ *service.Request, in *wire.ResetKeyPolicyRequest) service.Resource {
 				return service.Resource{ARN: in.KeyARN}
 			},
 			Params: params, Write: agreeToResetKeyPolicy, Repeat: repeatResetAgreement,
-		}.Operation(),
+		}.Serve(wire.AgreeToResetKeyPolicy),
 		service.Op[wire.ResetKeyPolicyRequest, wire.ResetKeyPolicyResponse]{
-			Traits: service.Traits{
-				Service: wire.ServiceName, Name: "ResetKeyPolicy", Operator: "kmsd:ResetKeyPolicy", Once: true, Since: fsm.VersionKeyRecovery,
-				Route: "POST /v1/key-policy-resets",
-			},
+			Traits: service.Traits{Operator: "kmsd:ResetKeyPolicy", Since: fsm.VersionKeyRecovery},
 			Params: params, Write: resetKeyPolicy, Repeat: emptyResponse[wire.ResetKeyPolicyResponse],
-		}.Operation(),
+		}.Serve(wire.ResetKeyPolicy),
 	}
 }
 

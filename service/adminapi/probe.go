@@ -15,7 +15,7 @@ type prober interface {
 // probeOp needs no View at the admin socket, so it works without a quorum.
 func (a *api) probeOp() *service.Operation {
 	return service.Op[wire.ProbeClusterRequest, wire.ProbeClusterResponse]{
-		Traits: service.Traits{Service: wire.ServiceName, Name: "ProbeCluster", Operator: "kmsd:ProbeCluster", Local: true, Route: "POST /v1/probe"},
+		Traits: service.Traits{Operator: "kmsd:ProbeCluster"},
 		Read: func(ctx context.Context, _ *service.Request, _ *wire.ProbeClusterRequest) (*wire.ProbeClusterResponse, error) {
 			node, ok := a.node.(prober)
 			if !ok {
@@ -23,5 +23,5 @@ func (a *api) probeOp() *service.Operation {
 			}
 			return node.Probe(ctx), nil
 		},
-	}.Operation()
+	}.Serve(wire.ProbeCluster)
 }

@@ -20,17 +20,14 @@ const agreementTime = 3 * 24 * time.Hour
 // deleted keys and values.
 func agreementOp() *service.Operation {
 	return service.Op[wire.AgreeToRestoreKeyRequest, wire.AgreeToRestoreKeyResponse]{
-		Traits: service.Traits{
-			Service: wire.ServiceName, Name: "AgreeToRestoreKey", Identity: "kmsd:AgreeToRestoreKey",
-			Route: "POST /v1/restore-agreements",
-		},
+		Traits: service.Traits{Identity: "kmsd:AgreeToRestoreKey"},
 		On: func(r *service.Request, in *wire.AgreeToRestoreKeyRequest) service.Resource {
 			arn, _ := awstypes.ParseARN(in.KeyARN)
 			return r.LocatedIn(arn.Region, service.Resource{ARN: in.KeyARN})
 		},
 		Params: func(in *wire.AgreeToRestoreKeyRequest, p *audit.Params) { p.String("keyArn", in.KeyARN) },
 		Write:  agreeToRestoreKey,
-	}.Operation()
+	}.Serve(wire.AgreeToRestoreKey)
 }
 
 func agreeToRestoreKey(_ context.Context, r *service.Request, in *wire.AgreeToRestoreKeyRequest) (fsm.Args, *wire.AgreeToRestoreKeyResponse, error) {

@@ -17,31 +17,24 @@ import (
 func (a *api) sealOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.RotateRootKeyRequest, wire.RotateRootKeyResponse]{
-			Traits: service.Traits{
-				Service: wire.ServiceName, Name: "RotateRootKey", Operator: "kmsd:RotateRootKey", Local: true,
-				Route: "POST /v1/root-key",
-			},
+			Traits: service.Traits{Operator: "kmsd:RotateRootKey"},
 			Write: func(context.Context, *service.Request, *wire.RotateRootKeyRequest) (fsm.Args, *wire.RotateRootKeyResponse, error) {
 				return fsm.RotateRoot{}, &wire.RotateRootKeyResponse{}, nil
 			},
 			Repeat: emptyResponse[wire.RotateRootKeyResponse],
-		}.Operation(),
+		}.Serve(wire.RotateRootKey),
 		service.Op[wire.ChangeSealRequest, wire.ChangeSealResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "ChangeSeal", Operator: "kmsd:ChangeSeal", Local: true, Route: "POST /v1/seal"},
+			Traits: service.Traits{Operator: "kmsd:ChangeSeal"},
 			Act:    a.changeSeal,
-		}.Operation(),
+		}.Serve(wire.ChangeSeal),
 		service.Op[wire.SetRecoveryRecipientRequest, wire.SetRecoveryRecipientResponse]{
-			Traits: service.Traits{
-				Service: wire.ServiceName, Name: "SetRecoveryRecipient", Operator: "kmsd:SetRecoveryRecipient",
-				Route: "PUT /v1/backup/recovery",
-				Local: true, Custody: "replaces the recovery identity",
-			},
+			Traits: service.Traits{Operator: "kmsd:SetRecoveryRecipient", Custody: "replaces the recovery identity"},
 			Params: func(in *wire.SetRecoveryRecipientRequest, p *audit.Params) {
 				p.String("recipient", safetext.Redact(in.Recipient))
 			},
 			Write:  a.setRecoveryRecipient,
 			Repeat: emptyResponse[wire.SetRecoveryRecipientResponse],
-		}.Operation(),
+		}.Serve(wire.SetRecoveryRecipient),
 	}
 }
 

@@ -12,13 +12,10 @@ import (
 
 func revokeSessionsOp() *service.Operation {
 	return service.Op[wire.RevokeSessionsRequest, wire.RevokeSessionsResponse]{
-		Traits: service.Traits{
-			Service: wire.ServiceName, Name: "RevokeSessions", Operator: "kmsd:RevokeSessions", Once: true, Since: fsm.VersionKeyRecovery,
-			Route: "POST /v1/session-revocations",
-		},
+		Traits: service.Traits{Operator: "kmsd:RevokeSessions", Since: fsm.VersionKeyRecovery},
 		Write: func(context.Context, *service.Request, *wire.RevokeSessionsRequest) (fsm.Args, *wire.RevokeSessionsResponse, error) {
 			return fsm.RevokeSessions{Offset: binary.BigEndian.Uint64(crypto.Random(8))}, &wire.RevokeSessionsResponse{}, nil
 		},
 		Repeat: emptyResponse[wire.RevokeSessionsResponse],
-	}.Operation()
+	}.Serve(wire.RevokeSessions)
 }

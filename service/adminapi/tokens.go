@@ -85,19 +85,16 @@ func createdID(once *fsm.IdempotencyRecord) string {
 func tokenOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.ListJoinTokensRequest, wire.ListJoinTokensResponse]{
-			Traits: service.Traits{Service: wire.ServiceName, Name: "ListJoinTokens", Operator: "kmsd:ListJoinTokens", Route: "GET /v1/tokens"},
+			Traits: service.Traits{Operator: "kmsd:ListJoinTokens"},
 			Params: func(in *wire.ListJoinTokensRequest, p *audit.Params) { p.OptString("marker", in.Marker) },
 			Read:   listJoinTokens,
-		}.Operation(),
+		}.Serve(wire.ListJoinTokens),
 		service.Op[wire.RevokeJoinTokenRequest, wire.RevokeJoinTokenResponse]{
-			Traits: service.Traits{
-				Service: wire.ServiceName, Name: "RevokeJoinToken", Operator: "kmsd:RevokeJoinToken",
-				Route: "DELETE /v1/tokens/{tokenId}",
-			},
+			Traits: service.Traits{Operator: "kmsd:RevokeJoinToken"},
 			Params: func(in *wire.RevokeJoinTokenRequest, p *audit.Params) { p.String("tokenId", in.TokenID) },
 			Write:  revokeJoinToken,
 			Repeat: emptyResponse[wire.RevokeJoinTokenResponse],
-		}.Operation(),
+		}.Serve(wire.RevokeJoinToken),
 	}
 }
 

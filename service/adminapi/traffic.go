@@ -10,14 +10,14 @@ import (
 
 func trafficOp(cfg Config) *service.Operation {
 	return service.Op[wire.GetTrafficRequest, wire.GetTrafficResponse]{
-		Traits: service.Traits{Service: wire.ServiceName, Name: "GetTraffic", Operator: "kmsd:GetTraffic", Route: "GET /v1/traffic"},
+		Traits: service.Traits{Operator: "kmsd:GetTraffic"},
 		Read: func(ctx context.Context, _ *service.Request, _ *wire.GetTrafficRequest) (*wire.GetTrafficResponse, error) {
 			if cfg.Traffic == nil {
 				return nil, errNotOnThisNode
 			}
 			return cfg.Traffic(ctx), nil
 		},
-	}.Operation()
+	}.Serve(wire.GetTraffic)
 }
 
 var errNotOnThisNode = &awstypes.Error{Code: awstypes.CodeUnsupportedOperation, Message: "The operation is not available on this node."}

@@ -10,12 +10,12 @@ import (
 
 func (a *api) usageOp() *service.Operation {
 	return service.Op[wire.GetUsageRequest, wire.GetUsageResponse]{
-		Traits: service.Traits{Service: wire.ServiceName, Name: "GetUsage", Operator: "kmsd:GetUsage", Local: true, Route: "GET /v1/usage"},
+		Traits: service.Traits{Operator: "kmsd:GetUsage"},
 		Params: usageParams,
 		Read: func(ctx context.Context, _ *service.Request, in *wire.GetUsageRequest) (*wire.GetUsageResponse, error) {
 			return a.node.Usage(ctx, in)
 		},
-	}.Operation()
+	}.Serve(wire.GetUsage)
 }
 
 func usageParams(in *wire.GetUsageRequest, p *audit.Params) {

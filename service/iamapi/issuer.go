@@ -34,19 +34,11 @@ func (a *api) issuerOps() []*service.Operation {
 				Read: getIssuerInfo,
 			}),
 		service.Op[admin.GetIssuerRequest, admin.GetIssuerResponse]{
-			Traits: service.Traits{
-				Service: admin.ServiceName, Name: "GetIssuer", Public: true,
-				Route: "GET " + admin.IssuersPath + "{accountId}" + admin.IssuerConfigurationPath,
-			},
 			Read: getIssuer,
-		}.Operation(),
+		}.Serve(admin.GetIssuer),
 		service.Op[admin.GetIssuerRequest, admin.GetIssuerKeysResponse]{
-			Traits: service.Traits{
-				Service: admin.ServiceName, Name: "GetIssuerKeys", Public: true,
-				Route: "GET " + admin.IssuersPath + "{accountId}" + admin.IssuerKeysPath,
-			},
 			Read: getIssuerKeys,
-		}.Operation(),
+		}.Serve(admin.GetIssuerKeys),
 	}
 }
 

@@ -25,9 +25,9 @@ const (
 // ownTeamsOp describes ListOwnTeams, which tells the holder of an ID token which teams admit it.
 func (a *api) ownTeamsOp() *service.Operation {
 	return service.Op[admin.ListOwnTeamsRequest, admin.ListOwnTeamsResponse]{
-		Traits:   service.Traits{Service: admin.ServiceName, Name: "ListOwnTeams", Open: true, Route: "POST /v1/sso/teams"},
+		Traits:   service.Traits{Open: true},
 		Identify: a.identifyMember, Read: a.listOwnTeams,
-	}.Operation()
+	}.Serve(admin.ListOwnTeams)
 }
 
 func (a *api) identifyMember(ctx context.Context, r *service.Request, in *admin.ListOwnTeamsRequest) (awstypes.Principal, any, error) {

@@ -21,11 +21,7 @@ const pageSize = 500
 func adminOperations() []*service.Operation {
 	return []*service.Operation{
 		service.Op[admin.CreateKMIPObjectRequest, admin.CreateKMIPObjectResponse]{
-			Traits: service.Traits{
-				Service: admin.ServiceName, Name: "CreateKMIPObject", Identity: "kmip:Create", Quota: quotaCreate,
-				Route: "POST /v1/kmip/objects",
-				Via:   serviceName, Once: true, Makes: true, Since: fsm.VersionKMIP,
-			},
+			Traits:         service.Traits{Identity: "kmip:Create", Quota: quotaCreate, Via: serviceName, Makes: true, Since: fsm.VersionKMIP},
 			ResourceTraits: objectTraits, On: onClientsNewObject, Check: checkAdminCreate,
 			Params: func(in *admin.CreateKMIPObjectRequest, p *audit.Params) {
 				p.String("client", in.Client)
@@ -33,18 +29,15 @@ func adminOperations() []*service.Operation {
 				audit.OptInt(p, "bits", in.Bits)
 			},
 			Write: adminCreate, Repeat: repeatAdminCreate,
-		}.Operation(),
+		}.Serve(admin.CreateKMIPObject),
 		service.Op[admin.ListKMIPObjectsRequest, admin.ListKMIPObjectsResponse]{
-			Traits: service.Traits{
-				Service: admin.ServiceName, Name: "ListKMIPObjects", Identity: "kmsd:ListKMIPObjects", Quota: quotaLocate, Since: fsm.VersionKMIP,
-				Route: "GET /v1/kmip/objects",
-			},
+			Traits: service.Traits{Identity: "kmsd:ListKMIPObjects", Quota: quotaLocate, Since: fsm.VersionKMIP},
 			Params: func(in *admin.ListKMIPObjectsRequest, p *audit.Params) {
 				p.OptString("group", in.Group)
 				p.OptString("name", in.Name)
 			},
 			Read: adminList,
-		}.Operation(),
+		}.Serve(admin.ListKMIPObjects),
 		moveOperation(),
 	}
 }

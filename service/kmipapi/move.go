@@ -13,9 +13,7 @@ import (
 )
 
 func moveOperation() *service.Operation {
-	return valuemove.Operation(service.Op[admin.MoveValuesRequest, admin.MoveValuesResponse]{
-		Traits: service.Traits{Name: "MoveKMIPObjects", Via: serviceName, Route: "POST /v1/value-moves/kmip-objects"},
-	}, moveObjects, "kmsd:ListKMIPClients", "kmsd:ListKMIPObjects")
+	return valuemove.Operation(admin.MoveKMIPObjects, serviceName, moveObjects, "kmsd:ListKMIPClients", "kmsd:ListKMIPObjects")
 }
 
 // moveObjects changes the clients' keys first, so that no new object falls under the old key.

@@ -13,9 +13,7 @@ import (
 )
 
 func moveOperation() *service.Operation {
-	return valuemove.Operation(service.Op[admin.MoveValuesRequest, admin.MoveValuesResponse]{
-		Traits: service.Traits{Name: "MoveSecrets", Via: wire.ServiceName, Route: "POST /v1/value-moves/secrets"},
-	}, moveSecrets, action("ListSecrets"))
+	return valuemove.Operation(admin.MoveSecrets, wire.ServiceName, moveSecrets, action("ListSecrets"))
 }
 
 // moveSecrets includes replicas, and secrets that are scheduled for deletion. A secret's key changes

@@ -14,9 +14,7 @@ import (
 )
 
 func moveOperation() *service.Operation {
-	return valuemove.Operation(service.Op[admin.MoveValuesRequest, admin.MoveValuesResponse]{
-		Traits: service.Traits{Name: "MoveParameters", Via: wire.ServiceName, Route: "POST /v1/value-moves/parameters"},
-	}, moveParameters, actionPrefix+"DescribeParameters")
+	return valuemove.Operation(admin.MoveParameters, wire.ServiceName, moveParameters, actionPrefix+"DescribeParameters")
 }
 
 func moveParameters(ctx context.Context, p *valuemove.Page) {

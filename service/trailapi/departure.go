@@ -17,10 +17,7 @@ import (
 
 func (a api) departureOperation() *service.Operation {
 	return service.Op[admin.GetDepartureReportRequest, admin.GetDepartureReportResponse]{
-		Traits: service.Traits{
-			Service: admin.ServiceName, Name: "GetDepartureReport", Identity: "cloudtrail:LookupEvents", Rate: searchesPerSecond, Searches: true,
-			Route: "POST /v1/people/report",
-		},
+		Traits: service.Traits{Identity: "cloudtrail:LookupEvents", Rate: searchesPerSecond, Searches: true},
 		Params: func(in *admin.GetDepartureReportRequest, p *audit.Params) {
 			auditquery.RecordPerson(new(personOf(in)), p)
 			p.OptString("userArn", in.UserARN)
@@ -29,7 +26,7 @@ func (a api) departureOperation() *service.Operation {
 			p.OptBool("references", in.References)
 		},
 		Read: a.departureReport,
-	}.Operation()
+	}.Serve(admin.GetDepartureReport)
 }
 
 func personOf(in *admin.GetDepartureReportRequest) admin.PersonFilter {

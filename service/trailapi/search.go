@@ -21,12 +21,9 @@ const searchesPerSecond = 10
 
 func (a api) searchOperation() *service.Operation {
 	return service.Op[admin.SearchEventsRequest, admin.SearchEventsResponse]{
-		Traits: service.Traits{
-			Service: admin.ServiceName, Name: "SearchEvents", Identity: "cloudtrail:LookupEvents", Rate: searchesPerSecond, Searches: true,
-			Route: "POST /v1/events/search",
-		},
+		Traits: service.Traits{Identity: "cloudtrail:LookupEvents", Rate: searchesPerSecond, Searches: true},
 		Params: searchParams, Read: a.searchEvents,
-	}.Operation()
+	}.Serve(admin.SearchEvents)
 }
 
 func searchParams(in *admin.SearchEventsRequest, p *audit.Params) {

@@ -2,9 +2,6 @@ package admin
 
 import "github.com/kmsd/kmsd/wire"
 
-// UnsealPath is where a sealed node accepts unseal shares.
-const UnsealPath = "/v1/unseal"
-
 // UnsealRequest is POST /v1/unseal, at the admin socket of a node that waits for the shares of
 // its seal. Without a share it only asks how many are missing.
 type UnsealRequest struct {

@@ -18,9 +18,9 @@ const (
 
 // DeadlineOperations returns the descriptors of the operations that show an account its deadlines.
 func DeadlineOperations(refusals *deadline.Refusals) []*service.Operation {
-	describe := func(name, route, action string, examine func(*deadlineSearch) error) *service.Operation {
+	describe := func(declared admin.Op[admin.GetDeadlinesRequest, admin.GetDeadlinesResponse], action string, examine func(*deadlineSearch) error) *service.Operation {
 		return service.Op[admin.GetDeadlinesRequest, admin.GetDeadlinesResponse]{
-			Traits: service.Traits{Service: admin.ServiceName, Name: name, Route: route, Identity: action, Rate: deadlineCallsPerSecond, Searches: true},
+			Traits: service.Traits{Identity: action, Rate: deadlineCallsPerSecond, Searches: true},
 			Read: func(ctx context.Context, r *service.Request, _ *admin.GetDeadlinesRequest) (*admin.GetDeadlinesResponse, error) {
 				s, err := newDeadlineSearch(ctx, r, refusals)
 				if err != nil {
@@ -31,12 +31,12 @@ func DeadlineOperations(refusals *deadline.Refusals) []*service.Operation {
 				}
 				return s.response(), nil
 			},
-		}.Operation()
+		}.Serve(declared)
 	}
 	return []*service.Operation{
-		describe("GetKeyDeadlines", "GET /v1/deadlines/keys", "kms:ListKeys", (*deadlineSearch).keys),
-		describe("GetSecretDeadlines", "GET /v1/deadlines/secrets", "secretsmanager:ListSecrets", (*deadlineSearch).secrets),
-		describe("GetParameterDeadlines", "GET /v1/deadlines/parameters", "ssm:DescribeParameters", (*deadlineSearch).parameters),
+		describe(admin.GetKeyDeadlines, "kms:ListKeys", (*deadlineSearch).keys),
+		describe(admin.GetSecretDeadlines, "secretsmanager:ListSecrets", (*deadlineSearch).secrets),
+		describe(admin.GetParameterDeadlines, "ssm:DescribeParameters", (*deadlineSearch).parameters),
 	}
 }
 

@@ -22,31 +22,21 @@ const activityCallsPerSecond = 5
 func Operations(records Records) []*service.Operation {
 	return []*service.Operation{
 		service.Op[admin.ListKeyInventoryRequest, admin.ListKeyInventoryResponse]{
-			Traits: service.Traits{
-				Service: admin.ServiceName, Name: "ListKeyInventory", Identity: "kms:ListKeys", Quota: "ListKeys", Searches: true,
-				Route: "POST /v1/key-inventory",
-			},
+			Traits: service.Traits{Identity: "kms:ListKeys", Quota: "ListKeys", Searches: true},
 			Params: listParams, Read: listKeys,
-		}.Operation(),
+		}.Serve(admin.ListKeyInventory),
 		service.Op[admin.GetKeyActivityRequest, admin.GetKeyActivityResponse]{
-			Traits: service.Traits{
-				Service: admin.ServiceName, Name: "GetKeyActivity", Identity: "cloudtrail:LookupEvents",
-				Route: "POST /v1/key-activity",
-				Rate:  activityCallsPerSecond, Searches: true,
-			},
+			Traits:  service.Traits{Identity: "cloudtrail:LookupEvents", Rate: activityCallsPerSecond, Searches: true},
 			CheckAt: checkActivity, Params: activityParams, Read: records.keyActivity,
-		}.Operation(),
+		}.Serve(admin.GetKeyActivity),
 		service.Op[admin.ListKeyDependentsRequest, admin.ListKeyDependentsResponse]{
-			Traits: service.Traits{
-				Service: admin.ServiceName, Name: "ListKeyDependents", Identity: "kms:ListKeys", Quota: "ListKeys", Searches: true,
-				Route: "POST /v1/key-dependents",
-			},
+			Traits: service.Traits{Identity: "kms:ListKeys", Quota: "ListKeys", Searches: true},
 			Params: func(in *admin.ListKeyDependentsRequest, p *audit.Params) {
 				p.String("keyId", in.KeyID)
 				p.String("kind", in.Kind)
 			},
 			Read: listDependents,
-		}.Operation(),
+		}.Serve(admin.ListKeyDependents),
 	}
 }
 

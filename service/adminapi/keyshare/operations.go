@@ -30,19 +30,16 @@ const (
 func Operations() []*service.Operation {
 	return []*service.Operation{
 		service.Op[admin.ListKeySharesRequest, admin.ListKeySharesResponse]{
-			Traits: service.Traits{Service: admin.ServiceName, Name: "ListKeyShares", Quota: "GetKeyPolicy", Route: "POST /v1/key-shares"},
+			Traits: service.Traits{Quota: "GetKeyPolicy"},
 			Keys: onPolicy(service.KeyTraits{Action: getKeyPolicy}, func(in *admin.ListKeySharesRequest) *admin.ChangeKeySharesRequest {
 				return &admin.ChangeKeySharesRequest{KeyID: in.KeyID}
 			}),
 			Params: func(in *admin.ListKeySharesRequest, p *audit.Params) { p.String("keyId", in.KeyID) },
 			Read:   listShares,
-		}.Operation(),
+		}.Serve(admin.ListKeyShares),
 		service.Op[admin.ChangeKeySharesRequest, admin.ChangeKeySharesResponse]{
-			Traits: service.Traits{
-				Service: admin.ServiceName, Name: "ChangeKeyShares", Quota: "PutKeyPolicy", AuditedAs: "PutKeyPolicy", Once: true,
-				Route: "POST /v1/key-shares/change",
-			},
-			Keys: onPolicy(service.KeyTraits{Action: putKeyPolicy}, func(in *admin.ChangeKeySharesRequest) *admin.ChangeKeySharesRequest { return in }),
+			Traits: service.Traits{Quota: "PutKeyPolicy", AuditedAs: "PutKeyPolicy"},
+			Keys:   onPolicy(service.KeyTraits{Action: putKeyPolicy}, func(in *admin.ChangeKeySharesRequest) *admin.ChangeKeySharesRequest { return in }),
 			Params: func(in *admin.ChangeKeySharesRequest, p *audit.Params) {
 				changeParams(in, p)
 				p.String("policyName", policyName)
@@ -52,15 +49,15 @@ func Operations() []*service.Operation {
 			Repeat: func(*service.Request, *fsm.IdempotencyRecord) (*admin.ChangeKeySharesResponse, error) {
 				return new(admin.ChangeKeySharesResponse), nil
 			},
-		}.Operation(),
+		}.Serve(admin.ChangeKeyShares),
 		service.Op[admin.CheckKeySharesRequest, admin.CheckKeySharesResponse]{
-			Traits: service.Traits{Service: admin.ServiceName, Name: "CheckKeyShares", Quota: "GetKeyPolicy", Route: "POST /v1/key-shares/check"},
+			Traits: service.Traits{Quota: "GetKeyPolicy"},
 			Keys: onPolicy(service.KeyTraits{Action: putKeyPolicy, OrExplain: true}, func(in *admin.CheckKeySharesRequest) *admin.ChangeKeySharesRequest {
 				return &in.ChangeKeySharesRequest
 			}),
 			Params: func(in *admin.CheckKeySharesRequest, p *audit.Params) { changeParams(&in.ChangeKeySharesRequest, p) },
 			Read:   checkShares,
-		}.Operation(),
+		}.Serve(admin.CheckKeyShares),
 	}
 }
 

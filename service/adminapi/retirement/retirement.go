@@ -20,21 +20,15 @@ import (
 func Operations() []*service.Operation {
 	return []*service.Operation{
 		service.Op[admin.KeyMaterialsRequest, admin.KeyMaterialsResponse]{
-			Traits: service.Traits{
-				Service: admin.ServiceName, Name: "RetireKeyMaterial", Quota: "DisableKey", Once: true, Since: fsm.VersionRetirements,
-				Route: "POST /v1/key-materials/retire",
-			},
+			Traits: service.Traits{Quota: "DisableKey", Since: fsm.VersionRetirements},
 			Keys:   onEveryReplica(service.KeyTraits{Action: "kms:DisableKey", DaysUnused: true}),
 			Params: params, Write: retire, Repeat: repeat,
-		}.Operation(),
+		}.Serve(admin.RetireKeyMaterial),
 		service.Op[admin.KeyMaterialsRequest, admin.KeyMaterialsResponse]{
-			Traits: service.Traits{
-				Service: admin.ServiceName, Name: "ReinstateKeyMaterial", Quota: "EnableKey", Once: true, Since: fsm.VersionRetirements,
-				Route: "POST /v1/key-materials/reinstate",
-			},
+			Traits: service.Traits{Quota: "EnableKey", Since: fsm.VersionRetirements},
 			Keys:   onEveryReplica(service.KeyTraits{Action: "kms:EnableKey"}),
 			Params: params, Write: reinstate, Repeat: repeat,
-		}.Operation(),
+		}.Serve(admin.ReinstateKeyMaterial),
 	}
 }
 

@@ -20,32 +20,23 @@ const blocksPerPage = 100
 func (a *api) blockOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[admin.BlockSubjectRequest, admin.BlockedSubject]{
-			Traits: service.Traits{
-				Service: admin.ServiceName, Name: "BlockSubject", Identity: "kmsd:BlockSubject", Since: fsm.VersionPeople,
-				Route: "POST /v1/blocked-subjects",
-			},
+			Traits: service.Traits{Identity: "kmsd:BlockSubject", Since: fsm.VersionPeople},
 			Params: func(in *admin.BlockSubjectRequest, p *audit.Params) {
 				subjectParams(in.Issuer, in.Subject, p)
 				p.Bool("force", in.Force)
 			},
 			Write: a.blockSubject,
-		}.Operation(),
+		}.Serve(admin.BlockSubject),
 		service.Op[admin.UnblockSubjectRequest, admin.UnblockSubjectResponse]{
-			Traits: service.Traits{
-				Service: admin.ServiceName, Name: "UnblockSubject", Identity: "kmsd:UnblockSubject", Once: true, Since: fsm.VersionPeople,
-				Route: "POST /v1/blocked-subjects/removal",
-			},
+			Traits: service.Traits{Identity: "kmsd:UnblockSubject", Since: fsm.VersionPeople},
 			Params: func(in *admin.UnblockSubjectRequest, p *audit.Params) { subjectParams(in.Issuer, in.Subject, p) },
 			Write:  a.unblockSubject, Repeat: emptyResponse[admin.UnblockSubjectResponse],
-		}.Operation(),
+		}.Serve(admin.UnblockSubject),
 		service.Op[admin.ListBlockedSubjectsRequest, admin.ListBlockedSubjectsResponse]{
-			Traits: service.Traits{
-				Service: admin.ServiceName, Name: "ListBlockedSubjects", Identity: "kmsd:ListBlockedSubjects", Since: fsm.VersionPeople,
-				Route: "GET /v1/blocked-subjects",
-			},
+			Traits: service.Traits{Identity: "kmsd:ListBlockedSubjects", Since: fsm.VersionPeople},
 			Params: func(in *admin.ListBlockedSubjectsRequest, p *audit.Params) { p.OptString("marker", in.Marker) },
 			Read:   listBlockedSubjects,
-		}.Operation(),
+		}.Serve(admin.ListBlockedSubjects),
 	}
 }
 

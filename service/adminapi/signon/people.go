@@ -23,13 +23,10 @@ const lookupsPerSecond = 10
 
 func (a *api) findPersonOp() *service.Operation {
 	return service.Op[admin.FindPersonRequest, admin.FindPersonResponse]{
-		Traits: service.Traits{
-			Service: admin.ServiceName, Name: "FindPerson", Identity: "cloudtrail:LookupEvents", Rate: lookupsPerSecond, Searches: true,
-			Route: "POST /v1/people/search",
-		},
+		Traits: service.Traits{Identity: "cloudtrail:LookupEvents", Rate: lookupsPerSecond, Searches: true},
 		Params: func(in *admin.FindPersonRequest, p *audit.Params) { p.String("name", in.Name) },
 		Read:   a.findPerson,
-	}.Operation()
+	}.Serve(admin.FindPerson)
 }
 
 func (a *api) findPerson(ctx context.Context, r *service.Request, in *admin.FindPersonRequest) (*admin.FindPersonResponse, error) {

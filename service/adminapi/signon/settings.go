@@ -18,23 +18,16 @@ const checksPerSecond = 10
 func (a *api) settingsOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[admin.GetSignOnRequest, admin.GetSignOnResponse]{
-			Traits: service.Traits{Service: admin.ServiceName, Name: "GetSignOn", Public: true, Route: "GET /v1/sso"},
-			Read:   a.getSignOn,
-		}.Operation(),
+			Read: a.getSignOn,
+		}.Serve(admin.GetSignOn),
 		service.Op[admin.CheckSignOnRequest, admin.CheckSignOnResponse]{
-			Traits: service.Traits{
-				Service: admin.ServiceName, Name: "CheckSignOn", Operator: "kmsd:CheckSignOn", Since: fsm.VersionPeople, Rate: checksPerSecond,
-				Route: "POST /v1/sso/check",
-			},
+			Traits: service.Traits{Operator: "kmsd:CheckSignOn", Since: fsm.VersionPeople, Rate: checksPerSecond},
 			Params: func(in *admin.CheckSignOnRequest, p *audit.Params) { p.String("issuer", in.Issuer) },
 			Read:   a.checkSignOn,
-		}.Operation(),
+		}.Serve(admin.CheckSignOn),
 		service.Op[admin.SetSignOnRequest, admin.ChangeSignOnResponse]{
-			Traits: service.Traits{
-				Service: admin.ServiceName, Name: "SetSignOn", Operator: "kmsd:SetSignOn", Since: fsm.VersionPeople,
-				Route: "PUT /v1/sso",
-			},
-			Check: Check,
+			Traits: service.Traits{Operator: "kmsd:SetSignOn", Since: fsm.VersionPeople},
+			Check:  Check,
 			Params: func(in *admin.SetSignOnRequest, p *audit.Params) {
 				p.String("issuer", in.Issuer)
 				p.String("clientId", in.ClientID)
@@ -44,16 +37,13 @@ func (a *api) settingsOps() []*service.Operation {
 				p.Strings("origins", in.Origins)
 			},
 			Write: setSignOn, Repeat: emptyResponse[admin.ChangeSignOnResponse],
-		}.Operation(),
+		}.Serve(admin.SetSignOn),
 		service.Op[admin.DeleteSignOnRequest, admin.ChangeSignOnResponse]{
-			Traits: service.Traits{
-				Service: admin.ServiceName, Name: "DeleteSignOn", Operator: "kmsd:DeleteSignOn", Since: fsm.VersionPeople,
-				Route: "DELETE /v1/sso",
-			},
+			Traits: service.Traits{Operator: "kmsd:DeleteSignOn", Since: fsm.VersionPeople},
 			Write: func(context.Context, *service.Request, *admin.DeleteSignOnRequest) (fsm.Args, *admin.ChangeSignOnResponse, error) {
 				return fsm.SetSignOn{}, &admin.ChangeSignOnResponse{}, nil
 			},
-		}.Operation(),
+		}.Serve(admin.DeleteSignOn),
 	}
 }
 

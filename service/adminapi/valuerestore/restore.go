@@ -35,10 +35,7 @@ type api struct{ keyring *crypto.Keyring }
 // Operations returns the operation's descriptor.
 func Operations(keyring *crypto.Keyring) []*service.Operation {
 	return []*service.Operation{service.Op[admin.RestoreValueRequest, admin.RestoreValueResponse]{
-		Traits: service.Traits{
-			Service: admin.ServiceName, Name: "RestoreValue", Operator: "kmsd:RestoreValue", Since: fsm.VersionValueRestores,
-			Route: "POST /v1/restore/values",
-		},
+		Traits: service.Traits{Operator: "kmsd:RestoreValue", Since: fsm.VersionValueRestores},
 		Params: func(in *admin.RestoreValueRequest, p *audit.Params) {
 			p.String("arn", in.ARN)
 			p.OptBool("withoutOwner", in.WithoutOwner)
@@ -48,7 +45,7 @@ func Operations(keyring *crypto.Keyring) []*service.Operation {
 		Repeat: func(*service.Request, *fsm.IdempotencyRecord) (*admin.RestoreValueResponse, error) {
 			return &admin.RestoreValueResponse{}, nil
 		},
-	}.Operation()}
+	}.Serve(admin.RestoreValue)}
 }
 
 var errNotOfBackup = &awstypes.Error{Code: awstypes.CodeValidation, Message: "The value is not from a backup of this cluster."}

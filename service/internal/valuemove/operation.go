@@ -24,17 +24,18 @@ import (
 // A Walk visits a service's values in order, from Page.Start until the page is full.
 type Walk func(context.Context, *Page)
 
-// Operation completes an operation that has only its Name, Route and Via. The caller also needs listActions, because
-// responses and markers name resources.
-func Operation(op service.Op[admin.MoveValuesRequest, admin.MoveValuesResponse], walk Walk, listActions ...string) *service.Operation {
-	op.Service, op.Identity, op.Since = admin.ServiceName, admin.ServiceName+":"+op.Name, fsm.VersionKeyRecovery
-	op.Params = func(in *admin.MoveValuesRequest, p *audit.Params) {
-		p.String("from", in.From)
-		p.OptString("to", in.To)
-	}
-	op.Also = func(*admin.MoveValuesRequest) []string { return listActions }
-	op.Write, op.Repeat = walk.write, repeat
-	return op.Operation()
+// Operation returns the descriptor that moves the values of the service via. The caller also needs listActions,
+// because responses and markers name resources.
+func Operation(declared admin.Op[admin.MoveValuesRequest, admin.MoveValuesResponse], via string, walk Walk, listActions ...string) *service.Operation {
+	return service.Op[admin.MoveValuesRequest, admin.MoveValuesResponse]{
+		Traits: service.Traits{Identity: admin.ServiceName + ":" + declared.Name, Via: via, Since: fsm.VersionKeyRecovery},
+		Params: func(in *admin.MoveValuesRequest, p *audit.Params) {
+			p.String("from", in.From)
+			p.OptString("to", in.To)
+		},
+		Also:  func(*admin.MoveValuesRequest) []string { return listActions },
+		Write: walk.write, Repeat: repeat,
+	}.Serve(declared)
 }
 
 func queryOf(r *service.Request, in *admin.MoveValuesRequest) pagetoken.Query {

@@ -121,7 +121,7 @@ func (c *Client) stream(ctx context.Context, k call, w io.Writer) error {
 func (c *Client) request(ctx context.Context, k call) (r *transport.Request, err error) {
 	r = &transport.Request{
 		Method: k.method, Path: k.path + url.PathEscape(k.segment) + k.rest, Header: http.Header{},
-		Service: admin.ServiceName, Effect: transport.Read, NoRequestID: k.path == admin.UnsealPath,
+		Service: admin.ServiceName, Effect: transport.Read, NoRequestID: k.path == admin.Unseal.Path,
 	}
 	if k.changes {
 		r.Effect = transport.Write

@@ -246,7 +246,7 @@ func (c *Client) Explain(ctx context.Context, in *admin.ExplainRequest) (*admin.
 // the admin socket.
 func (c *Client) Unseal(ctx context.Context, in *admin.UnsealRequest) (*admin.UnsealResponse, error) {
 	out := new(admin.UnsealResponse)
-	err := c.do(ctx, call{method: http.MethodPost, path: admin.UnsealPath, body: in, local: true}, out)
+	err := c.do(ctx, call{method: http.MethodPost, path: admin.Unseal.Path, body: in, local: true}, out)
 	if err == nil && out.Sets == nil { // a sealed node sends no request ID to recognize it by
 		err = errors.New("the response is not from kmsd")
 	}

@@ -2,8 +2,6 @@ package commandtest
 
 import (
 	"encoding/json"
-	"go/ast"
-	"go/types"
 	"maps"
 	"reflect"
 	"slices"
@@ -25,157 +23,9 @@ import (
 	"github.com/kmsd/kmsd/internal/version"
 	"github.com/kmsd/kmsd/server/backup"
 	"github.com/kmsd/kmsd/server/config"
-	"github.com/kmsd/kmsd/service"
-	"github.com/kmsd/kmsd/service/adminapi/inventory"
 	"github.com/kmsd/kmsd/test/kit/sweep"
 	"github.com/kmsd/kmsd/wire/admin"
 )
-
-// adminCalls are the request and response types of the admin API.
-var adminCalls = map[string][2]any{
-	"AgreeToRestoreKey":     {admin.AgreeToRestoreKeyRequest{}, admin.AgreeToRestoreKeyResponse{}},
-	"CloseAccount":          {admin.CloseAccountRequest{}, admin.CloseAccountResponse{}},
-	"PreviewAccountPurge":   {admin.PurgeAccountRequest{}, admin.PreviewAccountPurgeResponse{}},
-	"DeleteAccountKeys":     {admin.DeleteAccountKeysRequest{}, admin.DeleteAccountKeysResponse{}},
-	"PurgeAccount":          {admin.PurgeAccountRequest{}, admin.PurgeAccountResponse{}},
-	"GetSignOn":             {admin.GetSignOnRequest{}, admin.GetSignOnResponse{}},
-	"SetSignOn":             {admin.SetSignOnRequest{}, admin.ChangeSignOnResponse{}},
-	"DeleteSignOn":          {admin.DeleteSignOnRequest{}, admin.ChangeSignOnResponse{}},
-	"CheckSignOn":           {admin.CheckSignOnRequest{}, admin.CheckSignOnResponse{}},
-	"ListOwnTeams":          {admin.ListOwnTeamsRequest{}, admin.ListOwnTeamsResponse{}},
-	"BlockSubject":          {admin.BlockSubjectRequest{}, admin.BlockedSubject{}},
-	"UnblockSubject":        {admin.UnblockSubjectRequest{}, admin.UnblockSubjectResponse{}},
-	"ListBlockedSubjects":   {admin.ListBlockedSubjectsRequest{}, admin.ListBlockedSubjectsResponse{}},
-	"ConsoleLogin":          {admin.ConsoleLoginRequest{}, admin.ConsoleLoginResponse{}},
-	"CreateConsoleLink":     {admin.CreateConsoleLinkRequest{}, admin.CreateConsoleLinkResponse{}},
-	"CreateAccount":         {admin.CreateAccountRequest{}, admin.RootCredential{}},
-	"CreateJoinToken":       {admin.CreateJoinTokenRequest{}, admin.CreateJoinTokenResponse{}},
-	"Explain":               {admin.ExplainRequest{}, admin.ExplainResponse{}},
-	"ExplainAllowed":        {admin.ExplainAllowedRequest{}, admin.ExplainAllowedResponse{}},
-	"CheckAccess":           {admin.CheckAccessRequest{}, admin.CheckAccessResponse{}},
-	"ExplainAccess":         {admin.ExplainRequest{}, admin.ExplainResponse{}},
-	"ExplainAccessAllowed":  {admin.ExplainAllowedRequest{}, admin.ExplainAllowedResponse{}},
-	"ExplainDenial":         {admin.ExplainDenialRequest{}, admin.ExplainDenialResponse{}},
-	"CheckKeyPolicy":        {admin.CheckKeyPolicyRequest{}, admin.CheckKeyPolicyResponse{}},
-	"ChangeKeyShares":       {admin.ChangeKeySharesRequest{}, admin.ChangeKeySharesResponse{}},
-	"CheckKeyShares":        {admin.CheckKeySharesRequest{}, admin.CheckKeySharesResponse{}},
-	"ListKeyShares":         {admin.ListKeySharesRequest{}, admin.ListKeySharesResponse{}},
-	"RetireKeyMaterial":     {admin.KeyMaterialsRequest{}, admin.KeyMaterialsResponse{}},
-	"ReinstateKeyMaterial":  {admin.KeyMaterialsRequest{}, admin.KeyMaterialsResponse{}},
-	"ReplayKeyPolicy":       {admin.ReplayKeyPolicyRequest{}, admin.ReplayKeyPolicyResponse{}},
-	"GetAuthority":          {admin.GetAuthorityRequest{}, admin.GetAuthorityResponse{}},
-	"ConfirmBackup":         {admin.ConfirmBackupRequest{}, admin.ConfirmBackupResponse{}},
-	"GetBackup":             {admin.GetBackupRequest{}, admin.GetBackupResponse{}},
-	"GetConfig":             {admin.GetConfigRequest{}, admin.Settings{}},
-	"GetUsage":              {admin.GetUsageRequest{}, admin.GetUsageResponse{}},
-	"GetAccountUsage":       {admin.GetUsageRequest{}, admin.GetUsageResponse{}},
-	"GetTraffic":            {admin.GetTrafficRequest{}, admin.GetTrafficResponse{}},
-	"SearchEvents":          {admin.SearchEventsRequest{}, admin.SearchEventsResponse{}},
-	"FindPerson":            {admin.FindPersonRequest{}, admin.FindPersonResponse{}},
-	"GetDepartureReport":    {admin.GetDepartureReportRequest{}, admin.GetDepartureReportResponse{}},
-	"ListKeyDependents":     {admin.ListKeyDependentsRequest{}, admin.ListKeyDependentsResponse{}},
-	"GetKeyDeadlines":       {admin.GetDeadlinesRequest{}, admin.GetDeadlinesResponse{}},
-	"GetSecretDeadlines":    {admin.GetDeadlinesRequest{}, admin.GetDeadlinesResponse{}},
-	"GetParameterDeadlines": {admin.GetDeadlinesRequest{}, admin.GetDeadlinesResponse{}},
-	"GetKeyActivity":        {admin.GetKeyActivityRequest{}, admin.GetKeyActivityResponse{}},
-	"ListKeyInventory":      {admin.ListKeyInventoryRequest{}, admin.ListKeyInventoryResponse{}},
-	"SearchAudit":           {admin.SearchAuditRequest{}, admin.SearchAuditResponse{}},
-	"GetStatus":             {admin.GetStatusRequest{}, admin.GetStatusResponse{}},
-	"LeaveCluster":          {admin.LeaveClusterRequest{}, admin.LeaveClusterResponse{}},
-	"ListAccessFindings":    {admin.ListAccessFindingsRequest{}, admin.ListAccessFindingsResponse{}},
-	"ListAccounts":          {admin.ListAccountsRequest{}, admin.ListAccountsResponse{}},
-	"ListJoinTokens":        {admin.ListJoinTokensRequest{}, admin.ListJoinTokensResponse{}},
-	"RevokeJoinToken":       {admin.RevokeJoinTokenRequest{}, admin.RevokeJoinTokenResponse{}},
-	"ListMembers":           {admin.ListMembersRequest{}, admin.ListMembersResponse{}},
-	"ProbeCluster":          {admin.ProbeClusterRequest{}, admin.ProbeClusterResponse{}},
-	"RemoveMember":          {admin.RemoveMemberRequest{}, admin.RemoveMemberResponse{}},
-	"ResetRootCredential":   {admin.ResetRootCredentialRequest{}, admin.RootCredential{}},
-	"RestoreBackup":         {admin.RestoreBackupRequest{}, admin.RestoreBackupResponse{}},
-	"StageBackup":           {admin.StageBackupRequest{}, admin.StageBackupResponse{}},
-	"RestoreValue":          {admin.RestoreValueRequest{}, admin.RestoreValueResponse{}},
-	"RestoreKey":            {admin.RestoreKeyRequest{}, admin.RestoreKeyResponse{}},
-	"SetBackupRecipients":   {admin.SetBackupRecipientsRequest{}, admin.SetBackupRecipientsResponse{}},
-	"PreviewTimeRepair":     {admin.PreviewTimeRepairRequest{}, admin.TimeRepair{}},
-	"RepairTime":            {admin.RepairTimeRequest{}, admin.TimeRepair{}},
-	"ResumeDue":             {admin.ResumeDueRequest{}, admin.ResumeDueResponse{}},
-	"SetConfig":             {admin.SetConfigRequest{}, admin.Settings{}},
-	"SetRecoveryRecipient":  {admin.SetRecoveryRecipientRequest{}, admin.SetRecoveryRecipientResponse{}},
-	"CreateKMIPClient":      {admin.CreateKMIPClientRequest{}, admin.KMIPCredential{}},
-	"ListKMIPClients":       {admin.ListKMIPClientsRequest{}, admin.ListKMIPClientsResponse{}},
-	"RenewKMIPClient":       {admin.RenewKMIPClientRequest{}, admin.KMIPCredential{}},
-	"RevokeKMIPClient":      {admin.RevokeKMIPClientRequest{}, admin.RevokeKMIPClientResponse{}},
-	"CreateKMIPObject":      {admin.CreateKMIPObjectRequest{}, admin.CreateKMIPObjectResponse{}},
-	"ListKMIPObjects":       {admin.ListKMIPObjectsRequest{}, admin.ListKMIPObjectsResponse{}},
-	"GetKMIPAuthority":      {admin.GetKMIPAuthorityRequest{}, admin.GetKMIPAuthorityResponse{}},
-	"RotateKMIPAuthority":   {admin.RotateKMIPAuthorityRequest{}, admin.RotateAuthorityResponse{}},
-	"CreateKeyStore":        {admin.CreateKeyStoreRequest{}, admin.KeyStoreCredential{}},
-	"ListKeyStores":         {admin.ListKeyStoresRequest{}, admin.ListKeyStoresResponse{}},
-	"SetKeyStore":           {admin.SetKeyStoreRequest{}, admin.SetKeyStoreResponse{}},
-	"RotateKeyStore":        {admin.RotateKeyStoreRequest{}, admin.KeyStoreCredential{}},
-	"DeleteKeyStore":        {admin.DeleteKeyStoreRequest{}, admin.DeleteKeyStoreResponse{}},
-	"RotateAuthority":       {admin.RotateAuthorityRequest{}, admin.RotateAuthorityResponse{}},
-	"RotateRootKey":         {admin.RotateRootKeyRequest{}, admin.RotateRootKeyResponse{}},
-	"ChangeSeal":            {admin.ChangeSealRequest{}, admin.ChangeSealResponse{}},
-	"StartStaleReads":       {admin.StartStaleReadsRequest{}, admin.StaleReads{}},
-	"StopStaleReads":        {admin.StopStaleReadsRequest{}, admin.StaleReads{}},
-	"Unfence":               {admin.UnfenceRequest{}, admin.UnfenceResponse{}},
-
-	"AgreeToResetKeyPolicy": {admin.ResetKeyPolicyRequest{}, admin.AgreeToResetKeyPolicyResponse{}},
-	"ResetKeyPolicy":        {admin.ResetKeyPolicyRequest{}, admin.ResetKeyPolicyResponse{}},
-	"RotateManagedKeys":     {admin.RotateManagedKeysRequest{}, admin.RotateManagedKeysResponse{}},
-	"MoveSecrets":           {admin.MoveValuesRequest{}, admin.MoveValuesResponse{}},
-	"MoveParameters":        {admin.MoveValuesRequest{}, admin.MoveValuesResponse{}},
-	"MoveKMIPObjects":       {admin.MoveValuesRequest{}, admin.MoveValuesResponse{}},
-	"RevokeSessions":        {admin.RevokeSessionsRequest{}, admin.RevokeSessionsResponse{}},
-}
-
-// TestAdminCalls compares adminCalls with the operation descriptors and their types in the source.
-func TestAdminCalls(t *testing.T) {
-	t.Parallel()
-	got, want := map[string][2]string{}, map[string][2]string{}
-	for name, types := range adminCalls {
-		got[name] = [2]string{reflect.TypeOf(types[0]).Name(), reflect.TypeOf(types[1]).Name()}
-	}
-	inspect(t, func(dir string, n ast.Node) {
-		row, ok := n.(*ast.CompositeLit)
-		mixed := slices.Contains([]string{"service/kmipapi", "service/adminapi/valuerestore", "service/adminapi/signon",
-			"service/adminapi/keyshare", "service/adminapi/retirement", "service/iamapi", "service/secretsapi", "service/ssmapi", "service/trailapi"}, dir)
-		if !ok || dir != "service/adminapi" && dir != "service/adminapi/inventory" && !mixed {
-			return
-		}
-		op, ok := row.Type.(*ast.IndexListExpr)
-		if !ok || mixed && !strings.HasPrefix(types.ExprString(op.Indices[0]), "admin.") {
-			return
-		}
-		for _, field := range traitsOf(row) {
-			if pair := field.(*ast.KeyValueExpr); pair.Key.(*ast.Ident).Name == "Name" {
-				name, _ := literal(pair.Value)
-				want[name] = [2]string{op.Indices[0].(*ast.SelectorExpr).Sel.Name, op.Indices[1].(*ast.SelectorExpr).Sel.Name}
-			}
-		}
-	})
-	for _, operation := range inventory.DeadlineOperations(nil) { // they share the one descriptor whose name is no literal
-		want[operation.Name] = want[""]
-	}
-	delete(want, "")
-	maps.DeleteFunc(want, func(name string, _ [2]string) bool { return strings.HasPrefix(name, "GetIssuer") })
-	served := slices.DeleteFunc(servedOperations(), func(r *service.Operation) bool {
-		return r.Service != admin.ServiceName || strings.HasPrefix(r.Name, "GetIssuer") // OIDC defines those
-	})
-	if !maps.Equal(got, want) || len(want) != len(served) {
-		t.Errorf("got %v\nwant %v", got, want)
-	}
-}
-
-// traitsOf returns the fields of a row's Traits.
-func traitsOf(row *ast.CompositeLit) []ast.Expr {
-	for _, field := range row.Elts {
-		if pair := field.(*ast.KeyValueExpr); pair.Key.(*ast.Ident).Name == "Traits" {
-			return pair.Value.(*ast.CompositeLit).Elts
-		}
-	}
-	return nil
-}
 
 // printers are the commands that print JSON, either a value or the response of an operation. Those
 // with arguments can be run against a node, in this order.
@@ -272,9 +122,12 @@ const detailAlways = "always"
 func TestOfferedAnswers(t *testing.T) {
 	t.Parallel()
 	today := facts{}
-	for name, types := range adminCalls {
-		addValue(today, name+" request", reflect.TypeOf(types[0]), detailRequired)
-		addValue(today, name+" answer", reflect.TypeOf(types[1]), detailAlways)
+	for _, d := range admin.Operations {
+		if d == admin.Unseal.Declaration || strings.HasPrefix(d.Path, admin.IssuersPath) {
+			continue // only kmsd unseal is documented, and OIDC defines an issuer's documents
+		}
+		addValue(today, d.Name+" request", d.Request, detailRequired)
+		addValue(today, d.Name+" answer", d.Response, detailAlways)
 	}
 	for _, p := range printers {
 		switch what := p.what.(type) {
