@@ -94,42 +94,50 @@ var adminCalls = []struct {
 	do    func(context.Context, *adminclient.Client) error
 	local bool
 }{
-	{"GetStatus", func(ctx context.Context, c *adminclient.Client) error { _, err := c.Status(ctx); return err }, true},
-	{"ListMembers", func(ctx context.Context, c *adminclient.Client) error { _, err := c.Members(ctx); return err }, true},
+	{"GetStatus", func(ctx context.Context, c *adminclient.Client) error {
+		_, err := c.Do(ctx, admin.GetStatus, nil)
+		return err
+	}, true},
+	{"ListMembers", func(ctx context.Context, c *adminclient.Client) error {
+		_, err := c.Do(ctx, admin.ListMembers, nil)
+		return err
+	}, true},
 	{"CreateJoinToken", func(ctx context.Context, c *adminclient.Client) error {
-		_, err := c.CreateJoinToken(ctx, &admin.CreateJoinTokenRequest{CIDRs: []string{"10.0.0.0/8"}})
+		_, err := c.Do(ctx, admin.CreateJoinToken, &admin.CreateJoinTokenRequest{CIDRs: []string{"10.0.0.0/8"}})
 		return err
 	}, false},
 	{"ListJoinTokens", func(ctx context.Context, c *adminclient.Client) error { _, err := c.JoinTokens(ctx); return err }, false},
 	{"LeaveCluster", func(ctx context.Context, c *adminclient.Client) error {
-		return c.Leave(ctx, &admin.LeaveClusterRequest{})
+		_, err := c.Do(ctx, admin.LeaveCluster, &admin.LeaveClusterRequest{})
+		return err
 	}, true},
 	{"RemoveMember", func(ctx context.Context, c *adminclient.Client) error {
-		return c.RemoveMember(ctx, testkit.OtherMemberID, true)
+		_, err := c.Do(ctx, admin.RemoveMember, &admin.RemoveMemberRequest{MemberID: testkit.OtherMemberID, Force: new(true)})
+		return err
 	}, false},
 	{"Explain", func(ctx context.Context, c *adminclient.Client) error {
-		got, err := c.Explain(ctx, &admin.ExplainRequest{Principal: testkit.Account, Action: "kms:ListKeys", Resource: "*"})
+		got, err := c.Do(ctx, admin.Explain, &admin.ExplainRequest{Principal: testkit.Account, Action: "kms:ListKeys", Resource: "*"})
 		if err == nil && !got.Allowed {
 			return fmt.Errorf("got %+v", got)
 		}
 		return err
 	}, false},
 	{"ExplainAllowed", func(ctx context.Context, c *adminclient.Client) error {
-		got, err := c.Allowed(ctx, &admin.ExplainAllowedRequest{Action: "kms:ListKeys", Resource: "*"})
+		got, err := c.Allowed(ctx, admin.ExplainAllowed, admin.ExplainAllowedRequest{Action: "kms:ListKeys", Resource: "*"})
 		if err == nil && (len(got.Allowed) == 0 || got.Allowed[0].Principal.UniqueID != testkit.Account) {
 			return fmt.Errorf("got %+v", got)
 		}
 		return err
 	}, false},
 	{"ListAccessFindings", func(ctx context.Context, c *adminclient.Client) error {
-		got, err := c.AccessFindings(ctx, &admin.ListAccessFindingsRequest{Account: new(testkit.Account), Marker: new("0.0.0.eA")})
+		got, err := c.Do(ctx, admin.ListAccessFindings, &admin.ListAccessFindingsRequest{Account: new(testkit.Account), Marker: new("0.0.0.eA")})
 		if err == nil && (got.Findings == nil || len(got.Findings) > 0) {
 			return fmt.Errorf("got %+v", got)
 		}
 		return err
 	}, true},
 	{"GetConfig", func(ctx context.Context, c *adminclient.Client) error {
-		got, err := c.Config(ctx)
+		got, err := c.Do(ctx, admin.GetConfig, nil)
 		if err == nil && (got.KeysPerRegion != 100_000 || got.AliasesPerKey != 50) {
 			return fmt.Errorf("got %+v", got)
 		}
@@ -137,14 +145,14 @@ var adminCalls = []struct {
 	}, false},
 	{"SetConfig", func(ctx context.Context, c *adminclient.Client) error {
 		throttle := "custom"
-		got, err := c.SetConfig(ctx, &admin.SetConfigRequest{Throttle: &throttle, Rates: map[string]admin.Rate{"GetParametersForImport": 250}})
+		got, err := c.Do(ctx, admin.SetConfig, &admin.SetConfigRequest{Throttle: &throttle, Rates: map[string]admin.Rate{"GetParametersForImport": 250}})
 		if err == nil && (got.Throttle != throttle || len(got.Rates) != 1 || got.Rates["GetParametersForImport"] != 250 || got.KeysPerRegion != 100_000) {
 			return fmt.Errorf("got %+v", got)
 		}
 		return err
 	}, false},
 	{"CreateAccount", func(ctx context.Context, c *adminclient.Client) error {
-		_, err := c.CreateAccount(ctx, "")
+		_, err := c.Do(ctx, admin.CreateAccount, nil)
 		return err
 	}, false},
 	{"ListAccounts", func(ctx context.Context, c *adminclient.Client) error {
@@ -155,7 +163,7 @@ var adminCalls = []struct {
 		return err
 	}, false},
 	{"GetUsage", func(ctx context.Context, c *adminclient.Client) error {
-		return c.Usage(ctx, "2026-12", func(page *admin.GetUsageResponse) error {
+		return c.Usage(ctx, admin.GetUsage, "2026-12", func(page *admin.GetUsageResponse) error {
 			if len(page.Usage) != 1 || page.Usage[0].KeyMonths != 0.5 {
 				return fmt.Errorf("got %+v", page)
 			}
@@ -163,10 +171,11 @@ var adminCalls = []struct {
 		})
 	}, true},
 	{"CloseAccount", func(ctx context.Context, c *adminclient.Client) error {
-		return c.CloseAccount(ctx, closable)
+		_, err := c.Do(ctx, admin.CloseAccount, &admin.CloseAccountRequest{AccountID: closable})
+		return err
 	}, false},
 	{"ResetRootCredential", func(ctx context.Context, c *adminclient.Client) error {
-		_, err := c.ResetRootCredential(ctx, testkit.OtherAccount)
+		_, err := c.Do(ctx, admin.ResetRootCredential, &admin.ResetRootCredentialRequest{AccountID: testkit.OtherAccount})
 		return err
 	}, true},
 }

@@ -18,12 +18,12 @@ func TestStreamedResponse(t *testing.T) {
 		"socket": {Socket: n.socket}, "network": {Endpoint: n.endpoint, Credentials: operator},
 	} {
 		var got strings.Builder
-		if err := n.client(t, cfg).Backup(t.Context(), &got); err != nil || got.String() != "backup" {
+		if err := n.client(t, cfg).Backup(t.Context(), nil, &got); err != nil || got.String() != "backup" {
 			t.Errorf("%s: got %q, %v", name, &got, err)
 		}
 	}
 	var got strings.Builder
-	err := n.client(t, adminclient.Config{Endpoint: n.endpoint, Credentials: stranger}).Backup(t.Context(), &got)
+	err := n.client(t, adminclient.Config{Endpoint: n.endpoint, Credentials: stranger}).Backup(t.Context(), nil, &got)
 	var refused *adminclient.Error
 	if !errors.As(err, &refused) || refused.Code != "AccessDeniedException" || got.Len() > 0 {
 		t.Errorf("a stranger: got %q, %v", &got, err)
@@ -37,7 +37,7 @@ func TestInterruptedStream(t *testing.T) {
 	torn := startAdmin(t)
 	torn.Member.BackupErr = errors.New("the disk of the test")
 	var got strings.Builder
-	if err := torn.client(t, adminclient.Config{Socket: torn.socket}).Backup(t.Context(), &got); err == nil {
+	if err := torn.client(t, adminclient.Config{Socket: torn.socket}).Backup(t.Context(), nil, &got); err == nil {
 		t.Errorf("a part was taken for the whole: %q", &got)
 	}
 	n := startAdmin(t)
@@ -49,7 +49,7 @@ func TestInterruptedStream(t *testing.T) {
 		return &awstypes.Error{Code: awstypes.CodeThrottling, Message: "Busy."}
 	}
 	var refused *adminclient.Error
-	if err := client.Backup(t.Context(), &got); !errors.As(err, &refused) || refused.Code != "ThrottlingException" || refused.Message != "Busy." {
+	if err := client.Backup(t.Context(), nil, &got); !errors.As(err, &refused) || refused.Code != "ThrottlingException" || refused.Message != "Busy." {
 		t.Errorf("refused with %v", err)
 	}
 }

@@ -67,7 +67,7 @@ func planLogs(ctx context.Context, n *node.Node, days, roles int) (map[string]*a
 	if err != nil {
 		return nil, err
 	}
-	status, err := n.Client.Admin.Status(ctx)
+	status, err := n.Client.Admin.Do(ctx, admin.GetStatus, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +109,7 @@ func searchLastDay(ctx context.Context, n *node.Node) (missing []admin.MissingRe
 	in := &admin.SearchAuditRequest{Key: &rareKey, Since: new(time.Now().Add(-24 * time.Hour).Unix())}
 	found := 0
 	for in.Marker == nil || *in.Marker != "" {
-		page, err := n.Client.Admin.SearchAudit(ctx, in)
+		page, err := n.Client.Admin.Do(ctx, admin.SearchAudit, in)
 		if err != nil {
 			return nil, err
 		}

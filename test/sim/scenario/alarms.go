@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cluster"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // alarms are what the nodes may report, because it is true.
@@ -47,7 +48,7 @@ func (m *machine) explains(kept cluster.KeptCopy) bool {
 
 // reportsLostBackup reports whether a member's status names a backup with writes that the cluster lacks.
 func (m *machine) reportsLostBackup() bool {
-	status, err := m.world.operator.client(m).Status(background)
+	status, err := m.world.operator.client(m).Do(background, admin.GetStatus, nil)
 	return err == nil && slices.ContainsFunc(status.Warnings, func(w string) bool { return strings.HasPrefix(w, "a backup has writes that") })
 }
 

@@ -29,7 +29,7 @@ func takeBackup(o *operator) func() {
 func (o *operator) tryBackup() error {
 	var data bytes.Buffer
 	m, began := o.clients.anyMember(), o.now()
-	if err := o.client(m).Backup(background, &data); err != nil {
+	if err := o.client(m).Backup(background, nil, &data); err != nil {
 		return err
 	}
 	o.did("backup", "through %v", m)
@@ -89,7 +89,7 @@ func (o *operator) tryRollback(c *adminclient.Client) error {
 	if live.header.ClusterVersion >= fsm.VersionKeptRevocations {
 		request.Revocations = new(string(fsm.UndoRevocations))
 	}
-	err = c.RestoreBackup(background, request)
+	_, err = c.Do(background, admin.RestoreBackup, request)
 	o.rolledBack = o.now()
 	if err == nil {
 		o.clients.recordAll(operation{kind: rollBack, began: began, ended: o.now()})
@@ -103,7 +103,7 @@ func (o *operator) tryRollback(c *adminclient.Client) error {
 func stage(c *adminclient.Client, b openedBackup, id string) (parts int, err error) {
 	for records := range b.state.Snapshot().Parts() {
 		sealed := must(chunkseal.Seal(b.keyring, adminapi.PartPurpose, adminapi.PartID(id, parts), fsm.EncodeRecords(records)))
-		if err := c.StageBackup(background, &admin.StageBackupRequest{Restore: id, Part: new(parts), Records: sealed, Chunked: new(true)}); err != nil {
+		if _, err := c.Do(background, admin.StageBackup, &admin.StageBackupRequest{Restore: id, Part: new(parts), Records: sealed, Chunked: new(true)}); err != nil {
 			return 0, err
 		}
 		parts++

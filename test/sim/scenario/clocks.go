@@ -127,7 +127,7 @@ func (o *operator) repairTime() {
 	o.confirmed = time.Time{}
 	o.did("time repair", "begins")
 	o.retry("repairing the time", func(c *adminclient.Client) error {
-		_, err := c.RepairTime(background, &admin.RepairTimeRequest{})
+		_, err := c.Do(background, admin.RepairTime, &admin.RepairTimeRequest{})
 		return err
 	})
 	if _, latest := o.stateTimes(); time.Until(latest) > timeTolerance {
@@ -137,7 +137,7 @@ func (o *operator) repairTime() {
 
 // resumeWork does what "kmsd resume" does. No clock may be a day off.
 func (o *operator) resumeWork() {
-	o.retry("resuming", func(c *adminclient.Client) error { return c.ResumeDue(background) })
+	o.retry("resuming", func(c *adminclient.Client) error { return errorOf(c.Do(background, admin.ResumeDue, nil)) })
 }
 
 func resumeAfterJump(o *operator) func() {

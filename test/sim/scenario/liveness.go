@@ -100,7 +100,7 @@ func (w *world) checkVoters() error {
 	if err := w.checkReady(); err != nil {
 		return err
 	}
-	list, err := w.operator.client(pick(w.members...)).Members(background)
+	list, err := w.operator.client(pick(w.members...)).Do(background, admin.ListMembers, nil)
 	if err != nil {
 		return err
 	}

@@ -62,7 +62,8 @@ func (o *operator) leave(m *machine) {
 		if m.retired {
 			return nil
 		}
-		return o.client(m).Leave(background, &admin.LeaveClusterRequest{})
+		_, err := o.client(m).Do(background, admin.LeaveCluster, &admin.LeaveClusterRequest{})
+		return err
 	})
 	m.retire()
 }
@@ -70,7 +71,7 @@ func (o *operator) leave(m *machine) {
 func (o *operator) remove(m *machine) {
 	o.did("removal", "%v", m)
 	o.retry("removing a member", func(c *adminclient.Client) error {
-		return unless(awstypes.CodeNotFound, c.RemoveMember(background, m.id, false))
+		return unless(awstypes.CodeNotFound, errorOf(c.Do(background, admin.RemoveMember, &admin.RemoveMemberRequest{MemberID: m.id})))
 	})
 }
 
@@ -88,7 +89,7 @@ func (o *operator) join() {
 	o.did("join", "%v", m)
 	m.mayCrash(60)
 	o.until("joining", func() error {
-		token, err := o.client(o.clients.anyMember()).CreateJoinToken(background, &admin.CreateJoinTokenRequest{})
+		token, err := o.client(o.clients.anyMember()).Do(background, admin.CreateJoinToken, &admin.CreateJoinTokenRequest{})
 		if err != nil {
 			return err
 		}

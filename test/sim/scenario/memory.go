@@ -156,7 +156,7 @@ func (l *witnesses) alterCachedMaterial(m *machine) {
 func (d *damage) checkExports(altered []*machine) {
 	for _, m := range altered {
 		var data bytes.Buffer
-		if d.operator.client(m).Backup(background, &data) == nil {
+		if d.operator.client(m).Backup(background, nil, &data) == nil {
 			d.checkIntact(map[string]*fsm.Snapshot{"a backup through " + m.String(): d.operator.open(data.Bytes()).state.Snapshot()})
 		}
 	}

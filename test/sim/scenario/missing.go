@@ -13,6 +13,7 @@ import (
 	"github.com/kmsd/kmsd/service/adminapi"
 	"github.com/kmsd/kmsd/service/adminapi/valuerestore"
 	"github.com/kmsd/kmsd/service/kmsapi"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // A revocation is an access key that only the lost history deletes, and a parameter that the cluster deletes after
@@ -102,11 +103,11 @@ func transfer(c *adminclient.Client, item compare.Item, source openedBackup, to 
 			name := m.KeyID + "/" + m.ID
 			kept.Materials[i].Sealed = must(to.Seal(kmsapi.MaterialPurpose, name, must(source.keyring.Open(kmsapi.MaterialPurpose, name, m.Sealed))))
 		}
-		_, err := c.RestoreKey(background, must(adminapi.SealKey(to, kept)))
+		_, err := c.Do(background, admin.RestoreKey, must(adminapi.SealKey(to, kept)))
 		return err
 	case *fsm.Parameter:
 		for _, step := range source.state.View().KeptParameter(record) {
-			if _, err := c.RestoreValue(background, must(valuerestore.Seal(to, &step))); err != nil {
+			if _, err := c.Do(background, admin.RestoreValue, must(valuerestore.Seal(to, &step))); err != nil {
 				return err
 			}
 		}

@@ -99,7 +99,7 @@ func rotateRootKey(o *operator) func() {
 	o.did("root key rotation", "begins")
 	return func() {
 		o.retry("rotating the root key", func(c *adminclient.Client) error {
-			return unless(awstypes.CodeConflict, c.RotateRootKey(background))
+			return unless(awstypes.CodeConflict, errorOf(c.Do(background, admin.RotateRootKey, nil)))
 		})
 	}
 }
@@ -112,7 +112,7 @@ func switchLeases(o *operator) func() {
 
 func (o *operator) setLeases(mode string) {
 	o.retry("setting lease.mode", func(c *adminclient.Client) error {
-		_, err := c.SetConfig(background, &admin.SetConfigRequest{LeaseMode: &mode})
+		_, err := c.Do(background, admin.SetConfig, &admin.SetConfigRequest{LeaseMode: &mode})
 		return err
 	})
 }
@@ -149,3 +149,6 @@ func ageCertificates(o *operator) func() {
 	}
 	return nil
 }
+
+// errorOf drops the response of a call.
+func errorOf(_ any, err error) error { return err }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/test/sim/simnet"
 	"github.com/kmsd/kmsd/test/sim/simrt"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // A reverting is the plan for restoring older images of some disks.
@@ -197,7 +198,7 @@ func (r *reversion) stayApart() {
 		r.replaceLeader()
 	}
 	if r.plan.rotation == "new" {
-		r.operator.did("root key rotation", "in the new history: %v", r.operator.client(r.leader).RotateRootKey(background))
+		r.operator.did("root key rotation", "in the new history: %v", errorOf(r.operator.client(r.leader).Do(background, admin.RotateRootKey, nil)))
 	}
 	for applied, _ := status(); r.plan.outgrow && applied < r.lostEnd+3; applied, _ = status() {
 		r.addWitnesses(2)

@@ -21,7 +21,7 @@ const (
 
 func (o *operator) setStaleReads() {
 	o.retry("setting stale-reads", func(c *adminclient.Client) error {
-		_, err := c.SetConfig(background, &admin.SetConfigRequest{StaleReadsSeconds: new(int(o.staleReads.Seconds()))})
+		_, err := c.Do(background, admin.SetConfig, &admin.SetConfigRequest{StaleReadsSeconds: new(int(o.staleReads.Seconds()))})
 		return err
 	})
 }
@@ -97,7 +97,7 @@ func quorumOutage(w *world) {
 	w.repair()
 	w.awaitService()
 	if m.started {
-		w.operator.until("stopping stale reads", func() error { _, err := w.operator.client(m).StopStaleReads(background); return err })
+		w.operator.until("stopping stale reads", func() error { _, err := w.operator.client(m).Do(background, admin.StopStaleReads, nil); return err })
 		m.started = false
 	}
 	c.checkCannotWrite(session)
@@ -122,7 +122,7 @@ func (w *world) leaveAlone(m *machine) {
 // beginStale returns nil once a member serves stale reads. It starts them if the setting is off.
 func (w *world) beginStale(m *machine) error {
 	if w.staleReads == 0 && !m.started {
-		if _, err := w.operator.client(m).StartStaleReads(background, staleTime); err != nil {
+		if _, err := w.operator.client(m).Do(background, admin.StartStaleReads, &admin.StartStaleReadsRequest{Seconds: new(int(staleTime.Seconds()))}); err != nil {
 			return err
 		}
 		m.started, m.staleEnd = true, w.now()+staleTime*111/100

@@ -21,7 +21,7 @@ const (
 
 func (m *machine) status() (status *admin.GetStatusResponse) {
 	m.world.await(healLimit, "a node reports no status", func() (err error) {
-		status, err = m.world.operator.client(m).Status(background)
+		status, err = m.world.operator.client(m).Do(background, admin.GetStatus, nil)
 		return err
 	})
 	return status

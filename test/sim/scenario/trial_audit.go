@@ -100,7 +100,7 @@ func (t *auditTrial) requireInSearches() {
 func (t *auditTrial) search(m *machine) (records string) {
 	req := &admin.SearchAuditRequest{Operation: new("ListAliases")}
 	for {
-		page, err := t.operator.client(m).SearchAudit(background, req)
+		page, err := t.operator.client(m).Do(background, admin.SearchAudit, req)
 		if err != nil {
 			t.fail("audit: a search through %v fails: %v", m, err)
 		}

@@ -111,6 +111,7 @@ func rotateRecovery(l *witnesses) {
 	l.recovery = must(age.GenerateX25519Identity())
 	l.keepSecret("the new recovery identity", l.recovery.String())
 	l.operator.retry("rotating the recovery identity", func(c *adminclient.Client) error {
-		return c.SetRecoveryRecipient(background, l.recovery.Recipient().String())
+		_, err := c.Do(background, admin.SetRecoveryRecipient, &admin.SetRecoveryRecipientRequest{Recipient: l.recovery.Recipient().String()})
+		return err
 	})
 }

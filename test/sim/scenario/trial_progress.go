@@ -47,7 +47,7 @@ func (w *world) checkStuckMember(m *machine, f fault) {
 }
 
 func (w *world) countsAsHealthy(m *machine) bool {
-	list, err := w.operator.client(w.leader).Members(background)
+	list, err := w.operator.client(w.leader).Do(background, admin.ListMembers, nil)
 	return err == nil && slices.ContainsFunc(list.Members, func(member admin.Member) bool { return member.MemberID == m.id && member.Healthy })
 }
 

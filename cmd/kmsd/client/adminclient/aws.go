@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // KeyARN returns the ARN of the key that an ID, alias or ARN names, by calling kms:DescribeKey. It needs
@@ -33,7 +34,7 @@ func (c *Client) callAWS(ctx context.Context, action string, in kmsclient.Input,
 	if err != nil {
 		return err
 	}
-	if r.Credentials, err = c.credentials(ctx, call{}); err != nil {
+	if r.Credentials, err = c.credentials(ctx, admin.Signed); err != nil {
 		return err
 	}
 	return c.send(ctx, r, out)

@@ -3,19 +3,23 @@ package adminclient
 import (
 	"context"
 	"io"
-	"net/http"
-	"net/url"
 
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// BackupToConfirm is like Backup, but a file with a receipt in its header counts only after ConfirmBackup.
-func (c *Client) BackupToConfirm(ctx context.Context, w io.Writer) error {
-	return c.stream(ctx, call{method: http.MethodGet, path: "/v1/backup", query: url.Values{"confirm": {"true"}}, local: true}, w)
+// Backup streams a backup of the cluster to w. The client's timeout does not apply. After an error,
+// the output is not a valid backup.
+func (c *Client) Backup(ctx context.Context, in *admin.GetBackupRequest, w io.Writer) error {
+	r, err := c.request(ctx, admin.GetBackup, in)
+	if err != nil {
+		return err
+	}
+	r.Output = w
+	return c.send(ctx, r, nil)
 }
 
-// ConfirmBackup reports that the backup with this receipt is durably saved.
-func (c *Client) ConfirmBackup(ctx context.Context, receipt string) error {
-	in := &admin.ConfirmBackupRequest{Receipt: receipt}
-	return c.do(ctx, call{method: http.MethodPost, path: "/v1/backup/confirmation", body: in, local: true, changes: true}, nil)
+// Export is Backup for a file that the caller may discard: it does not count as a backup of the
+// cluster.
+func (c *Client) Export(ctx context.Context, w io.Writer) error {
+	return c.Backup(ctx, &admin.GetBackupRequest{Temporary: new(true)}, w)
 }

@@ -6,7 +6,6 @@ import (
 	"encoding/xml"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"net/http"
 	"net/url"
@@ -20,18 +19,6 @@ import (
 
 // errUnknownOperation is the cause of an Error when a node answers that it does not have the path.
 var errUnknownOperation = errors.New("the node does not have this operation: it may run an older release")
-
-// call is one request.
-type call struct {
-	method, path  string
-	segment, rest string // one more segment of the path, escaped, and what follows it
-	query         url.Values
-	body          any  // JSON; nil for none
-	local         bool // needs no credentials on the admin socket
-	mayBeLocal    bool // likewise, but is signed there if credentials are found
-	public        bool // never needs credentials
-	changes       bool // may have taken effect even if no response arrives
-}
 
 // Outcome classifies an unsuccessful call.
 type Outcome uint8
@@ -95,48 +82,41 @@ func (e *Error) NeedsUpgrade() bool { return kmsclient.IsUpgrading(e.Code, e.Mes
 // Unwrap returns Err.
 func (e *Error) Unwrap() error { return e.Err }
 
-// do sends a call and decodes the response into out, unless out is nil.
-func (c *Client) do(ctx context.Context, k call, out any) error {
-	r, err := c.request(ctx, k)
-	if errors.Is(err, ErrNoCredentials) && k.mayBeLocal && c.cfg.Socket != "" && !c.cfg.SignsCustody {
-		return c.send(ctx, r, out)
-	}
+// Do calls an operation. in may be nil if no member is set. The response is never nil, and its secrets are redacted
+// when printed: to show one, convert it to a string or use AppendJSON.
+func (c *Client) Do[In, Out any](ctx context.Context, op admin.Op[In, Out], in *In) (*Out, error) {
+	out := new(Out)
+	r, err := c.request(ctx, op, in)
 	if err != nil {
-		return err
+		return out, err
 	}
-	return c.send(ctx, r, out)
-}
-
-// stream sends a read-only call and copies the response, of any size, to w.
-func (c *Client) stream(ctx context.Context, k call, w io.Writer) error {
-	r, err := c.request(ctx, k)
-	if err != nil {
-		return err
-	}
-	r.Output = w
-	return c.send(ctx, r, nil)
+	return out, c.send(ctx, r, out)
 }
 
 // request encodes a call and finds its credentials.
-func (c *Client) request(ctx context.Context, k call) (r *transport.Request, err error) {
-	r = &transport.Request{
-		Method: k.method, Path: k.path + url.PathEscape(k.segment) + k.rest, Header: http.Header{},
-		Service: admin.ServiceName, Effect: transport.Read, NoRequestID: k.path == admin.Unseal.Path,
+func (c *Client) request[In, Out any](ctx context.Context, op admin.Op[In, Out], in *In) (*transport.Request, error) {
+	path, body, err := op.Encode(in)
+	if err != nil {
+		return nil, err
 	}
-	if k.changes {
+	r := newRequest(op.Declaration, path, body)
+	r.Credentials, err = c.credentials(ctx, op.Callers)
+	return r, err
+}
+
+// newRequest returns an unsigned request. A change is never marked as deduplicated, and so is never repeated.
+func newRequest(d *admin.Declaration, path string, body []byte) *transport.Request {
+	r := &transport.Request{
+		Method: d.Method, Path: path, Header: http.Header{}, Body: body,
+		Service: admin.ServiceName, Effect: transport.Read, NoRequestID: d == admin.Unseal.Declaration,
+	}
+	if d.Effect.Changes() {
 		r.Effect = transport.Write
 	}
-	if len(k.query) > 0 {
-		r.Path += "?" + k.query.Encode()
-	}
-	if k.body != nil {
+	if body != nil {
 		r.Header.Set("Content-Type", "application/json")
-		if r.Body, err = json.Marshal(k.body); err != nil {
-			return nil, fmt.Errorf("encoding a request: %w", err)
-		}
 	}
-	r.Credentials, err = c.credentials(ctx, k)
-	return r, err
+	return r
 }
 
 func (c *Client) send(ctx context.Context, r *transport.Request, out any) error {

@@ -14,15 +14,10 @@ package adminclient
 
 import (
 	"context"
-	"crypto/sha256"
 	"crypto/tls"
 	"errors"
-	"fmt"
-	"io"
 	"net"
 	"net/http"
-	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
@@ -166,185 +161,16 @@ func (c *Client) Caller(ctx context.Context) (*Credentials, error) {
 	return c.find(ctx)
 }
 
-// Status returns the node's status.
-func (c *Client) Status(ctx context.Context) (*admin.GetStatusResponse, error) {
-	out := new(admin.GetStatusResponse)
-	return out, c.do(ctx, call{method: http.MethodGet, path: "/v1/status", local: true}, out)
-}
-
-// Members lists the members, sorted by ID, and reports the cluster's failure tolerance.
-func (c *Client) Members(ctx context.Context) (*admin.ListMembersResponse, error) {
-	var out admin.ListMembersResponse
-	err := c.do(ctx, call{method: http.MethodGet, path: "/v1/members", local: true}, &out)
-	return &out, err
-}
-
-// CreateJoinToken creates a join token, which cannot be retrieved later. Token is redacted when
-// printed: to show it, convert it to a string or use AppendJSON.
-func (c *Client) CreateJoinToken(ctx context.Context, in *admin.CreateJoinTokenRequest) (*admin.CreateJoinTokenResponse, error) {
-	out := new(admin.CreateJoinTokenResponse)
-	return out, c.do(ctx, call{method: http.MethodPost, path: "/v1/tokens", body: in, mayBeLocal: true, changes: true}, out)
-}
-
-// JoinTokens lists the tokens with which nodes can still join, without their secrets.
-func (c *Client) JoinTokens(ctx context.Context) (*admin.ListJoinTokensResponse, error) {
-	all := &admin.ListJoinTokensResponse{Tokens: []admin.JoinToken{}}
-	return all, eachPage(ctx, c, "/v1/tokens", func(page *admin.ListJoinTokensResponse) string {
-		all.Tokens = append(all.Tokens, page.Tokens...)
-		return page.NextMarker
-	})
-}
-
-// RevokeJoinToken revokes a join token.
-func (c *Client) RevokeJoinToken(ctx context.Context, tokenID string) error {
-	return c.do(ctx, call{method: http.MethodDelete, path: "/v1/tokens/", segment: tokenID, changes: true}, nil)
-}
-
-// Leave makes the node that receives the call leave the cluster. It returns once the node is no
-// longer a member.
-func (c *Client) Leave(ctx context.Context, in *admin.LeaveClusterRequest) error {
-	return c.do(ctx, call{method: http.MethodPost, path: "/v1/leave", body: in, local: true, changes: true}, nil)
-}
-
-// RemoveMember removes a dead member.
-func (c *Client) RemoveMember(ctx context.Context, memberID string, force bool) error {
-	query := url.Values{}
-	if force {
-		query.Set("force", strconv.FormatBool(force))
-	}
-	return c.do(ctx, call{method: http.MethodDelete, path: "/v1/members/", segment: memberID, query: query, mayBeLocal: true, changes: true}, nil)
-}
-
-// ResetRootCredential gives an account's root user a new access key and revokes the old ones. The
-// secret is redacted when printed, like a join token.
-func (c *Client) ResetRootCredential(ctx context.Context, accountID string) (*admin.RootCredential, error) {
-	out := new(admin.RootCredential)
-	return out, c.do(ctx, call{
-		method: http.MethodPost, path: "/v1/accounts/", segment: accountID, rest: "/root-credential", local: true, changes: true,
-	}, out)
-}
-
-// Config returns the cluster's settings.
-func (c *Client) Config(ctx context.Context) (*admin.Settings, error) {
-	out := new(admin.Settings)
-	return out, c.do(ctx, call{method: http.MethodGet, path: "/v1/config"}, out)
-}
-
-// SetConfig changes settings of the cluster, and returns all of them.
-func (c *Client) SetConfig(ctx context.Context, in *admin.SetConfigRequest) (*admin.Settings, error) {
-	out := new(admin.Settings)
-	return out, c.do(ctx, call{method: http.MethodPut, path: "/v1/config", body: in, changes: true}, out)
-}
-
-// Explain reports how an authorization request would be decided, and why.
-func (c *Client) Explain(ctx context.Context, in *admin.ExplainRequest) (*admin.ExplainResponse, error) {
-	out := new(admin.ExplainResponse)
-	return out, c.do(ctx, call{method: http.MethodPost, path: "/v1/explain", body: in}, out)
-}
-
-// Unseal submits an unseal share to a sealed node, or asks how many are missing. It works only over
-// the admin socket.
-func (c *Client) Unseal(ctx context.Context, in *admin.UnsealRequest) (*admin.UnsealResponse, error) {
-	out := new(admin.UnsealResponse)
-	err := c.do(ctx, call{method: http.MethodPost, path: admin.Unseal.Path, body: in, local: true}, out)
-	if err == nil && out.Sets == nil { // a sealed node sends no request ID to recognize it by
-		err = errors.New("the response is not from kmsd")
-	}
-	return out, err
-}
-
-// Backup streams a backup of the cluster to w. The client's timeout does not apply. After an error,
-// the output is not a valid backup.
-func (c *Client) Backup(ctx context.Context, w io.Writer) error {
-	return c.stream(ctx, call{method: http.MethodGet, path: "/v1/backup", local: true}, w)
-}
-
-// Export is Backup for a file that the caller may discard: it does not count as a backup of the
-// cluster.
-func (c *Client) Export(ctx context.Context, w io.Writer) error {
-	return c.stream(ctx, call{method: http.MethodGet, path: "/v1/backup", query: url.Values{"temporary": {"true"}}, local: true}, w)
-}
-
-// SetBackupRecipients sets the public keys that future backups are encrypted to.
-func (c *Client) SetBackupRecipients(ctx context.Context, in *admin.SetBackupRecipientsRequest) error {
-	return c.do(ctx, call{method: http.MethodPut, path: "/v1/backup/recipients", body: in, mayBeLocal: true, changes: true}, nil)
-}
-
-// SetRecoveryRecipient replaces the recovery identity.
-func (c *Client) SetRecoveryRecipient(ctx context.Context, recipient string) error {
-	in := &admin.SetRecoveryRecipientRequest{Recipient: recipient}
-	return c.do(ctx, call{method: http.MethodPut, path: "/v1/backup/recovery", body: in, mayBeLocal: true, changes: true}, nil)
-}
-
-// RotateRootKey starts a rotation of the cluster's root key.
-func (c *Client) RotateRootKey(ctx context.Context) error {
-	return c.do(ctx, call{method: http.MethodPost, path: "/v1/root-key", local: true, changes: true}, nil)
-}
-
-// ChangeSeal makes the node reseal its root key with the given seals. It works only over the admin
-// socket.
-func (c *Client) ChangeSeal(ctx context.Context, seals []string) (*admin.ChangeSealResponse, error) {
-	out := new(admin.ChangeSealResponse)
-	return out, c.do(ctx, call{method: http.MethodPost, path: "/v1/seal", body: &admin.ChangeSealRequest{Seals: seals}, local: true, changes: true}, out)
-}
-
-// RestoreKey restores a deleted key.
-func (c *Client) RestoreKey(ctx context.Context, in *admin.RestoreKeyRequest) (*admin.RestoreKeyResponse, error) {
-	out := new(admin.RestoreKeyResponse)
-	return out, c.do(ctx, call{method: http.MethodPost, path: "/v1/keys", body: in, changes: true}, out)
-}
-
-// RestoreValue restores a KMIP object, or one version of a secret or parameter.
-func (c *Client) RestoreValue(ctx context.Context, in *admin.RestoreValueRequest) (*admin.RestoreValueResponse, error) {
-	out := new(admin.RestoreValueResponse)
-	return out, c.do(ctx, call{method: http.MethodPost, path: "/v1/restore/values", body: in, changes: true}, out)
-}
-
-// AgreeToRestoreKey permits the operators to restore a resource of the caller's account.
-func (c *Client) AgreeToRestoreKey(ctx context.Context, keyARN string) (*admin.AgreeToRestoreKeyResponse, error) {
-	out := new(admin.AgreeToRestoreKeyResponse)
-	in := &admin.AgreeToRestoreKeyRequest{KeyARN: keyARN}
-	return out, c.do(ctx, call{method: http.MethodPost, path: "/v1/restore-agreements", body: in, changes: true}, out)
-}
-
-// StageBackup uploads one part of a backup to the cluster. It is idempotent.
-func (c *Client) StageBackup(ctx context.Context, in *admin.StageBackupRequest) error {
-	return c.do(ctx, call{method: http.MethodPost, path: "/v1/restore/parts", body: in, local: true, changes: true}, nil)
-}
-
-// RestoreBackup replaces all account data with the staged parts.
-func (c *Client) RestoreBackup(ctx context.Context, in *admin.RestoreBackupRequest) error {
-	return c.do(ctx, call{method: http.MethodPost, path: "/v1/restore", body: in, local: true, changes: true}, nil)
-}
-
-// Authority returns the certificate of the API CA in PEM.
-func (c *Client) Authority(ctx context.Context) (string, error) {
-	var out admin.GetAuthorityResponse
-	err := c.do(ctx, call{method: http.MethodGet, path: "/v1/ca", public: true}, &out)
-	return out.Certificate, err
-}
-
-// Fingerprint identifies a CA certificate, given as DER.
-func Fingerprint(certificate []byte) string { return fmt.Sprintf("%x", sha256.Sum256(certificate)) }
-
-// RotateAuthority creates a new API CA or, if finish is set, starts using it.
-func (c *Client) RotateAuthority(ctx context.Context, finish bool) error {
-	in := &admin.RotateAuthorityRequest{Finish: &finish}
-	return c.do(ctx, call{method: http.MethodPost, path: "/v1/ca/rotation", body: in, local: true, changes: true}, nil)
-}
-
-// Ready returns nil if the node is serving. Otherwise the error's Message gives the reason. Unlike
-// Status, it is not audited, so it works when the node cannot write its audit log.
-func (c *Client) Ready(ctx context.Context) error {
-	return c.do(ctx, call{method: http.MethodGet, path: readyPath, public: true}, nil)
-}
-
 // credentials returns the credentials that sign a call, or nil for an unsigned call.
-func (c *Client) credentials(ctx context.Context, k call) (*aws.Credentials, error) {
-	if k.public || k.local && c.cfg.Socket != "" {
+func (c *Client) credentials(ctx context.Context, callers admin.Callers) (*aws.Credentials, error) {
+	atSocket := c.cfg.Socket != ""
+	if callers == admin.Public || callers == admin.WithToken || callers == admin.Local && atSocket {
 		return nil, nil
 	}
 	found, err := c.find(ctx)
+	if errors.Is(err, ErrNoCredentials) && callers == admin.LocalOrSigned && atSocket && !c.cfg.SignsCustody {
+		return nil, nil
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -36,52 +36,72 @@ var calls = []struct {
 	request, body             string
 	local, anonymous, changes bool
 }{
-	{"status", func(ctx context.Context, c *adminclient.Client) error { _, err := c.Status(ctx); return err }, "GET /v1/status", "", true, false, false},
-	{"members", func(ctx context.Context, c *adminclient.Client) error { _, err := c.Members(ctx); return err }, "GET /v1/members", "", true, false, false},
+	{"status", func(ctx context.Context, c *adminclient.Client) error {
+		_, err := c.Do(ctx, admin.GetStatus, nil)
+		return err
+	}, "GET /v1/status", "", true, false, false},
+	{"members", func(ctx context.Context, c *adminclient.Client) error {
+		_, err := c.Do(ctx, admin.ListMembers, nil)
+		return err
+	}, "GET /v1/members", "", true, false, false},
 	{"token", func(ctx context.Context, c *adminclient.Client) error {
 		ttl, uses := 60, 2
-		_, err := c.CreateJoinToken(ctx, &admin.CreateJoinTokenRequest{TTLSeconds: &ttl, Uses: &uses, CIDRs: []string{"10.0.0.0/8"}})
+		_, err := c.Do(ctx, admin.CreateJoinToken, &admin.CreateJoinTokenRequest{TTLSeconds: &ttl, Uses: &uses, CIDRs: []string{"10.0.0.0/8"}})
 		return err
 	}, "POST /v1/tokens", `{"ttlSeconds":60,"uses":2,"cidrs":["10.0.0.0/8"]}`, false, false, true},
 	{"default token", func(ctx context.Context, c *adminclient.Client) error {
-		_, err := c.CreateJoinToken(ctx, &admin.CreateJoinTokenRequest{})
+		_, err := c.Do(ctx, admin.CreateJoinToken, &admin.CreateJoinTokenRequest{})
 		return err
 	}, "POST /v1/tokens", `{}`, false, false, true},
 	{"leave", func(ctx context.Context, c *adminclient.Client) error {
 		force := true
-		return c.Leave(ctx, &admin.LeaveClusterRequest{Force: &force})
+		_, err := c.Do(ctx, admin.LeaveCluster, &admin.LeaveClusterRequest{Force: &force})
+		return err
 	}, "POST /v1/leave", `{"force":true}`, true, false, true},
-	{"remove", func(ctx context.Context, c *adminclient.Client) error { return c.RemoveMember(ctx, memberID, false) },
-		"DELETE /v1/members/" + memberID, "", false, false, true},
-	{"remove by force", func(ctx context.Context, c *adminclient.Client) error { return c.RemoveMember(ctx, memberID, true) },
-		"DELETE /v1/members/" + memberID + "?force=true", "", false, false, true},
-	{"remove nonsense", func(ctx context.Context, c *adminclient.Client) error { return c.RemoveMember(ctx, "a/../b?", false) },
-		"DELETE /v1/members/a%2F..%2Fb%3F", "", false, false, true},
+	{"remove", func(ctx context.Context, c *adminclient.Client) error {
+		_, err := c.Do(ctx, admin.RemoveMember, &admin.RemoveMemberRequest{MemberID: memberID, Force: new(false)})
+		return err
+	}, "DELETE /v1/members/" + memberID, "", false, false, true},
+	{"remove by force", func(ctx context.Context, c *adminclient.Client) error {
+		_, err := c.Do(ctx, admin.RemoveMember, &admin.RemoveMemberRequest{MemberID: memberID, Force: new(true)})
+		return err
+	}, "DELETE /v1/members/" + memberID + "?force=true", "", false, false, true},
+	{"remove nonsense", func(ctx context.Context, c *adminclient.Client) error {
+		_, err := c.Do(ctx, admin.RemoveMember, &admin.RemoveMemberRequest{MemberID: "a/../b?", Force: new(false)})
+		return err
+	}, "DELETE /v1/members/a%2F..%2Fb%3F", "", false, false, true},
 	{"reset", func(ctx context.Context, c *adminclient.Client) error {
-		_, err := c.ResetRootCredential(ctx, account)
+		_, err := c.Do(ctx, admin.ResetRootCredential, &admin.ResetRootCredentialRequest{AccountID: account})
 		return err
 	}, "POST /v1/accounts/" + account + "/root-credential", "", true, false, true},
 	{"create an account", func(ctx context.Context, c *adminclient.Client) error {
-		_, err := c.CreateAccount(ctx, account)
+		_, err := c.Do(ctx, admin.CreateAccount, &admin.CreateAccountRequest{AccountID: new(account)})
 		return err
 	},
 		"POST /v1/accounts", `{"accountId":"` + account + `"}`, false, false, true},
-	{"create any account", func(ctx context.Context, c *adminclient.Client) error { _, err := c.CreateAccount(ctx, ""); return err },
-		"POST /v1/accounts", `{}`, false, false, true},
+	{"create any account", func(ctx context.Context, c *adminclient.Client) error {
+		_, err := c.Do(ctx, admin.CreateAccount, nil)
+		return err
+	}, "POST /v1/accounts", `{}`, false, false, true},
 	{"usage", func(ctx context.Context, c *adminclient.Client) error {
-		return c.Usage(ctx, "2026-12", func(*admin.GetUsageResponse) error { return nil })
+		return c.Usage(ctx, admin.GetUsage, "2026-12", func(*admin.GetUsageResponse) error { return nil })
 	}, "GET /v1/usage?month=2026-12", "", true, false, false},
 	{"accounts", func(ctx context.Context, c *adminclient.Client) error { _, err := c.Accounts(ctx); return err }, "GET /v1/accounts", "", false, false, false},
-	{"close an account", func(ctx context.Context, c *adminclient.Client) error { return c.CloseAccount(ctx, account) },
-		"DELETE /v1/accounts/" + account, "", false, false, true},
-	{"settings", func(ctx context.Context, c *adminclient.Client) error { _, err := c.Config(ctx); return err }, "GET /v1/config", "", false, false, false},
+	{"close an account", func(ctx context.Context, c *adminclient.Client) error {
+		_, err := c.Do(ctx, admin.CloseAccount, &admin.CloseAccountRequest{AccountID: account})
+		return err
+	}, "DELETE /v1/accounts/" + account, "", false, false, true},
+	{"settings", func(ctx context.Context, c *adminclient.Client) error {
+		_, err := c.Do(ctx, admin.GetConfig, nil)
+		return err
+	}, "GET /v1/config", "", false, false, false},
 	{"set", func(ctx context.Context, c *adminclient.Client) error {
 		keys, throttle := 7, "custom"
-		_, err := c.SetConfig(ctx, &admin.SetConfigRequest{KeysPerRegion: &keys, Throttle: &throttle, Rates: map[string]admin.Rate{"symmetric": 250, "CreateKey": 5000}})
+		_, err := c.Do(ctx, admin.SetConfig, &admin.SetConfigRequest{KeysPerRegion: &keys, Throttle: &throttle, Rates: map[string]admin.Rate{"symmetric": 250, "CreateKey": 5000}})
 		return err
 	}, "PUT /v1/config", `{"keysPerRegion":7,"throttle":"custom","rates":{"CreateKey":5,"symmetric":0.25}}`, false, false, true},
 	{"explain", func(ctx context.Context, c *adminclient.Client) error {
-		_, err := c.Explain(ctx, &admin.ExplainRequest{Principal: account, Action: "kms:Decrypt", Resource: "*", Context: map[string][]string{"aws:SourceIp": {"10.0.0.1"}}})
+		_, err := c.Do(ctx, admin.Explain, &admin.ExplainRequest{Principal: account, Action: "kms:Decrypt", Resource: "*", Context: map[string][]string{"aws:SourceIp": {"10.0.0.1"}}})
 		return err
 	}, "POST /v1/explain", `{"principal":"111122223333","action":"kms:Decrypt","resource":"*","context":{"aws:SourceIp":["10.0.0.1"]}}`, false, false, false},
 	{"authority", func(ctx context.Context, c *adminclient.Client) error { _, err := c.Authority(ctx); return err }, "GET /v1/ca", "", true, true, false},
@@ -201,8 +221,11 @@ func TestOutcomes(t *testing.T) {
 			do   func() error
 			want adminclient.Outcome
 		}{
-			{func() error { _, err := c.Status(t.Context()); return err }, tt.question},
-			{func() error { _, err := c.ResetRootCredential(t.Context(), account); return err }, tt.change},
+			{func() error { _, err := c.Do(t.Context(), admin.GetStatus, nil); return err }, tt.question},
+			{func() error {
+				_, err := c.Do(t.Context(), admin.ResetRootCredential, &admin.ResetRootCredentialRequest{AccountID: account})
+				return err
+			}, tt.change},
 		} {
 			err := call.do()
 			var e *adminclient.Error

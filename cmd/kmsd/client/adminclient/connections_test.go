@@ -133,9 +133,9 @@ func runSteps(t *testing.T, client *adminclient.Client, steps string) {
 		var err error
 		switch step {
 		case 'r', 'f':
-			_, err = client.SearchAudit(t.Context(), new(admin.SearchAuditRequest))
+			_, err = client.Do(t.Context(), admin.SearchAudit, new(admin.SearchAuditRequest))
 		case 'c':
-			err = client.RevokeSessions(t.Context())
+			_, err = client.Do(t.Context(), admin.RevokeSessions, nil)
 		default:
 			time.Sleep(time.Second)
 		}

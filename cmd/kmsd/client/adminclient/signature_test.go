@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 func TestWrongSignatureNamesHost(t *testing.T) {
@@ -31,7 +32,7 @@ func TestWrongSignatureNamesHost(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = client.Status(t.Context())
+		_, err = client.Do(t.Context(), admin.GetStatus, nil)
 		if text := fmt.Sprint(err); !strings.Contains(text, c.message) || strings.Contains(text, "Host header") != c.namesHost {
 			t.Errorf("%s: got %q", c.code, text)
 		}

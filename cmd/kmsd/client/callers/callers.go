@@ -28,8 +28,7 @@ func Find(ctx context.Context, client *kmsclient.Client, arn string, timeout tim
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	in := admin.GetKeyActivityRequest{KeyID: arn, Since: new(time.Now().UTC().AddDate(0, 0, -Days).Unix()), Interval: new("day")}
-	out := new(admin.GetKeyActivityResponse)
-	err := client.Query(ctx, "/v1/key-activity", &in, out)
+	out, err := client.Do(ctx, admin.GetKeyActivity, &in)
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		err = fmt.Errorf("the node did not search the audit log within %s", timeout)
 	}

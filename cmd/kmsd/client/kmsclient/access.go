@@ -3,7 +3,6 @@ package kmsclient
 import (
 	"context"
 
-	"github.com/kmsd/kmsd/cmd/kmsd/client/transport"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -26,8 +25,8 @@ func Via(service, region string) map[string][]string {
 func (c *Client) AllowedWith(ctx context.Context, action, resource string, values map[string][]string) (all []admin.AllowedPrincipal, err error) {
 	in := admin.ExplainAllowedRequest{Action: action, Resource: resource, Context: values}
 	for {
-		var page admin.ExplainAllowedResponse
-		if err := c.Query(ctx, "/v1/access/who", &in, &page); err != nil {
+		page, err := c.Do(ctx, admin.ExplainAccessAllowed, &in)
+		if err != nil {
 			return nil, err
 		}
 		all = append(all, page.Allowed...)
@@ -40,13 +39,13 @@ func (c *Client) AllowedWith(ctx context.Context, action, resource string, value
 
 // Shares lists the shares of a key in the client's Region.
 func (c *Client) Shares(ctx context.Context, key string) (*admin.ListKeySharesResponse, error) {
-	out := new(admin.ListKeySharesResponse)
-	return out, c.Query(ctx, "/v1/key-shares", &admin.ListKeySharesRequest{KeyID: key}, out)
+	return c.Do(ctx, admin.ListKeyShares, &admin.ListKeySharesRequest{KeyID: key})
 }
 
 // ChangeShares adds or removes shares of a key in the client's Region.
 func (c *Client) ChangeShares(ctx context.Context, in *admin.ChangeKeySharesRequest) error {
-	return c.callRoute(ctx, transport.DeduplicatedWrite, "/v1/key-shares/change", in, nil)
+	_, err := c.callAdmin(ctx, admin.ChangeKeyShares, in, true)
+	return err
 }
 
 // CheckShares returns the findings about a change of shares. After an error, it returns those found so far.
@@ -54,8 +53,8 @@ func (c *Client) CheckShares(ctx context.Context, change *admin.ChangeKeySharesR
 	in := admin.CheckKeySharesRequest{ChangeKeySharesRequest: *change}
 	seen := map[admin.ShareFinding]bool{}
 	for {
-		var page admin.CheckKeySharesResponse
-		if err := c.Query(ctx, "/v1/key-shares/check", &in, &page); err != nil {
+		page, err := c.Do(ctx, admin.CheckKeyShares, &in)
+		if err != nil {
 			return findings, err
 		}
 		for _, f := range page.Findings {
@@ -75,8 +74,7 @@ func (c *Client) CheckShares(ctx context.Context, change *admin.ChangeKeySharesR
 // refused call, it leaves no denial in the audit log.
 func (c *Client) CheckAction(ctx context.Context, action string) error {
 	in := &admin.CheckAccessRequest{Checks: []admin.AccessCheck{{Action: action}}}
-	var out admin.CheckAccessResponse
-	err := c.Query(ctx, "/v1/access/check", in, &out)
+	out, err := c.Do(ctx, admin.CheckAccess, in)
 	if err == nil && len(out.Results) == 1 && out.Results[0].Decision == admin.DecisionDenied {
 		return &Error{Cause: AccessDenied, message: "you may not call " + action}
 	}

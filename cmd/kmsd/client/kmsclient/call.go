@@ -3,7 +3,6 @@ package kmsclient
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"iter"
 	"maps"
 	"net/http"
@@ -12,6 +11,7 @@ import (
 	"uuid"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/transport"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // Call performs an action such as "kms:CreateKey", and decodes the response into out unless that is
@@ -64,32 +64,31 @@ func Pages[Page any](ctx context.Context, c *Client, action string, in Input) it
 	}
 }
 
-// Query posts to one of kmsd's own routes that change nothing. If in is nil, it sends a GET.
-func (c *Client) Query(ctx context.Context, path string, in, out any) error {
-	return c.callRoute(ctx, transport.Read, path, in, out)
+// Do calls one of kmsd's own operations. in may be nil if no member is set, and the response is never nil.
+// A write whose outcome is unknown is not repeated.
+func (c *Client) Do[In, Out any](ctx context.Context, op admin.Op[In, Out], in *In) (*Out, error) {
+	return c.callAdmin(ctx, op, in, false)
 }
 
-// Post sends a write to one of kmsd's own routes.
-func (c *Client) Post(ctx context.Context, path string, in, out any) error {
-	return c.callRoute(ctx, transport.Write, path, in, out)
-}
-
-func (c *Client) callRoute(ctx context.Context, effect transport.Effect, path string, in, out any) error {
-	body, err := json.Marshal(in)
+// callAdmin is Do. With repeat, it repeats a write that the cluster applies only once.
+func (c *Client) callAdmin[In, Out any](ctx context.Context, op admin.Op[In, Out], in *In, repeat bool) (*Out, error) {
+	out := new(Out)
+	path, body, err := op.Encode(in)
 	if err != nil {
-		return err
+		return out, err
 	}
-	m := message{service: service{name: "kmsd"}, Request: transport.Request{
-		Method: http.MethodPost, Path: path, Service: "kmsd", Effect: effect, Costly: true,
+	m := message{service: service{name: admin.ServiceName}, Request: transport.Request{
+		Method: op.Method, Path: path, Service: admin.ServiceName, Effect: transport.Write, Costly: true,
 		Header: http.Header{"Content-Type": {"application/json"}}, Body: body,
 	}}
-	if effect == transport.DeduplicatedWrite {
+	switch {
+	case !op.Effect.Changes():
+		m.Effect = transport.Read
+	case repeat && op.Effect == admin.WritesOnce:
+		m.Effect = transport.DeduplicatedWrite
 		m.identify()
 	}
-	if in == nil {
-		m.Method, m.Body = http.MethodGet, nil
-	}
-	return c.exchange(ctx, request{service: m.name, action: path}, m, out)
+	return out, c.exchange(ctx, request{service: m.name, action: op.Path}, m, out)
 }
 
 func (c *Client) exchange(ctx context.Context, r request, m message, outs ...any) error {

@@ -21,6 +21,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/test/kit/memnet"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // A balancer is a server that offers HTTP/2. Its first connections lead to a node that hangs.
@@ -116,7 +117,8 @@ func TestReadLeavesANodeThatHangs(t *testing.T) {
 func TestWhatIsNeverHedged(t *testing.T) {
 	t.Parallel()
 	query := func(ctx context.Context, c *kmsclient.Client) error {
-		return c.Query(ctx, "/v1/events/search", nil, nil)
+		_, err := c.Do(ctx, admin.SearchEvents, nil)
+		return err
 	}
 	for name, tt := range map[string]struct {
 		url  string

@@ -9,7 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
-	"github.com/kmsd/kmsd/cmd/kmsd/client/transport"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // Static calls a node with settings that no variable or profile affects. All fields are required.
@@ -28,14 +28,15 @@ func (s Static) Call(ctx context.Context, action string, in Input, out any) erro
 	return c.Call(ctx, action, in, out)
 }
 
-// Post sends a write to one of kmsd's own routes, which must deduplicate it. It is repeated if it takes too
+// Write calls one of kmsd's own operations. If the cluster applies it only once, it is repeated if it takes too
 // long, as generating a CA's key can on a busy machine.
-func (s Static) Post(ctx context.Context, path string, in Input) error {
+func (s Static) Write[In, Out any](ctx context.Context, op admin.Op[In, Out], in *In) error {
 	c, err := s.client(ctx)
 	if err != nil {
 		return err
 	}
-	return c.callRoute(ctx, transport.DeduplicatedWrite, path, in, nil)
+	_, err = c.callAdmin(ctx, op, in, true)
+	return err
 }
 
 func (s Static) client(ctx context.Context) (*Client, error) {

@@ -11,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/transport"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // A slowNode never responds to its first request.
@@ -36,7 +37,7 @@ func TestStaticRepeatsASlowWriteAsOneCall(t *testing.T) {
 			Endpoint: "http://node.invalid", Region: "us-east-1", UserAgent: "test", Transport: node,
 			Credentials: aws.Credentials{AccessKeyID: "a", SecretAccessKey: "b"},
 		}
-		err := client.Post(t.Context(), "/v1/kmip/clients", Input{})
+		err := client.Write(t.Context(), admin.CreateKMIPClient, nil)
 		if ids := node.invocations; err != nil || len(ids) != 2 || ids[0] == "" || ids[0] != ids[1] {
 			t.Errorf("got %v after the invocations %q", err, ids)
 		}

@@ -44,9 +44,8 @@ func (s *session) warnOfAdministrator(ctx context.Context, holder string, additi
 // isOperatorAccount reports whether the caller's account manages the cluster, by asking whether its root user may get a
 // backup.
 func (s *session) isOperatorAccount(ctx context.Context) (bool, error) {
-	var e admin.ExplainResponse
 	question := &admin.ExplainRequest{Principal: "arn:aws:iam::" + s.account + ":root", Action: "kmsd:GetBackup", Resource: "*"}
-	err := s.Query(ctx, "/v1/access/explain", question, &e)
+	e, err := s.Do(ctx, admin.ExplainAccess, question)
 	return e.Allowed, err
 }
 

@@ -89,8 +89,7 @@ func (c *checker) explainCommand(action, resource string) safetext.Command {
 }
 
 func (c *checker) explain(ctx context.Context, action, resource string, with map[string][]string) (*admin.ExplainResponse, error) {
-	out := new(admin.ExplainResponse)
-	return out, c.session.Query(ctx, "/v1/access/explain", &admin.ExplainRequest{Principal: c.Arn, Action: action, Resource: resource, Context: with}, out)
+	return c.session.Do(ctx, admin.ExplainAccess, &admin.ExplainRequest{Principal: c.Arn, Action: action, Resource: resource, Context: with})
 }
 
 // checkKey warns of the actions that are refused on a key.

@@ -77,8 +77,7 @@ func (c *checker) allowedMembers(ctx context.Context, action, resource string) (
 		return c.session.Allowed(ctx, action, resource)
 	}
 	decisions, err := kmsclient.ReadEach(smallTeam, c.members, func(member entity) (*admin.ExplainResponse, error) {
-		e := new(admin.ExplainResponse)
-		return e, c.session.Query(ctx, "/v1/access/explain", &admin.ExplainRequest{Principal: member.Arn, Action: action, Resource: resource}, e)
+		return c.session.Do(ctx, admin.ExplainAccess, &admin.ExplainRequest{Principal: member.Arn, Action: action, Resource: resource})
 	})
 	if err != nil {
 		return nil, err

@@ -63,8 +63,8 @@ func (s *session) noteChainedSessions(ctx context.Context, who match) (found boo
 		Refused: new(false), Since: new(time.Now().Add(-maxChainedSession).Unix()), Limit: new(1),
 	}
 	for search.Marker == nil || *search.Marker != "" {
-		var page admin.SearchEventsResponse
-		if err := s.Query(ctx, "/v1/events/search", &search, &page); err != nil {
+		page, err := s.Do(ctx, admin.SearchEvents, &search)
+		if err != nil {
 			return false, err
 		}
 		if len(page.Events) > 0 {

@@ -118,8 +118,8 @@ func (s *session) reportUnowned(ctx context.Context, h holding, limit int) error
 func (s *session) eachKey(ctx context.Context, in admin.ListKeyInventoryRequest, visit func(admin.InventoryKey)) (unreadable bool, err error) {
 	in.Limit = new(admin.MaxInventoryLimit)
 	for in.Marker == nil || *in.Marker != "" {
-		var page admin.ListKeyInventoryResponse
-		if err := s.Query(ctx, "/v1/key-inventory", &in, &page); err != nil {
+		page, err := s.Do(ctx, admin.ListKeyInventory, &in)
+		if err != nil {
 			return false, err
 		}
 		for _, k := range page.Keys {

@@ -45,7 +45,11 @@ func (c *accountCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	key, err := client.CreateAccount(ctx, c.AccountID)
+	var in admin.CreateAccountRequest
+	if c.AccountID != "" {
+		in.AccountID = &c.AccountID
+	}
+	key, err := client.Do(ctx, admin.CreateAccount, &in)
 	if err != nil {
 		return err
 	}
@@ -124,7 +128,7 @@ func (c *accountCloseCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.Ask(std, what); err != nil {
 		return err
 	}
-	if err := client.CloseAccount(ctx, c.ID); err != nil {
+	if _, err := client.Do(ctx, admin.CloseAccount, &admin.CloseAccountRequest{AccountID: c.ID}); err != nil {
 		return err
 	}
 	return c.Done(std, &admin.CloseAccountResponse{}, "Account "+c.ID+" is closed.")
@@ -156,7 +160,7 @@ func resetRoot(ctx context.Context, std *cli.Streams, format *cli.Format, client
 	if err := confirmation.Ask(std, "All access keys of the root user of account "+account+" will be revoked immediately."); err != nil {
 		return err
 	}
-	key, err := client.ResetRootCredential(ctx, account)
+	key, err := client.Do(ctx, admin.ResetRootCredential, &admin.ResetRootCredentialRequest{AccountID: account})
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ func (c *accountPurgeCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	v, err := client.PreviewAccountPurge(ctx, c.ID)
+	v, err := client.Do(ctx, admin.PreviewAccountPurge, &admin.PurgeAccountRequest{AccountID: c.ID})
 	if err != nil {
 		return err
 	}

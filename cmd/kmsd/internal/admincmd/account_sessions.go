@@ -25,7 +25,7 @@ func (c *revokeSessionsCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.Ask(std, "The temporary credentials of all accounts will be revoked. Programs that use them fail until they get new ones."); err != nil {
 		return err
 	}
-	if err := client.RevokeSessions(ctx); err != nil {
+	if _, err := client.Do(ctx, admin.RevokeSessions, nil); err != nil {
 		return err
 	}
 	return c.Done(std, &admin.RevokeSessionsResponse{}, "All sessions are revoked.")

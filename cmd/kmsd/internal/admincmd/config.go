@@ -185,7 +185,7 @@ func (c *ConfigGet) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	s, err := client.Config(ctx)
+	s, err := client.Do(ctx, admin.GetConfig, nil)
 	if err != nil {
 		return err
 	}
@@ -242,7 +242,7 @@ func (c *ConfigSet) Run(ctx context.Context, std *cli.Streams) error {
 	if err := confirmOmissions(std, &c.Confirmation, omitted); err != nil {
 		return err
 	}
-	s, err := client.SetConfig(ctx, in)
+	s, err := client.Do(ctx, admin.SetConfig, in)
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ func omittedSettings(ctx context.Context, client *adminclient.Client, in *admin.
 	if len(in.Regions)+len(in.Routes)+len(in.RotationFunctions)+len(in.Rates) == 0 {
 		return nil, nil
 	}
-	current, err := client.Config(ctx)
+	current, err := client.Do(ctx, admin.GetConfig, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -25,7 +25,7 @@ func (c *Members) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	out, err := client.Members(ctx)
+	out, err := client.Do(ctx, admin.ListMembers, nil)
 	if err != nil {
 		return err
 	}

@@ -43,7 +43,7 @@ func (c *Leave) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	answering, err := client.Status(ctx)
+	answering, err := client.Do(ctx, admin.GetStatus, nil)
 	if err != nil {
 		return err
 	}
@@ -115,7 +115,7 @@ func leadsOnlyTo(endpoint string, members []admin.Member, id string) bool {
 // leave sends the call until it reaches the node. It carries the ID, so any other node refuses it as invalid.
 func (c *Leave) leave(ctx context.Context, client *adminclient.Client, id, node string) (err error) {
 	for range leaveAttempts {
-		err = client.Leave(ctx, &admin.LeaveClusterRequest{MemberID: &id, Force: &c.Force})
+		_, err = client.Do(ctx, admin.LeaveCluster, &admin.LeaveClusterRequest{MemberID: &id, Force: &c.Force})
 		refusal, ok := errors.AsType[*adminclient.Error](err)
 		if !ok || refusal.Code != awstypes.CodeValidation || !c.HasEndpoint() {
 			return err

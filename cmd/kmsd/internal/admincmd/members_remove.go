@@ -40,7 +40,7 @@ func (c *RemovePeer) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.Ask(std, what); err != nil {
 		return err
 	}
-	if err := client.RemoveMember(ctx, id, c.Force); err != nil {
+	if _, err := client.Do(ctx, admin.RemoveMember, &admin.RemoveMemberRequest{MemberID: id, Force: &c.Force}); err != nil {
 		return err
 	}
 	return c.Done(std, &admin.RemoveMemberResponse{}, "Member "+member+" was removed.")

@@ -54,7 +54,7 @@ func (c *staleStart) Validate() error {
 // Run starts stale reads.
 func (c *staleStart) Run(ctx context.Context, std *cli.Streams) error {
 	return c.run(std, func(client *adminclient.Client) (wire.Response, string, error) {
-		s, err := client.StartStaleReads(ctx, c.For)
+		s, err := client.Do(ctx, admin.StartStaleReads, &admin.StartStaleReadsRequest{Seconds: new(int(c.For.Seconds()))})
 		text := "Until " + s.StartedUntil.Format(time.RFC3339) + ", this node serves stale reads whenever it has had no leader for ten seconds."
 		if s.Serving {
 			text = "This node serves its state of " + s.LastCurrent.Format(time.RFC3339) + " until " + s.Until.Format(time.RFC3339) + "."
@@ -68,7 +68,7 @@ type staleStop struct{ localNode }
 // Run stops stale reads.
 func (c *staleStop) Run(ctx context.Context, std *cli.Streams) error {
 	return c.run(std, func(client *adminclient.Client) (wire.Response, string, error) {
-		s, err := client.StopStaleReads(ctx)
+		s, err := client.Do(ctx, admin.StopStaleReads, nil)
 		return s, "This node has stopped stale reads. The cluster's setting applies again after its next contact with a leader.", err
 	})
 }
@@ -86,7 +86,8 @@ func (c *Unfence) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	return c.run(std, func(client *adminclient.Client) (wire.Response, string, error) {
-		return &admin.UnfenceResponse{}, "This node is no longer fenced. Run this on the other members too.", client.Unfence(ctx)
+		out, err := client.Do(ctx, admin.Unfence, nil)
+		return out, "This node is no longer fenced. Run this on the other members too.", err
 	})
 }
 

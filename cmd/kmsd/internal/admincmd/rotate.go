@@ -22,7 +22,7 @@ func (c *RotateRoot) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	if err := client.RotateRootKey(ctx); err != nil {
+	if _, err := client.Do(ctx, admin.RotateRootKey, nil); err != nil {
 		return err
 	}
 	return c.Done(std, &admin.RotateRootKeyResponse{}, "The root key is being replaced. kmsd status shows the progress and the nodes that have not finished.")

@@ -37,7 +37,7 @@ func (c *RotateCA) Run(ctx context.Context, std *cli.Streams) error {
 			"Replace every copy of the CA bundle with the output of kmsd ca, which now has only the new CA.\n" +
 			"Everyone runs kmsd login once more, and deletes the old CA from their browser."
 	}
-	if err := client.RotateAuthority(ctx, c.Finish); err != nil {
+	if _, err := client.Do(ctx, admin.RotateAuthority, &admin.RotateAuthorityRequest{Finish: &c.Finish}); err != nil {
 		return err
 	}
 	return c.Done(std, &admin.RotateAuthorityResponse{}, strings.Split(done, "\n")...)

@@ -15,6 +15,7 @@ import (
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/sys/failpoint"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // RotateRecovery is "kmsd rotate-recovery".
@@ -63,7 +64,7 @@ func (c *RotateRecovery) Run(ctx context.Context, std *cli.Streams) error {
 		return cli.NotShown(err, "the recovery identity", c.discardAdvice()+". Then repeat the command")
 	}
 	recoveryPrinted.Hit("")
-	if err := client.SetRecoveryRecipient(ctx, out.RecoveryRecipient); err != nil {
+	if _, err := client.Do(ctx, admin.SetRecoveryRecipient, &admin.SetRecoveryRecipientRequest{Recipient: out.RecoveryRecipient}); err != nil {
 		return fmt.Errorf("%w\n%s", err, c.adviseAfter(err))
 	}
 	defer c.reportOtherRecipients(ctx, std, client, out.RecoveryRecipient)
@@ -91,7 +92,7 @@ func (c *RotateRecovery) checkReplacesOne(ctx context.Context, std *cli.Streams,
 	if !c.RotateRoot {
 		return nil
 	}
-	s, err := client.Status(ctx)
+	s, err := client.Do(ctx, admin.GetStatus, nil)
 	if err != nil || s.RecoveryRecipient == "" || slices.Contains(s.BackupRecipients, s.RecoveryRecipient) {
 		return err
 	}
@@ -136,7 +137,7 @@ func (c *RotateRecovery) checkDestination(std *cli.Streams) error {
 
 // generate makes a post-quantum identity if the cluster has such recipients. The caller need not be allowed to read them.
 func (c *RotateRecovery) generate(ctx context.Context, std *cli.Streams, client *adminclient.Client) (*backupfile.Recovery, error) {
-	s, err := client.Status(ctx)
+	s, err := client.Do(ctx, admin.GetStatus, nil)
 	if err != nil || !slices.ContainsFunc(s.BackupRecipients, backupfile.IsHybrid) {
 		return c.NewRecovery(std.Getenv)
 	}
@@ -182,7 +183,7 @@ func (c *RotateRecovery) discardAdvice() string {
 
 // reportOtherRecipients names the recipients that the rotation has kept. The caller need not be allowed to read them.
 func (c *RotateRecovery) reportOtherRecipients(ctx context.Context, std *cli.Streams, client *adminclient.Client, recovery string) {
-	s, err := client.Status(ctx)
+	s, err := client.Do(ctx, admin.GetStatus, nil)
 	if err != nil || !slices.Contains(s.BackupRecipients, recovery) { // or the node has not applied the change yet
 		_ = safetext.Fprintf(std.Err, "Any other backup recipients stay. To list them, run: kmsd status%s\n", c.Flags(std))
 		return
@@ -202,7 +203,7 @@ const ProbeRecipient = "permission-check"
 // identity is printed. The admin API has no dry run, but the leader validates a recipient only after it
 // has authenticated and authorized the caller. So it sends one that can never be accepted.
 func (c *RotateRecovery) checkPermission(ctx context.Context, client *adminclient.Client) error {
-	err := client.SetRecoveryRecipient(ctx, ProbeRecipient)
+	_, err := client.Do(ctx, admin.SetRecoveryRecipient, &admin.SetRecoveryRecipientRequest{Recipient: ProbeRecipient})
 	if e, ok := errors.AsType[*adminclient.Error](err); ok {
 		if e.Code == awstypes.CodeValidation {
 			return nil

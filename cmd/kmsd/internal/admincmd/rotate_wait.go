@@ -97,7 +97,7 @@ func (w *rotationWait) run(ctx context.Context, std *cli.Streams) (finished bool
 
 // step reads the status, and starts the rotation if it is due.
 func (w *rotationWait) step(ctx context.Context) (finished bool, err error) {
-	s, err := w.client.Status(ctx)
+	s, err := w.client.Do(ctx, admin.GetStatus, nil)
 	if err != nil {
 		return false, err
 	}
@@ -113,7 +113,8 @@ func (w *rotationWait) step(ctx context.Context) (finished bool, err error) {
 		return true, nil
 	}
 	w.oldRoot = s.RootKeyID
-	return false, w.client.RotateRootKey(ctx)
+	_, err = w.client.Do(ctx, admin.RotateRootKey, nil)
+	return false, err
 }
 
 func (w *rotationWait) noteRecipients(current []string) {

@@ -38,7 +38,7 @@ func beginSignOnChange(ctx context.Context, std *cli.Streams, o *target.Admin) (
 	if err != nil {
 		return nil, err
 	}
-	before, err := client.SignOn(ctx)
+	before, err := client.Do(ctx, admin.GetSignOn, nil)
 	return &signOnChange{command: o, std: std, cluster: client, before: before}, err
 }
 
@@ -62,7 +62,7 @@ func (c *signOnChange) failed(err error) error {
 
 // report prints the settings that are now active, and the notes.
 func (c *signOnChange) report(ctx context.Context) error {
-	after, err := c.cluster.SignOn(ctx)
+	after, err := c.cluster.Do(ctx, admin.GetSignOn, nil)
 	if err != nil {
 		return c.failed(err)
 	}

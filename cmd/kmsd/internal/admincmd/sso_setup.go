@@ -43,7 +43,7 @@ func (c *ssoSetupCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	found, err := change.cluster.CheckSignOn(ctx, admin.CheckSignOnRequest{Issuer: c.Issuer, CA: ca})
+	found, err := change.cluster.Do(ctx, admin.CheckSignOn, &admin.CheckSignOnRequest{Issuer: c.Issuer, CA: ca})
 	if err != nil {
 		return err
 	}
@@ -60,7 +60,7 @@ func (c *ssoSetupCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err := change.retireClients(ctx, next); err != nil {
 		return change.failed(err)
 	}
-	if err := change.cluster.SetSignOn(ctx, requestFor(next)); err != nil {
+	if _, err := change.cluster.Do(ctx, admin.SetSignOn, new(requestFor(next))); err != nil {
 		return change.failed(err)
 	}
 	change.steps = append(change.steps, "stored the settings")

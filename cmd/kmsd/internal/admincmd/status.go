@@ -31,7 +31,7 @@ func (c *Status) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	s, err := client.Status(ctx)
+	s, err := client.Do(ctx, admin.GetStatus, nil)
 	if err != nil {
 		return err
 	}

@@ -49,7 +49,7 @@ func (c *tokenCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	ttl := int(c.TTL / time.Second)
-	token, err := client.CreateJoinToken(ctx, &admin.CreateJoinTokenRequest{TTLSeconds: &ttl, Uses: &c.Uses, CIDRs: c.CIDR})
+	token, err := client.Do(ctx, admin.CreateJoinToken, &admin.CreateJoinTokenRequest{TTLSeconds: &ttl, Uses: &c.Uses, CIDRs: c.CIDR})
 	if err != nil {
 		return err
 	}
@@ -121,7 +121,7 @@ func (c *tokenRevokeCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.AskOnTerminal(std, "No more nodes will be able to join with the token "+c.ID+"."); err != nil {
 		return err
 	}
-	if err := client.RevokeJoinToken(ctx, c.ID); err != nil {
+	if _, err := client.Do(ctx, admin.RevokeJoinToken, &admin.RevokeJoinTokenRequest{TokenID: c.ID}); err != nil {
 		return err
 	}
 	return c.Done(std, &admin.RevokeJoinTokenResponse{}, "Token "+c.ID+" was revoked.")

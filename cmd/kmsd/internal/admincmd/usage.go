@@ -42,13 +42,13 @@ func (c *Usage) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	report := client.Usage
+	report := admin.GetUsage
 	if c.HasEndpoint() && !c.AllAccounts && client.Denied(ctx, "kmsd:GetUsage") {
-		report = client.AccountUsage
+		report = admin.GetAccountUsage
 		fmt.Fprintln(std.Err, "Reporting only your own account.")
 	}
 	all := admin.GetUsageResponse{Usage: []admin.Usage{}}
-	err = report(ctx, c.Month, func(page *admin.GetUsageResponse) error {
+	err = client.Usage(ctx, report, c.Month, func(page *admin.GetUsageResponse) error {
 		var lines [][]string // of CSV
 		if all.Month == "" {
 			all.Secrets = page.Secrets

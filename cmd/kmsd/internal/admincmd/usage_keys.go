@@ -63,7 +63,7 @@ func (c *Usage) findAliases(ctx context.Context, std *cli.Streams, regions []str
 		}
 		in := admin.ListKeyInventoryRequest{Limit: new(admin.MaxInventoryLimit)}
 		for in.Marker == nil || *in.Marker != "" {
-			page, err := client.KeyInventory(ctx, &in)
+			page, err := client.Do(ctx, admin.ListKeyInventory, &in)
 			if err != nil {
 				return aliases
 			}

@@ -86,7 +86,7 @@ func (c *xksCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.ResolveKeys(ctx, std, c.keys()...); err != nil {
 		return err
 	}
-	out, err := client.CreateKeyStore(ctx, (*admin.CreateKeyStoreRequest)(c.request(c.Name)))
+	out, err := client.Do(ctx, admin.CreateKeyStore, (*admin.CreateKeyStoreRequest)(c.request(c.Name)))
 	if err != nil {
 		return err
 	}
@@ -183,7 +183,7 @@ func (c *xksSetCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err := confirmOmissions(std, &c.Confirmation, func() (omissions, error) { return c.omitted(ctx, client) }); err != nil {
 		return err
 	}
-	if err := client.SetKeyStore(ctx, (*admin.SetKeyStoreRequest)(c.request(c.Name))); err != nil {
+	if _, err := client.Do(ctx, admin.SetKeyStore, (*admin.SetKeyStoreRequest)(c.request(c.Name))); err != nil {
 		return err
 	}
 	return c.Done(std, &admin.SetKeyStoreResponse{}, "The key store "+c.Name+" was updated.")
@@ -212,7 +212,7 @@ func (c *xksRotateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.confirm(std); err != nil {
 		return err
 	}
-	out, err := client.RotateKeyStore(ctx, &admin.RotateKeyStoreRequest{Name: c.Name, Finish: &c.Finish, Cancel: &c.Cancel})
+	out, err := client.Do(ctx, admin.RotateKeyStore, &admin.RotateKeyStoreRequest{Name: c.Name, Finish: &c.Finish, Cancel: &c.Cancel})
 	switch {
 	case err != nil:
 		return err
@@ -255,7 +255,7 @@ func (c *xksDeleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.Ask(std, "AWS will no longer be able to decrypt anything that it encrypted through the key store "+c.Name+"."); err != nil {
 		return err
 	}
-	if err := client.DeleteKeyStore(ctx, c.Name); err != nil {
+	if _, err := client.Do(ctx, admin.DeleteKeyStore, &admin.DeleteKeyStoreRequest{Name: c.Name}); err != nil {
 		return err
 	}
 	return c.Done(std, &admin.DeleteKeyStoreResponse{}, "The key store "+c.Name+" was deleted.")

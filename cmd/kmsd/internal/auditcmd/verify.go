@@ -137,7 +137,7 @@ func (c *auditVerifyCmd) copies(ctx context.Context, std *cli.Streams) (out comp
 	if err != nil {
 		return out, err
 	}
-	list, err := client.Members(ctx)
+	list, err := client.Do(ctx, admin.ListMembers, nil)
 	if err != nil {
 		return out, err
 	}
@@ -161,7 +161,7 @@ func (c *auditVerifyCmd) ownerOf(ctx context.Context, client *adminclient.Client
 	if local := c.LocalNode(); err == nil && dir == ownDir && local != "" {
 		return local, nil
 	}
-	status, err := client.Status(ctx)
+	status, err := client.Do(ctx, admin.GetStatus, nil)
 	if err != nil {
 		return "", err
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/kmsd/kmsd/internal/text/plural"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/server/backup"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // Backup groups the commands on backups.
@@ -64,7 +65,7 @@ func (c *backupCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	defer f.Abort()
-	if err := client.BackupToConfirm(ctx, f); err != nil {
+	if err := client.Backup(ctx, &admin.GetBackupRequest{Confirm: new(true)}, f); err != nil {
 		return err
 	}
 	header, err := readHeader(f.Name())
@@ -75,7 +76,7 @@ func (c *backupCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 		return fmt.Errorf("writing %s: %w", c.Output, err)
 	}
 	if header.Receipt != "" {
-		if err := client.ConfirmBackup(ctx, header.Receipt); err != nil {
+		if _, err := client.Do(ctx, admin.ConfirmBackup, &admin.ConfirmBackupRequest{Receipt: header.Receipt}); err != nil {
 			fmt.Fprintln(std.Err, safetext.Line(fmt.Sprintf(unconfirmedWarning, c.Output, err)))
 		}
 	}

@@ -29,7 +29,7 @@ func (c *backupRecipientsCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	s, err := client.Status(ctx)
+	s, err := client.Do(ctx, admin.GetStatus, nil)
 	if err != nil {
 		return err
 	}
@@ -40,7 +40,7 @@ func (c *backupRecipientsCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.CheckRotation(ctx, client, c.HasEndpoint()); err != nil {
 		return err
 	}
-	if err := client.SetBackupRecipients(ctx, &admin.SetBackupRecipientsRequest{Recipients: c.Recipients}); err != nil {
+	if _, err := client.Do(ctx, admin.SetBackupRecipients, &admin.SetBackupRecipientsRequest{Recipients: c.Recipients}); err != nil {
 		return c.adviseAfter(err)
 	}
 	if err := c.FinishRotation(ctx, std, client, &c.Admin); err != nil {

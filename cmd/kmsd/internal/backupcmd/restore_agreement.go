@@ -9,6 +9,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // RestoreAgreement is "kmsd restore-agreement", the only command for administrators of accounts other
@@ -30,7 +31,7 @@ func (c *RestoreAgreement) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.ResolveKeys(ctx, std, &c.Key); err != nil {
 		return err
 	}
-	out, err := client.AgreeToRestoreKey(ctx, c.Key)
+	out, err := client.Do(ctx, admin.AgreeToRestoreKey, &admin.AgreeToRestoreKeyRequest{KeyARN: c.Key})
 	if errors.Is(err, adminclient.ErrNoCredentials) {
 		return target.NeedsCredentials(err, "this command needs credentials of the key's account: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	}

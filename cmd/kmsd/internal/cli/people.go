@@ -15,14 +15,14 @@ import (
 // FindPerson asks the cluster whom a name can mean. With an error it also returns what was found until then.
 func FindPerson(ctx context.Context, client *kmsclient.Client, in admin.FindPersonRequest) (found admin.FindPersonResponse, err error) {
 	for {
-		var page admin.FindPersonResponse
-		if err := client.Query(ctx, "/v1/people/search", &in, &page); err != nil {
+		page, err := client.Do(ctx, admin.FindPerson, &in)
+		if err != nil {
 			return found, err
 		}
 		if page.NextMarker == "" {
-			return page, nil
+			return *page, nil
 		}
-		found = page
+		found = *page
 		in.Marker = &page.NextMarker
 		sleep.For(ctx, SearchInterval)
 	}

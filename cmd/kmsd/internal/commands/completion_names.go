@@ -179,12 +179,13 @@ func keyPages(ctx context.Context, client *kmsclient.Client, typed string) iter.
 	}
 	return func(yield func([]string, error) bool) {
 		in := admin.ListKeyInventoryRequest{Search: new(omitted + typed), Limit: new(admin.MaxInventoryLimit)}
+		type aliasPage struct {
+			Keys       []struct{ Aliases []string }
+			NextMarker string
+		}
+		listAliases := admin.Op[admin.ListKeyInventoryRequest, aliasPage]{Declaration: admin.ListKeyInventory.Declaration} // decodes less
 		for {
-			var page struct {
-				Keys       []struct{ Aliases []string }
-				NextMarker string
-			}
-			err := client.Query(ctx, "/v1/key-inventory", &in, &page)
+			page, err := client.Do(ctx, listAliases, &in)
 			var names []string
 			for _, key := range page.Keys {
 				for _, alias := range key.Aliases {

@@ -66,8 +66,8 @@ func TestAuditTableShowsAliases(t *testing.T) {
 		next := s.newKey("deleted", appInput{})
 		s.do("kms:UpdateAlias", appInput{"AliasName": "alias/shop", "TargetKeyId": next}, nil)
 		s.do("kms:DeleteAlias", appInput{"AliasName": "alias/deleted"}, nil)
-		var page admin.SearchAuditResponse
-		if err := s.root.Query(t.Context(), "/v1/audit/search", appInput{"operation": "CreateKey"}, &page); err != nil {
+		page, err := s.root.Do(t.Context(), admin.SearchAudit, &admin.SearchAuditRequest{Operation: new("CreateKey")})
+		if err != nil {
 			t.Fatal(err)
 		}
 		folder, err := search.OpenFolder(t.Context(), filepath.Join(s.data, "audit"), slog.New(slog.DiscardHandler))

@@ -21,6 +21,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/server/backup"
 	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 func (n *testNode) addUnbackedKey() {
@@ -97,7 +98,7 @@ func (n *testNode) socketClient() *adminclient.Client {
 func (n *testNode) fetchReceipt() string {
 	n.t.Helper()
 	var file bytes.Buffer
-	if err := n.socketClient().BackupToConfirm(n.t.Context(), &file); err != nil {
+	if err := n.socketClient().Backup(n.t.Context(), &admin.GetBackupRequest{Confirm: new(true)}, &file); err != nil {
 		n.t.Fatal(err)
 	}
 	header, err := backup.PeekHeader(&file)
@@ -109,7 +110,7 @@ func (n *testNode) fetchReceipt() string {
 
 func (n *testNode) wantReceiptRefused(receipt, reason string) {
 	n.t.Helper()
-	if err := n.socketClient().ConfirmBackup(n.t.Context(), receipt); err == nil || !strings.Contains(err.Error(), reason) {
+	if _, err := n.socketClient().Do(n.t.Context(), admin.ConfirmBackup, &admin.ConfirmBackupRequest{Receipt: receipt}); err == nil || !strings.Contains(err.Error(), reason) {
 		n.t.Errorf("%s: got %v, want %q", receipt, err, reason)
 	}
 }
@@ -138,7 +139,7 @@ func TestBackupReceipts(t *testing.T) {
 			other.wantReceiptRefused(strings.Join(fields, ":"), c.reason)
 		}
 		n.wantUnbackedKeys("2")
-		if err := other.socketClient().ConfirmBackup(t.Context(), receipt); err != nil {
+		if _, err := other.socketClient().Do(t.Context(), admin.ConfirmBackup, &admin.ConfirmBackupRequest{Receipt: receipt}); err != nil {
 			t.Fatal(err)
 		}
 		n.wantUnbackedKeys("1") // the second key is not in the file

@@ -247,7 +247,8 @@ func (n *testNode) wantAnswer(command, operation string, args []string) {
 	if err := json.Unmarshal([]byte(got.out), &members); err != nil || got.code != cli.ExitOK {
 		n.t.Errorf("%s: %+v, %v", command, got, err)
 	}
-	for field := range reflect.TypeOf(adminCalls[operation][1]).Fields() {
+	declared := admin.Operations[slices.IndexFunc(admin.Operations, func(d *admin.Declaration) bool { return d.Name == operation })]
+	for field := range declared.Response.Fields() {
 		name, options, _ := strings.Cut(field.Tag.Get("json"), ",")
 		if _, ok := members[name]; !ok && options == "" {
 			n.t.Errorf("%s does not print %s, which the response of %s has", command, name, operation)

@@ -8,6 +8,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/client/transport"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 func TestClientCallsEveryProtocol(t *testing.T) {
@@ -47,7 +48,7 @@ func TestClientCallsEveryProtocol(t *testing.T) {
 		for _, action := range []string{"kms:ListKeys", "secretsmanager:ListSecrets", "cloudtrail:LookupEvents"} {
 			check(c.Call(ctx, action, nil, nil))
 		}
-		check(c.Query(ctx, "/v1/key-inventory", input{}, nil))
+		check(errorOf(c.Do(ctx, admin.ListKeyInventory, nil)))
 		if caller, err := c.Caller(ctx); caller.Account != n.created.Account {
 			t.Errorf("the caller is %v, %v", caller, err)
 		}

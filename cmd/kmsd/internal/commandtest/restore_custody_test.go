@@ -150,7 +150,7 @@ func sendKey(n *custodyNode, client *adminclient.Client, b *backupfile.Backup) e
 	key, _ := b.Machine.View().BackupKey(testRegion, path.Base(n.key))
 	request, err := adminapi.SealKey(b.Keyring, key)
 	n.check(err)
-	_, err = client.RestoreKey(n.t.Context(), request)
+	_, err = client.Do(n.t.Context(), admin.RestoreKey, request)
 	return err
 }
 
@@ -159,7 +159,7 @@ func sendValue(n *custodyNode, client *adminclient.Client, b *backupfile.Backup)
 	secret, _ := view.Secret(view.Meta().OperatorAccount, testRegion, "lost")
 	request, err := valuerestore.Seal(b.Keyring, &view.KeptSecret(secret)[0])
 	n.check(err)
-	_, err = client.RestoreValue(n.t.Context(), request)
+	_, err = client.Do(n.t.Context(), admin.RestoreValue, request)
 	return err
 }
 
@@ -171,8 +171,11 @@ func sendRollback(keepNewer bool) restoreCalls {
 		sealed, err := chunkseal.Seal(b.Keyring, adminapi.PartPurpose, adminapi.PartID(id, 0), records)
 		n.check(err)
 		return errors.Join(
-			client.StageBackup(n.t.Context(), &admin.StageBackupRequest{Restore: id, Part: new(0), Records: sealed, Chunked: new(true)}),
-			client.RestoreBackup(n.t.Context(), &admin.RestoreBackupRequest{Restore: id, Parts: new(1), Seen: new(math.MaxInt32), KeepNewer: &keepNewer, Revocations: new("undo")}),
+			errorOf(client.Do(n.t.Context(), admin.StageBackup, &admin.StageBackupRequest{Restore: id, Part: new(0), Records: sealed, Chunked: new(true)})),
+			errorOf(client.Do(n.t.Context(), admin.RestoreBackup, &admin.RestoreBackupRequest{Restore: id, Parts: new(1), Seen: new(math.MaxInt32), KeepNewer: &keepNewer, Revocations: new("undo")})),
 		)
 	}
 }
+
+// errorOf drops the response of a call.
+func errorOf(_ any, err error) error { return err }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // A rival is a member who makes random calls. It remembers every credential that it has obtained.
@@ -171,7 +172,8 @@ func (c *contest) try(by *heldCredential, m move) (err error) {
 	time.Sleep(time.Second / 5) // the request quotas
 	switch m.action {
 	case "share":
-		err = by.client.Post(c.t.Context(), "/v1/key-shares/change", m.in, nil)
+		change := admin.Op[kmsclient.Input, struct{}]{Declaration: admin.ChangeKeyShares.Declaration}
+		_, err = by.client.Do(c.t.Context(), change, &m.in)
 	case "kms:CreateKey", "iam:CreateAccessKey", "sts:GetSessionToken", "sts:GetFederationToken":
 		err = by.client.Call(c.t.Context(), m.action, m.in, &out)
 	default:

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 func TestMembersManageTheirPrefix(t *testing.T) {
@@ -263,10 +263,10 @@ func TestAppShareIsAParameter(t *testing.T) {
 		key := s.createdKey("pay/orders")
 		s.kmsd(0, "app update job --key pay/orders")
 		s.as(s.kmsd(0, "user create bob --team pay"), func() {
-			var out struct{ Results []struct{ Decision string } }
-			checks := []kmsclient.Input{{"action": "kms:PutKeyPolicy", "resource": key}, {"action": "kms:PutKeyPolicy", "resource": s.key}}
-			mustWork(t, s.api().Query(t.Context(), "/v1/access/check", kmsclient.Input{"checks": checks}, &out))
-			if got := fmt.Sprint(out.Results); got != "[{maybe} {denied}]" {
+			checks := []admin.AccessCheck{{Action: "kms:PutKeyPolicy", Resource: &key}, {Action: "kms:PutKeyPolicy", Resource: &s.key}}
+			out, err := s.api().Do(t.Context(), admin.CheckAccess, &admin.CheckAccessRequest{Checks: checks})
+			mustWork(t, err)
+			if got := out.Results[0].Decision + " " + out.Results[1].Decision; got != "maybe denied" {
 				t.Errorf("got %s", got)
 			}
 			s.line(1, "", "key share pay/orders --app job --only encrypt", "An administrator can run: kmsd app update job")

@@ -8,6 +8,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/invitation"
 	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // storeEarlierPersonPolicy gives an invited user the policy that names them by ARN.
@@ -73,9 +74,9 @@ func TestRenamedUserCannotManageTheSuccessorsKeys(t *testing.T) {
 		s.as(session, wantNoAccess)
 		s.as(bob.savedKey(), wantNoAccess)
 		s.as(bob.savedKey(), func() {
-			var out struct{ Results []struct{ Decision string } }
-			checks := []appInput{{"action": "iam:CreateAccessKey", "resource": arn}}
-			mustWork(t, s.api().Query(t.Context(), "/v1/access/check", appInput{"checks": checks}, &out))
+			checks := []admin.AccessCheck{{Action: "iam:CreateAccessKey", Resource: &arn}}
+			out, err := s.api().Do(t.Context(), admin.CheckAccess, &admin.CheckAccessRequest{Checks: checks})
+			mustWork(t, err)
 			if got := out.Results[0].Decision; got != "denied" {
 				t.Errorf("the check answers %s", got)
 			}

@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 
 	"github.com/kmsd/kmsd/service/kmipapi/kmipcert"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // kmipClient names the sample KMIP client, its role and its group.
@@ -25,7 +26,7 @@ func (f *filler) addKMIP(ctx context.Context) error {
 	}
 	for _, name := range []string{"database-dumps", "invoices", "order-exports"} {
 		if err == nil {
-			err = f.root.Post(ctx, "/v1/kmip/objects", object{"client": kmipClient, "name": name})
+			err = f.root.Write(ctx, admin.CreateKMIPObject, &admin.CreateKMIPObjectRequest{Client: kmipClient, Name: name})
 		}
 	}
 	return err
@@ -45,6 +46,6 @@ func (f *filler) addKMIPClient(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	in := object{"name": kmipClient, "role": kmipClient, "key": key.KeyMetadata.ARN, "product": "ceph-rgw", "csr": csr}
-	return f.root.Post(ctx, "/v1/kmip/clients", in)
+	in := admin.CreateKMIPClientRequest{Name: kmipClient, Role: kmipClient, Key: key.KeyMetadata.ARN, Product: new("ceph-rgw"), CSR: csr}
+	return f.root.Write(ctx, admin.CreateKMIPClient, &in)
 }

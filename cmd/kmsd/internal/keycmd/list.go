@@ -107,7 +107,7 @@ func (c *keyListCmd) collect(ctx context.Context, client *adminclient.Client) (*
 		if c.Limit > 0 {
 			*in.Limit = min(*in.Limit, c.Limit-len(all.Keys))
 		}
-		page, err := client.KeyInventory(ctx, in)
+		page, err := client.Do(ctx, admin.ListKeyInventory, in)
 		if err != nil {
 			return nil, err
 		}

@@ -67,10 +67,13 @@ func (c *keyMoveValuesCmd) Run(ctx context.Context, std *cli.Streams) error {
 	return fmt.Errorf("moved %d, but values are still being written under %s: change their writers and run the command again", total.Moved, c.Key)
 }
 
+// A moveOp moves one page of a kind of values. It is safe to repeat.
+type moveOp = admin.Op[admin.MoveValuesRequest, admin.MoveValuesResponse]
+
 // pass goes through all values once. It adds to total.Moved and replaces total.Left.
 func (c *keyMoveValuesCmd) pass(ctx context.Context, client *adminclient.Client, total *admin.MoveValuesResponse) error {
 	total.Left = nil
-	for _, kind := range []string{"secrets", "parameters", "kmip-objects"} {
+	for _, kind := range []moveOp{admin.MoveSecrets, admin.MoveParameters, admin.MoveKMIPObjects} {
 		for in := (admin.MoveValuesRequest{From: c.Key, To: c.To}); in.Marker == nil || *in.Marker != ""; {
 			page, err := movePage(ctx, client, kind, &in)
 			if err != nil {
@@ -84,9 +87,9 @@ func (c *keyMoveValuesCmd) pass(ctx context.Context, client *adminclient.Client,
 	return nil
 }
 
-func movePage(ctx context.Context, client *adminclient.Client, kind string, in *admin.MoveValuesRequest) (*admin.MoveValuesResponse, error) {
+func movePage(ctx context.Context, client *adminclient.Client, kind moveOp, in *admin.MoveValuesRequest) (*admin.MoveValuesResponse, error) {
 	for attempt := 1; ; attempt++ {
-		page, err := client.MoveValues(ctx, kind, in)
+		page, err := client.Do(ctx, kind, in)
 		if e, ok := errors.AsType[*adminclient.Error](err); !ok || e.Code != awstypes.CodeThrottling || attempt == moveAttempts {
 			return page, err
 		}

@@ -88,8 +88,7 @@ func (f *policyFile) check(ctx context.Context, k *key, allowNoEffect bool) (*po
 }
 
 func (k *key) checkPolicy(ctx context.Context, text string) (*admin.CheckKeyPolicyResponse, error) {
-	out := new(admin.CheckKeyPolicyResponse)
-	return out, k.client.Query(ctx, "/v1/access/policy-check", &admin.CheckKeyPolicyRequest{KeyID: &k.ARN, Policy: text}, out)
+	return k.client.Do(ctx, admin.CheckKeyPolicy, &admin.CheckKeyPolicyRequest{KeyID: &k.ARN, Policy: text})
 }
 
 func (f *policyFile) describe(p admin.PolicyProblem) string {

@@ -27,7 +27,7 @@ func (c *keyResetAgreementCmd) Run(ctx context.Context, std *cli.Streams) error 
 	if err := c.ResolveKeys(ctx, std, &c.Key); err != nil {
 		return err
 	}
-	out, err := client.AgreeToResetKeyPolicy(ctx, c.Key)
+	out, err := client.Do(ctx, admin.AgreeToResetKeyPolicy, &admin.ResetKeyPolicyRequest{KeyARN: c.Key})
 	if err != nil {
 		return err
 	}
@@ -55,7 +55,7 @@ func (c *keyResetPolicyCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.Ask(std, "The policy of the key "+safetext.Line(c.Key)+" will be replaced. Anyone whom only that policy allows loses access."); err != nil {
 		return err
 	}
-	if err := client.ResetKeyPolicy(ctx, c.Key); err != nil {
+	if _, err := client.Do(ctx, admin.ResetKeyPolicy, &admin.ResetKeyPolicyRequest{KeyARN: c.Key}); err != nil {
 		return err
 	}
 	return c.Done(std, &admin.ResetKeyPolicyResponse{}, c.Key+" has the default policy. Its account's IAM policies now decide who can use it.")

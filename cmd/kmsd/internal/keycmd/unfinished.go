@@ -25,8 +25,8 @@ func (c *newKey) findUnfinished(ctx context.Context, client *kmsclient.Client, o
 		in.States = []string{"PendingImport"}
 	}
 	for in.Marker == nil || *in.Marker != "" {
-		var page admin.ListKeyInventoryResponse
-		if err := client.Query(ctx, "/v1/key-inventory", &in, &page); err != nil {
+		page, err := client.Do(ctx, admin.ListKeyInventory, &in)
+		if err != nil {
 			return nil, unlessRefused(err)
 		}
 		for _, found := range page.Keys {

@@ -106,12 +106,12 @@ func (c *kmipCreateCmd) create(ctx context.Context, client *adminclient.Client, 
 		}
 	}
 	if c.Role != "" {
-		return client.CreateKMIPClient(ctx, in)
+		return client.Do(ctx, admin.CreateKMIPClient, in)
 	}
 	var out *admin.KMIPCredential
 	err := role.putPolicy(ctx, kmipPolicy(c.Product, cmp.Or(c.Group, c.Name), in.Key, key))
 	if err == nil {
-		out, err = client.CreateKMIPClient(ctx, in)
+		out, err = client.Do(ctx, admin.CreateKMIPClient, in)
 	}
 	switch {
 	case err == nil:
@@ -137,7 +137,7 @@ func (c *kmipCreateCmd) fetchExisting(ctx context.Context, client *adminclient.C
 	if !sameRole || found.Key != in.Key || found.Group != cmp.Or(c.Group, c.Name) || found.Product != c.Product {
 		return nil, &cli.ExitError{Code: cli.ExitRefused, Err: errors.New("the KMIP client " + c.Name + " exists with other settings: see kmsd kmip client list")}
 	}
-	return client.RenewKMIPClient(ctx, &admin.RenewKMIPClientRequest{Name: c.Name, Days: &c.Days, Fingerprint: &fingerprint})
+	return client.Do(ctx, admin.RenewKMIPClient, &admin.RenewKMIPClientRequest{Name: c.Name, Days: &c.Days, Fingerprint: &fingerprint})
 }
 
 func isRefused(err error) bool {

@@ -102,7 +102,7 @@ func (c *kmipRevokeCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.Ask(std, what+" will get no more keys. A database that uses it will not start again."); err != nil {
 		return err
 	}
-	if err := client.RevokeKMIPClient(ctx, in); err != nil {
+	if _, err := client.Do(ctx, admin.RevokeKMIPClient, in); err != nil {
 		return err
 	}
 	return c.Done(std, &admin.RevokeKMIPClientResponse{}, what+" was revoked.")
@@ -119,7 +119,7 @@ func (c *kmipCACmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	out, err := client.KMIPAuthority(ctx)
+	out, err := client.Do(ctx, admin.GetKMIPAuthority, nil)
 	switch {
 	case err != nil:
 		return err
@@ -156,7 +156,7 @@ func (c *kmipRotateCACmd) Run(ctx context.Context, std *cli.Streams) error {
 		done = "The next KMIP CA is in use. Until clients stop trusting the old one, whoever has its key can pose as the cluster.\n" +
 			"Replace every client's ca.pem with the output of kmsd kmip ca, which now has only the new CA."
 	}
-	if err := client.RotateKMIPAuthority(ctx, c.Finish); err != nil {
+	if _, err := client.Do(ctx, admin.RotateKMIPAuthority, &admin.RotateKMIPAuthorityRequest{Finish: &c.Finish}); err != nil {
 		return err
 	}
 	return c.Done(std, &admin.RotateAuthorityResponse{}, strings.Split(done, "\n")...)

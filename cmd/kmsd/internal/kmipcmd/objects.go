@@ -31,7 +31,7 @@ func (c *kmipObjectCreateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	out, err := client.CreateKMIPObject(ctx, &admin.CreateKMIPObjectRequest{Client: c.Client, Name: c.Name, Bits: &c.Bits})
+	out, err := client.Do(ctx, admin.CreateKMIPObject, &admin.CreateKMIPObjectRequest{Client: c.Client, Name: c.Name, Bits: &c.Bits})
 	if err != nil {
 		return err
 	}
@@ -59,7 +59,14 @@ func (c *kmipObjectListCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	out, err := client.KMIPObjects(ctx, c.Group, c.Name)
+	var in admin.ListKMIPObjectsRequest
+	if c.Group != "" {
+		in.Group = &c.Group
+	}
+	if c.Name != "" {
+		in.Name = &c.Name
+	}
+	out, err := client.KMIPObjects(ctx, in)
 	switch {
 	case err != nil:
 		return err

@@ -39,7 +39,7 @@ func (c *kmipRenewCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	out, err := client.RenewKMIPClient(ctx, in)
+	out, err := client.Do(ctx, admin.RenewKMIPClient, in)
 	if err != nil {
 		return c.abandon(c.Name, err)
 	}

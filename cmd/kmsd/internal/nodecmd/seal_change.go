@@ -20,6 +20,7 @@ import (
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/internal/version"
 	"github.com/kmsd/kmsd/server/config"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // Seal groups the commands on a node's seals.
@@ -228,7 +229,7 @@ func (c *sealChangeCmd) askNode(
 			return "", nil, err
 		}
 	}
-	out, err := client.ChangeSeal(ctx, seals)
+	out, err := client.Do(ctx, admin.ChangeSeal, &admin.ChangeSealRequest{Seals: seals})
 	if err != nil {
 		return "", nil, fmt.Errorf("%w. A running node does not need the old seal, but the request to it failed: %w. "+
 			"For a stopped node, add --from-backup and --recovery-identity", why, err)
@@ -237,6 +238,6 @@ func (c *sealChangeCmd) askNode(
 }
 
 func answers(ctx context.Context, client *adminclient.Client) bool {
-	_, err := client.Status(ctx)
+	_, err := client.Do(ctx, admin.GetStatus, nil)
 	return err == nil
 }

@@ -70,7 +70,7 @@ func (s *setupRun) createTokens(ctx context.Context, sealer seal.Sealer) (tokens
 	for len(tokens) < s.Nodes-1 {
 		if err = client.Ready(ctx); err == nil {
 			var token *admin.CreateJoinTokenResponse
-			if token, err = client.CreateJoinToken(ctx, new(admin.CreateJoinTokenRequest)); err == nil {
+			if token, err = client.Do(ctx, admin.CreateJoinToken, new(admin.CreateJoinTokenRequest)); err == nil {
 				tokens = append(tokens, string(token.Token))
 				continue
 			}

@@ -121,14 +121,14 @@ func (s *setupRun) observe(ctx context.Context) (*nodeState, error) {
 	if err != nil {
 		return nil, err
 	}
-	status, err := client.Status(ctx)
+	status, err := client.Do(ctx, admin.GetStatus, nil)
 	if err != nil {
 		return nil, err
 	}
 	if !status.Ready {
 		return nil, errors.New(strings.Join(status.NotReady, "; "))
 	}
-	members, err := client.Members(ctx)
+	members, err := client.Do(ctx, admin.ListMembers, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -18,11 +18,11 @@ func (c *Explain) listAllowed(ctx context.Context, std *cli.Streams, in *admin.E
 	if err != nil {
 		return err
 	}
-	list := client.Allowed
+	list := admin.ExplainAllowed
 	if client.Denied(ctx, "kmsd:ExplainAllowed") {
-		list = client.AccessAllowed
+		list = admin.ExplainAccessAllowed
 	}
-	out, err := list(ctx, &admin.ExplainAllowedRequest{
+	out, err := client.Allowed(ctx, list, admin.ExplainAllowedRequest{
 		Action: in.Action, Resource: in.Resource, Account: in.Account, Region: in.Region, Context: in.Context, GrantID: in.GrantID,
 	})
 	if err != nil {

@@ -41,7 +41,7 @@ func (a *Admin) ResolveKeys(ctx context.Context, std *cli.Streams, names ...*str
 
 func findAlias(ctx context.Context, client *adminclient.Client, alias string) (keyARN string, err error) {
 	for in := (admin.ListKeyInventoryRequest{Search: &alias}); in.Marker == nil || *in.Marker != ""; {
-		page, err := client.KeyInventory(ctx, &in)
+		page, err := client.Do(ctx, admin.ListKeyInventory, &in)
 		if err != nil {
 			return "", err
 		}

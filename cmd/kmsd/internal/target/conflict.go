@@ -143,7 +143,7 @@ func (a *Admin) statusAt(ctx context.Context, std *cli.Streams, url string) (*ad
 	if err != nil {
 		return nil, err
 	}
-	return client.Status(ctx)
+	return client.Do(ctx, admin.GetStatus, nil)
 }
 
 func describeOther(local identity, remote *admin.GetStatusResponse) string {

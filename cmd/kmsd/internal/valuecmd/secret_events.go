@@ -33,8 +33,8 @@ func secretEvents(ctx context.Context, client *kmsclient.Client, in admin.Search
 	in.Limit = new(admin.MaxSearchAuditLimit)
 	var gap error
 	for range maxEventPages {
-		var page admin.SearchEventsResponse
-		if err := client.Query(ctx, "/v1/events/search", &in, &page); err != nil {
+		page, err := client.Do(ctx, admin.SearchEvents, &in)
+		if err != nil {
 			return events, err
 		}
 		for _, found := range page.Events {

@@ -108,8 +108,7 @@ func (s *scan) denied(ctx context.Context, secrets []listedSecret) map[string]bo
 	for _, secret := range secrets {
 		in.Checks = append(in.Checks, admin.AccessCheck{Action: "secretsmanager:GetSecretValue", Resource: &secret.ARN})
 	}
-	var out admin.CheckAccessResponse
-	_ = s.client.Query(ctx, "/v1/access/check", &in, &out) // without an answer, the reads decide
+	out, _ := s.client.Do(ctx, admin.CheckAccess, &in) // without an answer, the reads decide
 	denied := map[string]bool{}
 	for _, result := range out.Results {
 		if result.Decision == admin.DecisionDenied && result.Resource != nil {
