@@ -8,14 +8,14 @@ import (
 	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
-// In these texts, ^ precedes the first byte that RFC 8259 does not allow.
+// In these texts, ^ precedes the first byte or escape that RFC 8259 does not allow.
 var jsonTexts = []string{
-	`{"a": [1, -2.5e3, "é\u00e9", true, null]}`, " 1\r\n", "\"\xff\"", `"\ud800"`,
+	`{"a": [1, -2.5e3, "é\u00e9", true, null]}`, " 1\r\n", "\"\xff\"", `"\ud800"`, `{"a": 1, "a": 2}`,
 	`^`, " \n^", `{"a":^`, `"é^`, `tru^`, `-^`, `1.^`, `"\u00^`, `"\ud800\u^`,
 	`{^“a”: 1}`, `{"a": ^“b”}`, `{"é": 1^”}`, "{^\u00a0}", `[^😀]`, "[^\xff]", `^“`,
 	`{"a": 1,^}`, `[1,^]`, `[1 ^2]`, `{"a" ^1}`, `{^a: 1}`, `{^'a': 1}`, `^# comment`, `[1^}`,
 	`^, {}`, ` ^: 1`, `{} ^{}`, "{}\n^“", `0^1`, `[0^1]`, `[1.^e]`, `[-^]`, `[tr^é]`, `[nul^]`,
-	"\"a^\nb\"", `"\^x"`, `"\^é"`, `"\u00^g0"`, `"\u^é000"`, `"\ud800\u^zzzz"`, `"\ud800\^q"`,
+	"\"a^\nb\"", `"^\x"`, `"^\é"`, `"^\u00g0"`, `"^\ué000"`, `"\ud800^\uzzzz"`, `"\ud800^\q"`,
 }
 
 func TestJSONError(t *testing.T) {
@@ -42,7 +42,11 @@ func FuzzJSONError(f *testing.F) {
 			t.Errorf("got offset %d, but there is an error at %d", offset, earlier)
 		}
 		if found && offset < len(text) {
-			if again, _ := textfile.JSONError(text[:offset+1]); again != offset {
+			end := offset + 1
+			if text[offset] == '\\' {
+				end = min(offset+len(`\u0000`), len(text))
+			}
+			if again, _ := textfile.JSONError(text[:end]); again != offset {
 				t.Errorf("got offset %d, but %d without the rest of the text", offset, again)
 			}
 		}

@@ -3,12 +3,12 @@ package valuecmd
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/kmsd/kmsd/internal/text/jsonobject"
+	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
 // object parses a value that is a JSON object with distinct names.
@@ -27,21 +27,18 @@ func (v stored) object() (*jsonobject.Object, error) {
 	return object, nil
 }
 
-// explainNoObject gives the place of the mistake in a text that is meant to be a JSON object. It does not repeat
-// the parser's message, which quotes a character of the value.
+// explainNoObject gives the place of the mistake in a text that is meant to be a JSON object. It quotes nothing
+// of the value.
 func explainNoObject(text string) string {
 	text = strings.TrimPrefix(text, "\ufeff")
 	if !utf8.ValidString(text) {
 		return "it is binary, or text in another encoding than UTF-8"
 	}
-	err := json.Unmarshal([]byte(text), new(json.RawMessage))
-	mistake, hasMistake := errors.AsType[*json.SyntaxError](err)
+	offset, hasMistake := textfile.JSONError(text)
 	if !hasMistake || !strings.HasPrefix(strings.TrimSpace(text), "{") {
 		return "kmsd secret put --env-file stores one"
 	}
-	before := text[:max(mistake.Offset-1, 0)]
-	line := 1 + strings.Count(before, "\n")
-	column := 1 + utf8.RuneCountInString(before[strings.LastIndex(before, "\n")+1:])
+	line, column := textfile.Position(text, offset)
 	return fmt.Sprintf("it has a mistake near line %d, column %d", line, column)
 }
 

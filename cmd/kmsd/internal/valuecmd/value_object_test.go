@@ -14,6 +14,8 @@ func TestFieldsGiveThePlaceOfAMistake(t *testing.T) {
 		"{\n\"A\":\"1\"":                `near line 2, column [78]$`,
 		"{\"A\":\"\xe9\"}":              `another encoding than UTF-8$`,
 		"\xff\xfe{\x00}\x00":            `another encoding than UTF-8$`,
+		`{"A":“1”}`:                     `near line 1, column 6$`,
+		`{"A":"\u12x4"}`:                `near line 1, column 7$`,
 		"password":                      `--env-file stores one$`,
 		"[1]":                           `--env-file stores one$`,
 	} {
