@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"strconv"
 )
@@ -72,7 +73,7 @@ func (c *chain) follow(line []byte) error {
 		return errSeq
 	case prev != c.hash && !c.hashUnknown:
 		return errPrev
-	case !isJSON(line):
+	case !json.Valid(line):
 		return errJSON
 	}
 	*c = chain{seq: seq, hash: sha256.Sum256(line)}

@@ -29,9 +29,6 @@ func (l *Log) Waiting() int { return len(l.queue) }
 // behind the last good one.
 func Scan(b []byte) (good int64, err error) { return scan(bytes.NewReader(b), new(chain), nil) }
 
-// IsJSON is the check of each line, SkipValue its quick part.
-var IsJSON, SkipValue = isJSON, skipValue
-
 // Reseal takes the links off the lines of b and writes them again.
 func Reseal(b []byte) []byte {
 	var c chain

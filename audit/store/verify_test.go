@@ -221,6 +221,16 @@ func TestVerifyWithoutDirectory(t *testing.T) {
 	}
 }
 
+func TestScanRejectsALinkedLineThatIsNotJSON(t *testing.T) {
+	t.Parallel()
+	link := `,"kmsd":{"seq":1,"prev":"` + strings.Repeat("0", 64) + "\"}}\n"
+	for start, valid := range map[string]bool{`{"a":1`: true, `{"a":01`: false, `{"a":"\x"`: false, `{"a":[1`: false} {
+		if _, err := store.Scan([]byte(start + link)); (err == nil) != valid {
+			t.Errorf("%s: got %v, want valid: %t", start, err, valid)
+		}
+	}
+}
+
 // Any accepted input is exactly what writing its records again produces.
 func FuzzScan(f *testing.F) {
 	f.Add(read(f, files(f, newLog(f, 2, 1<<20))[0]))
