@@ -1,9 +1,11 @@
 package iam
 
 import (
+	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
+	"io"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
@@ -49,130 +51,77 @@ type text struct {
 	from, to int
 }
 
-// decodeJSON reads one value: an object, []any, text, json.Number, bool or nil. A policy of legal
-// size can have thousands of strings, and encoding/json's tokenizer makes eight allocations for
-// each. So that package only validates the source, and the decoder then assumes valid JSON.
+// decodeJSON reads one value: an object, []any, text, json.Number, bool or nil. It rejects duplicate
+// names, because JSON parsers disagree about which value counts. Stored policies may have invalid UTF-8
+// or half a surrogate pair, which become U+FFFD.
 func decodeJSON(source string) (any, error) {
-	if !json.Valid([]byte(source)) {
-		return nil, errJSON
-	}
-	d := decoder{source: source}
-	return d.value(0)
-}
-
-// A decoder reads JSON that is known to be valid.
-type decoder struct {
-	source string
-	at     int // the first byte that is not read
-}
-
-// next skips white space and separators, and returns the byte that follows.
-func (d *decoder) next() byte {
-	for {
-		switch c := d.source[d.at]; c {
-		case ' ', '\t', '\r', '\n', ',', ':':
-			d.at++
-		default:
-			return c
+	d := decoder{jsontext.NewDecoder(bytes.NewBufferString(source), jsontext.AllowInvalidUTF8(true)), source}
+	if value, err := d.value(); err == nil {
+		if _, err := d.ReadToken(); err == io.EOF {
+			return value, nil
 		}
 	}
-}
-
-func (d *decoder) value(depth int) (any, error) {
-	if depth > maxDepth {
+	if json.Valid([]byte(source)) { // a duplicate name, or too many levels
 		return nil, errSyntax
 	}
-	switch c := d.next(); c {
+	return nil, errJSON
+}
+
+type decoder struct {
+	*jsontext.Decoder
+	source string
+}
+
+func (d decoder) value() (any, error) {
+	if d.StackDepth() > maxDepth {
+		return nil, errSyntax
+	}
+	before := int(d.InputOffset())
+	token, err := d.ReadToken()
+	if err != nil {
+		return nil, err
+	}
+	switch token.Kind() {
 	case '{':
-		return d.object(depth)
+		return d.object()
 	case '[':
-		return d.array(depth)
+		return d.array()
 	case '"':
-		from := d.at
-		value, err := d.text()
-		return text{value, from, d.at}, err
-	case 't', 'f', 'n':
-		return d.word(c), nil
+		from := before + strings.IndexByte(d.source[before:], '"')
+		return text{token.String(), from, int(d.InputOffset())}, nil
+	case '0':
+		return json.Number(token.String()), nil
+	case 't', 'f':
+		return token.Bool(), nil
 	}
-	from := d.at
-	for d.at < len(d.source) && strings.IndexByte("+-.0123456789Ee", d.source[d.at]) >= 0 {
-		d.at++
-	}
-	return json.Number(strings.Clone(d.source[from:d.at])), nil
+	return nil, nil
 }
 
-// word reads true, false or null, whose first byte is c.
-func (d *decoder) word(c byte) any {
-	switch c {
-	case 't':
-		d.at += len("true")
-		return true
-	case 'f':
-		d.at += len("false")
-		return false
-	}
-	d.at += len("null")
-	return nil
-}
-
-// text reads a string. The result does not keep the source in memory.
-func (d *decoder) text() (string, error) {
-	from, plain := d.at, true
-	d.at++ // the opening quote
-	for ; d.source[d.at] != '"'; d.at++ {
-		switch c := d.source[d.at]; {
-		case c == '\\':
-			plain = false
-			d.at++
-		case c >= utf8.RuneSelf:
-			plain = false // may be invalid UTF-8
-		}
-	}
-	d.at++
-	if plain {
-		return strings.Clone(d.source[from+1 : d.at-1]), nil
-	}
-	var value string
-	if err := json.Unmarshal([]byte(d.source[from:d.at]), &value); err != nil {
-		return "", errJSON
-	}
-	return value, nil
-}
-
-// object rejects duplicate names, because JSON parsers disagree about which value counts.
-func (d *decoder) object(depth int) (any, error) {
+func (d decoder) object() (any, error) {
 	var o object
-	seen := map[string]bool{}
-	d.at++
-	for d.next() != '}' {
-		name, err := d.text()
-		if err != nil {
-			return nil, err
+	for {
+		token, err := d.ReadToken()
+		if err != nil || token.Kind() == '}' {
+			return o, err
 		}
-		if seen[name] {
-			return nil, errSyntax
-		}
-		seen[name] = true
-		value, err := d.value(depth + 1)
+		name := token.String()
+		value, err := d.value()
 		if err != nil {
 			return nil, err
 		}
 		o = append(o, member{name, value})
 	}
-	d.at++
-	return o, nil
 }
 
-func (d *decoder) array(depth int) (any, error) {
+func (d decoder) array() (any, error) {
 	list := []any{}
-	d.at++
-	for d.next() != ']' {
-		value, err := d.value(depth + 1)
+	for d.PeekKind() != ']' {
+		value, err := d.value()
 		if err != nil {
 			return nil, err
 		}
 		list = append(list, value)
 	}
-	d.at++
-	return list, nil
+	_, err := d.ReadToken()
+	return list, err
 }

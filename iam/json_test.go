@@ -18,6 +18,7 @@ func FuzzDecode(f *testing.F) {
 	for _, text := range []string{
 		``, ` `, `nul`, `null `, "\t[true,false , null]\r\n", `[-1.5e+7,0, 12]`, `{"a" : {"b":[ {} , [] ,"" ]}}`, `{"a":1,"a":2}`,
 		`"\u00e9\ud83d\ude00\ud800\"\\"`, "\"\xff é\"", `"` + "\x7f" + `"`, "\"\x01\"", `[1,]`, `{"a"}`, `[1 2]`, `{} {}`, `"a`, "\ufeff{}", strings.Repeat("[", 12) + strings.Repeat("]", 12),
+		`{"a":1,"a":2`, `{"\ud800":1,"\udc00":2}`, "{\"\xff\":1,\"\xfe\":2}", strings.Repeat("[", 12),
 	} {
 		f.Add(text)
 	}
