@@ -1,11 +1,12 @@
 package audit
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"slices"
+
+	"github.com/kmsd/kmsd/internal/text/jsonobject"
 )
 
 // The bounds of a record's objects, in bytes of JSON.
@@ -45,7 +46,7 @@ func (p Params) Shortened(limit int) Params {
 // A member is a member of an object, or an element of a list.
 type member struct {
 	prefix []byte // the quoted name and the colon; nil in a list
-	value  json.RawMessage
+	value  []byte
 }
 
 // appendShortened appends at most limit bytes for a JSON value. limit is digestSize or more.
@@ -73,19 +74,13 @@ func appendShortened(dst, value []byte, limit, depth int) []byte {
 
 // split returns the members of an object or list. It reports false if there are more than most.
 func split(value []byte, most int) (members []member, ok bool) {
-	d := json.NewDecoder(bytes.NewReader(value))
-	if _, err := d.Token(); err != nil {
-		return nil, false
-	}
-	for d.More() {
-		var m member
-		if value[0] == '{' {
-			token, _ := d.Token() // Decode fails after an error
-			name, _ := token.(string)
-			m.prefix = append(appendString(nil, name), ':')
-		}
-		if err := d.Decode(&m.value); err != nil || len(members) == most {
+	for p := range jsonobject.Parts(string(value)) {
+		if len(members) == most {
 			return nil, false
+		}
+		m := member{value: value[p.ValueAt:p.End()]}
+		if value[0] == '{' {
+			m.prefix = append(appendString(nil, p.Name), ':')
 		}
 		members = append(members, m)
 	}

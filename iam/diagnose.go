@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/internal/text/jsonobject"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 )
 
@@ -66,31 +67,10 @@ type part struct {
 
 // parts returns the members of an object or the elements of a list, and nil for other values.
 func (v value) parts() (out []part, isList bool) {
-	d := json.NewDecoder(strings.NewReader(v.text))
-	open, _ := d.Token()
-	if open != json.Delim('{') && open != json.Delim('[') {
-		return nil, false
+	for p := range jsonobject.Parts(v.text) {
+		out = append(out, part{p.Name, v.at + p.At, value{p.Value, v.at + p.ValueAt}})
 	}
-	isList = open == json.Delim('[')
-	for d.More() {
-		var p part
-		if !isList {
-			before := int(d.InputOffset())
-			name, _ := d.Token()
-			p.name, _ = name.(string)
-			p.at = v.at + before + strings.IndexByte(v.text[before:], '"')
-		}
-		var raw json.RawMessage
-		if d.Decode(&raw) != nil {
-			return out, isList
-		}
-		p.value = value{string(raw), v.at + int(d.InputOffset()) - len(raw)}
-		if isList {
-			p.at = p.value.at
-		}
-		out = append(out, p)
-	}
-	return out, isList
+	return out, strings.HasPrefix(strings.TrimSpace(v.text), "[")
 }
 
 type diagnosis struct {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"slices"
-	"strings"
 )
 
 // String names the kind of policy as AccessDeniedException does.
@@ -35,55 +34,16 @@ func (p *Policy) Effects(r *Request, caller *Subject) (allows, denies bool) {
 // StatementText returns a statement, counted from 0, of a policy document that Parse
 // accepts, as JSON without white space.
 func StatementText(document string, index int) string {
-	var d struct{ Statement json.RawMessage }
-	err := json.Unmarshal([]byte(document), &d)
-	list := []json.RawMessage{d.Statement}
-	if err == nil && d.Statement[0] == '[' {
-		err = json.Unmarshal(d.Statement, &list)
-	}
 	var text bytes.Buffer
-	if err == nil {
-		err = json.Compact(&text, list[index])
-	}
-	if err != nil {
-		panic("kmsd: a policy that was parsed: " + err.Error())
-	}
+	_ = json.Compact(&text, []byte(statementValues(document)[index].text)) // the document is valid
 	return text.String()
 }
 
 // StatementSpan returns where a statement, counted from 0, begins and ends in a policy document
 // that Parse accepts, in bytes.
 func StatementSpan(document string, index int) (from, to int) {
-	d := json.NewDecoder(strings.NewReader(document))
-	var raw json.RawMessage
-	next := func(into any) {
-		if err := d.Decode(into); err != nil {
-			panic("kmsd: a policy that was parsed: " + err.Error())
-		}
-	}
-	for _, err := d.Token(); err == nil && d.More(); { // skips the opening brace
-		var name any
-		if name, err = d.Token(); err != nil {
-			break
-		}
-		if name != "Statement" {
-			next(&raw)
-			continue
-		}
-		before := d.InputOffset()
-		if rest := strings.TrimLeft(document[before:], ": \t\r\n"); rest[0] == '[' {
-			if _, err = d.Token(); err != nil {
-				break
-			}
-			for range index {
-				next(&raw)
-			}
-		}
-		next(&raw)
-		to = int(d.InputOffset())
-		return to - len(raw), to
-	}
-	panic("kmsd: a policy without statements")
+	statement := statementValues(document)[index]
+	return statement.at, statement.at + len(statement.text)
 }
 
 // CanAllow reports whether an Allow statement covers the action, for any resource and under any

@@ -1,7 +1,7 @@
-// Package jsonobject changes single members of a JSON object and keeps all other bytes, so that order,
-// escapes and the digits of numbers survive.
+// Package jsonobject finds the parts of a JSON text, and changes single members of an object. It keeps all
+// other bytes, so that order, escapes and the digits of numbers survive.
 //
-// Trust: the text may be hostile. It is validated first, and parsed in linear time.
+// Trust: the text may be hostile. It is parsed in linear time.
 package jsonobject
 
 import (
@@ -30,20 +30,14 @@ func Parse(text string) (*Object, bool) {
 		return nil, false
 	}
 	o := &Object{head: strings.TrimSuffix(text, body) + "{"}
-	decoder := json.NewDecoder(strings.NewReader(body))
-	_, _ = decoder.Token() // the text is valid, so nothing fails
 	start := len("{")
-	for decoder.More() {
-		name, _ := decoder.Token()
-		var value json.RawMessage
-		_ = decoder.Decode(&value)
-		end := int(decoder.InputOffset())
-		before := body[start : end-len(value)]
+	for p := range Parts(body) {
+		before := body[start:p.ValueAt]
 		if n := len(o.Members); n > 0 {
 			o.Members[n-1].after, before, _ = strings.Cut(before, ",")
 		}
-		o.Members = append(o.Members, Member{Name: name.(string), Value: string(value), before: before})
-		start = end
+		o.Members = append(o.Members, Member{Name: p.Name, Value: p.Value, before: before})
+		start = p.End()
 	}
 	o.tail = body[start:]
 	return o, true

@@ -1,9 +1,10 @@
 package policytext
 
 import (
-	"encoding/json"
 	"slices"
 	"strings"
+
+	"github.com/kmsd/kmsd/internal/text/jsonobject"
 )
 
 // Replace returns a policy with other statements. Each text replaces the statement at its index, and an
@@ -59,15 +60,11 @@ func parseList(text string) list {
 		return list{source: text, items: []string{text}, tail: "]"}
 	}
 	l := list{source: text}
-	decoder := json.NewDecoder(strings.NewReader(text))
-	_, _ = decoder.Token() // the opening bracket
 	start := len("[")
-	var item json.RawMessage
-	for decoder.More() && decoder.Decode(&item) == nil {
-		end := int(decoder.InputOffset())
-		l.items = append(l.items, string(item))
-		l.spaces = append(l.spaces, strings.Replace(text[start:end-len(item)], ",", "", 1))
-		start = end
+	for p := range jsonobject.Parts(text) {
+		l.items = append(l.items, p.Value)
+		l.spaces = append(l.spaces, strings.Replace(text[start:p.At], ",", "", 1))
+		start = p.End()
 	}
 	l.tail = text[start:]
 	return l

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/kmsd/kmsd/internal/text/jsonobject"
 )
 
 // A mention is a value of Principal, NotPrincipal or a condition on aws:PrincipalArn.
@@ -108,7 +110,7 @@ func (p policy) replace(arns map[string]string) policy {
 	}
 	var text strings.Builder
 	copied := 0
-	eachString(p.text, func(path, value string, start, end int) {
+	eachString(p.text, "", 0, func(path, value string, start, end int) {
 		_, inStatement, _ := strings.Cut(path, " ")
 		namesPrincipals, _ := classifyPath(inStatement)
 		if namesPrincipals && arns[value] != "" {
@@ -122,28 +124,19 @@ func (p policy) replace(arns map[string]string) policy {
 	return replaced
 }
 
-// eachString visits the string values of a valid JSON text, with their paths and the offsets of their quoted forms.
-func eachString(text string, visit func(path, value string, start, end int)) {
-	decoder := json.NewDecoder(strings.NewReader(text))
-	decoder.UseNumber()
-	var walk func(path string)
-	walk = func(path string) {
-		previous := int(decoder.InputOffset())
-		token, _ := decoder.Token()
-		switch token := token.(type) {
-		case string:
-			visit(path, token, previous+strings.IndexByte(text[previous:], '"'), int(decoder.InputOffset()))
-		case json.Delim:
-			for decoder.More() {
-				inner := path
-				if token == '{' {
-					name, _ := decoder.Token()
-					inner = strings.TrimPrefix(path+" "+name.(string), " ")
-				}
-				walk(inner)
-			}
-			_, _ = decoder.Token() // the closing bracket
+// eachString visits the string values inside a valid JSON text, with their paths and the offsets of their quoted
+// forms. The text itself has the given path and offset.
+func eachString(text, path string, offset int, visit func(path, value string, start, end int)) {
+	for p := range jsonobject.Parts(text) {
+		inner := path
+		if p.At != p.ValueAt { // it has a name
+			inner = strings.TrimPrefix(path+" "+p.Name, " ")
+		}
+		var value string
+		if p.Value[0] == '"' && json.Unmarshal([]byte(p.Value), &value) == nil {
+			visit(inner, value, offset+p.ValueAt, offset+p.End())
+		} else {
+			eachString(p.Value, inner, offset+p.ValueAt, visit)
 		}
 	}
-	walk("")
 }
