@@ -201,6 +201,30 @@ func TestTimes(t *testing.T) {
 	}
 }
 
+func TestBlob(t *testing.T) {
+	t.Parallel()
+	for literal, want := range map[string]string{
+		`""`: "", `"Zm9v"`: "foo", ` "Zm8="`: "fo", `"\u005am8\u003d"`: "fo", `"Pz8\/"`: "???", `"Zg==","a":"Zm9v"`: "foo",
+	} {
+		if got, err := member(`{"a":`+literal+`}`, (*wire.Reader).Blob); err != nil || got == nil || string(got) != want {
+			t.Errorf("%s: got %q and %v, want %q", literal, got, err, want)
+		}
+	}
+	const notJSON, notBase64 = "", "Payload holds a blob that is not valid base64"
+	rejected := map[string]string{
+		`"Zm9v`: notJSON, `"Zm9v\"`: notJSON, `"Zm\x9v"`: notJSON,
+		`"Zm9"`: notBase64, `"Zm9v\""`: notBase64, `"Zm9v\n"`: notBase64, `"Zm9v\r"`: notBase64, `"Zm9v\u0000"`: notBase64,
+	}
+	for control := range rune(' ') {
+		rejected[`"Zm9v`+string(control)+`Zm9v"`] = notJSON
+	}
+	for literal, want := range rejected {
+		if got, err := member(`{"a":`+literal+`}`, (*wire.Reader).Blob); got != nil || message(err) != want {
+			t.Errorf("%q: got %q and message %q, want %q", literal, got, message(err), want)
+		}
+	}
+}
+
 func TestNullIsAbsent(t *testing.T) {
 	t.Parallel()
 	r := wire.NewReader([]byte(`{"a":null,"b":null,"c":null,"d":null,"e":null,"f":null,"g":null}`))

@@ -26,7 +26,7 @@ const (
 )
 
 // strictBase64 refuses padding bits that are not zero, so that a blob has one
-// encoding. It still ignores line breaks: Blob looks for them.
+// encoding. It still ignores line breaks: decodeBase64 looks for them.
 var strictBase64 = base64.StdEncoding.Strict()
 
 // Text reads a string. It returns Absent for null.
@@ -61,17 +61,42 @@ func (r *Reader) Enum(rule *TextRule) string {
 // Blob reads standard base64 with padding and without line breaks (RFC 4648
 // §4). It returns nil for null and an empty, not nil, slice for "".
 func (r *Reader) Blob() []byte {
+	if blob, ok := r.plainBlob(); ok {
+		return blob
+	}
 	b, ok := r.scalarText(typeBlob)
 	if !ok {
 		return nil
 	}
-	out := make([]byte, base64.StdEncoding.DecodedLen(len(b)))
-	n, err := strictBase64.Decode(out, b)
-	if err != nil || bytes.IndexByte(b, '\n') >= 0 || bytes.IndexByte(b, '\r') >= 0 {
+	blob, ok := decodeBase64(b)
+	if !ok {
 		r.fail(messageBase64)
 		return nil
 	}
-	return out[:n]
+	return blob
+}
+
+// plainBlob reads a valid blob without escapes, and otherwise consumes nothing. Unlike text, it does not
+// check each byte, because the base64 decoder rejects control characters too.
+func (r *Reader) plainBlob() ([]byte, bool) {
+	if r.peek() != '"' {
+		return nil, false
+	}
+	b, _, closed := bytes.Cut(r.body[r.pos+1:], []byte(`"`))
+	if !closed || bytes.IndexByte(b, '\\') >= 0 {
+		return nil, false
+	}
+	blob, ok := decodeBase64(b)
+	if ok {
+		r.pos += len(b) + len(`""`)
+	}
+	return blob, ok
+}
+
+func decodeBase64(b []byte) ([]byte, bool) {
+	out := make([]byte, base64.StdEncoding.DecodedLen(len(b)))
+	n, err := strictBase64.Decode(out, b)
+	return out[:n], err == nil && bytes.IndexByte(b, '\n') < 0 && bytes.IndexByte(b, '\r') < 0
 }
 
 // Int reads an integer of 32 bits, also in the forms 7.0 and 7e0. It returns nil

@@ -23,6 +23,17 @@ func BenchmarkEncrypt(b *testing.B) {
 	}
 }
 
+func BenchmarkLargeBlob(b *testing.B) {
+	body := []byte(`{"KeyId":"` + benchARN + `","Plaintext":"` + bytes(4096) + `"}`)
+	b.ReportAllocs()
+	for b.Loop() {
+		var in kms.EncryptRequest
+		if err := in.Decode(body); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
+
 func BenchmarkDecrypt(b *testing.B) {
 	body := []byte(`{"CiphertextBlob":"` + bytes(180) + `","EncryptionContext":{"purpose":"test"}}`)
 	out := kms.DecryptResponse{KeyId: new(benchARN), Plaintext: make(wire.Sensitive, 32), EncryptionAlgorithm: "SYMMETRIC_DEFAULT", KeyMaterialId: new(letters(64))}
