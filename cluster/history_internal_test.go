@@ -104,8 +104,7 @@ func TestPositionIsStoredOnceTheDiskWorks(t *testing.T) {
 		h.start(n)
 		pass := func(wantStored fsm.Position) {
 			t.Helper()
-			time.Sleep(3 * historyInterval)
-			synctest.Wait()
+			synctest.Sleep(3 * historyInterval)
 			if got, err := h.dir.readPosition("node"); err != nil || got.Position != wantStored {
 				t.Errorf("got %v, %v, want %v", got, err, wantStored)
 			}
@@ -236,8 +235,7 @@ func TestCopiesThatAResyncKeepsAreListed(t *testing.T) {
 				t.Fatal(err)
 			}
 			want = append(want, KeptCopy{Path: n.dir.path(name)})
-			time.Sleep(historyInterval)
-			synctest.Wait()
+			synctest.Sleep(historyInterval)
 			if got := kept.list(markedState()); !slices.Equal(got, want) {
 				t.Fatalf("got %v, want %v", got, want)
 			}

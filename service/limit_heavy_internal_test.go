@@ -122,8 +122,7 @@ func TestHeavyQueue(t *testing.T) {
 		if len(refused) != 1 || !errors.Is(<-refused, errThrottled) {
 			t.Error("not exactly one was refused at once")
 		}
-		time.Sleep(3 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(3 * time.Second)
 		if len(refused) != 16 {
 			t.Errorf("%d of 16 that waited were refused after three seconds", len(refused))
 		}

@@ -13,8 +13,7 @@ func TestCopyingContinuesAfterDeletedDirectory(t *testing.T) {
 		a, b := c.start("a", dirs[0], "b"), c.start("b", dirs[1], "a")
 		a.write(t, "A1", "A2")
 		b.write(t, "B1", "B2")
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		if err := os.RemoveAll(a.dir); err != nil {
 			t.Fatal(err)
 		}

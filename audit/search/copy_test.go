@@ -126,8 +126,7 @@ func (p *pair) publish(wait time.Duration) {
 		close(p.grown)
 		p.grown = make(chan struct{})
 	})
-	time.Sleep(wait)
-	synctest.Wait()
+	synctest.Sleep(wait)
 }
 
 // check compares the second index's answer with a search that looks at everything.
@@ -196,8 +195,7 @@ func TestBusyCopyIsNotRead(t *testing.T) {
 			t.Fatal(err)
 		}
 		replace(t, files[1], bytes.ReplaceAll(lines, []byte(`{"userIdentity":`), []byte(`{"userIdentity"!`)))
-		time.Sleep(2 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(2 * time.Second)
 		replace(t, files[1], lines)
 		if stored, _ := filepath.Glob(filepath.Join(p.files, "a", "*.idx")); len(stored) != 2 {
 			t.Errorf("the index has the files %q", stored)

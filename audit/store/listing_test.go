@@ -31,8 +31,7 @@ func cache(t *testing.T, dir string) {
 
 // look lets an open log maintain its files.
 func look(after time.Duration) {
-	time.Sleep(after)
-	synctest.Wait()
+	synctest.Sleep(after)
 }
 
 // compressedLog returns an open log with 20 records in 10 files, of which 8 are compressed, and their paths.

@@ -31,8 +31,7 @@ func withLeader(t *testing.T, test func(*testing.T, *kit)) {
 // pass advances the clocks, and lets the background work run.
 func (k *kit) pass(d time.Duration) {
 	k.Advance(d)
-	time.Sleep(61 * time.Second)
-	synctest.Wait()
+	synctest.Sleep(61 * time.Second)
 }
 
 // hasEvents checks the secrets that the service events with a name are about.

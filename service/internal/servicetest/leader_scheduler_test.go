@@ -40,8 +40,7 @@ func runLeader(t *testing.T, s *testkit.Solo, by *service.Service) (stop func())
 // advanceAndScan advances the clocks and lets the scheduler scan.
 func advanceAndScan(s *testkit.Solo, d time.Duration) {
 	s.Advance(d)
-	time.Sleep(scanWait)
-	synctest.Wait()
+	synctest.Sleep(scanWait)
 }
 
 func key(t testing.TB, s *testkit.Solo, id string) *fsm.Key {
@@ -127,8 +126,7 @@ func TestRotationsOnTheDayForYears(t *testing.T) {
 			// At different hours of the days, from a minute after midnight to the evening.
 			late := time.Minute + time.Duration(today%20)*time.Hour
 			s.Advance(began.Add(time.Duration(today)*day + late).Sub(s.Now()))
-			time.Sleep(2 * poll)
-			synctest.Wait()
+			synctest.Sleep(2 * poll)
 			for i, days := range periods {
 				if got, want := len(generations(t, s, ids[i])), 1+today/int(days); got != want {
 					t.Fatalf("day %d: the key that rotates every %d days has %d materials, want %d", today, days, got, want)
@@ -231,8 +229,7 @@ func TestMissedRotation(t *testing.T) {
 		advanceAndScan(s, 300*day)
 		wantRotations(t, s, id, 0, "")
 		s.Must(t, "EnableKey", obj{"KeyId": id})
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		wantRotations(t, s, id, 1, "AUTOMATIC")
 		if got, want := key(t, s, id).NextRotation, s.Now().Add(90*day).UnixMilli(); got != want {
 			t.Errorf("the next rotation is due at %d, want %d", got, want)
@@ -259,8 +256,7 @@ func TestRotationOnDemand(t *testing.T) {
 		stop := runLeader(t, s, s.Service)
 		for n := 1; n <= 25; n++ {
 			s.Must(t, "RotateKeyOnDemand", obj{"KeyId": id})
-			time.Sleep(time.Second)
-			synctest.Wait()
+			synctest.Sleep(time.Second)
 			wantRotations(t, s, id, n, "ON_DEMAND")
 		}
 		stop()
@@ -286,16 +282,14 @@ func TestClocksNotKnown(t *testing.T) {
 		s.Advance(400 * day)
 		rotateOnDemand(t, s, asked)
 		stop := runLeader(t, s, s.Service)
-		time.Sleep(10 * time.Minute)
-		synctest.Wait()
+		synctest.Sleep(10 * time.Minute)
 		wantRotations(t, s, asked, 1, "ON_DEMAND")
 		wantRotations(t, s, scheduled, 0, "")
 		wantSame(t, stateOf(t, s, ending), awstypes.PendingDeletion)
 		stop()
 		known = true
 		defer runLeader(t, s, s.Service)()
-		time.Sleep(2 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(2 * time.Second)
 		wantRotations(t, s, scheduled, 1, "AUTOMATIC")
 		if n := len(s.Events(t, "DeleteKey")); n != 1 {
 			t.Errorf("%d deletions, want 1", n)

@@ -94,8 +94,7 @@ func TestLeaderDiesBeforeTheRecord(t *testing.T) {
 		s.AuditLog.Fault = func(*audit.Record) error { return errBroken }
 		s.Advance(90 * day)
 		stop := runLeader(t, s, s.Service)
-		time.Sleep(10 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(10 * time.Second)
 		stop()
 		if len(s.Events(t, "RotateKey"))+len(s.Events(t, "DeleteKey")) != 0 {
 			t.Fatal("recorded")
@@ -153,8 +152,7 @@ func TestDueWorkFails(t *testing.T) {
 				}
 				s.Fault, s.Lost = only(before), only(after)
 				defer runLeader(t, s, s.Service)()
-				time.Sleep(5 * time.Minute)
-				synctest.Wait()
+				synctest.Sleep(5 * time.Minute)
 				wantRotations(t, s, id, 1, "ON_DEMAND")
 				if n := len(s.Events(t, "RotateKey")); n != 1 {
 					t.Errorf("%d records, want 1", n)
@@ -217,15 +215,13 @@ func TestFailingKeysBlockNobody(t *testing.T) {
 				rotateEvery(t, s, good, 90)
 				s.Advance(100 * day)
 				defer runLeader(t, s, by)()
-				time.Sleep(10 * time.Second)
-				synctest.Wait()
+				synctest.Sleep(10 * time.Second)
 				wantRotations(t, s, good, 1, "AUTOMATIC")
 				if n := attempts.Load(); n != int64(bad) {
 					t.Errorf("%d attempts at %d failing keys", n, bad)
 				}
 				healed.Store(true)
-				time.Sleep(2 * scanWait)
-				synctest.Wait()
+				synctest.Sleep(2 * scanWait)
 				if n := len(s.Events(t, "RotateKey")); n != bad+1 {
 					t.Errorf("%d rotations after the failures ended, want %d", n, bad+1)
 				}
@@ -245,8 +241,7 @@ func TestDueWorkWithoutAuditLog(t *testing.T) {
 		proposed := 0
 		s.Fault = func(fsm.Command) error { proposed++; return nil }
 		stop := runLeader(t, s, s.Service)
-		time.Sleep(10 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(10 * time.Second)
 		stop()
 		if proposed != 0 {
 			t.Errorf("%d proposals", proposed)

@@ -26,8 +26,7 @@ func current() int {
 
 func wantAfter(t *testing.T, d time.Duration, want int) {
 	t.Helper()
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 	if got := current(); got != want {
 		t.Errorf("after %v: got %d%%, want %d%%", d, got, want)
 	}
