@@ -71,7 +71,7 @@ var (
 	CheckSignOn         = declare[CheckSignOnRequest, CheckSignOnResponse]("CheckSignOn", "POST /v1/sso/check", Reads, Signed)
 	SetSignOn           = declare[SetSignOnRequest, ChangeSignOnResponse]("SetSignOn", "PUT /v1/sso", Writes, Signed)
 	DeleteSignOn        = declare[DeleteSignOnRequest, ChangeSignOnResponse]("DeleteSignOn", "DELETE /v1/sso", Writes, Signed)
-	ListOwnTeams        = declare[ListOwnTeamsRequest, ListOwnTeamsResponse]("ListOwnTeams", "POST /v1/sso/teams", Reads, Signed)
+	ListOwnTeams        = declare[ListOwnTeamsRequest, ListOwnTeamsResponse]("ListOwnTeams", "POST /v1/sso/teams", Reads, WithToken)
 	BlockSubject        = declare[BlockSubjectRequest, BlockedSubject]("BlockSubject", "POST /v1/blocked-subjects", Writes, Signed)
 	UnblockSubject      = declare[UnblockSubjectRequest, UnblockSubjectResponse]("UnblockSubject", "POST /v1/blocked-subjects/removal", WritesOnce, Signed)
 	ListBlockedSubjects = declare[ListBlockedSubjectsRequest, ListBlockedSubjectsResponse]("ListBlockedSubjects", "GET /v1/blocked-subjects", Reads, Signed)
