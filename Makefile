@@ -45,7 +45,7 @@ test: # the quick and the long tests
 lint: # formatting, vet, staticcheck, go.mod, generated code
 	bash .ci/lint
 
-generate: # wire types from wire/*/api.txt, and the generated parts of the manual
+generate: # wire types from wire/*/api.txt, the console's admin operations from wire/admin, and the generated parts of the manual
 	$(GO) generate ./...
 	$(GO) test ./cmd/kmsd/internal/commandtest ./test/deptest ./test/kit/manual -run '^Test(CompatibilityTable|.*Document)$$' -update
 

@@ -6,7 +6,7 @@ import typescript from 'typescript-eslint';
 const markup = 'Text from users must stay text: render it as a React child.';
 
 export default defineConfig(
-  { ignores: ['build', 'test-results'] },
+  { ignores: ['build', 'test-results', 'src/api/admin.gen.ts'] },
   js.configs.recommended,
   typescript.configs.strictTypeChecked,
   {

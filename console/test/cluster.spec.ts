@@ -1,5 +1,5 @@
 import type { Page } from '@playwright/test';
-import type { Members, Traffic } from '../src/cluster/status';
+import type { GetTrafficResponse, ListMembersResponse } from '../src/api/admin.gen';
 import { expect, review, signIn, test, visit } from './harness';
 
 function member(page: Page, name: string) {
@@ -46,8 +46,8 @@ test('the members have their sites, and the page names one that holds the quorum
 }) => {
   await cluster.healthy();
   await page.route('**/v1/members', async (route) => {
-    const list = (await (await route.fetch()).json()) as Members;
-    const members = list.members.map((m) => ({ ...m, site: m.name === 'kms3' ? 'west' : 'east' }));
+    const list = (await (await route.fetch()).json()) as ListMembersResponse;
+    const members = list.members?.map((m) => ({ ...m, site: m.name === 'kms3' ? 'west' : 'east' }));
     await route.fulfill({ json: { ...list, members, criticalSites: ['east'] } });
   });
   await signIn(page, operator, '/cluster');
@@ -60,7 +60,7 @@ test('the charts show each node, in requests per second and milliseconds', async
   await cluster.healthy();
   // The nodes are too young to have an hour of traffic, so this adds minutes to what they report.
   await page.route('**/v1/traffic', async (route) => {
-    const { nodes = [] } = (await (await route.fetch()).json()) as Traffic;
+    const { nodes = [] } = (await (await route.fetch()).json()) as GetTrafficResponse;
     const now = Math.floor(Date.now() / 60_000);
     const minutes = (node: number) =>
       Array.from({ length: 60 }, (_, index) => ({
@@ -68,7 +68,7 @@ test('the charts show each node, in requests per second and milliseconds', async
         requests: 6000 * (node + 1),
         p99Milliseconds: 2.5 + node,
       }));
-    const sorted = nodes.toSorted((a, b) => (a.name ?? '').localeCompare(b.name ?? ''));
+    const sorted = (nodes ?? []).toSorted((a, b) => (a.name ?? '').localeCompare(b.name ?? ''));
     await route.fulfill({ json: { nodes: sorted.map((node, index) => ({ ...node, minutes: minutes(index) })) } });
   });
   await signIn(page, operator, '/cluster');

@@ -1,4 +1,5 @@
 import { writeFileSync } from 'node:fs';
+import { CreateAccount } from '../src/api/admin.gen';
 import { builtIn, expectFailure, onSecret } from './dialogs';
 import { expect, policy, review, signIn, test } from './harness';
 import {
@@ -124,9 +125,7 @@ test('a share can be removed on a phone', async ({ page, account, cluster }) => 
 });
 
 test('the root user is not sent to an administrator', async ({ page, cluster }) => {
-  const root = await (
-    await cluster.root()
-  ).admin<{ accessKeyId: string; secretAccessKey: string }>('POST', '/v1/accounts');
+  const root = await (await cluster.root()).admin(CreateAccount, {});
   const client = await cluster.client(root);
   const owner = await cluster.createUser(client, 'owner');
   const input = { Policy: policy(allow('Owner', owner.arn, 'kms:*')), BypassPolicyLockoutSafetyCheck: true };

@@ -1,5 +1,5 @@
 import type { Page } from '@playwright/test';
-import type { ShareList } from '../src/keys/shares/api';
+import { ChangeKeyShares, ListKeyShares } from '../src/api/admin.gen';
 import { builtIn, expectFailure, onParameter, onSecret, rotationEnded } from './dialogs';
 import { expect, policy, signIn, skipTime, test, visit, type Account } from './harness';
 import type { Balancer } from './harness/balancer';
@@ -35,8 +35,7 @@ test('a retry repeats a change that somebody else has reversed', async ({ page, 
   const { client } = account.admin;
   const { KeyId: keyId } = await createKey(account.admin, 'shop');
   await account.createUser('reader');
-  const share = () =>
-    client.admin('POST', '/v1/key-shares/change', { keyId, who: [{ kind: 'user', name: 'reader' }], level: 'use' });
+  const share = () => client.admin(ChangeKeyShares, { keyId, who: [{ kind: 'user', name: 'reader' }], level: 'use' });
   await share();
   await signIn(page, account.admin, `/keys/${keyId}`);
   await openTab(page, 'Who can use it');
@@ -44,7 +43,7 @@ test('a retry repeats a change that somebody else has reversed', async ({ page, 
   await submitUnanswered(page, balancer, 'Remove', '/v1/key-shares/change');
   await share();
   await submit(page, 'Remove');
-  expect((await client.admin<ShareList>('POST', '/v1/key-shares', { keyId })).shares).toEqual([]);
+  expect((await client.admin(ListKeyShares, { keyId })).shares).toEqual([]);
 
   const schedule = () => client.kms('ScheduleKeyDeletion', { KeyId: keyId });
   await schedule();

@@ -1,3 +1,4 @@
+import { CreateKMIPObject } from '../src/api/admin.gen';
 import type { Client } from '../src/api/client';
 import { clientStatus } from '../src/kmip/clients';
 import { readObjects, type Filters } from '../src/kmip/objects';
@@ -39,7 +40,7 @@ test('clients at risk are marked, and the command shown revokes one', async ({ p
 
 test('objects are paged, filtered and linked with their events', async ({ page, account, cluster }) => {
   const { admin } = account;
-  const create = (client: string, name: string) => admin.client.admin('POST', '/v1/kmip/objects', { client, name });
+  const create = (client: string, name: string) => admin.client.admin(CreateKMIPObject, { client, name });
   await createKey(admin, 'databases');
   await createClient(cluster, admin, 'gateway');
   await createClient(cluster, admin, 'nas');

@@ -1,5 +1,5 @@
 import type { Page } from '@playwright/test';
-import type { ShareList } from '../src/keys/shares/api';
+import { BlockSubject, ChangeKeyShares, ListBlockedSubjects, ListKeyShares } from '../src/api/admin.gen';
 import { expectFailure, onParameter, onSecret, refuse } from './dialogs';
 import { expect, signIn, test } from './harness';
 import { button, choose, createKey, describeKey, openAction, submit } from './keys';
@@ -107,9 +107,9 @@ test('a share is sent again, and the cluster skips the repeat', async ({ page, a
   await page.getByRole('dialog').getByLabel('Name or ARN').first().fill(arn);
   await page.keyboard.press('Tab');
   await choose(page, /^Share with/, 'User');
-  await loseAfter(page, '/v1/key-shares/change', () => client.admin('POST', '/v1/key-shares/change', removal));
+  await loseAfter(page, '/v1/key-shares/change', () => client.admin(ChangeKeyShares, removal));
   await submit(page, 'Share');
-  expect((await client.admin<ShareList>('POST', '/v1/key-shares', { keyId })).shares).toEqual([]);
+  expect((await client.admin(ListKeyShares, { keyId })).shares).toEqual([]);
   await expect(page.getByText(`Share the key shop: ${undone}`).first()).toBeVisible();
   await expect(page.getByRole('status', { name: 'Outcome' })).toBeEmpty();
 });
@@ -185,11 +185,11 @@ test('a repeat whose effect cannot be read is not reported as a success', async 
 test('a person whom a colleague has blocked again is not reported as unblocked', async ({ page, account }) => {
   const { client } = account.admin;
   const who = { issuer: 'https://id.test', subject: 'carol' };
-  const block = () => client.admin('POST', '/v1/blocked-subjects', { ...who, force: true });
+  const block = () => client.admin(BlockSubject, { ...who, force: true });
   await block();
   await signIn(page, account.admin, '/users');
   await button(page, 'Unblock carol').click();
   await loseAfter(page, '/v1/blocked-subjects/removal', block);
   await expectFailure(page, 'Unblock', /It is not known whether.*blocked them again/);
-  expect(await client.admin('GET', '/v1/blocked-subjects')).toMatchObject({ subjects: [who] });
+  expect(await client.admin(ListBlockedSubjects, {})).toMatchObject({ subjects: [who] });
 });

@@ -1,4 +1,5 @@
 import type { Page } from '@playwright/test';
+import { BlockSubject, UnblockSubject } from '../src/api/admin.gen';
 import { expect, signIn, skipTime, test, visit, type User } from './harness';
 import { button, choose, rows, submit } from './keys';
 import { hold } from './policy-faults';
@@ -163,11 +164,11 @@ test('a team that has gained a member is not removed', async ({ page, cluster, a
 
 test('a stale tab does not lift a newer block', async ({ page, account: { admin } }) => {
   const who = { issuer: 'https://id.test', subject: 'carol' };
-  const block = () => admin.client.admin('POST', '/v1/blocked-subjects', { ...who, force: true });
+  const block = () => admin.client.admin(BlockSubject, { ...who, force: true });
   await block();
   await signIn(page, admin, '/users');
   await button(page, 'Unblock carol').click();
-  await admin.client.admin('POST', '/v1/blocked-subjects/removal', who);
+  await admin.client.admin(UnblockSubject, who);
   await block();
   await button(page, 'Unblock').click();
   await expect(alert(page)).toContainText('has blocked them again meanwhile');

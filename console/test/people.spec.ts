@@ -1,4 +1,5 @@
 import type { Page } from '@playwright/test';
+import { GetSecretDeadlines } from '../src/api/admin.gen';
 import { isCredentialRejected, isDenied } from '../src/api/errors';
 import { searchEvents } from '../src/audit/search';
 import { expect, policy, review, signIn, skipTime, test, visit, type User } from './harness';
@@ -323,9 +324,7 @@ test('a developer sees their own values and warnings, and causes no denial', asy
       RotationRules: { AutomaticallyAfterDays: 30 },
     });
   }
-  await expect
-    .poll(() => admin.client.admin('GET', '/v1/deadlines/secrets'))
-    .toMatchObject({ counts: { secret_rotation: 2 } });
+  await expect.poll(() => admin.client.admin(GetSecretDeadlines, {})).toMatchObject({ counts: { secret_rotation: 2 } });
   await cluster.kmsd(
     admin,
     'team',

@@ -1,4 +1,5 @@
 import { expect, test } from '@playwright/test';
+import type { PolicyChange } from '../src/api/admin.gen';
 import { collapse, diffPolicies, mergePolicies } from '../src/policy/diff';
 import {
   formatPolicy,
@@ -8,7 +9,7 @@ import {
   withinSizeLimit,
   withStatement,
 } from '../src/policy/document';
-import { mergeReplays, type Change } from '../src/policy/replay';
+import { mergeReplays } from '../src/policy/replay';
 
 const numbers = (count: number, from = 0) => JSON.stringify(Array.from({ length: count }, (_, index) => from + index));
 
@@ -61,8 +62,8 @@ test('changes are merged unless they overlap', () => {
 });
 
 test('pages of a replay add up, and keep the latest call', () => {
-  const principal = { type: 'IAMUser', arn: 'arn:aws:iam::123456789012:user/auditor' };
-  const change: Change = {
+  const principal = { type: 'IAMUser', arn: 'arn:aws:iam::123456789012:user/auditor', uniqueId: 'AIDAEXAMPLE' };
+  const change: PolicyChange = {
     effect: 'refused',
     principal,
     action: 'kms:Decrypt',
@@ -71,9 +72,11 @@ test('pages of a replay add up, and keep the latest call', () => {
     lastEventId: 'new',
   };
   const other = { ...change, action: 'kms:Encrypt' };
-  const newer = { calls: 5, unchanged: 3, changes: [change], nextMarker: 'next', notes: ['note'] };
-  const older = { calls: 4, unchanged: 0, changes: [{ ...change, lastEventId: 'old' }, other], notes: ['note'] };
+  const since = '2027-01-02T00:00:00Z';
+  const newer = { since, calls: 5, unchanged: 3, changes: [change], nextMarker: 'next', notes: ['note'] };
+  const older = { since, calls: 4, unchanged: 0, changes: [{ ...change, lastEventId: 'old' }, other], notes: ['note'] };
   expect(mergeReplays(newer, older)).toEqual({
+    since,
     calls: 9,
     unchanged: 3,
     changes: [{ ...change, count: 4 }, other],

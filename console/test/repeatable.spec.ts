@@ -1,3 +1,5 @@
+import { BlockSubject, ChangeKeyShares, UnblockSubject } from '../src/api/admin.gen';
+import type { CallOptions } from '../src/api/client';
 import { deduplicated } from '../src/api/repeatable';
 import type { Xml } from '../src/api/xml';
 import { builtIn, rotationEnded } from './dialogs';
@@ -15,7 +17,6 @@ test('the cluster recognizes the repeat of each write that is listed as deduplic
     const [service, operation = ''] = action.split(':');
     const options = { invocationId: crypto.randomUUID() };
     const send = () => {
-      if (action.startsWith('/')) return client.admin('POST', action, input, options);
       if (service === 'iam') return client.query(service, operation, input, options);
       return client.json(service as 'kms', operation, input, options);
     };
@@ -25,6 +26,12 @@ test('the cluster recognizes the repeat of each write that is listed as deduplic
       sent.add(action);
     }
     return output;
+  }
+
+  async function twice(send: (options: CallOptions) => Promise<unknown>): Promise<void> {
+    const options = { invocationId: crypto.randomUUID() };
+    await send(options);
+    await send(options);
   }
 
   const arn = (resource: string) => `arn:aws:iam::${account.id}:${resource}`;
@@ -57,7 +64,8 @@ test('the cluster recognizes the repeat of each write that is listed as deduplic
   const grant = { KeyId, GranteePrincipal: arn('user/shop'), Operations: ['Decrypt'] };
   const { GrantId } = await call<{ GrantId: string }>('kms:CreateGrant', grant);
   await call('kms:RevokeGrant', { KeyId, GrantId });
-  await call('/v1/key-shares/change', { keyId: KeyId, who: [{ kind: 'user', name: UserName }], level: 'use' });
+  const share = { keyId: KeyId, who: [{ kind: 'user', name: UserName }], level: 'use' };
+  await twice((options) => client.admin(ChangeKeyShares, share, options));
   await call('kms:ReplicateKey', { KeyId, ReplicaRegion: 'eu-west-1' });
   await call('kms:RotateKeyOnDemand', { KeyId });
   await call('kms:ScheduleKeyDeletion', { KeyId });
@@ -82,17 +90,13 @@ test('the cluster recognizes the repeat of each write that is listed as deduplic
   await call('ssm:DeleteParameter', { Name: 'shop' });
 
   const who = { issuer: 'https://id.test', subject: 'carol' };
-  await call('/v1/blocked-subjects', who);
-  await call('/v1/blocked-subjects/removal', who);
+  await client.admin(BlockSubject, who);
+  await twice((options) => client.admin(UnblockSubject, who, options));
   expect([...sent].sort()).toEqual(deduplicated.toSorted());
 
-  // The audit record of a recognized repeat names the first request.
-  const routes: Record<string, string> = {
-    '/v1/key-shares/change': 'PutKeyPolicy',
-    '/v1/blocked-subjects/removal': 'UnblockSubject',
-  };
-  for (const action of deduplicated) {
-    const AttributeValue = routes[action] ?? action.split(':')[1];
+  // The audit record of a recognized repeat names the first request. A change of shares is a PutKeyPolicy there.
+  for (const action of [...deduplicated, 'kms:PutKeyPolicy', 'kmsd:UnblockSubject']) {
+    const AttributeValue = action.split(':')[1];
     const input = { LookupAttributes: [{ AttributeKey: 'EventName', AttributeValue }] };
     const records = async () => JSON.stringify(await client.json('cloudtrail', 'LookupEvents', input));
     await expect.poll(records, { message: action }).toContain('repeatOf');

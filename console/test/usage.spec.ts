@@ -1,9 +1,6 @@
+import { GetAccountUsage } from '../src/api/admin.gen';
 import type { Client } from '../src/api/client';
 import { expect, review, signIn, test } from './harness';
-
-interface Report {
-  usage: { requests: { dataKeyPairRsa: number } }[];
-}
 
 /** Creates a key and a secret, makes two requests that cost 12.00 for 10,000, and waits until they are counted. */
 async function makeRequests(client: Client): Promise<void> {
@@ -15,10 +12,10 @@ async function makeRequests(client: Client): Promise<void> {
   await generate();
   await generate();
   const counted = async () => {
-    const { usage } = await client.admin<Report>('GET', '/v1/account/usage', {
+    const { usage } = await client.admin(GetAccountUsage, {
       month: new Date().toISOString().slice(0, 7),
     });
-    return usage.reduce((sum, { requests }) => sum + requests.dataKeyPairRsa, 0);
+    return usage?.reduce((sum, { requests }) => sum + requests.dataKeyPairRsa, 0);
   };
   await expect.poll(counted).toBe(2);
 }

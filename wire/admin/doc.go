@@ -10,5 +10,7 @@
 // satisfies the limits that its type documents.
 package admin
 
+//go:generate go run ../internal/consolegen -o ../../console/src/api/admin.gen.ts
+
 // ServiceName is the service's name in a request's credential scope.
 const ServiceName = "kmsd"

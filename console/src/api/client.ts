@@ -1,5 +1,5 @@
 import { isCredentialRejected } from './errors';
-import { isRepeatableOperation, isRepeatableRoute } from './repeatable';
+import { isRepeatableOperation } from './repeatable';
 import { canonicalQuery, type Credential, type HttpRequest } from './sigv4';
 import { send, type BeforeRetry } from './transport';
 import { Xml } from './xml';
@@ -21,9 +21,21 @@ export interface CallOptions {
   invocationId?: string;
   /** Repeats the comparison that preceded a write, because its retries can come much later. */
   beforeRetry?: BeforeRetry;
-  /** Says that a repeat of this write can undo nothing. The default is in repeatable.ts. */
+  /** Says that a repeat of this write can undo nothing. The default is in repeatable.ts, or is the operation's effect. */
   repeatable?: boolean;
 }
+
+/** One of kmsd's own operations. wire/admin/declaration.go explains the effects. */
+export interface Operation<Input, Output> {
+  method: string;
+  path: string;
+  effect: 'Writes' | 'WritesOnce' | 'SignsIn' | 'Reads';
+  /** Exists only for the type checker. */
+  types?: [Input, Output];
+}
+
+/** Rejects the members that the server does not know. TypeScript would accept them in a variable or a spread. */
+type NoOthers<Given, Input> = Record<Exclude<Given extends unknown ? keyof Given : never, keyof Input>, never>;
 
 /** Flattens lists and structures as the Query protocol does. */
 function pairs([name, value]: [string, unknown]): [string, string][] {
@@ -35,6 +47,14 @@ function pairs([name, value]: [string, unknown]): [string, string][] {
 
 function encode(parameters: object): string {
   return canonicalQuery(Object.entries(parameters).flatMap(pairs));
+}
+
+/** Puts the member that a path names into the path, and the others into its query. */
+function withMembers(path: string, input: object): string {
+  const members = Object.entries(input).flatMap(pairs);
+  const named = members.find(([name]) => path.includes(`{${name}}`));
+  const query = canonicalQuery(members.filter((member) => member !== named));
+  return path.replace(/\{\w+\}/, encodeURIComponent(named?.[1] ?? '')) + (query && `?${query}`);
 }
 
 interface ClientOptions {
@@ -73,16 +93,20 @@ export class Client {
     return Xml.parse(await this.send(service, request, { repeatable, ...options })).child(`${action}Result`);
   }
 
-  /** Calls one of kmsd's own routes. The input of a GET is sent as the query string. */
-  async admin<Output>(method: string, path: string, input: object = {}, options?: CallOptions) {
+  /** Calls an operation of admin.gen.ts. The input is in the URL if the method has no body or the path has a variable. */
+  async admin<Input extends object, Output, Given extends Input>(
+    { method, path, effect }: Operation<Input, Output>,
+    input: Given & NoOthers<Given, Input>,
+    options?: CallOptions,
+  ) {
     const request: HttpRequest = { method, url: this.url(path), headers: {} };
-    if (method === 'GET') {
-      request.url.search = encode(input);
+    if (method === 'GET' || method === 'DELETE' || path.includes('{')) {
+      request.url = this.url(withMembers(path, input));
     } else {
       request.headers['content-type'] = 'application/json';
       request.body = JSON.stringify(input);
     }
-    const repeatable = isRepeatableRoute(method, path);
+    const repeatable = effect !== 'Writes';
     return JSON.parse((await this.send('kmsd', request, { repeatable, ...options })) || '{}') as Output;
   }
 

@@ -1,5 +1,5 @@
 export interface ListPage<Item> {
-  items: Item[];
+  items: Item[] | null;
   /** Absent or empty on the last page. */
   next?: string;
 }
@@ -10,7 +10,7 @@ export async function allPages<Item>(read: (marker?: string) => Promise<ListPage
   let marker: string | undefined;
   do {
     const { items, next } = await read(marker);
-    all.push(...items);
+    all.push(...(items ?? []));
     marker = next;
   } while (marker);
   return all;

@@ -1,3 +1,4 @@
+import type { ListKeyInventoryRequest } from '../api/admin.gen';
 import type { Client } from '../api/client';
 import { listKeys, maxSearchLength } from '../keys/inventory';
 import { describeCall } from '../parameters/api';
@@ -22,7 +23,7 @@ async function foldersAndNames(client: Client, call: ListCall, signal: AbortSign
 export const keys: Source = {
   needs: 'kms:ListKeys',
   async find(client, search, signal) {
-    const query = {
+    const query: ListKeyInventoryRequest = {
       states: ['Enabled'],
       keyManager: 'CUSTOMER',
       limit: 25,

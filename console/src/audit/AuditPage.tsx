@@ -1,4 +1,5 @@
 import { useCallback } from 'react';
+import type { SearchEventsRequest } from '../api/admin.gen';
 import { serverNow } from '../api/clock';
 import { useSession } from '../session/context';
 import { defaultRegion } from '../session/regions';
@@ -63,7 +64,7 @@ function inputOf(query: URLSearchParams) {
     hideLookups: hidesLookups(query, [event, eventId, user, accessKey, email, subject, userId]),
     hideOwnReads: hidesLookups(query, [eventId]),
     ...boundsOf(parsePeriod(query.get('period'))),
-  };
+  } satisfies SearchEventsRequest;
 }
 
 /** Shows a command only if it can express all of the conditions. */

@@ -1,11 +1,11 @@
 import { useCallback } from 'react';
+import { SearchAudit } from '../api/admin.gen';
 import type { Client } from '../api/client';
 import { keyReference } from '../keys/links';
 import { useSession } from '../session/context';
 import { useQuery } from '../shell/router';
 import { kmsdCli } from '../ui/cli';
 import { CliCommand } from '../ui/CliCommand';
-import type { MissingRecords } from '../ui/MissingAlert';
 import { Page } from '../ui/Page';
 import { EventTable } from './EventTable';
 import { Export } from './Export';
@@ -26,25 +26,22 @@ const fields = [
 
 const shown = { '': 'All events', denied: 'Refused or failed', refused: 'Refused, failed or not found' };
 
-interface Output {
-  records?: string[];
-  aliases?: Record<string, string>;
-  missing?: MissingRecords[];
-  nextMarker?: string;
-  searchedTo?: string;
-}
-
 function inputOf(query: URLSearchParams) {
-  const { userId, ...texts } = textsOf(fields, query);
+  const { key, secret, principal, operation, account, email, subject, issuer, userId } = textsOf(fields, query);
   const refused = query.get('show') === 'refused' || undefined;
   return {
-    ...texts,
+    key: key && keyReference(key),
+    secret,
+    principal: callerTerm(principal),
+    operation,
+    account,
+    email,
+    subject,
+    issuer,
     user: userId,
-    principal: callerTerm(texts.principal),
-    key: texts.key && keyReference(texts.key),
     refused,
     denied: query.get('show') === 'denied' || undefined,
-    hideLookups: hidesLookups(query, [texts.operation, texts.principal, texts.email, texts.subject, userId]),
+    hideLookups: hidesLookups(query, [operation, principal, email, subject, userId]),
     ...boundsOf(parsePeriod(query.get('period'))),
   };
 }
@@ -52,13 +49,12 @@ function inputOf(query: URLSearchParams) {
 function searchAll(client: Client, query: URLSearchParams): Search {
   const input = inputOf(query);
   return async (paging, signal) => {
-    const {
-      records = [],
-      aliases,
-      nextMarker,
-      ...rest
-    } = await client.admin<Output>('POST', '/v1/audit/search', { ...input, ...paging }, { signal });
-    return { events: records.map((text) => ({ ...parseEvent(text), aliases })), next: nextMarker, ...rest };
+    const { records, aliases, nextMarker, ...rest } = await client.admin(
+      SearchAudit,
+      { ...input, ...paging },
+      { signal },
+    );
+    return { events: (records ?? []).map((text) => ({ ...parseEvent(text), aliases })), next: nextMarker, ...rest };
   };
 }
 

@@ -1,6 +1,7 @@
 import Alert from '@cloudscape-design/components/alert';
 import Link from '@cloudscape-design/components/link';
-import { findPerson, idOf, type Match } from '../people/lookup';
+import type { PersonMatch } from '../api/admin.gen';
+import { findPerson, idOf } from '../people/lookup';
 import { MatchList, nameOf } from '../people/matches';
 import { useSession } from '../session/context';
 import { href, useQuery } from '../shell/router';
@@ -15,13 +16,13 @@ export function OtherMatches() {
   const name = email ?? subject ?? userId;
   const found = useLoad(async (signal) => (name ? findPerson(client, { name }, signal) : undefined), [client, name]);
 
-  const isSearched = (match: Match) => {
+  const isSearched = (match: PersonMatch) => {
     if (match.user) return match.match === 'user' && name === userId;
     if (issuer && idOf(match) !== idOf({ ...match, issuer })) return false;
     if (subject) return match.subject === subject;
     return email !== undefined && match.email?.toLowerCase() === email.toLowerCase();
   };
-  const link = (match: Match) => {
+  const link = (match: PersonMatch) => {
     const person = { email: undefined, userId: match.user, issuer: match.issuer, subject: match.subject };
     return (
       <Link

@@ -1,7 +1,7 @@
 import { useState } from 'react';
+import type { MissingRecords } from '../api/admin.gen';
 import { counted } from '../policy/words';
 import { formatTime } from '../ui/format';
-import type { MissingRecords } from '../ui/MissingAlert';
 import { useAction } from '../ui/useAction';
 import { useLoad } from '../ui/useLoad';
 import type { AuditEvent } from './record';

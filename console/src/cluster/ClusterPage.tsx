@@ -1,3 +1,4 @@
+import { GetStatus, GetTraffic, ListMembers } from '../api/admin.gen';
 import { useMay } from '../session/useMay';
 import { kmsdCli } from '../ui/cli';
 import { CliCommand } from '../ui/CliCommand';
@@ -6,7 +7,7 @@ import { Page } from '../ui/Page';
 import { RefreshButton } from '../ui/RefreshButton';
 import { MemberTable } from './MemberTable';
 import { Overview } from './Overview';
-import { asMember, describeSites, warningsOf, type Members, type Status, type Traffic } from './status';
+import { asMember, describeSites, warningsOf } from './status';
 import { TrafficCharts } from './TrafficCharts';
 import { Warnings } from './Warnings';
 import { usePolled } from './usePolled';
@@ -15,9 +16,9 @@ const actions = ['kmsd:ListMembers', 'kmsd:GetTraffic'];
 
 export default function ClusterPage() {
   const may = useMay(actions);
-  const status = usePolled<Status>('/v1/status', true, 15_000);
-  const members = usePolled<Members>('/v1/members', may('kmsd:ListMembers'), 15_000);
-  const traffic = usePolled<Traffic>('/v1/traffic', may('kmsd:GetTraffic'), 60_000);
+  const status = usePolled(GetStatus, true, 15_000);
+  const members = usePolled(ListMembers, may('kmsd:ListMembers'), 15_000);
+  const traffic = usePolled(GetTraffic, may('kmsd:GetTraffic'), 60_000);
 
   const self = status.data ? [asMember(status.data)] : [];
   const listed = members.data?.members;

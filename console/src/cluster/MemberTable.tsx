@@ -2,10 +2,11 @@ import Box from '@cloudscape-design/components/box';
 import Header from '@cloudscape-design/components/header';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
 import type { ReactNode } from 'react';
+import type { Member, Volume } from '../api/admin.gen';
 import { formatBytes, formatCount, formatRelative } from '../ui/format';
 import { Table, type TableProps } from '../ui/Table';
 import { Time } from '../ui/Time';
-import { byName, nameOf, type Member, type Volume } from './status';
+import { byName, nameOf } from './status';
 
 const roles: Record<string, string | undefined> = { leader: 'Leader', voter: 'Voter', nonvoter: 'Non-voter' };
 
@@ -35,10 +36,10 @@ function health({ healthy, notReady = [], lastContactMilliseconds: contact }: Me
 
 function disk({ holds, freeBytes, sizeBytes, full }: Volume) {
   return (
-    <div key={holds.join()}>
+    <div key={holds?.join()}>
       {formatBytes(freeBytes)} free ({Math.floor((100 * freeBytes) / Math.max(sizeBytes, 1))}%)
       <Detail>
-        {holds.join(' and ')}
+        {holds?.join(' and ')}
         {full && `, full ${formatRelative(full)}`}
       </Detail>
     </div>

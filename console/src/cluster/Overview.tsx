@@ -2,10 +2,11 @@ import Container from '@cloudscape-design/components/container';
 import Header from '@cloudscape-design/components/header';
 import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
+import type { GetStatusResponse, Member, Quorum } from '../api/admin.gen';
 import { Figure } from '../ui/Figure';
 import { formatCount, formatRelative } from '../ui/format';
 import { Time } from '../ui/Time';
-import { nameOf, type Member, type Quorum, type Status } from './status';
+import { nameOf } from './status';
 
 function Voters({ quorum }: { quorum?: Quorum }) {
   if (!quorum) {
@@ -40,7 +41,7 @@ function LastBackup({ time }: { time?: string }) {
   );
 }
 
-function Unbacked({ status: { unbacked, onlyOnNodes } }: { status: Status }) {
+function Unbacked({ status: { unbacked, onlyOnNodes } }: { status: GetStatusResponse }) {
   if (!unbacked) {
     return (
       <Figure value="Unknown">
@@ -71,7 +72,7 @@ function Unbacked({ status: { unbacked, onlyOnNodes } }: { status: Status }) {
 }
 
 /** Returns no figures if the node says nothing about backups, as that of kmsd dev does. */
-function backupFigures(status: Status) {
+function backupFigures(status: GetStatusResponse) {
   if (!status.backupRecipients && !status.lastBackup && !status.unbacked) return [];
   return [
     { label: 'Last backup', value: <LastBackup time={status.lastBackup} /> },
@@ -79,7 +80,7 @@ function backupFigures(status: Status) {
   ];
 }
 
-export function Overview({ status, members }: { status: Status; members: Member[] }) {
+export function Overview({ status, members }: { status: GetStatusResponse; members: Member[] }) {
   const leader = members.find(({ memberId }) => memberId === status.leaderId);
   const items = [
     { label: 'Healthy voters', value: <Voters quorum={status.quorum} /> },

@@ -3,14 +3,15 @@ import Header from '@cloudscape-design/components/header';
 import LineChart from '@cloudscape-design/components/line-chart';
 import SegmentedControl from '@cloudscape-design/components/segmented-control';
 import { useState } from 'react';
+import type { GetTrafficResponse, TrafficMinute } from '../api/admin.gen';
 import { serverNow } from '../api/clock';
 import { Empty } from '../ui/Empty';
-import { byName, nameOf, type Minute, type Traffic } from './status';
+import { byName, nameOf } from './status';
 
 interface Measure {
   text: string;
   unit: string;
-  of: (minute: Minute) => number | undefined;
+  of: (minute: TrafficMinute) => number | undefined;
 }
 
 type Measures = [Measure, ...Measure[]];
@@ -28,8 +29,8 @@ const latencies: Measures = [
 const formatValue = (value: number) => value.toLocaleString('en-US', { maximumSignificantDigits: 3 });
 const formatClock = (time: Date) => time.toLocaleTimeString('en-US', { timeStyle: 'short', hourCycle: 'h23' });
 
-function seriesOf({ nodes = [] }: Traffic, { of }: Measure) {
-  const series = byName(nodes).map((node) => {
+function seriesOf({ nodes }: GetTrafficResponse, { of }: Measure) {
+  const series = byName(nodes ?? []).map((node) => {
     const data = (node.minutes ?? []).flatMap((minute) => {
       const y = of(minute);
       return y === undefined ? [] : [{ x: new Date(minute.start), y }];
@@ -39,7 +40,7 @@ function seriesOf({ nodes = [] }: Traffic, { of }: Measure) {
   return series.some(({ data }) => data.length > 1) ? series : []; // a line needs two points
 }
 
-function Chart({ title, traffic, measures }: { title: string; traffic: Traffic; measures: Measures }) {
+function Chart({ title, traffic, measures }: { title: string; traffic: GetTrafficResponse; measures: Measures }) {
   const [measure, setMeasure] = useState(measures[0]);
   const series = seriesOf(traffic, measure);
   const highest = Math.max(0, ...series.flatMap(({ data }) => data.map(({ y }) => y)));
@@ -73,7 +74,7 @@ function Chart({ title, traffic, measures }: { title: string; traffic: Traffic; 
   );
 }
 
-export function TrafficCharts({ traffic }: { traffic: Traffic }) {
+export function TrafficCharts({ traffic }: { traffic: GetTrafficResponse }) {
   return (
     <div className="halves">
       <Chart title="Request rate" traffic={traffic} measures={rates} />

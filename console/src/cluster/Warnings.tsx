@@ -2,9 +2,10 @@ import Box from '@cloudscape-design/components/box';
 import Container from '@cloudscape-design/components/container';
 import Header from '@cloudscape-design/components/header';
 import Icon from '@cloudscape-design/components/icon';
+import type { Member } from '../api/admin.gen';
 import { splitFix } from '../ui/cli';
 import { Code } from '../ui/Code';
-import { warningsOf, type Member } from './status';
+import { warningsOf } from './status';
 import './cluster.css';
 
 /** Warnings are written for a terminal, in lowercase and without a period. */

@@ -1,8 +1,8 @@
+import { GetStatus, type SearchEventsRequest } from '../api/admin.gen';
 import { serverNow } from '../api/clock';
 import { toError } from '../api/errors';
-import { searchEvents, type EventQuery } from '../audit/search';
+import { searchEvents } from '../audit/search';
 import { hasGaps } from '../audit/useEvents';
-import type { NodeReport } from '../cluster/status';
 import { clientHref, firstExpiry, listClients } from '../kmip/clients';
 import { counted } from '../policy/words';
 import type { Session } from '../session/context';
@@ -29,7 +29,7 @@ const certificates: Check['run'] = async ({ client }, signal) => {
 };
 
 const cluster: Check['run'] = async ({ client }, signal) => {
-  const { warnings = [], notReady = [] } = await client.admin<NodeReport>('GET', '/v1/status', {}, { signal });
+  const { warnings = [], notReady = [] } = await client.admin(GetStatus, {}, { signal });
   const findings = [...notReady, ...warnings].map((text) => ({
     text: `${text.charAt(0).toUpperCase()}${text.slice(1)}.`,
     fix: 'See the fix',
@@ -42,7 +42,7 @@ const cluster: Check['run'] = async ({ client }, signal) => {
 async function recentCalls(
   { client, region: selected }: Session,
   days: number,
-  query: EventQuery,
+  query: SearchEventsRequest,
   link: Record<string, string>,
   signal: AbortSignal,
 ) {

@@ -1,6 +1,13 @@
+import {
+  GetKeyDeadlines,
+  GetParameterDeadlines,
+  GetSecretDeadlines,
+  type AccessCheck,
+  type Deadline,
+} from '../api/admin.gen';
 import { parameterHref } from '../parameters/api';
 import { secretHref } from '../secrets/api';
-import { permitted, type AccessCheck } from '../session/permitted';
+import { permitted } from '../session/permitted';
 import { href } from '../shell/router';
 import { formatCount, formatDay, formatRelative } from '../ui/format';
 import type { Check, Finding } from './check';
@@ -14,22 +21,9 @@ type Kind =
   | 'secret_rotation'
   | 'parameter_expiry';
 
-interface Deadline {
-  kind: Kind;
-  arn: string;
-  name: string;
-  alias?: string;
-  due?: string;
-  lastUsed?: string;
-  lastRefused?: string;
-}
+type Known = Deadline & { kind: Kind };
 
-interface Answer {
-  deadlines: Deadline[];
-  counts: Partial<Record<Kind, number>>;
-  denied: Partial<Record<Kind, string[]>>;
-  partial?: boolean;
-}
+const operations = { keys: GetKeyDeadlines, secrets: GetSecretDeadlines, parameters: GetParameterDeadlines };
 
 function describeUse({ kind, lastUsed, lastRefused }: Deadline): string {
   if (lastRefused) return 'is still called';
@@ -38,7 +32,7 @@ function describeUse({ kind, lastUsed, lastRefused }: Deadline): string {
   return `was used ${formatRelative(lastUsed ?? 0)}`;
 }
 
-function describe(deadline: Deadline): Finding {
+function describe(deadline: Known): Finding {
   const { kind, name, alias, due } = deadline;
   const label = alias ?? name;
   const when = due ? formatRelative(due) : 'after its replicas';
@@ -76,13 +70,13 @@ function readCheck({ kind, arn }: Deadline): AccessCheck {
 }
 
 /** Returns a check that shows the deadlines that the server has found. */
-export function deadlines(resources: 'keys' | 'secrets' | 'parameters', ...kinds: Kind[]): Check['run'] {
+export function deadlines(resources: keyof typeof operations, ...kinds: Kind[]): Check['run'] {
   return async ({ client }, signal, ownOnly) => {
-    const answer = await client.admin<Answer>('GET', `/v1/deadlines/${resources}`, {}, { signal });
-    const found = answer.deadlines.filter(({ kind }) => kinds.includes(kind));
+    const answer = await client.admin(operations[resources], {}, { signal });
+    const found = (answer.deadlines ?? []).filter((each): each is Known => kinds.some((kind) => kind === each.kind));
     const shown = ownOnly && resources !== 'keys' ? await permitted(client, found, readCheck, signal) : found;
-    const denied = [...new Set(kinds.flatMap((kind) => answer.denied[kind] ?? []))];
-    const total = kinds.reduce((sum, kind) => sum + (answer.counts[kind] ?? 0), 0);
+    const denied = [...new Set(kinds.flatMap((kind) => answer.denied?.[kind] ?? []))];
+    const total = kinds.reduce((sum, kind) => sum + (answer.counts?.[kind] ?? 0), 0);
     const reasons = [
       denied.length > 0 && `You lack ${denied.join(' and ')} for some ${resources}.`,
       answer.partial && `There are too many ${resources} to check all.`,

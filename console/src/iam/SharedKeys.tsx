@@ -1,7 +1,8 @@
 import Container from '@cloudscape-design/components/container';
 import Header from '@cloudscape-design/components/header';
+import type { HeldShare } from '../api/admin.gen';
 import { levelNames } from '../keys/shares/api';
-import { readShares, type HeldShare } from '../people/report';
+import { readShares } from '../people/report';
 import { useSession } from '../session/context';
 import { formatCount } from '../ui/format';
 import { ListTable } from '../ui/ListTable';

@@ -1,18 +1,19 @@
 import Box from '@cloudscape-design/components/box';
+import type { KeyCaller } from '../api/admin.gen';
 import { PrincipalName } from '../policy/PrincipalName';
 import { formatCount } from '../ui/format';
 import { Table, type TableProps } from '../ui/Table';
 import { Time } from '../ui/Time';
 import { useLongList } from '../ui/useLongList';
-import { failures, successes, type Caller } from './activity';
+import { failures, successes } from './activity';
 
-function failed({ operations }: Caller) {
+function failed({ operations }: KeyCaller) {
   const count = failures(operations);
   return <Box color={count > 0 ? 'text-status-error' : 'text-status-inactive'}>{formatCount(count)}</Box>;
 }
 
 interface Props extends Pick<TableProps, 'variant' | 'header' | 'empty'> {
-  callers: Caller[];
+  callers: KeyCaller[];
   pageSize: number;
   /** Whether the callers' operations are only the cryptographic ones. */
   cryptographic: boolean;
@@ -20,14 +21,14 @@ interface Props extends Pick<TableProps, 'variant' | 'header' | 'empty'> {
 
 export function CallerTable({ callers, pageSize, cryptographic, ...rest }: Props) {
   const list = useLongList(callers, { noun: 'callers', pageSize, textOf: ({ principal }) => principal });
-  const columns: TableProps.ColumnDefinition<Caller>[] = [
+  const columns: TableProps.ColumnDefinition<KeyCaller>[] = [
     {
       header: 'Caller',
       isRowHeader: true,
       minWidth: 160,
       cell: ({ principal }) => <PrincipalName caller arn={principal} />,
     },
-    { header: 'Operations', cell: ({ operations }) => operations.map(({ operation }) => operation).join(', ') },
+    { header: 'Operations', cell: ({ operations }) => operations?.map(({ operation }) => operation).join(', ') },
     { header: 'Succeeded', cell: ({ operations }) => formatCount(successes(operations)) },
     { header: 'Failed', cell: failed },
     {

@@ -4,6 +4,7 @@ import CollectionPreferences from '@cloudscape-design/components/collection-pref
 import Pagination from '@cloudscape-design/components/pagination';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useCallback, useMemo } from 'react';
+import type { InventoryKey, ListKeyInventoryResponse } from '../api/admin.gen';
 import { counted } from '../policy/words';
 import { useSession } from '../session/context';
 import { useMay } from '../session/useMay';
@@ -16,7 +17,7 @@ import { Page } from '../ui/Page';
 import { RefreshButton } from '../ui/RefreshButton';
 import { Table } from '../ui/Table';
 import './keys.css';
-import { filters, inventoryQuery, listCommand, listKeys, type Inventory, type KeyRow } from './inventory';
+import { filters, inventoryQuery, listCommand, listKeys } from './inventory';
 import { KeyFilters } from './KeyFilters';
 import { keyStates } from './KeyState';
 import { defaultColumns, listColumns } from './listColumns';
@@ -45,7 +46,7 @@ function useInventory(parameters: URLSearchParams, limit: number) {
   return { ...usePage(read, page), query, page };
 }
 
-function Limits({ inventory, filtered }: { inventory: Inventory; filtered: boolean }) {
+function Limits({ inventory, filtered }: { inventory: ListKeyInventoryResponse; filtered: boolean }) {
   const { partial, examined, keyCount, unreadable = {} } = inventory;
   const hidden = unreadable['kms:DescribeKey'] ?? 0;
   // Without a filter, the cells say what else cannot be read.
@@ -69,7 +70,7 @@ function Limits({ inventory, filtered }: { inventory: Inventory; filtered: boole
   );
 }
 
-function counter({ total, keyCount, partial }: Inventory): string {
+function counter({ total, keyCount, partial }: ListKeyInventoryResponse): string {
   if (partial) return `(${formatCount(total)}+)`;
   return total === keyCount ? `(${formatCount(total)})` : `(${formatCount(total)} of ${formatCount(keyCount)})`;
 }
@@ -130,7 +131,7 @@ export default function KeyListPage() {
   );
   return (
     <Page title="Keys" counter={data && counter(data)} actions={actions}>
-      <Table<KeyRow>
+      <Table<InventoryKey>
         header={
           <>
             <KeyFilters query={parameters} change={change} />

@@ -1,9 +1,10 @@
 import Alert from '@cloudscape-design/components/alert';
 import SpaceBetween from '@cloudscape-design/components/space-between';
+import type { GetKeyActivityResponse, KeyCaller } from '../api/admin.gen';
 import { serverNow } from '../api/clock';
 import { recentDays } from '../policy/PeriodControl';
 import { counted } from '../policy/words';
-import { gaps, successes, type Activity, type Caller } from './activity';
+import { gaps, successes } from './activity';
 import { CallerTable } from './CallerTable';
 import { hasPublicKey } from './kinds';
 import type { Key } from './useKey';
@@ -11,11 +12,11 @@ import type { Key } from './useKey';
 const days = recentDays;
 
 /** Returns those who made a successful call that needs an enabled key, with only such calls. */
-function users({ callers = [] }: Activity): Caller[] {
-  return callers
+function users({ callers }: GetKeyActivityResponse): KeyCaller[] {
+  return (callers ?? [])
     .map((caller) => ({
       ...caller,
-      operations: caller.operations.filter(
+      operations: (caller.operations ?? []).filter(
         ({ operation, cryptographic }) => cryptographic || operation === 'GetPublicKey',
       ),
     }))
@@ -23,7 +24,15 @@ function users({ callers = [] }: Activity): Caller[] {
 }
 
 /** `warns` is set in a dialog that is about to stop the key. */
-export function RecentCallers({ subject, activity, warns }: { subject: Key; activity: Activity; warns: boolean }) {
+export function RecentCallers({
+  subject,
+  activity,
+  warns,
+}: {
+  subject: Key;
+  activity: GetKeyActivityResponse;
+  warns: boolean;
+}) {
   const callers = users(activity);
   const caveats = gaps(activity);
   if (callers.length > 0) {

@@ -1,3 +1,4 @@
+import { CheckAccess, type AccessCheck } from '../api/admin.gen';
 import type { CallOptions, Client } from '../api/client';
 import { allPages } from '../api/pages';
 
@@ -94,15 +95,9 @@ export async function getPolicy(client: Client, KeyId: string, signal?: AbortSig
   return Policy;
 }
 
-interface Check {
-  action: string;
-  resource?: string;
-}
-
 /** Returns for each action that is not certain to be denied whether it is certain to be allowed. */
-export async function allowedActions(client: Client, checks: Check[], signal?: AbortSignal) {
-  type Output = { results: { action: string; decision: string }[] };
-  const { results } = await client.admin<Output>('POST', '/v1/access/check', { checks }, { signal });
-  const possible = results.filter(({ decision }) => decision !== 'denied');
+export async function allowedActions(client: Client, checks: AccessCheck[], signal?: AbortSignal) {
+  const { results } = await client.admin(CheckAccess, { checks }, { signal });
+  const possible = (results ?? []).filter(({ decision }) => decision !== 'denied');
   return new Map(possible.map(({ action, decision }) => [action, decision === 'allowed']));
 }

@@ -1,9 +1,9 @@
+import { ListKeyDependents, type GetKeyActivityResponse, type KeyDependent } from '../api/admin.gen';
 import type { Client } from '../api/client';
 import { describeCall, type ParameterMetadata } from '../parameters/api';
 import { listCall, type SecretMetadata } from '../secrets/api';
 import { formatRelative } from '../ui/format';
 import { readAll } from '../values/api';
-import type { Activity } from './activity';
 import { allowedActions, type KeyMetadata } from './api';
 import { joinLists, tryList, type PartialList } from './unchecked';
 
@@ -12,13 +12,6 @@ export interface Dependent {
   name: string;
   arn?: string;
   detail: string;
-}
-
-interface Entry {
-  name: string;
-  arn: string;
-  current?: boolean;
-  onlyNext?: boolean;
 }
 
 const secrets = { kind: 'secrets', label: 'Secret', what: 'secrets', action: 'secretsmanager:ListSecrets' };
@@ -38,19 +31,23 @@ function allowedLists(client: Client, signal: AbortSignal): Promise<Set<string>>
   );
 }
 
-function detailOf({ current, onlyNext }: Entry): string {
+function detailOf({ current, onlyNext }: KeyDependent): string {
   if (current) return 'Its current value';
   return onlyNext ? 'Its next version' : 'Other versions only';
 }
 
-async function readDependents(client: Client, keyId: string, kind: string, signal: AbortSignal): Promise<Entry[]> {
-  const entries: Entry[] = [];
+async function readDependents(
+  client: Client,
+  keyId: string,
+  kind: string,
+  signal: AbortSignal,
+): Promise<KeyDependent[]> {
+  const entries: KeyDependent[] = [];
   let marker: string | undefined;
   for (let pages = 0; pages === 0 || marker; pages++) {
     if (pages === maxPages) throw new Error('too many');
-    type Output = { dependents: Entry[]; nextMarker?: string };
-    const page = await client.admin<Output>('POST', '/v1/key-dependents', { keyId, kind, marker }, { signal });
-    entries.push(...page.dependents);
+    const page = await client.admin(ListKeyDependents, { keyId, kind, marker }, { signal });
+    entries.push(...(page.dependents ?? []));
     marker = page.nextMarker;
   }
   return entries;
@@ -104,7 +101,7 @@ function storedKey(value: SecretMetadata | ParameterMetadata): string {
   return ('Type' in value ? value.KeyId : value.KmsKeyId) ?? '';
 }
 
-export function workloadsOf(activity?: Activity): Dependent[] {
+export function workloadsOf(activity?: GetKeyActivityResponse): Dependent[] {
   return (activity?.workloads ?? []).map(({ kind, name, lastCall }) => ({
     ...(kind === 'volume'
       ? { kind: 'Volume', name }

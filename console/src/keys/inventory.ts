@@ -1,66 +1,15 @@
+import { ListKeyInventory, type ListKeyInventoryRequest } from '../api/admin.gen';
 import type { Client } from '../api/client';
 import { serverNow } from '../api/clock';
 import { kmsdCli, shellQuote } from '../ui/cli';
 import { keyStates } from './KeyState';
 import { keyTypes } from './kinds';
 
-/** A row of the key list. The facts that need an action in `denied` are absent. */
-export interface KeyRow {
-  keyId: string;
-  keyArn: string;
-  aliases?: string[];
-  description?: string;
-  state?: string;
-  keySpec?: string;
-  keyUsage?: string;
-  origin?: string;
-  keyManager?: string;
-  multiRegion?: boolean;
-  created?: string;
-  deletionDate?: string;
-  validTo?: string;
-  lastUsed?: string;
-  lastOperation?: string;
-  rotationEnabled?: boolean;
-  nextRotation?: string;
-  tags?: { key: string; value: string }[];
-  denied?: string[];
-}
-
-export interface Inventory {
-  keys: KeyRow[];
-  total: number;
-  keyCount: number;
-  examined: number;
-  /** The order and the total hold only for the keys that were examined. */
-  partial?: boolean;
-  /** For each action that the query needs, the number of keys on which the caller lacks it. */
-  unreadable?: Record<string, number>;
-  nextMarker?: string;
-}
-
-export interface InventoryQuery {
-  search?: string;
-  states?: string[];
-  keySpecs?: string[];
-  keyUsages?: string[];
-  origins?: string[];
-  keyManager?: string;
-  multiRegion?: boolean;
-  rotationEnabled?: boolean;
-  unusedSince?: number;
-  tags?: string[];
-  sort?: string;
-  descending?: boolean;
-  limit?: number;
-  marker?: string;
-}
-
 export interface Filter {
   /** The parameter of the page's URL. */
   name: string;
   label: string;
-  options: { value: string; label: string; query: () => InventoryQuery }[];
+  options: { value: string; label: string; query: () => ListKeyInventoryRequest }[];
 }
 
 export const maxSearchLength = 256;
@@ -120,9 +69,9 @@ const sortFields = [
 ];
 
 /** Translates the parameters of the page's URL. Unknown values are ignored. */
-export function inventoryQuery(parameters: URLSearchParams): InventoryQuery {
+export function inventoryQuery(parameters: URLSearchParams): ListKeyInventoryRequest {
   const tag = parameters.get('tag')?.trim();
-  const query: InventoryQuery = {
+  const query: ListKeyInventoryRequest = {
     search: parameters.get('search')?.trim().slice(0, maxSearchLength) || undefined,
     tags: tag ? [tag] : undefined,
     sort: sortFields.find((field) => field === parameters.get('sort')) ?? 'alias',
@@ -134,12 +83,13 @@ export function inventoryQuery(parameters: URLSearchParams): InventoryQuery {
   return query;
 }
 
-export function listKeys(client: Client, query: InventoryQuery, signal?: AbortSignal): Promise<Inventory> {
-  return client.admin('POST', '/v1/key-inventory', query, { signal });
+export async function listKeys(client: Client, query: ListKeyInventoryRequest, signal?: AbortSignal) {
+  const page = await client.admin(ListKeyInventory, query, { signal });
+  return { ...page, keys: page.keys ?? [] };
 }
 
 /** Returns the command that lists the same keys. The AWS CLI has none. */
-export function listCommand(query: InventoryQuery, region: string): string {
+export function listCommand(query: ListKeyInventoryRequest, region: string): string {
   const { search, multiRegion, rotationEnabled, unusedSince } = query;
   const command = kmsdCli(['key', 'list'], {
     'rotation=false': rotationEnabled === false,

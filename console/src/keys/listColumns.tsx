@@ -2,11 +2,11 @@ import Box from '@cloudscape-design/components/box';
 import Link from '@cloudscape-design/components/link';
 import type { TableProps } from '@cloudscape-design/components/table';
 import type { ReactNode } from 'react';
+import type { InventoryKey } from '../api/admin.gen';
 import { Lines } from '../policy/Lines';
 import { CamelCase } from '../ui/CamelCase';
 import { formatDate, formatRelative } from '../ui/format';
 import { Time } from '../ui/Time';
-import type { KeyRow } from './inventory';
 import './keys.css';
 import { KeyState } from './KeyState';
 import { originName, rotates, specName, typeOf } from './kinds';
@@ -28,7 +28,7 @@ function muted(text: string) {
   return <Box color="text-status-inactive">{text}</Box>;
 }
 
-function name({ keyId, aliases = [], description, denied = [] }: KeyRow) {
+function name({ keyId, aliases = [], description, denied = [] }: InventoryKey) {
   const [first, ...others] = aliases.map(aliasName);
   const text = first ?? keyId;
   const fallback = denied.includes('kms:ListAliases') ? 'No permission to read aliases' : 'No alias';
@@ -43,7 +43,7 @@ function name({ keyId, aliases = [], description, denied = [] }: KeyRow) {
   );
 }
 
-function type({ keySpec = '', keyUsage = '', origin = '', keyManager, multiRegion }: KeyRow) {
+function type({ keySpec = '', keyUsage = '', origin = '', keyManager, multiRegion }: InventoryKey) {
   const traits = [
     specName(keySpec),
     origin !== 'AWS_KMS' && originName(origin),
@@ -54,7 +54,7 @@ function type({ keySpec = '', keyUsage = '', origin = '', keyManager, multiRegio
   return <WithDetail detail={traits.filter(Boolean).join(' · ')}>{label}</WithDetail>;
 }
 
-function lastUse({ lastUsed, lastOperation }: KeyRow) {
+function lastUse({ lastUsed, lastOperation }: InventoryKey) {
   if (!lastUsed) return muted('Never');
   return (
     <WithDetail detail={lastOperation && <CamelCase text={lastOperation} />}>
@@ -67,18 +67,18 @@ function date(value?: string) {
   return value ? <WithDetail detail={formatRelative(value)}>{formatDate(value)}</WithDetail> : muted('–');
 }
 
-function rotation({ nextRotation, keySpec, origin = '' }: KeyRow) {
+function rotation({ nextRotation, keySpec, origin = '' }: InventoryKey) {
   if (nextRotation) return date(nextRotation);
   if (keySpec && !rotates({ KeySpec: keySpec, Origin: origin })) return muted('–');
   return muted(origin === 'EXTERNAL' ? 'On demand' : 'Off');
 }
 
-function tags(row: KeyRow) {
+function tags(row: InventoryKey) {
   return <Lines items={(row.tags ?? []).map(({ key, value }) => (value ? `${key}=${value}` : key))} />;
 }
 
-function column(id: string, header: string, minWidth: number, cell: (row: KeyRow) => ReactNode, action?: string) {
-  const guarded = (row: KeyRow) =>
+function column(id: string, header: string, minWidth: number, cell: (row: InventoryKey) => ReactNode, action?: string) {
+  const guarded = (row: InventoryKey) =>
     action && row.denied?.includes(action) ? <NoPermission action={action} /> : cell(row);
   const ariaLabel = ({ sorted, descending }: TableProps.LabelData) =>
     `${header}, ${sorted ? `sorted ${descending ? 'descending' : 'ascending'}` : 'not sorted'}`;

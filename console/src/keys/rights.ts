@@ -1,6 +1,7 @@
+import type { AllowedPrincipal } from '../api/admin.gen';
 import type { Client } from '../api/client';
 import { keyActions, keyKind } from '../iam/rights';
-import { whoMay, type Allowed } from '../policy/access';
+import { whoMay } from '../policy/access';
 import { counted } from '../policy/words';
 import type { KeyMetadata } from './api';
 import type { Dependent } from './dependents';
@@ -16,7 +17,7 @@ export interface Use {
 }
 
 /** A principal that is allowed a use. */
-export interface Right extends Allowed {
+export interface Right extends AllowedPrincipal {
   use: Use;
   /** Is set if the right applies only to some values, and not all values under the key were checked. */
   unconfirmed?: boolean;
@@ -57,7 +58,7 @@ function serviceUses({ KeySpec }: KeyMetadata, region: string): Use[] {
 /** Asks who is allowed each use. With `aliases`, it asks as if the key had those. */
 export async function rightsTo(client: Client, arn: string, uses: Use[], signal: AbortSignal, aliases?: string[]) {
   const ask = async (use: Use): Promise<Right[]> => {
-    const context = { ...use.context, 'kms:ResourceAliases': aliases };
+    const context = { ...use.context, ...(aliases && { 'kms:ResourceAliases': aliases }) };
     return (await whoMay(client, use.action, arn, signal, context)).map((allowed) => ({ ...allowed, use }));
   };
   const rights: Right[][] = [];
@@ -141,5 +142,5 @@ export async function findRights(
   }
 }
 
-export const isOtherAccount = ({ external, principal }: Allowed) =>
+export const isOtherAccount = ({ external, principal }: AllowedPrincipal) =>
   Boolean(external) && principal.type !== 'AWSService';

@@ -2,9 +2,9 @@ import Box from '@cloudscape-design/components/box';
 import Container from '@cloudscape-design/components/container';
 import Header from '@cloudscape-design/components/header';
 import SpaceBetween from '@cloudscape-design/components/space-between';
+import type { KMIPClient } from '../api/admin.gen';
 import { kmsdCli } from '../ui/cli';
 import { Code } from '../ui/Code';
-import type { KmipClient } from './clients';
 
 interface Task {
   label: string;
@@ -30,18 +30,18 @@ function revokeOlder(fingerprint: string): Task {
   return { label: 'Revoke the older key pair', effect, verb: 'revoke', flags: { fingerprint } };
 }
 
-function createAgain({ key, group, product }: KmipClient): Task {
+function createAgain({ key, group, product }: KMIPClient): Task {
   const effect = 'After the revocation, this creates a new role and new credentials for the same objects.';
   return { label: 'Create the client again', effect, verb: 'create', flags: { key, group, product } };
 }
 
-function tasksFor(client: KmipClient): Task[] {
-  const [older, newer] = client.certificates;
+function tasksFor(client: KMIPClient): Task[] {
+  const [older, newer] = client.certificates ?? [];
   if (!client.role) return [revoke, createAgain(client)];
   return older && newer ? [renew, revokeOlder(older.fingerprint), revoke] : [renew, revoke];
 }
 
-export function ClientCommands({ client }: { client: KmipClient }) {
+export function ClientCommands({ client }: { client: KMIPClient }) {
   return (
     <Container header={<Header>Commands</Header>}>
       <SpaceBetween size="m">

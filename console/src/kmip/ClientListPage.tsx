@@ -1,5 +1,6 @@
 import Alert from '@cloudscape-design/components/alert';
 import type { TableProps } from '@cloudscape-design/components/table';
+import type { KMIPClient } from '../api/admin.gen';
 import { counted } from '../policy/words';
 import { useSession } from '../session/context';
 import { kmsdCli } from '../ui/cli';
@@ -14,17 +15,9 @@ import { Time } from '../ui/Time';
 import { useLoad } from '../ui/useLoad';
 import { NameCell } from '../values/cells';
 import { ClientStatus, GroupLink, KeyLink, RoleLink } from './cells';
-import {
-  clientHref,
-  clientsCrumb,
-  clientStatus,
-  firstExpiry,
-  listClients,
-  type KmipClient,
-  type Status,
-} from './clients';
+import { clientHref, clientsCrumb, clientStatus, firstExpiry, listClients, type Status } from './clients';
 
-interface Row extends KmipClient {
+interface Row extends KMIPClient {
   status: Status;
   expires?: string;
 }
@@ -50,7 +43,7 @@ const columns: TableProps.ColumnDefinition<Row>[] = [
   { header: 'KMS key', minWidth: 150, cell: ({ key }) => <KeyLink arn={key} /> },
 ];
 
-function toRow(client: KmipClient): Row {
+function toRow(client: KMIPClient): Row {
   return { ...client, status: clientStatus(client), expires: firstExpiry(client) };
 }
 

@@ -2,6 +2,7 @@ import Alert, { type AlertProps } from '@cloudscape-design/components/alert';
 import Button from '@cloudscape-design/components/button';
 import Header from '@cloudscape-design/components/header';
 import SpaceBetween from '@cloudscape-design/components/space-between';
+import type { KMIPCertificate, KMIPClient } from '../api/admin.gen';
 import { useSession } from '../session/context';
 import { useMay } from '../session/useMay';
 import { href, type PageProps } from '../shell/router';
@@ -16,15 +17,7 @@ import { useLoad } from '../ui/useLoad';
 import { Summary } from '../values/details';
 import { ClientStatus, FullKey, GroupLink, RoleLink } from './cells';
 import { ClientCommands } from './ClientCommands';
-import {
-  certificateStatus,
-  clientsCrumb,
-  clientStatus,
-  listClients,
-  type Certificate,
-  type KmipClient,
-  type Status,
-} from './clients';
+import { certificateStatus, clientsCrumb, clientStatus, listClients, type Status } from './clients';
 
 const notices: Partial<Record<Status, AlertProps>> = {
   expiring: {
@@ -49,7 +42,7 @@ const notices: Partial<Record<Status, AlertProps>> = {
   },
 };
 
-const certificateColumns: TableProps.ColumnDefinition<Certificate>[] = [
+const certificateColumns: TableProps.ColumnDefinition<KMIPCertificate>[] = [
   {
     header: 'Fingerprint of the public key',
     isRowHeader: true,
@@ -61,7 +54,7 @@ const certificateColumns: TableProps.ColumnDefinition<Certificate>[] = [
   { header: 'Expiry', minWidth: 220, cell: ({ expires }) => <Time value={expires} /> },
 ];
 
-function Details({ client }: { client: KmipClient }) {
+function Details({ client }: { client: KMIPClient }) {
   const status = clientStatus(client);
   const notice = notices[status];
   const items = [
@@ -81,7 +74,7 @@ function Details({ client }: { client: KmipClient }) {
         header={<Header>Certificates</Header>}
         ariaLabels={{ tableLabel: 'Certificates' }}
         columnDefinitions={certificateColumns}
-        items={client.certificates}
+        items={client.certificates ?? []}
       />
       <ClientCommands client={client} />
     </SpaceBetween>

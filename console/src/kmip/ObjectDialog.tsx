@@ -1,18 +1,18 @@
 import Box from '@cloudscape-design/components/box';
 import Modal from '@cloudscape-design/components/modal';
+import type { KMIPObject } from '../api/admin.gen';
 import { Time } from '../ui/Time';
 import { EventsButton, Summary } from '../values/details';
 import { FullKey, ObjectState, ObjectType } from './cells';
-import type { KmipObject } from './objects';
 
 interface Props {
-  object: KmipObject;
+  object: KMIPObject;
   audited: boolean;
   onClose: () => void;
 }
 
 export function ObjectDialog({ object, audited, onClose }: Props) {
-  const names = object.names.map((name, index) => (
+  const names = (object.names ?? []).map((name, index) => (
     <div key={index} className="wrap">
       {name}
     </div>

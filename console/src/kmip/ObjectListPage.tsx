@@ -2,6 +2,7 @@ import FormField from '@cloudscape-design/components/form-field';
 import Link from '@cloudscape-design/components/link';
 import type { TableProps } from '@cloudscape-design/components/table';
 import { useCallback, useMemo, useState } from 'react';
+import type { KMIPObject } from '../api/admin.gen';
 import { DelayedInput } from '../keys/KeyFilters';
 import { useSession } from '../session/context';
 import { useMay } from '../session/useMay';
@@ -15,28 +16,20 @@ import { Time } from '../ui/Time';
 import { PagedTable, useFilterChange, usePagedList } from '../values/PagedTable';
 import { GroupLink, KeyLink, ObjectState, ObjectType } from './cells';
 import { ObjectDialog } from './ObjectDialog';
-import {
-  filterNames,
-  indexedFilters,
-  readObjects,
-  stateNames,
-  typeNames,
-  type Filters,
-  type KmipObject,
-} from './objects';
+import { filterNames, indexedFilters, readObjects, stateNames, typeNames, type Filters } from './objects';
 
 const title = 'KMIP objects';
 
-function Name({ object: { id, names }, onOpen }: { object: KmipObject; onOpen: () => void }) {
+function Name({ object: { id, names }, onOpen }: { object: KMIPObject; onOpen: () => void }) {
   return (
     <div className="wrap">
-      <Link onFollow={onOpen}>{names[0] ?? id}</Link>
-      {names.length > 0 && <div className="remark">{id}</div>}
+      <Link onFollow={onOpen}>{names?.[0] ?? id}</Link>
+      {names?.[0] !== undefined && <div className="remark">{id}</div>}
     </div>
   );
 }
 
-function columns(open: (object: KmipObject) => void): TableProps.ColumnDefinition<KmipObject>[] {
+function columns(open: (object: KMIPObject) => void): TableProps.ColumnDefinition<KMIPObject>[] {
   return [
     {
       header: 'Name',
@@ -89,7 +82,7 @@ function FilterFields({ filters }: { filters: Filters }) {
 export default function ObjectListPage() {
   const { client } = useSession();
   const audited = useMay(['cloudtrail:LookupEvents'])('cloudtrail:LookupEvents');
-  const [opened, open] = useState<KmipObject>();
+  const [opened, open] = useState<KMIPObject>();
   const filters = useFilters();
   const read = useCallback(
     (marker: string | undefined, signal: AbortSignal) => readObjects(client, filters, marker, signal),

@@ -1,10 +1,11 @@
 import Link from '@cloudscape-design/components/link';
 import StatusIndicator, { type StatusIndicatorProps } from '@cloudscape-design/components/status-indicator';
+import type { KMIPObject } from '../api/admin.gen';
 import { useSession } from '../session/context';
 import { ResourceLink } from '../ui/ResourceLink';
 import { KeyName, shortKeyName } from '../values/KeyName';
 import type { Status } from './clients';
-import { objectsHref, stateNames, typeNames, type KmipObject } from './objects';
+import { objectsHref, stateNames, typeNames } from './objects';
 
 const statuses: Record<Status, { type: StatusIndicatorProps.Type; text: string }> = {
   valid: { type: 'success', text: 'Valid' },
@@ -30,7 +31,7 @@ export function ObjectState({ state }: { state?: string }) {
   return <StatusIndicator type={stateTypes[state] ?? 'info'}>{stateNames[state] ?? state}</StatusIndicator>;
 }
 
-export function ObjectType({ object: { type, algorithm, bits } }: { object: KmipObject }) {
+export function ObjectType({ object: { type, algorithm, bits } }: { object: KMIPObject }) {
   return (
     <>
       <div>{typeNames[type] ?? type}</div>

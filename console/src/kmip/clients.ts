@@ -1,28 +1,8 @@
+import { ListKMIPClients, type KMIPCertificate, type KMIPClient } from '../api/admin.gen';
 import type { Client } from '../api/client';
 import { serverNow } from '../api/clock';
 import { allPages } from '../api/pages';
 import { href } from '../shell/router';
-
-/** The latest certificate for one of a client's key pairs. */
-export interface Certificate {
-  fingerprint: string;
-  issued: string;
-  expires: string;
-}
-
-export interface KmipClient {
-  name: string;
-  arn: string;
-  region: string;
-  group: string;
-  key: string;
-  /** Absent if the role was deleted. */
-  role?: string;
-  product?: string;
-  created: string;
-  /** The oldest key pair is first. */
-  certificates: Certificate[];
-}
 
 export const clientsCrumb = { text: 'KMIP clients', href: href('/kmip/clients') };
 
@@ -30,10 +10,9 @@ export function clientHref(name: string): string {
   return href(`/kmip/clients/${encodeURIComponent(name)}`);
 }
 
-export function listClients(client: Client, signal: AbortSignal): Promise<KmipClient[]> {
-  type Output = { clients: KmipClient[]; nextMarker?: string };
+export function listClients(client: Client, signal: AbortSignal): Promise<KMIPClient[]> {
   return allPages(async (marker) => {
-    const { clients, nextMarker } = await client.admin<Output>('GET', '/v1/kmip/clients', { marker }, { signal });
+    const { clients, nextMarker } = await client.admin(ListKMIPClients, { marker }, { signal });
     return { items: clients, next: nextMarker };
   });
 }
@@ -43,7 +22,7 @@ const noticeMs = 30 * 86_400_000;
 
 export type Status = 'valid' | 'expiring' | 'expired' | 'oneExpired' | 'noRole';
 
-export function certificateStatus({ expires }: Certificate, now = serverNow()): Status {
+export function certificateStatus({ expires }: KMIPCertificate, now = serverNow()): Status {
   const remaining = Date.parse(expires) - now;
   if (remaining <= 0) return 'expired';
   return remaining <= noticeMs ? 'expiring' : 'valid';
@@ -51,16 +30,16 @@ export function certificateStatus({ expires }: Certificate, now = serverNow()): 
 
 /** Considers both key pairs of a client that has two, because it may use either. */
 export function clientStatus(
-  { role, certificates }: Pick<KmipClient, 'role' | 'certificates'>,
+  { role, certificates }: Pick<KMIPClient, 'role' | 'certificates'>,
   now = serverNow(),
 ): Status {
-  const all = certificates.map((certificate) => certificateStatus(certificate, now));
+  const all = (certificates ?? []).map((certificate) => certificateStatus(certificate, now));
   if (!role) return 'noRole';
   if (all.every((status) => status === 'expired')) return 'expired';
   if (all.includes('expired')) return 'oneExpired';
   return all.includes('expiring') ? 'expiring' : 'valid';
 }
 
-export function firstExpiry({ certificates }: KmipClient): string | undefined {
-  return certificates.map(({ expires }) => expires).sort()[0];
+export function firstExpiry({ certificates }: KMIPClient): string | undefined {
+  return certificates?.map(({ expires }) => expires).sort()[0];
 }

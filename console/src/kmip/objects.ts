@@ -1,22 +1,7 @@
+import { ListKMIPObjects, type KMIPObject } from '../api/admin.gen';
 import type { Client } from '../api/client';
 import { href } from '../shell/router';
 import type { TablePage } from '../values/api';
-
-export interface KmipObject {
-  id: string;
-  arn: string;
-  region: string;
-  group: string;
-  names: string[];
-  type: string;
-  algorithm?: string;
-  bits?: number;
-  /** Absent for an opaque object. */
-  state?: string;
-  key: string;
-  created: string;
-  changed: string;
-}
 
 export const typeNames: Record<string, string> = {
   SymmetricKey: 'Symmetric key',
@@ -42,13 +27,13 @@ export function objectsHref(group: string): string {
 }
 
 /** Returns the filters that the server applies. It has an index of names only within each group. */
-export function indexedFilters({ group, name }: Filters): Filters {
+export function indexedFilters({ group, name }: Filters) {
   return group ? { group, name } : {};
 }
 
-function matches(object: KmipObject, { name, id, type, state }: Filters): boolean {
+function matches(object: KMIPObject, { name, id, type, state }: Filters): boolean {
   return (
-    (!name || object.names.includes(name)) &&
+    (!name || (object.names ?? []).includes(name)) &&
     (!id || object.id.startsWith(id)) &&
     (!type || object.type === type) &&
     (!state || object.state === state)
@@ -71,15 +56,14 @@ export async function readObjects(
   filters: Filters,
   start: string | undefined,
   signal?: AbortSignal,
-): Promise<TablePage<KmipObject>> {
-  type Output = { objects: KmipObject[]; nextMarker?: string };
-  const items: KmipObject[] = [];
+): Promise<TablePage<KMIPObject>> {
+  const items: KMIPObject[] = [];
   if (filters.group && !validGroup.test(filters.group)) return { items };
   let { marker, skip } = start ? (JSON.parse(start) as Position) : { marker: undefined, skip: 0 };
   for (let calls = 0; calls < maxCallsPerPage && items.length < pageSize; calls++) {
     const input = { ...indexedFilters(filters), marker };
-    const { objects, nextMarker } = await client.admin<Output>('GET', '/v1/kmip/objects', input, { signal });
-    const found = objects.filter((object) => matches(object, filters));
+    const { objects, nextMarker } = await client.admin(ListKMIPObjects, input, { signal });
+    const found = (objects ?? []).filter((object) => matches(object, filters));
     const end = skip + pageSize - items.length;
     items.push(...found.slice(skip, end));
     if (end < found.length) return { items, nextMarker: JSON.stringify({ marker, skip: end }) };

@@ -4,6 +4,7 @@ import FormField from '@cloudscape-design/components/form-field';
 import Input from '@cloudscape-design/components/input';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useState, type SubmitEvent } from 'react';
+import type { FindPersonRequest, PersonMatch } from '../api/admin.gen';
 import { useSession } from '../session/context';
 import { kmsdCli } from '../ui/cli';
 import { Loading } from '../ui/Loaded';
@@ -12,13 +13,13 @@ import { useLoad } from '../ui/useLoad';
 import { blockScope, useBlock } from './blocks';
 import { ChangeDialog } from './ChangeDialog';
 import { departureHref } from './departure';
-import { awaitCopies, findPerson, idOf, userCommand, type Found, type Lookup, type Match } from './lookup';
+import { awaitCopies, findPerson, idOf, userCommand, type Found } from './lookup';
 import { Caveats, MatchText, nameOf } from './matches';
 
 const blank = { name: '', issuer: '', exact: false };
 
 /** Returns the verified matches first, so that their block need not wait for the slower search. */
-function useMatches(lookup?: Lookup) {
+function useMatches(lookup?: FindPersonRequest) {
   const { client } = useSession();
   const verified = useLoad(
     async (signal) => lookup && findPerson(client, { ...lookup, verifiedOnly: true }, signal),
@@ -35,14 +36,14 @@ function useMatches(lookup?: Lookup) {
 }
 
 /** Returns the subjects to offer. A name that is no address is a subject, even if it has never signed in. */
-function candidatesOf({ name, issuer, exact }: Lookup, found?: Found): Match[] {
+function candidatesOf({ name, issuer, exact }: FindPersonRequest, found?: Found): PersonMatch[] {
   const seen = found?.matches.filter(({ subject }) => subject) ?? [];
   const isAddress = name.includes('@') && !exact;
   if (!name || isAddress || seen.some(({ chosen }) => chosen)) return seen;
   return [{ match: 'subject', subject: name, issuer: issuer ?? found?.issuer, chosen: true }, ...seen];
 }
 
-function advice(candidates: Match[]): string | undefined {
+function advice(candidates: PersonMatch[]): string | undefined {
   if (candidates.length === 0)
     return 'No sign-in with this address was found. Check the spelling, or enter their user name or subject at the provider.';
   if (candidates.some(({ chosen }) => !chosen))
@@ -96,14 +97,18 @@ function NameForm({
 export function BlockPersonDialog({ onClose }: { onClose: () => void }) {
   const { account } = useSession().identity;
   const [form, setForm] = useState(blank);
-  const [asked, setAsked] = useState<Lookup>();
+  const [asked, setAsked] = useState<FindPersonRequest>();
   const [choices, setChoices] = useState<Record<string, boolean>>({});
   const edit = (changed: typeof blank) => {
     setForm(changed);
     setAsked(undefined);
     setChoices({});
   };
-  const lookup = { name: form.name.trim(), issuer: form.issuer.trim() || undefined, exact: form.exact };
+  const lookup: FindPersonRequest = {
+    name: form.name.trim(),
+    issuer: form.issuer.trim() || undefined,
+    exact: form.exact,
+  };
   const { found, searching } = useMatches(asked);
   const candidates = candidatesOf(lookup, found);
   const selected = candidates.filter((match) => choices[idOf(match)] ?? match.chosen);

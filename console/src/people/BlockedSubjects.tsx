@@ -2,6 +2,7 @@ import Button from '@cloudscape-design/components/button';
 import Header from '@cloudscape-design/components/header';
 import Link from '@cloudscape-design/components/link';
 import type { TableProps } from '@cloudscape-design/components/table';
+import type { BlockedSubject } from '../api/admin.gen';
 import { useSession } from '../session/context';
 import type { May } from '../session/useMay';
 import { Empty } from '../ui/Empty';
@@ -13,10 +14,10 @@ import { useLoad } from '../ui/useLoad';
 import { useModal } from '../ui/useModal';
 import { UnblockDialog } from './blockDialogs';
 import { BlockPersonDialog } from './BlockPersonDialog';
-import { listBlocks, type Block } from './blocks';
+import { listBlocks } from './blocks';
 import { departureHref } from './departure';
 
-const columns: TableProps.ColumnDefinition<Block>[] = [
+const columns: TableProps.ColumnDefinition<BlockedSubject>[] = [
   {
     header: 'Subject',
     isRowHeader: true,
@@ -39,7 +40,7 @@ export function BlockedSubjects({ may }: { may: May }) {
   const add = may('kmsd:BlockSubject') && (
     <Button onClick={() => open((onClose) => <BlockPersonDialog onClose={onClose} />)}>Block a person</Button>
   );
-  const lift = (block: Block) => (
+  const lift = (block: BlockedSubject) => (
     <Button
       variant="inline-link"
       wrapText={false}

@@ -5,6 +5,7 @@ import Link from '@cloudscape-design/components/link';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import type { TableProps } from '@cloudscape-design/components/table';
 import { useState, type ReactNode } from 'react';
+import type { AddressUsed, KeyUsed, Leftover, PersonDependent, ValueRead } from '../api/admin.gen';
 import { Lines } from '../policy/Lines';
 import { useSession } from '../session/context';
 import { href } from '../shell/router';
@@ -20,7 +21,7 @@ import type { AccessEnd } from './KnownKeys';
 import type { Who } from './lookup';
 import { Caveats } from './matches';
 import { accessEnded, mergeAddresses, mergePages, readReport } from './report';
-import type { AddressUsed, Dependent, KeyUsed, Leftover, ReportPage, Value } from './report';
+import type { ReportPage } from './report';
 
 interface Part<Item> {
   title: string;
@@ -34,7 +35,7 @@ interface Part<Item> {
   columns: TableProps.ColumnDefinition<Item>[];
 }
 
-const values: Part<Value> = {
+const values: Part<ValueRead> = {
   title: 'Values to rotate',
   description: 'They read or stored these values.',
   noun: 'values',
@@ -81,7 +82,7 @@ const notEnded: Part<Leftover> = {
   ],
 };
 
-const dependents: Part<Dependent> = {
+const dependents: Part<PersonDependent> = {
   title: 'What depends on them',
   description: 'This stops working or stops applying without them.',
   noun: 'dependents',
@@ -113,7 +114,7 @@ const keys: Part<KeyUsed> = {
       minWidth: 200,
       cell: ({ arn, alias }) => <ResourceLink arn={arn} text={alias} />,
     },
-    { header: 'Operations', cell: ({ operations }) => operations.join(', ') },
+    { header: 'Operations', cell: ({ operations }) => operations?.join(', ') },
     { header: 'Last use', cell: ({ lastUse }) => <Time value={lastUse} relative /> },
   ],
 };

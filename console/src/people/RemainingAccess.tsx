@@ -1,6 +1,7 @@
 import Alert from '@cloudscape-design/components/alert';
 import Button from '@cloudscape-design/components/button';
 import SpaceBetween from '@cloudscape-design/components/space-between';
+import type { PersonMatch } from '../api/admin.gen';
 import type { Client } from '../api/client';
 import { pathOf } from '../iam/layout';
 import { useSession } from '../session/context';
@@ -12,7 +13,7 @@ import { useLoad } from '../ui/useLoad';
 import { useModal } from '../ui/useModal';
 import { BlockMatchDialog } from './blockDialogs';
 import type { Departure } from './departure';
-import { awaitCopies, findPerson, includes, type Found, type Match } from './lookup';
+import { awaitCopies, findPerson, includes, type Found } from './lookup';
 import { Caveats, MatchList, nameOf } from './matches';
 import { RemovePersonDialog } from './RemovePersonDialog';
 
@@ -41,7 +42,7 @@ export function RemainingAccess({ departure, reload }: { departure: Departure; r
   const { data: found } = useLoad((signal) => lookUp(client, departure, signal), [client, departure]);
   if (!found || may.loading) return <Loading what="who still has access" />;
 
-  const action = (match: Match) => {
+  const action = (match: PersonMatch) => {
     const { user, arn = '' } = match;
     if (user && !arn.endsWith(`:user${pathOf('user')}${nameOf(match)}`))
       return <ResourceLink arn={arn} text="Open the user to deactivate its access keys" />;

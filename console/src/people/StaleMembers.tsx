@@ -1,5 +1,5 @@
 import Alert from '@cloudscape-design/components/alert';
-import type { Members } from '../cluster/status';
+import { ListMembers } from '../api/admin.gen';
 import { usePolled } from '../cluster/usePolled';
 import { useMay } from '../session/useMay';
 import { visible } from '../ui/format';
@@ -10,9 +10,9 @@ const actions = ['kmsd:ListMembers'];
 /** Warns an operator of members that are cut off and may serve stale reads, and so still accept the person. */
 export function StaleMembers() {
   const may = useMay(actions);
-  const { data } = usePolled<Members>('/v1/members', may('kmsd:ListMembers'), 15_000);
+  const { data } = usePolled(ListMembers, may('kmsd:ListMembers'), 15_000);
   return data?.members
-    .filter(({ staleReadsUntil }) => staleReadsUntil)
+    ?.filter(({ staleReadsUntil }) => staleReadsUntil)
     .map(({ memberId, name, staleReadsUntil }) => (
       <Alert key={memberId} type="warning" header={`The member ${visible(name || memberId)} is unreachable`}>
         If it is running, it may serve stale reads to this person until <Time value={staleReadsUntil} />. Reconnect it,

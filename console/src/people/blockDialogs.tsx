@@ -1,15 +1,16 @@
+import type { BlockedSubject, PersonMatch } from '../api/admin.gen';
 import { useSession } from '../session/context';
 import { visible } from '../ui/format';
 import { useNotify } from '../ui/notifications';
 import type { Write } from '../ui/useWrites';
-import { blockScope, unblock, useBlock, type Block } from './blocks';
+import { blockScope, unblock, useBlock } from './blocks';
 import { ChangeDialog } from './ChangeDialog';
 import { departureHref, type Departure } from './departure';
-import { userCommand, type Match } from './lookup';
+import { userCommand } from './lookup';
 import { MatchText, nameOf } from './matches';
 
 interface Props {
-  match: Match;
+  match: PersonMatch;
   /** The report to which the subject is added. */
   departure: Departure;
   onClose: () => void;
@@ -33,7 +34,7 @@ export function BlockMatchDialog({ match, departure, onClose }: Props) {
   );
 }
 
-export function UnblockDialog({ block, onClose }: { block: Block; onClose: () => void }) {
+export function UnblockDialog({ block, onClose }: { block: BlockedSubject; onClose: () => void }) {
   const { client } = useSession();
   const notify = useNotify();
   const { issuer, subject, email } = block;

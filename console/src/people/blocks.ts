@@ -1,47 +1,41 @@
+import {
+  BlockSubject,
+  ListBlockedSubjects,
+  UnblockSubject,
+  type BlockedSubject,
+  type PersonMatch,
+} from '../api/admin.gen';
 import type { Client } from '../api/client';
 import { allPages } from '../api/pages';
 import { useSession } from '../session/context';
 import { visible } from '../ui/format';
 import type { Write } from '../ui/useWrites';
 import { departureHref, type Departure } from './departure';
-import type { Match } from './lookup';
 import { nameOf } from './matches';
 import { useOpenReport } from './useOpenReport';
 
-export interface Block {
-  issuer: string;
-  subject: string;
-  email?: string;
-  blocked: string;
-}
-
-const blocksRoute = '/v1/blocked-subjects';
-
-export function listBlocks(client: Client, signal?: AbortSignal): Promise<Block[]> {
+export function listBlocks(client: Client, signal?: AbortSignal): Promise<BlockedSubject[]> {
   return allPages(async (marker) => {
-    const page = await client.admin<{ subjects: Block[]; nextMarker?: string }>(
-      'GET',
-      blocksRoute,
-      { marker },
-      { signal },
-    );
+    const page = await client.admin(ListBlockedSubjects, { marker }, { signal });
     return { items: page.subjects, next: page.nextMarker };
   });
 }
 
 /** Tries every subject, even if one fails. */
-async function blockAll(client: Client, write: Write, subjects: Match[]): Promise<Block[]> {
-  const block = ({ issuer, subject, email }: Match) =>
-    write(`Blocking ${visible(subject ?? '')}`, () =>
-      client.admin<Block>('POST', blocksRoute, { issuer, subject, email }),
-    );
+async function blockAll(client: Client, write: Write, subjects: PersonMatch[]): Promise<BlockedSubject[]> {
+  const block = ({ issuer, subject = '', email }: PersonMatch) =>
+    write(`Blocking ${visible(subject)}`, () => client.admin(BlockSubject, { issuer, subject, email }));
   const writes = subjects.map(block);
   await Promise.allSettled(writes);
   return Promise.all(writes);
 }
 
 /** Lifts a block, unless it was lifted and stored again since it was listed. */
-export async function unblock(client: Client, write: Write, { issuer, subject, blocked }: Block): Promise<void> {
+export async function unblock(
+  client: Client,
+  write: Write,
+  { issuer, subject, blocked }: BlockedSubject,
+): Promise<void> {
   const compare = async () => {
     const current = (await listBlocks(client)).find((block) => block.issuer === issuer && block.subject === subject);
     if (current && current.blocked !== blocked)
@@ -51,9 +45,7 @@ export async function unblock(client: Client, write: Write, { issuer, subject, b
     return current;
   };
   if (!(await compare())) return;
-  await write('Unblocking', () =>
-    client.admin('POST', `${blocksRoute}/removal`, { issuer, subject }, { beforeRetry: compare }),
-  );
+  await write('Unblocking', () => client.admin(UnblockSubject, { issuer, subject }, { beforeRetry: compare }));
 }
 
 export function blockScope(account: string): string {
@@ -64,7 +56,7 @@ export function blockScope(account: string): string {
 export function useBlock(departure: Departure) {
   const { client, identity } = useSession();
   const openReport = useOpenReport();
-  return async (write: Write, subjects: Match[]) => {
+  return async (write: Write, subjects: PersonMatch[]) => {
     const blocks = await blockAll(client, write, subjects);
     const noun = blocks.length === 1 ? 'subject' : 'subjects';
     const done = `Blocked the ${noun} ${blocks.map(nameOf).join(', ')}.`;

@@ -1,3 +1,4 @@
+import { FindPerson, type FindPersonRequest, type FindPersonResponse, type PersonMatch } from '../api/admin.gen';
 import type { Client } from '../api/client';
 import { toError } from '../api/errors';
 import { takeTurn } from '../audit/search';
@@ -6,31 +7,7 @@ import { kmsdCli } from '../ui/cli';
 /** Names a user by its unique ID and perhaps its ARN, or a subject with its issuer. */
 export type Who = Partial<Record<'user' | 'arn' | 'issuer' | 'subject', string>>;
 
-/** A user or a subject that a name can mean. wire/admin/people.go describes the members. */
-export interface Match extends Who {
-  match: 'user' | 'subject' | 'verified' | 'unverified' | 'similar';
-  email?: string;
-  sessionName?: string;
-  clients?: string[];
-  lastSignIn?: string;
-  blocked?: boolean;
-  chosen?: boolean;
-}
-
-export interface Lookup {
-  name: string;
-  issuer?: string;
-  exact?: boolean;
-  verifiedOnly?: boolean;
-}
-
-export interface Found {
-  matches: Match[];
-  issuer?: string;
-  warnings?: string[];
-  notSearched?: string[];
-  nextMarker?: string;
-}
+export type Found = FindPersonResponse & { matches: PersonMatch[] };
 
 /** How long another node's record may take to reach the node that searches. */
 const copyDelayMs = 1000;
@@ -48,12 +25,13 @@ export const idOf = ({ user, issuer = '', subject }: Who) => user ?? JSON.string
 export const includes = (list: Who[], who: Who) => list.some((other) => idOf(other) === idOf(who));
 
 /** Asks whom a name can mean. After a failure it returns the earlier matches, and the reason in notSearched. */
-export async function findPerson(client: Client, lookup: Lookup, signal: AbortSignal): Promise<Found> {
+export async function findPerson(client: Client, lookup: FindPersonRequest, signal: AbortSignal): Promise<Found> {
   let found: Found = { matches: [] };
   try {
     do {
       await takeTurn();
-      found = await client.admin('POST', '/v1/people/search', { ...lookup, marker: found.nextMarker }, { signal });
+      const page = await client.admin(FindPerson, { ...lookup, marker: found.nextMarker }, { signal });
+      found = { ...page, matches: page.matches ?? [] };
     } while (found.nextMarker);
     return found;
   } catch (error) {

@@ -1,14 +1,15 @@
 import Alert from '@cloudscape-design/components/alert';
 import Box from '@cloudscape-design/components/box';
 import type { ReactNode } from 'react';
+import type { PersonMatch } from '../api/admin.gen';
 import { Lines } from '../policy/Lines';
 import { formatTime, visible } from '../ui/format';
-import type { Match, Who } from './lookup';
+import type { Who } from './lookup';
 
 export const nameOf = ({ subject, arn = '' }: Who) => visible(subject ?? arn.slice(arn.lastIndexOf('/') + 1));
 
 /** Says who a match is, and how far that is verified. */
-export function MatchText({ match }: { match: Match }) {
+export function MatchText({ match }: { match: PersonMatch }) {
   const { user, issuer, email, sessionName, clients, lastSignIn, blocked } = match;
   const showsSessionName = match.match === 'unverified' || !email;
   const details = [
@@ -30,8 +31,8 @@ export function MatchText({ match }: { match: Match }) {
   );
 }
 
-export function MatchList({ matches, action }: { matches: Match[]; action: (match: Match) => ReactNode }) {
-  const item = (match: Match) => (
+export function MatchList({ matches, action }: { matches: PersonMatch[]; action: (match: PersonMatch) => ReactNode }) {
+  const item = (match: PersonMatch) => (
     <Box padding={{ top: 'xs' }}>
       <MatchText match={match} />
       {action(match)}

@@ -1,11 +1,12 @@
 import Alert from '@cloudscape-design/components/alert';
 import Header from '@cloudscape-design/components/header';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
+import type { AccessChange } from '../api/admin.gen';
 import { Empty } from '../ui/Empty';
 import { Table, type TableProps } from '../ui/Table';
 import { useLongList } from '../ui/useLongList';
 import { Lines } from './Lines';
-import type { AccessChange, CheckedPolicy } from './usePolicyCheck';
+import type { CheckedPolicy } from './usePolicyCheck';
 import { counted } from './words';
 
 const title = 'Who gains and who loses access?';
@@ -23,7 +24,7 @@ const columns: TableProps.ColumnDefinition<AccessChange & { gains?: boolean }>[]
 ];
 
 export function AccessChanges({ access }: Pick<CheckedPolicy, 'access'>) {
-  const rows = access ? [...access.gains.map((change) => ({ ...change, gains: true })), ...access.losses] : [];
+  const rows = [...(access?.gains ?? []).map((change) => ({ ...change, gains: true })), ...(access?.losses ?? [])];
   const list = useLongList(rows, { noun: 'changes of access', pageSize: 25, textOf: ({ who }) => who });
   if (!access) return <Alert type="warning">It is not known who gains or loses access. Read the changes below.</Alert>;
   const notes = [

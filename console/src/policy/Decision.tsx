@@ -3,13 +3,14 @@ import Box from '@cloudscape-design/components/box';
 import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
+import type { ExplainResponse, Repair } from '../api/admin.gen';
 import { repairCli } from '../ui/cli';
 import { Code } from '../ui/Code';
 import { Table, type TableProps } from '../ui/Table';
-import { policyName, statementName, type Explanation, type Repair } from './access';
+import { policyName, statementName } from './access';
 import { PrincipalName } from './PrincipalName';
 
-type Policy = NonNullable<Explanation['policies']>[number];
+type Policy = NonNullable<ExplainResponse['policies']>[number];
 
 const kinds: Record<string, string> = {
   identity: 'Identity policy',
@@ -21,13 +22,13 @@ const kinds: Record<string, string> = {
 };
 
 /** Reports whether a key policy has a matching Allow, such as the one for the account, but IAM has decided. */
-function defersToIam({ kind, allows, denies }: Policy, { ground = '' }: Explanation): boolean {
+function defersToIam({ kind, allows, denies }: Policy, { ground = '' }: ExplainResponse): boolean {
   const iamDecided = ['identity-based policy', 'permissions boundary', 'session policy'].includes(ground);
   return kind === 'key' && Boolean(allows) && !denies && iamDecided;
 }
 
-function reason(explanation: Explanation): string {
-  const { allowed, statement, grant, ground, principal, resource, policies = [] } = explanation;
+function reason(explanation: ExplainResponse): string {
+  const { allowed, statement, grant, ground, principal, resource, policies } = explanation;
   if (statement) {
     const verb = allowed ? 'allowed' : 'denied';
     return `It is ${verb} by ${statementName(statement)} in ${policyName(statement)}.`;
@@ -37,11 +38,11 @@ function reason(explanation: Explanation): string {
     return principal.type === 'Root' ? "It is allowed for the account's root user." : 'No policy forbids it.';
   if (ground === 'resource-based policy' && resource.includes(':kms:')) return 'The key policy does not allow it.';
   const lacking = `No ${ground ?? 'policy'} allows it.`;
-  const defers = policies.some((policy) => defersToIam(policy, explanation));
+  const defers = policies?.some((policy) => defersToIam(policy, explanation));
   return defers ? `The key policy defers to IAM. ${lacking}` : lacking;
 }
 
-function says(policy: Policy, explanation: Explanation) {
+function says(policy: Policy, explanation: ExplainResponse) {
   const { allows, denies } = policy;
   if (defersToIam(policy, explanation)) return <StatusIndicator type="info">Defers to IAM</StatusIndicator>;
   if (denies) return <StatusIndicator type="error">Denies</StatusIndicator>;
@@ -52,22 +53,22 @@ function says(policy: Policy, explanation: Explanation) {
   );
 }
 
-const columns = (explanation: Explanation): TableProps.ColumnDefinition<Policy>[] => [
+const columns = (explanation: ExplainResponse): TableProps.ColumnDefinition<Policy>[] => [
   { header: 'Evaluated', cell: ({ kind }) => kinds[kind] ?? kind, isRowHeader: true },
   { header: 'Name', cell: ({ policy }) => <span className="wrap">{policy.split('/').at(-1)}</span>, minWidth: 120 },
   { header: 'Result', cell: (policy) => says(policy, explanation), minWidth: 120 },
 ];
 
-function Grant({ grant }: { grant: NonNullable<Explanation['grant']> }) {
+function Grant({ grant }: { grant: NonNullable<ExplainResponse['grant']> }) {
   const items = [
     { label: 'Grant', value: <span className="wrap">{grant.name ? `${grant.name} (${grant.id})` : grant.id}</span> },
     { label: 'Grantee', value: <PrincipalName arn={grant.granteePrincipal} inline /> },
-    { label: 'Operations', value: grant.operations.join(', ') },
+    { label: 'Operations', value: grant.operations?.join(', ') },
   ];
   return <KeyValuePairs items={items} />;
 }
 
-function verdict({ allowed, action, key }: Explanation) {
+function verdict({ allowed, action, key }: ExplainResponse) {
   if (!allowed) return { type: 'error', header: `${action} is denied` } as const;
   if (!key || key.allowed) return { type: 'success', header: `${action} is allowed` } as const;
   return { type: 'warning', header: `${action} is allowed, but the use of its KMS key is not` } as const;
@@ -81,14 +82,14 @@ function RepairCommand({ repair }: { repair: Repair }) {
           {repair.mayRun ? 'You' : "The account's administrator"} can let {repair.effect}:
         </span>
       </Box>
-      <Code text={repairCli(repair.arguments)} label="Command that allows it" />
+      <Code text={repairCli(repair.arguments ?? [])} label="Command that allows it" />
     </div>
   );
 }
 
 /** Shows whether an action is allowed, the statement or grant that decides, and the commands that would allow it. */
-export function Decision({ explanation }: { explanation: Explanation }) {
-  const { action, statement, grant, policies = [], absentContextKeys = [], key, repairs = [] } = explanation;
+export function Decision({ explanation }: { explanation: ExplainResponse }) {
+  const { action, statement, grant, policies, absentContextKeys = [], key, repairs = [] } = explanation;
   return (
     <SpaceBetween size="m">
       <Alert {...verdict(explanation)}>
@@ -102,7 +103,7 @@ export function Decision({ explanation }: { explanation: Explanation }) {
       ))}
       {statement && <Code text={JSON.stringify(statement.text, null, 2)} label="Deciding statement" />}
       {grant && <Grant grant={grant} />}
-      {policies.length > 0 && (
+      {policies && policies.length > 0 && (
         <Table
           variant="embedded"
           ariaLabels={{ tableLabel: `Policies evaluated for ${action}` }}

@@ -6,17 +6,18 @@ import Input from '@cloudscape-design/components/input';
 import Modal from '@cloudscape-design/components/modal';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useState, type ReactNode } from 'react';
+import type { AllowedPrincipal, ExplainRequest } from '../api/admin.gen';
 import { useSession } from '../session/context';
 import { Code } from '../ui/Code';
 import { Loaded } from '../ui/Loaded';
 import { Reveal } from '../ui/Reveal';
 import { useLoad } from '../ui/useLoad';
-import { explain, policyName, statementName, type Allowed, type Question } from './access';
+import { explain, policyName, statementName } from './access';
 import { Decision } from './Decision';
 import { statementsOf } from './document';
 import { describePrincipal } from './PrincipalName';
 
-type Context = NonNullable<Question['context']>;
+type Context = NonNullable<ExplainRequest['context']>;
 
 /** Asks for the values of the condition keys that only a real request has. */
 function ContextForm({ keys, onSubmit }: { keys: string[]; onSubmit: (context: Context) => void }) {
@@ -37,7 +38,7 @@ function ContextForm({ keys, onSubmit }: { keys: string[]; onSubmit: (context: C
   );
 }
 
-function Answer({ principal, action, resource }: Question) {
+function Answer({ principal, action, resource }: ExplainRequest) {
   const { client } = useSession();
   const [tried, setTried] = useState<{ keys: string[]; context: Context }>();
   const context = tried?.context;
@@ -61,7 +62,7 @@ function Answer({ principal, action, resource }: Question) {
 }
 
 /** Another account's policies are not ours to see, so only this account's side can be shown. */
-function ExternalAnswer({ allowed: { statement, grantId }, policy }: { allowed: Allowed; policy?: string }) {
+function ExternalAnswer({ allowed: { statement, grantId }, policy }: { allowed: AllowedPrincipal; policy?: string }) {
   const text = statement && policy ? statementsOf(policy)[statement.index] : undefined;
   const source = statement ? `${statementName(statement)} in ${policyName(statement)}` : `grant ${grantId ?? ''}`;
   return (
@@ -78,9 +79,9 @@ function ExternalAnswer({ allowed: { statement, grantId }, policy }: { allowed: 
 }
 
 interface Props {
-  question: Question;
+  question: ExplainRequest;
   /** The principal's entry in the list of those who are allowed, if it has one. */
-  allowed?: Allowed;
+  allowed?: AllowedPrincipal;
   policy?: string;
   onDismiss: () => void;
 }

@@ -5,6 +5,7 @@ import ColumnLayout from '@cloudscape-design/components/column-layout';
 import Link from '@cloudscape-design/components/link';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
+import type { PolicyChange, ReplayKeyPolicyResponse } from '../api/admin.gen';
 import { href } from '../shell/router';
 import { Empty } from '../ui/Empty';
 import { formatCount, formatTime } from '../ui/format';
@@ -14,7 +15,6 @@ import { Time } from '../ui/Time';
 import { useLongList } from '../ui/useLongList';
 import { statementName } from './access';
 import { PrincipalName } from './PrincipalName';
-import type { Change, Effect, Replay } from './replay';
 import { UncheckedCalls } from './UncheckedCalls';
 import { useReplay } from './useReplay';
 import { counted } from './words';
@@ -25,9 +25,11 @@ const effects = {
   undetermined: { label: 'Cannot tell', type: 'info', color: 'text-status-info' },
 } as const;
 
-const order = Object.keys(effects) as Effect[];
+const order = Object.keys(effects);
 
-function reason({ effect, statement, missing = [] }: Change): string {
+const styleOf = (effect: string) => effects[effect === 'refused' || effect === 'allowed' ? effect : 'undetermined'];
+
+function reason({ effect, statement, missing = [] }: PolicyChange): string {
   if (effect === 'undetermined')
     return missing.length > 0 ? `The record lacks ${missing.join(', ')}` : 'The record lacks a detail';
   if (!statement) return effect === 'refused' ? 'No statement allows it' : 'The new policy allows it';
@@ -36,11 +38,11 @@ function reason({ effect, statement, missing = [] }: Change): string {
   return effect === 'refused' ? `No longer allowed by ${name}` : `No longer denied by ${name}`;
 }
 
-const columns: TableProps.ColumnDefinition<Change>[] = [
+const columns: TableProps.ColumnDefinition<PolicyChange>[] = [
   {
     header: 'Outcome',
     minWidth: 180,
-    cell: ({ effect }) => <StatusIndicator type={effects[effect].type}>{effects[effect].label}</StatusIndicator>,
+    cell: ({ effect }) => <StatusIndicator type={styleOf(effect).type}>{styleOf(effect).label}</StatusIndicator>,
   },
   {
     header: 'Caller',
@@ -86,12 +88,12 @@ function Figure({
   );
 }
 
-function Figures({ replay: { changes = [], unchanged, calls } }: { replay: Replay }) {
+function Figures({ replay: { changes, unchanged, calls } }: { replay: ReplayKeyPolicyResponse }) {
   const figures = order.map((effect) => {
-    const own = changes.filter((change) => change.effect === effect);
-    const callers = new Set(own.map(({ principal }) => principal.arn + (principal.uniqueId ?? ''))).size;
+    const own = (changes ?? []).filter((change) => change.effect === effect);
+    const callers = new Set(own.map(({ principal }) => principal.arn + principal.uniqueId)).size;
     const sum = own.reduce((total, { count }) => total + count, 0);
-    const { label, color } = effects[effect];
+    const { label, color } = styleOf(effect);
     const detail = callers > 0 ? `by ${counted(callers, 'caller')}` : '';
     return <Figure key={effect} label={label} calls={sum} color={color} detail={detail} />;
   });
@@ -103,11 +105,11 @@ function Figures({ replay: { changes = [], unchanged, calls } }: { replay: Repla
   );
 }
 
-function textOf(change: Change): string {
-  return [effects[change.effect].label, change.principal.arn, change.action, reason(change)].join(' ');
+function textOf(change: PolicyChange): string {
+  return [styleOf(change.effect).label, change.principal.arn, change.action, reason(change)].join(' ');
 }
 
-function ChangeTable({ changes }: { changes: Change[] }) {
+function ChangeTable({ changes }: { changes: PolicyChange[] }) {
   const sorted = changes.toSorted((a, b) => order.indexOf(a.effect) - order.indexOf(b.effect) || b.count - a.count);
   const list = useLongList(sorted, { noun: 'affected callers', pageSize: 10, textOf });
   return (
@@ -115,8 +117,8 @@ function ChangeTable({ changes }: { changes: Change[] }) {
   );
 }
 
-function Changes({ replay }: { replay: Replay }) {
-  const { calls, changes = [] } = replay;
+function Changes({ replay }: { replay: ReplayKeyPolicyResponse }) {
+  const { calls, changes } = replay;
   if (calls === 0 && !replay.uncheckedCalls) {
     return <Empty title="No calls to replay">Nothing shows how the change affects callers. Try a longer period.</Empty>;
   }
@@ -125,7 +127,7 @@ function Changes({ replay }: { replay: Replay }) {
       <Box padding={{ top: 'xs' }}>
         <Figures replay={replay} />
       </Box>
-      {changes.length === 0 ? (
+      {!changes?.length ? (
         <StatusIndicator type="info">
           No replayed call is decided differently. That says nothing about those who have not called yet.
         </StatusIndicator>
@@ -136,9 +138,9 @@ function Changes({ replay }: { replay: Replay }) {
   );
 }
 
-function Notes({ replay: { since, nextMarker, incomplete, notes = [] } }: { replay: Replay }) {
+function Notes({ replay: { since, nextMarker, incomplete, notes } }: { replay: ReplayKeyPolicyResponse }) {
   const period = since && !nextMarker ? `The period begins at ${formatTime(since)}.` : '';
-  const text = [period, ...notes].join(' ');
+  const text = [period, ...(notes ?? [])].join(' ');
   if (!incomplete) return <Box variant="small">{text}</Box>;
   return (
     <Alert type="warning" header="Calls may be missing">

@@ -6,6 +6,7 @@ import Header from '@cloudscape-design/components/header';
 import Select from '@cloudscape-design/components/select';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
 import { useState } from 'react';
+import type { AllowedPrincipal } from '../api/admin.gen';
 import { useSession } from '../session/context';
 import { Empty } from '../ui/Empty';
 import { ErrorAlert } from '../ui/ErrorAlert';
@@ -13,7 +14,7 @@ import { formatCount } from '../ui/format';
 import { Table, type TableProps } from '../ui/Table';
 import { useLoad } from '../ui/useLoad';
 import { useLongList } from '../ui/useLongList';
-import { sourceName, whoMay, type Allowed } from './access';
+import { sourceName, whoMay } from './access';
 import { ExplainDialog } from './ExplainDialog';
 import { PrincipalInput } from './PrincipalInput';
 import { describePrincipal, PrincipalName } from './PrincipalName';
@@ -41,18 +42,18 @@ interface Props {
 type TeamsWith = (level: string) => string[];
 
 function source(
-  { statement, grantId }: Pick<Allowed, 'statement' | 'grantId'>,
+  { statement, grantId }: Pick<AllowedPrincipal, 'statement' | 'grantId'>,
   teamsWith?: TeamsWith,
 ): string | undefined {
   if (statement) return sourceName(statement, teamsWith);
   return grantId && `grant ${grantId.slice(0, 12)}…`;
 }
 
-function textOf(row: Allowed): string {
+function textOf(row: AllowedPrincipal): string {
   return [row.principal.arn, source(row), row.grantId].join(' ');
 }
 
-function Reason({ row, teamsWith }: { row: Allowed; teamsWith?: TeamsWith }) {
+function Reason({ row, teamsWith }: { row: AllowedPrincipal; teamsWith?: TeamsWith }) {
   const fallback = row.principal.type === 'Root' ? 'being the root user' : 'its key store';
   const forKey = row.key && source(row.key);
   return (
@@ -67,7 +68,7 @@ function Reason({ row, teamsWith }: { row: Allowed; teamsWith?: TeamsWith }) {
   );
 }
 
-function When({ row }: { row: Allowed }) {
+function When({ row }: { row: AllowedPrincipal }) {
   const foreign = row.external && row.principal.type !== 'AWSService';
   const needs = [...(row.if ?? []), ...(foreign ? ["its own account's policies"] : [])];
   if (needs.length === 0) return <StatusIndicator>Always</StatusIndicator>;
@@ -83,13 +84,13 @@ function When({ row }: { row: Allowed }) {
 
 function columns(
   account: string,
-  onExplain: (row: Allowed) => void,
+  onExplain: (row: AllowedPrincipal) => void,
   teamsWith?: TeamsWith,
-): TableProps.ColumnDefinition<Allowed>[] {
-  const name = ({ principal, external }: Allowed) => (
+): TableProps.ColumnDefinition<AllowedPrincipal>[] {
+  const name = ({ principal, external }: AllowedPrincipal) => (
     <PrincipalName arn={principal.arn} kind={principal.type === 'Root' && !external ? 'Root user' : undefined} />
   );
-  const why = (row: Allowed) => (
+  const why = (row: AllowedPrincipal) => (
     <Button
       variant="inline-link"
       ariaLabel={`Why? ${describePrincipal(row.principal.arn, account).name}`}
@@ -112,7 +113,7 @@ export function WhoCanUse({ resource, noun, actions, policy, teamsWith }: Props)
   const principals = usePrincipals();
   const [chosen, setChosen] = useState<string>();
   const [typed, setTyped] = useState('');
-  const [asked, setAsked] = useState<{ principal: string; allowed?: Allowed }>();
+  const [asked, setAsked] = useState<{ principal: string; allowed?: AllowedPrincipal }>();
   const options = actions.map((option) => ({ ...option, labelTag: option.value }));
   const action = chosen ?? actions[0].value;
   const who = useLoad((signal) => whoMay(client, action, resource, signal), [client, action, resource]);

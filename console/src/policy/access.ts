@@ -1,90 +1,31 @@
+import {
+  ExplainAccess,
+  ExplainAccessAllowed,
+  type AllowedPrincipal,
+  type ExplainAllowedRequest,
+  type ExplainRequest,
+  type ExplainResponse,
+  type StatementRef,
+} from '../api/admin.gen';
 import type { Client } from '../api/client';
 import { allPages } from '../api/pages';
 import { prefixOf } from '../iam/ownership';
-
-export interface Principal {
-  type: string;
-  arn: string;
-  uniqueId?: string;
-}
-
-export interface StatementRef {
-  policy: string;
-  attachedTo: string;
-  /** Counted from 0. */
-  index: number;
-  sid?: string;
-}
-
-interface Reason {
-  statement?: StatementRef;
-  grantId?: string;
-}
-
-/** A principal that may perform an action. */
-export interface Allowed extends Reason {
-  principal: Principal;
-  /** Another account or a service, whose own policies are not evaluated. */
-  external?: boolean;
-  /** What only a real request can settle, such as condition keys. */
-  if?: string[];
-  /** For a secret or parameter, what allows the KMS key behind it. */
-  key?: Reason & { resource: string };
-}
-
-export interface Repair {
-  /** The words after "kmsd". */
-  arguments: string[];
-  /** What the command lets someone do, which is more than the one call. */
-  effect: string;
-  mayRun?: boolean;
-}
-
-export interface Explanation {
-  allowed: boolean;
-  explicit: boolean;
-  ground?: string;
-  statement?: StatementRef & { text: unknown };
-  grant?: { id: string; name?: string; granteePrincipal: string; operations: string[] };
-  message?: string;
-  principal: Principal;
-  action: string;
-  resource: string;
-  policies?: { kind: string; policy: string; attachedTo: string; allows?: boolean; denies?: boolean }[];
-  absentContextKeys?: string[];
-  key?: Explanation;
-  /** The commands that together allow a denied call. */
-  repairs?: Repair[];
-}
-
-export interface Question {
-  principal: string;
-  action: string;
-  resource: string;
-  context?: Record<string, string[]>;
-}
 
 export function whoMay(
   client: Client,
   action: string,
   resource: string,
   signal: AbortSignal,
-  context?: Record<string, string[] | undefined>,
-): Promise<Allowed[]> {
+  context?: ExplainAllowedRequest['context'],
+): Promise<AllowedPrincipal[]> {
   return allPages(async (marker) => {
-    type Output = { allowed?: Allowed[]; nextMarker?: string };
-    const page = await client.admin<Output>(
-      'POST',
-      '/v1/access/who',
-      { action, resource, context, marker },
-      { signal },
-    );
-    return { items: page.allowed ?? [], next: page.nextMarker };
+    const page = await client.admin(ExplainAccessAllowed, { action, resource, context, marker }, { signal });
+    return { items: page.allowed, next: page.nextMarker };
   });
 }
 
-export function explain(client: Client, question: Question, signal: AbortSignal): Promise<Explanation> {
-  return client.admin('POST', '/v1/access/explain', question, { signal });
+export function explain(client: Client, question: ExplainRequest, signal: AbortSignal): Promise<ExplainResponse> {
+  return client.admin(ExplainAccess, question, { signal });
 }
 
 /** Names a statement by its Sid, or else by its position. */

@@ -1,23 +1,14 @@
+import { CheckKeyPolicy, type CheckKeyPolicyResponse, type PolicyProblem } from '../api/admin.gen';
 import type { Client } from '../api/client';
 import { toError } from '../api/errors';
 import { useSession } from '../session/context';
 import { useLoad } from '../ui/useLoad';
 import { syntaxProblem, withinSizeLimit, type Problem } from './document';
 
-export interface AccessChange {
-  who: string;
-  what: string;
-  conditional?: boolean;
-}
-
-export interface CheckedPolicy {
+export interface CheckedPolicy extends Omit<CheckKeyPolicyResponse, 'valid' | 'problems'> {
   problems: Problem[];
   /** Is the warning if the check itself has failed. */
   unchecked?: string;
-  /** Compares a valid policy with the key's. */
-  access?: { gains: AccessChange[]; losses: AccessChange[]; omitted?: number; notes?: string[] };
-  deletedPrincipals?: string[];
-  policyWithoutDeleted?: string;
 }
 
 /** The results are absent until the current text has been checked. */
@@ -26,20 +17,9 @@ export interface PolicyCheck extends Partial<CheckedPolicy> {
   retry: () => void;
 }
 
-interface ReportedProblem {
-  severity: Problem['severity'];
-  code: string;
-  message: string;
-  reason?: string;
-  element?: string;
-  lockout?: boolean;
-  start?: { offset: number };
-  end?: { offset: number };
-}
-
 const typingPauseMs = 300;
 
-function messageOf({ message, reason, element, lockout }: ReportedProblem): string {
+function messageOf({ message, reason, element, lockout }: PolicyProblem): string {
   if (lockout) return `${message} Keep a statement that allows you kms:PutKeyPolicy.`;
   const detail = reason ? `${reason} (${message})` : message;
   return element ? `${element}: ${detail}` : detail;
@@ -58,12 +38,11 @@ export async function checkPolicy(
   const syntax = syntaxProblem(text);
   if (syntax) return { problems: [syntax] };
   const policy = withinSizeLimit(text);
-  const path = '/v1/access/policy-check';
-  type Output = Omit<CheckedPolicy, 'problems'> & { problems?: ReportedProblem[] };
-  const output = await client.admin<Output>('POST', path, { ...target, policy }, { signal });
+  const output = await client.admin(CheckKeyPolicy, { ...target, policy }, { signal });
   const problems = (output.problems ?? []).map((problem): Problem => {
     const place = policy === text ? { from: problem.start?.offset, to: problem.end?.offset } : {};
-    return { severity: problem.severity, code: problem.code, message: messageOf(problem), ...place };
+    const severity = problem.severity === 'error' ? 'error' : 'warning';
+    return { severity, code: problem.code, message: messageOf(problem), ...place };
   });
   return { ...output, problems };
 }

@@ -1,4 +1,5 @@
 import Alert from '@cloudscape-design/components/alert';
+import type { SearchEventsRequest } from '../api/admin.gen';
 import type { Client } from '../api/client';
 import { searchEvents } from '../audit/search';
 import { useSession } from '../session/context';
@@ -11,7 +12,7 @@ const [shortest, longest] = [7, 30];
 
 /** DescribeSecret does not return the recovery window, so this takes it from the audit log. */
 async function findWindow(client: Client, arn: string, deleted: number, signal: AbortSignal) {
-  const query = {
+  const query: SearchEventsRequest = {
     resources: [arn],
     operation: 'DeleteSecret',
     refused: false,

@@ -5,6 +5,7 @@ import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
 import Link from '@cloudscape-design/components/link';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
 import type { ReactNode } from 'react';
+import type { SearchEventsRequest } from '../api/admin.gen';
 import type { Client } from '../api/client';
 import { serverNow } from '../api/clock';
 import { searchEvents } from '../audit/search';
@@ -49,7 +50,12 @@ async function lastFailure(
   pending: boolean,
   signal: AbortSignal,
 ) {
-  const query = { resources: [arn], operation: pending ? 'RotationFailed' : 'TestRotationFailed', since, limit: 1 };
+  const query: SearchEventsRequest = {
+    resources: [arn],
+    operation: pending ? 'RotationFailed' : 'TestRotationFailed',
+    since,
+    limit: 1,
+  };
   return (await searchEvents(client, query, { signal })).events[0];
 }
 

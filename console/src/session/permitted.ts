@@ -1,9 +1,5 @@
+import { CheckAccess, type AccessCheck } from '../api/admin.gen';
 import type { Client } from '../api/client';
-
-export interface AccessCheck {
-  action: string;
-  resource: string;
-}
 
 const checksPerCall = 100;
 
@@ -14,17 +10,11 @@ export async function permitted<Item>(
   checkOf: (item: Item) => AccessCheck,
   signal?: AbortSignal,
 ): Promise<Item[]> {
-  type Answer = { results: { decision: string }[] };
   const kept: Item[] = [];
   for (let start = 0; start < items.length; start += checksPerCall) {
     const batch = items.slice(start, start + checksPerCall);
-    const { results } = await client.admin<Answer>(
-      'POST',
-      '/v1/access/check',
-      { checks: batch.map(checkOf) },
-      { signal },
-    );
-    kept.push(...batch.filter((_, index) => results[index]?.decision !== 'denied'));
+    const { results } = await client.admin(CheckAccess, { checks: batch.map(checkOf) }, { signal });
+    kept.push(...batch.filter((_, index) => results?.[index]?.decision !== 'denied'));
   }
   return kept;
 }

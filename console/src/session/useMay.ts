@@ -1,4 +1,5 @@
 import { useMemo } from 'react';
+import { CheckAccess } from '../api/admin.gen';
 import { useLoad } from '../ui/useLoad';
 import { useSession } from './context';
 
@@ -7,10 +8,6 @@ export interface May {
   loading: boolean;
   /** Asks again, for example after a policy has changed. */
   reload: () => void;
-}
-
-interface Answer {
-  results: { decision: 'allowed' | 'denied' | 'maybe' }[];
 }
 
 /**
@@ -36,11 +33,11 @@ function useChecks(actions: readonly string[], resource: string | undefined, isN
       if (!asked) return new Set<string>();
       const questions = asked.split(' ');
       const checks = questions.map((question) => {
-        const [action, own] = question.split('@');
+        const [action = '', own] = question.split('@');
         return { action, resource: own ? `arn:aws:iam::${identity.account}:${own}` : resource, new: isNew };
       });
-      const { results } = await client.admin<Answer>('POST', '/v1/access/check', { checks }, { signal });
-      return new Set(questions.filter((_, index) => results[index]?.decision !== 'denied'));
+      const { results } = await client.admin(CheckAccess, { checks }, { signal });
+      return new Set(questions.filter((_, index) => results?.[index]?.decision !== 'denied'));
     },
     [client, identity.account, asked, resource, isNew],
     { retries: true },

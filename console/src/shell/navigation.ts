@@ -1,4 +1,5 @@
 import type { SideNavigationProps } from '@cloudscape-design/components/side-navigation';
+import { ListKMIPClients, ListKMIPObjects } from '../api/admin.gen';
 import { routes, type Route } from '../routes';
 import { useSession } from '../session/context';
 import { useMay, type May } from '../session/useMay';
@@ -22,16 +23,9 @@ function useShowsKmip(may: May): boolean {
   const mayList = may('kmsd:ListKMIPClients') && may('kmsd:ListKMIPObjects');
   const { data: isUsed, error } = useLoad(
     async (signal) => {
-      const hasAny = async (kind: string) => {
-        const page = await client.admin<Record<string, unknown[] | undefined>>(
-          'GET',
-          `/v1/kmip/${kind}`,
-          {},
-          { signal },
-        );
-        return Boolean(page[kind]?.length);
-      };
-      return mayList && ((await hasAny('clients')) || hasAny('objects'));
+      if (!mayList) return false;
+      const { clients } = await client.admin(ListKMIPClients, {}, { signal });
+      return Boolean(clients?.length || (await client.admin(ListKMIPObjects, {}, { signal })).objects?.length);
     },
     [client, mayList],
     { retries: true },

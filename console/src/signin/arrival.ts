@@ -1,4 +1,5 @@
 import { useSyncExternalStore } from 'react';
+import { ConsoleLogin } from '../api/admin.gen';
 import { Client } from '../api/client';
 import { toError } from '../api/errors';
 import { defaultRegion } from '../session/regions';
@@ -61,7 +62,7 @@ function takeLink(url: string): boolean {
   const { path, query } = shownLocation();
   const region = fragment.get('region');
   changeQuery(region && (path === '/' || !query.has('region')) ? { region } : {});
-  track(() => arriveWith(new Client(defaultRegion).admin<Secrets>('POST', '/v1/console/login', { token })));
+  track(() => arriveWith(new Client(defaultRegion).admin(ConsoleLogin, { token })));
   return true;
 }
 

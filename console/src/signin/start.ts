@@ -1,3 +1,4 @@
+import { ConsoleLogin, CreateConsoleLink } from '../api/admin.gen';
 import { Client } from '../api/client';
 import { serverNow } from '../api/clock';
 import { importCredential } from '../api/sigv4';
@@ -23,8 +24,8 @@ function remainingMs({ expiration }: Secrets): number {
 async function exchange(client: Client): Promise<Secrets | undefined> {
   const options = { signal: AbortSignal.timeout(exchangeTimeoutMs) };
   try {
-    const { token } = await client.admin<{ token: string }>('POST', '/v1/console/links', {}, options);
-    return await new Client(defaultRegion).admin<Secrets>('POST', '/v1/console/login', { token }, options);
+    const { token } = await client.admin(CreateConsoleLink, {}, options);
+    return await new Client(defaultRegion).admin(ConsoleLogin, { token }, options);
   } catch {
     return undefined;
   }

@@ -1,3 +1,4 @@
+import { ListOwnTeams } from '../api/admin.gen';
 import { Client } from '../api/client';
 import { toError } from '../api/errors';
 import type { OidcConfig } from '../session/config';
@@ -52,21 +53,14 @@ async function assumeRole(role: string, token: string): Promise<Secrets> {
   };
 }
 
-interface Membership {
-  teams: { roleArn: string }[];
-  groups?: string[];
-}
-
 export async function findOffer(config: OidcConfig, token: string): Promise<Offer> {
-  const { teams, groups } = await new Client(defaultRegion)
-    .admin<Membership>('POST', '/v1/sso/teams', { token })
-    .catch((error: unknown): Membership => {
-      // The configured roles also work in other accounts.
-      if (config.roles.length === 0) throw new Refusal(toError(error), token, config);
-      return { teams: [] };
-    });
-  const refuse = (error: unknown) => Promise.reject(new Refusal(toError(error), token, config, groups));
-  const roles = [...new Set([...teams.map(({ roleArn }) => roleArn), ...config.roles])];
+  const { teams, groups } = await new Client(defaultRegion).admin(ListOwnTeams, { token }).catch((error: unknown) => {
+    // The configured roles also work in other accounts.
+    if (config.roles.length === 0) throw new Refusal(toError(error), token, config);
+    return { teams: [], groups: undefined };
+  });
+  const refuse = (error: unknown) => Promise.reject(new Refusal(toError(error), token, config, groups ?? undefined));
+  const roles = [...new Set([...(teams ?? []).map(({ roleArn }) => roleArn), ...config.roles])];
   if (roles.length === 0) {
     const advice = 'If no team has your group, an administrator adds it with kmsd team update TEAM --group GROUP.';
     return refuse(new Error(`You are in no team. ${advice}`));

@@ -1,14 +1,6 @@
 import Alert from '@cloudscape-design/components/alert';
+import type { MissingRecords } from '../api/admin.gen';
 import { formatTime } from './format';
-
-/** A part of the audit logs that the answering node does not have. */
-export interface MissingRecords {
-  nodeId?: string;
-  name?: string;
-  from?: string;
-  to?: string;
-  reason?: string;
-}
 
 const reasons: Record<string, string | undefined> = {
   beforeBackup: 'Records from before the cluster was restored from a backup',

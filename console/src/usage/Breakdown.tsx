@@ -1,6 +1,7 @@
 import Header from '@cloudscape-design/components/header';
 import type { TableProps } from '@cloudscape-design/components/table';
 import { useMemo } from 'react';
+import type { Usage } from '../api/admin.gen';
 import { useSession } from '../session/context';
 import { useMay } from '../session/useMay';
 import { Empty } from '../ui/Empty';
@@ -9,7 +10,7 @@ import { ListTable } from '../ui/ListTable';
 import { ResourceLink } from '../ui/ResourceLink';
 import { useLoad } from '../ui/useLoad';
 import { numberColumn } from './columns';
-import { formatAmount, totals, type Line } from './report';
+import { formatAmount, totals } from './report';
 
 type Row = ReturnType<typeof totals> & { id: string; name: string; region?: string };
 type Column = TableProps.ColumnDefinition<Row>;
@@ -26,8 +27,8 @@ const empty = (
   </Empty>
 );
 
-function group(lines: Line[], idOf: (line: Line) => string) {
-  const groups = new Map<string, Line[]>();
+function group(lines: Usage[], idOf: (line: Usage) => string) {
+  const groups = new Map<string, Usage[]>();
   for (const line of lines) {
     const members = groups.get(idOf(line)) ?? [];
     members.push(line);
@@ -60,7 +61,7 @@ function useAliases(): { names: Map<string | undefined, string>; partial: boolea
   return load.data;
 }
 
-export function ByKey({ lines }: { lines: Line[] }) {
+export function ByKey({ lines }: { lines: Usage[] }) {
   const aliases = useAliases();
   const rows = useMemo(() => {
     const named = (arn: string) => aliases?.names.get(arn.split('/')[1]) ?? arn.split('/')[1] ?? arn;
@@ -89,7 +90,7 @@ export function ByKey({ lines }: { lines: Line[] }) {
   );
 }
 
-export function ByAccount({ lines }: { lines: Line[] }) {
+export function ByAccount({ lines }: { lines: Usage[] }) {
   const rows = useMemo(
     () => group(lines, ({ accountId }) => accountId).map((row) => ({ ...row, name: row.id })),
     [lines],

@@ -7,18 +7,18 @@ import { Loaded } from '../ui/Loaded';
 import { useLoad } from '../ui/useLoad';
 import { formatAmount, formatMonth, loadReport, recentMonths, totals } from './report';
 
-export function Trend({ path }: { path: string }) {
+export function Trend({ allAccounts }: { allAccounts: boolean }) {
   const { client } = useSession();
   const costs = useLoad(
     async (signal) => {
       const points = [];
       for (const month of recentMonths(6).reverse()) {
-        const { usage } = await loadReport(client, path, month, signal);
+        const { usage } = await loadReport(client, allAccounts, month, signal);
         points.push({ x: formatMonth(month, 'short'), y: totals(usage).cost });
       }
       return points;
     },
-    [client, path],
+    [client, allAccounts],
   );
   return (
     <Container fitHeight header={<Header>Cost by month</Header>}>

@@ -3,6 +3,7 @@ import Header from '@cloudscape-design/components/header';
 import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
 import Select from '@cloudscape-design/components/select';
 import SpaceBetween from '@cloudscape-design/components/space-between';
+import type { Usage } from '../api/admin.gen';
 import { useSession } from '../session/context';
 import { useQuery } from '../shell/router';
 import { kmsdCli } from '../ui/cli';
@@ -15,13 +16,13 @@ import { Page } from '../ui/Page';
 import { useLoad } from '../ui/useLoad';
 import { ByAccount, ByKey } from './Breakdown';
 import { Charges } from './Charges';
-import { formatAmount, formatMonth, loadReport, recentMonths, totals, type Line } from './report';
+import { formatAmount, formatMonth, loadReport, recentMonths, totals } from './report';
 import { Trend } from './Trend';
 
 /** Nodes keep the totals for two years. */
 const keptMonths = 24;
 
-function Summary({ lines, heading }: { lines: Line[]; heading: string }) {
+function Summary({ lines, heading }: { lines: Usage[]; heading: string }) {
   const { cost, keyMonths, requests } = totals(lines);
   const items = [
     { label: 'Cost', value: <Figure value={formatAmount(cost)}>In the currency of the cluster&apos;s prices</Figure> },
@@ -43,8 +44,7 @@ export function Usage({ allAccounts }: { allAccounts: boolean }) {
   const [query, setQuery] = useQuery();
   const months = recentMonths(keptMonths);
   const month = months.find((each) => each === query.get('month')) ?? months[0] ?? '';
-  const path = allAccounts ? '/v1/usage' : '/v1/account/usage';
-  const report = useLoad((signal) => loadReport(client, path, month, signal), [client, path, month]);
+  const report = useLoad((signal) => loadReport(client, allAccounts, month, signal), [client, allAccounts, month]);
 
   const option = (value: string) => ({ value, label: formatMonth(value) });
   const selector = (
@@ -68,7 +68,7 @@ export function Usage({ allAccounts }: { allAccounts: boolean }) {
             <Summary lines={data.usage} heading={formatMonth(month) + (month === months[0] ? ' so far' : '')} />
             <div className="halves">
               <Charges report={data} />
-              <Trend path={path} />
+              <Trend allAccounts={allAccounts} />
             </div>
             {allAccounts ? <ByAccount lines={data.usage} /> : <ByKey lines={data.usage} />}
           </SpaceBetween>

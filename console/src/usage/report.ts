@@ -1,7 +1,7 @@
+import { GetAccountUsage, GetUsage, type GetUsageResponse, type Usage } from '../api/admin.gen';
 import type { Client } from '../api/client';
 import { serverNow } from '../api/clock';
 import { allPages } from '../api/pages';
-import type { MissingRecords } from '../ui/MissingAlert';
 
 /** The classes of requests on the price list. */
 export const requestClasses = {
@@ -24,23 +24,16 @@ export const monthlyClasses = {
 export type RequestClass = keyof typeof requestClasses;
 export type MonthlyClass = keyof typeof monthlyClasses;
 
-/** One account's charge for one key, or for its secrets, parameters and requests without a key. */
-export interface Line extends Partial<Record<`${MonthlyClass}s`, number>> {
-  accountId: string;
-  keyArn?: string;
-  requests: Partial<Record<RequestClass, number>>;
-  cost: number;
-}
+export type Report = GetUsageResponse & { usage: Usage[] };
 
-export interface Report {
-  prices: Partial<Record<RequestClass | MonthlyClass, number>>;
-  usage: Line[];
-  missing?: MissingRecords[];
-}
-
-export async function loadReport(client: Client, path: string, month: string, signal: AbortSignal): Promise<Report> {
+export async function loadReport(
+  client: Client,
+  allAccounts: boolean,
+  month: string,
+  signal: AbortSignal,
+): Promise<Report> {
   const read = (marker?: string) =>
-    client.admin<Report & { nextMarker?: string }>('GET', path, { month, marker }, { signal });
+    client.admin(allAccounts ? GetUsage : GetAccountUsage, { month, marker }, { signal });
   const first = await read();
   const usage = await allPages(async (marker) => {
     const page = marker ? await read(marker) : first;
@@ -49,11 +42,11 @@ export async function loadReport(client: Client, path: string, month: string, si
   return { ...first, usage };
 }
 
-export function sum(lines: Line[], of: (line: Line) => number | undefined): number {
+export function sum(lines: Usage[], of: (line: Usage) => number | undefined): number {
   return lines.reduce((total, line) => total + (of(line) ?? 0), 0);
 }
 
-export function totals(lines: Line[]) {
+export function totals(lines: Usage[]) {
   return {
     keyMonths: sum(lines, (line) => line.keyMonths),
     requests: sum(lines, (line) => Object.values(line.requests).reduce((a, b) => a + b, 0)),

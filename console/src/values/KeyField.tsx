@@ -2,7 +2,8 @@ import Autosuggest from '@cloudscape-design/components/autosuggest';
 import FormField from '@cloudscape-design/components/form-field';
 import RadioGroup from '@cloudscape-design/components/radio-group';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import { listKeys, maxSearchLength, type KeyRow } from '../keys/inventory';
+import type { InventoryKey, ListKeyInventoryRequest } from '../api/admin.gen';
+import { listKeys, maxSearchLength } from '../keys/inventory';
 import { symmetric, type KeyType } from '../keys/kinds';
 import { useSession } from '../session/context';
 import { useMay } from '../session/useMay';
@@ -11,7 +12,7 @@ import { usePaused } from '../ui/usePaused';
 
 const usable = { states: ['Enabled'], keyManager: 'CUSTOMER', limit: 25 };
 
-function option({ aliases, keyArn, description }: KeyRow) {
+function option({ aliases, keyArn, description }: InventoryKey) {
   return { value: aliases?.[0] ?? keyArn, description: description?.slice(0, 120) };
 }
 
@@ -22,7 +23,7 @@ function useSuggestions(typed: string, { specs, usage }: KeyType) {
   const search = usePaused(typed);
   return useLoad(
     async (signal) => {
-      const query = {
+      const query: ListKeyInventoryRequest = {
         ...usable,
         keySpecs: specs,
         keyUsages: [usage],

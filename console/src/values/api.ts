@@ -51,7 +51,7 @@ export async function fillPage<Item>(
   for (let calls = 0; calls < maxCallsPerPage && items.length < pageSize; calls++) {
     const paging = { ...call.order, MaxResults: Math.min(pageSize - items.length, perCall), NextToken: nextMarker };
     const page = await readPage<Item>(client, call, paging, signal);
-    items.push(...page.items);
+    items.push(...(page.items ?? []));
     nextMarker = page.next;
     if (!nextMarker) break;
   }

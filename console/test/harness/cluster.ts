@@ -1,4 +1,5 @@
 import { expect } from '@playwright/test';
+import { CreateAccount, ListMembers } from '../../src/api/admin.gen';
 import { Client } from '../../src/api/client';
 import { importCredential } from '../../src/api/sigv4';
 import type { Balancer } from './balancer';
@@ -24,11 +25,6 @@ export interface Account {
   admin: User;
   /** Creates a user with an inline policy. A list of actions stands for a statement that allows them everywhere. */
   createUser: (name: string, ...statements: (object | string[])[]) => Promise<User>;
-}
-
-interface Members {
-  members: { name: string; role: string }[];
-  quorum: { healthyVoters: number };
 }
 
 export function policy(...statements: (object | string[])[]): string {
@@ -76,7 +72,7 @@ export class Cluster {
   }
 
   async createAccount(): Promise<Account> {
-    const created = await (await this.root()).admin<Keys & { accountId: string }>('POST', '/v1/accounts');
+    const created = await (await this.root()).admin(CreateAccount, {});
     const owner = await this.client(created);
     return {
       id: created.accountId,
@@ -105,8 +101,8 @@ export class Cluster {
     const root = await this.root();
     let leader = '';
     const state = async () => {
-      const { members, quorum } = await root.admin<Members>('GET', '/v1/members');
-      leader = members.find(({ role }) => role === 'leader')?.name ?? '';
+      const { members, quorum } = await root.admin(ListMembers, {});
+      leader = members?.find(({ role }) => role === 'leader')?.name ?? '';
       return leader ? quorum.healthyVoters : 0;
     };
     await expect.poll(state, { timeout: 120_000, intervals: [250] }).toBe(3);

@@ -1,5 +1,6 @@
 import { publicEncrypt, createPublicKey, randomBytes } from 'node:crypto';
 import type { Page } from '@playwright/test';
+import { GetSecretDeadlines } from '../../src/api/admin.gen';
 import { expect, markup, type Account, type User } from '../harness';
 import type { Balancer } from '../harness/balancer';
 import type { Cluster } from '../harness/cluster';
@@ -80,9 +81,7 @@ async function addTrouble({ account: { admin, id }, cluster }: Fixtures): Promis
     RotationLambdaARN,
     RotationRules: { AutomaticallyAfterDays: 30 },
   });
-  await expect
-    .poll(() => admin.client.admin('GET', '/v1/deadlines/secrets'))
-    .toMatchObject({ counts: { secret_rotation: 1 } });
+  await expect.poll(() => admin.client.admin(GetSecretDeadlines, {})).toMatchObject({ counts: { secret_rotation: 1 } });
 }
 
 export async function fillShop(fixtures: Fixtures) {

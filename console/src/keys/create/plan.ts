@@ -1,3 +1,4 @@
+import type { ChangeKeySharesRequest } from '../../api/admin.gen';
 import { directoryOf, prefixesOf, prefixTag } from '../../iam/ownership';
 import { withinSizeLimit } from '../../policy/document';
 import { defaultKeyPolicy, type KeyKind } from '../../policy/templates';
@@ -5,7 +6,7 @@ import type { Call, Tag } from '../api';
 import { filledTags, fullAlias } from '../fields';
 import { symmetric, type KeyType } from '../kinds';
 import { defaultRotationDays, enableRotation } from '../rotationDialogs';
-import { holderOf, type ShareChange } from '../shares/api';
+import { holderOf } from '../shares/api';
 
 /** Administration comes first, because the creator may need it for the rest of the setup. */
 export const plannedLevels = ['admin', 'use'] as const;
@@ -79,7 +80,10 @@ export function createCall(plan: Plan, further = ownerTags(plan)): Call {
 
 export function shareChanges({ holders }: Plan, keyId: string, account: string) {
   return plannedLevels
-    .map((level) => ({ keyId, level, who: holders[level].map((arn) => holderOf(arn, account)) }) satisfies ShareChange)
+    .map(
+      (level) =>
+        ({ keyId, level, who: holders[level].map((arn) => holderOf(arn, account)) }) satisfies ChangeKeySharesRequest,
+    )
     .filter(({ who }) => who.length > 0);
 }
 

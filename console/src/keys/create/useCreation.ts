@@ -1,4 +1,5 @@
 import { useRef, useState } from 'react';
+import type { ChangeKeySharesRequest } from '../../api/admin.gen';
 import { isDenied, mayHaveApplied, toError } from '../../api/errors';
 import { useOverride } from '../../policy/useOverride';
 import { checkBeforeSaving } from '../../policy/usePolicyCheck';
@@ -9,7 +10,7 @@ import { useMounted } from '../../ui/useMounted';
 import { useWrites, type Write } from '../../ui/useWrites';
 import type { Call, KeyMetadata } from '../api';
 import { keyHref } from '../links';
-import { changeShares, checkShares, type ShareChange } from '../shares/api';
+import { changeShares, checkShares } from '../shares/api';
 import { createCall, ownerTags, setupCalls, shareChanges, type Plan } from './plan';
 
 /** A key that exists, and the calls of its setup that failed. */
@@ -69,7 +70,7 @@ export function useCreation(plan: Plan) {
     }
   }
 
-  async function share(write: Write, change: ShareChange): Promise<void> {
+  async function share(write: Write, change: ChangeKeySharesRequest): Promise<void> {
     await write(`The ${change.level} share`, (invocationId) => changeShares(client, change, { invocationId }));
     const verdict = await checkShares(client, change).catch(() => undefined);
     const runners = verdict?.findings.filter(({ kind }) => kind === 'run-by').map(({ text }) => text);

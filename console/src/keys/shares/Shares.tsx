@@ -3,6 +3,7 @@ import Box from '@cloudscape-design/components/box';
 import Button from '@cloudscape-design/components/button';
 import Header from '@cloudscape-design/components/header';
 import { useEffect, useRef, useState } from 'react';
+import type { ChangeKeySharesRequest, KeyShare, ShareHolder } from '../../api/admin.gen';
 import { useSession } from '../../session/context';
 import { Empty } from '../../ui/Empty';
 import { ErrorAlert } from '../../ui/ErrorAlert';
@@ -12,18 +13,18 @@ import { useLongList } from '../../ui/useLongList';
 import { useModal } from '../../ui/useModal';
 import { useNarrow } from '../../ui/useNarrow';
 import type { KeyProps } from '../useKey';
-import { holderKinds, levelNames, listShares, type Holder, type Level, type ShareChange, type ShareList } from './api';
+import { holderKinds, levelNames, listShares } from './api';
 import { RemoveDialog, ShareDialog } from './dialogs';
 import { Verdict } from './Verdict';
 
 interface Row {
-  holder: Holder;
-  levels: Level[];
+  holder: ShareHolder;
+  levels: string[];
   /** The team that runs an application. */
   runBy?: string;
 }
 
-function byHolder(shares: ShareList['shares'] = []): Row[] {
+function byHolder(shares: KeyShare[]): Row[] {
   const rows = new Map<string, Row>();
   for (const { kind, name, level, runBy } of shares) {
     const id = `${kind} ${name}`;
@@ -66,7 +67,7 @@ export function Shares({ subject: { name, metadata, offers, sharesOnlyWithApps: 
   const { client } = useSession();
   const state = useLoad((signal) => listShares(client, metadata.Arn, signal), [client, metadata.Arn]);
   const columns = useNarrow() ? narrowColumns : wideColumns;
-  const [change, setChange] = useState<ShareChange>();
+  const [change, setChange] = useState<ChangeKeySharesRequest>();
   const outcome = useRef<HTMLDivElement>(null);
   // In a long list, a warning above the table would go unseen.
   useEffect(() => {
@@ -82,17 +83,20 @@ export function Shares({ subject: { name, metadata, offers, sharesOnlyWithApps: 
     openModal(render);
   };
   const data = state.error ? undefined : state.data;
-  const rows = byHolder(data?.shares);
+  const shares = data?.shares ?? [];
+  const rows = byHolder(shares);
   const list = useLongList(rows, { noun: 'shares', pageSize: 10, textOf: ({ holder }) => holder.name });
   const editable = offers('kms:PutKeyPolicy');
-  const usable = (levels: Level[]) => levels.filter((level) => !onlyApps || level !== 'admin');
-  const mayRemove = ({ kind, name }: Holder) => !onlyApps || (kind === 'app' && !name.includes(':'));
-  const props = { keyId: metadata.KeyId, keyName: name, shares: data?.shares ?? [], onChanged: setChange };
+  const usable = (levels: string[]) => levels.filter((level) => !onlyApps || level !== 'admin');
+  const mayRemove = ({ kind, name }: ShareHolder) => !onlyApps || (kind === 'app' && !name.includes(':'));
+  const props = { keyId: metadata.KeyId, keyName: name, shares, onChanged: setChange };
 
   const share = editable && data && (
     <Button
       onClick={() =>
-        open((onClose) => <ShareDialog {...props} levels={usable(data.levels)} onlyApps={onlyApps} onClose={onClose} />)
+        open((onClose) => (
+          <ShareDialog {...props} levels={usable(data.levels ?? [])} onlyApps={onlyApps} onClose={onClose} />
+        ))
       }
     >
       Share

@@ -1,13 +1,14 @@
 import Alert from '@cloudscape-design/components/alert';
 import SpaceBetween from '@cloudscape-design/components/space-between';
+import type { ChangeKeySharesRequest, ShareFinding } from '../../api/admin.gen';
 import { useSession } from '../../session/context';
 import { Code } from '../../ui/Code';
 import { ErrorAlert } from '../../ui/ErrorAlert';
 import { useLoad } from '../../ui/useLoad';
-import { checkShares, type Finding, type ShareChange } from './api';
+import { checkShares } from './api';
 
 /** Checks a change that has been made, and says whether it had its effect. */
-export function Verdict({ change }: { change: ShareChange }) {
+export function Verdict({ change }: { change: ChangeKeySharesRequest }) {
   const { client } = useSession();
   const { data, error, reload } = useLoad((signal) => checkShares(client, change, signal), [client, change]);
   const names = change.who.map(({ name }) => name).join(', ');
@@ -16,7 +17,7 @@ export function Verdict({ change }: { change: ShareChange }) {
   if (error) return <ErrorAlert error={error} header={`${done}, but not checked`} onRetry={reload} />;
   if (!data) return <Alert header={done}>Checking their access.</Alert>;
 
-  function outcome(confirmed: boolean, findings: Finding[]): string {
+  function outcome(confirmed: boolean, findings: ShareFinding[]): string {
     if (confirmed) return change.remove ? 'and that access has ended' : 'and in effect';
     if (findings.every(({ kind, note }) => note || kind === 'unchecked')) return 'but not checked everywhere';
     return change.remove ? 'but access remains' : 'but their access differs from it';

@@ -3,6 +3,7 @@ import Checkbox from '@cloudscape-design/components/checkbox';
 import FormField from '@cloudscape-design/components/form-field';
 import RadioGroup from '@cloudscape-design/components/radio-group';
 import { useState } from 'react';
+import type { ChangeKeySharesRequest, KeyShare, ListKeySharesResponse, ShareHolder } from '../../api/admin.gen';
 import type { CallOptions } from '../../api/client';
 import { maxSuggestions } from '../../policy/PrincipalInput';
 import { usePrincipals } from '../../policy/usePrincipals';
@@ -12,20 +13,19 @@ import { useMounted } from '../../ui/useMounted';
 import { useOverwrite, type Settings } from '../../ui/useOverwrite';
 import { ActionDialog } from '../ActionDialog';
 import { changeShares, holderKinds, holderOf, levelNames, listShares, shareCommand } from './api';
-import type { Holder, Level, ShareChange, ShareList } from './api';
 
 interface Props {
   keyId: string;
   keyName: string;
   /** The shares that the page shows. */
-  shares: ShareList['shares'];
+  shares: KeyShare[];
   /** The levels that the key offers, or for a removal those that the holder has. */
-  levels: Level[];
-  onChanged: (change: ShareChange) => void;
+  levels: string[];
+  onChanged: (change: ChangeKeySharesRequest) => void;
   onClose: () => void;
 }
 
-const descriptions: Partial<Record<Level, string>> = {
+const descriptions: Record<string, string> = {
   use: "All of the key's cryptographic operations.",
   admin: 'Change, disable and delete this key, and share it with anyone, including themselves.',
 };
@@ -36,28 +36,28 @@ const applicationField = {
 };
 
 /** A holder has at most one level of use, and may also administer the key. */
-function settingName({ kind, name }: Holder, level?: Level): string {
+function settingName({ kind, name }: ShareHolder, level?: string): string {
   return level === 'admin' ? `the administration by ${kind} ${name}` : `the share of ${kind} ${name}`;
 }
 
 /** The list of shares gives a holder its short name, even an application that is a role. */
-function asListed(holder: Holder, account: string): Holder {
+function asListed(holder: ShareHolder, account: string): ShareHolder {
   if (!holder.name.startsWith('arn:')) return holder;
   const app = /:role\/kmsd-app\/([^/]+)$/.exec(holder.name)?.[1];
   return app ? { kind: 'app', name: app } : holderOf(holder.name, account);
 }
 
-function settingsOf(shares: ShareList['shares']): Settings {
-  return Object.fromEntries(shares.map((share) => [settingName(share, share.level), share.level]));
+function settingsOf(shares: ListKeySharesResponse['shares']): Settings {
+  return Object.fromEntries((shares ?? []).map((share) => [settingName(share, share.level), share.level]));
 }
 
 /** Returns the props with which an ActionDialog makes a change. */
-function useChange(change: ShareChange, { keyName, shares, onChanged }: Props) {
+function useChange(change: ChangeKeySharesRequest, { keyName, shares, onChanged }: Props) {
   const { client, region, identity } = useSession();
   const { keyId, who, level, remove } = change;
   const overwrite = useOverwrite(settingsOf(shares), async () => settingsOf((await listShares(client, keyId)).shares));
   const holders = who.map((each) => asListed(each, identity.account));
-  const levels: Level[] = level ? [level] : ['use', 'admin'];
+  const levels = level ? [level] : ['use', 'admin'];
   const names = holders.flatMap((holder) => levels.map((each) => settingName(holder, each)));
   const wanted = overwrite.sets(Object.fromEntries(names.map((name) => [name, remove ? undefined : level])));
   const send = (options: CallOptions) => changeShares(client, change, options);
@@ -76,9 +76,9 @@ export function ShareDialog({ onlyApps, ...props }: Props & { onlyApps: boolean 
   const { keyId, keyName, levels, onClose } = props;
   const { account } = useSession().identity;
   const principals = usePrincipals();
-  const [kind, setKind] = useState<Holder['kind']>('app');
+  const [kind, setKind] = useState('app');
   const [typed, setTyped] = useState('');
-  const [level, setLevel] = useState<Level>('use');
+  const [level, setLevel] = useState('use');
   const name = typed.trim();
   const action = useChange({ keyId, who: name ? [{ kind, name }] : [], level }, props);
   const suggestions = principals.options
@@ -92,14 +92,7 @@ export function ShareDialog({ onlyApps, ...props }: Props & { onlyApps: boolean 
       blocked={name ? undefined : 'Enter whom to share it with.'}
       onClose={onClose}
     >
-      {!onlyApps && (
-        <Choice
-          label="Share with"
-          options={holderKinds}
-          value={kind}
-          onChange={(value) => setKind(value as Holder['kind'])}
-        />
-      )}
+      {!onlyApps && <Choice label="Share with" options={holderKinds} value={kind} onChange={setKind} />}
       <FormField
         {...(onlyApps ? applicationField : { label: kind === 'account' ? 'Account ID' : 'Name or ARN' })}
         stretch
@@ -120,14 +113,14 @@ export function ShareDialog({ onlyApps, ...props }: Props & { onlyApps: boolean 
         <RadioGroup
           items={levels.map((value) => ({ value, label: levelNames[value], description: descriptions[value] }))}
           value={level}
-          onChange={({ detail }) => setLevel(detail.value as Level)}
+          onChange={({ detail }) => setLevel(detail.value)}
         />
       </FormField>
     </ActionDialog>
   );
 }
 
-export function RemoveDialog({ holder, ...props }: Props & { holder: Holder }) {
+export function RemoveDialog({ holder, ...props }: Props & { holder: ShareHolder }) {
   const { keyId, keyName, levels, onClose } = props;
   const [keepsUse, setKeepsUse] = useState(false);
   const action = useChange({ keyId, who: [holder], level: keepsUse ? 'admin' : undefined, remove: true }, props);

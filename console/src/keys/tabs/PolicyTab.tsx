@@ -30,7 +30,7 @@ export function PolicyTab({ subject: { metadata, offers, sharesOnlyWithApps } }:
     async (signal) => (hasTeams ? listShares(client, metadata.Arn, signal) : undefined),
     [client, metadata.Arn, hasTeams],
   );
-  const teams = new Map(shared.data?.shares.map(({ groupId, name }) => [groupId, name]));
+  const teams = new Map(shared.data?.shares?.map(({ groupId, name }) => [groupId, name]));
   const actions = (
     <SpaceBetween direction="horizontal" size="xs">
       <SegmentedControl

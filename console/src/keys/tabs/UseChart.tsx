@@ -1,15 +1,16 @@
 import BarChart from '@cloudscape-design/components/bar-chart';
 import { useCollection } from '@cloudscape-design/collection-hooks';
 import Pagination from '@cloudscape-design/components/pagination';
+import type { ActivityBucket, GetKeyActivityResponse } from '../../api/admin.gen';
 import { formatCount } from '../../ui/format';
 import { Table, type TableProps } from '../../ui/Table';
-import { allBuckets, failures, successes, type Activity, type Bucket } from '../activity';
+import { allBuckets, failures, successes } from '../activity';
 import '../keys.css';
 
 interface Series {
   title: string;
   color: string;
-  count: (bucket: Bucket) => number;
+  count: (bucket: Pick<ActivityBucket, 'operations'>) => number;
 }
 
 /** Red is kept for failed calls. */
@@ -24,33 +25,34 @@ const hourFormat = new Intl.DateTimeFormat('en-US', {
 });
 const compactFormat = new Intl.NumberFormat('en-US', { notation: 'compact' });
 
-const axes = { day: { title: 'Day (UTC)', format: dayFormat }, hour: { title: 'Hour', format: hourFormat } };
+const axisOf = ({ interval }: GetKeyActivityResponse) =>
+  interval === 'hour' ? { title: 'Hour', format: hourFormat } : { title: 'Day (UTC)', format: dayFormat };
 
 /** Returns a series for each of the most frequent operations, one for the others, and one for failed calls. */
-function seriesOf({ operations = [] }: Activity): Series[] {
-  const named = operations
+function seriesOf({ operations }: GetKeyActivityResponse): Series[] {
+  const named = (operations ?? [])
     .filter((count) => successes([count]) > 0)
     .slice(0, palette.length)
     .map(({ operation }) => operation);
   const series = named.map((title, index): Series => ({
     title,
     color: palette[index] ?? otherColor,
-    count: (bucket) => successes(bucket.operations.filter(({ operation }) => operation === title)),
+    count: (bucket) => successes(bucket.operations?.filter(({ operation }) => operation === title)),
   }));
   const rest: Series[] = [
     {
       title: 'Other operations',
       color: otherColor,
-      count: (bucket) => successes(bucket.operations.filter(({ operation }) => !named.includes(operation))),
+      count: (bucket) => successes(bucket.operations?.filter(({ operation }) => !named.includes(operation))),
     },
     { title: 'Failed calls', color: 'var(--key-chart-failed)', count: (bucket) => failures(bucket.operations) },
   ];
-  return [...series, ...rest.filter(({ count }) => count({ start: '', operations }) > 0)];
+  return [...series, ...rest.filter(({ count }) => count({ operations }) > 0)];
 }
 
-export function UseChart({ activity }: { activity: Activity }) {
+export function UseChart({ activity }: { activity: GetKeyActivityResponse }) {
   const buckets = allBuckets(activity);
-  const { title, format } = axes[activity.interval];
+  const { title, format } = axisOf(activity);
   return (
     <BarChart
       ariaLabel="Calls over time"
@@ -74,14 +76,14 @@ export function UseChart({ activity }: { activity: Activity }) {
 }
 
 /** Shows the chart's numbers, the newest first. */
-export function UseTable({ activity }: { activity: Activity }) {
+export function UseTable({ activity }: { activity: GetKeyActivityResponse }) {
   const { items, paginationProps } = useCollection(allBuckets(activity).toReversed(), { pagination: { pageSize: 10 } });
-  const { title, format } = axes[activity.interval];
-  const columns: TableProps.ColumnDefinition<Bucket>[] = [
+  const { title, format } = axisOf(activity);
+  const columns: TableProps.ColumnDefinition<ActivityBucket>[] = [
     { header: title, isRowHeader: true, cell: ({ start }) => format.format(new Date(start)) },
     ...seriesOf(activity).map((series) => ({
       header: series.title,
-      cell: (bucket: Bucket) => formatCount(series.count(bucket)),
+      cell: (bucket: ActivityBucket) => formatCount(series.count(bucket)),
     })),
   ];
   return (

@@ -6,6 +6,7 @@ import SegmentedControl from '@cloudscape-design/components/segmented-control';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import Toggle from '@cloudscape-design/components/toggle';
 import { useState } from 'react';
+import type { GetKeyActivityResponse } from '../../api/admin.gen';
 import { serverNow } from '../../api/clock';
 import { PeriodControl, recentDays } from '../../policy/PeriodControl';
 import { counted } from '../../policy/words';
@@ -13,7 +14,7 @@ import { href } from '../../shell/router';
 import { Empty } from '../../ui/Empty';
 import { formatCount } from '../../ui/format';
 import { Loaded } from '../../ui/Loaded';
-import { failures, gaps, onlyCryptographic, successes, type Activity } from '../activity';
+import { failures, gaps, onlyCryptographic, successes } from '../activity';
 import { CallerTable } from '../CallerTable';
 import { useActivity } from '../useActivity';
 import type { KeyProps } from '../useKey';
@@ -24,13 +25,13 @@ const views = [
   { id: 'table', text: 'Table' },
 ];
 
-function summary({ operations = [] }: Activity): string {
+function summary({ operations }: GetKeyActivityResponse): string {
   const failed = failures(operations);
   const calls = counted(successes(operations), 'successful call');
   return failed > 0 ? `${calls}, and ${formatCount(failed)} that failed` : calls;
 }
 
-function Calls({ activity, view }: { activity: Activity; view: string }) {
+function Calls({ activity, view }: { activity: GetKeyActivityResponse; view: string }) {
   const caveats = gaps(activity);
   const none = caveats.length > 0 ? 'No use in the records that could be searched' : 'No use in this period';
   const Numbers = view === 'chart' ? UseChart : UseTable;

@@ -1,1 +1,0 @@
-async function l(c,e,s,i){let n=[];for(let t=0;t<e.length;t+=100){let r=e.slice(t,t+100),{results:o}=await c.admin("POST","/v1/access/check",{checks:r.map(s)},{signal:i});n.push(...r.filter((m,a)=>o[a]?.decision!=="denied"))}return n}async function h(c,e,s){return(await l(c,[e],()=>e,s)).length>0}export{l as a,h as b};
