@@ -16,7 +16,7 @@ async function handOver(cluster: Cluster, admin: User) {
   return kmsd;
 }
 
-const edition = (name: string) => readFileSync(`../cmd/kmsd/internal/accesscmd/testdata/editions/${name}.json`, 'utf8');
+const edition = (name: string) => readFileSync(`../wire/apis/rights/testdata/editions/${name}.json`, 'utf8');
 const command = (page: Page, purpose: string) => page.getByRole('group', { name: purpose }).locator('pre').innerText();
 const knownApps = (page: Page) => page.getByRole('listitem').filter({ hasText: 'run by team' });
 

@@ -24,13 +24,13 @@ import { formatFields, parseFields } from '../src/values/objectFields';
 
 test('the policies are those of kmsd app create', () => {
   type Golden = { account: string; rights: Rights; trust: Trust; policy: object; trustPolicy: object };
-  const golden = JSON.parse(readFileSync('../cmd/kmsd/internal/accesscmd/testdata/policies.json', 'utf8')) as Golden;
+  const golden = JSON.parse(readFileSync('../wire/apis/rights/testdata/policies.json', 'utf8')) as Golden;
   expect(JSON.parse(appPolicy(golden.rights, 2))).toEqual(golden.policy);
   expect(JSON.parse(trustPolicy(golden.trust, golden.account))).toEqual(golden.trustPolicy);
 });
 
 test('every edition is recognized, and a new application gets the newest', () => {
-  const directory = '../cmd/kmsd/internal/accesscmd/testdata/editions';
+  const directory = '../wire/apis/rights/testdata/editions';
   for (const kind of ['reader', 'writer']) {
     const files = readdirSync(directory).filter((file) => file.startsWith(kind));
     const texts = files.sort().map((file) => JSON.stringify(JSON.parse(readFileSync(`${directory}/${file}`, 'utf8'))));
@@ -44,7 +44,7 @@ test('every edition is recognized, and a new application gets the newest', () =>
 });
 
 test('the prefixes of keys are recognized, unless one was widened', () => {
-  const file = '../cmd/kmsd/internal/accesscmd/testdata/editions/prefixes-3.json';
+  const file = '../wire/apis/rights/testdata/editions/prefixes-3.json';
   const text = JSON.stringify(JSON.parse(readFileSync(file, 'utf8')));
   const rights = rightsOf(text);
   expect(rights && newAppPolicy(rights)).toEqual({ policy: text });
@@ -109,7 +109,7 @@ test('a team that admits unverified addresses is recognized', () => {
 test('the policies are those of kmsd team create', () => {
   type Golden = { account: string; rights: Rights; signOn: SignOn };
   const { account, rights, signOn, ...policies } = JSON.parse(
-    readFileSync('../cmd/kmsd/internal/accesscmd/testdata/teams.json', 'utf8'),
+    readFileSync('../wire/apis/rights/testdata/teams.json', 'utf8'),
   ) as Golden;
   expect(rightsOf(teamPolicy(rights))?.keys).toEqual(rights.keys);
   expect(rightsOf(teamPolicy({ ...rights, listsKeys: true }))?.listsKeys).toBe(true);

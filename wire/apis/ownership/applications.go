@@ -14,6 +14,16 @@ const (
 	RunPolicyPath = "/kmsd-run/"
 )
 
+// The commands record a rotation of access keys, their lock and an invitation in these tags of a user. The generated
+// policies let a team set the first four on its applications, and an invited person remove the last.
+const (
+	IssuingTag    = "kmsd:app-issuing"
+	NewKeyTag     = "kmsd:app-key"
+	OldKeyTag     = "kmsd:app-old-key"
+	LockTagPrefix = "kmsd:app-lock-"
+	InvitedTag    = "kmsd:invited"
+)
+
 // RotateInstead follows the advice to revoke the access keys of applications that have only one. With two, nobody
 // can tell which one an application runs with, and finishing the rotation could leave only a thief's.
 const RotateInstead = "These have only one access key, so you can avoid the outage instead: run kmsd app rotate NAME --env-file FILE, " +

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/internal/sys/sleep"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
 // These tags let a repeated command clean up after one that was interrupted while it issued an access key.
@@ -22,10 +23,10 @@ import (
 // After an interruption, the repeated command replaces an unrecorded key that has not been used.
 const (
 	// issuingTag is not empty while an unrecorded key may exist. It names the key that existed before, or is "none".
-	issuingTag = "kmsd:app-issuing"
+	issuingTag = ownership.IssuingTag
 	// newKeyTag names the latest key, and oldKeyTag the one that it replaces.
-	newKeyTag = "kmsd:app-key"
-	oldKeyTag = "kmsd:app-old-key"
+	newKeyTag = ownership.NewKeyTag
+	oldKeyTag = ownership.OldKeyTag
 )
 
 const cleanupTimeout = 5 * time.Second

@@ -13,6 +13,7 @@ import (
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/wire/admin"
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
 // A checker asks the server whether other policies refuse what an application's or team's own policy allows.
@@ -34,20 +35,20 @@ var errOtherAccount = errors.New("it or its key belongs to another account, whos
 
 // check asks whether other policies refuse any of the rights. It prints and returns a warning for each resource that is
 // refused or cannot be checked.
-func (a *identity) check(ctx context.Context, r rights) []string {
+func (a *identity) check(ctx context.Context, r rights.Set) []string {
 	c := checker{identity: a, limit: maxChecks, versionsTurn: make(chan struct{}, 1)}
 	c.each(slices.Sorted(maps.Keys(r.Keys)), func(c *checker, key string) error {
-		return c.ifInAccount(key, func(awstypes.ARN) error { return c.checkKey(ctx, key, keyActions[r.Keys[key]]) })
+		return c.ifInAccount(key, func(awstypes.ARN) error { return c.checkKey(ctx, key, rights.KeyActions(r.Keys[key])) })
 	})
-	for _, entry := range sortedSet(r.KeyPrefixes) {
+	for _, entry := range sortedSet(r.Entries(rights.Keys, rights.Use)) {
 		c.checkKeyPrefix(ctx, entry)
 	}
-	c.each(sortedSet(r.allSecrets()), func(c *checker, entry string) error {
+	c.each(sortedSet(r.Readable(rights.Secrets)), func(c *checker, entry string) error {
 		return c.ifInAccount(entry, func(arn awstypes.ARN) error {
-			return c.checkSecrets(ctx, entry, arn, slices.Contains(r.WriteSecrets, entry))
+			return c.checkSecrets(ctx, entry, arn, slices.Contains(r.Entries(rights.Secrets, rights.Write), entry))
 		})
 	})
-	for _, entry := range sortedSet(slices.Concat(r.Paths, r.ReadParameters, r.WriteParameters)) { // they share parameterKeys
+	for _, entry := range sortedSet(r.Entries(rights.Parameters, rights.Use)) { // they share parameterKeys
 		c.warnUnchecked(entry, c.ifInAccount(entry, func(arn awstypes.ARN) error { return c.checkParameters(ctx, entry, arn, r) }))
 	}
 	return c.warnings
@@ -157,7 +158,7 @@ const (
 // checkSecrets checks the secret or the prefix in an entry of the rights. Below a prefix, it checks one secret for each
 // key, and for a writer also each replicated secret.
 func (c *checker) checkSecrets(ctx context.Context, entry string, arn awstypes.ARN, writable bool) error {
-	if !strings.HasSuffix(entry, anyBelow) {
+	if !strings.HasSuffix(entry, rights.AnyBelow) {
 		return c.checkSecret(ctx, entry, arn, writable)
 	}
 	type list struct {
@@ -192,7 +193,7 @@ func (c *checker) checkSecrets(ctx context.Context, entry string, arn awstypes.A
 // checkSecret checks a secret and the keys of its labeled versions.
 func (c *checker) checkSecret(ctx context.Context, id string, arn awstypes.ARN, writable bool) error {
 	isNoted := slices.Contains(c.session.missingSecrets, id)
-	if name, ok := strings.CutSuffix(arn.Resource, anySuffix); ok {
+	if name, ok := strings.CutSuffix(arn.Resource, rights.AnySuffix); ok {
 		id = strings.TrimPrefix(name, "secret:")
 	}
 	var out struct {
@@ -267,8 +268,8 @@ func (c *checker) checkVersion(ctx context.Context, secret, id string, keys []st
 }
 
 // checkParameters checks the SecureStrings of an entry of the rights.
-func (c *checker) checkParameters(ctx context.Context, entry string, arn awstypes.ARN, r rights) error {
-	path, isPrefix := strings.CutSuffix(strings.TrimPrefix(arn.Resource, "parameter"), anyBelow)
+func (c *checker) checkParameters(ctx context.Context, entry string, arn awstypes.ARN, r rights.Set) error {
+	path, isPrefix := strings.CutSuffix(strings.TrimPrefix(arn.Resource, "parameter"), rights.AnyBelow)
 	isPath := slices.Contains(r.Paths, entry)
 	var filters []input
 	if !isPrefix {
@@ -278,13 +279,13 @@ func (c *checker) checkParameters(ctx context.Context, entry string, arn awstype
 		filters = append(filters, input{"Key": "Path", "Option": "Recursive", "Values": []string{path}})
 	}
 	switch found, err := c.checkSecureStrings(ctx, arn.Region, filters); {
-	case err != nil || found || isWithin(path, referencePath):
+	case err != nil || found || isWithin(path, rights.ReferencePath):
 		return err
 	case isPath:
 		c.warn("there is no parameter at or below %s yet", path)
 	case !isPrefix:
 		c.note("There is no parameter %[1]s yet. The right covers only that name: for a prefix, write %[1]s/.", path)
-	case !slices.Contains(r.WriteParameters, entry):
+	case !slices.Contains(r.Entries(rights.Parameters, rights.Write), entry):
 		c.note("No parameter matches %s yet.", c.session.shortName(entry))
 	}
 	return nil

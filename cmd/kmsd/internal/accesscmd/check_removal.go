@@ -8,13 +8,14 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/wire/admin"
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
 // holderKind returns "app", "user" or "team", which is the flag of kmsd key share for the family.
 func (f *family) holderKind() string { return strings.TrimPrefix(f.command, "kmsd ") }
 
 // checkRemovedKeys warns of the access that remains after --remove-key, and records those keys in the session.
-func (c *checker) checkRemovedKeys(ctx context.Context, kept rights) {
+func (c *checker) checkRemovedKeys(ctx context.Context, kept rights.Set) {
 	const maxWarnings = 20
 	who := admin.ShareHolder{Kind: c.session.holderKind(), Name: c.name()}
 	for _, key := range sortedSet(c.session.removedKeys) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
 type createCmd struct {
@@ -34,7 +35,7 @@ func (c *createCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	t, err := c.trust(trust{Audience: s.defaultAudience()})
+	t, err := c.trust(rights.Trust{Audience: s.defaultAudience()})
 	if err != nil {
 		return err
 	}
@@ -44,7 +45,7 @@ func (c *createCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.findTeam(ctx, s, t); err != nil {
 		return err
 	}
-	r := noRights()
+	r := rights.None()
 	if err := c.addTo(ctx, s, &r); err != nil {
 		return err
 	}
@@ -55,7 +56,7 @@ func (c *createCmd) Run(ctx context.Context, std *cli.Streams) error {
 }
 
 // findTeam looks up the team of --team, and refuses the flags that do not go with it.
-func (c *createCmd) findTeam(ctx context.Context, s *session, t *trust) (err error) {
+func (c *createCmd) findTeam(ctx context.Context, s *session, t *rights.Trust) (err error) {
 	switch {
 	case c.Team == "":
 		return nil
@@ -77,7 +78,7 @@ func referToAdministrator(err error) error {
 }
 
 // prepare makes the checks that need no change. It returns the application if that exists, and the open env file.
-func (c *createCmd) prepare(ctx context.Context, s *session, r rights, t *trust) (*identity, *envFile, error) {
+func (c *createCmd) prepare(ctx context.Context, s *session, r rights.Set, t *rights.Trust) (*identity, *envFile, error) {
 	kind := user
 	if t != nil {
 		kind = role
@@ -99,7 +100,7 @@ func (c *createCmd) prepare(ctx context.Context, s *session, r rights, t *trust)
 }
 
 // preview fails in a dry run where create would.
-func (c *createCmd) preview(ctx context.Context, s *session, r rights, t *trust) error {
+func (c *createCmd) preview(ctx context.Context, s *session, r rights.Set, t *rights.Trust) error {
 	a, file, err := c.prepare(ctx, s, r, t)
 	if err != nil {
 		return err
@@ -112,7 +113,7 @@ func (c *createCmd) preview(ctx context.Context, s *session, r rights, t *trust)
 }
 
 // create makes whatever is missing of the provider, the principal, its policy and its access key.
-func (c *createCmd) create(ctx context.Context, s *session, r rights, t *trust) error {
+func (c *createCmd) create(ctx context.Context, s *session, r rights.Set, t *rights.Trust) error {
 	a, file, err := c.prepare(ctx, s, r, t)
 	if err != nil {
 		return err
@@ -159,25 +160,25 @@ func (c *createCmd) create(ctx context.Context, s *session, r rights, t *trust) 
 
 // complete stores the application's policy, and tags it for the team of --team. It first removes the tag from a policy
 // that a deleted application has left.
-func (c *createCmd) complete(ctx context.Context, a *identity, p *storedPolicy, r rights) error {
+func (c *createCmd) complete(ctx context.Context, a *identity, p *storedPolicy, r rights.Set) error {
 	if p.entity.taggedTeam().Team != "" && c.team == nil {
 		if err := a.untagPolicy(ctx); err != nil {
 			return err
 		}
 	}
-	if err := a.putPolicy(ctx, p, r.policyKeeping(p.text)); err != nil || c.team == nil {
+	if err := a.putPolicy(ctx, p, r.PolicyKeeping(p.text)); err != nil || c.team == nil {
 		return err
 	}
 	return a.tagPolicy(ctx, c.team)
 }
 
 // createPrincipal creates the application's user, or its role if t is not nil.
-func (c *createCmd) createPrincipal(ctx context.Context, s *session, t *trust) (*identity, error) {
+func (c *createCmd) createPrincipal(ctx context.Context, s *session, t *rights.Trust) (*identity, error) {
 	kind, otherKind := user, role
 	in := s.pathAndTag(c.Name)
 	if t != nil {
 		kind, otherKind = role, user
-		in["AssumeRolePolicyDocument"] = t.policy(s.account).String()
+		in["AssumeRolePolicyDocument"] = t.Policy(s.account).String()
 	}
 	if c.team != nil { // with its tag from the start, an interrupted command can be repeated
 		in["Tags"] = []input{tag(s.tagKey, c.Name), runByTag(c.team)}
@@ -197,20 +198,20 @@ func (c *createCmd) createPrincipal(ctx context.Context, s *session, t *trust) (
 }
 
 // compare returns the stored policy, and fails if the application exists with other settings. a may be nil.
-func (c *createCmd) compare(ctx context.Context, s *session, a *identity, r rights, t *trust) (*storedPolicy, error) {
+func (c *createCmd) compare(ctx context.Context, s *session, a *identity, r rights.Set, t *rights.Trust) (*storedPolicy, error) {
 	p, err := s.loadUnsharedPolicy(ctx, c.Name, a)
 	if err != nil || a == nil {
 		return p, err
 	}
 	sameTrust := a.kind == user
 	if t != nil {
-		sameTrust = t.policy(s.account).equals(unescape(a.AssumeRolePolicyDocument))
+		sameTrust = t.Policy(s.account).Equals(unescape(a.AssumeRolePolicyDocument))
 	}
 	sameTeam := a.runningTeam(ctx) == ""
 	if c.team != nil {
 		sameTeam = c.team.isTeam(a.taggedTeam())
 	}
-	if !sameTrust || !sameTeam || (p.attached && !r.generates(p.text)) {
+	if !sameTrust || !sameTeam || (p.attached && !r.Generates(p.text)) {
 		return nil, s.errOtherSettings(c.Name)
 	}
 	return p, nil

@@ -12,6 +12,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/wire/admin"
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
 func (d *departure) print(ctx context.Context, asJSON bool) error {
@@ -75,7 +76,7 @@ func (d *departure) printLeftovers(ctx context.Context) error {
 // policyKey returns the ARN of the key whose policy or shares a call has changed, or "".
 func policyKey(l admin.Leftover) string {
 	parts := strings.Split(l.What, ", ")
-	if i := slices.IndexFunc(parts, keyARN.MatchString); i >= 0 && l.Operation == "PutKeyPolicy" {
+	if i := slices.IndexFunc(parts, rights.KeyARN.MatchString); i >= 0 && l.Operation == "PutKeyPolicy" {
 		return parts[i]
 	}
 	return ""

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/internal/text/policytext"
 	"github.com/kmsd/kmsd/wire/admin"
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
 // dependentsTimeout keeps a slow check from delaying a revocation, or a command that shows its result.
@@ -53,7 +54,7 @@ func (a *identity) warnOfDependents(ctx context.Context) {
 // the team's former members nor a new identity of the same name are subject to it.
 func (a *identity) warnOfOwnDenies(ctx context.Context, p *storedPolicy) {
 	var denying []string
-	if _, generated := rightsOf(p.text); !generated && hasDeny(p.text) {
+	if _, generated := rights.Of(p.text); !generated && hasDeny(p.text) {
 		denying = append(denying, p.arn)
 	}
 	_, isTeamTrust := a.signOn()

@@ -10,6 +10,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/wire/apis/ownership"
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
 // ExactFlag makes a create command declarative.
@@ -188,7 +189,7 @@ func (e exactRun) print(ctx context.Context, d *comparison) error {
 	for _, found := range d.differences {
 		row := []string{found.Change + " " + e.holderKind() + " " + e.name, strings.ToLower(found.Setting), found.Value}
 		rows = append(rows, row)
-		if found.Change == foreign || slices.Contains(resourceLabels, found.Setting) {
+		if found.Change == foreign || namesResource(found.Setting) {
 			resources = append(resources, row)
 		}
 	}
@@ -198,19 +199,19 @@ func (e exactRun) print(ctx context.Context, d *comparison) error {
 
 // compareRights compares the identity's own policy with the wanted rights. owned has a team's wanted prefixes. a may
 // be nil.
-func (d *comparison) compareRights(ctx context.Context, a *identity, p *storedPolicy, wanted rights, owned []ownership.Prefix) {
-	held, generated := rightsOf(p.text)
+func (d *comparison) compareRights(ctx context.Context, a *identity, p *storedPolicy, wanted rights.Set, owned []ownership.Prefix) {
+	held, generated := rights.Of(p.text)
 	switch {
-	case p.exists && (!generated || held.forPeople != wanted.forPeople): // a team's text allows more, which no row shows
+	case p.exists && (!generated || held.ForPeople != wanted.ForPeople): // a team's text allows more, which no row shows
 		d.add(foreign, "Edited", p.arn)
 		return
 	case p.shared:
 		d.add(foreign, "Also attached elsewhere", p.arn)
 		return
 	case p.holdersOf(p.arn) == 0:
-		held = noRights()
+		held = rights.None()
 	default: // like an update, keep what no flag expresses
-		wanted.edition = min(wanted.edition, held.edition)
+		wanted.Edition = min(wanted.Edition, held.Edition)
 		wanted.ListsKeys = wanted.ListsKeys && held.ListsKeys
 	}
 	if len(d.formerKeys) > 0 {
@@ -226,10 +227,10 @@ func (d *comparison) compareRights(ctx context.Context, a *identity, p *storedPo
 	if isIncomplete {
 		d.add(toAdd, "Policy", p.arn)
 	}
-	d.then(func(ctx context.Context) error { return a.putPolicy(ctx, p, wanted.policy()) })
+	d.then(func(ctx context.Context) error { return a.putPolicy(ctx, p, wanted.Policy()) })
 	d.report(func(ctx context.Context) {
 		a.check(ctx, wanted)
-		covering := slices.Concat(owned, wanted.prefixesOfKeys())
+		covering := slices.Concat(owned, wanted.UsablePrefixes())
 		for key := range held.Keys {
 			if wanted.Keys[key] == "" && !a.session.isBelow(ctx, key, covering) {
 				a.session.removedKeys = append(a.session.removedKeys, key)
@@ -262,7 +263,7 @@ func (d *comparison) addForeign(a *identity, additions []string) {
 }
 
 // compareProvider reports whether the OIDC provider of t, or its audience, has to be registered.
-func (d *comparison) compareProvider(ctx context.Context, s *session, f *TrustFlags, t *trust) (isMissing bool, err error) {
+func (d *comparison) compareProvider(ctx context.Context, s *session, f *TrustFlags, t *rights.Trust) (isMissing bool, err error) {
 	provider, err := f.findProvider(ctx, s, t)
 	isMissing = err == nil && (provider == nil || !slices.Contains(provider.Audiences, t.Audience))
 	if isMissing {

@@ -5,9 +5,10 @@ import (
 	"context"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
-func (c *createCmd) runExact(ctx context.Context, s *session, t *trust) error {
+func (c *createCmd) runExact(ctx context.Context, s *session, t *rights.Trust) error {
 	switch {
 	case c.EnvFile != nil:
 		return cli.Usagef("--exact creates no access key: leave out --env-file, and pass it to kmsd app rotate")
@@ -21,7 +22,7 @@ func (c *createCmd) runExact(ctx context.Context, s *session, t *trust) error {
 	if err := c.beginExact(ctx, s, a); err != nil {
 		return err
 	}
-	r := noRights()
+	r := rights.None()
 	if err := c.addTo(ctx, s, &r); err != nil {
 		return err
 	}
@@ -46,7 +47,7 @@ func (c *createCmd) runExact(ctx context.Context, s *session, t *trust) error {
 
 // compareExact orders the steps so that a former team or subject loses the application before it gets new rights, and a
 // new team never has the former ones.
-func (c *createCmd) compareExact(ctx context.Context, d *comparison, s *session, a *identity, r rights, t *trust) error {
+func (c *createCmd) compareExact(ctx context.Context, d *comparison, s *session, a *identity, r rights.Set, t *rights.Trust) error {
 	if a != nil && (a.kind == role) != (t != nil) {
 		return cli.Usagef("%s cannot change between an access key and a role: use another name, or first run %s", c.Name, a.command("delete"))
 	}
@@ -89,7 +90,7 @@ func (c *createCmd) compareExact(ctx context.Context, d *comparison, s *session,
 			return err
 		}
 	}
-	if _, generated := rightsOf(p.text); len(additions) > 0 || p.shared || (p.exists && !generated) { // see policyToHandOver
+	if _, generated := rights.Of(p.text); len(additions) > 0 || p.shared || (p.exists && !generated) { // see policyToHandOver
 		d.add(foreign, "Not handed to", "team "+c.Team+", which could gain any right")
 		return nil
 	}
@@ -115,8 +116,8 @@ func (s *session) findNamedTeam(ctx context.Context, name string) (*identity, er
 }
 
 // compareTrust compares the tokens that a role admits with the wanted ones. a may be nil.
-func (c *createCmd) compareTrust(ctx context.Context, d *comparison, s *session, a *identity, t *trust, additions []string) error {
-	var held *trust
+func (c *createCmd) compareTrust(ctx context.Context, d *comparison, s *session, a *identity, t *rights.Trust, additions []string) error {
+	var held *rights.Trust
 	if a != nil {
 		if held = a.trust(); held == nil {
 			d.add(foreign, "Edited", "trust policy")
@@ -131,7 +132,7 @@ func (c *createCmd) compareTrust(ctx context.Context, d *comparison, s *session,
 	if err != nil {
 		return err
 	}
-	asStored := trustOf(t.policy(s.account).String(), s.account)
+	asStored := rights.TrustOf(t.Policy(s.account).String(), s.account)
 	differs := d.compare(summary{Trust: held}.table(), summary{Trust: asStored}.table())
 	if differs || lacksProvider {
 		update := updateCmd{TrustFlags: c.TrustFlags}

@@ -3,6 +3,8 @@ package accesscmd
 import (
 	"context"
 	"errors"
+
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
 // compareFormerTeam takes an application from any team but next, which may be nil. While a former team may know one of
@@ -42,8 +44,8 @@ func (d *comparison) noteFormerKeys(ctx context.Context, a *identity) {
 }
 
 // withhold returns what both the held and the wanted rights allow, and adds a row for each wanted right that has to wait.
-func (d *comparison) withhold(ctx context.Context, s *session, held, wanted rights) rights {
-	kept := wanted.intersect(ctx, s, held)
+func (d *comparison) withhold(ctx context.Context, s *session, held, wanted rights.Set) rights.Set {
+	kept := s.intersect(ctx, wanted, held)
 	var all, given table
 	all.addRights(wanted)
 	given.addRights(kept)

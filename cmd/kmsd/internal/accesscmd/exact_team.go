@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/wire/apis/ownership"
+	"github.com/kmsd/kmsd/wire/apis/rights"
 	"github.com/kmsd/kmsd/wire/apis/teamclaims"
 )
 
@@ -75,7 +76,7 @@ func (c *teamCreate) compareExact(ctx context.Context, d *comparison, s *session
 			gained.Own = append(gained.Own, s.ownValue(prefix))
 		}
 		gained.reportGains(ctx, s, false)
-		if plan.signOn.admitsByEmail() {
+		if plan.signOn.AdmitsByEmail() {
 			s.note("Warning: %s", teamclaims.VerificationWarning)
 		}
 	})
@@ -121,9 +122,9 @@ func (d *comparison) addForeignOfTeam(ctx context.Context, a *identity, p *store
 		if err != nil {
 			return nil, err
 		}
-		generated := arn != p.runPolicy || runPolicy(s.account, a.teamRef()).equals(stored.text)
+		generated := arn != p.runPolicy || rights.RunPolicy(s.account, a.teamRef()).Equals(stored.text)
 		if isPrefix {
-			_, generated = prefixPolicy(s.account, prefix).editionOf(stored.text)
+			_, generated = rights.PrefixPolicy(s.account, prefix).EditionOf(stored.text)
 		}
 		isKmsds := isPrefix || arn == p.runPolicy
 		if isKmsds && stored.shared {
@@ -148,8 +149,8 @@ func (d *comparison) addForeignOfTeam(ctx context.Context, a *identity, p *store
 
 // compareSignOn compares a team's groups and claims with the wanted ones. It returns the steps that must come after the
 // rights, and whether someone may lose the team. a may be nil.
-func (c *teamCreate) compareSignOn(ctx context.Context, d *comparison, s *session, a *identity, next *signOn) (last []change, narrows bool, err error) {
-	var held signOn
+func (c *teamCreate) compareSignOn(ctx context.Context, d *comparison, s *session, a *identity, next *rights.SignOn) (last []change, narrows bool, err error) {
+	var held rights.SignOn
 	var before table
 	if a != nil {
 		var generated bool
@@ -163,9 +164,9 @@ func (c *teamCreate) compareSignOn(ctx context.Context, d *comparison, s *sessio
 	}
 	var differs bool
 	if c.Issuer != "" {
-		differs, err = d.compareProvider(ctx, s, &TrustFlags{AddAudience: c.AddAudience}, &trust{Issuer: c.Issuer, Audience: c.Audience})
+		differs, err = d.compareProvider(ctx, s, &TrustFlags{AddAudience: c.AddAudience}, &rights.Trust{Issuer: c.Issuer, Audience: c.Audience})
 	}
-	differs = d.compare(append(before, held.rows()...), next.rows()) || differs
+	differs = d.compare(append(before, signOnRows(held)...), signOnRows(*next)) || differs
 	if err != nil || !differs {
 		return nil, false, err
 	}
@@ -174,13 +175,13 @@ func (c *teamCreate) compareSignOn(ctx context.Context, d *comparison, s *sessio
 	d.report(func(ctx context.Context) { update.warnOfFormerMembers(ctx, a) })
 	last = []change{func(ctx context.Context) error { return update.putSignOn(ctx, a, *next) }}
 	losses := slices.Concat(update.RemoveGroup, without(held.Audiences, next.Audiences), without(next.RequiredClaims, held.RequiredClaims))
-	narrows = len(losses) > 0 || !held.sharesGroupsWith(*next) || len(before) > 0
+	narrows = len(losses) > 0 || !held.SharesGroupsWith(*next) || len(before) > 0
 	return last, narrows, c.checkSignOn(ctx, s, next)
 }
 
-func (o signOn) rows() (t table) {
+func signOnRows(o rights.SignOn) (t table) {
 	for _, name := range o.Groups {
-		t.add("Group", name+" at https://"+o.provider())
+		t.add("Group", name+" at https://"+o.Provider())
 	}
 	if len(o.Groups) > 0 {
 		t.add("Groups claim", o.Claim)

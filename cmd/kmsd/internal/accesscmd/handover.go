@@ -7,6 +7,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/wire/apis/ownership"
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
 // taggedTeam returns the team that the tag of an application or its policy names. That team may have been deleted.
@@ -56,7 +57,7 @@ func (c *updateCmd) handOver(ctx context.Context, a *identity) error {
 	}
 	if c.DryRun {
 		a.session.note("%s This is a dry run, so nothing is changed.", question)
-		return a.session.std.JSON(map[string]document{"runPolicy": runPolicy(a.session.account, team.teamRef())})
+		return a.session.std.JSON(map[string]rights.Document{"runPolicy": rights.RunPolicy(a.session.account, team.teamRef())})
 	}
 	if err := c.Ask(a.session.std, question); err != nil {
 		return err
@@ -100,7 +101,7 @@ func (a *identity) policyToHandOver(ctx context.Context) (*storedPolicy, error) 
 		return nil, err
 	}
 	additions, err := a.additions(ctx)
-	switch _, generated := rightsOf(p.text); {
+	switch _, generated := rights.Of(p.text); {
 	case err != nil:
 		return nil, err
 	case !p.attached:
@@ -123,7 +124,7 @@ func (a *identity) describeHandOver(ctx context.Context, p *storedPolicy, team *
 	for _, dependent := range d.Dependents {
 		naming = append(naming, dependent.ARN)
 	}
-	r, _ := rightsOf(p.text)
+	r, _ := rights.Of(p.text)
 	var t table
 	t.addRights(r)
 	t.add("Named by", sortedSet(naming)...)

@@ -13,6 +13,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/text/plural"
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
 // maxIAMPage is the largest page of IAM's lists.
@@ -24,11 +25,11 @@ type listCmd struct {
 }
 
 type summary struct {
-	Name    string    `json:"name"`
-	Type    string    `json:"type"`
-	ARN     string    `json:"arn"`
-	Created time.Time `json:"created"`
-	Trust   *trust    `json:"trust,omitempty"`
+	Name    string        `json:"name"`
+	Type    string        `json:"type"`
+	ARN     string        `json:"arn"`
+	Created time.Time     `json:"created"`
+	Trust   *rights.Trust `json:"trust,omitempty"`
 }
 
 func (a *identity) summary() summary {

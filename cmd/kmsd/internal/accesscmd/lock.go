@@ -11,6 +11,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
 // The lock keeps two commands from changing an identity at once, because IAM has no conditional writes.
@@ -19,7 +20,7 @@ import (
 // the principal, and holds the lock if it then reads no other. Of two commands, the later always sees
 // the earlier one's tag. Each command measures time only by its own clock.
 const (
-	lockTagPrefix = "kmsd:app-lock-"
+	lockTagPrefix = ownership.LockTagPrefix
 	// lockTimeout limits how long a command uses its lock.
 	lockTimeout = 30 * time.Second
 	// lockExpiry is how long a command watches another's tag before it removes it. The margin over

@@ -14,6 +14,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/wire/apis/ownership"
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
 // The kinds of identity, as IAM's actions spell them.
@@ -178,8 +179,8 @@ func (s *session) findExisting(ctx context.Context, name string) (*identity, err
 
 // trust returns the tokens that may assume an application's role. It returns nil for a user, and for a trust policy
 // that was edited by other means.
-func (a *identity) trust() *trust {
-	return trustOf(unescape(a.AssumeRolePolicyDocument), a.session.account)
+func (a *identity) trust() *rights.Trust {
+	return rights.TrustOf(unescape(a.AssumeRolePolicyDocument), a.session.account)
 }
 
 // unescape decodes a policy in a response of IAM. A malformed one becomes empty, which equals no policy.

@@ -11,6 +11,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
 // PolicyRefresh is "kmsd policy refresh".
@@ -31,7 +32,7 @@ type outdatedPolicy struct {
 
 	holder *identity
 	stored *storedPolicy
-	next   document
+	next   rights.Document
 }
 
 func (c *PolicyRefresh) Run(ctx context.Context, std *cli.Streams) error {
@@ -105,34 +106,34 @@ func (a *identity) outdatedPolicies(ctx context.Context) ([]*outdatedPolicy, err
 	if err != nil {
 		return nil, err
 	}
-	r, _ := rightsOf(p.text) // no edition of the result has an edited text
-	found := []*outdatedPolicy{a.compareEditions(p, r.editions())}
+	r, _ := rights.Of(p.text) // no edition of the result has an edited text
+	found := []*outdatedPolicy{a.compareEditions(p, r.Editions())}
 	for _, prefix := range prefixes(p.otherPolicies()) {
 		owned, err := a.session.readPolicy(ctx, prefix.PolicyARN(a.session.account), p.attachments)
 		if err != nil {
 			return nil, err
 		}
-		found = append(found, a.compareEditions(owned, prefixPolicy(a.session.account, prefix)))
+		found = append(found, a.compareEditions(owned, rights.PrefixPolicy(a.session.account, prefix)))
 	}
 	return found, nil
 }
 
 // compareEditions says what a refresh would add to a policy, or why it is skipped. It returns nil if the policy has the
 // newest text, or does not exist.
-func (a *identity) compareEditions(p *storedPolicy, g generator) *outdatedPolicy {
+func (a *identity) compareEditions(p *storedPolicy, g rights.Generator) *outdatedPolicy {
 	o := &outdatedPolicy{ARN: p.arn, Of: a.session.noun + " " + a.name(), holder: a, stored: p}
-	switch stored, generated := g.editionOf(p.text); {
-	case !p.exists, stored == newestEdition:
+	switch stored, generated := g.EditionOf(p.text); {
+	case !p.exists, stored == rights.NewestEdition:
 		return nil
 	case !generated:
 		o.Skipped = "was edited by other means"
 	case p.shared:
 		o.Skipped = "is also used by another user, group or role"
-	case len(g.gains(stored)) == 0:
+	case len(g.Gains(stored)) == 0:
 		o.Skipped = "has no room for the new text"
 	default:
-		o.Gains = g.gains(stored)
-		o.next = g(g.newestThatFits())
+		o.Gains = g.Gains(stored)
+		o.next = g(g.NewestThatFits())
 	}
 	return o
 }
@@ -184,8 +185,8 @@ func (o *outdatedPolicy) refresh(ctx context.Context) error {
 }
 
 // noteOutdated suggests kmsd policy refresh if that would add actions to a stored policy.
-func (s *session) noteOutdated(p *storedPolicy, g generator) {
-	if stored, generated := g.editionOf(p.text); generated && len(g.gains(stored)) > 0 {
+func (s *session) noteOutdated(p *storedPolicy, g rights.Generator) {
+	if stored, generated := g.EditionOf(p.text); generated && len(g.Gains(stored)) > 0 {
 		s.note("The policy %s is from an earlier release. An administrator can run: kmsd policy refresh%s", path.Base(p.arn), s.targetFlags)
 	}
 }

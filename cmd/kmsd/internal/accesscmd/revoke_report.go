@@ -11,6 +11,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/wire/admin"
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
 // A revocation says what kmsd app revoke has ended, and what remains to be done.
@@ -20,9 +21,9 @@ type revocation struct {
 	// AlsoStopped has the other applications with a role's subject.
 	AlsoStopped []string `json:"alsoStopped,omitempty"`
 	// Report is nil if the caller may not search the audit log. They get Rights and Additions instead.
-	Report    *departure `json:"report,omitempty"`
-	Rights    *rights    `json:"rights,omitempty"`
-	Additions []string   `json:"additions,omitempty"`
+	Report    *departure  `json:"report,omitempty"`
+	Rights    *rights.Set `json:"rights,omitempty"`
+	Additions []string    `json:"additions,omitempty"`
 
 	app *identity
 }
@@ -81,12 +82,12 @@ func (r *revocation) reportRights(ctx context.Context, who match, asJSON bool) e
 	if err != nil {
 		return fmt.Errorf("you may not search the audit log, and the application's rights cannot be listed: %s", firstLine(err))
 	}
-	stored, generated := rightsOf(p.text)
+	stored, generated := rights.Of(p.text)
 	r.Rights = &stored
 	if !generated && p.attached {
 		r.Additions = append(r.Additions, p.arn)
 	}
-	if len(stored.allSecrets())+len(stored.allParameters()) > 0 {
+	if len(stored.Readable(rights.Secrets))+len(stored.Readable(rights.Parameters)) > 0 {
 		s.note("Replace what %s could read, also in the systems that accept it:", a.name())
 	} else {
 		s.note("The application %s has these rights:", a.name())
@@ -96,7 +97,7 @@ func (r *revocation) reportRights(ctx context.Context, who match, asJSON bool) e
 	} else {
 		err = s.printExposed(ctx, stored, r.Additions)
 	}
-	if stored.usesKeys() || len(r.Additions) > 0 {
+	if stored.UsesKeys() || len(r.Additions) > 0 {
 		s.note("Assume that each listed key and policy was used.")
 	}
 	return err
@@ -112,7 +113,7 @@ func (a *identity) noteUnlisted(who match) {
 }
 
 // printExposed prints the rights of a leaked credential. A terminal gets the values under each prefix.
-func (s *session) printExposed(ctx context.Context, r rights, additions []string) error {
+func (s *session) printExposed(ctx context.Context, r rights.Set, additions []string) error {
 	var t table
 	t.addRights(r)
 	t.add("Also has", additions...)
@@ -124,7 +125,8 @@ func (s *session) printExposed(ctx context.Context, r rights, additions []string
 	for _, row := range t {
 		label, entry := row[0], row[1]
 		rows.add(label, entry) // a prefix stays, because it also covers values that were deleted since
-		hasValues := label == pathLabel || (strings.HasSuffix(entry, anyBelow) && !keyPrefixARN.MatchString(entry))
+		k := kindLabeled(label)
+		hasValues := k != nil && k.Resource != rights.Keys && (k.IsTree || strings.HasSuffix(entry, rights.AnyBelow))
 		if !hasValues {
 			continue
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/wire/admin"
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
 // revokeRole blocks the subject of a pod or CI job. That ends its sessions in all roles, and refuses its tokens.
@@ -85,7 +86,7 @@ func (s *session) knownBlocks(ctx context.Context) (blocked []match) {
 }
 
 // checkBlock warns if the subject of a role is blocked, as after kmsd app revoke. t may be nil.
-func (c *checker) checkBlock(ctx context.Context, t *trust) {
+func (c *checker) checkBlock(ctx context.Context, t *rights.Trust) {
 	if t == nil {
 		return
 	}
@@ -95,7 +96,7 @@ func (c *checker) checkBlock(ctx context.Context, t *trust) {
 }
 
 // rolesWithSubject names the other applications that admit the same subject. It only warns if it cannot tell.
-func (a *identity) rolesWithSubject(ctx context.Context, t *trust) (names []string) {
+func (a *identity) rolesWithSubject(ctx context.Context, t *rights.Trust) (names []string) {
 	ctx, cancel := context.WithTimeout(ctx, dependentsTimeout)
 	defer cancel()
 	roles, err := a.session.appendKind(ctx, nil, role)

@@ -4,44 +4,53 @@ import (
 	"context"
 	"maps"
 	"slices"
+
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
 // intersect returns the rights that both r and held give. It prefers the entries of r, so the result is r itself if held
 // covers all of them.
-func (r rights) intersect(ctx context.Context, s *session, held rights) rights {
+func (s *session) intersect(ctx context.Context, r, held rights.Set) rights.Set {
 	both := r
-	both.Keys = r.commonKeys(ctx, s, held)
-	both.KeyPrefixes = common(r.KeyPrefixes, held.KeyPrefixes)
-	both.CreateKeys = common(r.CreateKeys, held.CreateKeys)
-
-	// Writing includes reading, so a value that only one side may write stays readable.
-	both.WriteSecrets = common(r.WriteSecrets, held.WriteSecrets)
-	both.Secrets = covered(r.Secrets, held.allSecrets())
-	readable := common(r.allSecrets(), held.allSecrets())
-	both.Secrets = append(both.Secrets, uncovered(readable, both.allSecrets())...)
-
-	both.WriteParameters = common(r.WriteParameters, held.WriteParameters)
-	both.ReadParameters = covered(r.ReadParameters, held.allParameters())
-	both.Paths = filter(r.Paths, held.readsTree)
-	for _, path := range held.Paths {
-		if r.readsTree(path) && !both.readsTree(path) {
-			both.Paths = append(both.Paths, path)
+	both.Keys = s.commonKeys(ctx, r, held)
+	for _, k := range rights.Kinds {
+		switch {
+		case k.Access != rights.Use || k.Resource == rights.Keys:
+			*k.List(&both) = common(k.In(r), k.In(held))
+		case k.IsTree:
+			*k.List(&both) = filter(k.In(r), func(path string) bool { return readsTree(held, path) })
+		default:
+			*k.List(&both) = covered(k.In(r), held.Readable(k.Resource))
 		}
 	}
-	readable = common(r.allParameters(), held.allParameters())
-	both.ReadParameters = append(both.ReadParameters, uncovered(readable, both.allParameters())...)
+	// Where r reads more than held, the narrower entries of held stay. Writing includes reading, so a value that only
+	// one side may write stays readable.
+	for _, k := range rights.Kinds {
+		switch {
+		case k.Access != rights.Use || k.Resource == rights.Keys:
+		case k.IsTree:
+			for _, path := range k.In(held) {
+				if readsTree(r, path) && !readsTree(both, path) {
+					k.Add(&both, path)
+				}
+			}
+		default:
+			readable := common(r.Readable(k.Resource), held.Readable(k.Resource))
+			k.Add(&both, uncovered(readable, both.Readable(k.Resource))...)
+		}
+	}
 	return both
 }
 
 // commonKeys returns the single keys that one side names, and the other gives by name or through a prefix.
-func (r rights) commonKeys(ctx context.Context, s *session, held rights) map[string]string {
+func (s *session) commonKeys(ctx context.Context, r, held rights.Set) map[string]string {
 	keys := maps.Clone(r.Keys)
 	maps.DeleteFunc(keys, func(key, _ string) bool {
-		return held.Keys[key] == "" && !s.isBelow(ctx, key, held.prefixesOfKeys())
+		return held.Keys[key] == "" && !s.isBelow(ctx, key, held.UsablePrefixes())
 	})
-	added := rights{KeyPrefixes: uncovered(r.KeyPrefixes, held.KeyPrefixes)}
+	added := rights.Set{KeyPrefixes: uncovered(r.KeyPrefixes, held.KeyPrefixes)}
 	for key, kind := range held.Keys {
-		if keys[key] == "" && s.isBelow(ctx, key, added.prefixesOfKeys()) {
+		if keys[key] == "" && s.isBelow(ctx, key, added.UsablePrefixes()) {
 			keys[key] = kind
 		}
 	}
@@ -49,8 +58,8 @@ func (r rights) commonKeys(ctx context.Context, s *session, held rights) map[str
 }
 
 // readsTree reports whether the rights allow reading a parameter and all parameters below it.
-func (r rights) readsTree(path string) bool {
-	return len(uncovered(trees([]string{path}), r.allParameters())) == 0
+func readsTree(r rights.Set, path string) bool {
+	return len(uncovered(rights.Trees(path), r.Readable(rights.Parameters))) == 0
 }
 
 // common returns the entries for what both lists allow. It takes from held only what the entries of wanted leave out.
@@ -69,6 +78,6 @@ func uncovered(entries, by []string) []string {
 
 // isCovered reports whether a list has an entry itself, a prefix of it or, for a secret's ARN, the secret's name.
 func isCovered(entry string, by []string) bool {
-	byName := secretSuffix.ReplaceAllString(entry, anySuffix)
+	byName := secretSuffix.ReplaceAllString(entry, rights.AnySuffix)
 	return slices.ContainsFunc(by, func(wider string) bool { return wider == entry || wider == byName || covers(wider, entry) })
 }

@@ -3,11 +3,13 @@ package accesscmd
 import (
 	"strings"
 	"testing"
+
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
 func TestIntersectKeepsWhatBothSidesGive(t *testing.T) {
-	parse := func(text string) rights {
-		r := noRights()
+	parse := func(text string) rights.Set {
+		r := rights.None()
 		lists := map[string]*[]string{
 			"keys": &r.KeyPrefixes, "create": &r.CreateKeys, "secret": &r.Secrets, "write-secret": &r.WriteSecrets,
 			"path": &r.Paths, "parameter": &r.ReadParameters, "write-parameter": &r.WriteParameters,
@@ -38,12 +40,12 @@ func TestIntersectKeepsWhatBothSidesGive(t *testing.T) {
 		{"path=/a", "parameter=/a/*", "parameter=/a/*"},
 		{"path=/a", "write-parameter=/a", "parameter=/a"},
 	} {
-		want := parse(c.want).policy().String()
+		want := parse(c.want).Policy().String()
 		for _, sides := range [][2]string{{c.one, c.other}, {c.other, c.one}} {
 			wanted, held := parse(sides[0]), parse(sides[1])
 			for run := range 2 { // a repeated line changes nothing
-				held = wanted.intersect(t.Context(), nil, held)
-				if got := held.policy().String(); got != want {
+				held = new(session).intersect(t.Context(), wanted, held)
+				if got := held.Policy().String(); got != want {
 					t.Errorf("%q in run %d: got %+v, want %s", sides, run, held, c.want)
 				}
 			}

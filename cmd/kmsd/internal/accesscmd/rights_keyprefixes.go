@@ -12,13 +12,14 @@ import (
 	"github.com/kmsd/kmsd/internal/text/plural"
 	"github.com/kmsd/kmsd/wire/admin"
 	"github.com/kmsd/kmsd/wire/apis/ownership"
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
 // splitKeyPrefixes separates the values of --key or --remove-key. An explicit alias is a key, even with a final slash.
 func splitKeyPrefixes(names []string) (keys, prefixes []string) {
 	for _, name := range names {
 		isAlias := strings.HasPrefix(name, awstypes.AliasPrefix) || strings.Contains(name, ":"+awstypes.AliasPrefix)
-		if !isAlias && (strings.HasSuffix(name, "/") || strings.HasSuffix(name, anyBelow)) {
+		if !isAlias && (strings.HasSuffix(name, "/") || strings.HasSuffix(name, rights.AnyBelow)) {
 			prefixes = append(prefixes, name)
 		} else {
 			keys = append(keys, name)
@@ -27,24 +28,10 @@ func splitKeyPrefixes(names []string) (keys, prefixes []string) {
 	return keys, prefixes
 }
 
-// keyPrefixOf returns the prefix in an entry of the rights.
-func keyPrefixOf(entry string) ownership.Prefix {
-	arn, _ := awstypes.ParseARN(entry)
-	return ownership.Prefix{Name: strings.TrimSuffix(strings.TrimPrefix(arn.Resource, "key/"), "*"), Region: arn.Region}
-}
-
-// prefixesOfKeys returns the prefixes below which the rights allow the use of keys.
-func (r rights) prefixesOfKeys() (all []ownership.Prefix) {
-	for _, entry := range r.KeyPrefixes {
-		all = append(all, keyPrefixOf(entry))
-	}
-	return all
-}
-
 // keyPrefixEntry returns the entry in rights for a prefix of keys. It also takes such an entry, as show prints it.
 func (s *session) keyPrefixEntry(_ context.Context, name string) (string, error) {
-	if keyPrefixARN.MatchString(name) && strings.Contains(name, ":"+s.account+":") {
-		return name, ownership.Check(keyPrefixOf(name).Name)
+	if rights.KeyPrefixARN.MatchString(name) && strings.Contains(name, ":"+s.account+":") {
+		return name, ownership.Check(rights.KeyPrefixOf(name).Name)
 	}
 	if err := ownership.Check(name); err != nil {
 		return "", cli.Usagef("%w", err)
@@ -69,45 +56,35 @@ func (s *session) findKeyPrefix(ctx context.Context, name string) (string, error
 	return s.keyPrefixEntry(ctx, name)
 }
 
-// removeKeyPrefixes removes the prefixes of --remove-key and --remove-create-keys, and returns the flags' single keys.
-func (f *RemovalFlags) removeKeyPrefixes(ctx context.Context, s *session, r *rights) (keys []string, err error) {
-	keys, names := splitKeyPrefixes(f.RemoveKey)
+// checkRemovedPrefixes refuses a prefix in --remove-key that is the name of a key. A held prefix wins over such a key, so
+// that nobody can prevent a removal by naming a key.
+func (s *session) checkRemovedPrefixes(ctx context.Context, names []string, held rights.Set) error {
 	for _, name := range names {
-		// A held prefix wins over a key of that name, so that nobody can prevent a removal by naming a key.
-		if entry, _ := s.keyPrefixEntry(ctx, name); !slices.Contains(r.KeyPrefixes, entry) {
-			if _, err := s.findKeyPrefix(ctx, name); err != nil {
-				return nil, fmt.Errorf("--remove-key %s: %w", name, err)
-			}
+		if entry, _ := s.keyPrefixEntry(ctx, name); slices.Contains(held.KeyPrefixes, entry) {
+			continue
+		}
+		if _, err := s.findKeyPrefix(ctx, name); err != nil {
+			return fmt.Errorf("--remove-key %s: %w", name, err)
 		}
 	}
-	held := len(r.KeyPrefixes)
-	if r.KeyPrefixes, err = s.remove(r.KeyPrefixes, names, s.keyPrefixRemoval(ctx, "--remove-key")); err != nil {
-		return nil, err
-	}
-	if len(r.KeyPrefixes) < held {
-		s.note("Removing a prefix ends no share, grant or right to a single key below it. kmsd key show lists who can use a key.")
-	}
-	r.CreateKeys, err = s.remove(r.CreateKeys, f.RemoveCreateKeys, s.keyPrefixRemoval(ctx, "--remove-create-keys"))
-	return keys, err
+	return nil
 }
 
-// keyPrefixRemoval resolves the values of a flag. Each removes a prefix and the prefixes below it.
-func (s *session) keyPrefixRemoval(ctx context.Context, flag string) func(name string) (removal, error) {
-	return func(name string) (removal, error) {
-		prefix, err := s.keyPrefixEntry(ctx, name)
-		if err != nil {
-			return removal{}, fmt.Errorf("%s %s: %w", flag, name, err)
-		}
-		removes := func(entry string) bool { return covers(prefix, entry) }
-		overlaps := s.inAnyRegion(name, func(entry string) bool { return removes(entry) || covers(entry, prefix) })
-		return removal{flag, name, prefix, removes, overlaps, heldElsewhere}, nil
+// keyPrefixRemoval resolves the value of a flag, which removes a prefix and the prefixes below it.
+func (s *session) keyPrefixRemoval(ctx context.Context, flag, name string) (removal, error) {
+	prefix, err := s.keyPrefixEntry(ctx, name)
+	if err != nil {
+		return removal{}, fmt.Errorf("%s %s: %w", flag, name, err)
 	}
+	removes := func(entry string) bool { return covers(prefix, entry) }
+	overlaps := s.inAnyRegion(name, func(entry string) bool { return removes(entry) || covers(entry, prefix) })
+	return removal{flag, name, prefix, removes, overlaps, heldElsewhere}, nil
 }
 
 // checkKeyPrefix warns of keys that have a name below a prefix, but not its tag. It leaves the key policies unchecked,
 // because there can be thousands.
 func (c *checker) checkKeyPrefix(ctx context.Context, entry string) {
-	h := holding{prefix: keyPrefixOf(entry)}
+	h := holding{prefix: rights.KeyPrefixOf(entry)}
 	below := awstypes.AliasPrefix + h.prefix.Name
 	s := c.session.inRegion(h.prefix.Region)
 	if s.isDenied(ctx, "kms:ListKeys", "*") {

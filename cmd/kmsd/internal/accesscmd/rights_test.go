@@ -1,9 +1,12 @@
 package accesscmd
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
 const (
@@ -25,22 +28,22 @@ func TestKeyFlag(t *testing.T) {
 		return `{"KeyMetadata": {"Arn": "` + arn + `", "KeySpec": "` + spec + `", "KeyUsage": "` + usage + `"}}`
 	}
 	for _, tt := range []struct{ name, described, listed, kind, refusal string }{
-		{name: "alias/shop", described: key("SYMMETRIC_DEFAULT", "ENCRYPT_DECRYPT"), kind: symmetricKeys},
-		{name: "alias/shop", described: key("RSA_2048", "ENCRYPT_DECRYPT"), kind: asymmetricKeys},
-		{name: "alias/shop", described: key("RSA_2048", "SIGN_VERIFY"), kind: signingKeys},
+		{name: "alias/shop", described: key("SYMMETRIC_DEFAULT", "ENCRYPT_DECRYPT"), kind: "SymmetricKeys"},
+		{name: "alias/shop", described: key("RSA_2048", "ENCRYPT_DECRYPT"), kind: "AsymmetricEncryptionKeys"},
+		{name: "alias/shop", described: key("RSA_2048", "SIGN_VERIFY"), kind: "SigningKeys"},
 		{name: "alias/shop", described: "NotFoundException", refusal: "kmsd key create"},
 		{name: "alias/shop", described: "ValidationException", refusal: "ValidationException"},
-		{name: arn, described: refused, kind: unknownKeys},
+		{name: arn, described: refused, kind: rights.UnknownKeys},
 		{name: testKeys + "*", described: refused, refusal: "write a prefix"},
 		{name: testKeys + "1*", described: refused, refusal: "by its ID"},
-		{name: "alias/shop", described: refused, listed: aliases, kind: unknownKeys},
-		{name: aliasARN, described: refused, listed: aliases, kind: unknownKeys},
+		{name: "alias/shop", described: refused, listed: aliases, kind: rights.UnknownKeys},
+		{name: aliasARN, described: refused, listed: aliases, kind: rights.UnknownKeys},
 		{name: "alias/unused", described: refused, listed: aliases, refusal: "by its ID"},
 		{name: "alias/shop", described: refused, listed: refused, refusal: "by its ID"},
 	} {
 		s := newScriptedSession(t, replies{"DescribeKey": tt.described, "ListAliases": tt.listed})
 		flags := RightsFlags{Key: []string{tt.name}}
-		r := noRights()
+		r := rights.None()
 		wantRefusal(t, tt, flags.addTo(t.Context(), s.session, &r), tt.refusal)
 		if r.Keys[arn] != tt.kind || s.notes.Len() > 0 {
 			t.Errorf("%+v: got %v and the notes %q", tt, r.Keys, &s.notes)
@@ -76,10 +79,10 @@ func TestSecretFlags(t *testing.T) {
 		{flags: write("*"), refusal: "without wildcards"},
 	} {
 		s := newScriptedSession(t, replies{"DescribeSecret": tt.described})
-		r := noRights()
+		r := rights.None()
 		wantRefusal(t, tt, tt.flags.addTo(t.Context(), s.session, &r), tt.refusal)
-		if tt.refusal == "" && !slices.Equal(r.allSecrets(), []string{testSecrets + tt.entry}) {
-			t.Errorf("%+v: got %q", tt, r.allSecrets())
+		if tt.refusal == "" && !slices.Equal(r.Readable(rights.Secrets), []string{testSecrets + tt.entry}) {
+			t.Errorf("%+v: got %q", tt, r.Readable(rights.Secrets))
 		}
 	}
 }
@@ -87,11 +90,11 @@ func TestSecretFlags(t *testing.T) {
 func TestPolicyAtTheSizeLimit(t *testing.T) {
 	t.Parallel()
 	// A key's ARN occurs once in the policy, so it can pad that to any size.
-	padded := func(n int) rights {
-		return rights{Keys: map[string]string{testKeys + strings.Repeat("k", n): hmacKeys}, Secrets: []string{testSecrets + "a/*"}, edition: secondEdition}
+	padded := func(n int) rights.Set {
+		return rights.Set{Keys: map[string]string{testKeys + strings.Repeat("k", n): "HMACKeys"}, Secrets: []string{testSecrets + "a/*"}, Edition: 2}
 	}
-	room := 6144 - len(padded(0).policy().String())
-	roomWithoutBatches := 6144 - len(padded(0).basicPolicy().String())
+	room := 6144 - len(padded(0).Policy().String())
+	roomWithoutBatches := 6144 - len(padded(0).Editions()(1).String())
 	for _, tt := range []struct {
 		padding          int
 		batches, warning bool
@@ -105,7 +108,7 @@ func TestPolicyAtTheSizeLimit(t *testing.T) {
 		s := newScriptedSession(t, nil)
 		r := padded(tt.padding)
 		wantRefusal(t, tt, new(RightsFlags).addTo(t.Context(), s.session, &r), tt.refusal)
-		batches := strings.Contains(r.policy().String(), "BatchGetSecretValue")
+		batches := strings.Contains(r.Policy().String(), "BatchGetSecretValue")
 		if batches != tt.batches || strings.Contains(s.notes.String(), "no room") != tt.warning {
 			t.Errorf("%+v: got batches %t and the notes %q", tt, batches, &s.notes)
 		}
@@ -114,17 +117,61 @@ func TestPolicyAtTheSizeLimit(t *testing.T) {
 
 func TestEmptyRights(t *testing.T) {
 	t.Parallel()
-	if !noRights().empty() || !new(RightsFlags).empty() {
+	if !rights.None().Empty() || !new(RightsFlags).empty() {
 		t.Error("no rights count as some")
 	}
-	key := map[string]string{testKeys + "k": hmacKeys}
-	for _, r := range []rights{
+	key := map[string]string{testKeys + "k": "HMACKeys"}
+	for _, r := range []rights.Set{
 		{Keys: key},
 		{Keys: key, Secrets: []string{testSecrets + "a/*"}},
 		{Keys: key, ReadParameters: []string{testParameters + "/a"}},
 	} {
-		if r.empty() {
+		if r.Empty() {
 			t.Errorf("%+v counts as empty", r)
+		}
+	}
+}
+
+func TestEveryFlagHasAKind(t *testing.T) {
+	t.Parallel()
+	for _, flags := range []any{new(RightsFlags), new(RemovalFlags)} {
+		for field, value := range reflect.ValueOf(flags).Elem().Fields() {
+			value.Set(reflect.ValueOf([]string{"x"}))
+			add, isAdding := flags.(*RightsFlags)
+			if (isAdding && add.empty()) || (!isAdding && flags.(*RemovalFlags).removesNothing()) {
+				t.Errorf("%s has no row in rights.Kinds", field.Name)
+			}
+			value.SetZero()
+		}
+	}
+}
+
+func TestEveryKindIsAddedShownAndRemoved(t *testing.T) {
+	t.Parallel()
+	set := func(flags any, flag string) {
+		isFlag := func(field string) bool { return strings.EqualFold(field, strings.ReplaceAll(flag, "-", "")) }
+		reflect.ValueOf(flags).Elem().FieldByNameFunc(isFlag).Set(reflect.ValueOf([]string{"pay/"}))
+	}
+	for _, k := range rights.Kinds {
+		s := newScriptedSession(t, replies{"DescribeKey": "NotFoundException"})
+		var add RightsFlags
+		var remove RemovalFlags
+		set(&add, k.Flag)
+		set(&remove, k.RemoveFlag)
+		r := rights.None()
+		wantRefusal(t, k.Flag, add.addTo(t.Context(), s.session, &r), "")
+		r, _ = rights.Of(r.Policy().String())
+		var rows table
+		rows.addRights(r)
+		if len(rows) != 1 || kindLabeled(rows[0][0]) != k || !strings.Contains(rows[0][1], "pay") {
+			t.Errorf("--%s is shown as %q", k.Flag, rows)
+		}
+		if s.intersect(t.Context(), r, r).Empty() || !s.intersect(t.Context(), r, rights.None()).Empty() {
+			t.Errorf("--%s is not withheld exactly if it is new", k.Flag)
+		}
+		wantRefusal(t, k.RemoveFlag, remove.removeFrom(t.Context(), s.session, &r), "")
+		if !r.Empty() {
+			t.Errorf("--%s leaves %+v", k.RemoveFlag, r)
 		}
 	}
 }

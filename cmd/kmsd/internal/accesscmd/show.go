@@ -8,6 +8,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
 type showCmd struct {
@@ -26,7 +27,7 @@ func (c *showCmd) Run(ctx context.Context, std *cli.Streams) error {
 
 type details struct {
 	summary
-	rights
+	rights.Set
 	Team       string      `json:"team,omitempty"`
 	AccessKeys []accessKey `json:"accessKeys,omitempty"`
 	Additions  []string    `json:"additions"`
@@ -48,8 +49,8 @@ func (a *identity) show(ctx context.Context, asJSON bool) error {
 	}
 	search := a.searchShares(ctx)
 	c := checker{identity: a}
-	d.rights = c.storedRights(ctx, p)
-	c.checkRemovedKeys(ctx, d.rights)
+	d.Set = c.storedRights(ctx, p)
+	c.checkRemovedKeys(ctx, d.Set)
 	c.checkBlock(ctx, d.Trust)
 	if a.kind == role && d.Trust == nil {
 		c.warn("the trust policy is not shown, because it was edited by other means")
@@ -65,18 +66,18 @@ func (a *identity) show(ctx context.Context, asJSON bool) error {
 
 // storedRights returns the rights of a stored policy, and checks whether other policies refuse them. For a missing or
 // edited policy, it warns and returns none.
-func (c *checker) storedRights(ctx context.Context, p *storedPolicy) rights {
-	switch r, generated := rightsOf(p.text); {
+func (c *checker) storedRights(ctx context.Context, p *storedPolicy) rights.Set {
+	switch r, generated := rights.Of(p.text); {
 	case !p.attached:
 		c.warn("the %s lacks its policy: repeat %s create", c.session.noun, c.session.command)
 	case !generated:
 		c.warn("the rights are not shown, because %s was edited by other means", p.arn)
 	default:
-		c.session.noteOutdated(p, r.editions())
+		c.session.noteOutdated(p, r.Editions())
 		c.warnings = append(c.warnings, c.check(ctx, r)...)
 		return r
 	}
-	return noRights()
+	return rights.None()
 }
 
 func (d *details) rows() table {
@@ -84,7 +85,7 @@ func (d *details) rows() table {
 	if d.Team != "" {
 		t.add("Run by", "team "+d.Team+", whose members can use all its rights")
 	}
-	t.addRights(d.rights)
+	t.addRights(d.Set)
 	t.add("Also has", d.Additions...)
 	t.addKeys(d.AccessKeys)
 	return t
@@ -99,17 +100,24 @@ func (t *table) add(label string, values ...string) {
 	}
 }
 
-const pathLabel = "Parameter path"
+// namesResource reports whether the rows with a label hold a resource's ARN.
+func namesResource(label string) bool {
+	return kindLabeled(label) != nil || slices.Contains([]string{"Key", "Policy", "Also has", coveredLabel}, label)
+}
 
-// resourceLabels are those of the rows that hold a resource's ARN.
-var resourceLabels = []string{
-	"Key", "Keys below", "Creates keys below", "Secret", "Writable secret", pathLabel, "Parameter", "Writable parameter",
-	"Policy", "Also has", coveredLabel,
+// kindLabeled returns the kind of right whose rows have a label, or nil.
+func kindLabeled(label string) *rights.Kind {
+	for _, k := range rights.Kinds {
+		if k.Label == label {
+			return k
+		}
+	}
+	return nil
 }
 
 // printDetails prints the table of a show command. A terminal gets names instead of the resources' ARNs.
 func (s *session) printDetails(ctx context.Context, t table) error {
-	resources := slices.DeleteFunc(slices.Clone(t), func(row []string) bool { return !slices.Contains(resourceLabels, row[0]) })
+	resources := slices.DeleteFunc(slices.Clone(t), func(row []string) bool { return !namesResource(row[0]) })
 	s.std.ShowNames(ctx, s.Client, resources, 1) // they share their cells with t
 	return s.std.Table(t...)
 }
@@ -122,22 +130,20 @@ func (s summary) table() (t table) {
 		t.add("Issuer", s.Trust.Issuer)
 		t.add("Audience", s.Trust.Audience)
 		t.add("Subject", s.Trust.Subject)
-		if s.Trust.branch() != "" {
-			t.add("Branch", s.Trust.branch())
+		if s.Trust.Branch() != "" {
+			t.add("Branch", s.Trust.Branch())
 		}
 	}
 	return t
 }
 
-func (t *table) addRights(r rights) {
+func (t *table) addRights(r rights.Set) {
 	t.add("Key", slices.Sorted(maps.Keys(r.Keys))...)
-	t.add("Keys below", r.KeyPrefixes...)
-	t.add("Creates keys below", r.CreateKeys...)
-	t.add("Secret", r.Secrets...)
-	t.add("Writable secret", r.WriteSecrets...)
-	t.add(pathLabel, r.Paths...)
-	t.add("Parameter", r.ReadParameters...)
-	t.add("Writable parameter", r.WriteParameters...)
+	for _, resource := range rights.Resources {
+		for _, k := range rights.KindsOf(resource) {
+			t.add(k.Label, k.In(r)...)
+		}
+	}
 }
 
 func (t *table) addKeys(keys []accessKey) {

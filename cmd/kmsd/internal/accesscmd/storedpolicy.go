@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/kmsd/kmsd/wire/apis/ownership"
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
 // A storedPolicy is an application's or team's managed policy, as read from IAM. It is managed because that can be
@@ -112,14 +113,14 @@ func (a *identity) errLacksPolicy() error {
 }
 
 // putPolicy stores a document as the identity's policy, and attaches that. All rights change in one step.
-func (a *identity) putPolicy(ctx context.Context, p *storedPolicy, d document) (err error) {
+func (a *identity) putPolicy(ctx context.Context, p *storedPolicy, d rights.Document) (err error) {
 	switch {
 	case !p.exists:
 		in := a.session.pathAndTag(a.name())
 		in["PolicyName"] = a.session.policyName(a.name())
 		in["PolicyDocument"] = d.String()
 		err = a.session.Call(ctx, "iam:CreatePolicy", in, nil)
-	case !d.equals(p.text):
+	case !d.Equals(p.text):
 		err = a.addVersion(ctx, p, d)
 	}
 	if err != nil {
@@ -130,7 +131,7 @@ func (a *identity) putPolicy(ctx context.Context, p *storedPolicy, d document) (
 	}
 	return a.verifyUnlocked(ctx, "the rights", func() (bool, error) {
 		now, err := a.session.loadPolicy(ctx, a.name(), a)
-		return err == nil && d.equals(now.text), err
+		return err == nil && d.Equals(now.text), err
 	})
 }
 
@@ -163,7 +164,7 @@ func (a *identity) setAttached(ctx context.Context, p *storedPolicy, policies []
 
 // addVersion replaces the text of a stored policy, and fails if another command has changed it since it was read. The
 // version numbers reveal such a writer, even one that took no lock.
-func (a *identity) addVersion(ctx context.Context, p *storedPolicy, d document) error {
+func (a *identity) addVersion(ctx context.Context, p *storedPolicy, d rights.Document) error {
 	current, highest, err := a.deleteOldVersions(ctx, p)
 	if err != nil {
 		return err

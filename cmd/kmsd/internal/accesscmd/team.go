@@ -7,6 +7,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
 // Team is the group of commands.
@@ -86,28 +87,28 @@ func userNames(users []entity) []string {
 
 // A teamPlan is the state that a command gives a team.
 type teamPlan struct {
-	rights rights
+	rights rights.Set
 	// managed includes the policies of prefixes.
 	managed []string
 	// added are the managed policies that an update names. It attaches no others, even if only one holder has them.
 	added []string
 	// signOn is nil if the trust policy stays.
-	signOn *signOn
+	signOn *rights.SignOn
 }
 
 // printPlan prints the policies that a team would get, for --dry-run.
 func (s *session) printPlan(ctx context.Context, plan teamPlan) error {
-	out := map[string]any{"policy": plan.rights.policy(), "managedPolicies": append([]string{}, plan.managed...)}
+	out := map[string]any{"policy": plan.rights.Policy(), "managedPolicies": append([]string{}, plan.managed...)}
 	if owned := prefixes(plan.managed); len(owned) > 0 {
-		documents := map[string]document{}
+		documents := map[string]rights.Document{}
 		for _, p := range owned {
 			documents[p.PolicyARN(s.account)], _, _ = s.findPrefixPolicy(ctx, p) // the plan has checked the prefixes that it adds
 		}
 		out["prefixPolicies"] = documents
 	}
 	if plan.signOn != nil {
-		out["trustPolicy"] = plan.signOn.policy(s.account)
-		if warning := plan.signOn.claimWarning(); warning != "" {
+		out["trustPolicy"] = plan.signOn.Policy(s.account)
+		if warning := plan.signOn.ClaimWarning(); warning != "" {
 			s.note("Warning: %s", warning)
 		}
 	}
@@ -120,7 +121,7 @@ func (a *identity) putRights(ctx context.Context, p *storedPolicy, plan teamPlan
 	if err := a.detachManaged(ctx, p, plan.managed); err != nil {
 		return err
 	}
-	if err := a.putPolicy(ctx, p, plan.rights.policy()); err != nil {
+	if err := a.putPolicy(ctx, p, plan.rights.Policy()); err != nil {
 		return err
 	}
 	return a.attachManaged(ctx, p, plan.added)
@@ -129,3 +130,5 @@ func (a *identity) putRights(ctx context.Context, p *storedPolicy, plan teamPlan
 func without(list, removed []string) []string {
 	return slices.DeleteFunc(slices.Clone(list), func(item string) bool { return slices.Contains(removed, item) })
 }
+
+func sortedSet(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }

@@ -8,19 +8,13 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
 // ClaimFlag names what a team requires of a sign-in at the identity provider.
 type ClaimFlag struct {
 	RequireClaim []string `sep:"none" placeholder:"CLAIM=VALUE" help:"Admit only ID tokens with this value in amr or acr, such as amr=mfa for a second factor. If you repeat the flag, a token needs all the values. Local users and the team's applications are not covered."`
 }
-
-const (
-	// lacksValue is true if no value of a claim is the required one, and also if the claim is absent.
-	lacksValue = "ForAllValues:StringNotEquals"
-	// noProvider stands for the provider of a team without groups, whose trust policy only stores the claims.
-	noProvider = "no-provider.invalid"
-)
 
 // checkClaims checks the values of a flag.
 func checkClaims(flag string, claims []string) error {
@@ -50,38 +44,6 @@ func (f *ClaimFlag) addClaims(old []string) ([]string, error) {
 	return all, nil
 }
 
-// claimStatements returns a Deny for each required claim. Conditions in the Allow could not require two values of
-// amr, and would be lost with the last group.
-func (o signOn) claimStatements(account string) (statements []statement) {
-	provider := noProvider
-	principal := map[string]string{"AWS": "*"}
-	if len(o.Groups) > 0 {
-		provider = o.provider()
-		principal = map[string]string{"Federated": trust{Issuer: o.Issuer}.providerARN(account)}
-	}
-	for _, text := range sortedSet(o.RequiredClaims) {
-		claim, value, _ := strings.Cut(text, "=")
-		statements = append(statements, statement{
-			Effect:    "Deny",
-			Principal: principal,
-			Action:    []string{"sts:AssumeRoleWithWebIdentity"},
-			Condition: conditions{lacksValue: {provider + ":" + claim: {value}}},
-		})
-	}
-	return statements
-}
-
-// requiredClaimsOf returns the claims that the statements of claimStatements require in a trust policy.
-func requiredClaimsOf(d document) (claims []string) {
-	for _, s := range d.Statement {
-		for key, values := range s.Condition[lacksValue] {
-			claim := key[strings.LastIndex(key, ":")+1:]
-			claims = append(claims, claim+"="+strings.Join(values, ","))
-		}
-	}
-	return claims
-}
-
 // newClaims applies the flags to a team's required claims.
 func (c *teamUpdate) newClaims(a *identity, old []string) ([]string, error) {
 	for _, text := range without(c.RemoveClaim, old) {
@@ -92,14 +54,14 @@ func (c *teamUpdate) newClaims(a *identity, old []string) ([]string, error) {
 
 // requireClaimsFirst adds an update's new claims to the current trust policy. If the update then fails halfway,
 // tokens without them do not get its new rights.
-func (a *identity) requireClaimsFirst(ctx context.Context, next *signOn) error {
+func (a *identity) requireClaimsFirst(ctx context.Context, next *rights.SignOn) error {
 	current, _ := a.signOn()
 	if next == nil || len(without(next.RequiredClaims, current.RequiredClaims)) == 0 {
 		return nil
 	}
 	current.RequiredClaims = slices.Concat(current.RequiredClaims, next.RequiredClaims)
 	current.Groups = without(current.Groups, without(current.Groups, next.Groups)) // the claims may need their room
-	err := a.callWithName(ctx, "iam:UpdateAssumeRolePolicy", input{"PolicyDocument": current.policy(a.session.account).String()}, nil)
+	err := a.callWithName(ctx, "iam:UpdateAssumeRolePolicy", input{"PolicyDocument": current.Policy(a.session.account).String()}, nil)
 	return explainTrustSize(err)
 }
 
@@ -131,7 +93,7 @@ func (c *checker) checkAccessKeys(claims, applications []string) {
 
 // warnOfAccessKeys warns in a dry run of those whom new required claims do not cover. After a change, showTeam
 // gives that warning.
-func (c *teamUpdate) warnOfAccessKeys(ctx context.Context, a *identity, next *signOn) error {
+func (c *teamUpdate) warnOfAccessKeys(ctx context.Context, a *identity, next *rights.SignOn) error {
 	if !c.DryRun || len(c.RequireClaim) == 0 {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/wire/apis/rights"
 	"github.com/kmsd/kmsd/wire/apis/teamclaims"
 )
 
@@ -47,7 +48,7 @@ func (c *teamCreate) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	s.warnOfAdministrator(ctx, c.Name, withoutPrefixes(plan.managed))
-	if plan.signOn.admitsByEmail() {
+	if plan.signOn.AdmitsByEmail() {
 		s.note("Warning: %s", teamclaims.VerificationWarning)
 	}
 	c.reportGains(ctx, s, c.DryRun)
@@ -78,25 +79,25 @@ func (c *teamCreate) Run(ctx context.Context, std *cli.Streams) error {
 // listableKinds returns the kinds of resources whose names the team's generated policies reveal.
 func (p teamPlan) listableKinds() (kinds []string) {
 	isOwner := len(prefixes(p.managed)) > 0
-	if isOwner || p.rights.ListsKeys || p.rights.usesKeys() {
+	if isOwner || p.rights.ListsKeys || p.rights.UsesKeys() {
 		kinds = append(kinds, "keys")
 	}
-	if isOwner || len(p.rights.allSecrets()) > 0 {
+	if isOwner || len(p.rights.Readable(rights.Secrets)) > 0 {
 		kinds = append(kinds, "secrets")
 	}
-	if isOwner || len(p.rights.allParameters()) > 0 {
+	if isOwner || len(p.rights.Readable(rights.Parameters)) > 0 {
 		kinds = append(kinds, "parameters")
 	}
 	return kinds
 }
 
 func (c *teamCreate) plan(ctx context.Context, s *session) (plan teamPlan, err error) {
-	plan.rights = noRights()
-	plan.rights.forPeople = true
+	plan.rights = rights.None()
+	plan.rights.ForPeople = true
 	if err := c.addTo(ctx, s, &plan.rights); err != nil {
 		return plan, err
 	}
-	plan.rights.ListsKeys = plan.rights.hasRoomToListKeys()
+	plan.rights.ListsKeys = plan.rights.HasRoomToListKeys()
 	managed, err := c.findPolicies(ctx, s)
 	if err != nil {
 		return plan, err
@@ -113,7 +114,7 @@ func (c *teamCreate) plan(ctx context.Context, s *session) (plan teamPlan, err e
 	if err != nil {
 		return plan, err
 	}
-	plan.signOn, err = c.addGroups(ctx, s, signOn{RequiredClaims: claims})
+	plan.signOn, err = c.addGroups(ctx, s, rights.SignOn{RequiredClaims: claims})
 	return plan, err
 }
 
@@ -161,7 +162,7 @@ func (c *teamCreate) ensureRole(ctx context.Context, s *session, plan teamPlan) 
 		return nil, err
 	}
 	in := s.pathAndTag(c.Name)
-	in["AssumeRolePolicyDocument"] = plan.signOn.policy(s.account).String()
+	in["AssumeRolePolicyDocument"] = plan.signOn.Policy(s.account).String()
 	a, err = s.callForIdentity(ctx, "Create", role, c.Name, in)
 	return a, explainTrustSize(err)
 }
@@ -169,11 +170,11 @@ func (c *teamCreate) ensureRole(ctx context.Context, s *session, plan teamPlan) 
 // compareTeam fails if the team exists with other settings. It takes ListsKeys over into the plan, so that a stored team
 // gains no right.
 func (a *identity) compareTeam(p *storedPolicy, plan *teamPlan) error {
-	if stored, generated := rightsOf(p.text); generated {
+	if stored, generated := rights.Of(p.text); generated {
 		plan.rights.ListsKeys = stored.ListsKeys
 	}
-	sameTrust := plan.signOn.generates(unescape(a.AssumeRolePolicyDocument), a.session.account)
-	sameRights := plan.rights.generates(p.text) && slices.Equal(p.otherPolicies(), plan.managed)
+	sameTrust := plan.signOn.Generates(unescape(a.AssumeRolePolicyDocument), a.session.account)
+	sameRights := plan.rights.Generates(p.text) && slices.Equal(p.otherPolicies(), plan.managed)
 	hasMore := len(without(p.otherPolicies(), plan.managed)) > 0
 	if !sameTrust || hasMore || (p.attached && !sameRights) {
 		return a.session.errOtherSettings(a.name())
@@ -198,7 +199,7 @@ func (a *identity) completeTeam(ctx context.Context, plan teamPlan) error {
 		err = a.attachManaged(ctx, p, plan.managed)
 	}
 	if err == nil {
-		err = a.putPolicy(ctx, p, plan.rights.policyKeeping(p.text))
+		err = a.putPolicy(ctx, p, plan.rights.PolicyKeeping(p.text))
 	}
 	if err != nil {
 		return a.session.errIncomplete(a.name(), err)

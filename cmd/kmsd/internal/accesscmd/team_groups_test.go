@@ -3,6 +3,8 @@ package accesscmd
 import (
 	"strings"
 	"testing"
+
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
 func TestGroupFlags(t *testing.T) {
@@ -32,13 +34,13 @@ func TestGroupsAreKeptOnlyForTheSameIssuerAndClaim(t *testing.T) {
 	flags := GroupFlags{Group: []string{"new"}, Issuer: testIssuer, Audience: "kms"}
 	old := []string{"old"}
 	for _, tt := range []struct {
-		old    signOn
+		old    rights.SignOn
 		groups string
 	}{
-		{signOn{}, "new"},
-		{signOn{Issuer: testIssuer, Claim: "groups", Groups: old}, "new old"},
-		{signOn{Issuer: testIssuer, Claim: "roles", Groups: old}, "new"},
-		{signOn{Issuer: "https://other.test", Claim: "groups", Groups: old}, "new"},
+		{rights.SignOn{}, "new"},
+		{rights.SignOn{Issuer: testIssuer, Claim: "groups", Groups: old}, "new old"},
+		{rights.SignOn{Issuer: testIssuer, Claim: "roles", Groups: old}, "new"},
+		{rights.SignOn{Issuer: "https://other.test", Claim: "groups", Groups: old}, "new"},
 	} {
 		s := newScriptedSession(t, nil)
 		got, err := flags.addGroups(t.Context(), s.session, tt.old)
@@ -65,7 +67,7 @@ func TestGroupsDefaultToTheAccountsSignOn(t *testing.T) {
 		"AccessDeniedException":  "AccessDeniedException",
 	} {
 		s := newScriptedSession(t, replies{"/v1/sso": reply})
-		got, err := flags.addGroups(t.Context(), s.session, signOn{})
+		got, err := flags.addGroups(t.Context(), s.session, rights.SignOn{})
 		wantRefusal(t, reply, err, refusal)
 		if err == nil && (got.Issuer != testIssuer || got.Claim != "roles") {
 			t.Errorf("%s: got %+v", reply, got)

@@ -10,6 +10,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/wire/apis/ownership"
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
 // OwnFlag names the prefixes that a team owns.
@@ -63,7 +64,7 @@ func (f *OwnFlag) prefixPolicies(s *session) (arns []string, err error) {
 		if err := ownership.Check(p.Name); err != nil {
 			return nil, cli.Usagef("--own %q: %w", name, err)
 		}
-		if !basicPrefixPolicy(s.account, p).fits() {
+		if editions := rights.PrefixPolicy(s.account, p); !editions(editions.NewestThatFits()).Fits() {
 			return nil, cli.Usagef("--own %s: the policy would be too large for IAM: choose a shorter prefix", name)
 		}
 		arns = append(arns, p.PolicyARN(s.account))
@@ -115,14 +116,14 @@ func (s *session) checkUnowned(ctx context.Context, team string, p ownership.Pre
 
 // findPrefixPolicy returns a prefix's policy in its stored edition, or else as a new one. It refuses another text,
 // which could give any right.
-func (s *session) findPrefixPolicy(ctx context.Context, p ownership.Prefix) (d document, exists bool, err error) {
-	editions := prefixPolicy(s.account, p)
-	d = editions(editions.newestThatFits())
+func (s *session) findPrefixPolicy(ctx context.Context, p ownership.Prefix) (d rights.Document, exists bool, err error) {
+	editions := rights.PrefixPolicy(s.account, p)
+	d = editions(editions.NewestThatFits())
 	found, err := s.readPolicy(ctx, p.PolicyARN(s.account), nil)
 	if err != nil || !found.exists {
 		return d, false, err
 	}
-	stored, generated := editions.editionOf(found.text)
+	stored, generated := editions.EditionOf(found.text)
 	if !generated {
 		return d, true, fmt.Errorf("--own %s: the policy %s was made or edited by other means: delete it first", p.Name, found.arn)
 	}

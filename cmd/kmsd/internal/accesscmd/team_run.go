@@ -7,6 +7,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/wire/apis/ownership"
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
 // teamRef returns the name and unique ID by which the tags of a team's applications refer to it.
@@ -44,7 +45,7 @@ func (a *identity) loadRunPolicy(ctx context.Context) (*storedPolicy, error) {
 		return nil, fmt.Errorf("the team %s is incomplete: repeat kmsd team create", a.name())
 	case p.shared:
 		return nil, errShared(p)
-	case own.runsApplications() && !runPolicy(a.session.account, a.teamRef()).equals(p.text):
+	case own.runsApplications() && !rights.RunPolicy(a.session.account, a.teamRef()).Equals(p.text):
 		return nil, fmt.Errorf("the policy %s was made or edited by other means: detach it from the team's role and group first", p.arn)
 	case !own.runsApplications() && len(own.otherPolicies()) >= maxOtherPolicies:
 		return nil, cli.Usagef("the team %s has %d prefixes and managed policies, and running applications needs the room of one",
@@ -59,7 +60,7 @@ func (a *identity) loadRunPolicy(ctx context.Context) (*storedPolicy, error) {
 func (s *session) attachRunPolicy(ctx context.Context, team *identity) error {
 	defer func() { s.changes = append(s.changes, team.session.changes...) }()
 	asked := team.teamRef()
-	d := runPolicy(s.account, asked)
+	d := rights.RunPolicy(s.account, asked)
 	return team.withLock(ctx, func(ctx context.Context) error {
 		if team.teamRef() != asked {
 			return fmt.Errorf("another command has replaced the team %s meanwhile", team.name())
@@ -70,7 +71,7 @@ func (s *session) attachRunPolicy(ctx context.Context, team *identity) error {
 		case !p.exists:
 			in := input{"Path": ownership.RunPolicyPath, "PolicyName": path.Base(p.arn), "PolicyDocument": d.String()}
 			err = team.session.Call(ctx, "iam:CreatePolicy", in, nil)
-		case !d.equals(p.text):
+		case !d.Equals(p.text):
 			err = team.addVersion(ctx, p, d)
 		}
 		if err != nil {
@@ -89,7 +90,7 @@ func (c *checker) applications(ctx context.Context, own *storedPolicy) (names []
 	if !own.runsApplications() {
 		return nil
 	}
-	if text, err := c.session.policyText(ctx, own.runPolicy); err == nil && !runPolicy(c.session.account, c.teamRef()).equals(text) {
+	if text, err := c.session.policyText(ctx, own.runPolicy); err == nil && !rights.RunPolicy(c.session.account, c.teamRef()).Equals(text) {
 		c.warn("the policy %s was edited by other means, so the team may have other rights than running applications gives", path.Base(own.runPolicy))
 	}
 	found, err := c.session.applicationsOf(ctx, c.isTeam)

@@ -7,6 +7,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/wire/apis/ownership"
+	"github.com/kmsd/kmsd/wire/apis/rights"
 	"github.com/kmsd/kmsd/wire/apis/teamclaims"
 )
 
@@ -17,7 +18,7 @@ type teamList struct {
 
 type teamSummary struct {
 	summary
-	signOn
+	rights.SignOn
 	Users []string `json:"users"`
 }
 
@@ -64,7 +65,7 @@ func (c *teamShow) Run(ctx context.Context, std *cli.Streams) error {
 
 type teamDetails struct {
 	teamSummary
-	rights
+	rights.Set
 	Owns      []ownership.Prefix `json:"owns,omitempty"`
 	Runs      []string           `json:"applications,omitempty"`
 	Policies  []string           `json:"managedPolicies,omitempty"`
@@ -123,8 +124,8 @@ func (c *checker) checkPrefixPolicy(ctx context.Context, owned ownership.Prefix)
 	if err != nil || !p.exists {
 		return
 	}
-	editions := prefixPolicy(c.session.account, owned)
-	if _, generated := editions.editionOf(p.text); !generated {
+	editions := rights.PrefixPolicy(c.session.account, owned)
+	if _, generated := editions.EditionOf(p.text); !generated {
 		c.warn("the policy %s was edited by other means, so the team may have other rights than owning %s gives", owned.PolicyName(), owned.Name)
 	}
 	c.session.noteOutdated(p, editions)
@@ -155,14 +156,14 @@ func (c *checker) checkGroups(ctx context.Context) {
 	if c.admitsUnverified() {
 		c.warn("the team admits unverified email addresses. %s", teamclaims.Repair(c.session.account, c.name()))
 	}
-	if warning := own.claimWarning(); warning != "" {
+	if warning := own.ClaimWarning(); warning != "" {
 		c.warn("%s", warning)
 	}
 	switch active, err := c.session.activeSignOn(ctx); {
 	case err != nil:
 		c.warn("could not compare the groups with the single sign-on settings: %s", firstLine(err))
 	case active == nil:
-	case !active.sharesGroupsWith(own) || len(without(active.Audiences, own.Audiences)) > 0:
+	case !active.SharesGroupsWith(own) || len(without(active.Audiences, own.Audiences)) > 0:
 		c.warn("the groups are for another issuer, client or claim than single sign-on uses. To admit a group of %s, run: %s",
 			active.Issuer, addGroupCommand(c.name()))
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/wire/apis/rights"
 	"github.com/kmsd/kmsd/wire/apis/teamclaims"
 )
 
@@ -84,7 +85,7 @@ func (c *teamUpdate) changeRequirements(ctx context.Context, a *identity) error 
 		return err
 	}
 	if c.DryRun {
-		printErr := a.session.std.JSON(map[string]any{"trustPolicy": next.policy(a.session.account)})
+		printErr := a.session.std.JSON(map[string]any{"trustPolicy": next.Policy(a.session.account)})
 		return cmp.Or(printErr, c.checkSignOn(ctx, a.session, next))
 	}
 	return c.putSignOn(ctx, a, *next)
@@ -134,16 +135,16 @@ func (c *teamUpdate) update(ctx context.Context, a *identity, owned *prefixChang
 	return c.putSignOn(ctx, a, *plan.signOn)
 }
 
-func (c *teamUpdate) putSignOn(ctx context.Context, a *identity, next signOn) error {
+func (c *teamUpdate) putSignOn(ctx context.Context, a *identity, next rights.SignOn) error {
 	if err := c.prepareIssuer(ctx, a.session); err != nil {
 		return err
 	}
 	old, _ := a.signOn()
 	admittedUnverified := a.admitsUnverified()
-	if err := a.putTrustPolicy(ctx, next.policy(a.session.account)); err != nil {
+	if err := a.putTrustPolicy(ctx, next.Policy(a.session.account)); err != nil {
 		return explainTrustSize(err)
 	}
-	dropsGroups := len(old.Groups) > 0 && !old.sharesGroupsWith(next)
+	dropsGroups := len(old.Groups) > 0 && !old.SharesGroupsWith(next)
 	c.losesMembers = dropsGroups || admittedUnverified || len(c.RemoveGroup) > 0
 	if c.losesMembers {
 		a.session.note("Existing sessions have the team's rights, also new ones, until they expire. To end a person's now, run kmsd user block.")
@@ -160,8 +161,8 @@ func (c *teamUpdate) plan(ctx context.Context, a *identity, p *storedPolicy) (pl
 	if err != nil {
 		return plan, err
 	}
-	if c.ListKeys && !plan.rights.ListsKeys && !plan.rights.hasRoomToListKeys() {
-		return plan, cli.Usagef("the team's policy has no room for --list-keys: %s", plan.rights.roomAdvice(true))
+	if c.ListKeys && !plan.rights.ListsKeys && !plan.rights.HasRoomToListKeys() {
+		return plan, cli.Usagef("the team's policy has no room for --list-keys: %s", roomAdvice(plan.rights, true))
 	}
 	plan.rights.ListsKeys = plan.rights.ListsKeys || c.ListKeys
 	added, err := c.findPolicies(ctx, a.session)
@@ -201,7 +202,7 @@ func (c *teamUpdate) plan(ctx context.Context, a *identity, p *storedPolicy) (pl
 }
 
 // newSignOn applies the flags to a team's groups and required claims. It returns nil if no flag changes them.
-func (c *teamUpdate) newSignOn(ctx context.Context, a *identity) (*signOn, error) {
+func (c *teamUpdate) newSignOn(ctx context.Context, a *identity) (*rights.SignOn, error) {
 	if len(c.Group)+len(c.RemoveGroup) == 0 && c.keepsRequirements() {
 		return nil, nil
 	}
@@ -231,15 +232,15 @@ func (c *teamUpdate) newSignOn(ctx context.Context, a *identity) (*signOn, error
 		return nil, cli.Usagef("the issuer or its claim changes, so the team would lose its other groups. "+
 			"Nothing was changed. Also name these with --group or --remove-group: %s", cell(unnamed))
 	}
-	if c.RequireVerifiedEmail && !next.admitsByEmail() {
+	if c.RequireVerifiedEmail && !next.AdmitsByEmail() {
 		return nil, cli.Usagef("--require-verified-email is only for a team whose groups are addresses in the claim email")
 	}
 	if unnamed := without(next.Groups, c.Group); a.lockRefused && len(unnamed) > 0 {
 		return nil, fmt.Errorf("without the lock, keeping a group could undo another command's revocation. "+
 			"Nothing was changed. Also name these with --group or --remove-group: %s", cell(unnamed))
 	}
-	alreadyRequired := old.sharesGroupsWith(*next) && !a.admitsUnverified()
-	if next.admitsByEmail() && !alreadyRequired {
+	alreadyRequired := old.SharesGroupsWith(*next) && !a.admitsUnverified()
+	if next.AdmitsByEmail() && !alreadyRequired {
 		a.session.note("Warning: %s", teamclaims.VerificationWarning)
 	}
 	return next, c.warnOfAccessKeys(ctx, a, next)

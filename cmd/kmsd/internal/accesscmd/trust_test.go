@@ -3,32 +3,34 @@ package accesscmd
 import (
 	"strings"
 	"testing"
+
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
 const testIssuer = "https://id.test"
 
 func TestTrustFlags(t *testing.T) {
 	t.Parallel()
-	fresh := trust{Audience: "kms"}
-	pod := trust{testIssuer, "kms", "system:serviceaccount:shop:web", ""}
-	job := trust{"https://github.test", "kms", "repo:o/r:ref:refs/heads/main", ""}
-	anyJob := trust{job.Issuer, "kms", "repo:o/r:environment:e", ""}
-	mainJob := trust{job.Issuer, "kms", anyJob.Subject, "refs/heads/main"}
+	fresh := rights.Trust{Audience: "kms"}
+	pod := rights.Trust{Issuer: testIssuer, Audience: "kms", Subject: "system:serviceaccount:shop:web"}
+	job := rights.Trust{Issuer: "https://github.test", Audience: "kms", Subject: "repo:o/r:ref:refs/heads/main"}
+	anyJob := rights.Trust{Issuer: job.Issuer, Audience: "kms", Subject: "repo:o/r:environment:e"}
+	mainJob := rights.Trust{Issuer: job.Issuer, Audience: "kms", Subject: anyJob.Subject, Ref: "refs/heads/main"}
 	longest := strings.Repeat("s", 255)
 	for _, tt := range []struct {
 		flags     TrustFlags
-		old, want trust
+		old, want rights.Trust
 	}{
 		{TrustFlags{Kubernetes: "shop/web", Issuer: testIssuer}, fresh, pod},
-		{TrustFlags{Kubernetes: "shop/db"}, pod, trust{testIssuer, "kms", "system:serviceaccount:shop:db", ""}},
-		{TrustFlags{GitHub: "o/r", Branch: "main"}, pod, trust{gitHubIssuer, "kms", job.Subject, ""}},
-		{TrustFlags{GitHub: "o/r", Branch: "refs/tags/v1"}, job, trust{job.Issuer, "kms", "repo:o/r:ref:refs/tags/v1", ""}},
-		{TrustFlags{GitHub: "o@1/r@2", Environment: "a:b", AnyBranch: true}, fresh, trust{gitHubIssuer, "kms", "repo:o@1/r@2:environment:a%3Ab", ""}},
+		{TrustFlags{Kubernetes: "shop/db"}, pod, rights.Trust{Issuer: testIssuer, Audience: "kms", Subject: "system:serviceaccount:shop:db"}},
+		{TrustFlags{GitHub: "o/r", Branch: "main"}, pod, rights.Trust{Issuer: gitHubIssuer, Audience: "kms", Subject: job.Subject}},
+		{TrustFlags{GitHub: "o/r", Branch: "refs/tags/v1"}, job, rights.Trust{Issuer: job.Issuer, Audience: "kms", Subject: "repo:o/r:ref:refs/tags/v1"}},
+		{TrustFlags{GitHub: "o@1/r@2", Environment: "a:b", AnyBranch: true}, fresh, rights.Trust{Issuer: gitHubIssuer, Audience: "kms", Subject: "repo:o@1/r@2:environment:a%3Ab"}},
 		{TrustFlags{AnyBranch: true}, mainJob, anyJob},
 		{TrustFlags{GitHub: "o/r", Environment: "e"}, anyJob, anyJob},
 		{TrustFlags{Audience: "kms"}, anyJob, anyJob},
-		{TrustFlags{Subject: longest}, pod, trust{testIssuer, "kms", longest, ""}},
-		{TrustFlags{Audience: "other"}, job, trust{job.Issuer, "other", job.Subject, ""}},
+		{TrustFlags{Subject: longest}, pod, rights.Trust{Issuer: testIssuer, Audience: "kms", Subject: longest}},
+		{TrustFlags{Audience: "other"}, job, rights.Trust{Issuer: job.Issuer, Audience: "other", Subject: job.Subject}},
 	} {
 		if got, err := tt.flags.trust(tt.old); err != nil || got == nil || *got != tt.want {
 			t.Errorf("%+v: got %v, %v", tt, got, err)
@@ -36,7 +38,7 @@ func TestTrustFlags(t *testing.T) {
 	}
 	for _, tt := range []struct {
 		flags   TrustFlags
-		old     trust
+		old     rights.Trust
 		refusal string
 	}{
 		{TrustFlags{Issuer: testIssuer}, fresh, "a role needs"},
@@ -77,7 +79,7 @@ func TestWholeTrustNeedsAllThreeClaims(t *testing.T) {
 func TestTrustPolicyWithoutStatementsCountsAsEdited(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{`{"Statement": []}`, `{"Statement": {"Effect": "Allow"}}`} {
-		if _, generated := signOnOf(text, testAccount); generated || trustOf(text, testAccount) != nil {
+		if _, generated := rights.SignOnOf(text, testAccount); generated || rights.TrustOf(text, testAccount) != nil {
 			t.Errorf("%s counts as generated", text)
 		}
 	}
@@ -113,7 +115,7 @@ func TestOnlyRepositoriesWithoutIDsGetTheHint(t *testing.T) {
 	for repository, want := range map[string]bool{"o/r": true, "o@1/r@2": false, "": false} {
 		s := newScriptedSession(t, nil)
 		flags := TrustFlags{GitHub: repository}
-		flags.describe(s.session, new(trust))
+		flags.describe(s.session, new(rights.Trust))
 		if strings.Contains(s.notes.String(), "needs its IDs") != want {
 			t.Errorf("%q: got the notes %q", repository, &s.notes)
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
 type updateCmd struct {
@@ -94,7 +95,7 @@ func (c *updateCmd) update(ctx context.Context, a *identity) error {
 	if err != nil {
 		return err
 	}
-	if r.empty() && !r.generates(p.text) && !c.NoRights {
+	if r.Empty() && !r.Generates(p.text) && !c.NoRights {
 		return cli.Usagef("no rights would remain: pass --no-rights, or use %s", safetext.NewCommand("kmsd app delete", c.Name))
 	}
 	if c.DryRun {
@@ -106,7 +107,7 @@ func (c *updateCmd) update(ctx context.Context, a *identity) error {
 			return err
 		}
 	}
-	err = a.putPolicy(ctx, p, r.policy())
+	err = a.putPolicy(ctx, p, r.Policy())
 	if err != nil && !denied(err) {
 		return fmt.Errorf("%w\nRepeat the command to change the rights", err)
 	}
@@ -118,7 +119,7 @@ func (c *updateCmd) keepsTrust() bool {
 }
 
 // newTrust returns the tokens that the role admits after the update, or nil if no flag changes them.
-func (c *updateCmd) newTrust(a *identity) (*trust, error) {
+func (c *updateCmd) newTrust(a *identity) (*rights.Trust, error) {
 	switch old := a.trust(); {
 	case c.keepsTrust():
 		return nil, nil
@@ -136,7 +137,7 @@ func (c *updateCmd) newTrust(a *identity) (*trust, error) {
 
 // changeTrust applies the flags to the tokens that a role admits. A new subject does not inherit the old branch, which
 // may be stale without the lock.
-func (c *updateCmd) changeTrust(old trust) (*trust, error) {
+func (c *updateCmd) changeTrust(old rights.Trust) (*rights.Trust, error) {
 	t, err := c.trust(old)
 	if err != nil {
 		return nil, err
@@ -148,26 +149,26 @@ func (c *updateCmd) changeTrust(old trust) (*trust, error) {
 }
 
 // checkDropped refuses a change that stops requiring a branch or an environment, unless a flag asks for that.
-func (c *updateCmd) checkDropped(old, next trust) error {
+func (c *updateCmd) checkDropped(old, next rights.Trust) error {
 	switch {
-	case c.RemoveBranch && next.branch() != "":
-		return cli.Usagef("the role would still require %s: --remove-branch needs a subject without a branch. To admit every branch of an environment, pass --any-branch", next.branch())
-	case c.RemoveEnvironment && next.environment() != "":
+	case c.RemoveBranch && next.Branch() != "":
+		return cli.Usagef("the role would still require %s: --remove-branch needs a subject without a branch. To admit every branch of an environment, pass --any-branch", next.Branch())
+	case c.RemoveEnvironment && next.Environment() != "":
 		return cli.Usagef("the role would still require the environment %s: --remove-environment needs --github with --branch, and no --environment",
-			next.environment())
-	case old.branch() != "" && next.branch() == "" && !c.RemoveBranch && !c.AnyBranch:
-		return cli.Usagef("the role would no longer require the branch %s: keep it with --github and --branch, or pass --remove-branch", old.branch())
-	case old.environment() != "" && next.environment() == "" && !c.RemoveEnvironment:
+			next.Environment())
+	case old.Branch() != "" && next.Branch() == "" && !c.RemoveBranch && !c.AnyBranch:
+		return cli.Usagef("the role would no longer require the branch %s: keep it with --github and --branch, or pass --remove-branch", old.Branch())
+	case old.Environment() != "" && next.Environment() == "" && !c.RemoveEnvironment:
 		return cli.Usagef("the role would no longer require the environment %s with its protection rules: keep it with %s, or pass --remove-environment",
-			old.environment(), allGitHubFlags)
+			old.Environment(), allGitHubFlags)
 	}
 	return nil
 }
 
-func (c *updateCmd) putTrust(ctx context.Context, a *identity, t *trust) error {
+func (c *updateCmd) putTrust(ctx context.Context, a *identity, t *rights.Trust) error {
 	var err error
 	old := a.trust()
-	if t.provider() == old.provider() && c.IssuerCA == "" {
+	if t.Provider() == old.Provider() && c.IssuerCA == "" {
 		err = c.prepareProvider(ctx, a.session, t) // a slow issuer must not delay a revocation
 	} else {
 		_, err = c.probeAndPrepareProvider(ctx, a.session, t)
@@ -175,27 +176,27 @@ func (c *updateCmd) putTrust(ctx context.Context, a *identity, t *trust) error {
 	if err != nil {
 		return err
 	}
-	if err := a.putTrustPolicy(ctx, t.policy(a.session.account)); err != nil {
+	if err := a.putTrustPolicy(ctx, t.Policy(a.session.account)); err != nil {
 		return err
 	}
 	c.describe(a.session, t)
 	a.session.note("Existing sessions of the role last until they expire.")
-	if old.Subject != t.Subject || old.provider() != t.provider() {
+	if old.Subject != t.Subject || old.Provider() != t.Provider() {
 		a.session.note("To end those of the former subject now: %s", a.session.subjectCommand("block", match{Issuer: old.Issuer, Subject: old.Subject}))
 	}
 	return nil
 }
 
-func (a *identity) putTrustPolicy(ctx context.Context, d document) error {
+func (a *identity) putTrustPolicy(ctx context.Context, d rights.Document) error {
 	if err := a.callWithName(ctx, "iam:UpdateAssumeRolePolicy", input{"PolicyDocument": d.String()}, nil); err != nil {
 		return err
 	}
-	return a.verifyUnlocked(ctx, "the trust policy", func() (bool, error) { return d.equals(unescape(a.AssumeRolePolicyDocument)), nil })
+	return a.verifyUnlocked(ctx, "the trust policy", func() (bool, error) { return d.Equals(unescape(a.AssumeRolePolicyDocument)), nil })
 }
 
 // newRights applies the flags to the rights of a stored policy.
-func (a *identity) newRights(ctx context.Context, p *storedPolicy, add *RightsFlags, remove *RemovalFlags) (rights, error) {
-	r, generated := rightsOf(p.text)
+func (a *identity) newRights(ctx context.Context, p *storedPolicy, add *RightsFlags, remove *RemovalFlags) (rights.Set, error) {
+	r, generated := rights.Of(p.text)
 	switch {
 	case !p.attached:
 		return r, a.errLacksPolicy()

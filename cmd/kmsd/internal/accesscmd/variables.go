@@ -11,6 +11,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/invitation"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
 // output delivers the variables of an application or person.
@@ -103,7 +104,7 @@ func exports(variables map[string]string) string {
 
 // roleVariables returns the variables with which a workload assumes its role. They name the token files of the manual's
 // examples; a GitHub job needs none.
-func roleVariables(arn string, t *trust) map[string]string {
+func roleVariables(arn string, t *rights.Trust) map[string]string {
 	if strings.HasPrefix(t.Subject, repositoryPrefix) {
 		return map[string]string{"AWS_ROLE_ARN": arn, kmsclient.GitHubAudienceVariable: t.Audience}
 	}
@@ -115,10 +116,10 @@ func roleVariables(arn string, t *trust) map[string]string {
 }
 
 // printPolicies prints an application's policy and trust policy, for --dry-run. t may be nil.
-func (s *session) printPolicies(r rights, t *trust, asJSON bool) error {
-	documents := map[string]document{"policy": r.policy()}
+func (s *session) printPolicies(r rights.Set, t *rights.Trust, asJSON bool) error {
+	documents := map[string]rights.Document{"policy": r.Policy()}
 	if t != nil {
-		documents["trustPolicy"] = t.policy(s.account)
+		documents["trustPolicy"] = t.Policy(s.account)
 	}
 	if t != nil || asJSON {
 		return s.std.JSON(documents)

@@ -17,6 +17,7 @@ import (
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/text/lazyre"
 	"github.com/kmsd/kmsd/wire/admin"
+	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
 const (
@@ -32,12 +33,10 @@ const (
 // needs quotes for them, so a server that sends other names cannot put code on the command line.
 var plainName = lazyre.New(`^[\w/+.,@][\w/+.,@=:-]*$`)
 
-// namedFlags has the kind of name that a flag takes in every command, or in one.
+// namedFlags has the kind of name that a flag takes in every command, or in one. The flags of rights.Kinds
+// need no entry.
 var namedFlags = map[string]string{
-	"key": "key", "from-key": "key", "remove-key": "key", "create-keys": "key", "key move-values --to": "key",
-	"secret": "secret", "read-secrets": "secret", "write-secrets": "secret", "remove-secret": "secret", "secret put --from": "secret",
-	"parameter": "parameter", "read-parameters": "parameter", "write-parameters": "parameter",
-	"parameter-path": "parameter", "remove-parameter-path": "parameter",
+	"from-key": "key", "key move-values --to": "key", "secret": "secret", "secret put --from": "secret", "parameter": "parameter",
 	"app": "app", "team": "team", "remove-team": "team",
 }
 
@@ -50,6 +49,11 @@ func kindOfName(command *kong.Node, value *kong.Value) string {
 	case value.Flag != nil:
 		if kind, found := namedFlags[command.Path()+" --"+value.Name]; found {
 			return kind
+		}
+		for _, k := range rights.Kinds {
+			if value.Name == k.Flag || value.Name == k.RemoveFlag {
+				return string(k.Resource)
+			}
 		}
 		return namedFlags[value.Name]
 	case command.Path() == "secret undelete":

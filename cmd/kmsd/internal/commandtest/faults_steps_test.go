@@ -107,7 +107,7 @@ func beginAppRotation(s *faultSite) {
 
 // storeEarlierApp creates an application whose policy is outdated.
 func storeEarlierApp(s *faultSite) {
-	text, err := os.ReadFile("../accesscmd/testdata/editions/writer-2.json")
+	text, err := os.ReadFile("../../../../wire/apis/rights/testdata/editions/writer-2.json")
 	s.check(err)
 	s.do(stepApp)
 	s.do("iam:CreatePolicyVersion PolicyArn=arn:aws:iam::$OWNER:policy/kmsd-app/kmsd-app-$N SetAsDefault=true PolicyDocument=" +

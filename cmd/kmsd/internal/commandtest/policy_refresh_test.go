@@ -17,7 +17,7 @@ import (
 
 // editionText returns a released policy, such as "owner-2", for the test's account and Region.
 func (s *appSite) editionText(name string) string {
-	text, err := os.ReadFile("../accesscmd/testdata/editions/" + name + ".json")
+	text, err := os.ReadFile("../../../../wire/apis/rights/testdata/editions/" + name + ".json")
 	mustWork(s.t, err)
 	return strings.NewReplacer("123456789012", s.account, "us-east-1", testRegion, "eu-west-1", "ap-south-1").Replace(string(text))
 }

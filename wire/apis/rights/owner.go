@@ -1,9 +1,10 @@
-package accesscmd
+package rights
 
 import (
 	"slices"
 	"strings"
 
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
@@ -17,9 +18,9 @@ var ownerKeyActions = strings.Fields(`kms:CreateAlias kms:DeleteAlias kms:Update
 	kms:GenerateDataKeyPair kms:GenerateDataKeyPairWithoutPlaintext kms:Sign kms:Verify kms:GenerateMac kms:VerifyMac
 	kms:DeriveSharedSecret kms:Encapsulate kms:Decapsulate`)
 
-// prefixPolicy returns the rights of a prefix's owner.
-func prefixPolicy(account string, p ownership.Prefix) generator {
-	return func(e edition) document {
+// PrefixPolicy returns the rights of a prefix's owner.
+func PrefixPolicy(account string, p ownership.Prefix) Generator {
+	return func(e Edition) Document {
 		d := basicPrefixPolicy(account, p)
 		if e < thirdEdition {
 			return d
@@ -27,7 +28,7 @@ func prefixPolicy(account string, p ownership.Prefix) generator {
 		d.addAction("ssm:DeleteParameters", "DeleteParameters")
 		d.addAction("kmsd:ExplainAccess", "SecretDetails", "ParameterDetails")
 		d.Statement = append(d.Statement,
-			allow("Prefixes", []string{"arn:aws:iam::" + account + ":role" + teams.path + "*"}, "iam:ListAttachedRolePolicies"),
+			allow("Prefixes", []string{"arn:aws:iam::" + account + ":role" + awstypes.TeamPath + "*"}, "iam:ListAttachedRolePolicies"),
 			allow("OwnTeams", []string{callingPerson(account)}, "iam:ListGroupsForUser"))
 		return d
 	}
@@ -35,29 +36,29 @@ func prefixPolicy(account string, p ownership.Prefix) generator {
 
 // callingPerson is the resource that matches only the caller's own user, under any name.
 func callingPerson(account string) string {
-	return "arn:aws:iam::" + account + ":user" + people.path + "${aws:username}"
+	return "arn:aws:iam::" + account + ":user" + awstypes.PeoplePath + "${aws:username}"
 }
 
 // basicPrefixPolicy returns the rights that a prefix's owner has in every edition.
-func basicPrefixPolicy(account string, p ownership.Prefix) document {
+func basicPrefixPolicy(account string, p ownership.Prefix) Document {
 	arns := func(service, resource string) []string {
 		return []string{"arn:aws:" + service + ":" + p.Region + ":" + account + ":" + resource}
 	}
 	below := p.Name + "*"
-	values := rights{
+	values := Set{
 		WriteSecrets: arns("secretsmanager", "secret:"+below), WriteParameters: arns("ssm", "parameter/"+below),
-		forPeople: true, ListsKeys: true, edition: secondEdition,
+		ForPeople: true, ListsKeys: true, Edition: secondEdition,
 	}
 	hasTag := map[string][]string{"aws:ResourceTag/" + ownership.Tag: {below}}
 	keys := allow("Keys", arns("kms", "key/*"), ownerKeyActions...)
-	keys.Condition = conditions{"StringLike": hasTag}
+	keys.Condition = Conditions{"StringLike": hasTag}
 	shares := allow("AppShares", keys.Resource, "kms:PutKeyPolicy")
-	shares.Condition = conditions{"StringLike": hasTag, "Bool": {ownership.AppShare: {"true"}}}
+	shares.Condition = Conditions{"StringLike": hasTag, "Bool": {ownership.AppShare: {"true"}}}
 	deleteSecrets := allow("DeleteSecrets", values.WriteSecrets, "secretsmanager:DeleteSecret", "secretsmanager:RestoreSecret")
-	deleteSecrets.Condition = conditions{"BoolIfExists": {"secretsmanager:ForceDeleteWithoutRecovery": {"false"}}}
+	deleteSecrets.Condition = Conditions{"BoolIfExists": {"secretsmanager:ForceDeleteWithoutRecovery": {"false"}}}
 
-	d := values.policy()
-	d.Statement = slices.Concat(newKeyStatements(p.Region, below), []statement{
+	d := values.Policy()
+	d.Statement = slices.Concat(newKeyStatements(p.Region, below), []Statement{
 		allow("Names", arns("kms", "alias/"+below), "kms:CreateAlias", "kms:DeleteAlias", "kms:UpdateAlias"),
 		keys, shares, deleteSecrets,
 		allow("DeleteParameters", values.WriteParameters, "ssm:DeleteParameter"),
@@ -66,10 +67,10 @@ func basicPrefixPolicy(account string, p ownership.Prefix) document {
 }
 
 // newKeyStatements allow creating a key with the default policy, and a tag that matches one of the patterns.
-func newKeyStatements(region string, patterns ...string) []statement {
+func newKeyStatements(region string, patterns ...string) []Statement {
 	setsTag := map[string][]string{"aws:RequestTag/" + ownership.Tag: patterns}
 	create := allow("NewKeys", []string{"*"}, "kms:CreateKey", "kms:TagResource")
-	create.Condition = conditions{
+	create.Condition = Conditions{
 		"StringLike":                setsTag,
 		"ForAllValues:StringEquals": {"aws:TagKeys": {ownership.Tag}},
 		"StringEquals":              {"aws:RequestedRegion": {region}, "kms:KeyOrigin": {"AWS_KMS"}},
@@ -78,9 +79,9 @@ func newKeyStatements(region string, patterns ...string) []statement {
 		"Null":                      {"aws:ResourceAccount": {"true"}}, // only a new key has no account, so no existing one can be tagged
 	}
 	// A new key's policy must let its creator change it. With this Deny, none passes that check.
-	noCapture := statement{
+	noCapture := Statement{
 		Sid: "NoCapture", Effect: "Deny", Action: []string{"kms:PutKeyPolicy", "kms:TagResource"},
-		Resource: []string{"arn:aws:kms:*:*:key/*"}, Condition: conditions{"StringLike": setsTag},
+		Resource: []string{"arn:aws:kms:*:*:key/*"}, Condition: Conditions{"StringLike": setsTag},
 	}
-	return []statement{create, noCapture}
+	return []Statement{create, noCapture}
 }

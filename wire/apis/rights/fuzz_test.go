@@ -1,4 +1,4 @@
-package accesscmd
+package rights
 
 import (
 	"encoding/json"
@@ -25,18 +25,18 @@ func FuzzStoredPolicies(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		if r, ok := rightsOf(text); ok {
-			if _, ok := rightsOf(r.policy().String()); !ok {
-				t.Errorf("the rights count as edited: %s", r.policy())
+		if r, ok := Of(text); ok {
+			if _, ok := Of(r.Policy().String()); !ok {
+				t.Errorf("the rights count as edited: %s", r.Policy())
 			}
 		}
-		if o, ok := signOnOf(text, account); ok {
-			if _, ok := signOnOf(o.policy(account).String(), account); !ok {
-				t.Errorf("the groups count as edited: %s", o.policy(account))
+		if o, ok := SignOnOf(text, account); ok {
+			if _, ok := SignOnOf(o.Policy(account).String(), account); !ok {
+				t.Errorf("the groups count as edited: %s", o.Policy(account))
 			}
 		}
-		if found := trustOf(text, account); found != nil && trustOf(found.policy(account).String(), account) == nil {
-			t.Errorf("the trust counts as edited: %s", found.policy(account))
+		if found := TrustOf(text, account); found != nil && TrustOf(found.Policy(account).String(), account) == nil {
+			t.Errorf("the trust counts as edited: %s", found.Policy(account))
 		}
 	})
 }

@@ -1,27 +1,28 @@
-package accesscmd
+package rights
 
 import (
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
-// runPolicy returns the policy with which a team runs applications: it lists their names, and sees and replaces the
+// RunPolicy returns the policy with which a team runs applications: it lists their names, and sees and replaces the
 // access keys of those that have its tag. It allows no change of their rights, and no tag but those of a rotation.
-func runPolicy(account string, team ownership.TeamRef) document {
-	arn := func(kind string) string { return "arn:aws:iam::" + account + ":" + kind + apps.path }
+func RunPolicy(account string, team ownership.TeamRef) Document {
+	arn := func(kind string) string { return "arn:aws:iam::" + account + ":" + kind + awstypes.AppPath }
 	users := []string{arn("user") + "*"}
 	hasTag := map[string][]string{"aws:ResourceTag/" + ownership.RunByTag: {team.TagValue()}}
 
 	find := allow("Find", []string{arn("user"), arn("role")}, "iam:ListUsers", "iam:ListRoles")
 	show := allow("Show", []string{arn("user") + "*", arn("policy") + "*"},
 		"iam:GetUser", "iam:ListAttachedUserPolicies", "iam:ListUserPolicies", "iam:ListGroupsForUser", "iam:GetPolicy", "iam:GetPolicyVersion")
-	show.Condition = conditions{"StringEquals": hasTag}
+	show.Condition = Conditions{"StringEquals": hasTag}
 	keys := allow("AccessKeys", users,
 		"iam:ListAccessKeys", "iam:GetAccessKeyLastUsed", "iam:CreateAccessKey", "iam:UpdateAccessKey", "iam:DeleteAccessKey")
-	keys.Condition = conditions{"StringEquals": hasTag}
+	keys.Condition = Conditions{"StringEquals": hasTag}
 	tags := allow("RotationTags", users, "iam:TagUser", "iam:UntagUser")
-	tags.Condition = conditions{
+	tags.Condition = Conditions{
 		"StringEquals":            hasTag,
-		"ForAllValues:StringLike": {"aws:TagKeys": {issuingTag, newKeyTag, oldKeyTag, lockTagPrefix + "*"}},
+		"ForAllValues:StringLike": {"aws:TagKeys": {ownership.IssuingTag, ownership.NewKeyTag, ownership.OldKeyTag, ownership.LockTagPrefix + "*"}},
 	}
-	return document{Version: policyVersion, Statement: []statement{find, show, keys, tags}}
+	return Document{Version: policyVersion, Statement: []Statement{find, show, keys, tags}}
 }
