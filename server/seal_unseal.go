@@ -100,7 +100,7 @@ func (s *unsealServer) applyUnsealRequest(r *http.Request) (changed bool, err er
 	}
 	defer clear(body)
 	var in admin.UnsealRequest
-	if err := in.Decode(body); err != nil {
+	if err := admin.Decode(body, &in); err != nil {
 		return false, err
 	}
 	if in.Reset != nil && *in.Reset {

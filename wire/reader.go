@@ -11,9 +11,11 @@ const (
 	MaxBody = 1 << 20
 	// maxDepth bounds the nesting of objects and arrays. The model needs 4.
 	maxDepth = 64
-	// maxElements bounds one list or map, so that a body of 1 MiB cannot ask for
+	// MaxElements bounds one list or map, so that a body of 1 MiB cannot ask for
 	// hundreds of thousands of elements. The largest legal list has 50.
-	maxElements = 10_000
+	MaxElements = 10_000
+	// MessageTooMany is the error message for a longer one.
+	MessageTooMany = "Too many elements in payload"
 )
 
 // Absent is what a required member, or an enum, holds between reading and
@@ -26,7 +28,6 @@ const (
 	messageStructure = "Start of structure or map found where not expected"
 	messageList      = "Start of list found where not expected"
 	messageScalar    = "Unexpected value type in payload"
-	messageTooMany   = "Too many elements in payload"
 	messageTooLarge  = "Payload is too large"
 	messageTooDeep   = "Payload is nested too deeply"
 	messageBase64    = "Payload holds a blob that is not valid base64"
@@ -68,6 +69,9 @@ func NewReader(body []byte) Reader {
 	}
 	return r
 }
+
+// NewValueReader returns a reader of one JSON value of any type, from a body that is valid UTF-8.
+func NewValueReader(value []byte) Reader { return Reader{body: value} }
 
 // Err returns the first failure, or reports that the object was not closed or
 // that something follows it.
@@ -188,8 +192,8 @@ func (r *Reader) advance(bracket byte) bool {
 }
 
 func (r *Reader) bounded(seen int) bool {
-	if seen >= maxElements {
-		r.fail(messageTooMany)
+	if seen >= MaxElements {
+		r.fail(MessageTooMany)
 	}
 	return r.err == nil
 }

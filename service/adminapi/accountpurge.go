@@ -90,7 +90,7 @@ func deleteAccountKeys(_ context.Context, r *service.Request, in *wire.DeleteAcc
 // end of the next page, whose keys nobody has scheduled.
 func repeatDeleteAccountKeys(r *service.Request, once *fsm.IdempotencyRecord) (*wire.DeleteAccountKeysResponse, error) {
 	var in wire.DeleteAccountKeysRequest
-	if err := in.Decode(r.Body); err != nil {
+	if err := wire.Decode(r.Body, &in); err != nil {
 		return nil, err
 	}
 	const beforeAllKeys = "/"

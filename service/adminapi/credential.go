@@ -44,7 +44,7 @@ func (a *api) seal(id, secret string) (sealed []byte, term uint32, err error) {
 // the state.
 func (a *api) repeatRootCredential(r *service.Request, once *fsm.IdempotencyRecord) (*wire.RootCredential, error) {
 	var in wire.CreateAccountRequest // a reset has the same member
-	if err := in.Decode(r.Body); err != nil {
+	if err := wire.Decode(r.Body, &in); err != nil {
 		return nil, err
 	}
 	key, ok := r.View.AccessKey(createdID(once))

@@ -40,57 +40,17 @@ const (
 	DecisionUndetermined = "undetermined"
 )
 
-const messageTooManyChecks = "Payload contains too many checks"
-
 var ruleChecks = wire.ListRule{Min: 1, Max: maxAccessChecks}
-
-// Decode implements wire.Request.
-func (v *CheckAccessRequest) Decode(body []byte) error {
-	var problem string
-	err := decode(body, v.check, member{"checks", func(r *wire.Reader) { v.Checks, problem = readChecks(r) }})
-	if problem != "" {
-		err = &wire.SerializationError{Message: problem}
-	}
-	return zeroOnError(v, err)
-}
 
 func (v *CheckAccessRequest) check(c *wire.Checker) {
 	c.Required("checks", v.Checks != nil)
 	c.List("checks", v.Checks != nil, len(v.Checks), &ruleChecks)
 	for i := range v.Checks {
 		c.EnterElement("checks", i)
-		c.RequiredText("action", &v.Checks[i].Action, &ruleAction)
+		requiredText(c, "action", v.Checks[i].Action, &ruleAction)
 		c.OptionalText("resource", v.Checks[i].Resource, &ruleResource)
 		c.Leave()
 	}
-}
-
-// readChecks reads a list of at most maxAccessChecks. It returns nil for null.
-func readChecks(r *wire.Reader) (checks []AccessCheck, problem string) {
-	if !r.Array() {
-		return nil, ""
-	}
-	checks = []AccessCheck{}
-	for n := 0; r.More(n); n++ {
-		check := AccessCheck{Action: wire.Absent}
-		switch wrong := check.read(r); {
-		case wrong != "":
-			problem = wrong
-		case len(checks) == maxAccessChecks:
-			problem = messageTooManyChecks
-		default:
-			checks = append(checks, check)
-		}
-	}
-	return checks, problem
-}
-
-func (v *AccessCheck) read(r *wire.Reader) (problem string) {
-	return readMembers(r,
-		member{"action", func(r *wire.Reader) { v.Action = r.Text() }},
-		member{"resource", func(r *wire.Reader) { v.Resource = r.OptionalText() }},
-		member{"new", func(r *wire.Reader) { v.New = r.Bool() }},
-	)
 }
 
 // AppendJSON implements wire.Response.

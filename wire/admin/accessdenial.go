@@ -42,13 +42,8 @@ const (
 	MissingPrincipal        = "deleted principal"
 )
 
-// Decode implements wire.Request.
-func (v *ExplainDenialRequest) Decode(body []byte) error {
-	v.EventID = wire.Absent
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) { c.RequiredText("eventId", &v.EventID, &ruleUUID) },
-		member{"eventId", func(r *wire.Reader) { v.EventID = r.Text() }},
-	))
+func (v *ExplainDenialRequest) check(c *wire.Checker) {
+	requiredText(c, "eventId", v.EventID, &ruleUUID)
 }
 
 // AppendJSON implements wire.Response.

@@ -163,40 +163,18 @@ var (
 	ruleReplayDays  = wire.IntRule{Min: 1, Max: 90}
 )
 
-// Decode implements wire.Request.
-func (v *CheckKeyPolicyRequest) Decode(body []byte) error {
-	v.Policy = wire.Absent
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.OptionalText("keyId", v.KeyID, &rulePolicyKeyID)
-			c.RequiredText("policy", &v.Policy, &rulePolicyText)
-			c.OptionalText("resourceArn", v.ResourceARN, &rulePolicyKeyID)
-			c.OptionalText("storedPolicy", v.StoredPolicy, &rulePolicyText)
-		},
-		member{"keyId", func(r *wire.Reader) { v.KeyID = r.OptionalText() }},
-		member{"policy", func(r *wire.Reader) { v.Policy = r.Text() }},
-		member{"bypassPolicyLockoutSafetyCheck", func(r *wire.Reader) { v.Bypass = r.Bool() }},
-		member{"resourceArn", func(r *wire.Reader) { v.ResourceARN = r.OptionalText() }},
-		member{"storedPolicy", func(r *wire.Reader) { v.StoredPolicy = r.OptionalText() }},
-	))
+func (v *CheckKeyPolicyRequest) check(c *wire.Checker) {
+	c.OptionalText("keyId", v.KeyID, &rulePolicyKeyID)
+	c.OptionalText("policy", &v.Policy, &rulePolicyText)
+	c.OptionalText("resourceArn", v.ResourceARN, &rulePolicyKeyID)
+	c.OptionalText("storedPolicy", v.StoredPolicy, &rulePolicyText)
 }
 
-// Decode implements wire.Request.
-func (v *ReplayKeyPolicyRequest) Decode(body []byte) error {
-	v.KeyID, v.Policy = wire.Absent, wire.Absent
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.RequiredText("keyId", &v.KeyID, &rulePolicyKeyID)
-			c.RequiredText("policy", &v.Policy, &rulePolicyText)
-			c.Int("days", v.Days, &ruleReplayDays)
-			c.OptionalText("marker", v.Marker, &ruleMarker)
-		},
-		member{"keyId", func(r *wire.Reader) { v.KeyID = r.Text() }},
-		member{"policy", func(r *wire.Reader) { v.Policy = r.Text() }},
-		member{"days", func(r *wire.Reader) { v.Days = r.Int() }},
-		member{"marker", func(r *wire.Reader) { v.Marker = r.OptionalText() }},
-		member{"byCaller", func(r *wire.Reader) { v.ByCaller = r.Bool() }},
-	))
+func (v *ReplayKeyPolicyRequest) check(c *wire.Checker) {
+	requiredText(c, "keyId", v.KeyID, &rulePolicyKeyID)
+	c.OptionalText("policy", &v.Policy, &rulePolicyText)
+	c.Int("days", v.Days, &ruleReplayDays)
+	c.OptionalText("marker", v.Marker, &ruleMarker)
 }
 
 // AppendJSON implements wire.Response.

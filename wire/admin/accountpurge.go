@@ -1,6 +1,10 @@
 package admin
 
-import "time"
+import (
+	"time"
+
+	"github.com/kmsd/kmsd/wire"
+)
 
 // PurgeAccountRequest is DELETE /v1/accounts/{accountId}/values, which deletes some of a closed
 // account's secrets, parameters and KMIP objects. A GET of that path only counts them.
@@ -40,14 +44,12 @@ type DeleteAccountKeysResponse struct {
 	NextMarker string `json:"nextMarker,omitempty"`
 }
 
-// Decode implements wire.Request.
-func (v *DeleteAccountKeysRequest) Decode(body []byte) error {
-	return (*RotateManagedKeysRequest)(v).Decode(body)
+func (v *DeleteAccountKeysRequest) check(c *wire.Checker) {
+	(*RotateManagedKeysRequest)(v).check(c)
 }
 
-// Decode implements wire.Request.
-func (v *PurgeAccountRequest) Decode(body []byte) error {
-	return (*CloseAccountRequest)(v).Decode(body)
+func (v *PurgeAccountRequest) check(c *wire.Checker) {
+	(*CloseAccountRequest)(v).check(c)
 }
 
 // AppendJSON implements wire.Response.

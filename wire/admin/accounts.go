@@ -52,29 +52,16 @@ type ListAccountsResponse struct {
 // CloseAccountResponse means that the account is closed.
 type CloseAccountResponse struct{}
 
-// Decode implements wire.Request.
-func (v *CreateAccountRequest) Decode(body []byte) error {
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) { c.OptionalText("accountId", v.AccountID, &ruleAccountID) },
-		member{"accountId", func(r *wire.Reader) { v.AccountID = r.OptionalText() }},
-	))
+func (v *CreateAccountRequest) check(c *wire.Checker) {
+	c.OptionalText("accountId", v.AccountID, &ruleAccountID)
 }
 
-// Decode implements wire.Request.
-func (v *ListAccountsRequest) Decode(body []byte) error {
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) { c.OptionalText("marker", v.Marker, &ruleAccountID) },
-		member{"marker", func(r *wire.Reader) { v.Marker = r.OptionalText() }},
-	))
+func (v *ListAccountsRequest) check(c *wire.Checker) {
+	c.OptionalText("marker", v.Marker, &ruleAccountID)
 }
 
-// Decode implements wire.Request.
-func (v *CloseAccountRequest) Decode(body []byte) error {
-	v.AccountID = wire.Absent
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) { c.RequiredText("accountId", &v.AccountID, &ruleAccountID) },
-		member{"accountId", func(r *wire.Reader) { v.AccountID = r.Text() }},
-	))
+func (v *CloseAccountRequest) check(c *wire.Checker) {
+	requiredText(c, "accountId", v.AccountID, &ruleAccountID)
 }
 
 // AppendJSON implements wire.Response.

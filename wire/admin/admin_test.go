@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -23,7 +24,7 @@ func TestRequests(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
 		body string
-		want wire.Request
+		want any
 	}{
 		{``, &admin.GetStatusRequest{}}, {` {} `, &admin.GetStatusRequest{}},
 		{``, &admin.ListMembersRequest{}}, {``, &admin.GetAuthorityRequest{}},
@@ -51,7 +52,7 @@ func TestRequests(t *testing.T) {
 				Rates: map[string]admin.Rate{"CreateKey": 5000, "symmetric": 250_000, "rsa": 250, "x": -1000, "y": 10}}},
 	} {
 		got := fresh(tt.want)
-		if err := got.Decode([]byte(tt.body)); err != nil {
+		if err := admin.Decode([]byte(tt.body), got); err != nil {
 			t.Errorf("%T %s: %v", tt.want, tt.body, err)
 			continue
 		}
@@ -60,49 +61,14 @@ func TestRequests(t *testing.T) {
 		}
 		text, err := json.Marshal(tt.want)
 		again := fresh(tt.want)
-		if err = errors.Join(err, again.Decode(text)); err != nil {
+		if err = errors.Join(err, admin.Decode(text, again)); err != nil {
 			t.Errorf("%s: %v", text, err)
 		}
 	}
 }
 
-func fresh(v wire.Request) wire.Request {
-	switch v.(type) {
-	case *admin.GetStatusRequest:
-		return new(admin.GetStatusRequest)
-	case *admin.ListMembersRequest:
-		return new(admin.ListMembersRequest)
-	case *admin.GetAuthorityRequest:
-		return new(admin.GetAuthorityRequest)
-	case *admin.CreateJoinTokenRequest:
-		return new(admin.CreateJoinTokenRequest)
-	case *admin.LeaveClusterRequest:
-		return new(admin.LeaveClusterRequest)
-	case *admin.RemoveMemberRequest:
-		return new(admin.RemoveMemberRequest)
-	case *admin.ResetRootCredentialRequest:
-		return new(admin.ResetRootCredentialRequest)
-	case *admin.CreateAccountRequest:
-		return new(admin.CreateAccountRequest)
-	case *admin.ListAccountsRequest:
-		return new(admin.ListAccountsRequest)
-	case *admin.CloseAccountRequest:
-		return new(admin.CloseAccountRequest)
-	case *admin.GetUsageRequest:
-		return new(admin.GetUsageRequest)
-	case *admin.ListJoinTokensRequest:
-		return new(admin.ListJoinTokensRequest)
-	case *admin.RevokeJoinTokenRequest:
-		return new(admin.RevokeJoinTokenRequest)
-	case *admin.GetConfigRequest:
-		return new(admin.GetConfigRequest)
-	case *admin.SetConfigRequest:
-		return new(admin.SetConfigRequest)
-	case *admin.UnsealRequest:
-		return new(admin.UnsealRequest)
-	}
-	panic("unknown request")
-}
+// fresh returns an empty request of the same type as v.
+func fresh(v any) any { return reflect.New(reflect.TypeOf(v).Elem()).Interface() }
 
 // Responses match literal JSON, and a client can decode them, including their secrets.
 func TestResponses(t *testing.T) {
@@ -193,7 +159,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add([]byte(`{"memberId":"` + memberID + `"}`))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		var token admin.CreateJoinTokenRequest
-		if err := token.Decode(body); err != nil {
+		if err := admin.Decode(body, &token); err != nil {
 			wantKind(t, err)
 			if token.TTLSeconds != nil || token.Uses != nil || token.CIDRs != nil {
 				t.Errorf("refused and kept: %+v", token)
@@ -203,7 +169,7 @@ func FuzzDecode(f *testing.F) {
 			t.Errorf("took %+v", token)
 		}
 		var config admin.SetConfigRequest
-		if err := config.Decode(body); err != nil {
+		if err := admin.Decode(body, &config); err != nil {
 			wantKind(t, err)
 			if config.KeysPerRegion != nil || config.AliasesPerKey != nil || config.Throttle != nil || config.Rates != nil {
 				t.Errorf("refused and kept: %+v", config)
@@ -213,7 +179,7 @@ func FuzzDecode(f *testing.F) {
 			t.Errorf("took %+v", config)
 		}
 		var explain admin.ExplainRequest
-		if err := explain.Decode(body); err != nil {
+		if err := admin.Decode(body, &explain); err != nil {
 			wantKind(t, err)
 			if explain.Principal != "" || explain.Action != "" || explain.Resource != "" || explain.Context != nil {
 				t.Errorf("refused and kept: %+v", explain)
@@ -222,7 +188,7 @@ func FuzzDecode(f *testing.F) {
 			t.Errorf("took %+v", explain)
 		}
 		var member admin.RemoveMemberRequest
-		if err := member.Decode(body); err != nil {
+		if err := admin.Decode(body, &member); err != nil {
 			wantKind(t, err)
 			if member != (admin.RemoveMemberRequest{}) {
 				t.Errorf("refused and kept: %+v", member)

@@ -1,11 +1,6 @@
 package admin
 
-import (
-	"maps"
-	"slices"
-
-	"github.com/kmsd/kmsd/wire"
-)
+import "github.com/kmsd/kmsd/wire"
 
 // ExplainAllowedRequest is POST /v1/explain/allowed. It lists who may perform an action, and why.
 // POST /v1/access/who is the same within the caller's account. The fields are as in ExplainRequest.
@@ -67,35 +62,14 @@ type StatementRef struct {
 // ruleMarker limits a pagination marker. The longest one names a role session.
 var ruleMarker = wire.TextRule{Min: 1, Max: 256}
 
-// Decode implements wire.Request.
-func (v *ExplainAllowedRequest) Decode(body []byte) error {
-	var problem string
-	v.Action, v.Resource = wire.Absent, wire.Absent
-	err := decode(body,
-		func(c *wire.Checker) {
-			c.RequiredText("action", &v.Action, &ruleAction)
-			c.RequiredText("resource", &v.Resource, &ruleResource)
-			c.OptionalText("account", v.Account, &ruleAccountID)
-			c.OptionalText("region", v.Region, &ruleRegion)
-			c.OptionalText("grantId", v.GrantID, &ruleGrantID)
-			c.OptionalText("marker", v.Marker, &ruleMarker)
-			for _, key := range slices.Sorted(maps.Keys(v.Context)) {
-				c.OptionalText("context", &key, &ruleContextKey)
-				c.Texts("context", v.Context[key], &ruleContextValues)
-			}
-		},
-		member{"action", func(r *wire.Reader) { v.Action = r.Text() }},
-		member{"resource", func(r *wire.Reader) { v.Resource = r.Text() }},
-		member{"account", func(r *wire.Reader) { v.Account = r.OptionalText() }},
-		member{"region", func(r *wire.Reader) { v.Region = r.OptionalText() }},
-		member{"grantId", func(r *wire.Reader) { v.GrantID = r.OptionalText() }},
-		member{"marker", func(r *wire.Reader) { v.Marker = r.OptionalText() }},
-		member{"context", func(r *wire.Reader) { v.Context, problem = readContext(r) }},
-	)
-	if err == nil && problem != "" {
-		err = &wire.SerializationError{Message: problem}
-	}
-	return zeroOnError(v, err)
+func (v *ExplainAllowedRequest) check(c *wire.Checker) {
+	requiredText(c, "action", v.Action, &ruleAction)
+	requiredText(c, "resource", v.Resource, &ruleResource)
+	c.OptionalText("account", v.Account, &ruleAccountID)
+	c.OptionalText("region", v.Region, &ruleRegion)
+	c.OptionalText("grantId", v.GrantID, &ruleGrantID)
+	c.OptionalText("marker", v.Marker, &ruleMarker)
+	checkContext(c, v.Context)
 }
 
 // AppendJSON implements wire.Response.

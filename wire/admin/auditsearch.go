@@ -67,49 +67,18 @@ var (
 	ruleSearchMarker = wire.TextRule{Min: 1, Max: 256, Pattern: matching("[a-zA-Z0-9_-]+")}
 )
 
-// Decode implements wire.Request.
-func (v *SearchAuditRequest) Decode(body []byte) error {
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.OptionalText("key", v.Key, &ruleSearchText)
-			c.OptionalText("secret", v.Secret, &ruleSearchText)
-			c.OptionalText("parameter", v.Parameter, &ruleSearchText)
-			c.OptionalText("principal", v.Principal, &ruleSearchText)
-			v.PersonFilter.check(c)
-			c.OptionalText("region", v.Region, &ruleSearchText)
-			c.OptionalText("operation", v.Operation, &ruleSearchText)
-			c.OptionalText("account", v.Account, &ruleAccountID)
-			c.Int("limit", v.Limit, &ruleSearchLimit)
-			c.OptionalText("marker", v.Marker, &ruleSearchMarker)
-			c.OptionalText("verifyBefore", v.VerifyBefore, &ruleSearchText)
-		},
-		member{"key", func(r *wire.Reader) { v.Key = r.OptionalText() }},
-		member{"secret", func(r *wire.Reader) { v.Secret = r.OptionalText() }},
-		member{"parameter", func(r *wire.Reader) { v.Parameter = r.OptionalText() }},
-		member{"principal", func(r *wire.Reader) { v.Principal = r.OptionalText() }},
-		member{"user", func(r *wire.Reader) { v.User = r.OptionalText() }},
-		member{"issuer", func(r *wire.Reader) { v.Issuer = r.OptionalText() }},
-		member{"subject", func(r *wire.Reader) { v.Subject = r.OptionalText() }},
-		member{"email", func(r *wire.Reader) { v.Email = r.OptionalText() }},
-		member{"region", func(r *wire.Reader) { v.Region = r.OptionalText() }},
-		member{"operation", func(r *wire.Reader) { v.Operation = r.OptionalText() }},
-		member{"account", func(r *wire.Reader) { v.Account = r.OptionalText() }},
-		member{"denied", func(r *wire.Reader) { v.Denied = r.Bool() }},
-		member{"refused", func(r *wire.Reader) { v.Refused = r.Bool() }},
-		member{"hideLookups", func(r *wire.Reader) { v.HideLookups = r.Bool() }},
-		member{"since", func(r *wire.Reader) { v.Since = unixSeconds(r.Time()) }},
-		member{"until", func(r *wire.Reader) { v.Until = unixSeconds(r.Time()) }},
-		member{"limit", func(r *wire.Reader) { v.Limit = r.Int() }},
-		member{"marker", func(r *wire.Reader) { v.Marker = r.OptionalText() }},
-		member{"verifyBefore", func(r *wire.Reader) { v.VerifyBefore = r.OptionalText() }},
-	))
-}
-
-func unixSeconds(t *time.Time) *int64 {
-	if t == nil {
-		return nil
-	}
-	return new(t.Unix())
+func (v *SearchAuditRequest) check(c *wire.Checker) {
+	c.OptionalText("key", v.Key, &ruleSearchText)
+	c.OptionalText("secret", v.Secret, &ruleSearchText)
+	c.OptionalText("parameter", v.Parameter, &ruleSearchText)
+	c.OptionalText("principal", v.Principal, &ruleSearchText)
+	v.PersonFilter.check(c)
+	c.OptionalText("region", v.Region, &ruleSearchText)
+	c.OptionalText("operation", v.Operation, &ruleSearchText)
+	c.OptionalText("account", v.Account, &ruleAccountID)
+	c.Int("limit", v.Limit, &ruleSearchLimit)
+	c.OptionalText("marker", v.Marker, &ruleSearchMarker)
+	c.OptionalText("verifyBefore", v.VerifyBefore, &ruleSearchText)
 }
 
 // AppendJSON implements wire.Response. It does not escape HTML, which could make a record six times

@@ -22,13 +22,8 @@ type ConfirmBackupResponse struct{}
 
 var ruleReceipt = wire.TextRule{Min: 1, Max: 256}
 
-// Decode implements wire.Request.
-func (v *ConfirmBackupRequest) Decode(body []byte) error {
-	v.Receipt = wire.Absent
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) { c.RequiredText("receipt", &v.Receipt, &ruleReceipt) },
-		member{"receipt", func(r *wire.Reader) { v.Receipt = r.Text() }},
-	))
+func (v *ConfirmBackupRequest) check(c *wire.Checker) {
+	requiredText(c, "receipt", v.Receipt, &ruleReceipt)
 }
 
 // AppendJSON implements wire.Response.

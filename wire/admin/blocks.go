@@ -54,42 +54,19 @@ var (
 	ruleBlockText      = wire.TextRule{Max: 320}
 )
 
-// plainText reads a string member for which null means the same as "".
-func plainText(name string, into *string) member {
-	return member{name, func(r *wire.Reader) {
-		if text := r.OptionalText(); text != nil {
-			*into = *text
-		}
-	}}
+func (v *BlockSubjectRequest) check(c *wire.Checker) {
+	c.OptionalText("issuer", &v.Issuer, &ruleBlockText)
+	requiredText(c, "subject", v.Subject, &ruleBlockedSubject)
+	c.OptionalText("email", &v.Email, &ruleBlockText)
 }
 
-// Decode implements wire.Request.
-func (v *BlockSubjectRequest) Decode(body []byte) error {
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.OptionalText("issuer", &v.Issuer, &ruleBlockText)
-			c.RequiredText("subject", &v.Subject, &ruleBlockedSubject)
-			c.OptionalText("email", &v.Email, &ruleBlockText)
-		},
-		plainText("issuer", &v.Issuer), plainText("subject", &v.Subject), plainText("email", &v.Email),
-		plainBool("force", &v.Force),
-	))
+func (v *UnblockSubjectRequest) check(c *wire.Checker) {
+	c.OptionalText("issuer", &v.Issuer, &ruleBlockText)
+	requiredText(c, "subject", v.Subject, &ruleBlockedSubject)
 }
 
-// Decode implements wire.Request.
-func (v *UnblockSubjectRequest) Decode(body []byte) error {
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.OptionalText("issuer", &v.Issuer, &ruleBlockText)
-			c.RequiredText("subject", &v.Subject, &ruleBlockedSubject)
-		},
-		plainText("issuer", &v.Issuer), plainText("subject", &v.Subject),
-	))
-}
-
-// Decode implements wire.Request.
-func (v *ListBlockedSubjectsRequest) Decode(body []byte) error {
-	return zeroOnError(v, decodeMarker(body, &v.Marker))
+func (v *ListBlockedSubjectsRequest) check(c *wire.Checker) {
+	c.OptionalText("marker", v.Marker, &ruleMarker)
 }
 
 // AppendJSON implements wire.Response.

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"errors"
 	"strconv"
 	"strings"
@@ -131,74 +130,18 @@ var (
 	ruleThrottle      = wire.TextRule{Values: []string{ThrottleOff, ThrottleAWS, ThrottleCustom}}
 )
 
-// Decode implements wire.Request.
-func (v *GetConfigRequest) Decode(body []byte) error { return decode(body, noCheck) }
-
-// Decode implements wire.Request.
-func (v *SetConfigRequest) Decode(body []byte) error {
-	var ratesProblem, routesProblem, functionsProblem string
-	err := decode(body,
-		func(c *wire.Checker) {
-			c.Int("keysPerRegion", v.KeysPerRegion, &ruleKeysPerRegion)
-			c.Int("aliasesPerKey", v.AliasesPerKey, &ruleAliasesPerKey)
-			c.OptionalText("throttle", v.Throttle, &ruleThrottle)
-			c.OptionalText("leaseMode", v.LeaseMode, &ruleLeaseMode)
-			c.Texts("regions", v.Regions, &ruleRegions)
-			c.Int("accountBytes", v.AccountBytes, &ruleStoredBytes)
-			c.Int("clusterBytes", v.ClusterBytes, &ruleStoredBytes)
-			if v.StaleReadsSeconds != nil && *v.StaleReadsSeconds != 0 {
-				c.Int("staleReadsSeconds", v.StaleReadsSeconds, &ruleStaleSeconds)
-			}
-		},
-		member{"keysPerRegion", func(r *wire.Reader) { v.KeysPerRegion = r.Int() }},
-		member{"aliasesPerKey", func(r *wire.Reader) { v.AliasesPerKey = r.Int() }},
-		member{"throttle", func(r *wire.Reader) { v.Throttle = r.OptionalText() }},
-		member{"leaseMode", func(r *wire.Reader) { v.LeaseMode = r.OptionalText() }},
-		member{"regions", func(r *wire.Reader) { v.Regions = r.Texts() }},
-		member{"rates", func(r *wire.Reader) { v.Rates, ratesProblem = readRates(r) }},
-		member{"xksRoutes", func(r *wire.Reader) { v.Routes, routesProblem = readRoutes(r) }},
-		member{"accountBytes", func(r *wire.Reader) { v.AccountBytes = r.Long() }},
-		member{"staleReadsSeconds", func(r *wire.Reader) { v.StaleReadsSeconds = r.Int() }},
-		member{"clusterBytes", func(r *wire.Reader) { v.ClusterBytes = r.Long() }},
-		member{"rotationFunctions", func(r *wire.Reader) { v.RotationFunctions, functionsProblem = readRotationFunctions(r) }},
-	)
-	if problem := cmp.Or(ratesProblem, routesProblem, functionsProblem); err == nil && problem != "" {
-		err = &wire.SerializationError{Message: problem}
+func (v *SetConfigRequest) check(c *wire.Checker) {
+	c.Int("keysPerRegion", v.KeysPerRegion, &ruleKeysPerRegion)
+	c.Int("aliasesPerKey", v.AliasesPerKey, &ruleAliasesPerKey)
+	c.OptionalText("throttle", v.Throttle, &ruleThrottle)
+	c.OptionalText("leaseMode", v.LeaseMode, &ruleLeaseMode)
+	c.Texts("regions", v.Regions, &ruleRegions)
+	c.Int("accountBytes", v.AccountBytes, &ruleStoredBytes)
+	c.Int("clusterBytes", v.ClusterBytes, &ruleStoredBytes)
+	if v.StaleReadsSeconds != nil && *v.StaleReadsSeconds != 0 {
+		c.Int("staleReadsSeconds", v.StaleReadsSeconds, &ruleStaleSeconds)
 	}
-	return zeroOnError(v, err)
 }
-
-// readRates reads an object of numbers, at most MaxRates. It returns nil for null.
-func readRates(r *wire.Reader) (rates map[string]Rate, problem string) {
-	if !r.Object() {
-		return nil, ""
-	}
-	rates = map[string]Rate{}
-	for r.Next() {
-		name := string(r.Name())
-		n := r.Thousandths()
-		_, twice := rates[name]
-		switch {
-		case twice:
-			problem = messageTwice
-		case len(name) > maxQuotaName:
-			problem = messageLongName
-		case n == nil:
-			problem = messageNullRate
-		case len(rates) == MaxRates:
-			problem = messageTooManyRates
-		default:
-			rates[name] = Rate(*n)
-		}
-	}
-	return rates, problem
-}
-
-const (
-	messageLongName     = "Payload contains a quota whose name is too long"
-	messageNullRate     = "Payload contains a rate that is null"
-	messageTooManyRates = "Payload contains too many rates"
-)
 
 // AppendJSON implements wire.Response.
 func (v *Settings) AppendJSON(dst []byte) []byte { return appendJSON(dst, v) }

@@ -64,7 +64,7 @@ func TestSetConfigRefuses(t *testing.T) {
 		`{"rates":{"` + strings.Repeat("x", 65) + `":1}}`: "Payload contains a quota whose name is too long",
 	} {
 		var in admin.SetConfigRequest
-		if err := in.Decode([]byte(body)); err == nil || err.Error() != want {
+		if err := admin.Decode([]byte(body), &in); err == nil || err.Error() != want {
 			t.Errorf("%.60s: got %v, want %s", body, err, want)
 		}
 		if text, _ := json.Marshal(in); string(text) != "{}" {
@@ -73,7 +73,7 @@ func TestSetConfigRefuses(t *testing.T) {
 	}
 	for _, body := range []string{many(256), `{"rates":{}}`} {
 		var in admin.SetConfigRequest
-		if err := in.Decode([]byte(body)); err != nil || in.Rates == nil {
+		if err := admin.Decode([]byte(body), &in); err != nil || in.Rates == nil {
 			t.Errorf("%.60s: %v", body, err)
 		}
 	}

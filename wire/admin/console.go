@@ -30,15 +30,9 @@ type ConsoleLoginResponse struct {
 	AccountID       string               `json:"accountId"`
 }
 
-// Decode implements wire.Request.
-func (v *CreateConsoleLinkRequest) Decode(body []byte) error { return decode(body, noCheck) }
-
-// Decode implements wire.Request. The token has no constraints, because their errors quote values.
-func (v *ConsoleLoginRequest) Decode(body []byte) error {
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) { c.Required("token", v.Token != "" && v.Token != wire.Absent) },
-		member{"token", func(r *wire.Reader) { v.Token = wire.SensitiveString(r.Text()) }},
-	))
+// The token has no constraints, because their errors quote values.
+func (v *ConsoleLoginRequest) check(c *wire.Checker) {
+	c.Required("token", v.Token != "")
 }
 
 // AppendJSON implements wire.Response.

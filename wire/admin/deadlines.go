@@ -43,8 +43,5 @@ type GetDeadlinesResponse struct {
 	Partial bool `json:"partial,omitempty"`
 }
 
-// Decode implements wire.Request.
-func (v *GetDeadlinesRequest) Decode(body []byte) error { return decode(body, noCheck) }
-
 // AppendJSON implements wire.Response.
 func (v *GetDeadlinesResponse) AppendJSON(dst []byte) []byte { return appendJSON(dst, v) }

@@ -2,82 +2,91 @@ package admin
 
 import (
 	"bytes"
-	"encoding/json"
-	"slices"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
+	"errors"
+	"reflect"
 
 	"github.com/kmsd/kmsd/wire"
 )
 
-// The messages for members that a request may not have. They never quote the request.
-const (
-	messageUnknown = "Payload contains an unknown member"
-	messageTwice   = "Payload contains a duplicate member"
+var (
+	errUnknown   = &wire.SerializationError{Message: "Payload contains an unknown member"}
+	errDuplicate = &wire.SerializationError{Message: "Payload contains a duplicate member"}
 )
 
-// member is how one member of a request is read.
-type member struct {
-	name string
-	read func(*wire.Reader)
+// Decode reads a body into request, a pointer to an empty request of this package, and runs its method
+// check if it has one. An empty body means {}. The error is a *wire.SerializationError or a
+// *wire.ConstraintError, and the request is then left empty.
+func Decode(body []byte, request any) error {
+	err := unmarshal(body, request)
+	if checked, ok := request.(interface{ check(*wire.Checker) }); ok && err == nil {
+		var c wire.Checker
+		checked.check(&c)
+		err = c.Err()
+	}
+	if err != nil {
+		reflect.ValueOf(request).Elem().SetZero()
+	}
+	return err
 }
 
-// decode reads a body that may hold the members and no others, each at most once,
-// then runs check over what was read.
-func decode(body []byte, check func(*wire.Checker), members ...member) error {
+func unmarshal(body []byte, request any) error {
+	// Like any other request, the body must be a single object of limited size and depth.
 	r := wire.NewReader(body)
-	problem := readMembers(&r, members...)
-	if err := r.Err(); err != nil {
+	r.Skip()
+	if err := r.Err(); err != nil || len(body) == 0 {
 		return err
 	}
-	if problem != "" {
-		return &wire.SerializationError{Message: problem}
+	// json.Unmarshal would leave tokens and unseal shares in the string cache of a pooled decoder.
+	d := jsontext.NewDecoder(bytes.NewBuffer(body))
+	if err := json.UnmarshalDecode(d, request, json.RejectUnknownMembers(true), json.WithUnmarshalers(unmarshalers)); err != nil {
+		return fixedError(err, body)
 	}
-	var c wire.Checker
-	check(&c)
-	return c.Err()
+	return nil
 }
 
-// readMembers reads an object. It returns the message for an unknown or repeated member, or "".
-func readMembers(r *wire.Reader, members ...member) (problem string) {
-	if !r.Object() {
-		return ""
+// fixedError replaces an error of package json, which quotes the body, with one that has a fixed text.
+func fixedError(err error, body []byte) error {
+	if own, ok := errors.AsType[*wire.SerializationError](err); ok {
+		return own
 	}
-	var seen []string
-	for r.Next() {
-		i := slices.IndexFunc(members, func(m member) bool { return m.name == string(r.Name()) })
-		switch {
-		case i < 0:
-			problem = messageUnknown
-			r.Skip()
-		case slices.Contains(seen, members[i].name):
-			problem = messageTwice
-			r.Skip()
-		default:
-			seen = append(seen, members[i].name)
-			members[i].read(r)
+	if errors.Is(err, json.ErrUnknownName) {
+		return errUnknown
+	}
+	if errors.Is(err, jsontext.ErrDuplicateName) {
+		return errDuplicate
+	}
+	if wrong, ok := errors.AsType[*json.SemanticError](err); ok {
+		if err := typeError(body[wrong.ByteOffset:], wrong.GoType); err != nil {
+			return err
 		}
 	}
-	return problem
+	return &wire.SerializationError{}
 }
 
-// decodeMarker is decode for a list whose only member is its marker.
-func decodeMarker(body []byte, marker **string) error {
-	return decode(body,
-		func(c *wire.Checker) { c.OptionalText("marker", *marker, &ruleMarker) },
-		member{"marker", func(r *wire.Reader) { *marker = r.OptionalText() }},
-	)
-}
-
-// noCheck is for requests that the reader bounds completely.
-func noCheck(*wire.Checker) {}
-
-// appendJSON appends v, a response of this package. It does not escape HTML, which could make names
-// and policies six times as long.
-func appendJSON(dst []byte, v any) []byte {
-	text := bytes.NewBuffer(dst)
-	encoder := json.NewEncoder(text)
-	encoder.SetEscapeHTML(false)
-	if err := encoder.Encode(v); err != nil {
-		panic("kmsd: encoding an admin response: " + err.Error())
+// typeError returns the error that AWS's operations have for a value that does not fit its type.
+func typeError(value []byte, t reflect.Type) error {
+	r := wire.NewValueReader(value)
+	switch {
+	case t.Kind() == reflect.String:
+		r.Text()
+	case t.Kind() == reflect.Bool:
+		r.Bool()
+	case t == reflect.TypeFor[[]byte]():
+		r.Blob()
+	case t.Kind() == reflect.Slice:
+		r.Array()
+	default:
+		r.Object()
 	}
-	return bytes.TrimSuffix(text.Bytes(), []byte("\n"))
+	return r.Err()
+}
+
+// requiredText checks a string that must be present. An empty one counts as absent.
+func requiredText(c *wire.Checker, name, v string, rule *wire.TextRule) {
+	c.Required(name, v != "")
+	if v != "" {
+		c.OptionalText(name, &v, rule)
+	}
 }

@@ -133,26 +133,13 @@ func (k *KeyUsed) Merge(other *KeyUsed) {
 	}
 }
 
-// Decode implements wire.Request.
-func (v *GetDepartureReportRequest) Decode(body []byte) error {
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.OptionalText("user", v.User, &ruleSearchText)
-			c.OptionalText("userArn", v.UserARN, &ruleSearchText)
-			c.OptionalText("issuer", v.Issuer, &ruleSearchText)
-			c.OptionalText("subject", v.Subject, &ruleSearchText)
-			c.OptionalText("identity", v.Identity, &ruleSearchText)
-			c.OptionalText("marker", v.Marker, &rulePersonMarker)
-		},
-		member{"user", func(r *wire.Reader) { v.User = r.OptionalText() }},
-		member{"userArn", func(r *wire.Reader) { v.UserARN = r.OptionalText() }},
-		member{"issuer", func(r *wire.Reader) { v.Issuer = r.OptionalText() }},
-		member{"subject", func(r *wire.Reader) { v.Subject = r.OptionalText() }},
-		member{"identity", func(r *wire.Reader) { v.Identity = r.OptionalText() }},
-		member{"shares", func(r *wire.Reader) { v.Shares = r.Bool() }},
-		member{"references", func(r *wire.Reader) { v.References = r.Bool() }},
-		member{"marker", func(r *wire.Reader) { v.Marker = r.OptionalText() }},
-	))
+func (v *GetDepartureReportRequest) check(c *wire.Checker) {
+	c.OptionalText("user", v.User, &ruleSearchText)
+	c.OptionalText("userArn", v.UserARN, &ruleSearchText)
+	c.OptionalText("issuer", v.Issuer, &ruleSearchText)
+	c.OptionalText("subject", v.Subject, &ruleSearchText)
+	c.OptionalText("identity", v.Identity, &ruleSearchText)
+	c.OptionalText("marker", v.Marker, &rulePersonMarker)
 }
 
 // AppendJSON implements wire.Response.

@@ -32,19 +32,10 @@ var (
 	ruleDependentMarker = wire.TextRule{Min: 1, Max: 4096}
 )
 
-// Decode implements wire.Request.
-func (v *ListKeyDependentsRequest) Decode(body []byte) error {
-	v.KeyID, v.Kind = wire.Absent, wire.Absent
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.RequiredText("keyId", &v.KeyID, &ruleActivityKey)
-			c.RequiredText("kind", &v.Kind, &ruleDependentKind)
-			c.OptionalText("marker", v.Marker, &ruleDependentMarker)
-		},
-		member{"keyId", func(r *wire.Reader) { v.KeyID = r.Text() }},
-		member{"kind", func(r *wire.Reader) { v.Kind = r.Text() }},
-		member{"marker", func(r *wire.Reader) { v.Marker = r.OptionalText() }},
-	))
+func (v *ListKeyDependentsRequest) check(c *wire.Checker) {
+	requiredText(c, "keyId", v.KeyID, &ruleActivityKey)
+	requiredText(c, "kind", v.Kind, &ruleDependentKind)
+	c.OptionalText("marker", v.Marker, &ruleDependentMarker)
 }
 
 // AppendJSON implements wire.Response.

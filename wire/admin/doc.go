@@ -1,13 +1,14 @@
 // Package admin holds the requests and responses of kmsd's admin API: the paths below /v1/, signed
-// for the service "kmsd". AWS has no model for them, so they are handwritten, using the same reader
-// and checks as the generated packages.
+// for the service "kmsd". AWS has no model for them, so they are handwritten.
 //
-// Decoding is strict: unknown and duplicate members are rejected. Member names are in
-// lowerCamelCase, and times are RFC 3339 strings in UTC. Responses may gain members, and clients
-// ignore those that they do not know.
+// Decode reads every request by its JSON tags, and rejects unknown and duplicate members. A request
+// with rules has the method check, which uses the same Checker as the generated packages. Member names
+// are in lowerCamelCase. Times in responses are RFC 3339 strings in UTC, and an int64 in a request is a
+// time in Unix seconds. Responses may gain members, and clients ignore those that they do not know.
 //
 // Requests come from authenticated but otherwise arbitrary clients. A request that decodes
-// satisfies the limits that its type documents.
+// satisfies the limits that its type documents. Errors quote nothing of a body except a value that
+// breaks a rule, and only if that rule is not Hidden.
 package admin
 
 //go:generate go run ../internal/consolegen -o ../../console/src/api/admin.gen.ts

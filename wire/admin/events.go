@@ -72,48 +72,19 @@ type FoundEvent struct {
 
 var ruleEventResources = wire.ListRule{Min: 1, Max: MaxEventResources, Element: &ruleSearchText}
 
-// Decode implements wire.Request.
-func (v *SearchEventsRequest) Decode(body []byte) error {
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.OptionalText("key", v.Key, &ruleSearchText)
-			c.OptionalText("secret", v.Secret, &ruleSearchText)
-			c.OptionalText("parameter", v.Parameter, &ruleSearchText)
-			c.OptionalText("principal", v.Principal, &ruleSearchText)
-			v.PersonFilter.check(c)
-			c.OptionalText("operation", v.Operation, &ruleSearchText)
-			c.OptionalText("eventId", v.EventID, &ruleSearchText)
-			c.OptionalText("source", v.Source, &ruleSearchText)
-			c.OptionalText("resourceType", v.ResourceType, &ruleSearchText)
-			c.Texts("resources", v.Resources, &ruleEventResources)
-			c.Int("limit", v.Limit, &ruleSearchLimit)
-			c.OptionalText("marker", v.Marker, &ruleSearchMarker)
-		},
-		member{"key", func(r *wire.Reader) { v.Key = r.OptionalText() }},
-		member{"secret", func(r *wire.Reader) { v.Secret = r.OptionalText() }},
-		member{"parameter", func(r *wire.Reader) { v.Parameter = r.OptionalText() }},
-		member{"principal", func(r *wire.Reader) { v.Principal = r.OptionalText() }},
-		member{"user", func(r *wire.Reader) { v.User = r.OptionalText() }},
-		member{"issuer", func(r *wire.Reader) { v.Issuer = r.OptionalText() }},
-		member{"subject", func(r *wire.Reader) { v.Subject = r.OptionalText() }},
-		member{"email", func(r *wire.Reader) { v.Email = r.OptionalText() }},
-		member{"valuesRead", func(r *wire.Reader) { v.ValuesRead = r.Bool() }},
-		member{"operation", func(r *wire.Reader) { v.Operation = r.OptionalText() }},
-		member{"eventId", func(r *wire.Reader) { v.EventID = r.OptionalText() }},
-		member{"source", func(r *wire.Reader) { v.Source = r.OptionalText() }},
-		member{"resourceType", func(r *wire.Reader) { v.ResourceType = r.OptionalText() }},
-		member{"marker", func(r *wire.Reader) { v.Marker = r.OptionalText() }},
-		member{"resources", func(r *wire.Reader) { v.Resources = r.Texts() }},
-		member{"denied", func(r *wire.Reader) { v.Denied = r.Bool() }},
-		member{"refused", func(r *wire.Reader) { v.Refused = r.Bool() }},
-		member{"readOnly", func(r *wire.Reader) { v.ReadOnly = r.Bool() }},
-		member{"hideLookups", func(r *wire.Reader) { v.HideLookups = r.Bool() }},
-		member{"hideOwnReads", func(r *wire.Reader) { v.HideOwnReads = r.Bool() }},
-		member{"wholeLog", func(r *wire.Reader) { v.WholeLog = r.Bool() }},
-		member{"since", func(r *wire.Reader) { v.Since = unixSeconds(r.Time()) }},
-		member{"until", func(r *wire.Reader) { v.Until = unixSeconds(r.Time()) }},
-		member{"limit", func(r *wire.Reader) { v.Limit = r.Int() }},
-	))
+func (v *SearchEventsRequest) check(c *wire.Checker) {
+	c.OptionalText("key", v.Key, &ruleSearchText)
+	c.OptionalText("secret", v.Secret, &ruleSearchText)
+	c.OptionalText("parameter", v.Parameter, &ruleSearchText)
+	c.OptionalText("principal", v.Principal, &ruleSearchText)
+	v.PersonFilter.check(c)
+	c.OptionalText("operation", v.Operation, &ruleSearchText)
+	c.OptionalText("eventId", v.EventID, &ruleSearchText)
+	c.OptionalText("source", v.Source, &ruleSearchText)
+	c.OptionalText("resourceType", v.ResourceType, &ruleSearchText)
+	c.Texts("resources", v.Resources, &ruleEventResources)
+	c.Int("limit", v.Limit, &ruleSearchLimit)
+	c.OptionalText("marker", v.Marker, &ruleSearchMarker)
 }
 
 // AppendJSON implements wire.Response.

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/kmsd/kmsd/wire"
 )
@@ -175,70 +174,23 @@ var (
 	ruleContextKey    = wire.TextRule{Min: 3, Max: maxContextKey, Pattern: matchingAs("[a-zA-Z0-9._~/%-]+:.+", "(?s)[a-zA-Z0-9._~/%-]+:.+"), Hidden: true}
 )
 
-// Decode implements wire.Request.
-func (v *ExplainRequest) Decode(body []byte) error {
-	var problem string
-	v.Principal, v.Action, v.Resource = wire.Absent, wire.Absent, wire.Absent
-	err := decode(body,
-		func(c *wire.Checker) {
-			c.RequiredText("principal", &v.Principal, &rulePrincipal)
-			c.RequiredText("action", &v.Action, &ruleAction)
-			c.RequiredText("resource", &v.Resource, &ruleResource)
-			c.OptionalText("account", v.Account, &ruleAccountID)
-			c.OptionalText("region", v.Region, &ruleRegion)
-			c.OptionalText("sessionPolicy", v.SessionPolicy, &ruleSessionPolicy)
-			c.OptionalText("grantId", v.GrantID, &ruleGrantID)
-			for _, key := range slices.Sorted(maps.Keys(v.Context)) {
-				c.OptionalText("context", &key, &ruleContextKey)
-				c.Texts("context", v.Context[key], &ruleContextValues)
-			}
-		},
-		member{"principal", func(r *wire.Reader) { v.Principal = r.Text() }},
-		member{"action", func(r *wire.Reader) { v.Action = r.Text() }},
-		member{"resource", func(r *wire.Reader) { v.Resource = r.Text() }},
-		member{"account", func(r *wire.Reader) { v.Account = r.OptionalText() }},
-		member{"region", func(r *wire.Reader) { v.Region = r.OptionalText() }},
-		member{"sessionPolicy", func(r *wire.Reader) { v.SessionPolicy = r.OptionalText() }},
-		member{"grantId", func(r *wire.Reader) { v.GrantID = r.OptionalText() }},
-		member{"context", func(r *wire.Reader) { v.Context, problem = readContext(r) }},
-	)
-	if err == nil && problem != "" {
-		err = &wire.SerializationError{Message: problem}
-	}
-	return zeroOnError(v, err)
+func (v *ExplainRequest) check(c *wire.Checker) {
+	requiredText(c, "principal", v.Principal, &rulePrincipal)
+	requiredText(c, "action", v.Action, &ruleAction)
+	requiredText(c, "resource", v.Resource, &ruleResource)
+	c.OptionalText("account", v.Account, &ruleAccountID)
+	c.OptionalText("region", v.Region, &ruleRegion)
+	c.OptionalText("sessionPolicy", v.SessionPolicy, &ruleSessionPolicy)
+	c.OptionalText("grantId", v.GrantID, &ruleGrantID)
+	checkContext(c, v.Context)
 }
 
-// readContext reads an object of lists of text, at most MaxContextKeys. It returns
-// nil for null.
-func readContext(r *wire.Reader) (context map[string][]string, problem string) {
-	if !r.Object() {
-		return nil, ""
+func checkContext(c *wire.Checker, context map[string][]string) {
+	for _, key := range slices.Sorted(maps.Keys(context)) {
+		c.OptionalText("context", &key, &ruleContextKey)
+		c.Texts("context", context[key], &ruleContextValues)
 	}
-	context = map[string][]string{}
-	seen := map[string]bool{}
-	for r.Next() {
-		name := string(r.Name())
-		folded := strings.ToLower(name)
-		values := r.Texts()
-		switch {
-		case seen[folded]:
-			problem = messageTwice
-		case values == nil:
-			problem = messageNullValues
-		case len(context) == MaxContextKeys:
-			problem = messageTooManyKeys
-		default:
-			seen[folded] = true
-			context[name] = values
-		}
-	}
-	return context, problem
 }
-
-const (
-	messageNullValues  = "Payload contains a condition key whose values are null"
-	messageTooManyKeys = "Payload contains too many condition keys"
-)
 
 // AppendJSON implements wire.Response.
 func (v *ExplainResponse) AppendJSON(dst []byte) []byte { return appendJSON(dst, v) }

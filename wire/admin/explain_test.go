@@ -22,14 +22,14 @@ func TestExplain(t *testing.T) {
 			Context: map[string][]string{"kms:EncryptionContext:a:b": {"1", ""}, "aws:SourceIp": {}}},
 	} {
 		var got, again admin.ExplainRequest
-		if err := got.Decode([]byte(body)); err != nil {
+		if err := admin.Decode([]byte(body), &got); err != nil {
 			t.Errorf("%s: %v", body, err)
 		}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", body, diff)
 		}
 		text, err := json.Marshal(want)
-		if err = errors.Join(err, again.Decode(text)); err != nil {
+		if err = errors.Join(err, admin.Decode(text, &again)); err != nil {
 			t.Errorf("%s: %v", text, err)
 		}
 	}
@@ -63,7 +63,7 @@ func TestExplainRefuses(t *testing.T) {
 		`"a:b":["canary` + strings.Repeat("x", 2043) + `"]`: one + "Value at 'context'" + failed + "satisfy constraint: [Member must have length less than or equal to 2048, Member must have length greater than or equal to 0]",
 	} {
 		var in admin.ExplainRequest
-		if err := in.Decode([]byte(`{` + explained + `,"context":{` + context + `}}`)); err == nil || err.Error() != want {
+		if err := admin.Decode([]byte(`{`+explained+`,"context":{`+context+`}}`), &in); err == nil || err.Error() != want {
 			t.Errorf("%.60s: got %v, want %s", context, err, want)
 		}
 		if in.Principal != "" || in.Action != "" || in.Resource != "" || in.Context != nil {
@@ -72,14 +72,14 @@ func TestExplainRefuses(t *testing.T) {
 	}
 	for _, context := range []string{keys(50), values(50), `"a:` + strings.Repeat("x", 510) + `":["` + strings.Repeat("y", 2048) + `"]`} {
 		var in admin.ExplainRequest
-		if err := in.Decode([]byte(`{` + explained + `,"context":{` + context + `}}`)); err != nil {
+		if err := admin.Decode([]byte(`{`+explained+`,"context":{`+context+`}}`), &in); err != nil {
 			t.Errorf("%.60s: %v", context, err)
 		}
 	}
 	var in admin.ExplainRequest
 	const null = "Value null at '%' failed to satisfy constraint: Member must not be null"
 	want := "3 validation errors detected: " + strings.ReplaceAll(null, "%", "principal") + "; " + strings.ReplaceAll(null, "%", "action") + "; " + strings.ReplaceAll(null, "%", "resource")
-	if err := in.Decode(nil); err == nil || err.Error() != want {
+	if err := admin.Decode(nil, &in); err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
 }

@@ -60,16 +60,9 @@ const (
 // ruleFindingsMarker fits the base64 ARN of a managed policy with the longest path.
 var ruleFindingsMarker = wire.TextRule{Min: 1, Max: 2048}
 
-// Decode implements wire.Request.
-func (v *ListAccessFindingsRequest) Decode(body []byte) error {
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.OptionalText("account", v.Account, &ruleAccountID)
-			c.OptionalText("marker", v.Marker, &ruleFindingsMarker)
-		},
-		member{"account", func(r *wire.Reader) { v.Account = r.OptionalText() }},
-		member{"marker", func(r *wire.Reader) { v.Marker = r.OptionalText() }},
-	))
+func (v *ListAccessFindingsRequest) check(c *wire.Checker) {
+	c.OptionalText("account", v.Account, &ruleAccountID)
+	c.OptionalText("marker", v.Marker, &ruleFindingsMarker)
 }
 
 // AppendJSON implements wire.Response.

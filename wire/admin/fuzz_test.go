@@ -3,16 +3,13 @@ package admin_test
 import (
 	"fmt"
 	"reflect"
-	"strings"
 	"testing"
 
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-type decoder interface{ Decode([]byte) error }
-
-func emptyRequests() []decoder {
-	return []decoder{
+func emptyRequests() []any {
+	return []any{
 		new(admin.BlockSubjectRequest),
 		new(admin.CheckSignOnRequest),
 		new(admin.ConfirmBackupRequest),
@@ -49,8 +46,7 @@ func emptyRequests() []decoder {
 
 func FuzzRequests(f *testing.F) {
 	for _, request := range emptyRequests() {
-		for _, field := range reflect.VisibleFields(reflect.TypeOf(request).Elem()) {
-			name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		for name := range members(request) {
 			for _, value := range []string{`"111122223333"`, `["https://example.com"]`, `1`, `true`} {
 				f.Add(fmt.Appendf(nil, `{%q:%s}`, name, value))
 			}
@@ -58,7 +54,7 @@ func FuzzRequests(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
 		for _, request := range emptyRequests() {
-			err := request.Decode(body)
+			err := admin.Decode(body, request)
 			if err == nil {
 				continue
 			}

@@ -121,26 +121,6 @@ var (
 	ruleInventoryMarker = wire.TextRule{Min: 1, Max: 1024}
 )
 
-// Decode implements wire.Request.
-func (v *ListKeyInventoryRequest) Decode(body []byte) error {
-	return zeroOnError(v, decode(body, v.check,
-		member{"search", func(r *wire.Reader) { v.Search = r.OptionalText() }},
-		member{"states", func(r *wire.Reader) { v.States = r.Texts() }},
-		member{"keySpecs", func(r *wire.Reader) { v.KeySpecs = r.Texts() }},
-		member{"keyUsages", func(r *wire.Reader) { v.KeyUsages = r.Texts() }},
-		member{"origins", func(r *wire.Reader) { v.Origins = r.Texts() }},
-		member{"keyManager", func(r *wire.Reader) { v.KeyManager = r.OptionalText() }},
-		member{"multiRegion", func(r *wire.Reader) { v.MultiRegion = r.Bool() }},
-		member{"rotationEnabled", func(r *wire.Reader) { v.RotationEnabled = r.Bool() }},
-		member{"unusedSince", func(r *wire.Reader) { v.UnusedSince = unixSeconds(r.Time()) }},
-		member{"tags", func(r *wire.Reader) { v.Tags = r.Texts() }},
-		member{"sort", func(r *wire.Reader) { v.Sort = r.OptionalText() }},
-		member{"descending", func(r *wire.Reader) { v.Descending = r.Bool() }},
-		member{"limit", func(r *wire.Reader) { v.Limit = r.Int() }},
-		member{"marker", func(r *wire.Reader) { v.Marker = r.OptionalText() }},
-	))
-}
-
 func (v *ListKeyInventoryRequest) check(c *wire.Checker) {
 	c.OptionalText("search", v.Search, &ruleInventorySearch)
 	c.Texts("states", v.States, &ruleInventoryStates)

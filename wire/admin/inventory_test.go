@@ -13,12 +13,12 @@ func FuzzDecodeInventory(f *testing.F) {
 	f.Add([]byte(`{"keyId":"a","since":1,"until":2,"interval":"day"}`))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		var list admin.ListKeyInventoryRequest
-		err := list.Decode(body)
+		err := admin.Decode(body, &list)
 		if err != nil && !reflect.ValueOf(list).IsZero() || len(list.Tags) > 10 || list.Limit != nil && (*list.Limit < 1 || *list.Limit > 1000) {
 			t.Errorf("got %+v, %v", list, err)
 		}
 		var activity admin.GetKeyActivityRequest
-		if err := activity.Decode(body); (err != nil) != (activity == admin.GetKeyActivityRequest{}) {
+		if err := admin.Decode(body, &activity); (err != nil) != (activity == admin.GetKeyActivityRequest{}) {
 			t.Errorf("got %+v, %v", activity, err)
 		}
 	})

@@ -29,13 +29,8 @@ type GetIssuerKeysResponse struct {
 	Keys []map[string]string `json:"keys"`
 }
 
-// Decode implements wire.Request.
-func (v *GetIssuerRequest) Decode(body []byte) error {
-	v.AccountID = wire.Absent
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) { c.RequiredText("accountId", &v.AccountID, &ruleAccountID) },
-		member{"accountId", func(r *wire.Reader) { v.AccountID = r.Text() }},
-	))
+func (v *GetIssuerRequest) check(c *wire.Checker) {
+	requiredText(c, "accountId", v.AccountID, &ruleAccountID)
 }
 
 // AppendJSON implements wire.Response.

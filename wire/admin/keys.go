@@ -67,41 +67,19 @@ var (
 	ruleMoveMarker = wire.TextRule{Min: 1, Max: 2048}
 )
 
-// Decode implements wire.Request.
-func (v *ResetKeyPolicyRequest) Decode(body []byte) error {
-	v.KeyARN = wire.Absent
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) { c.RequiredText("keyArn", &v.KeyARN, &ruleKeyARN) },
-		member{"keyArn", func(r *wire.Reader) { v.KeyARN = r.Text() }},
-	))
+func (v *ResetKeyPolicyRequest) check(c *wire.Checker) {
+	requiredText(c, "keyArn", v.KeyARN, &ruleKeyARN)
 }
 
-// Decode implements wire.Request.
-func (v *RotateManagedKeysRequest) Decode(body []byte) error {
-	v.AccountID = wire.Absent
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.RequiredText("accountId", &v.AccountID, &ruleAccountID)
-			c.OptionalText("marker", v.Marker, &ruleMarker)
-		},
-		member{"accountId", func(r *wire.Reader) { v.AccountID = r.Text() }},
-		member{"marker", func(r *wire.Reader) { v.Marker = r.OptionalText() }},
-	))
+func (v *RotateManagedKeysRequest) check(c *wire.Checker) {
+	requiredText(c, "accountId", v.AccountID, &ruleAccountID)
+	c.OptionalText("marker", v.Marker, &ruleMarker)
 }
 
-// Decode implements wire.Request.
-func (v *MoveValuesRequest) Decode(body []byte) error {
-	v.From = wire.Absent
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.RequiredText("from", &v.From, &ruleMoveKey)
-			c.OptionalText("to", v.To, &ruleMoveKey)
-			c.OptionalText("marker", v.Marker, &ruleMoveMarker)
-		},
-		member{"from", func(r *wire.Reader) { v.From = r.Text() }},
-		member{"to", func(r *wire.Reader) { v.To = r.OptionalText() }},
-		member{"marker", func(r *wire.Reader) { v.Marker = r.OptionalText() }},
-	))
+func (v *MoveValuesRequest) check(c *wire.Checker) {
+	requiredText(c, "from", v.From, &ruleMoveKey)
+	c.OptionalText("to", v.To, &ruleMoveKey)
+	c.OptionalText("marker", v.Marker, &ruleMoveMarker)
 }
 
 // AppendJSON implements wire.Response.

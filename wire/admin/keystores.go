@@ -109,60 +109,30 @@ var (
 	ruleStoreRate = wire.IntRule{Max: MaxStoreRate}
 )
 
-func (v *KeyStoreRules) decode(body []byte, creates bool) error {
-	v.Name = wire.Absent
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.RequiredText("name", &v.Name, &ruleStoreName)
-			c.Required("keys", v.Keys != nil || !creates)
-			c.Texts("keys", v.Keys, &ruleStoreKeys)
-			c.Texts("principals", v.Principals, &ruleStoreList)
-			c.Texts("services", v.Services, &ruleStoreList)
-			c.Texts("regions", v.Regions, &ruleStoreList)
-			c.Int("rate", v.Rate, &ruleStoreRate)
-		},
-		member{"name", func(r *wire.Reader) { v.Name = r.Text() }},
-		member{"keys", func(r *wire.Reader) { v.Keys = r.Texts() }},
-		member{"principals", func(r *wire.Reader) { v.Principals = r.Texts() }},
-		member{"services", func(r *wire.Reader) { v.Services = r.Texts() }},
-		member{"regions", func(r *wire.Reader) { v.Regions = r.Texts() }},
-		member{"rate", func(r *wire.Reader) { v.Rate = r.Int() }},
-	))
+func (v *CreateKeyStoreRequest) check(c *wire.Checker) {
+	(*SetKeyStoreRequest)(v).check(c)
+	c.Required("keys", v.Keys != nil)
 }
 
-// Decode implements wire.Request.
-func (v *CreateKeyStoreRequest) Decode(body []byte) error {
-	return (*KeyStoreRules)(v).decode(body, true)
+func (v *SetKeyStoreRequest) check(c *wire.Checker) {
+	requiredText(c, "name", v.Name, &ruleStoreName)
+	c.Texts("keys", v.Keys, &ruleStoreKeys)
+	c.Texts("principals", v.Principals, &ruleStoreList)
+	c.Texts("services", v.Services, &ruleStoreList)
+	c.Texts("regions", v.Regions, &ruleStoreList)
+	c.Int("rate", v.Rate, &ruleStoreRate)
 }
 
-// Decode implements wire.Request.
-func (v *SetKeyStoreRequest) Decode(body []byte) error {
-	return (*KeyStoreRules)(v).decode(body, false)
+func (v *ListKeyStoresRequest) check(c *wire.Checker) {
+	c.OptionalText("marker", v.Marker, &ruleMarker)
 }
 
-// Decode implements wire.Request.
-func (v *ListKeyStoresRequest) Decode(body []byte) error {
-	return zeroOnError(v, decodeMarker(body, &v.Marker))
+func (v *RotateKeyStoreRequest) check(c *wire.Checker) {
+	requiredText(c, "name", v.Name, &ruleStoreName)
 }
 
-// Decode implements wire.Request.
-func (v *RotateKeyStoreRequest) Decode(body []byte) error {
-	v.Name = wire.Absent
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) { c.RequiredText("name", &v.Name, &ruleStoreName) },
-		member{"name", func(r *wire.Reader) { v.Name = r.Text() }},
-		member{"finish", func(r *wire.Reader) { v.Finish = r.Bool() }},
-		member{"cancel", func(r *wire.Reader) { v.Cancel = r.Bool() }},
-	))
-}
-
-// Decode implements wire.Request.
-func (v *DeleteKeyStoreRequest) Decode(body []byte) error {
-	v.Name = wire.Absent
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) { c.RequiredText("name", &v.Name, &ruleStoreName) },
-		member{"name", func(r *wire.Reader) { v.Name = r.Text() }},
-	))
+func (v *DeleteKeyStoreRequest) check(c *wire.Checker) {
+	requiredText(c, "name", v.Name, &ruleStoreName)
 }
 
 // AppendJSON implements wire.Response. It is the only way to print the secret.

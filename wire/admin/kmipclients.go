@@ -125,70 +125,30 @@ var (
 	ruleKMIPDays        = wire.IntRule{Min: 1, Max: 3650}
 )
 
-// Decode implements wire.Request.
-func (v *CreateKMIPClientRequest) Decode(body []byte) error {
-	v.Name, v.Role, v.Key, v.CSR = wire.Absent, wire.Absent, wire.Absent, wire.Absent
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.RequiredText("name", &v.Name, &ruleKMIPClient)
-			c.RequiredText("role", &v.Role, &ruleKMIPRole)
-			c.RequiredText("key", &v.Key, &ruleKeyARN)
-			c.OptionalText("group", v.Group, &ruleKMIPClient)
-			c.OptionalText("product", v.Product, &ruleKMIPClient)
-			c.RequiredText("csr", &v.CSR, &ruleKMIPRequest)
-			c.Int("days", v.Days, &ruleKMIPDays)
-		},
-		member{"name", func(r *wire.Reader) { v.Name = r.Text() }},
-		member{"role", func(r *wire.Reader) { v.Role = r.Text() }},
-		member{"key", func(r *wire.Reader) { v.Key = r.Text() }},
-		member{"group", func(r *wire.Reader) { v.Group = r.OptionalText() }},
-		member{"product", func(r *wire.Reader) { v.Product = r.OptionalText() }},
-		member{"csr", func(r *wire.Reader) { v.CSR = r.Text() }},
-		member{"days", func(r *wire.Reader) { v.Days = r.Int() }},
-	))
+func (v *CreateKMIPClientRequest) check(c *wire.Checker) {
+	requiredText(c, "name", v.Name, &ruleKMIPClient)
+	requiredText(c, "role", v.Role, &ruleKMIPRole)
+	requiredText(c, "key", v.Key, &ruleKeyARN)
+	c.OptionalText("group", v.Group, &ruleKMIPClient)
+	c.OptionalText("product", v.Product, &ruleKMIPClient)
+	requiredText(c, "csr", v.CSR, &ruleKMIPRequest)
+	c.Int("days", v.Days, &ruleKMIPDays)
 }
 
-// Decode implements wire.Request.
-func (v *RenewKMIPClientRequest) Decode(body []byte) error {
-	v.Name = wire.Absent
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.RequiredText("name", &v.Name, &ruleKMIPClient)
-			c.OptionalText("csr", v.CSR, &ruleKMIPRequest)
-			c.OptionalText("fingerprint", v.Fingerprint, &ruleKMIPFingerprint)
-			c.Int("days", v.Days, &ruleKMIPDays)
-		},
-		member{"name", func(r *wire.Reader) { v.Name = r.Text() }},
-		member{"csr", func(r *wire.Reader) { v.CSR = r.OptionalText() }},
-		member{"fingerprint", func(r *wire.Reader) { v.Fingerprint = r.OptionalText() }},
-		member{"days", func(r *wire.Reader) { v.Days = r.Int() }},
-	))
+func (v *RenewKMIPClientRequest) check(c *wire.Checker) {
+	requiredText(c, "name", v.Name, &ruleKMIPClient)
+	c.OptionalText("csr", v.CSR, &ruleKMIPRequest)
+	c.OptionalText("fingerprint", v.Fingerprint, &ruleKMIPFingerprint)
+	c.Int("days", v.Days, &ruleKMIPDays)
 }
 
-// Decode implements wire.Request.
-func (v *RevokeKMIPClientRequest) Decode(body []byte) error {
-	v.Name = wire.Absent
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.RequiredText("name", &v.Name, &ruleKMIPClient)
-			c.OptionalText("fingerprint", v.Fingerprint, &ruleKMIPFingerprint)
-		},
-		member{"name", func(r *wire.Reader) { v.Name = r.Text() }},
-		member{"fingerprint", func(r *wire.Reader) { v.Fingerprint = r.OptionalText() }},
-	))
+func (v *RevokeKMIPClientRequest) check(c *wire.Checker) {
+	requiredText(c, "name", v.Name, &ruleKMIPClient)
+	c.OptionalText("fingerprint", v.Fingerprint, &ruleKMIPFingerprint)
 }
 
-// Decode implements wire.Request.
-func (v *ListKMIPClientsRequest) Decode(body []byte) error {
-	return zeroOnError(v, decodeMarker(body, &v.Marker))
-}
-
-// Decode implements wire.Request.
-func (v *GetKMIPAuthorityRequest) Decode(body []byte) error { return decode(body, noCheck) }
-
-// Decode implements wire.Request.
-func (v *RotateKMIPAuthorityRequest) Decode(body []byte) error {
-	return (*RotateAuthorityRequest)(v).Decode(body)
+func (v *ListKMIPClientsRequest) check(c *wire.Checker) {
+	c.OptionalText("marker", v.Marker, &ruleMarker)
 }
 
 // AppendJSON implements wire.Response.

@@ -67,33 +67,16 @@ var (
 	ruleKMIPObjectBits   = wire.IntRule{Min: 128, Max: 256}
 )
 
-// Decode implements wire.Request.
-func (v *CreateKMIPObjectRequest) Decode(body []byte) error {
-	v.Client, v.Name = wire.Absent, wire.Absent
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.RequiredText("client", &v.Client, &ruleKMIPObjectOwner)
-			c.RequiredText("name", &v.Name, &ruleKMIPObjectName)
-			c.Int("bits", v.Bits, &ruleKMIPObjectBits)
-		},
-		member{"client", func(r *wire.Reader) { v.Client = r.Text() }},
-		member{"name", func(r *wire.Reader) { v.Name = r.Text() }},
-		member{"bits", func(r *wire.Reader) { v.Bits = r.Int() }},
-	))
+func (v *CreateKMIPObjectRequest) check(c *wire.Checker) {
+	requiredText(c, "client", v.Client, &ruleKMIPObjectOwner)
+	requiredText(c, "name", v.Name, &ruleKMIPObjectName)
+	c.Int("bits", v.Bits, &ruleKMIPObjectBits)
 }
 
-// Decode implements wire.Request.
-func (v *ListKMIPObjectsRequest) Decode(body []byte) error {
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.OptionalText("group", v.Group, &ruleKMIPObjectOwner)
-			c.OptionalText("name", v.Name, &ruleKMIPObjectName)
-			c.OptionalText("marker", v.Marker, &ruleKMIPObjectMarker)
-		},
-		member{"group", func(r *wire.Reader) { v.Group = r.OptionalText() }},
-		member{"name", func(r *wire.Reader) { v.Name = r.OptionalText() }},
-		member{"marker", func(r *wire.Reader) { v.Marker = r.OptionalText() }},
-	))
+func (v *ListKMIPObjectsRequest) check(c *wire.Checker) {
+	c.OptionalText("group", v.Group, &ruleKMIPObjectOwner)
+	c.OptionalText("name", v.Name, &ruleKMIPObjectName)
+	c.OptionalText("marker", v.Marker, &ruleKMIPObjectMarker)
 }
 
 // AppendJSON implements wire.Response.

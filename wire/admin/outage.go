@@ -42,25 +42,13 @@ type StaleReads struct {
 
 var ruleStaleSeconds = wire.IntRule{Min: int(MinStaleReads / time.Second), Max: int(MaxStaleReads / time.Second)}
 
-// Decode implements wire.Request.
-func (v *StartStaleReadsRequest) Decode(body []byte) error {
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.Required("seconds", v.Seconds != nil)
-			c.Int("seconds", v.Seconds, &ruleStaleSeconds)
-		},
-		member{"seconds", func(r *wire.Reader) { v.Seconds = r.Int() }},
-	))
+func (v *StartStaleReadsRequest) check(c *wire.Checker) {
+	c.Required("seconds", v.Seconds != nil)
+	c.Int("seconds", v.Seconds, &ruleStaleSeconds)
 }
-
-// Decode implements wire.Request.
-func (v *StopStaleReadsRequest) Decode(body []byte) error { return decode(body, noCheck) }
 
 // AppendJSON implements wire.Response.
 func (v *StaleReads) AppendJSON(dst []byte) []byte { return appendJSON(dst, v) }
-
-// Decode implements wire.Request.
-func (v *UnfenceRequest) Decode(body []byte) error { return decode(body, noCheck) }
 
 // AppendJSON implements wire.Response.
 func (v *UnfenceResponse) AppendJSON(dst []byte) []byte { return appendJSON(dst, v) }

@@ -67,25 +67,10 @@ const (
 // The marker holds what was found so far.
 var rulePersonMarker = wire.TextRule{Min: 1, Max: 48 << 10}
 
-// plainBool reads a boolean member for which null means false.
-func plainBool(name string, into *bool) member {
-	return member{name, func(r *wire.Reader) {
-		flag := r.Bool()
-		*into = flag != nil && *flag
-	}}
-}
-
-// Decode implements wire.Request.
-func (v *FindPersonRequest) Decode(body []byte) error {
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.RequiredText("name", &v.Name, &ruleBlockedSubject)
-			c.OptionalText("issuer", &v.Issuer, &ruleBlockText)
-			c.OptionalText("marker", v.Marker, &rulePersonMarker)
-		},
-		plainText("name", &v.Name), plainText("issuer", &v.Issuer), plainBool("exact", &v.Exact), plainBool("verifiedOnly", &v.VerifiedOnly),
-		member{"marker", func(r *wire.Reader) { v.Marker = r.OptionalText() }},
-	))
+func (v *FindPersonRequest) check(c *wire.Checker) {
+	requiredText(c, "name", v.Name, &ruleBlockedSubject)
+	c.OptionalText("issuer", &v.Issuer, &ruleBlockText)
+	c.OptionalText("marker", v.Marker, &rulePersonMarker)
 }
 
 // AppendJSON implements wire.Response.

@@ -38,8 +38,5 @@ type CheckResult struct {
 	Subject string `json:"subject,omitempty"`
 }
 
-// Decode implements wire.Request.
-func (v *ProbeClusterRequest) Decode(body []byte) error { return decode(body, noCheck) }
-
 // AppendJSON implements wire.Response.
 func (v *ProbeClusterResponse) AppendJSON(dst []byte) []byte { return appendJSON(dst, v) }

@@ -180,176 +180,64 @@ var (
 	ruleAccountID  = wire.TextRule{Min: 12, Max: 12, Pattern: matching("[0-9]{12}")}
 )
 
-// Decode implements wire.Request.
-func (v *GetStatusRequest) Decode(body []byte) error { return decode(body, noCheck) }
-
-// Decode implements wire.Request.
-func (v *ListMembersRequest) Decode(body []byte) error { return decode(body, noCheck) }
-
-// Decode implements wire.Request.
-func (v *GetAuthorityRequest) Decode(body []byte) error { return decode(body, noCheck) }
-
-// Decode implements wire.Request.
-func (v *GetBackupRequest) Decode(body []byte) error {
-	return zeroOnError(v, decode(body, noCheck,
-		member{"temporary", func(r *wire.Reader) { v.Temporary = r.Bool() }},
-		member{"confirm", func(r *wire.Reader) { v.Confirm = r.Bool() }},
-	))
+func (v *SetBackupRecipientsRequest) check(c *wire.Checker) {
+	c.Required("recipients", v.Recipients != nil)
+	c.Texts("recipients", v.Recipients, &ruleRecipients)
 }
 
-// Decode implements wire.Request.
-func (v *SetBackupRecipientsRequest) Decode(body []byte) error {
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.Required("recipients", v.Recipients != nil)
-			c.Texts("recipients", v.Recipients, &ruleRecipients)
-		},
-		member{"recipients", func(r *wire.Reader) { v.Recipients = r.Texts() }},
-	))
+func (v *SetRecoveryRecipientRequest) check(c *wire.Checker) {
+	requiredText(c, "recipient", v.Recipient, &ruleRecipient)
 }
 
-// Decode implements wire.Request.
-func (v *SetRecoveryRecipientRequest) Decode(body []byte) error {
-	v.Recipient = wire.Absent
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) { c.RequiredText("recipient", &v.Recipient, &ruleRecipient) },
-		member{"recipient", func(r *wire.Reader) { v.Recipient = r.Text() }},
-	))
+func (v *ChangeSealRequest) check(c *wire.Checker) {
+	c.Required("seals", v.Seals != nil)
+	c.Texts("seals", v.Seals, &ruleSeals)
 }
 
-// Decode implements wire.Request.
-func (v *RotateRootKeyRequest) Decode(body []byte) error { return decode(body, noCheck) }
-
-// Decode implements wire.Request.
-func (v *ChangeSealRequest) Decode(body []byte) error {
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.Required("seals", v.Seals != nil)
-			c.Texts("seals", v.Seals, &ruleSeals)
-		},
-		member{"seals", func(r *wire.Reader) { v.Seals = r.Texts() }},
-	))
+func (v *RestoreKeyRequest) check(c *wire.Checker) {
+	c.RequiredBlob("key", v.Key != nil)
+	c.Blob("key", v.Key, &ruleKeptKey)
+	c.Blob("seal", v.Seal, &ruleKeptKey)
 }
 
-// Decode implements wire.Request.
-func (v *RestoreKeyRequest) Decode(body []byte) error {
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.RequiredBlob("key", v.Key != nil)
-			c.Blob("key", v.Key, &ruleKeptKey)
-			c.Blob("seal", v.Seal, &ruleKeptKey)
-		},
-		member{"seal", func(r *wire.Reader) { v.Seal = r.Blob() }},
-		member{"key", func(r *wire.Reader) { v.Key = r.Blob() }},
-		member{"withoutOwner", func(r *wire.Reader) { v.WithoutOwner = r.Bool() }},
-	))
+func (v *AgreeToRestoreKeyRequest) check(c *wire.Checker) {
+	requiredText(c, "keyArn", v.KeyARN, &ruleRestorableARN)
 }
 
-// Decode implements wire.Request.
-func (v *AgreeToRestoreKeyRequest) Decode(body []byte) error {
-	v.KeyARN = wire.Absent
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) { c.RequiredText("keyArn", &v.KeyARN, &ruleRestorableARN) },
-		member{"keyArn", func(r *wire.Reader) { v.KeyARN = r.Text() }},
-	))
+func (v *StageBackupRequest) check(c *wire.Checker) {
+	requiredText(c, "restore", v.Restore, &ruleUUID)
+	c.Required("part", v.Part != nil)
+	c.Int("part", v.Part, &rulePart)
+	c.RequiredBlob("records", v.Records != nil)
+	c.Blob("records", v.Records, &ruleKeptKey)
 }
 
-// Decode implements wire.Request.
-func (v *StageBackupRequest) Decode(body []byte) error {
-	v.Restore = wire.Absent
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.RequiredText("restore", &v.Restore, &ruleUUID)
-			c.Required("part", v.Part != nil)
-			c.Int("part", v.Part, &rulePart)
-			c.RequiredBlob("records", v.Records != nil)
-			c.Blob("records", v.Records, &ruleKeptKey)
-		},
-		member{"restore", func(r *wire.Reader) { v.Restore = r.Text() }},
-		member{"part", func(r *wire.Reader) { v.Part = r.Int() }},
-		member{"chunked", func(r *wire.Reader) { v.Chunked = r.Bool() }},
-		member{"records", func(r *wire.Reader) { v.Records = r.Blob() }},
-	))
+func (v *RestoreBackupRequest) check(c *wire.Checker) {
+	requiredText(c, "restore", v.Restore, &ruleUUID)
+	c.Required("parts", v.Parts != nil)
+	c.Int("parts", v.Parts, &ruleParts)
+	c.Required("seen", v.Seen != nil)
+	c.Int("seen", v.Seen, &ruleSeen)
+	c.OptionalText("changes", v.Changes, &ruleDigest)
+	c.Int("backupTime", v.BackupTime, &ruleTime)
+	c.OptionalText("revocations", v.Revocations, &ruleChoice)
+	c.Int("backupIndex", v.BackupIndex, &ruleSeen)
 }
 
-// Decode implements wire.Request.
-func (v *RestoreBackupRequest) Decode(body []byte) error {
-	v.Restore = wire.Absent
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.RequiredText("restore", &v.Restore, &ruleUUID)
-			c.Required("parts", v.Parts != nil)
-			c.Int("parts", v.Parts, &ruleParts)
-			c.Required("seen", v.Seen != nil)
-			c.Int("seen", v.Seen, &ruleSeen)
-			c.OptionalText("changes", v.Changes, &ruleDigest)
-			c.Int("backupTime", v.BackupTime, &ruleTime)
-			c.OptionalText("revocations", v.Revocations, &ruleChoice)
-			c.Int("backupIndex", v.BackupIndex, &ruleSeen)
-		},
-		member{"revocations", func(r *wire.Reader) { v.Revocations = r.OptionalText() }},
-		member{"backupIndex", func(r *wire.Reader) { v.BackupIndex = r.Long() }},
-		member{"changes", func(r *wire.Reader) { v.Changes = r.OptionalText() }},
-		member{"keepNewer", func(r *wire.Reader) { v.KeepNewer = r.Bool() }},
-		member{"backupTime", func(r *wire.Reader) { v.BackupTime = r.Long() }},
-		member{"restore", func(r *wire.Reader) { v.Restore = r.Text() }},
-		member{"parts", func(r *wire.Reader) { v.Parts = r.Int() }},
-		member{"seen", func(r *wire.Reader) { v.Seen = r.Long() }},
-	))
+func (v *CreateJoinTokenRequest) check(c *wire.Checker) {
+	c.Int("ttlSeconds", v.TTLSeconds, &ruleTTL)
+	c.Int("uses", v.Uses, &ruleUses)
+	c.Texts("cidrs", v.CIDRs, &ruleCIDRs)
 }
 
-// Decode implements wire.Request.
-func (v *RotateAuthorityRequest) Decode(body []byte) error {
-	return zeroOnError(v, decode(body, noCheck, member{"finish", func(r *wire.Reader) { v.Finish = r.Bool() }}))
+func (v *LeaveClusterRequest) check(c *wire.Checker) {
+	c.OptionalText("memberId", v.MemberID, &ruleUUID)
 }
 
-// Decode implements wire.Request.
-func (v *CreateJoinTokenRequest) Decode(body []byte) error {
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.Int("ttlSeconds", v.TTLSeconds, &ruleTTL)
-			c.Int("uses", v.Uses, &ruleUses)
-			c.Texts("cidrs", v.CIDRs, &ruleCIDRs)
-		},
-		member{"ttlSeconds", func(r *wire.Reader) { v.TTLSeconds = r.Int() }},
-		member{"uses", func(r *wire.Reader) { v.Uses = r.Int() }},
-		member{"cidrs", func(r *wire.Reader) { v.CIDRs = r.Texts() }},
-	))
+func (v *RemoveMemberRequest) check(c *wire.Checker) {
+	requiredText(c, "memberId", v.MemberID, &ruleUUID)
 }
 
-// Decode implements wire.Request.
-func (v *LeaveClusterRequest) Decode(body []byte) error {
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) { c.OptionalText("memberId", v.MemberID, &ruleUUID) },
-		member{"memberId", func(r *wire.Reader) { v.MemberID = r.OptionalText() }},
-		member{"force", func(r *wire.Reader) { v.Force = r.Bool() }},
-	))
-}
-
-// Decode implements wire.Request.
-func (v *RemoveMemberRequest) Decode(body []byte) error {
-	v.MemberID = wire.Absent
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) { c.RequiredText("memberId", &v.MemberID, &ruleUUID) },
-		member{"memberId", func(r *wire.Reader) { v.MemberID = r.Text() }},
-		member{"force", func(r *wire.Reader) { v.Force = r.Bool() }},
-	))
-}
-
-// Decode implements wire.Request.
-func (v *ResetRootCredentialRequest) Decode(body []byte) error {
-	v.AccountID = wire.Absent
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) { c.RequiredText("accountId", &v.AccountID, &ruleAccountID) },
-		member{"accountId", func(r *wire.Reader) { v.AccountID = r.Text() }},
-	))
-}
-
-// zeroOnError clears a request that was rejected, and returns err.
-func zeroOnError[T any](v *T, err error) error {
-	if err != nil {
-		var zero T
-		*v = zero
-	}
-	return err
+func (v *ResetRootCredentialRequest) check(c *wire.Checker) {
+	requiredText(c, "accountId", v.AccountID, &ruleAccountID)
 }

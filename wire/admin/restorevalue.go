@@ -26,20 +26,10 @@ const restorableARN = "arn:aws:(kms|secretsmanager|ssm|kmip):[a-z0-9-]+:[0-9]{12
 
 var ruleRestorableARN = wire.TextRule{Min: 20, Max: 2048, Pattern: matching(restorableARN)}
 
-// Decode implements wire.Request.
-func (v *RestoreValueRequest) Decode(body []byte) error {
-	v.ARN = wire.Absent
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.RequiredText("arn", &v.ARN, &ruleRestorableARN)
-			c.RequiredBlob("value", v.Value != nil)
-			c.Blob("value", v.Value, &ruleKeptKey)
-		},
-		member{"arn", func(r *wire.Reader) { v.ARN = r.Text() }},
-		member{"value", func(r *wire.Reader) { v.Value = r.Blob() }},
-		member{"withoutOwner", func(r *wire.Reader) { v.WithoutOwner = r.Bool() }},
-		member{"compromised", func(r *wire.Reader) { v.Compromised = r.Bool() }},
-	))
+func (v *RestoreValueRequest) check(c *wire.Checker) {
+	requiredText(c, "arn", v.ARN, &ruleRestorableARN)
+	c.RequiredBlob("value", v.Value != nil)
+	c.Blob("value", v.Value, &ruleKeptKey)
 }
 
 // AppendJSON implements wire.Response.

@@ -14,18 +14,10 @@ type KeyMaterialsResponse struct{}
 
 var ruleMaterialIDs = wire.ListRule{Min: 1, Max: 500, Element: &wire.TextRule{Min: 64, Max: 64}}
 
-// Decode implements wire.Request.
-func (v *KeyMaterialsRequest) Decode(body []byte) error {
-	v.KeyID = wire.Absent
-	v.MaterialIDs = []string{}
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.RequiredText("keyId", &v.KeyID, &rulePolicyKeyID)
-			c.Texts("keyMaterialIds", v.MaterialIDs, &ruleMaterialIDs)
-		},
-		member{"keyId", func(r *wire.Reader) { v.KeyID = r.Text() }},
-		member{"keyMaterialIds", func(r *wire.Reader) { v.MaterialIDs = append([]string{}, r.Texts()...) }},
-	))
+func (v *KeyMaterialsRequest) check(c *wire.Checker) {
+	requiredText(c, "keyId", v.KeyID, &rulePolicyKeyID)
+	c.Required("keyMaterialIds", v.MaterialIDs != nil)
+	c.Texts("keyMaterialIds", v.MaterialIDs, &ruleMaterialIDs)
 }
 
 // AppendJSON implements wire.Response.

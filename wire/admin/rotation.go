@@ -1,9 +1,5 @@
 package admin
 
-import (
-	"github.com/kmsd/kmsd/wire"
-)
-
 // maxRotationFunctions bounds the setting rotation.functions.
 const maxRotationFunctions = 100
 
@@ -21,24 +17,3 @@ type RotationFunction struct {
 
 // String returns the ARN, so that printing a function does not reveal its key.
 func (v RotationFunction) String() string { return v.ARN }
-
-// readRotationFunctions reads a list of at most maxRotationFunctions. It returns nil for null.
-func readRotationFunctions(r *wire.Reader) (functions []RotationFunction, problem string) {
-	if !r.Array() {
-		return nil, ""
-	}
-	functions = []RotationFunction{}
-	for n := 0; r.More(n); n++ {
-		var f RotationFunction
-		texts := map[string]*string{"arn": &f.ARN, "url": &f.URL, "roots": &f.Roots, "key": &f.Key}
-		switch wrong := readTextsAndList(r, texts, "accounts", &f.Accounts); {
-		case wrong != "":
-			problem = wrong
-		case len(functions) == maxRotationFunctions:
-			problem = "Payload contains too many rotation functions"
-		default:
-			functions = append(functions, f)
-		}
-	}
-	return functions, problem
-}

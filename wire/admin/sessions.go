@@ -7,8 +7,5 @@ type RevokeSessionsRequest struct{}
 // RevokeSessionsResponse is empty.
 type RevokeSessionsResponse struct{}
 
-// Decode implements wire.Request.
-func (v *RevokeSessionsRequest) Decode(body []byte) error { return decode(body, noCheck) }
-
 // AppendJSON implements wire.Response.
 func (v *RevokeSessionsResponse) AppendJSON(dst []byte) []byte { return appendJSON(dst, v) }

@@ -93,8 +93,6 @@ type ShareFinding struct {
 	Remedy string `json:"remedy,omitempty"`
 }
 
-const messageTooManyHolders = "Payload contains too many holders"
-
 var (
 	ruleHolders    = wire.ListRule{Min: 1, Max: MaxShareHolders}
 	ruleHolderKind = wire.TextRule{Values: []string{HolderUser, HolderTeam, HolderApp, HolderAccount}}
@@ -102,79 +100,26 @@ var (
 	ruleShareLevel = wire.TextRule{Values: []string{LevelUse, LevelEncrypt, LevelDecrypt, LevelSign, LevelVerify, LevelAdmin}}
 )
 
-// Decode implements wire.Request.
-func (v *ListKeySharesRequest) Decode(body []byte) error {
-	v.KeyID = wire.Absent
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) { c.RequiredText("keyId", &v.KeyID, &rulePolicyKeyID) },
-		member{"keyId", func(r *wire.Reader) { v.KeyID = r.Text() }},
-	))
-}
-
-// Decode implements wire.Request.
-func (v *ChangeKeySharesRequest) Decode(body []byte) error {
-	return zeroOnError(v, v.decodeWith(body, v.check))
-}
-
-// Decode implements wire.Request.
-func (v *CheckKeySharesRequest) Decode(body []byte) error {
-	check := func(c *wire.Checker) {
-		v.check(c)
-		c.OptionalText("marker", v.Marker, &ruleMarker)
-	}
-	return zeroOnError(v, v.decodeWith(body, check, member{"marker", func(r *wire.Reader) { v.Marker = r.OptionalText() }}))
-}
-
-func (v *ChangeKeySharesRequest) decodeWith(body []byte, check func(*wire.Checker), more ...member) error {
-	var problem string
-	v.KeyID = wire.Absent
-	err := decode(body, check, append(more,
-		member{"keyId", func(r *wire.Reader) { v.KeyID = r.Text() }},
-		member{"who", func(r *wire.Reader) { v.Who, problem = readHolders(r) }},
-		member{"level", func(r *wire.Reader) { v.Level = r.OptionalText() }},
-		member{"remove", func(r *wire.Reader) { v.Remove = r.Bool() }},
-	)...)
-	if problem != "" {
-		return &wire.SerializationError{Message: problem}
-	}
-	return err
+func (v *ListKeySharesRequest) check(c *wire.Checker) {
+	requiredText(c, "keyId", v.KeyID, &rulePolicyKeyID)
 }
 
 func (v *ChangeKeySharesRequest) check(c *wire.Checker) {
-	c.RequiredText("keyId", &v.KeyID, &rulePolicyKeyID)
+	requiredText(c, "keyId", v.KeyID, &rulePolicyKeyID)
 	c.OptionalText("level", v.Level, &ruleShareLevel)
 	c.Required("who", v.Who != nil)
 	c.List("who", v.Who != nil, len(v.Who), &ruleHolders)
 	for i := range v.Who {
 		c.EnterElement("who", i)
-		c.RequiredText("kind", &v.Who[i].Kind, &ruleHolderKind)
-		c.RequiredText("name", &v.Who[i].Name, &ruleHolderName)
+		requiredText(c, "kind", v.Who[i].Kind, &ruleHolderKind)
+		requiredText(c, "name", v.Who[i].Name, &ruleHolderName)
 		c.Leave()
 	}
 }
 
-// readHolders reads a list of at most MaxShareHolders. It returns nil for null.
-func readHolders(r *wire.Reader) (holders []ShareHolder, problem string) {
-	if !r.Array() {
-		return nil, ""
-	}
-	holders = []ShareHolder{}
-	for n := 0; r.More(n); n++ {
-		h := ShareHolder{Kind: wire.Absent, Name: wire.Absent}
-		wrong := readMembers(r,
-			member{"kind", func(r *wire.Reader) { h.Kind = r.Text() }},
-			member{"name", func(r *wire.Reader) { h.Name = r.Text() }},
-		)
-		switch {
-		case wrong != "":
-			problem = wrong
-		case len(holders) == MaxShareHolders:
-			problem = messageTooManyHolders
-		default:
-			holders = append(holders, h)
-		}
-	}
-	return holders, problem
+func (v *CheckKeySharesRequest) check(c *wire.Checker) {
+	v.ChangeKeySharesRequest.check(c)
+	c.OptionalText("marker", v.Marker, &ruleMarker)
 }
 
 // AppendJSON implements wire.Response.

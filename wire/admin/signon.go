@@ -120,49 +120,22 @@ var (
 	ruleSignOnCA   = wire.TextRule{Max: 32 << 10}
 )
 
-// Decode implements wire.Request.
-func (v *GetSignOnRequest) Decode(body []byte) error { return decode(body, noCheck) }
-
-// Decode implements wire.Request.
-func (v *DeleteSignOnRequest) Decode(body []byte) error { return decode(body, noCheck) }
-
-// Decode implements wire.Request.
-func (v *SetSignOnRequest) Decode(body []byte) error {
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.RequiredText("issuer", &v.Issuer, &ruleSignOnText)
-			c.RequiredText("clientId", &v.ClientID, &ruleSignOnText)
-			c.RequiredText("cliClientId", &v.CLIClientID, &ruleSignOnText)
-			c.RequiredText("groupsClaim", &v.GroupsClaim, &ruleSignOnText)
-		},
-		plainText("issuer", &v.Issuer), plainText("clientId", &v.ClientID),
-		plainText("cliClientId", &v.CLIClientID), plainText("groupsClaim", &v.GroupsClaim),
-		member{"scopes", func(r *wire.Reader) { v.Scopes = r.Texts() }},
-		member{"origins", func(r *wire.Reader) { v.Origins = r.Texts() }},
-	))
+func (v *SetSignOnRequest) check(c *wire.Checker) {
+	requiredText(c, "issuer", v.Issuer, &ruleSignOnText)
+	requiredText(c, "clientId", v.ClientID, &ruleSignOnText)
+	requiredText(c, "cliClientId", v.CLIClientID, &ruleSignOnText)
+	requiredText(c, "groupsClaim", v.GroupsClaim, &ruleSignOnText)
 }
 
-// Decode implements wire.Request.
-func (v *CheckSignOnRequest) Decode(body []byte) error {
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.RequiredText("issuer", &v.Issuer, &ruleSignOnText)
-			c.OptionalText("ca", &v.CA, &ruleSignOnCA)
-		},
-		plainText("issuer", &v.Issuer), plainText("ca", &v.CA),
-	))
+func (v *CheckSignOnRequest) check(c *wire.Checker) {
+	requiredText(c, "issuer", v.Issuer, &ruleSignOnText)
+	c.OptionalText("ca", &v.CA, &ruleSignOnCA)
 }
 
-// Decode implements wire.Request. The token has no constraints, because their errors quote values.
-func (v *ListOwnTeamsRequest) Decode(body []byte) error {
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.Required("token", v.Token != "")
-			c.OptionalText("accountId", v.AccountID, &ruleAccountID)
-		},
-		plainText("token", (*string)(&v.Token)),
-		member{"accountId", func(r *wire.Reader) { v.AccountID = r.OptionalText() }},
-	))
+// The token has no constraints, because their errors quote values.
+func (v *ListOwnTeamsRequest) check(c *wire.Checker) {
+	c.Required("token", v.Token != "")
+	c.OptionalText("accountId", v.AccountID, &ruleAccountID)
 }
 
 // AppendJSON implements wire.Response.

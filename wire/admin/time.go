@@ -46,19 +46,13 @@ type TimeChange struct {
 	NewDate  time.Time `json:"newDate,omitzero"`
 }
 
-// Decode implements wire.Request.
-func (v *ResumeDueRequest) Decode(body []byte) error {
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) { c.Int("previewed", v.Previewed, &ruleTime) },
-		member{"previewed", func(r *wire.Reader) { v.Previewed = r.Long() }},
-	))
+func (v *ResumeDueRequest) check(c *wire.Checker) {
+	c.Int("previewed", v.Previewed, &ruleTime)
 }
 
-// Decode implements wire.Request.
-func (v *RepairTimeRequest) Decode(body []byte) error { return (*ResumeDueRequest)(v).Decode(body) }
-
-// Decode implements wire.Request.
-func (v *PreviewTimeRepairRequest) Decode(body []byte) error { return decode(body, noCheck) }
+func (v *RepairTimeRequest) check(c *wire.Checker) {
+	(*ResumeDueRequest)(v).check(c)
+}
 
 // AppendJSON implements wire.Response.
 func (v *TimeRepair) AppendJSON(dst []byte) []byte { return appendJSON(dst, v) }

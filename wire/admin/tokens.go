@@ -41,18 +41,12 @@ type RevokeJoinTokenResponse struct{}
 
 var ruleTokenID = wire.TextRule{Min: 1, Max: 64, Pattern: matching("[a-z0-9-]+")}
 
-// Decode implements wire.Request.
-func (v *ListJoinTokensRequest) Decode(body []byte) error {
-	return zeroOnError(v, decodeMarker(body, &v.Marker))
+func (v *ListJoinTokensRequest) check(c *wire.Checker) {
+	c.OptionalText("marker", v.Marker, &ruleMarker)
 }
 
-// Decode implements wire.Request.
-func (v *RevokeJoinTokenRequest) Decode(body []byte) error {
-	v.TokenID = wire.Absent
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) { c.RequiredText("tokenId", &v.TokenID, &ruleTokenID) },
-		member{"tokenId", func(r *wire.Reader) { v.TokenID = r.Text() }},
-	))
+func (v *RevokeJoinTokenRequest) check(c *wire.Checker) {
+	requiredText(c, "tokenId", v.TokenID, &ruleTokenID)
 }
 
 // AppendJSON implements wire.Response.

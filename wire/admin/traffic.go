@@ -31,8 +31,5 @@ type TrafficMinute struct {
 	P99 float64 `json:"p99Milliseconds,omitempty"`
 }
 
-// Decode implements wire.Request.
-func (v *GetTrafficRequest) Decode(body []byte) error { return decode(body, noCheck) }
-
 // AppendJSON implements wire.Response.
 func (v *GetTrafficResponse) AppendJSON(dst []byte) []byte { return appendJSON(dst, v) }

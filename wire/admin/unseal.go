@@ -26,13 +26,8 @@ type ShareSet struct {
 
 var ruleShare = wire.TextRule{Min: 1, Max: 1024, Hidden: true}
 
-// Decode implements wire.Request.
-func (v *UnsealRequest) Decode(body []byte) error {
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) { c.OptionalText("share", v.Share, &ruleShare) },
-		member{"share", func(r *wire.Reader) { v.Share = r.OptionalText() }},
-		member{"reset", func(r *wire.Reader) { v.Reset = r.Bool() }},
-	))
+func (v *UnsealRequest) check(c *wire.Checker) {
+	c.OptionalText("share", v.Share, &ruleShare)
 }
 
 // AppendJSON implements wire.Response.

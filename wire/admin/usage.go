@@ -107,17 +107,9 @@ var (
 	ruleUsageMarker = wire.TextRule{Min: 1, Max: 256, Pattern: matching("[a-z0-9/-]+")}
 )
 
-// Decode implements wire.Request.
-func (v *GetUsageRequest) Decode(body []byte) error {
-	v.Month = wire.Absent
-	return zeroOnError(v, decode(body,
-		func(c *wire.Checker) {
-			c.RequiredText("month", &v.Month, &ruleMonth)
-			c.OptionalText("marker", v.Marker, &ruleUsageMarker)
-		},
-		member{"month", func(r *wire.Reader) { v.Month = r.Text() }},
-		member{"marker", func(r *wire.Reader) { v.Marker = r.OptionalText() }},
-	))
+func (v *GetUsageRequest) check(c *wire.Checker) {
+	requiredText(c, "month", v.Month, &ruleMonth)
+	c.OptionalText("marker", v.Marker, &ruleUsageMarker)
 }
 
 // AppendJSON implements wire.Response.

@@ -90,7 +90,7 @@ func newPage(r *service.Request, in *admin.MoveValuesRequest) (*Page, error) {
 // that it moved are not moved twice.
 func repeat(r *service.Request, once *fsm.IdempotencyRecord) (*admin.MoveValuesResponse, error) {
 	var in admin.MoveValuesRequest
-	if err := in.Decode(r.Body); err != nil {
+	if err := admin.Decode(r.Body, &in); err != nil {
 		return nil, err
 	}
 	moved, err := strconv.Atoi(once.IDs[0])
