@@ -16,9 +16,9 @@ import (
 )
 
 // members returns the types of a request's members, by name.
-func members(request any) map[string]reflect.Type {
+func members(request reflect.Type) map[string]reflect.Type {
 	types := map[string]reflect.Type{}
-	for _, field := range reflect.VisibleFields(reflect.TypeOf(request).Elem()) {
+	for _, field := range reflect.VisibleFields(request) {
 		if !field.Anonymous {
 			name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
 			types[name] = field.Type
@@ -138,13 +138,13 @@ func TestEveryMemberHasALimit(t *testing.T) {
 		reflect.TypeFor[[]byte](): long, reflect.TypeFor[[]string](): list(`"a"`, 1000),
 		reflect.TypeFor[int](): `1e17`, reflect.TypeFor[*int](): `1e17`,
 	}
-	for _, request := range emptyRequests() {
-		for name, typ := range members(request) {
-			member := reflect.TypeOf(request).Elem().Name() + "." + name
+	for _, op := range admin.Operations {
+		for name, typ := range members(op.Request) {
+			member := op.Request.Name() + "." + name
 			if tooLarge[typ] == "" || elsewhere[member] != "" {
 				continue
 			}
-			err := admin.Decode(fmt.Appendf(nil, `{%q:%s}`, name, tooLarge[typ]), request)
+			err := admin.Decode(fmt.Appendf(nil, `{%q:%s}`, name, tooLarge[typ]), reflect.New(op.Request).Interface())
 			if !strings.Contains(fmt.Sprint(err), " at '"+name+"' failed") {
 				t.Errorf("%s has no limit: %.200v", member, err)
 			}
@@ -159,13 +159,13 @@ func TestMalformedBodiesAreNotQuoted(t *testing.T) {
 		`"canary!"`, `31337.0001`, `canary`, `"canary`, `"canary\x"`, "\"canary\xff\"", `["canary"]`, `[["canary"]]`, `[{"canary":"canary"}]`,
 		`{"canary":"canary"}`, `{"canary":null}`, `{"canary":1,"canary":1}`, `{"canary":[],"CANARY":[]}`, `{"canary":[31337]}`,
 	}
-	for _, request := range emptyRequests() {
-		types := members(request)
+	for _, op := range admin.Operations {
+		types := members(op.Request)
 		types["canary"] = nil
 		for name, typ := range types {
 			for _, value := range values {
 				body := fmt.Appendf(nil, `{%q:%s}`, name, value)
-				err := admin.Decode(body, fresh(request))
+				err := admin.Decode(body, reflect.New(op.Request).Interface())
 				_, isConstraint := errors.AsType[*wire.ConstraintError](err)
 				isText := typ == reflect.TypeFor[string]() || typ == reflect.TypeFor[*string]() || typ == reflect.TypeFor[[]string]()
 				if err == nil || (isConstraint && isText) {
@@ -173,7 +173,7 @@ func TestMalformedBodiesAreNotQuoted(t *testing.T) {
 				}
 				wantKind(t, err)
 				if text := strings.ToLower(fmt.Sprintf("%v %#v", err, err)); strings.Contains(text, "canary") || strings.Contains(text, "31337") {
-					t.Errorf("%T %s: got %v", request, body, err)
+					t.Errorf("%s %s: got %v", op.Name, body, err)
 				}
 			}
 		}
