@@ -119,7 +119,7 @@ vulncheck: # known vulnerabilities: needs the database at vuln.go.dev
 ci: # the gate, which every change must pass
 	bash .ci/run
 
-slow: # the simulator, the browser, other products, and the race detector on everything
+slow: # the simulator, the browser, other products, and the race detector on nearly everything
 	bash .ci/run $(or $(CHECKS),slow)
 
 release-check: # all tiers, with a new seed and every sweep in full

@@ -25,6 +25,8 @@ type Backend interface {
 	// Ready returns nil if this node can serve requests. Otherwise the error gives the reason,
 	// which is visible to anyone who can reach the listener.
 	Ready(ctx context.Context) error
+	// ServesStale reports whether this node serves stale reads now.
+	ServesStale() bool
 }
 
 // Scope is one request's view of replicated state. It is not safe for concurrent use.

@@ -68,6 +68,8 @@ func (f *fakeService) Unsigned(service, operation string) bool {
 
 func (f *fakeService) Ready(context.Context) error { return f.readyErr }
 
+func (f *fakeService) ServesStale() bool { return false }
+
 // seen returns the calls so far.
 func (f *fakeService) seen() []*service.Call {
 	f.mu.Lock()
@@ -153,6 +155,7 @@ func (s benchService) Open(context.Context) (httpapi.Scope, error) {
 }
 func (s benchService) Knows(service, operation string) bool { return s.fake.Knows(service, operation) }
 func (s benchService) Unsigned(string, string) bool         { return false }
+func (s benchService) ServesStale() bool                    { return false }
 func (s benchService) Ready(context.Context) error          { return nil }
 
 type benchScope struct {

@@ -25,7 +25,7 @@ func (x *exchange) writeIfReady(contentType []string, body string) {
 		x.write(http.StatusServiceUnavailable, typeText, []byte("shutting down"))
 		return
 	}
-	if b, ok := x.server.cfg.Backend.(interface{ ServesStale() bool }); ok && b.ServesStale() && x.r.URL.Query().Has("stale") {
+	if x.server.cfg.Backend.ServesStale() && x.r.URL.Query().Has("stale") {
 		x.write(http.StatusOK, typeText, []byte("stale"))
 		return
 	}

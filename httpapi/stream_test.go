@@ -43,7 +43,7 @@ func TestInterruptedStream(t *testing.T) {
 	n := startAdmin(t)
 	client := n.client(t, adminclient.Config{Socket: n.socket})
 	n.Member.Fault = func(_ context.Context, method string) error {
-		if method != "Backup" {
+		if method != "LocalBackup" {
 			return nil
 		}
 		return &awstypes.Error{Code: awstypes.CodeThrottling, Message: "Busy."}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kmsd/kmsd/audit/delivery"
 	"github.com/kmsd/kmsd/server/config"
+	"github.com/kmsd/kmsd/service"
 )
 
 const (
@@ -73,7 +74,7 @@ func (n *Server) startAuditSenders(ctx context.Context, registry prometheus.Regi
 
 // auditDestination returns the destination of the calls' audit records: the audit log, plus the targets
 // that must receive a record before the response is sent.
-func (n *Server) auditDestination() syncedTrail {
+func (n *Server) auditDestination() service.AuditLog {
 	var awaited []*delivery.Sender
 	for _, s := range n.senders {
 		if slices.Contains(n.cfg.AuditTargets.Await, s.Status().Name) {

@@ -10,6 +10,7 @@ import (
 	"github.com/kmsd/kmsd/httpapi"
 	"github.com/kmsd/kmsd/server/operations"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/service/adminapi"
 	"github.com/kmsd/kmsd/service/adminapi/inventory"
 	"github.com/kmsd/kmsd/service/kmsapi"
 	"github.com/kmsd/kmsd/service/kmsapi/xksclient"
@@ -50,7 +51,7 @@ func (n *Server) openPipeline(registry Registry) {
 	pipeline.WhileUnfenced = func(ctx context.Context, work func(context.Context)) { n.cluster.WhileFenced(ctx, false, work) }
 	pipeline.RefusesExpired = cluster.RefusesExpired
 	pipeline.SocketCustody = cfg.SocketCustody
-	pipeline.Keys = fullKeys(n.cluster.Keyring())
+	pipeline.Keys = n.cluster.Keyring()
 	pipeline.AuditLog = n.auditDestination()
 	pipeline.Invalid = &n.invalid
 	pipeline.Answer = providerKeys.Answer
@@ -81,7 +82,7 @@ func (n *Server) injectedDial() func(context.Context, string) (net.Conn, error) 
 	return nil
 }
 
-func (n *Server) adminBackend() fullAdminNode {
+func (n *Server) adminBackend() adminapi.Node {
 	if isTestOnly(n.cfg.DataDir) {
 		return testOnlyNode{devNode{adminNode{n}}}
 	}

@@ -21,17 +21,9 @@ type durableIndexes struct {
 // A writtenRecord is durable once the audit log is synced up to line.
 type writtenRecord struct{ index, line uint64 }
 
-// lines returns how far the audit log is synced and written.
-func (s *durableIndexes) lines() (synced, written uint64) {
-	if log, ok := s.trail.(interface{ Synced() (uint64, uint64) }); ok {
-		return log.Synced()
-	}
-	return 0, 0
-}
-
 // release frees the indexes whose records are synced. The caller must hold s.mu.
 func (s *durableIndexes) release() {
-	synced, _ := s.lines()
+	synced, _ := s.trail.Synced()
 	for len(s.unsynced) > 0 && s.unsynced[0].line <= synced {
 		s.free = append(s.free, s.unsynced[0].index)
 		s.unsynced = s.unsynced[1:]
@@ -50,7 +42,7 @@ func (s *durableIndexes) add(index uint64) {
 	}
 	if !s.indexes[index] {
 		s.indexes[index] = true
-		_, written := s.lines()
+		_, written := s.trail.Synced()
 		s.unsynced = append(s.unsynced, writtenRecord{index, written})
 	}
 }

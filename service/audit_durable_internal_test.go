@@ -5,10 +5,15 @@ import (
 	"testing"
 )
 
+// syncedLog has every record on its disk at once.
+type syncedLog struct{ AuditLog }
+
+func (syncedLog) Synced() (synced, written uint64) { return 1, 1 }
+
 // TestRecordedGoesWithOneCommand: an entry is carried once, and again only if its command failed.
 func TestRecordedGoesWithOneCommand(t *testing.T) {
 	t.Parallel()
-	var r durableIndexes
+	r := durableIndexes{trail: syncedLog{}}
 	r.add(2)
 	r.add(1)
 	failed := r.take()

@@ -76,17 +76,6 @@ func (r *Request) addAuditCopy(account string) {
 	r.Record.Copies = append(r.Record.Copies, audit.Copy{EventID: NewUUID(), Account: account})
 }
 
-// readBarrier waits until every node serves the state that the response depends on.
-func (s *Service) readBarrier(ctx context.Context, r *Request) error {
-	if r.View == nil {
-		return nil
-	}
-	if r.View.Stale() != nil {
-		return s.checkStillStale(r.View)
-	}
-	return s.cluster.Settle(ctx, r.View.MaxIndex())
-}
-
 // refuse audits a failed call and returns the error for the client. An error that was decided from
 // the state waits for the read barrier like any other response. If the barrier fails, the client
 // gets that error instead.

@@ -1,7 +1,5 @@
 package service
 
-import "context"
-
 // An expensive policy evaluation is slow work, like RSA cryptography. At most half of the CPUs do
 // such work at a time, so an account whose policies and requests have the maximum size leaves the
 // other half to other accounts.
@@ -23,14 +21,6 @@ func (r *Request) Await() bool {
 	}
 	r.pool = slow
 	return true
-}
-
-// decide runs steps 5 and 6 (see do). An expensive policy evaluation first waits for a slot in the
-// pool for slow work. Afterward a write returns to its own pool, because it then waits for disks
-// instead of the CPU.
-func (s *Service) decide(ctx context.Context, r *Request, in any) error {
-	r.ctx = ctx
-	return r.deciding(func() error { return s.check(r, in) })
 }
 
 // deciding runs authorization decisions, which may move the call to the pool for slow work.

@@ -40,9 +40,8 @@ func (x *Scope) revocation(secret sigv4.Secret, owner awstypes.Principal, token 
 // hasCurrentTerm guards the audit log against someone who has stolen an earlier term of the keyring. They can seal
 // any token, and only its epoch, which formerHolder ignores, gives them away.
 func (s *Service) hasCurrentTerm(token awstypes.SessionToken) bool {
-	keyring, ok := s.keys.(interface{ IsCurrent(sealed []byte) bool })
 	sealed, err := base64.StdEncoding.DecodeString(string(token))
-	return ok && err == nil && keyring.IsCurrent(sealed)
+	return err == nil && s.keys.IsCurrent(sealed)
 }
 
 // formerHolder describes a session for its audit record, after its epoch has ended or its role was deleted.

@@ -111,18 +111,6 @@ func (x *Scope) temporary(accessKeyID string, token awstypes.SessionToken) (sigv
 // Serves reports whether KMS is served in a Region. The name must be well-formed.
 func (x *Scope) Serves(region string) bool { return x.view.Serves(region) }
 
-// Settle is the read barrier. It waits until every node serves the state that the session has read.
-// It precedes a refusal, so it fails if that state is stale.
-func (x *Scope) Settle(ctx context.Context) error {
-	if x.view == nil {
-		return nil
-	}
-	if x.view.Stale() != nil {
-		return staleRefusal("the credential is not accepted")
-	}
-	return x.service.cluster.Settle(ctx, x.view.MaxIndex())
-}
-
 // Do runs the authenticated call from the session's View, and notes the use of the
 // credential that signed it.
 func (x *Scope) Do(ctx context.Context, c *Call) ([]byte, error) {

@@ -54,13 +54,16 @@ type Keys interface {
 	// Blind keys a hash with the term that Current returns.
 	Blind(hash []byte) []byte
 	Current() uint32
+	// IsCurrent reports whether a secret is sealed with that term.
+	IsCurrent(sealed []byte) bool
 }
 
-// AuditLog is the durable audit log. If it syncs records after Append returns, it must also have the
-// method Synced of store.Log.
+// AuditLog is the durable audit log.
 type AuditLog interface {
 	// Append returns when the record has been written.
 	Append(ctx context.Context, r *audit.Record) error
+	// Synced returns the sequence numbers of the last line that is on the disk, and of the last one written.
+	Synced() (synced, written uint64)
 	// Healthy returns nil while records can be written.
 	Healthy() error
 }

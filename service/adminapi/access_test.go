@@ -154,7 +154,7 @@ func wantAllowed(t *testing.T, a testkit.Answer, op string) {
 		wantRefusal(t, a, "NotFoundException", "The KMIP client db does not exist.")
 	case "SearchAudit":
 		wantRefusal(t, a, "UnsupportedOperationException", "Audit log search is not available on this node.")
-	case "ConfirmBackup", "GetAccountUsage", "GetTraffic", "ProbeCluster":
+	case "GetAccountUsage", "GetTraffic":
 		wantRefusal(t, a, "UnsupportedOperationException", "The operation is not available on this node.")
 	case "RevokeJoinToken":
 		wantRefusal(t, a, "NotFoundException", "The join token abcdefgh234567ij does not exist.")

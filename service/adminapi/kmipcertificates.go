@@ -165,9 +165,6 @@ func (a *api) kmipAuthorityOps() []*service.Operation {
 
 var errNoKMIPAuthority = &awstypes.Error{Code: awstypes.CodeNotFound, Message: "This cluster has no KMIP CA yet. It is created with the first KMIP client."}
 
-// kmipNode is a Node that can have a KMIP listener.
-type kmipNode interface{ KMIPListener() *wire.KMIPListener }
-
 func (a *api) getKMIPAuthority(_ context.Context, r *service.Request, _ *wire.GetKMIPAuthorityRequest) (*wire.GetKMIPAuthorityResponse, error) {
 	if r.View == nil {
 		return nil, awstypes.ErrUnavailable
@@ -176,11 +173,7 @@ func (a *api) getKMIPAuthority(_ context.Context, r *service.Request, _ *wire.Ge
 	if authority == nil {
 		return nil, errNoKMIPAuthority
 	}
-	out := &wire.GetKMIPAuthorityResponse{CA: kmipcert.Bundle(authority)}
-	if node, ok := a.node.(kmipNode); ok {
-		out.Listener = node.KMIPListener()
-	}
-	return out, nil
+	return &wire.GetKMIPAuthorityResponse{CA: kmipcert.Bundle(authority), Listener: a.node.KMIPListener()}, nil
 }
 
 func (a *api) newKMIPAuthority(ctx context.Context, r *service.Request) (*fsm.AuthorityKey, error) {

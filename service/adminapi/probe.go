@@ -7,21 +7,12 @@ import (
 	wire "github.com/kmsd/kmsd/wire/admin"
 )
 
-// A prober is a Node that can make all members run the checks of kmsd doctor.
-type prober interface {
-	Probe(ctx context.Context) *wire.ProbeClusterResponse
-}
-
 // probeOp needs no View at the admin socket, so it works without a quorum.
 func (a *api) probeOp() *service.Operation {
 	return service.Op[wire.ProbeClusterRequest, wire.ProbeClusterResponse]{
 		Traits: service.Traits{Operator: "kmsd:ProbeCluster"},
 		Read: func(ctx context.Context, _ *service.Request, _ *wire.ProbeClusterRequest) (*wire.ProbeClusterResponse, error) {
-			node, ok := a.node.(prober)
-			if !ok {
-				return nil, errNotOnThisNode
-			}
-			return node.Probe(ctx), nil
+			return a.node.Probe(ctx), nil
 		},
 	}.Serve(wire.ProbeCluster)
 }

@@ -115,7 +115,7 @@ var authorizationBugs = []bug{
 	{"denial-skips-read-barrier",
 		edit{"service/audit_record.go", "if !isTransient(err) {", "if !BUG && !isTransient(err) {"}},
 	{"unknown-key-skips-read-barrier",
-		skip("service/scope.go", "func (x *Scope) Settle(ctx context.Context) error", "nil")},
+		skip("service/readbarrier.go", "func (x *Scope) Settle(ctx context.Context) error", "nil")},
 	{"revocation-not-awaited",
 		edit{"cluster/write_propose.go", "if err := n.awaitStable(ctx, l, index); err != nil {",
 			"if BUG && cmd.Type == fsm.TypeDeleteGrant { return out.result, index, nil }; if err := n.awaitStable(ctx, l, index); err != nil {"}},

@@ -77,13 +77,41 @@ func (m *Member) Status(ctx context.Context) (*admin.GetStatusResponse, error) {
 }
 
 // Backup writes placeholder text instead of a backup.
-func (m *Member) Backup(w io.Writer, state *fsm.Snapshot) error {
-	if err := m.begin(context.Background(), "Backup", fmt.Sprintf(" of %d keys", state.Keys())); err != nil {
+func (m *Member) Backup(w io.Writer, state *fsm.Snapshot) error { return m.write("Backup", w, state) }
+
+// LocalBackup is like Backup.
+func (m *Member) LocalBackup(w io.Writer, state *fsm.Snapshot) error {
+	return m.write("LocalBackup", w, state)
+}
+
+// Export is like Backup.
+func (m *Member) Export(w io.Writer, state *fsm.Snapshot) error { return m.write("Export", w, state) }
+
+// ExportWithReceipt is like Backup.
+func (m *Member) ExportWithReceipt(w io.Writer, state *fsm.Snapshot) error {
+	return m.write("ExportWithReceipt", w, state)
+}
+
+func (m *Member) write(method string, w io.Writer, state *fsm.Snapshot) error {
+	if err := m.begin(context.Background(), method, fmt.Sprintf(" of %d keys", state.Keys())); err != nil {
 		return err
 	}
 	_, err := io.WriteString(w, "backup")
 	return errors.Join(err, m.BackupErr)
 }
+
+// ConfirmBackup accepts every receipt.
+func (m *Member) ConfirmBackup(ctx context.Context, _ *fsm.Snapshot, receipt string, _ bool) error {
+	return m.begin(ctx, "ConfirmBackup", " "+receipt)
+}
+
+// Probe returns this member, without results.
+func (m *Member) Probe(context.Context) *admin.ProbeClusterResponse {
+	return &admin.ProbeClusterResponse{Nodes: []admin.NodeProbe{{MemberID: MemberID}}}
+}
+
+// KMIPListener reports that there is none.
+func (m *Member) KMIPListener() *admin.KMIPListener { return new(admin.KMIPListener) }
 
 // Members returns two members, unsorted.
 func (m *Member) Members(ctx context.Context) (*admin.ListMembersResponse, error) {

@@ -1,11 +1,21 @@
 package service
 
 import (
+	"context"
+
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
-// check runs steps 5 and 6 (see do). For a retry it only authorizes: the first attempt has passed the other
+// decide runs steps 5 and 6 (see do). An expensive policy evaluation first waits for a slot in the
+// pool for slow work. Afterward a write returns to its own pool, because it then waits for disks
+// instead of the CPU.
+func (s *Service) decide(ctx context.Context, r *Request, in any) error {
+	r.ctx = ctx
+	return r.deciding(func() error { return s.check(r, in) })
+}
+
+// check is decide without the change of pools. For a retry it only authorizes: the first attempt has passed the other
 // checks, and one that failed now would keep the decisions after it from being made.
 func (s *Service) check(r *Request, in any) error {
 	if r.Principal.Type == awstypes.PrincipalLocalOperator && !r.op.Local {
