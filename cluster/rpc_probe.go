@@ -127,7 +127,6 @@ type Probe struct {
 var (
 	errProbeUnreachable = errors.New("it did not answer")
 	errProbeNotReady    = errors.New("it is starting, or does not know the calling node")
-	errProbeUnsupported = errors.New("its release does not have these checks")
 )
 
 // Probes runs Handlers.Probe on all members, including this node, and returns the results sorted by
@@ -161,13 +160,10 @@ func (n *Node) probeOf(ctx context.Context, id string) ([]byte, error) {
 }
 
 func probeResult(status peernet.Status, body []byte) ([]byte, error) {
-	switch status {
-	case statusOK:
-		return body, nil
-	case statusUnavailable:
+	if status != statusOK {
 		return nil, errProbeNotReady
 	}
-	return nil, errProbeUnsupported
+	return body, nil
 }
 
 // answerProbe also answers members that only peers.json lists, because a node that starts without a

@@ -46,10 +46,11 @@ func (n adminNode) report(ctx context.Context) cluster.Report {
 	}
 }
 
-// detailsOf reports false for a member whose release sends no details.
+// detailsOf reports false if the details are missing, or do not match the report's warnings.
 func detailsOf(report *cluster.Report) (details reportDetails, ok bool) {
-	ok = json.Unmarshal(report.Details, &details) == nil && len(details.Commands) == len(report.Warnings)
-	return details, ok
+	err := json.Unmarshal(report.Details, &details)
+	warnings := len(report.Warnings)
+	return details, err == nil && len(details.Commands) == warnings && len(details.Kinds) == warnings
 }
 
 // addDetails adds the details of its report to a member.
@@ -61,10 +62,7 @@ func addDetails(member *admin.Member, report *cluster.Report) {
 	member.Volumes, member.HoldsVersion = details.Volumes, details.HoldsVersion
 	member.CertificateExpires, member.APICertificateExpires = details.CertificateExpires, details.APICertificateExpires
 	for i, text := range report.Warnings {
-		var w warning
-		if i < len(details.Kinds) {
-			w = details.Kinds[i]
-		}
+		w := details.Kinds[i]
 		w.Warning = text
 		w.Command = safetext.Line(details.Commands[i])
 		member.Fixes = append(member.Fixes, w)

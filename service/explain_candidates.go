@@ -33,20 +33,8 @@ const (
 	inGrantees = "grantees"
 )
 
-// beforeGrantID marks a position among grants. Each grantee is listed under its first grant by
-// fsm.Grant.GranteeKey, and earlier releases have another order. They take such a position for the start
-// of the section, because it sorts before every ID.
+// beforeGrantID marks a position among grants. Nodes of f8cddcc2 refuse one without it.
 const beforeGrantID = "-"
-
-// checkWhoMarker refuses an earlier release's position among grants, which could skip a grantee.
-func checkWhoMarker(after string) error {
-	section, position, _ := strings.Cut(after, "/")
-	amongGrants := section == inGrants || section == inGrantees
-	if amongGrants && !strings.HasPrefix(position, beforeGrantID) {
-		return &awstypes.Error{Code: awstypes.CodeInvalidMarker, Message: "The marker is damaged, or from an earlier release. Start again without a marker."}
-	}
-	return nil
-}
 
 // candidates iterates over the principals that could be allowed, starting after a marker. For a
 // position that has no such principal it yields the zero Principal, so that the position counts

@@ -61,16 +61,13 @@ const (
 // PageBytes or 50 ms, so a page can be empty without being the last. after is the previous page's
 // Next. The call runs in the pool for slow work, which leaves half of the CPUs to other calls.
 //
-// It returns the errors of Explain, ThrottlingException if it gets no slot, InvalidMarkerException, and
+// It returns the errors of Explain, ThrottlingException if it gets no slot, and
 // ValidationException for an action that needs no permission.
 func (r *Request) Who(ctx context.Context, q *Question, after string) (*AllowedPage, error) {
 	if err := r.UseSlowPool(ctx); err != nil {
 		return nil, err
 	}
 	if err := r.service.checkAction(q.Action); err != nil {
-		return nil, err
-	}
-	if err := checkWhoMarker(after); err != nil {
 		return nil, err
 	}
 	q, err := q.expandNames(r.View)

@@ -224,7 +224,7 @@ func TestGoldenRequests(t *testing.T) {
 		_, hash := a.log.Head()
 		a.write(t, "A2", "A3")
 		encoded, _ := json.Marshal(hash[:])
-		answer, _ := a.copies.Answer(t.Context(), fmt.Appendf(nil, `{"after":1,"hash":%s,"since":1,"blocks":true}`, encoded))
+		answer, _ := a.copies.Answer(t.Context(), fmt.Appendf(nil, `{"after":1,"hash":%s,"since":1}`, encoded))
 		b, err := store.ParseBlock(answer)
 		if err != nil {
 			t.Fatal(err)

@@ -35,7 +35,7 @@ func (l *Logs) exchange(ctx context.Context) {
 	for {
 		l.reopenDisplaced()
 		for _, member := range l.cfg.Others() {
-			if c, ok := l.contact(member); !ok || c.old {
+			if c, ok := l.contact(member); !ok || !c.hasAnswered {
 				continue
 			}
 			if err := l.syncFrom(ctx, member); err != nil && ctx.Err() == nil {

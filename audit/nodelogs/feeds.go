@@ -26,7 +26,6 @@ type feeds struct {
 // A batch is the response to a request, which may still be pending.
 type batch struct {
 	log    string
-	blocks bool
 	after  store.Mark
 	since  int64         // set only if after is the zero mark
 	done   chan struct{} // closed when the response is ready
@@ -36,14 +35,14 @@ type batch struct {
 
 // batch returns the batch for a request, and whether the caller must fill it and call finish.
 func (f *feeds) batch(q *request) (b *batch, isNew bool) {
-	b = &batch{log: q.Log, blocks: q.Blocks, after: q.mark(), done: make(chan struct{})}
+	b = &batch{log: q.Log, after: q.mark(), done: make(chan struct{})}
 	if q.After == 0 {
 		b.since = q.Since
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, x := range f.batches {
-		if x.log == b.log && x.blocks == b.blocks && x.after == b.after && x.since == b.since {
+		if x.log == b.log && x.after == b.after && x.since == b.since {
 			return x, false
 		}
 	}
@@ -60,7 +59,7 @@ func (f *feeds) nextStart(q *request) (seq uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, x := range f.batches {
-		if x.log == q.Log && x.blocks == q.Blocks && x.after.Seq > q.After && (seq == 0 || x.after.Seq < seq) {
+		if x.log == q.Log && x.after.Seq > q.After && (seq == 0 || x.after.Seq < seq) {
 			seq = x.after.Seq
 		}
 	}

@@ -95,7 +95,7 @@ func KindOf(w admin.Fix) *Kind {
 	return unknown
 }
 
-// WarningsOf returns a member's warnings with their kinds, whichever release it runs.
+// WarningsOf returns a member's warnings with their kinds.
 func WarningsOf(texts []string, fixes []admin.Fix) (warnings []admin.Fix) {
 	for i, text := range texts {
 		w := admin.Fix{Warning: text}
@@ -125,19 +125,6 @@ func FromStatus(w admin.Fix) Result {
 func Labeled(r Result, kind, subject string) Result {
 	r.Kind = kind
 	r.Subject = subject
-	return r
-}
-
-// WithKind labels a result of a member without kinds, and raises its level to that of its kind.
-func WithKind(r Result) Result {
-	if r.Kind != "" {
-		return r
-	}
-	k := KindOf(admin.Fix{Warning: r.Text + ": " + r.Detail})
-	r.Kind = k.ID
-	if k.Level == Failed {
-		r.Level = Failed
-	}
 	return r
 }
 

@@ -1,7 +1,7 @@
 package doctor
 
 // This file is the table of warnings. A new warning takes a row here, and the code that detects it.
-// IDs are permanent. Members without kinds recognize some titles: see olderKinds.
+// IDs are permanent.
 
 // Copies of the state, and members that cannot take part.
 var (

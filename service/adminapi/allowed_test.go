@@ -127,7 +127,6 @@ func TestAllowedPages(t *testing.T) {
 	}
 }
 
-// An earlier release lists a grantee under another of its grants, so its position could skip one.
 func TestAllowedMarkersAmongGrants(t *testing.T) {
 	t.Parallel()
 	s := start(t)
@@ -141,10 +140,5 @@ func TestAllowedMarkersAmongGrants(t *testing.T) {
 	names := allowed(t, s, "kms:Decrypt", key, nil)
 	if distinct := slices.Compact(slices.Sorted(slices.Values(names))); len(names) != 1+sessions || len(distinct) != len(names) {
 		t.Errorf("%d names, of which %d differ; want the root user and %d sessions", len(names), len(distinct), sessions)
-	}
-	for _, section := range []string{"grants/", "grantees/"} {
-		earlier := obj{"marker": section + strings.Repeat("8", 64)}
-		wantRefusal(t, s.Admin(t, testkit.Root, "ExplainAllowed", questionWith("", "kms:Decrypt", key, earlier)),
-			"InvalidMarkerException", "The marker is damaged, or from an earlier release. Start again without a marker.")
 	}
 }

@@ -16,7 +16,7 @@ import (
 
 // previousCommit is the build from which the test upgrades. It is the last with an older cluster version,
 // so that there is something to hold.
-const previousCommit = "f0d174b3"
+const previousCommit = "f8cddcc2"
 
 // newKubernetesDisk returns a guest with Kubernetes' programs, and a second disk for the volumes.
 func newKubernetesDisk(t *testing.T) *guest.Image {

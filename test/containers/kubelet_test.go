@@ -122,7 +122,7 @@ func (h *kubeHost) installPrevious() {
 	h.run("systemctl stop ledger && rm attempted acknowledged failed recovery.txt root.ini")
 	h.follow("Uninstall")
 	h.run("kubectl delete namespace kmsd")
-	h.follow("Install", "deploy/", "previous/", bucketFlags, "", "--wait", oneHost+"--set image.tag=previous --wait")
+	h.follow("Install", "deploy/", "previous/", bucketFlags, "--set backup.url=none", "--wait", oneHost+"--set image.tag=previous --wait")
 	h.startLedger()
 }
 
@@ -132,7 +132,7 @@ func (h *kubeHost) clusterVersion() string {
 
 func (h *kubeHost) upgrade() {
 	before := h.clusterVersion()
-	h.follow("Upgrade", "0.2.0", version(h.T)+" --set backup.url=none")
+	h.follow("Upgrade", "0.2.0", version(h.T))
 	images := h.run("kubectl get pods -o jsonpath='{.items[*].status.containerStatuses[*].image}'")
 	if strings.Count(images, ":"+version(h.T)) != 3 {
 		h.Errorf("the pods run %s, want the new image in all three", images)

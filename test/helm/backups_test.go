@@ -13,17 +13,12 @@ import (
 
 const (
 	noBackups = "would have no automatic backups"
-	// optionalBackups is the last commit whose chart installs without a place for backups.
-	optionalBackups = "ebfba1f2"
-
-	ownDir = "extraEnv[0].name=KMSD_BACKUP_DIR,extraEnv[0]."
+	ownDir    = "extraEnv[0].name=KMSD_BACKUP_DIR,extraEnv[0]."
 )
 
-// testBackups upgrades a release that an earlier chart has installed without backups.
+// testBackups gives a bucket to a release that was installed without backups.
 func testBackups(s *site) {
-	s.sh("mkdir previous; git -C " + manual.Path(s.t, ".") + " archive " + optionalBackups + " deploy/helm | tar -x -C previous")
-	s.shell.Replace = append(s.shell.Replace, "install kmsd deploy/", "install kmsd previous/deploy/")
-	s.omitBucket("--set extraEnv[0].name=KMSD_API_CUSTODY,extraEnv[0].value=socket")
+	s.omitBucket("--set backup.url=none")
 	s.install("", "")
 	s.checkAcceptedBackupValues()
 	s.checkRefusedBackupValues()
@@ -33,14 +28,12 @@ func testBackups(s *site) {
 	s.whileServing(s.encrypt(), func() {
 		const state = "helm history kmsd; kubectl get statefulset kmsd -o jsonpath='{.metadata.generation}'"
 		before := s.sh(state)
-		s.wantFailure(upgrade+"--reset-then-reuse-values --set holdVersion=true", noBackups)
+		s.wantFailure(upgrade+"--reset-then-reuse-values --set holdVersion=true,backup.url=", noBackups)
 		if after := s.sh(state); after != before {
 			s.t.Errorf("the refused upgrade has changed\n%s\nto\n%s", before, after)
 		}
-		s.sh(upgrade + "--reuse-values --set backup.url=none")
-		s.sh("helm rollback kmsd 1 --wait")
 		if !slices.Equal(s.current(), pods) {
-			s.t.Error(`the refusal, "none" or the rollback has replaced a pod`)
+			s.t.Error("the refusal has replaced a pod")
 		}
 		s.sh(upgrade + "--reset-then-reuse-values " + strings.ReplaceAll(bucketFlags, "example-backups", bucket.Name))
 		s.wantVoters(3)

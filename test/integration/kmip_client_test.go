@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/ovh/kmip-go"
 	"github.com/ovh/kmip-go/payloads"
@@ -29,20 +28,8 @@ func (m *member) newKMIPClient() *kmipClient {
 	m.env = append(slices.Clone(m.env), "KMSD_KMIP_LISTEN="+c.address)
 	m.replace(m.program)
 	key, _ := create(t, m.f.kms(m))
-	var r result
-	var dir string
-	poll(t, pollInterval, "the KMIP client", func() bool {
-		dir = t.TempDir()
-		r = c.run("client", "create", c.name, "--key", key, "--region", m.f.region, "--days", "3650", "--server", "localhost", "--out", dir)
-		// In earlier releases, an attempt that gets a server error leaves a key or a role, which stops the retry.
-		blocked := strings.Contains(r.stderr, "name another directory") || strings.Contains(r.stderr, "already exists")
-		if m.program == binary || !blocked {
-			return true
-		}
-		c.name += "x"
-		return false
-	})
-	m.f.ok(r)
+	dir := t.TempDir()
+	m.f.ok(c.run("client", "create", c.name, "--key", key, "--region", m.f.region, "--days", "3650", "--server", "localhost", "--out", dir))
 	read := func(name string) []byte {
 		text, err := os.ReadFile(filepath.Join(dir, name))
 		must(t, "reading "+name, text, err)

@@ -33,7 +33,7 @@ const verificationWarning = 'People whose tokens lack email_verified=true cannot
 export async function loadSignOn(account: string): Promise<Provider | undefined> {
   const { oidc } = await loadConfig();
   if (oidc?.accountId !== account) return undefined;
-  const { issuer, clientId, cliClientId = clientId, groupsClaim = 'groups' } = oidc;
+  const { issuer, clientId, cliClientId, groupsClaim } = oidc;
   const warning = isEmailClaim(groupsClaim) ? verificationWarning : oidc.claimWarning;
   return { issuer, audiences: [clientId, cliClientId], claim: groupsClaim, warning };
 }

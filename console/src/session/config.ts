@@ -6,10 +6,9 @@ export interface OidcConfig {
   scopes: string[];
   /** The roles that are offered besides the teams. */
   roles: string[];
-  /** A node of an earlier release sends none of these. */
-  accountId?: string;
-  cliClientId?: string;
-  groupsClaim?: string;
+  accountId: string;
+  cliClientId: string;
+  groupsClaim: string;
   /** Set if people can commonly choose the value of that claim. */
   claimWarning?: string;
 }

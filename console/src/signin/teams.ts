@@ -23,7 +23,7 @@ export class Refusal extends Error {
   constructor(
     readonly reason: Error,
     token: string,
-    { groupsClaim = 'groups' }: OidcConfig,
+    { groupsClaim }: OidcConfig,
     seenByCluster?: string[],
   ) {
     super(reason.message);

@@ -103,7 +103,7 @@ func (o *operator) tryRollback(c *adminclient.Client) error {
 func stage(c *adminclient.Client, b openedBackup, id string) (parts int, err error) {
 	for records := range b.state.Snapshot().Parts() {
 		sealed := must(chunkseal.Seal(b.keyring, adminapi.PartPurpose, adminapi.PartID(id, parts), fsm.EncodeRecords(records)))
-		if _, err := c.Do(background, admin.StageBackup, &admin.StageBackupRequest{Restore: id, Part: new(parts), Records: sealed, Chunked: new(true)}); err != nil {
+		if _, err := c.Do(background, admin.StageBackup, &admin.StageBackupRequest{Restore: id, Part: new(parts), Records: sealed}); err != nil {
 			return 0, err
 		}
 		parts++

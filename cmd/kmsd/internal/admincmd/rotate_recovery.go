@@ -141,11 +141,7 @@ func (c *RotateRecovery) generate(ctx context.Context, std *cli.Streams, client 
 	if err != nil || !slices.ContainsFunc(s.BackupRecipients, backupfile.IsHybrid) {
 		return c.NewRecovery(std.Getenv)
 	}
-	out, err := c.NewHybridRecovery(std.Getenv)
-	if err == nil && c.Splits() {
-		fmt.Fprintln(std.Err, "Warning: the new identity is post-quantum, like the cluster's recipients. Earlier releases of kmsd cannot combine its shares.")
-	}
-	return out, err
+	return c.NewHybridRecovery(std.Getenv)
 }
 
 func (c *RotateRecovery) announce(std *cli.Streams, out *backupfile.Recovery) error {

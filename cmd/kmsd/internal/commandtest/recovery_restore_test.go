@@ -71,7 +71,7 @@ func TestHybridRecoveryIdentity(t *testing.T) {
 		n.wantPrinted(n.run("backup", "verify", n.backup("whole"), "--recovery-identity", fileWith(t, []byte(whole))), cli.ExitOK, "all secrets")
 
 		h := newShareHolders(t)
-		out := n.expect(cli.ExitOK, append([]string{"rotate-recovery", "--keep-root", "--json"}, h.flags...), "Earlier releases of kmsd cannot combine its shares")
+		out := n.expect(cli.ExitOK, append([]string{"rotate-recovery", "--keep-root", "--json"}, h.flags...), "age1pq1")
 		split := firstValue(out, "recoveryRecipient")
 		n.putSecret("CreateSecret", "db", "swordfish")
 

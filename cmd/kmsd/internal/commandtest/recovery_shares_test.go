@@ -103,7 +103,7 @@ func TestRotateRecoveryToShares(t *testing.T) {
 		got := n.ask(rotate...)
 		recipient := firstValue(got.out, "recoveryRecipient")
 		h.wantSplit(got.out+got.err, recipient)
-		if strings.Contains(got.err, "ends any split") || strings.Contains(got.err, "Earlier releases") {
+		if strings.Contains(got.err, "ends any split") {
 			t.Errorf("got %+v", got)
 		}
 		n.wantPrinted(n.ask(rotate...), cli.ExitUsage, "never overwritten")

@@ -171,6 +171,7 @@ func sendRollback(keepNewer bool) restoreCalls {
 		sealed, err := chunkseal.Seal(b.Keyring, adminapi.PartPurpose, adminapi.PartID(id, 0), records)
 		n.check(err)
 		return errors.Join(
+			// The commands of f8cddcc2 send Chunked.
 			errorOf(client.Do(n.t.Context(), admin.StageBackup, &admin.StageBackupRequest{Restore: id, Part: new(0), Records: sealed, Chunked: new(true)})),
 			errorOf(client.Do(n.t.Context(), admin.RestoreBackup, &admin.RestoreBackupRequest{Restore: id, Parts: new(1), Seen: new(math.MaxInt32), KeepNewer: &keepNewer, Revocations: new("undo")})),
 		)

@@ -51,8 +51,8 @@ func TestMixedReleases(t *testing.T) {
 		}
 	}
 	want("skipped  cluster       the members ran no checks")
-	responses["/v1/probe"] = `{"nodes":[{"memberId":"b","problem":"its release does not have these checks"},` +
+	responses["/v1/probe"] = `{"nodes":[{"memberId":"b","problem":"it did not answer"},` +
 		`{"memberId":"a","results":[{"check":"later","level":"notice","text":"new"}]},` +
 		`{"memberId":"c","results":[{"check":"later","level":"notice","text":"new"}]}]}`
-	want("skipped  node          b: the node ran no checks: its release", "notice   later         a, c: new\n\n")
+	want("skipped  node          b: the node ran no checks: it did not answer", "notice   later         a, c: new\n\n")
 }

@@ -83,12 +83,10 @@ func (c *secretRotate) functionARN(secret *secretMetadata) string {
 }
 
 // qualifier returns what selects the field in the built-in function's ARN. It leaves out the default,
-// so that earlier releases can rotate that, but not if they would take an object with a byte-order
-// mark for plain text.
+// unless the stored ARN has it.
 func (r *rotation) qualifier() string {
 	wasQualified := r.secret.RotationLambdaARN == r.function+":"+defaultField
-	hasMark := strings.HasPrefix(string(r.before.data), "\ufeff")
-	if r.field == "" || (r.field == defaultField && !hasMark && !wasQualified) {
+	if r.field == "" || (r.field == defaultField && !wasQualified) {
 		return ""
 	}
 	return ":" + url.PathEscape(r.field)
