@@ -315,7 +315,7 @@ func (d dataDir) writeGossipKeys(nodeID string, root *kmscrypto.Root, k *storedG
 // is wiped.
 const markLeft = "left\n"
 
-// markEraseKept precedes markLeft if the kept copies are erased too. Earlier releases did not check them.
+// markEraseKept precedes markLeft if the kept copies are erased too. Stored data without it has copies that nobody has checked.
 const markEraseKept = "erase kept copies\n"
 
 // finishLeaving erases the keys and log of a node that has left, in case the process exited before

@@ -24,7 +24,7 @@ func withRemedy(err error, files ...string) error {
 }
 
 // writeChecked is writeJSON for a file in which damage could pass for a valid value. A checksum follows as
-// a second JSON value, which earlier releases ignore. They would reject an unknown field.
+// a second JSON value, which stored data may lack.
 func (d dataDir) writeChecked(name string, v any) error {
 	data, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {

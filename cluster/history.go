@@ -32,7 +32,7 @@ var errIsolated = errors.New("this node's history has forked from the leader's, 
 
 // A positionFile is the content of position.json.
 type positionFile struct {
-	// NodeID is there because the recovery of an earlier release leaves the file to the new node.
+	// NodeID is there because stored data may have the file of the node from which this one was recovered.
 	NodeID string `json:"nodeId"`
 	history.Point
 }
@@ -157,7 +157,7 @@ func askHistory(ctx context.Context, send callMember, member string, q history.Q
 	if err != nil {
 		status, body, err = call(connectTimeout+heartbeatTimeout, true)
 	}
-	if err != nil || status != statusOK { // only earlier releases reply with another status
+	if err != nil || status != statusOK { // the member has refused the question
 		return nil, err
 	}
 	claim := new(history.Claim)
@@ -167,7 +167,7 @@ func askHistory(ctx context.Context, send callMember, member string, q history.Q
 func (h *nodeHistory) answer(from string, body []byte) (peernet.Status, []byte) {
 	var q history.Question
 	if err := decodeCBOR(body, &q); err != nil {
-		return statusOK, nil // the sender must not take this node for one without a gate
+		return statusOK, nil // the sender must not take this for a refusal
 	}
 	return statusOK, encodeCBOR(h.Answer(from, q))
 }

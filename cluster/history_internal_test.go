@@ -163,11 +163,11 @@ func TestAskHistory(t *testing.T) {
 		wantClaim bool
 		wantErr   error
 	}{
-		"a claim":            {body: claim, wantClaim: true},
-		"a slow connection":  {latency: connectTimeout, body: claim, wantClaim: true},
-		"an earlier release": {status: statusFailed},
-		"an empty reply":     {wantErr: errRequest},
-		"no reply":           {latency: time.Hour, wantErr: errNoReply},
+		"a claim":           {body: claim, wantClaim: true},
+		"a slow connection": {latency: connectTimeout, body: claim, wantClaim: true},
+		"a refusal":         {status: statusFailed},
+		"an empty reply":    {wantErr: errRequest},
+		"no reply":          {latency: time.Hour, wantErr: errNoReply},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			send := func(ctx context.Context, _ string, _ peernet.Kind, _ []byte, _ bool) (peernet.Status, []byte, bool, error) {
@@ -198,7 +198,7 @@ func TestRemovedDirectoryIsContainedOnlyIfAllOfItIs(t *testing.T) {
 		"a forked position":      {dirContent{dirRaft: nil, filePosition: storedAt(forkedPosition)}, true, false},
 		"a damaged position":     {dirContent{dirRaft: nil, filePosition: ""}, true, false},
 		"a lost position":        {dirContent{dirRaft: nil, fileReceipts: ""}, true, false},
-		"an earlier release":     {dirContent{dirRaft: nil}, true, true},
+		"no position yet":        {dirContent{dirRaft: nil}, true, true},
 		"a diverged state":       {dirContent{pathDiverged: nil, filePosition: own}, true, false},
 		"a contained copy":       {dirContent{dirBeforeRecovery: nil, fileRecovered: containedPosition}, true, true},
 		"a forked copy":          {dirContent{dirBeforeRecovery: nil, fileRecovered: forkedPosition, filePosition: own}, true, false},

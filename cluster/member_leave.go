@@ -32,7 +32,7 @@ func (n *Node) mayLeave(ctx context.Context) error {
 	if l := n.lead.Load(); l != nil {
 		return l.mayLeave(ctx)
 	}
-	if n.history.Isolated() { // a leader whose release has no gate would agree
+	if n.history.Isolated() { // a leader from before 474bab80 would agree
 		return errForkedRequest
 	}
 	_, err := n.askLeader(ctx, kindRemove, encodeCBOR(removeRequest{ID: n.id, Check: true}))

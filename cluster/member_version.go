@@ -35,7 +35,7 @@ func (n *Node) clusterVersion() uint32 {
 var HoldFloorNotice = fmt.Sprintf("a hold never keeps the cluster version below %d, so releases that lack that version cannot run this cluster", fsm.FloorVersion)
 
 // acceptedVersion returns the highest cluster version that this node agrees to. A node that holds
-// the version reports the current one, like an old release, so leaders of every release respect it.
+// the version reports the current one, as if it supported no newer one.
 func (n *Node) acceptedVersion() uint32 {
 	if n.cfg.HoldVersion {
 		return max(n.clusterVersion(), n.versions().floor)
@@ -62,7 +62,7 @@ func (n *Node) mayPropose(cmd fsm.Command) error {
 
 // raiseVersion raises the cluster version to the highest one that every member accepts. config is
 // Raft's configuration, which has the same members as the state. Only recent reports count. A
-// member that is down delays the new version, because it may return with an old release or a hold.
+// member that is down delays the new version, because it may return with a hold, or without support for that version.
 func (l *leadership) raiseVersion(ctx context.Context, config map[string]bool) (more bool, err error) {
 	if err := l.makeFirstMark(ctx); err != nil {
 		return false, fmt.Errorf("making the history's first mark: %w", err)

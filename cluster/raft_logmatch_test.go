@@ -259,7 +259,7 @@ func TestRestartDropsSupersededLog(t *testing.T) {
 	}
 }
 
-// An earlier release went on after such a crash, and appended to the superseded log.
+// Stored data may have entries that were appended to the superseded log after such a crash.
 func TestRestartDropsEntriesBeforeGap(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		p := playLeader(t)

@@ -110,7 +110,7 @@ func TestCompactionKeepsEntriesAfterTransfer(t *testing.T) {
 	})
 }
 
-// The compaction of earlier releases could leave a gap before the snapshots.
+// Stored data may have a gap before the snapshots.
 func TestLogWithGapStarts(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := newCluster(t, 3, func(_ int, cfg *cluster.Config) { cfg.SetPurge(time.Second, time.Second) })

@@ -12,7 +12,7 @@ const fileSpareLost = "seal/spare-lost"
 // SpareLost reports whether the offline spare seal of the node in dir has stopped working.
 func SpareLost(dir string) bool { return dataDir(dir).spareLost() }
 
-// spareLost also counts the seals, because earlier releases add a spare without removing the marker.
+// spareLost also counts the seals, because stored data may have the marker beside a new spare.
 func (d dataDir) spareLost() bool { return d.hasAny(fileSpareLost) && d.sealCount() < 2 }
 
 // SealCount returns the number of seals that have sealed the root key of the node in dir, or 0 if that is unknown.

@@ -46,7 +46,7 @@ func (n *Node) ownCondition(reaches []string) *condition {
 }
 
 // askConditions asks the given voters which of each other they reach. Those that do not answer are
-// omitted. The value is nil for one that declines, as earlier releases do.
+// omitted. The value is nil for one that declines.
 func (n *Node) askConditions(ctx context.Context, voters []string) map[string]*condition {
 	ctx, cancel := n.withTimeout(ctx, 2*reachTimeout)
 	defer cancel()

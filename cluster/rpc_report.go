@@ -66,7 +66,7 @@ func (n *Node) Reports(ctx context.Context) map[string]Report {
 	return out
 }
 
-// reportOf returns false if the member does not answer or its release does not support the request.
+// reportOf returns false if the member does not answer, or refuses the request.
 func (n *Node) reportOf(ctx context.Context, id string) (r Report, ok bool) {
 	if id == n.id {
 		return n.report(ctx)

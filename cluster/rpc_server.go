@@ -256,7 +256,7 @@ func decodeBeat(p []byte, sender string) (lease.Beat, error) {
 }
 
 // unhealthyBit marks the member as unhealthy in a heartbeat reply. It is the top bit of the free
-// disk space, so releases that do not know it only see a large disk.
+// disk space.
 const unhealthyBit = 1 << 63
 
 // lostCallBit is the next bit, for lease.Reply.LostCall.

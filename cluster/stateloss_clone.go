@@ -132,7 +132,7 @@ func (c *cloneCheck) confirm(ctx context.Context, member string) error {
 	return nil
 }
 
-// announce returns nil if the member is unreachable, and an empty verdict if it runs an earlier release.
+// announce returns nil if the member is unreachable, and an empty verdict if it refuses the claim.
 func (c *cloneCheck) announce(ctx context.Context, member string, timeout time.Duration) *claimVerdict {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -181,7 +181,7 @@ func (c *cloneCheck) answerClaim(ctx context.Context, member string, from net.Ad
 }
 
 // admits reports whether the progress in a request of kindProgress may be recorded. The process may
-// have missed the verdict on its claim, or run a release that makes none.
+// have missed the verdict on its claim.
 func (c *cloneCheck) admits(member string, from net.Addr, body []byte) bool {
 	var claim peerProgress
 	if decodeCBOR(body, &claim) != nil {

@@ -174,7 +174,7 @@ func (n *Node) ownProgress() peerProgress {
 }
 
 // exchangeProgress reports this node's progress to the other members and returns their previous
-// records of it. Each member has progressTimeout to reply. Members whose release does not support
+// records of it. Each member has progressTimeout to reply. Members that refuse
 // the request are treated as having no record.
 //
 // The node reports its applied index rather than its last log index. A leader may truncate the

@@ -70,7 +70,7 @@ func (l *leadership) confirmTime(ctx context.Context, wall int64) int64 {
 }
 
 // agreedTime returns the time with which to date a certificate or a CA. A certificate dated by a
-// clock that is ahead is renewed late, and members of earlier releases refuse it. The members' clocks
+// clock that is ahead is renewed late. The members' clocks
 // must therefore agree twice, the second time in replies to new heartbeats.
 func (l *leadership) agreedTime(ctx context.Context) (time.Time, error) {
 	first, err := l.certificateTime()

@@ -56,7 +56,7 @@ func (c *RecordCoverage) recordFile(existing, next *Cluster, mark BackupMark) {
 	if kept != nil && mark.Index <= kept.Index {
 		return // a repeated or late report
 	}
-	if kept != nil && existing.Files == nil { // nobody checks the automatic backups of earlier versions
+	if kept != nil && existing.Files == nil { // nobody checks the automatic backups that stored data lists without files
 		for _, earlier := range []*BackupMark{&next.BackedUp, &next.BackedUpOffNodes} {
 			if earlier.Index == kept.Index {
 				*earlier = BackupMark{}

@@ -8,8 +8,8 @@ import (
 )
 
 // HashCheck makes every node keep a checkpoint of its state, whose digests the nodes then compare
-// outside of the log. Earlier releases set the fields to the leader's previous checkpoint, and stop if
-// their own differs. This release leaves them zero and ignores them: a wrong digest in the log would
+// outside of the log. In stored data, the fields may have the leader's previous checkpoint.
+// New commands leave them zero, and Apply ignores them: a wrong digest in the log would
 // stop every node, again at each replay.
 type HashCheck struct {
 	PrevIndex  uint64   `cbor:"1,keyasint"`

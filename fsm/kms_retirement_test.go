@@ -163,7 +163,7 @@ func TestKeptKeyKeepsItsRetirements(t *testing.T) {
 	d.wantRetired(first)
 }
 
-// Members of the previous release lack the table.
+// Members that run 341583f8 lack the table.
 func TestHeldVersionHasNoRetirements(t *testing.T) {
 	t.Parallel()
 	d := started(t, nil)

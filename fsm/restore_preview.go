@@ -99,7 +99,7 @@ type permissions struct {
 }
 
 // matches reports whether the operator has seen this plan. Without endings, the bare list is enough: that is
-// what the earlier versions of the command have, and what a client sends that knows only those.
+// what stored data has in the command's earlier versions, and what a client of f8cddcc2 sends.
 func (p *restorePlan) matches(seen [32]byte) bool {
 	if seen == [32]byte{} || (p.findsEndings && seen == p.digest()) {
 		return true

@@ -292,7 +292,7 @@ func TestRestoreRevivesNoConsoleLink(t *testing.T) {
 	}
 }
 
-// Members of the previous release cannot decode values, so the others must refuse them too.
+// Members that run 77fcd5c cannot decode values, so the others must refuse them too.
 func TestValuesAreNotStagedBelowVersion7(t *testing.T) {
 	t.Parallel()
 	d := started(t, nil)

@@ -25,15 +25,15 @@ import (
 // Lengths take 4 bytes, numbers are big-endian, and the header and records are deterministic CBOR.
 // The stream is plaintext, so a caller that stores it must seal it.
 //
-// Empty tables are omitted, so that older builds can read the snapshots of a build with more tables
+// Empty tables are omitted, so that a build can read the snapshots of one with more tables
 // as long as the state uses none of them. A build that encounters an unknown table or field refuses
 // the whole snapshot.
 const (
 	snapshotMagic  = "kmsd-fsm"
 	snapshotFormat = 1
-	// snapshotVersion grows when snapshots get records that older builds must not ignore. A
-	// new version is written only from a certain cluster version on, because members with
-	// an older release need snapshots as well.
+	// snapshotVersion grows when snapshots get records that a reader must not ignore. A
+	// new version is written only from a certain cluster version on, because members that
+	// still run f8cddcc2 need snapshots as well.
 	snapshotVersion = 1
 	// maxRecord limits one record of a snapshot, in bytes. A record comes from one command, which
 	// is smaller than 256 KiB.

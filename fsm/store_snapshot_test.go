@@ -159,7 +159,7 @@ func TestRestoreInParallel(t *testing.T) {
 	}
 }
 
-// TestSnapshotGolden reads snapshots of format 1 as earlier builds wrote them. A
+// TestSnapshotGolden reads snapshots of format 1 as stored data has them. A
 // state that uses nothing newer is still written as it was then.
 func TestSnapshotGolden(t *testing.T) {
 	t.Parallel()
@@ -359,14 +359,14 @@ func TestHashCheck(t *testing.T) {
 	if i, d := m.Check(); i != otherIndex || d != otherSum {
 		t.Errorf("restored: got %x at %d, want %x at %d", d, i, otherSum, otherIndex)
 	}
-	// A leader of an earlier release may have logged the digest of a damaged state.
+	// Stored data may have the digest of a damaged state.
 	if ra, rb := both(fsm.HashCheck{PrevIndex: index, PrevDigest: [32]byte{1}}); ra.Fatal != nil || rb.Fatal != nil {
 		t.Errorf("a wrong digest in the log: %v, %v", ra.Fatal, rb.Fatal)
 	}
 }
 
 // FuzzRestore completes what it is fed with the right checksum, so that the
-// parser is reached. Tables may be missing, as in a snapshot of an older build;
+// parser is reached. Tables may be missing, as in stored data;
 // therefore what was restored need not persist to the same bytes.
 func FuzzRestore(f *testing.F) {
 	for _, m := range []*fsm.Machine{populated(f).Machine, fsm.New()} {

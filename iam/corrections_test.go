@@ -38,7 +38,7 @@ const (
 	anyRole  = `"arn:aws:iam::*:role/*"`
 )
 
-// corrections are conditions on which earlier releases differed from AWS. sent are the request's
+// corrections are conditions on which builds up to 6085827 differed from AWS. sent are the request's
 // values, separated by blanks. allow and deny are the results in such statements. before is the earlier
 // result in both, which kms:PutKeyPolicy keeps if it is stricter or a new policy cannot have the condition.
 var corrections = []struct {

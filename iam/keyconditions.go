@@ -57,8 +57,7 @@ const groupIDsKey = "kmsd:principalgroupids"
 
 const misusedGroupIDs = "kmsd:PrincipalGroupIds can be used only in an Allow statement of a key policy, with ForAnyValue:StringEquals."
 
-// checkGroupIDs refuses every use of kmsd:PrincipalGroupIds that could fail open. Federated users lack the
-// key, and so do all callers on the nodes of earlier releases.
+// checkGroupIDs refuses every use of kmsd:PrincipalGroupIds that could fail open. Federated users lack the key.
 func checkGroupIDs(kind Kind) check {
 	permitted := operator{family: familyString, set: forAnyValue}
 	return func(_ *clause, s *statement) error {
@@ -78,7 +77,7 @@ var flagKeys = []string{"kmsd:signedbyaccesskey", "kmsd:appshare"}
 
 const misusedFlag = "kmsd:SignedByAccessKey and kmsd:AppShare can be used only in an Allow statement, with Bool and the value true."
 
-// checkFlags refuses every use of flagKeys that could fail open. The nodes of earlier releases lack them.
+// checkFlags refuses every use of flagKeys that could fail open for a caller who lacks them.
 func checkFlags(_ *clause, s *statement) error {
 	misused := func(c condition) bool {
 		failsClosed := !s.deny && c.operator == operator{family: familyBool} && !c.others.has(false)

@@ -33,10 +33,10 @@ func TestBackupNames(t *testing.T) {
 				t.Errorf("%s is of the series %q: got %t, want %t", file, names.series.ID, got, want)
 			}
 		}
-		// This is how releases that support cluster version 5 recognize their files.
+		// This is how 6085827 recognizes its files.
 		_, err := time.Parse("20060102T150405Z.backup", strings.TrimPrefix(file, version5.prefix))
 		if got, want := err == nil, slices.Contains(owners, version5); got != want {
-			t.Errorf("an older release takes %s for its own: got %t, want %t", file, got, want)
+			t.Errorf("6085827 takes %s for its own: got %t, want %t", file, got, want)
 		}
 	}
 }

@@ -83,7 +83,7 @@ func (n *backupNode) rollBack(id byte) string {
 	return n.countedBackup().Name
 }
 
-// hideHistoryStart gives a backup the header of an older release.
+// hideHistoryStart gives a backup a header without that field, as stored data may have.
 func (n *backupNode) hideHistoryStart(name string) {
 	path := filepath.Join(n.cfg.Backups.Dir, name)
 	content, err := os.ReadFile(path)

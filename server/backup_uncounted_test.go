@@ -11,7 +11,7 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// After an upgrade, status does not claim that a backup of the previous release lacks keys.
+// After an upgrade, status does not claim that a backup that stored data lists without counts lacks keys.
 func TestUnbackedAfterUpgrade(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -169,7 +169,7 @@ func (w *backupWatch) needsReplacement(meta *fsm.Cluster) bool {
 		return false
 	}
 	if meta.Files == nil {
-		return meta.KeptBackup != nil // it is from before the upgrade, and cannot be checked
+		return meta.KeptBackup != nil // stored data does not name its file, so it cannot be checked
 	}
 	return meta.Coverage().Automatic.Index == 0 || meta.Files.OwnKey != "" || meta.Files.Counted.Name == w.elsewhere
 }

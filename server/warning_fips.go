@@ -28,7 +28,7 @@ func addFIPSStatus(out *admin.GetStatusResponse) {
 	}
 }
 
-// emptyRecipient encodes a key of no bytes. Earlier releases stored it under GODEBUG=fips140=only.
+// emptyRecipient encodes a key of no bytes. Stored data that was created under GODEBUG=fips140=only may have it.
 const emptyRecipient = "age19l388n"
 
 func recipientWarnings(recipients []string) []warning {

@@ -279,7 +279,7 @@ func (s *Service) write(ctx context.Context, r *Request, in any, place *turn) ([
 		return nil, 0, s.refuseWrite(ctx, r, err)
 	}
 	defer r.release()
-	if isBelowFloor(r.View) { // the sender may run an earlier release, or have had no View
+	if isBelowFloor(r.View) { // the sender may have had no View
 		return nil, 0, s.refuseWrite(ctx, r, errBelowFloor)
 	}
 	if err := s.admit(ctx, r, in); err != nil { // 4

@@ -16,8 +16,8 @@ import (
 // the name.
 const tokenPurpose = "kmsd/session-token/v1"
 
-// scopedPurpose replaces tokenPurpose for scoped-down sessions. A node of a release that does not
-// know Token.Scopes therefore rejects such tokens instead of ignoring their scopes.
+// scopedPurpose replaces tokenPurpose for scoped-down sessions. A build before 850a1a29, which does not
+// know Token.Scopes, therefore rejects such tokens instead of ignoring their scopes.
 const scopedPurpose = "kmsd/scoped-session-token/v1"
 
 // Token is the content of a session token. Nothing else about a session is stored (AWS STS:

@@ -24,7 +24,7 @@ type position struct {
 	Until uint64 `json:"until,omitempty"`
 	// State is the target's own state, from Target.Settle.
 	State json.RawMessage `json:"state,omitempty"`
-	// Sum is the checksum of the other fields. Files of earlier releases have none.
+	// Sum is the checksum of the other fields. Stored data may lack it.
 	Sum string `json:"sum,omitempty"`
 }
 

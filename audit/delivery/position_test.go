@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// withoutSum returns a position file as earlier releases wrote it.
+// withoutSum returns a position file as stored data may have it.
 func withoutSum(text []byte) []byte {
 	return regexp.MustCompile(`,"sum":"[0-9a-f]+"`).ReplaceAll(text, nil)
 }

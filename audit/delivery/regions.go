@@ -48,8 +48,8 @@ func (d *digests) admit(key trailKey, used bool) trailKey {
 	return key
 }
 
-// excessive reports whether the account has more than maxRegions Regions, which an earlier release
-// allowed. Those Regions get files only for successful calls, and digests only for hours with
+// excessive reports whether the account has more than maxRegions Regions, as stored data
+// can have. Those Regions get files only for successful calls, and digests only for hours with
 // files.
 func (d *digests) excessive(key trailKey) bool {
 	return key.region != globalRegion && d.regions[key.account] > maxRegions

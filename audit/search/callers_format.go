@@ -9,7 +9,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// A table follows the pages of its segment's file, where older releases ignore it. It begins with a
+// A table follows the pages of its segment's file, and stored data may lack it. It begins with a
 // directory: tableMagic, the lineGap, the end of each frame, and a checksum. Each frame has the rows
 // of the resources that hash to it, compressed with Zstandard and followed by a checksum. A frame
 // without rows is empty.

@@ -127,7 +127,7 @@ func changeTables(t *testing.T, dir string, change func(table []byte) []byte) {
 func removeTable([]byte) []byte { return nil }
 
 // The tables, and the records that they lead to, agree with a scan: before they exist, once they are
-// built, when they are damaged, and in the files of an older release.
+// built, when they are damaged, and in stored data without tables.
 func TestCallersAgreeWithScan(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(sweep.Seed(t), 0))

@@ -73,7 +73,7 @@ func (e *Event) personTerms(yield func(Attribute, []byte)) {
 	}
 }
 
-// issuer returns the person's issuer. Earlier releases recorded a SAML provider's ARN only as a parameter.
+// issuer returns the person's issuer. Stored data may have a SAML provider's ARN only as a parameter.
 func (e *Event) issuer() []byte {
 	if c := &e.Caller; awstypes.PrincipalType(c.Type) != awstypes.PrincipalSAML || c.Person.Account != nil {
 		return c.Person.Issuer
@@ -82,7 +82,7 @@ func (e *Event) issuer() []byte {
 	return s.within("principalArn")
 }
 
-// PersonIssuer returns the issuer of the caller's person, as a block takes it. Earlier releases recorded only the
+// PersonIssuer returns the issuer of the caller's person, as a block takes it. Stored data may have only the
 // ARN of an OpenID Connect provider.
 func (e *Event) PersonIssuer() string {
 	issuer := string(e.issuer())

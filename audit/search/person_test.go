@@ -28,7 +28,7 @@ func TestPersonInOlderSignIns(t *testing.T) {
 	}
 }
 
-// The previous release's index lacks persons, so it is rebuilt without waiting for a search.
+// An index in stored data may lack persons, and is then rebuilt without waiting for a search.
 func TestOlderIndexIsRebuilt(t *testing.T) {
 	t.Parallel()
 	w := &world{t: t, rand: rand.New(rand.NewPCG(1, 0)), dir: t.TempDir(), logs: []string{"a"}, last: map[string]uint64{}}

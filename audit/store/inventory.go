@@ -89,7 +89,7 @@ func openInventory(cfg *Config) *inventory {
 const maxUnknownFiles = 4
 
 // startSinceSaved returns how far retention has advanced since the state was saved. The state is
-// older than the log after a crash, a restore of its disk, or a rollback to a release without it.
+// older than the log after a crash or a restore of its disk.
 func (v *inventory) startSinceSaved() (start uint64) {
 	files, _ := listFiles(v.dir) // Open reports the error
 	if len(files) == 0 || files[0].first <= max(1, v.head.Start) {

@@ -12,8 +12,8 @@ import (
 )
 
 // bbolt has no checksums over keys and values, so a flipped bit would change a bill. Each
-// transaction therefore stores the sum of the checksums of all entries, with its own id. A file
-// that an earlier release wrote last has no such sum, or that of an older transaction.
+// transaction therefore stores the sum of the checksums of all entries, with its own id. Stored data
+// may have no such sum, or that of an older transaction.
 const sumSize = 16
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

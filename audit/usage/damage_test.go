@@ -67,7 +67,7 @@ func plain(list []admin.Usage) (n uint64) {
 	return n
 }
 
-// The file of an earlier release keeps its totals, and its own log where the node has a new id.
+// Stored data in an earlier form keeps its totals, and its own log where the node has a new id.
 func TestEarlierFile(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)

@@ -215,8 +215,8 @@ func TestManyKeys(t *testing.T) {
 	}
 }
 
-// After a rollback, an earlier release reads a backfill from the position under the backfill's name.
-func TestBackfillPositionForEarlierReleases(t *testing.T) {
+// Stored data has a backfill's position under the backfill's name too.
+func TestBackfillPositionIsStoredUnderItsName(t *testing.T) {
 	t.Parallel()
 	s := testkit.Start(t)
 	path := filepath.Join(t.TempDir(), "usage.db")

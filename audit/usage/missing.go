@@ -22,7 +22,7 @@ const (
 	catchUpFor = 2 * time.Second
 )
 
-// A gap is a hole as earlier releases stored it, without the numbers of its lines.
+// A gap is a hole in stored data that lacks the numbers of its lines.
 type gap struct {
 	Log      string
 	From, To int64

@@ -88,7 +88,7 @@ func (c *Counter) source(name string) *source {
 	s.key = c.logs.resolve(s.node)
 	_, first := lostLines(name)
 	switch {
-	case s.part != "" && c.logs[name] != nil && c.logs[name].Same == "": // earlier releases gave each copy its own position
+	case s.part != "" && c.logs[name] != nil && c.logs[name].Same == "": // stored data may give each copy its own position
 		s.key = name
 	case first > 0:
 		c.logs[name] = &position{Seq: first - 1}
@@ -153,8 +153,8 @@ func (c *Counter) follow(s *source, e *search.Event, sum uint32) bool {
 	return true
 }
 
-// noteBackfill saves a backfill's progress under its own name too. Earlier releases look for it
-// there, and would count its lines again after a rollback.
+// noteBackfill saves a backfill's progress under its own name too. Builds before 3502447a look for it
+// there. It is kept so that stored data keeps its form.
 func (c *Counter) noteBackfill(s *source, e *search.Event) {
 	if s.key == s.Name || !strings.HasPrefix(s.part, "past-") {
 		return
@@ -204,7 +204,7 @@ func (c *Counter) adoptOwn() {
 	c.history.Own, c.now.changed = self, true
 }
 
-// guessOwn finds the node's own log in a file from a release that did not record it. It is the log
+// guessOwn finds the node's own log in stored data that does not name it. It is the log
 // whose Heard was never set.
 func (c *Counter) guessOwn() (own string) {
 	if c.logs[c.cfg.Self] != nil {

@@ -28,7 +28,7 @@ const (
 	maxHours = 24
 )
 
-// load reads the positions and the history, and upgrades a file from an earlier release.
+// load reads the positions and the history, and converts stored data to the current form.
 func (c *Counter) load(replaced bool) error {
 	return c.update(func(w *writer) error {
 		err := bucket(w.tx, bucketLogs).ForEach(func(name, value []byte) error {

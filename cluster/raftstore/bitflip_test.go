@@ -137,7 +137,7 @@ func TestEntryIsDamagedWhileOpen(t *testing.T) {
 	must(t, db.Close())
 }
 
-// An earlierStore is the store of an earlier release, which has no use for what is added to Extensions.
+// An earlierStore is the store from before 02d886ac, which has no use for what is added to Extensions.
 type earlierStore struct{ *raftboltdb.BoltStore }
 
 func openEarlier(t *testing.T, dir string) earlierStore {
@@ -180,7 +180,7 @@ func TestElectionTakesFourTransactions(t *testing.T) {
 	must(t, db.Close())
 }
 
-// An earlier release copies trailers and the digest to a new file, which may reach the same transaction ID.
+// A build before 02d886ac copies trailers and the digest to a new file, which may reach the same transaction ID.
 func TestEarlierReleaseRewritesTheFile(t *testing.T) {
 	t.Parallel()
 	dir, logs := memnet.TempDir(t), []*raft.Log{entry(1, 1, 20)}
@@ -201,7 +201,7 @@ func TestEarlierReleaseRewritesTheFile(t *testing.T) {
 	}
 }
 
-// Earlier releases and this one can take turns with a file.
+// Builds before 02d886ac and this one can take turns with a file.
 func TestEarlierReleasesShareTheFile(t *testing.T) {
 	t.Parallel()
 	dir := memnet.TempDir(t)

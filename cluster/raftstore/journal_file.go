@@ -36,7 +36,7 @@ type scratchFile struct{ *os.File }
 func (scratchFile) Datasync() error { return nil }
 
 // StartJournal makes later appends go through the file raft.journal, until Close. The caller must
-// first ensure that no release without a journal can open the directory. If the file cannot be
+// first ensure that no build before 34deb848 can open the directory. If the file cannot be
 // created, the DB continues without it. Calls must not overlap.
 func (s *DB) StartJournal() error {
 	return s.useLog(func(l journaledLog) error {

@@ -20,7 +20,7 @@ import (
 //
 // The checksum is the CRC-32C of the ID, the length and the entries. The ID is random, so an entry's
 // data cannot pass for a frame. The second checksum is the IEEE CRC-32 of the entries. It only confirms
-// a repair, and earlier releases neither write nor read it.
+// a repair, and stored data may lack it.
 const (
 	journalMagic = "kmsd raft journal 1\n"
 	idSize       = 16

@@ -15,7 +15,7 @@ import (
 type metaFile struct {
 	raft.SnapshotMeta
 	CRC []byte // of state.bin
-	// MetaCRC covers the other fields. Raft ignores it, and earlier releases write none.
+	// MetaCRC covers the other fields. Raft ignores it, and stored data may lack it.
 	MetaCRC string
 }
 

@@ -21,7 +21,7 @@ const (
 	// caLife is how long the CA certificate is valid. The rotation that follows each removal of a
 	// member replaces it earlier.
 	caLife = 20 * 365 * 24 * time.Hour
-	// backdate lets a node of an earlier release accept a fresh certificate although its clock is behind.
+	// backdate is how long before its creation a certificate is valid. Stored data has this offset.
 	backdate = time.Hour
 	// serialBits is the size of a serial number. RFC 5280 allows 20 octets.
 	serialBits = 127

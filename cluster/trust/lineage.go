@@ -33,8 +33,7 @@ func ParseLineage(text []byte) Lineage {
 func (l Lineage) PEM() []byte { return EncodeBundle(l) }
 
 // Lineage returns the lineage of the current key, given the stored lineage. The stored one may
-// begin with a key that was never put into use, or lack the current key if an earlier release
-// generated it.
+// begin with a key that was never put into use, and stored data may lack the current key.
 func (c *Credentials) Lineage(stored Lineage) Lineage {
 	for i, der := range stored {
 		if spki, err := CertificateSPKI(der); err == nil && spki == c.self.SPKI {

@@ -89,7 +89,7 @@ func (t *token) unwrap(keys []uint, wrapped []byte) ([]byte, error) {
 	var failure error
 	for _, key := range keys {
 		secret, err := t.decryptChecked(c, key, sealed, nil)
-		// Earlier versions chose a random IV, so only a choice among several keys depends on it.
+		// Stored data may have a random IV, so only a choice among several keys depends on it.
 		if err == nil && c == cbc && len(keys) > 1 && !bytes.Equal(cbcIV(secret), sealed[:c.iv]) {
 			err = errSeveralKeys
 		}

@@ -190,7 +190,7 @@ test('a removal names the sessions that remain, and what it could not search', a
   await expect(sessions).toHaveCount(1);
   await expect(rows(page, 'values')).toHaveCount(1);
 
-  // The addresses of earlier releases have no ARN.
+  // Stored data, such as a bookmark, may have an address without the ARN.
   const report = new URL(page.url()).hash.slice(1).replace(/&arn=[^&]*/, '');
   const Condition = { StringEquals: { 'aws:RequestedRegion': 'us-east-1' } };
   await signIn(

@@ -33,7 +33,7 @@ type passphrase struct {
 }
 
 // A Passphrase holds the secret of a passphrase seal. Raw is the content of the file that Text was
-// read from, or nil if they are the same. An earlier version may have sealed with Raw.
+// read from, or nil if they are the same. Stored data may be sealed with Raw.
 type Passphrase struct {
 	Text, Raw []byte
 	// Hint names a likely cause, for the error if the passphrase is wrong. It may be empty.

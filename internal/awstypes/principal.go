@@ -121,7 +121,7 @@ type Source struct {
 	// TLSVersion and TLSCipher are empty for plain HTTP.
 	TLSVersion string // "TLSv1.3"
 	// TLSCipher is the cipher suite and the key exchange group, separated by a space:
-	// "TLS_AES_128_GCM_SHA256 X25519MLKEM768". They share a field because nodes of earlier releases
+	// "TLS_AES_128_GCM_SHA256 X25519MLKEM768". They share a field because nodes of f8cddcc2
 	// reject forwarded calls with unknown fields.
 	TLSCipher string
 }

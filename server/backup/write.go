@@ -32,7 +32,7 @@ type Header struct {
 	ClusterID string `json:"clusterId"`
 	// Index is the last Raft log index that the state includes.
 	Index uint64 `json:"index"`
-	// HistoryStart is the index of the last rollback, or 1 if there was none. Older releases omit it.
+	// HistoryStart is the index of the last rollback, or 1 if there was none. Stored data may lack it.
 	HistoryStart uint64 `json:"historyStart,omitempty"`
 	// Created is when the backup was made, by the clock of the node that made it.
 	Created time.Time `json:"created"`

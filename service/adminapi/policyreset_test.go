@@ -110,7 +110,7 @@ func TestResetOfManagedKey(t *testing.T) {
 	}
 }
 
-// Members of an earlier release could not decode an account that has agreed.
+// Members that run 6c52dfa could not decode an account that has agreed.
 func TestResetWaitsForTheUpgrade(t *testing.T) {
 	t.Parallel()
 	s, old := start(t), testkit.StartInVersion(t, fsm.VersionKeyRecovery-1)

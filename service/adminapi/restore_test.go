@@ -104,7 +104,7 @@ func TestRestoreBackupWithLargeIndex(t *testing.T) {
 	wantSame(t, s.Record(t, a)["requestParameters"], obj{"restore": testkit.OtherMemberID[:8], "keepNewer": true, "backupTime": "2023-11-14T22:13:20Z"})
 }
 
-// A client of an earlier release sends no choice.
+// A client of f8cddcc2 sends no choice.
 func TestRestoreBackupAndRevocations(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

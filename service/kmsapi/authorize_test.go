@@ -37,7 +37,7 @@ func setPolicy(t *testing.T, s *testkit.Solo, key string, statements ...string) 
 	}
 }
 
-// storeIfRefused stores a policy with condition keys that only earlier releases accepted, and which must
+// storeIfRefused stores a policy with condition keys that only stored data can have, and which must
 // keep its meaning. It reports false for other policies.
 func storeIfRefused(t *testing.T, s *testkit.Solo, region, key, policy string) bool {
 	t.Helper()

@@ -126,8 +126,8 @@ func (a *api) createdGrant(r *service.Request, once *fsm.IdempotencyRecord) (*wi
 	return a.grantResponse(r, key, once.IDs[1])
 }
 
-// granteeOrder binds a marker to the order of fsm.Grant.GranteeKey. Earlier releases have another order,
-// in which the same position would skip grants, so each refuses the other's markers.
+// granteeOrder binds a marker to the order of fsm.Grant.GranteeKey. Nodes of f8cddcc2 refuse a
+// marker without it.
 const granteeOrder = "\x00order 2"
 
 func listGrants(_ context.Context, r *service.Request, in *wire.ListGrantsRequest) (*wire.ListGrantsResponse, error) {

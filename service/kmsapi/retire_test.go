@@ -287,13 +287,13 @@ func TestListGrantsPages(t *testing.T) {
 			t.Errorf("%v: got %v", row.more, got)
 		}
 	}
-	// Earlier releases sort a grantee's grants differently, so their markers could skip some.
+	// A marker for another order of a grantee's grants could skip some.
 	earlier := *pagetoken.Bind("kmsd/marker/v1\x00ListGrants\x00" + testkit.Region + "/" + key + "//" + testkit.Account).Token(noGrant)
 	wantOutcome(t, s.Call(t, testkit.Root, "ListGrants", obj{"KeyId": key, "GranteePrincipal": testkit.Account, "Marker": earlier}),
 		outcome{"InvalidMarkerException", "Could not deserialize marker '" + earlier + "'"})
 	unfiltered := *pagetoken.Bind("kmsd/marker/v1\x00ListGrants\x00" + testkit.Region + "/" + key + "//").Token(all[99])
 	if rest := column(s.Must(t, "ListGrants", obj{"KeyId": key, "Marker": unfiltered})["Grants"], "GrantId"); !slices.Equal(rest, all[100:]) {
-		t.Errorf("after an earlier release's marker without a grantee: %v, want %v", rest, all[100:])
+		t.Errorf("after a marker without a grantee: %v, want %v", rest, all[100:])
 	}
 
 	marker := s.Must(t, "ListGrants", obj{"KeyId": key, "Limit": 1})["NextMarker"].(string)

@@ -57,7 +57,6 @@ type reportPosition struct {
 	To    int64
 	Pages int
 	// NoWayBack is set while all pages of leftovers show that the person has no other way into the account.
-	// A node of an earlier release does not check that, and drops the field.
 	NoWayBack bool
 	// These name the last resource that was examined for dependents.
 	Kind          int

@@ -25,8 +25,8 @@ func TestAccessHasNotEndedIfAnEarlierReleaseHasSearchedAPage(t *testing.T) {
 		ended    bool
 	}{
 		{"the first page of leftovers", testkit.JSON{"Part": 1}, true},
-		{"after a page by this release", testkit.JSON{"Part": 1, "To": now, "NoWayBack": true}, true},
-		{"after a page by an earlier release", testkit.JSON{"Part": 1, "To": now}, false},
+		{"after a page without a way back", testkit.JSON{"Part": 1, "To": now, "NoWayBack": true}, true},
+		{"after a page with a way back", testkit.JSON{"Part": 1, "To": now}, false},
 	} {
 		body, _ := json.Marshal(testkit.JSON{"user": id, "marker": markers.Marshal(c.position)})
 		a := s.Raw(t, testkit.Root, admin.ServiceName, "GetDepartureReport", string(body))

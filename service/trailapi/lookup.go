@@ -134,8 +134,8 @@ func query(r *service.Request, in *wire.LookupEventsRequest, before *search.Plac
 	return q
 }
 
-// regions returns the Regions whose events the call returns. A caller may have used a Region name
-// that nobody would guess, either while the cluster served every Region or in an older release. So
+// regions returns the Regions whose events the call returns. Stored data may have a Region name
+// that nobody would guess, as from a time when the cluster served every Region. So
 // us-east-1 also returns the events of Regions that AWS does not have, unless the cluster's Region
 // list includes such names and so keeps them separate.
 func regions(r *service.Request) []string {

@@ -43,7 +43,7 @@ type valueReads struct {
 	stored bool
 }
 
-// anyVersion stands for the version in a record that names none, as those of earlier releases.
+// anyVersion stands for the version in a record that names none, as stored data may.
 const anyVersion = ""
 
 func newReads(r *service.Request) *reads {

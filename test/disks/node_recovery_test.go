@@ -26,7 +26,7 @@ func (h *host) recoverWithTPM() {
 	h.run(printed.AsNode("resume --yes"))
 	h.use()
 
-	// Earlier releases had systemd decrypt the credential, which must still work. --pipe would need D-Bus.
+	// Stored data may have systemd decrypt the credential, which must still work. --pipe would need D-Bus.
 	const compare = "backup compare /var/lib/kmsd/before-recovery"
 	const withSystemd = "systemd-run --uid=kmsd -p Type=oneshot -p StandardOutput=file:/root/out -p LoadCredentialEncrypted=kmsd-seal:/etc/kmsd/seal.cred kmsd "
 	credentials := "AWS_ACCESS_KEY_ID=" + h.value(`access key id +(\S+)`) + " AWS_SECRET_ACCESS_KEY=" + h.value(`secret access key +(\S+)`) + " "

@@ -110,11 +110,10 @@ type Settings struct {
 	Rates     map[string]Rate `json:"rates,omitempty"`
 	LeaseMode string          `json:"leaseMode"`
 	// Regions lists the Regions in which KMS is served. It is empty if all are.
-	Regions []string `json:"regions,omitempty"`
-	Routes  []Route  `json:"xksRoutes,omitempty"`
-	// AccountBytes and ClusterBytes are 0 in the response of a release that stores no secrets.
-	AccountBytes int `json:"accountBytes,omitempty"`
-	ClusterBytes int `json:"clusterBytes,omitempty"`
+	Regions      []string `json:"regions,omitempty"`
+	Routes       []Route  `json:"xksRoutes,omitempty"`
+	AccountBytes int      `json:"accountBytes,omitempty"`
+	ClusterBytes int      `json:"clusterBytes,omitempty"`
 	// RotationFunctions have no keys.
 	RotationFunctions []RotationFunction `json:"rotationFunctions,omitempty"`
 	StaleReadsSeconds int                `json:"staleReadsSeconds,omitempty"`

@@ -87,7 +87,7 @@ type StageBackupRequest struct {
 	Part    *int   `json:"part"`    // from 0
 	// Records are fsm.EncodeRecords' bytes, sealed by the keyring of the backup, in base64.
 	Records []byte `json:"records"`
-	// Chunked says that Records is a sequence of sealed chunks. It always is, but the previous release must be told.
+	// Chunked is ignored. The commands of f8cddcc2 send it.
 	Chunked *bool `json:"chunked,omitempty"`
 }
 

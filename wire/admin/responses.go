@@ -42,7 +42,7 @@ type GetStatusResponse struct {
 	// FIPSMode is "off", "on" or "only". FIPSModule is the version of Go's cryptographic module.
 	FIPSMode   string `json:"fipsMode,omitempty"`
 	FIPSModule string `json:"fipsModule,omitempty"`
-	// Custody is the node's setting api.custody. Releases without it accept custody calls over the network.
+	// Custody is the node's setting api.custody.
 	Custody string `json:"custody,omitempty"`
 	// Ready reports whether the node is serving. NotReady lists the reasons if it is not.
 	Ready    bool     `json:"ready"`
@@ -97,7 +97,7 @@ type GetStatusResponse struct {
 	// BackupRecipients are the age public keys that backups are encrypted to.
 	BackupRecipients []string `json:"backupRecipients,omitempty"`
 	// RecoveryRecipient is the key that SetRecoveryRecipient replaces. It need not be among BackupRecipients,
-	// because SetBackupRecipients can remove it. Earlier releases do not send it.
+	// because SetBackupRecipients can remove it.
 	RecoveryRecipient string `json:"recoveryRecipient,omitempty"`
 	// Suspended is absent unless scheduled tasks are suspended after a restore or a jump of the clocks.
 	Suspended *Suspended `json:"suspended,omitempty"`
@@ -260,7 +260,7 @@ type Member struct {
 	// HoldsVersion is as in GetStatusResponse. Version is then the cluster's.
 	HoldsVersion bool `json:"holdsClusterVersion,omitempty"`
 	// Release, NotReady and Warnings are reported by the member, as in GetStatusResponse. They are
-	// absent if it does not respond or its release does not support the request.
+	// absent if it does not respond.
 	Release  string   `json:"release,omitempty"`
 	NotReady []string `json:"notReady,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`

@@ -5,8 +5,7 @@ import "time"
 // GetTrafficRequest is GET /v1/traffic.
 type GetTrafficRequest struct{}
 
-// GetTrafficResponse holds the API requests of the last hour. Members that do not respond, or whose
-// release does not report them, are missing.
+// GetTrafficResponse holds the API requests of the last hour. Members that do not respond are missing.
 type GetTrafficResponse struct {
 	Nodes []NodeTraffic `json:"nodes"` // sorted by MemberID
 }

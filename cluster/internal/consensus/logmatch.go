@@ -122,8 +122,8 @@ func (n *Raft) dropSupersededLog() error {
 }
 
 // Superseded returns the range of the log that does not lead up to a snapshot, or zeros. A crash between
-// storing the leader's snapshot and emptying the log leaves such entries. They are the whole log, unless
-// an earlier release has appended to it afterward.
+// storing the leader's snapshot and emptying the log leaves such entries. They are the whole log, but
+// stored data may have later entries after them.
 func Superseded(log raft.LogStore, snapshot *raft.SnapshotMeta) (first, last uint64, err error) {
 	if first, err = log.FirstIndex(); err == nil {
 		last, err = log.LastIndex()

@@ -44,7 +44,7 @@ func (n *Raft) HasResynced() bool {
 	return index > 0
 }
 
-// resyncEntry returns zeros if this node has never resynced, or did so from an earlier release.
+// resyncEntry returns zeros if this node has never resynced, or if its stored data lacks the entry.
 func resyncEntry(vars raft.StableStore) (term, index uint64) {
 	value, _ := vars.Get([]byte(varResyncEntry)) // if the store is broken, Raft cannot vote either
 	if len(value) != 16 {

@@ -18,7 +18,7 @@ var (
 	errNoVerdict = errors.New("the member's history could not be checked")
 )
 
-// ungated stands for the process of a member whose release has no gate.
+// ungated stands for the process of a member that has made no claim.
 const ungated = 0
 
 // Config configures a Gate. All fields are required.
@@ -26,7 +26,7 @@ type Config struct {
 	Copy *Copy
 	// Process is the random ID of this process, which is not 0.
 	Process uint64
-	// Ask passes a question to a member's Gate.Answer. It returns nil if the member's release has no gate.
+	// Ask passes a question to a member's Gate.Answer. It returns nil if the member refuses it.
 	Ask func(ctx context.Context, member string, q Question) (*Claim, error)
 	// Leads reports whether this node is the leader of a term.
 	Leads func(term uint64) bool
@@ -84,7 +84,7 @@ func NewGate(cfg Config) *Gate {
 
 // Admit returns nil if this node, as the leader of term, contains a member's history. It asks the
 // member once in each term, and again after Revoke. It also returns the ID of the process that it
-// has checked, which the member's Accept requires, or 0 if the member's release has no gate.
+// has checked, which the member's Accept requires, or 0 if the member has made no claim.
 func (g *Gate) Admit(ctx context.Context, member string, term uint64) (process uint64, err error) {
 	for {
 		g.mu.Lock()
@@ -196,8 +196,8 @@ func (g *Gate) Accept(process uint64) error {
 	return nil
 }
 
-// AcceptUngated is Accept for a leader whose release has no gate. If this node has marks, the leader
-// was restored from an image with that release, and the link is cut.
+// AcceptUngated is Accept for a leader from before 474bab80, which has no gate. If this node has marks,
+// the leader was restored from an image with such a build, and the link is cut.
 func (g *Gate) AcceptUngated(leader string) error {
 	if g.cfg.Copy.hasMark() {
 		g.cut(leader, ungated)

@@ -20,7 +20,7 @@ func rootAndAnybody(effect, condition string) string {
 	return strings.Replace(rootOnly, `[`, `[{"Effect":"`+effect+`","Principal":"*","Action":"kms:*","Resource":"*","Condition":`+condition+`},`, 1)
 }
 
-// keyWithStoredPolicy creates a key with a policy that an earlier release has accepted.
+// keyWithStoredPolicy creates a key with a policy that only stored data can have.
 func keyWithStoredPolicy(t *testing.T, s *testkit.Solo, policy string) string {
 	t.Helper()
 	key := s.NewKey(t)

@@ -183,7 +183,7 @@ func TestAbandonedAttemptOutlivesTheRecord(t *testing.T) {
 	wantSame(t, len(keys(t, s)), 1)
 }
 
-// Leaders of the last release refuse a message with a field that they do not know.
+// Leaders of f8cddcc2 refuse a message with a field that they do not know.
 func TestAttemptIsSentOnlyFromItsVersion(t *testing.T) {
 	t.Parallel()
 	for version, want := range map[uint32]bool{fsm.VersionAttempts - 1: false, fsm.VersionAttempts: true} {

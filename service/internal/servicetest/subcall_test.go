@@ -166,7 +166,7 @@ func TestWritesAreRefusedBelowTheFloor(t *testing.T) {
 	before := s.Machine.Index()
 	wantCode(t, s.Call(t, testkit.Root, "CreateKey", "{}"), awstypes.CodeServiceUnavailable)
 	wantCode(t, s.Call(t, testkit.Root, "DescribeKey", obj{"KeyId": "alias/aws/ssm"}), awstypes.CodeServiceUnavailable)
-	sender := testkit.Start(t) // forwards the write, as the previous release does
+	sender := testkit.Start(t) // forwards the write, as f8cddcc2 does
 	sender.Service = sender.NewServiceWith(func(c *service.Config) { c.Cluster = forwarder{sender, s} })
 	wantCode(t, sender.Call(t, testkit.Root, "CreateKey", "{}"), awstypes.CodeServiceUnavailable)
 	if s.Machine.Index() != before {

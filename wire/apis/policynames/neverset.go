@@ -30,8 +30,8 @@ var neverSetKeys = map[string]string{
 	"lambda":        `SourceFunctionArn`,
 }
 
-// laterKeys continues neverSetKeys, and takes all further keys. "kmsd migrate" has copied policies with them
-// in earlier releases, so it must not begin to refuse those.
+// laterKeys continues neverSetKeys, and takes all further keys. "kmsd migrate" of f8cddcc2 copies policies
+// with them, so it must not begin to refuse those.
 var laterKeys = map[string]string{
 	"aws": `IdentityCenterInstanceArn IdentityStoreArn OriginIdentity/ TransactionContext/ WorkloadAttestation/`,
 	"sts": `IdentityTokenScope`,

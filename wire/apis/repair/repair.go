@@ -126,7 +126,7 @@ func (f Finder) valueName(e *admin.ExplainResponse) (name, noun string) {
 	switch {
 	case arn.Service == "ssm":
 		return strings.TrimPrefix(arn.Resource, "parameter"), "parameters"
-	case f.Resource != "" && !strings.HasPrefix(f.Resource, "arn:"): // earlier releases can mistake the end of a name for the suffix
+	case f.Resource != "" && !strings.HasPrefix(f.Resource, "arn:"): // the caller gave a name
 		return f.Resource, "secrets"
 	}
 	if name, isMissing := strings.CutSuffix(arn.Resource, unknownSuffix); isMissing {

@@ -83,7 +83,7 @@ func TestShareWithAnotherRole(t *testing.T) {
 	}
 }
 
-// Nodes of earlier releases report this ARN for a new secret, as if "-backup" were its suffix.
+// The ARN alone does not say whether "-backup" is its suffix.
 func TestNameOfTheQuestionWins(t *testing.T) {
 	t.Parallel()
 	if got := commands("job-backup", denied("secretsmanager:CreateSecret", secret+"job-backup")); got != "app update shop --write-secrets job-backup" {

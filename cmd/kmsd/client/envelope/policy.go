@@ -139,7 +139,7 @@ func wrongRegion(key arn.ARN, configured string) error {
 	return RegionError{fmt.Errorf("the key %s is outside the configured Region: set the Region to %s, or name the key by its ARN", key, key.Region)}
 }
 
-// Unnamed returns the ARNs of the KMS keys that the policy does not name, by themselves or by their account. Unlike in
+// Unnamed returns the ARNs of the KMS keys for which the policy names neither the key nor its account. Unlike in
 // decryption, each replica of a multi-Region key counts separately, and its ID means the one in region. The policy
 // must have no aliases.
 func (p Policy) Unnamed(keys []WrappedKey, region string) (arns []string) {

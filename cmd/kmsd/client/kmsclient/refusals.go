@@ -14,7 +14,7 @@ import (
 // from the request.
 type refusal struct{ code, start string }
 
-// These must also match the responses of earlier releases.
+// These must also match the responses of f8cddcc2.
 var (
 	keyDenied       = refusal{awstypes.CodeAccessDenied, "Access to KMS is not allowed"}
 	unknownFunction = refusal{awstypes.CodeAccessDenied, "Secrets Manager cannot invoke the specified Lambda function"}

@@ -88,7 +88,7 @@ func TestProfileKeepsItsTeamWithoutASignIn(t *testing.T) {
 		for _, loseSignIn := range []func(){
 			func() { s.wantPrinted(s.run("logout"), cli.ExitOK, "Logged out") },
 			func() { mustWork(t, os.WriteFile(s.cacheFile, []byte("{}"), 0o600)) },
-			func() { // earlier releases wrote only the sign-in
+			func() { // stored data may have only the sign-in
 				mustWork(t, os.Remove(filepath.Join(filepath.Dir(s.cacheFile), "role")))
 				s.wantPrinted(s.run("logout"), cli.ExitOK, "Logged out")
 			},

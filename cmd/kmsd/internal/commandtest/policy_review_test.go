@@ -98,7 +98,7 @@ func (n *testNode) awaitTrustWarning(want string) {
 	}
 }
 
-// The kept backups were written by earlier releases. They have one finding: a grant whose retiring
+// The kept backups are stored data. They have one finding: a grant whose retiring
 // principal has a permissions boundary without kms:RetireGrant.
 func TestPolicyReviewOfKeptBackups(t *testing.T) {
 	sweep.Long(t)

@@ -23,7 +23,7 @@ func (s *appSite) setUpClaim(claim string, texts ...string) result {
 	return s.kmsd(0, "sso setup --client kmsd --issuer "+firstIssuer+" --endpoint "+s.env["AWS_ENDPOINT_URL"]+" --groups-claim "+claim, texts...)
 }
 
-// storeUnverifiedTrust gives a team the trust policy that earlier releases stored for the claim Email.
+// storeUnverifiedTrust gives a team the trust policy that stored data may have for the claim Email.
 func (s *appSite) storeUnverifiedTrust(team, issuer, audiences string) {
 	s.t.Helper()
 	policy := fmt.Sprintf(`{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["sts:AssumeRoleWithWebIdentity"],

@@ -27,7 +27,7 @@ func answers(m *member) bool      { return m.facts != nil }
 func lostState(m *member) bool    { return answers(m) && m.facts.LostState }
 func isForked(m *member) bool     { return m.find(doctor.WarnForkedNode.ID) != nil }
 
-// mayVote also holds for a member that is slow, or runs an older release.
+// mayVote also holds for a member that is slow.
 func mayVote(m *member) bool { return !isSilent(m) && !lostState(m) }
 
 // noLeader advises a recovery only if the cluster cannot elect a leader, and all surviving disks are known.
@@ -93,7 +93,7 @@ func awaitLeader(s *situation) *Step {
 	}
 }
 
-// chooseByHand is for survivors that run an older release, or refuse this node's certificate.
+// chooseByHand is for survivors that ran no checks, for example because they refuse this node's certificate.
 func chooseByHand(s *situation) *Step {
 	unknown := s.where(func(m *member) bool { return !answers(m) && !isSilent(m) })
 	step := askThere(unknown[0], "The remaining nodes can never elect a leader, and it is not known what the disk of "+labels(unknown)+" has.")

@@ -80,7 +80,7 @@ func endSignIn(ctx context.Context, std *cli.Streams, profile string) (found boo
 	err = cache.locked(ctx, func() error {
 		s, notRevoked = cache.read()
 		if s != nil {
-			_ = cache.writeRole(s.Role) // logins of earlier releases did not; a full disk must not prevent a logout
+			_ = cache.writeRole(s.Role) // stored data may lack the role; a full disk must not prevent a logout
 		}
 		return durable.Remove(cache.file())
 	})

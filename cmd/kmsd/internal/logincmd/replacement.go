@@ -71,7 +71,7 @@ func (c *Login) saveKey(std *cli.Streams, ca []byte, key aws.Credentials, princi
 
 // isRecorded reports whether a login to this cluster has saved a key for a principal.
 func (c *Login) isRecorded(std *cli.Streams, key aws.Credentials, principal string) bool {
-	record, _ := bounded.ReadFile(c.ownerFile(std), bounded.DefaultLimit) // earlier releases wrote none
+	record, _ := bounded.ReadFile(c.ownerFile(std), bounded.DefaultLimit) // stored data may have none
 	return string(record) == string(c.ownerRecord(key, principal))
 }
 

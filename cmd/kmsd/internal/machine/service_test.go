@@ -117,7 +117,7 @@ func TestVariablesOfTheService(t *testing.T) {
 	}
 }
 
-// Earlier releases printed the comparison for the service's user, who cannot read the file.
+// Stored data, such as a runbook, may run the comparison as the service's user, who cannot read the file.
 func TestAdministratorWhoCannotReadTheFile(t *testing.T) {
 	file := configWith(t, "")
 	mustWork(t, os.Mkdir(EnvironmentFile(file), 0o700))

@@ -188,7 +188,7 @@ func TestRerunAddsTheCurrentValueIfAVersionIsRefused(t *testing.T) {
 	})
 }
 
-// Earlier releases began a secret with its oldest version, and did not name the source.
+// In stored data, a copy may begin with the secret's oldest version, and not name the source.
 func TestEarlierUnfinishedCopyIsResumed(t *testing.T) {
 	withRig(t, func(r *rig) {
 		first := obj{"Name": "db", "SecretString": "password1", "ClientRequestToken": strings.Repeat("1", 32)}

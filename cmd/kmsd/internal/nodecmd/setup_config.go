@@ -175,7 +175,7 @@ func (s *setupRun) writeConfig(context.Context) error {
 	if err != nil {
 		return err
 	}
-	// These two are always stated. After a rollback, a release with another default must still confine custody.
+	// These two are always stated. The default of api.custody was network in ebfba1f2.
 	defaults.Data = ""
 	defaults.API.Custody = ""
 	text, err := yaml.MarshalWithOptions(settingsTree(&s.chosen, changedSettings(&s.chosen, defaults), plainValue), yaml.IndentSequence(true))
