@@ -217,7 +217,7 @@ func TestOversizedLogFileIsRewrittenOnce(t *testing.T) {
 		var free, rewrites atomic.Uint64
 		clock.ahead.Store(int64(time.Until(time.Now().Truncate(time.Hour).Add(time.Hour + time.Minute))))
 		free.Store(total)
-		limit := uint64(total) // as in a release without the limit
+		limit := uint64(total) // as if there were no limit
 		c := newCluster(t, 1, func(_ int, cfg *cluster.Config) {
 			cfg.Clock = &clock
 			cfg.Host.DiskSpace = func() (uint64, uint64) { return free.Load(), total }

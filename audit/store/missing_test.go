@@ -234,7 +234,7 @@ func TestPowerFailureMayLoseOnlyUnsyncedRecords(t *testing.T) {
 	})
 }
 
-// An old state comes from a restored disk, or from before a rollback to a release that does not update it.
+// An old state comes from a restored disk.
 func TestRetentionIsNoLoss(t *testing.T) {
 	t.Parallel()
 	for _, keep := range []store.Retention{{}, {Bytes: 1}, {Bytes: 9000}} {
@@ -259,7 +259,7 @@ func TestRetentionIsNoLoss(t *testing.T) {
 	}
 }
 
-// A release without the state appends, compresses and deletes files.
+// A build before 746d23d8 has no such state. It appends, compresses and deletes files.
 func TestRollbackIsNoLoss(t *testing.T) {
 	t.Parallel()
 	for _, keep := range []store.Retention{{}, {Bytes: 1}, {Bytes: 6000}} {

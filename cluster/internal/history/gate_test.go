@@ -24,7 +24,7 @@ var errUnreachable = errors.New("the member is unreachable")
 type pair struct {
 	t      *testing.T
 	leader *Gate
-	member *Gate // nil for a release without a gate
+	member *Gate // nil for a member that makes no claim
 	err    error // the result of all questions, unless it is nil
 
 	asked   int

@@ -176,7 +176,7 @@ func TestEveryListEndsBySize(t *testing.T) {
 	}
 }
 
-// A client of a release without pages ignores the marker, and fails for an answer of more than 4 MiB.
+// A client that knows no pages ignores the marker, and fails for an answer of more than 4 MiB.
 // It must get the whole list or that error, never a part of the list.
 func TestOldClientsMissNothing(t *testing.T) {
 	t.Parallel()
