@@ -26,7 +26,7 @@ export function asMember(status: GetStatusResponse): Member {
 export function warningsOf(nodes: Member[]): (Fix & { nodes: string[] })[] {
   const found = new Map<string, Fix & { nodes: string[] }>();
   for (const node of nodes) {
-    for (const fix of node.fixes ?? node.warnings?.map((warning) => ({ warning, command: '' })) ?? []) {
+    for (const fix of node.fixes ?? []) {
       const names = new Set([...(found.get(fix.warning)?.nodes ?? []), nameOf(node)]);
       found.set(fix.warning, { ...fix, nodes: [...names].sort() });
     }
