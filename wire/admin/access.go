@@ -5,7 +5,7 @@ import "github.com/kmsd/kmsd/wire"
 // maxAccessChecks bounds the checks of one CheckAccessRequest.
 const maxAccessChecks = 100
 
-// CheckAccessRequest is POST /v1/access/check. It asks which actions the caller itself is allowed.
+// CheckAccessRequest asks which actions the caller itself is allowed.
 type CheckAccessRequest struct {
 	Checks []AccessCheck `json:"checks"` // 1 to 100
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/kmsd/kmsd/wire"
 )
 
-// ExplainDenialRequest is POST /v1/access/denial. It asks why a recorded call was denied.
+// ExplainDenialRequest asks why a recorded call was denied.
 type ExplainDenialRequest struct {
 	// EventID names an event of the caller's account in the call's Region.
 	EventID string `json:"eventId"`

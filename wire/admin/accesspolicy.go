@@ -6,8 +6,7 @@ import (
 	"github.com/kmsd/kmsd/wire"
 )
 
-// CheckKeyPolicyRequest is POST /v1/access/policy-check. It validates a policy as PutKeyPolicy does,
-// and changes nothing.
+// CheckKeyPolicyRequest validates a policy as PutKeyPolicy does, and changes nothing.
 type CheckKeyPolicyRequest struct {
 	// KeyID is a key ID or ARN. Without it, the policy is validated as for CreateKey.
 	KeyID  *string `json:"keyId,omitempty"`
@@ -89,8 +88,7 @@ type TextPosition struct {
 	Column int `json:"column"` // from 1
 }
 
-// ReplayKeyPolicyRequest is POST /v1/access/policy-replay. It decides a key's recorded calls under
-// its current policy and under a proposed one.
+// ReplayKeyPolicyRequest decides a key's recorded calls under its current policy and under a proposed one.
 type ReplayKeyPolicyRequest struct {
 	KeyID  string `json:"keyId"` // a key ID or ARN
 	Policy string `json:"policy"`

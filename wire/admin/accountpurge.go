@@ -6,8 +6,8 @@ import (
 	"github.com/kmsd/kmsd/wire"
 )
 
-// PurgeAccountRequest is DELETE /v1/accounts/{accountId}/values, which deletes some of a closed
-// account's secrets, parameters and KMIP objects. A GET of that path only counts them.
+// PurgeAccountRequest deletes some of a closed account's secrets, parameters and KMIP objects. PreviewAccountPurge
+// only counts them.
 type PurgeAccountRequest struct {
 	AccountID string `json:"accountId"` // 12 digits
 }
@@ -29,8 +29,8 @@ type PurgeAccountResponse struct {
 	Done bool `json:"done"`
 }
 
-// DeleteAccountKeysRequest is POST /v1/account-key-deletions. It schedules the deletion of a page
-// of a closed account's keys in 30 days. Keys that are pending deletion keep their dates.
+// DeleteAccountKeysRequest schedules the deletion of a page of a closed account's keys in 30 days. Keys that are
+// pending deletion keep their dates.
 type DeleteAccountKeysRequest struct {
 	AccountID string `json:"accountId"`
 	// Marker is the NextMarker of the previous page; nil for the first one.

@@ -9,21 +9,19 @@ import (
 // AccountsPage is how many accounts ListAccounts returns at once.
 const AccountsPage = 1000
 
-// CreateAccountRequest is POST /v1/accounts: an account with a root user and its first
-// access key.
+// CreateAccountRequest creates an account with a root user and its first access key.
 type CreateAccountRequest struct {
 	// AccountID is the 12-digit ID. If it is nil, the cluster picks an unused one at random.
 	AccountID *string `json:"accountId,omitempty"`
 }
 
-// ListAccountsRequest is GET /v1/accounts?marker=…. It lists the cluster's accounts, including
-// closed ones.
+// ListAccountsRequest lists the cluster's accounts, including closed ones.
 type ListAccountsRequest struct {
 	// Marker is the NextMarker of the previous page; nil for the first one.
 	Marker *string `json:"marker,omitempty"`
 }
 
-// CloseAccountRequest is DELETE /v1/accounts/{accountId}. It closes the account permanently.
+// CloseAccountRequest closes the account permanently.
 type CloseAccountRequest struct {
 	AccountID string `json:"accountId"` // 12 digits
 }

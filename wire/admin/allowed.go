@@ -2,8 +2,8 @@ package admin
 
 import "github.com/kmsd/kmsd/wire"
 
-// ExplainAllowedRequest is POST /v1/explain/allowed. It lists who may perform an action, and why.
-// POST /v1/access/who is the same within the caller's account. The fields are as in ExplainRequest.
+// ExplainAllowedRequest lists who may perform an action, and why. ExplainAccessAllowed is the same within the
+// caller's account. The fields are as in ExplainRequest.
 type ExplainAllowedRequest struct {
 	Action   string              `json:"action"`
 	Resource string              `json:"resource"`
@@ -37,7 +37,7 @@ type AllowedPrincipal struct {
 	If        []string      `json:"if,omitempty"`
 	Statement *StatementRef `json:"statement,omitempty"`
 	GrantID   string        `json:"grantId,omitempty"`
-	// External is set by /v1/access/who for a service, a principal of another account, or "*" for any
+	// External is set by ExplainAccessAllowed for a service, a principal of another account, or "*" for any
 	// other account. Only the resource's policy and grants were evaluated for it.
 	External bool `json:"external,omitempty"`
 	// Key says what allows the use of the KMS key behind a secret or a parameter.

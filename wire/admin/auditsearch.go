@@ -9,8 +9,7 @@ import (
 // MaxSearchAuditLimit is the maximum number of records in a SearchAudit page.
 const MaxSearchAuditLimit = 500
 
-// SearchAuditRequest is POST /v1/audit/search. It returns the records of all accounts and nodes
-// that match every given condition, newest first.
+// SearchAuditRequest returns the records of all accounts and nodes that match every given condition, newest first.
 type SearchAuditRequest struct {
 	PersonFilter
 	// Key is an ID, an ARN or an alias. An alias matches every key that it has referred to.

@@ -11,8 +11,7 @@ type KeyCount struct {
 	Values int `json:"values,omitempty"`
 }
 
-// ConfirmBackupRequest is POST /v1/backup/confirmation. It reports that a backup was saved. Any node
-// accepts it, and it can be repeated.
+// ConfirmBackupRequest reports that a backup was saved. Any node accepts it, and it can be repeated.
 type ConfirmBackupRequest struct {
 	Receipt string `json:"receipt"` // from the file's header
 }

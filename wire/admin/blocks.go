@@ -6,8 +6,8 @@ import (
 	"github.com/kmsd/kmsd/wire"
 )
 
-// BlockSubjectRequest is POST /v1/blocked-subjects. It ends the sessions that a provider's subject began in
-// the caller's account, and refuses new ones.
+// BlockSubjectRequest ends the sessions that a provider's subject began in the caller's account, and refuses new
+// ones.
 type BlockSubjectRequest struct {
 	// Issuer is the URL of an OpenID Connect provider, or the ARN of a SAML provider. The default is the
 	// issuer of the account's single sign-on, or else its only provider.
@@ -27,7 +27,7 @@ type BlockedSubject struct {
 	Blocked time.Time `json:"blocked"`
 }
 
-// UnblockSubjectRequest is POST /v1/blocked-subjects/removal. Its fields are as in BlockSubjectRequest.
+// UnblockSubjectRequest lifts a block. Its fields are as in BlockSubjectRequest.
 type UnblockSubjectRequest struct {
 	Issuer  string `json:"issuer,omitempty"`
 	Subject string `json:"subject"`
@@ -36,7 +36,7 @@ type UnblockSubjectRequest struct {
 // UnblockSubjectResponse means that the subject can sign in again. Its earlier sessions stay invalid.
 type UnblockSubjectResponse struct{}
 
-// ListBlockedSubjectsRequest is GET /v1/blocked-subjects?marker=….
+// ListBlockedSubjectsRequest lists the blocks of the caller's account.
 type ListBlockedSubjectsRequest struct {
 	// Marker is the NextMarker of the previous page; nil for the first one.
 	Marker *string `json:"marker,omitempty"`

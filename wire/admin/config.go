@@ -72,10 +72,10 @@ func (r *Rate) UnmarshalJSON(text []byte) (err error) {
 	return err
 }
 
-// GetConfigRequest is GET /v1/config: the cluster's settings.
+// GetConfigRequest asks for the cluster's settings.
 type GetConfigRequest struct{}
 
-// SetConfigRequest is PUT /v1/config. Nil fields leave their settings unchanged.
+// SetConfigRequest changes the cluster's settings. Nil fields leave their settings unchanged.
 type SetConfigRequest struct {
 	// KeysPerRegion bounds the customer managed keys of an account in a Region: 1
 	// to 10,000,000.

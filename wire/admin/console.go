@@ -6,7 +6,7 @@ import (
 	"github.com/kmsd/kmsd/wire"
 )
 
-// CreateConsoleLinkRequest is POST /v1/console/links.
+// CreateConsoleLinkRequest creates a link that signs a browser in as the caller.
 type CreateConsoleLinkRequest struct{}
 
 // CreateConsoleLinkResponse has the token of a sign-in link, which cannot be retrieved later.
@@ -15,7 +15,7 @@ type CreateConsoleLinkResponse struct {
 	Expires time.Time            `json:"expires"`
 }
 
-// ConsoleLoginRequest is POST /v1/console/login. It is not signed.
+// ConsoleLoginRequest exchanges a link's token for a session.
 type ConsoleLoginRequest struct {
 	Token wire.SensitiveString `json:"token"`
 }

@@ -28,8 +28,8 @@ type Deadline struct {
 	LastRefused time.Time `json:"lastRefused,omitzero"`
 }
 
-// GetDeadlinesRequest is GET /v1/deadlines/keys, /v1/deadlines/secrets or /v1/deadlines/parameters.
-// Each covers the caller's account in the call's Region.
+// GetDeadlinesRequest asks for the deadlines of the keys, secrets or parameters of the caller's account in the
+// call's Region.
 type GetDeadlinesRequest struct{}
 
 // GetDeadlinesResponse has the 100 most urgent deadlines of each kind.

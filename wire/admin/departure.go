@@ -7,8 +7,8 @@ import (
 	"github.com/kmsd/kmsd/wire"
 )
 
-// GetDepartureReportRequest is POST /v1/people/report. It lists what remains to be done in the caller's account
-// when a person leaves, before or after their access has ended. It needs User, or Issuer and Subject, or Identity.
+// GetDepartureReportRequest lists what remains to be done in the caller's account when a person leaves, before or
+// after their access has ended. It needs User, or Issuer and Subject, or Identity.
 type GetDepartureReportRequest struct {
 	// User is an IAM user's unique ID, or the ARN of the root user of the caller's account.
 	User *string `json:"user,omitempty"`

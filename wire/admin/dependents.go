@@ -2,7 +2,7 @@ package admin
 
 import "github.com/kmsd/kmsd/wire"
 
-// ListKeyDependentsRequest is POST /v1/key-dependents. It lists what the caller's account stores under a key.
+// ListKeyDependentsRequest lists what the caller's account stores under a key.
 type ListKeyDependentsRequest struct {
 	// KeyID is the ID or ARN of a key in the call's Region. Another account's key needs its ARN.
 	KeyID string `json:"keyId"`

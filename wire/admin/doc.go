@@ -1,5 +1,6 @@
-// Package admin holds the requests and responses of kmsd's admin API: the paths below /v1/, signed
-// for the service "kmsd". AWS has no model for them, so they are handwritten.
+// Package admin declares kmsd's admin API: the paths below /v1/, signed for the service "kmsd".
+// operations.go has one line for each operation, from which the server, the commands and the console
+// take its name, route, types and effect.
 //
 // Decode reads every request by its JSON tags, and rejects unknown and duplicate members. A request
 // with rules has the method check, which uses the same Checker as the generated packages. Member names

@@ -9,8 +9,8 @@ import (
 // MaxEventResources limits SearchEventsRequest.Resources.
 const MaxEventResources = 100
 
-// SearchEventsRequest is POST /v1/events/search. Of the events that LookupEvents shows the caller, it returns
-// those that match every given condition, newest first.
+// SearchEventsRequest searches the audit log. Of the events that LookupEvents shows the caller, it returns those
+// that match every given condition, newest first.
 type SearchEventsRequest struct {
 	PersonFilter
 	// Key is an ID, an ARN, or an alias with or without its prefix. An alias matches every key that it has referred to.

@@ -17,8 +17,8 @@ const (
 	maxSessionPolicy = 8192 // characters
 )
 
-// ExplainRequest is POST /v1/explain. It asks how an authorization request would be decided, and
-// why. POST /v1/access/explain is the same within the caller's account, which is then the default.
+// ExplainRequest asks how an authorization request would be decided, and why. ExplainAccess is the same within the
+// caller's account, which is then the default.
 type ExplainRequest struct {
 	// Principal is the ARN of a user, a role (any session of it), a session, a key store or an
 	// account's root user, a unique id, or the name of a user or a role: "ann" or, where

@@ -2,8 +2,8 @@ package admin
 
 import "github.com/kmsd/kmsd/wire"
 
-// ListAccessFindingsRequest is GET /v1/access-findings?account=…&marker=…: which stored policies,
-// grants and key stores does this release treat differently from releases up to cluster version 5?
+// ListAccessFindingsRequest asks which stored policies, grants and key stores this release treats differently
+// from releases up to cluster version 5.
 type ListAccessFindingsRequest struct {
 	// Account limits the list to what one account owns; nil for all open accounts.
 	Account *string `json:"account,omitempty"`

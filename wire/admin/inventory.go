@@ -9,9 +9,8 @@ import (
 // MaxInventoryLimit is the maximum number of keys in a ListKeyInventory page.
 const MaxInventoryLimit = 1000
 
-// ListKeyInventoryRequest is POST /v1/key-inventory. It returns the keys of the caller's account, in
-// the Region of the signature, that match every given filter. A fact that the caller may not read
-// matches no filter, and sorts like a missing one.
+// ListKeyInventoryRequest returns the keys of the caller's account, in the Region of the signature, that match
+// every given filter. A fact that the caller may not read matches no filter, and sorts like a missing one.
 type ListKeyInventoryRequest struct {
 	// Search is a case-insensitive substring of a key's ID, an alias or the description. Text that
 	// begins with "alias/" is compared only with aliases. A whole key ID or ARN finds only that key.

@@ -6,8 +6,8 @@ import (
 	"github.com/kmsd/kmsd/wire"
 )
 
-// ResetKeyPolicyRequest is POST /v1/key-policy-resets, by which an operator gives a key the default
-// policy, and POST /v1/key-policy-resets/agreements, by which the root user of its account consents.
+// ResetKeyPolicyRequest names a key to which an operator gives the default policy, after the root user of its
+// account has consented.
 type ResetKeyPolicyRequest struct {
 	KeyARN string `json:"keyArn"`
 }
@@ -20,8 +20,7 @@ type AgreeToResetKeyPolicyResponse struct {
 	Until time.Time `json:"until"`
 }
 
-// RotateManagedKeysRequest is POST /v1/managed-key-rotations. It rotates a page of an account's AWS
-// managed keys, in all Regions.
+// RotateManagedKeysRequest rotates a page of an account's AWS managed keys, in all Regions.
 type RotateManagedKeysRequest struct {
 	AccountID string `json:"accountId"`
 	// Marker is the NextMarker of the previous page; nil for the first one.
@@ -35,9 +34,8 @@ type RotateManagedKeysResponse struct {
 	NextMarker string `json:"nextMarker,omitempty"`
 }
 
-// MoveValuesRequest is POST /v1/value-moves/secrets, /parameters and /kmip-objects. It moves a page of
-// the values of the caller's account, in the request's Region, from one key to another. Keys are named
-// as in KMS.
+// MoveValuesRequest moves a page of the values of the caller's account, in the request's Region, from one key to
+// another. Keys are named as in KMS.
 type MoveValuesRequest struct {
 	From string `json:"from"`
 	// To must be another key. Without it, the values move to the current material of From.

@@ -20,22 +20,20 @@ type KeyStoreRules struct {
 	Rate *int `json:"rate,omitempty"`
 }
 
-// CreateKeyStoreRequest is POST /v1/key-stores: AWS KMS may use keys of the caller's account as an
-// external key store.
+// CreateKeyStoreRequest lets AWS KMS use keys of the caller's account as an external key store.
 type CreateKeyStoreRequest KeyStoreRules
 
-// SetKeyStoreRequest is PUT /v1/key-stores. Omitted fields are unchanged. An empty list of
-// principals, services or Regions allows all.
+// SetKeyStoreRequest changes the rules of a key store. Omitted fields are unchanged. An empty list of principals,
+// services or Regions allows all.
 type SetKeyStoreRequest KeyStoreRules
 
-// ListKeyStoresRequest is GET /v1/key-stores?marker=…: the key stores of the caller's account.
+// ListKeyStoresRequest asks for the key stores of the caller's account.
 type ListKeyStoresRequest struct {
 	// Marker is the NextMarker of the previous page; nil for the first one.
 	Marker *string `json:"marker,omitempty"`
 }
 
-// RotateKeyStoreRequest is POST /v1/key-stores/{name}/credential?finish=…. It adds a second
-// credential alongside the one that AWS KMS has.
+// RotateKeyStoreRequest adds a second credential alongside the one that AWS KMS has.
 type RotateKeyStoreRequest struct {
 	Name string `json:"name"`
 	// Finish revokes the old credential instead.
@@ -44,8 +42,7 @@ type RotateKeyStoreRequest struct {
 	Cancel *bool `json:"cancel,omitempty"`
 }
 
-// DeleteKeyStoreRequest is DELETE /v1/key-stores/{name}. AWS KMS can then no longer use the store's
-// keys.
+// DeleteKeyStoreRequest deletes a key store. AWS KMS can then no longer use the store's keys.
 type DeleteKeyStoreRequest struct {
 	Name string `json:"name"`
 }

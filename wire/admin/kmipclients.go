@@ -6,7 +6,7 @@ import (
 	"github.com/kmsd/kmsd/wire"
 )
 
-// CreateKMIPClientRequest is POST /v1/kmip/clients. The role and the key must belong to the caller's
+// CreateKMIPClientRequest creates a client of the KMIP listener. The role and the key must belong to the caller's
 // account.
 type CreateKMIPClientRequest struct {
 	// Name has 1 to 64 letters, digits, periods, hyphens and underscores, and starts with a letter or
@@ -28,7 +28,7 @@ type CreateKMIPClientRequest struct {
 	Days *int `json:"days,omitempty"`
 }
 
-// RenewKMIPClientRequest is POST /v1/kmip/clients/renewal. Earlier certificates remain valid.
+// RenewKMIPClientRequest asks for a new certificate. Earlier certificates remain valid.
 type RenewKMIPClientRequest struct {
 	Name string `json:"name"`
 	// CSR adds a second key pair, and Fingerprint selects an existing one. The default is the newest.
@@ -37,25 +37,23 @@ type RenewKMIPClientRequest struct {
 	Days        *int    `json:"days,omitempty"`
 }
 
-// RevokeKMIPClientRequest is POST /v1/kmip/clients/revocation. It deletes the client, but not its
-// role or objects.
+// RevokeKMIPClientRequest deletes the client, but not its role or objects.
 type RevokeKMIPClientRequest struct {
 	Name string `json:"name"`
 	// Fingerprint revokes only one of the client's two key pairs.
 	Fingerprint *string `json:"fingerprint,omitempty"`
 }
 
-// ListKMIPClientsRequest is GET /v1/kmip/clients?marker=…: the clients of the caller's account.
+// ListKMIPClientsRequest asks for the clients of the caller's account.
 type ListKMIPClientsRequest struct {
 	// Marker is the NextMarker of the previous page; nil for the first one.
 	Marker *string `json:"marker,omitempty"`
 }
 
-// GetKMIPAuthorityRequest is GET /v1/kmip/ca. It needs no credentials.
+// GetKMIPAuthorityRequest asks for the certificates that KMIP clients must trust.
 type GetKMIPAuthorityRequest struct{}
 
-// RotateKMIPAuthorityRequest is POST /v1/kmip/ca/rotation. It creates the next CA or, with Finish,
-// activates it.
+// RotateKMIPAuthorityRequest creates the next CA or, with Finish, activates it.
 type RotateKMIPAuthorityRequest RotateAuthorityRequest
 
 // KMIPClient is a client of the KMIP listener.

@@ -6,8 +6,8 @@ import (
 	"github.com/kmsd/kmsd/wire"
 )
 
-// CreateKMIPObjectRequest is POST /v1/kmip/objects. It creates an active AES key for encryption and
-// decryption. The caller needs kmip:Create on the client's group, and kms:GenerateDataKey on its KMS key.
+// CreateKMIPObjectRequest creates an active AES key for encryption and decryption. The caller needs kmip:Create on
+// the client's group, and kms:GenerateDataKey on its KMS key.
 type CreateKMIPObjectRequest struct {
 	// Client is the name of a KMIP client of the caller's account, whose group and KMS key the object gets.
 	Client string `json:"client"`
@@ -23,8 +23,7 @@ type CreateKMIPObjectResponse struct {
 	ARN string `json:"arn"`
 }
 
-// ListKMIPObjectsRequest is GET /v1/kmip/objects?group=…&name=…&marker=…: the objects of the caller's
-// account that are not destroyed.
+// ListKMIPObjectsRequest asks for the objects of the caller's account that are not destroyed.
 type ListKMIPObjectsRequest struct {
 	Group *string `json:"group,omitempty"`
 	// Name selects the objects with exactly this name. It requires Group.

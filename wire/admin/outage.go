@@ -15,15 +15,15 @@ const (
 // StaleHeader is "true" in the responses of a node that serves stale reads.
 const StaleHeader = "X-Kmsd-Stale"
 
-// StartStaleReadsRequest is POST /v1/stale-reads, on the admin socket.
+// StartStaleReadsRequest lets a node serve reads without a quorum. It works only on the admin socket.
 type StartStaleReadsRequest struct {
 	Seconds *int `json:"seconds"` // required
 }
 
-// StopStaleReadsRequest is DELETE /v1/stale-reads, on the admin socket.
+// StopStaleReadsRequest ends a node's stale reads. It works only on the admin socket.
 type StopStaleReadsRequest struct{}
 
-// UnfenceRequest is DELETE /v1/fence, on the admin socket.
+// UnfenceRequest makes a node ignore the take-over that has fenced it. It works only on the admin socket.
 type UnfenceRequest struct{}
 
 // UnfenceResponse confirms that the node ignores the take-over.

@@ -6,8 +6,7 @@ import (
 	"github.com/kmsd/kmsd/wire"
 )
 
-// FindPersonRequest is POST /v1/people/search. It finds the user and the subjects of the caller's account
-// that a name can mean.
+// FindPersonRequest finds the user and the subjects of the caller's account that a name can mean.
 type FindPersonRequest struct {
 	// Name is a user's name, a subject, an email address, or the name of a session.
 	Name string `json:"name"`

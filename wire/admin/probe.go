@@ -2,8 +2,8 @@ package admin
 
 import "encoding/json"
 
-// ProbeClusterRequest is POST /v1/probe. It has no parameters, so a caller cannot choose what the nodes
-// connect to.
+// ProbeClusterRequest makes every member run the checks of kmsd doctor. It has no parameters, so a caller cannot
+// choose what the nodes connect to.
 type ProbeClusterRequest struct{}
 
 // ProbeClusterResponse holds the results of the checks that each member has run.

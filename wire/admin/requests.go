@@ -18,16 +18,14 @@ const (
 	MaxTokenCIDRs = 32
 )
 
-// GetStatusRequest is GET /v1/status. It returns the receiving node's view of itself and the
-// cluster.
+// GetStatusRequest returns the receiving node's view of itself and the cluster.
 type GetStatusRequest struct{}
 
-// ListMembersRequest is GET /v1/members: the members of the cluster, as the node
-// that receives it knows them.
+// ListMembersRequest asks for the members of the cluster, as the node that receives it knows them.
 type ListMembersRequest struct{}
 
-// GetBackupRequest is GET /v1/backup: the whole state, encrypted to the cluster's
-// recipients, as a file of package backup and not as JSON.
+// GetBackupRequest asks for the whole state, encrypted to the cluster's recipients, as a file of package backup and
+// not as JSON.
 type GetBackupRequest struct {
 	// Temporary is set by a caller that may discard the file. It then does not count as a backup
 	// of the cluster.
@@ -37,32 +35,27 @@ type GetBackupRequest struct {
 	Confirm *bool `json:"confirm,omitempty"`
 }
 
-// SetBackupRecipientsRequest is PUT /v1/backup/recipients. It sets the keys that future backups are
-// encrypted to.
+// SetBackupRecipientsRequest sets the keys that future backups are encrypted to.
 type SetBackupRecipientsRequest struct {
 	Recipients []string `json:"recipients"` // 1 to 16 age public keys
 }
 
-// SetRecoveryRecipientRequest is PUT /v1/backup/recovery. It replaces the recovery identity among
-// the backup recipients.
+// SetRecoveryRecipientRequest replaces the recovery identity among the backup recipients.
 type SetRecoveryRecipientRequest struct {
 	Recipient string `json:"recipient"` // the new identity's age public key
 }
 
-// RotateRootKeyRequest is POST /v1/root-key. It starts a rotation of the cluster's root key, and
-// does nothing if one is in progress.
+// RotateRootKeyRequest starts a rotation of the cluster's root key, and does nothing if one is in progress.
 type RotateRootKeyRequest struct{}
 
-// ChangeSealRequest is POST /v1/seal, available only on a node's admin socket. The node reseals its
-// root key.
+// ChangeSealRequest is accepted only on a node's admin socket. The node reseals its root key.
 type ChangeSealRequest struct {
 	// Seals lists the new seals, as in the setting seal: one, or two of which either can unseal the
 	// node.
 	Seals []string `json:"seals"`
 }
 
-// RestoreKeyRequest is POST /v1/keys: a deleted key, or the material that a key has lost, is
-// restored from a backup.
+// RestoreKeyRequest restores a deleted key, or the material that a key has lost, from a backup.
 type RestoreKeyRequest struct {
 	// Key is a fsm.BackupKey as a backup has it, in base64. Its secrets are sealed.
 	Key []byte `json:"key"`
@@ -74,14 +67,13 @@ type RestoreKeyRequest struct {
 	WithoutOwner *bool `json:"withoutOwner,omitempty"`
 }
 
-// AgreeToRestoreKeyRequest is POST /v1/restore-agreements. The caller's account consents to the
-// restore of one of its keys, secrets, parameters or KMIP objects.
+// AgreeToRestoreKeyRequest says that the caller's account consents to the restore of one of its keys, secrets,
+// parameters or KMIP objects.
 type AgreeToRestoreKeyRequest struct {
 	KeyARN string `json:"keyArn"`
 }
 
-// StageBackupRequest is POST /v1/restore/parts. It uploads one part of a backup, which is not
-// visible until RestoreBackup.
+// StageBackupRequest uploads one part of a backup, which is not visible until RestoreBackup.
 type StageBackupRequest struct {
 	Restore string `json:"restore"` // UUID, the same for all parts
 	Part    *int   `json:"part"`    // from 0
@@ -91,7 +83,7 @@ type StageBackupRequest struct {
 	Chunked *bool `json:"chunked,omitempty"`
 }
 
-// RestoreBackupRequest is POST /v1/restore. It rolls back all account data to the staged backup.
+// RestoreBackupRequest rolls back all account data to the staged backup.
 type RestoreBackupRequest struct {
 	Restore string `json:"restore"`
 	Parts   *int   `json:"parts"` // how many there are
@@ -114,17 +106,17 @@ type RestoreBackupRequest struct {
 	BackupIndex *int `json:"backupIndex,omitempty"`
 }
 
-// GetAuthorityRequest is GET /v1/ca, which needs no credentials.
+// GetAuthorityRequest asks for the certificate of the API CA.
 type GetAuthorityRequest struct{}
 
-// RotateAuthorityRequest is POST /v1/ca/rotation. Replacing the API CA takes two calls. After the
-// first, GET /v1/ca returns both the old and the new CA for clients to trust.
+// RotateAuthorityRequest replaces the API CA, which takes two calls. After the first, GetAuthority returns both the
+// old and the new CA for clients to trust.
 type RotateAuthorityRequest struct {
 	// Finish switches all nodes to certificates from the new CA.
 	Finish *bool `json:"finish,omitempty"`
 }
 
-// CreateJoinTokenRequest is POST /v1/tokens. A join token gives access to every key in the cluster.
+// CreateJoinTokenRequest creates a join token, which gives access to every key in the cluster.
 type CreateJoinTokenRequest struct {
 	// TTLSeconds is how long the token may be used: 1 to 86,400, default 3,600.
 	TTLSeconds *int `json:"ttlSeconds,omitempty"`
@@ -135,8 +127,7 @@ type CreateJoinTokenRequest struct {
 	CIDRs []string `json:"cidrs,omitempty"`
 }
 
-// LeaveClusterRequest is POST /v1/leave. The receiving node leaves the cluster, erases its secrets
-// and exits.
+// LeaveClusterRequest removes a live member. The receiving node leaves the cluster, erases its secrets and exits.
 type LeaveClusterRequest struct {
 	// MemberID, where given, must be the id of the node that receives the call: a
 	// guard for calls that pass a load balancer.
@@ -145,16 +136,14 @@ type LeaveClusterRequest struct {
 	Force *bool `json:"force,omitempty"`
 }
 
-// RemoveMemberRequest is DELETE /v1/members/{memberId}?force=true. It removes a dead node
-// permanently.
+// RemoveMemberRequest removes a dead node permanently.
 type RemoveMemberRequest struct {
 	MemberID string `json:"memberId"` // UUID
 	// Force removes even when that loses the quorum.
 	Force *bool `json:"force,omitempty"`
 }
 
-// ResetRootCredentialRequest is POST /v1/accounts/{accountId}/root-credential: the
-// account's root user gets a new access key and loses the old ones.
+// ResetRootCredentialRequest gives an account's root user a new access key, and revokes the old ones.
 type ResetRootCredentialRequest struct {
 	AccountID string `json:"accountId"` // 12 digits
 }

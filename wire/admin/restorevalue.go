@@ -2,8 +2,7 @@ package admin
 
 import "github.com/kmsd/kmsd/wire"
 
-// RestoreValueRequest is POST /v1/restore/values. It restores a KMIP object, or one version of a secret
-// or parameter, from a backup.
+// RestoreValueRequest restores a KMIP object, or one version of a secret or parameter, from a backup.
 type RestoreValueRequest struct {
 	ARN string `json:"arn"`
 	// Value is a fsm.KeptValue, sealed by the keyring of the backup, in base64.

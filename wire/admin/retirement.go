@@ -2,8 +2,8 @@ package admin
 
 import "github.com/kmsd/kmsd/wire"
 
-// KeyMaterialsRequest is POST /v1/key-materials/retire and /v1/key-materials/reinstate. It names a key by its
-// ID or ARN, and its materials as ListKeyRotations does.
+// KeyMaterialsRequest retires or reinstates materials. It names a key by its ID or ARN, and its materials as
+// ListKeyRotations does.
 type KeyMaterialsRequest struct {
 	KeyID       string   `json:"keyId"`
 	MaterialIDs []string `json:"keyMaterialIds"`

@@ -1,7 +1,6 @@
 package admin
 
-// RevokeSessionsRequest is POST /v1/session-revocations. It invalidates the temporary credentials and
-// console sign-in links of all accounts.
+// RevokeSessionsRequest invalidates the temporary credentials and console sign-in links of all accounts.
 type RevokeSessionsRequest struct{}
 
 // RevokeSessionsResponse is empty.

@@ -30,7 +30,7 @@ type ShareHolder struct {
 	Name string `json:"name"`
 }
 
-// ListKeySharesRequest is POST /v1/key-shares.
+// ListKeySharesRequest lists the shares of a key.
 type ListKeySharesRequest struct {
 	KeyID string `json:"keyId"` // a key ID or ARN
 }
@@ -54,7 +54,7 @@ type KeyShare struct {
 	RunBy string `json:"runBy,omitempty"`
 }
 
-// ChangeKeySharesRequest is POST /v1/key-shares/change.
+// ChangeKeySharesRequest adds or removes shares of a key.
 type ChangeKeySharesRequest struct {
 	KeyID string        `json:"keyId"` // a key ID or ARN
 	Who   []ShareHolder `json:"who"`
@@ -66,8 +66,7 @@ type ChangeKeySharesRequest struct {
 // ChangeKeySharesResponse has no members.
 type ChangeKeySharesResponse struct{}
 
-// CheckKeySharesRequest is POST /v1/key-shares/check. It asks whether the holders' access is now what a
-// change was meant to leave.
+// CheckKeySharesRequest asks whether the holders' access is now what a change was meant to leave.
 type CheckKeySharesRequest struct {
 	ChangeKeySharesRequest
 	// Marker is the NextMarker of the previous page; nil for the first one.

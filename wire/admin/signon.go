@@ -39,7 +39,7 @@ func (s *SignOn) ProviderARN() string {
 // Audiences returns the distinct client IDs.
 func (s *SignOn) Audiences() []string { return slices.Compact([]string{s.ClientID, s.CLIClientID}) }
 
-// GetSignOnRequest is GET /v1/sso. It is not signed.
+// GetSignOnRequest asks for the sign-on settings.
 type GetSignOnRequest struct{}
 
 // GetSignOnResponse has the sign-on settings of the node that responds.
@@ -52,8 +52,8 @@ type GetSignOnResponse struct {
 	FromSettings bool `json:"fromSettings,omitempty"`
 }
 
-// SetSignOnRequest is PUT /v1/sso. The operator account must have an IAM provider with the issuer and the
-// clients. The fields are those of SignOn.
+// SetSignOnRequest stores the sign-on settings. The operator account must have an IAM provider with the issuer and
+// the clients. The fields are those of SignOn.
 type SetSignOnRequest struct {
 	Issuer      string   `json:"issuer"`
 	ClientID    string   `json:"clientId"`
@@ -63,13 +63,13 @@ type SetSignOnRequest struct {
 	Origins     []string `json:"origins,omitempty"`
 }
 
-// DeleteSignOnRequest is DELETE /v1/sso. It leaves the IAM provider as it is.
+// DeleteSignOnRequest removes the stored sign-on settings. It leaves the IAM provider as it is.
 type DeleteSignOnRequest struct{}
 
 // ChangeSignOnResponse means that every node has the change.
 type ChangeSignOnResponse struct{}
 
-// CheckSignOnRequest is POST /v1/sso/check. It makes the cluster fetch an issuer's keys, and changes nothing.
+// CheckSignOnRequest makes the cluster fetch an issuer's keys, and changes nothing.
 type CheckSignOnRequest struct {
 	Issuer string `json:"issuer"`
 	// CA holds the CAs of the provider's certificate, in PEM. The default is the system's CAs, and the
@@ -92,7 +92,7 @@ type CheckSignOnResponse struct {
 	SubjectTypes  []string `json:"subjectTypes,omitempty"`
 }
 
-// ListOwnTeamsRequest is POST /v1/sso/teams. It is not signed.
+// ListOwnTeamsRequest asks which teams the holder of an ID token belongs to.
 type ListOwnTeamsRequest struct {
 	// Token is an ID token of one of the account's providers.
 	Token wire.SensitiveString `json:"token"`

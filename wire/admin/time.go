@@ -6,19 +6,18 @@ import (
 	"github.com/kmsd/kmsd/wire"
 )
 
-// ResumeDueRequest is POST /v1/resume. It resumes the scheduled tasks that were suspended by a
-// restore or by a jump of the clocks, and accepts the clocks' time.
+// ResumeDueRequest resumes the scheduled tasks that were suspended by a restore or by a jump of the clocks, and
+// accepts the clocks' time.
 type ResumeDueRequest struct {
 	// Previewed is the time for which the caller has seen what is overdue, in milliseconds since 1970.
 	// The call is refused if the leader's clock is more than an hour away from it.
 	Previewed *int `json:"previewed,omitempty"`
 }
 
-// PreviewTimeRepairRequest is GET /v1/time/repair. It shows what RepairTimeRequest would change.
+// PreviewTimeRepairRequest shows what RepairTimeRequest would change.
 type PreviewTimeRepairRequest struct{}
 
-// RepairTimeRequest is POST /v1/time/repair. It sets the cluster's time back to that of the clocks,
-// and corrects dates in the future.
+// RepairTimeRequest sets the cluster's time back to that of the clocks, and corrects dates in the future.
 type RepairTimeRequest struct {
 	// Previewed is the preview's ClockTime, and is checked as in ResumeDueRequest.
 	Previewed *int `json:"previewed,omitempty"`

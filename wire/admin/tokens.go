@@ -6,14 +6,13 @@ import (
 	"github.com/kmsd/kmsd/wire"
 )
 
-// ListJoinTokensRequest is GET /v1/tokens?marker=…: the join tokens with which nodes can still join.
+// ListJoinTokensRequest asks for the join tokens with which nodes can still join.
 type ListJoinTokensRequest struct {
 	// Marker is the NextMarker of the previous page; nil for the first one.
 	Marker *string `json:"marker,omitempty"`
 }
 
-// RevokeJoinTokenRequest is DELETE /v1/tokens/{tokenId}. The token can no longer be used. Nodes
-// that already joined with it remain members.
+// RevokeJoinTokenRequest revokes a join token. Nodes that already joined with it remain members.
 type RevokeJoinTokenRequest struct {
 	TokenID string `json:"tokenId"`
 }

@@ -2,7 +2,7 @@ package admin
 
 import "time"
 
-// GetTrafficRequest is GET /v1/traffic.
+// GetTrafficRequest asks for the cluster's recent traffic.
 type GetTrafficRequest struct{}
 
 // GetTrafficResponse holds the API requests of the last hour. Members that do not respond are missing.

@@ -2,8 +2,8 @@ package admin
 
 import "github.com/kmsd/kmsd/wire"
 
-// UnsealRequest is POST /v1/unseal, at the admin socket of a node that waits for the shares of
-// its seal. Without a share it only asks how many are missing.
+// UnsealRequest is accepted at the admin socket of a node that waits for the shares of its seal. Without a share it
+// only asks how many are missing.
 type UnsealRequest struct {
 	Share *string `json:"share,omitempty"`
 	// Reset discards the shares that were submitted earlier.

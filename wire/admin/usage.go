@@ -6,8 +6,8 @@ import (
 	"github.com/kmsd/kmsd/wire"
 )
 
-// GetUsageRequest is GET /v1/usage?month=2026-12&marker=…: what the accounts have used in a month.
-// GET /v1/account/usage takes the same parameters, and reports only the caller's account.
+// GetUsageRequest asks what the accounts have used in a month. GetAccountUsage takes the same parameters, and
+// reports only the caller's account.
 type GetUsageRequest struct {
 	Month string `json:"month"` // in UTC, like 2026-12
 	// Marker is the NextMarker of the previous page; nil for the first one.
