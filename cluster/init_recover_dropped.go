@@ -67,11 +67,11 @@ func replayBefore(n *Node, first uint64) (term uint64, dropped *DroppedEntries, 
 func findDropped(n *Node, first uint64) (*DroppedEntries, error) {
 	a := scratchApplier(n)
 	_, err := n.replay(a)
-	var failure *entryError
+	failure, isEntryError := errors.AsType[*entryError](err)
 	switch {
 	case err == nil:
 		return nil, fmt.Errorf("%w: every entry can be applied", ErrStopBefore)
-	case !errors.As(err, &failure):
+	case !isEntryError:
 		return nil, err
 	case failure.index != first || !failure.isDroppable():
 		return nil, fmt.Errorf("%w: %w", ErrStopBefore, adviseStopBefore(err))

@@ -110,8 +110,7 @@ func (d *departure) requestOwnRemoval(ctx context.Context, force bool) ([]byte, 
 		if err == nil {
 			_, _, err = d.askLeaderOnce(ctx, attempt, kindRemove, request, attempt > 0)
 		}
-		var known *awstypes.Error
-		if errors.As(err, &known) {
+		if known, ok := errors.AsType[*awstypes.Error](err); ok {
 			return nil, known
 		}
 		removed = removed || err == nil

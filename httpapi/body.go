@@ -41,12 +41,12 @@ func (x *exchange) readBody() bool {
 		next = time.Now() // net/http would wait for the rest of the body
 	}
 	_ = control.SetReadDeadline(next)
-	var large *http.MaxBytesError
+	_, tooLarge := errors.AsType[*http.MaxBytesError](err)
 	switch {
 	case err == nil:
 		x.body = body
 		return true
-	case errors.As(err, &large):
+	case tooLarge:
 		x.refuseSize()
 	case errors.Is(err, errMemoryLimit), errors.Is(err, os.ErrDeadlineExceeded), x.endedEarly(err):
 		x.refuse() // the connection failed, not the request, so SDKs should retry

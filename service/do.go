@@ -215,8 +215,7 @@ func (s *Service) forwardWrite(ctx context.Context, r *Request, in any) ([]byte,
 	s.pools.spare.noteOtherCall()
 	s.identifyAttempt(r)
 	reply, err := s.forward(ctx, r.Call)
-	var answered *awstypes.Error
-	if err == nil || errors.As(err, &answered) {
+	if _, answered := errors.AsType[*awstypes.Error](err); err == nil || answered {
 		return reply.Body, err
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeTimeout) // the client may be gone

@@ -233,7 +233,7 @@ func (s *Service) Records() error {
 	if err == nil {
 		return nil
 	}
-	if errno := syscall.Errno(0); errors.As(err, &errno) {
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		return fmt.Errorf("the audit log cannot be written: %w", errno)
 	}
 	return errors.New("the audit log cannot be written")

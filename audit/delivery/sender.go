@@ -242,7 +242,7 @@ func (s *Sender) read(r *store.Reader, at store.Mark) (store.Mark, error) {
 	var ends []int
 	for len(s.buf) < maxSend && (at.Seq != s.position.Until || len(ends) == 0) {
 		line, seq, err := r.Next()
-		if gap := (*store.GapError)(nil); errors.As(err, &gap) {
+		if gap, ok := errors.AsType[*store.GapError](err); ok {
 			s.skip(gap)
 			continue
 		}

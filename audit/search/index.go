@@ -321,7 +321,7 @@ func (l *logIndex) linesChangedSince(t time.Time, after, count uint64, see func(
 			l.suspect(gap.First - 1)
 			continue
 		}
-		if errors.As(err, new(*fs.PathError)) {
+		if _, ok := errors.AsType[*fs.PathError](err); ok {
 			l.suspect(next)
 		}
 		if err != nil || seq > after+count {

@@ -59,8 +59,8 @@ func (u *gzipFile) Close() error { return errors.Join(u.Reader.Close(), u.file.C
 // isDamage reports whether a read failed because a compressed file is corrupt. All other read
 // errors come from the file system.
 func isDamage(err error) bool {
-	var failed *fs.PathError
-	return err != nil && !errors.As(err, &failed)
+	_, fromFileSystem := errors.AsType[*fs.PathError](err)
+	return err != nil && !fromFileSystem
 }
 
 // compress replaces a closed file with its compressed form. The original remains the valid file

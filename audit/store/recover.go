@@ -39,8 +39,7 @@ func findResumePoint(dir string, log *slog.Logger) (resumePoint, error) {
 	}
 	p := resumePoint{chain: chainBefore(newest), name: newest.name}
 	p.size, err = scanFile(dir, newest, &p.chain, nil)
-	var broken *BreakError
-	if errors.As(err, &broken) && (broken.Reason == errTorn || broken.Reason == errHole) {
+	if broken, ok := errors.AsType[*BreakError](err); ok && (broken.Reason == errTorn || broken.Reason == errHole) {
 		err = cut(dir, newest, p.size, log)
 	}
 	if err != nil {

@@ -105,9 +105,9 @@ func scanFile(dir string, f logFile, c *chain, see func(line []byte) error) (goo
 		defer in.Close()
 		good, err = scan(in, c, see)
 	}
-	var broken *BreakError
+	broken, isBreak := errors.AsType[*BreakError](err)
 	switch {
-	case errors.As(err, &broken):
+	case isBreak:
 		broken.File = f.name
 		return good, broken
 	case isDamage(err):

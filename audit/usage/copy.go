@@ -163,11 +163,11 @@ func (f *copyFollower) ask(ctx context.Context, q spanRequest) []span {
 func (f *copyFollower) read(ctx context.Context, last uint64) error {
 	for f.after < last && ctx.Err() == nil {
 		line, seq, err := f.next()
-		gap := (*store.GapError)(nil)
+		gap, isGap := errors.AsType[*store.GapError](err)
 		switch {
-		case errors.As(err, &gap) && gap.First <= f.after:
+		case isGap && gap.First <= f.after:
 			return errDiverged
-		case gap != nil:
+		case isGap:
 			continue
 		case err == io.EOF:
 			return nil

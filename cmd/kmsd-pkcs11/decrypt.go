@@ -26,8 +26,7 @@ func (t *token) decryptChecked(c *cipher, key uint, sealed, data []byte) ([]byte
 		return nil, first
 	}
 	text, err = t.decryptAgain(first, c, key, sealed, data)
-	var code rv
-	if errors.As(err, &code) && (code.aboutData() || errors.Is(t.decryptForged(key, sample), code)) {
+	if code, ok := errors.AsType[rv](err); ok && (code.aboutData() || errors.Is(t.decryptForged(key, sample), code)) {
 		return nil, fmt.Errorf("%w: %w", errWrongKey, err)
 	}
 	return text, err

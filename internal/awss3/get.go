@@ -26,7 +26,7 @@ func (s *Store) Get(ctx context.Context, name string) (content io.ReadCloser, me
 			o.HTTPClient = compositeFilter{o.HTTPClient}
 		}
 	})
-	if none := (*types.NoSuchKey)(nil); errors.As(err, &none) {
+	if _, ok := errors.AsType[*types.NoSuchKey](err); ok {
 		return nil, nil, fs.ErrNotExist
 	}
 	if status(err) == http.StatusForbidden {

@@ -180,8 +180,7 @@ func UnwrapRoot(wrapped []byte, identities ...age.Identity) (*crypto.Root, error
 		return nil, ErrOtherIdentity
 	}
 	r, err := age.Decrypt(bytes.NewReader(wrapped), identities...)
-	var none *age.NoIdentityMatchError
-	if errors.As(err, &none) {
+	if _, ok := errors.AsType[*age.NoIdentityMatchError](err); ok {
 		return nil, ErrOtherIdentity
 	}
 	if err != nil {

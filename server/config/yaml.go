@@ -70,8 +70,7 @@ func parseYAML(data []byte) (*document, error) {
 
 // YAMLError converts an error of the YAML parser to one that has the position and does not quote the file.
 func YAMLError(err error) error {
-	var positioned yaml.Error
-	if errors.As(err, &positioned) && positioned.GetToken() != nil && positioned.GetToken().Position != nil {
+	if positioned, ok := errors.AsType[yaml.Error](err); ok && positioned.GetToken() != nil && positioned.GetToken().Position != nil {
 		at := positioned.GetToken().Position
 		return fmt.Errorf("line %d, column %d: %s", at.Line, at.Column, describeYAMLError(positioned.GetMessage()))
 	}

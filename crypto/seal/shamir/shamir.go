@@ -218,7 +218,7 @@ func (p *service) OpenKey(ctx context.Context, wrapped []byte, _ seal.Binding) (
 	}
 	for refused := ""; ; {
 		key, err := p.open(named, salt)
-		if !errors.As(err, new(missing)) {
+		if _, needsShares := errors.AsType[missing](err); !needsShares {
 			return key, err
 		}
 		if p.cfg.Ask == nil {

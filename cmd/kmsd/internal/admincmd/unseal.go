@@ -39,7 +39,7 @@ func (c *Unseal) Run(ctx context.Context, std *cli.Streams) error {
 		}
 		out, err = client.Unseal(ctx, &admin.UnsealRequest{Share: &share})
 	}
-	if e := (*adminclient.Error)(nil); errors.As(err, &e) && e.Code == awstypes.CodeUnknownOperation {
+	if e, ok := errors.AsType[*adminclient.Error](err); ok && e.Code == awstypes.CodeUnknownOperation {
 		return &cli.ExitError{Code: cli.ExitRefused, Err: errors.New("the node is already unsealed and needs no shares")}
 	}
 	if err != nil {

@@ -95,8 +95,7 @@ func (c *Join) joinWith(ctx context.Context, std *cli.Streams, sealer seal.Seale
 	} else if err == nil {
 		err = c.show(std, out)
 	}
-	var refusal *awstypes.Error
-	if errors.As(err, &refusal) {
+	if _, ok := errors.AsType[*awstypes.Error](err); ok {
 		return &cli.ExitError{Code: cli.ExitRefused, Err: fmt.Errorf("joining the cluster: %w", err)}
 	}
 	if errors.Is(err, cluster.ErrNotClusterPort) {
