@@ -42,7 +42,7 @@ check: # formatting, vet and the quick tests
 test: # the quick and the long tests
 	KMSD_TEST_ALL=1 $(GO) test -vet=off -timeout 45m ./...
 
-lint: # formatting, vet, staticcheck, go.mod, generated code
+lint: # formatting, vet, go fix, staticcheck, go.mod, generated code
 	bash .ci/lint
 
 generate: # wire types from wire/*/api.txt, the console's admin operations from wire/admin, and the generated parts of the manual
