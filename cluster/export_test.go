@@ -373,8 +373,7 @@ func (n *Node) ReplayHistory() (*fsm.Snapshot, error) { return n.history.copy.Re
 
 // StorePosition replaces the position that a stopped node has stored.
 func StorePosition(dir, nodeID string, p fsm.Position) error {
-	f := positionFile{NodeID: nodeID}
-	f.Position = p
+	f := positionFile{NodeID: nodeID, Position: p}
 	return dataDir(dir).writeChecked(filePosition, f)
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 	"uuid"
 
@@ -78,8 +79,8 @@ func Init(ctx context.Context, cfg InitConfig) (*InitResult, error) {
 	}
 	// node.json is written last, because a node that has it can start. The bootstrap node gets its
 	// file after all the others.
-	for i := len(f.members) - 1; i >= 0; i-- {
-		if err := dataDir(cfg.Nodes[i].DataDir).writeJSON(fileNode, f.members[i].file); err != nil {
+	for i, member := range slices.Backward(f.members) {
+		if err := dataDir(cfg.Nodes[i].DataDir).writeJSON(fileNode, member.file); err != nil {
 			return nil, err
 		}
 	}

@@ -2,6 +2,7 @@ package cluster_test
 
 import (
 	"errors"
+	"slices"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -19,10 +20,8 @@ func kindOf(l *raft.Log) fsm.Type { return fsm.Type(uint16(l.Data[5])<<8 | uint1
 type genesisStore struct{ raft.LogStore }
 
 func (s *genesisStore) StoreLogs(logs []*raft.Log) error {
-	for _, l := range logs {
-		if isGenesis(l) {
-			return errDisk
-		}
+	if slices.ContainsFunc(logs, isGenesis) {
+		return errDisk
 	}
 	return s.LogStore.StoreLogs(logs)
 }

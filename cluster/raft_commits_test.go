@@ -81,8 +81,8 @@ func TestHeartbeatCommitsOnlyTheLeadersEntries(t *testing.T) {
 
 		send := func(term, index, prevTerm uint64) {
 			r := &raft.AppendEntriesRequest{
-				RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("leader"), Addr: []byte("leader")},
-				Term:      term, PrevLogEntry: index - 1, PrevLogTerm: prevTerm, Leader: n.Ticket(),
+				ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("leader"), Addr: []byte("leader"),
+				Term: term, PrevLogEntry: index - 1, PrevLogTerm: prevTerm, Leader: n.Ticket(),
 				Entries: []*raft.Log{{Index: index, Term: term, Type: raft.LogNoop}},
 			}
 			if err := leader.AppendEntries(raft.ServerID(id), raft.ServerAddress(id), r, &raft.AppendEntriesResponse{}); err != nil {

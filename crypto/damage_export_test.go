@@ -62,8 +62,8 @@ func findField(v reflect.Value, name string) reflect.Value {
 	if field := v.FieldByName(name); field.IsValid() {
 		return field
 	}
-	for i := range v.NumField() {
-		if field := findField(v.Field(i), name); field.IsValid() {
+	for _, field := range v.Fields() {
+		if field := findField(field, name); field.IsValid() {
 			return field
 		}
 	}

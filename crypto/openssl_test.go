@@ -58,8 +58,7 @@ func (w workshop) run(in []byte, args ...string) []byte {
 	w.t.Helper()
 	out, err := w.try(in, args...)
 	if err != nil {
-		var exit *exec.ExitError
-		if errors.As(err, &exit) {
+		if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 			w.t.Fatalf("openssl %s: %v: %s", strings.Join(args, " "), err, exit.Stderr)
 		}
 		w.t.Fatal(err)

@@ -10,8 +10,6 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 )
 
-func ptr[T any](v T) *T { return &v }
-
 // throttle returns settings that bound two quotas.
 func throttle() *fsm.Throttle {
 	return &fsm.Throttle{Rates: []fsm.Rate{{Quota: "CreateKey", Milli: 5_000}, {Quota: "symmetric", Milli: 250}}}
@@ -37,13 +35,13 @@ func TestSetConfig(t *testing.T) {
 	t.Parallel()
 	d := started(t, nil)
 	wantSettings(t, d, fsm.Config{KeysPerRegion: 100_000, AliasesPerKey: 50})
-	d.ok(fsm.SetConfig{KeysPerRegion: ptr[uint32](7)})
+	d.ok(fsm.SetConfig{KeysPerRegion: new(uint32(7))})
 	wantSettings(t, d, fsm.Config{KeysPerRegion: 7, AliasesPerKey: 50})
-	d.ok(fsm.SetConfig{AliasesPerKey: ptr[uint32](100_000), Throttle: &fsm.Throttle{AWS: true}})
+	d.ok(fsm.SetConfig{AliasesPerKey: new(uint32(100_000)), Throttle: &fsm.Throttle{AWS: true}})
 	wantSettings(t, d, fsm.Config{KeysPerRegion: 7, AliasesPerKey: 100_000, Throttle: &fsm.Throttle{AWS: true}})
 	d.ok(fsm.SetConfig{Throttle: throttle()})
 	wantSettings(t, d, fsm.Config{KeysPerRegion: 7, AliasesPerKey: 100_000, Throttle: throttle()})
-	d.ok(fsm.SetConfig{KeysPerRegion: ptr[uint32](10_000_000)})
+	d.ok(fsm.SetConfig{KeysPerRegion: new(uint32(10_000_000))})
 	wantSettings(t, d, fsm.Config{KeysPerRegion: 10_000_000, AliasesPerKey: 100_000, Throttle: throttle()})
 	d.ok(fsm.SetConfig{Throttle: &fsm.Throttle{}})
 	wantSettings(t, d, fsm.Config{KeysPerRegion: 10_000_000, AliasesPerKey: 100_000})
@@ -92,7 +90,7 @@ func TestThrottleInView(t *testing.T) {
 	if again := want(d.Machine, throttle(), set); again != first {
 		t.Error("the same rates replaced the rates")
 	}
-	set = d.ok(fsm.SetConfig{KeysPerRegion: ptr[uint32](3), Throttle: throttle()})
+	set = d.ok(fsm.SetConfig{KeysPerRegion: new(uint32(3)), Throttle: throttle()})
 	if again := want(d.Machine, throttle(), set); again != first {
 		t.Error("another setting replaced the rates")
 	}
@@ -111,7 +109,7 @@ func TestSettingsConflict(t *testing.T) {
 	v.Config()
 	blind.Throttle()
 	d.ok(fsm.SetConfig{Throttle: throttle()})
-	change := fsm.SetConfig{AliasesPerKey: ptr[uint32](9)}
+	change := fsm.SetConfig{AliasesPerKey: new(uint32(9))}
 	if r := d.with(fsm.ReqKey{}, fsm.Meta{Reads: v.Reads()}, change); !r.Conflict {
 		t.Errorf("got %+v, want a conflict", r)
 	}
@@ -126,17 +124,17 @@ func TestSettingsInForce(t *testing.T) {
 	d := started(t, nil)
 	d.ok(createKey(1))
 	d.ok(createAlias("a", 1))
-	d.ok(fsm.SetConfig{KeysPerRegion: ptr[uint32](1), AliasesPerKey: ptr[uint32](1)})
+	d.ok(fsm.SetConfig{KeysPerRegion: new(uint32(1)), AliasesPerKey: new(uint32(1))})
 	const keys = "You have exceeded the number of KMS keys allowed for this account and Region."
 	const aliases = "You have exceeded the number of aliases allowed for this KMS key."
 	d.refused(createKey(2), "LimitExceededException", keys)
 	d.refused(createAlias("b", 1), "LimitExceededException", aliases)
-	d.ok(fsm.SetConfig{KeysPerRegion: ptr[uint32](2), AliasesPerKey: ptr[uint32](2)})
+	d.ok(fsm.SetConfig{KeysPerRegion: new(uint32(2)), AliasesPerKey: new(uint32(2))})
 	d.ok(createKey(2))
 	d.ok(createAlias("b", 1))
 	// A quota below the current usage removes nothing, and only refuses new resources.
 	d.ok(setState(2, false))
-	d.ok(fsm.SetConfig{KeysPerRegion: ptr[uint32](1)})
+	d.ok(fsm.SetConfig{KeysPerRegion: new(uint32(1))})
 	d.refused(setState(2, true), "LimitExceededException", keys)
 	d.ok(setState(1, true))
 }
@@ -151,10 +149,10 @@ func TestSetConfigRefuses(t *testing.T) {
 	}
 	for name, c := range map[string]fsm.SetConfig{
 		"nothing":        {},
-		"no keys":        {KeysPerRegion: ptr[uint32](0)},
-		"too many keys":  {KeysPerRegion: ptr[uint32](10_000_001)},
-		"no aliases":     {AliasesPerKey: ptr[uint32](0)},
-		"many aliases":   {AliasesPerKey: ptr[uint32](100_001)},
+		"no keys":        {KeysPerRegion: new(uint32(0))},
+		"too many keys":  {KeysPerRegion: new(uint32(10_000_001))},
+		"no aliases":     {AliasesPerKey: new(uint32(0))},
+		"many aliases":   {AliasesPerKey: new(uint32(100_001))},
 		"both":           {Throttle: &fsm.Throttle{AWS: true, Rates: throttle().Rates}},
 		"no quota":       rates(fsm.Rate{Milli: 1000}),
 		"long quota":     rates(fsm.Rate{Quota: strings.Repeat("x", 65), Milli: 1000}),

@@ -21,7 +21,7 @@ func TestErasure(t *testing.T) {
 			t.Errorf("%s: got %+v, want %v erased", what, r, want)
 		}
 		got := d.View().Erasure()
-		if diff := cmp.Diff(got, &fsm.Erasure{Versioned: fsm.Versioned{ModIndex: r.Index}, Time: d.time}); diff != "" {
+		if diff := cmp.Diff(got, &fsm.Erasure{ModIndex: r.Index, Time: d.time}); diff != "" {
 			t.Errorf("%s: -got+want:\n%s", what, diff)
 		}
 	}

@@ -41,7 +41,7 @@ func TestNodeAdmit(t *testing.T) {
 	t.Parallel()
 	d := withToken(t)
 	index := d.ok(nodeAdmit("token", "node-c", 3))
-	want := fsm.NodeRecord{Versioned: fsm.Versioned{ModIndex: index}, ID: "node-c", SPKI: [32]byte{3},
+	want := fsm.NodeRecord{ModIndex: index, ID: "node-c", SPKI: [32]byte{3},
 		Address: "node-c.example:7777", APIAddress: "node-c.example:8443", Version: 2, CertIssuer: [32]byte{6}, Added: d.time}
 	if diff := cmp.Diff(d.member("node-c"), want); diff != "" {
 		t.Errorf("-got+want:\n%s", diff)
@@ -210,7 +210,7 @@ func TestNodeRemove(t *testing.T) {
 	}
 	index := d.ok(nodeRemove("node-a"))
 	v := d.View()
-	want := fsm.RemovedNode{Versioned: fsm.Versioned{ModIndex: index}, ID: "node-a", SPKI: [32]byte{1}, Removed: d.time,
+	want := fsm.RemovedNode{ModIndex: index, ID: "node-a", SPKI: [32]byte{1}, Removed: d.time,
 		Statement: []byte("statement of node-a")}
 	if got, ok := v.Removed("node-a"); !ok || !cmp.Equal(*got, want) {
 		t.Errorf("Removed: got %+v, want %+v", got, want)
@@ -262,7 +262,7 @@ func TestVersionBump(t *testing.T) {
 	d.ok(fsm.VersionBump{Version: 3})
 	d.refused(fsm.VersionBump{Version: 2}, "ConflictException", "The cluster version is 3 and never goes down.")
 	got := d.View().Meta()
-	want := fsm.Cluster{Versioned: fsm.Versioned{ModIndex: index}, ClusterID: genesis().ClusterID, ClusterVersion: 3,
+	want := fsm.Cluster{ModIndex: index, ClusterID: genesis().ClusterID, ClusterVersion: 3,
 		OperatorAccount: account, RecoveryRecipient: "age1recipient"}
 	if !cmp.Equal(*got, want) {
 		t.Errorf("got %+v, want %+v", *got, want)

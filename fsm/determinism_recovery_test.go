@@ -79,7 +79,7 @@ func (g *generator) moveArgs(v *fsm.View, key int) fsm.Args {
 
 // keptValueArgs restores a value that existed at this or an earlier call.
 func (g *generator) keptValueArgs() fsm.Args {
-	g.kept = append(g.kept, fsm.KeptValue{KMIPObject: ptr(kmipObject(g.rng.IntN(4), "0"))})
+	g.kept = append(g.kept, fsm.KeptValue{KMIPObject: new(kmipObject(g.rng.IntN(4), "0"))})
 	if s, ok := g.old.Secret(account, region, "secret0"); ok {
 		g.kept = append(g.kept, g.old.KeptSecret(s)...)
 	}

@@ -345,7 +345,7 @@ func (g *generator) storeArgs() fsm.Args {
 	case 1:
 		return fsm.SetKeyStore{Store: keyStore(name), Only: id}
 	case 2:
-		return fsm.SetKeyStore{Store: keyStore(name), AccessKey: ptr(storeKey(name, id))}
+		return fsm.SetKeyStore{Store: keyStore(name), AccessKey: new(storeKey(name, id))}
 	}
 	return createStore(name, id)
 }
@@ -418,10 +418,10 @@ func (g *generator) lifeArgs() fsm.Args {
 func (g *generator) configArgs() fsm.Args {
 	var c fsm.SetConfig
 	if g.rng.IntN(2) == 0 {
-		c.KeysPerRegion = ptr(7 + g.rng.Uint32N(3))
+		c.KeysPerRegion = new(7 + g.rng.Uint32N(3))
 	}
 	if g.rng.IntN(2) == 0 {
-		c.AliasesPerKey = ptr(2 + g.rng.Uint32N(3))
+		c.AliasesPerKey = new(2 + g.rng.Uint32N(3))
 	}
 	switch g.rng.IntN(4) {
 	case 0:

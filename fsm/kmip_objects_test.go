@@ -119,7 +119,7 @@ func TestKMIPObjectsCountTowardTheByteQuota(t *testing.T) {
 	t.Parallel()
 	d := started(t, nil)
 	d.ok(createKMIPObject(1))
-	d.ok(fsm.SetConfig{BytesPerAccount: ptr(uint64(d.View().StoredBytes()))})
+	d.ok(fsm.SetConfig{BytesPerAccount: new(uint64(d.View().StoredBytes()))})
 	grow := renameKMIPObject(1, "one")
 	for _, args := range []fsm.Args{createKMIPObject(2), grow} {
 		if r := d.do(args); r.Err == nil || r.Err.Code != awstypes.CodeLimitExceeded {
@@ -136,7 +136,7 @@ func TestRegionsWithKMIPObjectsStayServed(t *testing.T) {
 	t.Parallel()
 	d := started(t, nil)
 	d.ok(createKMIPObject(1))
-	d.refused(fsm.SetConfig{Regions: ptr(fsm.NewRegions([]string{"eu-west-1"}))}, awstypes.CodeConflict,
+	d.refused(fsm.SetConfig{Regions: new(fsm.NewRegions([]string{"eu-west-1"}))}, awstypes.CodeConflict,
 		"There are KMIP objects in the Region "+region+", which is not among those named. Nothing was changed.")
 }
 

@@ -71,12 +71,12 @@ func TestKeyStores(t *testing.T) {
 
 	changed := keyStore("archive")
 	changed.Rate, changed.Principals = 0, nil
-	d.ok(fsm.SetKeyStore{Store: changed, AccessKey: ptr(storeKey("archive", "A2"))})
+	d.ok(fsm.SetKeyStore{Store: changed, AccessKey: new(storeKey("archive", "A2"))})
 	want("archive", "A1", "A2")
 	if s, _ := d.View().XKSProxyStore(account, "archive"); s.Rate != 0 || s.Principals != nil {
 		t.Errorf("got %+v", s)
 	}
-	d.refused(fsm.SetKeyStore{Store: changed, AccessKey: ptr(storeKey("archive", "A3"))}, "LimitExceededException",
+	d.refused(fsm.SetKeyStore{Store: changed, AccessKey: new(storeKey("archive", "A3"))}, "LimitExceededException",
 		"The key store archive has two credentials. End the old one first.")
 	d.refused(fsm.SetKeyStore{Store: changed, Only: "A3"}, "NotFoundException", "The key store archive has no credential A3.")
 	erased := d.View().Erasure()

@@ -207,7 +207,7 @@ func TestParametersKeepTheirRegion(t *testing.T) {
 	t.Parallel()
 	d := started(t, nil)
 	d.ok(putParameter("a", 1))
-	elsewhere := fsm.SetConfig{Regions: ptr(fsm.NewRegions([]string{"eu-west-1"}))}
+	elsewhere := fsm.SetConfig{Regions: new(fsm.NewRegions([]string{"eu-west-1"}))}
 	d.refused(elsewhere, "ConflictException", "There are parameters in the Region us-east-1, which is not among those named. Nothing was changed.")
 	d.ok(fsm.DeleteParameters{IDs: []fsm.ParameterID{parameterID("a")}})
 	d.ok(elsewhere)

@@ -28,7 +28,7 @@ func (s *Snapshot) Differences(other *Snapshot) (all []Difference, sharedIndex u
 	if there.seed != s.root.seed {
 		there.reseed(s.root.seed, there.index)
 	}
-	d := &differ{restorePlan: restorePlan{live: s.root, backup: &there.root}}
+	d := &differ{live: s.root, backup: &there.root}
 	for _, table := range append([]uint8{tableKeys}, listedTables...) {
 		for _, records := range differing(table, d.live, d.backup) {
 			d.note(d.name(cmp.Or(records.backup, records.live)), records)

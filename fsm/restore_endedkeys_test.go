@@ -102,7 +102,7 @@ func TestSecretKeepsItsNewKeyIfTheOldOneStaysEnded(t *testing.T) {
 			d.ok(both)
 			d.all(c.after...)
 			d.rollBackAnd(fsm.KeepRevocations, backup, false)
-			version, _ := d.View().SecretVersion(ptr(d.secret(region, "db")), "v1")
+			version, _ := d.View().SecretVersion(new(d.secret(region, "db")), "v1")
 			wantEqual(t, "data keys", len(version.Keys), c.keys)
 		})
 	}

@@ -26,12 +26,12 @@ var restoreGoldens = []fsm.Args{
 		Revocations: &fsm.Revocations{Choice: fsm.KeepRevocations, BackupIndex: 9},
 	},
 	fsm.AgreeToRestoreKey{Account: account, Agreement: fsm.Agreement{Key: parameterID("db").ARN(), Until: start}},
-	fsm.RestoreValue{Kept: fsm.KeptValue{KMIPObject: ptr(kmipObject(1, "name"))}},
+	fsm.RestoreValue{Kept: fsm.KeptValue{KMIPObject: new(kmipObject(1, "name"))}},
 	fsm.PruneNotices{Index: 12, Seq: 3},
 	lostRotation(1, 1),
 	fsm.RestoreKey{Kept: restoredKey(1).Kept, Policy: "{}", EndsAgreement: true},
 	fsm.RestoreMaterials{Account: account, Region: region, KeyID: keyID(1), Materials: lostRotation(1, 1).Materials, EndsAgreement: true},
-	fsm.RestoreValue{Kept: fsm.KeptValue{KMIPObject: ptr(kmipObject(1, "name")), Last: true}},
+	fsm.RestoreValue{Kept: fsm.KeptValue{KMIPObject: new(kmipObject(1, "name")), Last: true}},
 	fsm.NoteOrigin{BackupTime: start},
 }
 
@@ -86,7 +86,7 @@ func TestStalePreview(t *testing.T) {
 		"an alias is deleted":      fsm.DeleteAlias{Account: account, Region: region, Name: "alias/a"},
 		"a grant is revoked":       deleteGrant(1, 1),
 		"a grant is made":          createGrant(grant(2, 1)),
-		"a setting changes":        fsm.SetConfig{KeysPerRegion: ptr[uint32](7)},
+		"a setting changes":        fsm.SetConfig{KeysPerRegion: new(uint32(7))},
 	} {
 		for _, keepNewer := range []bool{false, true} {
 			t.Run(fmt.Sprint(name, "/", keepNewer), func(t *testing.T) {

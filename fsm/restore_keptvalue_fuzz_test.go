@@ -11,7 +11,7 @@ func FuzzKeptValue(f *testing.F) {
 	d := started(f, nil)
 	d.writeVersions(1, 2)
 	secret, parameter := d.keptValues()
-	for _, seed := range []fsm.KeptValue{secret[0], parameter[0], {KMIPObject: ptr(kmipObject(1, "name"))}} {
+	for _, seed := range []fsm.KeptValue{secret[0], parameter[0], {KMIPObject: new(kmipObject(1, "name"))}} {
 		f.Add(seed.Encode())
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {

@@ -18,7 +18,7 @@ func TestLargestValuesAreRestored(t *testing.T) {
 		secrets, versions, parameters = 72, 100, 30_000
 	}
 	d, value := started(t, nil), make([]byte, 64<<10+28)
-	d.ok(fsm.SetConfig{BytesPerAccount: ptr[uint64](fsm.DefaultBytesPerCluster)})
+	d.ok(fsm.SetConfig{BytesPerAccount: new(uint64(fsm.DefaultBytesPerCluster))})
 	for i := range secrets {
 		s := newSecret(fmt.Sprint("s", i))
 		for n := range versions {

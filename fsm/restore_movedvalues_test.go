@@ -21,7 +21,7 @@ func moveToKey2() fsm.MoveValues {
 
 // keysOfMovedValues prints the numbers of the keys of these values.
 func (d *driver) keysOfMovedValues(t *testing.T) string {
-	s, _ := d.View().SecretVersion(ptr(d.secret(region, "db")), "v1")
+	s, _ := d.View().SecretVersion(new(d.secret(region, "db")), "v1")
 	p, _ := d.View().ParameterVersion(d.parameter("db"), 1)
 	o, _ := d.View().KMIPObject(kmipGroup, keyID(1))
 	var numbers []string

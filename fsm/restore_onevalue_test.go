@@ -25,7 +25,7 @@ func (d *driver) writeVersions(from, to int64) {
 }
 
 func (d *driver) keptValues() (secret, parameter []fsm.KeptValue) {
-	return d.View().KeptSecret(ptr(d.secret(region, "db"))), d.View().KeptParameter(d.parameter("db"))
+	return d.View().KeptSecret(new(d.secret(region, "db"))), d.View().KeptParameter(d.parameter("db"))
 }
 
 func (d *driver) restoreSteps(steps ...fsm.KeptValue) {
@@ -60,7 +60,7 @@ func TestRestoredValuesLackTheirSettings(t *testing.T) {
 	source.ok(putExpiring("db", 1, start+day))
 	source.ok(shareParameter("db", "policy"))
 	secret, parameter := source.keptValues()
-	secret[0].Secret, parameter[0].Parameter = ptr(source.secret(region, "db")), source.parameter("db")
+	secret[0].Secret, parameter[0].Parameter = new(source.secret(region, "db")), source.parameter("db")
 	d.restoreSteps(secret[0], parameter[0])
 	s, p := d.secret(region, "db"), d.parameter("db")
 	d.wantPrinted("settings", "true <nil> [] true [] [] []",
@@ -88,7 +88,7 @@ func TestRestoredValuesOutlastCollection(t *testing.T) {
 	rollback, _ := d.preview(backup, true)
 	d.ok(rollback)
 	p := d.parameter("db")
-	d.wantPrinted("the secret", "[v1 v2 v11] v110", collectAfter(6)[:3], ptr(d.secret(region, "db")).Holder(fsm.StageCurrent))
+	d.wantPrinted("the secret", "[v1 v2 v11] v110", collectAfter(6)[:3], new(d.secret(region, "db")).Holder(fsm.StageCurrent))
 	d.wantPrinted("the parameter", "[1 2 11] [moved]", p.Versions()[:3], p.LabelsOf(110))
 	d.ok(labelParameter("db", 1, "moved"))
 	d.writeVersions(111, 160) // the limit of 150 ignores restored versions
@@ -142,7 +142,7 @@ func TestRestoredVersionsOfAReplicatedSecret(t *testing.T) {
 	lost.Secret.MoveStage("free", "v2")
 	d.ok(lost)
 	step := func(region string) fsm.RestoreValue {
-		return fsm.RestoreValue{Kept: d.View().KeptSecret(ptr(d.secret(region, "db")))[0]}
+		return fsm.RestoreValue{Kept: d.View().KeptSecret(new(d.secret(region, "db")))[0]}
 	}
 	primary, replica := step(region), step(replicaRegion)
 	d.rollBack(backup, false)

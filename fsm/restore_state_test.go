@@ -77,7 +77,7 @@ func TestRestoreState(t *testing.T) {
 	d.ok(createKey(5000))
 	d.ok(fsm.DeleteAlias{Account: account, Region: region, Name: "alias/b"})
 	d.ok(nodeAdmit("token", "node-e", 6))
-	d.ok(fsm.SetConfig{KeysPerRegion: ptr[uint32](7)})
+	d.ok(fsm.SetConfig{KeysPerRegion: new(uint32(7))})
 	d.with(fsm.ReqKey{200}, fsm.Meta{}, setState(1, false))
 	old := d.View()
 	nodes, suspendedAt := old.Nodes(), d.time

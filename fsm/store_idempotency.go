@@ -73,7 +73,7 @@ func (s *state) recordOnce(key ReqKey, t *txn) {
 
 // expireOnce removes the oldest idempotency records: those in excess of onceMax, and expired ones.
 func (s *state) expireOnce(index uint64) {
-	for swept := 0; swept < onceSweep; swept++ {
+	for range onceSweep {
 		oldest := s.idempotencyRecordAfter(0)
 		if oldest == nil || (s.tables[tableOnce].size() <= onceMax && !s.isNeedless(oldest)) {
 			return

@@ -209,7 +209,7 @@ func TestSnapshotGolden(t *testing.T) {
 	checkSnapshot(t, "snapshot-1-import.hex", imported)
 	checkSnapshot(t, "snapshot-1-multiimport.hex", populatedImports(t))
 	settings := started(t, nil)
-	settings.ok(fsm.SetConfig{AliasesPerKey: ptr[uint32](20), Throttle: throttle()})
+	settings.ok(fsm.SetConfig{AliasesPerKey: new(uint32(20)), Throttle: throttle()})
 	checkSnapshot(t, "snapshot-1-settings.hex", settings)
 	retired, first, _ := withRotatedKey(t)
 	retired.ok(retire(1, first))

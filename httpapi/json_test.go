@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"regexp"
 	"strings"
@@ -35,9 +36,7 @@ func checkHeader(t *testing.T, got response, want map[string]string) {
 		}
 	}
 	full := map[string]string{"Cache-Control": "no-cache, no-store, must-revalidate, private", "Expires": "0", "Pragma": "no-cache"}
-	for k, v := range want {
-		full[k] = v
-	}
+	maps.Copy(full, want)
 	if d := cmp.Diff(full, rest); d != "" {
 		t.Errorf("header (-want +got):\n%s", d)
 	}

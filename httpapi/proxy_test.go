@@ -8,6 +8,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/netip"
@@ -217,12 +218,10 @@ func checkRefused(header string) func(*testing.T, *fakeService, func(string) str
 func TestProxySpoofing(t *testing.T) {
 	t.Parallel()
 	headers := refusedHeaders()
-	for name, right := range map[string]string{
+	maps.Copy(headers, map[string]string{
 		"IPv4": client4, "IPv6": client6, "LOCAL": proxyHeader(commandLocal, 0),
 		"version 1": textClient4, "version 1, IPv6": textClient6, "UNKNOWN": textUnknown,
-	} {
-		headers[name] = right
-	}
+	})
 	for trusted, configure := range map[string]func(*httpapi.Config){
 		"others": trust(t, "192.0.2.0/24", "2001:db8::/32", "127.0.0.2/32"),
 		"nobody": trust(t),

@@ -102,26 +102,26 @@ func (d *diagnosis) same(text string) bool {
 // validStatement holds the elements of a valid statement for each kind of policy.
 var validStatement = map[Kind][]part{
 	KeyPolicy: {
-		{name: "Effect", value: value{text: `"Allow"`}},
-		{name: "Principal", value: value{text: `{"AWS":"*"}`}},
-		{name: "Action", value: value{text: `"kms:*"`}},
-		{name: "Resource", value: value{text: `"*"`}},
+		{name: "Effect", text: `"Allow"`},
+		{name: "Principal", text: `{"AWS":"*"}`},
+		{name: "Action", text: `"kms:*"`},
+		{name: "Resource", text: `"*"`},
 	},
 	IdentityPolicy: {
-		{name: "Effect", value: value{text: `"Allow"`}},
-		{name: "Action", value: value{text: `"kms:*"`}},
-		{name: "Resource", value: value{text: `"*"`}},
+		{name: "Effect", text: `"Allow"`},
+		{name: "Action", text: `"kms:*"`},
+		{name: "Resource", text: `"*"`},
 	},
 	ResourcePolicy: {
-		{name: "Effect", value: value{text: `"Allow"`}},
-		{name: "Principal", value: value{text: `{"AWS":"*"}`}},
-		{name: "Action", value: value{text: `"*"`}},
-		{name: "Resource", value: value{text: `"*"`}},
+		{name: "Effect", text: `"Allow"`},
+		{name: "Principal", text: `{"AWS":"*"}`},
+		{name: "Action", text: `"*"`},
+		{name: "Resource", text: `"*"`},
 	},
 	TrustPolicy: {
-		{name: "Effect", value: value{text: `"Allow"`}},
-		{name: "Principal", value: value{text: `{"AWS":"*"}`}},
-		{name: "Action", value: value{text: `"sts:AssumeRole"`}},
+		{name: "Effect", text: `"Allow"`},
+		{name: "Principal", text: `{"AWS":"*"}`},
+		{name: "Action", text: `"sts:AssumeRole"`},
 	},
 }
 
@@ -144,7 +144,7 @@ func (d *diagnosis) around(statement string) string {
 func (d *diagnosis) with(name, text string) string {
 	plain := strings.TrimPrefix(name, "Not")
 	others := slices.DeleteFunc(slices.Clone(validStatement[d.kind]), func(p part) bool { return p.name == plain })
-	return d.around(asObject(append(others, part{name: name, value: value{text: text}})))
+	return d.around(asObject(append(others, part{name: name, text: text})))
 }
 
 // document checks the top-level elements, and then the statements.
@@ -163,7 +163,7 @@ func (d *diagnosis) document(v value, f *Fault) {
 			statements = &top[i]
 			continue
 		}
-		if d.same(asObject([]part{p, {name: "Statement", value: value{text: asObject(validStatement[d.kind])}}})) {
+		if d.same(asObject([]part{p, {name: "Statement", text: asObject(validStatement[d.kind])}})) {
 			f.Offset, f.Element, f.Reason = p.at, p.name, reason(p.name, documentElements)
 			return
 		}
@@ -240,7 +240,7 @@ func (d *diagnosis) narrow(v value, f *Fault, depth int, put func(text string) s
 		inside := func(text string) string { return put(text) }
 		element := "[" + strconv.Itoa(i) + "]"
 		if !isList {
-			inside = func(text string) string { return put(asObject([]part{{name: p.name, value: value{text: text}}})) }
+			inside = func(text string) string { return put(asObject([]part{{name: p.name, text: text}})) }
 			element = "." + p.name
 		}
 		if d.same(inside(p.text)) {

@@ -41,7 +41,7 @@ func TestGroupIDsCannotFailOpen(t *testing.T) {
 	t.Parallel()
 	const permitted = `"ForAnyValue:StringEquals":{"kmsd:PrincipalGroupIds":"AGPA1"}`
 	conditions := []string{permitted, `"Null":{"KMSD:principalgroupids":"true"}`, `"StringNotEquals":{"aws:userid":"${kmsd:PrincipalGroupIds}"}`}
-	for _, operator := range strings.Fields("StringEquals ForAllValues:StringEquals ForAnyValue:StringNotEquals ForAnyValue:StringEqualsIfExists") {
+	for operator := range strings.FieldsSeq("StringEquals ForAllValues:StringEquals ForAnyValue:StringNotEquals ForAnyValue:StringEqualsIfExists") {
 		conditions = append(conditions, strings.Replace(permitted, "ForAnyValue:StringEquals", operator, 1))
 	}
 	const resource, principal = `"Action":"kms:Decrypt","Resource":"*"`, `"Principal":{"AWS":"111111111111"},`
@@ -66,7 +66,7 @@ func TestFlagsCannotFailOpen(t *testing.T) {
 	t.Parallel()
 	const permitted = `"Bool":{"FLAG":"true"}`
 	conditions := []string{permitted, `"Bool":{"FLAG":["true","false"]}`, `"StringNotEquals":{"aws:userid":"${FLAG}"}`}
-	for _, operator := range strings.Fields("BoolIfExists ForAllValues:Bool Null StringEquals StringNotEquals") {
+	for operator := range strings.FieldsSeq("BoolIfExists ForAllValues:Bool Null StringEquals StringNotEquals") {
 		conditions = append(conditions, strings.Replace(permitted, "Bool", operator, 1))
 	}
 	for _, flag := range []string{"kmsd:SignedByAccessKey", "kmsd:AppShare"} {

@@ -171,8 +171,7 @@ func (w *worker) createAlias(ctx context.Context, client *awskms.Client, key *re
 	w.named++
 	name := fmt.Sprintf("alias/load/%d/%d", w.number, w.named)
 	_, err := client.CreateAlias(ctx, &awskms.CreateAliasInput{AliasName: &name, TargetKeyId: &key.id})
-	var full *types.LimitExceededException
-	if errors.As(err, &full) { // the quota of aliases per key; other keys still have capacity
+	if _, ok := errors.AsType[*types.LimitExceededException](err); ok { // the quota of aliases per key; other keys still have capacity
 		return
 	}
 	if w.wrote("CreateAlias", err) == acknowledged {

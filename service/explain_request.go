@@ -274,7 +274,7 @@ func (x *explainer) conclude(decision iam.Decision, refusal func() error) {
 }
 
 func (x *explainer) onKey() error {
-	r, rule := x.call, keyRule{KeyTraits: KeyTraits{Action: x.action.name, Aliases: true}}
+	r, rule := x.call, keyRule{Action: x.action.name, Aliases: true}
 	if x.action.rule != nil {
 		rule = *x.action.rule
 	}

@@ -19,7 +19,7 @@ func TestRequestKeysOfAllReleases(t *testing.T) {
 		Service: "kms", Operation: "CreateKey", Body: []byte(`{"Description":"x"}`), Region: "us-east-1", InvocationID: "0f4c", RequestID: "any",
 		Principal: awstypes.Principal{Account: "111122223333", UniqueID: "AIDAEXAMPLE", AccessKeyID: "AKIAIOSFODNN7EXAMPLE"},
 	}
-	k := new(Service).requestKey(c, &Operation{Traits: Traits{Once: true}})
+	k := new(Service).requestKey(c, &Operation{Once: true})
 	if hex.EncodeToString(k[:]) != "d0506436c6bff09380ccb8040bac8ace" {
 		t.Errorf("the key of a call that is done once is %x", k)
 	}

@@ -19,7 +19,7 @@ func keyName(i int) string { return fmt.Sprintf("1234abcd-12ab-34cd-56ef-%012x",
 // This is the pipeline's hot path: a call costs one allocation, whichever keys it uses.
 func TestCountUseAllocates(t *testing.T) {
 	s := &Service{lastUse: newLastUseLog()}
-	r := &Request{Call: &Call{RequestID: "request"}, op: &Operation{Traits: Traits{Name: "ReEncrypt"}, keys: []keyRule{{KeyTraits: KeyTraits{Usage: awstypes.EncryptDecrypt}}, {KeyTraits: KeyTraits{Usage: awstypes.EncryptDecrypt}}}}}
+	r := &Request{Call: &Call{RequestID: "request"}, op: &Operation{Name: "ReEncrypt", keys: []keyRule{{Usage: awstypes.EncryptDecrypt}, {Usage: awstypes.EncryptDecrypt}}}}
 	r.Record.EventID = "event"
 	r.Keys = append(r.keys[:0], Key{Key: &fsm.Key{Region: "us-east-1", ID: keyName(1)}}, Key{Key: &fsm.Key{Region: "us-east-1", ID: keyName(2)}})
 	s.noteKeyUse(r) // the keys' entries are created once per round
@@ -35,7 +35,7 @@ func TestCountUseAllocates(t *testing.T) {
 func TestCountUseOfOthers(t *testing.T) {
 	s := &Service{lastUse: newLastUseLog()}
 	key := &fsm.Key{Region: "us-east-1", ID: keyName(1)}
-	r := &Request{Call: &Call{}, op: &Operation{Traits: Traits{Name: "DescribeKey"}, keys: []keyRule{{}, {KeyTraits: KeyTraits{Usage: awstypes.EncryptDecrypt}}}}}
+	r := &Request{Call: &Call{}, op: &Operation{Name: "DescribeKey", keys: []keyRule{{}, {Usage: awstypes.EncryptDecrypt}}}}
 	r.Keys = append(r.keys[:0], Key{Key: key}, Key{})
 	s.noteKeyUse(r)
 	if u := s.lastUse.last(usedKey(key.Region, key.ID)); u != nil {

@@ -34,7 +34,7 @@ const (
 )
 
 func newSparePool(cpus int64) *sparePool {
-	return &sparePool{pool: pool{limit: cpus}, epoch: time.Now()}
+	return &sparePool{limit: cpus, epoch: time.Now()}
 }
 
 // noteOtherCall records a call that is not slow cryptography. Concurrent calls may count as one.

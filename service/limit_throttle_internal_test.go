@@ -116,7 +116,7 @@ func TestRecentCalls(t *testing.T) {
 // all CPUs, and with ten thousand accounts.
 func BenchmarkThrottle(b *testing.B) {
 	const accounts = 10_000
-	op := &Operation{Traits: Traits{Quota: QuotaSymmetric}}
+	op := &Operation{Quota: QuotaSymmetric}
 	op.otherRegion = func(any) (string, []Quota) { return "", nil }
 	for _, part := range []struct {
 		name     string
@@ -208,11 +208,11 @@ func TestPoolOfACall(t *testing.T) {
 		{"P-384", Operation{}, stranger, []awstypes.KeySpec{"ECC_NIST_P384"}, p.rsa},
 		{"P-521", Operation{}, stranger, []awstypes.KeySpec{"ECC_NIST_P521"}, p.rsa},
 		{"a write", Operation{Write: true}, operator, nil, p.write},
-		{"the operator", Operation{Traits: Traits{Operator: "kmsd:SetConfig"}, Write: true}, operator, nil, p.operator},
-		{"the local operator", Operation{Traits: Traits{Operator: "kmsd:GetStatus"}}, awstypes.LocalOperator(0), nil, p.operator},
-		{"who would be operator", Operation{Traits: Traits{Operator: "kmsd:GetStatus"}}, stranger, nil, p.read},
-		{"who would change it", Operation{Traits: Traits{Operator: "kmsd:SetConfig"}, Write: true}, stranger, nil, p.write},
-		{"anybody", Operation{Traits: Traits{Public: true}}, awstypes.Principal{}, nil, p.read},
+		{"the operator", Operation{Operator: "kmsd:SetConfig", Write: true}, operator, nil, p.operator},
+		{"the local operator", Operation{Operator: "kmsd:GetStatus"}, awstypes.LocalOperator(0), nil, p.operator},
+		{"who would be operator", Operation{Operator: "kmsd:GetStatus"}, stranger, nil, p.read},
+		{"who would change it", Operation{Operator: "kmsd:SetConfig", Write: true}, stranger, nil, p.write},
+		{"anybody", Operation{Public: true}, awstypes.Principal{}, nil, p.read},
 	} {
 		r := &Request{Call: &Call{Principal: op.who}, View: machine.View(), op: &op.operation, slow: slices.ContainsFunc(op.keys, isSlowSpec)}
 		if p.forRequest(r) != op.want {

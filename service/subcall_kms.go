@@ -92,7 +92,7 @@ func (k KMS) CheckKeyChange(ctx context.Context, current string, context map[str
 func (k KMS) KeyARN(keyID string) string {
 	lookup := Request{Call: &Call{Region: k.region, Principal: awstypes.Principal{Account: k.account}}, View: k.r.View}
 	id := k.orDefault(keyID)
-	key, err := lookup.resolveKey(&keyRule{KeyTraits: KeyTraits{Aliases: true}, id: func(any) string { return id }}, nil)
+	key, err := lookup.resolveKey(&keyRule{Aliases: true, id: func(any) string { return id }}, nil)
 	if err != nil || key.aliasARN != "" {
 		return ""
 	}

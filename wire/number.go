@@ -1,5 +1,7 @@
 package wire
 
+import "slices"
+
 // number reads the JSON number at the current position and returns its literal.
 func (r *Reader) number() []byte {
 	start := r.pos
@@ -136,10 +138,8 @@ func exponent(b []byte) int {
 }
 
 func countPoint(digits []byte) int {
-	for _, c := range digits {
-		if c == '.' {
-			return 1
-		}
+	if slices.Contains(digits, '.') {
+		return 1
 	}
 	return 0
 }

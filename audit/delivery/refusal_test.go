@@ -26,7 +26,7 @@ type front struct {
 }
 
 func newFront(t *testing.T) *front {
-	f := &front{server: server{t: t}}
+	f := &front{t: t}
 	f.tls, f.ca = serverTLS(t)
 	t.Cleanup(f.served.Wait)
 	return f

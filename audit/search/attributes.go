@@ -2,6 +2,7 @@ package search
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/kmsd/kmsd/audit"
 )
@@ -231,10 +232,5 @@ func (e *Event) Matches(all []Condition) bool {
 }
 
 func (c *Condition) lists(value []byte) bool {
-	for _, v := range c.Values {
-		if v == string(value) {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(c.Values, string(value))
 }

@@ -86,7 +86,7 @@ type callerSearch struct {
 func newCallerSearch(q CallerQuery, decoder *zstd.Decoder, visit func(CallerRow)) *callerSearch {
 	conditions := []Condition{{Account, []string{q.Account}}, {ResourceName, []string{q.ARN}}}
 	return &callerSearch{
-		search:   search{Query: &Query{Conditions: conditions, From: q.From}, top: q.To},
+		Query: &Query{Conditions: conditions, From: q.From}, top: q.To,
 		resource: string(appendFields(nil, q.Account, q.ARN)), visitRow: visit, decoder: decoder,
 		firstLines: map[*logIndex]uint64{}, groups: map[string]*CallGroup{},
 	}

@@ -119,8 +119,8 @@ func parseRows(rows []parsedRow, encoded []byte, resource string) ([]parsedRow, 
 	in := fieldReader{rest: encoded}
 	for len(in.rest) > 0 {
 		belongs := string(in.field()) == resource
-		r := parsedRow{group: in.field(), name: in.field(), detail: Detail(in.number())}
-		r.callCount = callCount{calls: in.number(), lastTime: int64(in.number()), lastSeq: in.number(), blocks: in.number()}
+		r := parsedRow{group: in.field(), name: in.field(), detail: Detail(in.number()),
+			calls: in.number(), lastTime: int64(in.number()), lastSeq: in.number(), blocks: in.number()}
 		if in.failed {
 			return nil, errDamaged
 		}

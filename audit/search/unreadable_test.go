@@ -31,7 +31,7 @@ func withGappyLog(t *testing.T, test func(g *gappyLog)) {
 }
 
 func newGappyLog(t *testing.T, name string) *gappyLog {
-	g := &gappyLog{t: t, Log: search.Log{Name: name, Dir: t.TempDir()}}
+	g := &gappyLog{t: t, Name: name, Dir: t.TempDir()}
 	g.Head = func() uint64 { return 200 }
 	g.Wait = func(context.Context, uint64) error { return io.EOF }
 	for first := uint64(1); first < 200; first += 40 {

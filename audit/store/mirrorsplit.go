@@ -40,8 +40,7 @@ func SplitMirror(ctx context.Context, dir string, first uint64, aside string) er
 	if err != nil {
 		return fmt.Errorf("saving the records that an audit log has lost: %w", err)
 	}
-	for i := len(files) - 1; i >= 0; i-- { // newest first, so that an interruption leaves no gap
-		f := files[i]
+	for _, f := range slices.Backward(files) { // newest first, so that an interruption leaves no gap
 		if f.first < first {
 			if err := extract(dir, f, lineRange{f.first, first}, dir); err != nil {
 				return err

@@ -63,7 +63,7 @@ func (h *Hold) Skipped(first, last uint64) {
 			last = max(last, v.losses[i].Last)
 			v.losses = slices.Delete(v.losses, i, i+1)
 		}
-		v.losses = append(v.losses, loss{fileSpan: fileSpan{First: first, Last: last}, Consumer: h.name})
+		v.losses = append(v.losses, loss{First: first, Last: last, Consumer: h.name})
 		v.lossesChanged = true
 	})
 }

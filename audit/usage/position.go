@@ -83,7 +83,7 @@ func (c *Counter) source(name string) *source {
 	if s := c.sources[name]; s != nil {
 		return s
 	}
-	s := &source{Log: search.Log{Name: name}, wake: make(chan struct{}, 1)}
+	s := &source{Name: name, wake: make(chan struct{}, 1)}
 	s.node, s.part, _ = strings.Cut(name, ".")
 	s.key = c.logs.resolve(s.node)
 	_, first := lostLines(name)

@@ -93,7 +93,7 @@ func (r *roster) admit(n *memberlist.Node) error {
 	if len(r.records) >= maxMembers && !r.forget() {
 		return errTooManyNames
 	}
-	r.records[n.Name] = &record{Member: Member{ID: n.Name, Since: time.Now()}}
+	r.records[n.Name] = &record{ID: n.Name, Since: time.Now()}
 	return nil
 }
 

@@ -44,18 +44,18 @@ type parameters struct {
 }
 
 func (p *parameters) missing(hasDate bool) string {
-	var faults string
+	var faults strings.Builder
 	for _, part := range [...]struct{ name, value string }{
 		{"Credential", p.credential}, {"Signature", p.signature}, {"SignedHeaders", p.signedHeaders},
 	} {
 		if part.value == "" {
-			faults += "Authorization header requires '" + part.name + "' parameter. "
+			faults.WriteString("Authorization header requires '" + part.name + "' parameter. ")
 		}
 	}
 	if !hasDate {
-		faults += "Authorization header requires existence of either a 'X-Amz-Date' or a 'Date' header. "
+		faults.WriteString("Authorization header requires existence of either a 'X-Amz-Date' or a 'Date' header. ")
 	}
-	return faults
+	return faults.String()
 }
 
 // readParameters reads the comma-separated list after the scheme.

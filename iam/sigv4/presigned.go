@@ -2,6 +2,7 @@ package sigv4
 
 import (
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -21,14 +22,14 @@ const maxExpires = 604800
 
 // readPresigned reads the query-string form.
 func (s *Signature) readPresigned(r *Request, q query) (fields, error) {
-	var faults string
+	var faults strings.Builder
 	for _, name := range [...]string{paramAlgorithm, paramCredential, paramSignature, paramSignedHeaders, paramDate} {
 		if q.auth[name] == "" {
-			faults += "AWS query-string parameters must include '" + name + "'. "
+			faults.WriteString("AWS query-string parameters must include '" + name + "'. ")
 		}
 	}
-	if faults != "" {
-		return fields{}, s.dialect.incomplete("%sRe-examine the query-string parameters.", faults)
+	if faults.Len() > 0 {
+		return fields{}, s.dialect.incomplete("%sRe-examine the query-string parameters.", faults.String())
 	}
 	if q.repeated != "" {
 		return fields{}, s.dialect.incomplete("AWS query-string parameters must include '%s' only once. Re-examine the query-string parameters.", q.repeated)

@@ -43,7 +43,7 @@ func (v *Verifier) Probe(ctx context.Context, issuerURL string, thumbprints []st
 		}
 		return report, nil
 	}
-	text, err := json.Marshal(keysRequest{issuer: issuer{URL: issuerURL, Thumbprints: strings.Join(thumbprints, " ")}, Probe: true, CA: ca})
+	text, err := json.Marshal(keysRequest{URL: issuerURL, Thumbprints: strings.Join(thumbprints, " "), Probe: true, CA: ca})
 	if err != nil {
 		return report, err
 	}

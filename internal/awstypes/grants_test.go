@@ -49,7 +49,7 @@ func TestGrantOperationsOfKeys(t *testing.T) {
 	} {
 		want := strings.Fields(c.want + all)
 		slices.Sort(want)
-		for _, spec := range strings.Fields(c.specs) {
+		for spec := range strings.FieldsSeq(c.specs) {
 			got := awstypes.KeySpec(spec).GrantOperations(awstypes.KeyUsage(c.usage)).Names()
 			slices.Sort(got)
 			if !slices.Equal(got, want) {

@@ -10,6 +10,7 @@ import (
 	"embed"
 	"encoding/json"
 	"io/fs"
+	"maps"
 	"net/http"
 	"strings"
 
@@ -53,9 +54,7 @@ func newHandler(cfg Config, bundle fs.FS) (http.Handler, error) {
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	for name, values := range securityHeaders(h.cfg.SignOn()) {
-		w.Header()[name] = values
-	}
+	maps.Copy(w.Header(), securityHeaders(h.cfg.SignOn()))
 	name, below := strings.CutPrefix(r.URL.Path, pathPrefix)
 	switch {
 	case !below:

@@ -40,15 +40,15 @@ func PrintActions(w io.Writer, actions ...Action) error {
 
 func (a *Action) block() string {
 	var lines []string
-	notes := ""
+	var notes strings.Builder
 	for _, fix := range a.Commands {
 		command, note := SplitFix(safetext.Line(fix))
 		lines = append(lines, "  "+command)
 		if note != "" {
-			notes += "Note: " + note + "\n"
+			notes.WriteString("Note: " + note + "\n")
 		}
 	}
-	return strings.Join(lines, " &&\n") + "\n" + notes
+	return strings.Join(lines, " &&\n") + "\n" + notes.String()
 }
 
 // commented matches a command with a comment. A # in a quoted word begins none.

@@ -23,7 +23,7 @@ func accessOps(cfg Config) []*service.Operation {
 // explainAccessOp describes ExplainAccess, which is Explain within the caller's account.
 func explainAccessOp() *service.Operation {
 	return service.Op[wire.ExplainRequest, wire.ExplainResponse]{
-		Traits: service.Traits{Identity: explainAccessAction},
+		Identity: explainAccessAction,
 		On: func(r *service.Request, in *wire.ExplainRequest) service.Resource {
 			return r.Confine(question(in.Action, in.Resource, in.Account, in.Region, nil))
 		},
@@ -43,7 +43,7 @@ func explainAccessOp() *service.Operation {
 // account.
 func explainAccessAllowedOp() *service.Operation {
 	return service.Op[wire.ExplainAllowedRequest, wire.ExplainAllowedResponse]{
-		Traits: service.Traits{Identity: explainAccessAction},
+		Identity: explainAccessAction,
 		On: func(r *service.Request, in *wire.ExplainAllowedRequest) service.Resource {
 			return r.Confine(question(in.Action, in.Resource, in.Account, in.Region, nil))
 		},

@@ -12,7 +12,7 @@ import (
 // same by making the calls.
 func checkAccessOp() *service.Operation {
 	return service.Op[wire.CheckAccessRequest, wire.CheckAccessResponse]{
-		Traits: service.Traits{Open: true},
+		Open: true,
 		Params: func(in *wire.CheckAccessRequest, p *audit.Params) {
 			p.Objects("checks", len(in.Checks), func(i int, p *audit.Params) {
 				p.String("action", in.Checks[i].Action)

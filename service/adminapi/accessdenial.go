@@ -24,7 +24,7 @@ const (
 // event is found.
 func explainDenialOp(cfg Config) *service.Operation {
 	return service.Op[wire.ExplainDenialRequest, wire.ExplainDenialResponse]{
-		Traits: service.Traits{Identity: lookupEventsAction, Searches: true, Rate: searchesPerSecond},
+		Identity: lookupEventsAction, Searches: true, Rate: searchesPerSecond,
 		Params: func(in *wire.ExplainDenialRequest, p *audit.Params) { p.String("eventId", in.EventID) },
 		Read:   cfg.explainDenial,
 	}.Serve(wire.ExplainDenial)

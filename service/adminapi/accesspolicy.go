@@ -25,10 +25,10 @@ const checksPerSecond = 10
 // leave the policy out, since an editor sends many drafts.
 func checkKeyPolicyOp() *service.Operation {
 	return service.Op[wire.CheckKeyPolicyRequest, wire.CheckKeyPolicyResponse]{
-		Traits: service.Traits{Rate: checksPerSecond},
+		Rate: checksPerSecond,
 		Keys: []service.KeyRule[wire.CheckKeyPolicyRequest]{{
-			ID:        func(in *wire.CheckKeyPolicyRequest) string { return orEmpty(in.KeyID) },
-			KeyTraits: service.KeyTraits{Optional: true, Action: "kms:PutKeyPolicy", States: service.AnyState},
+			ID:       func(in *wire.CheckKeyPolicyRequest) string { return orEmpty(in.KeyID) },
+			Optional: true, Action: "kms:PutKeyPolicy", States: service.AnyState,
 			Conditions: func(in *wire.CheckKeyPolicyRequest, key string) []string {
 				if key == "kms:bypasspolicylockoutsafetycheck" && in.Bypass != nil {
 					return []string{strconv.FormatBool(*in.Bypass)}
@@ -64,10 +64,10 @@ func defaultPolicyName(key string) []string {
 
 func replayKeyPolicyOp(cfg Config) *service.Operation {
 	return service.Op[wire.ReplayKeyPolicyRequest, wire.ReplayKeyPolicyResponse]{
-		Traits: service.Traits{Identity: lookupEventsAction, Searches: true, Rate: searchesPerSecond},
+		Identity: lookupEventsAction, Searches: true, Rate: searchesPerSecond,
 		Keys: []service.KeyRule[wire.ReplayKeyPolicyRequest]{{
-			ID:         func(in *wire.ReplayKeyPolicyRequest) string { return in.KeyID },
-			KeyTraits:  service.KeyTraits{Action: "kms:GetKeyPolicy", States: service.AnyState},
+			ID:     func(in *wire.ReplayKeyPolicyRequest) string { return in.KeyID },
+			Action: "kms:GetKeyPolicy", States: service.AnyState,
 			Conditions: func(_ *wire.ReplayKeyPolicyRequest, key string) []string { return defaultPolicyName(key) },
 		}},
 		Params: func(in *wire.ReplayKeyPolicyRequest, p *audit.Params) {

@@ -238,10 +238,10 @@ func TestReplayByCallerStaysInItsAccountRegionAndPeriod(t *testing.T) {
 func slowEncrypt(delay time.Duration) *service.Operation {
 	seen := map[string]bool{}
 	return service.Op[kmswire.EncryptRequest, kmswire.EncryptResponse]{
-		Traits: service.Traits{Service: "kms", Name: "Encrypt"},
+		Service: "kms", Name: "Encrypt",
 		Keys: []service.KeyRule[kmswire.EncryptRequest]{{
-			ID:        func(in *kmswire.EncryptRequest) string { return in.KeyId },
-			KeyTraits: service.KeyTraits{Action: "kms:Encrypt", States: service.AnyState},
+			ID:     func(in *kmswire.EncryptRequest) string { return in.KeyId },
+			Action: "kms:Encrypt", States: service.AnyState,
 			Conditions: func(in *kmswire.EncryptRequest, _ string) []string {
 				if pairs := fmt.Sprint(in.EncryptionContext); !seen[pairs] {
 					seen[pairs] = true

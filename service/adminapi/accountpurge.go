@@ -14,7 +14,7 @@ import (
 
 func previewAccountPurgeOp() *service.Operation {
 	return service.Op[wire.PurgeAccountRequest, wire.PreviewAccountPurgeResponse]{
-		Traits: service.Traits{Operator: "kmsd:PreviewAccountPurge", Since: fsm.VersionQuotaRelief},
+		Operator: "kmsd:PreviewAccountPurge", Since: fsm.VersionQuotaRelief,
 		Params: purgeParams,
 		Read:   previewAccountPurge,
 	}.Serve(wire.PreviewAccountPurge)
@@ -22,7 +22,7 @@ func previewAccountPurgeOp() *service.Operation {
 
 func purgeAccountOp() *service.Operation {
 	return service.Op[wire.PurgeAccountRequest, wire.PurgeAccountResponse]{
-		Traits: service.Traits{Operator: "kmsd:PurgeAccount", Since: fsm.VersionQuotaRelief},
+		Operator: "kmsd:PurgeAccount", Since: fsm.VersionQuotaRelief,
 		Params: purgeParams,
 		Write:  purgeAccount,
 	}.Serve(wire.PurgeAccount)
@@ -30,7 +30,7 @@ func purgeAccountOp() *service.Operation {
 
 func deleteAccountKeysOp() *service.Operation {
 	return service.Op[wire.DeleteAccountKeysRequest, wire.DeleteAccountKeysResponse]{
-		Traits: service.Traits{Operator: "kmsd:DeleteAccountKeys", Since: fsm.VersionAccountKeyDeletion, Custody: "deletes a closed account's keys"},
+		Operator: "kmsd:DeleteAccountKeys", Since: fsm.VersionAccountKeyDeletion, Custody: "deletes a closed account's keys",
 		Params: func(in *wire.DeleteAccountKeysRequest, p *audit.Params) { p.String("accountId", in.AccountID) },
 		Write:  deleteAccountKeys,
 		Repeat: repeatDeleteAccountKeys,

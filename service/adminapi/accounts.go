@@ -19,20 +19,18 @@ import (
 func (a *api) accountOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.CreateAccountRequest, wire.RootCredential]{
-			Traits: service.Traits{
-				Operator: "kmsd:CreateAccount",
-				Custody:  "creates an account that a policy or grant already names", CustodyIf: claimsNamedAccount,
-			},
+			Operator: "kmsd:CreateAccount",
+			Custody:  "creates an account that a policy or grant already names", CustodyIf: claimsNamedAccount,
 			Params: func(in *wire.CreateAccountRequest, p *audit.Params) { p.OptString("accountId", in.AccountID) },
 			Write:  a.createAccount, Repeat: a.repeatRootCredential,
 		}.Serve(wire.CreateAccount),
 		service.Op[wire.ListAccountsRequest, wire.ListAccountsResponse]{
-			Traits: service.Traits{Operator: "kmsd:ListAccounts"},
-			Params: func(in *wire.ListAccountsRequest, p *audit.Params) { p.OptString("marker", in.Marker) },
-			Read:   listAccounts,
+			Operator: "kmsd:ListAccounts",
+			Params:   func(in *wire.ListAccountsRequest, p *audit.Params) { p.OptString("marker", in.Marker) },
+			Read:     listAccounts,
 		}.Serve(wire.ListAccounts),
 		service.Op[wire.CloseAccountRequest, wire.CloseAccountResponse]{
-			Traits: service.Traits{Operator: "kmsd:CloseAccount", Custody: "closes accounts"},
+			Operator: "kmsd:CloseAccount", Custody: "closes accounts",
 			Params: func(in *wire.CloseAccountRequest, p *audit.Params) { p.String("accountId", in.AccountID) },
 			Write:  closeAccount,
 			Repeat: emptyResponse[wire.CloseAccountResponse],

@@ -15,7 +15,7 @@ const accountUsagePerSecond = 12
 // accountUsageOp describes GetAccountUsage, which is GetUsage for the caller's own account.
 func accountUsageOp(cfg Config) *service.Operation {
 	return service.Op[wire.GetUsageRequest, wire.GetUsageResponse]{
-		Traits: service.Traits{Identity: "kmsd:GetAccountUsage", Rate: accountUsagePerSecond, Searches: true},
+		Identity: "kmsd:GetAccountUsage", Rate: accountUsagePerSecond, Searches: true,
 		Params: usageParams,
 		Read: func(ctx context.Context, r *service.Request, in *wire.GetUsageRequest) (*wire.GetUsageResponse, error) {
 			switch {

@@ -2,6 +2,7 @@ package adminapi_test
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -17,9 +18,7 @@ func allowed(t *testing.T, s *testkit.Solo, action, resource string, more obj) (
 	marker := ""
 	for {
 		members := obj{}
-		for name, value := range more {
-			members[name] = value
-		}
+		maps.Copy(members, more)
 		if marker != "" {
 			members["marker"] = marker
 		}

@@ -14,7 +14,7 @@ import (
 // with neither Get nor List, so that read-only policies for the cluster do not allow it.
 func searchAuditOp(cfg Config) *service.Operation {
 	return service.Op[wire.SearchAuditRequest, wire.SearchAuditResponse]{
-		Traits: service.Traits{Operator: "kmsd:SearchAudit", Searches: true},
+		Operator: "kmsd:SearchAudit", Searches: true,
 		Params: searchAuditParams,
 		Read: func(ctx context.Context, r *service.Request, in *wire.SearchAuditRequest) (*wire.SearchAuditResponse, error) {
 			if cfg.SearchAudit == nil {

@@ -18,14 +18,14 @@ import (
 func configOps(keyring service.Sealer) []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.GetConfigRequest, wire.Settings]{
-			Traits: service.Traits{Operator: "kmsd:GetConfig"},
+			Operator: "kmsd:GetConfig",
 			Read: func(_ context.Context, r *service.Request, _ *wire.GetConfigRequest) (*wire.Settings, error) {
 				return settings(r.View.Config()), nil
 			},
 		}.Serve(wire.GetConfig),
 		service.Op[wire.SetConfigRequest, wire.Settings]{
-			Traits: service.Traits{Operator: "kmsd:SetConfig"},
-			Check:  checkConfig,
+			Operator: "kmsd:SetConfig",
+			Check:    checkConfig,
 			Params: func(in *wire.SetConfigRequest, p *audit.Params) {
 				audit.OptInt(p, "keysPerRegion", in.KeysPerRegion)
 				audit.OptInt(p, "aliasesPerKey", in.AliasesPerKey)

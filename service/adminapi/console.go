@@ -34,13 +34,13 @@ var errLink = &awstypes.Error{
 func (a *api) consoleOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.CreateConsoleLinkRequest, wire.CreateConsoleLinkResponse]{
-			Traits: service.Traits{Open: true, Rate: linkRate},
-			Write:  a.createConsoleLink, Repeat: repeatConsoleLink,
+			Open: true, Rate: linkRate,
+			Write: a.createConsoleLink, Repeat: repeatConsoleLink,
 		}.Serve(wire.CreateConsoleLink),
 		// This must not be declared as WritesOnce, which would give the credentials to a client that
 		// repeats the call.
 		service.Op[wire.ConsoleLoginRequest, wire.ConsoleLoginResponse]{
-			Traits:   service.Traits{Open: true},
+			Open:     true,
 			Identify: identifyByLink, Write: a.consoleLogin,
 		}.Serve(wire.ConsoleLogin),
 	}

@@ -17,14 +17,14 @@ import (
 func explainOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.ExplainRequest, wire.ExplainResponse]{
-			Traits: service.Traits{Operator: "kmsd:Explain"},
-			Params: explainParams,
-			Read:   explain,
+			Operator: "kmsd:Explain",
+			Params:   explainParams,
+			Read:     explain,
 		}.Serve(wire.Explain),
 		service.Op[wire.ExplainAllowedRequest, wire.ExplainAllowedResponse]{
-			Traits: service.Traits{Operator: "kmsd:ExplainAllowed"},
-			Params: allowedParams,
-			Read:   listAllowed,
+			Operator: "kmsd:ExplainAllowed",
+			Params:   allowedParams,
+			Read:     listAllowed,
 		}.Serve(wire.ExplainAllowed),
 	}
 }

@@ -26,7 +26,7 @@ const (
 func findingsOp() *service.Operation {
 	reviewer := new(Reviewer)
 	return service.Op[wire.ListAccessFindingsRequest, wire.ListAccessFindingsResponse]{
-		Traits: service.Traits{Operator: "kmsd:ListAccessFindings", Searches: true},
+		Operator: "kmsd:ListAccessFindings", Searches: true,
 		Params: func(in *wire.ListAccessFindingsRequest, p *audit.Params) {
 			p.OptString("account", in.Account)
 			p.OptString("marker", in.Marker)

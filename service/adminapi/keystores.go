@@ -23,7 +23,7 @@ import (
 func (a *api) storeOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.CreateKeyStoreRequest, wire.KeyStoreCredential]{
-			Traits: service.Traits{Identity: "kmsd:CreateKeyStore"},
+			Identity: "kmsd:CreateKeyStore",
 			On: func(r *service.Request, in *wire.CreateKeyStoreRequest) service.Resource {
 				return storeResource(r, in.Name)
 			},
@@ -32,13 +32,13 @@ func (a *api) storeOps() []*service.Operation {
 			Write:  a.createKeyStore, Repeat: a.repeatStoreCredential,
 		}.Serve(wire.CreateKeyStore),
 		service.Op[wire.ListKeyStoresRequest, wire.ListKeyStoresResponse]{
-			Traits: service.Traits{Identity: "kmsd:ListKeyStores"},
-			On:     func(r *service.Request, _ *wire.ListKeyStoresRequest) service.Resource { return storeResource(r, "*") },
-			Params: func(in *wire.ListKeyStoresRequest, p *audit.Params) { p.OptString("marker", in.Marker) },
-			Read:   listKeyStores,
+			Identity: "kmsd:ListKeyStores",
+			On:       func(r *service.Request, _ *wire.ListKeyStoresRequest) service.Resource { return storeResource(r, "*") },
+			Params:   func(in *wire.ListKeyStoresRequest, p *audit.Params) { p.OptString("marker", in.Marker) },
+			Read:     listKeyStores,
 		}.Serve(wire.ListKeyStores),
 		service.Op[wire.SetKeyStoreRequest, wire.SetKeyStoreResponse]{
-			Traits: service.Traits{Identity: "kmsd:SetKeyStore"},
+			Identity: "kmsd:SetKeyStore",
 			On: func(r *service.Request, in *wire.SetKeyStoreRequest) service.Resource {
 				return storeResource(r, in.Name)
 			},
@@ -48,7 +48,7 @@ func (a *api) storeOps() []*service.Operation {
 			Repeat: emptyResponse[wire.SetKeyStoreResponse],
 		}.Serve(wire.SetKeyStore),
 		service.Op[wire.RotateKeyStoreRequest, wire.KeyStoreCredential]{
-			Traits: service.Traits{Identity: "kmsd:RotateKeyStore"},
+			Identity: "kmsd:RotateKeyStore",
 			On: func(r *service.Request, in *wire.RotateKeyStoreRequest) service.Resource {
 				return storeResource(r, in.Name)
 			},
@@ -66,7 +66,7 @@ func (a *api) storeOps() []*service.Operation {
 			Write: a.rotateKeyStore, Repeat: a.repeatStoreCredential,
 		}.Serve(wire.RotateKeyStore),
 		service.Op[wire.DeleteKeyStoreRequest, wire.DeleteKeyStoreResponse]{
-			Traits: service.Traits{Identity: "kmsd:DeleteKeyStore"},
+			Identity: "kmsd:DeleteKeyStore",
 			On: func(r *service.Request, in *wire.DeleteKeyStoreRequest) service.Resource {
 				return storeResource(r, in.Name)
 			},

@@ -156,7 +156,7 @@ func (a *api) kmipAuthorityOps() []*service.Operation {
 			Read: a.getKMIPAuthority,
 		}.Serve(wire.GetKMIPAuthority),
 		service.Op[wire.RotateKMIPAuthorityRequest, wire.RotateAuthorityResponse]{
-			Traits: service.Traits{Operator: "kmsd:RotateKMIPAuthority", Since: fsm.VersionKMIP},
+			Operator: "kmsd:RotateKMIPAuthority", Since: fsm.VersionKMIP,
 			Params: func(in *wire.RotateKMIPAuthorityRequest, p *audit.Params) { p.OptBool("finish", in.Finish) },
 			Write:  a.rotateKMIPAuthority, Repeat: emptyResponse[wire.RotateAuthorityResponse],
 		}.Serve(wire.RotateKMIPAuthority),

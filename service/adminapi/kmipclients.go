@@ -26,8 +26,8 @@ const (
 func (a *api) kmipClientOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.CreateKMIPClientRequest, wire.KMIPCredential]{
-			Traits: service.Traits{Identity: "kmsd:CreateKMIPClient", Since: fsm.VersionKMIP},
-			On:     onNewKMIPClient,
+			Identity: "kmsd:CreateKMIPClient", Since: fsm.VersionKMIP,
+			On: onNewKMIPClient,
 			Params: func(in *wire.CreateKMIPClientRequest, p *audit.Params) {
 				p.String("name", in.Name)
 				p.String("role", in.Role)
@@ -39,9 +39,9 @@ func (a *api) kmipClientOps() []*service.Operation {
 			Write: a.createKMIPClient, Repeat: a.repeatKMIPCredential,
 		}.Serve(wire.CreateKMIPClient),
 		service.Op[wire.RenewKMIPClientRequest, wire.KMIPCredential]{
-			Traits: service.Traits{Identity: "kmsd:RenewKMIPClient", Since: fsm.VersionKMIP},
-			On:     onKMIPClient(func(in *wire.RenewKMIPClientRequest) string { return in.Name }),
-			Check:  checkKMIPRenewal,
+			Identity: "kmsd:RenewKMIPClient", Since: fsm.VersionKMIP,
+			On:    onKMIPClient(func(in *wire.RenewKMIPClientRequest) string { return in.Name }),
+			Check: checkKMIPRenewal,
 			Params: func(in *wire.RenewKMIPClientRequest, p *audit.Params) {
 				p.String("name", in.Name)
 				p.OptString("fingerprint", in.Fingerprint)
@@ -50,8 +50,8 @@ func (a *api) kmipClientOps() []*service.Operation {
 			Write: a.renewKMIPClient, Repeat: a.repeatKMIPCredential,
 		}.Serve(wire.RenewKMIPClient),
 		service.Op[wire.RevokeKMIPClientRequest, wire.RevokeKMIPClientResponse]{
-			Traits: service.Traits{Identity: "kmsd:RevokeKMIPClient", Since: fsm.VersionKMIP},
-			On:     onKMIPClient(func(in *wire.RevokeKMIPClientRequest) string { return in.Name }),
+			Identity: "kmsd:RevokeKMIPClient", Since: fsm.VersionKMIP,
+			On: onKMIPClient(func(in *wire.RevokeKMIPClientRequest) string { return in.Name }),
 			Params: func(in *wire.RevokeKMIPClientRequest, p *audit.Params) {
 				p.String("name", in.Name)
 				p.OptString("fingerprint", in.Fingerprint)
@@ -59,7 +59,7 @@ func (a *api) kmipClientOps() []*service.Operation {
 			Write: revokeKMIPClient, Repeat: emptyResponse[wire.RevokeKMIPClientResponse],
 		}.Serve(wire.RevokeKMIPClient),
 		service.Op[wire.ListKMIPClientsRequest, wire.ListKMIPClientsResponse]{
-			Traits: service.Traits{Identity: "kmsd:ListKMIPClients", Since: fsm.VersionKMIP},
+			Identity: "kmsd:ListKMIPClients", Since: fsm.VersionKMIP,
 			On:     onKMIPClient(func(*wire.ListKMIPClientsRequest) string { return "*" }),
 			Params: func(in *wire.ListKMIPClientsRequest, p *audit.Params) { p.OptString("marker", in.Marker) },
 			Read:   listKMIPClients,

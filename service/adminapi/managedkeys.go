@@ -18,7 +18,7 @@ type managedRotator func(keyID string, now int64) (*fsm.Material, error)
 
 func rotateManagedOp(cfg Config) *service.Operation {
 	return service.Op[wire.RotateManagedKeysRequest, wire.RotateManagedKeysResponse]{
-		Traits: service.Traits{Operator: "kmsd:RotateManagedKeys", Since: fsm.VersionKeyRecovery},
+		Operator: "kmsd:RotateManagedKeys", Since: fsm.VersionKeyRecovery,
 		Params: func(in *wire.RotateManagedKeysRequest, p *audit.Params) { p.String("accountId", in.AccountID) },
 		Write:  managedRotator(cfg.NewMaterial).rotate,
 		Repeat: func(_ *service.Request, once *fsm.IdempotencyRecord) (*wire.RotateManagedKeysResponse, error) {

@@ -13,20 +13,20 @@ import (
 func (a *api) outageOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.StartStaleReadsRequest, wire.StaleReads]{
-			Traits: service.Traits{Operator: "kmsd:StartStaleReads"},
-			Params: func(in *wire.StartStaleReadsRequest, p *audit.Params) { audit.OptInt(p, "seconds", in.Seconds) },
+			Operator: "kmsd:StartStaleReads",
+			Params:   func(in *wire.StartStaleReadsRequest, p *audit.Params) { audit.OptInt(p, "seconds", in.Seconds) },
 			Act: onSocket(func(ctx context.Context, in *wire.StartStaleReadsRequest) (*wire.StaleReads, error) {
 				return a.node.StartStaleReads(ctx, time.Duration(*in.Seconds)*time.Second)
 			}),
 		}.Serve(wire.StartStaleReads),
 		service.Op[wire.StopStaleReadsRequest, wire.StaleReads]{
-			Traits: service.Traits{Operator: "kmsd:StopStaleReads"},
+			Operator: "kmsd:StopStaleReads",
 			Act: onSocket(func(ctx context.Context, _ *wire.StopStaleReadsRequest) (*wire.StaleReads, error) {
 				return a.node.StopStaleReads(ctx)
 			}),
 		}.Serve(wire.StopStaleReads),
 		service.Op[wire.UnfenceRequest, wire.UnfenceResponse]{
-			Traits: service.Traits{Operator: "kmsd:Unfence"},
+			Operator: "kmsd:Unfence",
 			Act: onSocket(func(_ context.Context, _ *wire.UnfenceRequest) (*wire.UnfenceResponse, error) {
 				return &wire.UnfenceResponse{}, a.node.Unfence()
 			}),

@@ -20,14 +20,14 @@ func policyResetOps() []*service.Operation {
 	params := func(in *wire.ResetKeyPolicyRequest, p *audit.Params) { p.String("keyArn", in.KeyARN) }
 	return []*service.Operation{
 		service.Op[wire.ResetKeyPolicyRequest, wire.AgreeToResetKeyPolicyResponse]{
-			Traits: service.Traits{Identity: "kmsd:AgreeToResetKeyPolicy", Since: fsm.VersionKeyRecovery},
+			Identity: "kmsd:AgreeToResetKeyPolicy", Since: fsm.VersionKeyRecovery,
 			On: func(_ *service.Request, in *wire.ResetKeyPolicyRequest) service.Resource {
 				return service.Resource{ARN: in.KeyARN}
 			},
 			Params: params, Write: agreeToResetKeyPolicy, Repeat: repeatResetAgreement,
 		}.Serve(wire.AgreeToResetKeyPolicy),
 		service.Op[wire.ResetKeyPolicyRequest, wire.ResetKeyPolicyResponse]{
-			Traits: service.Traits{Operator: "kmsd:ResetKeyPolicy", Since: fsm.VersionKeyRecovery},
+			Operator: "kmsd:ResetKeyPolicy", Since: fsm.VersionKeyRecovery,
 			Params: params, Write: resetKeyPolicy, Repeat: emptyResponse[wire.ResetKeyPolicyResponse],
 		}.Serve(wire.ResetKeyPolicy),
 	}

@@ -10,7 +10,7 @@ import (
 // probeOp needs no View at the admin socket, so it works without a quorum.
 func (a *api) probeOp() *service.Operation {
 	return service.Op[wire.ProbeClusterRequest, wire.ProbeClusterResponse]{
-		Traits: service.Traits{Operator: "kmsd:ProbeCluster"},
+		Operator: "kmsd:ProbeCluster",
 		Read: func(ctx context.Context, _ *service.Request, _ *wire.ProbeClusterRequest) (*wire.ProbeClusterResponse, error) {
 			return a.node.Probe(ctx), nil
 		},

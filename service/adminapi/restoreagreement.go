@@ -20,7 +20,7 @@ const agreementTime = 3 * 24 * time.Hour
 // deleted keys and values.
 func agreementOp() *service.Operation {
 	return service.Op[wire.AgreeToRestoreKeyRequest, wire.AgreeToRestoreKeyResponse]{
-		Traits: service.Traits{Identity: "kmsd:AgreeToRestoreKey"},
+		Identity: "kmsd:AgreeToRestoreKey",
 		On: func(r *service.Request, in *wire.AgreeToRestoreKeyRequest) service.Resource {
 			arn, _ := awstypes.ParseARN(in.KeyARN)
 			return r.LocatedIn(arn.Region, service.Resource{ARN: in.KeyARN})

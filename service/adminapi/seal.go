@@ -17,18 +17,18 @@ import (
 func (a *api) sealOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.RotateRootKeyRequest, wire.RotateRootKeyResponse]{
-			Traits: service.Traits{Operator: "kmsd:RotateRootKey"},
+			Operator: "kmsd:RotateRootKey",
 			Write: func(context.Context, *service.Request, *wire.RotateRootKeyRequest) (fsm.Args, *wire.RotateRootKeyResponse, error) {
 				return fsm.RotateRoot{}, &wire.RotateRootKeyResponse{}, nil
 			},
 			Repeat: emptyResponse[wire.RotateRootKeyResponse],
 		}.Serve(wire.RotateRootKey),
 		service.Op[wire.ChangeSealRequest, wire.ChangeSealResponse]{
-			Traits: service.Traits{Operator: "kmsd:ChangeSeal"},
-			Act:    a.changeSeal,
+			Operator: "kmsd:ChangeSeal",
+			Act:      a.changeSeal,
 		}.Serve(wire.ChangeSeal),
 		service.Op[wire.SetRecoveryRecipientRequest, wire.SetRecoveryRecipientResponse]{
-			Traits: service.Traits{Operator: "kmsd:SetRecoveryRecipient", Custody: "replaces the recovery identity"},
+			Operator: "kmsd:SetRecoveryRecipient", Custody: "replaces the recovery identity",
 			Params: func(in *wire.SetRecoveryRecipientRequest, p *audit.Params) {
 				p.String("recipient", safetext.Redact(in.Recipient))
 			},

@@ -12,7 +12,7 @@ import (
 
 func revokeSessionsOp() *service.Operation {
 	return service.Op[wire.RevokeSessionsRequest, wire.RevokeSessionsResponse]{
-		Traits: service.Traits{Operator: "kmsd:RevokeSessions", Since: fsm.VersionKeyRecovery},
+		Operator: "kmsd:RevokeSessions", Since: fsm.VersionKeyRecovery,
 		Write: func(context.Context, *service.Request, *wire.RevokeSessionsRequest) (fsm.Args, *wire.RevokeSessionsResponse, error) {
 			return fsm.RevokeSessions{Offset: binary.BigEndian.Uint64(crypto.Random(8))}, &wire.RevokeSessionsResponse{}, nil
 		},

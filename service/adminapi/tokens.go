@@ -85,15 +85,15 @@ func createdID(once *fsm.IdempotencyRecord) string {
 func tokenOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.ListJoinTokensRequest, wire.ListJoinTokensResponse]{
-			Traits: service.Traits{Operator: "kmsd:ListJoinTokens"},
-			Params: func(in *wire.ListJoinTokensRequest, p *audit.Params) { p.OptString("marker", in.Marker) },
-			Read:   listJoinTokens,
+			Operator: "kmsd:ListJoinTokens",
+			Params:   func(in *wire.ListJoinTokensRequest, p *audit.Params) { p.OptString("marker", in.Marker) },
+			Read:     listJoinTokens,
 		}.Serve(wire.ListJoinTokens),
 		service.Op[wire.RevokeJoinTokenRequest, wire.RevokeJoinTokenResponse]{
-			Traits: service.Traits{Operator: "kmsd:RevokeJoinToken"},
-			Params: func(in *wire.RevokeJoinTokenRequest, p *audit.Params) { p.String("tokenId", in.TokenID) },
-			Write:  revokeJoinToken,
-			Repeat: emptyResponse[wire.RevokeJoinTokenResponse],
+			Operator: "kmsd:RevokeJoinToken",
+			Params:   func(in *wire.RevokeJoinTokenRequest, p *audit.Params) { p.String("tokenId", in.TokenID) },
+			Write:    revokeJoinToken,
+			Repeat:   emptyResponse[wire.RevokeJoinTokenResponse],
 		}.Serve(wire.RevokeJoinToken),
 	}
 }

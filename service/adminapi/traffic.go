@@ -10,7 +10,7 @@ import (
 
 func trafficOp(cfg Config) *service.Operation {
 	return service.Op[wire.GetTrafficRequest, wire.GetTrafficResponse]{
-		Traits: service.Traits{Operator: "kmsd:GetTraffic"},
+		Operator: "kmsd:GetTraffic",
 		Read: func(ctx context.Context, _ *service.Request, _ *wire.GetTrafficRequest) (*wire.GetTrafficResponse, error) {
 			if cfg.Traffic == nil {
 				return nil, errNotOnThisNode

@@ -10,8 +10,8 @@ import (
 
 func (a *api) usageOp() *service.Operation {
 	return service.Op[wire.GetUsageRequest, wire.GetUsageResponse]{
-		Traits: service.Traits{Operator: "kmsd:GetUsage"},
-		Params: usageParams,
+		Operator: "kmsd:GetUsage",
+		Params:   usageParams,
 		Read: func(ctx context.Context, _ *service.Request, in *wire.GetUsageRequest) (*wire.GetUsageResponse, error) {
 			return a.node.Usage(ctx, in)
 		},

@@ -15,7 +15,7 @@ import (
 func (a *api) accessKeyOps() []*service.Operation {
 	return []*service.Operation{
 		iamOp("CreateAccessKey", service.Op[wire.CreateAccessKeyRequest, wire.CreateAccessKeyResponse]{
-			Traits: service.Traits{Once: true}, On: onUserOrCaller(func(in *wire.CreateAccessKeyRequest) *string { return in.UserName }),
+			Once: true, On: onUserOrCaller(func(in *wire.CreateAccessKeyRequest) *string { return in.UserName }),
 			Params: func(in *wire.CreateAccessKeyRequest, p *audit.Params) { p.OptString("userName", in.UserName) },
 			Write:  a.createAccessKey, Repeat: a.repeatAccessKey,
 		}),
@@ -37,7 +37,7 @@ func (a *api) accessKeyOps() []*service.Operation {
 			Write: updateAccessKey,
 		}),
 		iamOp("DeleteAccessKey", service.Op[wire.DeleteAccessKeyRequest, service.None]{
-			Traits: service.Traits{Once: true}, On: onUserOrCaller(func(in *wire.DeleteAccessKeyRequest) *string { return in.UserName }),
+			Once: true, On: onUserOrCaller(func(in *wire.DeleteAccessKeyRequest) *string { return in.UserName }),
 			Params: func(in *wire.DeleteAccessKeyRequest, p *audit.Params) {
 				p.OptString("userName", in.UserName)
 				p.String("accessKeyId", in.AccessKeyId)

@@ -15,11 +15,11 @@ import (
 func accountOps() []*service.Operation {
 	return []*service.Operation{
 		iamOp("CreateAccountAlias", service.Op[wire.CreateAccountAliasRequest, service.None]{
-			Traits: service.Traits{Once: true}, Params: named("accountAlias", func(in *wire.CreateAccountAliasRequest) string { return in.AccountAlias }),
+			Once: true, Params: named("accountAlias", func(in *wire.CreateAccountAliasRequest) string { return in.AccountAlias }),
 			Write: createAccountAlias,
 		}),
 		iamOp("DeleteAccountAlias", service.Op[wire.DeleteAccountAliasRequest, service.None]{
-			Traits: service.Traits{Once: true}, Params: named("accountAlias", func(in *wire.DeleteAccountAliasRequest) string { return in.AccountAlias }),
+			Once: true, Params: named("accountAlias", func(in *wire.DeleteAccountAliasRequest) string { return in.AccountAlias }),
 			Write: deleteAccountAlias,
 		}),
 		iamOp("ListAccountAliases", service.Op[wire.ListAccountAliasesRequest, wire.ListAccountAliasesResponse]{
@@ -41,7 +41,7 @@ func accountOps() []*service.Operation {
 			Read: getAccountPasswordPolicy,
 		}),
 		iamOp("DeleteAccountPasswordPolicy", service.Op[wire.DeleteAccountPasswordPolicyRequest, service.None]{
-			Traits: service.Traits{Once: true},
+			Once: true,
 			Write: func(_ context.Context, r *service.Request, _ *wire.DeleteAccountPasswordPolicyRequest) (fsm.Args, *service.None, error) {
 				a := accountOf(r)
 				if a.Passwords == nil {

@@ -83,7 +83,7 @@ func attachment[In any](
 	name string, kind fsm.IdentityKind, of func(*In) attachCall, once bool, change func(*service.Request, *fsm.Identity, string) (fsm.Args, error),
 ) *service.Operation {
 	return iamOp(name, service.Op[In, service.None]{
-		Traits: service.Traits{Once: once, Bounded: true}, On: on(kind, func(in *In) string { return of(in).owner }),
+		Once: once, Bounded: true, On: on(kind, func(in *In) string { return of(in).owner }),
 		Conditions: func(in *In, key string) []string {
 			if key == "iam:policyarn" {
 				return []string{of(in).arn}

@@ -112,7 +112,7 @@ func ranAllTests() bool {
 func TestNeverOccur(t *testing.T) {
 	t.Parallel()
 	for _, e := range neverOccur {
-		for _, name := range strings.Fields(e.operations) {
+		for name := range strings.FieldsSeq(e.operations) {
 			if op, ok := iamwire.Lookup(name); name != "*" && (!ok || !slices.Contains(op.Errors, e.code)) {
 				t.Errorf("%s does not declare %s", name, e.code)
 			}

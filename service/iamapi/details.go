@@ -47,7 +47,7 @@ func (e detailEntry) cursor() string {
 
 // sections are the parts of the list that the filter names, or all without a filter.
 func (d *details) sections(filter []string) (out []section[detailEntry]) {
-	ofPolicy := func(p *fsm.ManagedPolicy) detailEntry { return detailEntry{detail: detail{policy: p}} }
+	ofPolicy := func(p *fsm.ManagedPolicy) detailEntry { return detailEntry{policy: p} }
 	for _, part := range []struct {
 		filter, prefix string
 		next           source[detailEntry]

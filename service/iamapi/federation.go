@@ -13,7 +13,7 @@ import (
 // a federated user who has no IAM identity.
 func (a *api) federationOp() *service.Operation {
 	return service.Op[wire.GetFederationTokenRequest, wire.GetFederationTokenResponse]{
-		Traits: service.Traits{Service: "sts", Name: "GetFederationToken", Identity: "sts:GetFederationToken", Temporary: true},
+		Service: "sts", Name: "GetFederationToken", Identity: "sts:GetFederationToken", Temporary: true,
 		On: func(r *service.Request, in *wire.GetFederationTokenRequest) service.Resource {
 			return service.Resource{ARN: awstypes.FederatedARN(r.Principal.Account, in.Name)}
 		},
@@ -71,7 +71,7 @@ func (a *api) getFederationToken(_ context.Context, r *service.Request, in *wire
 // kmsd implements never put an encoded message into their errors, here or in AWS.
 func decodeOp() *service.Operation {
 	return service.Op[wire.DecodeAuthorizationMessageRequest, wire.DecodeAuthorizationMessageResponse]{
-		Traits: service.Traits{Service: "sts", Name: "DecodeAuthorizationMessage", Identity: "sts:DecodeAuthorizationMessage"},
+		Service: "sts", Name: "DecodeAuthorizationMessage", Identity: "sts:DecodeAuthorizationMessage",
 		Read: func(context.Context, *service.Request, *wire.DecodeAuthorizationMessageRequest) (*wire.DecodeAuthorizationMessageResponse, error) {
 			return nil, &awstypes.Error{Code: awstypes.CodeInvalidEncodedMessage, Message: "Message is not valid"}
 		},

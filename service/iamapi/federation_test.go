@@ -59,7 +59,7 @@ func TestGetFederationToken(t *testing.T) {
 			"Name=bob Tags.member.1.Key=a Tags.member.1.Value=1 Tags.member.2.Key=A Tags.member.2.Value=1"},
 	} {
 		var params []string
-		for _, p := range strings.Fields(tt.params) {
+		for p := range strings.FieldsSeq(tt.params) {
 			name, value, _ := strings.Cut(p, "=")
 			params = append(params, name, value)
 		}

@@ -14,8 +14,8 @@ import (
 func groupOps() []*service.Operation {
 	return []*service.Operation{
 		iamOp("CreateGroup", service.Op[wire.CreateGroupRequest, wire.CreateGroupResponse]{
-			Traits: service.Traits{Once: true, Makes: true},
-			On:     onNew(fsm.KindGroup, func(in *wire.CreateGroupRequest) (*string, string) { return in.Path, in.GroupName }),
+			Once: true, Makes: true,
+			On: onNew(fsm.KindGroup, func(in *wire.CreateGroupRequest) (*string, string) { return in.Path, in.GroupName }),
 			Params: func(in *wire.CreateGroupRequest, p *audit.Params) {
 				p.OptString("path", in.Path)
 				p.String("groupName", in.GroupName)
@@ -31,7 +31,7 @@ func groupOps() []*service.Operation {
 			Read: getGroup,
 		}),
 		iamOp("UpdateGroup", service.Op[wire.UpdateGroupRequest, service.None]{
-			Traits: service.Traits{Once: true}, On: on(fsm.KindGroup, func(in *wire.UpdateGroupRequest) string { return in.GroupName }),
+			Once: true, On: on(fsm.KindGroup, func(in *wire.UpdateGroupRequest) string { return in.GroupName }),
 			Params: func(in *wire.UpdateGroupRequest, p *audit.Params) {
 				p.String("groupName", in.GroupName)
 				p.OptString("newPath", in.NewPath)
@@ -42,7 +42,7 @@ func groupOps() []*service.Operation {
 			},
 		}),
 		iamOp("DeleteGroup", service.Op[wire.DeleteGroupRequest, service.None]{
-			Traits: service.Traits{Once: true}, On: on(fsm.KindGroup, func(in *wire.DeleteGroupRequest) string { return in.GroupName }),
+			Once: true, On: on(fsm.KindGroup, func(in *wire.DeleteGroupRequest) string { return in.GroupName }),
 			Params: named("groupName", func(in *wire.DeleteGroupRequest) string { return in.GroupName }),
 			Write: func(_ context.Context, r *service.Request, in *wire.DeleteGroupRequest) (fsm.Args, *service.None, error) {
 				return remove(r, fsm.KindGroup, in.GroupName)

@@ -31,7 +31,7 @@ const (
 // identity to other services.
 func (a *api) identityTokenOp() *service.Operation {
 	return service.Op[wire.GetWebIdentityTokenRequest, wire.GetWebIdentityTokenResponse]{
-		Traits: service.Traits{Service: "sts", Name: "GetWebIdentityToken", Identity: "sts:GetWebIdentityToken", Temporary: true},
+		Service: "sts", Name: "GetWebIdentityToken", Identity: "sts:GetWebIdentityToken", Temporary: true,
 		On: func(r *service.Request, _ *wire.GetWebIdentityTokenRequest) service.Resource {
 			return service.Resource{ARN: "arn:" + awstypes.Partition + ":sts::" + r.Principal.Account + ":self"}
 		},

@@ -85,7 +85,7 @@ func inlineOps() []*service.Operation {
 
 func putInline[In any](name string, kind fsm.IdentityKind, of func(*In) inlineCall) *service.Operation {
 	return iamOp(name, service.Op[In, service.None]{
-		Traits: service.Traits{Bounded: true}, On: on(kind, func(in *In) string { return of(in).owner }),
+		Bounded: true, On: on(kind, func(in *In) string { return of(in).owner }),
 		Params: func(in *In, p *audit.Params) { of(in).record(kind, p) },
 		Write: func(_ context.Context, r *service.Request, in *In) (fsm.Args, *service.None, error) {
 			call := of(in)
@@ -119,7 +119,7 @@ func getInline[In, Out any](name string, kind fsm.IdentityKind, of func(*In) inl
 
 func deleteInline[In any](name string, kind fsm.IdentityKind, of func(*In) inlineCall) *service.Operation {
 	return iamOp(name, service.Op[In, service.None]{
-		Traits: service.Traits{Once: true, Bounded: true}, On: on(kind, func(in *In) string { return of(in).owner }),
+		Once: true, Bounded: true, On: on(kind, func(in *In) string { return of(in).owner }),
 		Params: func(in *In, p *audit.Params) { of(in).record(kind, p) },
 		Write: func(_ context.Context, r *service.Request, in *In) (fsm.Args, *service.None, error) {
 			i, at, err := findInline(r, kind, of(in))

@@ -15,7 +15,7 @@ import (
 func instanceProfileOps() []*service.Operation {
 	return []*service.Operation{
 		iamOp("CreateInstanceProfile", service.Op[wire.CreateInstanceProfileRequest, wire.CreateInstanceProfileResponse]{
-			Traits: service.Traits{Once: true, Makes: true}, Check: func(in *wire.CreateInstanceProfileRequest) error { return resourceTags.check(in.Tags) },
+			Once: true, Makes: true, Check: func(in *wire.CreateInstanceProfileRequest) error { return resourceTags.check(in.Tags) },
 			On: func(r *service.Request, in *wire.CreateInstanceProfileRequest) service.Resource {
 				p := fsm.InstanceProfile{Account: r.Principal.Account, Path: pathOr(in.Path), Name: in.InstanceProfileName}
 				return service.Resource{ARN: p.ARN()}
@@ -45,7 +45,7 @@ func instanceProfileOps() []*service.Operation {
 			},
 		}),
 		iamOp("DeleteInstanceProfile", service.Op[wire.DeleteInstanceProfileRequest, service.None]{
-			Traits: service.Traits{Once: true},
+			Once:   true,
 			On:     onProfile(func(in *wire.DeleteInstanceProfileRequest) string { return in.InstanceProfileName }),
 			Params: named("instanceProfileName", func(in *wire.DeleteInstanceProfileRequest) string { return in.InstanceProfileName }),
 			Write: func(_ context.Context, r *service.Request, in *wire.DeleteInstanceProfileRequest) (fsm.Args, *service.None, error) {
@@ -85,8 +85,8 @@ func instanceProfileOps() []*service.Operation {
 			},
 		}),
 		iamOp("AddRoleToInstanceProfile", service.Op[wire.AddRoleToInstanceProfileRequest, service.None]{
-			Traits: service.Traits{Once: true},
-			On:     onProfile(func(in *wire.AddRoleToInstanceProfileRequest) string { return in.InstanceProfileName }),
+			Once: true,
+			On:   onProfile(func(in *wire.AddRoleToInstanceProfileRequest) string { return in.InstanceProfileName }),
 			Params: func(in *wire.AddRoleToInstanceProfileRequest, p *audit.Params) {
 				p.String("instanceProfileName", in.InstanceProfileName)
 				p.String("roleName", in.RoleName)
@@ -94,8 +94,8 @@ func instanceProfileOps() []*service.Operation {
 			Write: addRole,
 		}),
 		iamOp("RemoveRoleFromInstanceProfile", service.Op[wire.RemoveRoleFromInstanceProfileRequest, service.None]{
-			Traits: service.Traits{Once: true},
-			On:     onProfile(func(in *wire.RemoveRoleFromInstanceProfileRequest) string { return in.InstanceProfileName }),
+			Once: true,
+			On:   onProfile(func(in *wire.RemoveRoleFromInstanceProfileRequest) string { return in.InstanceProfileName }),
 			Params: func(in *wire.RemoveRoleFromInstanceProfileRequest, p *audit.Params) {
 				p.String("instanceProfileName", in.InstanceProfileName)
 				p.String("roleName", in.RoleName)

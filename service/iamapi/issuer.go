@@ -21,13 +21,13 @@ func (a *api) issuerOps() []*service.Operation {
 	return []*service.Operation{
 		iamOp("EnableOutboundWebIdentityFederation",
 			service.Op[wire.EnableOutboundWebIdentityFederationRequest, wire.EnableOutboundWebIdentityFederationResponse]{
-				Traits: service.Traits{Once: true}, Write: a.enableIssuer,
+				Once: true, Write: a.enableIssuer,
 				Repeat: func(r *service.Request, _ *fsm.IdempotencyRecord) (*wire.EnableOutboundWebIdentityFederationResponse, error) {
 					return &wire.EnableOutboundWebIdentityFederationResponse{IssuerIdentifier: &accountOf(r).Issuer.URL}, nil
 				},
 			}),
 		iamOp("DisableOutboundWebIdentityFederation", service.Op[wire.DisableOutboundWebIdentityFederationRequest, service.None]{
-			Traits: service.Traits{Once: true}, Write: disableIssuer,
+			Once: true, Write: disableIssuer,
 		}),
 		iamOp("GetOutboundWebIdentityFederationInfo",
 			service.Op[wire.GetOutboundWebIdentityFederationInfoRequest, wire.GetOutboundWebIdentityFederationInfoResponse]{

@@ -17,7 +17,7 @@ import (
 func policyOps() []*service.Operation {
 	return []*service.Operation{
 		iamOp("CreatePolicy", service.Op[wire.CreatePolicyRequest, wire.CreatePolicyResponse]{
-			Traits: service.Traits{Once: true, Makes: true}, Check: func(in *wire.CreatePolicyRequest) error { return resourceTags.check(in.Tags) },
+			Once: true, Makes: true, Check: func(in *wire.CreatePolicyRequest) error { return resourceTags.check(in.Tags) },
 			On: func(r *service.Request, in *wire.CreatePolicyRequest) service.Resource {
 				p := fsm.ManagedPolicy{Account: r.Principal.Account, Path: pathOr(in.Path), Name: in.PolicyName}
 				return service.Resource{ARN: p.ARN(), Shown: "policy " + in.PolicyName}
@@ -39,7 +39,7 @@ func policyOps() []*service.Operation {
 			Read:   getPolicy,
 		}),
 		iamOp("DeletePolicy", service.Op[wire.DeletePolicyRequest, service.None]{
-			Traits: service.Traits{Once: true}, On: onPolicy(func(in *wire.DeletePolicyRequest) string { return in.PolicyArn }),
+			Once: true, On: onPolicy(func(in *wire.DeletePolicyRequest) string { return in.PolicyArn }),
 			Params: named("policyArn", func(in *wire.DeletePolicyRequest) string { return in.PolicyArn }),
 			Write: func(_ context.Context, r *service.Request, in *wire.DeletePolicyRequest) (fsm.Args, *service.None, error) {
 				p, err := ownPolicy(r, in.PolicyArn)

@@ -22,7 +22,7 @@ const openIDKind = "oidc-provider/"
 func openIDOps() []*service.Operation {
 	return []*service.Operation{
 		iamOp("CreateOpenIDConnectProvider", service.Op[wire.CreateOpenIDConnectProviderRequest, wire.CreateOpenIDConnectProviderResponse]{
-			Traits: service.Traits{Once: true, Makes: true}, Check: checkNewProvider,
+			Once: true, Makes: true, Check: checkNewProvider,
 			On: func(r *service.Request, in *wire.CreateOpenIDConnectProviderRequest) service.Resource {
 				return service.Resource{ARN: newProvider(r, in).ARN()}
 			},
@@ -53,7 +53,7 @@ func openIDOps() []*service.Operation {
 				Read: listOpenIDProviderTags,
 			}),
 		providerOp("DeleteOpenIDConnectProvider", func(in *wire.DeleteOpenIDConnectProviderRequest) string { return in.OpenIDConnectProviderArn },
-			service.Op[wire.DeleteOpenIDConnectProviderRequest, service.None]{Traits: service.Traits{Once: true}, Write: deleteOpenIDProvider}),
+			service.Op[wire.DeleteOpenIDConnectProviderRequest, service.None]{Once: true, Write: deleteOpenIDProvider}),
 		providerUpdate("AddClientIDToOpenIDConnectProvider",
 			func(in *wire.AddClientIDToOpenIDConnectProviderRequest) string { return in.OpenIDConnectProviderArn },
 			service.Op[wire.AddClientIDToOpenIDConnectProviderRequest, service.None]{

@@ -25,7 +25,7 @@ const (
 // ownTeamsOp describes ListOwnTeams, which tells the holder of an ID token which teams admit it.
 func (a *api) ownTeamsOp() *service.Operation {
 	return service.Op[admin.ListOwnTeamsRequest, admin.ListOwnTeamsResponse]{
-		Traits:   service.Traits{Open: true},
+		Open:     true,
 		Identify: a.identifyMember, Read: a.listOwnTeams,
 	}.Serve(admin.ListOwnTeams)
 }

@@ -17,7 +17,7 @@ import (
 func roleOps() []*service.Operation {
 	return []*service.Operation{
 		iamOp("CreateRole", service.Op[wire.CreateRoleRequest, wire.CreateRoleResponse]{
-			Traits: service.Traits{Once: true, Makes: true},
+			Once: true, Makes: true,
 			Check: func(in *wire.CreateRoleRequest) error {
 				return cmp.Or(checkTags(in.Tags), checkNoSignInDuration(in.MaxSigninSessionDuration))
 			},
@@ -60,7 +60,7 @@ func roleOps() []*service.Operation {
 			Write: updateAssumeRolePolicy,
 		}),
 		iamOp("DeleteRole", service.Op[wire.DeleteRoleRequest, service.None]{
-			Traits: service.Traits{Once: true}, On: on(fsm.KindRole, func(in *wire.DeleteRoleRequest) string { return in.RoleName }),
+			Once: true, On: on(fsm.KindRole, func(in *wire.DeleteRoleRequest) string { return in.RoleName }),
 			Params: named("roleName", func(in *wire.DeleteRoleRequest) string { return in.RoleName }),
 			Write: func(_ context.Context, r *service.Request, in *wire.DeleteRoleRequest) (fsm.Args, *service.None, error) {
 				return remove(r, fsm.KindRole, in.RoleName)
@@ -119,7 +119,7 @@ func roleOps() []*service.Operation {
 			},
 		}),
 		iamOp("DeleteRolePermissionsBoundary", service.Op[wire.DeleteRolePermissionsBoundaryRequest, service.None]{
-			Traits: service.Traits{Once: true, Bounded: true},
+			Once: true, Bounded: true,
 			On:     on(fsm.KindRole, func(in *wire.DeleteRolePermissionsBoundaryRequest) string { return in.RoleName }),
 			Params: named("roleName", func(in *wire.DeleteRolePermissionsBoundaryRequest) string { return in.RoleName }),
 			Write: func(_ context.Context, r *service.Request, in *wire.DeleteRolePermissionsBoundaryRequest) (fsm.Args, *service.None, error) {

@@ -19,7 +19,7 @@ const samlAction = "sts:AssumeRoleWithSAML"
 
 func (a *api) samlOp() *service.Operation {
 	return service.Op[wire.AssumeRoleWithSAMLRequest, wire.AssumeRoleWithSAMLResponse]{
-		Traits:   service.Traits{Service: "sts", Name: "AssumeRoleWithSAML", Open: true, Stale: true},
+		Service: "sts", Name: "AssumeRoleWithSAML", Open: true, Stale: true,
 		Identify: identifyBySAML,
 		Params: func(in *wire.AssumeRoleWithSAMLRequest, p *audit.Params) {
 			p.String("roleArn", in.RoleArn)

@@ -17,7 +17,7 @@ import (
 func samlProviderOps() []*service.Operation {
 	return []*service.Operation{
 		iamOp("CreateSAMLProvider", service.Op[wire.CreateSAMLProviderRequest, wire.CreateSAMLProviderResponse]{
-			Traits: service.Traits{Once: true, Makes: true},
+			Once: true, Makes: true,
 			Check: func(in *wire.CreateSAMLProviderRequest) error {
 				return cmp.Or(
 					resourceTags.check(in.Tags),
@@ -52,7 +52,7 @@ func samlProviderOps() []*service.Operation {
 				Write:  updateSAMLProvider,
 			}),
 		samlProviderOp("DeleteSAMLProvider", func(in *wire.DeleteSAMLProviderRequest) string { return in.SAMLProviderArn },
-			service.Op[wire.DeleteSAMLProviderRequest, service.None]{Traits: service.Traits{Once: true}, Write: deleteSAMLProvider}),
+			service.Op[wire.DeleteSAMLProviderRequest, service.None]{Once: true, Write: deleteSAMLProvider}),
 		samlProviderOp("ListSAMLProviderTags", func(in *wire.ListSAMLProviderTagsRequest) string { return in.SAMLProviderArn },
 			service.Op[wire.ListSAMLProviderTagsRequest, wire.ListSAMLProviderTagsResponse]{
 				Params: func(in *wire.ListSAMLProviderTagsRequest, p *audit.Params) {

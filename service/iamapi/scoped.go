@@ -18,7 +18,7 @@ const maxScopes = 3
 // itself to pass on.
 func (a *api) scopedOp() *service.Operation {
 	return service.Op[wire.GetScopedCredentialsRequest, wire.GetScopedCredentialsResponse]{
-		Traits: service.Traits{Service: "sts", Name: "GetScopedCredentials", Identity: "sts:GetScopedCredentials", Temporary: true},
+		Service: "sts", Name: "GetScopedCredentials", Identity: "sts:GetScopedCredentials", Temporary: true,
 		Check: func(in *wire.GetScopedCredentialsRequest) error {
 			if in.Policy == nil && in.DurationSeconds == nil {
 				return invalid("At least one of Policy and DurationSeconds must be specified.")

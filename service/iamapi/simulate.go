@@ -55,7 +55,7 @@ func simulatePrincipalPolicy(ctx context.Context, r *service.Request, in *wire.S
 		return nil, invalidInput("PolicyExclusionList is not supported.")
 	}
 	s := simulation{
-		Simulation: service.Simulation{Source: source, Policies: in.PolicyInputList}, boundaries: in.PermissionsBoundaryPolicyInputList,
+		Source: source, Policies: in.PolicyInputList, boundaries: in.PermissionsBoundaryPolicyInputList,
 		actions: in.ActionNames, resources: in.ResourceArns, resourcePolicy: in.ResourcePolicy, owner: in.ResourceOwner, caller: in.CallerArn,
 		entries: in.ContextEntries, page: pager{list: "SimulatePrincipalPolicy " + in.PolicySourceArn, marker: in.Marker, maxItems: in.MaxItems},
 	}
@@ -68,7 +68,7 @@ func simulateCustomPolicy(ctx context.Context, r *service.Request, in *wire.Simu
 		return nil, invalidInput("OrderedOrganizationPolicyInputList is not supported.")
 	}
 	s := simulation{
-		Simulation: service.Simulation{Policies: in.PolicyInputList}, boundaries: in.PermissionsBoundaryPolicyInputList,
+		Policies: in.PolicyInputList, boundaries: in.PermissionsBoundaryPolicyInputList,
 		actions: in.ActionNames, resources: in.ResourceArns, resourcePolicy: in.ResourcePolicy, owner: in.ResourceOwner, caller: in.CallerArn,
 		entries: in.ContextEntries, page: pager{list: "SimulateCustomPolicy", marker: in.Marker, maxItems: in.MaxItems},
 	}

@@ -13,7 +13,7 @@ import (
 func userOps() []*service.Operation {
 	return []*service.Operation{
 		iamOp("CreateUser", service.Op[wire.CreateUserRequest, wire.CreateUserResponse]{
-			Traits: service.Traits{Once: true, Makes: true}, Check: func(in *wire.CreateUserRequest) error { return checkTags(in.Tags) },
+			Once: true, Makes: true, Check: func(in *wire.CreateUserRequest) error { return checkTags(in.Tags) },
 			On:   onNew(fsm.KindUser, func(in *wire.CreateUserRequest) (*string, string) { return in.Path, in.UserName }),
 			Also: func(in *wire.CreateUserRequest) []string { return tagAction("iam:TagUser", in.Tags) },
 			Conditions: func(in *wire.CreateUserRequest, key string) []string {
@@ -27,7 +27,7 @@ func userOps() []*service.Operation {
 			Read:   getUser,
 		}),
 		iamOp("UpdateUser", service.Op[wire.UpdateUserRequest, service.None]{
-			Traits: service.Traits{Once: true}, On: on(fsm.KindUser, func(in *wire.UpdateUserRequest) string { return in.UserName }),
+			Once: true, On: on(fsm.KindUser, func(in *wire.UpdateUserRequest) string { return in.UserName }),
 			Params: func(in *wire.UpdateUserRequest, p *audit.Params) {
 				p.String("userName", in.UserName)
 				p.OptString("newPath", in.NewPath)
@@ -38,7 +38,7 @@ func userOps() []*service.Operation {
 			},
 		}),
 		iamOp("DeleteUser", service.Op[wire.DeleteUserRequest, service.None]{
-			Traits: service.Traits{Once: true}, On: on(fsm.KindUser, func(in *wire.DeleteUserRequest) string { return in.UserName }),
+			Once: true, On: on(fsm.KindUser, func(in *wire.DeleteUserRequest) string { return in.UserName }),
 			Params: named("userName", func(in *wire.DeleteUserRequest) string { return in.UserName }),
 			Write: func(_ context.Context, r *service.Request, in *wire.DeleteUserRequest) (fsm.Args, *service.None, error) {
 				if user, err := find(r, fsm.KindUser, in.UserName); err == nil {
@@ -100,7 +100,7 @@ func userOps() []*service.Operation {
 			},
 		}),
 		iamOp("DeleteUserPermissionsBoundary", service.Op[wire.DeleteUserPermissionsBoundaryRequest, service.None]{
-			Traits: service.Traits{Once: true, Bounded: true},
+			Once: true, Bounded: true,
 			On:     on(fsm.KindUser, func(in *wire.DeleteUserPermissionsBoundaryRequest) string { return in.UserName }),
 			Params: named("userName", func(in *wire.DeleteUserPermissionsBoundaryRequest) string { return in.UserName }),
 			Write: func(_ context.Context, r *service.Request, in *wire.DeleteUserPermissionsBoundaryRequest) (fsm.Args, *service.None, error) {

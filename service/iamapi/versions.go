@@ -25,7 +25,7 @@ const firstVersion = "v1"
 func policyVersionOps() []*service.Operation {
 	return []*service.Operation{
 		iamOp("CreatePolicyVersion", service.Op[wire.CreatePolicyVersionRequest, wire.CreatePolicyVersionResponse]{
-			Traits: service.Traits{Once: true}, On: onPolicy(func(in *wire.CreatePolicyVersionRequest) string { return in.PolicyArn }),
+			Once: true, On: onPolicy(func(in *wire.CreatePolicyVersionRequest) string { return in.PolicyArn }),
 			Params: func(in *wire.CreatePolicyVersionRequest, p *audit.Params) {
 				p.String("policyArn", in.PolicyArn)
 				p.String("policyDocument", in.PolicyDocument)
@@ -58,7 +58,7 @@ func policyVersionOps() []*service.Operation {
 			Write: setDefaultPolicyVersion,
 		}),
 		iamOp("DeletePolicyVersion", service.Op[wire.DeletePolicyVersionRequest, service.None]{
-			Traits: service.Traits{Once: true}, On: onPolicy(func(in *wire.DeletePolicyVersionRequest) string { return in.PolicyArn }),
+			Once: true, On: onPolicy(func(in *wire.DeletePolicyVersionRequest) string { return in.PolicyArn }),
 			Params: func(in *wire.DeletePolicyVersionRequest, p *audit.Params) {
 				p.String("policyArn", in.PolicyArn)
 				p.String("versionId", in.VersionId)

@@ -20,7 +20,7 @@ const webIdentityAction = "sts:AssumeRoleWithWebIdentity"
 
 func (a *api) webIdentityOp() *service.Operation {
 	return service.Op[wire.AssumeRoleWithWebIdentityRequest, wire.AssumeRoleWithWebIdentityResponse]{
-		Traits:   service.Traits{Service: "sts", Name: "AssumeRoleWithWebIdentity", Open: true, Stale: true},
+		Service: "sts", Name: "AssumeRoleWithWebIdentity", Open: true, Stale: true,
 		Identify: a.identify,
 		Params: func(in *wire.AssumeRoleWithWebIdentityRequest, p *audit.Params) {
 			p.String("roleArn", in.RoleArn)

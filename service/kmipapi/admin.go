@@ -21,7 +21,7 @@ const pageSize = 500
 func adminOperations() []*service.Operation {
 	return []*service.Operation{
 		service.Op[admin.CreateKMIPObjectRequest, admin.CreateKMIPObjectResponse]{
-			Traits:         service.Traits{Identity: "kmip:Create", Quota: quotaCreate, Via: serviceName, Makes: true, Since: fsm.VersionKMIP},
+			Identity: "kmip:Create", Quota: quotaCreate, Via: serviceName, Makes: true, Since: fsm.VersionKMIP,
 			ResourceTraits: objectTraits, On: onClientsNewObject, Check: checkAdminCreate,
 			Params: func(in *admin.CreateKMIPObjectRequest, p *audit.Params) {
 				p.String("client", in.Client)
@@ -31,7 +31,7 @@ func adminOperations() []*service.Operation {
 			Write: adminCreate, Repeat: repeatAdminCreate,
 		}.Serve(admin.CreateKMIPObject),
 		service.Op[admin.ListKMIPObjectsRequest, admin.ListKMIPObjectsResponse]{
-			Traits: service.Traits{Identity: "kmsd:ListKMIPObjects", Quota: quotaLocate, Since: fsm.VersionKMIP},
+			Identity: "kmsd:ListKMIPObjects", Quota: quotaLocate, Since: fsm.VersionKMIP,
 			Params: func(in *admin.ListKMIPObjectsRequest, p *audit.Params) {
 				p.OptString("group", in.Group)
 				p.OptString("name", in.Name)

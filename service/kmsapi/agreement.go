@@ -14,7 +14,7 @@ import (
 func (a *api) agreementOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.DeriveSharedSecretRequest, wire.DeriveSharedSecretResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "DeriveSharedSecret", QuotaOf: func(awstypes.KeySpec) service.Quota { return service.QuotaECC }},
+			Service: serviceName, Name: "DeriveSharedSecret", QuotaOf: func(awstypes.KeySpec) service.Quota { return service.QuotaECC },
 			Keys: []service.KeyRule[wire.DeriveSharedSecretRequest]{use(awstypes.KeyAgreement, func(in *wire.DeriveSharedSecretRequest) string { return in.KeyId },
 				"kms:DeriveSharedSecret", func(in *wire.DeriveSharedSecretRequest, key string) []string {
 					return parameter(key, "kms:keyagreementalgorithm", in.KeyAgreementAlgorithm)

@@ -3,6 +3,7 @@ package kmsapi_test
 import (
 	"bytes"
 	"encoding/hex"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -313,9 +314,7 @@ func TestRecordsHoldNoSecrets(t *testing.T) {
 	secrets["closed data key"] = unb64(t, s.Must(t, "GenerateDataKeyWithoutPlaintext", obj{"KeyId": key, "KeySpec": "AES_256"})["CiphertextBlob"])
 	secrets["re-encrypted"] = unb64(t, s.Must(t, "ReEncrypt", obj{"CiphertextBlob": b64(sealed), "DestinationKeyId": key})["CiphertextBlob"])
 	s.Must(t, "Decrypt", obj{"CiphertextBlob": b64(sealed)})
-	for name, secret := range signAndMac(t, s, plaintext) {
-		secrets[name] = secret
-	}
+	maps.Copy(secrets, signAndMac(t, s, plaintext))
 	granted := s.Must(t, "CreateGrant", obj{"KeyId": key, "GranteePrincipal": testkit.Account, "Operations": []string{"Decrypt"}})["GrantToken"].(string)
 	secrets["grant token"], secrets["grant token as text"] = unb64(t, granted), []byte(granted)
 	s.Must(t, "Decrypt", obj{"CiphertextBlob": b64(sealed), "GrantTokens": []string{granted}})
@@ -324,9 +323,7 @@ func TestRecordsHoldNoSecrets(t *testing.T) {
 	pair := s.Must(t, "GenerateDataKeyPair", obj{"KeyId": key, "KeyPairSpec": "ECC_NIST_P256"})
 	secrets["private key of a pair"], secrets["sealed private key"] = unb64(t, pair["PrivateKeyPlaintext"]), unb64(t, pair["PrivateKeyCiphertextBlob"])
 	secrets["scalar of a pair"] = secrets["private key of a pair"][36:68] // after the prefix that all P-256 keys share (RFC 5915, RFC 5208)
-	for name, secret := range shareSecrets(t, s) {
-		secrets[name] = secret
-	}
+	maps.Copy(secrets, shareSecrets(t, s))
 	for _, body := range []obj{
 		{"CiphertextBlob": b64(sealed), "EncryptionContext": obj{"a": "1"}}, {"CiphertextBlob": b64(sealed), "KeyId": "alias/nope"},
 		{"CiphertextBlob": b64(sealed), "GrantTokens": []string{token}}, {"CiphertextBlob": b64(append(sealed, 0)), "KeyId": key},

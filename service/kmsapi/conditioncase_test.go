@@ -2,6 +2,7 @@ package kmsapi_test
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
@@ -32,9 +33,7 @@ func TestConditionsSeeAllSpellings(t *testing.T) {
 			context[list[i]] = list[i+1]
 		}
 		if more {
-			for name, value := range filler {
-				context[name] = value
-			}
+			maps.Copy(context, filler)
 		}
 		return obj{"KeyId": key, "Plaintext": "AA==", "EncryptionContext": context}
 	}

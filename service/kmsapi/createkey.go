@@ -1,6 +1,7 @@
 package kmsapi
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/kmsd/kmsd/audit"
@@ -71,10 +72,8 @@ func checkUsage(in *wire.CreateKeyRequest) error {
 	case usage == "":
 		return nil
 	}
-	for _, allowed := range usages[spec] {
-		if usage == allowed {
-			return nil
-		}
+	if slices.Contains(usages[spec], usage) {
+		return nil
 	}
 	if symmetric {
 		return invalid("The operation failed because the KeyUsage value of the CMK is " + in.KeyUsage +

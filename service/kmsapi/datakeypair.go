@@ -13,7 +13,7 @@ import (
 func (a *api) dataKeyPairOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.GenerateDataKeyPairRequest, wire.GenerateDataKeyPairResponse]{
-			Traits:   service.Traits{Service: serviceName, Name: "GenerateDataKeyPair"},
+			Service: serviceName, Name: "GenerateDataKeyPair",
 			QuotaFor: func(in *wire.GenerateDataKeyPairRequest) service.Quota { return service.QuotaOfPair(in.KeyPairSpec) },
 			Keys: []service.KeyRule[wire.GenerateDataKeyPairRequest]{
 				withContext(usePair(func(in *wire.GenerateDataKeyPairRequest) string { return in.KeyId }, "kms:GenerateDataKeyPair",
@@ -33,7 +33,7 @@ func (a *api) dataKeyPairOps() []*service.Operation {
 			Read:      a.generateDataKeyPair,
 		}.Operation(),
 		service.Op[wire.GenerateDataKeyPairWithoutPlaintextRequest, wire.GenerateDataKeyPairWithoutPlaintextResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "GenerateDataKeyPairWithoutPlaintext"},
+			Service: serviceName, Name: "GenerateDataKeyPairWithoutPlaintext",
 			QuotaFor: func(in *wire.GenerateDataKeyPairWithoutPlaintextRequest) service.Quota {
 				return service.QuotaOfPair(in.KeyPairSpec)
 			},

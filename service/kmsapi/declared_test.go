@@ -73,7 +73,7 @@ func TestNeverOccur(t *testing.T) {
 		if e.why == "" {
 			t.Errorf("%s: no reason", e.code)
 		}
-		for _, name := range strings.Fields(e.operations) {
+		for name := range strings.FieldsSeq(e.operations) {
 			if seen[e.code+" "+name] || seen[e.code+" *"] {
 				t.Errorf("%s is excused from %s twice", name, e.code)
 			}

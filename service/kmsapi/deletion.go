@@ -15,10 +15,10 @@ import (
 func deletionOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.ScheduleKeyDeletionRequest, wire.ScheduleKeyDeletionResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "ScheduleKeyDeletion", Once: true},
+			Service: serviceName, Name: "ScheduleKeyDeletion", Once: true,
 			Keys: []service.KeyRule[wire.ScheduleKeyDeletionRequest]{{
-				ID:        func(in *wire.ScheduleKeyDeletionRequest) string { return in.KeyId },
-				KeyTraits: service.KeyTraits{Action: "kms:ScheduleKeyDeletion", States: service.Deletable, DaysUnused: true},
+				ID:     func(in *wire.ScheduleKeyDeletionRequest) string { return in.KeyId },
+				Action: "kms:ScheduleKeyDeletion", States: service.Deletable, DaysUnused: true,
 				Conditions: func(in *wire.ScheduleKeyDeletionRequest, key string) []string {
 					return number(key, "kms:schedulekeydeletionpendingwindowindays", in.PendingWindowInDays, defaultWindow)
 				},
@@ -31,7 +31,7 @@ func deletionOps() []*service.Operation {
 			Write: scheduleKeyDeletion, Repeat: scheduledDeletion,
 		}.Operation(),
 		service.Op[wire.CancelKeyDeletionRequest, wire.CancelKeyDeletionResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "CancelKeyDeletion", Once: true},
+			Service: serviceName, Name: "CancelKeyDeletion", Once: true,
 			Keys:   manage(func(in *wire.CancelKeyDeletionRequest) string { return in.KeyId }, "kms:CancelKeyDeletion", service.AnyState),
 			Params: func(in *wire.CancelKeyDeletionRequest, p *audit.Params) { p.String("keyId", in.KeyId) },
 			Write:  cancelKeyDeletion, Repeat: cancelledDeletion,

@@ -16,7 +16,7 @@ import (
 func (a *api) encapsulationOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.EncapsulateRequest, wire.EncapsulateResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "Encapsulate"},
+			Service: serviceName, Name: "Encapsulate",
 			Keys: []service.KeyRule[wire.EncapsulateRequest]{use(awstypes.EncapsulateDecapsulate, func(in *wire.EncapsulateRequest) string { return in.KeyId },
 				"kms:Encapsulate", func(in *wire.EncapsulateRequest, key string) []string {
 					return parameter(key, "kms:encapsulationalgorithm", in.EncapsulationAlgorithm)
@@ -29,7 +29,7 @@ func (a *api) encapsulationOps() []*service.Operation {
 			Read: a.encapsulate,
 		}.Operation(),
 		service.Op[wire.DecapsulateRequest, wire.DecapsulateResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "Decapsulate"},
+			Service: serviceName, Name: "Decapsulate",
 			Keys: []service.KeyRule[wire.DecapsulateRequest]{use(awstypes.EncapsulateDecapsulate, func(in *wire.DecapsulateRequest) string { return in.KeyId },
 				"kms:Decapsulate", func(in *wire.DecapsulateRequest, key string) []string {
 					return parameter(key, "kms:encapsulationalgorithm", in.EncapsulationAlgorithm)

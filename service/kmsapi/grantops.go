@@ -14,11 +14,11 @@ import (
 func (a *api) grantOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.CreateGrantRequest, wire.CreateGrantResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "CreateGrant", Once: true},
+			Service: serviceName, Name: "CreateGrant", Once: true,
 			Keys: []service.KeyRule[wire.CreateGrantRequest]{{
-				ID:        func(in *wire.CreateGrantRequest) string { return in.KeyId },
-				KeyTraits: service.KeyTraits{Action: "kms:CreateGrant", CrossAccount: true, States: service.Grantable},
-				Granted:   grantedOn, Conditions: grantConditions,
+				ID:     func(in *wire.CreateGrantRequest) string { return in.KeyId },
+				Action: "kms:CreateGrant", CrossAccount: true, States: service.Grantable,
+				Granted: grantedOn, Conditions: grantConditions,
 			}},
 			Check:       checkCreateGrant,
 			DryRun:      func(in *wire.CreateGrantRequest) bool { return isTrue(in.DryRun) },
@@ -27,10 +27,10 @@ func (a *api) grantOps() []*service.Operation {
 			Write:       a.createGrant, Repeat: a.createdGrant,
 		}.Operation(),
 		service.Op[wire.ListGrantsRequest, wire.ListGrantsResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "ListGrants"},
+			Service: serviceName, Name: "ListGrants",
 			Keys: []service.KeyRule[wire.ListGrantsRequest]{{
-				ID:         func(in *wire.ListGrantsRequest) string { return in.KeyId },
-				KeyTraits:  service.KeyTraits{Action: "kms:ListGrants", CrossAccount: true, States: service.AnyState},
+				ID:     func(in *wire.ListGrantsRequest) string { return in.KeyId },
+				Action: "kms:ListGrants", CrossAccount: true, States: service.AnyState,
 				Conditions: func(_ *wire.ListGrantsRequest, key string) []string { return forAWSResource(key) },
 			}},
 			Check: checkListGrants,
@@ -45,8 +45,8 @@ func (a *api) grantOps() []*service.Operation {
 			Read: listGrants,
 		}.Operation(),
 		service.Op[wire.ListRetirableGrantsRequest, wire.ListGrantsResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "ListRetirableGrants", Identity: "kms:ListRetirableGrants"},
-			Check:  checkListRetirable,
+			Service: serviceName, Name: "ListRetirableGrants", Identity: "kms:ListRetirableGrants",
+			Check: checkListRetirable,
 			Own: func(in *wire.ListRetirableGrantsRequest, s *awstypes.Service) bool {
 				return s.Is(text(in.RetiringServicePrincipal))
 			},
@@ -59,10 +59,10 @@ func (a *api) grantOps() []*service.Operation {
 			Read: listRetirableGrants,
 		}.Operation(),
 		service.Op[wire.RetireGrantRequest, service.None]{
-			Traits: service.Traits{Service: serviceName, Name: "RetireGrant", Once: true},
+			Service: serviceName, Name: "RetireGrant", Once: true,
 			Keys: []service.KeyRule[wire.RetireGrantRequest]{{
-				ID:        func(in *wire.RetireGrantRequest) string { return text(in.KeyId) },
-				KeyTraits: service.KeyTraits{Action: "kms:RetireGrant", CrossAccount: true, States: service.AnyState},
+				ID:     func(in *wire.RetireGrantRequest) string { return text(in.KeyId) },
+				Action: "kms:RetireGrant", CrossAccount: true, States: service.AnyState,
 				Retires: func(in *wire.RetireGrantRequest) service.GrantRef {
 					return service.GrantRef{ID: text(in.GrantId), Token: text(in.GrantToken)}
 				},
@@ -76,10 +76,10 @@ func (a *api) grantOps() []*service.Operation {
 			Write: retireGrant,
 		}.Operation(),
 		service.Op[wire.RevokeGrantRequest, service.None]{
-			Traits: service.Traits{Service: serviceName, Name: "RevokeGrant", Once: true},
+			Service: serviceName, Name: "RevokeGrant", Once: true,
 			Keys: []service.KeyRule[wire.RevokeGrantRequest]{{
-				ID:         func(in *wire.RevokeGrantRequest) string { return in.KeyId },
-				KeyTraits:  service.KeyTraits{Action: "kms:RevokeGrant", CrossAccount: true, States: service.AnyState},
+				ID:     func(in *wire.RevokeGrantRequest) string { return in.KeyId },
+				Action: "kms:RevokeGrant", CrossAccount: true, States: service.AnyState,
 				Conditions: func(_ *wire.RevokeGrantRequest, key string) []string { return forAWSResource(key) },
 			}},
 			Check:  func(in *wire.RevokeGrantRequest) error { return checkGrantID(in.GrantId) },

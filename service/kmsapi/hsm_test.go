@@ -90,7 +90,7 @@ func storeIn(cluster string) obj {
 
 func newHSMFixture(t *testing.T, s *testkit.Solo) *hsmFixture {
 	t.Helper()
-	h := &hsmFixture{custom: custom{Solo: s}}
+	h := &hsmFixture{Solo: s}
 	ours := kmsapi.Module{Account: testkit.Account, Password: storePassword, Token: &h.token}
 	s.Modules = map[string]kmsapi.Module{firstCluster: ours, secondCluster: ours, theirCluster: {Account: testkit.OtherAccount}}
 	s.Service = s.NewService()

@@ -3,6 +3,7 @@ package kmsapi_test
 import (
 	"encoding/base64"
 	"encoding/json"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -81,9 +82,7 @@ func parse(t testing.TB, body string) (out obj) {
 func with(body obj, more obj) obj {
 	out := obj{}
 	for _, m := range []obj{body, more} {
-		for k, v := range m {
-			out[k] = v
-		}
+		maps.Copy(out, m)
 	}
 	return out
 }

@@ -12,7 +12,7 @@ import (
 func usageOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.GetKeyLastUsageRequest, wire.GetKeyLastUsageResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "GetKeyLastUsage"},
+			Service: serviceName, Name: "GetKeyLastUsage",
 			Keys:   manage(func(in *wire.GetKeyLastUsageRequest) string { return in.KeyId }, "kms:GetKeyLastUsage", service.AnyState),
 			Params: func(in *wire.GetKeyLastUsageRequest, p *audit.Params) { p.String("keyId", in.KeyId) },
 			Read:   getKeyLastUsage,

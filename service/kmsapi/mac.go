@@ -14,7 +14,7 @@ import (
 func (a *api) macOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.GenerateMacRequest, wire.GenerateMacResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "GenerateMac", Quota: service.QuotaSymmetric},
+			Service: serviceName, Name: "GenerateMac", Quota: service.QuotaSymmetric,
 			Keys: []service.KeyRule[wire.GenerateMacRequest]{use(awstypes.GenerateVerifyMac, func(in *wire.GenerateMacRequest) string { return in.KeyId },
 				"kms:GenerateMac", func(in *wire.GenerateMacRequest, key string) []string {
 					return parameter(key, "kms:macalgorithm", in.MacAlgorithm)
@@ -25,7 +25,7 @@ func (a *api) macOps() []*service.Operation {
 			Read:        a.generateMac,
 		}.Operation(),
 		service.Op[wire.VerifyMacRequest, wire.VerifyMacResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "VerifyMac", Quota: service.QuotaSymmetric, Stale: true},
+			Service: serviceName, Name: "VerifyMac", Quota: service.QuotaSymmetric, Stale: true,
 			Keys: []service.KeyRule[wire.VerifyMacRequest]{use(awstypes.GenerateVerifyMac, func(in *wire.VerifyMacRequest) string { return in.KeyId },
 				"kms:VerifyMac", func(in *wire.VerifyMacRequest, key string) []string {
 					return parameter(key, "kms:macalgorithm", in.MacAlgorithm)

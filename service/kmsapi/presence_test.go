@@ -137,7 +137,7 @@ func TestConditionKeysAreComplete(t *testing.T) {
 	}
 	has := map[string]bool{}
 	for _, p := range presences {
-		for _, key := range strings.Fields(p.keys + " " + p.created) {
+		for key := range strings.FieldsSeq(p.keys + " " + p.created) {
 			has[key] = true
 			if !tried(p.op, key) {
 				t.Errorf("no row tries %s of %s", key, p.op)

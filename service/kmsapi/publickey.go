@@ -12,11 +12,11 @@ import (
 func publicKeyOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.GetPublicKeyRequest, wire.GetPublicKeyResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "GetPublicKey", Stale: true, Encrypts: true},
+			Service: serviceName, Name: "GetPublicKey", Stale: true, Encrypts: true,
 			Keys: []service.KeyRule[wire.GetPublicKeyRequest]{{
-				ID:        func(in *wire.GetPublicKeyRequest) string { return in.KeyId },
-				KeyTraits: service.KeyTraits{Aliases: true, Action: "kms:GetPublicKey", CrossAccount: true, States: service.Complete},
-				Granted:   granted[wire.GetPublicKeyRequest](awstypes.GrantGetPublicKey, nil),
+				ID:      func(in *wire.GetPublicKeyRequest) string { return in.KeyId },
+				Aliases: true, Action: "kms:GetPublicKey", CrossAccount: true, States: service.Complete,
+				Granted: granted[wire.GetPublicKeyRequest](awstypes.GrantGetPublicKey, nil),
 			}},
 			GrantTokens: func(in *wire.GetPublicKeyRequest) []string { return in.GrantTokens },
 			Params:      func(in *wire.GetPublicKeyRequest, p *audit.Params) { p.String("keyId", in.KeyId) },

@@ -15,10 +15,10 @@ import (
 func multiRegionOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.ReplicateKeyRequest, wire.ReplicateKeyResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "ReplicateKey", Once: true, CallerAccount: true},
+			Service: serviceName, Name: "ReplicateKey", Once: true, CallerAccount: true,
 			Keys: []service.KeyRule[wire.ReplicateKeyRequest]{{
-				ID:        func(in *wire.ReplicateKeyRequest) string { return in.KeyId },
-				KeyTraits: service.KeyTraits{Action: "kms:ReplicateKey", States: service.Replicable, Primary: true},
+				ID:     func(in *wire.ReplicateKeyRequest) string { return in.KeyId },
+				Action: "kms:ReplicateKey", States: service.Replicable, Primary: true,
 				Conditions: func(in *wire.ReplicateKeyRequest, key string) []string {
 					return parameter(key, "kms:replicaregion", in.ReplicaRegion)
 				},
@@ -33,16 +33,16 @@ func multiRegionOps() []*service.Operation {
 			Write:  replicateKey, Repeat: replicatedKey,
 		}.Operation(),
 		service.Op[wire.UpdatePrimaryRegionRequest, service.None]{
-			Traits: service.Traits{Service: serviceName, Name: "UpdatePrimaryRegion", Once: true},
+			Service: serviceName, Name: "UpdatePrimaryRegion", Once: true,
 			Keys: []service.KeyRule[wire.UpdatePrimaryRegionRequest]{
 				{
-					ID:         func(in *wire.UpdatePrimaryRegionRequest) string { return in.KeyId },
-					KeyTraits:  service.KeyTraits{Action: "kms:UpdatePrimaryRegion", States: service.Usable, Primary: true},
+					ID:     func(in *wire.UpdatePrimaryRegionRequest) string { return in.KeyId },
+					Action: "kms:UpdatePrimaryRegion", States: service.Usable, Primary: true,
 					Conditions: primaryRegion,
 				},
 				{
-					Related:    func(in *wire.UpdatePrimaryRegionRequest) string { return in.PrimaryRegion },
-					KeyTraits:  service.KeyTraits{Action: "kms:UpdatePrimaryRegion", States: service.Usable},
+					Related: func(in *wire.UpdatePrimaryRegionRequest) string { return in.PrimaryRegion },
+					Action:  "kms:UpdatePrimaryRegion", States: service.Usable,
 					Conditions: primaryRegion,
 				},
 			},

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"math"
+	"slices"
 	"strconv"
 	"time"
 
@@ -17,10 +18,10 @@ import (
 func rotationOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.EnableKeyRotationRequest, service.None]{
-			Traits: service.Traits{Service: serviceName, Name: "EnableKeyRotation"},
+			Service: serviceName, Name: "EnableKeyRotation",
 			Keys: []service.KeyRule[wire.EnableKeyRotationRequest]{{
-				ID:        func(in *wire.EnableKeyRotationRequest) string { return in.KeyId },
-				KeyTraits: service.KeyTraits{Action: "kms:EnableKeyRotation", States: service.Schedulable},
+				ID:     func(in *wire.EnableKeyRotationRequest) string { return in.KeyId },
+				Action: "kms:EnableKeyRotation", States: service.Schedulable,
 				Conditions: func(in *wire.EnableKeyRotationRequest, key string) []string {
 					// AWS uses the default even if the call leaves the key with another period.
 					return number(key, "kms:rotationperiodindays", in.RotationPeriodInDays, defaultPeriod)
@@ -33,29 +34,29 @@ func rotationOps() []*service.Operation {
 			Write: enableKeyRotation,
 		}.Operation(),
 		service.Op[wire.DisableKeyRotationRequest, service.None]{
-			Traits: service.Traits{Service: serviceName, Name: "DisableKeyRotation"},
+			Service: serviceName, Name: "DisableKeyRotation",
 			Keys:   manage(func(in *wire.DisableKeyRotationRequest) string { return in.KeyId }, "kms:DisableKeyRotation", service.Schedulable),
 			Params: func(in *wire.DisableKeyRotationRequest, p *audit.Params) { p.String("keyId", in.KeyId) },
 			Write:  disableKeyRotation,
 		}.Operation(),
 		service.Op[wire.GetKeyRotationStatusRequest, wire.GetKeyRotationStatusResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "GetKeyRotationStatus"},
+			Service: serviceName, Name: "GetKeyRotationStatus",
 			Keys: []service.KeyRule[wire.GetKeyRotationStatusRequest]{{
-				ID:        func(in *wire.GetKeyRotationStatusRequest) string { return in.KeyId },
-				KeyTraits: service.KeyTraits{Action: "kms:GetKeyRotationStatus", CrossAccount: true, States: service.AnyState},
+				ID:     func(in *wire.GetKeyRotationStatusRequest) string { return in.KeyId },
+				Action: "kms:GetKeyRotationStatus", CrossAccount: true, States: service.AnyState,
 			}},
 			Params: func(in *wire.GetKeyRotationStatusRequest, p *audit.Params) { p.String("keyId", in.KeyId) },
 			Read:   getKeyRotationStatus,
 		}.Operation(),
 		service.Op[wire.RotateKeyOnDemandRequest, wire.RotateKeyOnDemandResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "RotateKeyOnDemand", Once: true, Finishes: "RotateKey"},
+			Service: serviceName, Name: "RotateKeyOnDemand", Once: true, Finishes: "RotateKey",
 			Keys:   manage(func(in *wire.RotateKeyOnDemandRequest) string { return in.KeyId }, "kms:RotateKeyOnDemand", service.Rotatable),
 			Params: func(in *wire.RotateKeyOnDemandRequest, p *audit.Params) { p.String("keyId", in.KeyId) },
 			Write:  rotateKeyOnDemand, Repeat: rotatedOnDemand,
 		}.Operation(),
 		service.Op[wire.ListKeyRotationsRequest, wire.ListKeyRotationsResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "ListKeyRotations"},
-			Keys:   manage(func(in *wire.ListKeyRotationsRequest) string { return in.KeyId }, "kms:ListKeyRotations", service.AnyState),
+			Service: serviceName, Name: "ListKeyRotations",
+			Keys: manage(func(in *wire.ListKeyRotationsRequest) string { return in.KeyId }, "kms:ListKeyRotations", service.AnyState),
 			Params: func(in *wire.ListKeyRotationsRequest, p *audit.Params) {
 				p.String("keyId", in.KeyId)
 				if in.IncludeKeyMaterial != "" {
@@ -81,10 +82,8 @@ func checkRotates(key *service.Key, origins ...awstypes.Origin) error {
 	case key.Origin.InCustomStore():
 		return unsupported(key.ARN + " is in a custom key store, which is not valid for this operation.")
 	}
-	for _, o := range origins {
-		if key.Origin == o {
-			return nil
-		}
+	if slices.Contains(origins, key.Origin) {
+		return nil
 	}
 	return unsupported(key.ARN + " origin is " + string(key.Origin) + " which is not valid for this operation.")
 }

@@ -15,7 +15,7 @@ import (
 func (a *api) signOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.SignRequest, wire.SignResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "Sign", QuotaOf: service.QuotaOfKey},
+			Service: serviceName, Name: "Sign", QuotaOf: service.QuotaOfKey,
 			Keys: []service.KeyRule[wire.SignRequest]{use(awstypes.SignVerify, func(in *wire.SignRequest) string { return in.KeyId }, "kms:Sign",
 				func(in *wire.SignRequest, key string) []string {
 					return signing(key, in.SigningAlgorithm, in.MessageType)
@@ -28,7 +28,7 @@ func (a *api) signOps() []*service.Operation {
 			Read: a.sign,
 		}.Operation(),
 		service.Op[wire.VerifyRequest, wire.VerifyResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "Verify", QuotaOf: service.QuotaOfKey, Stale: true},
+			Service: serviceName, Name: "Verify", QuotaOf: service.QuotaOfKey, Stale: true,
 			Keys: []service.KeyRule[wire.VerifyRequest]{use(awstypes.SignVerify, func(in *wire.VerifyRequest) string { return in.KeyId }, "kms:Verify",
 				func(in *wire.VerifyRequest, key string) []string {
 					return signing(key, in.SigningAlgorithm, in.MessageType)

@@ -17,10 +17,10 @@ import (
 func tagOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.TagResourceRequest, service.None]{
-			Traits: service.Traits{Service: serviceName, Name: "TagResource"},
+			Service: serviceName, Name: "TagResource",
 			Keys: []service.KeyRule[wire.TagResourceRequest]{{
-				ID:         func(in *wire.TagResourceRequest) string { return in.KeyId },
-				KeyTraits:  service.KeyTraits{Action: "kms:TagResource", States: service.NotPendingDeletion},
+				ID:     func(in *wire.TagResourceRequest) string { return in.KeyId },
+				Action: "kms:TagResource", States: service.NotPendingDeletion,
 				Conditions: func(in *wire.TagResourceRequest, key string) []string { return requestTags(key, in.Tags) },
 			}},
 			Check: func(in *wire.TagResourceRequest) error { return checkTags(in.Tags) },
@@ -31,10 +31,10 @@ func tagOps() []*service.Operation {
 			Write: tagResource,
 		}.Operation(),
 		service.Op[wire.UntagResourceRequest, service.None]{
-			Traits: service.Traits{Service: serviceName, Name: "UntagResource"},
+			Service: serviceName, Name: "UntagResource",
 			Keys: []service.KeyRule[wire.UntagResourceRequest]{{
-				ID:        func(in *wire.UntagResourceRequest) string { return in.KeyId },
-				KeyTraits: service.KeyTraits{Action: "kms:UntagResource", States: service.NotPendingDeletion},
+				ID:     func(in *wire.UntagResourceRequest) string { return in.KeyId },
+				Action: "kms:UntagResource", States: service.NotPendingDeletion,
 				Conditions: func(in *wire.UntagResourceRequest, key string) []string {
 					if key == "aws:tagkeys" {
 						return in.TagKeys
@@ -50,8 +50,8 @@ func tagOps() []*service.Operation {
 			Write: untagResource,
 		}.Operation(),
 		service.Op[wire.ListResourceTagsRequest, wire.ListResourceTagsResponse]{
-			Traits: service.Traits{Service: serviceName, Name: "ListResourceTags"},
-			Keys:   manage(func(in *wire.ListResourceTagsRequest) string { return in.KeyId }, "kms:ListResourceTags", service.AnyState),
+			Service: serviceName, Name: "ListResourceTags",
+			Keys: manage(func(in *wire.ListResourceTagsRequest) string { return in.KeyId }, "kms:ListResourceTags", service.AnyState),
 			Params: func(in *wire.ListResourceTagsRequest, p *audit.Params) {
 				p.String("keyId", in.KeyId)
 				audit.OptInt(p, "limit", in.Limit)

@@ -28,14 +28,14 @@ func StoreOperations(cfg Config, fleet Fleet) []*service.Operation {
 	a := newAPI(cfg)
 	return []*service.Operation{
 		service.Op[xks.GetHealthStatusRequest, xks.GetHealthStatusResponse]{
-			Traits: service.Traits{Service: xks.ServiceName, Name: "GetHealthStatus", Store: true, Stale: true},
+			Service: xks.ServiceName, Name: "GetHealthStatus", Store: true, Stale: true,
 			Params: func(in *xks.GetHealthStatusRequest, p *audit.Params) { recordCause(p, &in.Metadata) },
 			Read: func(ctx context.Context, _ *service.Request, _ *xks.GetHealthStatusRequest) (*xks.GetHealthStatusResponse, error) {
 				return a.health(fleet(ctx))
 			},
 		}.Operation(),
 		service.Op[xks.GetKeyMetadataRequest, xks.GetKeyMetadataResponse]{
-			Traits: service.Traits{Service: xks.ServiceName, Name: "GetKeyMetadata", Store: true, Stale: true},
+			Service: xks.ServiceName, Name: "GetKeyMetadata", Store: true, Stale: true,
 			// This reveals only the key's state, so the key store's rules need not list the
 			// principals that create and describe keys in AWS.
 			Keys:   keyStoreRule("kms:DescribeKey", "", service.AnyState, func(*fsm.XKSProxyStore, *xks.GetKeyMetadataRequest) error { return nil }),
@@ -43,7 +43,7 @@ func StoreOperations(cfg Config, fleet Fleet) []*service.Operation {
 			Read:   storedKeyMetadata,
 		}.Operation(),
 		service.Op[xks.EncryptRequest, xks.EncryptResponse]{
-			Traits: service.Traits{Service: xks.ServiceName, Name: "Encrypt", Store: true, Stale: true, Encrypts: true},
+			Service: xks.ServiceName, Name: "Encrypt", Store: true, Stale: true, Encrypts: true,
 			Keys: keyStoreRule("kms:Encrypt", awstypes.EncryptDecrypt, service.Usable, func(s *fsm.XKSProxyStore, in *xks.EncryptRequest) error {
 				return checkStoreRules(s, &in.Metadata)
 			}),
@@ -52,7 +52,7 @@ func StoreOperations(cfg Config, fleet Fleet) []*service.Operation {
 			Read:   a.encryptExternal,
 		}.Operation(),
 		service.Op[xks.DecryptRequest, xks.DecryptResponse]{
-			Traits: service.Traits{Service: xks.ServiceName, Name: "Decrypt", Store: true, Stale: true},
+			Service: xks.ServiceName, Name: "Decrypt", Store: true, Stale: true,
 			Keys: keyStoreRule("kms:Decrypt", awstypes.EncryptDecrypt, service.Usable, func(s *fsm.XKSProxyStore, in *xks.DecryptRequest) error {
 				return checkStoreRules(s, &in.Metadata)
 			}),
@@ -66,7 +66,7 @@ func StoreOperations(cfg Config, fleet Fleet) []*service.Operation {
 // keyStoreRule is the key rule for a request from a key store. A Deny of the action in the key
 // policy rejects the request.
 func keyStoreRule[In any](action string, usage awstypes.KeyUsage, states service.States, allow func(*fsm.XKSProxyStore, *In) error) []service.KeyRule[In] {
-	return []service.KeyRule[In]{{KeyTraits: service.KeyTraits{Action: action, Usage: usage, States: states}, Stored: allow}}
+	return []service.KeyRule[In]{{Action: action, Usage: usage, States: states, Stored: allow}}
 }
 
 // recordCause records the AWS KMS call on whose behalf a request was made. CloudTrail in AWS has

@@ -45,13 +45,13 @@ func TestEveryOperationNeedsItsActions(t *testing.T) {
 		"Name":                   "new", "SecretString": "x", "TagKeys": []string{"a"}, "RemoveReplicaRegions": []string{west},
 		"VersionStage": "blue", "MoveToVersionId": v(1), "ResourcePolicy": policy(allow("secretsmanager:*", to("*"))),
 	})
-	needs := strings.Fields(`BatchGetSecretValue BatchGetSecretValue:ListSecrets CreateSecret CreateSecret:TagResource
+	needs := strings.FieldsSeq(`BatchGetSecretValue BatchGetSecretValue:ListSecrets CreateSecret CreateSecret:TagResource
 		CreateSecret:ReplicateSecretToRegions DeleteResourcePolicy DeleteSecret DescribeSecret GetRandomPassword GetResourcePolicy
 		GetSecretValue ListSecretVersionIds ListSecrets PutResourcePolicy PutSecretValue RemoveRegionsFromReplication
 		ReplicateSecretToRegions RestoreSecret StopReplicationToReplica TagResource UntagResource UpdateSecret
 		UpdateSecretVersionStage ValidateResourcePolicy ValidateResourcePolicy:PutResourcePolicy
 		ListResourcePolicies AssociateCrossAccountReplica DisassociateCrossAccountReplica`)
-	for _, need := range needs {
+	for need := range needs {
 		op, _, _ := strings.Cut(need, ":")
 		action := "secretsmanager:" + need[strings.Index(need, ":")+1:]
 		a := k.want(denied, k.user(strings.ReplaceAll(need, ":", "-"), allow("*"), deny(action)), op, body)

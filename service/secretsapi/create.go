@@ -11,12 +11,12 @@ import (
 )
 
 var createSecretOp = operation("CreateSecret", ownQuota, service.Op[wire.CreateSecretRequest, wire.CreateSecretResponse]{
-	Traits:         service.Traits{Makes: true, Confidential: true},
-	ResourceTraits: service.ResourceTraits{Type: secrets},
-	On:             plannedSecret,
-	Also:           createActions,
-	Conditions:     createConditions,
-	Check:          checkCreate,
+	Makes: true, Confidential: true,
+	Type:       secrets,
+	On:         plannedSecret,
+	Also:       createActions,
+	Conditions: createConditions,
+	Check:      checkCreate,
 	Params: func(in *wire.CreateSecretRequest, p *audit.Params) {
 		p.String("name", in.Name)
 		p.OptString("clientRequestToken", in.ClientRequestToken)

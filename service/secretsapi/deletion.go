@@ -24,10 +24,10 @@ const dayMillis = 24 * 60 * 60 * 1000
 var deleteSecretOp = onSecret("DeleteSecret", ownQuota,
 	func(in *wire.DeleteSecretRequest) string { return in.SecretId },
 	service.Op[wire.DeleteSecretRequest, wire.DeleteSecretResponse]{
-		Traits:         service.Traits{Once: true},
-		ResourceTraits: service.ResourceTraits{Optional: true},
-		Conditions:     deleteConditions,
-		Check:          checkDelete,
+		Once:       true,
+		Optional:   true,
+		Conditions: deleteConditions,
+		Check:      checkDelete,
 		Params: func(in *wire.DeleteSecretRequest, p *audit.Params) {
 			if in.RecoveryWindowInDays != nil {
 				p.Int("recoveryWindowInDays", int64(*in.RecoveryWindowInDays))

@@ -37,7 +37,7 @@ func moveSecrets(ctx context.Context, p *valuemove.Page) {
 // allowMove requires what UpdateSecret needs to change the key. The lookup makes the secret a precondition.
 func allowMove(p *valuemove.Page, s *fsm.Secret) error {
 	return p.Allow(service.Permission{
-		Action: action("UpdateSecret"), ResourceTraits: service.ResourceTraits{Type: secrets},
+		Action: action("UpdateSecret"), Type: secrets,
 		Resource:   withKeyARN(p.Request, find(p.Request, s.Name), s.Region, &p.ToID),
 		Conditions: func(key string) []string { return metadataConditions(key, nil, &p.ToID, nil) },
 	})

@@ -107,7 +107,7 @@ func authorizeOn(r *service.Request, s *fsm.Secret, operation string, conditions
 
 func authorizeIn(r *service.Request, region string, res service.Resource, operation string, conditions func(string) []string) (service.Resource, error) {
 	return r.Authorize(service.Permission{
-		Action: action(operation), ResourceTraits: service.ResourceTraits{Type: secrets, CrossAccount: true},
+		Action: action(operation), Type: secrets, CrossAccount: true,
 		Resource: res, Region: region, Conditions: conditions,
 	})
 }

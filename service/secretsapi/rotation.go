@@ -28,7 +28,7 @@ var (
 var rotateSecretOp = onSecret("RotateSecret", ownQuota,
 	func(in *wire.RotateSecretRequest) string { return in.SecretId },
 	service.Op[wire.RotateSecretRequest, wire.RotateSecretResponse]{
-		Traits:     service.Traits{Once: true},
+		Once:       true,
 		Conditions: rotateConditions,
 		Check:      checkRotate,
 		Params:     rotateParams,
@@ -196,8 +196,8 @@ func (c *change) copyCurrent(ctx context.Context, id string) error {
 var cancelRotateSecretOp = onSecret("CancelRotateSecret", "RotateSecret",
 	func(in *wire.CancelRotateSecretRequest) string { return in.SecretId },
 	service.Op[wire.CancelRotateSecretRequest, wire.CancelRotateSecretResponse]{
-		Traits: service.Traits{Once: true},
-		Write:  cancelRotateSecret,
+		Once:  true,
+		Write: cancelRotateSecret,
 		Repeat: func(r *service.Request, once *fsm.IdempotencyRecord) (*wire.CancelRotateSecretResponse, error) {
 			out := new(wire.CancelRotateSecretResponse)
 			out.ARN, out.Name, out.VersionId = applied(r, once)

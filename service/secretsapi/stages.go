@@ -12,7 +12,7 @@ import (
 var updateSecretVersionStageOp = onSecret("UpdateSecretVersionStage", writeQuota,
 	func(in *wire.UpdateSecretVersionStageRequest) string { return in.SecretId },
 	service.Op[wire.UpdateSecretVersionStageRequest, wire.UpdateSecretVersionStageResponse]{
-		Traits: service.Traits{Once: true},
+		Once: true,
 		Conditions: func(in *wire.UpdateSecretVersionStageRequest, key string) []string {
 			if key == keyVersionStage {
 				return []string{in.VersionStage}

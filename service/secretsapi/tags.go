@@ -54,7 +54,7 @@ func changeTags(r *service.Request, conditions func(string) []string, edit func(
 		c.Secret.Changed = c.old.Changed
 	}
 	_, err = r.Authorize(service.Permission{
-		Action: action(r.Operation), ResourceTraits: service.ResourceTraits{Type: secrets, CrossAccount: true},
+		Action: action(r.Operation), Type: secrets, CrossAccount: true,
 		Resource: resourceOf(&c.Secret, r.Resource.Shown), Conditions: conditions,
 	})
 	if isDenial(err) {

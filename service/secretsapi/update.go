@@ -13,7 +13,7 @@ import (
 var updateSecretOp = onSecret("UpdateSecret", writeQuota,
 	func(in *wire.UpdateSecretRequest) string { return in.SecretId },
 	service.Op[wire.UpdateSecretRequest, wire.UpdateSecretResponse]{
-		Traits: service.Traits{Confidential: true},
+		Confidential: true,
 		On: func(r *service.Request, in *wire.UpdateSecretRequest) service.Resource {
 			return withKeyARN(r, find(r, in.SecretId), r.Region, in.KmsKeyId)
 		},

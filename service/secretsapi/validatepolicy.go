@@ -10,7 +10,7 @@ import (
 
 var validateResourcePolicyOp = operation("ValidateResourcePolicy", policyQuota,
 	service.Op[wire.ValidateResourcePolicyRequest, wire.ValidateResourcePolicyResponse]{
-		ResourceTraits: service.ResourceTraits{Type: secrets, CrossAccount: true},
+		Type: secrets, CrossAccount: true,
 		On: func(r *service.Request, in *wire.ValidateResourcePolicyRequest) service.Resource {
 			if in.SecretId == nil {
 				return service.Resource{ARN: "*"}
@@ -44,7 +44,7 @@ func validateResourcePolicy(_ context.Context, r *service.Request, in *wire.Vali
 		failed = append(failed, wire.ValidationErrorsEntry{CheckName: new("BlockPublicPolicyCheck"), ErrorMessage: new(publicMessage)})
 	}
 	_, err = r.Authorize(service.Permission{
-		Action: action("PutResourcePolicy"), ResourceTraits: service.ResourceTraits{Type: secrets, CrossAccount: true},
+		Action: action("PutResourcePolicy"), Type: secrets, CrossAccount: true,
 		Resource: r.Resource, Policy: policy.compiled,
 	})
 	switch {

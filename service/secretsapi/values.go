@@ -125,7 +125,7 @@ func selectVersion(view *fsm.View, s *fsm.Secret, in *wire.GetSecretValueRequest
 var putSecretValueOp = onSecret("PutSecretValue", writeQuota,
 	func(in *wire.PutSecretValueRequest) string { return in.SecretId },
 	service.Op[wire.PutSecretValueRequest, wire.PutSecretValueResponse]{
-		Traits: service.Traits{Confidential: true},
+		Confidential: true,
 		Check: func(in *wire.PutSecretValueRequest) error {
 			if in.SecretString == nil && in.SecretBinary == nil {
 				return invalidRequest("You must provide either SecretString or SecretBinary.")

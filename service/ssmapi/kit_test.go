@@ -2,6 +2,7 @@ package ssmapi_test
 
 import (
 	"encoding/json"
+	"maps"
 	"strings"
 	"testing"
 
@@ -57,9 +58,7 @@ func when(statement obj, operator, key string, value any) obj {
 // with returns a copy of an object with further members, given as names and values.
 func with(base obj, members ...any) obj {
 	out := obj{}
-	for name, value := range base {
-		out[name] = value
-	}
+	maps.Copy(out, base)
 	for i := 0; i < len(members); i += 2 {
 		out[members[i].(string)] = members[i+1]
 	}

@@ -78,7 +78,7 @@ func readOperations() []*service.Operation {
 			Params: historyParams, Read: getParameterHistory,
 		}.Operation(),
 		service.Op[wire.GetParametersByPathRequest, wire.GetParametersByPathResult]{
-			Traits: stale("GetParametersByPath"), ResourceTraits: service.ResourceTraits{Type: hierarchies},
+			Traits: stale("GetParametersByPath"), Type: hierarchies,
 			On:         service.ByName(func(in *wire.GetParametersByPathRequest) string { return in.Path }),
 			Check:      checkByPath,
 			Conditions: pathConditions, Params: pathParams, Read: getParametersByPath,

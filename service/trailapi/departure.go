@@ -17,7 +17,7 @@ import (
 
 func (a api) departureOperation() *service.Operation {
 	return service.Op[admin.GetDepartureReportRequest, admin.GetDepartureReportResponse]{
-		Traits: service.Traits{Identity: "cloudtrail:LookupEvents", Rate: searchesPerSecond, Searches: true},
+		Identity: "cloudtrail:LookupEvents", Rate: searchesPerSecond, Searches: true,
 		Params: func(in *admin.GetDepartureReportRequest, p *audit.Params) {
 			auditquery.RecordPerson(new(personOf(in)), p)
 			p.OptString("userArn", in.UserARN)

@@ -21,7 +21,7 @@ const searchesPerSecond = 10
 
 func (a api) searchOperation() *service.Operation {
 	return service.Op[admin.SearchEventsRequest, admin.SearchEventsResponse]{
-		Traits: service.Traits{Identity: "cloudtrail:LookupEvents", Rate: searchesPerSecond, Searches: true},
+		Identity: "cloudtrail:LookupEvents", Rate: searchesPerSecond, Searches: true,
 		Params: searchParams, Read: a.searchEvents,
 	}.Serve(admin.SearchEvents)
 }

@@ -104,8 +104,7 @@ func must[T any](t *testing.T, what string, _ T, err error) {
 
 // code is the error code of a failed call.
 func code(err error) string {
-	var e smithy.APIError
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[smithy.APIError](err); ok {
 		return e.ErrorCode()
 	}
 	return ""

@@ -32,7 +32,7 @@ const listsKeys = `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action
 // startBadDay installs three nodes that share a backup.dir.
 func startBadDay(t *testing.T, choose func(*operator) installation, backsUp bool) *badDay {
 	t.Parallel()
-	d := &badDay{operator: operator{deployment: newDeployment(t)}, backsUp: backsUp}
+	d := &badDay{deployment: newDeployment(t), backsUp: backsUp}
 	t.Cleanup(d.showScreen)
 	d.installation = choose(&d.operator)
 	t.Cleanup(d.end) // the nodes stop before what they depend on

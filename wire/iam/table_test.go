@@ -45,7 +45,7 @@ func TestOperations(t *testing.T) {
 	for output, names := range map[wire.Output]string{
 		wire.NoOutput: withoutOutput, wire.EmptyOutput: emptyOutput, wire.MembersOutput: withMembers,
 	} {
-		for _, name := range strings.Fields(names) {
+		for name := range strings.FieldsSeq(names) {
 			want[name] = output
 		}
 	}

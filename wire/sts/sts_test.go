@@ -135,8 +135,7 @@ func TestSessionPoliciesAreNotLost(t *testing.T) {
 	} {
 		var in sts.AssumeRoleRequest
 		err := in.Decode([]byte("RoleArn=" + role + "&RoleSessionName=ci&" + misspelt))
-		var got *wire.SerializationError
-		if !errors.As(err, &got) {
+		if _, ok := errors.AsType[*wire.SerializationError](err); !ok {
 			t.Errorf("%s: got %v, want a SerializationError", misspelt, err)
 		}
 	}

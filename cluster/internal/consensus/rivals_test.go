@@ -15,7 +15,7 @@ func newTestRivals(t *testing.T) *rivals {
 }
 
 func preVoteOf(id string) *raft.RequestPreVoteRequest {
-	return &raft.RequestPreVoteRequest{RPCHeader: raft.RPCHeader{ID: []byte(id)}, Term: 2}
+	return &raft.RequestPreVoteRequest{ID: []byte(id), Term: 2}
 }
 
 // A member without a vote neither ends the wait for the other voter, nor goes first.

@@ -11,7 +11,7 @@ import (
 
 func TestReachedNeverDecreases(t *testing.T) {
 	wantEqual(t, "without marks", newCopy(t, unmarked, 2).Reached().Position, fsm.Position{})
-	stored := Point{Position: fsm.Position{Mark: 2, Index: 3}, Term: 5}
+	stored := Point{Mark: 2, Index: 3, Term: 5}
 	for applied, index := range []uint64{3, 3, 3, 3, 4} {
 		c := newCopy(t, intact, applied)
 		c.Resume(stored)

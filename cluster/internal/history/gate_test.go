@@ -198,7 +198,7 @@ func TestNodeIsIsolatedUntilItLeadsOrFollows(t *testing.T) {
 func TestLateQuestionFromEarlierTerm(t *testing.T) {
 	zero := func() uint64 { return 0 }
 	c := &Copy{State: fsm.New().Snapshot, Log: raft.NewInmemStore(), Term: zero, LastIndex: zero}
-	c.Resume(Point{Position: fsm.Position{Mark: 7, Index: 3}})
+	c.Resume(Point{Mark: 7, Index: 3})
 	g := NewGate(Config{Copy: c, Process: 1})
 	g.Answer("leader", Question{Process: 2, Leads: 5})
 	g.Answer("leader", Question{Process: 2, Leads: 4})

@@ -45,11 +45,12 @@ func (s *share) text() string {
 	value := slices.Concat(s.value(), s.sum())
 	defer clear(value)
 	all := alphabet.EncodeToString(value)
-	out := strconv.Itoa(s.number) + "-" + s.set
+	var out strings.Builder
+	out.WriteString(strconv.Itoa(s.number) + "-" + s.set)
 	for ; all != ""; all = all[groupSize:] {
-		out += "-" + all[:groupSize]
+		out.WriteString("-" + all[:groupSize])
 	}
-	return out
+	return out.String()
 }
 
 func (s *share) sum() []byte {

@@ -160,8 +160,8 @@ func fill(v reflect.Value) {
 	case kind == reflect.Array:
 		fill(v.Index(0))
 	case kind == reflect.Struct:
-		for i := range v.NumField() {
-			fill(v.Field(i))
+		for _, field := range v.Fields() {
+			fill(field)
 		}
 	}
 }

@@ -55,7 +55,7 @@ func TestActivity(t *testing.T) {
 	})
 	days := activity(t, s, auditor, obj{"keyId": testkit.ARN(key), "interval": "day"}).Buckets
 	wantSame(t, "by day", days, []admin.ActivityBucket{
-		{Start: start.Add(-24 * time.Hour), CallCounts: admin.CallCounts{Calls: 1, Operations: []admin.OperationCalls{{Operation: "CreateKey", Calls: 1}}}},
+		{Start: start.Add(-24 * time.Hour), Calls: 1, Operations: []admin.OperationCalls{{Operation: "CreateKey", Calls: 1}}},
 		{Start: start, CallCounts: encryptions(3, 1)},
 	})
 }

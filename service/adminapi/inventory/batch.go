@@ -25,7 +25,7 @@ type batch struct {
 func newBatch(r *service.Request, in *admin.ListKeyInventoryRequest, at Cursor) *batch {
 	return &batch{
 		Cursor: at, keys: newReader(r), filters: filtersOf(r, in), column: columns[valueOr(in.Sort, "keyId")],
-		ranking: ranking{size: valueOr(in.Limit, defaultLimit) + 1, descending: valueOr(in.Descending, false)},
+		size: valueOr(in.Limit, defaultLimit) + 1, descending: valueOr(in.Descending, false),
 	}
 }
 

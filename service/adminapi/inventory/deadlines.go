@@ -20,7 +20,7 @@ const (
 func DeadlineOperations(refusals *deadline.Refusals) []*service.Operation {
 	describe := func(declared admin.Op[admin.GetDeadlinesRequest, admin.GetDeadlinesResponse], action string, examine func(*deadlineSearch) error) *service.Operation {
 		return service.Op[admin.GetDeadlinesRequest, admin.GetDeadlinesResponse]{
-			Traits: service.Traits{Identity: action, Rate: deadlineCallsPerSecond, Searches: true},
+			Identity: action, Rate: deadlineCallsPerSecond, Searches: true,
 			Read: func(ctx context.Context, r *service.Request, _ *admin.GetDeadlinesRequest) (*admin.GetDeadlinesResponse, error) {
 				s, err := newDeadlineSearch(ctx, r, refusals)
 				if err != nil {

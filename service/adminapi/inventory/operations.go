@@ -22,15 +22,15 @@ const activityCallsPerSecond = 5
 func Operations(records Records) []*service.Operation {
 	return []*service.Operation{
 		service.Op[admin.ListKeyInventoryRequest, admin.ListKeyInventoryResponse]{
-			Traits: service.Traits{Identity: "kms:ListKeys", Quota: "ListKeys", Searches: true},
+			Identity: "kms:ListKeys", Quota: "ListKeys", Searches: true,
 			Params: listParams, Read: listKeys,
 		}.Serve(admin.ListKeyInventory),
 		service.Op[admin.GetKeyActivityRequest, admin.GetKeyActivityResponse]{
-			Traits:  service.Traits{Identity: "cloudtrail:LookupEvents", Rate: activityCallsPerSecond, Searches: true},
+			Identity: "cloudtrail:LookupEvents", Rate: activityCallsPerSecond, Searches: true,
 			CheckAt: checkActivity, Params: activityParams, Read: records.keyActivity,
 		}.Serve(admin.GetKeyActivity),
 		service.Op[admin.ListKeyDependentsRequest, admin.ListKeyDependentsResponse]{
-			Traits: service.Traits{Identity: "kms:ListKeys", Quota: "ListKeys", Searches: true},
+			Identity: "kms:ListKeys", Quota: "ListKeys", Searches: true,
 			Params: func(in *admin.ListKeyDependentsRequest, p *audit.Params) {
 				p.String("keyId", in.KeyID)
 				p.String("kind", in.Kind)

@@ -99,7 +99,7 @@ func (d directory) byARN(arn string) *fsm.Identity {
 // holderOf returns the holder behind a stored name. It returns false for a deleted one.
 func (d directory) holderOf(id string) (holder, bool) {
 	if account, _ := iam.GranteeARN(id); account != "" {
-		return holder{ShareHolder: admin.ShareHolder{Kind: admin.HolderAccount, Name: account}, principal: id}, true
+		return holder{Kind: admin.HolderAccount, Name: account, principal: id}, true
 	}
 	i, ok := d.view.Identity(id)
 	if !ok || i.Account != d.account {
@@ -114,10 +114,10 @@ func (d directory) describe(i *fsm.Identity) holder {
 	if team, ok := d.teamOf(i); ok {
 		return team
 	}
-	h := holder{ShareHolder: admin.ShareHolder{Kind: admin.HolderApp, Name: i.ARN()}, principal: i.ID, runBy: d.teamOfApp(i)}
+	h := holder{Kind: admin.HolderApp, Name: i.ARN(), principal: i.ID, runBy: d.teamOfApp(i)}
 	switch {
 	case i.Kind == fsm.KindGroup:
-		return holder{ShareHolder: admin.ShareHolder{Kind: admin.HolderTeam, Name: i.ARN()}, group: i.ID}
+		return holder{Kind: admin.HolderTeam, Name: i.ARN(), group: i.ID}
 	case i == d.named(awstypes.AppPath, i.Name, fsm.KindUser, fsm.KindRole):
 		h.Name = i.Name
 	case i.Kind == fsm.KindUser:
@@ -136,7 +136,7 @@ func (d directory) teamOf(i *fsm.Identity) (holder, bool) {
 		return holder{}, false
 	}
 	name, ok := strings.CutPrefix(role.Name, awstypes.TeamPrefix)
-	team := holder{ShareHolder: admin.ShareHolder{Kind: admin.HolderTeam, Name: name}, principal: role.ID}
+	team := holder{Kind: admin.HolderTeam, Name: name, principal: role.ID}
 	if group := d.named(awstypes.TeamPath, i.Name, fsm.KindGroup); group != nil {
 		team.group = group.ID
 	}

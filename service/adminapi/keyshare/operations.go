@@ -30,7 +30,7 @@ const (
 func Operations() []*service.Operation {
 	return []*service.Operation{
 		service.Op[admin.ListKeySharesRequest, admin.ListKeySharesResponse]{
-			Traits: service.Traits{Quota: "GetKeyPolicy"},
+			Quota: "GetKeyPolicy",
 			Keys: onPolicy(service.KeyTraits{Action: getKeyPolicy}, func(in *admin.ListKeySharesRequest) *admin.ChangeKeySharesRequest {
 				return &admin.ChangeKeySharesRequest{KeyID: in.KeyID}
 			}),
@@ -38,8 +38,8 @@ func Operations() []*service.Operation {
 			Read:   listShares,
 		}.Serve(admin.ListKeyShares),
 		service.Op[admin.ChangeKeySharesRequest, admin.ChangeKeySharesResponse]{
-			Traits: service.Traits{Quota: "PutKeyPolicy", AuditedAs: "PutKeyPolicy"},
-			Keys:   onPolicy(service.KeyTraits{Action: putKeyPolicy}, func(in *admin.ChangeKeySharesRequest) *admin.ChangeKeySharesRequest { return in }),
+			Quota: "PutKeyPolicy", AuditedAs: "PutKeyPolicy",
+			Keys: onPolicy(service.KeyTraits{Action: putKeyPolicy}, func(in *admin.ChangeKeySharesRequest) *admin.ChangeKeySharesRequest { return in }),
 			Params: func(in *admin.ChangeKeySharesRequest, p *audit.Params) {
 				changeParams(in, p)
 				p.String("policyName", policyName)
@@ -51,7 +51,7 @@ func Operations() []*service.Operation {
 			},
 		}.Serve(admin.ChangeKeyShares),
 		service.Op[admin.CheckKeySharesRequest, admin.CheckKeySharesResponse]{
-			Traits: service.Traits{Quota: "GetKeyPolicy"},
+			Quota: "GetKeyPolicy",
 			Keys: onPolicy(service.KeyTraits{Action: putKeyPolicy, OrExplain: true}, func(in *admin.CheckKeySharesRequest) *admin.ChangeKeySharesRequest {
 				return &in.ChangeKeySharesRequest
 			}),

@@ -20,12 +20,12 @@ import (
 func Operations() []*service.Operation {
 	return []*service.Operation{
 		service.Op[admin.KeyMaterialsRequest, admin.KeyMaterialsResponse]{
-			Traits: service.Traits{Quota: "DisableKey", Since: fsm.VersionRetirements},
+			Quota: "DisableKey", Since: fsm.VersionRetirements,
 			Keys:   onEveryReplica(service.KeyTraits{Action: "kms:DisableKey", DaysUnused: true}),
 			Params: params, Write: retire, Repeat: repeat,
 		}.Serve(admin.RetireKeyMaterial),
 		service.Op[admin.KeyMaterialsRequest, admin.KeyMaterialsResponse]{
-			Traits: service.Traits{Quota: "EnableKey", Since: fsm.VersionRetirements},
+			Quota: "EnableKey", Since: fsm.VersionRetirements,
 			Keys:   onEveryReplica(service.KeyTraits{Action: "kms:EnableKey"}),
 			Params: params, Write: reinstate, Repeat: repeat,
 		}.Serve(admin.ReinstateKeyMaterial),

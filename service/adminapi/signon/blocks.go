@@ -20,7 +20,7 @@ const blocksPerPage = 100
 func (a *api) blockOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[admin.BlockSubjectRequest, admin.BlockedSubject]{
-			Traits: service.Traits{Identity: "kmsd:BlockSubject", Since: fsm.VersionPeople},
+			Identity: "kmsd:BlockSubject", Since: fsm.VersionPeople,
 			Params: func(in *admin.BlockSubjectRequest, p *audit.Params) {
 				subjectParams(in.Issuer, in.Subject, p)
 				p.Bool("force", in.Force)
@@ -28,12 +28,12 @@ func (a *api) blockOps() []*service.Operation {
 			Write: a.blockSubject,
 		}.Serve(admin.BlockSubject),
 		service.Op[admin.UnblockSubjectRequest, admin.UnblockSubjectResponse]{
-			Traits: service.Traits{Identity: "kmsd:UnblockSubject", Since: fsm.VersionPeople},
+			Identity: "kmsd:UnblockSubject", Since: fsm.VersionPeople,
 			Params: func(in *admin.UnblockSubjectRequest, p *audit.Params) { subjectParams(in.Issuer, in.Subject, p) },
 			Write:  a.unblockSubject, Repeat: emptyResponse[admin.UnblockSubjectResponse],
 		}.Serve(admin.UnblockSubject),
 		service.Op[admin.ListBlockedSubjectsRequest, admin.ListBlockedSubjectsResponse]{
-			Traits: service.Traits{Identity: "kmsd:ListBlockedSubjects", Since: fsm.VersionPeople},
+			Identity: "kmsd:ListBlockedSubjects", Since: fsm.VersionPeople,
 			Params: func(in *admin.ListBlockedSubjectsRequest, p *audit.Params) { p.OptString("marker", in.Marker) },
 			Read:   listBlockedSubjects,
 		}.Serve(admin.ListBlockedSubjects),

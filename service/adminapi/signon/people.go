@@ -23,7 +23,7 @@ const lookupsPerSecond = 10
 
 func (a *api) findPersonOp() *service.Operation {
 	return service.Op[admin.FindPersonRequest, admin.FindPersonResponse]{
-		Traits: service.Traits{Identity: "cloudtrail:LookupEvents", Rate: lookupsPerSecond, Searches: true},
+		Identity: "cloudtrail:LookupEvents", Rate: lookupsPerSecond, Searches: true,
 		Params: func(in *admin.FindPersonRequest, p *audit.Params) { p.String("name", in.Name) },
 		Read:   a.findPerson,
 	}.Serve(admin.FindPerson)

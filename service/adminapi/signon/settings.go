@@ -21,13 +21,13 @@ func (a *api) settingsOps() []*service.Operation {
 			Read: a.getSignOn,
 		}.Serve(admin.GetSignOn),
 		service.Op[admin.CheckSignOnRequest, admin.CheckSignOnResponse]{
-			Traits: service.Traits{Operator: "kmsd:CheckSignOn", Since: fsm.VersionPeople, Rate: checksPerSecond},
+			Operator: "kmsd:CheckSignOn", Since: fsm.VersionPeople, Rate: checksPerSecond,
 			Params: func(in *admin.CheckSignOnRequest, p *audit.Params) { p.String("issuer", in.Issuer) },
 			Read:   a.checkSignOn,
 		}.Serve(admin.CheckSignOn),
 		service.Op[admin.SetSignOnRequest, admin.ChangeSignOnResponse]{
-			Traits: service.Traits{Operator: "kmsd:SetSignOn", Since: fsm.VersionPeople},
-			Check:  Check,
+			Operator: "kmsd:SetSignOn", Since: fsm.VersionPeople,
+			Check: Check,
 			Params: func(in *admin.SetSignOnRequest, p *audit.Params) {
 				p.String("issuer", in.Issuer)
 				p.String("clientId", in.ClientID)
@@ -39,7 +39,7 @@ func (a *api) settingsOps() []*service.Operation {
 			Write: setSignOn, Repeat: emptyResponse[admin.ChangeSignOnResponse],
 		}.Serve(admin.SetSignOn),
 		service.Op[admin.DeleteSignOnRequest, admin.ChangeSignOnResponse]{
-			Traits: service.Traits{Operator: "kmsd:DeleteSignOn", Since: fsm.VersionPeople},
+			Operator: "kmsd:DeleteSignOn", Since: fsm.VersionPeople,
 			Write: func(context.Context, *service.Request, *admin.DeleteSignOnRequest) (fsm.Args, *admin.ChangeSignOnResponse, error) {
 				return fsm.SetSignOn{}, &admin.ChangeSignOnResponse{}, nil
 			},

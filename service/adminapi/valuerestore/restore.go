@@ -35,7 +35,7 @@ type api struct{ keyring *crypto.Keyring }
 // Operations returns the operation's descriptor.
 func Operations(keyring *crypto.Keyring) []*service.Operation {
 	return []*service.Operation{service.Op[admin.RestoreValueRequest, admin.RestoreValueResponse]{
-		Traits: service.Traits{Operator: "kmsd:RestoreValue", Since: fsm.VersionValueRestores},
+		Operator: "kmsd:RestoreValue", Since: fsm.VersionValueRestores,
 		Params: func(in *admin.RestoreValueRequest, p *audit.Params) {
 			p.String("arn", in.ARN)
 			p.OptBool("withoutOwner", in.WithoutOwner)

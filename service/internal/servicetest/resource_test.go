@@ -83,10 +83,10 @@ func startWidgets(t *testing.T, statements ...string) (*testkit.Solo, string) {
 		c.Operations = append(c.Operations,
 			widgetOperation("Get", widgetOp{ResourceTraits: shared}),
 			widgetOperation("Tag", widgetOp{ResourceTraits: shared, Write: tagWidget}),
-			widgetOperation("Probe", widgetOp{ResourceTraits: service.ResourceTraits{Optional: true}}),
+			widgetOperation("Probe", widgetOp{Optional: true}),
 			widgetOperation("Create", widgetOp{
-				Traits: service.Traits{Makes: true},
-				Also:   func(in *widgetRequest) []string { return []string{"widgets:Tag"}[:min(1, len(in.Tags))] },
+				Makes: true,
+				Also:  func(in *widgetRequest) []string { return []string{"widgets:Tag"}[:min(1, len(in.Tags))] },
 			}),
 		)
 	})

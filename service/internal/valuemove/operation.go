@@ -28,7 +28,7 @@ type Walk func(context.Context, *Page)
 // because responses and markers name resources.
 func Operation(declared admin.Op[admin.MoveValuesRequest, admin.MoveValuesResponse], via string, walk Walk, listActions ...string) *service.Operation {
 	return service.Op[admin.MoveValuesRequest, admin.MoveValuesResponse]{
-		Traits: service.Traits{Identity: admin.ServiceName + ":" + declared.Name, Via: via, Since: fsm.VersionKeyRecovery},
+		Identity: admin.ServiceName + ":" + declared.Name, Via: via, Since: fsm.VersionKeyRecovery,
 		Params: func(in *admin.MoveValuesRequest, p *audit.Params) {
 			p.String("from", in.From)
 			p.OptString("to", in.To)

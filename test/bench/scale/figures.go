@@ -32,19 +32,21 @@ var columns = []column{
 
 // tableHead and tableRow return Markdown.
 func tableHead() string {
-	head := "| keys |"
+	var head strings.Builder
+	head.WriteString("| keys |")
 	for _, c := range columns {
-		head += " " + c.name + " |"
+		head.WriteString(" " + c.name + " |")
 	}
-	return head + "\n|" + strings.Repeat("---|", 1+len(columns))
+	return head.String() + "\n|" + strings.Repeat("---|", 1+len(columns))
 }
 
 func (f figures) tableRow() string {
-	row := fmt.Sprintf("| %d |", f.keys)
+	var row strings.Builder
+	fmt.Fprintf(&row, "| %d |", f.keys)
 	for _, c := range columns {
-		row += fmt.Sprintf(" "+c.format+" |", c.of(f))
+		fmt.Fprintf(&row, " "+c.format+" |", c.of(f))
 	}
-	return row
+	return row.String()
 }
 
 // The size of one plot in pixels, and the number of plots in a row.
@@ -69,12 +71,12 @@ func (c column) curve(all []figures) []byte {
 		heights = append(heights, tenfold*math.Log10(c.of(f)))
 	}
 	out := fmt.Appendf(nil, "<text x=\"%d\" y=\"20\" font-weight=\"bold\">%s</text>\n", curveWidth/2, c.name)
-	var points string
+	var points strings.Builder
 	for i, f := range all {
 		x, y := margin+i*(curveWidth-2*margin)/max(1, len(all)-1), bottom-int(heights[i]-slices.Min(heights))
-		points += fmt.Sprintf(" %d,%d", x, y)
+		fmt.Fprintf(&points, " %d,%d", x, y)
 		out = fmt.Appendf(out, `<circle cx="%d" cy="%d" r="3" fill="steelblue"/><text x="%d" y="%d">`+c.format+`</text>`, x, y, x-8, y-9, c.of(f))
 		out = fmt.Appendf(out, "<text x=\"%d\" y=\"%d\" fill=\"gray\">%d</text>\n", x, bottom+22, f.keys)
 	}
-	return fmt.Appendf(out, "<polyline points=%q fill=\"none\" stroke=\"steelblue\"/>\n", strings.TrimSpace(points))
+	return fmt.Appendf(out, "<polyline points=%q fill=\"none\" stroke=\"steelblue\"/>\n", strings.TrimSpace(points.String()))
 }

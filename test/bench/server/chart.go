@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // A bar shows how many times better kmsd is in one row.
@@ -31,17 +32,18 @@ func chart(title string, bars []bar, caption string) []byte {
 	}
 	x := func(ratio float64) int { return barsLeft + int(math.Round(barsWidth*ratio/highest)) }
 	bottom := barsTop + len(bars)*rowHeight
-	out := fmt.Sprintf(`<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" font-family="sans-serif" `+
+	var out strings.Builder
+	fmt.Fprintf(&out, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" font-family="sans-serif" `+
 		`font-size="12" text-anchor="middle">`+"\n", chartWidth, bottom+50)
-	out += `<rect width="100%" height="100%" fill="white"/>` + "\n"
-	out += svgText(chartWidth/2, 22, `font-weight="bold"`, title)
+	out.WriteString(`<rect width="100%" height="100%" fill="white"/>` + "\n")
+	out.WriteString(svgText(chartWidth/2, 22, `font-weight="bold"`, title))
 	for i, b := range bars {
-		out += b.draw(x, barsTop+i*rowHeight+rowHeight/2)
+		out.WriteString(b.draw(x, barsTop+i*rowHeight+rowHeight/2))
 	}
-	out += fmt.Sprintf(`<path d="M%d %dV%d" stroke="black" stroke-dasharray="3"/>`+"\n", x(1), barsTop, bottom)
-	out += svgText(x(1), bottom+14, `fill="dimgray"`, "equal")
-	out += svgText(chartWidth/2, bottom+38, `fill="dimgray"`, caption)
-	return []byte(out + "</svg>\n")
+	fmt.Fprintf(&out, `<path d="M%d %dV%d" stroke="black" stroke-dasharray="3"/>`+"\n", x(1), barsTop, bottom)
+	out.WriteString(svgText(x(1), bottom+14, `fill="dimgray"`, "equal"))
+	out.WriteString(svgText(chartWidth/2, bottom+38, `fill="dimgray"`, caption))
+	return []byte(out.String() + "</svg>\n")
 }
 
 // draw returns the bar whose middle is at y. x gives the position of a ratio.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -51,12 +52,7 @@ func TestEveryFormIsFound(t *testing.T) {
 }
 
 func has(list []canary.Finding, want canary.Finding) bool {
-	for _, f := range list {
-		if f == want {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(list, want)
 }
 
 // TestRealEncodings finds the secret at any offset in text that the standard library has encoded.

@@ -90,13 +90,14 @@ func (im *Image) Boot(t testing.TB, o Options) *Machine {
 }
 
 func (im *Image) arguments(o Options) []string {
-	network := "user,restrict=on,ipv6=off,model=virtio-net-pci"
+	var network strings.Builder
+	network.WriteString("user,restrict=on,ipv6=off,model=virtio-net-pci")
 	for guestPort, hostPort := range o.Ports {
 		// Only the form with a command supports more than one connection.
-		network += fmt.Sprintf(",guestfwd=tcp:%s:%d-cmd:%s nc 127.0.0.1 %d", HostAddress, guestPort, filepath.Join(im.base, "busybox"), hostPort)
+		fmt.Fprintf(&network, ",guestfwd=tcp:%s:%d-cmd:%s nc 127.0.0.1 %d", HostAddress, guestPort, filepath.Join(im.base, "busybox"), hostPort)
 	}
 	for guestPort, hostAddr := range o.Published {
-		network += fmt.Sprintf(",hostfwd=tcp:%s-%s:%d", hostAddr, Address, guestPort)
+		fmt.Fprintf(&network, ",hostfwd=tcp:%s-%s:%d", hostAddr, Address, guestPort)
 	}
 	kernel := kernelArguments
 	if o.Offline {
@@ -105,7 +106,7 @@ func (im *Image) arguments(o Options) []string {
 	args := []string{
 		"-accel", "tcg", "-m", strconv.Itoa(cmp.Or(o.MemoryMiB, 1024)), "-nodefaults", "-display", "none", "-no-reboot",
 		"-kernel", filepath.Join(im.base, "vmlinuz"), "-initrd", filepath.Join(im.base, "initrd"), "-append", kernel,
-		"-device", "virtio-rng-pci", "-nic", network,
+		"-device", "virtio-rng-pci", "-nic", network.String(),
 	}
 	if o.SlowClock {
 		clock := "shift=0"

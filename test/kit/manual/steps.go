@@ -70,7 +70,8 @@ func (s Shell) Run(t testing.TB, steps []Step) {
 	}
 	const end = "\n-- exit code "
 	replacer := strings.NewReplacer(s.Replace...)
-	script := "exec 2>&1\nset -o pipefail\n" + onTerminal + s.Prelude + "\n"
+	var script strings.Builder
+	script.WriteString("exec 2>&1\nset -o pipefail\n" + onTerminal + s.Prelude + "\n")
 	for _, step := range steps {
 		command := replacer.Replace(step.Command)
 		if strings.HasPrefix(command, "kmsd explain ") && step.Shown != "" { // pages show its summary, which a pipe does not get
@@ -79,9 +80,9 @@ func (s Shell) Run(t testing.TB, steps []Step) {
 		if step.Confirms {
 			command = "{ " + command + "} <<<yes\n"
 		}
-		script += command + "printf '" + strings.ReplaceAll(end, "\n", `\n`) + "%d\\n' $?\n"
+		script.WriteString(command + "printf '" + strings.ReplaceAll(end, "\n", `\n`) + "%d\\n' $?\n")
 	}
-	cmd := exec.CommandContext(t.Context(), "bash", "-c", script)
+	cmd := exec.CommandContext(t.Context(), "bash", "-c", script.String())
 	cmd.Dir, cmd.Env = s.Dir, s.Env
 	out, err := cmd.Output()
 	if err != nil {

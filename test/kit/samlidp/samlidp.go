@@ -51,34 +51,36 @@ func (p *Provider) keyInfo() string {
 
 // Metadata is a document with the keys of the providers.
 func Metadata(providers ...*Provider) string {
-	text := `<md:EntityDescriptor` + dsig + ` xmlns:md="urn:oasis:names:tc:SAML:2.0:metadata" entityID="` + Issuer + `">` +
-		`<md:IDPSSODescriptor protocolSupportEnumeration="urn:oasis:names:tc:SAML:2.0:protocol">`
+	var text strings.Builder
+	text.WriteString(`<md:EntityDescriptor` + dsig + ` xmlns:md="urn:oasis:names:tc:SAML:2.0:metadata" entityID="` + Issuer + `">` +
+		`<md:IDPSSODescriptor protocolSupportEnumeration="urn:oasis:names:tc:SAML:2.0:protocol">`)
 	for _, p := range providers {
-		text += `<md:KeyDescriptor use="signing">` + p.keyInfo() + `</md:KeyDescriptor>`
+		text.WriteString(`<md:KeyDescriptor use="signing">` + p.keyInfo() + `</md:KeyDescriptor>`)
 	}
-	return text + `</md:IDPSSODescriptor></md:EntityDescriptor>`
+	return text.String() + `</md:IDPSSODescriptor></md:EntityDescriptor>`
 }
 
 // Assertion returns an unsigned assertion about "alice" for AWS, valid for ten minutes. attributes
 // alternates names and values. A capitalized name gets AWS's attribute prefix.
 func Assertion(now time.Time, attributes ...string) string {
 	from, until := now.UTC().Format(time.RFC3339), now.UTC().Add(10*time.Minute).Format(time.RFC3339)
-	text := `<Assertion xmlns="urn:oasis:names:tc:SAML:2.0:assertion" ID="_a" IssueInstant="` + from + `" Version="2.0"><Issuer>` + Issuer + `</Issuer>` +
+	var text strings.Builder
+	text.WriteString(`<Assertion xmlns="urn:oasis:names:tc:SAML:2.0:assertion" ID="_a" IssueInstant="` + from + `" Version="2.0"><Issuer>` + Issuer + `</Issuer>` +
 		`<Subject><NameID Format="urn:oasis:names:tc:SAML:2.0:nameid-format:persistent">alice</NameID>` +
 		`<SubjectConfirmation Method="urn:oasis:names:tc:SAML:2.0:cm:bearer">` +
 		`<SubjectConfirmationData NotOnOrAfter="` + until + `" Recipient="https://signin.aws.amazon.com/saml">` +
 		`</SubjectConfirmationData></SubjectConfirmation></Subject>` +
 		`<Conditions NotBefore="` + from + `" NotOnOrAfter="` + until + `">` +
 		`<AudienceRestriction><Audience>urn:amazon:webservices</Audience></AudienceRestriction></Conditions>` +
-		`<AuthnStatement AuthnInstant="` + from + `"></AuthnStatement><AttributeStatement>`
+		`<AuthnStatement AuthnInstant="` + from + `"></AuthnStatement><AttributeStatement>`)
 	for i := 0; i < len(attributes); i += 2 {
 		name := attributes[i]
 		if 'A' <= name[0] && name[0] <= 'Z' {
 			name = "https://aws.amazon.com/SAML/Attributes/" + name
 		}
-		text += `<Attribute Name="` + name + `"><AttributeValue>` + attributes[i+1] + `</AttributeValue></Attribute>`
+		text.WriteString(`<Attribute Name="` + name + `"><AttributeValue>` + attributes[i+1] + `</AttributeValue></Attribute>`)
 	}
-	return text + `</AttributeStatement></Assertion>`
+	return text.String() + `</AttributeStatement></Assertion>`
 }
 
 // Response returns an unsigned successful response.

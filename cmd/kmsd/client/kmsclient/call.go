@@ -77,10 +77,10 @@ func (c *Client) callAdmin[In, Out any](ctx context.Context, op admin.Op[In, Out
 	if err != nil {
 		return out, err
 	}
-	m := message{service: service{name: admin.ServiceName}, Request: transport.Request{
-		Method: op.Method, Path: path, Service: admin.ServiceName, Effect: transport.Write, Costly: true,
+	m := message{
+		name: admin.ServiceName, Method: op.Method, Path: path, Service: admin.ServiceName, Effect: transport.Write, Costly: true,
 		Header: http.Header{"Content-Type": {"application/json"}}, Body: body,
-	}}
+	}
 	switch {
 	case !op.Effect.Changes():
 		m.Effect = transport.Read

@@ -151,7 +151,7 @@ func (h *header) passphraseSlots() []int {
 
 // plan chooses a free token ID, slot and iteration count for a new enrollment.
 func (h *header) plan(key wrappedKey) (*enrollment, error) {
-	e := &enrollment{token: token{wrappedKey: key, Keyslots: []string{}, Generation: 1}, ownsSlot: true}
+	e := &enrollment{wrappedKey: key, Keyslots: []string{}, Generation: 1, ownsSlot: true}
 	e.id, e.slot = firstFree(h.tokenIDs), firstFree(slices.Collect(maps.Keys(h.slots)))
 	if e.slot == maxIDs {
 		return nil, errors.New("all key slots are in use\nRemove an unused one with cryptsetup luksKillSlot, but keep the recovery passphrase's")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
@@ -67,15 +68,15 @@ func askShare(ctx context.Context, std *cli.Streams, why string) (string, error)
 
 // describeSets says how many shares are missing.
 func describeSets(r *admin.UnsealResponse) string {
-	text := ""
+	var text strings.Builder
 	for i, set := range r.Sets {
 		if set.Open {
 			return "The node has enough shares of set " + set.Set + " and is unsealing."
 		}
 		if i > 0 {
-			text += ", or "
+			text.WriteString(", or ")
 		}
-		text += shamir.Progress(set).String()
+		text.WriteString(shamir.Progress(set).String())
 	}
-	return text + "."
+	return text.String() + "."
 }

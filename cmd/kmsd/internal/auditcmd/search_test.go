@@ -56,7 +56,7 @@ func TestAuditTail(t *testing.T) {
 	std := cli.NewStreams(cli.Process{Stdout: writerFunc(func(b []byte) { lines <- testaudit.EventIDs(string(b)) }), Stderr: &bytes.Buffer{}})
 	done := make(chan error, 1)
 	go func() {
-		done <- (&auditTailCmd{auditFilter: auditFilter{Dir: dir, Principal: "ann"}}).Run(ctx, std)
+		done <- (&auditTailCmd{Dir: dir, Principal: "ann"}).Run(ctx, std)
 	}()
 	got := []string{<-lines, <-lines}
 	testaudit.WriteLog(t, filepath.Join(dir, "nodes", "b"), testaudit.Record("5", "Sign", "bob", 5, false), testaudit.Record("6", "Verify", "ann", 6, false))

@@ -51,16 +51,17 @@ func (a *adviser) printNewRecipients(w io.Writer) error {
 
 // setRecipients returns the command that replaces the backup recipients, and locks the removed ones out.
 func (a *adviser) setRecipients(recipients []string) string {
-	args := "backup recipients"
+	var args strings.Builder
+	args.WriteString("backup recipients")
 	for _, recipient := range recipients {
-		args += " " + safetext.ShellWord(recipient)
+		args.WriteString(" " + safetext.ShellWord(recipient))
 	}
 	if len(recipients) == 0 { // the source is from before the cluster had any
-		args += " RECIPIENT"
+		args.WriteString(" RECIPIENT")
 	}
-	args += " --rotate-root"
+	args.WriteString(" --rotate-root")
 	if a.overNetwork {
-		return "sudo kmsd " + args
+		return "sudo kmsd " + args.String()
 	}
-	return a.host.AsCustodian(args)
+	return a.host.AsCustodian(args.String())
 }

@@ -72,7 +72,7 @@ func TestTerminalsGetSharesSortedByName(t *testing.T) {
 	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.all(0, "app create courier --no-rights")
-		for _, name := range strings.Fields("f e d c b a") {
+		for name := range strings.FieldsSeq("f e d c b a") {
 			s.all(0, "key create "+name, "key share "+name+" --app courier")
 		}
 		s.onTerminal("app show courier", `key +a\s+Shared key +b\s+Shared key +c\s+Shared key +d\s+Shared key +e\s+Shared key +f\s`)

@@ -25,7 +25,7 @@ func TestKeyDeleteNamesEveryUserAndItsPeriod(t *testing.T) {
 		out := admin.GetKeyActivityResponse{Since: time.Now(), Incomplete: true, Expired: true}
 		for i := range 30 {
 			op := admin.OperationCalls{Operation: "Decrypt", Cryptographic: true, Calls: 1, Errors: i / 26}
-			out.Callers = append(out.Callers, admin.KeyCaller{Principal: fmt.Sprint("app-", i), CallCounts: admin.CallCounts{Operations: []admin.OperationCalls{op}}})
+			out.Callers = append(out.Callers, admin.KeyCaller{Principal: fmt.Sprint("app-", i), Operations: []admin.OperationCalls{op}})
 		}
 		s.line(2, "no", "key delete shop"+s.replacingResponses("/v1/key-activity", out),
 			`Callers +app-0 `, `app-25 .*\n +and 4 more`, `reaches back to 2000-01-01.*audit\.keep`)

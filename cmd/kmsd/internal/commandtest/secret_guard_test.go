@@ -50,7 +50,7 @@ func TestSecretPutUndoesNoChangeUnasked(t *testing.T) {
 			put := "secret put " + name
 			s.do("secretsmanager:CreateSecret", appInput{"Name": name}, nil)
 			var current string
-			for _, current = range strings.Fields(c.versions) {
+			for current = range strings.FieldsSeq(c.versions) {
 				s.addVersion(name, current)
 			}
 			if c.refusal != "" {

@@ -25,7 +25,7 @@ func TestPolicyThatLeadsToEveryRightHasAWarning(t *testing.T) {
 		create("noIAM", allow("kms:*", "*"), allow("iam:*", "*"), `{"Effect":"Deny","Action":"iam:*","Resource":"*"}`)
 		create("ownKeys", allow("iam:CreateAccessKey", "arn:aws:iam::*:user/kmsd-user/${aws:username}"))
 		escalating := 0
-		for _, policy := range strings.Fields("IAMFullAccess users overTLS noIAM ownKeys IAMReadOnlyAccess KmsdAuditor SecretsManagerReadWrite") {
+		for policy := range strings.FieldsSeq("IAMFullAccess users overTLS noIAM ownKeys IAMReadOnlyAccess KmsdAuditor SecretsManagerReadWrite") {
 			printed := []result{s.kmsd(0, "team create "+policy+" --policy "+policy)}
 			s.kmsd(0, "team update "+policy+" --remove-policy "+policy)
 			printed = append(printed, s.kmsd(0, "team update "+policy+" --policy "+policy), s.kmsd(0, "user create "+policy+" --team "+policy))

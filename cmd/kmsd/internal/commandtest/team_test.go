@@ -10,7 +10,7 @@ import (
 
 func TestSecretPrefixesAndWriteRights(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
-		for _, name := range strings.Fields("shared/mail staging2/db staging one-abcdef") {
+		for name := range strings.FieldsSeq("shared/mail staging2/db staging one-abcdef") {
 			s.newSecret(name, s.key)
 		}
 		const rights = " --write-secrets staging/ --read-secrets shared/ --write-secrets one"
@@ -40,7 +40,7 @@ func TestSecretPrefixesAndWriteRights(t *testing.T) {
 
 func TestParameterPrefixesAndWriteRights(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
-		for _, name := range strings.Fields("/staging /staging2/a /shared/a/b /one /one/below") {
+		for name := range strings.FieldsSeq("/staging /staging2/a /shared/a/b /one /one/below") {
 			s.putParameter(name, s.key)
 		}
 		const rights = " --write-parameters /staging/ --read-parameters /shared/ --read-parameters /one"

@@ -10,7 +10,6 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 )
 
 // examine runs the command against a server with canned responses, and returns what it prints.
@@ -28,7 +27,7 @@ func examine(t *testing.T, responses map[string]string) string {
 	defer server.Close()
 	var out strings.Builder
 	std := cli.NewStreams(cli.Process{Stdout: &out, Stderr: &out, Getenv: func(string) string { return "example" }})
-	if err := (&Doctor{Server: target.Server{Endpoint: []string{server.URL}}}).Run(t.Context(), std, new(kong.Context)); err != nil {
+	if err := (&Doctor{Endpoint: []string{server.URL}}).Run(t.Context(), std, new(kong.Context)); err != nil {
 		t.Errorf("%v:\n%s", err, &out)
 	}
 	return out.String()

@@ -122,7 +122,7 @@ func otherFailure(s *situation) *Step {
 	}
 	isSpecific := func(f Finding) bool { return !isGeneral(f.Result) && f.Kind != doctor.KindUnreachable }
 	cause := failures[max(0, slices.IndexFunc(failures, isSpecific))]
-	on := &member{Peer: doctor.Peer{Name: cmp.Or(cause.Node, doctor.Here)}, host: s.self.host}
+	on := &member{Name: cmp.Or(cause.Node, doctor.Here), host: s.self.host}
 	return &Step{
 		ID: "fix", Cause: "On " + on.label() + ", " + cause.Text + ".", Actions: on.run(on.host.Fit(cause.Fix)),
 		explains: func(r doctor.Result) bool { return r.Level == doctor.Failed && (r == cause.Result || isGeneral(r)) },

@@ -18,7 +18,7 @@ func after(runs string, events []event) *situation {
 	s := &situation{state: stateRunning, hasLeader: true}
 	for _, name := range []string{"n1", "n2", "n3"} {
 		s.members = append(s.members, &member{
-			Peer:  doctor.Peer{ID: name, Name: name, Endpoint: "https://" + name, Voter: true},
+			ID: name, Name: name, Endpoint: "https://" + name, Voter: true,
 			host:  doctor.Host{Runs: runs, Name: name, Data: "/data", Config: "/" + name + ".yaml", SealFile: "/seal.key"},
 			facts: &doctor.Facts{Leads: name == "n1", History: []fsm.Position{{Mark: 1, Index: 10}}},
 		})

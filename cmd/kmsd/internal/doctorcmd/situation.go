@@ -99,7 +99,7 @@ func (s *situation) member(id string) *member {
 	if found := s.where(func(m *member) bool { return m.ID == id }); len(found) > 0 {
 		return found[0]
 	}
-	return &member{Peer: doctor.Peer{Name: cmp.Or(id, "that member")}, host: doctor.Host{Runs: s.self.host.Runs, Name: id}}
+	return &member{Name: cmp.Or(id, "that member"), host: doctor.Host{Runs: s.self.host.Runs, Name: id}}
 }
 
 // leader returns the leader, or a stand-in if it has sent no facts.
@@ -147,7 +147,7 @@ func (e *examination) situation() *situation {
 	s := &situation{
 		nodesGone: slices.Contains(e.Gone, "nodes"), allGone: slices.Contains(e.Gone, "all"), sealGone: slices.Contains(e.Gone, "seal"),
 		state: e.state, findings: e.report.Findings, backupDir: e.backupDir, stray: e.stray,
-		self: &member{Peer: doctor.Peer{Name: doctor.Here}, host: e.host()},
+		self: &member{Name: doctor.Here, host: e.host()},
 	}
 	if e.cluster.status != nil {
 		s.addCluster(&e.cluster)
@@ -177,7 +177,7 @@ func (s *situation) addCluster(c *clusterState) {
 		s.listed = c.members
 	}
 	for _, probe := range c.probes {
-		m := &member{Peer: doctor.Peer{ID: probe.MemberID, Name: probe.Name}, results: probe.Results}
+		m := &member{ID: probe.MemberID, Name: probe.Name, results: probe.Results}
 		if facts := new(doctor.Facts); json.Unmarshal(probe.Facts, facts) == nil {
 			m.facts = facts
 			m.host = facts.Host

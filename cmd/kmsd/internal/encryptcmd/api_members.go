@@ -78,15 +78,16 @@ func checkValue(path, text string, shape reflect.Type) error {
 }
 
 func unknownMember(path, name string, shape reflect.Type) error {
-	problem := fmt.Sprintf("%s has no member %+.64q", path, name)
+	var problem strings.Builder
+	fmt.Fprintf(&problem, "%s has no member %+.64q", path, name)
 	var valid []string
 	for field := range shape.Fields() {
 		valid = append(valid, field.Name)
 		if strings.EqualFold(field.Name, name) {
-			problem += ": write it as " + field.Name
+			problem.WriteString(": write it as " + field.Name)
 		}
 	}
-	return cli.Usagef("%s\nValid members: %s", problem, cmp.Or(strings.Join(valid, ", "), "none"))
+	return cli.Usagef("%s\nValid members: %s", problem.String(), cmp.Or(strings.Join(valid, ", "), "none"))
 }
 
 // The types of JSON, as errors name them.

@@ -33,7 +33,7 @@ func (c *newKey) findUnfinished(ctx context.Context, client *kmsclient.Client, o
 			if found.Description != c.marker() || len(found.Aliases)+len(found.Denied) > 0 || !found.LastUsed.IsZero() {
 				continue
 			}
-			switch plain, err := (&key{metadata: metadata{ARN: found.KeyARN}, client: client}).hasDefaultAccess(ctx, c.tags()); {
+			switch plain, err := (&key{ARN: found.KeyARN, client: client}).hasDefaultAccess(ctx, c.tags()); {
 			case err != nil:
 				return nil, err
 			case plain:

@@ -77,7 +77,7 @@ func questionsOf(uses []use) (questions []question) {
 func (d *details) findGeneralUses(ctx context.Context) useList {
 	var uses []use
 	for _, action := range awstypes.UseActions(d.Usage, d.Spec.Asymmetric()) {
-		uses = append(uses, use{question: question{action: action, resource: d.ARN}})
+		uses = append(uses, use{action: action, resource: d.ARN})
 	}
 	if d.Spec == awstypes.SymmetricDefault {
 		for _, r := range routes {

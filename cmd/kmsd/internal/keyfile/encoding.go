@@ -31,7 +31,7 @@ func Decodings(data []byte, label string) [][]byte {
 		}
 	}
 	if strings.Contains(text, "\t") && strings.Count(text, "arn:") == 1 { // --output text
-		for _, column := range strings.Fields(text) {
+		for column := range strings.FieldsSeq(text) {
 			if _, err := hex.DecodeString(column); err != nil { // a KeyMaterialId looks like a key in hex
 				values = append(values, column)
 			}

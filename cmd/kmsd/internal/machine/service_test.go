@@ -38,7 +38,7 @@ func setCallers(t *testing.T, list string) {
 		}
 	}
 	t.Setenv("HOME", t.TempDir())
-	for _, pair := range strings.Fields(list) {
+	for pair := range strings.FieldsSeq(list) {
 		name, value, _ := strings.Cut(pair, "=")
 		t.Setenv(name, value)
 	}

@@ -142,8 +142,8 @@ func rsaKey(bits int) func(stream) ([]byte, error) {
 		lcm := new(big.Int).Mul(p1, q1)
 		lcm.Div(lcm, new(big.Int).GCD(nil, nil, p1, q1))
 		key := &rsa.PrivateKey{
-			PublicKey: rsa.PublicKey{N: new(big.Int).Mul(p, q), E: rsaExponent},
-			D:         new(big.Int).ModInverse(big.NewInt(rsaExponent), lcm), Primes: []*big.Int{p, q},
+			N: new(big.Int).Mul(p, q), E: rsaExponent,
+			D: new(big.Int).ModInverse(big.NewInt(rsaExponent), lcm), Primes: []*big.Int{p, q},
 		}
 		key.Precompute()
 		return x509.MarshalPKCS8PrivateKey(key)

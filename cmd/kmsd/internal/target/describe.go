@@ -11,8 +11,7 @@ import (
 // DescribeAdmin returns what an admin command of a reach would call if it had the server's flags, and the
 // source of that setting.
 func (s *Server) DescribeAdmin(std *cli.Streams, reach Reach) (address, from string, err error) {
-	a := Admin{Server: *s, Data: cmp.Or(std.Getenv("KMSD_DATA"), defaultData), reach: reach}
-	a.Config = std.Getenv("KMSD_CONFIG")
+	a := Admin{Server: *s, Data: cmp.Or(std.Getenv("KMSD_DATA"), defaultData), reach: reach, Config: std.Getenv("KMSD_CONFIG")}
 	if _, err := a.locate(std); err != nil {
 		return "", "", err
 	}

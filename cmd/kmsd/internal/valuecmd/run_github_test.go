@@ -84,8 +84,7 @@ func TestRunInAGitHubJob(t *testing.T) {
 func TestRunNeedsValuesOrCredentials(t *testing.T) {
 	t.Parallel()
 	for _, keep := range []bool{false, true} {
-		run := Run{Command: []string{"--", "true"}, KeepCredentials: keep}
-		run.StopTimeout = minWatch
+		run := Run{Command: []string{"--", "true"}, KeepCredentials: keep, StopTimeout: minWatch}
 		if err := run.Validate(); (err == nil) != keep {
 			t.Errorf("--keep-credentials=%t: got %v", keep, err)
 		}

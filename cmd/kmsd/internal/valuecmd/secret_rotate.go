@@ -106,7 +106,7 @@ func (c *secretRotate) finish(ctx context.Context, std *cli.Streams, r *rotation
 		stored
 		Fields []string       `json:"changedFields,omitempty"`
 		Next   kmsclient.Time `json:"nextRotationDate,omitzero"`
-	}{stored: stored{Name: after.Name, ARN: after.ARN, Version: r.version}, Next: after.NextRotationDate}
+	}{Name: after.Name, ARN: after.ARN, Version: r.version, Next: after.NextRotationDate}
 	if c.revivesSchedule(r.secret) {
 		if err := r.client.Call(ctx, "secretsmanager:CancelRotateSecret", input{"SecretId": after.ARN}, nil); err != nil {
 			return failedf("the rotation has ended, but has turned the earlier schedule on again: %w\nTo end it: %s", err, endRotationCommand(c.Name))

@@ -198,7 +198,7 @@ func (s *scan) outcome(verb string) ([]missedSecret, error) {
 	if len(missed) == 0 {
 		return missed, nil
 	}
-	var lines string
+	var lines strings.Builder
 	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
 		names := byReason[reason]
 		shown := quoteNames(names[:min(len(names), maxMissedShown)])
@@ -206,7 +206,7 @@ func (s *scan) outcome(verb string) ([]missedSecret, error) {
 			shown += " and others, which --json names"
 		}
 		why := cmp.Or(missedTexts[reason], fmt.Sprintf("with the error %.64q", reason))
-		lines += fmt.Sprintf("\nNot %s: %s %s: %s", verb, plural.Counted(len(names), "secret"), why, shown)
+		fmt.Fprintf(&lines, "\nNot %s: %s %s: %s", verb, plural.Counted(len(names), "secret"), why, shown)
 	}
-	return missed, fmt.Errorf("the result is incomplete%s", lines)
+	return missed, fmt.Errorf("the result is incomplete%s", lines.String())
 }

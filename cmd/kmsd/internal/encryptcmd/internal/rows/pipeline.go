@@ -67,7 +67,7 @@ func read(ctx context.Context, in *input, ordered, unhandled chan<- *job) {
 			close(ordered)
 			return
 		}
-		j := &job{number: in.number, row: r, finished: make(chan struct{}), result: result{err: err}}
+		j := &job{number: in.number, row: r, finished: make(chan struct{}), err: err}
 		send(ordered, j)
 		if err == nil && len(r.ciphertext) > 0 {
 			send(unhandled, j)

@@ -33,7 +33,7 @@ type report struct {
 }
 
 func newReport(std *cli.Streams, verb string) *report {
-	return &report{Counts: Counts{Keys: map[string]int{}}, std: std, verb: verb, shown: map[string]bool{}}
+	return &report{Keys: map[string]int{}, std: std, verb: verb, shown: map[string]bool{}}
 }
 
 func (r *report) add(j *job) {
