@@ -1,6 +1,7 @@
 package clients_test
 
 import (
+	"maps"
 	"strings"
 	"testing"
 
@@ -43,13 +44,11 @@ echo "$KEY"
 	}
 	// A key remains for a week after its deletion is scheduled. The restored cluster already lacks
 	// this one, because it was created after the first backup.
-	for example, here := range map[string]string{
+	maps.Copy(s.shown, map[string]string{
 		"kmsd restore kmsd.backup":                                                    "kmsd restore later.backup",
 		"--endpoint https://kms1.example.com:9400 --key ":                             "--endpoint https://" + s.hosts["kms4"].api + " --key ",
 		"arn:aws:kms:us-east-1:123456789012:key/1234abcd-12ab-34cd-56ef-1234567890ab": arn,
-	} {
-		s.shown[example] = here
-	}
+	})
 	wantShown(t, d.run(t, s, "Restore a deleted key"), `was restored and is disabled`)
 	opens("kms4")
 

@@ -2,6 +2,7 @@ package clients_test
 
 import (
 	"encoding/json"
+	"maps"
 	"strings"
 	"testing"
 
@@ -77,9 +78,7 @@ func (i identities) user(name string) object {
 func with(o object, more object) object {
 	out := object{}
 	for _, from := range []object{o, more} {
-		for name, value := range from {
-			out[name] = value
-		}
+		maps.Copy(out, from)
 	}
 	return out
 }

@@ -259,8 +259,7 @@ func (c goClients) refusals(t *testing.T, key *types.KeyMetadata) {
 	_, err = c[2].CreateAlias(ctx, &kms.CreateAliasInput{AliasName: aws.String("alias/aws/x"), TargetKeyId: key.KeyId})
 	sdkError[smithy.APIError](t, err, "NotAuthorizedException", "UnknownError") // the SDK's placeholder for a missing message
 	_, err = c[0].DescribeKey(ctx, &kms.DescribeKeyInput{KeyId: aws.String("arn:aws:kms:" + goRegion + ":" + account + ":store/x")})
-	var arn *types.InvalidArnException
-	if !errors.As(err, &arn) {
+	if _, ok := errors.AsType[*types.InvalidArnException](err); !ok {
 		t.Fatalf("got %v, want InvalidArnException", err)
 	}
 }

@@ -145,8 +145,7 @@ func (c goClients) macs(t *testing.T) {
 		_, err := c[0].VerifyMac(ctx, verify)
 		sdkError[*types.KMSInvalidMacException](t, err, "KMSInvalidMacException", "")
 		_, err = c[0].GetPublicKey(ctx, &kms.GetPublicKeyInput{KeyId: id})
-		var unsupported *types.UnsupportedOperationException
-		if !errors.As(err, &unsupported) {
+		if _, ok := errors.AsType[*types.UnsupportedOperationException](err); !ok {
 			t.Errorf("%s: GetPublicKey: got %v, want UnsupportedOperationException", spec, err)
 		}
 	}

@@ -1,6 +1,7 @@
 package clients_test
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -82,9 +83,7 @@ func resolve(want, got any) (any, any) {
 
 func resolveObject(want, got object) (any, any) {
 	w, g := object{}, object{}
-	for name, value := range got {
-		g[name] = value
-	}
+	maps.Copy(g, got)
 	for name, value := range want {
 		w[name] = value
 		if of, there := got[name]; there {
