@@ -60,12 +60,13 @@ test('the charts show each node, in requests per second and milliseconds', async
   await cluster.healthy();
   // The nodes are too young to have an hour of traffic, so this adds minutes to what they report.
   await page.route('**/v1/traffic', async (route) => {
-    const { nodes = [] } = (await (await route.fetch()).json()) as GetTrafficResponse;
+    const { nodes } = (await (await route.fetch()).json()) as GetTrafficResponse;
     const now = Math.floor(Date.now() / 60_000);
     const minutes = (node: number) =>
       Array.from({ length: 60 }, (_, index) => ({
         start: new Date((now - 60 + index) * 60_000).toISOString(),
         requests: 6000 * (node + 1),
+        errors: 0,
         p99Milliseconds: 2.5 + node,
       }));
     const sorted = (nodes ?? []).toSorted((a, b) => (a.name ?? '').localeCompare(b.name ?? ''));

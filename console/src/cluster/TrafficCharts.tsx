@@ -17,8 +17,8 @@ interface Measure {
 type Measures = [Measure, ...Measure[]];
 
 const rates: Measures = [
-  { text: 'All', unit: 'Requests per second', of: ({ requests = 0 }) => requests / 60 },
-  { text: 'Server errors', unit: 'Server errors per second', of: ({ errors = 0 }) => errors / 60 },
+  { text: 'All', unit: 'Requests per second', of: ({ requests }) => requests / 60 },
+  { text: 'Server errors', unit: 'Server errors per second', of: ({ errors }) => errors / 60 },
 ];
 
 const latencies: Measures = [

@@ -24,7 +24,7 @@ const kinds: Record<string, string> = {
 /** Reports whether a key policy has a matching Allow, such as the one for the account, but IAM has decided. */
 function defersToIam({ kind, allows, denies }: Policy, { ground = '' }: ExplainResponse): boolean {
   const iamDecided = ['identity-based policy', 'permissions boundary', 'session policy'].includes(ground);
-  return kind === 'key' && Boolean(allows) && !denies && iamDecided;
+  return kind === 'key' && allows && !denies && iamDecided;
 }
 
 function reason(explanation: ExplainResponse): string {

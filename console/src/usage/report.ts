@@ -49,7 +49,7 @@ export function sum(lines: Usage[], of: (line: Usage) => number | undefined): nu
 export function totals(lines: Usage[]) {
   return {
     keyMonths: sum(lines, (line) => line.keyMonths),
-    requests: sum(lines, (line) => Object.values(line.requests).reduce((a, b) => a + b, 0)),
+    requests: sum(lines, (line) => Object.values({ ...line.requests }).reduce((a, b) => a + b, 0)),
     cost: sum(lines, (line) => line.cost),
   };
 }
