@@ -1,5 +1,4 @@
 import { BlockSubject, RemoveMember } from '../src/api/admin.gen';
-import { isDenied } from '../src/api/errors';
 import { importCredential, sign } from '../src/api/sigv4';
 import { awsCli, kmsdCli, repairCli, shellQuote, splitFix } from '../src/ui/cli';
 import { formatBytes, formatRelative } from '../src/ui/format';
@@ -32,14 +31,15 @@ test('a write whose response is lost takes effect once', async ({ balancer, acco
 test('an operation that would take effect again is not repeated', async ({ balancer, account }) => {
   balancer.loseNextResponse(BlockSubject.path);
   const blocking = account.admin.client.admin(BlockSubject, { issuer: 'https://id.test', subject: 'carol' });
-  await expect(blocking).rejects.toThrow('did not send it again');
+  await expect(blocking).rejects.toMatchObject({ retryWithheld: true });
   expect(balancer.exchanges.filter(({ operation }) => operation === BlockSubject.path)).toHaveLength(1);
 });
 
 test("an operation's input fills the variable of its path, and then the query", async ({ balancer, account }) => {
-  const removal = account.admin.client.admin(RemoveMember, { memberId: 'nobody', force: true });
-  expect(await removal.catch(isDenied)).toBe(true);
-  expect(balancer.exchanges.at(-1)?.url).toBe('/v1/members/nobody?force=true');
+  const memberId = crypto.randomUUID();
+  const removal = account.admin.client.admin(RemoveMember, { memberId, force: true });
+  await expect(removal).rejects.toMatchObject({ code: 'AccessDeniedException' });
+  expect(balancer.exchanges.at(-1)?.url).toBe(`/v1/members/${memberId}?force=true`);
 });
 
 test('a shell reads each quoted word as it was', async () => {
