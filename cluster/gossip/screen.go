@@ -21,9 +21,8 @@ const versions = 6
 var errStream = errors.New("gossip: unexpected message on a stream")
 
 // screen validates the beginning of a stream, as far as memberlist parses it. It returns a reader
-// of the whole stream if that is valid, and otherwise a reader that fails. This is needed because
-// memberlist 0.6.0 panics, crashing the process, on a node with one to five protocol versions, on
-// an empty compressed message, and on a user message of absurd length.
+// of the whole stream if that is valid, and otherwise a reader that fails. memberlist's own limits would
+// let a few bytes make it allocate room for a million nodes, or for tens of megabytes of other data.
 func screen(from io.Reader) io.Reader {
 	var seen bytes.Buffer
 	if err := legalStream(bufio.NewReader(io.TeeReader(from, &seen))); err != nil {

@@ -16,9 +16,9 @@ import (
 // pins are the versions that were reviewed, measured and wrapped. Upgrade them deliberately,
 // together with this table and the reasons in DESIGN.md.
 var pins = map[string]string{
-	"github.com/hashicorp/memberlist":     "v0.6.0",
-	"github.com/hashicorp/raft":           "v1.7.3",
-	"github.com/hashicorp/raft-boltdb/v2": "v2.3.1",
+	"github.com/hashicorp/memberlist":     "v0.7.0",
+	"github.com/hashicorp/raft":           "v1.8.0",
+	"github.com/hashicorp/raft-boltdb/v2": "v2.4.2",
 	"go.etcd.io/bbolt":                    "v1.5.1",
 }
 
