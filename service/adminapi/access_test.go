@@ -15,12 +15,12 @@ import (
 var (
 	local  = []string{"GetStatus", "ProbeCluster", "ListMembers", "LeaveCluster", "RemoveMember", "CreateJoinToken", "SetBackupRecipients", "SetRecoveryRecipient", "CloseAccount", "PreviewAccountPurge", "PurgeAccount", "DeleteAccountKeys", "ResetRootCredential", "GetBackup", "ConfirmBackup", "GetUsage", "ListAccessFindings", "StageBackup", "RestoreBackup", "ResumeDue", "PreviewTimeRepair", "RepairTime", "RotateAuthority", "RotateKMIPAuthority", "RotateRootKey", "ChangeSeal", "StartStaleReads", "StopStaleReads", "Unfence"}
 	public = []string{"GetAuthority", "GetKMIPAuthority"}
-	// aboutAccess are the operations under /v1/access, which any account may call, with the actions
+	// aboutAccess are the operations under /v1/access and /v1/rights, which any account may call, with the actions
 	// that their descriptors name.
 	aboutAccess = map[string][]string{
 		"CheckAccess": nil, "ExplainAccess": {"kmsd:ExplainAccess"}, "ExplainAccessAllowed": {"kmsd:ExplainAccess"},
 		"ExplainDenial": {"cloudtrail:LookupEvents"}, "CheckKeyPolicy": {"kms:PutKeyPolicy"},
-		"ReplayKeyPolicy": {"cloudtrail:LookupEvents", "kms:GetKeyPolicy"},
+		"ReplayKeyPolicy": {"cloudtrail:LookupEvents", "kms:GetKeyPolicy"}, "GeneratePolicies": nil, "RecognizePolicies": nil,
 	}
 	// ofAccounts are the operations that each account authorizes with its own policies, on its own
 	// resources.

@@ -56,6 +56,7 @@ var withinAccount = strings.Fields(`
 	ListKeyInventory GetKeyActivity ListKeyDependents GetKeyDeadlines GetSecretDeadlines GetParameterDeadlines
 	ListKeyShares ChangeKeyShares CheckKeyShares CreateKeyStore ListKeyStores SetKeyStore RotateKeyStore DeleteKeyStore
 	RetireKeyMaterial ReinstateKeyMaterial CheckAccess ExplainAccess ExplainAccessAllowed ExplainDenial CheckKeyPolicy ReplayKeyPolicy
+	GeneratePolicies RecognizePolicies
 `)
 
 // Every operation of the admin API has a class, which for operators' actions stands in the manual. Only those

@@ -19,7 +19,8 @@ var exemptBodies = map[string]string{
 	"GetIssuer": `"accountId":"111122223333"`, "GetIssuerKeys": `"accountId":"111122223333"`, "ConsoleLogin": `"token":"a"`,
 	"CheckAccess": `"checks":[{"action":"kms:Decrypt","resource":"$key"}]`, "AgreeToResetKeyPolicy": `"keyArn":"$key"`,
 	"ChangeSeal": `"seals":["file:/seal.key"]`, "GetHealthStatus": `$request`, "StartStaleReads": `"seconds":3600`,
-	"ListOwnTeams": `"token":"a"`,
+	"ListOwnTeams": `"token":"a"`, "RecognizePolicies": `"policies":["{}"]`,
+	"GeneratePolicies": `"rights":[{"kind":"key","arn":"$key"}]`,
 }
 
 // otherForms are valid requests with members that the operation's first row excludes. One that
@@ -70,6 +71,8 @@ var adminRequests = map[string]any{
 	"StopStaleReads":                       admin.StopStaleReadsRequest{},
 	"Unfence":                              admin.UnfenceRequest{},
 	"CheckAccess":                          admin.CheckAccessRequest{},
+	"GeneratePolicies":                     admin.GeneratePoliciesRequest{},
+	"RecognizePolicies":                    admin.RecognizePoliciesRequest{},
 	"CheckKeyPolicy":                       admin.CheckKeyPolicyRequest{},
 	"ChangeKeyShares":                      admin.ChangeKeySharesRequest{},
 	"CheckKeyShares":                       admin.CheckKeySharesRequest{},

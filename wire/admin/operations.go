@@ -92,6 +92,12 @@ var (
 	ListAccessFindings   = declare[ListAccessFindingsRequest, ListAccessFindingsResponse]("ListAccessFindings", "GET /v1/access-findings", Reads, Local)
 )
 
+// The generated policies of applications and teams.
+var (
+	GeneratePolicies  = declare[GeneratePoliciesRequest, GeneratePoliciesResponse]("GeneratePolicies", "POST /v1/rights/policies", Reads, Signed)
+	RecognizePolicies = declare[RecognizePoliciesRequest, RecognizePoliciesResponse]("RecognizePolicies", "POST /v1/rights/recognition", Reads, Signed)
+)
+
 // The audit log.
 var (
 	SearchAudit    = declare[SearchAuditRequest, SearchAuditResponse]("SearchAudit", "POST /v1/audit/search", Reads, Signed)

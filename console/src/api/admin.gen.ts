@@ -66,6 +66,8 @@ export const CheckAccess: client.Operation<CheckAccessRequest, CheckAccessRespon
 export const CheckKeyPolicy: client.Operation<CheckKeyPolicyRequest, CheckKeyPolicyResponse> = { method: 'POST', path: '/v1/access/policy-check', effect: 'Reads' };
 export const ReplayKeyPolicy: client.Operation<ReplayKeyPolicyRequest, ReplayKeyPolicyResponse> = { method: 'POST', path: '/v1/access/policy-replay', effect: 'Reads' };
 export const ListAccessFindings: client.Operation<ListAccessFindingsRequest, ListAccessFindingsResponse> = { method: 'GET', path: '/v1/access-findings', effect: 'Reads' };
+export const GeneratePolicies: client.Operation<GeneratePoliciesRequest, GeneratePoliciesResponse> = { method: 'POST', path: '/v1/rights/policies', effect: 'Reads' };
+export const RecognizePolicies: client.Operation<RecognizePoliciesRequest, RecognizePoliciesResponse> = { method: 'POST', path: '/v1/rights/recognition', effect: 'Reads' };
 export const SearchAudit: client.Operation<SearchAuditRequest, SearchAuditResponse> = { method: 'POST', path: '/v1/audit/search', effect: 'Reads' };
 export const SearchEvents: client.Operation<SearchEventsRequest, SearchEventsResponse> = { method: 'POST', path: '/v1/events/search', effect: 'Reads' };
 export const GetKeyActivity: client.Operation<GetKeyActivityRequest, GetKeyActivityResponse> = { method: 'POST', path: '/v1/key-activity', effect: 'Reads' };
@@ -512,6 +514,20 @@ export interface FoundEvent {
   aliases?: { [key: string]: string };
 }
 
+export interface GeneratePoliciesRequest {
+  rights?: WantedRight[];
+  trust?: Trust;
+  team?: TeamTrust;
+}
+
+export interface GeneratePoliciesResponse {
+  policy: string;
+  trustPolicy?: string;
+  providerArn?: string;
+  rights: GivenRight[] | null;
+  warnings?: string[];
+}
+
 export interface GetAuthorityRequest {
   [none: string]: never;
 }
@@ -703,6 +719,13 @@ export interface GetUsageResponse {
   secrets?: boolean;
   missing?: MissingRecords[];
   nextMarker?: string;
+}
+
+export interface GivenRight {
+  kind: string;
+  description: string;
+  arn: string;
+  actions?: string[];
 }
 
 export interface GrantSeen {
@@ -1254,6 +1277,22 @@ export interface Quorum {
   failureTolerance: number;
 }
 
+export interface RecognizePoliciesRequest {
+  policies: string[];
+}
+
+export interface RecognizePoliciesResponse {
+  results: RecognizedPolicy[] | null;
+}
+
+export interface RecognizedPolicy {
+  generated: boolean;
+  rights?: GivenRight[];
+  trust?: Trust;
+  team?: TeamTrust;
+  admitsUnverified?: boolean;
+}
+
 export interface RemoveMemberRequest {
   memberId: string;
   force?: boolean;
@@ -1674,6 +1713,14 @@ export interface Suspended {
   omitted?: { [key: string]: number };
 }
 
+export interface TeamTrust {
+  issuer?: string;
+  audiences?: string[];
+  claim?: string;
+  groups?: string[];
+  requiredClaims?: string[];
+}
+
 export interface TextPosition {
   offset: number;
   line: number;
@@ -1701,6 +1748,13 @@ export interface TrafficMinute {
   errors: number;
   p50Milliseconds?: number;
   p99Milliseconds?: number;
+}
+
+export interface Trust {
+  issuer: string;
+  audience: string;
+  subject: string;
+  ref?: string;
 }
 
 export interface UnblockSubjectRequest {
@@ -1766,4 +1820,11 @@ export interface Volume {
   freeBytes: number;
   sizeBytes: number;
   full?: string;
+}
+
+export interface WantedRight {
+  kind: string;
+  arn: string;
+  keySpec?: string;
+  keyUsage?: string;
 }

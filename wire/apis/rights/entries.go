@@ -58,6 +58,37 @@ func (k *Kind) In(r Set) []string { return *k.List(&r) }
 // Add adds entries of the kind to a set.
 func (k *Kind) Add(r *Set, entries ...string) { *k.List(r) = append(k.In(*r), entries...) }
 
+// Give adds a right by its flag and entry. keyType applies to a single key. It reports false, and adds nothing, unless
+// the flag could have led to that entry.
+func (r *Set) Give(flag, entry, keyType string) bool {
+	if flag == UseKeys.Flag && KeyARN.MatchString(entry) {
+		r.Keys[entry] = keyType
+		return true
+	}
+	for _, k := range Kinds {
+		if k.Flag == flag && k.accepts(entry) {
+			k.Add(r, entry)
+			return true
+		}
+	}
+	return false
+}
+
+// accepts reports whether an entry has the form of the kind's resource.
+func (k *Kind) accepts(entry string) bool {
+	name, isPrefix := strings.CutSuffix(entry, AnyBelow)
+	switch {
+	case k.Resource == Keys:
+		prefix := KeyPrefixOf(entry).Name
+		return KeyPrefixARN.MatchString(entry) && ownership.Check(prefix) == nil && !strings.HasPrefix(prefix, awstypes.AliasPrefix)
+	case k.Resource == Parameters:
+		return PathARN.MatchString(name) && (!isPrefix || !k.IsTree)
+	case isPrefix:
+		return SecretARN.MatchString(name + "/")
+	}
+	return SecretARN.MatchString(strings.TrimSuffix(entry, AnySuffix))
+}
+
 // Patterns is like In, but spells out what a tree covers.
 func (k *Kind) Patterns(r Set) []string {
 	if k.IsTree {

@@ -30,8 +30,8 @@ func FuzzStoredPolicies(f *testing.F) {
 				t.Errorf("the rights count as edited: %s", r.Policy())
 			}
 		}
-		if o, ok := SignOnOf(text, account); ok {
-			if _, ok := SignOnOf(o.Policy(account).String(), account); !ok {
+		if o, ok := TeamTrustOf(text, account); ok {
+			if _, ok := TeamTrustOf(o.Policy(account).String(), account); !ok {
 				t.Errorf("the groups count as edited: %s", o.Policy(account))
 			}
 		}

@@ -53,7 +53,7 @@ func TestGoldenTeamPolicies(t *testing.T) {
 	var golden struct {
 		Account                                                                string
 		Rights                                                                 Set
-		SignOn                                                                 SignOn
+		SignOn                                                                 TeamTrust
 		AppPolicy, TeamPolicy, EmptyTeamPolicy, TrustPolicy, ClosedTrustPolicy json.RawMessage
 		EmailTrustPolicy, NewTeamPolicy                                        json.RawMessage
 	}
@@ -78,10 +78,10 @@ func TestGoldenTeamPolicies(t *testing.T) {
 	byEmail := golden.SignOn
 	byEmail.Claim = "Email"
 	byEmail.Groups = []string{"ada@example.com"}
-	for want, o := range map[string]SignOn{
+	for want, o := range map[string]TeamTrust{
 		string(golden.TrustPolicy): golden.SignOn, string(golden.EmailTrustPolicy): byEmail, string(golden.ClosedTrustPolicy): {},
 	} {
-		if _, recognized := SignOnOf(want, golden.Account); !recognized || !o.Policy(golden.Account).Equals(want) {
+		if _, recognized := TeamTrustOf(want, golden.Account); !recognized || !o.Policy(golden.Account).Equals(want) {
 			t.Errorf("got %s, and recognized is %t", o.Policy(golden.Account), recognized)
 		}
 	}

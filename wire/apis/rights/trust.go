@@ -3,6 +3,7 @@ package rights
 import (
 	"cmp"
 	"encoding/json"
+	"slices"
 	"strings"
 
 	"github.com/kmsd/kmsd/internal/text/lazyre"
@@ -104,3 +105,13 @@ func IsIssuer(url string) bool { return issuerURL.MatchString(url) }
 
 // IsLiteral reports whether a trust policy would take a claim as one exact value, without wildcards or variables.
 func IsLiteral(claim string) bool { return len(claim) <= MaxClaim && !notLiteral.MatchString(claim) }
+
+// Valid reports whether the trust has an issuer, and admits only exact values.
+func (t Trust) Valid() bool {
+	return IsIssuer(t.Issuer) && areExact(t.Audience, t.Subject) && IsLiteral(t.Ref)
+}
+
+// areExact reports whether each claim is literal and not empty.
+func areExact(claims ...string) bool {
+	return !slices.ContainsFunc(claims, func(claim string) bool { return claim == "" || !IsLiteral(claim) })
+}

@@ -149,8 +149,8 @@ func (d *comparison) addForeignOfTeam(ctx context.Context, a *identity, p *store
 
 // compareSignOn compares a team's groups and claims with the wanted ones. It returns the steps that must come after the
 // rights, and whether someone may lose the team. a may be nil.
-func (c *teamCreate) compareSignOn(ctx context.Context, d *comparison, s *session, a *identity, next *rights.SignOn) (last []change, narrows bool, err error) {
-	var held rights.SignOn
+func (c *teamCreate) compareSignOn(ctx context.Context, d *comparison, s *session, a *identity, next *rights.TeamTrust) (last []change, narrows bool, err error) {
+	var held rights.TeamTrust
 	var before table
 	if a != nil {
 		var generated bool
@@ -179,7 +179,7 @@ func (c *teamCreate) compareSignOn(ctx context.Context, d *comparison, s *sessio
 	return last, narrows, c.checkSignOn(ctx, s, next)
 }
 
-func signOnRows(o rights.SignOn) (t table) {
+func signOnRows(o rights.TeamTrust) (t table) {
 	for _, name := range o.Groups {
 		t.add("Group", name+" at https://"+o.Provider())
 	}

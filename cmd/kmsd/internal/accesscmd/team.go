@@ -93,7 +93,7 @@ type teamPlan struct {
 	// added are the managed policies that an update names. It attaches no others, even if only one holder has them.
 	added []string
 	// signOn is nil if the trust policy stays.
-	signOn *rights.SignOn
+	signOn *rights.TeamTrust
 }
 
 // printPlan prints the policies that a team would get, for --dry-run.

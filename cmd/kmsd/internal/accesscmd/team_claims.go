@@ -54,7 +54,7 @@ func (c *teamUpdate) newClaims(a *identity, old []string) ([]string, error) {
 
 // requireClaimsFirst adds an update's new claims to the current trust policy. If the update then fails halfway,
 // tokens without them do not get its new rights.
-func (a *identity) requireClaimsFirst(ctx context.Context, next *rights.SignOn) error {
+func (a *identity) requireClaimsFirst(ctx context.Context, next *rights.TeamTrust) error {
 	current, _ := a.signOn()
 	if next == nil || len(without(next.RequiredClaims, current.RequiredClaims)) == 0 {
 		return nil
@@ -93,7 +93,7 @@ func (c *checker) checkAccessKeys(claims, applications []string) {
 
 // warnOfAccessKeys warns in a dry run of those whom new required claims do not cover. After a change, showTeam
 // gives that warning.
-func (c *teamUpdate) warnOfAccessKeys(ctx context.Context, a *identity, next *rights.SignOn) error {
+func (c *teamUpdate) warnOfAccessKeys(ctx context.Context, a *identity, next *rights.TeamTrust) error {
 	if !c.DryRun || len(c.RequireClaim) == 0 {
 		return nil
 	}

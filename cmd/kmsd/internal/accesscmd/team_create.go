@@ -114,7 +114,7 @@ func (c *teamCreate) plan(ctx context.Context, s *session) (plan teamPlan, err e
 	if err != nil {
 		return plan, err
 	}
-	plan.signOn, err = c.addGroups(ctx, s, rights.SignOn{RequiredClaims: claims})
+	plan.signOn, err = c.addGroups(ctx, s, rights.TeamTrust{RequiredClaims: claims})
 	return plan, err
 }
 

@@ -34,13 +34,13 @@ func TestGroupsAreKeptOnlyForTheSameIssuerAndClaim(t *testing.T) {
 	flags := GroupFlags{Group: []string{"new"}, Issuer: testIssuer, Audience: "kms"}
 	old := []string{"old"}
 	for _, tt := range []struct {
-		old    rights.SignOn
+		old    rights.TeamTrust
 		groups string
 	}{
-		{rights.SignOn{}, "new"},
-		{rights.SignOn{Issuer: testIssuer, Claim: "groups", Groups: old}, "new old"},
-		{rights.SignOn{Issuer: testIssuer, Claim: "roles", Groups: old}, "new"},
-		{rights.SignOn{Issuer: "https://other.test", Claim: "groups", Groups: old}, "new"},
+		{rights.TeamTrust{}, "new"},
+		{rights.TeamTrust{Issuer: testIssuer, Claim: "groups", Groups: old}, "new old"},
+		{rights.TeamTrust{Issuer: testIssuer, Claim: "roles", Groups: old}, "new"},
+		{rights.TeamTrust{Issuer: "https://other.test", Claim: "groups", Groups: old}, "new"},
 	} {
 		s := newScriptedSession(t, nil)
 		got, err := flags.addGroups(t.Context(), s.session, tt.old)
@@ -67,7 +67,7 @@ func TestGroupsDefaultToTheAccountsSignOn(t *testing.T) {
 		"AccessDeniedException":  "AccessDeniedException",
 	} {
 		s := newScriptedSession(t, replies{"/v1/sso": reply})
-		got, err := flags.addGroups(t.Context(), s.session, rights.SignOn{})
+		got, err := flags.addGroups(t.Context(), s.session, rights.TeamTrust{})
 		wantRefusal(t, reply, err, refusal)
 		if err == nil && (got.Issuer != testIssuer || got.Claim != "roles") {
 			t.Errorf("%s: got %+v", reply, got)

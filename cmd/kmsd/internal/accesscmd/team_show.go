@@ -18,7 +18,7 @@ type teamList struct {
 
 type teamSummary struct {
 	summary
-	rights.SignOn
+	rights.TeamTrust
 	Users []string `json:"users"`
 }
 

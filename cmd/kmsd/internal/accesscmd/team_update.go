@@ -135,7 +135,7 @@ func (c *teamUpdate) update(ctx context.Context, a *identity, owned *prefixChang
 	return c.putSignOn(ctx, a, *plan.signOn)
 }
 
-func (c *teamUpdate) putSignOn(ctx context.Context, a *identity, next rights.SignOn) error {
+func (c *teamUpdate) putSignOn(ctx context.Context, a *identity, next rights.TeamTrust) error {
 	if err := c.prepareIssuer(ctx, a.session); err != nil {
 		return err
 	}
@@ -202,7 +202,7 @@ func (c *teamUpdate) plan(ctx context.Context, a *identity, p *storedPolicy) (pl
 }
 
 // newSignOn applies the flags to a team's groups and required claims. It returns nil if no flag changes them.
-func (c *teamUpdate) newSignOn(ctx context.Context, a *identity) (*rights.SignOn, error) {
+func (c *teamUpdate) newSignOn(ctx context.Context, a *identity) (*rights.TeamTrust, error) {
 	if len(c.Group)+len(c.RemoveGroup) == 0 && c.keepsRequirements() {
 		return nil, nil
 	}

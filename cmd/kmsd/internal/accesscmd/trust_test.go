@@ -79,7 +79,7 @@ func TestWholeTrustNeedsAllThreeClaims(t *testing.T) {
 func TestTrustPolicyWithoutStatementsCountsAsEdited(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{`{"Statement": []}`, `{"Statement": {"Effect": "Allow"}}`} {
-		if _, generated := rights.SignOnOf(text, testAccount); generated || rights.TrustOf(text, testAccount) != nil {
+		if _, generated := rights.TeamTrustOf(text, testAccount); generated || rights.TrustOf(text, testAccount) != nil {
 			t.Errorf("%s counts as generated", text)
 		}
 	}

@@ -2,13 +2,14 @@ package rights
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 
 	"github.com/kmsd/kmsd/wire/apis/teamclaims"
 )
 
-// SignOn identifies the tokens that may assume a team's role. Without groups, there are none.
-type SignOn struct {
+// TeamTrust identifies the tokens that may assume a team's role. Without groups, there are none.
+type TeamTrust struct {
 	Issuer    string   `json:"issuer,omitempty"`
 	Audiences []string `json:"audiences,omitempty"`
 	Claim     string   `json:"claim,omitempty"`
@@ -29,18 +30,30 @@ const (
 )
 
 // Provider returns the issuer as IAM spells it.
-func (o SignOn) Provider() string { return Trust{Issuer: o.Issuer}.Provider() }
+func (o TeamTrust) Provider() string { return Trust{Issuer: o.Issuer}.Provider() }
+
+// Valid reports whether the groups have an issuer, an audience and a claim, and all values are exact.
+func (o TeamTrust) Valid() bool {
+	for _, text := range o.RequiredClaims {
+		claim, value, _ := strings.Cut(text, "=")
+		if !slices.Contains([]string{"amr", "acr"}, claim) || !areExact(value) {
+			return false
+		}
+	}
+	hasProvider := IsIssuer(o.Issuer) && len(o.Audiences) > 0 && areExact(o.Audiences...) && areExact(o.Claim)
+	return len(o.Groups) == 0 || (hasProvider && areExact(o.Groups...))
+}
 
 // SharesGroupsWith reports whether a group's name means the same people in both.
-func (o SignOn) SharesGroupsWith(other SignOn) bool {
+func (o TeamTrust) SharesGroupsWith(other TeamTrust) bool {
 	return o.Provider() == other.Provider() && o.Claim == other.Claim
 }
 
 // AdmitsByEmail reports whether the groups are email addresses.
-func (o SignOn) AdmitsByEmail() bool { return len(o.Groups) > 0 && teamclaims.IsEmail(o.Claim) }
+func (o TeamTrust) AdmitsByEmail() bool { return len(o.Groups) > 0 && teamclaims.IsEmail(o.Claim) }
 
 // ClaimWarning returns a warning if people may be able to set the groups' claim themselves, or "".
-func (o SignOn) ClaimWarning() string {
+func (o TeamTrust) ClaimWarning() string {
 	if len(o.Groups) == 0 {
 		return ""
 	}
@@ -48,7 +61,7 @@ func (o SignOn) ClaimWarning() string {
 }
 
 // Policy returns the trust policy. An email address counts only if the provider has verified it.
-func (o SignOn) Policy(account string) Document {
+func (o TeamTrust) Policy(account string) Document {
 	d := o.basicPolicy(account)
 	if o.AdmitsByEmail() {
 		d.Statement[0].Condition["StringEquals"][o.Provider()+":email_verified"] = []string{"true"}
@@ -57,18 +70,18 @@ func (o SignOn) Policy(account string) Document {
 }
 
 // Generates reports whether a text is this trust policy, with or without email_verified.
-func (o SignOn) Generates(text, account string) bool {
+func (o TeamTrust) Generates(text, account string) bool {
 	return o.Policy(account).Equals(text) || o.basicPolicy(account).Equals(text)
 }
 
 // AdmitsUnverified reports whether a stored text of this trust policy admits email addresses without email_verified.
-func (o SignOn) AdmitsUnverified(text, account string) bool {
+func (o TeamTrust) AdmitsUnverified(text, account string) bool {
 	return o.AdmitsByEmail() && !o.Policy(account).Equals(text)
 }
 
 // basicPolicy returns a trust policy that tests the audience, the groups and the required claims, but not
 // email_verified.
-func (o SignOn) basicPolicy(account string) Document {
+func (o TeamTrust) basicPolicy(account string) Document {
 	if len(o.Groups) == 0 {
 		nobody := Statement{Effect: "Deny", Principal: map[string]string{"AWS": "*"}, Action: []string{"sts:AssumeRole"}}
 		return Document{Version: policyVersion, Statement: append([]Statement{nobody}, o.claimStatements(account)...)}
@@ -84,7 +97,7 @@ func (o SignOn) basicPolicy(account string) Document {
 
 // claimStatements returns a Deny for each required claim. Conditions in the Allow could not require two values of
 // amr, and would be lost with the last group.
-func (o SignOn) claimStatements(account string) (statements []Statement) {
+func (o TeamTrust) claimStatements(account string) (statements []Statement) {
 	provider := noProvider
 	principal := map[string]string{"AWS": "*"}
 	if len(o.Groups) > 0 {
@@ -103,9 +116,9 @@ func (o SignOn) claimStatements(account string) (statements []Statement) {
 	return statements
 }
 
-// SignOnOf returns the groups and claims from which a team's trust policy was generated. It returns false for a text
+// TeamTrustOf returns the groups and claims from which a team's trust policy was generated. It returns false for a text
 // that was edited.
-func SignOnOf(text, account string) (o SignOn, generated bool) {
+func TeamTrustOf(text, account string) (o TeamTrust, generated bool) {
 	var d Document
 	if json.Unmarshal([]byte(text), &d) != nil || len(d.Statement) == 0 {
 		return o, false
@@ -113,14 +126,14 @@ func SignOnOf(text, account string) (o SignOn, generated bool) {
 	s := d.Statement[0]
 	_, provider, _ := strings.Cut(s.Principal["Federated"], "/")
 	for key, groups := range s.Condition[anyGroup] {
-		o = SignOn{
+		o = TeamTrust{
 			Issuer: "https://" + provider, Audiences: s.Condition["StringEquals"][provider+":aud"],
 			Claim: strings.TrimPrefix(key, provider+":"), Groups: groups,
 		}
 	}
 	o.RequiredClaims = requiredClaimsOf(d)
 	if !o.Generates(text, account) {
-		return SignOn{}, false
+		return TeamTrust{}, false
 	}
 	return o, true
 }
