@@ -71,7 +71,7 @@ test('the right to create keys is not reported as checked', async ({ page, accou
   await page.getByLabel('Name', { exact: true }).fill('checkout');
   await page.getByLabel('Keys to create').fill('pay/tenants/');
   for (const name of ['Review', 'Create application']) await button(page, name).click();
-  await expect(page.getByText(/Creating keys below .*pay\/tenants\/.* was not checked/)).toBeVisible();
+  await expect(page.getByText(/May create keys below .*pay\/tenants\/.* was not checked/)).toBeVisible();
   await expect(page.getByText('No other policy refuses')).toHaveCount(0);
 });
 

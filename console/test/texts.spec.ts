@@ -1,19 +1,5 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { expect, test } from '@playwright/test';
-import {
-  appPolicy,
-  maxPolicyLength,
-  newAppPolicy,
-  rightsOf,
-  newTeamPolicy,
-  teamPolicy,
-  teamTrustPolicy,
-  trustPolicy,
-  type Rights,
-  type SignOn,
-  type Trust,
-} from '../src/iam/rights';
-import { admitsUnverified } from '../src/iam/trust';
 import { describeTrust, trustOf } from '../src/apps/workloads';
 import { toCsv } from '../src/audit/files';
 import { parseEvent } from '../src/audit/record';
@@ -21,50 +7,6 @@ import { mergeAddresses } from '../src/people/report';
 import { parseEnvFile } from '../src/values/envFile';
 import { groupByFolder } from '../src/values/folders';
 import { formatFields, parseFields } from '../src/values/objectFields';
-
-test('the policies are those of kmsd app create', () => {
-  type Golden = { account: string; rights: Rights; trust: Trust; policy: object; trustPolicy: object };
-  const golden = JSON.parse(readFileSync('../wire/apis/rights/testdata/policies.json', 'utf8')) as Golden;
-  expect(JSON.parse(appPolicy(golden.rights, 2))).toEqual(golden.policy);
-  expect(JSON.parse(trustPolicy(golden.trust, golden.account))).toEqual(golden.trustPolicy);
-});
-
-test('every edition is recognized, and a new application gets the newest', () => {
-  const directory = '../wire/apis/rights/testdata/editions';
-  for (const kind of ['reader', 'writer']) {
-    const files = readdirSync(directory).filter((file) => file.startsWith(kind));
-    const texts = files.sort().map((file) => JSON.stringify(JSON.parse(readFileSync(`${directory}/${file}`, 'utf8'))));
-    expect(texts.length).toBeGreaterThan(1);
-    for (const text of texts) {
-      const rights = rightsOf(text);
-      expect(rights && newAppPolicy(rights)).toEqual({ policy: texts.at(-1) });
-      expect(rightsOf(text.replace('Allow', 'Deny'))).toBeUndefined();
-    }
-  }
-});
-
-test('the prefixes of keys are recognized, unless one was widened', () => {
-  const file = '../wire/apis/rights/testdata/editions/prefixes-3.json';
-  const text = JSON.stringify(JSON.parse(readFileSync(file, 'utf8')));
-  const rights = rightsOf(text);
-  expect(rights && newAppPolicy(rights)).toEqual({ policy: text });
-  expect(rightsOf(text.replace('"pay/tenants/*"', '"*"'))).toBeUndefined();
-});
-
-test('the newest edition is used only if it fits whole', () => {
-  const padded = (length: number) => ({
-    keys: { ['k'.repeat(length)]: 'HMACKeys' },
-    secrets: ['a/*'],
-    parameterPaths: [],
-  });
-  const room = maxPolicyLength - appPolicy(padded(0), 3).length;
-  expect(newAppPolicy(padded(room))).toEqual({ policy: appPolicy(padded(room), 3) });
-  const { policy, warning } = newAppPolicy(padded(room + 1));
-  expect(policy).toContain('BatchGetSecretValue');
-  expect(policy).not.toContain('GetResourcePolicy');
-  expect(warning).toContain('Terraform');
-  expect(newAppPolicy(padded(room + 100)).policy).toBe(appPolicy(padded(room + 100), 1));
-});
 
 test("a report's addresses are merged, and it says which are missing", () => {
   const time = (second: number) => new Date(second * 1000).toISOString();
@@ -90,42 +32,8 @@ test('a GitHub role tests the ref only if its subject names an environment', () 
   ] as const) {
     const trust = trustOf({ workload: 'github', github: 'o/r', branch, environment });
     expect(trust && describeTrust(trust).split(' for ')[1]).toBe(text);
-    expect(trust && trustPolicy(trust, '1').includes(':ref":["refs/heads/main"]')).toBe(text.includes('only'));
+    expect(trust?.ref).toBe(text.includes('only') ? 'refs/heads/main' : undefined);
   }
-});
-
-test('the policy of kmsd app create --no-rights is recognized', () => {
-  const Statement = [{ Sid: 'NoRights', Effect: 'Allow', Action: ['sts:GetCallerIdentity'], Resource: ['*'] }];
-  expect(rightsOf(JSON.stringify({ Version: '2012-10-17', Statement }))?.keys).toEqual({});
-});
-
-test('a team that admits unverified addresses is recognized', () => {
-  const policy = (claim: string) =>
-    teamTrustPolicy({ issuer: 'https://id.test:8443', audiences: ['kmsd'], claim, groups: ['a'] }, '111122223333');
-  expect(admitsUnverified(policy('groups').replace(':groups', ':Email'))).toBe(true);
-  for (const claim of ['email', 'groups', 'custom:email']) expect(admitsUnverified(policy(claim))).toBe(false);
-});
-
-test('the policies are those of kmsd team create', () => {
-  type Golden = { account: string; rights: Rights; signOn: SignOn };
-  const { account, rights, signOn, ...policies } = JSON.parse(
-    readFileSync('../wire/apis/rights/testdata/teams.json', 'utf8'),
-  ) as Golden;
-  expect(rightsOf(teamPolicy(rights))?.keys).toEqual(rights.keys);
-  expect(rightsOf(teamPolicy({ ...rights, listsKeys: true }))?.listsKeys).toBe(true);
-  expect(rightsOf(teamPolicy(rights).replace('kms:ListKeys', 'kms:*'))).toBeUndefined();
-  const generated = {
-    appPolicy: appPolicy(rights, 2),
-    teamPolicy: teamPolicy(rights),
-    emptyTeamPolicy: teamPolicy({ keys: {}, secrets: [], parameterPaths: [] }),
-    newTeamPolicy: newTeamPolicy({ keys: rights.keys, secrets: [], parameterPaths: [] }),
-    trustPolicy: teamTrustPolicy(signOn, account),
-    emailTrustPolicy: teamTrustPolicy({ ...signOn, claim: 'Email', groups: ['ada@example.com'] }, account),
-    closedTrustPolicy: teamTrustPolicy({ ...signOn, groups: [] }, account),
-  };
-  expect(Object.fromEntries(Object.entries(generated).map(([name, text]) => [name, JSON.parse(text)]))).toEqual(
-    policies,
-  );
 });
 
 test('folders hide no name', () => {

@@ -2,7 +2,7 @@ import { listEntities, type Entity } from '../iam/api';
 import { createdColumn, lastUseColumn, nameColumn, stateColumn, textColumn } from '../iam/columns';
 import { EntityList } from '../iam/EntityList';
 import { pathOf } from '../iam/layout';
-import { trustedClaims } from '../iam/trust';
+import { admitted, whyNotAdmitted, withAdmitted } from '../iam/rights';
 import { useSession } from '../session/context';
 import { permitted } from '../session/permitted';
 import { useMay, type May } from '../session/useMay';
@@ -14,8 +14,8 @@ const kinds = ['User', 'Role'] as const;
 
 function credential(app: Entity): string {
   if (app.kind === 'User') return 'An access key';
-  const claims = trustedClaims(app, 'StringEquals').map(({ values }) => values.join(', '));
-  return claims.length ? `A token for ${claims.join(' and ')}` : '';
+  const trust = admitted(app)?.trust;
+  return trust ? `A token for ${[trust.subject, trust.ref].filter(Boolean).join(' and ')}` : whyNotAdmitted(app);
 }
 
 function Applications({ may }: { may: May }) {
@@ -24,7 +24,8 @@ function Applications({ may }: { may: May }) {
     async (signal) => {
       const listable = kinds.filter((kind) => may(`iam:List${kind}s`));
       const asked = listable.length > 0 ? listable : kinds; // so that the refusal is shown
-      return (await Promise.all(asked.map((kind) => listEntities(client, kind, signal, pathOf('app'))))).flat();
+      const lists = await Promise.all(asked.map((kind) => listEntities(client, kind, signal, pathOf('app'))));
+      return withAdmitted(client, lists.flat(), signal);
     },
     [client, may],
   );

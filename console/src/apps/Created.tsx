@@ -3,7 +3,7 @@ import Container from '@cloudscape-design/components/container';
 import Header from '@cloudscape-design/components/header';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import type { Xml } from '../api/xml';
-import type { Trust } from '../iam/rights';
+import type { Trust } from '../api/admin.gen';
 import { useSession } from '../session/context';
 import { shellQuote } from '../ui/cli';
 import { Code } from '../ui/Code';

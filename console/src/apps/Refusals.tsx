@@ -1,7 +1,7 @@
 import Alert from '@cloudscape-design/components/alert';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
 import { toError } from '../api/errors';
-import { allParameters, allSecrets, keyActions } from '../iam/rights';
+import type { GivenRight } from '../api/admin.gen';
 import { describeCall } from '../parameters/api';
 import { explain } from '../policy/access';
 import { Lines } from '../policy/Lines';
@@ -24,8 +24,7 @@ function parametersAt(arn: string): ListCall {
 /** Returns a warning for each resource that another policy refuses, or that could not be checked. */
 async function findRefusals({ client, identity }: Session, { arn: principal, rights }: Plan, signal: AbortSignal) {
   if (!rights) return [];
-  const warnings = (rights.keyPrefixes ?? []).map((arn) => `The key policies below ${arn} were not checked.`);
-  for (const arn of rights.createKeys ?? []) warnings.push(`Creating keys below ${arn} was not checked.`);
+  const warnings: string[] = [];
   const ask = async (resource: string, actions: string[]) => {
     for (const action of actions) {
       const { allowed, key } = await explain(client, { principal, action, resource }, signal);
@@ -45,15 +44,19 @@ async function findRefusals({ client, identity }: Session, { arn: principal, rig
     const action = 'secretsmanager:GetSecretValue';
     return prefix ? askListed(arn, listCall({ prefix }), action) : ask(arn.replace(/-\?{6}$/, ''), [action]);
   };
-  const checks = [
-    ...Object.entries(rights.keys).map(([arn, kind]) => ({ arn, run: () => ask(arn, keyActions(kind)) })),
-    ...allSecrets(rights).map((arn) => ({ arn, run: () => askSecret(arn) })),
-    ...allParameters(rights).map((arn) => ({ arn, run: () => askListed(arn, parametersAt(arn), 'ssm:GetParameter') })),
-  ];
-  for (const { arn, run } of checks) {
-    if (arn.split(':')[4] !== identity.account) warnings.push(`The owner of ${arn} must allow the access too.`);
-    else await run().catch((error: unknown) => warnings.push(`${arn} was not checked: ${toError(error).message}`));
-  }
+  const check = async ({ kind, description, arn, actions }: GivenRight) => {
+    const [, , service, , account] = arn.split(':');
+    if (account !== identity.account) warnings.push(`The owner of ${arn} must allow the access too.`);
+    else if (actions) await ask(arn, actions);
+    else if (service === 'secretsmanager') await askSecret(arn);
+    else if (service === 'ssm') await askListed(arn, parametersAt(arn), 'ssm:GetParameter');
+    else if (kind === 'key') warnings.push(`The key policies below ${arn} were not checked.`);
+    else warnings.push(`“${description} ${arn}” was not checked.`);
+  };
+  for (const right of rights)
+    await check(right).catch((error: unknown) =>
+      warnings.push(`${right.arn} was not checked: ${toError(error).message}`),
+    );
   return warnings;
 }
 

@@ -25,28 +25,42 @@ export function nameField(maxLength = 64): Field {
   };
 }
 
-const secretList = { source: secrets, pattern: /^(arn:aws:secretsmanager:[a-z\d-]+:\d{12}:secret:)?[\w/+=.@!-]+$/ };
+/** The field for a kind of right. Its flag names the kind to the node. */
+export interface RightsField extends Field {
+  names: 'keys' | 'key prefixes' | 'secrets' | 'parameters';
+  /** Is set if the right allows creating what it names. */
+  creates?: boolean;
+}
+
+const secretList = {
+  names: 'secrets',
+  source: secrets,
+  pattern: /^(arn:aws:secretsmanager:[a-z\d-]+:\d{12}:secret:)?[\w/+=.@!-]+$/,
+} as const;
 const parameterList = {
+  names: 'parameters',
   source: parameters,
   pattern: /^(arn:aws:ssm:[a-z\d-]+:\d{12}:parameter\/|\/?)[\w.-]+(\/[\w.-]+)*\/?$/,
-};
+} as const;
 /** What ownership.Check accepts, except what looks like an alias. */
 export const keyPrefix = /^(?!aws\/|alias\/|.{65})([a-z\d_-]+\/)+$/;
+const onePrefix = { names: 'key prefixes', pattern: new RegExp(`^$|${keyPrefix.source}`) } as const;
 const writing = 'Includes reading and creating them, but not deleting.';
 
-export const rightsFields: Field[] = [
+export const rightsFields: RightsField[] = [
   {
     flag: 'key',
+    names: 'keys',
     label: 'Keys to use',
     hint: 'Aliases, IDs, ARNs, or prefixes with a final slash.',
     pattern: /^[\w:/-]+$/,
     source: keys,
   },
   {
+    ...onePrefix,
     flag: 'create-keys',
     label: 'Keys to create',
     hint: 'A prefix, such as pay/tenants/. This does not include using them.',
-    pattern: new RegExp(`^$|${keyPrefix.source}`),
   },
   {
     ...secretList,
@@ -54,7 +68,7 @@ export const rightsFields: Field[] = [
     label: 'Secrets to read',
     hint: 'Names, or folders with a final slash, such as shared/.',
   },
-  { ...secretList, flag: 'write-secrets', label: 'Secrets to write', hint: writing },
+  { ...secretList, flag: 'write-secrets', label: 'Secrets to write', hint: writing, creates: true },
   {
     ...parameterList,
     flag: 'read-parameters',

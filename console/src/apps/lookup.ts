@@ -1,23 +1,25 @@
 import { hasCode, isDenied, toError } from '../api/errors';
-import { keyKind, maxPolicyLength, type Rights } from '../iam/rights';
+import type { WantedRight } from '../api/admin.gen';
 import type { KeyMetadata } from '../keys/api';
 import { keyReference } from '../keys/links';
 import type { Session } from '../session/context';
-import { keyPrefix, wordsOf, type FormTexts } from './fields';
+import { keyPrefix, rightsFields, wordsOf, type FormTexts, type RightsField } from './fields';
 
 function arnOf({ region, identity }: Session, service: string, prefix: string, name: string): string {
   return name.startsWith('arn:') ? name : `arn:aws:${service}:${region}:${identity.account}:${prefix}${name}`;
 }
 
-async function findKey(session: Session, name: string): Promise<[arn: string, kind: string]> {
+type Found = Omit<WantedRight, 'kind'>;
+
+async function findKey(session: Session, name: string): Promise<Found> {
   const KeyId = keyReference(name);
   try {
     const { KeyMetadata: key } = await session.client.kms<{ KeyMetadata: KeyMetadata }>('DescribeKey', { KeyId });
-    return [key.Arn, keyKind(key)];
+    return { arn: key.Arn, keySpec: key.KeySpec, keyUsage: key.KeyUsage };
   } catch (error) {
     const arn = arnOf(session, 'kms', 'key/', KeyId);
     if (!isDenied(error)) throw error;
-    if (/^arn:aws:kms:[a-z\d-]+:\d{12}:key\/[\w-]+$/.test(arn)) return [arn, 'KeysOfUnknownType'];
+    if (/^arn:aws:kms:[a-z\d-]+:\d{12}:key\/[\w-]+$/.test(arn)) return { arn };
     throw new Error(`You may not describe ${name}. Enter its key ID or key ARN, which needs no permission.`, {
       cause: error,
     });
@@ -60,24 +62,23 @@ async function findSecret(session: Session, name: string, writing: boolean): Pro
   return arn === name ? (found?.ARN ?? arn) : `${arn}-??????`;
 }
 
-export async function findRights(session: Session, form: FormTexts): Promise<Rights> {
-  const parameter = (name: string) => arnOf(session, 'ssm', 'parameter/', name.replace(/^\//, '').replace(/\/$/, '/*'));
-  const keys = wordsOf(form.key).filter((name) => !isKeyPrefix(name));
-  const prefixes = wordsOf(form.key).filter(isKeyPrefix);
-  return {
-    keys: Object.fromEntries(await Promise.all(keys.map((name) => findKey(session, name)))),
-    keyPrefixes: await Promise.all(prefixes.map((name) => findKeyPrefix(session, name))),
-    createKeys: wordsOf(form['create-keys']).map((name) => keysBelow(session, name)),
-    secrets: await Promise.all(wordsOf(form['read-secrets']).map((name) => findSecret(session, name, false))),
-    writeSecrets: await Promise.all(wordsOf(form['write-secrets']).map((name) => findSecret(session, name, true))),
-    parameterPaths: [],
-    readParameters: wordsOf(form['read-parameters']).map(parameter),
-    writeParameters: wordsOf(form['write-parameters']).map(parameter),
-  };
+async function find(session: Session, { names, creates = false }: RightsField, name: string): Promise<Found> {
+  switch (names) {
+    case 'keys':
+      return isKeyPrefix(name) ? { arn: await findKeyPrefix(session, name) } : findKey(session, name);
+    case 'key prefixes':
+      return { arn: keysBelow(session, name) };
+    case 'secrets':
+      return { arn: await findSecret(session, name, creates) };
+    case 'parameters':
+      return { arn: arnOf(session, 'ssm', 'parameter/', name.replace(/^\//, '').replace(/\/$/, '/*')) };
+  }
 }
 
-/** Returns the policy if IAM has room for it. */
-export function checkSize(policy: string): string {
-  if (policy.length <= maxPolicyLength) return policy;
-  throw new Error('The policy would be too large. Keep several values in one secret, or in one folder.');
+export function findRights(session: Session, form: FormTexts): Promise<WantedRight[]> {
+  return Promise.all(
+    rightsFields.flatMap((field) =>
+      wordsOf(form[field.flag]).map(async (name) => ({ kind: field.flag, ...(await find(session, field, name)) })),
+    ),
+  );
 }

@@ -1,18 +1,19 @@
 import type { Client } from '../api/client';
+import type { GivenRight, Trust } from '../api/admin.gen';
 import { iamCall, unlessMissing } from '../iam/api';
 import { marks, ownPolicy, pathOf, type Owner } from '../iam/layout';
-import { describeRights, newAppPolicy, providerArn, trustPolicy, type Rights, type Trust } from '../iam/rights';
+import { describeRights, generatePolicies } from '../iam/rights';
 import type { Call } from '../keys/api';
 import type { Session } from '../session/context';
 import type { FormTexts } from './fields';
-import { checkSize, findRights } from './lookup';
+import { findRights } from './lookup';
 import { describeTrust, trustOf } from './workloads';
 
 /** How an application, person or team will be created. */
 export interface Plan {
   name: string;
   arn: string;
-  rights?: Rights;
+  rights?: GivenRight[] | null;
   trust?: Trust;
   /** What the review shows, by label. */
   summary: Record<string, string[]>;
@@ -31,8 +32,8 @@ export async function requireFree(client: Client, owner: Owner, name: string, lo
 }
 
 /** It adds no audience to a registered provider, because that would affect the provider's other roles. */
-async function providerCalls(session: Session, trust: Trust): Promise<Call[]> {
-  const input = { OpenIDConnectProviderArn: providerArn(trust, session.identity.account) };
+async function providerCalls(session: Session, trust: Trust, arn?: string): Promise<Call[]> {
+  const input = { OpenIDConnectProviderArn: arn };
   const provider = await unlessMissing(session.client.query('iam', 'GetOpenIDConnectProvider', input));
   if (!provider) return [iamCall('CreateOpenIDConnectProvider', { Url: trust.issuer, ClientIDList: [trust.audience] })];
   const audiences = provider.list('ClientIDList').map((member) => member.text());
@@ -47,9 +48,8 @@ export async function planApp(session: Session, form: FormTexts): Promise<Plan> 
   const { account } = session.identity;
   const name = form.name?.trim() ?? '';
   const trust = trustOf(form);
-  const rights = await findRights(session, form);
-  const { policy, warning } = newAppPolicy(rights);
-  const PolicyDocument = checkSize(policy);
+  const generated = await generatePolicies(session.client, { rights: await findRights(session, form), trust });
+  const { policy: PolicyDocument, trustPolicy: AssumeRolePolicyDocument, providerArn, rights, warnings } = generated;
   const { PolicyName, PolicyArn } = ownPolicy('app', name, account);
   await requireFree(session.client, 'app', name, {
     GetUser: { UserName: name },
@@ -59,9 +59,8 @@ export async function planApp(session: Session, form: FormTexts): Promise<Plan> 
 
   const kind = trust ? 'Role' : 'User';
   const named = { [`${kind}Name`]: name };
-  const AssumeRolePolicyDocument = trust && trustPolicy(trust, account);
   const calls = [
-    ...(trust ? await providerCalls(session, trust) : []),
+    ...(trust ? await providerCalls(session, trust, providerArn) : []),
     iamCall(`Create${kind}`, { ...named, ...marks('app', name), AssumeRolePolicyDocument }),
     iamCall('CreatePolicy', { PolicyName, PolicyDocument, ...marks('app', name) }),
     iamCall(`Attach${kind}Policy`, { ...named, PolicyArn }),
@@ -77,7 +76,7 @@ export async function planApp(session: Session, form: FormTexts): Promise<Plan> 
       'Signs in with': [trust ? describeTrust(trust) : 'A new access key'],
     },
     documents: { Policy: PolicyDocument, 'Trust policy': AssumeRolePolicyDocument },
-    warning,
+    warning: warnings?.join(' '),
     calls,
   };
 }

@@ -1,4 +1,4 @@
-import type { Trust } from '../iam/rights';
+import type { Trust } from '../api/admin.gen';
 import type { Field, FormTexts } from './fields';
 
 export const workloads = {

@@ -13,9 +13,10 @@ import { Loaded } from '../ui/Loaded';
 import { Page } from '../ui/Page';
 import { Time } from '../ui/Time';
 import { useLoad } from '../ui/useLoad';
-import { entityOf } from './api';
+import { entityOf, type Entity } from './api';
 import { pathOf, teamName } from './layout';
 import { PolicyList } from './PolicyList';
+import { withAdmitted } from './rights';
 import { SharedKeys } from './SharedKeys';
 import { UpdateCommands } from './UpdateCommands';
 
@@ -24,9 +25,9 @@ interface Props {
   name: string;
   actions?: ReactNode;
   /** Facts that only this kind has. */
-  facts?: (entity: Xml) => { label: string; value: ReactNode }[];
+  facts?: (xml: Xml, entity: Entity) => { label: string; value: ReactNode }[];
   /** Sections that only this kind has. */
-  children: (entity: Xml) => ReactNode;
+  children: (xml: Xml, entity: Entity) => ReactNode;
 }
 
 function commonFacts(entity: Xml) {
@@ -60,27 +61,32 @@ function listOf(kind: Props['kind'], path?: string) {
 /** What the pages of a user and of a role have in common. */
 export function EntityPage({ kind, name, actions, facts, children }: Props) {
   const { client } = useSession();
-  const entity = useLoad(
-    async (signal) => (await client.query('iam', `Get${kind}`, { [`${kind}Name`]: name }, { signal })).child(kind),
+  const loaded = useLoad(
+    async (signal) => {
+      const data = (await client.query('iam', `Get${kind}`, { [`${kind}Name`]: name }, { signal })).child(kind);
+      const plain = entityOf(kind, data);
+      const [entity = plain] = plain.path === pathOf('team') ? await withAdmitted(client, [plain], signal) : [];
+      return { data, entity };
+    },
     [client, kind, name],
   );
-  const path = entity.data?.text('Path');
+  const { path, description } = loaded.data?.entity ?? {};
   const noun = kind.toLowerCase();
   return (
     <Page
       title={path === pathOf('team') ? teamName(name) : name}
       parents={[listOf(kind, path)]}
-      description={entity.data?.text('Description') && <span className="wrap">{entity.data.text('Description')}</span>}
+      description={description && <span className="wrap">{description}</span>}
       actions={actions}
     >
-      <Loaded state={entity} what={`this ${noun}`}>
-        {(data) => (
+      <Loaded state={loaded} what={`this ${noun}`}>
+        {({ data, entity }) => (
           <SpaceBetween size="l">
             <Container header={<Header>Summary</Header>}>
               <KeyValuePairs
                 columns={3}
                 minColumnWidth={240}
-                items={[...commonFacts(data), ...(facts?.(data) ?? [])]}
+                items={[...commonFacts(data), ...(facts?.(data, entity) ?? [])]}
               />
             </Container>
             <PolicyList
@@ -89,8 +95,8 @@ export function EntityPage({ kind, name, actions, facts, children }: Props) {
               boundary={data.child('PermissionsBoundary').text('PermissionsBoundaryArn')}
             />
             <SharedKeys identity={data.text(`${kind}Id`)} />
-            {children(data)}
-            <UpdateCommands entity={entityOf(kind, data)} />
+            {children(data, entity)}
+            <UpdateCommands entity={entity} />
           </SpaceBetween>
         )}
       </Loaded>

@@ -9,25 +9,31 @@ import { useSession } from '../session/context';
 import { CliCommand } from '../ui/CliCommand';
 import { Code } from '../ui/Code';
 import { Empty } from '../ui/Empty';
-import { Loaded } from '../ui/Loaded';
+import { ErrorAlert } from '../ui/ErrorAlert';
+import { Loaded, Loading } from '../ui/Loaded';
 import { useLoad } from '../ui/useLoad';
 import { LabeledLists } from './LabeledLists';
 import { listPolicies, managed, type PolicyEntry } from './policies';
-import { describeRights, rightsOf } from './rights';
+import { describeRights, recognizePolicies } from './rights';
 
 /** Shows the generated policy of a team or application as its rights, and any other as JSON. */
 function Content({ name, document }: { name: string; document: string }) {
-  const rights = rightsOf(document);
+  const { client } = useSession();
+  const found = useLoad((signal) => recognizePolicies(client, [document], signal), [client, document]);
   const json = <Code text={formatPolicy(document)} label={`Policy ${name}`} />;
-  if (!rights) return json;
-  const lists = describeRights(rights);
+  if (found.loading) return <Loading what="this policy" />;
+  if (found.error)
+    return (
+      <SpaceBetween size="s">
+        <ErrorAlert error={found.error} what="the rights in this policy" onRetry={found.reload} />
+        {json}
+      </SpaceBetween>
+    );
+  const { generated, rights } = found.data?.[0] ?? {};
+  if (!generated) return json;
   return (
     <SpaceBetween size="s">
-      {Object.values(lists).flat().length > 0 ? (
-        <LabeledLists lists={lists} />
-      ) : (
-        <div>This policy gives no rights.</div>
-      )}
+      {rights ? <LabeledLists lists={describeRights(rights)} /> : <div>This policy gives no rights.</div>}
       <ExpandableSection headerText="As JSON">{json}</ExpandableSection>
     </SpaceBetween>
   );

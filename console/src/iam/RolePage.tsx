@@ -5,17 +5,16 @@ import { formatPolicy } from '../policy/document';
 import type { PageProps } from '../shell/router';
 import { Code } from '../ui/Code';
 import { Time } from '../ui/Time';
-import { entityOf, type Entity } from './api';
+import type { Entity } from './api';
 import { CredentialCommands } from './CredentialCommands';
 import { EntityPage } from './EntityPage';
 import { pathOf } from './layout';
 import { memberFacts } from './members';
-import { teamTrustPolicy } from './rights';
+import { admitted } from './rights';
 import { Runs } from './runByFacts';
 
-function facts(role: Xml) {
+function facts(role: Xml, entity: Entity) {
   const lastUsed = role.child('RoleLastUsed').text('LastUsedDate');
-  const entity = entityOf('Role', role);
   const isTeam = entity.path === pathOf('team');
   return [
     ...(isTeam
@@ -33,20 +32,21 @@ function facts(role: Xml) {
 }
 
 /** Nobody can assume the role of a team without groups at an identity provider. */
-function isLocalTeam({ path, trust }: Entity): boolean {
-  return path === pathOf('team') && JSON.stringify(JSON.parse(trust)) === teamTrustPolicy(undefined, '');
+function isLocalTeam(role: Entity): boolean {
+  const team = admitted(role)?.team;
+  return team !== undefined && !team.groups && !team.requiredClaims;
 }
 
 export default function RolePage({ params: { name = '' } }: PageProps) {
   return (
     <EntityPage kind="Role" name={name} facts={facts}>
-      {(role) =>
-        !isLocalTeam(entityOf('Role', role)) && (
+      {(_, role) =>
+        !isLocalTeam(role) && (
           <Container
             header={<Header description="Who can assume this role.">Trust policy</Header>}
-            footer={role.text('Path') === pathOf('app') && <CredentialCommands entity={entityOf('Role', role)} />}
+            footer={role.path === pathOf('app') && <CredentialCommands entity={role} />}
           >
-            <Code text={formatPolicy(decodeURIComponent(role.text('AssumeRolePolicyDocument')))} label="Trust policy" />
+            <Code text={formatPolicy(role.trust)} label="Trust policy" />
           </Container>
         )
       }

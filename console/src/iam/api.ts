@@ -1,6 +1,7 @@
 import type { Client } from '../api/client';
 import { hasCode } from '../api/errors';
 import { allPages } from '../api/pages';
+import type { RecognizedPolicy } from '../api/admin.gen';
 import type { Xml } from '../api/xml';
 
 export type Kind = 'User' | 'Role' | 'Group';
@@ -15,6 +16,8 @@ export interface Entity {
   /** Only roles have a description and a trust policy. */
   description: string;
   trust: string;
+  /** Is set by withAdmitted, unless the node cannot recognize trust policies. */
+  admits?: RecognizedPolicy | Error;
 }
 
 /** Limits the users or roles that are read at the same time. */

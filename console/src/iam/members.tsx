@@ -4,14 +4,15 @@ import type { Entity } from './api';
 import { LoadedCell } from './columns';
 import { teamMembers, teamPrefixes } from './details';
 import type { Prefix } from './ownership';
-import { admitsUnverified, requiredClaims, trustedClaims } from './trust';
+import { admitted, requiredClaims, whyNotAdmitted } from './rights';
 
 /** Names the groups at the identity provider that a team's role admits. */
 export function providerGroups(role: Entity): string {
-  const groups = trustedClaims(role, 'ForAnyValue:StringEquals')
-    .map(({ provider, values }) => `${values.join(', ')} at ${provider}`)
-    .join('; ');
-  return admitsUnverified(role.trust) ? `${groups} (admits unverified addresses: see kmsd team show)` : groups;
+  const { team, admitsUnverified } = admitted(role) ?? {};
+  if (!team) return whyNotAdmitted(role);
+  if (!team.groups || !team.issuer) return '';
+  const groups = `${team.groups.join(', ')} at ${team.issuer.replace('https://', '')}`;
+  return admitsUnverified ? `${groups} (admits unverified addresses: see kmsd team show)` : groups;
 }
 
 export function prefixNames(prefixes: Prefix[] | undefined, ownRegion: string): string | undefined {

@@ -1,6 +1,5 @@
 import type { AllowedPrincipal } from '../api/admin.gen';
 import type { Client } from '../api/client';
-import { keyActions, keyKind } from '../iam/rights';
 import { whoMay } from '../policy/access';
 import { counted } from '../policy/words';
 import type { KeyMetadata } from './api';
@@ -43,7 +42,21 @@ const services = [
 const maxValues = 20;
 const callsAtOnce = 4;
 
-export const directActions = (key: KeyMetadata) => keyActions(keyKind(key));
+/** The operations that use a key, by its spec if that is symmetric, and otherwise by its usage. */
+const keyOperations: Record<string, string> = {
+  SYMMETRIC_DEFAULT:
+    'Decrypt Encrypt GenerateDataKey GenerateDataKeyPair GenerateDataKeyPairWithoutPlaintext GenerateDataKeyWithoutPlaintext ReEncryptFrom ReEncryptTo',
+  ENCRYPT_DECRYPT: 'Decrypt Encrypt GetPublicKey ReEncryptFrom ReEncryptTo',
+  SIGN_VERIFY: 'GetPublicKey Sign Verify',
+  GENERATE_VERIFY_MAC: 'GenerateMac VerifyMac',
+  ENCAPSULATE_DECAPSULATE: 'Decapsulate Encapsulate GetPublicKey',
+  KEY_AGREEMENT: 'DeriveSharedSecret GetPublicKey',
+};
+
+export function directActions({ KeySpec, KeyUsage }: KeyMetadata): string[] {
+  const names = keyOperations[KeySpec] ?? keyOperations[KeyUsage] ?? Object.values(keyOperations).join(' ');
+  return [...new Set(`DescribeKey ${names}`.split(' '))].sort().map((name) => `kms:${name}`);
+}
 
 export const isLookup = (action: string) => action === 'kms:DescribeKey' || action === 'kms:GetPublicKey';
 

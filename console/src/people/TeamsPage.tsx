@@ -3,7 +3,7 @@ import { createdColumn, detailColumn, nameColumn, removeColumn, textColumn, type
 import { EntityList } from '../iam/EntityList';
 import { pathOf, teamName } from '../iam/layout';
 import { prefixNames, providerGroups } from '../iam/members';
-import { requiredClaims } from '../iam/trust';
+import { requiredClaims, withAdmitted } from '../iam/rights';
 import { useSession } from '../session/context';
 import { useMay } from '../session/useMay';
 import { kmsdCli } from '../ui/cli';
@@ -13,7 +13,10 @@ import { RemoveTeamDialog } from './RemoveTeamDialog';
 
 export default function TeamsPage() {
   const { client, region } = useSession();
-  const teams = useLoad((signal) => listEntities(client, 'Role', signal, pathOf('team')), [client]);
+  const teams = useLoad(
+    async (signal) => withAdmitted(client, await listEntities(client, 'Role', signal, pathOf('team')), signal),
+    [client],
+  );
   const may = useMay(['iam:GetRole', 'iam:CreateRole', 'iam:DeleteRole']);
   const [dialog, open] = useModal(teams.reload);
   const columns: Column[] = [

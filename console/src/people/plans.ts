@@ -1,10 +1,10 @@
+import type { TeamTrust } from '../api/admin.gen';
 import { linesOf, wordsOf, type FormTexts } from '../apps/fields';
 import { requireFree, type Plan } from '../apps/plan';
-import { checkSize, findRights } from '../apps/lookup';
+import { findRights } from '../apps/lookup';
 import { entityOf, iamCall, unlessMissing } from '../iam/api';
 import { marks, ownPolicy, pathOf, teamEntity } from '../iam/layout';
-import { describeRights, isEmailClaim, newTeamPolicy, teamTrustPolicy, type SignOn } from '../iam/rights';
-import { requiredClaims } from '../iam/trust';
+import { admitted, describeRights, generatePolicies, requiredClaims, withAdmitted } from '../iam/rights';
 import { loadConfig } from '../session/config';
 import type { Session } from '../session/context';
 import { isPermitted } from '../session/permitted';
@@ -25,7 +25,7 @@ function warningOf({ policy }: FormTexts): string | undefined {
   return 'In the operator account, an administrator can reach every key of the cluster, in all accounts.';
 }
 
-type Provider = Omit<SignOn, 'groups'> & { warning: string | undefined };
+type Provider = Required<Pick<TeamTrust, 'issuer' | 'audiences' | 'claim'>> & { warning: string | undefined };
 
 const verificationWarning = 'People whose tokens lack email_verified=true cannot sign in to this team.';
 
@@ -34,7 +34,7 @@ export async function loadSignOn(account: string): Promise<Provider | undefined>
   const { oidc } = await loadConfig();
   if (oidc?.accountId !== account) return undefined;
   const { issuer, clientId, cliClientId, groupsClaim } = oidc;
-  const warning = isEmailClaim(groupsClaim) ? verificationWarning : oidc.claimWarning;
+  const warning = groupsClaim.toLowerCase() === 'email' ? verificationWarning : oidc.claimWarning;
   return { issuer, audiences: [clientId, cliClientId], claim: groupsClaim, warning };
 }
 
@@ -44,7 +44,9 @@ async function requiredClaimsWarning({ client, identity }: Session, team: string
   const resource = `arn:aws:iam::${identity.account}:role${pathOf('team')}${RoleName}`;
   if (!(await isPermitted(client, { action: 'iam:GetRole', resource }))) return undefined;
   const found = await unlessMissing(client.query('iam', 'GetRole', { RoleName }));
-  const claims = found && requiredClaims(entityOf('Role', found.child('Role')));
+  const [role] = found ? await withAdmitted(client, [entityOf('Role', found.child('Role'))]) : [];
+  if (role && !admitted(role)?.team) return `Whether the team ${team} requires a second factor could not be checked.`;
+  const claims = role && requiredClaims(role);
   return claims && `The team ${team} requires ${claims}, but this person gets its rights with only an access key.`;
 }
 
@@ -81,11 +83,11 @@ export async function planTeam(session: Session, form: FormTexts, provider?: Pro
   const { PolicyName, PolicyArn } = ownPolicy('team', name, account);
   await requireFree(session.client, 'team', name, { GetRole: role, GetGroup: group, GetPolicy: { PolicyArn } });
 
-  const rights = await findRights(session, form);
-  const PolicyDocument = checkSize(newTeamPolicy(rights));
   const groups = linesOf(form.group);
-  const trust = teamTrustPolicy(provider && { ...provider, groups }, account);
-  const claimWarning = groups.length > 0 ? provider?.warning : undefined;
+  const { warning: claimWarning, ...signOn } =
+    provider && groups.length > 0 ? { ...provider, groups } : { warning: undefined };
+  const generated = await generatePolicies(session.client, { rights: await findRights(session, form), team: signOn });
+  const { policy: PolicyDocument, trustPolicy: trust, rights, warnings = [] } = generated;
   const attach = (arn: string) => [
     iamCall('AttachRolePolicy', { ...role, PolicyArn: arn }),
     iamCall('AttachGroupPolicy', { ...group, PolicyArn: arn }),
@@ -100,7 +102,7 @@ export async function planTeam(session: Session, form: FormTexts, provider?: Pro
       'Groups at the identity provider': groups,
     },
     documents: { Policy: PolicyDocument, 'Trust policy': trust },
-    warning: [warningOf(form), claimWarning].filter(Boolean).join(' ') || undefined,
+    warning: [warningOf(form), claimWarning, ...warnings].filter(Boolean).join(' ') || undefined,
     // The command takes a team that has its own policy for complete, so that comes last.
     calls: [
       iamCall('CreateRole', { ...role, ...marks('team', name), AssumeRolePolicyDocument: trust }),
