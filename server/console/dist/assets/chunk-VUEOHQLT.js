@@ -1,1 +1,0 @@
-import{Qa as n}from"./chunk-FDZLOFQE.js";function m(r,t,o=`${t}s`){return`${n(r)} ${r===1?t:o}`}export{m as a};
