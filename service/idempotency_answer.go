@@ -116,7 +116,7 @@ func (s *Service) authorizeRetry(r *Request, in any, once *fsm.IdempotencyRecord
 	switch {
 	case refused.Code == awstypes.CodeNotFound || (isDenied && r.resourceMissing):
 		return s.unlessUnchangedSince(r, once, err)
-	case isDenied && r.View.MaxIndex() == once.Index && s.isDeniedByState(r, in):
+	case isDenied && s.isDeniedByState(r, in) && r.View.MaxIndex() == once.Index: // in this order: the second decision can read more
 		return nil
 	}
 	return err

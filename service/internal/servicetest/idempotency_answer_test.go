@@ -137,6 +137,23 @@ func TestRetryNeedsItsTimeAndSource(t *testing.T) {
 	wantCode(t, disable(who), "AccessDeniedException")
 }
 
+// From a forbidden source, the denial for the first key must not hide a later change to the second one.
+func TestRetryFromElsewhereSeesLaterChanges(t *testing.T) {
+	t.Parallel()
+	s, who, _, call := setUpSelfRevocation(t, "user", allowIf(`{"IpAddress":{"aws:SourceIp":"192.0.2.0/24"}}`))
+	s.Advance(time.Minute)
+	move := obj{"KeyId": "$MULTI", "PrimaryRegion": "eu-west-1"}
+	wantCode(t, call(who.As("one"), "UpdatePrimaryRegion", move), "")
+
+	root := testkit.Root
+	root.Region = "eu-west-1"
+	lockOut := obj{"KeyId": "$MULTI", "Policy": strings.Replace(rootOnly, "Allow", "Deny", 1), "BypassPolicyLockoutSafetyCheck": true}
+	wantCode(t, call(root, "PutKeyPolicy", lockOut), "")
+	wantCode(t, call(who.As("one"), "UpdatePrimaryRegion", move), "AccessDeniedException")
+	who.Source = awstypes.Source{IP: "203.0.113.9"}
+	wantCode(t, call(who.As("one"), "UpdatePrimaryRegion", move), "AccessDeniedException")
+}
+
 // The credential of a key store can use its keys, so a retry needs the permission to share them.
 func TestRetryOfAKeyStoreNeedsItsKeys(t *testing.T) {
 	t.Parallel()
