@@ -48,7 +48,7 @@ func (r *RestoreResult) printSummary(w listWriter) {
 	}
 	access.print(w, "ACCESS MAY COME BACK")
 	if r.revived != nil && slices.ContainsFunc(r.Changes, func(c fsm.Change) bool { return c.Fate == fsm.FateKept && c.Kind == fsm.ChangeOfKey }) {
-		w.printf("A kept key that an earlier rollback brought back is destroyed again in 30 days, unless a kept value needs it.\n")
+		w.printf("A kept key that an earlier rollback brought back is destroyed again, unless a kept value needs it: in 30 days, or on its date if it is already pending deletion.\n")
 	}
 	if slices.ContainsFunc(r.Changes, func(c fsm.Change) bool { return c.Fate == fsm.FateSuperseded }) {
 		w.printf("To get a value that is not restored, run kmsd restore FILE --resource ARN afterward.\n")
