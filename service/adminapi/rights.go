@@ -127,5 +127,10 @@ func recognizePolicy(text, account string) wire.RecognizedPolicy {
 		return wire.RecognizedPolicy{Generated: true, Team: &team, AdmitsUnverified: team.AdmitsUnverified(text, account)}
 	}
 	set, generated := rights.Of(text)
+	for arn := range set.Keys {
+		if !rights.KeyARN.MatchString(arn) { // with its actions, each short text would grow a hundredfold
+			return wire.RecognizedPolicy{}
+		}
+	}
 	return wire.RecognizedPolicy{Generated: generated, Rights: givenRights(set)}
 }

@@ -84,6 +84,19 @@ func TestStoredEditionsLeadToTheNewest(t *testing.T) {
 	}
 }
 
+func TestEditedKeysAreNotRecognized(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	const arn = keysOfRights + "a"
+	policy := mustAccess[wire.GeneratePoliciesResponse](t, s, testkit.Root, "GeneratePolicies", obj{"rights": []obj{{"kind": "key", "arn": arn}}}).Policy
+	texts := []string{policy, strings.Replace(policy, arn, "a", 1), strings.Replace(policy, arn, "*", 1)}
+	for i, result := range mustAccess[wire.RecognizePoliciesResponse](t, s, testkit.Root, "RecognizePolicies", obj{"policies": texts}).Results {
+		if isGenerated := i == 0; result.Generated != isGenerated || (len(result.Rights) > 0) != isGenerated {
+			t.Errorf("%s: got %+v", texts[i], result)
+		}
+	}
+}
+
 func TestRightsOperationsAreRecordedWithCounts(t *testing.T) {
 	t.Parallel()
 	s := start(t)

@@ -114,7 +114,8 @@ func allowTagged(sid string, keys awstypes.ARN, patterns []string, actions ...st
 
 // taggedEntries is the inverse of allowTagged. It skips a pattern that no flag gives, so that the policy counts as edited.
 func taggedEntries(s Statement) (entries []string) {
-	if len(s.Resource) != 1 {
+	const maxResource = 128 // each entry repeats it
+	if len(s.Resource) != 1 || len(s.Resource[0]) > maxResource {
 		return nil
 	}
 	for _, pattern := range s.Condition["StringLike"][hasPrefixTag] {

@@ -132,7 +132,8 @@ func TeamTrustOf(text, account string) (o TeamTrust, generated bool) {
 		}
 	}
 	o.RequiredClaims = requiredClaimsOf(d)
-	if !o.Generates(text, account) {
+	// Each claim's statement repeats the provider. A text without room for that would cost far more than its length.
+	if len(o.RequiredClaims)*len(provider+lacksValue) > len(text) || !o.Generates(text, account) {
 		return TeamTrust{}, false
 	}
 	return o, true
