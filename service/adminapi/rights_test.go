@@ -148,6 +148,23 @@ func TestTrustPoliciesAreGeneratedAndRecognized(t *testing.T) {
 	}
 }
 
+func TestTeamTrustAcceptsTheIssuersOfSignOn(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	for issuer, accepted := range map[string]bool{
+		"https://id.test/realms/r+d@eu": true,
+		"https://id.test/*":             false,
+		"https://id.test/${a}":          false,
+		"http://id.test":                false,
+		"https://":                      false,
+	} {
+		team := obj{"issuer": issuer, "audiences": []string{"kms"}, "claim": "groups", "groups": []string{"a"}}
+		if a := callAccess(t, s, testkit.Root, "GeneratePolicies", obj{"team": team}); (a.Refusal == nil) != accepted {
+			t.Errorf("%s: got %v", issuer, a.Refusal)
+		}
+	}
+}
+
 func TestLargeGeneratedPoliciesWarnAndThenFail(t *testing.T) {
 	t.Parallel()
 	s := start(t)

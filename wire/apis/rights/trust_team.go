@@ -40,7 +40,9 @@ func (o TeamTrust) Valid() bool {
 			return false
 		}
 	}
-	hasProvider := IsIssuer(o.Issuer) && len(o.Audiences) > 0 && areExact(o.Audiences...) && areExact(o.Claim)
+	// Single sign-on accepts more characters in its issuer's path than IsIssuer.
+	hasIssuer := strings.HasPrefix(o.Issuer, "https://") && areExact(o.Provider())
+	hasProvider := hasIssuer && len(o.Audiences) > 0 && areExact(o.Audiences...) && areExact(o.Claim)
 	return len(o.Groups) == 0 || (hasProvider && areExact(o.Groups...))
 }
 
