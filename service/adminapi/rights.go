@@ -19,8 +19,8 @@ import (
 func rightsOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.GeneratePoliciesRequest, wire.GeneratePoliciesResponse]{
-			Traits: service.Traits{Open: true},
-			Check:  checkAdmitted,
+			Open:  true,
+			Check: checkAdmitted,
 			Params: func(in *wire.GeneratePoliciesRequest, p *audit.Params) {
 				p.Int("rights", int64(len(in.Rights)))
 				p.Bool("team", in.Team != nil)
@@ -28,7 +28,7 @@ func rightsOps() []*service.Operation {
 			Read: generatePolicies,
 		}.Serve(wire.GeneratePolicies),
 		service.Op[wire.RecognizePoliciesRequest, wire.RecognizePoliciesResponse]{
-			Traits: service.Traits{Open: true},
+			Open:   true,
 			Params: func(in *wire.RecognizePoliciesRequest, p *audit.Params) { p.Int("policies", int64(len(in.Policies))) },
 			Read:   recognizePolicies,
 		}.Serve(wire.RecognizePolicies),

@@ -15,7 +15,8 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-func ptr[T any](v T) *T { return &v }
+//go:fix inline
+func ptr[T any](v T) *T { return new(v) }
 
 const memberID = "0b9c1f0e-1111-4a4a-8b8b-000000000001"
 
@@ -30,25 +31,25 @@ func TestRequests(t *testing.T) {
 		{``, &admin.ListMembersRequest{}}, {``, &admin.GetAuthorityRequest{}},
 		{``, &admin.CreateJoinTokenRequest{}},
 		{`{"ttlSeconds":null,"uses":null,"cidrs":null}`, &admin.CreateJoinTokenRequest{}},
-		{`{"ttlSeconds":1,"uses":100,"cidrs":[]}`, &admin.CreateJoinTokenRequest{TTLSeconds: ptr(1), Uses: ptr(100), CIDRs: []string{}}},
-		{`{"cidrs":["10.0.0.0\/8"],"ttlSeconds":86400}`, &admin.CreateJoinTokenRequest{TTLSeconds: ptr(86400), CIDRs: []string{"10.0.0.0/8"}}},
+		{`{"ttlSeconds":1,"uses":100,"cidrs":[]}`, &admin.CreateJoinTokenRequest{TTLSeconds: new(1), Uses: new(100), CIDRs: []string{}}},
+		{`{"cidrs":["10.0.0.0\/8"],"ttlSeconds":86400}`, &admin.CreateJoinTokenRequest{TTLSeconds: new(86400), CIDRs: []string{"10.0.0.0/8"}}},
 		{``, &admin.LeaveClusterRequest{}},
-		{`{"force":false,"memberId":"` + memberID + `"}`, &admin.LeaveClusterRequest{MemberID: ptr(memberID), Force: ptr(false)}},
-		{`{"memberId":"` + memberID + `","force":true}`, &admin.RemoveMemberRequest{MemberID: memberID, Force: ptr(true)}},
+		{`{"force":false,"memberId":"` + memberID + `"}`, &admin.LeaveClusterRequest{MemberID: new(memberID), Force: new(false)}},
+		{`{"memberId":"` + memberID + `","force":true}`, &admin.RemoveMemberRequest{MemberID: memberID, Force: new(true)}},
 		{`{"accountId":"111122223333"}`, &admin.ResetRootCredentialRequest{AccountID: "111122223333"}},
-		{``, &admin.UnsealRequest{}}, {`{"share":"1-A","reset":true}`, &admin.UnsealRequest{Share: ptr("1-A"), Reset: ptr(true)}},
+		{``, &admin.UnsealRequest{}}, {`{"share":"1-A","reset":true}`, &admin.UnsealRequest{Share: new("1-A"), Reset: new(true)}},
 		{``, &admin.CreateAccountRequest{}}, {`{"accountId":null}`, &admin.CreateAccountRequest{}},
-		{`{"accountId":"000000000042"}`, &admin.CreateAccountRequest{AccountID: ptr("000000000042")}},
-		{``, &admin.ListAccountsRequest{}}, {`{"marker":"111122223333"}`, &admin.ListAccountsRequest{Marker: ptr("111122223333")}},
+		{`{"accountId":"000000000042"}`, &admin.CreateAccountRequest{AccountID: new("000000000042")}},
+		{``, &admin.ListAccountsRequest{}}, {`{"marker":"111122223333"}`, &admin.ListAccountsRequest{Marker: new("111122223333")}},
 		{`{"accountId":"111122223333"}`, &admin.CloseAccountRequest{AccountID: "111122223333"}},
-		{`{"month":"2026-12"}`, &admin.GetUsageRequest{Month: "2026-12"}}, {`{"month":"2026-12","marker":"111122223333-"}`, &admin.GetUsageRequest{Month: "2026-12", Marker: ptr("111122223333-")}},
+		{`{"month":"2026-12"}`, &admin.GetUsageRequest{Month: "2026-12"}}, {`{"month":"2026-12","marker":"111122223333-"}`, &admin.GetUsageRequest{Month: "2026-12", Marker: new("111122223333-")}},
 		{``, &admin.ListJoinTokensRequest{}}, {`{"tokenId":"abcdefgh234567ij"}`, &admin.RevokeJoinTokenRequest{TokenID: "abcdefgh234567ij"}},
 		{``, &admin.GetConfigRequest{}}, {`{}`, &admin.SetConfigRequest{}},
-		{`{"leaseMode":"off"}`, &admin.SetConfigRequest{LeaseMode: ptr("off")}},
+		{`{"leaseMode":"off"}`, &admin.SetConfigRequest{LeaseMode: new("off")}},
 		{`{"keysPerRegion":null,"aliasesPerKey":null,"throttle":null,"rates":null,"leaseMode":null}`, &admin.SetConfigRequest{}},
-		{`{"keysPerRegion":1,"aliasesPerKey":1,"throttle":"off"}`, &admin.SetConfigRequest{KeysPerRegion: ptr(1), AliasesPerKey: ptr(1), Throttle: ptr("off")}},
+		{`{"keysPerRegion":1,"aliasesPerKey":1,"throttle":"off"}`, &admin.SetConfigRequest{KeysPerRegion: new(1), AliasesPerKey: new(1), Throttle: new("off")}},
 		{`{"keysPerRegion":10000000,"aliasesPerKey":100000,"throttle":"custom","rates":{"CreateKey":5,"symmetric":2.5e2,"rsa":0.25,"x":-1,"y":0.010}}`,
-			&admin.SetConfigRequest{KeysPerRegion: ptr(10_000_000), AliasesPerKey: ptr(100_000), Throttle: ptr("custom"),
+			&admin.SetConfigRequest{KeysPerRegion: new(10_000_000), AliasesPerKey: new(100_000), Throttle: new("custom"),
 				Rates: map[string]admin.Rate{"CreateKey": 5000, "symmetric": 250_000, "rsa": 250, "x": -1000, "y": 10}}},
 	} {
 		got := fresh(tt.want)

@@ -38,7 +38,7 @@ func TestDecodeAccepts(t *testing.T) {
 		`{"uses":7.0,"ttlSeconds":70e-1}`:        &admin.CreateJoinTokenRequest{Uses: new(7), TTLSeconds: new(7)},
 		`{"clusterBytes":1099511627776}`:         &admin.SetConfigRequest{ClusterBytes: new(1 << 40)},
 		`{"since":1700000000.999,"until":1.8e9}`: &admin.SearchAuditRequest{Since: new(int64(1_700_000_000)), Until: new(int64(1_800_000_000))},
-		`{"user":"ann"}`:                         &admin.SearchAuditRequest{PersonFilter: admin.PersonFilter{User: new("ann")}},
+		`{"user":"ann"}`:                         &admin.SearchAuditRequest{User: new("ann")},
 		`{"subject":"s","issuer":null}`:          &admin.BlockSubjectRequest{Subject: "s"},
 		`{"token":"secret"}`:                     &admin.ConsoleLoginRequest{Token: "secret"},
 		`{"policy":""}`:                          &admin.CheckKeyPolicyRequest{},

@@ -42,11 +42,12 @@ func (c *deleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	a.warnOfDependents(ctx)
 	a.warnOfOwnDenies(ctx, p)
-	question := "This deletes the application " + a.name() + ", which loses its access at once."
+	var question strings.Builder
+	question.WriteString("This deletes the application " + a.name() + ", which loses its access at once.")
 	for _, k := range keys {
-		question += "\nAccess key " + k.String()
+		question.WriteString("\nAccess key " + k.String())
 	}
-	if err := c.Ask(std, question); err != nil {
+	if err := c.Ask(std, question.String()); err != nil {
 		return err
 	}
 	if a.taggedTeam().Team != "" {
