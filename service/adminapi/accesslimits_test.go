@@ -26,6 +26,8 @@ func TestRatesHoldAcrossRegions(t *testing.T) {
 		}
 	}
 	wantRate(t, s, "CreateConsoleLink", `{}`, 10)
+	wantRate(t, s, "GeneratePolicies", `{}`, 20)
+	wantRate(t, s, "RecognizePolicies", `{"policies":["{}"]}`, 20)
 }
 
 func wantRate(t *testing.T, s *testkit.Solo, op, body string, rate int) {

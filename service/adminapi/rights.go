@@ -8,18 +8,22 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/audit"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/text/policytext"
 	"github.com/kmsd/kmsd/service"
 	wire "github.com/kmsd/kmsd/wire/admin"
 	"github.com/kmsd/kmsd/wire/apis/rights"
 )
 
+// translationsPerSecond limits each of the two operations for an account, on each node.
+const translationsPerSecond = 20
+
 // rightsOps returns the operations that translate between rights and generated policies. They need no permission,
 // because their answers depend only on the request and the caller's account ID.
 func rightsOps() []*service.Operation {
 	return []*service.Operation{
 		service.Op[wire.GeneratePoliciesRequest, wire.GeneratePoliciesResponse]{
-			Open:  true,
+			Open: true, Rate: translationsPerSecond,
 			Check: checkAdmitted,
 			Params: func(in *wire.GeneratePoliciesRequest, p *audit.Params) {
 				p.Int("rights", int64(len(in.Rights)))
@@ -28,7 +32,7 @@ func rightsOps() []*service.Operation {
 			Read: generatePolicies,
 		}.Serve(wire.GeneratePolicies),
 		service.Op[wire.RecognizePoliciesRequest, wire.RecognizePoliciesResponse]{
-			Open:   true,
+			Open: true, Rate: translationsPerSecond,
 			Params: func(in *wire.RecognizePoliciesRequest, p *audit.Params) { p.Int("policies", int64(len(in.Policies))) },
 			Read:   recognizePolicies,
 		}.Serve(wire.RecognizePolicies),
@@ -108,6 +112,9 @@ func recognizePolicies(ctx context.Context, r *service.Request, in *wire.Recogni
 	began := time.Now()
 	isSlow := false
 	for _, text := range in.Policies {
+		if ctx.Err() != nil {
+			return nil, awstypes.ErrUnavailable
+		}
 		if !isSlow && time.Since(began) > quickRecognition {
 			isSlow = true
 			if err := r.UseSlowPool(ctx); err != nil {
