@@ -15,9 +15,6 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-//go:fix inline
-func ptr[T any](v T) *T { return new(v) }
-
 const memberID = "0b9c1f0e-1111-4a4a-8b8b-000000000001"
 
 // Each request accepts its valid bodies, and round-trips through the client's encoding.
