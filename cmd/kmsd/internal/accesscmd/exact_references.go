@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/transport"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -26,6 +27,9 @@ func (d *comparison) addReferences(ctx context.Context, a *identity) error {
 		d.differences = append(d.differences, difference{foreign, "Named by " + policyOwners[arn.Service] + " " + found.Effect, found.ARN})
 	}
 	d.add(foreign, notSearched, report.NotChecked...)
+	if transport.Code(err) == awstypes.CodeSerialization { // f8cddcc2 does not know References
+		err = fmt.Errorf("%w\nThe node runs an earlier release, which cannot search for that: upgrade the nodes first", err)
+	}
 	if err != nil {
 		d.add(foreign, notSearched, "The search for policies and grants that name it has failed.")
 		return fmt.Errorf("searching for what names %s: %w", a.name(), err)

@@ -2,6 +2,8 @@ package commandtest
 
 import (
 	"fmt"
+	"io"
+	"net/http"
 	"strings"
 	"testing"
 
@@ -90,5 +92,22 @@ func TestExactDryRunTakesNoIncompleteSearchForAMatch(t *testing.T) {
 		})
 		s.withoutRoute("/v1/people/report")
 		s.kmsd(cli.ExitRefused, line+" --dry-run", "not searched")
+	})
+}
+
+func TestExactDryRunNamesANodeThatIsTooOld(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		const line = "app create a --no-rights --exact"
+		s.kmsd(0, line)
+		s.env["AWS_ENDPOINT_URL"] = s.proxyThrough(func(_ string, node http.Handler, w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path != "/v1/people/report" {
+				node.ServeHTTP(w, r)
+				return
+			}
+			w.Header().Set("x-amzn-RequestId", "request") // as f8cddcc2 answers
+			w.WriteHeader(http.StatusBadRequest)
+			_, _ = io.WriteString(w, `{"__type":"SerializationException","message":"Payload contains an unknown member"}`)
+		})
+		s.kmsd(cli.ExitRefused, line+" --dry-run", "not searched", "upgrade the nodes first")
 	})
 }
