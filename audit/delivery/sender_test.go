@@ -59,15 +59,16 @@ func TestSettledTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, m := newFixture(t), &memory{}
 		p.write(t, 12)
+		crashed := false // from then on, the last attempt that Stop allows must not reach the target either
 		m.fault = func(where string) error {
-			if where == "answer" {
+			if crashed = crashed || where == "answer"; crashed {
 				return errFault
 			}
 			return nil
 		}
 		s := p.start(t, m)
 		synctest.Wait()
-		stop(s, 0)
+		stop(s, time.Minute)
 		if first := len(m.all()); first != 12 {
 			t.Fatalf("%d lines were settled", first)
 		}
