@@ -24,12 +24,20 @@ type ListKeyInventoryRequest struct {
 	KeyManager      *string `json:"keyManager,omitempty"`
 	MultiRegion     *bool   `json:"multiRegion,omitempty"`
 	RotationEnabled *bool   `json:"rotationEnabled,omitempty"`
-	// UnusedSince matches keys with no cryptographic use at or after this time, in Unix seconds.
+	// UnusedSince matches keys whose last cryptographic use, or else their creation, was before this time, in Unix seconds.
 	UnusedSince *int64 `json:"unusedSince,omitempty"`
 	// Tags must all match. Each is KEY=VALUE, or KEY for any value.
 	Tags []string `json:"tags,omitempty"`
+	// AliasPrefix matches keys with an alias that begins with this text, including "alias/", in the same case.
+	AliasPrefix *string `json:"aliasPrefix,omitempty"`
+	// OwnedBy matches keys whose tag kmsd:prefix is this prefix, such as "prod/pay/", or one below it.
+	OwnedBy *string `json:"ownedBy,omitempty"`
+	// NotOwnedBy matches keys that OwnedBy would match for none of these prefixes.
+	NotOwnedBy []string `json:"notOwnedBy,omitempty"`
 	// Sort is the JSON name of a member of InventoryKey, or "alias" for the first alias. The default
-	// is keyId. Keys without a value come last in both directions.
+	// is keyId. Keys without a value come last in both directions. In ascending order of keyId, a page
+	// resumes at its marker and repeats the counts of its batch's first page. In any other order,
+	// each page examines its whole batch.
 	Sort       *string `json:"sort,omitempty"`
 	Descending *bool   `json:"descending,omitempty"`
 	// Limit is the maximum number of keys in the page. The default is 50.
@@ -55,6 +63,9 @@ type ListKeyInventoryResponse struct {
 	Unreadable map[string]int `json:"unreadable,omitempty"`
 	// NextMarker gets the next page; empty on the last one.
 	NextMarker string `json:"nextMarker,omitempty"`
+	// NextBatch is a marker that skips the rest of this batch. It equals NextMarker on a batch's
+	// last page, and is empty unless the result is partial and has a next page.
+	NextBatch string `json:"nextBatch,omitempty"`
 }
 
 // InventoryKey holds the facts about a key that the caller may read.
@@ -112,6 +123,8 @@ var (
 	ruleInventoryOrigins = listOf("AWS_KMS", "EXTERNAL", "AWS_CLOUDHSM", "EXTERNAL_KEY_STORE")
 	ruleInventoryManager = wire.TextRule{Values: []string{"CUSTOMER", "AWS"}}
 	ruleInventoryTags    = wire.ListRule{Max: 10, Element: &wire.TextRule{Min: 1, Max: 128 + len("=") + 256}}
+	ruleInventoryOwner   = wire.TextRule{Min: 1, Max: 256}
+	ruleInventoryOwners  = wire.ListRule{Max: 100, Element: &ruleInventoryOwner}
 	ruleInventorySort    = wire.TextRule{Values: []string{
 		"keyId", "alias", "description", "state", "keySpec", "keyUsage", "origin", "created", "lastUsed", "nextRotation",
 		"deletionDate", "tags", "validTo", "lastRotation",
@@ -128,6 +141,9 @@ func (v *ListKeyInventoryRequest) check(c *wire.Checker) {
 	c.Texts("origins", v.Origins, &ruleInventoryOrigins)
 	c.OptionalText("keyManager", v.KeyManager, &ruleInventoryManager)
 	c.Texts("tags", v.Tags, &ruleInventoryTags)
+	c.OptionalText("aliasPrefix", v.AliasPrefix, &ruleInventorySearch)
+	c.OptionalText("ownedBy", v.OwnedBy, &ruleInventoryOwner)
+	c.Texts("notOwnedBy", v.NotOwnedBy, &ruleInventoryOwners)
 	c.OptionalText("sort", v.Sort, &ruleInventorySort)
 	c.Int("limit", v.Limit, &ruleInventoryLimit)
 	c.OptionalText("marker", v.Marker, &ruleInventoryMarker)

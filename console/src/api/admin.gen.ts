@@ -1012,6 +1012,9 @@ export interface ListKeyInventoryRequest {
   rotationEnabled?: boolean;
   unusedSince?: number;
   tags?: string[];
+  aliasPrefix?: string;
+  ownedBy?: string;
+  notOwnedBy?: string[];
   sort?: string;
   descending?: boolean;
   limit?: number;
@@ -1026,6 +1029,7 @@ export interface ListKeyInventoryResponse {
   partial?: boolean;
   unreadable?: { [key: string]: number };
   nextMarker?: string;
+  nextBatch?: string;
 }
 
 export interface ListKeySharesRequest {

@@ -9,8 +9,8 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// A batch is the range of keys that one call examines. Each of its pages examines all of them
-// again, so nothing is kept between calls, and any node can serve the next page.
+// A batch is the range of keys that one call examines. Nothing is kept between calls, so that any
+// node can serve the next page. Each page examines all of the keys again, unless it can resume.
 type batch struct {
 	Cursor
 	keys    *reader
@@ -18,15 +18,24 @@ type batch struct {
 	column  column
 	// ranking has the keys of the page, and one more if there is a next page.
 	ranking
-	examined, matches int
-	unreadable        [sourceCount]int
+	counts
+	// inIDOrder is set if the keys are examined in the order in which they are listed.
+	inIDOrder bool
+	// resumes is set if the marker has the batch's counts, so that only this page's keys are needed.
+	resumes bool
 }
 
 func newBatch(r *service.Request, in *admin.ListKeyInventoryRequest, at Cursor) *batch {
-	return &batch{
-		Cursor: at, keys: newReader(r), filters: filtersOf(r, in), column: columns[valueOr(in.Sort, "keyId")],
+	sort := valueOr(in.Sort, "keyId")
+	b := &batch{
+		Cursor: at, keys: newReader(r), filters: filtersOf(r, in), column: columns[sort],
 		size: valueOr(in.Limit, defaultLimit) + 1, descending: valueOr(in.Descending, false),
 	}
+	b.inIDOrder = sort == "keyId" && !b.descending
+	if b.inIDOrder {
+		b.counts, b.resumes = at.last.counts()
+	}
+	return b
 }
 
 var errGrown = &awstypes.Error{
@@ -37,10 +46,13 @@ var errGrown = &awstypes.Error{
 // spent.
 func (b *batch) scan(ctx context.Context) error {
 	previous := b.from
-	for ids := range b.keys.idsAfter(b.from) {
+	if b.resumes {
+		previous = b.last.id
+	}
+	for ids := range b.keys.idsAfter(previous) {
 		for i := range b.keys.visit(ids) {
 			switch {
-			case b.to != "" && ids[i] > b.to:
+			case b.to != "" && ids[i] > b.to, b.resumes && len(b.kept) == b.size:
 				return nil
 			case b.beginsBatch() && b.keys.work > batchWork:
 				b.to = previous
@@ -69,7 +81,7 @@ func (b *batch) find(id string) {
 			b.examine()
 		}
 	}
-	b.examined = r.View.CountKeys(r.Principal.Account, r.Region)
+	b.Examined = r.View.CountKeys(r.Principal.Account, r.Region)
 }
 
 // namedKey returns the key ID if a search is for a whole ID, or for an ARN in the caller's account
@@ -79,19 +91,16 @@ func namedKey(r *service.Request, search *string) (id string, ok bool) {
 	return id, awstypes.ValidKeyID(id)
 }
 
-// examine counts and ranks the reader's current key.
+// examine ranks and counts the reader's current key.
 func (b *batch) examine() {
-	b.examined++
-	if b.keyMatches() {
-		b.matches++
+	matches := b.keyMatches()
+	if matches {
 		if at := (position{b.column(b.keys), b.keys.id}); b.beginsBatch() || b.compare(at, b.last) > 0 {
 			b.add(at)
 		}
 	}
-	for s, denied := range b.keys.denied {
-		if denied {
-			b.unreadable[s]++
-		}
+	if !b.resumes {
+		b.count(matches, b.keys.denied)
 	}
 }
 

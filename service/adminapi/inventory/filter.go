@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/wire/admin"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
 // A filter reports whether the reader's current key matches.
@@ -21,6 +23,12 @@ func filtersOf(r *service.Request, in *admin.ListKeyInventoryRequest) (filters [
 			text = aliasPrefix + alias
 		}
 		filters = append(filters, containing(text))
+	}
+	if in.AliasPrefix != nil {
+		filters = append(filters, withAlias(func(name string) bool { return strings.HasPrefix(name, *in.AliasPrefix) }))
+	}
+	if in.OwnedBy != nil || len(in.NotOwnedBy) > 0 {
+		filters = append(filters, owned(valueOr(in.OwnedBy, ""), in.NotOwnedBy))
 	}
 	if len(in.States)+len(in.KeySpecs)+len(in.KeyUsages)+len(in.Origins) > 0 || in.KeyManager != nil || in.MultiRegion != nil {
 		filters = append(filters, withMetadata(in))
@@ -79,10 +87,19 @@ func rotating(enabled bool) filter {
 	}
 }
 
+// unusedSince needs no other action for a key's creation, which GetKeyLastUsage also returns.
 func unusedSince(seconds int64) filter {
 	return func(k *reader) bool {
 		used, _, ok := k.lastUse()
-		return ok && (used == 0 || used/1000 < seconds)
+		return ok && cmp.Or(used, k.key.Created)/1000 < seconds
+	}
+}
+
+func owned(by string, notBy []string) filter {
+	return func(k *reader) bool {
+		tags, ok := k.tags()
+		k.work += len(notBy) / prefixesPerWork
+		return ok && ownership.Selects(ownership.Values(tags, func(t fsm.Tag) (string, string) { return t.Key, t.Value }), by, notBy)
 	}
 }
 

@@ -11,7 +11,11 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-const defaultLimit = 50
+const (
+	defaultLimit = 50
+	// afterAllIDs begins the empty batch that follows the last one.
+	afterAllIDs = "~"
+)
 
 func listKeys(ctx context.Context, r *service.Request, in *admin.ListKeyInventoryRequest) (*admin.ListKeyInventoryResponse, error) {
 	if err := checkListKeys(r); err != nil {
@@ -31,6 +35,9 @@ func listKeys(ctx context.Context, r *service.Request, in *admin.ListKeyInventor
 	out := b.summary()
 	if next := b.fill(out); next != nil {
 		out.NextMarker = next.Marker(binding)
+		if out.Partial {
+			out.NextBatch = (&Cursor{from: cmp.Or(b.to, afterAllIDs)}).Marker(binding)
+		}
 	}
 	return out, b.keys.err
 }
@@ -55,10 +62,10 @@ func invalid(message string) error {
 func (b *batch) summary() *admin.ListKeyInventoryResponse {
 	r := b.keys.r
 	out := &admin.ListKeyInventoryResponse{
-		Keys: []admin.InventoryKey{}, Total: b.matches, KeyCount: r.View.CountKeys(r.Principal.Account, r.Region),
-		Examined: b.examined, Partial: b.from != "" || b.to != "", Unreadable: map[string]int{},
+		Keys: []admin.InventoryKey{}, Total: b.Matches, KeyCount: r.View.CountKeys(r.Principal.Account, r.Region),
+		Examined: b.Examined, Partial: b.from != "" || b.to != "", Unreadable: map[string]int{},
 	}
-	for s, n := range b.unreadable {
+	for s, n := range b.Unreadable {
 		if n > 0 {
 			out.Unreadable[source(s).action()] = n
 		}
@@ -77,7 +84,11 @@ func (b *batch) fill(out *admin.ListKeyInventoryResponse) *Cursor {
 	}
 	for i := range b.keys.visit(ids) {
 		if i == b.size-1 || b.keys.work > pageWork || !addRow(out, &size, b.keys.row()) {
-			return &Cursor{from: b.from, to: b.to, last: positions[i-1]}
+			last := positions[i-1]
+			if b.inIDOrder {
+				last = last.with(b.counts)
+			}
+			return &Cursor{from: b.from, to: b.to, last: last}
 		}
 	}
 	if b.to != "" {

@@ -6,7 +6,7 @@
 //
 // Trust: a caller chooses how much is examined, up to a fixed amount of work for each call. A fact
 // is not read unless the caller may read it, so it cannot affect matches, order, counts or markers.
-// A marker holds only a position, and forging one gains nothing.
+// A marker holds only a position and counts that the caller has seen, and forging one gains nothing.
 package inventory
 
 import (
@@ -51,6 +51,9 @@ func listParams(in *admin.ListKeyInventoryRequest, p *audit.Params) {
 	p.OptBool("rotationEnabled", in.RotationEnabled)
 	audit.OptInt(p, "unusedSince", in.UnusedSince)
 	p.Strings("tags", in.Tags)
+	p.OptString("aliasPrefix", in.AliasPrefix)
+	p.OptString("ownedBy", in.OwnedBy)
+	p.Strings("notOwnedBy", in.NotOwnedBy)
 	p.OptString("sort", in.Sort)
 	p.OptBool("descending", in.Descending)
 	audit.OptInt(p, "limit", in.Limit)

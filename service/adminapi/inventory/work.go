@@ -18,6 +18,7 @@ const (
 	workItem     = 1 // an alias or a tag
 
 	textBytesPerWork = 64  // searching a description
+	prefixesPerWork  = 16  // comparing a key's owner
 	stepsPerWork     = 32  // evaluating policies
 	policyUnit       = 512 // key policies are measured in multiples of this many bytes
 	workCompile      = 250 // compiling one policyUnit

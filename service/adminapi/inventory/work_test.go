@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/internal/pagetoken"
 	"github.com/kmsd/kmsd/test/kit/testkit"
 )
 
@@ -79,4 +80,29 @@ func TestPagesHaveEveryKeyOnceInOrder(t *testing.T) {
 	if !slices.IsSorted(got) || len(got) != keys || len(slices.Compact(got)) != keys {
 		t.Errorf("got %d keys, sorted: %t", len(got), slices.IsSorted(got))
 	}
+}
+
+// A page in the order of IDs examines only its own keys, and repeats the first page's counts. In any other order, the
+// keys that are added here would make the batch too large.
+func TestPageResumesAtItsMarker(t *testing.T) {
+	t.Parallel()
+	s := testkit.Start(t)
+	s.ApplyAll(t, 5, func(i int) fsm.Args { return newKey(keyID(1000+i), "", "") })
+	in := obj{"states": []string{"Enabled"}, "limit": 2}
+	in["marker"] = list(t, s, testkit.Root, in).NextMarker
+	s.ApplyAll(t, 600, func(i int) fsm.Args { return newKey(keyID(i/300*2000+i), "", largePolicy(i)) })
+	p := list(t, s, testkit.Root, in)
+	wantSame(t, "keys", idsOf(p), numbered(1002, 1003))
+	wantSame(t, "counts", []int{p.Total, p.Examined}, []int{5, 5})
+}
+
+// The markers of f8cddcc2 have no counts.
+func TestMarkerWithoutCounts(t *testing.T) {
+	t.Parallel()
+	s := startFour(t)
+	text, _ := pagetoken.Decode(list(t, s, testkit.Root, obj{"limit": 1}).NextMarker)
+	text, _, _ = strings.Cut(text, "{")
+	p := list(t, s, testkit.Root, obj{"marker": pagetoken.Encode(text)})
+	wantSame(t, "keys", idsOf(p), numbered(2, 3, 4))
+	wantSame(t, "total", p.Total, 4)
 }

@@ -81,6 +81,13 @@ func (p Prefix) Owns(region string, values []string) bool {
 	return len(values) > 0 && !slices.ContainsFunc(values, isOutside)
 }
 
+// Selects reports whether the prefix named by owns a key with the result of Values, and none of notBy does. An empty
+// by requires no owner.
+func Selects(values []string, by string, notBy []string) bool {
+	owns := func(name string) bool { return Prefix{Name: name}.Owns("", values) }
+	return (by == "" || owns(by)) && !slices.ContainsFunc(notBy, owns)
+}
+
 // Overlaps reports whether one of two prefixes covers the other.
 func (p Prefix) Overlaps(other Prefix) bool {
 	return p.Covers(other.Region, other.Name) || other.Covers(p.Region, p.Name)
@@ -93,7 +100,7 @@ func Directory(alias string) string {
 }
 
 // IsTag reports whether policies take a tag's key for Tag. They ignore case, and take İ for a capital i.
-func IsTag(key string) bool { return strings.EqualFold(strings.ToLower(key), Tag) }
+func IsTag(key string) bool { return key == Tag || strings.EqualFold(strings.ToLower(key), Tag) }
 
 // Values returns the distinct values of Tag among a key's tags. Each spelling of Tag can have its own. A spelling
 // with letters outside ASCII matches no owner's policy, so its value counts as empty.

@@ -3,13 +3,14 @@ package keycmd
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/alecthomas/kong"
 
-	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/keylist"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -20,6 +21,7 @@ type keyListCmd struct {
 	target.Admin
 	Search      string      `arg:"" optional:"" help:"Only keys with this text in their ID, an alias or the description, in any case."`
 	Region      string      `env:"AWS_REGION,AWS_DEFAULT_REGION" default:"us-east-1" help:"The Region of the keys. The profile's region replaces the default."`
+	Prefix      *string     `placeholder:"PREFIX/" help:"Only keys whose tag kmsd:prefix is this prefix, or one below it. Their aliases do not matter."`
 	State       []string    `placeholder:"STATE" help:"Only keys in one of these states, such as Enabled or PendingDeletion."`
 	Spec        []string    `aliases:"type" placeholder:"SPEC" help:"Only keys of one of these types or key specs, such as aes, rsa or ECC_NIST_P256. --type is another name for this flag."`
 	Usage       []string    `placeholder:"USAGE" help:"Only keys with one of these key usages, such as encrypt or sign."`
@@ -27,7 +29,7 @@ type keyListCmd struct {
 	Manager     string      `placeholder:"CUSTOMER|AWS" help:"Only customer managed keys, or only AWS managed keys."`
 	MultiRegion *bool       `help:"Only multi-Region keys. With =false, only the others."`
 	Rotation    *bool       `help:"Only keys with automatic rotation. With =false, only the others."`
-	UnusedSince cli.TimeArg `placeholder:"TIME" help:"Only keys with no cryptographic use since this time, such as 90d or 2026-12-01."`
+	UnusedSince cli.TimeArg `placeholder:"TIME" help:"Only keys with no cryptographic use since this time, such as 90d or 2026-12-01. Keys that were created later are left out."`
 	Tag         []string    `placeholder:"KEY[=VALUE]" sep:"none" help:"Only keys with this tag. Repeat the flag to require several."`
 	Sort        string      `default:"keyId" enum:"keyId,alias,description,state,keySpec,keyUsage,origin,created,lastUsed,lastRotation,nextRotation,deletionDate,tags" help:"The column to sort by: ${enum}. On a terminal, the default is alias. In a pipe, lastRotation also adds that column."`
 	Descending  bool        `help:"Sort in descending order."`
@@ -40,6 +42,11 @@ func (*keyListCmd) Reach() target.Reach { return target.Account }
 func (c *keyListCmd) Validate() error {
 	if c.Limit < 0 {
 		return errors.New("--limit must not be negative")
+	}
+	if c.Prefix != nil {
+		if err := checkTagPrefix(*c.Prefix); err != nil {
+			return fmt.Errorf("--prefix: %w", err)
+		}
 	}
 	return nil
 }
@@ -59,7 +66,7 @@ func (c *keyListCmd) Run(ctx context.Context, std *cli.Streams, parsed *kong.Con
 	if err != nil {
 		return err
 	}
-	all, err := c.collect(ctx, client)
+	all, err := keylist.List(ctx, client.Do, c.request(), c.Limit)
 	switch {
 	case err != nil:
 		return err
@@ -76,11 +83,14 @@ func (c *keyListCmd) Run(ctx context.Context, std *cli.Streams, parsed *kong.Con
 	return printKeyNotes(std.Err, all, std.OnTerminal())
 }
 
-func (c *keyListCmd) request() *admin.ListKeyInventoryRequest {
-	in := &admin.ListKeyInventoryRequest{
+func (c *keyListCmd) request() admin.ListKeyInventoryRequest {
+	in := admin.ListKeyInventoryRequest{
 		States: cli.KeyStates.ParseAll(c.State), KeySpecs: cli.MatchingSpecs(c.Spec...),
 		KeyUsages: cli.KeyUsages.ParseAll(c.Usage), Origins: cli.KeyOrigins.ParseAll(c.Origin), MultiRegion: c.MultiRegion,
-		RotationEnabled: c.Rotation, Tags: c.Tag, Sort: &c.Sort, Descending: &c.Descending,
+		RotationEnabled: c.Rotation, Tags: c.Tag, OwnedBy: c.Prefix,
+	}
+	if c.Sort != "keyId" || c.Descending {
+		in.Sort, in.Descending = &c.Sort, &c.Descending
 	}
 	if len(c.Usage) == 0 && slices.Equal(c.Spec, []string{"signing"}) { // RSA and ECC keys have other uses too
 		in.KeyUsages = cli.KeyUsages.ParseAll(c.Spec)
@@ -96,39 +106,4 @@ func (c *keyListCmd) request() *admin.ListKeyInventoryRequest {
 		in.UnusedSince = &since
 	}
 	return in
-}
-
-// collect follows the pages and returns them as one. Its NextMarker is set if --limit ended the
-// list.
-func (c *keyListCmd) collect(ctx context.Context, client *adminclient.Client) (*admin.ListKeyInventoryResponse, error) {
-	in, all := c.request(), &admin.ListKeyInventoryResponse{Keys: []admin.InventoryKey{}, Unreadable: map[string]int{}}
-	for {
-		in.Limit = new(admin.MaxInventoryLimit)
-		if c.Limit > 0 {
-			*in.Limit = min(*in.Limit, c.Limit-len(all.Keys))
-		}
-		page, err := client.Do(ctx, admin.ListKeyInventory, in)
-		if err != nil {
-			return nil, err
-		}
-		addKeyPage(all, page)
-		if page.NextMarker == "" || c.Limit > 0 && len(all.Keys) >= c.Limit {
-			return all, nil
-		}
-		in.Marker = &page.NextMarker
-	}
-}
-
-// addKeyPage adds a page to the earlier ones. Every page of a batch repeats the batch's counts, so
-// they are added only once the matches that were counted before have all arrived.
-func addKeyPage(all, page *admin.ListKeyInventoryResponse) {
-	if all.NextMarker == "" || page.Partial && len(all.Keys) >= all.Total {
-		all.Total += page.Total
-		all.Examined += page.Examined
-		for action, n := range page.Unreadable {
-			all.Unreadable[action] += n
-		}
-	}
-	all.Keys = append(all.Keys, page.Keys...)
-	all.KeyCount, all.Partial, all.NextMarker = page.KeyCount, all.Partial || page.Partial, page.NextMarker
 }

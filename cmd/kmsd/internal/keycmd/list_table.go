@@ -123,9 +123,6 @@ func printKeyNotes(w io.Writer, all *admin.ListKeyInventoryResponse, terminal bo
 		notes = append(notes, fmt.Sprintf("%s is denied on %s, so the search, filters and order did not see what it returns.",
 			action, plural.Counted(all.Unreadable[action], "key")))
 	}
-	if all.Partial {
-		notes = append(notes, "The keys were examined in batches, and are sorted only within each batch.")
-	}
 	if all.NextMarker != "" {
 		notes = append(notes, "There may be more keys: raise --limit.")
 	}
