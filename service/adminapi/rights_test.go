@@ -59,7 +59,7 @@ func TestStoredEditionsLeadToTheNewest(t *testing.T) {
 	t.Parallel()
 	s := start(t)
 	nobody, _ := s.NewUser(t, testkit.Account, "nobody")
-	for stored, newest := range map[string]string{"reader-1": "reader-3", "reader-2": "reader-3", "writer-2": "writer-3", "prefixes-3": "prefixes-3"} {
+	for stored, newest := range map[string]string{"reader-1": "reader-3", "reader-2": "reader-3", "writer-2": "writer-3", "prefixes-3": "prefixes-4", "deleter-4": "deleter-4"} {
 		sorted := jsonText(parsedJSON(t, storedText(t, "editions/"+stored)))
 		texts := []string{sorted, strings.Replace(sorted, "Allow", "Deny", 1), "", "[", `{"Statement":[null]}`}
 		results := mustAccess[wire.RecognizePoliciesResponse](t, s, nobody, "RecognizePolicies", obj{"policies": texts}).Results

@@ -60,7 +60,13 @@ export const rightsFields: RightsField[] = [
     ...onePrefix,
     flag: 'create-keys',
     label: 'Keys to create',
-    hint: 'A prefix, such as pay/tenants/. This does not include using them.',
+    hint: 'A prefix, such as pay/tenants/. This includes turning on their yearly rotation, but not using them.',
+  },
+  {
+    ...onePrefix,
+    flag: 'delete-keys',
+    label: 'Keys to delete',
+    hint: 'A prefix. Scheduling the deletion of a key stops it at once.',
   },
   {
     ...secretList,

@@ -13,9 +13,11 @@ const (
 	// thirdEdition lets applications read what Terraform asks for, and owners explain access to their values.
 	// It names an invited person by a variable.
 	thirdEdition
+	// fourthEdition lets those who create keys turn on their rotation.
+	fourthEdition
 
 	// NewestEdition is that of new policies.
-	NewestEdition = thirdEdition
+	NewestEdition = fourthEdition
 )
 
 // A Generator returns one policy in any edition.

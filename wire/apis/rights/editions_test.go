@@ -17,15 +17,19 @@ const (
 )
 
 // The files in testdata/editions are named KIND-EDITION.json. They never change, because clusters have stored their texts.
+// An edition without a file has left the text as it was, and a text counts as the newest edition that generates it.
 func TestEveryEditionIsRecognized(t *testing.T) {
 	t.Parallel()
 	const account = "123456789012"
-	for kind, oldest := range map[string]Edition{
-		"reader": firstEdition, "writer": secondEdition, "owner": secondEdition, "person": secondEdition, "runner": thirdEdition,
-		"prefixes": thirdEdition,
+	for kind, texts := range map[string][]Edition{
+		"reader": {1, 2, 3}, "writer": {2, 3}, "owner": {2, 3}, "person": {2, 3}, "runner": {3}, "prefixes": {3, 4}, "deleter": {4},
 	} {
-		for want := oldest; want <= NewestEdition; want++ {
-			data, err := os.ReadFile(fmt.Sprintf("testdata/editions/%s-%d.json", kind, want))
+		for i, first := range texts {
+			want := NewestEdition
+			if i+1 < len(texts) {
+				want = texts[i+1] - 1
+			}
+			data, err := os.ReadFile(fmt.Sprintf("testdata/editions/%s-%d.json", kind, first))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -79,6 +83,25 @@ func TestNewestEditionIsUsedOnlyIfItFitsWhole(t *testing.T) {
 		editions := PrefixPolicy(testAccount, ownership.Prefix{Name: longest, Region: region})
 		if got := editions.NewestThatFits(); got != want || !editions(got).Fits() {
 			t.Errorf("%s: got edition %d with %d characters, want %d", region, got, len(editions(got).String()), want)
+		}
+	}
+}
+
+func TestPolicyWithoutRoomForRotationSaysSo(t *testing.T) {
+	t.Parallel()
+	padded := func(n int) Set {
+		return Set{Keys: map[string]string{testKeys + strings.Repeat("k", n): hmacKeys}, CreateKeys: []string{testKeys + "a/*"}, Edition: NewestEdition}
+	}
+	room := MaxSize - len(padded(0).Policy().String())
+	for padding, fits := range map[int]bool{room: true, room + 1: false} {
+		r := padded(padding)
+		warnings, err := r.Fit()
+		if err != nil {
+			t.Fatal(err)
+		}
+		warned := len(warnings) == 1 && strings.Contains(warnings[0], "EnableKeyRotation")
+		if strings.Contains(r.Policy().String(), "kms:EnableKeyRotation") != fits || warned == fits {
+			t.Errorf("with %d characters of room, got the warnings %q and the policy %s", room-padding, warnings, r.Policy())
 		}
 	}
 }

@@ -75,7 +75,7 @@ func onTaggedKeys(actions ...string) builder {
 	}
 }
 
-// createKeyStatements allows creating and naming keys below a kind's prefixes.
+// createKeyStatements allows creating and naming keys below a kind's prefixes, and turning on their yearly rotation.
 func createKeyStatements(k *Kind, r Set) []Statement {
 	return inEachRegion(k.In(r), func(keys awstypes.ARN, patterns []string) []Statement {
 		var aliases []string
@@ -84,8 +84,15 @@ func createKeyStatements(k *Kind, r Set) []Statement {
 			aliases = append(aliases, awstypes.AliasARN(keys.Region, keys.Account, "alias/"+strings.TrimSuffix(pattern, "*")+"?*"))
 		}
 		// CreateAlias needs permission for both the alias and the key.
-		return append(newKeyStatements(keys.Region, patterns...),
+		list := append(newKeyStatements(keys.Region, patterns...),
 			allow("NewNames", aliases, "kms:CreateAlias"), allowTagged(k.sid, keys, patterns, "kms:CreateAlias"))
+		if r.Edition < fourthEdition {
+			return list
+		}
+		// A change of the period starts a new one. With a single period, the holder cannot postpone a rotation twice.
+		rotate := allowTagged("RotateKeys", keys, patterns, "kms:EnableKeyRotation")
+		rotate.Condition["NumericEquals"] = map[string][]string{"kms:RotationPeriodInDays": {"365"}}
+		return append(list, rotate)
 	})
 }
 

@@ -10,6 +10,7 @@ type Set struct {
 	Keys            map[string]string `json:"keys"`
 	KeyPrefixes     []string          `json:"keyPrefixes,omitempty"`
 	CreateKeys      []string          `json:"createKeys,omitempty"`
+	DeleteKeys      []string          `json:"deleteKeys,omitempty"`
 	Secrets         []string          `json:"secrets"`
 	Paths           []string          `json:"parameterPaths"`
 	WriteSecrets    []string          `json:"writeSecrets,omitempty"`
@@ -73,6 +74,11 @@ var Kinds = []*Kind{
 		Flag: "create-keys", RemoveFlag: "remove-create-keys", Label: "Creates keys below", Description: "May create keys below",
 		Resource: Keys, Access: Manage, List: func(r *Set) *[]string { return &r.CreateKeys },
 		sid: "NameKeys", statements: createKeyStatements,
+	},
+	{
+		Flag: "delete-keys", RemoveFlag: "remove-delete-keys", Label: "Deletes keys below", Description: "May delete keys below",
+		Resource: Keys, Access: Manage, List: func(r *Set) *[]string { return &r.DeleteKeys },
+		sid: "DeleteKeys", statements: onTaggedKeys("kms:ScheduleKeyDeletion"),
 	},
 	{
 		Flag: "read-secrets", RemoveFlag: "remove-secret", Label: "Secret", Description: "May read these secrets",

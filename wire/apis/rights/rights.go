@@ -61,6 +61,9 @@ func (r *Set) Fit() (warnings []string, err error) {
 	if size := len(r.Policy().String()); size > MaxSize {
 		return nil, fmt.Errorf("the policy would have %d characters, and IAM allows %d", size, MaxSize)
 	}
+	if wanted >= fourthEdition && r.Edition < fourthEdition && len(r.CreateKeys) > 0 {
+		warnings = append(warnings, "the policy is too large for EnableKeyRotation, so --create-keys cannot turn on rotation. Use a prefix for several keys or values.")
+	}
 	if r.Edition < min(wanted, thirdEdition) && !r.ForPeople {
 		warnings = append(warnings, "the policy is too large for GetResourcePolicy and ListTagsForResource, which Terraform needs. Use a prefix for several values.")
 	}

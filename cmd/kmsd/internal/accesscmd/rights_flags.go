@@ -11,7 +11,8 @@ import (
 // RightsFlags name the resources that an application or team gets. Each of rights.Kinds has one.
 type RightsFlags struct {
 	Key             []string `sep:"none" placeholder:"KEY" help:"A key that it may use, but not manage, or a prefix of keys with its final slash. Repeat this flag and the following ones for several."`
-	CreateKeys      []string `sep:"none" placeholder:"PREFIX/" help:"A prefix below which it may create and name keys. Using them takes --key."`
+	CreateKeys      []string `sep:"none" placeholder:"PREFIX/" help:"A prefix below which it may create and name keys, and turn on their yearly rotation. Using them takes --key."`
+	DeleteKeys      []string `sep:"none" placeholder:"PREFIX/" help:"A prefix below which it may schedule the deletion of any key, which stops that key at once."`
 	Secret          []string `sep:"none" placeholder:"NAME" help:"A secret that it may read."`
 	ReadSecrets     []string `sep:"none" placeholder:"PREFIX/" help:"A prefix whose secrets it may read. Without the final slash, one secret."`
 	WriteSecrets    []string `sep:"none" placeholder:"PREFIX/" help:"A prefix whose secrets it may read, create and change. Without the final slash, one secret."`
@@ -24,6 +25,7 @@ type RightsFlags struct {
 type RemovalFlags struct {
 	RemoveKey           []string `sep:"none" placeholder:"KEY" help:"A key or a prefix of keys that it may no longer use. The exit code is 1 if it keeps a named key by other means, such as a share."`
 	RemoveCreateKeys    []string `sep:"none" placeholder:"PREFIX/" help:"A prefix below which it may no longer create keys."`
+	RemoveDeleteKeys    []string `sep:"none" placeholder:"PREFIX/" help:"A prefix below which it may no longer delete keys."`
 	RemoveSecret        []string `sep:"none" placeholder:"NAME" help:"A secret, or a prefix with its final slash, that it may no longer read or write."`
 	RemoveParameterPath []string `sep:"none" placeholder:"PATH" help:"A path at and below which it may no longer read or write."`
 }
