@@ -52,8 +52,8 @@ func (s *state) prunePendingAudit(indexes []uint64, index uint64) {
 	}
 }
 
-// PruneAudit has no effect of its own. It carries Meta.Recorded or Meta.Attempt when there is no other
-// command to do so.
+// PruneAudit has no effect of its own. It carries Meta.Recorded or Meta.Attempt, or removes expired
+// idempotency records, when there is no other command to do so.
 type PruneAudit struct{}
 
 func (PruneAudit) command() (Type, uint8) { return TypePruneAudit, 1 }

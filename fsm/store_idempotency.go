@@ -105,3 +105,18 @@ func (r *root) idempotencyRecordAfter(index uint64) (first *IdempotencyRecord) {
 	}
 	return first
 }
+
+// HasExpiredIdempotencyRecords reports whether at least n records have expired by the machine's time. Every
+// command removes some of them. The read set and MaxIndex do not change.
+func (v *View) HasExpiredIdempotencyRecords(n int) bool {
+	if all, _ := v.root.owned(onceByIndex, ""); all != nil {
+		all.tree.Scan(func(_ string, rec record) bool {
+			if !rec.(*IdempotencyRecord).hasExpired(v.root.time) {
+				return false
+			}
+			n--
+			return n > 0
+		})
+	}
+	return n <= 0
+}

@@ -60,6 +60,7 @@ func (s *Service) maintainRecords(ctx context.Context, opened uint64) {
 	for sleep.For(ctx, pruneInterval) {
 		s.recoverRecords(ctx, old)
 		s.prune(ctx)
+		s.sweepIdempotencyRecords(ctx)
 		if view, err := s.cluster.View(ctx); err == nil {
 			old = view.Index()
 		}
@@ -127,5 +128,27 @@ func (s *Service) prune(ctx context.Context) {
 	}
 	if _, _, err := s.replicate(ctx, fsm.ReqKey{}, fsm.Meta{Time: s.now().UnixMilli()}, &fsm.PruneAudit{}); err != nil {
 		s.log.Warn("audit records not pruned from replicated state", "error", err)
+	}
+}
+
+const (
+	// sweepFrom is the number of expired idempotency records that is worth commands of its own.
+	sweepFrom = 1024
+	// sweepCommands limits those commands in each pruneInterval.
+	sweepCommands = 256
+)
+
+// sweepIdempotencyRecords frees the memory of a bulk job's expired idempotency records. Each command
+// removes only a few, so an idle cluster would keep them for weeks.
+func (s *Service) sweepIdempotencyRecords(ctx context.Context) {
+	for range sweepCommands {
+		view, err := s.cluster.View(ctx)
+		if err != nil || !view.HasExpiredIdempotencyRecords(sweepFrom) {
+			return
+		}
+		if err := s.proposeUnaudited(ctx, &fsm.PruneAudit{}); err != nil {
+			s.log.Warn("expired idempotency records were not removed", "error", err)
+			return
+		}
 	}
 }

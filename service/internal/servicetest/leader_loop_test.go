@@ -181,3 +181,36 @@ func TestLeadWithoutState(t *testing.T) {
 		}
 	})
 }
+
+// An idle leader removes a bulk job's idempotency records once they have expired, and then proposes nothing.
+func TestIdleLeaderRemovesExpiredIdempotencyRecords(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := testkit.Start(t)
+		var indexes []uint64
+		for i := range 3000 {
+			key := fsm.ReqKey{1, byte(i), byte(i >> 8)}
+			cmd := must[fsm.Command](t)(fsm.NewCommand(key, fsm.Meta{Time: s.Now().UnixMilli()}, fsm.PruneAudit{}))
+			_, index, err := s.Propose(t.Context(), cmd)
+			indexes = append(indexes, must[uint64](t)(index, err))
+		}
+		commands := func() int {
+			before := s.Machine.Index()
+			lead(t, s, 3*time.Minute)
+			return int(s.Machine.Index()-before) - 1 // one opens the term
+		}
+		s.Advance(14 * time.Minute)
+		wantSame(t, commands(), 0)
+		_, kept := s.Machine.View().IdempotencyRecordAt(indexes[0])
+		wantSame(t, kept, true)
+
+		s.Advance(2 * time.Minute)
+		s.Apply(t, fsm.HashCheck{})
+		wantSame(t, s.Machine.View().HasExpiredIdempotencyRecords(2500), true)
+		if n := commands(); n == 0 || n > 3000/64 {
+			t.Errorf("%d commands have removed the records", n)
+		}
+		wantSame(t, s.Machine.View().HasExpiredIdempotencyRecords(1024), false)
+		wantSame(t, commands(), 0)
+	})
+}
