@@ -204,7 +204,7 @@ func (m *Machine) OverwriteMaterial(material Material) {
 // ReadUsually counts the records that the snapshot loader decodes on its fast path. It fails if the
 // fast path changes any of them.
 func (m *Machine) ReadUsually() (n int, err error) {
-	for _, table := range []uint8{tableKeys, tableMaterials, tableAliases} {
+	for _, table := range []uint8{tableKeys, tableMaterials, tableAliases, tableTags, tableUsage} {
 		m.published.Load().tables[table].eachStored(func(stored record) bool {
 			var text, again, short bytes.Buffer
 			rec := unpacked(stored)
@@ -224,9 +224,9 @@ func (m *Machine) ReadUsually() (n int, err error) {
 	return n, err
 }
 
-// PackedRecords counts the keys and materials that have been packed.
+// PackedRecords counts the records that have been packed.
 func (m *Machine) PackedRecords() (n int) {
-	for _, table := range []uint8{tableKeys, tableMaterials} {
+	for _, table := range []uint8{tableKeys, tableMaterials, tableTags, tableUsage} {
 		m.published.Load().tables[table].eachStored(func(rec record) bool {
 			if _, ok := rec.(packed); ok {
 				n++
@@ -281,3 +281,6 @@ func (v *View) GrantsVisited(region, keyID, grantee string, q *GrantQuery) (visi
 	}).find()
 	return visited, g != nil
 }
+
+// InternedTags returns the number of tags that the machine keeps for sharing.
+func (m *Machine) InternedTags() int { return len(m.state.kinds.tags.kinds) }

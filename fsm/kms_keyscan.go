@@ -46,6 +46,7 @@ type KeyBlock struct {
 	byKey, byAliasOwner lookup
 	// Each of these is empty until it is needed.
 	keys, tags, usage, grants, aliases []record
+	use                                Usage // the result of Usage
 }
 
 // KeyBlock returns an empty block for an account's keys.
@@ -71,16 +72,19 @@ func (b *KeyBlock) Key(i int, key *Key) {
 
 // Tags is like View.Tags.
 func (b *KeyBlock) Tags(i int) []Tag {
-	if s, ok := b.record(&b.tags, b.view.root.tables[tableTags], i).(*tagSet); ok {
-		return s.Tags
-	}
-	return nil
+	return tagsIn(b.record(&b.tags, b.view.root.tables[tableTags], i))
 }
 
-// Usage is like View.Usage.
+// Usage is like View.Usage, but may leave out EventID and RequestID. The result is valid until the next call.
 func (b *KeyBlock) Usage(i int) *Usage {
-	u, _ := b.record(&b.usage, b.view.root.tables[tableUsage], i).(*Usage)
-	return u
+	switch rec := b.record(&b.usage, b.view.root.tables[tableUsage], i).(type) {
+	case *packedUsage:
+		b.use = Usage{Versioned: rec.Versioned, Region: b.region, KeyID: b.ids[i], Operation: rec.kind.operation, Time: rec.time}
+		return &b.use
+	case *Usage:
+		return rec
+	}
+	return nil
 }
 
 // HasGrants reports whether a key has any grant.

@@ -113,7 +113,7 @@ func (t *txn) dropUsage(region, keyID string) {
 
 // usage returns a key's last use, nil for none, and whether there is such a key.
 func (r *root) usage(region, keyID string) (u *Usage, exists bool) {
-	if r.get(tableKeys, region, keyID) == nil {
+	if r.getStored(tableKeys, region, keyID) == nil {
 		return nil, false
 	}
 	u, _ = r.get(tableUsage, region, keyID).(*Usage)
@@ -125,4 +125,16 @@ func (r *root) usage(region, keyID string) (u *Usage, exists bool) {
 // call, so that no decision may depend on it.
 func (v *View) Usage(region, keyID string) (u *Usage, exists bool) {
 	return v.root.usage(region, keyID)
+}
+
+// UsedAfter reports whether the state has a use of a key after a time. Like Usage, it changes neither
+// the read set nor MaxIndex. It does not allocate.
+func (v *View) UsedAfter(region, keyID string, time int64) bool {
+	switch u := v.root.getStored(tableUsage, region, keyID).(type) {
+	case *packedUsage:
+		return u.time > time
+	case *Usage:
+		return u.Time > time
+	}
+	return false
 }

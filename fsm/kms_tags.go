@@ -81,10 +81,7 @@ func untagKey(t *txn, c *UntagKey) (*awstypes.Error, error) {
 }
 
 func (t *txn) tags(region, keyID string) []Tag {
-	if s, ok := t.state.get(tableTags, region, keyID).(*tagSet); ok {
-		return s.Tags
-	}
-	return nil
+	return tagsIn(t.state.getStored(tableTags, region, keyID))
 }
 
 // putTags replaces a key's tags; a key without tags has no record of them.

@@ -79,8 +79,8 @@ func sameContent(table uint8, a, b record) bool {
 		other := *b.(*Alias)
 		other.Versioned = a.Versioned
 		return *a == other
-	case *tagSet:
-		return slices.Equal(a.Tags, b.(*tagSet).Tags)
+	case *tagSet, *packedTag:
+		return slices.Equal(tagsIn(a), tagsIn(b))
 	}
 	return bytes.Equal(content(table, a), content(table, b))
 }

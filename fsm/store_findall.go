@@ -85,8 +85,10 @@ func loadFields(rec record) int {
 		return int(rec.ModIndex) + int(rec.material[0]) + int(rec.digits[15])
 	case *tagSet:
 		return int(rec.ModIndex) + len(rec.Tags)
-	case *Usage:
-		return int(rec.ModIndex) + int(rec.Time)
+	case *packedTag:
+		return int(rec.ModIndex) + int(rec.digits[15])
+	case *packedUsage:
+		return int(rec.ModIndex) + int(rec.key.digits[15])
 	case singletonAlias:
 		return int(rec.ModIndex) + len(rec.KeyID)
 	}
@@ -104,8 +106,6 @@ func loadReferences(rec record) int {
 		if len(rec.Tags) > 0 {
 			return firstByte(rec.Region) + firstByte(rec.KeyID) + len(rec.Tags[0].Key)
 		}
-	case *Usage:
-		return firstByte(rec.Region) + firstByte(rec.KeyID)
 	case singletonAlias:
 		return firstByte(rec.Account) + firstByte(rec.Region) + firstByte(rec.KeyID) + firstByte(rec.Name)
 	}

@@ -38,8 +38,20 @@ func (s *state) packed(rec record) record {
 		if p := rec.pack(); p != nil {
 			return p
 		}
+	case *Usage:
+		if p := rec.pack(s); p != nil {
+			return p
+		}
+	case *tagSet:
+		if p := rec.pack(s); p != nil {
+			return p
+		}
+	case *Alias:
+		shared := *rec // readers may already have rec
+		shared.Account, shared.Region = *s.kinds.names.intern(rec.Account), *s.kinds.names.intern(rec.Region)
+		return &shared
 	case *packedKey: // from a snapshot
-		rec.kind = s.kind(*rec.kind)
+		rec.kind = s.kinds.keys.intern(*rec.kind)
 	}
 	return rec
 }
@@ -51,10 +63,13 @@ type packedID struct {
 	multiRegion bool
 }
 
-const multiRegionPrefix = "mrk-"
+const (
+	multiRegionPrefix = "mrk-"
+	idLength          = 36 // characters, in both formats
+)
 
 func packID[T string | []byte](id T) (p packedID, ok bool) {
-	if len(id) != 36 {
+	if len(id) != idLength {
 		return p, false
 	}
 	at := 0
@@ -108,9 +123,14 @@ func (p packedID) appendTo(dst []byte) []byte {
 	return dst
 }
 
+// appendAfter appends REGION/ID.
+func (p packedID) appendAfter(dst []byte, region string) []byte {
+	return p.appendTo(append(append(dst, region...), '/'))
+}
+
 // unpackIDs writes the IDs of a key and of a material, with one allocation for both.
 func unpackIDs(key packedID, material *[32]byte) (string, string) {
-	var buf [36 + 64]byte
+	var buf [idLength + 64]byte
 	b := key.appendTo(buf[:0])
 	n := len(b)
 	both := string(hex.AppendEncode(b, material[:]))
@@ -175,7 +195,7 @@ func (k *Key) pack(s *state) *packedKey {
 	}
 	p := &packedKey{
 		Versioned: k.Versioned, created: k.Created, policy: k.PolicyHash, material: material, digits: id.digits,
-		kind: s.kind(keyKind{k.Account, k.Region, k.MultiRegion, k.Spec, k.Usage, k.Origin, k.Manager, k.State}),
+		kind: s.kinds.keys.intern(keyKind{k.Account, k.Region, k.MultiRegion, k.Spec, k.Usage, k.Origin, k.Manager, k.State}),
 	}
 	extra := keyExtra{
 		description: k.Description, deletionDate: k.DeletionDate, nextRotation: k.NextRotation, onDemandStart: k.OnDemandStart,
@@ -188,25 +208,34 @@ func (k *Key) pack(s *state) *packedKey {
 	return p
 }
 
-// kind returns the interned copy of k.
-func (s *state) kind(k keyKind) *keyKind {
-	shared := s.kinds[k]
+// kinds holds the values that many records share. Apart from the tags, it has all that the machine has
+// seen. There are few, because they depend only on accounts, Regions, and lists such as the key states.
+type kinds struct {
+	keys  interned[keyKind]
+	uses  interned[usageKind]
+	tags  interned[tagKind] // at most maxTagKinds
+	names interned[string]  // of accounts and Regions
+}
+
+// interned holds one copy of each value, which records share. Its zero value is ready for use.
+type interned[K comparable] struct{ kinds map[K]*K }
+
+// intern returns the shared copy of k.
+func (m *interned[K]) intern(k K) *K {
+	shared := m.kinds[k]
 	if shared == nil {
-		if s.kinds == nil {
-			s.kinds = map[keyKind]*keyKind{}
+		if m.kinds == nil {
+			m.kinds = map[K]*K{}
 		}
 		shared = new(k)
-		s.kinds[k] = shared
+		m.kinds[k] = shared
 	}
 	return shared
 }
 
 func (p *packedKey) id() packedID { return packedID{p.digits, p.kind.multiRegion} }
 
-func (p *packedKey) appendID(dst []byte) []byte {
-	id := p.id()
-	return id.appendTo(append(append(dst, p.kind.region...), '/'))
-}
+func (p *packedKey) appendID(dst []byte) []byte { return p.id().appendAfter(dst, p.kind.region) }
 
 func (p *packedKey) unpack() record {
 	id, material := unpackIDs(p.id(), &p.material)

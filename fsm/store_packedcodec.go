@@ -47,6 +47,10 @@ func encodeStored(buf *bytes.Buffer, rec record) {
 		rec.write(&w)
 	case *packedMaterial:
 		rec.write(&w)
+	case *packedTag:
+		rec.write(&w)
+	case *packedUsage:
+		rec.write(&w)
 	case *Alias:
 		rec.write(&w)
 	default:
@@ -65,6 +69,7 @@ const (
 	cborUint  = 0
 	cborBytes = 2
 	cborText  = 3
+	cborArray = 4
 	cborMap   = 5
 )
 
@@ -102,6 +107,11 @@ func (w *recordWriter) number(field byte, n uint64) {
 func (w *recordWriter) text(field byte, s string) {
 	w.begin(field, cborText, len(s))
 	w.out = append(w.out, s...)
+}
+
+func (w *recordWriter) id(field byte, id packedID) {
+	w.begin(field, cborText, idLength)
+	w.out = id.appendTo(w.out)
 }
 
 // optNumber and optText write fields that are omitted when they are zero.
@@ -285,8 +295,7 @@ func (p *packedKey) write(w *recordWriter) {
 	w.optNumber(0, p.ModIndex)
 	w.text(1, p.kind.account)
 	w.text(2, p.kind.region)
-	w.begin(3, cborText, 36)
-	w.out = p.id().appendTo(w.out)
+	w.id(3, p.id())
 	w.number(4, uint64(p.created))
 	w.optText(5, extra.description)
 	w.text(6, string(p.kind.spec))
@@ -334,8 +343,7 @@ func readMaterial(r *recordReader) *packedMaterial {
 
 func (p *packedMaterial) write(w *recordWriter) {
 	w.optNumber(0, p.ModIndex)
-	w.begin(1, cborText, 36)
-	w.out = p.key.appendTo(w.out)
+	w.id(1, p.key)
 	w.begin(2, cborText, 2*len(p.id))
 	w.out = hex.AppendEncode(w.out, p.id[:])
 	w.number(3, uint64(p.created))

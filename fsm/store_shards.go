@@ -119,7 +119,9 @@ func compareID(rec record, id []byte) int {
 		own = rec.appendID(buf[:0])
 	case *tagSet:
 		own = rec.appendID(buf[:0])
-	case *Usage:
+	case *packedTag:
+		own = rec.appendID(buf[:0])
+	case *packedUsage:
 		own = rec.appendID(buf[:0])
 	case *policy:
 		own = rec.appendID(buf[:0])

@@ -53,9 +53,14 @@ func (r *root) find(t *table, seeded []byte) (rec record, mod uint64, ok bool) {
 
 // get returns a record of a table, or nil.
 func (r *root) get(table uint8, parts ...string) record {
+	return unpacked(r.getStored(table, parts...))
+}
+
+// getStored is like get, but does not unpack the record.
+func (r *root) getStored(table uint8, parts ...string) record {
 	var buf idBuffer
 	rec, _, _ := r.find(r.tables[table], r.seeded(buf[:0], parts...))
-	return unpacked(rec)
+	return rec
 }
 
 // owned returns an owner's ordered index, or nil, and the log index of its last change. That index
@@ -70,9 +75,7 @@ func (r *root) owned(index uint8, owner ...string) (*ordered, uint64) {
 type state struct {
 	root
 	epoch uint64
-	// kinds interns every keyKind that this machine has seen, so that keys share them. There are
-	// few, because a kind depends only on account, Region, type and state.
-	kinds map[keyKind]*keyKind
+	kinds kinds
 	// scratch holds the encoding of a record while its checksum is computed.
 	scratch bytes.Buffer
 }

@@ -159,10 +159,7 @@ func (v *View) Alias(account, region, name string) (*Alias, bool) {
 
 // Tags returns a key's tags in the order in which they were given.
 func (v *View) Tags(region, keyID string) []Tag {
-	if s, ok := v.get(tableTags, region, keyID).(*tagSet); ok {
-		return s.Tags
-	}
-	return nil
+	return tagsIn(v.getStored(tableTags, region, keyID))
 }
 
 // PolicyText returns the policy text with the given SHA-256 hash. The read set and MaxIndex do not
@@ -202,6 +199,11 @@ func (v *View) IdempotencyRecordAt(index uint64) (*IdempotencyRecord, bool) {
 
 // get reads a record of a table, nil when absent.
 func (v *View) get(table uint8, parts ...string) record {
+	return unpacked(v.getStored(table, parts...))
+}
+
+// getStored is like get, but does not unpack the record.
+func (v *View) getStored(table uint8, parts ...string) record {
 	var buf idBuffer
 	b := v.root.seeded(buf[:0], parts...)
 	rec, mod, ok := v.root.find(v.root.tables[table], b)
@@ -211,7 +213,7 @@ func (v *View) get(table uint8, parts ...string) record {
 		return nil
 	}
 	v.addRead(readEntry{table: table, rec: rec})
-	return unpacked(rec)
+	return rec
 }
 
 func (v *View) raiseMaxIndex(index uint64) { v.max = max(v.max, index) }
