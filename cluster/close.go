@@ -53,8 +53,8 @@ const (
 	lastSnapshotTimeout = 10 * time.Second
 )
 
-// shortenReplay writes a snapshot at shutdown if many entries were applied since the last one,
-// unless the state is very large. A snapshot that is incomplete when the process exits is
+// shortenReplay writes a snapshot at shutdown if many entries or bytes were applied since the last
+// one, unless the state is very large. A snapshot that is incomplete when the process exits is
 // discarded.
 func (n *Node) shortenReplay(ctx context.Context) {
 	list, err := n.snapshots.List()
@@ -68,7 +68,9 @@ func (n *Node) shortenReplay(ctx context.Context) {
 			return
 		}
 	}
-	if n.machine.Index() < last+n.cfg.hooks.replay {
+	manyEntries := n.machine.Index() >= last+n.cfg.hooks.replay
+	manyBytes := last < min(n.machine.Index(), n.store.Beyond(n.cfg.hooks.logLimit/snapshotsPerLog))
+	if !manyEntries && !manyBytes {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, lastSnapshotTimeout)

@@ -265,3 +265,21 @@ func TestOversizedLogFileIsRewrittenOnce(t *testing.T) {
 		c.wantKeys(ids)
 	})
 }
+
+// A few large entries take as long to replay as many small ones.
+func TestLastSnapshotCountsBytes(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 1, func(_ int, cfg *cluster.Config) { cfg.SetLogLimit(logLimit, 1000*time.Hour) })
+		for want, bytes := range []int{logLimit / 16, logLimit/8 + 2*journalSize} {
+			c.ready()
+			c.writeLarge(bytes, sameKeyID)
+			before := len(snapshotDirs(t, c.dirs[0]))
+			c.stop(0)
+			if got := len(snapshotDirs(t, c.dirs[0])); before != 0 || got != want {
+				t.Errorf("after %d bytes there are %d snapshots, and %d before the stop; want %d and 0", bytes, got, before, want)
+			}
+			c.start(0)
+		}
+		c.ready()
+	})
+}
