@@ -61,7 +61,7 @@ func BenchmarkCanonicalContext(b *testing.B) {
 // BenchmarkCacheHit is the hit of one hot key on all cores, the worst case for the
 // shard's lock.
 func BenchmarkCacheHit(b *testing.B) {
-	c, o := crypto.NewMaterialCache(10_000), &opener{t: b}
+	c, o := crypto.NewMaterialCache(10_000, 10_000), &opener{t: b}
 	key := crypto.MaterialKey{KeyID: uuidKey, MaterialID: "m", ModIndex: 7}
 	open := o.open(uuidKey)
 	b.ReportAllocs()

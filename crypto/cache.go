@@ -25,12 +25,15 @@ type MaterialKey struct {
 // spec, and weighs each by its memory use. The cache is not a source of truth: consult it only
 // after reading the key's record from the state that the request may see.
 //
+// Symmetric encryption keys have a cache of their own. There can be a million, and each opens in
+// microseconds, so a sweep over them must not evict the keys that are slow to open.
+//
 // Material is wiped once it has left the cache and its last Handle is released, never earlier. The
 // cache is safe for concurrent use. Keys are spread over shards, each with its own lock, which is
 // never held while material is being opened.
 type MaterialCache struct {
-	seed   maphash.Seed
-	shards []cacheShard
+	seed              maphash.Seed
+	symmetric, others []cacheShard
 }
 
 type cacheShard struct {
@@ -53,18 +56,23 @@ type cacheEntry struct {
 	err    error
 }
 
-// NewMaterialCache returns an empty cache. capacity must be at least 1, and is measured in
-// symmetric keys, which take 300 bytes each. A shard always has space for one entry, however large.
-func NewMaterialCache(capacity int) *MaterialCache {
+// NewMaterialCache returns an empty cache for a number of symmetric encryption keys, which take 740
+// bytes each, and a total weight of other keys (cacheweight.go). Both must be at least 1. A shard
+// always has space for one entry, however large.
+func NewMaterialCache(symmetric, others int) *MaterialCache {
+	return &MaterialCache{seed: maphash.MakeSeed(), symmetric: newCacheShards(symmetric), others: newCacheShards(others)}
+}
+
+func newCacheShards(capacity int) []cacheShard {
 	if capacity < 1 {
 		panic("kmsd: a material cache holds at least one material")
 	}
-	c := &MaterialCache{seed: maphash.MakeSeed(), shards: make([]cacheShard, min(capacity, maxCacheShards))}
-	for i := range c.shards {
-		c.shards[i].capacity = capacity / len(c.shards)
-		c.shards[i].entries = make(map[MaterialKey]*list.Element)
+	shards := make([]cacheShard, min(capacity, maxCacheShards))
+	for i := range shards {
+		shards[i].capacity = capacity / len(shards)
+		shards[i].entries = make(map[MaterialKey]*list.Element)
 	}
-	return c
+	return shards
 }
 
 // Handle keeps cached material from being wiped. Each call of Cached returns a new Handle, which
@@ -95,7 +103,11 @@ func (h *Handle[T]) Release() {
 // material that open returns, and wipes it if it has a Wipe method. All calls for one key must use
 // the same type. Material that has been found damaged is opened again.
 func Cached[T comparable](c *MaterialCache, key MaterialKey, open func() (T, error)) (*Handle[T], error) {
-	s := c.shard(key.KeyID)
+	shards := c.others
+	if _, symmetric := any((*T)(nil)).(**Material); symmetric {
+		shards = c.symmetric
+	}
+	s := c.shard(shards, key.KeyID)
 	e, found := s.acquire(key)
 	if found {
 		<-e.ready
@@ -116,13 +128,15 @@ func Cached[T comparable](c *MaterialCache, key MaterialKey, open func() (T, err
 
 // Purge removes all material of a key. Material that no request holds is wiped immediately.
 func (c *MaterialCache) Purge(keyID string) {
-	c.shard(keyID).purge(func(k MaterialKey) bool { return k.KeyID == keyID })
+	ofKey := func(k MaterialKey) bool { return k.KeyID == keyID }
+	c.shard(c.symmetric, keyID).purge(ofKey)
+	c.shard(c.others, keyID).purge(ofKey)
 }
 
 // PurgeAll is Purge for every key.
 func (c *MaterialCache) PurgeAll() {
-	for i := range c.shards {
-		c.shards[i].purge(func(MaterialKey) bool { return true })
+	for s := range c.eachShard {
+		s.purge(func(MaterialKey) bool { return true })
 	}
 }
 
@@ -140,8 +154,7 @@ func (s *cacheShard) purge(which func(MaterialKey) bool) {
 // still in use does not count.
 func (c *MaterialCache) Len() int {
 	n := 0
-	for i := range c.shards {
-		s := &c.shards[i]
+	for s := range c.eachShard {
 		s.mu.Lock()
 		n += len(s.entries)
 		s.mu.Unlock()
@@ -149,8 +162,18 @@ func (c *MaterialCache) Len() int {
 	return n
 }
 
-func (c *MaterialCache) shard(keyID string) *cacheShard {
-	return &c.shards[maphash.String(c.seed, keyID)%uint64(len(c.shards))]
+func (c *MaterialCache) shard(shards []cacheShard, keyID string) *cacheShard {
+	return &shards[maphash.String(c.seed, keyID)%uint64(len(shards))]
+}
+
+func (c *MaterialCache) eachShard(yield func(*cacheShard) bool) {
+	for _, shards := range [...][]cacheShard{c.symmetric, c.others} {
+		for i := range shards {
+			if !yield(&shards[i]) {
+				return
+			}
+		}
+	}
 }
 
 // acquire returns the entry for key, with a reference for the caller. On a miss it creates an

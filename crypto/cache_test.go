@@ -57,7 +57,7 @@ func get(t testing.TB, c *crypto.MaterialCache, o *opener, key crypto.MaterialKe
 
 func TestCacheOpensOnce(t *testing.T) {
 	t.Parallel()
-	c, o := crypto.NewMaterialCache(10), &opener{t: t}
+	c, o := crypto.NewMaterialCache(10, 10), &opener{t: t}
 	key := crypto.MaterialKey{KeyID: uuidKey, MaterialID: "m", ModIndex: 1}
 	first := get(t, c, o, key)
 	second := get(t, c, o, key)
@@ -75,7 +75,7 @@ func TestCacheOpensOnce(t *testing.T) {
 
 func TestCacheWipesOnlyWhatNobodyHolds(t *testing.T) {
 	t.Parallel()
-	c, o := crypto.NewMaterialCache(1), &opener{t: t}
+	c, o := crypto.NewMaterialCache(1, 1), &opener{t: t}
 	a := get(t, c, o, crypto.MaterialKey{KeyID: keyNumber(1)})
 	again := get(t, c, o, crypto.MaterialKey{KeyID: keyNumber(1)})
 	material := a.Opened()
@@ -107,7 +107,7 @@ func TestCacheWipesOnlyWhatNobodyHolds(t *testing.T) {
 
 func TestCachePurge(t *testing.T) {
 	t.Parallel()
-	c, o := crypto.NewMaterialCache(100), &opener{t: t}
+	c, o := crypto.NewMaterialCache(100, 100), &opener{t: t}
 	var held *crypto.Handle[*crypto.Material]
 	for i := range 3 {
 		held = get(t, c, o, crypto.MaterialKey{KeyID: uuidKey, ModIndex: uint64(i)})
@@ -128,7 +128,7 @@ func TestCachePurge(t *testing.T) {
 
 func TestCachePurgeAll(t *testing.T) {
 	t.Parallel()
-	c, o := crypto.NewMaterialCache(1000), &opener{t: t}
+	c, o := crypto.NewMaterialCache(1000, 1000), &opener{t: t}
 	held := get(t, c, o, crypto.MaterialKey{KeyID: uuidKey})
 	for i := range 200 {
 		get(t, c, o, crypto.MaterialKey{KeyID: keyNumber(i)}).Release()
@@ -146,7 +146,7 @@ func TestCachePurgeAll(t *testing.T) {
 // A purge while the material is being opened must not leave it in the cache.
 func TestCachePurgeDuringOpen(t *testing.T) {
 	t.Parallel()
-	c := crypto.NewMaterialCache(10)
+	c := crypto.NewMaterialCache(10, 10)
 	h, err := crypto.Cached(c, crypto.MaterialKey{KeyID: uuidKey}, func() (*crypto.Material, error) {
 		c.Purge(uuidKey)
 		return openMaterial(t, uuidKey, planted), nil
@@ -166,7 +166,7 @@ func TestCachePurgeDuringOpen(t *testing.T) {
 
 func TestCacheKeepsNoErrors(t *testing.T) {
 	t.Parallel()
-	c, o := crypto.NewMaterialCache(10), &opener{t: t}
+	c, o := crypto.NewMaterialCache(10, 10), &opener{t: t}
 	key := crypto.MaterialKey{KeyID: uuidKey}
 	want := errors.New("unwrapping failed")
 	if _, err := crypto.Cached(c, key, func() (*crypto.Material, error) { return nil, want }); !errors.Is(err, want) {
@@ -186,7 +186,7 @@ func TestCacheKeepsNoErrors(t *testing.T) {
 
 func TestCacheConcurrentGetsShareOneOpen(t *testing.T) {
 	t.Parallel()
-	c, o := crypto.NewMaterialCache(1000), &opener{t: t}
+	c, o := crypto.NewMaterialCache(1000, 1000), &opener{t: t}
 	started, finish := make(chan struct{}), make(chan struct{})
 	var wg sync.WaitGroup
 	wg.Go(func() {
@@ -219,7 +219,7 @@ func TestCacheConcurrentGetsShareOneOpen(t *testing.T) {
 func TestCacheBound(t *testing.T) {
 	t.Parallel()
 	for _, capacity := range []int{1, 2, 63, 64, 65, 200} {
-		c, o := crypto.NewMaterialCache(capacity), &opener{t: t}
+		c, o := crypto.NewMaterialCache(capacity, capacity), &opener{t: t}
 		for i := range 2000 {
 			get(t, c, o, crypto.MaterialKey{KeyID: keyNumber(i)}).Release()
 			if i%100 == 99 && c.Len() > capacity {
@@ -230,14 +230,14 @@ func TestCacheBound(t *testing.T) {
 			t.Errorf("capacity %d: %d are not wiped, but %d are in the cache", capacity, got, c.Len())
 		}
 	}
-	if !panics(func() { crypto.NewMaterialCache(0) }) {
+	if !panics(func() { crypto.NewMaterialCache(0, 1) }) || !panics(func() { crypto.NewMaterialCache(1, 0) }) {
 		t.Error("a cache of capacity 0 was made")
 	}
 }
 
 func TestCacheEvictsTheLeastRecent(t *testing.T) {
 	t.Parallel()
-	c, o := crypto.NewMaterialCache(64*2), &opener{t: t} // two per shard, and one key id is one shard
+	c, o := crypto.NewMaterialCache(64*2, 64*2), &opener{t: t} // two per shard, and one key id is one shard
 	key := func(n uint64) crypto.MaterialKey { return crypto.MaterialKey{KeyID: uuidKey, ModIndex: n} }
 	for _, n := range []uint64{1, 2, 1, 3} {
 		get(t, c, o, key(n)).Release()
@@ -257,7 +257,7 @@ func TestCacheEvictsTheLeastRecent(t *testing.T) {
 // blob made must open with the true material.
 func TestCacheUnderContention(t *testing.T) {
 	t.Parallel()
-	c, o := crypto.NewMaterialCache(4), &opener{t: t}
+	c, o := crypto.NewMaterialCache(4, 4), &opener{t: t}
 	var wg sync.WaitGroup
 	for worker := range 8 {
 		wg.Go(func() {
@@ -294,7 +294,7 @@ func TestCacheUnderContention(t *testing.T) {
 // and wipes what can be wiped.
 func TestCacheOfAllKinds(t *testing.T) {
 	t.Parallel()
-	c := crypto.NewMaterialCache(1000)
+	c := crypto.NewMaterialCache(1000, 1000)
 	secret, public, err := crypto.GenerateKey(awstypes.ECCNistEdwards25519)
 	if err != nil {
 		t.Fatal(err)
@@ -345,9 +345,7 @@ func TestCacheWeighs(t *testing.T) {
 		t.Fatal(err)
 	}
 	for capacity, want := range map[int]int{64: 1, 64 * 700: 2, 64 * 1000: 2, 64 * 1050: 3} { // of one shard, as one key id is: 1, 700, 1,000, 1,050
-		c, o := crypto.NewMaterialCache(capacity), &opener{t: t}
-		get(t, c, o, crypto.MaterialKey{KeyID: mrkKey}).Release()
-		get(t, c, o, crypto.MaterialKey{KeyID: uuidKey}).Release()
+		c, o := crypto.NewMaterialCache(capacity, capacity), &opener{t: t}
 		for n := range uint64(4) {
 			h, err := crypto.Cached(c, crypto.MaterialKey{KeyID: uuidKey, MaterialID: "m", ModIndex: n}, func() (*crypto.PrivateKey, error) {
 				return crypto.OpenPrivateKey(awstypes.MLDSA44, bytes.Clone(secret), public)
@@ -357,7 +355,6 @@ func TestCacheWeighs(t *testing.T) {
 			}
 			h.Release()
 		}
-		c.Purge(mrkKey)
 		if got := c.Len(); got != want {
 			t.Errorf("capacity %d: %d are in the cache, want %d", capacity, got, want)
 		}
@@ -379,5 +376,33 @@ func TestWeights(t *testing.T) {
 		if private < 1 || public < 1 || public > private {
 			t.Errorf("%s: %d and %d", spec, private, public)
 		}
+	}
+}
+
+func TestSymmetricKeysDoNotEvictOthers(t *testing.T) {
+	t.Parallel()
+	secret, public, err := crypto.GenerateKey(awstypes.RSA2048)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c, o, opened := crypto.NewMaterialCache(64, 64), &opener{t: t}, 0
+	for range 2 {
+		h, err := crypto.Cached(c, crypto.MaterialKey{KeyID: uuidKey}, func() (*crypto.PrivateKey, error) {
+			opened++
+			return crypto.OpenPrivateKey(awstypes.RSA2048, bytes.Clone(secret), public)
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		h.Release()
+		for i := range 2000 {
+			get(t, c, o, crypto.MaterialKey{KeyID: keyNumber(i)}).Release()
+		}
+	}
+	if opened != 1 || c.Len() > 65 {
+		t.Errorf("the RSA key was opened %d times, and %d keys are cached; want once, and at most 65", opened, c.Len())
+	}
+	if c.PurgeAll(); c.Len() != 0 {
+		t.Errorf("%d keys remain after a purge of all", c.Len())
 	}
 }

@@ -2,7 +2,7 @@ package crypto
 
 import "github.com/kmsd/kmsd/internal/awstypes"
 
-// The memory use of opened keys, in multiples of a symmetric key's material. ML-DSA keeps the
+// The memory use of opened keys, in units of 300 bytes. ML-DSA keeps the
 // expanded matrix, and so uses about 100 KB.
 var (
 	privateWeights = map[awstypes.KeySpec]int{

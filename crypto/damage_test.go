@@ -20,7 +20,7 @@ func wantDamaged(t *testing.T, what string, out []byte, err error) {
 func TestDamagedMaterialFailsAndIsOpenedAgain(t *testing.T) {
 	t.Parallel()
 	for _, damage := range []func(*crypto.Material){(*crypto.Material).DamageSecret, (*crypto.Material).DamagePrefix} {
-		c, o, key := crypto.NewMaterialCache(4), &opener{t: t}, crypto.MaterialKey{KeyID: uuidKey}
+		c, o, key := crypto.NewMaterialCache(4, 4), &opener{t: t}, crypto.MaterialKey{KeyID: uuidKey}
 		h := get(t, c, o, key)
 		blob := encrypt(t, h.Opened(), nil, planted)
 		damage(h.Opened())

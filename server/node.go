@@ -31,9 +31,10 @@ import (
 )
 
 const (
-	// cachedMaterials limits the number of decrypted key materials that a node caches. They take 60
-	// megabytes.
-	cachedMaterials = 200_000
+	// cachedSymmetricKeys and cachedOtherWeight limit the decrypted key materials that a node caches,
+	// to 6 and 60 megabytes.
+	cachedSymmetricKeys = 8192
+	cachedOtherWeight   = 200_000
 	// cachedSigningKeys limits the number of derived SigV4 signing keys that a node caches.
 	cachedSigningKeys = 10_000
 )
@@ -104,7 +105,7 @@ func Open(ctx context.Context, cfg Config) (_ *Server, err error) {
 	n := &Server{
 		cfg:       cfg,
 		failed:    make(chan error, 1),
-		materials: kmscrypto.NewMaterialCache(cachedMaterials),
+		materials: kmscrypto.NewMaterialCache(cachedSymmetricKeys, cachedOtherWeight),
 		verifier:  sigv4.NewVerifier(cachedSigningKeys),
 	}
 	registry := cfg.Registry

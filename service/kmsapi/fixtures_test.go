@@ -68,7 +68,7 @@ func (f *fixtureKeys) generate(spec awstypes.KeySpec) (secret, public []byte, er
 func startWithRSA(t testing.TB) *testkit.Solo {
 	t.Helper()
 	s := testkit.Start(t)
-	cfg := kmsapi.Config{Keyring: s.Keyring, Materials: crypto.NewMaterialCache(1000), GenerateKey: newFixtureKeys().generate}
+	cfg := kmsapi.Config{Keyring: s.Keyring, Materials: crypto.NewMaterialCache(1000, 1000), GenerateKey: newFixtureKeys().generate}
 	s.Service = s.NewServiceWith(func(c *service.Config) {
 		others := slices.DeleteFunc(c.Operations, func(op *service.Operation) bool { return op.Service == "kms" })
 		c.Operations = append(others, kmsapi.Operations(cfg)...)

@@ -58,7 +58,7 @@ func undeclaredCodes() []string {
 }
 
 func ops() []*service.Operation {
-	return kmsapi.Operations(kmsapi.Config{Keyring: crypto.NewKeyring(testkit.ClusterID, crypto.NewRoot()), Materials: crypto.NewMaterialCache(1)})
+	return kmsapi.Operations(kmsapi.Config{Keyring: crypto.NewKeyring(testkit.ClusterID, crypto.NewRoot()), Materials: crypto.NewMaterialCache(1, 1)})
 }
 
 // rowCase holds an operation's documented properties: once is set if applying it twice gives

@@ -157,7 +157,7 @@ func (s *Solo) NewService() *service.Service { return s.NewServiceWith(func(*ser
 
 // NewServiceWith is NewService with other settings.
 func (s *Solo) NewServiceWith(change func(*service.Config)) *service.Service {
-	kmsConfig := kmsapi.Config{Keyring: s.Keyring, Materials: crypto.NewMaterialCache(1000), GenerateKey: s.made.generate, Modules: s.Modules}
+	kmsConfig := kmsapi.Config{Keyring: s.Keyring, Materials: crypto.NewMaterialCache(1000, 1000), GenerateKey: s.made.generate, Modules: s.Modules}
 	kmsConfig.MayBeTakenOver = s.MayBeTakenOver
 	logger := s.Logger
 	if logger == nil {
