@@ -23,8 +23,16 @@ func main() {
 	sizes := flag.String("keys", "1000,10000,100000,1000000", "how many keys, one state after the other; a million needs 10 GB of disk")
 	parent := flag.String("dir", "", "where to make the nodes' directories, which are removed at the end; default: the system's")
 	picture := flag.String("curves", "", "a file for the table as curves, in SVG")
+	customers := flag.Int("customers", 0, "instead, compare Decrypts with a key for each of this many customers, and with one key")
+	duration := flag.Duration("time", 3*time.Minute, "how long -customers measures, in whole minutes")
 	flag.Parse()
-	if err := run(context.Background(), *program, *parent, *picture, strings.Split(*sizes, ",")); err != nil {
+	dir, err := os.MkdirTemp(*parent, "kmsd-scale-")
+	if err == nil && *customers > 0 {
+		err = compareCustomers(context.Background(), *program, dir, *customers, *duration)
+	} else if err == nil {
+		err = run(context.Background(), *program, dir, *picture, strings.Split(*sizes, ","))
+	}
+	if err = errors.Join(err, os.RemoveAll(dir)); err != nil {
 		fmt.Fprintln(os.Stderr, "scale:", err)
 		os.Exit(1)
 	}
@@ -33,12 +41,7 @@ func main() {
 // compared is the number of keys on the baseline node.
 const compared = 100
 
-func run(ctx context.Context, program, parent, picture string, sizes []string) (err error) {
-	dir, err := os.MkdirTemp(parent, "kmsd-scale-")
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+func run(ctx context.Context, program, dir, picture string, sizes []string) (err error) {
 	small, _, err := found(ctx, program, filepath.Join(dir, "small"), compared)
 	if err != nil {
 		return err

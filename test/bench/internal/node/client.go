@@ -60,6 +60,11 @@ func (c Client) As(who aws.Credentials, userAgent string) *Client {
 	return &c
 }
 
+// AsRoot returns a client with the same connections, for the root user of the first account.
+func (c Client) AsRoot() *Client {
+	return c.As(aws.Credentials{AccessKeyID: rootAccessKeyID, SecretAccessKey: rootSecretAccessKey}, "")
+}
+
 // A Call is a signed request, which stays valid for a few minutes.
 type Call struct {
 	header http.Header

@@ -77,19 +77,25 @@ type batch struct {
 
 // Build returns a state with the given number of keys, and the keyring that decrypts it.
 func Build(keys int) (*fsm.Machine, *crypto.Keyring, error) {
+	return build(func(b *builder) error { return b.make(keys) })
+}
+
+// build returns the state that results from a cluster's first commands, and those that fill adds.
+func build(fill func(*builder) error) (*fsm.Machine, *crypto.Keyring, error) {
 	b := &builder{machine: fsm.New(), now: time.Now().UnixMilli(), batches: make(chan batch, 2), applied: make(chan error, 1)}
 	b.keyring = crypto.NewKeyring(service.NewUUID(), crypto.NewRoot())
 	go func() { b.applied <- b.applyAll() }()
-	err := b.make(keys)
+	err := b.begin()
+	if err == nil {
+		err = fill(b)
+	}
+	b.batches <- b.next
 	close(b.batches)
 	return b.machine, b.keyring, errors.Join(err, <-b.applied)
 }
 
 // make generates the commands for the given number of keys.
 func (b *builder) make(keys int) error {
-	if err := b.begin(); err != nil {
-		return err
-	}
 	for i := range min(keys, users) {
 		if err := b.add(fsm.CreateIdentity{Identity: fsm.Identity{
 			ID: fmt.Sprintf("AIDA%017d", i), Kind: fsm.KindUser, Account: AccountID(i), Name: fmt.Sprintf("user-%d", i), Path: "/", Created: b.now,
@@ -102,7 +108,6 @@ func (b *builder) make(keys int) error {
 			return err
 		}
 	}
-	b.batches <- b.next
 	return nil
 }
 
@@ -164,15 +169,8 @@ func (b *builder) addKey(i int) error {
 	if err != nil {
 		return err
 	}
-	policy := iam.DefaultKeyPolicy(account)
 	cmds := []fsm.Args{
-		fsm.CreateKey{
-			Key: fsm.Key{
-				Account: account, Region: Region, ID: id, Created: b.now, Spec: awstypes.SymmetricDefault, Usage: awstypes.EncryptDecrypt, Origin: awstypes.OriginKMS,
-				Manager: awstypes.ManagerCustomer, State: awstypes.Enabled, PolicyHash: sha256.Sum256([]byte(policy)), CurrentMaterial: material.ID,
-			},
-			Material: material, Policy: policy,
-		},
+		b.createKey(account, material),
 		fsm.CreateAlias{Account: account, Region: Region, KeyID: id, Name: fmt.Sprintf("alias/service-%d", i)},
 	}
 	for range 2 {
@@ -192,6 +190,22 @@ func (b *builder) addKey(i int) error {
 			Grantee: fmt.Sprintf("AIDA%017d", i%users), Operations: awstypes.GrantDecrypt,
 		}})
 	}
+	return b.addAll(cmds...)
+}
+
+// createKey returns the command that creates a symmetric key with the default policy.
+func (b *builder) createKey(account string, material *fsm.Material, tags ...fsm.Tag) fsm.CreateKey {
+	policy := iam.DefaultKeyPolicy(account)
+	return fsm.CreateKey{
+		Key: fsm.Key{
+			Account: account, Region: Region, ID: material.KeyID, Created: b.now, Spec: awstypes.SymmetricDefault, Usage: awstypes.EncryptDecrypt, Origin: awstypes.OriginKMS,
+			Manager: awstypes.ManagerCustomer, State: awstypes.Enabled, PolicyHash: sha256.Sum256([]byte(policy)), CurrentMaterial: material.ID,
+		},
+		Material: material, Policy: policy, Tags: tags,
+	}
+}
+
+func (b *builder) addAll(cmds ...fsm.Args) error {
 	for _, args := range cmds {
 		if err := b.add(args); err != nil {
 			return err
