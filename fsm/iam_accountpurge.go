@@ -85,7 +85,7 @@ func (t *txn) purgeParameters(parameters []*Parameter) {
 	t.dropParameters(parameters[:n]...)
 }
 
-// AccountValues is what an account stores toward its byte quota. Secrets includes replicas.
+// AccountValues is what an account stores toward its byte quota, apart from keys. Secrets includes replicas.
 type AccountValues struct {
 	Secrets, Parameters, KMIPObjects int
 	Bytes                            int64
@@ -105,7 +105,7 @@ func (v *View) AccountValues(account string) AccountValues {
 		}
 		return o.tree.Len()
 	}
-	values := AccountValues{KMIPObjects: size(kmipObjectsInOrder, account), Blocks: size(blocksByOwner, account), Bytes: v.root.bytesOf(account)}
+	values := AccountValues{KMIPObjects: size(kmipObjectsInOrder, account), Blocks: size(blocksByOwner, account), Bytes: v.root.bytesOf(account).values}
 	values.Retirements = size(retirementsByOwner, account)
 	for _, owner := range v.ValueOwners() {
 		if owner.Account == account {

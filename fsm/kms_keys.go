@@ -255,7 +255,7 @@ func createKey(t *txn, c *CreateKey) (*awstypes.Error, error) {
 		t.put(tableMaterials, c.Material)
 	}
 	t.putNewKey(k, c.Policy, c.Tags)
-	return nil, nil
+	return t.checkDescription(k), nil
 }
 
 // putNewKey writes a new key with its policy and tags.
@@ -367,7 +367,7 @@ func setKeyDescription(t *txn, c *SetKeyDescription) (*awstypes.Error, error) {
 	changed := *k
 	changed.Description = c.Description
 	t.put(tableKeys, &changed)
-	return nil, nil
+	return t.checkDescription(&changed), nil
 }
 
 // keyNotPendingDeletion returns the account's key, or the refusal if it does not exist or is

@@ -132,7 +132,7 @@ func replicateKey(t *txn, c *ReplicateKey) (*awstypes.Error, error) {
 	t.addMaterialPlaceholders(replica, k)
 	t.putNewKey(replica, c.Policy, c.Tags)
 	t.createdIDs = []string{replica.ID, replica.Region}
-	return nil, nil
+	return t.checkDescription(replica), nil
 }
 
 // primaryKey returns the account's key if it is a usable multi-Region primary.

@@ -9,7 +9,8 @@ import (
 )
 
 // Every node keeps the whole state in memory, and writes it to every snapshot and backup. The byte
-// quotas therefore bound what accounts can store as values: secrets, parameters and KMIP objects.
+// quotas therefore bound what accounts can store as values: secrets, parameters and KMIP objects, and long
+// descriptions of keys.
 const (
 	DefaultBytesPerAccount = 128 << 20
 	DefaultBytesPerCluster = 512 << 20
@@ -32,7 +33,7 @@ type meteredRecord interface {
 func meteredBytes(rec record) (account string, n int64) {
 	metered, ok := rec.(meteredRecord)
 	if !ok {
-		return "", 0
+		return descriptionBytes(rec)
 	}
 	account, size := metered.storedBytes()
 	return account, int64(size) + recordOverhead
@@ -41,25 +42,44 @@ func meteredBytes(rec record) (account string, n int64) {
 // byteUsage is the sum over the metered records. Like the ordered indexes, it is derived from the
 // tables and not written to snapshots.
 type byteUsage struct {
-	total    int64
+	total    byteSum
 	accounts *table // of accountBytes; accounts that store nothing have no entry
+}
+
+// A byteSum keeps descriptions apart, because they count only from VersionMeteredDescriptions on.
+type byteSum struct{ values, descriptions int64 }
+
+func (s *byteSum) add(rec record, n int64) {
+	if _, isValue := rec.(meteredRecord); isValue {
+		s.values += n
+	} else {
+		s.descriptions += n
+	}
+}
+
+// counted returns the part of a sum that counts toward the quotas.
+func (r *root) counted(sum byteSum) int64 {
+	if sum.descriptions > 0 && r.metersDescriptions() {
+		return sum.values + sum.descriptions
+	}
+	return sum.values
 }
 
 type accountBytes struct {
 	Versioned
 	account string
-	n       int64
+	sum     byteSum
 }
 
 func (a *accountBytes) appendID(dst []byte) []byte { return append(dst, a.account...) }
 
 // bytesOf returns an account's usage.
-func (r *root) bytesOf(account string) int64 {
+func (r *root) bytesOf(account string) byteSum {
 	var buf idBuffer
 	if rec, _, ok := r.find(r.stored.accounts, r.seeded(buf[:0], account)); ok {
-		return rec.(*accountBytes).n
+		return rec.(*accountBytes).sum
 	}
-	return 0
+	return byteSum{}
 }
 
 // meter adds a record to the usage if sign is 1, and subtracts it if sign is -1.
@@ -68,15 +88,16 @@ func (s *state) meter(rec record, sign int64, index uint64) {
 	if n == 0 {
 		return
 	}
-	s.stored.total += sign * n
-	sum := &accountBytes{account: account, n: s.bytesOf(account) + sign*n}
+	s.stored.total.add(rec, sign*n)
+	sum := s.bytesOf(account)
+	sum.add(rec, sign*n)
 	var buf idBuffer
 	at := slotOf(s.seeded(buf[:0], account))
-	if sum.n == 0 {
+	if sum == (byteSum{}) {
 		s.stored.accounts, _ = s.stored.accounts.drop(s.epoch, index, at, []byte(account))
 		return
 	}
-	s.stored.accounts, _ = s.stored.accounts.put(s.epoch, index, at, []byte(account), sum)
+	s.stored.accounts, _ = s.stored.accounts.put(s.epoch, index, at, []byte(account), &accountBytes{account: account, sum: sum})
 }
 
 // checkStoredBytes refuses a command whose changes so far would raise the usage of an account or of
@@ -85,20 +106,25 @@ func (t *txn) checkStoredBytes() *awstypes.Error {
 	config := t.state.config()
 	var total int64
 	for _, growth := range t.byteGrowth() {
-		if growth.n > 0 && t.state.bytesOf(growth.account)+growth.n > t.byteLimit(config.BytesPerAccount) {
+		if growth.n > 0 && t.state.counted(t.state.bytesOf(growth.account))+growth.n > t.byteLimit(config.BytesPerAccount) {
 			return &awstypes.Error{Code: awstypes.CodeLimitExceeded, Message: "The account's secrets and parameters would exceed its quota of " +
 				strconv.FormatUint(config.BytesPerAccount, 10) + " bytes."}
 		}
 		total += growth.n
 	}
-	if total > 0 && !t.ignoresClusterQuota && t.state.stored.total+total > t.byteLimit(config.BytesPerCluster) {
+	if total > 0 && !t.ignoresClusterQuota && t.state.counted(t.state.stored.total)+total > t.byteLimit(config.BytesPerCluster) {
 		return &awstypes.Error{Code: awstypes.CodeLimitExceeded, Message: "The cluster has no room for more secrets and parameters."}
 	}
 	return nil
 }
 
+type accountGrowth struct {
+	account string
+	n       int64
+}
+
 // byteGrowth returns how the changes so far affect the usage of each account that they concern.
-func (t *txn) byteGrowth() (growth []accountBytes) {
+func (t *txn) byteGrowth() (growth []accountGrowth) {
 	for _, c := range t.lastChanges() {
 		account, n := meteredBytes(c.rec)
 		if n == 0 {
@@ -108,9 +134,9 @@ func (t *txn) byteGrowth() (growth []accountBytes) {
 			n = 0
 		}
 		_, before := meteredBytes(t.state.get(c.table, c.id)) // a record never changes its owner
-		i := slices.IndexFunc(growth, func(g accountBytes) bool { return g.account == account })
+		i := slices.IndexFunc(growth, func(g accountGrowth) bool { return g.account == account })
 		if i < 0 {
-			i, growth = len(growth), append(growth, accountBytes{account: account})
+			i, growth = len(growth), append(growth, accountGrowth{account: account})
 		}
 		growth[i].n += n - before
 	}
@@ -135,14 +161,15 @@ func (t *txn) lastChanges() (changes []identifiedChange) {
 
 // StoredBytes returns what counts toward the cluster's byte quota. Neither it nor LargestAccount changes
 // the read set or MaxIndex, so no decision may depend on them.
-func (v *View) StoredBytes() int64 { return v.root.stored.total }
+func (v *View) StoredBytes() int64 { return v.root.counted(v.root.stored.total) }
 
 // LargestAccount returns the account with the most that counts toward its byte quota, and that amount.
 // It returns "" if no account stores anything.
 func (v *View) LargestAccount() (account string, bytes int64) {
 	v.root.stored.accounts.each(func(rec record) bool {
-		if sum := rec.(*accountBytes); sum.n > bytes {
-			account, bytes = sum.account, sum.n
+		usage := rec.(*accountBytes)
+		if n := v.root.counted(usage.sum); n > bytes {
+			account, bytes = usage.account, n
 		}
 		return true
 	})
