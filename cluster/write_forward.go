@@ -18,6 +18,8 @@ const (
 	// attemptTimeout bounds one attempt. It is longer than a write can wait for the lease of an
 	// unreachable member to expire.
 	attemptTimeout = 4 * time.Second
+	// paceTimeout bounds the wait before the first attempt, and leaves time for that attempt.
+	paceTimeout = forwardTimeout - attemptTimeout
 	// forwardRetryDelay is the delay between attempts.
 	forwardRetryDelay = 25 * time.Millisecond
 	// writeSyncs is how many syncs a write may wait for: the current one and its own, on the leader and on a follower.
@@ -33,24 +35,31 @@ const (
 // While the outcome is unknown, Forward resends the same bytes, so Handlers.Execute must detect
 // retries. It gives up after ten seconds, or after four on a node that hears neither a leader nor a majority,
 // so that the client can try another. It also gives up if isAbandoned, which may be nil, returns true
-// between two attempts. It then returns awstypes.ErrUnavailable if no leader can have proposed
+// after a wait for its turn, or between two attempts. It then returns awstypes.ErrUnavailable if no leader can have proposed
 // anything, and awstypes.ErrOutcomeUnknown otherwise. All other errors come from Execute.
 func (n *Node) Forward(ctx context.Context, call []byte, isAbandoned func() bool) ([]byte, error) {
 	ctx, cancel := n.withTimeout(ctx, forwardTimeout)
 	defer cancel()
-	leave, ok := n.largeWrites.Enter(ctx, len(call), writeSyncs*n.raft.SyncTime(), forwardTimeout-attemptTimeout)
+	arrived := n.clock.Boot()
+	leave, ok := n.largeWrites.Enter(ctx, len(call), writeSyncs*n.raft.SyncTime(), paceTimeout)
 	if !ok {
 		return nil, fmt.Errorf("%w: too many large writes are waiting", awstypes.ErrUnavailable)
 	}
 	defer leave()
 	began := n.clock.Boot()
-	var ambiguous, fresh bool
+	endTurn, waited := n.turns.Enter(ctx, paceTimeout-(began-arrived))
+	var committed, ambiguous, fresh bool
+	defer func() { endTurn(committed) }()
+	if waited && isAbandoned != nil && isAbandoned() {
+		return nil, fmt.Errorf("%w: the client left before its turn", awstypes.ErrUnavailable)
+	}
 	for {
 		reply, index, err := n.attempt(ctx, call, fresh)
 		switch {
 		case err == nil:
 			// Giving up is safe: the call has succeeded, and this node rejects reads while its state is behind.
 			n.stall.awaitApplied(ctx, index)
+			committed = index > 0
 			return reply, nil
 		case errors.Is(err, awstypes.ErrOutcomeUnknown):
 			ambiguous = true

@@ -1,5 +1,6 @@
-// Package pace limits the large writes that a node has in progress. A client that sends many can make
-// those of its own account wait or fail. Other accounts can still make one at a time, and small writes never wait.
+// Package pace limits the writes that a node has in progress. A client that sends many large ones can make
+// those of its own account wait or fail, while other accounts can still make one at a time (Window). A client that
+// sends many of any size makes its own wait (Turns).
 package pace
 
 import (
