@@ -14,7 +14,10 @@ import (
 // floodRate is the default number of Decrypts per second during a flood.
 const floodRate = 200
 
-const floodHead = "| server | nodes | RSA connections | signatures a second | against the first | Decrypts a second " +
+// A flood of writes has writeFloodConns connections, and another caller makes besideWritesRate writes per second.
+const writeFloodConns, besideWritesRate = 1500, 10
+
+const floodHead = "| server | nodes | flood | its calls a second | against the first | other calls a second " +
 	"| p50/p99 from the schedule | p50 against the first | p99 against the first " +
 	"| p50/p99 from the send | p50 against the first | p99 against the first | elections |\n" +
 	"|---|---|---|---|---|---|---|---|---|---|---|---|---|"
@@ -24,14 +27,28 @@ func (r *report) underFlood(ctx context.Context) error {
 	for _, conns := range r.conns {
 		flood := work{op: "SignRSA", conns: conns, otherAccount: true}
 		w := work{op: "Decrypt", size: 32, conns: openLoopConns, arrivals: cmp.Or(r.rate, floodRate), background: &flood}
-		if err := r.measureFlood(ctx, w); err != nil {
+		if err := r.measureFlood(ctx, w, fmt.Sprintf("%d RSA connections", conns)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (r *report) measureFlood(ctx context.Context, w work) error {
+// underWriteFlood measures one caller's CreateKey while another sends it to the same nodes as fast as it can.
+func (r *report) underWriteFlood(ctx context.Context) (failed error) {
+	targets := []string{"all nodes", "the leader", "a follower"} // by work.node
+	if slices.ContainsFunc(r.programs, func(p program) bool { return p.nodes == 1 }) {
+		targets = targets[:1]
+	}
+	for node, target := range targets {
+		flood := work{op: "CreateKey", conns: writeFloodConns, node: node, otherAccount: true}
+		w := work{op: "CreateKey", conns: openLoopConns, node: node, arrivals: cmp.Or(r.rate, besideWritesRate), background: &flood}
+		failed = errors.Join(failed, r.measureFlood(ctx, w, "CreateKey to "+target))
+	}
+	return failed
+}
+
+func (r *report) measureFlood(ctx context.Context, w work, title string) error {
 	var starters []starter
 	rows := make([]row, len(r.programs))
 	for i, p := range r.programs {
@@ -48,10 +65,10 @@ func (r *report) measureFlood(ctx context.Context, w work) error {
 		}
 	}
 	r.beginTable(floodHead)
-	signatures := inBackground(rate)
+	floodCalls := inBackground(rate)
 	for i, each := range rows {
-		fmt.Printf("| %s | %d | %d | %.0f | %v | %.0f | %s | %s | %d |\n", each.name, r.programs[i].nodes, w.background.conns,
-			each.median(signatures), each.against(rows[0], signatures), each.median(rate),
+		fmt.Printf("| %s | %d | %s | %.0f | %v | %.0f | %s | %s | %d |\n", each.name, r.programs[i].nodes, title,
+			each.median(floodCalls), each.against(rows[0], floodCalls), each.median(rate),
 			each.latencies(p50Millis, p99Millis), each.latencies(sentP50Millis, sentP99Millis), elections[i])
 	}
 	if slices.Max(elections) > 0 {

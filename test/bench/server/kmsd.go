@@ -38,14 +38,17 @@ func startKMSD(ctx context.Context, p program, dir string, secure bool) (*subjec
 		return s, err
 	}
 	s.prepare = func(w work) (newCaller, error) {
-		if !w.otherAccount {
-			return prepare(users, w)
+		callers := users
+		if w.otherAccount {
+			var err error
+			if callers, err = s.newAccount(ctx, p, clients); err != nil {
+				return nil, err
+			}
 		}
-		others, err := s.newAccount(ctx, p, clients)
-		if err != nil {
-			return nil, err
+		if w.node > 0 {
+			callers = callers[w.node-1 : w.node]
 		}
-		return prepare(others, w)
+		return prepare(callers, w)
 	}
 	s.auditDirs, err = findAuditDirs(dir, p.nodes)
 	return s, err

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ type work struct {
 	size, conns  int
 	arrivals     float64 // calls per second; 0 means that each connection calls as fast as it can
 	otherAccount bool    // the caller belongs to a new account
+	node         int     // the only node that is called, counting from 1, which leads; 0 means all
 	background   *work   // runs at the same time
 }
 
@@ -92,17 +94,23 @@ func (l *load) run(ctx context.Context, d time.Duration) (round, error) {
 // openAll opens n callers, and makes one call with each, because a server soon closes a connection that
 // has never been used. Those that it returns with an error must be closed, too.
 func openAll(open newCaller, n int) (callers []caller, err error) {
+	const batch = 64 // first writes share their commits, but too many handshakes at once would time out
+	var calling sync.WaitGroup
+	failures := make([]error, n)
 	for number := range n {
 		c, err := open(number)
 		if err != nil {
-			return callers, err
+			failures[number] = err
+			break
 		}
 		callers = append(callers, c)
-		if err := c.call(); err != nil {
-			return callers, err
+		calling.Go(func() { failures[number] = c.call() })
+		if len(callers)%batch == 0 {
+			calling.Wait()
 		}
 	}
-	return callers, nil
+	calling.Wait()
+	return callers, cmp.Or(failures...)
 }
 
 func closeAll(callers []caller) {

@@ -6,6 +6,7 @@
 //	go run ./test/bench/server                        # the most frequent operations
 //	go run ./test/bench/server -report all            # beside the floor, Vault and etcd, on up to nine nodes
 //	go run ./test/bench/server -report flood          # Decrypt's latency while another account signs with RSA
+//	go run ./test/bench/server -report write-flood    # a write's latency while another caller floods the cluster with writes
 //	go run ./test/bench/server -report invalid        # Encrypt beside a flood of invalid credentials
 //	go run ./test/bench/server -writes                # CreateKey beside etcd's put, three nodes each
 //	go run ./test/bench/server -audit -op Encrypt     # what the audit log costs
@@ -80,7 +81,7 @@ func main() {
 	flag.IntVar(&p.rounds, "rounds", 0, "rounds, whose median counts. Default: 5, and 9 in the short parts of -report")
 	flag.DurationVar(&p.time, "time", time.Second, "time of each measurement")
 	flag.Float64Var(&p.rate, "rate", 0, fmt.Sprintf("calls per second, at fixed intervals, for %d times -time. "+
-		"Default: %d for flood, %d for %s, otherwise no limit", openLoopFactor, floodRate, mixedRate, mixedOp))
+		"Default: %d for flood, %d for write-flood, %d for %s, otherwise no limit", openLoopFactor, floodRate, besideWritesRate, mixedRate, mixedOp))
 	flag.Func("kmsd", "a build, as "+programForm+"; may be repeated. Default: this checkout's", func(s string) error {
 		program, err := parseProgram(s)
 		p.programs = append(p.programs, program)
@@ -136,9 +137,9 @@ func (p *plan) check() error {
 	if p.rounds < 0 || p.nodes < 1 || p.time <= 0 || p.rate < 0 {
 		return errors.New("-rounds, -nodes, -rate and -time must be positive")
 	}
-	takesOneBuild := func(part string) bool { return part != "flood" && part != "invalid" }
+	takesOneBuild := func(part string) bool { return !slices.Contains([]string{"flood", "write-flood", "invalid"}, part) }
 	if len(p.programs) > 1 && slices.ContainsFunc(p.parts, takesOneBuild) {
-		return errors.New("only the parts flood and invalid take more than one -kmsd")
+		return errors.New("only the parts flood, write-flood and invalid take more than one -kmsd")
 	}
 	if p.programs != nil && slices.Contains(p.parts, "nodes") {
 		return errors.New("the part nodes compares two builds of this checkout, and takes no -kmsd")

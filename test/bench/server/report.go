@@ -36,6 +36,7 @@ var parts = []part{
 	{"floor", 9, (*report).besideFloor},
 	{"vault", 5, (*report).besideVault},
 	{"flood", 5, (*report).underFlood},
+	{"write-flood", 3, (*report).underWriteFlood},
 	{"invalid", 9, (*report).besideInvalid},
 	{"clients", 9, (*report).compareClients},
 	{"nodes", 9, (*report).compareClusters},
