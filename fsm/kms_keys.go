@@ -302,6 +302,20 @@ func (v *View) CheckKeyQuota(account, region string) *awstypes.Error {
 	return errKeyQuota()
 }
 
+// MostKeys returns the open account and the Region with the most customer managed keys, and their number. It
+// examines no key. The read set and MaxIndex do not change, so no decision may depend on it.
+func (v *View) MostKeys() (owner Owner, keys int) {
+	v.root.indexes[keysByOwner].each(func(rec record) bool {
+		o := rec.(*ordered)
+		account, region, _ := strings.Cut(o.owner, "/")
+		if o.weight > keys && !isClosed(v.root.get(tableAccounts, account)) {
+			owner, keys = Owner{account, region}, o.weight
+		}
+		return true
+	})
+	return owner, keys
+}
+
 func errKeyQuota() *awstypes.Error {
 	return limitExceeded("You have exceeded the number of KMS keys allowed for this account and Region.")
 }

@@ -373,3 +373,25 @@ func TestDeleteAlias(t *testing.T) {
 		}
 	}
 }
+
+func TestMostKeys(t *testing.T) {
+	t.Parallel()
+	const tenant = "444455556666"
+	d := started(t, nil)
+	want := func(owner fsm.Owner, keys int) {
+		t.Helper()
+		if gotOwner, got := d.View().MostKeys(); gotOwner != owner || got != keys {
+			t.Errorf("got %d keys of %v, want %d of %v", got, gotOwner, keys, owner)
+		}
+	}
+	want(fsm.Owner{}, 0)
+	for i, owner := range []fsm.Owner{{Account: account, Region: region}, {Account: tenant, Region: region},
+		{Account: tenant, Region: "eu-west-1"}, {Account: tenant, Region: "eu-west-1"}} {
+		c := createKey(i)
+		c.Key.Account, c.Key.Region = owner.Account, owner.Region
+		d.ok(c)
+	}
+	want(fsm.Owner{Account: tenant, Region: "eu-west-1"}, 2)
+	d.ok(fsm.CloseAccount{ID: tenant})
+	want(fsm.Owner{Account: account, Region: region}, 1)
+}

@@ -40,6 +40,7 @@ func (n adminNode) Status(ctx context.Context) (*admin.GetStatusResponse, error)
 	}
 	n.addClusterStatus(ctx, out)
 	n.deadlines.addStatus(ctx, out)
+	warn(out, keyQuotaWarnings(n.cluster.State().View())...)
 	n.cfg.fitFixes(out)
 	return out, nil
 }

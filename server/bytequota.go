@@ -8,14 +8,14 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 )
 
-// byteQuotaWarning is the share of a byte quota, in percent, from which kmsd status warns.
-const byteQuotaWarning = 80
+// quotaWarning is the share of the byte or key quota, in percent, from which kmsd status warns.
+const quotaWarning = 80
 
 // registerByteQuotaMetrics registers the use of the byte quotas. There is no series for each account,
 // because their number has no limit.
 func (n *Server) registerByteQuotaMetrics(registry prometheus.Registerer) {
 	const (
-		used  = "Bytes of secrets and parameters that count toward a quota: those of all accounts (cluster), or of the account with the most (account)."
+		used  = "Bytes of secrets, parameters and keys' descriptions that count toward a quota: those of all accounts (cluster), or of the account with the most (account)."
 		limit = "The settings quota.cluster-bytes (cluster) and quota.account-bytes (account)."
 	)
 	gauge := func(name, help, scope string, value func(*fsm.View) float64) {
@@ -35,10 +35,10 @@ func (n *Server) registerByteQuotaMetrics(registry prometheus.Registerer) {
 // about an account's quota, because a tenant must not be able to raise the operator's alerts alone.
 func byteQuotaWarnings(view *fsm.View) []string {
 	percent := view.StoredBytes() * 100 / int64(view.Config().BytesPerCluster)
-	if percent < byteQuotaWarning {
+	if percent < quotaWarning {
 		return nil
 	}
 	account, bytes := view.LargestAccount()
-	return []string{fmt.Sprintf("secrets and parameters take %d%% of quota.cluster-bytes, and %d%% of them belong to the account %s: "+
+	return []string{fmt.Sprintf("secrets, parameters and keys' descriptions take %d%% of quota.cluster-bytes, and %d%% of them belong to the account %s: "+
 		"have old values deleted, or raise the quota with kmsd config set", percent, bytes*100/view.StoredBytes(), account)}
 }

@@ -76,7 +76,7 @@ func (r *rotator) wantMetric(i int, name, kind string, value float64) {
 	r.wantSample(i, fmt.Sprintf("%s{kind=%q} %v", name, kind, value))
 }
 
-func (r *rotator) wantSample(i int, want string) {
+func (r *rotator) scrape(i int) string {
 	r.t.Helper()
 	response, err := r.HTTPClient().Get("http://" + r.Nodes[i].Server.Config().MetricsListener.Addr().String() + "/metrics")
 	if err != nil {
@@ -84,7 +84,12 @@ func (r *rotator) wantSample(i int, want string) {
 	}
 	text, _ := io.ReadAll(response.Body)
 	_ = response.Body.Close()
-	if !strings.Contains(string(text), "\n"+want+"\n") {
+	return string(text)
+}
+
+func (r *rotator) wantSample(i int, want string) {
+	r.t.Helper()
+	if !strings.Contains(r.scrape(i), "\n"+want+"\n") {
 		r.t.Errorf("node %d lacks the metric %q", i, want)
 	}
 }

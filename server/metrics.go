@@ -23,6 +23,7 @@ func (n *Server) registerNodeMetrics(registry prometheus.Registerer) {
 		Name: "kmsd_build_info", Help: "Always 1. The labels give the release, the source revision, the Go version, the FIPS mode and module, and the node's ID and name.",
 	}, []string{"version", "revision", "go", "fips_mode", "fips_module", "node", "name"})
 	n.registerByteQuotaMetrics(registry)
+	n.registerKeyQuotaMetrics(registry)
 	n.registerClockMetrics(registry)
 	n.registerHistoryMetric(registry)
 	n.registerKMIPExpiryMetric(registry)

@@ -124,6 +124,7 @@ func (n adminNode) probe(ctx context.Context) []byte {
 		listing,
 		n.statusResults(ctx),
 		n.deadlines.results(ctx),
+		keyQuotaResults(n.cluster.State().View()),
 		[]doctor.Result{doctor.SwapUse(os.DirFS("/"))},
 		links.wait(ctx, doctor.Ports),
 		disks.wait(ctx, doctor.DiskSync),

@@ -87,7 +87,7 @@ type warningMetrics struct{ n adminNode }
 
 var (
 	warningsDesc = prometheus.NewDesc("kmsd_warnings",
-		"Number of warnings in kmsd status, excluding those about failure tolerance and deadlines.", nil, nil)
+		"Number of warnings in kmsd status, excluding those about failure tolerance, deadlines and the key quota.", nil, nil)
 	warningKindsDesc = prometheus.NewDesc("kmsd_warnings_by_kind",
 		"The warnings in kmsd_warnings, by kind and level. A kind with the level warning is absent while it does not apply.", []string{"kind", "level"}, nil)
 )

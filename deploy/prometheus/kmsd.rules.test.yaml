@@ -277,6 +277,17 @@ tests:
     promql_expr_test:
       - { eval_time: 1m, expr: *firing }
       - { eval_time: 2m, expr: *firing, exp_samples: [{ labels: '{alertname="KmsdFailure", instance="kms2"}', value: 1 }] }
+  - name: KmsdKeyQuotaNearlyFull from 80%, once for the cluster, until the quota is raised
+    interval: 1m
+    input_series:
+      - { series: 'kmsd_cluster_keys_per_region{instance="kms1"}', values: 79999x9 80000x20 }
+      - { series: 'kmsd_cluster_keys_per_region{instance="kms2"}', values: 79999x9 80000x20 }
+      - { series: 'kmsd_cluster_keys_per_region_limit{instance="kms1"}', values: 100000x19 200000x10 }
+      - { series: 'kmsd_cluster_keys_per_region_limit{instance="kms2"}', values: 100000x19 200000x10 }
+    promql_expr_test:
+      - { eval_time: 14m, expr: *firing }
+      - { eval_time: 15m, expr: *firing, exp_samples: [{ labels: '{alertname="KmsdKeyQuotaNearlyFull"}', value: 1 }] }
+      - { eval_time: 20m, expr: *firing }
   - name: KmsdWarning
     interval: 1m
     input_series:

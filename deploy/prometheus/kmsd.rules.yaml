@@ -243,6 +243,13 @@ groups:
         annotations:
           summary: "The rotation of {{ $value }} secrets is failing"
           description: "Search the audit log for RotationFailed and TestRotationFailed, which name the secret and the reason. The cause may be in a tenant's account."
+      - alert: KmsdKeyQuotaNearlyFull
+        expr: max(kmsd_cluster_keys_per_region / kmsd_cluster_keys_per_region_limit) >= 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "An account has {{ $value | humanizePercentage }} of the keys that it may have in a Region"
+          description: "At 100%, its CreateKey fails. kmsd status names the account, which may be a tenant's. Check the nodes' memory, and run kmsd config set quota.keys-per-region=NUMBER. A deleted key counts until it is destroyed."
       - alert: KmsdValuesNotBackedUp
         # Values may be written all the time, so the last backup must also be old.
         expr: kmsd_cluster_unbacked_values > 0 and time() - kmsd_cluster_last_backup_timestamp_seconds > 1800

@@ -76,6 +76,8 @@ var (
 	WarnTrustPolicies = kind("trust-policies", Node, Warning, "stored trust policies would be refused today", "kmsd policy review")
 	WarnByteQuota     = kind("byte-quota", Node, Warning, "the stored values are near their quota",
 		"kmsd config set quota.cluster-bytes=SIZE --endpoint URL")
+	WarnKeyQuota = kind("key-quota", Node, Warning, "an account's keys are near their quota",
+		"kmsd config set quota.keys-per-region=NUMBER --endpoint URL")
 	WarnClientsHidden = kind("clients-hidden", Node, Warning, "a proxy hides the clients' addresses", FixSettings)
 )
 
