@@ -9,12 +9,17 @@ import (
 // MaxInventoryLimit is the maximum number of keys in a ListKeyInventory page.
 const MaxInventoryLimit = 1000
 
+// MaxNamedKeys is the maximum length of ListKeyInventoryRequest.Keys.
+const MaxNamedKeys = 500
+
 // ListKeyInventoryRequest returns the keys of the caller's account, in the Region of the signature, that match
 // every given filter. A fact that the caller may not read matches no filter, and sorts like a missing one.
 type ListKeyInventoryRequest struct {
 	// Search is a case-insensitive substring of a key's ID, an alias or the description. Text that
 	// begins with "alias/" is compared only with aliases. A whole key ID or ARN finds only that key.
 	Search *string `json:"search,omitempty"`
+	// Keys has key IDs, and aliases with "alias/". If it is set, only their keys are examined.
+	Keys []string `json:"keys,omitempty"`
 	// A key matches each of these lists if it has one of the values.
 	States    []string `json:"states,omitempty"`
 	KeySpecs  []string `json:"keySpecs,omitempty"`
@@ -90,6 +95,7 @@ type InventoryKey struct {
 	LastOperation string    `json:"lastOperation,omitempty"`
 	// These require kms:GetKeyRotationStatus.
 	RotationEnabled bool      `json:"rotationEnabled,omitempty"`
+	RotationPeriod  int       `json:"rotationPeriodInDays,omitempty"`
 	NextRotation    time.Time `json:"nextRotation,omitzero"`
 	// Tags requires kms:ListResourceTags.
 	Tags []InventoryTag `json:"tags,omitempty"`
@@ -111,6 +117,7 @@ func listOf(values ...string) wire.ListRule {
 
 var (
 	ruleInventorySearch = wire.TextRule{Min: 1, Max: 256}
+	ruleInventoryKeys   = wire.ListRule{Max: MaxNamedKeys, Element: &ruleInventorySearch}
 	ruleInventoryStates = listOf(
 		"Creating", "Enabled", "Disabled", "PendingDeletion", "PendingImport", "PendingReplicaDeletion", "Unavailable", "Updating",
 	)
@@ -135,6 +142,7 @@ var (
 
 func (v *ListKeyInventoryRequest) check(c *wire.Checker) {
 	c.OptionalText("search", v.Search, &ruleInventorySearch)
+	c.Texts("keys", v.Keys, &ruleInventoryKeys)
 	c.Texts("states", v.States, &ruleInventoryStates)
 	c.Texts("keySpecs", v.KeySpecs, &ruleInventorySpecs)
 	c.Texts("keyUsages", v.KeyUsages, &ruleInventoryUsages)

@@ -758,6 +758,7 @@ export interface InventoryKey {
   lastUsed?: string;
   lastOperation?: string;
   rotationEnabled?: boolean;
+  rotationPeriodInDays?: number;
   nextRotation?: string;
   tags?: InventoryTag[];
   lastRotation?: string;
@@ -1003,6 +1004,7 @@ export interface ListKeyDependentsResponse {
 
 export interface ListKeyInventoryRequest {
   search?: string;
+  keys?: string[];
   states?: string[];
   keySpecs?: string[];
   keyUsages?: string[];

@@ -2,6 +2,7 @@ package inventory
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/kmsd/kmsd/internal/awstypes"
@@ -71,15 +72,22 @@ func (b *batch) scan(ctx context.Context) error {
 	return nil
 }
 
-// find examines only the key with an ID, if the caller's account has it.
-func (b *batch) find(id string) {
+// find examines only those keys of the caller's account that have one of some IDs or aliases.
+func (b *batch) find(names ...string) {
 	r := b.keys.r
-	b.filters = b.filters[1:] // the search
 	b.from, b.to = "", ""
-	if key, ok := r.View.Key(r.Region, id); ok && key.Account == r.Principal.Account {
-		for range b.keys.visit([]string{id}) {
-			b.examine()
+	var ids []string
+	for _, id := range names {
+		if alias, ok := r.View.Alias(r.Principal.Account, r.Region, id); ok && b.keys.mayAliases {
+			id = alias.KeyID
 		}
+		if key, ok := r.View.Key(r.Region, id); ok && key.Account == r.Principal.Account {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	for range b.keys.visit(slices.Compact(ids)) {
+		b.examine()
 	}
 	b.Examined = r.View.CountKeys(r.Principal.Account, r.Region)
 }

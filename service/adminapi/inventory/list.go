@@ -27,7 +27,10 @@ func listKeys(ctx context.Context, r *service.Request, in *admin.ListKeyInventor
 		return nil, err
 	}
 	b := newBatch(r, in, at)
-	if id, ok := namedKey(r, in.Search); ok {
+	if len(in.Keys) > 0 {
+		b.find(in.Keys...)
+	} else if id, ok := namedKey(r, in.Search); ok {
+		b.filters = b.filters[1:] // the search
 		b.find(id)
 	} else if err := b.scan(ctx); err != nil {
 		return nil, err
@@ -119,6 +122,9 @@ func (k *reader) row() admin.InventoryKey {
 		MultiRegion: m.multiRegion, Created: timeOf(m.created), DeletionDate: timeOf(m.deletion), ValidTo: timeOf(m.validTo),
 		LastUsed: timeOf(used), LastOperation: operation, RotationEnabled: rotation != 0, NextRotation: timeOf(rotation),
 		LastRotation: timeOf(rotated), Tags: k.sortedTags(),
+	}
+	if rotation != 0 {
+		row.RotationPeriod = int(k.r.View.Primary(&k.key).RotationPeriod)
 	}
 	for s, denied := range k.denied {
 		if denied {

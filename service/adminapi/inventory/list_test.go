@@ -51,7 +51,7 @@ func TestColumns(t *testing.T) {
 			KeyID: keyID(1), KeyARN: testkit.ARN(keyID(1)), Aliases: []string{"alias/orders"}, Description: "Payments",
 			State: "Enabled", KeySpec: "SYMMETRIC_DEFAULT", KeyUsage: "ENCRYPT_DECRYPT", Origin: "AWS_KMS", KeyManager: "CUSTOMER",
 			Created: time.Unix(1_700_000_000, 0), LastUsed: time.Unix(2000, 0), LastOperation: "Decrypt",
-			RotationEnabled: true, NextRotation: s.Now().AddDate(0, 0, 100),
+			RotationEnabled: true, RotationPeriod: 100, NextRotation: s.Now().AddDate(0, 0, 100),
 			Tags: []admin.InventoryTag{{Key: "env", Value: "prod"}, {Key: "team", Value: "payments"}},
 		}},
 	})
@@ -79,6 +79,9 @@ func TestFiltersAndOrder(t *testing.T) {
 		{obj{"search": testkit.ARN(keyID(3))}, []int{3}},
 		{obj{"search": keyID(3), "states": []string{"Disabled"}}, nil},
 		{obj{"search": s.NewKeyOf(t, testkit.Other)}, nil},
+		{obj{"keys": []string{keyID(4), "alias/web-pay", "alias/Billing", keyID(2), "alias/orders"}}, []int{1, 2, 4}},
+		{obj{"keys": []string{keyID(1), keyID(2)}, "states": []string{"Disabled"}}, []int{2}},
+		{obj{"keys": []string{"orders", "alias/order", keyID(5), s.NewKeyOf(t, testkit.Other)}}, nil},
 		{obj{"states": []string{"Disabled", "PendingDeletion"}}, []int{2, 4}},
 		{obj{"keySpecs": []string{"HMAC_256"}}, []int{3}},
 		{obj{"keyUsages": []string{"ENCRYPT_DECRYPT"}, "states": []string{"Enabled"}}, []int{1}},
@@ -116,6 +119,13 @@ func TestFiltersAndOrder(t *testing.T) {
 			wantSame(t, c.in, all[len(all)-1].Total, len(c.want))
 		}
 	}
+}
+
+func TestAnAliasFindsItsKeyOnlyForThoseWhoMayListAliases(t *testing.T) {
+	t.Parallel()
+	s := startFour(t)
+	user := newUser(t, s, "lister", allow(`"kms:ListKeys"`, everywhere))
+	wantSame(t, "keys", idsOf(list(t, s, user, obj{"keys": []string{"alias/orders", keyID(2)}})), numbered(2))
 }
 
 func TestBadRequests(t *testing.T) {

@@ -42,6 +42,9 @@ func Operations(records Records) []*service.Operation {
 
 func listParams(in *admin.ListKeyInventoryRequest, p *audit.Params) {
 	p.OptString("search", in.Search)
+	if len(in.Keys) > 0 {
+		audit.OptInt(p, "keyCount", new(len(in.Keys)))
+	}
 	p.Strings("states", in.States)
 	p.Strings("keySpecs", in.KeySpecs)
 	p.Strings("keyUsages", in.KeyUsages)
