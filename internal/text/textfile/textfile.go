@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -22,6 +23,11 @@ const bom = "\ufeff"
 func Decode(data []byte) string {
 	text, _, _ := transform.String(xunicode.BOMOverride(transform.Nop), string(data)) // replaces what it cannot decode
 	return text
+}
+
+// NewReader is Decode for a text that may be too large for memory.
+func NewReader(r io.Reader) io.Reader {
+	return transform.NewReader(r, xunicode.BOMOverride(transform.Nop))
 }
 
 // errUnmarked is the error of CheckEncoding.

@@ -97,6 +97,7 @@ var serverCommands = map[string][]commandRow{
 		{line: stepRetire + " --undo", before: steps(stepKey, "key rotate $N", stepRetire), result: lacks(askMaterials, "KmsdRetirementDate")},
 		{line: "key enable shop"},
 		{line: "key disable $N --yes", before: steps(stepKey), result: shows(askKey, `"Disabled"`)},
+		{line: "key disable $N/ --yes", before: steps("key create $N/a"), result: shows(askKey+"/a", `"Disabled"`)},
 		{line: "key delete $N --yes", before: steps(stepKey), result: shows(askKey, `"PendingDeletion"`)},
 		{line: "key undelete $N", before: steps(stepKey, "kms:ScheduleKeyDeletion KeyId=$KEY"), result: shows(askKey, `"Disabled"`), partial: "will not be deleted"},
 		{line: "key reset-agreement $KEY", before: steps(askShop)},

@@ -22,15 +22,15 @@ type Commands struct {
 	Create   createCmd   `cmd:"" effect:"changes" help:"Create a key with the alias alias/NAME." example:"kmsd key create shop"`
 	Alias    aliasCmd    `cmd:"" effect:"changes" help:"Give an existing key the alias alias/NAME, or move that alias from another key." example:"kmsd key alias 1234abcd-12ab-34cd-56ef-1234567890ab shop"`
 	Show     showCmd     `cmd:"" effect:"reads" help:"Show a key, who can use it, its last use and rotation, its recent callers, and what is stored under it." example:"kmsd key show shop"`
-	Update   updateCmd   `cmd:"" effect:"changes" help:"Change a key's description or tags, or remove an alias." example:"kmsd key update shop --tag team=pay"`
+	Update   updateCmd   `cmd:"" effect:"changes" help:"Change a key's description or tags, or remove an alias. For many keys, pass PREFIX/, or - for a list on standard input." example:"kmsd key update shop --tag team=pay"`
 	Policy   policyCmd   `cmd:"" effect:"reads" help:"Print a key's policy, or replace it." example:"kmsd key policy shop >policy.json"`
 	Share    shareCmd    `cmd:"" effect:"changes" help:"Let users, teams, applications or other accounts use or manage a key. The exit code is 1 if their access then differs from the share." example:"kmsd key share backups --app nightly --only encrypt"`
 	Unshare  unshareCmd  `cmd:"" effect:"destroys" help:"Take a share back. The exit code is 1 if access remains by other means, which it names." example:"kmsd key unshare shop --user bob"`
-	Rotate   rotateCmd   `cmd:"" effect:"changes" help:"Give a key new material, now or regularly. Old ciphertexts still decrypt." example:"kmsd key rotate shop --every 90d"`
-	Disable  disableCmd  `cmd:"" effect:"destroys" help:"Stop all use of a key until it is enabled." example:"kmsd key disable shop"`
-	Enable   enableCmd   `cmd:"" effect:"changes" help:"Allow the use of a disabled key." example:"kmsd key enable shop"`
+	Rotate   rotateCmd   `cmd:"" effect:"changes" help:"Give a key new material, now or regularly. Old ciphertexts still decrypt. For many keys, pass PREFIX/, or - for a list on standard input." example:"kmsd key rotate shop --every 90d"`
+	Disable  disableCmd  `cmd:"" effect:"destroys" help:"Stop all use of a key until it is enabled. For many keys, pass PREFIX/, or - for a list on standard input. It then prints those that it has disabled, for kmsd key enable -." example:"kmsd key disable shop"`
+	Enable   enableCmd   `cmd:"" effect:"changes" help:"Allow the use of a disabled key. For many keys, pass - for a list on standard input." example:"kmsd key enable shop"`
 	Delete   deleteCmd   `cmd:"" effect:"destroys" help:"Disable a key, and destroy it after a waiting period." example:"kmsd key delete shop"`
-	Undelete undeleteCmd `cmd:"" effect:"changes" help:"Cancel a key's deletion. It stays disabled." example:"kmsd key undelete shop"`
+	Undelete undeleteCmd `cmd:"" effect:"changes" help:"Cancel a key's deletion. It stays disabled. For many keys, pass - for a list on standard input." example:"kmsd key undelete shop"`
 	Import   importCmd   `cmd:"" effect:"changes" help:"Create a key from your own material." example:"kmsd key import legacy private.pem"`
 	Public   publicCmd   `cmd:"" effect:"reads" help:"Print a public key as PEM." example:"kmsd key public release -o release.pem"`
 

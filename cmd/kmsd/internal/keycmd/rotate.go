@@ -13,23 +13,31 @@ import (
 )
 
 type rotateCmd struct {
-	Every    *string `xor:"how" placeholder:"PERIOD" help:"Instead of rotating now, rotate automatically: every 90d to 2560d, such as 1y, or never."`
-	Off      bool    `xor:"how" help:"Turn automatic rotation off, like --every never."`
-	Material *string `xor:"how" placeholder:"FILE" help:"For an imported key: the new AES key, as 32 bytes, hex or base64. - is standard input. It does not expire. Keep the earlier material too."`
-	oneKey
+	Every           *string     `xor:"how" placeholder:"PERIOD" help:"Instead of rotating now, rotate automatically: every 90d to 2560d, such as 1y, or never."`
+	Off             bool        `xor:"how" help:"Turn automatic rotation off, like --every never."`
+	Material        *string     `xor:"how" placeholder:"FILE" help:"For an imported key: the new AES key, as 32 bytes, hex or base64. - is standard input. It does not expire. Keep the earlier material too."`
+	NotRotatedSince cli.TimeArg `xor:"how" placeholder:"TIME" help:"For many keys: rotate only those that were neither created nor rotated since this time, such as 90d or 2026-12-01."`
+	manyKeys
 }
 
 // Run rotates the key or sets its schedule.
 func (c *rotateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	operation, in, result := "RotateKeyOnDemand", input{}, "has new key material"
+	var days int
 	if c.Off || cli.EndsRotation(c.Every) {
 		operation, result = "DisableKeyRotation", "does not rotate automatically"
 	} else if c.Every != nil {
-		days, err := rotationDays(*c.Every)
-		if err != nil {
+		var err error
+		if days, err = rotationDays(*c.Every); err != nil {
 			return err
 		}
 		operation, in["RotationPeriodInDays"], result = "EnableKeyRotation", days, fmt.Sprintf("rotates every %d days", days)
+	}
+	if c.namesMany() {
+		return c.rotateMany(ctx, std, operation, days)
+	}
+	if c.NotRotatedSince != "" {
+		return cli.Usagef("--not-rotated-since needs PREFIX/, or - for keys on standard input")
 	}
 	if c.Material != nil {
 		std.ReserveInputFor(*c.Material)
@@ -50,6 +58,8 @@ func (c *rotateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	return c.Report(std, k.metadata, "%s %s.", c.Key, result)
 }
 
+var errPeriod = cli.Usagef("--every takes a period from 90d to 2560d, such as 180d or 1y, or never")
+
 // rotationDays also accepts a number without a unit. The cluster checks the range.
 func rotationDays(period string) (int, error) {
 	if days, ok := cli.ParseDays(period); ok {
@@ -57,7 +67,7 @@ func rotationDays(period string) (int, error) {
 	}
 	days, err := strconv.Atoi(strings.TrimSuffix(period, "d"))
 	if err != nil {
-		return 0, cli.Usagef("--every takes a period from 90d to 2560d, such as 180d or 1y, or never")
+		return 0, errPeriod
 	}
 	return days, nil
 }

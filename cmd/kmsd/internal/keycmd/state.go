@@ -11,10 +11,7 @@ import (
 )
 
 // stopCmd is embedded by the commands that stop a key's use.
-type stopCmd struct {
-	cli.Confirmation
-	oneKey
-}
+type stopCmd struct{ manyKeys }
 
 // stop makes a change that stops the key, and shows what depends on the key. It shows that before it asks. With --yes,
 // it makes and reports the change first, so as not to delay it. change returns the sentence that reports it.
@@ -61,6 +58,9 @@ type disableCmd struct{ stopCmd }
 
 // Run disables the key.
 func (c *disableCmd) Run(ctx context.Context, std *cli.Streams) error {
+	if c.namesMany() {
+		return c.changeAll(ctx, std, disableAll)
+	}
 	k, err := c.open(ctx, std)
 	if err != nil {
 		return err
@@ -84,7 +84,7 @@ func (k *key) isDeleted() bool { return strings.HasSuffix(k.State, "Deletion") }
 
 // Run schedules the key's deletion. A deletion that is already scheduled keeps its date.
 func (c *deleteCmd) Run(ctx context.Context, std *cli.Streams) error {
-	k, err := c.open(ctx, std)
+	k, err := c.openOne(ctx, std, "This command takes one key, and neither a prefix nor standard input.")
 	if err != nil {
 		return err
 	}
@@ -112,11 +112,16 @@ func (c *deleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 	})
 }
 
-type enableCmd struct{ oneKey }
+const noPrefix = "This command takes no prefix, which would revive erased customers. Pass - and list the keys on standard input."
+
+type enableCmd struct{ manyKeys }
 
 // Run enables the key.
 func (c *enableCmd) Run(ctx context.Context, std *cli.Streams) error {
-	k, err := c.open(ctx, std)
+	if c.readsInput() {
+		return c.changeAll(ctx, std, enableAll)
+	}
+	k, err := c.openOne(ctx, std, noPrefix)
 	if err != nil {
 		return err
 	}
@@ -127,11 +132,14 @@ func (c *enableCmd) Run(ctx context.Context, std *cli.Streams) error {
 	return c.Report(std, k.metadata, "%s is enabled.", c.Key)
 }
 
-type undeleteCmd struct{ oneKey }
+type undeleteCmd struct{ manyKeys }
 
 // Run cancels the key's deletion. It does not enable the key, which may have been disabled for a reason.
 func (c *undeleteCmd) Run(ctx context.Context, std *cli.Streams) error {
-	k, err := c.open(ctx, std)
+	if c.readsInput() {
+		return c.changeAll(ctx, std, undeleteAll)
+	}
+	k, err := c.openOne(ctx, std, noPrefix)
 	if err != nil {
 		return err
 	}
@@ -144,10 +152,7 @@ func (c *undeleteCmd) Run(ctx context.Context, std *cli.Streams) error {
 		}
 	}
 	if k.State == "Disabled" {
-		enable := safetext.NewCommand("kmsd key enable", c.Key).Trusted(std.Target)
-		if c.Region != "" {
-			enable = enable.Flag("--region", c.Region)
-		}
+		enable := c.withTarget(std, safetext.NewCommand("kmsd key enable", c.Key))
 		return c.Report(std, k.metadata, "%s will not be deleted. To use it, run %s", c.Key, enable)
 	}
 	return c.Report(std, k.metadata, "%s will not be deleted. Its state is %s.", c.Key, k.State)

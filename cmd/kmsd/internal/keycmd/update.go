@@ -17,8 +17,7 @@ type updateCmd struct {
 	Tag         encryptcmd.ContextEntries `placeholder:"KEY=VALUE" help:"Add a tag, or change its value. kmsd:prefix=PREFIX/ hands the key to the team that owns that prefix. Repeatable."`
 	RemoveTag   []string                  `sep:"none" placeholder:"KEY" help:"Remove a tag. Repeatable."`
 	RemoveAlias []string                  `sep:"none" placeholder:"NAME" help:"Remove one of this key's names. Whatever uses that name stops working: the command names the stored values among them, and asks first. A script needs --yes if something may break. Repeatable."`
-	oneKey
-	cli.Confirmation
+	manyKeys
 }
 
 // An updateStep is one call of kmsd key update. done is empty if it is not expected to change anything.
@@ -31,6 +30,9 @@ type updateStep struct {
 func (c *updateCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.checkFlags(); err != nil {
 		return err
+	}
+	if c.namesMany() {
+		return c.updateAll(ctx, std)
 	}
 	k, err := c.open(ctx, std)
 	if err != nil {
