@@ -22,7 +22,7 @@ func AuthorizeResource(s *Subject, r *Request, policy *Policy, crossAccount bool
 	}
 	d = s.scoped(&e, d)
 	if r.Effort != nil {
-		r.Effort.Steps = budget - e.left
+		*r.Effort = e.effort(budget)
 	}
 	return d
 }

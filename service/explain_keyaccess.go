@@ -21,7 +21,7 @@ type KeyAccess struct {
 
 // KeyAccess returns nil unless the caller may replace the key's policy or has kmsd:ExplainAccess on it.
 func (r *Request) KeyAccess(key *fsm.Key) *KeyAccess {
-	a := &KeyAccess{Explains: r.mayExplainKey(key)}
+	a := &KeyAccess{Explains: r.KeyExplainer()(key)}
 	if !a.Explains && !r.May(putKeyPolicy, key.ARN()) {
 		return nil
 	}
@@ -29,13 +29,28 @@ func (r *Request) KeyAccess(key *fsm.Key) *KeyAccess {
 	return a
 }
 
-func (r *Request) mayExplainKey(key *fsm.Key) bool {
-	if key.Account != r.Principal.Account {
-		return false
+// KeyExplainer returns a function that reports whether the caller has kmsd:ExplainAccess on a key. It reuses a decision
+// that holds for all keys.
+func (r *Request) KeyExplainer() func(*fsm.Key) bool {
+	var effort iam.Effort
+	allowed := false
+	return func(key *fsm.Key) bool {
+		if key.Account != r.Principal.Account {
+			return false
+		}
+		if effort.General {
+			return allowed
+		}
+		subject, err := r.service.subject(r)
+		if err != nil {
+			return false
+		}
+		res := Resource{ARN: key.ARN(), Tags: r.View.Tags(key.Region, key.ID), region: key.Region}
+		request := r.prepare(explainAccessAction, &res, noConditions)
+		request.Effort = &effort
+		allowed = res.evaluate(subject, request, nil).Allowed
+		return allowed
 	}
-	res := Resource{ARN: key.ARN(), Tags: r.View.Tags(key.Region, key.ID), region: key.Region}
-	decision, err := r.service.decideOn(r, explainAccessAction, &res, noConditions)
-	return err == nil && decision.Allowed
 }
 
 // viaKeys say whether a service makes the call for the principal.

@@ -61,6 +61,8 @@ type reportPosition struct {
 	// These name the last resource that was examined for dependents.
 	Kind          int
 	Region, After string
+	// Owned counts the keys that a team was found to own.
+	Owned int `json:",omitempty"`
 }
 
 // reportParts fill one page each, and report whether their part is complete. The most urgent come first.

@@ -68,6 +68,7 @@ func (d *departure) dependents(ctx context.Context) (done bool, err error) {
 		}
 		examined++
 		if !fits || examined == resourcesPerPage || time.Since(began) > timePerPage {
+			position.Owned = d.at.Owned
 			d.at = position
 			return false, nil
 		}
@@ -142,60 +143,6 @@ func (x *examiner) visible(allowed bool) bool {
 		x.notChecked(hiddenResources)
 	}
 	return allowed
-}
-
-func (x *examiner) keys(region, after string) iter.Seq2[string, resource] {
-	return func(yield func(string, resource) bool) {
-		ids, _ := x.r.View.ListKeys(x.account, region, after, resourcesPerPage)
-		for _, id := range ids {
-			key, _ := x.r.View.Key(region, id)
-			found := resource{arn: key.ARN()}
-			switch {
-			case x.onlyShares:
-				found.shares = x.shares(key)
-			case x.onlyReferences:
-				found.effects = x.keyReferences(key)
-			default:
-				found.effects = x.keyEffects(key)
-			}
-			if !yield(id, found) {
-				return
-			}
-		}
-	}
-}
-
-// explains reports whether the caller has kmsd:ExplainAccess, which shows who may use a key even if its policy names
-// only the person.
-func (x *examiner) explains(key *fsm.Key) bool {
-	access := x.r.KeyAccess(key)
-	return access != nil && access.Explains
-}
-
-func (x *examiner) keyEffects(key *fsm.Key) (effects []string) {
-	explains := x.explains(key)
-	if x.visible(explains || x.r.May("kms:GetKeyPolicy", key.ARN())) {
-		effects = x.keyPolicyEffects(key)
-	}
-	if x.identity != nil {
-		if len(x.identity.owns) > 0 && x.visible(explains || x.r.May("kms:ListResourceTags", key.ARN())) && x.ownsKey(key) {
-			effects = append(effects, effectOwned)
-		}
-		return effects
-	}
-	hasGrant := func(grantee string) bool {
-		grants, _ := x.r.View.ListGranteeGrants(key.Region, key.ID, grantee, "", 1)
-		return len(grants) > 0
-	}
-	if x.visible(explains || x.r.May("kms:ListGrants", key.ARN())) {
-		if x.who.User != nil && hasGrant(*x.who.User) {
-			effects = append(effects, effectGrant)
-		}
-		if !slices.Contains(effects, effectSession) && slices.ContainsFunc(x.at.Names.Sessions, hasGrant) {
-			effects = append(effects, effectSession)
-		}
-	}
-	return effects
 }
 
 func (x *examiner) secrets(region, after string) iter.Seq2[string, resource] {

@@ -84,10 +84,10 @@ func (d *departure) prefixesOf(role *fsm.Identity) (owned []ownership.Prefix) {
 	return owned
 }
 
-// ownsKey reports whether the report is on a team that owns a key.
-func (d *departure) ownsKey(key *fsm.Key) bool {
-	values := ownership.Values(d.r.View.Tags(key.Region, key.ID), func(t fsm.Tag) (string, string) { return t.Key, t.Value })
-	return slices.ContainsFunc(d.identity.owns, func(p ownership.Prefix) bool { return p.Owns(key.Region, values) })
+// ownsKey reports whether the report is on a team that owns a key with some tags.
+func (d *departure) ownsKey(region string, tags []fsm.Tag) bool {
+	values := ownership.Values(tags, func(t fsm.Tag) (string, string) { return t.Key, t.Value })
+	return slices.ContainsFunc(d.identity.owns, func(p ownership.Prefix) bool { return p.Owns(region, values) })
 }
 
 // isMember reports whether the report is on a team, and a unique ID is that of a local member.

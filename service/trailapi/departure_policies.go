@@ -36,11 +36,29 @@ type examiner struct {
 	*departure
 	account string
 	effects map[[32]byte][]string // by the hash of a policy
+	named   map[[32]byte]bool     // the results of mayBeNamedIn
 	aliasOf func(keyARN string) string
 }
 
 func newExaminer(d *departure) *examiner {
-	return &examiner{departure: d, account: d.r.Principal.Account, effects: map[[32]byte][]string{}, aliasOf: d.aliasFinder()}
+	return &examiner{
+		departure: d, account: d.r.Principal.Account, effects: map[[32]byte][]string{}, named: map[[32]byte]bool{}, aliasOf: d.aliasFinder(),
+	}
+}
+
+// mayBeNamedIn rules out most policies without parsing them. It leaves all for a person, who can have many names and
+// spellings, and those with a backslash, which may escape a name's letters.
+func (x *examiner) mayBeNamedIn(hash [32]byte) bool {
+	if x.identity == nil {
+		return true
+	}
+	named, known := x.named[hash]
+	if !known {
+		text, _ := x.r.View.PolicyText(hash)
+		named = slices.ContainsFunc(append(x.ids(), path.Base(x.identity.arn), `\`), func(name string) bool { return strings.Contains(text, name) })
+		x.named[hash] = named
+	}
+	return named
 }
 
 // policyEffects returns what the report says of a stored policy.

@@ -13,13 +13,11 @@ import (
 const hiddenReferences = "You may not list or read some of the account's keys, secrets, parameters or roles."
 
 // keyReferences returns how a key names the identity, other than in a share. It needs the permissions of keyEffects.
-func (x *examiner) keyReferences(key *fsm.Key) (found []string) {
-	explains := x.explains(key)
-	mayRead := func(action string) bool { return x.visible(explains || x.r.May(action, key.ARN())) }
-	if mayRead("kms:GetKeyPolicy") && len(x.policyEffects(key.PolicyHash)) > 0 { // that is cached, so most keys need no parsing
-		found = x.references(keyshare.WithoutShares(x.r.View, key))
+func (x *examiner) keyReferences(key *scannedKey) (found []string) {
+	if x.mayRead(key, key.policy) && x.mayBeNamedIn(key.PolicyHash) && len(x.policyEffects(key.PolicyHash)) > 0 {
+		found = x.references(keyshare.WithoutShares(x.r.View, &key.Key))
 	}
-	if mayRead("kms:ListGrants") && x.isInGrant(key) {
+	if x.mayRead(key, key.grants) && key.block.HasGrants(key.at) && x.isInGrant(&key.Key) {
 		found = append(found, admin.NamedInGrant)
 	}
 	return found

@@ -1,7 +1,6 @@
 package trailapi
 
 import (
-	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/service/adminapi/keyshare"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -13,11 +12,11 @@ const (
 )
 
 // shares returns the identity's shares of a key. It needs the same permission as keyEffects needs for the policy.
-func (x *examiner) shares(key *fsm.Key) (held []admin.HeldShare) {
-	if !x.visible(x.r.May("kms:GetKeyPolicy", key.ARN()) || x.explains(key)) {
+func (x *examiner) shares(key *scannedKey) (held []admin.HeldShare) {
+	if !x.mayRead(key, key.policy) || !x.mayBeNamedIn(key.PolicyHash) {
 		return nil
 	}
-	levels, edited := keyshare.LevelsHeld(x.r.View, key, x.ids())
+	levels, edited := keyshare.LevelsHeld(x.r.View, &key.Key, x.ids())
 	if edited {
 		x.notChecked(editedShares)
 	}
