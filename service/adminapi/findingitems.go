@@ -68,13 +68,19 @@ func (p *findingsPage) keyPolicy(k *fsm.Key) func() []iam.Finding {
 		if text, _ := p.lookup().PolicyText(k.PolicyHash); strings.Contains(text, ":key/") {
 			id.keyARN = k.ARN()
 		}
-		return p.policies.of(p.view, id)
+		found := p.policies.of(p.view, id)
+		p.cleanKeyPolicies[k.PolicyHash] = len(found) == 0 && id.keyARN == ""
+		return found
 	}
 }
 
 func keyItems(p *findingsPage, k *fsm.Key) []reviewItem {
+	tags := p.lookup().Tags(k.Region, k.ID)
+	if p.cleanKeyPolicies[k.PolicyHash] && tagItems("", tags) == nil {
+		return nil
+	}
 	policy := reviewItem{k.ARN(), wire.FindingKeyPolicy, "", p.keyPolicy(k)}
-	return append([]reviewItem{policy}, tagItems(policy.resource, p.lookup().Tags(k.Region, k.ID))...)
+	return append([]reviewItem{policy}, tagItems(policy.resource, tags)...)
 }
 
 // lookAlikes are the letters that become ASCII when case is ignored: İ, ſ and the Kelvin sign.

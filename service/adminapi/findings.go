@@ -48,6 +48,7 @@ type Reviewer struct{ policies findingsCache }
 // and ValidationException for a malformed marker.
 func (r *Reviewer) Page(view *fsm.View, in *wire.ListAccessFindingsRequest) (*wire.ListAccessFindingsResponse, error) {
 	p := &findingsPage{view: view, policies: &r.policies, compiled: service.CompiledPolicies{}, began: time.Now()}
+	p.cleanKeyPolicies = map[[32]byte]bool{}
 	p.out.Findings = []wire.AccessFinding{}
 	if in.Account != nil {
 		p.account = *in.Account
@@ -109,6 +110,8 @@ type findingsPage struct {
 	began    time.Time
 	items    int
 	budget   service.PageLimit
+	// cleanKeyPolicies has the hashes of the policies that have no findings on any key.
+	cleanKeyPolicies map[[32]byte]bool
 	// replication is by account, and nil until it is needed.
 	replication map[string]replication
 }
