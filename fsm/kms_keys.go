@@ -77,6 +77,9 @@ func keyIndexEntries(rec record) []indexEntry {
 	if k.Manager == awstypes.ManagerAWS {
 		indexEntries = append(indexEntries, indexEntry{index: managedKeys, owner: k.Account, key: k.Region + "/" + k.ID, keyOnly: true})
 	}
+	if alias, ok := strings.CutPrefix(k.Description, awstypes.UnfinishedPrefix); ok {
+		indexEntries = append(indexEntries, indexEntry{index: unfinishedKeys, owner: p.owner, key: unfinishedKey(alias, k.ID), keyOnly: true})
+	}
 	if x := k.External; x != nil {
 		indexEntries = append(indexEntries, indexEntry{index: keysByStore, owner: p.owner + "/" + x.Store, key: x.ID, keyOnly: true})
 	}

@@ -68,6 +68,7 @@ const (
 
 	retirementsByOwner // account → retirements by key ID and material
 	onceByCall         // hash of a setter call → idempotency records by log index
+	unfinishedKeys     // account/Region → IDs of keys by unfinishedKey
 	indexCount
 )
 

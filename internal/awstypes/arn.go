@@ -122,3 +122,6 @@ func digits(s string) bool {
 	}
 	return true
 }
+
+// UnfinishedPrefix and an alias are the description of a key from kmsd key create, until the key has that alias.
+const UnfinishedPrefix = "kmsd key for "

@@ -53,6 +53,7 @@ var withinAccount = strings.Fields(`
 	BlockSubject UnblockSubject ListBlockedSubjects FindPerson GetDepartureReport SearchEvents GetAccountUsage
 	MoveParameters MoveSecrets MoveKMIPObjects AgreeToResetKeyPolicy AgreeToRestoreKey
 	CreateKMIPObject ListKMIPObjects CreateKMIPClient RenewKMIPClient RevokeKMIPClient ListKMIPClients
+	ListKeyNames ListSecretNames ListParameterNames
 	ListKeyInventory GetKeyActivity ListKeyDependents GetKeyDeadlines GetSecretDeadlines GetParameterDeadlines
 	ListKeyShares ChangeKeyShares CheckKeyShares CreateKeyStore ListKeyStores SetKeyStore RotateKeyStore DeleteKeyStore
 	RetireKeyMaterial ReinstateKeyMaterial CheckAccess ExplainAccess ExplainAccessAllowed ExplainDenial CheckKeyPolicy ReplayKeyPolicy

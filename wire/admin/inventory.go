@@ -35,6 +35,9 @@ type ListKeyInventoryRequest struct {
 	Tags []string `json:"tags,omitempty"`
 	// AliasPrefix matches keys with an alias that begins with this text, including "alias/", in the same case.
 	AliasPrefix *string `json:"aliasPrefix,omitempty"`
+	// UnfinishedFor matches keys with the description that kmsd key create gives a key until it has this alias.
+	// The response then has no Unreadable.
+	UnfinishedFor *string `json:"unfinishedFor,omitempty"`
 	// OwnedBy matches keys whose tag kmsd:prefix is this prefix, such as "prod/pay/", or one below it.
 	OwnedBy *string `json:"ownedBy,omitempty"`
 	// NotOwnedBy matches keys that OwnedBy would match for none of these prefixes.
@@ -150,6 +153,7 @@ func (v *ListKeyInventoryRequest) check(c *wire.Checker) {
 	c.OptionalText("keyManager", v.KeyManager, &ruleInventoryManager)
 	c.Texts("tags", v.Tags, &ruleInventoryTags)
 	c.OptionalText("aliasPrefix", v.AliasPrefix, &ruleInventorySearch)
+	c.OptionalText("unfinishedFor", v.UnfinishedFor, &ruleInventorySearch)
 	c.OptionalText("ownedBy", v.OwnedBy, &ruleInventoryOwner)
 	c.Texts("notOwnedBy", v.NotOwnedBy, &ruleInventoryOwners)
 	c.OptionalText("sort", v.Sort, &ruleInventorySort)

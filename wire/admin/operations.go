@@ -109,6 +109,9 @@ var (
 var (
 	ListKeyInventory      = declare[ListKeyInventoryRequest, ListKeyInventoryResponse]("ListKeyInventory", "POST /v1/key-inventory", Reads, Signed)
 	ListKeyDependents     = declare[ListKeyDependentsRequest, ListKeyDependentsResponse]("ListKeyDependents", "POST /v1/key-dependents", Reads, Signed)
+	ListKeyNames          = declare[ListNamesRequest, ListNamesResponse]("ListKeyNames", "POST /v1/names/keys", Reads, Signed)
+	ListSecretNames       = declare[ListNamesRequest, ListNamesResponse]("ListSecretNames", "POST /v1/names/secrets", Reads, Signed)
+	ListParameterNames    = declare[ListNamesRequest, ListNamesResponse]("ListParameterNames", "POST /v1/names/parameters", Reads, Signed)
 	GetKeyDeadlines       = declare[GetDeadlinesRequest, GetDeadlinesResponse]("GetKeyDeadlines", "GET /v1/deadlines/keys", Reads, Signed)
 	GetSecretDeadlines    = declare[GetDeadlinesRequest, GetDeadlinesResponse]("GetSecretDeadlines", "GET /v1/deadlines/secrets", Reads, Signed)
 	GetParameterDeadlines = declare[GetDeadlinesRequest, GetDeadlinesResponse]("GetParameterDeadlines", "GET /v1/deadlines/parameters", Reads, Signed)

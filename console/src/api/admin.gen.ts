@@ -73,6 +73,9 @@ export const SearchEvents: client.Operation<SearchEventsRequest, SearchEventsRes
 export const GetKeyActivity: client.Operation<GetKeyActivityRequest, GetKeyActivityResponse> = { method: 'POST', path: '/v1/key-activity', effect: 'Reads' };
 export const ListKeyInventory: client.Operation<ListKeyInventoryRequest, ListKeyInventoryResponse> = { method: 'POST', path: '/v1/key-inventory', effect: 'Reads' };
 export const ListKeyDependents: client.Operation<ListKeyDependentsRequest, ListKeyDependentsResponse> = { method: 'POST', path: '/v1/key-dependents', effect: 'Reads' };
+export const ListKeyNames: client.Operation<ListNamesRequest, ListNamesResponse> = { method: 'POST', path: '/v1/names/keys', effect: 'Reads' };
+export const ListSecretNames: client.Operation<ListNamesRequest, ListNamesResponse> = { method: 'POST', path: '/v1/names/secrets', effect: 'Reads' };
+export const ListParameterNames: client.Operation<ListNamesRequest, ListNamesResponse> = { method: 'POST', path: '/v1/names/parameters', effect: 'Reads' };
 export const GetKeyDeadlines: client.Operation<GetDeadlinesRequest, GetDeadlinesResponse> = { method: 'GET', path: '/v1/deadlines/keys', effect: 'Reads' };
 export const GetSecretDeadlines: client.Operation<GetDeadlinesRequest, GetDeadlinesResponse> = { method: 'GET', path: '/v1/deadlines/secrets', effect: 'Reads' };
 export const GetParameterDeadlines: client.Operation<GetDeadlinesRequest, GetDeadlinesResponse> = { method: 'GET', path: '/v1/deadlines/parameters', effect: 'Reads' };
@@ -1015,6 +1018,7 @@ export interface ListKeyInventoryRequest {
   unusedSince?: number;
   tags?: string[];
   aliasPrefix?: string;
+  unfinishedFor?: string;
   ownedBy?: string;
   notOwnedBy?: string[];
   sort?: string;
@@ -1061,6 +1065,16 @@ export interface ListMembersResponse {
   members: Member[] | null;
   quorum: Quorum;
   criticalSites?: string[];
+}
+
+export interface ListNamesRequest {
+  prefix?: string;
+  deleted?: boolean;
+}
+
+export interface ListNamesResponse {
+  names: string[] | null;
+  more?: boolean;
 }
 
 export interface ListOwnTeamsRequest {

@@ -45,12 +45,17 @@ var errGrown = &awstypes.Error{
 
 // scan examines the batch's keys. For a batch's first page, it ends the batch when the work is
 // spent.
-func (b *batch) scan(ctx context.Context) error {
+func (b *batch) scan(ctx context.Context, in *admin.ListKeyInventoryRequest) error {
 	previous := b.from
 	if b.resumes {
 		previous = b.last.id
 	}
-	for ids := range b.keys.idsAfter(previous) {
+	blocks := b.keys.idsAfter(previous)
+	if ids, ok := b.keys.candidates(in); ok {
+		blocks = blocksAfter(ids, previous)
+		defer b.countOthers(in)
+	}
+	for ids := range blocks {
 		for i := range b.keys.visit(ids) {
 			switch {
 			case b.to != "" && ids[i] > b.to, b.resumes && len(b.kept) == b.size:
@@ -70,6 +75,16 @@ func (b *batch) scan(ctx context.Context) error {
 	}
 	b.to = ""
 	return nil
+}
+
+// countOthers corrects the counts after only the candidates were examined.
+func (b *batch) countOthers(in *admin.ListKeyInventoryRequest) {
+	if r := b.keys.r; b.from == "" && b.to == "" {
+		b.Examined = r.View.CountKeys(r.Principal.Account, r.Region)
+	}
+	if in.UnfinishedFor != nil { // a count would reveal the description of a key that the caller may not describe
+		b.Unreadable = [sourceCount]int{}
+	}
 }
 
 // find examines only those keys of the caller's account that have one of some IDs or aliases.

@@ -9,6 +9,7 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/test/kit/testkit"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 const manyKeys = 100_000
@@ -18,10 +19,10 @@ func startMany(b *testing.B, policy func(n int) string) *testkit.Solo {
 	s, ids := testkit.Start(b), make([]string, manyKeys)
 	s.ApplyAll(b, manyKeys, func(i int) fsm.Args {
 		ids[i] = service.NewUUID()
-		tags := []fsm.Tag{{Key: "team", Value: fmt.Sprint("team-", i%100)}, {Key: "env", Value: "prod"}}
+		tags := []fsm.Tag{{Key: "team", Value: fmt.Sprint("team-", i%100)}, {Key: "kmsd:prefix", Value: "prod/pay/tenants/"}}
 		return newKey(ids[i], fmt.Sprint("Customer records of tenant ", i), policy(i), tags...)
 	})
-	s.ApplyAll(b, manyKeys, func(i int) fsm.Args { return newAlias(fmt.Sprint("service-", i), ids[i]) })
+	s.ApplyAll(b, manyKeys, func(i int) fsm.Args { return newAlias(fmt.Sprint("prod/pay/tenants/", i), ids[i]) })
 	s.ApplyAll(b, manyKeys, func(i int) fsm.Args { return newUse(ids[i], int64(1+i)) })
 	return s
 }
@@ -39,6 +40,17 @@ func benchmarkQueries(b *testing.B, s *testkit.Solo) {
 		allow(`"kms:*"`, everywhere+`,"Condition":{"StringEquals":{"aws:ResourceTag/team":"team-7"}}`))
 	twoKeys := newUser(b, s, "billing-app", allow(`"kms:ListKeys","kms:ListAliases"`, everywhere),
 		allow(`"kms:DescribeKey"`, `"Resource":["`+testkit.ARN(keyID(1))+`","`+testkit.ARN(keyID(2))+`"]`))
+	b.Run("shares", func(b *testing.B) {
+		app, _ := s.Machine.View().IdentityNamed(testkit.Account, fsm.KindUser, "billing-app")
+		began := cpuTime(b)
+		for b.Loop() {
+			for in := (obj{"identity": app.ID, "shares": true}); in["marker"] != ""; {
+				s.Advance(time.Second) // the request quota
+				in["marker"] = call[admin.GetDepartureReportResponse](b, s, administrator, "GetDepartureReport", in).NextMarker
+			}
+		}
+		b.ReportMetric(float64((cpuTime(b)-began).Milliseconds())/float64(b.N), "cpu-ms/op")
+	})
 	for _, c := range []struct {
 		name string
 		who  testkit.Caller
@@ -49,6 +61,9 @@ func benchmarkQueries(b *testing.B, s *testkit.Solo) {
 		{"search", administrator, obj{"search": "tenant 4711"}},
 		{"by-last-use", administrator, obj{"sort": "lastUsed", "descending": true}},
 		{"tag", administrator, obj{"tags": []string{"team=team-7"}}},
+		{"owned", administrator, obj{"ownedBy": "prod/pay/", "sort": "alias"}},
+		{"unowned", administrator, obj{"aliasPrefix": "alias/prod/pay/", "notOwnedBy": []string{"prod/pay/"}, "sort": "alias"}},
+		{"unfinished", administrator, obj{"unfinishedFor": "alias/shop"}},
 		{"search-and-sort", administrator, obj{"search": "tenant", "sort": "lastUsed"}},
 		{"few-rights-search", limited, obj{"search": "tenant 47"}},
 		{"two-keys-search", twoKeys, obj{"search": "tenant 47"}},

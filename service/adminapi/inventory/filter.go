@@ -24,11 +24,14 @@ func filtersOf(r *service.Request, in *admin.ListKeyInventoryRequest) (filters [
 		}
 		filters = append(filters, containing(text))
 	}
-	if in.AliasPrefix != nil {
-		filters = append(filters, withAlias(func(name string) bool { return strings.HasPrefix(name, *in.AliasPrefix) }))
-	}
 	if in.OwnedBy != nil || len(in.NotOwnedBy) > 0 {
 		filters = append(filters, owned(valueOr(in.OwnedBy, ""), in.NotOwnedBy))
+	}
+	if in.AliasPrefix != nil { // after the owner, which rules out most keys that have a prefix's name
+		filters = append(filters, withAlias(func(name string) bool { return strings.HasPrefix(name, *in.AliasPrefix) }))
+	}
+	if in.UnfinishedFor != nil {
+		filters = append(filters, described(awstypes.UnfinishedPrefix+*in.UnfinishedFor))
 	}
 	if len(in.States)+len(in.KeySpecs)+len(in.KeyUsages)+len(in.Origins) > 0 || in.KeyManager != nil || in.MultiRegion != nil {
 		filters = append(filters, withMetadata(in))
@@ -80,6 +83,13 @@ func withMetadata(in *admin.ListKeyInventoryRequest) filter {
 	}
 }
 
+func described(text string) filter {
+	return func(k *reader) bool {
+		m, ok := k.metadata()
+		return ok && m.description == text
+	}
+}
+
 func rotating(enabled bool) filter {
 	return func(k *reader) bool {
 		next, ok := k.nextRotation()
@@ -95,11 +105,18 @@ func unusedSince(seconds int64) filter {
 	}
 }
 
+// owned remembers its last result, because customers' keys have equal tags.
 func owned(by string, notBy []string) filter {
+	var last []fsm.Tag
+	selected := ownership.Selects(nil, by, notBy)
 	return func(k *reader) bool {
 		tags, ok := k.tags()
 		k.work += len(notBy) / prefixesPerWork
-		return ok && ownership.Selects(ownership.Values(tags, func(t fsm.Tag) (string, string) { return t.Key, t.Value }), by, notBy)
+		if !slices.Equal(tags, last) {
+			last = append(last[:0], tags...)
+			selected = ownership.Selects(ownership.Values(tags, func(t fsm.Tag) (string, string) { return t.Key, t.Value }), by, notBy)
+		}
+		return ok && selected
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/kmsd/kmsd/internal/awstypes"
@@ -18,7 +19,7 @@ const (
 )
 
 func listKeys(ctx context.Context, r *service.Request, in *admin.ListKeyInventoryRequest) (*admin.ListKeyInventoryResponse, error) {
-	if err := checkListKeys(r); err != nil {
+	if err := checkList(r, "kms:ListKeys"); err != nil {
 		return nil, err
 	}
 	binding := bindingOf(r, *in)
@@ -32,7 +33,7 @@ func listKeys(ctx context.Context, r *service.Request, in *admin.ListKeyInventor
 	} else if id, ok := namedKey(r, in.Search); ok {
 		b.filters = b.filters[1:] // the search
 		b.find(id)
-	} else if err := b.scan(ctx); err != nil {
+	} else if err := b.scan(ctx, in); err != nil {
 		return nil, err
 	}
 	out := b.summary()
@@ -45,16 +46,17 @@ func listKeys(ctx context.Context, r *service.Request, in *admin.ListKeyInventor
 	return out, b.keys.err
 }
 
-// checkListKeys refuses the callers that the admin API accepts but KMS would not.
-func checkListKeys(r *service.Request) error {
+// checkList refuses the callers that the admin API accepts, but the service of a list action would not.
+func checkList(r *service.Request, action string) error {
 	if !r.View.Serves(r.Region) {
 		return invalid("This cluster does not serve the Region " + r.Region + ".")
 	}
-	allowed, err := r.Permission("kms", "ListKeys").InRegion(r.Region)
+	serviceName, operation, _ := strings.Cut(action, ":")
+	allowed, err := r.Permission(serviceName, operation).InRegion(r.Region)
 	if err != nil || allowed {
 		return err
 	}
-	return &awstypes.Error{Code: awstypes.CodeAccessDenied, Message: "User: " + r.Principal.ARN + " is not authorized to perform: kms:ListKeys"}
+	return &awstypes.Error{Code: awstypes.CodeAccessDenied, Message: "User: " + r.Principal.ARN + " is not authorized to perform: " + action}
 }
 
 func invalid(message string) error {

@@ -1,6 +1,6 @@
 // Package inventory implements the admin API's overviews of an account's keys: the list with
 // search, filters and sorting (ListKeyInventory), a key's use over time (GetKeyActivity), and what is
-// stored under it (ListKeyDependents). It also shows the deadlines of keys, secrets and parameters.
+// stored under it (ListKeyDependents). It also shows the names and deadlines of keys, secrets and parameters.
 // Principals of any account can call them for their own account. They have no actions of their own:
 // each fact requires the action of the AWS operation that returns it.
 //
@@ -21,6 +21,9 @@ const activityCallsPerSecond = 5
 // Operations returns the descriptors of the operations.
 func Operations(records Records) []*service.Operation {
 	return []*service.Operation{
+		namesOperation(admin.ListKeyNames, "kms:ListAliases", nextAlias),
+		namesOperation(admin.ListSecretNames, "secretsmanager:ListSecrets", nextSecret),
+		namesOperation(admin.ListParameterNames, "ssm:DescribeParameters", nextParameter),
 		service.Op[admin.ListKeyInventoryRequest, admin.ListKeyInventoryResponse]{
 			Identity: "kms:ListKeys", Quota: "ListKeys", Searches: true,
 			Params: listParams, Read: listKeys,
@@ -55,6 +58,7 @@ func listParams(in *admin.ListKeyInventoryRequest, p *audit.Params) {
 	audit.OptInt(p, "unusedSince", in.UnusedSince)
 	p.Strings("tags", in.Tags)
 	p.OptString("aliasPrefix", in.AliasPrefix)
+	p.OptString("unfinishedFor", in.UnfinishedFor)
 	p.OptString("ownedBy", in.OwnedBy)
 	p.Strings("notOwnedBy", in.NotOwnedBy)
 	p.OptString("sort", in.Sort)

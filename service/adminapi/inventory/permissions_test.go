@@ -102,6 +102,7 @@ func TestUnreadableFactsChangeNothing(t *testing.T) {
 	queries := []obj{
 		{"search": "text1"}, {"search": "alias/text2"}, {"states": []string{"Disabled"}}, {"rotationEnabled": true},
 		{"rotationEnabled": false}, {"unusedSince": 2}, {"tags": []string{"team=text0"}}, {"search": keyID(7)},
+		{"aliasPrefix": "alias/text1"}, {"ownedBy": "text0"}, {"notOwnedBy": []string{"text0"}},
 	}
 	for _, column := range []string{"alias", "description", "state", "lastUsed", "nextRotation", "lastRotation", "tags"} {
 		queries = append(queries, obj{"sort": column}, obj{"sort": column, "descending": true, "search": "t"})
@@ -132,7 +133,8 @@ func startWithHidden(t *testing.T, hidden string, seed uint64) (*testkit.Solo, t
 			return i % 3
 		}
 		text := func(op string) string { return fmt.Sprint("text", fact(op)) }
-		s.Apply(t, newKey(keyID(i), text("DescribeKey"), "", fsm.Tag{Key: "team", Value: text("ListResourceTags")}))
+		s.Apply(t, newKey(keyID(i), text("DescribeKey"), "", fsm.Tag{Key: "team", Value: text("ListResourceTags")},
+			fsm.Tag{Key: "kmsd:prefix", Value: text("ListResourceTags")}))
 		s.Apply(t, newAlias(fmt.Sprint(text("ListAliases"), "-", i), keyID(i)))
 		s.Apply(t, newUse(keyID(i), int64(1+fact("GetKeyLastUsage"))))
 		if n := fact("GetKeyRotationStatus"); n > 0 {

@@ -106,3 +106,28 @@ func TestMarkerWithoutCounts(t *testing.T) {
 	wantSame(t, "keys", idsOf(p), numbered(2, 3, 4))
 	wantSame(t, "total", p.Total, 4)
 }
+
+// A search of these keys takes several batches, so a result that is not partial has examined few of them.
+func TestIndexesSpareTheOtherKeys(t *testing.T) {
+	t.Parallel()
+	const keys = 300
+	s := testkit.Start(t)
+	s.ApplyAll(t, keys, func(i int) fsm.Args { return newKey(keyID(i), fmt.Sprint("kmsd key for alias/c", i), largePolicy(i)) })
+	s.ApplyAll(t, keys, func(i int) fsm.Args { return newAlias(fmt.Sprint("c", i), keyID(i)) })
+	wantOnly := func(who testkit.Caller, in obj, want ...int) {
+		t.Helper()
+		in["states"], in["limit"] = []string{"Enabled"}, 4
+		all := pages(t, s, who, in)
+		wantSame(t, in, idsOf(all...), numbered(want...))
+		if p := all[0]; p.Partial || p.Examined != keys || p.Total != len(want) || len(p.Unreadable) > 0 {
+			t.Errorf("%v: got %+v", in, p)
+		}
+	}
+	wantSame(t, "a search is partial", list(t, s, testkit.Root, obj{"search": "kmsd key for alias/c29"}).Partial, true)
+	wantOnly(testkit.Root, obj{"aliasPrefix": "alias/c29"}, 29, 290, 291, 292, 293, 294, 295, 296, 297, 298, 299)
+	wantOnly(testkit.Root, obj{"unfinishedFor": "alias/c29"}, 29)
+	wantOnly(newUser(t, s, "lister", allow(`"kms:ListKeys"`, everywhere)), obj{"unfinishedFor": "alias/c29"})
+	s.Must(t, "UpdateKeyDescription", obj{"KeyId": keyID(29), "Description": "finished"})
+	s.Must(t, "UpdateKeyDescription", obj{"KeyId": keyID(7), "Description": "kmsd key for alias/c29"})
+	wantOnly(testkit.Root, obj{"unfinishedFor": "alias/c29"}, 7)
+}

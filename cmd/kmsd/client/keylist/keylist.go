@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -38,7 +39,7 @@ const maxSortedByServer = 10 * admin.MaxInventoryLimit
 func List(ctx context.Context, call Call, in request, limit int) (*response, error) {
 	l := newLister(in, limit)
 	err := l.read(ctx, call)
-	if isUnknownMember(err) && (in.AliasPrefix != nil || hasOwners(&in)) {
+	if isUnknownMember(err) && (in.AliasPrefix != nil || in.UnfinishedFor != nil || hasOwners(&in)) {
 		l = newLister(in, 0)
 		l.askOlderNode()
 		err = l.read(ctx, call)
@@ -53,6 +54,26 @@ func List(ctx context.Context, call Call, in request, limit int) (*response, err
 		all.NextMarker = cmp.Or(all.NextMarker, "more") // no marker leads on from keys that the client has cut off
 	}
 	return all, nil
+}
+
+// FindAlias returns the ARN of the key that has an alias, or "" if the caller sees none.
+func FindAlias(ctx context.Context, call Call, alias string) (keyARN string, err error) {
+	// The alias c1 is a prefix of many others, so the list is first limited to the lowest names.
+	for _, limit := range []int{50, 0} {
+		all, err := List(ctx, call, request{AliasPrefix: &alias, Sort: new("alias")}, limit)
+		if err != nil {
+			return "", err
+		}
+		for _, key := range all.Keys {
+			if slices.Contains(key.Aliases, alias) {
+				return key.KeyARN, nil
+			}
+		}
+		if all.NextMarker == "" {
+			break
+		}
+	}
+	return "", nil
 }
 
 func isUnknownMember(err error) bool {
@@ -81,7 +102,10 @@ func newLister(in request, limit int) *lister {
 // askOlderNode leaves out the filters that f8cddcc2 refuses.
 func (l *lister) askOlderNode() {
 	l.sent.Search = cmp.Or(l.sent.Search, l.sent.AliasPrefix)
-	l.sent.AliasPrefix, l.sent.OwnedBy, l.sent.NotOwnedBy = nil, nil, nil
+	if alias := l.sent.UnfinishedFor; alias != nil {
+		l.sent.Search = new(fmt.Sprintf("%.256s", awstypes.UnfinishedPrefix+*alias))
+	}
+	l.sent.AliasPrefix, l.sent.UnfinishedFor, l.sent.OwnedBy, l.sent.NotOwnedBy = nil, nil, nil, nil
 }
 
 func (l *lister) read(ctx context.Context, call Call) error {
@@ -155,6 +179,8 @@ func (l *lister) matches(k *admin.InventoryKey) bool {
 	hasPrefix := func(alias string) bool { return strings.HasPrefix(alias, *in.AliasPrefix) }
 	switch {
 	case in.AliasPrefix != nil && !slices.ContainsFunc(k.Aliases, hasPrefix):
+		return false
+	case in.UnfinishedFor != nil && k.Description != awstypes.UnfinishedPrefix+*in.UnfinishedFor:
 		return false
 	case in.UnusedSince != nil && k.LastUsed.IsZero() && k.Created.Unix() >= *in.UnusedSince:
 		return false

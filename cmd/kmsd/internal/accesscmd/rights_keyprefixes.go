@@ -10,7 +10,6 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/text/plural"
-	"github.com/kmsd/kmsd/wire/admin"
 	"github.com/kmsd/kmsd/wire/apis/ownership"
 	"github.com/kmsd/kmsd/wire/apis/rights"
 )
@@ -84,24 +83,16 @@ func (s *session) keyPrefixRemoval(ctx context.Context, flag, name string) (remo
 // checkKeyPrefix warns of keys that have a name below a prefix, but not its tag. It leaves the key policies unchecked,
 // because there can be thousands.
 func (c *checker) checkKeyPrefix(ctx context.Context, entry string) {
-	h := holding{prefix: rights.KeyPrefixOf(entry)}
-	below := awstypes.AliasPrefix + h.prefix.Name
-	s := c.session.inRegion(h.prefix.Region)
+	p := rights.KeyPrefixOf(entry)
+	s := c.session.inRegion(p.Region)
 	if s.isDenied(ctx, "kms:ListKeys", "*") {
 		return
 	}
-	var untagged []string
-	_, err := s.eachKey(ctx, admin.ListKeyInventoryRequest{Search: &below}, func(k admin.InventoryKey) {
-		i := slices.IndexFunc(k.Aliases, func(alias string) bool { return strings.HasPrefix(alias, below) })
-		if i >= 0 && len(k.Denied) == 0 && !h.hasKey(k) {
-			untagged = append(untagged, k.Aliases[i])
-		}
-	})
-	switch {
+	switch untagged, err := s.unownedKeys(ctx, p, 1); {
 	case err != nil:
-		c.warn("could not check the tags of the keys below %s: %s", h.prefix.Name, firstLine(err))
-	case len(untagged) > 0:
+		c.warn("could not check the tags of the keys below %s: %s", p.Name, firstLine(err))
+	case len(untagged.Keys) > 0:
 		c.warn("the right to %s follows the tag %s, and so leaves out %s with a name below it, such as %s. See kmsd key show",
-			c.session.prefixName(h.prefix), ownership.Tag, plural.Counted(len(untagged), "key"), cli.KeyName(slices.Min(untagged)))
+			c.session.prefixName(p), ownership.Tag, plural.Counted(untagged.Total, "key"), cli.KeyName(aliasUnder(p, untagged.Keys[0])))
 	}
 }

@@ -3,12 +3,13 @@ package accesscmd
 import (
 	"cmp"
 	"context"
-	"math"
 	"slices"
 	"strings"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/keylist"
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/text/plural"
 	"github.com/kmsd/kmsd/wire/admin"
 	"github.com/kmsd/kmsd/wire/apis/ownership"
@@ -25,10 +26,15 @@ type holding struct {
 	lead string
 }
 
-func (h holding) hasKey(k admin.InventoryKey) bool {
-	values := ownership.Values(k.Tags, func(t admin.InventoryTag) (string, string) { return t.Key, t.Value })
-	owns := func(p ownership.Prefix) bool { return p.Owns(h.prefix.Region, values) }
-	return owns(h.prefix) && !slices.ContainsFunc(h.except, owns)
+// keys returns the request for the holding's keys, by name.
+func (h holding) keys() admin.ListKeyInventoryRequest {
+	in := admin.ListKeyInventoryRequest{OwnedBy: &h.prefix.Name, Sort: new("alias")}
+	for _, p := range h.except {
+		if p.Overlaps(h.prefix) {
+			in.NotOwnedBy = append(in.NotOwnedBy, p.Name)
+		}
+	}
+	return in
 }
 
 func (h holding) hasValue(name string) bool {
@@ -39,14 +45,14 @@ func (h holding) hasValue(name string) bool {
 func (f *OwnFlag) reportGains(ctx context.Context, s *session, dryRun bool) {
 	limit := maxListedKeys
 	if dryRun {
-		limit = math.MaxInt
+		limit = 0
 	}
 	for _, name := range sortedSet(f.Own) {
 		h := holding{prefix: s.prefixOf(name), lead: "With " + name + ", the team gets"}
 		regional := s.inRegion(h.prefix.Region)
 		err := regional.reportKeys(ctx, h, limit)
 		if h.prefix.Region == s.Region() { // the printed commands act in this Region
-			err = cmp.Or(err, s.reportUnowned(ctx, h, limit))
+			err = cmp.Or(err, s.reportUnowned(ctx, h.prefix, limit))
 		}
 		if err := cmp.Or(err, regional.reportValues(ctx, h)); err != nil {
 			s.note("Warning: could not list all that the team gets with %s: %s", name, firstLine(err))
@@ -72,76 +78,67 @@ func (c *teamUpdate) reportLosses(ctx context.Context, s *session, owned prefixC
 		h := holding{prefix: removed, except: owned.after, lead: "Without " + name + ", the team loses"}
 		// All keys are listed, because a later dry run would no longer find the prefix.
 		regional := s.inRegion(removed.Region)
-		if err := cmp.Or(regional.reportKeys(ctx, h, math.MaxInt), regional.reportValues(ctx, h)); err != nil {
+		if err := cmp.Or(regional.reportKeys(ctx, h, 0), regional.reportValues(ctx, h)); err != nil {
 			s.note("Warning: could not list all that the team loses with %s: %s", name, firstLine(err))
 		}
 	}
 }
 
+// reportKeys lists up to limit keys, or all if it is 0.
 func (s *session) reportKeys(ctx context.Context, h holding, limit int) error {
-	var names []string
-	unreadable, err := s.eachKey(ctx, admin.ListKeyInventoryRequest{Tags: []string{ownership.Tag}}, func(k admin.InventoryKey) {
-		if h.hasKey(k) {
-			names = append(names, cli.KeyName(cmp.Or(cmp.Or(k.Aliases...), k.KeyID)))
-		}
-	})
+	found, err := keylist.List(ctx, s.Do, h.keys(), limit)
 	if err != nil {
 		return err
 	}
-	s.noteList(h.lead+" these keys:", names, limit)
-	if unreadable {
+	s.noteKeys(h.lead+" these keys:", found, func(k admin.InventoryKey) string { return cli.KeyName(cmp.Or(cmp.Or(k.Aliases...), k.KeyID)) })
+	if found.Unreadable[keylist.ReadTags] > 0 {
 		s.note("There may be more keys under %s, because you may not read the tags of every key.", h.prefix.Name)
 	}
 	return nil
 }
 
-// reportUnowned lists the keys that have a name under a new prefix, but not its tag.
-func (s *session) reportUnowned(ctx context.Context, h holding, limit int) error {
-	p := h.prefix
-	var left []string
-	_, err := s.eachKey(ctx, admin.ListKeyInventoryRequest{Search: new("alias/" + p.Name)}, func(k admin.InventoryKey) {
-		i := slices.IndexFunc(k.Aliases, func(alias string) bool { return strings.HasPrefix(alias, "alias/"+p.Name) })
-		if i < 0 || h.hasKey(k) {
-			return
-		}
-		line := cli.HandOverCommand(k.Aliases[i], k.Aliases[i]) + s.targetFlags
-		if slices.ContainsFunc(k.Tags, func(t admin.InventoryTag) bool { return ownership.IsTag(t.Key) }) {
-			line = "# may belong to another team: " + line
-		}
-		left = append(left, line)
-	})
-	s.noteList("These keys have a name under "+p.Name+", but the team does not get them. To hand one over, run:", left, limit)
-	return err
+// unownedKeys finds the keys that have a name under a prefix, but not its tag.
+func (s *session) unownedKeys(ctx context.Context, p ownership.Prefix, limit int) (*admin.ListKeyInventoryResponse, error) {
+	in := admin.ListKeyInventoryRequest{AliasPrefix: new(awstypes.AliasPrefix + p.Name), NotOwnedBy: []string{p.Name}, Sort: new("alias")}
+	return keylist.List(ctx, s.Do, in, limit)
 }
 
-// eachKey visits the matching keys, and reports whether the caller could not examine some.
-func (s *session) eachKey(ctx context.Context, in admin.ListKeyInventoryRequest, visit func(admin.InventoryKey)) (unreadable bool, err error) {
-	in.Limit = new(admin.MaxInventoryLimit)
-	for in.Marker == nil || *in.Marker != "" {
-		page, err := s.Do(ctx, admin.ListKeyInventory, &in)
-		if err != nil {
-			return false, err
-		}
-		for _, k := range page.Keys {
-			visit(k)
-		}
-		unreadable = unreadable || len(page.Unreadable) > 0
-		in.Marker = &page.NextMarker
+// aliasUnder returns the first alias under a prefix of a key from unownedKeys.
+func aliasUnder(p ownership.Prefix, k admin.InventoryKey) string {
+	return k.Aliases[slices.IndexFunc(k.Aliases, func(alias string) bool { return strings.HasPrefix(alias, awstypes.AliasPrefix+p.Name) })]
+}
+
+func (s *session) reportUnowned(ctx context.Context, p ownership.Prefix, limit int) error {
+	found, err := s.unownedKeys(ctx, p, limit)
+	if err != nil {
+		return err
 	}
-	return unreadable, nil
+	title := "These keys have a name under " + p.Name + ", but the team does not get them. To hand one over, run:"
+	s.noteKeys(title, found, func(k admin.InventoryKey) string {
+		alias := aliasUnder(p, k)
+		line := cli.HandOverCommand(alias, alias) + s.targetFlags
+		if slices.ContainsFunc(k.Tags, func(t admin.InventoryTag) bool { return ownership.IsTag(t.Key) }) {
+			return "# may belong to another team: " + line
+		}
+		return line
+	})
+	return nil
 }
 
-func (s *session) noteList(title string, lines []string, limit int) {
-	if len(lines) == 0 {
+func (s *session) noteKeys(title string, found *admin.ListKeyInventoryResponse, lineOf func(admin.InventoryKey) string) {
+	if len(found.Keys) == 0 {
 		return
 	}
+	var lines []string
+	for _, k := range found.Keys {
+		lines = append(lines, lineOf(k))
+	}
 	s.note("%s", title)
-	lines = sortedSet(lines)
-	for _, line := range lines[:min(len(lines), limit)] {
+	for _, line := range sortedSet(lines) {
 		s.note("  %s", line)
 	}
-	if len(lines) > limit {
-		s.note("  and %d more, which --dry-run lists", len(lines)-limit)
+	if found.NextMarker != "" && found.Total > len(lines) {
+		s.note("  and %d more, which --dry-run lists", found.Total-len(lines))
 	}
 }
 

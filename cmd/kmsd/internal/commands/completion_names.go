@@ -3,6 +3,7 @@ package commands
 import (
 	"cmp"
 	"context"
+	"errors"
 	"iter"
 	"maps"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/transport"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/awstypes"
@@ -88,6 +90,7 @@ func (q *nameQuery) candidates(ctx context.Context, std *cli.Streams) (list []wo
 			break
 		}
 		for _, name := range names {
+			name = strings.TrimPrefix(name, q.omitted())
 			if rest, matches := strings.CutPrefix(name, q.typed); matches && plainName.MatchString(name) {
 				found[q.typed+strings.SplitAfterN(rest, "/", 2)[0]] = true
 			}
@@ -124,14 +127,50 @@ func (q *nameQuery) connect(ctx context.Context, std *cli.Streams) (*kmsclient.C
 	return target.Resolve(ctx, std, options)
 }
 
-// pages yields at least the names that begin with the typed text.
+// pages yields at least the names or folders that begin with the typed text.
 func (q *nameQuery) pages(ctx context.Context, client *kmsclient.Client) iter.Seq2[[]string, error] {
+	op, hasFolders := folderLists[q.kind]
+	if !hasFolders {
+		return q.awsPages(ctx, client)
+	}
+	return func(yield func([]string, error) bool) {
+		page, err := client.Do(ctx, op, &admin.ListNamesRequest{Prefix: new(q.omitted() + q.typed), Deleted: new(q.kind == "deleted secret")})
+		_, refused := errors.AsType[*transport.ResponseError](err)
+		switch {
+		case refused || kmsclient.CauseOf(err) == kmsclient.Misconfigured: // AWS and f8cddcc2 lack the route
+			q.awsPages(ctx, client)(yield)
+		case yield(page.Names, err) && page.More:
+			yield(nil, errMoreNames)
+		}
+	}
+}
+
+var errMoreNames = errors.New("there are more names")
+
+// folderLists has the operations that list a folder as one name.
+var folderLists = map[string]admin.Op[admin.ListNamesRequest, admin.ListNamesResponse]{
+	"key": admin.ListKeyNames, "secret": admin.ListSecretNames, "deleted secret": admin.ListSecretNames, "parameter": admin.ListParameterNames,
+}
+
+// omitted returns the beginning of the stored names that the user does not type.
+func (q *nameQuery) omitted() string {
+	switch {
+	case q.kind == "key" && !strings.HasPrefix(q.typed, awstypes.AliasPrefix):
+		return awstypes.AliasPrefix
+	case q.kind == "team":
+		return awstypes.TeamPrefix
+	}
+	return ""
+}
+
+// awsPages is like pages, with the list actions of AWS.
+func (q *nameQuery) awsPages(ctx context.Context, client *kmsclient.Client) iter.Seq2[[]string, error] {
 	type input = kmsclient.Input
 	var action string
 	var in, filters input
 	switch q.kind {
 	case "key":
-		return keyPages(ctx, client, q.typed)
+		action, in = "kms:ListAliases", input{"Limit": 100}
 	case "secret", "deleted secret":
 		action, in = "secretsmanager:ListSecrets", input{"MaxResults": 100, "SortBy": "name", "IncludePlannedDeletion": q.kind != "secret"}
 		filters = input{"Filters": []input{{"Key": "name", "Values": []string{q.typed}}}}
@@ -139,29 +178,32 @@ func (q *nameQuery) pages(ctx context.Context, client *kmsclient.Client) iter.Se
 		action, in = "ssm:DescribeParameters", input{"MaxResults": 50}
 		filters = input{"ParameterFilters": []input{{"Key": "Name", "Option": "BeginsWith", "Values": []string{q.typed}}}}
 	case "app":
-		return namePages(ctx, client, input{"PathPrefix": awstypes.AppPath, "MaxItems": 1000}, "", "iam:ListUsers", "iam:ListRoles")
+		return namePages(ctx, client, input{"PathPrefix": awstypes.AppPath, "MaxItems": 1000}, "iam:ListUsers", "iam:ListRoles")
 	case "team":
-		return namePages(ctx, client, input{"PathPrefix": awstypes.TeamPath, "MaxItems": 1000}, awstypes.TeamPrefix, "iam:ListRoles")
+		return namePages(ctx, client, input{"PathPrefix": awstypes.TeamPath, "MaxItems": 1000}, "iam:ListRoles")
 	}
 	if q.typed != "" {
 		maps.Copy(in, filters)
 	}
-	return namePages(ctx, client, in, "", action)
+	return namePages(ctx, client, in, action)
 }
 
-// namePages yields the names from list actions of Secrets Manager, Parameter Store or IAM, without a prefix.
-func namePages(ctx context.Context, client *kmsclient.Client, in kmsclient.Input, prefix string, actions ...string) iter.Seq2[[]string, error] {
+// namePages yields the names from list actions of KMS, Secrets Manager, Parameter Store or IAM.
+func namePages(ctx context.Context, client *kmsclient.Client, in kmsclient.Input, actions ...string) iter.Seq2[[]string, error] {
 	type page struct {
 		SecretList, Parameters []struct{ Name string }
+		Aliases                []struct{ AliasName, TargetKeyId string }
 		Users                  []string `xml:"Users>member>UserName"`
 		Roles                  []string `xml:"Roles>member>RoleName"`
 	}
 	return func(yield func([]string, error) bool) {
 		for _, action := range actions {
 			for p, err := range kmsclient.Pages[page](ctx, client, action, maps.Clone(in)) {
-				names := p.Users
-				for _, role := range p.Roles {
-					names = append(names, strings.TrimPrefix(role, prefix))
+				names := slices.Concat(p.Users, p.Roles)
+				for _, alias := range p.Aliases {
+					if alias.TargetKeyId != "" {
+						names = append(names, alias.AliasName)
+					}
 				}
 				for _, value := range slices.Concat(p.SecretList, p.Parameters) {
 					names = append(names, value.Name)
@@ -170,36 +212,6 @@ func namePages(ctx context.Context, client *kmsclient.Client, in kmsclient.Input
 					return
 				}
 			}
-		}
-	}
-}
-
-// keyPages yields the keys' aliases in the form that is being typed. It searches the inventory, because ListAliases has no filter.
-func keyPages(ctx context.Context, client *kmsclient.Client, typed string) iter.Seq2[[]string, error] {
-	const aliasPrefix = "alias/"
-	omitted := aliasPrefix
-	if strings.HasPrefix(typed, aliasPrefix) {
-		omitted = ""
-	}
-	return func(yield func([]string, error) bool) {
-		in := admin.ListKeyInventoryRequest{Search: new(omitted + typed), Limit: new(admin.MaxInventoryLimit)}
-		type aliasPage struct {
-			Keys       []struct{ Aliases []string }
-			NextMarker string
-		}
-		listAliases := admin.Op[admin.ListKeyInventoryRequest, aliasPage]{Declaration: admin.ListKeyInventory.Declaration} // decodes less
-		for {
-			page, err := client.Do(ctx, listAliases, &in)
-			var names []string
-			for _, key := range page.Keys {
-				for _, alias := range key.Aliases {
-					names = append(names, strings.TrimPrefix(alias, omitted))
-				}
-			}
-			if !yield(names, err) || page.NextMarker == "" {
-				return
-			}
-			in.Marker = &page.NextMarker
 		}
 	}
 }

@@ -33,6 +33,9 @@ var borrowedActions = map[string][]string{
 	"kmsd FindPerson":            {"cloudtrail:LookupEvents"},
 	"kmsd GetDepartureReport":    {"cloudtrail:LookupEvents"},
 	"kmsd ListKeyDependents":     {"kms:ListKeys"},
+	"kmsd ListKeyNames":          {"kms:ListAliases"},
+	"kmsd ListSecretNames":       {"secretsmanager:ListSecrets"},
+	"kmsd ListParameterNames":    {"ssm:DescribeParameters"},
 	"kmsd ListKeyInventory":      {"kms:ListKeys"},
 	"kmsd ReplayKeyPolicy":       {"cloudtrail:LookupEvents", "kms:GetKeyPolicy"},
 }

@@ -22,7 +22,7 @@ func TestAuditorCanRunTheManualsCommands(t *testing.T) {
 		})
 		answers := map[string]string{
 			"kmsd key list":                                          "alias/shop",
-			"kmsd key list --unused-since 90d":                       "alias/idle",
+			"kmsd key list --unused-since 90d":                       `"total": 0`, // all keys are newer
 			"kmsd key list --rotation=false":                         "alias/shop",
 			"kmsd key show prod/pay/orders":                          "bob",
 			"kmsd explain --who PutKeyPolicy prod/pay/orders":        ":root",

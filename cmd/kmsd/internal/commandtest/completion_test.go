@@ -48,12 +48,21 @@ func TestTabCompletesNames(t *testing.T) {
 			s.wantCompleted("secret get pay/d", "pay/db")
 		})
 		s.asUserDenied(`["secretsmanager:ListSecrets"]`, func() { s.wantCompleted("secret get ", "") })
+		s.asUserDenied(`["kms:ListAliases"]`, func() { s.wantCompleted("key show ", "") })
+		for route, line := range map[string]string{"keys": "key show p", "secrets": "secret get p"} {
+			s.withoutRoute("/v1/names/" + route)
+			s.wantCompleted(line, "pay/")
+		}
 	})
 }
 
 func TestTabOffersOnlyPlainNamesInTime(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		flag := "secret get --endpoint " + s.proxyThrough(func(_ string, _ http.Handler, w http.ResponseWriter, r *http.Request) {
+			if strings.HasPrefix(r.URL.Path, "/v1/") { // as at AWS
+				http.NotFound(w, r)
+				return
+			}
 			select {
 			case <-time.After(600 * time.Millisecond):
 			case <-r.Context().Done():

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/test/kit/sweep"
@@ -16,8 +17,9 @@ func TestKeyCommandsTakeCommonWords(t *testing.T) {
 		s.kmsd(0, "key create a --json --type rsa-2048 --usage encrypt", "RSA_2048", "ENCRYPT_DECRYPT")
 		s.kmsd(0, "key create b --json --type ed25519", "ECC_NIST_EDWARDS25519", "SIGN_VERIFY")
 		s.kmsd(0, "key create c --json --spec P-384 --usage agreement", "ECC_NIST_P384", "KEY_AGREEMENT")
+		time.Sleep(2 * time.Minute)
 		for filter, want := range map[string]string{
-			"--type rsa": "a", "--type signing": "b", "--usage sign --unused-since 1y": "b", "--spec ecc --state enabled": "c",
+			"--type rsa": "a", "--type signing": "b", "--usage sign --unused-since 1m": "b", "--spec ecc --state enabled": "c",
 			"--type AES-256 --origin generated --manager customer": "shop",
 		} {
 			s.want(0, `KEY ID.*\n\S+ +alias/`+want+` .*\n`, "", strings.Fields("key list "+filter)...)

@@ -3,44 +3,41 @@ package keycmd
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"reflect"
 	"slices"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/keylist"
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // marker is a key's description until it has its alias. A repeated command finds the key by it.
-func (c *newKey) marker() string { return "kmsd key for " + c.alias() }
+func (c *newKey) marker() string { return awstypes.UnfinishedPrefix + c.alias() }
 
 // findUnfinished returns the key that an interrupted command has left, or nil.
 func (c *newKey) findUnfinished(ctx context.Context, client *kmsclient.Client, origin string) (*key, error) {
 	in := admin.ListKeyInventoryRequest{
-		Search: new(fmt.Sprintf("%.256s", c.marker())), KeySpecs: []string{string(c.spec())}, KeyUsages: []string{string(c.usage())}, Origins: []string{origin},
+		UnfinishedFor: new(c.alias()), KeySpecs: []string{string(c.spec())}, KeyUsages: []string{string(c.usage())}, Origins: []string{origin},
 		States: []string{"Enabled"}, MultiRegion: new(false),
 	}
 	if origin == "EXTERNAL" {
 		in.States = []string{"PendingImport"}
 	}
-	for in.Marker == nil || *in.Marker != "" {
-		page, err := client.Do(ctx, admin.ListKeyInventory, &in)
-		if err != nil {
-			return nil, unlessRefused(err)
+	all, err := keylist.List(ctx, client.Do, in, 0)
+	if err != nil {
+		return nil, unlessRefused(err)
+	}
+	for _, found := range all.Keys {
+		if len(found.Aliases)+len(found.Denied) > 0 || !found.LastUsed.IsZero() {
+			continue
 		}
-		for _, found := range page.Keys {
-			if found.Description != c.marker() || len(found.Aliases)+len(found.Denied) > 0 || !found.LastUsed.IsZero() {
-				continue
-			}
-			switch plain, err := (&key{ARN: found.KeyARN, client: client}).hasDefaultAccess(ctx, c.tags()); {
-			case err != nil:
-				return nil, err
-			case plain:
-				return describe(ctx, client, found.KeyARN)
-			}
+		switch plain, err := (&key{ARN: found.KeyARN, client: client}).hasDefaultAccess(ctx, c.tags()); {
+		case err != nil:
+			return nil, err
+		case plain:
+			return describe(ctx, client, found.KeyARN)
 		}
-		in.Marker = &page.NextMarker
 	}
 	return nil, nil
 }

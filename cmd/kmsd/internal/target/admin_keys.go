@@ -3,14 +3,12 @@ package target
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
-	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/keylist"
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/text/lazyre"
-	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // BareName matches a key's name or alias.
@@ -29,7 +27,7 @@ func (a *Admin) ResolveKeys(ctx context.Context, std *cli.Streams, names ...*str
 		if err != nil {
 			return err
 		}
-		if *name, err = findAlias(ctx, client, alias); err != nil {
+		if *name, err = keylist.FindAlias(ctx, client.Do, alias); err != nil {
 			return err
 		}
 		if *name == "" {
@@ -37,20 +35,4 @@ func (a *Admin) ResolveKeys(ctx context.Context, std *cli.Streams, names ...*str
 		}
 	}
 	return nil
-}
-
-func findAlias(ctx context.Context, client *adminclient.Client, alias string) (keyARN string, err error) {
-	for in := (admin.ListKeyInventoryRequest{Search: &alias}); in.Marker == nil || *in.Marker != ""; {
-		page, err := client.Do(ctx, admin.ListKeyInventory, &in)
-		if err != nil {
-			return "", err
-		}
-		for _, key := range page.Keys {
-			if slices.Contains(key.Aliases, alias) {
-				return key.KeyARN, nil
-			}
-		}
-		in.Marker = &page.NextMarker
-	}
-	return "", nil
 }
