@@ -55,7 +55,8 @@ function Limits({ inventory, filtered }: { inventory: ListKeyInventoryResponse; 
   return (
     <Alert>
       {hidden > 0 && <div>Not shown: {counted(hidden, 'key')} that you may not see.</div>}
-      {partial && (
+      {partial && examined >= keyCount && <div>The keys are sorted only within batches.</div>}
+      {partial && examined < keyCount && (
         <div>
           The count and the order cover {formatCount(examined)} of {formatCount(keyCount)} keys. Later pages cover the
           rest.
@@ -70,8 +71,8 @@ function Limits({ inventory, filtered }: { inventory: ListKeyInventoryResponse; 
   );
 }
 
-function counter({ total, keyCount, partial }: ListKeyInventoryResponse): string {
-  if (partial) return `(${formatCount(total)}+)`;
+function counter({ total, keyCount, partial, examined }: ListKeyInventoryResponse): string {
+  if (partial && examined < keyCount) return `(${formatCount(total)}+)`;
   return total === keyCount ? `(${formatCount(total)})` : `(${formatCount(total)} of ${formatCount(keyCount)})`;
 }
 
@@ -116,6 +117,7 @@ export default function KeyListPage() {
       <Empty title="No matches" action={<Button onClick={clear}>Clear filters</Button>}>
         No key in {region} matches the search and the filters.
         {query.search && ' The search covers only aliases, descriptions and key IDs.'}
+        {query.unusedSince !== undefined && ' A key that was never used is idle since its creation.'}
       </Empty>
     );
   }

@@ -14,9 +14,10 @@ export interface Filter {
 
 export const maxSearchLength = 256;
 
+/** A key that was never used counts from its creation. */
 const unused = (days: number) => ({
   value: `${days}d`,
-  label: `Not in ${days} days`,
+  label: `Idle for ${days} days`,
   query: () => ({ unusedSince: Math.floor(serverNow() / 1000) - days * 86_400 }),
 });
 
@@ -83,9 +84,24 @@ export function inventoryQuery(parameters: URLSearchParams): ListKeyInventoryReq
   return query;
 }
 
+/** Returns a page. If a batch has too few matches to fill it, the next batches are searched too. */
 export async function listKeys(client: Client, query: ListKeyInventoryRequest, signal?: AbortSignal) {
-  const page = await client.admin(ListKeyInventory, query, { signal });
-  return { ...page, keys: page.keys ?? [] };
+  const limit = query.limit ?? 50;
+  const first = await client.admin(ListKeyInventory, query, { signal });
+  const all = { ...first, keys: first.keys ?? [], unreadable: first.unreadable ?? {} };
+  while (all.keys.length < limit && all.nextMarker && all.nextMarker === all.nextBatch) {
+    const rest = { ...query, limit: limit - all.keys.length, marker: all.nextMarker };
+    const page = await client.admin(ListKeyInventory, rest, { signal });
+    all.keys.push(...(page.keys ?? []));
+    all.total += page.total;
+    all.examined += page.examined;
+    all.nextMarker = page.nextMarker;
+    all.nextBatch = page.nextBatch;
+    for (const [action, count] of Object.entries(page.unreadable ?? {})) {
+      all.unreadable[action] = (all.unreadable[action] ?? 0) + count;
+    }
+  }
+  return all;
 }
 
 /** Returns the command that lists the same keys. The AWS CLI has none. */
