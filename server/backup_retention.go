@@ -215,11 +215,24 @@ func heldByBackups(destroyed *fsm.Erasure, meta *fsm.Cluster, every time.Duratio
 	if newest.Index < destroyed.ModIndex {
 		made = newest.Made
 	}
-	// It also stays until enough regular backups without the secret exist.
+	until, lacking := lastBackupRemoved(made, func(b fsm.BackupMark) bool { return b.Index >= destroyed.ModIndex }, meta, every)
+	switch {
+	case now.Before(until):
+		return &admin.DestroyedInBackups{Until: until}
+	case lacking > 0:
+		return &admin.DestroyedInBackups{}
+	}
+	return nil
+}
+
+// lastBackupRemoved returns when a backup with a secret is removed at the latest, given when it was made. It stays until
+// enough regular backups without the secret exist, of which lacking are still to be made.
+func lastBackupRemoved(made int64, isWithout func(fsm.BackupMark) bool, meta *fsm.Cluster, every time.Duration) (_ time.Time, lacking int64) {
+	newest := meta.KeptBackup
 	lacking, last := int64(fsm.MinRegularBackups), newest.Made
 	for _, b := range meta.RegularBackups {
 		last = b.Backup.Made
-		if b.Backup.Index >= destroyed.ModIndex {
+		if isWithout(b.Backup) {
 			lacking--
 		}
 	}
@@ -230,11 +243,5 @@ func heldByBackups(destroyed *fsm.Erasure, meta *fsm.Cluster, every time.Duratio
 	if lacking > 0 {
 		end = max(end, last+lacking*every.Milliseconds())
 	}
-	switch until := time.UnixMilli(end).Add(backupListInterval).UTC(); {
-	case now.Before(until):
-		return &admin.DestroyedInBackups{Until: until}
-	case lacking > 0:
-		return &admin.DestroyedInBackups{}
-	}
-	return nil
+	return time.UnixMilli(end).Add(backupListInterval).UTC(), lacking
 }

@@ -38,6 +38,7 @@ func (n *Server) openPipeline(registry Registry) {
 		LookupEvents:   n.index.Search,
 		SpellOperation: SpellOperation,
 		Records:        inventory.Records{Scan: n.index.Scan, Callers: n.index.Callers, Missing: n.missingBetween, Beginning: n.auditBeginning},
+		KeyInBackups:   n.keyInBackups,
 		Refusals:       &n.deadlines.refusals,
 		Admin:          n.adminBackend(),
 		SearchAudit:    n.searchAudit,

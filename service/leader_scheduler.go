@@ -28,6 +28,8 @@ type DueWork struct {
 	Due func(k *fsm.Key) (at int64, ok bool)
 	// Plan returns the command that performs the task now, and adds the audit event's details.
 	Plan func(v *fsm.View, k *fsm.Key, now int64, details *audit.Params) (fsm.Args, error)
+	// Affected returns the audit event's resources besides the key. It may be nil.
+	Affected func(v *fsm.View, k *fsm.Key) []audit.Resource
 	// Elsewhere returns the audit events for other Regions. It may be nil.
 	Elsewhere func(v *fsm.View, k *fsm.Key) []audit.CrossRegionRecord
 	// Then, unless it is nil, runs after the command was applied. It gets the new state and the
@@ -242,6 +244,9 @@ func (s *Service) runTask(ctx context.Context, task *DueWork, region, id string,
 	args, err := task.Plan(view, key, now, &record.Details)
 	if err != nil {
 		return err
+	}
+	if task.Affected != nil {
+		record.Resources = append(record.Resources, task.Affected(view, key)...)
 	}
 	if task.Elsewhere != nil {
 		record.Elsewhere = task.Elsewhere(view, key)

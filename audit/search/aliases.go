@@ -6,7 +6,7 @@ import "slices"
 // Few segments have such events, so the Index remembers which have none, and does not open their files again.
 
 // aliasChanges are the events that can have an alias as a resource.
-var aliasChanges = Condition{EventName, []string{"CreateAlias", "UpdateAlias", "DeleteAlias", "RestoreBackup"}}
+var aliasChanges = Condition{EventName, []string{"CreateAlias", "UpdateAlias", "DeleteAlias", "DeleteKey", "RestoreBackup"}}
 
 // requiresAliasChange reports whether only aliasChanges can match the condition.
 func requiresAliasChange(c Condition) bool {

@@ -49,6 +49,8 @@ type Backends struct {
 	SpellOperation func(string) (name string, known bool)
 	// Records are the audit records from which a key's activity is counted.
 	Records inventory.Records
+	// KeyInBackups is InBackups of trailapi.Config.
+	KeyInBackups func(*fsm.View, time.Time) admin.KeyInBackups
 	// Refusals collects the calls that fail because of a deletion. It may be nil.
 	Refusals *deadline.Refusals
 	// Dial connects to the endpoints of rotation functions, and Now is the node's clock. Either may be nil.
@@ -79,6 +81,7 @@ func Config(b Backends) service.Config {
 			kmipapi.Operations(b.KMS.GenerateKey),
 			trailapi.Operations(trailapi.Config{
 				Search: b.LookupEvents, Spell: b.SpellOperation, Missing: b.Records.Missing, Scan: b.Records.Scan, Beginning: b.Records.Beginning,
+				InBackups: b.KeyInBackups,
 			}),
 			valuerestore.Operations(keyring),
 			inventory.Operations(b.Records),

@@ -103,7 +103,7 @@ func Require(q *search.Query, a search.Attribute, values ...string) {
 // RequireAliasChange limits a query to the events that can have an alias as a resource. The index skips
 // most of its files for these. For an alias alone it would open them all, and select hundreds of blocks by chance.
 func RequireAliasChange(q *search.Query) {
-	Require(q, search.EventName, "CreateAlias", "UpdateAlias", "DeleteAlias", "RestoreBackup")
+	Require(q, search.EventName, "CreateAlias", "UpdateAlias", "DeleteAlias", "DeleteKey", "RestoreBackup")
 }
 
 // IsAlias reports whether a key is given as an alias name with its prefix, or as an alias ARN.

@@ -8,6 +8,7 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/service"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
 // Due returns the scheduled tasks that the leader runs on keys: deletion, expiration of imported
@@ -15,7 +16,7 @@ import (
 func Due(cfg Config) []*service.DueWork {
 	a := newAPI(cfg)
 	return []*service.DueWork{
-		{Event: "DeleteKey", Find: dueDeletions, Due: deletionDue, Plan: deleteKey, Then: a.discardHSMKey},
+		{Event: "DeleteKey", Find: dueDeletions, Due: deletionDue, Plan: deleteKey, Affected: deletedAliases, Then: a.discardHSMKey},
 		{Event: "DeleteExpiredKeyMaterial", Find: (*fsm.View).DueExpiries, Due: (*fsm.Key).DueExpiry, Plan: a.deleteExpired},
 		{Event: "RotateKey", Find: (*fsm.View).DueRotations, Due: rotationDue, Plan: a.rotateKey, Elsewhere: synchronized},
 	}
@@ -33,10 +34,26 @@ func deletionDue(k *fsm.Key) (at int64, ok bool) {
 	return k.DeletionDate + deletionGrace, k.State == awstypes.PendingDeletion
 }
 
-// deleteKey destroys a key whose waiting period is over (CloudTrail: DeleteKey).
-func deleteKey(_ *fsm.View, k *fsm.Key, _ int64, details *audit.Params) (fsm.Args, error) {
+// deleteKey destroys a key whose waiting period is over (CloudTrail: DeleteKey). The key's tags go with it, so the
+// record keeps the prefix, which decides who may ask about the erasure.
+func deleteKey(v *fsm.View, k *fsm.Key, _ int64, details *audit.Params) (fsm.Args, error) {
 	details.String("keyId", k.ID)
+	prefix := ""
+	if values := ownership.Values(v.Tags(k.Region, k.ID), func(t fsm.Tag) (string, string) { return t.Key, t.Value }); len(values) == 1 {
+		prefix = values[0]
+	}
+	details.String("kmsdPrefix", prefix)
 	return fsm.DeleteKey{Account: k.Account, Region: k.Region, KeyID: k.ID, DeletionDate: k.DeletionDate}, nil
+}
+
+// deletedAliases returns the aliases that go with a key. The records of their creation may have expired long ago.
+func deletedAliases(v *fsm.View, k *fsm.Key) (list []audit.Resource) {
+	const maxRecorded = 100
+	aliases, _ := v.ListKeyAliases(k.Account, k.Region, k.ID, "", maxRecorded)
+	for _, a := range aliases {
+		list = append(list, audit.Resource{Account: k.Account, ARN: a.ARN()})
+	}
+	return list
 }
 
 // rotationDue returns when the key's next rotation is due. An on-demand rotation is due

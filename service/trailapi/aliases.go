@@ -61,6 +61,8 @@ func (a *aliases) formerKeys(ctx context.Context, name string, since int64) (key
 		q.From = 0
 	}
 	auditquery.Require(q, search.ResourceName, name)
+	// The index selects few blocks by chance for two values at once.
+	auditquery.Require(q, search.ResourceName, awstypes.AliasARN(a.r.Region, a.r.Principal.Account, name))
 	auditquery.RequireAliasChange(q)
 	auditquery.Require(q, search.Refused, "false")
 	page, err := a.search(ctx, q)
@@ -68,7 +70,7 @@ func (a *aliases) formerKeys(ctx context.Context, name string, since int64) (key
 	for _, found := range page.Events {
 		_ = e.Parse(found.Line) // the search has parsed it too
 		for _, r := range e.Resources {
-			if arn := string(r.ARN); strings.HasPrefix(arn, a.keyARN("")) && strings.HasSuffix(string(e.Name), "Alias") {
+			if arn := string(r.ARN); strings.HasPrefix(arn, a.keyARN("")) && string(e.Name) != "RestoreBackup" {
 				keys = append(keys, arn)
 				more = string(e.Name) == "UpdateAlias" && e.Time >= since // it names only the new key; the oldest comes last
 			}

@@ -89,7 +89,7 @@ type scanFunc = func(context.Context, *search.Query, func(*search.Event)) (int64
 func (s *readSite) searchWith(scan scanFunc, missing ...admin.MissingRecords) {
 	s.Service = s.NewServiceWith(func(cfg *service.Config) {
 		cfg.Operations = slices.DeleteFunc(cfg.Operations, func(r *service.Operation) bool {
-			return r.Name == "LookupEvents" || r.Name == "SearchEvents" || r.Name == "GetDepartureReport"
+			return r.Name == "LookupEvents" || r.Name == "SearchEvents" || r.Name == "GetDepartureReport" || r.Name == "ListKeyErasures"
 		})
 		cfg.Operations = append(cfg.Operations, trailapi.Operations(trailapi.Config{
 			Scan: scan, Beginning: func() int64 { return 1 }, Missing: func(*fsm.View, int64, int64) []admin.MissingRecords { return missing },

@@ -101,6 +101,7 @@ var adminRequests = map[string]any{
 	"ConfirmBackup":                       admin.ConfirmBackupRequest{},
 	"GetBackup":                           admin.GetBackupRequest{},
 	"GetIssuer GetIssuerKeys":             admin.GetIssuerRequest{},
+	"ListKeyErasures":                     admin.ListKeyErasuresRequest{},
 	"GetKeyActivity":                      admin.GetKeyActivityRequest{},
 	"GetKeyDeadlines":                     admin.GetDeadlinesRequest{},
 	"GetSecretDeadlines":                  admin.GetDeadlinesRequest{},

@@ -100,9 +100,10 @@ var (
 
 // The audit log.
 var (
-	SearchAudit    = declare[SearchAuditRequest, SearchAuditResponse]("SearchAudit", "POST /v1/audit/search", Reads, Signed)
-	SearchEvents   = declare[SearchEventsRequest, SearchEventsResponse]("SearchEvents", "POST /v1/events/search", Reads, Signed)
-	GetKeyActivity = declare[GetKeyActivityRequest, GetKeyActivityResponse]("GetKeyActivity", "POST /v1/key-activity", Reads, Signed)
+	SearchAudit     = declare[SearchAuditRequest, SearchAuditResponse]("SearchAudit", "POST /v1/audit/search", Reads, Signed)
+	SearchEvents    = declare[SearchEventsRequest, SearchEventsResponse]("SearchEvents", "POST /v1/events/search", Reads, Signed)
+	GetKeyActivity  = declare[GetKeyActivityRequest, GetKeyActivityResponse]("GetKeyActivity", "POST /v1/key-activity", Reads, Signed)
+	ListKeyErasures = declare[ListKeyErasuresRequest, ListKeyErasuresResponse]("ListKeyErasures", "POST /v1/key-erasures", Reads, Signed)
 )
 
 // Keys and the values under them.

@@ -71,6 +71,7 @@ export const RecognizePolicies: client.Operation<RecognizePoliciesRequest, Recog
 export const SearchAudit: client.Operation<SearchAuditRequest, SearchAuditResponse> = { method: 'POST', path: '/v1/audit/search', effect: 'Reads' };
 export const SearchEvents: client.Operation<SearchEventsRequest, SearchEventsResponse> = { method: 'POST', path: '/v1/events/search', effect: 'Reads' };
 export const GetKeyActivity: client.Operation<GetKeyActivityRequest, GetKeyActivityResponse> = { method: 'POST', path: '/v1/key-activity', effect: 'Reads' };
+export const ListKeyErasures: client.Operation<ListKeyErasuresRequest, ListKeyErasuresResponse> = { method: 'POST', path: '/v1/key-erasures', effect: 'Reads' };
 export const ListKeyInventory: client.Operation<ListKeyInventoryRequest, ListKeyInventoryResponse> = { method: 'POST', path: '/v1/key-inventory', effect: 'Reads' };
 export const ListKeyDependents: client.Operation<ListKeyDependentsRequest, ListKeyDependentsResponse> = { method: 'POST', path: '/v1/key-dependents', effect: 'Reads' };
 export const ListKeyNames: client.Operation<ListNamesRequest, ListNamesResponse> = { method: 'POST', path: '/v1/names/keys', effect: 'Reads' };
@@ -419,6 +420,14 @@ export interface DestroyedInBackups {
 export interface DestroyedSecrets {
   index: number;
   since: string;
+}
+
+export interface ErasureEvent {
+  kind: string;
+  time?: string;
+  eventId?: string;
+  by?: string;
+  how?: string;
 }
 
 export interface ExplainAllowedRequest {
@@ -853,6 +862,21 @@ export interface KeyDependent {
   onlyNext?: boolean;
 }
 
+export interface KeyErasure {
+  keyArn: string;
+  keyState?: string;
+  prefix?: string;
+  events: ErasureEvent[] | null;
+  restored: string;
+  backups: KeyInBackups;
+}
+
+export interface KeyInBackups {
+  held: string;
+  until?: string;
+  reason?: string;
+}
+
 export interface KeyMaterialsRequest {
   keyId: string;
   keyMaterialIds: string[];
@@ -1003,6 +1027,15 @@ export interface ListKeyDependentsRequest {
 export interface ListKeyDependentsResponse {
   dependents: KeyDependent[] | null;
   nextMarker?: string;
+}
+
+export interface ListKeyErasuresRequest {
+  keyId: string;
+}
+
+export interface ListKeyErasuresResponse {
+  erasures: KeyErasure[] | null;
+  incomplete?: string;
 }
 
 export interface ListKeyInventoryRequest {

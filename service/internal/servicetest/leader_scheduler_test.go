@@ -365,7 +365,7 @@ func TestDeletionIsNotEarly(t *testing.T) {
 		majority.Add((365 * day).Milliseconds())
 		advanceAndScan(s, 365*day)
 		stop()
-		wantDeleted(t, s, id, end)
+		wantDeleted(t, s, id, end, "alias/app")
 		if n := proposed.Load(); n != 1 {
 			t.Errorf("%d deletions were proposed", n)
 		}
@@ -375,14 +375,19 @@ func TestDeletionIsNotEarly(t *testing.T) {
 }
 
 // wantDeleted checks that there is one record of a key's deletion.
-func wantDeleted(t *testing.T, s *testkit.Solo, id string, at time.Time) {
+func wantDeleted(t *testing.T, s *testkit.Solo, id string, at time.Time, aliases ...string) {
 	t.Helper()
 	recs := s.Events(t, "DeleteKey")
 	if len(recs) != 1 {
 		t.Fatalf("%d records of deletions, want 1", len(recs))
 	}
-	wantSame(t, recs[0]["serviceEventDetails"], any(obj{"keyId": id}))
-	wantSame(t, recs[0]["resources"], any([]any{obj{"accountId": testkit.Account, "type": "AWS::KMS::Key", "ARN": testkit.ARN(id)}}))
+	wantSame(t, recs[0]["serviceEventDetails"], any(obj{"keyId": id, "kmsdPrefix": ""}))
+	resources := []any{obj{"accountId": testkit.Account, "type": "AWS::KMS::Key", "ARN": testkit.ARN(id)}}
+	for _, alias := range aliases {
+		arn := "arn:aws:kms:us-east-1:" + testkit.Account + ":" + alias
+		resources = append(resources, obj{"accountId": testkit.Account, "type": "AWS::KMS::Key", "ARN": arn})
+	}
+	wantSame(t, recs[0]["resources"], any(resources))
 	wantSame(t, recs[0]["eventTime"], any(at.Format("2006-01-02T15:04:05Z")))
 	wantSame(t, recs[0]["recipientAccountId"], any(testkit.Account))
 	wantSame(t, recs[0]["errorCode"], nil)

@@ -147,6 +147,7 @@ var otherLists = map[string]string{
 	"kmsd ListKeyNames":                "500 names of up to 256 bytes",
 	"kmsd ListSecretNames":             "500 names of up to 512 bytes",
 	"kmsd ListParameterNames":          "500 names of up to 1,011 bytes",
+	"kmsd ListKeyErasures":             "the 500 records of one search",
 	"kmsd ListKeyShares":               "the size of a key policy",
 	"kmsd CheckKeyShares":              "about 100 findings, which TestCheckPages in service/adminapi/keyshare tests",
 	"kmsd SearchAudit":                 "a PageLimit in server, where it is tested",

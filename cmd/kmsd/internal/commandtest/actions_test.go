@@ -36,6 +36,7 @@ var borrowedActions = map[string][]string{
 	"kmsd ListKeyNames":          {"kms:ListAliases"},
 	"kmsd ListSecretNames":       {"secretsmanager:ListSecrets"},
 	"kmsd ListParameterNames":    {"ssm:DescribeParameters"},
+	"kmsd ListKeyErasures":       {"kms:ListKeys"},
 	"kmsd ListKeyInventory":      {"kms:ListKeys"},
 	"kmsd ReplayKeyPolicy":       {"cloudtrail:LookupEvents", "kms:GetKeyPolicy"},
 }

@@ -20,7 +20,7 @@ var samples = [][2]string{
 	{"secret diff", "f f --same"}, {"secret diff", "f f --prefixes"}, {"secret find", "f --field a"},
 	{"parameter put", "/p --key a --file @/material"}, {"parameter get", "/p"}, {"parameter list"},
 	{"key rotate", "a"}, {"key retire-material", "a --yes"},
-	{"key show", "a"}, {"key disable", "a --yes"}, {"key delete", "a --yes"}, {"key undelete", "a"}, {"key enable", "a"},
+	{"key show", "a"}, {"key disable", "a --yes"}, {"key delete", "a --yes"}, {"key show", "a"}, {"key undelete", "a"}, {"key enable", "a"},
 	{"key retire-material", "a --undo --yes"}, {"key create", "many/a"}, {"key disable", "many/ --yes"},
 	{"parameter delete", "/p --yes"}, {"verify", "--key signer --signature @/signature @/material"}, {"rewrap", "--key a @/encrypted"},
 	{"app create", "a --key a"}, {"app update", "a --secret s"}, {"app rotate", "a"}, {"app show", "a"}, {"app list"},

@@ -21,7 +21,7 @@ import (
 type Commands struct {
 	Create   createCmd   `cmd:"" effect:"changes" help:"Create a key with the alias alias/NAME." example:"kmsd key create shop"`
 	Alias    aliasCmd    `cmd:"" effect:"changes" help:"Give an existing key the alias alias/NAME, or move that alias from another key." example:"kmsd key alias 1234abcd-12ab-34cd-56ef-1234567890ab shop"`
-	Show     showCmd     `cmd:"" effect:"reads" help:"Show a key, who can use it, its last use and rotation, its recent callers, and what is stored under it." example:"kmsd key show shop"`
+	Show     showCmd     `cmd:"" effect:"reads" help:"Show a key, who can use it, its last use and rotation, its recent callers, and what is stored under it. For a deleted key, show who asked, its destruction, when it leaves the backups and whether it was restored." example:"kmsd key show shop"`
 	Update   updateCmd   `cmd:"" effect:"changes" help:"Change a key's description or tags, or remove an alias. For many keys, pass PREFIX/, or - for a list on standard input." example:"kmsd key update shop --tag team=pay"`
 	Policy   policyCmd   `cmd:"" effect:"reads" help:"Print a key's policy, or replace it." example:"kmsd key policy shop >policy.json"`
 	Share    shareCmd    `cmd:"" effect:"changes" help:"Let users, teams, applications or other accounts use or manage a key. The exit code is 1 if their access then differs from the share." example:"kmsd key share backups --app nightly --only encrypt"`
@@ -119,6 +119,10 @@ func (c *oneKey) open(ctx context.Context, std *cli.Streams) (*key, error) {
 	if err != nil {
 		return nil, err
 	}
+	return c.openWith(ctx, std, client)
+}
+
+func (c *oneKey) openWith(ctx context.Context, std *cli.Streams, client *kmsclient.Client) (*key, error) {
 	k, err := describe(ctx, client, c.Key)
 	if alias := kmsclient.KeyID(c.Key); err == nil && validAlias(alias) {
 		std.NamedKey.ARN = k.ARN

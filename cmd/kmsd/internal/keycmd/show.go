@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/callers"
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/wire/apis/ownership"
@@ -14,20 +15,40 @@ import (
 
 type showCmd struct{ oneKey }
 
-// Run describes the key, as far as the caller's permissions allow.
+// Run describes the key, and the erasures of all keys that have had its name, as far as the caller's permissions allow.
 func (c *showCmd) Run(ctx context.Context, std *cli.Streams) error {
-	k, err := c.open(ctx, std)
+	client, err := c.Connect(ctx, std)
+	if err != nil {
+		return err
+	}
+	k, err := c.openWith(ctx, std, client)
+	if cause := kmsclient.CauseOf(err); cause == kmsclient.KeyNotFound || cause == kmsclient.AccessDenied {
+		return c.showErased(ctx, std, client, err)
+	}
 	if err != nil {
 		return err
 	}
 	checked := sayIfSlow(std, "who and what uses "+c.Key)
+	found := make(chan erasures)
+	go func() { found <- findErasures(ctx, client, c.Key) }()
 	d := k.details(ctx, callers.Timeout)
+	erased := <-found
 	checked()
-	return cmp.Or(ctx.Err(), c.List(std, d, d.rows(std.OnTerminal())))
+	t := d.describe(std.OnTerminal())
+	erased.addTo(t, d.ARN)
+	return cmp.Or(ctx.Err(), c.List(std, shownKey{d, erased}, t.finish()))
+}
+
+// shownKey is the output of --json. It has no details if the key cannot be described.
+type shownKey struct {
+	*details
+	Erasures erasures `json:"erasures"`
 }
 
 // rows returns the whole description.
-func (d *details) rows(terminal bool) [][]string {
+func (d *details) rows(terminal bool) [][]string { return d.describe(terminal).finish() }
+
+func (d *details) describe(terminal bool) *table {
 	t := d.newTable(terminal)
 	t.add("Key", d.ARN)
 	t.addList("Aliases", t.named(d.Aliases.Items), d.Aliases.gap)
@@ -49,7 +70,7 @@ func (d *details) rows(terminal bool) [][]string {
 	if len(d.Replicas.Items) > 0 {
 		t.unlisted = append(t.unlisted, "who can use the same key in other Regions")
 	}
-	return t.finish()
+	return t
 }
 
 func (d *details) addMetadata(t *table) {
