@@ -25,10 +25,13 @@ func main() {
 	picture := flag.String("curves", "", "a file for the table as curves, in SVG")
 	customers := flag.Int("customers", 0, "instead, compare Decrypts with a key for each of this many customers, and with one key")
 	duration := flag.Duration("time", 3*time.Minute, "how long -customers measures, in whole minutes")
+	commands := flag.Bool("commands", false, "instead, measure what commands cost a node that has a key for each customer, for each size in -keys")
 	flag.Parse()
 	dir, err := os.MkdirTemp(*parent, "kmsd-scale-")
 	if err == nil && *customers > 0 {
 		err = compareCustomers(context.Background(), *program, dir, *customers, *duration)
+	} else if err == nil && *commands {
+		err = compareCommands(context.Background(), *program, dir, strings.Split(*sizes, ","))
 	} else if err == nil {
 		err = run(context.Background(), *program, dir, *picture, strings.Split(*sizes, ","))
 	}
