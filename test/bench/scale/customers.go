@@ -22,7 +22,8 @@ const (
 	// customerRate is the number of Decrypts per second that each cluster gets.
 	customerRate = 600
 	// customerCallers is enough callers to sustain that rate when responses are slow.
-	customerCallers = 128
+	customerCallers  = 64
+	customerAttempts = 10
 	// customerWarmUp lasts until the first last uses have gone through a follower's and the leader's
 	// rounds. From then on, each minute includes a minute's deferred work.
 	customerWarmUp = 2 * time.Minute
@@ -32,18 +33,21 @@ const (
 type shop struct {
 	nodes     []*node.Node
 	customers []node.Customer
-	// app is the application's credential. Without one, the root user calls and names keys by their IDs.
-	app *aws.Credentials
+	// hot is set if the root user calls, and names the first key by its ID. Otherwise app names any key's alias.
+	hot bool
+	app aws.Credentials
+
+	retries atomic.Int64
 }
 
-// compareCustomers loads a cluster with one key and one with many at the same time, and prints their costs.
+// compareCustomers loads two clusters with the same keys at the same time, and prints their costs. One
+// gets calls for a single hot key, and the other for all keys.
 func compareCustomers(ctx context.Context, program, dir string, customers int, d time.Duration) (err error) {
-	one, many := &shop{}, &shop{}
+	one, many := &shop{hot: true}, &shop{}
 	defer func() { err = errors.Join(err, one.stop(), many.stop()) }()
-	if err := one.start(ctx, program, filepath.Join(dir, "one"), 1); err != nil {
-		return err
-	}
-	if err := many.start(ctx, program, filepath.Join(dir, "many"), customers); err != nil {
+	started := make(chan error)
+	go func() { started <- one.start(ctx, program, filepath.Join(dir, "one"), customers) }()
+	if err := errors.Join(many.start(ctx, program, filepath.Join(dir, "many"), customers), <-started); err != nil {
 		return err
 	}
 	if _, err := decryptFor(customerWarmUp, one, many); err != nil {
@@ -55,9 +59,10 @@ func compareCustomers(ctx context.Context, program, dir string, customers int, d
 		return err
 	}
 	oneCPU, manyCPU := 1e6*(one.cpuTime()-oneBefore)/calls, 1e6*(many.cpuTime()-manyBefore)/calls
-	fmt.Printf("| %.0f Decrypts per second | one key | %d keys | ratio |\n|---|---|---|---|\n", calls/d.Seconds(), customers)
+	fmt.Printf("| %.0f Decrypts per second | one hot key | %d keys | ratio |\n|---|---|---|---|\n", calls/d.Seconds(), customers)
 	fmt.Printf("| CPU time of all nodes per call (µs) | %.0f | %.0f | %.2f |\n", oneCPU, manyCPU, manyCPU/oneCPU)
 	fmt.Printf("| Highest peak memory of a node (MB) | %.0f | %.0f | %.2f |\n", one.peak(), many.peak(), many.peak()/one.peak())
+	fmt.Printf("| Retries | %d | %d | |\n", one.retries.Load(), many.retries.Load())
 	return nil
 }
 
@@ -81,7 +86,7 @@ func (s *shop) start(ctx context.Context, program, dir string, customers int) er
 			return err
 		}
 	}
-	if customers > 1 {
+	if !s.hot {
 		if err := s.createApp(ctx, filepath.Join(dir, "checkout.env")); err != nil {
 			return err
 		}
@@ -119,7 +124,7 @@ func (s *shop) createApp(ctx context.Context, file string) error {
 		name, value, _ := strings.Cut(word, "=")
 		set[name] = value
 	}
-	s.app = &aws.Credentials{AccessKeyID: set["AWS_ACCESS_KEY_ID"], SecretAccessKey: set["AWS_SECRET_ACCESS_KEY"]}
+	s.app = aws.Credentials{AccessKeyID: set["AWS_ACCESS_KEY_ID"], SecretAccessKey: set["AWS_SECRET_ACCESS_KEY"]}
 	return err
 }
 
@@ -130,14 +135,23 @@ func (s *shop) stop() (err error) {
 	return err
 }
 
-// decrypt sends a random customer's ciphertext to a random node.
+// decrypt sends a customer's ciphertext to a random node.
 func (s *shop) decrypt() error {
-	to, c := s.nodes[rand.N(len(s.nodes))].Client, s.customers[rand.N(len(s.customers))]
+	to, c := s.nodes[rand.N(len(s.nodes))].Client, s.customers[0]
 	caller, key := to.AsRoot(), c.KeyID
-	if s.app != nil {
-		caller, key = to.As(*s.app, ""), c.Alias
+	if !s.hot {
+		c = s.customers[rand.N(len(s.customers))]
+		caller, key = to.As(s.app, ""), c.Alias
 	}
-	return caller.KMS("Decrypt", map[string]any{"KeyId": key, "CiphertextBlob": c.Ciphertext}, &struct{}{})
+	in := map[string]any{"KeyId": key, "CiphertextBlob": c.Ciphertext}
+	for attempt := 1; ; attempt++ { // on an overloaded machine, nodes lose their leases for a moment
+		err := caller.KMS("Decrypt", in, &struct{}{})
+		if err == nil || attempt == customerAttempts {
+			return err
+		}
+		s.retries.Add(1)
+		time.Sleep(time.Second)
+	}
 }
 
 // decryptFor calls both shops at customerRate, and returns the number of calls to each. If the machine is too

@@ -23,7 +23,7 @@ func main() {
 	sizes := flag.String("keys", "1000,10000,100000,1000000", "how many keys, one state after the other; a million needs 10 GB of disk")
 	parent := flag.String("dir", "", "where to make the nodes' directories, which are removed at the end; default: the system's")
 	picture := flag.String("curves", "", "a file for the table as curves, in SVG")
-	customers := flag.Int("customers", 0, "instead, compare Decrypts with a key for each of this many customers, and with one key")
+	customers := flag.Int("customers", 0, "instead, create a key for each of this many customers, and compare Decrypts on all with those on one")
 	duration := flag.Duration("time", 3*time.Minute, "how long -customers measures, in whole minutes")
 	commands := flag.Bool("commands", false, "instead, measure what commands cost a node that has a key for each customer, for each size in -keys")
 	flag.Parse()
