@@ -53,7 +53,7 @@ func (b *batch) scan(ctx context.Context, in *admin.ListKeyInventoryRequest) err
 	blocks := b.keys.idsAfter(previous)
 	if ids, ok := b.keys.candidates(in); ok {
 		blocks = blocksAfter(ids, previous)
-		defer b.countOthers(in)
+		defer b.countOthers()
 	}
 	for ids := range blocks {
 		for i := range b.keys.visit(ids) {
@@ -78,12 +78,9 @@ func (b *batch) scan(ctx context.Context, in *admin.ListKeyInventoryRequest) err
 }
 
 // countOthers corrects the counts after only the candidates were examined.
-func (b *batch) countOthers(in *admin.ListKeyInventoryRequest) {
+func (b *batch) countOthers() {
 	if r := b.keys.r; b.from == "" && b.to == "" {
 		b.Examined = r.View.CountKeys(r.Principal.Account, r.Region)
-	}
-	if in.UnfinishedFor != nil { // a count would reveal the description of a key that the caller may not describe
-		b.Unreadable = [sourceCount]int{}
 	}
 }
 

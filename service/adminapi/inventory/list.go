@@ -33,8 +33,13 @@ func listKeys(ctx context.Context, r *service.Request, in *admin.ListKeyInventor
 	} else if id, ok := namedKey(r, in.Search); ok {
 		b.filters = b.filters[1:] // the search
 		b.find(id)
+	} else if ids, ok := unfinishedKeys(r, in.UnfinishedFor); ok {
+		b.find(ids...)
 	} else if err := b.scan(ctx, in); err != nil {
 		return nil, err
+	}
+	if in.UnfinishedFor != nil { // a count would reveal the description of a key that the caller may not describe
+		b.Unreadable = [sourceCount]int{}
 	}
 	out := b.summary()
 	if next := b.fill(out); next != nil {

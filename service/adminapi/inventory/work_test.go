@@ -9,6 +9,7 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/pagetoken"
 	"github.com/kmsd/kmsd/test/kit/testkit"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // largePolicy is ownPolicy with padding, which counts as work but costs little time.
@@ -130,4 +131,33 @@ func TestIndexesSpareTheOtherKeys(t *testing.T) {
 	s.Must(t, "UpdateKeyDescription", obj{"KeyId": keyID(29), "Description": "finished"})
 	s.Must(t, "UpdateKeyDescription", obj{"KeyId": keyID(7), "Description": "kmsd key for alias/c29"})
 	wantOnly(testkit.Root, obj{"unfinishedFor": "alias/c29"}, 7)
+}
+
+// Whatever bounds a marker has, the answer does not depend on a description that the caller may not read.
+func TestAMarkerDoesNotRevealAnUnfinishedKey(t *testing.T) {
+	t.Parallel()
+	s := testkit.Start(t)
+	s.ApplyAll(t, 3, func(i int) fsm.Args { return newKey(keyID(i), "kmsd key for alias/new", "") })
+	in := obj{"unfinishedFor": "alias/new", "limit": 1}
+	text, _ := pagetoken.Decode(list(t, s, testkit.Root, in).NextMarker)
+	binding, _, _ := strings.Cut(text, "/")
+	user := newUser(t, s, "lister", allow(`"kms:ListKeys"`, everywhere))
+	answers := func() (all []string) {
+		for _, bounds := range []string{keyID(0) + "/", "/" + keyID(1)} {
+			in["marker"] = pagetoken.Encode(binding + "/" + bounds + "//0/")
+			all = append(all, fmt.Sprintf("%+v", list(t, s, user, in)))
+		}
+		return all
+	}
+	before := answers()
+	s.Must(t, "UpdateKeyDescription", obj{"KeyId": keyID(2), "Description": "finished"})
+	wantSame(t, "answers", answers(), before)
+}
+
+func TestManyUnfinishedKeysAreAllFound(t *testing.T) {
+	t.Parallel()
+	const keys = admin.MaxNamedKeys + 1
+	s := testkit.Start(t)
+	s.ApplyAll(t, keys+1, func(i int) fsm.Args { return newKey(keyID(i), fmt.Sprint("kmsd key for alias/c", i/keys), "") })
+	wantSame(t, "total", list(t, s, testkit.Root, obj{"unfinishedFor": "alias/c0"}).Total, keys)
 }
