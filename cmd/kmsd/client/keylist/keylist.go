@@ -56,26 +56,6 @@ func List(ctx context.Context, call Call, in request, limit int) (*response, err
 	return all, nil
 }
 
-// FindAlias returns the ARN of the key that has an alias, or "" if the caller sees none.
-func FindAlias(ctx context.Context, call Call, alias string) (keyARN string, err error) {
-	// The alias c1 is a prefix of many others, so the list is first limited to the lowest names.
-	for _, limit := range []int{50, 0} {
-		all, err := List(ctx, call, request{AliasPrefix: &alias, Sort: new("alias")}, limit)
-		if err != nil {
-			return "", err
-		}
-		for _, key := range all.Keys {
-			if slices.Contains(key.Aliases, alias) {
-				return key.KeyARN, nil
-			}
-		}
-		if all.NextMarker == "" {
-			break
-		}
-	}
-	return "", nil
-}
-
 func isUnknownMember(err error) bool {
 	refusal, ok := errors.AsType[*adminclient.Error](err)
 	return transport.Code(err) == awstypes.CodeSerialization || (ok && refusal.Code == awstypes.CodeSerialization)

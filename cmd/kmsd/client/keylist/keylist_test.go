@@ -36,7 +36,7 @@ type node struct {
 func (n *node) do(_ context.Context, _ admin.Op[request, response], in *request) (*response, error) {
 	n.calls++
 	isOlder := n.olderFrom > 0 && n.calls >= n.olderFrom
-	if isOlder && (in.OwnedBy != nil || in.NotOwnedBy != nil || in.AliasPrefix != nil) {
+	if isOlder && (in.OwnedBy != nil || in.NotOwnedBy != nil || in.AliasPrefix != nil || in.Keys != nil) {
 		return nil, &adminclient.Error{Code: "SerializationException"}
 	}
 	sent := *in
@@ -115,6 +115,18 @@ func TestOnlyTheTagSelects(t *testing.T) {
 			got, all := n.list(c.in, 0)
 			if !slices.Equal(got, c.want) || all.Total != len(c.want) || (c.in.UnusedSince == nil && all.Unreadable[keylist.ReadTags] != 1) {
 				t.Errorf("older from call %d: got %v of %d, unreadable %v; want %v", n.olderFrom, got, all.Total, all.Unreadable, c.want)
+			}
+		}
+	}
+}
+
+func TestOnlyTheWholeAliasFindsAKey(t *testing.T) {
+	t.Parallel()
+	n := start(t, 3, 0, func(int) []fsm.Tag { return nil })
+	for _, n.olderFrom = range []int{0, 1} {
+		for alias, want := range map[string]string{"alias/pay/0002": testkit.ARN(keyID(1)), "alias/pay/000": "", "alias/PAY/0002": ""} {
+			if got, err := keylist.FindAlias(t.Context(), n.do, alias); got != want || err != nil {
+				t.Errorf("older from call %d: %s is %q, %v; want %q", n.olderFrom, alias, got, err, want)
 			}
 		}
 	}

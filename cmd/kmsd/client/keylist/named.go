@@ -5,18 +5,18 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kmsd/kmsd/cmd/kmsd/client/transport"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
 // Named looks up the keys of one Region by their IDs, aliases and ARNs. It returns each key once, and each name that
-// matches none. A node of f8cddcc2 cannot look up names, so it is asked for all keys.
+// matches none. A node of f8cddcc2 cannot look up names, so it is asked for all keys, or to search for a single name.
 func Named(ctx context.Context, call Call, names []string) (keys []admin.InventoryKey, missing []string, err error) {
 	unmatched := make(map[string]bool, len(names))
 	for _, name := range names {
 		unmatched[name] = true
 	}
+	seen := map[string]bool{} // a key may gain one of the names between two calls
 	for some := range slices.Chunk(names, admin.MaxNamedKeys) {
 		var in request
 		for _, name := range some {
@@ -26,15 +26,20 @@ func Named(ctx context.Context, call Call, names []string) (keys []admin.Invento
 			in.Keys = append(in.Keys, name)
 		}
 		found, err := List(ctx, call, in, 0)
-		isOlderNode := transport.Code(err) == awstypes.CodeSerialization
+		isOlderNode := isUnknownMember(err)
 		if isOlderNode {
-			found, err = List(ctx, call, request{}, 0)
+			var older request
+			if len(names) == 1 {
+				older.Search = &in.Keys[0]
+			}
+			found, err = List(ctx, call, older, 0)
 		}
 		if err != nil {
 			return nil, nil, err
 		}
 		for _, k := range found.Keys {
-			if matchNames(&k, unmatched) {
+			if matchNames(&k, unmatched) && !seen[k.KeyID] {
+				seen[k.KeyID] = true
 				keys = append(keys, k)
 			}
 		}
@@ -48,7 +53,7 @@ func Named(ctx context.Context, call Call, names []string) (keys []admin.Invento
 			delete(unmatched, name)
 		}
 	}
-	return unique(keys), missing, nil
+	return keys, missing, nil
 }
 
 // matchNames removes all of a key's names from a set, and reports whether there were any.
@@ -63,12 +68,11 @@ func matchNames(k *admin.InventoryKey, unmatched map[string]bool) bool {
 	return len(unmatched) < before
 }
 
-// unique removes the second entry of a key that has gained one of the names between two calls.
-func unique(keys []admin.InventoryKey) []admin.InventoryKey {
-	seen := make(map[string]bool, len(keys))
-	return slices.DeleteFunc(keys, func(k admin.InventoryKey) bool {
-		repeated := seen[k.KeyID]
-		seen[k.KeyID] = true
-		return repeated
-	})
+// FindAlias returns the ARN of the key that has an alias, or "" if the caller sees none.
+func FindAlias(ctx context.Context, call Call, alias string) (keyARN string, err error) {
+	keys, _, err := Named(ctx, call, []string{alias})
+	if len(keys) == 0 {
+		return "", err
+	}
+	return keys[0].KeyARN, nil
 }

@@ -74,7 +74,7 @@ func (c *Usage) Run(ctx context.Context, std *cli.Streams) error {
 	}
 	var rows [][]string
 	if c.Keys && std.OnTerminal() {
-		rows = keyRows(all.Usage, c.findAliases(ctx, std, regionsOf(all.Usage)))
+		rows = keyRows(all.Usage, c.findAliases(ctx, std, all.Usage))
 	} else {
 		rows = c.fullRows(all.Usage, all.Secrets)
 	}

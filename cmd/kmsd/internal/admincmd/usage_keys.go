@@ -3,11 +3,11 @@ package admincmd
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/keylist"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -29,7 +29,7 @@ func keyRows(list []admin.Usage, aliases map[string]string) [][]string {
 	}
 	slices.SortFunc(rows, slices.Compare)
 	hasAccounts := slices.ContainsFunc(list, func(u admin.Usage) bool { return u.AccountID != list[0].AccountID })
-	hasRegions := len(regionsOf(list)) > 1
+	hasRegions := len(keysByRegion(list)) > 1
 	rows = slices.Insert(rows, 0, []string{"ACCOUNT", "REGION", "KEY", "CALLS", "COST"})
 	for i := range rows {
 		if !hasRegions {
@@ -42,35 +42,28 @@ func keyRows(list []admin.Usage, aliases map[string]string) [][]string {
 	return rows
 }
 
-func regionsOf(list []admin.Usage) []string {
-	regions := map[string]bool{}
+func keysByRegion(list []admin.Usage) map[string][]string {
+	arns := map[string][]string{}
 	for _, u := range list {
 		if key, ok := awstypes.ParseARN(u.KeyARN); ok {
-			regions[key.Region] = true
+			arns[key.Region] = append(arns[key.Region], u.KeyARN)
 		}
 	}
-	return slices.Sorted(maps.Keys(regions))
+	return arns
 }
 
 // findAliases returns an alias for the ARNs of the caller's own keys. The report needs neither credentials nor the
 // permission to list keys, so a failed lookup only leaves IDs in it.
-func (c *Usage) findAliases(ctx context.Context, std *cli.Streams, regions []string) map[string]string {
+func (c *Usage) findAliases(ctx context.Context, std *cli.Streams, list []admin.Usage) map[string]string {
 	aliases := map[string]string{}
-	for _, region := range regions {
+	for region, arns := range keysByRegion(list) {
 		client, err := c.ClientIn(std, region)
 		if err != nil {
 			return aliases
 		}
-		in := admin.ListKeyInventoryRequest{Limit: new(admin.MaxInventoryLimit)}
-		for in.Marker == nil || *in.Marker != "" {
-			page, err := client.Do(ctx, admin.ListKeyInventory, &in)
-			if err != nil {
-				return aliases
-			}
-			for _, key := range page.Keys {
-				aliases[key.KeyARN] = cmp.Or(key.Aliases...)
-			}
-			in.Marker = &page.NextMarker
+		keys, _, _ := keylist.Named(ctx, client.Do, arns)
+		for _, key := range keys {
+			aliases[key.KeyARN] = cmp.Or(key.Aliases...)
 		}
 	}
 	return aliases

@@ -58,7 +58,7 @@ func TestKeyList(t *testing.T) {
 
 // withOlderInventory makes the node refuse the filters that f8cddcc2 lacks, as that release does.
 func (s *appSite) withOlderInventory() {
-	newer := regexp.MustCompile(`"(ownedBy|notOwnedBy|aliasPrefix|unfinishedFor)"`)
+	newer := regexp.MustCompile(`"(keys|ownedBy|notOwnedBy|aliasPrefix|unfinishedFor)"`)
 	s.env["AWS_ENDPOINT_URL"] = s.proxyThrough(func(_ string, node http.Handler, w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		r.Body = io.NopCloser(bytes.NewReader(body))

@@ -1,6 +1,8 @@
 package commandtest
 
 import (
+	"fmt"
+	"net/http"
 	"os"
 	"path"
 	"regexp"
@@ -11,7 +13,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 	"github.com/kmsd/kmsd/test/kit/testtext"
 )
 
@@ -77,6 +81,23 @@ func TestTerminalsGetNamesAndPipesGetARNs(t *testing.T) {
 		s.kmsd(0, "app show shop", s.key)
 		s.asUserDenied(`["kms:DescribeKey","kms:GetKeyLastUsage","kms:ListKeyRotations"]`, func() { s.onScreen("key list", `^NAME .*\n$`) })
 		s.asUserDenied(`["kms:ListAliases"]`, func() { s.onScreen("app show shop", `Key +`+path.Base(s.key)) })
+	})
+}
+
+func TestManyKeysGetTheirNamesWithoutAListOfAllAliases(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.ask("config", "set", "throttle=off")
+		s.line(0, "", "app create many --key "+strings.Join(s.customerKeys(kmsclient.MaxReads+1), " --key "))
+		named := fmt.Sprintf(`(Key +pay/c\d+\n){%d}`, kmsclient.MaxReads+1)
+		s.asUserDenied(`["kms:ListKeys"]`, func() { s.onScreen("app show many", named) })
+		s.env["AWS_ENDPOINT_URL"] = s.proxyThrough(func(action string, node http.Handler, w http.ResponseWriter, r *http.Request) {
+			if action == "ListAliases" {
+				t.Error("the command lists aliases")
+			}
+			node.ServeHTTP(w, r)
+		})
+		s.onScreen("app show many", named)
 	})
 }
 
