@@ -248,7 +248,10 @@ func TestInterruptedRotationContinuesWithTheOtherKeys(t *testing.T) {
 			t.Errorf("got %+v", got)
 		}
 		resume := strings.Join(shellArguments(t, got.err, lead), " ")
-		s.asUserDenied(`["kms:ListKeyRotations"]`, func() { s.line(1, "", resume, "5 keys failed") })
+		s.asUserDenied(`["kms:ListKeyRotations"]`, func() {
+			s.line(1, "", resume, "5 keys failed")
+			s.wantAbsent(s.line(1, "", "key rotate pay/ --yes", "no permission: kms:ListKeyRotations", "5 keys failed"), lead)
+		})
 		s.line(0, "", resume, "need nothing: 2", "Rotated 3 keys")
 		s.line(0, "", resume, "Rotated 0 keys")
 		s.wantRotations(2, keys[0])

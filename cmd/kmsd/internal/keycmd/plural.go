@@ -34,7 +34,7 @@ type pluralChange struct {
 	verb, done string
 	// plan returns the calls that a key needs, or the reason why it cannot change. It must give the same answer twice.
 	plan func(k *admin.InventoryKey) (steps []updateStep, obstacle string)
-	// needs is an action without which plan cannot decide, besides kms:DescribeKey.
+	// needs is an action whose facts the change depends on, besides kms:DescribeKey.
 	needs string
 	// warn, if set, returns lines for the question about the keys that will change.
 	warn func(keys []*admin.InventoryKey) []string

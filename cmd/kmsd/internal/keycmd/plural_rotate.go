@@ -72,14 +72,11 @@ func rotationObstacle(k *admin.InventoryKey) string {
 // materialDate returns when the key got its current material.
 func materialDate(k *admin.InventoryKey) time.Time { return cmp.Or(k.LastRotation, k.Created) }
 
-// rotateAll rotates on demand the keys whose material is from before a time, or all if that is zero.
+// rotateAll rotates on demand the keys whose material is from before a time, or all if that is zero. Even then it
+// needs their last rotations: a command to continue would otherwise leave out the keys that were rotated before.
 func (c *rotateCmd) rotateAll(before time.Time) pluralChange {
-	needs := "kms:ListKeyRotations"
-	if before.IsZero() {
-		needs = ""
-	}
 	return pluralChange{
-		verb: "rotate", done: "Rotated", command: c.command, needs: needs,
+		verb: "rotate", done: "Rotated", command: c.command, needs: "kms:ListKeyRotations",
 		plan: func(k *admin.InventoryKey) ([]updateStep, string) {
 			if !before.IsZero() && !materialDate(k).Before(before) {
 				return nil, ""
