@@ -3,12 +3,14 @@ package keycmd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/keylist"
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -62,11 +64,35 @@ func (c *manyKeys) selectKeys(ctx context.Context, std *cli.Streams, command fun
 	case kmsclient.CauseOf(err) != kmsclient.KeyNotFound:
 		return nil, err
 	}
-	s.keys, s.unreadable, err = keysOfPrefix(ctx, s.client.Do, c.Key)
-	if err == nil && len(s.keys) == 0 {
-		err = refusef("no key that you may see in %s has %s in its tag %s", s.client.Region(), c.Key, ownership.Tag)
+	return s, s.findOwned(ctx, c.Key)
+}
+
+// checkTagPrefix refuses a prefix that would also select its neighbors, as prod/pay does prod/payroll/. Unlike a
+// team's prefix, it may be the directory of any name.
+func checkTagPrefix(prefix string) error {
+	switch {
+	case !strings.HasSuffix(prefix, "/") || !target.BareName.MatchString(prefix):
+		return errors.New("write a prefix such as pay/ or prod/pay/, with a slash at the end")
+	case strings.HasPrefix(prefix, awstypes.AliasPrefix):
+		return errors.New("write the prefix without alias/")
 	}
-	return s, err
+	return nil
+}
+
+// findOwned selects the keys whose tag kmsd:prefix is a prefix or one below it.
+func (s *selection) findOwned(ctx context.Context, prefix string) error {
+	if err := checkTagPrefix(prefix); err != nil {
+		return cli.Usagef("%w", err)
+	}
+	all, err := keylist.List(ctx, s.client.Do, admin.ListKeyInventoryRequest{OwnedBy: &prefix}, 0)
+	if err != nil {
+		return err
+	}
+	if len(all.Keys) == 0 {
+		return refusef("no key that you may see in %s has %s in its tag %s", s.client.Region(), prefix, ownership.Tag)
+	}
+	s.keys, s.unreadable = all.Keys, all.Unreadable[keylist.ReadTags]
+	return nil
 }
 
 func (c *manyKeys) refuseAmbiguous(std *cli.Streams, command func(string) safetext.Command) error {
