@@ -98,7 +98,8 @@ func complete(node *kong.Node, words []string) ([]word, *nameQuery) {
 		list = commandsOf(at.node)
 	}
 	if kind := kindOfName(at.node, value); kind != "" {
-		return nil, &nameQuery{kind: kind, typed: typed[len(prefix):], flag: prefix, flags: at.flags}
+		takesPrefix := kind == "key" && value.Tag.PlaceHolder == "PREFIX/"
+		return nil, &nameQuery{kind: kind, typed: typed[len(prefix):], flag: prefix, flags: at.flags, takesPrefix: takesPrefix}
 	}
 	list = append(list, valuesOf(value, prefix)...)
 	return slices.DeleteFunc(list, func(w word) bool { return !strings.HasPrefix(w.text, typed) }), nil

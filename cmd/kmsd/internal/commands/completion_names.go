@@ -39,7 +39,7 @@ var plainName = lazyre.New(`^[\w/+.,@][\w/+.,@=:-]*$`)
 // need no entry.
 var namedFlags = map[string]string{
 	"from-key": "key", "key move-values --to": "key", "secret": "secret", "secret put --from": "secret", "parameter": "parameter",
-	"app": "app", "team": "team", "remove-team": "team",
+	"app": "app", "team": "team", "remove-team": "team", "key list --prefix": "key",
 }
 
 // kindOfName returns the kind of existing object that a command's flag or argument names, or "".
@@ -72,6 +72,7 @@ func kindOfName(command *kong.Node, value *kong.Value) string {
 type nameQuery struct {
 	kind, typed string
 	flag        string            // precedes each candidate, as in --key=
+	takesPrefix bool              // of keys, so that only folders are candidates
 	flags       map[string]string // the earlier flags' values, by the flags' names
 }
 
@@ -91,7 +92,8 @@ func (q *nameQuery) candidates(ctx context.Context, std *cli.Streams) (list []wo
 		}
 		for _, name := range names {
 			name = strings.TrimPrefix(name, q.omitted())
-			if rest, matches := strings.CutPrefix(name, q.typed); matches && plainName.MatchString(name) {
+			rest, matches := strings.CutPrefix(name, q.typed)
+			if matches && plainName.MatchString(name) && (!q.takesPrefix || strings.Contains(rest, "/")) {
 				found[q.typed+strings.SplitAfterN(rest, "/", 2)[0]] = true
 			}
 		}
