@@ -40,14 +40,16 @@ const (
 func (n *Node) Forward(ctx context.Context, call []byte, isAbandoned func() bool) ([]byte, error) {
 	ctx, cancel := n.withTimeout(ctx, forwardTimeout)
 	defer cancel()
-	arrived := n.clock.Boot()
-	leave, ok := n.largeWrites.Enter(ctx, len(call), writeSyncs*n.raft.SyncTime(), paceTimeout)
+	arrived, syncTime := n.clock.Boot(), n.raft.SyncTime()
+	leave, ok := n.largeWrites.Enter(ctx, len(call), writeSyncs*syncTime, paceTimeout)
 	if !ok {
 		return nil, fmt.Errorf("%w: too many large writes are waiting", awstypes.ErrUnavailable)
 	}
 	defer leave()
 	began := n.clock.Boot()
-	endTurn, waited := n.turns.Enter(ctx, paceTimeout-(began-arrived))
+	// On slow disks, the wait must leave more time for the write.
+	patience := min(paceTimeout, forwardTimeout-attemptSyncs*syncTime) - (began - arrived)
+	endTurn, waited := n.turns.Enter(ctx, writeSyncs*syncTime, patience)
 	var committed, ambiguous, fresh bool
 	defer func() { endTurn(committed) }()
 	if waited && isAbandoned != nil && isAbandoned() {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/sys/pace"
+	"github.com/kmsd/kmsd/test/kit/sweep"
 )
 
 func TestWriteIsDroppedIfItsClientLeftBeforeItsTurn(t *testing.T) {
@@ -37,4 +38,44 @@ func TestWriteIsDroppedIfItsClientLeftBeforeItsTurn(t *testing.T) {
 			t.Errorf("got %v, want the answer that nothing was done", err)
 		}
 	})
+}
+
+// The disk becomes slow after the node has learned its latency.
+func TestTurnsCostALoneCallerLittleOnASlowDisk(t *testing.T) {
+	sweep.Long(t)
+	t.Parallel()
+	for name, c := range map[string]struct {
+		sync            time.Duration
+		clients, writes int
+		syncs           time.Duration // that all writes may take
+	}{
+		"steady load": {100 * time.Millisecond, 120, 8, 8 * 3}, // two for each write, and a margin
+		"a burst":     {2 * time.Second, 400, 1, 4},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				b, disks := newSlowBubble(t, time.Millisecond)
+				lead, ctx := b.node(b.leader()), pace.WithCaller(t.Context(), "lone")
+				write := func(times int) {
+					for range times {
+						if _, err := lead.Forward(ctx, []byte(newKeyID()), nil); err != nil {
+							t.Error(err)
+						}
+					}
+				}
+				write(1)
+				disks[0].sync.Store(int64(c.sync))
+				write(2) // Raft ignores a single slow write
+				began := time.Now()
+				var clients sync.WaitGroup
+				for range c.clients {
+					clients.Go(func() { write(c.writes) })
+				}
+				clients.Wait()
+				if took := time.Since(began); took > c.syncs*c.sync {
+					t.Errorf("the writes took %v", took)
+				}
+			})
+		})
+	}
 }

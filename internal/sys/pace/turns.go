@@ -51,8 +51,8 @@ func WithCaller(ctx context.Context, caller string) context.Context {
 
 // Enter waits for a write's turn, and reports whether it had to. It refuses nothing: after timeout, or when
 // ctx is done, the write runs without its turn. The caller must call leave after the write, and say whether
-// it was committed.
-func (t *Turns) Enter(ctx context.Context, timeout time.Duration) (leave func(committed bool), waited bool) {
+// it was committed. diskTime is how long disks may take for it, which fewer writes would not shorten.
+func (t *Turns) Enter(ctx context.Context, diskTime, timeout time.Duration) (leave func(committed bool), waited bool) {
 	caller, ok := ctx.Value(callerKey{}).(string)
 	if !ok {
 		return func(bool) {}, false
@@ -76,7 +76,7 @@ func (t *Turns) Enter(ctx context.Context, timeout time.Duration) (leave func(co
 			t.noteLatency(took, wasQuiet && t.writes <= quietWrites)
 		}
 		// Even with short queues, a write waits for the batch before its own.
-		q.finish(took, 2*t.latency+queueDelay)
+		q.finish(took, max(2*t.latency, diskTime)+queueDelay)
 		t.writes--
 		if q.running == 0 {
 			delete(t.callers, caller)

@@ -17,7 +17,7 @@ import (
 func occupy(t *testing.T, turns *pace.Turns, ctx context.Context) (leaves []func(bool)) {
 	t.Helper()
 	for i := range 128 {
-		leave, waited := turns.Enter(ctx, time.Second)
+		leave, waited := turns.Enter(ctx, 0, time.Second)
 		if waited {
 			t.Fatalf("write %d has waited", i)
 		}
@@ -34,13 +34,13 @@ func TestWritesWaitInOrderForTheirOwnCallerOnly(t *testing.T) {
 		started := make(chan int, 5)
 		for i := range cap(started) {
 			go func() {
-				turns.Enter(busy, time.Hour)
+				turns.Enter(busy, 0, time.Hour)
 				started <- i
 			}()
 			synctest.Wait()
 		}
 		for _, ctx := range []context.Context{pace.WithCaller(t.Context(), "other"), t.Context()} {
-			leave, waited := turns.Enter(ctx, time.Hour)
+			leave, waited := turns.Enter(ctx, 0, time.Hour)
 			leave(false)
 			if synctest.Wait(); waited || len(started) > 0 {
 				t.Fatalf("another write has waited (%t), or has started %d of the flood", waited, len(started))
@@ -68,7 +68,7 @@ func TestWriteRunsWithoutItsTurnAfterTimeoutOrCancellation(t *testing.T) {
 			want time.Duration
 		}{{canceled, time.Second}, {busy, 6 * time.Second}} {
 			began := time.Now()
-			leave, waited := turns.Enter(c.ctx, 6*time.Second)
+			leave, waited := turns.Enter(c.ctx, 0, 6*time.Second)
 			if took := time.Since(began); !waited || took != c.want {
 				t.Errorf("waited for %v, want %v", took, c.want)
 			}
@@ -91,7 +91,7 @@ type pipeline struct {
 
 func (p *pipeline) write(ctx context.Context, node int) time.Duration {
 	began := time.Now()
-	leave, _ := p.nodes[node].Enter(ctx, 6*time.Second)
+	leave, _ := p.nodes[node].Enter(ctx, 0, 6*time.Second)
 	defer leave(true)
 	p.mu.Lock()
 	if now := time.Now(); p.free.Before(now) {
