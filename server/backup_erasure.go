@@ -1,6 +1,7 @@
 package server
 
 import (
+	"slices"
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
@@ -13,7 +14,20 @@ func (n *Server) keyInBackups(view *fsm.View, destroyed time.Time) admin.KeyInBa
 	if n.keepsCopies() || clocks.KeepsBackups {
 		return admin.KeyInBackups{Held: admin.Unknown, Reason: "some backups or copies stay until an operator acts"}
 	}
-	return keyHeldByBackups(destroyed, view.Meta(), n.cfg.Backups.Every, clocks.Trusted)
+	verdict := keyHeldByBackups(destroyed, view.Meta(), n.cfg.Backups.Every, clocks.Trusted)
+	if verdict.Held == admin.No && n.cfg.Backups.Dir != "" && mayHaveBackupFrom(destroyed, backupNamesOf(n.cluster.State()), n.coverage.listed.Load()) {
+		return admin.KeyInBackups{Held: admin.Unknown, Reason: "older backups may not have been deleted"}
+	}
+	return verdict
+}
+
+// mayHaveBackupFrom reports whether a listing, which is nil if none has succeeded, leaves room for a backup from a time or before.
+// Such a backup outlives its date if the store refuses deletions, or if backup.keep has been raised.
+func mayHaveBackupFrom(at time.Time, names backupNames, listed *[]string) bool {
+	return listed == nil || slices.ContainsFunc(*listed, func(file string) bool {
+		b, ok := names.parse(file)
+		return ok && b.at.Sub(at) < maxBackupClockSkew
+	})
 }
 
 func keyHeldByBackups(destroyed time.Time, meta *fsm.Cluster, every time.Duration, now time.Time) admin.KeyInBackups {

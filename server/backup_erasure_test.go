@@ -41,3 +41,24 @@ func TestKeyHeldByBackups(t *testing.T) {
 		}
 	}
 }
+
+func TestBackupThatOutlivesItsDateIsNoticed(t *testing.T) {
+	t.Parallel()
+	const (
+		before = "kmsd-37c413d6-3543c0d9-20270103T121713Z-8-67dd2d0229de61a7.backup"
+		after  = "kmsd-37c413d6-3543c0d9-20270105T121743Z-extra-16-3918cf84420a17a7.backup"
+	)
+	destroyed := time.Date(2027, 1, 4, 12, 0, 0, 0, time.UTC)
+	for name, c := range map[string]struct {
+		listed *[]string
+		want   bool
+	}{
+		"never listed": {nil, true},
+		"not deleted":  {&[]string{before, after}, true},
+		"deleted":      {&[]string{after, "notes.txt"}, false},
+	} {
+		if got := mayHaveBackupFrom(destroyed, backupNames{prefix: "kmsd-37c413d6-"}, c.listed); got != c.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}

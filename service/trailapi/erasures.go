@@ -173,7 +173,7 @@ func (s *erasureSearch) conclude(story *story) admin.KeyErasure {
 	switch {
 	case slices.ContainsFunc(e.Events, func(e admin.ErasureEvent) bool { return e.Kind == admin.ErasureRestored }):
 		e.Restored = admin.Yes
-	case isCertain:
+	case isCertain && !story.repeatsRequest():
 		e.Restored = admin.No
 	default:
 		e.Restored = admin.Unknown

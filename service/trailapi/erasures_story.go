@@ -80,6 +80,10 @@ func (s *story) isErasing() bool {
 func (s *story) add(e *keyRecord, all []*keyRecord) {
 	next := admin.ErasureEvent{Time: time.Unix(e.Time, 0).UTC(), EventID: string(e.ID)}
 	caller := cmp.Or(e.Caller.Name(true), string(e.Caller.Account))
+	if last := s.last(); last.Kind == admin.ErasureDestroyed && last.EventID != next.EventID && !slices.Contains(restoreEvents, string(e.Name)) {
+		// Only a key that exists has further events. A recovery from a node that was behind leaves no record of that.
+		s.Events = append(s.Events, admin.ErasureEvent{Kind: admin.ErasureRestored})
+	}
 	switch name, last := string(e.Name), s.last().Kind; {
 	case name == "ScheduleKeyDeletion":
 		next.Kind, next.By = admin.ErasureRequested, caller
@@ -121,4 +125,14 @@ func (s *story) addUnrecorded() {
 	if len(s.Events) == 0 || s.Events[0].Kind != admin.ErasureRequested {
 		s.Events = slices.Insert(s.Events, 0, admin.ErasureEvent{Kind: admin.ErasureRequested})
 	}
+}
+
+// repeatsRequest reports whether a request has ended without a record. Either it was canceled, or a rollback has undone it.
+func (s *story) repeatsRequest() bool {
+	for i, e := range s.Events[1:] {
+		if e.Kind == admin.ErasureRequested && s.Events[i].Kind == admin.ErasureRequested {
+			return true
+		}
+	}
+	return false
 }

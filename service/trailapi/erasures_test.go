@@ -73,8 +73,8 @@ func (l *erasureLog) add(id string, records ...string) {
 		if name == "DeleteKey" {
 			resources += `,{"ARN":"arn:aws:kms:us-east-1:` + testkit.Account + `:alias/pay/acme"}`
 		}
-		l.lines = append(l.lines, fmt.Sprintf(`{"eventTime":"2020-01-01T00:00:00Z","eventName":%q,"awsRegion":"us-east-1",`+
-			`"recipientAccountId":%q,"resources":[%s]%s}`, name, testkit.Account, resources, members))
+		l.lines = append(l.lines, fmt.Sprintf(`{"eventID":"%d","eventTime":"2020-01-01T00:00:00Z","eventName":%q,"awsRegion":"us-east-1",`+
+			`"recipientAccountId":%q,"resources":[%s]%s}`, len(l.lines), name, testkit.Account, resources, members))
 	}
 }
 
@@ -135,6 +135,10 @@ func TestErasuresSayWhatIsUnknown(t *testing.T) {
 		"another team's":        {records: []string{request, strings.Replace(destruction, "pay/", "web/", 1)}, stops: true, want: whole + " incomplete", hidden: true},
 		"at the limit":          {records: []string{destruction}, stops: true, want: "requested? destroyed restored:no held:no incomplete"},
 		"restored, and gone":    {records: []string{request, destruction, "RestoreKey"}, want: "requested destroyed restored restore-key destroyed? restored:yes held:unknown"},
+		"destroyed twice":       {records: []string{request, destruction, destruction}, want: "requested destroyed restored? destroyed restored:yes held:no"},
+		"requested twice":       {records: []string{request, notice(erasedID, "reverted"), request, destruction}, want: "requested requested destroyed restored:unknown held:no"},
+		"a restore without a record": {records: []string{request, destruction, "CancelKeyDeletion", request, destruction},
+			want: "requested destroyed restored? canceled requested destroyed restored:yes held:no"},
 		"two notices": {records: []string{request, destruction, notice(erasedID, "revived"), notice(erasedID, "ended"), destruction},
 			want: "requested destroyed restored keep-revocations destroyed restored:yes held:no"},
 	} {

@@ -171,6 +171,10 @@ func TestKeyShowDocumentsAnErasureThroughARollback(t *testing.T) {
 		var next string
 		s.by(s.app, func() { next = s.addCustomer(s.api(), "acme") })
 		s.wantStory(0, `(?s)^Key +`+next+`.*State +Enabled.*\nEarlier key +`+s.customerKey+`\n.*`+returned+destroyedRow+`In kmsd's backups +until`, erasedName)
+
+		s.do("kms:PutKeyPolicy", appInput{"KeyId": next, "BypassPolicyLockoutSafetyCheck": true,
+			"Policy": `{"Statement":[{"Effect":"Deny","Principal":"*","Action":"kms:DescribeKey","Resource":"*"}]}`}, nil)
+		s.by(s.auditor, func() { s.line(cli.ExitRefused, "", "key show "+erasedName, destroyedRow, `kmsd: no permission`) })
 	})
 }
 

@@ -46,7 +46,8 @@ func (c *showCmd) showErased(ctx context.Context, std *cli.Streams, client *kmsc
 	}
 	t := new(table)
 	found.addTo(t, "")
-	if !slices.ContainsFunc(found.Items, func(e admin.KeyErasure) bool { return e.KeyState != "" }) {
+	// After a denial, the name may belong to a later key.
+	if kmsclient.CauseOf(refusal) == kmsclient.KeyNotFound && !slices.ContainsFunc(found.Items, func(e admin.KeyErasure) bool { return e.KeyState != "" }) {
 		refusal = refusef("the key %s no longer exists", c.Key)
 	}
 	return cmp.Or(c.List(std, shownKey{Erasures: found}, t.finish()), refusal)
