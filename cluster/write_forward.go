@@ -18,8 +18,6 @@ const (
 	// attemptTimeout bounds one attempt. It is longer than a write can wait for the lease of an
 	// unreachable member to expire.
 	attemptTimeout = 4 * time.Second
-	// paceTimeout bounds the wait before the first attempt, and leaves time for that attempt.
-	paceTimeout = forwardTimeout - attemptTimeout
 	// forwardRetryDelay is the delay between attempts.
 	forwardRetryDelay = 25 * time.Millisecond
 	// writeSyncs is how many syncs a write may wait for: the current one and its own, on the leader and on a follower.
@@ -40,21 +38,13 @@ const (
 func (n *Node) Forward(ctx context.Context, call []byte, isAbandoned func() bool) ([]byte, error) {
 	ctx, cancel := n.withTimeout(ctx, forwardTimeout)
 	defer cancel()
-	arrived, syncTime := n.clock.Boot(), n.raft.SyncTime()
-	leave, ok := n.largeWrites.Enter(ctx, len(call), writeSyncs*syncTime, paceTimeout)
-	if !ok {
-		return nil, fmt.Errorf("%w: too many large writes are waiting", awstypes.ErrUnavailable)
-	}
-	defer leave()
 	began := n.clock.Boot()
-	// On slow disks, the wait must leave more time for the write.
-	patience := min(paceTimeout, forwardTimeout-attemptSyncs*syncTime) - (began - arrived)
-	endTurn, waited := n.turns.Enter(ctx, writeSyncs*syncTime, patience)
-	var committed, ambiguous, fresh bool
-	defer func() { endTurn(committed) }()
-	if waited && isAbandoned != nil && isAbandoned() {
-		return nil, fmt.Errorf("%w: the client left before its turn", awstypes.ErrUnavailable)
+	leave, err := n.pacer.enter(ctx, len(call), n.raft.SyncTime(), isAbandoned)
+	if err != nil {
+		return nil, err
 	}
+	var committed, ambiguous, fresh bool
+	defer func() { leave(committed) }()
 	for {
 		reply, index, err := n.attempt(ctx, call, fresh)
 		switch {

@@ -21,7 +21,7 @@ const (
 // nodeParts are the types of package cluster that must be readable without knowing Node.
 var nodeParts = []string{
 	"localNode", "certStore", "certRenewer", "caRotation", "peerTable", "peerRefresher", "trustFollower",
-	"joinServer", "departure", "rootStore", "rootRotation", "successorCopies", "discoveryWatch",
+	"joinServer", "departure", "rootStore", "rootRotation", "successorCopies", "discoveryWatch", "writePacer",
 }
 
 func TestNodeDoesNotGrow(t *testing.T) {
