@@ -1,6 +1,7 @@
 package accesscmd
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 	"strings"
@@ -27,7 +28,7 @@ func TestKeyFlag(t *testing.T) {
 	key := func(spec, usage string) string {
 		return `{"KeyMetadata": {"Arn": "` + arn + `", "KeySpec": "` + spec + `", "KeyUsage": "` + usage + `"}}`
 	}
-	for _, tt := range []struct{ name, described, listed, kind, refusal string }{
+	for _, tt := range []struct{ name, described, inventory, listed, kind, refusal string }{
 		{name: "alias/shop", described: key("SYMMETRIC_DEFAULT", "ENCRYPT_DECRYPT"), kind: "SymmetricKeys"},
 		{name: "alias/shop", described: key("RSA_2048", "ENCRYPT_DECRYPT"), kind: "AsymmetricEncryptionKeys"},
 		{name: "alias/shop", described: key("RSA_2048", "SIGN_VERIFY"), kind: "SigningKeys"},
@@ -36,12 +37,14 @@ func TestKeyFlag(t *testing.T) {
 		{name: arn, described: refused, kind: rights.UnknownKeys},
 		{name: testKeys + "*", described: refused, refusal: "write a prefix"},
 		{name: testKeys + "1*", described: refused, refusal: "by its ID"},
+		{name: "alias/shop", described: refused, inventory: `{"keys": [{"keyArn": "` + arn + `", "aliases": ["alias/shop"]}]}`, kind: rights.UnknownKeys},
+		{name: "alias/unused", described: refused, inventory: `{"keys": []}`, refusal: "by its ID"},
 		{name: "alias/shop", described: refused, listed: aliases, kind: rights.UnknownKeys},
 		{name: aliasARN, described: refused, listed: aliases, kind: rights.UnknownKeys},
 		{name: "alias/unused", described: refused, listed: aliases, refusal: "by its ID"},
 		{name: "alias/shop", described: refused, listed: refused, refusal: "by its ID"},
 	} {
-		s := newScriptedSession(t, replies{"DescribeKey": tt.described, "ListAliases": tt.listed})
+		s := newScriptedSession(t, replies{"DescribeKey": tt.described, "/v1/key-inventory": cmp.Or(tt.inventory, refused), "ListAliases": tt.listed})
 		flags := RightsFlags{Key: []string{tt.name}}
 		r := rights.None()
 		wantRefusal(t, tt, flags.addTo(t.Context(), s.session, &r), tt.refusal)
