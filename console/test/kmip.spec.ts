@@ -78,7 +78,7 @@ test('objects are paged, filtered and linked with their events', async ({ page, 
 test('paging through 100,000 objects loses none, and bounds the calls for a page', async () => {
   const total = 100_000;
   let calls = 0;
-  const admin = (_method: string, _path: string, { marker = '0' }: { marker?: string }) => {
+  const admin = (_operation: unknown, { marker = '0' }: { marker?: string }) => {
     calls++;
     const ids = Array.from({ length: 500 }, (_, index) => Number(marker) + index);
     const objects = ids.map((id) => ({ id: String(id), names: [], state: id % 7 === 0 ? 'Active' : 'PreActive' }));
