@@ -116,6 +116,7 @@ func fullPages() map[string]wire.Response {
 			CustomKeyStoreId: name(64), CustomKeyStoreName: text(256), TrustAnchorCertificate: text(5000), CloudHsmClusterId: name(24),
 		})},
 		"kmsd ListAccounts": &admin.ListAccountsResponse{Accounts: copiesOf(admin.AccountsPage, admin.Account{AccountID: *name(12), Status: "Active"})},
+		"kmsd ListNames":    &admin.ListNamesResponse{Names: copiesOf(admin.MaxNames, *name(1011))}, // of parameters, the longest
 		"kmsd GetUsage": &admin.GetUsageResponse{Usage: copiesOf(1000, admin.Usage{
 			AccountID: *name(12), KeyARN: *name(256), KeyMonths: 1.0 / 3, Cost: 1.0 / 3,
 			Requests: admin.Requests{Plain: most, RSA2048: most, Asymmetric: most, DataKeyPairECC: most, DataKeyPairRSA: most},
@@ -144,9 +145,6 @@ var otherLists = map[string]string{
 	"kmsd FindPerson":                  "maxSubjectBytes in service/adminapi/signon",
 	"kmsd GetDepartureReport":          "a PageLimit in service/trailapi",
 	"kmsd ListKeyDependents":           "a PageLimit in service/adminapi/inventory",
-	"kmsd ListKeyNames":                "500 names of up to 256 bytes",
-	"kmsd ListSecretNames":             "500 names of up to 512 bytes",
-	"kmsd ListParameterNames":          "500 names of up to 1,011 bytes",
 	"kmsd ListKeyErasures":             "the 500 records of one search",
 	"kmsd ListKeyShares":               "the size of a key policy",
 	"kmsd CheckKeyShares":              "about 100 findings, which TestCheckPages in service/adminapi/keyshare tests",
