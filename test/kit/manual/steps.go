@@ -103,6 +103,7 @@ func (s Shell) Run(t testing.TB, steps []Step) {
 		if step.Confirms && !strings.Contains(got, ConfirmationPrompt) {
 			t.Errorf("%s does not ask for confirmation:\n%s", step.Command, got)
 		}
+		got = strings.ReplaceAll(got, ConfirmationPrompt, "") // Shown lacks that line too
 		shown := strings.ReplaceAll(regexp.QuoteMeta(strings.TrimSpace(replacer.Replace(step.Shown))), "…", ".*")
 		if !regexp.MustCompile(shown).MatchString(got) {
 			t.Errorf("%s shows\n%s\nwant\n%s", step.Command, got, step.Shown)
