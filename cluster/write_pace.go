@@ -27,8 +27,8 @@ func (p *writePacer) enter(ctx context.Context, size int, syncTime time.Duration
 		return nil, fmt.Errorf("%w: too many large writes are waiting", awstypes.ErrUnavailable)
 	}
 	// On slow disks, the wait must leave more time for the write.
-	patience := min(paceTimeout, forwardTimeout-attemptSyncs*syncTime) - time.Since(arrived)
-	endTurn, waited := p.turns.Enter(ctx, writeSyncs*syncTime, patience)
+	maxWait := min(paceTimeout, forwardTimeout-attemptSyncs*syncTime) - time.Since(arrived)
+	endTurn, waited := p.turns.Enter(ctx, writeSyncs*syncTime, maxWait)
 	leave = func(committed bool) {
 		endTurn(committed)
 		freeBytes()
