@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 
@@ -55,7 +56,7 @@ func createAlias(t *txn, c *CreateAlias) (*awstypes.Error, error) {
 		arn := awstypes.AliasARN(c.Region, c.Account, c.Name)
 		return &awstypes.Error{Code: awstypes.CodeAlreadyExists, Message: "An alias with the name " + arn + " already exists"}, nil
 	}
-	if refusal := t.checkAliasQuota(k); refusal != nil {
+	if refusal := cmp.Or(t.checkAliasQuota(k), t.checkAliasBytes(k)); refusal != nil {
 		return refusal, nil
 	}
 	t.put(tableAliases, &Alias{Account: c.Account, Region: c.Region, Name: c.Name, KeyID: c.KeyID, Created: t.now, Updated: t.now})
@@ -64,11 +65,17 @@ func createAlias(t *txn, c *CreateAlias) (*awstypes.Error, error) {
 
 // checkAliasQuota refuses another alias for a key that has reached its alias quota.
 func (t *txn) checkAliasQuota(k *Key) *awstypes.Error {
-	o, _ := t.state.owned(aliasesByKey, k.Account, k.Region, k.ID)
-	if o != nil && o.weight >= int(t.state.config().AliasesPerKey) {
+	if t.state.aliasCount(k) >= int(t.state.config().AliasesPerKey) {
 		return limitExceeded("You have exceeded the number of aliases allowed for this KMS key.")
 	}
 	return nil
+}
+
+func (r *root) aliasCount(k *Key) int {
+	if o, _ := r.owned(aliasesByKey, k.Account, k.Region, k.ID); o != nil {
+		return o.weight
+	}
+	return 0
 }
 
 // UpdateAlias points an alias to another key in its account and Region. If it already points to

@@ -9,8 +9,8 @@ import (
 )
 
 // Every node keeps the whole state in memory, and writes it to every snapshot and backup. The byte
-// quotas therefore bound what accounts can store as values: secrets, parameters and KMIP objects, and long
-// descriptions of keys.
+// quotas therefore bound what accounts can store as values: secrets, parameters and KMIP objects, and keys'
+// long descriptions and many aliases.
 const (
 	DefaultBytesPerAccount = 128 << 20
 	DefaultBytesPerCluster = 512 << 20
@@ -46,21 +46,15 @@ type byteUsage struct {
 	accounts *table // of accountBytes; accounts that store nothing have no entry
 }
 
-// A byteSum keeps descriptions apart, because they count only from VersionMeteredDescriptions on.
-type byteSum struct{ values, descriptions int64 }
+// A byteSum keeps the bytes of keys apart, because they count only from VersionMeteredKeys on.
+type byteSum struct{ values, keys int64 }
 
-func (s *byteSum) add(rec record, n int64) {
-	if _, isValue := rec.(meteredRecord); isValue {
-		s.values += n
-	} else {
-		s.descriptions += n
-	}
-}
+func (s byteSum) plus(t byteSum) byteSum { return byteSum{s.values + t.values, s.keys + t.keys} }
 
 // counted returns the part of a sum that counts toward the quotas.
 func (r *root) counted(sum byteSum) int64 {
-	if sum.descriptions > 0 && r.metersDescriptions() {
-		return sum.values + sum.descriptions
+	if sum.keys > 0 && r.metersKeys() {
+		return sum.values + sum.keys
 	}
 	return sum.values
 }
@@ -85,12 +79,19 @@ func (r *root) bytesOf(account string) byteSum {
 // meter adds a record to the usage if sign is 1, and subtracts it if sign is -1.
 func (s *state) meter(rec record, sign int64, index uint64) {
 	account, n := meteredBytes(rec)
-	if n == 0 {
+	if _, isValue := rec.(meteredRecord); isValue {
+		s.addUsage(account, byteSum{values: sign * n}, index)
+	} else {
+		s.addUsage(account, byteSum{keys: sign * n}, index)
+	}
+}
+
+func (s *state) addUsage(account string, growth byteSum, index uint64) {
+	if growth == (byteSum{}) {
 		return
 	}
-	s.stored.total.add(rec, sign*n)
-	sum := s.bytesOf(account)
-	sum.add(rec, sign*n)
+	s.stored.total = s.stored.total.plus(growth)
+	sum := s.bytesOf(account).plus(growth)
 	var buf idBuffer
 	at := slotOf(s.seeded(buf[:0], account))
 	if sum == (byteSum{}) {
@@ -102,10 +103,12 @@ func (s *state) meter(rec record, sign int64, index uint64) {
 
 // checkStoredBytes refuses a command whose changes so far would raise the usage of an account or of
 // the cluster above its quota. A command that does not raise the usage always passes.
-func (t *txn) checkStoredBytes() *awstypes.Error {
+func (t *txn) checkStoredBytes() *awstypes.Error { return t.checkGrowth(t.byteGrowth()) }
+
+func (t *txn) checkGrowth(accounts []accountGrowth) *awstypes.Error {
 	config := t.state.config()
 	var total int64
-	for _, growth := range t.byteGrowth() {
+	for _, growth := range accounts {
 		if growth.n > 0 && t.state.counted(t.state.bytesOf(growth.account))+growth.n > t.byteLimit(config.BytesPerAccount) {
 			return &awstypes.Error{Code: awstypes.CodeLimitExceeded, Message: "The account's secrets and parameters would exceed its quota of " +
 				strconv.FormatUint(config.BytesPerAccount, 10) + " bytes."}

@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"slices"
+	"strings"
 )
 
 // root is one state of the machine. A published root, and everything that it refers to,
@@ -192,6 +193,15 @@ func (s *state) addIndexEntry(p indexEntry, at slot, index uint64, rec record, w
 	}
 	o := s.mutableOrdered(p, at, index, existing)
 	o.tree.Set(p.key, rec)
+	s.addWeight(p, o, weight, index)
+}
+
+// addWeight changes the count of p's owner. The count of a key's aliases also determines its share of the byte quotas.
+func (s *state) addWeight(p indexEntry, o *ordered, weight int, index uint64) {
+	if p.index == aliasesByKey {
+		account, _, _ := strings.Cut(p.owner, "/")
+		s.addUsage(account, byteSum{keys: aliasBytes(o.weight+weight) - aliasBytes(o.weight)}, index)
+	}
 	o.weight += weight
 }
 
@@ -201,7 +211,7 @@ func (s *state) removeIndexEntry(p indexEntry, index uint64) {
 	if existing := s.indexes[p.index].get(at, owner); !isSingletonAt(existing, p.key) {
 		o := s.mutableOrdered(p, at, index, existing)
 		o.tree.Delete(p.key)
-		o.weight -= p.weight
+		s.addWeight(p, o, -p.weight, index)
 		if o.tree.Len() > 0 {
 			return
 		}

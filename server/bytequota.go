@@ -15,7 +15,7 @@ const quotaWarning = 80
 // because their number has no limit.
 func (n *Server) registerByteQuotaMetrics(registry prometheus.Registerer) {
 	const (
-		used  = "Bytes of secrets, parameters and keys' descriptions that count toward a quota: those of all accounts (cluster), or of the account with the most (account)."
+		used  = "Bytes of secrets, parameters, and keys' descriptions and aliases that count toward a quota: those of all accounts (cluster), or of the account with the most (account)."
 		limit = "The settings quota.cluster-bytes (cluster) and quota.account-bytes (account)."
 	)
 	gauge := func(name, help, scope string, value func(*fsm.View) float64) {
@@ -39,6 +39,6 @@ func byteQuotaWarnings(view *fsm.View) []string {
 		return nil
 	}
 	account, bytes := view.LargestAccount()
-	return []string{fmt.Sprintf("secrets, parameters and keys' descriptions take %d%% of quota.cluster-bytes, and %d%% of them belong to the account %s: "+
+	return []string{fmt.Sprintf("secrets, parameters, and keys' descriptions and aliases take %d%% of quota.cluster-bytes, and %d%% of them belong to the account %s: "+
 		"have old values deleted, or raise the quota with kmsd config set", percent, bytes*100/view.StoredBytes(), account)}
 }

@@ -19,7 +19,7 @@ var featuresSince = map[uint32][]string{
 		"the protection against late attempts of a write",
 		"rollbacks that keep revocations",
 		"deleting a closed account's keys",
-		"the byte quotas for keys' descriptions",
+		"the byte quotas for keys' descriptions and aliases",
 	},
 }
 

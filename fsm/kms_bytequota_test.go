@@ -62,6 +62,35 @@ func TestLongDescriptionsCountTowardByteQuotas(t *testing.T) {
 	}
 }
 
+func TestManyAliasesCountTowardByteQuotas(t *testing.T) {
+	t.Parallel()
+	for quota, config := range map[string]fsm.SetConfig{
+		"The account's secrets and parameters would exceed its quota of 1280 bytes.": {BytesPerAccount: new(uint64(1280))},
+		"The cluster has no room for more secrets and parameters.":                   {BytesPerCluster: new(uint64(1280))},
+	} {
+		d := atNewestVersion(t, config, createKey(1), createKey(2), createAlias("a", 1), createAlias("b", 1), createAlias("c", 1))
+		d.wantStoredBytes(0)
+		d.all(createAlias("d", 1), createAlias("e", 1))
+		d.wantStoredBytes(1280)
+		d.refused(createAlias("f", 1), awstypes.CodeLimitExceeded, quota+" A key's aliases count like them, beyond its first 3.")
+		d.wantNoRoom(putSized("a", 1, 1))
+
+		d.all(createAlias("x", 2), createAlias("y", 2), createAlias("z", 2))
+		d.wantNoRoom(createAlias("f", 2))
+		d.all(fsm.UpdateAlias(createAlias("x", 1)), fsm.UpdateAlias(createAlias("a", 1)))
+		d.wantStoredBytes(1920)
+		backup, id := d.Snapshot(), [16]byte{1}
+		d.all(fsm.UpdateAlias(createAlias("a", 2)), fsm.DeleteAlias{Account: account, Region: region, Name: "alias/b"})
+		d.wantStoredBytes(640)
+		date := d.time + 8*day
+		d.ok(scheduleDeletion(1, date))
+		d.atTime(date + 2*day).ok(deleteKey(1, date))
+		d.wantStoredBytes(0)
+		d.ok(fsm.RestoreState{Restore: id, Parts: d.stage(backup, id)})
+		d.wantStoredBytes(1920)
+	}
+}
+
 func TestKeysAboveByteQuotaStayUsable(t *testing.T) {
 	t.Parallel()
 	d := started(t, nil)
@@ -88,9 +117,9 @@ func TestKeysAboveByteQuotaStayUsable(t *testing.T) {
 	d.wantStoredBytes(10_000)
 }
 
-// Nodes of f8cddcc2 do not count descriptions, so up to version 14 none may change a decision. That must
+// Nodes of f8cddcc2 count neither descriptions nor aliases, so up to version 14 none may change a decision. That must
 // hold wherever a node has loaded a snapshot.
-func TestDescriptionsCountFromVersion15(t *testing.T) {
+func TestKeysCountFromVersion15(t *testing.T) {
 	t.Parallel()
 	log := []struct {
 		args     fsm.Args
@@ -100,12 +129,18 @@ func TestDescriptionsCountFromVersion15(t *testing.T) {
 		{fsm.SetConfig{BytesPerAccount: new(uint64(4000)), BytesPerCluster: new(uint64(4000))}, true},
 		{describedKey(1, 8000), true},
 		{describeKey(1, 8192), true},
+		{createAlias("a", 1), true},
+		{createAlias("b", 1), true},
+		{createAlias("c", 1), true},
+		{createAlias("d", 1), true},
 		{putSized("a", 1, 10), true},
 		{fsm.VersionBump{Version: 15}, true},
 		{describedKey(2, 257), false},
 		{putSized("b", 1, 10), false},
+		{createAlias("e", 1), false},
 		{describeKey(1, 300), true},
 		{describedKey(2, 257), true},
+		{createAlias("e", 1), true},
 		{putSized("b", 1, 10), true},
 	}
 	digests := map[string]bool{}
