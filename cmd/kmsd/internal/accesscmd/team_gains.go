@@ -11,12 +11,18 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/text/plural"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 	"github.com/kmsd/kmsd/wire/admin"
 	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
-// maxListedKeys limits each list of keys that --own prints, except in a dry run.
-const maxListedKeys = 20
+// listedKeys returns the limit of each list of keys that --own and --remove-own print. It is 0 for all.
+func listedKeys(dryRun bool) int {
+	if dryRun {
+		return 0
+	}
+	return 20
+}
 
 // A holding is what a team gets or loses: the keys and values under a prefix, except those under some others.
 type holding struct {
@@ -43,10 +49,7 @@ func (h holding) hasValue(name string) bool {
 
 // reportGains says what already exists under the prefixes of --own.
 func (f *OwnFlag) reportGains(ctx context.Context, s *session, dryRun bool) {
-	limit := maxListedKeys
-	if dryRun {
-		limit = 0
-	}
+	limit := listedKeys(dryRun)
 	for _, name := range sortedSet(f.Own) {
 		h := holding{prefix: s.prefixOf(name), lead: "With " + name + ", the team gets"}
 		regional := s.inRegion(h.prefix.Region)
@@ -76,9 +79,8 @@ func (c *teamUpdate) reportLosses(ctx context.Context, s *session, owned prefixC
 			continue
 		}
 		h := holding{prefix: removed, except: owned.after, lead: "Without " + name + ", the team loses"}
-		// All keys are listed, because a later dry run would no longer find the prefix.
 		regional := s.inRegion(removed.Region)
-		if err := cmp.Or(regional.reportKeys(ctx, h, 0), regional.reportValues(ctx, h)); err != nil {
+		if err := cmp.Or(regional.reportKeys(ctx, h, listedKeys(c.DryRun)), regional.reportValues(ctx, h)); err != nil {
 			s.note("Warning: could not list all that the team loses with %s: %s", name, firstLine(err))
 		}
 	}
@@ -90,7 +92,8 @@ func (s *session) reportKeys(ctx context.Context, h holding, limit int) error {
 	if err != nil {
 		return err
 	}
-	s.noteKeys(h.lead+" these keys:", found, func(k admin.InventoryKey) string { return cli.KeyName(cmp.Or(cmp.Or(k.Aliases...), k.KeyID)) })
+	list := safetext.NewCommand("kmsd key list").Flag("--prefix", h.prefix.Name).Flag("--region", h.prefix.Region).Trusted(s.targetFlags)
+	s.noteKeys(h.lead+" these keys:", ". To list the prefix, run: "+list.String(), found, func(k admin.InventoryKey) string { return cli.KeyName(cmp.Or(cmp.Or(k.Aliases...), k.KeyID)) })
 	if found.Unreadable[keylist.ReadTags] > 0 {
 		s.note("There may be more keys under %s, because you may not read the tags of every key.", h.prefix.Name)
 	}
@@ -114,7 +117,7 @@ func (s *session) reportUnowned(ctx context.Context, p ownership.Prefix, limit i
 		return err
 	}
 	title := "These keys have a name under " + p.Name + ", but the team does not get them. To hand one over, run:"
-	s.noteKeys(title, found, func(k admin.InventoryKey) string {
+	s.noteKeys(title, ", which --dry-run lists", found, func(k admin.InventoryKey) string {
 		alias := aliasUnder(p, k)
 		line := cli.HandOverCommand(alias, alias) + s.targetFlags
 		if slices.ContainsFunc(k.Tags, func(t admin.InventoryTag) bool { return ownership.IsTag(t.Key) }) {
@@ -125,7 +128,8 @@ func (s *session) reportUnowned(ctx context.Context, p ownership.Prefix, limit i
 	return nil
 }
 
-func (s *session) noteKeys(title string, found *admin.ListKeyInventoryResponse, lineOf func(admin.InventoryKey) string) {
+// noteKeys prints keys below a title. If there are more, their number is followed by advice.
+func (s *session) noteKeys(title, advice string, found *admin.ListKeyInventoryResponse, lineOf func(admin.InventoryKey) string) {
 	if len(found.Keys) == 0 {
 		return
 	}
@@ -138,7 +142,7 @@ func (s *session) noteKeys(title string, found *admin.ListKeyInventoryResponse, 
 		s.note("  %s", line)
 	}
 	if found.NextMarker != "" && found.Total > len(lines) {
-		s.note("  and %d more, which --dry-run lists", found.Total-len(lines))
+		s.note("  and %d more%s", found.Total-len(lines), advice)
 	}
 }
 

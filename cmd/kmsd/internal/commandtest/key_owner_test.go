@@ -1,6 +1,7 @@
 package commandtest
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -163,5 +164,18 @@ func TestOwnerTagHasOneSpelling(t *testing.T) {
 		s.wantUse(false, pay, key)
 		s.line(0, "", "key update shop --tag kmsd:prefix=web", "Owner +no team", "as in web/")
 		s.line(0, "", "key update shop --tag kmsd:prefix=", "Owner +no team")
+	})
+}
+
+func TestTeamThatLosesManyKeysGetsACommandToListThem(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.kmsd(0, "team create pay --own pay/ --own other/")
+		for i := range 22 {
+			s.kmsd(0, fmt.Sprintf("key create pay/%02d", i))
+		}
+		s.kmsd(0, "team update pay --remove-own pay/ --dry-run", "pay/00", "pay/21")
+		s.kmsd(0, "team update pay --remove-own pay/", "pay/19\n  and 2 more. To list the prefix, run: kmsd key list --prefix pay/ --region eu-test-1")
+		s.kmsd(0, "key list --prefix pay/ --region eu-test-1", "pay/00", "pay/21")
 	})
 }
