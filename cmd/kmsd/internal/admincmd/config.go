@@ -46,7 +46,7 @@ var ClusterSettings = []ClusterSetting{
 	},
 	{
 		Name: "quota.account-bytes", Value: "a size up to 1TiB", Default: "128MiB",
-		Help: "Maximum size of one account's secrets, parameters and KMIP objects, in all Regions and with all versions. Give bytes, or a number followed by KiB, MiB, GiB or TiB. Beyond it, writes that would store more fail with LimitExceededException or ParameterLimitExceeded. Lowering it deletes nothing.",
+		Help: "Maximum size of one account's secrets, parameters and KMIP objects, in all Regions and with all versions. Its keys' long descriptions and many aliases count too. Give bytes, or a number followed by KiB, MiB, GiB or TiB. Beyond it, writes that would store more fail with LimitExceededException or ParameterLimitExceeded. Lowering it deletes nothing.",
 		Set: func(in *admin.SetConfigRequest, value string) (err error) {
 			in.AccountBytes, err = settingSize(value)
 			return err
