@@ -106,6 +106,8 @@ const (
 	// saveEvery is how often the totals are saved. After a crash, that much of the logs is read
 	// again.
 	saveEvery = 5 * time.Minute
+	// A batch with manyRows is saved after a minute, because a save needs several times the memory of its rows.
+	manyRows = 1 << 14
 	// observeEvery is how often the state is checked for membership changes and restores.
 	observeEvery = 2 * time.Second
 	// maxBatch bounds the memory of a batch, by rows and by events of writes: 30 MB.
@@ -135,12 +137,12 @@ func Open(cfg Config) (*Counter, error) {
 	return c, nil
 }
 
-// Run observes the state and saves the totals every five minutes until ctx is done, and then saves
-// once more.
+// Run observes the state and saves the totals regularly until ctx is done, and then saves once more.
 func (c *Counter) Run(ctx context.Context) {
-	observe, save := time.NewTicker(observeEvery), time.NewTicker(saveEvery)
+	observe, save, saveMany := time.NewTicker(observeEvery), time.NewTicker(saveEvery), time.NewTicker(time.Minute)
 	defer observe.Stop()
 	defer save.Stop()
+	defer saveMany.Stop()
 	began := c.cfg.Now()
 	for ended := false; !ended; {
 		_ = c.observe() // it fails only if a save does, which is reported below
@@ -150,12 +152,22 @@ func (c *Counter) Run(ctx context.Context) {
 		select {
 		case <-observe.C:
 			continue
+		case <-saveMany.C:
+			if !c.hasManyRows() {
+				continue
+			}
 		case <-save.C:
 		case <-ctx.Done():
 			ended = true
 		}
 		c.saveOrWarn()
 	}
+}
+
+func (c *Counter) hasManyRows() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.now.rows) >= manyRows
 }
 
 func (c *Counter) saveOrWarn() {
