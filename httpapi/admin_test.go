@@ -163,7 +163,7 @@ var adminCalls = []struct {
 		return err
 	}, false},
 	{"GetUsage", func(ctx context.Context, c *adminclient.Client) error {
-		return c.Usage(ctx, admin.GetUsage, "2026-12", func(page *admin.GetUsageResponse) error {
+		return c.Usage(ctx, admin.GetUsage, admin.GetUsageRequest{Month: "2026-12"}, func(page *admin.GetUsageResponse) error {
 			if len(page.Usage) != 1 || page.Usage[0].KeyMonths != 0.5 {
 				return fmt.Errorf("got %+v", page)
 			}

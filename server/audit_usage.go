@@ -93,15 +93,15 @@ func (n *Server) usagePage(ctx context.Context, account string, in *admin.GetUsa
 	if n.usage == nil {
 		return nil, usageUnavailable(n.usageErr)
 	}
-	marker := ""
+	q := usage.Query{Month: month, Account: account, ByAccount: in.By != nil && *in.By == admin.UsageByAccount}
 	if in.Marker != nil {
-		marker = *in.Marker
+		q.Marker = *in.Marker
 	}
-	page, err := n.usage.AccountPage(ctx, n.cluster.State().View(), account, month, marker, n.cfg.Prices)
+	page, err := n.usage.Page(ctx, n.cluster.State().View(), q, n.cfg.Prices)
 	if err != nil {
 		return nil, usageUnavailable(err)
 	}
-	if marker == "" {
+	if q.Marker == "" {
 		page.Missing = append(page.Missing, n.unfetchedLogs()...)
 	}
 	return page, nil

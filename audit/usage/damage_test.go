@@ -169,7 +169,7 @@ func TestDamageWhileOpen(t *testing.T) {
 			must(t, os.WriteFile(path, append(readFile(t, path)[:keep], rest...), 0o600))
 			for seq := range uint64(2) {
 				c.Add("a", call(seq+1, 0))
-				if page, err := c.Page(t.Context(), s.Machine.View(), 2026*12+11, "", testusage.Prices); err == nil {
+				if page, err := c.Page(t.Context(), s.Machine.View(), usage.Query{Month: 2026*12 + 11}, testusage.Prices); err == nil {
 					t.Errorf("got %+v", page)
 				}
 			}

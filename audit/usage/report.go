@@ -23,47 +23,56 @@ const (
 	pageKeys = 50 * pageRows
 )
 
-// Page returns one page of a month's usage. marker is "" for the first page, and otherwise the
-// previous page's NextMarker. view determines which keys exist. prices are used for the costs and
-// included in the response.
-func (c *Counter) Page(ctx context.Context, view *fsm.View, month Month, marker string, prices admin.Prices) (*admin.GetUsageResponse, error) {
-	return c.AccountPage(ctx, view, "", month, marker, prices)
+// A Query selects a page of a month's usage.
+type Query struct {
+	Month Month
+	// Account is the only account to report, or empty for all.
+	Account string
+	// Marker is empty for the first page, and otherwise the previous page's NextMarker.
+	Marker string
+	// ByAccount sums the page's lines for each account.
+	ByAccount bool
 }
 
-// AccountPage is like Page, for one account, or for all if account is empty.
-func (c *Counter) AccountPage(
-	ctx context.Context, view *fsm.View, account string, month Month, marker string, prices admin.Prices,
-) (*admin.GetUsageResponse, error) {
-	out := &admin.GetUsageResponse{Month: month.String(), Prices: prices, Usage: []admin.Usage{}}
-	if marker == "" {
+// Page returns one page of a month's usage. view determines which keys exist. prices are used for the
+// costs and included in the response.
+func (c *Counter) Page(ctx context.Context, view *fsm.View, q Query, prices admin.Prices) (*admin.GetUsageResponse, error) {
+	out := &admin.GetUsageResponse{Month: q.Month.String(), Prices: prices, Usage: []admin.Usage{}}
+	if q.Marker == "" {
 		c.catchUp(ctx)
 		err := c.observe()
 		if err == nil {
 			err = c.save()
 		}
 		if err == nil {
-			out.Missing, err = c.missing(view, month)
+			out.Missing, err = c.missing(view, q.Month)
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
-	m := &monthly{state: view.Snapshot(), only: account, month: month, regions: view.KeyRegions(), now: c.cfg.Now().UnixMilli()}
+	m := &monthly{state: view.Snapshot(), only: q.Account, month: q.Month, regions: view.KeyRegions(), now: c.cfg.Now().UnixMilli()}
 	slices.SortFunc(m.regions, func(a, b string) int { return cmp.Compare(a+"/", b+"/") })
 	c.mu.Lock()
 	m.restores = c.history.Restores
 	c.mu.Unlock()
-	err := c.read(func(tx *bbolt.Tx) error {
-		m.totals, m.lives = bucket(tx, bucketRows, string(month.appendTo(nil))), bucket(tx, bucketLives)
+	m.owners, out.NextMarker = view.ValueOwners(), q.Marker
+	step := func(tx *bbolt.Tx) error {
+		m.totals, m.lives = bucket(tx, bucketRows, string(q.Month.appendTo(nil))), bucket(tx, bucketLives)
 		var saved history // the one that belongs to these totals
 		if err := decode(bucket(tx, bucketHistory).Get(onlyKey), &saved); err != nil {
 			return err
 		}
-		m.accrued, m.owners = saved.Accrued, view.ValueOwners()
+		m.accrued = saved.Accrued
 		out.Secrets = saved.Secrets || len(m.owners) > 0
-		return m.fill(ctx, out, marker)
-	})
-	return out, err
+		return m.advance(out, q.ByAccount)
+	}
+	for { // counting waits for a transaction, so each one is short
+		err := cmp.Or(ctx.Err(), c.read(step))
+		if err != nil || out.NextMarker == "" || len(out.Usage) >= pageRows || m.examined >= pageKeys {
+			return out, err
+		}
+	}
 }
 
 // monthly reads the usage of one month.
@@ -79,35 +88,42 @@ type monthly struct {
 	now           int64
 	owners        []fsm.Owner // of secrets and parameters
 	accrued       int64       // history.Accrued
+	examined      int         // keys and accounts
 }
 
-// fill adds the rows of one page.
-func (m *monthly) fill(ctx context.Context, out *admin.GetUsageResponse, marker string) error {
-	account, after := marker[:min(accountSize, len(marker))], marker[min(accountSize, len(marker)):]
+// advance adds the rows of one account that follow out.NextMarker, as many as a page could still hold, and moves
+// the marker past them.
+func (m *monthly) advance(out *admin.GetUsageResponse, byAccount bool) error {
+	marker := cmp.Or(out.NextMarker, m.only)
 	if marker == "" {
-		account = cmp.Or(m.only, m.accountAfter(""))
+		marker = m.accountAfter("")
 	}
-	for looked := 0; account != "" && (m.only == "" || account == m.only); looked++ {
-		if len(out.Usage) >= pageRows || looked >= pageKeys || ctx.Err() != nil {
-			out.NextMarker = account + after
-			return ctx.Err()
-		}
-		rows, more, err := m.next(account, after, pageRows-len(out.Usage))
-		if err != nil {
-			return err
-		}
-		for i := range rows {
-			after = rows[i].path
-			looked++
-			if u := rows[i].usage(account, m.month, &out.Prices); u != nil {
-				out.Usage = append(out.Usage, *u)
-			}
-		}
-		if !more {
-			account, after = m.accountAfter(account), ""
+	account, after := marker[:min(accountSize, len(marker))], marker[min(accountSize, len(marker)):]
+	out.NextMarker = ""
+	if !m.includes(account) {
+		return nil
+	}
+	rows, more, err := m.next(account, after, pageRows-len(out.Usage))
+	m.examined += 1 + len(rows)
+	for i := range rows {
+		after = rows[i].path
+		if u := rows[i].usage(account, m.month, &out.Prices); u != nil && byAccount {
+			out.Usage = u.AddToAccount(out.Usage)
+		} else if u != nil {
+			out.Usage = append(out.Usage, *u)
 		}
 	}
-	return nil
+	if !more {
+		account, after = m.accountAfter(account), ""
+	}
+	if m.includes(account) {
+		out.NextMarker = account + after
+	}
+	return err
+}
+
+func (m *monthly) includes(account string) bool {
+	return account != "" && (m.only == "" || account == m.only)
 }
 
 // accountAfter returns the next account, or "" after the last one. The file may contain accounts
@@ -197,7 +213,7 @@ func (m *monthly) next(account, after string, limit int) ([]row, bool, error) {
 	}
 	keys, moreKeys := m.keys(account, after, limit)
 	for _, k := range keys {
-		path := keyPath(k.ARN())
+		path := k.Account + "/" + k.Region + "/" + k.ID
 		charge(path, m.lifetimeOf(k, noted[path]))
 	}
 	rows := slices.SortedFunc(maps.Values(found), func(a, b row) int { return cmp.Compare(a.path, b.path) })
@@ -231,10 +247,11 @@ func (m *monthly) keys(account, after string, limit int) (out []*fsm.Key, more b
 			continue
 		}
 		ids, more := m.state.View().ListKeys(account, region, from, limit-len(out))
-		for _, id := range ids {
-			if k, ok := m.state.View().Key(region, id); ok {
-				out = append(out, k)
-			}
+		block, keys := m.state.View().KeyBlock(account, region), make([]fsm.Key, len(ids))
+		block.Reset(ids)
+		for i := range keys {
+			block.Key(i, &keys[i])
+			out = append(out, &keys[i])
 		}
 		if more || len(out) == limit {
 			return out, true

@@ -45,3 +45,27 @@ test('an account sees its usage by month, and an operator that of every account'
   await expect(page.getByRole('table', { name: 'accounts' }).getByRole('rowheader')).toHaveText([account.id]);
   await review(page, 'usage-all-accounts');
 });
+
+test('an account with very many keys gets its sums, and a command for the rest', async ({ page, account }) => {
+  await makeRequests(account.admin.client);
+  const line = { accountId: account.id, keyMonths: 1, requests: {}, cost: 1 };
+  await page.route(
+    (url) => url.pathname === '/v1/account/usage' && !url.searchParams.has('by'),
+    (route) => route.fulfill({ json: { usage: Array<unknown>(50_000).fill(line), nextMarker: 'more' } }),
+  );
+  await signIn(page, account.admin, '/usage');
+  await expect(page.getByRole('row', { name: 'Secret-months' })).toContainText('0.40');
+  await expect(page.getByText('More than 120,000 keys')).toBeVisible();
+  await expect(page.getByText(/run kmsd usage --csv --month \d{4}-\d\d/)).toBeVisible();
+});
+
+test('a node that cannot sum by account still gives the report', async ({ page, account }) => {
+  await makeRequests(account.admin.client);
+  await page.route(
+    (url) => url.searchParams.has('by'),
+    (route) => route.fulfill({ status: 400, json: { __type: 'SerializationException' } }),
+  );
+  await signIn(page, account.admin, '/usage');
+  await expect(page.getByRole('row', { name: 'RSA data key pairs' })).toContainText('12.00 / 10,000');
+  await expect(page.getByRole('link', { name: 'alias/payments' })).toBeVisible();
+});

@@ -21,4 +21,5 @@ func (a *api) usageOp() *service.Operation {
 func usageParams(in *wire.GetUsageRequest, p *audit.Params) {
 	p.String("month", in.Month)
 	p.OptString("marker", in.Marker)
+	p.OptString("by", in.By)
 }

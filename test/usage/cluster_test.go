@@ -186,7 +186,7 @@ func (p *process) followCopies() {
 func (c *cluster) report(p *process, text string) []admin.Usage {
 	month, err := usage.ParseMonth(text)
 	must(c.t, err)
-	page, err := p.counter.Page(c.t.Context(), c.view(), month, "", admin.Prices{})
+	page, err := p.counter.Page(c.t.Context(), c.view(), usage.Query{Month: month}, admin.Prices{})
 	must(c.t, err)
 	return page.Usage
 }

@@ -12,7 +12,13 @@ type GetUsageRequest struct {
 	Month string `json:"month"` // in UTC, like 2026-12
 	// Marker is the NextMarker of the previous page; nil for the first one.
 	Marker *string `json:"marker,omitempty"`
+	// By is "key" (the default) or "account". With "account", a page has one line for each account, which sums
+	// up to 50,000 keys. An account with more keys continues on the next page.
+	By *string `json:"by,omitempty"`
 }
+
+// UsageByAccount is a value of GetUsageRequest.By.
+const UsageByAccount = "account"
 
 // GetUsageResponse holds some of a month's usage, in the order of accounts and keys.
 type GetUsageResponse struct {
@@ -43,6 +49,26 @@ type Usage struct {
 	// Requests are charged to the calling account.
 	Requests Requests `json:"requests"`
 	Cost     float64  `json:"cost"` // in the currency of the prices
+}
+
+// AddToAccount adds a line to the sum of its account, which is the last of sums or is appended to them.
+func (u *Usage) AddToAccount(sums []Usage) []Usage {
+	if len(sums) == 0 || sums[len(sums)-1].AccountID != u.AccountID {
+		sums = append(sums, Usage{AccountID: u.AccountID})
+	}
+	sum := &sums[len(sums)-1]
+	sum.KeyMonths += u.KeyMonths
+	sum.SecretMonths += u.SecretMonths
+	sum.ParameterMonths += u.ParameterMonths
+	sum.Cost += u.Cost
+	sum.Requests.Plain += u.Requests.Plain
+	sum.Requests.RSA2048 += u.Requests.RSA2048
+	sum.Requests.Asymmetric += u.Requests.Asymmetric
+	sum.Requests.DataKeyPairECC += u.Requests.DataKeyPairECC
+	sum.Requests.DataKeyPairRSA += u.Requests.DataKeyPairRSA
+	sum.Requests.Secrets += u.Requests.Secrets
+	sum.Requests.Parameters += u.Requests.Parameters
+	return sums
 }
 
 // Requests are numbers of requests by their class on AWS KMS's price list.
@@ -104,12 +130,14 @@ const (
 
 var (
 	ruleMonth       = wire.TextRule{Min: 7, Max: 7, Pattern: matching("[0-9]{4}-[0-9]{2}")}
+	ruleUsageBy     = wire.TextRule{Values: []string{"key", UsageByAccount}}
 	ruleUsageMarker = wire.TextRule{Min: 1, Max: 256, Pattern: matching("[a-z0-9/-]+")}
 )
 
 func (v *GetUsageRequest) check(c *wire.Checker) {
 	requiredText(c, "month", v.Month, &ruleMonth)
 	c.OptionalText("marker", v.Marker, &ruleUsageMarker)
+	c.OptionalText("by", v.By, &ruleUsageBy)
 }
 
 // AppendJSON implements wire.Response.

@@ -722,6 +722,7 @@ export interface GetTrafficResponse {
 export interface GetUsageRequest {
   month: string;
   marker?: string;
+  by?: string;
 }
 
 export interface GetUsageResponse {

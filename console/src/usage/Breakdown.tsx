@@ -7,10 +7,11 @@ import { useMay } from '../session/useMay';
 import { Empty } from '../ui/Empty';
 import { formatCount } from '../ui/format';
 import { ListTable } from '../ui/ListTable';
+import { Loaded } from '../ui/Loaded';
 import { ResourceLink } from '../ui/ResourceLink';
 import { useLoad } from '../ui/useLoad';
 import { numberColumn } from './columns';
-import { formatAmount, totals } from './report';
+import { formatAmount, loadKeyLines, maxKeyLines, totals } from './report';
 
 type Row = ReturnType<typeof totals> & { id: string; name: string; region?: string };
 type Column = TableProps.ColumnDefinition<Row>;
@@ -61,7 +62,22 @@ function useAliases(): { names: Map<string | undefined, string>; partial: boolea
   return load.data;
 }
 
-export function ByKey({ lines }: { lines: Usage[] }) {
+export function ByKey({ month }: { month: string }) {
+  const { client } = useSession();
+  const lines = useLoad((signal) => loadKeyLines(client, month, signal), [client, month]);
+  const tooMany = (
+    <Empty title={`More than ${formatCount(maxKeyLines)} keys`}>
+      To list their usage, run kmsd usage --csv --month {month}
+    </Empty>
+  );
+  return (
+    <Loaded state={lines} what="the usage by key">
+      {(data) => (data ? <KeyTable lines={data} /> : tooMany)}
+    </Loaded>
+  );
+}
+
+function KeyTable({ lines }: { lines: Usage[] }) {
   const aliases = useAliases();
   const rows = useMemo(() => {
     const named = (arn: string) => aliases?.names.get(arn.split('/')[1]) ?? arn.split('/')[1] ?? arn;

@@ -70,7 +70,7 @@ export function Usage({ allAccounts }: { allAccounts: boolean }) {
               <Charges report={data} />
               <Trend allAccounts={allAccounts} />
             </div>
-            {allAccounts ? <ByAccount lines={data.usage} /> : <ByKey lines={data.usage} />}
+            {allAccounts ? <ByAccount lines={data.usage} /> : <ByKey month={month} />}
           </SpaceBetween>
         )}
       </Loaded>

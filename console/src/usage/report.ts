@@ -1,6 +1,7 @@
 import { GetAccountUsage, GetUsage, type GetUsageResponse, type Usage } from '../api/admin.gen';
 import type { Client } from '../api/client';
 import { serverNow } from '../api/clock';
+import { hasCode } from '../api/errors';
 import { allPages } from '../api/pages';
 
 /** The classes of requests on the price list. */
@@ -26,20 +27,42 @@ export type MonthlyClass = keyof typeof monthlyClasses;
 
 export type Report = GetUsageResponse & { usage: Usage[] };
 
+/** Loads the sums of each account, which may take several lines. */
 export async function loadReport(
   client: Client,
   allAccounts: boolean,
   month: string,
   signal: AbortSignal,
 ): Promise<Report> {
-  const read = (marker?: string) =>
-    client.admin(allAccounts ? GetUsage : GetAccountUsage, { month, marker }, { signal });
+  const operation = allAccounts ? GetUsage : GetAccountUsage;
+  let by: string | undefined = 'account';
+  const read = (marker?: string): Promise<GetUsageResponse> =>
+    client.admin(operation, { month, marker, by }, { signal }).catch((error: unknown) => {
+      if (!by || !hasCode(error, 'SerializationException')) throw error;
+      by = undefined; // A node of f8cddcc2 has only lines by key.
+      return read(marker);
+    });
   const first = await read();
   const usage = await allPages(async (marker) => {
     const page = marker ? await read(marker) : first;
     return { items: page.usage, next: page.nextMarker };
   });
   return { ...first, usage };
+}
+
+/** This is more than an account with the default quota of keys has. */
+export const maxKeyLines = 120_000;
+
+/** Loads a line for each of the account's keys. It returns null if there are more than maxKeyLines. */
+export async function loadKeyLines(client: Client, month: string, signal: AbortSignal): Promise<Usage[] | null> {
+  const lines: Usage[] = [];
+  let marker: string | undefined;
+  do {
+    const page = await client.admin(GetAccountUsage, { month, marker }, { signal });
+    lines.push(...(page.usage ?? []));
+    marker = page.nextMarker;
+  } while (marker && lines.length <= maxKeyLines);
+  return lines.length > maxKeyLines ? null : lines;
 }
 
 export function sum(lines: Usage[], of: (line: Usage) => number | undefined): number {

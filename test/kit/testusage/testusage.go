@@ -62,7 +62,7 @@ func All(t testing.TB, c *usage.Counter, view *fsm.View, text string) (out []adm
 		t.Fatal(err)
 	}
 	for marker := ""; ; {
-		page, err := c.Page(t.Context(), view, month, marker, Prices)
+		page, err := c.Page(t.Context(), view, usage.Query{Month: month, Marker: marker}, Prices)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -201,3 +201,10 @@ func fromResponse(r *transport.Request, response *transport.ResponseError) *Erro
 	}
 	return e
 }
+
+// IsUnknownMember reports whether a node has refused a request as one of f8cddcc2 refuses a newer member. The error
+// may also be that of a kmsclient.
+func IsUnknownMember(err error) bool {
+	refusal, ok := errors.AsType[*Error](err)
+	return transport.Code(err) == awstypes.CodeSerialization || (ok && refusal.Code == awstypes.CodeSerialization)
+}

@@ -84,7 +84,7 @@ var calls = []struct {
 		return err
 	}, "POST /v1/accounts", `{}`, false, false, true},
 	{"usage", func(ctx context.Context, c *adminclient.Client) error {
-		return c.Usage(ctx, admin.GetUsage, "2026-12", func(*admin.GetUsageResponse) error { return nil })
+		return c.Usage(ctx, admin.GetUsage, admin.GetUsageRequest{Month: "2026-12"}, func(*admin.GetUsageResponse) error { return nil })
 	}, "GET /v1/usage?month=2026-12", "", true, false, false},
 	{"accounts", func(ctx context.Context, c *adminclient.Client) error { _, err := c.Accounts(ctx); return err }, "GET /v1/accounts", "", false, false, false},
 	{"close an account", func(ctx context.Context, c *adminclient.Client) error {
@@ -319,5 +319,26 @@ func TestAccountsByPages(t *testing.T) {
 	got, err := newClient(t, adminclient.Config{Endpoint: endpoint, Credentials: credentials}).Accounts(t.Context())
 	if err != nil || len(got.Accounts) != 2 || got.Accounts[0].AccountID != "111111111111" || got.Accounts[1].Status != "Closed" || got.NextMarker != "" {
 		t.Errorf("got %+v, %v", got, err)
+	}
+}
+
+func TestUsageOfNodeWithoutSums(t *testing.T) {
+	t.Parallel()
+	_, endpoint := serve(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Has("by") {
+			w.WriteHeader(http.StatusBadRequest)
+			_, _ = io.WriteString(w, `{"__type":"SerializationException","message":"Payload contains an unknown member"}`)
+			return
+		}
+		_, _ = io.WriteString(w, `{"month":"2026-12","usage":[{"keyMonths":1},{"keyMonths":2}]}`)
+	})
+	in, lines := admin.GetUsageRequest{Month: "2026-12", By: new(admin.UsageByAccount)}, 0
+	client := newClient(t, adminclient.Config{Endpoint: endpoint, Credentials: credentials})
+	err := client.Usage(t.Context(), admin.GetUsage, in, func(page *admin.GetUsageResponse) error {
+		lines += len(page.Usage)
+		return nil
+	})
+	if err != nil || lines != 2 {
+		t.Errorf("got %d lines, %v", lines, err)
 	}
 }

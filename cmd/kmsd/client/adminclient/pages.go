@@ -80,10 +80,15 @@ func (c *Client) Allowed(
 
 // Usage calls each with every page of a month's usage, of which there may be many. op is GetUsage or GetAccountUsage.
 func (c *Client) Usage(
-	ctx context.Context, op admin.Op[admin.GetUsageRequest, admin.GetUsageResponse], month string, each func(*admin.GetUsageResponse) error,
+	ctx context.Context, op admin.Op[admin.GetUsageRequest, admin.GetUsageResponse], in admin.GetUsageRequest,
+	each func(*admin.GetUsageResponse) error,
 ) error {
-	for in := (admin.GetUsageRequest{Month: month}); ; {
+	for {
 		page, err := c.Do(ctx, op, &in)
+		if in.By != nil && IsUnknownMember(err) { // a node of f8cddcc2 has only lines by key
+			in.By = nil
+			continue
+		}
 		if err != nil {
 			return err
 		}

@@ -7,13 +7,11 @@ package keylist
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
-	"github.com/kmsd/kmsd/cmd/kmsd/client/transport"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/wire/admin"
 	"github.com/kmsd/kmsd/wire/apis/ownership"
@@ -39,7 +37,7 @@ const maxSortedByServer = 10 * admin.MaxInventoryLimit
 func List(ctx context.Context, call Call, in request, limit int) (*response, error) {
 	l := newLister(in, limit)
 	err := l.read(ctx, call)
-	if isUnknownMember(err) && (in.AliasPrefix != nil || in.UnfinishedFor != nil || hasOwners(&in)) {
+	if adminclient.IsUnknownMember(err) && (in.AliasPrefix != nil || in.UnfinishedFor != nil || hasOwners(&in)) {
 		l = newLister(in, 0)
 		l.askOlderNode()
 		err = l.read(ctx, call)
@@ -54,11 +52,6 @@ func List(ctx context.Context, call Call, in request, limit int) (*response, err
 		all.NextMarker = cmp.Or(all.NextMarker, "more") // no marker leads on from keys that the client has cut off
 	}
 	return all, nil
-}
-
-func isUnknownMember(err error) bool {
-	refusal, ok := errors.AsType[*adminclient.Error](err)
-	return transport.Code(err) == awstypes.CodeSerialization || (ok && refusal.Code == awstypes.CodeSerialization)
 }
 
 func hasOwners(in *request) bool { return in.OwnedBy != nil || len(in.NotOwnedBy) > 0 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/client/adminclient"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -26,7 +27,7 @@ func Named(ctx context.Context, call Call, names []string) (keys []admin.Invento
 			in.Keys = append(in.Keys, name)
 		}
 		found, err := List(ctx, call, in, 0)
-		isOlderNode := isUnknownMember(err)
+		isOlderNode := adminclient.IsUnknownMember(err)
 		if isOlderNode {
 			var older request
 			if len(names) == 1 {

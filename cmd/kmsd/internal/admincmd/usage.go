@@ -48,7 +48,11 @@ func (c *Usage) Run(ctx context.Context, std *cli.Streams) error {
 		fmt.Fprintln(std.Err, "Reporting only your own account.")
 	}
 	all := admin.GetUsageResponse{Usage: []admin.Usage{}}
-	err = client.Usage(ctx, report, c.Month, func(page *admin.GetUsageResponse) error {
+	in := admin.GetUsageRequest{Month: c.Month}
+	if !c.Keys && !c.CSV && !c.JSON {
+		in.By = new(admin.UsageByAccount)
+	}
+	err = client.Usage(ctx, report, in, func(page *admin.GetUsageResponse) error {
 		var lines [][]string // of CSV
 		if all.Month == "" {
 			all.Secrets = page.Secrets
@@ -107,21 +111,7 @@ func (c *Usage) fullRows(list []admin.Usage, secrets bool) [][]string {
 // sums adds up the usage of each account.
 func sums(list []admin.Usage) (out []admin.Usage) {
 	for _, u := range list {
-		if len(out) == 0 || out[len(out)-1].AccountID != u.AccountID {
-			out = append(out, admin.Usage{AccountID: u.AccountID})
-		}
-		sum := &out[len(out)-1]
-		sum.KeyMonths += u.KeyMonths
-		sum.SecretMonths += u.SecretMonths
-		sum.ParameterMonths += u.ParameterMonths
-		sum.Requests.Secrets += u.Requests.Secrets
-		sum.Requests.Parameters += u.Requests.Parameters
-		sum.Cost += u.Cost
-		sum.Requests.Plain += u.Requests.Plain
-		sum.Requests.RSA2048 += u.Requests.RSA2048
-		sum.Requests.Asymmetric += u.Requests.Asymmetric
-		sum.Requests.DataKeyPairECC += u.Requests.DataKeyPairECC
-		sum.Requests.DataKeyPairRSA += u.Requests.DataKeyPairRSA
+		out = u.AddToAccount(out)
 	}
 	return out
 }
