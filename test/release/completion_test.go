@@ -59,9 +59,8 @@ print -r -- $output
 // testNames completes names from a server that also sends some which a shell would interpret.
 func testNames(t *testing.T, env []string) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "application/x-amz-json-1.1")
-		fmt.Fprint(w, `{"SecretList":[{"Name":"pay/db"},{"Name":"a=b:c@d,e"},`+
-			`{"Name":"x y"},{"Name":"x'"},{"Name":"x\""},{"Name":"x$(echo)"},{"Name":"x*"},{"Name":"xplain"}]}`)
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprint(w, `{"names":["pay/db","a=b:c@d,e","x y","x'","x\"","x$(echo)","x*","xplain"]}`)
 	}))
 	defer server.Close()
 	env = append(env, "AWS_ACCESS_KEY_ID=id", "AWS_SECRET_ACCESS_KEY=secret", "TERM=dumb")
@@ -80,7 +79,9 @@ func testNames(t *testing.T, env []string) {
 			"bash --norc -i": "source <(kmsd completion bash)",
 			"zsh -f -i":      "bindkey -e; autoload -Uz compinit; compinit -D; source <(kmsd completion zsh)",
 		} {
-			if got := command(t, root, env, "zsh", "-c", typesLine, "zsh", shell, setup, start+tt.typed); !strings.Contains(got, tt.want+"<END>") {
+			// If a quote stays open, the shell waits forever.
+			got := command(t, root, env, "timeout", "120", "zsh", "-c", typesLine, "zsh", shell, setup, start+tt.typed)
+			if !strings.Contains(got, tt.want+"<END>") {
 				t.Errorf("%s: %q: got %q, want %s", shell, tt.typed, got, tt.want)
 			}
 		}
