@@ -53,8 +53,14 @@ test('an account with very many keys gets its sums, and a command for the rest',
     (url) => url.pathname === '/v1/account/usage' && !url.searchParams.has('by'),
     (route) => route.fulfill({ json: { usage: Array<unknown>(50_000).fill(line), nextMarker: 'more' } }),
   );
+  const firstPage = (url: URL) => url.searchParams.has('by') && !url.searchParams.has('marker');
+  await page.route(firstPage, (route) =>
+    route.fulfill({ json: { prices: {}, usage: [line], nextMarker: account.id } }),
+  );
   await signIn(page, account.admin, '/usage');
-  await expect(page.getByRole('row', { name: 'Secret-months' })).toContainText('0.40');
+  await expect(page.getByRole('row', { name: 'RSA data key pairs' })).toBeVisible();
+  await page.getByRole('button', { name: 'Load six months' }).click();
+  await expect(page.getByLabel('Cost of the last six months').first()).toBeVisible();
   await expect(page.getByText('More than 120,000 keys')).toBeVisible();
   await expect(page.getByText(/run kmsd usage --csv --month \d{4}-\d\d/)).toBeVisible();
 });

@@ -68,7 +68,7 @@ export function Usage({ allAccounts }: { allAccounts: boolean }) {
             <Summary lines={data.usage} heading={formatMonth(month) + (month === months[0] ? ' so far' : '')} />
             <div className="halves">
               <Charges report={data} />
-              <Trend allAccounts={allAccounts} />
+              <Trend allAccounts={allAccounts} manyKeys={Boolean(data.nextMarker)} />
             </div>
             {allAccounts ? <ByAccount lines={data.usage} /> : <ByKey month={month} />}
           </SpaceBetween>
