@@ -78,6 +78,8 @@ func (r request) explainCall(code, message string) (Cause, string) {
 		message += "\nkmsd secret undelete brings it back."
 	case unqualifiedName.matches(code, message):
 		message += "\nA name with a / must also begin with one."
+	case tooManyKeys.matches(code, message):
+		message += "\nKeys that are pending deletion count too. An operator can raise the setting quota.keys-per-region with kmsd config set."
 	case tooManyVersions.matches(code, message):
 		message += "\nVersions beyond the newest 100 are deleted once they are a day old: kmsd secret history shows their dates. " +
 			"Until then, store the value under another name, or return to an earlier one with kmsd secret rollback."

@@ -20,6 +20,7 @@ var (
 	unknownFunction = refusal{awstypes.CodeAccessDenied, "Secrets Manager cannot invoke the specified Lambda function"}
 	secretDeleted   = refusal{"InvalidRequestException", "You can't perform this operation on the secret because it was marked for deletion"}
 	tooManyVersions = refusal{awstypes.CodeLimitExceeded, "You exceeded the maximum number of versions of a secret"}
+	tooManyKeys     = refusal{awstypes.CodeLimitExceeded, "You have exceeded the number of KMS keys"}
 	unqualifiedName = refusal{awstypes.CodeValidation, "Parameter name must be a fully qualified name"}
 	lockout         = refusal{awstypes.CodeMalformedPolicy, "The new key policy will not allow you to update the key policy"}
 	upgrading       = refusal{awstypes.CodeServiceUnavailable, "The cluster is being upgraded"}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -37,4 +38,21 @@ func CatchInterrupts() (ctx context.Context, keepCatching func()) {
 		}
 	})
 	return ctx, func() { keeps.Store(true) }
+}
+
+// UntilSignal returns a context that one of some signals cancels.
+func (s *Streams) UntilSignal(ctx context.Context, signals ...os.Signal) (context.Context, context.CancelFunc) {
+	if s.NotifyContext == nil {
+		return context.WithCancel(ctx)
+	}
+	return s.NotifyContext(ctx, signals...)
+}
+
+// notifyContext is like signal.NotifyContext, but under nohup SIGHUP stays ignored.
+func notifyContext(ctx context.Context, signals ...os.Signal) (context.Context, context.CancelFunc) {
+	signals = slices.DeleteFunc(slices.Clone(signals), func(s os.Signal) bool { return s == syscall.SIGHUP && signal.Ignored(s) })
+	if len(signals) == 0 { // which would mean all signals
+		return context.WithCancel(ctx)
+	}
+	return signal.NotifyContext(ctx, signals...)
 }

@@ -75,7 +75,7 @@ func CurrentProcess() Process {
 	return Process{
 		Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr,
 		Getenv: os.Getenv, LookupEnv: os.LookupEnv, Environ: os.Environ, Unsetenv: os.Unsetenv, LoadAWSConfig: kmsclient.LoadConfig,
-		NotifyContext: signal.NotifyContext,
+		NotifyContext: notifyContext,
 		NotifyHangup:  notifyHangup,
 		OpenTerminal:  openTerminal,
 		DetachStdin:   detachStdin,

@@ -8,12 +8,15 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/test/kit/sweep"
 	"github.com/kmsd/kmsd/test/kit/testtext"
 )
@@ -53,11 +56,15 @@ func (s *appSite) wantListed(r result, want ...string) {
 	}
 }
 
-// interruptedAt runs a command, and interrupts it once the node has applied its nth call of an action. That call gets
+// interruptedAt runs a command, and signals it once the node has applied its nth call of an action. That call gets
 // no response, and later ones do not reach the node. It also returns the keys of the calls that were applied.
-func (s *appSite) interruptedAt(action string, n int, line string) (r result, applied []string) {
+func (s *appSite) interruptedAt(signal os.Signal, action string, n int, line string) (r result, applied []string) {
 	ctx, cancel := context.WithCancel(s.t.Context())
 	defer cancel()
+	interrupt := cancel
+	if signal != os.Interrupt {
+		interrupt = func() { s.t.Errorf("%v would end the process", signal) }
+	}
 	turn := make(chan struct{}, 1)
 	defer func(endpoint string) { s.env["AWS_ENDPOINT_URL"] = endpoint }(s.env["AWS_ENDPOINT_URL"])
 	s.env["AWS_ENDPOINT_URL"] = s.proxyThrough(func(called string, node http.Handler, w http.ResponseWriter, r *http.Request) {
@@ -74,13 +81,21 @@ func (s *appSite) interruptedAt(action string, n int, line string) (r result, ap
 				return
 			}
 			node.ServeHTTP(httptest.NewRecorder(), r)
-			cancel()
+			interrupt()
 		}
 		panic(http.ErrAbortHandler)
 	})
 	time.Sleep(time.Second)
 	var out, err testtext.Buffer
-	code := run(ctx, strings.Fields(line), s.process(&out, &err))
+	p := s.process(&out, &err)
+	p.NotifyContext = func(ctx context.Context, signals ...os.Signal) (context.Context, context.CancelFunc) {
+		ctx, cancel := context.WithCancel(ctx)
+		if slices.Contains(signals, signal) {
+			interrupt = cancel
+		}
+		return ctx, cancel
+	}
+	code := run(ctx, strings.Fields(line), p)
 	turn <- struct{}{}
 	defer func() { <-turn }()
 	return result{code, string(out.Bytes()), string(err.Bytes())}, applied
@@ -203,7 +218,7 @@ func TestInterruptedDisableListsWhatMayHaveChanged(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		keys := s.customerKeys(40)
 		s.line(0, "", "key disable pay/c0 --yes")
-		got, applied := s.interruptedAt("DisableKey", 3, "key disable pay/ --yes")
+		got, applied := s.interruptedAt(syscall.SIGHUP, "DisableKey", 3, "key disable pay/ --yes")
 		listed := strings.Fields(got.out)
 		isMissing := func(arn string) bool { return !slices.Contains(listed, arn) }
 		if got.code != 4 || slices.ContainsFunc(applied, isMissing) || !isMissing(keys[0]) || len(listed) > 20 {
@@ -242,7 +257,7 @@ func TestInterruptedRotationContinuesWithTheOtherKeys(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		keys := s.customerKeys(5)
 		s.line(0, "", "key rotate pay/c0")
-		got, _ := s.interruptedAt("RotateKeyOnDemand", 2, "key rotate pay/ --yes")
+		got, _ := s.interruptedAt(os.Interrupt, "RotateKeyOnDemand", 2, "key rotate pay/ --yes")
 		const lead = "To continue if this stops early: "
 		if got.code != 4 || strings.Count(got.err, lead) != 2 {
 			t.Errorf("got %+v", got)
@@ -256,6 +271,27 @@ func TestInterruptedRotationContinuesWithTheOtherKeys(t *testing.T) {
 		s.line(0, "", resume, "Rotated 0 keys")
 		s.wantRotations(2, keys[0])
 		s.wantRotations(1, keys[1:]...)
+	})
+}
+
+func TestPluralRescheduleNamesThePeriodsThatItReplaces(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.customerKeys(3)
+		s.line(0, "", "key rotate pay/c0 --every 90d")
+		s.line(cli.ExitUsage, "pay/c0\npay/c1\n", "key rotate - --every 1y", "Keys that have another period, which this replaces: 1.")
+		lacking := s.line(0, "", "key list --prefix pay/ --rotation=false")
+		s.line(0, lacking.out, "key rotate - --every 1y --yes", "Rescheduled 2 keys")
+		s.line(0, "", "key show pay/c0", "90 days")
+	})
+}
+
+func TestFullKeyQuotaNamesItsSetting(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.customerKeys(1)
+		s.ask("config", "set", "quota.keys-per-region=1")
+		s.line(cli.ExitRefused, "", "key create pay/more", "An operator can raise the setting quota.keys-per-region")
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"syscall"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/envelope"
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
@@ -31,7 +32,7 @@ func (c *Decrypt) Validate() error {
 
 // Run decrypts the input.
 func (c *Decrypt) Run(ctx context.Context, std *cli.Streams) error {
-	ctx, stop := cancelOnHangup(ctx)
+	ctx, stop := std.UntilSignal(ctx, syscall.SIGHUP)
 	defer stop()
 	in, err := openFileInput(ctx, std, c.Input)
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"syscall"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/envelope"
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
@@ -31,7 +32,7 @@ func (c *Encrypt) Validate() error {
 
 // Run encrypts the input.
 func (c *Encrypt) Run(ctx context.Context, std *cli.Streams) error {
-	ctx, stop := cancelOnHangup(ctx)
+	ctx, stop := std.UntilSignal(ctx, syscall.SIGHUP)
 	defer stop()
 	in, err := openFileInput(ctx, std, c.Input)
 	if err != nil {

@@ -92,7 +92,7 @@ func (c *Rewrap) Run(ctx context.Context, std *cli.Streams) error {
 	if c.Rows {
 		return c.runRows(ctx, std)
 	}
-	ctx, stop := cancelOnHangup(ctx)
+	ctx, stop := std.UntilSignal(ctx, syscall.SIGHUP)
 	defer stop()
 	client, err := c.ConnectToEncrypt(ctx, std)
 	if err != nil {

@@ -10,12 +10,10 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -62,9 +60,6 @@ type side struct {
 
 func withMove(t *testing.T, test func(*move)) {
 	t.Parallel()
-	// The runtime creates its channels for signals at their first use, which must not be in a bubble.
-	_, stop := signal.NotifyContext(t.Context(), syscall.SIGHUP)
-	stop()
 	synctest.Test(t, func(t *testing.T) {
 		m := &move{T: t, network: memnet.New(1).Machine(0), profiles: filepath.Join(t.TempDir(), "config")}
 		m.source = newSide(t)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
@@ -95,6 +96,9 @@ func (c *manyKeys) changeAll(ctx context.Context, std *cli.Streams, change plura
 		advice += ": " + c.withTarget(std, r.resume(s.keys)).String()
 		fmt.Fprintln(std.Err, advice) // the process may be killed
 	}
+	// A closed terminal must not end the process before it has reported the calls that are running.
+	ctx, stop := std.UntilSignal(ctx, syscall.SIGHUP)
+	defer stop()
 	r.result.NotTried, r.lastProgress = len(todo), time.Now()
 	retrier := transfer.NewRetrier(std, "the cluster", changeWait)
 	_, stopped := kmsclient.ReadEach(parallelChanges, todo, func(k *admin.InventoryKey) (none struct{}, err error) {
@@ -235,6 +239,9 @@ func (r *pluralRun) finish(stopped error, advice string) (err error) {
 		return stopped
 	}
 	problem := plural.Counted(r.result.Failed, "key") + " failed"
+	if r.result.Unknown > 0 {
+		problem += fmt.Sprintf(" (%d with an unknown outcome)", r.result.Unknown)
+	}
 	if stopped != nil {
 		problem = fmt.Sprintf("%v\nStopped early: %s, %d not tried", stopped, problem, r.result.NotTried)
 	}

@@ -41,7 +41,12 @@ func (c *rotateCmd) command(argument string) safetext.Command {
 // scheduleAll sets the period of automatic rotation, or ends it if days is 0. A node of f8cddcc2 does not list the
 // period, so its keys get the call, which keeps an equal schedule.
 func (c *rotateCmd) scheduleAll(days int) pluralChange {
-	return pluralChange{verb: "reschedule", done: "Rescheduled", command: c.command, plan: func(k *admin.InventoryKey) ([]updateStep, string) {
+	warn := func(keys []*admin.InventoryKey) []string {
+		return counted(nil, "Keys that have another period, which this replaces", countKeys(keys, func(k *admin.InventoryKey) bool {
+			return days != 0 && k.RotationPeriod != 0
+		}))
+	}
+	return pluralChange{verb: "reschedule", done: "Rescheduled", command: c.command, warn: warn, plan: func(k *admin.InventoryKey) ([]updateStep, string) {
 		isKnown := !slices.Contains(k.Denied, "kms:GetKeyRotationStatus")
 		switch {
 		case isKnown && k.RotationEnabled == (days != 0) && k.RotationPeriod == days:

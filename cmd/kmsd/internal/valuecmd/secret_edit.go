@@ -48,7 +48,7 @@ func (c *secretEdit) Run(ctx context.Context, std *cli.Streams) error {
 	if std.NotifyContext != nil && std.Interactive() {
 		editing = context.WithoutCancel(ctx)
 	}
-	editing, stop := untilSignal(editing, std, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT)
+	editing, stop := std.UntilSignal(editing, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT)
 	defer stop()
 	client, err := c.Connect(ctx, std)
 	if err != nil {
@@ -73,13 +73,6 @@ func (c *secretEdit) Run(ctx context.Context, std *cli.Streams) error {
 		return err
 	}
 	return s.edit(editing)
-}
-
-func untilSignal(ctx context.Context, std *cli.Streams, signals ...os.Signal) (context.Context, context.CancelFunc) {
-	if std.NotifyContext == nil {
-		return context.WithCancel(ctx)
-	}
-	return std.NotifyContext(ctx, signals...)
 }
 
 // privateDirectory creates a directory for the file, and for what the editor puts beside it.
@@ -120,7 +113,7 @@ func (s *editSession) edit(ctx context.Context) error {
 			warnf(s.std, "the editor has returned at once. If it opens a window, make it wait, as in VISUAL='code --wait'")
 		}
 		s.opened = saved
-		saving, stop := untilSignal(ctx, s.std, os.Interrupt)
+		saving, stop := s.std.UntilSignal(ctx, os.Interrupt)
 		err = s.save(saving, saved)
 		again := err != nil && saving.Err() == nil && s.reopens(saving, err, round)
 		stop()
