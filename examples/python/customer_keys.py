@@ -35,7 +35,7 @@ def decrypt(alias: str) -> None:
 
 
 def erase(alias: str) -> None:
-    """Needs --delete-keys. Can be repeated until the key is destroyed."""
+    """Needs --delete-keys, and --key to look up the name. Can be repeated until the key is destroyed."""
     key = kms.describe_key(KeyId=alias)["KeyMetadata"]
     if key["KeyState"] != "PendingDeletion":
         kms.schedule_key_deletion(KeyId=key["KeyId"], PendingWindowInDays=7)
