@@ -68,9 +68,10 @@ func (l *Log) merge(f logFile) error {
 		return err
 	}
 	defer out.Abort()
+	var buffers mergeBuffers
 	for {
 		began := time.Now()
-		if err := in.mergeNext(out); err == io.EOF {
+		if err := in.mergeNext(out, &buffers); err == io.EOF {
 			return out.Commit()
 		} else if err != nil {
 			return err
@@ -90,10 +91,17 @@ func (f *blockFile) hasSmallBlocks() bool {
 	return blocks > 1 && size < blocks*mergeBelow
 }
 
+// mergeBuffers serve all blocks of a file. New ones of this size for each block would fragment the heap.
+type mergeBuffers struct {
+	lines bytes.Buffer
+	again []byte
+}
+
 // mergeNext writes the next blocks to out as one, or returns io.EOF.
-func (f *blockFile) mergeNext(out io.Writer) error {
-	var lines bytes.Buffer
-	if _, err := io.CopyN(&lines, f, mergedLines); err != nil && (err != io.EOF || lines.Len() == 0) {
+func (f *blockFile) mergeNext(out io.Writer, buffers *mergeBuffers) (err error) {
+	lines := &buffers.lines
+	lines.Reset()
+	if _, err := io.CopyN(lines, f, mergedLines); err != nil && (err != io.EOF || lines.Len() == 0) {
 		return err
 	}
 	if end := bytes.IndexByte(f.unread, '\n'); end >= 0 { // complete the last line
@@ -101,9 +109,9 @@ func (f *blockFile) mergeNext(out io.Writer) error {
 		f.unread = f.unread[end+1:]
 	}
 	b := MakeBlock(lines.Bytes())
-	if again, err := b.Lines(nil); err != nil || !bytes.Equal(again, lines.Bytes()) {
+	if buffers.again, err = b.Lines(buffers.again); err != nil || !bytes.Equal(buffers.again, lines.Bytes()) {
 		return errBlock
 	}
-	_, err := out.Write(b.data)
+	_, err = out.Write(b.data)
 	return err
 }
