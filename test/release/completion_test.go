@@ -59,7 +59,7 @@ print -r -- $output
 // testNames completes names from a server that also sends some which a shell would interpret.
 func testNames(t *testing.T, env []string) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
+		w.Header().Set("X-Amzn-RequestId", "1") // without it, the client does not take the response for a node's
 		fmt.Fprint(w, `{"names":["pay/db","a=b:c@d,e","x y","x'","x\"","x$(echo)","x*","xplain"]}`)
 	}))
 	defer server.Close()
