@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"slices"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -48,11 +47,10 @@ func (s *Streams) UntilSignal(ctx context.Context, signals ...os.Signal) (contex
 	return s.NotifyContext(ctx, signals...)
 }
 
-// notifyContext is like signal.NotifyContext, but under nohup SIGHUP stays ignored.
-func notifyContext(ctx context.Context, signals ...os.Signal) (context.Context, context.CancelFunc) {
-	signals = slices.DeleteFunc(slices.Clone(signals), func(s os.Signal) bool { return s == syscall.SIGHUP && signal.Ignored(s) })
-	if len(signals) == 0 { // which would mean all signals
+// UntilHangup makes a closed terminal interrupt the command like Ctrl-C, except under nohup.
+func (s *Streams) UntilHangup(ctx context.Context) (context.Context, context.CancelFunc) {
+	if s.ignoresHangup {
 		return context.WithCancel(ctx)
 	}
-	return signal.NotifyContext(ctx, signals...)
+	return s.UntilSignal(ctx, syscall.SIGHUP)
 }

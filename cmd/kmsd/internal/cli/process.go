@@ -37,6 +37,8 @@ type Process struct {
 
 	// NotifyContext is like signal.NotifyContext. It is nil in a process that gets no signals.
 	NotifyContext func(context.Context, ...os.Signal) (context.Context, context.CancelFunc)
+	// IgnoresHangup is set under nohup.
+	IgnoresHangup bool
 	// OpenTerminal opens the controlling terminal. It is nil in a process that never has one.
 	OpenTerminal func() (io.ReadWriteCloser, error)
 	// DetachStdin keeps Stdin from the programs that libraries start, unless it is nil.
@@ -75,7 +77,8 @@ func CurrentProcess() Process {
 	return Process{
 		Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr,
 		Getenv: os.Getenv, LookupEnv: os.LookupEnv, Environ: os.Environ, Unsetenv: os.Unsetenv, LoadAWSConfig: kmsclient.LoadConfig,
-		NotifyContext: notifyContext,
+		NotifyContext: signal.NotifyContext,
+		IgnoresHangup: signal.Ignored(syscall.SIGHUP),
 		NotifyHangup:  notifyHangup,
 		OpenTerminal:  openTerminal,
 		DetachStdin:   detachStdin,

@@ -49,6 +49,7 @@ type Streams struct {
 	Environ       func() []string
 	NotifyHangup  func(c chan<- os.Signal) (stop func())
 	NotifyContext func(context.Context, ...os.Signal) (context.Context, context.CancelFunc)
+	ignoresHangup bool
 	Network       Network
 	Clock         Clock
 	DiskSpace     func() (free, total uint64)
@@ -71,7 +72,7 @@ func NewStreams(p Process) *Streams {
 	return &Streams{
 		In: p.Stdin, Out: safetext.NewWriter(p.Stdout), Err: safetext.NewWriter(p.Stderr), Raw: p.Stdout, RawErr: p.Stderr, Environ: p.Environ,
 		Getenv: p.Getenv, LoadAWSConfig: p.LoadAWSConfig, NotifyHangup: p.NotifyHangup, Network: p.Network, Clock: p.Clock,
-		NotifyContext: p.NotifyContext, DiskSpace: p.DiskSpace, stat: p.Stat, Unsetenv: p.Unsetenv,
+		NotifyContext: p.NotifyContext, ignoresHangup: p.IgnoresHangup, DiskSpace: p.DiskSpace, stat: p.Stat, Unsetenv: p.Unsetenv,
 		openTerminal: p.OpenTerminal, detachStdin: p.DetachStdin, collector: p.ControlCollector, asking: make(chan struct{}, 1),
 	}
 }

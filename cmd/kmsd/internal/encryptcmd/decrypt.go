@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"syscall"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/envelope"
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
@@ -32,7 +31,7 @@ func (c *Decrypt) Validate() error {
 
 // Run decrypts the input.
 func (c *Decrypt) Run(ctx context.Context, std *cli.Streams) error {
-	ctx, stop := std.UntilSignal(ctx, syscall.SIGHUP)
+	ctx, stop := std.UntilHangup(ctx)
 	defer stop()
 	in, err := openFileInput(ctx, std, c.Input)
 	if err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"syscall"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/envelope"
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
@@ -32,7 +31,7 @@ func (c *Encrypt) Validate() error {
 
 // Run encrypts the input.
 func (c *Encrypt) Run(ctx context.Context, std *cli.Streams) error {
-	ctx, stop := std.UntilSignal(ctx, syscall.SIGHUP)
+	ctx, stop := std.UntilHangup(ctx)
 	defer stop()
 	in, err := openFileInput(ctx, std, c.Input)
 	if err != nil {

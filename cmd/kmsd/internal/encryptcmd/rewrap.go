@@ -92,7 +92,7 @@ func (c *Rewrap) Run(ctx context.Context, std *cli.Streams) error {
 	if c.Rows {
 		return c.runRows(ctx, std)
 	}
-	ctx, stop := std.UntilSignal(ctx, syscall.SIGHUP)
+	ctx, stop := std.UntilHangup(ctx)
 	defer stop()
 	client, err := c.ConnectToEncrypt(ctx, std)
 	if err != nil {

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
@@ -97,7 +96,7 @@ func (c *manyKeys) changeAll(ctx context.Context, std *cli.Streams, change plura
 		fmt.Fprintln(std.Err, advice) // the process may be killed
 	}
 	// A closed terminal must not end the process before it has reported the calls that are running.
-	ctx, stop := std.UntilSignal(ctx, syscall.SIGHUP)
+	ctx, stop := std.UntilHangup(ctx)
 	defer stop()
 	r.result.NotTried, r.lastProgress = len(todo), time.Now()
 	retrier := transfer.NewRetrier(std, "the cluster", changeWait)
