@@ -17,10 +17,12 @@ import (
 const (
 	// fileProgress is the file in which this node records the other members' progress.
 	fileProgress = "seen.json"
-	// progressTimeout bounds the progress exchange at startup. The node does not participate in
-	// Raft until the exchange is done. This adds no delay, because Raft waits longer than this for
-	// a leader.
+	// progressTimeout is how long the progress exchange waits for further replies after the first. At
+	// startup, the node does not participate in Raft until the exchange is done. This adds no delay,
+	// because Raft waits longer than this for a leader.
 	progressTimeout = time.Second
+	// firstReplyTimeout bounds one attempt to get a first reply at startup. It is enough for slow links and disks.
+	firstReplyTimeout = 8 * time.Second
 )
 
 // A peerProgress describes a member's Raft progress, according to its own files or to another
@@ -123,7 +125,7 @@ func (w *progressTracker) learn(id string, m peerProgress) (before peerProgress,
 	if !m.Forgotten && !before.Forgotten {
 		next.Term, next.Index = max(m.Term, before.Term), max(m.Index, before.Index)
 	}
-	if m.Process == 0 && m.Starts == before.Starts {
+	if before.Process != 0 && m.Starts == before.Starts { // a repeated request must find the same evidence
 		next.Process = before.Process
 	}
 	w.peers[id] = next
@@ -174,14 +176,16 @@ func (n *Node) ownProgress() peerProgress {
 }
 
 // exchangeProgress reports this node's progress to the other members and returns their previous
-// records of it. Each member has progressTimeout to reply. Members that refuse
-// the request are treated as having no record.
+// records of it. It returns none if the timeout passes before the first reply. Members that refuse
+// the request are left out.
 //
 // The node reports its applied index rather than its last log index. A leader may truncate the
 // entries in between, and an intact disk would then appear to have been rolled back.
-func (n *Node) exchangeProgress() map[string]progressReply {
-	ctx, cancel := context.WithTimeout(n.ctx, progressTimeout)
+func (n *Node) exchangeProgress(timeout time.Duration) map[string]progressReply {
+	ctx, cancel := context.WithCancel(n.ctx)
 	defer cancel()
+	deadline := time.AfterFunc(timeout, cancel)
+	defer deadline.Stop()
 	claim := n.ownProgress()
 	if !claim.Forgotten {
 		claim.Index = n.applied.Load()
@@ -198,6 +202,9 @@ func (n *Node) exchangeProgress() map[string]progressReply {
 	out := map[string]progressReply{}
 	for range others {
 		if a := <-answers; a.r != nil {
+			if len(out) == 0 {
+				deadline.Reset(progressTimeout)
+			}
 			out[a.id] = *a.r
 		}
 	}
@@ -205,7 +212,7 @@ func (n *Node) exchangeProgress() map[string]progressReply {
 }
 
 func (n *Node) exchangeProgressWith(ctx context.Context, id string, claim []byte) *progressReply {
-	for {
+	for delay := forwardRetryDelay; ; delay = min(2*delay, progressTimeout/4) {
 		status, body, _, err := n.callPool.Call(ctx, id, kindProgress, claim, false)
 		if err == nil {
 			r := new(progressReply)
@@ -214,7 +221,7 @@ func (n *Node) exchangeProgressWith(ctx context.Context, id string, claim []byte
 			}
 			return r
 		}
-		if !sleep.For(ctx, forwardRetryDelay) {
+		if !sleep.For(ctx, delay) {
 			return nil
 		}
 	}

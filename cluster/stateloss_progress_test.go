@@ -90,3 +90,48 @@ func TestRolledBackLogIsNoticedByAFollower(t *testing.T) {
 		}
 	})
 }
+
+// A restored node starts before the only member that can tell, as after a power failure.
+func TestRolledBackDiskIsNoticedByAMemberThatStartsLater(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		b := newBubble(t, 3, 1)
+		lead := b.leader()
+		back, witness := (lead+1)%3, (lead+2)%3
+		image := t.TempDir()
+		b.stop(back)
+		copyDir(t, b.dirs[back], image)
+		b.start(back)
+		b.leader()
+		b.kill(witness, false)
+		b.mustWrite(lead) // only the leader's disk will keep this
+		b.kill(lead, false)
+		b.kill(back, false)
+		removeAll(t, b.dirs[back])
+		copyDir(t, image, b.dirs[back])
+		b.start(back)
+		time.Sleep(time.Minute)
+		b.start(witness)
+		if why := b.failure(back); !strings.Contains(why, "has seen newer state of this node") {
+			t.Error(why)
+		}
+	})
+}
+
+// The wait for a first reply keeps no intact majority from electing a leader.
+func TestNodeThatStartsAloneServesOnceAnotherFollows(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		b := newBubble(t, 3, 1)
+		b.leader()
+		for i := range 3 {
+			b.kill(i, false)
+		}
+		b.start(0)
+		time.Sleep(time.Minute)
+		b.start(1)
+		began := time.Now()
+		b.mustWrite(b.leader())
+		if took := time.Since(began); took > 10*time.Second {
+			t.Errorf("the first write came after %v", took)
+		}
+	})
+}

@@ -16,7 +16,7 @@ import (
 )
 
 // verifyState checks whether this node has lost anything that it acknowledged, and if not, lets it
-// participate in Raft. If no other member answers, the node relies on its own disk.
+// participate in Raft.
 func (n *Node) verifyState() {
 	n.vote.pending.Store(n.stateLoss.Load() != nil || n.raft.HasResynced())
 	if !n.clones.claim() {
@@ -33,8 +33,11 @@ func (n *Node) verifyState() {
 	disk := n.ownProgress()
 	var asking sync.WaitGroup // so that a node whose cluster was taken over never serves
 	asking.Go(func() { n.exchangeTakeOvers(n.peers.otherIDs(), progressTimeout) })
-	replies := n.exchangeProgress()
+	replies, ok := n.awaitRecords()
 	asking.Wait()
+	if !ok {
+		return
+	}
 	for id, r := range replies {
 		if missing := disk.missingFrom(r.You); missing != "" && !n.history.isForeign(n.ctx, id) {
 			n.exitForResync(r.You, fmt.Sprintf("member %s %s: %s", id, whyRollback, missing))
@@ -44,8 +47,25 @@ func (n *Node) verifyState() {
 	close(n.stateVerified)
 	select {
 	case <-n.caughtUp:
-		n.exchangeProgress() // only now does this node know how much of its log is committed
+		n.exchangeProgress(progressTimeout) // only now does this node know how much of its log is committed
 	case <-n.ctx.Done():
+	}
+}
+
+// awaitRecords waits until a member has replied with its record of this node, which could not be part of a
+// majority before that anyway. Only a sole voter may rely on its own disk. It reports false if the node stops first.
+func (n *Node) awaitRecords() (replies map[string]progressReply, ok bool) {
+	if len(n.peers.otherIDs()) == 0 || slices.Equal(n.raft.Voters(), []string{n.id}) {
+		return n.exchangeProgress(progressTimeout), true
+	}
+	// The first attempts are short, because a refresh may bring other members.
+	for timeout := progressTimeout; ; timeout = min(2*timeout, firstReplyTimeout) {
+		if replies = n.exchangeProgress(timeout); len(replies) > 0 {
+			return replies, true
+		}
+		if !sleep.For(n.ctx, retryDelay) {
+			return nil, false
+		}
 	}
 }
 
@@ -68,7 +88,7 @@ func (n *Node) resync() {
 	l, logged := n.stateLoss.Load(), ""
 	n.log.Error("this node has lost Raft state (log entries or votes that it acknowledged) and will resync from the leader",
 		"why", l.Why, "term", l.Term, "index", l.Index)
-	n.exchangeProgress() // so that the other members do not take a restart during the resync for a rollback
+	n.exchangeProgress(progressTimeout) // so that the other members do not take a restart during the resync for a rollback
 	for {
 		entry, err := n.askLeader(n.ctx, kindStateLoss, nil)
 		if err == nil {
@@ -93,13 +113,13 @@ func (n *Node) resync() {
 	n.stateLoss.Store(nil)
 	close(n.stateVerified)
 	n.log.Info("this node is resyncing from the leader")
-	n.exchangeProgress() // tell the other members that the resync has started
+	n.exchangeProgress(progressTimeout) // tell the other members that the resync has started
 }
 
 // describePeers asks the other members for their progress and returns it as text.
 func (n *Node) describePeers() string {
 	var out []string
-	answers := n.exchangeProgress()
+	answers := n.exchangeProgress(progressTimeout)
 	for _, id := range n.peers.otherIDs() {
 		r, ok := answers[id]
 		switch {
