@@ -50,7 +50,7 @@ func TestTurnsCostALoneCallerLittleOnASlowDisk(t *testing.T) {
 		syncs           time.Duration // that all writes may take
 	}{
 		"steady load": {100 * time.Millisecond, 120, 8, 8 * 3}, // two for each write, and a margin
-		"a burst":     {2 * time.Second, 400, 1, 4},
+		"a burst":     {2 * time.Second, 250, 1, 3}, // they fit into one batch, after a running one
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
@@ -70,6 +70,7 @@ func TestTurnsCostALoneCallerLittleOnASlowDisk(t *testing.T) {
 				var clients sync.WaitGroup
 				for range c.clients {
 					clients.Go(func() { write(c.writes) })
+					synctest.Wait() // or the scheduler would decide on the batches
 				}
 				clients.Wait()
 				if took := time.Since(began); took > c.syncs*c.sync {
