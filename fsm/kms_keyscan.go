@@ -37,16 +37,16 @@ func (s *Snapshot) KeysWhere(match func(*Key) bool) iter.Seq[*Key] {
 // A KeyBlock reads the records of about a hundred keys that ListKeys has returned, several times
 // faster than the View's getters. Its methods take a key's position in the block, and look up their
 // kind of record for all keys at the first call. They raise MaxIndex to the last change of any such
-// record, and add nothing to the read set.
+// record, and leave the read set incomplete.
 type KeyBlock struct {
 	view            *View
 	account, region string
 	ids             []string
 	// Keys, tags, uses and the owners of grants have the same IDs, and so the same slots.
-	byKey, byAliasOwner lookup
+	byKey, byAliasOwner, byMaterialOwner lookup
 	// Each of these is empty until it is needed.
-	keys, tags, usage, grants, aliases []record
-	use                                Usage // the result of Usage
+	keys, tags, usage, grants, aliases, materials []record
+	use                                           Usage // the result of Usage
 }
 
 // KeyBlock returns an empty block for an account's keys.
@@ -59,6 +59,7 @@ func (v *View) KeyBlock(account, region string) *KeyBlock {
 func (b *KeyBlock) Reset(ids []string) {
 	b.ids, b.byKey.ids = ids, b.byKey.ids[:0]
 	b.keys, b.tags, b.usage, b.grants, b.aliases = b.keys[:0], b.tags[:0], b.usage[:0], b.grants[:0], b.aliases[:0]
+	b.materials = b.materials[:0]
 }
 
 // Key sets key to a key's record. It may leave out CurrentMaterial.
@@ -95,7 +96,7 @@ func (b *KeyBlock) HasGrants(i int) bool {
 // AppendAliasNames appends the names of a key's aliases, in ascending order.
 func (b *KeyBlock) AppendAliasNames(names []string, i int) []string {
 	if len(b.aliases) == 0 {
-		b.locate(&b.byAliasOwner, b.account+"/"+b.region)
+		b.locate(&b.byAliasOwner, b.account+"/"+b.region+"/")
 		b.aliases = b.findAll(b.view.root.indexes[aliasesByKey], &b.byAliasOwner, b.aliases)
 	}
 	switch rec := b.aliases[i].(type) {
@@ -107,9 +108,25 @@ func (b *KeyBlock) AppendAliasNames(names []string, i int) []string {
 	return names
 }
 
+// Rotated returns the field of that name of a key's current material, or 0 if it has none.
+func (b *KeyBlock) Rotated(i int) int64 {
+	if len(b.materials) == 0 {
+		b.locate(&b.byMaterialOwner, "")
+		b.materials = b.findAll(b.view.root.indexes[materialsByKey], &b.byMaterialOwner, b.materials)
+	}
+	if only, ok := b.materials[i].(singletonMaterial); ok {
+		return only.rotated
+	}
+	key, _ := b.view.Key(b.region, b.ids[i])
+	if m, ok := b.view.Material(key.MaterialOwner(), key.CurrentMaterial); ok {
+		return m.Rotated
+	}
+	return 0
+}
+
 func (b *KeyBlock) record(found *[]record, t *table, i int) record {
 	if len(b.byKey.ids) == 0 {
-		b.locate(&b.byKey, b.region)
+		b.locate(&b.byKey, b.region+"/")
 	}
 	if len(*found) == 0 {
 		*found = b.findAll(t, &b.byKey, *found)
@@ -125,17 +142,17 @@ func (b *KeyBlock) findAll(t *table, q *lookup, recs []record) []record {
 	return t.findAll(q, recs)
 }
 
-// locate sets a lookup to the IDs prefix/KEY-ID.
+// locate sets a lookup to the keys' IDs, each after a prefix.
 func (b *KeyBlock) locate(q *lookup, prefix string) {
 	prefetchIDs(b.ids)
 	size := 0
 	for _, id := range b.ids {
-		size += seedSize + len(prefix) + 1 + len(id)
+		size += seedSize + len(prefix) + len(id)
 	}
 	q.slots, q.ids, q.seeded = resized(q.slots, len(b.ids)), resized(q.ids, len(b.ids)), resized(q.seeded, size)
 	free := q.seeded
 	for i, id := range b.ids {
-		seeded := b.view.root.seeded(free[:0], prefix, id)
+		seeded := append(b.view.root.seeded(free[:0], prefix), id...)
 		q.slots[i], q.ids[i], free = slotOf(seeded), seeded[seedSize:], free[len(seeded):]
 	}
 }

@@ -92,6 +92,7 @@ func (b *batch) fill(out *admin.ListKeyInventoryResponse) *Cursor {
 	for i, at := range positions {
 		ids[i] = at.id
 	}
+	out.Keys = slices.Grow(out.Keys, len(ids))
 	for i := range b.keys.visit(ids) {
 		if i == b.size-1 || b.keys.work > pageWork || !addRow(out, &size, b.keys.row()) {
 			last := positions[i-1]

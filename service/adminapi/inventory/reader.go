@@ -178,11 +178,7 @@ func (k *reader) lastRotation() (time int64, ok bool) {
 		return 0, false
 	}
 	k.work += 2 * workLookup
-	key, _ := k.r.View.Key(k.r.Region, k.id) // the block's copy lacks the ID of its material
-	if m, found := k.r.View.Material(key.MaterialOwner(), key.CurrentMaterial); found {
-		return m.Rotated, true
-	}
-	return 0, true
+	return k.block.Rotated(k.at), true
 }
 
 func (k *reader) tags() (tags []fsm.Tag, ok bool) {
