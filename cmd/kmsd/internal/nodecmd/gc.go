@@ -26,15 +26,13 @@ func tuneGC(getenv func(string) string) {
 		debug.SetMemoryLimit(memory / 4 * 3)
 	}
 	if getenv("GOGC") == "" {
-		afterEachCollection(func() func() {
-			last := 100
-			return func() {
-				if next := garbagePercent(liveHeap(), memory); next < last*9/10 || next > last*11/10 {
-					debug.SetGCPercent(next) // briefly stops the world
-					last = next
-				}
+		last := 100
+		afterEachCollection(func() {
+			if next := garbagePercent(liveHeap(), memory); next != last {
+				debug.SetGCPercent(next) // briefly stops the world, as the collection itself has done
+				last = next
 			}
-		}())
+		})
 	}
 }
 
