@@ -30,7 +30,7 @@ var commandLines = []string{
 
 const (
 	// A row is repeated mostRuns times, or until the node has used enoughCPU, which it counts in steps of 10 ms.
-	mostRuns, enoughCPU = 50, time.Second
+	mostRuns, enoughCPU = 50, 4 * time.Second
 	// disabledKeys is the size of the bulk job.
 	disabledKeys = 5000
 )
