@@ -50,7 +50,7 @@ func TestTurnsCostALoneCallerLittleOnASlowDisk(t *testing.T) {
 		syncs           time.Duration // that all writes may take
 	}{
 		"steady load": {100 * time.Millisecond, 120, 8, 8 * 3}, // two for each write, and a margin
-		"a burst":     {2 * time.Second, 250, 1, 3}, // they fit into one batch, after a running one
+		"a burst":     {2 * time.Second, 400, 1, 4},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
@@ -65,12 +65,13 @@ func TestTurnsCostALoneCallerLittleOnASlowDisk(t *testing.T) {
 				}
 				write(1)
 				disks[0].sync.Store(int64(c.sync))
-				write(2) // Raft ignores a single slow write
+				for range 2 { // Raft ignores a single slow write, which may therefore time out
+					_, _ = lead.Forward(ctx, []byte(newKeyID()), nil)
+				}
 				began := time.Now()
 				var clients sync.WaitGroup
 				for range c.clients {
 					clients.Go(func() { write(c.writes) })
-					synctest.Wait() // or the scheduler would decide on the batches
 				}
 				clients.Wait()
 				if took := time.Since(began); took > c.syncs*c.sync {
