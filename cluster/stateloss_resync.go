@@ -52,8 +52,8 @@ func (n *Node) verifyState() {
 	}
 }
 
-// awaitRecords waits until a member has replied with its record of this node, which could not be part of a
-// majority before that anyway. Only a sole voter may rely on its own disk. It reports false if the node stops first.
+// awaitRecords waits until another member replies with its record of this node. The wait costs nothing, because a
+// majority needs another member, unless this node is the sole voter. It reports false if the node stops first.
 func (n *Node) awaitRecords() (replies map[string]progressReply, ok bool) {
 	if len(n.peers.otherIDs()) == 0 || slices.Equal(n.raft.Voters(), []string{n.id}) {
 		return n.exchangeProgress(progressTimeout), true
@@ -62,6 +62,10 @@ func (n *Node) awaitRecords() (replies map[string]progressReply, ok bool) {
 	for timeout := progressTimeout; ; timeout = min(2*timeout, firstReplyTimeout) {
 		if replies = n.exchangeProgress(timeout); len(replies) > 0 {
 			return replies, true
+		}
+		if timeout == firstReplyTimeout/2 && n.ctx.Err() == nil {
+			n.log.Warn("this node takes no part in Raft until another member answers it: start the others, or check its outgoing connections",
+				"members", n.peers.otherIDs())
 		}
 		if !sleep.For(n.ctx, retryDelay) {
 			return nil, false

@@ -108,7 +108,7 @@ func (b *KeyBlock) AppendAliasNames(names []string, i int) []string {
 	return names
 }
 
-// Rotated returns the field of that name of a key's current material, or 0 if it has none.
+// Rotated returns when a key was rotated to its current material, or 0.
 func (b *KeyBlock) Rotated(i int) int64 {
 	if len(b.materials) == 0 {
 		b.locate(&b.byMaterialOwner, "")
