@@ -85,8 +85,12 @@ func (w *world) requireStableLeader(work func()) {
 
 // slowDisksEverywhere has two steps, because a leader whose fast disk suddenly needs seconds takes it for hung.
 func slowDisksEverywhere(w *world) {
+	slowest := time.Second
+	if w.auditSync { // a write then takes up to ten syncs, and with a second for each would often reach its time limit
+		slowest = 750 * time.Millisecond
+	}
 	w.requireStableLeader(func() {
-		for _, slow := range []time.Duration{400 * time.Millisecond, time.Second} {
+		for _, slow := range []time.Duration{400 * time.Millisecond, slowest} {
 			w.injected("slow disks everywhere", "a sync takes %v", slow)
 			for _, m := range w.members {
 				m.disk.Faults.Slow = slow
