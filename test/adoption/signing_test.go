@@ -55,6 +55,6 @@ openssl req -noout -text -nameopt utf8`, "C=DE, O=A/B, CN=Zürich", `DNS:\*.exam
 	for _, bad := range []string{"''", "CN=a", "/CN=", "/XX=a", "/C=Germany", "/CN=a//", "/DC=ü", "/7.1=a", "/CN=a --san a,b", "/CN=a --san DNS:a", "/CN=a --san ü.example"} {
 		u.run(2, csr+"--subject "+bad, "^kmsd: --s")
 	}
-	u.run(1, "kmsd key create pq --type ML_DSA_44; kmsd csr --key pq --subject /CN=a", "needs a signing key of RSA")
+	u.run(1, "kmsd key create pq --type ML_DSA_44; kmsd csr --key pq --subject /CN=a", "is ML_DSA_44 for SIGN_VERIFY, which this command cannot use")
 	u.run(1, "mkdir -m 777 shared; kmsd ssh-agent --key release --socket shared/agent", "other users can write")
 }

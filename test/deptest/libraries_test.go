@@ -25,8 +25,8 @@ var libraries = map[string][]string{
 	// SAML signatures, and the XML trees that the signature library works on.
 	"github.com/russellhaering/goxmldsig": {"iam/saml"},
 	"github.com/beevik/etree":             {"iam/saml"},
-	// The tokens of OpenID Connect providers, and their keys.
-	"github.com/go-jose/go-jose/v4": {"iam/webidentity", "cmd/kmsd/internal/kube"},
+	// The tokens of OpenID Connect providers, and JWK sets.
+	"github.com/go-jose/go-jose/v4": {"iam/webidentity", "cmd/kmsd/internal/kube", "cmd/kmsd/internal/keycmd"},
 	"github.com/gorilla/mux":        {"httpapi"},
 	"github.com/hashicorp/go-hclog": {"cluster", "cluster/peernet", "cluster/snapstore"},
 	// memberlist's own encoding, used to validate its input.

@@ -13,7 +13,7 @@ import (
 
 // withoutJSON lists the commands that need no --json, by the reason.
 var withoutJSON = map[string][]string{
-	"serves requests, and only logs":               {"server", "kubernetes run", "k8s-plugin", "disk serve", "ssh-agent"},
+	"serves requests, and only logs":               {"server", "kubernetes run", "k8s-plugin", "disk serve", "ssh-agent", "pkcs11-agent"},
 	"writes the format that another program reads": {"encrypt", "decrypt", "sign", "csr", "disk key", "credentials", "api", "completion", "man"},
 	"leaves the output to the program":             {"run"},
 	"only confirms what it did":                    {"logout", "app delete", "team delete", "disk remove", "kubernetes recover", "kubernetes restore"},

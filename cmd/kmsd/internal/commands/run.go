@@ -10,7 +10,7 @@ import (
 
 // servers are the commands that serve, or run a program. A second signal must not end them, because a supervisor may
 // send one during their orderly stop.
-var servers = []string{"server", "dev", "kubernetes run", "k8s-plugin", "disk serve", "ssh-agent", "run", "run-child"}
+var servers = []string{"server", "dev", "kubernetes run", "k8s-plugin", "disk serve", "ssh-agent", "pkcs11-agent", "run", "run-child"}
 
 // Run parses the arguments, runs the command until it finishes or ctx is canceled, and returns the
 // exit code.

@@ -85,6 +85,7 @@ var serverCommands = map[string][]commandRow{
 		{line: "key share $N --app $N", before: steps(stepApp, stepKey), result: shows(askKeyPolicy, "KmsdShareUse"), partial: "but not checked"},
 		{line: "key unshare $N --app $N", before: steps(stepApp, stepKey, "key share $N --app $N"), result: lacks(askKeyPolicy, "KmsdShareUse"), partial: "but not checked"},
 		{line: "key public signer"},
+		{line: "key public --jwks signer"},
 		{line: "key update $N --tag a=b --description done", before: steps(stepKey), result: shows(askKey, `"Description":"done"`), partial: saysProgress},
 		{line: "key policy shop"},
 		{
@@ -341,6 +342,7 @@ var serverCommands = map[string][]commandRow{
 	},
 	realTimeGroup: {
 		{line: "ssh-agent --key signer --socket $DIR/s", servesUntil: "listening"},
+		{line: "pkcs11-agent --key signer --socket $DIR/s", servesUntil: "listening"},
 		{line: "k8s-plugin --key shop --socket $DIR/s", servesUntil: `msg="the key `, success: "the key is ready"},
 	},
 }

@@ -39,13 +39,16 @@ func (f *FileStreams) openOutput(ctx context.Context, std *cli.Streams, in *file
 	return out, err
 }
 
-// WriteOutput writes the file of -o for a command that has no input.
-func WriteOutput(ctx context.Context, std *cli.Streams, path string, data []byte) error {
+// WritePublic writes the file of -o for public keys. Everybody may read it, as a web server must.
+func WritePublic(ctx context.Context, std *cli.Streams, path string, data []byte) error {
 	out, err := openFileOutput(ctx, std, path, new(fileInput))
 	if err != nil {
 		return err
 	}
 	defer out.close()
+	if r, ok := out.(*replacement); ok {
+		_ = r.file.Chmod(0o644) // some file systems have no modes
+	}
 	if _, err := out.Write(data); err != nil {
 		return err
 	}

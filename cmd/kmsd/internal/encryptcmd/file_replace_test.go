@@ -116,7 +116,7 @@ func TestDescriptorPathNeedNotBeALink(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, text := range []string{"1", "2"} {
-		if err := WriteOutput(t.Context(), new(cli.Streams), path, []byte(text)); err != nil {
+		if err := WritePublic(t.Context(), new(cli.Streams), path, []byte(text)); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -32,7 +32,7 @@ type Commands struct {
 	Delete   deleteCmd   `cmd:"" effect:"destroys" help:"Disable a key, and destroy it after a waiting period." example:"kmsd key delete shop"`
 	Undelete undeleteCmd `cmd:"" effect:"changes" help:"Cancel a key's deletion. It stays disabled. For many keys, pass - for a list on standard input." example:"kmsd key undelete shop"`
 	Import   importCmd   `cmd:"" effect:"changes" help:"Create a key from your own material." example:"kmsd key import legacy private.pem"`
-	Public   publicCmd   `cmd:"" effect:"reads" help:"Print a public key as PEM." example:"kmsd key public release -o release.pem"`
+	Public   publicCmd   `cmd:"" effect:"reads" help:"Print a public key as PEM, or several as a JWK set." example:"kmsd key public release -o release.pem"`
 
 	List           keyListCmd           `cmd:"" effect:"reads" help:"List the keys of your own account, which can be any account, with their aliases, state, type, last use, last and next rotation, deletion date and tags. A terminal gets the main columns, and those that you search or sort by. Each column and filter needs the permission of the KMS operation that returns it." example:"kmsd key list --endpoint https://kms.example.com --state Enabled --unused-since 90d --sort lastUsed"`
 	MoveValues     keyMoveValuesCmd     `cmd:"" effect:"changes" help:"Move all versions of your own account's secrets, parameters and KMIP objects from a key to another key, or to its current material. It uses your own permissions, is safe to repeat, and fails if any value remains." example:"kmsd key move-values alias/old --to alias/new --endpoint https://kms.example.com"`

@@ -3,12 +3,14 @@ package keycmd
 import (
 	"context"
 	"encoding/pem"
+	"errors"
 	"fmt"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/encryptcmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/keyfile"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
@@ -41,9 +43,25 @@ func readPublicKey(ctx context.Context, std *cli.Streams, path string) (publicKe
 }
 
 type publicCmd struct {
-	Output string `short:"o" placeholder:"FILE" help:"Write the PEM to this file. Default: standard output."`
-	oneKey
+	Keys   []string `arg:"" name:"key" help:"The key's name, alias, ID or ARN. --jwks takes several."`
+	Output string   `short:"o" placeholder:"FILE" help:"Write to this file. Default: standard output."`
+	JWKS   bool     `name:"jwks" help:"Print a JWK set of RSA, NIST or Ed25519 signing keys, for verifying JWTs. Disabled keys are left out. The exit code is 1 if the set is empty."`
+	cli.Format
+	target.KmsdOnly
 }
+
+// Validate checks the keys' names.
+func (c *publicCmd) Validate() error {
+	switch {
+	case c.JWKS:
+		return checkNoPrefix(c.Keys)
+	case len(c.Keys) > 1:
+		return errors.New("only --jwks takes several keys")
+	}
+	return nil
+}
+
+func (c *publicCmd) toFile() bool { return c.Output != "" && c.Output != "-" }
 
 // Run prints the public key.
 func (c *publicCmd) Run(ctx context.Context, std *cli.Streams) error {
@@ -51,21 +69,23 @@ func (c *publicCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	key, err := fetchPublicKey(ctx, client, c.Key)
+	if c.JWKS {
+		return c.printKeySet(ctx, std, client)
+	}
+	key, err := fetchPublicKey(ctx, client, c.Keys[0])
 	if err != nil {
 		return err
 	}
 	text := pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: key.PublicKey})
-	toFile := c.Output != "" && c.Output != "-"
-	if toFile {
-		if err := encryptcmd.WriteOutput(ctx, std, c.Output, text); err != nil {
+	if c.toFile() {
+		if err := encryptcmd.WritePublic(ctx, std, c.Output, text); err != nil {
 			return err
 		}
 	}
 	if c.JSON {
 		return std.JSON(input{"arn": key.KeyId, "keySpec": key.KeySpec, "keyUsage": key.KeyUsage, "publicKey": string(text)})
 	}
-	if !toFile {
+	if !c.toFile() {
 		_, err = std.Out.Write(text)
 	}
 	return err

@@ -98,5 +98,9 @@ func (k *key) rotationAdvice(name string) string {
 	if k.isImported() && k.Spec == awstypes.SymmetricDefault && len(k.replicas()) == 0 {
 		return "To give it new material: " + safetext.NewCommand("kmsd key rotate", name).Trusted("--material FILE").String()
 	}
+	if k.Usage == awstypes.SignVerify {
+		return "To replace it, create a new key, and give verifiers both public keys before you move the name. Otherwise they refuse valid tokens.\n" +
+			"The steps are in docs/use/signing.md, under \"Rotate a signing key\"."
+	}
 	return replacementAdvice
 }

@@ -7,17 +7,14 @@ import (
 	"io"
 	"log"
 	"log/slog"
+	"net"
 	"slices"
-	"time"
 
-	"github.com/alecthomas/kong"
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
-	"github.com/kmsd/kmsd/internal/sys/ownersocket"
-	"github.com/kmsd/kmsd/internal/sys/sleep"
 )
 
 // SSHAgent is "kmsd ssh-agent".
@@ -33,29 +30,10 @@ func (c *SSHAgent) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	path := kong.ExpandPath(c.Socket)
-	listener, err := ownersocket.Listen(ctx, path)
-	if err != nil {
-		return err
-	}
-	defer listener.Close()
-	context.AfterFunc(ctx, func() { listener.Close() })
-	format := func(w io.Writer) slog.Handler { return slog.NewTextHandler(w, nil) }
-	std.QueueLog(format)
 	log.SetOutput(io.Discard) // the library would repeat each error, unescaped
-	a.log = slog.New(format(std.Err))
-	a.log.Info("listening", "socket", path)
-	for ctx.Err() == nil {
-		if conn, err := listener.Accept(); err == nil {
-			go func() {
-				defer conn.Close()
-				_ = agent.ServeAgent(a, conn) // it ends with the connection
-			}()
-		} else if sleep.For(ctx, time.Second) {
-			a.log.Error("cannot accept a connection", "err", err)
-		}
-	}
-	return nil
+	return runAgent(ctx, std, c.Socket, func(conn net.Conn, log *slog.Logger) {
+		_ = agent.ServeAgent(&sshAgent{a.keys, a.signers, log}, conn) // it ends with the connection
+	})
 }
 
 func (c *SSHAgent) newAgent(ctx context.Context, std *cli.Streams) (*sshAgent, error) {
