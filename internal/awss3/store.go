@@ -35,10 +35,10 @@ type Store struct {
 
 // Open returns the store of a URL. It reads the settings and sends no request.
 func Open(ctx context.Context, url string) (*Store, error) {
-	return OpenWith(ctx, url, config.LoadDefaultConfig)
+	return OpenWith(ctx, url, awsload.Load)
 }
 
-// OpenWith is like Open, but calls load in place of config.LoadDefaultConfig.
+// OpenWith is like Open, but calls load in place of awsload.Load.
 func OpenWith(ctx context.Context, url string, load func(context.Context, ...func(*config.LoadOptions) error) (aws.Config, error)) (*Store, error) {
 	at, err := parse(url)
 	if err != nil {

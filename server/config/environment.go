@@ -10,6 +10,7 @@ import (
 
 	"github.com/kmsd/kmsd/crypto/seal"
 	"github.com/kmsd/kmsd/internal/awss3"
+	"github.com/kmsd/kmsd/internal/sys/awsload"
 )
 
 // Environment is what seals and stores read from their process, apart from the settings.
@@ -89,5 +90,5 @@ func (e *Environment) orProcess() *Environment {
 	if e != nil {
 		return e
 	}
-	return &Environment{Stdin: os.Stdin, Getenv: os.Getenv, LoadAWSConfig: awsconfig.LoadDefaultConfig}
+	return &Environment{Stdin: os.Stdin, Getenv: os.Getenv, LoadAWSConfig: awsload.Load}
 }

@@ -1,5 +1,4 @@
-// Package awsload loads the AWS configuration of a seal or a bucket, with a timeout for the requests that fetch its
-// credentials.
+// Package awsload loads AWS configurations, with time limits for the lookups of their credentials.
 //
 // The SDK's credentials cache removes the caller's deadline from a lookup, and makes all later callers wait for
 // that lookup. Without a timeout of its own, one unanswered request would block them until the SDK gives up,
@@ -15,13 +14,14 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/smithy-go/logging"
 	"github.com/aws/smithy-go/middleware"
 )
 
 // lookupTimeout limits a request to STS, to IAM Identity Center or to a container's credentials endpoint.
 const lookupTimeout = 15 * time.Second
 
-// A Loader is config.LoadDefaultConfig, or a function like it.
+// A Loader is Load, or a function like it.
 type Loader = func(context.Context, ...func(*config.LoadOptions) error) (aws.Config, error)
 
 // Config loads the configuration of a profile, or the default one if profile is empty. It sends no request.
@@ -29,12 +29,15 @@ func Config(ctx context.Context, load Loader, profile string, options ...func(*c
 	if profile != "" {
 		options = append(options, config.WithSharedConfigProfile(profile))
 	}
-	cfg, err := load(ctx, append(options, withTimeout(lookupTimeout))...)
+	cfg, err := load(ctx, append(options, withTimeout(lookupTimeout), config.WithLogger(logging.Nop{}))...) // the SDK would print warnings
 	if err != nil {
 		return cfg, fmt.Errorf("loading the AWS configuration: %w", err)
 	}
 	// The clients for credentials exist by now. Later ones must not get the timeout, because an upload takes longer.
 	cfg.APIOptions = append(cfg.APIOptions, removeTimeout)
+	if cache, ok := cfg.Credentials.(*aws.CredentialsCache); ok {
+		cfg.Credentials = unexpiredCache{cache}
+	}
 	return cfg, nil
 }
 

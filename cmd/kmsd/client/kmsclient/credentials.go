@@ -9,7 +9,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/config"
-	"github.com/aws/aws-sdk-go-v2/credentials/ec2rolecreds"
+
+	"github.com/kmsd/kmsd/internal/sys/awsload"
 )
 
 // credentialsTimeout is the time that the SDK gives a credential_process, which may prompt the user.
@@ -38,25 +39,11 @@ func (c *Client) Credentials(ctx context.Context) (aws.Credentials, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, credentialsTimeout)
 	defer cancel()
-	found, err := retrieveUnexpired(ctx, s.cfg.Credentials)
+	found, err := awsload.RetrieveUnexpired(ctx, s.cfg.Credentials)
 	if explained, ok := errors.AsType[*Error](err); ok {
 		return found, explained // without the SDK's prefixes
 	}
 	return found, s.nameFailedSetting(err)
-}
-
-// retrieveUnexpired returns a provider's credentials, or the reason why they cannot be renewed. After a
-// failed renewal, the SDK's cache hides the error and returns the expired session for at least a minute.
-// That would prolong an outage, and report it as rejected credentials. An EC2 instance's credentials are
-// kept, because AWS still accepts them while its metadata service is down.
-func retrieveUnexpired(ctx context.Context, provider aws.CredentialsProvider) (aws.Credentials, error) {
-	found, err := provider.Retrieve(ctx)
-	cache, cached := provider.(*aws.CredentialsCache)
-	if err != nil || !cached || !found.Expired() || found.Source == ec2rolecreds.ProviderName {
-		return found, err
-	}
-	cache.Invalidate()
-	return cache.Retrieve(ctx)
 }
 
 // credentialsFrom follows the SDK's order. It returns "" where the SDK would ask a metadata service.

@@ -11,10 +11,11 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/config"
 
+	"github.com/kmsd/kmsd/internal/sys/awsload"
 	"github.com/kmsd/kmsd/internal/sys/bounded"
 )
 
-// LoadConfig is like config.LoadDefaultConfig, but first refuses the files that the SDK would read until memory ends.
+// LoadConfig is like awsload.Load, but first refuses the files that the SDK would read until memory ends.
 func LoadConfig(ctx context.Context, options ...func(*config.LoadOptions) error) (aws.Config, error) {
 	var chosen config.LoadOptions
 	for _, option := range options {
@@ -31,7 +32,7 @@ func LoadConfig(ctx context.Context, options ...func(*config.LoadOptions) error)
 	if err != nil {
 		return aws.Config{}, err
 	}
-	return config.LoadDefaultConfig(ctx, options...)
+	return awsload.Load(ctx, options...)
 }
 
 // selectedProfile returns the name of the profile that the SDK loads. option may be empty.
