@@ -42,6 +42,7 @@ func TestShellsComplete(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", tt.shell, got, tt.want)
 		}
 	}
+	t.Run("first word", func(t *testing.T) { testFirstWord(t, append(env, "HOME="+bin, "TERM=dumb")) })
 	t.Run("names", func(t *testing.T) { testNames(t, env) })
 }
 
@@ -55,6 +56,25 @@ zpty -w -n shell "$3"$'END\C-aprintf "<%s>" \n'
 zpty -r -m shell output '*END>*'
 print -r -- $output
 `
+
+// testFirstWord completes after a path in the home directory, and after an alias.
+func testFirstWord(t *testing.T, env []string) {
+	for _, first := range []string{"~/kmsd", "k"} {
+		for shell, setup := range map[string]string{
+			"bash --norc -i": "source <(kmsd completion bash); alias k=kmsd; complete -F _kmsd k",
+			"zsh -f -i":      "bindkey -e; autoload -Uz compinit; compinit -D; source <(kmsd completion zsh); alias k=kmsd",
+		} {
+			got := command(t, root, env, "timeout", "120", "zsh", "-c", typesLine, "zsh", shell, setup, first+" secr\t")
+			if !strings.Contains(got, "<secret><END>") {
+				t.Errorf("%s: %s: got %q", shell, first, got)
+			}
+		}
+		got := command(t, root, env, "fish", "-c", "kmsd completion fish | source; alias k=kmsd; complete --do-complete $argv[1]", first+" secr")
+		if !strings.HasPrefix(got, "secret\t") {
+			t.Errorf("fish: %s: got %q", first, got)
+		}
+	}
+}
 
 // testNames completes names from a server that also sends some which a shell would interpret.
 func testNames(t *testing.T, env []string) {

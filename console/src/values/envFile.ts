@@ -98,6 +98,18 @@ class Parser {
   }
 }
 
+const wrappedBase64 =
+  'this looks like the end of the base64 value above: join the two lines, or if it is a variable, put its value in quotes';
+
+/** Reports whether a line is the rest of the previous line's value, and an assignment only by its padding. */
+function continuesBase64(previous: string, line: string): boolean {
+  const [, name, padding = ''] = /^\s*([A-Za-z0-9]+)(==?)\s*$/.exec(line) ?? [];
+  if (!name || (name + padding).length % 4 !== 0) return false;
+  if (padding === '=' && /^([A-Z][A-Z0-9]*|[a-z][a-z0-9]*)$/.test(name)) return false;
+  const [, start] = /^[^=]*=\s*((?:[A-Za-z0-9+/]{12})?[A-Za-z0-9+/]{64})\s*$/.exec(previous) ?? [];
+  return start !== undefined && !/^[0-9a-f]*$/i.test(start);
+}
+
 const refusal = (errors: string[]): EnvFile => ({ values: new Map(), errors, warnings: [] });
 
 /** Returns the variables of a .env file, or all that is wrong with it. */
@@ -106,10 +118,13 @@ export function parseEnvFile(file: string, options: Options): EnvFile {
   const parser = new Parser(options);
   let text = file.replace(/^\ufeff/, '').replace(/\r\n?/g, '\n');
   let line = 1;
+  let previous = '';
   while (text !== '') {
     const assignment = readAssignment(text);
-    parser.add(assignment, line);
-    line += text.slice(0, assignment.length).split('\n').length;
+    const read = text.slice(0, assignment.length);
+    parser.add(continuesBase64(previous, read) ? { ...assignment, error: wrappedBase64 } : assignment, line);
+    line += read.split('\n').length;
+    previous = read;
     text = text.slice(assignment.length + 1);
   }
   if (parser.errors.size > 0) return refusal(parser.errors.messages());

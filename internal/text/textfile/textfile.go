@@ -18,8 +18,22 @@ import (
 // bom is the byte-order mark.
 const bom = "\ufeff"
 
+// Text returns a file's text, or says why it is neither UTF-8 nor UTF-16 with a byte-order mark. Its errors quote nothing.
+func Text(data []byte) (string, error) {
+	if err := CheckEncoding(data); err != nil {
+		return "", err
+	}
+	text := Decode(data)
+	if at := strings.IndexRune(text, utf8.RuneError); at >= 0 && !utf8.Valid(data) {
+		line, column := Position(text, at)
+		return "", fmt.Errorf("line %d, column %d: this is not valid UTF-8: save the file as UTF-8", line, column)
+	}
+	return text, nil
+}
+
 // Decode returns a file's text without its byte-order mark, by which it recognizes UTF-16. Anything else is
-// returned as it is, and may be invalid UTF-8. Passphrases and PINs are for package secretfile.
+// returned as it is, so it is for formats that tolerate invalid UTF-8, such as in comments. Passphrases and PINs
+// are for package secretfile.
 func Decode(data []byte) string {
 	text, _, _ := transform.String(xunicode.BOMOverride(transform.Nop), string(data)) // replaces what it cannot decode
 	return text

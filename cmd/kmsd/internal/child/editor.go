@@ -20,7 +20,7 @@ func Edit(ctx context.Context, std *cli.Streams, path string) error {
 	if editor == "" && !std.Interactive() {
 		return cli.Usagef("there is no terminal, and neither VISUAL nor EDITOR names an editor. In a script, use kmsd secret put --field")
 	}
-	editor = cmp.Or(editor, defaultEditor)
+	editor = cmp.Or(editor, defaultEditor())
 	cmd, err := editorCommand(editor, path)
 	if err != nil {
 		return err

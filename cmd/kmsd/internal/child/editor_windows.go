@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-const defaultEditor = "notepad"
+func defaultEditor() string { return "notepad" }
 
 // editorCommand accepts a command line, or a program's path with spaces and without quotes.
 func editorCommand(editor, path string) (*exec.Cmd, error) {

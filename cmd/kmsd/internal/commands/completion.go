@@ -97,6 +97,9 @@ func complete(node *kong.Node, words []string) ([]word, *nameQuery) {
 	default:
 		list = commandsOf(at.node)
 	}
+	if _, hasValue := at.flags["value"]; hasValue && value != nil && at.node.Path() == "secret find" {
+		return nil, nil // the word may be the sought value, which must not reach the audit log
+	}
 	if kind := kindOfName(at.node, value); kind != "" {
 		takesPrefix := kind == "key" && value.Tag.PlaceHolder == "PREFIX/"
 		return nil, &nameQuery{kind: kind, typed: typed[len(prefix):], flag: prefix, flags: at.flags, takesPrefix: takesPrefix}
@@ -131,6 +134,7 @@ func positionAfter(node *kong.Node, words []string) position {
 			at.flags[strings.TrimPrefix(flag, "--")] = text
 		case isFlag:
 			at.value = valueOf(at.node, w)
+			at.flags[strings.TrimPrefix(w, "--")] = ""
 		case w == helpWord && len(at.node.Children) > 0:
 		case child != nil:
 			at.node = child

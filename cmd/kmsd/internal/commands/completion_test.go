@@ -54,7 +54,7 @@ func TestCompletionKnowsTheKindOfEachName(t *testing.T) {
 	t.Parallel()
 	for kind, lines := range map[string][]string{
 		"key":       {"key show ", "key alias ", "key move-values a --to ", "encrypt --key ", "secret put a --key=", "app update a --remove-key "},
-		"secret":    {"secret get ", "secret diff a ", "secret find --value ", "run --secret ", "team create a --read-secrets ", "audit search --secret "},
+		"secret":    {"secret get ", "secret diff a ", "secret find --field a ", "run --secret ", "team create a --read-secrets ", "audit search --secret "},
 		"parameter": {"parameter get ", "parameter list ", "run --parameter-path "},
 		"app":       {"app show ", "app revoke --yes ", "key share a --app "},
 		"team":      {"team update ", "user create a --team ", "app update a --remove-team "},

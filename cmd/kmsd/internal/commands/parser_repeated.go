@@ -11,6 +11,8 @@ import (
 var (
 	// overridableFlags are those that a wrapper script sets, and that its caller may give again.
 	overridableFlags = []string{"endpoint", "profile", "region", "ca-bundle", "config", "data"}
+	// selectingFlags are those that an alias sets as defaults. They can be given again if the command only reads.
+	selectingFlags = []string{"limit", "since", "until", "sort"}
 	// bootCommands run unattended, like servers, so a refusal would stop a machine or a service.
 	bootCommands = []string{"disk key"}
 
@@ -24,12 +26,17 @@ func refuseRepeatedFlags(k *kong.Kong) error {
 			continue
 		}
 		for _, flag := range command.Flags {
-			if !flag.IsBool() && !flag.IsCumulative() && !slices.Contains(overridableFlags, flag.Name) {
+			if !mayRepeat(command, flag) {
 				flag.Mapper = takingOneValue(flag.Mapper)
 			}
 		}
 	}
 	return nil
+}
+
+func mayRepeat(command *kong.Node, flag *kong.Flag) bool {
+	onlySelects := command.Tag.Get("effect") == "reads" && slices.Contains(selectingFlags, flag.Name)
+	return flag.IsBool() || flag.IsCumulative() || slices.Contains(overridableFlags, flag.Name) || onlySelects
 }
 
 // takingOneValue relies on where kong decodes a value: a default or a variable into the flag's own field, and

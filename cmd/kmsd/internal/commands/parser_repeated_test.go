@@ -20,7 +20,6 @@ func TestRepeatedFlagsAreRefused(t *testing.T) {
 	for line, flag := range map[string]string{
 		"secret put a --env-file hunter2 --env-file b":       "--env-file",
 		"audit search --operation hunter2 --operation=Other": "--operation",
-		"audit search --since -1h --since -2h":               "--since",
 		"audit search --key hunter2 --key hunter2 --key b":   "--key",
 		"encrypt --key a -o hunter2 --out b":                 "--output",
 		"migrate aws --only keys --only secrets":             "--only",
@@ -41,6 +40,8 @@ func TestRepeatedFlagsThatLoseNothingPass(t *testing.T) {
 	}
 	for _, c := range []struct{ line, variable, flag, want string }{
 		{"audit search --key a --key=a --limit 5 --limit 5 --json --json", "", "key", "a"},
+		{"audit search --limit 100 --since -1h --limit 1 --since -2h", "", "since", "-2h"},
+		{"key list --sort alias --sort state", "", "sort", "state"},
 		{"audit search --audit-dir typed", "KMSD_AUDIT_DIR", "audit-dir", "typed"},
 		{"audit search --limit 5", "KMSD_AUDIT_DIR", "audit-dir", "variable"},
 		{"init --name typed --config " + file, "KMSD_NAME", "name", "typed"},
@@ -73,7 +74,7 @@ func TestNoFlagLosesAValue(t *testing.T) {
 			continue
 		}
 		for _, flag := range slices.Concat(command.AllFlags(false)...) {
-			if flag.IsBool() || flag.IsCumulative() || slices.Contains(overridableFlags, flag.Name) {
+			if mayRepeat(command, flag) {
 				continue
 			}
 			unit := ""

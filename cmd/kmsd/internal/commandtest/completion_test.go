@@ -36,6 +36,7 @@ func TestTabCompletesNames(t *testing.T) {
 			"key show ": "aws/ pay/ shop", "key show pay/": "pay/cards", "encrypt --key=alias/s": "--key=alias/shop",
 			"secret get ": "a=b@c pay/", "secret get pay/": "pay/db pay/eu/", "run --secret=a=": "--secret=a=b@c", "secret get x": "",
 			"key disable p": "pay/", "key list --prefix ": "aws/ pay/", "key list --prefix pay/": "", "app create x --delete-keys s": "",
+			"secret find pay/": "pay/db pay/eu/", "secret find --value pay/": "",
 			"secret undelete pay/g": "pay/gone",
 			"parameter get ":        "/ level", "parameter get /": "/pay/", "parameter get /pay/": "/pay/url", "parameter get l": "level",
 			"app show c": "checkout ci", "team show ": "pay",

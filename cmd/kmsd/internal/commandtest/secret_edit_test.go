@@ -85,6 +85,14 @@ func TestSecretEdit(t *testing.T) {
 			{"too large", plain, []string{`printf 'C=%070000d' 1 >>"$f"`, ":"}, 2, "can hold 65536", ""},
 			{"warnings", plain, []string{`echo 'PATH=a#b' >>"$f"`}, 0, "warning: line 5: .*#.*\n.*would set PATH", `{"A":"hunter2","B":"2","PATH":"a#b"}`},
 			{"a value's last line as a name", `{"A":"1","hunter2hunter2":"="}`, []string{`change /^hunter/d`}, 0, "removed .*base64", `{"A":"1"}`},
+			{"wrapped base64", plain, []string{`printf 'K=%s\nhunter2Hunter2hunter22==\n' ` + strings.Repeat("Zz", 32) + ` >>"$f"`, ":"}, 2, "line 6: .* join the two lines", ""},
+			{"a stored end of base64", `{"A":"` + strings.Repeat("Zz", 32) + `","Bb":"=","C":"1"}`, []string{`change s/^C=1/C=2/`}, 0, storedSilently, `{"A":"` + strings.Repeat("Zz", 32) + `","Bb":"=","C":"2"}`},
+			{"reference", plain, []string{`echo 'C=${B}' >>"$f"`, `change "s/^C=\(.*\)/C='\1'/"`}, 0, "line 5: a reference", `{"A":"hunter2","B":"2","C":"${B}"}`},
+			{"a dollar that refers to nothing", plain, []string{`echo 'C=pa$word' >>"$f"`}, 0, storedSilently, `{"A":"hunter2","B":"2","C":"pa$word"}`},
+			{"curly quotes", plain, []string{`echo 'C=“hunter2”' >>"$f"`, ":"}, 2, "line 5: the curly quotes", ""},
+			{"two exports", plain, []string{`echo 'export C=1 D=2' >>"$f"`, ":"}, 2, "line 5: everything after", ""},
+			{"renamed fields", typed, []string{`change -e s/^n=/m=/ -e s/^o=/p=/ -e s/^z=/y=/`}, 0, "removed", `{"pin":"1","m":1,"p":{"a":1},"y":null}`},
+			{"a renamed string beside a removed number", typed, []string{`change -e /^n=/d -e s/^pin=/code=/`}, 0, "removed", `{"o":{"a":1},"z":null,"code":"1"}`},
 			{"new secret", "", []string{`echo A=1 >>"$f"`}, 0, "did not exist", `{"A":"1"}`},
 		} {
 			name := fmt.Sprint("db", i)

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
+	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/test/kit/testtext"
 )
 
 // createSecrets takes names and values in turn.
@@ -55,7 +57,9 @@ func TestSecretFind(t *testing.T) {
 		s.line(2, "", "secret find p/", "--value or --field")
 		s.wantAbsent(s.line(2, "", "secret find p/ --value hunter2"), "hunter2")
 		s.wantAbsent(s.line(2, "", "secret find p/ --value=hunter2"), "hunter2")
-		s.wantAbsent(s.line(2, "hunter2\n", "secret find --value hunter2", "the prefix is the value"), "hunter2")
+		s.wantAbsent(s.line(2, " hunter2\n", "secret find --value hunter2", "may be the value"), "hunter2")
+		s.wantAbsent(s.line(2, " hunter2/\n", "secret find --value hunter2/", "may be the value"), "hunter2")
+		s.line(0, "", "secret find p/pl"+s.valueFlag(leaked), "p/plain")
 		s.wantAbsent(s.line(0, "", "audit search --json", "ListSecrets"), "hunter2")
 		s.line(3, leaked, "secret find typo/ --value", "nothing was searched")
 		s.line(3, leaked, "secret find !p/ --value", "nothing was searched")
@@ -64,6 +68,54 @@ func TestSecretFind(t *testing.T) {
 			s.do("secretsmanager:CreateSecret", appInput{"Name": name, "SecretBinary": []byte(value), "ClientRequestToken": kmsclient.NewToken()}, nil)
 		}
 		s.line(0, "ten", "secret find r/ --value", `^SECRET.*\nr/chance +-\nr/utf16 +-\n$`)
+	})
+}
+
+func TestSecretFindInResavedFiles(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.createSecrets("a", `{"TOKEN":"tok_Ab12cd34","PW":"Grüße-2027"}`)
+		for name, value := range map[string]string{"binary": "\x01\xfe\n", "latin": "caf\xe9"} {
+			s.do("secretsmanager:CreateSecret", appInput{"Name": name, "SecretBinary": []byte(value), "ClientRequestToken": kmsclient.NewToken()}, nil)
+		}
+		for _, value := range []string{" tok_Ab12cd34", "tok_Ab12cd34 \n\n", "tok_Ab12cd34\r", "\ufeff\ttok_Ab12cd34\u00a0\r\n"} {
+			s.line(0, value, "secret find --value", `a +TOKEN`)
+		}
+		s.line(2, "t\x00o\x00k\x00_\x00", "secret find --value", "another encoding", "UTF-16 without")
+		s.wantAbsent(s.line(2, "Gr\xfc\xdfe-2027\r\n", "secret find --value", "another encoding", "column 3"), "2027")
+		s.line(0, "caf\xe9", "secret find --value", "latin")
+		s.line(0, "\x01\xfe\n", "secret find --value", "binary")
+		s.line(0, "\x02\xfe", "secret find --value", "^Not found")
+	})
+}
+
+func TestSecretDiffFindsWhatNestedFieldsShare(t *testing.T) {
+	withAppSite(t, func(_ *testing.T, s *appSite) {
+		s.createSecrets("staging/a", `{"db":{"host":"s","password":"shared"},"users":[{"name":"a","token":"t"},1],"n":{"tok_Ab12cd34":1,"b":1}}`,
+			"prod/a", `{"db":{"host":"p","password":"shared"},"users":[{"name":"b","token":"t"}],"n":{"tok_Ab12cd34":1}}`)
+		s.line(0, "", "secret diff staging/ prod/ --same", `^SECRET.*\na +db.password +same\na +n\.\* +same\na +users\[0\].token +same\n$`)
+		s.wantAbsent(s.line(0, "", "secret diff staging/a prod/a --json"), "password")
+		s.line(0, "", "secret diff staging/a prod/a", `^FIELD.*\ndb +changed\nn +changed\nusers +changed\n$`)
+	})
+}
+
+func TestCommandsRefuseTextInAnotherEncoding(t *testing.T) {
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.kmsd(0, "team create pay --own pay/")
+		const policy = `{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"*","Resource":"*","Condition":{"StringNotEquals":{"aws:UserAgent":"Zürich"}}}}`
+		clean, latin := testtext.WriteFile(t, policy), testtext.WriteFile(t, strings.Replace(policy, "ü", "\xfc", 1))
+		for line, code := range map[string]int{"policy check ": 1, "explain " + awstypes.TeamPrefix + "pay kms:ListAliases --session-policy ": 2} {
+			s.line(0, "", line+clean)
+			s.line(code, "", line+latin, "line 1, column 133: this is not valid UTF-8")
+		}
+		s.line(2, "{\"Description\":\"Z\xfcrich\"}", "api CreateKey", "not valid UTF-8")
+	})
+}
+
+func TestPipedJSONKeepsItsNewline(t *testing.T) {
+	withAppSite(t, func(_ *testing.T, s *appSite) {
+		s.line(0, "{\"A\":\"1\"}\n", "secret put db", "^Stored")
+		s.wantSecret("db", "{\"A\":\"1\"}\n")
+		s.line(2, "{hunter2}\n", "secret put password", "--trim-newline")
 	})
 }
 
@@ -76,7 +128,7 @@ func TestSecretFindSaysWhatItMissed(t *testing.T) {
 			s.line(1, "v", "secret find --value", `^SECRET.*\npay/a +-\nkmsd: the result is incomplete`,
 				`Not searched: 1 secret that you may not read: "web/a"`, `1 secret pending deletion: "pay/deleted"`, `cannot decrypt: "pay/locked"`)
 			s.line(1, "v", "secret find web/ --value --json", `"name": "web/a",\s+"reason": "AccessDeniedException"`)
-			s.line(0, "v", "secret find pay/a --value", "pay/a")
+			s.line(0, "v", "secret find pay/a --file -", "pay/a")
 			s.line(1, "", "secret diff pay/ web/", `Not compared: 1 secret that you may not read: "web/a"`)
 		})
 		s.wantAbsent(s.kmsd(0, "audit search --denied"), "web/a")

@@ -17,7 +17,16 @@ func TestParameterPutLosesNoTypeOrKeyByOmission(t *testing.T) {
 	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.line(0, "v", "parameter put /p", parameterStoredSilently)
+		byAnother := func(line string) {
+			s.asUserDenied(`["iam:*"]`, func() { s.line(0, "theirs", line, parameterStoredSilently) })
+		}
 		s.line(0, "v", "parameter put /p --type String", parameterStoredSilently)
+		for range 2 { // the caller has chosen that type
+			s.line(0, "v", "parameter put /p", parameterStoredSilently, "String without a key")
+		}
+		s.line(0, "v", "parameter put /p --type SecureString", parameterStoredSilently)
+		byAnother("parameter put /p --type String")
+		s.line(0, "v", "parameter put /p --type String", parameterStoredSilently) // a write is not yet a change
 		s.line(2, "new", "parameter put /p", "once a SecureString under alias/aws/ssm, and would now be a String", "--key alias/aws/ssm .* --type String")
 		s.line(0, "v", "parameter put /p --type SecureString", parameterStoredSilently)
 		s.line(0, "v", "parameter put /p", parameterStoredSilently)

@@ -88,7 +88,7 @@ func TestPutNeedsADecisionAboutAPipedNewline(t *testing.T) {
 			refused("rye\n")
 			s.line(3, "", get, "NotFound")
 			stores("rye", "", "rye")
-			for _, input := range []string{"rye\n", "rye\r\n", `{"A":"rye"}` + "\n"} {
+			for _, input := range []string{"rye\n", "rye\r\n", "{rye}\n"} {
 				refused(input)
 			}
 			s.line(0, "", get, "^rye$")

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
@@ -130,16 +129,14 @@ func (c *API) readRequest(ctx context.Context, std *cli.Streams) (string, error)
 		return "", err
 	}
 	defer clear(data)
-	if err := textfile.CheckEncoding(data); err != nil {
-		return "", cli.Usagef("standard input: %v", err)
-	}
-	return textfile.Decode(data), nil
+	return string(data), nil
 }
 
 // parseRequest decodes and checks a request. Its messages quote no value, which may be a secret.
-func (op apiOperation) parseRequest(text string) (kmsclient.Input, error) {
-	if !utf8.ValidString(text) {
-		return nil, cli.Usagef("the request is neither UTF-8 nor UTF-16: write binary members in base64")
+func (op apiOperation) parseRequest(request string) (kmsclient.Input, error) {
+	text, err := textfile.Text([]byte(request))
+	if err != nil {
+		return nil, cli.Usagef("the request: %v\nWrite binary members in base64", err)
 	}
 	if strings.TrimSpace(text) == "" {
 		return kmsclient.Input{}, nil

@@ -142,7 +142,7 @@ func (m *realMove) checkOtherCommands() {
 	succeed("verify --signature signature --key "+signer+drain, "text")
 
 	_, stderr := m.exec(2, nil, "key policy shop --set -"+drain, "\xff")
-	m.equal(strings.Contains(stderr, "neither UTF-8"), true)
+	m.equal(strings.Contains(stderr, "not valid UTF-8"), true)
 
 	m.write("file", succeed("encrypt --key shop --profile source", "value"))
 	_, stderr = m.exec(0, nil, "migrate aws --only keys --yes"+bothMFA, mfaCode+"\n"+mfaCode+"\n")

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/keyfile"
@@ -36,13 +35,11 @@ func readPolicyFile(ctx context.Context, std *cli.Streams, path string) (*policy
 	if err != nil {
 		return nil, err
 	}
-	if err := textfile.CheckEncoding(data); err != nil {
+	text, err := textfile.Text(data)
+	if err != nil {
 		return nil, cli.Usagef("%s: %v", path, err)
 	}
-	f := &policyFile{name: path, text: textfile.Decode(data)}
-	if !utf8.ValidString(f.text) {
-		return nil, cli.Usagef("%s is neither UTF-8 nor UTF-16: save it as UTF-8", path)
-	}
+	f := &policyFile{name: path, text: text}
 	if inner := keyfile.Policy(f.text); inner != f.text {
 		f = &policyFile{name: path, text: inner, rewritten: true}
 	}

@@ -229,6 +229,8 @@ func (d *Dev) Announce(ctx context.Context, c *server.DevCluster, std *cli.Strea
 		}
 		return std.JSON(values)
 	}
+	program, _ := os.Executable() // after an error, the line is left out
+	env += pathLine(program)
 	if std.OnTerminal() {
 		return d.greet(std, env)
 	}

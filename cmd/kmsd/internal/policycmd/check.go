@@ -54,11 +54,12 @@ func (c *policyCheckCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	if err := textfile.CheckEncoding(data); err != nil {
+	whole, err := textfile.Text(data)
+	if err != nil {
 		return fmt.Errorf("%s: %w", c.File, err)
 	}
-	text := keyfile.Policy(textfile.Decode(data))
-	if text != textfile.Decode(data) {
+	text := keyfile.Policy(whole)
+	if text != whole {
 		c.File = "the policy within " + c.File // lines are counted from its start
 	}
 	kind := c.Kind

@@ -27,10 +27,11 @@ func (c *Explain) addSessionAndGrant(ctx context.Context, std *cli.Streams, in *
 	if err != nil {
 		return fmt.Errorf("--session-policy: %w", err)
 	}
-	if err := textfile.CheckEncoding(data); err != nil {
+	text, err := textfile.Text(data)
+	if err != nil {
 		return fmt.Errorf("--session-policy: %w", err)
 	}
-	in.SessionPolicy = new(textfile.Decode(data))
+	in.SessionPolicy = &text
 	return nil
 }
 

@@ -78,14 +78,14 @@ func (p protection) strength(ctx context.Context, client *kmsclient.Client) int 
 	return underOwnKey
 }
 
-// checkProtection refuses a version that is less protected than an earlier one, unless the flags choose that. A move
-// to a customer managed key is ordinary, and gets one warning.
+// checkProtection refuses a version that is less protected than an earlier one, unless the flags choose that or
+// the caller has given up the default key. A move to a customer managed key is ordinary, and gets one warning.
 func (c *parameterPut) checkProtection(ctx context.Context, std *cli.Streams, client *kmsclient.Client, current listedParameter, next protection) error {
 	chosen := c.Key != nil || (c.Type != nil && *c.Type != secureString)
 	if chosen || current.Version < 2 {
 		return nil
 	}
-	earlier, err := protectionsBefore(ctx, client, current)
+	earlier, changedBy, err := protectionsBefore(ctx, client, current)
 	if err != nil {
 		warnf(std, "could not check whether an earlier write changed the type or key, so pass %s if that is right: %w", next.flag(), err)
 		return nil
@@ -110,6 +110,11 @@ func (c *parameterPut) checkProtection(ctx context.Context, std *cli.Streams, cl
 	if strongest == next {
 		return nil
 	}
+	if strength == underDefaultKey { // every reader could decrypt it anyway
+		if caller, err := client.Caller(ctx); err == nil && caller.Arn == changedBy {
+			return nil
+		}
+	}
 	return cli.Usagef("nothing was stored, because %s was once %s, and would now be %s.\nPass %s to protect it as before, or %s if you mean that",
 		current.Name, strongest.describe(), next.describe(), strongest.flag(), next.flag())
 }
@@ -127,20 +132,28 @@ func warnOfNewKey(ctx context.Context, std *cli.Streams, client *kmsclient.Clien
 	}
 }
 
-// protectionsBefore returns the different protections of the versions before the current one, newest first.
-func protectionsBefore(ctx context.Context, client *kmsclient.Client, current listedParameter) (earlier []protection, err error) {
+// protectionsBefore returns the different protections of the versions before the current one, newest first, and
+// who made the last change of the protection.
+func protectionsBefore(ctx context.Context, client *kmsclient.Client, current listedParameter) (earlier []protection, changedBy string, err error) {
+	type version struct {
+		listedParameter
+		LastModifiedUser string
+	}
 	in := input{"Name": current.Name, "MaxResults": 50}
-	for page, err := range kmsclient.Pages[struct{ Parameters []listedParameter }](ctx, client, "ssm:GetParameterHistory", in) {
+	for page, err := range kmsclient.Pages[struct{ Parameters []version }](ctx, client, "ssm:GetParameterHistory", in) {
 		if err != nil {
-			return nil, err
+			return nil, "", err
 		}
 		for _, v := range page.Parameters {
+			p := protection{v.Type, v.Key}
+			if v.Version <= current.Version && len(earlier) > 0 && p != earlier[len(earlier)-1] {
+				changedBy = v.LastModifiedUser
+			}
 			if v.Version < current.Version {
-				p := protection{v.Type, v.Key}
 				earlier = append(slices.DeleteFunc(earlier, func(other protection) bool { return other == p }), p)
 			}
 		}
 	}
 	slices.Reverse(earlier)
-	return earlier, nil
+	return earlier, changedBy, nil
 }

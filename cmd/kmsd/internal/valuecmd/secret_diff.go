@@ -12,6 +12,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/text/lazyre"
 )
 
 type secretDiff struct {
@@ -58,8 +59,7 @@ func (c *secretDiff) diffSecrets(ctx context.Context, std *cli.Streams, client *
 	if err != nil {
 		return err
 	}
-	d := compareSecrets(from, to)
-	d.hideValueParts()
+	d := c.compare(from, to)
 	switch {
 	case d.Equal && (!c.Same || len(d.Same) == 0):
 		return c.Report(std, d, "The values are the same.")
@@ -73,6 +73,19 @@ func (c *secretDiff) diffSecrets(ctx context.Context, std *cli.Streams, client *
 		removed, added = "only in "+from.Name, "only in "+to.Name
 	}
 	return c.List(std, d, slices.Insert(d.rows(c.Same, removed, added), 0, []string{"FIELD", "DIFFERENCE"}))
+}
+
+// compare returns a difference that can be shown.
+func (c *secretDiff) compare(from, to stored) difference {
+	d := compareSecrets(from, to)
+	d.hideValueParts()
+	if c.Same {
+		before, after := typedFields(from), typedFields(to)
+		for _, name := range d.Changed {
+			d.Same = append(d.Same, sameWithin(name, before[name], after[name], 0)...)
+		}
+	}
+	return d
 }
 
 // A difference names the fields in which two values differ, and those that are the same.
@@ -135,6 +148,39 @@ func compareSecrets(from, to stored) difference {
 	d.hasFields = isObject(from) && isObject(to)
 	d.Equal = bytes.Equal(from.data, to.data) || (d.hasFields && len(d.names()) == 0)
 	return d
+}
+
+const maxSameDepth = 16
+
+// memberName matches words such as password, apiKey and oauth2_token. Other nested names may be values, as in a map of tokens.
+var memberName = lazyre.New(`^[A-Za-z_][a-z]{0,15}\d?(([_.-]|[A-Z][a-z]{2})[a-z]{0,15}\d?){0,3}$|^[A-Z]{1,12}\d?(_[A-Z]{1,12}\d?){0,3}$`)
+
+// sameWithin returns the paths, such as db.password or users[0].token, at which two values are the same.
+// It compares values below maxSameDepth only as a whole, so that its work stays proportional to their size.
+func sameWithin(path string, a, b any, depth int) (same []string) {
+	if reflect.DeepEqual(a, b) {
+		return []string{path}
+	}
+	if depth == maxSameDepth {
+		return nil
+	}
+	objectA, _ := a.(map[string]any)
+	objectB, _ := b.(map[string]any)
+	arrayA, _ := a.([]any)
+	arrayB, _ := b.([]any)
+	for _, name := range slices.Sorted(maps.Keys(objectA)) {
+		if other, ok := objectB[name]; ok {
+			shown := "*"
+			if memberName.MatchString(name) {
+				shown = name
+			}
+			same = append(same, sameWithin(path+"."+shown, objectA[name], other, depth+1)...)
+		}
+	}
+	for i := range min(len(arrayA), len(arrayB)) {
+		same = append(same, sameWithin(fmt.Sprintf("%s[%d]", path, i), arrayA[i], arrayB[i], depth+1)...)
+	}
+	return same
 }
 
 // typedFields returns nil for a value that is not a JSON object.

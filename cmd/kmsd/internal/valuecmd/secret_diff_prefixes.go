@@ -54,8 +54,7 @@ func (c *secretDiff) diffPrefixes(ctx context.Context, std *cli.Streams, client 
 	}
 	d := prefixDifference{Removed: onlyIn(first, second), Added: onlyIn(second, first)}
 	d.Secrets, err = scanEach(ctx, s, pairs, func(values []stored) difference {
-		d := compareSecrets(values[0], values[1])
-		d.hideValueParts()
+		d := c.compare(values[0], values[1])
 		d.From.data, d.To.data = nil, nil // the result outlives its batch
 		return d
 	})

@@ -2,6 +2,7 @@ package valuecmd
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -97,16 +98,13 @@ func (s *editSession) show(text []byte) error {
 func (s *editSession) edit(ctx context.Context) error {
 	for round := 1; ; round++ {
 		started := time.Now()
-		err := child.Edit(ctx, s.std, s.path)
-		var saved []byte
-		if err == nil {
-			saved, err = s.std.ReadFile(ctx, s.path, maxEnvFile)
-		}
-		if err != nil {
-			return fmt.Errorf("nothing was stored: %w", err)
-		}
+		failure := child.Edit(ctx, s.std, s.path)
+		saved, err := s.std.ReadFile(ctx, s.path, maxEnvFile)
 		unchanged := bytes.Equal(saved, s.opened)
-		if unchanged && s.mistake != nil {
+		if err != nil || failure != nil && (ctx.Err() != nil || unchanged && round == 1) {
+			return fmt.Errorf("nothing was stored: %w", cmp.Or(failure, err))
+		}
+		if unchanged && failure == nil && s.mistake != nil {
 			return s.mistake
 		}
 		if unchanged && round == 1 && time.Since(started) < minEditingTime {
@@ -114,7 +112,11 @@ func (s *editSession) edit(ctx context.Context) error {
 		}
 		s.opened = saved
 		saving, stop := s.std.UntilSignal(ctx, os.Interrupt)
-		err = s.save(saving, saved)
+		if failure == nil {
+			err = s.save(saving, saved)
+		} else { // it may have saved the file all the same, as macOS's vi does after a failed search
+			s.mistake, err = nil, fmt.Errorf("nothing was stored: %w", failure)
+		}
 		again := err != nil && saving.Err() == nil && s.reopens(saving, err, round)
 		stop()
 		if !again {
@@ -151,6 +153,9 @@ func (s *editSession) save(ctx context.Context, saved []byte) error {
 	case len(edit.set)+len(edit.remove) == 0:
 		return s.Report(s.std, s.asAsked(base), "Nothing was stored, because no field has changed.")
 	}
+	if err := s.confirmCut(ctx, saved, edit); err != nil {
+		return err
+	}
 	w := s.writer
 	w.edit = edit
 	w.seen = &base
@@ -171,6 +176,29 @@ func (s *editSession) save(ctx context.Context, saved []byte) error {
 		fmt.Fprintf(s.std.Err, "Somebody else changed %s meanwhile. That change stays.\n", theFields(others, base, current))
 	}
 	return s.reportEdit(s.std, edit, current, version)
+}
+
+// blockSize divides the length of a file that a full file system has cut.
+const blockSize = 512
+
+// confirmCut asks a person about a file that may be incomplete. An editor that could not write all of it may
+// still exit with 0.
+func (s *editSession) confirmCut(ctx context.Context, saved []byte, edit fieldEdit) error {
+	var question string
+	if len(edit.remove) > len(edit.asJSON) { // or they were renamed
+		question = "This would remove " + theFields(edit.remove, s.file.base) + ".\n"
+	}
+	if len(saved)%blockSize == 0 && !bytes.HasSuffix(saved, []byte("\n")) {
+		question += "The file ends within a line, as it does if the editor has run out of space.\n"
+	}
+	if question == "" || !s.std.Attended() {
+		return nil
+	}
+	answer, err := s.std.Prompt(ctx, question+"Continue? Type yes: ")
+	if err == nil && answer != "yes" {
+		err = cli.Usagef("not confirmed, nothing was stored")
+	}
+	return err
 }
 
 // merge rewrites the file after a lost race, with the user's edit on top of the current version.

@@ -2,6 +2,7 @@ package valuecmd
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -67,7 +68,7 @@ func fieldLine(fields map[string]string, name string) string {
 	return cmp.Or(envfile.Line(name, value), fmt.Sprintf("# The field %.64q stays as it is, because this file cannot hold it.\n", name))
 }
 
-// read returns the difference between a saved file and the base, and warnings about lines that may be mistakes.
+// read returns the difference between a saved file and the base, and warnings about lines that other programs would read differently.
 func (f editFile) read(saved []byte) (edit fieldEdit, warnings []string, err error) {
 	after, err := envfile.Parse(saved, envfile.Options{})
 	if err != nil {
@@ -76,7 +77,18 @@ func (f editFile) read(saved []byte) (edit fieldEdit, warnings []string, err err
 	if len(after.Repeated) > 0 {
 		return fieldEdit{}, nil, fmt.Errorf("%s: an earlier line has the same name: keep one of them", after.Repeated)
 	}
+	if len(after.OwnReferences) > 0 {
+		return fieldEdit{}, nil, fmt.Errorf("%s: a reference such as ${NAME} is not replaced: write the value itself, "+
+			"or keep the text in single quotes", after.OwnReferences)
+	}
 	before, _ := envfile.Parse(f.text(fieldEdit{}, nil), envfile.Options{}) // it fails only if it is empty
+	isOld := func(warning string) bool {                                    // kmsd's own text causes some
+		_, reason, _ := strings.Cut(warning, ": ")
+		return strings.Contains(strings.Join(before.Warnings, "\n"), reason)
+	}
+	if mistakes := slices.DeleteFunc(after.Mistakes, isOld); len(mistakes) > 0 {
+		return fieldEdit{}, nil, errors.New(strings.Join(mistakes, "\n"))
+	}
 	edit.set = after.Values
 	for _, name := range slices.Sorted(maps.Keys(before.Values)) {
 		value, kept := edit.set[name]
@@ -86,11 +98,30 @@ func (f editFile) read(saved []byte) (edit fieldEdit, warnings []string, err err
 			delete(edit.set, name)
 		}
 	}
-	warnings = slices.DeleteFunc(after.Warnings, func(warning string) bool { // kmsd's own quoting causes some
-		_, reason, _ := strings.Cut(warning, ": ")
-		return strings.Contains(strings.Join(before.Warnings, "\n"), reason)
-	})
-	return edit, warnings, f.check(edit)
+	edit.asJSON = f.renamed(edit)
+	return edit, slices.DeleteFunc(after.Warnings, isOld), f.check(edit)
+}
+
+// renamed returns the JSON of each added field that has the text of a removed one. If removed fields with that
+// text differ in type, the string wins.
+func (f editFile) renamed(edit fieldEdit) map[string]string {
+	if len(edit.remove) == 0 {
+		return nil
+	}
+	object, _ := f.base.object() // newEditFile has checked it
+	removed, byText := setOf(edit.remove), map[string]string{}
+	for _, m := range object.Members {
+		if text := f.fields[m.Name]; removed[m.Name] && !strings.HasPrefix(byText[text], `"`) {
+			byText[text] = m.Value
+		}
+	}
+	renamed := map[string]string{}
+	for name, text := range edit.set {
+		if _, existed := f.fields[name]; !existed && byText[text] != "" {
+			renamed[name] = byText[text]
+		}
+	}
+	return renamed
 }
 
 // check refuses an edit that does not fit, and a typing error that would turn a number, Boolean, array or

@@ -31,8 +31,8 @@ type fieldFlags struct {
 type fieldEdit struct {
 	set    map[string]string
 	remove []string
-	// isJSON means that set has JSON texts. Otherwise encode chooses each value's type.
-	isJSON bool
+	// asJSON has the JSON of those fields in set that keep another field's type. For the others, encode chooses one.
+	asJSON map[string]string
 }
 
 func (c *secretPut) putFields(ctx context.Context, std *cli.Streams, client *kmsclient.Client) error {
@@ -120,7 +120,7 @@ func (c *secretPut) copyFields(ctx context.Context, std *cli.Streams, client *km
 	for _, m := range object.Members {
 		members[m.Name] = m.Value
 	}
-	edit := fieldEdit{set: map[string]string{}, remove: c.RemoveField, isJSON: true}
+	edit := fieldEdit{set: map[string]string{}, remove: c.RemoveField, asJSON: members}
 	texts := fieldTexts(source)
 	for _, name := range c.Field {
 		edit.set[name] = members[name]
@@ -258,10 +258,10 @@ func without(names, others []string) []string {
 // encode returns a field's new value as a JSON string, unless it is a number, Boolean, array or object
 // like the old one. So a port stays a number, and a password of digits stays a string.
 func (e fieldEdit) encode(name, old string) string {
-	value := e.set[name]
-	if e.isJSON {
-		return value
+	if text, ok := e.asJSON[name]; ok {
+		return text
 	}
+	value := e.set[name]
 	before := decodeJSON(old)
 	_, wasString := before.(string)
 	if before != nil && !wasString && reflect.TypeOf(before) == reflect.TypeOf(decodeJSON(value)) {

@@ -1,6 +1,7 @@
 package valuecmd
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -8,6 +9,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/internal/text/jsonobject"
@@ -17,13 +19,15 @@ import (
 )
 
 type secretFind struct {
-	Prefix string  `arg:"" optional:"" help:"Only secrets whose names begin with this."`
-	Value  bool    `help:"Find the value from standard input or a hidden prompt, without its final newline."`
+	Prefix string  `arg:"" optional:"" help:"Only secrets whose names begin with this. With --value, it must end in a slash."`
+	Value  bool    `help:"Find the value from standard input or a hidden prompt, without the white space around it."`
 	File   *string `placeholder:"FILE" help:"Find the value in this file."`
 	Field  *string `placeholder:"NAME" help:"Find this field, or the value only in this field."`
 	common
 
 	spellings []string // of the value, or nil
+	// unreadable is set if the value seems to be text in an encoding that secrets are unlikely to have.
+	unreadable error
 }
 
 // A match has no field if the value is elsewhere in the secret, or if the field's name would reveal it.
@@ -32,31 +36,29 @@ type match struct {
 	Field string `json:"field,omitempty"`
 }
 
+var errValueAsPrefix = cli.Usagef("nothing was searched, because the prefix may be the value: --value takes no argument, and a prefix must end in a slash.\n" +
+	"If it is the value, leave it out of the command, and remove it from your shell's history")
+
 // Run succeeds if it has read every secret, whether or not it has found anything.
 func (c *secretFind) Run(ctx context.Context, std *cli.Streams) error {
 	hasValue := c.Value || c.File != nil
 	if !hasValue && c.Field == nil {
 		return cli.Usagef("say what to find: pass --value or --field NAME")
 	}
+	if c.Value && c.Prefix != "" && !strings.HasSuffix(c.Prefix, "/") { // the audit log would record it
+		return errValueAsPrefix
+	}
 	client, err := c.Connect(ctx, std)
 	if err != nil {
 		return err
 	}
 	if hasValue {
-		source := valueSource{File: c.File, TrimNewline: true}
-		value, err := source.read(ctx, std, maxSecret+len("\r\n"))
+		value, err := (&valueSource{File: c.File}).read(ctx, std, maxSecret+len("\r\n"))
 		if err != nil {
 			return err
 		}
-		if c.Prefix == string(value) { // the audit log would record it
-			return cli.Usagef("the prefix is the value, so nothing was searched: --value takes no argument.\n" +
-				"Leave the value out of the command, and remove it from your shell's history")
-		}
-		c.spellings = spellings(string(value))
-		// A byte-order mark shows text, such as PowerShell's UTF-16, or is the chance beginning of a binary value.
-		if text := textfile.Decode(value); text != string(value) {
-			text = strings.TrimRight(text, "\r\n\ufffd") // cutting a newline can split a character of UTF-16
-			c.spellings = append(c.spellings, spellings(cmp.Or(text, string(value)))...)
+		if c.setValue(value); slices.Contains(c.spellings, c.Prefix) {
+			return errValueAsPrefix
 		}
 	}
 	s := newScan(std, client)
@@ -78,6 +80,9 @@ func (c *secretFind) Run(ctx context.Context, std *cli.Streams) error {
 	matches := append([]match{}, slices.Concat(searched...)...)
 	missed, incomplete := s.outcome("searched")
 	out := input{"matches": matches, "searched": len(searched), "missed": missed}
+	if len(matches) == 0 && c.unreadable != nil && incomplete == nil {
+		return cli.Usagef("no secret has exactly these bytes. If the value is text, one may have it in another encoding.\nThe value: %w", c.unreadable)
+	}
 	if len(matches) == 0 {
 		return cmp.Or(c.Report(std, out, "Not found in %s.", plural.Counted(len(searched), "secret")), incomplete)
 	}
@@ -86,6 +91,20 @@ func (c *secretFind) Run(ctx context.Context, std *cli.Streams) error {
 		rows = append(rows, []string{m.Name, cmp.Or(m.Field, "-")})
 	}
 	return cmp.Or(c.List(std, out, rows), incomplete)
+}
+
+// setValue trims the value. That only widens the search, which is for a part of a secret.
+func (c *secretFind) setValue(value []byte) {
+	// A byte-order mark shows text, such as PowerShell's UTF-16, or is the chance beginning of a binary value.
+	text, err := textfile.Text(value)
+	c.spellings = spellings(cmp.Or(strings.TrimSpace(string(value)), string(value)))
+	if text = strings.TrimSpace(text); text != "" && text != c.spellings[0] {
+		c.spellings = append(c.spellings, spellings(text)...)
+	}
+	isBinary := bytes.ContainsFunc(value, func(r rune) bool { return r != 0 && r < ' ' && !unicode.IsSpace(r) })
+	if !isBinary || textfile.CheckEncoding(value) != nil {
+		c.unreadable = err
+	}
 }
 
 func (c *secretFind) matches(v stored) (found []match) {

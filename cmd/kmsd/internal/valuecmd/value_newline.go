@@ -22,9 +22,10 @@ func isOneLine(text []byte) bool { return utf8.Valid(text) && !bytes.ContainsAny
 
 // checkEnd refuses a piped line with a final newline, which echo adds. It cannot drop the newline unasked, because
 // that may belong to an encryption key. It calls current only for such a line, and accepts one that is already stored.
+// Parsers ignore the newline after a JSON object.
 func (s *valueSource) checkEnd(std *cli.Streams, value []byte, current func() ([]byte, error)) error {
 	line, hasNewline := cutNewline(value)
-	if !hasNewline || !isOneLine(line) || s.TrimNewline {
+	if !hasNewline || !isOneLine(line) || s.TrimNewline || isObject(stored{data: value}) {
 		warnOfFinalSpace(std, value)
 		return nil
 	}
@@ -38,7 +39,7 @@ func (s *valueSource) checkEnd(std *cli.Streams, value []byte, current func() ([
 		if !bytes.Equal(existing, value) {
 			return cli.Usagef("nothing was stored, because %s.\nPass --trim-newline to drop it, or --file - to keep it", cause)
 		}
-	case *s.File != "-" && !isObject(stored{data: value}):
+	case *s.File != "-":
 		warnf(std, "%s. If that is not intended, store it again with --trim-newline", cause)
 	}
 	return nil

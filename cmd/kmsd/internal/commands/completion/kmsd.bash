@@ -12,11 +12,15 @@ _kmsd() {
 	done
 	# bash replaces only $2, the end of the last word.
 	local kept=${words[last]%"${2//[\"\'\\]/}"}
+	# The first word is as it was typed, and may be an alias.
+	local program=$1
+	[[ $program == \~/* ]] && program=$HOME/${program:2}
+	[[ $(type -t -- "$program") == f* ]] || program=kmsd
 	COMPREPLY=()
 	while IFS=$'\t' read -r found _; do
 		COMPREPLY+=("${found#"$kept"}")
 		[[ $found == */ ]] && compopt -o nospace 2>/dev/null
-	done < <("$1" complete -- "${words[@]:1}" 2>/dev/null)
+	done < <("$program" complete -- "${words[@]:1}" 2>/dev/null)
 	return 0
 }
 complete -o default -F _kmsd kmsd

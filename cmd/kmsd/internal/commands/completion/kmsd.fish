@@ -3,7 +3,10 @@
 function __kmsd_complete
 	set --local words (commandline --tokenize --cut-at-cursor --current-process)
 	set --local last (commandline --cut-at-cursor --current-token | string replace --all --regex '["\'\\\\]' '')
-	set --local found ($words[1] complete -- $words[2..] "$last" 2>/dev/null)
+	# The first word is as it was typed.
+	set --local program (string replace --regex '^~/' "$HOME/" -- $words[1])
+	type --query -- $program; or set program kmsd
+	set --local found ($program complete -- $words[2..] "$last" 2>/dev/null)
 	if set --query found[1]
 		printf '%s\n' $found
 	else

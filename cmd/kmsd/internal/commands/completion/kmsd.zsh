@@ -3,7 +3,11 @@
 # $fpath as _kmsd.
 _kmsd() {
 	local -a found folders
-	found=(${(f)"$(${(Q)words[1]} complete -- "${(@Q)words[2,CURRENT-1]}" "${(Q)PREFIX}" 2>/dev/null)"})
+	# The first word is as it was typed, and may be an alias.
+	local program=${(Q)words[1]}
+	[[ $program == \~/* ]] && program=$HOME/${program:2}
+	[[ $(whence -w -- $program) == *:\ (command|hashed|function) ]] || program=kmsd
+	found=(${(f)"$($program complete -- "${(@Q)words[2,CURRENT-1]}" "${(Q)PREFIX}" 2>/dev/null)"})
 	if (($#found)); then
 		found=(${${${found//:/\\:}/%$'\t'/}/$'\t'/:})
 		folders=(${(M)found:#*/})

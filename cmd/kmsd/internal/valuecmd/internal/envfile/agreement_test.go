@@ -90,6 +90,9 @@ func TestAcceptsAgreedLinesAndReportsOthers(t *testing.T) {
 		if c.Agreed != (found[c.text()] != nil) {
 			t.Errorf(`%s: "agreed" is wrong`, c.Name)
 		}
+		if c.Agreed && c.Errors != nil { // all readers cut wrapped base64
+			delete(found, c.text())
+		}
 	}
 	for text, want := range found {
 		wantValues(t, text, false, want)
