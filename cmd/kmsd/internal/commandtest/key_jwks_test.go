@@ -67,7 +67,7 @@ func TestKeySet(t *testing.T) {
 		s.line(1, "", "key public --jwks ec rsa -o "+file, "the set is empty")
 		wantFile()
 		s.line(cli.ExitUsage, "", "key public ec rsa", "only --jwks")
-		s.line(cli.ExitRefused, "", "key rotate alias/ed/", "both public keys before you move the name", "Rotate a signing key")
+		s.line(cli.ExitRefused, "", "key rotate alias/ed/", "both public keys.*\n.*Only then move the name", "Rotate a signing key")
 	})
 }
 

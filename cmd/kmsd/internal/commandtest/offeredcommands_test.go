@@ -51,7 +51,7 @@ func addCommand(f facts, n *kong.Node) {
 
 func valueDetails(v *kong.Value) []string {
 	details := []string{typeName(v.Target.Type())}
-	if t := v.Target.Type(); t.Kind() == reflect.Slice && v.Flag != nil && v.Tag.Sep == -1 { // a flag that may be repeated
+	if t := v.Target.Type(); t.Kind() == reflect.Slice && (v.Flag == nil || v.Tag.Sep == -1) { // an argument or flag that may be repeated
 		details = append(details, typeName(t.Elem()))
 	}
 	if v.Name == "endpoint" { // a list of URLs accepts every single URL

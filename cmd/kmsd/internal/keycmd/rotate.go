@@ -99,8 +99,8 @@ func (k *key) rotationAdvice(name string) string {
 		return "To give it new material: " + safetext.NewCommand("kmsd key rotate", name).Trusted("--material FILE").String()
 	}
 	if k.Usage == awstypes.SignVerify {
-		return "To replace it, create a new key, and give verifiers both public keys before you move the name. Otherwise they refuse valid tokens.\n" +
-			"The steps are in docs/use/signing.md, under \"Rotate a signing key\"."
+		return "To replace it, create a new key, and give verifiers both public keys, so that they refuse no valid token.\n" +
+			"Only then move the name: kmsd key alias NEWKEY NAME --move\nThe steps are in docs/use/signing.md, under \"Rotate a signing key\"."
 	}
 	return replacementAdvice
 }
