@@ -2,12 +2,12 @@ package server
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	kmscrypto "github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/server/backup"
 	"github.com/kmsd/kmsd/service"
 )
 
@@ -62,5 +62,5 @@ func OldRecipientsWarning(meta *fsm.Cluster) string {
 		"because the RETIRED recovery identity opens new backups: pass only the valid public keys to kmsd backup recipients --rotate-root, " +
 		"or run kmsd rotate-recovery --rotate-root, with --holder if the identity is split, and remove any retired recipient that it keeps. " +
 		"If you retired none, confirm them with the command that kmsd doctor prints. " +
-		"Backups are encrypted to " + strings.Join(meta.BackupRecipients(), " and ")
+		"Backups are encrypted to " + backup.Abbreviate(" and ", meta.BackupRecipients()...)
 }

@@ -121,9 +121,23 @@ func CheckRecipients(recipients []string) error {
 	return err
 }
 
+// Abbreviate joins recipients for people to read. Of a post-quantum key's 2,000 characters, it keeps enough
+// that nobody can make another key that looks the same.
+func Abbreviate(separator string, recipients ...string) string {
+	const kept = 32 // at each end
+	var short []string
+	for _, r := range recipients {
+		if len(r) > 2*kept+1 && strings.HasPrefix(r, "age1pq1") {
+			r = r[:kept] + "…" + r[len(r)-kept:]
+		}
+		short = append(short, r)
+	}
+	return strings.Join(short, separator)
+}
+
 // WrapRoot encrypts the root key to the recipients.
 func WrapRoot(root *crypto.Root, recipients []string) ([]byte, error) {
-	//lint:ignore SA1019 Recovery identities are X25519 keys.
+	//lint:ignore SA1019 The recipients may be X25519 keys.
 	to, err := age.ParseRecipients(strings.NewReader(strings.Join(recipients, "\n")))
 	if err != nil {
 		return nil, fmt.Errorf("reading the backup recipients: %w", err)

@@ -58,7 +58,7 @@ echo "$KEY"
 	wantShown(t, badDay.run(t, s, "Recover from quorum loss"), `was recovered on this node`)
 	opens("kms1")
 	d.run(t, s, "Resume after a restore")
-	wantShown(t, d.run(t, s, "Replace the recovery identity"), `recovery identity +AGE-SECRET-KEY-1`)
+	wantShown(t, d.run(t, s, "Replace the recovery identity"), `recovery identity +AGE-SECRET-KEY-PQ-1`)
 	d.finish(t)
 	badDay.finish(t)
 }

@@ -57,7 +57,7 @@ const (
 var examples = map[string]*regexp.Regexp{
 	"AKIAIOSFODNN7EXAMPLE":                     regexp.MustCompile(`(?i)access ?key ?id(?:": ")?\s*((?-i:AKIA[A-Z2-7]{16}))`),
 	"wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY": regexp.MustCompile(`(?i)secret ?access ?key(?:": ")?\s*([A-Za-z0-9+/]{40})`),
-	"AGE-SECRET-KEY-1EXAMPLE":                  regexp.MustCompile(`\b(AGE-SECRET-KEY-1[0-9A-Z]+)\b`),
+	"AGE-SECRET-KEY-1EXAMPLE":                  regexp.MustCompile(`\b(AGE-SECRET-KEY-PQ-1[0-9A-Z]+)\b`),
 	"kmsd1.EXAMPLE":                            regexp.MustCompile(`\b(kmsd1\.[a-z2-7]+\.[a-zA-Z0-9-]+\.[a-z2-7]+)\b`),
 	"kmsd1.ANOTHER":                            regexp.MustCompile(`(?s)echo kmsd1\..*echo (kmsd1\.\S+)`),
 	"arn:aws:kms:us-east-1:222233334444:key/1234abcd-12ab-34cd-56ef-1234567890ab": regexp.MustCompile(`(arn:aws:kms:[a-z0-9-]+:\d{12}:key/[0-9a-f-]{36})\n`),

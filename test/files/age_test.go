@@ -17,7 +17,13 @@ func (c cluster) age(t *testing.T) {
 	identity := func(args ...string) string {
 		return writeFile(t, succeed(t, c.Command(plugin, append([]string{"identity"}, args...)...), nil))
 	}
-	offline := writeFile(t, succeed(t, c.Command("age-keygen", "-pq=false"), nil))
+	offline := writeFile(t, succeed(t, c.Command("age-keygen"), nil))
+	classic := writeFile(t, succeed(t, c.Command("age-keygen", "-pq=false"), nil))
+	succeed(t, c.Command("age", "-e", "-i", classic, "-r", recipient("--key", first, "--post-quantum=false")), hello)
+	fail(t, c.Command("age", "-e", "-i", classic, "-r", recipient("--key", first)), hello, "incompatible")
+	strict := c.Command("age", "-r", recipient("--key", first))
+	strict.Env = c.Env("AGE_PQC_REQUIRED=YES")
+	succeed(t, strict, hello)
 	file := succeed(t, c.Command("age", "-e", "-i", offline,
 		"-r", recipient("--key", "alias/age-1", "--context", "app=billing"), "-r", recipient("--key", second)), hello)
 

@@ -110,7 +110,7 @@ func (c *crashes) ofNewRecovery(t *testing.T) {
 	r := runOnce(t, m.program, append(env, at.kill()), "rotate-recovery", "--rotate-root")
 	f.checkKilled(r, at)
 	c.add(at)
-	if !strings.Contains(r.stdout, "AGE-SECRET-KEY-1") {
+	if !strings.Contains(r.stdout, "AGE-SECRET-KEY-PQ-1") {
 		t.Errorf("it has printed %q", r.stdout)
 	}
 	f.backup(m, "old")

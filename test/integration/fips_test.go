@@ -20,12 +20,16 @@ func TestFIPSOnlyCreatesNothing(t *testing.T) {
 	m.env = []string{fipsOnly, "AWS_ACCESS_KEY_ID=" + f.root.AccessKeyID, "AWS_SECRET_ACCESS_KEY=" + f.root.SecretAccessKey}
 	me, err := osuser.Current()
 	must(t, "finding the user", me, err)
+	saved := filepath.Join(f.dir, "saved")
+	must(t, "saving the identity", saved, os.WriteFile(saved, []byte(f.root.RecoveryIdentity), 0o600))
 	for _, args := range [][]string{
 		{"init"},
 		{"setup", "--init", "--nodes", "1", "--no-start", "--user", me.Username, "--unit-dir", m.dir},
 		{"join", "--token", f.token(), f.members[0].cluster},
 		{"kubernetes", "identity", identity},
+		{"kubernetes", "identity", identity, "--post-quantum=false"},
 		{"rotate-recovery", "--keep-root", "--data", f.members[0].data},
+		{"backup", "verify", "absent", "--recovery-identity", saved},
 	} {
 		if r := m.run(args...); r.code == 0 || r.stdout != "" || !strings.Contains(r.stderr, fipsOnly) {
 			t.Errorf("%s: got %+v", args[0], r)

@@ -31,9 +31,9 @@ const (
 func needReader(t *testing.T) {
 	t.Helper()
 	sweep.Long(t)
-	_, err := exec.LookPath("age")
+	err := exec.Command("age-keygen", "-pq").Run()
 	if err != nil || exec.Command(debianPython, "-c", "import cbor2, cryptography").Run() != nil {
-		testhost.Lacks(t, "the packages age, python3-cbor2 and python3-cryptography")
+		testhost.Lacks(t, "age 1.3 or later, and the packages python3-cbor2 and python3-cryptography")
 	}
 }
 

@@ -42,11 +42,20 @@ func (k *keeper) fill() {
 	k.consoleLink()
 	k.f.ok(k.f.members[0].admin("config", "set", "quota.aliases-per-key=60", "quota.keys-per-region=5000", "stale-reads=1h"))
 	k.f.token("--uses", "3") // one that nobody has used up
+	k.f.ok(k.f.members[0].admin(append([]string{"backup", "recipients", "--yes"}, k.withSecondRecipient()...)...))
+	k.f.ok(k.f.members[0].admin("backup", "create", "-o", filepath.Join(k.f.dir, "backup")))
+}
+
+// withSecondRecipient returns the recovery identity's public key, and another of its type, which depends on the build.
+func (k *keeper) withSecondRecipient() []string {
+	if identity, err := age.ParseHybridIdentity(k.f.root.RecoveryIdentity); err == nil {
+		other, err := age.GenerateHybridIdentity()
+		must(k.t, "creating an identity", other, err)
+		return []string{identity.Recipient().String(), other.Recipient().String()}
+	}
 	identity, err := age.ParseX25519Identity(k.f.root.RecoveryIdentity)
 	must(k.t, "reading the recovery identity", identity, err)
-	const other = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p" // from age's documentation
-	k.f.ok(k.f.members[0].admin("backup", "recipients", "--yes", identity.Recipient().String(), other))
-	k.f.ok(k.f.members[0].admin("backup", "create", "-o", filepath.Join(k.f.dir, "backup")))
+	return []string{identity.Recipient().String(), "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p"} // from age's documentation
 }
 
 // newKey creates a key whose last use will be compared.

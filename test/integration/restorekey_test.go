@@ -109,7 +109,7 @@ func TestRestoreAcrossRotateRecovery(t *testing.T) {
 	root := m.root().RootKeyID
 	f.ok(m.local("rotate-root"))
 	f.awaitRoot(root)
-	wantText(t, restore(old).stderr, "add --recovery-identity with the identity of "+made.RecoveryRecipient)
+	wantText(t, restore(old).stderr, "add --recovery-identity with the identity of "+made.RecoveryRecipient[:32])
 	f.ok(restore(old, f.identity()))
 	f.ok(m.local("restore", path, "--yes", "--recovery-identity", old)) // the seal opens the undo file
 }

@@ -149,7 +149,7 @@ func TestRotateRecovery(t *testing.T) {
 		}
 	}
 	f.ok(runCommand(t, nil, "backup", "verify", old, "--recovery-identity", kept))
-	if r := m.admin("rotate-recovery", "--keep-root"); r.code != 0 || !strings.Contains(r.stdout, "  recovery identity   AGE-SECRET-KEY-1") {
+	if r := m.admin("rotate-recovery", "--keep-root"); r.code != 0 || !strings.Contains(r.stdout, "  recovery identity   AGE-SECRET-KEY-PQ-1") {
 		t.Errorf("got %+v", r)
 	}
 	if r := m.local("rotate-recovery", "--keep-root"); r.code != 0 || !strings.Contains(r.stdout, "AGE-SECRET-KEY") {

@@ -26,6 +26,8 @@ const (
 type recipientData struct {
 	Key     string            `json:"key"`
 	Context map[string]string `json:"context,omitempty"`
+	// PostQuantum lets age combine the recipient with post-quantum keys, and only with those.
+	PostQuantum bool `json:"pq,omitempty"`
 }
 
 func (r recipientData) check() error {
@@ -63,8 +65,8 @@ func withPurpose(context map[string]string) map[string]string {
 }
 
 // Recipient returns the recipient that wraps file keys under a KMS key.
-func Recipient(key string, encryptionContext map[string]string) (string, error) {
-	data, err := encode(recipientData{key, encryptionContext})
+func Recipient(key string, encryptionContext map[string]string, postQuantum bool) (string, error) {
+	data, err := encode(recipientData{key, encryptionContext, postQuantum})
 	if err != nil {
 		return "", err
 	}

@@ -95,6 +95,15 @@ func (r *recipient) Wrap(fileKey []byte) ([]*age.Stanza, error) {
 	return []*age.Stanza{stanza}, err
 }
 
+// WrapWithLabels implements age.RecipientWithLabels. age requires all recipients of a file to have the same labels.
+func (r *recipient) WrapWithLabels(fileKey []byte) ([]*age.Stanza, []string, error) {
+	stanzas, err := r.Wrap(fileKey)
+	if r.PostQuantum {
+		return stanzas, []string{"postquantum"}, err
+	}
+	return stanzas, nil, err
+}
+
 type identity struct {
 	*session
 	identityData

@@ -79,7 +79,7 @@ func using(kms envelope.KMS) func() (envelope.KMS, error) {
 
 func wrap(t *testing.T, kms envelope.KMS, key string, context map[string]string) stanza {
 	t.Helper()
-	recipient, err := ageplugin.Recipient(key, context)
+	recipient, err := ageplugin.Recipient(key, context, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,7 +94,7 @@ func addIdentity(payload string) stanza {
 func TestEncodings(t *testing.T) {
 	t.Parallel()
 	context := map[string]string{"a": "b"}
-	recipient, err := ageplugin.Recipient("alias/app", context)
+	recipient, err := ageplugin.Recipient("alias/app", context, false)
 	if want := plugin.EncodeRecipient("kmsd", []byte(`{"key":"alias/app","context":{"a":"b"}}`)); err != nil || recipient != want {
 		t.Errorf("got the recipient %s, %v", recipient, err)
 	}
@@ -112,7 +112,7 @@ func TestEncodings(t *testing.T) {
 	if err != nil || !bytes.Equal(key.Plaintext, []byte(fileKey)) {
 		t.Errorf("the stanza's body is not the wrapped file key: %v", err)
 	}
-	if _, err := ageplugin.Recipient("alias/app", map[string]string{"kmsd:purpose": "other"}); err == nil {
+	if _, err := ageplugin.Recipient("alias/app", map[string]string{"kmsd:purpose": "other"}, false); err == nil {
 		t.Error("a recipient may change the purpose")
 	}
 }

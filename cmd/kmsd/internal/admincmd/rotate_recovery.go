@@ -15,6 +15,7 @@ import (
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/sys/failpoint"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/server/backup"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -135,13 +136,17 @@ func (c *RotateRecovery) checkDestination(std *cli.Streams) error {
 	return std.RefuseDiscardedOutput()
 }
 
-// generate makes a post-quantum identity if the cluster has such recipients. The caller need not be allowed to read them.
+// generate keeps the type of the cluster's recipients, unless the flag chooses one.
 func (c *RotateRecovery) generate(ctx context.Context, std *cli.Streams, client *adminclient.Client) (*backupfile.Recovery, error) {
-	s, err := client.Do(ctx, admin.GetStatus, nil)
-	if err != nil || !slices.ContainsFunc(s.BackupRecipients, backupfile.IsHybrid) {
-		return c.NewRecovery(std.Getenv)
+	if c.PostQuantum == nil {
+		s, err := client.Do(ctx, admin.GetStatus, nil)
+		if err != nil {
+			return nil, fmt.Errorf("%w\nNothing was changed, because the type of the cluster's recipients is unknown. "+
+				"To choose one, pass --post-quantum or --post-quantum=false", err)
+		}
+		c.PostQuantum = new(len(s.BackupRecipients) == 0 || slices.ContainsFunc(s.BackupRecipients, backupfile.IsHybrid))
 	}
-	return c.NewHybridRecovery(std.Getenv)
+	return c.NewRecovery(std.Getenv)
 }
 
 func (c *RotateRecovery) announce(std *cli.Streams, out *backupfile.Recovery) error {
@@ -160,7 +165,7 @@ func (c *RotateRecovery) adviseAfter(err error) string {
 	failure, ok := errors.AsType[*adminclient.Error](err)
 	switch {
 	case ok && failure.Code == awstypes.CodeValidation:
-		return c.discardAdvice() + "\nThis command makes a post-quantum identity only if it can read the recipients, as on a node or with kmsd:GetStatus"
+		return c.discardAdvice() + "\nIf the cluster has other recipients, the identity needs their type. To replace them all, use kmsd backup recipients"
 	case ok && failure.Outcome == adminclient.Refused:
 		return c.discardAdvice()
 	case c.Splits():
@@ -189,7 +194,7 @@ func (c *RotateRecovery) reportOtherRecipients(ctx context.Context, std *cli.Str
 		return
 	}
 	_ = safetext.Fprintf(std.Err, "Warning: these other recipients stay, and still open new backups: %s\nOne may be an earlier recovery identity. To remove them all, run: %s\n",
-		strings.Join(others, ", "), c.recipientsCommand(std, s.Name, recovery))
+		backup.Abbreviate(", ", others...), c.recipientsCommand(std, s.Name, recovery))
 }
 
 // ProbeRecipient is not a public key. The audit log shows it as the parameter of a refused call.

@@ -13,6 +13,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/sys/sleep"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/server/backup"
 	"github.com/kmsd/kmsd/server/doctor"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -37,7 +38,7 @@ func (c *RootChoice) FinishRotation(ctx context.Context, std *cli.Streams, clien
 	if w.added != "" {
 		return &cli.ExitError{Code: cli.ExitFailed, Err: fmt.Errorf("somebody has added the backup recipient %s meanwhile, which may get the new root key.\n"+
 			"If that was not you, check with kmsd doctor that every member has api.custody: socket. Then remove it with kmsd backup recipients --rotate-root",
-			safetext.Line(w.added))}
+			safetext.Line(backup.Abbreviate("", w.added)))}
 	}
 	if finished {
 		return nil

@@ -14,6 +14,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/volume"
 	"github.com/kmsd/kmsd/server"
+	"github.com/kmsd/kmsd/server/backup"
 	"github.com/kmsd/kmsd/server/doctor"
 	"github.com/kmsd/kmsd/wire/admin"
 )
@@ -203,7 +204,7 @@ func secretRows(s *admin.GetStatusResponse) (rows [][]string) {
 
 func backupRows(s *admin.GetStatusResponse) (rows [][]string) {
 	for _, r := range s.BackupRecipients {
-		rows = append(rows, []string{"Backup recipient", r})
+		rows = append(rows, []string{"Backup recipient", backup.Abbreviate("", r)})
 	}
 	if !s.LastBackup.IsZero() {
 		rows = append(rows, []string{"Last backup", s.LastBackup.UTC().Format(time.RFC3339)})

@@ -190,7 +190,7 @@ func (c *backupVerifyCmd) Run(_ context.Context, std *cli.Streams) error {
 		if slices.Contains(found.Recipients, set.Recipient) {
 			found.Shares = append(found.Shares, set.Numbers)
 		} else {
-			fmt.Fprintf(std.Err, "Warning: the shares of %s do NOT open this backup. Another identity that you gave does.\n", set.Recipient)
+			fmt.Fprintf(std.Err, "Warning: the shares of %s do NOT open this backup. Another identity that you gave does.\n", backup.Abbreviate("", set.Recipient))
 		}
 	}
 	if c.List {

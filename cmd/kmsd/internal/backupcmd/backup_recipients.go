@@ -11,6 +11,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/admincmd"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
+	"github.com/kmsd/kmsd/server/backup"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
@@ -33,6 +34,9 @@ func (c *backupRecipientsCmd) Run(ctx context.Context, std *cli.Streams) error {
 	if err != nil {
 		return err
 	}
+	if err := c.expand(s.BackupRecipients); err != nil {
+		return err
+	}
 	removed := slices.DeleteFunc(s.BackupRecipients, func(r string) bool { return slices.Contains(c.Recipients, r) })
 	if err := c.confirm(ctx, std, removed); err != nil {
 		return err
@@ -53,10 +57,22 @@ func (c *backupRecipientsCmd) Run(ctx context.Context, std *cli.Streams) error {
 	return c.Done(std, &admin.SetBackupRecipientsResponse{}, lines...)
 }
 
+// expand completes the current recipients that were copied as kmsd status shows them.
+func (c *backupRecipientsCmd) expand(current []string) error {
+	for i, typed := range c.Recipients {
+		if at := slices.IndexFunc(current, func(r string) bool { return backup.Abbreviate("", r) == typed }); at >= 0 {
+			c.Recipients[i] = current[at]
+		} else if strings.Contains(typed, "…") {
+			return cli.Usagef("public key %d is abbreviated, and is not a current recipient: pass the whole key", i+1)
+		}
+	}
+	return nil
+}
+
 func (c *backupRecipientsCmd) confirm(ctx context.Context, std *cli.Streams, removed []string) error {
-	change := "Future backups will be encrypted to these public keys:\n  " + strings.Join(c.Recipients, "\n  ")
+	change := "Future backups will be encrypted to these public keys:\n  " + backup.Abbreviate("\n  ", c.Recipients...)
 	if len(removed) > 0 {
-		change += "\nand no longer to these:\n  " + strings.Join(removed, "\n  ")
+		change += "\nand no longer to these:\n  " + backup.Abbreviate("\n  ", removed...)
 	}
 	if len(removed) > 0 && !c.HasChosen() {
 		return c.Choose(ctx, std, change)

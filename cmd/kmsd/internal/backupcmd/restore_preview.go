@@ -14,6 +14,7 @@ import (
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/awstypes"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/server/backup"
 	"github.com/kmsd/kmsd/server/backup/compare"
 	"github.com/kmsd/kmsd/server/doctor"
 )
@@ -34,7 +35,7 @@ func (r *RestoreResult) preview(w listWriter, a *adviser) error {
 	w.printf("The backup was made at %s.\n", r.BackupCreated.Format(time.RFC3339))
 	r.printLists(w)
 	w.printf("All sessions will be revoked, so "+doctor.RestartClients+" afterward.\n"+
-		"If the rollback goes ahead, it leaves an undo file, which can be decrypted with the identity of %s.\n", strings.Join(a.live.Header.Recipients, " or "))
+		"If the rollback goes ahead, it leaves an undo file, which can be decrypted with the identity of %s.\n", backup.Abbreviate(" or ", a.live.Header.Recipients...))
 	return w.Flush()
 }
 

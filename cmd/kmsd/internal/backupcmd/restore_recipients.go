@@ -8,6 +8,7 @@ import (
 
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/server/backup"
 )
 
 // addedRecipients returns the cluster's backup recipients that a backup lacks.
@@ -42,7 +43,7 @@ func (a *adviser) printNewRecipients(w io.Writer) error {
 		step += ", on " + a.node
 	}
 	err := safetext.Fprintf(w, "The rollback keeps these backup recipients, which the backup lacks: %s\nUnless you have added them or replaced the recovery identity since, %s: %s\n",
-		strings.Join(added, ", "), step, a.setRecipients(wanted))
+		backup.Abbreviate(", ", added...), step, a.setRecipients(wanted))
 	if err == nil && caveat != "" {
 		_, err = fmt.Fprintln(w, caveat)
 	}

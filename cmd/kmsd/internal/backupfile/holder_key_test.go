@@ -29,7 +29,7 @@ func TestHolderFilesAreJudgedByTheirKeys(t *testing.T) {
 	t.Parallel()
 	key := must(age.ParseX25519Identity(testIdentity)).Recipient().String()
 	hybrid := must(age.ParseHybridIdentity(testHybrid)).Recipient().String()
-	old := must(NewIdentity()).Recipient().String()
+	old := newX25519Identity().Recipient().String()
 	ed, large := authorizedKey(ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)).Public()), rsaKey(3072)
 	ec := authorizedKey(must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)).Public())
 	const plugin = "age1yubikey1qwt50d05nh5vutpdzmlg5wn80xq5negm4uj9ghv0snvdd3yysf5yw3rhl3t"

@@ -3,6 +3,7 @@ package backupfile
 import (
 	"bytes"
 	"cmp"
+	"crypto/fips140"
 	"errors"
 	"fmt"
 	"strings"
@@ -20,6 +21,9 @@ const maxIdentities = 1 << 20
 // readIdentities reads the age identities in some files, and those that their shares combine to.
 // Errors never quote the files' contents.
 func readIdentities(paths ...string) (*Keys, error) {
+	if len(paths) > 0 && fips140.Enforced() {
+		return nil, errFIPSOnly
+	}
 	var found identities
 	for _, path := range paths {
 		data, err := bounded.ReadFile(path, maxIdentities)
@@ -32,6 +36,9 @@ func readIdentities(paths ...string) (*Keys, error) {
 	}
 	return found.combine(strings.Join(paths, ", "))
 }
+
+// Where X25519 is forbidden, age returns an identity with an empty public key, and tries forever to derive a post-quantum one.
+var errFIPSOnly = errors.New("recovery identities need X25519: run this command without GODEBUG=fips140=only")
 
 // identities collects identities and shares.
 type identities struct {

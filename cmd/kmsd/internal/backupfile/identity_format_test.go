@@ -76,7 +76,7 @@ func TestUnusualIdentityFiles(t *testing.T) {
 		strings.NewReplacer("A", "\u0410", "E", "\u0395", "0", "Ø", "1", "１").Replace(testIdentity),
 		strings.ReplaceAll(testIdentity, "-", "=96"),
 		testIdentity + "\n" + unsealShare + unsealShare,
-		"# AGE-SECRET-KEY-1… goes here\n# age secret key 1\n# public key: " + must(NewIdentity()).Recipient().String() + "\n" + testIdentity,
+		"# AGE-SECRET-KEY-1… goes here\n# age secret key 1\n# public key: " + newX25519Identity().Recipient().String() + "\n" + testIdentity,
 	} {
 		if got, err := identitiesIn(text); got != testIdentity {
 			t.Errorf("%q: got %q, %v", text, got, err)

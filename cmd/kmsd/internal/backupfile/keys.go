@@ -134,7 +134,7 @@ func (k *Keys) rootOf(file *backup.File) (*kmscrypto.Root, error) {
 
 // lockedError returns an error that names the identities that would decrypt the backup.
 func (k *Keys) lockedError(h *backup.Header) error {
-	recipients := strings.Join(h.Recipients, " or ")
+	recipients := backup.Abbreviate(" or ", h.Recipients...)
 	switch {
 	case len(k.Identities) > 0:
 		wrong := fmt.Errorf("%w: add --recovery-identity with the identity of %s (the flag may be repeated)", backup.ErrOtherIdentity, recipients)
@@ -143,20 +143,6 @@ func (k *Keys) lockedError(h *backup.Header) error {
 		return fmt.Errorf("the node's seal cannot be used: %w\nWithout the seal, pass --recovery-identity with the identity of %s", k.fallbackErr, recipients)
 	}
 	return fmt.Errorf("%w than this node's: pass --recovery-identity with the identity of %s", backup.ErrOtherRoot, recipients)
-}
-
-// NewIdentity generates a recovery identity to which backups can be encrypted. Where X25519 is
-// forbidden, age returns one with an empty public key and no error.
-func NewIdentity() (*age.X25519Identity, error) {
-	//lint:ignore SA1019 Recovery identities are X25519 keys.
-	identity, err := age.GenerateX25519Identity()
-	if err != nil {
-		return nil, err
-	}
-	if err := backup.CheckRecipients([]string{identity.Recipient().String()}); err != nil {
-		return nil, errors.New("the new recovery identity is unusable: run this command without GODEBUG=fips140=only")
-	}
-	return identity, nil
 }
 
 // AddRoot makes a root key known that was found elsewhere.

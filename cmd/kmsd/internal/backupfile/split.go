@@ -1,6 +1,7 @@
 package backupfile
 
 import (
+	"crypto/fips140"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,6 +13,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/crypto/seal/shamir"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/server/backup"
 )
 
 // SplitFlags is embedded by the commands that create a recovery identity.
@@ -19,6 +21,8 @@ type SplitFlags struct {
 	Holder    []string `sep:"none" placeholder:"FILE" help:"Split the recovery identity into shares, and never show it. Give the flag once for each holder, with a file that has their age or SSH public key. The share of ada.pub is ada.age."`
 	Threshold int      `placeholder:"N" help:"With --holder, the number of shares that it takes to open a backup: at least 2."`
 	SharesDir string   `placeholder:"DIR" help:"With --holder, the directory in which to create the encrypted shares."`
+
+	PostQuantum *bool `help:"With =false, create an X25519 recovery identity, which combines with such recipients and works with age before 1.3. A quantum computer could later open its backups. Default: post-quantum, except that kmsd rotate-recovery keeps the cluster's type."`
 
 	holders []*holder
 }
@@ -80,23 +84,33 @@ type Recovery struct {
 	RecoveryShares    []string `json:"recoveryShares,omitempty"`
 }
 
-// NewRecovery generates an X25519 recovery identity. If it is split, all shares are on disk and have been
-// combined again when this returns.
+// NewRecovery generates a recovery identity, which is post-quantum unless the flag says otherwise. If it is
+// split, all shares are on disk and have been combined again when this returns.
 func (f *SplitFlags) NewRecovery(getenv func(string) string) (*Recovery, error) {
-	identity, err := NewIdentity()
+	if fips140.Enforced() {
+		return nil, errFIPSOnly
+	}
+	identity, recipient, err := newIdentity(f.PostQuantum == nil || *f.PostQuantum)
 	if err != nil {
 		return nil, fmt.Errorf("generating the recovery key pair: %w", err)
 	}
-	return f.recoveryOf(identity.String(), identity.Recipient().String(), getenv)
+	return f.recoveryOf(identity, recipient, getenv)
 }
 
-// NewHybridRecovery is NewRecovery for a post-quantum identity.
-func (f *SplitFlags) NewHybridRecovery(getenv func(string) string) (*Recovery, error) {
-	identity, err := age.GenerateHybridIdentity()
-	if err != nil {
-		return nil, fmt.Errorf("generating the recovery key pair: %w", err)
+func newIdentity(postQuantum bool) (identity, recipient string, err error) {
+	if postQuantum {
+		key, err := age.GenerateHybridIdentity()
+		if err != nil {
+			return "", "", err
+		}
+		return key.String(), key.Recipient().String(), nil
 	}
-	return f.recoveryOf(identity.String(), identity.Recipient().String(), getenv)
+	//lint:ignore SA1019 Other recipients may need this type.
+	key, err := age.GenerateX25519Identity()
+	if err != nil {
+		return "", "", err
+	}
+	return key.String(), key.Recipient().String(), nil
 }
 
 // IsHybrid reports whether a recipient is post-quantum. age encrypts no file to such a key and another kind together.
@@ -134,7 +148,7 @@ func (r *Recovery) Rows() string {
 		return "  recovery identity   " + r.RecoveryIdentity + "\n"
 	}
 	return "  recovery shares     " + safetext.Line(strings.Join(r.RecoveryShares, ", ")) + "\n" +
-		"  their public key    " + r.RecoveryRecipient + "\n"
+		"  their public key    " + backup.Abbreviate("", r.RecoveryRecipient) + "\n"
 }
 
 // DescribeShares says what to do with the shares that NewRecovery has written.

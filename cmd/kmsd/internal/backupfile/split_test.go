@@ -42,7 +42,7 @@ type ceremony struct {
 
 func newCeremony(t *testing.T) *ceremony {
 	c := &ceremony{t: t, dir: t.TempDir(), sshKey: ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))}
-	ada, cy := must(NewIdentity()), must(age.GenerateHybridIdentity())
+	ada, cy := newX25519Identity(), must(age.GenerateHybridIdentity())
 	c.keys = []age.Identity{ada, must(agessh.NewEd25519Identity(c.sshKey)), cy}
 	c.Threshold, c.SharesDir = 2, filepath.Join(c.dir, "shares")
 	c.Holder = []string{
@@ -132,7 +132,7 @@ func TestSavedHolderKeys(t *testing.T) {
 func TestRefusedHolders(t *testing.T) {
 	t.Parallel()
 	c := newCeremony(t)
-	identity, sshKey := must(NewIdentity()), authorizedKey(c.sshKey.Public())
+	identity, sshKey := newX25519Identity(), authorizedKey(c.sshKey.Public())
 	public := identity.Recipient().String()
 	holders := c.Holder
 	for _, bad := range []struct{ name, text, want string }{
@@ -191,4 +191,9 @@ func TestSharesThatDoNotCombineAreNoticed(t *testing.T) {
 	if checkShares(shares, 2, "another") == nil || checkShares([]string{shares[0], shares[1], ""}, 2, identity) == nil {
 		t.Error("another identity, or an empty file, was accepted")
 	}
+}
+
+func newX25519Identity() *age.X25519Identity {
+	//lint:ignore SA1019 Holders and older clusters have such keys.
+	return must(age.GenerateX25519Identity())
 }

@@ -14,7 +14,6 @@ import (
 
 const (
 	networkCustody = "--api-custody=network"
-	otherRecipient = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p"
 )
 
 // By default, each custody command is refused over the network, and the command that it prints works on a node without credentials.
@@ -60,7 +59,7 @@ func TestCustodyCommandsMoveToANode(t *testing.T) {
 				endpoint = " --endpoint https://" + c.balancer.nodes[0]
 			}
 		}
-		c.nodes[0].wantPrinted(c.nodes[0].ask("status"), cli.ExitOK, otherRecipient)
+		c.nodes[0].wantPrinted(c.nodes[0].ask("status", "--json"), cli.ExitOK, otherRecipient)
 	})
 }
 

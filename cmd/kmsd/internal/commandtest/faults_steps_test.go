@@ -17,10 +17,10 @@ import (
 	"strings"
 	"time"
 
+	"filippo.io/age"
 	"github.com/aws/aws-sdk-go-v2/aws"
 
 	"github.com/kmsd/kmsd/cmd/kmsd/client/transport"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
 	"github.com/kmsd/kmsd/test/kit/testhost"
 )
@@ -217,7 +217,7 @@ func revertDisk(s *faultSite) {
 }
 
 func newBackupRecipient(s *faultSite) {
-	identity, err := backupfile.NewIdentity()
+	identity, err := age.GenerateHybridIdentity()
 	s.check(err)
 	s.vars["RECIPIENT"] = identity.Recipient().String()
 }

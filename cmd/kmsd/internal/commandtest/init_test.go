@@ -74,7 +74,7 @@ Save these credentials now. They are shown only once.
   operator account    ([1-9][0-9]{11})
   access key id       (AKIA[A-Z2-7]{16})
   secret access key   ([A-Za-z0-9+/]{40})
-  recovery identity   (AGE-SECRET-KEY-1[A-Z0-9]{58})
+  recovery identity   (AGE-SECRET-KEY-PQ-1[A-Z0-9]{58})
 
 The access key belongs to the operator account's root user. The recovery identity restores the cluster
 if every seal is lost. Store it offline: anyone who has it and a backup can read every key.
@@ -109,7 +109,7 @@ func TestInitPrintsJSON(t *testing.T) {
 	if f.Account != "000123456789" || !regexp.MustCompile(`^AKIA[A-Z2-7]{16}$`).MatchString(f.AccessKeyID) || len(f.SecretAccessKey) != 40 || f.CAFile != filepath.Join(n.data, "api-ca.pem") {
 		t.Errorf("got %+v", f)
 	}
-	identity, err := age.ParseX25519Identity(f.RecoveryIdentity)
+	identity, err := age.ParseHybridIdentity(f.RecoveryIdentity)
 	if err != nil || identity.Recipient().String() != f.RecoveryRecipient {
 		t.Errorf("the recovery key pair is invalid: %v", err)
 	}

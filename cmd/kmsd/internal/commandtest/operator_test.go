@@ -73,7 +73,7 @@ Clock              [+-]\d+ ms from the members' median
 Lease              (?:\d+ms|1(?:\.\d+)?s) left
 Node certificate   until 20\d\d-\d\d-\d\dT\d\d:\d\d:\d\dZ
 API certificate    until 20\d\d-\d\d-\d\dT\d\d:\d\d:\d\dZ
-Backup recipient   age1[0-9a-z]{58}
+Backup recipient   age1pq1[0-9a-z]{25}…[0-9a-z]{32}
 In no backup       0 keys and 0 key materials
 Warning            the seal's key file is on the data directory's file system: anyone who gets that disk can decrypt every key
 (?:Warning .*\n)*Warning            1 of 1 voters are healthy, 1 are needed: the cluster tolerates no failure

@@ -1,6 +1,7 @@
 package commandtest
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -61,11 +62,20 @@ func TestDoctorsFixAfterARestoreKeepsAllRecipients(t *testing.T) {
 
 func TestHybridRecoveryIdentity(t *testing.T) {
 	runForkNode(t, func(t *testing.T, n *forkNode) {
+		rotate := func(want string, flags ...string) {
+			n.expect(cli.ExitOK, append([]string{"rotate-recovery", "--keep-root"}, flags...), want)
+		}
+		rotate("AGE-SECRET-KEY-1", "--post-quantum=false")
+		classic := firstValue(n.succeed("rotate-recovery", "--keep-root", "--json"), "recoveryRecipient") // it keeps the type
 		identity, err := age.GenerateHybridIdentity()
 		n.check(err)
 		other := identity.Recipient().String()
-		n.expect(cli.ExitRefused, []string{"backup", "recipients", n.created.RecoveryRecipient, other, "--yes"}, "Either all keys must be post-quantum")
+		n.expect(cli.ExitRefused, []string{"backup", "recipients", classic, other, "--yes"}, "Either all keys must be post-quantum")
+		rotate("AGE-SECRET-KEY-PQ-1", "--post-quantum")
 		n.succeed("backup", "recipients", other, "--keep-root", "--yes")
+		n.succeed("backup", "recipients", regexp.MustCompile(`age1pq1\w+…\w+`).FindString(n.succeed("status")), "--yes")
+		n.wantRecipients(other)
+		n.expect(cli.ExitUsage, []string{"backup", "recipients", "age1pq1a…b", "--keep-root", "--yes"}, "is abbreviated")
 
 		whole := n.expect(cli.ExitOK, []string{"rotate-recovery", "--keep-root"}, "AGE-SECRET-KEY-PQ-1")
 		n.wantPrinted(n.run("backup", "verify", n.backup("whole"), "--recovery-identity", fileWith(t, []byte(whole))), cli.ExitOK, "all secrets")
@@ -87,22 +97,23 @@ func TestHybridRecoveryIdentity(t *testing.T) {
 }
 
 // Without the right to read the recipients, the command cannot know their kind.
-func TestRotateRecoveryNamesTheRightThatHybridRecipientsNeed(t *testing.T) {
+func TestRotateRecoveryDoesNotGuessTheType(t *testing.T) {
 	runForkNode(t, func(t *testing.T, n *forkNode) {
-		identity, err := age.GenerateHybridIdentity()
-		n.check(err)
 		n.stop()
 		n.serve(networkCustody)
-		n.succeed("backup", "recipients", identity.Recipient().String(), "--keep-root", "--yes")
 		n.iam("CreateUser", "UserName", "ana")
 		key := n.iam("CreateAccessKey", "UserName", "ana")
-		rotateWith := func(actions string) result {
+		rotateWith := func(actions string, flags ...string) result {
 			n.iam("PutUserPolicy", "UserName", "ana", "PolicyName", "rotate", "PolicyDocument",
 				`{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":[`+actions+`],"Resource":"*"}}`)
 			n.useKey(firstValue(key, "AccessKeyId"), firstValue(key, "SecretAccessKey"))
-			return n.run("rotate-recovery", "--keep-root", "--endpoint", "https://"+n.api, "--ca-bundle", n.created.CAFile)
+			return n.run(append([]string{"rotate-recovery", "--keep-root", "--endpoint", "https://" + n.api, "--ca-bundle", n.created.CAFile}, flags...)...)
 		}
-		n.wantPrinted(rotateWith(`"kmsd:SetRecoveryRecipient"`), cli.ExitRefused, "(?s)Discard the identity.*kmsd:GetStatus")
+		refused := rotateWith(`"kmsd:SetRecoveryRecipient"`)
+		if n.wantPrinted(refused, cli.ExitRefused, "(?s)kmsd:GetStatus.*pass --post-quantum or"); refused.out != "" {
+			t.Errorf("it has printed %s", refused.out)
+		}
+		n.wantPrinted(rotateWith(`"kmsd:SetRecoveryRecipient"`, "--post-quantum"), cli.ExitOK, "AGE-SECRET-KEY-PQ-1")
 		n.wantPrinted(rotateWith(`"kmsd:SetRecoveryRecipient","kmsd:GetStatus"`), cli.ExitOK, "AGE-SECRET-KEY-PQ-1")
 	})
 }

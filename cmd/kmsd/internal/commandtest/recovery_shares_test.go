@@ -31,7 +31,7 @@ func newShareHolders(t *testing.T) *shareHolders {
 	h := &shareHolders{t: t, dir: filepath.Join(dir, "shares"), keys: map[string]age.Identity{}}
 	h.flags = []string{"--threshold", "2", "--shares-dir", h.dir}
 	for _, name := range []string{"ada", "bo", "cy"} {
-		key, err := backupfile.NewIdentity()
+		key, err := age.GenerateHybridIdentity()
 		h.check(err)
 		file := filepath.Join(dir, name+".pub")
 		h.check(os.WriteFile(file, []byte(key.Recipient().String()), 0o600))

@@ -7,14 +7,25 @@ import (
 	"strings"
 	"testing"
 
+	"filippo.io/age"
+
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupcmd"
-	"github.com/kmsd/kmsd/cmd/kmsd/internal/backupfile"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/server/backup"
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
+// otherRecipient has the type of a new cluster's recovery identity.
+var otherRecipient = func() string {
+	identity, err := age.GenerateHybridIdentity()
+	if err != nil {
+		panic(err)
+	}
+	return identity.Recipient().String()
+}()
+
 func unknownRecipient(t *testing.T) string {
-	identity, err := backupfile.NewIdentity()
+	identity, err := age.GenerateHybridIdentity()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +62,7 @@ func TestRollbackNamesNewRecipients(t *testing.T) {
 		n.withoutCredentials() // the admin socket needs none, for the printed command either
 		n.succeed("backup", "recipients", own, other, "--yes")
 		got := n.runWithInput("no", rollback...)
-		beforeQuestion := "which the backup lacks: " + other + "\nUnless you have added them .*, remove them: sudo kmsd backup recipients " + own + " --rotate-root --config .*\n.*\nContinue"
+		beforeQuestion := "which the backup lacks: " + backup.Abbreviate("", other) + "\nUnless you have added them .*, remove them: sudo kmsd backup recipients " + own + " --rotate-root --config .*\n.*\nContinue"
 		if !regexp.MustCompile(beforeQuestion).MatchString(got.err) {
 			t.Errorf("got %+v", got)
 		}
@@ -82,9 +93,9 @@ func TestRotateRecoveryNamesRemainingRecipients(t *testing.T) {
 		}
 		other := unknownRecipient(t)
 		n.succeed("backup", "recipients", other, "--keep-root", "--yes")
-		got := n.want(cli.ExitOK, printedIdentity, "(?s).*recipients stay, and still open new backups: "+other+"\n.*To remove .*", "rotate-recovery", "--keep-root", "--json")
+		got := n.want(cli.ExitOK, printedIdentity, "(?s).*recipients stay, and still open new backups: "+backup.Abbreviate("", other)+"\n.*To remove .*", "rotate-recovery", "--keep-root", "--json")
 		n.wantRecipients(firstValue(got.out, "recoveryRecipient"), other)
-		got = n.want(cli.ExitOK, printedIdentity, "(?s).*recipients stay, and still open new backups: "+other+"\n.*To remove .*", "rotate-recovery", "--rotate-root", "--json")
+		got = n.want(cli.ExitOK, printedIdentity, "(?s).*recipients stay, and still open new backups: "+backup.Abbreviate("", other)+"\n.*To remove .*", "rotate-recovery", "--rotate-root", "--json")
 		n.setPrintedRecipients(got.err)
 		n.wantRecipients(firstValue(got.out, "recoveryRecipient"))
 
@@ -96,7 +107,7 @@ func TestRotateRecoveryNamesRemainingRecipients(t *testing.T) {
 		key := n.iam("CreateAccessKey", "UserName", "ana")
 		n.useKey(firstValue(key, "AccessKeyId"), firstValue(key, "SecretAccessKey"))
 		n.want(cli.ExitOK, printedIdentity, "(?s).*\nAny other backup recipients stay. To list them, run: kmsd status --endpoint .*",
-			"rotate-recovery", "--keep-root", "--endpoint", "https://"+n.api, "--ca-bundle", n.created.CAFile)
+			"rotate-recovery", "--keep-root", "--post-quantum", "--endpoint", "https://"+n.api, "--ca-bundle", n.created.CAFile)
 	})
 }
 

@@ -99,7 +99,7 @@ func TestOnlyRotationLocksOutARemovedRecipient(t *testing.T) {
 					if name != "rotate-recovery" {
 						return
 					}
-					current := testtext.WriteFile(t, regexp.MustCompile(`AGE-SECRET-KEY-\w+`).FindString(got.out))
+					current := testtext.WriteFile(t, regexp.MustCompile(`AGE-SECRET-KEY-PQ-\w+`).FindString(got.out))
 					n.wantPrinted(n.run("backup", "verify", later, "--recovery-identity", current), cli.ExitOK, "")
 					// Somebody who has lost the old identity keeps the root key for this.
 					rollback := n.ask("restore", earlier, "--recovery-identity", current, "--yes")
@@ -156,7 +156,7 @@ func TestUnfinishedRotationNamesTheMembersAndKeepsTheIdentity(t *testing.T) {
 
 		got := n.ask("rotate-recovery", "--rotate-root", "--json")
 		n.wantPrinted(got, cli.ExitFailed, "(?s)not finished: it is waiting for these nodes to seal the new key: n2\n.*continues in the background.*so keep it")
-		if status := n.ask("status").out; !strings.Contains(status, firstValue(got.out, "recoveryRecipient")) || strings.Contains(got.err, "Discard") {
+		if status := n.ask("status", "--json").out; !strings.Contains(status, firstValue(got.out, "recoveryRecipient")) || strings.Contains(got.err, "Discard") {
 			t.Errorf("want the printed identity in effect, and no advice to discard it:\n%s%s", status, got.err)
 		}
 
@@ -188,7 +188,7 @@ func TestRemovalNoticesARecipientThatIsAddedDuringTheWait(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		n.wantPrinted(n.ask("backup", "recipients", otherRecipient, thief, "--yes"), cli.ExitOK, "")
 		c.nodes[2].serve()
-		n.wantPrinted(<-done, cli.ExitFailed, "added the backup recipient "+thief)
+		n.wantPrinted(<-done, cli.ExitFailed, "added the backup recipient "+thief[:32])
 	})
 }
 

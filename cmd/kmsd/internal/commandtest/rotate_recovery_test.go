@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	printedIdentity = `(?s).*AGE-SECRET-KEY-1.*`
+	printedIdentity = `(?s).*AGE-SECRET-KEY-PQ-1.*`
 	endsSplit       = "Warning: .* ends any split into shares.*--holder.\n"
 )
 
@@ -29,7 +29,7 @@ func TestRotateRecoveryIsRefusedBeforeItPrints(t *testing.T) {
 		n.wantReady(n.https(n.created.CAFile))
 		recipient := func() string {
 			n.asRoot()
-			return regexp.MustCompile(`age1\w+`).FindString(n.want(cli.ExitOK, `(?s).*age1.*`, "", "status").out)
+			return regexp.MustCompile(`age1\w+`).FindString(n.want(cli.ExitOK, `(?s).*age1.*`, "", "status", "--json").out)
 		}
 		before := recipient()
 		n.iam("CreateUser", "UserName", "ana")
@@ -82,8 +82,8 @@ func TestRotateRecoveryFailsAfterItPrints(t *testing.T) {
 			w.WriteHeader(http.StatusBadRequest)
 			fmt.Fprintf(w, `{"__type":%q}`, code)
 		}))
-		n.want(tt.code, tt.out, tt.err, "rotate-recovery", "--keep-root", "--endpoint", server.URL)
-		n.want(tt.code, tt.out, tt.err, "rotate-recovery", "--keep-root", "--endpoint", server.URL, "--json")
+		n.want(tt.code, tt.out, tt.err, "rotate-recovery", "--keep-root", "--post-quantum", "--endpoint", server.URL)
+		n.want(tt.code, tt.out, tt.err, "rotate-recovery", "--keep-root", "--post-quantum", "--endpoint", server.URL, "--json")
 		server.Close()
 	}
 }

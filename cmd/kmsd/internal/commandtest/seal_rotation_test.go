@@ -111,7 +111,7 @@ func TestReplacedIdentityDoesNotOpenTheNewRootKey(t *testing.T) {
 		n.asRoot()
 		got := n.ask("rotate-recovery", "--keep-root")
 		n.withoutCredentials()
-		n.created.RecoveryIdentity = regexp.MustCompile(`AGE-SECRET-KEY-\w+`).FindString(got.out)
+		n.created.RecoveryIdentity = regexp.MustCompile(`AGE-SECRET-KEY-PQ-\w+`).FindString(got.out)
 		if got.code != cli.ExitOK {
 			t.Fatalf("rotate-recovery: %+v", got)
 		}

@@ -45,14 +45,15 @@ func Arguments(argv []string) []string {
 
 // AgeRecipient is "kmsd age recipient".
 type AgeRecipient struct {
-	Key     string         `required:"" help:"The KMS key: its name, alias, ID or ARN."`
-	Context ContextEntries `placeholder:"KEY=VALUE" help:"Add an entry to the encryption context, which is authenticated but not secret. Repeatable."`
+	Key         string         `required:"" help:"The KMS key: its name, alias, ID or ARN."`
+	Context     ContextEntries `placeholder:"KEY=VALUE" help:"Add an entry to the encryption context, which is authenticated but not secret. Repeatable."`
+	PostQuantum *bool          `help:"With =false, the recipient combines with X25519, SSH and hardware keys instead of post-quantum ones."`
 	cli.Format
 }
 
 // Run prints the recipient. It makes no KMS call.
 func (c *AgeRecipient) Run(std *cli.Streams) error {
-	recipient, err := ageplugin.Recipient(c.Key, c.Context)
+	recipient, err := ageplugin.Recipient(c.Key, c.Context, c.PostQuantum == nil || *c.PostQuantum)
 	if err != nil {
 		return &cli.ExitError{Code: cli.ExitUsage, Err: err}
 	}

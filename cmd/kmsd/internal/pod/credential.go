@@ -23,7 +23,7 @@ const maxCredential = 64 << 10
 // encryptCredential returns an armored age file that holds the root credential as a profile of the
 // AWS credentials file.
 func encryptCredential(recipient, account string, root server.Credential) (string, error) {
-	//lint:ignore SA1019 Recovery identities are X25519 keys.
+	//lint:ignore SA1019 The recipient may be an X25519 key.
 	recipients, err := age.ParseRecipients(strings.NewReader(recipient))
 	if err != nil { // its text may quote an identity that was given by mistake
 		return "", errors.New("--recipient is not an age public key")
