@@ -46,25 +46,48 @@ func (t *Token) Serve(conn io.ReadWriter, log *slog.Logger) {
 		return
 	}
 	c := &connection{Token: t, log: log, sessions: map[uint64]*session{}, out: conn}
-	var signing sync.WaitGroup
-	defer signing.Wait()
-	running := make(chan struct{}, maxSignatures)
+	signers := workers{idle: make(chan func())}
+	defer signers.stop()
 	for {
 		number, body, err := readRequest(in)
 		if err != nil {
 			return
 		}
-		r := c.answer(body)
-		if r.later == nil {
+		if r := c.answer(body); r.later == nil {
 			c.send(number, r)
-			continue
+		} else { // a program's threads share the connection, and must not wait for each other
+			signers.run(func() { c.send(number, r.later()) })
 		}
-		running <- struct{}{}
-		signing.Go(func() { // a program's threads share the connection, and must not wait for each other
-			c.send(number, r.later())
-			<-running
+	}
+}
+
+// workers run up to maxSignatures jobs at once. They are kept, because a new goroutine must grow its stack for each call.
+type workers struct {
+	idle  chan func()
+	count int
+	all   sync.WaitGroup
+}
+
+func (w *workers) run(job func()) {
+	select {
+	case w.idle <- job:
+		return
+	default:
+	}
+	if w.count < maxSignatures {
+		w.count++
+		w.all.Go(func() {
+			for job := range w.idle {
+				job()
+			}
 		})
 	}
+	w.idle <- job
+}
+
+func (w *workers) stop() {
+	close(w.idle)
+	w.all.Wait()
 }
 
 // readRequest skips a request above the limit, and returns a nil body for it.

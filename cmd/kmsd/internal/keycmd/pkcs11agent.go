@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/client/pkcs11agent"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/cmd/kmsd/internal/earlygc"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/target"
 	"github.com/kmsd/kmsd/internal/text/textfile"
 )
@@ -63,6 +65,12 @@ func (c *PKCS11Agent) Run(ctx context.Context, std *cli.Streams) error {
 		if err != nil {
 			return cli.Usagef("--cert %q: %w", path, err)
 		}
+	}
+	if std.Getenv("GOGC") == "" { // the heap is small, so Go's default would collect after every few hundred signatures
+		std.ControlCollector(func() {
+			earlygc.Restore()
+			debug.SetGCPercent(400)
+		})
 	}
 	return runAgent(ctx, std, c.Socket, func(conn net.Conn, log *slog.Logger) { token.Serve(conn, log) })
 }
