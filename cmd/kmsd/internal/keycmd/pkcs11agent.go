@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"runtime"
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
@@ -66,13 +67,19 @@ func (c *PKCS11Agent) Run(ctx context.Context, std *cli.Streams) error {
 			return cli.Usagef("--cert %q: %w", path, err)
 		}
 	}
-	if std.Getenv("GOGC") == "" { // the heap is small, so Go's default would collect after every few hundred signatures
-		std.ControlCollector(func() {
-			earlygc.Restore()
-			debug.SetGCPercent(400)
-		})
-	}
+	std.ControlCollector(func() { tuneForSmallCalls(std.Getenv) })
 	return runAgent(ctx, std, c.Socket, func(conn net.Conn, log *slog.Logger) { token.Serve(conn, log) })
+}
+
+// tuneForSmallCalls leaves alone what the user has set.
+func tuneForSmallCalls(getenv func(string) string) {
+	if getenv("GOGC") == "" { // the heap is small, so Go's default would collect after every few hundred signatures
+		earlygc.Restore()
+		debug.SetGCPercent(400)
+	}
+	if getenv("GOMAXPROCS") == "" { // one thread passes on thousands of signatures a second, and waking others delays each
+		runtime.GOMAXPROCS(1)
+	}
 }
 
 func parseCertificates(data []byte) (chain []*x509.Certificate, err error) {
