@@ -54,7 +54,7 @@ func (t *table) write(out io.Writer, number uint64) error {
 
 func (t *table) byFrame() (frames [tableFrames][]*row) {
 	for i := range t.rows {
-		frame := frameOf(t.texts[t.rows[i].resource])
+		frame := frameOf(t.resourceOf(&t.rows[i]))
 		frames[frame] = append(frames[frame], &t.rows[i])
 	}
 	return frames
@@ -100,7 +100,7 @@ func readFrame(in io.ReaderAt, number uint64, resource string) ([]byte, error) {
 }
 
 func (t *table) appendRow(b []byte, r *row) []byte {
-	b = appendFields(b, t.texts[r.resource], t.texts[r.group], t.texts[r.name])
+	b = appendFields(b, t.resourceOf(r), t.texts[r.group], t.texts[r.name])
 	for _, n := range [...]uint64{uint64(r.detail), r.calls, uint64(r.lastTime), r.lastSeq, r.blocks} {
 		b = binary.AppendUvarint(b, n)
 	}

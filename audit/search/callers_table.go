@@ -1,5 +1,10 @@
 package search
 
+import (
+	"bytes"
+	"strings"
+)
+
 const (
 	hour = 60 * 60 // in seconds
 	// maxDetails is how many details a group can have in one hour of a segment.
@@ -22,9 +27,11 @@ type table struct {
 
 // A rowKey refers to its texts by their indexes in table.texts.
 type rowKey struct {
-	resource, group, name int32
-	hour                  int32 // since 1970
-	detail                Detail
+	// The resource is split after its last slash, because all keys of an account and Region begin alike.
+	folder, resource int32
+	group, name      int32
+	hour             int32 // since 1970
+	detail           Detail
 }
 
 type row struct {
@@ -78,7 +85,8 @@ func (t *table) skipTo(next uint64) {
 func (t *table) keyOf(e *Event, arn []byte) rowKey {
 	key := rowKey{hour: int32(e.Time / hour)}
 	t.buffer = appendFields(t.buffer[:0], e.Account, arn)
-	key.resource = t.intern(t.buffer)
+	at := bytes.LastIndexByte(t.buffer, '/') + 1
+	key.folder, key.resource = t.intern(t.buffer[:at]), t.intern(t.buffer[at:])
 	t.buffer = appendGroup(t.buffer[:0], e, arn)
 	key.group = t.intern(t.buffer)
 	if detail, name := e.detail(arn); detail != DetailNone {
@@ -125,11 +133,14 @@ func (t *table) intern(text []byte) int32 {
 	return at
 }
 
+func (t *table) resourceOf(r *row) string { return t.texts[r.folder] + t.texts[r.resource] }
+
 // rowsOf returns a resource's rows, encoded as in a file.
 func (t *table) rowsOf(resource string) (encoded []byte) {
-	at := t.textAt[resource]
+	at := strings.LastIndexByte(resource, '/') + 1
+	folder, rest := t.textAt[resource[:at]], t.textAt[resource[at:]]
 	for i := range t.rows {
-		if t.rows[i].resource == at {
+		if t.rows[i].resource == rest && t.rows[i].folder == folder {
 			encoded = t.appendRow(encoded, &t.rows[i])
 		}
 	}

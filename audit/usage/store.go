@@ -186,18 +186,23 @@ func (b *batch) write(w *writer, now time.Time) error {
 
 func (b *batch) writeRows(w *writer) error {
 	const arn = monthSize + accountSize
-	added := make(map[string]counts, len(b.rows))
-	for key, t := range b.rows {
-		key = key[:arn] + cmp.Or(keyPath(key[arn:]), noKey)
-		added[key] = added[key].plus(t.n)
+	type addition struct {
+		key string // several can have the same
+		n   *counts
 	}
-	for _, key := range slices.Sorted(maps.Keys(added)) {
+	added := make([]addition, 0, len(b.rows))
+	for key, t := range b.rows {
+		added = append(added, addition{key[:arn] + cmp.Or(keyPath(key[arn:]), noKey), &t.n})
+	}
+	slices.SortFunc(added, func(a, b addition) int { return cmp.Compare(a.key, b.key) })
+	for _, a := range added {
+		key := a.key
 		month, err := bucket(w.tx, bucketRows).CreateBucketIfNotExists([]byte(key[:monthSize]))
 		if err != nil {
 			return err
 		}
 		id := []byte(key[monthSize:])
-		total := parseCounts(month.Get(id)).plus(added[key])
+		total := parseCounts(month.Get(id)).plus(*a.n)
 		if err := w.put(id, total.encode(), bucketRows, key[:monthSize]); err != nil {
 			return err
 		}
