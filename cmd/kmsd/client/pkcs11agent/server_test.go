@@ -169,6 +169,10 @@ func TestRefusalsKeepTheConnection(t *testing.T) {
 	}
 	c.want(ckrFunctionNotSupported, callDecryptInit, nil)
 	c.want(ckrArgumentsBad, callSign, values{0})
+	attributeCount := func(n uint32) values { return append(values(nil).ulongs(1, 1).uint32(n), make([]byte, 8*n)...) }
+	c.want(ckrOK, callGetAttributeValue, attributeCount(maxAttributes))
+	c.want(ckrArgumentsBad, callGetAttributeValue, attributeCount(maxAttributes+1))
+	c.want(ckrFunctionFailed, callGetAttributeValue, attributeCount(1).uint32(0)) // a nested template
 	c.want(ckrSessionHandleInvalid, callFind, values(nil).ulongs(2).uint32(1))
 	c.want(ckrDataLenRange, callSign, signArguments(make([]byte, maxMessage), 512))
 	for range maxSessions - 1 {
