@@ -25,7 +25,8 @@ func TestBackup(t *testing.T) {
 	wantShown(t, badDay.run(t, s, "Bring back what is missing"), `It can be discarded`)
 	followDoctor(t, s)
 	lost := s.run(t, "admin", "a key", "aws --endpoint-url https://kms1.example.com:9400 kms create-key --query KeyMetadata.KeyId --output text\n")
-	wantShown(t, d.run(t, s, "Roll back the cluster"), `The cluster is restored to 20`)
+	rollback := openDocument(t, manual.Rollback)
+	wantShown(t, rollback.run(t, s, "Run the rollback"), `The cluster is restored to 20`)
 	wantShown(t, s.run(t, "admin", "the newer key", "aws --endpoint-url https://kms1.example.com:9400 kms describe-key --key-id "+strings.TrimSpace(lost)+"\n"), `Disabled`)
 	install.run(t, s, prepareHost, "kms4")
 	wantShown(t, d.run(t, s, "Restore into a new cluster"), `is restored as of`)
@@ -58,7 +59,9 @@ echo "$KEY"
 	wantShown(t, badDay.run(t, s, "Recover from quorum loss"), `was recovered on this node`)
 	opens("kms1")
 	d.run(t, s, "Resume after a restore")
-	wantShown(t, d.run(t, s, "Replace the recovery identity"), `recovery identity +AGE-SECRET-KEY-PQ-1`)
-	d.finish(t)
-	badDay.finish(t)
+	identity := openDocument(t, manual.Identity)
+	wantShown(t, identity.run(t, s, "Replace the recovery identity"), `recovery identity +AGE-SECRET-KEY-PQ-1`)
+	for _, page := range []*document{d, rollback, identity, badDay} {
+		page.finish(t)
+	}
 }

@@ -100,12 +100,12 @@ kmsd secret get orders/db
 	}
 }
 
-// splitAgain follows the backup guide to give the cluster on kms4 a new set of shares, and to prove them.
+// splitAgain follows the manual to give the cluster on kms4 a new set of shares, and to prove them.
 // recovery.txt on admin must hold enough of the old shares.
 func (h holders) splitAgain(t *testing.T) {
 	t.Helper()
 	s := h.site
-	section := manual.Section(t, manual.Backup, "Split the recovery identity")
+	section := manual.Section(t, manual.Identity, "Split the recovery identity")
 	split := manual.Block(t, section, "sh")
 	_, rest, _ := strings.Cut(section, split)
 	prove := manual.Block(t, rest, "sh")

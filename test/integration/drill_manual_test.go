@@ -59,7 +59,7 @@ var rollbackOnNode = regexp.MustCompile("On a node, `(sudo [^`]*)`")
 
 // rollBackOnNode undoes the creation of a user.
 func (d *badDay) rollBackOnNode() {
-	command := rollbackOnNode.FindStringSubmatch(manual.Section(d.t, manual.Backup, "Roll back the cluster"))
+	command := rollbackOnNode.FindStringSubmatch(manual.Read(d.t, manual.Rollback))
 	if command == nil {
 		d.t.Fatal("the manual has no rollback on a node")
 	}

@@ -38,7 +38,7 @@ func TestDrillRollbackWithEachChoice(t *testing.T) {
 			}
 		}
 	}
-	onNode := rollbackOnNode.FindStringSubmatch(manual.Section(t, manual.Backup, "Roll back the cluster"))[1]
+	onNode := rollbackOnNode.FindStringSubmatch(manual.Read(t, manual.Rollback))[1]
 	rollback := strings.Replace(onNode, "FILE", "kmsd.backup", 1) + " --keep-newer"
 	if out, ok := d.shell(d.n1, rollback); ok || !strings.Contains(out, "--keep-revocations or --undo-revocations") {
 		t.Fatalf("the answer yes has decided about revocations:\n%s", out)

@@ -20,6 +20,7 @@ const (
 	Accounts      = "docs/operate/accounts.md"
 	Apps          = "docs/use/apps.md"
 	Team          = "docs/use/team.md"
+	AccessInGit   = "docs/use/access-in-git.md"
 	Leavers       = "docs/use/leavers.md"
 	AccessReview  = "docs/operate/access-review.md"
 	Audit         = "docs/operate/audit.md"

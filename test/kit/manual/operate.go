@@ -7,6 +7,8 @@ const Kubernetes = "docs/operate/kubernetes.md"
 const (
 	BadDay          = "docs/operate/bad-day.md"
 	Compliance      = "docs/operate/compliance.md"
+	Identity        = "docs/operate/recovery-identity.md"
+	Rollback        = "docs/operate/rollback.md"
 	Sites           = "docs/operate/sites.md"
 	Monitoring      = "docs/operate/monitoring.md"
 	Troubleshooting = "docs/operate/troubleshooting.md"

@@ -135,7 +135,7 @@ func TestAccessScriptKeepsAFailuresExitCode(t *testing.T) {
 	if _, err := exec.LookPath("bash"); err != nil {
 		testhost.Lacks(t, "bash")
 	}
-	script := manual.Block(t, manual.Section(t, manual.Team, "Keep access in git"), "bash")
+	script := manual.Block(t, manual.Read(t, manual.AccessInGit), "bash")
 	for codes, want := range map[string]int{"0 0 0": 0, "0 5 0": 5, "3 5 0": 3, "5 1 5": 1, "5 5 4": 4, "2 0 3": 2} {
 		kmsd := fmt.Sprintf(`codes=(%s); kmsd() { echo "$1"; return "${codes[calls++]}"; }`, codes)
 		cmd := exec.CommandContext(t.Context(), "bash", "-c", kmsd+"\n"+script)
