@@ -55,7 +55,7 @@ func TestSecretEdit(t *testing.T) {
 	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		const plain = `{"A":"hunter2","B":"2"}`
-		const awkward = `{ "bad name":"x", "nul":"\u0000", "crlf":"a\r\nb", "lines":"a\n#b\n", "quotes":"'\"` + "`" + `\\$A", "space":" x ",` +
+		const awkward = `{ "bad name":"x", "nul":"\u0000", "damaged":"\ufffd", "crlf":"a\r\nb", "lines":"a\n#b\n", "quotes":"'\"` + "`" + `\\$A", "space":" x ",` +
 			` "half":"\ud800", "null":null, "big":1.10, "o":{"a": [true]}, "ref":"${A}", "A":"`
 		const typed = `{"n":1,"o":{"a":1},"pin":"1","z":null}`
 		for i, c := range []struct {

@@ -2,7 +2,6 @@ package valuecmd
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -85,9 +84,6 @@ func (f editFile) read(saved []byte) (edit fieldEdit, warnings []string, err err
 	isOld := func(warning string) bool {                                    // kmsd's own text causes some
 		_, reason, _ := strings.Cut(warning, ": ")
 		return strings.Contains(strings.Join(before.Warnings, "\n"), reason)
-	}
-	if mistakes := slices.DeleteFunc(after.Mistakes, isOld); len(mistakes) > 0 {
-		return fieldEdit{}, nil, errors.New(strings.Join(mistakes, "\n"))
 	}
 	edit.set = after.Values
 	for _, name := range slices.Sorted(maps.Keys(before.Values)) {

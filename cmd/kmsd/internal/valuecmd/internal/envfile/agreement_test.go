@@ -90,11 +90,14 @@ func TestAcceptsAgreedLinesAndReportsOthers(t *testing.T) {
 		if c.Agreed != (found[c.text()] != nil) {
 			t.Errorf(`%s: "agreed" is wrong`, c.Name)
 		}
-		if c.Agreed && c.Errors != nil { // all readers cut wrapped base64
+		if c.Agreed && c.Errors != nil { // all readers accept some mistakes, such as wrapped base64
 			delete(found, c.text())
 		}
 	}
 	for text, want := range found {
+		if _, err := Parse([]byte(text), Options{}); err != nil && hasOnlyMistakes(err) {
+			continue
+		}
 		wantValues(t, text, false, want)
 		wantValues(t, text, true, want)
 	}
@@ -105,6 +108,17 @@ func TestAcceptsAgreedLinesAndReportsOthers(t *testing.T) {
 			t.Errorf("%q: the readers disagree, but there is no warning", text)
 		}
 	}
+}
+
+// hasOnlyMistakes reports whether each line of an error is about a mistake that the other readers accept.
+func hasOnlyMistakes(err error) bool {
+	mistakes := []error{errCurlyQuotes, errFinalBackslash, errSeveralExports, errDamaged}
+	for line := range strings.SplitSeq(err.Error(), "\n") {
+		if !slices.ContainsFunc(mistakes, func(mistake error) bool { return strings.HasSuffix(line, mistake.Error()) }) {
+			return false
+		}
+	}
+	return true
 }
 
 func TestExportsThatAreNotDisputedAreReadExactly(t *testing.T) {
