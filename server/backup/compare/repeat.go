@@ -10,6 +10,7 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/text/safetext"
+	"github.com/kmsd/kmsd/server/backup"
 	"github.com/kmsd/kmsd/service"
 )
 
@@ -281,7 +282,7 @@ func (c *comparison) clusterItems() (items []Item) {
 	}
 	for _, recipient := range here.BackupRecipients() {
 		if !slices.Contains(there.BackupRecipients(), recipient) && c.there.high < c.source.Index() {
-			detail, command := "not a recipient there: "+recipient, recipientsCommand(there)
+			detail, command := "not a recipient there: "+backup.Abbreviate("", recipient), recipientsCommand(there)
 			if command == "" {
 				detail += ". If the recovery identity is split, add --holder to the command"
 				command = "kmsd rotate-recovery"

@@ -57,10 +57,11 @@ func newVaultClient(std *cli.Streams, retry *transfer.Retrier) (*vaultClient, er
 	}
 	if home := std.Getenv("HOME"); token == "" && home != "" {
 		saved, _ := bounded.ReadFile(filepath.Join(home, ".vault-token"), bounded.DefaultLimit) // the next check reports a missing token
-		if err := textfile.CheckEncoding(saved); err != nil {
+		text, err := textfile.Text(saved)
+		if err != nil {
 			return nil, fmt.Errorf("~/.vault-token: %w", err)
 		}
-		token = strings.TrimSpace(textfile.Decode(saved))
+		token = strings.TrimSpace(text)
 	}
 	if token == "" || strings.ContainsFunc(token, unicode.IsControl) {
 		return nil, errors.New("set VAULT_TOKEN to a token, or run vault login")
