@@ -74,6 +74,7 @@ printf swordfish | kmsd secret put orders/db --key orders
 `)
 	backup := openDocument(t, manual.Backup)
 	backup.run(t, s, "Create a backup")
+	wantShown(t, s.run(t, "kms1", "the recipient", "sudo -u kmsd kmsd status --json\n"), `"recoveryRecipient": "age1pq1`)
 	s.lose(t, "kms1", "kms2", "kms3")
 
 	for _, name := range holderNames {

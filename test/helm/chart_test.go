@@ -233,6 +233,7 @@ func testRestore(s *site) {
 	}
 
 	s.wantFailure("cat kmsd.backup | kubectl exec -i kmsd-0 -- kmsd kubernetes restore", "no identity found")
+	s.sh("grep -q ^AGE-SECRET-KEY-PQ-1 recovery.txt")
 	s.follow("Restore from a backup")
 	s.wantVoters(3)
 	s.wantDecrypts(ciphertext)

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -74,6 +75,25 @@ func TestEnvFile(t *testing.T) {
 	}
 	if info, err := os.Stat(file); err != nil || info.Mode() != 0o600 {
 		t.Errorf("the file: %v, %v, want mode 0600", info, err)
+	}
+}
+
+// TestGoRunPrintsThePathIntoAPipe runs a copy of the program from a directory like the one of go run.
+func TestGoRunPrintsThePathIntoAPipe(t *testing.T) {
+	sweep.Long(t)
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "go-build1", "b001", "exe")
+	must(t, "creating the directory", dir, os.MkdirAll(dir, 0o700))
+	p := command("dev", "--nodes", "1", "--listen", "127.0.0.1:0")
+	program := filepath.Join(dir, "kmsd")
+	must(t, "copying the program", program, exec.Command("cp", p.Cmd.Path, program).Run())
+	p.Cmd.Path = program
+	must(t, "starting", program, p.Start())
+	<-p.Stdout.Line
+	must(t, "stopping", program, p.Stop())
+	found, err := exec.Command("sh", "-c", p.Stdout.String()+"command -v kmsd").Output()
+	if err != nil || !strings.HasSuffix(string(found), "/go-build1/b001/exe/kmsd\n") {
+		t.Errorf("after the printed lines, the shell finds %q: %v", found, err)
 	}
 }
 

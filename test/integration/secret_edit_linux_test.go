@@ -1,9 +1,12 @@
 package integration_test
 
 import (
+	"os/exec"
+	"strings"
 	"testing"
 
 	"github.com/kmsd/kmsd/test/kit/sweep"
+	"github.com/kmsd/kmsd/test/kit/testhost"
 )
 
 // editSignalScript has an editor that changes the file, leaves a swap file, and sends a signal to kmsd.
@@ -39,5 +42,49 @@ func TestSecretEditCleansUpAfterASignal(t *testing.T) {
 	t.Parallel()
 	if out, err := devCommand(t, "--", "sh", "-ec", editSignalScript).CombinedOutput(); err != nil {
 		t.Errorf("%v:\n%s", err, out)
+	}
+}
+
+// realEditorScript types $typo into $EDITOR on a terminal, and $correction once kmsd has reopened the file.
+const realEditorScript = `
+await() { until grep -aq "$1" screen; do kill -0 $session || { cat screen; exit 1; }; sleep 0.1; done; }
+printf '{"A":"hunter2","port":5432}' | "$kmsd" secret put env
+mkdir home
+mkfifo keys
+: >screen
+HOME=$PWD/home TERM=vt100 VISUAL= script -qfec '"$kmsd" secret edit env' /dev/null <keys >screen &
+session=$!
+exec 3>keys
+await 5432
+printf "$typo" >&3
+await 'Edit again'
+: >screen
+printf '\n' >&3
+await 5432
+printf "$correction" >&3
+wait $session
+"$kmsd" secret get env
+! grep -r hunter home
+`
+
+func TestRealEditorsStoreOnlyTheCorrectedFile(t *testing.T) {
+	sweep.Long(t)
+	t.Parallel()
+	for editor, keys := range map[string]struct{ typo, correction string }{
+		"vim":  {`/^A\rCA="hunter3\033:wq\r`, `/^A\rA"\033:wq\r`},
+		"nano": {`\016\016\013A="hunter3\r\017\r\030`, `\027A=\r\005"\017\r\030`},
+	} {
+		t.Run(editor, func(t *testing.T) {
+			t.Parallel()
+			for _, tool := range []string{editor, "script"} {
+				if _, err := exec.LookPath(tool); err != nil {
+					testhost.Lacks(t, tool)
+				}
+			}
+			out, err := devCommand(t, "--", "env", "EDITOR="+editor, "typo="+keys.typo, "correction="+keys.correction, "sh", "-ec", realEditorScript).Output()
+			if want := `{"A":"hunter3","port":5432}`; err != nil || !strings.Contains(string(out), want) {
+				t.Errorf("got %q, %v, want %s", out, err, want)
+			}
+		})
 	}
 }
