@@ -19,7 +19,6 @@ var (
 	fenced   = regexp.MustCompile("(?ms)^```.*?^```$")
 	scheme   = regexp.MustCompile(`^[a-z]+:`)
 	mention  = regexp.MustCompile(`[\w./-]*\w\.md\b`)
-	inCommit = regexp.MustCompile(`git show \w+:\S+`) // a page of an earlier release
 	source   = regexp.MustCompile("`([\\w/]+\\.go|(?:Test|Benchmark)[A-Z]\\w+)`")
 	mentions = []string{".go", ".md", ".yaml", ".service", ".cfg", "Makefile", "Dockerfile", llmsIndex}
 	skipped  = []string{"testdata", "node_modules", "test-results"}
@@ -100,7 +99,7 @@ func TestMentions(t *testing.T) {
 	t.Parallel()
 	root := manual.Path(t, ".")
 	for _, file := range files(t, root) {
-		for _, name := range mention.FindAllString(inCommit.ReplaceAllString(manual.Read(t, file), ""), -1) {
+		for _, name := range mention.FindAllString(manual.Read(t, file), -1) {
 			if !slices.ContainsFunc([]string{".", filepath.Dir(file), "docs/reference"}, func(dir string) bool {
 				_, err := os.Stat(filepath.Join(root, dir, name))
 				return err == nil
