@@ -14,7 +14,7 @@ type clientTree struct {
 	Console     logincmd.Console     `cmd:"" effect:"reads" help:"Print a link that signs you in to the web console with your own rights. It works once, for five minutes." example:"kmsd console --endpoint https://kms.example.com"`
 	Secret      valuecmd.Secret      `cmd:"" help:"Store, read and roll back secrets."`
 	Parameter   valuecmd.Parameter   `cmd:"" help:"Store and read parameters."`
-	Run         valuecmd.Run         `cmd:"" effect:"reads" help:"Start a program with secrets as variables. Nothing starts if a value is missing or empty." example:"kmsd run --secret shop/env -- npm start"`
+	Run         valuecmd.Run         `cmd:"" effect:"reads" help:"Start a program with secrets as variables. Nothing starts if a value is missing or cannot be read." example:"kmsd run --secret shop/env -- npm start"`
 	Version     versionCmd           `cmd:"" help:"Print the version." example:"kmsd version --json"`
 }
 

@@ -42,7 +42,7 @@ type commandTree struct {
 	Key              keycmd.Commands            `cmd:"" help:"Create, list, rotate, disable and delete keys."`
 	Secret           valuecmd.Secret            `cmd:"" help:"Store, read and roll back secrets."`
 	Parameter        valuecmd.Parameter         `cmd:"" help:"Store and read parameters."`
-	Run              valuecmd.Run               `cmd:"" effect:"reads" help:"Start a program with secrets as variables or as files in memory. Nothing starts if a value is missing or empty." example:"kmsd run --secret shop/env -- ./server"`
+	Run              valuecmd.Run               `cmd:"" effect:"reads" help:"Start a program with secrets as variables or as files in memory. Nothing starts if a value is missing or cannot be read." example:"kmsd run --secret shop/env -- ./server"`
 	RunChild         valuecmd.RunChild          `cmd:"" hidden:"" help:"Create a program's files in memory, and start it. kmsd run --watch calls this."`
 	Sign             keycmd.Sign                `cmd:"" effect:"reads" help:"Sign a file of any size, in a form that OpenSSL verifies." example:"kmsd sign --key release -o app.sig app.tar"`
 	Verify           keycmd.Verify              `cmd:"" effect:"reads" help:"Verify a file's signature, also offline. The exit code is 0 only if it is valid." example:"kmsd verify --key release --signature app.sig app.tar"`
