@@ -37,7 +37,7 @@ type snippet struct {
 var fencedBlock = regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```$")
 
 // readSnippets reads the blocks of pages. Those before a page's first section have the heading "".
-// A complete run fails unless each block was used or is introduced with "([not tested](../reference/tested.md)):".
+// A complete run fails unless each block was used, except for the programs that docs/reference/tested.md lists as not run.
 func readSnippets(t *testing.T, pages ...string) *snippets {
 	t.Helper()
 	s := new(snippets)
@@ -47,7 +47,7 @@ func readSnippets(t *testing.T, pages ...string) *snippets {
 			if i > 0 {
 				heading = firstLine(section)
 			}
-			exempt := strings.Contains(section, "([not tested](../reference/tested.md)):")
+			exempt := page == manual.SecretsTools && (heading == "External Secrets" || heading == "chamber")
 			// These need a fixed port, so test/containers runs them in a network namespace.
 			exempt = exempt || (page == manual.Testing && strings.Contains(heading, "LocalStack"))
 			for _, m := range fencedBlock.FindAllStringSubmatch(section, -1) {
