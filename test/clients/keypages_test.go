@@ -35,11 +35,11 @@ func TestKeyPages(t *testing.T) {
 	})
 	const createAccount = `kmsd account create --account-id 222233334444 --endpoint "$AWS_ENDPOINT_URL"`
 	for _, page := range []struct{ name, text, region, prelude string }{
-		{"keys", manual.Read(t, manual.Keys), "us-east-1", auditOnTerminal},
+		{"keys", manual.Read(t, manual.Keys) + manual.Read(t, manual.ManyKeys), "us-east-1", auditOnTerminal},
 		{"encryption", manual.Read(t, manual.Encryption), "us-east-2", ""},
 		{"customers", manual.Read(t, manual.CustomerKeys), "eu-west-3", ""},
 		{"signing", manual.Section(t, manual.Signing, "Sign and verify"), "us-west-1", ""},
-		{"rotation", manual.Read(t, manual.KeyRotation), "us-west-2", ""},
+		{"rotation", manual.Read(t, manual.KeyRotation) + manual.Read(t, manual.ReEncrypt), "us-west-2", ""},
 		{"sharing", manual.Read(t, manual.KeySharing), "eu-west-2", createAccount},
 	} {
 		t.Run(page.name, func(t *testing.T) {

@@ -33,6 +33,9 @@ func TestTour(t *testing.T) {
 			if page.name == manual.Team {
 				text += manual.Read(t, manual.Leavers) // it deletes one of that page's users
 			}
+			if page.name == manual.Secrets {
+				text += manual.Read(t, manual.MoreValues) // it shares and replicates that page's secrets
+			}
 			steps := manual.Steps(text)
 			if len(steps) < 3 {
 				t.Errorf("the page has %d commands", len(steps))
