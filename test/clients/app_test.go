@@ -51,7 +51,7 @@ func TestStolenLaptop(t *testing.T) {
 		"(. ./laptop.env; kmsd app rotate robbed-app >thief.env)\n"
 	dev.tourShell(t, identityRegion).Run(t, slices.Concat(
 		[]manual.Step{{Command: theft}},
-		manual.Steps(names.Replace(manual.Section(t, manual.WrongHands, "Leaked access key"))),
+		manual.Steps(names.Replace(manual.Section(t, manual.Compromise, "Stolen personal access key"))),
 		[]manual.Step{
 			{Command: "(set -a; . ./robbed-app.env; " + call + ")\n"},
 			{Command: "(. ./thief.env; " + call + " 2>&1 || true) | grep InvalidClientTokenId\n"},
@@ -60,15 +60,15 @@ func TestStolenLaptop(t *testing.T) {
 	))
 }
 
-// TestLeakedCredential runs the command with which the page on compromises opens.
+// TestLeakedCredential runs the command with which the page on compromises ends the leak of an application's credential.
 func TestLeakedCredential(t *testing.T) {
 	t.Parallel()
-	opening, _, _ := strings.Cut(manual.Read(t, manual.WrongHands), "\n## ")
-	opening = strings.ReplaceAll(opening, "billing", "leaked") // TestTour has an application with the page's name
+	section := manual.Section(t, manual.Compromise, "Leaked application credential")
+	section = strings.ReplaceAll(section, "billing", "leaked") // TestTour has an application with the page's name
 	const call = "aws sts get-caller-identity"
 	dev.tourShell(t, identityRegion).Run(t, slices.Concat(
 		[]manual.Step{{Command: "kmsd app create leaked --no-rights --env-file leaked.env && cp leaked.env old.env\n"}},
-		manual.Steps(opening),
+		manual.Steps(section),
 		[]manual.Step{
 			{Command: "(set -a; . ./leaked.env; " + call + ")\n"},
 			{Command: "(set -a; . ./old.env; " + call + " 2>&1 || true) | grep InvalidClientTokenId\n"},

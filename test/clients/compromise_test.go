@@ -29,15 +29,21 @@ done
 aws ssm get-parameter-history --name /payments/token --with-decryption --query 'Parameters[].Value' --output text
 `
 
-// TestCompromise follows docs/operate/compromise.md for a compromised node. Every stored value must
-// stay readable.
+// TestCompromise follows docs/operate/compromised-node.md. Every stored value must stay readable.
 func TestCompromise(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	installWithCustody(t, s, "socket", "")
-	d := openDocument(t, manual.WrongHands)
-	d.done = []string{revokeCredential, checkCustody, rollBackTheft, finishRollback} // in TestStolenOperatorCredential
+	d := openDocument(t, manual.CompromisedNode)
 	s.run(t, "admin", "stored values", storeValues)
+	d.run(t, s, "Lock the attacker out")
+
+	// A reader who comes from the page on a stolen operator credential has already rotated the root key once.
+	stolen := openDocument(t, manual.StolenOperator)
+	stolen.done = []string{revokeCredential, checkCustody, rollBackTheft, finishRollback, returnToService} // in TestStolenOperatorCredential
+	stolen.run(t, s, closeKeyAccess)
+	stolen.finish(t)
+
 	wantShown(t, d.run(t, s, "Secure the cluster"), `All sessions are revoked.\nAWS managed keys rotated: 2\.`)
 	wantShown(t, d.run(t, s, "Secure each account"), `(?s)^(Moved: 1\. Left: 0.*){3}databases has retired this material.*Moved: 2\. Left: 0.*Moved: 0\. Left: 0.*will be destroyed`)
 	wantShown(t, s.run(t, "admin", "a file under the stolen material", "kmsd decrypt stolen.enc 2>&1 || true\n"), `is retired`)

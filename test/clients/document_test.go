@@ -22,7 +22,7 @@ const (
 // block is a fenced code block whose info string is "sh" followed by the hosts on which it runs, in
 // order. A block with the info string "text output" can follow it.
 type block struct {
-	section string // the heading above
+	section string // the heading above, unless that is a stepHeading
 	line    int    // in the file
 	hosts   []string
 	script  string
@@ -37,6 +37,9 @@ func (b block) checkOutput(t *testing.T, printed string) {
 		wantShown(t, printed, strings.ReplaceAll(strings.Join(words, " +"), "…", ".*"))
 	}
 }
+
+// stepHeading matches the heading of a numbered step, which is part of its procedure's section.
+var stepHeading = regexp.MustCompile(`^### \d+\. `)
 
 // readBlocks returns the blocks of a page in their order.
 func readBlocks(t *testing.T, page string) []block {
@@ -64,7 +67,7 @@ func readBlocks(t *testing.T, page string) []block {
 		case fenced && isOutput:
 			last := &blocks[len(blocks)-1]
 			last.output = append(last.output, line)
-		case !fenced && strings.HasPrefix(line, "#"):
+		case !fenced && strings.HasPrefix(line, "#") && !stepHeading.MatchString(line):
 			section = strings.TrimSpace(strings.TrimLeft(line, "#"))
 		}
 	}

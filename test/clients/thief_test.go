@@ -22,12 +22,14 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// The headings of the procedure for a stolen operator credential.
+// The headings of the procedures for a stolen operator credential.
 const (
 	revokeCredential = "Revoke the credential"
 	checkCustody     = "Check whether keys were copied"
+	closeKeyAccess   = "Close the thief's access to keys"
 	rollBackTheft    = "Roll back the thief's changes"
 	finishRollback   = "After the rollback"
+	returnToService  = "Return to service"
 )
 
 // What no credential may achieve with api.custody: socket.
@@ -38,7 +40,7 @@ const (
 )
 
 // TestStolenOperatorCredential makes the calls of testdata/thief.txt with the root access key, and then
-// follows docs/operate/compromise.md.
+// follows docs/operate/stolen-operator.md.
 func TestStolenOperatorCredential(t *testing.T) {
 	t.Parallel()
 	x := newTheft(t, "socket")
@@ -48,7 +50,7 @@ func TestStolenOperatorCredential(t *testing.T) {
 	}
 	x.lockOperatorOut()
 
-	d := openDocument(t, manual.WrongHands)
+	d := openDocument(t, manual.StolenOperator)
 	wantShown(t, d.run(t, x.site, revokeCredential), `(?s)secret +replaced.*CreateAccessKey +thief`)
 	if x.findsExport(d) {
 		t.Error("the procedure finds a change of the recipients that was refused")
@@ -57,8 +59,8 @@ func TestStolenOperatorCredential(t *testing.T) {
 	d.run(t, x.site, rollBackTheft)
 	x.site.answer = ""
 	x.do(parseTheftRow("open sts:GetCallerIdentity", 0)) // which is why the page repeats its first steps
-	d.run(t, x.site, revokeCredential)
 	d.run(t, x.site, finishRollback)
+	d.run(t, x.site, returnToService)
 
 	for _, r := range readTheftRows("open") {
 		if answer, ok := x.try(r); ok {
@@ -78,7 +80,7 @@ func TestStolenOperatorCredentialWithNetworkCustody(t *testing.T) {
 	x := newTheft(t, "network")
 	harm := x.steal()
 	expect(t, "the harm", []string{opensBackup, changedMembers, changedKept + "GetCallerIdentity", changedKept + "ListJoinTokens"}, harm)
-	d := openDocument(t, manual.WrongHands)
+	d := openDocument(t, manual.StolenOperator)
 	d.run(t, x.site, revokeCredential)
 	if !x.findsExport(d) {
 		t.Error("the procedure does not find the change of the recipients")

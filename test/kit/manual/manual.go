@@ -55,7 +55,6 @@ const (
 	Usage         = "docs/operate/usage.md"
 	Values        = "docs/reference/values.md"
 	Warnings      = "docs/reference/warnings.md"
-	WrongHands    = "docs/operate/compromise.md"
 )
 
 // Path returns the path of a file of the repository, given relative to its root. The test may
