@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -25,6 +26,8 @@ type comparison struct {
 	// not tell. reason is that of the denial.
 	passed, denied bool
 	reason         string
+	// failed is set if the call failed for any reason.
+	failed bool
 	// timed is set once a condition has tested the time. unknown collects the unknown condition keys.
 	timed   bool
 	unknown map[string]bool
@@ -45,6 +48,7 @@ func (p *Replay) newComparison(rec *recorded, op *Operation, rule *keyRule) *com
 	c.denied, c.reason = denied == rule.Action && (resource == "" || resource == p.key.ARN), reason
 	c.varies = rec.denied() // the reasons can differ
 	c.passed = !rec.denied() && rec.ErrorCode != awstypes.CodeInvalidGrantToken && rec.ErrorCode != awstypes.CodeNotFound
+	c.failed = rec.ErrorCode != "" && rec.ErrorCode != awstypes.CodeDryRun
 	recordedValue := c.base.context.override
 	c.base.context.override = func(values *conditions, name string) ([]string, bool) {
 		c.timed = c.timed || name == "aws:currenttime" || name == "aws:epochtime"
@@ -155,7 +159,11 @@ func (c *comparison) run() (*admin.PolicyChange, error) {
 	if effect == "" {
 		return nil, nil
 	}
-	return c.describe(effect, trials, agree), nil
+	change := c.describe(effect, trials, agree)
+	if c.failed && cmp.Or(change.Likely, change.Effect) == admin.EffectRefused {
+		return nil, nil // the proposed policy cannot break a call that did not work
+	}
+	return change, nil
 }
 
 // deniedByOwnPolicies reports whether the record shows an explicit deny in a policy that is not

@@ -100,6 +100,20 @@ func TestReplayComparesOnlyThePolicies(t *testing.T) {
 	wantSame(t, changesOf(replay(t, s, testkit.Other, key, keyStatement("Allow", tenant, "kms:Enc*", ""))), []string(nil))
 }
 
+func TestReplayRefusesOnlyCallsThatWorked(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	app, _ := s.NewUser(t, tenant, "/app")
+	key := tenantKey(t, s, delegation)
+	wantErrorCode(t, s.Call(t, app, "Encrypt", encryptWith(key, nil)), "AccessDeniedException")
+	s.MustAs(t, testkit.Other, "PutKeyPolicy", obj{"KeyId": key, "Policy": policyOf(delegation, keyStatement("Allow", tenantIAM+"user/app", "kms:Encrypt", ""))})
+	s.MustAs(t, app, "Encrypt", encryptWith(key, nil))
+	wantErrorCode(t, s.Call(t, app, "Encrypt", obj{"KeyId": key, "Plaintext": "eA==", "DryRun": true}), "DryRunOperationException")
+	s.MustAs(t, testkit.Other, "DisableKey", obj{"KeyId": key})
+	wantErrorCode(t, s.Call(t, app, "Encrypt", encryptWith(key, nil)), "DisabledException")
+	wantSame(t, changesOf(replay(t, s, testkit.Other, key, delegation)), []string{"refused user/app kms:Encrypt x2 current1"})
+}
+
 // A reworded statement for the account applies to every caller, but is not the cause.
 func TestReplayNamesTheStatementThatCausesAChange(t *testing.T) {
 	t.Parallel()
