@@ -1,6 +1,11 @@
 package service
 
-import "github.com/kmsd/kmsd/internal/awstypes"
+import (
+	"cmp"
+	"slices"
+
+	"github.com/kmsd/kmsd/internal/awstypes"
+)
 
 // MayShare reports whether the caller may share a key of its own account. withApp is set if the share is for an
 // application. Like CheckAccess, it does not look at other accounts' keys.
@@ -29,4 +34,20 @@ func (r *Request) BlockingKeyState(action, keyARN string) awstypes.KeyState {
 		return ""
 	}
 	return state
+}
+
+// obstacle returns admin.ExplainResponse.Obstacle for a decided call.
+func (r *Request) obstacle(x *explainer) string {
+	if res := &x.call.conditions.Resource; res.typ != nil && res.typ.Obstacle != nil {
+		if text := res.typ.Obstacle(r, res.Record, x.action.name); text != "" {
+			return text
+		}
+	}
+	use := cmp.Or(x.keyUse(), &KeyUse{Key: x.out.Resource, Action: x.action.name})
+	state := r.BlockingKeyState(use.Action, use.Key)
+	mayWork := func(key string) bool { return r.BlockingKeyState(use.Action, key) == "" }
+	if state == "" || slices.ContainsFunc(use.Fallbacks, mayWork) {
+		return ""
+	}
+	return "the key's state is " + string(state)
 }

@@ -70,6 +70,8 @@ type Explanation struct {
 	Absent []string
 	// Key is the decision on the KMS subcall that the action makes (ResourceType.KeyUse), or nil.
 	Key *Explanation
+	// Obstacle is as in admin.ExplainResponse. Only Explain sets it.
+	Obstacle string
 }
 
 // Explain decides the question as Scope.Do would decide a call, using the current call's View and
@@ -104,6 +106,7 @@ func (r *Request) Explain(q *Question) (*Explanation, error) {
 	if err := x.finish(); err != nil {
 		return nil, err
 	}
+	x.out.Obstacle = r.obstacle(x)
 	return x.out, x.explainKeyUse(q.confinedTo)
 }
 

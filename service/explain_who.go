@@ -43,10 +43,10 @@ const (
 
 // AllowedPage is one page of Who's results.
 type AllowedPage struct {
-	// Action and Resource are as in Explanation.
-	Action, Resource string
-	Allowed          []Allowed
-	Next             string // the marker for the next page; empty on the last page
+	// Action, Resource and Obstacle are as in Explanation.
+	Action, Resource, Obstacle string
+	Allowed                    []Allowed
+	Next                       string // the marker for the next page; empty on the last page
 }
 
 // The bounds of one page of Who.
@@ -78,7 +78,7 @@ func (r *Request) Who(ctx context.Context, q *Question, after string) (*AllowedP
 	if err := w.begin(); err != nil {
 		return nil, err
 	}
-	page := &AllowedPage{Action: w.action.name, Resource: w.q.Resource}
+	page := &AllowedPage{Action: w.action.name, Resource: w.q.Resource, Obstacle: w.obstacle}
 	began, evaluated, budget := time.Now(), 0, PageLimit{}
 	for marker, p := range w.candidates(after) {
 		if evaluated > 0 && (evaluated == WhoPrincipals || time.Since(began) > whoTimeLimit) {
@@ -147,6 +147,8 @@ type whoQuery struct {
 	action action
 	// onlyAccount is set if only that account's principals can be allowed.
 	onlyAccount string
+	// obstacle is as in Explanation.
+	obstacle string
 	// resourcePolicy is nil if the resource has no policy.
 	resourcePolicy *Consulted
 	// policies and keys are the resource's own and those of its KeyUse. They and their grants name candidates.
@@ -182,6 +184,7 @@ func (w *whoQuery) begin() error {
 	case x.resourcePolicy == nil, w.q.confinedTo != "":
 		w.onlyAccount = owner
 	}
+	w.obstacle = w.r.obstacle(x)
 	w.resourcePolicy = x.resourcePolicy
 	if x.resourcePolicy != nil {
 		w.q.Resource = x.out.Resource // an alias is replaced by its key, since a call could name either

@@ -60,6 +60,9 @@ type ResourceType struct {
 	// KeyUse returns the KMS subcall that an action makes on the resource with the given
 	// Resource.Record, or nil if it makes none. Only explanations use it. It may be nil.
 	KeyUse func(r *Request, record any, action string) *KeyUse
+	// Obstacle returns admin.ExplainResponse.Obstacle for the state of the resource itself, or "". r is the call that
+	// asks, whose caller must be allowed to know that state. It may be nil.
+	Obstacle func(r *Request, record any, action string) string
 	// SharingPolicy is set if an Allow in the resource policy counts only for CrossAccount operations,
 	// even for the owner's principals. A Deny always counts.
 	SharingPolicy bool

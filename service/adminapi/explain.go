@@ -56,6 +56,7 @@ func showExplanation(e *service.Explanation) *wire.ExplainResponse {
 		Allowed: d.Allowed, Explicit: d.Decided(), Ground: d.Ground.String(), Message: e.Message, Nearest: e.Nearest,
 		Principal: wire.PrincipalSeen{Type: string(p.Type), ARN: p.ARN, UniqueID: p.UniqueID},
 		Action:    e.Action, Resource: e.Resource, Policies: []wire.PolicyResult{}, AbsentKeys: e.Absent, Unbounded: e.Unbounded,
+		Obstacle: e.Obstacle,
 	}
 	for i := range e.Consulted {
 		c := &e.Consulted[i]
@@ -109,6 +110,7 @@ func allowedResponse(page *service.AllowedPage, err error) (*wire.ExplainAllowed
 	}
 	out := &wire.ExplainAllowedResponse{
 		Action: page.Action, Resource: page.Resource, Allowed: make([]wire.AllowedPrincipal, len(page.Allowed)), NextMarker: page.Next,
+		Obstacle: page.Obstacle,
 	}
 	for i := range page.Allowed {
 		out.Allowed[i] = showAllowed(&page.Allowed[i])

@@ -9,7 +9,7 @@ import (
 	wire "github.com/kmsd/kmsd/wire/secretsmanager"
 )
 
-var secrets = &service.ResourceType{Service: wire.ServiceName, Find: find, NotFound: fsm.ErrSecretNotFound, KeyUse: keyUse}
+var secrets = &service.ResourceType{Service: wire.ServiceName, Find: find, NotFound: fsm.ErrSecretNotFound, KeyUse: keyUse, Obstacle: obstacle}
 
 // unknownSuffix ends the ARN of a missing secret. Only wildcards in policies match it.
 const unknownSuffix = "??????"

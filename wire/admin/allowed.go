@@ -19,9 +19,10 @@ type ExplainAllowedRequest struct {
 // then services, then sessions that policies and grants name, then key stores. A page can be empty
 // without being the last one.
 type ExplainAllowedResponse struct {
-	// Action and Resource are ExplainResponse's.
+	// Action, Resource and Obstacle are ExplainResponse's.
 	Action   string             `json:"action"`
 	Resource string             `json:"resource"`
+	Obstacle string             `json:"obstacle,omitempty"`
 	Allowed  []AllowedPrincipal `json:"allowed"`
 	// NextMarker gets the next page; empty on the last one.
 	NextMarker string `json:"nextMarker,omitempty"`

@@ -89,6 +89,9 @@ type ExplainResponse struct {
 	// KeyState is the state of the key in Resource, if the action fails in that state. It is absent unless the
 	// caller may describe the key in its own account.
 	KeyState string `json:"keyState,omitempty"`
+	// Obstacle completes "The call fails while …", if it does so whoever makes it: because of the state of its key, or
+	// because its secret is scheduled for deletion. It is absent unless the caller may describe that key or secret.
+	Obstacle string `json:"obstacle,omitempty"`
 	// Repairs are the commands that together allow a denied call, including the use of Key. They are absent if
 	// the call lacks more than an Allow, or if no command gives that.
 	Repairs []Repair `json:"repairs,omitempty"`

@@ -443,6 +443,7 @@ export interface ExplainAllowedRequest {
 export interface ExplainAllowedResponse {
   action: string;
   resource: string;
+  obstacle?: string;
   allowed: AllowedPrincipal[] | null;
   nextMarker?: string;
 }
@@ -493,6 +494,7 @@ export interface ExplainResponse {
   unboundedProviders?: string[];
   key?: ExplainResponse;
   keyState?: string;
+  obstacle?: string;
   repairs?: Repair[];
 }
 

@@ -74,6 +74,7 @@ func (c *Client) Allowed(
 	all := &admin.ExplainAllowedResponse{Allowed: []admin.AllowedPrincipal{}}
 	return all, c.eachPage(ctx, op, &in, &in.Marker, func(page *admin.ExplainAllowedResponse) string {
 		all.Action, all.Resource, all.Allowed = page.Action, page.Resource, append(all.Allowed, page.Allowed...)
+		all.Obstacle = page.Obstacle
 		return page.NextMarker
 	})
 }

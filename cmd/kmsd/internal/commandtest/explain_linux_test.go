@@ -39,6 +39,7 @@ func TestExplainOnATerminal(t *testing.T) {
 
 		s.kmsd(0, "key disable shop --yes")
 		s.onScreen("explain web GetSecretValue web/db", readsSecret+`  warning +the call fails while the key's state is Disabled\n$`)
+		s.line(0, "", "explain --who GetSecretValue web/db", "every such call fails while the key's state is Disabled")
 		s.kmsd(0, "key enable shop")
 		s.denyDecrypt("*")
 		s.onScreen("explain web GetSecretValue web/db", `^Denied: .* on web/db, but may not use its key.\n  secret +allowed .*\n  key +shop: denied by the key policy, .*\n$`)

@@ -149,7 +149,9 @@ func (s summary) caveats() (rows [][]string) {
 		state = s.Key.KeyState
 	}
 	absent = slices.DeleteFunc(slices.Clone(absent), func(key string) bool { return key == viaService })
-	if state != "" {
+	if s.Obstacle != "" {
+		rows = append(rows, []string{"  warning", "the call fails while " + s.Obstacle})
+	} else if state != "" { // a node of f8cddcc2 names no obstacle
 		rows = append(rows, []string{"  warning", "the call fails while the key's state is " + state})
 	}
 	for _, provider := range s.Unbounded {

@@ -34,6 +34,9 @@ func (c *Explain) listAllowed(ctx context.Context, std *cli.Streams, in *admin.E
 	defer pointToTeams(std, out)
 	defer pointToReplicas(std, out)
 	defer pointToValues(std, out)
+	if out.Obstacle != "" {
+		_ = safetext.Fprintf(std.Err, "kmsd: warning: every such call fails while %s\n", out.Obstacle)
+	}
 	if len(out.Allowed) == 0 {
 		return std.Printf("No principal is allowed %s on %s\n", out.Action, out.Resource)
 	}
