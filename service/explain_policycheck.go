@@ -69,6 +69,7 @@ func (r *Request) CheckResourcePolicy(ctx context.Context, arn, text, stored str
 	c := &policyCheck{r: r, text: text, problems: []admin.PolicyProblem{}}
 	if len(text) <= iam.MaxKeyPolicy { // the work grows with the product of the sizes
 		c.addFindings(admin.ProblemIneffectiveDeny, iam.IneffectiveDenies(text, stored, arn))
+		c.warnOfUnknownARNs(iam.ResourcePolicy, stored)
 	}
 	return &admin.CheckKeyPolicyResponse{Valid: true, Problems: c.problems}, nil
 }
@@ -192,8 +193,10 @@ func (c *policyCheck) warn() {
 
 // warnOfNoEffect adds a warning for each statement of a well-formed policy that cannot have its written effect.
 func (c *policyCheck) warnOfNoEffect() {
-	denies := iam.IneffectiveDenies(c.text, c.r.shownKeyPolicy(c.key), c.key.ARN)
+	stored := c.r.shownKeyPolicy(c.key)
+	denies := iam.IneffectiveDenies(c.text, stored, c.key.ARN)
 	c.addFindings(admin.ProblemIneffectiveDeny, denies)
+	c.warnOfUnknownARNs(iam.KeyPolicy, stored)
 	c.addFindings("NoEffect", slices.DeleteFunc(iam.KeyFindings(c.text, c.key.ARN), func(f iam.Finding) bool {
 		return slices.ContainsFunc(denies, func(deny iam.Finding) bool { return deny.Statement == f.Statement })
 	}))

@@ -32,7 +32,8 @@ type CheckKeyPolicyResponse struct {
 
 // AccessChanges compares what two key policies say about each principal that they name. IAM policies,
 // grants and statements about other principals can still allow or deny the same actions. A caller with
-// kmsd:ExplainAccess also gets the users and roles that a change for the key's own account affects.
+// kmsd:ExplainAccess also gets the users and roles that a change for the key's own account, or one that tests
+// aws:PrincipalArn, affects.
 type AccessChanges struct {
 	Gains  []AccessChange `json:"gains"`
 	Losses []AccessChange `json:"losses"`
@@ -68,8 +69,8 @@ const (
 // exist or a statement without effect.
 type PolicyProblem struct {
 	Severity string `json:"severity"`
-	// Code and Message are those of PutKeyPolicy's error. A warning has the code UnknownName, NeverSet or NoEffect,
-	// or a Problem… constant.
+	// Code and Message are those of PutKeyPolicy's error. A warning has the code UnknownName, UnknownPrincipal,
+	// NeverSet or NoEffect, or a Problem… constant.
 	Code    string `json:"code"`
 	Message string `json:"message"`
 	Reason  string `json:"reason,omitempty"`  // adds detail to Message
@@ -104,7 +105,7 @@ type ReplayKeyPolicyRequest struct {
 // for the same principal and action.
 type ReplayKeyPolicyResponse struct {
 	Since time.Time `json:"since"` // the start of the period that is covered
-	// Calls is the number of calls on this page. Unchanged of them are decided as before.
+	// Calls is the number of calls on this page. Unchanged of them are decided as before, or failed and would still fail.
 	Calls      int            `json:"calls"`
 	Unchanged  int            `json:"unchanged"`
 	Oldest     *time.Time     `json:"oldest,omitempty"` // of the page's calls

@@ -51,7 +51,7 @@ func Preview(r *service.Request, proposed string, out *admin.CheckKeyPolicyRespo
 			" has its own policy. To end someone's access, change it there too.")
 	}
 	out.Access = access
-	return c.addMembers(r, proposed, changedActions(before[thisAccount], after[thisAccount]), access)
+	return c.addMembers(r, proposed, changedForMembers(before, after), access)
 }
 
 // otherRegions returns the Regions of the other keys of a multi-Region set.

@@ -3,6 +3,7 @@ package keyshare
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/kmsd/kmsd/fsm"
@@ -17,18 +18,24 @@ const (
 	membersTime = 500 * time.Millisecond
 )
 
-// changedActions returns the actions about which two policies say different things to a principal.
-func changedActions(first, second map[rule]actionSet) (changed actionSet) {
-	for _, rules := range []map[rule]actionSet{first, second} {
-		for r := range rules {
-			changed |= first[r] ^ second[r]
+// changedForMembers returns the actions about which two policies say different things to users and roles that no
+// Principal element names: in statements for the account, and in those for anyone that test the caller's ARN.
+func changedForMembers(first, second rules) (changed actionSet) {
+	for _, policy := range []rules{first, second} {
+		for r := range policy[thisAccount] {
+			changed |= first[thisAccount][r] ^ second[thisAccount][r]
+		}
+		for r := range policy[anyone] {
+			if strings.Contains(strings.ToLower(r.conditions.Value()), "aws:principalarn") {
+				changed |= first[anyone][r] ^ second[anyone][r]
+			}
 		}
 	}
 	return changed
 }
 
-// addMembers lists the users and roles that gain or lose the actions which change for the key's own account. That
-// shows what IAM policies say, so it needs kmsd:ExplainAccess.
+// addMembers lists the users and roles that gain or lose the changed actions. That shows what IAM policies say, so it
+// needs kmsd:ExplainAccess.
 func (c comparison) addMembers(r *service.Request, proposed string, changed actionSet, out *admin.AccessChanges) error {
 	if changed == 0 {
 		return nil

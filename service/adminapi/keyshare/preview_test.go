@@ -9,6 +9,7 @@ import (
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/internal/text/policytext"
 	"github.com/kmsd/kmsd/test/kit/sweep"
 	"github.com/kmsd/kmsd/test/kit/testkit"
 	"github.com/kmsd/kmsd/wire/admin"
@@ -66,6 +67,18 @@ func TestPreviewNamesWhomTheAccountsStatementAffects(t *testing.T) {
 	access := s.preview(editor, policyOf(notDecrypt)).Access
 	wantSame(t, changesText("-", access.Losses), "-"+account)
 	wantSame(t, access.Notes, []string{"You need kmsd:ExplainAccess to see which users and roles of this account are affected."})
+}
+
+func TestPreviewNamesWhomADenyByARNAffects(t *testing.T) {
+	s := newSite(t)
+	s.change("use", "app job", "user bob")
+	byARN := fmt.Sprintf(`,"Condition":{"ArnEquals":{"aws:PrincipalArn":%q}}`, s.identities["app job"].ARN())
+	var statements []string
+	for _, stored := range policytext.Statements(s.policy()) {
+		statements = append(statements, stored.Text)
+	}
+	access := s.preview(testkit.Root, policyOf(append(statements, statement("Deny", "*", "kms:Decrypt", byARN))...)).Access
+	wantSame(t, changesText("-", access.Losses), "-anyone, in any account: Decrypt (now denied)?-app job: Decrypt")
 }
 
 // However far the comparison gets in its time, nobody is left out silently.
