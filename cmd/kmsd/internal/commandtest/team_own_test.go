@@ -208,7 +208,7 @@ func TestCommandsNameTheOwner(t *testing.T) {
 		s.line(0, "", "key alias pay/orders web/orders", "prefix of team web, which does not own.* --tag kmsd:prefix=web/")
 		s.line(0, "", "key update web/orders --remove-alias pay/orders", "prefix of team web")
 		s.line(0, "", "key show web/orders", "Owner +team pay\n.*prefix of team web")
-		s.line(0, "", "key update shop --tag kmsd:prefix=web/", "Owner: team web", "No name of the key shows")
+		s.line(0, "", "key update shop --tag kmsd:prefix=web/", "Owner: team web", `No name of the key shows.* kmsd key alias \S+ web/NAME`)
 		s.all(0, "app create job --no-rights", "key share pay/imported --app job", "secret put db --key pay/imported"+s.valueFlag("v"))
 		s.line(0, "", "key update pay/imported --remove-tag kmsd:prefix", "Shares that stay +app job", "kmsd key unshare")
 		s.line(0, "", "key update pay/imported --tag kmsd:prefix=pya/", "no team, until one owns pya/")

@@ -9,6 +9,7 @@ import (
 	"github.com/kmsd/kmsd/cmd/kmsd/client/callers"
 	"github.com/kmsd/kmsd/cmd/kmsd/client/kmsclient"
 	"github.com/kmsd/kmsd/cmd/kmsd/internal/cli"
+	"github.com/kmsd/kmsd/internal/text/safetext"
 )
 
 // aliasSteps asks for confirmation, and returns the calls for --remove-alias.
@@ -46,7 +47,7 @@ func (k *key) ownAliases(ctx context.Context, std *cli.Streams, names []string) 
 	return aliases, nil
 }
 
-// confirmRemoval names the values that store the aliases, and those whose rights test them.
+// confirmRemoval names the values that store the aliases and those whose rights test them, and warns of a key without a name.
 func (c *updateCmd) confirmRemoval(ctx context.Context, std *cli.Streams, k *key, aliases []string) error {
 	checked := sayIfSlow(std, "who and what uses "+strings.Join(aliases, " or "))
 	d := k.details(ctx, callers.Timeout)
@@ -58,6 +59,7 @@ func (c *updateCmd) confirmRemoval(ctx context.Context, std *cli.Streams, k *key
 
 	t := k.newTable(std.ErrOnTerminal())
 	t.add("Key", k.ARN)
+	losesLastName := d.addLastName(t, aliases, std.Target)
 	t.addLines("Store the name", values.Items, len(values.Items), values.gap)
 	target := std.Target
 	if c.Region != "" || strings.HasPrefix(c.Key, "arn:") {
@@ -69,7 +71,19 @@ func (c *updateCmd) confirmRemoval(ctx context.Context, std *cli.Streams, k *key
 		t.unlisted = append(t.unlisted, "other accounts' values that store the name")
 	}
 	effect := "Whatever uses " + strings.Join(aliases, " or ") + " stops working."
-	return confirmChange(std, &c.Confirmation, t, effect, values.mayHaveItems() || lost.any() || len(t.unlisted) > 0)
+	return confirmChange(std, &c.Confirmation, t, effect, losesLastName || values.mayHaveItems() || lost.any() || len(t.unlisted) > 0)
+}
+
+// addLastName warns if the key would have no name left, and reports whether it has warned. A key that is pending
+// deletion can get no other name.
+func (d *details) addLastName(t *table, removed []string, target string) bool {
+	keepsName := slices.ContainsFunc(d.Aliases.Items, func(alias string) bool { return !slices.Contains(removed, alias) })
+	if keepsName || d.Aliases.failure != "" || d.isDeleted() {
+		return false
+	}
+	t.add("Last name", "older data still needs this key, and deleting a new key with the name does not erase that data")
+	t.add("To keep a name", safetext.NewCommand("kmsd key alias", d.ARN, cli.KeyName(removed[0])+"-old").String()+target)
+	return true
 }
 
 // addRepair says how to give values another name of the key.

@@ -72,8 +72,8 @@ func (k *key) findOwner(ctx context.Context, tags []tag, aliases []string) *owne
 		}
 	}
 	if len(o.Owners) > 0 && !isNamedForOwner && len(o.Notes) == 0 {
-		o.Notes = []string{fmt.Sprintf("No name of the key shows that %s owns it. To leave it without an owner: kmsd key update %s --remove-tag %s",
-			o.Owners[0], k.ARN, ownership.Tag)}
+		o.Notes = []string{fmt.Sprintf("No name of the key shows that %s owns it. Its members and applications may depend on the tag %s. To add a name: %s",
+			o.Owners[0], ownership.Tag, safetext.NewCommand("kmsd key alias", k.ARN, o.Tag+"NAME"))}
 	}
 	return o
 }
