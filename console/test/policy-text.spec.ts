@@ -61,6 +61,15 @@ test('changes are merged unless they overlap', () => {
   expect(mergePolicies(base, base.replace('11', '1'), base.replace('11', '2'))).toBeUndefined();
 });
 
+test('whole statements are merged, unless both sides change the same one', () => {
+  const of = (...names: string[]) =>
+    JSON.stringify({ Version: '2012-10-17', Statement: names.map((Sid) => ({ Sid })) });
+  expect(mergePolicies(of('a'), of('a', 'mine', 'both'), of('a', 'both'))).toBe(formatPolicy(of('a', 'both', 'mine')));
+  expect(mergePolicies(of('a', 'b'), of('mine', 'b'), of('a', 'theirs'))).toBe(formatPolicy(of('mine', 'theirs')));
+  expect(mergePolicies(of('a', 'b'), of('b'), of('a', 'b', 'theirs'))).toBe(formatPolicy(of('b', 'theirs')));
+  expect(mergePolicies(of('a'), of('mine'), of('theirs'))).toBeUndefined();
+});
+
 test('pages of a replay add up, and keep the latest call', () => {
   const principal = { type: 'IAMUser', arn: 'arn:aws:iam::123456789012:user/auditor', uniqueId: 'AIDAEXAMPLE' };
   const change: PolicyChange = {

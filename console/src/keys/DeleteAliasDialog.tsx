@@ -4,7 +4,7 @@ import { Code } from '../ui/Code';
 import { Loading } from '../ui/Loaded';
 import { useLoad } from '../ui/useLoad';
 import { ActionDialog, type DialogProps } from './ActionDialog';
-import { AboutKey, AliasValues, Losers } from './aliasEffects';
+import { AboutKey, AliasValues, hasLastName, LastName, Losers } from './aliasEffects';
 import type { Dependent } from './dependents';
 import { mayServeOtherAccounts } from './DependentTable';
 import { lossesOfRemoval } from './losses';
@@ -45,6 +45,7 @@ export function DeleteAliasDialog({ subject, alias, onClose }: DialogProps & { a
         Applications that use this alias will fail, and policies that test for it will no longer match. The key stays.{' '}
         {mayServeOtherAccounts(impact) && "Other accounts' values that store the alias are not listed."}
       </div>
+      {hasLastName(subject) && <LastName alias={alias} />}
       <AliasValues header="These store the name" values={named?.items}>
         They can get no new version until they name the key in another way. To repair each of them:
         <Code text={repairs(named?.items ?? [], otherName, region)} label="Commands that repair a value" />

@@ -19,7 +19,7 @@ const others = [
   { id: 'kms:ScheduleKeyDeletion', text: 'Schedule deletion', dialog: DeleteDialog },
 ] as const;
 
-export function KeyActions(props: KeyProps) {
+export function KeyActions({ reloading, ...props }: KeyProps & { reloading: boolean }) {
   const { offers } = props.subject;
   const [dialog, open] = useDialog(props);
   const main = switches.find(({ id }) => offers(id));
@@ -31,7 +31,11 @@ export function KeyActions(props: KeyProps) {
   return (
     <>
       <SpaceBetween direction="horizontal" size="xs">
-        {main && <Button onClick={() => open(main.dialog)}>{main.text}</Button>}
+        {main && (
+          <Button loading={reloading} onClick={() => open(main.dialog)}>
+            {main.text}
+          </Button>
+        )}
         {items.length > 0 && (
           <ButtonDropdown items={items} onItemClick={({ detail }) => choose(detail.id)}>
             Actions

@@ -91,6 +91,12 @@ function Preferences({ pageSize, columns }: { pageSize: number; columns: string[
   );
 }
 
+/** The list shows a key's first alias, which should be the one that the search has found. */
+function withMatchFirst(key: InventoryKey, search = ''): InventoryKey {
+  const rank = (alias: string) => (alias.toLowerCase().includes(search.toLowerCase()) ? 0 : 1);
+  return { ...key, aliases: key.aliases?.toSorted((a, b) => rank(a) - rank(b)) };
+}
+
 export default function KeyListPage() {
   const { region } = useSession();
   const may = useMay(['kms:CreateKey']);
@@ -142,7 +148,7 @@ export default function KeyListPage() {
         }
         ariaLabels={{ tableLabel: 'Keys' }}
         columnDefinitions={listColumns.filter(({ id }) => id === 'alias' || columns.includes(id))}
-        items={error ? [] : (data?.keys ?? [])}
+        items={error ? [] : (data?.keys ?? []).map((key) => withMatchFirst(key, query.search))}
         trackBy="keyId"
         loading={loading}
         loadingText="Loading keys"

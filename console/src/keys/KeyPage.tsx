@@ -17,7 +17,7 @@ import { PublicKeyTab } from './tabs/PublicKeyTab';
 import { RegionsTab } from './tabs/RegionsTab';
 import { RotationTab } from './tabs/RotationTab';
 import { UseTab } from './tabs/UseTab';
-import { useKey, type Key, type KeyProps } from './useKey';
+import { isChanging, useKey, type Key, type KeyProps } from './useKey';
 
 interface Tab {
   id: string;
@@ -74,18 +74,20 @@ function KeyTabs(props: KeyProps) {
 
 export default function KeyPage({ params: { keyId = '' } }: PageProps) {
   const state = useKey(keyId);
-  const { data, reload } = state;
+  const { data, loading, reload } = state;
+  // A dialog may have changed the state, which must not be shown as it was. Polling does not make it uncertain.
+  const reloading = loading && data !== undefined && !isChanging(data);
   return (
     <Page
       title={data?.name ?? 'Key'}
       parents={[keysCrumb()]}
       description={data?.metadata.Description && <span className="wrap">{data.metadata.Description}</span>}
-      actions={data && <KeyActions subject={data} reload={reload} />}
+      actions={data && <KeyActions subject={data} reload={reload} reloading={reloading} />}
     >
       <LoadedKey state={state}>
         {(key) => (
           <SpaceBetween size="l">
-            <KeySummary subject={key} />
+            <KeySummary subject={key} reloading={reloading} />
             <KeyTabs subject={key} reload={reload} />
           </SpaceBetween>
         )}

@@ -3,6 +3,7 @@ import Container from '@cloudscape-design/components/container';
 import CopyToClipboard from '@cloudscape-design/components/copy-to-clipboard';
 import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
 import SpaceBetween from '@cloudscape-design/components/space-between';
+import StatusIndicator from '@cloudscape-design/components/status-indicator';
 import { prefixTag } from '../iam/ownership';
 import { useSession } from '../session/context';
 import { kmsdCli } from '../ui/cli';
@@ -99,20 +100,19 @@ function regions({ MultiRegionConfiguration: related }: KeyMetadata, own: string
 function OwnerNotice({ subject, mismatch }: { subject: Key; mismatch: NonNullable<Ownership['mismatch']> }) {
   const { region } = useSession();
   const { text, handOver } = mismatch;
-  const change = handOver ? { tag: `${prefixTag}=${handOver}` } : { 'remove-tag': prefixTag };
-  const purpose = handOver ? 'hand it over' : 'take it back';
+  if (!handOver) return <Alert>{text}</Alert>;
   return (
     <Alert>
-      {text} {subject.offers('kms:UntagResource') ? `To ${purpose}:` : `An administrator can ${purpose}:`}
+      {text} {subject.offers('kms:UntagResource') ? 'To hand it over:' : 'An administrator can hand it over:'}
       <Code
-        text={kmsdCli(['key', 'update', subject.metadata.KeyId], { ...change, region })}
+        text={kmsdCli(['key', 'update', subject.metadata.KeyId], { tag: `${prefixTag}=${handOver}`, region })}
         label="Suggested command"
       />
     </Alert>
   );
 }
 
-export function KeySummary({ subject }: { subject: Key }) {
+export function KeySummary({ subject, reloading }: { subject: Key; reloading: boolean }) {
   const { metadata, retired = [] } = subject;
   const { region } = useSession();
   const { owner, mismatch } = useOwnership(
@@ -130,8 +130,13 @@ export function KeySummary({ subject }: { subject: Key }) {
       copyErrorText="The browser did not allow copying"
     />
   );
+  const state = reloading ? (
+    <StatusIndicator type="loading">Reloading</StatusIndicator>
+  ) : (
+    <KeyState state={metadata.KeyState} />
+  );
   const items = [
-    { label: 'State', value: <KeyState state={metadata.KeyState} /> },
+    { label: 'State', value: state },
     { label: 'Type', value: `${typeOf(metadata).label}, ${specName(metadata.KeySpec)}` },
     { label: 'Last used', value: lastUsed(subject) },
     ...(rotates(metadata) ? [{ label: 'Last rotated', value: lastRotated(subject) }] : []),
@@ -143,7 +148,7 @@ export function KeySummary({ subject }: { subject: Key }) {
   ];
   return (
     <SpaceBetween size="l">
-      {noticed.includes(metadata.KeyState) && <StateNotice metadata={metadata} />}
+      {!reloading && noticed.includes(metadata.KeyState) && <StateNotice metadata={metadata} />}
       {retired.length > 0 && <RetirementNotice retired={retired} />}
       {mismatch && <OwnerNotice subject={subject} mismatch={mismatch} />}
       <Container>

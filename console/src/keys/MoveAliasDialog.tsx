@@ -10,7 +10,7 @@ import { useLoad } from '../ui/useLoad';
 import { usePaused } from '../ui/usePaused';
 import { KeyInput } from '../values/KeyField';
 import { ActionDialog, type DialogProps } from './ActionDialog';
-import { AboutKey, AliasValues, Losers } from './aliasEffects';
+import { AboutKey, AliasValues, hasLastName, LastName, Losers } from './aliasEffects';
 import { describeKey, type KeyMetadata } from './api';
 import { mayProtectData, mayServeOtherAccounts } from './DependentTable';
 import { specName, symmetric, typeOf } from './kinds';
@@ -19,13 +19,13 @@ import { lossesOfMove, type Losses } from './losses';
 import { NotChecked } from './NotChecked';
 import { useAliasTarget } from './useAliasTarget';
 import { useImpact, type Impact } from './useImpact';
-import { pendingDeletion } from './useKey';
 
 type Props = DialogProps & { alias: string };
 
 async function loadTarget(client: Client, from: KeyMetadata, name: string, signal?: AbortSignal) {
   const key = await describeKey(client, keyReference(name), { signal });
   if (key.Arn === from.Arn) throw new Error('The alias already refers to this key.');
+  if (key.KeyManager === 'AWS') throw new Error('An alias cannot refer to an AWS managed key.');
   if (typeOf(key) !== typeOf(from)) throw new Error(`Choose a key of the same type: ${typeOf(from).label}.`);
   if (key.KeyState !== 'Enabled') throw new Error('That key is not enabled, so every use of the alias would fail.');
   return key;
@@ -88,9 +88,7 @@ function LastNameDialog({ subject, alias, onClose }: Props) {
   const command = kmsdCli(['key', 'alias', subject.metadata.KeyId, `${alias}-old`], { region });
   return (
     <ActionDialog {...titled(alias)} calls={[]} command={command} blocked="Add another alias first." onClose={onClose}>
-      <Alert type="warning" header="This is the key's last name">
-        Old data and signatures will still need this key. Add another alias first, such as {alias}-old.
-      </Alert>
+      <LastName alias={alias} />
     </ActionDialog>
   );
 }
@@ -154,8 +152,5 @@ function MoveDialog({ subject, alias, onClose }: Props) {
 }
 
 export function MoveAliasDialog(props: Props) {
-  const { metadata, aliases } = props.subject;
-  // A key that is pending deletion can get no other name.
-  const isLastName = aliases?.length === 1 && !pendingDeletion(metadata.KeyState);
-  return isLastName ? <LastNameDialog {...props} /> : <MoveDialog {...props} />;
+  return hasLastName(props.subject) ? <LastNameDialog {...props} /> : <MoveDialog {...props} />;
 }

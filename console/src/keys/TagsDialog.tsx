@@ -1,4 +1,4 @@
-import { useState } from 'react';
+import { useState, type ReactNode } from 'react';
 import { useOverwrite, type Settings } from '../ui/useOverwrite';
 import { ActionDialog } from './ActionDialog';
 import type { Call, Tag } from './api';
@@ -30,12 +30,30 @@ function tagCalls({ add, remove }: Tagging, tags: Tag[], edited: Settings): Call
   return tags.length + removed.length <= maxTags ? [...adding, ...removing] : [...removing, ...adding];
 }
 
-export function TagsDialog({ stored, onClose, ...tagging }: Tagging & { stored: Tag[]; onClose: () => void }) {
-  const [tags, setTags] = useState(stored);
+export interface TagsDialogProps extends Tagging {
+  stored: Tag[];
+  onClose: () => void;
+}
+
+interface Effects {
+  /** Receives the tags that would be stored. */
+  onEdit?: (tags: Tag[]) => void;
+  /** Is set until `children` say who loses access. */
+  checking?: boolean;
+  children?: ReactNode;
+}
+
+export function TagsDialog({ stored, onClose, onEdit, checking, children, ...tagging }: TagsDialogProps & Effects) {
+  const [rows, setRows] = useState(stored);
+  const tags = filledTags(rows, stored);
+  const edit = (next: Tag[]) => {
+    setRows(next);
+    onEdit?.(filledTags(next, stored));
+  };
   const overwrite = useOverwrite(settingsOf(stored), async () => settingsOf(await tagging.read()));
-  const edited = overwrite.edited(settingsOf(filledTags(tags)));
-  const calls = tagCalls(tagging, filledTags(tags), edited);
-  const blocked = tagsError(tags) ?? (calls.length === 0 ? 'Nothing has changed.' : undefined);
+  const edited = overwrite.edited(settingsOf(tags));
+  const calls = tagCalls(tagging, tags, edited);
+  const blocked = tagsError(rows, stored) ?? (calls.length === 0 ? 'Nothing has changed.' : undefined);
   return (
     <ActionDialog
       {...overwrite.sets(edited)}
@@ -44,16 +62,18 @@ export function TagsDialog({ stored, onClose, ...tagging }: Tagging & { stored: 
       done={`The tags of ${tagging.name} are saved.`}
       size="large"
       calls={calls}
-      blocked={blocked}
+      blocked={blocked ?? (checking ? 'The console is still checking who loses access.' : undefined)}
       onClose={onClose}
     >
       <div>Policies can test tags, so a change can affect who has access.</div>
       <TagsField
-        value={tags}
-        onChange={setTags}
+        value={rows}
+        onChange={edit}
+        stored={stored}
         writable={tagging.add !== undefined}
         fixed={tagging.remove ? 0 : stored.length}
       />
+      {children}
     </ActionDialog>
   );
 }

@@ -10,8 +10,9 @@ import { Holders } from './Holders';
 import { KeyDescription } from './KeyDescription';
 import type { Right } from './rights';
 import type { Impact } from './useImpact';
+import { pendingDeletion, type Key } from './useKey';
 
-// The parts that the dialogs for moving and for deleting an alias share.
+// The parts that the dialogs for changing aliases and tags share.
 
 interface Warning {
   header: string;
@@ -27,6 +28,18 @@ export function Losers({ header, rights, metadata, children }: Warning & { right
         {children}
       </Alert>
     </div>
+  );
+}
+
+/** A key that is pending deletion can get no other name. */
+export const hasLastName = ({ metadata, aliases }: Key) => aliases?.length === 1 && !pendingDeletion(metadata.KeyState);
+
+export function LastName({ alias }: { alias: string }) {
+  return (
+    <Alert type="warning" header="This is the key's last name">
+      Old data and signatures will still need this key, and deleting another key with this name will not erase them. Add
+      another alias first, such as {alias}-old.
+    </Alert>
   );
 }
 

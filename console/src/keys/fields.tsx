@@ -101,28 +101,38 @@ function tagKeyError({ TagKey, TagValue }: Tag, index: number, tags: Tag[]): str
   return tagTextError(TagKey, 128);
 }
 
+/** Removes the spaces around names and values, which nobody sees. A stored name or value stays as it is. */
+function trimmed(rows: Tag[], stored: Tag[]): Tag[] {
+  return rows.map(({ TagKey, TagValue }) => {
+    const old = stored.find((tag) => tag.TagKey === TagKey);
+    return { TagKey: old ? TagKey : TagKey.trim(), TagValue: old?.TagValue === TagValue ? TagValue : TagValue.trim() };
+  });
+}
+
 /** Returns the first error, with the name of its tag. */
-export function tagsError(tags: Tag[]): string | undefined {
-  const errors = tags.map((tag, index) => {
+export function tagsError(rows: Tag[], stored: Tag[] = []): string | undefined {
+  const errors = trimmed(rows, stored).map((tag, index, tags) => {
     const error = tagKeyError(tag, index, tags) ?? tagTextError(tag.TagValue, 256);
     return error && tag.TagKey ? `Tag “${tag.TagKey}”: ${error}` : error;
   });
   return errors.find(Boolean);
 }
 
-/** Leaves out the rows that were added and not filled in. */
-export function filledTags(tags: Tag[]): Tag[] {
-  return tags.filter(({ TagKey }) => TagKey !== '');
+/** Returns the tags to store, without the rows that were added and not filled in. */
+export function filledTags(rows: Tag[], stored: Tag[] = []): Tag[] {
+  return trimmed(rows, stored).filter(({ TagKey }) => TagKey !== '');
 }
 
 interface TagsProps extends Props<Tag[]> {
+  stored?: Tag[];
   /** Whether tags can be added and changed. */
   writable?: boolean;
   /** How many of the first tags cannot be removed. */
   fixed?: number;
 }
 
-export function TagsField({ value, onChange, writable = true, fixed = 0 }: TagsProps) {
+export function TagsField({ value, onChange, stored = [], writable = true, fixed = 0 }: TagsProps) {
+  const nameErrors = trimmed(value, stored).map(tagKeyError);
   const isFixed = (tag: Tag) => value.indexOf(tag) < fixed;
   const input = (member: keyof Tag) => (tag: Tag, index: number) => (
     <Input
@@ -135,7 +145,7 @@ export function TagsField({ value, onChange, writable = true, fixed = 0 }: TagsP
     <AttributeEditor
       items={value}
       definition={[
-        { label: 'Tag name', control: input('TagKey'), errorText: (tag, index) => tagKeyError(tag, index, value) },
+        { label: 'Tag name', control: input('TagKey'), errorText: (_, index) => nameErrors[index] },
         { label: 'Tag value', control: input('TagValue'), errorText: ({ TagValue }) => tagTextError(TagValue, 256) },
       ]}
       addButtonText="Add tag"

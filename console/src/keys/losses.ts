@@ -1,8 +1,9 @@
 // These are the rules of cmd/kmsd/internal/keycmd. Both sides are tested against its testdata/rules.json.
 import type { Client } from '../api/client';
 import { permitted } from '../session/permitted';
-import { listAliases, type KeyMetadata } from './api';
-import { isLookup, isOtherAccount, readRights, rightsTo, usesOf, type Right, type RightList } from './rights';
+import { listAliases, type KeyMetadata, type Tag } from './api';
+import { isLookup, isOtherAccount, readRights, rightsTo, usesOf, withAliases } from './rights';
+import type { Assumed, Right, RightList } from './rights';
 import { failed, forbidden, type PartialList, type Unchecked } from './unchecked';
 import type { Key } from './useKey';
 
@@ -13,15 +14,22 @@ export interface Ended {
   possible: Right[];
 }
 
-/** The rights that the move or removal of an alias ends. */
+/** The rights that a change of a key's aliases or tags ends. */
 export interface Losses {
   /** They do not apply to the new key. */
   newKey: Ended;
-  /** They test the alias, so they end for the key that has it now. */
+  /** They test the alias or a tag, so they end for the key that has it now. */
   oldKey: Ended;
   /** Only the new key gives them, as after a Deny that names the old one. */
   gains: Right[];
   unchecked: Unchecked[];
+}
+
+/** A key as it would be after a change. */
+interface Changed {
+  arn: string;
+  assumed?: Assumed;
+  sameKey: boolean;
 }
 
 const what = 'who loses access';
@@ -35,25 +43,25 @@ const ruleOf = (right: Right) => JSON.stringify([right.statement, right.grantId,
  * Reports whether a principal that is still listed after a change may be allowed fewer calls. The node names the
  * condition keys, but not the values for which they are tested.
  */
-function mayLose(before: Right, after: Right, sameKey: boolean): boolean {
+function mayLose(before: Right, after: Right, { sameKey, assumed = {} }: Changed): boolean {
   if (!sameKey && isOtherAccount(before)) return true;
   if (!isConditional(after)) return false;
   if (ruleOf(before) !== ruleOf(after)) return true;
-  if (sameKey) return after.if?.includes('kms:requestalias') ?? false;
+  if (sameKey) return 'kms:ResourceAliases' in assumed && (after.if?.includes('kms:requestalias') ?? false);
   // Another key can have another Deny. For an unconfirmed right, the dialog already says what was not checked.
   return !before.unconfirmed;
 }
 
-/** Finds the rights that a key with some aliases would not give. */
+/** Finds the rights that the changed key would not give. */
 async function compare(
   client: Client,
   { items, unconfirmed = [] }: RightList,
-  { arn, aliases, sameKey }: { arn: string; aliases?: string[]; sameKey: boolean },
+  changed: Changed,
   signal: AbortSignal,
 ): Promise<Ended> {
   const rights = [...items, ...unconfirmed];
   const answers = new Map(usesOf(rights).map((use) => [use, new Map<string, Right>()]));
-  for (const right of await rightsTo(client, arn, [...answers.keys()], signal, aliases))
+  for (const right of await rightsTo(client, changed.arn, [...answers.keys()], signal, changed.assumed))
     answers.get(right.use)?.set(right.principal.arn, right);
 
   const certain: Right[] = [];
@@ -62,7 +70,7 @@ async function compare(
     const after = answers.get(before.use)?.get(before.principal.arn);
     const lost = !after || (isConditional(after) && !isConditional(before));
     if (lost && !before.unconfirmed) certain.push(before);
-    else if (lost || mayLose(before, after, sameKey)) possible.push(before);
+    else if (lost || mayLose(before, after, changed)) possible.push(before);
   }
   const named = new Set(certain.map(({ principal }) => principal.arn));
   return { certain, possible: possible.filter(({ principal }) => !named.has(principal.arn)) };
@@ -78,7 +86,7 @@ async function findGains(
 ): Promise<PartialList<Right>> {
   if (!values) return { items: [], unchecked: [] };
   try {
-    const rights = await readRights(client, to.key, values, signal, to.aliases);
+    const rights = await readRights(client, to.key, values, signal, withAliases(to.aliases));
     const { certain } = await compare(client, rights, { arn: from.Arn, sameKey: false }, signal);
     return { items: certain.filter(({ use }) => !isLookup(use.action)), unchecked: rights.unchecked };
   } catch (error) {
@@ -86,24 +94,40 @@ async function findGains(
   }
 }
 
-export async function lossesOfRemoval(
+export async function lossesOfChange(
+  client: Client,
+  arn: string,
+  assumed: Assumed,
+  rights: RightList,
+  signal: AbortSignal,
+): Promise<Losses> {
+  try {
+    const oldKey = await compare(client, rights, { arn, assumed, sameKey: true }, signal);
+    return { newKey: none, oldKey, gains: [], unchecked: rights.unchecked };
+  } catch (error) {
+    return unknown(failed(what, error));
+  }
+}
+
+export function lossesOfRemoval(
   client: Client,
   { metadata, aliases = [] }: Key,
   alias: string,
   rights: RightList,
   signal: AbortSignal,
 ): Promise<Losses> {
-  const after = { arn: metadata.Arn, aliases: aliases.filter((name) => name !== alias), sameKey: true };
-  try {
-    return {
-      newKey: none,
-      oldKey: await compare(client, rights, after, signal),
-      gains: [],
-      unchecked: rights.unchecked,
-    };
-  } catch (error) {
-    return unknown(failed(what, error));
-  }
+  return lossesOfChange(client, metadata.Arn, withAliases(aliases.filter((name) => name !== alias)), rights, signal);
+}
+
+/** Returns the condition keys that an edit of the tags changes. Policies ignore the case of a tag's name. */
+export function changedTags(before: Tag[], after: Tag[]): Assumed {
+  const keyOf = ({ TagKey }: Tag) => `aws:ResourceTag/${TagKey.toLowerCase()}`;
+  const valuesIn = (tags: Tag[], key: string) =>
+    tags.filter((tag) => keyOf(tag) === key).map(({ TagValue }) => TagValue);
+  const changed = [...before, ...after]
+    .map(keyOf)
+    .filter((key) => JSON.stringify(valuesIn(before, key)) !== JSON.stringify(valuesIn(after, key)));
+  return Object.fromEntries(changed.map((key) => [key, valuesIn(after, key)]));
 }
 
 export async function lossesOfMove(
@@ -124,7 +148,12 @@ export async function lossesOfMove(
     );
     if (explainable.length < keys.length) return unknown(forbidden(what));
     const aliases = [alias, ...(await listAliases(client, to.Arn, signal))];
-    const newKey = await compare(client, rights, { arn: to.Arn, aliases, sameKey: false }, signal);
+    const newKey = await compare(
+      client,
+      rights,
+      { arn: to.Arn, assumed: withAliases(aliases), sameKey: false },
+      signal,
+    );
     const { oldKey, unchecked } = await lossesOfRemoval(client, subject, alias, rights, signal);
     const gains = await findGains(client, subject.metadata, { key: to, aliases }, rights, signal);
     const further = gains.unchecked.filter((each) => !unchecked.some(({ what }) => what === each.what));

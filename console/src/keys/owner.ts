@@ -7,7 +7,7 @@ import { aliasName } from './links';
 export interface Ownership {
   /** Is absent if no team owns the key. */
   owner?: string;
-  /** Says why the key's names or tags suggest another owner. Changing the tag to handOver, or removing it, would end that. */
+  /** Says why the key's names or tags suggest another owner. Changing the tag to handOver would end that. */
   mismatch?: { text: string; handOver?: string };
 }
 
@@ -34,7 +34,9 @@ function withTeams(values: string[], names: string[], related: Owner[]): Ownersh
     return { owner, mismatch: { text, handOver: directoryOf(other.name) } };
   }
   const isHidden = owner !== undefined && named.length === 0;
-  return { owner, mismatch: isHidden ? { text: `No name of the key shows that ${owner} owns it.` } : undefined };
+  if (!isHidden) return { owner };
+  const advice = `Add an alias under ${values.join()}. If the owner is wrong, edit the tags, which shows who would lose access.`;
+  return { owner, mismatch: { text: `No name of the key shows that ${owner} owns it. ${advice}` } };
 }
 
 /** Finds the owner of a key from the result of prefixesOf and its aliases. */

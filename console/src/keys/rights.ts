@@ -68,11 +68,17 @@ function serviceUses({ KeySpec }: KeyMetadata, region: string): Use[] {
   });
 }
 
-/** Asks who is allowed each use. With `aliases`, it asks as if the key had those. */
-export async function rightsTo(client: Client, arn: string, uses: Use[], signal: AbortSignal, aliases?: string[]) {
+/** The condition keys that describe a key as it would be after a change. One without values is absent. */
+export type Assumed = Record<string, string[]>;
+
+export const withAliases = (aliases: string[]): Assumed => ({ 'kms:ResourceAliases': aliases });
+
+/** Asks who is allowed each use. */
+export async function rightsTo(client: Client, arn: string, uses: Use[], signal: AbortSignal, assumed?: Assumed) {
   const ask = async (use: Use): Promise<Right[]> => {
-    const context = { ...use.context, ...(aliases && { 'kms:ResourceAliases': aliases }) };
-    return (await whoMay(client, use.action, arn, signal, context)).map((allowed) => ({ ...allowed, use }));
+    const context = { ...use.context, ...assumed };
+    const { allowed } = await whoMay(client, use.action, arn, signal, context);
+    return allowed.map((each) => ({ ...each, use }));
   };
   const rights: Right[][] = [];
   for (let start = 0; start < uses.length; start += callsAtOnce)
@@ -99,16 +105,16 @@ function forValue(use: Use, arn: string): Use[] {
   return [{ ...use, context: { ...use.context, [`kms:EncryptionContext:${valueKey}`]: [arn] } }];
 }
 
-/** Finds who could use a key if the values were under it. `aliases` is as in `rightsTo`. */
+/** Finds who could use a key if the values were under it. */
 export async function readRights(
   client: Client,
   key: KeyMetadata,
   values: PartialList<Dependent>,
   signal: AbortSignal,
-  aliases?: string[],
+  assumed?: Assumed,
 ): Promise<RightList> {
   const uses = [...directActions(key).map((action) => ({ action })), ...serviceUses(key, client.region)];
-  const general = await rightsTo(client, key.Arn, uses, signal, aliases);
+  const general = await rightsTo(client, key.Arn, uses, signal, assumed);
   const settled = general.filter((right) => !dependsOnValue(right));
   const candidates = general.filter(dependsOnValue);
   const open = usesOf(candidates);
@@ -116,7 +122,7 @@ export async function readRights(
   const usesByValue = Array.from(arns, (arn) => open.flatMap((use) => forValue(use, arn))).filter(
     (each) => each.length > 0,
   );
-  const specific = await rightsTo(client, key.Arn, usesByValue.slice(0, maxValues).flat(), signal, aliases);
+  const specific = await rightsTo(client, key.Arn, usesByValue.slice(0, maxValues).flat(), signal, assumed);
 
   const unchecked: Unchecked[] = values.unchecked
     .filter(({ what }) => open.some(({ through }) => through === what))

@@ -112,6 +112,12 @@ export async function loadKey(client: Client, keyId: string, signal: AbortSignal
 
 const pollMs = 1000;
 
+/** Reports whether the cluster is finishing a change in the background. */
+export function isChanging({ metadata: { KeyState }, rotation }: Key): boolean {
+  const rotating = KeyState === 'Enabled' && Boolean(rotation?.OnDemandRotationStartDate);
+  return rotating || KeyState === 'Creating' || KeyState === 'Updating';
+}
+
 /** Returns the name for a key that cannot come to mean another one. */
 function permanentName({ KeyId, Arn }: KeyMetadata, account: string): string {
   return Arn.split(':')[4] === account ? KeyId : Arn;
@@ -133,8 +139,7 @@ export function useKey(keyId: string): Load<Key> {
     navigate(href(target, Object.fromEntries(query)), { replace: true });
   }, [permanent, keyId]);
   useEffect(() => {
-    const rotating = data?.metadata.KeyState === 'Enabled' && data.rotation?.OnDemandRotationStartDate;
-    if (!rotating && data?.metadata.KeyState !== 'Creating' && data?.metadata.KeyState !== 'Updating') return;
+    if (!data || !isChanging(data)) return;
     const timer = setTimeout(reload, pollMs);
     return () => clearTimeout(timer);
   }, [data, reload]);

@@ -68,10 +68,12 @@ function Grant({ grant }: { grant: NonNullable<ExplainResponse['grant']> }) {
   return <KeyValuePairs items={items} />;
 }
 
-function verdict({ allowed, action, key }: ExplainResponse) {
+function verdict({ allowed, action, key, obstacle }: ExplainResponse) {
   if (!allowed) return { type: 'error', header: `${action} is denied` } as const;
-  if (!key || key.allowed) return { type: 'success', header: `${action} is allowed` } as const;
-  return { type: 'warning', header: `${action} is allowed, but the use of its KMS key is not` } as const;
+  if (key && !key.allowed)
+    return { type: 'warning', header: `${action} is allowed, but the use of its KMS key is not` } as const;
+  if (obstacle) return { type: 'warning', header: `${action} is allowed, but fails while ${obstacle}` } as const;
+  return { type: 'success', header: `${action} is allowed` } as const;
 }
 
 function RepairCommand({ repair }: { repair: Repair }) {

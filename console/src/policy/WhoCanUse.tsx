@@ -1,3 +1,4 @@
+import Alert from '@cloudscape-design/components/alert';
 import Box from '@cloudscape-design/components/box';
 import Button from '@cloudscape-design/components/button';
 import ColumnLayout from '@cloudscape-design/components/column-layout';
@@ -68,7 +69,8 @@ function Reason({ row, teamsWith }: { row: AllowedPrincipal; teamsWith?: TeamsWi
   );
 }
 
-function When({ row }: { row: AllowedPrincipal }) {
+function When({ row, obstacle }: { row: AllowedPrincipal; obstacle?: string }) {
+  if (obstacle) return <StatusIndicator type="stopped">Not now</StatusIndicator>;
   const foreign = row.external && row.principal.type !== 'AWSService';
   const needs = [...(row.if ?? []), ...(foreign ? ["its own account's policies"] : [])];
   if (needs.length === 0) return <StatusIndicator>Always</StatusIndicator>;
@@ -86,6 +88,7 @@ function columns(
   account: string,
   onExplain: (row: AllowedPrincipal) => void,
   teamsWith?: TeamsWith,
+  obstacle?: string,
 ): TableProps.ColumnDefinition<AllowedPrincipal>[] {
   const name = ({ principal, external }: AllowedPrincipal) => (
     <PrincipalName arn={principal.arn} kind={principal.type === 'Root' && !external ? 'Root user' : undefined} />
@@ -101,7 +104,7 @@ function columns(
   );
   return [
     { header: 'Principal', cell: name, isRowHeader: true, minWidth: 200 },
-    { header: 'When', cell: (row) => <When row={row} />, minWidth: 200 },
+    { header: 'When', cell: (row) => <When row={row} obstacle={obstacle} />, minWidth: 200 },
     { header: 'Allowed by', cell: (row) => <Reason row={row} teamsWith={teamsWith} />, minWidth: 240 },
     { header: 'Details', cell: why, minWidth: 100 },
   ];
@@ -117,7 +120,8 @@ export function WhoCanUse({ resource, noun, actions, policy, teamsWith }: Props)
   const options = actions.map((option) => ({ ...option, labelTag: option.value }));
   const action = chosen ?? actions[0].value;
   const who = useLoad((signal) => whoMay(client, action, resource, signal), [client, action, resource]);
-  const list = useLongList(who.data ?? [], { noun: 'principals', pageSize: 25, textOf });
+  const { allowed, obstacle } = who.data ?? {};
+  const list = useLongList(allowed ?? [], { noun: 'principals', pageSize: 25, textOf });
   const title = `Who can use this ${noun}, and why?`;
 
   const ask = (principal: string) => {
@@ -151,12 +155,13 @@ export function WhoCanUse({ resource, noun, actions, policy, teamsWith }: Props)
         header={
           <>
             <Header
-              counter={who.data && `(${formatCount(who.data.length)})`}
+              counter={allowed && `(${formatCount(allowed.length)})`}
               description="Policies and grants are evaluated by the same code that authorizes real calls."
             >
               {title}
             </Header>
             <Box padding={{ vertical: 'xs' }}>{controls}</Box>
+            {obstacle && <Alert type="warning">Every such call fails while {obstacle}.</Alert>}
           </>
         }
         ariaLabels={{ tableLabel: title }}
@@ -164,6 +169,7 @@ export function WhoCanUse({ resource, noun, actions, policy, teamsWith }: Props)
           identity.account,
           (row) => setAsked({ principal: row.principal.arn, allowed: row }),
           teamsWith,
+          obstacle,
         )}
         loading={who.loading}
         loadingText="Evaluating policies and grants"

@@ -11,17 +11,21 @@ import type { Client } from '../api/client';
 import { allPages } from '../api/pages';
 import { prefixOf } from '../iam/ownership';
 
-export function whoMay(
+/** `obstacle` completes "Every call fails while …", if it does. */
+export async function whoMay(
   client: Client,
   action: string,
   resource: string,
   signal: AbortSignal,
   context?: ExplainAllowedRequest['context'],
-): Promise<AllowedPrincipal[]> {
-  return allPages(async (marker) => {
+): Promise<{ allowed: AllowedPrincipal[]; obstacle?: string }> {
+  let obstacle: string | undefined;
+  const allowed = await allPages(async (marker) => {
     const page = await client.admin(ExplainAccessAllowed, { action, resource, context, marker }, { signal });
+    obstacle = page.obstacle;
     return { items: page.allowed, next: page.nextMarker };
   });
+  return { allowed, obstacle };
 }
 
 export function explain(client: Client, question: ExplainRequest, signal: AbortSignal): Promise<ExplainResponse> {

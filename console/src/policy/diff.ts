@@ -1,5 +1,5 @@
 import { applyPatch, diffArrays, structuredPatch } from 'diff';
-import { formatPolicy, syntaxProblem } from './document';
+import { formatPolicy, splitPolicy, syntaxProblem } from './document';
 
 export interface DiffLine {
   /** A gap stands for unchanged lines that are left out. */
@@ -59,8 +59,24 @@ export function collapse(lines: DiffLine[]): DiffLine[] {
   return shown;
 }
 
+/** Merges whole statements, whose order has no meaning. It fails if both sides have changed or removed the same one. */
+function mergeStatements(...policies: [base: string, mine: string, theirs: string]): string | undefined {
+  const [base, mine, theirs] = policies.map(splitPolicy);
+  if (!base || !theirs || mine?.start !== base.start || mine.end !== base.end) return undefined;
+  const removed = base.statements.filter((each) => !mine.statements.includes(each));
+  if (removed.some((each) => !theirs.statements.includes(each))) return undefined;
+  const added = mine.statements.filter((each) => !base.statements.includes(each) && !theirs.statements.includes(each));
+  // An edited statement keeps its place.
+  const kept = theirs.statements.flatMap((each) => (removed.includes(each) ? added.splice(0, 1) : each));
+  return formatPolicy(`${theirs.start}[${[...kept, ...added].join()}]${theirs.end}`);
+}
+
 /** Applies the changes from base to mine to theirs. It returns undefined if the two overlap. */
 export function mergePolicies(base: string, mine: string, theirs: string): string | undefined {
+  return mergeStatements(base, mine, theirs) ?? mergeLines(base, mine, theirs);
+}
+
+function mergeLines(base: string, mine: string, theirs: string): string | undefined {
   const options = { context: contextLines, maxEditLength };
   const patch = structuredPatch('', '', formatPolicy(base), formatPolicy(mine), '', '', options);
   const merged = patch && applyPatch(formatPolicy(theirs), patch);

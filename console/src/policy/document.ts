@@ -101,13 +101,27 @@ export function statementsOf(text: string): Statement[] {
   return list((JSON.parse(text) as { Statement?: OneOrMany<Statement> }).Statement);
 }
 
+function statementNode(text: string) {
+  return parseTree(text)?.children?.find((member) => member.children?.[0]?.value === 'Statement')?.children?.[1];
+}
+
 export function isJsonObject(text: string): boolean {
   return text.trimStart().startsWith('{') && !syntaxProblem(text);
 }
 
+/** Splits a policy into its statements and the text around them, all without white space. */
+export function splitPolicy(text: string): { start: string; statements: string[]; end: string } | undefined {
+  const plain = compact(text);
+  const all = syntaxProblem(plain) ? undefined : statementNode(plain);
+  if (!all) return undefined;
+  const nodes = all.type === 'array' ? (all.children ?? []) : [all];
+  const statements = nodes.map(({ offset, length }) => plain.slice(offset, offset + length));
+  return { start: plain.slice(0, all.offset), statements, end: plain.slice(all.offset + all.length) };
+}
+
 /** Appends a statement to a policy, which must be a JSON object. */
 export function withStatement(text: string, statement: Statement): string {
-  const old = parseTree(text)?.children?.find((member) => member.children?.[0]?.value === 'Statement')?.children?.[1];
+  const old = statementNode(text);
   if (old && old.type !== 'array') {
     const content = `[${text.slice(old.offset, old.offset + old.length)}]`;
     return withStatement(applyEdits(text, [{ offset: old.offset, length: old.length, content }]), statement);

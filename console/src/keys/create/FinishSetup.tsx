@@ -23,6 +23,7 @@ const steps: Record<string, { done: string; failed: string }> = {
   admin: { done: 'is shared with its administrators', failed: 'The key is not shared with its administrators yet' },
   use: { done: 'is shared with its users', failed: 'The key is not shared with its users yet' },
   CreateAlias: { done: 'has its alias', failed: 'The key has no alias yet' },
+  owner: { done: 'belongs to the owner of its name', failed: 'The key does not belong to the owner of its name yet' },
   EnableKeyRotation: { done: 'rotates automatically', failed: 'Automatic rotation is not on yet' },
 };
 

@@ -78,6 +78,14 @@ export function createCall(plan: Plan, further = ownerTags(plan)): Call {
   return { operation: 'CreateKey', input };
 }
 
+/** Returns the call that corrects the owner of a key which was created with the tags for another name, if it needs one. */
+export function ownerCall(plan: Plan, KeyId: string, [created]: Tag[]): Call | undefined {
+  const Tags = ownerTags(plan);
+  if (Tags[0]?.TagValue === created?.TagValue) return undefined;
+  if (Tags.length > 0) return { operation: 'TagResource', input: { KeyId, Tags } };
+  return { operation: 'UntagResource', input: { KeyId, TagKeys: [prefixTag] } };
+}
+
 export function shareChanges({ holders }: Plan, keyId: string, account: string) {
   return plannedLevels
     .map(

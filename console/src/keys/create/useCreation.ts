@@ -1,6 +1,7 @@
 import { useRef, useState } from 'react';
 import type { ChangeKeySharesRequest } from '../../api/admin.gen';
 import { isDenied, mayHaveApplied, toError } from '../../api/errors';
+import { prefixTag } from '../../iam/ownership';
 import { useOverride } from '../../policy/useOverride';
 import { checkBeforeSaving } from '../../policy/usePolicyCheck';
 import { useSession } from '../../session/context';
@@ -8,15 +9,17 @@ import { navigate } from '../../shell/router';
 import { useNotify } from '../../ui/notifications';
 import { useMounted } from '../../ui/useMounted';
 import { useWrites, type Write } from '../../ui/useWrites';
-import type { Call, KeyMetadata } from '../api';
+import type { Call, KeyMetadata, Tag } from '../api';
 import { keyHref } from '../links';
 import { changeShares, checkShares } from '../shares/api';
-import { createCall, ownerTags, setupCalls, shareChanges, type Plan } from './plan';
+import { createCall, ownerCall, ownerTags, setupCalls, shareChanges, type Plan } from './plan';
 
 /** A key that exists, and the calls of its setup that failed. */
 export interface Unfinished {
   keyId: string;
-  /** A step is an operation, or the level of a share. */
+  /** The tags for the name that the key was to get when it was created. */
+  firstOwner: Tag[];
+  /** A step is an operation, the level of a share, or "owner". */
   failed: { step: string; error: Error }[];
 }
 
@@ -80,6 +83,18 @@ export function useCreation(plan: Plan) {
     notify('warning', reasons?.join(' ') ?? 'The key is shared, but the shares are not checked.');
   }
 
+  async function changeOwner(write: Write, { operation, input }: Call): Promise<void> {
+    try {
+      await write(operation, (invocationId) => client.kms(operation, input, { invocationId }));
+    } catch (error) {
+      if (!isDenied(error)) throw error;
+      notify(
+        'warning',
+        `The key's owner does not follow its new name, because you may not change the tag ${prefixTag}.`,
+      );
+    }
+  }
+
   const name = plan.alias.trim();
   async function createAndSetUp(write: Write): Promise<void> {
     const keyId = unfinished?.keyId ?? (await create(write));
@@ -94,8 +109,15 @@ export function useCreation(plan: Plan) {
       await attempt(operation, () =>
         write(operation, (invocationId) => client.kms(operation, input, { invocationId })),
       );
+    const firstOwner = unfinished?.firstOwner ?? ownerTags(plan);
+    const handOver = ownerCall(plan, keyId, firstOwner);
+    // It comes last, because the first owner's rights may be needed for the other steps.
+    if (handOver && failed.length === 0)
+      await changeOwner(write, handOver).catch((error: unknown) =>
+        failed.push({ step: 'owner', error: toError(error) }),
+      );
     if (failed.length > 0) {
-      setUnfinished({ keyId, failed });
+      setUnfinished({ keyId, firstOwner, failed });
       throw new Error(`Finish the setup on the page of the key ${keyId}.`); // It is shown if the user has left.
     }
     notify('success', `The key ${name || keyId} is created.`);

@@ -81,6 +81,7 @@ export function ShareDialog({ onlyApps, ...props }: Props & { onlyApps: boolean 
   const [level, setLevel] = useState('use');
   const name = typed.trim();
   const action = useChange({ keyId, who: name ? [{ kind, name }] : [], level }, props);
+  const error = /[^!-~]/.test(name) ? 'A name has no spaces, accents or other characters outside ASCII.' : undefined;
   const suggestions = principals.options
     .map(({ value }) => holderOf(value, account))
     .filter((holder) => holder.kind === kind && holder.name.toLowerCase().includes(name.toLowerCase()));
@@ -89,12 +90,13 @@ export function ShareDialog({ onlyApps, ...props }: Props & { onlyApps: boolean 
       {...action}
       title={`Share the key ${keyName}`}
       submit="Share"
-      blocked={name ? undefined : 'Enter whom to share it with.'}
+      blocked={name ? error : 'Enter whom to share it with.'}
       onClose={onClose}
     >
       {!onlyApps && <Choice label="Share with" options={holderKinds} value={kind} onChange={setKind} />}
       <FormField
         {...(onlyApps ? applicationField : { label: kind === 'account' ? 'Account ID' : 'Name or ARN' })}
+        errorText={error}
         stretch
       >
         <Autosuggest

@@ -39,6 +39,7 @@ function Everyone({ subject: { metadata, offers } }: { subject: Key }) {
   const { actions } = typeOf(metadata);
   return (
     <WhoCanUse
+      key={metadata.KeyState} // The answer depends on it.
       resource={metadata.Arn}
       noun="key"
       actions={[...actions, ...managementActions]}

@@ -13,7 +13,7 @@ import { Loaded } from '../../ui/Loaded';
 import { Table, type TableProps } from '../../ui/Table';
 import { useLoad } from '../../ui/useLoad';
 import { ActionDialog, type DialogProps } from '../ActionDialog';
-import { getPolicy, relatedKeys, type KeyMetadata, type RelatedKey } from '../api';
+import { describeKey, getPolicy, relatedKeys, type KeyMetadata, type RelatedKey } from '../api';
 import { keyHref } from '../links';
 import { useDialog } from '../useDialog';
 import type { KeyProps } from '../useKey';
@@ -28,26 +28,30 @@ function withStatements(id: string, policy: string): string {
   return names.length > 0 ? `${id} (in ${names.join(', ')})` : id;
 }
 
-/** Returns the key's policy, and the replica's. A new policy cannot name a deleted user or role. */
-async function loadPolicy(client: Client, arn: string, signal: AbortSignal) {
+/** Returns the key's description and policy, and the replica's policy. A new policy cannot name a deleted user or role. */
+async function loadOriginal(client: Client, arn: string, signal: AbortSignal) {
+  const { Description } = await describeKey(client, arn, { signal });
   const stored = await getPolicy(client, arn, signal);
   const checked = await checkPolicy(client, stored, { keyId: arn }, signal).catch(() => undefined);
   const deleted = checked?.deletedPrincipals?.map((id) => withStatements(id, stored));
-  return { stored, copy: checked?.policyWithoutDeleted ?? stored, deleted };
+  return { Description, stored, copy: checked?.policyWithoutDeleted ?? stored, deleted };
 }
 
 function ReplicateDialog({ subject: { name, metadata }, onClose }: DialogProps) {
   const { client, regions } = useSession();
-  const { KeyId, Arn, Description } = metadata;
+  const { KeyId, Arn } = metadata;
   const [region, setRegion] = useState<string>();
   // Without a policy the replica would get the default one, which may allow more than the primary's.
-  const policy = useLoad((signal) => loadPolicy(client, Arn, signal), [client, Arn]);
-  const input = region &&
-    policy.data && { KeyId, ReplicaRegion: region, Description, Policy: compact(policy.data.copy) };
+  const original = useLoad((signal) => loadOriginal(client, Arn, signal), [client, Arn]);
+  const { Description, stored, copy, deleted } = original.data ?? {};
+  const input = region && copy && { KeyId, ReplicaRegion: region, Description, Policy: compact(copy) };
+  const blocked = input ? undefined : 'Choose a Region.';
   const before = async () => {
-    if ((await getPolicy(client, Arn)) === policy.data?.stored) return;
-    policy.reload();
-    throw new Error('Somebody else has changed the key policy meanwhile. Choose Add again to copy the new one.');
+    const samePolicy = (await getPolicy(client, Arn)) === stored;
+    if (samePolicy && (await describeKey(client, Arn)).Description === Description) return;
+    original.reload();
+    const changed = samePolicy ? 'description' : 'key policy';
+    throw new Error(`Somebody else has changed the ${changed} meanwhile. Choose Add again to copy the new one.`);
   };
   return (
     <ActionDialog
@@ -56,16 +60,16 @@ function ReplicateDialog({ subject: { name, metadata }, onClose }: DialogProps) 
       submit="Add"
       done={`The key ${name} has a replica in ${region ?? ''}.`}
       calls={input ? [{ operation: 'ReplicateKey', input }] : []}
-      blocked={input ? undefined : 'Choose a Region.'}
+      blocked={original.loading ? 'The console is still reading the key.' : blocked}
       onClose={onClose}
     >
       <div>The replica starts with this key's policy and description. Aliases, tags and grants are not copied.</div>
-      {policy.data?.deleted && (
+      {deleted && (
         <Alert type="warning" header="The policy names deleted users or roles">
-          <span className="wrap">The replica's policy leaves them out: {policy.data.deleted.join(', ')}.</span>
+          <span className="wrap">The replica's policy leaves them out: {deleted.join(', ')}.</span>
         </Alert>
       )}
-      <Loaded state={policy} what="the key policy">
+      <Loaded state={original} what="the key policy">
         {() => (
           <FormField label="Region of the replica">
             <Select

@@ -7,7 +7,8 @@ import { ErrorAlert } from '../../ui/ErrorAlert';
 import { Table, type TableProps } from '../../ui/Table';
 import { useLoad } from '../../ui/useLoad';
 import { listAll, type Tag } from '../api';
-import { TagsDialog, type Tagging } from '../TagsDialog';
+import { KeyTagsDialog } from '../KeyTagsDialog';
+import type { Tagging } from '../TagsDialog';
 import { useDialog } from '../useDialog';
 import type { Key, KeyProps } from '../useKey';
 
@@ -45,11 +46,7 @@ export function Tags({ subject, reload }: KeyProps) {
   const [dialog, open] = useDialog({ subject, reload: reloadBoth });
   const stored = tags.data;
   const edit = stored && (offers('kms:TagResource') || (offers('kms:UntagResource') && stored.length > 0)) && (
-    <Button
-      onClick={() =>
-        open(({ onClose }) => <TagsDialog {...taggingOf(client, subject)} onClose={onClose} stored={stored} />)
-      }
-    >
+    <Button onClick={() => open((own) => <KeyTagsDialog {...own} {...taggingOf(client, subject)} stored={stored} />)}>
       Edit tags
     </Button>
   );
