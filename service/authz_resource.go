@@ -81,6 +81,8 @@ func (s *Service) resourcePolicy(r *Request, res *Resource) (*iam.Policy, error)
 	switch {
 	case r.simulated != nil && r.simulated.keyPolicy != nil && kind == KindKey:
 		return r.simulated.keyPolicy, nil
+	case r.simulated != nil && r.simulated.resourcePolicy != nil && kind == KindResource:
+		return r.simulated.resourcePolicy, nil
 	case res.key != nil && res.key.planned != nil:
 		return s.policyFromText(r.View, res.key.planned.policy, policyKey{res.Policy, kind.iamKind()})
 	case kind == KindResource && res.Policy == [32]byte{}:

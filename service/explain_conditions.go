@@ -24,6 +24,8 @@ type simulatedContext struct {
 	override overrideFunc
 	// keyPolicy, if set, replaces the key's policy.
 	keyPolicy *iam.Policy
+	// resourcePolicy, if set, replaces the policy of a secret or a parameter.
+	resourcePolicy *iam.Policy
 	// expensive is set once an evaluation has become slow work (Request.Await).
 	expensive bool
 }

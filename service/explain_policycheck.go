@@ -53,11 +53,12 @@ func (r *Request) CheckKeyPolicy(ctx context.Context, text string, bypass bool) 
 	return &admin.CheckKeyPolicyResponse{Valid: valid, Problems: c.problems}, nil
 }
 
-// CheckResourcePolicy finds the new Deny statements without effect in the policy of a secret or a parameter. It
-// compares only the two texts, and leaves validation to PutResourcePolicy. It moves the call to the pool for slow work.
+// CheckResourcePolicy finds the new Deny statements without effect in the policy of a secret or a parameter, and a
+// lockout. It leaves validation to PutResourcePolicy. It moves the call to the pool for slow work.
 func (r *Request) CheckResourcePolicy(ctx context.Context, arn, text, stored string) (*admin.CheckKeyPolicyResponse, error) {
 	parts, _ := awstypes.ParseARN(arn)
-	if parts.Service != "secretsmanager" && parts.Service != "ssm" {
+	actions, ok := policyActions[parts.Service]
+	if !ok {
 		return nil, invalid("The value at 'resourceArn' is not the ARN of a secret or a parameter.")
 	}
 	if err := r.requirePossible(parts.Service+":PutResourcePolicy", arn); err != nil {
@@ -70,6 +71,9 @@ func (r *Request) CheckResourcePolicy(ctx context.Context, arn, text, stored str
 	if len(text) <= iam.MaxKeyPolicy { // the work grows with the product of the sizes
 		c.addFindings(admin.ProblemIneffectiveDeny, iam.IneffectiveDenies(text, stored, arn))
 		c.warnOfUnknownARNs(iam.ResourcePolicy, stored)
+		if err := c.warnOfLockout(arn, actions); err != nil {
+			return nil, err
+		}
 	}
 	return &admin.CheckKeyPolicyResponse{Valid: true, Problems: c.problems}, nil
 }

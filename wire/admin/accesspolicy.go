@@ -13,7 +13,7 @@ type CheckKeyPolicyRequest struct {
 	Policy string  `json:"policy"`
 	Bypass *bool   `json:"bypassPolicyLockoutSafetyCheck,omitempty"`
 	// ResourceARN names a secret or a parameter instead of a key. Its policy is not validated: the only problems are
-	// the Deny statements without effect that StoredPolicy does not have.
+	// the Deny statements without effect that StoredPolicy does not have, and ProblemLockout.
 	ResourceARN  *string `json:"resourceArn,omitempty"`
 	StoredPolicy *string `json:"storedPolicy,omitempty"`
 }
@@ -63,6 +63,8 @@ const (
 	ProblemIneffectiveDeny = "IneffectiveDeny"
 	// ProblemCannotDescribe means that the caller could no longer open the key.
 	ProblemCannotDescribe = "CannotDescribe"
+	// ProblemLockout means that the caller could no longer edit the policy of a secret or a parameter.
+	ProblemLockout = "Lockout"
 )
 
 // PolicyProblem is an error for which a policy is refused, or a warning about a name that does not
