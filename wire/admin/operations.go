@@ -129,6 +129,9 @@ var (
 	MoveKMIPObjects       = declare[MoveValuesRequest, MoveValuesResponse]("MoveKMIPObjects", "POST /v1/value-moves/kmip-objects", Writes, Signed)
 )
 
+// Parameters.
+var GetParameterProtection = declare[GetParameterProtectionRequest, GetParameterProtectionResponse]("GetParameterProtection", "POST /v1/parameter-protection", Reads, Signed)
+
 // Key stores, through which AWS KMS uses keys.
 var (
 	CreateKeyStore = declare[CreateKeyStoreRequest, KeyStoreCredential]("CreateKeyStore", "POST /v1/key-stores", WritesOnce, Signed)

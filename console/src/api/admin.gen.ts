@@ -91,6 +91,7 @@ export const ResetKeyPolicy: client.Operation<ResetKeyPolicyRequest, ResetKeyPol
 export const MoveSecrets: client.Operation<MoveValuesRequest, MoveValuesResponse> = { method: 'POST', path: '/v1/value-moves/secrets', effect: 'Writes' };
 export const MoveParameters: client.Operation<MoveValuesRequest, MoveValuesResponse> = { method: 'POST', path: '/v1/value-moves/parameters', effect: 'Writes' };
 export const MoveKMIPObjects: client.Operation<MoveValuesRequest, MoveValuesResponse> = { method: 'POST', path: '/v1/value-moves/kmip-objects', effect: 'Writes' };
+export const GetParameterProtection: client.Operation<GetParameterProtectionRequest, GetParameterProtectionResponse> = { method: 'POST', path: '/v1/parameter-protection', effect: 'Reads' };
 export const CreateKeyStore: client.Operation<CreateKeyStoreRequest, KeyStoreCredential> = { method: 'POST', path: '/v1/key-stores', effect: 'WritesOnce' };
 export const ListKeyStores: client.Operation<ListKeyStoresRequest, ListKeyStoresResponse> = { method: 'GET', path: '/v1/key-stores', effect: 'Reads' };
 export const SetKeyStore: client.Operation<SetKeyStoreRequest, SetKeyStoreResponse> = { method: 'PUT', path: '/v1/key-stores', effect: 'Writes' };
@@ -646,6 +647,14 @@ export interface GetKeyActivityResponse {
   incomplete?: boolean;
   expired?: boolean;
   timedOut?: boolean;
+}
+
+export interface GetParameterProtectionRequest {
+  name: string;
+}
+
+export interface GetParameterProtectionResponse {
+  stronger?: SecureVersion;
 }
 
 export interface GetSignOnRequest {
@@ -1617,6 +1626,11 @@ export interface SearchEventsResponse {
   aliasIncomplete?: boolean;
   nextMarker?: string;
   valuesRead?: ValuesRead;
+}
+
+export interface SecureVersion {
+  version: number;
+  keyId: string;
 }
 
 export interface SetBackupRecipientsRequest {

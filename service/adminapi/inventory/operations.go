@@ -1,6 +1,7 @@
 // Package inventory implements the admin API's overviews of an account's keys: the list with
 // search, filters and sorting (ListKeyInventory), a key's use over time (GetKeyActivity), and what is
-// stored under it (ListKeyDependents). It also shows the names and deadlines of keys, secrets and parameters.
+// stored under it (ListKeyDependents). It also shows the names and deadlines of keys, secrets and parameters,
+// and how a parameter's earlier versions are protected.
 // Principals of any account can call them for their own account. They have no actions of their own:
 // each fact requires the action of the AWS operation that returns it.
 //
@@ -24,6 +25,7 @@ func Operations(records Records) []*service.Operation {
 		namesOperation(admin.ListKeyNames, "kms:ListAliases", nextAlias),
 		namesOperation(admin.ListSecretNames, "secretsmanager:ListSecrets", nextSecret),
 		namesOperation(admin.ListParameterNames, "ssm:DescribeParameters", nextParameter),
+		protectionOperation(),
 		service.Op[admin.ListKeyInventoryRequest, admin.ListKeyInventoryResponse]{
 			Identity: "kms:ListKeys", Quota: "ListKeys", Searches: true,
 			Params: listParams, Read: listKeys,
