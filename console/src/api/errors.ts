@@ -26,6 +26,16 @@ export function isDenied(error: unknown): boolean {
   return hasCode(error, 'AccessDenied', 'AccessDeniedException');
 }
 
+// The protocols tell the next two denials from others only by their messages.
+
+export function isExplicitDeny(error: unknown): boolean {
+  return isDenied(error) && toError(error).message.includes('with an explicit deny');
+}
+
+export function isUnknownFunction(error: unknown): boolean {
+  return isDenied(error) && toError(error).message.includes('cannot invoke the specified Lambda function');
+}
+
 export function isThrottled(error: unknown): boolean {
   return hasCode(error, 'Throttling', 'ThrottlingException');
 }

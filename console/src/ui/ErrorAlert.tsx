@@ -2,7 +2,7 @@ import Alert from '@cloudscape-design/components/alert';
 import Box from '@cloudscape-design/components/box';
 import Button from '@cloudscape-design/components/button';
 import { useContext, type ReactNode } from 'react';
-import { ApiError, isDenied, isThrottled, isUnavailable } from '../api/errors';
+import { ApiError, isDenied, isExplicitDeny, isThrottled, isUnavailable, isUnknownFunction } from '../api/errors';
 import { SessionContext } from '../session/context';
 import { Reveal } from './Reveal';
 
@@ -17,6 +17,10 @@ interface Props {
 }
 
 function advice(error: Error, isRoot: boolean): string | undefined {
+  if (isUnknownFunction(error))
+    return 'There is no such function for this account. Check its name, or ask an operator to register it.';
+  if (isExplicitDeny(error))
+    return "A Deny statement refuses this, so no further permission helps until that is removed. The account's root user can always edit the policy of a user, a role, a secret or a parameter.";
   if (isDenied(error) && isRoot) return 'Not even the root user is allowed this. Sign in as a principal that is.';
   if (isDenied(error)) return "Ask your account's administrator for the permission, or sign in as another principal.";
   if (isThrottled(error)) return 'The account has exceeded its request quota. Wait a moment and try again.';
