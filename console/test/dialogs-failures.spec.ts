@@ -223,6 +223,10 @@ test('a value can be corrected after a lost response', async ({ page, balancer, 
     await loseResponse(page, balancer, operation);
     await expectFailure(page, 'Store value', unknown);
     await page.getByLabel('New value', { exact: true }).fill('third');
+    if (list === 'parameters') {
+      await expectFailure(page, 'Store value', 'It is your attempt that got no answer, or');
+      await page.getByLabel('Store my value even if').check();
+    }
     await submit(page, 'Store value');
     await expect(page.getByText('The new value of shop is stored.').first()).toBeVisible();
   }

@@ -205,7 +205,11 @@ test('a retry accepts its own earlier attempt', async ({ page, balancer, account
     await page.getByLabel('New value', { exact: true }).fill('mine');
     balancer.loseNextResponse(operation);
     // PutParameter has no request token, so only the user repeats it.
-    if (list === 'parameters') await expectFailure(page, 'Store value', 'did not send it again');
+    if (list === 'parameters') {
+      await expectFailure(page, 'Store value', 'did not send it again');
+      await expectFailure(page, 'Store value', 'It is your attempt that got no answer, or');
+      await page.getByLabel('Store my value even if').check();
+    }
     await submit(page, 'Store value');
     await expect(page.getByText('The new value of shop is stored.').first()).toBeVisible();
   }

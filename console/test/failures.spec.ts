@@ -101,6 +101,7 @@ test('a name that repeats one on another page of fields is reported where it is 
   await expect(page.getByText('A row on page 3 has an error.')).toBeVisible();
   await expect(button(page, 'Store value')).toBeDisabled();
   await name.fill('FIELD_60');
+  await page.getByLabel('Remove the field FIELD_8').check();
   await expect(button(page, 'Store value')).toBeEnabled();
 });
 

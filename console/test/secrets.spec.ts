@@ -200,6 +200,7 @@ test('one of 300 fields is changed, and another removed', async ({ page, account
   for (const name of ['Store a new value', 'Load the current value', 'Next page', 'Remove field F26'])
     await button(page, name).click();
   await page.getByLabel('Field value').first().fill('new');
+  await page.getByLabel('Remove the field F26').check();
   await submit(page, 'Store value');
   const { SecretString } = await call(admin, 'GetSecretValue', { SecretId: 'env' });
   expect(SecretString).toBe(JSON.stringify({ ...fields, F25: 'new', F26: undefined }));

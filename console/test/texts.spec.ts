@@ -92,6 +92,14 @@ test('.env files are read as by kmsd secret put, and messages quote nothing', ()
   }
 });
 
+test("typing errors and references to a .env file's own names are mistakes", () => {
+  const mistakes = (text: string) => parseEnvFile(text, { expand: false, maxBytes: 100 }).mistakes;
+  for (const text of ['A=‘x’', 'A=x\\', 'export A=1 B=2', 'export =1', 'A=\ufffd', 'A=1\nB="$A"', 'A=${B:-x}\nB=1'])
+    expect(mistakes(text), text).toHaveLength(1);
+  for (const text of ['A=a#b', "A='x\\'", 'A=$HOME', 'A=1\nB=$$A', "A=1\nB='${A}'", 'A=1\nB="\\$A"'])
+    expect(mistakes(text), text).toEqual([]);
+});
+
 test('no cell of a CSV file becomes a formula', () => {
   for (const userAgent of ['=1', ' +1', '\t@A', 'x;-1', 'x\n=1', 'x",=1', '＝1']) {
     const cells = toCsv([parseEvent(JSON.stringify({ userAgent }))]).split(/[,;\t\n]/);

@@ -23,7 +23,7 @@ export interface AuditRecord {
     kmsdPerson?: VerifiedPerson;
     sessionContext?: { sessionIssuer?: { arn?: string } };
   };
-  serviceEventDetails?: { reason?: string };
+  serviceEventDetails?: { reason?: string; versionId?: string };
   resources?: { ARN?: string }[];
 }
 

@@ -6,7 +6,7 @@ import { tagsError, TagsField } from '../keys/fields';
 import { useMayOnNew } from '../session/useMay';
 import { CreatePage } from '../values/CreatePage';
 import { descriptionError, DescriptionField, NameField, tagsInput, valueError } from '../values/fields';
-import { keyError, KeyField } from '../values/KeyField';
+import { chosenKey, keyError, KeyField } from '../values/KeyField';
 import { useNameCheck } from '../values/useNameCheck';
 import { ValueField } from '../values/ValueField';
 import {
@@ -45,7 +45,7 @@ export default function CreateParameterPage() {
   const [key, setKey] = useState<string>();
   const [tags, setTags] = useState<Tag[]>([]);
   const secure = type === 'SecureString';
-  const KeyId = secure ? key?.trim() : undefined;
+  const KeyId = secure ? chosenKey(key) : undefined;
   const call = parameterCall('PutParameter', {
     Name: fullName(name),
     Type: type,

@@ -32,13 +32,20 @@ const columns: TableProps.ColumnDefinition<ParameterMetadata>[] = [
 const types = { '': 'Any', SecureString: 'SecureString', String: 'String', StringList: 'StringList' };
 
 function folderOf(path: string): string {
-  const levels = path.trim().split('/').filter(Boolean);
+  const levels = path
+    .split('/')
+    .map((level) => level.trim())
+    .filter(Boolean);
   return levels.length > 0 ? `/${levels.join('/')}/` : '';
+}
+
+function isSearchable(path: string): boolean {
+  return /^[\w/.-]*$/.test(folderOf(path));
 }
 
 function listCall(path: string, search: string, type: string) {
   const filters = [
-    { Key: 'Path', Option: 'Recursive', Values: [folderOf(path).slice(0, -1)] },
+    { Key: 'Path', Option: 'Recursive', Values: [isSearchable(path) ? folderOf(path).slice(0, -1) : ''] },
     { Key: 'Name', Option: 'Contains', Values: [search.trim().replace(/^arn:.*?:parameter\//, '')] },
     { Key: 'Type', Option: 'Equals', Values: [type] },
   ];
@@ -60,6 +67,7 @@ export default function ParameterListPage() {
       create={{ action: 'ssm:PutParameter', href: href('/parameters/-/create') }}
       columns={columns}
       filters={['path', 'search', 'type']}
+      unsearchable={!isSearchable(path)}
       searchLimits="The API searches only names, and not descriptions or keys."
     >
       <div className="wide">

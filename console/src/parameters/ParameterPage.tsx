@@ -1,4 +1,3 @@
-import Alert from '@cloudscape-design/components/alert';
 import Button from '@cloudscape-design/components/button';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import { hasCode } from '../api/errors';
@@ -11,7 +10,7 @@ import { Page } from '../ui/Page';
 import { Time } from '../ui/Time';
 import { useLoad } from '../ui/useLoad';
 import { useModal } from '../ui/useModal';
-import { DetailTabs, EventsButton, NotFound, Summary } from '../values/details';
+import { DetailTabs, EventsButton, NotFound, Summary, Undescribed } from '../values/details';
 import { KeyName } from '../values/KeyName';
 import { ValuePanel } from '../values/Value';
 import {
@@ -117,7 +116,10 @@ export default function ParameterPage({ params: { name: nameOrArn = '' } }: Page
       {parameter.metadata ? (
         <ParameterSummary metadata={parameter.metadata} />
       ) : (
-        <Alert>To see the parameter's type and key, or to change it here, ask for ssm:DescribeParameters.</Alert>
+        <Undescribed
+          refusal={parameter.refusal}
+          advice="To see the parameter's type and key, or to change it here, ask for ssm:DescribeParameters."
+        />
       )}
       <DetailTabs key={parameter.metadata?.Version} noun="parameter" tabs={tabsOf(parameter, reload)} />
     </SpaceBetween>

@@ -3,7 +3,7 @@ import { useState } from 'react';
 import { positionOf, type Problem } from './document';
 
 /** The API accepts a policy with these warnings, but it is almost never what its author means. */
-const serious = ['IneffectiveDeny', 'CannotDescribe'];
+const serious = ['IneffectiveDeny', 'CannotDescribe', 'Lockout'];
 const label = 'Use this policy anyway';
 
 /** Refuses a policy with a serious warning until the user ticks `checkbox`. An edit takes the tick back. */

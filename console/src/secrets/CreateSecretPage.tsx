@@ -4,7 +4,7 @@ import { tagsError, TagsField } from '../keys/fields';
 import { useMayOnNew } from '../session/useMay';
 import { CreatePage } from '../values/CreatePage';
 import { descriptionError, DescriptionField, NameField, tagsInput, valueError } from '../values/fields';
-import { keyError, KeyField } from '../values/KeyField';
+import { chosenKey, keyError, KeyField } from '../values/KeyField';
 import { useNameCheck } from '../values/useNameCheck';
 import { ValueField } from '../values/ValueField';
 import { defaultKey, maxDescriptionLength, maxValueBytes, secretCall, secretHref, secretsCrumb } from './api';
@@ -28,7 +28,7 @@ export default function CreateSecretPage() {
     SecretString: value,
     ClientRequestToken: useRequestToken(value),
     Description: description || undefined,
-    KmsKeyId: key?.trim(),
+    KmsKeyId: chosenKey(key),
     Tags: tagsInput(tags),
   });
   const nameCheck = useNameCheck('secretsmanager:CreateSecret', name);

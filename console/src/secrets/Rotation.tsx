@@ -1,4 +1,5 @@
 import Alert from '@cloudscape-design/components/alert';
+import Button from '@cloudscape-design/components/button';
 import Container from '@cloudscape-design/components/container';
 import Header from '@cloudscape-design/components/header';
 import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
@@ -42,41 +43,38 @@ export function RotationState({ metadata }: Props) {
   return <StatusIndicator>{metadata.NextRotationDate ? 'Automatic' : 'On demand'}</StatusIndicator>;
 }
 
-/** Finds the secret's latest failure since its last successful rotation. */
-async function lastFailure(
-  client: Client,
-  arn: string,
-  since: number | undefined,
-  pending: boolean,
-  signal: AbortSignal,
-) {
+/** Finds the latest failure since the last successful rotation. That of a rotation which was given up does not count. */
+async function lastFailure(client: Client, metadata: SecretMetadata, signal: AbortSignal) {
+  const pending = unfinishedVersion(metadata);
   const query: SearchEventsRequest = {
-    resources: [arn],
+    resources: [metadata.ARN],
     operation: pending ? 'RotationFailed' : 'TestRotationFailed',
-    since,
+    since: metadata.LastRotatedDate,
     limit: 1,
   };
-  return (await searchEvents(client, query, { signal })).events[0];
+  const [failure] = (await searchEvents(client, query, { signal })).events;
+  return !pending || failure?.serviceEventDetails?.versionId === pending ? failure : undefined;
 }
 
 /** Warns of a rotation that is late. With `audited`, it takes the reason from the audit log. */
-export function RotationNotice({ metadata, audited }: Props & { audited: boolean }) {
+export function RotationNotice({ metadata, audited, reload }: Props & { audited: boolean; reload: () => void }) {
   const { client } = useSession();
   const pending = unfinishedVersion(metadata) !== undefined;
   const { data: failure } = useLoad(
-    async (signal) =>
-      audited ? lastFailure(client, metadata.ARN, metadata.LastRotatedDate, pending, signal) : undefined,
-    [client, metadata, pending, audited],
+    async (signal) => (audited ? lastFailure(client, metadata, signal) : undefined),
+    [client, metadata, audited],
   );
+  const again = <Button onClick={reload}>Check again</Button>;
   if (!failure) {
     return (
-      <Alert type="warning" header={pending ? 'A rotation has not finished' : 'The rotation is overdue'}>
-        It is still running, or it has failed. The audit event RotationFailed gives the reason for a failure.
+      <Alert type="warning" header={pending ? 'A rotation has not finished' : 'The rotation is overdue'} action={again}>
+        It is still running, or it has failed. If the function did not respond to an earlier attempt, the next one waits
+        for up to five minutes. The audit event RotationFailed gives the reason for a failure.
       </Alert>
     );
   }
   return (
-    <Alert type="error" header="The rotation has failed">
+    <Alert type="error" header="The rotation has failed" action={again}>
       <div className="wrap">{failure.serviceEventDetails?.reason}</div>
       The last attempt was <Time value={failure.eventTime} relative />.{' '}
       <Link variant="primary" href={href('/audit', { eventId: failure.eventID })}>

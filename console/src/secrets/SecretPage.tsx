@@ -1,4 +1,3 @@
-import Alert from '@cloudscape-design/components/alert';
 import Button from '@cloudscape-design/components/button';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useState, type ReactNode } from 'react';
@@ -10,7 +9,7 @@ import { Loaded } from '../ui/Loaded';
 import { Page } from '../ui/Page';
 import { useLoad } from '../ui/useLoad';
 import { useModal } from '../ui/useModal';
-import { DetailTabs, EventsButton, NotFound } from '../values/details';
+import { DetailTabs, EventsButton, NotFound, Undescribed } from '../values/details';
 import { foldersOf } from '../values/folders';
 import { ValuePanel } from '../values/Value';
 import { AccessTab, PolicyTab, TagsTab } from './accessTabs';
@@ -40,7 +39,7 @@ function Actions({ secret, reload }: SecretProps) {
     metadata &&
       mayChange(secret, 'UpdateSecret') && {
         text: 'Edit description and key',
-        run: () => open((onClose) => <EditDialog metadata={metadata} onClose={onClose} />),
+        run: () => open((onClose) => <EditDialog secret={secret} metadata={metadata} onClose={onClose} />),
       },
     mayChange(secret, 'DeleteSecret') && { text: 'Delete', run: opener(DeleteDialog) },
   ];
@@ -116,9 +115,12 @@ export default function SecretPage({ params: { name = '' } }: PageProps) {
   const details = (secret: Secret) => (
     <SpaceBetween size="l">
       {secret.metadata ? (
-        <SecretSummary metadata={secret.metadata} audited={secret.offers('cloudtrail:LookupEvents')} />
+        <SecretSummary secret={secret} metadata={secret.metadata} reload={changed} />
       ) : (
-        <Alert>To see the secret's key, rotation and tags, ask for secretsmanager:DescribeSecret.</Alert>
+        <Undescribed
+          refusal={secret.refusal}
+          advice="To see the secret's key, rotation and tags, ask for secretsmanager:DescribeSecret."
+        />
       )}
       <DetailTabs key={changes} noun="secret" tabs={tabsOf(secret, reload)} />
     </SpaceBetween>

@@ -5,9 +5,10 @@ import { formatDate } from '../ui/format';
 import { Time } from '../ui/Time';
 import { Summary } from '../values/details';
 import { KeyName } from '../values/KeyName';
-import { defaultKey, formatLastRead, isReplica, secretHref, type SecretMetadata } from './api';
+import { defaultKey, formatLastRead, isReplica, secretHref, type SecretMetadata, type SecretProps } from './api';
 import { DeletionNotice } from './DeletionNotice';
 import { isRotationLate, RotationNotice, RotationState } from './Rotation';
+import { StrandedNotice } from './StrandedNotice';
 
 function ReplicaNotice({ metadata: { Name, PrimaryRegion = '' } }: { metadata: SecretMetadata }) {
   return (
@@ -21,7 +22,8 @@ function ReplicaNotice({ metadata: { Name, PrimaryRegion = '' } }: { metadata: S
   );
 }
 
-export function SecretSummary({ metadata, audited }: { metadata: SecretMetadata; audited: boolean }) {
+export function SecretSummary({ secret, metadata, reload }: SecretProps & { metadata: SecretMetadata }) {
+  const audited = secret.offers('cloudtrail:LookupEvents');
   const stale = (metadata.ReplicationStatus ?? []).filter(({ Status }) => Status === 'Failed');
   const items = [
     { label: 'Key', value: <KeyName keyId={metadata.KmsKeyId ?? defaultKey} /> },
@@ -36,8 +38,9 @@ export function SecretSummary({ metadata, audited }: { metadata: SecretMetadata;
       {metadata.DeletedDate !== undefined && (
         <DeletionNotice arn={metadata.ARN} deleted={metadata.DeletedDate} audited={audited} />
       )}
+      {metadata.DeletedDate === undefined && <StrandedNotice secret={secret} />}
       {isReplica(metadata) && <ReplicaNotice metadata={metadata} />}
-      {isRotationLate(metadata) && <RotationNotice metadata={metadata} audited={audited} />}
+      {isRotationLate(metadata) && <RotationNotice metadata={metadata} audited={audited} reload={reload} />}
       {stale.length > 0 && (
         <Alert type="error" header="Replication has failed">
           Readers in {stale.map(({ Region }) => Region).join(', ')} get an old value, or none.

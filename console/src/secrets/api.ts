@@ -2,7 +2,7 @@ import type { Client } from '../api/client';
 import { hasCode, isDenied } from '../api/errors';
 import { href } from '../shell/router';
 import { formatDay } from '../ui/format';
-import type { Tag } from '../values/api';
+import { readAll, type Tag } from '../values/api';
 import { loadSubject, type Subject } from '../values/subject';
 
 export interface Replica {
@@ -68,6 +68,14 @@ export function isSearchable(text: string): boolean {
 
 export function describeSecret(client: Client, SecretId: string): Promise<SecretMetadata> {
   return client.json('secretsmanager', 'DescribeSecret', { SecretId });
+}
+
+/** Unlike DescribeSecret, this also returns the version's keys. */
+export async function currentVersion(client: Client, SecretId: string, signal?: AbortSignal) {
+  type Version = { VersionId: string; VersionStages?: string[]; KmsKeyIds?: string[] };
+  const call = { ...secretCall('ListSecretVersionIds', { SecretId }), member: 'Versions' };
+  const versions = await readAll<Version>(client, call, signal);
+  return versions.find(({ VersionStages }) => VersionStages?.includes('AWSCURRENT'));
 }
 
 export function listCall({ search = '', prefix = '', deleted = false } = {}) {

@@ -4,12 +4,13 @@ import { ActionDialog } from '../keys/ActionDialog';
 import { daysError, DaysField, waitingPeriods } from '../keys/fields';
 import { useSession } from '../session/context';
 import { changedMeanwhile, useOverwrite } from '../ui/useOverwrite';
-import { readAll } from '../values/api';
 import { descriptionError, DescriptionField } from '../values/fields';
-import { keyError, KeyField } from '../values/KeyField';
+import { chosenKey, keyError, KeyField } from '../values/KeyField';
 import { nameOfSubject } from '../values/subject';
-import { overtaken, useDraftValue } from '../values/useDraftValue';
+import { useDraftValue } from '../values/useDraftValue';
+import { overtaken, useVersionCheck } from '../values/useVersionCheck';
 import {
+  currentVersion,
   defaultKey,
   describeSecret,
   formatLastRead,
@@ -20,6 +21,7 @@ import {
   type Secret,
   type SecretMetadata,
 } from './api';
+import { StrandedNotice } from './StrandedNotice';
 import { useRequestToken } from './useRequestToken';
 
 export interface SecretDialogProps {
@@ -35,16 +37,16 @@ export function NewValueDialog({ secret, onClose }: SecretDialogProps) {
   const sent = useRef(new Map<string, string>());
   const latest = useRef('');
   const labeled = async (label: string) => labeledVersion(await describeSecret(client, SecretId), label);
-  const currentVersion = async () => {
+  const readVersion = async () => {
     const version = await labeled('AWSCURRENT');
     latest.current = version;
     return { version, own: sent.current.has(version) };
   };
   const opened = metadata && labeledVersion(metadata, 'AWSCURRENT');
+  const versions = useVersionCheck(opened, metadata && readVersion);
   const draft = useDraftValue({
     maxBytes: maxValueBytes,
-    opened,
-    currentVersion: metadata && currentVersion,
+    versions,
     read:
       offers('secretsmanager:GetSecretValue') && opened !== '' ? secretCall('GetSecretValue', { SecretId }) : undefined,
   });
@@ -60,7 +62,7 @@ export function NewValueDialog({ secret, onClose }: SecretDialogProps) {
   };
   const after = () =>
     labeled('AWSPREVIOUS').then(
-      (previous) => (previous === draft.replaced || sent.current.has(previous) ? undefined : overtaken(name)),
+      (previous) => (previous === versions.replaced || sent.current.has(previous) ? undefined : overtaken(name)),
       () => `The new value of ${name} is stored. It is not known whether somebody else stored one at the same moment.`,
     );
   return (
@@ -72,7 +74,7 @@ export function NewValueDialog({ secret, onClose }: SecretDialogProps) {
       calls={[{ ...put(firstToken), confidential: 'SecretString' }]}
       currentCalls={currentCalls}
       blocked={draft.blocked}
-      before={draft.check}
+      before={versions.check}
       applied={async () => sent.current.get(await labeled('AWSCURRENT')) === draft.value}
       after={metadata && after}
       onClose={onClose}
@@ -100,13 +102,9 @@ export function RollbackDialog({
   };
   const { client } = useSession();
   const attempted = useRef(false);
-  const currentVersion = async () => {
-    const call = { ...secretCall('ListSecretVersionIds', { SecretId: secret.arn }), member: 'Versions' };
-    const versions = await readAll<{ VersionId: string; VersionStages?: string[] }>(client, call);
-    return versions.find(({ VersionStages }) => VersionStages?.includes('AWSCURRENT'))?.VersionId;
-  };
+  const currentId = async () => (await currentVersion(client, secret.arn))?.VersionId;
   const before = async () => {
-    const now = await currentVersion();
+    const now = await currentId();
     if (now === current || (attempted.current && now === version)) return;
     throw changedMeanwhile(['the current version']);
   };
@@ -114,7 +112,7 @@ export function RollbackDialog({
     <ActionDialog
       title={`Make this version of ${nameOfSubject(secret)} current?`}
       before={before}
-      applied={async () => (await currentVersion()) === version}
+      applied={async () => (await currentId()) === version}
       onWritten={() => (attempted.current = true)}
       submit="Make current"
       done={`Version ${version} of ${nameOfSubject(secret)} is current.`}
@@ -180,12 +178,12 @@ function settingsOf({ Description = '', KmsKeyId = defaultKey }: Partial<SecretM
   return { 'the description': Description, 'the key': KmsKeyId };
 }
 
-export function EditDialog({ metadata, onClose }: { metadata: SecretMetadata; onClose: () => void }) {
+export function EditDialog({ secret, metadata, onClose }: SecretDialogProps & { metadata: SecretMetadata }) {
   const { client } = useSession();
   const { ARN, Name, Description = '', KmsKeyId = defaultKey } = metadata;
   const [description, setDescription] = useState(Description);
   const [key, setKey] = useState(KmsKeyId === defaultKey ? undefined : KmsKeyId);
-  const chosen = key?.trim() ?? defaultKey;
+  const chosen = chosenKey(key) ?? defaultKey;
   const overwrite = useOverwrite(settingsOf(metadata), async () => settingsOf(await describeSecret(client, ARN)));
   const edited = overwrite.edited(settingsOf({ Description: description, KmsKeyId: chosen }));
   const changes = { Description: edited['the description'], KmsKeyId: edited['the key'] };
@@ -202,9 +200,10 @@ export function EditDialog({ metadata, onClose }: { metadata: SecretMetadata; on
     >
       <DescriptionField maxLength={maxDescriptionLength} value={description} onChange={setDescription} />
       <KeyField defaultKey={defaultKey} value={key} onChange={setKey} />
+      {chosen !== KmsKeyId && <StrandedNotice secret={secret} />}
       {chosen !== KmsKeyId && (
         <Alert type="warning">
-          The old key still opens the existing versions. To depend only on the new key, store a new value afterward.
+          The existing versions stay under the old key. To depend only on the new key, store a new value afterward.
         </Alert>
       )}
     </ActionDialog>

@@ -13,6 +13,7 @@ import { FailureAlert } from '../ui/ErrorAlert';
 import { formatCount } from '../ui/format';
 import { Table, type TableProps } from '../ui/Table';
 import { useLongList } from '../ui/useLongList';
+import { useNarrow } from '../ui/useNarrow';
 import { compareValues, type Difference } from './objectFields';
 import { useRead } from './useRead';
 import { readValue } from './Value';
@@ -25,6 +26,7 @@ function Change({ before, after }: Difference) {
 
 function Differences({ items }: { items: Difference[] }) {
   const [shown, setShown] = useState(false);
+  const narrow = useNarrow();
   const changed = (item: Difference) => Number(item.before !== item.after);
   const list = useLongList(
     items.toSorted((a, b) => changed(b) - changed(a)),
@@ -38,6 +40,15 @@ function Differences({ items }: { items: Difference[] }) {
     { header: 'This version', minWidth: 130, cell: ({ before }) => side(before) },
     { header: 'Current version', minWidth: 130, cell: ({ after }) => side(after) },
   ];
+  const stacked = (item: Difference) => (
+    <div className="wrap">
+      <div>
+        <b>{item.name}</b> <Change {...item} />
+      </div>
+      <div>This version: {side(item.before)}</div>
+      <div>Current version: {side(item.after)}</div>
+    </div>
+  );
   return (
     <div translate="no">
       <Toggle checked={shown} onChange={({ detail }) => setShown(detail.checked)}>
@@ -46,7 +57,12 @@ function Differences({ items }: { items: Difference[] }) {
       <Box variant="p">
         Differences: {formatCount(items.filter(changed).length)} of {formatCount(items.length)}, listed first.
       </Box>
-      <Table {...list} variant="embedded" ariaLabels={{ tableLabel: 'Differences' }} columnDefinitions={columns} />
+      <Table
+        {...list}
+        variant="embedded"
+        ariaLabels={{ tableLabel: 'Differences' }}
+        columnDefinitions={narrow ? [{ header: 'Field', cell: stacked }] : columns}
+      />
     </div>
   );
 }

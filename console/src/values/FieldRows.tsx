@@ -7,7 +7,7 @@ import Textarea from '@cloudscape-design/components/textarea';
 import Toggle from '@cloudscape-design/components/toggle';
 import { useState } from 'react';
 import { confidentialInput } from './fields';
-import { isJson, type Field } from './objectFields';
+import { jsonType, type Field } from './objectFields';
 
 /** More would make typing slow. */
 const pageSize = 25;
@@ -48,8 +48,10 @@ export function FieldRows({ rows, onChange }: { rows: Field[]; onChange: (rows: 
       />
     </div>
   );
+  const keepsType = (row: Field) => jsonType(row.value) === row.json;
+  const type = (row: Field) => row.json && keepsType(row) && `JSON ${row.json}`;
   const warning = (row: Field) => {
-    if (row.json) return !isJson(row.value) && 'This is no longer JSON, and will be stored as a string.';
+    if (row.json) return !keepsType(row) && `This is no longer a JSON ${row.json}, and will be stored as a string.`;
     return row.value !== row.value.trim() && 'It begins or ends with a space or a line break.';
   };
   return (
@@ -75,7 +77,7 @@ export function FieldRows({ rows, onChange }: { rows: Field[]; onChange: (rows: 
         items={rows.slice(start, start + pageSize)}
         definition={[
           { label: 'Field name', control: name, errorText: (_, index) => errors[start + index] },
-          { label: 'Field value', control: value, warningText: warning },
+          { label: 'Field value', control: value, constraintText: type, warningText: warning },
         ]}
         addButtonText="Add field"
         removeButtonText="Remove"

@@ -5,6 +5,7 @@ import SpaceBetween from '@cloudscape-design/components/space-between';
 import type { InventoryKey, ListKeyInventoryRequest } from '../api/admin.gen';
 import { listKeys, maxSearchLength } from '../keys/inventory';
 import { symmetric, type KeyType } from '../keys/kinds';
+import { keyReference } from '../keys/links';
 import { useSession } from '../session/context';
 import { useMay } from '../session/useMay';
 import { useLoad } from '../ui/useLoad';
@@ -73,6 +74,12 @@ interface Props {
 
 export function keyError(value?: string): string | undefined {
   return value?.trim() === '' ? 'Choose a key.' : undefined;
+}
+
+/** Returns the key of the field as the APIs take it, or undefined for the default key. */
+export function chosenKey(value?: string): string | undefined {
+  const typed = value?.trim();
+  return typed && keyReference(typed);
 }
 
 export function KeyField({ defaultKey, value, onChange }: Props) {

@@ -1,6 +1,7 @@
 import Box from '@cloudscape-design/components/box';
 import Link from '@cloudscape-design/components/link';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
+import type { Client } from '../api/client';
 import { allowedActions, type KeyMetadata } from '../keys/api';
 import { keyHref } from '../keys/links';
 import { useSession } from '../session/context';
@@ -11,17 +12,17 @@ export function shortKeyName(keyId: string): string {
   return keyId.replace(/^arn:([^:]*:){4}(key\/)?/, '');
 }
 
+/** Asks first, so that a page leaves no denied call in the audit log. */
+export async function describeIfAllowed(client: Client, keyId: string, signal: AbortSignal) {
+  const allowed = await allowedActions(client, [{ action: 'kms:DescribeKey', resource: keyId }], signal);
+  if (allowed.size === 0) return undefined;
+  return (await client.kms<{ KeyMetadata: KeyMetadata }>('DescribeKey', { KeyId: keyId }, { signal })).KeyMetadata;
+}
+
 /** Names the key behind a value. Those who may describe it get a link, and a warning if it cannot decrypt. */
 export function KeyName({ keyId }: { keyId: string }) {
   const { client, identity } = useSession();
-  const { data: key } = useLoad(
-    async (signal) => {
-      const allowed = await allowedActions(client, [{ action: 'kms:DescribeKey', resource: keyId }], signal);
-      if (allowed.size === 0) return undefined;
-      return (await client.kms<{ KeyMetadata: KeyMetadata }>('DescribeKey', { KeyId: keyId }, { signal })).KeyMetadata;
-    },
-    [client, keyId],
-  );
+  const { data: key } = useLoad((signal) => describeIfAllowed(client, keyId, signal), [client, keyId]);
   const own = key?.Arn.split(':')[4] === identity.account;
   return (
     <div className="wrap" title={keyId}>

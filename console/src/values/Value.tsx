@@ -17,6 +17,7 @@ import { ErrorAlert } from '../ui/ErrorAlert';
 import { Loading } from '../ui/Loaded';
 import { Table, type TableProps } from '../ui/Table';
 import { useLongList } from '../ui/useLongList';
+import { useNarrow } from '../ui/useNarrow';
 import { send } from './api';
 import { isBrokenJson, parseFields, type Field } from './objectFields';
 import { useRead, type Read } from './useRead';
@@ -43,14 +44,30 @@ export async function readValue(client: Client, call: Call, signal?: AbortSignal
   return { text: SecretString, version: VersionId };
 }
 
-const columns = (masked: boolean): TableProps.ColumnDefinition<Field>[] => [
-  { header: 'Field', isRowHeader: true, cell: ({ name }) => <span className="wrap">{name}</span> },
-  { header: 'Value', cell: ({ name, value }) => <Code text={value} label={`Value of ${name}`} masked={masked} /> },
-];
+function columns(masked: boolean, narrow: boolean): TableProps.ColumnDefinition<Field>[] {
+  const name = (field: Field) => (
+    <span className="wrap">
+      {field.name} {field.json && <Box variant="small">JSON {field.json}</Box>}
+    </span>
+  );
+  const value = (field: Field) => <Code text={field.value} label={`Value of ${field.name}`} masked={masked} />;
+  const both = (field: Field) => (
+    <>
+      {name(field)}
+      {value(field)}
+    </>
+  );
+  if (narrow) return [{ header: 'Field and value', cell: both }];
+  return [
+    { header: 'Field', isRowHeader: true, cell: name },
+    { header: 'Value', cell: value },
+  ];
+}
 
 function Content({ text, masked }: { text: string; masked: boolean }) {
   const fields = parseFields(text) ?? [];
   const list = useLongList(fields, { noun: 'fields', pageSize: 25, textOf: ({ name }) => name });
+  const narrow = useNarrow();
   const whole = <Code text={text} label="Value" masked={masked} />;
   if (fields.length === 0)
     return (
@@ -61,7 +78,12 @@ function Content({ text, masked }: { text: string; masked: boolean }) {
     );
   return (
     <>
-      <Table {...list} variant="embedded" ariaLabels={{ tableLabel: 'Fields' }} columnDefinitions={columns(masked)} />
+      <Table
+        {...list}
+        variant="embedded"
+        ariaLabels={{ tableLabel: 'Fields' }}
+        columnDefinitions={columns(masked, narrow)}
+      />
       <ExpandableSection headerText="As text">{whole}</ExpandableSection>
     </>
   );

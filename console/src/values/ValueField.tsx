@@ -42,11 +42,12 @@ function envWarnings({ references, warnings }: EnvFile): string {
 function fieldsOf(mode: Exclude<Mode, { id: 'text' }>): Field[] | string {
   if (mode.id === 'rows') return rowErrors(mode.rows).find(Boolean) ?? mode.rows.filter(({ name }) => name);
   if (!mode.parsed) return mode.kept;
-  const { values: pasted, errors } = mode.parsed;
-  if (errors.length > 0) return sentences(errors);
+  const { values: pasted, errors, mistakes } = mode.parsed;
+  if (errors.length + mistakes.length > 0) return sentences([...errors, ...mistakes]);
+  const types = new Map(mode.kept.map(({ name, json }) => [name, json]));
   return [
     ...mode.kept.filter(({ name }) => !pasted.has(name)),
-    ...Array.from(pasted, ([name, value]) => ({ name, value })),
+    ...Array.from(pasted, ([name, value]) => ({ name, value, json: types.get(name) })),
   ];
 }
 

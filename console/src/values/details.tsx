@@ -1,3 +1,4 @@
+import Alert from '@cloudscape-design/components/alert';
 import Button from '@cloudscape-design/components/button';
 import Container from '@cloudscape-design/components/container';
 import CopyToClipboard from '@cloudscape-design/components/copy-to-clipboard';
@@ -5,10 +6,12 @@ import Header from '@cloudscape-design/components/header';
 import KeyValuePairs, { type KeyValuePairsProps } from '@cloudscape-design/components/key-value-pairs';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import Tabs, { type TabsProps } from '@cloudscape-design/components/tabs';
+import { isExplicitDeny } from '../api/errors';
 import { TagsDialog, type Tagging } from '../keys/TagsDialog';
 import { useSession } from '../session/context';
 import { href, useQuery } from '../shell/router';
 import { Empty } from '../ui/Empty';
+import { ErrorAlert } from '../ui/ErrorAlert';
 import type { Crumb } from '../ui/Page';
 import { Table, type TableProps } from '../ui/Table';
 import { useModal } from '../ui/useModal';
@@ -23,6 +26,15 @@ export function NotFound({ noun, list }: { noun: string; list: Crumb }) {
     <Empty title={`No such ${noun}`} action={<Button href={list.href}>Show all {noun}s</Button>}>
       There is no such {noun} in {region}. It may be in another Region, or it may have been deleted.
     </Empty>
+  );
+}
+
+/** Stands in for the summary. Asking for a permission does not help against a Deny. */
+export function Undescribed({ refusal, advice }: { refusal?: Error; advice: string }) {
+  return refusal && isExplicitDeny(refusal) ? (
+    <ErrorAlert error={refusal} what="the details" />
+  ) : (
+    <Alert>{advice}</Alert>
   );
 }
 

@@ -11,6 +11,8 @@ export interface Assignment {
   /** Some reader would replace a $ in the value. */
   hasReference?: boolean;
   warning?: string;
+  /** The warning is about a typing error, and not about other readers. */
+  isMistake?: boolean;
   error?: string;
 }
 
@@ -19,6 +21,7 @@ const leadingSpaces = /^[ \t\v\f\xa0]+/;
 const trailingSpaces = /(?<!\p{White_Space})\p{White_Space}+$/u;
 const blank = /^\p{White_Space}*(#|$)/u;
 const quoted = /^('[^']*'|`[^`]*`|"(?:[^"\\]|\\.)*")([^\n]*)/s;
+const disputedHash = /^(?:[ \t\v\f\xa0]*|[^#]*[^ #])#/;
 const escape = /\\./gs;
 const escapes: Record<string, string | undefined> = { n: '\n', r: '\r', t: '\t', '"': '"', '\\': '\\', $: '$' };
 const needsQuotes = 'a value that begins with # or an unusual space, or is in backticks, must be in single quotes';
@@ -58,13 +61,12 @@ function quotedValue(text: string): Partial<Assignment> {
   };
 }
 
-function warningFor(line: string, value: string): string | undefined {
+function mistakeIn(line: string, value: string): string | undefined {
   if (/^[“”„‘’]/.test(value)) return 'the curly quotes are part of the value: use straight quotes';
   if (value.endsWith('\\'))
     return 'the final backslash is part of the value, and does not continue the line: put the value in quotes';
   if (/^[ \t]*export[ \t]+[^\s=]+=\S*[ \t]+\w+=/.test(line))
     return 'everything after the first = is one value: write one variable on each line, or put the value in quotes';
-  if (/^[^=]*=(?:[ \t\v\f\xa0]*|[^#]*[^ #])#/.test(line)) return warnHash;
   return undefined;
 }
 
@@ -75,7 +77,9 @@ function plainValue(line: string, end: string): Partial<Assignment> {
     .replace(trailingSpaces, '')
     .replace(leadingSpaces, '');
   if (/^([#\p{White_Space}]|`.*`$)/su.test(value)) return { error: needsQuotes };
-  return { value, template: value, hasReference: dollar.test(value), warning: warningFor(line, value) };
+  const mistake = mistakeIn(line, value);
+  const warning = mistake ?? (disputedHash.test(end) ? warnHash : undefined);
+  return { value, template: value, hasReference: dollar.test(value), warning, isMistake: mistake !== undefined };
 }
 
 /** Reads the first line of a text, and any further lines of its value. */
@@ -90,7 +94,12 @@ export function readAssignment(text: string): Assignment {
       error: 'expected NAME=VALUE, with only ASCII before the =; a value of several lines must be in quotes',
     };
   const nameWarning = name === 'export' && !prefix.endsWith('export=') ? warnExport : undefined;
-  const named = (value: Partial<Assignment>) => ({ ...value, name, warning: value.warning ?? nameWarning });
+  const named = (value: Partial<Assignment>) => ({
+    ...value,
+    name,
+    warning: value.warning ?? nameWarning,
+    isMistake: Boolean(nameWarning ?? value.isMistake),
+  });
   const end = line.slice(prefix.length);
   const start = length - end.replace(leadingSpaces, '').length;
   const [all, inQuotes = '', after = ''] = quoted.exec(text.slice(start)) ?? [];

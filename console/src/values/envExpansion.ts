@@ -5,6 +5,11 @@ const maxDepth = 16;
 export const dollar = /\$(?:[${]|[A-Za-z_]\w*)/;
 const braced = /^([A-Za-z_]\w*)(?:(:?)([-+?])([^\n]*))?$/;
 
+/** Reports whether a template has a reference to one of the variables. */
+export function refersTo(template: string, values: Values): boolean {
+  return [...template.matchAll(/\$\$|\$\{?([A-Za-z_]\w*)/g)].some(([, name]) => name !== undefined && values.has(name));
+}
+
 /** Splits the text after an opening brace. Both parts are empty if that is not closed. */
 function cutAtClosingBrace(text: string): [string, string] {
   let open = 1;

@@ -1,6 +1,6 @@
 import { toError } from '../api/errors';
 import { readAssignment, type Assignment } from './envAssignment';
-import { expand } from './envExpansion';
+import { expand, refersTo } from './envExpansion';
 
 // The rules are those of kmsd secret put --env-file, and one file of cases tests both.
 // Messages quote nothing, because any line may be a part of a value.
@@ -19,6 +19,8 @@ export interface EnvFile {
   references?: string;
   errors: string[];
   warnings: string[];
+  /** The typing errors among the warnings, and references to the file's own names. They keep it from being stored. */
+  mistakes: string[];
 }
 
 /** Keeps a message short if a file is of another kind altogether. */
@@ -50,9 +52,11 @@ const byteLength = (text = '') => new TextEncoder().encode(text).length;
 
 class Parser {
   readonly values = new Map<string, string>();
-  readonly references: number[] = [];
+  /** The templates whose references were kept as text, by line. */
+  readonly references = new Map<number, string>();
   readonly errors = new Findings();
   readonly warnings = new Findings();
+  readonly mistakes = new Findings();
   private readonly options: Options;
   private size = 0;
 
@@ -61,23 +65,24 @@ class Parser {
   }
 
   /** Sets the name even after an error, so that references to it cause no further ones. */
-  add({ name, value = '', template = '', hasReference, error, warning }: Assignment, line: number) {
+  add({ name, value = '', template = '', hasReference, error, warning, isMistake }: Assignment, line: number) {
     if (error) this.errors.add(line, error);
     if (!name) return;
     if (value.includes('\0')) this.errors.add(line, 'this is not valid text: save the file as UTF-8');
-    if (value.includes('\ufffd'))
-      this.warnings.add(
-        line,
-        'the value contains U+FFFD, which replaces a damaged character: type that character again',
-      );
-    if (warning) this.warnings.add(line, warning);
+    if (value.includes('\ufffd')) this.warn(line, damagedCharacter, true);
+    if (warning) this.warn(line, warning, isMistake);
     if (this.options.expand) {
       this.size -= byteLength(this.values.get(name));
       this.values.set(name, this.expanded(template, line));
       return;
     }
-    if (hasReference) this.references.push(line);
+    if (hasReference) this.references.set(line, template);
     this.values.set(name, value);
+  }
+
+  private warn(line: number, reason: string, isMistake = false) {
+    this.warnings.add(line, reason);
+    if (isMistake) this.mistakes.add(line, reason);
   }
 
   private expanded(template: string, line: number): string {
@@ -98,6 +103,9 @@ class Parser {
   }
 }
 
+const damagedCharacter = 'the value contains U+FFFD, which replaces a damaged character: type that character again';
+const ownReference =
+  'a reference names a variable of this file: select Expand references, or keep the text in single quotes';
 const wrappedBase64 =
   'this looks like the end of the base64 value above: join the two lines, or if it is a variable, put its value in quotes';
 
@@ -110,7 +118,7 @@ function continuesBase64(previous: string, line: string): boolean {
   return start !== undefined && !/^[0-9a-f]*$/i.test(start);
 }
 
-const refusal = (errors: string[]): EnvFile => ({ values: new Map(), errors, warnings: [] });
+const refusal = (errors: string[]): EnvFile => ({ values: new Map(), errors, warnings: [], mistakes: [] });
 
 /** Returns the variables of a .env file, or all that is wrong with it. */
 export function parseEnvFile(file: string, options: Options): EnvFile {
@@ -129,6 +137,13 @@ export function parseEnvFile(file: string, options: Options): EnvFile {
   }
   if (parser.errors.size > 0) return refusal(parser.errors.messages());
   if (parser.values.size === 0) return refusal(['the file sets no variable']);
-  const references = parser.references.length > 0 ? formatLines(parser.references) : undefined;
-  return { values: parser.values, references, errors: [], warnings: parser.warnings.messages() };
+  const { values, references, warnings, mistakes } = parser;
+  for (const [at, template] of references) if (refersTo(template, values)) mistakes.add(at, ownReference);
+  return {
+    values,
+    references: references.size > 0 ? formatLines([...references.keys()]) : undefined,
+    errors: [],
+    warnings: warnings.messages(),
+    mistakes: mistakes.messages(),
+  };
 }

@@ -2,11 +2,19 @@
 export interface Field {
   name: string;
   value: string;
-  /** The value is JSON text, because it is not a string. */
-  json?: boolean;
+  /** The type of a stored value that is not a string. The value is then JSON text. */
+  json?: string;
 }
 
-export function isJson(text: string): boolean {
+/** Returns the type of a JSON text, such as "number", or undefined if it is invalid. */
+export function jsonType(text: string): string | undefined {
+  if (!isJson(text)) return undefined;
+  const value: unknown = JSON.parse(text);
+  if (value === null) return 'null';
+  return Array.isArray(value) ? 'array' : typeof value;
+}
+
+function isJson(text: string): boolean {
   try {
     JSON.parse(text);
     return true;
@@ -29,7 +37,9 @@ export function parseFields(text: string): Field[] | undefined {
     if (depth === 1 && colon > start && (token === ',' || token === '}')) {
       const name = JSON.parse(text.slice(start + 1, colon)) as string;
       const value = text.slice(colon + 1, index).trim();
-      fields.push(value.startsWith('"') ? { name, value: JSON.parse(value) as string } : { name, value, json: true });
+      fields.push(
+        value.startsWith('"') ? { name, value: JSON.parse(value) as string } : { name, value, json: jsonType(value) },
+      );
       start = index;
     }
     depth += Number(token === '{' || token === '[') - Number(token === '}' || token === ']');
@@ -37,12 +47,43 @@ export function parseFields(text: string): Field[] | undefined {
   return fields;
 }
 
+/** A field keeps its type if its text fits that, and is a string otherwise. So digits that replace null are a string. */
 function encoded({ value, json }: Field): string {
-  return json && isJson(value) ? value : JSON.stringify(value);
+  return json && jsonType(value) === json ? value : JSON.stringify(value);
 }
 
 export function formatFields(fields: Field[]): string {
   return `{${fields.map((field) => `${JSON.stringify(field.name)}:${encoded(field)}`).join(',')}}`;
+}
+
+function byName(text: string): Map<string, Field> | undefined {
+  const fields = parseFields(text);
+  return fields && new Map(fields.map((field) => [field.name, field]));
+}
+
+/** Returns the names of the fields that only the first value has. */
+export function lostFields(before: string, after: string): string[] {
+  const kept = byName(after);
+  return [...(byName(before)?.keys() ?? [])].filter((name) => !kept?.has(name));
+}
+
+/**
+ * Applies the changes from `base` to `mine` to another object. `contested` names the fields that the other one has
+ * changed differently. It returns undefined unless all three are objects.
+ */
+export function mergeFields(base: string, mine: string, theirs: string) {
+  const [before, edited, merged] = [base, mine, theirs].map(byName);
+  if (!before || !edited || !merged) return undefined;
+  const same = (a?: Field, b?: Field) => (a && encoded(a)) === (b && encoded(b));
+  const contested: string[] = [];
+  for (const name of new Set([...before.keys(), ...edited.keys()])) {
+    const [old, own, other] = [before.get(name), edited.get(name), merged.get(name)];
+    if (same(old, own)) continue;
+    if (!same(other, old) && !same(other, own)) contested.push(name);
+    if (own) merged.set(name, own);
+    else merged.delete(name);
+  }
+  return { fields: [...merged.values()], contested };
 }
 
 export interface Difference {
@@ -53,9 +94,7 @@ export interface Difference {
 
 /** Compares two objects by their fields, and anything else as a whole. */
 export function compareValues(before: string, after: string): Difference[] {
-  const [a, b] = [before, after]
-    .map(parseFields)
-    .map((fields) => fields && new Map(fields.map((field) => [field.name, field])));
+  const [a, b] = [before, after].map(byName);
   if (!a || !b) return [{ name: 'The whole value', before, after }];
   return [...new Set([...a.keys(), ...b.keys()])].map((name) => {
     const [old, now] = [a.get(name), b.get(name)];

@@ -7,6 +7,8 @@ export interface Subject<Metadata> {
   arn: string;
   /** Is absent if the user may not describe it. */
   metadata?: Metadata;
+  /** Says why the metadata is absent. */
+  refusal?: Error;
   offers: (action: string) => boolean;
 }
 
@@ -40,5 +42,5 @@ export async function loadSubject<Metadata extends { ARN: string }>(
   const checks = [...actions, 'kmsd:ExplainAccess'].map((action) => ({ action, resource: arn }));
   const allowed = await allowedActions(client, [...checks, { action: 'cloudtrail:LookupEvents' }], signal);
   if (refusal && !checks.some(({ action }) => allowed.has(action))) throw refusal;
-  return { arn, metadata, offers: (action) => allowed.has(action) };
+  return { arn, metadata, refusal, offers: (action) => allowed.has(action) };
 }

@@ -8,105 +8,115 @@ import type { Call } from '../keys/api';
 import { useSession } from '../session/context';
 import { useLeaveGuard } from '../shell/router';
 import { FailureAlert } from '../ui/ErrorAlert';
+import { formatCount } from '../ui/format';
 import { useAction } from '../ui/useAction';
 import { valueError } from './fields';
-import { parseFields } from './objectFields';
+import { formatFields, lostFields, mergeFields, parseFields } from './objectFields';
+import type { VersionCheck } from './useVersionCheck';
 import { readValue } from './Value';
 import { ValueField } from './ValueField';
 
 interface Options {
   maxBytes: number;
-  /** The version that was current when the dialog opened, if that is known. */
-  opened?: string;
-  /** Reads the current version, without a value, and whether this dialog has stored it. It is absent if not allowed. */
-  currentVersion?: () => Promise<{ version: string; own: boolean }>;
-  /** Reads the value to start from. It is absent if the user may not. */
+  versions: VersionCheck;
+  /** Reads the current value. It is absent if the user may not. */
   read?: Call;
-  /** Is set if `read` returns this earlier version. */
-  earlier?: string;
 }
 
-export function overtaken(name: string): string {
-  return `Your value of ${name} is stored, but somebody else stored one at the same moment. Compare the latest versions.`;
+const maxNames = 10;
+
+function listOf(names: string[]): string {
+  const more = names.length > maxNames ? [`${formatCount(names.length - maxNames)} more`] : [];
+  return new Intl.ListFormat('en').format([...names.slice(0, maxNames), ...more]);
 }
 
-/** Holds a new value, and notices if somebody else stores one meanwhile. Neither service has a conditional write. */
-export function useDraftValue({ maxBytes, opened, currentVersion, read, earlier }: Options) {
+/** Asks to confirm a statement, if there is one. Another statement needs another confirmation. */
+function useConfirmation(statement: string | undefined) {
+  const [confirmed, setConfirmed] = useState<string>();
+  const checkbox = statement && (
+    <Checkbox
+      checked={confirmed === statement}
+      onChange={({ detail }) => setConfirmed(detail.checked ? statement : undefined)}
+    >
+      <span className="wrap">{statement}</span>
+    </Checkbox>
+  );
+  return { checkbox, blocked: statement && confirmed !== statement ? `Confirm: ${statement}.` : undefined };
+}
+
+/** Says which fields a new value drops. Their names are known only if the user has loaded the current value. */
+function lossOf(value: string, loaded: string | undefined): string | undefined {
+  if (value === '') return undefined;
+  if (loaded === undefined) return parseFields(value) && 'Remove any other fields that the current value has';
+  const lost = lostFields(loaded, value);
+  return lost.length > 0 ? `Remove the ${lost.length === 1 ? 'field' : 'fields'} ${listOf(lost)}` : undefined;
+}
+
+function hasCarriageReturns(text = ''): boolean {
+  return [text, ...(parseFields(text) ?? []).map((field) => field.value)].some((each) => each.includes('\r'));
+}
+
+/** Holds a new value. It reads the current one only when the user asks for that. */
+export function useDraftValue({ maxBytes, versions, read }: Options) {
   const { client } = useSession();
   const [value, setValue] = useState('');
-  const [base, setBase] = useState(opened);
-  const [loads, setLoads] = useState(0);
-  const [conflict, setConflict] = useState<{ version: string; accepted: boolean }>();
-  const [carriageReturns, setCarriageReturns] = useState(false);
-  const load = useAction(async (call: Call) => {
-    // In this order, a value that is stored between the two calls counts as somebody else's change.
-    const current = earlier ? undefined : await currentVersion?.();
-    const { text, binary } = await readValue(client, call);
-    if (binary) throw new Error('It is binary, and cannot be edited here.');
-    setValue(text);
-    setCarriageReturns(
-      [text, ...(parseFields(text) ?? []).map((field) => field.value)].some((each) => each.includes('\r')),
-    );
-    setLoads(loads + 1);
-    if (!current) return;
-    setBase(current.version);
-    setConflict(undefined);
-  });
+  /** `contested` names the fields that both the user and somebody else have changed. */
+  const [loaded, setLoaded] = useState<{ text: string; count: number; contested: string[] }>();
+  const load = useAction((call: Call, merges: boolean) =>
+    versions.rebase(async () => {
+      const { text, binary } = await readValue(client, call);
+      if (binary) throw new Error('It is binary, and cannot be edited here.');
+      const merged = merges ? mergeFields(loaded?.text ?? '{}', value, text) : undefined;
+      if (merges && !merged) throw new Error('It has no fields, so it cannot be combined with yours.');
+      setValue(merged ? formatFields(merged.fields) : text);
+      const contested = loaded && merged ? merged.contested : [];
+      setLoaded({ text, count: (loaded?.count ?? 0) + 1, contested });
+    }),
+  );
   useLeaveGuard(value !== '');
-  const replaced = conflict?.accepted ? conflict.version : base;
+  const loss = useConfirmation(versions.replaced === '' ? undefined : lossOf(value, loaded?.text));
+  const contested = loaded?.contested ?? [];
+  const overruling = useConfirmation(contested.length > 0 ? `Replace their change of ${listOf(contested)}` : undefined);
+  const mergeable = parseFields(value) && parseFields(loaded?.text ?? '{}');
 
-  /** Fails if the current version is neither the expected one nor that of an earlier attempt. */
-  async function check(): Promise<void> {
-    const current = await currentVersion?.();
-    if (!current || current.own || current.version === replaced) return;
-    setConflict({ version: current.version, accepted: false });
-    throw new Error('Somebody else has changed the value meanwhile.');
-  }
-
+  const loader = (call: Call, merges: boolean, text: string, effect: string) => (
+    <div key={text}>
+      <Button formAction="none" loading={load.running} onClick={() => load.run(call, merges)}>
+        {text}
+      </Button>
+      <Box variant="small" display="block" padding={{ top: 'xxs' }}>
+        {effect} It is recorded as a read by you.
+      </Box>
+    </div>
+  );
+  const loadEffect = value
+    ? 'This replaces what you have entered.'
+    : 'Do this to change single fields and keep the others.';
+  const merger = (text: string) =>
+    read && mergeable && loader(read, true, text, 'This applies your changes to the current value.');
+  const offersLoad = !loaded || contested.length > 0 || Boolean(versions.checkbox);
   const editor = (
     <SpaceBetween size="m">
-      {conflict && (
-        <Checkbox
-          key="conflict"
-          checked={conflict.accepted}
-          description="Their version stays in the history."
-          onChange={({ detail }) => setConflict({ ...conflict, accepted: detail.checked })}
-        >
-          Replace their value with mine
-        </Checkbox>
-      )}
-      {read && (loads === 0 || (conflict && !earlier)) && (
-        <div key="load">
-          <Button formAction="none" loading={load.running} onClick={() => load.run(read)}>
-            {earlier ? `Load version ${earlier}` : 'Load the current value'}
-          </Button>
-          <Box variant="small" display="block" padding={{ top: 'xxs' }}>
-            {value
-              ? 'This replaces what you have entered.'
-              : !earlier && 'Do this to change single fields and keep the others.'}{' '}
-            It is recorded as a read by you.
-          </Box>
-        </div>
-      )}
+      {versions.checkbox}
+      {overruling.checkbox}
+      {loaded && versions.checkbox && merger('Keep both changes')}
+      {read && offersLoad && loader(read, false, 'Load the current value', loadEffect)}
       {load.error && <FailureAlert key="error" error={load.error} what="the value" />}
-      <ValueField key={loads} label="New value" maxBytes={maxBytes} value={value} onChange={setValue} />
-      {loads === 0 && opened !== '' && parseFields(value) && (
-        <Alert key="whole" type="warning">
-          The new value has only these fields. None of the current value's other fields is kept.
-        </Alert>
-      )}
-      {carriageReturns && (
+      <ValueField key={loaded?.count ?? 0} label="New value" maxBytes={maxBytes} value={value} onChange={setValue} />
+      {loss.checkbox}
+      {!loaded && merger('Keep the other fields')}
+      {hasCarriageReturns(loaded?.text) && (
         <Alert key="lines" type="warning">
           The value has carriage returns. The browser turns them into line feeds in any text that you edit.
         </Alert>
       )}
-      {base === undefined && (
+      {versions.replaced === undefined && (
         <Box key="unchecked" variant="small">
           The current version is not known, so a change by somebody else will not be noticed.
         </Box>
       )}
     </SpaceBetween>
   );
-  const undecided = conflict?.accepted === false ? 'Somebody else has changed the value.' : undefined;
-  return { value, editor, check, replaced, blocked: valueError(value, maxBytes) ?? undecided };
+  const blocked = valueError(value, maxBytes) ?? versions.blocked ?? overruling.blocked ?? loss.blocked;
+  return { value, editor, blocked };
 }

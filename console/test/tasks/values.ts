@@ -24,7 +24,7 @@ export async function editSecret({ page, cluster, balancer }: Shop, user: User):
   await dialog.getByLabel('Field value').nth(1).fill('swordfish');
   await button(dialog, '.env file').click();
   await dialog.getByLabel('Paste a .env file').fill('# settings\nexport PORT=54 # TCP\nPORT=${PORT}32\n');
-  await expect(dialog).toContainText('Line 3: references are stored as text');
+  await expect(dialog).toContainText('Line 3: a reference names a variable of this file');
   await dialog.getByRole('checkbox', { name: 'Expand references' }).check();
   await button(dialog, 'Fields').click();
   await page.keyboard.press('Escape');
@@ -122,8 +122,7 @@ export async function editParameter({ page, cluster, account, KeyId }: Shop, use
   await openTab(page, 'History');
   await button(page, 'Show history').click();
   await button(page, 'Make current: version 1').click();
-  await button(page, 'Load version 1').click();
-  await submit(page, 'Store value');
+  await submit(page, 'Make current');
   expect(await cluster.kmsd(user, 'parameter', 'get', `${Name}:4`)).toBe('first');
   expect(await cluster.kmsd(user, 'parameter', 'list', '/shop', '--json')).toContain(KeyId);
   await editTagsAndPolicy(page, {
