@@ -16,6 +16,7 @@ import (
 
 	"github.com/kmsd/kmsd/crypto"
 	"github.com/kmsd/kmsd/fsm"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 const (
@@ -124,13 +125,9 @@ func CheckRecipients(recipients []string) error {
 // Abbreviate joins recipients for people to read. Of a post-quantum key's 2,000 characters, it keeps enough
 // that nobody can make another key that looks the same.
 func Abbreviate(separator string, recipients ...string) string {
-	const kept = 32 // at each end
 	var short []string
 	for _, r := range recipients {
-		if len(r) > 2*kept+1 && strings.HasPrefix(r, "age1pq1") {
-			r = r[:kept] + "…" + r[len(r)-kept:]
-		}
-		short = append(short, r)
+		short = append(short, admin.AbbreviateRecipient(r))
 	}
 	return strings.Join(short, separator)
 }
