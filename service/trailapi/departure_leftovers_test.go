@@ -44,7 +44,8 @@ func TestReportListsTheCallsThatCanWidenAccess(t *testing.T) {
 		{"kms:CreateAlias", `{"AliasName":"alias/shop","TargetKeyId":"$key"}`, "^alias/shop, .*$key$"},
 		{"kms:UpdateAlias", `{"AliasName":"alias/shop","TargetKeyId":"$key"}`, "^alias/shop, .*$key$"},
 		{"kms:TagResource", `{"KeyId":"$key","Tags":[{"TagKey":"level","TagValue":"1"}]}`, "$key, tags level$"},
-		{"kms:DisableKey", `{"KeyId":"$key"}`, ""},
+		{"kms:DisableKeyRotation", `{"KeyId":"$key"}`, "$key$"},
+		{"kms:DisableKey", `{"KeyId":"$key"}`, "$key$"},
 		{"kms:EnableKey", `{"KeyId":"$key"}`, "$key$"},
 		{"secretsmanager:CreateSecret", `{"Name":"db","SecretString":"a"}`, ""},
 		{"secretsmanager:CreateSecret", `{"Name":"copied","SecretString":"a","AddReplicaRegions":[{"Region":"eu-west-1"}]}`, "^copied$"},
@@ -81,6 +82,11 @@ func TestReportOmitsWhatHasEnded(t *testing.T) {
 	s.do(testkit.Root, "CreateSecret", `"Name":"db","SecretString":"a"`)
 	s.do(ann, "DeleteSecret", `"SecretId":"db"`)
 	s.do(testkit.Root, "RestoreSecret", `"SecretId":"db"`)
+	key := testkit.JSON{"KeyId": s.NewKey(t)}
+	s.MustAs(t, ann, "DisableKeyRotation", key)
+	s.MustAs(t, ann, "DisableKey", key)
+	s.Must(t, "EnableKey", key)
+	s.Must(t, "EnableKeyRotation", key)
 	s.Raw(t, ann, "iam", "UntagUser", "UserName=ann&TagKeys.member.1=level")
 	s.Raw(t, ann, "iam", "UntagUser", "UserName=bob&TagKeys.member.1=level")
 	eve, _ := s.NewUser(t, testkit.Account, "eve")

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/awstypes"
 )
 
@@ -17,8 +18,8 @@ type omission struct {
 	applies func(*departure, *call) bool
 }
 
-// omissions are by operation. Whether an access key, a grant, a user or a scheduled deletion still exists is no secret
-// from the caller, who can search for its end.
+// omissions are by operation. Whether an access key, a grant, a user or a scheduled deletion still exists, or a key
+// is still disabled or without rotation, is no secret from the caller, who can search for its end.
 var omissions = map[string]omission{
 	"AssumeRole":          {"The session has expired, or ends with the person.", (*departure).sessionEnds},
 	"CreateAccessKey":     {"The access key is deleted, or is the user's own and ends with their others.", (*departure).accessKeyEnds},
@@ -26,6 +27,8 @@ var omissions = map[string]omission{
 	"UntagUser":           {"The user, who has since been deleted, untagged themselves, as in accepting an invitation.", (*departure).isOnDeletedSelf},
 	"CreateGrant":         {"The grant no longer exists.", (*departure).grantHasEnded},
 	"ScheduleKeyDeletion": {"The key is gone, or its deletion was canceled.", (*departure).keyDeletionHasEnded},
+	"DisableKey":          {"The key is gone, or is enabled again.", (*departure).keyIsEnabled},
+	"DisableKeyRotation":  {"The key is gone, or its rotation is on again.", (*departure).keyRotates},
 	"DeleteSecret":        {"The secret was restored, with its policy and tags.", (*departure).secretIsRestored},
 	"RotateSecret":        {"The rotation is off, or is the built-in one, which is among the dependents of its user.", (*departure).rotationEnds},
 	"CreateKey":           {"The key has new material and the default policy, and no tag.", lacks("policy", "tags", "customKeyStoreId")},
@@ -73,13 +76,28 @@ func (d *departure) grantHasEnded(c *call) bool {
 	return !exists
 }
 
-func (d *departure) keyDeletionHasEnded(c *call) bool {
+// keyIsGoneOr reports whether the key of a call belongs to the caller's account, and is gone or meets a condition.
+func (d *departure) keyIsGoneOr(c *call, condition func(*fsm.Key) bool) bool {
 	arn, isOwn := d.ownResource(c)
 	if !isOwn {
 		return false
 	}
 	key, exists := d.r.View.Key(arn.Region, path.Base(arn.Resource))
-	return !exists || (key.State != awstypes.PendingDeletion && key.State != awstypes.PendingReplicaDeletion)
+	return !exists || condition(key)
+}
+
+func (d *departure) keyDeletionHasEnded(c *call) bool {
+	return d.keyIsGoneOr(c, func(key *fsm.Key) bool {
+		return key.State != awstypes.PendingDeletion && key.State != awstypes.PendingReplicaDeletion
+	})
+}
+
+func (d *departure) keyIsEnabled(c *call) bool {
+	return d.keyIsGoneOr(c, func(key *fsm.Key) bool { return key.State == awstypes.Enabled })
+}
+
+func (d *departure) keyRotates(c *call) bool {
+	return d.keyIsGoneOr(c, func(key *fsm.Key) bool { return key.RotationPeriod != 0 })
 }
 
 func (d *departure) secretIsRestored(c *call) bool {

@@ -12,13 +12,13 @@ import (
 
 // withoutRemedy has the writes that the report on a person never lists, by the reason why they cannot widen access.
 var withoutRemedy = map[string]string{
-	"It only ends access, and whatever gives it back is listed.": `kms:DisableKey kms:DeleteImportedKeyMaterial kms:RetireGrant kms:RevokeGrant
-		kms:DisconnectCustomKeyStore kms:DeleteCustomKeyStore iam:DeleteAccessKey iam:DeleteOpenIDConnectProvider iam:DeleteSAMLProvider
+	"It only ends access, and whatever gives it back is listed.": `kms:RetireGrant kms:RevokeGrant
+		kms:DeleteCustomKeyStore iam:DeleteAccessKey iam:DeleteOpenIDConnectProvider iam:DeleteSAMLProvider
 		iam:RemoveClientIDFromOpenIDConnectProvider iam:DisableOutboundWebIdentityFederation secretsmanager:RemoveRegionsFromReplication
 		kmsd:BlockSubject kmsd:RevokeSessions kmsd:RevokeJoinToken kmsd:RevokeKMIPClient kmsd:DeleteKeyStore kmsd:CloseAccount kmsd:PurgeAccount
 		kmsd:DeleteAccountKeys`,
 	"It decides only when key material is replaced, and reveals none. Imported material is listed.": `kms:EnableKeyRotation
-		kms:DisableKeyRotation kms:RotateKeyOnDemand kmsd:RotateManagedKeys kmsd:RotateRootKey`,
+		kms:RotateKeyOnDemand kmsd:RotateManagedKeys kmsd:RotateRootKey`,
 	"No decision on access depends on what it changes.": `kms:UpdateKeyDescription iam:UpdateRoleDescription iam:CreateAccountAlias
 		iam:DeleteAccountAlias ssm:UpdateServiceSetting ssm:ResetServiceSetting kmsd:ConfirmBackup`,
 	"Instance profiles and password policies are stored without effect.": `iam:CreateInstanceProfile iam:DeleteInstanceProfile
