@@ -21,7 +21,7 @@ var (
 )
 
 // warnOfAdministrator warns if a managed policy or group that a user or team gets leads to every right. In the operator
-// account, it adds that this reaches all accounts.
+// account, it adds that this includes managing the cluster.
 func (s *session) warnOfAdministrator(ctx context.Context, holder string, additions []string) {
 	isAdministrator := slices.Contains(additions, adminPolicy)
 	for _, arn := range without(additions, []string{adminPolicy}) {
@@ -33,7 +33,7 @@ func (s *session) warnOfAdministrator(ctx context.Context, holder string, additi
 	if !isAdministrator {
 		return
 	}
-	const reach = "the operator account, an administrator can reach every key of the cluster, in all accounts."
+	const reach = "the operator account, an administrator also manages the cluster, and can disrupt all accounts."
 	if isOperator, err := s.isOperatorAccount(ctx); err != nil {
 		s.note("If %s is %s", s.account, reach)
 	} else if isOperator {

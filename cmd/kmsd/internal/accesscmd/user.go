@@ -45,7 +45,7 @@ func (c *userRotate) Run(ctx context.Context, std *cli.Streams) error {
 // MemberFlags name a user's rights.
 type MemberFlags struct {
 	Team    []string `sep:"none" placeholder:"NAME" help:"A team whose rights the user gets. Repeat the flag for several."`
-	Admin   bool     `xor:"level,admin" help:"Allow everything in the account. In the operator account, that reaches every key of the cluster."`
+	Admin   bool     `xor:"level,admin" help:"Allow everything in the account. In the operator account, that includes managing the cluster."`
 	Auditor bool     `xor:"level,auditor" help:"Allow reading settings and the audit log, but no values."`
 }
 

@@ -12,7 +12,7 @@ func TestPolicyThatLeadsToEveryRightHasAWarning(t *testing.T) {
 	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		const warning = "leads to every right."
-		const reach = "an administrator can reach every key of the cluster"
+		const reach = "an administrator also manages the cluster"
 		create := func(name string, statements ...string) {
 			policy := `{"Version":"2012-10-17","Statement":[` + strings.Join(statements, ",") + `]}`
 			s.do("iam:CreatePolicy", appInput{"PolicyName": name, "PolicyDocument": policy}, nil)

@@ -15,7 +15,7 @@ import (
 func TestUserRights(t *testing.T) {
 	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
-		const reach = "is the operator account, an administrator can reach every key of the cluster"
+		const reach = "is the operator account, an administrator also manages the cluster"
 		s.newSecret("a", s.key)
 		s.do("ssm:PutParameter", appInput{"Name": "/a", "Value": "v", "Type": "String"}, nil)
 		s.kmsd(0, "team create admins --policy AdministratorAccess", reach)
