@@ -37,7 +37,7 @@ const (
 
 	// Outcome is the result of Event.Outcome.
 	Outcome
-	// Secret and Parameter are like ResourceName, for resources of one type.
+	// Secret and Parameter are like ResourceName, for resources of one type. A secret's name may have its ARN's suffix.
 	Secret
 	Parameter
 	// ForSecret is like Secret, and also matches the calls of KMS that have the secret in their encryption context.

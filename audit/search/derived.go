@@ -11,10 +11,12 @@ import (
 // indexed returns conditions on stored attributes, of which every event that matches c matches at least one.
 func (c *Condition) indexed() []Condition {
 	switch c.Attribute {
-	case Secret, Parameter:
+	case Parameter:
 		return []Condition{{ResourceName, c.Values}}
+	case Secret:
+		return []Condition{{ResourceName, withUnsuffixed(c.Values)}}
 	case ForSecret:
-		return []Condition{{ResourceName, c.Values}, {EventSource, []string{audit.SourceKMS}}}
+		return []Condition{{ResourceName, withUnsuffixed(c.Values)}, {EventSource, []string{audit.SourceKMS}}}
 	case Outcome:
 		if slices.Contains(c.Values, OutcomeSucceeded) {
 			return []Condition{{Refused, []string{"false", "true"}}}
@@ -46,6 +48,7 @@ func (e *Event) namesValue(c *Condition, resourceType, source string) (found boo
 	for _, r := range e.Resources {
 		if string(r.Type) == resourceType {
 			check(r.ARN)
+			check(suffixedName(r.ARN))
 			ResourceRef{r.Type, r.ARN}.eachShortName(check)
 		}
 	}
@@ -63,5 +66,5 @@ func (e *Event) hasSecretInContext(c *Condition) bool {
 		return false
 	}
 	secret := ResourceRef{[]byte(typeSecret), []byte(in.EncryptionContext.SecretARN)}
-	return c.lists(secret.Name) || c.lists(secret.ValueName())
+	return c.lists(secret.Name) || c.lists(secret.ValueName()) || c.lists(suffixedName(secret.Name))
 }

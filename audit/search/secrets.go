@@ -1,6 +1,9 @@
 package search
 
-import "bytes"
+import (
+	"bytes"
+	"slices"
+)
 
 // The event sources of Secrets Manager and Parameter Store.
 const (
@@ -29,6 +32,23 @@ func (t ResourceRef) ValueName() []byte {
 		return name
 	}
 	return nil
+}
+
+// suffixedName returns a secret's name with the suffix of its ARN, or nil for any other ARN.
+func suffixedName(arn []byte) []byte {
+	_, name, _ := bytes.Cut(arn, []byte(":secret:"))
+	return name
+}
+
+// withUnsuffixed adds the plain name for each name that may have the suffix of an ARN, which the index lacks.
+func withUnsuffixed(names []string) []string {
+	all := slices.Clone(names)
+	for _, name := range names {
+		if end := len(name) - secretSuffixSize; end > 0 && name[end] == '-' {
+			all = append(all, name[:end])
+		}
+	}
+	return all
 }
 
 // eachShortName yields the names other than its ARN by which a resource is found.

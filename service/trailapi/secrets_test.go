@@ -1,6 +1,7 @@
 package trailapi_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/kmsd/kmsd/test/kit/testkit"
@@ -36,4 +37,17 @@ func TestLookupEventsOfSecretsAndParameters(t *testing.T) {
 			t.Errorf("%s: another account finds %q", tt.value, got.names())
 		}
 	}
+}
+
+func TestSearchFindsASecretByTheEndOfItsARN(t *testing.T) {
+	t.Parallel()
+	s := newReadSite(t)
+	s.do(testkit.Root, "CreateSecret", `"Name":"shop/db"`)
+	s.do(testkit.Root, "CreateSecret", `"Name":"shop/db-backup"`)
+	s.do(testkit.Root, "DescribeSecret", `"SecretId":"shop/db"`)
+	secret, _ := s.Machine.View().Secret(testkit.Account, testkit.Region, "shop/db")
+	_, suffixed, _ := strings.Cut(secret.ARN(), ":secret:")
+	wantFound(t, s.Solo, testkit.Root, `"secret":"`+suffixed+`"`, "DescribeSecret CreateSecret")
+	wantFound(t, s.Solo, testkit.Root, `"secret":"shop/db-backup"`, "CreateSecret")
+	wantFound(t, s.Solo, testkit.Root, `"secret":"shop/db-AAAAAA"`, "")
 }
