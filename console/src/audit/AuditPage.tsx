@@ -1,7 +1,7 @@
 import { useCallback } from 'react';
 import type { SearchEventsRequest } from '../api/admin.gen';
 import { serverNow } from '../api/clock';
-import { useSession } from '../session/context';
+import { useSession, type Session } from '../session/context';
 import { defaultRegion } from '../session/regions';
 import { useQuery } from '../shell/router';
 import { awsCli, kmsdCli } from '../ui/cli';
@@ -14,6 +14,7 @@ import { hidesLookups } from './Lookups';
 import { OtherMatches } from './OtherMatches';
 import { boundsOf, isoTime, parsePeriod } from './period';
 import { searchEvents } from './search';
+import { keyTerm, resourceTerms, secretTerm } from './terms';
 import { useEvents, type Search } from './useEvents';
 
 const fields = [
@@ -41,20 +42,20 @@ const historySeconds = 90 * 86_400;
 const beyondHistory =
   'Nothing was searched, because the period ended more than 90 days ago. An operator with kmsd:SearchAudit can run this search, on each node.';
 
-function inputOf(query: URLSearchParams) {
+function inputOf(query: URLSearchParams, session: Session) {
   const { key, secret, resource, user, accessKey, event, eventId, source, type } = textsOf(fields, query);
   const { email, subject, issuer, userId } = textsOf(personFields, query);
   const show = query.get('show');
   return {
-    key,
-    secret,
+    key: key && keyTerm(key),
+    secret: secretTerm(secret),
     email,
     subject,
     issuer,
     user: userId,
     eventId,
     source,
-    resources: resource ? [resource] : undefined,
+    resources: resource ? resourceTerms(resource, session) : undefined,
     resourceType: type,
     principal: callerTerm(user) ?? accessKey,
     operation: event,
@@ -114,17 +115,18 @@ function SearchCommands({ input }: { input: ReturnType<typeof inputOf> }) {
 }
 
 export default function AuditPage() {
-  const { client, region } = useSession();
+  const session = useSession();
+  const { region } = session;
   const [query] = useQuery();
   const start = useCallback((): Search => {
-    const input = inputOf(query);
+    const input = inputOf(query, session);
     if (input.until !== undefined && input.until < serverNow() / 1000 - historySeconds)
       return () => Promise.reject(new Error(beyondHistory));
-    return (paging, signal) => searchEvents(client, { ...input, ...paging }, { signal });
-  }, [client, query]);
+    return (paging, signal) => searchEvents(session.client, { ...input, ...paging }, { signal });
+  }, [session, query]);
   const search = useEvents(start);
 
-  const input = inputOf(query);
+  const input = inputOf(query, session);
   // Unlike the search, the AWS CLI needs the event's exact spelling.
   const operation = input.operation && (search.data?.events[0]?.eventName ?? input.operation);
   const elsewhere = region === defaultRegion ? 'another Region' : `${defaultRegion}, which has the events of IAM`;

@@ -13,6 +13,7 @@ import { callerTerm, Filters, personFields, textsOf } from './Filters';
 import { hidesLookups } from './Lookups';
 import { boundsOf, isoTime, parsePeriod } from './period';
 import { parseEvent } from './record';
+import { keyTerm, secretTerm } from './terms';
 import { useEvents, type Search } from './useEvents';
 
 const fields = [
@@ -30,8 +31,8 @@ function inputOf(query: URLSearchParams) {
   const { key, secret, principal, operation, account, email, subject, issuer, userId } = textsOf(fields, query);
   const refused = query.get('show') === 'refused' || undefined;
   return {
-    key: key && keyReference(key),
-    secret,
+    key: key && keyReference(keyTerm(key)),
+    secret: secretTerm(secret),
     principal: callerTerm(principal),
     operation,
     account,
