@@ -24,6 +24,7 @@ func (a api) departureOperation() *service.Operation {
 			p.OptString("identity", in.Identity)
 			p.OptBool("shares", in.Shares)
 			p.OptBool("references", in.References)
+			p.OptBool("teams", in.Teams)
 		},
 		Read: a.departureReport,
 	}.Serve(admin.GetDepartureReport)
@@ -70,8 +71,12 @@ var reportParts = []func(*departure, context.Context) (done bool, err error){
 	(*departure).values, (*departure).leftovers, (*departure).dependents, (*departure).keysUsed,
 }
 
+// teamParts replace reportParts if the request asks only for the person's teams.
+var teamParts = []func(*departure, context.Context) (done bool, err error){(*departure).teams}
+
 func (a api) departureReport(ctx context.Context, r *service.Request, in *admin.GetDepartureReportRequest) (*admin.GetDepartureReportResponse, error) {
-	if in.Identity != nil {
+	onlyTeams := in.Teams != nil && *in.Teams
+	if in.Identity != nil && !onlyTeams {
 		return identityReport(ctx, r, in)
 	}
 	namesUser := isRoot(r, personOf(in)) || (in.User != nil && awstypes.IsUserID(*in.User))
@@ -89,19 +94,23 @@ func (a api) departureReport(ctx context.Context, r *service.Request, in *admin.
 	if in.UserARN != nil {
 		d.at.Names.UserARN = *in.UserARN
 	}
+	parts := reportParts
+	if onlyTeams {
+		parts = teamParts
+	}
 	markers := pagetoken.For("GetDepartureReport", r.Principal.Account, d.who)
-	if !markers.Unmarshal(in.Marker, &d.at) || d.at.Part < 0 || d.at.Part >= len(reportParts) || d.at.Names.count() > maxNames {
+	if !markers.Unmarshal(in.Marker, &d.at) || d.at.Part < 0 || d.at.Part >= len(parts) || d.at.Names.count() > maxNames {
 		return nil, errMarker
 	}
 	d.out.Addresses = []admin.AddressUsed{}
-	done, err := reportParts[d.at.Part](d, ctx)
+	done, err := parts[d.at.Part](d, ctx)
 	if err != nil {
 		return nil, fmt.Errorf("%w: searching for events: %w", awstypes.ErrUnavailable, err)
 	}
 	if done {
 		d.at = reportPosition{Part: d.at.Part + 1, Names: d.at.Names}
 	}
-	if d.at.Part < len(reportParts) {
+	if d.at.Part < len(parts) {
 		d.out.NextMarker = markers.Marshal(d.at)
 	}
 	return &d.out, nil

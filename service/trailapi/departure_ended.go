@@ -33,7 +33,8 @@ func (d *departure) letsThemReturn(c *call, remedy string) bool {
 // person counts as knowing every access key of their teams' applications.
 func (d *departure) accessEnded(ctx context.Context) time.Time {
 	if d.who.User != nil {
-		return d.userDeleted(ctx, *d.who.User)
+		_, deleted := d.userDeleted(ctx, *d.who.User)
+		return deleted
 	}
 	block, ok := d.r.View.SubjectBlock(d.r.Principal.Account, *d.who.Issuer, *d.who.Subject)
 	if !ok || block.Lifted || !d.r.May("kmsd:ListBlockedSubjects", "*") {
@@ -42,9 +43,10 @@ func (d *departure) accessEnded(ctx context.Context) time.Time {
 	return time.UnixMilli(block.Created).UTC()
 }
 
-func (d *departure) userDeleted(ctx context.Context, id string) time.Time {
+// userDeleted returns the last name of a deleted user, and the time of the deletion. In doubt it returns zero values.
+func (d *departure) userDeleted(ctx context.Context, id string) (name string, deleted time.Time) {
 	if _, exists := d.r.View.Identity(id); exists || isRoot(d.r, d.who) {
-		return time.Time{}
+		return "", time.Time{}
 	}
 	q := successfulCalls(d.r, []string{"DeleteUser"})
 	q.Limit = 1
@@ -53,8 +55,9 @@ func (d *departure) userDeleted(ctx context.Context, id string) time.Time {
 		return json.Unmarshal(e.Additional, &deleted) != nil || deleted.UserID != id || !d.maySearch(string(e.Region))
 	}
 	page, err := d.Search(ctx, q)
-	if err != nil || len(page.Events) == 0 {
-		return time.Time{}
+	var e search.Event
+	if err != nil || len(page.Events) == 0 || e.Parse(page.Events[0].Line) != nil {
+		return "", time.Time{}
 	}
-	return time.Unix(page.Events[0].Time, 0).UTC()
+	return parseCall(&e).text("userName"), timeOf(&e)
 }

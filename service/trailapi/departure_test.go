@@ -45,6 +45,8 @@ func (s *readSite) reportOn(who testkit.Caller, in admin.GetDepartureReportReque
 		if err := json.Unmarshal(a.Raw, &page); err != nil {
 			s.t.Fatal(a.Refusal, a.Err)
 		}
+		all.Teams = append(all.Teams, page.Teams...)
+		all.AnyTeam = all.AnyTeam || page.AnyTeam
 		all.Values = append(all.Values, page.Values...)
 		all.Keys = append(all.Keys, page.Keys...)
 		all.Shares = append(all.Shares, page.Shares...)

@@ -26,6 +26,19 @@ type Deadline struct {
 	// For a secret, LastUsed is only a day: its midnight UTC.
 	LastUsed    time.Time `json:"lastUsed,omitzero"`
 	LastRefused time.Time `json:"lastRefused,omitzero"`
+	// Group is set if this is the most urgent of several deletions under one prefix. The others are not listed.
+	Group *DeletionGroup `json:"group,omitempty"`
+}
+
+// A DeletionGroup sums up the deletions of the keys or secrets whose names are equal up to their last slash.
+type DeletionGroup struct {
+	// Prefix ends with a slash. A key's is that of its first alias, without "alias/".
+	Prefix string `json:"prefix"`
+	Count  int    `json:"count"`
+	// FirstDue is the earliest date. It is absent if all wait for their replicas.
+	FirstDue time.Time `json:"firstDue,omitzero"`
+	// Urgent has the ARNs of the ten most urgent.
+	Urgent []string `json:"urgent"`
 }
 
 // GetDeadlinesRequest asks for the deadlines of the keys, secrets or parameters of the caller's account in the

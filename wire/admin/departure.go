@@ -23,8 +23,10 @@ type GetDepartureReportRequest struct {
 	Shares *bool `json:"shares,omitempty"`
 	// References makes the Dependents all resources whose policies or grants name the Identity, except in a key share.
 	// Their Effect is then NamedInPolicy or NamedInGrant.
-	References *bool   `json:"references,omitempty"`
-	Marker     *string `json:"marker,omitempty"`
+	References *bool `json:"references,omitempty"`
+	// Teams asks only for the person's Teams. A node of f8cddcc2 refuses it.
+	Teams  *bool   `json:"teams,omitempty"`
+	Marker *string `json:"marker,omitempty"`
 }
 
 // GetDepartureReportResponse is a page of the report. An item can appear on several pages, and a page may
@@ -46,6 +48,11 @@ type GetDepartureReportResponse struct {
 	Shares     []HeldShare       `json:"shares,omitempty"`
 	// NotChecked has a sentence for each reason why those four may be incomplete.
 	NotChecked []string `json:"notChecked,omitempty"`
+
+	// Teams are those to which the person belongs, or has belonged according to the audit log.
+	Teams []string `json:"teams,omitempty"`
+	// AnyTeam is set instead if their teams are unknown, as a subject's are. They may then have belonged to any.
+	AnyTeam bool `json:"anyTeam,omitempty"`
 
 	// Addresses are those of the calls that this page has searched.
 	Addresses []AddressUsed `json:"addresses,omitzero"`

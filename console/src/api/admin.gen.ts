@@ -389,6 +389,7 @@ export interface Deadline {
   due?: string;
   lastUsed?: string;
   lastRefused?: string;
+  group?: DeletionGroup;
 }
 
 export interface DeleteAccountKeysRequest {
@@ -411,6 +412,13 @@ export interface DeleteKeyStoreResponse {
 
 export interface DeleteSignOnRequest {
   [none: string]: never;
+}
+
+export interface DeletionGroup {
+  prefix: string;
+  count: number;
+  firstDue?: string;
+  urgent: string[] | null;
 }
 
 export interface DestroyedInBackups {
@@ -583,6 +591,7 @@ export interface GetDepartureReportRequest {
   identity?: string;
   shares?: boolean;
   references?: boolean;
+  teams?: boolean;
   marker?: string;
 }
 
@@ -596,6 +605,8 @@ export interface GetDepartureReportResponse {
   keys?: KeyUsed[];
   shares?: HeldShare[];
   notChecked?: string[];
+  teams?: string[];
+  anyTeam?: boolean;
   addresses?: AddressUsed[];
   moreAddresses?: boolean;
   nextMarker?: string;

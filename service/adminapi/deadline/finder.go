@@ -30,9 +30,13 @@ type Finder struct {
 	Limit int
 	// LastRefused returns the time of the last such call, or 0.
 	LastRefused func(service.RefusedUse) int64
-	Found       Groups
+	// PrefixOf, if set, returns the prefix of the key or secret that is being examined, or "". Deletions that have one
+	// reach Found only through AddPrefixes.
+	PrefixOf func(name string) string
+	Found    Groups
 
-	stored map[scope]map[string]int64 // the results of lastStoredByKey
+	byPrefix map[prefixOfKind]Group
+	stored   map[scope]map[string]int64 // the results of lastStoredByKey
 }
 
 // Cluster examines the resources of all open accounts.
@@ -139,11 +143,20 @@ func (f *Finder) addIfInUse(use service.RefusedUse, name string, lastUsed, sched
 
 // add adds a deadline. scheduled is when its waiting period began, if it has one.
 func (f *Finder) add(d admin.Deadline, scheduled int64) {
+	if f.setAside(d) {
+		return
+	}
+	f.addFound(d, date(scheduled), 1)
+}
+
+// addFound lists a deadline, which stands for count resources.
+func (f *Finder) addFound(d admin.Deadline, scheduled time.Time, count int) {
 	if f.Found == nil {
 		f.Found = Groups{}
 	}
 	group := f.Found[d.Kind]
-	group.add(d, date(scheduled), f.Limit)
+	group.add(d, scheduled, f.Limit)
+	group.Count += count - 1
 	f.Found[d.Kind] = group
 }
 

@@ -3,11 +3,13 @@ package inventory
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/service"
 	"github.com/kmsd/kmsd/service/adminapi/deadline"
 	"github.com/kmsd/kmsd/wire/admin"
+	"github.com/kmsd/kmsd/wire/apis/ownership"
 )
 
 const (
@@ -72,6 +74,12 @@ func (s *deadlineSearch) deny(action string, kinds ...string) {
 
 func (s *deadlineSearch) keys() error {
 	k := newReader(s.r)
+	s.finder.PrefixOf = func(string) string {
+		if names, _ := k.aliases(); len(names) > 0 {
+			return ownership.Directory(names[0])
+		}
+		return ""
+	}
 	for ids := range k.idsAfter("") {
 		for range k.visit(ids) {
 			s.partial = k.work >= batchWork
@@ -84,6 +92,7 @@ func (s *deadlineSearch) keys() error {
 			break
 		}
 	}
+	s.finder.AddPrefixes()
 	s.addAliases(k)
 	return k.err
 }
@@ -124,9 +133,11 @@ func (s *deadlineSearch) addAliases(k *reader) {
 }
 
 func (s *deadlineSearch) secrets() error {
+	s.finder.PrefixOf = func(name string) string { return name[:strings.LastIndexByte(name, '/')+1] }
 	for _, secret := range s.r.View.Secrets(s.r.Principal.Account, s.r.Region, fsm.SecretsByName, "", false) {
 		s.finder.Secret(s.r.View, secret)
 	}
+	s.finder.AddPrefixes()
 	return nil
 }
 

@@ -3,7 +3,6 @@ package accesscmd
 import (
 	"context"
 	"errors"
-	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -190,28 +189,22 @@ func (d *departure) searchWithApplications(ctx context.Context) error {
 	return err
 }
 
-// teamsOf selects the teams of a user, or all if it cannot read them.
+// teamsOf selects the present and former teams of a person, or all if the cluster cannot tell.
 func (s *session) teamsOf(ctx context.Context, who match) teamFilter {
-	if who.ARN == "" {
+	in := reportOn(who)
+	in.Teams = new(true)
+	pages, err := s.reportPages(ctx, in)
+	if err != nil {
 		return anyTeam
 	}
-	var out struct {
-		ARNs []string `xml:"Groups>member>Arn"`
-	}
-	if s.Call(ctx, "iam:ListGroupsForUser", input{"UserName": path.Base(who.ARN)}, &out) != nil {
-		return anyTeam
-	}
-	return teamsNamed(s.teamNames(out.ARNs))
-}
-
-// teamNames returns the teams among a user's additions.
-func (s *session) teamNames(additions []string) (names []string) {
-	for _, arn := range additions {
-		if name, isTeam := s.teamOfGroup(arn); isTeam {
-			names = append(names, name)
+	var names []string
+	for _, page := range pages {
+		if page.AnyTeam {
+			return anyTeam
 		}
+		names = append(names, page.Teams...)
 	}
-	return names
+	return teamsNamed(names)
 }
 
 func (s *session) teamOfGroup(arn string) (name string, isTeam bool) {

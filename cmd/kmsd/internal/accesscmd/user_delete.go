@@ -51,7 +51,7 @@ func (c *userDelete) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.Ask(std, question); err != nil {
 		return err
 	}
-	left := s.teamsOf(ctx, match{ARN: a.Arn})
+	left := s.teamsOf(ctx, match{User: a.UserId})
 	for range deleteAttempts {
 		err = a.deleteUser(ctx)
 		if kmsclient.Code(err) != "DeleteConflict" {

@@ -257,6 +257,17 @@ func TestLeaversAreReportedWithTheirTeamsApplications(t *testing.T) {
 	})
 }
 
+func TestLeaversAreReportedWithTheApplicationsOfFormerTeams(t *testing.T) {
+	sweep.Long(t)
+	withAppSite(t, func(t *testing.T, s *appSite) {
+		s.all(0, "team create bill --no-rights", "team create web --no-rights", "app create invoices --no-rights --team bill",
+			"app create storefront --no-rights --team web", "user create kim --team bill --auditor", "user update kim --remove-team bill")
+		for _, line := range []string{"user report kim", "user delete kim --yes"} {
+			s.wantAbsent(s.line(0, "", line, `\n +invoices +run by team bill `), "storefront")
+		}
+	})
+}
+
 func TestReportDoesNotAskForARevocationThatWasDone(t *testing.T) {
 	sweep.Long(t)
 	withAppSite(t, func(t *testing.T, s *appSite) {
