@@ -45,6 +45,17 @@ test('without a quorum, the form appears, and stale reads let an access key in',
   }
 });
 
+test('a reloaded cluster page soon says that the cluster does not answer', async ({ page, operator }) => {
+  await signIn(page, operator, '/cluster');
+  await page.route('**/v1/**', (route) => route.fulfill({ status: 503 }));
+  await page.reload();
+  const notice = page.getByText('The cluster has not answered yet');
+  await expect(notice).toBeVisible();
+  await page.unrouteAll();
+  await expect(page.getByRole('table', { name: 'Members' })).toBeVisible();
+  await expect(notice).toBeHidden();
+});
+
 test('permissions that could not be loaded are asked for again', async ({ page, account }) => {
   const user = await account.createUser('reader', ['kms:ListKeys']);
   await page.route('**/v1/access/check', async (route) => {

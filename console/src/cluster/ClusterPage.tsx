@@ -6,6 +6,7 @@ import { Loaded, Loading } from '../ui/Loaded';
 import { Page } from '../ui/Page';
 import { RefreshButton } from '../ui/RefreshButton';
 import { MemberTable } from './MemberTable';
+import { NoAnswer } from './NoAnswer';
 import { Overview } from './Overview';
 import { asMember, describeSites, warningsOf } from './status';
 import { TrafficCharts } from './TrafficCharts';
@@ -27,6 +28,7 @@ export default function ClusterPage() {
   const refresh = () => [status, members, traffic].forEach(({ reload }) => reload());
   return (
     <Page title="Cluster" description="Updated every 15 seconds." actions={<RefreshButton onClick={refresh} />}>
+      {status.loading && !status.data && <NoAnswer />}
       <Loaded state={status} what="the cluster's status">
         {(data) => data && <Overview status={data} members={reporting} />}
       </Loaded>

@@ -5,6 +5,7 @@ import Icon from '@cloudscape-design/components/icon';
 import type { Member } from '../api/admin.gen';
 import { splitFix } from '../ui/cli';
 import { Code } from '../ui/Code';
+import { LinkedArns } from './LinkedArns';
 import { warningsOf } from './status';
 import './cluster.css';
 
@@ -48,7 +49,7 @@ export function Warnings({ nodes }: { nodes: Member[] }) {
               <Icon name="status-warning" variant="warning" />
             )}
             <div className="wrap">
-              {sentence(warning)}
+              <LinkedArns text={sentence(warning)} />
               <Box variant="small" display="block" padding={{ bottom: 'xxs' }}>
                 Reported by {names.join(', ')}
               </Box>

@@ -6,6 +6,7 @@ import Header from '@cloudscape-design/components/header';
 import Link from '@cloudscape-design/components/link';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
 import { useMemo, useState } from 'react';
+import { LinkedArns } from '../cluster/LinkedArns';
 import type { May } from '../session/useMay';
 import { formatCount } from '../ui/format';
 import { RefreshButton } from '../ui/RefreshButton';
@@ -24,7 +25,7 @@ function Findings({ findings }: { findings: Finding[] }) {
       {findings.slice(0, all ? undefined : firstShown).map((finding, index) => (
         <div key={index}>
           <StatusIndicator type="warning" iconAriaLabel="Needs attention" />
-          {finding.text}{' '}
+          <LinkedArns text={finding.text} />{' '}
           <Link variant="primary" href={finding.href}>
             {finding.fix}
           </Link>

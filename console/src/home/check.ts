@@ -5,8 +5,8 @@ export interface Finding {
   /** The text and the target of the link that leads to the fix. */
   fix: string;
   href: string;
-  /** The resource, if the finding is its deadline. */
-  arn?: string;
+  /** The resources, if the finding is their deadline. */
+  arns?: string[];
 }
 
 export interface CheckResult {

@@ -2,9 +2,10 @@ import {
   GetKeyDeadlines,
   GetParameterDeadlines,
   GetSecretDeadlines,
-  type AccessCheck,
   type Deadline,
+  type DeletionGroup,
 } from '../api/admin.gen';
+import type { Client } from '../api/client';
 import { parameterHref } from '../parameters/api';
 import { secretHref } from '../secrets/api';
 import { permitted } from '../session/permitted';
@@ -32,7 +33,22 @@ function describeUse({ kind, lastUsed, lastRefused }: Deadline): string {
   return `was used ${formatRelative(lastUsed ?? 0)}`;
 }
 
+/** Several deletions under one prefix are usually intended, such as the erasures of customers. */
+function describeGroup({ kind, name, alias, lastRefused }: Known, { prefix, count, firstDue }: DeletionGroup): Finding {
+  const areKeys = kind === 'key_deletion';
+  const first = firstDue ? `the first ${formatRelative(firstDue)}` : 'after their replicas';
+  const called = lastRefused ? ` At least one is still called: ${alias ?? name}.` : '';
+  return {
+    text: `${formatCount(count)} used ${areKeys ? 'keys' : 'secrets'} under ${prefix} will be destroyed, ${first}.${called}`,
+    fix: 'Review them',
+    href: areKeys
+      ? href('/keys', { search: `alias/${prefix}`, state: firstDue ? 'PendingDeletion' : 'PendingReplicaDeletion' })
+      : href('/secrets', { path: prefix, deleted: 'shown' }),
+  };
+}
+
 function describe(deadline: Known): Finding {
+  if (deadline.group) return describeGroup(deadline, deadline.group);
   const { kind, name, alias, due } = deadline;
   const label = alias ?? name;
   const when = due ? formatRelative(due) : 'after its replicas';
@@ -65,25 +81,33 @@ function describe(deadline: Known): Finding {
   }
 }
 
-function readCheck({ kind, arn }: Deadline): AccessCheck {
-  return { action: kind === 'parameter_expiry' ? 'ssm:GetParameter' : 'secretsmanager:GetSecretValue', resource: arn };
+const arnsOf = ({ arn, group }: Deadline) => group?.urgent ?? [arn];
+
+/** Keeps the deadlines of the secrets or parameters that the user can read. */
+async function readable(client: Client, found: Known[], action: string, signal: AbortSignal) {
+  const allowed = await permitted(client, found.flatMap(arnsOf), (resource) => ({ action, resource }), signal);
+  return found.filter((deadline) => arnsOf(deadline).some((arn) => allowed.includes(arn)));
 }
+
+const readActions = { secrets: 'secretsmanager:GetSecretValue', parameters: 'ssm:GetParameter' };
 
 /** Returns a check that shows the deadlines that the server has found. */
 export function deadlines(resources: keyof typeof operations, ...kinds: Kind[]): Check['run'] {
   return async ({ client }, signal, ownOnly) => {
     const answer = await client.admin(operations[resources], {}, { signal });
     const found = (answer.deadlines ?? []).filter((each): each is Known => kinds.some((kind) => kind === each.kind));
-    const shown = ownOnly && resources !== 'keys' ? await permitted(client, found, readCheck, signal) : found;
+    const shown =
+      ownOnly && resources !== 'keys' ? await readable(client, found, readActions[resources], signal) : found;
     const denied = [...new Set(kinds.flatMap((kind) => answer.denied?.[kind] ?? []))];
     const total = kinds.reduce((sum, kind) => sum + (answer.counts?.[kind] ?? 0), 0);
+    const covered = found.reduce((sum, { group }) => sum + (group?.count ?? 1), 0);
     const reasons = [
       denied.length > 0 && `You lack ${denied.join(' and ')} for some ${resources}.`,
       answer.partial && `There are too many ${resources} to check all.`,
-      total > found.length && `These are the most urgent of ${formatCount(total)}.`,
+      total > covered && `These are the most urgent of ${formatCount(total)}.`,
     ];
     return {
-      findings: shown.map((deadline) => ({ ...describe(deadline), arn: deadline.arn })),
+      findings: shown.map((deadline) => ({ ...describe(deadline), arns: arnsOf(deadline) })),
       partial: reasons.filter(Boolean).join(' '),
     };
   };

@@ -19,8 +19,8 @@ function rank({ data, error }: Outcome): number {
 
 /** The cluster also warns of deadlines. This drops its warning if another check shows the resource. */
 function withoutRepeats(outcomes: Outcome[]): Outcome[] {
-  const shown = outcomes.flatMap(({ data }) => data?.findings ?? []).flatMap(({ arn }) => arn ?? []);
-  const isNew = ({ arn, text }: Finding) => arn !== undefined || !shown.some((other) => text.includes(other));
+  const shown = outcomes.flatMap(({ data }) => data?.findings ?? []).flatMap(({ arns }) => arns ?? []);
+  const isNew = ({ arns, text }: Finding) => arns !== undefined || !shown.some((other) => text.includes(other));
   return outcomes.map(({ data, ...outcome }) => ({
     ...outcome,
     data: data && { ...data, findings: data.findings.filter(isNew) },
