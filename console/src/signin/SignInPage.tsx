@@ -66,8 +66,9 @@ export function SignInPage(props: Props) {
             <Methods {...props} />
           </Container>
           <Box variant="p" fontSize="body-s" color="text-body-secondary" textAlign="center">
-            Your access key is never stored. The tab keeps a session, which ends after one hour, or when you sign out or
-            close the console&apos;s last tab.
+            Your access key is never stored. The tab keeps a temporary credential for up to one hour. Signing out or
+            closing the console&apos;s last tab removes it from the browser, but does not revoke it: a copy works until
+            it expires.
           </Box>
         </SpaceBetween>
       </main>
