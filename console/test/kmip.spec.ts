@@ -75,6 +75,43 @@ test('objects are paged, filtered and linked with their events', async ({ page, 
   await expect(page.getByText('No matches')).toBeVisible();
 });
 
+test('objects show their states, and filters ignore surrounding spaces', async ({ page, account }) => {
+  // Only a KMIP client can change a state, and these nodes have no KMIP listener.
+  const created = new Date().toISOString();
+  const key = `arn:aws:kms:us-east-1:${account.id}:key/${crypto.randomUUID()}`;
+  const objects = ['PreActive', 'Active', 'Deactivated', 'Compromised', undefined].map((state, index) => {
+    const id = `${index}-id`;
+    const type = state ? 'SymmetricKey' : 'OpaqueObject';
+    const arn = `arn:aws:kmip:us-east-1:${account.id}:object/nas/${id}`;
+    return {
+      id,
+      arn,
+      type,
+      state,
+      names: [`disk ${index}`],
+      group: 'nas',
+      region: 'us-east-1',
+      key,
+      created,
+      changed: created,
+    };
+  });
+  await page.route('**/v1/kmip/objects*', (route) => route.fulfill({ json: { objects } }));
+  await signIn(page, account.admin, '/kmip/objects');
+  const listed = rows(page, 'KMIP objects');
+  await expect(listed).toHaveText([/Pre-active/, /Active/, /Deactivated/, /Compromised/, /Opaque object–/]);
+  await choose(page, /^State/, 'Deactivated');
+  await expect(listed).toHaveText([/^disk 2/]);
+  await choose(page, /^State/, 'Any');
+  for (const [label, text] of Object.entries({ Group: 'nas ', Name: 'disk 3 ', 'Unique identifier': ' 3 ' }))
+    await page.getByLabel(label, { exact: true }).fill(text);
+  await expect(page).toHaveURL(/id=/);
+  await expect(listed).toHaveText([/^disk 3/]);
+  await expect(page.getByLabel('Name', { exact: true })).toHaveValue('disk 3 ');
+  await button(page, 'disk 3').click();
+  await expect(page.getByRole('dialog')).toContainText('StateCompromised');
+});
+
 test('paging through 100,000 objects loses none, and bounds the calls for a page', async () => {
   const total = 100_000;
   let calls = 0;

@@ -1,6 +1,8 @@
-import { GetAccountUsage } from '../src/api/admin.gen';
+import { GetAccountUsage, GetUsage } from '../src/api/admin.gen';
 import type { Client } from '../src/api/client';
+import { formatMonth, recentMonths } from '../src/usage/report';
 import { expect, review, signIn, test } from './harness';
+import { choose, rows } from './keys';
 
 /** Creates a key and a secret, makes two requests that cost 12.00 for 10,000, and waits until they are counted. */
 async function makeRequests(client: Client): Promise<void> {
@@ -44,6 +46,32 @@ test('an account sees its usage by month, and an operator that of every account'
   await page.getByRole('searchbox', { name: 'Search accounts' }).fill(account.id);
   await expect(page.getByRole('table', { name: 'accounts' }).getByRole('rowheader')).toHaveText([account.id]);
   await review(page, 'usage-all-accounts');
+});
+
+test('an operator sees the sums of several accounts in past months', async ({ page, operator }) => {
+  const [, lastMonth = '', earlier = ''] = recentMonths(3);
+  const line = (accountId: string, cost: number) => ({ accountId, keyMonths: cost, requests: { plain: 1000 }, cost });
+  // The cluster has no past, so these are the pages of a month by their markers.
+  const pages: Record<string, object> = {
+    [`${lastMonth} first`]: { usage: [line('111111111111', 1), line('222222222222', 2)], nextMarker: 'second' },
+    [`${lastMonth} second`]: { usage: [line('222222222222', 4), line('333333333333', 3)] },
+    [`${earlier} first`]: { usage: [line('111111111111', 20)] },
+  };
+  await page.route('**/v1/usage?*', async (route) => {
+    const query = new URL(route.request().url()).searchParams;
+    const { prices } = await operator.client.admin(GetUsage, { month: earlier });
+    const found = pages[`${query.get('month')} ${query.get('marker') ?? 'first'}`];
+    await route.fulfill({ json: { prices, usage: [], ...found } });
+  });
+  await signIn(page, operator, `/all-accounts/usage?month=${lastMonth}`);
+  const main = page.getByRole('main');
+  const accounts = rows(page, 'accounts');
+  await expect(accounts).toHaveText(['2222222222226.006.002,000', /^3{12}3\.00/, /^1{12}1\.00/]);
+  await expect(main).toContainText(`${formatMonth(lastMonth)}Cost10.00`);
+  await choose(page, /^Month/, formatMonth(earlier));
+  await expect(accounts).toHaveText([/^1{12}20\.00/]);
+  await expect(main).toContainText(`${formatMonth(earlier)}Cost20.00`);
+  await expect(page.getByLabel('Cost of the last six months').first()).toBeVisible();
 });
 
 test('an account with very many keys gets its sums, and a command for the rest', async ({ page, account }) => {

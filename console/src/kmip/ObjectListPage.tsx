@@ -49,22 +49,25 @@ function columns(open: (object: KMIPObject) => void): TableProps.ColumnDefinitio
 /** Returns the URL's filters, as the same object until one of them changes. */
 function useFilters(): Filters {
   const [query] = useQuery();
-  const text = JSON.stringify(Object.fromEntries(filterNames.map((name) => [name, query.get(name) || undefined])));
+  const text = JSON.stringify(
+    Object.fromEntries(filterNames.map((name) => [name, query.get(name)?.trim() || undefined])),
+  );
   return useMemo(() => JSON.parse(text) as Filters, [text]);
 }
 
-function FilterFields({ filters }: { filters: Filters }) {
+function FilterFields() {
+  const [query] = useQuery();
   const change = useFilterChange();
   const input = (label: string, name: keyof Filters, placeholder: string) => (
     <FormField label={label} stretch>
-      <DelayedInput name={name} value={filters[name] ?? ''} change={change} placeholder={placeholder} />
+      <DelayedInput name={name} value={query.get(name) ?? ''} change={change} placeholder={placeholder} />
     </FormField>
   );
   const choice = (label: string, name: keyof Filters, options: Record<string, string>) => (
     <Choice
       label={label}
       options={{ '': 'Any', ...options }}
-      value={filters[name] ?? ''}
+      value={query.get(name) ?? ''}
       onChange={(value) => change(name, value)}
     />
   );
@@ -104,7 +107,7 @@ export default function ObjectListPage() {
         scope="this account"
         advice="Most clients create their own. For the others, run kmsd kmip object create."
       >
-        <FilterFields filters={filters} />
+        <FilterFields />
       </PagedTable>
       <CliCommand command={kmsdCli(['kmip', 'object', 'list'], indexedFilters(filters))} />
       {opened && <ObjectDialog object={opened} audited={audited} onClose={() => open(undefined)} />}
