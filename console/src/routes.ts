@@ -54,7 +54,7 @@ export const routes: Route[] = [
     nav: { section: 'Access', text: 'Teams', needs: ['iam:ListRoles@role/kmsd-team/'] },
   },
   { path: '/teams/-/create', page: () => import('./people/CreateTeamPage') },
-  { path: '/teams/:name', page: () => import('./iam/RolePage') },
+  { path: '/teams/:name', page: () => import('./people/TeamPage') },
   {
     path: '/applications',
     page: () => import('./apps/ApplicationsPage'),

@@ -106,7 +106,7 @@ test('a team and a person are created as the commands do, listed apart, and remo
   await page.getByLabel('Name', { exact: true }).fill('bob');
   const createUser = await commandOf(page);
   await button(page, 'Review').click();
-  await expect(page.getByText('can reach every key of the cluster')).toBeVisible();
+  await expect(page.getByText('An administrator may do everything in this account')).toBeVisible();
   await button(page, 'Create user').click();
   const bob = await cluster.client(
     keysIn(await page.getByRole('group', { name: 'Variables' }).locator('pre').innerText()),
@@ -134,7 +134,7 @@ test('a team and a person are created as the commands do, listed apart, and remo
   await visit(page, '/teams');
   await expect(rows(page, 'teams')).toHaveText([/^shopbob/]);
   await page.getByRole('link', { name: 'shop' }).click();
-  await expect(page.getByRole('main')).toContainText(/May read and write these secrets\S+:secret:staging\/\*/);
+  await expect(page.getByRole('main')).toContainText(/May read and write these secretsstaging\/\*/);
   await review(page, 'team');
   await visit(page, '/users');
   await expect(rows(page, 'people')).toHaveText([/^bobshopAdministratorAccessActive(No use|just now|\d+ min)/]);

@@ -30,13 +30,21 @@ export function NamePicker({ source, value, onChange }: Props) {
     async (signal) => (listable ? source.find(client, search, signal) : []),
     [client, source, listable, search],
   );
+  const { data: markOf } = useLoad(
+    async (signal) => (listable ? source.marks?.(client, signal) : undefined),
+    [client, source, listable],
+  );
   const offered = [...new Set(found.data)].filter((name) => !chosen.includes(name));
   return (
     <>
       <Autosuggest
         value={typed}
         placeholder="Choose or enter a name"
-        options={offered.map((name) => ({ value: name, iconName: name.endsWith('/') ? 'folder' : undefined }))}
+        options={offered.map((name) => ({
+          value: name,
+          labelTag: markOf?.(name),
+          iconName: name.endsWith('/') ? 'folder' : undefined,
+        }))}
         statusType={may.loading || found.loading ? 'loading' : 'finished'}
         loadingText="Searching"
         empty="Nothing to suggest. Enter a name."

@@ -5,7 +5,7 @@ import ExpandableSection from '@cloudscape-design/components/expandable-section'
 import Form from '@cloudscape-design/components/form';
 import Header from '@cloudscape-design/components/header';
 import SpaceBetween from '@cloudscape-design/components/space-between';
-import { useState, type ReactNode } from 'react';
+import { useState, type ReactNode, type SubmitEvent } from 'react';
 import type { Xml } from '../api/xml';
 import { LabeledLists } from '../iam/LabeledLists';
 import { Commands } from '../keys/Commands';
@@ -94,27 +94,33 @@ export function PlanForm(props: Props) {
   const [blankCommand] = useState(command);
   useLeaveGuard(!prepared && command !== blankCommand);
   if (prepared) return <Review {...props} {...prepared} onBack={() => setPrepared(undefined)} />;
+  const submit = (event: SubmitEvent) => {
+    event.preventDefault();
+    if (!blocked) review.run();
+  };
   const next = (
     <Button
       variant="primary"
+      formAction="submit"
       loading={review.running}
       disabled={Boolean(blocked)}
       disabledReason={blocked}
-      onClick={() => review.run()}
     >
       Review
     </Button>
   );
   return (
     <SpaceBetween size="l">
-      <Form actions={next}>
-        <Container footer={<CliCommand command={command} />}>
-          <SpaceBetween size="l">
-            {children}
-            {review.error && <FailureAlert key="error" error={review.error} header="Nothing was created" />}
-          </SpaceBetween>
-        </Container>
-      </Form>
+      <form onSubmit={submit}>
+        <Form actions={next}>
+          <Container footer={<CliCommand command={command} />}>
+            <SpaceBetween size="l">
+              {children}
+              {review.error && <FailureAlert key="error" error={review.error} header="Nothing was created" />}
+            </SpaceBetween>
+          </Container>
+        </Form>
+      </form>
       {alternative && (
         <Container header={<Header description={alternative.description}>{alternative.title}</Header>}>
           <Code text={alternative.command} label={alternative.title} />

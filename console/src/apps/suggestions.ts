@@ -10,6 +10,8 @@ import { foldersOf } from '../values/folders';
 export interface Source {
   needs: string;
   find: (client: Client, search: string, signal: AbortSignal) => Promise<string[]>;
+  /** Returns a function that gives the word, if any, to show beside a name. */
+  marks?: (client: Client, signal: AbortSignal) => Promise<(name: string) => string | undefined>;
 }
 
 const limit = 100;

@@ -12,17 +12,22 @@ import type { Plan } from '../apps/plan';
 import { PlanForm } from '../apps/PlanForm';
 import type { Source } from '../apps/suggestions';
 import { listEntities } from '../iam/api';
-import { pathOf, teamName } from '../iam/layout';
+import { pathOf, teamEntity, teamName } from '../iam/layout';
 import { useSession } from '../session/context';
 import { href, navigate, useQuery } from '../shell/router';
 import { Page } from '../ui/Page';
 import { AccountRights } from './AccountRights';
-import { adminPolicy, auditorPolicy, planPerson } from './plans';
+import { adminPolicy, listAdministrators } from './administrators';
+import { auditorPolicy, planPerson } from './plans';
 
 const teams: Source = {
   needs: 'iam:ListRoles',
   find: async (client, _, signal) =>
     (await listEntities(client, 'Role', signal, pathOf('team'))).map(({ name }) => teamName(name)),
+  async marks(client, signal) {
+    const administrators = await listAdministrators(client, signal);
+    return (team) => (administrators?.includes(teamEntity(team).toLowerCase()) ? 'Administrators' : undefined);
+  },
 };
 
 const fields: Field[] = [

@@ -4,17 +4,12 @@ import { CliCommand } from '../ui/CliCommand';
 import { visible } from '../ui/format';
 import { Page } from '../ui/Page';
 import { RefreshButton } from '../ui/RefreshButton';
-import { parseDeparture, type Departure } from './departure';
+import { parseDeparture } from './departure';
 import { DepartureReport } from './DepartureReport';
-import { KnownKeysOfTeams, useTeams, type AccessEnd } from './KnownKeys';
+import { KnownKeysOfPerson } from './KnownKeys';
 import { userCommand } from './lookup';
 import { RemainingAccess } from './RemainingAccess';
 import { StaleMembers } from './StaleMembers';
-
-function Applications({ departure: { who, formerTeams }, ...access }: { departure: Departure } & AccessEnd) {
-  const teams = useTeams(who.length === 1 ? who[0] : undefined);
-  return !teams.loading && <KnownKeysOfTeams teams={teams.data ?? formerTeams} {...access} />;
-}
 
 /** Shows what remains to be done when a person leaves, before or after their access has ended. */
 export default function DeparturePage() {
@@ -36,7 +31,7 @@ export default function DeparturePage() {
       <DepartureReport
         key={`report ${key}`}
         who={who}
-        applications={(access) => <Applications departure={departure} {...access} />}
+        applications={(access) => <KnownKeysOfPerson who={who} {...access} />}
       />
       {who.length > 0 && <CliCommand command={who.map((each) => userCommand('report', each)).join('\n')} expanded />}
     </Page>

@@ -3,9 +3,8 @@ import Box from '@cloudscape-design/components/box';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useCallback } from 'react';
 import type { Client } from '../api/client';
-import { callsAtOnce, listAll, unlessMissing } from '../iam/api';
+import { callsAtOnce, listAll } from '../iam/api';
 import { revokeCommand } from '../iam/CredentialCommands';
-import { pathOf, teamName } from '../iam/layout';
 import { handedOver, type Runner, type TeamApp } from '../iam/runBy';
 import { NotChecked } from '../keys/NotChecked';
 import { failed, forbidden } from '../keys/unchecked';
@@ -18,6 +17,7 @@ import { Loading } from '../ui/Loaded';
 import { ResourceLink } from '../ui/ResourceLink';
 import { useLoad } from '../ui/useLoad';
 import type { Who } from './lookup';
+import { readTeams } from './report';
 
 const checked = 'applications whose access keys they may have seen';
 
@@ -100,32 +100,15 @@ export function KnownKeys({ wanted, ended, searching }: { wanted: Wanted } & Acc
   );
 }
 
-/** Is KnownKeys for a person. If their teams are unknown, it covers all. */
-export function KnownKeysOfTeams({ teams, ...access }: { teams?: string[] } & AccessEnd) {
-  const wanted = useCallback(
-    ({ team }: Runner) => teams?.some((name) => name.toLowerCase() === team.toLowerCase()) ?? true,
-    [teams],
-  );
-  return teams?.length !== 0 && <KnownKeys wanted={wanted} {...access} />;
-}
-
-/** Loads the teams of a local user. They are unknown for a subject or a deleted user, and without permission. */
-export function useTeams({ user, arn }: Who = {}) {
+/** Is KnownKeys for the present and former teams of a person. If those are unknown, it covers all teams. */
+export function KnownKeysOfPerson({ who, ...access }: { who: Who[] } & AccessEnd) {
   const { client } = useSession();
-  return useLoad(
-    async (signal) => {
-      if (!arn) return undefined;
-      const actions = ['iam:GetUser', 'iam:ListGroupsForUser'];
-      const allowed = await permitted(client, actions, (action) => ({ action, resource: arn }), signal);
-      if (allowed.length < actions.length) return undefined;
-      const named = { UserName: arn.replace(/.*\//, '') };
-      const current = await unlessMissing(client.query('iam', 'GetUser', named, { signal }));
-      if (current?.child('User').text('UserId') !== user) return undefined;
-      const groups = await listAll(client, 'ListGroupsForUser', 'Groups', named, signal);
-      return groups
-        .filter((group) => group.text('Path') === pathOf('team'))
-        .map((group) => teamName(group.text('GroupName')));
-    },
-    [client, user, arn],
+  const user = who.length === 1 ? who[0]?.user : undefined; // The teams of subjects are never known.
+  const { data: teams, loading } = useLoad(
+    async (signal) => (user ? readTeams(client, user, signal) : undefined),
+    [client, user],
   );
+  const wanted = useCallback(({ team }: Runner) => teams?.includes(team.toLowerCase()) ?? true, [teams]);
+  if (loading) return <Loading what="the applications" />;
+  return teams?.length !== 0 && <KnownKeys wanted={wanted} {...access} />;
 }

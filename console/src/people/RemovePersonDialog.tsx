@@ -4,7 +4,7 @@ import type { Write } from '../ui/useWrites';
 import { ChangeDialog } from './ChangeDialog';
 import { departureHref, type Departure } from './departure';
 import { Dependents } from './Dependents';
-import { KnownKeysOfTeams, useTeams } from './KnownKeys';
+import { KnownKeysOfPerson } from './KnownKeys';
 import { removePerson, type Person } from './removal';
 import { useOpenReport } from './useOpenReport';
 
@@ -19,14 +19,10 @@ export function RemovePersonDialog({ person, departure = { name: person.name, wh
   const session = useSession();
   const openReport = useOpenReport();
   const who = { user: person.id, arn: person.arn };
-  const teams = useTeams(who);
   const report = departureHref(departure, [who]);
   const change = async (write: Write) => {
     await removePerson(session, write, person);
-    openReport(
-      `The local user ${person.name} is removed.`,
-      departureHref({ ...departure, formerTeams: teams.data }, [who]),
-    );
+    openReport(`The local user ${person.name} is removed.`, report);
     onClose();
   };
   return (
@@ -43,7 +39,7 @@ export function RemovePersonDialog({ person, departure = { name: person.name, wh
         cannot be undone.
       </div>
       <Dependents id={person.id} noun="person" />
-      {!teams.loading && <KnownKeysOfTeams teams={teams.data} />}
+      <KnownKeysOfPerson who={[who]} />
     </ChangeDialog>
   );
 }

@@ -1,4 +1,5 @@
-import { listEntities } from '../iam/api';
+import Badge from '@cloudscape-design/components/badge';
+import { listEntities, type Entity } from '../iam/api';
 import { createdColumn, detailColumn, nameColumn, removeColumn, textColumn, type Column } from '../iam/columns';
 import { EntityList } from '../iam/EntityList';
 import { pathOf, teamName } from '../iam/layout';
@@ -9,6 +10,7 @@ import { useMay } from '../session/useMay';
 import { kmsdCli } from '../ui/cli';
 import { useLoad } from '../ui/useLoad';
 import { useModal } from '../ui/useModal';
+import { listAdministrators } from './administrators';
 import { RemoveTeamDialog } from './RemoveTeamDialog';
 
 export default function TeamsPage() {
@@ -19,8 +21,19 @@ export default function TeamsPage() {
   );
   const may = useMay(['iam:GetRole', 'iam:CreateRole', 'iam:DeleteRole']);
   const [dialog, open] = useModal(teams.reload);
+  const administrators = useLoad(
+    async (signal) => teams.data && listAdministrators(client, signal),
+    [client, teams.data],
+  );
+  const name = nameColumn(() => may('iam:GetRole'), teamName);
+  const markedName = (role: Entity) => (
+    <span className="wrapping-row">
+      {name.cell(role)}
+      {administrators.data?.includes(role.name.toLowerCase()) && <Badge color="severity-medium">Administrators</Badge>}
+    </span>
+  );
   const columns: Column[] = [
-    nameColumn(() => may('iam:GetRole'), teamName),
+    { ...name, cell: markedName },
     { ...detailColumn('People', ({ members }) => members), minWidth: 200 },
     detailColumn('Owns', ({ prefixes }) => prefixNames(prefixes, region)),
     textColumn('Groups at the identity provider', providerGroups),

@@ -8,8 +8,8 @@ import { admitted, describeRights, generatePolicies, requiredClaims, withAdmitte
 import { loadConfig } from '../session/config';
 import type { Session } from '../session/context';
 import { isPermitted } from '../session/permitted';
+import { adminPolicy, listAdministrators, managedPolicyArn } from './administrators';
 
-export const adminPolicy = 'AdministratorAccess';
 export const auditorPolicy = 'KmsdAuditor';
 
 export const accountRights = {
@@ -18,11 +18,21 @@ export const accountRights = {
   [adminPolicy]: 'Administrator: may do everything',
 };
 
-const managedPolicies = ({ policy }: FormTexts) => (policy ? [`arn:aws:iam::aws:policy/${policy}`] : []);
+const managedPolicies = ({ policy }: FormTexts) => (policy ? [managedPolicyArn(policy)] : []);
 
-function warningOf({ policy }: FormTexts): string | undefined {
-  if (policy !== adminPolicy) return undefined;
-  return 'In the operator account, an administrator can reach every key of the cluster, in all accounts.';
+const adminWarning =
+  'An administrator may do everything in this account. In the operator account, they also manage the cluster, and can disrupt all accounts.';
+
+const warningOf = ({ policy }: FormTexts) => (policy === adminPolicy ? adminWarning : undefined);
+
+/** Warns if one of a person's teams makes them an administrator. */
+async function adminTeamsWarning({ client }: Session, teams: string[]): Promise<string | undefined> {
+  if (teams.length === 0) return undefined;
+  const administrators = await listAdministrators(client);
+  if (!administrators) return 'Whether their teams make them an administrator could not be checked.';
+  const found = teams.filter((team) => administrators.includes(teamEntity(team).toLowerCase()));
+  if (found.length === 0) return undefined;
+  return `This person becomes an administrator through the team ${found.join(' and the team ')}. ${adminWarning}`;
 }
 
 type Provider = Required<Pick<TeamTrust, 'issuer' | 'audiences' | 'claim'>> & { warning: string | undefined };
@@ -60,12 +70,13 @@ export async function planPerson(session: Session, form: FormTexts): Promise<Pla
     const found = await unlessMissing(client.query('iam', 'GetGroup', { GroupName: teamEntity(team) }));
     if (found?.child('Group').text('Path') !== pathOf('team')) throw new Error(`There is no team ${team}.`);
   }
+  const administration = warningOf(form) ?? (await adminTeamsWarning(session, teams));
   const warnings = await Promise.all(teams.map((team) => requiredClaimsWarning(session, team)));
   return {
     name,
     arn: `arn:aws:iam::${identity.account}:user${pathOf('user')}${name}`,
     summary: { Teams: teams, 'Managed policy': managedPolicies(form), 'Signs in with': ['A new access key'] },
-    warning: [warningOf(form), ...warnings].filter(Boolean).join(' ') || undefined,
+    warning: [administration, ...warnings].filter(Boolean).join(' ') || undefined,
     calls: [
       iamCall('CreateUser', { ...named, ...marks('user', name) }),
       ...teams.map((team) => iamCall('AddUserToGroup', { ...named, GroupName: teamEntity(team) })),
