@@ -4,7 +4,6 @@ import { marks, ownPolicy } from '../src/iam/layout';
 import { expect, review, signIn, test, visit, type User } from './harness';
 import type { Cluster } from './harness/cluster';
 import { button, choose, member, next, pickPrincipal, rows, submit } from './keys';
-import { hold } from './policy-faults';
 
 /** Gives each of two teams an application, and returns a function that runs the administrator's commands. */
 async function handOver(cluster: Cluster, admin: User) {
@@ -167,10 +166,14 @@ test("a person's report names their addresses and their teams' applications", as
   await expect(knownApps(page)).toHaveText(['checkout, run by team pay']);
   await submit(page, 'Remove person');
   await expect(page.getByText('The audit log reaches back')).toBeVisible();
-  const search = await hold(page, '/v1/people/report');
+  const search = Promise.withResolvers<undefined>();
+  await page.route('**/v1/people/report', async (route) => {
+    if (!route.request().postData()?.includes('"teams"')) await search.promise;
+    await route.fallback();
+  });
   await page.reload();
   await expect(page.getByRole('main')).toContainText(/kmsd app revoke checkout.*The report is still loading/s);
-  search.release();
+  search.resolve(undefined);
   await expect(rows(page, 'addresses')).toHaveText([/^(127\.0\.0\.1|::1)/]);
   await expect(knownApps(page)).toHaveText(['checkout, run by team pay']);
   await expect(page.getByRole('main')).toContainText('kmsd app revoke checkout --env-file FILE');
