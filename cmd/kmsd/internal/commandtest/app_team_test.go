@@ -309,7 +309,7 @@ func TestReportKeepsAskingIfTheLeaverKnowsAnotherCredential(t *testing.T) {
 		s.all(0, "team create shop --no-rights", "app create job --no-rights --team shop")
 		reports := map[string]string{}
 		for name, line := range map[string]string{"ada": "app rotate job", "bob": "user create bob2 --team shop"} {
-			s.as(s.kmsd(0, "user create "+name+" --admin"), func() { s.kmsd(0, line) })
+			s.as(s.kmsd(0, "user create "+name+" --admin --team shop"), func() { s.kmsd(0, line) })
 			var user struct {
 				ID string `xml:"User>UserId"`
 			}

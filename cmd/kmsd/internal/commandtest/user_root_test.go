@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/wire/admin"
 )
 
 func TestReportOnRootUserAfterAReset(t *testing.T) {
@@ -69,7 +70,7 @@ func TestReportNamesBackupRecipients(t *testing.T) {
 		})
 		s.line(0, "", "user report ada",
 			`sudo kmsd rotate-recovery --rotate-root on a node, with --holder .*\n.* SetRecoveryRecipient +age1`,
-			`sudo kmsd backup recipients --rotate-root on a node .*\n.* SetBackupRecipients +`+regexp.QuoteMeta(recipient),
+			`sudo kmsd backup recipients --rotate-root on a node .*\n.* SetBackupRecipients +`+regexp.QuoteMeta(admin.AbbreviateRecipient(recipient)),
 			`any recipient.* compromised node:\n.* GetBackup`)
 	})
 }
