@@ -1,3 +1,4 @@
+import { EventEmitter, once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import type { Page } from '@playwright/test';
 import { marks, ownPolicy } from '../src/iam/layout';
@@ -166,14 +167,15 @@ test("a person's report names their addresses and their teams' applications", as
   await expect(knownApps(page)).toHaveText(['checkout, run by team pay']);
   await submit(page, 'Remove person');
   await expect(page.getByText('The audit log reaches back')).toBeVisible();
-  const search = Promise.withResolvers<undefined>();
+  const search = new EventEmitter();
+  const released = once(search, 'released');
   await page.route('**/v1/people/report', async (route) => {
-    if (!route.request().postData()?.includes('"teams"')) await search.promise;
+    if (!route.request().postData()?.includes('"teams"')) await released;
     await route.fallback();
   });
   await page.reload();
   await expect(page.getByRole('main')).toContainText(/kmsd app revoke checkout.*The report is still loading/s);
-  search.resolve(undefined);
+  search.emit('released');
   await expect(rows(page, 'addresses')).toHaveText([/^(127\.0\.0\.1|::1)/]);
   await expect(knownApps(page)).toHaveText(['checkout, run by team pay']);
   await expect(page.getByRole('main')).toContainText('kmsd app revoke checkout --env-file FILE');
