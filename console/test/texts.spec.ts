@@ -92,12 +92,10 @@ test('.env files are read as by kmsd secret put, and messages quote nothing', ()
   }
 });
 
-test("typing errors and references to a .env file's own names are mistakes", () => {
-  const mistakes = (text: string) => parseEnvFile(text, { expand: false, maxBytes: 100 }).mistakes;
-  for (const text of ['A=‘x’', 'A=x\\', 'export A=1 B=2', 'export =1', 'A=\ufffd', 'A=1\nB="$A"', 'A=${B:-x}\nB=1'])
-    expect(mistakes(text), text).toHaveLength(1);
-  for (const text of ['A=a#b', "A='x\\'", 'A=$HOME', 'A=1\nB=$$A', "A=1\nB='${A}'", 'A=1\nB="\\$A"'])
-    expect(mistakes(text), text).toEqual([]);
+test("references to a .env file's own names are found", () => {
+  const found = (text: string) => parseEnvFile(text, { expand: false, maxBytes: 100 }).ownReferences;
+  for (const text of ['A=1\nB="$A"', 'A=${B:-x}\nB=1']) expect(found(text), text).toHaveLength(1);
+  for (const text of ['A=$HOME', 'A=1\nB=$$A', "A=1\nB='${A}'", 'A=1\nB="\\$A"']) expect(found(text), text).toEqual([]);
 });
 
 test('no cell of a CSV file becomes a formula', () => {

@@ -42,8 +42,8 @@ function envWarnings({ references, warnings }: EnvFile): string {
 function fieldsOf(mode: Exclude<Mode, { id: 'text' }>): Field[] | string {
   if (mode.id === 'rows') return rowErrors(mode.rows).find(Boolean) ?? mode.rows.filter(({ name }) => name);
   if (!mode.parsed) return mode.kept;
-  const { values: pasted, errors, mistakes } = mode.parsed;
-  if (errors.length + mistakes.length > 0) return sentences([...errors, ...mistakes]);
+  const { values: pasted, errors, ownReferences } = mode.parsed;
+  if (errors.length + ownReferences.length > 0) return sentences([...errors, ...ownReferences]);
   const types = new Map(mode.kept.map(({ name, json }) => [name, json]));
   return [
     ...mode.kept.filter(({ name }) => !pasted.has(name)),

@@ -11,8 +11,6 @@ export interface Assignment {
   /** Some reader would replace a $ in the value. */
   hasReference?: boolean;
   warning?: string;
-  /** The warning is about a typing error, and not about other readers. */
-  isMistake?: boolean;
   error?: string;
 }
 
@@ -22,12 +20,12 @@ const trailingSpaces = /(?<!\p{White_Space})\p{White_Space}+$/u;
 const blank = /^\p{White_Space}*(#|$)/u;
 const quoted = /^('[^']*'|`[^`]*`|"(?:[^"\\]|\\.)*")([^\n]*)/s;
 const disputedHash = /^(?:[ \t\v\f\xa0]*|[^#]*[^ #])#/;
+const namelessExport = /^\p{White_Space}*export[ \t\v\f\xa0]+=/u;
 const escape = /\\./gs;
 const escapes: Record<string, string | undefined> = { n: '\n', r: '\r', t: '\t', '"': '"', '\\': '\\', $: '$' };
 const needsQuotes = 'a value that begins with # or an unusual space, or is in backticks, must be in single quotes';
 
 // The warnings for lines that other readers dispute.
-const warnExport = 'programs disagree about export without a name, and here it is the name: add the missing name';
 const warnHash =
   'programs disagree about whether this # begins a comment, and here it does only after a space: put the value in quotes';
 const warnEscape =
@@ -61,12 +59,13 @@ function quotedValue(text: string): Partial<Assignment> {
   };
 }
 
+/** Returns the error for a mistake that other readers accept. */
 function mistakeIn(line: string, value: string): string | undefined {
-  if (/^[“”„‘’]/.test(value)) return 'the curly quotes are part of the value: use straight quotes';
+  if (/^[“”„‘’]/.test(value)) return 'the curly quotes would be part of the value: use straight quotes';
   if (value.endsWith('\\'))
-    return 'the final backslash is part of the value, and does not continue the line: put the value in quotes';
+    return 'the final backslash does not continue the line: remove it, or put the value in single quotes';
   if (/^[ \t]*export[ \t]+[^\s=]+=\S*[ \t]+\w+=/.test(line))
-    return 'everything after the first = is one value: write one variable on each line, or put the value in quotes';
+    return 'everything after the first = would be one value: write one variable on each line, or put the value in quotes';
   return undefined;
 }
 
@@ -77,9 +76,10 @@ function plainValue(line: string, end: string): Partial<Assignment> {
     .replace(trailingSpaces, '')
     .replace(leadingSpaces, '');
   if (/^([#\p{White_Space}]|`.*`$)/su.test(value)) return { error: needsQuotes };
-  const mistake = mistakeIn(line, value);
-  const warning = mistake ?? (disputedHash.test(end) ? warnHash : undefined);
-  return { value, template: value, hasReference: dollar.test(value), warning, isMistake: mistake !== undefined };
+  const error = mistakeIn(line, value);
+  if (error) return { error };
+  const warning = disputedHash.test(end) ? warnHash : undefined;
+  return { value, template: value, hasReference: dollar.test(value), warning };
 }
 
 /** Reads the first line of a text, and any further lines of its value. */
@@ -93,19 +93,13 @@ export function readAssignment(text: string): Assignment {
       length,
       error: 'expected NAME=VALUE, with only ASCII before the =; a value of several lines must be in quotes',
     };
-  const nameWarning = name === 'export' && !prefix.endsWith('export=') ? warnExport : undefined;
-  const named = (value: Partial<Assignment>) => ({
-    ...value,
-    name,
-    warning: value.warning ?? nameWarning,
-    isMistake: Boolean(nameWarning ?? value.isMistake),
-  });
+  if (namelessExport.test(line)) return { name, length, error: 'export is followed by no name: add the missing name' };
   const end = line.slice(prefix.length);
   const start = length - end.replace(leadingSpaces, '').length;
   const [all, inQuotes = '', after = ''] = quoted.exec(text.slice(start)) ?? [];
-  if (all && blank.test(after)) return { ...named(quotedValue(inQuotes)), length: start + all.length };
+  if (all && blank.test(after)) return { ...quotedValue(inQuotes), name, length: start + all.length };
   // A backtick that is not closed is ordinary text.
-  if (!/["']/.test(line.charAt(start))) return { ...named(plainValue(line, end)), length };
+  if (!/["']/.test(line.charAt(start))) return { ...plainValue(line, end), name, length };
   return {
     name,
     length,

@@ -19,8 +19,8 @@ export interface EnvFile {
   references?: string;
   errors: string[];
   warnings: string[];
-  /** The typing errors among the warnings, and references to the file's own names. They keep it from being stored. */
-  mistakes: string[];
+  /** The errors for references to the file's own names, which keep it from being stored. */
+  ownReferences: string[];
 }
 
 /** Keeps a message short if a file is of another kind altogether. */
@@ -56,7 +56,6 @@ class Parser {
   readonly references = new Map<number, string>();
   readonly errors = new Findings();
   readonly warnings = new Findings();
-  readonly mistakes = new Findings();
   private readonly options: Options;
   private size = 0;
 
@@ -65,12 +64,12 @@ class Parser {
   }
 
   /** Sets the name even after an error, so that references to it cause no further ones. */
-  add({ name, value = '', template = '', hasReference, error, warning, isMistake }: Assignment, line: number) {
+  add({ name, value = '', template = '', hasReference, error, warning }: Assignment, line: number) {
     if (error) this.errors.add(line, error);
     if (!name) return;
     if (value.includes('\0')) this.errors.add(line, 'this is not valid text: save the file as UTF-8');
-    if (value.includes('\ufffd')) this.warn(line, damagedCharacter, true);
-    if (warning) this.warn(line, warning, isMistake);
+    if (value.includes('\ufffd')) this.errors.add(line, damagedCharacter);
+    if (warning) this.warnings.add(line, warning);
     if (this.options.expand) {
       this.size -= byteLength(this.values.get(name));
       this.values.set(name, this.expanded(template, line));
@@ -78,11 +77,6 @@ class Parser {
     }
     if (hasReference) this.references.set(line, template);
     this.values.set(name, value);
-  }
-
-  private warn(line: number, reason: string, isMistake = false) {
-    this.warnings.add(line, reason);
-    if (isMistake) this.mistakes.add(line, reason);
   }
 
   private expanded(template: string, line: number): string {
@@ -118,7 +112,7 @@ function continuesBase64(previous: string, line: string): boolean {
   return start !== undefined && !/^[0-9a-f]*$/i.test(start);
 }
 
-const refusal = (errors: string[]): EnvFile => ({ values: new Map(), errors, warnings: [], mistakes: [] });
+const refusal = (errors: string[]): EnvFile => ({ values: new Map(), errors, warnings: [], ownReferences: [] });
 
 /** Returns the variables of a .env file, or all that is wrong with it. */
 export function parseEnvFile(file: string, options: Options): EnvFile {
@@ -137,13 +131,14 @@ export function parseEnvFile(file: string, options: Options): EnvFile {
   }
   if (parser.errors.size > 0) return refusal(parser.errors.messages());
   if (parser.values.size === 0) return refusal(['the file sets no variable']);
-  const { values, references, warnings, mistakes } = parser;
-  for (const [at, template] of references) if (refersTo(template, values)) mistakes.add(at, ownReference);
+  const { values, references, warnings } = parser;
+  const own = new Findings();
+  for (const [at, template] of references) if (refersTo(template, values)) own.add(at, ownReference);
   return {
     values,
     references: references.size > 0 ? formatLines([...references.keys()]) : undefined,
     errors: [],
     warnings: warnings.messages(),
-    mistakes: mistakes.messages(),
+    ownReferences: own.messages(),
   };
 }
