@@ -22,7 +22,7 @@ func TestBackup(t *testing.T) {
 	s.run(t, "admin", "the identity", "echo AGE-SECRET-KEY-1EXAMPLE >recovery.txt\n")
 	wantShown(t, d.run(t, s, "Verify a backup"), `Decrypted +all secrets \(0 key materials`)
 	badDay := openDocument(t, manual.BadDay)
-	wantShown(t, badDay.run(t, s, "Bring back what is missing"), `It can be discarded`)
+	wantShown(t, badDay.run(t, s, "Compare the source with the cluster"), `It can be discarded`)
 	followDoctor(t, s)
 	lost := s.run(t, "admin", "a key", "aws --endpoint-url https://kms1.example.com:9400 kms create-key --query KeyMetadata.KeyId --output text\n")
 	rollback := openDocument(t, manual.Rollback)
