@@ -12,6 +12,12 @@ const unknown = 'It is not known whether the change was made';
 /** Opens a dialog and fills it in. Then come its button, its write, and the message after success. */
 type Step = [open: () => Promise<unknown>, submit: string, operation: string, done: string];
 
+/** PutParameter has no request token, so the console asks whether a new version may be replaced. */
+async function acceptOwnVersion(page: Page): Promise<void> {
+  await expectFailure(page, 'Store value', 'It is your attempt that got no answer, or');
+  await page.getByLabel('Store my value even if').check();
+}
+
 /** Submits each dialog three times: the write is refused, then its response is lost, and then it succeeds. */
 async function failEach(page: Page, balancer: Balancer, steps: Step[]): Promise<void> {
   for (const [open, name, operation, done] of steps) {
@@ -22,6 +28,7 @@ async function failEach(page: Page, balancer: Balancer, steps: Step[]): Promise<
       await page.unrouteAll();
       await loseResponse(page, balancer, operation);
       await expectFailure(page, name, unknown);
+      if (operation === 'PutParameter') await acceptOwnVersion(page);
       await submit(page, name);
       await page.unrouteAll();
       await expect(page.getByText(done).first()).toBeVisible();
@@ -223,10 +230,7 @@ test('a value can be corrected after a lost response', async ({ page, balancer, 
     await loseResponse(page, balancer, operation);
     await expectFailure(page, 'Store value', unknown);
     await page.getByLabel('New value', { exact: true }).fill('third');
-    if (list === 'parameters') {
-      await expectFailure(page, 'Store value', 'It is your attempt that got no answer, or');
-      await page.getByLabel('Store my value even if').check();
-    }
+    if (list === 'parameters') await acceptOwnVersion(page);
     await submit(page, 'Store value');
     await expect(page.getByText('The new value of shop is stored.').first()).toBeVisible();
   }
