@@ -45,7 +45,8 @@ func TestSecretEditCleansUpAfterASignal(t *testing.T) {
 	}
 }
 
-// realEditorScript types $typo into $EDITOR on a terminal, and $correction once kmsd has reopened the file.
+// realEditorScript types $typo into $EDITOR on a terminal, leaves the reopened file $unchanged, and then types
+// the $correction.
 const realEditorScript = `
 await() { until grep -aq "$1" screen; do kill -0 $session || { cat screen; exit 1; }; sleep 0.1; done; }
 printf '{"A":"hunter2","port":5432}' | "$kmsd" secret put env
@@ -57,11 +58,13 @@ session=$!
 exec 3>keys
 await 5432
 printf "$typo" >&3
-await 'Edit again'
-: >screen
-printf '\n' >&3
-await 5432
-printf "$correction" >&3
+for keys in "$unchanged" "$correction"; do
+	await 'Edit again'
+	: >screen
+	printf '\n' >&3
+	await 5432
+	printf "$keys" >&3
+done
 wait $session
 "$kmsd" secret get env
 ! grep -r hunter home
@@ -70,9 +73,9 @@ wait $session
 func TestRealEditorsStoreOnlyTheCorrectedFile(t *testing.T) {
 	sweep.Long(t)
 	t.Parallel()
-	for editor, keys := range map[string]struct{ typo, correction string }{
-		"vim":  {`/^A\rCA="hunter3\033:wq\r`, `/^A\rA"\033:wq\r`},
-		"nano": {`\016\016\013A="hunter3\r\017\r\030`, `\027A=\r\005"\017\r\030`},
+	for editor, keys := range map[string]struct{ typo, unchanged, correction string }{
+		"vim":  {`/^A\rCA="hunter3\033:wq\r`, `:wq\r`, `/^A\rA"\033:wq\r`},
+		"nano": {`\016\016\013A="hunter3\r\017\r\030`, `\030`, `\027A=\r\005"\017\r\030`},
 	} {
 		t.Run(editor, func(t *testing.T) {
 			t.Parallel()
@@ -81,7 +84,8 @@ func TestRealEditorsStoreOnlyTheCorrectedFile(t *testing.T) {
 					testhost.Lacks(t, tool)
 				}
 			}
-			out, err := devCommand(t, "--", "env", "EDITOR="+editor, "typo="+keys.typo, "correction="+keys.correction, "sh", "-ec", realEditorScript).Output()
+			out, err := devCommand(t, "--", "env", "EDITOR="+editor, "typo="+keys.typo, "unchanged="+keys.unchanged, "correction="+keys.correction,
+				"sh", "-ec", realEditorScript).Output()
 			if want := `{"A":"hunter3","port":5432}`; err != nil || !strings.Contains(string(out), want) {
 				t.Errorf("got %q, %v, want %s", out, err, want)
 			}

@@ -104,7 +104,7 @@ func (s *editSession) edit(ctx context.Context) error {
 		if err != nil || failure != nil && (ctx.Err() != nil || unchanged && round == 1) {
 			return fmt.Errorf("nothing was stored: %w", cmp.Or(failure, err))
 		}
-		if unchanged && failure == nil && s.mistake != nil {
+		if unchanged && failure == nil && s.mistake != nil && !s.std.Attended() { // a terminal is asked again
 			return s.mistake
 		}
 		if unchanged && round == 1 && time.Since(started) < minEditingTime {
