@@ -28,8 +28,12 @@ func DeniedARNs(text string, kind Kind) (found []DeniedARN) {
 			if !s.deny || c.key != "aws:principalarn" || c.negated || !comparesText {
 				continue
 			}
+			special := "$" // StringEquals has no wildcards
+			if c.family == familyLike || c.family == familyARN {
+				special = "$*?"
+			}
 			for _, value := range doc.statements[i].conditions[j].values {
-				if !strings.ContainsAny(value, "*?$") {
+				if !strings.ContainsAny(value, special) {
 					found = append(found, DeniedARN{i + 1, value, c.family == familyStringFold})
 				}
 			}

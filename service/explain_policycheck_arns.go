@@ -19,16 +19,21 @@ func (c *policyCheck) warnOfUnknownARNs(kind iam.Kind, stored string) {
 	var mistaken, unknown []iam.Finding
 	for _, d := range denied {
 		actual, isOurs := c.r.principalNamedLike(d.ARN)
+		if !isOurs {
+			continue
+		}
 		samePath := strings.EqualFold(actual, d.ARN)
 		deniesActual := slices.ContainsFunc(denied, func(other iam.DeniedARN) bool {
 			return other.Statement == d.Statement && other.ARN == actual
 		})
-		if !isOurs || deniesActual || (samePath && d.IgnoresCase) {
+		if deniesActual || (samePath && d.IgnoresCase) {
 			continue
 		}
 		f := iam.Finding{Statement: d.Statement, Detail: fmt.Sprintf("The Deny of %.200q has no effect, because no user or role has that ARN.", d.ARN)}
 		if actual != "" {
 			f.Detail += " The one with that name is " + actual + "."
+		} else if strings.Count(d.ARN, "/") == 1 {
+			f.Detail += " An application's ARN has the path /kmsd-app/, and a person's has /kmsd-user/."
 		}
 		f.Detail += fmt.Sprintf(" It is statement %d.", d.Statement)
 		isNew := !slices.ContainsFunc(old, func(other iam.DeniedARN) bool { return other.ARN == d.ARN })

@@ -119,7 +119,7 @@ func TestRemovingAnAliasNamesThoseWhoMustCallByIt(t *testing.T) {
 func TestRemovingTheLastAliasNeedsConfirmation(t *testing.T) {
 	withAppSite(t, func(t *testing.T, s *appSite) {
 		s.all(0, "key alias shop spare", "key update shop --remove-alias spare", "key alias shop spare")
-		s.line(2, "", "key update shop --remove-alias shop --remove-alias spare", `Last name +older data`, `kmsd key alias \S+ shop-old`, "pass --yes")
+		s.line(2, "", "key update shop --remove-alias shop --remove-alias spare", `Last name +.* older data still needs it`, `kmsd key alias \S+ shop-old`, "pass --yes")
 		s.line(0, "", "key update shop --remove-alias spare")
 		s.line(2, "", "key update shop --remove-alias shop", "Last name")
 		s.all(0, "key delete shop --yes", "key update shop --remove-alias shop")

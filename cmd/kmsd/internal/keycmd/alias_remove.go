@@ -81,7 +81,7 @@ func (d *details) addLastName(t *table, removed []string, target string) bool {
 	if keepsName || d.Aliases.failure != "" || d.isDeleted() {
 		return false
 	}
-	t.add("Last name", "older data still needs this key, and deleting a new key with the name does not erase that data")
+	t.add("Last name", "the key would have no name, but older data still needs it. If a new key gets the name, deleting that key does not erase the older data")
 	t.add("To keep a name", safetext.NewCommand("kmsd key alias", d.ARN, cli.KeyName(removed[0])+"-old").String()+target)
 	return true
 }
