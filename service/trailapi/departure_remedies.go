@@ -53,7 +53,7 @@ var remedyTable = []struct{ remedy, operations string }{
 	{"These keys refuse ciphertexts under this material. Unless they should, run kmsd key retire-material KEY --material ID --undo", "RetireKeyMaterial"},
 	{"These keys accept this retired material again. Unless they should, run kmsd key retire-material KEY --material ID", "ReinstateKeyMaterial"},
 	{"They agreed that an operator restores these keys or resets their policies. Tell the operators", "AgreeToRestoreKey AgreeToResetKeyPolicy"},
-	{"These keys are pending deletion. To keep one, run kmsd key undelete", "ScheduleKeyDeletion"},
+	{"These keys are pending deletion. To keep one, run kmsd key undelete and kmsd key enable", "ScheduleKeyDeletion"},
 	{"They disabled these keys. To use one again, run kmsd key enable", "DisableKey"},
 	{"They turned off the rotation of these keys. To resume it, run kmsd key rotate KEY --every PERIOD", "DisableKeyRotation"},
 	{"They deleted the imported material of these keys. To use one again, import the same material", "DeleteImportedKeyMaterial"},

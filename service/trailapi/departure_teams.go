@@ -8,10 +8,13 @@ import (
 	"github.com/kmsd/kmsd/audit"
 	"github.com/kmsd/kmsd/audit/search"
 	"github.com/kmsd/kmsd/internal/awstypes"
+	"github.com/kmsd/kmsd/service/adminapi/inventory"
 )
 
 // membershipOperations change the groups of a user, or the name by which the records know the user.
 var membershipOperations = []string{"AddUserToGroup", "RemoveUserFromGroup", "UpdateUser"}
+
+const missedTeams = "If they left a team at a time for which this node lacks audit records, its applications are not listed."
 
 // teams lists the present and former teams of a user, who may have seen the access keys of their applications.
 // The records have only the user's name, so the teams of an earlier user of that name can be among them.
@@ -35,9 +38,13 @@ func (d *departure) teams(ctx context.Context) (done bool, err error) {
 			groups = append(groups, c.text("groupName"))
 		}
 	})
-	if wasRenamed || len(d.Missing(d.r.View, since, 0)) > 0 {
+	if wasRenamed {
 		d.out.AnyTeam = true
 		return true, err
+	}
+	records := inventory.Records{Missing: d.Missing, Beginning: d.Beginning}
+	if records.Coverage(d.r.View, since, d.r.Now/1000).Incomplete {
+		d.notChecked(missedTeams)
 	}
 	d.out.Teams = teamsAmong(groups)
 	d.at.To = reached - 1

@@ -3,6 +3,7 @@ package trailapi_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kmsd/kmsd/fsm"
 	"github.com/kmsd/kmsd/internal/awstypes"
@@ -10,7 +11,8 @@ import (
 	"github.com/kmsd/kmsd/wire/admin"
 )
 
-// wantTeams compares the teams of a person with a list, in which "*" stands for any team.
+// wantTeams compares the teams of a person with a list, in which "*" stands for any team, and "?" for a warning
+// that former teams may be missing.
 func (s *readSite) wantTeams(what string, viewer testkit.Caller, in admin.GetDepartureReportRequest, want string) {
 	s.t.Helper()
 	in.Teams = new(true)
@@ -18,6 +20,9 @@ func (s *readSite) wantTeams(what string, viewer testkit.Caller, in admin.GetDep
 	got := strings.Join(report.Teams, " ")
 	if report.AnyTeam {
 		got += "*"
+	}
+	if strings.Contains(strings.Join(report.NotChecked, ""), "lacks audit records") {
+		got += "?"
 	}
 	if got != want {
 		s.t.Errorf("%s: got %q, want %q", what, got, want)
@@ -59,6 +64,17 @@ func TestReportNamesPresentAndFormerTeams(t *testing.T) {
 	s.wantTeams("from another account after the deletion", testkit.Other, onKim, "*")
 	namesake := s.NewIdentity(t, fsm.KindUser, testkit.Account, "kim")
 	s.wantTeams("a later user of that name", root, admin.GetDepartureReportRequest{User: &namesake.ID}, "")
+}
+
+func TestGapInTheLogDoesNotPutAPersonIntoEveryTeam(t *testing.T) {
+	t.Parallel()
+	s := newReadSite(t)
+	shop := s.NewIdentity(t, fsm.KindGroup, testkit.Account, awstypes.TeamPath+"team-shop")
+	kim := s.NewIdentity(t, fsm.KindUser, testkit.Account, "kim")
+	s.Change(t, kim.ID, func(user *fsm.Identity) { user.Groups = []string{shop.ID} })
+	expired := admin.MissingRecords{To: new(time.UnixMilli(kim.Created).Add(time.Hour))}
+	s.searchWith(s.index().Scan, expired)
+	s.wantTeams("after records have expired", testkit.Root, admin.GetDepartureReportRequest{User: &kim.ID}, "shop?")
 }
 
 func TestTeamsOfSubjectsAndRenamedUsersAreUnknown(t *testing.T) {

@@ -20,6 +20,8 @@ import type { Who } from './lookup';
 import { readTeams } from './report';
 
 const checked = 'applications whose access keys they may have seen';
+const teamsUnknown =
+  'Their teams are unknown, so the applications of all teams are listed. Skip the teams to which they never belonged.';
 
 /** `created` has the times of its access keys, unless they could not be listed. */
 type App = TeamApp & { created?: number[] };
@@ -65,7 +67,7 @@ function AppLines({ apps }: { apps: App[] }) {
 }
 
 /** Warns of the applications of some teams, whose access keys outlast a membership. */
-export function KnownKeys({ wanted, ended, searching }: { wanted: Wanted } & AccessEnd) {
+export function KnownKeys({ wanted, note, ended, searching }: { wanted: Wanted; note?: string } & AccessEnd) {
   const { client, identity } = useSession();
   const {
     data: apps,
@@ -81,6 +83,7 @@ export function KnownKeys({ wanted, ended, searching }: { wanted: Wanted } & Acc
     <SpaceBetween size="m">
       {known.length > 0 && (
         <Alert type="warning" header="They may have seen the access keys of these applications">
+          {note && <p>{note}</p>}
           <AppLines apps={known} />
           The keys keep working. Run each command, and restart the application with that file:
           <Code text={known.map(({ name }) => revokeCommand(name)).join('\n')} label="Commands that replace the keys" />
@@ -108,7 +111,14 @@ export function KnownKeysOfPerson({ who, ...access }: { who: Who[] } & AccessEnd
     async (signal) => (user ? readTeams(client, user, signal) : undefined),
     [client, user],
   );
-  const wanted = useCallback(({ team }: Runner) => teams?.includes(team.toLowerCase()) ?? true, [teams]);
+  const wanted = useCallback(({ team }: Runner) => teams?.names.includes(team.toLowerCase()) ?? true, [teams]);
   if (loading) return <Loading what="the applications" />;
-  return teams?.length !== 0 && <KnownKeys wanted={wanted} {...access} />;
+  if (!teams) return <KnownKeys wanted={wanted} note={teamsUnknown} {...access} />;
+  if (teams.names.length + teams.notChecked.length === 0) return null;
+  return (
+    <SpaceBetween size="m">
+      {teams.names.length > 0 && <KnownKeys wanted={wanted} {...access} />}
+      {teams.notChecked.length > 0 && <Alert type="warning">{teams.notChecked.join(' ')}</Alert>}
+    </SpaceBetween>
+  );
 }

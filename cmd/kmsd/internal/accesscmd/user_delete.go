@@ -59,7 +59,7 @@ func (c *userDelete) Run(ctx context.Context, std *cli.Streams) error {
 		}
 	}
 	if err != nil {
-		s.warnOfKnownKeys(ctx, a.name(), left) // a repeated command may no longer see the teams
+		s.warnOfKeysKnownTo(ctx, a.name(), left) // a repeated command may no longer see the teams
 		return a.errPartlyDeleted(fmt.Errorf("%w\nThe user's role sessions work until the user is deleted", err))
 	}
 	s.note("Deleted the user %s (%s).", a.name(), a.UserId)

@@ -296,7 +296,7 @@ func TestReportDoesNotAskForARevocationThatWasDone(t *testing.T) {
 		s.kmsd(0, "user report --json "+bob.ID, `"revoked": true`)
 
 		wantAsked(true, "carol")
-		s.kmsd(0, "user block carol --yes", revoke)
+		s.kmsd(0, "user block carol --yes", revoke, "the applications of all teams are listed")
 		s.all(0, "app revoke checkout --yes", "app rotate checkout")
 		wantAsked(false, bob.ID, "carol")
 		s.asUserDenied(`["kmsd:ListBlockedSubjects"]`, func() { wantAsked(true, "carol") })
