@@ -145,8 +145,22 @@ test('two edits of different fields are both kept, and those of one field need a
   await expect(page.getByLabel('Replace their change of password')).toBeVisible();
   await expect(button(page, 'Store value')).toBeDisabled();
   await page.getByLabel('Replace their change of password').check();
+  await theirs({ user: 'theirs again', password: 'theirs again', host: 'db' });
+  await expectFailure(page, 'Store value', 'Somebody else has changed the value');
+  await button(page, 'Keep both changes').click();
+  await expect(page.getByLabel('Replace their change of password')).not.toBeChecked();
+  await page.getByLabel('Replace their change of password').check();
   await submit(page, 'Store value');
   expect(await storedSecret(account)).toBe('{"user":"theirs again","password":"mine again","host":"db"}');
+});
+
+test("keeping the other fields does not replace somebody's new password unasked", async ({ page, account }) => {
+  await editSecret(page, account, { user: 'shop', password: 'old' }, false);
+  await page.getByLabel('New value', { exact: true }).fill('{"password":"mine"}');
+  await onSecret(account, 'PutSecretValue', { SecretString: '{"user":"shop","password":"rotated"}' });
+  await button(page, 'Keep the other fields').click();
+  await expect(page.getByLabel('Replace their change of password')).not.toBeChecked();
+  await expect(button(page, 'Store value')).toBeDisabled();
 });
 
 test('fields are lost only after a confirmation', async ({ page, account, balancer }) => {

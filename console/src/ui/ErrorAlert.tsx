@@ -19,7 +19,8 @@ interface Props {
 function advice(error: Error, isRoot: boolean): string | undefined {
   if (isUnknownFunction(error))
     return 'There is no such function for this account. Check its name, or ask an operator to register it.';
-  if (isExplicitDeny(error))
+  const isRootOnKey = isRoot && error.message.includes('perform: kms:'); // A key policy can lock the root user out.
+  if (isExplicitDeny(error) && !isRootOnKey)
     return "A Deny statement refuses this, so no further permission helps until that is removed. The account's root user can always edit the policy of a user, a role, a secret or a parameter.";
   if (isDenied(error) && isRoot) return 'Not even the root user is allowed this. Sign in as a principal that is.';
   if (isDenied(error)) return "Ask your account's administrator for the permission, or sign in as another principal.";

@@ -30,18 +30,16 @@ function listOf(names: string[]): string {
   return new Intl.ListFormat('en').format([...names.slice(0, maxNames), ...more]);
 }
 
-/** Asks to confirm a statement, if there is one. Another statement needs another confirmation. */
-function useConfirmation(statement: string | undefined) {
+/** Asks to confirm a statement, if there is one. Another statement, or another load of the value, needs another confirmation. */
+function useConfirmation(statement: string | undefined, loads = 0) {
   const [confirmed, setConfirmed] = useState<string>();
+  const asked = `${loads} ${statement}`;
   const checkbox = statement && (
-    <Checkbox
-      checked={confirmed === statement}
-      onChange={({ detail }) => setConfirmed(detail.checked ? statement : undefined)}
-    >
+    <Checkbox checked={confirmed === asked} onChange={({ detail }) => setConfirmed(detail.checked ? asked : undefined)}>
       <span className="wrap">{statement}</span>
     </Checkbox>
   );
-  return { checkbox, blocked: statement && confirmed !== statement ? `Confirm: ${statement}.` : undefined };
+  return { checkbox, blocked: statement && confirmed !== asked ? `Confirm: ${statement}.` : undefined };
 }
 
 /** Says which fields a new value drops. Their names are known only if the user has loaded the current value. */
@@ -63,20 +61,23 @@ export function useDraftValue({ maxBytes, versions, read }: Options) {
   /** `contested` names the fields that both the user and somebody else have changed. */
   const [loaded, setLoaded] = useState<{ text: string; count: number; contested: string[] }>();
   const load = useAction((call: Call, merges: boolean) =>
-    versions.rebase(async () => {
+    versions.rebase(async (hasChanged) => {
       const { text, binary } = await readValue(client, call);
       if (binary) throw new Error('It is binary, and cannot be edited here.');
       const merged = merges ? mergeFields(loaded?.text ?? '{}', value, text) : undefined;
       if (merges && !merged) throw new Error('It has no fields, so it cannot be combined with yours.');
       setValue(merged ? formatFields(merged.fields) : text);
-      const contested = loaded && merged ? merged.contested : [];
+      const contested = merged && (loaded || hasChanged) ? merged.contested : [];
       setLoaded({ text, count: (loaded?.count ?? 0) + 1, contested });
     }),
   );
   useLeaveGuard(value !== '');
-  const loss = useConfirmation(versions.replaced === '' ? undefined : lossOf(value, loaded?.text));
+  const loss = useConfirmation(versions.replaced === '' ? undefined : lossOf(value, loaded?.text), loaded?.count);
   const contested = loaded?.contested ?? [];
-  const overruling = useConfirmation(contested.length > 0 ? `Replace their change of ${listOf(contested)}` : undefined);
+  const overruling = useConfirmation(
+    contested.length > 0 ? `Replace their change of ${listOf(contested)}` : undefined,
+    loaded?.count,
+  );
   const mergeable = parseFields(value) && parseFields(loaded?.text ?? '{}');
 
   const loader = (call: Call, merges: boolean, text: string, effect: string) => (

@@ -42,11 +42,11 @@ export function useVersionCheck(opened?: string, current?: () => Promise<Current
     throw new Error(texts.message);
   }
 
-  /** Runs `read`, and then expects the version that it has read. */
-  async function rebase(read: () => Promise<void>): Promise<void> {
+  /** Runs `read`, and then expects the version that it has read. It tells `read` whether that is an unexpected one. */
+  async function rebase(read: (hasChanged: boolean) => Promise<void>): Promise<void> {
     // In this order, a value that is stored between the two calls counts as somebody else's change.
     const now = await current?.();
-    await read();
+    await read(now !== undefined && now.version !== replaced);
     if (!now) return;
     setBase(now.version);
     setConflict(undefined);
