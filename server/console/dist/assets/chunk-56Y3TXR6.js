@@ -1,1 +1,0 @@
-import{J as m,K as r,a as i,xb as t}from"./chunk-F2WDEPBI.js";import{b as l}from"./chunk-SQE76S5B.js";var a=l(i());function p({size:o="normal",variant:n="normal",...e}){let c=m("Icon",{props:{name:e.name,size:o,variant:n}});return a.default.createElement(t,{size:o,variant:n,...e,...c})}r(p,"Icon");export{p as a};

@@ -1,1 +1,0 @@
-import{va as r}from"./chunk-F2WDEPBI.js";var o=100;async function p(c,e,i,a){let n=[];for(let t=0;t<e.length;t+=o){let s=e.slice(t,t+o),{results:l}=await c.admin(r,{checks:s.map(i)},{signal:a});n.push(...s.filter((h,m)=>l?.[m]?.decision!=="denied"))}return n}async function d(c,e,i){return(await p(c,[e],()=>e,i)).length>0}export{p as a,d as b};

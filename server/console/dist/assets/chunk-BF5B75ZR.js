@@ -1,0 +1,1 @@
+import{a as c}from"./chunk-LT3JMAAX.js";import{b as s}from"./chunk-SQE76S5B.js";var o=s(c(),1);function i(n){let[d,e]=(0,o.useState)(),r=()=>{e(void 0),n?.()};return[d?.render(r),t=>e({render:t})]}export{i as a};

@@ -1,1 +1,0 @@
-import{a as s,ve as a}from"./chunk-F2WDEPBI.js";import{b as r}from"./chunk-SQE76S5B.js";var e=r(s(),1),t=r(a(),1);function g({text:m}){let n=m.split(/(?<=[a-z])(?=[A-Z])/).map((p,o)=>(0,t.jsxs)(e.Fragment,{children:[o>0&&(0,t.jsx)("wbr",{}),p]},o));return(0,t.jsx)(t.Fragment,{children:n})}export{g as a};

@@ -1,1 +1,0 @@
-import{h as n}from"./chunk-F2WDEPBI.js";function i(o,t,r,e,d){r!==void 0&&d===void 0&&!1&&n(o,`You provided \`${t}\` prop without an \`${e}\` handler. This will render a read-only component. If the component should be mutable, set an \`${e}\` handler.`)}export{i as a};

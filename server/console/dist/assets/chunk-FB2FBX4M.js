@@ -1,1 +1,0 @@
-import{ve as n,ze as e}from"./chunk-F2WDEPBI.js";import{b as o}from"./chunk-SQE76S5B.js";var r=o(n(),1);function f({onClick:i}){return(0,r.jsx)(e,{iconName:"refresh",ariaLabel:"Refresh",formAction:"none",onClick:i})}export{f as a};

@@ -1,1 +1,0 @@
-import{a as o}from"./chunk-F2WDEPBI.js";import{b as u}from"./chunk-SQE76S5B.js";var t=u(o(),1),i=250;function c(e){let[s,r]=(0,t.useState)(e);return(0,t.useEffect)(()=>{let n=setTimeout(()=>r(e),i);return()=>clearTimeout(n)},[e]),s}export{c as a};

@@ -1,1 +1,0 @@
-import{a as o}from"./chunk-F2WDEPBI.js";import{b as t}from"./chunk-SQE76S5B.js";var r=t(o(),1),e=matchMedia("(max-width: 688px)");function a(n){return e.addEventListener("change",n),()=>e.removeEventListener("change",n)}function c(){return(0,r.useSyncExternalStore)(a,()=>e.matches)}export{c as a};

@@ -1,0 +1,1 @@
+import{Le as i}from"./chunk-LT3JMAAX.js";import{b as r}from"./chunk-SQE76S5B.js";var o=r(i(),1);function d({items:e}){return e.length===0?(0,o.jsx)(o.Fragment,{children:"\u2013"}):(0,o.jsx)("ul",{className:"policy-list wrap",children:e.map((c,l)=>(0,o.jsx)("li",{children:c},l))})}export{d as a};

@@ -1,1 +1,0 @@
-import{b as n}from"./chunk-HXCCMFRK.js";var s="To list your prefixes, run kmsd whoami.",r=`You may not use this name. It must be under a prefix that your team owns. ${s}`;function o(){let e=n(["kmsd:ExplainAccess","kms:UntagResource","kms:CreateGrant"]);if(!e.loading)return e("kmsd:ExplainAccess")&&!e("kms:UntagResource")&&!e("kms:CreateGrant")}export{s as a,r as b,o as c};

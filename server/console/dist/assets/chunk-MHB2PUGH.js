@@ -1,0 +1,1 @@
+import{Le as r,Pc as t}from"./chunk-LT3JMAAX.js";import{b as a}from"./chunk-SQE76S5B.js";var e=a(r(),1);function p({value:i,children:o}){return(0,e.jsxs)(e.Fragment,{children:[(0,e.jsx)(t,{fontSize:"heading-xl",fontWeight:"bold",padding:{top:"xxs"},children:(0,e.jsx)("span",{className:"wrap",children:i})}),o&&(0,e.jsx)("div",{className:"remark",children:o})]})}export{p as a};

@@ -1,0 +1,1 @@
+import{Le as n,Pe as e}from"./chunk-LT3JMAAX.js";import{b as o}from"./chunk-SQE76S5B.js";var r=o(n(),1);function f({onClick:i}){return(0,r.jsx)(e,{iconName:"refresh",ariaLabel:"Refresh",formAction:"none",onClick:i})}export{f as a};

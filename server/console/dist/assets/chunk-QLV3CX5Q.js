@@ -1,1 +1,0 @@
-import{Na as r,Qa as i,Ra as f,ve as a}from"./chunk-F2WDEPBI.js";import{b as n}from"./chunk-SQE76S5B.js";var e=n(a(),1);function d({value:t,relative:o=!1}){if(t===void 0||t==="")return(0,e.jsx)(e.Fragment,{children:"\u2013"});let m=r(t).toISOString();return(0,e.jsx)("time",{dateTime:m,title:o?i(t):m,children:o?f(t):i(t)})}export{d as a};

@@ -1,0 +1,1 @@
+import{a as o}from"./chunk-LT3JMAAX.js";import{b as u}from"./chunk-SQE76S5B.js";var t=u(o(),1),i=250;function c(e){let[s,r]=(0,t.useState)(e);return(0,t.useEffect)(()=>{let n=setTimeout(()=>r(e),i);return()=>clearTimeout(n)},[e]),s}export{c as a};

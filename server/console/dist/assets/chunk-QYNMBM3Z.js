@@ -1,1 +1,0 @@
-import{a as s}from"./chunk-RHVHQ5SK.js";import{a as l}from"./chunk-OHONWQ5X.js";import{ve as r}from"./chunk-F2WDEPBI.js";import{b as i}from"./chunk-SQE76S5B.js";var t=i(r(),1);function p({lists:n}){let o=Object.entries(n).filter(([,e])=>e.length>0);return(0,t.jsx)(l,{items:o.map(([e,m])=>({label:e,value:(0,t.jsx)(s,{items:m})}))})}export{p as a};

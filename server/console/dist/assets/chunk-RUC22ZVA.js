@@ -1,0 +1,1 @@
+import{a as n}from"./chunk-K6U254FK.js";import{J as t,K as r,a as l}from"./chunk-LT3JMAAX.js";import{b as c}from"./chunk-SQE76S5B.js";var e=c(l());var a=e.default.forwardRef(({...o},m)=>{let p=t("Checkbox",{props:{readOnly:o.readOnly}});return e.default.createElement(n,{...o,...p,ref:m,__injectAnalyticsComponentMetadata:!0})});r(a,"Checkbox");var C=a;export{C as a};

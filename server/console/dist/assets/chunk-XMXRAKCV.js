@@ -1,0 +1,1 @@
+import{J as m,K as r,Nb as t,a as i}from"./chunk-LT3JMAAX.js";import{b as l}from"./chunk-SQE76S5B.js";var a=l(i());function p({size:o="normal",variant:n="normal",...e}){let c=m("Icon",{props:{name:e.name,size:o,variant:n}});return a.default.createElement(t,{size:o,variant:n,...e,...c})}r(p,"Icon");export{p as a};
