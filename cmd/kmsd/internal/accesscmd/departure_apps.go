@@ -175,7 +175,7 @@ func (s *session) warnOfKnownKeys(ctx context.Context, who string, left teamFilt
 func (d *departure) searchWithApplications(ctx context.Context) error {
 	var listing sync.WaitGroup
 	var unlisted error
-	listing.Go(func() { d.Applications, unlisted = d.session.applicationsOf(ctx, d.teams.includes) })
+	listing.Go(func() { d.Applications, unlisted = d.session.applicationsOf(ctx, d.teams.filter()) })
 	err := d.search(ctx)
 	listing.Wait()
 	if len(d.ended) == len(d.who) {
@@ -186,47 +186,6 @@ func (d *departure) searchWithApplications(ctx context.Context) error {
 	}
 	d.NotChecked = append(d.NotChecked, d.teams.caveats(len(d.Applications) > 0)...)
 	return err
-}
-
-// personTeams are the present and former teams of a person. Without names from the cluster, they include every team.
-type personTeams struct {
-	named      teamFilter
-	notChecked []string
-}
-
-func (t personTeams) includes(team ownership.TeamRef) bool { return t.named == nil || t.named(team) }
-
-// caveats says why a list of the teams' applications may be too long or too short.
-func (t personTeams) caveats(listedAny bool) []string {
-	if t.named == nil && listedAny {
-		return []string{"Their teams are unknown, so the applications of all teams are listed. Skip the teams to which they never belonged."}
-	}
-	return t.notChecked
-}
-
-// warnOfKeysKnownTo is warnOfKnownKeys for a person's teams.
-func (s *session) warnOfKeysKnownTo(ctx context.Context, who string, teams personTeams) {
-	for _, sentence := range teams.caveats(s.warnOfKnownKeys(ctx, who, teams.includes)) {
-		s.note("%s", sentence)
-	}
-}
-
-func (s *session) teamsOf(ctx context.Context, who match) personTeams {
-	in := reportOn(who)
-	in.Teams = new(true)
-	pages, err := s.reportPages(ctx, in)
-	if err != nil {
-		return personTeams{}
-	}
-	var names, notChecked []string
-	for _, page := range pages {
-		if page.AnyTeam {
-			return personTeams{}
-		}
-		names = append(names, page.Teams...)
-		notChecked = append(notChecked, page.NotChecked...)
-	}
-	return personTeams{teamsNamed(names), sortedSet(notChecked)}
 }
 
 func (s *session) teamOfGroup(arn string) (name string, isTeam bool) {

@@ -51,7 +51,6 @@ func (c *userDelete) Run(ctx context.Context, std *cli.Streams) error {
 	if err := c.Ask(std, question); err != nil {
 		return err
 	}
-	left := s.teamsOf(ctx, match{User: a.UserId})
 	for range deleteAttempts {
 		err = a.deleteUser(ctx)
 		if kmsclient.Code(err) != "DeleteConflict" {
@@ -59,13 +58,13 @@ func (c *userDelete) Run(ctx context.Context, std *cli.Streams) error {
 		}
 	}
 	if err != nil {
-		s.warnOfKeysKnownTo(ctx, a.name(), left) // a repeated command may no longer see the teams
+		s.warnOfKeysKnownTo(ctx, a.name(), a.teamsWithLeft(ctx, false)) // a repeated command may no longer see the teams
 		return a.errPartlyDeleted(fmt.Errorf("%w\nThe user's role sessions work until the user is deleted", err))
 	}
 	s.note("Deleted the user %s (%s).", a.name(), a.UserId)
 	s.note("Their access keys and sessions are refused, except any named below.")
 	d := a.departure(ctx)
-	d.teams = left
+	d.teams = a.teamsWithLeft(ctx, true)
 	defer a.noteInvitation()
 	return d.finish(ctx, c.JSON)
 }

@@ -243,3 +243,18 @@ func TestRevocationPrecedesEverySearch(t *testing.T) {
 		}
 	})
 }
+
+func TestDeletionNamesTheLastTeamsIfTheNodeCannotSearch(t *testing.T) {
+	withAppSite(t, func(_ *testing.T, s *appSite) {
+		s.all(0, "team create shop --no-rights", "team create web --no-rights", "user create bob --team shop",
+			"app create checkout --no-rights --team shop", "app create blog --no-rights --team web")
+		proxy := s.proxyThrough(func(_ string, node http.Handler, w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/v1/people/report" {
+				w.WriteHeader(http.StatusBadRequest)
+				return
+			}
+			node.ServeHTTP(w, r)
+		})
+		s.wantAbsent(s.kmsd(0, "user delete bob --yes --endpoint "+proxy, "checkout", "If they left a team earlier"), "blog")
+	})
+}
