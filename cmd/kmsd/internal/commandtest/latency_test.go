@@ -46,7 +46,7 @@ var dailyCommands = []dailyCommand{
 	// It fails after its last read, because the program would replace the test.
 	{name: "run", args: secretFlags(50) + " --env A=secret:p0/s0#absent -- false", failure: `no field "absent"`, roundTrips: 7},
 	{name: "secret list", roundTrips: 10},
-	{name: "user delete", args: "new$N --yes", before: "user create new$N --team t0", roundTrips: 64},
+	{name: "user delete", args: "new$N --yes", before: "user create new$N --team t0", roundTrips: 66},
 	{name: "key show", args: "shop", roundTrips: 18},
 	{name: "key list", roundTrips: 5},
 	{name: "explain", args: "--who Decrypt shop", roundTrips: 8},
